@@ -84,10 +84,13 @@ func (g *group) barrier() error {
 	ctx, cancel := context.WithTimeout(g.h.ctx, requestTimeout)
 	defer cancel()
 	r := g.instance()
+	// The term first: Raft steps down before it takes a newer one, so that of a successor is never
+	// taken for this node's own, which the voters would confirm.
+	term := r.CurrentTerm()
 	if r.State() != raft.Leader {
 		return g.notLeader()
 	}
-	term, commit := r.CurrentTerm(), r.CommitIndex()
+	commit := r.CommitIndex()
 	var e raft.Log
 	if err := g.logs.GetLog(commit, &e); err != nil || e.Term != term {
 		// A new leader does not know yet what is committed: an entry tells.
