@@ -22,6 +22,7 @@ type Config struct {
 	Cluster string `koanf:"cluster" help:"name of the mesh; part of every node's identity"`
 	Node    string `koanf:"node" help:"id of this node, unique in the mesh and kept for ever"`
 	Region  string `koanf:"region" help:"region of this node"`
+	Zone    string `koanf:"zone" help:"what fails together with this node within its region, such as an availability zone or a rack; voters of a group are spread over zones"`
 	Listen  string `koanf:"listen" help:"host:port, for UDP (clients, links and gossip) and for TCP (HTTPS: /healthz, /metrics)"`
 	// AdvertiseClients is for nodes that clients do not reach at their own addresses.
 	AdvertiseClients []string `koanf:"advertise_clients" help:"host:port at which clients come in, the nearest first, if not at each node's own: those of balancers; clients that are asked to go elsewhere go there"`

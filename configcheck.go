@@ -13,6 +13,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/grant"
+	"github.com/starling-im/starling/identity"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/room"
 )
@@ -32,6 +33,7 @@ func (c Config) Check() error {
 		{c.Cluster == "", "cluster", "is missing"},
 		{c.Node == "", "node", "is missing: give this node an id, such as fra-1"},
 		{c.Region == "", "region", "is missing: give this node's region, such as fra"},
+		{c.Zone != "" && identity.CheckName("zone", c.Zone) != nil, "zone", fmt.Sprintf("is %q, not a name such as eu-central-1a", c.Zone)},
 		{badAddr(c.Listen), "listen", fmt.Sprintf("is %q, not host:port", c.Listen)},
 		{slices.ContainsFunc(c.AdvertiseClients, badAddr), "advertise_clients", "has something that is not host:port"},
 		{c.Data == "", "data", "is missing: name a folder"},

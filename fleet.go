@@ -43,7 +43,7 @@ func (f *fleet) nodes() []geo.NodeState {
 			s = sight{alive, now}
 			f.seen[d.ID] = s
 		}
-		n := geo.NodeState{Site: geo.Site{Node: d.ID, Region: d.Region}, State: geo.Alive, Load: load[d.ID]}
+		n := geo.NodeState{Site: geo.Site{Node: d.ID, Region: d.Region}, Zone: f.node.links.zone(d.ID), State: geo.Alive, Load: load[d.ID]}
 		switch {
 		case f.node.dir.state().IsRevoked(d.ID):
 			n.State = geo.Left

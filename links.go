@@ -18,6 +18,7 @@ type links struct {
 
 	mu       sync.Mutex
 	sessions map[string]*link
+	zones    map[string]string // what each node said last
 }
 
 // link is the session to one peer, and who follows what over it.
@@ -35,7 +36,9 @@ type linkFollow struct {
 	ended chan struct{} // closed if the peer ends it
 }
 
-func newLinks(n *Node) *links { return &links{node: n, sessions: make(map[string]*link)} }
+func newLinks(n *Node) *links {
+	return &links{node: n, sessions: make(map[string]*link), zones: map[string]string{n.cfg.Node: n.cfg.Zone}}
+}
 
 // get returns the session to a node, nil if there is none now.
 func (l *links) get(node string) *link {
@@ -95,6 +98,11 @@ func (l *links) serve(ctx context.Context, node string, s *mesh.Stream) {
 	l.mu.Lock()
 	l.sessions[node] = k
 	l.mu.Unlock()
+	ctx, cancel := context.WithCancel(ctx)
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	defer cancel()
+	asking.Go(func() { l.askZone(ctx, node) })
 	err := k.Run(ctx)
 	close(k.gone)
 	l.mu.Lock()

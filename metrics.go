@@ -29,6 +29,7 @@ var (
 	metricUnsent   = metric("session_unsent_max_bytes", "The most that ever waited for one client.")
 	metricTail     = metric("tail_bytes", "What the newest events of followed rooms take in memory.")
 	metricCert     = metric("certificate_left_seconds", "How long a certificate is still good; below 0 once it has run out.", "setting")
+	metricSigns    = metric("signs", "1 for each region whose certificates this node signs; 0 for its own, if it does not.", "authority")
 
 	metricSignals    = metric("signals_total", "Signals told to clients and aggregates of them told to nodes.", "to")
 	metricUnsignaled = metric("signals_dropped_total", "Signals that were dropped.", "class", "reason")
@@ -72,6 +73,9 @@ func (m metrics) Collect(out chan<- prometheus.Metric) {
 	gauge(metricCert, time.Until(m.node.credentials.identity().Cert.Leaf.NotAfter).Seconds(), "tls.cert")
 	if web := m.node.webFor(""); web != nil {
 		gauge(metricCert, time.Until(web.Leaf.NotAfter).Seconds(), "web.cert")
+	}
+	for region, signs := range m.node.credentials.signs(m.node.cfg.Region) {
+		gauge(metricSigns, flag(signs), region)
 	}
 
 	states := map[string]int{"unknown": 0, "alive": 0, "draining": 0, "leaving": 0, "left": 0, "failed": 0, "revoked": 0}

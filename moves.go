@@ -84,7 +84,7 @@ func (n *Node) leaderless(group uint32) GroupPlan {
 	gone := slices.DeleteFunc(slices.Concat(r.Voters, r.Learners), func(v string) bool { return n.reachable(v) })
 	p := GroupPlan{
 		Group: group, Region: g.Region, Survive: string(policy.Survive), Allow: g.Allow, Forbid: g.Forbid,
-		Losses: geo.Losses(r.Voters, r.Learners, gone, n.sites()), Voters: r.Voters, Learners: r.Learners, WantVoters: []string{},
+		Losses: geo.Losses(r.Voters, r.Learners, gone, n.reconciler.fleet.nodes()), Voters: r.Voters, Learners: r.Learners, WantVoters: []string{},
 		Why: "nobody leads the group now; its voters may be electing somebody", Paused: n.dir.state().Paused(),
 	}
 	if len(gone) > 0 {

@@ -8,6 +8,8 @@ import (
 
 // NodeHere is what a node says of itself.
 type NodeHere struct {
+	// Zone is that of its configuration.
+	Zone string `json:"zone,omitempty"`
 	// CertificateUntil is the end of its certificate, Unix ms.
 	CertificateUntil int64 `json:"certificate_until"`
 	// Out is how far it is on its way out.
@@ -34,7 +36,7 @@ type DoubtInfo struct {
 const queryNodeHere = "node.here"
 
 func (n *Node) nodeHere() NodeHere {
-	h := NodeHere{CertificateUntil: n.credentials.identity().Cert.Leaf.NotAfter.UnixMilli(), Out: n.drain.info(), Closed: n.closed() != nil, Doubts: []DoubtInfo{}}
+	h := NodeHere{Zone: n.cfg.Zone, CertificateUntil: n.credentials.identity().Cert.Leaf.NotAfter.UnixMilli(), Out: n.drain.info(), Closed: n.closed() != nil, Doubts: []DoubtInfo{}}
 	for _, s := range n.host.Status() {
 		if s.Doubt != "" {
 			h.Doubts = append(h.Doubts, DoubtInfo{s.ID, s.Doubt, s.LastIndex, s.Tip})

@@ -300,7 +300,7 @@ func (n *Node) nodeStates(load map[string]int) []geo.NodeState {
 	var nodes []geo.NodeState
 	for _, m := range n.mesh.View().Members {
 		if m.ID == n.cfg.Node || m.Linked && m.State != mesh.Draining {
-			nodes = append(nodes, geo.NodeState{Site: geo.Site{Node: m.ID, Region: m.Region}, State: geo.Alive, Load: load[m.ID]})
+			nodes = append(nodes, geo.NodeState{Site: geo.Site{Node: m.ID, Region: m.Region}, Zone: n.links.zone(m.ID), State: geo.Alive, Load: load[m.ID]})
 		}
 	}
 	return nodes

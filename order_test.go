@@ -1,6 +1,7 @@
 package starling_test
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -10,6 +11,63 @@ import (
 
 	"github.com/starling-im/starling/client"
 )
+
+// Three regions chat while one is cut off and comes back: everybody sees one
+// order without a gap, and every send ends acknowledged.
+func TestOneOrderThroughPartitionAndHeal(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra", "iad", "sin")
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		const perRegion = 300
+		ctx, cancel := context.WithCancel(t.Context())
+		var observers []*observer
+		var senders sync.WaitGroup
+		for i := range w.peers {
+			c := w.dial(fmt.Sprint("user-", i), i)
+			observers = append(observers, w.observe(ctx, c, "lobby"))
+			senders.Go(func() {
+				for k := range perRegion {
+					_, err := c.Publish(ctx, client.Message{Room: "lobby", ID: fmt.Sprintf("%d-%d", i, k), Content: fmt.Sprint("hello ", k)})
+					if err != nil {
+						t.Errorf("send %d-%d: %v", i, k, err)
+					}
+				}
+			})
+			t.Cleanup(func() { _ = c.Close() })
+		}
+		time.Sleep(10 * time.Second) // of virtual time: the chat is under way
+		w.net.Cut([]string{"10.0.0.1"}, []string{"10.0.1.1", "10.0.2.1"})
+		time.Sleep(20 * time.Second)
+		w.net.Heal()
+		senders.Wait()
+		const all = 3 * perRegion
+		for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
+			if len(observers[0].events(t)) >= all && len(observers[1].events(t)) >= all && len(observers[2].events(t)) >= all {
+				break
+			}
+		}
+		first := observers[0].events(t)
+		for i, o := range observers {
+			seen := o.events(t)
+			if len(seen) != all {
+				t.Errorf("%s saw %d events, want %d", w.peers[i].Region, len(seen), all)
+			}
+			for k := range seen {
+				if seen[k] != first[k] {
+					t.Fatalf("seq %d is %q in %s and %q in %s", k+1, seen[k], w.peers[i].Region, first[k], w.peers[0].Region)
+				}
+			}
+		}
+		cancel()
+		for _, o := range observers {
+			<-o.done
+		}
+		w.stopAll()
+	})
+}
 
 // A device sends without waiting for answers while leaders are killed and cut
 // off. Its messages stand in the room in the order in which it sent them.

@@ -185,7 +185,7 @@ func (r *reconciler) plan(s consensus.Status, nodes []geo.NodeState) GroupPlan {
 	}
 	p := GroupPlan{
 		Group: s.ID, Region: g.Region, Survive: string(policy.Survive), Allow: g.Allow, Forbid: g.Forbid,
-		Losses: geo.Losses(now.Voters, now.Learners, gone, n.sites()), Leader: s.Leader, Term: s.Term, Voters: now.Voters, Learners: now.Learners,
+		Losses: geo.Losses(now.Voters, now.Learners, gone, nodes), Leader: s.Leader, Term: s.Term, Voters: now.Voters, Learners: now.Learners,
 		WantVoters: want.Voters, WantLearners: want.Learners, UnderReplicated: want.UnderReplicated,
 		Why: why, Paused: n.dir.state().Paused(), Replace: ordered, step: step, seen: s.ConfigIndex, silent: silent,
 	}

@@ -135,6 +135,17 @@ func (c *credentials) signer(region string) *identity.Authority {
 	return (*all)[region]
 }
 
+// signs says of a node's own region, and of each that it has the authority of, whether it signs for it.
+func (c *credentials) signs(own string) map[string]bool {
+	regions := map[string]bool{own: false}
+	if all := c.signers.Load(); all != nil {
+		for region := range *all {
+			regions[region] = true
+		}
+	}
+	return regions
+}
+
 // sign takes the authority of a region into use.
 func (c *credentials) sign(a *identity.Authority) {
 	c.signing.Lock()

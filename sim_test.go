@@ -15,7 +15,6 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/quic-go/quic-go"
@@ -48,6 +47,8 @@ type world struct {
 	// before is called with each node before it runs, survive is their policy.
 	before  func(*starling.Node)
 	survive geo.Survive
+	// zones are those of nodes.
+	zones map[string]string
 	// replaceAfter is their grace for nodes that are gone.
 	replaceAfter time.Duration
 	// actAs is the grant of tokens.
@@ -158,7 +159,7 @@ func (w *world) start(id string) {
 	}
 	cfg := starling.DefaultConfig()
 	cfg.Cluster, cfg.Node, cfg.Region, cfg.Listen = "sim", self.ID, self.Region, self.Addr
-	cfg.Data, cfg.Peers = w.path(id), w.peers
+	cfg.Data, cfg.Peers, cfg.Zone = w.path(id), w.peers, w.zones[id]
 	cfg.TLS = starling.TLS{CA: w.path("ca.pem"), Cert: w.path(id + ".pem"), Key: w.path(id + ".key")}
 	cfg.GossipKey, cfg.GroupsPerRegion, cfg.Limits, cfg.NoSync = w.path("gossip.key"), 1, starling.Bench, !w.sync
 	cfg.Costs, cfg.ContentKeys, cfg.AdvertiseClients = w.costs[id], w.contentKeys[id], w.public
@@ -333,63 +334,6 @@ func (o *observer) events(t *testing.T) []string {
 	defer o.mu.Unlock()
 	ok(t, o.bad)
 	return append([]string(nil), o.seen...)
-}
-
-// Three regions chat while one is cut off and comes back: everybody sees one
-// order without a gap, and every send ends acknowledged.
-func TestOneOrderThroughPartitionAndHeal(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, "fra", "iad", "sin")
-		for _, p := range w.peers {
-			w.start(p.ID)
-		}
-		const perRegion = 300
-		ctx, cancel := context.WithCancel(t.Context())
-		var observers []*observer
-		var senders sync.WaitGroup
-		for i := range w.peers {
-			c := w.dial(fmt.Sprint("user-", i), i)
-			observers = append(observers, w.observe(ctx, c, "lobby"))
-			senders.Go(func() {
-				for k := range perRegion {
-					_, err := c.Publish(ctx, client.Message{Room: "lobby", ID: fmt.Sprintf("%d-%d", i, k), Content: fmt.Sprint("hello ", k)})
-					if err != nil {
-						t.Errorf("send %d-%d: %v", i, k, err)
-					}
-				}
-			})
-			t.Cleanup(func() { _ = c.Close() })
-		}
-		time.Sleep(10 * time.Second) // of virtual time: the chat is under way
-		w.net.Cut([]string{"10.0.0.1"}, []string{"10.0.1.1", "10.0.2.1"})
-		time.Sleep(20 * time.Second)
-		w.net.Heal()
-		senders.Wait()
-		const all = 3 * perRegion
-		for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
-			if len(observers[0].events(t)) >= all && len(observers[1].events(t)) >= all && len(observers[2].events(t)) >= all {
-				break
-			}
-		}
-		first := observers[0].events(t)
-		for i, o := range observers {
-			seen := o.events(t)
-			if len(seen) != all {
-				t.Errorf("%s saw %d events, want %d", w.peers[i].Region, len(seen), all)
-			}
-			for k := range seen {
-				if seen[k] != first[k] {
-					t.Fatalf("seq %d is %q in %s and %q in %s", k+1, seen[k], w.peers[i].Region, first[k], w.peers[0].Region)
-				}
-			}
-		}
-		cancel()
-		for _, o := range observers {
-			<-o.done
-		}
-		w.stopAll()
-	})
 }
 
 func ok(t *testing.T, err error) {

@@ -8,15 +8,15 @@ import (
 )
 
 // Losses says in sentences what a group on these nodes would lose, or could not
-// do any more, without one of its nodes or one of its regions; gone are those that
+// do any more, without one of its nodes, zones or regions; gone are those that
 // it does without already.
-func Losses(voters, learners, gone []string, sites []Site) []string {
-	region := func(node string) string {
-		i := slices.IndexFunc(sites, func(s Site) bool { return s.Node == node })
-		if i < 0 {
-			return ""
+func Losses(voters, learners, gone []string, nodes []NodeState) []string {
+	domains := map[string][]string{} // of each node: with what it fails
+	for _, n := range nodes {
+		domains[n.Node] = []string{"region " + n.Region}
+		if n.Zone != "" {
+			domains[n.Node] = append(domains[n.Node], "zone "+n.Zone+" of "+n.Region)
 		}
-		return sites[i].Region
 	}
 	isGone := func(node string) bool { return slices.Contains(gone, node) }
 	here := slices.DeleteFunc(slices.Clone(voters), isGone)
@@ -27,18 +27,20 @@ func Losses(voters, learners, gone []string, sites []Site) []string {
 	}
 	in := map[string]int{}
 	for _, v := range here {
-		in[region(v)]++
+		for _, d := range domains[v] {
+			in[d]++
+		}
 	}
 	var text []string
 	if spare == 0 {
 		text = append(text, without("node "+strings.Join(here, " or "), 1, len(voters), learners))
 	}
-	for _, r := range slices.Sorted(maps.Keys(in)) {
-		if in[r] <= spare {
+	for _, d := range slices.Sorted(maps.Keys(in)) {
+		if in[d] <= spare {
 			continue
 		}
-		apart := slices.DeleteFunc(slices.Clone(learners), func(l string) bool { return region(l) == r })
-		text = append(text, without("region "+r, in[r], len(voters), apart))
+		apart := slices.DeleteFunc(slices.Clone(learners), func(l string) bool { return slices.Contains(domains[l], d) })
+		text = append(text, without(d, in[d], len(voters), apart))
 	}
 	switch {
 	case len(text) == 0:

@@ -46,6 +46,7 @@ func (s State) Answers() bool { return s == Alive || s == Draining || s == Leavi
 // NodeState is a node as it is now.
 type NodeState struct {
 	Site
+	Zone      string // what fails together within its region; "" = not known
 	State     State
 	FailedFor time.Duration // since it was last alive; counts if it has failed
 	Load      int           // the replicas that it holds
@@ -72,7 +73,7 @@ type Placement struct {
 
 // Place returns where a group's replicas should be, given where they are and how far
 // regions are from each other: a replica moves only if it must. A group that should survive the
-// loss of a node has a learner in the nearest other region, which keeps a copy and stops
+// loss of a node has its voters in as many zones as it can, and a learner in the nearest other region, which keeps a copy and stops
 // nothing: an operator can go on with it if the home region is lost. There are fewer voters than the policy asks
 // for where there are too few nodes. A failed voter stays beyond its grace if nobody can take its
 // place, and if there is no node at all everything stays.
@@ -86,6 +87,7 @@ func Place(p Policy, nodes []NodeState, now Config, d Distances) Placement {
 	case SurviveNode:
 		want = groupVoters
 		c.take(want, p.Home)
+		c.spreadOverZones()
 	default:
 		c.take(want, p.Home)
 	}

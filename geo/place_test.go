@@ -75,6 +75,7 @@ func (s *scene) play(t *testing.T, script string) string {
 //	policy HOME SURVIVE [allow R,R] [forbid R,R] [key KEY]
 //	nodes N@R …                nodes that are alive
 //	node N STATE [FOR] [load COUNT]
+//	zone Z N …                 these nodes are in it
 //	group V,V,… [learners L,L] the group as it is; the first one leads
 //	caught N                   a replica has caught up
 //	want                       what Place says
@@ -99,12 +100,16 @@ func (s *scene) do(t *testing.T, w []string) (out []string) {
 			s.nodes = append(s.nodes, NodeState{Site: site, State: Alive})
 		}
 	case "node":
-		n := &s.nodes[slices.IndexFunc(s.nodes, func(n NodeState) bool { return n.Node == w[1] })]
+		n := s.node(w[1])
 		n.State, n.FailedFor = State(w[2]), 0
 		if len(w) > 3 && w[3] != "load" {
 			n.FailedFor, _ = time.ParseDuration(w[3])
 		}
 		n.Load, _ = strconv.Atoi(option("load"))
+	case "zone":
+		for _, id := range w[2:] {
+			s.node(id).Zone = w[1]
+		}
 	case "group":
 		s.now = Config{Voters: list(w[1]), Learners: list(option("learners"))}
 		s.now.Leader = s.now.Voters[0]
@@ -116,22 +121,14 @@ func (s *scene) do(t *testing.T, w []string) (out []string) {
 	case "copies":
 		return []string{"copies " + strings.Join(Copies(Place(s.policy, s.nodes, s.now, Pops()), s.nodes, s.now), " ")}
 	case "people":
-		x := People{Site: s.nodes[slices.IndexFunc(s.nodes, func(n NodeState) bool { return n.Node == w[1] })].Site}
+		x := People{Site: s.node(w[1]).Site}
 		x.Said, _ = strconv.ParseFloat(w[2], 64)
 		x.Heard, _ = strconv.ParseFloat(w[3], 64)
 		s.people = append(s.people, x)
 	case "homes":
 		return s.homes()
 	case "losses":
-		var sites []Site
-		var gone []string
-		for _, n := range s.nodes {
-			sites = append(sites, n.Site)
-			if n.State != Alive {
-				gone = append(gone, n.Node)
-			}
-		}
-		return Losses(s.now.Voters, s.now.Learners, gone, sites)
+		return s.losses()
 	case "outcome":
 		end, why := s.outcome()
 		return []string{end.show(), why}
@@ -152,6 +149,20 @@ func (s *scene) do(t *testing.T, w []string) (out []string) {
 		t.Fatalf("unknown command %q", w)
 	}
 	return out
+}
+
+func (s *scene) node(id string) *NodeState {
+	return &s.nodes[slices.IndexFunc(s.nodes, func(n NodeState) bool { return n.Node == id })]
+}
+
+func (s *scene) losses() []string {
+	var gone []string
+	for _, n := range s.nodes {
+		if n.State != Alive {
+			gone = append(gone, n.Node)
+		}
+	}
+	return Losses(s.now.Voters, s.now.Learners, gone, s.nodes)
 }
 
 // homes are all regions; the group of the policy is as it is, the others have yet to be made.

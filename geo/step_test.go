@@ -18,7 +18,7 @@ func randomScene(r *rand.Rand) *scene {
 		s.policy.Forbid = []string{pick()}
 	}
 	for i := range 2 + r.IntN(10) {
-		n := NodeState{Site: Site{fmt.Sprint("n", i), pick()}, State: Alive, Load: r.IntN(4)}
+		n := NodeState{Site: Site{fmt.Sprint("n", i), pick()}, Zone: []string{"", "a", "b", "c"}[r.IntN(4)], State: Alive, Load: r.IntN(4)}
 		s.nodes = append(s.nodes, n)
 	}
 	s.disturb(r)

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
+	"path"
 	"strconv"
 	"strings"
 	"time"
@@ -207,7 +208,7 @@ func (a *app) showNode(ctx context.Context, query string, args ...string) error 
 		state = "revoked"
 	}
 	fmt.Fprintf(a.stdout, "node     %s\nregion   %s\naddr     %s\nstate    %s\nversion  %s\nsigner   %v\nvoter    %s\n",
-		n.ID, n.Region, n.Addr, state, n.Version, n.Signer, strings.Trim(fmt.Sprint(n.Voter), "[]"))
+		n.ID, path.Join(n.Region, n.Zone), n.Addr, state, n.Version, n.Signer, strings.Trim(fmt.Sprint(n.Voter), "[]"))
 	if len(n.Learner) > 0 {
 		fmt.Fprintf(a.stdout, "learner  %s\n", strings.Trim(fmt.Sprint(n.Learner), "[]"))
 	}

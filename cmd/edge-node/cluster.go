@@ -30,6 +30,7 @@ type clusterOptions struct {
 	node     string
 	listen   string
 	addr     string // at which others reach this node
+	zone     string
 	survive  string
 	app      string
 	certLife time.Duration
@@ -89,6 +90,7 @@ region, or a new one after five years: edge-node cluster region.`,
 	f.StringVar(&o.cluster, "cluster", "starling", "name of the cluster, which is in every certificate")
 	f.StringVar(&o.node, "node", "", "id of this node (default: its region and 1)")
 	f.StringVar(&o.listen, "listen", "127.0.0.1:7400", "host:port of this node, as others reach it")
+	f.StringVar(&o.zone, "zone", "", "zone of the first node within its region, if there are zones")
 	f.StringVar(&o.survive, "survive", string(geo.SurviveNode), "what a room outlives: node (three nodes of its region), region (three regions), none")
 	f.StringVar(&o.app, "app", "demo", "first app (tenant): its rooms come to be at first use")
 	f.DurationVar(&o.certLife, "cert-life", identity.NodeLife, "how long certificates of nodes are good for; they are renewed after two thirds of it")
@@ -205,7 +207,7 @@ func (o *clusterOptions) make(dir string) (starling.Config, error) {
 	}
 	cfg := nodeConfig(dir, o.cluster, o.node, o.regions[0], o.listen)
 	cfg.Peers = []starling.Peer{{ID: o.node, Region: o.regions[0], Addr: o.addr, Key: public, Signer: true}}
-	cfg.Regions, cfg.Survive, cfg.CertLife = o.regions, o.survive, o.certLife.String()
+	cfg.Regions, cfg.Zone, cfg.Survive, cfg.CertLife = o.regions, o.zone, o.survive, o.certLife.String()
 	for _, app := range []string{o.app, directory.SystemApp} {
 		cfg.Apps = append(cfg.Apps, starling.App{
 			Name: app, Open: true, Homes: o.regions,

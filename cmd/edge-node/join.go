@@ -54,7 +54,7 @@ func (o *joinOptions) begin(cfg starling.Config) error {
 	}
 	c := clusterOptions{
 		dir: cfg.Data, cluster: cfg.Cluster, regions: o.init, node: cfg.Node, listen: cfg.Listen, addr: addr,
-		survive: cfg.Survive, app: devApp, certLife: life,
+		zone: cfg.Zone, survive: cfg.Survive, app: devApp, certLife: life,
 	}
 	if err := c.check(); err != nil {
 		return err
@@ -205,7 +205,7 @@ func free(addr string) error {
 // newNode is the configuration of a node that joins a cluster, as far as it was asked for here.
 func newNode(dir, cluster, node, region string, cfg starling.Config) starling.Config {
 	is := nodeConfig(dir, cluster, node, region, cfg.Listen)
-	is.Reachability, is.Proxy = cfg.Reachability, cfg.Proxy
+	is.Zone, is.Reachability, is.Proxy = cfg.Zone, cfg.Reachability, cfg.Proxy
 	is.Limits, is.LogLevel, is.WAN = cfg.Limits, cfg.LogLevel, cfg.WAN
 	return is
 }

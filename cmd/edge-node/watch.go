@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"path"
 	"slices"
 	"time"
 
@@ -28,7 +29,7 @@ func (a *app) membersCommand() *cobra.Command {
 	var watch bool
 	cmd := &cobra.Command{
 		Use: "members", Short: "List the nodes of the mesh", GroupID: groupMesh,
-		Long: `List the nodes of the mesh as one of them sees it: id, region, address, state,
+		Long: `List the nodes of the mesh as one of them sees it: id, region/zone, address, state,
 release, the round-trip time to it in milliseconds, and how the link to it goes: over udp, tcp,
 or through another node. The states are alive; draining, which
 is about to go; leaving, which gives its replicas away first; left; failed, which does not
@@ -51,7 +52,7 @@ address or release changes, until Ctrl-C.`,
 				if m.RTT > 0 {
 					rtt = fmt.Sprintf("%.1f ms", m.RTT)
 				}
-				return []any{m.ID, m.Region, m.Addr, m.State, m.Version, rtt, cmp.Or(m.Path, "-")}
+				return []any{m.ID, path.Join(m.Region, m.Zone), m.Addr, m.State, m.Version, rtt, cmp.Or(m.Path, "-")}
 			})
 		},
 	}

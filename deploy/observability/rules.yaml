@@ -192,6 +192,15 @@ groups:
           summary: "A certificate of {{ $labels.instance }} runs out"
           description: "That of {{ $labels.setting }} is good for {{ $value | humanizeDuration }}, and was not renewed."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingCertificateEnds.md
+      - alert: StarlingOneSigner
+        # Only where some node depends on another one. Who signs by hand has no signer at all, and hears of CertificateEnds.
+        expr: sum by (job, authority) (starling_signs) == 1 and count by (job, authority) (starling_signs) > 1
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "Only one node signs the certificates of {{ $labels.authority }}"
+          description: "If it is lost no node joins there, and none renews its certificate."
+          runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingOneSigner.md
 
   - name: starling-waiting
     rules:

@@ -76,6 +76,12 @@ tests:
       - {series: 'starling_clock_seconds{job="well", instance="a"}', values: '0+60x90'}
       - {series: 'starling_certificate_left_seconds{job="ill", instance="a", setting="tls.cert"}', values: '500000-60x90'}
       - {series: 'starling_certificate_left_seconds{job="well", instance="a", setting="tls.cert"}', values: '900000-60x90'}
+      - {series: 'starling_signs{job="ill", instance="a", authority="fra"}', values: '1x90'}
+      - {series: 'starling_signs{job="ill", instance="b", authority="fra"}', values: '0x90'}
+      - {series: 'starling_signs{job="well", instance="a", authority="fra"}', values: '1x90'}
+      - {series: 'starling_signs{job="well", instance="b", authority="fra"}', values: '1x50 _x20 1x20'} # away for a while
+      - {series: 'starling_signs{job="well", instance="c", authority="fra"}', values: '0x90'}
+      - {series: 'starling_signs{job="well", instance="a", authority="sin"}', values: '1x90'} # a region without nodes
 
       - {series: 'starling_pending_oldest_seconds{job="ill", instance="a"}', values: '0+60x90'}
       - {series: 'starling_pending_oldest_seconds{job="well", instance="a"}', values: '20x90'}
@@ -109,6 +115,7 @@ tests:
           - {labels: '{alertname="StarlingMemoryShort", severity="ticket", job="ill"}', value: 1}
           - {labels: '{alertname="StarlingNodeGone", severity="ticket", job="ill"}', value: 1}
           - {labels: '{alertname="StarlingNotReady", severity="ticket", job="ill"}', value: 1}
+          - {labels: '{alertname="StarlingOneSigner", severity="ticket", job="ill"}', value: 1}
           - {labels: '{alertname="StarlingPendingOld", severity="ticket", job="ill"}', value: 1}
           - {labels: '{alertname="StarlingUnlinked", severity="ticket", job="ill"}', value: 1}
           - {labels: '{alertname="StarlingObjectiveLost", severity="page", job="ill", slo="sends"}', value: 1}

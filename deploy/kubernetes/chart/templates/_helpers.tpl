@@ -56,6 +56,10 @@ resources:
   {{- else }}
   valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/region']"}}
   {{- end }}
+{{- if not (hasKey .Values.settings "STARLING_ZONE") }}
+- name: STARLING_ZONE
+  valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+{{- end }}
 {{- if .Values.web.secret }}
 - {name: STARLING_WEB_CERT, value: /web/tls.crt}
 - {name: STARLING_WEB_KEY, value: /web/tls.key}

@@ -20,6 +20,9 @@ tests:
     asserts:
       - equal: {path: "spec.template.spec.topologySpreadConstraints[0].topologyKey", value: topology.kubernetes.io/zone}
       - equal: {path: spec.replicas, value: 3}
+      - contains:
+          path: "spec.template.spec.containers[0].env"
+          content: {name: STARLING_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
 
   - it: gives up one node at a time, when machines are drained
     template: statefulset.yaml

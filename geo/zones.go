@@ -1,0 +1,25 @@
+package geo
+
+import "slices"
+
+// spreadOverZones replaces each voter that shares a zone with a better one, as long as the
+// home region has a node alive in a zone without a voter. A zone that is not known moves nothing.
+func (c *choice) spreadOverZones() {
+	zones := make([]string, len(c.taken))
+	for _, n := range c.nodes {
+		if i := slices.Index(c.taken, n.Node); i >= 0 {
+			zones[i] = n.Zone
+		}
+	}
+	apart := func(n candidate) bool {
+		return n.Region == c.policy.Home && n.State == Alive && n.Zone != "" && !slices.Contains(zones, n.Zone)
+	}
+	for i, zone := range slices.Backward(zones) {
+		if zone == "" || !slices.Contains(zones[:i], zone) {
+			continue
+		}
+		if k := slices.IndexFunc(c.nodes, apart); k >= 0 {
+			c.taken[i], zones[i] = c.nodes[k].Node, c.nodes[k].Zone
+		}
+	}
+}
