@@ -75,6 +75,9 @@ func (n *Node) adoptApp(ctx context.Context, id, user string, app directory.App,
 	if is, ok := n.dir.state().App(app.Name); ok {
 		return AdoptedInfo{Present: true, Homes: is.Homes}, nil
 	}
+	if err := n.vacant(ctx, app.Name); err != nil {
+		return info, err
+	}
 	if system, _ := n.dir.state().App(directory.SystemApp); len(app.Homes) == 0 { // it is new, and at home everywhere
 		app.Homes = system.Homes
 	}

@@ -91,7 +91,7 @@ func (b *backend) Admit(ctx context.Context, p relay.Peer, id room.ID) (relay.En
 	if err != nil {
 		return relay.Entry{}, err
 	}
-	return relay.Entry{Barred: page.Barred, Upto: page.HeadSeq, Receipts: !page.NoReceipts}, nil
+	return relay.Entry{Barred: page.Barred, First: page.FirstSeq, Upto: page.HeadSeq, Receipts: !page.NoReceipts}, nil
 }
 
 // Query implements relay.Backend.

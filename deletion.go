@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -61,10 +60,7 @@ func (r *retention) scrub(ctx context.Context, group uint32) {
 	if since == 0 || r.env.Now().Sub(time.UnixMilli(since)) < scrubAfter/r.hurry {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, toldWithin)
-	defer cancel()
-	_, err := (*Node)(r).proposeWait(ctx, group, room.Command{ID: room.ID{App: directory.SystemApp, Room: "scrub"}, Kind: room.Scrub})
-	if err != nil {
+	if err := (*scrubber)(r).order(ctx, group); err != nil {
 		r.log.Debug("a scrub could not be ordered", "group", group, "err", err)
 	}
 }

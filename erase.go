@@ -1,6 +1,7 @@
 package starling
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"math"
@@ -67,7 +68,7 @@ func (n *Node) eraseHere(ctx context.Context, app, user string, group uint32, af
 		err := n.host.Read(group, func(r consensusReader) { rooms = room.List(r, app, e.info.After, settlePage) })
 		if err != nil || len(rooms) == 0 {
 			e.info.After = ""
-			return e.info, err
+			return e.info, cmp.Or(err, (*scrubber)(n).owe(group))
 		}
 		for _, i := range rooms {
 			if err := e.room(ctx, i); err != nil {

@@ -36,6 +36,9 @@ func (n *Node) noteErased(ctx context.Context, id, app, user string) (is ErasedU
 	if _, ok := n.dir.state().App(app); !ok {
 		return is, wire.Errorf(wire.CodeNotFound, "there is no app %q", app)
 	}
+	if room.OfMesh(user) { // these very notes would go
+		return is, wire.Errorf(wire.CodeForbidden, "%q is the mesh itself, and no user", user)
+	}
 	ack, err := waitAck(ctx, func(done func(*wire.Ack, error)) {
 		n.places.send(room.Erase(app, user, id), n.flights.clock.Load(), done)
 	})

@@ -67,18 +67,25 @@ func (n *Node) fileQuery(ctx context.Context, p relay.Peer, q *wire.Query) (answ
 	return answer, true, err
 }
 
-// readable returns the head of a room that the peer may read, which may not be there yet.
+// readable returns the head of a room that the peer may read. One that comes to be at first use need not be
+// there yet; of any other it says the same whether it is not there or not for the peer.
 func (n *Node) readable(ctx context.Context, p relay.Peer, id room.ID) (head uint64, err error) {
 	if err := n.mayHave(id, false); err != nil {
 		return 0, err
 	}
+	app, _ := n.dir.state().App(id.App)
+	private, _ := room.Private(id.Room, "")
+	missing := func(page *wire.Page) bool { return page.Barred || page.HeadSeq == 0 && !app.Open && !private }
 	page, err := n.pageOf(ctx, id, &wire.History{Limit: headOnly, User: p.Reader()}, 0)
+	if err == nil && missing(page) { // or the replica lags
+		page, err = n.pageOf(ctx, id, &wire.History{Limit: headOnly, User: p.Reader(), Linearizable: true}, 0)
+	}
 	switch {
 	case err != nil:
 		return 0, err
 	case page.Deleted:
 		return 0, deleted(id)
-	case page.Barred:
+	case missing(page):
 		return 0, wire.Errorf(wire.CodeNotFound, "room %s does not exist", id.Room)
 	}
 	return page.HeadSeq, nil

@@ -67,16 +67,7 @@ func (n *Node) pageKnown(ctx context.Context, id room.ID, h *wire.History, max i
 	if h.Limit > 0 && len(events) > int(h.Limit) {
 		events = events[:h.Limit]
 	}
-	page = &wire.Page{HeadSeq: is.Seq, Epoch: is.Epoch, Guarded: is.Guarded}
-	for _, b := range events {
-		e, err := wire.DecodeEvent(b)
-		if err != nil {
-			return nil, err
-		}
-		page.Events = append(page.Events, e)
-		page.HasMore = e.Seq < is.Seq
-	}
-	return page, nil
+	return withEvents(&wire.Page{HeadSeq: is.Seq, Epoch: is.Epoch, Guarded: is.Guarded}, events)
 }
 
 // pageAsked reads a page for another node, of the one replica that it asks.
@@ -198,6 +189,9 @@ func (n *Node) pageHere(id room.ID, group uint32, h *wire.History, max int) (*wi
 		} else if s.Access == room.Inbox && !page.Barred {
 			page.Seen = seenOf(r, o.decode, id)
 		}
+		if !h.Folded {
+			page.FirstSeq = s.Anew(r, id, h.User)
+		}
 		if h.Limit == headOnly || page.Barred {
 			return
 		}
@@ -229,15 +223,21 @@ func (n *Node) pageHere(id room.ID, group uint32, h *wire.History, max int) (*wi
 	case !fresh.IsZero():
 		setAge(page, time.Since(fresh))
 	}
+	return withEvents(page, encoded)
+}
+
+// withEvents returns a page that is not folded with these events. Before its FirstSeq what was said is
+// left out: that was for an erased user of the reader's name.
+func withEvents(page *wire.Page, encoded [][]byte) (*wire.Page, error) {
 	for _, b := range encoded {
 		e, err := wire.DecodeEvent(b)
 		if err != nil {
 			return nil, err
 		}
-		page.Events = append(page.Events, e)
-	}
-	if k := len(page.Events); k > 0 && !h.Folded {
-		page.HasMore = page.Events[k-1].Seq < page.HeadSeq
+		if e.Seq < page.FirstSeq && e.Kind != wire.Kind_KIND_SET && e.Type+e.Content+string(e.Removed) != "" {
+			e.Type, e.Content, e.Removed = "", "", make([]byte, room.PrintBytes)
+		}
+		page.Events, page.HasMore = append(page.Events, e), e.Seq < page.HeadSeq
 	}
 	return page, nil
 }

@@ -25,6 +25,7 @@ const (
 	queryErased       = "users.erased"         // APP [AFTER]: these notes
 	queryAppDelete    = "apps.delete"          // ID APP [even-held | GROUP]: the app, or a part of what a group has of it
 	queryHeldHere     = "apps.held.here"       // what rooms of an app a node knows that keep all that was said
+	queryLeftHere     = "apps.left.here"       // which groups that a node leads have something of an app
 	queryScrub        = "groups.scrub"         // GROUP: have all replicas scrub their disks
 	queryScrubbed     = "groups.scrubbed"      // how far they are
 	queryScrubbedHere = "groups.scrubbed.here" // of one node
@@ -52,7 +53,7 @@ type ScrubbedInfo struct {
 // removalQuery answers the queries above.
 func (n *Node) removalQuery(ctx context.Context, p relay.Peer, q *wire.Query) (answer []byte, ok bool, err error) {
 	bounds, ok := map[string]arity{
-		queryErase: {3, 4}, queryEraseHere: {3, 4}, queryErasing: {3, 3}, queryErased: {1, 2}, queryAppDelete: {2, 3}, queryHeldHere: {0, 0}, queryScrub: {1, 1}, queryScrubbed: {0, 0}, queryScrubbedHere: {0, 0}, queryLeaveErased: {4, 4},
+		queryErase: {3, 4}, queryEraseHere: {3, 4}, queryErasing: {3, 3}, queryErased: {1, 2}, queryAppDelete: {2, 3}, queryHeldHere: {0, 0}, queryLeftHere: {0, 0}, queryScrub: {1, 1}, queryScrubbed: {0, 0}, queryScrubbedHere: {0, 0}, queryLeaveErased: {4, 4},
 	}[q.What]
 	if !ok {
 		return nil, false, nil
@@ -74,6 +75,8 @@ func (n *Node) removalQuery(ctx context.Context, p relay.Peer, q *wire.Query) (a
 		result, err = n.deleteApp(ctx, p.User, a[0], a[1], a[2:])
 	case queryHeldHere:
 		result = n.heldHere(q.App)
+	case queryLeftHere:
+		result = n.leftHere(q.App)
 	case queryScrub:
 		result, err = n.orderScrub(ctx, a[0])
 	case queryScrubbed:
@@ -142,11 +145,30 @@ func (n *Node) heldHere(app string) []string {
 	return fitting(rooms)
 }
 
+// vacant refuses the name of an app whose deletion was interrupted: the next one would have its rooms.
+func (n *Node) vacant(ctx context.Context, app string) error {
+	if left := gather(ctx, n, &wire.Query{What: queryLeftHere, App: app}, n.leftHere(app)); len(left) > 0 {
+		return wire.Errorf(wire.CodeConflict, "group %d still has rooms of an earlier app %q: take another name, or delete that again", slices.Min(left), app)
+	}
+	return nil
+}
+
+func (n *Node) leftHere(app string) (groups []uint32) {
+	for _, s := range n.host.Status() {
+		_ = n.host.Read(s.ID, func(r consensusReader) {
+			if s.State == "leader" && room.HasApp(r, app) {
+				groups = append(groups, s.ID)
+			}
+		})
+	}
+	return groups
+}
+
 func (n *Node) orderScrub(ctx context.Context, arg string) (info RemovedInfo, err error) {
 	if info.Group, err = groupOf(arg); err != nil {
 		return info, err
 	}
-	ack, err := n.proposeWait(ctx, info.Group, room.Command{ID: room.ID{App: directory.SystemApp, Room: "scrub"}, Kind: room.Scrub})
+	ack, err := n.proposeWait(ctx, info.Group, scrubCommand)
 	info.Scrub = ack.GetSeq()
 	return info, err
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -104,7 +105,7 @@ func (n *Node) reportQuery(ctx context.Context, p relay.Peer, q *wire.Query) (an
 	case queryReport:
 		result, err = n.report(ctx, p, a)
 	case queryReports:
-		result, err = n.reports(ctx, p.App, a[0])
+		result, err = n.reports(ctx, p, a[0])
 	case queryReportClose:
 		result, err = n.closeReport(ctx, p, a)
 	}
@@ -153,7 +154,15 @@ func (n *Node) report(ctx context.Context, p relay.Peer, a []string) (is ReportI
 		return is, wire.Errorf(wire.CodeExists, "%s has reported message %d before", is.By, is.Seq)
 	}
 	is.ID, is.TS = ack.GetSeq(), ack.GetTsMs()
-	return is, err
+	return is.shownTo(p), err
+}
+
+// shownTo leaves the message out for a token that may not read its room: a report is no way round that.
+func (is ReportInfo) shownTo(p relay.Peer) ReportInfo {
+	if !p.Grants(grant.Read, is.Room) {
+		is.User, is.Type, is.Text, is.Said = "", "", "", 0
+	}
+	return is
 }
 
 // saidNow returns a message with the text that it has now.
@@ -195,7 +204,7 @@ func (n *Node) keepReport(ctx context.Context, p relay.Peer, c room.Command, is 
 }
 
 // reports returns a page of those of an app.
-func (n *Node) reports(ctx context.Context, app, before string) (all ReportsInfo, err error) {
+func (n *Node) reports(ctx context.Context, p relay.Peer, before string) (all ReportsInfo, err error) {
 	h := &wire.History{Folded: true, Newest: true, Limit: reportsPage, Linearizable: true}
 	if before != "" {
 		if h.BeforeSeq, err = strconv.ParseUint(before, 10, 53); err != nil {
@@ -203,13 +212,13 @@ func (n *Node) reports(ctx context.Context, app, before string) (all ReportsInfo
 		}
 	}
 	all.Reports = []ReportInfo{}
-	page, err := n.pageOf(ctx, room.ID{App: app, Room: reportsRoom}, h, listBytes/2)
+	page, err := n.pageOf(ctx, room.ID{App: p.App, Room: reportsRoom}, h, listBytes/2)
 	if err != nil {
 		return all, err
 	}
 	for i := range page.Events {
 		if is, ok := reportOf(page.Events[len(page.Events)-1-i]); ok {
-			all.Reports = append(all.Reports, is)
+			all.Reports = append(all.Reports, is.shownTo(p))
 		}
 	}
 	if page.FirstSeq > page.CutSeq+1 && len(page.Events) > 0 {
@@ -257,5 +266,5 @@ func (n *Node) closeReport(ctx context.Context, p relay.Peer, a []string) (is Re
 	if wire.Code(err) == wire.CodeConflict {
 		err = wire.Errorf(wire.CodeExists, "somebody has just closed report %d", id)
 	}
-	return is, err
+	return is.shownTo(p), err
 }

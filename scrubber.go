@@ -75,7 +75,7 @@ func (s *scrubber) has(group uint32, id room.ID) (some bool) {
 func (s *scrubber) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		wait(ctx, scrubEvery)
-		if err := errors.Join(s.look(ctx), s.ordered(ctx)); err != nil && ctx.Err() == nil {
+		if err := errors.Join(s.look(ctx), s.orderOwed(ctx), s.ordered(ctx)); err != nil && ctx.Err() == nil {
 			s.log.Warn("what was removed is still on the disk", "err", err)
 		}
 	}
@@ -107,3 +107,54 @@ func (s *scrubber) look(ctx context.Context) error {
 	}
 	return err
 }
+
+// noteOwed is the first byte of the keys of scrubs that this node is to order: the group follows, then how
+// many it had had by then, and the hour at whose end it is due.
+const noteOwed = 'o'
+
+// owe notes that a group is to be scrubbed within scrubAfter, since a user was erased. The group knows that
+// by itself only if something was left to remove; but what was taken back before is in its log all the same.
+func (s *scrubber) owe(group uint32) error {
+	key := binary.BigEndian.AppendUint32([]byte{noteOwed}, group)
+	key = binary.BigEndian.AppendUint64(key, s.scrubs(group))
+	return s.host.Keep(consensus.Note{Key: binary.BigEndian.AppendUint64(key, s.hour()), Value: []byte{1}})
+}
+
+func (s *scrubber) hour() uint64 { return uint64(s.env.Now().UnixNano() / int64(scrubAfter/s.hurry)) }
+
+func (s *scrubber) scrubs(group uint32) (n uint64) {
+	_ = s.host.Read(group, func(r consensusReader) { n = room.Scrubs(r) }) // without a replica: one more does no harm
+	return n
+}
+
+// orderOwed orders the scrubs that are due, unless there has been one meanwhile.
+func (s *scrubber) orderOwed(ctx context.Context) error {
+	var due [][]byte
+	err := s.host.Notes([]byte{noteOwed}, func(n consensus.Note) error {
+		if binary.BigEndian.Uint64(n.Key[13:]) != s.hour() {
+			due = append(due, bytes.Clone(n.Key))
+		}
+		return nil
+	})
+	for _, key := range due {
+		var failed error
+		if group := binary.BigEndian.Uint32(key[1:]); s.scrubs(group) <= binary.BigEndian.Uint64(key[5:]) {
+			failed = s.order(ctx, group)
+		}
+		if failed == nil {
+			failed = s.host.Keep(consensus.Note{Key: key})
+		}
+		err = errors.Join(err, failed)
+	}
+	return err
+}
+
+// order has all replicas of a group scrub their disks.
+func (s *scrubber) order(ctx context.Context, group uint32) error {
+	ctx, cancel := context.WithTimeout(ctx, toldWithin)
+	defer cancel()
+	_, err := (*Node)(s).proposeWait(ctx, group, scrubCommand)
+	return err
+}
+
+var scrubCommand = room.Command{ID: room.ID{App: directory.SystemApp, Room: "scrub"}, Kind: room.Scrub}

@@ -48,7 +48,7 @@ manage  -      -     -       all       -     Admin:local Admin:log Admin:debug A
         Query:rooms.people.here Query:users.erase.here Query:users.leave.here Query:users.forget.here Query:apps.seal.here Query:groups.scrubbed.here Query:placement.displaced.here Query:ways.here Query:carries.here Query:path.here Query:node.here
         Query:node.drain.here Query:node.progress.here Query:sign.here Query:signs.here Query:enroll.here
         Query:users.online.here Query:users.disconnect.here Query:users.connected.here Query:hooks.here Query:hooks.replay.here
-        Query:apps.usage.here Query:apps.usage.keep Query:quotas.here Query:apps.held.here Query:files.here
+        Query:apps.usage.here Query:apps.usage.keep Query:quotas.here Query:apps.held.here Query:apps.left.here Query:files.here
 -       -      -     -       -         -     Publish:create Publish:news Publish:enter Publish:expire
 `
 

@@ -25,6 +25,9 @@ func (s *Session) authorize(f *wire.Frame) error {
 	if err == nil && f.GetPublish() != nil && s.cfg.Peer.Node == "" && slices.ContainsFunc(room.Parties(on.Room), room.OfMesh) {
 		err = wire.Errorf(wire.CodeForbidden, "only the mesh itself writes to %s", on.Room)
 	}
+	if err == nil && a == grant.Publish(room.Set) && f.GetPublish().GetDetail().GetKey() == room.SettingHold && s.peer.Load().Reader() != "" {
+		err = wire.Errorf(wire.CodeForbidden, "only the app's server puts a room under hold, or ends that")
+	}
 	if to := f.GetPublish().GetDetail().GetConversation().GetRoom(); err == nil && to != "" && f.GetPublish().Kind == wire.Kind_KIND_LATER {
 		err = grant.Authorize(*s.peer.Load(), grant.Publish(room.Message), s.roomOf("", to))
 	}

@@ -55,6 +55,9 @@ func (s *Session) start(ctx context.Context, c *cursor, f *wire.Follow) error {
 	if c.guarded { // what has changed since they were admitted stands behind that
 		c.after = min(c.after, entry.Upto)
 	}
+	if entry.First > 0 { // who misses what is before gets it from history, without the texts
+		c.after = max(c.after, entry.First-1)
+	}
 	if c.barred { // what is said is what a room says that does not exist
 		c.after, head.Seq = entry.Upto, 0
 	}

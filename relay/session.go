@@ -58,6 +58,7 @@ type Backend interface {
 type Entry struct {
 	Barred   bool   // the peer may not read it
 	Upto     uint64 // the last event by which that is known
+	First    uint64 // what was said before this event is not for the peer; 0 = all is
 	Receipts bool   // others are told who has read what
 }
 

@@ -37,7 +37,7 @@ const lookedAt = 4000
 func History(r Reader, decode func([]byte) (Event, error), id ID, in Range) (said []Said, first, last uint64) {
 	head := uint64(0)
 	if s, ok := Load(r, id); ok {
-		head, in.After = s.Head, max(in.After, s.Cut, s.anew(r, id, in.Reader))
+		head, in.After = s.Head, max(in.After, s.Cut, s.Anew(r, id, in.Reader))
 	}
 	if in.Before == 0 || in.Before > head {
 		in.Before = head + 1

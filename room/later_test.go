@@ -65,7 +65,7 @@ func TestDueBehindWhatStays(t *testing.T) {
 	for n := range dueLooked + 10 {
 		s.machine.Apply(s.store, 1, [][]byte{Command{ID: s.id, User: "alice", ClientMsgID: fmt.Sprint(n), Kind: Message, Access: Open, Detail: &Detail{TTL: 1}}.Append(nil)})
 	}
-	hold := Command{ID: s.id, User: "alice", ClientMsgID: "hold", Kind: Set, Rank: Owner, Content: "yes", Detail: &Detail{Key: settingHold}}
+	hold := Command{ID: s.id, User: "alice", ClientMsgID: "hold", Kind: Set, Rank: Owner, Content: "yes", Detail: &Detail{Key: SettingHold}}
 	s.must(t, hold)
 	s.must(t, Command{ID: ID{"acme", "other"}, User: "alice", ClientMsgID: "1", Kind: Message, Access: Open, Detail: &Detail{TTL: 5}})
 	var after []byte

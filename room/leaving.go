@@ -22,9 +22,9 @@ func (s *State) erase(me *actor) (Person, *Refusal) {
 	return Person{me.User, Standing{Role: Outsider}}, nil
 }
 
-// anew returns the event after which somebody begins anew in a room for two, since the user of that name
+// Anew returns the event after which somebody begins anew in a room for two, since the user of that name
 // was erased; 0 = none.
-func (s *State) anew(r Reader, id ID, user string) uint64 {
+func (s *State) Anew(r Reader, id ID, user string) uint64 {
 	if s.Access != Direct || !s.Marked {
 		return 0
 	}

@@ -6,13 +6,13 @@ import (
 	"strings"
 )
 
-// settingHold, if it is set, keeps all that was said in a room, as courts may demand. Only an
-// owner sets it, or ends it.
-const settingHold = "hold"
+// SettingHold, if it is set, keeps all that was said in a room, as courts may demand. It takes
+// the rank of an owner, and doors let only servers set it or end it.
+const SettingHold = "hold"
 
 // holds reports whether nothing that was said may go. What has gone before that goes again where the
 // room is made anew.
-func (s *State) holds(me *actor) bool { return !me.replay && me.facts.Setting(settingHold) }
+func (s *State) holds(me *actor) bool { return !me.replay && me.facts.Setting(SettingHold) }
 
 // recall takes back all messages of a range, or none: of all who are in it, or of one. What
 // expires is the first that is left.
@@ -137,13 +137,13 @@ func SettingOf(r Reader, decode func([]byte) (Event, error), id ID, name string)
 }
 
 // Holds reports whether a room keeps all that was said, by its setting hold.
-func Holds(r Reader, id ID) bool { return Has(r, id, settingHold) }
+func Holds(r Reader, id ID) bool { return Has(r, id, SettingHold) }
 
 // Held returns the first room of an app that keeps all that was said, if there is one.
 func Held(r Reader, app string) (rooms []string) {
 	from := append(append([]byte{tableSetting}, app...), 0)
 	r.Scan(from, prefixEnd(from), func(key, _ []byte) bool {
-		if id, name, _ := strings.Cut(string(key[len(from):]), "\x00"); name == settingHold {
+		if id, name, _ := strings.Cut(string(key[len(from):]), "\x00"); name == SettingHold {
 			rooms = []string{id}
 		}
 		return len(rooms) == 0

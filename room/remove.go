@@ -97,6 +97,12 @@ func (m *Machine) removeApp(s Store, app string) Result {
 	return Result{}
 }
 
+// HasApp reports whether a group has rooms of an app, or what is left of them while it is removed.
+func HasApp(r Reader, app string) bool {
+	_, removing := r.Get(prefixOfApp(tableRemoved, app))
+	return removing || len(List(r, app, "", 1)) > 0
+}
+
 func prefixOfApp(table byte, app string) []byte { return append(append([]byte{table}, app...), 0) }
 
 // deleteSome deletes up to left keys with a prefix, of events with their times in tableLater, and

@@ -193,7 +193,7 @@ func (e *Event) Rights() (user string, everyone bool) {
 	case e.Kind == Join || e.Kind == Leave:
 		return e.User, false
 	case e.Detail == nil:
-	case e.Kind == Kick || e.Kind == Ban:
+	case e.Kind == Kick || e.Kind == Ban || e.Kind == Appoint:
 		return e.Detail.Subject, false
 	case e.Kind == Set:
 		return "", e.Detail.Key == settingNeeds+"read"

@@ -40,7 +40,7 @@ func checkSetting(name, value string) *Refusal {
 
 // IsRule reports whether a setting is a rule of the mesh, and not only for people and programs.
 func IsRule(name string) bool {
-	return name == settingSlow || name == settingHold || name == SettingKeep || name == SettingMessages || name == SettingReceipts || strings.HasPrefix(name, settingNeeds)
+	return name == settingSlow || name == SettingHold || name == SettingKeep || name == SettingMessages || name == SettingReceipts || strings.HasPrefix(name, settingNeeds)
 }
 
 // rules refuses a rule to who may not make it. Two who are alone are equals: neither keeps the
@@ -50,7 +50,7 @@ func (s *State) rules(me *actor) *Refusal {
 	switch {
 	case two && (key == settingSlow || strings.HasPrefix(key, settingNeeds)):
 		return refuse(CodeForbidden, "there is no %s in %v rooms", key, s.Access)
-	case me.may < Owner && (key == settingHold || two && strings.HasPrefix(key, "keep_")):
+	case me.may < Owner && (key == SettingHold || two && strings.HasPrefix(key, "keep_")):
 		return refuse(CodeForbidden, "%s is %v and cannot say what stays in %s", me.User, me.may, me.ID.Room)
 	}
 	return nil

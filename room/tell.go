@@ -232,7 +232,7 @@ func (t *telling) each(after, upto uint64, fn func(*Event) bool) {
 func (t *telling) listener(user string) *listener {
 	s := &t.state
 	is := s.standing(t.id, user, func(user string) Standing { return loadStanding(t, appendMemberKey(nil, t.id, user)) })
-	anew := s.anew(t, t.id, user)
+	anew := s.Anew(t, t.id, user)
 	is.Joined = max(is.Joined, anew)
 	c := &listener{Conversation: Conversation{Room: t.id.Room, Role: is.Role, Epoch: Epoch(t, t.id), Head: t.head, Kept: s.kept()}}
 	if is.Role == Outsider && !s.kept() && !s.listed() {

@@ -3065,7 +3065,8 @@ type Page struct {
 	// Only on links: how often the room has moved to another group.
 	Stay uint32 `protobuf:"varint,8,opt,name=stay,proto3" json:"stay,omitempty"`
 	// With folded: nothing else stands from the first of these seqs to the last. Ask for what is
-	// before or after for more.
+	// before or after for more. Without folded: what was said before first_seq is left out of its events,
+	// since it was for an erased user of the reader's name.
 	FirstSeq uint64 `protobuf:"varint,9,opt,name=first_seq,json=firstSeq,proto3" json:"first_seq,omitempty"`
 	LastSeq  uint64 `protobuf:"varint,10,opt,name=last_seq,json=lastSeq,proto3" json:"last_seq,omitempty"`
 	// Only on links: not everyone of the app may read the room.

@@ -1518,7 +1518,8 @@ export type Page = Message<"starling.v1.Page"> & {
 
   /**
    * With folded: nothing else stands from the first of these seqs to the last. Ask for what is
-   * before or after for more.
+   * before or after for more. Without folded: what was said before first_seq is left out of its events,
+   * since it was for an erased user of the reader's name.
    *
    * @generated from field: uint64 first_seq = 9;
    */
