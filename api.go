@@ -118,6 +118,7 @@ func (a *apiCaller) AskAll(ctx context.Context, all []*wire.Frame) ([]*wire.Fram
 		return answers, errs
 	}
 	defer a.callers.done(s)
+	a.callers.node.usage.account(a.id.App).calls.Add(1)
 	n := s.attempt.Add(1)
 	waits := make([]func(context.Context) (*wire.Frame, error), len(all))
 	for i, f := range all {

@@ -2,8 +2,9 @@ package starling
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
-	"slices"
+	"net/url"
 	"strings"
 	"time"
 
@@ -59,11 +60,31 @@ func (n *Node) audit(by, what string, err error, on ...string) {
 	if err != nil {
 		result = wire.AsError(err).Code
 	}
-	on = slices.DeleteFunc(slices.Clone(on[:min(audited, len(on))]), func(arg string) bool { return strings.HasPrefix(arg, "{") })
-	now := &act{by, what, strings.Join(on, " "), result, time.Now()}
+	now := &act{by, what, auditedArgs(what, on), result, time.Now()}
 	if last := n.lastAct.Swap(now); last == nil || !now.goesOn(last) {
 		n.log.Warn("audit: "+what, "by", by, "on", now.on, "result", result)
 	}
+}
+
+// auditedArgs returns what the log has of the arguments of a query: all of those that are settings and scopes,
+// and of a document what it is called and where it leads.
+func auditedArgs(what string, args []string) string {
+	if what != queryAppSet && what != queryKeyPut {
+		args = args[:min(audited, len(args))]
+	}
+	var shown []string
+	for _, arg := range args {
+		if strings.HasPrefix(strings.TrimSpace(arg), "{") {
+			var document struct{ Name, Kind, URL string }
+			_ = json.Unmarshal([]byte(arg), &document) // of what cannot be read nothing is shown
+			arg = document.Name + " " + document.Kind
+			if to, err := url.Parse(document.URL); err == nil {
+				arg += " " + to.Host
+			}
+		}
+		shown = append(shown, strings.Fields(arg)...)
+	}
+	return strings.Join(shown, " ")
 }
 
 // act is what was audited last. Some questions are asked again and again until all is done, which

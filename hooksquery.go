@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -70,7 +71,7 @@ func (n *Node) hookQuery(ctx context.Context, p relay.Peer, q *wire.Query) (answ
 	case queryHookReplayHere:
 		result, err = n.replayHere(ctx, room.ID{App: q.Args[0], Room: q.Args[1]}, q.Args[2], q.Args[3])
 	default:
-		result, err = n.operateHooks(ctx, nameOf(p), q)
+		result, err = n.operateHooks(ctx, p, q)
 	}
 	if err != nil {
 		return nil, true, err
@@ -79,7 +80,7 @@ func (n *Node) hookQuery(ctx context.Context, p relay.Peer, q *wire.Query) (answ
 	return answer, true, err
 }
 
-func (n *Node) operateHooks(ctx context.Context, user string, q *wire.Query) (any, error) {
+func (n *Node) operateHooks(ctx context.Context, p relay.Peer, q *wire.Query) (any, error) {
 	a := q.Args
 	switch q.What {
 	case queryHooks:
@@ -98,6 +99,9 @@ func (n *Node) operateHooks(ctx context.Context, user string, q *wire.Query) (an
 	switch q.What {
 	case queryHookPut:
 		change.PutHook, err = n.hookOf(app, a[2])
+		if change.PutHook.Hook.URL != "" && !p.Grants(grant.Read, "") {
+			err = wire.Errorf(wire.CodeForbidden, "a hook with a URL gets what is said: to set one also takes the scope read")
+		}
 	case queryHookDelete:
 		change.PutHook = directory.AppHook{App: a[1], Hook: directory.Hook{Name: a[2]}}
 		if is, ok := app.Hook(a[2]); ok && (is.Kind == directory.Filter) != (len(a) > 3) {
@@ -107,7 +111,7 @@ func (n *Node) operateHooks(ctx context.Context, user string, q *wire.Query) (an
 		change.PutHook, err = otherSecret(app, a[2], strings.Join(a[3:], ""))
 	}
 	if err == nil {
-		err = n.dir.change(ctx, a[0], user, change)
+		err = n.dir.change(ctx, a[0], nameOf(p), change)
 	}
 	if err != nil {
 		return nil, err
@@ -130,8 +134,16 @@ func (n *Node) hookOf(app directory.App, text string) (directory.AppHook, error)
 		was, _ := app.Hook(h.Name)
 		h.Since = cmp.Or(was.Since, n.env.Now().UnixMilli())
 	}
+	others := slices.DeleteFunc(slices.Clone(app.Hooks), func(x directory.Hook) bool { return x.Name == h.Name })
+	if all, _ := json.Marshal(append(others, h)); len(all) > hooksJSON {
+		return directory.AppHook{}, wire.Errorf(wire.CodeTooMany, "the hooks of app %q take %d bytes as JSON, the limit is %d", app.Name, len(all), hooksJSON)
+	}
 	return directory.AppHook{App: app.Name, Hook: h}, nil
 }
+
+// hooksJSON bounds the hooks of an app as they are sent, where a sign may take six bytes: an app that does
+// not fit into one answer would end the backups of all.
+const hooksJSON = 24 << 10
 
 func otherSecret(app directory.App, name, secret string) (directory.AppHook, error) {
 	h, ok := app.Hook(name)

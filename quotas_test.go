@@ -181,3 +181,25 @@ func TestQuotaOfConnections(t *testing.T) {
 		}
 	})
 }
+
+// An app that has stored all that it may can still stop who did that, and make room.
+func TestFullAppTidiesUp(t *testing.T) {
+	atOneNode(t, func(t *testing.T, w *world, alice, _ *client.Client) {
+		_, err := alice.Create(t.Context(), "team", client.AccessGroup)
+		ok(t, err)
+		n := say(t, alice, client.Message{Room: "team", Content: "hello"})
+		ok(t, w.ask("iad-1", "apps.set", new([]starling.AppInfo), "1", "demo", "stored=1"))
+		time.Sleep(30 * time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		for _, m := range []client.Message{
+			{Room: "team", Kind: client.KindBan, Detail: &client.Detail{Subject: "bob"}},
+			{Room: "team", Kind: client.KindRecall, Detail: &client.Detail{Target: n}},
+			setTo("team", "keep_messages", "1"),
+			{Room: "team", Kind: client.KindDelete},
+		} {
+			_, err := alice.Publish(ctx, m)
+			ok(t, err)
+		}
+	})
+}

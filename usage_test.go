@@ -104,3 +104,15 @@ func TestUsageOutlivesAKill(t *testing.T) {
 		}
 	})
 }
+
+func TestWhatIsSentAgainCountsOnce(t *testing.T) {
+	atOneNode(t, func(t *testing.T, w *world, alice, _ *client.Client) {
+		for range 3 {
+			say(t, alice, client.Message{Room: "lobby", ID: "1", Content: "hello"})
+		}
+		time.Sleep(3 * time.Second)
+		if used := w.usageOf("iad-1", "demo"); used.Messages != 1 {
+			t.Errorf("used is %+v", used)
+		}
+	})
+}

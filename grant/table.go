@@ -25,7 +25,8 @@ read    rooms  own   app     app       -     Query:files.show
 send    rooms  own   app     app       -     Signal Publish:message Publish:action Publish:edit Publish:recall Publish:react
 send    -      own   app     app       -     Publish:join Publish:leave Publish:mark Publish:seen Publish:later Query:reports.add Query:upload.begin
 manage  -      own   app     app       -     Create Publish:pin Publish:invite Publish:kick Publish:ban Publish:mute Publish:appoint Publish:set Publish:delete
-act_as  -      -     app     app       -     Query:users.disconnect Query:reports Query:reports.close
+act_as  -      -     app     app       -     Query:reports
+manage  -      -     app     app       -     Query:users.disconnect Query:reports.close
 
 read    -      -     app     all       -     Query:apps.show Query:apps.usage Query:apps.keys Query:hooks Query:users.online
 manage  -      -     app     all       -     Query:apps.set Query:hooks.put Query:hooks.delete Query:hooks.secret Query:hooks.test Query:hooks.replay Query:users.forget

@@ -43,6 +43,9 @@ type asked struct {
 // errRests says that a hook is not asked, since it has not answered of late.
 var errRests = errors.New("it rests")
 
+// errBusy says that a message did not have its turn in time.
+var errBusy = errors.New("it is busy")
+
 // answer is what a hook says of a message.
 type answer struct {
 	Action  string  `json:"action"`  // accept, reject or rewrite; "" = accept
@@ -56,12 +59,10 @@ func NewAsker(caller *Caller, log *slog.Logger) *Asker {
 }
 
 // Ask returns a command as a hook lets it be sent. The errors are *wire.Error: rejected, with
-// the hook's reason; hook_away if it gives no answer and messages must not go without one; and
-// shutting_down if ctx ends meanwhile.
+// the hook's reason; hook_away if it gives no answer and messages must not go without one; overloaded if
+// too many others wait for it; and shutting_down if ctx ends meanwhile.
 func (a *Asker) Ask(ctx context.Context, h directory.Hook, c room.Command, now time.Time) (room.Command, error) {
-	within, cancel := context.WithTimeout(ctx, time.Duration(h.WithinMs)*time.Millisecond)
-	defer cancel()
-	said, err := a.ask(within, h, &c, now)
+	said, err := a.ask(ctx, h, &c, now)
 	switch {
 	case err == nil && said.Action == "reject":
 		return c, wire.Errorf(wire.CodeRejected, "%s", reasonOf(said))
@@ -72,6 +73,8 @@ func (a *Asker) Ask(ctx context.Context, h directory.Hook, c room.Command, now t
 		return c, nil
 	case ctx.Err() != nil: // nobody has said that it may go
 		return c, wire.Errorf(wire.CodeShuttingDown, "the node goes away while the app is being asked")
+	case err == errBusy: // never as if it were away, or who sends a lot would get past it
+		return c, wire.Errorf(wire.CodeOverloaded, "the app is being asked about %d other messages", AskedAtOnce).After(askAgain)
 	case err != errRests:
 		a.log.Warn("a before_send hook gives no answer", "app", c.ID.App, "hook", h.Name, "closed", h.Closed, "err", err)
 	}
@@ -87,12 +90,17 @@ func (a *Asker) ask(ctx context.Context, h directory.Hook, c *room.Command, now 
 	if !ok {
 		return said, errRests
 	}
+	within := time.Duration(h.WithinMs) * time.Millisecond
 	select {
 	case is.slots <- struct{}{}:
 		defer func() { <-is.slots }()
+	case <-time.After(within):
+		return said, errBusy
 	case <-ctx.Done():
-		return said, fmt.Errorf("%d others are being asked about: %w", AskedAtOnce, ctx.Err())
+		return said, ctx.Err()
 	}
+	ctx, cancel := context.WithTimeout(ctx, within) // the wait for a turn is not the hook's fault
+	defer cancel()
 	// The same question has the same id, whoever asks it again.
 	sum := sha256.Sum256([]byte(c.ID.String() + "\x00" + c.User + "\x00" + c.ClientMsgID))
 	id := hex.EncodeToString(sum[:16])

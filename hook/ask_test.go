@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -118,5 +119,34 @@ func TestAskWhileNodeStops(t *testing.T) {
 		if _, err := a.Ask(ctx, directory.Hook{URL: "https://judge.example", WithinMs: 100}, room.Command{}, time.Now()); wire.Code(err) != wire.CodeShuttingDown {
 			t.Errorf("it says %v", err)
 		}
+	})
+}
+
+// strict is a backend that rejects each message after 300 ms.
+type strict struct{}
+
+func (strict) RoundTrip(r *http.Request) (*http.Response, error) {
+	select {
+	case <-time.After(300 * time.Millisecond):
+		return (&judge{says: `{"action": "reject"}`, status: 200}).RoundTrip(r)
+	case <-r.Context().Done():
+		return nil, r.Context().Err()
+	}
+}
+
+// A hook that answers in time is not taken for one that is away, however many wait for it.
+func TestFloodGetsPastNoHook(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := NewAsker(NewCaller(nil, strict{}, time.Now, func(string) {}), slog.New(slog.DiscardHandler))
+		var flood sync.WaitGroup
+		for range 2*AskedAtOnce + 1 {
+			flood.Go(func() {
+				_, err := a.Ask(t.Context(), directory.Hook{URL: "https://judge.example", WithinMs: 500}, room.Command{}, time.Now())
+				if code := wire.Code(err); code != wire.CodeRejected && code != wire.CodeOverloaded {
+					t.Errorf("one of a flood ends with %v", err)
+				}
+			})
+		}
+		flood.Wait()
 	})
 }

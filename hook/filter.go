@@ -1,6 +1,7 @@
 package hook
 
 import (
+	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -111,7 +112,7 @@ const (
 var (
 	// links have whatever a browser may take for where they lead: also a number, and a name behind
 	// others, or in signs that stand for it.
-	links = regexp.MustCompile(`://[/\\]*([^\s/?#]+)`)
+	links = regexp.MustCompile(`(?i)(?:\bhttps?:|://|\]\(\s*[/\\]{2})[/\\]*([^\s/\\?#][^\s/?#]*)`)
 	// plain is a host's name there and nothing else, but for a port, and what ends a sentence.
 	plain = regexp.MustCompile(`^(` + host + `)(?::[0-9]+)?[.,;:!*'")\]}>]*$`)
 )
@@ -160,15 +161,39 @@ func (f *Filter) findLinks(text string) (found []span) {
 			found = append(found, m)
 		}
 	}
-	if !f.links {
+	if !strings.ContainsAny(text, ":]") {
 		return found
 	}
 	for _, m := range links.FindAllStringSubmatchIndex(text, -1) {
-		if is := plain.FindStringSubmatch(text[m[2]:m[3]]); is == nil || !within(f.except, hostOf(is[1])) {
+		if f.unwanted(text[m[2]:m[3]]) {
 			found = append(found, span{m[2], m[3]})
 		}
 	}
 	return found
+}
+
+// unwanted reports whether a link must not lead where it does, other than to a domain that stands there plainly.
+func (f *Filter) unwanted(where string) bool {
+	if f.links {
+		is := plain.FindStringSubmatch(where)
+		return is == nil || !within(f.except, hostOf(is[1]))
+	}
+	read := undisguised(where)
+	return read != strings.ToLower(where) && slices.ContainsFunc(hosts(read), func(m span) bool { return within(f.domains, read[m.from:m.to]) })
+}
+
+var (
+	escaped = regexp.MustCompile(`%[[:xdigit:]]{2}`)
+	unseen  = regexp.MustCompile(`[\p{Cf}\x{34F}\x{180B}-\x{180F}\x{FE00}-\x{FE0F}\x{E0100}-\x{E01EF}]`)
+)
+
+// undisguised returns the name of a host as browsers read it (WHATWG URL, host parsing; UTS 46).
+func undisguised(name string) string {
+	name = escaped.ReplaceAllStringFunc(name, func(code string) string {
+		sign, _ := url.PathUnescape(code)
+		return sign
+	})
+	return hostOf(unseen.ReplaceAllString(name, ""))
 }
 
 // within reports whether a host is one of the domains, or below one.

@@ -67,6 +67,23 @@ func TestFilterOfLinks(t *testing.T) {
 	}
 }
 
+func TestFilterReadsLinksAsBrowsersDo(t *testing.T) {
+	for _, domain := range []string{AnyLink, "spam.example"} {
+		f := NewFilter(directory.Hook{Domains: []string{domain}})
+		for _, text := range []string{
+			"https://sp%61m.example", "https://%zz@sp%61m.example", "https://sp\u00adam.example", "https://spa\u200bm.example", "https://ⓢpam.example",
+			"[x](HTTP:spam.example)", "[x](//spam.example)", `https:\\spam.example`,
+		} {
+			if _, ok := f.Apply(text); ok {
+				t.Errorf("%q gets past %s", text, domain)
+			}
+		}
+		if _, ok := f.Apply("http: it begins with https:// mostly"); !ok {
+			t.Errorf("%s finds a link where none is", domain)
+		}
+	}
+}
+
 // A mask covers each sign with one, whatever the text is.
 func FuzzFilter(f *testing.F) {
 	filter := NewFilter(directory.Hook{Words: []string{"darn", "*ab*", "kiss off", "坏"}, Domains: []string{"*", "spam.example"}, Mask: true})

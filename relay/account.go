@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -61,13 +62,13 @@ const (
 	QuotaFileSize    = "file_size" // bytes of one
 )
 
-// admit counts a send, or says why the app may have none now.
-func (a *Account) admit(now time.Time) error {
+// admit counts a send, or says why the app may have none now. One that tidies is held to the rate alone.
+func (a *Account) admit(now time.Time, tidies bool) error {
 	if a == nil {
 		return nil
 	}
 	a.wanted.Add(1)
-	if closed := a.closed.Load(); closed != nil {
+	if closed := a.closed.Load(); closed != nil && !tidies {
 		return closed
 	}
 	if l := a.rate.Load(); l != nil {
@@ -76,6 +77,16 @@ func (a *Account) admit(now time.Time) error {
 		}
 	}
 	return nil
+}
+
+// tidies reports whether a command is one that an app needs most when it is beyond its quota: to make
+// room, and to stop who has filled it.
+func tidies(c *room.Command) bool {
+	switch c.Kind {
+	case room.Delete, room.Recall, room.Kick, room.Ban, room.Mute:
+		return true
+	}
+	return c.Kind == room.Set && room.IsRule(c.Detail.Key)
 }
 
 // OverQuota refuses what an app may not have.

@@ -176,7 +176,7 @@ func (a *Admission) admit(id room.ID, user string, now time.Time) error {
 // called with its end.
 func (a *Admission) Admit(of *Account, id room.ID, user string) (settle func(error), err error) {
 	now := time.Now()
-	if err = of.admit(now); err == nil {
+	if err = of.admit(now, false); err == nil {
 		err = a.admit(id, user, now)
 	}
 	if err != nil {

@@ -47,12 +47,12 @@ func (s *Session) past(sentMs int64, to string) error {
 	return wire.Errorf(wire.CodeForbidden, "history from elsewhere takes a token that may act as others, and manage the room")
 }
 
-// rank is the role that the session has in all rooms: a server's is that of an owner, but
+// rank is the role that the session has in all rooms: a server that may manage has that of an owner, but
 // what it says for a user is said with the rights of that user.
 func (s *Session) rank(b *wire.Publish, user string) room.Role {
 	speaks := b.Kind <= wire.Kind_KIND_ACTION || b.Kind == wire.Kind_KIND_EDIT
 	switch p := s.peer.Load(); {
-	case !p.ActAs, speaks && user != p.User, !speaks && !p.Grants(grant.Manage, b.Room):
+	case !p.ActAs, speaks && user != p.User, !p.Grants(grant.Manage, b.Room):
 		return 0
 	}
 	return room.Owner
@@ -105,7 +105,7 @@ func (s *Session) send(id uint64, attempt uint32, level wire.AckLevel, c room.Co
 	}
 	c.Trace = s.cfg.Admission.trace(&c, !s.cfg.Peer.Operator)
 	end := func(ack *wire.Ack, err error) {
-		if err == nil {
+		if err == nil && !ack.GetDuplicate() {
 			s.cfg.Account.took()
 		}
 		s.settle(c.ID, attempt, level, err)
@@ -161,7 +161,7 @@ func (s *Session) admit(c room.Command, attempt uint32, level wire.AckLevel, now
 	if err != nil {
 		return level, err
 	}
-	if err = s.cfg.Account.admit(now); err == nil {
+	if err = s.cfg.Account.admit(now, tidies(&c)); err == nil {
 		err = s.cfg.Admission.admit(c.ID, c.User, now)
 	}
 	if err != nil {

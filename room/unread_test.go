@@ -130,7 +130,7 @@ func (k *crowd) gossip(r *rand.Rand, n int) Command {
 	case 7:
 		c.Kind, c.Content, c.Detail, c.Rank = Expire, "", &Detail{Target: k.cut + 1, Upto: k.cut + 1 + uint64(r.IntN(9))}, Owner
 	case 8:
-		c.Kind, c.Content, c.Detail, c.Rank = Set, []string{"", "yes"}[r.IntN(2)], &Detail{Key: settingHold}, Owner
+		c.Kind, c.Content, c.Detail, c.Rank = Set, []string{"", "yes"}[r.IntN(2)], &Detail{Key: SettingHold}, Owner
 	}
 	return c
 }

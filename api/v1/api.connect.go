@@ -739,7 +739,7 @@ type MessageServiceClient interface {
 	ReportMessage(context.Context, *ReportMessageRequest) (*Report, error)
 	// Lists the reports of the app, the newest first. It takes a token that may act as others.
 	ListReports(context.Context, *ListReportsRequest) (*ListReportsResponse, error)
-	// Closes a report with what was done. It takes a token that may act as others.
+	// Closes a report with what was done. It takes a token that may act as others, and manage.
 	CloseReport(context.Context, *CloseReportRequest) (*Report, error)
 	// Says where a file for a room is to be uploaded, in one piece or in parts. A message of the room carries
 	// it then; what nobody has sent goes after a day.
@@ -1107,7 +1107,7 @@ type MessageServiceHandler interface {
 	ReportMessage(context.Context, *ReportMessageRequest) (*Report, error)
 	// Lists the reports of the app, the newest first. It takes a token that may act as others.
 	ListReports(context.Context, *ListReportsRequest) (*ListReportsResponse, error)
-	// Closes a report with what was done. It takes a token that may act as others.
+	// Closes a report with what was done. It takes a token that may act as others, and manage.
 	CloseReport(context.Context, *CloseReportRequest) (*Report, error)
 	// Says where a file for a room is to be uploaded, in one piece or in parts. A message of the room carries
 	// it then; what nobody has sent goes after a day.
@@ -1376,7 +1376,7 @@ type UserServiceClient interface {
 	HidePresence(context.Context, *HidePresenceRequest) (*Ack, error)
 	// Ends the sessions of a user at once, on all nodes that can be reached. They come back only with a token
 	// that is made afterwards, and says so by its iat. An app may do so 60 times a minute at a node, together
-	// with changes of its settings and hooks.
+	// with changes of its settings and hooks. It takes a key with the scope manage.
 	DisconnectUser(context.Context, *DisconnectUserRequest) (*DisconnectUserResponse, error)
 	// Has a user leave all rooms, and removes their inbox and all that they have said until now. From the disks
 	// of nodes it goes within about an hour, or once they are back. Whoever has the name next begins with
@@ -1534,7 +1534,7 @@ type UserServiceHandler interface {
 	HidePresence(context.Context, *HidePresenceRequest) (*Ack, error)
 	// Ends the sessions of a user at once, on all nodes that can be reached. They come back only with a token
 	// that is made afterwards, and says so by its iat. An app may do so 60 times a minute at a node, together
-	// with changes of its settings and hooks.
+	// with changes of its settings and hooks. It takes a key with the scope manage.
 	DisconnectUser(context.Context, *DisconnectUserRequest) (*DisconnectUserResponse, error)
 	// Has a user leave all rooms, and removes their inbox and all that they have said until now. From the disks
 	// of nodes it goes within about an hour, or once they are back. Whoever has the name next begins with
