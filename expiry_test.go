@@ -62,6 +62,9 @@ func TestFault28RejoinAfterExpiry(t *testing.T) {
 		}
 		s.users = append(s.users, s.dial("user-0", 1))
 		s.say("a", 10)
+		for root := (starling.GroupPlan{}); len(root.Voters) < 3; time.Sleep(time.Second) { // of two voters neither could be revoked
+			ok(t, s.ask("fra-1", "groups.explain", &root, "0"))
+		}
 		alone := func(id string) { cut(nodes(id))(&story{world: s.world}) }
 		alone("gru-1")
 		alone("sin-1")
