@@ -74,7 +74,7 @@ func (u unscrubbing) Query(ctx context.Context, what string, args ...string) ([]
 	return u.operating.Query(ctx, what, args...)
 }
 
-// Wherever the deletion of an app is interrupted, no new app gets its rooms, and the same command ends it.
+// Wherever the deletion of an app is interrupted, no new app gets its rooms, and what was removed goes from the disks.
 func TestDeletionOfAppIsInterrupted(t *testing.T) {
 	atOneNode(t, func(t *testing.T, w *world, alice, bob *client.Client) {
 		say(t, bob, client.Message{Room: "lobby", Content: confided})
@@ -88,10 +88,9 @@ func TestDeletionOfAppIsInterrupted(t *testing.T) {
 		if erase.AppOrdered(t.Context(), unscrubbing{o}, "demo") == nil {
 			t.Error("it was not interrupted")
 		}
-		_, err = erase.App(t.Context(), o, "demo")
-		time.Sleep(time.Minute)
-		if where := w.found(confided); len(where) > 0 || wire.Code(err) != wire.CodeNotFound {
-			t.Errorf("it is still in %q: %v", where, err)
+		time.Sleep(61 * time.Minute)
+		if where := w.found(confided); len(where) > 0 {
+			t.Errorf("it is still in %q", where)
 		}
 		_, err = o.Query(t.Context(), "apps.adopt", "3", `{"name":"demo","homes":["iad"]}`)
 		ok(t, err)

@@ -192,13 +192,15 @@ func TestFullAppTidiesUp(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
+		server := w.dial(stewardName, 0)
+		defer server.Close()
 		for _, m := range []client.Message{
 			{Room: "team", Kind: client.KindBan, Detail: &client.Detail{Subject: "bob"}},
 			{Room: "team", Kind: client.KindRecall, Detail: &client.Detail{Target: n}},
 			setTo("team", "keep_messages", "1"),
 			{Room: "team", Kind: client.KindDelete},
 		} {
-			_, err := alice.Publish(ctx, m)
+			_, err := server.Publish(ctx, m)
 			ok(t, err)
 		}
 	})

@@ -112,7 +112,9 @@ func (n *Node) deleteApp(ctx context.Context, user, id, app string, more []strin
 		return info, err
 	}
 	ack, err := n.proposeWait(ctx, info.Group, room.RemoveApp(app))
-	info.More = ack.GetSeq() > 0
+	if info.More = ack.GetSeq() > 0; info.More {
+		err = (*scrubber)(n).owe(info.Group) // who asks may be interrupted before they order that
+	}
 	return info, err
 }
 
@@ -146,6 +148,7 @@ func (n *Node) heldHere(app string) []string {
 }
 
 // vacant refuses the name of an app whose deletion was interrupted: the next one would have its rooms.
+// Groups that do not answer are not waited for, or no app could be made while any box is cut off.
 func (n *Node) vacant(ctx context.Context, app string) error {
 	if left := gather(ctx, n, &wire.Query{What: queryLeftHere, App: app}, n.leftHere(app)); len(left) > 0 {
 		return wire.Errorf(wire.CodeConflict, "group %d still has rooms of an earlier app %q: take another name, or delete that again", slices.Min(left), app)

@@ -112,8 +112,8 @@ func (s *scrubber) look(ctx context.Context) error {
 // many it had had by then, and the hour at whose end it is due.
 const noteOwed = 'o'
 
-// owe notes that a group is to be scrubbed within scrubAfter, since a user was erased. The group knows that
-// by itself only if something was left to remove; but what was taken back before is in its log all the same.
+// owe notes that a group is to be scrubbed within scrubAfter, where it may not know that by itself: after
+// an app was removed, or a user who had taken all back before, which is in its log all the same.
 func (s *scrubber) owe(group uint32) error {
 	key := binary.BigEndian.AppendUint32([]byte{noteOwed}, group)
 	key = binary.BigEndian.AppendUint64(key, s.scrubs(group))

@@ -23,7 +23,7 @@ type Hook struct {
 	Since  int64    `json:"since,omitzero"`
 	Batch  int      `json:"batch,omitzero"`
 
-	// Of BeforeSend. WithinMs is how long a sender waits for its answer; Closed refuses messages
+	// Of BeforeSend. WithinMs is how long it has for its answer; Closed refuses messages
 	// without one.
 	WithinMs int  `json:"within_ms,omitzero"`
 	Closed   bool `json:"closed,omitzero"`

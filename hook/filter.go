@@ -105,6 +105,8 @@ func signless(text string) string {
 const (
 	// dots are what browsers take for one.
 	dots = ".。．｡"
+	// lead is what stands before the host of a link, also in Markdown.
+	lead = `(?i:\bhttps?:|://|\]\(\s*[/\\]{2})`
 	// host is a host's name.
 	host = `[\p{L}\p{N}_-]+(?:[` + dots + `][\p{L}\p{N}_-]+)+`
 )
@@ -112,7 +114,9 @@ const (
 var (
 	// links have whatever a browser may take for where they lead: also a number, and a name behind
 	// others, or in signs that stand for it.
-	links = regexp.MustCompile(`(?i)(?:\bhttps?:|://|\]\(\s*[/\\]{2})[/\\]*([^\s/\\?#][^\s/?#]*)`)
+	links = regexp.MustCompile(lead + `[/\\]*([^\s/?#]*[^\s/?#\\"'*_,.;)\x60][^\s/?#]*)`)
+	// wholeLinks may have others in them.
+	wholeLinks = regexp.MustCompile(lead + `\S+`)
 	// plain is a host's name there and nothing else, but for a port, and what ends a sentence.
 	plain = regexp.MustCompile(`^(` + host + `)(?::[0-9]+)?[.,;:!*'")\]}>]*$`)
 )
@@ -161,25 +165,33 @@ func (f *Filter) findLinks(text string) (found []span) {
 			found = append(found, m)
 		}
 	}
-	if !strings.ContainsAny(text, ":]") {
+	if !strings.ContainsAny(text, ":]") { // as most texts
 		return found
 	}
+	if !f.links {
+		return append(found, f.disguised(text)...)
+	}
 	for _, m := range links.FindAllStringSubmatchIndex(text, -1) {
-		if f.unwanted(text[m[2]:m[3]]) {
+		if is := plain.FindStringSubmatch(text[m[2]:m[3]]); is == nil || !within(f.except, hostOf(is[1])) {
 			found = append(found, span{m[2], m[3]})
 		}
 	}
 	return found
 }
 
-// unwanted reports whether a link must not lead where it does, other than to a domain that stands there plainly.
-func (f *Filter) unwanted(where string) bool {
-	if f.links {
-		is := plain.FindStringSubmatch(where)
-		return is == nil || !within(f.except, hostOf(is[1]))
+// disguised returns the links that lead to one of the domains, though that does not stand there plainly.
+func (f *Filter) disguised(text string) (found []span) {
+	for _, m := range wholeLinks.FindAllStringIndex(text, -1) {
+		if link := text[m[0]:m[1]]; f.named(undisguised(link)) > f.named(link) {
+			found = append(found, span{m[0], m[1]})
+		}
 	}
-	read := undisguised(where)
-	return read != strings.ToLower(where) && slices.ContainsFunc(hosts(read), func(m span) bool { return within(f.domains, read[m.from:m.to]) })
+	return found
+}
+
+// named counts how often a text names one of the domains.
+func (f *Filter) named(text string) int {
+	return len(slices.DeleteFunc(hosts(text), func(m span) bool { return !within(f.domains, hostOf(text[m.from:m.to])) }))
 }
 
 var (
@@ -187,7 +199,7 @@ var (
 	unseen  = regexp.MustCompile(`[\p{Cf}\x{34F}\x{180B}-\x{180F}\x{FE00}-\x{FE0F}\x{E0100}-\x{E01EF}]`)
 )
 
-// undisguised returns the name of a host as browsers read it (WHATWG URL, host parsing; UTS 46).
+// undisguised returns a link with its host as browsers read that (WHATWG URL, host parsing; UTS 46).
 func undisguised(name string) string {
 	name = escaped.ReplaceAllStringFunc(name, func(code string) string {
 		sign, _ := url.PathUnescape(code)

@@ -72,13 +72,13 @@ func TestFilterReadsLinksAsBrowsersDo(t *testing.T) {
 		f := NewFilter(directory.Hook{Domains: []string{domain}})
 		for _, text := range []string{
 			"https://sp%61m.example", "https://%zz@sp%61m.example", "https://sp\u00adam.example", "https://spa\u200bm.example", "https://ⓢpam.example",
-			"[x](HTTP:spam.example)", "[x](//spam.example)", `https:\\spam.example`,
+			"[x](HTTP:spam.example)", "[x](//spam.example)", `https:\\spam.example`, "[https://ok.example](https://sp%61m.example)",
 		} {
 			if _, ok := f.Apply(text); ok {
 				t.Errorf("%q gets past %s", text, domain)
 			}
 		}
-		if _, ok := f.Apply("http: it begins with https:// mostly"); !ok {
+		if _, ok := f.Apply("**http:** it begins with https:// mostly"); !ok {
 			t.Errorf("%s finds a link where none is", domain)
 		}
 	}

@@ -83,10 +83,12 @@ func (a *Account) admit(now time.Time, tidies bool) error {
 // room, and to stop who has filled it.
 func tidies(c *room.Command) bool {
 	switch c.Kind {
-	case room.Delete, room.Recall, room.Kick, room.Ban, room.Mute:
+	case room.Delete, room.Recall, room.Kick:
 		return true
+	case room.Ban, room.Mute, room.Set: // these can be repeated for ever, so they are for servers
+		return c.Rank == room.Owner && (c.Kind != room.Set || room.IsRule(c.Detail.Key))
 	}
-	return c.Kind == room.Set && room.IsRule(c.Detail.Key)
+	return false
 }
 
 // OverQuota refuses what an app may not have.

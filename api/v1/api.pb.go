@@ -5381,7 +5381,7 @@ type Hook struct {
 	Events []string `protobuf:"bytes,4,rep,name=events,proto3" json:"events,omitempty"`
 	// Of webhooks: send lists of up to so many events, 100 at most; 0 = one event, in no list.
 	Batch uint32 `protobuf:"varint,5,opt,name=batch,proto3" json:"batch,omitempty"`
-	// Of those that are asked before: how long a sender waits for the answer, 5,000 ms at most, and whether
+	// Of those that are asked before: how long each has for its answer, 5,000 ms at most, and whether
 	// messages without one are refused.
 	WithinMs uint32 `protobuf:"varint,6,opt,name=within_ms,json=withinMs,proto3" json:"within_ms,omitempty"`
 	Closed   bool   `protobuf:"varint,7,opt,name=closed,proto3" json:"closed,omitempty"`

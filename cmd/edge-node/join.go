@@ -54,7 +54,7 @@ func (o *joinOptions) begin(cfg starling.Config) error {
 	}
 	c := clusterOptions{
 		dir: cfg.Data, cluster: cfg.Cluster, regions: o.init, node: cfg.Node, listen: cfg.Listen, addr: addr,
-		zone: cfg.Zone, survive: cfg.Survive, app: devApp, certLife: life,
+		zone: lastingZone(cfg), survive: cfg.Survive, app: devApp, certLife: life,
 	}
 	if err := c.check(); err != nil {
 		return err
@@ -205,9 +205,18 @@ func free(addr string) error {
 // newNode is the configuration of a node that joins a cluster, as far as it was asked for here.
 func newNode(dir, cluster, node, region string, cfg starling.Config) starling.Config {
 	is := nodeConfig(dir, cluster, node, region, cfg.Listen)
-	is.Zone, is.Reachability, is.Proxy = cfg.Zone, cfg.Reachability, cfg.Proxy
+	is.Zone, is.Reachability, is.Proxy = lastingZone(cfg), cfg.Reachability, cfg.Proxy
 	is.Limits, is.LogLevel, is.WAN = cfg.Limits, cfg.LogLevel, cfg.WAN
 	return is
+}
+
+// lastingZone is the zone for the file of a new node. One of the environment is not: a pod is told
+// at each start, and may go back to 0.1.0, which refuses the key.
+func lastingZone(cfg starling.Config) string {
+	if cfg.Zone == os.Getenv(envPrefix+"ZONE") {
+		return ""
+	}
+	return cfg.Zone
 }
 
 // furnish writes what a new node was given. Its configuration comes last: with that it

@@ -78,7 +78,7 @@ rewrite it. Without an answer in time the message goes through, or with --closed
 	f.StringSliceVar(&h.Events, "events", nil, "kinds of events that it hears of, such as message,edit (default all)")
 	f.IntVar(&h.Batch, "batch", 0, "send lists of up to so many events, 100 at most, for busy rooms (default one event, in no list)")
 	f.BoolVar(&before, "before-send", false, "ask it before a message is committed")
-	f.DurationVar(&within, "within", within, "how long a sender waits for its answer, 5s at most")
+	f.DurationVar(&within, "within", within, "how long it has for its answer, 5s at most")
 	f.BoolVar(&h.Closed, "closed", false, "let no message go without its answer")
 	must(cmd.RegisterFlagCompletionFunc("events", cobra.FixedCompletions(hook.Kinds(), cobra.ShellCompDirectiveNoFileComp)))
 	return cmd

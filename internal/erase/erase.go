@@ -161,9 +161,8 @@ func (l *Left) empty(ctx context.Context, m Mesh, app string, more ...string) ([
 			}
 			return nil
 		})
-		if err == nil && missing != nil && !found && len(l.Unreached) == 0 {
-			_, err = l.order(ctx, m, groups) // who deleted it may have been interrupted just before this
-			err = cmp.Or(err, l.complete(), missing)
+		if err == nil && !found && len(l.Unreached) == 0 {
+			err = missing
 		}
 		if err == nil && !pause(ctx) {
 			err = fmt.Errorf("there may still be rooms of %s: the same command goes on", app)

@@ -38,7 +38,7 @@ func newWebhook() resource.Resource {
 				"before_send": yes("It is asked before a message is committed, and may reject or rewrite it."),
 				"events":      names("The kinds of events that it hears of, such as `message` or `offline`; all, if nothing is said."),
 				"batch":       number("Requests have lists of up to so many events; 0 = one event, in no list."),
-				"within_ms":   number("With `before_send`: how long a sender waits for the answer."),
+				"within_ms":   number("With `before_send`: how long it has for its answer."),
 				"closed":      yes("With `before_send`: messages without an answer are refused."),
 				"secret":      secret("Requests are signed with it. The mesh tells it once, so an imported webhook has none."),
 			},
