@@ -33,7 +33,7 @@ func (c Config) Check() error {
 		{c.Cluster == "", "cluster", "is missing"},
 		{c.Node == "", "node", "is missing: give this node an id, such as fra-1"},
 		{c.Region == "", "region", "is missing: give this node's region, such as fra"},
-		{c.Zone != "" && identity.CheckName("zone", c.Zone) != nil, "zone", fmt.Sprintf("is %q, not a name such as eu-central-1a", c.Zone)},
+		{c.Zone != "" && identity.CheckName("zone", c.Zone) != nil, "zone", fmt.Sprintf("is %q, not a name of letters, digits, '-', '_' and '.', such as eu-central-1a", c.Zone)},
 		{badAddr(c.Listen), "listen", fmt.Sprintf("is %q, not host:port", c.Listen)},
 		{slices.ContainsFunc(c.AdvertiseClients, badAddr), "advertise_clients", "has something that is not host:port"},
 		{c.Data == "", "data", "is missing: name a folder"},

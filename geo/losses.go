@@ -39,8 +39,10 @@ func Losses(voters, learners, gone []string, nodes []NodeState) []string {
 		if in[d] <= spare {
 			continue
 		}
-		apart := slices.DeleteFunc(slices.Clone(learners), func(l string) bool { return slices.Contains(domains[l], d) })
-		text = append(text, without(d, in[d], len(voters), apart))
+		apart := func(nodes []string) []string {
+			return slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return slices.Contains(domains[n], d) })
+		}
+		text = append(text, without(d, len(voters)-len(apart(voters)), len(voters), apart(learners)))
 	}
 	switch {
 	case len(text) == 0:

@@ -248,6 +248,11 @@ func (a *app) setRoomCommand() *cobra.Command {
 title, topic or picture. These are rules:
 
   slow_s          seconds between two messages of a user
+  keep_s          for how many seconds messages are kept
+  keep_messages   how many of the last messages are kept
+  receipts        off: nobody is told who has read what
+  hold            with any value, such as the reason, nothing that was said may go; without
+                  one that ends. Only for the app's server: leave out --as
   needs.KIND      the role that one needs for something: read, message, react, join, recall
                   (what others said), pin, invite, kick, ban, mute, appoint, set,
                   or everyone (to mention all members)`,
