@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/starling-im/starling"
 	apiv1 "github.com/starling-im/starling/api/v1"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
@@ -17,7 +18,7 @@ import (
 func TestReports(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w, ctx := newTown(t), t.Context()
+		w, ctx := newTown(t, (*starling.Node).Hurry), t.Context()
 		server, bob, eve := w.backend(w.key, server, 3), w.backend(w.key, edge.Claims{User: "bob"}, 0), w.backend(w.key, edge.Claims{User: "eve"}, 1)
 		_, err := server.CreateRoom(ctx, &apiv1.CreateRoomRequest{Room: "team", Access: apiv1.Access_ACCESS_GROUP, ActAs: "alice"})
 		ok(t, err)
@@ -72,8 +73,8 @@ func TestReports(t *testing.T) {
 		if is, all := texts(false), texts(true); !slices.Equal(is, []string{noise}) || !slices.Equal(all, []string{noise, "bob spam alice cheap watches taken back"}) {
 			t.Errorf("then there are %q, and in all %q", is, all)
 		}
-		ok(t, w.first().Change(ctx, "short", directory.Change{SetApp: directory.AppSettings{App: "demo", Settings: directory.Settings{KeepS: 600}}}))
-		time.Sleep(25 * time.Minute)
+		ok(t, w.first().Change(ctx, "short", directory.Change{SetApp: directory.AppSettings{App: "demo", Settings: directory.Settings{KeepS: 60}}}))
+		time.Sleep(150 * time.Second)
 		if all := texts(true); !slices.Equal(all, []string{noise}) {
 			t.Errorf("one that nobody has closed is to stay, and there are %q", all)
 		}

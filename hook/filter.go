@@ -181,6 +181,9 @@ func (f *Filter) findLinks(text string) (found []span) {
 
 // disguised returns the links that lead to one of the domains, though that does not stand there plainly.
 func (f *Filter) disguised(text string) (found []span) {
+	if !strings.ContainsFunc(text, func(r rune) bool { return r == '%' || r >= utf8.RuneSelf }) {
+		return nil
+	}
 	for _, m := range wholeLinks.FindAllStringIndex(text, -1) {
 		if link := text[m[0]:m[1]]; f.named(undisguised(link)) > f.named(link) {
 			found = append(found, span{m[0], m[1]})
