@@ -10,7 +10,7 @@ help: ## list the targets
 build: ## bin/edge-node for this machine
 	CGO_ENABLED=0 go build -trimpath -o bin/edge-node ./cmd/edge-node
 
-test: ## what the README promises, in under three minutes
+test: ## all tests, as the README runs them
 	go test ./...
 
 image: ## a container image of this tree, loaded into podman or docker
