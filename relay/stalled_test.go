@@ -2,6 +2,7 @@ package relay
 
 import (
 	"net"
+	"os"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -95,3 +96,47 @@ func stalledSessions(t *testing.T, most, least int64) {
 		s.hub.Close()
 	})
 }
+
+// A write that has failed may have ended within a frame. The peer would take another one for the rest
+// of that, and read in an event what nobody has said.
+func TestNothingFollowsAFailedWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, hub := newStore()
+		defer hub.Close()
+		ours, theirs := net.Pipe()
+		p := &stuckPeer{Conn: unheeding{theirs}}
+		go func() {
+			_ = NewSession(SessionConfig{
+				Peer: Peer{App: "demo", User: "u"}, Hub: hub, Backend: new(backend), Frames: wire.NewReader(theirs, wire.ClientFrame), Replies: p,
+			}).Run(t.Context())
+		}()
+		defer ours.Close()
+		if _, err := ours.Write(wire.AppendMessage(nil, follow(1, 0))); err != nil {
+			t.Fatal(err)
+		}
+		for range 3 {
+			time.Sleep(time.Second)
+			s.apply(theRoom, 1000)
+		}
+		synctest.Wait()
+		before, sent := p.stuck()
+		sent(os.ErrDeadlineExceeded)
+		time.Sleep(time.Second)
+		if after, _ := p.stuck(); after != before {
+			t.Errorf("%d bytes are written behind it", after-before)
+			p.free()
+		}
+	})
+}
+
+// stuck returns how much the peer was sent, and how to say what became of the last of it.
+func (p *stuckPeer) stuck() (seen int, sent func(error)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.seen, p.sent
+}
+
+// unheeding has its reader not notice yet that the session is over.
+type unheeding struct{ net.Conn }
+
+func (unheeding) SetReadDeadline(time.Time) error { return nil }

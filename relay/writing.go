@@ -57,9 +57,10 @@ func (s *Session) putUp(c *cursor) {
 	s.ready = append(s.ready, c)
 }
 
-// turn has a session that rests enter a state, or gather; s is locked.
+// turn has a session that rests enter a state, or gather; s is locked. One that has ended writes no
+// more: its last write may have stopped within a frame, and the peer would take the next for the rest.
 func (s *Session) turn(state writing) bool {
-	if s.writing != resting || s.next == len(s.ready) || s.follows == nil {
+	if s.writing != resting || s.next == len(s.ready) || s.follows == nil || s.ctx.Err() != nil {
 		return false
 	}
 	s.room = s.ready[s.next].topic
