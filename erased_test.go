@@ -125,3 +125,34 @@ func eraseUser(t *testing.T, mesh erase.Mesh, user string) {
 		}
 	}
 }
+
+// Who follows a room from its beginning is not sent what was taken back, though a node has it in
+// memory for those who have followed all along.
+func TestRecalledIsNotFollowed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra", "iad", "sin")
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		alice := w.dial("alice", 0)
+		say(t, alice, client.Message{Room: "lobby", Content: "hello"})
+		along, err := alice.FollowFromHead(t.Context(), "lobby")
+		ok(t, err)
+		defer along.Close()
+		time.Sleep(time.Second)
+		n := say(t, alice, client.Message{Room: "lobby", Content: "a secret"})
+		say(t, alice, client.Message{Room: "lobby", Kind: client.KindRecall, Detail: &client.Detail{Target: n}})
+		last := say(t, alice, client.Message{Room: "lobby", Content: "never mind"})
+		time.Sleep(time.Second)
+		late, err := alice.Follow(t.Context(), "lobby", n-1)
+		ok(t, err)
+		for seq := n; seq <= last; seq++ {
+			if e, err := late.Next(t.Context()); err != nil || e.Seq != seq || e.Content == "a secret" {
+				t.Errorf("event %d is %+v, %v", seq, e, err)
+			}
+		}
+		_ = alice.Close()
+		w.stopAll()
+	})
+}

@@ -4,6 +4,9 @@ package relay
 type position struct {
 	after uint64
 	life  uint64 // of the topic, when the follow began
+	// floor is the first event that may come from the tail: of those before, texts had gone when the
+	// follow began, and they are read as history. Who followed then is not held up by that.
+	floor uint64
 }
 
 // A cursor is one follow of a session. It is in one place at a time, and who holds it there

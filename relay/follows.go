@@ -48,7 +48,7 @@ func (s *Session) start(ctx context.Context, c *cursor, f *wire.Follow) error {
 		return wire.Errorf(wire.CodeUnavailable, "this node has yet to hear of the epoch of room %q", c.topic.id.Room).After(readAgain)
 	}
 	c.early = head.Seq == 0 && s.cfg.Peer.Reader() != ""
-	c.after, c.life = f.AfterSeq, life
+	c.position = c.topic.position(f.AfterSeq, life)
 	if f.FromHead || c.early { // who has read a room of which this node knows nothing may have been put out since
 		c.after = head.Seq
 	}

@@ -186,7 +186,7 @@ func (h *Hub) Tail(id room.ID, after uint64, max int) (events [][]byte, is Head,
 	if t.next == 0 || t.epoch == 0 {
 		return nil, Head{}, false
 	}
-	got, _, older, err := t.take(&position{after, t.life}, max)
+	got, _, older, err := t.take(&position{after: after, life: t.life, floor: t.recalled}, max)
 	if older || err != nil {
 		return nil, Head{}, false
 	}

@@ -23,7 +23,7 @@ func (h *Hub) Follow(id room.ID, after uint64) (*Reader, error) {
 		return nil, err
 	}
 	life, _ := t.meet(false, 0)
-	return &Reader{position: position{after, life}, topic: t, woken: make(chan struct{}, 1)}, nil
+	return &Reader{position: t.position(after, life), topic: t, woken: make(chan struct{}, 1)}, nil
 }
 
 // Meet tells the reader the head and the epoch of the room as they were read after

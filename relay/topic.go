@@ -31,6 +31,8 @@ type topic struct {
 	open   bool   // everyone of the app may read it, as far as is known
 	life   uint64 // counts the changes of a known epoch, and how often follows were ended
 	gone   bool   // given back by its last follower: takes nothing any more
+	// recalled is the newest event that has had texts go, which the tail before it still has; 0 = none.
+	recalled uint64
 
 	waiting []*cursor
 	spare   []*cursor // an empty list, used again
@@ -62,6 +64,10 @@ func (t *topic) append(seq uint64, event []byte) bool {
 		t.restart(seq)
 	}
 	t.add(event)
+	if k := wire.EventKind(event); k == wire.Kind_KIND_RECALL || k == wire.Kind_KIND_EXPIRE {
+		t.recalled = seq
+		t.older.forget()
+	}
 	t.hub.stats.lag.Add(max(0, time.Since(time.UnixMilli(wire.EventTime(event)))))
 	t.trim(t.hub.cfg.TailBytes, 1)
 	t.changed()
@@ -105,7 +111,7 @@ func (t *topic) account(n int) {
 // restart has the tail begin at a seq; t is locked.
 func (t *topic) restart(seq uint64) {
 	t.account(-t.bytes)
-	t.blocks, t.next = nil, seq
+	t.blocks, t.next, t.recalled = nil, seq, 0
 }
 
 // begin says that every event after head will be appended. If that is news,
@@ -142,6 +148,13 @@ func (t *topic) meet(known bool, epoch uint64) (life uint64, current bool) {
 		t.epoch = epoch
 	}
 	return t.life, t.epoch == 0 || epoch == t.epoch
+}
+
+// position returns that of a follow which begins now.
+func (t *topic) position(after, life uint64) position {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return position{after: after, life: life, floor: t.recalled}
 }
 
 // end ends all follows, and forgets what was read.
@@ -248,7 +261,7 @@ func (t *topic) take(p *position, max int) (got chunk, all, older bool, err erro
 	}
 	b, reached := t.find(p.after)
 	switch {
-	case b != nil:
+	case b != nil && p.after+1 >= p.floor:
 		got = b.after(p.after, max)
 		p.after += uint64(got.events)
 		t.hub.stats.hits.Add(1)
