@@ -5,6 +5,7 @@ package docs_test
 import (
 	"encoding/json"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
@@ -352,17 +353,12 @@ func portsFrom(first, n int) *strings.Replacer {
 	return strings.NewReplacer(pairs...)
 }
 
-// freePorts finds n ports in a row that are free on UDP and TCP.
+// freePorts finds n ports in a row that are free on UDP and TCP, and stay so: neither outgoing connections
+// nor nodes that may take any get them.
 func freePorts(t *testing.T, n int) (first, count int) {
 	t.Helper()
 	for range 100 {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		first = l.Addr().(*net.TCPAddr).Port
-		_ = l.Close()
-		if first+n <= 1<<16 && allFree(first, n) {
+		if first = 30_000 + rand.IntN(2_700); allFree(first, n) {
 			return first, n
 		}
 	}

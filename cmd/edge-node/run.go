@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -126,8 +128,9 @@ func (s sockets) close() {
 	_ = s.tcp.Close()
 }
 
-// anyPortTries bounds the search for a port that is free on UDP and on TCP.
-const anyPortTries = 20
+// Any port is one of these, which systems do not give to outgoing connections: one of those would
+// take it while its node starts, or starts again. anyPortTries bounds the search.
+const anyPortFirst, anyPorts, anyPortTries = 12_000, 18_000, 20
 
 // listen opens both sockets. Port 0 stands for any that both have free.
 func listen(addr string) (sockets, error) {
@@ -135,21 +138,28 @@ func listen(addr string) (sockets, error) {
 	if err != nil {
 		return sockets{}, err
 	}
+	if port != "0" {
+		return listenAt(addr)
+	}
 	for try := 1; ; try++ {
-		udp, err := net.ListenPacket("udp", addr)
-		if err != nil {
-			return sockets{}, inUse(addr, err)
-		}
-		_, got, _ := net.SplitHostPort(udp.LocalAddr().String())
-		tcp, err := net.Listen("tcp", net.JoinHostPort(host, got))
-		if err == nil {
-			return sockets{udp, tcp}, nil
-		}
-		_ = udp.Close()
-		if port != "0" || try == anyPortTries {
-			return sockets{}, inUse(addr, err)
+		s, err := listenAt(net.JoinHostPort(host, strconv.Itoa(anyPortFirst+rand.IntN(anyPorts))))
+		if err == nil || try == anyPortTries {
+			return s, err
 		}
 	}
+}
+
+func listenAt(addr string) (sockets, error) {
+	udp, err := net.ListenPacket("udp", addr)
+	if err != nil {
+		return sockets{}, inUse(addr, err)
+	}
+	tcp, err := net.Listen("tcp", addr)
+	if err != nil {
+		_ = udp.Close()
+		return sockets{}, inUse(addr, err)
+	}
+	return sockets{udp, tcp}, nil
 }
 
 func inUse(addr string, err error) error {

@@ -118,12 +118,12 @@ func TestWebhooks(t *testing.T) {
 	t.Parallel()
 	home := t.TempDir()
 	m := startMesh(t, home, t.TempDir())
-	free, err := net.Listen("tcp", "127.0.0.1:0")
+	free, err := listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &backend{t: t, addr: free.Addr().String(), file: filepath.Join(t.TempDir(), "told.jsonl")}
-	free.Close()
+	b := &backend{t: t, addr: free.addr(), file: filepath.Join(t.TempDir(), "told.jsonl")}
+	free.close()
 	ctx, stop := context.WithCancel(t.Context())
 	kills := make(chan int, 1)
 	go func() { kills <- b.run(ctx) }()
