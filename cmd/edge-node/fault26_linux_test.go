@@ -76,7 +76,8 @@ func TestFault26Flood(t *testing.T) {
 	j.diedOnly(t)
 }
 
-// flood is who wants a node to have no time for others.
+// flood is who wants a node to have no time for others. Under the race detector it is as much less as each
+// packet takes longer: else it has the one processor that it shares with the clients who are to be served.
 type flood struct {
 	t    *testing.T
 	ctx  context.Context
@@ -128,7 +129,7 @@ func (f *flood) handshakes() {
 	to, _ := net.ResolveUDPAddr("udp", f.node)
 	tr := &quic.Transport{Conn: f.forged(3, 200)}
 	defer tr.Close()
-	places := make(chan struct{}, 64)
+	places := make(chan struct{}, 64/underRace)
 	var dials sync.WaitGroup
 	for f.ctx.Err() == nil {
 		places <- struct{}{}
@@ -155,7 +156,7 @@ func (f *flood) datagrams() {
 			}
 			p[0] += 37
 		}
-		passes(f.ctx, time.Millisecond)
+		passes(f.ctx, underRace*time.Millisecond)
 	}
 }
 

@@ -6,5 +6,5 @@ package main
 // for most of it any more.
 const atOnce = "2"
 
-// underRace is how much more memory the race detector may take: 5 to 10 times as much, says its manual.
+// underRace is how much more the race detector may take: 5 to 10 times the memory and 2 to 20 times the time, says its manual.
 const underRace = 8
