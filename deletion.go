@@ -26,10 +26,7 @@ func (n *Node) removeDeleted(ctx context.Context, group uint32, i room.Info) (re
 	if i.State.Removed() {
 		return true, nil
 	}
-	_, err = waitAck(ctx, func(done func(*wire.Ack, error)) { // a backup may have it
-		n.places.send(room.EraseRoom(i), n.flights.clock.Load(), done)
-	})
-	if err != nil {
+	if _, err = n.sendWait(ctx, room.EraseRoom(i)); err != nil { // a backup may have it
 		return false, err
 	}
 	ready := false

@@ -27,6 +27,8 @@ type ErasedInfo struct {
 	Held []string `json:"held,omitempty"`
 	// Leaving are rooms that were deleted: all of them goes once everyone has heard that.
 	Leaving []string `json:"leaving,omitempty"`
+	// Shown are rooms whose title or picture was the user's, and is still in some inbox.
+	Shown []string `json:"shown,omitempty"`
 }
 
 // eraser has one user leave the rooms of one group, which this node leads, and takes back what they have said there.
@@ -97,41 +99,44 @@ func (e *eraser) room(ctx context.Context, i room.Info) error {
 	if left {
 		e.info.Rooms++
 	}
-	for after := i.State.Cut; after < i.State.Head; {
-		said, upto := false, after
-		err := e.node.host.Read(e.group, func(r consensusReader) {
-			for _, b := range room.Read(r, i.ID, after, room.RangeEvents, wire.PageBytes) {
-				is, _ := decodeEvent(b) // one that is damaged has ended the node before
-				said = said || is.SaidBy(e.user)
-				upto = is.Seq
-			}
-		})
-		if err == nil && said {
-			_, err = e.node.removes(ctx, e.group, room.Command{
-				ID: i.ID, User: directory.SystemApp, ClientMsgID: "erase-" + rand.Text(), Kind: room.Recall, Rank: room.Owner, Placement: room.Staying(i.State.Stay),
-				Detail: &room.Detail{Target: after + 1, Upto: upto, Subject: e.user},
-			})
-			switch wire.Code(err) {
-			case wire.CodeNotFound: // an inbox has forgotten it meanwhile
-				err = nil
-			case wire.CodeDeleted: // meanwhile
-				e.info.Leaving = append(e.info.Leaving, i.ID.Room)
-				return nil
-			}
-			if err == nil {
-				e.info.Ranges++
-			}
-		}
+	for after := uint64(0); after < i.State.Head; { // settings and reactions stay when messages expire
+		upto, err := e.next(ctx, i, after)
 		switch {
 		case wire.Code(err) == wire.CodeForbidden:
 			e.info.Held = append(e.info.Held, i.ID.Room)
 			return nil
-		case err != nil:
+		case wire.Code(err) == wire.CodeDeleted: // meanwhile
+			e.info.Leaving = append(e.info.Leaving, i.ID.Room)
+			return nil
+		case err != nil || upto == after: // or it has left
 			return err
-		case upto == after:
-			return nil // it has left
 		}
 		after = upto
 	}
 	return nil
+}
+
+// next takes back what the user has said in the events of a room after one, and returns up to which.
+func (e *eraser) next(ctx context.Context, i room.Info, after uint64) (upto uint64, err error) {
+	var x room.Erasure
+	if err := e.node.host.Read(e.group, func(r consensusReader) { x = room.Erasing(r, decodeEvent, i.ID, e.user, after) }); err != nil {
+		return after, err
+	}
+	for _, d := range x.Recalls {
+		_, err := e.node.removes(ctx, e.group, room.Command{
+			ID: i.ID, User: directory.SystemApp, ClientMsgID: "erase-" + rand.Text(), Kind: room.Recall, Rank: room.Owner, Placement: room.Staying(i.State.Stay), Detail: &d,
+		})
+		if err != nil && wire.Code(err) != wire.CodeNotFound { // an inbox has forgotten it meanwhile
+			return after, err
+		}
+		e.info.Ranges++
+	}
+	switch {
+	case x.Retitled.Seq == 0:
+	case !e.node.teller.told(e.group, i.ID, x.Retitled.Seq):
+		e.info.Shown = append(e.info.Shown, i.ID.Room)
+	default:
+		_, err = e.node.sendWait(ctx, room.EraseTitle(i.ID, &x.Retitled))
+	}
+	return x.Upto, err
 }

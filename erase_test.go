@@ -57,12 +57,19 @@ func TestNothingIsLeftOfUser(t *testing.T) {
 				n := say(t, bob, client.Message{Room: r, Content: fmt.Sprint(secret, k)})
 				if k%10 == 0 {
 					say(t, bob, client.Message{Room: r, Kind: client.KindEdit, Content: fmt.Sprint(secret, "again", k), Detail: &client.Detail{Target: n}})
+					say(t, bob, client.Message{Room: r, Kind: client.KindReact, Detail: &client.Detail{Target: n - 1, Key: secret}})
 				}
 			}
 		}
+		_, err := bob.Create(t.Context(), "~iad/team", client.AccessGroup)
+		ok(t, err)
+		for _, r := range []string{"~iad/team", rooms[2]} {
+			say(t, bob, client.Message{Room: r, Kind: client.KindSet, Content: secret, Detail: &client.Detail{Key: "title"}})
+		}
+		say(t, bob, client.Message{Room: "~iad/team", Kind: client.KindInvite, Detail: &client.Detail{Subject: "carol"}})
 		say(t, bob, client.Later("bob", client.Message{Room: rooms[0], Content: secret}, time.Now().Add(24*time.Hour)))
 		// Of a report goes what bob has said, whoever has made it and whatever became of it.
-		_, err := bob.Query(t.Context(), "reports.add", rooms[0], "1", "spam", secret)
+		_, err = bob.Query(t.Context(), "reports.add", rooms[0], "1", "spam", secret)
 		ok(t, err)
 		_, err = alice.Query(t.Context(), "reports.add", rooms[0], "2", "spam", "")
 		ok(t, err)
@@ -109,6 +116,7 @@ func TestErasedIsNotRestored(t *testing.T) {
 			say(t, alice, client.Message{Room: r, Content: "hello"})
 			n := say(t, bob, client.Message{Room: r, Content: secret})
 			say(t, bob, client.Message{Room: r, Kind: client.KindEdit, Content: secret + " again", Detail: &client.Detail{Target: n}})
+			say(t, bob, client.Message{Room: r, Kind: client.KindReact, Detail: &client.Detail{Target: 1, Key: secret}})
 		}
 		_, err := alice.Create(t.Context(), "over", client.AccessGroup)
 		ok(t, err)
@@ -116,6 +124,7 @@ func TestErasedIsNotRestored(t *testing.T) {
 		_, err = bob.Create(t.Context(), "team", client.AccessMembers)
 		ok(t, err)
 		say(t, alice, client.Message{Room: "team", Kind: client.KindJoin})
+		say(t, bob, client.Message{Room: "team", Kind: client.KindSet, Content: secret, Detail: &client.Detail{Key: "title"}})
 		_ = bob.Close()
 		time.Sleep(time.Minute)
 		a := backup.Open(archive, nil)
@@ -136,7 +145,7 @@ func TestErasedIsNotRestored(t *testing.T) {
 		if where := w.found(secret); len(where) > 0 || strings.Contains(conversations(t, alice, "alice"), secret) {
 			t.Errorf("it is back in %q", where)
 		}
-		if ack := w.say(alice, "lobby", "after", 1); ack.Seq != 4 || len(w.events(alice, dm)) != 4 {
+		if ack := w.say(alice, "lobby", "after", 1); ack.Seq != 5 || len(w.events(alice, dm)) != 5 {
 			t.Errorf("the next message is acked as %+v", ack)
 		}
 		if is := people(t, alice, "team"); is != "1: alice owner" {

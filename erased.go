@@ -39,9 +39,7 @@ func (n *Node) noteErased(ctx context.Context, id, app, user string) (is ErasedU
 	if room.OfMesh(user) { // these very notes would go
 		return is, wire.Errorf(wire.CodeForbidden, "%q is the mesh itself, and no user", user)
 	}
-	ack, err := waitAck(ctx, func(done func(*wire.Ack, error)) {
-		n.places.send(room.Erase(app, user, id), n.flights.clock.Load(), done)
-	})
+	ack, err := n.sendWait(ctx, room.Erase(app, user, id))
 	return ErasedUser{Seq: ack.GetSeq(), User: user, TS: ack.GetTsMs()}, err
 }
 

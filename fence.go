@@ -84,7 +84,7 @@ func (f *fence) enter(ctx context.Context) (seq uint64, err error) {
 		ID: f.inbox, User: f.user, Kind: room.Enter, Rank: room.Owner,
 		Detail: &room.Detail{Key: f.device, Subject: f.session, Undo: f.resumed},
 	}
-	ack, err := waitAck(ctx, func(done func(*wire.Ack, error)) { f.node.places.send(c, f.node.flights.clock.Load(), done) })
+	ack, err := f.node.sendWait(ctx, c)
 	return ack.GetSeq(), err
 }
 

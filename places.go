@@ -3,6 +3,7 @@ package starling
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/room"
@@ -285,7 +286,15 @@ func (p *places) tell(group uint32, id room.ID, is uint32, placement uint64) {
 
 // proposeWait is propose that waits for the answer.
 func (n *Node) proposeWait(ctx context.Context, group uint32, c room.Command) (*wire.Ack, error) {
+	if c.Erases() && !n.alike() {
+		return nil, wire.Errorf(wire.CodeUnavailable, "reactions and settings are erased, and rooms moved in which that was done, once all nodes run one release").After(time.Second)
+	}
 	return waitAck(ctx, func(done func(*wire.Ack, error)) { n.propose(group, n.flights.clock.Load(), c.Append(nil), done) })
+}
+
+// sendWait sends a command of the mesh's own to its room, wherever that is, and waits for the answer.
+func (n *Node) sendWait(ctx context.Context, c room.Command) (*wire.Ack, error) {
+	return waitAck(ctx, func(done func(*wire.Ack, error)) { n.places.send(c, n.flights.clock.Load(), done) })
 }
 
 // waitAck sends a command, and returns what became of it.

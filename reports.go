@@ -146,7 +146,7 @@ func (n *Node) report(ctx context.Context, p relay.Peer, a []string) (is ReportI
 	ack, err := n.keepReport(ctx, p, c, is)
 	if wire.Code(err) == wire.CodeNotFound { // it is the first one, and only the reporter can begin the room
 		begin := room.Command{ID: room.ID{App: p.App, Room: reportsRoom}, User: reporter, ClientMsgID: "begin", Kind: room.Message, Detail: c.Detail}
-		if _, err = waitAck(ctx, func(done func(*wire.Ack, error)) { n.places.send(begin, n.flights.clock.Load(), done) }); err == nil {
+		if _, err = n.sendWait(ctx, begin); err == nil {
 			ack, err = n.keepReport(ctx, p, c, is)
 		}
 	}

@@ -45,7 +45,7 @@ func (n *Node) seen(about relay.Subject, there bool, at int64) (*wire.Seen, erro
 
 func (n *Node) noteSeen(ctx context.Context, inbox room.ID, user string, at int64) error {
 	c := room.Command{ID: inbox, User: user, Kind: room.Seen, Rank: room.Owner, Detail: &room.Detail{Key: room.SeenByEveryone, Until: uint64(at)}}
-	_, err := waitAck(ctx, func(done func(*wire.Ack, error)) { n.places.send(c, n.flights.clock.Load(), done) })
+	_, err := n.sendWait(ctx, c)
 	return err
 }
 

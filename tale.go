@@ -22,6 +22,7 @@ type tale struct {
 	more, busy, rest bool
 	told, notedAt    time.Time // when it was last told, and written how far
 	pause            time.Duration
+	all              uint64 // toldAll, when it was last told
 
 	known bool // what follows was read
 	// All inboxes but the late ones have what is up to upto. Where there are many, those up to page

@@ -125,6 +125,17 @@ func (t *teller) heard(group uint32, id room.ID) {
 	}
 }
 
+// told reports whether all inboxes have heard of an event of a room in a group that this node leads.
+func (t *teller) told(group uint32, id room.ID, seq uint64) bool {
+	var o room.Owed
+	owes := true
+	_ = t.node.host.Read(group, func(r consensusReader) { o, owes = room.OwedOf(r, room.Inboxes, id) })
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	is := t.tales[taleOf{group, id}]
+	return !owes || o.After >= seq || is != nil && is.all >= seq
+}
+
 // begin has a room tell what is new, now or when it is its time. It is called with mu held, as
 // start is.
 func (t *teller) begin(at taleOf) {
@@ -162,7 +173,7 @@ func (t *teller) tell(is *tale) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.telling--
-	is.busy, is.told = false, time.Now()
+	is.busy, is.told, is.all = false, time.Now(), is.toldAll()
 	is.more = is.more || is.rest
 	crowded := len(is.late) > 0 && len(t.tales) > talesKept/2 // then look finds it another time
 	if (over || crowded) && !is.more && t.tales[is.taleOf] == is {

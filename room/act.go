@@ -375,6 +375,7 @@ func (me *actor) reacts(fold *Fold) *Refusal {
 	d := me.Detail
 	did := me.facts.Reacted(d.Target, me.User, d.Key)
 	switch {
+	case me.replay: // what came before may have been erased
 	case d.Undo && !did:
 		return refuse(CodeNotFound, "%s has not reacted so to message %d", me.User, d.Target)
 	case !d.Undo && did:

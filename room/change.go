@@ -6,7 +6,7 @@ import "encoding/binary"
 // room with the seq of the message, big-endian, unless it says otherwise.
 const (
 	tableFold     = 'f' // nothing else
-	tableReaction = 'k' // user 0x00 reaction: the seq by which it came
+	tableReaction = 'k' // user 0x00 reaction; no value
 	tableThread   = 'h' // the seq of a message in its thread; no value
 	tablePin      = 'i' // no value
 	tableSetting  = 'o' // instead of a seq the name: the seq by which it came
@@ -59,8 +59,11 @@ func (m *Machine) amend(s Store, id ID, e *Event, f *Fold) {
 			f.Edits = f.Edits[1:]
 		}
 	case React:
-		f.react(d.Key, d.Undo)
 		key := appendReactionKey(id, d.Target, e.User, d.Key)
+		if _, did := s.Get(key); e.Removed != "" || did != d.Undo {
+			return // where the room is made anew: this one was erased, or one before it
+		}
+		f.react(d.Key, d.Undo)
 		if d.Undo {
 			s.Delete(key)
 		} else {
@@ -89,6 +92,9 @@ func (m *Machine) recall(s Store, id ID, seq uint64, by *Event) {
 		e.hide(id)
 		m.write(s, id, &e)
 		return
+	}
+	if e.Kind == React {
+		m.unreact(s, id, &e)
 	}
 	if !there(&e, &f) { // who said it when they came, say
 		m.strip(s, id, seq)
@@ -124,7 +130,7 @@ func (m *Machine) strip(s Store, id ID, seq uint64) {
 
 func (m *Machine) setting(s Store, id ID, e *Event) {
 	key := append(appendKey(nil, tableSetting, id), e.Detail.Key...)
-	if e.Content == "" {
+	if e.Content+e.Removed == "" {
 		s.Delete(key)
 		return
 	}

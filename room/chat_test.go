@@ -74,7 +74,7 @@ func (c *chat) hear(l chatLine) {
 	c.now = max(c.now, l.T)
 	k := c.rooms[l.Room]
 	if k == nil {
-		k = &recorded{newCrowd(l.Room), &naive{messages: map[uint64]*post{}}}
+		k = &recorded{newCrowd(l.Room), newNaive()}
 		c.rooms[l.Room] = k
 		c.do(k, Command{User: l.From, Kind: Create, Access: Members})
 		c.do(k, Command{User: l.From, Kind: Set, Content: Member.String(), Detail: &Detail{Key: "needs.everyone"}})

@@ -9,7 +9,8 @@ import "encoding/binary"
 // the rest. In the third the trace comes after these two. The fourth is the second for
 // commands that move rooms, which may be larger. The fifth is the third, with or without a
 // trace, then rank, within, big-endian, and owed, and after the content the detail. The sixth is
-// the fifth for commands with something that is sealed, or was, or with a detail that has Sent.
+// the fifth for commands with something that is sealed, or was, or with a detail that has Sent. The seventh
+// is its number and then one of the others, for commands that the release before would take otherwise: see Erases.
 const (
 	plainVersion  = 1
 	placedVersion = 2
@@ -17,12 +18,13 @@ const (
 	movingVersion = 4
 	detailVersion = 5
 	sealedVersion = 6
+	erasesVersion = 7
 	placedBytes   = 8 + 4
 	rankBytes     = 1 + 4 + 1
 	// tracedFrom is where the trace is in a command that has one.
 	tracedFrom = 3 + placedBytes
 	// commandVersion is the newest of these.
-	commandVersion = sealedVersion
+	commandVersion = erasesVersion
 )
 
 // format is the first format that can hold c.
@@ -45,7 +47,7 @@ func (c *Command) format() byte {
 // Trace returns the trace id of an encoded command, which aliases b; nil if it is not
 // traced.
 func Trace(b []byte) []byte {
-	if len(b) < tracedFrom+TraceBytes || b[0] != tracedVersion && b[0] < detailVersion {
+	if len(b) < tracedFrom+TraceBytes || b[0] != tracedVersion && b[0] < detailVersion || b[0] == erasesVersion {
 		return nil
 	}
 	if trace := b[tracedFrom : tracedFrom+TraceBytes]; string(trace) != noTrace {
@@ -59,6 +61,9 @@ const noTrace = "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x0
 
 // Append appends the encoding of c to dst.
 func (c Command) Append(dst []byte) []byte {
+	if c.Erases() {
+		dst = append(dst, erasesVersion)
+	}
 	format := c.format()
 	dst = append(dst, format, byte(c.Kind), byte(c.Access))
 	if format >= placedVersion {
@@ -103,8 +108,21 @@ func DecodeCommand(b []byte) (Command, error) {
 }
 
 func decodeCommand(b []byte) (c Command, r *Refusal) {
+	erases := len(b) > 0 && b[0] == erasesVersion
+	if erases {
+		b = b[1:]
+	}
+	c, r = decodeFields(b)
+	c.bringsErased = erases && c.Kind == Adopt
+	if r == nil && c.newer() == nil && c.Erases() != erases {
+		r = refuse(CodeBadRequest, "%v of another format than its own", c.Kind)
+	}
+	return c, r
+}
+
+func decodeFields(b []byte) (c Command, r *Refusal) {
 	switch {
-	case len(b) == 0 || b[0] == 0:
+	case len(b) == 0 || b[0] == 0 || b[0] == erasesVersion:
 		return c, refuse(CodeBadRequest, "command has no version")
 	case b[0] > commandVersion: // first of all: the rules below are those of this version
 		return c, refuse(CodeNewerFormat, "command has format %d, this release knows %d", b[0], commandVersion)

@@ -167,6 +167,8 @@ type Command struct {
 	// made of an event: it was allowed.
 	removed string
 	replay  bool
+	// bringsErased: an Adopt has events that Erases is about.
+	bringsErased bool
 }
 
 // Validate says whether a door may let c in: a *Refusal with code bad_request
@@ -175,6 +177,9 @@ type Command struct {
 func (c Command) Validate() error {
 	if c.Kind >= kinds || c.Kind == News || c.Kind == Enter || c.sighting() {
 		return refuse(CodeBadRequest, "%v is not for doors", c.Kind)
+	}
+	if c.Erases() {
+		return refuse(CodeBadRequest, "%v with what it cannot say: reactions and settings go when their user is erased", c.Kind)
 	}
 	if r := c.wellFormed(); r != nil {
 		return r

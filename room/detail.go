@@ -181,7 +181,7 @@ func bits(all ...field) (set uint32) {
 var sayings = [...]saying{
 	Message: {may: words | bits(fieldSubject)}, Action: {may: words}, Join: {}, Leave: {may: bits(fieldSubject)}, Create: {},
 	Edit:    {must: bits(fieldTarget), may: bits(fieldEveryone, fieldHere, fieldMention, fieldSubject)},
-	Recall:  {must: bits(fieldTarget), may: bits(fieldUpto, fieldSubject)},
+	Recall:  {must: bits(fieldTarget), may: bits(fieldUpto, fieldSubject, fieldUndo, fieldKey)},
 	React:   {must: bits(fieldTarget, fieldKey), may: bits(fieldUndo)},
 	Pin:     {must: bits(fieldTarget), may: bits(fieldUndo)},
 	Invite:  {must: bits(fieldSubject)},
@@ -218,6 +218,7 @@ func (c *Command) detailed() *Refusal {
 		return refuse(CodeBadRequest, "%v with a detail that says nothing", c.Kind)
 	case c.removed != "" && (c.Kind.notes() || c.Kind == Later):
 		return nil
+	case c.removed != "" && c.Kind == React && has&^bits(fieldSent) == bits(fieldTarget):
 	case has&s.must != s.must:
 		return refuse(CodeBadRequest, "%v does not say what it is about", c.Kind)
 	case has&^(s.may|s.must) != 0 && (has&^(s.may|s.must) != bits(fieldSent) || c.Kind > Set):
@@ -232,6 +233,8 @@ func (c *Command) detailed() *Refusal {
 		return refuse(CodeForbidden, "only a server says whom a message is about")
 	case c.Kind == Leave && c.Detail.Subject != "" && c.Detail.Subject+c.Type+c.Content != c.User:
 		return refuse(CodeBadRequest, "who is erased leaves without a word, and nobody else does")
+	case c.Erases():
+		return c.Detail.wellErasing()
 	}
 	return c.Detail.wellFormed()
 }

@@ -1,6 +1,8 @@
 package room
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"iter"
 	"strings"
 )
@@ -18,6 +20,9 @@ func (e *Event) strip(id ID) {
 		e.Detail = &Detail{Target: d.Target, ReplyTo: d.ReplyTo, Thread: d.Thread, Mentions: d.Mentions, Everyone: d.Everyone, Here: d.Here, Sent: d.Sent}
 		if e.Kind.speaks() { // or who applies it again would not know why it is gone
 			e.Detail.Subject = d.Subject
+		}
+		if e.Kind == Set {
+			e.Detail.Key = d.Key
 		}
 		if len(e.Detail.append(nil)) == 0 {
 			e.Detail = nil
@@ -55,6 +60,14 @@ func EraseRoom(i Info) Command {
 	c.Kind = Action
 	return c
 }
+
+// EraseTitle returns the command that notes that no inbox shows any more what an event has taken from
+// the title or picture of a room. Inboxes do not know whose these are.
+func EraseTitle(id ID, e *Event) Command { return Erase(id.App, titleOf(id.Room), e.MsgID) }
+
+// titleOf stands for the title and picture of a room where else an erased user does. The id of a room
+// may be too long for that.
+func titleOf(room string) string { return fmt.Sprintf("%s/%x", eraser, sha256.Sum256([]byte(room))) }
 
 // Erased are users of an app, and until when all is gone that they had said, Unix milliseconds; and
 // rooms that were deleted, behind deletedRoom.
@@ -108,14 +121,14 @@ func (x Erased) Forget(id ID, e *Event) bool {
 		return true
 	}
 	if c := d.Conversation; c != nil {
-		if !e.Shows(c.Last.User) || !gone(c.Last.User, int64(c.Last.TS)) {
-			return false
+		shows := e.Shows(c.Last.User) && gone(c.Last.User, int64(c.Last.TS)) || c.Title+c.Picture != "" && gone(titleOf(c.Room), e.TS)
+		if shows {
+			e.hide(id)
 		}
-		e.hide(id)
-		return true
+		return shows
 	}
 	for _, user := range [...]string{e.User, d.Subject} {
-		if gone(user, e.TS) && (e.SaidBy(user) || e.Kind == Edit && e.Removed == "") {
+		if _, some := e.goesBy(user); gone(user, e.TS) && (some || e.Kind == Edit && e.Removed == "") {
 			e.strip(id)
 			return true
 		}

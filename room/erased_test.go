@@ -1,6 +1,7 @@
 package room
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"strings"
@@ -50,6 +51,63 @@ func TestForget(t *testing.T) {
 	}
 }
 
+// So do their reactions and settings, and a title that inboxes show once it is noted that it went.
+func TestForgetReactionsAndTitles(t *testing.T) {
+	s := newScene()
+	s.play(t, `
+> create bob 1 members
+> join alice 1
+> msg alice 2 hello
+> react bob 2 3 secret
+> set bob 3 title a secret
+> set bob 4 slow_s 5
+> tell
+`)
+	gone := Erased{"bob": 1000}
+	if n := s.forget(t, s.id, gone); n != 2 {
+		t.Errorf("%d events have lost something", n)
+	}
+	gone.Note(&Event{Kind: Message, Type: EraseTitle(s.id, &Event{}).Type, TS: 1000})
+	if n := s.forget(t, ID{"acme", "inbox/alice"}, gone); n != 1 {
+		t.Errorf("%d events of an inbox have lost something", n)
+	}
+}
+
+// Replicas of the release before must end at what they would apply otherwise, and only at that.
+func TestErasingHasItsFormat(t *testing.T) {
+	id := ID{"a", "r"}
+	recall := func(d Detail) Command {
+		d.Target, d.Subject = 1, "bob"
+		return Command{ID: id, User: "u", ClientMsgID: "1", Kind: Recall, Detail: &d}
+	}
+	adopt := func(e Event) Command {
+		c, _ := Part{ID: id, Access: Open, Events: []Event{e, {Kind: Message}}}.Command()
+		return c
+	}
+	for i, is := range []struct {
+		Command
+		erases bool
+	}{
+		{recall(Detail{}), false}, {recall(Detail{Undo: true}), true}, {recall(Detail{Key: "title"}), true},
+		{adopt(Event{Kind: Message, Removed: "x"}), false}, {adopt(Event{Kind: React, Removed: "x"}), true},
+		{adopt(Event{Kind: Set, Removed: "x"}), true}, {adopt(Event{Kind: Recall, Detail: &Detail{Undo: true}}), true},
+	} {
+		b := is.Append(nil)
+		if c, err := DecodeCommand(b); err != nil || c.Erases() != is.erases || (b[0] > sealedVersion) != is.erases {
+			t.Errorf("command %d has format %d: %v", i, b[0], err)
+		}
+		if is.Kind != Recall {
+			continue
+		}
+		if err := is.Validate(); (err != nil) != is.erases {
+			t.Errorf("of command %d a door says %v", i, err)
+		}
+		if _, err := DecodeCommand(append([]byte{erasesVersion}, b...)); err == nil {
+			t.Errorf("command %d has two forms", i)
+		}
+	}
+}
+
 // leaving has a user who is erased leave a room, step by step.
 func (s *scene) leaving(w []string) (out []string) {
 	before := int64(math.MaxInt64)
@@ -64,6 +122,17 @@ func (s *scene) leaving(w []string) (out []string) {
 		s.last = c.Append(nil)
 		out = append(out, fmt.Sprintf("%v of %s: %s", c.Kind, c.Detail.Subject, strings.Join(s.apply(), ", ")))
 	}
+}
+
+// erasing has all go that a user has said in a room.
+func (s *scene) erasing(user string) (out []string) {
+	for i, d := range Erasing(s.store, parseJSON, s.id, user, 0).Recalls {
+		state, _ := Load(s.store, s.id)
+		s.last = Command{ID: s.id, User: eraser, ClientMsgID: fmt.Sprint(state.Head, "-", i), Kind: Recall, Rank: Owner, Detail: &d}.Append(nil)
+		what := cmp.Or(d.Key, map[bool]string{false: "messages", true: "reactions"}[d.Undo])
+		out = append(out, fmt.Sprintf("%s from %d to %d: %s", what, d.Target, d.Upto, strings.Join(s.apply(), ", ")))
+	}
+	return out
 }
 
 // forget returns how many events of a room lose something.

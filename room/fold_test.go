@@ -10,7 +10,12 @@ import (
 
 // naive is a room's messages as somebody keeps them who has the events and no idea of how the
 // room keeps them.
-type naive struct{ messages map[uint64]*post }
+type naive struct {
+	messages  map[uint64]*post
+	reactions map[uint64]Event
+}
+
+func newNaive() *naive { return &naive{map[uint64]*post{}, map[uint64]Event{}} }
 
 type post struct {
 	user, text     string
@@ -43,11 +48,20 @@ func (n *naive) hear(e Event) {
 		p.versions++
 	case Recall:
 		for seq := d.Target; seq <= max(d.Target, d.Upto); seq++ {
+			if r := n.reactions[seq]; d.Undo && r.User == d.Subject {
+				for key := range n.messages[r.Detail.Target].reactions {
+					n.hear(Event{Kind: React, User: r.User, Detail: &Detail{Target: r.Detail.Target, Key: key, Undo: true}})
+				}
+			}
+			if d.Undo || d.Key != "" {
+				continue
+			}
 			if p := n.messages[seq]; p != nil && !p.gone && (d.Subject == "" || d.Subject == p.user) {
 				p.gone, p.pinned, p.text, p.reactions, p.edited, p.mentions = true, false, "", map[string][]string{}, 0, nil
 			}
 		}
 	case React:
+		n.reactions[e.Seq] = e
 		users := slices.DeleteFunc(p.reactions[d.Key], func(u string) bool { return u == e.User })
 		if !d.Undo {
 			users = append(users, e.User)
@@ -139,19 +153,25 @@ func lively(r *rand.Rand, id ID, n, head int) Command {
 	user := func() string { return fmt.Sprint("user", r.IntN(4)) }
 	seq := uint64(max(1, head+1-r.IntN(20)))
 	c := Command{ID: id, User: user(), ClientMsgID: fmt.Sprint(n, "-", r.IntN(1000)), Access: Open, Detail: &Detail{Target: seq}}
-	switch r.IntN(12) {
+	switch r.IntN(13) {
 	case 0, 1:
 		c.Kind, c.Content = Edit, fmt.Sprint("text ", n)
 		if r.IntN(3) == 0 {
 			c.Detail.Mentions = []string{user()}
 		}
 	case 2:
-		switch c.Kind = Recall; r.IntN(5) {
+		switch c.Kind = Recall; r.IntN(6) {
 		case 0:
 			c.Detail.Upto = seq + uint64(r.IntN(4))
 		case 1:
 			c.Detail.Upto, c.Detail.Subject, c.Rank = seq+uint64(r.IntN(4)), user(), Owner
+		case 2:
+			c.Detail.Upto, c.Detail.Subject, c.Detail.Undo, c.Rank = seq+uint64(r.IntN(20)), user(), true, Owner
+		case 3:
+			c.Detail.Upto, c.Detail.Subject, c.Detail.Key, c.Rank = seq+uint64(r.IntN(20)), user(), settingTitle, Owner
 		}
+	case 12:
+		c.Kind, c.Content, c.Detail, c.Rank = Set, [...]string{"", "a title", "another"}[r.IntN(3)], &Detail{Key: settingTitle}, Owner
 	case 3, 4, 5:
 		c.Kind, c.Detail.Key, c.Detail.Undo = React, fmt.Sprint("r", r.IntN(3)), r.IntN(3) == 0
 	case 6:
@@ -173,7 +193,7 @@ func TestFoldsAgainstEvents(t *testing.T) {
 	for seed := range uint64(20) {
 		r := rand.New(rand.NewPCG(seed, 3))
 		s, m := newMemory(), NewMachine(Config{Encode: encodeJSON, Decode: parseJSON})
-		n, taken, head := &naive{messages: map[uint64]*post{}}, map[Kind]int{}, 0
+		n, taken, head := newNaive(), map[Kind]int{}, 0
 		for step := range 600 {
 			c := lively(r, id, step, head)
 			m.Apply(s, int64(1000+step), [][]byte{c.Append(nil)})

@@ -184,11 +184,7 @@ func (h *history) fold(s *Said) {
 		s.Detail = s.Detail.mentioning(e.Detail)
 	}
 	if len(s.Reactions) > 0 && h.in.Reader != "" {
-		key := append(append(appendSeqKey(nil, tableReaction, h.id, s.Seq), h.in.Reader...), 0)
-		h.Scan(key, prefixEnd(key), func(k, _ []byte) bool {
-			s.Mine = append(s.Mine, string(k[len(key):]))
-			return true
-		})
+		s.Mine = reactionsOf(h, h.id, s.Seq, h.in.Reader)
 	}
 	if d := s.Detail; d != nil && d.TTL > 0 && s.TS+int64(d.TTL)*1000 <= h.in.Now {
 		s.Type, s.Content, s.Gone = "", "", true

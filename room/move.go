@@ -49,6 +49,7 @@ type Part struct {
 // how many those are.
 func (p Part) Command() (c Command, events int) {
 	var b []byte
+	erased := false
 	for _, e := range p.Events {
 		before := len(b)
 		b = binary.AppendUvarint(b, uint64(e.TS))
@@ -61,8 +62,9 @@ func (p Part) Command() (c Command, events int) {
 			break
 		}
 		events++
+		erased = erased || e.erased()
 	}
-	return Command{ID: p.ID, Kind: Adopt, Access: p.Access, Placement: p.After, Group: p.Stay, Content: string(b)}, events
+	return Command{ID: p.ID, Kind: Adopt, Access: p.Access, Placement: p.After, Group: p.Stay, Content: string(b), bringsErased: erased}, events
 }
 
 // nextEvent reads one event of a Part, as the command that made it.
@@ -106,7 +108,7 @@ func (c *Command) wellMoving() *Refusal {
 	bare := Command{ID: c.ID, Kind: c.Kind}
 	switch c.Kind {
 	case Adopt:
-		bare.Access, bare.Placement, bare.Group, bare.Content = c.Access, c.Placement, c.Group, c.Content
+		bare.Access, bare.Placement, bare.Group, bare.Content, bare.bringsErased = c.Access, c.Placement, c.Group, c.Content, c.bringsErased
 		if c.Access == 0 {
 			return refuse(CodeBadRequest, "%v is not known", c.Access)
 		}

@@ -37,7 +37,7 @@ func (s *State) tells(e *Event) bool {
 	case e.Kind.speaks():
 		return s.kept() || e.Detail != nil && e.Detail.callsAny()
 	case e.Kind == Set:
-		return s.kept() && (e.Detail.Key == settingTitle || e.Detail.Key == settingPicture)
+		return s.kept() && inInboxes(e.Detail.Key)
 	case e.Kind == Create, e.Kind == Delete, e.Kind == Join, e.Kind == Leave, e.Detail != nil && e.Detail.Subject != "" && e.Kind != Mute:
 		return true
 	}

@@ -60,7 +60,7 @@ func SettingsOf(r Reader, decode func([]byte) (Event, error), id ID) (settings [
 		return true
 	})
 	for _, seq := range seqs {
-		if e, ok := loadEvent(r, decode, id, seq); ok {
+		if e, ok := loadEvent(r, decode, id, seq); ok && e.Removed == "" {
 			settings = append(settings, e)
 		}
 	}

@@ -20,3 +20,13 @@ func Reactions(r Reader, id ID, seq uint64, after Reacted, limit int) (all []Rea
 	})
 	return all
 }
+
+// reactionsOf returns how a user has reacted to a message.
+func reactionsOf(r Reader, id ID, seq uint64, user string) (all []string) {
+	prefix := appendReactionKey(id, seq, user, "")
+	r.Scan(prefix, prefixEnd(prefix), func(key, _ []byte) bool {
+		all = append(all, string(key[len(prefix):]))
+		return true
+	})
+	return all
+}

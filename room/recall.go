@@ -61,6 +61,12 @@ func (s *State) recall(me *actor) *Refusal {
 // went; and so is all that is of one user, with what others have said about them in particular, and
 // what inboxes show of it.
 func (d *Detail) takes(by Kind, e *Event, f *Fold) bool {
+	switch {
+	case d.Undo:
+		return e.Kind == React && e.User == d.Subject
+	case d.Key != "":
+		return e.Kind == Set && e.User == d.Subject && e.Detail.Key == d.Key && e.Content+e.Removed != ""
+	}
 	is := there(e, f)
 	if by == Expire || d.Subject != "" {
 		is = is || (e.Kind == Join || e.Kind == Leave) && e.Type+e.Content+e.Removed != ""
@@ -69,12 +75,6 @@ func (d *Detail) takes(by Kind, e *Event, f *Fold) bool {
 		return is
 	}
 	return e.Shows(d.Subject) || is && (e.User == d.Subject || e.Detail != nil && e.Detail.Subject == d.Subject)
-}
-
-// SaidBy reports whether an event has something that a user has said, or that was said about them,
-// which a Recall of all that is of this user takes back.
-func (e *Event) SaidBy(user string) bool {
-	return e.Shows(user) || e.Removed == "" && (&Detail{Subject: user}).takes(Recall, e, &Fold{})
 }
 
 // Shows reports whether an event of an inbox has something that a user has said elsewhere.

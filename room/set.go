@@ -15,6 +15,8 @@ const (
 // The settings that inboxes show.
 const settingTitle, settingPicture = "title", "picture"
 
+func inInboxes(setting string) bool { return setting == settingTitle || setting == settingPicture }
+
 // Settings that nodes go by, and rooms do not.
 const (
 	// SettingKeep is for how many seconds what is said is kept.
@@ -90,10 +92,10 @@ func (s *State) set(me *actor) *Refusal {
 	} else if r := checkSetting(d.Key, me.Content); r != nil && !me.replay {
 		return r
 	}
-	switch has := me.facts.Setting(d.Key); {
-	case has && me.Content == "":
+	switch has, ends := me.facts.Setting(d.Key), me.Content+me.removed == ""; { // one that was erased keeps its place
+	case has && ends:
 		s.Settings--
-	case !has && me.Content == "":
+	case !has && ends:
 		return refuse(CodeNotFound, "%s has no setting %s", me.ID.Room, d.Key)
 	case !has && s.Settings >= SettingsOfRoom:
 		return refuse(CodeTooMany, "%s has %d settings, which is the limit", me.ID.Room, SettingsOfRoom)

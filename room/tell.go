@@ -93,7 +93,7 @@ func tellingOf(r Reader, decode func([]byte) (Event, error), id ID) (t telling, 
 
 // meet finds out who is to hear of what comes next, and up to where that is told together.
 func (t *telling) meet() {
-	came, went := uint64(0), uint64(0)
+	came, went, retitled := uint64(0), uint64(0), false
 	t.head = max(t.after, min(t.state.Head, t.after+toldEvents))
 	t.each(t.after, t.head, func(e *Event) bool {
 		switch e.Kind {
@@ -102,6 +102,7 @@ func (t *telling) meet() {
 		case Leave, Kick, Ban:
 			went++
 		}
+		retitled = retitled || e.retitles()
 		t.about(e)
 		if len(t.gone) >= toldEvents {
 			t.head = e.Seq
@@ -127,7 +128,7 @@ func (t *telling) meet() {
 			return true
 		})
 	}
-	if s.Deleted && t.head == s.Head {
+	if s.Deleted && t.head == s.Head || retitled {
 		t.least = Invited
 	}
 }

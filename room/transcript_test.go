@@ -187,6 +187,8 @@ func (s *scene) do(t *testing.T, line string) []string {
 		return s.send(s.changing(verb, strings.SplitN(rest, " ", 4)))
 	case "tell":
 		return s.tell(t)
+	case "erasing":
+		return s.erasing(rest)
 	case "leaving":
 		return s.leaving(strings.Fields(rest))
 	case "later":
@@ -202,12 +204,7 @@ func (s *scene) do(t *testing.T, line string) []string {
 	case "times":
 		return s.times(t, rest)
 	case "group":
-		group, _ := strconv.ParseUint(rest, 10, 32)
-		s.places[s.group] = s.place
-		if _, ok := s.places[uint32(group)]; !ok {
-			s.places[uint32(group)] = newPlace(uint32(group))
-		}
-		s.place = s.places[uint32(group)]
+		s.goTo(uint32(number(rest)))
 	case "clear", "claim", "elsewhere", "renew", "adopt", "depart", "arrive", "forget-here", "remove", "deliver":
 		s.last = s.moving(t, verb, strings.Fields(rest)).Append(nil)
 		return s.apply()
@@ -226,6 +223,15 @@ func (s *scene) do(t *testing.T, line string) []string {
 		return s.show(t, verb, rest)
 	}
 	return nil
+}
+
+// goTo has what follows happen in another group.
+func (s *scene) goTo(group uint32) {
+	s.places[s.group] = s.place
+	if _, ok := s.places[group]; !ok {
+		s.places[group] = newPlace(group)
+	}
+	s.place = s.places[group]
 }
 
 func placementOf(text string) uint64 {

@@ -16,7 +16,7 @@ func (t *telling) about(e *Event) {
 	case e.Kind == Edit:
 		t.callAll(d.Target)
 		return
-	case e.Kind == Recall || e.Kind == Expire:
+	case e.Kind == Recall && !d.erases(), e.Kind == Expire:
 		t.takeBack(e)
 	case e.Kind == Join || e.Kind == Leave:
 		t.names[e.User] = true

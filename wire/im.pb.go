@@ -41,7 +41,8 @@ const (
 	Kind_KIND_CREATE Kind = 5
 	// Another text for a message of one's own.
 	Kind_KIND_EDIT Kind = 6
-	// Messages are taken back: their texts are gone.
+	// Messages are taken back: their texts are gone. Where a user is erased the mesh itself also says `undo`: the
+	// reactions of the subject in the range are gone instead, or `key`: the values that they gave this setting there.
 	Kind_KIND_RECALL Kind = 7
 	// The user reacts to a message.
 	Kind_KIND_REACT Kind = 8

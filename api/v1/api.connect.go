@@ -1381,8 +1381,8 @@ type UserServiceClient interface {
 	// Has a user leave all rooms, and removes their inbox and all that they have said until now. From the disks
 	// of nodes it goes within about an hour, or once they are back. Whoever has the name next begins with
 	// nothing. There is no way back. It takes a key with the scope manage, and time: call again until it is
-	// done. End the user's sessions before, or their devices may come back to rooms. Their reactions stay, and so
-	// do settings that they gave a room, such as its title.
+	// done. End the user's sessions before, or their devices may come back to rooms. Their reactions go too, and
+	// settings that they gave a room, such as its title, save those that are rules.
 	EraseUser(context.Context, *EraseUserRequest) (*EraseUserResponse, error)
 	// Returns what a user has said and done in the rooms of the app, and what others did about them, room by
 	// room. Every event of the app is read for it: a page may be empty and not the last. While rooms cannot
@@ -1539,8 +1539,8 @@ type UserServiceHandler interface {
 	// Has a user leave all rooms, and removes their inbox and all that they have said until now. From the disks
 	// of nodes it goes within about an hour, or once they are back. Whoever has the name next begins with
 	// nothing. There is no way back. It takes a key with the scope manage, and time: call again until it is
-	// done. End the user's sessions before, or their devices may come back to rooms. Their reactions stay, and so
-	// do settings that they gave a room, such as its title.
+	// done. End the user's sessions before, or their devices may come back to rooms. Their reactions go too, and
+	// settings that they gave a room, such as its title, save those that are rules.
 	EraseUser(context.Context, *EraseUserRequest) (*EraseUserResponse, error)
 	// Returns what a user has said and done in the rooms of the app, and what others did about them, room by
 	// room. Every event of the app is read for it: a page may be empty and not the last. While rooms cannot

@@ -23,10 +23,11 @@ func (a *app) usersCommand() *cobra.Command {
 	cmd.AddCommand(a.exportUserCommand(), a.eraser(eraser{
 		use: "erase USER", arg: "USER", short: "Remove a user from all rooms, and all that they have said",
 		long: `Have a user leave all rooms of an app; one that they own gets another owner. Remove all that
-they have said there: messages with their edits, what is shown of them in the inboxes of
-others, reports that they made or that are about them, the user's own inbox, and then from the
-disks of all nodes. The places of the messages stay, and who said something there, with a hash
-of it.
+they have said there: messages with their edits, reactions, titles and other settings that are no
+rules, what is shown of these in the inboxes of others, reports that they made or that are about
+them, the user's own inbox, and then from the disks of all nodes. The places of the messages
+stay, and who said something there, with a hash of it. So does what others have made their own:
+a quotation, or a file that they have sent on.
 
 The app remembers who was erased, so that an older backup does not bring it back: who restores
 one leaves out what they had said until then.`,
@@ -129,7 +130,7 @@ func (a *app) printErased(r *erase.Report, app, what string) error {
 	switch {
 	case app != "" && r.Ranges+r.Rooms+len(r.Held)+len(r.Leaving)+len(r.Unreached) == 0:
 		fmt.Fprintf(a.stdout, "nothing that %s has said was found in app %s: is it the right --app?\n", printable(what), printable(app))
-	case len(r.Held)+len(r.Waiting)+len(r.Unreached) == 0:
+	case len(r.Held)+len(r.Waiting)+len(r.Unreached)+len(r.Shown) == 0:
 		fmt.Fprintln(a.stdout, "removed, also from all disks")
 	}
 	if r.Noted > 0 {

@@ -147,8 +147,10 @@ func (i *importer) send(ctx context.Context, e pastEvent) {
 	})
 }
 
-// isSo are the codes of what is as it is to be.
-var isSo = []string{wire.CodeExists, wire.CodeAlreadyMember}
+// isSo reports whether a refusal says that all is as it is to be. A setting that ends may have been erased.
+func (e *pastEvent) isSo(code string) bool {
+	return code == wire.CodeExists || code == wire.CodeAlreadyMember || code == wire.CodeNotFound && e.Kind == client.KindSet && e.Content == ""
+}
 
 // settle notes how an event has ended; i is locked.
 func (i *importer) settle(r *importedRoom, e *pastEvent, ack client.Ack, err error) {
@@ -158,7 +160,7 @@ func (i *importer) settle(r *importedRoom, e *pastEvent, ack client.Ack, err err
 		i.done.Present++
 	case err == nil:
 		i.done.Events++
-	case errors.As(err, &rejected) && slices.Contains(isSo, rejected.Err.Code):
+	case errors.As(err, &rejected) && e.isSo(rejected.Err.Code):
 		i.done.Present++
 		return
 	case errors.As(err, &rejected):

@@ -47,6 +47,7 @@ func nextPast(records *replay.Records) (pastEvent, error) {
 		switch {
 		case err != nil:
 			return pastEvent{}, records.Wrong(err)
+		case e.Kind == client.KindRecall && (e.Detail.Undo || e.Detail.Key != ""): // of reactions and settings, which are gone
 		case e.Kind < client.KindNews && (!is.Gone || e.Kind <= client.KindCreate):
 			return e, nil
 		}

@@ -8,6 +8,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
+	"time"
 
 	"github.com/starling-im/starling/wire"
 )
@@ -20,6 +21,7 @@ type (
 		Rooms   int      `json:"rooms"`
 		Held    []string `json:"held"`
 		Leaving []string `json:"leaving"`
+		Shown   []string `json:"shown"`
 	}
 	noted struct {
 		TS int64 `json:"ts"`
@@ -44,6 +46,9 @@ type Report struct {
 	// Leaving are rooms that were deleted. They go by themselves, with all that was said there, once
 	// inboxes and webhooks have heard that it is over.
 	Leaving []string `json:"leaving,omitempty"`
+	// Shown are rooms whose title or picture was the user's, and which have not reached all inboxes
+	// that show it. They go on with that; the rest is to be begun again.
+	Shown []string `json:"shown,omitempty"`
 	Left
 }
 
@@ -79,13 +84,14 @@ func (report *Report) rounds(ctx context.Context, m Mesh, app, user string) ([]g
 		if err = ask(ctx, m, &is, "users.erasing", rand.Text(), app, user); err != nil && !silent(err) {
 			return nil, err
 		}
-		report.Noted, report.Held, report.Leaving, found = is.TS, nil, nil, false
+		report.Noted, report.Held, report.Leaving, report.Shown, found = is.TS, nil, nil, nil, false
 		groups, err = report.each(groups, func(g group) error {
 			is, err := eraseIn(ctx, m, app, user, g.ID)
 			report.Ranges += is.Ranges
 			report.Rooms += is.Rooms
 			report.Held, report.Leaving = append(report.Held, is.Held...), append(report.Leaving, is.Leaving...)
-			found = found || is.Ranges+is.Rooms > 0
+			report.Shown = append(report.Shown, is.Shown...)
+			found = found || is.Ranges+is.Rooms+len(is.Shown) > 0
 			return err
 		})
 		if err == nil && found && !pause(ctx) {
@@ -100,6 +106,9 @@ func (report *Report) complete(user string) error {
 	if report.Noted == 0 {
 		return wire.Errorf(wire.CodeUnavailable, "nobody could note that %s is erased, so an older backup would bring it back: begin again", user).After(again)
 	}
+	if len(report.Shown) > 0 && len(report.Unreached) == 0 {
+		return wire.Errorf(wire.CodeUnavailable, "inboxes still show a title or picture that %s gave the rooms %q: begin again in a minute", user, report.Shown).After(time.Minute)
+	}
 	return report.Left.complete()
 }
 
@@ -113,6 +122,7 @@ func eraseIn(ctx context.Context, m Mesh, app, user string, group uint32) (all e
 		all.Ranges += found.Ranges
 		all.Rooms += found.Rooms
 		all.Held, all.Leaving = append(all.Held, found.Held...), append(all.Leaving, found.Leaving...)
+		all.Shown = append(all.Shown, found.Shown...)
 		if after = found.After; after == "" {
 			return all, nil
 		}

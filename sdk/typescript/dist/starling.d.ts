@@ -47,7 +47,8 @@ declare enum Kind {
 	 */
 	EDIT = 6,
 	/**
-	 * Messages are taken back: their texts are gone.
+	 * Messages are taken back: their texts are gone. Where a user is erased the mesh itself also says `undo`: the
+	 * reactions of the subject in the range are gone instead, or `key`: the values that they gave this setting there.
 	 *
 	 * @generated from enum value: KIND_RECALL = 7;
 	 */
