@@ -130,9 +130,12 @@ func (r *Ring) Seal(c *room.Command, now time.Time) {
 	if !r.Has(c.ID.App, now) {
 		return
 	}
-	payload := c.Payload()
-	of := slices.Concat(payload[:], []byte(c.ID.Room), []byte{0}, []byte(c.User), []byte{0}, []byte(c.ClientMsgID)) // names have no 0
-	c.Reword(func(text string) string { return r.seal(c.ID, of, text, now) })
+	payload, x := c.Payload(), scratches.Get().(*scratch)
+	defer scratches.Put(x)
+	x.of = append(append(x.of[:0], payload[:]...), c.ID.Room...)
+	x.of = append(append(x.of, 0), c.User...) // names have no 0
+	x.of = append(append(x.of, 0), c.ClientMsgID...)
+	c.Reword(func(text string) string { return r.seal(c.ID, x.of, text, now) })
 }
 
 // SealEvent seals an event that is brought to a room as it is, or is there.
@@ -179,28 +182,44 @@ func (r *Ring) seal(id room.ID, of []byte, text string, now time.Time) string {
 	if mark == 0 && of == nil { // nobody sends it again
 		of = []byte(rand.Text())
 	}
-	if mark == 0 {
-		for _, i := range [room.PrintsMost]int{at, at - 1, at + 1} { // nodes' clocks and files differ a little
-			if i >= 0 && i < len(keys) {
-				prints += keys[i].printOf(of)
-			}
+	x := scratches.Get().(*scratch)
+	defer scratches.Put(x)
+	b := append(append(x.text[:0], room.SealedMark, 0), prints...) // as room.Marked has it
+	for _, i := range [room.PrintsMost]int{at, at - 1, at + 1} {   // nodes' clocks and files differ a little
+		if mark == 0 && i >= 0 && i < len(keys) {
+			b = keys[i].appendPrint(b, of)
 		}
 	}
-	k := keys[at]
-	sealed := make([]byte, 0, 1+len(k.id)+chacha20poly1305.NonceSizeX+len(plain)+chacha20poly1305.Overhead)
-	sealed = append(append(sealed, byte(len(k.id))), k.id...)
-	nonce := sealed[len(sealed) : len(sealed)+chacha20poly1305.NonceSizeX]
-	_, _ = rand.Read(nonce)
-	sealed = k.text.Seal(sealed[:len(sealed)+len(nonce)], nonce, []byte(plain), []byte(id.String()))
-	return room.Marked(room.SealedMark, prints, string(sealed))
+	b[1] = byte(len(b[2:]) / room.PrintBytes)
+	k := &keys[at]
+	_, _ = rand.Read(x.nonce[:])
+	b = append(append(append(b, byte(len(k.id))), k.id...), x.nonce[:]...)
+	head := len(b)
+	b = append(b, plain...)
+	x.text = k.text.Seal(b[:head], x.nonce[:], b[head:], x.bound(id))
+	return string(x.text)
 }
 
-func (k *key) printOf(of []byte) string {
+// scratch is memory for one text. It is kept: to get it anew would take as long as the cipher.
+type scratch struct {
+	text, of, room []byte
+	nonce          [chacha20poly1305.NonceSizeX]byte
+}
+
+var scratches = sync.Pool{New: func() any { return new(scratch) }}
+
+// bound returns what binds a text to its room.
+func (x *scratch) bound(id room.ID) []byte {
+	x.room = append(append(append(x.room[:0], id.App...), '/'), id.Room...)
+	return x.room
+}
+
+func (k *key) appendPrint(dst, of []byte) []byte {
 	h := k.print.Get().(hash.Hash)
 	defer k.print.Put(h)
 	h.Reset()
 	_, _ = h.Write(of)
-	return string(h.Sum(nil)[:room.PrintBytes])
+	return h.Sum(dst)[:len(dst)+room.PrintBytes]
 }
 
 // Open returns a text as people have said it. The error is a *wire.Error of the code key_missing
@@ -214,14 +233,16 @@ func (r *Ring) Open(id room.ID, text string) (string, error) {
 	if !ok {
 		return "", damaged(id, keyID)
 	}
+	x := scratches.Get().(*scratch)
+	defer scratches.Put(x)
 	if r != nil {
 		for _, k := range r.apps[id.App] {
 			if k.id != keyID {
 				continue
 			}
-			text := []byte(sealed)
-			nonce, text := text[:chacha20poly1305.NonceSizeX], text[chacha20poly1305.NonceSizeX:]
-			plain, err := k.text.Open(text[:0], nonce, text, []byte(id.String()))
+			x.text = append(x.text[:0], sealed...)
+			nonce, text := x.text[:chacha20poly1305.NonceSizeX], x.text[chacha20poly1305.NonceSizeX:]
+			plain, err := k.text.Open(text[:0], nonce, text, x.bound(id))
 			if err != nil {
 				return "", damaged(id, keyID)
 			}
