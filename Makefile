@@ -57,7 +57,7 @@ ci: ## everything that CI checks
 measure-chat: build ## replay real chat through a mesh of processes: STARLING_DATA=folder
 	.ci/measure-chat
 
-measure-chat-cost: ## messages per second beside the last program without roles and inboxes: STARLING_DATA=folder; four minutes, by itself
+measure-chat-cost: ## messages per second beside the last program without roles and inboxes: STARLING_DATA=folder; ten minutes, by itself
 	.ci/measure-chat-cost
 
 measure-idle: build ## memory and processor time of a mesh that does nothing
