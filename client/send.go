@@ -68,7 +68,7 @@ func (c *Client) Send(ctx context.Context, m Message, done func(Ack, error)) {
 func (m *Message) Check(app string) error {
 	c := room.Command{
 		ID: room.ID{App: app, Room: m.Room}, User: m.ActAs, ClientMsgID: m.ID, Kind: room.Kind(m.Kind), Access: room.Access(m.Access),
-		Type: m.Type, Content: m.Content, Detail: m.Detail.wire().Room(),
+		Type: m.Type, Content: m.Content, Detail: m.Detail.wire().Room(), Rank: room.Owner, // who sends it may be a server
 	}
 	return c.Validate()
 }

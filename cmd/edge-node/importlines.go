@@ -11,6 +11,8 @@ import (
 
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/replay"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/room"
 )
 
 // pastLine is a line of a file to be imported: an exportedEvent, or a replay.Record.
@@ -48,7 +50,7 @@ func nextPast(records *replay.Records) (pastEvent, error) {
 		case err != nil:
 			return pastEvent{}, records.Wrong(err)
 		case e.Kind == client.KindRecall && (e.Detail.Undo || e.Detail.Key != ""): // of reactions and settings, which are gone
-		case e.Kind < client.KindNews && (!is.Gone || e.Kind <= client.KindCreate):
+		case e.Kind < client.KindNews && (!is.Gone || e.Kind <= client.KindCreate || e.Kind == client.KindSet):
 			return e, nil
 		}
 	}
@@ -71,6 +73,7 @@ func (l *pastLine) event(number int) (e pastEvent, err error) {
 			return e, err
 		}
 	}
+	d.Undo = d.Undo && kind != client.KindSet // one that was erased has no value: it ends
 	if d.Sent.IsZero() {
 		d.Sent = time.UnixMilli(cmp.Or(l.TS, l.T))
 	}
@@ -78,6 +81,9 @@ func (l *pastLine) event(number int) (e pastEvent, err error) {
 		return e, errors.New("ts is missing, or before 1970")
 	}
 	user := cmp.Or(l.User, l.From)
+	if room.OfMesh(user) { // it has appointed the heir of who was erased, and nobody else speaks in its name
+		user = directory.SystemApp
+	}
 	if l.ID == "" { // known by what it says, so that the same file changes nothing
 		says := sha256.Sum256(fmt.Appendf(nil, "%d %s %s", d.Sent.UnixMilli(), l.Kind, l.Text))
 		l.ID = fmt.Sprintf("import-%x", says[:16])
@@ -134,7 +140,10 @@ func checkPast(path, app string) error {
 			return err
 		}
 		is, d := rooms[e.Room], e.Detail
-		refers := [...]uint64{d.ReplyTo, d.Thread, d.Target, d.Upto}
+		refers := []uint64{d.ReplyTo, d.Thread, d.Target}
+		if d.Subject == "" { // else the last of the range may be gone, and was passed over
+			refers = append(refers, d.Upto)
+		}
 		err = e.Check(app)
 		for _, seq := range refers {
 			if seq != 0 && (seq > is.seq || seq < is.first) {

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -27,10 +29,22 @@ func TestUser(t *testing.T) {
 	if is := strings.Join(kinds, ", "); is != "dm/16 message, inbox later, lobby message, lobby react" || !strings.Contains(known, "it is loud") || strings.Contains(known, "noise") {
 		t.Errorf("known is %s: %s", is, known)
 	}
+	do("rooms", "create", "team", "--as", "bob")
+	output(t, home, "/join\n", "chat", "team", "--as", "alice")
+	do("rooms", "set", "team", "topic", "plans")
+	do("rooms", "set", "team", "topic", "good plans", "--as", "bob")
 	if is := do("users", "erase", "bob", "--yes"); !strings.Contains(is, "removed, also from all disks\n") || !strings.Contains(is, "backups that were begun before 2") {
 		t.Errorf("erasing says %q", is)
 	}
-	if known = do("users", "export", "bob", "--json"); strings.Contains(known, "good") || strings.Contains(known, "loud") {
+	if known = do("users", "export", "bob", "--json"); strings.Contains(known, "good") || strings.Contains(known, "loud") || strings.Contains(known, "wave") {
 		t.Errorf("then there is still %s", known)
+	}
+	// What is left can be taken elsewhere, and is the same there.
+	left := do("export", "lobby", "--json") + do("export", "team", "--json")
+	file := filepath.Join(t.TempDir(), "left.jsonl")
+	must(os.WriteFile(file, []byte(strings.ReplaceAll(left, `"room":"`, `"room":"new-`)), 0o600))
+	do("import", file)
+	if is := do("rooms", "show", "new-team", "--json"); strings.Contains(is, "plans") {
+		t.Errorf("elsewhere the room is %s", is)
 	}
 }
