@@ -118,25 +118,33 @@ func (e *eraser) room(ctx context.Context, i room.Info) error {
 
 // next takes back what the user has said in the events of a room after one, and returns up to which.
 func (e *eraser) next(ctx context.Context, i room.Info, after uint64) (upto uint64, err error) {
-	var x room.Erasure
-	if err := e.node.host.Read(e.group, func(r consensusReader) { x = room.Erasing(r, decodeEvent, i.ID, e.user, after) }); err != nil {
-		return after, err
-	}
-	for _, d := range x.Recalls {
-		_, err := e.node.removes(ctx, e.group, room.Command{
-			ID: i.ID, User: directory.SystemApp, ClientMsgID: "erase-" + rand.Text(), Kind: room.Recall, Rank: room.Owner, Placement: room.Staying(i.State.Stay), Detail: &d,
-		})
-		if err != nil && wire.Code(err) != wire.CodeNotFound { // an inbox has forgotten it meanwhile
-			return after, err
+	var all []room.Erasure
+	err = e.node.host.Read(e.group, func(r consensusReader) { all, upto = room.Erasing(r, decodeEvent, i.ID, e.user, after) })
+	for _, x := range all {
+		if err == nil {
+			err = e.recall(ctx, i, x)
 		}
-		e.info.Ranges++
+	}
+	return upto, err
+}
+
+// recall has one thing go. That of a title is the same command each time, whose ack says what inboxes have to hear.
+func (e *eraser) recall(ctx context.Context, i room.Info, x room.Erasure) error {
+	ack, err := e.node.removes(ctx, e.group, room.Command{
+		ID: i.ID, User: directory.SystemApp, ClientMsgID: "erase-" + cmp.Or(x.Shown, rand.Text()), Kind: room.Recall, Rank: room.Owner,
+		Placement: room.Staying(i.State.Stay), Detail: &x.Detail,
+	})
+	if err != nil && wire.Code(err) != wire.CodeNotFound { // an inbox has forgotten it meanwhile
+		return err
 	}
 	switch {
-	case x.Retitled.Seq == 0:
-	case !e.node.teller.told(e.group, i.ID, x.Retitled.Seq):
+	case !ack.GetDuplicate():
+		e.info.Ranges++
+	case !e.node.teller.told(e.group, i.ID, ack.Seq):
 		e.info.Shown = append(e.info.Shown, i.ID.Room)
 	default:
-		_, err = e.node.sendWait(ctx, room.EraseTitle(i.ID, &x.Retitled))
+		_, err = e.node.sendWait(ctx, room.EraseTitle(i.ID, ack.MsgId))
+		return err
 	}
-	return x.Upto, err
+	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -154,5 +155,50 @@ func TestRecalledIsNotFollowed(t *testing.T) {
 		}
 		_ = alice.Close()
 		w.stopAll()
+	})
+}
+
+// A title is not erased, nor its room moved afterwards, while a node runs a release that may not know how.
+// Nor is it said to be erased as long as an inbox has it.
+func TestErasingTitleWaits(t *testing.T) {
+	t.Parallel()
+	travel(t, func(w *travelling) {
+		t, team, ann := w.t, "~fra/team", w.keptIn("iad")
+		runs := func(release string) {
+			w.stop("sin-1")
+			w.releases = map[string]string{"sin-1": release}
+			w.start("sin-1")
+			time.Sleep(time.Minute)
+		}
+		erases := func() (erase.Report, error) { return erase.Said(t.Context(), operating{w.world}, "demo", "bob") }
+		bob := w.dial("bob", 0)
+		_, err := bob.Create(t.Context(), team, client.AccessGroup)
+		ok(t, err)
+		say(t, bob, client.Message{Room: team, Kind: client.KindSet, Content: "a secret", Detail: &client.Detail{Key: "title"}})
+		say(t, bob, client.Message{Room: team, Kind: client.KindInvite, Detail: &client.Detail{Subject: ann}})
+		say(t, bob, client.Message{Room: team, Kind: client.KindLeave})
+		_ = bob.Close()
+		time.Sleep(time.Minute)
+
+		runs("-older")
+		if is, err := erases(); err == nil || is.Ranges > 0 {
+			t.Errorf("beside another release it is %+v, %v", is, err)
+		}
+		runs("")
+		w.stop("iad-1")
+		if is, err := erases(); err == nil || !slices.Equal(is.Shown, []string{team}) {
+			t.Errorf("while an inbox is away it is %+v, %v", is, err)
+		}
+		w.start("iad-1")
+		time.Sleep(2 * time.Minute)
+		if is, err := erases(); err != nil || is.Ranges > 0 {
+			t.Errorf("once that has heard it is %+v, %v", is, err)
+		}
+		runs("-older")
+		if is, _ := w.moveTo(team, "iad"); is.Moved {
+			t.Errorf("it moves beside another release: %+v", is)
+		}
+		runs("")
+		w.moves(team, "iad")
 	})
 }

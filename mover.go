@@ -2,6 +2,7 @@ package starling
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -239,6 +240,7 @@ func (m *mover) copySome(ctx context.Context, x *moving) (gone, enough bool, err
 	switch {
 	case err != nil, len(parts) == 0:
 		return left, false, err
+	case slices.ContainsFunc(parts, func(c room.Command) bool { return room.Erases(c.Append(nil)) }): // which may have to wait for long
 	case !left && x.has > 0 && x.has+lastEvents >= x.of && x.has <= x.of:
 		return false, true, nil
 	}

@@ -3,7 +3,6 @@ package starling
 import (
 	"context"
 	"sync"
-	"time"
 
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/room"
@@ -286,9 +285,6 @@ func (p *places) tell(group uint32, id room.ID, is uint32, placement uint64) {
 
 // proposeWait is propose that waits for the answer.
 func (n *Node) proposeWait(ctx context.Context, group uint32, c room.Command) (*wire.Ack, error) {
-	if c.Erases() && !n.alike() {
-		return nil, wire.Errorf(wire.CodeUnavailable, "reactions and settings are erased, and rooms moved in which that was done, once all nodes run one release").After(time.Second)
-	}
 	return waitAck(ctx, func(done func(*wire.Ack, error)) { n.propose(group, n.flights.clock.Load(), c.Append(nil), done) })
 }
 

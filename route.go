@@ -156,6 +156,10 @@ func (n *Node) wayTo(way *link) string {
 // client_msg_id makes that safe. The moment is that of flights, when the sender
 // was last asked whether it may go on.
 func (n *Node) propose(group uint32, moment uint64, command []byte, done func(*wire.Ack, error)) {
+	if room.Erases(command) && !n.alike() {
+		done(nil, wire.Errorf(wire.CodeUnavailable, "reactions and settings are erased, and such rooms moved or restored, once all nodes run one release").After(time.Second))
+		return
+	}
 	way, err := n.way(group)
 	x := &flight{group: group, moment: moment, done: done}
 	if !n.flights.depart(x, way, err) {

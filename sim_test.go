@@ -47,8 +47,8 @@ type world struct {
 	// before is called with each node before it runs, survive is their policy.
 	before  func(*starling.Node)
 	survive geo.Survive
-	// zones are those of nodes.
-	zones map[string]string
+	// zones are those of nodes, and releases of those that run another one.
+	zones, releases map[string]string
 	// replaceAfter is their grace for nodes that are gone.
 	replaceAfter time.Duration
 	// actAs is the grant of tokens.
@@ -185,7 +185,7 @@ func (w *world) start(id string) {
 	if w.log != nil {
 		log = slog.New(w.log)
 	}
-	n, err := starling.New(cfg, starling.Env{Conn: w.net.Conn(self.Addr), HTTP: w.net.Listen(self.Addr), FS: w.disks[id], Now: w.clocks[id].now, Log: log, Version: "sim"})
+	n, err := starling.New(cfg, starling.Env{Conn: w.net.Conn(self.Addr), HTTP: w.net.Listen(self.Addr), FS: w.disks[id], Now: w.clocks[id].now, Log: log, Version: "sim" + w.releases[id]})
 	ok(w.t, err)
 	if w.before != nil {
 		w.before(n)

@@ -64,7 +64,8 @@ func (t *topic) append(seq uint64, event []byte) bool {
 		t.restart(seq)
 	}
 	t.add(event)
-	if k := wire.EventKind(event); k == wire.Kind_KIND_RECALL || k == wire.Kind_KIND_EXPIRE {
+	switch wire.EventKind(event) {
+	case wire.Kind_KIND_RECALL, wire.Kind_KIND_EXPIRE, wire.Kind_KIND_NEWS, wire.Kind_KIND_MARK: // an inbox forgets what it knew before
 		t.recalled = seq
 		t.older.forget()
 	}

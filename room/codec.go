@@ -47,7 +47,7 @@ func (c *Command) format() byte {
 // Trace returns the trace id of an encoded command, which aliases b; nil if it is not
 // traced.
 func Trace(b []byte) []byte {
-	if len(b) < tracedFrom+TraceBytes || b[0] != tracedVersion && b[0] < detailVersion || b[0] == erasesVersion {
+	if len(b) < tracedFrom+TraceBytes || b[0] != tracedVersion && b[0] < detailVersion || Erases(b) {
 		return nil
 	}
 	if trace := b[tracedFrom : tracedFrom+TraceBytes]; string(trace) != noTrace {
@@ -61,7 +61,7 @@ const noTrace = "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x0
 
 // Append appends the encoding of c to dst.
 func (c Command) Append(dst []byte) []byte {
-	if c.Erases() {
+	if c.erases() {
 		dst = append(dst, erasesVersion)
 	}
 	format := c.format()
@@ -108,13 +108,13 @@ func DecodeCommand(b []byte) (Command, error) {
 }
 
 func decodeCommand(b []byte) (c Command, r *Refusal) {
-	erases := len(b) > 0 && b[0] == erasesVersion
+	erases := Erases(b)
 	if erases {
 		b = b[1:]
 	}
 	c, r = decodeFields(b)
 	c.bringsErased = erases && c.Kind == Adopt
-	if r == nil && c.newer() == nil && c.Erases() != erases {
+	if r == nil && c.newer() == nil && c.erases() != erases {
 		r = refuse(CodeBadRequest, "%v of another format than its own", c.Kind)
 	}
 	return c, r

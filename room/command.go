@@ -178,7 +178,7 @@ func (c Command) Validate() error {
 	if c.Kind >= kinds || c.Kind == News || c.Kind == Enter || c.sighting() {
 		return refuse(CodeBadRequest, "%v is not for doors", c.Kind)
 	}
-	if c.Erases() {
+	if c.erases() {
 		return refuse(CodeBadRequest, "%v with what it cannot say: reactions and settings go when their user is erased", c.Kind)
 	}
 	if r := c.wellFormed(); r != nil {

@@ -219,6 +219,7 @@ func (c *Command) detailed() *Refusal {
 	case c.removed != "" && (c.Kind.notes() || c.Kind == Later):
 		return nil
 	case c.removed != "" && c.Kind == React && has&^bits(fieldSent) == bits(fieldTarget):
+	case c.removed != "" && c.Kind == Set && has&^bits(fieldSent) == bits(fieldKey, fieldUndo):
 	case has&s.must != s.must:
 		return refuse(CodeBadRequest, "%v does not say what it is about", c.Kind)
 	case has&^(s.may|s.must) != 0 && (has&^(s.may|s.must) != bits(fieldSent) || c.Kind > Set):
@@ -233,7 +234,7 @@ func (c *Command) detailed() *Refusal {
 		return refuse(CodeForbidden, "only a server says whom a message is about")
 	case c.Kind == Leave && c.Detail.Subject != "" && c.Detail.Subject+c.Type+c.Content != c.User:
 		return refuse(CodeBadRequest, "who is erased leaves without a word, and nobody else does")
-	case c.Erases():
+	case c.erases():
 		return c.Detail.wellErasing()
 	}
 	return c.Detail.wellFormed()

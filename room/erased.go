@@ -21,8 +21,8 @@ func (e *Event) strip(id ID) {
 		if e.Kind.speaks() { // or who applies it again would not know why it is gone
 			e.Detail.Subject = d.Subject
 		}
-		if e.Kind == Set {
-			e.Detail.Key = d.Key
+		if e.Kind == Set { // with Undo 0.1.0 refuses it, and does not take it for the end of the setting
+			e.Detail.Key, e.Detail.Undo = d.Key, true
 		}
 		if len(e.Detail.append(nil)) == 0 {
 			e.Detail = nil
@@ -61,9 +61,9 @@ func EraseRoom(i Info) Command {
 	return c
 }
 
-// EraseTitle returns the command that notes that no inbox shows any more what an event has taken from
+// EraseTitle returns the command that notes that no inbox shows any more what a Recall has taken from
 // the title or picture of a room. Inboxes do not know whose these are.
-func EraseTitle(id ID, e *Event) Command { return Erase(id.App, titleOf(id.Room), e.MsgID) }
+func EraseTitle(id ID, msgID string) Command { return Erase(id.App, titleOf(id.Room), msgID) }
 
 // titleOf stands for the title and picture of a room where else an erased user does. The id of a room
 // may be too long for that.

@@ -67,7 +67,7 @@ func TestForgetReactionsAndTitles(t *testing.T) {
 	if n := s.forget(t, s.id, gone); n != 2 {
 		t.Errorf("%d events have lost something", n)
 	}
-	gone.Note(&Event{Kind: Message, Type: EraseTitle(s.id, &Event{}).Type, TS: 1000})
+	gone.Note(&Event{Kind: Message, Type: EraseTitle(s.id, "1").Type, TS: 1000})
 	if n := s.forget(t, ID{"acme", "inbox/alice"}, gone); n != 1 {
 		t.Errorf("%d events of an inbox have lost something", n)
 	}
@@ -93,7 +93,7 @@ func TestErasingHasItsFormat(t *testing.T) {
 		{adopt(Event{Kind: Set, Removed: "x"}), true}, {adopt(Event{Kind: Recall, Detail: &Detail{Undo: true}}), true},
 	} {
 		b := is.Append(nil)
-		if c, err := DecodeCommand(b); err != nil || c.Erases() != is.erases || (b[0] > sealedVersion) != is.erases {
+		if c, err := DecodeCommand(b); err != nil || c.erases() != is.erases || (b[0] > sealedVersion) != is.erases {
 			t.Errorf("command %d has format %d: %v", i, b[0], err)
 		}
 		if is.Kind != Recall {
@@ -104,6 +104,27 @@ func TestErasingHasItsFormat(t *testing.T) {
 		}
 		if _, err := DecodeCommand(append([]byte{erasesVersion}, b...)); err == nil {
 			t.Errorf("command %d has two forms", i)
+		}
+	}
+}
+
+// A leader of the release before knows nothing of that format. Its replicas refuse such a room, and so do all.
+func TestErasedIsNotAdoptedFromBefore(t *testing.T) {
+	s := newScene()
+	s.play(t, `
+> msg alice 1 hello
+> react bob 1 1 yes
+> erasing bob
+`)
+	p := Part{ID: s.id, Access: Open}
+	for _, b := range Read(s.store, s.id, 0, 10, 1<<20) {
+		p.Events = append(p.Events, decodeJSON(t, b))
+	}
+	c, _ := p.Command()
+	for _, c.bringsErased = range []bool{false, true} {
+		r := NewMachine(Config{Encode: encodeJSON, Decode: parseJSON}).Apply(newMemory(), 1, [][]byte{c.Append(nil)})[0].(Result)
+		if (r.Refusal == nil) != c.bringsErased {
+			t.Errorf("of the new format: %v, and refused with %v", c.bringsErased, r.Refusal)
 		}
 	}
 }
@@ -126,9 +147,10 @@ func (s *scene) leaving(w []string) (out []string) {
 
 // erasing has all go that a user has said in a room.
 func (s *scene) erasing(user string) (out []string) {
-	for i, d := range Erasing(s.store, parseJSON, s.id, user, 0).Recalls {
+	all, _ := Erasing(s.store, parseJSON, s.id, user, 0)
+	for _, d := range all {
 		state, _ := Load(s.store, s.id)
-		s.last = Command{ID: s.id, User: eraser, ClientMsgID: fmt.Sprint(state.Head, "-", i), Kind: Recall, Rank: Owner, Detail: &d}.Append(nil)
+		s.last = Command{ID: s.id, User: eraser, ClientMsgID: cmp.Or(d.Shown, fmt.Sprint(state.Head)), Kind: Recall, Rank: Owner, Detail: &d.Detail}.Append(nil)
 		what := cmp.Or(d.Key, map[bool]string{false: "messages", true: "reactions"}[d.Undo])
 		out = append(out, fmt.Sprintf("%s from %d to %d: %s", what, d.Target, d.Upto, strings.Join(s.apply(), ", ")))
 	}

@@ -9,39 +9,35 @@ import (
 // messages, one with Undo their reactions, and one with a Key what they have set that setting to. The
 // last two are for nodes alone (docs/adr/0023-reactions-and-settings-are-erased.md).
 
-// Erasure is what some events of a room have of a user.
+// Erasure is one of these Recalls.
 type Erasure struct {
-	Upto    uint64   // the last of these events
-	Recalls []Detail // by which it goes
-	// Retitled is the last of them by which a title or picture of the user has gone, the zero Event if
-	// there is none: inboxes show it until they have heard of that.
-	Retitled Event
+	Detail
+	// Shown is the msg_id of a title or picture that it is of, which inboxes show until they have heard
+	// of the Recall; else "". Such a one is found each time, gone or not, since they may not have.
+	Shown string
 }
 
 // erasingBytes bounds what is in memory of the events that are looked at.
 const erasingBytes = 1 << 20
 
-// Erasing returns what the events of a room after one have of a user, as many as one Recall is of.
-func Erasing(r Reader, decode func([]byte) (Event, error), id ID, user string, after uint64) Erasure {
-	x := Erasure{Upto: after}
+// Erasing returns by what all goes that a user has said in the events of a room after one, and up to which
+// event that is: no further than one Recall reaches.
+func Erasing(r Reader, decode func([]byte) (Event, error), id ID, user string, after uint64) (all []Erasure, upto uint64) {
+	upto = after
 	for _, b := range Read(r, id, after, RangeEvents, erasingBytes) {
 		e := must(decode(b))
-		x.Upto = e.Seq
-		if e.retitles() && e.Detail.Subject == user {
-			x.Retitled = e
-		}
 		by, some := e.goesBy(user)
-		if !some {
-			continue
+		by.Target, by.Upto, upto = e.Seq, e.Seq, e.Seq
+		switch i := slices.IndexFunc(all, func(x Erasure) bool { return x.Undo == by.Undo && x.Key == by.Key }); {
+		case inInboxes(by.Key) && by.takes(Recall, &e, &Fold{}):
+			all = append(all, Erasure{by, e.MsgID})
+		case some && i < 0:
+			all = append(all, Erasure{Detail: by})
+		case some:
+			all[i].Upto = e.Seq
 		}
-		i := slices.IndexFunc(x.Recalls, func(d Detail) bool { return d.Undo == by.Undo && d.Key == by.Key })
-		if i < 0 {
-			i, by.Target = len(x.Recalls), e.Seq
-			x.Recalls = append(x.Recalls, by)
-		}
-		x.Recalls[i].Upto = e.Seq
 	}
-	return x
+	return all, upto
 }
 
 // goesBy returns, but for its range, the Recall that takes from an event what a user has said, or what was
@@ -65,17 +61,16 @@ func (d *Detail) wellErasing() *Refusal {
 	return d.wellFormed()
 }
 
-// Erases reports whether c is such a Recall, or brings a room in which one has taken something. Replicas
-// of release 0.1.0 cannot apply it, and end.
-func (c *Command) Erases() bool { return c.Kind == Recall && c.Detail.erases() || c.bringsErased }
+// Erases reports whether an encoded command is such a Recall, or brings a room in which one has taken
+// something. Replicas of release 0.1.0 cannot apply it, and end.
+func Erases(command []byte) bool { return len(command) > 0 && command[0] == erasesVersion }
 
-// erased reports whether e is such a Recall, or what one has left.
-func (e *Event) erased() bool {
-	return e.Kind == Recall && e.Detail.erases() || e.Removed != "" && (e.Kind == React || e.Kind == Set)
+func (c *Command) erases() bool { return c.Kind == Recall && c.Detail.erases() || c.bringsErased }
+
+// erased reports whether an event is such a Recall, or what one has left.
+func erased(k Kind, d *Detail, removed string) bool {
+	return k == Recall && d.erases() || removed != "" && (k == React || k == Set)
 }
-
-// retitles reports whether e has a setting go that inboxes show.
-func (e *Event) retitles() bool { return e.Kind == Recall && inInboxes(e.Detail.Key) }
 
 // unreact has the user of a reaction not have reacted to its message in any way. Where the room is made
 // anew the event says no more how that was, nor who was first: so the others are put in order.

@@ -49,7 +49,7 @@ type Part struct {
 // how many those are.
 func (p Part) Command() (c Command, events int) {
 	var b []byte
-	erased := false
+	some := false
 	for _, e := range p.Events {
 		before := len(b)
 		b = binary.AppendUvarint(b, uint64(e.TS))
@@ -62,9 +62,9 @@ func (p Part) Command() (c Command, events int) {
 			break
 		}
 		events++
-		erased = erased || e.erased()
+		some = some || erased(e.Kind, e.Detail, e.Removed)
 	}
-	return Command{ID: p.ID, Kind: Adopt, Access: p.Access, Placement: p.After, Group: p.Stay, Content: string(b), bringsErased: erased}, events
+	return Command{ID: p.ID, Kind: Adopt, Access: p.Access, Placement: p.After, Group: p.Stay, Content: string(b), bringsErased: some}, events
 }
 
 // nextEvent reads one event of a Part, as the command that made it.
@@ -176,7 +176,7 @@ func (m *Machine) adopt(s Store, c *Command, room *cached) Result {
 	}
 	for rest := c.Content; rest != ""; {
 		said, ts, after, ok := nextEvent(c.ID, c.Access, rest)
-		if !ok {
+		if !ok || erased(said.Kind, said.Detail, said.removed) && !c.bringsErased { // as replicas of 0.1.0 say, whose leader has sent it
 			return Result{Refusal: refuse(CodeBadRequest, "what is after event %d of room %s is no event", room.state.Head, c.ID.Room)}
 		}
 		m.facts = facts{m, s, room}

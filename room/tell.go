@@ -102,7 +102,7 @@ func (t *telling) meet() {
 		case Leave, Kick, Ban:
 			went++
 		}
-		retitled = retitled || e.retitles()
+		retitled = retitled || e.Kind == Recall && inInboxes(e.Detail.Key)
 		t.about(e)
 		if len(t.gone) >= toldEvents {
 			t.head = e.Seq
