@@ -67,6 +67,10 @@ func TestForgetReactionsAndTitles(t *testing.T) {
 	if n := s.forget(t, s.id, gone); n != 2 {
 		t.Errorf("%d events have lost something", n)
 	}
+	inbox := decodeJSON(t, Read(s.store, ID{"acme", "inbox/alice"}, 0, 1, 1)[0])
+	if gone.Forget(ID{"acme", "inbox/alice"}, &inbox) {
+		t.Error("an inbox loses a title that may be anybody's")
+	}
 	gone.Note(&Event{Kind: Message, Type: EraseTitle(s.id, "1").Type, TS: 1000})
 	if n := s.forget(t, ID{"acme", "inbox/alice"}, gone); n != 1 {
 		t.Errorf("%d events of an inbox have lost something", n)
@@ -104,6 +108,15 @@ func TestErasingHasItsFormat(t *testing.T) {
 		}
 		if _, err := DecodeCommand(append([]byte{erasesVersion}, b...)); err == nil {
 			t.Errorf("command %d has two forms", i)
+		}
+	}
+}
+
+func TestErasingRefusesOtherForms(t *testing.T) {
+	for _, d := range []Detail{{Undo: true}, {Subject: "bob", Undo: true, Key: "title"}, {Subject: "bob", Key: SettingHold}} {
+		d.Target = 1
+		if c := (Command{ID: ID{"a", "r"}, User: "u", ClientMsgID: "1", Kind: Recall, Detail: &d}); c.wellFormed() == nil {
+			t.Errorf("%+v is taken", d)
 		}
 	}
 }
