@@ -22,12 +22,17 @@ func (a *app) usersCommand() *cobra.Command {
 	}
 	cmd.AddCommand(a.exportUserCommand(), a.eraser(eraser{
 		use: "erase USER", arg: "USER", short: "Remove a user from all rooms, and all that they have said",
-		long: `Have a user leave all rooms of an app; one that they own gets another owner. Remove all that
+		long: `Have a user leave all rooms of an app; one that they own gets another member for its owner.
+End their sessions first, or their devices may come back. Remove all that
 they have said there: messages with their edits, reactions, titles and other settings that are no
 rules, what is shown of these in the inboxes of others, reports that they made or that are about
-them, the user's own inbox, and then from the disks of all nodes. The places of the messages
-stay, and who said something there, with a hash of it. So does what others have made their own:
-a quotation, or a file that they have sent on.
+them, the user's own inbox, and then from the disks of all nodes. Their files follow within a
+quarter of an hour, and within an hour more from caches.
+
+What stays: the places of their messages, with their name, the client_msg_id, who was mentioned
+and a hash of the text; the names of rooms and settings; the outcome of others' reports that were
+closed in their name; and what others have made their own, a quotation or a file that they have
+sent on. Exports are files of yours: to import an older one brings back what it has.
 
 The app remembers who was erased, so that an older backup does not bring it back: who restores
 one leaves out what they had said until then.`,
@@ -132,6 +137,11 @@ func (a *app) printErased(r *erase.Report, app, what string) error {
 		fmt.Fprintf(a.stdout, "nothing that %s has said was found in app %s: is it the right --app?\n", printable(what), printable(app))
 	case len(r.Held)+len(r.Waiting)+len(r.Unreached)+len(r.Shown) == 0:
 		fmt.Fprintln(a.stdout, "removed, also from all disks")
+	case len(r.Waiting)+len(r.Unreached)+len(r.Shown) == 0:
+		fmt.Fprintln(a.stdout, "all else is removed, also from all disks")
+	}
+	if app != "" && r.Ranges > 0 {
+		fmt.Fprintln(a.stdout, "files that were attached follow within a quarter of an hour, and within an hour more from caches")
 	}
 	if r.Noted > 0 {
 		fmt.Fprintf(a.stdout, "backups that were begun before %s still have it, and so have those that build on them, until you delete them\n", time.UnixMilli(r.Noted).UTC().Format(time.RFC3339))

@@ -147,9 +147,16 @@ func (i *importer) send(ctx context.Context, e pastEvent) {
 	})
 }
 
-// isSo reports whether a refusal says that all is as it is to be. A setting that ends may have been erased.
+// isSo reports whether a refusal says that all is as it is to be. A setting that ends may have been erased,
+// and who leaves for that reason may have been in a room for two, of which nobody is a member.
 func (e *pastEvent) isSo(code string) bool {
-	return code == wire.CodeExists || code == wire.CodeAlreadyMember || code == wire.CodeNotFound && e.Kind == client.KindSet && e.Content == ""
+	switch code {
+	case wire.CodeNotFound:
+		return e.Kind == client.KindSet && e.Content == ""
+	case wire.CodeNotMember:
+		return e.Kind == client.KindLeave && e.Detail.Subject != ""
+	}
+	return code == wire.CodeExists || code == wire.CodeAlreadyMember
 }
 
 // settle notes how an event has ended; i is locked.

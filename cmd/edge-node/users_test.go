@@ -33,6 +33,7 @@ func TestUser(t *testing.T) {
 	output(t, home, "/join\n", "chat", "team", "--as", "alice")
 	do("rooms", "set", "team", "topic", "plans")
 	do("rooms", "set", "team", "topic", "good plans", "--as", "bob")
+	do("messages", "send", "dm/5/alice/bob", "good evening", "--as", "bob")
 	if is := do("users", "erase", "bob", "--yes"); !strings.Contains(is, "removed, also from all disks\n") || !strings.Contains(is, "backups that were begun before 2") {
 		t.Errorf("erasing says %q", is)
 	}
@@ -40,7 +41,7 @@ func TestUser(t *testing.T) {
 		t.Errorf("then there is still %s", known)
 	}
 	// What is left can be taken elsewhere, and is the same there.
-	left := do("export", "lobby", "--json") + do("export", "team", "--json")
+	left := do("export", "lobby", "--json") + do("export", "team", "--json") + do("export", "dm/5/alice/bob", "--json")
 	file := filepath.Join(t.TempDir(), "left.jsonl")
 	must(os.WriteFile(file, []byte(strings.ReplaceAll(left, `"room":"`, `"room":"new-`)), 0o600))
 	do("import", file)
