@@ -3,6 +3,7 @@ package starling
 import (
 	"context"
 	"crypto/tls"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"net/netip"
@@ -128,3 +129,12 @@ const (
 	// does not read theirs must not keep it.
 	httpWrite = 10 * time.Second
 )
+
+// diskFailed ends a node whose store has failed.
+func (n *Node) diskFailed(err error) {
+	err = fmt.Errorf("the disk failed, and a node that is unsure of its log must not go on: %w", err)
+	n.fail(err)
+	if n.env.Broken != nil {
+		n.env.Broken(err)
+	}
+}

@@ -48,6 +48,9 @@ type Env struct {
 	// Short reports whether memory is short: then clients are sent to other nodes. nil = it
 	// never is.
 	Short func() bool
+	// Broken is called once, and must not wait, when the disk has failed. Run returns this error then,
+	// unless a part of the node is stuck in the broken store: only the end of the process ends that.
+	Broken func(error)
 	// Traces takes what the node did with traced messages, each hop once; nil = it stays in memory.
 	Traces func(context.Context, []Traced) error
 	// FS holds the data; nil = the operating system's.
@@ -253,9 +256,7 @@ func (n *Node) Run(ctx context.Context) error {
 		Node: n.cfg.Node, Dir: n.cfg.Data, FS: n.env.FS, NoSync: n.cfg.NoSync, Files: min(n.env.Files/8, 1000),
 		SnapshotEvery: n.logEntries, TrailingLogs: n.logEntries / 2,
 		Machine: n.newMachine, Dial: n.dialRaft, Join: n.join, Left: n.departures.left, Nodes: n.names, RTT: n.mesh.LeastRTT, Now: n.env.Now, Log: n.log,
-		Fatal: func(err error) {
-			n.fail(fmt.Errorf("the disk failed, and a node that is unsure of its log must not go on: %w", err))
-		},
+		Fatal: n.diskFailed,
 	})
 	if err != nil {
 		return err

@@ -5,7 +5,9 @@ package docs_test
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+	"time"
 )
 
 // makeAnApp has a backend make an app in which two users talk.
@@ -38,6 +40,9 @@ func makeAnApp(t *testing.T, page *document) {
 	quota.wait(t, "shop   10000         500")
 	usage := run("usage")
 	usage.end(t)
+	for until := time.Now().Add(patience); !strings.Contains(usage.text(), "shop") && time.Now().Before(until); usage.end(t) {
+		usage = run("usage") // it is counted once a second
+	}
 	usage.wait(t, `"app":"shop"`)
 	mesh.interrupt(t)
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 )
 
 // A disk that is full ends its node with words, and nothing else: the sender
@@ -53,6 +54,9 @@ func TestFullDiskEndsItsNodeAlone(t *testing.T) {
 	_ = in.Close()
 	if err := sender.Wait(); err != nil {
 		t.Errorf("the sender ended with %v", err)
+	}
+	for until := time.Now().Add(time.Minute); !strings.Contains(m.said.String(), "[fra-1] ended") && time.Now().Before(until); {
+		passes(t.Context(), 50*time.Millisecond)
 	}
 	if out := m.said.String(); !strings.Contains(out, "no space left on device") || !strings.Contains(out, "the disk failed") {
 		t.Errorf("the node did not say that its disk is full: %q", out)

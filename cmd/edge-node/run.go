@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -184,9 +185,11 @@ func runNode(ctx context.Context, cfg starling.Config, bound sockets, log *slog.
 		return fmt.Errorf("where traces go: %w", err)
 	}
 	collectSooner()
+	ended := make(chan error, 2)
 	env := starling.Env{
 		Conn: bound.udp, HTTP: bound.tcp, DialTCP: dial, Admin: admin, Log: log, Version: buildInfo().Version,
 		Files: mostFiles(), Short: shortOfMemory(log),
+		Broken: func(err error) { time.AfterFunc(brokenWithin, func() { ended <- err }) },
 	}
 	if traces {
 		env.Traces = collector.Take
@@ -203,8 +206,12 @@ func runNode(ctx context.Context, cfg starling.Config, bound sockets, log *slog.
 	defer stop()
 	go giveBack(ctx)
 	go notify(ctx, n, log)
-	return n.Run(ctx)
+	go func() { ended <- n.Run(ctx) }()
+	return <-ended
 }
+
+// brokenWithin is how long a node whose disk has failed may take to end by itself.
+const brokenWithin = 3 * time.Second
 
 // listenAdmin makes the socket by which commands on this machine find the node. One
 // that is there is of a process that was killed, unless something answers at it.
