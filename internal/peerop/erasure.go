@@ -1,0 +1,40 @@
+package peerop
+
+import "github.com/starling-im/starling/api/admin"
+
+var (
+	// EraseUser serves admin.EraseUser on the group's leader.
+	EraseUser = define[admin.EraseUserArgs, admin.ErasedInfo]("users.erase.here")
+	// ForgetUser serves admin.ForgetUser on the leader of the user's inbox.
+	ForgetUser = define[ForgetUserArgs, admin.ForgottenInfo]("users.forget.here")
+	// RemoveErasedMember removes an erased user from a restored room, on the group's
+	// leader. It reports whether the user was a member.
+	RemoveErasedMember = define[RemoveErasedMemberArgs, bool]("users.leave.here")
+	// HeldRooms returns, for each replica on a node, a room of an app that is under hold.
+	HeldRooms = define[AppDataArgs, []string]("apps.held.here")
+	// GroupsWithApp returns the groups that a node leads and that have data of an app.
+	GroupsWithApp = define[AppDataArgs, []uint32]("apps.left.here")
+	// ScrubProgress serves admin.ScrubProgress for the replicas of one node.
+	ScrubProgress = define[admin.NoArgs, []admin.ScrubbedInfo]("groups.scrubbed.here")
+)
+
+// ForgetUserArgs are the arguments of [ForgetUser].
+type ForgetUserArgs struct {
+	App  string
+	User string
+	By   string // the original caller, for the audit log
+}
+
+// RemoveErasedMemberArgs are the arguments of [RemoveErasedMember].
+type RemoveErasedMemberArgs struct {
+	App    string `arg:"envelope"`
+	Group  uint32
+	Room   string
+	User   string
+	Before int64 // only a membership from before this time ends, Unix ms
+}
+
+// AppDataArgs are the arguments of [HeldRooms] and [GroupsWithApp].
+type AppDataArgs struct {
+	App string `arg:"envelope"`
+}

@@ -1,0 +1,23 @@
+package peerop
+
+import "github.com/starling-im/starling/api/admin"
+
+var (
+	// RecoveredFiles serves admin.RecoveredFiles for one node.
+	RecoveredFiles = define[admin.NoArgs, []admin.RecoveredInfo]("groups.recovered.here")
+	// RoomDigests returns the history digests of a page of a group's rooms. The group's leader serves it.
+	RoomDigests = define[RoomDigestsArgs, DigestPage]("rooms.heads.here")
+)
+
+// RoomDigestsArgs are the arguments of [RoomDigests].
+type RoomDigestsArgs struct {
+	Group     uint32
+	AfterApp  string
+	AfterRoom string
+}
+
+// DigestPage is the result of [RoomDigests]. Two copies of a room with the same digest have the same history.
+type DigestPage struct {
+	Epoch uint64            `json:"epoch"`
+	Rooms map[string]string `json:"rooms"` // digests by room.ID.String
+}
