@@ -1,0 +1,72 @@
+package admin
+
+// ShowRoomArgs are the arguments of ShowRoom.
+type ShowRoomArgs struct {
+	Room  string `arg:"room"`
+	After string `arg:"optional"` // the last user of the previous page
+}
+
+// RoomShown is the result of ShowRoom.
+type RoomShown struct {
+	Room     string        `json:"room"`
+	Access   string        `json:"access"`
+	Seq      uint64        `json:"seq"`
+	Messages uint64        `json:"messages"` // the events that count as unread
+	Members  uint32        `json:"members"`
+	Settings []SettingInfo `json:"settings,omitempty"` // only on the first page
+	Pinned   []uint64      `json:"pinned,omitempty"`
+	// People is one page of the members and of the other users that the room has a
+	// record of, ordered by name.
+	People []PersonInfo `json:"people,omitempty"`
+}
+
+// SettingInfo is a setting of a room. A truncated value ends with "…".
+type SettingInfo struct {
+	Name  string `json:"name"`
+	Value string `json:"value"`
+}
+
+// PersonInfo is a room's record of a user.
+type PersonInfo struct {
+	User   string `json:"user"`
+	Role   string `json:"role"`
+	Joined uint64 `json:"joined_seq,omitempty"`
+	Muted  int64  `json:"muted_until_ms,omitempty"`
+}
+
+// ReadersArgs are the arguments of Readers.
+type ReadersArgs struct {
+	Room string `arg:"room"`
+}
+
+// ReaderInfo is how far a member has read a room.
+type ReaderInfo struct {
+	User      string `json:"user"`
+	Read      uint64 `json:"read_seq"`
+	Delivered uint64 `json:"delivered_seq"`
+}
+
+// ReactionsArgs are the arguments of Reactions.
+type ReactionsArgs struct {
+	Room string `arg:"room"`
+	Seq  uint64 `arg:"bits=53"`
+	// After is empty, or the user and the reaction that ended the previous page.
+	After []string `arg:"max=2"`
+}
+
+// ReactionInfo is one user's reaction to a message.
+type ReactionInfo struct {
+	User     string `json:"user"`
+	Reaction string `json:"reaction"`
+}
+
+var (
+	// ShowRoom describes a room, with one page of its users.
+	ShowRoom = Define[ShowRoomArgs, RoomShown](Spec{Name: "rooms.show", Permission: RoomRead})
+	// Readers returns the read receipts of a room that has at most room.KeptMembers members.
+	Readers = Define[ReadersArgs, []ReaderInfo](Spec{Name: "rooms.readers", Permission: RoomRead})
+	// Reactions returns one page of the reactions to a message. History only counts them.
+	Reactions = Define[ReactionsArgs, []ReactionInfo](Spec{Name: "rooms.reactions", Permission: RoomRead})
+	// MissingGroups lists the groups that have no reachable replica. Rooms omits their rooms.
+	MissingGroups = Define[NoArgs, []uint32](Spec{Name: "rooms.missing", Permission: RoomRead})
+)

@@ -1,0 +1,56 @@
+package admin
+
+import "github.com/starling-im/starling/directory"
+
+// UsageArgs are the arguments of Usage.
+type UsageArgs struct {
+	Since string // the first UTC day to include, as in 2006-01-02
+	App   string `arg:"optional,app"` // "" = all apps
+	After string `arg:"optional"`     // the last app of the previous page
+}
+
+// UsageInfo is what one app has used on all nodes since a day.
+type UsageInfo struct {
+	App   string `json:"app"`
+	Since string `json:"since"` // a UTC day
+	// Messages counts sends that a room accepted, Deliveries events written to
+	// clients, and BytesOut all bytes written to clients, before TLS.
+	Messages   uint64 `json:"messages"`
+	Deliveries uint64 `json:"deliveries"`
+	BytesOut   uint64 `json:"bytes_out"`
+	// PeakConnections is the most connections that were open at once, and
+	// ConnectionHours their total duration.
+	PeakConnections uint64  `json:"peak_connections"`
+	ConnectionHours float64 `json:"connection_hours"`
+	APICalls        uint64  `json:"api_calls"`
+	HookCalls       uint64  `json:"hook_calls"`
+	// StoredEvents and StoredBytes are the current size of the app's rooms. The
+	// bytes are those on the disk of one replica.
+	StoredEvents uint64 `json:"stored_events"`
+	StoredBytes  uint64 `json:"stored_bytes"`
+	// FileBytes is the current size of the app's attachments.
+	FileBytes uint64 `json:"file_bytes"`
+}
+
+// Usage returns one page of apps with their usage, ordered by name.
+var Usage = Define[UsageArgs, []UsageInfo](Spec{Name: "apps.usage", Permission: AppRead})
+
+// QuotaField returns the field of q that a quota name refers to, or nil if no
+// quota has that name. The names are those of SetAppArgs.Settings.
+func QuotaField(q *directory.Quota, name string) *uint64 {
+	switch name {
+	case "connections":
+		return &q.Connections
+	case "sends":
+		return &q.Sends
+	case "egress":
+		return &q.Egress
+	case "stored":
+		return &q.Stored
+	case "files":
+		return &q.Files
+	case "file_size":
+		return &q.FileSize
+	}
+	return nil
+}

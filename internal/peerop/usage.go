@@ -1,0 +1,67 @@
+package peerop
+
+// UsageKey identifies what one node counted for one app on one UTC day.
+type UsageKey struct {
+	Day  string `json:"day"`
+	App  string `json:"app"`
+	Node string `json:"node"`
+}
+
+// UsageCounters are counters that only grow, so the greater of two versions is
+// the newer one.
+type UsageCounters [usageCounters]uint64
+
+// Indexes into UsageCounters. Nodes store the array, so new ones go at the end.
+const (
+	UsageMessages = iota
+	UsageDeliveries
+	UsageBytes
+	UsageAPICalls
+	UsageHookCalls
+	UsageConnectedMs // summed over all connections
+	UsagePeak        // concurrent connections to the whole cluster
+	usageCounters
+)
+
+// UsageRecord is a UsageKey with its counters.
+type UsageRecord struct {
+	UsageKey
+	Counters UsageCounters `json:"uses"`
+}
+
+// UsageArgs are the arguments of Usage.
+type UsageArgs struct {
+	Since string
+	App   string `arg:"optional"` // "" = all apps
+	After string `arg:"optional"` // the last UsageRecord of the previous page, as JSON
+}
+
+// StoreUsageArgs are the arguments of StoreUsage.
+type StoreUsageArgs struct {
+	Records []UsageRecord `arg:"json"`
+}
+
+// Demand is the load that an app puts on one node, or on all nodes.
+type Demand struct {
+	Open    uint64  `json:"open,omitzero"`   // connections
+	Refused uint64  `json:"turned,omitzero"` // connections refused by the quota in the last second
+	Sends   float64 `json:"sends,omitzero"`  // per second, including refused ones
+	Egress  float64 `json:"egress,omitzero"` // bytes per second
+	Stored  uint64  `json:"stored,omitzero"` // events
+	Files   uint64  `json:"files,omitzero"`  // bytes
+}
+
+// ReportDemandArgs are the arguments of ReportDemand.
+type ReportDemandArgs struct {
+	Apps map[string]Demand `arg:"json"`
+}
+
+var (
+	// Usage returns one page of the usage records that the receiving node has.
+	Usage = define[UsageArgs, []UsageRecord]("apps.usage.here")
+	// StoreUsage replicates usage records to the receiving node and returns their number.
+	StoreUsage = define[StoreUsageArgs, int]("apps.usage.keep")
+	// ReportDemand reports the caller's demand by app, and returns the demand on all
+	// nodes for the same apps.
+	ReportDemand = define[ReportDemandArgs, map[string]Demand]("quotas.here")
+)
