@@ -11,6 +11,7 @@ import "encoding/binary"
 // trace, then rank, within, big-endian, and owed, and after the content the detail. The sixth is
 // the fifth for commands with something that is sealed, or was, or with a detail that has Sent. The seventh
 // is its number and then one of the others, for commands that the release before would take otherwise: see Erases.
+// The eighth is its number, Command.Consumers as a uvarint length and bytes, and then one of the first seven.
 const (
 	plainVersion  = 1
 	placedVersion = 2
@@ -24,7 +25,9 @@ const (
 	// tracedFrom is where the trace is in a command that has one.
 	tracedFrom = 3 + placedBytes
 	// commandVersion is the newest of these.
-	commandVersion = erasesVersion
+	commandVersion = consumersVersion
+	// consumersVersion wraps a command that names consumers.
+	consumersVersion = 8
 )
 
 // format is the first format that can hold c.
@@ -47,6 +50,7 @@ func (c *Command) format() byte {
 // Trace returns the trace id of an encoded command, which aliases b; nil if it is not
 // traced.
 func Trace(b []byte) []byte {
+	_, b = cutConsumers(b)
 	if len(b) < tracedFrom+TraceBytes || b[0] != tracedVersion && b[0] < detailVersion || Erases(b) {
 		return nil
 	}
@@ -61,6 +65,9 @@ const noTrace = "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x0
 
 // Append appends the encoding of c to dst.
 func (c Command) Append(dst []byte) []byte {
+	if c.Consumers != "" {
+		dst = appendString(append(dst, consumersVersion), c.Consumers)
+	}
 	if c.erases() {
 		dst = append(dst, erasesVersion)
 	}
@@ -108,11 +115,13 @@ func DecodeCommand(b []byte) (Command, error) {
 }
 
 func decodeCommand(b []byte) (c Command, r *Refusal) {
-	erases := Erases(b)
+	consumers, b := cutConsumers(b)
+	erases := !UsesConsumers(b) && Erases(b)
 	if erases {
 		b = b[1:]
 	}
 	c, r = decodeFields(b)
+	c.Consumers = string(consumers)
 	c.bringsErased = erases && c.Kind == Adopt
 	if r == nil && c.newer() == nil && c.erases() != erases {
 		r = refuse(CodeBadRequest, "%v of another format than its own", c.Kind)
@@ -122,7 +131,7 @@ func decodeCommand(b []byte) (c Command, r *Refusal) {
 
 func decodeFields(b []byte) (c Command, r *Refusal) {
 	switch {
-	case len(b) == 0 || b[0] == 0 || b[0] == erasesVersion:
+	case len(b) == 0 || b[0] == 0 || b[0] == erasesVersion || b[0] == consumersVersion:
 		return c, refuse(CodeBadRequest, "command has no version")
 	case b[0] > commandVersion: // first of all: the rules below are those of this version
 		return c, refuse(CodeNewerFormat, "command has format %d, this release knows %d", b[0], commandVersion)

@@ -158,6 +158,9 @@ type Command struct {
 	Within uint32
 	// Owed: the app's webhooks are to hear of the event; see Owed.
 	Owed bool
+	// Consumers lists the named consumers that must receive the event, separated by commas. In
+	// Deliver it is the one consumer whose record is replaced.
+	Consumers string
 
 	// Sender is who is signed in, if User is somebody for whom they speak. It is for the node
 	// that has the session, and no part of the encoding.
@@ -232,6 +235,9 @@ func (id ID) Validate() error {
 
 // wellFormed holds the rules that every replica checks, of every release.
 func (c *Command) wellFormed() *Refusal {
+	if r := c.checkConsumers(); r != nil {
+		return r
+	}
 	switch {
 	case c.Kind >= Adopt && c.Kind <= Reseal:
 		return c.wellMoving()

@@ -71,9 +71,10 @@ func Litter(r Reader) int64 {
 }
 
 // Removable reports whether Remove may take away what is left of a deleted room: all inboxes have
-// heard that it is over, and webhooks, too, unless that was before a time, in Unix milliseconds.
+// heard that it is over, and webhooks and named consumers, too, unless that was before a time, in Unix milliseconds.
 func Removable(r Reader, i Info, before int64) bool {
 	_, tells := OwedOf(r, Inboxes, i.ID)
 	_, owes := OwedOf(r, Webhooks, i.ID)
+	owes = owes || len(backlogsOf(r, i.ID)) > 0
 	return !tells && (!owes || i.State.TS < before)
 }

@@ -63,7 +63,10 @@ func (d *Detail) wellErasing() *Refusal {
 
 // Erases reports whether an encoded command is such a Recall, or brings a room in which one has taken
 // something. Replicas of release 0.1.0 cannot apply it, and end.
-func Erases(command []byte) bool { return len(command) > 0 && command[0] == erasesVersion }
+func Erases(command []byte) bool {
+	_, command = cutConsumers(command)
+	return len(command) > 0 && command[0] == erasesVersion
+}
 
 func (c *Command) erases() bool { return c.Kind == Recall && c.Detail.erases() || c.bringsErased }
 

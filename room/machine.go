@@ -29,6 +29,8 @@ type Published struct {
 	Data []byte // as made by Config.Encode
 	Told bool   // inboxes are to hear of it
 	Owed bool   // webhooks are, or of one before it
+	// Consumers is Command.Consumers of the event.
+	Consumers string
 }
 
 // Machine applies the log of one group to the rooms in the group's store. One
@@ -160,7 +162,8 @@ func (m *Machine) apply(s Store, now int64, b []byte) Result {
 	m.store(s, room, &out)
 	told := room.state.tells(&out.Event)
 	m.owes(s, room, Inboxes, told)
-	m.published = append(m.published, Published{ID: room.id, Seq: out.Event.Seq, Data: m.data, Told: told, Owed: m.owes(s, room, Webhooks, c.Owed)})
+	m.markConsumers(s, room, c.Consumers)
+	m.published = append(m.published, Published{ID: room.id, Seq: out.Event.Seq, Data: m.data, Told: told, Owed: m.owes(s, room, Webhooks, c.Owed), Consumers: c.Consumers})
 	return Result{Ack: out.Ack}
 }
 

@@ -115,7 +115,7 @@ func (c *Command) wellMoving() *Refusal {
 	case Arrive, Reseal:
 		bare.Content = c.Content
 	case Deliver:
-		bare.Placement, bare.Group, bare.Content = c.Placement, c.Group, c.Content
+		bare.Placement, bare.Group, bare.Content, bare.Consumers = c.Placement, c.Group, c.Content, c.Consumers
 		if c.Group >= uint32(listeners) {
 			return refuse(CodeBadRequest, "deliver to nobody who is known")
 		}

@@ -39,6 +39,8 @@ type Owed struct {
 	To      Listener
 	After   uint64 // all have those up to this seq
 	Further []Cursor
+	// Consumer is set in the record of a named consumer. To and Further are zero then.
+	Consumer string
 }
 
 // Cursor is up to where one webhook has a room that is further than others.
@@ -53,7 +55,7 @@ func (o Owed) Command() Command {
 	for _, c := range o.Further {
 		b = binary.AppendUvarint(appendString(b, c.Hook), c.Seq)
 	}
-	return Command{ID: o.ID, Kind: Deliver, Group: uint32(o.To), Placement: o.After, Content: string(b)}
+	return Command{ID: o.ID, Kind: Deliver, Group: uint32(o.To), Placement: o.After, Content: string(b), Consumers: o.Consumer}
 }
 
 // owing says whether a room has a record, as far as its cached has looked.
@@ -99,6 +101,8 @@ func (m *Machine) deliver(s Store, c *Command, room *cached) Result {
 		return Result{Refusal: refuse(CodeStale, "room %s is not here", c.ID.Room)}
 	case c.Placement > head:
 		return Result{Refusal: refuse(CodeStale, "room %s has %d events here, not %d", c.ID.Room, head, c.Placement)}
+	case c.Consumers != "":
+		advanceConsumer(s, c, room)
 	case c.Placement == head, room.state.Removed():
 		s.Delete(appendKey(nil, to.table(), room.id))
 		room.owed[to] = owingNothing
@@ -137,7 +141,7 @@ func OwedToAll(r Reader, id ID) (all []Owed) {
 			all = append(all, o)
 		}
 	}
-	return all
+	return append(all, backlogsOf(r, id)...)
 }
 
 func decodeOwed(id ID, to Listener, v []byte) Owed {
