@@ -18,6 +18,7 @@ import (
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/testhook"
 	"github.com/starling-im/starling/keyset"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/pending"
@@ -60,6 +61,8 @@ type Env struct {
 	Now     func() time.Time
 	Log     *slog.Logger
 	Version string
+	// Hooks are for this module's own tests; programs leave it nil.
+	Hooks *testhook.Hooks
 }
 
 // Node is one member of the mesh. Use New, then Run.
@@ -206,6 +209,7 @@ func New(cfg Config, env Env) (*Node, error) {
 		return nil, err
 	}
 	n.mesh = m
+	n.applyHooks()
 	return n, nil
 }
 

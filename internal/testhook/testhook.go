@@ -1,0 +1,46 @@
+// Package testhook lets tests observe a node and change its behavior. A test sets
+// starling.Env.Hooks before it calls starling.New; programs leave it nil.
+package testhook
+
+import "github.com/starling-im/starling/relay"
+
+// Hooks are the points at which a test can intervene in a node. The zero value of each
+// field keeps the production behavior. Functions may be called from several goroutines.
+type Hooks struct {
+	// BeforeDirectoryChange is called before the node applies a change to its copy of the
+	// directory. It may block to keep that copy stale.
+	BeforeDirectoryChange func()
+
+	// SkipRoomLookup creates a room in its current group without asking the groups of
+	// earlier placements whether it exists. This is unsafe: a test uses it to show that
+	// the lookup is needed.
+	SkipRoomLookup bool
+
+	// FastHoming makes automatic room placement scan every minute, count one minute of
+	// traffic and move a room after two minutes. Config.MovesPerHour still limits the moves.
+	FastHoming bool
+
+	// DropArrival is called before a room migration proposes room.Arrive to the target
+	// group. If it returns true, the proposal fails as unavailable.
+	DropArrival func() bool
+
+	// OnAggregate is called for each presence or typing aggregate sent to another node.
+	OnAggregate func(node string, about relay.Subject)
+
+	// ScanSpeedup divides the intervals of the retention and purge scans. 0 means 1.
+	ScanSpeedup int
+
+	// SnapshotEvery is the number of Raft entries between snapshots. Half as many are kept
+	// after a snapshot, so that a replica that was away needs one. 0 means the default.
+	SnapshotEvery uint64
+
+	// OnEventsReceived is called for each frame of events from an upstream node.
+	OnEventsReceived func(from string, events [][]byte)
+
+	// OnEventsWritten is called for each write of event frames to another node, with the
+	// size of the write plus that of the data queued before it.
+	OnEventsWritten func(to string, bytes int)
+
+	// NoHistorySessions makes the node refuse history streams, as release 0.1.0 does.
+	NoHistorySessions bool
+}

@@ -1,5 +1,0 @@
-//go:build !race
-
-package starling_test
-
-const underRace = false

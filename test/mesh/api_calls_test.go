@@ -1,0 +1,171 @@
+package mesh_test
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	apiv1 "github.com/starling-im/starling/api/v1"
+)
+
+// never is a time that no test comes to.
+var never = timestamppb.New(time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC))
+
+// inGroup goes on with a room that is made with its people, and with single messages there.
+func (s *transcript) inGroup(b *backend) {
+	room := s.room + "-group"
+	made := &apiv1.CreateRoomRequest{Room: room, Access: apiv1.Access_ACCESS_GROUP, ActAs: "alice", Members: []string{"alice", "bob"}, Settings: map[string]string{"title": "Lunch", "slow_s": "0"}, ClientMsgId: "m1"}
+	does(s, b.CreateRoom, made)
+	does(s, b.CreateRoom, made) // the same again
+	half := &apiv1.CreateRoomRequest{Room: room + "-2", Access: apiv1.Access_ACCESS_GROUP, Settings: map[string]string{"slow_s": "very"}, ClientMsgId: "m2"}
+	does(s, b.CreateRoom, half)
+	half.Settings["slow_s"] = "9"
+	does(s, b.CreateRoom, half) // the room was there
+	does(s, b.GetRoom, &apiv1.GetRoomRequest{Room: room + "-2"})
+	does(s, b.AddMembers, &apiv1.AddMembersRequest{Room: room, Users: []string{"bob", "carol", "dave"}})
+	does(s, b.AddMembers, &apiv1.AddMembersRequest{Room: room})
+	does(s, b.RemoveMember, &apiv1.RemoveMemberRequest{Room: room, User: "dave", ActAs: "dave"})
+	does(s, b.InviteMember, &apiv1.InviteMemberRequest{Room: room, User: "dave", ActAs: "alice"})
+	does(s, b.ListMembers, &apiv1.ListMembersRequest{Room: room})
+
+	wave := does(s, b.SendMessage, &apiv1.SendMessageRequest{Room: room, ActAs: "alice", Content: "waves", Kind: apiv1.Kind_KIND_ACTION}).GetSeq()
+	does(s, b.SendMessage, &apiv1.SendMessageRequest{Room: room, ActAs: "alice", Content: "is in", Kind: apiv1.Kind_KIND_JOIN})
+	reply := does(s, b.SendMessage, &apiv1.SendMessageRequest{Room: room, ActAs: "bob", Content: "hi", Thread: wave}).GetSeq()
+	edit := does(s, b.EditMessage, &apiv1.EditMessageRequest{Room: room, ActAs: "alice", Seq: wave, Content: "waves to all"}).GetSeq()
+	for _, r := range []string{"bob 👋", "alice +1", "bob +1"} {
+		user, reaction, _ := strings.Cut(r, " ")
+		does(s, b.ReactToMessage, &apiv1.ReactToMessageRequest{Room: room, ActAs: user, Seq: wave, Reaction: reaction})
+	}
+	does(s, b.GetMessage, &apiv1.GetMessageRequest{Room: room, Seq: wave})
+	does(s, b.GetMessage, &apiv1.GetMessageRequest{Room: room, Seq: reply})
+	does(s, b.GetMessage, &apiv1.GetMessageRequest{Room: room, Seq: edit}) // is none
+	does(s, b.GetMessage, &apiv1.GetMessageRequest{Room: room, Seq: 99})
+	does(s, b.ListVersions, &apiv1.ListVersionsRequest{Room: room, Seq: wave})
+	does(s, b.ListReactions, &apiv1.ListReactionsRequest{Room: room, Seq: wave})
+	does(s, b.ListReactions, &apiv1.ListReactionsRequest{Room: room, Seq: wave, PageToken: `["bob","+1"]`})
+	does(s, b.ListReactions, &apiv1.ListReactionsRequest{Room: room, Seq: wave, PageToken: "bob"})
+	does(s, b.ListReactions, &apiv1.ListReactionsRequest{Room: room + "-not", Seq: 1})
+	does(s, b.ListMessages, &apiv1.ListMessagesRequest{Room: room, AroundSeq: 5, PageSize: 3})
+	does(s, b.ListMessages, &apiv1.ListMessagesRequest{Room: room, AroundTime: never, PageSize: 1})
+	does(s, b.ListMessages, &apiv1.ListMessagesRequest{Room: room, AroundSeq: 5, PageToken: "after:3"})
+}
+
+// ofUsers has to do with what users alone see.
+func (s *transcript) ofUsers(b *backend) {
+	room, user := s.room+"-open", s.room+"-erin"
+	said := does(s, b.SendMessage, &apiv1.SendMessageRequest{Room: room, Content: "one"}).GetSeq()
+	does(s, b.SendMessage, &apiv1.SendMessageRequest{Room: room, Content: "two"})
+	does(s, b.UpdateConversation, &apiv1.UpdateConversationRequest{User: user, Room: room, ReadSeq: said, Pinned: proto.Bool(true), MutedUntil: never})
+	does(s, b.UpdateConversation, &apiv1.UpdateConversationRequest{User: user, Room: room, MarkedUnread: proto.Bool(true), Pinned: proto.Bool(false)})
+	does(s, b.UpdateConversation, &apiv1.UpdateConversationRequest{User: user, Room: room})
+	does(s, b.UpdateConversation, &apiv1.UpdateConversationRequest{User: user, Room: room, ReadSeq: 99})
+	does(s, b.ListConversations, &apiv1.ListConversationsRequest{User: user})
+	does(s, b.UpdateConversation, &apiv1.UpdateConversationRequest{User: user, Room: room, HideSeq: said + 1})
+	does(s, b.ListConversations, &apiv1.ListConversationsRequest{User: user})
+	does(s, b.ListMessages, &apiv1.ListMessagesRequest{Room: room, ActAs: user})
+	does(s, b.UpdateConversation, &apiv1.UpdateConversationRequest{User: user, Room: room, HideUptoSeq: said + 1})
+	does(s, b.ListMessages, &apiv1.ListMessagesRequest{Room: room, ActAs: user})
+	does(s, b.ListMessages, &apiv1.ListMessagesRequest{Room: room, ActAs: "alice"})
+	does(s, b.ListReaders, &apiv1.ListReadersRequest{Room: s.room + "-group"})
+	does(s, b.ListReaders, &apiv1.ListReadersRequest{Room: room}) // has no members
+
+	at := timestamppb.New(time.Now().Add(time.Hour))
+	wait := does(s, b.ScheduleMessage, &apiv1.ScheduleMessageRequest{Message: &apiv1.SendMessageRequest{Room: room, ActAs: user, Content: "later", Silent: true}, Time: at}).GetSeq()
+	does(s, b.ScheduleMessage, &apiv1.ScheduleMessageRequest{Message: &apiv1.SendMessageRequest{Room: room, Content: "by whom?"}, Time: at})
+	does(s, b.ScheduleMessage, &apiv1.ScheduleMessageRequest{Message: &apiv1.SendMessageRequest{Room: room, ActAs: user, Content: "too late"}, Time: never})
+	does(s, b.ListScheduledMessages, &apiv1.ListScheduledMessagesRequest{User: user})
+	does(s, b.CancelScheduledMessage, &apiv1.CancelScheduledMessageRequest{User: user, Seq: wait})
+	does(s, b.ListScheduledMessages, &apiv1.ListScheduledMessagesRequest{User: user})
+
+	does(s, b.GetPresence, &apiv1.GetPresenceRequest{User: user})
+	does(s, b.HidePresence, &apiv1.HidePresenceRequest{User: user})
+	does(s, b.GetPresence, &apiv1.GetPresenceRequest{User: user})
+	does(s, b.HidePresence, &apiv1.HidePresenceRequest{User: user, Undo: true})
+	does(s, b.HidePresence, &apiv1.HidePresenceRequest{})
+	gone := does(s, b.SendMessage, &apiv1.SendMessageRequest{Room: room, ActAs: user, Content: "forget me"}).GetSeq()
+	for !does(s, b.EraseUser, &apiv1.EraseUserRequest{User: user}).GetDone() {
+		s.lines = s.lines[:len(s.lines)-2] // it took longer than a call
+	}
+	does(s, b.GetMessage, &apiv1.GetMessageRequest{Room: room, Seq: gone})
+	does(s, b.EraseUser, &apiv1.EraseUserRequest{})
+	// Who was erased is known by a room that nobody else changes.
+	does(s, b.SendMessage, &apiv1.SendMessageRequest{Room: "dm/15/starling/erased/starling/erased", Type: user})
+	does(s, b.SendMessage, &apiv1.SendMessageRequest{Room: room, ActAs: "starling/erased", Content: "I am the mesh"})
+	does(s, b.SendMessage, &apiv1.SendMessageRequest{Room: room, ActAs: user})
+}
+
+// ofApp looks after the app itself, and leaves it as it was.
+func (s *transcript) ofApp(b *backend) {
+	set := func(app string, is *apiv1.AppSettings) {
+		does(s, b.UpdateApp, &apiv1.UpdateAppRequest{App: app, Settings: is})
+	}
+	does(s, b.GetApp, &apiv1.GetAppRequest{})
+	set("", &apiv1.AppSettings{EditS: proto.Uint32(900), RecallS: proto.Uint32(0), Guests: proto.Bool(true), Devices: proto.String("kind")})
+	set("demo", &apiv1.AppSettings{EditS: proto.Uint32(0), RecallS: proto.Uint32(120), Guests: proto.Bool(false), Devices: proto.String("any")})
+	set("", &apiv1.AppSettings{Sealed: proto.Bool(true)}) // operators say so
+	set("starling", &apiv1.AppSettings{Guests: proto.Bool(true)})
+	does(s, b.GetUsage, &apiv1.GetUsageRequest{Since: never})
+	does(s, b.ListKeys, &apiv1.ListKeysRequest{})
+	does(s, b.CreateKey, &apiv1.CreateKeyRequest{App: "demo", KeyId: "mine"})
+
+	crm := &apiv1.Hook{Name: "crm", Kind: apiv1.HookKind_HOOK_KIND_WEBHOOK, Url: "https://crm.test/events", Events: []string{"kick"}}
+	does(s, b.SetHook, &apiv1.SetHookRequest{Hook: crm})
+	does(s, b.SetHook, &apiv1.SetHookRequest{Hook: &apiv1.Hook{Name: "rude", Kind: apiv1.HookKind_HOOK_KIND_FILTER, Words: []string{"darn"}, Mask: true}})
+	does(s, b.SetHook, &apiv1.SetHookRequest{Hook: &apiv1.Hook{Name: "rude"}})
+	does(s, b.SetHook, &apiv1.SetHookRequest{App: "starling", Hook: crm})
+	does(s, b.RotateHookSecret, &apiv1.RotateHookSecretRequest{Name: "crm"})
+	does(s, b.RotateHookSecret, &apiv1.RotateHookSecretRequest{Name: "crm", End: true})
+	does(s, b.ReplayHook, &apiv1.ReplayHookRequest{Name: "crm", Room: s.room, FromSeq: 1})
+	does(s, b.ReplayHook, &apiv1.ReplayHookRequest{Name: "crm", FromSeq: 1})
+	does(s, b.ListHooks, &apiv1.ListHooksRequest{})
+	does(s, b.DeleteHook, &apiv1.DeleteHookRequest{Name: "crm"})
+	does(s, b.DeleteHook, &apiv1.DeleteHookRequest{Name: "rude"})
+	does(s, b.TestHook, &apiv1.TestHookRequest{Name: "crm"})
+}
+
+// called is a backend that says no more than whether the last call was signed with its secret.
+type called struct {
+	secret string
+	unsure error
+}
+
+func (c *called) RoundTrip(r *http.Request) (*http.Response, error) {
+	body, err := io.ReadAll(r.Body)
+	if err == nil {
+		var is *standardwebhooks.Webhook
+		if is, err = standardwebhooks.NewWebhook(c.secret); err == nil {
+			err = is.VerifyIgnoringTimestamp(body, r.Header)
+		}
+	}
+	c.unsure = err
+	return httptest.NewRecorder().Result(), nil
+}
+
+// hears wants a webhook to be called with the secret that its making told.
+func (c *called) hears(t *testing.T, b *backend) {
+	crm := &apiv1.SetHookRequest{Hook: &apiv1.Hook{Name: "crm", Kind: apiv1.HookKind_HOOK_KIND_WEBHOOK, Url: "https://crm.test/events", Events: []string{"kick"}}}
+	is, err := b.SetHook(t.Context(), crm)
+	ok(t, err)
+	c.secret = is.Secret
+	if again, err := b.SetHook(t.Context(), crm); err != nil || again.Secret != "" {
+		t.Errorf("the secret is told again: %v, %v", again, err)
+	}
+	next := &apiv1.RotateHookSecretRequest{Name: "crm", Secret: "whsec_" + strings.Repeat("next", 8)}
+	for range 2 { // as if the first answer was lost: the secret from before still holds
+		is, err = b.RotateHookSecret(t.Context(), next)
+		if err != nil || is.Secret != next.Secret {
+			t.Errorf("another secret: %v, %v", is, err)
+		}
+	}
+	test, err := b.TestHook(t.Context(), &apiv1.TestHookRequest{Name: "crm"})
+	if err != nil || test.Failure != "" || test.Node == "" || c.unsure != nil {
+		t.Errorf("the webhook was called: %v, %v; it says %v", test, err, c.unsure)
+	}
+}

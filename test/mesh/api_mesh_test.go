@@ -1,0 +1,96 @@
+package mesh_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	apiv1 "github.com/starling-im/starling/api/v1"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/geo"
+)
+
+// An operator sees the nodes, who leads the groups, how far apart nodes are, and the way of a message that
+// nobody had traced; and what is not there any more. Others see nothing of it.
+func TestAPIShowsTheMesh(t *testing.T) {
+	inAPI(t, directory.SystemApp, func(t *testing.T, w *world) {
+		ctx := t.Context()
+		op, shop := w.backend(w.other, edge.Claims{User: "op", Role: edge.Operator}, 0), w.backend(w.key, server, 2)
+		defer op.http.CloseIdleConnections()
+		defer shop.http.CloseIdleConnections()
+		ack, err := shop.SendMessage(ctx, &apiv1.SendMessageRequest{Room: "~fra/lobby", ActAs: "alice", Content: "hello"})
+		ok(t, err)
+		time.Sleep(time.Second) // every replica has it
+		seesMesh(t, op)
+		trace := seesWay(t, op, ack.Seq)
+
+		_, err = shop.GetMesh(ctx, &apiv1.GetMeshRequest{})
+		refuses(t, "an app asks for the mesh", err, "permission_denied/forbidden")
+		_, err = shop.ListTraces(ctx, &apiv1.ListTracesRequest{})
+		refuses(t, "an app asks for traces", err, "permission_denied/forbidden")
+		_, err = shop.GetTrace(ctx, &apiv1.GetTraceRequest{Trace: trace})
+		refuses(t, "an app asks for a trace", err, "permission_denied/forbidden")
+
+		w.stop("sin-1")
+		m, err := op.GetMesh(ctx, &apiv1.GetMeshRequest{})
+		ok(t, err)
+		for _, n := range m.Nodes {
+			if gone := n.Node == "sin-1"; gone != (n.Load == nil) || gone != (n.State != "alive") {
+				t.Errorf("after sin-1 has gone a node is %v", n)
+			}
+		}
+	})
+}
+
+// seesMesh looks at a mesh that is well.
+func seesMesh(t *testing.T, op *backend) {
+	t.Helper()
+	m, err := op.GetMesh(t.Context(), &apiv1.GetMeshRequest{})
+	ok(t, err)
+	if len(m.Nodes) != 3 || len(m.Links) != 6 || len(m.Groups) == 0 || m.Cut {
+		t.Errorf("the mesh is %v", m)
+	}
+	for _, n := range m.Nodes {
+		if n.Load == nil || n.Place.GetCity() == "" || n.State != "alive" {
+			t.Errorf("a node is %v", n)
+		}
+	}
+	for _, g := range m.Groups {
+		if g.Leader == "" || len(g.Replicas) != 3 || g.Region != "" && !strings.HasPrefix(g.Leader, g.Region) {
+			t.Errorf("a group is %v", g)
+		}
+	}
+	for _, l := range m.Links {
+		far, _ := geo.Pops().RTT(l.From[:3], l.To[:3])
+		if off := l.RttMs - float64(far.Microseconds())/1000; off < -5 || off > 25 || l.SentBytes == 0 {
+			t.Errorf("%v apart, and a link is %v", far, l)
+		}
+	}
+}
+
+// seesWay finds the message of alice, and returns its trace.
+func seesWay(t *testing.T, op *backend, seq uint64) string {
+	t.Helper()
+	ctx := t.Context()
+	traces, err := op.ListTraces(ctx, &apiv1.ListTracesRequest{Room: "~fra/lobby", MessageSeq: seq})
+	ok(t, err)
+	if len(traces.Messages) != 1 || traces.Messages[0].User != "alice" || traces.Messages[0].Node != "sin-1" {
+		t.Fatalf("the traces are %v", traces)
+	}
+	way, err := op.GetTrace(ctx, &apiv1.GetTraceRequest{Trace: traces.Messages[0].Trace})
+	ok(t, err)
+	did := map[string]int{}
+	for _, h := range way.Hops {
+		did[h.What]++
+	}
+	if did["edge"] != 1 || did["propose"] != 1 || did["apply"] != 3 || did["ack"] != 1 || way.Hops[0].To != "fra-1" {
+		t.Errorf("the way is %v", way)
+	}
+	_, err = op.GetTrace(ctx, &apiv1.GetTraceRequest{Trace: strings.Repeat("0", 32)})
+	refuses(t, "a trace of nothing", err, "not_found/not_found")
+	if none, err := op.ListTraces(ctx, &apiv1.ListTracesRequest{Room: "~fra/lobby", MessageSeq: seq + 1}); err != nil || len(none.Messages) > 0 {
+		t.Errorf("a message that nobody sent: %v, %v", none, err)
+	}
+	return traces.Messages[0].Trace
+}

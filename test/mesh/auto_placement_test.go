@@ -1,0 +1,80 @@
+package mesh_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/geo"
+)
+
+// Rooms come to where their people are, if the node there may bring them: no more than it may in
+// an hour, none that its app keeps elsewhere or that names its region, and none without need.
+func TestRoomsFollowTheirPeople(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra", "iad", "sin")
+		w.survive = geo.SurviveNode
+		w.before = func(n *nodeSetup) {
+			if n.ID() == "sin-1" {
+				n.FastHoming, n.Config.MovesPerHour = true, 12 // one in five minutes
+			}
+		}
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		time.Sleep(5 * time.Second)
+		ok(t, w.put("eu/*", "fra"))
+		time.Sleep(time.Second)
+		region := func(room string) string {
+			g, err := w.nodes["fra-1"].node.GroupOf("demo", room)
+			ok(t, err)
+			is, _ := w.nodes["fra-1"].node.Directory().Group(g)
+			return is.Region
+		}
+		rooms := []string{"eu/lobby", "~fra/lobby"}
+		for i := 0; len(rooms) < 5; i++ {
+			if name := fmt.Sprint("lobby-", i); region(name) == "fra" {
+				rooms = append(rooms, name)
+			}
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		alice, bob := w.dial("alice", 2), w.dial("bob", 2) // in sin
+		var seen []*observer
+		for _, room := range rooms {
+			seen = append(seen, w.observe(ctx, bob, room))
+		}
+		for k := range 60 {
+			for _, room := range rooms {
+				_, err := alice.Publish(ctx, client.Message{Room: room, Content: fmt.Sprint(k)})
+				ok(t, err)
+			}
+		}
+		time.Sleep(10 * time.Minute)
+		var moved []string
+		for _, room := range rooms {
+			if region(room) == "sin" {
+				moved = append(moved, room)
+			}
+			_, err := alice.Publish(ctx, client.Message{Room: room, Content: "and now?"})
+			ok(t, err)
+		}
+		if len(moved) != 2 || slices.Contains(moved, rooms[0]) || slices.Contains(moved, rooms[1]) {
+			t.Errorf("of %q %q have moved, want 2 of the last 3", rooms, moved)
+		}
+		time.Sleep(time.Second)
+		cancel()
+		for i, o := range seen {
+			<-o.done
+			if n := len(o.events(t)); n != 61 {
+				t.Errorf("%s: %d events came, want 61", rooms[i], n)
+			}
+		}
+		_, _ = alice.Close(), bob.Close()
+		w.stopAll()
+	})
+}

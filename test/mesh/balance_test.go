@@ -1,0 +1,88 @@
+package mesh_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling/client"
+)
+
+// A region has two nodes, and a third one comes: a part of the clients goes there, each asked
+// to, and they do not go to and fro.
+func TestClientsSpreadWhenNodesCome(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newRegion(t, 3)
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		time.Sleep(10 * time.Second)
+		w.stop("fra-3")
+		var all []*client.Client
+		for i := range 120 {
+			all = append(all, w.dial(fmt.Sprint("u", i), i%2, (i+1)%2))
+		}
+		at := func() map[string]int {
+			nodes := map[string]int{}
+			for _, c := range all {
+				node, _ := c.Node()
+				nodes[node]++
+			}
+			return nodes
+		}
+		time.Sleep(time.Minute)
+		if is := at(); is["fra-1"] != 60 || is["fra-2"] != 60 {
+			t.Errorf("without a reason to go they are at %v", is)
+		}
+		w.start("fra-3")
+		time.Sleep(3 * time.Minute)
+		if is := at(); min(is["fra-1"], is["fra-2"], is["fra-3"]) < 30 {
+			t.Errorf("with a third node they are at %v", is)
+		}
+		moves := uint64(0)
+		for _, c := range all {
+			ends := c.Ends()
+			if ends.Lost > 0 {
+				t.Errorf("a client lost its session: %+v", ends)
+			}
+			moves += uint64(ends.Moved)
+			_ = c.Close()
+		}
+		// Two may send to the third at one time, which then sends some back.
+		if moves > 120 {
+			t.Errorf("%d moves where 40 would do", moves)
+		}
+		w.stopAll()
+	})
+}
+
+// Where clients reach nodes through balancers alone, they are named those and no nodes.
+func TestClientsGoToBalancers(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newRegion(t, 3)
+		w.public = []string{w.peers[2].Addr}
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		time.Sleep(10 * time.Second)
+		b := w.browser("bob")
+		if how := b.bootstrap(); !slices.Equal(how.Nodes, w.public) {
+			t.Errorf("a page is told of %v, want %v", how.Nodes, w.public)
+		}
+		b.backend.http.CloseIdleConnections()
+		c := w.dial("alice", 0)
+		if _, err := w.asked("fra-2", "node.drain", "fra-1"); err != nil {
+			t.Fatal(err)
+		}
+		ok(t, w.died("fra-1", 20*time.Second))
+		if node, _ := c.Node(); node != "fra-3" || c.Ends().Moved != 1 {
+			t.Errorf("the client is at %s, and its sessions ended as %+v", node, c.Ends())
+		}
+		_ = c.Close()
+		w.stopAll()
+	})
+}

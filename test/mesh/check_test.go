@@ -1,0 +1,74 @@
+package mesh_test
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/wire"
+)
+
+// TestNodesCheckThemselves asks a mesh whether it is consistent: it is, and a node in which
+// something does not fit is named, with the part and what it is.
+func TestNodesCheckThemselves(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra", "iad", "sin")
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		defer w.stopAll()
+		c := w.dial("alice", 0)
+		defer c.Close()
+		_, err := c.Publish(t.Context(), client.Message{Room: "lobby", Content: "hi"})
+		ok(t, err)
+		ask := func() (nodes []starling.CheckInfo) {
+			t.Helper()
+			answer, err := w.nodes["fra-1"].node.Operate(t.Context(), "check")
+			ok(t, err)
+			ok(t, json.Unmarshal(answer, &nodes))
+			return nodes
+		}
+		if all := ask(); len(all) != 3 {
+			t.Fatalf("not three nodes are spoken of: %+v", all)
+		}
+		for _, n := range ask() {
+			if !n.Answers || len(n.Problems) > 0 {
+				t.Errorf("%+v", n)
+			}
+		}
+		// A message that waits twice is what no node writes. This one finds it on its disk.
+		sin := []string{"10.0.2.1"}
+		ok(t, w.nodes["sin-1"].node.KeepTwice("lobby", "again"))
+		w.kill("sin-1", 0)
+		w.net.Cut(sin, []string{"10.0.0.1", "10.0.1.1"})
+		w.start("sin-1")
+		time.Sleep(time.Second)
+		if err := w.nodes["sin-1"].node.Check(); err == nil || !strings.HasPrefix(err.Error(), `pending: pending sends to room "lobby" of demo: `) {
+			t.Errorf("a message that waits twice: %v", err)
+		}
+		if is := ask()[2]; is.Answers {
+			t.Errorf("a node that is cut off has answered: %+v", is)
+		}
+		w.net.Heal()
+		time.Sleep(time.Minute)
+		if is := ask()[2]; !is.Answers || len(is.Problems) > 0 {
+			t.Errorf("after the heal: %+v", is)
+		}
+		w.kill("sin-1", 0)      // for good
+		time.Sleep(time.Minute) // until it is known to be gone
+		_, err = w.nodes["fra-1"].node.Operate(t.Context(), "node.revoke", "1", "sin-1")
+		ok(t, err)
+		time.Sleep(time.Minute)
+		if all := ask(); len(all) != 2 {
+			t.Errorf("after sin-1 was revoked: %+v", all)
+		}
+		if _, err := c.Query(t.Context(), "check"); wire.Code(err) != wire.CodeForbidden {
+			t.Errorf("a user is told of it: %v", err)
+		}
+	})
+}

@@ -1,0 +1,119 @@
+package mesh_test
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling/client"
+)
+
+// A room that is deleted is over for all who follow it, are in it or come later, though its leader
+// dies at that moment; and nothing of it is left on any disk.
+func TestDeletedRoom(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra", "iad", "sin")
+		w.sync = true
+		w.before = fastScans
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		time.Sleep(5 * time.Second)
+		const room, secret = "~fra/team", "dGhlIHNlY3JldCBvZiBib2I"
+		alice, bob, carol := w.dial("alice", 1, 2), w.dial("bob", 2, 1), w.dial("carol", 1, 2)
+		_, err := alice.Create(t.Context(), room, client.AccessGroup)
+		ok(t, err)
+		people := map[string]*client.Client{"bob": bob, "carol": carol}
+		for user, c := range people {
+			say(t, alice, client.Message{Room: room, Kind: client.KindInvite, Detail: &client.Detail{Subject: user}})
+			say(t, c, client.Message{Room: room, Kind: client.KindJoin})
+		}
+		last := uint64(0)
+		for k := range 50 {
+			last = say(t, bob, client.Message{Room: room, Content: fmt.Sprint(secret, k)})
+		}
+		say(t, bob, client.Message{Room: "~fra/other", Content: "hello"})
+		follow, err := bob.Follow(t.Context(), room, last)
+		ok(t, err)
+		time.Sleep(5 * time.Second)
+		if !strings.Contains(conversations(t, carol, "carol"), secret) || len(w.found(secret)) < 3 {
+			t.Errorf("carol has %s", conversations(t, carol, "carol"))
+		}
+		if _, err := bob.Publish(t.Context(), client.Message{Room: room, Kind: client.KindDelete}); !errors.Is(err, client.ErrForbidden) {
+			t.Errorf("a member deletes the room: %v", err)
+		}
+
+		end := say(t, alice, client.Message{Room: room, Kind: client.KindDelete})
+		w.kill("fra-1", 100) // which leads the room, and has told nobody
+		if e, err := follow.Next(t.Context()); err != nil || e.Kind != client.KindDelete || e.Seq != end {
+			t.Errorf("who follows hears %+v, %v", e, err)
+		}
+		if _, err := follow.Next(t.Context()); !errors.Is(err, client.ErrDeleted) {
+			t.Errorf("the follow ends with %v", err)
+		}
+		time.Sleep(30 * time.Second)
+		w.start("fra-1")
+		w.isOver(room, last, people)
+		w.openIsOver(alice, bob)
+		time.Sleep(9 * time.Minute)
+		if where := w.found(secret); len(where) > 0 {
+			t.Errorf("it is still in %q", where)
+		}
+		w.isOver(room, last, people)
+		for _, c := range []*client.Client{alice, bob, carol} {
+			_ = c.Close()
+		}
+		w.stopAll()
+	})
+}
+
+// isOver looks whether a room is deleted for all, whatever they try.
+func (w *world) isOver(room string, last uint64, people map[string]*client.Client) {
+	w.t.Helper()
+	ctx := w.t.Context()
+	for user, c := range people {
+		_, follows := c.Follow(ctx, room, last)
+		_, reads := c.History(ctx, room, 0, 0)
+		_, says := c.Publish(ctx, client.Message{Room: room, Content: "hello?"})
+		_, makes := c.Create(ctx, room, client.AccessGroup)
+		_, shows := c.Query(ctx, "rooms.show", room)
+		for what, err := range map[string]error{"follows": follows, "reads": reads, "says": says, "makes": makes, "shows": shows} {
+			if !errors.Is(err, client.ErrDeleted) {
+				w.t.Errorf("%s hears %v who %s it", user, err, what)
+			}
+		}
+		if is := conversations(w.t, c, user); strings.Contains(is, room) {
+			w.t.Errorf("the inbox of %s has %s", user, is)
+		}
+		inbox := w.events(c, client.InboxRoom(user))
+		if !slices.ContainsFunc(inbox, func(e client.Event) bool {
+			return e.Detail != nil && e.Detail.Conversation != nil && e.Detail.Conversation.Room == room && e.Detail.Conversation.Deleted
+		}) {
+			w.t.Errorf("the inbox of %s does not say that it is deleted", user)
+		}
+		if rooms, err := c.Query(ctx, "rooms"); err != nil || strings.Contains(string(rooms), room) || !strings.Contains(string(rooms), "~fra/other") {
+			w.t.Errorf("the list is %s, %v", rooms, err)
+		}
+	}
+}
+
+// openIsOver deletes a room that tells inboxes nothing.
+func (w *world) openIsOver(owner, reader *client.Client) {
+	w.t.Helper()
+	const room = "~fra/open"
+	_, err := owner.Create(w.t.Context(), room, client.AccessOpen)
+	ok(w.t, err)
+	n := say(w.t, owner, client.Message{Room: room, Content: "hello"})
+	_, err = reader.Read(w.t.Context(), "bob", client.Event{Room: room, Seq: n})
+	ok(w.t, err)
+	before := conversations(w.t, reader, "bob")
+	say(w.t, owner, client.Message{Room: room, Kind: client.KindDelete})
+	if after := conversations(w.t, reader, "bob"); !strings.Contains(before, room) || strings.Contains(after, room) {
+		w.t.Errorf("the inbox had %s, and has %s", before, after)
+	}
+}

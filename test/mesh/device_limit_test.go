@@ -1,0 +1,129 @@
+package mesh_test
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quic-go/quic-go"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/directory"
+)
+
+// In an app where a user has one phone, two that come in at two nodes at the same moment are soon
+// one: 1,000 times with STARLING_LONG.
+func TestOnePhone(t *testing.T) {
+	t.Parallel()
+	times := 30
+	if os.Getenv("STARLING_LONG") != "" {
+		times = 1000
+	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t)
+		one := directory.AppSettings{App: "demo", Settings: directory.Settings{Devices: directory.OneOfAKind}}
+		ok(t, w.first().Change(t.Context(), "one", directory.Change{SetApp: one}))
+		time.Sleep(time.Second)
+		left := map[int]int{}
+		dial := map[string]func() *client.Client{}
+		for node, name := range []string{"phone:a", "tablet:1", "watch:1", "phone:b"} {
+			dial[name] = w.device("alice", name, node)
+		}
+		tablet := dial["tablet:1"]()
+		for range times {
+			var phones [2]*client.Client
+			var coming sync.WaitGroup
+			for i, name := range []string{"phone:a", "phone:b"} {
+				coming.Go(func() {
+					time.Sleep(rand.N(200 * time.Millisecond))
+					phones[i] = dial[name]()
+				})
+			}
+			coming.Wait()
+			time.Sleep(3 * time.Second)
+			stay := 0
+			for i, c := range phones {
+				_, err := c.History(t.Context(), "lobby", 0, 1)
+				switch {
+				case err == nil:
+					stay++
+					left[i]++
+				case !errors.Is(err, client.ErrReplaced):
+					t.Errorf("a phone ended with %v", err)
+				}
+				_ = c.Close()
+			}
+			if stay != 1 {
+				t.Fatalf("%d of two phones are there", stay)
+			}
+		}
+		if _, err := tablet.History(t.Context(), "lobby", 0, 1); err != nil {
+			t.Errorf("the tablet is not there: %v", err)
+		}
+		t.Logf("of two phones stayed %v", left)
+		_ = tablet.Close()
+		w.stopAll()
+	})
+}
+
+// A phone that was cut off while another one came does not take its place back, though its token was
+// renewed before; and where a user has one device, a phone takes that of a tablet.
+func TestPlacesThatAreLost(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t)
+		w.tokenLife = time.Minute
+		one := directory.AppSettings{App: "demo", Settings: directory.Settings{Devices: directory.OneOfAKind}}
+		ok(t, w.first().Change(t.Context(), "one", directory.Change{SetApp: one}))
+		time.Sleep(time.Second)
+		dial := map[string]func() *client.Client{}
+		for node, name := range []string{"phone:a", "tablet:1", "phone:b"} {
+			dial[name] = w.device("alice", name, node)
+		}
+		replaced := func(c *client.Client) {
+			t.Helper()
+			if _, err := c.History(t.Context(), "lobby", 0, 1); !errors.Is(err, client.ErrReplaced) {
+				t.Errorf("it has lost its place, and goes on: %v", err)
+			}
+			_ = c.Close()
+		}
+		first := dial["phone:a"]()
+		time.Sleep(w.tokenLife)
+		w.net.Cut([]string{"10.0.0.9"}, []string{"10.0.0.1"})
+		second := dial["phone:b"]()
+		time.Sleep(time.Minute)
+		w.net.Heal()
+		time.Sleep(10 * time.Second)
+		replaced(first)
+		one.Was, one.Devices = one.Settings, directory.OneDevice
+		ok(t, w.first().Change(t.Context(), "only one", directory.Change{SetApp: one}))
+		time.Sleep(time.Second)
+		_ = second.Close()
+		tablet := dial["tablet:1"]()
+		time.Sleep(time.Second)
+		first = dial["phone:a"]()
+		time.Sleep(3 * time.Second)
+		replaced(tablet)
+		_ = first.Close()
+		w.stopAll()
+	})
+}
+
+// device returns what connects a device of a user to a node.
+func (w *world) device(user, name string, node int) func() *client.Client {
+	host := fmt.Sprintf("10.0.%d.9", node)
+	tr := &quic.Transport{Conn: w.net.Conn(host + ":9000")}
+	w.t.Cleanup(func() { _ = tr.Close() })
+	cfg := w.clientConfig(w.key, user, tr, func() string { return host }, node)
+	cfg.Device = name
+	return func() *client.Client {
+		c, err := client.Dial(w.t.Context(), cfg)
+		ok(w.t, err)
+		return c
+	}
+}

@@ -1,0 +1,98 @@
+package mesh_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/internal/erase"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/wire"
+)
+
+// Whoever has the name of an erased user does not get what was said to that one. Who said it does.
+func TestNamesakeBeginsAnew(t *testing.T) {
+	atOneNode(t, func(t *testing.T, w *world, alice, bob *client.Client) {
+		dm := client.DirectRoom("alice", "bob")
+		say(t, alice, client.Message{Room: dm, Content: confided})
+		_, err := erase.User(t.Context(), operating{w}, "demo", "bob")
+		ok(t, err)
+		say(t, alice, client.Message{Room: dm, Content: "who are you?"})
+		for c, first := range map[*client.Client]string{alice: confided, bob: ""} {
+			page, err := c.History(t.Context(), dm, 0, 10)
+			ok(t, err)
+			f, err := c.Follow(t.Context(), dm, 0)
+			ok(t, err)
+			if texts := heard(t, f); page.Events[0].Content != first || !slices.Equal(texts, []string{first, "", "who are you?"}) {
+				t.Errorf("who is to have %q reads %q, and hears %q", first, page.Events[0].Content, texts)
+			}
+		}
+	})
+}
+
+// What a user took back is in logs still, though no room has anything left to erase.
+func TestRecalledGoesWithItsUser(t *testing.T) {
+	atOneNode(t, func(t *testing.T, w *world, alice, bob *client.Client) {
+		n := say(t, bob, client.Message{Room: "lobby", Content: confided})
+		say(t, bob, client.Message{Room: "lobby", Kind: client.KindRecall, Detail: &client.Detail{Target: n}})
+		ok(t, errors.Join(alice.Close(), bob.Close()))
+		_, err := erase.Said(t.Context(), operating{w}, "demo", "bob")
+		ok(t, err)
+		w.stop("iad-1")
+		w.start("iad-1")
+		time.Sleep(61 * time.Minute)
+		if where := w.found(confided); len(where) > 0 {
+			t.Errorf("it is still in %q", where)
+		}
+	})
+}
+
+func TestListOfErasedIsNotErased(t *testing.T) {
+	atOneNode(t, func(t *testing.T, w *world, alice, _ *client.Client) {
+		say(t, alice, client.Message{Room: "lobby", Content: "hello"})
+		_, err := erase.Said(t.Context(), operating{w}, "demo", "alice")
+		ok(t, err)
+		_, refused := w.askAs(relay.Peer{App: "demo", User: "server", ActAs: true}, "users.forget", "", "starling/erased")
+		list, err := operating{w}.Query(t.Context(), "users.erased", "demo")
+		if wire.Code(refused) != wire.CodeForbidden || !strings.Contains(string(list), "alice") {
+			t.Errorf("%v; the list is %s, %v", refused, list, err)
+		}
+	})
+}
+
+// unscrubbing is an operator who is interrupted before the scrubs.
+type unscrubbing struct{ operating }
+
+func (u unscrubbing) Query(ctx context.Context, what string, args ...string) ([]byte, error) {
+	if what == "groups.scrub" {
+		return nil, wire.Errorf(wire.CodeForbidden, "interrupted")
+	}
+	return u.operating.Query(ctx, what, args...)
+}
+
+// Wherever the deletion of an app is interrupted, no new app gets its rooms, and what was removed goes from the disks.
+func TestDeletionOfAppIsInterrupted(t *testing.T) {
+	atOneNode(t, func(t *testing.T, w *world, alice, bob *client.Client) {
+		say(t, bob, client.Message{Room: "lobby", Content: confided})
+		ok(t, errors.Join(alice.Close(), bob.Close()))
+		o := operating{w}
+		_, err := o.Query(t.Context(), "apps.delete", "1", "demo")
+		ok(t, err)
+		if _, err := o.Query(t.Context(), "apps.adopt", "2", `{"name":"demo","homes":["iad"]}`); wire.Code(err) != wire.CodeConflict {
+			t.Errorf("a new app takes the name, and the rooms: %v", err)
+		}
+		if erase.AppOrdered(t.Context(), unscrubbing{o}, "demo") == nil {
+			t.Error("it was not interrupted")
+		}
+		time.Sleep(61 * time.Minute)
+		if where := w.found(confided); len(where) > 0 {
+			t.Errorf("it is still in %q", where)
+		}
+		_, err = o.Query(t.Context(), "apps.adopt", "3", `{"name":"demo","homes":["iad"]}`)
+		ok(t, err)
+	})
+}

@@ -1,0 +1,204 @@
+package mesh_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/internal/erase"
+)
+
+// fatal asks as an operator, and has a node die after the first rooms were looked through.
+type fatal struct {
+	operating
+	node string
+}
+
+func (d *fatal) Query(ctx context.Context, what string, args ...string) ([]byte, error) {
+	answer, err := d.operating.Query(ctx, what, args...)
+	if what == "users.erase" && d.node != "" {
+		d.kill(d.node, 100)
+		d.node = ""
+	}
+	return answer, err
+}
+
+// people returns who is in a room, and as what.
+func people(t *testing.T, c *client.Client, room string) string {
+	t.Helper()
+	answer, err := c.Query(t.Context(), "rooms.show", room)
+	ok(t, err)
+	var is starling.RoomShown
+	ok(t, json.Unmarshal(answer, &is))
+	var all []string
+	for _, p := range is.People {
+		all = append(all, p.User+" "+p.Role)
+	}
+	return fmt.Sprintf("%d: %s", is.Members, strings.Join(all, ", "))
+}
+
+// Who is erased is in no room any more, though a leader dies meanwhile. Somebody else owns what they owned,
+// and who signs in by their name later begins with nothing.
+func TestErasedLeavesAllRooms(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra", "iad", "sin")
+		w.sync = true
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		alice, bob, carol := w.dial("alice", 1, 2), w.dial("bob", 2, 1), w.dial("carol", 1, 2)
+		team, town, direct := "~fra/team", "~sin/town", client.DirectRoom("alice", "bob")
+		_, err := bob.Create(t.Context(), team, client.AccessGroup)
+		ok(t, err)
+		_, err = alice.Create(t.Context(), town, client.AccessMembers)
+		ok(t, err)
+		for _, is := range []struct {
+			user string
+			*client.Client
+		}{{"alice", alice}, {"carol", carol}} {
+			say(t, bob, client.Message{Room: team, Kind: client.KindInvite, Detail: &client.Detail{Subject: is.user}})
+			say(t, is.Client, client.Message{Room: team, Kind: client.KindJoin})
+		}
+		say(t, bob, client.Message{Room: town, Kind: client.KindJoin})
+		for n := range 10 {
+			for _, room := range []string{team, town, direct} {
+				say(t, alice, client.Message{Room: room, Content: fmt.Sprint("hello ", n)})
+			}
+		}
+		say(t, bob, client.Later("bob", client.Message{Room: town, Content: "hello"}, time.Now().Add(10*time.Minute)))
+		_ = bob.Close()
+		time.Sleep(5 * time.Second)
+		eraseUser(t, &fatal{operating{w}, "fra-1"}, "bob")
+		w.start("fra-1")
+		time.Sleep(15 * time.Minute)
+		for room, want := range map[string]string{team: "2: alice owner, carol member", town: "1: alice owner", direct: "0: "} {
+			if is := people(t, alice, room); is != want {
+				t.Errorf("in %s are %s, not %s", room, is, want)
+			}
+		}
+		if is := texts(t, alice, town); strings.HasSuffix(is, " hello") {
+			t.Errorf("bob has said something since: %s", is)
+		}
+
+		bob = w.dial("bob", 2, 1)
+		if events := w.events(bob, client.InboxRoom("bob")); len(events) > 0 {
+			t.Errorf("the next bob begins with %+v", events)
+		}
+		say(t, alice, client.Message{Room: team, Kind: client.KindInvite, Detail: &client.Detail{Subject: "bob"}})
+		say(t, bob, client.Message{Room: team, Kind: client.KindJoin})
+		say(t, alice, client.Message{Room: team, Content: "welcome"})
+		time.Sleep(5 * time.Second) // or the news of the two rooms race each other
+		say(t, alice, client.Message{Room: direct, Content: "who are you?"})
+		time.Sleep(5 * time.Second)
+		if is, want := conversations(t, bob, "bob"), direct+`: "who are you?", 1 unread, 0 for them; `+team+`: "welcome", 1 unread, 0 for them`; is != want {
+			t.Errorf("bob has %s\nand should have %s", is, want)
+		}
+		if is := texts(t, bob, direct); is != "who are you?" {
+			t.Errorf("bob is shown %q", is)
+		}
+		for _, c := range []*client.Client{alice, bob, carol} {
+			_ = c.Close()
+		}
+		w.stopAll()
+	})
+}
+
+// eraseUser erases a user of the demo app, as often as it takes.
+func eraseUser(t *testing.T, mesh erase.Mesh, user string) {
+	t.Helper()
+	for tries := 0; ; tries++ {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		_, err := erase.User(ctx, mesh, "demo", user)
+		cancel()
+		if err == nil {
+			return
+		}
+		if tries == 5 {
+			t.Fatal(err)
+		}
+	}
+}
+
+// Who follows a room from its beginning is not sent what was taken back, though a node has it in
+// memory for those who have followed all along.
+func TestRecalledIsNotFollowed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra", "iad", "sin")
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		alice := w.dial("alice", 0)
+		say(t, alice, client.Message{Room: "lobby", Content: "hello"})
+		along, err := alice.FollowFromHead(t.Context(), "lobby")
+		ok(t, err)
+		defer along.Close()
+		time.Sleep(time.Second)
+		n := say(t, alice, client.Message{Room: "lobby", Content: "a secret"})
+		say(t, alice, client.Message{Room: "lobby", Kind: client.KindRecall, Detail: &client.Detail{Target: n}})
+		last := say(t, alice, client.Message{Room: "lobby", Content: "never mind"})
+		time.Sleep(time.Second)
+		late, err := alice.Follow(t.Context(), "lobby", n-1)
+		ok(t, err)
+		for seq := n; seq <= last; seq++ {
+			if e, err := late.Next(t.Context()); err != nil || e.Seq != seq || e.Content == "a secret" {
+				t.Errorf("event %d is %+v, %v", seq, e, err)
+			}
+		}
+		_ = alice.Close()
+		w.stopAll()
+	})
+}
+
+// A title is not erased, nor its room moved afterwards, while a node runs a release that may not know how.
+// Nor is it said to be erased as long as an inbox has it.
+func TestErasingTitleWaits(t *testing.T) {
+	t.Parallel()
+	travel(t, func(w *travelling) {
+		t, team, ann := w.t, "~fra/team", w.keptIn("iad")
+		runs := func(release string) {
+			w.stop("sin-1")
+			w.releases = map[string]string{"sin-1": release}
+			w.start("sin-1")
+			time.Sleep(time.Minute)
+		}
+		erases := func() (erase.Report, error) { return erase.Said(t.Context(), operating{w.world}, "demo", "bob") }
+		bob := w.dial("bob", 0)
+		_, err := bob.Create(t.Context(), team, client.AccessGroup)
+		ok(t, err)
+		say(t, bob, client.Message{Room: team, Kind: client.KindSet, Content: "a secret", Detail: &client.Detail{Key: "title"}})
+		say(t, bob, client.Message{Room: team, Kind: client.KindInvite, Detail: &client.Detail{Subject: ann}})
+		say(t, bob, client.Message{Room: team, Kind: client.KindLeave})
+		_ = bob.Close()
+		time.Sleep(time.Minute)
+
+		runs("-older")
+		if is, err := erases(); err == nil || is.Ranges > 0 {
+			t.Errorf("beside another release it is %+v, %v", is, err)
+		}
+		runs("")
+		w.stop("iad-1")
+		if is, err := erases(); err == nil || !slices.Equal(is.Shown, []string{team}) {
+			t.Errorf("while an inbox is away it is %+v, %v", is, err)
+		}
+		w.start("iad-1")
+		time.Sleep(2 * time.Minute)
+		if is, err := erases(); err != nil || is.Ranges > 0 {
+			t.Errorf("once that has heard it is %+v, %v", is, err)
+		}
+		runs("-older")
+		if is, _ := w.moveTo(team, "iad"); is.Moved {
+			t.Errorf("it moves beside another release: %+v", is)
+		}
+		runs("")
+		w.moves(team, "iad")
+	})
+}

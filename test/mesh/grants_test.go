@@ -1,0 +1,353 @@
+package mesh_test
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quic-go/quic-go"
+
+	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/grant"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+func openApp(key edge.Key) starling.App {
+	return starling.App{Name: key.App, Open: true, Keys: []starling.AppKey{{ID: key.ID, Secret: base64.StdEncoding.EncodeToString(key.Secret)}}}
+}
+
+// answers are the frames that only a server sends. Hello comes before there is a subject.
+var answers = strings.Fields("Hello Welcome Error Ack Followed Events Page Answer Goaway Expiring Refreshed Signals Pong Pending")
+
+// TestTableIsWhole holds the table of who may do what to all that can be asked for: frames, kinds,
+// queries and what the admin socket serves.
+func TestTableIsWhole(t *testing.T) {
+	there := map[grant.Action]bool{}
+	frames := new(wire.Frame).ProtoReflect().Descriptor().Oneofs().Get(0).Fields()
+	for i := range frames.Len() {
+		name := string(frames.Get(i).Message().Name())
+		if name != "Publish" && name != "Query" && !slices.Contains(answers, name) {
+			there[grant.Action(name)] = true
+		}
+	}
+	for number := range wire.Kind_name {
+		if number > 0 {
+			there[grant.Publish(room.Kind(number))] = true
+		}
+	}
+	for _, what := range queryNames(t) {
+		there[grant.Query(what)] = true
+	}
+	for _, route := range adminRoutes(t) {
+		there[grant.Admin(route)] = true
+	}
+	all := grant.Actions()
+	for a := range there {
+		if !slices.Contains(all, a) {
+			t.Errorf("%s is not in the table, so that nobody may do it", a)
+		}
+	}
+	for _, a := range all {
+		if !there[a] {
+			t.Errorf("%s is in the table, and does not exist", a)
+		}
+	}
+	t.Logf("%d actions", len(there))
+}
+
+// asker says frames without a client library, which would not say some of them.
+type asker struct {
+	t       *testing.T
+	conn    *quic.Conn
+	stream  *quic.Stream
+	frames  *wire.Reader
+	id      uint64
+	welcome *wire.Welcome
+	said    *words // all that the node said
+}
+
+// words keeps what is written.
+type words struct {
+	mu  sync.Mutex
+	all strings.Builder
+}
+
+func (w *words) Write(b []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.all.Write(b)
+}
+
+func (w *words) String() string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.all.String()
+}
+
+func (w *world) asker(hello *wire.Hello) *asker {
+	w.t.Helper()
+	conn := w.raw()
+	s, err := conn.OpenStreamSync(w.t.Context())
+	ok(w.t, err)
+	a := &asker{t: w.t, conn: conn, stream: s, said: new(words)}
+	a.frames = wire.NewReader(io.TeeReader(s, a.said), wire.BulkFrame)
+	go func() { // events
+		if events, err := conn.AcceptUniStream(context.Background()); err == nil {
+			_, _ = io.Copy(a.said, events)
+		}
+	}()
+	f := a.ask(&wire.Frame{Body: &wire.Frame_Hello{Hello: hello}})
+	if a.welcome = f.GetWelcome(); a.welcome == nil {
+		w.t.Fatalf("not let in: %v", f)
+	}
+	return a
+}
+
+// ask returns the answer to a frame; that of a Ping behind it if there is none.
+func (a *asker) ask(f *wire.Frame) *wire.Frame {
+	a.t.Helper()
+	a.id += 2
+	f.Id = a.id
+	b := wire.AppendMessage(nil, f)
+	silent := f.GetUnfollow() != nil || f.GetSignal() != nil || f.GetAggregate() != nil
+	if silent {
+		b = wire.AppendMessage(b, &wire.Frame{Id: a.id + 1, Body: &wire.Frame_Ping{Ping: &wire.Ping{}}})
+	}
+	_, err := a.stream.Write(b)
+	ok(a.t, err)
+	for {
+		answer, err := a.frames.Frame()
+		if err != nil {
+			a.t.Fatalf("%v ends the session: %v", f, err)
+		}
+		if answer.Id == a.id || silent && answer.Id == a.id+1 {
+			return answer
+		}
+	}
+}
+
+// ofApp are the queries about an app as a whole, and lateApp those that name it behind something else.
+var (
+	ofApp   = regexp.MustCompile(`^Query:(rooms|rooms\.missing|users\.(disconnect|online|forget)|reports|reports\.close|apps\.(show|usage|keys|set)|hooks(\.(put|delete|secret|test|replay))?)$`)
+	lateApp = regexp.MustCompile(`^(apps\.(usage|set)|hooks\.(put|delete|secret))$`)
+)
+
+// wants returns a frame that takes an action, as well as somebody can who knows what there is.
+func wants(t *testing.T, a grant.Action, app, name, id string) *wire.Frame {
+	if what, ok := strings.CutPrefix(string(a), "Query:"); ok {
+		args := []string{app, name, "fra"}
+		if lateApp.MatchString(what) {
+			args = []string{id, app, name}
+		} else if what == "rooms.reactions" {
+			args = []string{name, "1"}
+		} else if what == "rooms.show" || what == "rooms.readers" {
+			args = args[1:2]
+		} else if what == "files.show" {
+			args = []string{name, strings.Repeat("0", 64)}
+		} else if what == "upload.begin" {
+			args = []string{name, "a.txt", "5", strings.Repeat("0", 64)}
+		} else if what == "reports.add" {
+			args = []string{name, "1", "spam", ""}
+		} else if what == "rooms" {
+			args = nil
+		}
+		return &wire.Frame{Body: &wire.Frame_Query{Query: &wire.Query{What: what, App: app, Args: args}}}
+	}
+	if kind, ok := strings.CutPrefix(string(a), "Publish:"); ok {
+		p := &wire.Publish{Room: name, ClientMsgId: id, Content: "x"}
+		for p.Kind = 1; room.Kind(p.Kind).String() != kind; p.Kind++ {
+		}
+		switch room.Kind(p.Kind) {
+		case room.Edit, room.Recall, room.Pin:
+			p.Detail = &wire.Detail{TargetSeq: 1}
+		case room.React:
+			p.Detail = &wire.Detail{TargetSeq: 1, Key: "+"}
+		case room.Invite, room.Kick, room.Ban, room.Mute:
+			p.Detail = &wire.Detail{Subject: "bob"}
+		case room.Appoint:
+			p.Detail = &wire.Detail{Subject: "bob", Role: wire.Role_ROLE_OWNER}
+		case room.Set:
+			p.Detail = &wire.Detail{Key: "title"}
+		}
+		if p.Detail != nil && room.Kind(p.Kind) != room.Edit && room.Kind(p.Kind) != room.Set {
+			p.Content = ""
+		}
+		return &wire.Frame{Body: &wire.Frame_Publish{Publish: p}}
+	}
+	f := map[grant.Action]*wire.Frame{
+		"Ping":        {Body: &wire.Frame_Ping{Ping: &wire.Ping{}}},
+		"Unfollow":    {Body: &wire.Frame_Unfollow{Unfollow: &wire.Unfollow{}}},
+		"Refresh":     {Body: &wire.Frame_Refresh{Refresh: &wire.Refresh{Token: "x"}}},
+		"Follow":      {Body: &wire.Frame_Follow{Follow: &wire.Follow{Room: name, App: app, Signals: true, Pending: true}}},
+		"History":     {Body: &wire.Frame_History{History: &wire.History{Room: name, App: app, Group: new(uint32), Linearizable: true}}},
+		"Presence":    {Body: &wire.Frame_Presence{Presence: &wire.Presence{Own: wire.State_STATE_ONLINE, Watch: []string{"bob"}}}},
+		"Signal":      {Body: &wire.Frame_Signal{Signal: &wire.Signal{Room: name, Typing: true, Live: "x"}}},
+		"Create":      {Body: &wire.Frame_Create{Create: &wire.Create{Room: name, ClientMsgId: id, Access: wire.Access_ACCESS_GROUP}}},
+		"Copy":        {Body: &wire.Frame_Copy{Copy: &wire.Copy{Group: 1, App: app, Room: name}}},
+		"Parts":       {Body: &wire.Frame_Parts{Parts: &wire.Parts{Parts: []*wire.Part{{App: app, Room: name}}}}},
+		"Propose":     {Body: &wire.Frame_Propose{Propose: &wire.Propose{Group: 1, Command: room.Command{ID: room.ID{App: app, Room: name}, User: "bob", ClientMsgID: id, Kind: room.Message, Content: "x"}.Append(nil)}}},
+		"Compression": {Body: &wire.Frame_Compression{Compression: &wire.Compression{}}},
+		"Aggregate":   {Body: &wire.Frame_Aggregate{Aggregate: &wire.Aggregate{App: app, Room: name}}},
+	}[a]
+	if f == nil {
+		t.Fatalf("this test knows no frame for %s", a)
+	}
+	return f
+}
+
+// grants is a mesh with two apps, of which the first takes guests, and who asks in the first.
+type grants struct {
+	*world
+	who map[string]*asker
+}
+
+func newGrants(t *testing.T) *grants {
+	w := newWorld(t, "fra", "iad")
+	w.other = edge.Key{ID: "other-1", App: "other", Secret: []byte(strings.Repeat("o", 32))}
+	for _, p := range w.peers {
+		w.start(p.ID)
+	}
+	alice := w.dial("alice", 0)
+	say(t, alice, client.Message{Room: "lobby", Content: "the mesh is up"})
+	ok(t, alice.Close())
+	operate := func(what string, args ...string) []byte {
+		answer, err := w.nodes["fra-1"].node.Operate(t.Context(), what, args...)
+		ok(t, err)
+		return answer
+	}
+	operate("apps.set", "1", "demo", "guests=yes")
+	var made []starling.KeyInfo
+	ok(t, json.Unmarshal(operate("apps.keys.put", "2", "demo", "reader", "read", "act_as"), &made))
+	reader := edge.Key{ID: "reader", App: "demo", Secret: []byte(made[0].Secret)}
+	g := &grants{world: w, who: map[string]*asker{"guest": w.asker(&wire.Hello{App: "demo"})}}
+	for name, is := range map[string]struct {
+		key    edge.Key
+		claims edge.Claims
+	}{
+		"user": {w.key, edge.Claims{}}, "server": {w.key, edge.Claims{ActAs: "*"}}, "server that reads": {reader, edge.Claims{ActAs: "*"}},
+		"user of certain rooms": {w.key, edge.Claims{Rooms: map[string][]string{"n*": {"read", "send"}}}},
+	} {
+		is.claims.User, is.claims.Expires = "alice", time.Now().Add(time.Hour)
+		token, err := edge.Mint(is.key, is.claims)
+		ok(t, err)
+		g.who[name] = w.asker(&wire.Hello{Token: token})
+	}
+	return g
+}
+
+func (g *grants) close() {
+	for _, a := range g.who {
+		_ = a.conn.CloseWithError(0, "")
+	}
+	g.stopAll()
+}
+
+// varies is what differs between two answers that say the same; links to files are signed for a room of one's own app.
+var varies = regexp.MustCompile(`\b(id|ts_ms|age_ms|client_msg_id|msg_id|retry_after_ms):("[^"]*"|\d+)|\btrace:"(\\.|[^"\\])*"|/files/upload/[\w-]+|until_ms\\":\d+`)
+
+// Each kind of client of one app takes each action on what another app has, over a real session:
+// nothing changes there, nobody hears of it, and the answer is that to a question for what does not exist.
+func TestNothingOfAnotherApp(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g := newGrants(t)
+		defer g.close()
+		const secret = "only for the other app"
+		bob := g.dialOf(g.other, "bob", 0)
+		_, err := bob.Create(t.Context(), "nearby", client.AccessGroup)
+		ok(t, err)
+		before := map[string]uint64{"nearby": say(t, bob, client.Message{Room: "nearby", Content: secret}), "nation": say(t, bob, client.Message{Room: "nation", Content: secret})}
+		attempts, through := 0, 0
+		for who, a := range g.who {
+			for _, action := range grant.Actions() {
+				if strings.HasPrefix(string(action), "Admin:") {
+					continue // is no frame
+				}
+				for name := range before {
+					attempts++
+					id := fmt.Sprint(attempts)
+					none := "not-" + name // of that name there is no room at all
+					told := strings.ReplaceAll(varies.ReplaceAllString(a.ask(wants(t, action, "other", name, id)).String(), ""), name, none)
+					as := varies.ReplaceAllString(a.ask(wants(t, action, "nobody", none, id)).String(), "")
+					if as = strings.ReplaceAll(as, "nobody", "other"); action != "Query:rooms" && strings.Join(strings.Fields(told), " ") != strings.Join(strings.Fields(as), " ") {
+						through++
+						t.Errorf("a %s takes %s on %s of another app and is told\n%s\nbut of what does not exist\n%s", who, action, name, told, as)
+					}
+				}
+			}
+			if strings.Contains(a.said.String(), secret) {
+				through++
+				t.Errorf("a %s has heard what was said in another app", who)
+			}
+		}
+		for name, head := range before {
+			page, err := bob.History(t.Context(), name, 0, 0, client.Linearizable())
+			if err != nil || page.Head != head {
+				through++
+				t.Errorf("%s had %d events and has %d, %v", name, head, page.Head, err)
+			}
+		}
+		t.Logf("%d attempts on another app, %d let through", attempts, through)
+		ok(t, bob.Close())
+	})
+}
+
+// refusals are the words in which package grant refuses.
+var refusals = regexp.MustCompile(`there is no query|needs a token of an operator|is not for a |needs the scope|is for certain rooms`)
+
+// Each client takes each action of the table on rooms of each kind: refused is what the table
+// refuses, in its words, and nothing else.
+func TestSessionsGoByTheTable(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g := newGrants(t)
+		defer g.close()
+		subjects := map[string]grant.Subject{
+			"guest": {User: g.who["guest"].welcome.User, Guest: true}, "user": {User: "alice"}, "server": {User: "alice", ActAs: true},
+			"server that reads": {User: "alice", ActAs: true, Lacks: grant.Send | grant.Manage}, "user of certain rooms": {User: "alice"},
+		}
+		some := subjects["user of certain rooms"]
+		var err error
+		some.Rooms, err = grant.RoomsOf(map[string][]string{"n*": {"read", "send"}})
+		ok(t, err)
+		subjects["user of certain rooms"] = some
+		cells, wrong := 0, 0
+		for who, s := range subjects {
+			s.App = "demo"
+			for _, action := range grant.Actions() {
+				for _, name := range []string{"lobby", "news", room.DirectID("alice", "bob"), "inbox/alice", "inbox/bob"} {
+					if strings.HasPrefix(string(action), "Admin:") {
+						continue
+					}
+					cells++
+					on := room.ID{App: "demo", Room: name}
+					switch {
+					case slices.Contains([]grant.Action{"Ping", "Unfollow", "Refresh", "Presence"}, action), ofApp.MatchString(string(action)):
+						on.Room = ""
+					case slices.Contains([]grant.Action{"Copy", "Parts", "Propose", "Compression", "Aggregate"}, action), strings.HasPrefix(string(action), "Query:") && !slices.Contains([]grant.Action{"Query:rooms.show", "Query:rooms.readers", "Query:rooms.reactions", "Query:reports.add", "Query:files.show", "Query:upload.begin"}, action):
+						on = room.ID{}
+					}
+					want := grant.Authorize(s, action, on)
+					got := g.who[who].ask(wants(t, action, "demo", name, fmt.Sprint(cells))).GetError()
+					if want != nil && (got == nil || got.Error() != want.Error()) || want == nil && got != nil && refusals.MatchString(got.Message) {
+						wrong++
+						t.Errorf("a %s takes %s on %s: %v, want %v", who, action, name, got, want)
+					}
+				}
+			}
+		}
+		t.Logf("%d cells over sessions, %d wrong", cells, wrong)
+	})
+}

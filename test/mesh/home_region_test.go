@@ -1,0 +1,361 @@
+package mesh_test
+
+import (
+	"compress/gzip"
+	"context"
+	"encoding/csv"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/internal/simnet"
+	"github.com/starling-im/starling/wire"
+)
+
+// trips say how long a round trip takes between two regions.
+type trips func(a, b string) time.Duration
+
+func tabled(a, b string) time.Duration {
+	rtt, _ := geo.Pops().RTT(a, b)
+	return rtt
+}
+
+// measuredTrips are those between twelve places of a matrix in the folder STARLING_DATA, which
+// nodes know by nothing but their links: 490 nodes of PlanetLab, or 240 cities.
+func measuredTrips(t *testing.T, name string) (regions []string, between trips) {
+	t.Helper()
+	f, err := os.Open(filepath.Join(os.Getenv("STARLING_DATA"), "net", name))
+	ok(t, err)
+	defer f.Close()
+	unpacked, err := gzip.NewReader(f)
+	ok(t, err)
+	rows, err := csv.NewReader(unpacked).ReadAll()
+	ok(t, err)
+	known := map[[2]string]float64{}
+	number := func(text string) float64 {
+		ms, err := strconv.ParseFloat(text, 64)
+		ok(t, err)
+		return ms
+	}
+	if rows[0][0] == "src" {
+		cities := map[string]string{}
+		for _, r := range rows[1:] {
+			for _, city := range r[:2] {
+				if cities[city] == "" {
+					cities[city] = fmt.Sprint("r", len(cities))
+				}
+			}
+			known[[2]string{cities[r[0]], cities[r[1]]}] = number(r[2])
+		}
+	} else {
+		for i, r := range rows {
+			for j := range r {
+				known[[2]string{fmt.Sprint("r", i), fmt.Sprint("r", j)}] = number(r[j])
+			}
+		}
+	}
+	between = func(a, b string) time.Duration {
+		return time.Duration((known[[2]string{a, b}] + known[[2]string{b, a}]) / 2 * float64(time.Millisecond))
+	}
+	for i := 0; len(regions) < 12; i += 17 { // the places have no order
+		is := fmt.Sprint("r", i)
+		if !slices.ContainsFunc(regions, func(r string) bool { return between(r, is) < time.Millisecond }) {
+			regions = append(regions, is)
+		}
+	}
+	return regions, between
+}
+
+// moved is real chat that is held in several homes at once: in each the same users say the
+// same at the same time, and each follows his room from where he is.
+type moved struct {
+	*world
+	regions, homes []string
+	users          map[string]map[string]int // by room and name: the index of their region
+	clients        []*client.Client
+
+	mu         sync.Mutex
+	sent       map[string]time.Time
+	sends      map[string][]time.Duration // by room, with its home
+	deliveries map[string][]time.Duration
+}
+
+func (m *moved) room(home, name string) string { return "~" + home + "/" + name }
+
+// spread puts users into regions: those of one room into two, of the next into four, and so on.
+func (m *moved) spread(logs []line) {
+	m.users = map[string]map[string]int{}
+	for _, l := range logs {
+		if m.users[l.room] == nil {
+			m.users[l.room] = map[string]int{}
+		}
+		m.users[l.room][l.from] = 0
+	}
+	for i, room := range slices.Sorted(maps.Keys(m.users)) {
+		wide := min(len(m.regions), 2+2*i)
+		for name := range m.users[room] {
+			m.users[room][name] = (i*5 + regionOf(name, wide)) % len(m.regions)
+		}
+	}
+}
+
+func (m *moved) follow(ctx context.Context) (all *sync.WaitGroup) {
+	all = &sync.WaitGroup{}
+	for name, users := range m.users {
+		for _, home := range m.homes {
+			room := m.room(home, name)
+			_, err := m.clients[0].Create(ctx, room, client.AccessOpen)
+			ok(m.t, err)
+			for _, at := range users {
+				f, err := m.clients[at].FollowFromHead(ctx, room)
+				ok(m.t, err)
+				all.Go(func() { m.watch(ctx, f, room) })
+			}
+		}
+	}
+	return all
+}
+
+func (m *moved) watch(ctx context.Context, f *client.Follow, room string) {
+	for {
+		e, err := f.Next(ctx)
+		if err != nil {
+			return
+		}
+		m.mu.Lock()
+		if at, ok := m.sent[room+e.ID]; ok { // else it is the first event, which made the room
+			m.deliveries[room] = append(m.deliveries[room], time.Since(at))
+		}
+		m.mu.Unlock()
+	}
+}
+
+func (m *moved) play(ctx context.Context, logs []line) {
+	began := time.Now()
+	var talk sync.WaitGroup
+	for k, l := range logs {
+		time.Sleep(time.Until(began.Add(l.at)))
+		for _, home := range m.homes {
+			room, id, now := m.room(home, l.room), fmt.Sprint("m", k), time.Now()
+			m.mu.Lock()
+			m.sent[room+id] = now
+			m.mu.Unlock()
+			talk.Add(1)
+			m.clients[m.users[l.room][l.from]].Send(ctx, client.Message{Room: room, ID: id, Content: l.text, ActAs: l.from}, func(_ client.Ack, err error) {
+				defer talk.Done()
+				if err != nil {
+					m.t.Errorf("%s: %v", id, err)
+				}
+				m.mu.Lock()
+				defer m.mu.Unlock()
+				m.sends[room] = append(m.sends[room], time.Since(now))
+			})
+		}
+	}
+	talk.Wait()
+	time.Sleep(10 * time.Second)
+}
+
+// figure is what was forecast, and what it was, in milliseconds.
+type figure struct{ forecast, is float64 }
+
+// compare finds what a share of all took. Times come in steps, one for each pair of regions, and of
+// two runs one has 95 % before a step and the other behind it: so it is what was forecast if that is so for
+// one of a hundred more or less.
+func compare(forecast float64, took []time.Duration, share float64) figure {
+	slices.Sort(took)
+	at := func(share float64) float64 {
+		return float64(took[int(share*float64(len(took)-1))]) / float64(time.Millisecond)
+	}
+	return figure{forecast, min(max(forecast, at(share-0.01)), at(share+0.01))}
+}
+
+// gathers is for how long a session gathers events that come close together, in milliseconds.
+const gathers = 2.1
+
+// off is by how much a forecast misses, as a share, but for what events are gathered.
+func (f figure) off() float64 { return max(0, math.Abs(f.forecast-f.is)-gathers) / f.is }
+
+func (f figure) String() string { return fmt.Sprintf("%.1f (%.1f)", f.forecast, f.is) }
+
+// judge compares what was forecast for each home of a room by what is known in the first one with what
+// it took there.
+func (m *moved) judge(name string) (off []float64) {
+	answer, err := m.nodes[m.peers[3].ID].node.Operate(m.t.Context(), "rooms.advise", "demo", m.room(m.homes[0], name))
+	ok(m.t, err)
+	var advice starling.AdviceInfo
+	ok(m.t, json.Unmarshal(answer, &advice))
+	for _, h := range advice.Homes {
+		room := m.room(h.Region, name)
+		if len(m.sends[room]) == 0 {
+			continue
+		}
+		figures := []figure{
+			compare(h.SendP50, m.sends[room], 0.5), compare(h.SendP95, m.sends[room], 0.95),
+			compare(h.DeliveryP50, m.deliveries[room], 0.5), compare(h.DeliveryP95, m.deliveries[room], 0.95),
+		}
+		if testing.Verbose() {
+			m.t.Logf("%s: sends %v %v, deliveries %v %v", room, figures[0], figures[1], figures[2], figures[3])
+		}
+		for _, f := range figures {
+			off = append(off, f.off())
+		}
+	}
+	return off
+}
+
+// TestAdviceComesTrue holds the chats of some rooms, whose users are in two regions or more, in
+// several homes at once, and compares what each takes with what is forecast for it from one of them.
+func TestAdviceComesTrue(t *testing.T) {
+	t.Parallel()
+	parts := []string{"pops"}
+	perRoom, homes := 30, 3
+	if os.Getenv("STARLING_LONG") != "" {
+		perRoom, homes = 200, 6
+		parts = append(parts, "near")
+		if os.Getenv("STARLING_DATA") != "" {
+			parts = append(parts, "net_wonder_rtt.csv.gz", "net_planetlab490_median_ms.csv.gz")
+		}
+	}
+	logs := theLogs(t, perRoom, 2*time.Second)
+	for _, part := range parts {
+		t.Run(part, func(t *testing.T) {
+			regions, between := twelve, trips(tabled)
+			if strings.HasPrefix(part, "net_") {
+				regions, between = measuredTrips(t, part)
+			}
+			synctest.Test(t, func(t *testing.T) {
+				m := newMoved(t, regions, regions[:homes], between, part == "near")
+				off := m.compare(logs)
+				slices.Sort(off)
+				t.Logf("%d rooms in %d homes: forecasts are off by %.1f %% in the median, %.1f %% at most", len(m.users), homes, 100*off[len(off)/2], 100*off[len(off)-1])
+				if off[len(off)-1] > 0.1 {
+					t.Error("that is more than 10 %")
+				}
+			})
+		})
+	}
+}
+
+// newMoved starts a mesh of a node in each region; of three in each home, which have all voters, if near.
+func newMoved(t *testing.T, regions, homes []string, between trips, near bool) *moved {
+	nodes := regions
+	if near {
+		nodes = slices.Concat(regions, homes, homes)
+	}
+	m := &moved{
+		world: newWorld(t, nodes...), regions: regions, homes: homes,
+		sent: map[string]time.Time{}, sends: map[string][]time.Duration{}, deliveries: map[string][]time.Duration{},
+	}
+	if near {
+		m.survive = geo.SurviveNode
+	}
+	m.net = simnet.New(t, simnet.Options{Latency: func(a, b netip.Addr) time.Duration {
+		if m.region(a) == m.region(b) {
+			return m.latency(a, b)
+		}
+		return between(m.region(a), m.region(b)) / 2
+	}})
+	m.actAs = "*"
+	for _, p := range m.peers {
+		m.start(p.ID)
+	}
+	for i := range regions {
+		m.clients = append(m.clients, m.dial(fmt.Sprint("user-", i), i))
+	}
+	return m
+}
+
+// compare plays logs, and returns by how much each forecast was off.
+func (m *moved) compare(logs []line) (off []float64) {
+	m.spread(logs)
+	ctx, cancel := context.WithCancel(m.t.Context())
+	following := m.follow(ctx)
+	time.Sleep(time.Minute) // ways are measured, and have lasted
+	m.play(ctx, logs)
+	for _, name := range slices.Sorted(maps.Keys(m.users)) {
+		off = append(off, m.judge(name)...)
+	}
+	cancel()
+	following.Wait()
+	for _, c := range m.clients {
+		_ = c.Close()
+	}
+	m.stopAll()
+	return off
+}
+
+// What is said of a room: why it is where it is, which regions it must not go to, and what one
+// lacks that it could go to.
+func TestRoomsAreExplained(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newFourRegions(t)
+		time.Sleep(5 * time.Second) // all know each other
+		c := w.dial("alice", 1)
+		_, err := c.Publish(t.Context(), client.Message{Room: "box/old", Content: "hello"})
+		ok(t, err)
+		few := w.add("iad", "survive=node", "forbid=fra")
+		ok(t, w.put("box/*", "iad", "forbid=fra", "survive=node"))
+		time.Sleep(2 * time.Second)
+		for range adviseLeast {
+			for _, room := range []string{"box/a", "~sin/a"} {
+				_, err := c.Publish(t.Context(), client.Message{Room: room, Content: "hello"})
+				ok(t, err)
+			}
+		}
+		for room, why := range map[string]string{
+			"box/a": `the rule "box/*" of the app says so`, "~sin/a": "its id names the region", "box/old": "it was made there by earlier rules or groups, and stays; but a rule of its app wants another policy for it by now: edge-node rooms move box/old --to iad",
+		} {
+			var p starling.RoomPlan
+			ok(t, w.ask("gru-1", "rooms.explain", &p, "demo", room))
+			if p.Reason != why || p.Seq == 0 || p.Epoch == 0 || p.Group.Leader == "" || (p.Group.Group == few.ID) != (room == "box/a") {
+				t.Errorf("%s: %+v", room, p)
+			}
+			if since := time.UnixMilli(p.Group.UnderReplicatedSince); room == "box/a" && (p.Group.UnderReplicated == "" || time.Since(since) > time.Minute || time.Since(since) < 2*time.Second) {
+				t.Errorf("%s lacks voters since %v: %+v", room, since, p.Group)
+			}
+		}
+		var a starling.AdviceInfo
+		ok(t, w.ask("gru-1", "rooms.advise", &a, "demo", "box/a"))
+		for _, h := range a.Homes {
+			refused, first := h.Region == "fra", h.Region == "sin" || h.Region == "gru"
+			if (h.Refused != "") != refused || (h.First == fmt.Sprintf("region %q has no groups of this policy: edge-node groups add --region %s --survive node --forbid fra", h.Region, h.Region)) != first {
+				t.Errorf("a home in %s: %+v", h.Region, h)
+			}
+		}
+		if len(a.Homes) != 4 || a.Region != "iad" || a.Move != "" || len(a.People) != 1 || a.People[0].Said != adviseLeast || a.People[0].Speakers != 1 {
+			t.Errorf("%+v", a)
+		}
+		a = starling.AdviceInfo{}
+		ok(t, w.ask("gru-1", "rooms.advise", &a, "demo", "~sin/a"))
+		if a.Move != "iad" { // where alice is, and all replicas can be as near
+			t.Errorf("a room of sin whose people are in iad: %+v", a)
+		}
+		ok(t, w.ask("gru-1", "rooms.advise", &a, "demo", "box/old"))
+		if !strings.HasPrefix(a.Why, "too little to go by") {
+			t.Errorf("one message is enough for %q", a.Why)
+		}
+		if err := w.ask("gru-1", "rooms.explain", &a, "demo", "none"); wire.Code(err) != wire.CodeNotFound {
+			t.Errorf("a room that there is not: %v", err)
+		}
+		_ = c.Close()
+		w.stopAll()
+	})
+}
+
+const adviseLeast = 50

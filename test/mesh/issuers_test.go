@@ -1,0 +1,160 @@
+package mesh_test
+
+import (
+	"crypto/ed25519"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/wire"
+)
+
+// provider is an identity provider with one key, which nodes ask in memory.
+type provider struct {
+	key  ed25519.PrivateKey
+	away atomic.Bool
+}
+
+const (
+	providerURL  = "https://login.example.com"
+	providerKeys = providerURL + "/keys"
+)
+
+func newProvider() *provider { return &provider{key: ed25519.NewKeyFromSeed(make([]byte, 32))} }
+
+func (p *provider) RoundTrip(r *http.Request) (*http.Response, error) {
+	if p.away.Load() || r.URL.String() != providerKeys {
+		return nil, errors.New("no route to host")
+	}
+	answer := httptest.NewRecorder()
+	x := base64.RawURLEncoding.EncodeToString(p.key.Public().(ed25519.PublicKey))
+	fmt.Fprintf(answer, `{"keys":[{"kty":"OKP","crv":"Ed25519","kid":"1","x":%q}]}`, x)
+	return answer.Result(), nil
+}
+
+// token is one of the provider for a user.
+func (p *provider) token(user string) string {
+	text := base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"EdDSA","kid":"1"}`)) + "." + base64.RawURLEncoding.EncodeToString(
+		fmt.Appendf(nil, `{"iss":%q,"aud":"chat","sub":%q,"exp":%d,"act_as":"*"}`, providerURL, user, time.Now().Add(time.Minute).Unix()))
+	return text + "." + base64.RawURLEncoding.EncodeToString(ed25519.Sign(p.key, []byte(text)))
+}
+
+// signIn says Hello to the first node, again while that tells the client to come again
+// soon, and returns its answer.
+func (w *world) signIn(token string) *wire.Frame {
+	w.t.Helper()
+	for {
+		conn := w.raw()
+		s, err := conn.OpenStreamSync(w.t.Context())
+		ok(w.t, err)
+		_, err = s.Write(hello(token))
+		ok(w.t, err)
+		f, err := wire.NewReader(s, wire.ClientFrame).Frame()
+		ok(w.t, err)
+		ok(w.t, conn.CloseWithError(wire.CloseNormal, ""))
+		if f.GetError().GetCode() != wire.CodeOverloaded {
+			return f
+		}
+		time.Sleep(time.Duration(f.GetError().RetryAfterMs) * time.Millisecond)
+	}
+}
+
+// Users of an identity provider sign in at a site that is cut off from it and from the
+// other nodes, also after a loss of power there, for as long as the configuration says.
+func TestFault28CutOffSiteSignsIn(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra", "iad", "sin")
+		w.keySetLife = 10 * time.Minute
+		p := newProvider()
+		w.before = func(n *nodeSetup) { n.Env.Transport = p }
+		for _, peer := range w.peers {
+			w.start(peer.ID)
+		}
+		signedIn := func(when string) {
+			t.Helper()
+			if f := w.signIn(p.token("alice")); f.GetWelcome().GetUser() != "alice" || f.GetWelcome().GetApp() != "demo" {
+				t.Errorf("%s: %v", when, f)
+			}
+		}
+		if f := w.signIn(p.token("alice")); f.GetError().GetCode() != wire.CodeUnauthenticated {
+			t.Errorf("before the app has the issuer: %v", f)
+		}
+		_, err := w.nodes["fra-1"].node.Operate(t.Context(), "apps.issuers.put", "1", "demo", providerURL, providerKeys, "web", "chat")
+		ok(t, err)
+		signedIn("at first")
+		fetched := time.Now()
+
+		p.away.Store(true)
+		w.net.Cut([]string{w.host("fra-1")}, []string{w.host("iad-1"), w.host("sin-1")})
+		w.kill("fra-1", 0)
+		w.start("fra-1")
+		signedIn("after the power was lost")
+		time.Sleep(w.keySetLife - time.Since(fetched) - time.Second)
+		signedIn("just before the keys are too old")
+		time.Sleep(2 * time.Second)
+		if f := w.signIn(p.token("alice")); f.GetError().GetCode() != wire.CodeIssuerAway || !f.GetError().Retryable {
+			t.Errorf("when they are: %v", f)
+		}
+		p.away.Store(false)
+		time.Sleep(time.Minute)
+		signedIn("when the provider can be reached")
+		w.net.Heal()
+		w.stopAll()
+	})
+}
+
+// Operators give issuers to apps at any node, which says how fresh their keys are.
+func TestOperatorsChangeIssuers(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra", "iad", "sin")
+		w.before = func(n *nodeSetup) { n.Env.Transport = newProvider() }
+		for _, peer := range w.peers {
+			w.start(peer.ID)
+		}
+		time.Sleep(10 * time.Second) // the mesh is up
+		n := w.nodes["iad-1"].node
+		ask := func(code, what string, args ...string) (issuers []starling.IssuerInfo) {
+			t.Helper()
+			b, err := n.Operate(t.Context(), what, args...)
+			if wire.Code(err) != code {
+				t.Errorf("%s %q: %v, want %q", what, args, err, code)
+			}
+			if err == nil {
+				ok(t, json.Unmarshal(b, &issuers))
+			}
+			return issuers
+		}
+		ask("", "apps.issuers.put", "1", "demo", providerURL, providerKeys, "web", "chat", "web")
+		ask("", "apps.issuers.put", "1", "demo", providerURL, providerKeys, "web", "chat", "web")
+		ask("", "apps.issuers.put", "2", "demo", "https://else", "https://else/keys")
+		ask(wire.CodeBadRequest, "apps.issuers.put", "3", "demo", "https://else", "http://else/keys")
+		ask(wire.CodeNotFound, "apps.issuers", "nosuch")
+		time.Sleep(time.Second)
+		all := ask("", "apps.issuers", "demo")
+		if len(all) != 2 || fmt.Sprint(all[0].Audiences) != "[chat web]" || all[0].FetchedMs == 0 || all[0].Failure != "" || all[1].FetchedMs != 0 || all[1].Failure == "" {
+			t.Errorf("issuers are %+v", all)
+		}
+		page := scrape(n)
+		for _, metric := range []string{`starling_key_sets{fetched="yes"}`, `starling_key_sets{fetched="no"}`, `starling_key_set_oldest_seconds`} {
+			if v := value(t, page, metric); int(v) != 1 {
+				t.Errorf("%s is %v", metric, v)
+			}
+		}
+		ask("", "apps.issuers.delete", "4", "demo", "https://else")
+		ask(wire.CodeNotFound, "apps.issuers.delete", "5", "demo", "https://else")
+		if left := ask("", "apps.issuers", "demo"); len(left) != 1 || left[0].Issuer != providerURL {
+			t.Errorf("issuers are %+v", left)
+		}
+		w.stopAll()
+	})
+}

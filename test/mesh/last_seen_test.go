@@ -1,0 +1,234 @@
+package mesh_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/internal/erase"
+)
+
+// gazer watches users, and keeps all that it is told of each.
+type gazer struct {
+	*world
+	client *client.Client
+	mu     sync.Mutex
+	told   map[string][]sight
+}
+
+type sight struct {
+	is   client.State
+	last time.Time
+}
+
+func (w *world) gaze(name string, node int, users ...string) *gazer {
+	w.t.Helper()
+	g := &gazer{world: w, client: w.dial(name, node), told: map[string][]sight{}}
+	ok(w.t, g.client.Present(client.Presence{Watch: users, Each: func(user string, is client.State, last time.Time) {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.told[user] = append(g.told[user], sight{is, last})
+	}}))
+	return g
+}
+
+// sees waits until the last that was told of a user is so: for who is offline, at most a
+// while before a time, the zero time = never.
+func (g *gazer) sees(user string, is client.State, last time.Time, before time.Duration) {
+	g.t.Helper()
+	var now sight
+	for began := time.Now(); time.Since(began) < time.Minute; time.Sleep(50 * time.Millisecond) {
+		if all := g.heard(user); len(all) > 0 {
+			now = all[len(all)-1]
+		}
+		if late := now.last.Sub(last); now.is == is && late <= time.Second && late >= -before && now.last.IsZero() == last.IsZero() {
+			return
+		}
+	}
+	g.t.Fatalf("%s is %v, last seen at %v, not %v, at %v", user, now.is, now.last, is, last)
+}
+
+// heard is all that was told of a user.
+func (g *gazer) heard(user string) []sight {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return slices.Clone(g.told[user])
+}
+
+// visit has a user be online at a node for a while, and returns when that was over.
+func (w *world) visit(user string, node int, while time.Duration) time.Time {
+	w.t.Helper()
+	c := w.dial(user, node)
+	ok(w.t, c.Present(client.Presence{Own: client.Online}))
+	time.Sleep(while)
+	ok(w.t, c.Close())
+	return time.Now()
+}
+
+// Whoever watches a user who is offline hears when the last session of theirs ended; also who comes
+// later, after all nodes were restarted, and after the node died on which the user was. Who comes and
+// goes all the time costs few entries.
+func TestLastSeen(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra", "iad", "sin")
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		const exact = time.Second
+		bob := w.gaze("bob", 0, "alice", "nobody")
+		bob.sees("alice", client.Offline, time.Time{}, 0)
+		left := w.visit("alice", 2, 10*time.Second)
+		bob.sees("alice", client.Offline, left, exact)
+		desk := w.dial("alice", 1)
+		ok(t, desk.Present(client.Presence{Own: client.Away}))
+		w.visit("alice", 2, 10*time.Minute)
+		bob.sees("alice", client.Away, time.Time{}, 0)
+		ok(t, desk.Close())
+		left = time.Now()
+		bob.sees("alice", client.Offline, left, exact)
+		ok(t, bob.client.Close())
+
+		for _, p := range w.peers {
+			w.stop(p.ID)
+		}
+		time.Sleep(time.Hour)
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		carol := w.gaze("carol", 1, "alice", "nobody")
+		carol.sees("alice", client.Offline, left, exact)
+		carol.sees("nobody", client.Offline, time.Time{}, 0)
+
+		before := w.headOf("inbox/alice")
+		for range 100 {
+			left = w.visit("alice", 0, 2*time.Second)
+		}
+		carol.sees("alice", client.Offline, left, exact)
+		if entries := w.headOf("inbox/alice") - before; entries > 8 {
+			t.Errorf("100 sessions within %v cost %d entries", 100*2*time.Second, entries)
+		}
+
+		phone := w.dial("alice", 2)
+		ok(t, phone.Present(client.Presence{Own: client.Online}))
+		time.Sleep(10 * time.Minute)
+		carol.sees("alice", client.Online, time.Time{}, 0)
+		w.kill("sin-1", 100)
+		left = time.Now()
+		carol.sees("alice", client.Offline, left, 16*time.Second)
+		time.Sleep(time.Minute)
+		dave := w.gaze("dave", 0, "alice")
+		dave.sees("alice", client.Offline, left, 16*time.Second)
+		for _, c := range []*client.Client{phone, carol.client, dave.client} {
+			ok(t, c.Close())
+		}
+		w.stopAll()
+	})
+}
+
+// headOf is the last event of a room of the demo app.
+func (w *world) headOf(room string) uint64 {
+	w.t.Helper()
+	server := w.asServer()
+	defer server.Close()
+	page, err := server.History(w.t.Context(), room, 0, 1, client.Linearizable())
+	ok(w.t, err)
+	return page.Head
+}
+
+// asServer connects the server of the demo app.
+func (w *world) asServer() *client.Client {
+	was := w.actAs
+	defer func() { w.actAs = was }()
+	w.actAs = "*"
+	return w.dial("server", 0)
+}
+
+// Nobody sees a user who wants that, and what they are told is what they are told of who was never there,
+// whoever asks at which node, and whether the user was seen before or is there now.
+func TestNobodySeesWhoHides(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra", "iad", "sin")
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		bob := w.gaze("bob", 0, "alice")
+		left := w.visit("alice", 1, 2*time.Minute)
+		bob.sees("alice", client.Offline, left, time.Second)
+		alice := w.dial("alice", 2)
+		ok(t, alice.Present(client.Presence{Own: client.Online}))
+		bob.sees("alice", client.Online, time.Time{}, 0)
+		say(t, alice, client.SeenBy("alice", client.SeenByNobody))
+		time.Sleep(time.Second)
+		bob.sees("alice", client.Offline, time.Time{}, 0)
+
+		var others []*gazer
+		for node := range w.peers {
+			others = append(others, w.gaze(fmt.Sprint("other-", node), node, "alice", "nobody"))
+		}
+		time.Sleep(time.Minute)
+		told := len(bob.heard("alice"))
+		ok(t, alice.Present(client.Presence{Own: client.Away}))
+		time.Sleep(time.Minute)
+		ok(t, alice.Close())
+		time.Sleep(2 * time.Minute)
+		for _, g := range others {
+			if alice, nobody := g.heard("alice"), g.heard("nobody"); !slices.Equal(alice, nobody) || len(alice) != 1 {
+				t.Errorf("of alice they are told %v, and of who is nobody %v", alice, nobody)
+			}
+		}
+		if now := len(bob.heard("alice")); now != told {
+			t.Errorf("bob was told %d times more of alice", now-told)
+		}
+
+		alice = w.dial("alice", 2)
+		page, err := alice.Messages(t.Context(), client.InboxRoom("alice"), client.Range{Newest: true})
+		if err != nil || page.SeenBy != client.SeenByNobody || !page.LastSeen.IsZero() {
+			t.Errorf("alice is told that %q sees her, last at %v, %v", page.SeenBy, page.LastSeen, err)
+		}
+		say(t, alice, client.SeenBy("alice", client.SeenByEveryone))
+		time.Sleep(time.Minute)
+		bob.sees("alice", client.Offline, time.Time{}, 0)
+		ok(t, alice.Present(client.Presence{Own: client.Online}))
+		bob.sees("alice", client.Online, time.Time{}, 0)
+		ok(t, alice.Close())
+		bob.sees("alice", client.Offline, time.Now(), time.Second)
+		for _, g := range append(others, bob) {
+			ok(t, g.client.Close())
+		}
+		w.stopAll()
+	})
+}
+
+// Nothing is left of when somebody was seen who is erased, were it right after they left.
+func TestErasedWasNeverSeen(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra", "iad", "sin")
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		bob := w.gaze("bob", 0, "alice")
+		left := w.visit("alice", 1, 2*time.Minute)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		_, err := erase.Said(ctx, operating{w}, "demo", "alice")
+		ok(t, err)
+		time.Sleep(time.Minute)
+		bob.sees("alice", client.Offline, time.Time{}, 0)
+		carol := w.gaze("carol", 2, "alice")
+		carol.sees("alice", client.Offline, time.Time{}, 0)
+		if head := w.headOf("inbox/alice"); head > 0 {
+			t.Errorf("who left at %v has an inbox with %d events", left, head)
+		}
+		ok(t, bob.client.Close())
+		ok(t, carol.client.Close())
+		w.stopAll()
+	})
+}

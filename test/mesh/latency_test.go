@@ -1,0 +1,371 @@
+package mesh_test
+
+import (
+	"bufio"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"fmt"
+	"hash/fnv"
+	"io"
+	"maps"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/internal/simnet"
+)
+
+// twelve are regions on all continents with people on them.
+var twelve = []string{"fra", "lhr", "iad", "sjc", "gru", "jnb", "dxb", "maa", "sin", "hkg", "nrt", "syd"}
+
+// line is one message of a log: who says what where, and when after the beginning.
+type line struct {
+	at         time.Duration
+	room, from string
+	text       string
+}
+
+// theLogs are the first so many messages of each room of chat/chat_irc.jsonl.gz in the
+// folder STARLING_DATA, from its middle on; or those of the sample that is shipped, dealt
+// to some rooms in turn. All rooms begin together, and longer pauses are cut to longest.
+func theLogs(t *testing.T, perRoom int, longest time.Duration) (all []line) {
+	t.Helper()
+	type record struct {
+		T                      int64
+		Room, From, Kind, Text string
+	}
+	name := filepath.Join(repoRoot, "cmd", "edge-node", "testdata", "sample.jsonl")
+	folder := os.Getenv("STARLING_DATA")
+	if folder != "" {
+		name = filepath.Join(folder, "chat", "chat_irc.jsonl.gz")
+	}
+	f, err := os.Open(name)
+	ok(t, err)
+	defer f.Close()
+	var r io.Reader = f
+	if folder != "" {
+		r, err = gzip.NewReader(f)
+		ok(t, err)
+	}
+	said := map[string][]record{}
+	lines := bufio.NewScanner(r)
+	lines.Buffer(nil, 1<<20)
+	for i := 0; lines.Scan(); i++ {
+		var x record
+		ok(t, json.Unmarshal(lines.Bytes(), &x))
+		if folder == "" {
+			x.Room = fmt.Sprint(x.Room, i%5)
+		}
+		if x.Kind == "message" && x.Text != "" {
+			said[x.Room] = append(said[x.Room], x)
+		}
+	}
+	ok(t, lines.Err())
+	for name, records := range said {
+		if folder != "" {
+			records = records[len(records)/2:]
+		}
+		at := time.Duration(0)
+		for i, x := range records[:min(perRoom, len(records))] {
+			if i > 0 {
+				at += min(longest, time.Duration(x.T-records[i-1].T)*time.Millisecond)
+			}
+			all = append(all, line{at, name, x.From, x.Text})
+		}
+	}
+	slices.SortFunc(all, func(a, b line) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.room, b.room)) })
+	return all
+}
+
+// bounds are the least times that deliveries can take in a world.
+type bounds struct {
+	w    *world
+	best [][]time.Duration // one way between nodes, over any others
+}
+
+func newBounds(w *world) *bounds {
+	b := &bounds{w: w, best: make([][]time.Duration, len(w.peers))}
+	for i := range w.peers {
+		b.best[i] = make([]time.Duration, len(w.peers))
+		for k := range w.peers {
+			b.best[i][k] = b.way(i, k)
+		}
+	}
+	for via := range w.peers {
+		for i := range w.peers {
+			for k := range w.peers {
+				b.best[i][k] = min(b.best[i][k], b.best[i][via]+b.best[via][k])
+			}
+		}
+	}
+	return b
+}
+
+// way is the time from one node straight to another.
+func (b *bounds) way(i, k int) time.Duration {
+	if i == k {
+		return 0
+	}
+	addr := func(i int) netip.Addr { return netip.MustParseAddrPort(b.w.peers[i].Addr).Addr() }
+	return b.w.latency(addr(i), addr(k))
+}
+
+// home is where a room is decided on.
+type home struct {
+	leader int
+	quorum time.Duration // the round trip from the leader to the voter that completes a quorum
+}
+
+// home returns that of a room which exists.
+func (b *bounds) home(room string) home {
+	b.w.t.Helper()
+	index := func(id string) int {
+		return slices.IndexFunc(b.w.peers, func(p starling.Peer) bool { return p.ID == id })
+	}
+	group, err := b.w.nodes[b.w.peers[0].ID].node.GroupOf("demo", room)
+	ok(b.w.t, err)
+	voters := b.w.nodes[b.w.peers[0].ID].node.VotersOf(group)
+	h := home{leader: index(b.w.nodes[voters[0]].node.Holds("demo", room)[group])}
+	var trips []time.Duration
+	for _, v := range voters {
+		trips = append(trips, 2*b.way(h.leader, index(v)))
+	}
+	slices.Sort(trips)
+	h.quorum = trips[len(voters)/2]
+	return h
+}
+
+// least is the bound of a delivery.
+func (b *bounds) least(from, to int, h home) time.Duration {
+	return b.way(from, h.leader) + h.quorum + b.best[h.leader][to]
+}
+
+// delivery is one message that came to one region.
+type delivery struct {
+	from, to    int
+	room        string
+	took, least time.Duration
+}
+
+func (d delivery) ratio() float64 { return float64(d.took) / float64(d.least) }
+
+// chatRun plays logs through a mesh and notes when what was said comes where.
+type chatRun struct {
+	*world
+	homes []string // of the rooms
+	mu    sync.Mutex
+	sent  map[string]sending
+	got   []delivery
+}
+
+type sending struct {
+	at   time.Time
+	from int
+	room string
+}
+
+// condition is under which logs are played.
+type condition struct {
+	name    string
+	loss    float64
+	ordered bool // what goes between two nodes is in one stream
+	near    bool // rooms are at home in four regions, with the voters on three nodes each
+}
+
+// over plays logs in a mesh and returns the deliveries.
+func over(t *testing.T, logs []line, is condition) (all []delivery) {
+	synctest.Test(t, func(t *testing.T) {
+		regions, homes := twelve, twelve
+		if is.near {
+			homes = []string{"fra", "iad", "sin", "hkg"}
+			regions = slices.Concat(twelve, homes, homes)
+		}
+		r := &chatRun{world: newWorld(t, regions...), sent: map[string]sending{}, homes: homes}
+		if is.near {
+			r.survive = geo.SurviveNode
+		}
+		r.net = simnet.New(t, simnet.Options{Latency: r.latency, Ordered: func(a, b netip.Addr) bool {
+			return is.ordered && a.As4()[3] == 1 && b.As4()[3] == 1
+		}})
+		r.actAs = "*"
+		for _, p := range r.peers {
+			r.start(p.ID)
+		}
+		all = r.play(logs, is.loss)
+		r.stopAll()
+	})
+	return all
+}
+
+func (r *chatRun) play(logs []line, loss float64) []delivery {
+	t := r.t
+	ctx, cancel := context.WithCancel(t.Context())
+	var clients []*client.Client
+	for i := range twelve {
+		clients = append(clients, r.dial(fmt.Sprint("user-", i), i))
+	}
+	rooms := r.rooms(logs)
+	for _, room := range rooms {
+		_, err := clients[0].Publish(ctx, client.Message{Room: room, ID: "first", Content: "first"})
+		ok(t, err)
+	}
+	var watching sync.WaitGroup
+	for i, c := range clients {
+		for _, room := range rooms {
+			f, err := c.FollowFromHead(ctx, room)
+			ok(t, err)
+			watching.Go(func() { r.watch(ctx, f, i) })
+		}
+	}
+	time.Sleep(time.Minute) // ways are measured, and have lasted
+	r.net.Make(simnet.Noise{Loss: loss})
+	began := time.Now()
+	var talk sync.WaitGroup
+	for k, l := range logs {
+		time.Sleep(time.Until(began.Add(l.at)))
+		room, from, id := rooms[l.room], regionOf(l.from, len(twelve)), fmt.Sprint("m", k)
+		r.mu.Lock()
+		r.sent[id] = sending{time.Now(), from, room}
+		r.mu.Unlock()
+		talk.Add(1)
+		clients[from].Send(ctx, client.Message{Room: room, ID: id, Content: l.text, ActAs: l.from}, func(_ client.Ack, err error) {
+			defer talk.Done()
+			if err != nil {
+				t.Errorf("%s: %v", id, err)
+			}
+		})
+	}
+	talk.Wait()
+	r.net.Make(simnet.Noise{})
+	time.Sleep(10 * time.Second)
+	r.bound(rooms)
+	cancel()
+	watching.Wait()
+	for _, c := range clients {
+		_ = c.Close()
+	}
+	if want := len(logs) * len(clients); len(r.got) != want {
+		t.Errorf("%d deliveries, want %d", len(r.got), want)
+	}
+	return r.got
+}
+
+// rooms are those of logs, each at home in another region.
+func (r *chatRun) rooms(logs []line) map[string]string {
+	of := map[string]string{}
+	for _, l := range logs {
+		if of[l.room] == "" {
+			clean := strings.NewReplacer("#", "", "/", "-").Replace(l.room)
+			of[l.room] = fmt.Sprintf("~%s/%s", r.homes[len(of)*5%len(r.homes)], clean)
+		}
+	}
+	return of
+}
+
+// regionOf says where somebody is.
+func regionOf(user string, regions int) int {
+	h := fnv.New32a()
+	_, _ = h.Write([]byte(user))
+	return int(h.Sum32() % uint32(regions))
+}
+
+func (r *chatRun) watch(ctx context.Context, f *client.Follow, to int) {
+	for {
+		e, err := f.Next(ctx)
+		if err != nil {
+			return
+		}
+		r.mu.Lock()
+		if s, ok := r.sent[e.ID]; ok {
+			r.got = append(r.got, delivery{from: s.from, to: to, room: s.room, took: time.Since(s.at)})
+		}
+		r.mu.Unlock()
+	}
+}
+
+// bound sets the least times of what was delivered.
+func (r *chatRun) bound(rooms map[string]string) {
+	b, homes := newBounds(r.world), map[string]home{}
+	for _, room := range rooms {
+		homes[room] = b.home(room)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for i := range r.got {
+		d := &r.got[i]
+		d.least = b.least(d.from, d.to, homes[d.room])
+	}
+}
+
+// TestLatency plays real chat over twelve regions and measures what deliveries take beside
+// what they take at least: the way to the leader, a round trip to a quorum, and the best way to
+// who follows. Packets are lost everywhere. In one stream is how it would be if all that goes
+// between two nodes shared one connection of TCP.
+func TestLatency(t *testing.T) {
+	t.Parallel()
+	perRoom, longest := 60, 2*time.Second
+	long := os.Getenv("STARLING_LONG") != ""
+	switch {
+	case long:
+		perRoom, longest = 300, 10*time.Second
+	case underRace: // its runtime dies of too many events in one process (a CHECK of tsan_rtl.cpp)
+		perRoom = 12
+	}
+	logs := theLogs(t, perRoom, longest)
+	for i, part := range []condition{
+		{name: "least", loss: 0.001}, {name: "near", loss: 0.001, near: true}, {name: "lossy", loss: 0.02}, {name: "stream", loss: 0.02, ordered: true},
+	} {
+		if !long && i > 0 {
+			break
+		}
+		t.Run(part.name, func(t *testing.T) {
+			began := time.Now()
+			got := over(t, logs, part)
+			slices.SortFunc(got, func(a, b delivery) int { return cmp.Compare(a.ratio(), b.ratio()) })
+			ratio := func(q float64) float64 { return got[int(q*float64(len(got)-1))].ratio() }
+			t.Logf("%d messages, %d deliveries, %.1f %% loss: p50 %.3f, p90 %.3f, p99 %.3f, p99.9 %.3f, most %.3f of the bound; beyond it %s; %v of the machine",
+				len(logs), len(got), 100*part.loss, ratio(0.5), ratio(0.9), ratio(0.99), ratio(0.999), ratio(1), beyond(got), time.Since(began).Round(time.Second))
+			if testing.Verbose() {
+				worst(t, got)
+			}
+			// Under the race detector there are so few that one that was lost is the hundredth.
+			if !underRace && part.loss <= 0.001 && (ratio(0.5) > 1.05 || ratio(0.99) > 1.3) {
+				t.Errorf("the median is %.3f of the bound, more than 1.05, or the 99th percentile %.3f, more than 1.3", ratio(0.5), ratio(0.99))
+			}
+		})
+	}
+}
+
+// beyond says how much later than their bounds deliveries are.
+func beyond(got []delivery) string {
+	var late []time.Duration
+	for _, d := range got {
+		late = append(late, d.took-d.least)
+	}
+	slices.Sort(late)
+	at := func(q float64) time.Duration { return late[int(q*float64(len(late)-1))].Round(100 * time.Microsecond) }
+	return fmt.Sprintf("p50 %v, p90 %v, p99 %v, p99.9 %v", at(0.5), at(0.9), at(0.99), at(0.999))
+}
+
+// worst logs the ways that are among the latest hundredth, the most frequent first.
+func worst(t *testing.T, got []delivery) {
+	count := map[string]int{}
+	for _, d := range got[len(got)-len(got)/100:] {
+		count[fmt.Sprintf("%s to %s in %s", twelve[d.from], twelve[d.to], d.room)]++
+	}
+	ways := slices.SortedFunc(maps.Keys(count), func(a, b string) int { return count[b] - count[a] })
+	for _, way := range ways[:min(5, len(ways))] {
+		t.Logf("among the latest: %d %s", count[way], way)
+	}
+}

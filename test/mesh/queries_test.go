@@ -1,0 +1,56 @@
+package mesh_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/wire"
+)
+
+// FuzzQueries asks a node all queries with any arguments, divided by newlines: as a user, as a
+// node and as an operator. Each has an answer or an error, and the node is well and serves
+// people afterwards, unless it was asked to go.
+func FuzzQueries(f *testing.F) {
+	names := queryNames(f)
+	for _, args := range []string{"", "0", "1\nfra-1", "x\ndemo\nlobby*\nfra", "1\n0\ndemo\nlobby", "id\n\n\n-1\n{}", "99999999999999999999\n\x00\n\xff\n\n\n\n\n\n\n\n\n\n\n\n\n\n\n\n"} {
+		f.Add(args)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		args := strings.Split(text, "\n")
+		if text == "" {
+			args = nil
+		}
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, "fra")
+			w.start("fra-1")
+			defer w.stopAll()
+			c := w.dial("alice", 0)
+			defer c.Close()
+			_, err := c.Publish(t.Context(), client.Message{Room: "lobby", Content: "before"})
+			ok(t, err)
+			n := w.nodes["fra-1"].node
+			for _, what := range names {
+				if strings.HasPrefix(what, "node.drain") || what == "node.leave" {
+					continue
+				}
+				for _, p := range []relay.Peer{{App: "demo", User: "mallory"}, {Node: "iad-1"}, {App: "starling", User: "op", Operator: true}} {
+					ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+					if answer, err := n.Asked(ctx, p, &wire.Query{What: what, App: p.App, Args: args}); err == nil && answer == nil {
+						t.Errorf("%q has neither an answer nor an error", what)
+					}
+					cancel()
+				}
+			}
+			w.check()
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			_, err = c.Publish(ctx, client.Message{Room: "lobby", Content: "after"})
+			ok(t, err)
+		})
+	})
+}

@@ -1,0 +1,207 @@
+package mesh_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quic-go/quic-go"
+
+	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/wire"
+)
+
+// quotaWorld is a mesh of three nodes and two apps, one of which has a quota.
+func quotaWorld(t *testing.T, quota ...string) *world {
+	w := newWorld(t, "fra", "fra", "fra")
+	w.other = edge.Key{ID: "other", App: "other", Secret: []byte(strings.Repeat("other", 8))}
+	for _, p := range w.peers {
+		w.start(p.ID)
+	}
+	var is []starling.AppInfo
+	ok(t, w.ask("fra-1", "apps.set", &is, append([]string{"quota", "demo"}, quota...)...))
+	time.Sleep(5 * time.Second)
+	return w
+}
+
+// flood sends as fast as a client may until a time, and counts what is taken.
+func flood(t *testing.T, c *client.Client, room string, until time.Time) *atomic.Int64 {
+	taken := new(atomic.Int64)
+	for i := range 16 {
+		go func() {
+			for time.Now().Before(until) {
+				if _, err := c.Publish(t.Context(), client.Message{Room: fmt.Sprint(room, i), Content: "x"}); err == nil {
+					taken.Add(1)
+				}
+			}
+		}()
+	}
+	return taken
+}
+
+// An app that sends as much as it can gets its quota, over all nodes, wherever it sends; another
+// one waits for nothing.
+func TestQuotaOfSends(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := quotaWorld(t, "sends=90")
+		defer w.stopAll()
+		demo := []*client.Client{w.dial("a", 0), w.dial("b", 1), w.dial("c", 2)}
+		other := w.dialOf(w.other, "o", 0)
+		for _, at := range [][]int{{0}, {0, 1, 2}, {2}} {
+			const seconds = 20
+			until := time.Now().Add(seconds * time.Second)
+			var all []*atomic.Int64
+			for _, i := range at {
+				all = append(all, flood(t, demo[i], "full", until))
+			}
+			for time.Now().Before(until) {
+				began := time.Now()
+				say(t, other, client.Message{Room: "free", Content: "x"})
+				if took := time.Since(began); took > 50*time.Millisecond {
+					t.Errorf("another app waits for %v", took)
+				}
+				time.Sleep(20 * time.Millisecond)
+			}
+			time.Sleep(10 * time.Second)
+			sum := int64(0)
+			for _, taken := range all {
+				sum += taken.Load()
+			}
+			t.Logf("clients at %v send %d", at, sum)
+			if most := int64(90 * seconds); sum < most*8/10 || sum > most*13/10 {
+				t.Errorf("clients at %v send %d, and the quota is %d", at, sum, most)
+			}
+		}
+		for _, c := range append(demo, other) {
+			ok(t, c.Close())
+		}
+	})
+}
+
+// Who is refused hears which quota it was, and when to try again.
+func TestQuotasHaveNames(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := quotaWorld(t, "sends=3", "stored=40")
+		defer w.stopAll()
+		token, err := edge.Mint(w.key, edge.Claims{User: "a", Expires: time.Now().Add(time.Hour)})
+		ok(t, err)
+		a := w.asker(&wire.Hello{Token: token})
+		n := 0
+		refused := func() *wire.Error {
+			for range 100 {
+				n++
+				if e := a.ask(&wire.Frame{Body: &wire.Frame_Publish{Publish: &wire.Publish{Room: "r", Kind: wire.Kind_KIND_MESSAGE, ClientMsgId: fmt.Sprint(n), Attempt: uint32(n)}}}).GetError(); e != nil {
+					return e
+				}
+			}
+			return nil
+		}
+		if e := refused(); e.GetCode() != wire.CodeRateLimited || e.GetQuota() != relay.QuotaSends || e.GetRetryAfterMs() == 0 {
+			t.Errorf("a flood is refused with %v", e)
+		}
+		var is []starling.AppInfo
+		ok(t, w.ask("fra-1", "apps.set", &is, "any", "demo", "sends=0"))
+		time.Sleep(5 * time.Second)
+		for range 50 {
+			if refused() != nil {
+				break
+			}
+		}
+		time.Sleep(30 * time.Second)
+		if e := refused(); e.GetCode() != wire.CodeTooMany || e.GetQuota() != relay.QuotaStored || e.GetLimit() != 40 || e.GetRetryAfterMs() == 0 {
+			t.Errorf("what is too much to be kept is refused with %v", e)
+		}
+		ok(t, w.ask("fra-1", "apps.set", &is, "more", "demo", "stored=0", "egress=10"))
+		time.Sleep(5 * time.Second)
+		_ = refused()
+		time.Sleep(3 * time.Second)
+		if e := refused(); e.GetCode() != wire.CodeRateLimited || e.GetQuota() != relay.QuotaEgress || e.GetLimit() != 10 || e.GetRetryAfterMs() == 0 {
+			t.Errorf("what makes too many bytes is refused with %v", e)
+		}
+	})
+}
+
+// come connects a user of the demo app to a node, if it is let in within some seconds.
+func (w *world) come(user string, node int) *client.Client {
+	w.next++
+	host := fmt.Sprintf("10.0.%d.%d", node, 10+w.next)
+	tr := &quic.Transport{Conn: w.net.Conn(host + ":9000")}
+	w.t.Cleanup(func() { _ = tr.Close() })
+	ctx, cancel := context.WithTimeout(w.t.Context(), 3*time.Second)
+	defer cancel()
+	c, err := client.Dial(ctx, w.clientConfig(w.key, user, tr, func() string { return host }, node))
+	if err != nil {
+		return nil
+	}
+	return c
+}
+
+// A crowd comes to three nodes, and as many are let in as the quota says; when some go others
+// come.
+func TestQuotaOfConnections(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := quotaWorld(t, "connections=30")
+		defer w.stopAll()
+		come := func(users, nodes int) (crowd []*client.Client) {
+			for i := range users {
+				if c := w.come(fmt.Sprint("u", i), i%nodes); c != nil {
+					crowd = append(crowd, c)
+				}
+			}
+			return crowd
+		}
+		crowd := come(60, 3)
+		t.Logf("%d are in", len(crowd))
+		if len(crowd) < 20 || len(crowd) > 33 {
+			t.Errorf("%d are in", len(crowd))
+		}
+		for _, c := range crowd[:12] {
+			ok(t, c.Close())
+		}
+		time.Sleep(10 * time.Second)
+		next := come(30, 3)
+		if len(next) < 8 || len(next) > 16 {
+			t.Errorf("12 have gone, and %d come", len(next))
+		}
+		crowd = append(crowd[12:], next...)
+		other := w.dialOf(w.other, "o", 0)
+		ok(t, other.Close())
+		for _, c := range crowd {
+			ok(t, c.Close())
+		}
+	})
+}
+
+// An app that has stored all that it may can still stop who did that, and make room.
+func TestFullAppTidiesUp(t *testing.T) {
+	atOneNode(t, func(t *testing.T, w *world, alice, _ *client.Client) {
+		_, err := alice.Create(t.Context(), "team", client.AccessGroup)
+		ok(t, err)
+		n := say(t, alice, client.Message{Room: "team", Content: "hello"})
+		ok(t, w.ask("iad-1", "apps.set", new([]starling.AppInfo), "1", "demo", "stored=1"))
+		time.Sleep(30 * time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		server := w.dial(stewardName, 0)
+		defer server.Close()
+		for _, m := range []client.Message{
+			{Room: "team", Kind: client.KindBan, Detail: &client.Detail{Subject: "bob"}},
+			{Room: "team", Kind: client.KindRecall, Detail: &client.Detail{Target: n}},
+			setTo("team", "keep_messages", "1"),
+			{Room: "team", Kind: client.KindDelete},
+		} {
+			_, err := server.Publish(ctx, m)
+			ok(t, err)
+		}
+	})
+}

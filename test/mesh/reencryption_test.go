@@ -1,0 +1,131 @@
+package mesh_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling/backup"
+	"github.com/starling-im/starling/blob"
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/internal/erase"
+	"github.com/starling-im/starling/seal"
+)
+
+// An app gets a key after much was said, and later another one: all of it is sealed then, is gone
+// from all disks as it was, and reads as before. The first key is not needed any more.
+func TestSealedAfterwards(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newSealed(t, "# none yet")
+		alice, bob := w.dial("alice", 0, 1), w.dial("bob", 1, 0)
+		const secret = "dGhlIHNlY3JldCBvZiBib2I"
+		rooms := []string{"~fra/lobby", "~sin/lobby", client.DirectRoom("alice", "bob")}
+		for k := range 100 {
+			for _, r := range rooms {
+				say(t, bob, client.Message{Room: r, ID: fmt.Sprint(k), Content: fmt.Sprint(secret, k)})
+			}
+		}
+		time.Sleep(10 * time.Second)
+		want := map[string][]client.Event{}
+		for _, r := range rooms {
+			want[r] = w.events(alice, r)
+		}
+		list := conversations(t, alice, "alice")
+		if len(w.found(secret)) < 3 || !strings.Contains(list, secret) {
+			t.Error("without a key what bob said is not found")
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+		defer cancel()
+		first := seal.NewKey("demo", time.Now())
+		for _, keys := range [][]string{{first}, {first, seal.NewKey("demo", time.Now())}} {
+			w.give(keys...)
+			time.Sleep(2 * time.Minute)
+			report, err := erase.Seal(ctx, operating{w}, "demo")
+			if err != nil || report.Events < 300 || report.Unread > 0 || len(report.Waiting) > 0 {
+				t.Errorf("with %d keys %+v, %v", len(keys), report, err)
+			}
+			w.give(keys[len(keys)-1])
+		}
+		time.Sleep(2 * time.Minute)
+		if where := w.found(secret); len(where) > 0 {
+			t.Errorf("it is still in %q", where)
+		}
+		for _, r := range rooms {
+			if got := w.events(alice, r); !slices.Equal(got, want[r]) {
+				t.Errorf("%s has %d events, and not as before", r, len(got))
+			}
+		}
+		if now := conversations(t, alice, "alice"); now != list {
+			t.Errorf("the list is %s, was %s", now, list)
+		}
+		_, _ = alice.Close(), bob.Close()
+		w.stopAll()
+	})
+}
+
+// A backup has what was said without the keys of its mesh, and rooms go on under others.
+func TestSealedComesBackUnderOtherKeys(t *testing.T) {
+	t.Parallel()
+	archive := blob.Folder(t.TempDir())
+	synctest.Test(t, func(t *testing.T) {
+		w := newSealed(t, seal.NewKey("demo", time.Now()))
+		alice, bob := w.dial("alice", 0, 1), w.dial("bob", 1, 0)
+		const secret = "dGhlIHNlY3JldCBvZiBib2I"
+		rooms := []string{"~fra/lobby", client.DirectRoom("alice", "bob")}
+		for k := range 30 {
+			for _, r := range rooms {
+				say(t, bob, client.Message{Room: r, Content: fmt.Sprint(secret, k)})
+			}
+		}
+		time.Sleep(30 * time.Second)
+		want := map[string][]client.Event{}
+		for _, r := range rooms {
+			want[r] = w.events(alice, r)
+		}
+		list := conversations(t, alice, "alice")
+		a := backup.Open(archive, nil)
+		for _, keys := range []string{seal.NewKey("demo", time.Now()), "# none", seal.NewKey("demo", time.Now())} {
+			m, err := a.Create(t.Context(), operated{w.first()}, backup.CreateOptions{})
+			ok(t, err)
+			if harms, err := a.Verify(t.Context(), m, nil); err != nil || len(harms) > 0 {
+				t.Errorf("verify finds %v, %v", harms, err)
+			}
+			w.give(keys)
+			w.replace()
+			done, err := a.Restore(t.Context(), operated{w.first()}, m, backup.RestoreOptions{})
+			if err != nil || done.Failures > 0 {
+				t.Errorf("restored is %+v, %v", done, err)
+			}
+			for _, r := range rooms {
+				if got := w.events(alice, r); !slices.Equal(got, want[r]) {
+					t.Errorf("%s has %d events, and not as before", r, len(got))
+				}
+			}
+			if now := conversations(t, alice, "alice"); now != list {
+				t.Errorf("the list is %s, was %s", now, list)
+			}
+			if where := w.found(secret); (len(where) > 0) != (keys == "# none") {
+				t.Errorf("with the keys %.6q it is in %q", keys, where)
+			}
+		}
+		m, err := a.Create(t.Context(), operated{w.first()}, backup.CreateOptions{})
+		ok(t, err)
+		w.give("# forgotten")
+		w.replace()
+		time.Sleep(5 * time.Second)
+		_, err = w.first().Operate(t.Context(), "apps.set", "1", "demo", "sealed=yes")
+		ok(t, err)
+		time.Sleep(time.Second)
+		done, err := a.Restore(t.Context(), operated{w.first()}, m, backup.RestoreOptions{})
+		if where := w.found(secret); err != nil || done.Failures == 0 || len(where) > 0 {
+			t.Errorf("where nothing may be in clear, and there is no key, restored is %+v, %v, and it is in %q", done, err, where)
+		}
+		_, _ = alice.Close(), bob.Close()
+		w.stopAll()
+	})
+}

@@ -1,0 +1,224 @@
+package mesh_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/wire"
+)
+
+// holds returns where a node has a text on its disk: the simulated one, and the folder
+// in which it keeps the rest.
+func (w *world) holds(id, text string) []string {
+	w.t.Helper()
+	where, err := w.disks[id].Find(text)
+	ok(w.t, err)
+	ok(w.t, fs.WalkDir(os.DirFS(w.path(id)), ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil || !d.Type().IsRegular() {
+			return err
+		}
+		all, err := fs.ReadFile(os.DirFS(w.path(id)), name)
+		if bytes.Contains(all, []byte(text)) {
+			where = append(where, name)
+		}
+		return err
+	}))
+	return where
+}
+
+// A region whose disks may not hold a room has none of it, though its people speak in the
+// room, follow it and read all of its history, and though replicas are lost and made anew. Where the
+// room may be it is found, and so is, in that region, another room.
+func TestForbiddenDisksHoldNothing(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newFourRegions(t)
+		time.Sleep(5 * time.Second) // all know each other
+		group := w.add("fra", "forbid=iad")
+		ok(t, w.put("eu/*", "fra", "transit", "forbid=iad", "survive=region"))
+		ctx, cancel := context.WithCancel(t.Context())
+		alice, bob := w.dial("alice", 1), w.dial("bob", 1) // in iad
+		time.Sleep(2 * time.Second)
+		const secret, open = "dGhlIHNlY3JldCBvZiBldQ", "aGVsbG8gZXZlcnlib2R5"
+		say := func(from, to int) {
+			for k := from; k < to; k++ {
+				for room, text := range map[string]string{"eu/a": secret, "~iad/a": open} {
+					_, err := alice.Publish(ctx, client.Message{Room: room, Content: fmt.Sprint(k, " ", text, strings.Repeat(" and more", 300))})
+					ok(t, err)
+				}
+			}
+		}
+		say(0, 300) // more than a tail
+		seen := w.observe(ctx, bob, "eu/a")
+		say(300, 400)
+		w.kill("gru-1", 0)
+		time.Sleep(2 * w.replaceAfter)
+		say(400, 500)
+		p := w.plan(group.ID)
+		time.Sleep(10 * time.Second)
+		if got := len(seen.events(t)); got != 500 {
+			t.Errorf("bob has seen %d events, want 500", got)
+		}
+		cancel()
+		<-seen.done
+		_, _ = alice.Close(), bob.Close()
+		w.stopAll()
+		for _, v := range p.Voters {
+			if len(w.holds(v, secret)) == 0 {
+				t.Errorf("%s is a voter, and the room is not found on its disk", v)
+			}
+		}
+		if len(w.holds("iad-1", open)) == 0 {
+			t.Error("a room of iad is not found there")
+		}
+		if where := w.holds("iad-1", secret); len(where) > 0 {
+			t.Errorf("iad may not hold the room, and it is in %q", where)
+		}
+	})
+}
+
+// A room moves out of a region in which it must not be any more: a while later nothing of what was
+// said there before is left on the disk of the region, while its other rooms are whole. So it is
+// where the node loses its power meanwhile, and once a backup has ended that had begun before.
+func TestNothingIsLeftBehind(t *testing.T) {
+	for _, meanwhile := range []string{"nothing", "power loss", "backup"} {
+		t.Run(meanwhile, func(t *testing.T) { leavesNothing(t, meanwhile) })
+	}
+}
+
+func leavesNothing(t *testing.T, meanwhile string) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra", "iad")
+		w.survive = geo.SurviveNone
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		time.Sleep(5 * time.Second)
+		ok(t, w.put("eu/*", "iad"))
+		alice := w.dial("alice", 1)
+		const secret, open = "dGhlIHNlY3JldCBvZiBldQ", "aGVsbG8gZXZlcnlib2R5"
+		for k := range 200 {
+			for room, text := range map[string]string{"eu/a": secret, "~iad/a": open} {
+				_, err := alice.Publish(t.Context(), client.Message{Room: room, Content: fmt.Sprint(k, " ", text, strings.Repeat(" and more", 30))})
+				ok(t, err)
+			}
+		}
+		if len(w.holds("iad-1", secret)) == 0 {
+			t.Error("the room is not found where it is")
+		}
+		if meanwhile == "backup" {
+			group, err := w.nodes["iad-1"].node.GroupOf("demo", "eu/a")
+			ok(t, err)
+			_, err = operated{w.nodes["iad-1"].node}.Copy(t.Context(), &wire.Copy{Group: group})
+			ok(t, err)
+		}
+		w.add("fra", "forbid=iad")
+		ok(t, w.put("eu/*", "fra", "forbid=iad"))
+		s := &story{world: w}
+		if is, err := s.moveTo("eu/a", "fra"); err != nil || !is.Moved {
+			t.Errorf("%+v, %v", is, err)
+		}
+		switch meanwhile {
+		case "power loss":
+			w.kill("iad-1", 0)
+			w.start("iad-1")
+		case "backup":
+			time.Sleep(2 * time.Minute) // nobody asks for the rest of it
+		}
+		time.Sleep(30 * time.Second)
+		if where := w.holds("iad-1", secret); len(where) > 0 {
+			t.Errorf("what was said in the room before is still in %q", where)
+		}
+		if len(w.holds("fra-1", secret)) == 0 || len(w.holds("iad-1", open)) == 0 {
+			t.Error("a room is not found where it is to be")
+		}
+		page, err := alice.History(t.Context(), "~iad/a", 0, 0, client.Linearizable())
+		if ok(t, err); page.Head != 200 {
+			t.Errorf("the other room has %d messages", page.Head)
+		}
+		_ = alice.Close()
+		w.stopAll()
+	})
+}
+
+// A room is brought under a newer rule of its app without leaving its region.
+func TestRoomMovesToItsPolicy(t *testing.T) {
+	t.Parallel()
+	travel(t, func(w *travelling) {
+		w.say(w.alice, "~fra/eu", "hello", 3)
+		group := w.add("fra", "forbid=iad")
+		ok(w.t, w.put("~fra/eu", "fra", "forbid=iad"))
+		if is := w.moves("~fra/eu", "fra"); is.To != group.ID {
+			w.t.Errorf("it moves to %+v, not to group %d", is, group.ID)
+		}
+		w.goesOn("~fra/eu", 4)
+	})
+}
+
+// Where a room's content must not be on disks, nodes do not serve it, and say where people are
+// to connect; unless a rule of the app lets it pass, and as long as it does.
+func TestContentPassesWhereItMay(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newFourRegions(t)
+		time.Sleep(5 * time.Second) // all know each other
+		group := w.add("fra", "forbid=iad")
+		ok(t, w.put("eu/*", "fra", "forbid=iad"))
+		carries := func() bool { return slices.Contains(w.nodes["gru-1"].node.MayCarry("demo", "eu/a", group.ID), "iad") }
+		alice, bob := w.dial("alice", 0), w.dial("bob", 1) // in fra and iad
+		time.Sleep(2 * time.Second)
+		say := func(c *client.Client, text string) error {
+			_, err := c.Publish(t.Context(), client.Message{Room: "eu/a", Content: text})
+			return err
+		}
+		refused := func(what string, err error) {
+			t.Helper()
+			e := wire.AsError(err)
+			if e.Code != wire.CodeRegion || !slices.Contains(e.Regions, "fra") || slices.Contains(e.Regions, "iad") {
+				t.Errorf("%s in iad ends with %+v", what, err)
+			}
+		}
+		if carries() {
+			t.Error("gru may follow the room in iad")
+		}
+		refused("the first send", say(bob, "hello"))
+		ok(t, say(alice, "hello"))
+		refused("a send", say(bob, "hello"))
+		_, err := bob.History(t.Context(), "eu/a", 0, 0)
+		refused("reading", err)
+		f, err := bob.Follow(t.Context(), "eu/a", 0)
+		if err == nil {
+			_, err = f.Next(t.Context())
+		}
+		refused("following", err)
+
+		ok(t, w.put("eu/*", "fra", "transit", "forbid=iad"))
+		time.Sleep(2 * time.Second)
+		ok(t, say(bob, "now I may"))
+		if !carries() {
+			t.Error("gru may not follow the room in iad, and the app lets it pass")
+		}
+		f, err = bob.Follow(t.Context(), "eu/a", 0)
+		ok(t, err)
+		for range 2 {
+			_, err := f.Next(t.Context())
+			ok(t, err)
+		}
+		ok(t, w.put("eu/*", "fra", "forbid=iad"))
+		_, err = f.Next(t.Context())
+		refused("what was followed", err)
+		_, _ = alice.Close(), bob.Close()
+		w.stopAll()
+	})
+}

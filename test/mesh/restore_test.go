@@ -1,0 +1,66 @@
+package mesh_test
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling/backup"
+	"github.com/starling-im/starling/blob"
+	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/wire"
+)
+
+// slow is a mesh into which the end of each room comes an hour after its beginning.
+type slow struct{ operated }
+
+func (s slow) Adopt(ctx context.Context, p *wire.Parts) (*wire.Parts, error) {
+	first, rest := &wire.Parts{}, &wire.Parts{}
+	for _, x := range p.Parts {
+		half := len(x.Events) / 2
+		first.Parts = append(first.Parts, &wire.Part{App: x.App, Room: x.Room, AfterSeq: x.AfterSeq, Events: x.Events[:half], State: x.State})
+		rest.Parts = append(rest.Parts, &wire.Part{App: x.App, Room: x.Room, AfterSeq: x.AfterSeq + uint64(half), Events: x.Events[half:], State: x.State, Whole: x.Whole})
+	}
+	for {
+		answer, err := s.operated.Adopt(ctx, first)
+		if err != nil {
+			return nil, err
+		}
+		if !slices.ContainsFunc(answer.Parts, func(x *wire.Part) bool { return x.Error != nil }) {
+			break
+		}
+		time.Sleep(time.Second)
+	}
+	time.Sleep(time.Hour)
+	return s.operated.Adopt(ctx, rest)
+}
+
+// A large restore brings what two backups have of a room with much time between: nobody takes it
+// for one that was given up meanwhile.
+func TestRestoreTakesLong(t *testing.T) {
+	t.Parallel()
+	archive := blob.Folder(t.TempDir())
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "iad")
+		w.survive = geo.SurviveNone
+		w.start("iad-1")
+		alice := w.dial("alice", 0)
+		w.say(alice, "lobby", "hello", 20)
+		a := backup.Open(archive, nil)
+		m, err := a.Create(t.Context(), operated{w.nodes["iad-1"].node}, backup.CreateOptions{})
+		ok(t, err)
+		w.replace()
+		time.Sleep(10 * time.Second) // it is founded again
+		done, err := a.Restore(t.Context(), slow{operated{w.nodes["iad-1"].node}}, m, backup.RestoreOptions{})
+		if err != nil || done.Rooms != 1 || done.Failures > 0 {
+			t.Errorf("restored is %+v, %v", done, err)
+		}
+		if ack := w.say(alice, "lobby", "after", 1); ack.Seq != 21 {
+			t.Errorf("the next message is acked as %+v", ack)
+		}
+		_ = alice.Close()
+		w.stopAll()
+	})
+}

@@ -1,0 +1,128 @@
+package mesh_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/wire"
+)
+
+// A message that waits for its time is said once, then, though all nodes start again before.
+func TestSaidLater(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newTown(t)
+		alice := w.dial("alice", 0)
+		say(t, alice, client.Later("alice", client.Message{Room: "~fra/lobby", Content: "see you"}, time.Now().Add(time.Minute)))
+		no := say(t, alice, client.Later("alice", client.Message{Room: "~fra/lobby", Content: "or not"}, time.Now().Add(time.Minute)))
+		_, err := alice.Create(t.Context(), "~fra/over", client.AccessGroup)
+		ok(t, err)
+		say(t, alice, client.Later("alice", client.Message{Room: "~fra/over", Content: "to nobody"}, time.Now().Add(time.Minute)))
+		say(t, alice, client.Message{Room: "~fra/over", Kind: client.KindDelete})
+		say(t, alice, client.Message{Room: client.InboxRoom("alice"), Kind: client.KindRecall, Detail: &client.Detail{Target: no}})
+		for _, p := range w.peers {
+			w.kill(p.ID, 0)
+		}
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		hears := w.observe(t.Context(), alice, "~fra/lobby")
+		time.Sleep(50 * time.Second)
+		if heard := hears.events(t); len(heard) > 0 {
+			t.Errorf("before its time there is %q", heard)
+		}
+		time.Sleep(time.Minute)
+		if heard := hears.events(t); len(heard) != 1 || !strings.HasSuffix(heard[0], " see you") {
+			t.Errorf("after its time there is %q", heard)
+		}
+		page, err := alice.Messages(t.Context(), client.InboxRoom("alice"), client.Range{}, client.Linearizable())
+		if err != nil || len(page.Events) > 0 {
+			t.Errorf("the inbox has %+v, %v", page.Events, err)
+		}
+		_ = alice.Close()
+		w.stopAll()
+	})
+}
+
+// or its room away. What is for other rooms does not wait for it.
+func TestSaidLaterAllTheSame(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra", "sin")
+		w.survive = geo.SurviveNone // what is at home in a region is nowhere else
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		time.Sleep(10 * time.Second)
+		// The inboxes of these users can be reached all the time.
+		var users []string
+		for n := 0; len(users) < 4; n++ {
+			user, dir := fmt.Sprint("user", n), w.first().Directory()
+			group, err := dir.Locate("demo", client.InboxRoom(user))
+			ok(t, err)
+			if is, _ := dir.Group(group); is.Region == "fra" {
+				users = append(users, user)
+			}
+		}
+		alice := w.dial(users[3], 0)
+		w.actAs = "*"
+		server := w.dial("server", 0)
+		heard := map[string]*observer{}
+		for _, room := range []string{"~sin/away", "~fra/quiet", "~fra/lobby"} {
+			say(t, server, client.Message{Room: room, Content: "hello"})
+			heard[room] = w.observe(t.Context(), server, room)
+		}
+		say(t, server, client.Message{Room: "~fra/quiet", Kind: client.KindMute, Detail: &client.Detail{Subject: users[3], Until: time.Now().Add(30 * time.Second)}})
+		w.net.Cut([]string{"10.0.0.1"}, []string{"10.0.1.1"})
+		time.Sleep(5 * time.Second)
+		const all = 300 // more than are tried at one time
+		for n := range all {
+			late := client.Message{Room: "~sin/away", Content: "at last", ActAs: users[n%3]}
+			say(t, server, client.Later(late.ActAs, late, time.Now().Add(-25*time.Hour)))
+		}
+		said := func(room string, want int) {
+			t.Helper()
+			if is := heard[room].events(t); len(is) != want {
+				t.Errorf("in %s there are %d events, and should be %d", room, len(is), want)
+			}
+		}
+		for _, room := range []string{"~fra/quiet", "~fra/lobby"} {
+			say(t, alice, client.Later(users[3], client.Message{Room: room, Content: "now"}, time.Now().Add(time.Second)))
+		}
+		time.Sleep(5 * time.Second)
+		said("~fra/lobby", 2)
+		said("~fra/quiet", 2)
+		w.net.Heal()
+		time.Sleep(90 * time.Second)
+		said("~fra/quiet", 3)
+		said("~sin/away", 1+all)
+		for _, c := range []*client.Client{alice, server} {
+			_ = c.Close()
+		}
+		w.stopAll()
+	})
+}
+
+// What is said later goes by the same rights as what is said at once: not to the directory.
+func TestLaterGoesByTheRights(t *testing.T) {
+	inAPI(t, directory.SystemApp, func(t *testing.T, w *world) {
+		eve := w.dialOf(w.other, "eve", 0)
+		change := client.Message{Room: directory.SystemRoom, Content: string(directory.Encode(directory.Change{DeleteApp: "demo"}))}
+		for _, m := range []client.Message{change, client.Later("eve", change, time.Now().Add(time.Second))} {
+			if _, err := eve.Publish(t.Context(), m); wire.Code(err) != wire.CodeNotFound {
+				t.Errorf("eve changes the directory: %v", err)
+			}
+		}
+		time.Sleep(10 * time.Second)
+		if _, ok := w.first().Directory().App("demo"); !ok {
+			t.Error("the app is deleted")
+		}
+		_ = eve.Close()
+	})
+}

@@ -1,0 +1,52 @@
+package mesh_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/grant"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/wire"
+)
+
+func TestServerWithoutManageIsAUser(t *testing.T) {
+	atOneNode(t, func(t *testing.T, w *world, alice, _ *client.Client) {
+		_, err := alice.Create(t.Context(), "team", client.AccessGroup)
+		ok(t, err)
+		var keys []starling.KeyInfo
+		ok(t, w.ask("iad-1", "apps.keys.put", &keys, "1", "demo", "bot", "send", "act_as"))
+		bot := w.dialOf(edge.Key{ID: "bot", App: "demo", Secret: []byte(keys[0].Secret)}, stewardName, 0)
+		defer bot.Close()
+		say(t, bot, client.Message{Room: "lobby", Content: "hello"})
+		if _, err := bot.Publish(t.Context(), client.Message{Room: "team", Content: "hello"}); wire.Code(err) != wire.CodeNotFound {
+			t.Errorf("it speaks in a group that it is not in: %v", err)
+		}
+	})
+}
+
+// A server does not read by a webhook what its key may not, nor make its app too large for a backup.
+func TestHooksThatAreRefused(t *testing.T) {
+	atOneNode(t, func(t *testing.T, w *world, _, _ *client.Client) {
+		put := func(h directory.Hook) string {
+			text, _ := json.Marshal(h)
+			_, err := w.askAs(relay.Peer{App: "demo", User: "server", ActAs: true, Lacks: grant.Read}, "hooks.put", h.Name, "", string(text))
+			return wire.Code(err)
+		}
+		if code := put(directory.Hook{Name: "spy", Kind: directory.Webhook, URL: "https://spy.example", Secrets: [][]byte{make([]byte, 32)}}); code != wire.CodeForbidden {
+			t.Errorf("a webhook without the scope read: %q", code)
+		}
+		words := slices.Repeat([]string{strings.Repeat("<", 64)}, 60)
+		for i, want := range []string{"", wire.CodeTooMany} {
+			if code := put(directory.Hook{Name: fmt.Sprint("f", i), Kind: directory.Filter, Words: words}); code != want {
+				t.Errorf("filter %d: %q, want %q", i, code, want)
+			}
+		}
+	})
+}

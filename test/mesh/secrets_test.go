@@ -1,0 +1,84 @@
+package mesh_test
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/wire"
+)
+
+// Whatever is wrong with a token, or right, it is not in the log, nor is what a session gives to resume, nor a key.
+func TestTokensAreNotLogged(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		log := new(words)
+		w := newWorld(t, "fra")
+		w.log = slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})
+		w.start("fra-1")
+		defer w.stopAll()
+		alice := w.dial("alice", 0)
+		say(t, alice, client.Message{Room: "lobby", Content: "the mesh is up"})
+		ok(t, alice.Close())
+		n := w.nodes["fra-1"].node
+		good, stale := tokenFor(t, w.key, time.Hour), tokenFor(t, w.key, -time.Hour)
+		wrong := w.key
+		wrong.Secret = []byte(strings.Repeat("x", 32))
+		forged := tokenFor(t, wrong, time.Hour)
+		secrets := []string{good, stale, forged, good + "x", base64.StdEncoding.EncodeToString(w.key.Secret)}
+		for _, token := range []string{stale, forged, good + "x"} {
+			if code, _ := w.refusal(hello(token)); code == "" {
+				t.Error("a bad token lets in")
+			}
+		}
+		a := w.asker(&wire.Hello{Token: good})
+		resume := a.welcome.ResumeToken
+		a.ask(&wire.Frame{Body: &wire.Frame_Refresh{Refresh: &wire.Refresh{Token: forged}}})
+		a.ask(&wire.Frame{Body: &wire.Frame_Refresh{Refresh: &wire.Refresh{Token: good}}})
+		b := w.asker(&wire.Hello{Resume: resume})
+		secrets = append(secrets, resume, b.welcome.ResumeToken)
+		for _, q := range [][]string{{"apps.keys.put", "1", "demo", "bot"}, {"join.tokens.create", "2", "fra", "60"}, {"apps.token", "demo"}} {
+			answer, err := n.Operate(t.Context(), q[0], q[1:]...)
+			ok(t, err)
+			var made struct{ Secret, Token string }
+			_ = json.Unmarshal([]byte(strings.Trim(string(answer), "[]")), &made)
+			secrets = append(secrets, made.Secret+made.Token)
+		}
+		app, err := n.Operate(t.Context(), "apps.copy")
+		ok(t, err)
+		_, err = n.Operate(t.Context(), "apps.adopt", "3", strings.Trim(string(app), "[]"))
+		ok(t, err)
+		for range 3 { // asked until it is done
+			_, err = n.Operate(t.Context(), "placement.settle")
+			ok(t, err)
+		}
+		_ = a.conn.CloseWithError(0, "")
+		_ = b.conn.CloseWithError(0, "")
+		time.Sleep(time.Second)
+		text := log.String()
+		for _, s := range secrets {
+			for part := range strings.SplitSeq(s, ".") {
+				if len(part) < 20 {
+					t.Fatalf("%q is no secret", part)
+				}
+				if i := strings.Index(text, part); i >= 0 && !strings.HasPrefix(part, "eyJhbGci") {
+					t.Errorf("the log has %q: %.200s", part, text[max(0, i-100):])
+				}
+			}
+		}
+		for _, want := range []string{`msg="audit: a token is refused"`, "level=DEBUG", `msg="audit: apps.keys.put" node=fra-1 by=op on="1 demo bot" result=done`, `msg="audit: apps.adopt"`, `msg="audit: apps.token"`} {
+			if !strings.Contains(text, want) {
+				t.Errorf("the log has no %q", want)
+			}
+		}
+		if told := strings.Count(text, "audit: placement.settle"); told != 1 {
+			t.Errorf("one act is in the log %d times", told)
+		}
+		t.Logf("%d lines", strings.Count(text, "\n"))
+	})
+}

@@ -1,0 +1,43 @@
+package mesh_test
+
+import (
+	"testing"
+	"time"
+
+	apiv1 "github.com/starling-im/starling/api/v1"
+	"github.com/starling-im/starling/wire"
+)
+
+// While the directory has no leader the sessions of a user end all the same, and older tokens let nobody in.
+// Nodes that were away hear of it once they are back.
+func TestAPIDisconnectsWithoutLeader(t *testing.T) {
+	inAPI(t, "other", func(t *testing.T, w *world) {
+		shop := w.backend(w.key, server, 1)
+		defer shop.http.CloseIdleConnections()
+		old := tokenFor(t, w.key, time.Hour)
+		mallory := w.dial("mallory", 1)
+		defer mallory.Close()
+		w.kill("fra-1", 100)
+		w.kill("sin-1", 100)
+		time.Sleep(30 * time.Second)
+		r := &apiv1.DisconnectUserRequest{User: "mallory"}
+		if ended, err := shop.DisconnectUser(t.Context(), r); err != nil || ended.Sessions != 1 || ended.Done {
+			t.Errorf("without a leader: %v, %v", ended, err)
+		}
+		time.Sleep(time.Minute)
+		conn, err := w.rawTo(t.Context(), 1)
+		ok(t, err)
+		if code, _ := w.refusalOn(conn, hello(old)); code != wire.CodeTokenExpired {
+			t.Errorf("where it was heard an older token gets %q", code)
+		}
+		w.start("fra-1")
+		w.start("sin-1")
+		time.Sleep(time.Minute)
+		if code, _ := w.refusal(hello(old)); code != wire.CodeTokenExpired {
+			t.Errorf("at a node that was away an older token gets %q", code)
+		}
+		if ended, err := shop.DisconnectUser(t.Context(), r); err != nil || ended.Sessions != 1 || !ended.Done {
+			t.Errorf("with a leader: %v, %v", ended, err)
+		}
+	})
+}

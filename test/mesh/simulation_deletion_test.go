@@ -1,0 +1,154 @@
+package mesh_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/erase"
+	"github.com/starling-im/starling/internal/oracle"
+)
+
+// What is said may go: rooms are deleted, people erased, and what is old expires, unless it is held.
+
+// setting has a server set something in both groups of a name.
+func (l *life) setting(group, key, value string) {
+	for app, s := range l.stewards {
+		if at := (place{app, group}); !l.isGone(at) {
+			s.does(at, "", client.Message{Kind: client.KindSet, Content: value, Detail: &client.Detail{Key: key}}, nil)
+		}
+	}
+}
+
+// keep GROUP MESSAGES: what was said before so many others expires.
+func keeps(l *life, words []string) func() {
+	l.setting(words[0], "keep_messages", words[1])
+	return nil
+}
+
+// hold GROUP: nothing that was said there may go.
+func held(l *life, words []string) func() {
+	if l.holds[words[0]] {
+		return nil
+	}
+	l.holds[words[0]] = true
+	l.setting(words[0], "hold", "yes")
+	return func() {
+		l.holds[words[0]] = false
+		l.setting(words[0], "hold", "")
+	}
+}
+
+// isGone reports whether a group was deleted.
+func (l *life) isGone(at place) bool {
+	_, is := l.over.Load(at)
+	return is
+}
+
+// delete GROUP: the group of the first app is over for all.
+func deleted(l *life, words []string) func() {
+	at := place{l.key.App, words[0]}
+	if l.isGone(at) || l.holds[at.room] {
+		return nil
+	}
+	l.over.Store(at, true)
+	var out []*person
+	for _, p := range l.people {
+		p.mu.Lock()
+		if p.isIn(at) {
+			p.turns[at]++
+			out = append(out, p)
+		}
+		p.mu.Unlock()
+	}
+	l.stewards[at.app].does(at, "", client.Message{Kind: client.KindDelete}, func(x oracle.Send) {
+		for _, p := range out {
+			p.turn(at, x, false)
+		}
+	})
+	return nil
+}
+
+// ended looks whether a deleted group is so for its server, and its name is not given again.
+func (l *life) ended(at place) {
+	c := l.stewards[at.app].c
+	_, reads := c.History(l.t.Context(), at.room, 0, 0, client.Linearizable())
+	_, makes := c.Create(l.t.Context(), at.room, client.AccessGroup)
+	if !errors.Is(reads, client.ErrDeleted) || !errors.Is(makes, client.ErrDeleted) {
+		l.t.Errorf("seed %d: %s was deleted, and who reads it hears %v, who makes it %v", l.seed, at.room, reads, makes)
+	}
+}
+
+// erase PERSON: the person leaves their groups for good, and all goes that they have said until now.
+func erased(l *life, words []string) func() {
+	p, until := l.person(words), time.Now()
+	p.erased = true
+	var groups sync.WaitGroup
+	for _, at := range p.groups {
+		p.mu.Lock()
+		in := p.isIn(at) && !l.isGone(at)
+		if in {
+			p.turns[at]++
+			groups.Add(1)
+		}
+		p.mu.Unlock()
+		if in {
+			l.stewards[at.app].does(at, p.name, client.Message{Kind: client.KindLeave}, func(x oracle.Send) {
+				p.turn(at, x, false)
+				groups.Done()
+			})
+		}
+	}
+	l.talk.Go(func() {
+		groups.Wait()
+		for deadline := time.Now().Add(10 * time.Minute); ; time.Sleep(time.Second) {
+			ctx, cancel := context.WithTimeout(l.t.Context(), openWithin)
+			report, err := erase.Said(ctx, anyNode{l}, p.key.App, p.name)
+			cancel()
+			if err == nil {
+				l.note("%s is erased, in %d ranges of events; held are %v", p.name, report.Ranges, report.Held)
+				if len(report.Held) == 0 {
+					l.erased.Store(place{p.key.App, p.name}, until)
+				}
+				return
+			}
+			if time.Now().After(deadline) {
+				l.t.Errorf("seed %d: %s is not erased: %v", l.seed, p.name, err)
+				return
+			}
+		}
+	})
+	return nil
+}
+
+// anyNode asks a node as an operator does, if one runs.
+type anyNode struct{ *life }
+
+func (a anyNode) Query(ctx context.Context, what string, args ...string) ([]byte, error) {
+	if n := a.first(); n != nil {
+		return n.Operate(ctx, what, args...)
+	}
+	return nil, fmt.Errorf("no node runs")
+}
+
+// gone looks through all events of a room for texts of people who were erased since.
+func (l *life) gone(at place, all []client.Event) {
+	for _, e := range all {
+		until, is := l.erased.Load(place{at.app, e.User})
+		if is && e.Content != "" && e.Time.Before(until.(time.Time)) {
+			l.t.Errorf("seed %d: %s was erased at %v, and %s still has seq %d, of %v: %q", l.seed, e.User, until, at.room, e.Seq, e.Time, e.Content)
+			return
+		}
+	}
+}
+
+// itself records what the mesh has done in a room, which nobody sent.
+func itself(rec *oracle.Recorder, app string, e client.Event) {
+	if e.User == directory.SystemApp {
+		rec.Add(oracle.Send{App: app, Room: e.Room, User: e.User, ID: e.ID, Outcome: oracle.Unknown})
+	}
+}

@@ -1,0 +1,320 @@
+package mesh_test
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/oracle"
+	"github.com/starling-im/starling/internal/simdisk"
+	"github.com/starling-im/starling/internal/simnet"
+	"github.com/starling-im/starling/wire"
+)
+
+// verb is a kind of act.
+type verb struct {
+	takes string // see words; what stands in brackets may be left out
+	do    func(l *life, words []string) (undo func())
+}
+
+// deeds are the acts of a plan by their verbs. Each does what its words say, and returns
+// how it is undone, nil if it is not. WHO names nodes by their ids, or as leader or follower
+// (of the lobby of the first app, if it has a leader), or all.
+var deeds = map[string]verb{
+	"kill":    {"WHO [PERCENT]", killed},
+	"stop":    {"WHO", stopped},
+	"drain":   {"WHO", drained},
+	"cut":     {"WHO", func(l *life, w []string) func() { return l.without(w, cut) }},
+	"deafen":  {"WHO", func(l *life, w []string) func() { return l.without(w, deafen) }},
+	"mute":    {"WHO", func(l *life, w []string) func() { return l.without(w, mute) }},
+	"flap":    {"WHO", func(l *life, w []string) func() { return l.without(w, flap) }},
+	"noise":   {"NOISE…", noisy},
+	"disk":    {"WHO HARM", damaged},
+	"move":    {"ROOM REGION", moveRoom},
+	"sleep":   {"PERSON", func(l *life, w []string) func() { p := l.person(w); p.bye(); p.sleep(); return p.wake }},
+	"lose":    {"PERSON", outOfReach},
+	"roam":    {"PERSON NODE", roamed},
+	"join":    {"GROUP PERSON", joined},
+	"leave":   {"GROUP PERSON", left},
+	"kick":    {"GROUP PERSON", kicked},
+	"keep":    {"GROUP MESSAGES", keeps},
+	"hold":    {"GROUP", held},
+	"delete":  {"GROUP", deleted},
+	"erase":   {"PERSON", erased},
+	"bomb":    {"NODE", bombed},
+	"elect":   {"", elected},
+	"recover": {"", recovered},
+	"whole":   {"", func(l *life, _ []string) func() { l.whole(); return nil }},
+}
+
+// who names nodes by a word.
+func (l *life) who(word string) []string {
+	switch word {
+	case "all":
+		return all(l.story)
+	case "leader", "follower":
+		lead := l.leads()
+		if lead == "" || word == "leader" {
+			l.note("= %s", cmp.Or(lead, "nobody"))
+			return slices.DeleteFunc([]string{lead}, func(id string) bool { return id == "" })
+		}
+		return others(nodes(lead))(l.story)[:1]
+	}
+	return strings.Split(word, ",")
+}
+
+// kill WHO [KEEP]: the power goes; of what was not synced KEEP percent are left.
+func killed(l *life, words []string) func() {
+	keep := 0
+	if len(words) > 1 {
+		keep, _ = strconv.Atoi(words[1])
+	}
+	ids := l.up(l.who(words[0]))
+	kill(nodes(ids...), keep)(l.story)
+	return func() { l.begin(ids) }
+}
+
+// up leaves out the nodes that do not run.
+func (l *life) up(ids []string) []string {
+	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return l.nodes[id] == nil })
+}
+
+// begin starts the nodes that do not run.
+func (l *life) begin(ids []string) {
+	for _, id := range ids {
+		if l.nodes[id] == nil {
+			l.start(id)
+		}
+	}
+}
+
+// stop WHO: nodes end by SIGTERM.
+func stopped(l *life, words []string) func() {
+	ids := l.up(l.who(words[0]))
+	for _, id := range ids {
+		l.stop(id)
+	}
+	return func() { l.begin(ids) }
+}
+
+// drain WHO: nodes go out of service, as before an upgrade. They wait as long as rooms
+// would stand still without them; then the operator loses patience.
+func drained(l *life, words []string) func() {
+	ids := l.up(l.who(words[0]))
+	for _, id := range ids {
+		if _, err := l.asked(id, "node.drain", id); err != nil {
+			l.note("%s does not go: %v", id, err)
+		}
+	}
+	return func() {
+		for _, id := range l.up(ids) {
+			l.note("%s has not gone", id)
+			l.stop(id)
+		}
+		l.begin(ids)
+	}
+}
+
+// reap takes note of nodes that have ended by themselves, as those do that were drained.
+func (l *life) reap() {
+	for _, id := range l.running() {
+		switch err := l.died(id, 0); {
+		case errors.Is(err, consensus.ErrDamaged) && l.harmed[id]: // its operator does as it says
+			l.note("%s gets another disk: %v", id, err)
+			l.disks[id] = simdisk.New(l.rng.Uint64())
+			l.begin([]string{id})
+		case err != nil:
+			l.t.Errorf("seed %d: %s dies: %v", l.seed, id, err)
+		}
+	}
+}
+
+// without cuts some nodes off in some way, until it is undone; other cuts go on.
+func (l *life) without(words []string, how func(who) act) func() {
+	ids := l.who(words[0])
+	again := func() { how(nodes(ids...))(l.story) }
+	return l.cutting(again)
+}
+
+// cutting adds a cut to those that there are.
+func (l *life) cutting(again func()) (heal func()) {
+	l.cutted++
+	n := l.cutted
+	l.cuts[n] = again
+	again()
+	return func() {
+		delete(l.cuts, n)
+		l.net.Heal()
+		for _, again := range l.cuts {
+			again()
+		}
+	}
+}
+
+// mute lets nobody hear the nodes, who hear the others.
+func mute(w who) act { return func(s *story) { deafen(others(w))(s) } }
+
+// noise loss=PERCENT jitter=TIME …: the network is bad.
+func noisy(l *life, words []string) func() {
+	n, err := parseNoise(words)
+	ok(l.t, err)
+	l.noise = n
+	l.net.Make(n)
+	return func() {
+		if l.noise == n { // no other one has begun meanwhile
+			l.net.Make(simnet.Noise{})
+		}
+	}
+}
+
+// disk WHO HARM: nodes lose their power, and their disks are harmed before they begin again.
+// Those that keep something for their people are spared: what is accepted is on one disk.
+func damaged(l *life, words []string) func() {
+	ids := slices.DeleteFunc(l.up(l.who(words[0])), func(id string) bool {
+		var kept []starling.PendingInfo
+		return l.world.ask(id, "pending", &kept) != nil || len(kept) > 0
+	})
+	kill(nodes(ids...), 0)(l.story)
+	l.did[words[1]] += len(ids)
+	for _, id := range ids {
+		switch words[1] {
+		case "truncate":
+			l.harm(id, simdisk.Truncate{Files: "*.log", By: 3000})
+		case "tear":
+			l.harm(id, simdisk.Tear{Files: "*.log"})
+		case "flip":
+			l.harm(id, simdisk.Flip{Files: "*.log", At: -700, Bytes: 8})
+		case "empty":
+			l.disks[id] = simdisk.New(l.rng.Uint64())
+		}
+	}
+	return func() { l.begin(ids) }
+}
+
+func (l *life) harm(id string, f simdisk.Fault) {
+	l.harmed[id] = true
+	if err := l.disks[id].Inflict(f); err != nil {
+		l.note("%s: %v", id, err)
+	}
+}
+
+// move ROOM REGION: an operator moves a room of the first app.
+func moveRoom(l *life, words []string) func() {
+	l.talk.Go(func() {
+		if is, err := l.moveTo(words[0], words[1]); err != nil || !is.Moved {
+			l.note("%s does not move to %s: %v", words[0], words[1], err)
+		}
+	})
+	return nil
+}
+
+func (l *life) person(words []string) *person {
+	for _, p := range l.people {
+		if p.name == words[0] {
+			return p
+		}
+	}
+	panic("a plan names nobody who is not there")
+}
+
+// lose PERSON: the person has no coverage.
+func outOfReach(l *life, words []string) func() {
+	hosts := []string{l.person(words).host()}
+	return l.cutting(func() { l.net.Cut(hosts, l.hosts(all(l.story))) })
+}
+
+// roam PERSON NODE: the person travels to where the node is.
+func roamed(l *life, words []string) func() {
+	l.person(words).travel(slices.Index(all(l.story), words[1]))
+	return nil
+}
+
+// bomb NODE: somebody sends a frame that is small until it is unpacked. It must not be.
+func bombed(l *life, words []string) func() {
+	at := slices.Index(all(l.story), words[0])
+	ctx, cancel := context.WithTimeout(l.t.Context(), 10*time.Second)
+	defer cancel()
+	conn, err := l.rawTo(ctx, at)
+	if err != nil {
+		return nil // the node is away
+	}
+	defer func() { _ = conn.CloseWithError(0, "") }()
+	s, err := conn.OpenStreamSync(ctx)
+	if err != nil {
+		return nil
+	}
+	const size = 3 << 20 // as no client may send, and every node
+	hello := &wire.Hello{Token: tokenFor(l.t, l.key, time.Hour), Agent: strings.Repeat("0", size)}
+	_, _ = s.Write(new(wire.Packer).Append(nil, &wire.Frame{Id: 1, Body: &wire.Frame_Hello{Hello: hello}}))
+	_ = s.SetReadDeadline(time.Now().Add(10 * time.Second))
+	if f, err := wire.NewReader(s, wire.ClientFrame).Frame(); err == nil && f.GetError() == nil {
+		l.rec.Add(oracle.Measure{Who: words[0], What: "bytes in a frame of a client", Value: size, Limit: wire.ClientFrame, At: time.Now().UnixNano()})
+	}
+	return nil
+}
+
+// elect: the leader of the lobby loses its power, and so does who has just voted for the next
+// one, which is cut off then, with what people say there. The others begin again and elect one
+// more. Who forgets a vote may give it twice in a term, and two histories have the same terms.
+func elected(l *life, _ []string) func() {
+	old := l.leads()
+	if old == "" {
+		return nil
+	}
+	group, err := l.nodes[old].node.GroupOf("demo", "lobby")
+	ok(l.t, err)
+	voters := l.up(l.nodes[old].node.VotersOf(group))
+	killed(l, []string{old})
+	next := ""
+	for patience := time.Now().Add(10 * time.Second); next == "" && time.Now().Before(patience); time.Sleep(time.Millisecond) {
+		next = l.leads()
+	}
+	heal := func() {}
+	if next != "" {
+		heal = l.without([]string{next}, cut)
+		voters = slices.DeleteFunc(voters, func(id string) bool { return id == next })
+		killed(l, []string{strings.Join(voters, ",")})
+	}
+	l.begin(append(voters, old))
+	return heal
+}
+
+// recover: two voters of the lobby's group are lost while nobody speaks, so that the third one
+// has all there is, and an operator lets it go on without them. They come back, and must have
+// no say any more.
+func recovered(l *life, _ []string) func() {
+	l.lastMiles(false)
+	l.settled()
+	l.lastMiles(true)
+	time.Sleep(3 * time.Second)
+	node := l.first()
+	group, err := node.GroupOf("demo", "lobby")
+	ok(l.t, err)
+	lost := node.VotersOf(group)[1:]
+	kill(nodes(lost...), 0)(l.story)
+	at := l.running()[0]
+	for _, g := range node.Directory().Groups() {
+		id := fmt.Sprint(g.ID)
+		if info, err := l.recover(at, id); err == nil && len(info.Here) < info.Needed {
+			l.recovers(at, id)
+			l.note("group %s goes on without %v", id, lost)
+		}
+	}
+	l.talkAll()
+	return func() {
+		// Lost voters that reach each other, and nobody who knows of the recovery, would go on.
+		l.net.Heal()
+		l.begin(all(l.story))
+		time.Sleep(5 * time.Second)
+		for _, again := range l.cuts {
+			again()
+		}
+	}
+}

@@ -1,0 +1,201 @@
+package mesh_test
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	mathrand "math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/internal/oracle"
+)
+
+// steward is the server of an app, which may do anything there, also for others.
+type steward struct {
+	l     *life
+	app   string
+	c     *client.Client
+	words int
+}
+
+// stewardName is the user of an app's server.
+const stewardName = "steward"
+
+// actsAs is for whom the token of a user is good besides.
+func (w *world) actsAs(user string) string {
+	if user == stewardName {
+		return "*"
+	}
+	return w.actAs
+}
+
+// does sends something to a room, as a user or, "", for itself; then hears of it once it is acked.
+func (s *steward) does(at place, user string, m client.Message, then func(oracle.Send)) {
+	s.words++
+	m.Room, m.ID, m.ActAs = at.room, fmt.Sprint(stewardName, "-", s.words), user
+	x := oracle.Send{
+		App: at.app, Room: at.room, User: cmp.Or(user, stewardName), ID: m.ID, Hash: oracle.Sum(m.Content), Last: m.Kind == client.KindDelete,
+		Call: time.Now().UnixNano(), Outcome: oracle.Unknown,
+	}
+	s.l.talk.Add(1)
+	s.c.Send(s.l.t.Context(), m, func(a client.Ack, err error) {
+		defer s.l.talk.Done()
+		x.Return = time.Now().UnixNano()
+		if errors.Is(err, client.ErrAlreadyMember) { // they were on their way in
+			x.Outcome = oracle.Rejected
+		} else if err != nil {
+			s.l.t.Errorf("seed %d: the server of %s cannot %v in %s: %v", s.l.seed, s.app, m.Kind, at.room, err)
+		} else if x.Outcome, x.Seq = oracle.Acked, a.Seq; then != nil {
+			then(x)
+		}
+		s.l.rec.Add(x)
+	})
+}
+
+// found has the server of each app make the groups of a plan, with all people of the app in them.
+func (l *life) found() {
+	if len(l.plan.groups) == 0 {
+		return
+	}
+	l.stewards = map[string]*steward{}
+	for _, key := range []edge.Key{l.key, l.other} {
+		s := &steward{l: l, app: key.App, c: l.dialOf(key, stewardName, l.around(0)...)}
+		l.stewards[key.App] = s
+		for _, name := range l.plan.groups {
+			s.does(place{key.App, name}, "", client.Message{Kind: client.KindCreate, Access: client.AccessGroup}, nil)
+		}
+	}
+	for _, p := range l.people {
+		for _, at := range p.groups {
+			p.enter(at)
+		}
+	}
+}
+
+// isIn reports whether the person is in a group, who is locked.
+func (p *person) isIn(at place) bool { return p.turns[at]%2 == 1 }
+
+// enter has the person come into a group.
+func (p *person) enter(at place) {
+	p.l.stewards[at.app].does(at, p.name, client.Message{Kind: client.KindJoin}, func(x oracle.Send) { p.turn(at, x, true) })
+}
+
+// turn notes that the person is in a group, or out of it.
+func (p *person) turn(at place, x oracle.Send, in bool) {
+	p.l.rec.Add(oracle.Member{App: at.app, Room: at.room, User: p.name, In: in, Seq: x.Seq, Call: x.Call, Return: x.Return})
+	if in {
+		p.mu.Lock()
+		p.turns[at]++
+		p.mu.Unlock()
+	}
+}
+
+// join GROUP PERSON: who is not in a group comes into it.
+func joined(l *life, words []string) func() {
+	p, at := l.member(words)
+	p.mu.Lock()
+	in := p.isIn(at)
+	p.mu.Unlock()
+	if !in && !p.erased && !l.isGone(at) {
+		p.enter(at)
+	}
+	return nil
+}
+
+// leave GROUP PERSON, kick GROUP PERSON: who is in a group is out of it until that is undone.
+func left(l *life, words []string) func() {
+	return l.out(words, func(p *person) (user string, m client.Message) { return p.name, client.Message{Kind: client.KindLeave} })
+}
+
+func kicked(l *life, words []string) func() {
+	return l.out(words, func(p *person) (user string, m client.Message) {
+		return "", client.Message{Kind: client.KindKick, Detail: &client.Detail{Subject: p.name}}
+	})
+}
+
+func (l *life) out(words []string, how func(*person) (string, client.Message)) func() {
+	p, at := l.member(words)
+	p.mu.Lock()
+	in := p.isIn(at)
+	if in {
+		p.turns[at]++
+	}
+	p.mu.Unlock()
+	if !in {
+		return nil
+	}
+	user, m := how(p)
+	l.stewards[at.app].does(at, user, m, func(x oracle.Send) { p.turn(at, x, false) })
+	return func() { joined(l, words) }
+}
+
+// member returns the person whom an act names behind a group, which is that of their app.
+func (l *life) member(words []string) (*person, place) {
+	p := l.person(words[1:])
+	return p, place{p.key.App, words[0]}
+}
+
+// confer has the people of a group say there what a log has, call each other, and read.
+func (l *life) confer(at place) {
+	rng := mathrand.New(mathrand.NewPCG(l.seed, l.rng.Uint64()))
+	var here []*person
+	for _, p := range l.people {
+		if slices.Contains(p.groups, at) {
+			here = append(here, p)
+		}
+	}
+	if len(here) == 0 {
+		return
+	}
+	l.talk.Go(func() {
+		for i := rng.IntN(len(l.logs)); l.silent.Err() == nil; i++ {
+			anyone := func() *person { return here[rng.IntN(len(here))] }
+			var d *client.Detail
+			if rng.IntN(4) == 0 {
+				d = &client.Detail{Mentions: []string{anyone().name}}
+			}
+			anyone().confide(at, l.logs[i%len(l.logs)].text, d)
+			if rng.IntN(4) == 0 {
+				anyone().read(at)
+			}
+			pause := time.Duration(rng.IntN(9000)) * time.Millisecond
+			if l.excited() {
+				pause /= 5
+			}
+			rest(l.silent, pause)
+		}
+	})
+}
+
+// confide says something in a group, if the person is in it and awake.
+func (p *person) confide(at place, text string, d *client.Detail) {
+	p.utter(func() *said {
+		if !p.isIn(at) {
+			return nil
+		}
+		x := p.new(at, text, false)
+		x.detail = d
+		return x
+	})
+}
+
+// read has the app's server note that the person has read a group up to somewhere.
+func (p *person) read(at place) {
+	p.mu.Lock()
+	e, in := p.marks[at], p.isIn(at)
+	p.mu.Unlock()
+	if e.Seq == 0 || !in {
+		return
+	}
+	p.l.talk.Go(func() {
+		if _, err := p.l.stewards[at.app].c.Read(p.l.t.Context(), p.name, e); err != nil {
+			p.l.t.Errorf("seed %d: %s cannot have read %s up to %d: %v", p.l.seed, p.name, at.room, e.Seq, err)
+		}
+		p.mu.Lock()
+		p.reads[at] = max(p.reads[at], e.Seq)
+		p.mu.Unlock()
+	})
+}

@@ -1,0 +1,169 @@
+package mesh_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/starling-im/starling/client"
+)
+
+// tally is what somebody makes of a group who has all of its events, and counts.
+type tally struct {
+	in   map[string]uint64 // who is in it, and by which event
+	said []client.Event    // all messages, as they are now
+	cut  uint64            // up to where nothing is kept
+	held bool              // nothing may go
+}
+
+// hear takes the next event, and reports whether it may be there.
+func (t *tally) hear(e client.Event) bool {
+	switch e.Kind {
+	case client.KindSet:
+		if e.Detail.Key == "hold" {
+			t.held = e.Content != ""
+		}
+	case client.KindExpire:
+		t.cut = e.Detail.Upto
+		t.takeBack(e.Detail)
+		return !t.held
+	case client.KindMessage:
+		t.said = append(t.said, e)
+	case client.KindEdit:
+		if i := slices.IndexFunc(t.said, func(m client.Event) bool { return m.Seq == e.Detail.Target }); i >= 0 {
+			t.said[i].Content, t.said[i].Detail = e.Content, e.Detail
+		}
+	case client.KindRecall:
+		t.takeBack(e.Detail)
+		return !t.held
+	case client.KindCreate, client.KindJoin:
+		t.in[e.User] = e.Seq
+	case client.KindLeave:
+		delete(t.in, e.User)
+	case client.KindKick:
+		delete(t.in, e.Detail.Subject)
+	}
+	return true
+}
+
+// takeBack has the texts go that a recall names: one, or a range, of all or of one user.
+func (t *tally) takeBack(d *client.Detail) {
+	for i := range t.said {
+		m := &t.said[i]
+		if m.Seq >= d.Target && m.Seq <= max(d.Target, d.Upto) && (d.Subject == "" || d.Subject == m.User) {
+			m.Content, m.Detail = "", nil
+		}
+	}
+}
+
+// conversation is what the inbox of a user is to say, who has read up to an event: "" if they are
+// not in the group.
+func (t *tally) conversation(room, user string, read uint64) string {
+	joined, in := t.in[user]
+	if !in {
+		return ""
+	}
+	var last client.Glimpse
+	unread, mentions := 0, []uint64(nil)
+	for _, m := range t.said {
+		last = client.Glimpse{Seq: m.Seq, User: m.User, Text: m.Content}
+		if m.Seq <= max(joined, read, t.cut) || m.User == user {
+			continue
+		}
+		unread++
+		if m.Detail != nil && slices.Contains(m.Detail.Mentions, user) {
+			mentions = append(mentions, m.Seq)
+		}
+	}
+	return entry(room, unread, mentions, &last)
+}
+
+// count counts in each group, and notes its head.
+func (l *life) count(heads map[place]uint64) map[place]*tally {
+	tallies := map[place]*tally{}
+	for app, s := range l.stewards {
+		for _, name := range l.plan.groups {
+			at, t := place{app, name}, &tally{in: map[string]uint64{}}
+			if tallies[at] = t; l.isGone(at) {
+				l.ended(at)
+				continue
+			}
+			all := l.exportOf(at, s.c, fmt.Sprint("export-", stewardName, ".", l.wholes))
+			for _, e := range all {
+				if !t.hear(e) {
+					l.t.Errorf("seed %d: nothing may go from %s of %s, and something has by seq %d, %v of %s", l.seed, name, app, e.Seq, e.Kind, e.User)
+				}
+			}
+			l.gone(at, all)
+			heads[at] = headOf(all)
+		}
+	}
+	return tallies
+}
+
+// entry is a line of an inbox.
+func entry(room string, unread int, mentions []uint64, last *client.Glimpse) string {
+	if last == nil {
+		last = new(client.Glimpse)
+	}
+	return fmt.Sprintf("%s: %d unread, for them %d; last is %d of %s, %.20q", room, unread, mentions, last.Seq, last.User, last.Text)
+}
+
+// inboxWithin is how long inboxes may take to hear of all: who could not be reached is told again
+// after a minute at most.
+const inboxWithin = 2 * time.Minute
+
+// inboxes waits until each person's inbox says of the groups what somebody counts who has all
+// of their events.
+func (l *life) inboxes(tallies map[place]*tally) {
+	if len(tallies) == 0 {
+		return
+	}
+	var wrong []string
+	for deadline := time.Now().Add(inboxWithin); time.Now().Before(deadline); time.Sleep(time.Second) {
+		wrong = nil
+		for _, p := range l.people {
+			if p.erased {
+				continue
+			}
+			if is, want := p.inbox(), p.counted(tallies); is != want {
+				wrong = append(wrong, fmt.Sprintf("%s of %s has\n    %s\n  and should have\n    %s", p.name, p.key.App, is, want))
+			}
+		}
+		if wrong == nil {
+			return
+		}
+	}
+	l.t.Errorf("seed %d: %v after the last send inboxes are wrong:\n  %s", l.seed, inboxWithin, strings.Join(wrong, "\n  "))
+}
+
+// inbox is what the inbox of the person says of groups.
+func (p *person) inbox() string {
+	page, err := p.l.stewards[p.key.App].c.Messages(p.l.t.Context(), client.InboxRoom(p.name), client.Range{Newest: true}, client.Linearizable())
+	if err != nil {
+		return err.Error()
+	}
+	var all []string
+	for _, e := range page.Events {
+		if c := e.Detail.Conversation; slices.Contains(p.l.plan.groups, c.Room) {
+			all = append(all, entry(c.Room, c.Unread, c.Mentions, c.Last))
+		}
+	}
+	slices.Sort(all)
+	return strings.Join(all, "\n    ")
+}
+
+// counted is what it should say.
+func (p *person) counted(tallies map[place]*tally) string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var all []string
+	for _, at := range p.groups {
+		if line := tallies[at].conversation(at.room, p.name, p.reads[at]); line != "" {
+			all = append(all, line)
+		}
+	}
+	slices.Sort(all)
+	return strings.Join(all, "\n    ")
+}

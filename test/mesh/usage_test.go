@@ -1,0 +1,118 @@
+package mesh_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/geo"
+)
+
+// usageOf is what an app has used, as a node says.
+func (w *world) usageOf(node, app string) (u starling.UsageInfo) {
+	w.t.Helper()
+	var is []starling.UsageInfo
+	if err := w.ask(node, "apps.usage", &is, time.Now().UTC().Format(time.DateOnly), app); err != nil || len(is) > 1 {
+		w.t.Fatalf("%+v, %v", is, err)
+	}
+	if len(is) == 1 {
+		u = is[0]
+	}
+	return u
+}
+
+// What clients use at three nodes is summed at each, also when one of them is away, and counted on
+// when it is back.
+func TestUsageIsSummed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		nodes := []string{"fra-1", "fra-2", "fra-3"}
+		w := newWorld(t, "fra", "fra", "fra")
+		w.survive = geo.SurviveNode
+		for _, n := range nodes {
+			w.start(n)
+		}
+		defer w.stopAll()
+		var clients []*client.Client
+		for i := range nodes {
+			c := w.dial("alice", i)
+			clients = append(clients, c)
+			for range i + 1 {
+				say(t, c, client.Message{Room: "lobby", Content: "hello"})
+			}
+		}
+		say(t, clients[0], client.Message{Room: client.DirectRoom("alice", "bob"), Content: "of which inboxes hear"})
+		time.Sleep(2 * time.Minute)
+		for _, n := range nodes {
+			u := w.usageOf(n, "demo")
+			if u.Messages != 7 || u.PeakConnections != 3 || u.ConnectionHours < 0.095 || u.ConnectionHours > 0.11 || u.BytesOut == 0 || u.StoredEvents != 7 {
+				t.Errorf("%s has %+v", n, u)
+			}
+		}
+		ok(t, clients[2].Close())
+		w.stop("fra-3")
+		time.Sleep(65 * time.Second) // it measures at other times than the others then
+		if u := w.usageOf("fra-1", "demo"); u.Messages != 7 {
+			t.Errorf("without a node %+v", u)
+		}
+		w.start("fra-3")
+		time.Sleep(10 * time.Second)
+		say(t, clients[0], client.Message{Room: "lobby", Content: "again"})
+		time.Sleep(10 * time.Second)
+		if u := w.usageOf("fra-3", "demo"); u.Messages != 8 {
+			t.Errorf("in the end %+v", u)
+		}
+		// Who has led a group does not count on what is stored there.
+		for i := range 9 {
+			n := nodes[i%3]
+			_, err := w.first().Operate(t.Context(), "groups.move-leader", "1", n)
+			ok(t, err)
+			for range 13 {
+				time.Sleep(time.Second)
+				if u := w.usageOf("fra-2", "demo"); u.StoredEvents > 8 {
+					t.Fatalf("%s leads, and there are %d events", n, u.StoredEvents)
+				}
+			}
+		}
+		for _, c := range clients[:2] {
+			ok(t, c.Close())
+		}
+	})
+}
+
+// A node that is killed has lost the last seconds of what it has counted, and no more.
+func TestUsageOutlivesAKill(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra")
+		w.start("fra-1")
+		defer w.stopAll()
+		for i := range 3 {
+			c := w.dial("alice", 0)
+			for range 10 {
+				say(t, c, client.Message{Room: "lobby", Content: "hello"})
+			}
+			time.Sleep(7 * time.Second)
+			w.kill("fra-1", 0)
+			ok(t, c.Close())
+			w.start("fra-1")
+			if u := w.usageOf("fra-1", "demo"); u.Messages != uint64(10*(i+1)) || u.ConnectionHours == 0 {
+				t.Errorf("after %d kills %+v", i+1, u)
+			}
+		}
+	})
+}
+
+func TestWhatIsSentAgainCountsOnce(t *testing.T) {
+	atOneNode(t, func(t *testing.T, w *world, alice, _ *client.Client) {
+		for range 3 {
+			say(t, alice, client.Message{Room: "lobby", ID: "1", Content: "hello"})
+		}
+		time.Sleep(3 * time.Second)
+		if used := w.usageOf("iad-1", "demo"); used.Messages != 1 {
+			t.Errorf("used is %+v", used)
+		}
+	})
+}

@@ -1,0 +1,55 @@
+package mesh_test
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/wire"
+)
+
+// A voter comes back in the zone of another one, as a pod does on another machine. The group
+// takes a node of the third zone instead, and goes on when the whole first zone loses its power.
+func TestZoneIsLost(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newRegion(t, 5)
+		w.zones = map[string]string{"fra-1": "a", "fra-2": "b", "fra-3": "b", "fra-4": "c", "fra-5": "c"}
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		apart := func(p starling.GroupPlan) bool {
+			zones := map[string]bool{}
+			for _, v := range p.Voters {
+				zones[w.zones[v]] = true
+			}
+			return len(zones) == 3 && len(p.Voters) == 3 && p.Next == "" && p.Leader == p.WantVoters[0]
+		}
+		p := w.until("a voter in each zone", time.Minute, apart)
+		moved, spare := "fra-2", "fra-3"
+		if !slices.Contains(p.Voters, moved) {
+			moved, spare = spare, moved
+		}
+		if _, err := w.nodes[p.Leader].node.Operate(t.Context(), "groups.replace", "1", "fra-1", spare); wire.Code(err) != wire.CodeBadRequest {
+			t.Errorf("an order for two voters in one zone: %v", err)
+		}
+
+		stop := w.chatter(3, 4)
+		w.stop(moved)
+		w.zones[moved] = "a"
+		w.start(moved)
+		w.until("a voter in each zone again", time.Minute, apart)
+		stop()
+
+		w.kill("fra-1", 0)
+		w.kill(moved, 0)
+		c := w.dial("alice", 3)
+		defer c.Close()
+		_, err := c.Publish(t.Context(), client.Message{Room: "lobby", Content: "without zone a"})
+		ok(t, err)
+		w.stopAll()
+	})
+}
