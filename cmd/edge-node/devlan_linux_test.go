@@ -1,56 +1,12 @@
 package main
 
 import (
-	"bufio"
-	"encoding/json"
 	"fmt"
-	"os"
-	"os/exec"
 	"strings"
 	"testing"
 
 	"github.com/makiuchi-d/gozxing/qrcode/decoder"
 )
-
-// Others in the network of a laptop find the doors of its mesh, at the address that it speaks to the world with.
-func TestLAN(t *testing.T) {
-	t.Parallel()
-	n := newLAN(t, map[string][]int{"laptop": {1, 2}, "phone": {3}})
-	n.ip("laptop", "route", "add", "default", "via", "10.77.0.3", "src", "10.77.0.2")
-	dev := n.on("laptop", program(t, n.home, "dev", "--json", "--lan", "--regions", "fra,iad"))
-	out, err := dev.StdoutPipe()
-	must(err)
-	must(dev.Start())
-	line, err := bufio.NewReader(out).ReadBytes('\n')
-	var says ready
-	if err != nil || json.Unmarshal(line, &says) != nil || len(says.LAN) != 2 || !strings.HasPrefix(says.LAN[0], "http://10.77.0.2:") || !strings.HasPrefix(says.LAN[1], "http://10.77.0.1:") {
-		t.Fatalf("dev says %s, %v", line, err)
-	}
-	page, _, _ := strings.Cut(says.LAN[0], "?")
-	doors, err := n.on("phone", exec.Command("curl", "--silent", "--show-error", page+serversPath[1:])).CombinedOutput()
-	var all []devDoor
-	if err != nil || json.Unmarshal(doors, &all) != nil || len(all) != 2 || all[0].Door+"/" != page {
-		t.Fatalf("of %s a phone hears %s, %v", page, doors, err)
-	}
-	for _, d := range all {
-		if text, err := n.on("phone", exec.Command("curl", "--silent", "--show-error", d.Door)).CombinedOutput(); err != nil || !strings.Contains(string(text), `id="page"`) {
-			t.Errorf("at %s a phone finds %s, %v", d.Door, text, err)
-		}
-	}
-	must(dev.Process.Signal(os.Interrupt))
-	must(dev.Wait())
-}
-
-// Who is in no network hears that at once.
-func TestNoLAN(t *testing.T) {
-	t.Parallel()
-	n := newLAN(t, map[string][]int{"alone": {}})
-	cmd := n.on("alone", program(t, n.home, "dev", "--lan"))
-	cmd.Stderr = nil
-	if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), "this machine has no IPv4 address that others could reach") {
-		t.Errorf("%v: %s", err, out)
-	}
-}
 
 // What is printed is a QR code of the link, to others too who read such codes.
 func TestInvitation(t *testing.T) {

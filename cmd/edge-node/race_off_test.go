@@ -2,11 +2,13 @@
 
 package main
 
-// atOnce is how many tests run at one time. They wait for most of it, for what died to
-// be noticed, so more than there are processors.
-// Their nodes are never quite idle, though: 8 at one time took half as much processor time
-// again as 4, and longer.
-const atOnce = "4"
+const (
+	// atOnce is how many tests run at one time. They wait for most of it, for what died to
+	// be noticed, so more than there are processors.
+	// Their nodes are never quite idle, though: 8 at one time took half as much processor time
+	// again as 4, and longer.
+	atOnce = "4"
 
-// underRace is nothing without the race detector.
-const underRace = 1
+	// underRace is nothing without the race detector.
+	underRace = 1
+)

@@ -2,9 +2,11 @@
 
 package main
 
-// atOnce is how many tests run at one time. Under the race detector they do not wait
-// for most of it any more.
-const atOnce = "2"
+const (
+	// atOnce is how many tests run at one time. Under the race detector they do not wait
+	// for most of it any more.
+	atOnce = "2"
 
-// underRace is how much more the race detector may take: 5 to 10 times the memory and 2 to 20 times the time, says its manual.
-const underRace = 8
+	// underRace is how much more the race detector may take: 5 to 10 times the memory and 2 to 20 times the time, says its manual.
+	underRace = 8
+)

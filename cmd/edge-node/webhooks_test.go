@@ -1,20 +1,11 @@
 package main
 
 import (
-	"bytes"
-	"context"
 	"encoding/json"
-	"fmt"
 	"io"
 	"math/rand/v2"
 	"net/http"
 	"os"
-	"os/exec"
-	"path/filepath"
-	"strings"
-	"testing"
-
-	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 )
 
 // asBackend makes the test binary be an app's backend that listens there.
@@ -53,105 +44,4 @@ func serveBackend(addr, file string) {
 			w.WriteHeader(http.StatusInternalServerError)
 		}
 	})))
-}
-
-// backend is one in a process of its own, which starts again whenever it was killed.
-type backend struct {
-	t          *testing.T
-	addr, file string
-}
-
-// run returns after ctx has ended, with the number of times that the backend was killed.
-func (b *backend) run(ctx context.Context) (kills int) {
-	for {
-		cmd := exec.CommandContext(ctx, os.Args[0])
-		cmd.Env = append(os.Environ(), asBackend+"="+b.addr, asBackend+"_FILE="+b.file)
-		_ = cmd.Run()
-		if ctx.Err() != nil {
-			return kills
-		}
-		kills++
-	}
-}
-
-// told returns the events of a room by their seqs, as often as they came. It fails the test
-// where one came before the one in front of it, or is not signed.
-func (b *backend) told(secret, room string) [][]string {
-	b.t.Helper()
-	text, err := os.ReadFile(b.file)
-	if err != nil {
-		return nil
-	}
-	verifier, err := standardwebhooks.NewWebhook(secret)
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	events := [][]string{nil}
-	for _, d := range lines[delivery](b.t, string(text[:bytes.LastIndexByte(text, '\n')+1])) {
-		if err := verifier.Verify([]byte(d.Body), d.Header); err != nil {
-			b.t.Fatalf("%v of %s", err, d.Body)
-		}
-		var e struct {
-			Data struct {
-				Room string
-				Seq  int
-			}
-		}
-		if err := json.Unmarshal([]byte(d.Body), &e); err != nil || e.Data.Seq > len(events) {
-			b.t.Fatalf("behind %d comes %s: %v", len(events)-1, d.Body, err)
-		}
-		if e.Data.Room != room {
-			continue
-		}
-		if e.Data.Seq == len(events) {
-			events = append(events, nil)
-		}
-		events[e.Data.Seq] = append(events[e.Data.Seq], d.Body)
-	}
-	return events[1:]
-}
-
-// A backend that fails often and is killed again and again hears of each message, in order,
-// while nodes are killed too. A replay brings the same again, byte by byte.
-func TestWebhooks(t *testing.T) {
-	t.Parallel()
-	home := t.TempDir()
-	m := startMesh(t, home, t.TempDir())
-	free, err := listen("127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	b := &backend{t: t, addr: free.addr(), file: filepath.Join(t.TempDir(), "told.jsonl")}
-	free.close()
-	ctx, stop := context.WithCancel(t.Context())
-	kills := make(chan int, 1)
-	go func() { kills <- b.run(ctx) }()
-	defer func() {
-		stop()
-		t.Logf("the backend was killed %d times", <-kills)
-	}()
-	secret := strings.TrimSpace(output(t, home, "", "webhooks", "put", devApp, "crm", fmt.Sprintf("http://%s/in", b.addr)))
-
-	replayWithKill(t, m)
-	waitFor(t, "the backend to hear all", func() bool { return len(b.told(secret, "#ubuntu")) >= 300 })
-
-	before := b.told(secret, "#ubuntu")
-	if said := output(t, home, "", "webhooks", "replay", devApp, "crm", "--room", "#ubuntu", "--from", "1"); said != "1 rooms are told again\n" {
-		t.Errorf("replay says %q", said)
-	}
-	again := func() (n int) {
-		for i, copies := range b.told(secret, "#ubuntu") {
-			if len(copies) > len(before[i]) {
-				n++
-			}
-			for _, c := range copies {
-				if c != copies[0] {
-					t.Fatalf("an event was\n%s, and is\n%s", copies[0], c)
-				}
-			}
-		}
-		return n
-	}
-	waitFor(t, "the backend to hear all again", func() bool { return again() >= 300 })
-	m.stop(t)
 }

@@ -1,0 +1,34 @@
+//go:build e2e && unix
+
+package main
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// TestNotify has a node tell systemd that it is ready, alive, busy and on its way out.
+func TestNotify(t *testing.T) {
+	t.Parallel()
+	c, systemd := newJoiner(t), newManager(t)
+	output(t, c.home, "", "cluster", "init", c.data("fra-1"), "--regions", "fra", "--listen", c.addr(1))
+	node := program(t, c.home, "run", "--data", c.data("fra-1"))
+	node.Env = append(node.Env, "NOTIFY_SOCKET="+systemd.path, "WATCHDOG_USEC=3000000")
+	node.Stderr = testLog{t, "fra-1"}
+	if err := node.Start(); err != nil {
+		t.Fatal(err)
+	}
+	systemd.hears("READY=1\nSTATUS=serves 0 clients")
+	if out := output(t, c.home, "hello\n/quit\n", "chat", "lobby", "--as", "bob", "--data", c.data("fra-1")); !strings.Contains(out, "hello") {
+		t.Errorf("it is ready, and bob sees %q", out)
+	}
+	systemd.hears("WATCHDOG=1")
+	if err := node.Process.Signal(syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	systemd.hears("STOPPING=1")
+	if err := node.Wait(); err != nil {
+		t.Errorf("it was stopped: %v", err)
+	}
+}
