@@ -12,6 +12,10 @@ import (
 	"github.com/starling-im/starling"
 )
 
+// holdLevel keeps the feature level where the earlier release can still read all that is written.
+// A release without feature levels ignores the variable.
+const holdLevel = "export STARLING_MAX_FEATURE_LEVEL=1"
+
 // Under load one node after the other is drained and starts again as the next release, and
 // then all as the one before: no send fails, and no session ends but by being asked to
 // move. The earlier release is the binary that STARLING_PREVIOUS names; without one it is this
@@ -34,7 +38,7 @@ func TestFault18RollingUpgrade(t *testing.T) {
 			nodes = nodes[:1]
 		}
 		for _, node := range nodes {
-			install(t, programOf(data, node), "", release)
+			install(t, programOf(data, node), holdLevel, release)
 			began := time.Now()
 			j.replaceProcess(node)
 			t.Logf("%s runs %s after %v", node, release, time.Since(began).Round(time.Millisecond))

@@ -1,0 +1,116 @@
+//go:build compat
+
+package compat
+
+import (
+	"go/types"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"golang.org/x/tools/go/packages"
+)
+
+// TestGoAPI compares the exported API of the main module. The other modules of the
+// repository contain only commands and tests.
+func TestGoAPI(t *testing.T) {
+	t.Parallel()
+	oldTree, newTree := released(t).source, current(t).source
+	old, now := loadPackages(t, oldTree), loadPackages(t, newTree)
+
+	verified, checked := map[string]bool{}, 0
+	for path, pkg := range old {
+		if !isPublic(pkg) {
+			continue
+		}
+		if now[path] == nil {
+			t.Errorf("package %s: removed", path)
+			continue
+		}
+		u := generateUses(pkg)
+		for _, problem := range slices.Concat(u.compile(now), compareShapes(pkg, now[path])) {
+			t.Errorf("%s: %s", path, problem)
+		}
+		for name := range u.exact {
+			verified[apidiffName(path, name)] = true
+		}
+		checked += len(u.lines)
+	}
+	if checked < 1000 {
+		t.Errorf("generated %d uses of the released API, want at least 1000", checked)
+	}
+	t.Logf("compiled %d uses of the released API", checked)
+
+	export := filepath.Join(t.TempDir(), "released.export")
+	run(t, oldTree, "apidiff", "-m", "-w", export, module)
+	report := run(t, newTree, "apidiff", "-m", "-incompatible", export, module)
+	for _, change := range unexplained(report, verified) {
+		t.Errorf("apidiff: %s", change)
+	}
+}
+
+// loadPackages returns the types of a module's packages and their dependencies, by import path.
+func loadPackages(t *testing.T, dir string) map[string]*types.Package {
+	cfg := &packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes | packages.NeedImports | packages.NeedDeps}
+	roots, err := packages.Load(cfg, "./...")
+	must(t, err)
+	all := map[string]*types.Package{}
+	for p := range packages.Postorder(roots) {
+		if len(p.Errors) > 0 {
+			t.Fatalf("loading %s in %s: %v", p.PkgPath, dir, p.Errors)
+		}
+		all[p.PkgPath] = p.Types
+	}
+	return all
+}
+
+// isPublic reports whether pkg is part of this module's API.
+func isPublic(pkg *types.Package) bool {
+	inModule := strings.HasPrefix(pkg.Path()+"/", module+"/")
+	return inModule && isImportable(pkg) && slices.ContainsFunc(pkg.Scope().Names(), func(name string) bool {
+		return pkg.Scope().Lookup(name).Exported()
+	})
+}
+
+func isImportable(pkg *types.Package) bool {
+	return pkg.Name() != "main" && !slices.Contains(strings.Split(pkg.Path(), "/"), "internal")
+}
+
+// apidiffName spells a name such as "T.Field" of a package as apidiff does, without the
+// parentheses and star of a pointer receiver.
+func apidiffName(path, name string) string {
+	if path == module {
+		return name
+	}
+	return "." + strings.TrimPrefix(path, module) + "." + name
+}
+
+// unexplained returns the changes in an apidiff report that are real. apidiff reports a type
+// that moved behind an alias as changed, and likewise every declaration that mentions it.
+// Such a report is dropped if a generated use verifies that declaration exactly.
+func unexplained(report string, verified map[string]bool) (changes []string) {
+	receiver := strings.NewReplacer("(*", "", ")", "")
+	for _, line := range strings.Split(report, "\n") {
+		change := strings.TrimPrefix(line, "- ")
+		name, _, retyped := strings.Cut(change, ": changed from ")
+		if change != "" && !(retyped && verified[receiver.Replace(name)]) {
+			changes = append(changes, change)
+		}
+	}
+	return changes
+}
+
+func TestUnexplained(t *testing.T) {
+	verified := map[string]bool{"Web": true, "Node.Groups": true, apidiffName(module+"/room", "Event.Seq"): true}
+	const report = `- Web: changed from Web to example.com/pki.Web
+- (*Node).Groups: changed from func() []GroupInfo to func() []example.com/admin.GroupInfo
+- ./room.Event.Seq: changed from Seq to example.com/x.Seq
+- Web: old is comparable, new is not
+- Map: changed from func[T any](T) to func[T comparable](T)
+`
+	want := []string{"Web: old is comparable, new is not", "Map: changed from func[T any](T) to func[T comparable](T)"}
+	if got := unexplained(report, verified); !slices.Equal(got, want) {
+		t.Errorf("unexplained = %q, want %q", got, want)
+	}
+}

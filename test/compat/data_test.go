@@ -1,0 +1,160 @@
+//go:build compat
+
+package compat
+
+import (
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"testing"
+)
+
+// TestStoredData has each earlier release write a data folder and a backup, and reads both
+// with the new binary.
+func TestStoredData(t *testing.T) {
+	t.Parallel()
+	for name, writer := range map[string]func(*testing.T) build{"released": released, "0.1.0": first} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newScenario(t, writer(t), "fra")
+			s.backend.down.Store(true)
+			s.fill()
+			stored := s.readSettled()
+			writeFile(t, filepath.Join(s.dir, "backup.key"), s.do("backup key"))
+			s.do("backup create --to backups --key backup.key")
+			s.kill("fra-1")
+
+			t.Run("data folder", func(t *testing.T) { checkDataFolder(t, s, stored) })
+			t.Run("backup", func(t *testing.T) { checkBackup(t, s, stored) })
+		})
+	}
+}
+
+// readSettled plays read.txt until two passes agree, so that background work has finished.
+func (s *scenario) readSettled() (results []result) {
+	eventually(s.t, "stored data to settle", func() error {
+		previous := results
+		if results = s.play("read"); !reflect.DeepEqual(previous, results) {
+			return fmt.Errorf("read.txt printed %v, and then %v", previous, results)
+		}
+		return nil
+	})
+	return results
+}
+
+func checkDataFolder(t *testing.T, old *scenario, stored []result) {
+	c := *old.cluster
+	c.t, c.cli = t, current(t)
+	s := &scenario{cluster: &c, backend: old.backend, vars: old.vars}
+	s.backend.down.Store(false)
+	s.start("fra-1", current(t))
+	s.waitReady("fra-1")
+	s.requireData(stored)
+
+	s.do("files get team " + s.vars["FILE"] + " --as bob --to copy.png")
+	if readFile(t, s.dir, "copy.png") != readFile(t, s.dir, "picture.png") {
+		t.Error("the attachment differs from the uploaded file")
+	}
+	events := stored[slices.IndexFunc(stored, func(r result) bool { return r.line == "export team --app demo" })].values
+	backlog := 0
+	for _, e := range events {
+		event := e.(map[string]any)
+		if !slices.Contains([]any{"message", "edit", "recall", "react"}, event["kind"]) {
+			continue // the webhook of write.txt does not subscribe to it
+		}
+		backlog++
+		eventually(t, "the webhook backlog", func() error {
+			if _, ok := s.backend.received.Load(fmt.Sprint("team ", event["seq"])); !ok {
+				return fmt.Errorf("event %v was not delivered", event)
+			}
+			return nil
+		})
+	}
+	if backlog < 10 {
+		t.Errorf("the backlog had %d events, want at least 10", backlog)
+	}
+	s.requireAppend(len(events))
+}
+
+func checkBackup(t *testing.T, old *scenario, stored []result) {
+	s := &scenario{cluster: newCluster(t, current(t), "fra", readFile(t, old.dir, "content-keys"), "--app", "unrelated"), vars: old.vars}
+	archive := fmt.Sprintf(" --from %s --key %s", filepath.Join(old.dir, "backups"), filepath.Join(old.dir, "backup.key"))
+	s.do("backup verify" + archive)
+	s.retry("backup restore" + archive)
+	s.requireData(stored)
+}
+
+// requireData runs each stored line again and requires the output to contain what it did before.
+func (s *scenario) requireData(stored []result) {
+	for _, want := range stored {
+		if len(want.values) == 0 {
+			s.t.Errorf("%s: the earlier release printed nothing to compare", want.line)
+		}
+		eventually(s.t, want.line, func() error {
+			got, err := s.step(want.line)
+			if err != nil {
+				return err
+			}
+			return contains("output", got.values, want.values)
+		})
+	}
+}
+
+// requireAppend requires the next message in room team to follow the event with seq head.
+func (s *scenario) requireAppend(head int) {
+	var ack struct{ Seq int }
+	must(s.t, s.query("messages send team next --as bob --app demo", &ack))
+	if ack.Seq != head+1 {
+		s.t.Errorf("the next message has seq %d, want %d", ack.Seq, head+1)
+	}
+}
+
+// contains returns nil if the JSON value got equals want, except for added object keys.
+func contains(path string, got, want any) error {
+	switch want := want.(type) {
+	case map[string]any:
+		if got, ok := got.(map[string]any); ok {
+			for key := range want {
+				if err := contains(path+"."+key, got[key], want[key]); err != nil {
+					return err
+				}
+			}
+			return nil
+		}
+	case []any:
+		if got, ok := got.([]any); ok && len(got) == len(want) {
+			for i := range want {
+				if err := contains(fmt.Sprintf("%s[%d]", path, i), got[i], want[i]); err != nil {
+					return err
+				}
+			}
+			return nil
+		}
+	default:
+		if got == want {
+			return nil
+		}
+	}
+	is, _ := json.Marshal(got)
+	was, _ := json.Marshal(want)
+	return fmt.Errorf("%s is %s, was %s", path, is, was)
+}
+
+func TestContains(t *testing.T) {
+	const stored = `{"seq":1,"tags":["a","b"]}`
+	for text, want := range map[string]string{
+		`{"seq":1,"tags":["a","b"],"added":true}`: "<nil>",
+		`{"seq":2,"tags":["a","b"]}`:              "output.seq is 2, was 1",
+		`{"tags":["a","b"]}`:                      "output.seq is null, was 1",
+		`{"seq":1,"tags":["b","a"]}`:              `output.tags[0] is "b", was "a"`,
+		`{"seq":1,"tags":["a","b","b"]}`:          `output.tags is ["a","b","b"], was ["a","b"]`,
+	} {
+		values, err := decodeAll(text + stored)
+		must(t, err)
+		if got := fmt.Sprint(contains("output", values[0], values[1])); got != want {
+			t.Errorf("%s: got %s, want %s", text, got, want)
+		}
+	}
+}

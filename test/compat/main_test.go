@@ -1,0 +1,160 @@
+//go:build compat
+
+// Package compat checks that the working tree keeps the promises of earlier releases.
+// Each test builds a released commit and compares against its real code or behavior.
+// Run the tests with .ci/compat; docs/compatibility.md describes them.
+package compat
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+)
+
+const (
+	module = "github.com/starling-im/starling"
+
+	// releasedCommit is the baseline of all guards.
+	releasedCommit = "84d6cc47ecde02bf81f405598ff467034d5e57ab"
+	// firstCommit is release 0.1.0, whose data must still open.
+	firstCommit = "c7a42fb2926eea757ebb5efcfb1be66d2e6bb2da"
+)
+
+// A build is a source tree and the edge-node binary built from it.
+type build struct {
+	source string
+	binary string
+}
+
+var (
+	current  = buildOnce(buildWorkingTree)
+	released = buildOnce(func(root string) (build, error) { return buildCommit(root, releasedCommit) })
+	first    = buildOnce(func(root string) (build, error) { return buildCommit(root, firstCommit) })
+)
+
+// buildOnce returns a function that builds on first use and fails its test if the build failed.
+func buildOnce(f func(root string) (build, error)) func(*testing.T) build {
+	once := sync.OnceValues(func() (build, error) {
+		root, err := filepath.Abs(filepath.Join("..", ".."))
+		if err != nil {
+			return build{}, err
+		}
+		return f(root)
+	})
+	return func(t *testing.T) build {
+		t.Helper()
+		b, err := once()
+		must(t, err)
+		return b
+	}
+}
+
+func buildWorkingTree(root string) (build, error) {
+	b := build{source: root, binary: filepath.Join(root, "bin", "compat", "edge-node")}
+	_, err := output(command(root, "go", "build", "-buildvcs=true", "-o", b.binary, "./cmd/edge-node"))
+	return b, err
+}
+
+func buildCommit(root, commit string) (build, error) {
+	out, err := output(command(root, filepath.Join(root, "test", "compat", "build-commit.sh"), commit))
+	dir := strings.TrimSpace(out)
+	return build{source: filepath.Join(dir, "source"), binary: filepath.Join(dir, "edge-node")}, err
+}
+
+// command prepares a program to run in dir.
+func command(dir, program string, args ...string) *exec.Cmd {
+	cmd := exec.Command(program, args...)
+	cmd.Dir, cmd.Env = dir, environ()
+	return cmd
+}
+
+// environ is the environment without the developer's Starling settings and working directory.
+func environ() []string {
+	return slices.DeleteFunc(os.Environ(), func(v string) bool {
+		return strings.HasPrefix(v, "STARLING_") || strings.HasPrefix(v, "PWD=")
+	})
+}
+
+// output runs cmd and returns its standard output. An error includes its standard error.
+func output(cmd *exec.Cmd) (string, error) {
+	var stdout, stderr bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	if err := cmd.Run(); err != nil {
+		return stdout.String(), fmt.Errorf("%s: %w\n%s", strings.Join(cmd.Args, " "), err, &stderr)
+	}
+	return stdout.String(), nil
+}
+
+// run runs a program in dir, requires it to succeed and returns its standard output.
+func run(t *testing.T, dir, program string, args ...string) string {
+	t.Helper()
+	out, err := output(command(dir, program, args...))
+	if err != nil {
+		t.Fatalf("%v%s", err, out)
+	}
+	return out
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func readFile(t *testing.T, path ...string) string {
+	t.Helper()
+	b, err := os.ReadFile(filepath.Join(path...))
+	must(t, err)
+	return string(b)
+}
+
+func writeFile(t *testing.T, path, text string) {
+	t.Helper()
+	must(t, os.WriteFile(path, []byte(text), 0o600))
+}
+
+// A surface maps each name that users can depend on to its properties, such as type and default.
+type surface map[string]string
+
+// breaks lists the entries of old that now lacks or has changed. Additions are compatible.
+func breaks(old, now surface) []string {
+	var found []string
+	for _, name := range slices.Sorted(maps.Keys(old)) {
+		if is, ok := now[name]; !ok {
+			found = append(found, name+": removed")
+		} else if is != old[name] {
+			found = append(found, fmt.Sprintf("%s: changed from %q to %q", name, old[name], is))
+		}
+	}
+	return found
+}
+
+// requireKept fails t for every break. It also fails if old has fewer than atLeast entries,
+// because an extractor that finds nothing would accept everything.
+func requireKept(t *testing.T, old, now surface, atLeast int) {
+	t.Helper()
+	if len(old) < atLeast {
+		t.Fatalf("found %d entries in the released build, want at least %d", len(old), atLeast)
+	}
+	for _, b := range breaks(old, now) {
+		t.Error(b)
+	}
+	t.Logf("%d released entries, %d now", len(old), len(now))
+}
+
+func TestBreaks(t *testing.T) {
+	old := surface{"kept": "int", "gone": "", "retyped": "int"}
+	now := surface{"kept": "int", "retyped": "string", "added": ""}
+	want := []string{"gone: removed", `retyped: changed from "int" to "string"`}
+	if got := breaks(old, now); !slices.Equal(got, want) {
+		t.Errorf("breaks = %q, want %q", got, want)
+	}
+}

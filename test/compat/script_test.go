@@ -1,0 +1,163 @@
+//go:build compat
+
+package compat
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"image"
+	"image/png"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+)
+
+// A scenario runs the scripts in testdata against a cluster.
+//
+// A script has one CLI command per line, to which --json is added. "#" starts a comment.
+// The prefix NAME=key stores that key of the output in $NAME. $HOOK is the backend's URL.
+type scenario struct {
+	*cluster
+	backend *backend
+	vars    map[string]string
+}
+
+// A result holds the JSON values that one line of a script printed.
+type result struct {
+	line   string
+	values []any
+}
+
+// newScenario starts a one-node cluster from b and writes the scripts' input files.
+func newScenario(t *testing.T, b build, regions string) *scenario {
+	keys := run(t, "", b.binary, "apps", "content-key", "vault", "--in", "0s")
+	s := &scenario{backend: newBackend(t), cluster: newCluster(t, b, regions, keys)}
+	s.vars = map[string]string{"HOOK": s.backend.url}
+	var picture bytes.Buffer
+	must(t, png.Encode(&picture, image.NewGray(image.Rect(0, 0, 600, 400))))
+	for name, text := range map[string]string{
+		"picture.png":   picture.String(),
+		"history.jsonl": `{"room":"imported","user":"ann","text":"hi","ts":1101000060000,"client_msg_id":"m1"}`,
+		"replay.jsonl":  `{"t":1100521843636,"room":"replayed","from":"ann","kind":"message","text":"hi"}`,
+	} {
+		writeFile(t, filepath.Join(s.dir, name), text)
+	}
+	return s
+}
+
+var capture = regexp.MustCompile(`^([A-Z]+)=(\w+) `)
+
+// scriptLines returns the commands of testdata/NAME.txt.
+func scriptLines(t *testing.T, name string) (lines []string) {
+	for _, line := range strings.Split(readFile(t, "testdata", name+".txt"), "\n") {
+		if line, _, _ = strings.Cut(line, "#"); strings.TrimSpace(line) != "" {
+			lines = append(lines, strings.TrimSpace(line))
+		}
+	}
+	return lines
+}
+
+// play runs a script. It repeats a line that fails, because a change such as a new app takes
+// a moment to reach all nodes.
+func (s *scenario) play(name string) (results []result) {
+	s.t.Helper()
+	for _, line := range scriptLines(s.t, name) {
+		var r result
+		eventually(s.t, line, func() (err error) {
+			r, err = s.step(line)
+			return err
+		})
+		results = append(results, r)
+	}
+	return results
+}
+
+func (s *scenario) step(line string) (result, error) {
+	r := result{line: line}
+	out, err := s.try(os.Expand(capture.ReplaceAllString(line, ""), func(name string) string { return s.vars[name] }) + " --json")
+	if err != nil {
+		return r, err
+	}
+	if r.values, err = decodeAll(out); err != nil {
+		return r, fmt.Errorf("output is not JSON: %w: %s", err, out)
+	}
+	if m := capture.FindStringSubmatch(line); m != nil {
+		var fields map[string]any
+		err := json.Unmarshal([]byte(out), &fields)
+		if s.vars[m[1]], _ = fields[m[2]].(string); err != nil || s.vars[m[1]] == "" {
+			return r, fmt.Errorf("output has no key %q: %s", m[2], out)
+		}
+	}
+	return r, nil
+}
+
+// fill plays write.txt and waits until its last message has reached the members' inboxes.
+func (s *scenario) fill() []result {
+	s.t.Helper()
+	results := s.play("write")
+	for _, user := range []string{"alice", "bob", "carol"} {
+		eventually(s.t, "the inbox of "+user, func() error {
+			out, err := s.try("inbox list --json --as " + user)
+			if err == nil && !strings.Contains(out, "last-message") {
+				err = fmt.Errorf("the last message is not in %s", out)
+			}
+			return err
+		})
+	}
+	return results
+}
+
+func decodeAll(text string) (values []any, err error) {
+	dec := json.NewDecoder(strings.NewReader(text))
+	dec.UseNumber()
+	for {
+		var v any
+		if err := dec.Decode(&v); err == io.EOF {
+			return values, nil
+		} else if err != nil {
+			return nil, err
+		}
+		values = append(values, v)
+	}
+}
+
+// A backend receives webhooks.
+type backend struct {
+	url      string
+	down     atomic.Bool // answer 503, so that a backlog builds up
+	received sync.Map    // keys such as "team 6": a room and a seq
+}
+
+func newBackend(t *testing.T) *backend {
+	b := &backend{}
+	server := httptest.NewServer(b)
+	t.Cleanup(server.Close)
+	b.url = server.URL
+	return b
+}
+
+func (b *backend) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var event struct {
+		Data struct {
+			Room string
+			Seq  int
+		}
+	}
+	switch {
+	case b.down.Load():
+		w.WriteHeader(http.StatusServiceUnavailable)
+	case json.NewDecoder(r.Body).Decode(&event) != nil:
+		w.WriteHeader(http.StatusBadRequest)
+	default:
+		b.received.Store(fmt.Sprint(event.Data.Room, " ", event.Data.Seq), true)
+		w.WriteHeader(http.StatusNoContent)
+	}
+}
