@@ -106,8 +106,9 @@ func observe(t *testing.T, with setup) *observed {
 	return o
 }
 
-// timingDependent matches optional keys whose presence differs between runs of one build.
-var timingDependent = regexp.MustCompile(`^$`)
+// timingDependent matches optional keys whose presence differs between runs of one build:
+// a detached command reports whatever progress the node has made by then.
+var timingDependent = regexp.MustCompile(`^(leave|drain) .*: \.(leaving|replicas)$`)
 
 // jsonKeys returns an entry for each path in the results, with its JSON type,
 // such as "members: [].id (string)".
