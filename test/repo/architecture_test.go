@@ -14,9 +14,10 @@ import (
 // TestArchitectureNames checks that the functions and types which
 // ARCHITECTURE.md names are there.
 func TestArchitectureNames(t *testing.T) {
-	folders := map[string]string{"starling": ".", "sendq": "internal/sendq"}
-	for dir, floor := range floors {
-		if floor < 3 {
+	folders := map[string]string{"starling": "."}
+	for _, p := range list(t) {
+		dir := short(p.ImportPath)
+		if layer, ok := layerOf(dir); ok && layer < layerRoot && owner(dir) == dir {
 			folders[path.Base(dir)] = dir
 		}
 	}
@@ -41,7 +42,7 @@ func TestArchitectureNames(t *testing.T) {
 	}
 }
 
-// declared returns the functions, types and methods of a folder.
+// declared returns the top-level names and the methods declared in a folder.
 func declared(t *testing.T, dir string) (names []string) {
 	t.Helper()
 	files, err := fs.Glob(os.DirFS(dir), "*.go")
@@ -59,8 +60,13 @@ func declared(t *testing.T, dir string) (names []string) {
 				names = append(names, funcName(d))
 			case *ast.GenDecl:
 				for _, s := range d.Specs {
-					if s, ok := s.(*ast.TypeSpec); ok {
+					switch s := s.(type) {
+					case *ast.TypeSpec:
 						names = append(names, s.Name.Name)
+					case *ast.ValueSpec:
+						for _, name := range s.Names {
+							names = append(names, name.Name)
+						}
 					}
 				}
 			}

@@ -8,141 +8,13 @@ import (
 	"io"
 	"maps"
 	"os/exec"
+	"path"
 	"slices"
 	"strings"
 	"testing"
 )
 
 const module = "github.com/starling-im/starling"
-
-// floors is the plan of the house: a package imports only packages of lower
-// floors, so packages of one floor never import one another. Where two of them
-// must meet, the caller declares a small interface and package starling joins
-// them. A package in the internal folder of another belongs to that one: it
-// stands on its floor and may be imported by its other parts.
-var floors = map[string]int{
-	"room":                0,
-	"geo":                 0,
-	"directory":           0,
-	"internal/invariants": 0,
-	"wire":                1,
-	"grant":               1,
-	"identity":            1,
-	"blob":                1,
-	"internal/sendq":      1,
-	"internal/times":      1,
-	"mesh":                2,
-	"consensus":           2,
-	"relay":               2,
-	"edge":                2,
-	"client":              2,
-	"pending":             2,
-	"keyset":              2,
-	"hook":                2,
-	"seal":                2,
-	"backup":              2,
-	"internal/erase":      2,
-	"files":               2,
-	"api":                 2,
-	"web":                 2,
-	"api/v1":              1, // its schema, and what is generated of it
-	".":                   3,
-	"cmd/edge-node":       4,
-	"docs":                4, // the tests of what documents say
-	"internal/mutants":    4, // a tool that tests tests
-	"deploy/canary":       4, // a tool that brings releases to a mesh
-}
-
-// worlds are simulated surroundings and their judge: only tests import them.
-var worlds = map[string]bool{
-	"internal/oracle":  true,
-	"internal/simdisk": true,
-	"internal/simnet":  true,
-}
-
-// impure are the standard packages that floor 0 does without: its packages are
-// functions of what they are given, without clock, chance, lock or I/O.
-var impure = []string{
-	"context", "crypto/rand", "log", "log/slog", "math/rand", "math/rand/v2", "net", "net/http",
-	"os", "os/exec", "runtime", "sync", "sync/atomic", "syscall", "unsafe",
-}
-
-// pureEnough is what a package of floor 0 imports nevertheless, and why.
-var pureEnough = map[string]map[string]string{
-	"geo": {"sync": "its embedded table is parsed once, at first use"},
-}
-
-// importers says who imports a third-party module. One package is the rule, so
-// that a library can be replaced in one place; every further one is an
-// exception, and has its reason in the comment.
-var importers = map[string][]string{
-	// The doors, the links and the dialer are all QUIC; each owns its half of
-	// a connection's life.
-	"github.com/quic-go/quic-go":             {"mesh", "edge", "client"},
-	"github.com/gobwas/ws":                   {"edge", "client"}, // the same, over TCP
-	"github.com/quic-go/webtransport-go":     {"edge"},
-	"github.com/hashicorp/memberlist":        {"mesh"},
-	"github.com/hashicorp/serf":              {"geo"}, // coordinates; pure but for its lock
-	"github.com/hashicorp/raft":              {"consensus"},
-	"github.com/hashicorp/go-hclog":          {"consensus"},                     // raft logs through it
-	"github.com/cockroachdb/pebble/v2":       {"consensus", "internal/simdisk"}, // a disk of its tests
-	"github.com/klauspost/compress":          {"wire", "consensus", "backup"},   // frames, snapshots, archives
-	"filippo.io/age":                         {"backup"},
-	"github.com/minio/minio-go/v7":           {"blob"},
-	"google.golang.org/protobuf":             {"wire", "api/v1", "api"}, // the latter two speak in its types of time
-	"connectrpc.com/connect":                 {"api/v1", "api"},
-	"github.com/planetscale/vtprotobuf":      {"wire"},
-	"github.com/golang-jwt/jwt/v5":           {"edge"},
-	"github.com/MicahParks/jwkset":           {"keyset"},
-	"github.com/google/uuid":                 {"client"},
-	"github.com/spf13/cobra":                 {"cmd/edge-node"},
-	"github.com/spf13/pflag":                 {"cmd/edge-node"},
-	"github.com/knadh/koanf":                 {"cmd/edge-node"},
-	"charm.land/bubbletea/v2":                {"cmd/edge-node"},
-	"charm.land/bubbles/v2":                  {"cmd/edge-node"},
-	"charm.land/lipgloss/v2":                 {"cmd/edge-node"},
-	"github.com/schollz/progressbar/v3":      {"cmd/edge-node"},
-	"github.com/go-viper/mapstructure/v2":    {"cmd/edge-node"},
-	"github.com/KimMachineGun/automemlimit":  {"cmd/edge-node"},
-	"golang.org/x/term":                      {"cmd/edge-node"},
-	"github.com/skip2/go-qrcode":             {"cmd/edge-node"},
-	"github.com/coreos/go-systemd/v22":       {"cmd/edge-node"},
-	"golang.org/x/text":                      {"room", "hook"}, // names in NFC; letters behind their accents
-	"code.dny.dev/ssrf":                      {"hook"},
-	"golang.org/x/crypto":                    {"seal"},
-	"golang.org/x/crypto/x509roots/fallback": {"cmd/edge-node"},
-	"golang.org/x/image":                     {"files"},
-	"golang.org/x/sync":                      {"files", "blob"},
-	"golang.org/x/net":                       {"mesh"},               // what quic-go reads sockets by
-	"golang.org/x/time":                      {"relay", "edge", "."}, // each has budgets of its own kind
-	"github.com/prometheus/client_golang":    {"."},
-	"github.com/caddyserver/certmagic":       {"."},
-	"go.uber.org/zap":                        {"."}, // certmagic logs through it
-	"github.com/prometheus/client_model":     {"."},
-	"golang.org/x/tools":                     {"internal/mutants"},
-}
-
-// standardWebhooks verifies what hooks are sent, as others do.
-const standardWebhooks = "github.com/standard-webhooks/standard-webhooks/libraries"
-
-// testImports is what test files may import beyond what their package may: a
-// package of the same or a higher floor, a world, a third-party package.
-// "*" stands for every package.
-var testImports = map[string][]string{
-	"*": {"go.uber.org/goleak", "golang.org/x/tools/txtar"},
-	// The latter three read metrics, call the API, and verify what hooks are sent.
-	".": {"github.com/quic-go/quic-go", "github.com/quic-go/webtransport-go", "google.golang.org/protobuf", "connectrpc.com/connect", standardWebhooks},
-	// Two thousand clients over a few sockets, web pages, and an authority with a DNS of its own.
-	"cmd/edge-node": {"github.com/quic-go/quic-go", "github.com/quic-go/webtransport-go", "github.com/letsencrypt/pebble/v2", "github.com/letsencrypt/challtestsrv", standardWebhooks, "github.com/johannesboyne/gofakes3", "github.com/makiuchi-d/gozxing"},
-	"hook":          {standardWebhooks},
-	// What speaks S3 as an object store does.
-	"backup": {"github.com/johannesboyne/gofakes3"},
-	"blob":   {"github.com/johannesboyne/gofakes3"},
-	// A second opinion on what is linearizable.
-	"internal/oracle": {"github.com/anishathalye/porcupine"},
-	// What any net.Conn must do.
-	"internal/simnet": {"golang.org/x/net/nettest"},
-}
 
 // listed is what this test reads of `go list -json`.
 type listed struct {
@@ -152,7 +24,7 @@ type listed struct {
 
 func TestImportsGoDown(t *testing.T) {
 	pkgs := list(t)
-	report(t, checkFloors(pkgs))
+	report(t, checkLayers(pkgs))
 	report(t, checkImporters(pkgs))
 	report(t, checkStale(pkgs))
 }
@@ -167,14 +39,28 @@ func TestFloorRulesBite(t *testing.T) {
 		pkg   listed
 		want  string
 	}{
-		{"up", checkFloors, listed{ImportPath: in("wire"), Imports: []string{in("mesh")}}, "wire (floor 1) imports mesh (floor 2)"},
-		{"sibling", checkFloors, listed{ImportPath: in("mesh"), Imports: []string{in("relay")}}, "mesh (floor 2) imports relay (floor 2)"},
-		{"root", checkFloors, listed{ImportPath: in("edge"), Imports: []string{module}}, "edge (floor 2) imports . (floor 3)"},
-		{"no floor", checkFloors, listed{ImportPath: in("util")}, "util has no floor"},
-		{"impure", checkFloors, listed{ImportPath: in("room"), Imports: []string{"os"}}, "room (floor 0) imports os"},
-		{"world", checkFloors, listed{ImportPath: in("mesh"), Imports: []string{in("internal/simnet")}}, "mesh imports internal/simnet, which is for tests"},
-		{"internal up", checkFloors, listed{ImportPath: in("mesh/internal/x"), Imports: []string{in("relay")}}, "mesh/internal/x (floor 2) imports relay (floor 2)"},
-		{"test sibling", checkFloors, listed{ImportPath: in("relay"), TestImports: []string{in("mesh")}}, "tests of relay (floor 2) import mesh (floor 2)"},
+		{"up", checkLayers, listed{ImportPath: in("wire"), Imports: []string{in("mesh")}}, "wire (layer 1) imports mesh (layer 3)"},
+		{"sibling", checkLayers, listed{ImportPath: in("mesh"), Imports: []string{in("relay")}}, "mesh (layer 3) imports relay (layer 3)"},
+		{"root", checkLayers, listed{ImportPath: in("edge"), Imports: []string{module}}, "edge (layer 3) imports . (layer 16)"},
+		{"no layer", checkLayers, listed{ImportPath: in("util")}, "util has no layer"},
+		{"impure", checkLayers, listed{ImportPath: in("room"), Imports: []string{"os"}}, "room (layer 0) imports os"},
+		{"simulator", checkLayers, listed{ImportPath: in("mesh"), Imports: []string{in("internal/simnet")}}, "mesh imports internal/simnet, which is for tests"},
+		{"internal up", checkLayers, listed{ImportPath: in("mesh/internal/x"), Imports: []string{in("relay")}}, "mesh/internal/x (layer 3) imports relay (layer 3)"},
+		{"test sibling", checkLayers, listed{ImportPath: in("relay"), TestImports: []string{in("mesh")}}, "tests of relay (layer 3) import mesh (layer 3)"},
+		{"core order", checkLayers, imports("internal/core/peer", "internal/core/router"), "internal/core/peer (layer 7) imports internal/core/router (layer 10)"},
+		{"unlisted core", checkLayers, imports("internal/core/util"), "internal/core/util has no layer"},
+		{"component to core", checkLayers, imports("relay", "internal/core/tracing"), "relay (layer 3) imports internal/core/tracing (layer 5)"},
+		{"core to feature", checkLayers, imports("internal/core/dirsync", "internal/feature/a"), "internal/core/dirsync (layer 12) imports internal/feature/a (layer 13)"},
+		{"feature to ops", checkLayers, imports("internal/feature/a", "internal/ops/b"), "internal/feature/a (layer 13) imports internal/ops/b (layer 14)"},
+		{"ops to gateway", checkLayers, imports("internal/ops/a", "internal/gateway/b"), "internal/ops/a (layer 14) imports internal/gateway/b (layer 15)"},
+		{"gateway to root", checkLayers, imports("internal/gateway/a", "."), "internal/gateway/a (layer 15) imports . (layer 16)"},
+		{"feature sibling", checkLayers, imports("internal/feature/a", "internal/feature/b/sub"), "internal/feature/a (layer 13) imports internal/feature/b/sub (layer 13)"},
+		{"ops sibling", checkLayers, imports("internal/ops/a", "internal/ops/b"), "internal/ops/a (layer 14) imports internal/ops/b (layer 14)"},
+		{"gateway sibling", checkLayers, imports("internal/gateway/a", "internal/gateway/b"), "internal/gateway/a (layer 15) imports internal/gateway/b (layer 15)"},
+		{"simulator to root", checkLayers, imports("internal/simnet", "."), "internal/simnet imports the root package"},
+		{"consumer", checkLayers, imports("internal/consumer", "wire"), "internal/consumer imports wire: see onlyImports"},
+		{"admin", checkLayers, imports("api/admin", "identity"), "api/admin imports identity: see onlyImports"},
+		{"stale core", checkStale, imports("wire"), "internal/core/router: no such package"},
 		{"second importer", checkImporters, listed{ImportPath: in("edge"), Imports: []string{"github.com/cockroachdb/pebble/v2/vfs"}}, "edge imports github.com/cockroachdb/pebble/v2"},
 		{"unknown module", checkImporters, listed{ImportPath: in("edge"), Imports: []string{"example.org/left/pad"}}, "edge imports example.org/left/pad"},
 		{"test module", checkImporters, listed{ImportPath: in("edge"), XTestImports: []string{"github.com/hashicorp/raft"}}, "tests of edge import github.com/hashicorp/raft"},
@@ -186,67 +72,88 @@ func TestFloorRulesBite(t *testing.T) {
 		})
 	}
 	fine := []listed{{ImportPath: module, Imports: []string{in("mesh"), "sync"}}, {ImportPath: in("mesh"), Imports: []string{in("mesh/internal/x")}, TestImports: []string{in("internal/simnet")}}, {ImportPath: in("client"), Imports: []string{in("wire"), "github.com/quic-go/quic-go"}}}
-	if found := append(checkFloors(fine), checkImporters(fine)...); len(found) > 0 {
+	fine = append(fine, imports("internal/ops/new", "internal/ops/new/sub", "internal/feature/new", "internal/core/router", "api/admin"), imports("internal/core/router", "internal/core/peer"))
+	if found := append(checkLayers(fine), checkImporters(fine)...); len(found) > 0 {
 		t.Errorf("sound imports are refused: %q", found)
 	}
 }
 
-// checkFloors holds the packages of this module to their floors.
-func checkFloors(pkgs []listed) (found []string) {
+// imports returns a package of this module that imports the packages in the given folders.
+func imports(dir string, dirs ...string) listed {
+	p := listed{ImportPath: path.Join(module, dir)}
+	for _, d := range dirs {
+		p.Imports = append(p.Imports, path.Join(module, d))
+	}
+	return p
+}
+
+// checkLayers checks the imports between the packages of this module.
+func checkLayers(pkgs []listed) (found []string) {
 	for _, p := range pkgs {
 		name := short(p.ImportPath)
-		if worlds[name] {
+		if testOnly[name] {
+			if slices.Contains(p.Imports, module) {
+				found = append(found, name+" imports the root package")
+			}
 			continue
 		}
-		floor, ok := floors[owner(name)]
+		layer, ok := layerOf(name)
 		if !ok {
-			found = append(found, name+" has no floor: give it one in floors")
+			found = append(found, name+" has no layer: add it to layers or coreOrder")
 			continue
 		}
 		for _, i := range p.Imports {
-			if floor == 0 && slices.Contains(impure, i) && pureEnough[name][i] == "" {
-				found = append(found, fmt.Sprintf("%s (floor 0) imports %s", name, i))
+			if layer == layerPure && slices.Contains(impure, i) && pureEnough[name][i] == "" {
+				found = append(found, fmt.Sprintf("%s (layer 0) imports %s", name, i))
 			}
-			if worlds[short(i)] {
+			if only, ok := onlyImports[name]; ok && ours(i) && !slices.Contains(only, short(i)) {
+				found = append(found, name+" imports "+short(i)+": see onlyImports")
+			}
+			if testOnly[short(i)] {
 				found = append(found, name+" imports "+short(i)+", which is for tests")
 			} else if up(name, i) {
-				found = append(found, says(name, floor, "imports", i))
+				found = append(found, violation(name, "imports", i))
 			}
 		}
 		for _, i := range testsOf(p) {
 			if up(name, i) && !testMay(name, i) {
-				found = append(found, says("tests of "+name, floor, "import", i))
+				found = append(found, "tests of "+violation(name, "import", i))
 			}
 		}
 	}
 	return found
 }
 
-// up reports whether an import does not go down.
-func up(name, path string) bool {
-	to := owner(short(path))
-	return ours(path) && to != owner(name) && !worlds[to] && floors[to] >= floors[owner(name)]
+// up reports whether an import by the package in the folder name fails to go down.
+func up(name, importPath string) bool {
+	to := owner(short(importPath))
+	from, _ := layerOf(name)
+	target, _ := layerOf(to)
+	return ours(importPath) && to != owner(name) && !testOnly[to] && target >= from
 }
 
-// owner is the package that an internal package belongs to, else itself.
-func owner(name string) string {
-	if i := strings.Index(name, "/internal/"); i > 0 {
-		return name[:i]
-	}
-	return name
+// matches reports whether a folder matches a pattern of importers.
+func matches(pattern, dir string) bool {
+	ok, _ := path.Match(pattern, dir)
+	return ok
 }
 
-// checkImporters holds third-party modules to their importers.
+// mayImport reports whether the package in dir may import the third-party module m.
+func mayImport(dir, m string) bool {
+	return slices.ContainsFunc(importers[m], func(pattern string) bool { return matches(pattern, dir) })
+}
+
+// checkImporters checks the imports of third-party modules.
 func checkImporters(pkgs []listed) (found []string) {
 	for _, p := range pkgs {
 		name := owner(short(p.ImportPath))
 		for _, i := range p.Imports {
-			if m := foreign(i); m != "" && !slices.Contains(importers[m], name) {
+			if m := foreign(i); m != "" && !mayImport(name, m) {
 				found = append(found, name+" imports "+m+": see importers")
 			}
 		}
 		for _, i := range testsOf(p) {
-			if m := foreign(i); m != "" && !slices.Contains(importers[m], name) && !testMay(name, i) {
+			if m := foreign(i); m != "" && !mayImport(name, m) && !testMay(name, i) {
 				found = append(found, "tests of "+name+" import "+m+": see testImports")
 			}
 		}
@@ -256,20 +163,22 @@ func checkImporters(pkgs []listed) (found []string) {
 
 // checkStale finds rows of the tables that nothing needs any more.
 func checkStale(pkgs []listed) (found []string) {
-	imports := map[string][]string{}
-	for _, p := range pkgs {
-		name := owner(short(p.ImportPath))
-		imports[name] = append(imports[name], p.Imports...)
+	names := slices.Concat(slices.Collect(maps.Keys(layers)), slices.Collect(maps.Keys(testOnly)))
+	for _, name := range coreOrder {
+		names = append(names, "internal/core/"+name)
 	}
-	for _, name := range slices.Concat(slices.Collect(maps.Keys(floors)), slices.Collect(maps.Keys(worlds))) {
-		if _, ok := imports[name]; !ok {
+	for _, name := range names {
+		if !slices.ContainsFunc(pkgs, func(p listed) bool { return owner(short(p.ImportPath)) == name }) {
 			found = append(found, name+": no such package")
 		}
 	}
-	for m, names := range importers {
-		for _, name := range names {
-			if !slices.ContainsFunc(imports[name], func(i string) bool { return foreign(i) == m }) {
-				found = append(found, name+" does not import "+m)
+	for m, patterns := range importers {
+		for _, pattern := range patterns {
+			uses := func(p listed) bool {
+				return matches(pattern, owner(short(p.ImportPath))) && slices.ContainsFunc(p.Imports, func(i string) bool { return foreign(i) == m })
+			}
+			if !slices.ContainsFunc(pkgs, uses) {
+				found = append(found, pattern+" does not import "+m+": remove it from importers")
 			}
 		}
 	}
@@ -277,8 +186,11 @@ func checkStale(pkgs []listed) (found []string) {
 	return found
 }
 
-func says(who string, floor int, verb, path string) string {
-	return fmt.Sprintf("%s (floor %d) %s %s (floor %d)", who, floor, verb, short(path), floors[owner(short(path))])
+// violation describes an import that does not go down.
+func violation(name, verb, importPath string) string {
+	from, _ := layerOf(name)
+	target, _ := layerOf(short(importPath))
+	return fmt.Sprintf("%s (layer %d) %s %s (layer %d)", name, from, verb, short(importPath), target)
 }
 
 // short is a package's folder in the module, "." for the root.
@@ -325,7 +237,7 @@ func testMay(name, path string) bool {
 // list asks the go command for every package of the module.
 func list(t *testing.T) (pkgs []listed) {
 	t.Helper()
-	out, err := exec.Command("go", "list", "-e", "-json=ImportPath,Imports,TestImports,XTestImports", "./...").Output()
+	out, err := exec.Command("go", "list", "-e", "-tags", "e2e,compat", "-json=ImportPath,Imports,TestImports,XTestImports", "./...").Output()
 	var failed *exec.ExitError
 	if errors.As(err, &failed) {
 		t.Fatalf("go list: %v\n%s", err, failed.Stderr)

@@ -23,10 +23,10 @@ func TestTidyRulesBite(t *testing.T) {
 		{"exported type", "relay/a.go", head + "type T struct{}\n", "relay/a.go:T: exported without a comment"},
 		{"sleep", "relay/a.go", head + "import \"time\"\nfunc f() { time.Sleep(1) }\n", "relay/a.go:f: time.Sleep"},
 		{"sleep renamed", "relay/a.go", head + "import x \"time\"\nfunc f() { x.Sleep(1) }\n", "relay/a.go:f: time.Sleep"},
-		{"clock in floor 0", "room/a.go", head + "import \"time\"\nfunc f() { time.Now() }\n", "room/a.go:f: time.Now in floor 0"},
-		{"clock in floor 1", "wire/a.go", head + "import \"time\"\nvar f = time.Now\n", "wire/a.go: time.Now in floor 1"},
-		{"go in floor 0", "geo/a.go", head + "func f() { go f() }\n", "geo/a.go:f: go statement in floor 0"},
-		{"go in floor 1", "wire/a.go", head + "func f() { go f() }\n", "wire/a.go:f: go statement in floor 1"},
+		{"clock in layer 0", "room/a.go", head + "import \"time\"\nfunc f() { time.Now() }\n", "room/a.go:f: time.Now in layer 0"},
+		{"clock in layer 1", "wire/a.go", head + "import \"time\"\nvar f = time.Now\n", "wire/a.go: time.Now in layer 1"},
+		{"go in layer 0", "geo/a.go", head + "func f() { go f() }\n", "geo/a.go:f: go statement in layer 0"},
+		{"go in layer 1", "wire/a.go", head + "func f() { go f() }\n", "wire/a.go:f: go statement in layer 1"},
 		{"print", "edge/a.go", head + "import \"fmt\"\nfunc f() { fmt.Println() }\n", "edge/a.go:f: fmt.Println in a library"},
 		{"exit", "edge/a.go", head + "import \"os\"\nfunc f() { os.Exit(1) }\n", "edge/a.go:f: os.Exit in a library"},
 		{"skip", "edge/a_test.go", "package p\nimport \"testing\"\nfunc TestA(t *testing.T) { t.Skip() }\n", "edge/a_test.go:TestA: Skip without a reason in skips"},
@@ -60,13 +60,13 @@ func TestTidyRulesBite(t *testing.T) {
 // it says and no longer, and that it is tightened when the file shrinks.
 func TestRatchetHolds(t *testing.T) {
 	src := "// Package p is.\npackage p\n" + strings.Repeat("//\n", 448)
-	house := fstest.MapFS{"relay/a.go": {Data: []byte(src)}}
+	tree := fstest.MapFS{"relay/a.go": {Data: []byte(src)}}
 	for allowed, want := range map[int]string{449: "relay/a.go: 450 lines, more than 449", 451: "relay/a.go: 450 lines, lower its row from 451"} {
 		withRatchet(t, map[string]int{"relay/a.go": allowed})
-		expect(t, checkTidy(house), want)
+		expect(t, checkTidy(tree), want)
 	}
 	withRatchet(t, map[string]int{"relay/a.go": 450})
-	if found := checkTidy(house); len(found) > 0 {
+	if found := checkTidy(tree); len(found) > 0 {
 		t.Errorf("a file of its row's size is refused: %q", found)
 	}
 }

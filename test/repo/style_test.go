@@ -17,7 +17,7 @@ import (
 	"testing"
 )
 
-// The sizes within which a reader finds their way.
+// The limits that keep files and functions readable.
 const (
 	fileLines     = 400
 	functionLines = 70
@@ -30,29 +30,30 @@ var ratchet = map[string]int{}
 // skips are the tests that may skip themselves, as "file:function", with a
 // reason that a user would accept. CI fails on a test that did skip.
 var skips = map[string]string{
-	"cmd/edge-node/browser_linux_test.go:needChromium":              "only a real browser can say whom it trusts: Debian's chromium, and certutil of libnss3-tools",
+	"cmd/edge-node/browser_linux_test.go:needChromium":              "only a real browser shows which certificates it trusts: Debian's chromium, and certutil of libnss3-tools",
 	"cmd/edge-node/disk_linux_test.go:TestFullDiskEndsItsNodeAlone": "only root may mount a small disk",
 	"cmd/edge-node/fault_disk_linux_test.go:judged.tamper":          "only strace, and root, can make the disk of a process fail",
 	"cmd/edge-node/netns_linux_test.go:newLAN":                      "only root may make network namespaces, with the tools of Debian's iproute2 and nftables",
-	"deploy/canary/prometheus_test.go:started":                      "only a real Prometheus can say what queries find: Debian's package prometheus",
-	"web/e2e/mesh_test.go:startMesh":                                "only a real browser can say what a page looks like to its users: Debian's chromium",
+	"deploy/canary/prometheus_test.go:started":                      "only a real Prometheus can evaluate the queries: Debian's package prometheus",
+	"web/e2e/mesh_test.go:startMesh":                                "only a real browser can render the pages: Debian's chromium",
 	"web/e2e/map_test.go:tryMesh":                                   "the same",
 	"web/e2e/ways_test.go:ownNetwork":                               "only root may make network namespaces",
-	"cmd/edge-node/sdk_test.go:testTypeScript":                      "who builds the Go program alone needs no Node; it runs the SDK for browsers, whose dist is committed",
+	"cmd/edge-node/sdk_test.go:testTypeScript":                      "the test needs Node, which building the Go program does not; the SDK's dist is committed",
 }
 
-// skipping are the methods of a test that skip it, whoever holds the test.
+// skipping are the methods that skip a test, on any receiver.
 var skipping = map[string]bool{"Skip": true, "Skipf": true, "SkipNow": true}
 
-// timed are the files of floor 1 that may tell the time or start a goroutine,
-// and why; floor 0 has none.
+// timed are the files and packages of layerFormat that may read the clock or start a
+// goroutine, each with its reason. layerPure has none.
 var timed = map[string]string{
 	"internal/sendq/sendq.go": "a write needs a deadline and a goroutine; time is virtual in a bubble",
-	"blob/blob.go":            "files that were left behind are told by their age",
-	"blob/cache.go":           "copies get old",
+	"blob/blob.go":            "abandoned files are recognized by their age",
+	"blob/cache.go":           "cached copies expire",
+	"internal/backoff":        "waiting is its job",
 }
 
-// clock is what package time offers to those who do not get the time passed.
+// clock lists the functions of package time that read the clock.
 var clock = []string{"Now", "Since", "Until", "After", "AfterFunc", "NewTimer", "NewTicker", "Tick"}
 
 // Words that must not stand in a file. They are put together here so that this
@@ -69,11 +70,11 @@ func TestTidy(t *testing.T) {
 	report(t, checkTidy(os.DirFS(".")))
 }
 
-// checkTidy looks at every file of the house, but not into hidden folders,
+// checkTidy looks at every file of the repository, but not into hidden folders,
 // built programs and test data.
-func checkTidy(house fs.FS) []string {
+func checkTidy(tree fs.FS) []string {
 	c := &tidy{packages: map[string]string{}, seen: map[string]bool{}}
-	err := fs.WalkDir(house, ".", func(name string, d fs.DirEntry, err error) error {
+	err := fs.WalkDir(tree, ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -87,7 +88,7 @@ func checkTidy(house fs.FS) []string {
 		if !slices.Contains(textFiles, path.Ext(name)) && name != ".ci/run" {
 			return nil
 		}
-		src, err := fs.ReadFile(house, name)
+		src, err := fs.ReadFile(tree, name)
 		if err != nil {
 			return err
 		}
@@ -117,7 +118,7 @@ func (c *tidy) file(name string, src []byte) {
 		return // a built program
 	}
 	code := path.Ext(name) == ".go" || path.Ext(name) == ".proto" || path.Ext(name) == ".sh" || strings.HasPrefix(name, ".ci/")
-	code = code && !strings.HasSuffix(name, ".connect.go") // generated: its handlers say so of what others add to them
+	code = code && !strings.HasSuffix(name, ".connect.go") // generated: its default handlers contain one of the words
 	n := 0
 	for line := range bytes.Lines(src) {
 		n++
@@ -161,8 +162,9 @@ func (c *tidy) goFile(name string, set *token.FileSet, f *ast.File) {
 	if !test {
 		c.packageComment(path.Dir(name), f)
 	}
-	u := uses{tidy: c, file: name, test: test, library: f.Name.Name != "main", names: importNames(f)}
-	u.floor = floorOf(path.Dir(name))
+	u := uses{tidy: c, test: test, library: f.Name.Name != "main", names: importNames(f)}
+	layer, placed := layerOf(path.Dir(name))
+	u.layer, u.timeless = layer, placed && layer <= layerFormat && timed[name] == "" && timed[path.Dir(name)] == ""
 	for _, d := range f.Decls {
 		where := name
 		if fn, ok := d.(*ast.FuncDecl); ok {
@@ -250,11 +252,11 @@ func (c *tidy) finish() {
 	slices.Sort(c.found)
 }
 
-// uses looks for calls and statements that a file of its place does without.
+// uses looks for calls and statements that are not allowed in a file of its layer.
 type uses struct {
 	*tidy
-	file          string
-	floor         int
+	layer         int
+	timeless      bool // the file must not read the clock or start a goroutine
 	test, library bool
 	names         map[string]string // as imported: import path
 }
@@ -262,8 +264,8 @@ type uses struct {
 func (u *uses) node(where string, n ast.Node) {
 	switch n := n.(type) {
 	case *ast.GoStmt:
-		if !u.test && u.floor <= 1 && timed[u.file] == "" {
-			u.add(where, "go statement in floor %d", u.floor)
+		if !u.test && u.timeless {
+			u.add(where, "go statement in layer %d", u.layer)
 		}
 	case *ast.SelectorExpr:
 		if u.test && skipping[n.Sel.Name] && skips[where] == "" {
@@ -279,21 +281,12 @@ func (u *uses) selector(where, pkg, name string) {
 	switch {
 	case pkg == "time" && name == "Sleep":
 		u.add(where, "time.Sleep")
-	case pkg == "time" && slices.Contains(clock, name) && u.floor <= 1 && timed[u.file] == "":
-		u.add(where, "time.%s in floor %d", name, u.floor)
+	case pkg == "time" && slices.Contains(clock, name) && u.timeless:
+		u.add(where, "time.%s in layer %d", name, u.layer)
 	case !u.library:
 	case pkg == "fmt" && strings.HasPrefix(name, "Print"), pkg == "os" && name == "Exit", pkg == "log" && (strings.HasPrefix(name, "Print") || strings.HasPrefix(name, "Fatal")):
 		u.add(where, "%s.%s in a library", path.Base(pkg), name)
 	}
-}
-
-// floorOf is the floor of a folder; one without a floor is under no floor's
-// rules.
-func floorOf(dir string) int {
-	if floor, ok := floors[dir]; ok {
-		return floor
-	}
-	return 99
 }
 
 // importNames maps the names that a file knows packages by to their paths.

@@ -1,0 +1,200 @@
+package repo_test
+
+import (
+	"path"
+	"slices"
+	"strings"
+)
+
+// The layers, from the bottom. A package imports only packages of lower layers, so packages
+// of one layer never import each other. Where two of them must meet, the caller declares a
+// small interface and the root package connects them.
+const (
+	layerPure      = iota // functions of their arguments: see impure
+	layerFormat           // formats and small helpers
+	layerContract         // shared by several components
+	layerComponent        // the parts that a node is built from
+	layerHooks
+	layerCore    // the first of len(coreOrder) layers
+	layerFeature = layerCore + len(coreOrder)
+	layerOps     = layerFeature + 1
+	layerGateway = layerOps + 1
+	layerRoot    = layerGateway + 1
+	layerProgram = layerRoot + 1 // commands, and tests of the whole
+)
+
+// coreOrder lists the packages in internal/core. Each may import only those before it.
+var coreOrder = [...]string{"tracing", "cluster", "peer", "query", "replica", "router", "upstream", "dirsync"}
+
+// folderLayers gives a layer to every package directly in these folders.
+var folderLayers = map[string]int{
+	"internal/feature": layerFeature,
+	"internal/ops":     layerOps,
+	"internal/gateway": layerGateway,
+	"test":             layerProgram,
+}
+
+// layers places all other packages.
+var layers = map[string]int{
+	"room":                layerPure,
+	"geo":                 layerPure,
+	"directory":           layerPure,
+	"internal/invariants": layerPure,
+	"wire":                layerFormat,
+	"grant":               layerFormat,
+	"identity":            layerFormat,
+	"blob":                layerFormat,
+	"api/v1":              layerFormat,
+	"internal/sendq":      layerFormat,
+	"internal/times":      layerFormat,
+	"internal/backoff":    layerFormat,
+	"internal/atomicfile": layerFormat,
+	"api/admin":           layerContract,
+	"internal/consumer":   layerContract,
+	"mesh":                layerComponent,
+	"consensus":           layerComponent,
+	"relay":               layerComponent,
+	"edge":                layerComponent,
+	"client":              layerComponent,
+	"pending":             layerComponent,
+	"keyset":              layerComponent,
+	"hook":                layerComponent,
+	"seal":                layerComponent,
+	"backup":              layerComponent,
+	"files":               layerComponent,
+	"api":                 layerComponent,
+	"web":                 layerComponent,
+	"internal/erase":      layerComponent,
+	"internal/peerop":     layerComponent,
+	"internal/wanem":      layerComponent,
+	"internal/testhook":   layerHooks,
+	".":                   layerRoot,
+	"cmd/edge-node":       layerProgram,
+	"docs":                layerProgram,
+	"internal/mutants":    layerProgram,
+	"deploy/canary":       layerProgram,
+}
+
+// onlyImports restricts a package to these packages of the module, whatever else is below it.
+var onlyImports = map[string][]string{
+	"internal/consumer": {"room", "internal/backoff", "internal/invariants", "internal/times"},
+	"api/admin":         {"wire", "room", "geo", "directory", "grant"},
+}
+
+// testOnly are the simulators and the history checker. Only tests import them.
+var testOnly = map[string]bool{
+	"internal/oracle":  true,
+	"internal/simdisk": true,
+	"internal/simnet":  true,
+}
+
+// layerOf returns the layer of the package in a folder, and whether it has one.
+func layerOf(dir string) (int, bool) {
+	dir = owner(dir)
+	if name, ok := strings.CutPrefix(dir, "internal/core/"); ok {
+		i := slices.Index(coreOrder[:], name)
+		return layerCore + i, i >= 0
+	}
+	if layer, ok := folderLayers[path.Dir(dir)]; ok {
+		return layer, true
+	}
+	layer, ok := layers[dir]
+	return layer, ok
+}
+
+// owner returns the package that a folder is part of. A package's internal folder, and any
+// folder below a package in internal/core or folderLayers, shares that package's layer and rules.
+func owner(dir string) string {
+	if i := strings.Index(dir, "/internal/"); i > 0 {
+		dir = dir[:i]
+	}
+	for d := dir; d != "."; d = path.Dir(d) {
+		if _, ok := folderLayers[path.Dir(d)]; ok || path.Dir(d) == "internal/core" {
+			return d
+		}
+	}
+	return dir
+}
+
+// impure are the standard packages that layerPure must not import: its packages use no
+// clock, randomness, locks or I/O.
+var impure = []string{
+	"context", "crypto/rand", "log", "log/slog", "math/rand", "math/rand/v2", "net", "net/http",
+	"os", "os/exec", "runtime", "sync", "sync/atomic", "syscall", "unsafe",
+}
+
+// pureEnough lists the exceptions to impure, each with its reason.
+var pureEnough = map[string]map[string]string{
+	"geo": {"sync": "its embedded table is parsed once, at first use"},
+}
+
+// importers lists the packages that may import each third-party module, as patterns of
+// path.Match. One package is the rule, so that a library can be replaced in one place. Each
+// further one is an exception, with its reason in a comment.
+var importers = map[string][]string{
+	// Client listeners, node links and the client all use QUIC; each owns its side
+	// of a connection.
+	"github.com/quic-go/quic-go":             {"mesh", "edge", "client"},
+	"github.com/gobwas/ws":                   {"edge", "client"}, // the same, over TCP
+	"github.com/quic-go/webtransport-go":     {"edge"},
+	"github.com/hashicorp/memberlist":        {"mesh"},
+	"github.com/hashicorp/serf":              {"geo"}, // coordinates; pure but for its lock
+	"github.com/hashicorp/raft":              {"consensus"},
+	"github.com/hashicorp/go-hclog":          {"consensus"},                     // raft logs through it
+	"github.com/cockroachdb/pebble/v2":       {"consensus", "internal/simdisk"}, // simdisk implements its file system
+	"github.com/klauspost/compress":          {"wire", "consensus", "backup"},   // frames, snapshots, archives
+	"filippo.io/age":                         {"backup"},
+	"github.com/minio/minio-go/v7":           {"blob"},
+	"google.golang.org/protobuf":             {"wire", "api/v1", "api"}, // the latter two use its timestamp types
+	"connectrpc.com/connect":                 {"api/v1", "api"},
+	"github.com/planetscale/vtprotobuf":      {"wire"},
+	"github.com/golang-jwt/jwt/v5":           {"edge"},
+	"github.com/MicahParks/jwkset":           {"keyset"},
+	"github.com/google/uuid":                 {"client"},
+	"github.com/spf13/cobra":                 {"cmd/edge-node"},
+	"github.com/spf13/pflag":                 {"cmd/edge-node"},
+	"github.com/knadh/koanf":                 {"cmd/edge-node"},
+	"charm.land/bubbletea/v2":                {"cmd/edge-node"},
+	"charm.land/bubbles/v2":                  {"cmd/edge-node"},
+	"charm.land/lipgloss/v2":                 {"cmd/edge-node"},
+	"github.com/schollz/progressbar/v3":      {"cmd/edge-node"},
+	"github.com/go-viper/mapstructure/v2":    {"cmd/edge-node"},
+	"github.com/KimMachineGun/automemlimit":  {"cmd/edge-node"},
+	"golang.org/x/term":                      {"cmd/edge-node"},
+	"github.com/skip2/go-qrcode":             {"cmd/edge-node"},
+	"github.com/coreos/go-systemd/v22":       {"cmd/edge-node"},
+	"golang.org/x/text":                      {"room", "hook"}, // NFC names; accent folding
+	"code.dny.dev/ssrf":                      {"hook"},
+	"golang.org/x/crypto":                    {"seal"},
+	"golang.org/x/crypto/x509roots/fallback": {"cmd/edge-node"},
+	"golang.org/x/image":                     {"files"},
+	"golang.org/x/sync":                      {"files", "blob"},
+	"golang.org/x/net":                       {"mesh"},                               // quic-go reads sockets through it
+	"golang.org/x/time":                      {"relay", "edge", ".", "internal/*/*"}, // each has its own rate limits
+	"github.com/prometheus/client_golang":    {".", "internal/*/*"},                  // each component registers its own metrics
+	"github.com/caddyserver/certmagic":       {"."},
+	"go.uber.org/zap":                        {"."}, // certmagic logs through it
+	"github.com/prometheus/client_model":     {"."},
+	"golang.org/x/tools":                     {"internal/mutants"},
+}
+
+// standardWebhooks verifies webhook signatures as receivers do.
+const standardWebhooks = "github.com/standard-webhooks/standard-webhooks/libraries"
+
+// testImports lists what a package's tests may import beyond what the package may: packages
+// of the same or a higher layer, and third-party packages. "*" stands for every package.
+var testImports = map[string][]string{
+	"*": {"go.uber.org/goleak", "golang.org/x/tools/txtar"},
+	// The tests dial nodes, read their metrics, call the API and verify webhooks.
+	"test/mesh": {"github.com/prometheus/client_model", "github.com/quic-go/quic-go", "github.com/quic-go/webtransport-go", "google.golang.org/protobuf", "connectrpc.com/connect", standardWebhooks},
+	// Two thousand clients over a few sockets, web pages, and an ACME server with its own DNS.
+	"cmd/edge-node": {"github.com/quic-go/quic-go", "github.com/quic-go/webtransport-go", "github.com/letsencrypt/pebble/v2", "github.com/letsencrypt/challtestsrv", standardWebhooks, "github.com/johannesboyne/gofakes3", "github.com/makiuchi-d/gozxing"},
+	"hook":          {standardWebhooks},
+	// An S3 server.
+	"backup": {"github.com/johannesboyne/gofakes3"},
+	"blob":   {"github.com/johannesboyne/gofakes3"},
+	// An independent linearizability checker.
+	"internal/oracle": {"github.com/anishathalye/porcupine"},
+	// The conformance tests for net.Conn.
+	"internal/simnet": {"golang.org/x/net/nettest"},
+}
