@@ -25,7 +25,10 @@ func (n *Node) applyHooks() {
 	if h == nil {
 		return
 	}
-	n.dir.hold, n.aggregated, n.fed, n.written = h.BeforeDirectoryChange, h.OnAggregate, h.OnEventsReceived, h.OnEventsWritten
+	if h.BeforeDirectoryChange != nil {
+		n.dir.hold = h.BeforeDirectoryChange
+	}
+	n.aggregated, n.fed, n.written = h.OnAggregate, h.OnEventsReceived, h.OnEventsWritten
 	n.hurry, n.logEntries = time.Duration(max(h.ScanSpeedup, 1)), h.SnapshotEvery
 	if h.SkipRoomLookup {
 		n.places.ask = func(context.Context, uint32, room.ID, uint64) (found, error) { return found{}, nil }

@@ -57,8 +57,8 @@ func TestCallInTurn(t *testing.T) {
 // busy calls stay unanswered.
 func callInTurn(t *testing.T, limit, busy int, users ...string) error {
 	n := &Node{cfg: DefaultConfig(), log: slog.New(slog.DiscardHandler), hub: relay.NewHub(relay.HubConfig{})}
-	n.dir, n.sessions.all = newKeeper(n), map[*relay.Session]bool{}
-	n.usage, n.quotas = newUsage(n), newQuotas(n)
+	n.usage, n.sessions.all = newUsage(n), map[*relay.Session]bool{}
+	n.usage.accounts["demo"] = &account{}
 	defer n.hub.Close()
 	ctx, cancel := context.WithCancel(t.Context())
 	c := newCallers(ctx, n)
