@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/starling-im/starling/internal/testseed"
 )
 
 func founded(t testing.TB, i Init) *State {
@@ -37,7 +39,8 @@ func world() Init {
 // Where a room is depends on its id and on what speaks of it, on nothing else.
 func TestLocateIgnoresTheUnrelated(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	shuffle := func(s any) { rand.Shuffle(reflect.ValueOf(s).Len(), reflect.Swapper(s)) }
+	order := testseed.Rand(t)
+	shuffle := func(s any) { order.Shuffle(reflect.ValueOf(s).Len(), reflect.Swapper(s)) }
 	for seed := range 100 {
 		i := world()
 		var rules []Rule

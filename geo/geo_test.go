@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/starling-im/starling/internal/testseed"
 )
 
 func TestPops(t *testing.T) {
@@ -111,6 +113,7 @@ func TestRankNeverChanges(t *testing.T) {
 }
 
 func TestRankIsFair(t *testing.T) {
+	random := testseed.Rand(t)
 	choices := []string{"a", "b", "c", "d", "e"}
 	first := map[string]int{}
 	const keys = 20_000
@@ -122,7 +125,7 @@ func TestRankIsFair(t *testing.T) {
 		if got := Rank(key, without); !slices.Equal(got, order[1:]) {
 			t.Fatalf("without its first choice %v became %v", order, got)
 		}
-		rand.Shuffle(len(choices), func(i, j int) { choices[i], choices[j] = choices[j], choices[i] })
+		random.Shuffle(len(choices), func(i, j int) { choices[i], choices[j] = choices[j], choices[i] })
 	}
 	for c, n := range first {
 		if share := float64(n) * 5 / keys; share < 0.95 || share > 1.05 {
@@ -141,6 +144,7 @@ func sites(text string) (s []Site) {
 }
 
 func TestVoters(t *testing.T) {
+	random := testseed.Rand(t)
 	for _, c := range []struct {
 		home    string
 		survive Survive
@@ -175,7 +179,7 @@ func TestVoters(t *testing.T) {
 			t.Errorf("Voters(%s, %s, %s) = %v in %v, want %s", c.home, c.survive, c.sites, got, regions, c.want)
 		}
 		for range 10 {
-			rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+			random.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 			if again := Voters(c.home, c.survive, all, Pops(), "group/1"); !slices.Equal(again, got) {
 				t.Errorf("Voters(%s, %s) = %v, in another order of sites %v", c.home, c.survive, got, again)
 			}

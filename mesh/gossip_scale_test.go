@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/starling-im/starling/internal/testseed"
 )
 
 // gossipers are nodes that only gossip: with our configuration, but without sockets
@@ -86,7 +88,7 @@ func (g *gossipers) start() *gossiper {
 		g.t.Fatal(err)
 	}
 	if i > 0 {
-		g.meet(n, g.all[rand.IntN(i)].cfg.Node, 0)
+		g.meet(n, g.all[rand.New(rand.NewPCG(1, uint64(i))).IntN(i)].cfg.Node, 0)
 	}
 	g.all = append(g.all, n)
 	return n
@@ -218,8 +220,9 @@ func (g *gossipers) divide(here []*gossiper) {
 	time.Sleep(time.Minute)
 	g.w.part(nil)
 	began := time.Now()
+	random := testseed.Rand(g.t)
 	for i, n := range one { // links come back within backoffMax, and their nodes are introduced
-		g.meet(n, other[i].cfg.Node, rand.N(backoffMax))
+		g.meet(n, other[i].cfg.Node, time.Duration(random.Int64N(int64(backoffMax))))
 	}
 	g.agree(2*time.Minute, here)
 	g.t.Logf("a heal: %v; %d times one half believed the other's verdicts of itself", time.Since(began), g.deaths.Swap(0))

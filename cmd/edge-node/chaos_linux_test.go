@@ -13,7 +13,6 @@ import (
 	"regexp"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -22,6 +21,7 @@ import (
 
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/internal/oracle"
+	"github.com/starling-im/starling/internal/testseed"
 )
 
 // chaos is a mesh to which everything happens at once, at random, while many chat.
@@ -65,7 +65,7 @@ func TestChaos(t *testing.T) {
 			return
 		}
 	}
-	seed := seedOf(t)
+	seed := testseed.Get(t)
 	c := newChaos(t, network, nodes, seed)
 	c.invite(guests)
 	began := time.Now()
@@ -88,20 +88,6 @@ func TestChaos(t *testing.T) {
 	if !t.Failed() {
 		refuses(t, h)
 	}
-}
-
-// seedOf is the seed that was asked for, or any.
-func seedOf(t *testing.T) uint64 {
-	t.Helper()
-	text := os.Getenv("STARLING_SEED")
-	if text == "" {
-		return rand.Uint64()
-	}
-	seed, err := strconv.ParseUint(text, 10, 64)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return seed
 }
 
 // inside returns the network in which this process was started to run the test, nil if it was not.

@@ -4,12 +4,12 @@ package main
 
 import (
 	"context"
-	"math/rand/v2"
 	"os"
 	"testing"
 	"time"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/internal/testseed"
 )
 
 // holdLevel keeps the feature level where the earlier release can still read all that is written.
@@ -28,7 +28,7 @@ func TestFault18RollingUpgrade(t *testing.T) {
 		previous, releases = this, []string{this}
 	}
 	data := t.TempDir()
-	j := judgeMesh(t, machines{nodes: 3, binary: previous}.run(t, data), data, rand.Uint64())
+	j := judgeMesh(t, machines{nodes: 3, binary: previous}.run(t, data), data, testseed.Get(t))
 	j.enter("lobby", "kitchen")
 	j.talk()
 	j.flows(time.Now())

@@ -4,7 +4,6 @@ package main
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/quic-go/quic-go"
 
+	"github.com/starling-im/starling/internal/testseed"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -36,7 +36,7 @@ func TestFault21LittleMemory(t *testing.T) {
 			return limit
 		}
 		return ""
-	}}.run(t, data), data, rand.Uint64())
+	}}.run(t, data), data, testseed.Get(t))
 	j.enter("lobby")
 	j.talk()
 	j.flows(time.Now())

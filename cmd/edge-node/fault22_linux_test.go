@@ -5,12 +5,12 @@ package main
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"testing"
 	"time"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/internal/testseed"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -24,7 +24,7 @@ func TestFault22OutOfFiles(t *testing.T) {
 		files, offered, stored = 512, 700, 2500
 	}
 	data := t.TempDir()
-	j := judgeMesh(t, machines{nodes: 3, before: func(string) string { return fmt.Sprint("ulimit -n ", files) }}.run(t, data), data, rand.Uint64())
+	j := judgeMesh(t, machines{nodes: 3, before: func(string) string { return fmt.Sprint("ulimit -n ", files) }}.run(t, data), data, testseed.Get(t))
 	j.enter("lobby")
 	j.talk()
 	j.flows(time.Now())

@@ -20,6 +20,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/internal/oracle"
+	"github.com/starling-im/starling/internal/testseed"
 )
 
 // judged is a mesh of processes in which people chat, and what they saw of it
@@ -70,8 +71,7 @@ var openWithin = patience / 2
 // judgedMesh starts a mesh and connects its users.
 func judgedMesh(t *testing.T, args ...string) *judged {
 	t.Helper()
-	data, seed := t.TempDir(), rand.Uint64()
-	t.Logf("seed %d", seed)
+	data, seed := t.TempDir(), testseed.Get(t)
 	return judgeMesh(t, startMesh(t, t.TempDir(), data, append([]string{"--restart-after", "200ms"}, args...)...), data, seed)
 }
 

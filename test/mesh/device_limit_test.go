@@ -3,7 +3,6 @@ package mesh_test
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"sync"
 	"testing"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/testseed"
 )
 
 // In an app where a user has one phone, two that come in at two nodes at the same moment are soon
@@ -34,13 +34,14 @@ func TestOnePhone(t *testing.T) {
 		for node, name := range []string{"phone:a", "tablet:1", "watch:1", "phone:b"} {
 			dial[name] = w.device("alice", name, node)
 		}
-		tablet := dial["tablet:1"]()
+		tablet, random := dial["tablet:1"](), testseed.Rand(t)
 		for range times {
 			var phones [2]*client.Client
 			var coming sync.WaitGroup
 			for i, name := range []string{"phone:a", "phone:b"} {
+				delay := time.Duration(random.Int64N(int64(200 * time.Millisecond)))
 				coming.Go(func() {
-					time.Sleep(rand.N(200 * time.Millisecond))
+					time.Sleep(delay)
 					phones[i] = dial[name]()
 				})
 			}

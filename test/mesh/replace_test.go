@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -17,6 +16,7 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/internal/simdisk"
+	"github.com/starling-im/starling/internal/testseed"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -124,7 +124,7 @@ func TestLostNodeIsReplaced(t *testing.T) {
 			w.start(p.ID)
 		}
 		p := w.until("three voters", 20*time.Second, func(p starling.GroupPlan) bool { return len(p.Voters) == 3 })
-		lost := p.Voters[rand.IntN(3)]
+		lost := p.Voters[testseed.Rand(t).IntN(3)]
 		var others []int
 		for i, peer := range w.peers {
 			if peer.ID != lost {

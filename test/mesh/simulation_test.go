@@ -4,17 +4,17 @@ import (
 	"cmp"
 	"encoding/json"
 	"flag"
-	mathrand "math/rand/v2"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/starling-im/starling/internal/oracle"
+	"github.com/starling-im/starling/internal/testseed"
 )
 
 var (
-	worldSeed  = flag.Uint64("seed", 0, "TestWorld: which world; 0 = some by chance")
+	worldSeed  = flag.Uint64("seed", 0, "TestWorld: the seed of the simulation; 0 = STARLING_SEED, or 1")
 	worldHours = flag.Float64("hours", 0.1, "TestWorld: how long, in virtual hours")
 	worldPlan  = flag.String("plan", "", "TestWorld: a file with a plan, instead of a seed")
 	worldLeast = flag.String("shrink", "", "TestWorld: a file for the smallest plan that fails as this one does")
@@ -29,7 +29,7 @@ func TestWorld(t *testing.T) {
 	if underRace {
 		length /= 4
 	}
-	p := anyPlan(cmp.Or(*worldSeed, mathrand.Uint64()), length)
+	p := anyPlan(cmp.Or(*worldSeed, testseed.Get(t)), length)
 	if *worldPlan != "" {
 		var err error
 		p, err = readPlan(*worldPlan)
@@ -52,15 +52,15 @@ func TestWorld(t *testing.T) {
 	}
 }
 
-// TestKnownWorlds are worlds in which something went wrong once, or does where a bug is
-// planted: three of them, others each time, or all with STARLING_LONG=1.
+// TestKnownWorlds replays the plans that once exposed a bug, or that expose a planted one:
+// three of them, chosen by STARLING_SEED, or all with STARLING_LONG=1.
 func TestKnownWorlds(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("testdata/worlds/*")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("there are %d worlds, %v", len(files), err)
 	}
-	mathrand.Shuffle(len(files), func(i, k int) { files[i], files[k] = files[k], files[i] })
+	testseed.Rand(t).Shuffle(len(files), func(i, k int) { files[i], files[k] = files[k], files[i] })
 	switch {
 	case underRace:
 		files = files[:1]

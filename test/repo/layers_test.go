@@ -81,11 +81,12 @@ var onlyImports = map[string][]string{
 	"api/admin":         {"wire", "room", "geo", "directory", "grant"},
 }
 
-// testOnly are the simulators and the history checker. Only tests import them.
+// testOnly are the simulators, the history checker and the source of seeds. Only tests import them.
 var testOnly = map[string]bool{
-	"internal/oracle":  true,
-	"internal/simdisk": true,
-	"internal/simnet":  true,
+	"internal/oracle":   true,
+	"internal/simdisk":  true,
+	"internal/simnet":   true,
+	"internal/testseed": true,
 }
 
 // layerOf returns the layer of the package in a folder, and whether it has one.
