@@ -16,10 +16,31 @@ build:
 
 check:
   stage: check
+  rules: [if: $CI_PIPELINE_SOURCE != "schedule" && $CI_COMMIT_TAG == null]
+  timeout: 90m
+  script:
+    - .ci/run scan
+    - .ci/run
+  artifacts:
+    when: on_failure
+    paths: [bin/ci]
+
+# All steps: before a release, and nightly with the long forms. GitLab keeps schedules in the
+# project's settings, so add a nightly one there.
+full:
+  stage: check
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "schedule"
+      variables:
+        MODE: --long
+    - if: $CI_COMMIT_TAG
+  variables:
+    MODE: --full
+  timeout: 5h
   parallel:
     matrix:
-      - STEP: [format modules vet lint scan, schema sdk web rules chart terraform pipelines, packages cross release upgrade, test, race, fuzz long worlds mutants]
-  script: .ci/run $STEP
+      - STEP: [format modules vet lint patches scan, schema sdk web rules chart terraform pipelines, packages cross release upgrade compat, test e2e nested, race race-mesh, fuzz, long worlds, mutants]
+  script: .ci/run $MODE $STEP
   artifacts:
     when: on_failure
     paths: [bin/ci]

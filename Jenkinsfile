@@ -9,13 +9,24 @@ pipeline {
     }
     options {
         disableConcurrentBuilds()
-        timeout(time: 3, unit: 'HOURS')
+        timeout(time: 10, unit: 'HOURS') // the nightly run takes hours
+    }
+    triggers {
+        cron(env.BRANCH_NAME == 'main' ? 'H 2 * * *' : '')
     }
     stages {
         stage('Check') {
+            when { not { anyOf { buildingTag(); triggeredBy 'TimerTrigger' } } }
             steps {
                 sh '.ci/run scan'
                 sh '.ci/run'
+            }
+        }
+        stage('Full') { // before a release, and nightly with the long forms
+            when { anyOf { buildingTag(); triggeredBy 'TimerTrigger' } }
+            steps {
+                sh '.ci/run scan'
+                sh ".ci/run ${env.TAG_NAME ? '--full' : '--long'}"
             }
         }
         stage('Release') {

@@ -1,7 +1,7 @@
 # Short names for what is done often. `make help` lists them; nothing here is
 # needed to build or test: the go command is enough.
 
-.PHONY: help build test image release e2e-canary e2e-compose e2e-k8s race soak bugs mutants fuzz lint generate ci measure-chat measure-chat-cost measure-idle measure-kills measure-chaos measure-upgrade measure-failover measure-durable measure-relay measure-groups measure-geo measure-gossip measure-compression measure-links measure-latency measure-crowd measure-tenants measure-service measure-snapshot measure-rooms sizes packages e2e-packages e2e-ansible e2e-terraform clean
+.PHONY: help build test e2e ci-full image release e2e-canary e2e-compose e2e-k8s race soak bugs mutants fuzz lint generate ci measure-chat measure-chat-cost measure-idle measure-kills measure-chaos measure-upgrade measure-failover measure-durable measure-relay measure-groups measure-geo measure-gossip measure-compression measure-links measure-latency measure-crowd measure-tenants measure-service measure-snapshot measure-rooms sizes packages e2e-packages e2e-ansible e2e-terraform clean
 .DEFAULT_GOAL := help
 
 help: ## list the targets
@@ -10,8 +10,11 @@ help: ## list the targets
 build: ## bin/edge-node for this machine
 	CGO_ENABLED=0 go build -trimpath -o bin/edge-node ./cmd/edge-node
 
-test: ## all tests, as the README runs them
+test: ## the tests, as the README runs them
 	go test ./...
+
+e2e: ## the tests that start processes; as root, on Debian
+	.ci/run e2e
 
 image: ## a container image of this tree, loaded into podman or docker
 	.ci/image
@@ -30,8 +33,8 @@ e2e-canary: ## a faulty release is taken back by its figures, a clean one goes t
 e2e-compose: ## three regions in containers, with chat while one is paused and one killed; four minutes, needs podman and podman-compose
 	.ci/e2e-compose
 
-race: ## the tests under the race detector
-	go test -race ./...
+race: ## the concurrent packages and some cluster tests under the race detector
+	.ci/run race
 
 mutants: ## changes of room, directory, geo and relay's topics that no test notices; within an hour
 	.ci/mutants
@@ -51,8 +54,11 @@ lint: ## formatting, vet, staticcheck and the schema, as CI does them
 generate: ## what comes of the schemas in wire and api/v1, and of the SDK for browsers; needs Node
 	.ci/generate
 
-ci: ## everything that CI checks
+ci: ## what CI checks for each change
 	.ci/run
+
+ci-full: ## all checks, with a fresh seed; at most 70 minutes
+	.ci/run --full
 
 measure-chat: build ## replay real chat through a mesh of processes: STARLING_DATA=folder
 	.ci/measure-chat

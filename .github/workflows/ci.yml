@@ -6,11 +6,33 @@ on:
     branches: [main]
     tags: ["v*"]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
 permissions:
   contents: read
 
 jobs:
   check:
+    if: github.event_name != 'schedule' && github.ref_type != 'tag'
+    runs-on: ubuntu-latest
+    container:
+      image: golang:1.26-trixie
+      options: --privileged # tests make networks of their own
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # steps compare the tree with earlier commits
+      - run: .ci/run scan
+      - run: .ci/run
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: logs
+          path: bin/ci
+
+  # All steps: before a release, and nightly with the long forms.
+  full:
+    if: github.event_name == 'schedule' || github.ref_type == 'tag'
     runs-on: ubuntu-latest
     container:
       image: golang:1.26-trixie
@@ -19,17 +41,19 @@ jobs:
       fail-fast: false
       matrix:
         steps:
-          - format modules vet lint scan
+          - format modules vet lint patches scan
           - schema sdk web rules chart terraform pipelines
-          - packages cross release upgrade
-          - test
-          - race
-          - fuzz long worlds mutants
+          - packages cross release upgrade compat
+          - test e2e nested
+          - race race-mesh
+          - fuzz
+          - long worlds
+          - mutants
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # schemas are compared with those of earlier commits
-      - run: .ci/run ${{ matrix.steps }}
+          fetch-depth: 0 # steps compare the tree with earlier commits
+      - run: .ci/run ${{ github.event_name == 'schedule' && '--long' || '--full' }} ${{ matrix.steps }}
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
@@ -37,7 +61,7 @@ jobs:
           path: bin/ci
 
   release:
-    needs: check
+    needs: full
     if: github.ref_type == 'tag'
     runs-on: ubuntu-latest
     permissions:
