@@ -186,6 +186,8 @@ const standardWebhooks = "github.com/standard-webhooks/standard-webhooks/librari
 // of the same or a higher layer, and third-party packages. "*" stands for every package.
 var testImports = map[string][]string{
 	"*": {"go.uber.org/goleak", "golang.org/x/tools/txtar"},
+	// The guards type-check uses of the released API.
+	"test/compat": {"golang.org/x/tools"},
 	// The tests dial nodes, read their metrics, call the API and verify webhooks.
 	"test/mesh": {"github.com/prometheus/client_model", "github.com/quic-go/quic-go", "github.com/quic-go/webtransport-go", "google.golang.org/protobuf", "connectrpc.com/connect", standardWebhooks},
 	// Two thousand clients over a few sockets, web pages, and an ACME server with its own DNS.
