@@ -29,9 +29,9 @@ import (
 	"github.com/starling-im/starling/internal/testhook"
 )
 
-// world is a mesh of some regions, mostly one node each, in one bubble: real nodes
-// over a simulated network with the measured round-trip times, on disks that
-// can forget what was not synced.
+// world is a simulated cluster in one synctest bubble: real nodes, usually one per region,
+// on a simulated network with measured round-trip times and on disks that can lose
+// unsynced writes.
 type world struct {
 	t     *testing.T
 	net   *simnet.Net
@@ -43,34 +43,34 @@ type world struct {
 	other  edge.Key
 	peers  []starling.Peer
 	disks  map[string]*simdisk.Disk
-	clocks map[string]*wallClock // nodes' own
+	clocks map[string]*wallClock // by node
 	sync   bool
-	// before is called with each node before it runs, survive is their policy.
+	// before may change the setup of each node before it is created. survive is their policy.
 	before  func(*nodeSetup)
 	survive geo.Survive
-	// zones are those of nodes, and releases of those that run another one.
+	// zones and releases give a node a zone and a version suffix.
 	zones, releases map[string]string
-	// replaceAfter is their grace for nodes that are gone.
+	// replaceAfter is how long a node may be gone before its replicas are replaced.
 	replaceAfter time.Duration
-	// actAs is the grant of tokens.
+	// actAs is the act-as claim of client tokens.
 	actAs string
-	// costs are those of nodes' links, by node, and public the balancers before all nodes.
+	// costs are the link costs by node. public lists the load balancers in front of all nodes.
 	costs  map[string][]starling.Cost
 	public []string
-	// certLife is that of certificates that nodes sign, tokenLife that of tokens (default 1 h).
+	// The lifetimes of the certificates that nodes sign, and of tokens (default 1 h).
 	certLife, tokenLife time.Duration
-	// keySetLife is that of issuers' keys, contentKeys are the files of nodes with theirs.
+	// keySetLife is the lifetime of cached issuer keys. contentKeys are the key files by node.
 	keySetLife  time.Duration
 	contentKeys map[string]string
-	// noLogs: nodes log nothing, also where tests are verbose.
+	// noLogs discards node logs even with -v.
 	noLogs bool
-	// log hears all that nodes log, in debug level, if it is set.
+	// log, if set, receives all node logs down to debug level.
 	log slog.Handler
-	// transport is that of clients (default: QUIC).
+	// transport is the transport of clients (default: QUIC).
 	transport string
 
 	nodes map[string]*running
-	lists sync.Mutex // held while nodes changes, for who looks meanwhile
+	lists sync.Mutex // guards changes of nodes against concurrent readers
 	next  int        // the next client's address
 }
 
@@ -93,8 +93,8 @@ type running struct {
 	done chan error
 }
 
-// newWorld makes a world with a node for each of the regions, of which one may be
-// named several times; start its nodes.
+// newWorld returns a cluster with one node for each argument; a region may be repeated.
+// The caller starts the nodes.
 func newWorld(t *testing.T, regions ...string) *world {
 	root, err := identity.NewRoot("sim", time.Now())
 	ok(t, err)
@@ -149,12 +149,11 @@ func (w *world) host(id string) string {
 	return ""
 }
 
-// region returns where an address is: clients sit beside the node of their
-// region.
+// region returns the region of an address. A client shares the subnet of its first node.
 func (w *world) region(addr netip.Addr) string { return w.peers[addr.As4()[2]].Region }
 
 // latency is half the measured round-trip time between two addresses; nodes of
-// one region are no farther apart than the rooms of a building.
+// one region are 250 µs apart.
 func (w *world) latency(from, to netip.Addr) time.Duration {
 	if w.region(from) == w.region(to) && from.As4()[2] != to.As4()[2] {
 		return 250 * time.Microsecond
@@ -214,7 +213,7 @@ func (w *world) start(id string) {
 	go func() { r.done <- n.Run(ctx) }()
 }
 
-// check asks all nodes whether they are consistent.
+// check runs the self-check of every node.
 func (w *world) check() {
 	w.t.Helper()
 	for id, r := range w.nodes {
@@ -224,7 +223,7 @@ func (w *world) check() {
 	}
 }
 
-// stop stops a node and waits for its end.
+// stop stops a node and waits until Run returns.
 func (w *world) stop(id string) {
 	w.check()
 	w.lists.Lock()
@@ -235,7 +234,7 @@ func (w *world) stop(id string) {
 	ok(w.t, <-r.done)
 }
 
-// first returns a node that runs, nil if none does, while others start and stop nodes.
+// first returns a running node, or nil. It is safe while other goroutines start and stop nodes.
 func (w *world) first() *testNode {
 	w.lists.Lock()
 	defer w.lists.Unlock()
@@ -247,15 +246,15 @@ func (w *world) first() *testNode {
 	return nil
 }
 
-// kill ends a node as kill -9 and a power loss do: nothing leaves it any more,
-// and of its disk what was synced is left, and keep percent of the rest.
+// kill simulates a power loss: the node sends no more packets, and its disk keeps the synced
+// data and keep percent of the rest.
 func (w *world) kill(id string, keep int) {
 	w.net.PowerOff(w.host(id))
 	w.disks[id] = w.disks[id].PowerLoss(keep)
 	w.stop(id)
 }
 
-// died waits for the end of a node that cannot go on, and returns why.
+// died waits for a node to exit by itself and returns its error, or nil on timeout.
 func (w *world) died(id string, within time.Duration) error {
 	r := w.nodes[id]
 	select {
@@ -277,8 +276,8 @@ func (w *world) stopAll() {
 	}
 }
 
-// dial connects a user of the demo app, who sits in the first of the regions,
-// to the nodes of those regions in turn.
+// dial connects a user of the demo app. regions are indexes into peers: the client is located
+// at the first and tries those nodes in turn.
 func (w *world) dial(user string, regions ...int) *client.Client {
 	return w.dialOf(w.key, user, regions...)
 }
@@ -296,8 +295,8 @@ func (w *world) dialOf(key edge.Key, user string, regions ...int) *client.Client
 	return c
 }
 
-// clientConfig is that of a user who comes over tr, or over TCP from where host says, to
-// nodes in turn.
+// clientConfig returns the configuration of a client that tries nodes in turn, over QUIC
+// through tr or over TCP from the address that host returns.
 func (w *world) clientConfig(key edge.Key, user string, tr *quic.Transport, host func() string, nodes ...int) client.Config {
 	var addrs []string
 	for _, i := range nodes {
@@ -315,7 +314,7 @@ func (w *world) clientConfig(key edge.Key, user string, tr *quic.Transport, host
 	}
 }
 
-// observer follows a room and checks that it sees 1, 2, 3 …
+// observer subscribes to a room and checks that it receives the sequence numbers 1, 2, 3 …
 type observer struct {
 	mu   sync.Mutex
 	seen []string // seen[seq-1] is the event's id and content

@@ -10,8 +10,8 @@ import (
 // repoRoot is the root of the repository, relative to this package.
 const repoRoot = "../.."
 
-// TestMain has one mesh go on at a time under the race detector, which ends a process with more
-// than 8,128 goroutines, and one with too many events. What a mesh has started ends with it.
+// TestMain fails on leaked goroutines. Under the race detector it runs one cluster at a time,
+// because the detector aborts a process with more than 8,128 goroutines or too many events.
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if underRace {

@@ -2,6 +2,6 @@
 
 package mesh_test
 
-// underRace: the race detector makes all ten times slower. It finds what is not ordered
-// in whatever round that happens, so that it needs fewer of them, and less load.
+// underRace makes tests use fewer rounds and less load. The race detector is ten times
+// slower, and finds an unordered access in any round in which it occurs.
 const underRace = true
