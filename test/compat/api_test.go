@@ -52,15 +52,25 @@ func TestGoAPI(t *testing.T) {
 
 // loadPackages returns the types of a module's packages and their dependencies, by import path.
 func loadPackages(t *testing.T, dir string) map[string]*types.Package {
-	cfg := &packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes | packages.NeedImports | packages.NeedDeps}
+	cfg := &packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes} // from export data
 	roots, err := packages.Load(cfg, "./...")
 	must(t, err)
 	all := map[string]*types.Package{}
-	for p := range packages.Postorder(roots) {
+	var add func(*types.Package)
+	add = func(pkg *types.Package) {
+		if all[pkg.Path()] == nil {
+			pkg.MarkComplete() // export data has only the used part of a dependency, which suffices
+			all[pkg.Path()] = pkg
+			for _, dep := range pkg.Imports() {
+				add(dep)
+			}
+		}
+	}
+	for _, p := range roots {
 		if len(p.Errors) > 0 {
 			t.Fatalf("loading %s in %s: %v", p.PkgPath, dir, p.Errors)
 		}
-		all[p.PkgPath] = p.Types
+		add(p.Types)
 	}
 	return all
 }
