@@ -59,6 +59,9 @@ type Change struct {
 	// without a kind gives it another secret, or if there is none deletes it.
 	PutHook AppHook
 	Expel   Expelled
+
+	// Since format 7.
+	RaiseLevel LevelRaise
 }
 
 // The values of Change.Reconcile.
@@ -105,6 +108,9 @@ const (
 	opKeyDelete = "key.delete"
 	opHookPut   = "hook.put"
 	opUserExpel = "user.expel"
+
+	// Since format 7.
+	opLevelRaise = "level.raise"
 )
 
 // op returns what c does, "" if its fields say nothing or several things.
@@ -122,6 +128,7 @@ func (c Change) op() string {
 		{opNodeLeave, c.LeaveNode}, {opNodeStay, c.StayNode}, {opRoomMove, c.MoveRoom},
 		{opIssuerPut, c.PutIssuer}, {opIssuerDelete, c.DeleteIssuer},
 		{opAppSet, c.SetApp}, {opKeyPut, c.PutKey}, {opKeyDelete, c.DeleteKey}, {opHookPut, c.PutHook}, {opUserExpel, c.Expel},
+		{opLevelRaise, c.RaiseLevel},
 	} {
 		if !reflect.ValueOf(f.value).IsZero() {
 			op = f.op
@@ -137,7 +144,7 @@ func (c Change) op() string {
 // documentVersion is the newest format of documents that this release reads, of
 // changes and of snapshots. It writes the oldest that can say what there is to
 // say, so that the release before reads it too.
-const documentVersion = 6
+const documentVersion = 7
 
 // document is the JSON form of a Change: the op and the one field it needs.
 type document struct {
@@ -164,6 +171,8 @@ type document struct {
 	Key      AppKey      `json:"key,omitzero"`
 	Hook     AppHook     `json:"hook,omitzero"`
 	Expelled Expelled    `json:"expelled,omitzero"`
+
+	Level LevelRaise `json:"level,omitzero"`
 }
 
 // Encode returns the document of a change. That of a change which is not
@@ -207,6 +216,8 @@ func documentOf(c Change) document {
 		d.V, d.Hook = 6, c.PutHook
 	case opUserExpel:
 		d.V, d.Expelled = 6, c.Expel
+	case opLevelRaise:
+		d.V, d.Level = 7, c.RaiseLevel
 	case opTokenPut, opTokenDelete, opJoin, opNodeRevoke, opNodeLeave, opNodeStay, opGossipPut:
 		d.V = 4
 		d.Token, d.Join, d.Gossip = c.PutToken, c.Join, c.PutGossip
@@ -312,6 +323,8 @@ func Decode(b []byte) (Change, error) {
 		c.MoveRoom = d.Exception
 	case opIssuerPut, opIssuerDelete, opAppSet, opKeyPut, opKeyDelete, opHookPut, opUserExpel:
 		c = d.ofPeople()
+	case opLevelRaise:
+		c.RaiseLevel = d.Level
 	default:
 		return Change{}, refuse(CodeBadRequest, "op %q is not known", d.Op)
 	}

@@ -26,12 +26,14 @@ type snapshot struct {
 	Gossip  GossipKeys `json:"gossip,omitzero"`
 
 	Expelled []Expelled `json:"expelled,omitempty"` // since format 6
+
+	Level Level `json:"level,omitzero"` // since format 7
 }
 
 // Snapshot returns s as a versioned JSON document for Restore. Equal states
 // have equal snapshots. It holds the secrets of keys.
 func (s *State) Snapshot() ([]byte, error) {
-	d := snapshot{V: s.format(), Version: s.version, Init: Init{Groups: s.Groups()}, Placement: s.placement, Paused: s.paused, Root: s.root, Tokens: s.Tokens(), Revoked: s.Revoked(), Gossip: s.gossip}
+	d := snapshot{V: s.format(), Version: s.version, Init: Init{Groups: s.Groups()}, Placement: s.placement, Paused: s.paused, Root: s.root, Tokens: s.Tokens(), Revoked: s.Revoked(), Gossip: s.gossip, Level: s.level}
 	for _, name := range slices.Sorted(maps.Keys(s.apps)) {
 		d.Apps = append(d.Apps, s.apps[name])
 	}
@@ -64,6 +66,9 @@ func (s *State) Snapshot() ([]byte, error) {
 
 // format returns the oldest format that can hold s.
 func (s *State) format() int {
+	if s.level > 0 {
+		return 7
+	}
 	if slices.ContainsFunc(s.Apps(), App.settled) || len(s.expelled) > 0 || slices.ContainsFunc(s.Tokens(), func(t Token) bool { return t.Many }) {
 		return 6
 	}
@@ -105,7 +110,10 @@ func Restore(b []byte, rank Rank) (*State, error) {
 		return nil, r
 	}
 	s.version, s.placement, s.paused, s.root = d.Version, d.Placement, d.Paused, d.Root
-	s.gossip = d.Gossip
+	s.gossip, s.level = d.Gossip, d.Level
+	if s.level > MaxLevel {
+		return nil, newerLevel(s.level)
+	}
 	for _, t := range d.Tokens {
 		s.tokens[t.ID] = t
 	}

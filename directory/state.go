@@ -26,6 +26,7 @@ type State struct {
 	revoked    map[string]bool      // nodes
 	gossip     GossipKeys
 	expelled   map[string][]Expelled // by app
+	level      Level                 // see Level
 
 	// Of the above, for lookups.
 	keys    map[string]Key
@@ -157,6 +158,8 @@ func (s *State) apply(c Change) *Refusal {
 		r = s.leave(c.LeaveNode, true)
 	case opNodeStay:
 		r = s.leave(c.StayNode, false)
+	case opLevelRaise:
+		r = s.raiseLevel(c.RaiseLevel)
 	case opGossipPut:
 		r = s.putGossip(c.PutGossip)
 	default:
@@ -208,7 +211,7 @@ func (s *State) deleteNode(id string) *Refusal {
 }
 
 func (s *State) same(t *State) bool {
-	return s.placement == t.placement && s.paused == t.paused && reflect.DeepEqual(s.apps, t.apps) && maps.Equal(s.nodes, t.nodes) && reflect.DeepEqual(s.root, t.root) &&
+	return s.level == t.level && s.placement == t.placement && s.paused == t.paused && reflect.DeepEqual(s.apps, t.apps) && maps.Equal(s.nodes, t.nodes) && reflect.DeepEqual(s.root, t.root) &&
 		reflect.DeepEqual(s.groups, t.groups) && reflect.DeepEqual(s.exceptions, t.exceptions) && reflect.DeepEqual(s.earlier, t.earlier) &&
 		reflect.DeepEqual(s.tokens, t.tokens) && maps.Equal(s.revoked, t.revoked) && reflect.DeepEqual(s.gossip, t.gossip) && reflect.DeepEqual(s.expelled, t.expelled)
 }

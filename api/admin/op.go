@@ -1,0 +1,107 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"reflect"
+	"slices"
+
+	"github.com/starling-im/starling/wire"
+)
+
+// Spec is the part of an operation's declaration that does not depend on its types.
+type Spec struct {
+	// Name identifies the operation on the wire. It never changes.
+	Name       string
+	Permission Permission
+	Audit      Audit
+	// Throttled operations count against the limit on how often an app's
+	// servers may change the directory.
+	Throttled bool
+}
+
+// Audit says whether calls by clients are logged, and with which arguments.
+type Audit uint8
+
+// The audit rules. Of a JSON argument, only its name, kind and host are logged.
+const (
+	AuditNone        Audit = iota
+	AuditFirstArg          // later arguments hold users' text
+	AuditLeadingArgs       // the first three; later ones may be secret
+	AuditAllArgs
+)
+
+// NoArgs is the argument type of an operation without arguments.
+type NoArgs struct{}
+
+// Op is an operation with arguments A and result R. Use Define to make one.
+type Op[A, R any] struct {
+	Spec
+	codec *codec
+}
+
+// declared holds every operation. It is written only during package initialization.
+var declared = map[string]Spec{}
+
+// Define declares an operation. Call it only to initialize a package-level
+// variable. It panics if the name is taken or A is not a valid argument type.
+func Define[A, R any](spec Spec) Op[A, R] {
+	if _, taken := declared[spec.Name]; taken {
+		panic("admin: operation " + spec.Name + " is declared twice")
+	}
+	declared[spec.Name] = spec
+	return Op[A, R]{spec, newCodec(spec.Name, reflect.TypeFor[A]())}
+}
+
+// Specs returns all declared operations, sorted by name.
+func Specs() []Spec {
+	var specs []Spec
+	for _, name := range slices.Sorted(maps.Keys(declared)) {
+		specs = append(specs, declared[name])
+	}
+	return specs
+}
+
+// Caller sends a query and returns the JSON answer.
+type Caller interface {
+	Query(ctx context.Context, what string, args ...string) ([]byte, error)
+}
+
+// Call runs the operation.
+func (op Op[A, R]) Call(ctx context.Context, c Caller, args A) (result R, err error) {
+	answer, err := c.Query(ctx, op.Name, op.Query(args).Args...)
+	if err != nil {
+		return result, err
+	}
+	return op.Decode(answer)
+}
+
+// Query returns the request for a call.
+func (op Op[A, R]) Query(args A) *wire.Query {
+	if custom, ok := any(args).(argsMarshaler); ok {
+		return &wire.Query{What: op.Name, Args: custom.MarshalArgs()}
+	}
+	return op.codec.encode(reflect.ValueOf(args))
+}
+
+// Decode parses the answer to a call.
+func (op Op[A, R]) Decode(answer []byte) (result R, err error) {
+	if err := json.Unmarshal(answer, &result); err != nil {
+		return result, wire.Errorf(wire.CodeProtocol, "invalid answer to %q: %v", op.Name, err)
+	}
+	return result, nil
+}
+
+// ParseArgs returns the arguments of a request, or a bad_request error.
+func (op Op[A, R]) ParseArgs(q *wire.Query) (args A, err error) {
+	if custom, ok := any(&args).(argsUnmarshaler); ok {
+		err = custom.UnmarshalArgs(q.Args)
+	} else {
+		err = op.codec.decode(q, reflect.ValueOf(&args).Elem())
+	}
+	return args, err
+}
+
+// Target returns the positions of the arguments tagged "app" and "room", or -1.
+func (op Op[A, R]) Target() (app, room int) { return op.codec.app, op.codec.room }

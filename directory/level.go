@@ -1,0 +1,49 @@
+package directory
+
+// Level is a cluster feature level. A command, record or rule that older
+// releases would misread is used only once the cluster has reached its level.
+type Level uint32
+
+// The feature levels.
+const (
+	// LevelInitial is release 0.1.0.
+	LevelInitial Level = iota
+	// LevelChat adds inboxes, scheduled messages, retention, erasure and imported history.
+	LevelChat
+	// LevelConsumers adds named consumers of room logs, and stores the level in the directory.
+	LevelConsumers
+
+	// MaxLevel is the highest level that this release supports.
+	MaxLevel = LevelConsumers
+)
+
+// LevelRaise raises the feature level.
+type LevelRaise struct {
+	To Level `json:"to"`
+	// Version is the directory version whose nodes were checked. The change is
+	// refused in any other version, because an older node may have joined.
+	Version uint64 `json:"version"`
+}
+
+// Level returns the stored feature level. It is 0 until the cluster reaches
+// LevelConsumers, because earlier releases cannot read a stored level.
+func (s *State) Level() Level { return s.level }
+
+func (s *State) raiseLevel(r LevelRaise) *Refusal {
+	switch {
+	case r.To > MaxLevel:
+		return newerLevel(r.To)
+	case r.To < LevelConsumers:
+		return refuse(CodeBadRequest, "feature level %d cannot be stored: the lowest is %d", r.To, LevelConsumers)
+	case r.To <= s.level:
+		return nil
+	case r.Version != s.version:
+		return refuse(CodeConflict, "feature level %d was checked at directory version %d, but the version is %d", r.To, r.Version, s.version)
+	}
+	s.level = r.To
+	return nil
+}
+
+func newerLevel(l Level) *Refusal {
+	return refuse(CodeNewerFormat, "the cluster is at feature level %d, and this release supports up to %d: upgrade this node", l, MaxLevel)
+}
