@@ -1,0 +1,27 @@
+package peer
+
+import (
+	"context"
+
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/mesh"
+)
+
+// raftHandler returns a handler that passes a stream to the consensus host.
+func (p *Peers) raftHandler(serve func(*consensus.Host, string, consensus.Stream) error) mesh.Handler {
+	return func(_ context.Context, node string, s *mesh.Stream) {
+		defer s.Close()
+		if err := serve(p.cfg.Host(), node, s); err != nil {
+			p.cfg.Log.Debug("raft stream ended", "peer", node, "err", err)
+		}
+	}
+}
+
+// DialRaft opens a stream to a node for Raft messages or for a snapshot.
+func (p *Peers) DialRaft(ctx context.Context, node string, snapshot bool) (consensus.Stream, error) {
+	kind := mesh.StreamRaft
+	if snapshot {
+		kind = mesh.StreamSnapshot
+	}
+	return p.cfg.Mesh.Open(ctx, node, kind)
+}

@@ -1,0 +1,65 @@
+package peer
+
+import (
+	"context"
+	"maps"
+	"time"
+
+	"github.com/starling-im/starling/mesh"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/wire"
+)
+
+// The limits of a link are high because a node acts for many clients.
+const (
+	maxLinkSubscriptions = 1 << 20
+	maxLinkInFlight      = 1 << 14
+	maxLinkRequests      = 1024
+	maxUnsentBytes       = 8 << 20
+	linkWriteTimeout     = 10 * time.Second
+	// bulkWriteTimeout is long because bulk traffic yields to all other traffic.
+	bulkWriteTimeout = time.Minute
+)
+
+// LinkLimits returns the limits with which another node's link is served.
+func LinkLimits() relay.Limits {
+	return relay.Limits{
+		Follows: maxLinkSubscriptions, InFlight: maxLinkInFlight, SendsPerSecond: -1,
+		UnsentBytes: maxUnsentBytes, WriteStall: linkWriteTimeout, Asks: maxLinkRequests,
+	}
+}
+
+func bulkLimits() relay.Limits {
+	return relay.Limits{Follows: 1, InFlight: 1, UnsentBytes: maxUnsentBytes, WriteStall: bulkWriteTimeout, Asks: 2 * maxBulkRequests}
+}
+
+// sessionHandler returns a handler that serves another node as a relay client.
+func (p *Peers) sessionHandler(limits relay.Limits) mesh.Handler {
+	return func(ctx context.Context, node string, s *mesh.Stream) {
+		defer s.Close()
+		cfg := p.cfg.Session()
+		cfg.Peer, cfg.Limits, cfg.Packer = relay.Peer{Node: node}, limits, p.packer(node)
+		cfg.Frames, cfg.Replies = wire.NewReader(s, wire.NodeFrame), s
+		cfg.Sent = func(events, unsent int) {
+			p.countSent(node, events)
+			if p.cfg.OnEventsWritten != nil {
+				p.cfg.OnEventsWritten(node, unsent-wire.Headroom)
+			}
+		}
+		err := relay.NewSession(cfg).Run(ctx)
+		p.cfg.Log.Debug("relay stream ended", "peer", node, "err", err)
+	}
+}
+
+func (p *Peers) countSent(node string, events int) {
+	p.sentMu.Lock()
+	defer p.sentMu.Unlock()
+	p.sent[node] += uint64(events)
+}
+
+// EventsSent returns the number of events relayed to each node since the start.
+func (p *Peers) EventsSent() map[string]uint64 {
+	p.sentMu.Lock()
+	defer p.sentMu.Unlock()
+	return maps.Clone(p.sent)
+}
