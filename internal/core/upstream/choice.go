@@ -1,0 +1,184 @@
+package upstream
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/mesh"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// carriersInterval is the minimum time between two refreshes of a room's
+	// carriers while its upstream node is in another region.
+	carriersInterval = time.Minute
+	// carriersTimeout limits a refresh. A relay that answers later does not count
+	// as a carrier.
+	carriersTimeout = time.Second
+)
+
+// choice is the selection of an upstream node for one room. Upstream.mu guards
+// Decision and carriers.
+type choice struct {
+	geo.Decision
+	duty     geo.Duty
+	carriers []string // relays that already received the room when last asked
+}
+
+// addChoice registers the choice of a new feed. It inherits the decision of the
+// room's previous feed, if that is still running.
+func (u *Upstream) addChoice(id room.ID, duty geo.Duty) *choice {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	c := &choice{duty: duty}
+	if previous := u.choices[id]; previous != nil {
+		c.Decision = previous.Decision
+	}
+	u.choices[id] = c
+	return c
+}
+
+// removeChoice unregisters c unless a newer feed has replaced it.
+func (u *Upstream) removeChoice(id room.ID, c *choice) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.choices[id] == c {
+		delete(u.choices, id)
+	}
+}
+
+// currentChoice returns a copy of a room's choice, or false if it has no feed.
+func (u *Upstream) currentChoice(id room.ID) (choice, bool) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if c := u.choices[id]; c != nil {
+		return *c, true
+	}
+	return choice{}, false
+}
+
+// hasRemoteUpstream reports whether any room is fed from another region.
+func (u *Upstream) hasRemoteUpstream() bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, c := range u.choices {
+		if c.Role == geo.FarReplica || c.Role == geo.Detour {
+			return true
+		}
+	}
+	return false
+}
+
+// reviewTimer fires when a better alternative to c has lasted long enough to
+// switch to. It is nil if there is no such alternative.
+func (u *Upstream) reviewTimer(c *choice) <-chan time.Time {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	at := c.Review()
+	if at.IsZero() {
+		return nil
+	}
+	return time.After(time.Until(at))
+}
+
+// choose updates c from the current state of the cluster and returns the result.
+func (u *Upstream) choose(c *choice, id room.ID, group uint32) (geo.Way, error) {
+	hop, err := u.Hop(id, group, c.duty)
+	if err != nil {
+		return geo.Way{}, err
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	hop.Carries = c.carriers
+	before := c.Way
+	c.Decision = geo.NextRelay(hop, c.Decision, time.Now())
+	if before.Role != geo.NoRole && before.To != c.To {
+		u.cfg.Log.Debug("upstream node changed", "app", id.App, "room", id.Room, "was", before.String(), "is", c.Way.String())
+	}
+	return c.Way, nil
+}
+
+// Nearest returns the nearest node with a replica of a room's group.
+func (u *Upstream) Nearest(id room.ID, group uint32) (node string, err error) {
+	hop, err := u.Hop(id, group, geo.LastDuty)
+	if err != nil {
+		return "", err
+	}
+	return geo.NextRelay(hop, geo.Decision{}, time.Now()).To.Node, nil
+}
+
+// Hop returns the input from which geo.NextRelay chooses this node's upstream
+// node for a room. It omits regions that the room's content must not enter.
+func (u *Upstream) Hop(id room.ID, group uint32, duty geo.Duty) (geo.Hop, error) {
+	cl := u.cfg.Cluster
+	replicas := cl.Replicas(group)
+	if len(replicas.Voters) == 0 {
+		return geo.Hop{}, cluster.NoGroup(group)
+	}
+	hop := geo.Hop{Self: geo.Site{Node: cl.Node, Region: cl.Region}, Room: id.App + "/" + id.Room, Duty: duty, Links: u.Links()}
+	local := u.cfg.Replicas.Has(group)
+	leader, _ := u.cfg.Replicas.Leader(group)
+	for _, m := range cl.View().Members {
+		if !cl.AllowsTransit(id, group, m.Region) {
+			continue
+		}
+		site, self := geo.Site{Node: m.ID, Region: m.Region}, m.ID == cl.Node
+		if m.ID == leader {
+			hop.Leader = site
+		}
+		if self || m.Linked && m.State != mesh.Draining {
+			hop.Alive = append(hop.Alive, site)
+		}
+		listed := slices.Contains(replicas.Voters, m.ID) || slices.Contains(replicas.Learners, m.ID)
+		if self && local || !self && listed {
+			hop.Replicas = append(hop.Replicas, site)
+		}
+	}
+	if len(hop.Replicas) == 0 {
+		return geo.Hop{}, wire.Errorf(wire.CodeUnavailable, "no replica of group %d is known", group)
+	}
+	return hop, nil
+}
+
+// refreshCarriers asks the candidate relays for a detour whether they already
+// receive the room. The answer matters only if links have prices.
+func (u *Upstream) refreshCarriers(ctx context.Context, c *choice, id room.ID, group uint32) {
+	hop, err := u.Hop(id, group, c.duty)
+	if err != nil || !u.cfg.HasPrices {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, carriersTimeout)
+	defer cancel()
+	var (
+		wg       sync.WaitGroup
+		mu       sync.Mutex
+		carriers []string
+	)
+	for _, site := range hop.Detours() {
+		wg.Go(func() {
+			carries, err := query.Call(ctx, u.cfg.Registry, site.Node, peerop.Carries, peerop.CarriesArgs{App: id.App, Room: id.Room})
+			if err == nil && carries {
+				mu.Lock()
+				defer mu.Unlock()
+				carriers = append(carriers, site.Node)
+			}
+		})
+	}
+	wg.Wait()
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	c.carriers = carriers
+}
+
+func (u *Upstream) serveCarries(_ context.Context, _ relay.Peer, args peerop.CarriesArgs) (bool, error) {
+	c, ok := u.currentChoice(room.ID{App: args.App, Room: args.Room})
+	return ok && c.Role == geo.FarReplica, nil
+}

@@ -1,0 +1,252 @@
+package upstream
+
+import (
+	"context"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/peer"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// subscribeTimeout limits the wait for an upstream node's response.
+	subscribeTimeout = 5 * time.Second
+	// subscribeRetryDelay is the minimum pause after a failed subscription.
+	subscribeRetryDelay = 50 * time.Millisecond
+)
+
+// Feed returns the source of events for the hub.
+func (u *Upstream) Feed() relay.Feed { return feed{u} }
+
+// feed is a separate type because relay.Feed has its own Run method.
+type feed struct{ *Upstream }
+
+// Run implements relay.Feed.
+func (f feed) Run(ctx context.Context, id room.ID, duty relay.Duty, last func() (uint64, bool)) {
+	c := f.addChoice(id, geo.Duty(duty))
+	defer f.removeChoice(id, c)
+	defer f.cfg.Router.NotifyRelocated(id)
+	for ctx.Err() == nil {
+		err := f.subscribe(ctx, id, c, last)
+		if err == nil || ctx.Err() != nil {
+			continue
+		}
+		f.cfg.Log.Debug("upstream subscription failed; retrying", "app", id.App, "room", id.Room, "err", err)
+		if id == cluster.DirectoryRoom {
+			f.cfg.Cluster.DirectoryLost()
+		}
+		if wire.Code(err) == wire.CodeDeleted { // deletion is permanent
+			f.cfg.Hub.End(id)
+			<-ctx.Done()
+			return
+		}
+		backoff.Sleep(ctx, max(subscribeRetryDelay, time.Duration(wire.AsError(err).RetryAfterMs)*time.Millisecond))
+	}
+}
+
+// watchFunc blocks while a source of events should stay in use. The source is
+// lost when either channel is closed.
+type watchFunc func(ended, gone <-chan struct{}) error
+
+// subscribe feeds a room from the best source until that source is lost or
+// another is better. It also returns if the room does not exist and the
+// placement changes, because the room may then be created in another group.
+func (u *Upstream) subscribe(ctx context.Context, id room.ID, c *choice, last func() (uint64, bool)) error {
+	cl := u.cfg.Cluster
+	var placementChanged <-chan struct{}
+	if id != cluster.DirectoryRoom {
+		placementChanged = cl.PlacementChanged()
+	}
+	relocated := u.cfg.Router.Relocated(id)
+	findCtx, cancel := context.WithTimeout(ctx, subscribeTimeout)
+	at, err := u.cfg.Router.Find(findCtx, id)
+	cancel()
+	if err != nil {
+		return err
+	}
+	if at.Exists {
+		placementChanged = nil
+	}
+	if err := cl.CheckTransit(id, at.Group); err != nil {
+		u.cfg.Hub.End(id)
+		return err
+	}
+	u.refreshCarriers(ctx, c, id, at.Group)
+	way, err := u.choose(c, id, at.Group)
+	if err != nil {
+		return err
+	}
+	refreshed := time.Now()
+	stillBest := func() bool {
+		if cl.CheckTransit(id, at.Group) != nil {
+			return false
+		}
+		if way.To.Region != cl.Region && time.Since(refreshed) > carriersInterval {
+			u.refreshCarriers(ctx, c, id, at.Group)
+			refreshed = time.Now()
+		}
+		best, err := u.choose(c, id, at.Group)
+		return err != nil || best.To == way.To && best.Asks() == way.Asks()
+	}
+	// The choice is reviewed whenever nodes, replicas or link statistics change,
+	// and when a better alternative has lasted long enough to switch to.
+	watch := func(ended, gone <-chan struct{}) error {
+		for {
+			view, directoryChanged, statsChanged := cl.View(), cl.Changed(), u.stats.changed()
+			if !stillBest() {
+				return nil
+			}
+			select {
+			case <-view.Next():
+			case <-statsChanged:
+			case <-u.reviewTimer(c):
+			case <-directoryChanged:
+			case <-placementChanged:
+				return nil
+			case <-relocated:
+				return nil
+			case <-ended:
+				return wire.Errorf(wire.CodeUnavailable, "the room's event source ended the subscription")
+			case <-gone:
+				return wire.Errorf(wire.CodeUnavailable, "the link to upstream node %q was lost", way.To.Node)
+			case <-ctx.Done():
+				return nil
+			}
+		}
+	}
+	if way.To.Node != "" {
+		return u.subscribeRemote(ctx, id, way, last, watch)
+	}
+	departed := u.cfg.Replicas.Departed(at.Group)
+	if err := u.beginLocal(ctx, id, at); err != nil {
+		return err
+	}
+	return watch(departed, nil)
+}
+
+// subscribeRemote feeds a room from another node until watch returns.
+func (u *Upstream) subscribeRemote(ctx context.Context, id room.ID, way geo.Way, last func() (uint64, bool), watch watchFunc) error {
+	node := way.To.Node
+	link := u.cfg.Peers.Link(node)
+	if link == nil {
+		return wire.Errorf(wire.CodeUnavailable, "upstream node %q is unreachable", node)
+	}
+	after, resuming := last()
+	epoch := u.cfg.Hub.Epoch(id)
+	request := &wire.Follow{
+		App: id.App, Room: id.Room, AfterSeq: after, FromHead: !resuming, Epoch: epoch,
+		AsRelay: way.Asks() >= geo.RelayDuty, ToReplica: way.Asks() == geo.LastDuty,
+	}
+	followCtx, cancel := context.WithTimeout(ctx, subscribeTimeout)
+	answer, ended, stop, err := link.Follow(followCtx, request, func(events [][]byte) {
+		if u.cfg.OnEventsReceived != nil {
+			u.cfg.OnEventsReceived(node, events)
+		}
+		for _, e := range events {
+			u.cfg.Tracer.Arrived(e, admin.HopRelay, node, time.Time{})
+			u.cfg.Replicas.Deliver(id, wire.EventSeq(e), e)
+		}
+	})
+	cancel()
+	if err != nil {
+		return err
+	}
+	defer stop()
+	if !resuming || !answer.Recovered {
+		u.cfg.Hub.Begin(id, answer.HeadSeq, answer.Epoch)
+		if resuming {
+			return nil // the requested position belongs to an earlier epoch
+		}
+	} else if epoch == 0 {
+		u.cfg.Hub.Begin(id, after, answer.Epoch)
+	}
+	return watch(ended, link.Gone())
+}
+
+// beginLocal starts a topic that the local replica feeds. The stored events
+// are its history, and the replica appends each later event as it applies it.
+func (u *Upstream) beginLocal(ctx context.Context, id room.ID, at router.Location) error {
+	var head, epoch uint64
+	var moved error
+	err := u.cfg.Replicas.Read(at.Group, func(r consensus.Reader) {
+		epoch = room.Epoch(r, id)
+		if s, ok := room.Load(r, id); ok {
+			head = s.Head
+		} else {
+			moved = u.cfg.Router.Elsewhere(r, id)
+		}
+	})
+	if err == nil {
+		err = moved
+	}
+	if err == nil && at.Exists && head == 0 {
+		err = u.cfg.Router.Missed(ctx, id, at.Group)
+	}
+	if err == nil {
+		u.cfg.Hub.Begin(id, head, epoch)
+	}
+	return err
+}
+
+// Read implements relay.Feed.
+func (f feed) Read(ctx context.Context, id room.ID, after uint64, maxBytes int) ([][]byte, error) {
+	// The session's other rooms wait for this read, so it needs a deadline.
+	ctx, cancel := context.WithTimeout(peer.ForSubscribers(ctx), subscribeTimeout)
+	defer cancel()
+	at, err := f.cfg.Router.Find(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	if f.cfg.Replicas.Has(at.Group) {
+		if events, found, err := f.readLocal(id, at.Group, after, maxBytes); err != nil || found {
+			return events, err
+		}
+	}
+	page, err := f.cfg.Router.Read(ctx, id, &wire.History{AfterSeq: after, Limit: wire.PageEvents}, maxBytes)
+	if err != nil {
+		return nil, err
+	}
+	if page.Deleted && len(page.Events) == 0 {
+		return nil, cluster.RoomDeleted(id)
+	}
+	events := make([][]byte, len(page.Events))
+	for i, e := range page.Events {
+		events[i] = wire.EncodeEvent(e)
+	}
+	return events, nil
+}
+
+// readLocal reads events from the local replica, if that holds the room.
+func (u *Upstream) readLocal(id room.ID, group uint32, after uint64, maxBytes int) (events [][]byte, found bool, err error) {
+	var state room.State
+	err = u.cfg.Replicas.Read(group, func(r consensus.Reader) {
+		// Events without a room state belong to a migration and may be incomplete.
+		if state, found = room.Load(r, id); found {
+			events = room.Read(r, id, after, wire.PageEvents, maxBytes)
+		}
+	})
+	if err == nil && state.Deleted && len(events) == 0 {
+		err = cluster.RoomDeleted(id)
+	}
+	if err == nil && found {
+		events, err = u.cfg.Keys.Decrypter(id).All(events)
+	}
+	return events, found, err
+}
+
+// Head implements relay.Feed.
+func (f feed) Head(ctx context.Context, id room.ID) (relay.Head, error) {
+	page, err := f.cfg.Router.ReadOrCached(ctx, id, &wire.History{Limit: router.HeadOnly}, 0)
+	if err != nil {
+		return relay.Head{}, err
+	}
+	return relay.Head{Seq: page.HeadSeq, Epoch: page.Epoch, Guarded: page.Guarded}, nil
+}
