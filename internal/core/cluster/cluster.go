@@ -1,0 +1,146 @@
+// Package cluster is a node's view of the cluster: its copy of the directory,
+// the liveness of other nodes, replica policies and the feature level. Other
+// components only read it; package dirsync keeps it current.
+package cluster
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/mesh"
+	"github.com/starling-im/starling/room"
+)
+
+// DirectoryRoom is the room in group 0 whose events are the directory's changes
+// (docs/adr/0002-the-directory-is-a-room.md).
+var DirectoryRoom = room.ID{App: directory.SystemApp, Room: directory.SystemRoom}
+
+const (
+	// RetryDelay is how long to wait while a group elects a leader.
+	RetryDelay = 50 * time.Millisecond
+	// RequestTimeout limits a request that background work sends to a group.
+	RequestTimeout = 10 * time.Second
+)
+
+// Config describes this node and the cluster's initial settings.
+type Config struct {
+	Node, Region, Zone, Version string
+	// Regions are the regions of a new cluster, that of the directory group first.
+	Regions []string
+	// DirectoryVoters are the first voters of group 0.
+	DirectoryVoters []string
+	// Survive is the fault tolerance of groups that specify none.
+	Survive string
+	// ReplaceAfter is how long a node may be down before its replicas are rebuilt elsewhere.
+	ReplaceAfter time.Duration
+	// MaxLevel is the highest feature level that this node advertises.
+	MaxLevel directory.Level
+	// Price returns the cost of a GB sent to a node.
+	Price func(geo.Site) float64
+	// View returns the current gossip membership.
+	View func() *mesh.View
+	// Now reads the wall clock.
+	Now func() time.Time
+}
+
+// Cluster is a node's view of the cluster. It is safe for concurrent use.
+type Cluster struct {
+	Node, Region, Version string
+	// Started is when this node was created.
+	Started time.Time
+
+	cfg     Config
+	current atomic.Pointer[Copy]
+	changed signal
+	placed  signal
+	lost    atomic.Bool
+
+	mu       sync.Mutex
+	zones    map[string]string
+	levels   map[string]Advertisement
+	observed map[string]observation
+	located  locatedGroup
+}
+
+// Copy is the directory after a number of changes.
+type Copy struct {
+	Seq   uint64
+	Epoch uint64 // of the directory's room
+	State *directory.State
+}
+
+// New returns a view with an empty directory.
+func New(cfg Config) *Cluster {
+	c := &Cluster{
+		Node: cfg.Node, Region: cfg.Region, Version: cfg.Version, Started: time.Now(), cfg: cfg,
+		zones: map[string]string{cfg.Node: cfg.Zone}, observed: map[string]observation{},
+		levels: map[string]Advertisement{cfg.Node: {Level: cfg.MaxLevel, Held: cfg.MaxLevel < directory.MaxLevel, Version: cfg.Version}},
+	}
+	c.current.Store(&Copy{State: directory.New(geo.Rank)})
+	return c
+}
+
+// Now reads the wall clock. It can be set, so do not use it to measure durations.
+func (c *Cluster) Now() time.Time { return c.cfg.Now() }
+
+// View returns the current gossip membership.
+func (c *Cluster) View() *mesh.View { return c.cfg.View() }
+
+// State returns this node's copy of the directory.
+func (c *Cluster) State() *directory.State { return c.current.Load().State }
+
+// Copy returns this node's copy of the directory with its position in the log.
+func (c *Cluster) Copy() Copy { return *c.current.Load() }
+
+// SetCopy replaces the directory and returns the previous state. Call Notify afterwards.
+func (c *Cluster) SetCopy(next Copy) (old *directory.State) { return c.current.Swap(&next).State }
+
+// Notify closes the channels of Changed and, if placement is set, of PlacementChanged.
+func (c *Cluster) Notify(placement bool) {
+	c.changed.fire()
+	if placement {
+		c.placed.fire()
+	}
+}
+
+// Changed returns a channel that is closed when the directory, or the known location of group 0, changes.
+func (c *Cluster) Changed() <-chan struct{} { return c.changed.next() }
+
+// PlacementChanged returns a channel that is closed when the placement of rooms changes.
+func (c *Cluster) PlacementChanged() <-chan struct{} { return c.placed.next() }
+
+// DefaultSurvive returns the fault tolerance of groups that specify none.
+func (c *Cluster) DefaultSurvive() string { return c.cfg.Survive }
+
+// InitialRegions returns the regions with which the cluster was created.
+func (c *Cluster) InitialRegions() []string { return c.cfg.Regions }
+
+// InitialDirectoryVoters returns the first voters of group 0.
+func (c *Cluster) InitialDirectoryVoters() []string { return c.cfg.DirectoryVoters }
+
+// signal wakes all current waiters at once.
+type signal struct {
+	mu sync.Mutex
+	c  chan struct{}
+}
+
+func (s *signal) next() <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.c == nil {
+		s.c = make(chan struct{})
+	}
+	return s.c
+}
+
+func (s *signal) fire() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.c != nil {
+		close(s.c)
+		s.c = nil
+	}
+}

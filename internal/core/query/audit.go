@@ -1,0 +1,104 @@
+package query
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/grant"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// maxActionBytes limits the client-chosen name of a refused action in the log.
+	maxActionBytes = 64
+	// leadingArgs is the number of arguments that admin.AuditLeadingArgs logs.
+	leadingArgs = 3
+	// repeatWindow is how long an identical call is treated as the same action,
+	// because some operations are polled until they finish.
+	repeatWindow = 10 * time.Second
+)
+
+type auditRecord struct {
+	by, what, on, result string
+	at                   time.Time
+}
+
+// CallerName returns a client's name in logs: APP/USER, or USER for an operator of the cluster.
+func CallerName(p relay.Peer) string {
+	if p.App == directory.SystemApp {
+		return p.User
+	}
+	return p.App + "/" + p.User
+}
+
+// Audit logs an administrative action that is not a query, with its outcome.
+func (r *Registry) Audit(by, what string, err error, on ...string) {
+	r.record(by, what, auditedArgs(admin.AuditLeadingArgs, on), err)
+}
+
+// Refused logs that a client was denied an action. It is rate-limited, because a client can try often.
+func (r *Registry) Refused(p relay.Peer, action grant.Action, err error) {
+	if p.Node == "" {
+		r.refusals.Do(func() {
+			r.Audit(CallerName(p), string(action[:min(len(action), maxActionBytes)]), cluster.WireError(err))
+		})
+	}
+}
+
+func (r *Registry) record(by, what, on string, err error) {
+	now := &auditRecord{by, what, on, "done", time.Now()}
+	if err != nil {
+		now.result = wire.AsError(err).Code
+	}
+	last := r.lastAudit.Swap(now)
+	if last == nil || (auditRecord{last.by, last.what, last.on, last.result, now.at}) != *now || now.at.Sub(last.at) >= repeatWindow {
+		r.cfg.Log.Warn("audit: "+what, "by", by, "on", on, "result", now.result)
+	}
+}
+
+// auditedArgs returns the arguments that a rule logs. A JSON document may hold
+// secrets, so only its name, kind and URL host are shown.
+func auditedArgs(rule admin.Audit, args []string) string {
+	switch rule {
+	case admin.AuditFirstArg:
+		args = args[:min(1, len(args))]
+	case admin.AuditLeadingArgs:
+		args = args[:min(leadingArgs, len(args))]
+	}
+	var shown []string
+	for _, arg := range args {
+		if strings.HasPrefix(strings.TrimSpace(arg), "{") {
+			var document struct{ Name, Kind, URL string }
+			_ = json.Unmarshal([]byte(arg), &document) // an invalid document shows as nothing
+			arg = document.Name + " " + document.Kind
+			if u, err := url.Parse(document.URL); err == nil {
+				arg += " " + u.Host
+			}
+		}
+		shown = append(shown, strings.Fields(arg)...)
+	}
+	return strings.Join(shown, " ")
+}
+
+// localOperator is any process that can open the admin socket.
+var localOperator = relay.Peer{App: directory.SystemApp, User: "local", Operator: true}
+
+// AdminHandler authorizes and audits a route of the admin socket.
+func (r *Registry) AdminHandler(what string, serve http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, req *http.Request) {
+		if err := grant.Authorize(localOperator, grant.Admin(what), room.ID{}); err != nil {
+			http.Error(w, err.Error(), http.StatusForbidden)
+			return
+		}
+		r.Audit(localOperator.User, req.Method+" "+req.URL.Path, nil)
+		serve(w, req)
+	}
+}

@@ -1,0 +1,86 @@
+package query
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/mesh"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/wire"
+)
+
+// GatherTimeout limits the wait for other nodes' answers.
+const GatherTimeout = 2 * time.Second
+
+// Call runs an operation on a node, which may be this one. The handler sees this node as the caller.
+func Call[A, R any](ctx context.Context, r *Registry, node string, op admin.Op[A, R], args A) (result R, err error) {
+	if self := r.cfg.Cluster.Node; node == self {
+		return r.handlers[op.Name].typed.(Handler[A, R])(ctx, relay.Peer{Node: self}, args)
+	}
+	answer, err := r.cfg.Ask(ctx, node, &wire.Frame{Body: &wire.Frame_Query{Query: op.Query(args)}})
+	if err != nil {
+		return result, err
+	}
+	return op.Decode(answer.GetAnswer().GetJson())
+}
+
+// CallLeader runs an operation on the leader of a group. It does not retry, but
+// after a leader change the next call goes to the new leader.
+func CallLeader[A, R any](ctx context.Context, r *Registry, group uint32, op admin.Op[A, R], args A) (result R, err error) {
+	leader, err := r.cfg.Leader(group)
+	if err != nil {
+		return result, err
+	}
+	result, err = Call(ctx, r, leader, op, args)
+	if err == nil || leader == r.cfg.Cluster.Node {
+		return result, err
+	}
+	if ctx.Err() != nil { // the leader is silent: try another voter next time
+		r.cfg.NoteLeaderError(group, wire.Errorf(wire.CodeNotLeader, "no answer from %s", leader))
+	} else {
+		r.cfg.NoteLeaderError(group, err)
+	}
+	return result, wire.AsError(err)
+}
+
+// Gather runs an operation on this node and all linked nodes, and returns their
+// rows, this node's first. Nodes that fail or do not answer in time are left out.
+func Gather[A, T any](ctx context.Context, r *Registry, op admin.Op[A, []T], args A) []T {
+	self := r.cfg.Cluster.Node
+	all, _ := Call(ctx, r, self, op, args)
+	ctx, cancel := context.WithTimeout(ctx, GatherTimeout)
+	defer cancel()
+	var mu sync.Mutex
+	var calls sync.WaitGroup
+	for _, m := range r.cfg.Cluster.View().Members {
+		if m.ID == self || !m.Linked {
+			continue
+		}
+		calls.Go(func() {
+			if rows, err := Call(ctx, r, m.ID, op, args); err == nil {
+				mu.Lock()
+				defer mu.Unlock()
+				all = append(all, rows...)
+			}
+		})
+	}
+	calls.Wait()
+	return all
+}
+
+// NodeStatus returns a node's own status, or nil if the node does not answer.
+func NodeStatus(ctx context.Context, r *Registry, node string) *admin.NodeHere {
+	if m, ok := r.cfg.Cluster.View().Member(node); node != r.cfg.Cluster.Node && (!ok || !m.Linked || m.State == mesh.Left) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, GatherTimeout)
+	defer cancel()
+	status, err := Call(ctx, r, node, peerop.Node, admin.NoArgs{})
+	if err != nil {
+		return nil
+	}
+	return &status
+}
