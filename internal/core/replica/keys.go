@@ -1,0 +1,160 @@
+package replica
+
+import (
+	"bytes"
+	"context"
+	"log/slog"
+	"os"
+	"os/exec"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/configerr"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/seal"
+)
+
+const (
+	// keyReloadInterval is how often a node reloads its content keys.
+	keyReloadInterval = time.Minute
+	// keyCommandTimeout bounds the program that prints the keys.
+	keyCommandTimeout = 10 * time.Second
+)
+
+// KeysConfig holds the dependencies and settings of [Keys].
+type KeysConfig struct {
+	Cluster *cluster.Cluster
+	File    string // the setting content_keys
+	Command string // the setting content_keys_from; takes precedence over File
+	Log     *slog.Logger
+}
+
+// Keys encrypts the content of apps that have content keys. The node that
+// accepts a message encrypts it and the nodes that serve it decrypt it; logs
+// and replicas need no key (docs/adr/0020-sealed-by-who-brings-it.md).
+type Keys struct {
+	cfg  KeysConfig
+	ring atomic.Pointer[seal.Ring]
+}
+
+// NewKeys returns an empty set of keys; see [Keys.Load].
+func NewKeys(cfg KeysConfig) *Keys { return &Keys{cfg: cfg} }
+
+// Ring returns the current keys. A nil ring is valid and has no keys.
+func (k *Keys) Ring() *seal.Ring { return k.ring.Load() }
+
+// Load reads the keys from the configured source. On error the current keys stay.
+func (k *Keys) Load(ctx context.Context) (err error) {
+	var text []byte
+	field := "content_keys"
+	if program := strings.Fields(k.cfg.Command); len(program) > 0 {
+		ctx, cancel := context.WithTimeout(ctx, keyCommandTimeout)
+		defer cancel()
+		field = "content_keys_from"
+		text, err = exec.CommandContext(ctx, program[0], program[1:]...).Output()
+	} else if k.cfg.File != "" {
+		text, err = os.ReadFile(k.cfg.File)
+	} else {
+		return nil
+	}
+	var ring *seal.Ring
+	if err == nil {
+		ring, err = seal.Parse(string(text))
+	}
+	if err != nil {
+		return &configerr.Error{Field: field, Problem: err.Error()}
+	}
+	farFuture := time.Unix(1<<40, 0) // so that keys that are not yet active count
+	if ring.Has(directory.SystemApp, farFuture) {
+		return &configerr.Error{Field: field, Problem: "must not have a key for the reserved app " + directory.SystemApp}
+	}
+	// The file may be half written, and a program may print nothing.
+	for _, app := range k.Ring().Apps() {
+		if _, exists := k.cfg.Cluster.State().App(app); exists && !ring.Has(app, farFuture) {
+			return &configerr.Error{Field: field, Problem: "have no key for " + app + " any more: restart the node if that is intended"}
+		}
+	}
+	k.ring.Store(ring)
+	return nil
+}
+
+// Run reloads the keys periodically until ctx ends.
+func (k *Keys) Run(ctx context.Context) error {
+	for backoff.Sleep(ctx, keyReloadInterval); ctx.Err() == nil; backoff.Sleep(ctx, keyReloadInterval) {
+		if err := k.Load(ctx); err != nil {
+			k.cfg.Log.Warn("cannot reload the content keys; keeping the current ones", "err", err)
+		}
+	}
+	return nil
+}
+
+// Encrypt encrypts the user content of c, if its app has a key.
+func (k *Keys) Encrypt(c *room.Command) { k.Ring().Seal(c, k.cfg.Cluster.Now()) }
+
+// Require returns an error if c has plaintext that its app requires to be
+// encrypted and this node has no key for the app.
+func (k *Keys) Require(c *room.Command) error {
+	if app, _ := k.cfg.Cluster.State().App(c.ID.App); !app.Sealed || k.Ring().Has(c.ID.App, k.cfg.Cluster.Now()) {
+		return nil
+	}
+	plain := false
+	probe := *c
+	probe.Reword(func(text string) string {
+		plain = plain || !room.Sealed(text)
+		return text
+	})
+	if plain {
+		return seal.Missing(c.ID, "")
+	}
+	return nil
+}
+
+// Decrypt decrypts a command that this node has stored. On error c is unchanged.
+func (k *Keys) Decrypt(c *room.Command) error {
+	d := k.Decrypter(c.ID)
+	plain := *c
+	if plain.Reword(d.Text); d.err == nil {
+		*c = plain
+	}
+	return d.err
+}
+
+// Export rewrites events in place so that a backup is readable without this
+// cluster's keys. Content that cannot be decrypted stays as it is, so it can
+// still be read if the key turns up.
+func (k *Keys) Export(id room.ID, events [][]byte) {
+	ring := k.Ring()
+	for i, b := range events {
+		if bytes.IndexByte(b, room.SealedMark) < 0 {
+			continue
+		}
+		if e, err := DecodeEvent(b); err == nil {
+			e.Reword(func(text string) string { text, _ = ring.Export(id, text); return text })
+			events[i] = EncodeEvent(&e)
+		}
+	}
+}
+
+// EncryptData encrypts the data of a file, if its app has a key. It fails if
+// the app requires encryption and this node has no key.
+func (k *Keys) EncryptData(app, name string, data []byte) ([]byte, error) {
+	ring, now := k.Ring(), k.cfg.Cluster.Now()
+	if a, _ := k.cfg.Cluster.State().App(app); a.Sealed && !ring.Has(app, now) {
+		return nil, seal.Missing(room.ID{App: app}, "")
+	}
+	return ring.SealData(app, name, data, now), nil
+}
+
+// DecryptData is the inverse of [Keys.EncryptData].
+func (k *Keys) DecryptData(app, name string, data []byte) ([]byte, error) {
+	return k.Ring().OpenData(app, name, data)
+}
+
+// Outdated reports whether stored data should be re-encrypted with the app's current key.
+func (k *Keys) Outdated(app string, stored []byte) bool {
+	return k.Ring().Older(app, stored, k.cfg.Cluster.Now())
+}

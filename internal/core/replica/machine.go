@@ -1,0 +1,152 @@
+package replica
+
+import (
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/invariants"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// An Observer is notified of changes in the local replicas. Its functions run
+// on the Raft apply path and must not block. Any of them may be nil.
+type Observer struct {
+	// Event is called for each committed event, after local subscribers have it.
+	Event func(group uint32, e room.Published)
+	// Moved is called when a room has arrived in the group or left it.
+	Moved func(group uint32, id room.ID)
+	// Absent is called after a snapshot or a new epoch for each room that has
+	// subscribers on this node and is not in the group. It runs inside a read
+	// of the replica and must use only that reader.
+	Absent func(group uint32, id room.ID, store consensus.Reader)
+}
+
+// Observe registers an observer. Observers run in registration order. Observe
+// must be called before the store opens.
+func (r *Replicas) Observe(o Observer) { r.observers = append(r.observers, o) }
+
+// OnDelivered registers a function that is called when an event has reached
+// clients on this node. It must be called before the store opens.
+func (r *Replicas) OnDelivered(fn func(id room.ID, clients int)) {
+	r.delivered = append(r.delivered, fn)
+}
+
+// Deliver hands a decrypted event to the room's subscribers on this node.
+func (r *Replicas) Deliver(id room.ID, seq uint64, event []byte) {
+	if clients := r.cfg.Hub.Append(id, seq, event); clients > 0 {
+		for _, fn := range r.delivered {
+			fn(id, clients)
+		}
+	}
+}
+
+// deliverStored decrypts and delivers an event of a local replica. If the key
+// is missing it ends the subscriptions; subscribing again reports the reason.
+func (r *Replicas) deliverStored(id room.ID, seq uint64, data []byte) {
+	if !r.cfg.Hub.Followed(id) {
+		return
+	}
+	plain, err := r.cfg.Keys.Decrypter(id).Encoded(data)
+	if err != nil {
+		r.cfg.Log.Debug("cannot decrypt an event; ending the room's subscriptions", "app", id.App, "room", id.Room, "err", err)
+		r.cfg.Hub.End(id)
+		return
+	}
+	r.Deliver(id, seq, plain)
+}
+
+// EncodeEvent returns the bytes that are stored and sent to every subscriber.
+func EncodeEvent(e *room.Event) []byte { return wire.EncodeRoomEvent(e) }
+
+// DecodeEvent is the inverse of [EncodeEvent].
+func DecodeEvent(b []byte) (room.Event, error) {
+	e, err := wire.DecodeEvent(b)
+	if err != nil {
+		return room.Event{}, err
+	}
+	return e.Room(), nil
+}
+
+// A Decoder decodes a stored event.
+type Decoder = func([]byte) (room.Event, error)
+
+// machine applies a group's log to its rooms and publishes the results.
+type machine struct {
+	replicas *Replicas
+	rooms    *room.Machine
+	group    uint32
+	// traceStart is when the first traced command since Committed was applied.
+	traceStart time.Time
+}
+
+// NewMachine returns the state machine of a group, for consensus.Config.Machine.
+func (r *Replicas) NewMachine(group uint32) consensus.Machine {
+	return &machine{replicas: r, group: group, rooms: room.NewMachine(room.Config{Encode: EncodeEvent, Decode: DecodeEvent, Group: group})}
+}
+
+// Apply implements consensus.Machine.
+func (m *machine) Apply(tx consensus.Tx, now int64, commands [][]byte) []any {
+	for _, c := range commands {
+		if m.traceStart.IsZero() && room.Trace(c) != nil {
+			m.traceStart = time.Now()
+		}
+	}
+	results := m.rooms.Apply(tx, now, commands)
+	if invariants.Enabled {
+		invariants.Hold(checkRooms(tx, commands))
+	}
+	return results
+}
+
+// Committed implements consensus.Machine.
+func (m *machine) Committed() {
+	r := m.replicas
+	if m.rooms.Renewed() {
+		m.resync() // subscribers must not take the next events for part of the old epoch
+	}
+	start := m.traceStart
+	m.traceStart = time.Time{}
+	for _, e := range m.rooms.Take() {
+		r.cfg.Tracer.Arrived(e.Data, admin.HopApply, "", start)
+		r.deliverStored(e.ID, e.Seq, e.Data)
+		for _, o := range r.observers {
+			if o.Event != nil {
+				o.Event(m.group, e)
+			}
+		}
+	}
+	for _, id := range m.rooms.Turned() {
+		for _, o := range r.observers {
+			if o.Moved != nil {
+				o.Moved(m.group, id)
+			}
+		}
+	}
+}
+
+// Restored implements consensus.Machine. Subscribers read the events that the
+// snapshot brought as history.
+func (m *machine) Restored() {
+	m.rooms.Reset()
+	m.resync()
+}
+
+// resync gives the hub the head and epoch of each subscribed room of the group.
+func (m *machine) resync() {
+	r := m.replicas
+	_ = r.Read(m.group, func(store consensus.Reader) { // fails only if the replica has stopped
+		for _, id := range r.cfg.Hub.Rooms() {
+			if s, ok := room.Load(store, id); ok {
+				r.cfg.Hub.Begin(id, s.Head, room.Epoch(store, id))
+				continue
+			}
+			for _, o := range r.observers {
+				if o.Absent != nil {
+					o.Absent(m.group, id, store)
+				}
+			}
+		}
+	})
+}

@@ -1,0 +1,121 @@
+package replica
+
+import (
+	"context"
+	"log/slog"
+	"math"
+	"sync"
+	"sync/atomic"
+
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/tracing"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// Config holds the dependencies of [Replicas].
+type Config struct {
+	Cluster  *cluster.Cluster
+	Registry *query.Registry
+	Tracer   *tracing.Tracer
+	Hub      *relay.Hub
+	Keys     *Keys
+	Log      *slog.Logger
+}
+
+// Replicas is the set of Raft replicas on this node.
+type Replicas struct {
+	cfg  Config
+	host atomic.Pointer[consensus.Host]
+
+	// Registered before the node runs and read without a lock afterwards.
+	observers []Observer
+	delivered []func(id room.ID, clients int)
+
+	hints      leaderHints
+	leadership leadership
+	departures departures
+}
+
+// New returns a Replicas without a store; see [Replicas.Attach].
+func New(cfg Config) *Replicas {
+	r := &Replicas{cfg: cfg}
+	query.Handle(cfg.Registry, peerop.Leader, func(_ context.Context, _ relay.Peer, a peerop.LeaderArgs) (string, error) {
+		return r.Host().Leader(a.Group), nil
+	})
+	return r
+}
+
+// Attach sets the store once it is open.
+func (r *Replicas) Attach(host *consensus.Host) { r.host.Store(host) }
+
+// Host returns the store, or nil before [Replicas.Attach].
+func (r *Replicas) Host() *consensus.Host { return r.host.Load() }
+
+// Read calls read with a consistent view of the local replica of a group.
+func (r *Replicas) Read(group uint32, read func(consensus.Reader)) error {
+	return r.Host().Read(group, read)
+}
+
+// Has reports whether this node holds a current replica of a group.
+func (r *Replicas) Has(group uint32) bool {
+	if group == 0 {
+		return r.Host().Has(0) && r.cfg.Cluster.Listed(0)
+	}
+	return r.cfg.Cluster.Listed(group) && !r.Host().Outlived(group)
+}
+
+// Propose hands an encoded command to the local replica of a group.
+func (r *Replicas) Propose(group uint32, command []byte, done func(*wire.Ack, error)) {
+	r.Host().ProposeTold(group, command, r.cfg.Tracer.Proposed(command), func(result any, err error) {
+		if err != nil {
+			done(nil, err)
+			return
+		}
+		res := result.(room.Result)
+		if res.Refusal != nil {
+			e := wire.Errorf(res.Refusal.Code, "%s", res.Refusal.Message)
+			e.Group, e.Stay = res.Refusal.Group, res.Refusal.Stay
+			e.RetryAfterMs = uint32(min(res.Refusal.After, math.MaxUint32))
+			done(nil, e)
+			return
+		}
+		done(&wire.Ack{MsgId: res.Ack.MsgID, Seq: res.Ack.Seq, Epoch: res.Ack.Epoch, TsMs: res.Ack.TS, Duplicate: res.Ack.Duplicate}, nil)
+	})
+}
+
+// departures holds a channel for each replica whose removal is awaited.
+type departures struct {
+	mu     sync.Mutex
+	groups map[uint32]chan struct{}
+}
+
+// Departed returns a channel that is closed when the local replica of a group stops.
+func (r *Replicas) Departed(group uint32) <-chan struct{} {
+	d := &r.departures
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.groups == nil {
+		d.groups = make(map[uint32]chan struct{})
+	}
+	if d.groups[group] == nil {
+		d.groups[group] = make(chan struct{})
+	}
+	return d.groups[group]
+}
+
+// Left records that the local replica of a group has stopped. It is the
+// callback for consensus.Config.Left.
+func (r *Replicas) Left(group uint32) {
+	d := &r.departures
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if c := d.groups[group]; c != nil {
+		close(c)
+		delete(d.groups, group)
+	}
+}
