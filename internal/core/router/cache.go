@@ -1,0 +1,67 @@
+package router
+
+import (
+	"sync"
+
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/room"
+)
+
+// maxCachedRooms bounds one generation of a cache, at about 150 bytes a room.
+const maxCachedRooms = 32 << 10
+
+// locationCache remembers where rooms were found. When the young generation is
+// full it replaces the old one. The cache is guarded by Router.mu.
+type locationCache struct {
+	young, old map[room.ID]Location
+}
+
+// get returns a room's cached location if it is valid for the given placement.
+func (c *locationCache) get(id room.ID, placement uint64) (Location, bool) {
+	loc, ok := c.young[id]
+	if !ok {
+		if loc, ok = c.old[id]; ok {
+			c.put(id, loc)
+		}
+	}
+	return loc, ok && (loc.Exists || loc.Placement == placement)
+}
+
+func (c *locationCache) put(id room.ID, loc Location) {
+	if len(c.young) >= maxCachedRooms {
+		c.old, c.young = c.young, make(map[room.ID]Location)
+	}
+	c.young[id] = loc
+}
+
+func (c *locationCache) remove(id room.ID) {
+	delete(c.young, id)
+	delete(c.old, id)
+}
+
+// homeCache remembers the groups that one directory state assigns to rooms.
+// Computing one takes seven hashes, and every message needs it.
+type homeCache struct {
+	mu     sync.RWMutex
+	state  *directory.State
+	groups map[room.ID]uint32 // at most maxCachedRooms
+}
+
+func (c *homeCache) get(state *directory.State, id room.ID) (group uint32, ok bool) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	if c.state != state {
+		return 0, false
+	}
+	group, ok = c.groups[id]
+	return group, ok
+}
+
+func (c *homeCache) put(state *directory.State, id room.ID, group uint32) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.state != state || len(c.groups) >= maxCachedRooms {
+		c.state, c.groups = state, make(map[room.ID]uint32)
+	}
+	c.groups[id] = group
+}

@@ -1,0 +1,158 @@
+package router
+
+import (
+	"cmp"
+	"math"
+	"time"
+
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// readLocal builds a page from the local replica of a group.
+func (rt *Router) readLocal(id room.ID, group uint32, h *wire.History, maxBytes int) (*wire.Page, error) {
+	page := new(wire.Page)
+	var encoded [][]byte
+	var elsewhere error
+	dec := rt.cfg.Keys.Decrypter(id)
+	fresh := rt.cfg.Replicas.Host().Fresh(group)
+	err := rt.cfg.Replicas.Read(group, func(r consensus.Reader) {
+		page.Epoch = room.Epoch(r, id)
+		s, ok := room.Load(r, id)
+		if !ok {
+			private, party := room.Private(id.Room, h.User)
+			page.Guarded, page.Barred = private, private && !party && h.User != ""
+			if page.Moved, _ = room.Moved(r, id); page.Moved == 0 {
+				elsewhere = rt.Elsewhere(r, id)
+			}
+			page.Placement = room.Placement(r)
+			return
+		}
+		page.HeadSeq, page.Stay, page.Guarded, page.CutSeq, page.Deleted = s.Head, s.Stay, s.Guarded(), s.Cut, s.Deleted
+		page.Barred = page.Guarded && h.User != "" && !room.MayRead(r, id, h.User)
+		page.NoReceipts = room.Has(r, id, room.SettingReceipts)
+		if c := h.Conversation.Known(); c != nil && !page.Barred {
+			page.Conversation = readConversation(r, dec.Decode, id, h.User, *c)
+		} else if s.Access == room.Inbox && !page.Barred {
+			page.Seen = readLastSeen(r, dec.Decode, id)
+		}
+		if !h.Folded {
+			page.FirstSeq = s.Anew(r, id, h.User)
+		}
+		if h.Limit == HeadOnly || page.Barred {
+			return
+		}
+		limit := int(h.Limit)
+		if limit == 0 || limit > wire.PageEvents {
+			limit = wire.PageEvents
+		}
+		if h.FromMs > 0 {
+			h.AfterSeq = room.Before(r, replica.DecodeEvent, id, h.FromMs-1)
+		}
+		if h.Folded {
+			readFolded(page, r, dec.Decode, id, h, limit, maxBytes)
+			return
+		}
+		encoded = room.Read(r, id, h.AfterSeq, limit, maxBytes)
+	})
+	if err == nil {
+		err = cmp.Or(elsewhere, dec.Err())
+	}
+	if err == nil {
+		encoded, err = dec.All(encoded)
+	}
+	if err != nil {
+		return nil, err
+	}
+	switch {
+	case h.Linearizable:
+		setAge(page, 0)
+	case !fresh.IsZero():
+		setAge(page, time.Since(fresh))
+	}
+	return withEvents(page, encoded)
+}
+
+// setAge sets the age of a page, rounded up to milliseconds.
+func setAge(page *wire.Page, age time.Duration) {
+	ms := uint32(min((age+time.Millisecond-1)/time.Millisecond, math.MaxUint32))
+	page.AgeMs = &ms
+}
+
+// withEvents adds events to an unfolded page. It blanks the content of events
+// before FirstSeq, which were meant for an erased user with the reader's name.
+func withEvents(page *wire.Page, encoded [][]byte) (*wire.Page, error) {
+	for _, b := range encoded {
+		e, err := wire.DecodeEvent(b)
+		if err != nil {
+			return nil, err
+		}
+		if e.Seq < page.FirstSeq && e.Kind != wire.Kind_KIND_SET && e.Type+e.Content+string(e.Removed) != "" {
+			e.Type, e.Content, e.Removed = "", "", make([]byte, room.PrintBytes)
+		}
+		page.Events, page.HasMore = append(page.Events, e), e.Seq < page.HeadSeq
+	}
+	return page, nil
+}
+
+// readConversation returns an inbox's entry for a room. If id is the room itself,
+// it returns the entry that a fully updated inbox would have.
+func readConversation(r consensus.Reader, decode replica.Decoder, id room.ID, user string, c room.Conversation) *wire.Conversation {
+	if id.Room == room.InboxID(user) {
+		c, _ = room.ConversationOf(r, decode, id, c.Room)
+	} else {
+		c = room.Look(r, decode, id, user, c)
+	}
+	entry := wire.ConversationOf(&c)
+	entry.Own = nil // large, and only the inbox needs it
+	return entry
+}
+
+// readLastSeen returns what an inbox records of its user's presence, or nil.
+func readLastSeen(r consensus.Reader, decode replica.Decoder, inbox room.ID) *wire.Seen {
+	visibility, last := room.SeenOf(r, decode, inbox)
+	if visibility == "" {
+		return nil
+	}
+	return &wire.Seen{Hidden: visibility == room.SeenByNobody, LastMs: int64(last)}
+}
+
+// readFolded fills a page with the current state of the messages in a room or thread.
+func readFolded(page *wire.Page, r consensus.Reader, decode replica.Decoder, id room.ID, h *wire.History, limit, maxBytes int) {
+	messages, first, last := room.History(r, decode, id, room.Range{
+		After: h.AfterSeq, Before: h.BeforeSeq, Newest: h.Newest, Thread: h.Thread,
+		Reader: h.User, Now: time.Now().UnixMilli(), Limit: limit, Bytes: maxBytes, Hidden: h.Hidden, Pinned: h.Pinned,
+	})
+	page.FirstSeq, page.LastSeq = first, last
+	if private, _ := room.Private(id.Room, ""); private && h.Newest && h.BeforeSeq == 0 {
+		page.UnreadMessages = room.Badge(r, id, time.Now().UnixMilli())
+	}
+	for i := range messages {
+		page.Events = append(page.Events, wire.SaidOf(&messages[i]))
+	}
+	page.HasMore = page.LastSeq < page.HeadSeq
+	FitPage(page, h.Newest, maxBytes) // edits and reactions add to the size
+}
+
+// FitPage trims a page to maxBytes but keeps at least one event. It drops the
+// oldest events if newest is set, and otherwise the newest.
+func FitPage(page *wire.Page, newest bool, maxBytes int) {
+	size, all := 0, page.Events
+	for n := range all {
+		i := n
+		if newest {
+			i = len(all) - 1 - n
+		}
+		switch size += all[i].SizeVT(); {
+		case size <= maxBytes || n == 0:
+		case newest:
+			page.Events, page.FirstSeq = all[i+1:], all[i+1].Seq
+			return
+		default:
+			page.Events, page.LastSeq, page.HasMore = all[:i], all[i-1].Seq, true
+			return
+		}
+	}
+}

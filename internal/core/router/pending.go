@@ -1,0 +1,124 @@
+package router
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/pending"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// pendingRetryDelay is when to retry a send that must not overtake a pending one.
+	pendingRetryDelay = 200 * time.Millisecond
+	// maxPendingRooms bounds the rooms that a node lists; the oldest come first.
+	maxPendingRooms = 200
+	// pendingNotePrefix is the first byte of the note keys of pending sends.
+	pendingNotePrefix = 'p'
+)
+
+// Open loads the sends that this node has accepted and not yet committed.
+func (rt *Router) Open() (err error) {
+	rt.pending, err = pending.Open(pending.Config{
+		Store: pendingStore{rt.cfg.Replicas.Host()}, Moment: rt.Generation, Publish: rt.Publish, Log: rt.cfg.Log,
+		Seal: rt.cfg.Keys.Encrypt, Open: rt.cfg.Keys.Decrypt,
+	})
+	if err != nil {
+		return fmt.Errorf("loading pending sends from the data folder: %w", err)
+	}
+	return nil
+}
+
+// Pending returns the queue of pending sends, or nil before [Router.Open].
+func (rt *Router) Pending() *pending.Queue { return rt.pending }
+
+// Check verifies the invariants of the pending queue.
+func (rt *Router) Check() error { return rt.pending.Check() }
+
+// Submit publishes a command from a client session, unless it would overtake
+// the user's pending sends or the room's content may not pass through this region.
+func (rt *Router) Submit(c room.Command, generation uint64, done Done) {
+	if rt.pending.Holds(c.ID, c.User) {
+		done(nil, wire.Errorf(wire.CodeOutOfOrder, "earlier messages of %q to the room are pending on this node", c.User).After(pendingRetryDelay))
+		return
+	}
+	// Checked here and not in Publish, so that already stored sends can leave.
+	if err := rt.cfg.Cluster.CheckTransit(c.ID, rt.LikelyGroup(c.ID)); err != nil {
+		done(nil, err)
+		return
+	}
+	rt.Publish(c, generation, rt.cfg.Tracer.Published(&c, done))
+}
+
+// Accept is [Router.Submit] for a command that may be stored on this node until
+// its room is reachable. The final outcome of a stored command goes to later.
+func (rt *Router) Accept(c room.Command, generation uint64, done Done, later func(*wire.Ack, error) bool) {
+	if err := rt.cfg.Keys.Require(&c); err != nil {
+		done(nil, err)
+		return
+	}
+	if c.ID == cluster.DirectoryRoom || !rt.mayStore(c.ID) {
+		rt.Submit(c, generation, done)
+		return
+	}
+	rt.pending.Accept(c, rt.cfg.Tracer.Published(&c, done), rt.cfg.Tracer.Settled(&c, later))
+}
+
+// mayStore reports whether a room's content may be written to this node's disk.
+func (rt *Router) mayStore(id room.ID) bool {
+	g, ok := rt.cfg.Cluster.State().Group(rt.LikelyGroup(id))
+	return ok && g.Allows(rt.cfg.Cluster.Region)
+}
+
+// Watch reports a room's pending sends to notify until stop is called.
+func (rt *Router) Watch(id room.ID, notify func(*wire.Pending)) (stop func()) {
+	return rt.pending.Watch(id, notify)
+}
+
+func (rt *Router) localPending(admin.NoArgs) []admin.PendingInfo {
+	rows := []admin.PendingInfo{}
+	for _, r := range rt.pending.Rooms() {
+		if len(rows) == maxPendingRooms {
+			break
+		}
+		rows = append(rows, admin.PendingInfo{
+			Node: rt.cfg.Cluster.Node, App: r.ID.App, Room: r.ID.Room, Sends: r.Sends, Refused: r.Refusals, Since: r.Oldest.UnixMilli(),
+		})
+	}
+	return rows
+}
+
+func sortPending(rows []admin.PendingInfo) []admin.PendingInfo {
+	slices.SortFunc(rows, func(a, b admin.PendingInfo) int {
+		return cmp.Or(cmp.Compare(a.Since, b.Since), cmp.Compare(a.Node, b.Node), cmp.Compare(a.Room, b.Room))
+	})
+	return query.Fit(rows)
+}
+
+// pendingStore implements pending.Store with the notes of the node's store.
+type pendingStore struct{ host *consensus.Host }
+
+func (s pendingStore) key(k []byte) []byte { return append([]byte{pendingNotePrefix}, k...) }
+
+func (s pendingStore) Keep(records []pending.Record) error {
+	notes := make([]consensus.Note, len(records))
+	for i, r := range records {
+		notes[i] = consensus.Note{Key: s.key(r.Key), Value: r.Value}
+	}
+	return s.host.Keep(notes...)
+}
+
+func (s pendingStore) Get(key []byte) ([]byte, error) { return s.host.Note(s.key(key)) }
+
+func (s pendingStore) Each(fn func(pending.Record) error) error {
+	return s.host.Notes([]byte{pendingNotePrefix}, func(note consensus.Note) error {
+		return fn(pending.Record{Key: note.Key[1:], Value: note.Value})
+	})
+}

@@ -1,0 +1,114 @@
+package router
+
+import (
+	"context"
+
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/peer"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// Leader returns the leader of a group if it is this node or a connected peer.
+func (rt *Router) Leader(group uint32) (node string, err error) {
+	link, err := rt.leaderLink(group)
+	if err != nil {
+		return "", err
+	}
+	return rt.nodeOf(link), nil
+}
+
+// leaderLink returns the link to the leader of a group, or nil if this node leads.
+func (rt *Router) leaderLink(group uint32) (*peer.Link, error) {
+	leader, err := rt.cfg.Replicas.Leader(group)
+	if err != nil || leader == rt.cfg.Cluster.Node {
+		return nil, err
+	}
+	if link := rt.cfg.Peers.Link(leader); link != nil {
+		return link, nil
+	}
+	rt.cfg.Replicas.SetLeaderHint(group, "")
+	return nil, retryable(wire.CodeNotLeader, "the leader %q of group %d cannot be reached now", leader, group)
+}
+
+// nodeOf returns the node that a result of leaderLink stands for.
+func (rt *Router) nodeOf(link *peer.Link) string {
+	if link == nil {
+		return rt.cfg.Cluster.Node
+	}
+	return link.Node
+}
+
+// requireLevel returns an error if some replica might not understand the command.
+func (rt *Router) requireLevel(command []byte) error {
+	if room.UsesConsumers(command) {
+		return rt.cfg.Cluster.Require(directory.LevelConsumers, "using consumer offsets")
+	}
+	if room.Erases(command) {
+		return rt.cfg.Cluster.Require(directory.LevelChat, "erasing reactions and settings, or moving or restoring such a room")
+	}
+	return nil
+}
+
+// Propose sends an encoded command to the group's leader in at most one hop. It
+// never retries: the sender does, in order, and client_msg_id makes that safe.
+func (rt *Router) Propose(group uint32, generation uint64, command []byte, done Done) {
+	if err := rt.requireLevel(command); err != nil {
+		done(nil, err)
+		return
+	}
+	link, err := rt.leaderLink(group)
+	p := &proposal{group: group, generation: generation, done: done}
+	if !rt.inFlight.start(p, link, err) {
+		return
+	}
+	rt.cfg.Tracer.Sent(command, rt.nodeOf(link))
+	if link == nil {
+		rt.cfg.Replicas.Propose(group, command, func(ack *wire.Ack, err error) { rt.inFlight.finish(p, ack, err) })
+		return
+	}
+	f := &wire.Frame{Body: &wire.Frame_Propose{Propose: &wire.Propose{Group: group, Command: command, Attempt: p.attempt}}}
+	link.Call(f, func(answer *wire.Frame, err error) {
+		if err == nil {
+			rt.inFlight.finish(p, answer.GetAck(), nil)
+			return
+		}
+		e := wire.AsError(err)
+		rt.cfg.Replicas.NoteLeaderError(group, e)
+		rt.inFlight.finish(p, nil, e)
+	})
+}
+
+// ProposeWait proposes a command in a group and waits for the outcome.
+func (rt *Router) ProposeWait(ctx context.Context, group uint32, c room.Command) (*wire.Ack, error) {
+	return Await(ctx, func(done Done) { rt.Propose(group, rt.Generation(), c.Append(nil), done) })
+}
+
+// MarkWith registers a function that marks a command for the consumers that
+// must receive its event. It must be called before the node runs.
+func (rt *Router) MarkWith(mark func(*room.Command)) { rt.markers = append(rt.markers, mark) }
+
+// ProposeNotify is [Router.ProposeWait] for a command of the cluster's own whose
+// event consumers must receive, such as the removal of an expired message.
+func (rt *Router) ProposeNotify(ctx context.Context, group uint32, c room.Command) (*wire.Ack, error) {
+	for _, mark := range rt.markers {
+		mark(&c)
+	}
+	return rt.ProposeWait(ctx, group, c)
+}
+
+// Await calls send and waits for the outcome that it reports to done.
+func Await(ctx context.Context, send func(done Done)) (*wire.Ack, error) {
+	type outcome struct {
+		ack *wire.Ack
+		err error
+	}
+	outcomes := make(chan outcome, 1)
+	send(func(ack *wire.Ack, err error) { outcomes <- outcome{ack, err} })
+	select {
+	case o := <-outcomes:
+		return o.ack, o.err
+	case <-ctx.Done():
+		return nil, wire.Errorf(wire.CodeUnavailable, "there was no answer in time")
+	}
+}

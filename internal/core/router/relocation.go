@@ -1,0 +1,130 @@
+package router
+
+import (
+	"context"
+	"sync"
+
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// relocations holds a channel for each room whose next move is awaited.
+type relocations struct {
+	mu    sync.Mutex
+	rooms map[room.ID]chan struct{}
+}
+
+// Relocated returns a channel that is closed when a room next changes its group.
+// A caller that stops waiting must call [Router.NotifyRelocated], which frees
+// the channel and wakes any other waiter.
+func (rt *Router) Relocated(id room.ID) <-chan struct{} {
+	r := &rt.relocations
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.rooms == nil {
+		r.rooms = make(map[room.ID]chan struct{})
+	}
+	if r.rooms[id] == nil {
+		r.rooms[id] = make(chan struct{})
+	}
+	return r.rooms[id]
+}
+
+// NotifyRelocated closes the channel that [Router.Relocated] returned for a room.
+func (rt *Router) NotifyRelocated(id room.ID) {
+	r := &rt.relocations
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if c := r.rooms[id]; c != nil {
+		close(c)
+		delete(r.rooms, id)
+	}
+}
+
+// relocate caches a room's new location and sends its subscribers there.
+func (rt *Router) relocate(id room.ID, loc Location) {
+	rt.Remember(id, loc)
+	rt.NotifyRelocated(id)
+}
+
+// RoomMoved records that the directory reports a room's move to a group.
+func (rt *Router) RoomMoved(id room.ID, group uint32) {
+	loc, err := rt.probeLocal(group, id)
+	if err != nil || !loc.Exists {
+		loc = movingTo(group)
+	}
+	rt.relocate(id, loc)
+}
+
+// observeMoved handles a room that has arrived in a local replica or left it.
+func (rt *Router) observeMoved(group uint32, id room.ID) {
+	if loc, err := rt.probeLocal(group, id); err == nil && loc.Exists {
+		rt.relocate(id, loc)
+	}
+}
+
+// observeAbsent handles a subscribed room that a restored replica does not hold.
+func (rt *Router) observeAbsent(group uint32, id room.ID, r consensus.Reader) {
+	if to, moved := room.Moved(r, id); moved {
+		rt.relocate(id, movingTo(to))
+	} else if home, err := rt.Home(id); err == nil && home == group {
+		rt.NotifyRelocated(id) // lost or not created yet; the subscription finds out which
+	}
+}
+
+// Elsewhere explains why a replica does not hold a room. It returns a retryable
+// error if the room has left or is arriving, and nil if the replica has no
+// record of it.
+func (rt *Router) Elsewhere(r consensus.Reader, id room.ID) error {
+	if to, moved := room.Moved(r, id); moved {
+		rt.Remember(id, movingTo(to))
+	} else if !room.Arriving(r, id) {
+		return nil
+	}
+	return errMoving(id)
+}
+
+// Missed returns the retryable error for a room that was not found in its cached
+// group, because it is in transit or the replica lags. If the leader does not
+// know the room either, it was lost with part of the log or will be copied
+// again, and Missed drops the cached location.
+func (rt *Router) Missed(ctx context.Context, id room.ID, group uint32) error {
+	if loc, err := rt.Probe(ctx, group, id, true); err == nil && !loc.Exists {
+		rt.mu.Lock()
+		rt.locations.remove(id)
+		rt.mu.Unlock()
+	}
+	return errInTransit(id, group)
+}
+
+// awaitArrival follows a moving room until it has arrived in some group.
+func (rt *Router) awaitArrival(ctx context.Context, id room.ID, loc Location) (Location, error) {
+	for redirects := 0; ctx.Err() == nil; {
+		next, err := rt.Probe(ctx, loc.Group, id, true)
+		switch {
+		case err == nil && next.Exists && !next.Unconfirmed:
+			rt.Remember(id, next)
+			return next, nil
+		case err == nil && !next.Exists:
+			return loc, rt.Missed(ctx, id, loc.Group)
+		case err == nil && next.Group != loc.Group:
+			loc = next
+			if redirects++; redirects < maxRedirects { // beyond that, groups point at each other
+				continue
+			}
+		}
+		backoff.Sleep(ctx, cluster.RetryDelay)
+	}
+	return loc, errInTransit(id, loc.Group)
+}
+
+func errMoving(id room.ID) error {
+	return retryable(wire.CodeUnavailable, "room %q moves to another group", id.Room)
+}
+
+func errInTransit(id room.ID, group uint32) error {
+	return retryable(wire.CodeUnavailable, "room %q is on its way to group %d", id.Room, group)
+}
