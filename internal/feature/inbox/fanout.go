@@ -1,0 +1,152 @@
+package inbox
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/internal/consumer"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/consumers"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// fanoutInterval is how often a room updates inboxes: the first message after a pause goes out
+	// at once, and those that follow go out together.
+	fanoutInterval = time.Second
+	// inboxesPerSecond is how many inboxes a busy room updates on average. A room with more members
+	// pauses longer, or its inboxes would cost more than its messages.
+	inboxesPerSecond = 30
+	// maxConcurrentFanouts limits the rooms that a node fans out at once, and maxFanoutRooms those
+	// whose progress it holds in memory. Other rooms wait.
+	maxConcurrentFanouts, maxFanoutRooms = 1024, 32 << 10
+	// fanoutTimeout limits the wait for inboxes. One that is not reached by then is retried
+	// separately, so that it delays no other.
+	fanoutTimeout = 3 * time.Second
+	// maxFanoutRetryDelay is the longest pause between those retries.
+	maxFanoutRetryDelay = time.Minute
+)
+
+// FanoutConfig configures a Fanout.
+type FanoutConfig struct {
+	Cluster  *cluster.Cluster
+	Replicas *replica.Replicas
+	Keys     *replica.Keys
+	Router   *router.Router
+	Log      *slog.Logger
+}
+
+// Fanout delivers room updates to the inboxes of members. It runs on the leader of the room's
+// group. Checkpoints are infrequent because an update may be delivered twice.
+type Fanout struct {
+	cfg    FanoutConfig
+	runner *consumer.Runner[fanoutProgress]
+}
+
+// NewFanout returns a Fanout and registers its commit observer.
+func NewFanout(cfg FanoutConfig) *Fanout {
+	f := &Fanout{cfg: cfg}
+	f.runner = consumer.NewRunner(consumer.RunnerConfig[fanoutProgress]{
+		Limits: consumer.Limits{
+			PollInterval: 250 * time.Millisecond, RescanInterval: 10 * time.Second, CheckpointInterval: 10 * time.Second,
+			MaxQueued: maxFanoutRooms, MaxRooms: maxFanoutRooms,
+		},
+		MaxConcurrent: maxConcurrentFanouts,
+		Store:         consumers.Store{Replicas: cfg.Replicas, Router: cfg.Router, Log: cfg.Log, Listener: room.Inboxes},
+		Handle:        f.handle,
+	})
+	cfg.Replicas.Observe(replica.Observer{
+		Event: func(group uint32, e room.Published) {
+			if e.Told {
+				f.runner.Notify(group, e.ID, e.Seq)
+			}
+		},
+		Moved: f.runner.Reset,
+	})
+	return f
+}
+
+// Run delivers updates until ctx ends.
+func (f *Fanout) Run(ctx context.Context) error {
+	f.runner.Run(ctx, func() map[uint32]uint64 { return f.cfg.Replicas.LedAt(directory.LevelChat) })
+	return nil
+}
+
+// Delivered reports whether all inboxes have received an event of a room in a group that this node
+// leads.
+func (f *Fanout) Delivered(group uint32, id room.ID, seq uint64) bool {
+	var record room.Owed
+	backlog := true
+	_ = f.cfg.Replicas.Read(group, func(r consensus.Reader) { record, backlog = room.OwedOf(r, room.Inboxes, id) })
+	return !backlog || record.After >= seq || f.runner.Delivered(group, id) >= seq
+}
+
+// handle sends one round of a room's updates.
+func (f *Fanout) handle(ctx context.Context, events consumer.Range, p *fanoutProgress) (consumer.Result, error) {
+	p.skipTo(events.After)
+	var round fanoutRound
+	decode, old := f.cfg.Keys.Decrypter(events.ID).Decode, f.cfg.Cluster.Now().Add(-hook.OfflineFor).UnixMilli()
+	err := f.cfg.Replicas.Read(events.Group, func(r consensus.Reader) {
+		if state, ok := room.Load(r, events.ID); ok {
+			round = p.nextRound(r, decode, events.ID, state.Head, old)
+		}
+	})
+	if err != nil {
+		return consumer.Result{}, err
+	}
+	updates := slices.Concat(round.updates, round.retries)
+	f.annotate(events.Key, updates)
+	return p.finishRound(round, f.send(ctx, updates)), nil
+}
+
+// annotate applies what the room itself does not know: whether webhooks must receive the updates,
+// and whether residency rules keep the room's text out of the regions of inboxes.
+func (f *Fanout) annotate(key consumer.Key, updates []room.Command) {
+	state := f.cfg.Cluster.State()
+	app, _ := state.App(key.ID.App)
+	alerts := slices.ContainsFunc(app.Hooks, func(h directory.Hook) bool { return h.Kind == directory.Webhook && hook.Wants(h, room.News) })
+	group, _ := state.Group(key.Group)
+	for i, c := range updates {
+		updates[i].Owed = alerts && !c.Detail.Silent
+		if len(group.Allow)+len(group.Forbid) > 0 {
+			conv := c.Detail.Conversation
+			conv.Last.Text, conv.Title, conv.Picture = "", "", ""
+		}
+	}
+}
+
+// send sends updates to inboxes and returns the users whose inbox it did not reach.
+func (f *Fanout) send(ctx context.Context, updates []room.Command) (missed map[string]bool) {
+	ctx, cancel := context.WithTimeout(ctx, fanoutTimeout)
+	defer cancel()
+	missed = map[string]bool{}
+	reached := make(chan string, len(updates))
+	generation := f.cfg.Router.Generation()
+	for _, c := range updates {
+		missed[c.User] = true
+		f.cfg.Router.Send(c, generation, func(_ *wire.Ack, err error) {
+			if err == nil || !wire.AsError(err).Retryable {
+				reached <- c.User
+			} else {
+				reached <- ""
+			}
+		})
+	}
+	for range updates {
+		select {
+		case user := <-reached:
+			delete(missed, user)
+		case <-ctx.Done():
+			return missed
+		}
+	}
+	return missed
+}
