@@ -14,42 +14,20 @@ import (
 // the own inbox (own), to all of the own app (app), or to all apps and the mesh itself (all).
 //
 // The rest of the line, and of those below that begin with a space, are the actions: frames of the
-// protocol, what Publish sends, what Query asks, and what the admin socket serves.
+// protocol, what Publish sends, and what the admin socket serves. Queries are not listed:
+// each operation declares its own permission (see operations.go).
 const table = `
 needs   guest  user  server  operator  node
 -       rooms  own   app     app       all   Ping Unfollow
 -       -      own   app     app       -     Refresh
 read    rooms  own   app     app       all   Follow History
-read    -      own   app     app       -     Presence Query:rooms Query:rooms.show Query:rooms.readers Query:rooms.reactions Query:rooms.missing
-read    rooms  own   app     app       -     Query:files.show
+read    -      own   app     app       -     Presence
 send    rooms  own   app     app       -     Signal Publish:message Publish:action Publish:edit Publish:recall Publish:react
-send    -      own   app     app       -     Publish:join Publish:leave Publish:mark Publish:seen Publish:later Query:reports.add Query:upload.begin
+send    -      own   app     app       -     Publish:join Publish:leave Publish:mark Publish:seen Publish:later
 manage  -      own   app     app       -     Create Publish:pin Publish:invite Publish:kick Publish:ban Publish:mute Publish:appoint Publish:set Publish:delete
-act_as  -      -     app     app       -     Query:reports
-manage  -      -     app     app       -     Query:users.disconnect Query:reports.close
-
-read    -      -     app     all       -     Query:apps.show Query:apps.usage Query:apps.keys Query:hooks Query:users.online
-manage  -      -     app     all       -     Query:apps.set Query:hooks.put Query:hooks.delete Query:hooks.secret Query:hooks.test Query:hooks.replay Query:users.forget
-
-read    -      -     -       all       -     Query:members Query:groups Query:links Query:check Query:pending Query:overview Query:trace Query:traces Query:rtt Query:path
-        Query:node.show Query:node.progress Query:keys Query:join.tokens Query:groups.recovered Query:rooms.advise Query:rooms.explain
-        Query:apps.rules Query:apps.issuers
-read    -      -     -       all       all   Query:groups.explain
-manage  -      -     -       all       -     Query:apps.delete Query:apps.seal Query:users.erase Query:users.erasing Query:users.erased Query:groups.scrub Query:groups.scrubbed
-manage  -      -     -       all       -     Query:node.drain Query:node.leave Query:node.stay Query:node.revoke Query:keys.step
-        Query:join.tokens.create Query:join.tokens.delete Query:groups.add Query:groups.recover Query:groups.reconcile Query:placement.settle
-        Query:apps.rules.put Query:apps.rules.delete Query:apps.issuers.put Query:apps.issuers.delete
-        Query:apps.keys.put Query:apps.keys.delete Query:apps.token Query:apps.copy Query:apps.adopt
-manage  -      -     -       all       all   Copy Parts Query:groups.move-leader Query:groups.replace Query:groups.call-off Query:rooms.move
+manage  -      -     -       all       all   Copy Parts
 manage  -      -     -       all       -     Admin:local Admin:log Admin:debug Admin:region
-
 -       -      -     -       -         all   Propose Compression Aggregate
-        Query:check.here Query:pending.here Query:overview.here Query:trace.here Query:traces.here Query:groups.here Query:groups.spread.here Query:groups.recover.here
-        Query:groups.recovered.here Query:leader.here Query:links.here Query:rooms.here Query:rooms.show.here Query:rooms.reactions.here Query:rooms.heads.here
-        Query:rooms.people.here Query:users.erase.here Query:users.leave.here Query:users.forget.here Query:apps.seal.here Query:groups.scrubbed.here Query:placement.displaced.here Query:ways.here Query:carries.here Query:path.here Query:node.here
-        Query:node.drain.here Query:node.progress.here Query:sign.here Query:signs.here Query:enroll.here
-        Query:users.online.here Query:users.disconnect.here Query:users.connected.here Query:hooks.here Query:hooks.replay.here
-        Query:apps.usage.here Query:apps.usage.keep Query:quotas.here Query:apps.held.here Query:apps.left.here Query:files.here
 -       -      -     -       -         -     Publish:create Publish:news Publish:enter Publish:expire
 `
 
@@ -87,7 +65,7 @@ type rule struct {
 }
 
 // rules has the table, and order its actions as they stand there.
-var rules, order = parse(table)
+var rules, order = withOperations(parse(table))
 
 // parse reads the table. It panics where that makes no sense.
 func parse(text string) (map[Action]rule, []Action) {

@@ -1,0 +1,92 @@
+package dirsync
+
+import (
+	"context"
+	"sync"
+
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// ErrRepeatedID means that a different change was already made with the same ID.
+var ErrRepeatedID = wire.Errorf(wire.CodeConflict, "another change was made with this id")
+
+// Change submits a change and returns once this node has applied it. A change
+// that is repeated with the same id takes effect once. Errors are *wire.Error.
+func (d *Directory) Change(ctx context.Context, id, user string, change directory.Change) error {
+	c := changeCommand(id, user, change)
+	if _, err := directory.Decode([]byte(c.Content)); err != nil {
+		return cluster.WireError(err)
+	}
+	if err := c.Validate(); err != nil {
+		return cluster.WireError(err)
+	}
+	ack, err := d.cfg.Router.ProposeWait(ctx, 0, c)
+	if wire.Code(err) == wire.CodeConflict {
+		return ErrRepeatedID
+	}
+	if err != nil {
+		return err
+	}
+	return cluster.WireError(d.outcomes.wait(ctx, ack.Seq))
+}
+
+func changeCommand(id, user string, change directory.Change) room.Command {
+	return room.Command{
+		ID: cluster.DirectoryRoom, User: user, ClientMsgID: id, Kind: room.Message, Content: string(directory.Encode(change)), Access: room.Open,
+	}
+}
+
+// maxOutcomes is the number of most recent changes whose refusals are remembered.
+const maxOutcomes = 256
+
+// outcomes lets callers wait for a change to be applied, and learn whether it was refused.
+type outcomes struct {
+	mu       sync.Mutex
+	seq      uint64
+	refused  map[uint64]error
+	advanced chan struct{}
+}
+
+func (o *outcomes) record(seq uint64, refusal error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.refused == nil {
+		o.refused = map[uint64]error{}
+	}
+	o.seq, o.refused[seq] = seq, refusal
+	delete(o.refused, seq-maxOutcomes)
+	if o.advanced != nil {
+		close(o.advanced)
+		o.advanced = nil
+	}
+}
+
+// reset forgets all outcomes, because a new epoch reuses their sequence numbers.
+func (o *outcomes) reset() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.seq, o.refused = 0, nil
+}
+
+func (o *outcomes) wait(ctx context.Context, seq uint64) error {
+	for {
+		o.mu.Lock()
+		applied, refusal := o.seq >= seq, o.refused[seq]
+		if o.advanced == nil {
+			o.advanced = make(chan struct{})
+		}
+		advanced := o.advanced
+		o.mu.Unlock()
+		if applied {
+			return refusal
+		}
+		select {
+		case <-advanced:
+		case <-ctx.Done():
+			return wire.Errorf(wire.CodeUnavailable, "change %d of the directory has not reached this node yet", seq)
+		}
+	}
+}

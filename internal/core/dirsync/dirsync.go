@@ -1,0 +1,222 @@
+// Package dirsync keeps a node's copy of the directory current, in memory and
+// on disk, so that a node that is cut off can still start and serve. It also
+// submits changes, starts the groups that the directory assigns to the node,
+// and raises the cluster's feature level.
+package dirsync
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/wire"
+)
+
+// headTimeout limits the wait for the head of the directory's log.
+const headTimeout = 5 * time.Second
+
+// Config is what a Directory needs.
+type Config struct {
+	Cluster  *cluster.Cluster
+	Registry *query.Registry
+	Replicas *replica.Replicas
+	Router   *router.Router
+	Hub      *relay.Hub
+	Log      *slog.Logger
+	// DataDir is the node's data folder.
+	DataDir string
+	// Initial returns the first directory of a new cluster.
+	Initial func() directory.Init
+	// Stop stops the node.
+	Stop func(error)
+	// BeforeChange, if set, is called before each change is applied. Tests use it to make a node lag.
+	BeforeChange func()
+}
+
+// Directory synchronizes the copy of the directory in a cluster.Cluster.
+type Directory struct {
+	cfg      Config
+	watchers []Watcher
+	outcomes outcomes
+	// held are the groups with data on this node at startup.
+	held []uint32
+}
+
+// Watcher observes directory changes. Its functions run synchronously, in the order of registration, and may be nil.
+type Watcher struct {
+	// Before runs before a change becomes visible, also while the copy is rebuilt. After an error the change is applied again.
+	Before func(Applied) error
+	// After runs once a change is visible.
+	After func(Applied)
+}
+
+// Applied is one entry of the directory's log.
+type Applied struct {
+	Old, New *directory.State
+	// Change is zero if the directory refused it.
+	Change directory.Change
+}
+
+// New returns a Directory. Call Load, then Open, then Run.
+func New(cfg Config) *Directory {
+	d := &Directory{cfg: cfg}
+	d.serveLevels()
+	return d
+}
+
+// Watch adds a watcher. Call it before Run.
+func (d *Directory) Watch(w Watcher) { d.watchers = append(d.watchers, w) }
+
+// Run follows the directory until ctx ends.
+func (d *Directory) Run(ctx context.Context) (err error) {
+	if d.held, err = d.cfg.Replicas.Host().Held(); err != nil {
+		return err
+	}
+	var loops sync.WaitGroup
+	defer loops.Wait()
+	loops.Go(func() { d.locateLoop(ctx) })
+	loops.Go(func() { d.raiseLoop(ctx) })
+	d.startDirectoryGroup()
+	d.startGroups()
+	for ctx.Err() == nil {
+		if err := d.follow(ctx); err != nil && ctx.Err() == nil {
+			d.cfg.Log.Debug("resubscribing to the directory", "err", err)
+			d.cfg.Cluster.DirectoryLost()
+			backoff.Sleep(ctx, cluster.RetryDelay)
+		}
+	}
+	return nil
+}
+
+// errNewEpoch means that this node or its upstream has not seen the directory's newest epoch yet.
+var errNewEpoch = wire.Errorf(wire.CodeUnavailable, "the directory is starting a new epoch").After(cluster.RetryDelay)
+
+// follow subscribes to the directory's log and applies it until an error occurs.
+func (d *Directory) follow(ctx context.Context) error {
+	current := d.cfg.Cluster.Copy()
+	if current.State.Version() == 0 {
+		bootstrapCtx, stop := context.WithCancel(ctx)
+		var bootstrap sync.WaitGroup
+		bootstrap.Go(func() { d.bootstrap(bootstrapCtx) })
+		defer bootstrap.Wait()
+		defer stop()
+	}
+	reader, err := d.cfg.Hub.Follow(cluster.DirectoryRoom, current.Seq)
+	if err != nil {
+		return err
+	}
+	defer func() { reader.Close() }()
+	head, err := d.head(ctx, reader)
+	if err != nil {
+		return err
+	}
+	visibleFrom := uint64(0)
+	if current.Seq > 0 && head.Epoch > max(1, current.Epoch) {
+		// Group 0 was recovered with loss, so this copy may hold lost changes.
+		// It stays in use until a new copy has caught up.
+		d.cfg.Log.Warn("the directory has a new epoch; fetching it again", "was", current.Epoch, "is", head.Epoch)
+		current, visibleFrom = cluster.Copy{State: directory.New(geo.Rank)}, head.HeadSeq
+		fromStart, err := d.cfg.Hub.Follow(cluster.DirectoryRoom, 0)
+		if err != nil {
+			return err
+		}
+		reader.Close()
+		reader = fromStart
+		d.outcomes.reset()
+		if !reader.Meet(head.HeadSeq, head.Epoch) {
+			return errNewEpoch
+		}
+	}
+	current.Epoch = head.Epoch
+	return d.applyAll(ctx, reader, current, visibleFrom)
+}
+
+// head reads the head of the directory's log, after reader has subscribed.
+func (d *Directory) head(ctx context.Context, reader *relay.Reader) (*wire.Page, error) {
+	ctx, cancel := context.WithTimeout(ctx, headTimeout)
+	defer cancel()
+	page, err := d.cfg.Router.Read(ctx, cluster.DirectoryRoom, &wire.History{Limit: router.HeadOnly}, 0)
+	if err == nil && (!reader.Meet(page.HeadSeq, page.Epoch) || page.Epoch < d.cfg.Cluster.Copy().Epoch) {
+		err = errNewEpoch
+	}
+	return page, err
+}
+
+// applyAll applies the events of reader, and publishes the result from seq visibleFrom on.
+func (d *Directory) applyAll(ctx context.Context, reader *relay.Reader, current cluster.Copy, visibleFrom uint64) error {
+	for {
+		events, err := reader.Next(ctx)
+		if err != nil {
+			return err
+		}
+		for _, event := range events {
+			if d.cfg.BeforeChange != nil {
+				d.cfg.BeforeChange()
+			}
+			if current, err = d.apply(current, event, visibleFrom); err != nil {
+				return err
+			}
+		}
+		if current.Seq < visibleFrom {
+			continue
+		}
+		if err := d.save(); err != nil {
+			d.cfg.Stop(err)
+			return err
+		}
+		d.startGroups()
+	}
+}
+
+// apply applies one change. A refused change has no effect, on every node alike.
+// A change that this release cannot read stops the node.
+func (d *Directory) apply(current cluster.Copy, event []byte, visibleFrom uint64) (cluster.Copy, error) {
+	e, err := wire.DecodeEvent(event)
+	if err != nil {
+		return current, err
+	}
+	applied := Applied{Old: current.State, New: current.State}
+	change, refusal := directory.Decode([]byte(e.Content))
+	if refusal == nil {
+		applied.New, refusal = current.State.Apply(change)
+	}
+	switch {
+	case refusal == nil:
+		applied.Change = change
+	case errors.Is(refusal, &directory.Refusal{Code: directory.CodeNewerFormat}):
+		d.cfg.Stop(refusal)
+		return current, refusal
+	default:
+		d.cfg.Log.Warn("the directory refused a change", "seq", e.Seq, "err", refusal)
+	}
+	for _, w := range d.watchers {
+		if w.Before != nil {
+			if err := w.Before(applied); err != nil {
+				return current, err
+			}
+		}
+	}
+	current.Seq, current.State = e.Seq, applied.New
+	if current.Seq < visibleFrom {
+		return current, nil
+	}
+	applied.Old = d.cfg.Cluster.SetCopy(current)
+	for _, w := range d.watchers {
+		if w.After != nil {
+			w.After(applied)
+		}
+	}
+	d.outcomes.record(e.Seq, refusal)
+	d.cfg.Cluster.Notify(applied.Old.Placement() != applied.New.Placement())
+	return current, nil
+}

@@ -1,0 +1,133 @@
+package dirsync
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// levelInterval is how often the directory's leader checks whether the feature level can rise.
+	levelInterval = time.Second
+	// introduceRetryDelay is the pause after a newly linked node failed to answer.
+	introduceRetryDelay = time.Second
+	// noteLevel prefixes the node-local records of other nodes' advertisements; the node's name follows.
+	noteLevel = 'l'
+)
+
+func (d *Directory) serveLevels() {
+	c := d.cfg.Cluster
+	query.Handle(d.cfg.Registry, peerop.Level, func(context.Context, relay.Peer, admin.NoArgs) (admin.NodeLevel, error) {
+		return c.NodeLevel(c.Node), nil
+	})
+	query.Handle(d.cfg.Registry, admin.FeatureLevel, func(context.Context, relay.Peer, admin.NoArgs) (admin.LevelInfo, error) {
+		info := admin.LevelInfo{Level: c.Level(), Supported: directory.MaxLevel, WaitingFor: c.NodesBelow(directory.MaxLevel)}
+		left := query.MaxListBytes
+		info.WaitingFor = query.FitWithin(info.WaitingFor, &left)
+		info.Nodes = query.FitWithin(c.NodeLevels(c.State()), &left)
+		return info, nil
+	})
+}
+
+// Open reads the advertisements saved earlier, so that nodes that are offline still count after a restart.
+func (d *Directory) Open() error {
+	return d.cfg.Replicas.Host().Notes([]byte{noteLevel}, func(note consensus.Note) error {
+		var a cluster.Advertisement
+		if node := string(note.Key[1:]); node != d.cfg.Cluster.Node && json.Unmarshal(note.Value, &a) == nil {
+			d.cfg.Cluster.Advertise(node, a)
+		}
+		return nil
+	})
+}
+
+// Introduce learns the zone and feature level of a node. Call it for every new
+// link, because a node may come back in another zone or with another release
+// (docs/adr/0022-a-node-says-its-zone.md).
+func (d *Directory) Introduce(ctx context.Context, node string) {
+	var zone sync.WaitGroup
+	defer zone.Wait()
+	zone.Go(func() {
+		for ; ctx.Err() == nil; backoff.Sleep(ctx, introduceRetryDelay) {
+			if status := query.NodeStatus(ctx, d.cfg.Registry, node); status != nil {
+				d.cfg.Cluster.SetZone(node, status.Zone)
+				return
+			}
+		}
+	})
+	for ctx.Err() == nil {
+		// The answer is stored with the node's version, which gossip may deliver after the link is up.
+		view := d.cfg.Cluster.View()
+		member, _ := view.Member(node)
+		a, err := d.askLevel(ctx, node)
+		if err != nil {
+			backoff.Sleep(ctx, introduceRetryDelay)
+			continue
+		}
+		if a.Version = member.Version; d.cfg.Cluster.Advertise(node, a) {
+			value, _ := json.Marshal(a) // cannot fail
+			// A failed write stops the node through the store.
+			_ = d.cfg.Replicas.Host().Keep(consensus.Note{Key: append([]byte{noteLevel}, node...), Value: value})
+		}
+		for member.Version == a.Version && ctx.Err() == nil {
+			select {
+			case <-view.Next():
+				view = d.cfg.Cluster.View()
+				member, _ = view.Member(node)
+			case <-ctx.Done():
+			}
+		}
+	}
+}
+
+// askLevel asks a node which feature level it supports. Releases before
+// LevelConsumers do not know the question, and are told apart by an operation
+// that came with LevelChat.
+func (d *Directory) askLevel(ctx context.Context, node string) (cluster.Advertisement, error) {
+	ctx, cancel := context.WithTimeout(ctx, query.GatherTimeout)
+	defer cancel()
+	answer, err := query.Call(ctx, d.cfg.Registry, node, peerop.Level, admin.NoArgs{})
+	if wire.Code(err) != wire.CodeNotFound {
+		return cluster.Advertisement{Level: answer.Supports, Held: answer.Held}, err
+	}
+	_, err = query.Call(ctx, d.cfg.Registry, node, peerop.GroupsWithApp, peerop.AppDataArgs{App: directory.SystemApp})
+	if wire.Code(err) == wire.CodeNotFound {
+		return cluster.Advertisement{Level: directory.LevelInitial}, nil
+	}
+	return cluster.Advertisement{Level: directory.LevelChat}, err
+}
+
+// raiseLoop raises the feature level, on the leader of group 0, once every node supports a higher one.
+func (d *Directory) raiseLoop(ctx context.Context) {
+	c := d.cfg.Cluster
+	for ; c.State().Level() < directory.MaxLevel && ctx.Err() == nil; backoff.Sleep(ctx, levelInterval) {
+		state := c.State()
+		if state.Version() == 0 || !d.leadsDirectory() {
+			continue
+		}
+		level := directory.MaxLevel
+		for _, n := range c.NodeLevels(state) {
+			level = min(level, n.Supports)
+		}
+		if level < directory.LevelConsumers || level <= state.Level() {
+			continue
+		}
+		changeCtx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+		err := d.Change(changeCtx, rand.Text(), directory.SystemApp, directory.Change{RaiseLevel: directory.LevelRaise{To: level, Version: state.Version()}})
+		cancel()
+		if err == nil {
+			d.cfg.Log.Info("the feature level rose; releases that do not support it can no longer run in this cluster", "feature_level", level)
+		}
+	}
+}
