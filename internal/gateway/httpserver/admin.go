@@ -1,0 +1,65 @@
+package httpserver
+
+import (
+	"context"
+	"encoding/pem"
+	"errors"
+	"net/http"
+
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/identity"
+)
+
+// AdminSocket is the name of the socket in a node's data folder through which commands
+// on the same machine reach it. Access to it grants full control of the cluster.
+const AdminSocket = "admin.sock"
+
+// Local is the response to GET /v1/local on the admin socket: the cluster's addresses,
+// the authority to trust, and the keys with which to sign tokens.
+type Local struct {
+	Cluster    string           `json:"cluster"`
+	Node       string           `json:"node"`
+	ServerName string           `json:"server_name"`
+	CA         string           `json:"ca"` // PEM
+	Nodes      []directory.Node `json:"nodes"`
+	Apps       []directory.App  `json:"apps"`
+}
+
+// serveAdmin serves the admin socket until ctx ends. Every route except /healthz is
+// authorized and audited.
+func (s *Server) serveAdmin(ctx context.Context) {
+	audited := s.cfg.Registry.AdminHandler
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /v1/local", audited("local", s.serveLocal))
+	mux.HandleFunc("GET /v1/log", audited("log", s.cfg.ServeLog))
+	mux.HandleFunc("GET /v1/debug/{part}", audited("debug", s.cfg.ServeDebug))
+	mux.HandleFunc("PUT /v1/region", audited("region", s.cfg.ServeRegion))
+	mux.HandleFunc("GET /healthz", s.serveHealth)
+	server := &http.Server{Handler: mux, MaxHeaderBytes: maxHeaderBytes, ReadTimeout: readTimeout, IdleTimeout: idleTimeout}
+	stop := context.AfterFunc(ctx, func() { _ = server.Close() })
+	defer stop()
+	if err := server.Serve(s.cfg.AdminListener); !errors.Is(err, http.ErrServerClosed) && ctx.Err() == nil {
+		s.cfg.Log.Error("the admin socket failed", "err", err)
+	}
+}
+
+func (s *Server) serveLocal(w http.ResponseWriter, _ *http.Request) {
+	c := s.cfg.Cluster
+	state := c.State()
+	if state.Version() == 0 {
+		http.Error(w, "the node does not know the directory yet", http.StatusServiceUnavailable)
+		return
+	}
+	local := Local{
+		Cluster: s.cfg.ClusterName, Node: c.Node, ServerName: identity.ServerName(s.cfg.ClusterName),
+		CA:   string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.cfg.RootCertificate().Raw})),
+		Apps: state.Apps(),
+	}
+	for _, n := range state.Nodes() {
+		if m, ok := c.View().Member(n.ID); ok && m.Addr != "" {
+			n.Addr = m.Addr
+		}
+		local.Nodes = append(local.Nodes, directory.Node{ID: n.ID, Region: n.Region, Addr: n.Addr})
+	}
+	writeJSON(w, http.StatusOK, local)
+}

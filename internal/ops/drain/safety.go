@@ -1,0 +1,111 @@
+package drain
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/wire"
+)
+
+// dependentGroups returns the groups in which this node votes and that have no quorum
+// without it. It consults both the directory and the local replicas, because a voter
+// learns of its promotion before the directory does.
+func (d *Drainer) dependentGroups() (ids []uint32) {
+	localVoters := map[uint32][]string{}
+	for _, s := range d.cfg.Replicas.Host().Status() {
+		localVoters[s.ID] = s.Voters
+	}
+	c := d.cluster
+	available := func(node string) bool { return c.Reachable(node) && !c.Draining(node) && !c.State().IsRevoked(node) }
+	for _, g := range c.AllGroups() {
+		if neededForQuorum(c.Node, g.Replicas().Voters, available) || neededForQuorum(c.Node, localVoters[g.ID], available) {
+			ids = append(ids, g.ID)
+		}
+	}
+	return ids
+}
+
+// neededForQuorum reports whether node is a voter and the other available voters are no quorum.
+func neededForQuorum(node string, voters []string, available func(string) bool) bool {
+	others := 0
+	for _, v := range voters {
+		if v != node && available(v) {
+			others++
+		}
+	}
+	return slices.Contains(voters, node) && others <= len(voters)/2
+}
+
+// checkLeave returns the reasons why a node cannot leave safely, or nil if it can.
+func (d *Drainer) checkLeave(node directory.Node) error {
+	var reasons []string
+	state := d.cluster.State()
+	if state.Paused() {
+		reasons = append(reasons, "replica moves are paused (edge-node groups reconcile resume)")
+	}
+	remaining := slices.DeleteFunc(slices.Clone(state.Nodes()), func(n directory.Node) bool {
+		return n.ID == node.ID || n.Leaving || state.IsRevoked(n.ID)
+	})
+	if regions := regionsWithoutSigner(remaining); node.Signer && len(regions) > 0 {
+		reasons = append(reasons, fmt.Sprintf("no other node signs certificates for %s: let one join first (edge-node join-token create --signer)", strings.Join(regions, " and ")))
+	}
+	nodes := d.cluster.Nodes()
+	for i := range nodes {
+		if nodes[i].Node == node.ID {
+			nodes[i].State = geo.Leaving
+		}
+	}
+	for _, g := range d.cluster.AllGroups() {
+		if reason := d.whyReplicaStays(node.ID, g, nodes); reason != "" {
+			reasons = append(reasons, fmt.Sprintf("group %d: %s", g.ID, reason))
+		}
+	}
+	if len(reasons) == 0 {
+		return nil
+	}
+	return wire.Errorf(wire.CodeConflict, "%s cannot leave: %s", node.ID, strings.Join(reasons, "; "))
+}
+
+// whyReplicaStays simulates the placement of a group and returns why its replica would
+// remain on node, or "" if it would move.
+func (d *Drainer) whyReplicaStays(node string, g directory.Group, nodes []geo.NodeState) string {
+	r := g.Replicas()
+	if !hasReplica(node, r.Voters, r.Learners) {
+		return ""
+	}
+	now := geo.Config{Voters: r.Voters, Learners: r.Learners}
+	for _, n := range nodes {
+		if n.State.Answers() {
+			now.Alive = append(now.Alive, n.Node)
+		}
+	}
+	if i := slices.IndexFunc(r.Voters, func(v string) bool { return slices.Contains(now.Alive, v) }); i >= 0 {
+		now.Leader = r.Voters[i]
+	}
+	final, reason := geo.Outcome(now, func(c geo.Config) geo.Placement { return d.cfg.Wanted(g, nodes, c) })
+	if hasReplica(node, final.Voters, final.Learners) {
+		return reason
+	}
+	return ""
+}
+
+func hasReplica(node string, voters, learners []string) bool {
+	return slices.Contains(voters, node) || slices.Contains(learners, node)
+}
+
+// regionsWithoutSigner returns the regions that have some of the nodes, but no signer among them.
+func regionsWithoutSigner(nodes []directory.Node) (regions []string) {
+	signed := map[string]bool{}
+	for _, n := range nodes {
+		signed[n.Region] = signed[n.Region] || n.Signer
+	}
+	for _, n := range nodes {
+		if !signed[n.Region] && !slices.Contains(regions, n.Region) {
+			regions = append(regions, n.Region)
+		}
+	}
+	return regions
+}

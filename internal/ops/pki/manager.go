@@ -1,0 +1,164 @@
+package pki
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"log/slog"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/configerr"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/dirsync"
+	"github.com/starling-im/starling/internal/core/peer"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/metric"
+	"github.com/starling-im/starling/mesh"
+)
+
+// Config configures a Manager.
+type Config struct {
+	Cluster   *cluster.Cluster
+	Peers     *peer.Peers
+	Registry  *query.Registry
+	Directory *dirsync.Directory
+	Log       *slog.Logger
+
+	// ClusterName is the configured name of the cluster.
+	ClusterName string
+	// DataDir is the node's data folder.
+	DataDir string
+	// Listen is the address that the node listens on, and Addr the one at which others reach it.
+	Listen, Addr string
+	// Seeds are configured addresses of other nodes.
+	Seeds []string
+	// StaticMembers are the configured peers: ID, Region and Addr. They may include this node.
+	StaticMembers []mesh.Member
+	// Secret is shared by all nodes of the cluster.
+	Secret []byte
+	// CAFile, CertFile and KeyFile hold the cluster's root and this node's certificate and key.
+	CAFile, CertFile, KeyFile string
+	// CertLife and ReplaceAfter are the configured durations, as text. Joining nodes
+	// inherit both. CertLife is the lifetime of the certificates that this node signs.
+	CertLife, ReplaceAfter string
+
+	// WebCertFile and WebKeyFile hold the certificate for browsers, if there is one.
+	WebCertFile, WebKeyFile string
+	// ACMENames, if not empty, are the names for which the node obtains web certificates
+	// from the ACME directory at the URL ACMEAuthority, with the contact ACMEEmail.
+	ACMENames                []string
+	ACMEAuthority, ACMEEmail string
+
+	// Mesh returns the node's mesh, which is built from this Manager's credentials.
+	Mesh func() *mesh.Mesh
+	// Ready is closed once the node's store is open. Enrollment requests wait for it.
+	Ready <-chan struct{}
+	// Stop stops the node with an error. It must work from the call of Open on.
+	Stop func(error)
+}
+
+// Manager holds a node's certificates and serves enrollment.
+type Manager struct {
+	cfg     Config
+	cluster *cluster.Cluster
+	log     *slog.Logger
+
+	credentials atomic.Pointer[identity.Credentials]
+	authorities authorities
+	web         webFiles
+	acme        *acmeClient // nil unless ACME is configured
+}
+
+// New returns a Manager, registers its operations and subscribes it to directory changes.
+// Call Load before using it.
+func New(cfg Config) *Manager {
+	m := &Manager{cfg: cfg, cluster: cfg.Cluster, log: cfg.Log}
+	m.authorities.dir = filepath.Join(cfg.DataDir, SignerFolder)
+	m.web.certFile, m.web.keyFile = cfg.WebCertFile, cfg.WebKeyFile
+	m.register()
+	cfg.Directory.Watch(dirsync.Watcher{After: func(a dirsync.Applied) { m.updateMesh(a.Old, a.New) }})
+	return m
+}
+
+// Load reads the certificates and keys from disk. Its errors are *configerr.Error.
+func (m *Manager) Load() error {
+	credentials, err := readCredentials(m.cfg.CAFile, m.cfg.CertFile, m.cfg.KeyFile)
+	if err == nil {
+		err = m.authorities.load()
+	}
+	if err != nil {
+		return &configerr.Error{Field: "tls", Problem: err.Error()}
+	}
+	m.credentials.Store(&credentials)
+	if _, err := m.web.load(); err != nil {
+		return err
+	}
+	if len(m.cfg.ACMENames) > 0 {
+		m.acme = newACMEClient(m.cfg)
+	}
+	return nil
+}
+
+// Open gives the mesh the nodes and keys of the saved directory. It must be called before
+// the mesh runs. If this node is revoked, it calls Stop.
+func (m *Manager) Open() error {
+	m.updateMesh(directory.New(geo.Rank), m.cluster.State())
+	return nil
+}
+
+// Run keeps the node certificate and the web certificate current until ctx ends.
+func (m *Manager) Run(ctx context.Context) error {
+	var workers sync.WaitGroup
+	workers.Go(func() { m.renewPeriodically(ctx) })
+	if m.acme != nil {
+		m.acme.run(ctx, m.log)
+	} else {
+		m.web.watch(ctx, m.log)
+	}
+	<-ctx.Done()
+	workers.Wait()
+	return nil
+}
+
+// Credentials returns the node's current certificate and the cluster's root.
+func (m *Manager) Credentials() identity.Credentials { return *m.credentials.Load() }
+
+// Root returns the cluster's root certificate.
+func (m *Manager) Root() *x509.Certificate { return m.Credentials().Root }
+
+// CertificateExpiry returns when the node's current certificate expires.
+func (m *Manager) CertificateExpiry() time.Time { return m.Credentials().Cert.Leaf.NotAfter }
+
+// WebCertificate returns the browser-trusted certificate for a server name, or nil if there is none.
+func (m *Manager) WebCertificate(serverName string) *tls.Certificate {
+	if m.acme != nil {
+		return m.acme.certificate(serverName)
+	}
+	return m.web.current.Load()
+}
+
+var (
+	metricCertificateLeft = metric.New("certificate_left_seconds", "How long a certificate is still good; below 0 once it has run out.", "setting")
+	metricSigns           = metric.New("signs", "1 for each region whose certificates this node signs; 0 for its own, if it does not.", "authority")
+)
+
+// Collect reports the certificate metrics.
+func (m *Manager) Collect(out metric.Sink) {
+	out.Gauge(metricCertificateLeft, time.Until(m.CertificateExpiry()).Seconds(), "tls.cert")
+	if web := m.WebCertificate(""); web != nil {
+		out.Gauge(metricCertificateLeft, time.Until(web.Leaf.NotAfter).Seconds(), "web.cert")
+	}
+	held := m.authorities.all()
+	for region := range held {
+		out.Bool(metricSigns, true, region)
+	}
+	if held[m.cluster.Region] == nil {
+		out.Bool(metricSigns, false, m.cluster.Region)
+	}
+}

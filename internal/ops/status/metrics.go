@@ -1,0 +1,71 @@
+package status
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/starling-im/starling/internal/metric"
+)
+
+var (
+	metricInfo                  = metric.New("info", "Who this node is; always 1.", "node", "region", "version")
+	metricReady                 = metric.New("ready", "1 if the node takes clients.")
+	metricDraining              = metric.New("draining", "1 if the node is about to leave.")
+	metricSessionUnsentMaxBytes = metric.New("session_unsent_max_bytes", "The most that ever waited for one client.")
+	metricTailBytes             = metric.New("tail_bytes", "What the newest events of followed rooms take in memory.")
+	metricClock                 = metric.New("clock_seconds", "The clock of the node, in Unix time.")
+	metricReplicas              = metric.New("replicas", "Replicas of groups on this node, by state.", "state")
+	metricGroups                = metric.New("groups", "Groups of the mesh, as this node knows it.")
+	metricDiskFreeBytes         = metric.New("disk_free_bytes", "What is free on the disk of the data folder.")
+	metricDiskSizeBytes         = metric.New("disk_size_bytes", "How large that disk is.")
+	metricDiskWrite             = metric.New("disk_write_seconds", "How long durable writes took.")
+)
+
+// maxConcurrentScrapes limits the metrics requests that one handler serves at a time.
+const maxConcurrentScrapes = 4
+
+// MetricsHandler returns a handler for GET /metrics. It reads all values on each request.
+// docs/reference/metrics.md lists them, with the same help texts.
+func (r *Reporter) MetricsHandler() http.Handler {
+	own := []func(metric.Sink){r.collectNode, r.collectStorage, r.collectMembers, r.collectTraffic, r.collectSessions, r.collectSends, r.collectRelay}
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(
+		metric.Collector(append(own, r.cfg.Collectors...)...),
+		collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+	)
+	return promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxConcurrentScrapes})
+}
+
+func (r *Reporter) collectNode(out metric.Sink) {
+	stats := r.Stats()
+	out.Gauge(metricInfo, 1, r.cluster.Node, r.cluster.Region, r.cluster.Version)
+	out.Bool(metricReady, stats.Ready)
+	out.Bool(metricDraining, stats.Draining)
+	out.Gauge(metricSessionUnsentMaxBytes, float64(stats.MaxUnsentBytes))
+	out.Gauge(metricTailBytes, float64(stats.TailBytes))
+	out.Gauge(metricClock, float64(time.Now().UnixMilli())/1000)
+}
+
+// collectStorage reports the local replicas and their disk.
+func (r *Reporter) collectStorage(out metric.Sink) {
+	host := r.cfg.Replicas.Host()
+	states := map[string]int{"leader": 0, "follower": 0, "candidate": 0, "stalled": 0, "shutdown": 0}
+	for _, s := range host.Status() {
+		states[s.State]++
+	}
+	for state, n := range states {
+		out.Gauge(metricReplicas, float64(n), state)
+	}
+	out.Gauge(metricGroups, float64(1+len(r.cluster.State().Groups()))) // including the directory group
+	disk := host.Disk()
+	if disk.Size > 0 {
+		out.Gauge(metricDiskFreeBytes, float64(disk.Free))
+		out.Gauge(metricDiskSizeBytes, float64(disk.Size))
+	}
+	out.Histogram(metricDiskWrite, disk.Writes, r.cluster.Started)
+}
