@@ -5,9 +5,9 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"slices"
 
+	"github.com/starling-im/starling/api/admin"
 	apiv1 "github.com/starling-im/starling/api/v1"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/wire"
@@ -27,12 +27,8 @@ func (service) CreateApp(ctx context.Context, r *apiv1.CreateAppRequest) (*apiv1
 	// text, which all libraries take as it is.
 	key := directory.Key{ID: r.App + "-" + hex.EncodeToString(hash[:4]), Secret: []byte(rand.Text() + rand.Text())}
 	app.Keys = []directory.Key{key}
-	text, err := json.Marshal(app)
+	is, err := query(ctx, admin.ImportApp, admin.ImportAppArgs{ID: "api/" + id, App: app})
 	if err != nil {
-		return nil, err
-	}
-	var is struct{ Present bool }
-	if _, err := query(ctx, &is, "apps.adopt", "api/"+id, string(text)); err != nil {
 		return nil, err
 	}
 	if is.Present {
@@ -46,8 +42,8 @@ func (service) CreateApp(ctx context.Context, r *apiv1.CreateAppRequest) (*apiv1
 // homesOf has an app that names no homes live in all regions, and refuses those that there
 // are not.
 func homesOf(ctx context.Context, app *directory.App) error {
-	var members []struct{ Region string }
-	if _, err := query(ctx, &members, "members"); err != nil {
+	members, err := query(ctx, admin.Members, admin.NoArgs{})
+	if err != nil {
 		return err
 	}
 	var regions []string
@@ -97,7 +93,7 @@ func (service) ListApps(ctx context.Context, r *apiv1.ListAppsRequest) (*apiv1.L
 
 // appsAfter returns the apps after one, and the one after which there may be more.
 func appsAfter(ctx context.Context, after string) (apps []directory.App, next string, err error) {
-	size, err := query(ctx, &apps, "apps.copy", after)
+	apps, size, err := queryPage(ctx, admin.ExportApps, admin.ExportAppsArgs{After: after})
 	if n := len(apps); err == nil && more(n, n+1, size) {
 		next = apps[n-1].Name
 	}

@@ -2,33 +2,28 @@ package api
 
 import (
 	"context"
-	"strconv"
+	"math"
 
+	"github.com/starling-im/starling/api/admin"
 	apiv1 "github.com/starling-im/starling/api/v1"
+	"github.com/starling-im/starling/wire"
 )
 
 func (service) BeginUpload(ctx context.Context, r *apiv1.BeginUploadRequest) (*apiv1.Upload, error) {
-	var is struct {
-		ID    string `json:"file_id"`
-		URL   string
-		Until int64 `json:"until_ms"`
+	if r.Size > math.MaxInt64 {
+		return nil, wire.Errorf(wire.CodeBadRequest, `"%d" is no size in bytes`, r.Size)
 	}
-	if _, err := query(ctx, &is, "upload.begin", r.Room, r.Name, strconv.FormatUint(r.Size, 10), r.Sha256, r.Mime); err != nil {
+	is, err := query(ctx, admin.BeginUpload, admin.BeginUploadArgs{Room: r.Room, Name: r.Name, Size: int64(r.Size), SHA256: r.Sha256, Type: r.Mime})
+	if err != nil {
 		return nil, err
 	}
-	return &apiv1.Upload{FileId: is.ID, Url: is.URL, Until: timeOf(is.Until)}, nil
+	return &apiv1.Upload{FileId: is.FileID, Url: is.URL, Until: timeOf(is.UntilMs)}, nil
 }
 
 func (service) GetFile(ctx context.Context, r *apiv1.GetFileRequest) (*apiv1.File, error) {
-	var is struct {
-		ID                         string `json:"file_id"`
-		Name, Mime, URL, Thumbnail string
-		Size                       uint64
-		W, H                       uint32
-		Until                      int64 `json:"until_ms"`
-	}
-	if _, err := query(ctx, &is, "files.show", r.Room, r.FileId); err != nil {
+	is, err := query(ctx, admin.ShowFile, admin.ShowFileArgs{Room: r.Room, FileID: r.FileId})
+	if err != nil {
 		return nil, err
 	}
-	return &apiv1.File{FileId: is.ID, Name: is.Name, Size: is.Size, Mime: is.Mime, Width: is.W, Height: is.H, Url: is.URL, Thumbnail: is.Thumbnail, Until: timeOf(is.Until)}, nil
+	return &apiv1.File{FileId: is.FileID, Name: is.Name, Size: uint64(is.Size), Mime: is.Mime, Width: uint32(is.Width), Height: uint32(is.Height), Url: is.URL, Thumbnail: is.Thumbnail, Until: timeOf(is.UntilMs)}, nil
 }

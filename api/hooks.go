@@ -4,11 +4,11 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/base64"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/starling-im/starling/api/admin"
 	apiv1 "github.com/starling-im/starling/api/v1"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/wire"
@@ -20,19 +20,15 @@ var hookKinds = map[apiv1.HookKind]string{
 }
 
 // hooksOf asks something whose answer is the hooks of an app.
-func hooksOf(ctx context.Context, what string, args ...string) (hooks []*apiv1.Hook, err error) {
-	var infos []struct {
-		directory.Hook
-		Rooms   uint32
-		Failure string
-	}
-	if _, err := query(ctx, &infos, what, args...); err != nil {
+func hooksOf[A any](ctx context.Context, op admin.Op[A, []admin.HookInfo], args A) (hooks []*apiv1.Hook, err error) {
+	infos, err := query(ctx, op, args)
+	if err != nil {
 		return nil, err
 	}
 	for _, h := range infos {
 		is := &apiv1.Hook{
 			Name: h.Name, Url: h.URL, Events: h.Events, Batch: uint32(h.Batch), WithinMs: uint32(h.WithinMs), Closed: h.Closed,
-			Words: h.Words, Domains: h.Domains, Mask: h.Mask, WaitingRooms: h.Rooms, Failure: h.Failure,
+			Words: h.Words, Domains: h.Domains, Mask: h.Mask, WaitingRooms: uint32(h.Rooms), Failure: h.Failure,
 		}
 		for kind, name := range hookKinds {
 			if name == h.Kind {
@@ -45,7 +41,7 @@ func hooksOf(ctx context.Context, what string, args ...string) (hooks []*apiv1.H
 }
 
 func (service) ListHooks(ctx context.Context, r *apiv1.ListHooksRequest) (*apiv1.ListHooksResponse, error) {
-	hooks, err := hooksOf(ctx, "hooks", r.App)
+	hooks, err := hooksOf(ctx, admin.Hooks, admin.AppArgs{App: r.App})
 	return &apiv1.ListHooksResponse{Hooks: hooks}, err
 }
 
@@ -62,7 +58,7 @@ func (service) SetHook(ctx context.Context, r *apiv1.SetHookRequest) (*apiv1.Hoo
 	if h == nil || hookKinds[h.Kind] == "" {
 		return nil, wire.Errorf(wire.CodeBadRequest, "SetHook needs hook, whose kind is one of %s", values(apiv1.HookKind(0).Descriptor()))
 	}
-	there, err := hooksOf(ctx, "hooks", r.App)
+	there, err := hooksOf(ctx, admin.Hooks, admin.AppArgs{App: r.App})
 	if err != nil {
 		return nil, err
 	}
@@ -79,16 +75,12 @@ func (service) SetHook(ctx context.Context, r *apiv1.SetHookRequest) (*apiv1.Hoo
 	} else {
 		is.Secrets = [][]byte{secret}
 	}
-	text, err := json.Marshal(is)
-	if err != nil {
-		return nil, err
-	}
-	return hookAfter(ctx, h.Name, secret, "hooks.put", rand.Text(), r.App, string(text))
+	return hookAfter(ctx, h.Name, secret, admin.PutHook, admin.PutHookArgs{ID: rand.Text(), App: r.App, Hook: is})
 }
 
 // hookAfter changes a hook, and returns it with its secret if that is new.
-func hookAfter(ctx context.Context, name string, secret []byte, what string, args ...string) (*apiv1.Hook, error) {
-	hooks, err := hooksOf(ctx, what, args...)
+func hookAfter[A any](ctx context.Context, name string, secret []byte, op admin.Op[A, []admin.HookInfo], args A) (*apiv1.Hook, error) {
+	hooks, err := hooksOf(ctx, op, args)
 	if err != nil {
 		return nil, err
 	}
@@ -120,37 +112,32 @@ func secretOf(given string) ([]byte, error) {
 }
 
 func (service) DeleteHook(ctx context.Context, r *apiv1.DeleteHookRequest) (*apiv1.ListHooksResponse, error) {
-	there, err := hooksOf(ctx, "hooks", r.App)
+	there, err := hooksOf(ctx, admin.Hooks, admin.AppArgs{App: r.App})
 	if err != nil {
 		return nil, err
 	}
-	args := []string{rand.Text(), r.App, r.Name}
-	if is := hookIn(there, r.Name); is != nil && is.Kind == apiv1.HookKind_HOOK_KIND_FILTER {
-		args = append(args, directory.Filter)
-	}
-	hooks, err := hooksOf(ctx, "hooks.delete", args...)
+	is := hookIn(there, r.Name)
+	filter := is != nil && is.Kind == apiv1.HookKind_HOOK_KIND_FILTER
+	hooks, err := hooksOf(ctx, admin.DeleteHook, admin.DeleteHookArgs{ID: rand.Text(), App: r.App, Name: r.Name, Filter: filter})
 	return &apiv1.ListHooksResponse{Hooks: hooks}, err
 }
 
 func (service) RotateHookSecret(ctx context.Context, r *apiv1.RotateHookSecretRequest) (*apiv1.Hook, error) {
-	args := []string{rand.Text(), r.App, r.Name}
+	args := admin.RotateHookSecretArgs{ID: rand.Text(), App: r.App, Name: r.Name}
 	if r.End {
-		return hookAfter(ctx, r.Name, nil, "hooks.secret", args...)
+		return hookAfter(ctx, r.Name, nil, admin.RotateHookSecret, args)
 	}
 	secret, err := secretOf(r.Secret)
 	if err != nil {
 		return nil, err
 	}
-	return hookAfter(ctx, r.Name, secret, "hooks.secret", append(args, base64.StdEncoding.EncodeToString(secret))...)
+	args.Secret = base64.StdEncoding.EncodeToString(secret)
+	return hookAfter(ctx, r.Name, secret, admin.RotateHookSecret, args)
 }
 
 func (service) TestHook(ctx context.Context, r *apiv1.TestHookRequest) (*apiv1.TestHookResponse, error) {
-	var is struct {
-		Node, Failure string
-		Ms            uint32
-	}
-	_, err := query(ctx, &is, "hooks.test", r.App, r.Name)
-	return &apiv1.TestHookResponse{Node: is.Node, TookMs: is.Ms, Failure: is.Failure}, err
+	is, err := query(ctx, admin.TestHook, admin.TestHookArgs{App: r.App, Name: r.Name})
+	return &apiv1.TestHookResponse{Node: is.Node, TookMs: uint32(is.Ms), Failure: is.Failure}, err
 }
 
 func (service) ReplayHook(ctx context.Context, r *apiv1.ReplayHookRequest) (*apiv1.ReplayHookResponse, error) {
@@ -161,19 +148,15 @@ func (service) ReplayHook(ctx context.Context, r *apiv1.ReplayHookRequest) (*api
 	if (r.FromSeq > 0) == (r.FromTime != nil) || r.FromSeq > 0 && r.Room == "" {
 		return nil, wire.Errorf(wire.CodeBadRequest, "name from_seq and its room, or from_time")
 	}
-	args := []string{r.App, r.Name, from}
+	args := admin.ReplayHookArgs{App: r.App, Name: r.Name, From: from}
 	switch {
 	case r.Room != "" && r.PageToken != "":
 		return nil, errPage(r.PageToken)
 	case r.Room != "":
-		args = append(args, r.Room)
+		args.Room = &r.Room
 	case r.PageToken != "":
-		args = append(args, r.PageToken, "after")
+		args.Room, args.After = &r.PageToken, true
 	}
-	var is struct {
-		Rooms uint32
-		Last  string
-	}
-	_, err := query(ctx, &is, "hooks.replay", args...)
-	return &apiv1.ReplayHookResponse{Rooms: is.Rooms, NextPageToken: is.Last}, err
+	is, err := query(ctx, admin.ReplayHook, args)
+	return &apiv1.ReplayHookResponse{Rooms: uint32(is.Rooms), NextPageToken: is.Last}, err
 }

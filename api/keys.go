@@ -4,17 +4,14 @@ import (
 	"context"
 	"crypto/rand"
 
+	"github.com/starling-im/starling/api/admin"
 	apiv1 "github.com/starling-im/starling/api/v1"
 )
 
 // keysOf asks something whose answer is keys of an app.
-func keysOf(ctx context.Context, what string, args ...string) (keys []*apiv1.Key, err error) {
-	var infos []struct {
-		ID     string
-		Scopes []string
-		Secret string
-	}
-	if _, err := query(ctx, &infos, what, args...); err != nil {
+func keysOf[A any](ctx context.Context, op admin.Op[A, []admin.KeyInfo], args A) (keys []*apiv1.Key, err error) {
+	infos, err := query(ctx, op, args)
+	if err != nil {
 		return nil, err
 	}
 	for _, k := range infos {
@@ -24,7 +21,7 @@ func keysOf(ctx context.Context, what string, args ...string) (keys []*apiv1.Key
 }
 
 func (service) CreateKey(ctx context.Context, r *apiv1.CreateKeyRequest) (*apiv1.Key, error) {
-	keys, err := keysOf(ctx, "apps.keys.put", append([]string{rand.Text(), r.App, r.KeyId}, r.Scopes...)...)
+	keys, err := keysOf(ctx, admin.PutAppKey, admin.PutAppKeyArgs{ID: rand.Text(), App: r.App, Key: r.KeyId, Scopes: r.Scopes})
 	if err != nil {
 		return nil, err
 	}
@@ -32,20 +29,16 @@ func (service) CreateKey(ctx context.Context, r *apiv1.CreateKeyRequest) (*apiv1
 }
 
 func (service) ListKeys(ctx context.Context, r *apiv1.ListKeysRequest) (*apiv1.ListKeysResponse, error) {
-	keys, err := keysOf(ctx, "apps.keys", r.App)
+	keys, err := keysOf(ctx, admin.AppKeys, admin.AppArgs{App: r.App})
 	return &apiv1.ListKeysResponse{Keys: keys}, err
 }
 
 func (service) DeleteKey(ctx context.Context, r *apiv1.DeleteKeyRequest) (*apiv1.ListKeysResponse, error) {
-	keys, err := keysOf(ctx, "apps.keys.delete", rand.Text(), r.App, r.KeyId)
+	keys, err := keysOf(ctx, admin.DeleteAppKey, admin.DeleteAppKeyArgs{ID: rand.Text(), App: r.App, Key: r.KeyId})
 	return &apiv1.ListKeysResponse{Keys: keys}, err
 }
 
 func (service) CreateAppToken(ctx context.Context, r *apiv1.CreateAppTokenRequest) (*apiv1.AppToken, error) {
-	var is struct {
-		Token   string
-		Expires int64
-	}
-	_, err := query(ctx, &is, "apps.token", r.App)
+	is, err := query(ctx, admin.AppToken, admin.AppTokenArgs{App: r.App})
 	return &apiv1.AppToken{Token: is.Token, Expires: timeOf(is.Expires)}, err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/starling-im/starling/api/admin"
 	apiv1 "github.com/starling-im/starling/api/v1"
 	"github.com/starling-im/starling/wire"
 )
@@ -12,8 +13,7 @@ import (
 const peopleOfPage = 200
 
 func (service) ListMembers(ctx context.Context, r *apiv1.ListMembersRequest) (*apiv1.ListMembersResponse, error) {
-	var is shown
-	size, err := query(ctx, &is, "rooms.show", r.Room, r.PageToken)
+	is, size, err := queryPage(ctx, admin.ShowRoom, admin.ShowRoomArgs{Room: r.Room, After: r.PageToken})
 	if err != nil {
 		return nil, err
 	}
@@ -69,12 +69,8 @@ func (service) InviteMember(ctx context.Context, r *apiv1.InviteMemberRequest) (
 }
 
 func (service) ListReaders(ctx context.Context, r *apiv1.ListReadersRequest) (*apiv1.ListReadersResponse, error) {
-	var readers []struct {
-		User      string
-		Read      uint64 `json:"read_seq"`
-		Delivered uint64 `json:"delivered_seq"`
-	}
-	if _, err := query(ctx, &readers, "rooms.readers", r.Room); err != nil {
+	readers, err := query(ctx, admin.Readers, admin.ReadersArgs{Room: r.Room})
+	if err != nil {
 		return nil, err
 	}
 	answer := new(apiv1.ListReadersResponse)

@@ -2,51 +2,31 @@ package api
 
 import (
 	"context"
-	"strconv"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/starling-im/starling/api/admin"
 	apiv1 "github.com/starling-im/starling/api/v1"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/wire"
 )
 
 func (service) GetMesh(ctx context.Context, _ *apiv1.GetMeshRequest) (*apiv1.Mesh, error) {
-	var is struct {
-		Nodes []struct {
-			ID, Region, State, Version string
-			Load                       *struct {
-				Since             int64
-				Sessions          uint32
-				Sends, Deliveries uint64
-			}
-		}
-		Groups []struct {
-			ID, Rooms         uint32
-			Region, Leader    string
-			Replicas, Missing []string
-		}
-		Links []struct {
-			From, To, Path string
-			RTT            float64 `json:"rtt_ms"`
-			Sent           uint64  `json:"sent_bytes"`
-		}
-		Cut bool
-	}
-	if _, err := query(ctx, &is, "overview"); err != nil {
+	is, err := query(ctx, admin.ShowOverview, admin.NoArgs{})
+	if err != nil {
 		return nil, err
 	}
 	m := &apiv1.Mesh{Cut: is.Cut}
 	for _, n := range is.Nodes {
 		node := &apiv1.Node{Node: n.ID, Region: n.Region, State: n.State, Version: n.Version, Place: placeOf(n.Region)}
 		if l := n.Load; l != nil {
-			node.Load = &apiv1.Load{Started: timestamppb.New(time.UnixMilli(l.Since)), Sessions: l.Sessions, Sends: l.Sends, Deliveries: l.Deliveries}
+			node.Load = &apiv1.Load{Started: timestamppb.New(time.UnixMilli(l.Since)), Sessions: uint32(l.Sessions), Sends: l.Sends, Deliveries: l.Deliveries}
 		}
 		m.Nodes = append(m.Nodes, node)
 	}
 	for _, g := range is.Groups {
-		m.Groups = append(m.Groups, &apiv1.Group{Group: g.ID, Region: g.Region, Leader: g.Leader, Rooms: g.Rooms, Replicas: g.Replicas, Missing: g.Missing})
+		m.Groups = append(m.Groups, &apiv1.Group{Group: g.ID, Region: g.Region, Leader: g.Leader, Rooms: uint32(g.Rooms), Replicas: g.Replicas, Missing: g.Missing})
 	}
 	for _, l := range is.Links {
 		m.Links = append(m.Links, &apiv1.Link{From: l.From, To: l.To, Path: l.Path, RttMs: l.RTT, SentBytes: l.Sent})
@@ -64,12 +44,8 @@ func placeOf(region string) *apiv1.Place {
 }
 
 func (service) ListTraces(ctx context.Context, r *apiv1.ListTracesRequest) (*apiv1.ListTracesResponse, error) {
-	var infos []struct {
-		Trace, Node, App, Room, User, Message string
-		Seq                                   uint64
-		Arrived                               int64 `json:"arrived_us"`
-	}
-	if _, err := query(ctx, &infos, "traces", r.Room, strconv.FormatUint(r.MessageSeq, 10)); err != nil {
+	infos, err := query(ctx, admin.Traces, admin.TracesArgs{Room: r.Room, Seq: r.MessageSeq})
+	if err != nil {
 		return nil, err
 	}
 	list := &apiv1.ListTracesResponse{}
@@ -82,14 +58,8 @@ func (service) ListTraces(ctx context.Context, r *apiv1.ListTracesRequest) (*api
 }
 
 func (service) GetTrace(ctx context.Context, r *apiv1.GetTraceRequest) (*apiv1.GetTraceResponse, error) {
-	var hops []struct {
-		Node, Region, What, Message, From, To, User string
-		Seq                                         uint64
-		Arrived                                     uint64 `json:"arrived_us"`
-		Left                                        uint64 `json:"left_us"`
-		Queued                                      uint64 `json:"queued_us"`
-	}
-	if _, err := query(ctx, &hops, "trace", r.Trace); err != nil {
+	hops, err := query(ctx, admin.Trace, admin.TraceArgs{Trace: r.Trace})
+	if err != nil {
 		return nil, err
 	}
 	if len(hops) == 0 {
@@ -99,7 +69,7 @@ func (service) GetTrace(ctx context.Context, r *apiv1.GetTraceRequest) (*apiv1.G
 	for _, h := range hops {
 		way.Hops = append(way.Hops, &apiv1.Hop{
 			Node: h.Node, Region: h.Region, What: h.What, ClientMsgId: h.Message, Seq: h.Seq, From: h.From, To: h.To, User: h.User,
-			ArrivedUs: h.Arrived, LeftUs: h.Left, QueuedUs: h.Queued,
+			ArrivedUs: uint64(h.Arrived), LeftUs: uint64(h.Left), QueuedUs: uint64(h.Queued),
 		})
 	}
 	return way, nil

@@ -3,8 +3,8 @@ package api
 import (
 	"context"
 	"encoding/json"
-	"strconv"
 
+	"github.com/starling-im/starling/api/admin"
 	apiv1 "github.com/starling-im/starling/api/v1"
 	"github.com/starling-im/starling/wire"
 )
@@ -80,16 +80,15 @@ func (service) ListVersions(ctx context.Context, r *apiv1.ListVersionsRequest) (
 const reactionsOfPage = 200
 
 func (service) ListReactions(ctx context.Context, r *apiv1.ListReactionsRequest) (*apiv1.ListReactionsResponse, error) {
-	args := []string{r.Room, strconv.FormatUint(r.Seq, 10)}
+	args := admin.ReactionsArgs{Room: r.Room, Seq: r.Seq}
 	if r.PageToken != "" {
 		var last []string
 		if json.Unmarshal([]byte(r.PageToken), &last) != nil || len(last) != 2 {
 			return nil, errPage(r.PageToken)
 		}
-		args = append(args, last...)
+		args.After = last
 	}
-	var page []struct{ User, Reaction string }
-	size, err := query(ctx, &page, "rooms.reactions", args...)
+	page, size, err := queryPage(ctx, admin.Reactions, args)
 	if err != nil {
 		return nil, err
 	}

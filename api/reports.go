@@ -1,23 +1,16 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 
+	"github.com/starling-im/starling/api/admin"
 	apiv1 "github.com/starling-im/starling/api/v1"
+	"github.com/starling-im/starling/wire"
 )
 
-// reported is what the queries about reports say of one.
-type reported struct {
-	ID, Seq                uint64
-	TS, Said               int64
-	By, Reason, Note       string
-	Room, User, Type, Text string
-	Outcome                string
-	ClosedBy               string `json:"closed_by"`
-}
-
-func (r *reported) report() *apiv1.Report {
+func reportOf(r admin.ReportInfo) *apiv1.Report {
 	return &apiv1.Report{
 		ReportId: r.ID, Time: timeOf(r.TS), User: r.By, Reason: r.Reason, Note: r.Note, Outcome: r.Outcome, ClosedBy: r.ClosedBy,
 		Message: &apiv1.Message{Room: r.Room, Seq: r.Seq, User: r.User, Type: r.Type, Content: r.Text, Time: timeOf(r.Said)},
@@ -25,25 +18,26 @@ func (r *reported) report() *apiv1.Report {
 }
 
 func (service) ReportMessage(ctx context.Context, r *apiv1.ReportMessageRequest) (*apiv1.Report, error) {
-	var is reported
-	if _, err := query(ctx, &is, "reports.add", r.Room, strconv.FormatUint(r.Seq, 10), r.Reason, r.Note, r.ActAs); err != nil {
+	is, err := query(ctx, admin.AddReport, admin.AddReportArgs{Room: r.Room, Seq: r.Seq, Reason: r.Reason, Note: r.Note, User: r.ActAs})
+	if err != nil {
 		return nil, err
 	}
-	return is.report(), nil
+	return reportOf(is), nil
 }
 
 func (service) ListReports(ctx context.Context, r *apiv1.ListReportsRequest) (*apiv1.ListReportsResponse, error) {
-	var page struct {
-		Reports []reported
-		Before  uint64
+	before, err := strconv.ParseUint(cmp.Or(r.PageToken, "0"), 10, 53)
+	if err != nil {
+		return nil, wire.Errorf(wire.CodeBadRequest, "%q is not the number of a report", r.PageToken)
 	}
-	if _, err := query(ctx, &page, "reports", r.PageToken); err != nil {
+	page, err := query(ctx, admin.Reports, admin.ReportsArgs{Before: before})
+	if err != nil {
 		return nil, err
 	}
 	answer := &apiv1.ListReportsResponse{}
 	for _, is := range page.Reports {
 		if r.Closed || is.Outcome == "" {
-			answer.Reports = append(answer.Reports, is.report())
+			answer.Reports = append(answer.Reports, reportOf(is))
 		}
 	}
 	if page.Before > 0 {
@@ -53,9 +47,9 @@ func (service) ListReports(ctx context.Context, r *apiv1.ListReportsRequest) (*a
 }
 
 func (service) CloseReport(ctx context.Context, r *apiv1.CloseReportRequest) (*apiv1.Report, error) {
-	var is reported
-	if _, err := query(ctx, &is, "reports.close", strconv.FormatUint(r.ReportId, 10), r.Outcome, r.ActAs); err != nil {
+	is, err := query(ctx, admin.CloseReport, admin.CloseReportArgs{Report: r.ReportId, Outcome: r.Outcome, User: r.ActAs})
+	if err != nil {
 		return nil, err
 	}
-	return is.report(), nil
+	return reportOf(is), nil
 }

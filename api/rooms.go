@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/starling-im/starling/api/admin"
 	apiv1 "github.com/starling-im/starling/api/v1"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -54,17 +54,24 @@ func timeOf(ms int64) *timestamppb.Timestamp {
 	return timestamppb.New(time.UnixMilli(ms))
 }
 
-// query asks the node a question whose answer is a JSON document, and returns its size too.
-func query(ctx context.Context, result any, what string, args ...string) (size int, err error) {
-	answer, err := ask(ctx, &wire.Frame{Body: &wire.Frame_Query{Query: &wire.Query{What: what, Args: args}}})
+// query calls an operation on the node.
+func query[A, R any](ctx context.Context, op admin.Op[A, R], args A) (R, error) {
+	result, _, err := queryPage(ctx, op, args)
+	return result, err
+}
+
+// queryPage is like query but also returns the size of the answer in bytes.
+func queryPage[A, R any](ctx context.Context, op admin.Op[A, R], args A) (result R, size int, err error) {
+	q := op.Query(args)
+	answer, err := ask(ctx, &wire.Frame{Body: &wire.Frame_Query{Query: q}})
 	if err != nil {
-		return 0, err
+		return result, 0, err
 	}
 	doc := answer.GetAnswer().GetJson()
-	if err := json.Unmarshal(doc, result); err != nil {
-		return 0, wire.Errorf(wire.CodeInternal, "%q is answered with %v", what, err)
+	if result, err = op.Decode(doc); err != nil {
+		return result, 0, wire.Errorf(wire.CodeInternal, "%q is answered with %v", q.What, err)
 	}
-	return len(doc), nil
+	return result, len(doc), nil
 }
 
 // more reports whether a list may go on after a page: it has as many entries as one may have,
@@ -109,22 +116,9 @@ func (service) CreateRoom(ctx context.Context, r *apiv1.CreateRoomRequest) (*api
 	return ack, nil
 }
 
-// shown is what the query "rooms.show" says.
-type shown struct {
-	Access        string
-	Seq, Messages uint64
-	Members       uint32
-	Settings      []struct{ Name, Value string }
-	Pinned        []uint64
-	People        []struct {
-		User, Role string
-		Muted      int64 `json:"muted_until_ms"`
-	}
-}
-
 func (service) GetRoom(ctx context.Context, r *apiv1.GetRoomRequest) (*apiv1.Room, error) {
-	var is shown
-	if _, err := query(ctx, &is, "rooms.show", r.Room); err != nil {
+	is, err := query(ctx, admin.ShowRoom, admin.ShowRoomArgs{Room: r.Room})
+	if err != nil {
 		return nil, err
 	}
 	answer := &apiv1.Room{
@@ -151,8 +145,7 @@ func (service) ListRooms(ctx context.Context, r *apiv1.ListRoomsRequest) (*apiv1
 
 // missingGroups are those whose rooms are in no list now.
 func missingGroups(ctx context.Context) (groups []uint32, err error) {
-	_, err = query(ctx, &groups, "rooms.missing")
-	return groups, err
+	return query(ctx, admin.MissingGroups, admin.NoArgs{})
 }
 
 // inboxes is how the names of inboxes begin, and lastInbox comes after all of them. They are
@@ -166,15 +159,7 @@ var (
 // there may be more.
 func roomsAfter(ctx context.Context, after string) (rooms []*apiv1.Room, next string, err error) {
 	for next = after; len(rooms) == 0; {
-		var args []string
-		if next != "" {
-			args = []string{next}
-		}
-		var page []struct {
-			Room string
-			Seq  uint64
-		}
-		size, err := query(ctx, &page, "rooms", args...)
+		page, size, err := queryPage(ctx, admin.Rooms, admin.RoomsArgs{After: next})
 		if err != nil {
 			return nil, "", err
 		}

@@ -5,18 +5,15 @@ import (
 	"crypto/rand"
 	"strings"
 
+	"github.com/starling-im/starling/api/admin"
 	apiv1 "github.com/starling-im/starling/api/v1"
 	"github.com/starling-im/starling/wire"
 )
 
 // rulesOf asks something whose answer is the rules of an app.
-func rulesOf(ctx context.Context, what string, args ...string) (*apiv1.ListRulesResponse, error) {
-	var infos []struct {
-		Pattern, Survive     string
-		Homes, Allow, Forbid []string
-		Transit              bool
-	}
-	if _, err := query(ctx, &infos, what, args...); err != nil {
+func rulesOf[A any](ctx context.Context, op admin.Op[A, []admin.RuleInfo], args A) (*apiv1.ListRulesResponse, error) {
+	infos, err := query(ctx, op, args)
+	if err != nil {
 		return nil, err
 	}
 	list := new(apiv1.ListRulesResponse)
@@ -29,7 +26,7 @@ func rulesOf(ctx context.Context, what string, args ...string) (*apiv1.ListRules
 }
 
 func (service) ListRules(ctx context.Context, r *apiv1.ListRulesRequest) (*apiv1.ListRulesResponse, error) {
-	return rulesOf(ctx, "apps.rules", r.App)
+	return rulesOf(ctx, admin.Rules, admin.RulesArgs{App: r.App})
 }
 
 func (service) SetRule(ctx context.Context, r *apiv1.SetRuleRequest) (*apiv1.ListRulesResponse, error) {
@@ -37,21 +34,12 @@ func (service) SetRule(ctx context.Context, r *apiv1.SetRuleRequest) (*apiv1.Lis
 	if is.GetPattern() == "" || len(is.GetHomes()) == 0 {
 		return nil, wire.Errorf(wire.CodeBadRequest, "SetRule needs rule, with a pattern and homes")
 	}
-	args := []string{rand.Text(), r.App, is.Pattern, strings.Join(is.Homes, ",")}
-	if r.First {
-		args = append(args, "first")
-	}
-	if is.Transit {
-		args = append(args, "transit")
-	}
-	for _, part := range []struct{ name, value string }{{"survive", is.Survive}, {"allow", strings.Join(is.Allow, ",")}, {"forbid", strings.Join(is.Forbid, ",")}} {
-		if part.value != "" {
-			args = append(args, part.name+"="+part.value)
-		}
-	}
-	return rulesOf(ctx, "apps.rules.put", args...)
+	return rulesOf(ctx, admin.PutRule, admin.PutRuleArgs{
+		ID: rand.Text(), App: r.App, Pattern: is.Pattern, Homes: strings.Join(is.Homes, ","),
+		First: r.First, Transit: is.Transit, Survive: is.Survive, Allow: is.Allow, Forbid: is.Forbid,
+	})
 }
 
 func (service) DeleteRule(ctx context.Context, r *apiv1.DeleteRuleRequest) (*apiv1.ListRulesResponse, error) {
-	return rulesOf(ctx, "apps.rules.delete", rand.Text(), r.App, r.Pattern)
+	return rulesOf(ctx, admin.DeleteRule, admin.DeleteRuleArgs{ID: rand.Text(), App: r.App, Pattern: r.Pattern})
 }

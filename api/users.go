@@ -8,34 +8,28 @@ import (
 	"strings"
 	"time"
 
+	"github.com/starling-im/starling/api/admin"
 	apiv1 "github.com/starling-im/starling/api/v1"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
 
 func (service) DisconnectUser(ctx context.Context, r *apiv1.DisconnectUserRequest) (*apiv1.DisconnectUserResponse, error) {
-	var is struct {
-		Sessions uint32
-		Done     bool
-	}
-	_, err := query(ctx, &is, "users.disconnect", r.User)
-	return &apiv1.DisconnectUserResponse{Sessions: is.Sessions, Done: is.Done}, err
+	is, err := query(ctx, admin.DisconnectUser, admin.ConnectionsArgs{User: r.User})
+	return &apiv1.DisconnectUserResponse{Sessions: uint32(is.Sessions), Done: is.Done}, err
 }
 
 func (service) EraseUser(ctx context.Context, r *apiv1.EraseUserRequest) (*apiv1.EraseUserResponse, error) {
-	var is struct {
-		Done bool
-		Held []string
-	}
-	_, err := query(ctx, &is, "users.forget", "", r.User)
+	is, err := query(ctx, admin.ForgetUser, admin.ForgetUserArgs{User: r.User})
 	return &apiv1.EraseUserResponse{Done: is.Done, HeldRooms: is.Held}, err
 }
 
 func (service) GetPresence(ctx context.Context, r *apiv1.GetPresenceRequest) (*apiv1.Presence, error) {
-	is := new(apiv1.Presence)
-	if _, err := query(ctx, &is.Connections, "users.online", r.User); err != nil {
+	connections, err := query(ctx, admin.UserOnline, admin.ConnectionsArgs{User: r.User})
+	if err != nil {
 		return nil, err
 	}
+	is := &apiv1.Presence{Connections: uint32(connections)}
 	inbox, err := history(ctx, &wire.History{Room: room.InboxID(r.User), Limit: 1})
 	if wire.Code(err) == wire.CodeNotFound { // the user was never there
 		return is, nil

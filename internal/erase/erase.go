@@ -6,30 +6,12 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/wire"
-)
-
-// What nodes answer: the parts that are needed here.
-type (
-	erased struct {
-		After   string   `json:"after"`
-		Ranges  int      `json:"ranges"`
-		Rooms   int      `json:"rooms"`
-		Held    []string `json:"held"`
-		Leaving []string `json:"leaving"`
-		Shown   []string `json:"shown"`
-	}
-	noted struct {
-		TS int64 `json:"ts"`
-	}
-	removed struct {
-		More  bool   `json:"more"`
-		Scrub uint64 `json:"scrub"`
-	}
 )
 
 // Report says what became of it.
@@ -80,8 +62,8 @@ func (report *Report) rounds(ctx context.Context, m Mesh, app, user string) ([]g
 	groups, err := groupsOf(ctx, m)
 	for found, round := true, 0; found && err == nil && round < mostRounds; round++ {
 		// After the last round nothing is left of what was said before its note.
-		var is noted
-		if err = ask(ctx, m, &is, "users.erasing", rand.Text(), app, user); err != nil && !silent(err) {
+		var is admin.ErasedUser
+		if is, err = ask(ctx, m, admin.RecordErasure, admin.RecordErasureArgs{ID: rand.Text(), App: app, User: user}); err != nil && !silent(err) {
 			return nil, err
 		}
 		report.Noted, report.Held, report.Leaving, report.Shown, found = is.TS, nil, nil, nil, false
@@ -113,10 +95,10 @@ func (report *Report) complete(user string) error {
 }
 
 // eraseIn has go what the user has said in the rooms of a group.
-func eraseIn(ctx context.Context, m Mesh, app, user string, group uint32) (all erased, err error) {
+func eraseIn(ctx context.Context, m Mesh, app, user string, group uint32) (all admin.ErasedInfo, err error) {
 	for after := ""; ; {
-		var found erased
-		if err := ask(ctx, m, &found, "users.erase", app, user, fmt.Sprint(group), after); err != nil {
+		found, err := ask(ctx, m, admin.EraseUser, admin.EraseUserArgs{App: app, User: user, Group: group, After: after})
+		if err != nil {
 			return all, err
 		}
 		all.Ranges += found.Ranges
@@ -133,7 +115,7 @@ func eraseIn(ctx context.Context, m Mesh, app, user string, group uint32) (all e
 // was to remove it was interrupted. While a room of it is under hold that is refused, unless more is
 // "even-held".
 func App(ctx context.Context, m Mesh, app string, more ...string) (report Report, err error) {
-	groups, err := report.empty(ctx, m, app, more...)
+	groups, err := report.empty(ctx, m, app, slices.Contains(more, "even-held"))
 	if err == nil {
 		err = report.scrub(ctx, m, groups)
 	}
@@ -143,7 +125,7 @@ func App(ctx context.Context, m Mesh, app string, more ...string) (report Report
 // AppOrdered is App, but does not wait until the disks are scrubbed.
 func AppOrdered(ctx context.Context, m Mesh, app string) error {
 	var left Left
-	groups, err := left.empty(ctx, m, app)
+	groups, err := left.empty(ctx, m, app, false)
 	if err == nil {
 		_, err = left.order(ctx, m, groups)
 	}
@@ -151,21 +133,21 @@ func AppOrdered(ctx context.Context, m Mesh, app string) error {
 }
 
 // empty deletes an app, then has all groups remove what they have of it, and returns those that have answered.
-func (l *Left) empty(ctx context.Context, m Mesh, app string, more ...string) ([]group, error) {
+func (l *Left) empty(ctx context.Context, m Mesh, app string, evenHeld bool) ([]group, error) {
 	groups, err := groupsOf(ctx, m)
 	if err != nil {
 		return nil, err
 	}
-	missing := ask(ctx, m, nil, "apps.delete", append([]string{rand.Text(), app}, more...)...)
+	_, missing := ask(ctx, m, admin.DeleteApp, admin.DeleteAppArgs{ID: rand.Text(), App: app, EvenHeld: evenHeld})
 	if missing != nil && wire.Code(missing) != wire.CodeNotFound {
 		return nil, missing
 	}
 	found := false
 	// The second time is for what was on its way when the app was deleted.
 	for range 2 {
-		groups, err = l.each(groups, func(g group) error {
-			for is := (removed{More: true}); is.More; found = found || is.More {
-				if err := ask(ctx, m, &is, "apps.delete", rand.Text(), app, fmt.Sprint(g.ID)); err != nil {
+		groups, err = l.each(groups, func(g group) (err error) {
+			for is := (admin.RemovedInfo{More: true}); is.More; found = found || is.More {
+				if is, err = ask(ctx, m, admin.DeleteApp, admin.DeleteAppArgs{ID: rand.Text(), App: app, Group: &g.ID}); err != nil {
 					return err
 				}
 			}
@@ -184,15 +166,16 @@ func (l *Left) empty(ctx context.Context, m Mesh, app string, more ...string) ([
 	return groups, nil
 }
 
-func ask(ctx context.Context, m Mesh, answer any, what string, args ...string) error {
+func ask[A, R any](ctx context.Context, m Mesh, op admin.Op[A, R], args A) (result R, err error) {
 	within, cancel := context.WithTimeout(ctx, answerWithin)
 	defer cancel()
-	b, err := m.Query(within, what, args...)
+	q := op.Query(args)
+	b, err := m.Query(within, q.What, q.Args...)
 	switch {
 	case err != nil && (within.Err() != nil || wire.AsError(err).Retryable):
-		return &silence{err}
-	case err != nil || answer == nil:
-		return err
+		return result, &silence{err}
+	case err != nil:
+		return result, err
 	}
-	return json.Unmarshal(b, answer)
+	return op.Decode(b)
 }

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -31,13 +31,7 @@ type Replica struct {
 	Node  string `json:"node"`
 }
 
-// group is what is needed here of the answer to the query "groups".
-type group struct {
-	ID       uint32    `json:"id"`
-	Leader   string    `json:"leader"`
-	Replicas []Replica `json:"replicas"`
-	Missing  []string  `json:"missing"`
-}
+type group = admin.GroupInfo
 
 const (
 	// answerWithin is how long an answer may take. One step of a large room takes some seconds.
@@ -60,8 +54,8 @@ func silent(err error) bool {
 // their answers has asked the others then.
 func groupsOf(ctx context.Context, m Mesh) (groups []group, err error) {
 	for after := uint32(0); ; {
-		var page []group
-		if err := ask(ctx, m, &page, "groups", fmt.Sprint(after)); err != nil {
+		page, err := ask(ctx, m, admin.Groups, admin.GroupsArgs{After: &after})
+		if err != nil {
 			return nil, err
 		}
 		if len(page) == 0 {
@@ -100,8 +94,7 @@ func (l *Left) complete() error {
 func (l *Left) order(ctx context.Context, m Mesh, groups []group) (wanted map[uint32]uint64, err error) {
 	wanted = map[uint32]uint64{}
 	_, err = l.each(groups, func(g group) error {
-		var is removed
-		err := ask(ctx, m, &is, "groups.scrub", fmt.Sprint(g.ID))
+		is, err := ask(ctx, m, admin.Scrub, admin.ScrubArgs{Group: g.ID})
 		if err == nil {
 			wanted[g.ID] = is.Scrub
 		}
@@ -118,11 +111,7 @@ func (l *Left) scrub(ctx context.Context, m Mesh, groups []group) error {
 	}
 	groups = slices.DeleteFunc(groups, func(g group) bool { _, ordered := wanted[g.ID]; return !ordered })
 	for {
-		var all []struct {
-			Replica
-			Done uint64 `json:"done"`
-		}
-		err := ask(ctx, m, &all, "groups.scrubbed")
+		all, err := ask(ctx, m, admin.ScrubProgress, admin.NoArgs{})
 		if err != nil && !silent(err) {
 			return err
 		}
@@ -134,11 +123,11 @@ func (l *Left) scrub(ctx context.Context, m Mesh, groups []group) error {
 		}
 		done := map[Replica]bool{}
 		for _, i := range all {
-			done[i.Replica] = i.Done >= wanted[i.Group]
+			done[Replica{i.Group, i.Node}] = i.Done >= wanted[i.Group]
 		}
 		l.Waiting = nil
 		for _, g := range groups {
-			for _, node := range g.nodes() {
+			for _, node := range nodesOf(g) {
 				if r := (Replica{g.ID, node}); !done[r] {
 					l.Waiting = append(l.Waiting, r)
 				}
@@ -150,7 +139,7 @@ func (l *Left) scrub(ctx context.Context, m Mesh, groups []group) error {
 	}
 }
 
-func (g *group) nodes() (nodes []string) {
+func nodesOf(g group) (nodes []string) {
 	for _, r := range g.Replicas {
 		nodes = append(nodes, r.Node)
 	}

@@ -3,7 +3,8 @@ package erase
 import (
 	"cmp"
 	"context"
-	"fmt"
+
+	"github.com/starling-im/starling/api/admin"
 )
 
 // Sealed says what became of the texts of an app.
@@ -24,15 +25,12 @@ func Seal(ctx context.Context, m Mesh, app string) (all Sealed, err error) {
 	}
 	groups, err = all.each(groups, func(g group) error {
 		for after, more := "", true; more; more = after != "" {
-			var is struct {
-				After string `json:"after"`
-				Sealed
-			}
-			if err := ask(ctx, m, &is, "apps.seal", app, fmt.Sprint(g.ID), after); err != nil {
+			is, err := ask(ctx, m, admin.Reencrypt, admin.ReencryptArgs{App: app, Group: g.ID, After: after})
+			if err != nil {
 				return err
 			}
 			after = is.After
-			all.Events += is.Events
+			all.Events += int(is.Events)
 			all.Unread += is.Unread
 			all.Why = max(all.Why, is.Why)
 		}
