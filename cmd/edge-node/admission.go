@@ -6,15 +6,15 @@ import (
 	"encoding/json"
 	"fmt"
 	"path"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling"
-	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
+	"github.com/starling-im/starling/wire"
 )
 
 // tokenLife is how long a join token is good for unless told otherwise.
@@ -59,23 +59,14 @@ needed any more.`,
 			if life < time.Second {
 				return usagef("--ttl is %v, less than a second", life)
 			}
-			args := []string{rand.Text(), region, strconv.Itoa(int(life.Seconds()))}
-			if signer {
-				args = append(args, "signer")
-			}
-			if many {
-				args = append(args, "many")
-			}
 			mesh, err := a.mesh()
 			if err != nil {
 				return err
 			}
-			answer, err := a.ask(cmd.Context(), "join.tokens.create", args...)
+			t, err := callOp(cmd.Context(), a, admin.CreateJoinToken, admin.CreateJoinTokenArgs{
+				ID: rand.Text(), Region: region, Seconds: int64(life.Seconds()), Signer: signer, Many: many,
+			})
 			if err != nil {
-				return err
-			}
-			var t starling.TokenInfo
-			if err := json.Unmarshal(answer, &t); err != nil {
 				return err
 			}
 			t.Token = invitation(t.Token, addrsOf(mesh)[0])
@@ -111,7 +102,7 @@ func (a *app) joinTokenListCommand() *cobra.Command {
 		Example: "  edge-node join-token list --data ./fra-1 --json",
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			answer, err := a.ask(cmd.Context(), "join.tokens")
+			answer, err := a.ask(cmd.Context(), admin.JoinTokens.Query(admin.NoArgs{}))
 			if err != nil {
 				return err
 			}
@@ -134,7 +125,7 @@ func (a *app) joinTokenDeleteCommand() *cobra.Command {
 		Args:              needs("ID"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			answer, err := a.ask(cmd.Context(), "join.tokens.delete", rand.Text(), args[0])
+			answer, err := a.ask(cmd.Context(), admin.DeleteJoinToken.Query(admin.DeleteJoinTokenArgs{ID: rand.Text(), Token: args[0]}))
 			if err != nil {
 				return err
 			}
@@ -170,7 +161,7 @@ is an older copy or lost something.`,
 		Example: "  edge-node node show fra-1 --json",
 		Args:    needs("ID"), ValidArgsFunction: a.completeNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.showNode(cmd.Context(), "node.show", args[0])
+			return a.showNode(cmd.Context(), admin.ShowNode.Query(admin.NodeArgs{Node: args[0]}))
 		},
 	}
 }
@@ -184,14 +175,14 @@ machine can come back as a new node only, with another id and a new token.`,
 		Example: "  edge-node node revoke iad-2",
 		Args:    needs("ID"), ValidArgsFunction: a.completeNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.showNode(cmd.Context(), "node.revoke", rand.Text(), args[0])
+			return a.showNode(cmd.Context(), admin.RevokeNode.Query(admin.ChangeNodeArgs{ID: rand.Text(), Node: args[0]}))
 		},
 	}
 }
 
 // showNode asks about a node, or to change it, and shows how it is.
-func (a *app) showNode(ctx context.Context, query string, args ...string) error {
-	answer, err := a.ask(ctx, query, args...)
+func (a *app) showNode(ctx context.Context, q *wire.Query) error {
+	answer, err := a.ask(ctx, q)
 	if err != nil {
 		return err
 	}
@@ -248,7 +239,7 @@ func (a *app) keysCommand() *cobra.Command {
 		Example: "  edge-node keys\n  edge-node keys rotate",
 		Args:    noCommand,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			answer, err := a.ask(cmd.Context(), "keys")
+			answer, err := a.ask(cmd.Context(), admin.GossipKeys.Query(admin.NoArgs{}))
 			if err != nil {
 				return err
 			}
@@ -283,7 +274,7 @@ func (a *app) rotateKeys(ctx context.Context) error {
 		return err
 	}
 	defer c.Close()
-	began, err := askKeys(ctx, c, "keys")
+	began, err := admin.GossipKeys.Call(ctx, c, admin.NoArgs{})
 	if err != nil {
 		return err
 	}
@@ -297,7 +288,7 @@ func (a *app) rotateKeys(ctx context.Context) error {
 			return a.showKeys(answer)
 		}
 		if now.Version < end {
-			if now, err = askKeys(ctx, c, "keys.step", strconv.FormatUint(now.Version, 10)); err != nil {
+			if now, err = admin.StepGossipKeys.Call(ctx, c, admin.StepGossipKeysArgs{Version: now.Version}); err != nil {
 				return err
 			}
 			fmt.Fprintf(a.stderr, "keys of version %d; %s\n", now.Version, waitingFor(now))
@@ -307,21 +298,13 @@ func (a *app) rotateKeys(ctx context.Context) error {
 		case <-ctx.Done():
 			return fmt.Errorf("the rotation stands at version %d, %s: call it again once they answer, or revoke them", now.Version, waitingFor(now))
 		}
-		if now, err = askKeys(ctx, c, "keys"); err != nil {
+		if now, err = admin.GossipKeys.Call(ctx, c, admin.NoArgs{}); err != nil {
 			return err
 		}
 	}
 }
 
-func askKeys(ctx context.Context, c *client.Client, what string, args ...string) (k starling.KeysInfo, err error) {
-	answer, err := c.Query(ctx, what, args...)
-	if err == nil {
-		err = json.Unmarshal(answer, &k)
-	}
-	return k, err
-}
-
-func waitingFor(k starling.KeysInfo) string {
+func waitingFor(k admin.KeysInfo) string {
 	if len(k.Waiting) == 0 {
 		return "all members have them"
 	}
@@ -333,7 +316,7 @@ func (a *app) showKeys(answer []byte) error {
 		_, err := a.stdout.Write(append(answer, '\n'))
 		return err
 	}
-	var k starling.KeysInfo
+	var k admin.KeysInfo
 	if err := json.Unmarshal(answer, &k); err != nil {
 		return err
 	}

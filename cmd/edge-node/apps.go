@@ -3,13 +3,14 @@ package main
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/wire"
 )
 
 func (a *app) appsCommand() *cobra.Command {
@@ -46,7 +47,9 @@ func (a *app) rulesListCommand() *cobra.Command {
 		Long:    "List the rules of an app in the order in which they are tried, its homes last.",
 		Example: "  edge-node apps rules list demo\n  edge-node apps rules list demo --json",
 		Args:    needs("APP"),
-		RunE:    func(cmd *cobra.Command, args []string) error { return a.rules(cmd.Context(), "apps.rules", args...) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.rules(cmd.Context(), admin.Rules.Query(admin.RulesArgs{App: args[0]}))
+		},
 	}
 }
 
@@ -73,18 +76,13 @@ where to connect: with --transit they do, and its content passes through their m
   edge-node apps rules put demo 'eu/*' fra --forbid iad --transit`,
 		Args: needs("APP", "PATTERN", "REGION"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			policy, err := class.args()
-			if err != nil {
+			if err := class.check(); err != nil {
 				return err
 			}
-			args = append([]string{rand.Text()}, args...)
-			if first {
-				args = append(args, "first")
-			}
-			if transit {
-				args = append(args, "transit")
-			}
-			return a.rules(cmd.Context(), "apps.rules.put", append(args, policy...)...)
+			return a.rules(cmd.Context(), admin.PutRule.Query(admin.PutRuleArgs{
+				ID: rand.Text(), App: args[0], Pattern: args[1], Homes: args[2],
+				First: first, Transit: transit, Survive: class.survive, Allow: class.allow, Forbid: class.forbid,
+			}))
 		},
 	}
 	cmd.Flags().BoolVar(&first, "first", false, "put a new rule before all others")
@@ -100,14 +98,14 @@ func (a *app) rulesDeleteCommand() *cobra.Command {
 		Example: "  edge-node apps rules delete demo 'eu/*'",
 		Args:    needs("APP", "PATTERN"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.rules(cmd.Context(), "apps.rules.delete", append([]string{rand.Text()}, args...)...)
+			return a.rules(cmd.Context(), admin.DeleteRule.Query(admin.DeleteRuleArgs{ID: rand.Text(), App: args[0], Pattern: args[1]}))
 		},
 	}
 }
 
 // rules asks something whose answer is the rules of an app, and shows them.
-func (a *app) rules(ctx context.Context, what string, args ...string) error {
-	answer, err := a.ask(ctx, what, args...)
+func (a *app) rules(ctx context.Context, q *wire.Query) error {
+	answer, err := a.ask(ctx, q)
 	if err != nil {
 		return err
 	}
@@ -135,12 +133,12 @@ be stopped and started again.`,
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			for {
-				answer, err := a.ask(cmd.Context(), "placement.settle")
+				answer, err := a.ask(cmd.Context(), admin.SettlePlacement.Query(admin.NoArgs{}))
 				if err != nil {
 					return err
 				}
-				var info starling.SettleInfo
-				if err := json.Unmarshal(answer, &info); err != nil {
+				info, err := admin.SettlePlacement.Decode(answer)
+				if err != nil {
 					return fmt.Errorf("the node's answer is no document: %w", err)
 				}
 				switch {

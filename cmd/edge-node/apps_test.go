@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 )
 
 // changePlaces changes where rooms are made while the mesh runs; what was said in
@@ -38,8 +39,8 @@ func changePlaces(t *testing.T, home string) {
 	if more, ok := strings.CutPrefix(now, said); !ok || strings.Count(more, "\n") != 1 || !strings.Contains(more, "after the change") {
 		t.Errorf("the lobby had %d bytes of history and has\n%s", len(said), now)
 	}
-	groups := lines[[]starling.GroupInfo](t, output(t, home, "", "groups", "--json"))[0]
-	if !slices.ContainsFunc(groups, func(g starling.GroupInfo) bool { return g.ID == added[1].ID && g.Leader != "" }) {
+	groups := lines[[]admin.GroupInfo](t, output(t, home, "", "groups", "--json"))[0]
+	if !slices.ContainsFunc(groups, func(g admin.GroupInfo) bool { return g.ID == added[1].ID && g.Leader != "" }) {
 		t.Errorf("group %d does not run: %+v", added[1].ID, groups)
 	}
 }

@@ -3,14 +3,13 @@ package main
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/wire"
@@ -61,16 +60,8 @@ func (a *app) appNamed(ctx context.Context, name string) (is directory.App, err 
 }
 
 func (a *app) createApp(ctx context.Context, made directory.App) error {
-	text, err := json.Marshal(made)
-	if err != nil {
-		return err
-	}
-	answer, err := a.ask(ctx, "apps.adopt", rand.Text(), string(text))
-	if err != nil {
-		return err
-	}
-	var info starling.AdoptedInfo
-	switch err := json.Unmarshal(answer, &info); {
+	info, err := callOp(ctx, a, admin.ImportApp, admin.ImportAppArgs{ID: rand.Text(), App: made})
+	switch {
 	case err != nil:
 		return err
 	case info.Present:

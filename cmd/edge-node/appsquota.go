@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 )
 
 func (a *app) appsQuotaCommand() *cobra.Command {
@@ -41,7 +42,7 @@ too_large that a file is. Other apps notice nothing.`,
 			ask := func() ([]byte, error) { return a.settingsOf(cmd.Context(), args) }
 			if len(set) > 0 {
 				ask = func() ([]byte, error) {
-					return a.ask(cmd.Context(), "apps.set", append([]string{rand.Text(), args[0]}, set...)...)
+					return a.ask(cmd.Context(), admin.SetApp.Query(admin.SetAppArgs{ID: rand.Text(), App: args[0], Settings: set}))
 				}
 			}
 			answer, err := ask()
@@ -85,11 +86,13 @@ while that node is away. A node that is killed forgets the last 5 s.`,
 			if since == "" {
 				since = time.Now().UTC().Format("2006-01") + "-01"
 			}
-			answer, err := ofApps(cmd.Context(), a, args, func(u starling.UsageInfo) string { return u.App }, "apps.usage", since)
+			answer, err := ofApps(cmd.Context(), a, admin.Usage, func(last admin.UsageInfo) admin.UsageArgs {
+				return admin.UsageArgs{Since: since, App: strings.Join(args, ""), After: last.App}
+			})
 			if err != nil {
 				return err
 			}
-			return show(a, answer, "APP MESSAGES DELIVERIES BYTES_OUT PEAK CONNECTION_HOURS API_CALLS HOOK_CALLS STORED STORED_BYTES FILE_BYTES", func(u starling.UsageInfo) []any {
+			return show(a, answer, "APP MESSAGES DELIVERIES BYTES_OUT PEAK CONNECTION_HOURS API_CALLS HOOK_CALLS STORED STORED_BYTES FILE_BYTES", func(u admin.UsageInfo) []any {
 				return []any{u.App, u.Messages, u.Deliveries, u.BytesOut, u.PeakConnections, math.Round(u.ConnectionHours*100) / 100, u.APICalls, u.HookCalls, u.StoredEvents, u.StoredBytes, u.FileBytes}
 			})
 		},

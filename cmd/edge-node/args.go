@@ -26,6 +26,12 @@ func needs(what ...string) cobra.PositionalArgs {
 	}
 }
 
+// groupArg converts a GROUP argument that needs has already validated.
+func groupArg(text string) uint32 {
+	group, _ := strconv.ParseUint(text, 10, 32)
+	return uint32(group)
+}
+
 // noCommand is for commands that only have others below them: what was written
 // is none of these.
 func noCommand(cmd *cobra.Command, args []string) error {

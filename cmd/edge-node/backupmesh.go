@@ -3,12 +3,11 @@ package main
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/backup"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/directory"
@@ -60,7 +59,7 @@ func (m *backupMesh) Groups(ctx context.Context) (ids []uint32, err error) {
 		return nil, err
 	}
 	m.barred = map[uint32]bool{}
-	known := slices.ContainsFunc(groups, func(g starling.GroupInfo) bool { return g.Region == m.region })
+	known := slices.ContainsFunc(groups, func(g admin.GroupInfo) bool { return g.Region == m.region })
 	for _, g := range groups {
 		switch {
 		case g.ID == 0:
@@ -80,55 +79,32 @@ func (m *backupMesh) Groups(ctx context.Context) (ids []uint32, err error) {
 
 // Apps implements backup.Mesh.
 func (m *backupMesh) Apps(ctx context.Context) (all []directory.App, err error) {
-	for after := []string(nil); ; {
-		answer, err := m.Query(ctx, "apps.copy", after...)
+	for after := ""; ; {
+		page, err := admin.ExportApps.Call(ctx, m, admin.ExportAppsArgs{After: after})
 		if err != nil {
 			return nil, err
-		}
-		var page []directory.App
-		if err := json.Unmarshal(answer, &page); err != nil {
-			return nil, fmt.Errorf("the node's answer is no list of apps: %w", err)
 		}
 		if len(page) == 0 {
 			return all, nil
 		}
 		all = append(all, page...)
-		after = []string{page[len(page)-1].Name}
+		after = page[len(page)-1].Name
 	}
 }
 
 // AdoptApp implements backup.Mesh.
 func (m *backupMesh) AdoptApp(ctx context.Context, app directory.App) (present bool, err error) {
-	text, err := json.Marshal(app)
-	if err != nil {
-		return false, err
-	}
-	args := []string{rand.Text(), string(text)}
-	if m.homes != "" {
-		args = append(args, m.homes)
-	}
-	answer, err := m.Query(ctx, "apps.adopt", args...)
-	if err != nil {
-		return false, err
-	}
-	var info starling.AdoptedInfo
-	if err := json.Unmarshal(answer, &info); err != nil {
-		return false, fmt.Errorf("the node's answer is no document: %w", err)
-	}
-	return info.Present, nil
+	info, err := admin.ImportApp.Call(ctx, m, admin.ImportAppArgs{ID: rand.Text(), App: app, Homes: m.homes})
+	return info.Present, err
 }
 
 // Erased implements backup.Mesh.
 func (m *backupMesh) Erased(ctx context.Context, app string) (room.Erased, error) {
 	users := room.Erased{}
 	for after := uint64(0); ; {
-		answer, err := m.Query(ctx, "users.erased", app, fmt.Sprint(after))
+		page, err := admin.Erasures.Call(ctx, m, admin.ErasuresArgs{App: app, After: after})
 		if err != nil {
 			return nil, err
-		}
-		var page []starling.ErasedUser
-		if err := json.Unmarshal(answer, &page); err != nil {
-			return nil, fmt.Errorf("the node's answer is no list of users: %w", err)
 		}
 		if len(page) == 0 {
 			return users, nil

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -151,7 +152,7 @@ func (c *chaos) stop(h harm) func() {
 func (c *chaos) drain(h harm) func() {
 	ctx, cancel := context.WithTimeout(c.t.Context(), 2*time.Second)
 	defer cancel()
-	_, err := askDeparture(ctx, c.admin, "node.drain", h.nodes[0], "window=1s")
+	_, err := askDeparture(ctx, c.admin, admin.Drain.Query(admin.DrainArgs{Node: h.nodes[0], Window: "1s"}))
 	if wire.Code(err) == wire.CodeConflict {
 		c.counts["refused drains"]++
 		return nil
@@ -166,7 +167,7 @@ func (c *chaos) served() {
 		waitFor(c.t, node+" after its drain", func() bool {
 			ctx, cancel := context.WithTimeout(c.t.Context(), 5*time.Second)
 			defer cancel()
-			now, err := askDeparture(ctx, c.admin, "node.progress", node)
+			now, err := askDeparture(ctx, c.admin, admin.DrainProgress.Query(admin.NodeArgs{Node: node}))
 			return err == nil && now.Stage == starling.StageServing
 		})
 	}

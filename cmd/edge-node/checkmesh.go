@@ -1,12 +1,11 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 )
 
 func (a *app) checkCommand() *cobra.Command {
@@ -25,12 +24,12 @@ For a configuration there is edge-node config check.`,
 		Example: "  edge-node check\n  edge-node check --json",
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			answer, err := a.ask(cmd.Context(), "check")
+			answer, err := a.ask(cmd.Context(), admin.Check.Query(admin.NoArgs{}))
 			if err != nil {
 				return err
 			}
-			var nodes []starling.CheckInfo
-			if err := json.Unmarshal(answer, &nodes); err != nil {
+			nodes, err := admin.Check.Decode(answer)
+			if err != nil {
 				return fmt.Errorf("the node's answer is no list: %w", err)
 			}
 			if err := a.showChecks(answer, nodes); err != nil {
@@ -42,9 +41,9 @@ For a configuration there is edge-node config check.`,
 }
 
 // showChecks prints a line for each node that is well, and for each problem of others.
-func (a *app) showChecks(answer []byte, nodes []starling.CheckInfo) error {
+func (a *app) showChecks(answer []byte, nodes []admin.CheckInfo) error {
 	if a.json {
-		return show[starling.CheckInfo](a, answer, "", nil)
+		return show[admin.CheckInfo](a, answer, "", nil)
 	}
 	var rows [][]any
 	for _, n := range nodes {
@@ -64,7 +63,7 @@ func (a *app) showChecks(answer []byte, nodes []starling.CheckInfo) error {
 }
 
 // judge makes an error of what is wrong with nodes.
-func judge(nodes []starling.CheckInfo) error {
+func judge(nodes []admin.CheckInfo) error {
 	harmed, silent := 0, 0
 	for _, n := range nodes {
 		switch {

@@ -4,21 +4,21 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 )
 
 func TestChecksAreShownAndJudged(t *testing.T) {
-	well := starling.CheckInfo{Node: "fra-1", Answers: true}
-	silent := starling.CheckInfo{Node: "iad-1"}
-	harmed := starling.CheckInfo{Node: "sin-1", Answers: true, Problems: []string{"relay: a", "edge: b\x1b[2J"}}
+	well := admin.CheckInfo{Node: "fra-1", Answers: true}
+	silent := admin.CheckInfo{Node: "iad-1"}
+	harmed := admin.CheckInfo{Node: "sin-1", Answers: true, Problems: []string{"relay: a", "edge: b\x1b[2J"}}
 	for _, c := range []struct {
-		nodes        []starling.CheckInfo
+		nodes        []admin.CheckInfo
 		shown, judge string
 	}{
-		{[]starling.CheckInfo{well}, "fra-1 ok", ""},
-		{[]starling.CheckInfo{well, {Node: "iad-1", Older: true}}, "fra-1 ok iad-1 of an older release, which cannot check itself", ""},
-		{[]starling.CheckInfo{well, silent}, "fra-1 ok iad-1 does not answer", "1 of 2 nodes do not answer"},
-		{[]starling.CheckInfo{well, silent, harmed}, "fra-1 ok iad-1 does not answer sin-1 relay: a sin-1 edge: b�[2J", "1 of 3 nodes are not consistent"},
+		{[]admin.CheckInfo{well}, "fra-1 ok", ""},
+		{[]admin.CheckInfo{well, {Node: "iad-1", Older: true}}, "fra-1 ok iad-1 of an older release, which cannot check itself", ""},
+		{[]admin.CheckInfo{well, silent}, "fra-1 ok iad-1 does not answer", "1 of 2 nodes do not answer"},
+		{[]admin.CheckInfo{well, silent, harmed}, "fra-1 ok iad-1 does not answer sin-1 relay: a sin-1 edge: b�[2J", "1 of 3 nodes are not consistent"},
 	} {
 		var b strings.Builder
 		if err := (&app{stdout: &b}).showChecks(nil, c.nodes); err != nil {

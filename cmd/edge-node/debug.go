@@ -16,7 +16,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
+	"github.com/starling-im/starling/wire"
 )
 
 const (
@@ -121,8 +123,8 @@ func (a *app) bundleSources(mesh *home.Context) map[string]func(context.Context)
 		"version.json": func(context.Context) ([]byte, error) { return json.Marshal(buildInfo()) },
 		"groups.json":  a.groups,
 	}
-	for _, what := range []string{"members", "links", "check"} {
-		all[what+".json"] = func(ctx context.Context) ([]byte, error) { return a.ask(ctx, what) }
+	for _, q := range []*wire.Query{admin.Members.Query(admin.NoArgs{}), admin.Links.Query(admin.NoArgs{}), admin.Check.Query(admin.NoArgs{})} {
+		all[q.What+".json"] = func(ctx context.Context) ([]byte, error) { return a.ask(ctx, q) }
 	}
 	for _, n := range mesh.Nodes {
 		all["metrics/"+n.ID+".txt"] = func(ctx context.Context) ([]byte, error) {

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/children"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
@@ -133,7 +133,7 @@ func (a *app) regionReady(ctx context.Context, mesh *home.Context, region string
 		if err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(groups, func(g starling.GroupInfo) bool { return g.Region == region && g.Rooms == 0 }) {
+		if !slices.ContainsFunc(groups, func(g admin.GroupInfo) bool { return g.Region == region && g.Rooms == 0 }) {
 			return nil
 		}
 	}

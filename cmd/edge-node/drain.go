@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/wire"
 )
@@ -45,14 +46,11 @@ would by now, since another node has gone meanwhile: --force does it all the sam
 			if err != nil {
 				return err
 			}
-			q := []string{node}
-			if force {
-				q = append(q, "force")
-			}
+			drain := admin.DrainArgs{Node: node, Force: force}
 			if window > 0 {
-				q = append(q, "window="+window.String())
+				drain.Window = window.String()
 			}
-			return a.depart(cmd.Context(), departure{node: node, query: "node.drain", args: q, detach: detach, within: within})
+			return a.depart(cmd.Context(), departure{node: node, query: admin.Drain.Query(drain), detach: detach, within: within})
 		},
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "also where rooms stand still while the node is away")
@@ -81,14 +79,12 @@ it had been revoked: what only it has is lost. For a node that does not answer t
 			if err != nil {
 				return err
 			}
-			d := departure{node: node, query: "node.leave", args: []string{rand.Text(), node}, detach: detach, within: within}
+			d := departure{node: node, query: admin.Leave.Query(admin.LeaveArgs{ID: rand.Text(), Node: node, Force: force}), detach: detach, within: within}
 			switch {
 			case cancel && force:
 				return usagef("--cancel and --force cannot go together")
 			case cancel:
-				d.query, d.detach = "node.stay", true
-			case force:
-				d.args = append(d.args, "force")
+				d.query, d.detach = admin.Stay.Query(admin.ChangeNodeArgs{ID: rand.Text(), Node: node}), true
 			}
 			return a.depart(cmd.Context(), d)
 		},
@@ -121,10 +117,10 @@ func (a *app) ownNode(args []string) (string, error) {
 
 // departure is a node's way out, as a command asks for it.
 type departure struct {
-	node, query string
-	args        []string
-	detach      bool
-	within      time.Duration
+	node   string
+	query  *wire.Query
+	detach bool
+	within time.Duration
 }
 
 // depart asks a node to go and shows its progress until it has gone.
@@ -136,7 +132,7 @@ func (a *app) depart(ctx context.Context, d departure) error {
 		return err
 	}
 	defer c.Close()
-	now, err := askDeparture(ctx, c, d.query, d.args...)
+	now, err := askDeparture(ctx, c, d.query)
 	if err != nil {
 		return err
 	}
@@ -154,9 +150,9 @@ func (a *app) depart(ctx context.Context, d departure) error {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
-		next, err := askDeparture(ctx, c, "node.progress", d.node)
+		next, err := askDeparture(ctx, c, admin.DrainProgress.Query(admin.NodeArgs{Node: d.node}))
 		switch {
-		case err == nil && next.Stage == starling.StageServing && d.query == "node.drain":
+		case err == nil && next.Stage == starling.StageServing && d.query.What == admin.Drain.Name:
 			return fmt.Errorf("%s was started again while it drained: call this again", d.node)
 		case err == nil:
 			now, heard = next, time.Now()
@@ -174,10 +170,10 @@ func (a *app) depart(ctx context.Context, d departure) error {
 	return nil
 }
 
-func askDeparture(ctx context.Context, c *client.Client, what string, args ...string) (i starling.DrainInfo, err error) {
+func askDeparture(ctx context.Context, c *client.Client, q *wire.Query) (i starling.DrainInfo, err error) {
 	ctx, cancel := context.WithTimeout(ctx, queryWithin)
 	defer cancel()
-	answer, err := c.Query(ctx, what, args...)
+	answer, err := sendQuery(ctx, c, q)
 	if err == nil {
 		err = json.Unmarshal(answer, &i)
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/wire"
@@ -230,9 +230,8 @@ func roomWriter(w io.Writer, access string) func(client.Event) error {
 
 // accessOf returns what kind of room it is, "" of one that comes to be by itself.
 func accessOf(ctx context.Context, c *client.Client, room string) string {
-	var is starling.RoomShown
-	answer, err := c.Query(ctx, "rooms.show", room)
-	if err != nil || json.Unmarshal(answer, &is) != nil || is.Access == client.AccessDirect.String() || is.Access == client.AccessInbox.String() {
+	is, err := admin.ShowRoom.Call(ctx, c, admin.ShowRoomArgs{Room: room})
+	if err != nil || is.Access == client.AccessDirect.String() || is.Access == client.AccessInbox.String() {
 		return ""
 	}
 	return is.Access

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 )
 
@@ -81,8 +82,8 @@ func TestFault16DirectoryWithoutQuorum(t *testing.T) {
 
 // withoutDirectory returns two voters of the directory, and the groups that have
 // a quorum without them, of which there are some and not all.
-func withoutDirectory(t *testing.T, groups []starling.GroupInfo) (gone []string, lives map[uint32]bool) {
-	dir := slices.DeleteFunc(slices.Clone(groups[0].Replicas), func(r starling.ReplicaInfo) bool { return !r.Voter })
+func withoutDirectory(t *testing.T, groups []admin.GroupInfo) (gone []string, lives map[uint32]bool) {
+	dir := slices.DeleteFunc(slices.Clone(groups[0].Replicas), func(r admin.ReplicaInfo) bool { return !r.Voter })
 	for i := range dir {
 		gone, lives = []string{dir[i].Node, dir[(i+1)%len(dir)].Node}, map[uint32]bool{}
 		for _, g := range groups[1:] {
@@ -109,7 +110,7 @@ func withoutDirectory(t *testing.T, groups []starling.GroupInfo) (gone []string,
 }
 
 // awake is a node that is not gone.
-func awake(groups []starling.GroupInfo, gone []string) string {
+func awake(groups []admin.GroupInfo, gone []string) string {
 	for _, g := range groups {
 		for _, r := range g.Replicas {
 			if !slices.Contains(gone, r.Node) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 )
 
 // Voters are replaced while people chat, the leader and others in turn, each by
@@ -119,7 +120,7 @@ func (j *judged) term(group uint32) uint64 {
 	if err != nil {
 		j.t.Fatal(err)
 	}
-	i := slices.IndexFunc(groups, func(g starling.GroupInfo) bool { return g.ID == group })
+	i := slices.IndexFunc(groups, func(g admin.GroupInfo) bool { return g.ID == group })
 	return groups[i].Term
 }
 

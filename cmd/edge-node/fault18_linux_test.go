@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/testseed"
 )
 
@@ -63,14 +64,14 @@ func (j *judged) replaceProcess(node string) {
 	waitFor(j.t, "drain of "+node, func() bool {
 		ctx, cancel := context.WithTimeout(j.t.Context(), 10*time.Second)
 		defer cancel()
-		_, err := askDeparture(ctx, j.admin, "node.drain", node, "window=1s")
+		_, err := askDeparture(ctx, j.admin, admin.Drain.Query(admin.DrainArgs{Node: node, Window: "1s"}))
 		return err == nil || j.pid(node) != pid
 	})
 	waitFor(j.t, "next process of "+node, func() bool { return j.pid(node) != pid && j.pid(node) != 0 })
 	waitFor(j.t, node+" in service", func() bool {
 		ctx, cancel := context.WithTimeout(j.t.Context(), 10*time.Second)
 		defer cancel()
-		now, err := askDeparture(ctx, j.admin, "node.progress", node)
+		now, err := askDeparture(ctx, j.admin, admin.DrainProgress.Query(admin.NodeArgs{Node: node}))
 		return err == nil && now.Stage == starling.StageServing
 	})
 }

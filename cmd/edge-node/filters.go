@@ -5,14 +5,15 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/wire"
 )
 
 func (a *app) filtersCommand() *cobra.Command {
@@ -38,7 +39,9 @@ func (a *app) filtersListCommand() *cobra.Command {
 		Long:    "List the filters of an app.",
 		Example: "  edge-node apps filters list demo\n  edge-node apps filters list demo --json",
 		Args:    needs("APP"),
-		RunE:    func(cmd *cobra.Command, args []string) error { return a.filters(cmd.Context(), "hooks", args...) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.filters(cmd.Context(), admin.Hooks.Query(admin.AppArgs{App: args[0]}))
+		},
 	}
 }
 
@@ -65,11 +68,7 @@ before them may be linked to nevertheless.`,
 				}
 				h.Words = append(h.Words, more...)
 			}
-			text, err := json.Marshal(h)
-			if err != nil {
-				return err
-			}
-			return a.filters(cmd.Context(), "hooks.put", rand.Text(), args[0], string(text))
+			return a.filters(cmd.Context(), admin.PutHook.Query(admin.PutHookArgs{ID: rand.Text(), App: args[0], Hook: h}))
 		},
 	}
 	f := cmd.Flags()
@@ -105,13 +104,13 @@ func (a *app) filtersDeleteCommand() *cobra.Command {
 		Example: "  edge-node apps filters delete demo rude",
 		Args:    needs("APP", "NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.filters(cmd.Context(), "hooks.delete", rand.Text(), args[0], args[1], directory.Filter)
+			return a.filters(cmd.Context(), admin.DeleteHook.Query(admin.DeleteHookArgs{ID: rand.Text(), App: args[0], Name: args[1], Filter: true}))
 		},
 	}
 }
 
 // filters asks something whose answer is the hooks of an app, and shows its filters.
-func (a *app) filters(ctx context.Context, what string, args ...string) error {
+func (a *app) filters(ctx context.Context, q *wire.Query) error {
 	return a.hooks(ctx, "NAME DOES WORDS DOMAINS", func(h starling.HookInfo) []any {
 		if h.Kind != directory.Filter {
 			return nil
@@ -121,5 +120,5 @@ func (a *app) filters(ctx context.Context, what string, args ...string) error {
 			does = "mask"
 		}
 		return []any{h.Name, does, cmp.Or(strings.Join(h.Words, ","), "(none)"), cmp.Or(strings.Join(h.Domains, ","), "(none)")}
-	}, what, args...)
+	}, q)
 }

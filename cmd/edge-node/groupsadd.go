@@ -4,12 +4,12 @@ import (
 	"crypto/rand"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 )
 
 // maxAdded is how many groups the mesh adds at once.
@@ -36,12 +36,12 @@ rooms of rules that name just this policy: see edge-node apps rules put.`,
 			case count < 1 || count > maxAdded:
 				return usagef("--count is %d, not 1 to %d", count, maxAdded)
 			}
-			policy, err := class.args()
-			if err != nil {
+			if err := class.check(); err != nil {
 				return err
 			}
-			args := append([]string{rand.Text(), region, strconv.Itoa(count)}, policy...)
-			answer, err := a.ask(cmd.Context(), "groups.add", args...)
+			answer, err := a.ask(cmd.Context(), admin.AddGroups.Query(admin.AddGroupsArgs{
+				ID: rand.Text(), Region: region, Count: count, Survive: class.survive, Allow: class.allow, Forbid: class.forbid,
+			}))
 			if err != nil {
 				return err
 			}
@@ -76,17 +76,12 @@ func (c *classFlags) flags(cmd *cobra.Command) {
 // survivals are the values of --survive.
 var survivals = []string{"node", "region", "none"}
 
-// args are those of the query.
-func (c *classFlags) args() (args []string, err error) {
+// check validates the flags.
+func (c *classFlags) check() error {
 	if c.survive != "" && !slices.Contains(survivals, c.survive) {
-		return nil, usagef("--survive is %q, not one of %s", c.survive, strings.Join(survivals, ", "))
+		return usagef("--survive is %q, not one of %s", c.survive, strings.Join(survivals, ", "))
 	}
-	for _, f := range []struct{ name, value string }{{"survive", c.survive}, {"allow", strings.Join(c.allow, ",")}, {"forbid", strings.Join(c.forbid, ",")}} {
-		if f.value != "" {
-			args = append(args, f.name+"="+f.value)
-		}
-	}
-	return args, nil
+	return nil
 }
 
 // policyText is a policy in a table.

@@ -3,14 +3,13 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 )
 
@@ -19,7 +18,7 @@ const groupsPatience = time.Second
 
 // nodesFor picks those nodes that an argument may name, of a group and after the
 // arguments before it.
-type nodesFor func(g starling.GroupInfo, members []starling.MemberInfo, before []string) []string
+type nodesFor func(g admin.GroupInfo, members []admin.MemberInfo, before []string) []string
 
 // completeGroup completes the arguments of a command about a group, if the mesh
 // answers at once: the first with groups, each other one with nodes.
@@ -59,22 +58,19 @@ func (a *app) completeNodes(_ *cobra.Command, args []string, _ string) (ids []st
 	return ids, never
 }
 
-func (a *app) groupsAndMembers(ctx context.Context) (groups []starling.GroupInfo, members []starling.MemberInfo, err error) {
+func (a *app) groupsAndMembers(ctx context.Context) (groups []admin.GroupInfo, members []admin.MemberInfo, err error) {
 	err = a.asOperator(ctx, func(ctx context.Context, c *client.Client) error {
 		if groups, err = groupsOf(ctx, c); err != nil {
 			return err
 		}
-		answer, err := c.Query(ctx, "members")
-		if err != nil {
-			return err
-		}
-		return json.Unmarshal(answer, &members)
+		members, err = admin.Members.Call(ctx, c, admin.NoArgs{})
+		return err
 	})
 	return groups, members, err
 }
 
 // groupWords are what may come after these arguments.
-func groupWords(groups []starling.GroupInfo, members []starling.MemberInfo, args []string, nodes []nodesFor) (words []string) {
+func groupWords(groups []admin.GroupInfo, members []admin.MemberInfo, args []string, nodes []nodesFor) (words []string) {
 	for _, g := range groups {
 		id := fmt.Sprint(g.ID)
 		switch {
@@ -88,7 +84,7 @@ func groupWords(groups []starling.GroupInfo, members []starling.MemberInfo, args
 }
 
 // heirsOf are the nodes that could lead a group instead.
-func heirsOf(g starling.GroupInfo, _ []starling.MemberInfo, _ []string) (ids []string) {
+func heirsOf(g admin.GroupInfo, _ []admin.MemberInfo, _ []string) (ids []string) {
 	for _, r := range g.Replicas {
 		if r.Voter && r.Node != g.Leader {
 			ids = append(ids, r.Node)
@@ -99,7 +95,7 @@ func heirsOf(g starling.GroupInfo, _ []starling.MemberInfo, _ []string) (ids []s
 
 // votersOf are the nodes that may have a vote in a group: of those that do not answer
 // it is not known.
-func votersOf(g starling.GroupInfo, _ []starling.MemberInfo, _ []string) (ids []string) {
+func votersOf(g admin.GroupInfo, _ []admin.MemberInfo, _ []string) (ids []string) {
 	for _, r := range g.Replicas {
 		if r.Voter {
 			ids = append(ids, r.Node)
@@ -109,7 +105,7 @@ func votersOf(g starling.GroupInfo, _ []starling.MemberInfo, _ []string) (ids []
 }
 
 // sparesOf are the nodes that could get a vote in a group.
-func sparesOf(g starling.GroupInfo, members []starling.MemberInfo, before []string) (ids []string) {
+func sparesOf(g admin.GroupInfo, members []admin.MemberInfo, before []string) (ids []string) {
 	for _, m := range members {
 		if m.State == "alive" && !slices.Contains(slices.Concat(votersOf(g, nil, nil), before), m.ID) {
 			ids = append(ids, m.ID)

@@ -4,19 +4,19 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 )
 
 func TestGroupsComplete(t *testing.T) {
-	groups := []starling.GroupInfo{
+	groups := []admin.GroupInfo{
 		{ID: 0, Region: "fra"},
-		{ID: 7, Region: "iad", Leader: "a", Missing: []string{"c"}, Replicas: []starling.ReplicaInfo{{Node: "a", Voter: true}, {Node: "b", Voter: true}, {Node: "d"}}},
+		{ID: 7, Region: "iad", Leader: "a", Missing: []string{"c"}, Replicas: []admin.ReplicaInfo{{Node: "a", Voter: true}, {Node: "b", Voter: true}, {Node: "d"}}},
 	}
-	var members []starling.MemberInfo
+	var members []admin.MemberInfo
 	for _, id := range strings.Fields("a b c d e") {
-		members = append(members, starling.MemberInfo{ID: id, State: "alive"})
+		members = append(members, admin.MemberInfo{ID: id, State: "alive"})
 	}
-	members = append(members, starling.MemberInfo{ID: "f", State: "failed"})
+	members = append(members, admin.MemberInfo{ID: "f", State: "failed"})
 	for _, tt := range []struct {
 		args  string
 		nodes []nodesFor

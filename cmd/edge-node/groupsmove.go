@@ -13,6 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/wire"
 )
 
 // groupMoves are the commands about the replicas of groups.
@@ -25,7 +27,7 @@ a region as things are now. Whoever leads the group answers.`,
 		Example: "  edge-node groups explain 3\n  edge-node groups explain 3 --json",
 		Args:    needs("GROUP"), ValidArgsFunction: a.completeGroup(),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.explain(cmd.Context(), "groups.explain", args...)
+			return a.explain(cmd.Context(), admin.ExplainGroup.Query(admin.GroupPlanArgs{Group: groupArg(args[0])}))
 		},
 	}
 	lead := &cobra.Command{
@@ -36,7 +38,7 @@ the group's home than another voter gives the lead back soon, unless moves are p
 		Example: "  edge-node groups move-leader 3 fra-2",
 		Args:    needs("GROUP", "NODE"), ValidArgsFunction: a.completeGroup(heirsOf),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.explain(cmd.Context(), "groups.move-leader", args...)
+			return a.explain(cmd.Context(), admin.MoveLeader.Query(admin.MoveLeaderArgs{Group: groupArg(args[0]), Node: args[1]}))
 		},
 	}
 	return []*cobra.Command{explain, lead, a.replaceCommand(), a.recoverCommand(), a.recoveredCommand(), a.reconcileCommand("pause"), a.reconcileCommand("resume")}
@@ -55,7 +57,7 @@ the mesh; what would be done meanwhile is told by edge-node groups explain.`,
 		Example: "  edge-node groups " + what,
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if _, err := a.ask(cmd.Context(), "groups.reconcile", rand.Text(), what); err != nil {
+			if _, err := a.ask(cmd.Context(), admin.Reconcile.Query(admin.ReconcileArgs{ID: rand.Text(), Action: what})); err != nil {
 				return err
 			}
 			if a.json {
@@ -72,8 +74,8 @@ the mesh; what would be done meanwhile is told by edge-node groups explain.`,
 }
 
 // explain asks for something about a group, and tells how it is then.
-func (a *app) explain(ctx context.Context, what string, args ...string) error {
-	answer, err := a.ask(ctx, what, args...)
+func (a *app) explain(ctx context.Context, q *wire.Query) error {
+	answer, err := a.ask(ctx, q)
 	if err != nil {
 		return err
 	}

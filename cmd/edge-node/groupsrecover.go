@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 )
 
 // errNoConsent ends a recovery that was only looked at.
@@ -34,9 +35,10 @@ that come back later are ignored, and made anew where a group wants a replica.`,
 		Example: "  edge-node groups recover 3\n  edge-node groups recover 3 --accept-loss",
 		Args:    needs("GROUP"), ValidArgsFunction: a.completeGroup(),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			answer, err := a.ask(cmd.Context(), "groups.recover", args...)
+			group := groupArg(args[0])
+			answer, err := a.ask(cmd.Context(), admin.RecoverGroup.Query(admin.RecoverGroupArgs{Group: group}))
 			if err == nil && accept {
-				answer, err = a.acceptLoss(cmd.Context(), args[0], answer)
+				answer, err = a.acceptLoss(cmd.Context(), group, answer)
 			}
 			if err != nil {
 				return err
@@ -61,7 +63,7 @@ read it, and say again what matters.`,
 		Example: "  edge-node groups recovered\n  edge-node groups recovered --json",
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			answer, err := a.ask(cmd.Context(), "groups.recovered")
+			answer, err := a.ask(cmd.Context(), admin.RecoveredFiles.Query(admin.NoArgs{}))
 			if err != nil {
 				return err
 			}
@@ -73,12 +75,12 @@ read it, and say again what matters.`,
 }
 
 // acceptLoss goes on with what a look has shown, and with nothing else.
-func (a *app) acceptLoss(ctx context.Context, group string, shown []byte) ([]byte, error) {
-	var i starling.RecoverInfo
-	if err := json.Unmarshal(shown, &i); err != nil {
+func (a *app) acceptLoss(ctx context.Context, group uint32, shown []byte) ([]byte, error) {
+	i, err := admin.RecoverGroup.Decode(shown)
+	if err != nil {
 		return nil, err
 	}
-	return a.ask(ctx, "groups.recover", group, "accept-loss", i.Survivor.Node, fmt.Sprint(i.Epoch))
+	return a.ask(ctx, admin.RecoverGroup.Query(admin.RecoverGroupArgs{Group: group, AcceptLoss: &admin.LossConsent{Survivor: i.Survivor.Node, Epoch: i.Epoch}}))
 }
 
 func (a *app) showRecovery(answer []byte) error {

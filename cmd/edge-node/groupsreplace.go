@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -40,7 +41,7 @@ then taken back or finished, as the group's policy wants.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case callOff:
-				return a.explain(cmd.Context(), "groups.call-off", args...)
+				return a.explain(cmd.Context(), admin.CancelReplacement.Query(admin.GroupPlanArgs{Group: groupArg(args[0])}))
 			case within <= 0:
 				return usagef("--within is %v, not more than 0", within)
 			}
@@ -69,11 +70,11 @@ type replacement struct {
 // of it may fail, and the next one not have heard: then it is ordered again.
 func (r *replacement) run(ctx context.Context) error {
 	for {
-		what, args := "groups.explain", []string{r.group}
+		q := admin.ExplainGroup.Query(admin.GroupPlanArgs{Group: groupArg(r.group)})
 		if r.leader == "" {
-			what, args = "groups.replace", []string{r.group, r.old, r.new}
+			q = admin.ReplaceReplica.Query(admin.ReplaceReplicaArgs{Group: groupArg(r.group), Old: r.old, New: r.new})
 		}
-		answer, err := r.app.ask(ctx, what, args...)
+		answer, err := r.app.ask(ctx, q)
 		var p starling.GroupPlan
 		if err == nil {
 			err = json.Unmarshal(answer, &p)

@@ -13,6 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/wire"
 )
 
 // roomHomes are the commands about where a room is at home.
@@ -37,13 +39,13 @@ group who leads it, who holds it, what it lacks, and what happens next, as
 edge-node groups explain does.`,
 		Example: "  edge-node rooms explain lobby\n  edge-node rooms explain lobby --app demo --json",
 	}
-	a.aboutRoom(advise, "rooms.advise", a.showAdvice)
-	a.aboutRoom(explain, "rooms.explain", a.showRoom)
+	a.aboutRoom(advise, admin.AdviseRoom.Query, a.showAdvice)
+	a.aboutRoom(explain, admin.ExplainRoom.Query, a.showRoom)
 	return []*cobra.Command{advise, explain}
 }
 
 // aboutRoom has a command ask something of one room, and show the answer.
-func (a *app) aboutRoom(cmd *cobra.Command, what string, show func(answer []byte, app string) error) {
+func (a *app) aboutRoom(cmd *cobra.Command, query func(admin.RoomHomeArgs) *wire.Query, show func(answer []byte, app string) error) {
 	app := ""
 	cmd.Args, cmd.ValidArgsFunction = needs("ROOM"), a.completeRoom
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -51,7 +53,7 @@ func (a *app) aboutRoom(cmd *cobra.Command, what string, show func(answer []byte
 		if err != nil {
 			return err
 		}
-		answer, err := a.ask(cmd.Context(), what, cmp.Or(app, mesh.App), args[0])
+		answer, err := a.ask(cmd.Context(), query(admin.RoomHomeArgs{App: cmp.Or(app, mesh.App), Room: args[0]}))
 		if err != nil {
 			return err
 		}

@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/wire"
 )
 
 func (a *app) issuersCommand() *cobra.Command {
@@ -49,7 +51,7 @@ sets. If it cannot fetch one now, the reason is there too; --data asks another n
 		Example: "  edge-node apps issuers list demo\n  edge-node apps issuers list demo --json",
 		Args:    needs("APP"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.issuers(cmd.Context(), "apps.issuers", args...)
+			return a.issuers(cmd.Context(), admin.Issuers.Query(admin.IssuersArgs{App: args[0]}))
 		},
 	}
 }
@@ -69,7 +71,7 @@ the issuer lets in, also one that was made for another service.`,
   edge-node apps issuers put demo http://127.0.0.1:8080 http://127.0.0.1:8080/jwks.json`,
 		Args: needs("APP", "ISSUER", "KEYSET"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.issuers(cmd.Context(), "apps.issuers.put", append(append([]string{rand.Text()}, args...), audiences...)...)
+			return a.issuers(cmd.Context(), admin.PutIssuer.Query(admin.PutIssuerArgs{ID: rand.Text(), App: args[0], Issuer: args[1], KeySet: args[2], Audiences: audiences}))
 		},
 	}
 	cmd.Flags().StringSliceVar(&audiences, "audience", nil, "audiences of which a token must name one, such as chat,web")
@@ -85,14 +87,14 @@ go on until their tokens expire.`,
 		Example: "  edge-node apps issuers delete demo https://login.example.com",
 		Args:    needs("APP", "ISSUER"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.issuers(cmd.Context(), "apps.issuers.delete", append([]string{rand.Text()}, args...)...)
+			return a.issuers(cmd.Context(), admin.DeleteIssuer.Query(admin.DeleteIssuerArgs{ID: rand.Text(), App: args[0], Issuer: args[1]}))
 		},
 	}
 }
 
 // issuers asks something whose answer is the issuers of an app, and shows them.
-func (a *app) issuers(ctx context.Context, what string, args ...string) error {
-	answer, err := a.ask(ctx, what, args...)
+func (a *app) issuers(ctx context.Context, q *wire.Query) error {
+	answer, err := a.ask(ctx, q)
 	if err != nil {
 		return err
 	}

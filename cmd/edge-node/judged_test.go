@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 	"github.com/starling-im/starling/edge"
@@ -338,7 +338,7 @@ func (j *judged) reach(heads map[string]uint64) {
 // and have made the same of it.
 func (j *judged) equalReplicas() {
 	j.t.Helper()
-	var groups []starling.GroupInfo
+	var groups []admin.GroupInfo
 	defer func() {
 		if j.t.Failed() {
 			j.t.Logf("groups: %+v", groups)
@@ -349,7 +349,7 @@ func (j *judged) equalReplicas() {
 		if groups, err = groupsOf(j.t.Context(), j.admin); err != nil {
 			j.t.Fatal(err)
 		}
-		return !slices.ContainsFunc(groups, func(g starling.GroupInfo) bool { return !equal(g) })
+		return !slices.ContainsFunc(groups, func(g admin.GroupInfo) bool { return !equal(g) })
 	})
 	for _, g := range groups {
 		for _, r := range g.Replicas {
@@ -362,8 +362,8 @@ func (j *judged) equalReplicas() {
 	}
 }
 
-func equal(g starling.GroupInfo) bool {
-	differs := func(r starling.ReplicaInfo) bool {
+func equal(g admin.GroupInfo) bool {
+	differs := func(r admin.ReplicaInfo) bool {
 		return r.Hash == "" || r.Hash != g.Replicas[0].Hash || r.Applied != g.Replicas[0].Applied
 	}
 	return g.Leader != "" && len(g.Replicas) >= replicas && !slices.ContainsFunc(g.Replicas, differs)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/mesh"
 )
 
@@ -147,12 +148,12 @@ func (n *lan) members(at string) []starling.MemberInfo {
 // settled reports whether the voters of a region's groups are there, each under a leader.
 func (n *lan) settled(at, region string) bool {
 	n.t.Helper()
-	all := lines[[]starling.GroupInfo](n.t, n.ask(at, "groups", "--json"))
+	all := lines[[]admin.GroupInfo](n.t, n.ask(at, "groups", "--json"))
 	if len(all) == 0 {
 		return false // it does not answer now
 	}
 	for _, g := range all[0] {
-		away := func(r starling.ReplicaInfo) bool { return r.Voter != (r.Region == region) }
+		away := func(r admin.ReplicaInfo) bool { return r.Voter != (r.Region == region) }
 		if g.Region == region && (!strings.HasPrefix(g.Leader, region+"-") || slices.ContainsFunc(g.Replicas, away)) {
 			return false
 		}

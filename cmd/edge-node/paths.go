@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 )
 
 func (a *app) rttCommand() *cobra.Command {
@@ -23,7 +24,7 @@ it. A - is what is not known.`,
 		Example: "  edge-node rtt fra-1 iad-1\n  edge-node rtt fra sin --json",
 		Args:    needs("A", "B"), ValidArgsFunction: a.completePlaces(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			answer, err := a.ask(cmd.Context(), "rtt", args...)
+			answer, err := a.ask(cmd.Context(), admin.RTT.Query(admin.RTTArgs{From: args[0], To: args[1]}))
 			if err != nil {
 				return err
 			}
@@ -60,7 +61,7 @@ does not. Where nobody follows the room, it is what a node would do.`,
 			if err != nil {
 				return err
 			}
-			answer, err := a.ask(cmd.Context(), "path", cmp.Or(app, mesh.App), args[0], from)
+			answer, err := a.ask(cmd.Context(), admin.Path.Query(admin.PathArgs{App: cmp.Or(app, mesh.App), Room: args[0], Region: from}))
 			if err != nil {
 				return err
 			}

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 )
 
 func (a *app) pendingCommand() *cobra.Command {
@@ -22,7 +23,7 @@ have waited longest.`,
 		Example: "  edge-node pending\n  edge-node pending --json",
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			answer, err := a.ask(cmd.Context(), "pending")
+			answer, err := a.ask(cmd.Context(), admin.Pending.Query(admin.NoArgs{}))
 			if err != nil {
 				return err
 			}

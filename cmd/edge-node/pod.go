@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"net"
 	"os"
@@ -15,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/kube"
 	"github.com/starling-im/starling/geo"
 )
@@ -120,9 +120,9 @@ StatefulSet is to have fewer pods, and else is drained, since it comes back.`,
 			if known != nil {
 				return known
 			}
-			d := departure{node: node, query: "node.drain", args: []string{node, "force"}, within: departWithin}
+			d := departure{node: node, query: admin.Drain.Query(admin.DrainArgs{Node: node, Force: true}), within: departWithin}
 			if err == nil && p.ordinal >= replicas {
-				d.query, d.args = "node.leave", []string{rand.Text(), node}
+				d.query = admin.Leave.Query(admin.LeaveArgs{ID: rand.Text(), Node: node})
 			}
 			return a.depart(cmd.Context(), d)
 		},
@@ -189,15 +189,13 @@ func again(ctx context.Context) error {
 
 // invite keeps a token in the Secret, for the pods that come next, and the root beside it.
 func (a *app) invite(ctx context.Context, p *pod) {
-	var token starling.TokenInfo // one, however often the Secret has to be tried
-	life := strconv.Itoa(int(podTokenLife.Seconds()))
+	var token admin.TokenInfo // one, however often the Secret has to be tried
 	for log := a.logger(); ; {
 		var err error
 		if token.Token == "" {
-			var answer []byte
-			if answer, err = a.ask(ctx, "join.tokens.create", rand.Text(), p.region, life, "signer", "many"); err == nil {
-				err = json.Unmarshal(answer, &token)
-			}
+			token, err = callOp(ctx, a, admin.CreateJoinToken, admin.CreateJoinTokenArgs{
+				ID: rand.Text(), Region: p.region, Seconds: int64(podTokenLife.Seconds()), Signer: true, Many: true,
+			})
 		}
 		if err == nil {
 			err = a.share(ctx, p, token.Token)

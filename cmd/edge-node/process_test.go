@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 )
 
@@ -46,8 +47,8 @@ func TestMesh(t *testing.T) {
 	exportAsRecorded(t, home)
 
 	waitFor(t, "leader of each of 13 groups, some of which may be going home", func() bool {
-		groups := lines[[]starling.GroupInfo](t, output(t, home, "", "groups", "--json"))[0]
-		return len(groups) == 13 && !slices.ContainsFunc(groups, func(g starling.GroupInfo) bool { return g.Leader == "" })
+		groups := lines[[]admin.GroupInfo](t, output(t, home, "", "groups", "--json"))[0]
+		return len(groups) == 13 && !slices.ContainsFunc(groups, func(g admin.GroupInfo) bool { return g.Leader == "" })
 	})
 	if members := lines[[]starling.MemberInfo](t, output(t, home, "", "members", "--json"))[0]; len(members) != 3 {
 		t.Errorf("members: %+v", members)

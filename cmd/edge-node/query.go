@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/wire"
 )
@@ -48,13 +48,27 @@ func table[T any](a *app, rows []T, columns string, row func(T) []any) error {
 	return w.Flush()
 }
 
-// ask asks the mesh of the context as an operator.
-func (a *app) ask(ctx context.Context, what string, args ...string) (answer []byte, err error) {
+// ask sends a query to the mesh of the context as an operator and returns the answer undecoded.
+func (a *app) ask(ctx context.Context, q *wire.Query) (answer []byte, err error) {
 	err = a.asOperator(ctx, func(ctx context.Context, c *client.Client) error {
-		answer, err = c.Query(ctx, what, args...)
+		answer, err = sendQuery(ctx, c, q)
 		return err
 	})
 	return answer, err
+}
+
+// callOp calls an operation on the mesh of the context as an operator.
+func callOp[A, R any](ctx context.Context, a *app, op admin.Op[A, R], args A) (result R, err error) {
+	err = a.asOperator(ctx, func(ctx context.Context, c *client.Client) error {
+		result, err = op.Call(ctx, c, args)
+		return err
+	})
+	return result, err
+}
+
+// sendQuery returns the answer to a query undecoded, for callers that print it or need its size.
+func sendQuery(ctx context.Context, c *client.Client, q *wire.Query) ([]byte, error) {
+	return c.Query(ctx, q.What, q.Args...)
 }
 
 // asOperator lets ask speak with the mesh as an operator, within queryWithin.
@@ -83,7 +97,7 @@ index have one hash.`,
 			if err != nil {
 				return err
 			}
-			return show(a, answer, "GROUP REGION SURVIVES LEADER TERM ROOMS REPLICAS", func(g starling.GroupInfo) []any {
+			return show(a, answer, "GROUP REGION SURVIVES LEADER TERM ROOMS REPLICAS", func(g admin.GroupInfo) []any {
 				var replicas []string
 				for _, r := range g.Replicas {
 					replicas = append(replicas, fmt.Sprintf("%s@%d", r.Node, r.Applied))
@@ -106,7 +120,7 @@ index have one hash.`,
 
 // groups asks for all groups, and returns them as one list.
 func (a *app) groups(ctx context.Context) ([]byte, error) {
-	var groups []starling.GroupInfo
+	var groups []admin.GroupInfo
 	err := a.asOperator(ctx, func(ctx context.Context, c *client.Client) (err error) {
 		groups, err = groupsOf(ctx, c)
 		return err
@@ -118,22 +132,22 @@ func (a *app) groups(ctx context.Context) ([]byte, error) {
 }
 
 // groupsOf asks for all groups, page after page.
-func groupsOf(ctx context.Context, c *client.Client) (groups []starling.GroupInfo, err error) {
-	var args []string
+func groupsOf(ctx context.Context, c *client.Client) (groups []admin.GroupInfo, err error) {
+	var args admin.GroupsArgs
 	for {
-		answer, err := c.Query(ctx, "groups", args...)
+		answer, err := sendQuery(ctx, c, admin.Groups.Query(args))
 		if err != nil {
 			return nil, err
 		}
-		var page []starling.GroupInfo
-		if err := json.Unmarshal(answer, &page); err != nil {
+		page, err := admin.Groups.Decode(answer)
+		if err != nil {
 			return nil, fmt.Errorf("the node's answer is no list of groups: %w", err)
 		}
 		groups = append(groups, page...)
 		if len(answer) < wire.ClientFrame/2 || len(page) == 0 {
 			return groups, nil // a page that others follow is full
 		}
-		args = []string{fmt.Sprint(page[len(page)-1].ID)}
+		args.After = &page[len(page)-1].ID
 	}
 }
 
@@ -145,11 +159,11 @@ commands to replicas (class raft), and as events to nodes that follow (relay).`,
 		Example: "  edge-node links\n  edge-node links --json",
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			answer, err := a.ask(cmd.Context(), "links")
+			answer, err := a.ask(cmd.Context(), admin.Links.Query(admin.NoArgs{}))
 			if err != nil {
 				return err
 			}
-			return show(a, answer, "FROM TO CLASS EVENTS", func(l starling.LinkInfo) []any {
+			return show(a, answer, "FROM TO CLASS EVENTS", func(l admin.LinkInfo) []any {
 				return []any{l.From, l.To, l.Class, l.Events}
 			})
 		},

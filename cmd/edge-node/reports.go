@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"strconv"
 	"text/tabwriter"
@@ -9,7 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/wire"
 )
 
 func (a *app) reportsCommand() *cobra.Command {
@@ -25,21 +25,14 @@ with what was done. A report keeps the message as it was, also when that is take
 	return cmd
 }
 
-// reportQuery asks about reports as a user or the app's server, and reads the answer into to.
-func (a *app) reportQuery(cmd *cobra.Command, u *userFlags, to any, what string, args ...string) error {
+// reportQuery calls an operation on reports as a user or as the app's server.
+func reportQuery[A, R any](cmd *cobra.Command, a *app, u *userFlags, op admin.Op[A, R], args A) (result R, err error) {
 	c, err := a.dialActor(cmd, u)
 	if err != nil {
-		return err
+		return result, err
 	}
 	defer c.Close()
-	answer, err := c.Query(cmd.Context(), what, args...)
-	if err != nil {
-		return err
-	}
-	if err := json.Unmarshal(answer, to); err != nil {
-		return fmt.Errorf("the node's answer is no report: %w", err)
-	}
-	return nil
+	return op.Call(cmd.Context(), c, args)
 }
 
 func (a *app) addReportCommand() *cobra.Command {
@@ -49,14 +42,15 @@ func (a *app) addReportCommand() *cobra.Command {
 		Long:    "Report a message that the user can read, once. REASON is a word of your application, such\nas spam.",
 		Example: "  edge-node reports add lobby 12 spam --as bob\n  edge-node reports add lobby 12 other --note 'he sells watches' --as bob",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if _, err := parseSeq(args[1]); err != nil {
+			seq, err := parseSeq(args[1])
+			if err != nil {
 				return err
 			}
-			var is starling.ReportInfo
-			if err := a.reportQuery(cmd, &u, &is, "reports.add", append(args, note)...); err != nil {
+			is, err := reportQuery(cmd, a, &u, admin.AddReport, admin.AddReportArgs{Room: args[0], Seq: seq, Reason: args[2], Note: note})
+			if err != nil {
 				return err
 			}
-			return a.printReports([]starling.ReportInfo{is})
+			return a.printReports([]admin.ReportInfo{is})
 		},
 	}
 	u.actor(a, cmd)
@@ -71,15 +65,11 @@ func (a *app) listReportsCommand() *cobra.Command {
 		Long:    "List the open reports of an app, the newest first, or with --all also those that are closed.",
 		Example: "  edge-node reports list\n  edge-node reports list --all --json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var args []string
-			if before > 0 {
-				args = []string{strconv.FormatUint(before, 10)}
-			}
-			var page starling.ReportsInfo
-			if err := a.reportQuery(cmd, &u, &page, "reports", args...); err != nil {
+			page, err := reportQuery(cmd, a, &u, admin.Reports, admin.ReportsArgs{Before: before})
+			if err != nil {
 				return err
 			}
-			var shown []starling.ReportInfo
+			var shown []admin.ReportInfo
 			for _, r := range page.Reports {
 				if all || r.Outcome == "" {
 					shown = append(shown, r)
@@ -104,11 +94,15 @@ func (a *app) closeReportCommand() *cobra.Command {
 		Long:    "Close a report with what was done, once. It does nothing to the message or its author: see\nedge-node messages recall, and edge-node rooms ban.",
 		Example: "  edge-node reports close 2 'the message is taken back' --by carol",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var is starling.ReportInfo
-			if err := a.reportQuery(cmd, &u, &is, "reports.close", append(args, by)...); err != nil {
+			id, err := strconv.ParseUint(args[0], 10, 53)
+			if err != nil {
+				return wire.Errorf(wire.CodeBadRequest, "%q is not the number of a report", args[0])
+			}
+			is, err := reportQuery(cmd, a, &u, admin.CloseReport, admin.CloseReportArgs{Report: id, Outcome: args[1], User: by})
+			if err != nil {
 				return err
 			}
-			return a.printReports([]starling.ReportInfo{is})
+			return a.printReports([]admin.ReportInfo{is})
 		},
 	}
 	u.flags(a, cmd)
@@ -117,7 +111,7 @@ func (a *app) closeReportCommand() *cobra.Command {
 }
 
 // printReports prints reports: a line of JSON each, or a table.
-func (a *app) printReports(all []starling.ReportInfo) error {
+func (a *app) printReports(all []admin.ReportInfo) error {
 	w := tabwriter.NewWriter(a.stdout, 0, 0, 3, ' ', 0)
 	if !a.json {
 		fmt.Fprintln(w, "ID\tSINCE\tBY\tREASON\tMESSAGE\tOUTCOME")

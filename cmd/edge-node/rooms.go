@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/edge"
 )
@@ -94,7 +94,7 @@ func (a *app) missingRooms(ctx context.Context) error {
 }
 
 // rooms asks for a page of the rooms of the user's app.
-func (a *app) rooms(ctx context.Context, u *userFlags, after string) ([]starling.RoomInfo, error) {
+func (a *app) rooms(ctx context.Context, u *userFlags, after string) ([]admin.RoomInfo, error) {
 	ctx, cancel := context.WithTimeout(ctx, queryWithin)
 	defer cancel()
 	c, err := a.dialUser(ctx, u, edge.Claims{User: "operator", ActAs: "*"})
@@ -106,21 +106,10 @@ func (a *app) rooms(ctx context.Context, u *userFlags, after string) ([]starling
 }
 
 // roomsPage asks for the rooms after one, "" = for the first.
-func roomsPage(ctx context.Context, c *client.Client, after string) (rooms []starling.RoomInfo, err error) {
+func roomsPage(ctx context.Context, c *client.Client, after string) (rooms []admin.RoomInfo, err error) {
 	ctx, cancel := context.WithTimeout(ctx, queryWithin)
 	defer cancel()
-	var args []string
-	if after != "" {
-		args = []string{after}
-	}
-	answer, err := c.Query(ctx, "rooms", args...)
-	if err != nil {
-		return nil, err
-	}
-	if err := json.Unmarshal(answer, &rooms); err != nil {
-		return nil, fmt.Errorf("the node's answer is no list: %w", err)
-	}
-	return rooms, nil
+	return admin.Rooms.Call(ctx, c, admin.RoomsArgs{After: after})
 }
 
 // roomList prints pages of rooms as one list, and keeps none of them.
@@ -139,7 +128,7 @@ func (a *app) newRoomList() *roomList {
 	return l
 }
 
-func (l *roomList) page(rooms []starling.RoomInfo) error {
+func (l *roomList) page(rooms []admin.RoomInfo) error {
 	for _, r := range rooms {
 		if l.table != nil {
 			fmt.Fprintf(l.table, "%s\t%d\t%d\t%s\n", printable(r.Room), r.Seq, r.Group, r.Region)

@@ -3,13 +3,12 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -55,18 +54,18 @@ func (a *app) moveRoom(ctx context.Context, app, room, to string) error {
 	if err != nil {
 		return err
 	}
-	args, told, waits := []string{cmp.Or(app, mesh.App), room, to}, uint64(0), ""
+	args, told, waits := admin.MoveRoomArgs{App: cmp.Or(app, mesh.App), Room: room, Region: to}, uint64(0), ""
 	for {
-		answer, err := a.ask(ctx, "rooms.move", args...)
-		var is starling.RoomMove
+		answer, err := a.ask(ctx, admin.MoveRoom.Query(args))
+		var is admin.RoomMove
 		if err == nil {
-			err = json.Unmarshal(answer, &is)
+			is, err = admin.MoveRoom.Decode(answer)
 		}
 		switch {
 		case err == nil && is.Moved:
 			return a.showMove(answer, is)
 		case err == nil:
-			args = append(args[:3], fmt.Sprint(is.From))
+			args.From = &is.From
 			if is.Events > told {
 				told = is.Events
 				fmt.Fprintf(a.stderr, "edge-node: %d of %d events are in %s\n", is.Events, is.Of, is.Region)
@@ -85,7 +84,7 @@ func (a *app) moveRoom(ctx context.Context, app, room, to string) error {
 	}
 }
 
-func (a *app) showMove(answer []byte, is starling.RoomMove) error {
+func (a *app) showMove(answer []byte, is admin.RoomMove) error {
 	if a.json {
 		_, err := fmt.Fprintf(a.stdout, "%s\n", answer)
 		return err

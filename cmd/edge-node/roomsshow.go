@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 )
 
 func (a *app) showRoomCommand() *cobra.Command {
@@ -25,7 +25,7 @@ func (a *app) showRoomCommand() *cobra.Command {
 				return err
 			}
 			defer c.Close()
-			answer, err := c.Query(cmd.Context(), "rooms.show", append(args, after)...)
+			answer, err := sendQuery(cmd.Context(), c, admin.ShowRoom.Query(admin.ShowRoomArgs{Room: args[0], After: after}))
 			if err != nil {
 				return err
 			}
@@ -33,8 +33,8 @@ func (a *app) showRoomCommand() *cobra.Command {
 				_, err := fmt.Fprintf(a.stdout, "%s\n", answer)
 				return err
 			}
-			var r starling.RoomShown
-			if err := json.Unmarshal(answer, &r); err != nil {
+			r, err := admin.ShowRoom.Decode(answer)
+			if err != nil {
 				return fmt.Errorf("the node's answer is no room: %w", err)
 			}
 			return a.printRoom(&r)
@@ -77,7 +77,7 @@ for rooms of at most 100 members; a room whose setting receipts is off tells nob
 	return cmd
 }
 
-func (a *app) printRoom(r *starling.RoomShown) error {
+func (a *app) printRoom(r *admin.RoomShown) error {
 	fmt.Fprintf(a.stdout, "%s (%s): %s, %s\n", printable(r.Room), r.Access, plural(int(r.Messages), "message"), plural(int(r.Members), "member"))
 	for _, s := range r.Settings {
 		fmt.Fprintf(a.stdout, "  %s = %s\n", printable(s.Name), printable(s.Value))

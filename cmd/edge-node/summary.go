@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"math"
@@ -13,7 +12,7 @@ import (
 
 	"github.com/schollz/progressbar/v3"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 	"github.com/starling-im/starling/cmd/edge-node/internal/replay"
@@ -46,7 +45,7 @@ type pair struct {
 
 // linkCount is what a replay added to a link.
 type linkCount struct {
-	starling.LinkInfo
+	admin.LinkInfo
 	// PerEvent are the copies of each of the replay's events on this link.
 	PerEvent float64 `json:"per_event"`
 }
@@ -66,17 +65,16 @@ func round(x float64) float64 { return math.Round(x*1000) / 1000 }
 func join(parts []string) string { return strings.Join(parts, ", ") }
 
 // meshLinks asks for the counters of all links; none if that does not work.
-func (a *app) meshLinks(ctx context.Context) []starling.LinkInfo {
-	var links []starling.LinkInfo
-	answer, err := a.ask(ctx, "links")
-	if err != nil || json.Unmarshal(answer, &links) != nil {
+func (a *app) meshLinks(ctx context.Context) []admin.LinkInfo {
+	links, err := callOp(ctx, a, admin.Links, admin.NoArgs{})
+	if err != nil {
 		a.logger().Info("links are unknown", "err", err)
 	}
 	return links
 }
 
 // addMesh adds what the mesh knows: where rooms live, and the copies per link.
-func (a *app) addMesh(ctx context.Context, s *summary, j *replay.Judge, mesh *home.Context, o *replayOptions, before []starling.LinkInfo) {
+func (a *app) addMesh(ctx context.Context, s *summary, j *replay.Judge, mesh *home.Context, o *replayOptions, before []admin.LinkInfo) {
 	homes := a.homes(ctx, o)
 	for _, p := range j.Pairs(func(room string) string { return homes[room] }) {
 		s.Pairs = append(s.Pairs, bounded(p, mesh))
@@ -89,9 +87,9 @@ func (a *app) addMesh(ctx context.Context, s *summary, j *replay.Judge, mesh *ho
 
 // linkCounts are the events that went over each link meanwhile. They are known
 // unless a node was started again, since it then counts from 0.
-func linkCounts(events int, before, after []starling.LinkInfo) (counts []linkCount, known bool) {
+func linkCounts(events int, before, after []admin.LinkInfo) (counts []linkCount, known bool) {
 	type link struct{ from, to, class string }
-	was := make(map[link]starling.LinkInfo)
+	was := make(map[link]admin.LinkInfo)
 	since := make(map[string]int64)
 	for _, l := range before {
 		was[link{l.From, l.To, l.Class}] = l

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"text/tabwriter"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 	"github.com/starling-im/starling/cmd/edge-node/internal/replay"
 )
@@ -33,7 +33,7 @@ func TestBounds(t *testing.T) {
 
 func TestCopies(t *testing.T) {
 	link := func(from, to, class string, events uint64) linkCount {
-		return linkCount{LinkInfo: starling.LinkInfo{From: from, To: to, Class: class, Events: events}}
+		return linkCount{LinkInfo: admin.LinkInfo{From: from, To: to, Class: class, Events: events}}
 	}
 	s := &summary{Links: []linkCount{
 		link("fra-1", "iad-1", "raft", 100), link("iad-1", "iad-2", "relay", 100), link("fra-1", "sin-1", "relay", 150),
@@ -58,14 +58,14 @@ func TestPairsTable(t *testing.T) {
 }
 
 func TestLinkCounts(t *testing.T) {
-	link := func(events uint64, since int64) starling.LinkInfo {
-		return starling.LinkInfo{From: "fra-1", To: "iad-1", Class: "raft", Events: events, Since: since}
+	link := func(events uint64, since int64) admin.LinkInfo {
+		return admin.LinkInfo{From: "fra-1", To: "iad-1", Class: "raft", Events: events, Since: since}
 	}
-	got, known := linkCounts(50, []starling.LinkInfo{link(10, 1)}, []starling.LinkInfo{link(60, 1)})
+	got, known := linkCounts(50, []admin.LinkInfo{link(10, 1)}, []admin.LinkInfo{link(60, 1)})
 	if !known || len(got) != 1 || got[0].Events != 50 || got[0].PerEvent != 1 {
 		t.Errorf("%+v, %v; want one copy per event", got, known)
 	}
-	if got, known := linkCounts(50, []starling.LinkInfo{link(10, 1)}, []starling.LinkInfo{link(60, 2)}); known {
+	if got, known := linkCounts(50, []admin.LinkInfo{link(10, 1)}, []admin.LinkInfo{link(60, 2)}); known {
 		t.Errorf("%+v although the node started again meanwhile", got)
 	}
 }

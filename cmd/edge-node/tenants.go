@@ -5,13 +5,13 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/wire"
@@ -64,7 +64,7 @@ key of the app takes none of it, and says so. See edge-node apps content-key.`,
 		Example: "  edge-node apps set demo --edit 15m --recall forever\n  edge-node apps set demo --guests\n  edge-node apps set demo --guests=false",
 		Args:    needs("APP"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			args = append([]string{rand.Text()}, args...)
+			var settings []string
 			for _, f := range []struct{ name, value string }{{"edit", edit}, {"recall", recall}, {"keep", keep}} {
 				if !cmd.Flags().Changed(f.name) {
 					continue
@@ -73,20 +73,20 @@ key of the app takes none of it, and says so. See edge-node apps content-key.`,
 				if err != nil {
 					return usagef("--%s is %q: %v", f.name, f.value, err)
 				}
-				args = append(args, fmt.Sprintf("%s=%d", f.name, seconds))
+				settings = append(settings, fmt.Sprintf("%s=%d", f.name, seconds))
 			}
 			for _, f := range []struct{ name, arg string }{
 				{"keep-messages", fmt.Sprintf("keep_messages=%d", messages)}, {"guests", "guests=" + yesNo(guests)},
 				{"sealed", "sealed=" + yesNo(sealed)}, {"devices", "devices=" + devices}, {"origins", "origins=" + origins},
 			} {
 				if cmd.Flags().Changed(f.name) {
-					args = append(args, f.arg)
+					settings = append(settings, f.arg)
 				}
 			}
-			if len(args) == 2 {
+			if len(settings) == 0 {
 				return usagef("what is to be set? Name --edit, --recall, --keep, --keep-messages, --devices, --guests, --origins or --sealed")
 			}
-			answer, err := a.ask(cmd.Context(), "apps.set", args...)
+			answer, err := a.ask(cmd.Context(), admin.SetApp.Query(admin.SetAppArgs{ID: rand.Text(), App: args[0], Settings: settings}))
 			if err != nil {
 				return err
 			}
@@ -136,20 +136,23 @@ func yesNo(yes bool) string {
 
 // settingsOf asks what an app has set, or all apps.
 func (a *app) settingsOf(ctx context.Context, apps []string) ([]byte, error) {
-	return ofApps(ctx, a, apps, func(i starling.AppInfo) string { return i.App }, "apps.show")
+	return ofApps(ctx, a, admin.ShowApps, func(last admin.AppInfo) admin.ShowAppsArgs {
+		return admin.ShowAppsArgs{App: strings.Join(apps, ""), After: last.App}
+	})
 }
 
-// ofApps asks something about an app, or about all, page after page.
-func ofApps[T any](ctx context.Context, a *app, apps []string, name func(T) string, what string, args ...string) ([]byte, error) {
+// ofApps asks something about an app, or about all, page after page. after returns the
+// arguments for the page that follows a row; for the first page the row is zero.
+func ofApps[A, T any](ctx context.Context, a *app, op admin.Op[A, []T], after func(last T) A) ([]byte, error) {
 	all := []T{}
 	err := a.asOperator(ctx, func(ctx context.Context, c *client.Client) error {
-		for after := ""; ; after = name(all[len(all)-1]) {
-			answer, err := c.Query(ctx, what, append(slices.Clone(args), strings.Join(apps, ""), after)...)
+		for last := *new(T); ; last = all[len(all)-1] {
+			answer, err := sendQuery(ctx, c, op.Query(after(last)))
 			if err != nil {
 				return err
 			}
-			var page []T
-			if err := json.Unmarshal(answer, &page); err != nil {
+			page, err := op.Decode(answer)
+			if err != nil {
 				return fmt.Errorf("the node's answer is no list of apps: %w", err)
 			}
 			all = append(all, page...)
@@ -197,7 +200,9 @@ change nothing.`,
 	list := &cobra.Command{
 		Use: "list APP", Short: "List the keys of an app", Long: "List the keys of an app with their scopes. Their secrets are told to nobody again.",
 		Example: "  edge-node apps keys list demo", Args: needs("APP"),
-		RunE: func(cmd *cobra.Command, args []string) error { return a.keys(cmd.Context(), "apps.keys", args...) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.keys(cmd.Context(), admin.AppKeys.Query(admin.AppArgs{App: args[0]}))
+		},
 	}
 	var scopes []string
 	create := &cobra.Command{
@@ -207,7 +212,7 @@ mesh: the kid in the header of the tokens that it signs.`,
 		Example: "  edge-node apps keys create demo backend\n  edge-node apps keys create demo search-indexer --scopes read,act_as --json",
 		Args:    needs("APP", "KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.keys(cmd.Context(), "apps.keys.put", append(append([]string{rand.Text()}, args...), scopes...)...)
+			return a.keys(cmd.Context(), admin.PutAppKey.Query(admin.PutAppKeyArgs{ID: rand.Text(), App: args[0], Key: args[1], Scopes: scopes}))
 		},
 	}
 	create.Flags().StringSliceVar(&scopes, "scopes", nil, "what its tokens may do at most: "+strings.Join(grant.Scopes, ", ")+" (default: all)")
@@ -218,7 +223,7 @@ mesh: the kid in the header of the tokens that it signs.`,
 until their tokens expire.`,
 		Example: "  edge-node apps keys delete demo search-indexer", Args: needs("APP", "KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.keys(cmd.Context(), "apps.keys.delete", append([]string{rand.Text()}, args...)...)
+			return a.keys(cmd.Context(), admin.DeleteAppKey.Query(admin.DeleteAppKeyArgs{ID: rand.Text(), App: args[0], Key: args[1]}))
 		},
 	}
 	cmd.AddCommand(list, create, remove)
@@ -226,8 +231,8 @@ until their tokens expire.`,
 }
 
 // keys asks something whose answer is keys of an app, and shows them.
-func (a *app) keys(ctx context.Context, what string, args ...string) error {
-	answer, err := a.ask(ctx, what, args...)
+func (a *app) keys(ctx context.Context, q *wire.Query) error {
+	answer, err := a.ask(ctx, q)
 	if err != nil {
 		return err
 	}

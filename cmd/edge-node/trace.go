@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 	"github.com/starling-im/starling/cmd/edge-node/internal/trace"
@@ -323,7 +324,7 @@ func (a *app) hopsOf(ctx context.Context, id string) (hops []starling.TraceHop, 
 	err = a.asOperator(ctx, func(ctx context.Context, c *client.Client) error {
 		var before []byte
 		for range traceAsks {
-			answer, err := c.Query(ctx, "trace", id)
+			answer, err := sendQuery(ctx, c, admin.Trace.Query(admin.TraceArgs{Trace: id}))
 			if err != nil {
 				return err
 			}

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"path"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 )
 
@@ -21,7 +21,7 @@ const watchPoll = 500 * time.Millisecond
 // memberChange is what has become of a member, as a line of members --watch --json.
 type memberChange struct {
 	At time.Time `json:"at"`
-	starling.MemberInfo
+	admin.MemberInfo
 	Was string `json:"was,omitempty"` // its state before, "" if it is new
 }
 
@@ -43,11 +43,11 @@ address or release changes, until Ctrl-C.`,
 			if watch {
 				return a.watchMembers(cmd.Context())
 			}
-			answer, err := a.ask(cmd.Context(), "members")
+			answer, err := a.ask(cmd.Context(), admin.Members.Query(admin.NoArgs{}))
 			if err != nil {
 				return err
 			}
-			return show(a, answer, "NODE REGION ADDR STATE VERSION RTT PATH", func(m starling.MemberInfo) []any {
+			return show(a, answer, "NODE REGION ADDR STATE VERSION RTT PATH", func(m admin.MemberInfo) []any {
 				rtt := "-"
 				if m.RTT > 0 {
 					rtt = fmt.Sprintf("%.1f ms", m.RTT)
@@ -67,7 +67,7 @@ func (a *app) watchMembers(ctx context.Context) error {
 		return err
 	}
 	defer c.Close()
-	var was []starling.MemberInfo
+	var was []admin.MemberInfo
 	for ctx.Err() == nil {
 		now, err := membersOf(ctx, c)
 		if err == nil {
@@ -86,23 +86,19 @@ func (a *app) watchMembers(ctx context.Context) error {
 	return nil
 }
 
-func membersOf(ctx context.Context, c *client.Client) (members []starling.MemberInfo, err error) {
+func membersOf(ctx context.Context, c *client.Client) (members []admin.MemberInfo, err error) {
 	ctx, cancel := context.WithTimeout(ctx, queryWithin)
 	defer cancel()
-	answer, err := c.Query(ctx, "members")
-	if err == nil {
-		err = json.Unmarshal(answer, &members)
-	}
-	return members, err
+	return admin.Members.Call(ctx, c, admin.NoArgs{})
 }
 
 // changesOf says what has become of members between two looks. One that is forgotten has
 // left.
-func changesOf(was, now []starling.MemberInfo, at time.Time) (changes []memberChange) {
-	find := func(all []starling.MemberInfo, id string) (starling.MemberInfo, bool) {
-		i := slices.IndexFunc(all, func(m starling.MemberInfo) bool { return m.ID == id })
+func changesOf(was, now []admin.MemberInfo, at time.Time) (changes []memberChange) {
+	find := func(all []admin.MemberInfo, id string) (admin.MemberInfo, bool) {
+		i := slices.IndexFunc(all, func(m admin.MemberInfo) bool { return m.ID == id })
 		if i < 0 {
-			return starling.MemberInfo{}, false
+			return admin.MemberInfo{}, false
 		}
 		return all[i], true
 	}

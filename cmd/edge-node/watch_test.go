@@ -6,16 +6,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 )
 
 func TestChangesOfMembers(t *testing.T) {
 	// A look is ID:STATE@ADDR for each member.
-	look := func(text string) (all []starling.MemberInfo) {
+	look := func(text string) (all []admin.MemberInfo) {
 		for _, f := range strings.Fields(text) {
 			id, rest, _ := strings.Cut(f, ":")
 			state, addr, _ := strings.Cut(rest, "@")
-			all = append(all, starling.MemberInfo{ID: id, State: state, Addr: addr})
+			all = append(all, admin.MemberInfo{ID: id, State: state, Addr: addr})
 		}
 		return all
 	}

@@ -14,8 +14,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/wire"
 )
 
 func (a *app) webhooksCommand() *cobra.Command {
@@ -44,7 +46,9 @@ func (a *app) webhooksListCommand() *cobra.Command {
 		Long:    "List the webhooks of an app: in how many rooms something waits for each, and why it\ncould not be delivered last.",
 		Example: "  edge-node webhooks list demo\n  edge-node webhooks list demo --json",
 		Args:    needs("APP"),
-		RunE:    func(cmd *cobra.Command, args []string) error { return a.webhooks(cmd.Context(), "hooks", args...) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.webhooks(cmd.Context(), admin.Hooks.Query(admin.AppArgs{App: args[0]}))
+		},
 	}
 }
 
@@ -97,11 +101,7 @@ func (a *app) putWebhook(ctx context.Context, app string, h directory.Hook) erro
 	} else {
 		h.Secrets = [][]byte{secret}
 	}
-	text, err := json.Marshal(h)
-	if err != nil {
-		return err
-	}
-	if _, err := a.ask(ctx, "hooks.put", rand.Text(), app, string(text)); err != nil {
+	if _, err := callOp(ctx, a, admin.PutHook, admin.PutHookArgs{ID: rand.Text(), App: app, Hook: h}); err != nil {
 		return err
 	}
 	return a.showSecret(secret)
@@ -130,7 +130,7 @@ func (a *app) webhooksDeleteCommand() *cobra.Command {
 		Example: "  edge-node webhooks delete demo crm",
 		Args:    needs("APP", "NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.webhooks(cmd.Context(), "hooks.delete", append([]string{rand.Text()}, args...)...)
+			return a.webhooks(cmd.Context(), admin.DeleteHook.Query(admin.DeleteHookArgs{ID: rand.Text(), App: args[0], Name: args[1]}))
 		},
 	}
 }
@@ -144,12 +144,12 @@ before, until --end says that nobody needs that any more.`,
 		Example: "  edge-node webhooks secret demo crm\n  edge-node webhooks secret demo crm --end",
 		Args:    needs("APP", "NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			args = append([]string{rand.Text()}, args...)
+			rotate := admin.RotateHookSecretArgs{ID: rand.Text(), App: args[0], Name: args[1]}
 			secret := newSecret()
 			if !end {
-				args = append(args, base64.StdEncoding.EncodeToString(secret))
+				rotate.Secret = base64.StdEncoding.EncodeToString(secret)
 			}
-			if _, err := a.ask(cmd.Context(), "hooks.secret", args...); err != nil || end {
+			if _, err := callOp(cmd.Context(), a, admin.RotateHookSecret, rotate); err != nil || end {
 				return err
 			}
 			return a.showSecret(secret)
@@ -166,12 +166,12 @@ func (a *app) webhooksTestCommand() *cobra.Command {
 		Example: "  edge-node webhooks test demo crm",
 		Args:    needs("APP", "NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			answer, err := a.ask(cmd.Context(), "hooks.test", args...)
+			answer, err := a.ask(cmd.Context(), admin.TestHook.Query(admin.TestHookArgs{App: args[0], Name: args[1]}))
 			if err != nil {
 				return err
 			}
-			var test starling.HookTest
-			switch err := json.Unmarshal(answer, &test); {
+			test, err := admin.TestHook.Decode(answer)
+			switch {
 			case err != nil:
 				return fmt.Errorf("the node's answer cannot be read: %w", err)
 			case a.json:
@@ -205,7 +205,7 @@ were taken back since. A seq after the last one it has heard passes over what is
 			if strings.HasPrefix(since, "seq=") && room == "" {
 				return usagef("--from is a seq, and --room names no room")
 			}
-			return a.replayWebhook(cmd.Context(), append(args[:2:2], since), room)
+			return a.replayWebhook(cmd.Context(), admin.ReplayHookArgs{App: args[0], Name: args[1], From: since}, room)
 		},
 	}
 	cmd.Flags().StringVar(&from, "from", "", "the first event: its seq, a time, or how long ago")
@@ -231,17 +231,13 @@ func replayFrom(from string, now time.Time) (string, error) {
 }
 
 // replayWebhook sets a webhook back in a room, or in all, page after page.
-func (a *app) replayWebhook(ctx context.Context, args []string, room string) error {
+func (a *app) replayWebhook(ctx context.Context, args admin.ReplayHookArgs, room string) error {
 	if room != "" {
-		args = append(args, room)
+		args.Room = &room
 	}
 	rooms := 0
 	for {
-		var is starling.ReplayInfo
-		answer, err := a.ask(ctx, "hooks.replay", args...)
-		if err == nil {
-			err = json.Unmarshal(answer, &is)
-		}
+		is, err := callOp(ctx, a, admin.ReplayHook, args)
 		if err != nil {
 			return err
 		}
@@ -249,12 +245,12 @@ func (a *app) replayWebhook(ctx context.Context, args []string, room string) err
 			fmt.Fprintf(a.stdout, "%d rooms are told again\n", rooms)
 			return nil
 		}
-		args = append(args[:3], is.Last, "after")
+		args.Room, args.After = &is.Last, true
 	}
 }
 
 // webhooks asks something whose answer is the hooks of an app, and shows those with a URL.
-func (a *app) webhooks(ctx context.Context, what string, args ...string) error {
+func (a *app) webhooks(ctx context.Context, q *wire.Query) error {
 	return a.hooks(ctx, "NAME URL HEARS WAITING", func(h starling.HookInfo) []any {
 		if h.URL == "" {
 			return nil
@@ -271,12 +267,12 @@ func (a *app) webhooks(ctx context.Context, what string, args ...string) error {
 			waiting += ": " + h.Failure
 		}
 		return []any{h.Name, h.URL, hears, waiting}
-	}, what, args...)
+	}, q)
 }
 
 // hooks asks something whose answer is the hooks of an app, and shows those that have a row.
-func (a *app) hooks(ctx context.Context, columns string, row func(starling.HookInfo) []any, what string, args ...string) error {
-	answer, err := a.ask(ctx, what, args...)
+func (a *app) hooks(ctx context.Context, columns string, row func(starling.HookInfo) []any, q *wire.Query) error {
+	answer, err := a.ask(ctx, q)
 	if err != nil {
 		return err
 	}
