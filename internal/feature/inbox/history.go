@@ -1,0 +1,106 @@
+package inbox
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// hiddenTimeout limits the wait for the inbox that lists a user's hidden messages.
+	// Without an answer the user sees them this once: they are allowed to, and a site
+	// that is cut off from the inbox can keep reading.
+	hiddenTimeout = time.Second
+	// refreshTimeout limits the wait for rooms that do not fan out every update. A
+	// room that does not answer is shown as the inbox has it.
+	refreshTimeout = 2 * time.Second
+	// maxConcurrentRefreshes limits the rooms that one request reads at once.
+	maxConcurrentRefreshes = 16
+)
+
+// History reads a page of a room as the peer sees it. It implements the method of
+// relay.Backend.
+func (s *Service) History(ctx context.Context, p relay.Peer, id room.ID, h *wire.History, maxBytes int) (*wire.Page, error) {
+	if h.Group != nil { // another node asks for one specific replica
+		return s.cfg.Router.ReadForPeer(ctx, id, h, maxBytes)
+	}
+	if h.Folded && h.User != "" && !p.Guest && id.Room != room.InboxID(h.User) {
+		return s.readWithoutHidden(ctx, id, h, maxBytes)
+	}
+	page, err := s.cfg.Router.ReadOrCached(ctx, id, h, maxBytes)
+	if private, _ := room.Private(id.Room, ""); err == nil && private && h.Folded {
+		s.refreshConversations(ctx, id, page)
+		router.FitPage(page, h.Newest, maxBytes)
+	}
+	return page, err
+}
+
+// readWithoutHidden reads a page without the messages that its user has hidden. It
+// reads the inbox and the room concurrently, and the room a second time only if the
+// page contains a hidden message.
+func (s *Service) readWithoutHidden(ctx context.Context, id room.ID, h *wire.History, maxBytes int) (*wire.Page, error) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	inboxCtx, cancel := context.WithTimeout(ctx, hiddenTimeout)
+	defer cancel()
+	var hidden room.Hidden
+	wg.Go(func() {
+		if c, err := s.conversation(inboxCtx, id, h.User, h.Linearizable); err == nil {
+			hidden = c.GetHidden()
+		}
+	})
+	page, err := s.cfg.Router.ReadOrCached(ctx, id, h, maxBytes)
+	if err != nil {
+		return nil, err
+	}
+	wg.Wait()
+	if !slices.ContainsFunc(page.Events, func(e *wire.Event) bool { return hidden.Covers(e.Seq) }) {
+		return page, nil
+	}
+	h.Hidden = hidden
+	return s.cfg.Router.ReadOrCached(ctx, id, h, maxBytes)
+}
+
+// refreshConversations updates the stale entries of an inbox page from their rooms,
+// and drops those of deleted rooms.
+func (s *Service) refreshConversations(ctx context.Context, inbox room.ID, page *wire.Page) {
+	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
+	defer cancel()
+	user := room.Parties(inbox.Room)[0]
+	var wg sync.WaitGroup
+	slots := make(chan struct{}, maxConcurrentRefreshes)
+	for _, e := range page.Events {
+		if !needsRefresh(e) {
+			continue
+		}
+		slots <- struct{}{}
+		wg.Go(func() {
+			defer func() { <-slots }()
+			c := e.Detail.Conversation
+			h := &wire.History{Limit: router.HeadOnly, User: user, Conversation: c}
+			current, err := s.cfg.Router.Read(ctx, room.ID{App: inbox.App, Room: c.Room}, h, 0)
+			if err == nil && current.Conversation != nil {
+				e.Detail.Conversation = current.Conversation
+			}
+			c.Deleted = err == nil && current.Deleted
+		})
+	}
+	wg.Wait()
+	page.Events = slices.DeleteFunc(page.Events, func(e *wire.Event) bool { return e.Detail.GetConversation().GetDeleted() })
+}
+
+// needsRefresh reports whether an inbox entry can be stale: its room does not fan
+// out every update, or its last message is hidden and an earlier one may be visible.
+func needsRefresh(e *wire.Event) bool {
+	c := e.Detail.GetConversation()
+	if c == nil || c.Role == wire.Role_ROLE_INVITED || e.Kind == wire.Kind_KIND_LATER {
+		return false
+	}
+	return !c.Kept || c.Last == nil && len(c.Hidden) > 0 && (c.Hidden[0] > 1 || len(c.Hidden) > 2)
+}

@@ -1,0 +1,66 @@
+package inbox
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// maxConcurrentReceipts limits the inboxes that one request reads at once.
+const maxConcurrentReceipts = 16
+
+// readers handles admin.Readers. Read positions are stored in inboxes, so it works
+// only for rooms that are small enough to fan out every update. It omits members
+// whose inbox is unreachable; a member without an inbox has read nothing.
+func (s *Service) readers(ctx context.Context, p relay.Peer, a admin.ReadersArgs) ([]admin.ReaderInfo, error) {
+	id := room.ID{App: p.App, Room: a.Room}
+	users, err := s.receiptMembers(ctx, id, p.Reader())
+	if err != nil {
+		return nil, err
+	}
+	readers := make([]admin.ReaderInfo, len(users))
+	var wg sync.WaitGroup
+	slots := make(chan struct{}, maxConcurrentReceipts)
+	for i, user := range users {
+		slots <- struct{}{}
+		wg.Go(func() {
+			defer func() { <-slots }()
+			if c, err := s.conversation(ctx, id, user, false); err == nil {
+				readers[i] = admin.ReaderInfo{User: user, Read: c.GetReadSeq(), Delivered: max(c.GetDeliveredSeq(), c.GetReadSeq())}
+			}
+		})
+	}
+	wg.Wait()
+	return slices.DeleteFunc(readers, func(r admin.ReaderInfo) bool { return r.User == "" }), nil
+}
+
+// receiptMembers returns the members of a room, or an error if it has no read receipts.
+func (s *Service) receiptMembers(ctx context.Context, id room.ID, reader string) ([]string, error) {
+	users := room.Parties(id.Room)
+	for after := ""; ; {
+		shown, err := s.cfg.ShowRoom(ctx, id, after, reader)
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(shown.Settings, func(s admin.SettingInfo) bool { return s.Name == room.SettingReceipts }) {
+			return nil, wire.Errorf(wire.CodeForbidden, "read receipts are turned off in room %q", id.Room)
+		}
+		if shown.Members > room.KeptMembers || shown.Members == 0 && users == nil {
+			return nil, wire.Errorf(wire.CodeTooMany, "read receipts are available in rooms with 1 to %d members, but %q has %d", room.KeptMembers, id.Room, shown.Members)
+		}
+		for _, p := range shown.People {
+			if p.Role != room.Outsider.String() && p.Role != room.Invited.String() && p.Role != room.Banned.String() {
+				users = append(users, p.User)
+			}
+			after = p.User
+		}
+		if len(shown.People) == 0 || len(users) >= int(shown.Members) { // the remaining users are not members
+			return users, nil
+		}
+	}
+}

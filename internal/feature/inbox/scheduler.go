@@ -1,0 +1,162 @@
+package inbox
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// schedulePollInterval is how often a node looks for due messages, and
+	// scheduleBatchSize how many of one group it starts on each time.
+	schedulePollInterval = time.Second
+	scheduleBatchSize    = 256
+	// scheduleRetryDelay follows a transient failure.
+	scheduleRetryDelay = 5 * time.Second
+	// refusedRetryDelay follows a refusal, for example of a muted user. Such a
+	// message is retried until it is refusedRetryLimit late.
+	refusedRetryDelay = time.Minute
+	refusedRetryLimit = 24 * time.Hour
+)
+
+// scheduler sends the scheduled messages in inboxes when they are due, and deletes
+// messages whose TTL has passed. It works on the groups that this node leads.
+//
+// A scheduled message keeps one client_msg_id, so it is sent once even if two
+// leaders try. It is removed from the inbox afterwards.
+type scheduler struct {
+	cfg *Config
+	wg  sync.WaitGroup
+
+	mu       sync.Mutex
+	cursors  map[uint32][]byte    // by group: where the next scan starts
+	deferred map[dueKey]time.Time // messages in progress or awaiting a retry, and until when
+}
+
+// dueKey identifies a due message.
+type dueKey struct {
+	room room.ID
+	seq  uint64
+}
+
+func (s *scheduler) run(ctx context.Context) {
+	defer s.wg.Wait()
+	for ctx.Err() == nil {
+		backoff.Sleep(ctx, schedulePollInterval)
+		now := time.Now()
+		s.mu.Lock()
+		maps.DeleteFunc(s.deferred, func(_ dueKey, until time.Time) bool { return now.After(until) })
+		s.mu.Unlock()
+		var polls sync.WaitGroup
+		for group := range s.cfg.Replicas.LedAt(directory.LevelChat) {
+			polls.Go(func() { s.poll(ctx, group) })
+		}
+		polls.Wait()
+	}
+}
+
+// poll starts on the due messages of a group. It first confirms that this node is
+// still the leader, because a newer one may have sent or cancelled them.
+func (s *scheduler) poll(ctx context.Context, group uint32) {
+	due, cursor := s.listDue(group)
+	if len(due) > 0 {
+		barrierCtx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+		defer cancel()
+		if s.cfg.Replicas.Host().Barrier(barrierCtx, group) != nil {
+			return
+		}
+		due, cursor = s.listDue(group)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.cursors[group] = cursor
+	for _, d := range due {
+		s.deferred[dueKey{d.ID, d.Event.Seq}] = time.Now().Add(2 * cluster.RequestTimeout)
+		s.wg.Go(func() { s.process(ctx, group, &d) })
+	}
+}
+
+// listDue returns the next due messages of a group, and the cursor of the next scan.
+func (s *scheduler) listDue(group uint32) (due []room.Due, cursor []byte) {
+	s.mu.Lock()
+	after := s.cursors[group]
+	s.mu.Unlock()
+	_ = s.cfg.Replicas.Read(group, func(r consensus.Reader) {
+		due, cursor = room.ListDue(r, replica.DecodeEvent, after, s.cfg.Cluster.Now().UnixMilli(), scheduleBatchSize, s.isDeferred)
+	})
+	return due, cursor
+}
+
+func (s *scheduler) isDeferred(id room.ID, seq uint64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, ok := s.deferred[dueKey{id, seq}]
+	return ok
+}
+
+// process sends a due message if it is a scheduled one, and then removes it.
+func (s *scheduler) process(ctx context.Context, group uint32, d *room.Due) {
+	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+	defer cancel()
+	var err error
+	if d.Event.Kind == room.Later {
+		err = s.send(ctx, d)
+	}
+	if err == nil {
+		err = s.remove(ctx, group, d)
+	}
+	if err == nil {
+		return
+	}
+	delay := refusedRetryDelay
+	if wire.AsError(err).Retryable {
+		delay = scheduleRetryDelay
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.deferred[dueKey{d.ID, d.Event.Seq}] = time.Now().Add(delay)
+}
+
+// send publishes a scheduled message. It returns an error only if it is to be retried.
+func (s *scheduler) send(ctx context.Context, d *room.Due) error {
+	dec := s.cfg.Keys.Decrypter(d.ID)
+	if d.Event.Reword(dec.Text); dec.Err() != nil {
+		return dec.Err()
+	}
+	rt := s.cfg.Router
+	_, err := router.Await(ctx, func(done router.Done) { rt.Publish(d.Command(), rt.Generation(), done) })
+	late := s.cfg.Cluster.Now().Sub(time.UnixMilli(int64(d.Event.Detail.Until)))
+	if err != nil && shouldDropScheduled(wire.AsError(err), late) {
+		s.cfg.Log.Debug("dropping a scheduled message", "app", d.ID.App, "room", d.Event.Detail.Conversation.Room, "err", err)
+		return nil
+	}
+	return err
+}
+
+// shouldDropScheduled reports whether a failed message is not retried. A conflict
+// means that it was sent and the app changed it on the way, and a deleted room does
+// not come back. A message that never reached its room is never dropped.
+func shouldDropScheduled(e *wire.Error, late time.Duration) bool {
+	refused := !e.Retryable && !e.HoldsUp() && e.Code != wire.CodeKeyMissing
+	return e.Final() || e.Code == wire.CodeRejected || e.Code == wire.CodeDeleted || refused && late > refusedRetryLimit
+}
+
+func (s *scheduler) remove(ctx context.Context, group uint32, d *room.Due) error {
+	c := d.Done()
+	_ = s.cfg.Replicas.Read(group, func(r consensus.Reader) {
+		state, _ := room.Load(r, d.ID)
+		c.Placement = room.Staying(state.Stay)
+	})
+	_, err := s.cfg.Router.ProposeNotify(ctx, group, c)
+	return err
+}

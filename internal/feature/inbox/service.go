@@ -1,0 +1,70 @@
+package inbox
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/tasks"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// Config configures a Service.
+type Config struct {
+	Cluster  *cluster.Cluster
+	Registry *query.Registry
+	Replicas *replica.Replicas
+	Keys     *replica.Keys
+	Router   *router.Router
+	Hub      *relay.Hub
+	Tasks    *tasks.Group
+	Log      *slog.Logger
+
+	// ShowRoom describes a room to a reader, with the page of its users that follows
+	// after (rooms.Service.Show).
+	ShowRoom func(ctx context.Context, id room.ID, after, reader string) (admin.RoomShown, error)
+	// RefreshPresence makes the node read a user's last-seen state again
+	// (relay.Signals.Look). It may block.
+	RefreshPresence func(relay.Subject)
+}
+
+// Service reads and writes inboxes on behalf of their users.
+type Service struct {
+	cfg       Config
+	scheduler scheduler
+}
+
+// New returns a Service, and registers its operation and its commit observer.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg}
+	s.scheduler = scheduler{cfg: &s.cfg, cursors: map[uint32][]byte{}, deferred: map[dueKey]time.Time{}}
+	query.Handle(cfg.Registry, admin.Readers, s.readers)
+	cfg.Replicas.Observe(replica.Observer{Event: s.observeSeen})
+	return s
+}
+
+// Run sends scheduled messages and deletes expired ones until ctx ends.
+func (s *Service) Run(ctx context.Context) error {
+	s.scheduler.run(ctx)
+	return nil
+}
+
+// inboxOf returns the ID of a user's inbox.
+func inboxOf(app, user string) room.ID { return room.ID{App: app, Room: room.InboxID(user)} }
+
+// conversation returns what a user's inbox records about a room, or nil.
+func (s *Service) conversation(ctx context.Context, id room.ID, user string, linearizable bool) (*wire.Conversation, error) {
+	h := &wire.History{Limit: router.HeadOnly, User: user, Linearizable: linearizable, Conversation: &wire.Conversation{Room: id.Room}}
+	page, err := s.cfg.Router.Read(ctx, inboxOf(id.App, user), h, 0)
+	if err != nil {
+		return nil, err
+	}
+	return page.Conversation, nil
+}

@@ -1,0 +1,50 @@
+package rooms
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+)
+
+// maxRooms limits the rooms in one page, so that no node holds all rooms in memory.
+const maxRooms = 500
+
+// list handles admin.Rooms.
+func (s *Service) list(ctx context.Context, p relay.Peer, a admin.RoomsArgs) ([]admin.RoomInfo, error) {
+	all := query.Gather(ctx, s.cfg.Registry, peerop.Rooms, peerop.RoomsArgs{App: p.App, After: a.After, Reader: p.Reader()})
+	return query.Fit(mergeRooms(all, a.After)), nil
+}
+
+// mergeRooms merges the lists of all replicas into the page after a room. For each
+// room, the replica that is furthest ahead wins.
+func mergeRooms(all []admin.RoomInfo, after string) []admin.RoomInfo {
+	all = slices.DeleteFunc(all, func(r admin.RoomInfo) bool { return r.Room <= after }) // older releases return all rooms
+	slices.SortFunc(all, func(a, b admin.RoomInfo) int { return cmp.Or(cmp.Compare(a.Room, b.Room), cmp.Compare(b.Seq, a.Seq)) })
+	all = slices.CompactFunc(all, func(a, b admin.RoomInfo) bool { return a.Room == b.Room })
+	return append([]admin.RoomInfo{}, all[:min(len(all), maxRooms)]...)
+}
+
+// listLocal handles peerop.Rooms. It returns a full page if the local replicas have one.
+func (s *Service) listLocal(_ context.Context, _ relay.Peer, a peerop.RoomsArgs) ([]admin.RoomInfo, error) {
+	infos := []admin.RoomInfo{}
+	for _, status := range s.cfg.Replicas.Host().Status() {
+		group, _ := s.cfg.Cluster.State().Group(status.ID)
+		_ = s.cfg.Replicas.Read(status.ID, func(r consensus.Reader) {
+			for _, info := range room.ListFor(r, a.App, a.Reader, a.After, maxRooms+1) { // one may be the directory
+				if info.ID != cluster.DirectoryRoom {
+					infos = append(infos, admin.RoomInfo{Room: info.ID.Room, Seq: info.State.Head, Group: status.ID, Region: group.Region})
+				}
+			}
+		})
+	}
+	slices.SortFunc(infos, func(x, y admin.RoomInfo) int { return cmp.Compare(x.Room, y.Room) })
+	return infos[:min(len(infos), maxRooms)], nil
+}

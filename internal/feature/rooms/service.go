@@ -1,0 +1,88 @@
+package rooms
+
+import (
+	"context"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// Config configures a Service.
+type Config struct {
+	Cluster  *cluster.Cluster
+	Registry *query.Registry
+	Replicas *replica.Replicas
+	Keys     *replica.Keys
+	Router   *router.Router
+	// Admission limits the sends of all clients. A report counts as a send.
+	Admission *relay.Admission
+
+	// Account returns the account that an app's sends are charged to (usage.Meter.Account).
+	Account func(app string) *relay.Account
+}
+
+// Service serves the room operations.
+type Service struct {
+	cfg         Config
+	reportLimit reportLimiter
+}
+
+// New returns a Service and registers its operations.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg}
+	reg := cfg.Registry
+	query.Handle(reg, admin.Rooms, s.list)
+	query.Handle(reg, peerop.Rooms, s.listLocal)
+	query.Handle(reg, admin.MissingGroups, func(context.Context, relay.Peer, admin.NoArgs) ([]uint32, error) {
+		return cfg.Cluster.UnreachableGroups(), nil
+	})
+	query.Handle(reg, admin.ShowRoom, func(ctx context.Context, p relay.Peer, a admin.ShowRoomArgs) (admin.RoomShown, error) {
+		return s.Show(ctx, room.ID{App: p.App, Room: a.Room}, a.After, p.Reader())
+	})
+	query.Handle(reg, peerop.ShowRoom, s.showAtLeader)
+	query.Handle(reg, admin.Reactions, s.reactions)
+	query.Handle(reg, peerop.Reactions, s.reactionsAtLeader)
+	query.Handle(reg, admin.AddReport, s.addReport)
+	query.Handle(reg, admin.Reports, s.listReports)
+	query.Handle(reg, admin.CloseReport, s.closeReport)
+	return s
+}
+
+// locate returns the group of a room whose data may pass through this node.
+func (s *Service) locate(ctx context.Context, id room.ID) (group uint32, err error) {
+	loc, err := s.cfg.Router.Find(ctx, id)
+	if err != nil {
+		return 0, err
+	}
+	return loc.Group, s.cfg.Cluster.CheckTransit(id, loc.Group)
+}
+
+// readAsLeader reads the group of a room after a Raft barrier.
+func (s *Service) readAsLeader(ctx context.Context, id room.ID, read func(consensus.Reader)) error {
+	loc, err := s.cfg.Router.Find(ctx, id)
+	if err != nil {
+		return err
+	}
+	if err := s.cfg.Replicas.Host().Barrier(ctx, loc.Group); err != nil {
+		return err
+	}
+	return s.cfg.Replicas.Read(loc.Group, read)
+}
+
+// mayRead reports whether a user may read a room. The reader "" is a server.
+func mayRead(r consensus.Reader, id room.ID, reader string) bool {
+	return reader == "" || room.MayRead(r, id, reader)
+}
+
+// noRoom is also the error for a room that the caller may not read.
+func noRoom(id room.ID) error {
+	return wire.Errorf(wire.CodeNotFound, "room %q does not exist", id.Room)
+}

@@ -1,0 +1,85 @@
+package rooms
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"strings"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+)
+
+// usersPageSize limits the users in one admin.RoomShown.
+const usersPageSize = 200
+
+// Show describes a room, with the page of its users that follows after. The reader
+// must be allowed to read the room; "" is a server, which may read all.
+func (s *Service) Show(ctx context.Context, id room.ID, after, reader string) (admin.RoomShown, error) {
+	group, err := s.locate(ctx, id)
+	if err != nil {
+		return admin.RoomShown{}, err
+	}
+	return query.CallLeader(ctx, s.cfg.Registry, group, peerop.ShowRoom, peerop.ShowRoomArgs{App: id.App, Room: id.Room, After: after, Reader: reader})
+}
+
+// showAtLeader handles peerop.ShowRoom.
+func (s *Service) showAtLeader(ctx context.Context, _ relay.Peer, a peerop.ShowRoomArgs) (shown admin.RoomShown, _ error) {
+	id := room.ID{App: a.App, Room: a.Room}
+	var showErr error
+	err := s.readAsLeader(ctx, id, func(r consensus.Reader) { shown, showErr = s.describe(r, id, a.After, a.Reader) })
+	if err = cmp.Or(err, showErr); err != nil {
+		return admin.RoomShown{}, err
+	}
+	fitResponse(&shown)
+	return shown, nil
+}
+
+func (s *Service) describe(r consensus.Reader, id room.ID, after, reader string) (admin.RoomShown, error) {
+	state, ok := room.Load(r, id)
+	if state.Deleted {
+		return admin.RoomShown{}, cluster.RoomDeleted(id)
+	}
+	if !ok || !mayRead(r, id, reader) {
+		return admin.RoomShown{}, noRoom(id)
+	}
+	shown := admin.RoomShown{
+		Room: id.Room, Access: state.Access.String(), Seq: state.Head, Messages: state.Head - state.Uncounted,
+		Members: state.Members, Pinned: room.Pinned(r, id),
+	}
+	dec := s.cfg.Keys.Decrypter(id)
+	if after == "" {
+		for _, e := range room.SettingsOf(r, dec.Decode, id) {
+			shown.Settings = append(shown.Settings, admin.SettingInfo{Name: e.Detail.Key, Value: e.Content})
+		}
+	}
+	for _, p := range room.People(r, id, after, usersPageSize) {
+		shown.People = append(shown.People, admin.PersonInfo{User: p.User, Role: p.Role.String(), Joined: p.Joined, Muted: p.Muted})
+	}
+	return shown, dec.Err()
+}
+
+// fitResponse makes a description fit into one response. It truncates long settings
+// if they take more than half of it, and leaves the last users for the next page.
+func fitResponse(shown *admin.RoomShown) {
+	for limit := room.SettingBytes; jsonSize(shown.Settings) > query.MaxListBytes/2; limit /= 2 {
+		for i := range shown.Settings {
+			if setting := &shown.Settings[i]; len(setting.Value) > limit {
+				setting.Value = strings.ToValidUTF8(setting.Value[:limit], "") + "…"
+			}
+		}
+	}
+	for jsonSize(shown) > query.MaxListBytes && len(shown.People) > 1 {
+		shown.People = shown.People[:len(shown.People)/2]
+	}
+}
+
+func jsonSize(v any) int {
+	encoded, _ := json.Marshal(v) // the result types contain only strings and numbers
+	return len(encoded)
+}

@@ -1,0 +1,52 @@
+package tenant
+
+import (
+	"crypto"
+	"time"
+
+	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/grant"
+)
+
+// The methods in this file are the fields of edge.Config with the same names. In
+// their results, ready is false until the node has a copy of the directory.
+
+// Key returns the app key with the given ID.
+func (s *Service) Key(kid string) (key edge.Key, ok, ready bool) {
+	state := s.cfg.Cluster.State()
+	k, ok := state.Key(kid)
+	return edge.Key{ID: k.ID, App: k.App, Secret: k.Secret, Lacks: grant.Lacking(k.Scopes)}, ok, state.Version() > 0
+}
+
+// Issuer returns the issuer of a token with the given iss and aud claims.
+func (s *Service) Issuer(iss string, audience []string) (issuer edge.Issuer, ok, ready bool) {
+	state := s.cfg.Cluster.State()
+	found, ok := state.Issuer(iss, audience)
+	key := func(kid string) (crypto.PublicKey, error) { return s.keySets.Key(found.KeySet, kid) }
+	return edge.Issuer{App: found.App, Key: key}, ok, state.Version() > 0
+}
+
+// Guests reports whether an app accepts guests.
+func (s *Service) Guests(app string) (ok, ready bool) {
+	state := s.cfg.Cluster.State()
+	a, _ := state.App(app)
+	return a.Guests, state.Version() > 0
+}
+
+// Takes reports whether an app accepts web pages of an origin.
+func (s *Service) Takes(app, origin string) bool {
+	a, _ := s.cfg.Cluster.State().App(app)
+	return a.Takes(origin)
+}
+
+// Expelled returns when a user's sessions were last revoked. It returns the zero
+// time if no token from before a revocation can still be valid.
+func (s *Service) Expelled(app, user string) time.Time {
+	now := s.cfg.Cluster.Now().UnixMilli()
+	stored := s.cfg.Cluster.State().Expelled(app, user, now)
+	at := max(stored, s.pending.latest(app, user, now))
+	if at == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(at)
+}

@@ -1,0 +1,53 @@
+package tenant
+
+import (
+	"context"
+	"slices"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/keyset"
+	"github.com/starling-im/starling/relay"
+)
+
+// listIssuers handles admin.Issuers.
+func (s *Service) listIssuers(_ context.Context, _ relay.Peer, a admin.IssuersArgs) ([]admin.IssuerInfo, error) {
+	app, err := s.app(a.App)
+	if err != nil {
+		return nil, err
+	}
+	stats := s.keySets.Stats()
+	infos := []admin.IssuerInfo{}
+	for _, issuer := range app.Issuers {
+		info := admin.IssuerInfo{App: a.App, Issuer: issuer.URL, KeySet: issuer.KeySet, Audiences: issuer.Audiences}
+		if i := slices.IndexFunc(stats, func(k keyset.Stats) bool { return k.URL == issuer.KeySet }); i >= 0 {
+			if fetched := stats[i].Fetched; !fetched.IsZero() {
+				info.FetchedMs = fetched.UnixMilli()
+			}
+			if err := stats[i].Failure; err != nil {
+				info.Failure = err.Error()
+			}
+		}
+		infos = append(infos, info)
+	}
+	return infos, nil
+}
+
+// putIssuer handles admin.PutIssuer.
+func (s *Service) putIssuer(ctx context.Context, p relay.Peer, a admin.PutIssuerArgs) ([]admin.IssuerInfo, error) {
+	issuer := directory.Issuer{URL: a.Issuer, KeySet: a.KeySet, Audiences: sortedSet(a.Audiences)}
+	change := directory.Change{PutIssuer: directory.AppIssuer{App: a.App, Issuer: issuer}}
+	if err := s.cfg.Directory.Change(ctx, a.ID, p.User, change); err != nil {
+		return nil, err
+	}
+	return s.listIssuers(ctx, p, admin.IssuersArgs{App: a.App})
+}
+
+// deleteIssuer handles admin.DeleteIssuer.
+func (s *Service) deleteIssuer(ctx context.Context, p relay.Peer, a admin.DeleteIssuerArgs) ([]admin.IssuerInfo, error) {
+	change := directory.Change{DeleteIssuer: directory.AppIssuer{App: a.App, Issuer: directory.Issuer{URL: a.Issuer}}}
+	if err := s.cfg.Directory.Change(ctx, a.ID, p.User, change); err != nil {
+		return nil, err
+	}
+	return s.listIssuers(ctx, p, admin.IssuersArgs{App: a.App})
+}

@@ -1,0 +1,139 @@
+package tenant
+
+import (
+	"context"
+	"crypto/rand"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// The directory stores session revocations and distributes them to all nodes. While
+// it has no leader, each node that has received a revocation enforces it from memory
+// and keeps trying to store it.
+
+const (
+	// maxPendingRevocations limits the revocations in memory. The oldest are dropped.
+	maxPendingRevocations = 10_000
+	// revocationRetryInterval is how often a node tries to store them.
+	revocationRetryInterval = 5 * time.Second
+	// revocationTimeout is how long admin.DisconnectUser waits for the directory.
+	revocationTimeout = 4 * time.Second
+)
+
+// pendingRevocations are those that the directory has not stored yet, oldest first.
+type pendingRevocations struct {
+	mu   sync.Mutex
+	list []peerop.SessionRevocation
+}
+
+// add adds a revocation unless the directory has it. stored is called under the
+// lock, so that a concurrent remove cannot leave a stored revocation in the list.
+func (p *pendingRevocations) add(r peerop.SessionRevocation, stored func() bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !stored() {
+		p.list = append(p.list[max(0, len(p.list)+1-maxPendingRevocations):], r)
+	}
+}
+
+// remove removes a revocation and reports whether it was pending.
+func (p *pendingRevocations) remove(e directory.Expelled) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	before := len(p.list)
+	p.list = slices.DeleteFunc(p.list, func(r peerop.SessionRevocation) bool { return r.Expelled == e })
+	return len(p.list) < before
+}
+
+func (p *pendingRevocations) snapshot() []peerop.SessionRevocation {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Clone(p.list)
+}
+
+// latest returns the time of a user's latest unexpired revocation, or 0. Times are Unix ms.
+func (p *pendingRevocations) latest(app, user string, now int64) (at int64) {
+	hashed := directory.Expel(app, user, 0, 0).User
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, r := range p.list {
+		if r.App == app && r.User == hashed && r.Until >= now {
+			at = max(at, r.Before)
+		}
+	}
+	return at
+}
+
+// disconnect handles admin.DisconnectUser. It closes the user's sessions on all
+// reachable nodes; the directory informs the others.
+func (s *Service) disconnect(ctx context.Context, p relay.Peer, a admin.ConnectionsArgs) (info admin.DisconnectedInfo, _ error) {
+	if err := (room.ID{App: a.User, Room: a.User}).Validate(); err != nil { // user names follow the rules of room names
+		return info, cluster.WireError(err)
+	}
+	now := s.cfg.Cluster.Now()
+	until := now.Add(s.cfg.TokenLife + 2*wire.ClockSkew)
+	r := peerop.SessionRevocation{Expelled: directory.Expel(p.App, a.User, now.UnixMilli(), until.UnixMilli()), ID: rand.Text(), By: p.User}
+	for _, closed := range query.Gather(ctx, s.cfg.Registry, peerop.DisconnectUser, peerop.DisconnectUserArgs{Revocation: r}) {
+		info.Sessions += closed
+	}
+	ctx, cancel := context.WithTimeout(ctx, revocationTimeout)
+	defer cancel()
+	for {
+		err := s.storeRevocation(ctx, r)
+		if info.Done = err == nil; info.Done || !wire.AsError(err).Retryable {
+			return info, err
+		}
+		if ctx.Err() != nil {
+			return info, nil
+		}
+		backoff.Sleep(ctx, cluster.RetryDelay)
+	}
+}
+
+// disconnectLocal handles peerop.DisconnectUser.
+func (s *Service) disconnectLocal(_ context.Context, _ relay.Peer, a peerop.DisconnectUserArgs) ([]int, error) {
+	r := a.Revocation
+	s.pending.add(r, func() bool { return s.cfg.Cluster.State().Knows(r.Expelled) })
+	return []int{s.cfg.Disconnect(r.App, r.Is)}, nil
+}
+
+// revocationStored closes the sessions that a stored revocation covers. If it was
+// pending here, they are closed already, and any open ones have newer tokens.
+func (s *Service) revocationStored(e directory.Expelled) {
+	if !s.pending.remove(e) {
+		s.cfg.Disconnect(e.App, e.Is)
+	}
+}
+
+func (s *Service) storeRevocation(ctx context.Context, r peerop.SessionRevocation) error {
+	return s.cfg.Directory.Change(ctx, r.ID, r.By, directory.Change{Expel: r.Expelled})
+}
+
+// retryRevocations stores pending revocations in the directory until ctx ends.
+func (s *Service) retryRevocations(ctx context.Context) {
+	for ctx.Err() == nil {
+		backoff.Sleep(ctx, revocationRetryInterval)
+		for _, r := range s.pending.snapshot() {
+			callCtx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+			err := s.storeRevocation(callCtx, r)
+			cancel()
+			if err != nil && wire.AsError(err).Retryable {
+				break
+			}
+			if err != nil { // the app was deleted
+				s.revocationStored(r.Expelled)
+			}
+		}
+	}
+}

@@ -1,0 +1,105 @@
+package tenant
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/dirsync"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/keyset"
+)
+
+// Config configures a Service.
+type Config struct {
+	Cluster   *cluster.Cluster
+	Registry  *query.Registry
+	Replicas  *replica.Replicas
+	Directory *dirsync.Directory
+	Log       *slog.Logger
+
+	// TokenLife is the longest lifetime of a token that the node accepts.
+	TokenLife time.Duration
+	// KeySetLife is how long a fetched key set stays valid.
+	KeySetLife time.Duration
+	// Transport fetches key sets; nil = the default of net/http.
+	Transport http.RoundTripper
+
+	// Sessions counts a user's sessions on this node (edge.Door.SessionsOf).
+	Sessions func(app, user string) int
+	// Disconnect closes the sessions of matching users on this node and returns
+	// their number (edge.Door.Disconnect).
+	Disconnect func(app string, match func(user string) bool) int
+}
+
+// Service serves the operations on apps and authenticates their clients.
+type Service struct {
+	cfg     Config
+	keySets *keyset.Cache // set by Open
+	pending pendingRevocations
+}
+
+// New returns a Service, and registers its operations and its directory watcher.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg}
+	reg := cfg.Registry
+	query.Handle(reg, admin.ShowApps, s.showApps)
+	query.Handle(reg, admin.SetApp, s.setApp)
+	query.Handle(reg, admin.AppKeys, s.listKeys)
+	query.Handle(reg, admin.PutAppKey, s.putKey)
+	query.Handle(reg, admin.DeleteAppKey, s.deleteKey)
+	query.Handle(reg, admin.AppToken, s.issueToken)
+	query.Handle(reg, admin.Issuers, s.listIssuers)
+	query.Handle(reg, admin.PutIssuer, s.putIssuer)
+	query.Handle(reg, admin.DeleteIssuer, s.deleteIssuer)
+	query.Handle(reg, admin.UserOnline, s.countSessions)
+	query.Handle(reg, peerop.UserOnline, s.countLocalSessions)
+	query.Handle(reg, peerop.ConnectedUsers, s.connectedUsers)
+	query.Handle(reg, admin.DisconnectUser, s.disconnect)
+	query.Handle(reg, peerop.DisconnectUser, s.disconnectLocal)
+	cfg.Directory.Watch(dirsync.Watcher{After: func(a dirsync.Applied) {
+		s.trackKeySets(a.New)
+		if revoked := a.Change.Expel; revoked.App != "" {
+			s.revocationStored(revoked)
+		}
+	}})
+	return s
+}
+
+// Open loads the key sets that this node has fetched before.
+func (s *Service) Open() (err error) {
+	s.keySets, err = keyset.Open(keyset.Config{
+		Store: keySetStore{s.cfg.Replicas.Host()}, Life: s.cfg.KeySetLife, Transport: s.cfg.Transport, Log: s.cfg.Log,
+	})
+	if err != nil {
+		return fmt.Errorf("reading key sets from the data folder: %w", err)
+	}
+	s.trackKeySets(s.cfg.Cluster.State())
+	return nil
+}
+
+// Run refreshes key sets and retries pending revocations until ctx ends.
+func (s *Service) Run(ctx context.Context) error {
+	var wg sync.WaitGroup
+	wg.Go(func() { s.keySets.Run(ctx) })
+	s.retryRevocations(ctx)
+	wg.Wait()
+	return nil
+}
+
+// app returns an app, or a not_found error.
+func (s *Service) app(name string) (directory.App, error) {
+	app, ok := s.cfg.Cluster.State().App(name)
+	if !ok {
+		return app, cluster.NoApp(name)
+	}
+	return app, nil
+}

@@ -1,0 +1,111 @@
+package tenant
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// anyDevices is the public name of the device limit that the directory stores as "".
+const anyDevices = "any"
+
+// showApps handles admin.ShowApps.
+func (s *Service) showApps(_ context.Context, _ relay.Peer, a admin.ShowAppsArgs) ([]admin.AppInfo, error) {
+	infos := []admin.AppInfo{}
+	for _, app := range s.cfg.Cluster.State().Apps() {
+		if app.Name > a.After && (a.App == "" || app.Name == a.App) {
+			infos = append(infos, appInfo(app))
+		}
+	}
+	if a.App != "" && a.After == "" && len(infos) == 0 {
+		return nil, cluster.NoApp(a.App)
+	}
+	return query.Fit(infos), nil
+}
+
+func appInfo(a directory.App) admin.AppInfo {
+	return admin.AppInfo{
+		App: a.Name, Open: a.Open, Homes: a.Homes, EditS: cluster.Window(a, room.Edit), RecallS: cluster.Window(a, room.Recall),
+		Guests: a.Guests, KeepS: a.KeepS, KeepMessages: a.KeepMessages, Devices: cmp.Or(a.Devices, anyDevices),
+		Sealed: a.Sealed, Origins: a.Origins, Quota: a.Quota,
+	}
+}
+
+// setApp handles admin.SetApp.
+func (s *Service) setApp(ctx context.Context, p relay.Peer, a admin.SetAppArgs) ([]admin.AppInfo, error) {
+	if i := slices.IndexFunc(a.Settings, operatorOnly); i >= 0 && !p.Operator {
+		return nil, wire.Errorf(wire.CodeForbidden, "only operators may set %q, not the app's server", a.Settings[i])
+	}
+	app, err := s.app(a.App)
+	if err != nil {
+		return nil, err
+	}
+	settings := app.Settings
+	for _, setting := range a.Settings {
+		if err := applySetting(&settings, setting); err != nil {
+			return nil, err
+		}
+	}
+	if settings != app.Settings { // they are equal when a request is repeated
+		change := directory.Change{SetApp: directory.AppSettings{App: a.App, Settings: settings, Was: app.Settings}}
+		if err := s.cfg.Directory.Change(ctx, a.ID, query.CallerName(p), change); err != nil {
+			return nil, err
+		}
+	}
+	return s.showApps(ctx, p, admin.ShowAppsArgs{App: a.App})
+}
+
+// operatorOnly reports whether a NAME=VALUE setting is a quota or the encryption
+// requirement, which an app cannot set for itself.
+func operatorOnly(setting string) bool {
+	name, _, _ := strings.Cut(setting, "=")
+	return name == "sealed" || admin.QuotaField(new(directory.Quota), name) != nil
+}
+
+// applySetting applies one NAME=VALUE setting.
+func applySetting(s *directory.Settings, setting string) error {
+	name, value, _ := strings.Cut(setting, "=")
+	if quota := admin.QuotaField(&s.Quota, name); quota != nil {
+		limit, err := strconv.ParseUint(value, 10, 53)
+		if err != nil {
+			return wire.Errorf(wire.CodeBadRequest, "invalid %s quota %q: must be a whole number below 2^53", name, value)
+		}
+		*quota = limit
+		return nil
+	}
+	number, err := strconv.ParseUint(value, 10, 32)
+	isNumber, isBool := err == nil, value == "yes" || value == "no"
+	switch {
+	case name == "edit" && isNumber:
+		s.EditS = uint32(number)
+	case name == "recall" && isNumber:
+		s.RecallS = cmp.Or(uint32(number), cluster.NoTimeLimit) // a stored 0 means the default
+	case name == "keep" && isNumber:
+		s.KeepS = uint32(number)
+	case name == "keep_messages" && isNumber:
+		s.KeepMessages = uint32(number)
+	case name == "guests" && isBool:
+		s.Guests = value == "yes"
+	case name == "sealed" && isBool:
+		s.Sealed = value == "yes"
+	case name == "devices" && value == anyDevices:
+		s.Devices = ""
+	case name == "devices":
+		s.Devices = value
+	case name == "origins":
+		s.Origins = value
+	default:
+		return wire.Errorf(wire.CodeBadRequest, "invalid setting %q: must be edit=SECONDS, recall=SECONDS, keep=SECONDS, keep_messages=NUMBER, guests=yes|no, sealed=yes|no, origins=ORIGIN,… or devices=any|kind|one", setting)
+	}
+	return nil
+}

@@ -1,0 +1,190 @@
+package usage
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// sampleInterval is how often accounts are sampled and quotas are shared out.
+	sampleInterval = time.Second
+	// saveInterval is how often counters are written to disk. A node that is killed
+	// loses that much of them.
+	saveInterval = 5 * time.Second
+	// changesPerMinute limits how often an app's servers change the directory through
+	// one node, because every node takes part in each change and stores it.
+	changesPerMinute = 60
+)
+
+// Config configures a Meter.
+type Config struct {
+	Cluster  *cluster.Cluster
+	Registry *query.Registry
+	Replicas *replica.Replicas
+	Log      *slog.Logger
+
+	// Connections returns the open client connections by app (edge.Door.Apps).
+	Connections func() map[string]int
+	// FileBytes returns the size of the attachments that this node accounts for,
+	// by app (attachment.Service.StoredBytes).
+	FileBytes func() map[string]int64
+}
+
+// Meter counts the usage of apps on this node and enforces their quotas.
+type Meter struct {
+	cfg    Config
+	quotas quotaState
+
+	mu         sync.Mutex
+	accounts   map[string]*account
+	days       days
+	lastSample time.Time
+	replicated map[string]uint64                // by node: the version of days that it has received
+	ring       []string                         // the live nodes for which replicated is valid
+	groupSizes map[uint32]map[string]storedSize // by group and app, as last measured
+}
+
+// account holds what an app has used on this node since the last sample.
+type account struct {
+	relay.Account
+	apiCalls  atomic.Uint64
+	hookCalls atomic.Uint64
+	refused   atomic.Uint64 // connections refused by the quota
+	changes   *rate.Limiter // of the directory
+}
+
+// New returns a Meter and registers its operations.
+func New(cfg Config) *Meter {
+	m := &Meter{cfg: cfg, accounts: map[string]*account{}, replicated: map[string]uint64{}}
+	query.Handle(cfg.Registry, admin.Usage, m.clusterUsage)
+	query.Handle(cfg.Registry, peerop.Usage, m.localUsage)
+	query.Handle(cfg.Registry, peerop.StoreUsage, m.receive)
+	query.Handle(cfg.Registry, peerop.ReportDemand, func(_ context.Context, p relay.Peer, a peerop.ReportDemandArgs) (map[string]peerop.Demand, error) {
+		return m.quotas.aggregate(p.Node, a.Apps), nil
+	})
+	return m
+}
+
+// Account returns the account that an app's sessions on this node are charged to.
+func (m *Meter) Account(app string) *relay.Account { return &m.account(app).Account }
+
+// CountAPICall counts one call of the HTTP API.
+func (m *Meter) CountAPICall(app string) { m.account(app).apiCalls.Add(1) }
+
+// CountHookCall counts one request to a hook of an app.
+func (m *Meter) CountHookCall(app string) { m.account(app).hookCalls.Add(1) }
+
+// ThrottleChange counts a directory change by an app's server, and refuses it if
+// the app has made too many.
+func (m *Meter) ThrottleChange(app string) error {
+	if m.account(app).changes.Allow() {
+		return nil
+	}
+	return wire.Errorf(wire.CodeRateLimited, "app %q may disconnect users and change its settings and hooks at most %d times a minute on one node", app, changesPerMinute).After(time.Second)
+}
+
+func (m *Meter) account(app string) *account {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	a := m.accounts[app]
+	if a == nil {
+		a = &account{changes: rate.NewLimiter(rate.Every(time.Minute/changesPerMinute), changesPerMinute)}
+		m.accounts[app] = a
+		// Until the total demand is known, every node takes an equal share.
+		a.Bound(float64(m.quota(app).Sends)/float64(len(m.cfg.Cluster.Alive())), nil)
+	}
+	return a
+}
+
+// Run counts usage and enforces quotas until ctx ends.
+func (m *Meter) Run(ctx context.Context) error {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { m.measureStorage(ctx) })
+	wg.Go(func() {
+		for ctx.Err() == nil {
+			backoff.Sleep(ctx, replicateInterval)
+			m.expire()
+			m.replicate(ctx)
+		}
+	})
+	saved := time.Now()
+	for ctx.Err() == nil {
+		backoff.Sleep(ctx, sampleInterval)
+		m.shareQuotas(ctx, m.sample(time.Now()))
+		if time.Since(saved) >= saveInterval {
+			saved = time.Now()
+			m.save()
+		}
+	}
+	m.sample(time.Now())
+	m.save()
+	return nil
+}
+
+// sample adds the usage since the last sample to today's counters, and returns the
+// current demand of each app.
+func (m *Meter) sample(now time.Time) map[string]peerop.Demand {
+	connections := m.cfg.Connections()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	elapsed := now.Sub(m.lastSample)
+	if m.lastSample.IsZero() {
+		elapsed = 0
+	}
+	m.lastSample = now
+	demand := map[string]peerop.Demand{}
+	for app, a := range m.accounts {
+		used, apiCalls, hookCalls, open := a.Take(), a.apiCalls.Swap(0), a.hookCalls.Swap(0), uint64(connections[app])
+		d := peerop.Demand{Open: open, Refused: a.refused.Swap(0)}
+		if elapsed > 0 {
+			d.Sends, d.Egress = float64(used.Wanted)/elapsed.Seconds(), float64(used.Bytes)/elapsed.Seconds()
+		}
+		demand[app] = d
+		if used != (relay.Used{}) || open+apiCalls+hookCalls > 0 {
+			m.days.add(m.today(app), peerop.UsageCounters{
+				peerop.UsageMessages:    used.Sends,
+				peerop.UsageDeliveries:  used.Deliveries,
+				peerop.UsageBytes:       used.Bytes,
+				peerop.UsageAPICalls:    apiCalls,
+				peerop.UsageHookCalls:   hookCalls,
+				peerop.UsageConnectedMs: open * uint64(elapsed.Milliseconds()),
+				peerop.UsagePeak:        open,
+			})
+		}
+	}
+	for app, size := range m.storedLocked() {
+		d := demand[app]
+		d.Stored, d.Files = size.events, size.fileBytes
+		demand[app] = d
+	}
+	return demand
+}
+
+// recordPeak records how many connections an app has to the whole cluster.
+func (m *Meter) recordPeak(app string, connections uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if connections > 0 {
+		m.days.add(m.today(app), peerop.UsageCounters{peerop.UsagePeak: connections})
+	}
+}
+
+// today returns the key under which this node currently counts for an app.
+func (m *Meter) today(app string) peerop.UsageKey {
+	return peerop.UsageKey{Day: m.cfg.Cluster.Now().UTC().Format(time.DateOnly), App: app, Node: m.cfg.Cluster.Node}
+}

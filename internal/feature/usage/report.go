@@ -1,0 +1,146 @@
+package usage
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/wire"
+)
+
+// storedDay is the day of the records that carry the current size of stored data
+// instead of counters. It sorts after every date, so each query includes them.
+const storedDay = "now"
+
+// Indexes into the counters of a storedDay record.
+const (
+	storedEvents = iota
+	storedBytes
+	storedFileBytes
+)
+
+// compareKeys orders records by day, app and node.
+func compareKeys(a, b peerop.UsageKey) int {
+	return cmp.Or(cmp.Compare(a.Day, b.Day), cmp.Compare(a.App, b.App), cmp.Compare(a.Node, b.Node))
+}
+
+// localUsage handles peerop.Usage.
+func (m *Meter) localUsage(_ context.Context, _ relay.Peer, a peerop.UsageArgs) ([]peerop.UsageRecord, error) {
+	var last peerop.UsageRecord
+	if a.After != "" {
+		if err := json.Unmarshal([]byte(a.After), &last); err != nil {
+			return nil, wire.Errorf(wire.CodeBadRequest, "invalid usage cursor: %v", err)
+		}
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	records := []peerop.UsageRecord{}
+	add := func(k peerop.UsageKey, c peerop.UsageCounters) {
+		if k.Day >= a.Since && (a.App == "" || k.App == a.App) && compareKeys(k, last.UsageKey) > 0 {
+			records = append(records, peerop.UsageRecord{UsageKey: k, Counters: c})
+		}
+	}
+	for k, d := range m.days.records {
+		add(k, d.counters)
+	}
+	for app, s := range m.storedLocked() {
+		k := peerop.UsageKey{Day: storedDay, App: app, Node: m.cfg.Cluster.Node}
+		add(k, peerop.UsageCounters{storedEvents: s.events, storedBytes: s.bytes, storedFileBytes: s.fileBytes})
+	}
+	slices.SortFunc(records, func(x, y peerop.UsageRecord) int { return compareKeys(x.UsageKey, y.UsageKey) })
+	return query.Fit(records), nil
+}
+
+// clusterUsage handles admin.Usage. The counters of offline nodes come from their
+// replicas.
+func (m *Meter) clusterUsage(ctx context.Context, _ relay.Peer, a admin.UsageArgs) ([]admin.UsageInfo, error) {
+	if _, err := time.Parse(time.DateOnly, a.Since); err != nil {
+		return nil, wire.Errorf(wire.CodeBadRequest, "invalid day %q: must have the form 2006-01-02", a.Since)
+	}
+	var (
+		wg       sync.WaitGroup
+		mu       sync.Mutex
+		firstErr error
+		merged   = map[peerop.UsageKey]peerop.UsageCounters{}
+	)
+	for _, node := range m.cfg.Cluster.Alive() {
+		wg.Go(func() {
+			records, err := m.fetch(ctx, node, peerop.UsageArgs{Since: a.Since, App: a.App})
+			mu.Lock()
+			defer mu.Unlock()
+			firstErr = cmp.Or(firstErr, err)
+			for _, r := range records {
+				merged[r.UsageKey] = newest(merged[r.UsageKey], r.Counters)
+			}
+		})
+	}
+	wg.Wait()
+	if firstErr != nil {
+		return nil, firstErr
+	}
+	return query.Fit(sumByApp(merged, a.Since, a.After)), nil
+}
+
+// fetch returns all pages of a node's records. A node that does not answer at all
+// is skipped, because other nodes have its replicas. One that stops halfway would
+// make the sums wrong, so that is an error.
+func (m *Meter) fetch(ctx context.Context, node string, a peerop.UsageArgs) ([]peerop.UsageRecord, error) {
+	var records []peerop.UsageRecord
+	for {
+		callCtx, cancel := context.WithTimeout(ctx, query.GatherTimeout)
+		page, err := query.Call(callCtx, m.cfg.Registry, node, peerop.Usage, a)
+		cancel()
+		switch {
+		case err != nil && a.After == "":
+			return nil, nil
+		case err != nil:
+			return nil, wire.Errorf(wire.CodeUnavailable, "node %s returned only part of its usage counters: %v", node, err)
+		case len(page) == 0:
+			return records, nil
+		}
+		records = append(records, page...)
+		cursor, _ := json.Marshal(page[len(page)-1]) // strings and numbers cannot fail
+		a.After = string(cursor)
+	}
+}
+
+// sumByApp sums the records of the apps whose names sort after the given one.
+func sumByApp(records map[peerop.UsageKey]peerop.UsageCounters, since, after string) []admin.UsageInfo {
+	sums := map[string]*admin.UsageInfo{}
+	for k, c := range records {
+		if k.App <= after {
+			continue
+		}
+		sum := sums[k.App]
+		if sum == nil {
+			sum = &admin.UsageInfo{App: k.App, Since: since}
+			sums[k.App] = sum
+		}
+		if k.Day == storedDay {
+			sum.StoredEvents += c[storedEvents]
+			sum.StoredBytes += c[storedBytes]
+			sum.FileBytes += c[storedFileBytes]
+			continue
+		}
+		sum.Messages += c[peerop.UsageMessages]
+		sum.Deliveries += c[peerop.UsageDeliveries]
+		sum.BytesOut += c[peerop.UsageBytes]
+		sum.APICalls += c[peerop.UsageAPICalls]
+		sum.HookCalls += c[peerop.UsageHookCalls]
+		sum.ConnectionHours += time.Duration(c[peerop.UsageConnectedMs] * uint64(time.Millisecond)).Hours()
+		sum.PeakConnections = max(sum.PeakConnections, c[peerop.UsagePeak])
+	}
+	infos := []admin.UsageInfo{}
+	for _, app := range slices.Sorted(maps.Keys(sums)) {
+		infos = append(infos, *sums[app])
+	}
+	return infos
+}

@@ -1,0 +1,72 @@
+package usage
+
+import (
+	"context"
+	"time"
+
+	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/room"
+)
+
+// measureInterval is the shortest pause between measurements of stored data. The
+// pause grows so that measuring takes at most 1% of a processor.
+const measureInterval = 10 * time.Second
+
+// storedSize is the size of an app's stored data.
+type storedSize struct{ events, bytes, fileBytes uint64 }
+
+// measureStorage measures the groups that this node leads until ctx ends.
+func (m *Meter) measureStorage(ctx context.Context) {
+	for ctx.Err() == nil {
+		start, sizes := time.Now(), map[uint32]map[string]storedSize{}
+		for group := range m.cfg.Replicas.Led() {
+			sizes[group] = m.measureGroup(ctx, group)
+		}
+		m.mu.Lock()
+		m.groupSizes = sizes
+		m.mu.Unlock()
+		backoff.Sleep(ctx, max(measureInterval, 100*time.Since(start)))
+	}
+}
+
+// measureGroup returns the size of each app in a group. Inboxes are internal, so
+// their disk space counts but their events do not.
+func (m *Meter) measureGroup(ctx context.Context, group uint32) map[string]storedSize {
+	events := map[string]uint64{}
+	// The scan fails only if the replica is gone or the node stops.
+	_ = m.cfg.Replicas.ScanRooms(ctx, group, replica.Scan{}, func(page []room.Info) (bool, error) {
+		for _, r := range page {
+			n := r.State.Head - r.State.Cut
+			if r.State.Access == room.Inbox {
+				n = 0
+			}
+			events[r.ID.App] += n
+		}
+		return true, nil
+	})
+	sizes := make(map[string]storedSize, len(events))
+	for app, n := range events {
+		from, to := room.EventsOf(app)
+		sizes[app] = storedSize{events: n, bytes: m.cfg.Replicas.Host().DiskUsage(group, from, to)}
+	}
+	return sizes
+}
+
+// storedLocked returns the size of each app's attachments on this node, and of its
+// rooms in the groups that this node still leads. The new leaders report the other
+// groups. The caller holds m.mu.
+func (m *Meter) storedLocked() map[string]storedSize {
+	total := map[string]storedSize{}
+	for group := range m.cfg.Replicas.Led() {
+		for app, s := range m.groupSizes[group] {
+			total[app] = storedSize{events: total[app].events + s.events, bytes: total[app].bytes + s.bytes}
+		}
+	}
+	for app, n := range m.cfg.FileBytes() {
+		s := total[app]
+		s.fileBytes = uint64(max(0, n))
+		total[app] = s
+	}
+	return total
+}

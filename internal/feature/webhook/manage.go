@@ -1,0 +1,160 @@
+package webhook
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/grant"
+	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/wire"
+)
+
+// hooksJSON limits the size of an app's hooks as JSON, where one character can take
+// six bytes. An app that does not fit into one response would break every backup.
+const hooksJSON = 24 << 10
+
+// list handles admin.Hooks.
+func (s *Service) list(ctx context.Context, _ relay.Peer, a admin.AppArgs) ([]admin.HookInfo, error) {
+	app, ok := s.cfg.Cluster.State().App(a.App)
+	if !ok {
+		return nil, cluster.NoApp(a.App)
+	}
+	stats := query.Gather(ctx, s.cfg.Registry, peerop.HookStats, peerop.HookStatsArgs{App: a.App})
+	infos := []admin.HookInfo{}
+	for _, h := range app.Hooks {
+		h.Secrets = nil
+		info := admin.HookInfo{Hook: h}
+		for _, stat := range stats {
+			if stat.Hook == h.Name {
+				info.Rooms += stat.Rooms
+				info.Failure = max(info.Failure, stat.Failure)
+			}
+		}
+		infos = append(infos, info)
+	}
+	return infos, nil
+}
+
+// localStats handles peerop.HookStats.
+func (s *Service) localStats(_ context.Context, _ relay.Peer, a peerop.HookStatsArgs) ([]peerop.HookStat, error) {
+	stats := []peerop.HookStat{}
+	for _, stat := range s.dispatcher.Stats(a.App) {
+		stats = append(stats, peerop.HookStat{Hook: stat.Hook, Rooms: stat.Rooms, Failure: stat.Failure})
+	}
+	return stats, nil
+}
+
+// update stores the hook that build returns, and lists the app's hooks.
+func (s *Service) update(ctx context.Context, p relay.Peer, id, appName string, build func(directory.App) (directory.Hook, error)) ([]admin.HookInfo, error) {
+	app, ok := s.cfg.Cluster.State().App(appName)
+	if !ok {
+		return nil, cluster.NoApp(appName)
+	}
+	h, err := build(app)
+	if err != nil {
+		return nil, err
+	}
+	change := directory.Change{PutHook: directory.AppHook{App: appName, Hook: h}}
+	if err := s.cfg.Directory.Change(ctx, id, query.CallerName(p), change); err != nil {
+		return nil, err
+	}
+	return s.list(ctx, p, admin.AppArgs{App: appName})
+}
+
+// put handles admin.PutHook.
+func (s *Service) put(ctx context.Context, p relay.Peer, a admin.PutHookArgs) ([]admin.HookInfo, error) {
+	return s.update(ctx, p, a.ID, a.App, func(app directory.App) (directory.Hook, error) {
+		h, err := prepareHook(app, a.Hook, s.cfg.Cluster.Now())
+		if err == nil && h.URL != "" && !p.Grants(grant.Read, "") {
+			err = wire.Errorf(wire.CodeForbidden, "a hook with a URL receives messages, so setting one also requires the scope read")
+		}
+		return h, err
+	})
+}
+
+// prepareHook validates a hook for an app. A webhook receives the events from the
+// time when it was first added.
+func prepareHook(app directory.App, h directory.Hook, now time.Time) (directory.Hook, error) {
+	for _, kind := range h.Events {
+		if !slices.Contains(hook.Kinds(), kind) {
+			return h, wire.Errorf(wire.CodeBadRequest, "there are no events of the kind %.40q, but of %s", kind, strings.Join(hook.Kinds(), ", "))
+		}
+	}
+	if h.Kind == directory.Webhook {
+		old, _ := app.Hook(h.Name)
+		h.Since = cmp.Or(old.Since, now.UnixMilli())
+	}
+	others := slices.DeleteFunc(slices.Clone(app.Hooks), func(other directory.Hook) bool { return other.Name == h.Name })
+	if encoded, _ := json.Marshal(append(others, h)); len(encoded) > hooksJSON {
+		return h, wire.Errorf(wire.CodeTooMany, "the hooks of app %q take %d bytes as JSON, the limit is %d", app.Name, len(encoded), hooksJSON)
+	}
+	return h, nil
+}
+
+// delete handles admin.DeleteHook. The directory deletes a hook that has only a name.
+func (s *Service) delete(ctx context.Context, p relay.Peer, a admin.DeleteHookArgs) ([]admin.HookInfo, error) {
+	return s.update(ctx, p, a.ID, a.App, func(app directory.App) (directory.Hook, error) {
+		if h, ok := app.Hook(a.Name); ok && (h.Kind == directory.Filter) != a.Filter {
+			return directory.Hook{}, wire.Errorf(wire.CodeNotFound, "%q of app %q is a %s", a.Name, a.App, h.Kind)
+		}
+		return directory.Hook{Name: a.Name}, nil
+	})
+}
+
+// rotateSecret handles admin.RotateHookSecret.
+func (s *Service) rotateSecret(ctx context.Context, p relay.Peer, a admin.RotateHookSecretArgs) ([]admin.HookInfo, error) {
+	return s.update(ctx, p, a.ID, a.App, func(app directory.App) (directory.Hook, error) { return rotated(app, a.Name, a.Secret) })
+}
+
+// rotated returns the change that puts a secret before a hook's current one or,
+// without a secret, keeps only the current one.
+func rotated(app directory.App, name, secret string) (directory.Hook, error) {
+	h, ok := app.Hook(name)
+	if !ok || len(h.Secrets) == 0 {
+		return directory.Hook{}, wire.Errorf(wire.CodeNotFound, "app %q has no hook %q with a secret", app.Name, name)
+	}
+	next, err := base64.StdEncoding.DecodeString(secret)
+	if err != nil {
+		return directory.Hook{}, wire.Errorf(wire.CodeBadRequest, "the secret is not valid base64")
+	}
+	if len(next) == 0 {
+		return directory.Hook{Name: name, Secrets: h.Secrets[:1]}, nil
+	}
+	return directory.Hook{Name: name, Secrets: [][]byte{next, h.Secrets[0]}}, nil
+}
+
+// test handles admin.TestHook.
+func (s *Service) test(ctx context.Context, _ relay.Peer, a admin.TestHookArgs) (admin.HookTest, error) {
+	h, err := s.endpoint(a.App, a.Name)
+	if err != nil {
+		return admin.HookTest{}, err
+	}
+	start := time.Now()
+	err = s.caller.Test(ctx, h, a.App)
+	result := admin.HookTest{Node: s.cfg.Cluster.Node, Ms: time.Since(start).Milliseconds()}
+	if err != nil {
+		result.Failure = err.Error()
+	}
+	return result, nil
+}
+
+// endpoint returns a hook that has a URL.
+func (s *Service) endpoint(appName, name string) (directory.Hook, error) {
+	app, _ := s.cfg.Cluster.State().App(appName)
+	h, ok := app.Hook(name)
+	if !ok || h.URL == "" {
+		return h, wire.Errorf(wire.CodeNotFound, "app %q has no webhook %q", appName, name)
+	}
+	return h, nil
+}

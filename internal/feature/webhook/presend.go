@@ -1,0 +1,132 @@
+package webhook
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// policyGracePeriod is how long a command can still be in flight that was sent
+// before the app's pre-send hooks changed.
+const policyGracePeriod = 15 * time.Second
+
+// intercept applies an app's filters and pre-send hooks to a client's command, and
+// marks the command if a webhook subscribes to it.
+func (s *Service) intercept(c room.Command, generation uint64, next router.SendFunc, done router.Done) {
+	hooks := s.hooks(c.ID.App)
+	lane := hook.Lane{Room: c.ID, Sender: cmp.Or(c.Sender, c.User)}
+	if len(hooks) == 0 && !s.gate.Holds(lane) || c.ID.Room == room.InboxID(c.User) { // inboxes are internal
+		next(c, generation, done)
+		return
+	}
+	policy := s.policies.get(c.ID.App, hooks)
+	imported := c.Detail != nil && c.Detail.Sent != 0 // history does not trigger webhooks
+	c.Owed = !imported && subscribed(hooks, c.Kind)
+	checked := c.Rank != room.Owner && hasUserText(&c) // the app's backend is exempt
+	if checked {
+		var err error
+		if c.Content, err = policy.filter(c.Content); err != nil {
+			done(nil, err)
+			return
+		}
+	}
+	if len(policy.preSend) == 0 && !s.gate.Holds(lane) {
+		next(c, generation, done)
+		return
+	}
+	var ask hook.Ask
+	if checked && len(policy.preSend) > 0 {
+		ask = func(c room.Command) (room.Command, error) { return s.callPreSend(policy.preSend, c) }
+	}
+	s.gate.Pass(lane, c, generation, time.Since(policy.created) < policyGracePeriod, ask, next, done)
+}
+
+// callPreSend passes a command through pre-send hooks in order.
+func (s *Service) callPreSend(hooks []directory.Hook, c room.Command) (_ room.Command, err error) {
+	for _, h := range hooks {
+		if c, err = s.asker.Ask(s.cfg.Tasks.Context(), h, c, s.cfg.Cluster.Now()); err != nil {
+			return c, err
+		}
+	}
+	return c, nil
+}
+
+// Filter applies an app's filters to an ephemeral message. It is relay.SignalsConfig.Clean.
+func (s *Service) Filter(app, text string) (string, error) {
+	hooks := s.hooks(app)
+	if len(hooks) == 0 {
+		return text, nil
+	}
+	return s.policies.get(app, hooks).filter(text)
+}
+
+// hasUserText reports whether a command is a message, or has other text that users see.
+func hasUserText(c *room.Command) bool {
+	switch c.Kind {
+	case room.Message, room.Action, room.Edit:
+		return true
+	case room.Set:
+		return c.Content != "" && !room.IsRule(c.Detail.Key)
+	}
+	return c.Content != ""
+}
+
+// subscribed reports whether one of the hooks is a webhook that wants events of a kind.
+func subscribed(hooks []directory.Hook, kind room.Kind) bool {
+	return slices.ContainsFunc(hooks, func(h directory.Hook) bool { return h.Kind == directory.Webhook && hook.Wants(h, kind) })
+}
+
+// policy is the compiled form of an app's filters and pre-send hooks.
+type policy struct {
+	hooks   []directory.Hook // its source
+	filters []*hook.Filter
+	preSend []directory.Hook
+	created time.Time
+}
+
+// filter returns text with the filters applied, or an error if one rejects it.
+func (p *policy) filter(text string) (string, error) {
+	for _, f := range p.filters {
+		var ok bool
+		if text, ok = f.Apply(text); !ok {
+			return "", wire.Errorf(wire.CodeRejected, "the app does not want a word or a link in this message")
+		}
+	}
+	return text, nil
+}
+
+// policyCache compiles each app's policy on first use. The zero value is ready to use.
+type policyCache struct {
+	mu   sync.Mutex
+	apps map[string]*policy
+}
+
+func (c *policyCache) get(app string, hooks []directory.Hook) *policy {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	// Directory states are immutable, so the same slice means the same hooks.
+	if p := c.apps[app]; p != nil && len(p.hooks) == len(hooks) && (len(hooks) == 0 || &p.hooks[0] == &hooks[0]) {
+		return p
+	}
+	p := &policy{hooks: hooks, created: time.Now()}
+	for _, h := range hooks {
+		switch h.Kind {
+		case directory.Filter:
+			p.filters = append(p.filters, hook.NewFilter(h))
+		case directory.BeforeSend:
+			p.preSend = append(p.preSend, h)
+		}
+	}
+	if c.apps == nil {
+		c.apps = map[string]*policy{}
+	}
+	c.apps[app] = p
+	return p
+}

@@ -1,0 +1,111 @@
+package webhook
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"net/netip"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/dirsync"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/metric"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/internal/tasks"
+	"github.com/starling-im/starling/room"
+)
+
+// Config configures a Service.
+type Config struct {
+	Cluster   *cluster.Cluster
+	Registry  *query.Registry
+	Replicas  *replica.Replicas
+	Keys      *replica.Keys
+	Router    *router.Router
+	Directory *dirsync.Directory
+	Tasks     *tasks.Group
+	Log       *slog.Logger
+
+	// Networks are the private networks that hooks may call.
+	Networks []netip.Prefix
+	// Transport replaces the one that calls hooks; nil = the default.
+	Transport http.RoundTripper
+
+	// CountCall counts a request to a hook of an app (usage.Meter.CountHookCall).
+	CountCall func(app string)
+}
+
+// Service delivers webhooks, runs pre-send checks and serves the hook operations.
+type Service struct {
+	cfg        Config
+	caller     *hook.Caller
+	dispatcher *hook.Courier
+	asker      *hook.Asker
+	gate       *hook.Gate
+	policies   policyCache
+}
+
+// New returns a Service. It registers its operations, a commit observer, and the
+// pre-send check with the router.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg}
+	s.caller = hook.NewCaller(cfg.Networks, cfg.Transport, cfg.Cluster.Now, cfg.CountCall)
+	s.dispatcher = hook.NewCourier(source{&s.cfg}, s.caller, cfg.Log)
+	s.asker = hook.NewAsker(s.caller, cfg.Log)
+	s.gate = hook.NewGate(cfg.Router.GenerationCounter(), cfg.Tasks.Go)
+
+	cfg.Router.Intercept(s.intercept)
+	cfg.Router.MarkWith(func(c *room.Command) { c.Owed = subscribed(s.hooks(c.ID.App), c.Kind) })
+	cfg.Replicas.Observe(replica.Observer{
+		Event: func(group uint32, e room.Published) {
+			if e.Owed {
+				s.dispatcher.News(group, e.ID, e.Seq)
+			}
+		},
+		Moved: s.dispatcher.Turned,
+	})
+
+	reg := cfg.Registry
+	query.Handle(reg, admin.Hooks, s.list)
+	query.Handle(reg, peerop.HookStats, s.localStats)
+	query.Handle(reg, admin.PutHook, s.put)
+	query.Handle(reg, admin.DeleteHook, s.delete)
+	query.Handle(reg, admin.RotateHookSecret, s.rotateSecret)
+	query.Handle(reg, admin.TestHook, s.test)
+	query.Handle(reg, admin.ReplayHook, s.replay)
+	query.Handle(reg, peerop.ReplayHook, s.replayAtLeader)
+	return s
+}
+
+// Run delivers webhooks for the groups that this node leads until ctx ends.
+func (s *Service) Run(ctx context.Context) error {
+	defer s.caller.Close()
+	s.dispatcher.Run(ctx, s.cfg.Replicas.Led)
+	return nil
+}
+
+// CheckDelivery verifies the invariants of webhook delivery.
+func (s *Service) CheckDelivery() error { return s.dispatcher.Check() }
+
+// CheckPreSend verifies the invariants of the queue of pre-send checks.
+func (s *Service) CheckPreSend() error { return s.gate.Check() }
+
+func (s *Service) hooks(app string) []directory.Hook { return source{&s.cfg}.Hooks(app) }
+
+var (
+	hookCalls = metric.New("hook_calls_total", "Requests to hooks of apps, by how they ended.", "outcome")
+	hookRooms = metric.New("hook_rooms", "Rooms of which webhooks have yet to hear something, as far as they are in memory.")
+)
+
+// Collect reports hook calls and the delivery backlog.
+func (s *Service) Collect(sink metric.Sink) {
+	answered, failed := s.caller.Calls()
+	sink.Counter(hookCalls, answered, "answered")
+	sink.Counter(hookCalls, failed, "failed")
+	sink.Gauge(hookRooms, float64(s.dispatcher.Rooms()))
+}
