@@ -1,0 +1,144 @@
+package retention
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"math"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// eraseUser erases a user from the next rooms of a group that this node leads.
+func (s *Service) eraseUser(ctx context.Context, _ relay.Peer, a admin.EraseUserArgs) (admin.ErasedInfo, error) {
+	if err := s.cfg.Replicas.Host().Barrier(ctx, a.Group); err != nil {
+		return admin.ErasedInfo{}, err
+	}
+	if a.After == "" { // a partly removed inbox is not listed, so the scan would miss it
+		if err := s.removeRoom(ctx, a.Group, room.ID{App: a.App, Room: room.InboxID(a.User)}); err != nil {
+			return admin.ErasedInfo{}, err
+		}
+	}
+	e := &eraser{Service: s, group: a.Group, user: a.User}
+	next, err := s.scanStep(ctx, a.Group, a.App, a.After, func(info room.Info) error { return e.eraseRoom(ctx, info) })
+	if err == nil && next == "" {
+		err = s.scheduleScrub(a.Group)
+	}
+	e.result.After = next
+	return e.result, err
+}
+
+// eraser is the state of one eraseUser call.
+type eraser struct {
+	*Service
+	group  uint32
+	user   string
+	result admin.ErasedInfo
+}
+
+// eraseRoom removes the user from a room and deletes the user's events there.
+func (e *eraser) eraseRoom(ctx context.Context, info room.Info) error {
+	name := info.ID.Room
+	if info.State.Deleted {
+		removed, err := e.removeDeleted(ctx, e.group, info)
+		if err == nil && !removed {
+			e.result.Leaving = append(e.result.Leaving, name)
+		}
+		return err
+	}
+	wasMember, err := e.removeMember(ctx, e.group, info.ID, e.user, math.MaxInt64)
+	if err != nil && wire.Code(err) != wire.CodeDeleted {
+		return err
+	}
+	if wasMember {
+		e.result.Rooms++
+	}
+	// Start at the beginning: settings and reactions remain when messages expire.
+	for after := uint64(0); after < info.State.Head; {
+		upto, err := e.eraseRange(ctx, info, after)
+		switch {
+		case wire.Code(err) == wire.CodeForbidden:
+			e.result.Held = append(e.result.Held, name)
+			return nil
+		case wire.Code(err) == wire.CodeDeleted: // since the scan read the room
+			e.result.Leaving = append(e.result.Leaving, name)
+			return nil
+		case err != nil || upto == after: // no progress means that the room has moved away
+			return err
+		}
+		after = upto
+	}
+	return nil
+}
+
+// eraseRange deletes the user's events in the range that follows after, and returns its end.
+func (e *eraser) eraseRange(ctx context.Context, info room.Info, after uint64) (upto uint64, err error) {
+	var erasures []room.Erasure
+	err = e.cfg.Replicas.Read(e.group, func(r consensus.Reader) {
+		erasures, upto = room.Erasing(r, replica.DecodeEvent, info.ID, e.user, after)
+	})
+	for _, x := range erasures {
+		if err == nil {
+			err = e.apply(ctx, info, x)
+		}
+	}
+	return upto, err
+}
+
+// apply proposes one erasure. For a title it proposes the same command every time, so that the
+// acknowledgement of the duplicate names the event that inboxes must have received.
+func (e *eraser) apply(ctx context.Context, info room.Info, x room.Erasure) error {
+	ack, err := e.cfg.Router.ProposeNotify(ctx, e.group, room.Command{
+		ID: info.ID, User: directory.SystemApp, ClientMsgID: "erase-" + cmp.Or(x.Shown, rand.Text()), Kind: room.Recall, Rank: room.Owner,
+		Placement: room.Staying(info.State.Stay), Detail: &x.Detail,
+	})
+	if err != nil && wire.Code(err) != wire.CodeNotFound { // an inbox may have dropped the event
+		return err
+	}
+	switch {
+	case !ack.GetDuplicate():
+		e.result.Ranges++
+	case !e.cfg.InboxDelivered(e.group, info.ID, ack.Seq):
+		e.result.Shown = append(e.result.Shown, info.ID.Room)
+	default:
+		_, err = e.cfg.Router.SendWait(ctx, room.EraseTitle(info.ID, ack.MsgId))
+		return err
+	}
+	return nil
+}
+
+// removeErasedMember removes an erased user from a room that a restore brought back.
+func (s *Service) removeErasedMember(ctx context.Context, _ relay.Peer, a peerop.RemoveErasedMemberArgs) (bool, error) {
+	if err := s.cfg.Replicas.Host().Barrier(ctx, a.Group); err != nil {
+		return false, err
+	}
+	return s.removeMember(ctx, a.Group, room.ID{App: a.App, Room: a.Room}, a.User, a.Before)
+}
+
+// removeMember removes a user who joined before a time (Unix ms) from a room of a group that this
+// node leads. Each step is derived from the room's state, so an interrupted call can be repeated.
+func (s *Service) removeMember(ctx context.Context, group uint32, id room.ID, user string, before int64) (wasMember bool, err error) {
+	for {
+		var step room.Command
+		more := false
+		err = s.cfg.Replicas.Read(group, func(r consensus.Reader) { step, more = room.Leaving(r, replica.DecodeEvent, id, user, before) })
+		if err != nil || !more {
+			return wasMember, err
+		}
+		if err = s.cfg.Cluster.Require(directory.LevelChat, "erasing a user"); err != nil {
+			return wasMember, err
+		}
+		wasMember = true
+		// A conflict means that the chosen new owner has just left too.
+		if _, err = s.cfg.Router.ProposeNotify(ctx, group, step); err != nil && wire.Code(err) != wire.CodeConflict {
+			return wasMember, err
+		}
+	}
+}

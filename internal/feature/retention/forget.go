@@ -1,0 +1,147 @@
+package retention
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/erase"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// maxConcurrentForgets bounds the users of one app that a node erases at once.
+	// Each erasure reads all events of the app.
+	maxConcurrentForgets = 4
+	// forgetResultTTL is how long a result is kept for a caller that has not fetched it.
+	forgetResultTTL = 10 * time.Minute
+	// forgetWait is how long one call waits for the erasure to finish.
+	forgetWait = 5 * time.Second
+)
+
+// forgetUser erases a user at the request of the app's server. That can outlast a call, so it runs
+// as a job on the leader of the user's inbox, and the server polls. Unlike an operator's erasure it
+// orders no scrubs, which rewrite the data of all apps: groups scrub within scrubDelay anyway.
+func (s *Service) forgetUser(ctx context.Context, p relay.Peer, a admin.ForgetUserArgs) (admin.ForgottenInfo, error) {
+	inbox, group, err := s.findInbox(ctx, a.App, a.User)
+	if err != nil {
+		return admin.ForgottenInfo{}, err
+	}
+	args := peerop.ForgetUserArgs{App: inbox.App, User: a.User, By: query.CallerName(p)}
+	return query.CallLeader(ctx, s.cfg.Registry, group, peerop.ForgetUser, args)
+}
+
+func (s *Service) forgetUserHere(ctx context.Context, _ relay.Peer, a peerop.ForgetUserArgs) (admin.ForgottenInfo, error) {
+	inbox, _, err := s.findInbox(ctx, a.App, a.User)
+	if err != nil {
+		return admin.ForgottenInfo{}, err
+	}
+	return s.forgetting.poll(ctx, inbox, s.cfg.Tasks.Go, func() (admin.ForgottenInfo, error) {
+		report, err := erase.Said(s.cfg.Tasks.Context(), localOperator{s.cfg.Registry, a.By}, a.App, a.User)
+		return admin.ForgottenInfo{Done: true, Held: report.Held}, err
+	})
+}
+
+func (s *Service) findInbox(ctx context.Context, app, user string) (inbox room.ID, group uint32, err error) {
+	inbox = room.ID{App: app, Room: room.InboxID(user)}
+	if _, ok := s.cfg.Cluster.State().App(app); !ok || user == "" || inbox.Validate() != nil {
+		return inbox, 0, wire.Errorf(wire.CodeNotFound, "there is no user %q of app %q", user, app)
+	}
+	location, err := s.cfg.Router.Find(ctx, inbox)
+	return inbox, location.Group, err
+}
+
+// forgetJobs tracks the background erasures of a node. The zero value is ready to use.
+type forgetJobs struct {
+	mu   sync.Mutex
+	jobs map[room.ID]*forgetJob // by the user's inbox
+}
+
+type forgetJob struct {
+	done     chan struct{}
+	info     admin.ForgottenInfo
+	err      error
+	finished time.Time // zero while running
+}
+
+// poll waits up to forgetWait for the job of an inbox, which it starts with spawn if there is none.
+// Returning a job's result discards the job, so the next call starts a new one.
+func (f *forgetJobs) poll(ctx context.Context, inbox room.ID, spawn func(func()), work func() (admin.ForgottenInfo, error)) (admin.ForgottenInfo, error) {
+	job, err := f.start(inbox, spawn, work)
+	if err != nil {
+		return admin.ForgottenInfo{}, err
+	}
+	select {
+	case <-job.done:
+	case <-time.After(forgetWait):
+		return admin.ForgottenInfo{}, nil
+	case <-ctx.Done():
+		return admin.ForgottenInfo{}, nil
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.jobs[inbox] == job {
+		delete(f.jobs, inbox)
+	}
+	return job.info, job.err
+}
+
+// start returns the existing job of an inbox, or starts one.
+func (f *forgetJobs) start(inbox room.ID, spawn func(func()), work func() (admin.ForgottenInfo, error)) (*forgetJob, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	running := 0
+	for id, job := range f.jobs {
+		switch {
+		case job.finished.IsZero() && id.App == inbox.App:
+			running++
+		case !job.finished.IsZero() && time.Since(job.finished) > forgetResultTTL:
+			delete(f.jobs, id)
+		}
+	}
+	if job := f.jobs[inbox]; job != nil {
+		return job, nil
+	}
+	if running >= maxConcurrentForgets {
+		return nil, wire.Errorf(wire.CodeOverloaded, "%d users of app %s are being erased, which is the limit; retry later", running, inbox.App).After(time.Second)
+	}
+	if f.jobs == nil {
+		f.jobs = map[room.ID]*forgetJob{}
+	}
+	job := &forgetJob{done: make(chan struct{})}
+	f.jobs[inbox] = job
+	spawn(func() {
+		info, err := work()
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		job.info, job.err, job.finished = info, err, time.Now()
+		close(job.done)
+	})
+	return job, nil
+}
+
+// localOperator calls this node's operations with operator rights on behalf of an app's server.
+type localOperator struct {
+	registry *query.Registry
+	name     string // in the audit log
+}
+
+// Query implements erase.Mesh. It retries until the error is permanent or ctx ends.
+func (o localOperator) Query(ctx context.Context, what string, args ...string) ([]byte, error) {
+	p := relay.Peer{App: directory.SystemApp, User: o.name, Operator: true}
+	for attempt := 0; ; attempt++ {
+		answer, err := o.registry.Serve(ctx, p, &wire.Query{What: what, Args: args})
+		if err == nil || !wire.AsError(err).Retryable || ctx.Err() != nil {
+			return answer, err
+		}
+		backoff.Sleep(ctx, backoff.Exponential(cluster.RetryDelay, time.Minute, attempt))
+	}
+}

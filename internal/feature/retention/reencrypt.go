@@ -1,0 +1,65 @@
+package retention
+
+import (
+	"context"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// reencrypt encrypts the next rooms of a group that this node leads with the app's current key.
+func (s *Service) reencrypt(ctx context.Context, _ relay.Peer, a admin.ReencryptArgs) (result admin.ResealedInfo, err error) {
+	if err := s.cfg.Keys.Load(ctx); err != nil { // the caller may just have added a key
+		return result, err
+	}
+	if err := s.cfg.Replicas.Host().Barrier(ctx, a.Group); err != nil {
+		return result, err
+	}
+	next, err := s.scanStep(ctx, a.Group, a.App, a.After, func(info room.Info) error {
+		return s.reencryptRoom(ctx, a.Group, info.ID, &result)
+	})
+	result.After = next
+	return result, err
+}
+
+// reencryptRoom re-encrypts the events of one room and adds its counts to result.
+func (s *Service) reencryptRoom(ctx context.Context, group uint32, id room.ID, result *admin.ResealedInfo) error {
+	for after := uint64(0); ; {
+		var page [][]byte
+		err := s.cfg.Replicas.Read(group, func(r consensus.Reader) { page = room.Read(r, id, after, room.RangeEvents, wire.PageBytes) })
+		if err != nil || len(page) == 0 {
+			return err
+		}
+		var changed []room.Event
+		for _, encoded := range page {
+			e, err := replica.DecodeEvent(encoded)
+			if err != nil {
+				return err
+			}
+			after = e.Seq
+			renewed, err := s.cfg.Keys.Ring().Renew(id, &e, s.cfg.Cluster.Now())
+			if wire.Code(err) == wire.CodeKeyMissing && result.Why == "" {
+				result.Why = err.Error()
+			}
+			if err != nil {
+				result.Unread++
+			}
+			if renewed {
+				changed = append(changed, e)
+			}
+		}
+		for len(changed) > 0 {
+			c, taken := room.Resealed(id, changed)
+			ack, err := s.cfg.Router.ProposeWait(ctx, group, c)
+			if err != nil {
+				return err
+			}
+			result.Events += ack.Seq
+			changed = changed[taken:]
+		}
+	}
+}

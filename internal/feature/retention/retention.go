@@ -1,0 +1,107 @@
+package retention
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/dirsync"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/internal/tasks"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// Config lists what a Service needs.
+type Config struct {
+	Cluster   *cluster.Cluster
+	Registry  *query.Registry
+	Replicas  *replica.Replicas
+	Keys      *replica.Keys
+	Router    *router.Router
+	Directory *dirsync.Directory
+	Tasks     *tasks.Group
+	Log       *slog.Logger
+
+	// InboxDelivered reports whether inbox fan-out has delivered a room's events up to seq.
+	InboxDelivered func(group uint32, id room.ID, seq uint64) bool
+	// ExpiryLimit returns the last event of a room, at most upto, that other features let expire.
+	// Open abuse reports, for example, must stay.
+	ExpiryLimit func(r consensus.Reader, info room.Info, upto uint64) uint64
+
+	// ScanSpeedup divides the expiry interval and the scrub delay, for tests. Zero means 1.
+	ScanSpeedup int
+}
+
+// Service expires, erases, purges and re-encrypts the data on one node.
+type Service struct {
+	cfg        Config
+	forgetting forgetJobs
+}
+
+// New returns a Service and registers its operations.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg}
+	reg := cfg.Registry
+	query.AtLeader(reg, admin.EraseUser, peerop.EraseUser, func(a admin.EraseUserArgs) uint32 { return a.Group }, s.eraseUser)
+	query.Handle(reg, peerop.RemoveErasedMember, s.removeErasedMember)
+	query.Handle(reg, admin.RecordErasure, s.recordErasure)
+	query.Handle(reg, admin.Erasures, s.erasures)
+	query.Handle(reg, admin.ForgetUser, s.forgetUser)
+	query.Handle(reg, peerop.ForgetUser, s.forgetUserHere)
+	query.Handle(reg, admin.DeleteApp, s.deleteApp)
+	query.Handle(reg, peerop.HeldRooms, s.heldRooms)
+	query.Handle(reg, peerop.GroupsWithApp, s.groupsWithApp)
+	query.Handle(reg, admin.Scrub, s.orderScrub)
+	query.AllNodes(reg, admin.ScrubProgress, peerop.ScrubProgress, func(admin.NoArgs) []admin.ScrubbedInfo { return s.scrubProgress() }, nil)
+	query.AtLeader(reg, admin.Reencrypt, peerop.Reencrypt, func(a admin.ReencryptArgs) uint32 { return a.Group }, s.reencrypt)
+	cfg.Directory.Watch(dirsync.Watcher{Before: s.recordMovedRoom})
+	return s
+}
+
+// Run expires messages and scrubs the disk until ctx ends.
+func (s *Service) Run(ctx context.Context) error {
+	var loops sync.WaitGroup
+	loops.Go(func() { s.runExpiry(ctx) })
+	loops.Go(func() { s.runScrubs(ctx) })
+	loops.Wait()
+	return nil
+}
+
+// scaled applies Config.ScanSpeedup to d.
+func (s *Service) scaled(d time.Duration) time.Duration {
+	return d / time.Duration(max(1, s.cfg.ScanSpeedup))
+}
+
+// stepDuration is how long one call of a stepwise operation keeps working.
+const stepDuration = 5 * time.Second
+
+// scanStep calls visit for the rooms of an app in a group, starting after the named room, for
+// about stepDuration. It returns the room after which to continue, or "" if all were visited.
+func (s *Service) scanStep(ctx context.Context, group uint32, app, after string, visit func(room.Info) error) (next string, err error) {
+	if app == "" { // the scan would cover all apps
+		return "", wire.Errorf(wire.CodeBadRequest, "the app name is empty")
+	}
+	deadline := time.Now().Add(stepDuration)
+	scan := replica.Scan{App: app, After: room.ID{App: app, Room: after}}
+	err = s.cfg.Replicas.ScanRooms(ctx, group, scan, func(rooms []room.Info) (bool, error) {
+		for _, info := range rooms {
+			if err := visit(info); err != nil {
+				return false, err
+			}
+			if time.Now().After(deadline) {
+				next = info.ID.Room
+				return false, nil
+			}
+		}
+		return true, nil
+	})
+	return next, err
+}
