@@ -1,0 +1,80 @@
+package placement
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/wire"
+)
+
+func (r *Reconciler) listRules(_ context.Context, _ relay.Peer, a admin.RulesArgs) ([]admin.RuleInfo, error) {
+	app, ok := r.cfg.Cluster.State().App(a.App)
+	if !ok {
+		return nil, cluster.NoApp(a.App)
+	}
+	survive := r.cfg.Cluster.DefaultSurvive()
+	var rules []admin.RuleInfo
+	for _, rule := range app.Rules {
+		rules = append(rules, admin.RuleInfo{
+			App: a.App, Pattern: rule.Pattern, Homes: rule.Homes,
+			Survive: cmp.Or(rule.Survive, survive), Allow: rule.Allow, Forbid: rule.Forbid, Transit: rule.Transit,
+		})
+	}
+	return append(rules, admin.RuleInfo{App: a.App, Homes: app.Homes, Survive: survive}), nil
+}
+
+func (r *Reconciler) putRule(ctx context.Context, from relay.Peer, a admin.PutRuleArgs) (_ []admin.RuleInfo, err error) {
+	rule := directory.AppRule{App: a.App, First: a.First, Rule: directory.Rule{Pattern: a.Pattern, Homes: strings.Split(a.Homes, ","), Transit: a.Transit}}
+	if err := rule.Check(); err != nil {
+		return nil, cluster.WireError(err)
+	}
+	if rule.Rule.Class, err = r.class(a.Survive, a.Allow, a.Forbid); err != nil {
+		return nil, err
+	}
+	return r.changeRules(ctx, from, a.ID, a.App, directory.Change{PutRule: rule})
+}
+
+func (r *Reconciler) deleteRule(ctx context.Context, from relay.Peer, a admin.DeleteRuleArgs) ([]admin.RuleInfo, error) {
+	rule := directory.AppRule{App: a.App, Rule: directory.Rule{Pattern: a.Pattern}}
+	return r.changeRules(ctx, from, a.ID, a.App, directory.Change{DeleteRule: rule})
+}
+
+func (r *Reconciler) changeRules(ctx context.Context, from relay.Peer, id, app string, change directory.Change) ([]admin.RuleInfo, error) {
+	if err := r.cfg.Directory.Change(ctx, id, from.User, change); err != nil {
+		return nil, err
+	}
+	return r.listRules(ctx, from, admin.RulesArgs{App: app})
+}
+
+func (r *Reconciler) class(survive string, allow, forbid []string) (directory.Class, error) {
+	c := r.cfg.Cluster
+	return canonicalClass(directory.Class{Survive: survive, Allow: allow, Forbid: forbid}, c.DefaultSurvive(), c.HasNodesIn)
+}
+
+// canonicalClass validates a policy and brings it into the form in which equal policies
+// are equal classes: regions are sorted and unique, and the mesh's default is omitted.
+func canonicalClass(class directory.Class, defaultSurvive string, hasNodesIn func(region string) bool) (directory.Class, error) {
+	switch geo.Survive(class.Survive) {
+	case "", geo.SurviveNode, geo.SurviveRegion, geo.SurviveNone:
+	default:
+		return class, wire.Errorf(wire.CodeBadRequest, "invalid survive value %q: must be node, region or none", class.Survive)
+	}
+	for _, region := range slices.Concat(class.Allow, class.Forbid) {
+		if !hasNodesIn(region) {
+			return class, wire.Errorf(wire.CodeBadRequest, "no node is of region %q, which allow or forbid names", region)
+		}
+	}
+	if class.Survive == defaultSurvive {
+		class.Survive = ""
+	}
+	class.Allow = slices.Compact(slices.Sorted(slices.Values(class.Allow)))
+	class.Forbid = slices.Compact(slices.Sorted(slices.Values(class.Forbid)))
+	return class, nil
+}
