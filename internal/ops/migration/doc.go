@@ -1,0 +1,8 @@
+// Package migration moves rooms between groups. It copies a room to its new group, measures
+// where a room's users are, recommends a home region, optionally moves rooms there by itself,
+// and finalizes changes of the placement.
+//
+// The leader of a room's group runs the move, because it has all events; package room defines
+// the steps. Until the room departs, the move has no lasting effect, and a leader that fails
+// forgets it. The departure is in the replicated state, so any later leader completes the move.
+package migration

@@ -1,0 +1,85 @@
+package migration
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+func (s *Service) explainRoom(ctx context.Context, _ relay.Peer, a admin.RoomHomeArgs) (admin.RoomPlan, error) {
+	id := room.ID{App: a.App, Room: a.Room}
+	g, head, err := s.findRoom(ctx, id)
+	if err != nil {
+		return admin.RoomPlan{}, err
+	}
+	dir := s.cfg.Cluster.State()
+	plan := admin.RoomPlan{App: id.App, Room: id.Room, Seq: head.HeadSeq, Epoch: head.Epoch, Reason: placementReason(dir, id, g) + policyMismatch(dir, id, g)}
+	plan.Group, err = s.cfg.ExplainGroup(ctx, g.ID)
+	return plan, err
+}
+
+// findRoom returns the group of an existing room, and an empty page with the room's head and epoch.
+func (s *Service) findRoom(ctx context.Context, id room.ID) (g directory.Group, head *wire.Page, err error) {
+	if err := id.Validate(); err != nil {
+		return g, nil, wire.Errorf(wire.CodeBadRequest, "%v", err)
+	}
+	if id == cluster.DirectoryRoom {
+		return g, nil, wire.Errorf(wire.CodeBadRequest, "the directory is always in group 0: edge-node groups explain 0")
+	}
+	if head, err = s.cfg.Router.Read(ctx, id, &wire.History{Limit: router.HeadOnly}, 0); err != nil {
+		return g, nil, err
+	}
+	if head.HeadSeq == 0 {
+		return g, nil, noRoom(id)
+	}
+	location, err := s.cfg.Router.Find(ctx, id)
+	if err != nil {
+		return g, nil, err
+	}
+	g, ok := s.cfg.Cluster.Group(location.Group)
+	if !ok {
+		return g, nil, cluster.NoGroup(location.Group)
+	}
+	return g, head, nil
+}
+
+// placementReason says why a room is in group g.
+func placementReason(dir *directory.State, id room.ID, g directory.Group) string {
+	if group, err := dir.Locate(id.App, id.Room); err != nil || group != g.ID {
+		return "it was made there by earlier rules or groups, and stays"
+	}
+	switch by, pattern := dir.Why(id.App, id.Room); by {
+	case directory.ByException:
+		return "it was moved there"
+	case directory.ByName:
+		return "its id names the region"
+	case directory.ByRule:
+		return fmt.Sprintf("the rule %q of the app says so", pattern)
+	}
+	return "the region is a home of the app, and no rule of the app says otherwise"
+}
+
+// policyMismatch returns a suffix for placementReason if the app's rules want another policy than g has.
+func policyMismatch(dir *directory.State, id room.ID, g directory.Group) string {
+	homes := dir.Homes(id.App, id.Room)
+	if len(homes) == 0 {
+		return ""
+	}
+	region := homes[0]
+	if slices.Contains(homes, g.Region) {
+		region = g.Region
+	}
+	group, err := dir.Home(id.App, id.Room, region)
+	if wanted, _ := dir.Group(group); err != nil || wanted.Class.Equal(g.Class) {
+		return ""
+	}
+	return fmt.Sprintf("; but a rule of its app wants another policy for it by now: edge-node rooms move %s --to %s", id.Room, region)
+}

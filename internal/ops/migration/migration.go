@@ -1,0 +1,77 @@
+package migration
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/dirsync"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/core/upstream"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+)
+
+// Config lists what a Service needs.
+type Config struct {
+	Cluster   *cluster.Cluster
+	Registry  *query.Registry
+	Replicas  *replica.Replicas
+	Router    *router.Router
+	Upstream  *upstream.Upstream
+	Directory *dirsync.Directory
+	Hub       *relay.Hub
+	Log       *slog.Logger
+
+	// ExplainGroup returns the plan of any group; see placement.Reconciler.Explain.
+	ExplainGroup func(ctx context.Context, group uint32) (admin.GroupPlan, error)
+	// MovesPerHour limits the rooms that this node moves to its region by itself. Zero disables that.
+	MovesPerHour int
+
+	// FastHoming makes automatic moves wait for minutes instead of a day, for tests.
+	FastHoming bool
+	// DropArrival, if set, drops the last command of a move whenever it returns true, for tests.
+	DropArrival func() bool
+}
+
+// Service moves rooms between groups.
+type Service struct {
+	cfg      Config
+	migrator *migrator
+	settler  *settler
+	traffic  *trafficStats
+}
+
+// New returns a Service and registers its operations.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg, traffic: newTrafficStats(cfg.Cluster.Started)}
+	s.migrator = newMigrator(&s.cfg)
+	s.settler = &settler{cfg: &s.cfg}
+	reg := cfg.Registry
+	query.Handle(reg, admin.MoveRoom, s.moveRoom)
+	query.Handle(reg, admin.AdviseRoom, s.adviseRoom)
+	query.Handle(reg, admin.ExplainRoom, s.explainRoom)
+	query.Handle(reg, peerop.RoomTraffic, s.roomTraffic)
+	query.Handle(reg, admin.SettlePlacement, s.settler.settle)
+	query.Handle(reg, peerop.DisplacedRooms, s.settler.displacedRooms)
+	cfg.Router.OnPublished(func(id room.ID, user string) { s.traffic.recordSend(id, user, time.Now()) })
+	cfg.Replicas.OnDelivered(func(id room.ID, clients int) { s.traffic.recordDelivery(id, clients, time.Now()) })
+	return s
+}
+
+// Run runs moves until ctx ends.
+func (s *Service) Run(ctx context.Context) error {
+	var loops sync.WaitGroup
+	loops.Go(func() { s.migrator.run(ctx) })
+	if s.cfg.MovesPerHour > 0 {
+		loops.Go(func() { newAutoMover(s).run(ctx) })
+	}
+	loops.Wait()
+	return nil
+}

@@ -1,0 +1,222 @@
+package migration
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// batchBytes is how much of a room is read at once.
+	batchBytes = 1 << 20
+	// maxBatchParts bounds the parts in flight to the target. Each is one command in its log.
+	maxBatchParts = 8
+	// maxLagAtDeparture is how many events the target may lack when the room departs.
+	// Senders wait until these are copied.
+	maxLagAtDeparture = 256
+	// retryDelay is the pause after a failed step.
+	retryDelay = 200 * time.Millisecond
+	// stallTimeout abandons a move that makes no progress, unless the room has departed.
+	stallTimeout = 30 * time.Second
+)
+
+// transfer copies most of a room, makes it depart from its group, and copies the rest.
+func (m *migrator) transfer(ctx context.Context, mv *move) error {
+	if err := m.cfg.Replicas.Host().Barrier(ctx, mv.from); err != nil { // this node may be newly elected
+		return err
+	}
+	arrived, err := m.copyEvents(ctx, mv)
+	if err != nil || arrived { // an earlier leader started the move
+		return err
+	}
+	pauseStart := time.Now()
+	if _, err := m.proposeRetrying(ctx, mv, mv.from, room.Command{ID: mv.id, Kind: room.Depart, Group: mv.to}); err != nil {
+		return err
+	}
+	mv.departed = true
+	// If another replica committed the departure, this one may not have applied it yet.
+	for !arrived && err == nil {
+		if arrived, err = m.copyEvents(ctx, mv); !arrived {
+			backoff.Sleep(ctx, cluster.RetryDelay)
+		}
+	}
+	mv.mu.Lock()
+	defer mv.mu.Unlock()
+	mv.paused = time.Since(pauseStart)
+	return err
+}
+
+// copyEvents copies until the target is nearly caught up or, after the departure, until the room has arrived.
+func (m *migrator) copyEvents(ctx context.Context, mv *move) (arrived bool, err error) {
+	for caughtUp := false; !arrived && !caughtUp; {
+		if arrived, caughtUp, err = m.copyBatch(ctx, mv); err != nil {
+			if err = m.waitToRetry(ctx, mv, err); err != nil {
+				return false, err
+			}
+		}
+	}
+	return arrived, nil
+}
+
+// copyBatch is one round of copyEvents. A departed room needs no slot, because its senders are waiting.
+func (m *migrator) copyBatch(ctx context.Context, mv *move) (arrived, caughtUp bool, err error) {
+	if !mv.departed {
+		select {
+		case m.copySlots <- struct{}{}:
+		case <-ctx.Done():
+			return false, false, ctx.Err()
+		}
+		defer func() { <-m.copySlots }()
+	}
+	parts, departed, err := m.readBatch(mv)
+	mv.departed = mv.departed || departed
+	switch {
+	case err != nil, len(parts) == 0:
+		return departed, false, err
+	case slices.ContainsFunc(parts, func(c room.Command) bool { return room.Erases(c.Append(nil)) }):
+		// Such a part can be delayed until all nodes support it, so copy it before the departure.
+	case !departed && mv.copied > 0 && mv.copied+maxLagAtDeparture >= mv.head && mv.copied <= mv.head:
+		return false, true, nil
+	}
+	copied, err := m.sendBatch(ctx, mv, parts)
+	switch code := wire.Code(err); {
+	case code == wire.CodeExists && departed: // the acknowledgement of the arrival was lost
+		return true, false, nil
+	case err == nil && parts[len(parts)-1].Kind == room.Arrive:
+		return true, false, nil
+	case code == wire.CodeConflict, err == nil && copied > mv.head:
+		// The target has a history from before a recovery with loss, or a partly discarded copy.
+		m.cfg.Log.Warn("restarting the copy of a moving room", "app", mv.id.App, "room", mv.id.Room, "to", mv.to)
+		copied, err = 0, m.discard(ctx, mv, mv.to)
+	}
+	if err == nil {
+		mv.progressed = time.Now()
+	}
+	mv.mu.Lock()
+	defer mv.mu.Unlock()
+	mv.copied = copied
+	return false, false, err
+}
+
+// readBatch returns the next commands for the target. The last batch of a departed room
+// ends with the arrival, which saves the waiting senders a round trip.
+func (m *migrator) readBatch(mv *move) (parts []room.Command, departed bool, err error) {
+	var (
+		events  [][]byte
+		state   room.State
+		backlog []room.Owed
+		exists  bool
+	)
+	err = m.cfg.Replicas.Read(mv.from, func(r consensus.Reader) {
+		if state, exists = room.Load(r, mv.id); !exists {
+			state, departed = room.Left(r, mv.id)
+		}
+		events = room.Read(r, mv.id, mv.copied, batchBytes/64, batchBytes)
+		backlog = room.OwedToAll(r, mv.id)
+	})
+	if err != nil {
+		return nil, departed, err
+	}
+	if !exists && !departed { // the source discards a room only after its arrival
+		return nil, true, nil
+	}
+	mv.mu.Lock()
+	mv.head = state.Head
+	mv.mu.Unlock()
+	rest := room.Part{ID: mv.id, Access: state.Access, Stay: state.Stay, After: mv.copied}
+	for _, encoded := range events {
+		e, err := replica.DecodeEvent(encoded)
+		if err != nil {
+			return nil, departed, err
+		}
+		rest.Events = append(rest.Events, e)
+	}
+	// There is always one part: an empty one asks the target how far it is.
+	for len(parts) < maxBatchParts && (len(rest.Events) > 0 || len(parts) == 0) {
+		c, n := rest.Command()
+		parts = append(parts, c)
+		rest.After += uint64(n)
+		rest.Events = rest.Events[n:]
+	}
+	if departed && rest.After == state.Head {
+		for _, offsets := range backlog { // before the arrival, or consumers would get new events first
+			parts = append(parts, offsets.Command())
+		}
+		parts = append(parts, room.Arrival(mv.id, state))
+	}
+	return parts, departed, nil
+}
+
+// sendBatch proposes consecutive parts to the target and returns the last event that the target
+// reports. Of several errors it prefers a permanent one.
+func (m *migrator) sendBatch(ctx context.Context, mv *move, parts []room.Command) (copied uint64, err error) {
+	type result struct {
+		ack *wire.Ack
+		err error
+	}
+	results := make(chan result, len(parts))
+	done := func(ack *wire.Ack, err error) { results <- result{ack, err} }
+	for _, c := range parts {
+		if c.Kind == room.Arrive && m.cfg.DropArrival != nil && m.cfg.DropArrival() {
+			done(nil, wire.Errorf(wire.CodeUnavailable, "the arrival was dropped"))
+			continue
+		}
+		m.cfg.Router.Propose(mv.to, m.cfg.Router.Generation(), c.Append(nil), done)
+	}
+	copied = mv.copied
+	acknowledged := false
+	for range parts {
+		select {
+		case r := <-results:
+			if r.err != nil {
+				if err == nil || wire.AsError(err).Retryable {
+					err = r.err
+				}
+			} else if !acknowledged || r.ack.Seq > copied {
+				copied, acknowledged = r.ack.Seq, true
+			}
+		case <-ctx.Done():
+			return copied, ctx.Err()
+		}
+	}
+	return copied, err
+}
+
+// discard removes what a group stores of a room that does not live there.
+func (m *migrator) discard(ctx context.Context, mv *move, group uint32) error {
+	for {
+		ack, err := m.proposeRetrying(ctx, mv, group, room.Command{ID: mv.id, Kind: room.Forget})
+		if err != nil || ack.Seq == 0 {
+			return err
+		}
+	}
+}
+
+func (m *migrator) proposeRetrying(ctx context.Context, mv *move, group uint32, c room.Command) (*wire.Ack, error) {
+	for {
+		ack, err := m.cfg.Router.ProposeWait(ctx, group, c)
+		if err == nil {
+			return ack, nil
+		}
+		if err = m.waitToRetry(ctx, mv, err); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// waitToRetry pauses after err, or returns an error if the move must end.
+func (m *migrator) waitToRetry(ctx context.Context, mv *move, err error) error {
+	if !wire.AsError(err).Retryable || m.cfg.Replicas.Host().Leader(mv.from) != m.cfg.Cluster.Node ||
+		!mv.departed && time.Since(mv.progressed) > stallTimeout {
+		return err
+	}
+	backoff.Sleep(ctx, retryDelay)
+	return ctx.Err()
+}
