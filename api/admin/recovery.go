@@ -80,19 +80,19 @@ type RecoverInfo struct {
 // Loss describes what may be lost if the group continues from the survivor.
 func (i RecoverInfo) Loss() []string {
 	s := i.Survivor
-	at := "at a time that its log does not say"
+	at := "sent at an unknown time"
 	if s.LastCommand > 0 {
 		at = "sent at " + time.UnixMilli(s.LastCommand).UTC().Format(time.RFC3339)
 	}
 	others := slices.DeleteFunc(slices.Clone(i.Voters), func(v string) bool { return v == s.Node })
 	text := []string{
-		fmt.Sprintf("%s has the log up to entry %d and knows of entry %d that it is committed; the newest command in its %d rooms is of entry %d at most, %s", s.Node, s.Last, s.Committed, s.Rooms, s.Applied, at),
-		"what others acknowledged after that is lost, also where somebody has seen it",
-		"rooms of the group get another epoch, so that clients which followed them start again",
-		fmt.Sprintf("the other voters (%v) must never come back as they were: one that does is ignored, and made anew where the group wants a replica", others),
+		fmt.Sprintf("%s has the log up to entry %d, committed up to entry %d; the newest command in its %d rooms is entry %d or earlier, %s", s.Node, s.Last, s.Committed, s.Rooms, s.Applied, at),
+		"anything that other replicas acknowledged after that is lost, even if clients have seen it",
+		"the group's rooms get a new epoch, so their subscribers start over",
+		fmt.Sprintf("the other voters (%v) must not rejoin with their old data: a replica that returns is ignored, and replaced if the group needs one on that node", others),
 	}
 	if s.Doubt != "" {
-		text = append(text, fmt.Sprintf("%s says of itself: %s", s.Node, s.Doubt))
+		text = append(text, fmt.Sprintf("%s reports: %s", s.Node, s.Doubt))
 	}
 	return text
 }

@@ -1,0 +1,170 @@
+package recovery
+
+import (
+	"context"
+	"sync"
+
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// Adopt serves a Parts frame, as in relay.Backend. It imports rooms of a backup with the commands
+// that move a room between groups. Each part succeeds or fails on its own.
+func (s *Service) Adopt(ctx context.Context, req *wire.Parts) (*wire.Parts, error) {
+	if len(req.Parts) > maxRoomsPerFrame {
+		return nil, tooManyRooms(len(req.Parts))
+	}
+	results := make([]*wire.Part, len(req.Parts))
+	var workers sync.WaitGroup
+	for i, part := range req.Parts {
+		workers.Go(func() {
+			results[i] = &wire.Part{App: part.App, Room: part.Room}
+			if err := s.importPart(ctx, part, results[i]); err != nil {
+				results[i].Error = wire.AsError(err)
+			}
+		})
+	}
+	workers.Wait()
+	return &wire.Parts{Parts: results}, nil
+}
+
+// importPart imports a part of one room and records the progress in result.
+func (s *Service) importPart(ctx context.Context, p, result *wire.Part) error {
+	id := room.ID{App: p.App, Room: p.Room}
+	state, err := room.DecodeState(p.State)
+	if err != nil {
+		return wire.Errorf(wire.CodeBadRequest, "invalid state of room %q: %v", p.Room, err)
+	}
+	events, err := decodeEvents(p)
+	if err != nil {
+		return err
+	}
+	for i := range events {
+		e := &events[i]
+		if err := s.cfg.Keys.Require(&room.Command{ID: id, Kind: e.Kind, Content: e.Content, Detail: e.Detail}); err != nil {
+			return err
+		}
+		s.cfg.Keys.Ring().SealEvent(id, e, s.cfg.Cluster.Now())
+	}
+	location, err := s.cfg.Router.Find(ctx, id)
+	if err != nil {
+		return err
+	}
+	group := location.Group
+	if !location.Exists {
+		result.AfterSeq, err = s.importEvents(ctx, group, room.Part{ID: id, Access: state.Access, After: p.AfterSeq, Events: events})
+		switch {
+		case err != nil || !p.Whole:
+		case result.AfterSeq > state.Head:
+			err = wire.Errorf(wire.CodeConflict, "the group has more events than the backup")
+		default:
+			_, err = s.cfg.Router.ProposeWait(ctx, group, room.Arrival(id, state))
+		}
+		if wire.Code(err) == wire.CodeConflict {
+			err = s.discardPartial(ctx, group, id)
+		}
+	}
+	if location.Exists || wire.Code(err) == wire.CodeExists {
+		result.AfterSeq, err = s.checkSameHistory(ctx, id, state)
+		result.Present = err == nil
+	}
+	if err != nil || !p.Whole {
+		return err
+	}
+	for user, erasedAt := range p.Erased {
+		args := peerop.RemoveErasedMemberArgs{App: id.App, Group: group, Room: id.Room, User: user, Before: erasedAt}
+		if _, err := query.CallLeader(ctx, s.cfg.Registry, group, peerop.RemoveErasedMember, args); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// decodeEvents decodes the events of a part, which must be consecutive.
+func decodeEvents(p *wire.Part) ([]room.Event, error) {
+	events := make([]room.Event, len(p.Events))
+	for i, encoded := range p.Events {
+		e, err := replica.DecodeEvent(encoded)
+		if err != nil {
+			return nil, err
+		}
+		if want := p.AfterSeq + uint64(i) + 1; e.Seq != want {
+			return nil, wire.Errorf(wire.CodeBadRequest, "room %q has event %d where event %d is expected", p.Room, e.Seq, want)
+		}
+		events[i] = e
+	}
+	return events, nil
+}
+
+// importEvents proposes a part's events to a group and returns the last event that the group has then.
+// After an interrupted restore the group may have some of them already.
+func (s *Service) importEvents(ctx context.Context, group uint32, p room.Part) (head uint64, err error) {
+	for end := p.After + uint64(len(p.Events)); len(p.Events) > 0; {
+		var commands []room.Command
+		for rest := p; len(rest.Events) > 0; {
+			c, n := rest.Command()
+			commands = append(commands, c)
+			rest.After, rest.Events = rest.After+uint64(n), rest.Events[n:]
+		}
+		if head, err = s.proposeAll(ctx, group, commands); err != nil || head <= p.After || head >= end {
+			return head, err
+		}
+		p.Events, p.After = p.Events[head-p.After:], head
+	}
+	return p.After, nil
+}
+
+// proposeAll pipelines commands. It returns the highest acknowledged seq and the first error.
+func (s *Service) proposeAll(ctx context.Context, group uint32, commands []room.Command) (seq uint64, err error) {
+	type result struct {
+		ack *wire.Ack
+		err error
+	}
+	results := make(chan result, len(commands))
+	generation := s.cfg.Router.Generation()
+	for _, c := range commands {
+		s.cfg.Router.Propose(group, generation, c.Append(nil), func(ack *wire.Ack, err error) { results <- result{ack, err} })
+	}
+	for range commands {
+		select {
+		case r := <-results:
+			seq = max(seq, r.ack.GetSeq())
+			if err == nil {
+				err = r.err
+			}
+		case <-ctx.Done():
+			return 0, wire.Errorf(wire.CodeUnavailable, "group %d did not respond in time", group)
+		}
+	}
+	return seq, err
+}
+
+// discardPartial removes what an unfinished restore of another backup left of a room.
+// It always returns an error, because the client must start the room again.
+func (s *Service) discardPartial(ctx context.Context, group uint32, id room.ID) error {
+	for {
+		ack, err := s.cfg.Router.ProposeWait(ctx, group, room.Command{ID: id, Kind: room.Forget})
+		if err != nil {
+			return err
+		}
+		if ack.Seq == 0 {
+			return wire.Errorf(wire.CodeConflict, "the room had data from another, unfinished restore, which is now removed: restore it again")
+		}
+	}
+}
+
+// checkSameHistory returns the head of an existing room if the room once was in the given state.
+// A matching message ID proves that all earlier events match too.
+func (s *Service) checkSameHistory(ctx context.Context, id room.ID, state room.State) (head uint64, err error) {
+	page, err := s.cfg.Router.Read(ctx, id, &wire.History{AfterSeq: state.Head - 1, Limit: 1, Linearizable: true}, wire.PageBytes)
+	switch {
+	case err != nil:
+		return 0, err
+	case len(page.Events) == 0 || page.Events[0].MsgId != state.MsgID():
+		return 0, wire.Errorf(wire.CodeExists, "it is there with another history")
+	}
+	return page.HeadSeq, nil
+}

@@ -1,0 +1,62 @@
+package recovery
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/dirsync"
+	"github.com/starling-im/starling/internal/core/peer"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/internal/tasks"
+)
+
+// Config lists what a Service needs.
+type Config struct {
+	Cluster   *cluster.Cluster
+	Peers     *peer.Peers
+	Registry  *query.Registry
+	Replicas  *replica.Replicas
+	Keys      *replica.Keys
+	Router    *router.Router
+	Directory *dirsync.Directory
+	Tasks     *tasks.Group
+	Log       *slog.Logger
+
+	// DataDir is the node's data folder.
+	DataDir string
+	// CheckAppNameFree returns an error if data of a deleted app of that name remains;
+	// see retention.Service.CheckAppNameFree.
+	CheckAppNameFree func(ctx context.Context, app string) error
+}
+
+// Service recovers groups and serves backups and restores.
+type Service struct {
+	cfg Config
+
+	salvageMu sync.Mutex        // allows one salvage at a time
+	salvaged  map[uint32]uint64 // by group, the local epoch that was salvaged since the node started
+
+	exportsMu sync.Mutex
+	exports   map[string]*export // by name
+}
+
+// New returns a Service and registers its operations.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg, salvaged: map[uint32]uint64{}, exports: map[string]*export{}}
+	reg := cfg.Registry
+	query.Handle(reg, admin.RecoverGroup, s.recoverGroup)
+	query.Handle(reg, peerop.Survivors, s.survivors)
+	query.Handle(reg, peerop.RoomDigests, s.roomDigests)
+	query.AllNodes(reg, admin.RecoveredFiles, peerop.RecoveredFiles, func(admin.NoArgs) []admin.RecoveredInfo {
+		return listRecovered(cfg.DataDir, cfg.Cluster.Node)
+	}, nil)
+	query.Handle(reg, admin.ExportApps, s.exportApps)
+	query.Handle(reg, admin.ImportApp, s.importApp)
+	return s
+}
