@@ -7,16 +7,16 @@ func (c *Courier) Check() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	queues := map[address]int{}
-	for at, l := range c.rooms {
-		if l.place != at || c.groups[at.group] == nil {
-			return fmt.Errorf("room %v is in memory as %v, in a group that is not led", l.place, at)
+	for at, l := range c.table.Rooms() {
+		if l.Key != at || !c.table.Leads(at.Group) {
+			return fmt.Errorf("room %v is in memory as %v, in a group that is not led", l.Key, at)
 		}
 		for name, x := range l.cursors {
-			if x.seq > l.head {
-				return fmt.Errorf("webhook %q has %d events of room %v, which has %d", name, x.seq, at.id, l.head)
+			if x.seq > l.Head {
+				return fmt.Errorf("webhook %q has %d events of room %v, which has %d", name, x.seq, at.ID, l.Head)
 			}
 			if x.state == queued {
-				queues[address{at.id.App, name}]++
+				queues[address{at.ID.App, name}]++
 			}
 		}
 	}
@@ -24,9 +24,9 @@ func (c *Courier) Check() error {
 		here := 0
 		for _, l := range e.ready {
 			if x := l.cursors[e.hook]; x == nil || x.state != queued {
-				return fmt.Errorf("room %v waits for webhook %v, and does not know", l.id, at)
+				return fmt.Errorf("room %v waits for webhook %v, and does not know", l.ID, at)
 			}
-			if c.rooms[l.place] == l {
+			if c.table.Holds(l) {
 				here++
 			}
 		}

@@ -308,8 +308,8 @@ func TestManyRoomsWait(t *testing.T) {
 			if n.has("good.example") != all {
 				t.Errorf("the good endpoint has %d events of %d", n.has("good.example"), all)
 			}
-			if len(c.rooms) > RoomsWaiting+RoomsAtOnce {
-				t.Errorf("%d rooms are in memory", len(c.rooms))
+			if c.Rooms() > RoomsWaiting+RoomsAtOnce {
+				t.Errorf("%d rooms are in memory", c.Rooms())
 			}
 			n.set("bad.example", "") // which the courier finds out within RetryMost, while more is said
 			for i := range all {     // in rooms of which the last is found first

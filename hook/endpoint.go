@@ -5,11 +5,11 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"math/rand/v2"
 	"slices"
 	"time"
 
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/consumer"
 	"github.com/starling-im/starling/room"
 )
 
@@ -28,7 +28,7 @@ type endpoint struct {
 	// passed: some rooms found no place, and are looked for once there is some. looks are those
 	// that go on, by group, and began is when they did.
 	passed bool
-	looks  map[uint32]look
+	looks  map[uint32]consumer.Scan
 	began  time.Time
 }
 
@@ -36,7 +36,7 @@ type endpoint struct {
 func (c *Courier) endpoint(at address) *endpoint {
 	e := c.endpoints[at]
 	if e == nil {
-		e = &endpoint{address: at, looks: map[uint32]look{}}
+		e = &endpoint{address: at, looks: map[uint32]consumer.Scan{}}
 		c.endpoints[at] = e
 	}
 	return e
@@ -48,13 +48,12 @@ func (c *Courier) start(e *endpoint) {
 	if e.failures >= TripsAfter {
 		most = 1
 	}
-	for c.ctx != nil && !e.rests && e.working < most && len(e.ready) > 0 {
+	for c.table.Running() && !e.rests && e.working < most && len(e.ready) > 0 {
 		l := e.ready[0]
 		e.ready = e.ready[1:]
 		l.cursors[e.hook].state = busy
 		e.working++
-		ctx := c.ctx
-		c.work.Go(func() { c.serve(ctx, e, l) })
+		c.table.Go(func(ctx context.Context) { c.serve(ctx, e, l) })
 	}
 }
 
@@ -68,13 +67,13 @@ func (c *Courier) serve(ctx context.Context, e *endpoint, l *ledger) {
 	switch {
 	case ctx.Err() != nil:
 		return
-	case err == nil && isInbox(l.id):
+	case err == nil && isInbox(l.ID):
 		c.wait(e, l, x, OfflineEvery)
 	case err == nil:
 		x.state = idle
 		c.offer(l)
 	default:
-		c.log.Debug("a webhook failed", "app", e.app, "hook", e.hook, "room", l.id.Room, "err", err)
+		c.log.Debug("a webhook failed", "app", e.app, "hook", e.hook, "room", l.ID.Room, "err", err)
 		c.failed(e, l, x, err)
 	}
 	c.start(e)
@@ -104,12 +103,8 @@ func (c *Courier) failed(e *endpoint, l *ledger, x *cursor, err error) {
 	}
 }
 
-// pause returns how long to wait after so many failures in a row: at least half of it by
-// chance, so that those that failed together do not come back together.
-func pause(failures int) time.Duration {
-	most := min(RetryMost, RetryFirst<<min(failures-1, 20))
-	return most/2 + rand.N(most/2)
-}
+// pause returns how long to wait after so many failures in a row.
+func pause(failures int) time.Duration { return consumer.RetryDelay(RetryFirst, RetryMost, failures) }
 
 // wait has a room try again after a time of its own.
 func (c *Courier) wait(e *endpoint, l *ledger, x *cursor, pause time.Duration) {
@@ -126,7 +121,7 @@ func (c *Courier) again(e *endpoint, l *ledger, x *cursor) {
 	if x.state == waiting {
 		x.state = idle
 	}
-	if c.rooms[l.place] == l {
+	if c.table.Holds(l) {
 		c.offer(l)
 	}
 }
@@ -142,33 +137,33 @@ func (c *Courier) rested(e *endpoint) {
 // deliver sends the next events of a room, one after the other. It is called without mu.
 func (c *Courier) deliver(ctx context.Context, e *endpoint, l *ledger) error {
 	next, ok := c.take(e, l)
-	if ok && isInbox(l.id) && time.Since(next.asked) > askedFor { // it has waited long
-		c.learn(ctx, l.id.App, []*ledger{l})
+	if ok && isInbox(l.ID) && time.Since(next.asked) > askedFor { // it has waited long
+		c.learn(ctx, l.ID.App, []*ledger{l})
 		next, ok = c.take(e, l)
 	}
 	if !ok {
 		return nil
 	}
-	if isInbox(l.id) && (!next.away || !Wants(next.hook, room.News)) {
+	if isInbox(l.ID) && (!next.away || !Wants(next.hook, room.News)) {
 		c.has(e, l, next.turns, room.Event{Seq: next.known, TS: math.MaxInt64}, false)
 		return nil
 	}
-	events, epoch, err := c.source.Events(l.group, l.id, next.seq, readEvents, readBytes)
+	events, epoch, err := c.source.Events(l.Group, l.ID, next.seq, readEvents, readBytes)
 	if err != nil {
 		return err
 	}
 	if len(events) == 0 { // the room has left the group
 		c.forget(l)
 	}
-	encode := func(e *room.Event) []byte { return encodeFor(next.hook, l.id, epoch, e) }
-	if isInbox(l.id) {
-		encode = alerts(l.id, c.source.Badge(l.group, l.id))
+	encode := func(e *room.Event) []byte { return encodeFor(next.hook, l.ID, epoch, e) }
+	if isInbox(l.ID) {
+		encode = alerts(l.ID, c.source.Badge(l.Group, l.ID))
 	}
 	for len(events) > 0 {
 		n, id, body := pack(next.hook.Batch, next.since, events, encode)
 		if body != nil {
 			call, cancel := context.WithTimeout(ctx, CallWithin)
-			_, err := c.caller.Call(call, l.id.App, next.hook, id, body)
+			_, err := c.caller.Call(call, l.ID.App, next.hook, id, body)
 			cancel()
 			if err != nil {
 				return err
@@ -232,7 +227,7 @@ func (c *Courier) take(e *endpoint, l *ledger) (next task, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for h := range c.webhooks(e.app) {
-		if h.Name == e.hook && c.rooms[l.place] == l {
+		if h.Name == e.hook && c.table.Holds(l) {
 			return task{h, *l.cursors[e.hook], l.presence}, true
 		}
 	}
@@ -248,11 +243,11 @@ func (c *Courier) has(e *endpoint, l *ledger, turn int, event room.Event, called
 	if called {
 		e.failures, e.tries, e.failure, x.tries = 0, 0, nil, 0
 	}
-	if x.turns != turn || c.rooms[l.place] != l {
+	if x.turns != turn || !c.table.Holds(l) {
 		return false
 	}
-	x.seq, l.moved = event.Seq, time.Now()
-	l.head = max(l.head, event.Seq) // the store may be ahead of News
+	x.seq, l.Active = event.Seq, time.Now()
+	l.Head = max(l.Head, event.Seq) // the store may be ahead of News
 	if event.TS >= x.since {
 		x.since = 0
 	}
@@ -263,9 +258,7 @@ func (c *Courier) has(e *endpoint, l *ledger, turn int, event room.Event, called
 func (c *Courier) forget(l *ledger) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.rooms[l.place] == l {
-		delete(c.rooms, l.place)
-	}
+	c.table.Evict(l)
 }
 
 // Wants reports whether a webhook is to hear of a kind of events: of News, which alert users who
@@ -300,8 +293,8 @@ func (c *Courier) Stats(app string) []Stats {
 		if e.failure != nil {
 			s.Failure = e.failure.Error()
 		}
-		for _, l := range c.rooms {
-			if x := l.cursors[at.hook]; l.id.App == app && x != nil && x.seq < l.head {
+		for _, l := range c.table.Rooms() {
+			if x := l.cursors[at.hook]; l.ID.App == app && x != nil && x.seq < l.Head {
 				s.Rooms++
 			}
 		}
@@ -314,5 +307,5 @@ func (c *Courier) Stats(app string) []Stats {
 func (c *Courier) Rooms() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return len(c.rooms)
+	return c.table.Len()
 }

@@ -6,38 +6,31 @@ import (
 	"slices"
 	"time"
 
+	"github.com/starling-im/starling/internal/consumer"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
 
-// keptAtOnce is how many rooms are looked at before others get a turn with mu: whoever applies the
-// log of a group may wait for it.
-const keptAtOnce = 256
+// sourceStore adapts a Source to consumer.Store.
+type sourceStore struct{ source Source }
 
-// keep makes cursors durable that have moved, and forgets the rooms of which nothing is owed,
-// or nothing that can be delivered now.
-func (c *Courier) keep(now time.Time) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	n := 0
-	for _, l := range c.rooms {
-		c.keepRoom(l, now)
-		if n++; n%keptAtOnce == 0 {
-			c.mu.Unlock()
-			c.mu.Lock()
-		}
-	}
+func (s sourceStore) Backlogs(group uint32, after room.ID, limit int) []room.Owed {
+	return s.source.Owing(group, after, limit)
 }
 
-func (c *Courier) keepRoom(l *ledger, now time.Time) {
-	rests := l.rests()
-	if l.keeping || now.Sub(l.at) < KeptEvery && (!rests || now.Sub(l.moved) < KeptAfter) {
-		return
-	}
-	if o := c.owed(l); o.After != l.kept.After || !slices.Equal(o.Further, l.kept.Further) {
-		c.write(l, o, func(error) {})
-	} else if l.at = now; rests {
-		delete(c.rooms, l.place)
+func (s sourceStore) Load(group uint32, id room.ID) (room.Owed, uint64, bool) {
+	return s.source.Room(group, id)
+}
+
+func (s sourceStore) Save(_ context.Context, group uint32, record room.Owed, done func(uint64, error)) {
+	s.source.Keep(group, record, func(err error) { done(0, err) })
+}
+
+// checkpoint saves the cursors of a room if they have moved, and evicts a room that has no backlog,
+// or none that can be delivered now.
+func (c *Courier) checkpoint(l *ledger, now time.Time) {
+	if idle := l.rests(); c.table.CheckpointDue(l, idle, now) {
+		c.table.Checkpoint(l, c.owed(l), idle, nil)
 	}
 }
 
@@ -53,39 +46,19 @@ func (l *ledger) rests() bool {
 
 // owed returns what is to be written of a room.
 func (c *Courier) owed(l *ledger) room.Owed {
-	o := room.Owed{ID: l.id, After: l.head}
-	for h := range c.webhooks(l.id.App) {
+	o := room.Owed{ID: l.ID, After: l.Head}
+	for h := range c.webhooks(l.ID.App) {
 		x := l.of(h)
 		o.After = min(o.After, x.seq)
 		if x.since == 0 {
 			o.Further = append(o.Further, room.Cursor{Hook: h.Name, Seq: x.seq})
 		}
 	}
-	if o.After == l.head {
+	if o.After == l.Head {
 		o.Further = nil
 	}
 	slices.SortFunc(o.Further, func(a, b room.Cursor) int { return cmp.Compare(a.Hook, b.Hook) })
 	return o
-}
-
-// write makes cursors durable. done is called without mu.
-func (c *Courier) write(l *ledger, o room.Owed, done func(error)) {
-	if c.ctx == nil {
-		return
-	}
-	l.keeping = true
-	at := l.place
-	c.work.Go(func() { c.source.Keep(at.group, o, func(err error) { c.written(l, o, err); done(err) }) })
-}
-
-// written is called without mu.
-func (c *Courier) written(l *ledger, o room.Owed, err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	l.keeping = false
-	if err == nil {
-		l.kept, l.at = o, time.Now()
-	}
 }
 
 // Replay has a webhook get the events of a room again that come after a seq, or passes over
@@ -93,7 +66,7 @@ func (c *Courier) written(l *ledger, o room.Owed, err error) {
 // not in a group that this node leads.
 func (c *Courier) Replay(ctx context.Context, group uint32, id room.ID, hook string, after uint64) error {
 	kept := make(chan error, 1)
-	for !c.setBack(place{group, id}, hook, after, kept) {
+	for !c.setBack(consumer.Key{Group: group, ID: id}, hook, after, kept) {
 		select {
 		case <-time.After(keepAgain):
 		case <-ctx.Done():
@@ -112,18 +85,15 @@ func (c *Courier) Replay(ctx context.Context, group uint32, id room.ID, hook str
 const keepAgain = 20 * time.Millisecond
 
 // setBack is a step of Replay. It reports whether kept gets to know how it ended.
-func (c *Courier) setBack(at place, hook string, after uint64, kept chan<- error) bool {
+func (c *Courier) setBack(at consumer.Key, hook string, after uint64, kept chan<- error) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	l := c.rooms[at]
-	if l == nil && c.groups[at.group] != nil {
-		l = c.open(at)
-	}
+	l, ok := c.table.Load(at)
 	switch {
-	case l == nil:
-		kept <- wire.Errorf(wire.CodeNotLeader, "room %q is not in a group that this node leads", at.id.Room)
+	case !ok:
+		kept <- wire.Errorf(wire.CodeNotLeader, "room %q is not in a group that this node leads", at.ID.Room)
 		return true
-	case l.keeping:
+	case l.Saving():
 		return false
 	}
 	x := l.cursors[hook]
@@ -131,12 +101,12 @@ func (c *Courier) setBack(at place, hook string, after uint64, kept chan<- error
 		x = &cursor{}
 		l.cursors[hook] = x
 	}
-	x.seq, x.since, x.tries = min(after, l.head), 0, 0
+	x.seq, x.since, x.tries = min(after, l.Head), 0, 0
 	x.turns++
 	if x.state == waiting {
 		x.state = idle
 	}
-	c.write(l, c.owed(l), func(err error) { kept <- err })
+	c.table.Save(l, c.owed(l), func(_ uint64, err error) { kept <- err })
 	c.offer(l)
 	return true
 }

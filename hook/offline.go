@@ -42,15 +42,15 @@ type presence struct {
 // with it: nodes may be far. They are asked for many users of an app at once, and meanwhile others
 // gather. It is called with mu held.
 func (c *Courier) ask(l *ledger) {
-	if l.asks || c.ctx == nil {
+	if l.asks || !c.table.Running() {
 		return
 	}
 	l.asks = true
-	ctx, app := c.ctx, l.id.App
+	app := l.ID.App
 	waiting, runs := c.asking[app]
 	c.asking[app] = append(waiting, l)
 	if !runs {
-		c.work.Go(func() { c.askAll(ctx, app) })
+		c.table.Go(func(ctx context.Context) { c.askAll(ctx, app) })
 	}
 }
 
@@ -77,7 +77,7 @@ func (c *Courier) learn(ctx context.Context, app string, some []*ledger) {
 	users, heads := make([]string, len(some)), make([]uint64, len(some))
 	c.mu.Lock()
 	for i, l := range some {
-		users[i], heads[i] = room.Parties(l.id.Room)[0], l.head
+		users[i], heads[i] = room.Parties(l.ID.Room)[0], l.Head
 	}
 	c.mu.Unlock()
 	now, away := time.Now(), c.source.Away(ctx, app, users)
