@@ -1,7 +1,8 @@
 // Package grant says who may do what.
 //
-// Authorize is the one question, and the table in table.go the one answer: which subject may take
-// which action, on the rooms of which apps. What stands nowhere in it nobody may do. What a
+// Authorize decides which subject may take which action, on the rooms of which apps. The permission
+// of a query is in its declaration in package admin; those of all other actions are in table.go.
+// No client or operator may take an action that is listed in neither. What a
 // user may do within a room that is open to them is the room's affair: see package room.
 //
 // The package promises that a refusal tells nothing of what is there: a room that is not for the

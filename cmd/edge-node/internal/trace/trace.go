@@ -44,7 +44,7 @@ type Clock struct {
 // Off reports whether the clock is known to be another than the sender's.
 func (c Clock) Off() bool { return max(c.Ahead, -c.Ahead) > c.Within }
 
-// What a step is, besides the hops of package starling.
+// What a step is, besides the hops of package admin.
 const (
 	Send   = "send"   // the root
 	Way    = "way"    // From → To, over a link or a client's connection
