@@ -2,8 +2,8 @@
 //
 // Authorize decides which subject may take which action, on the rooms of which apps. The permission
 // of a query is in its declaration in package admin; those of all other actions are in table.go.
-// No client or operator may take an action that is listed in neither. What a
-// user may do within a room that is open to them is the room's affair: see package room.
+// An action without a rule is refused.
+// What a user may do within a room that is open to them is the room's affair: see package room.
 //
 // The package promises that a refusal tells nothing of what is there: a room that is not for the
 // subject is refused in the words of one that does not exist.
