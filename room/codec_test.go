@@ -261,6 +261,8 @@ func FuzzDecodeCommand(f *testing.F) {
 	f.Add(Command{ID: ID{"a", InboxID("u")}, User: "u", Kind: Mark, Detail: &Detail{Key: MarkRead, Conversation: &Conversation{Room: "b", Read: 9, ReadCount: 7}}}.Append(nil))
 	f.Add(Command{ID: ID{"a", InboxID("u")}, User: "u", ClientMsgID: "1", Kind: Later, Content: "x", Detail: &Detail{Until: 99, Conversation: &Conversation{Room: "b"}}}.Append(nil))
 	f.Add(Command{ID: ID{"a", DirectID("u", "v")}, User: "u", ClientMsgID: "1", Kind: Message, Content: "x", Detail: &Detail{Mentions: []string{"v"}, TTL: 7}}.Append(nil))
+	f.Add(Command{ID: ID{"a", "b"}, User: "u", ClientMsgID: "1", Kind: Message, Access: Open, Trace: goldenTrace, Consumers: "bots,push"}.Append(nil))
+	f.Add(Owed{ID: ID{"a", "b"}, Consumer: "bots", After: 1}.Command().Append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		c, err := DecodeCommand(b)
 		if err != nil {
