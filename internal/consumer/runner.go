@@ -176,8 +176,9 @@ func (r *Runner[S]) turn(ctx context.Context, j *job[S], after uint64) {
 	}
 
 	finished := !ok || record.After >= head
-	// Rooms that only wait for a retry must not fill the table. A scan finds them again.
-	crowded := !j.retryAt.IsZero() && r.table.Len() > r.cfg.MaxRooms/2
+	// Rooms that only wait for a retry must not take all the space that scans may use, or
+	// the rooms behind them would never be loaded. A later scan finds them again.
+	crowded := !j.retryAt.IsZero() && r.table.Len() >= r.cfg.MaxRooms/2
 	if (finished || crowded) && !j.pending() {
 		r.table.Evict(j)
 	}
