@@ -1,3 +1,3 @@
-// Package consumers connects the durable consumers of package consumer to a node. New adds a named
-// consumer, which has a cursor of its own in every room, so that one that stalls delays no other.
+// Package consumers connects the durable consumers of package consumer to a node. A Set runs named
+// consumers. Each has a cursor of its own in every room, so one that stalls delays no other.
 package consumers

@@ -1,0 +1,205 @@
+package consumers
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/consumer"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/room"
+)
+
+// Limits of one named consumer on one node.
+const (
+	// maxBatchEvents and maxBatchBytes limit one Batch.
+	maxBatchEvents, maxBatchBytes = 64, 256 << 10
+	// maxConcurrentBatches limits the calls of Handle that run at once, and handleTimeout each call.
+	maxConcurrentBatches, handleTimeout = 64, 30 * time.Second
+	// maxConsumerRooms limits the rooms in memory. A scan finds the others.
+	maxConsumerRooms = 8192
+)
+
+var errNoProgress = errors.New("the handler returned neither progress nor an error")
+
+// Consumer receives the events of rooms, in order and at least once, on the leader of each room's
+// group. Events are marked for it only from directory.LevelConsumers on.
+type Consumer struct {
+	// Name consists of lower-case letters, digits and hyphens. It is part of stored records and must
+	// never change.
+	Name string
+	// Wants reports whether the consumer must receive the event of a command. It is called for
+	// every command of Router.Publish and Router.ProposeNotify except imported history, so it must
+	// be fast. It must not change the command.
+	Wants func(app directory.App, c *room.Command) bool
+	// Handle processes a batch and returns the seq of the last event that it has finished, or 0 for
+	// none. It is called again for the rest, with exponential backoff after an error. Calls for one
+	// room do not overlap on a node.
+	Handle func(ctx context.Context, b Batch) (seq uint64, err error)
+}
+
+// Batch is one or more decrypted events of a room, in order. A backlog is a range of the room's
+// events, so a batch can include events that the consumer did not want.
+type Batch struct {
+	ID     room.ID
+	Epoch  uint64
+	Events []room.Event
+}
+
+// Config configures a Set.
+type Config struct {
+	Cluster  *cluster.Cluster
+	Replicas *replica.Replicas
+	Keys     *replica.Keys
+	Router   *router.Router
+	Log      *slog.Logger
+}
+
+// Set runs the named consumers of a node.
+type Set struct {
+	cfg Config
+	all []named // written before the node runs, and read without a lock afterwards
+}
+
+type named struct {
+	Consumer
+	runner *consumer.Runner[struct{}]
+}
+
+// New returns an empty Set, which costs nothing when commands are sent or applied.
+func New(cfg Config) *Set { return &Set{cfg: cfg} }
+
+// Add registers a consumer. It must be called before the node runs. It panics if the name is
+// invalid or taken, or if the set already has room.MaxConsumers consumers.
+func (s *Set) Add(c Consumer) {
+	if err := s.checkName(c.Name); err != nil {
+		panic(fmt.Sprintf("consumers: cannot add %q: %v", c.Name, err))
+	}
+	if len(s.all) == 0 {
+		s.cfg.Router.Intercept(func(c room.Command, generation uint64, next router.SendFunc, done router.Done) {
+			s.mark(&c)
+			next(c, generation, done)
+		})
+		s.cfg.Router.MarkWith(s.mark)
+		s.cfg.Replicas.Observe(replica.Observer{Event: s.committed, Moved: s.moved})
+	}
+	s.all = append(s.all, named{c, consumer.NewRunner(consumer.RunnerConfig[struct{}]{
+		Limits: consumer.Limits{
+			PollInterval: 500 * time.Millisecond, RescanInterval: time.Minute, CheckpointInterval: 10 * time.Second,
+			MaxQueued: maxConsumerRooms, MaxRooms: maxConsumerRooms,
+		},
+		MaxConcurrent: maxConcurrentBatches,
+		Store:         Store{Replicas: s.cfg.Replicas, Router: s.cfg.Router, Log: s.cfg.Log, Name: c.Name},
+		Handle: func(ctx context.Context, r consumer.Range, _ *struct{}) (consumer.Result, error) {
+			result, err := s.deliver(ctx, c, r)
+			if err != nil {
+				s.cfg.Log.Debug("a consumer failed", "consumer", c.Name, "app", r.ID.App, "room", r.ID.Room, "err", err)
+			}
+			return result, err
+		},
+	})})
+}
+
+func (s *Set) checkName(name string) error {
+	switch {
+	case name == "" || len(name) > room.MaxConsumerNameBytes || strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-") != "":
+		return fmt.Errorf("a name must have 1 to %d lower-case letters, digits or hyphens", room.MaxConsumerNameBytes)
+	case len(s.all) >= room.MaxConsumers:
+		return fmt.Errorf("the limit is %d consumers", room.MaxConsumers)
+	case slices.ContainsFunc(s.all, func(n named) bool { return n.Name == name }):
+		return errors.New("the name is taken")
+	}
+	return nil
+}
+
+// Run delivers events until ctx ends.
+func (s *Set) Run(ctx context.Context) error {
+	var running sync.WaitGroup
+	for _, n := range s.all {
+		running.Go(func() {
+			n.runner.Run(ctx, func() map[uint32]uint64 { return s.cfg.Replicas.LedAt(directory.LevelConsumers) })
+		})
+	}
+	<-ctx.Done()
+	running.Wait()
+	return nil
+}
+
+// mark names the consumers that want a command's event. Below their feature level some replica
+// could not apply such a command.
+func (s *Set) mark(c *room.Command) {
+	imported := c.Detail != nil && c.Detail.Sent != 0
+	if imported || c.Kind >= room.Claim || !s.cfg.Cluster.Supports(directory.LevelConsumers) {
+		return
+	}
+	app, _ := s.cfg.Cluster.State().App(c.ID.App)
+	names := make([]string, 0, room.MaxConsumers)
+	for _, n := range s.all {
+		if n.Wants(app, c) {
+			names = append(names, n.Name)
+		}
+	}
+	c.Consumers = strings.Join(names, ",")
+}
+
+func (s *Set) committed(group uint32, e room.Published) {
+	for name := range strings.SplitSeq(e.Consumers, ",") {
+		for _, n := range s.all {
+			if n.Name == name {
+				n.runner.Notify(group, e.ID, e.Seq)
+			}
+		}
+	}
+}
+
+func (s *Set) moved(group uint32, id room.ID) {
+	for _, n := range s.all {
+		n.runner.Reset(group, id)
+	}
+}
+
+// deliver passes the first batch of a range to a consumer.
+func (s *Set) deliver(ctx context.Context, c Consumer, r consumer.Range) (consumer.Result, error) {
+	batch, err := s.read(r)
+	if len(batch.Events) == 0 { // events before an unreadable one are still delivered
+		return consumer.Result{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, handleTimeout)
+	defer cancel()
+	seq, err := c.Handle(ctx, batch)
+	if seq = min(seq, batch.Events[len(batch.Events)-1].Seq); seq <= r.After {
+		err = cmp.Or(err, errNoProgress)
+	}
+	return consumer.Result{Delivered: seq, More: seq < r.Head}, err
+}
+
+// read returns the first batch of a range. It has no events if the room has left the group.
+func (s *Set) read(r consumer.Range) (Batch, error) {
+	batch := Batch{ID: r.ID}
+	var unreadable error
+	err := s.cfg.Replicas.Read(r.Group, func(store consensus.Reader) {
+		if _, here := room.Load(store, r.ID); !here {
+			return
+		}
+		batch.Epoch = room.Epoch(store, r.ID)
+		decrypter := s.cfg.Keys.Decrypter(r.ID)
+		for _, b := range room.Read(store, r.ID, r.After, maxBatchEvents, maxBatchBytes) {
+			e, err := decrypter.Decode(b)
+			if unreadable = cmp.Or(err, decrypter.Err()); unreadable != nil {
+				return
+			}
+			batch.Events = append(batch.Events, e)
+		}
+	})
+	return batch, cmp.Or(err, unreadable)
+}
