@@ -3,6 +3,7 @@ package starling
 import (
 	"encoding/base64"
 	"fmt"
+	"net/url"
 	"os"
 	"slices"
 	"strings"
@@ -68,6 +69,8 @@ type Config struct {
 	WAN      bool   `koanf:"wan" help:"delay packets to other regions by their measured round-trip times; for trying things out on one machine"`
 	LogLevel string `koanf:"log_level" help:"debug, info, warn or error"`
 	NoSync   bool   `koanf:"no_sync" help:"do not wait for the disk; acknowledged messages can be lost"`
+	// MaxFeatureLevel keeps a rollback possible during an upgrade; see docs/guide/upgrade.md.
+	MaxFeatureLevel int `koanf:"max_feature_level" help:"highest feature level that this node advertises; holds the cluster at that level so that a rollback stays possible; 0 = no limit"`
 }
 
 // Peer is a node of the mesh as the configuration names it.
@@ -99,6 +102,16 @@ type Web struct {
 	Cert string `koanf:"cert" help:"PEM file of a certificate for a name at which browsers find this node, and of those above it; read again when it changes"`
 	Key  string `koanf:"key" help:"PEM file of its private key"`
 }
+
+// ACME names the hosts for which a node obtains web certificates by itself (RFC 8555).
+type ACME struct {
+	Names     []string `koanf:"names" help:"names at which browsers find this node, and no other one; the authority looks at port 443 of each, which must lead to the node's TCP port"`
+	Email     string   `koanf:"email" help:"to whom the authority writes about the certificates"`
+	Authority string   `koanf:"authority" help:"URL of the directory of an authority that speaks ACME"`
+}
+
+// letsEncrypt is the default ACME directory.
+const letsEncrypt = "https://acme-v02.api.letsencrypt.org/directory"
 
 // App is a tenant of a new mesh. An open app's rooms come to be at first use,
 // and anyone of the app may send to them. Each room lives in one of the homes.
@@ -164,23 +177,14 @@ func (c Config) addr() string {
 	return c.Listen
 }
 
-// doors are where clients reach nodes of these addresses: at the balancers before them, if
-// there are any.
-func (c Config) doors(nodes []string) []string {
-	if len(c.AdvertiseClients) > 0 {
-		return c.AdvertiseClients
-	}
-	return nodes
-}
-
 func readKey(file string) ([]byte, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
-		return nil, &ConfigError{"gossip_key", err.Error()}
+		return nil, &ConfigError{Field: "gossip_key", Problem: err.Error()}
 	}
 	key, err := base64.StdEncoding.DecodeString(strings.TrimSpace(string(text)))
 	if err != nil || len(key) != 32 {
-		return nil, &ConfigError{"gossip_key", fmt.Sprintf("%s does not hold 32 bytes in base64", file)}
+		return nil, &ConfigError{Field: "gossip_key", Problem: fmt.Sprintf("%s does not hold 32 bytes in base64", file)}
 	}
 	return key, nil
 }
@@ -271,4 +275,53 @@ func (c Config) tokenLife() time.Duration {
 		return 24 * time.Hour
 	}
 	return wire.TokenLife
+}
+
+// maxLevel returns the highest feature level that the node advertises.
+func (c Config) maxLevel() directory.Level {
+	if c.MaxFeatureLevel == 0 || c.MaxFeatureLevel > int(directory.MaxLevel) {
+		return directory.MaxLevel
+	}
+	return directory.Level(c.MaxFeatureLevel)
+}
+
+// price returns the configured cost of a GB sent to a node. A node's own entry overrides its region's.
+func (c Config) price(to geo.Site) (price float64) {
+	for _, cost := range c.Costs {
+		switch cost.To {
+		case to.Node:
+			return cost.Price
+		case to.Region:
+			price = cost.Price
+		}
+	}
+	return price
+}
+
+// hidden replaces a secret.
+const hidden = "(hidden)"
+
+// withoutSecrets returns a copy that is safe to show to others.
+func (c Config) withoutSecrets() Config {
+	c.Apps = slices.Clone(c.Apps)
+	for i, a := range c.Apps {
+		c.Apps[i].Keys = slices.Clone(a.Keys)
+		for k := range a.Keys {
+			c.Apps[i].Keys[k].Secret = hidden
+		}
+	}
+	if program, arguments, _ := strings.Cut(c.ContentKeysFrom, " "); arguments != "" {
+		c.ContentKeysFrom = program + " " + hidden
+	}
+	for _, address := range []*string{&c.Proxy, &c.Traces, &c.Files, &c.FilesEndpoint, &c.ACME.Authority} {
+		u, err := url.Parse(*address)
+		switch {
+		case err != nil:
+			*address = hidden
+		case u.User != nil || u.RawQuery != "":
+			u.User, u.RawQuery = url.User("hidden"), ""
+			*address = u.String()
+		}
+	}
+	return c
 }

@@ -18,11 +18,6 @@ import (
 	"github.com/starling-im/starling/room"
 )
 
-// A ConfigError says which field is wrong, and why.
-type ConfigError struct{ Field, Problem string }
-
-func (e *ConfigError) Error() string { return fmt.Sprintf("config: %s %s", e.Field, e.Problem) }
-
 // Check returns a *ConfigError for the first field that cannot work.
 func (c Config) Check() error {
 	self := slices.IndexFunc(c.Peers, func(p Peer) bool { return p.ID == c.Node })
@@ -48,6 +43,7 @@ func (c Config) Check() error {
 		{c.certLife() < minCertLife, "cert_life", fmt.Sprintf("is %q, not a time of at least %v, such as 720h", c.CertLife, minCertLife)},
 		{c.grace() <= 0, "replace_after", fmt.Sprintf("is %q, not a time such as 15m", c.ReplaceAfter)},
 		{c.MovesPerHour < 0, "moves_per_hour", fmt.Sprintf("is %d, not 0 or more", c.MovesPerHour)},
+		{c.MaxFeatureLevel < 0, "max_feature_level", fmt.Sprintf("is %d: must be 1 or more, or 0 for no limit", c.MaxFeatureLevel)},
 		{c.keySetLife() <= 0, "key_set_life", fmt.Sprintf("is %q, not a time such as 168h", c.KeySetLife)},
 		{c.ContentKeys != "" && c.ContentKeysFrom != "", "content_keys", "are in a file and from a program: name one of the two"},
 		{networks(c.HookNetworks) == nil, "hook_networks", "are not all networks such as 10.0.0.0/8"},
@@ -59,7 +55,7 @@ func (c Config) Check() error {
 		{!slices.Contains([]string{"debug", "info", "warn", "error"}, c.LogLevel), "log_level", fmt.Sprintf("is %q, not debug, info, warn or error", c.LogLevel)},
 	} {
 		if rule.bad {
-			return &ConfigError{rule.field, rule.problem}
+			return &ConfigError{Field: rule.field, Problem: rule.problem}
 		}
 	}
 	if err := c.checkPeers(); err != nil {
@@ -82,10 +78,10 @@ const minCertLife = 30 * time.Second
 func (c Config) checkDirectory() error {
 	first := directory.Change{Init: c.firstDirectory()}
 	if _, err := directory.New(geo.Rank).Apply(first); err != nil {
-		return &ConfigError{"peers and apps", "make no directory: " + err.Error()}
+		return &ConfigError{Field: "peers and apps", Problem: "make no directory: " + err.Error()}
 	}
 	if n := len(directory.Encode(first)); n > room.ContentBytes {
-		return &ConfigError{"groups_per_region", fmt.Sprintf("and peers make a first directory of %d bytes, %d are the limit: start with fewer", n, room.ContentBytes)}
+		return &ConfigError{Field: "groups_per_region", Problem: fmt.Sprintf("and peers make a first directory of %d bytes, %d are the limit: start with fewer", n, room.ContentBytes)}
 	}
 	return nil
 }
@@ -99,17 +95,17 @@ func (c Config) checkPeers() error {
 		field := fmt.Sprintf("peers[%d]", i)
 		switch {
 		case p.ID == "" || p.Region == "":
-			return &ConfigError{field, "needs id and region"}
+			return &ConfigError{Field: field, Problem: "needs id and region"}
 		case badAddr(p.Addr):
-			return &ConfigError{field, fmt.Sprintf("has the addr %q, not host:port", p.Addr)}
+			return &ConfigError{Field: field, Problem: fmt.Sprintf("has the addr %q, not host:port", p.Addr)}
 		case seen[p.ID]:
-			return &ConfigError{field, fmt.Sprintf("repeats the id %q", p.ID)}
+			return &ConfigError{Field: field, Problem: fmt.Sprintf("repeats the id %q", p.ID)}
 		}
 		seen[p.ID] = true
 	}
 	for i, addr := range c.Seeds {
 		if badAddr(addr) && !mesh.IsService(addr) {
-			return &ConfigError{fmt.Sprintf("seeds[%d]", i), fmt.Sprintf("is %q, neither host:port nor a service such as _starling._udp.example.org", addr)}
+			return &ConfigError{Field: fmt.Sprintf("seeds[%d]", i), Problem: fmt.Sprintf("is %q, neither host:port nor a service such as _starling._udp.example.org", addr)}
 		}
 	}
 	return nil
@@ -119,21 +115,21 @@ func (c Config) checkApps() error {
 	for i, a := range c.Apps {
 		field := fmt.Sprintf("apps[%d]", i)
 		if a.Name == "" {
-			return &ConfigError{field, "needs a name"}
+			return &ConfigError{Field: field, Problem: "needs a name"}
 		}
 		for _, home := range a.Homes {
 			if !slices.Contains(c.regions(), home) {
-				return &ConfigError{field, fmt.Sprintf("has the home %q, which is none of the regions", home)}
+				return &ConfigError{Field: field, Problem: fmt.Sprintf("has the home %q, which is none of the regions", home)}
 			}
 		}
 		for _, k := range a.Keys {
 			for _, s := range k.Scopes {
 				if !slices.Contains(grant.Scopes, s) {
-					return &ConfigError{field, fmt.Sprintf("has the key %q with the scope %q, not one of %s", k.ID, s, strings.Join(grant.Scopes, ", "))}
+					return &ConfigError{Field: field, Problem: fmt.Sprintf("has the key %q with the scope %q, not one of %s", k.ID, s, strings.Join(grant.Scopes, ", "))}
 				}
 			}
 			if b, err := base64.StdEncoding.DecodeString(k.Secret); err != nil || len(b) < 32 {
-				return &ConfigError{field, fmt.Sprintf("has the key %q whose secret is not base64 of at least 32 bytes", k.ID)}
+				return &ConfigError{Field: field, Problem: fmt.Sprintf("has the key %q whose secret is not base64 of at least 32 bytes", k.ID)}
 			}
 		}
 	}
@@ -165,4 +161,32 @@ func networks(texts []string) []netip.Prefix {
 		all = append(all, p)
 	}
 	return all
+}
+
+// maxCosts limits the prices in a configuration.
+const maxCosts = 256
+
+func (c Config) checkCosts() error {
+	if len(c.Costs) > maxCosts {
+		return &ConfigError{Field: "costs", Problem: fmt.Sprintf("are %d, more than %d", len(c.Costs), maxCosts)}
+	}
+	seen := map[string]bool{}
+	for i, cost := range c.Costs {
+		field := fmt.Sprintf("costs[%d]", i)
+		switch {
+		case cost.To == "":
+			return &ConfigError{Field: field, Problem: "needs to: a node or a region"}
+		case seen[cost.To]:
+			return &ConfigError{Field: field, Problem: fmt.Sprintf("repeats %q", cost.To)}
+		case !(cost.Price >= 0 && cost.Price <= geo.MaxPrice):
+			return &ConfigError{Field: field, Problem: fmt.Sprintf("has the price %v, not 0 to %v", cost.Price, geo.MaxPrice)}
+		}
+		seen[cost.To] = true
+	}
+	return nil
+}
+
+func badURL(address string) bool {
+	u, err := url.Parse(address)
+	return err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == ""
 }

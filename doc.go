@@ -1,9 +1,7 @@
-// Package starling assembles a node of the mesh from its parts, and is the
-// only place that knows them all: package mesh for links and gossip, consensus
-// for replicated groups, room for what they replicate, relay and edge for
-// those who follow and send.
+// Package starling assembles a node from its components, and is the only
+// package that imports them all. ARCHITECTURE.md describes the layers.
 //
-// It promises what docs/reference/protocol.md says to clients: that an
-// acknowledged message is on the disks of a quorum, and that every follower in
-// every region sees one order without a gap.
+// A node keeps the guarantees of docs/reference/protocol.md: an acknowledged
+// message is on the disks of a quorum, and every subscriber in every region
+// sees the same order without gaps.
 package starling

@@ -210,7 +210,7 @@ func writeConfig(cfg starling.Config) ([]byte, error) {
 	if err := k.Load(structs.Provider(cfg, "koanf"), nil); err != nil {
 		return nil, err
 	}
-	for key, unset := range map[string]bool{"zone": cfg.Zone == "", "traces": cfg.Traces == "", "advertise_clients": len(cfg.AdvertiseClients) == 0, "metrics_networks": len(cfg.MetricsNetworks) == 0} {
+	for key, unset := range map[string]bool{"zone": cfg.Zone == "", "traces": cfg.Traces == "", "advertise_clients": len(cfg.AdvertiseClients) == 0, "metrics_networks": len(cfg.MetricsNetworks) == 0, "max_feature_level": cfg.MaxFeatureLevel == 0} {
 		if unset {
 			k.Delete(key) // 0.1.0 does not know it, and a node may go back to that
 		}

@@ -2,7 +2,19 @@
 // starling.Env.Hooks before it calls starling.New; programs leave it nil.
 package testhook
 
-import "github.com/starling-im/starling/relay"
+import (
+	"net/http"
+
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/dirsync"
+	"github.com/starling-im/starling/internal/core/peer"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/core/upstream"
+	"github.com/starling-im/starling/mesh"
+	"github.com/starling-im/starling/relay"
+)
 
 // Hooks are the points at which a test can intervene in a node. The zero value of each
 // field keeps the production behavior. Functions may be called from several goroutines.
@@ -43,4 +55,33 @@ type Hooks struct {
 
 	// NoHistorySessions makes the node refuse history streams, as release 0.1.0 does.
 	NoHistorySessions bool
+
+	// InitialLevelOnly makes the node advertise the feature level of release 0.1.0.
+	InitialLevelOnly bool
+
+	// OnAssembled is called by starling.New with the node's components.
+	OnAssembled func(Parts)
+}
+
+// Parts are the components of a node that tests inspect or drive.
+type Parts struct {
+	// Ready is closed once the node runs and its store is open.
+	Ready <-chan struct{}
+
+	Mesh    *mesh.Mesh
+	Hub     *relay.Hub
+	Signals *relay.Signals
+	Backend relay.Backend
+	Metrics http.Handler
+
+	Cluster   *cluster.Cluster
+	Peers     *peer.Peers
+	Registry  *query.Registry
+	Replicas  *replica.Replicas
+	Router    *router.Router
+	Upstream  *upstream.Upstream
+	Directory *dirsync.Directory
+
+	// OpenExports returns the number of snapshot exports in progress.
+	OpenExports func() int
 }

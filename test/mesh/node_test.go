@@ -1,20 +1,31 @@
 package mesh_test
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
+	"fmt"
+	"hash/fnv"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/peer"
+	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/oracle"
+	"github.com/starling-im/starling/internal/testhook"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -23,16 +34,21 @@ import (
 type testNode struct {
 	*starling.Node
 	id    string
-	probe starling.Probe
+	parts testhook.Parts
 }
 
 // newTestNode returns a node that is not running yet.
 func newTestNode(cfg starling.Config, env starling.Env) (*testNode, error) {
-	n, err := starling.New(cfg, env)
-	if err != nil {
-		return nil, err
+	n := &testNode{id: cfg.Node}
+	var hooks testhook.Hooks
+	if env.Hooks != nil {
+		hooks = *env.Hooks
 	}
-	return &testNode{Node: n, id: cfg.Node, probe: starling.Probe{Node: n}}, nil
+	hooks.OnAssembled = func(parts testhook.Parts) { n.parts = parts }
+	env.Hooks = &hooks
+	var err error
+	n.Node, err = starling.New(cfg, env)
+	return n, err
 }
 
 // ID returns the node's ID.
@@ -45,130 +61,180 @@ func (n *testNode) Operate(ctx context.Context, what string, args ...string) ([]
 
 // Change submits a directory change as an operator.
 func (n *testNode) Change(ctx context.Context, id string, c directory.Change) error {
-	return n.probe.Change(ctx, id, c)
+	<-n.parts.Ready
+	return n.parts.Directory.Change(ctx, id, "operator", c)
 }
 
 // Directory returns the node's copy of the directory.
-func (n *testNode) Directory() *directory.State {
-	return n.probe.Directory()
-}
+func (n *testNode) Directory() *directory.State { return n.parts.Cluster.State() }
 
 // FirstRoot returns the initial voters of the directory group.
-func (n *testNode) FirstRoot() []string {
-	return n.probe.FirstRoot()
-}
+func (n *testNode) FirstRoot() []string { return n.parts.Cluster.InitialDirectoryVoters() }
 
 // Asked runs a query on behalf of any peer.
 func (n *testNode) Asked(ctx context.Context, p relay.Peer, q *wire.Query) ([]byte, error) {
-	return n.probe.Asked(ctx, p, q)
+	<-n.parts.Ready
+	return n.parts.Registry.Serve(ctx, p, q)
 }
 
 // MayCarry returns the regions of the nodes that may be the upstream for a room of a group.
 func (n *testNode) MayCarry(app, name string, group uint32) (regions []string) {
-	return n.probe.MayCarry(app, name, group)
+	<-n.parts.Ready
+	hop, _ := n.parts.Upstream.Hop(room.ID{App: app, Room: name}, group, 0)
+	for _, s := range hop.Alive {
+		regions = append(regions, s.Region)
+	}
+	return regions
 }
 
 // LivesIn returns the local groups in which a room accepts events, and those that hold
 // a record of its departure or arrival.
 func (n *testNode) LivesIn(app, name string) (groups, rest []uint32) {
-	return n.probe.LivesIn(app, name)
+	<-n.parts.Ready
+	for _, s := range n.parts.Replicas.Host().Status() {
+		_ = n.parts.Replicas.Host().Read(s.ID, func(r consensus.Reader) {
+			id := room.ID{App: app, Room: name}
+			if _, ok := room.Load(r, id); ok {
+				groups = append(groups, s.ID)
+			}
+			if _, ok := room.Left(r, id); ok || room.Arriving(r, id) {
+				rest = append(rest, s.ID)
+			}
+		})
+	}
+	return groups, rest
 }
 
 // KeysOf returns the number of stored room keys that name an app, and a hash of those
 // keys and their values.
 func (n *testNode) KeysOf(app string) (keys int, hash [sha256.Size]byte) {
-	return n.probe.KeysOf(app)
+	<-n.parts.Ready
+	h, name := sha256.New(), append([]byte(app), 0)
+	held, _ := n.parts.Replicas.Host().Held()
+	slices.Sort(held)
+	for _, group := range held {
+		_ = n.parts.Replicas.Host().Read(group, func(r consensus.Reader) {
+			r.Scan([]byte{0}, []byte{255}, func(key, value []byte) bool {
+				if bytes.Contains(key, name) {
+					keys++
+					fmt.Fprintf(h, "%d %q %q\n", group, key, value)
+				}
+				return true
+			})
+		})
+	}
+	return keys, [sha256.Size]byte(h.Sum(nil))
 }
 
 // Believe puts a room's group into the node's location cache.
 func (n *testNode) Believe(app, name string, group uint32) {
-	n.probe.Believe(app, name, group)
+	n.parts.Router.Remember(room.ID{App: app, Room: name}, router.Location{Group: group, Exists: true})
 }
 
 // KeepTwice stores the same pending message to a room of the app demo twice. The node
 // finds both when it restarts.
 func (n *testNode) KeepTwice(name, content string) error {
-	return n.probe.KeepTwice(name, content)
+	c := room.Command{ID: room.ID{App: "demo", Room: name}, User: "alice", ClientMsgID: "twice", Kind: room.Message, Content: content}
+	record, err := (&wire.PendingRecord{SinceMs: time.Now().UnixMilli(), Command: c.Append(nil)}).MarshalVT()
+	if err != nil {
+		return err
+	}
+	value := append([]byte{1}, record...)
+	return n.parts.Replicas.Host().Keep(consensus.Note{Key: []byte("p\x00\x00\x00\x00\x00\x00\x00\x01"), Value: value}, consensus.Note{Key: []byte("p\x00\x00\x00\x00\x00\x00\x00\x02"), Value: value})
 }
 
 // Entries returns the index of the last entry of a group that the node has applied.
 func (n *testNode) Entries(group uint32) uint64 {
-	return n.probe.Entries(group)
+	for _, s := range n.parts.Replicas.Host().Status() {
+		if s.ID == group {
+			return s.Applied
+		}
+	}
+	return 0
 }
 
 // Signals returns the counters of presence and typing signals.
-func (n *testNode) Signals() relay.SignalStats {
-	return n.probe.Signals()
-}
+func (n *testNode) Signals() relay.SignalStats { return n.parts.Signals.Stats() }
 
 // Metrics returns the handler of GET /metrics.
-func (n *testNode) Metrics() http.Handler {
-	return n.probe.Metrics()
-}
+func (n *testNode) Metrics() http.Handler { return n.parts.Metrics }
 
 // Traffic returns the counters of the links to other nodes.
-func (n *testNode) Traffic() []mesh.Traffic {
-	return n.probe.Traffic()
-}
+func (n *testNode) Traffic() []mesh.Traffic { return n.parts.Mesh.Stats().Traffic }
 
 // Serve runs a client session over conn, with the subscription limits of a link.
 func (n *testNode) Serve(ctx context.Context, conn net.Conn, app, user string) error {
-	return n.probe.Serve(ctx, conn, app, user)
+	<-n.parts.Ready
+	return relay.NewSession(relay.SessionConfig{
+		Peer: relay.Peer{App: app, User: user}, Frames: wire.NewReader(conn, wire.ClientFrame), Replies: conn,
+		Hub: n.parts.Hub, Backend: n.parts.Backend, Limits: relay.Limits{Follows: peer.LinkLimits().Follows, Asks: peer.LinkLimits().Asks},
+	}).Run(ctx)
 }
 
 // Histories returns the number of open history sessions.
-func (n *testNode) Histories() int {
-	return n.probe.Histories()
-}
+func (n *testNode) Histories() int { return n.parts.Peers.BulkSessions() }
 
 // CopyRooms exports rooms for a backup, as an operator.
 func (n *testNode) CopyRooms(ctx context.Context, c *wire.Copy) (*wire.Parts, error) {
-	return n.probe.CopyRooms(ctx, c)
+	<-n.parts.Ready
+	return n.parts.Backend.Copy(ctx, relay.Peer{Operator: true}, c)
 }
 
 // Copies returns the number of exports in progress.
-func (n *testNode) Copies() int {
-	return n.probe.Copies()
-}
+func (n *testNode) Copies() int { return n.parts.OpenExports() }
 
 // AdoptRooms imports rooms from a backup.
 func (n *testNode) AdoptRooms(ctx context.Context, p *wire.Parts) (*wire.Parts, error) {
-	return n.probe.AdoptRooms(ctx, p)
+	<-n.parts.Ready
+	return n.parts.Backend.Adopt(ctx, p)
 }
 
 // Holds returns the local groups that have a replica of a room, each with its known leader.
-func (n *testNode) Holds(app, name string) map[uint32]string { return n.probe.Holds(app, name) }
+func (n *testNode) Holds(app, name string) map[uint32]string {
+	leaders := map[uint32]string{}
+	<-n.parts.Ready
+	for _, s := range n.parts.Replicas.Host().Status() {
+		_ = n.parts.Replicas.Host().Read(s.ID, func(r consensus.Reader) {
+			if _, ok := room.Load(r, room.ID{App: app, Room: name}); ok {
+				leaders[s.ID] = s.Leader
+			}
+		})
+	}
+	return leaders
+}
 
 // GroupOf returns the group of a room according to the node's directory.
-func (n *testNode) GroupOf(app, name string) (uint32, error) { return n.probe.GroupOf(app, name) }
+func (n *testNode) GroupOf(app, name string) (uint32, error) {
+	return n.parts.Router.Home(room.ID{App: app, Room: name})
+}
 
 // VotersOf returns the voters of a group. Group 0 is the directory group.
-func (n *testNode) VotersOf(group uint32) []string { return n.probe.VotersOf(group) }
+func (n *testNode) VotersOf(group uint32) []string { return n.parts.Cluster.Replicas(group).Voters }
 
 // States returns a hash of each local replica. No entry may be applied during the call.
 func (n *testNode) States() (states []oracle.State) {
-	n.probe.States(func(group uint32, applied, hash uint64) {
-		states = append(states, oracle.State{Node: n.id, Group: group, Applied: applied, Hash: hash})
-	})
+	<-n.parts.Ready
+	for _, s := range n.parts.Replicas.Host().Status() {
+		h := fnv.New64a()
+		err := n.parts.Replicas.Host().Read(s.ID, func(r consensus.Reader) {
+			r.Scan(nil, nil, func(key, value []byte) bool {
+				_, _ = h.Write(append(append([]byte{byte(len(key))}, key...), value...))
+				return true
+			})
+		})
+		if err != nil {
+			continue
+		}
+		states = append(states, oracle.State{Node: n.id, Group: s.ID, Applied: s.Applied, Hash: h.Sum64()})
+	}
 	return states
 }
 
 // queryNames returns the names of all queries that a node serves.
 func queryNames(t testing.TB) (all []string) {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(repoRoot, "*.go"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	named := regexp.MustCompile(`\bquery\w+ += "([a-z.-]+)"`)
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, m := range named.FindAllStringSubmatch(string(text), -1) {
-			all = append(all, m[1])
-		}
+	for _, spec := range admin.Specs() {
+		all = append(all, spec.Name)
 	}
 	if len(all) < 50 {
 		t.Fatalf("only %d queries: %v", len(all), all)
@@ -179,9 +245,9 @@ func queryNames(t testing.TB) (all []string) {
 // adminRoutes returns the names of the privileged routes of the admin socket.
 func adminRoutes(t *testing.T) (all []string) {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(repoRoot, "admin.go"))
+	text, err := os.ReadFile(filepath.Join(repoRoot, "internal/gateway/httpserver/admin.go"))
 	ok(t, err)
-	for _, m := range regexp.MustCompile(`n\.admin\("(\w+)"`).FindAllStringSubmatch(string(text), -1) {
+	for _, m := range regexp.MustCompile(`AdminHandler\("(\w+)"`).FindAllStringSubmatch(string(text), -1) {
 		all = append(all, m[1])
 	}
 	return all

@@ -19,6 +19,7 @@ import (
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -215,6 +216,9 @@ func (d *Directory) apply(current cluster.Copy, event []byte, visibleFrom uint64
 		if w.After != nil {
 			w.After(applied)
 		}
+	}
+	if to := applied.Change.MoveRoom; to.Group != 0 {
+		d.cfg.Router.RoomMoved(room.ID{App: to.App, Room: to.Room}, to.Group)
 	}
 	d.outcomes.record(e.Seq, refusal)
 	d.cfg.Cluster.Notify(applied.Old.Placement() != applied.New.Placement())

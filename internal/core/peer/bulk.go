@@ -137,7 +137,7 @@ func (p *Peers) runBulk(ctx context.Context, node string, b *bulkSession) error 
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	openCtx, cancel := context.WithTimeout(ctx, bulkOpenTimeout)
-	s, err := p.cfg.Mesh.Open(openCtx, node, mesh.StreamHistory)
+	s, err := p.mesh.Open(openCtx, node, mesh.StreamHistory)
 	cancel()
 	if err != nil {
 		return err

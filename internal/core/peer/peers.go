@@ -22,7 +22,6 @@ const redialDelay = 100 * time.Millisecond
 // Config holds the dependencies of Peers.
 type Config struct {
 	Cluster *cluster.Cluster
-	Mesh    *mesh.Mesh
 	Tasks   *tasks.Group
 	Log     *slog.Logger
 
@@ -47,7 +46,8 @@ type Config struct {
 
 // Peers holds this node's sessions to the other nodes.
 type Peers struct {
-	cfg Config
+	mesh *mesh.Mesh
+	cfg  Config
 
 	mu    sync.Mutex
 	links map[string]*Link
@@ -62,20 +62,24 @@ type Peers struct {
 
 // New registers the handlers for relay, bulk and Raft streams with the mesh.
 func New(cfg Config) *Peers {
-	p := &Peers{
+	return &Peers{
 		cfg:         cfg,
 		links:       make(map[string]*Link),
 		bulk:        make(map[string]*bulkSession),
 		bulkRefused: make(map[string]time.Time),
 		sent:        make(map[string]uint64),
 	}
-	cfg.Mesh.Handle(mesh.StreamRaft, p.raftHandler((*consensus.Host).Serve))
-	cfg.Mesh.Handle(mesh.StreamSnapshot, p.raftHandler((*consensus.Host).ServeSnapshot))
-	cfg.Mesh.Handle(mesh.StreamRelay, p.sessionHandler(LinkLimits()))
-	if !cfg.NoHistorySessions {
-		cfg.Mesh.Handle(mesh.StreamHistory, p.sessionHandler(bulkLimits()))
+}
+
+// Attach serves the streams that other nodes open on m. Call it once, before Run.
+func (p *Peers) Attach(m *mesh.Mesh) {
+	p.mesh = m
+	m.Handle(mesh.StreamRaft, p.raftHandler((*consensus.Host).Serve))
+	m.Handle(mesh.StreamSnapshot, p.raftHandler((*consensus.Host).ServeSnapshot))
+	m.Handle(mesh.StreamRelay, p.sessionHandler(LinkLimits()))
+	if !p.cfg.NoHistorySessions {
+		m.Handle(mesh.StreamHistory, p.sessionHandler(bulkLimits()))
 	}
-	return p
 }
 
 // Link returns the current link to a node, or nil if there is none.
@@ -120,7 +124,7 @@ func (p *Peers) Run(ctx context.Context) error {
 	defer wg.Wait()
 	known := map[string]bool{p.cfg.Cluster.Node: true}
 	for {
-		view := p.cfg.Mesh.View()
+		view := p.mesh.View()
 		for _, m := range view.Members {
 			if !known[m.ID] {
 				known[m.ID] = true
@@ -138,7 +142,7 @@ func (p *Peers) Run(ctx context.Context) error {
 // maintainLink reopens the link to a node whenever it ends.
 func (p *Peers) maintainLink(ctx context.Context, node string) {
 	for ctx.Err() == nil {
-		s, err := p.cfg.Mesh.Open(ctx, node, mesh.StreamRelay)
+		s, err := p.mesh.Open(ctx, node, mesh.StreamRelay)
 		if err != nil {
 			backoff.Sleep(ctx, redialDelay)
 			continue
@@ -175,5 +179,5 @@ func (p *Peers) runLink(ctx context.Context, node string, s *mesh.Stream) {
 }
 
 func (p *Peers) packer(node string) *wire.Packer {
-	return &wire.Packer{RTT: func() time.Duration { return p.cfg.Mesh.LeastRTT(node) }}
+	return &wire.Packer{RTT: func() time.Duration { return p.mesh.LeastRTT(node) }}
 }

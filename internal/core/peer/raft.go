@@ -23,5 +23,5 @@ func (p *Peers) DialRaft(ctx context.Context, node string, snapshot bool) (conse
 	if snapshot {
 		kind = mesh.StreamSnapshot
 	}
-	return p.cfg.Mesh.Open(ctx, node, kind)
+	return p.mesh.Open(ctx, node, kind)
 }

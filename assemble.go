@@ -1,0 +1,277 @@
+package starling
+
+import (
+	"context"
+	"log/slog"
+	"net"
+
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/dirsync"
+	"github.com/starling-im/starling/internal/core/peer"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/core/tracing"
+	"github.com/starling-im/starling/internal/core/upstream"
+	"github.com/starling-im/starling/internal/feature/attachment"
+	"github.com/starling-im/starling/internal/feature/inbox"
+	"github.com/starling-im/starling/internal/feature/retention"
+	"github.com/starling-im/starling/internal/feature/rooms"
+	"github.com/starling-im/starling/internal/feature/tenant"
+	"github.com/starling-im/starling/internal/feature/usage"
+	"github.com/starling-im/starling/internal/feature/webhook"
+	"github.com/starling-im/starling/internal/gateway/httpserver"
+	"github.com/starling-im/starling/internal/metric"
+	"github.com/starling-im/starling/internal/ops/drain"
+	"github.com/starling-im/starling/internal/ops/migration"
+	"github.com/starling-im/starling/internal/ops/pki"
+	"github.com/starling-im/starling/internal/ops/placement"
+	"github.com/starling-im/starling/internal/ops/recovery"
+	"github.com/starling-im/starling/internal/ops/status"
+	"github.com/starling-im/starling/internal/tasks"
+	"github.com/starling-im/starling/internal/testhook"
+	"github.com/starling-im/starling/mesh"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// assembly holds the components that others refer to. A component that needs
+// one built later gets a closure, which it does not call before the node runs.
+type assembly struct {
+	cfg    Config
+	env    Env
+	hooks  testhook.Hooks
+	log    *slog.Logger
+	logs   *status.Logs
+	secret []byte // shared by all nodes
+	conn   net.PacketConn
+
+	ready  chan struct{} // closed once the store and all components are open
+	cancel context.CancelCauseFunc
+	tasks  tasks.Group
+
+	opens      []func() error
+	runs       []func(context.Context) error
+	collectors []func(metric.Sink)
+
+	mesh      *mesh.Mesh
+	hub       *relay.Hub
+	signals   *relay.Signals
+	admission *relay.Admission
+	door      *edge.Door
+
+	tracer    *tracing.Tracer
+	cluster   *cluster.Cluster
+	peers     *peer.Peers
+	registry  *query.Registry
+	keys      *replica.Keys
+	replicas  *replica.Replicas
+	router    *router.Router
+	upstream  *upstream.Upstream
+	directory *dirsync.Directory
+
+	usage       *usage.Meter
+	tenants     *tenant.Service
+	webhooks    *webhook.Service
+	inbox       *inbox.Service
+	attachments *attachment.Service
+	retention   *retention.Service
+
+	pki      *pki.Manager
+	recovery *recovery.Service
+	drain    *drain.Drainer
+	status   *status.Reporter
+	http     *httpserver.Server
+}
+
+// assemble builds and connects all components. It starts nothing.
+func assemble(cfg Config, env Env) (a *assembly, err error) {
+	a = &assembly{cfg: cfg, env: env, logs: status.NewLogs(), ready: make(chan struct{})}
+	a.log = slog.New(a.logs.Handler(env.Log.Handler())).With("node", cfg.Node)
+	if env.Hooks != nil {
+		a.hooks = *env.Hooks
+	}
+	if a.secret, err = readKey(cfg.GossipKey); err != nil {
+		return nil, err
+	}
+	a.buildCore()
+	a.buildPKI() // its directory watcher admits nodes, and must run first
+	if err := a.buildFeatures(); err != nil {
+		return nil, err
+	}
+	a.buildOps()
+	for _, load := range []func() error{func() error { return a.keys.Load(context.Background()) }, a.directory.Load, a.pki.Load, a.buildListeners} {
+		if err := load(); err != nil {
+			return nil, err
+		}
+	}
+	if env.Hooks != nil && env.Hooks.OnAssembled != nil {
+		env.Hooks.OnAssembled(testhook.Parts{
+			Ready: a.ready, Mesh: a.mesh, Hub: a.hub, Signals: a.signals, Backend: a.backend(), Metrics: a.status.MetricsHandler(),
+			Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Router: a.router, Upstream: a.upstream,
+			Directory: a.directory, OpenExports: a.recovery.OpenExports,
+		})
+	}
+	return a, nil
+}
+
+// component is a part of the node with background work.
+type component interface{ Run(context.Context) error }
+
+// add registers a component, and its Open and Collect methods if it has them.
+// Open runs once the store is open, before any Run.
+func add[C component](a *assembly, c C) C {
+	a.runs = append(a.runs, c.Run)
+	if o, ok := any(c).(interface{ Open() error }); ok {
+		a.opens = append(a.opens, o.Open)
+	}
+	if m, ok := any(c).(interface{ Collect(metric.Sink) }); ok {
+		a.collectors = append(a.collectors, m.Collect)
+	}
+	return c
+}
+
+// stop ends Run with the given cause.
+func (a *assembly) stop(cause error) { a.cancel(cause) }
+
+func (a *assembly) getMesh() *mesh.Mesh { return a.mesh }
+
+func (a *assembly) buildCore() {
+	cfg := a.cfg
+	level := cfg.maxLevel()
+	if a.hooks.InitialLevelOnly {
+		level = directory.LevelInitial
+	}
+	a.tracer = tracing.New(cfg.Node, cfg.Region)
+	a.cluster = cluster.New(cluster.Config{
+		Node: cfg.Node, Region: cfg.Region, Zone: cfg.Zone, Version: a.env.Version, Regions: cfg.regions(), DirectoryVoters: cfg.directoryVoters(),
+		Survive: cfg.Survive, ReplaceAfter: cfg.grace(), MaxLevel: level, Price: cfg.price, Now: a.env.Now,
+		View: func() *mesh.View { return a.mesh.View() },
+	})
+	feed := new(struct{ relay.Feed })
+	a.hub = relay.NewHub(relay.HubConfig{Feed: feed, Traced: a.tracer.Wrote})
+	a.admission = relay.NewAdmission(cfg.admission())
+	a.peers = add(a, peer.New(peer.Config{
+		Cluster: a.cluster, Tasks: &a.tasks, Log: a.log,
+		Session: func() relay.SessionConfig {
+			<-a.ready
+			return relay.SessionConfig{Hub: a.hub, Backend: a.backend(), Signals: a.signals}
+		},
+		Host:            func() *consensus.Host { <-a.ready; return a.replicas.Host() },
+		OnAggregate:     func(node string, agg *wire.Aggregate) { a.signals.HearParent(node, agg) },
+		OnConnect:       func(ctx context.Context, node string) { a.directory.Introduce(ctx, node) },
+		OnEventsWritten: a.hooks.OnEventsWritten, NoHistorySessions: a.hooks.NoHistorySessions,
+	}))
+	a.registry = query.New(query.Config{
+		Cluster: a.cluster, Log: a.log, Ask: a.peers.Ask,
+		Leader:          func(group uint32) (string, error) { return a.router.Leader(group) },
+		NoteLeaderError: func(group uint32, err error) { a.replicas.NoteLeaderError(group, err) },
+		Throttle:        func(app string) error { return a.usage.ThrottleChange(app) },
+	})
+	a.keys = add(a, replica.NewKeys(replica.KeysConfig{Cluster: a.cluster, File: cfg.ContentKeys, Command: cfg.ContentKeysFrom, Log: a.log}))
+	a.replicas = add(a, replica.New(replica.Config{Cluster: a.cluster, Registry: a.registry, Tracer: a.tracer, Hub: a.hub, Keys: a.keys, Log: a.log}))
+	a.router = add(a, router.New(router.Config{
+		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Tracer: a.tracer, Hub: a.hub,
+		Tasks: &a.tasks, Log: a.log, SkipRoomLookup: a.hooks.SkipRoomLookup,
+		Nearest: func(id room.ID, group uint32) (string, error) { return a.upstream.Nearest(id, group) },
+	}))
+	a.upstream = add(a, upstream.New(upstream.Config{
+		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Tracer: a.tracer,
+		Hub: a.hub, Log: a.log, HasPrices: len(cfg.Costs) > 0, OnEventsReceived: a.hooks.OnEventsReceived,
+	}))
+	feed.Feed = a.upstream.Feed()
+	a.directory = add(a, dirsync.New(dirsync.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Hub: a.hub, Log: a.log,
+		DataDir: cfg.Data, Initial: cfg.firstDirectory, Stop: a.stop, BeforeChange: a.hooks.BeforeDirectoryChange,
+	}))
+}
+
+func (a *assembly) buildPKI() {
+	cfg := a.cfg
+	var static []mesh.Member
+	for _, p := range cfg.Peers {
+		static = append(static, mesh.Member{ID: p.ID, Region: p.Region, Addr: p.Addr})
+	}
+	a.pki = add(a, pki.New(pki.Config{
+		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Directory: a.directory, Log: a.log,
+		ClusterName: cfg.Cluster, DataDir: cfg.Data, Listen: cfg.Listen, Addr: cfg.addr(), Seeds: cfg.Seeds, StaticMembers: static, Secret: a.secret,
+		CAFile: cfg.TLS.CA, CertFile: cfg.TLS.Cert, KeyFile: cfg.TLS.Key, CertLife: cfg.CertLife, ReplaceAfter: cfg.ReplaceAfter,
+		WebCertFile: cfg.Web.Cert, WebKeyFile: cfg.Web.Key, ACMENames: cfg.ACME.Names, ACMEAuthority: cfg.ACME.Authority, ACMEEmail: cfg.ACME.Email,
+		Mesh: a.getMesh, Ready: a.ready, Stop: a.stop,
+	}))
+}
+
+func (a *assembly) buildFeatures() (err error) {
+	cfg := a.cfg
+	a.usage = add(a, usage.New(usage.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Log: a.log,
+		Connections: func() map[string]int { return a.door.Apps() },
+		FileBytes:   func() map[string]int64 { return a.attachments.StoredBytes() },
+	}))
+	a.tenants = add(a, tenant.New(tenant.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Directory: a.directory, Log: a.log,
+		TokenLife: cfg.tokenLife(), KeySetLife: cfg.keySetLife(), Transport: a.env.Transport,
+		Sessions:   func(app, user string) int { return a.door.SessionsOf(app, user) },
+		Disconnect: func(app string, match func(string) bool) int { return a.door.Disconnect(app, match) },
+	}))
+	a.webhooks = add(a, webhook.New(webhook.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
+		Tasks: &a.tasks, Log: a.log, Networks: networks(cfg.HookNetworks), Transport: a.env.Transport, CountCall: a.usage.CountHookCall,
+	}))
+	details := rooms.New(rooms.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Admission: a.admission, Account: a.usage.Account,
+	})
+	a.inbox = add(a, inbox.New(inbox.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Hub: a.hub, Tasks: &a.tasks, Log: a.log,
+		ShowRoom: details.Show, RefreshPresence: func(about relay.Subject) { a.signals.Look(about) },
+	}))
+	fanout := add(a, inbox.NewFanout(inbox.FanoutConfig{Cluster: a.cluster, Replicas: a.replicas, Keys: a.keys, Router: a.router, Log: a.log}))
+	a.retention = add(a, retention.New(retention.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
+		Tasks: &a.tasks, Log: a.log, InboxDelivered: fanout.Delivered, ExpiryLimit: details.ExpiryLimit, ScanSpeedup: a.hooks.ScanSpeedup,
+	}))
+	a.attachments, err = attachment.New(attachment.Config{
+		Cluster: a.cluster, Registry: a.registry, Keys: a.keys, Router: a.router, Log: a.log,
+		DataDir: cfg.Data, Bucket: cfg.Files, BucketEndpoint: cfg.FilesEndpoint, Secret: a.secret,
+		AdmitUpload: a.usage.AdmitUpload, AdmitBytes: a.usage.AdmitFileBytes, Closed: func() error { return a.drain.Closed() },
+		OpenStream: func(ctx context.Context, node string) (*mesh.Stream, error) {
+			return a.mesh.Open(ctx, node, mesh.StreamFiles)
+		},
+	})
+	if err != nil {
+		return err
+	}
+	add(a, a.attachments)
+	return nil
+}
+
+func (a *assembly) buildOps() {
+	cfg := a.cfg
+	reconciler := add(a, placement.New(placement.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Directory: a.directory, Log: a.log,
+	}))
+	add(a, migration.New(migration.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Upstream: a.upstream, Directory: a.directory,
+		Hub: a.hub, Log: a.log, ExplainGroup: reconciler.Explain, MovesPerHour: cfg.MovesPerHour,
+		FastHoming: a.hooks.FastHoming, DropArrival: a.hooks.DropArrival,
+	}))
+	a.recovery = add(a, recovery.New(recovery.Config{
+		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
+		Tasks: &a.tasks, Log: a.log, DataDir: cfg.Data, CheckAppNameFree: a.retention.CheckAppNameFree,
+	}))
+	a.drain = add(a, drain.New(drain.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Directory: a.directory, Log: a.log,
+		DataDir: cfg.Data, Addr: cfg.addr(), AdvertiseClients: cfg.AdvertiseClients, Outbound: cfg.Reachability == ReachOutbound,
+		Mesh: a.getMesh, LowMemory: a.env.Short, Successor: reconciler.Successor, Wanted: reconciler.Wanted, HandOffFiles: a.attachments.HandOff,
+		Clients:      func() int { return a.door.Sessions() },
+		PendingSends: func() int { return a.router.Pending().Stats().Sends },
+	}))
+	status.ServeTraces(a.registry, a.tracer)
+	if a.env.Traces != nil {
+		a.runs = append(a.runs, func(ctx context.Context) error { return a.tracer.Export(ctx, a.env.Traces, a.log) })
+	}
+}

@@ -1,0 +1,47 @@
+package starling
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/testhook"
+)
+
+// Env is what a node gets from the process that it runs in.
+type Env struct {
+	// Conn is the node's only UDP socket. Run closes it.
+	Conn net.PacketConn
+	// HTTP is the TCP port, or nil. It serves HTTP, and links to nodes that UDP
+	// cannot reach. Run closes it.
+	HTTP net.Listener
+	// DialTCP connects to other nodes when UDP is blocked or a proxy is
+	// configured. If nil, links use UDP only.
+	DialTCP func(ctx context.Context, addr string) (net.Conn, error)
+	// Admin is the admin socket (see AdminSocket), or nil. Run closes it.
+	Admin net.Listener
+	// Transport fetches issuers' key sets and calls hooks. If nil, defaults are used.
+	Transport http.RoundTripper
+	// Files is the process's limit of open files and sockets, or 0 for none.
+	// TCP clients leave enough of them for the store and for other nodes.
+	Files int
+	// Short, if set, reports whether memory is low. New clients are then sent to other nodes.
+	Short func() bool
+	// Broken, if set, is called once when the disk has failed, and must not
+	// block. Run then returns the same error, unless a component is stuck in the
+	// broken store; only ending the process helps then.
+	Broken func(error)
+	// Traces, if set, receives each hop of traced messages once.
+	Traces func(context.Context, []Traced) error
+	// FS holds the data. If nil, the operating system's file system is used.
+	FS consensus.FS
+	// Now reads the wall clock, and defaults to time.Now. No timeout depends on it.
+	Now     func() time.Time
+	Log     *slog.Logger
+	Version string
+	// Hooks are for this module's tests. Programs leave them nil.
+	Hooks *testhook.Hooks
+}

@@ -1,0 +1,124 @@
+package starling
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/starling-im/starling/api"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/gateway/httpserver"
+	"github.com/starling-im/starling/internal/gateway/loopback"
+	"github.com/starling-im/starling/internal/ops/status"
+	"github.com/starling-im/starling/internal/wanem"
+	"github.com/starling-im/starling/mesh"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/wire"
+)
+
+// buildListeners builds the components through which clients and other nodes reach this node.
+func (a *assembly) buildListeners() error {
+	cfg := a.cfg
+	a.signals = relay.NewSignals(relay.SignalsConfig{
+		Self: cfg.Node, Parent: a.upstream.SignalParent, Clean: a.webhooks.Filter, Seen: a.inbox.LastSeen, Sent: a.hooks.OnAggregate,
+		Send: func(node string, f *wire.Frame, below int) bool {
+			link := a.peers.Link(node)
+			return link != nil && link.Offer(f, below)
+		},
+	})
+	a.runs = append(a.runs, func(ctx context.Context) error { a.signals.Run(ctx); return nil })
+	a.door = edge.New(edge.Config{
+		Node: cfg.Node, Region: cfg.Region, SystemApp: directory.SystemApp, Secret: a.secret, Now: a.env.Now, Log: a.log,
+		InFlight: cfg.sessionLimits().InFlight, TokenLife: cfg.tokenLife(), Sockets: a.env.Files / 2,
+		Key: a.tenants.Key, Issuer: a.tenants.Issuer, Guests: a.tenants.Guests, Takes: a.tenants.Takes, Expelled: a.tenants.Expelled,
+		Serve: a.serveClient, Closed: a.drain.Closed, Quota: a.usage.AdmitConnection,
+		HTTP: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { a.http.ServeHTTP(w, r) }),
+	})
+	shortLived := &identity.ShortLived{Secret: a.secret, Now: a.env.Now}
+	if err := a.buildMesh(shortLived); err != nil {
+		return err
+	}
+	a.buildStatus()
+	callers := add(a, loopback.New(loopback.Config{
+		Tasks: &a.tasks, Limits: cfg.sessionLimits(), Identify: a.door.Identify, NewSession: a.newSession, CountCall: a.usage.CountAPICall,
+	}))
+	a.http = add(a, httpserver.New(httpserver.Config{
+		Cluster: a.cluster, Registry: a.registry, Tasks: &a.tasks, Mesh: a.mesh, Door: a.door, Log: a.log,
+		Listener: a.env.HTTP, AdminListener: a.env.Admin, ClusterName: cfg.Cluster, MetricsNetworks: networks(cfg.MetricsNetworks),
+		API: api.New(callers.Authenticate), Files: a.attachments, WriteError: a.attachments.Refuse,
+		Stats: a.status.Stats, Metrics: a.status.MetricsHandler(), ServeLog: a.logs.ServeHTTP, ServeDebug: a.status.ServeDebug,
+		ServeRegion: a.pki.ServeRegion, RootCertificate: a.pki.Root, WebCertificate: a.pki.WebCertificate, ACMEChallenge: a.pki.ACMEChallenge,
+		CertificateHashes: shortLived.Hashes, ClientAddrs: a.drain.ClientAddrs,
+	}))
+	return nil
+}
+
+func (a *assembly) buildMesh(shortLived *identity.ShortLived) (err error) {
+	cfg := a.cfg
+	if a.conn = a.env.Conn; cfg.WAN {
+		var peers []wanem.Peer
+		for _, p := range cfg.Peers {
+			peers = append(peers, wanem.Peer{Region: p.Region, Addr: p.Addr})
+		}
+		a.conn = wanem.Wrap(a.conn, cfg.Region, peers)
+	}
+	a.mesh, err = mesh.New(mesh.Config{
+		Node: cfg.Node, Region: cfg.Region, Cluster: cfg.Cluster, Advertise: cfg.addr(), Conn: a.conn,
+		Credentials: a.pki.Credentials(), Web: a.pki.WebCertificate, Hashed: shortLived.Certificate, Secret: a.secret, GossipKeys: a.pki.GossipKeys(),
+		Peers: a.pki.KnownMembers(), Seeds: cfg.Seeds, Enroll: a.pki.Enroll,
+		Outbound: cfg.Reachability == ReachOutbound, DialTCP: a.env.DialTCP, TCPOnly: cfg.Proxy != "",
+		Sockets: a.env.Files / 4, Version: a.env.Version, Clients: a.door.ServeQUIC, Now: a.env.Now, Log: a.log,
+	})
+	if err != nil {
+		return err
+	}
+	a.peers.Attach(a.mesh)
+	a.mesh.Handle(mesh.StreamFiles, a.attachments.HandleStream)
+	a.runs = append(a.runs, a.mesh.Run)
+	return nil
+}
+
+func (a *assembly) buildStatus() {
+	a.status = status.New(status.Config{
+		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Mesh: a.mesh, Door: a.door, Hub: a.hub,
+		Admission: a.admission, Signals: a.signals, Logs: a.logs, Log: a.log, Zone: a.cfg.Zone, Ready: a.ready, Collectors: a.collectors,
+		Pending: a.router.Pending, Draining: a.drain.Draining, Closed: a.drain.Closed, DrainProgress: a.drain.Progress,
+		CertificateExpiry: a.pki.CertificateExpiry, RedactedConfig: func() any { return a.cfg.withoutSecrets() },
+		Checks: []status.Check{
+			{Name: "directory", Run: func() error { return a.cluster.State().Check() }},
+			{Name: "mesh", Run: a.mesh.Check},
+			{Name: "consensus", Run: func() error { return a.replicas.Host().Check() }},
+			{Name: "relay", Run: a.hub.Check},
+			{Name: "signals", Run: a.signals.Check},
+			{Name: "admission", Run: a.admission.Check},
+			{Name: "pending", Run: a.router.Check},
+			{Name: "edge", Run: a.door.Check},
+			{Name: "webhooks", Run: a.webhooks.CheckDelivery},
+			{Name: "before_send", Run: a.webhooks.CheckPreSend},
+		},
+	})
+}
+
+// serveClient returns the function that serves an authenticated client.
+func (a *assembly) serveClient(c edge.Client) (run func(context.Context) error) {
+	limits := a.cfg.sessionLimits()
+	if c.Operator {
+		c.Frames.Allow(wire.BulkFrame)
+		limits.AsksPerSecond = -1
+	}
+	session := a.newSession(c, limits)
+	return a.inbox.LimitDevices(c, func(ctx context.Context) error { return a.drain.Serve(ctx, session, !c.Operator) })
+}
+
+func (a *assembly) newSession(c edge.Client, limits relay.Limits) *relay.Session {
+	var events func(context.Context) (relay.Stream, error)
+	if c.Events != nil {
+		events = func(ctx context.Context) (relay.Stream, error) { return c.Events(ctx) }
+	}
+	return relay.NewSession(relay.SessionConfig{
+		Peer: c.Identity, Frames: c.Frames, Replies: c.Commands, Until: c.Until, Refresh: c.Refresh, Events: events, Datagram: c.Datagram,
+		Hub: a.hub, Backend: a.backend(), Limits: limits, Admission: a.admission, Account: a.usage.Account(c.App), Signals: a.signals,
+		Refused: a.registry.Refused, Sent: a.status.ObserveUnsent,
+	})
+}
