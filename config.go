@@ -69,7 +69,7 @@ type Config struct {
 	WAN      bool   `koanf:"wan" help:"delay packets to other regions by their measured round-trip times; for trying things out on one machine"`
 	LogLevel string `koanf:"log_level" help:"debug, info, warn or error"`
 	NoSync   bool   `koanf:"no_sync" help:"do not wait for the disk; acknowledged messages can be lost"`
-	// MaxFeatureLevel keeps a rollback possible during an upgrade; see docs/guide/upgrade.md.
+	// MaxFeatureLevel keeps a rollback possible during an upgrade; see docs/reference/feature-levels.md.
 	MaxFeatureLevel int `koanf:"max_feature_level" help:"highest feature level that this node advertises; holds the cluster at that level so that a rollback stays possible; 0 = no limit"`
 }
 

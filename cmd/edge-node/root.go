@@ -102,7 +102,7 @@ func (a *app) root() *cobra.Command {
 		a.devCommand(), a.clusterCommand(), a.joinTokenCommand(), a.podCommand(), a.contextCommand(), a.runCommand(), a.healthCommand(), a.drainCommand(), a.leaveCommand(), a.configCommand(),
 		a.chatCommand(), a.messagesCommand(), a.inboxCommand(), a.filesCommand(), a.reportsCommand(), a.replayCommand(), a.exportCommand(), a.importCommand(), a.tokenCommand(),
 		a.roomsCommand(), a.membersCommand(), a.nodeCommand(), a.keysCommand(), a.groupsCommand(), a.linksCommand(), a.monitorCommand(),
-		a.netcheckCommand(), a.rttCommand(), a.pathCommand(), a.traceCommand(), a.pendingCommand(), a.checkCommand(), a.debugCommand(), a.appsCommand(), a.usersCommand(), a.webhooksCommand(), a.backupCommand(),
+		a.netcheckCommand(), a.rttCommand(), a.pathCommand(), a.traceCommand(), a.pendingCommand(), a.levelCommand(), a.checkCommand(), a.debugCommand(), a.appsCommand(), a.usersCommand(), a.webhooksCommand(), a.backupCommand(),
 		a.benchCommand(), a.versionCommand(), a.docsCommand(),
 	)
 	must(root.RegisterFlagCompletionFunc("context", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {

@@ -48,8 +48,11 @@ type world struct {
 	// before may change the setup of each node before it is created. survive is their policy.
 	before  func(*nodeSetup)
 	survive geo.Survive
-	// zones and releases give a node a zone and a version suffix.
+	// zones and releases give a node a zone and a version suffix. A node with a suffix
+	// advertises the feature level of 0.1.0.
 	zones, releases map[string]string
+	// maxFeatureLevel is that of nodes started from now on.
+	maxFeatureLevel int
 	// replaceAfter is how long a node may be gone before its replicas are replaced.
 	replaceAfter time.Duration
 	// actAs is the act-as claim of client tokens.
@@ -200,6 +203,7 @@ func (w *world) start(id string) {
 	}
 	setup := &nodeSetup{Config: cfg, Env: starling.Env{Conn: w.net.Conn(self.Addr), HTTP: w.net.Listen(self.Addr), FS: w.disks[id], Now: w.clocks[id].now, Log: log, Version: "sim" + w.releases[id]}}
 	setup.Env.Hooks = &setup.Hooks
+	setup.InitialLevelOnly, setup.MaxFeatureLevel = w.releases[id] != "", w.maxFeatureLevel
 	if w.before != nil {
 		w.before(setup)
 	}

@@ -162,7 +162,7 @@ func TestRecalledIsNotFollowed(t *testing.T) {
 // Nor is it said to be erased as long as an inbox has it.
 func TestErasingTitleWaits(t *testing.T) {
 	t.Parallel()
-	travel(t, func(w *travelling) {
+	travelAtLevel(t, 1, func(w *travelling) {
 		t, team, ann := w.t, "~fra/team", w.keptIn("iad")
 		runs := func(release string) {
 			w.stop("sin-1")

@@ -26,9 +26,16 @@ type travelling struct {
 
 func travel(t *testing.T, play func(w *travelling)) {
 	t.Helper()
+	travelAtLevel(t, 0, play)
+}
+
+// travelAtLevel is travel with a limit on the feature level.
+func travelAtLevel(t *testing.T, maxLevel int, play func(w *travelling)) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		w := &travelling{story: &story{world: newWorld(t, "fra", "iad", "sin")}}
 		w.survive = geo.SurviveNode // one node per region: groups are at home
+		w.maxFeatureLevel = maxLevel
 		w.before = func(n *nodeSetup) { n.DropArrival = w.lost.Load }
 		for _, p := range w.peers {
 			w.start(p.ID)

@@ -247,7 +247,7 @@ func adminRoutes(t *testing.T) (all []string) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(repoRoot, "internal/gateway/httpserver/admin.go"))
 	ok(t, err)
-	for _, m := range regexp.MustCompile(`AdminHandler\("(\w+)"`).FindAllStringSubmatch(string(text), -1) {
+	for _, m := range regexp.MustCompile(`audited\("(\w+)"`).FindAllStringSubmatch(string(text), -1) {
 		all = append(all, m[1])
 	}
 	return all

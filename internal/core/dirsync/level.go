@@ -76,6 +76,9 @@ func (d *Directory) Introduce(ctx context.Context, node string) {
 			continue
 		}
 		if a.Version = member.Version; d.cfg.Cluster.Advertise(node, a) {
+			if a.Level < directory.MaxLevel {
+				d.cfg.Log.Info("a node supports only a lower feature level; run edge-node level for details", "peer", node, "supports", a.Level, "held", a.Held)
+			}
 			value, _ := json.Marshal(a) // cannot fail
 			// A failed write stops the node through the store.
 			_ = d.cfg.Replicas.Host().Keep(consensus.Note{Key: append([]byte{noteLevel}, node...), Value: value})
