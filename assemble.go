@@ -9,6 +9,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/consumers"
 	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/peer"
 	"github.com/starling-im/starling/internal/core/query"
@@ -73,6 +74,7 @@ type assembly struct {
 	router    *router.Router
 	upstream  *upstream.Upstream
 	directory *dirsync.Directory
+	consumers *consumers.Set
 
 	usage       *usage.Meter
 	tenants     *tenant.Service
@@ -184,6 +186,7 @@ func (a *assembly) buildCore() {
 		Hub: a.hub, Log: a.log, HasPrices: len(cfg.Costs) > 0, OnEventsReceived: a.hooks.OnEventsReceived,
 	}))
 	feed.Feed = a.upstream.Feed()
+	a.consumers = add(a, consumers.New(consumers.Config{Cluster: a.cluster, Replicas: a.replicas, Keys: a.keys, Router: a.router, Log: a.log}))
 	a.directory = add(a, dirsync.New(dirsync.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Hub: a.hub, Log: a.log,
 		DataDir: cfg.Data, Initial: cfg.firstDirectory, Stop: a.stop, BeforeChange: a.hooks.BeforeDirectoryChange,
