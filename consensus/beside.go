@@ -3,7 +3,6 @@ package consensus
 import (
 	"errors"
 	"os"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -17,6 +16,9 @@ type besideLog struct {
 	vfs.FS
 	guard atomic.Pointer[guard]
 	reuse sync.Mutex // held while a file is taken to be used again, or a part of it wiped
+
+	fail      func(error) error // breaks the store
+	walFailed atomic.Bool       // set after the store is broken; see walError
 }
 
 // Unwrap returns the disk below.
@@ -24,16 +26,14 @@ func (d *besideLog) Unwrap() vfs.FS { return d.FS }
 
 // Create creates a file.
 func (d *besideLog) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	f, err := d.FS.Create(name, category)
-	return d.wrap(name, f), err
+	return d.create(name, func() (vfs.File, error) { return d.FS.Create(name, category) })
 }
 
 // ReuseForWrite creates a file in the place of another.
 func (d *besideLog) ReuseForWrite(old, name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	d.reuse.Lock()
 	defer d.reuse.Unlock()
-	f, err := d.FS.ReuseForWrite(old, name, category)
-	return d.wrap(name, f), err
+	return d.create(name, func() (vfs.File, error) { return d.FS.ReuseForWrite(old, name, category) })
 }
 
 // wipe overwrites a log of the database that is of no use any more, as long as it is there. Such
@@ -68,13 +68,6 @@ func (d *besideLog) wipeAt(f vfs.File, name string, zeros []byte, at int64) (the
 	return true, err
 }
 
-func (d *besideLog) wrap(name string, f vfs.File) vfs.File {
-	if f == nil || !strings.HasSuffix(name, ".log") {
-		return f
-	}
-	return logFile{f, d}
-}
-
 // logFile is a file of the database's log.
 type logFile struct {
 	vfs.File
@@ -82,10 +75,10 @@ type logFile struct {
 }
 
 // Sync syncs the file and the tips.
-func (f logFile) Sync() error { return f.with(f.File.Sync) }
+func (f logFile) Sync() error { return f.syncWith(f.File.Sync) }
 
 // SyncData syncs the file's data and the tips.
-func (f logFile) SyncData() error { return f.with(f.File.SyncData) }
+func (f logFile) SyncData() error { return f.syncWith(f.File.SyncData) }
 
 // with syncs the tips meanwhile: whatever is in the log by now was claimed before.
 func (f logFile) with(sync func() error) error {

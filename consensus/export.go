@@ -124,7 +124,7 @@ func (t *snapshotStore) importFile(name string) (position, error) {
 			return err
 		}
 		unflushed = 0
-		return t.s.try(t.s.db.Flush)
+		return t.s.flush()
 	})
 	if err != nil {
 		return pos, err

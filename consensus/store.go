@@ -34,6 +34,9 @@ type store struct {
 	stall  stall
 	held   sync.WaitGroup // reads that may take long
 	long   atomic.Int32   // reads that may take long: a scrub waits for them
+
+	failed  chan struct{}  // closed once the store is broken and fatal was called
+	writing sync.WaitGroup // calls of try that are inside Pebble
 }
 
 const (
@@ -79,6 +82,7 @@ func openStore(cfg Config, fatal func(error)) (*store, error) {
 	}
 	broke := make(chan error, 1) // which happens once
 	s := &store{dir: dir, lock: lock, write: pebble.Sync, fatal: func(err error) { broke <- err; fatal(err) }, disk: besideLog{FS: cfg.FS}}
+	s.failed, s.disk.fail = make(chan struct{}), s.fail
 	if cfg.NoSync {
 		s.write = pebble.NoSync
 	}
@@ -258,10 +262,25 @@ func (s *store) commit(b *pebble.Batch, o *pebble.WriteOptions) error {
 }
 
 // try calls fn, which writes. After any error the store is broken.
-func (s *store) try(fn func() error) (err error) {
+//
+// try returns as soon as the store breaks, even if fn does not: Pebble stalls writes until a
+// flush succeeds, which on a failed disk is never. After an error fn may still use its batch.
+func (s *store) try(fn func() error) error {
 	if err := s.err(); err != nil {
 		return err
 	}
+	done := make(chan error, 1)
+	s.writing.Go(func() { done <- s.failOnError(fn) })
+	select {
+	case err := <-done:
+		return err
+	case <-s.failed:
+		return s.err()
+	}
+}
+
+// failOnError calls fn and breaks the store if it fails or panics.
+func (s *store) failOnError(fn func() error) (err error) {
 	defer func() {
 		// Pebble panics where its log cannot be written.
 		if r := recover(); r != nil {
@@ -278,10 +297,27 @@ func (s *store) try(fn func() error) (err error) {
 	return s.err() // Pebble's Fatalf has returned
 }
 
+// flush writes the memtables to tables. It does not use Pebble's Flush, which would keep
+// waiting on a failed disk, and the store from closing.
+func (s *store) flush() error {
+	return s.try(func() error {
+		flushed, err := s.db.AsyncFlush()
+		if err != nil {
+			return err
+		}
+		select {
+		case <-flushed:
+		case <-s.failed:
+		}
+		return nil
+	})
+}
+
 // fail breaks the store: nothing is read, written or answered any more.
 func (s *store) fail(err error) error {
 	err = fmt.Errorf("consensus: storage: %w", err)
 	if s.broken.CompareAndSwap(nil, &err) {
+		defer close(s.failed)
 		s.fatal(err)
 	}
 	return s.err()
@@ -305,6 +341,7 @@ func (s *store) close() error {
 	go func() {
 		defer close(done)
 		defer func() { _ = recover() }()
+		s.writing.Wait()
 		_ = s.closeGuard()
 		_ = s.db.Close()
 		_ = s.lock.Close()
