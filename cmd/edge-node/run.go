@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"syscall"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -185,11 +184,11 @@ func runNode(ctx context.Context, cfg starling.Config, bound sockets, log *slog.
 		return fmt.Errorf("where traces go: %w", err)
 	}
 	collectSooner()
-	ended := make(chan error, 2)
+	exit := newForcedExit()
 	env := starling.Env{
 		Conn: bound.udp, HTTP: bound.tcp, DialTCP: dial, Admin: admin, Log: log, Version: buildInfo().Version,
 		Files: mostFiles(), Short: shortOfMemory(log),
-		Broken: func(err error) { time.AfterFunc(brokenWithin, func() { ended <- err }) },
+		Broken: exit.diskFailed,
 	}
 	if traces {
 		env.Traces = collector.Take
@@ -206,12 +205,8 @@ func runNode(ctx context.Context, cfg starling.Config, bound sockets, log *slog.
 	defer stop()
 	go giveBack(ctx)
 	go notify(ctx, n, log)
-	go func() { ended <- n.Run(ctx) }()
-	return <-ended
+	return exit.wait(func() error { return n.Run(ctx) })
 }
-
-// brokenWithin is how long a node whose disk has failed may take to end by itself.
-const brokenWithin = 3 * time.Second
 
 // listenAdmin makes the socket by which commands on this machine find the node. One
 // that is there is of a process that was killed, unless something answers at it.
