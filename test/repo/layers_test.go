@@ -198,6 +198,6 @@ var testImports = map[string][]string{
 	"blob":   {"github.com/johannesboyne/gofakes3"},
 	// An independent linearizability checker.
 	"internal/oracle": {"github.com/anishathalye/porcupine"},
-	// The conformance tests for net.Conn.
-	"internal/simnet": {"golang.org/x/net/nettest"},
+	// The conformance tests for net.Conn, and the QUIC stack whose timers AdvanceClock protects.
+	"internal/simnet": {"golang.org/x/net/nettest", "github.com/quic-go/quic-go"},
 }

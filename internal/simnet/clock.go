@@ -1,0 +1,25 @@
+package simnet
+
+import (
+	"testing"
+	"time"
+)
+
+// epoch is where AdvanceClock puts the clock: later than any real start of a test, fixed so that
+// seeds repeat, and with the same calendar as the year 2000, in which a bubble starts.
+var epoch = time.Date(2056, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// AdvanceClock moves the bubble's clock past the real time. A test in which the address of a
+// QUIC client changes must call it first, before it starts timers or issues certificates.
+//
+// quic-go counts time from the real start of the process, so its timestamps are negative in a
+// new bubble. It records a path probe with the send time zero, meaning long ago; in a new bubble
+// that is decades ahead. If such a probe is lost, the loss timer can be re-armed for the same
+// instant without end, and virtual time stops.
+func AdvanceClock(t testing.TB) {
+	t.Helper()
+	if time.Now().Year() != 2000 {
+		t.Fatalf("simnet: AdvanceClock called at %v: it must be called once, at the start of a bubble", time.Now())
+	}
+	time.Sleep(time.Until(epoch))
+}
