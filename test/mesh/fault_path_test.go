@@ -112,6 +112,7 @@ func TestFault10PathsChange(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
+				simnet.AdvanceClock(t)
 				w := newWorld(t, "fra", "iad")
 				for _, p := range w.peers {
 					w.start(p.ID)

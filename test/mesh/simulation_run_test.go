@@ -74,7 +74,10 @@ func (l *life) note(format string, args ...any) {
 // live runs a plan in a bubble, and returns what the oracle finds.
 func live(t *testing.T, p plan) ([]oracle.Finding, map[string]int) {
 	rec, did := &oracle.Recorder{}, map[string]int{}
-	bubble(t, func(t *testing.T) { newLife(t, p, rec, did).run() })
+	bubble(t, func(t *testing.T) {
+		simnet.AdvanceClock(t)
+		newLife(t, p, rec, did).run()
+	})
 	h := rec.History()
 	for _, s := range h.Sends {
 		did["sends"]++
