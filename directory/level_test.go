@@ -1,48 +1,45 @@
-package directory_test
+package directory
 
 import (
 	"bytes"
 	"errors"
 	"testing"
-
-	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/geo"
 )
 
 func TestLevelRaise(t *testing.T) {
-	before, err := directory.New(geo.Rank).Apply(directory.Change{Init: directory.Init{
-		Nodes:  []directory.Node{{ID: "fra-1", Region: "fra", Addr: "10.0.0.1:7400"}},
-		Groups: []directory.Group{{ID: 1, Region: "fra", Voters: []string{"fra-1"}}},
+	before, err := New(rank).Apply(Change{Init: Init{
+		Nodes:  []Node{{ID: "fra-1", Region: "fra", Addr: "10.0.0.1:7400"}},
+		Groups: []Group{{ID: 1, Region: "fra", Voters: []string{"fra-1"}}},
 	}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	raise := func(s *directory.State, r directory.LevelRaise) (*directory.State, error) {
-		change, err := directory.Decode(directory.Encode(directory.Change{RaiseLevel: r}))
+	raise := func(s *State, r LevelRaise) (*State, error) {
+		change, err := Decode(Encode(Change{RaiseLevel: r}))
 		if err != nil {
 			t.Fatal(err)
 		}
 		return s.Apply(change)
 	}
-	for code, r := range map[string]directory.LevelRaise{
-		directory.CodeConflict:    {To: directory.LevelConsumers, Version: before.Version() + 1},
-		directory.CodeBadRequest:  {To: directory.LevelChat, Version: before.Version()},
-		directory.CodeNewerFormat: {To: directory.MaxLevel + 1, Version: before.Version()},
+	for code, r := range map[string]LevelRaise{
+		CodeConflict:    {To: LevelConsumers, Version: before.Version() + 1},
+		CodeBadRequest:  {To: LevelChat, Version: before.Version()},
+		CodeNewerFormat: {To: MaxLevel + 1, Version: before.Version()},
 	} {
-		if s, err := raise(before, r); !errors.Is(err, &directory.Refusal{Code: code}) || s.Level() != 0 {
+		if s, err := raise(before, r); !errors.Is(err, &Refusal{Code: code}) || s.Level() != 0 {
 			t.Errorf("%+v: level %d, error %v; want level 0, %s", r, s.Level(), err, code)
 		}
 	}
-	r := directory.LevelRaise{To: directory.LevelConsumers, Version: before.Version()}
+	r := LevelRaise{To: LevelConsumers, Version: before.Version()}
 	after, err := raise(before, r)
-	if err != nil || after.Level() != directory.LevelConsumers {
+	if err != nil || after.Level() != LevelConsumers {
 		t.Fatalf("level %d, error %v", after.Level(), err)
 	}
 	if again, err := raise(after, r); err != nil || again != after {
 		t.Errorf("a repeated raise changed the directory, or failed: %v", err)
 	}
 	snapshot, _ := after.Snapshot()
-	if restored, err := directory.Restore(snapshot, geo.Rank); err != nil || restored.Level() != directory.LevelConsumers {
+	if restored, err := Restore(snapshot, rank); err != nil || restored.Level() != LevelConsumers {
 		t.Errorf("the snapshot %s lost the level: %v", snapshot, err)
 	}
 	if snapshot, _ := before.Snapshot(); bytes.Contains(snapshot, []byte("level")) {

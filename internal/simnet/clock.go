@@ -21,5 +21,5 @@ func AdvanceClock(t testing.TB) {
 	if time.Now().Year() != 2000 {
 		t.Fatalf("simnet: AdvanceClock called at %v: it must be called once, at the start of a bubble", time.Now())
 	}
-	time.Sleep(time.Until(epoch))
+	<-time.After(time.Until(epoch))
 }

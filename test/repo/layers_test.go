@@ -12,15 +12,17 @@ import (
 const (
 	layerPure      = iota // functions of their arguments: see impure
 	layerFormat           // formats and small helpers
+	layerAdmin            // declarations of public operations
+	layerPeerOp           // declarations of operations between nodes
 	layerContract         // shared by several components
 	layerComponent        // the parts that a node is built from
-	layerHooks
-	layerCore    // the first of len(coreOrder) layers
-	layerFeature = layerCore + len(coreOrder)
-	layerOps     = layerFeature + 1
-	layerGateway = layerOps + 1
-	layerRoot    = layerGateway + 1
-	layerProgram = layerRoot + 1 // commands, and tests of the whole
+	layerCore             // the first of len(coreOrder) layers
+	layerFeature   = layerCore + len(coreOrder)
+	layerHooks     = layerFeature
+	layerOps       = layerFeature + 1
+	layerGateway   = layerOps + 1
+	layerRoot      = layerGateway + 1
+	layerProgram   = layerRoot + 1 // commands, and tests of the whole
 )
 
 // coreOrder lists the packages in internal/core. Each may import only those before it.
@@ -41,7 +43,7 @@ var layers = map[string]int{
 	"directory":           layerPure,
 	"internal/invariants": layerPure,
 	"wire":                layerFormat,
-	"grant":               layerFormat,
+	"grant":               layerContract,
 	"identity":            layerFormat,
 	"blob":                layerFormat,
 	"api/v1":              layerFormat,
@@ -49,7 +51,10 @@ var layers = map[string]int{
 	"internal/times":      layerFormat,
 	"internal/backoff":    layerFormat,
 	"internal/atomicfile": layerFormat,
-	"api/admin":           layerContract,
+	"internal/tasks":      layerContract,
+	"internal/configerr":  layerFormat,
+	"internal/metric":     layerContract,
+	"api/admin":           layerAdmin,
 	"internal/consumer":   layerContract,
 	"mesh":                layerComponent,
 	"consensus":           layerComponent,
@@ -65,7 +70,7 @@ var layers = map[string]int{
 	"api":                 layerComponent,
 	"web":                 layerComponent,
 	"internal/erase":      layerComponent,
-	"internal/peerop":     layerComponent,
+	"internal/peerop":     layerPeerOp,
 	"internal/wanem":      layerComponent,
 	"internal/testhook":   layerHooks,
 	".":                   layerRoot,
@@ -78,7 +83,7 @@ var layers = map[string]int{
 // onlyImports restricts a package to these packages of the module, whatever else is below it.
 var onlyImports = map[string][]string{
 	"internal/consumer": {"room", "internal/backoff", "internal/invariants", "internal/times"},
-	"api/admin":         {"wire", "room", "geo", "directory", "grant"},
+	"api/admin":         {"wire", "room", "geo", "directory"},
 }
 
 // testOnly are the simulators, the history checker and the source of seeds. Only tests import them.
@@ -170,12 +175,12 @@ var importers = map[string][]string{
 	"golang.org/x/crypto/x509roots/fallback": {"cmd/edge-node"},
 	"golang.org/x/image":                     {"files"},
 	"golang.org/x/sync":                      {"files", "blob"},
-	"golang.org/x/net":                       {"mesh"},                               // quic-go reads sockets through it
-	"golang.org/x/time":                      {"relay", "edge", ".", "internal/*/*"}, // each has its own rate limits
-	"github.com/prometheus/client_golang":    {".", "internal/*/*"},                  // each component registers its own metrics
-	"github.com/caddyserver/certmagic":       {"."},
-	"go.uber.org/zap":                        {"."}, // certmagic logs through it
-	"github.com/prometheus/client_model":     {"."},
+	"golang.org/x/net":                       {"mesh"},                                   // quic-go reads sockets through it
+	"golang.org/x/time":                      {"relay", "edge", "internal/*/*"},          // each has its own rate limits
+	"github.com/prometheus/client_golang":    {"internal/metric", "internal/ops/status"}, // the latter serves /metrics
+	"github.com/caddyserver/certmagic":       {"internal/ops/pki"},
+	"go.uber.org/zap":                        {"internal/ops/pki"}, // certmagic logs through it
+	"github.com/prometheus/client_model":     {"internal/metric"},
 	"golang.org/x/tools":                     {"internal/mutants"},
 }
 
@@ -193,6 +198,8 @@ var testImports = map[string][]string{
 	// Two thousand clients over a few sockets, web pages, and an ACME server with its own DNS.
 	"cmd/edge-node": {"github.com/quic-go/quic-go", "github.com/quic-go/webtransport-go", "github.com/letsencrypt/pebble/v2", "github.com/letsencrypt/challtestsrv", standardWebhooks, "github.com/johannesboyne/gofakes3", "github.com/makiuchi-d/gozxing"},
 	"hook":          {standardWebhooks},
+	// An in-memory file system for a real store.
+	"internal/core/consumers": {"github.com/cockroachdb/pebble/v2"},
 	// An S3 server.
 	"backup": {"github.com/johannesboyne/gofakes3"},
 	"blob":   {"github.com/johannesboyne/gofakes3"},

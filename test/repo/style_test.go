@@ -164,7 +164,7 @@ func (c *tidy) goFile(name string, set *token.FileSet, f *ast.File) {
 	}
 	u := uses{tidy: c, test: test, library: f.Name.Name != "main", names: importNames(f)}
 	layer, placed := layerOf(path.Dir(name))
-	u.layer, u.timeless = layer, placed && layer <= layerFormat && timed[name] == "" && timed[path.Dir(name)] == ""
+	u.layer, u.timeless = layer, placed && (layer <= layerPeerOp || path.Dir(name) == "grant") && timed[name] == "" && timed[path.Dir(name)] == ""
 	for _, d := range f.Decls {
 		where := name
 		if fn, ok := d.(*ast.FuncDecl); ok {
@@ -316,6 +316,9 @@ func funcName(fn *ast.FuncDecl) string {
 		t = s.X
 	}
 	if g, ok := t.(*ast.IndexExpr); ok {
+		t = g.X
+	}
+	if g, ok := t.(*ast.IndexListExpr); ok {
 		t = g.X
 	}
 	if id, ok := t.(*ast.Ident); ok {

@@ -54,12 +54,13 @@ func (c *Cluster) NodeLevels(state *directory.State) []admin.NodeLevel {
 	return levels
 }
 
-// NodesBelow returns the nodes that keep the cluster below a level.
+// NodesBelow returns the nodes that keep the cluster below a level. A stored
+// level needs every node's confirmation, so for those any offline node counts.
 func (c *Cluster) NodesBelow(level directory.Level) []string {
 	names := []string{}
 	if state := c.State(); state.Level() < level {
 		for _, n := range c.NodeLevels(state) {
-			if n.Supports < level {
+			if n.Supports < level || level >= directory.LevelConsumers && !n.Online {
 				names = append(names, n.Node)
 			}
 		}
@@ -94,7 +95,7 @@ func (c *Cluster) Require(level directory.Level, feature string) error {
 	}
 	advice := "all nodes support it, and the level is about to rise"
 	if nodes := c.NodesBelow(level); len(nodes) > 0 {
-		advice = "upgrade " + strings.Join(nodes, ", ") + " and unset max_feature_level there, or revoke nodes that are gone"
+		advice = "run " + strings.Join(nodes, ", ") + " on a release that supports it and without max_feature_level, or revoke nodes that are gone"
 	}
 	return wire.Errorf(wire.CodeUnavailable, "%s needs feature level %d, but the cluster is at level %d: %s", feature, level, c.Level(), advice).After(time.Second)
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
@@ -13,6 +14,7 @@ import (
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
@@ -115,22 +117,36 @@ func (d *Directory) askLevel(ctx context.Context, node string) (cluster.Advertis
 func (d *Directory) raiseLoop(ctx context.Context) {
 	c := d.cfg.Cluster
 	for ; c.State().Level() < directory.MaxLevel && ctx.Err() == nil; backoff.Sleep(ctx, levelInterval) {
-		state := c.State()
-		if state.Version() == 0 || !d.leadsDirectory() {
-			continue
-		}
-		level := directory.MaxLevel
-		for _, n := range c.NodeLevels(state) {
-			level = min(level, n.Supports)
-		}
-		if level < directory.LevelConsumers || level <= state.Level() {
-			continue
-		}
-		changeCtx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
-		err := d.Change(changeCtx, rand.Text(), directory.SystemApp, directory.Change{RaiseLevel: directory.LevelRaise{To: level, Version: state.Version()}})
-		cancel()
-		if err == nil {
-			d.cfg.Log.Info("the feature level rose; releases that do not support it can no longer run in this cluster", "feature_level", level)
+		next := max(c.State().Level()+1, directory.LevelConsumers)
+		if c.State().Version() > 0 && d.leadsDirectory() && len(c.NodesBelow(next)) == 0 && d.raise(ctx, next) {
+			d.cfg.Log.Info("the feature level rose; releases that do not support it can no longer run in this cluster", "feature_level", next)
 		}
 	}
+}
+
+// raise stores a feature level and reports whether it succeeded. This cannot be
+// undone, so it does not rely on saved advertisements: every node must confirm
+// its support now, and the list of nodes must be the newest.
+func (d *Directory) raise(ctx context.Context, level directory.Level) bool {
+	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+	defer cancel()
+	current := d.cfg.Cluster.Copy()
+	var checks sync.WaitGroup
+	var unconfirmed atomic.Bool
+	for _, n := range d.cfg.Cluster.NodeLevels(current.State) {
+		checks.Go(func() {
+			if a, err := d.askLevel(ctx, n.Node); err != nil || a.Level < level {
+				unconfirmed.Store(true)
+			}
+		})
+	}
+	if checks.Wait(); unconfirmed.Load() {
+		return false
+	}
+	head, err := d.cfg.Router.Read(ctx, cluster.DirectoryRoom, &wire.History{Limit: router.HeadOnly, Linearizable: true}, 0)
+	if err != nil || head.HeadSeq != current.Seq {
+		return false
+	}
+	change := directory.Change{RaiseLevel: directory.LevelRaise{To: level, Version: current.State.Version()}}
+	return d.Change(ctx, rand.Text(), directory.SystemApp, change) == nil
 }

@@ -66,18 +66,12 @@ func (u *Upstream) subscribe(ctx context.Context, id room.ID, c *choice, last fu
 		placementChanged = cl.PlacementChanged()
 	}
 	relocated := u.cfg.Router.Relocated(id)
-	findCtx, cancel := context.WithTimeout(ctx, subscribeTimeout)
-	at, err := u.cfg.Router.Find(findCtx, id)
-	cancel()
+	at, err := u.locate(ctx, id)
 	if err != nil {
 		return err
 	}
 	if at.Exists {
 		placementChanged = nil
-	}
-	if err := cl.CheckTransit(id, at.Group); err != nil {
-		u.cfg.Hub.End(id)
-		return err
 	}
 	u.refreshCarriers(ctx, c, id, at.Group)
 	way, err := u.choose(c, id, at.Group)
@@ -130,6 +124,21 @@ func (u *Upstream) subscribe(ctx context.Context, id room.ID, c *choice, last fu
 		return err
 	}
 	return watch(departed, nil)
+}
+
+// locate finds a room's group. If the room's content must not pass through this
+// node, it ends the room's subscriptions and returns an error.
+func (u *Upstream) locate(ctx context.Context, id room.ID) (router.Location, error) {
+	ctx, cancel := context.WithTimeout(ctx, subscribeTimeout)
+	defer cancel()
+	at, err := u.cfg.Router.Find(ctx, id)
+	if err != nil {
+		return at, err
+	}
+	if err = u.cfg.Cluster.CheckTransit(id, at.Group); err != nil {
+		u.cfg.Hub.End(id)
+	}
+	return at, err
 }
 
 // subscribeRemote feeds a room from another node until watch returns.
