@@ -15,19 +15,19 @@ import (
 	apiv1 "github.com/starling-im/starling/api/v1"
 )
 
-// never is a time that no test comes to.
+// never is a time that no test reaches.
 var never = timestamppb.New(time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC))
 
-// inGroup goes on with a room that is made with its people, and with single messages there.
+// inGroup tests a room created with its members, and calls on single messages in it.
 func (s *transcript) inGroup(b *backend) {
 	room := s.room + "-group"
 	made := &apiv1.CreateRoomRequest{Room: room, Access: apiv1.Access_ACCESS_GROUP, ActAs: "alice", Members: []string{"alice", "bob"}, Settings: map[string]string{"title": "Lunch", "slow_s": "0"}, ClientMsgId: "m1"}
 	does(s, b.CreateRoom, made)
-	does(s, b.CreateRoom, made) // the same again
+	does(s, b.CreateRoom, made) // a retry
 	half := &apiv1.CreateRoomRequest{Room: room + "-2", Access: apiv1.Access_ACCESS_GROUP, Settings: map[string]string{"slow_s": "very"}, ClientMsgId: "m2"}
 	does(s, b.CreateRoom, half)
 	half.Settings["slow_s"] = "9"
-	does(s, b.CreateRoom, half) // the room was there
+	does(s, b.CreateRoom, half) // the room already exists
 	does(s, b.GetRoom, &apiv1.GetRoomRequest{Room: room + "-2"})
 	does(s, b.AddMembers, &apiv1.AddMembersRequest{Room: room, Users: []string{"bob", "carol", "dave"}})
 	does(s, b.AddMembers, &apiv1.AddMembersRequest{Room: room})
@@ -45,7 +45,7 @@ func (s *transcript) inGroup(b *backend) {
 	}
 	does(s, b.GetMessage, &apiv1.GetMessageRequest{Room: room, Seq: wave})
 	does(s, b.GetMessage, &apiv1.GetMessageRequest{Room: room, Seq: reply})
-	does(s, b.GetMessage, &apiv1.GetMessageRequest{Room: room, Seq: edit}) // is none
+	does(s, b.GetMessage, &apiv1.GetMessageRequest{Room: room, Seq: edit}) // not a message
 	does(s, b.GetMessage, &apiv1.GetMessageRequest{Room: room, Seq: 99})
 	does(s, b.ListVersions, &apiv1.ListVersionsRequest{Room: room, Seq: wave})
 	does(s, b.ListReactions, &apiv1.ListReactionsRequest{Room: room, Seq: wave})
@@ -57,7 +57,7 @@ func (s *transcript) inGroup(b *backend) {
 	does(s, b.ListMessages, &apiv1.ListMessagesRequest{Room: room, AroundSeq: 5, PageToken: "after:3"})
 }
 
-// ofUsers has to do with what users alone see.
+// ofUsers tests the state that is private to a user.
 func (s *transcript) ofUsers(b *backend) {
 	room, user := s.room+"-open", s.room+"-erin"
 	said := does(s, b.SendMessage, &apiv1.SendMessageRequest{Room: room, Content: "one"}).GetSeq()
@@ -91,17 +91,17 @@ func (s *transcript) ofUsers(b *backend) {
 	does(s, b.HidePresence, &apiv1.HidePresenceRequest{})
 	gone := does(s, b.SendMessage, &apiv1.SendMessageRequest{Room: room, ActAs: user, Content: "forget me"}).GetSeq()
 	for !does(s, b.EraseUser, &apiv1.EraseUserRequest{User: user}).GetDone() {
-		s.lines = s.lines[:len(s.lines)-2] // it took longer than a call
+		s.lines = s.lines[:len(s.lines)-2] // the erasure outlasted one call
 	}
 	does(s, b.GetMessage, &apiv1.GetMessageRequest{Room: room, Seq: gone})
 	does(s, b.EraseUser, &apiv1.EraseUserRequest{})
-	// Who was erased is known by a room that nobody else changes.
+	// Erased users are recorded in a room that nobody else may change.
 	does(s, b.SendMessage, &apiv1.SendMessageRequest{Room: "dm/15/starling/erased/starling/erased", Type: user})
 	does(s, b.SendMessage, &apiv1.SendMessageRequest{Room: room, ActAs: "starling/erased", Content: "I am the mesh"})
 	does(s, b.SendMessage, &apiv1.SendMessageRequest{Room: room, ActAs: user})
 }
 
-// ofApp looks after the app itself, and leaves it as it was.
+// ofApp tests the calls that manage the app itself, and leaves the app unchanged.
 func (s *transcript) ofApp(b *backend) {
 	set := func(app string, is *apiv1.AppSettings) {
 		does(s, b.UpdateApp, &apiv1.UpdateAppRequest{App: app, Settings: is})
@@ -109,7 +109,7 @@ func (s *transcript) ofApp(b *backend) {
 	does(s, b.GetApp, &apiv1.GetAppRequest{})
 	set("", &apiv1.AppSettings{EditS: proto.Uint32(900), RecallS: proto.Uint32(0), Guests: proto.Bool(true), Devices: proto.String("kind")})
 	set("demo", &apiv1.AppSettings{EditS: proto.Uint32(0), RecallS: proto.Uint32(120), Guests: proto.Bool(false), Devices: proto.String("any")})
-	set("", &apiv1.AppSettings{Sealed: proto.Bool(true)}) // operators say so
+	set("", &apiv1.AppSettings{Sealed: proto.Bool(true)}) // only operators may set this
 	set("starling", &apiv1.AppSettings{Guests: proto.Bool(true)})
 	does(s, b.GetUsage, &apiv1.GetUsageRequest{Since: never})
 	does(s, b.ListKeys, &apiv1.ListKeysRequest{})
@@ -130,7 +130,7 @@ func (s *transcript) ofApp(b *backend) {
 	does(s, b.TestHook, &apiv1.TestHookRequest{Name: "crm"})
 }
 
-// called is a backend that says no more than whether the last call was signed with its secret.
+// called is a webhook backend that only reports whether the last call was signed with its secret.
 type called struct {
 	secret string
 	unsure error
@@ -148,7 +148,7 @@ func (c *called) RoundTrip(r *http.Request) (*http.Response, error) {
 	return httptest.NewRecorder().Result(), nil
 }
 
-// hears wants a webhook to be called with the secret that its making told.
+// hears checks that a webhook call is signed with the secret returned at its creation.
 func (c *called) hears(t *testing.T, b *backend) {
 	crm := &apiv1.SetHookRequest{Hook: &apiv1.Hook{Name: "crm", Kind: apiv1.HookKind_HOOK_KIND_WEBHOOK, Url: "https://crm.test/events", Events: []string{"kick"}}}
 	is, err := b.SetHook(t.Context(), crm)
@@ -158,7 +158,7 @@ func (c *called) hears(t *testing.T, b *backend) {
 		t.Errorf("the secret is told again: %v, %v", again, err)
 	}
 	next := &apiv1.RotateHookSecretRequest{Name: "crm", Secret: "whsec_" + strings.Repeat("next", 8)}
-	for range 2 { // as if the first answer was lost: the secret from before still holds
+	for range 2 { // as if the first response was lost: the earlier secret is still valid
 		is, err = b.RotateHookSecret(t.Context(), next)
 		if err != nil || is.Secret != next.Secret {
 			t.Errorf("another secret: %v, %v", is, err)

@@ -11,7 +11,7 @@ import (
 	"github.com/starling-im/starling/geo"
 )
 
-// Lists go on from page to page, messages both ways, and an export has all that a user said.
+// Lists are paginated, messages in both directions, and an export has all of a user's messages.
 func TestAPIPages(t *testing.T) {
 	inAPI(t, "other", func(t *testing.T, w *world) {
 		ctx, shop := t.Context(), w.backend(w.key, server, 1)
@@ -75,12 +75,12 @@ func TestAPIPages(t *testing.T) {
 	})
 }
 
-// Who is cut off from rooms is told that a list lacks them, and gets no export without them.
+// A node cut off from some rooms reports a list as incomplete and refuses an export without them.
 func TestAPISaysWhatItLacks(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "fra", "sin")
-		w.survive = geo.SurviveNone // each region's rooms are on its own node alone
+		w.survive = geo.SurviveNone // each region's rooms are stored only on its own node
 		w.start("fra-1")
 		w.start("sin-1")
 		time.Sleep(5 * time.Second)
@@ -104,7 +104,7 @@ func TestAPISaysWhatItLacks(t *testing.T) {
 	})
 }
 
-// A backend sees the conversations of its users as they do.
+// A backend sees the same conversations as its users do.
 func TestAPIListsConversations(t *testing.T) {
 	inAPI(t, "other", func(t *testing.T, w *world) {
 		ctx, shop := t.Context(), w.backend(w.key, server, 1)
@@ -122,8 +122,8 @@ func TestAPIListsConversations(t *testing.T) {
 		time.Sleep(time.Second)
 		_, err = shop.SendMessage(ctx, &apiv1.SendMessageRequest{Room: "~fra/a", Content: "for bob", Mentions: &apiv1.Mentions{Users: []string{"bob"}}})
 		ok(t, err)
-		time.Sleep(5 * time.Second)                                                                                              // inboxes hear of it
-		_, err = shop.UpdateConversation(ctx, &apiv1.UpdateConversationRequest{User: "bob", Room: "~sin/c", ReadSeq: first.Seq}) // which is no news
+		time.Sleep(5 * time.Second)                                                                                              // inboxes are updated
+		_, err = shop.UpdateConversation(ctx, &apiv1.UpdateConversationRequest{User: "bob", Room: "~sin/c", ReadSeq: first.Seq}) // not an inbox update
 		ok(t, err)
 		list, err := shop.ListConversations(ctx, &apiv1.ListConversationsRequest{User: "bob"})
 		ok(t, err)

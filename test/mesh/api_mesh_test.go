@@ -11,8 +11,8 @@ import (
 	"github.com/starling-im/starling/geo"
 )
 
-// An operator sees the nodes, who leads the groups, how far apart nodes are, and the way of a message that
-// nobody had traced; and what is not there any more. Others see nothing of it.
+// An operator sees the nodes, group leaders, distances between nodes, the route of a message that
+// nobody chose to trace, and what no longer exists. Other callers see none of it.
 func TestAPIShowsTheMesh(t *testing.T) {
 	inAPI(t, directory.SystemApp, func(t *testing.T, w *world) {
 		ctx := t.Context()
@@ -21,7 +21,7 @@ func TestAPIShowsTheMesh(t *testing.T) {
 		defer shop.http.CloseIdleConnections()
 		ack, err := shop.SendMessage(ctx, &apiv1.SendMessageRequest{Room: "~fra/lobby", ActAs: "alice", Content: "hello"})
 		ok(t, err)
-		time.Sleep(time.Second) // every replica has it
+		time.Sleep(time.Second) // every replica has the message
 		seesMesh(t, op)
 		trace := seesWay(t, op, ack.Seq)
 
@@ -43,7 +43,7 @@ func TestAPIShowsTheMesh(t *testing.T) {
 	})
 }
 
-// seesMesh looks at a mesh that is well.
+// seesMesh checks the view of a healthy mesh.
 func seesMesh(t *testing.T, op *backend) {
 	t.Helper()
 	m, err := op.GetMesh(t.Context(), &apiv1.GetMeshRequest{})
@@ -69,7 +69,7 @@ func seesMesh(t *testing.T, op *backend) {
 	}
 }
 
-// seesWay finds the message of alice, and returns its trace.
+// seesWay finds alice's message and returns its trace.
 func seesWay(t *testing.T, op *backend, seq uint64) string {
 	t.Helper()
 	ctx := t.Context()

@@ -13,8 +13,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// An operator says where rooms of an app live and how much it may use, works in it as its backend does,
-// and deletes it with all that was said.
+// An operator sets an app's room placement and quotas, acts in the app as its backend does, and
+// deletes it with all its messages.
 func TestAPILooksAfterApps(t *testing.T) {
 	inAPI(t, directory.SystemApp, func(t *testing.T, w *world) {
 		ctx, op := t.Context(), w.backend(w.other, edge.Claims{User: "op", Role: edge.Operator}, 0)
@@ -27,7 +27,7 @@ func TestAPILooksAfterApps(t *testing.T) {
 		}
 		seesRules(t, op)
 
-		time.Sleep(time.Second) // all nodes know
+		time.Sleep(time.Second) // the change reaches all nodes
 		token, err := op.CreateAppToken(ctx, &apiv1.CreateAppTokenRequest{App: "shop"})
 		ok(t, err)
 		const room = `{"room": "~iad/news", "access": "ACCESS_CHANNEL", "actAs": "ann"}`
@@ -59,7 +59,7 @@ func TestAPILooksAfterApps(t *testing.T) {
 	})
 }
 
-// seesRules gives an app rules, and takes one away.
+// seesRules sets rules for an app and removes one.
 func seesRules(t *testing.T, op *backend) {
 	t.Helper()
 	ctx := t.Context()
@@ -84,7 +84,7 @@ func seesRules(t *testing.T, op *backend) {
 	}
 }
 
-// An operator makes a token by which a node could come in, and takes it back.
+// An operator creates a join token for a node and revokes it.
 func TestAPIMakesJoinTokens(t *testing.T) {
 	inAPI(t, directory.SystemApp, func(t *testing.T, w *world) {
 		ctx, op := t.Context(), w.backend(w.other, edge.Claims{User: "op", Role: edge.Operator}, 0)

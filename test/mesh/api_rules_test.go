@@ -19,7 +19,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// inAPI runs a test in a world of three regions with two apps, the second of that name.
+// inAPI runs a test in a three-region cluster with two apps; other names the second app.
 func inAPI(t *testing.T, other string, test func(*testing.T, *world)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -34,7 +34,7 @@ func inAPI(t *testing.T, other string, test func(*testing.T, *world)) {
 	})
 }
 
-// refuses wants an error with these codes.
+// refuses checks that err has the given codes.
 func refuses(t *testing.T, what string, err error, codes string) {
 	t.Helper()
 	if got := codeOf(err); got != codes {
@@ -42,7 +42,7 @@ func refuses(t *testing.T, what string, err error, codes string) {
 	}
 }
 
-// The same call again, at another node too, gets the first answer and does nothing more.
+// A repeated call, even at another node, returns the first response and has no further effect.
 func TestAPIDoesOnceWhatIsAskedTwice(t *testing.T) {
 	inAPI(t, "other", func(t *testing.T, w *world) {
 		here, there := w.backend(w.key, server, 0), w.backend(w.key, server, 2)
@@ -81,7 +81,7 @@ func TestAPIDoesOnceWhatIsAskedTwice(t *testing.T) {
 	})
 }
 
-// post calls in JSON, and returns the answer as it came.
+// post makes a JSON call and returns the raw response.
 func post(t *testing.T, b *backend, path, body string, headers ...string) string {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, b.url+"/starling.api.v1."+path, strings.NewReader(body))
@@ -98,7 +98,7 @@ func post(t *testing.T, b *backend, path, body string, headers ...string) string
 	return fmt.Sprintf("%d %s", answer.StatusCode, strings.ReplaceAll(string(text), ", ", ","))
 }
 
-// An app sees and touches nothing of another one, though its rooms and users have the same names.
+// An app cannot read or change another app's data, even if room and user names are the same.
 func TestAPIKeepsAppsApart(t *testing.T) {
 	inAPI(t, "other", func(t *testing.T, w *world) {
 		demo, other := w.backend(w.key, server, 0), w.backend(w.other, server, 0)
@@ -144,7 +144,7 @@ func TestAPIKeepsAppsApart(t *testing.T) {
 	})
 }
 
-// A user's own token does what the user may do, and an operator's makes apps.
+// A user's token has that user's permissions, and an operator's token can create apps.
 func TestAPIGoesByTheToken(t *testing.T) {
 	inAPI(t, "other", func(t *testing.T, w *world) {
 		ctx := t.Context()
@@ -177,7 +177,7 @@ func TestAPIGoesByTheToken(t *testing.T) {
 	})
 }
 
-// An operator makes an app, and its backend goes to work with the key.
+// An operator creates an app, and the app's backend can use the returned key.
 func TestAPIMakesApps(t *testing.T) {
 	inAPI(t, directory.SystemApp, func(t *testing.T, w *world) {
 		ctx, op := t.Context(), w.backend(w.other, edge.Claims{User: "op", Role: edge.Operator}, 0)
@@ -196,7 +196,7 @@ func TestAPIMakesApps(t *testing.T) {
 		if err != nil || len(apps.Apps) != 2 || !proto.Equal(apps.Apps[1], made.App) {
 			t.Errorf("the apps are %v, %v", apps, err)
 		}
-		time.Sleep(time.Second) // all nodes know
+		time.Sleep(time.Second) // the change reaches all nodes
 		shop := w.backend(edge.Key{ID: made.KeyId, App: "shop", Secret: []byte(made.Secret)}, server, 2)
 		defer shop.http.CloseIdleConnections()
 		_, err = shop.SendMessage(ctx, &apiv1.SendMessageRequest{Room: "lobby", Content: "hello"})
@@ -226,7 +226,7 @@ func TestAPIMakesApps(t *testing.T) {
 	})
 }
 
-// Whoever is disconnected, wherever they are, comes back with a new token only, at any node.
+// A user disconnected on any node needs a new token to reconnect to any node.
 func TestAPIDisconnects(t *testing.T) {
 	inAPI(t, "other", func(t *testing.T, w *world) {
 		shop := w.backend(w.key, server, 0)
@@ -252,7 +252,7 @@ func TestAPIDisconnects(t *testing.T) {
 		if err != nil || ended.Sessions != 2 {
 			t.Fatalf("disconnected: %v, %v", ended, err)
 		}
-		<-asked // or the bubble is stuck
+		<-asked // otherwise the synctest bubble deadlocks
 		time.Sleep(time.Minute)
 		say(t, alice, client.Message{Room: "lobby", Content: "I am back"})
 		for code, h := range map[string]*wire.Hello{wire.CodeTokenExpired: {Token: old}, wire.CodeUnauthenticated: {Resume: resume}} {
@@ -271,7 +271,7 @@ func TestAPIDisconnects(t *testing.T) {
 	})
 }
 
-// A call that cannot be done in its time says so, and is done once if it is made again.
+// A call that misses its deadline reports that, and takes effect once if it is retried.
 func TestAPIKeepsToTheTime(t *testing.T) {
 	inAPI(t, "other", func(t *testing.T, w *world) {
 		shop := w.backend(w.key, server, 2)
@@ -296,8 +296,8 @@ func TestAPIKeepsToTheTime(t *testing.T) {
 	})
 }
 
-// A call waits while a room gets another leader, and what failed meanwhile holds up nothing
-// that comes later.
+// A call waits while a room changes leader, and calls that failed meanwhile do not block later
+// ones.
 func TestAPIWaitsForALeader(t *testing.T) {
 	inAPI(t, "other", func(t *testing.T, w *world) {
 		shop := w.backend(w.key, server, 2)
@@ -317,8 +317,8 @@ func TestAPIWaitsForALeader(t *testing.T) {
 	})
 }
 
-// What comes over HTTP: bodies that are none, or too large, are refused; web pages of others
-// are told nothing; and the API describes itself.
+// Over HTTP, malformed or oversized bodies are rejected, web pages of other origins get no access,
+// and the API serves its own description.
 func TestAPIOverHTTP(t *testing.T) {
 	inAPI(t, "other", func(t *testing.T, w *world) {
 		shop := w.backend(w.key, server, 0)

@@ -27,7 +27,7 @@ import (
 	"github.com/starling-im/starling/identity"
 )
 
-// backend is a program that calls the API with one token.
+// backend is an API client with one token.
 type backend struct {
 	apiv1.RoomServiceClient
 	apiv1.MessageServiceClient
@@ -37,10 +37,10 @@ type backend struct {
 	apiv1.MeshServiceClient
 	http *http.Client
 	url  string
-	said http.Header // of the last answer
+	said http.Header // headers of the last response
 }
 
-// backend calls the node i from beside it.
+// backend returns an API client located next to node i.
 func (w *world) backend(key edge.Key, claims edge.Claims, i int, options ...connect.ClientOption) *backend {
 	w.next++
 	host := fmt.Sprintf("10.0.%d.%d", i, 10+w.next)
@@ -81,10 +81,10 @@ func (t tripper) RoundTrip(r *http.Request) (*http.Response, error) { return t(r
 
 var update = flag.Bool("update", false, "write what the API answers into testdata")
 
-// server is the claims of an app's own backend.
+// server holds the claims of an app's own backend.
 var server = edge.Claims{User: "shop", ActAs: "*"}
 
-// codeOf is what an error says: the code of Connect, and ours.
+// codeOf returns an error's Connect code and Starling code.
 func codeOf(err error) string {
 	var e *connect.Error
 	if !errors.As(err, &e) {
@@ -99,8 +99,8 @@ func codeOf(err error) string {
 	return text
 }
 
-// transcript calls one thing after the other, and keeps what is answered as text: without
-// times and ids, which are never the same again.
+// transcript makes calls in sequence and records the responses as text, without timestamps and IDs,
+// which differ between runs.
 type transcript struct {
 	ctx   context.Context
 	room  string
@@ -126,7 +126,7 @@ func (s *transcript) note(sign, text string) {
 	s.lines = append(s.lines, sign+strings.ReplaceAll(text, ",}", "}"))
 }
 
-// compact is a message as JSON, the same each time.
+// compact returns a message as deterministic JSON.
 func compact(m proto.Message) string {
 	text, err := protojson.Marshal(m)
 	var line bytes.Buffer
@@ -136,7 +136,7 @@ func compact(m proto.Message) string {
 	return line.String()
 }
 
-// inRoom does all that there is to do in a room, and some things that are refused.
+// inRoom performs every room operation, and some that are rejected.
 func (s *transcript) inRoom(b *backend) {
 	room := s.room
 	does(s, b.GetRoom, &apiv1.GetRoomRequest{Room: room})
@@ -146,16 +146,16 @@ func (s *transcript) inRoom(b *backend) {
 	does(s, b.SetSetting, &apiv1.SetSettingRequest{Room: room, Name: "title", Value: "The team"})
 	does(s, b.AddMember, &apiv1.AddMemberRequest{Room: room, User: "bob"})
 	does(s, b.AddMember, &apiv1.AddMemberRequest{Room: room, User: "carol"})
-	does(s, b.AddMember, &apiv1.AddMemberRequest{Room: room, User: "bob"}) // a member already
-	does(s, b.AddMember, &apiv1.AddMemberRequest{Room: room})              // nobody
+	does(s, b.AddMember, &apiv1.AddMemberRequest{Room: room, User: "bob"}) // already a member
+	does(s, b.AddMember, &apiv1.AddMemberRequest{Room: room})              // no user
 	does(s, b.SetRole, &apiv1.SetRoleRequest{Room: room, User: "bob", Role: apiv1.Role_ROLE_MODERATOR})
-	does(s, b.SetRole, &apiv1.SetRoleRequest{Room: room, User: "bob", Role: apiv1.Role_ROLE_OWNER, ActAs: "bob"}) // the server may all
+	does(s, b.SetRole, &apiv1.SetRoleRequest{Room: room, User: "bob", Role: apiv1.Role_ROLE_OWNER, ActAs: "bob"}) // the server may do anything
 	does(s, b.MuteMember, &apiv1.MuteMemberRequest{Room: room, User: "carol", Until: never})
 	does(s, b.SendMessage, &apiv1.SendMessageRequest{Room: room, ActAs: "carol", Content: "hm"}) // muted
 	does(s, b.ListMembers, &apiv1.ListMembersRequest{Room: room})
 	does(s, b.BanMember, &apiv1.BanMemberRequest{Room: room, User: "carol"})
 	does(s, b.BanMember, &apiv1.BanMemberRequest{Room: room, User: "carol", Undo: true})
-	does(s, b.RemoveMember, &apiv1.RemoveMemberRequest{Room: room, User: "carol"}) // not there
+	does(s, b.RemoveMember, &apiv1.RemoveMemberRequest{Room: room, User: "carol"}) // not a member
 
 	hello := does(s, b.SendMessage, &apiv1.SendMessageRequest{
 		Room: room, ActAs: "alice", Content: "helo", Type: "text", Mentions: &apiv1.Mentions{Users: []string{"bob"}}, Silent: true,
@@ -171,27 +171,27 @@ func (s *transcript) inRoom(b *backend) {
 	does(s, b.PinMessage, &apiv1.PinMessageRequest{Room: room, Seq: hello})
 	secret := does(s, b.SendMessage, &apiv1.SendMessageRequest{Room: room, ActAs: "alice", Content: "a secret"}).GetSeq()
 	does(s, b.RecallMessage, &apiv1.RecallMessageRequest{Room: room, Seq: secret})
-	does(s, b.ReportMessage, &apiv1.ReportMessageRequest{Room: room, Seq: secret, Reason: "spam", ActAs: "bob"}) // it is gone
+	does(s, b.ReportMessage, &apiv1.ReportMessageRequest{Room: room, Seq: secret, Reason: "spam", ActAs: "bob"}) // the message is deleted
 	at := timestamppb.New(time.UnixMilli(900_000_000_000))
 	past := []*apiv1.Message{{User: "alice", Content: "long ago", Time: at, ClientMsgId: "1"}, {User: "bob", Kind: apiv1.Kind_KIND_JOIN, Time: at, ClientMsgId: "2"}, {User: "bob", Kind: apiv1.Kind_KIND_REACT, TargetSeq: 2, Reaction: "+1", Time: at, ClientMsgId: "3"}}
 	does(s, b.CreateRoom, &apiv1.CreateRoomRequest{Room: room + "-old", Access: apiv1.Access_ACCESS_GROUP, ActAs: "alice", Time: at})
 	does(s, b.ImportMessages, &apiv1.ImportMessagesRequest{Room: room + "-old", Messages: past})
-	does(s, b.ImportMessages, &apiv1.ImportMessagesRequest{Room: room + "-old", Messages: past}) // the same again
+	does(s, b.ImportMessages, &apiv1.ImportMessagesRequest{Room: room + "-old", Messages: past}) // a retry
 	does(s, b.GetMessage, &apiv1.GetMessageRequest{Room: room + "-old", Seq: 2})
-	does(s, b.ImportMessages, &apiv1.ImportMessagesRequest{Room: room, Messages: past}) // it has newer ones
+	does(s, b.ImportMessages, &apiv1.ImportMessagesRequest{Room: room, Messages: past}) // the room has newer messages
 	does(s, b.ImportMessages, &apiv1.ImportMessagesRequest{Room: room, Messages: []*apiv1.Message{{User: "alice"}}})
 	does(s, b.ListMessages, &apiv1.ListMessagesRequest{Room: room})
 	does(s, b.ListMessages, &apiv1.ListMessagesRequest{Room: room, Thread: hello})
 	does(s, b.ListMessages, &apiv1.ListMessagesRequest{Room: room, PageToken: "page 2"})
 	does(s, b.CreateRoom, &apiv1.CreateRoomRequest{Room: room + "-over", Access: apiv1.Access_ACCESS_GROUP, ActAs: "alice"})
-	does(s, b.DeleteRoom, &apiv1.DeleteRoomRequest{Room: room + "-over", ActAs: "bob"}) // the server may all
+	does(s, b.DeleteRoom, &apiv1.DeleteRoomRequest{Room: room + "-over", ActAs: "bob"}) // the server may do anything
 	does(s, b.DeleteRoom, &apiv1.DeleteRoomRequest{Room: room + "-over"})
 	does(s, b.GetRoom, &apiv1.GetRoomRequest{Room: room + "-over"})
 	does(s, b.GetRoom, &apiv1.GetRoomRequest{Room: room})
 }
 
-// Each call does what it says at any node, whatever the protocol; gRPC, gRPC-Web and JSON are
-// answered alike.
+// Every call works at any node and over any protocol: gRPC, gRPC-Web and JSON get the same
+// responses.
 func TestAPI(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 	"github.com/starling-im/starling/geo"
 )
 
-// Rooms come to where their people are, if the node there may bring them: no more than it may in
-// an hour, none that its app keeps elsewhere or that names its region, and none without need.
+// Rooms move to their users' region if the node there allows it, within its hourly limit. A room
+// stays if its app places it elsewhere, its name has a region, or a move is not needed.
 func TestRoomsFollowTheirPeople(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -21,7 +21,7 @@ func TestRoomsFollowTheirPeople(t *testing.T) {
 		w.survive = geo.SurviveNode
 		w.before = func(n *nodeSetup) {
 			if n.ID() == "sin-1" {
-				n.FastHoming, n.Config.MovesPerHour = true, 12 // one in five minutes
+				n.FastHoming, n.Config.MovesPerHour = true, 12 // one move every five minutes
 			}
 		}
 		for _, p := range w.peers {

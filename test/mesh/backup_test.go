@@ -21,7 +21,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// operated is a mesh as package backup sees it, through one node.
+// operated is a mesh as package backup accesses it, through one node.
 type operated struct{ *testNode }
 
 func (o operated) Groups(context.Context) (ids []uint32, err error) {
@@ -31,7 +31,7 @@ func (o operated) Groups(context.Context) (ids []uint32, err error) {
 	return ids, nil
 }
 
-// patient asks until the answer is one that does not say to ask again.
+// patient retries ask until the result is not a retryable error.
 func patient[T any](ctx context.Context, ask func() (T, error)) (T, error) {
 	for {
 		answer, err := ask()
@@ -84,7 +84,7 @@ func (o operated) Erased(ctx context.Context, app string) (room.Erased, error) {
 	return users, err
 }
 
-// replace puts new nodes in the place of all, who know nothing.
+// replace replaces all nodes with new, empty ones.
 func (w *world) replace() {
 	w.stopAll()
 	for i, p := range w.peers {
@@ -94,7 +94,7 @@ func (w *world) replace() {
 	}
 }
 
-// followed returns who has heard so many events of a room.
+// followed returns a subscription that has received the given number of a room's events.
 func (w *world) followed(c *client.Client, room string, events int) *client.Follow {
 	follow, err := c.Follow(w.t.Context(), room, 0)
 	for range events {
@@ -105,7 +105,7 @@ func (w *world) followed(c *client.Client, room string, events int) *client.Foll
 	return follow
 }
 
-// told checks that who followed a room hears that it has another epoch.
+// told checks that a subscriber is notified of the room's new epoch.
 func (w *world) told(follow *client.Follow) {
 	w.t.Helper()
 	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
@@ -116,7 +116,7 @@ func (w *world) told(follow *client.Follow) {
 	}
 }
 
-// interruptedRestore leaves the beginning of a room that another backup had.
+// interruptedRestore leaves a partly restored room from another backup.
 func (w *world) interruptedRestore(at, name string) {
 	w.t.Helper()
 	other := wire.EncodeEvent(&wire.Event{Seq: 1, User: "carol", Kind: wire.Kind_KIND_MESSAGE, Content: "another past", TsMs: 1, ClientMsgId: "c1"})
@@ -133,7 +133,7 @@ func (w *world) interruptedRestore(at, name string) {
 	}
 }
 
-// events returns a room as it is read.
+// events reads and returns a room's history.
 func (w *world) events(c *client.Client, room string) (all []client.Event) {
 	w.t.Helper()
 	for after, more := uint64(0), true; more; {
@@ -145,9 +145,9 @@ func (w *world) events(c *client.Client, room string) (all []client.Event) {
 	return all
 }
 
-// A mesh is lost with all of its disks, and restored into an empty one: histories are the
-// same, byte for byte; who sent something before and is not sure gets the first ack; and who
-// followed is told that the room has another epoch.
+// A mesh is lost with all its disks and restored into an empty one. Histories are identical byte
+// for byte, a retry of an earlier send gets the original ack, and subscribers are notified of the
+// room's new epoch.
 func TestFault30RestoreIntoEmptyMesh(t *testing.T) {
 	t.Parallel()
 	archive := blob.Folder(t.TempDir())
@@ -168,13 +168,13 @@ func TestFault30RestoreIntoEmptyMesh(t *testing.T) {
 		a := backup.Open(archive, nil)
 		first, err := a.Create(t.Context(), operated{w.nodes["sin-1"].node}, backup.CreateOptions{})
 		ok(t, err)
-		_, err = (&story{world: w}).moveTo("~sin/den", "fra") // which is nothing new
+		_, err = (&story{world: w}).moveTo("~sin/den", "fra") // the move adds nothing new to back up
 		ok(t, err)
 		id := w.say(bob, "lobby", "again", 5).ID
 		time.Sleep(time.Minute)
 		m, err := a.Create(t.Context(), operated{w.nodes["iad-1"].node}, backup.CreateOptions{})
 		ok(t, err)
-		// Alice's inbox is among them: it hears of the board.
+		// The count includes Alice's inbox, which receives updates from the board.
 		if first.Rooms != 5 || first.Events <= 311 || m.New.Events < 5 || m.New.Rooms > 2 || len(m.Lacks) > 0 {
 			t.Errorf("the first has %d events of %d rooms, and the second adds %+v and lacks %q", first.Events, first.Rooms, m.New, m.Lacks)
 		}
@@ -217,8 +217,8 @@ func TestFault30RestoreIntoEmptyMesh(t *testing.T) {
 	})
 }
 
-// A mesh goes back to an older point: who had seen more is told, and what is said now has the
-// seqs of what is gone.
+// A mesh is restored to an older point. Clients that had seen later events are notified, and new
+// messages reuse the seqs of the lost ones.
 func TestFault30RestoreToOlderPoint(t *testing.T) {
 	t.Parallel()
 	archive := blob.Folder(t.TempDir())
@@ -237,7 +237,7 @@ func TestFault30RestoreToOlderPoint(t *testing.T) {
 		m, err := a.Create(t.Context(), operated{w.nodes["fra-1"].node}, backup.CreateOptions{})
 		ok(t, err)
 		w.replace()
-		time.Sleep(10 * time.Second) // who followed is back before the room is
+		time.Sleep(10 * time.Second) // the subscriber reconnects before the room is restored
 		done, err := a.Restore(t.Context(), operated{w.nodes["fra-1"].node}, m, backup.RestoreOptions{Until: until})
 		if err != nil || done.Rooms != 1 || done.Events != 10 || done.Failures > 0 {
 			t.Errorf("restored is %+v, %v", done, err)
@@ -256,7 +256,7 @@ func TestFault30RestoreToOlderPoint(t *testing.T) {
 	})
 }
 
-// dying is a mesh that loses a node after some pages.
+// dying is a mesh that loses a node after a number of pages.
 type dying struct {
 	operated
 	pages int
@@ -272,8 +272,8 @@ func (d *dying) Copy(ctx context.Context, c *wire.Copy) (*wire.Parts, error) {
 	return d.operated.Copy(ctx, c)
 }
 
-// The node from which a group is copied dies in the middle of a room. The copy goes on with
-// another one, where it was.
+// The node from which a group is backed up dies in the middle of a room. The backup resumes at the
+// same position from another node.
 func TestBackupOutlivesNode(t *testing.T) {
 	t.Parallel()
 	archive := blob.Folder(t.TempDir())

@@ -20,7 +20,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// tokenFor mints a token of the demo app, or of whatever key a test has.
+// tokenFor mints a token with the demo app's key or any other key of a test.
 func tokenFor(t *testing.T, k edge.Key, life time.Duration) string {
 	s, err := edge.Mint(k, edge.Claims{User: "mallory", Expires: time.Now().Add(life)})
 	ok(t, err)
@@ -46,8 +46,8 @@ func (w *world) rawTo(ctx context.Context, node int) (*quic.Conn, error) {
 		&quic.Config{DisablePathMTUDiscovery: true, KeepAlivePeriod: 5 * time.Second})
 }
 
-// refusal sends bytes on a fresh connection and returns the code of the error
-// that answers them, and the code with which the connection is closed.
+// refusal sends bytes on a new connection and returns the code of the error response and the
+// connection's close code.
 func (w *world) refusal(bytes []byte) (code string, closed uint64) {
 	return w.refusalOn(w.raw(), bytes)
 }
@@ -73,8 +73,8 @@ func hello(token string) []byte {
 	return wire.AppendMessage(nil, &wire.Frame{Id: 1, Body: &wire.Frame_Hello{Hello: &wire.Hello{Token: token}}})
 }
 
-// Whoever cannot say who they are, or does not speak the protocol, is told so
-// by a typed error and a close code that says whether to come back.
+// A client that fails to authenticate or violates the protocol gets a typed error, and a close code
+// that says whether to reconnect.
 func TestFault24DoorRefuses(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -125,8 +125,7 @@ func TestFault24DoorRefuses(t *testing.T) {
 	})
 }
 
-// What a member of the app may not do is refused by its own code, and the
-// session goes on.
+// Each forbidden action of an app's user is rejected with its own code, and the session stays open.
 func TestSendsThatAreRejected(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

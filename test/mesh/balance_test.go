@@ -10,8 +10,8 @@ import (
 	"github.com/starling-im/starling/client"
 )
 
-// A region has two nodes, and a third one comes: a part of the clients goes there, each asked
-// to, and they do not go to and fro.
+// A third node joins a region of two. Some clients move to it, each because it was asked to, and
+// they do not oscillate between nodes.
 func TestClientsSpreadWhenNodesCome(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -51,7 +51,7 @@ func TestClientsSpreadWhenNodesCome(t *testing.T) {
 			moves += uint64(ends.Moved)
 			_ = c.Close()
 		}
-		// Two may send to the third at one time, which then sends some back.
+		// Both nodes may redirect clients to the third at once, which then redirects some back.
 		if moves > 120 {
 			t.Errorf("%d moves where 40 would do", moves)
 		}
@@ -59,7 +59,7 @@ func TestClientsSpreadWhenNodesCome(t *testing.T) {
 	})
 }
 
-// Where clients reach nodes through balancers alone, they are named those and no nodes.
+// If clients reach nodes only through load balancers, they are given the balancers, not the nodes.
 func TestClientsGoToBalancers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -16,8 +16,8 @@ import (
 	"github.com/starling-im/starling/internal/simnet"
 )
 
-// balanced is the socket of a client that knows the address of a balancer only, which sends
-// what comes to a node of its choice, and lets through what comes from that one.
+// balanced is the socket of a client that knows only a load balancer's address. The balancer
+// forwards packets to a node of its choice and passes replies only from that node.
 type balanced struct {
 	*simnet.Conn
 	choice atomic.Pointer[netip.AddrPort]
@@ -43,8 +43,8 @@ func (b *balanced) ReadFrom(p []byte) (int, net.Addr, error) {
 	}
 }
 
-// A balancer of UDP chooses another node again and again in the middle of a session. The nodes
-// pass its packets on to the one that has it, and it never ends.
+// A UDP load balancer repeatedly switches nodes during a session. The nodes forward the packets to
+// the node that owns the session, so the session survives.
 func TestBalancerChangesItsChoice(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -73,7 +73,7 @@ func TestBalancerChangesItsChoice(t *testing.T) {
 		for i := range 12 {
 			path.choose(w.peers[i%3].Addr)
 			began := time.Now()
-			for _, who := range []*client.Client{c, speaker} { // nobody can know where a client is that says nothing
+			for _, who := range []*client.Client{c, speaker} { // a client's path is unknown until it sends
 				_, err := who.Publish(t.Context(), client.Message{Room: "lobby", Content: fmt.Sprint("round ", i)})
 				ok(t, err)
 				_, err = f.Next(t.Context())

@@ -12,8 +12,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// TestNodesCheckThemselves asks a mesh whether it is consistent: it is, and a node in which
-// something does not fit is named, with the part and what it is.
+// TestNodesCheckThemselves runs the consistency check. A healthy mesh passes; an inconsistent node
+// is reported with the component and the problem.
 func TestNodesCheckThemselves(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -41,7 +41,7 @@ func TestNodesCheckThemselves(t *testing.T) {
 				t.Errorf("%+v", n)
 			}
 		}
-		// A message that waits twice is what no node writes. This one finds it on its disk.
+		// No node ever stores a pending message twice. This node finds such a duplicate on its disk.
 		sin := []string{"10.0.2.1"}
 		ok(t, w.nodes["sin-1"].node.KeepTwice("lobby", "again"))
 		w.kill("sin-1", 0)
@@ -59,8 +59,8 @@ func TestNodesCheckThemselves(t *testing.T) {
 		if is := ask()[2]; !is.Answers || len(is.Problems) > 0 {
 			t.Errorf("after the heal: %+v", is)
 		}
-		w.kill("sin-1", 0)      // for good
-		time.Sleep(time.Minute) // until it is known to be gone
+		w.kill("sin-1", 0)      // permanently
+		time.Sleep(time.Minute) // until the node is known to be down
 		_, err = w.nodes["fra-1"].node.Operate(t.Context(), "node.revoke", "1", "sin-1")
 		ok(t, err)
 		time.Sleep(time.Minute)

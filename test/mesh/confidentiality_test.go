@@ -15,10 +15,10 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// confided is a text that must not get out. It does not compress, so that it can be found on disks.
+// confided is a text that must not leak. It is incompressible, so that it can be found on disks.
 const confided = "dGhlIHNlY3JldCBvZiBib2I"
 
-// atOneNode runs a test with two users of a mesh of one node.
+// atOneNode runs a test with two users on a single-node mesh.
 func atOneNode(t *testing.T, test func(t *testing.T, w *world, alice, bob *client.Client)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -33,7 +33,7 @@ func atOneNode(t *testing.T, test func(t *testing.T, w *world, alice, bob *clien
 	})
 }
 
-// askAs asks the first node in the name of a peer.
+// askAs queries the first node as the given peer.
 func (w *world) askAs(p relay.Peer, what string, args ...string) (string, error) {
 	answer, err := w.first().Asked(w.t.Context(), p, &wire.Query{What: what, Args: args})
 	return string(answer), err
@@ -98,7 +98,7 @@ func TestDemotedHearsNoMore(t *testing.T) {
 	})
 }
 
-// heard returns the contents of the events that come within ten seconds.
+// heard returns the contents of the events received within ten seconds.
 func heard(t *testing.T, f *client.Follow) (texts []string) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
@@ -111,7 +111,7 @@ func heard(t *testing.T, f *client.Follow) (texts []string) {
 	}
 }
 
-// Files say the same of a group before it is there and after, to who is not in it.
+// File requests give a non-member the same response before and after a group room is created.
 func TestFilesTellOfNoGroup(t *testing.T) {
 	atOneNode(t, func(t *testing.T, w *world, alice, _ *client.Client) {
 		say(t, alice, client.Message{Room: "lobby", Content: "the mesh is ready"})

@@ -9,7 +9,7 @@ import (
 	"github.com/starling-im/starling/internal/oracle"
 )
 
-// rounds is how often a test of chance tries: more if STARLING_LONG is set, fewer under
+// rounds is the iteration count of a randomized test: higher if STARLING_LONG is set, lower under
 // the race detector.
 func rounds(usual, long uint64) uint64 {
 	switch {
@@ -21,7 +21,7 @@ func rounds(usual, long uint64) uint64 {
 	return usual
 }
 
-// loadPause is what those who send one message after the other wait before the next.
+// loadPause is how long a continuous sender waits between messages.
 func loadPause(usual time.Duration) time.Duration {
 	if underRace {
 		return max(5*usual, 250*time.Millisecond)
@@ -29,9 +29,9 @@ func loadPause(usual time.Duration) time.Duration {
 	return usual
 }
 
-// powerLoss is a chat during which the power of all nodes goes at one moment.
+// powerLoss is a chat scenario in which all nodes lose power at once.
 func powerLoss(seed uint64, noSync bool) scenario {
-	keep := int(seed % 2 * (seed * 37 % 100)) // every second time, some of what was not synced
+	keep := int(seed % 2 * (seed * 37 % 100)) // for odd seeds, some unsynced data survives
 	if noSync {
 		keep = 0
 	}

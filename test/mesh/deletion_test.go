@@ -12,8 +12,8 @@ import (
 	"github.com/starling-im/starling/client"
 )
 
-// A room that is deleted is over for all who follow it, are in it or come later, though its leader
-// dies at that moment; and nothing of it is left on any disk.
+// A deleted room is closed to subscribers, members and later arrivals, even if its leader dies at
+// that moment, and none of its data remains on any disk.
 func TestDeletedRoom(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -49,7 +49,7 @@ func TestDeletedRoom(t *testing.T) {
 		}
 
 		end := say(t, alice, client.Message{Room: room, Kind: client.KindDelete})
-		w.kill("fra-1", 100) // which leads the room, and has told nobody
+		w.kill("fra-1", 100) // the room's leader, which has notified nobody yet
 		if e, err := follow.Next(t.Context()); err != nil || e.Kind != client.KindDelete || e.Seq != end {
 			t.Errorf("who follows hears %+v, %v", e, err)
 		}
@@ -72,7 +72,7 @@ func TestDeletedRoom(t *testing.T) {
 	})
 }
 
-// isOver looks whether a room is deleted for all, whatever they try.
+// isOver checks that a room is deleted for every user and every operation.
 func (w *world) isOver(room string, last uint64, people map[string]*client.Client) {
 	w.t.Helper()
 	ctx := w.t.Context()
@@ -102,7 +102,7 @@ func (w *world) isOver(room string, last uint64, people map[string]*client.Clien
 	}
 }
 
-// openIsOver deletes a room that tells inboxes nothing.
+// openIsOver deletes an open room, which sends no inbox updates.
 func (w *world) openIsOver(owner, reader *client.Client) {
 	w.t.Helper()
 	const room = "~fra/open"

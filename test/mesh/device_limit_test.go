@@ -16,8 +16,8 @@ import (
 	"github.com/starling-im/starling/internal/testseed"
 )
 
-// In an app where a user has one phone, two that come in at two nodes at the same moment are soon
-// one: 1,000 times with STARLING_LONG.
+// In an app that allows one phone per user, two phones connect to two nodes at once, and soon only
+// one remains. STARLING_LONG runs this 1,000 times.
 func TestOnePhone(t *testing.T) {
 	t.Parallel()
 	times := 30
@@ -72,8 +72,8 @@ func TestOnePhone(t *testing.T) {
 	})
 }
 
-// A phone that was cut off while another one came does not take its place back, though its token was
-// renewed before; and where a user has one device, a phone takes that of a tablet.
+// A phone that was cut off while another connected does not regain its slot, even though its token
+// was renewed earlier. With a limit of one device, a phone displaces a tablet.
 func TestPlacesThatAreLost(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -115,7 +115,7 @@ func TestPlacesThatAreLost(t *testing.T) {
 	})
 }
 
-// device returns what connects a device of a user to a node.
+// device returns a function that connects a user's device to a node.
 func (w *world) device(user, name string, node int) func() *client.Client {
 	host := fmt.Sprintf("10.0.%d.9", node)
 	tr := &quic.Transport{Conn: w.net.Conn(host + ":9000")}

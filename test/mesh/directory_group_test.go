@@ -14,9 +14,9 @@ import (
 	"github.com/starling-im/starling/internal/simdisk"
 )
 
-// The directory's own group has voters in three regions and a copy in each other
-// one. A node of it is lost for good: another takes its place, and when it comes
-// back without its disk it follows the directory like any other.
+// The directory group has voters in three regions and a replica in every other region. When one of
+// its nodes is lost permanently, another replaces it. When the lost node returns with an empty
+// disk, it tracks the directory like any other node.
 func TestDirectoryMovesToo(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -51,9 +51,8 @@ func TestDirectoryMovesToo(t *testing.T) {
 	})
 }
 
-// The directory's own group has moved away from all of its first voters. They start
-// again, all at once, one even without its disk, and know the directory from those
-// who have it: nobody founds it anew.
+// The directory group has moved off all its initial voters. They restart at once, one with an empty
+// disk, and learn the directory from its current replicas. No node bootstraps the directory again.
 func TestDirectoryThatMovedIsNotFoundedAgain(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -105,7 +104,7 @@ func TestDirectoryThatMovedIsNotFoundedAgain(t *testing.T) {
 	})
 }
 
-// nobodyHasRoot waits until none of some nodes has a replica of the directory.
+// nobodyHasRoot waits until none of the given nodes has a directory replica.
 func (w *world) nobodyHasRoot(nodes []string) {
 	w.t.Helper()
 	var groups []starling.GroupInfo

@@ -15,7 +15,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// asked asks a node about the way out of one.
+// asked sends a node a query about draining or decommissioning a node.
 func (w *world) asked(of, what string, args ...string) (starling.DrainInfo, error) {
 	var i starling.DrainInfo
 	b, err := w.nodes[of].node.Operate(w.t.Context(), what, args...)
@@ -25,8 +25,8 @@ func (w *world) asked(of, what string, args ...string) (starling.DrainInfo, erro
 	return i, err
 }
 
-// Five nodes are drained and come back, one after the other, under a chat: no send
-// fails, nobody misses an event, and each client that changes its node was asked to.
+// Five nodes are drained and return in turn during a chat. No send fails, no client misses an
+// event, and clients change nodes only when asked to.
 func TestDrainsInTurn(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -48,7 +48,7 @@ func TestDrainsInTurn(t *testing.T) {
 		stop := w.chatter(0, 1, 2)
 		for i, p := range w.peers {
 			other := w.peers[(i+1)%len(w.peers)].ID
-			for range 2 { // the second time it is under way already
+			for range 2 { // the second request finds the drain in progress
 				if is, err := w.asked(other, "node.drain", p.ID); err != nil || is.Stage == starling.StageServing {
 					t.Fatalf("%s: %+v, %v", p.ID, is, err)
 				}
@@ -92,7 +92,7 @@ func TestDrainsInTurn(t *testing.T) {
 	})
 }
 
-// drainsOf waits until a node asks its clients to go; it leads nothing by then.
+// drainsOf waits until a node asks its clients to leave; by then it leads no group.
 func (w *world) drainsOf(node, other string) {
 	for range 1000 {
 		switch is, err := w.asked(other, "node.progress", node); {
@@ -107,7 +107,7 @@ func (w *world) drainsOf(node, other string) {
 	w.t.Errorf("%s goes on leading", node)
 }
 
-// With one of three voters gone, another does not go unless it is forced to.
+// With one of three voters down, another voter drains only if forced.
 func TestDrainKeepsTheQuorum(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -140,8 +140,7 @@ func TestDrainKeepsTheQuorum(t *testing.T) {
 	})
 }
 
-// A node that drains while it learns, to vote in the place of another, gets no vote on its
-// way out.
+// A learner that is meant to replace a voter is not promoted while it drains.
 func TestDrainOfALearner(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -155,7 +154,7 @@ func TestDrainOfALearner(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.until("it learns", 20*time.Second, func(p starling.GroupPlan) bool { return slices.Contains(p.Learners, learns) })
-		for range 8 { // it is on its way out for as long as they take to go
+		for range 8 { // the drain lasts until these clients have left
 			at := slices.IndexFunc(w.peers, func(p starling.Peer) bool { return p.ID == learns })
 			c := w.dial("reader", at, (at+1)%len(w.peers))
 			defer c.Close()
@@ -173,7 +172,7 @@ func TestDrainOfALearner(t *testing.T) {
 	})
 }
 
-// fourNodes is a region of them, of which three vote.
+// fourNodes starts a region of four nodes, three of which are voters.
 func fourNodes(t *testing.T) (*world, starling.GroupPlan) {
 	w := newRegion(t, 4)
 	w.replaceAfter = 0
@@ -183,8 +182,8 @@ func fourNodes(t *testing.T) (*world, starling.GroupPlan) {
 	return w, w.until("three voters", 20*time.Second, func(p starling.GroupPlan) bool { return len(p.Voters) == 3 && p.Next == "" })
 }
 
-// A node leaves for good under a chat, with a restart on the way: others have its
-// replicas first, and then nobody knows it any more.
+// A node is decommissioned during a chat, with a restart midway. Its replicas move to other nodes
+// first, and then all nodes forget it.
 func TestLeave(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -195,7 +194,7 @@ func TestLeave(t *testing.T) {
 			t.Fatalf("%+v, %v", is, err)
 		}
 		w.until("another leads", 10*time.Second, func(now starling.GroupPlan) bool { return now.Leader != p.Leader })
-		if w.nodes[p.Leader] != nil { // it may be gone by now
+		if w.nodes[p.Leader] != nil { // the node may have left by now
 			w.stop(p.Leader)
 			w.start(p.Leader)
 		}
@@ -208,7 +207,7 @@ func TestLeave(t *testing.T) {
 		if _, err := w.asked(stays, "node.leave", "l2", p.Leader); wire.Code(err) != wire.CodeNotFound {
 			t.Errorf("it is still known: %v", err)
 		}
-		// Of three nodes one can go, of two as well; the last one stays.
+		// One of three nodes can leave, and so can one of two; the last node cannot.
 		if err := w.leaveAll(now, stays); wire.Code(err) != wire.CodeConflict {
 			t.Errorf("the last one may go: %v", err)
 		}
@@ -217,7 +216,7 @@ func TestLeave(t *testing.T) {
 	})
 }
 
-// leaveAll lets all nodes leave but one, and returns why that one may not.
+// leaveAll decommissions all nodes but one and returns the error that the last one gets.
 func (w *world) leaveAll(p starling.GroupPlan, last string) error {
 	for _, id := range w.running() {
 		if id == last {
@@ -234,7 +233,7 @@ func (w *world) leaveAll(p starling.GroupPlan, last string) error {
 	return err
 }
 
-// What a leaving node accepts after its drain began is committed before it goes.
+// Messages that a leaving node accepts after its drain began are committed before it leaves.
 func TestLeaveAfterWhatItAccepted(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -247,7 +246,7 @@ func TestLeaveAfterWhatItAccepted(t *testing.T) {
 		}
 		_, err := w.asked(p.Leader, "node.leave", "l1", goes)
 		ok(t, err)
-		_, err = w.asked(p.Leader, "node.drain", goes, "window=1m") // in which the users go
+		_, err = w.asked(p.Leader, "node.drain", goes, "window=1m") // the time for clients to leave
 		ok(t, err)
 		time.Sleep(time.Second)
 		var others []string

@@ -13,26 +13,24 @@ import (
 	"github.com/starling-im/starling/internal/simnet"
 )
 
-// Nobody is elected while nobody has died, though one packet in a hundred is
-// lost: three voters chat a little for a while, for 24 hours in the long form,
-// in one region and in three.
+// No election happens while all nodes are up, despite 1% packet loss. Three voters carry a light
+// chat (for 24 hours in the long form), in one region and in three.
 //
-// The loss is where the real system has it, below QUIC: packets of a simulated
-// network are lost, real quic-go finds that out and sends again, and what is
-// behind in the stream waits. Package consensus has the same test with a model
-// of that (lossy in failover_test.go), which cannot tell whether the model is
-// right; this one can, and 24 hours take minutes all the same.
+// Loss is injected below QUIC, as in production: the simulated network drops packets, real quic-go
+// detects the loss and retransmits, and later data in the stream waits. Package consensus runs the
+// same test against a model of this (lossy in failover_test.go) but cannot validate the model. This
+// test can, and 24 hours still take only minutes.
 func TestNobodyIsElectedOverLossyPaths(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		regions []string
 		survive geo.Survive
 	}{
-		"in a region": {[]string{"fra", "fra", "fra"}, geo.SurviveNode},   // silence counts after 500 ms
+		"in a region": {[]string{"fra", "fra", "fra"}, geo.SurviveNode},   // silence is detected after 500 ms
 		"far apart":   {[]string{"fra", "iad", "sin"}, geo.SurviveRegion}, // after 1.5 s
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel() // each is one story in which hardly two things happen at once
+			t.Parallel() // each case runs almost sequentially
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, c.regions...)
 				w.survive = c.survive
@@ -44,7 +42,7 @@ func TestNobodyIsElectedOverLossyPaths(t *testing.T) {
 					_, err := alice.Publish(t.Context(), client.Message{Room: fmt.Sprint("room-", n%7), Content: "hello"})
 					ok(t, err)
 				}
-				for n := range 10 { // until leaders are at home
+				for n := range 10 { // until leaders are in their home regions
 					say(n)
 					time.Sleep(time.Second)
 				}
@@ -52,7 +50,7 @@ func TestNobodyIsElectedOverLossyPaths(t *testing.T) {
 				before, lost := w.terms(), w.net.Lost()
 				began, sent := time.Now(), 0
 				watch := time.Duration(rounds(1, 24*60)) * time.Minute
-				for part := range 4 { // which a long run tells of
+				for part := range 4 { // so that a long run logs its progress
 					for ; time.Since(began) < watch*time.Duration(part+1)/4; sent++ {
 						say(sent)
 						time.Sleep(15 * time.Second)
@@ -76,7 +74,7 @@ func TestNobodyIsElectedOverLossyPaths(t *testing.T) {
 	}
 }
 
-// terms are those of all groups; each has a leader.
+// terms returns the terms of all groups, each of which has a leader.
 func (w *world) terms() map[uint32]uint64 {
 	w.t.Helper()
 	answer, err := w.nodes[w.peers[0].ID].node.Operate(w.t.Context(), "groups")

@@ -15,7 +15,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// newSealed is a world of three regions with an app that has these keys, and another one without.
+// newSealed returns a three-region cluster with one app that has these keys and one that has none.
 func newSealed(t *testing.T, keys string) *world {
 	w := newWorld(t, "fra", "iad", "sin")
 	w.other = edge.Key{ID: "other", App: "other", Secret: []byte("the key of the other app, long enough")}
@@ -30,15 +30,15 @@ func newSealed(t *testing.T, keys string) *world {
 	return w
 }
 
-// give gives all nodes these content keys.
+// give installs these content keys on all nodes.
 func (w *world) give(lines ...string) {
 	for _, p := range w.peers {
 		w.write(p.ID+".keys", []byte(strings.Join(lines, "\n")))
 	}
 }
 
-// What people of an app with a key have said is on no disk, wherever they have said it, and all
-// read it; what those of another app have said is.
+// Content of an app with a key is on no disk as plaintext, wherever it was sent, and all users can
+// read it. Content of another app is stored as plaintext.
 func TestSealedIsOnNoDisk(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -87,9 +87,9 @@ func TestSealedIsOnNoDisk(t *testing.T) {
 	})
 }
 
-// All is read after a restart, under a new key, and by a node that was away meanwhile. What is sent
-// again is known under any key. A node that lacks the key says so, takes nothing that it could not
-// seal, and serves others.
+// Everything stays readable after a restart, under a new key, and on a node that was down
+// meanwhile. Retries are deduplicated under any key. A node that lacks the key reports that,
+// accepts nothing that it cannot encrypt, and keeps serving others.
 func TestSealedOutlivesKeysAndNodes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -136,7 +136,7 @@ func TestSealedOutlivesKeysAndNodes(t *testing.T) {
 		w.write("iad-1.keys", []byte("# none"))
 		time.Sleep(2 * time.Minute)
 		carol := w.dial("carol", 1)
-		say(t, carol, client.Message{Room: room, Content: secret}) // a file that is empty for a while does no harm
+		say(t, carol, client.Message{Room: room, Content: secret}) // a briefly empty key file is harmless
 		w.kill("iad-1", 0)
 		w.start("iad-1")
 		_, read := carol.History(t.Context(), room, 0, 0)
@@ -159,8 +159,8 @@ func TestSealedOutlivesKeysAndNodes(t *testing.T) {
 	})
 }
 
-// What waits on a node for its room is not to be read there either, and gets there when it can, also
-// when the node was started again.
+// A message pending on a node is encrypted there too, and reaches its room when it can, even after
+// the node restarts.
 func TestSealedWhileItWaits(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A node is revoked under a chat: nobody speaks with it any more, and long before it
-// would be given up another has its vote.
+// A node is revoked during a chat. All nodes stop talking to it, and another node replaces it as a
+// voter long before it would be declared lost.
 func TestRevokedNodeIsReplaced(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -31,7 +31,7 @@ func TestRevokedNodeIsReplaced(t *testing.T) {
 			t.Errorf("%+v", info)
 		}
 		if err := w.died(bad, time.Second); err == nil {
-			w.stop(bad) // its links were cut before it heard why
+			w.stop(bad) // its links were cut before it learned why
 		} else if wire.Code(err) != wire.CodeRevoked {
 			t.Errorf("%s ends with %v", bad, err)
 		}
@@ -53,7 +53,7 @@ func TestRevokedNodeIsReplaced(t *testing.T) {
 	})
 }
 
-// Of a group with two votes one is revoked: whoever did it is told what that costs.
+// Revoking one of a group's two voters reports the consequences to the operator.
 func TestRevokingTellsWhatItStrands(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -77,7 +77,7 @@ func TestRevokingTellsWhatItStrands(t *testing.T) {
 	})
 }
 
-// member is what one node knows of another.
+// member returns one node's view of another.
 func (w *world) member(at, id string) (is starling.MemberInfo) {
 	w.t.Helper()
 	b, err := w.nodes[at].node.Operate(w.t.Context(), "members")

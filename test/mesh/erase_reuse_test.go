@@ -14,7 +14,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Whoever has the name of an erased user does not get what was said to that one. Who said it does.
+// A user who reuses an erased user's ID does not get the messages sent to that user. Their sender does.
 func TestNamesakeBeginsAnew(t *testing.T) {
 	atOneNode(t, func(t *testing.T, w *world, alice, bob *client.Client) {
 		dm := client.DirectRoom("alice", "bob")
@@ -34,7 +34,7 @@ func TestNamesakeBeginsAnew(t *testing.T) {
 	})
 }
 
-// What a user took back is in logs still, though no room has anything left to erase.
+// A user's recalled messages are still in the logs, although no room has anything left to erase.
 func TestRecalledGoesWithItsUser(t *testing.T) {
 	atOneNode(t, func(t *testing.T, w *world, alice, bob *client.Client) {
 		n := say(t, bob, client.Message{Room: "lobby", Content: confided})
@@ -64,7 +64,7 @@ func TestListOfErasedIsNotErased(t *testing.T) {
 	})
 }
 
-// unscrubbing is an operator who is interrupted before the scrubs.
+// unscrubbing is an operator who is interrupted before the purge from disk.
 type unscrubbing struct{ operating }
 
 func (u unscrubbing) Query(ctx context.Context, what string, args ...string) ([]byte, error) {
@@ -74,7 +74,7 @@ func (u unscrubbing) Query(ctx context.Context, what string, args ...string) ([]
 	return u.operating.Query(ctx, what, args...)
 }
 
-// Wherever the deletion of an app is interrupted, no new app gets its rooms, and what was removed goes from the disks.
+// Wherever an app's deletion is interrupted, no new app inherits its rooms, and removed data is purged from disk.
 func TestDeletionOfAppIsInterrupted(t *testing.T) {
 	atOneNode(t, func(t *testing.T, w *world, alice, bob *client.Client) {
 		say(t, bob, client.Message{Room: "lobby", Content: confided})

@@ -15,7 +15,7 @@ import (
 	"github.com/starling-im/starling/internal/erase"
 )
 
-// fatal asks as an operator, and has a node die after the first rooms were looked through.
+// fatal queries as an operator and kills a node after the first rooms were scanned.
 type fatal struct {
 	operating
 	node string
@@ -30,7 +30,7 @@ func (d *fatal) Query(ctx context.Context, what string, args ...string) ([]byte,
 	return answer, err
 }
 
-// people returns who is in a room, and as what.
+// people returns a room's members and their roles.
 func people(t *testing.T, c *client.Client, room string) string {
 	t.Helper()
 	answer, err := c.Query(t.Context(), "rooms.show", room)
@@ -44,8 +44,8 @@ func people(t *testing.T, c *client.Client, room string) string {
 	return fmt.Sprintf("%d: %s", is.Members, strings.Join(all, ", "))
 }
 
-// Who is erased is in no room any more, though a leader dies meanwhile. Somebody else owns what they owned,
-// and who signs in by their name later begins with nothing.
+// An erased user is removed from all rooms, even if a leader dies meanwhile. Their rooms get
+// another owner, and a user who later reuses the ID starts with nothing.
 func TestErasedLeavesAllRooms(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -95,7 +95,7 @@ func TestErasedLeavesAllRooms(t *testing.T) {
 		say(t, alice, client.Message{Room: team, Kind: client.KindInvite, Detail: &client.Detail{Subject: "bob"}})
 		say(t, bob, client.Message{Room: team, Kind: client.KindJoin})
 		say(t, alice, client.Message{Room: team, Content: "welcome"})
-		time.Sleep(5 * time.Second) // or the news of the two rooms race each other
+		time.Sleep(5 * time.Second) // otherwise the two rooms' inbox updates race
 		say(t, alice, client.Message{Room: direct, Content: "who are you?"})
 		time.Sleep(5 * time.Second)
 		if is, want := conversations(t, bob, "bob"), direct+`: "who are you?", 1 unread, 0 for them; `+team+`: "welcome", 1 unread, 0 for them`; is != want {
@@ -111,7 +111,7 @@ func TestErasedLeavesAllRooms(t *testing.T) {
 	})
 }
 
-// eraseUser erases a user of the demo app, as often as it takes.
+// eraseUser erases a user of the demo app, repeating until it is done.
 func eraseUser(t *testing.T, mesh erase.Mesh, user string) {
 	t.Helper()
 	for tries := 0; ; tries++ {
@@ -127,8 +127,8 @@ func eraseUser(t *testing.T, mesh erase.Mesh, user string) {
 	}
 }
 
-// Who follows a room from its beginning is not sent what was taken back, though a node has it in
-// memory for those who have followed all along.
+// A subscriber that starts at the beginning of a room does not receive recalled messages, even if a
+// node has them in memory for earlier subscribers.
 func TestRecalledIsNotFollowed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -158,8 +158,8 @@ func TestRecalledIsNotFollowed(t *testing.T) {
 	})
 }
 
-// A title is not erased, nor its room moved afterwards, while a node runs a release that may not know how.
-// Nor is it said to be erased as long as an inbox has it.
+// A title is not erased, nor its room moved afterwards, while a node runs a release that may not
+// support that. The title is not reported as erased while an inbox still has it.
 func TestErasingTitleWaits(t *testing.T) {
 	t.Parallel()
 	travelAtLevel(t, 1, func(w *travelling) {

@@ -20,14 +20,14 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// operating asks a node as an operator does.
+// operating queries a node as an operator.
 type operating struct{ *world }
 
 func (o operating) Query(ctx context.Context, what string, args ...string) ([]byte, error) {
 	return o.first().Operate(ctx, what, args...)
 }
 
-// found returns where on the disks of all nodes a text is.
+// found returns where a text occurs on the disks of all nodes.
 func (w *world) found(text string) (where []string) {
 	w.t.Helper()
 	for _, p := range w.peers {
@@ -38,8 +38,8 @@ func (w *world) found(text string) (where []string) {
 	return where
 }
 
-// What a user has said goes from all rooms, from the inboxes of others and from all disks; also
-// from that of a node which is away and comes back. What others have said stays.
+// An erased user's messages are removed from all rooms, other users' inboxes and all disks,
+// including that of a node that is down and returns. Other users' messages stay.
 func TestNothingIsLeftOfUser(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -68,7 +68,7 @@ func TestNothingIsLeftOfUser(t *testing.T) {
 		}
 		say(t, bob, client.Message{Room: "~iad/team", Kind: client.KindInvite, Detail: &client.Detail{Subject: "carol"}})
 		say(t, bob, client.Later("bob", client.Message{Room: rooms[0], Content: secret}, time.Now().Add(24*time.Hour)))
-		// Of a report goes what bob has said, whoever has made it and whatever became of it.
+		// Bob's text is erased from reports, regardless of who filed them or of their state.
 		_, err = bob.Query(t.Context(), "reports.add", rooms[0], "1", "spam", secret)
 		ok(t, err)
 		_, err = alice.Query(t.Context(), "reports.add", rooms[0], "2", "spam", "")
@@ -100,8 +100,8 @@ func TestNothingIsLeftOfUser(t *testing.T) {
 	})
 }
 
-// A backup from before a user was erased does not bring back what they had said, in rooms and in the
-// inboxes of others, nor them to a room, nor a room that was deleted, and all else is as it was.
+// Restoring a backup from before an erasure brings back neither the user's messages (in rooms or
+// others' inboxes), nor their memberships, nor a deleted room. All else is restored.
 func TestErasedIsNotRestored(t *testing.T) {
 	t.Parallel()
 	archive := blob.Folder(t.TempDir())
@@ -137,7 +137,7 @@ func TestErasedIsNotRestored(t *testing.T) {
 		_, err = a.Create(t.Context(), operated{w.first()}, backup.CreateOptions{})
 		ok(t, err)
 		w.replace()
-		time.Sleep(10 * time.Second) // it is founded again
+		time.Sleep(10 * time.Second) // the mesh bootstraps again
 		done, err := a.Restore(t.Context(), operated{w.first()}, before, backup.RestoreOptions{})
 		if err != nil || done.Rooms != 4 || done.Failures > 0 {
 			t.Errorf("restored is %+v, %v", done, err)
@@ -156,7 +156,7 @@ func TestErasedIsNotRestored(t *testing.T) {
 	})
 }
 
-// Of an app that is deleted no key is left on any disk, and another one has all that it had.
+// No key of a deleted app remains on any disk, and another app keeps all its data.
 func TestNothingIsLeftOfApp(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -175,7 +175,7 @@ func TestNothingIsLeftOfApp(t *testing.T) {
 			say(t, mia, client.Message{Room: other, Kind: client.KindReact, Detail: &client.Detail{Target: n, Key: "+1"}})
 			say(t, mia, client.Message{Room: client.DirectRoom("mia", "zoe"), Content: "hello"})
 		}
-		time.Sleep(time.Minute) // all inboxes have heard of it, and all replicas
+		time.Sleep(time.Minute) // all inboxes and replicas are up to date
 		before := map[string][sha256.Size]byte{}
 		for _, p := range w.peers {
 			keys, hash := w.nodes[p.ID].node.KeysOf("other")
@@ -194,7 +194,7 @@ func TestNothingIsLeftOfApp(t *testing.T) {
 		if _, err := erase.App(ctx, operating{w}, "demo"); wire.Code(err) != wire.CodeForbidden || !strings.Contains(err.Error(), room) {
 			t.Errorf("a room is under hold, and the app is deleted: %v", err)
 		}
-		_, err := operating{w}.Query(ctx, "apps.delete", "id", "demo", "even-held") // by somebody who was interrupted then
+		_, err := operating{w}.Query(ctx, "apps.delete", "id", "demo", "even-held") // a deletion that was then interrupted
 		ok(t, err)
 		if report, err := erase.App(ctx, operating{w}, "demo"); err != nil || len(report.Waiting) > 0 {
 			t.Errorf("%+v, %v", report, err)

@@ -15,7 +15,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// certify gives the nodes certificates that end soon. The first node signs others.
+// certify gives the nodes short-lived certificates. The first node signs further ones.
 func (w *world) certify(life time.Duration) {
 	w.certLife = life
 	folder := filepath.Join(w.path(w.peers[0].ID), starling.SignerFolder)
@@ -43,10 +43,10 @@ func (w *world) certify(life time.Duration) {
 	w.peers[0].Signer = true
 }
 
-// A site is cut off for longer than the certificate of its node and the tokens of its users
-// are good for, and the node is started again meanwhile. Afterwards it gets a new certificate
-// by its key alone, its users come back, and what was pending is committed. One that was
-// revoked meanwhile gets none.
+// A site is cut off until its node's certificate and its users' tokens have expired, and the node
+// restarts meanwhile. Afterwards the node gets a new certificate using only its key, its users
+// reconnect, and pending messages are committed. A node that was revoked meanwhile gets no
+// certificate.
 func TestFault28RejoinAfterExpiry(t *testing.T) {
 	t.Parallel()
 	life, away, token := 2*time.Minute, 3*time.Minute, time.Minute
@@ -62,7 +62,7 @@ func TestFault28RejoinAfterExpiry(t *testing.T) {
 		}
 		s.users = append(s.users, s.dial("user-0", 1))
 		s.say("a", 10)
-		for root := (starling.GroupPlan{}); len(root.Voters) < 3; time.Sleep(time.Second) { // of two voters neither could be revoked
+		for root := (starling.GroupPlan{}); len(root.Voters) < 3; time.Sleep(time.Second) { // with only two voters, neither could be revoked
 			ok(t, s.ask("fra-1", "groups.explain", &root, "0"))
 		}
 		alone := func(id string) { cut(nodes(id))(&story{world: s.world}) }

@@ -9,7 +9,7 @@ import (
 	"github.com/starling-im/starling/internal/simnet"
 )
 
-// access gives all clients the same last mile.
+// access gives all clients the same last-mile link.
 func access(a simnet.Access) act {
 	return func(s *story) {
 		for i := range s.peers {
@@ -18,8 +18,8 @@ func access(a simnet.Access) act {
 	}
 }
 
-// Clients are behind last miles as they are, over both transports, while a node dies and
-// another is cut off.
+// Clients use realistic last-mile links, over both transports, while one node dies and another is
+// cut off.
 func TestFault07LastMiles(t *testing.T) {
 	t.Parallel()
 	for over, a := range map[string]simnet.Access{client.QUIC: simnet.Satellite, client.WebSocket: simnet.Cellular} {

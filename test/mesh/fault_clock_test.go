@@ -8,15 +8,15 @@ import (
 	"github.com/starling-im/starling/client"
 )
 
-// wallClock is that of a node's machine. Timers do not go by it; time.Now is the true time.
+// wallClock is the wall clock of a node's machine. Timers ignore it; time.Now is the true time.
 type wallClock struct {
 	mu    sync.Mutex
-	ahead time.Duration // at since
+	ahead time.Duration // the offset at the time since
 	since time.Time
-	drift float64 // it is ahead by so much more in each second, in seconds
+	drift float64 // seconds gained per second
 }
 
-// now is what the clock shows. A machine without one shows the truth.
+// now returns the clock's time. A nil clock returns the true time.
 func (c *wallClock) now() time.Time {
 	now := time.Now()
 	if c == nil {
@@ -42,7 +42,7 @@ func set(w who, ahead time.Duration, drift float64) act {
 	}
 }
 
-// signIn has somebody come who is nearest to a node.
+// signIn connects a new user who is nearest to the given node.
 func signIn(w who) act {
 	return func(s *story) {
 		nearest := w(s)[0]
@@ -61,7 +61,7 @@ func signIn(w who) act {
 	}
 }
 
-// inTime checks that the time never goes back in a room.
+// inTime checks that timestamps never decrease within a room.
 func inTime(s *story) {
 	for _, room := range s.rooms {
 		last := client.Event{}
@@ -79,8 +79,8 @@ func inTime(s *story) {
 	}
 }
 
-// The clocks of nodes are set an hour ahead or back while people chat, and drift by 1 %.
-// Others lead then, and nodes start anew. Whoever signs in finds a node that takes the token.
+// Node clocks are set an hour ahead or back during a chat, and drift by 1%. Leaders then change and
+// nodes restart. Every user who signs in finds a node that accepts the token.
 func TestFault06Clocks(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]act{
@@ -97,7 +97,7 @@ func TestFault06Clocks(t *testing.T) {
 				var killed time.Time
 				h := holds(t, scenario{seed: seed, acts: []act{
 					untilAcked, chat(time.Second), mark("wrong", leader), change, chat(2 * time.Second), signIn(marked("wrong")),
-					now(&killed), kill(marked("wrong"), 0), chat(9 * time.Second), // others lead, by another clock
+					now(&killed), kill(marked("wrong"), 0), chat(9 * time.Second), // new leaders, with other clocks
 					restart, chat(3 * time.Second), signIn(marked("wrong")), set(all, 0, 0), chat(2 * time.Second), inTime,
 				}})
 				within(t, h, killed, heals)

@@ -9,8 +9,8 @@ import (
 	"github.com/starling-im/starling/internal/simdisk"
 )
 
-// The disk of the leader fails. Its process ends and says why; the others go
-// on; once the disk is whole the node is back with all that was acked.
+// The leader's disk fails. Its process exits with the cause and the other nodes continue. Once the
+// disk is repaired, the node returns with all acked messages.
 func TestFault03DiskFails(t *testing.T) {
 	t.Parallel()
 	for name, x := range map[string]struct {
@@ -36,7 +36,7 @@ func TestFault03DiskFails(t *testing.T) {
 	}
 }
 
-// A disk that cannot be read ends its node as soon as it must be.
+// An unreadable disk stops its node at the first read.
 func TestFault03DiskCannotBeRead(t *testing.T) {
 	t.Parallel()
 	for seed := range rounds(1, 30) {
@@ -48,11 +48,11 @@ func TestFault03DiskCannotBeRead(t *testing.T) {
 	}
 }
 
-// The end of a node's log is damaged while it does not run, or its disk is
-// replaced by an older copy or an empty one. It has forgotten what it
-// acknowledged, and must neither vote nor serve before it has caught up. With
-// another node cut off at the same time, its vote would decide. An old copy is
-// of an earlier life: of the same one it is known only ten minutes later.
+// While a node is down, the tail of its log is corrupted, or its disk is replaced by an older copy
+// or an empty one. The node has lost entries that it acknowledged, and must neither vote nor serve
+// until it has caught up. Another node is cut off at the same time, so its vote would decide. The
+// old copy is from an earlier incarnation: one from the same incarnation is detected only ten
+// minutes later.
 func TestFault04DiskForgets(t *testing.T) {
 	t.Parallel()
 	for name, forget := range map[string]act{
@@ -67,7 +67,7 @@ func TestFault04DiskForgets(t *testing.T) {
 			for seed := range rounds(1, 30) {
 				holds(t, scenario{seed: seed, acts: []act{
 					untilAcked, chat(2 * time.Second), mark("victim", follower), copyDisk, kill(marked("victim"), 0), restart, chat(3 * time.Second),
-					// The victim's ack is needed for what comes now.
+					// The following writes need the victim's ack.
 					mark("away", others(either(leader, marked("victim")))), cut(marked("away")), chat(3 * time.Second),
 					kill(either(leader, marked("victim")), 0), forget, mend,
 					func(s *story) { s.start(s.named["victim"][0]) }, chat(5 * time.Second),
@@ -78,12 +78,12 @@ func TestFault04DiskForgets(t *testing.T) {
 	}
 }
 
-// either names the nodes of both.
+// either selects the union of a and b.
 func either(a, b who) who { return func(s *story) []string { return append(a(s), b(s)...) } }
 
 func damage(f simdisk.Fault) act { return func(s *story) { disk(marked("victim"), f)(s) } }
 
-// copyDisk keeps a copy of the victim's disk, and putBack puts it back.
+// copyDisk saves a copy of the victim's disk, and putBack restores it.
 func copyDisk(s *story) {
 	for _, id := range s.named["victim"] {
 		s.copies[id] = s.disks[id].Copy()
@@ -96,11 +96,11 @@ func putBack(s *story) {
 	}
 }
 
-// mend heals the network alone.
+// mend heals only the network.
 func mend(s *story) { s.net.Heal() }
 
-// The leader's disk stalls, for a while or for good: it gives up leadership,
-// clients see latency and then another leader, and nothing is lost.
+// The leader's disk stalls, temporarily or permanently. The leader steps down, clients see latency
+// and then a new leader, and nothing is lost.
 func TestFault05DiskStalls(t *testing.T) {
 	t.Parallel()
 	for _, stall := range []time.Duration{time.Second, 10 * time.Second, 0} {
@@ -112,14 +112,14 @@ func TestFault05DiskStalls(t *testing.T) {
 					untilAcked, chat(2 * time.Second), mark("victim", leader), now(&stalled),
 					disk(marked("victim"), simdisk.Stall{For: stall}), chat(15 * time.Second), heal(), chat(2 * time.Second),
 				}})
-				// 2 s until it is noticed, an election, and the client's way there.
+				// 2 s for detection, plus an election and the client's route to the new leader.
 				within(t, h, stalled, 3*time.Second+heals)
 			}
 		})
 	}
 }
 
-// Disks that take their time cost time and nothing else.
+// Slow disks add latency and have no other effect.
 func TestFault05DisksAreSlow(t *testing.T) {
 	t.Parallel()
 	for seed := range rounds(1, 30) {
@@ -130,13 +130,13 @@ func TestFault05DisksAreSlow(t *testing.T) {
 	}
 }
 
-// A table of the store is damaged while its node does not run. The node ends as soon as it
-// reads that, and says so; with an empty disk it catches up.
+// A table of the store is corrupted while its node is down. The node exits with an error as soon as
+// it reads the table; with an empty disk it catches up.
 func TestFault04TableIsDamaged(t *testing.T) {
 	t.Parallel()
 	for seed := range rounds(1, 30) {
 		holds(t, scenario{seed: seed, acts: []act{
-			untilAcked, chat(2 * time.Second), mark("victim", follower), kill(marked("victim"), 0), restart, // which writes a table of the log
+			untilAcked, chat(2 * time.Second), mark("victim", follower), kill(marked("victim"), 0), restart, // flushes the log to a table
 			chat(2 * time.Second), kill(marked("victim"), 0), damage(simdisk.Flip{Files: "*.sst", At: 100, Bytes: 200}), restart,
 			func(s *story) {
 				id := s.named["victim"][0]

@@ -31,7 +31,7 @@ func TestFault07BadNetwork(t *testing.T) {
 	}
 }
 
-// Nodes are cut off from each other in many ways; clients reach all of them.
+// Nodes are partitioned in many ways; clients can reach all of them.
 func TestFault08Partitions(t *testing.T) {
 	t.Parallel()
 	five := []string{"fra", "iad", "sin", "gru", "syd"}
@@ -61,8 +61,8 @@ func TestFault08Partitions(t *testing.T) {
 	}
 }
 
-// The negative control: what a leader that was cut off has on its own disk is
-// not what was acked meanwhile. Taken for a linearizable read it is refused.
+// The negative control: the disk of a partitioned leader lacks what was acked meanwhile. Its local
+// read is rejected when it is checked as a linearizable read.
 func TestLocalReadOfAnOldLeaderIsRefused(t *testing.T) {
 	t.Parallel()
 	stale := func(s *story) {
@@ -98,8 +98,8 @@ func TestLocalReadOfAnOldLeaderIsRefused(t *testing.T) {
 	}
 }
 
-// The directory's group has no quorum: rooms go on where theirs has, and new
-// ones are made there.
+// The directory group has no quorum. Groups that have one keep serving their rooms and creating new
+// ones.
 func TestFault16DirectoryWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	for seed := range rounds(1, 20) {
@@ -109,8 +109,7 @@ func TestFault16DirectoryWithoutQuorum(t *testing.T) {
 	}
 }
 
-// killDirectory kills two voters of the directory, such that a group of rooms
-// keeps its quorum.
+// killDirectory kills two directory voters, chosen so that a room group keeps its quorum.
 func killDirectory(s *story) {
 	n := s.nodes[s.peers[0].ID].node
 	dir := n.VotersOf(0)
@@ -129,8 +128,7 @@ func hasAll(list, of []string) bool {
 	return !slices.ContainsFunc(of, func(x string) bool { return !slices.Contains(list, x) })
 }
 
-// makeRooms sends to rooms that are not there yet. Those whose group has a
-// quorum must be made.
+// makeRooms sends to rooms that do not exist yet. Those whose group has a quorum must be created.
 func makeRooms(s *story) {
 	at := slices.IndexFunc(s.peers, func(p starling.Peer) bool { return s.nodes[p.ID] != nil })
 	n := s.nodes[s.peers[at].ID].node
@@ -159,7 +157,7 @@ func makeRooms(s *story) {
 		x.Seq, x.Return = ack.Seq, time.Now().UnixNano()
 		s.rec.Add(x)
 		made++
-		s.rooms = append(s.rooms, room) // to be read at the end
+		s.rooms = append(s.rooms, room) // read at the end
 		for i, p := range s.peers {
 			s.follow(s.clients[i], "follower-"+p.Region, room)
 		}

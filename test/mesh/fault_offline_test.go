@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Sends that may be accepted are mixed with others while nodes are cut off, killed and
-// without power: each is committed once, and a device's own keep their order.
+// Sends that may be accepted as pending are mixed with others while nodes are cut off, killed and
+// lose power. Each is committed once, and each device's sends stay in order.
 func TestFault09Pending(t *testing.T) {
 	t.Parallel()
 	for name, during := range map[string][]act{

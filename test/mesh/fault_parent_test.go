@@ -13,8 +13,8 @@ import (
 	"github.com/starling-im/starling/client"
 )
 
-// parentOf is the node that Singapore gets a room from, "" if it is not
-// known, and what is known of the path.
+// parentOf returns the upstream node from which Singapore receives a room ("" if unknown), and what
+// is known about the path.
 func (w *world) parentOf(room string) (parent, path string) {
 	answer, err := w.nodes["fra-1"].node.Operate(w.t.Context(), "path", "demo", room, "sin")
 	ok(w.t, err)
@@ -28,8 +28,8 @@ func (w *world) parentOf(room string) (parent, path string) {
 	return parent, string(answer)
 }
 
-// TestFault14ParentGoes kills the node over which Singapore gets a room, again and again,
-// and starts it anew while the next one is followed: everybody sees each event once.
+// TestFault14ParentGoes repeatedly kills Singapore's upstream node for a room, and restarts it
+// while the next upstream is in use. Every subscriber sees each event once.
 func TestFault14ParentGoes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -18,15 +18,15 @@ import (
 	"github.com/starling-im/starling/internal/simnet"
 )
 
-// roaming is the socket of a client whose address changes: a NAT forgets it and gives it
-// another port, or it comes into another network.
+// roaming is the socket of a client whose address changes, because a NAT rebinds it to another port
+// or it moves to another network.
 type roaming struct {
 	w *world
 
 	mu   sync.Mutex
 	conn *simnet.Conn
-	host string   // where it comes from over TCP
-	tcp  net.Conn // the last one
+	host string   // the source host for TCP
+	tcp  net.Conn // the latest connection
 }
 
 func (r *roaming) now() *simnet.Conn {
@@ -35,16 +35,16 @@ func (r *roaming) now() *simnet.Conn {
 	return r.conn
 }
 
-// move gives the client another address. What is sent to the old one is lost.
+// move gives the client a new address. Packets sent to the old one are lost.
 func (r *roaming) move(addr string) {
 	r.mu.Lock()
 	old := r.conn
 	r.conn = r.w.net.Conn(addr)
 	r.mu.Unlock()
-	_ = old.Close() // its reader goes on at the new one
+	_ = old.Close() // the reader continues on the new socket
 }
 
-// leave gives the client another address over TCP. Its connection breaks, and nobody tells the node.
+// leave gives the client a new TCP address. Its connection breaks without notice to the node.
 func (r *roaming) leave(host string) {
 	var nodes []string
 	for _, p := range r.w.peers {
@@ -99,9 +99,8 @@ func (w *world) roam(user, addr string, at int) (*client.Client, *roaming) {
 	return c, r
 }
 
-// TestFault10PathsChange has a client's address change while it chats, and the path take
-// smaller packets: nothing is lost, and the client hears what is said within two round
-// trips and a second.
+// TestFault10PathsChange changes a client's address and lowers the path MTU during a chat. Nothing
+// is lost, and the client receives messages within two round trips plus one second.
 func TestFault10PathsChange(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(*world, *roaming, int){
@@ -147,8 +146,8 @@ func TestFault10PathsChange(t *testing.T) {
 					said.Wait()
 					within := 2*200*time.Millisecond + time.Second
 					if i == 2 && w.transport != client.WebSocket {
-						// quic-go v0.64 has no connection ID left for a third path: the client
-						// notices that it hears nothing, and comes back.
+						// quic-go v0.64 has no connection ID left for a third path: the client notices the silence and
+						// reconnects.
 						within = 4 * time.Second
 					}
 					if took := time.Since(began); took > within {

@@ -10,16 +10,15 @@ import (
 	"github.com/starling-im/starling/internal/simdisk"
 )
 
-// The tests of this name are the rows of the matrix of faults, by their
-// numbers, as far as they can be had in virtual time.
+// The TestFault tests cover the rows of the fault matrix, by number, as far as they can run in
+// virtual time.
 
-// heals is how long a leader's loss may last for users, three election
-// timeouts: of groups whose voters are far apart each is drawn between 1.5 s
-// and 3 s. In it a node has to notice that nobody answers what it passed on,
-// since sends keep their order.
+// heals is how long users may be affected by the loss of a leader: three election timeouts, each
+// drawn between 1.5 s and 3 s for groups whose voters are far apart. Sends are ordered, so within
+// this time a node must also notice that its forwarded proposals get no response.
 const heals = 3 * 3 * time.Second
 
-// Nodes are killed: acked messages stay, and another leader is there soon.
+// Nodes are killed: acked messages survive, and a new leader is elected soon.
 func TestFault01Kills(t *testing.T) {
 	t.Parallel()
 	for name, who := range map[string]who{"follower": follower, "leader": leader, "minority": nodes("sin-1", "gru-1"), "all": all} {
@@ -42,11 +41,11 @@ func TestFault01Kills(t *testing.T) {
 	}
 }
 
-// now notes the time.
+// now records the current time.
 func now(at *time.Time) act { return func(*story) { *at = time.Now() } }
 
-// within checks that after a moment a send to the lobby is acked soon, and
-// that it was sent after it too.
+// within checks that a send to the lobby that started after the given moment is acked soon after
+// that moment.
 func within(t *testing.T, h *oracle.History, moment time.Time, d time.Duration) {
 	t.Helper()
 	first := int64(0)
@@ -62,8 +61,7 @@ func within(t *testing.T, h *oracle.History, moment time.Time, d time.Duration) 
 	}
 }
 
-// The power of one node goes in the middle of whatever it writes, again and
-// again, each time some writes later.
+// One node repeatedly loses power in the middle of a write, each time a few writes later.
 func TestFault02PowerGoesAtAnyWrite(t *testing.T) {
 	t.Parallel()
 	for seed := range rounds(2, 100) {
@@ -77,7 +75,7 @@ func TestFault02PowerGoesAtAnyWrite(t *testing.T) {
 	}
 }
 
-// dies waits for nodes that cannot go on, each because of an error.
+// dies waits for nodes to exit, each with an error.
 func dies(name string, want error, within time.Duration) act {
 	return func(s *story) {
 		for _, id := range s.named[name] {
@@ -90,7 +88,7 @@ func dies(name string, want error, within time.Duration) act {
 	}
 }
 
-// losePower leaves of the disks of nodes that do not run what was synced.
+// losePower discards unsynced data from the disks of stopped nodes.
 func losePower(name string) act {
 	return func(s *story) {
 		for _, id := range s.named[name] {

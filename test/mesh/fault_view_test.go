@@ -8,7 +8,7 @@ import (
 	"github.com/starling-im/starling"
 )
 
-// believed checks what another node thinks of nodes, at this moment.
+// believed checks whether another node currently considers the given nodes alive.
 func believed(w who, alive bool) act {
 	return func(s *story) {
 		ids := w(s)
@@ -24,8 +24,8 @@ func believed(w who, alive bool) act {
 	}
 }
 
-// A leader is dead and thought to be alive, or is back and thought to be dead: that costs
-// time, and nothing else.
+// A leader is dead but considered alive, or is back but considered dead. This adds latency and has
+// no other effect.
 func TestFault15StaleViews(t *testing.T) {
 	t.Parallel()
 	for name, x := range map[string]struct {

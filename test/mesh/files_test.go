@@ -32,7 +32,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// grain is content that nothing compresses, or knows.
+// grain returns incompressible content of no recognizable type.
 func grain(seed uint64, size int) []byte {
 	b := make([]byte, size)
 	r := rand.NewChaCha8([32]byte{byte(seed)})
@@ -40,7 +40,7 @@ func grain(seed uint64, size int) []byte {
 	return b
 }
 
-// send uploads content to a room and says so there.
+// send uploads content to a room and posts a message with it.
 func (w *world) send(c *client.Client, room, name string, content []byte) (client.File, uint64) {
 	w.t.Helper()
 	f, err := c.Upload(w.t.Context(), room, name, "", bytes.NewReader(content), nil)
@@ -48,7 +48,7 @@ func (w *world) send(c *client.Client, room, name string, content []byte) (clien
 	return f, say(w.t, c, f.Message(room))
 }
 
-// stored is how many objects there are of files, in the folders of all nodes.
+// stored counts the file objects in the directories of all nodes.
 func (w *world) stored() (objects int) {
 	for _, p := range w.peers {
 		err := filepath.WalkDir(filepath.Join(w.path(p.ID), "files"), func(_ string, e fs.DirEntry, err error) error {
@@ -79,9 +79,9 @@ func download(c *client.Client, room, id string) ([]byte, error) {
 	return got.Bytes(), err
 }
 
-// A file that one has uploaded in one region another reads in another one; who may not read the
-// room gets nothing, nor does who asks in another room. When its message is taken back it goes from
-// all disks.
+// A file uploaded in one region can be read in another. A user who may not read the room gets
+// nothing, and neither does a request through another room. When its message is recalled, the file
+// is removed from all disks.
 func TestFiles(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -114,7 +114,7 @@ func TestFiles(t *testing.T) {
 	})
 }
 
-// over asks a node for what is at a path, beside it and without a token.
+// over makes an HTTP request to a node, from next to it and without a token.
 func (w *world) over(i int, method, path string, body io.Reader, headers ...string) (*http.Response, string) {
 	w.t.Helper()
 	b := w.backend(w.key, edge.Claims{User: "nobody"}, i)
@@ -140,8 +140,8 @@ func query[T any](t *testing.T, c *client.Client, what string, args ...string) (
 	return is
 }
 
-// A link is served with what browsers need to know, in parts if one wants, and by any node; it is
-// good for minutes, and nobody can change what it says.
+// Any node serves a file link, with the headers that browsers need and with range requests. A link
+// is valid for minutes and cannot be altered.
 func TestLinksToFiles(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -194,8 +194,8 @@ func TestLinksToFiles(t *testing.T) {
 	})
 }
 
-// An upload goes on where it stood: at the same node, at another one, and with a PUT from the
-// beginning. What has another hash is refused.
+// An upload resumes where it stopped: at the same node, at another one, and with a PUT from the
+// beginning. Content with the wrong hash is rejected.
 func TestUploadGoesOn(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -232,7 +232,7 @@ func TestUploadGoesOn(t *testing.T) {
 			t.Errorf("with another hash: %s %s", answer.Status, text)
 		}
 
-		b := w.backend(w.key, server, 1) // the same for a backend
+		b := w.backend(w.key, server, 1) // the same through a backend
 		sum = sha256.Sum256([]byte("hello"))
 		to, err := b.BeginUpload(t.Context(), &apiv1.BeginUploadRequest{Room: "lobby", Name: "hello.txt", Size: 5, Sha256: hex.EncodeToString(sum[:])})
 		ok(t, err)
@@ -246,8 +246,8 @@ func TestUploadGoesOn(t *testing.T) {
 	})
 }
 
-// An upload goes on at the node that has its beginning. Pages of any origin can read what another node
-// passes on from there, and what that says if the first one is away.
+// An upload resumes at the node that has its first part. Pages of any origin can read the response
+// that another node proxies from there, and its error if the first node is down.
 func TestUploadOverAnotherNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -271,8 +271,8 @@ func TestUploadOverAnotherNode(t *testing.T) {
 	})
 }
 
-// The same content is stored once for all rooms of an app, and again for another app. Quotas hold,
-// and say by their names what is too much.
+// Identical content is stored once for all rooms of an app, and separately for another app. Quotas
+// are enforced, and errors name the exceeded quota.
 func TestQuotaOfFiles(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -285,7 +285,7 @@ func TestQuotaOfFiles(t *testing.T) {
 		defer closeAll(alice, bob, mia)
 		content := grain(3, 1<<20)
 		used := func(app string) uint64 {
-			time.Sleep(3 * time.Minute) // until somebody has counted
+			time.Sleep(3 * time.Minute) // until usage has been counted
 			answer, err := w.first().Operate(t.Context(), "apps.usage", "2000-01-01", app)
 			ok(t, err)
 			var all []starling.UsageInfo
@@ -318,7 +318,7 @@ func TestQuotaOfFiles(t *testing.T) {
 	})
 }
 
-// Files of apps with a content key are encrypted on all disks, and go with their room.
+// Files of apps with a content key are encrypted on all disks, and are deleted with their room.
 func TestSealedFiles(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -362,7 +362,7 @@ func TestSealedFiles(t *testing.T) {
 	})
 }
 
-// A node that leaves for good gives its files to others.
+// A decommissioned node hands off its files to other nodes.
 func TestFilesOfNodeThatLeaves(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"github.com/starling-im/starling/geo"
 )
 
-// A message is acknowledged with the level geo when a second region has it on disk, and as
-// committed while that is cut off.
+// A message is acknowledged at level geo once a second region has it on disk, and as committed
+// while that region is cut off.
 func TestSecondRegionHasIt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -21,7 +21,7 @@ func TestSecondRegionHasIt(t *testing.T) {
 			w.start(p.ID)
 		}
 		w.until("a copy elsewhere", 30*time.Second, func(p starling.GroupPlan) bool { return len(p.Learners) == 1 && p.Next == "" })
-		for i, from := range []int{0, 1, 2, 3} { // one of them leads
+		for i, from := range []int{0, 1, 2, 3} { // one of them is the leader
 			c := w.dial("alice", from)
 			defer c.Close()
 			said := func(want client.Level) {

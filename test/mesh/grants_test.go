@@ -28,11 +28,11 @@ func openApp(key edge.Key) starling.App {
 	return starling.App{Name: key.App, Open: true, Keys: []starling.AppKey{{ID: key.ID, Secret: base64.StdEncoding.EncodeToString(key.Secret)}}}
 }
 
-// answers are the frames that only a server sends. Hello comes before there is a subject.
+// answers are the frames that only a server sends, plus Hello, which precedes authentication.
 var answers = strings.Fields("Hello Welcome Error Ack Followed Events Page Answer Goaway Expiring Refreshed Signals Pong Pending")
 
-// TestTableIsWhole holds the table of who may do what to all that can be asked for: frames, kinds,
-// queries and what the admin socket serves.
+// TestTableIsWhole checks that the permission table covers every possible request: frames, kinds,
+// queries and the routes of the admin socket.
 func TestTableIsWhole(t *testing.T) {
 	there := map[grant.Action]bool{}
 	frames := new(wire.Frame).ProtoReflect().Descriptor().Oneofs().Get(0).Fields()
@@ -67,7 +67,7 @@ func TestTableIsWhole(t *testing.T) {
 	t.Logf("%d actions", len(there))
 }
 
-// asker says frames without a client library, which would not say some of them.
+// asker sends frames without the client library, which would not send some of them.
 type asker struct {
 	t       *testing.T
 	conn    *quic.Conn
@@ -75,10 +75,10 @@ type asker struct {
 	frames  *wire.Reader
 	id      uint64
 	welcome *wire.Welcome
-	said    *words // all that the node said
+	said    *words // everything that the node sent
 }
 
-// words keeps what is written.
+// words records what is written to it.
 type words struct {
 	mu  sync.Mutex
 	all strings.Builder
@@ -115,7 +115,7 @@ func (w *world) asker(hello *wire.Hello) *asker {
 	return a
 }
 
-// ask returns the answer to a frame; that of a Ping behind it if there is none.
+// ask returns the response to a frame or, if there is none, to a Ping sent after it.
 func (a *asker) ask(f *wire.Frame) *wire.Frame {
 	a.t.Helper()
 	a.id += 2
@@ -138,13 +138,13 @@ func (a *asker) ask(f *wire.Frame) *wire.Frame {
 	}
 }
 
-// ofApp are the queries about an app as a whole, and lateApp those that name it behind something else.
+// ofApp matches app-wide queries, and lateApp those in which the app is not the first argument.
 var (
 	ofApp   = regexp.MustCompile(`^Query:(rooms|rooms\.missing|users\.(disconnect|online|forget)|reports|reports\.close|apps\.(show|usage|keys|set)|hooks(\.(put|delete|secret|test|replay))?)$`)
 	lateApp = regexp.MustCompile(`^(apps\.(usage|set)|hooks\.(put|delete|secret))$`)
 )
 
-// wants returns a frame that takes an action, as well as somebody can who knows what there is.
+// wants returns the best frame for an action that a client who knows the existing data could build.
 func wants(t *testing.T, a grant.Action, app, name, id string) *wire.Frame {
 	if what, ok := strings.CutPrefix(string(a), "Query:"); ok {
 		args := []string{app, name, "fra"}
@@ -207,7 +207,7 @@ func wants(t *testing.T, a grant.Action, app, name, id string) *wire.Frame {
 	return f
 }
 
-// grants is a mesh with two apps, of which the first takes guests, and who asks in the first.
+// grants is a mesh with two apps, the first of which allows guests, and the clients of the first.
 type grants struct {
 	*world
 	who map[string]*asker
@@ -254,11 +254,11 @@ func (g *grants) close() {
 	g.stopAll()
 }
 
-// varies is what differs between two answers that say the same; links to files are signed for a room of one's own app.
+// varies matches what differs between equivalent responses; file links are signed for a room of the caller's own app.
 var varies = regexp.MustCompile(`\b(id|ts_ms|age_ms|client_msg_id|msg_id|retry_after_ms):("[^"]*"|\d+)|\btrace:"(\\.|[^"\\])*"|/files/upload/[\w-]+|until_ms\\":\d+`)
 
-// Each kind of client of one app takes each action on what another app has, over a real session:
-// nothing changes there, nobody hears of it, and the answer is that to a question for what does not exist.
+// Each kind of client of one app tries each action on another app's data, over a real session. Nothing
+// changes there, nobody is notified, and the response is the same as for data that does not exist.
 func TestNothingOfAnotherApp(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -273,12 +273,12 @@ func TestNothingOfAnotherApp(t *testing.T) {
 		for who, a := range g.who {
 			for _, action := range grant.Actions() {
 				if strings.HasPrefix(string(action), "Admin:") {
-					continue // is no frame
+					continue // not a frame
 				}
 				for name := range before {
 					attempts++
 					id := fmt.Sprint(attempts)
-					none := "not-" + name // of that name there is no room at all
+					none := "not-" + name // no app has a room of this name
 					told := strings.ReplaceAll(varies.ReplaceAllString(a.ask(wants(t, action, "other", name, id)).String(), ""), name, none)
 					as := varies.ReplaceAllString(a.ask(wants(t, action, "nobody", none, id)).String(), "")
 					if as = strings.ReplaceAll(as, "nobody", "other"); action != "Query:rooms" && strings.Join(strings.Fields(told), " ") != strings.Join(strings.Fields(as), " ") {
@@ -304,11 +304,11 @@ func TestNothingOfAnotherApp(t *testing.T) {
 	})
 }
 
-// refusals are the words in which package grant refuses.
+// refusals matches the denial messages of package grant.
 var refusals = regexp.MustCompile(`there is no query|needs a token of an operator|is not for a |needs the scope|is for certain rooms`)
 
-// Each client takes each action of the table on rooms of each kind: refused is what the table
-// refuses, in its words, and nothing else.
+// Each client tries each action of the permission table on each kind of room. Exactly the actions
+// that the table denies are rejected, with the table's messages.
 func TestSessionsGoByTheTable(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

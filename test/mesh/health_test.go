@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// memoryPort is a TCP port in memory, over which nothing goes that nobody reads.
+// memoryPort is an unbuffered in-memory TCP port: writes block until they are read.
 type memoryPort struct {
 	conns  chan net.Conn
 	ended  chan struct{}
@@ -39,12 +39,12 @@ func (p *memoryPort) Close() error {
 
 func (p *memoryPort) Addr() net.Addr { return &net.TCPAddr{} }
 
-// nearer is a connection from this machine.
+// nearer is a connection from the local machine.
 type nearer struct{ net.Conn }
 
 func (nearer) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv6loopback, Port: 1} }
 
-// get asks for a page, and leaves the answer to be read.
+// get requests a page and leaves the response unread.
 func (p *memoryPort) get(t *testing.T, page string) net.Conn {
 	t.Helper()
 	near, far := net.Pipe()
@@ -56,8 +56,8 @@ func (p *memoryPort) get(t *testing.T, page string) net.Conn {
 	return c
 }
 
-// TestMetricsThatNobodyReads has strangers ask for as many pages of metrics as are made
-// at one time, and read none: others get theirs soon after.
+// TestMetricsThatNobodyReads has untrusted clients fill every concurrent metrics request slot and
+// read nothing. Other clients still get their metrics soon after.
 func TestMetricsThatNobodyReads(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -68,7 +68,7 @@ func TestMetricsThatNobodyReads(t *testing.T) {
 		for range 4 {
 			port.get(t, "/metrics")
 		}
-		time.Sleep(25 * time.Second) // an answer is bounded, and before it what TLS writes
+		time.Sleep(25 * time.Second) // the response has a timeout, and so do the TLS writes before it
 		answer, err := http.ReadResponse(bufio.NewReader(port.get(t, "/metrics")), nil)
 		ok(t, err)
 		if answer.StatusCode != http.StatusOK {

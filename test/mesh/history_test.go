@@ -16,8 +16,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Nodes without a replica pass on what others give them: pages of the largest
-// messages, and of many small ones, must fit into a client's frames.
+// Nodes without a replica forward history from other nodes. Pages of maximum-size messages, and of
+// many small ones, must fit into a client's frames.
 func TestPagesThroughANodeWithoutAReplica(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -59,8 +59,8 @@ func TestPagesThroughANodeWithoutAReplica(t *testing.T) {
 	})
 }
 
-// A list of rooms comes by pages, each of them small enough for a frame, in which
-// no room is left out or comes twice, wherever it lives and however long its name.
+// The room list is paginated, and each page fits into a frame. No room is omitted or repeated,
+// regardless of its placement or the length of its name.
 func TestRoomsByPages(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -115,9 +115,9 @@ func TestRoomsByPages(t *testing.T) {
 	})
 }
 
-// A local read says how old it may be: seldom more than what lies between two words
-// of a quiet leader, and on a node that is cut off as long as that lasts. What it
-// lacks was acknowledged within that time.
+// A local read reports its maximum staleness: rarely more than an idle leader's heartbeat interval,
+// and on a partitioned node the duration of the partition. Anything that the read lacks was
+// acknowledged within that time.
 func TestLocalReadsSayTheirAge(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -136,7 +136,7 @@ func TestLocalReadsSayTheirAge(t *testing.T) {
 			ok(t, err)
 			acked = append(acked, time.Now())
 		}
-		const trip = 400 * time.Millisecond // more than any way takes
+		const trip = 400 * time.Millisecond // longer than any route takes
 		age := func(i int) time.Duration {
 			t.Helper()
 			page, err := readers[i].History(t.Context(), "lobby", 0, 1)
@@ -166,7 +166,7 @@ func TestLocalReadsSayTheirAge(t *testing.T) {
 			}
 			say()
 		}
-		// The room lives in gru, with replicas in fra and iad; sin and syd ask others.
+		// The room's home is gru, with replicas in fra and iad; sin and syd query other nodes.
 		w.net.Cut([]string{w.host("iad-1")}, []string{w.host("fra-1"), w.host("sin-1"), w.host("gru-1"), w.host("syd-1")})
 		for range 20 {
 			say()
@@ -188,8 +188,8 @@ func TestLocalReadsSayTheirAge(t *testing.T) {
 	})
 }
 
-// fill sends so many messages of about so many bytes to a room, without waiting for each,
-// and waits for all.
+// fill pipelines the given number of messages of roughly the given size to a room, and waits for
+// all acks.
 func fill(t *testing.T, c *client.Client, room string, many, bytes int) {
 	t.Helper()
 	var sent sync.WaitGroup
@@ -205,8 +205,8 @@ func fill(t *testing.T, c *client.Client, room string, many, bytes int) {
 	sent.Wait()
 }
 
-// Who is cut off from a group's replicas reads nothing of it at a node that has it in memory, for
-// one of its members.
+// On a node cut off from a group room's replicas, an outsider cannot read the room, although the
+// node has it in memory for one of its members.
 func TestGroupsAreClosedInACut(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

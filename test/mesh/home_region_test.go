@@ -26,7 +26,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// trips say how long a round trip takes between two regions.
+// trips returns the round-trip time between two regions.
 type trips func(a, b string) time.Duration
 
 func tabled(a, b string) time.Duration {
@@ -34,8 +34,8 @@ func tabled(a, b string) time.Duration {
 	return rtt
 }
 
-// measuredTrips are those between twelve places of a matrix in the folder STARLING_DATA, which
-// nodes know by nothing but their links: 490 nodes of PlanetLab, or 240 cities.
+// measuredTrips returns round-trip times between twelve sites of a matrix in the directory
+// STARLING_DATA (490 PlanetLab nodes, or 240 cities). Nodes know the sites only by their links.
 func measuredTrips(t *testing.T, name string) (regions []string, between trips) {
 	t.Helper()
 	f, err := os.Open(filepath.Join(os.Getenv("STARLING_DATA"), "net", name))
@@ -71,7 +71,7 @@ func measuredTrips(t *testing.T, name string) (regions []string, between trips) 
 	between = func(a, b string) time.Duration {
 		return time.Duration((known[[2]string{a, b}] + known[[2]string{b, a}]) / 2 * float64(time.Millisecond))
 	}
-	for i := 0; len(regions) < 12; i += 17 { // the places have no order
+	for i := 0; len(regions) < 12; i += 17 { // the sites are unordered
 		is := fmt.Sprint("r", i)
 		if !slices.ContainsFunc(regions, func(r string) bool { return between(r, is) < time.Millisecond }) {
 			regions = append(regions, is)
@@ -80,23 +80,23 @@ func measuredTrips(t *testing.T, name string) (regions []string, between trips) 
 	return regions, between
 }
 
-// moved is real chat that is held in several homes at once: in each the same users say the
-// same at the same time, and each follows his room from where he is.
+// moved replays real chat in several home regions at once. In each, the same users send the same
+// messages at the same times, and subscribe to their room from their own region.
 type moved struct {
 	*world
 	regions, homes []string
-	users          map[string]map[string]int // by room and name: the index of their region
+	users          map[string]map[string]int // region index by room and user name
 	clients        []*client.Client
 
 	mu         sync.Mutex
 	sent       map[string]time.Time
-	sends      map[string][]time.Duration // by room, with its home
+	sends      map[string][]time.Duration // by room, including its home region
 	deliveries map[string][]time.Duration
 }
 
 func (m *moved) room(home, name string) string { return "~" + home + "/" + name }
 
-// spread puts users into regions: those of one room into two, of the next into four, and so on.
+// spread assigns users to regions: two regions for the first room, four for the next, and so on.
 func (m *moved) spread(logs []line) {
 	m.users = map[string]map[string]int{}
 	for _, l := range logs {
@@ -137,7 +137,7 @@ func (m *moved) watch(ctx context.Context, f *client.Follow, room string) {
 			return
 		}
 		m.mu.Lock()
-		if at, ok := m.sent[room+e.ID]; ok { // else it is the first event, which made the room
+		if at, ok := m.sent[room+e.ID]; ok { // otherwise it is the first event, which created the room
 			m.deliveries[room] = append(m.deliveries[room], time.Since(at))
 		}
 		m.mu.Unlock()
@@ -170,12 +170,12 @@ func (m *moved) play(ctx context.Context, logs []line) {
 	time.Sleep(10 * time.Second)
 }
 
-// figure is what was forecast, and what it was, in milliseconds.
+// figure is a forecast and the measured value, in milliseconds.
 type figure struct{ forecast, is float64 }
 
-// compare finds what a share of all took. Times come in steps, one for each pair of regions, and of
-// two runs one has 95 % before a step and the other behind it: so it is what was forecast if that is so for
-// one of a hundred more or less.
+// compare pairs a forecast with the measured quantile. Latencies form steps, one per pair of
+// regions, and the 95th percentile may fall on either side of a step from run to run. The forecast
+// therefore matches if it lies within one percentile of the quantile.
 func compare(forecast float64, took []time.Duration, share float64) figure {
 	slices.Sort(took)
 	at := func(share float64) float64 {
@@ -184,16 +184,16 @@ func compare(forecast float64, took []time.Duration, share float64) figure {
 	return figure{forecast, min(max(forecast, at(share-0.01)), at(share+0.01))}
 }
 
-// gathers is for how long a session gathers events that come close together, in milliseconds.
+// gathers is how long a session batches events that arrive close together, in milliseconds.
 const gathers = 2.1
 
-// off is by how much a forecast misses, as a share, but for what events are gathered.
+// off returns the relative error of a forecast, excluding the batching delay.
 func (f figure) off() float64 { return max(0, math.Abs(f.forecast-f.is)-gathers) / f.is }
 
 func (f figure) String() string { return fmt.Sprintf("%.1f (%.1f)", f.forecast, f.is) }
 
-// judge compares what was forecast for each home of a room by what is known in the first one with what
-// it took there.
+// judge compares the forecast for each home region of a room, computed in the first home, with the
+// latency measured there.
 func (m *moved) judge(name string) (off []float64) {
 	answer, err := m.nodes[m.peers[3].ID].node.Operate(m.t.Context(), "rooms.advise", "demo", m.room(m.homes[0], name))
 	ok(m.t, err)
@@ -218,8 +218,8 @@ func (m *moved) judge(name string) (off []float64) {
 	return off
 }
 
-// TestAdviceComesTrue holds the chats of some rooms, whose users are in two regions or more, in
-// several homes at once, and compares what each takes with what is forecast for it from one of them.
+// TestAdviceComesTrue replays rooms with users in two or more regions, in several home regions at
+// once, and compares the latency in each with the forecast made from one of them.
 func TestAdviceComesTrue(t *testing.T) {
 	t.Parallel()
 	parts := []string{"pops"}
@@ -251,7 +251,7 @@ func TestAdviceComesTrue(t *testing.T) {
 	}
 }
 
-// newMoved starts a mesh of a node in each region; of three in each home, which have all voters, if near.
+// newMoved starts one node per region or, if near, three in each home region, which hold all voters.
 func newMoved(t *testing.T, regions, homes []string, between trips, near bool) *moved {
 	nodes := regions
 	if near {
@@ -280,12 +280,12 @@ func newMoved(t *testing.T, regions, homes []string, between trips, near bool) *
 	return m
 }
 
-// compare plays logs, and returns by how much each forecast was off.
+// compare replays logs and returns the error of each forecast.
 func (m *moved) compare(logs []line) (off []float64) {
 	m.spread(logs)
 	ctx, cancel := context.WithCancel(m.t.Context())
 	following := m.follow(ctx)
-	time.Sleep(time.Minute) // ways are measured, and have lasted
+	time.Sleep(time.Minute) // routes are measured and stable
 	m.play(ctx, logs)
 	for _, name := range slices.Sorted(maps.Keys(m.users)) {
 		off = append(off, m.judge(name)...)
@@ -299,13 +299,13 @@ func (m *moved) compare(logs []line) (off []float64) {
 	return off
 }
 
-// What is said of a room: why it is where it is, which regions it must not go to, and what one
-// lacks that it could go to.
+// A room's explanation says why it is placed where it is, which regions are forbidden, and what a
+// candidate region lacks.
 func TestRoomsAreExplained(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newFourRegions(t)
-		time.Sleep(5 * time.Second) // all know each other
+		time.Sleep(5 * time.Second) // all nodes know each other
 		c := w.dial("alice", 1)
 		_, err := c.Publish(t.Context(), client.Message{Room: "box/old", Content: "hello"})
 		ok(t, err)
@@ -343,7 +343,7 @@ func TestRoomsAreExplained(t *testing.T) {
 		}
 		a = starling.AdviceInfo{}
 		ok(t, w.ask("gru-1", "rooms.advise", &a, "demo", "~sin/a"))
-		if a.Move != "iad" { // where alice is, and all replicas can be as near
+		if a.Move != "iad" { // alice's region, where all replicas can be equally near
 			t.Errorf("a room of sin whose people are in iad: %+v", a)
 		}
 		ok(t, w.ask("gru-1", "rooms.advise", &a, "demo", "box/old"))

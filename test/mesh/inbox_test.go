@@ -14,7 +14,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// conversations returns what the inbox of a user says, the newest first.
+// conversations returns the entries of a user's inbox, newest first.
 func conversations(t *testing.T, c *client.Client, user string) string {
 	t.Helper()
 	page, err := c.Messages(t.Context(), client.InboxRoom(user), client.Range{Newest: true}, client.Linearizable())
@@ -31,8 +31,8 @@ func conversations(t *testing.T, c *client.Client, user string) string {
 	return strings.Join(all, "; ")
 }
 
-// The inbox of a user hears what is new in their rooms, wherever these are, and of rooms with
-// many people it is asked for; leaders may die meanwhile.
+// A user's inbox receives updates from their rooms, wherever those are placed, and large rooms are
+// queried on demand. Leaders may die meanwhile.
 func TestInboxes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -79,7 +79,7 @@ func TestInboxes(t *testing.T) {
 		if readers, err := alice.Readers(t.Context(), "~fra/ours"); !errors.Is(err, &wire.Error{Code: wire.CodeForbidden}) {
 			t.Errorf("who has read what is told all the same: %v, %v", readers, err)
 		}
-		// What is said in an open room nobody is told, but who asks sees it.
+		// Messages in an open room are not pushed to inboxes, but a query shows them.
 		say(t, alice, client.Message{Room: "~fra/town", Content: "anyone?"})
 		say(t, bob, client.Marking("bob", client.MarkPinned, client.Conversation{Room: "~fra/town", Pinned: true}))
 		say(t, alice, client.Message{Room: "~fra/town", Content: "nobody?", Detail: &client.Detail{Mentions: []string{"bob"}}})
@@ -93,7 +93,7 @@ func TestInboxes(t *testing.T) {
 	})
 }
 
-// What a user has deleted for themselves is gone on all their devices, and for nobody else.
+// A message that a user deletes for themselves is hidden on all their devices, and for nobody else.
 func TestHiddenFromOneUser(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -131,7 +131,7 @@ func TestHiddenFromOneUser(t *testing.T) {
 	})
 }
 
-// texts returns what a client sees of a room, two messages at a time.
+// texts returns a room's messages as a client sees them, reading two at a time.
 func texts(t *testing.T, c *client.Client, room string) string {
 	t.Helper()
 	var all []string
@@ -141,20 +141,20 @@ func texts(t *testing.T, c *client.Client, room string) string {
 		for i := range page.Events {
 			all = append(all, page.Events[len(page.Events)-1-i].Content)
 		}
-		more = page.First > 1 && page.First != in.Before // else there is nothing before, or not for them
+		more = page.First > 1 && page.First != in.Before // otherwise nothing earlier exists or is visible
 		in.Before = page.First
 	}
 	slices.Reverse(all)
 	return strings.Join(all, " ")
 }
 
-// A member whose inbox cannot be reached holds up nobody else, however much is said meanwhile, nor
-// one who is missed once, and hears of all of it afterwards.
+// A member whose inbox is unreachable delays no other member, even one whose delivery fails once,
+// however many messages are sent. The inbox receives all updates afterwards.
 func TestInboxOutOfReach(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "fra", "fra", "fra", "sin", "iad")
-		w.survive = geo.SurviveNode // the groups of sin and iad are there alone
+		w.survive = geo.SurviveNode // the groups of sin and iad have no replicas elsewhere
 		for _, p := range w.peers {
 			w.start(p.ID)
 		}
@@ -221,9 +221,8 @@ func (w *world) keptIn(region string) string {
 	}
 }
 
-// What cannot be said at its time is said as soon as it can, however late that is: its user was muted,
-// Leaders die while something is said, one after the other, and inboxes count right all the same;
-// also if those that are left start again, and have never heard of the one that is away.
+// Leaders die one after another while messages are sent, and inbox counts stay correct, even if the
+// remaining nodes restart and have never heard from the node that is down.
 func TestInboxesOutliveLeaders(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -268,7 +267,7 @@ func TestInboxesOutliveLeaders(t *testing.T) {
 	})
 }
 
-// A server that says what a user has read in a room where anybody may be leaves it in their list.
+// When a server sets a user's read position in an open room, the room stays in the user's list.
 func TestServerReads(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

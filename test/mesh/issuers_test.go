@@ -17,7 +17,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// provider is an identity provider with one key, which nodes ask in memory.
+// provider is an in-memory identity provider with one key.
 type provider struct {
 	key  ed25519.PrivateKey
 	away atomic.Bool
@@ -40,15 +40,15 @@ func (p *provider) RoundTrip(r *http.Request) (*http.Response, error) {
 	return answer.Result(), nil
 }
 
-// token is one of the provider for a user.
+// token returns a token for a user, issued by the provider.
 func (p *provider) token(user string) string {
 	text := base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"EdDSA","kid":"1"}`)) + "." + base64.RawURLEncoding.EncodeToString(
 		fmt.Appendf(nil, `{"iss":%q,"aud":"chat","sub":%q,"exp":%d,"act_as":"*"}`, providerURL, user, time.Now().Add(time.Minute).Unix()))
 	return text + "." + base64.RawURLEncoding.EncodeToString(ed25519.Sign(p.key, []byte(text)))
 }
 
-// signIn says Hello to the first node, again while that tells the client to come again
-// soon, and returns its answer.
+// signIn sends Hello to the first node, retries while the node asks the client to retry soon, and
+// returns the response.
 func (w *world) signIn(token string) *wire.Frame {
 	w.t.Helper()
 	for {
@@ -67,8 +67,8 @@ func (w *world) signIn(token string) *wire.Frame {
 	}
 }
 
-// Users of an identity provider sign in at a site that is cut off from it and from the
-// other nodes, also after a loss of power there, for as long as the configuration says.
+// Users of an identity provider can sign in at a site that is cut off from the provider and the
+// other nodes, even after a power loss there, for the configured time.
 func TestFault28CutOffSiteSignsIn(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -112,7 +112,7 @@ func TestFault28CutOffSiteSignsIn(t *testing.T) {
 	})
 }
 
-// Operators give issuers to apps at any node, which says how fresh their keys are.
+// Operators configure an app's issuers at any node, which reports how fresh their keys are.
 func TestOperatorsChangeIssuers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"github.com/starling-im/starling/internal/erase"
 )
 
-// gazer watches users, and keeps all that it is told of each.
+// gazer watches the presence of users and records every update for each.
 type gazer struct {
 	*world
 	client *client.Client
@@ -37,8 +37,8 @@ func (w *world) gaze(name string, node int, users ...string) *gazer {
 	return g
 }
 
-// sees waits until the last that was told of a user is so: for who is offline, at most a
-// while before a time, the zero time = never.
+// sees waits until a user's latest update has the given state. An offline user's last-seen time may
+// precede last by at most before; the zero time means never seen.
 func (g *gazer) sees(user string, is client.State, last time.Time, before time.Duration) {
 	g.t.Helper()
 	var now sight
@@ -53,14 +53,14 @@ func (g *gazer) sees(user string, is client.State, last time.Time, before time.D
 	g.t.Fatalf("%s is %v, last seen at %v, not %v, at %v", user, now.is, now.last, is, last)
 }
 
-// heard is all that was told of a user.
+// heard returns all updates received for a user.
 func (g *gazer) heard(user string) []sight {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return slices.Clone(g.told[user])
 }
 
-// visit has a user be online at a node for a while, and returns when that was over.
+// visit keeps a user online at a node for a while and returns when the session ended.
 func (w *world) visit(user string, node int, while time.Duration) time.Time {
 	w.t.Helper()
 	c := w.dial(user, node)
@@ -70,9 +70,9 @@ func (w *world) visit(user string, node int, while time.Duration) time.Time {
 	return time.Now()
 }
 
-// Whoever watches a user who is offline hears when the last session of theirs ended; also who comes
-// later, after all nodes were restarted, and after the node died on which the user was. Who comes and
-// goes all the time costs few entries.
+// A watcher of an offline user learns when the user's last session ended. So does a later watcher,
+// also after all nodes restart and after the user's node dies. A user who reconnects constantly
+// causes few log entries.
 func TestLastSeen(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -131,7 +131,7 @@ func TestLastSeen(t *testing.T) {
 	})
 }
 
-// headOf is the last event of a room of the demo app.
+// headOf returns the seq of the last event in a room of the demo app.
 func (w *world) headOf(room string) uint64 {
 	w.t.Helper()
 	server := w.asServer()
@@ -141,7 +141,7 @@ func (w *world) headOf(room string) uint64 {
 	return page.Head
 }
 
-// asServer connects the server of the demo app.
+// asServer connects as the demo app's server.
 func (w *world) asServer() *client.Client {
 	was := w.actAs
 	defer func() { w.actAs = was }()
@@ -149,8 +149,8 @@ func (w *world) asServer() *client.Client {
 	return w.dial("server", 0)
 }
 
-// Nobody sees a user who wants that, and what they are told is what they are told of who was never there,
-// whoever asks at which node, and whether the user was seen before or is there now.
+// A user who hides their presence looks like a user who was never online, to every watcher at every
+// node, whether the user was seen before or is online now.
 func TestNobodySeesWhoHides(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -206,7 +206,7 @@ func TestNobodySeesWhoHides(t *testing.T) {
 	})
 }
 
-// Nothing is left of when somebody was seen who is erased, were it right after they left.
+// An erased user's last-seen time is removed, even if the erasure comes right after they disconnect.
 func TestErasedWasNeverSeen(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -26,19 +26,19 @@ import (
 	"github.com/starling-im/starling/internal/simnet"
 )
 
-// twelve are regions on all continents with people on them.
+// twelve lists regions on all inhabited continents.
 var twelve = []string{"fra", "lhr", "iad", "sjc", "gru", "jnb", "dxb", "maa", "sin", "hkg", "nrt", "syd"}
 
-// line is one message of a log: who says what where, and when after the beginning.
+// line is one message of a chat log: its sender, text, room and offset from the start.
 type line struct {
 	at         time.Duration
 	room, from string
 	text       string
 }
 
-// theLogs are the first so many messages of each room of chat/chat_irc.jsonl.gz in the
-// folder STARLING_DATA, from its middle on; or those of the sample that is shipped, dealt
-// to some rooms in turn. All rooms begin together, and longer pauses are cut to longest.
+// theLogs returns perRoom messages of each room in chat/chat_irc.jsonl.gz in the directory
+// STARLING_DATA, starting at its middle, or else the bundled sample, dealt round-robin to a few
+// rooms. All rooms start together, and pauses are capped at longest.
 func theLogs(t *testing.T, perRoom int, longest time.Duration) (all []line) {
 	t.Helper()
 	type record struct {
@@ -88,10 +88,10 @@ func theLogs(t *testing.T, perRoom int, longest time.Duration) (all []line) {
 	return all
 }
 
-// bounds are the least times that deliveries can take in a world.
+// bounds holds the lower bounds on delivery latency in a simulated cluster.
 type bounds struct {
 	w    *world
-	best [][]time.Duration // one way between nodes, over any others
+	best [][]time.Duration // best one-way latency between nodes, via any others
 }
 
 func newBounds(w *world) *bounds {
@@ -112,7 +112,7 @@ func newBounds(w *world) *bounds {
 	return b
 }
 
-// way is the time from one node straight to another.
+// way returns the direct latency from one node to another.
 func (b *bounds) way(i, k int) time.Duration {
 	if i == k {
 		return 0
@@ -121,13 +121,13 @@ func (b *bounds) way(i, k int) time.Duration {
 	return b.w.latency(addr(i), addr(k))
 }
 
-// home is where a room is decided on.
+// home describes where a room's events are committed.
 type home struct {
 	leader int
 	quorum time.Duration // the round trip from the leader to the voter that completes a quorum
 }
 
-// home returns that of a room which exists.
+// home returns the home of an existing room.
 func (b *bounds) home(room string) home {
 	b.w.t.Helper()
 	index := func(id string) int {
@@ -146,12 +146,12 @@ func (b *bounds) home(room string) home {
 	return h
 }
 
-// least is the bound of a delivery.
+// least returns the lower bound on a delivery's latency.
 func (b *bounds) least(from, to int, h home) time.Duration {
 	return b.way(from, h.leader) + h.quorum + b.best[h.leader][to]
 }
 
-// delivery is one message that came to one region.
+// delivery is the arrival of one message in one region.
 type delivery struct {
 	from, to    int
 	room        string
@@ -160,10 +160,10 @@ type delivery struct {
 
 func (d delivery) ratio() float64 { return float64(d.took) / float64(d.least) }
 
-// chatRun plays logs through a mesh and notes when what was said comes where.
+// chatRun replays logs through a mesh and records when each message arrives where.
 type chatRun struct {
 	*world
-	homes []string // of the rooms
+	homes []string // the rooms' home regions
 	mu    sync.Mutex
 	sent  map[string]sending
 	got   []delivery
@@ -175,15 +175,15 @@ type sending struct {
 	room string
 }
 
-// condition is under which logs are played.
+// condition describes the conditions under which logs are replayed.
 type condition struct {
 	name    string
 	loss    float64
-	ordered bool // what goes between two nodes is in one stream
-	near    bool // rooms are at home in four regions, with the voters on three nodes each
+	ordered bool // all traffic between two nodes shares one stream
+	near    bool // rooms have four home regions, each with its voters on three nodes
 }
 
-// over plays logs in a mesh and returns the deliveries.
+// over replays logs in a mesh and returns the deliveries.
 func over(t *testing.T, logs []line, is condition) (all []delivery) {
 	synctest.Test(t, func(t *testing.T) {
 		regions, homes := twelve, twelve
@@ -228,7 +228,7 @@ func (r *chatRun) play(logs []line, loss float64) []delivery {
 			watching.Go(func() { r.watch(ctx, f, i) })
 		}
 	}
-	time.Sleep(time.Minute) // ways are measured, and have lasted
+	time.Sleep(time.Minute) // routes are measured and stable
 	r.net.Make(simnet.Noise{Loss: loss})
 	began := time.Now()
 	var talk sync.WaitGroup
@@ -261,7 +261,7 @@ func (r *chatRun) play(logs []line, loss float64) []delivery {
 	return r.got
 }
 
-// rooms are those of logs, each at home in another region.
+// rooms returns the rooms of logs, each with a different home region.
 func (r *chatRun) rooms(logs []line) map[string]string {
 	of := map[string]string{}
 	for _, l := range logs {
@@ -273,7 +273,7 @@ func (r *chatRun) rooms(logs []line) map[string]string {
 	return of
 }
 
-// regionOf says where somebody is.
+// regionOf returns a user's region.
 func regionOf(user string, regions int) int {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(user))
@@ -294,7 +294,7 @@ func (r *chatRun) watch(ctx context.Context, f *client.Follow, to int) {
 	}
 }
 
-// bound sets the least times of what was delivered.
+// bound sets the lower latency bound of each delivery.
 func (r *chatRun) bound(rooms map[string]string) {
 	b, homes := newBounds(r.world), map[string]home{}
 	for _, room := range rooms {
@@ -308,10 +308,10 @@ func (r *chatRun) bound(rooms map[string]string) {
 	}
 }
 
-// TestLatency plays real chat over twelve regions and measures what deliveries take beside
-// what they take at least: the way to the leader, a round trip to a quorum, and the best way to
-// who follows. Packets are lost everywhere. In one stream is how it would be if all that goes
-// between two nodes shared one connection of TCP.
+// TestLatency replays real chat across twelve regions and compares delivery latency with its lower
+// bound: the route to the leader, a round trip to a quorum, and the best route to the subscriber.
+// All links lose packets. The single-stream case models all traffic between two nodes sharing one
+// TCP connection.
 func TestLatency(t *testing.T) {
 	t.Parallel()
 	perRoom, longest := 60, 2*time.Second
@@ -319,7 +319,7 @@ func TestLatency(t *testing.T) {
 	switch {
 	case long:
 		perRoom, longest = 300, 10*time.Second
-	case underRace: // its runtime dies of too many events in one process (a CHECK of tsan_rtl.cpp)
+	case underRace: // the race runtime crashes on too many events in one process (a CHECK in tsan_rtl.cpp)
 		perRoom = 12
 	}
 	logs := theLogs(t, perRoom, longest)
@@ -339,7 +339,7 @@ func TestLatency(t *testing.T) {
 			if testing.Verbose() {
 				worst(t, got)
 			}
-			// Under the race detector there are so few that one that was lost is the hundredth.
+			// Under the race detector there are so few samples that one lost packet sets the 99th percentile.
 			if !underRace && part.loss <= 0.001 && (ratio(0.5) > 1.05 || ratio(0.99) > 1.3) {
 				t.Errorf("the median is %.3f of the bound, more than 1.05, or the 99th percentile %.3f, more than 1.3", ratio(0.5), ratio(0.99))
 			}
@@ -347,7 +347,7 @@ func TestLatency(t *testing.T) {
 	}
 }
 
-// beyond says how much later than their bounds deliveries are.
+// beyond describes how far deliveries exceed their lower bounds.
 func beyond(got []delivery) string {
 	var late []time.Duration
 	for _, d := range got {
@@ -358,7 +358,7 @@ func beyond(got []delivery) string {
 	return fmt.Sprintf("p50 %v, p90 %v, p99 %v, p99.9 %v", at(0.5), at(0.9), at(0.99), at(0.999))
 }
 
-// worst logs the ways that are among the latest hundredth, the most frequent first.
+// worst logs the routes of the slowest 1% of deliveries, most frequent first.
 func worst(t *testing.T, got []delivery) {
 	count := map[string]int{}
 	for _, d := range got[len(got)-len(got)/100:] {

@@ -13,14 +13,14 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// listener hears what is said live in a room.
+// listener receives a room's ephemeral messages.
 type listener struct {
 	mu      sync.Mutex
-	heard   map[string]int // lines, by what they say; each is said once
-	last    map[string]int // the last one of a user
-	from    map[string]int // lines, by the node where they were said
+	heard   map[string]int // messages by content; each is sent once
+	last    map[string]int // each user's latest message
+	from    map[string]int // messages by origin node
 	leftOut int
-	most    int // bytes told at a time
+	most    int // largest batch, in bytes
 	bad     []string
 }
 
@@ -59,18 +59,18 @@ func (l *listener) hear(is client.Live) {
 	}
 }
 
-// counts are the lines that were told, and those with the ones that were left out.
+// counts returns the number of messages delivered, and the total including dropped ones.
 func (l *listener) counts() (told, all int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.heard), len(l.heard) + l.leftOut
 }
 
-// A stream is a room in which much is said live, on all nodes of a mesh.
+// A stream is a room with heavy ephemeral traffic on all nodes of a mesh.
 type stream struct {
 	*crowd
 	listeners []*listener
-	lines     map[string]int // said by each user
+	lines     map[string]int // messages sent by each user
 	said      int
 }
 
@@ -84,7 +84,7 @@ func newStream(t *testing.T, regions ...string) *stream {
 	return s
 }
 
-// say has a user say the next line at a node.
+// say sends a user's next ephemeral message at a node.
 func (s *stream) say(user string, at int) {
 	s.t.Helper()
 	s.lines[user]++
@@ -92,9 +92,9 @@ func (s *stream) say(user string, at int) {
 	s.said++
 }
 
-// A thousand users say two lines a second in one room, on all nodes of a mesh. No group has
-// an entry more and nothing goes over an edge twice within 250 ms; what each follower is told
-// is bounded, comes once, of all nodes and most users, and adds up.
+// A thousand users each send two ephemeral messages a second in one room, on all nodes. No group's
+// log grows, and no edge is used twice within 250 ms. What each subscriber receives is bounded, has
+// no duplicates, covers all nodes and most users, and the counts add up.
 func TestThousandSayLive(t *testing.T) {
 	const (
 		users   = 1000
@@ -151,8 +151,8 @@ func TestThousandSayLive(t *testing.T) {
 	})
 }
 
-// While nodes die and others take their place as parents nobody hears a line twice, and soon
-// all hear each other again.
+// While upstream nodes die and others replace them, no subscriber receives an ephemeral message
+// twice, and delivery between all users soon resumes.
 func TestLiveWhileParentsChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStream(t, "fra", "iad", "sin", "sin", "hkg", "hkg")
