@@ -12,7 +12,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// town is four regions, of which the last has no replica of what is at home in the first.
+// newTown starts four regions; the last has no replica of rooms homed in the first.
 func newTown(t *testing.T, before ...func(*nodeSetup)) *world {
 	w := newWorld(t, "fra", "fra", "fra", "sin")
 	if len(before) > 0 {
@@ -21,11 +21,11 @@ func newTown(t *testing.T, before ...func(*nodeSetup)) *world {
 	for _, p := range w.peers {
 		w.start(p.ID)
 	}
-	time.Sleep(5 * time.Second) // all know each other
+	time.Sleep(5 * time.Second) // wait for node discovery
 	return w
 }
 
-// say publishes something, and returns its seq.
+// say publishes a message and returns its seq.
 func say(t *testing.T, c *client.Client, m client.Message) uint64 {
 	t.Helper()
 	a, err := c.Publish(t.Context(), m)
@@ -33,8 +33,8 @@ func say(t *testing.T, c *client.Client, m client.Message) uint64 {
 	return a.Seq
 }
 
-// Messages are edited, taken back, reacted to, pinned and talked about; whoever reads, also
-// at a node without a replica, sees what has become of them.
+// Messages are edited, deleted, reacted to, pinned and replied to. Readers see the resulting state,
+// even on a node without a replica.
 func TestWhatBecomesOfMessages(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -85,8 +85,8 @@ func TestWhatBecomesOfMessages(t *testing.T) {
 	})
 }
 
-// A group does not exist for who is not in it: not to read, not to follow, not to speak. Who
-// is let in hears all, and who is put out hears nothing after that.
+// A group is invisible to non-members: they cannot read, subscribe or send. An added member
+// receives everything; a removed member receives nothing further.
 func TestGroupsAreForThoseInThem(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -138,7 +138,7 @@ func TestGroupsAreForThoseInThem(t *testing.T) {
 	})
 }
 
-// refused checks that a user cannot follow a room whose id names others, whether it exists or not.
+// refused checks that a user cannot subscribe to a room whose ID names other users, existing or not.
 func refused(t *testing.T, c *client.Client, room string) {
 	t.Helper()
 	if _, err := c.Follow(t.Context(), room, 0); !errors.Is(err, &wire.Error{Code: wire.CodeNotFound}) {
@@ -146,7 +146,7 @@ func refused(t *testing.T, c *client.Client, room string) {
 	}
 }
 
-// Who follows a room before it exists hears of it only if they may.
+// A user who subscribes before a room exists receives its events only if authorized.
 func TestWhoWaitsForARoom(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

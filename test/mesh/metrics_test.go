@@ -17,7 +17,7 @@ import (
 	"github.com/starling-im/starling/client"
 )
 
-// scrape returns what a node exports, line by line.
+// scrape returns a node's metrics in text format.
 func scrape(n *testNode) string {
 	answer := httptest.NewRecorder()
 	n.Metrics().ServeHTTP(answer, httptest.NewRequest("GET", "/metrics", nil))
@@ -40,7 +40,7 @@ func value(t *testing.T, page, metric string) float64 {
 	return v
 }
 
-// exported describes the metrics of a page as docs/reference/metrics.md has them.
+// exported describes the metrics of a scrape in the format of docs/reference/metrics.md.
 func exported(page string) []string {
 	labels := make(map[string]string)
 	for _, m := range regexp.MustCompile(`(?m)^(starling_\w+)(?:\{(.*)\})? `).FindAllStringSubmatch(page, -1) {
@@ -63,7 +63,7 @@ func exported(page string) []string {
 	return append(rows, slices.Sorted(maps.Keys(labels))...)
 }
 
-// TestMetricsAreDocumented compares what a node of a mesh exports with its page.
+// TestMetricsAreDocumented compares a mesh node's metrics with their reference page.
 func TestMetricsAreDocumented(t *testing.T) {
 	t.Parallel()
 	doc, err := os.ReadFile(repoRoot + "/docs/reference/metrics.md")
@@ -126,7 +126,7 @@ func TestMetricsAreDocumented(t *testing.T) {
 	})
 }
 
-// loseTwo takes two of three nodes from a mesh: first its groups lack replicas, then they have no leader.
+// loseTwo removes two of three nodes: the groups become under-replicated, then leaderless.
 func loseTwo(t *testing.T, w *world) {
 	t.Helper()
 	left := w.nodes["fra-1"].node
@@ -150,9 +150,9 @@ func loseTwo(t *testing.T, w *world) {
 	await(leads, func(n float64) bool { return n == 0 })
 }
 
-// TestHistoryHasItsOwnSessions reads a long history at a node without a replica: pages
-// come in the class of bulk, over sessions that end when nobody reads; from a node
-// that does not know of such sessions they come over its link.
+// TestHistoryHasItsOwnSessions reads a long history on a node without a replica. Pages arrive in
+// the bulk traffic class over sessions that close when idle. A node that does not support such
+// sessions sends them over its link.
 func TestHistoryHasItsOwnSessions(t *testing.T) {
 	t.Parallel()
 	for _, older := range []bool{false, true} {
@@ -202,7 +202,7 @@ func readsHistory(t *testing.T, older bool) {
 	if older != (frames < 5) {
 		t.Errorf("%v frames of bulk", frames)
 	}
-	time.Sleep(90 * time.Second) // a session outlives its last page by one minute
+	time.Sleep(90 * time.Second) // a session closes one minute after its last page
 	for _, p := range w.peers {
 		if n := w.nodes[p.ID].node.Histories(); n != 0 {
 			t.Errorf("%s: %d sessions after a pause", p.ID, n)

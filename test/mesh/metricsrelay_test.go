@@ -13,7 +13,7 @@ import (
 	"github.com/starling-im/starling/client"
 )
 
-// natively returns a metric as Prometheus has it where it takes native histograms.
+// natively returns a metric as Prometheus scrapes it with native histograms enabled.
 func natively(t *testing.T, n *testNode, name string) *dto.Histogram {
 	t.Helper()
 	answer := httptest.NewRecorder()
@@ -31,7 +31,7 @@ func natively(t *testing.T, n *testNode, name string) *dto.Histogram {
 	}
 }
 
-// Histograms are native, fine and sparse, and have some buckets for others.
+// Histograms are native, high-resolution and sparse, with some classic buckets as a fallback.
 func TestHistogramsAreNative(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -54,7 +54,7 @@ func TestHistogramsAreNative(t *testing.T) {
 			if h.GetSchema() != 3 || h.GetSampleCount() < events || h.GetZeroThreshold() != math.Exp2(-20) {
 				t.Errorf("%s is %v", name, h)
 			}
-			// In a bubble no time passes while somebody works: all is brief.
+			// Virtual time does not advance during computation, so all durations are short.
 			if last := h.Bucket[len(h.Bucket)-1]; h.GetZeroCount() == 0 || last.GetUpperBound() != 4 || last.GetCumulativeCount() != h.GetSampleCount() {
 				t.Errorf("%s is %v", name, h)
 			}

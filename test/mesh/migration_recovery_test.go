@@ -17,7 +17,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// travelling is a mesh of three regions with a room whose arrivals get lost while lost is set.
+// travelling is a three-region mesh that drops a migrating room's arrivals while lost is set.
 type travelling struct {
 	*story
 	lost  atomic.Bool
@@ -34,7 +34,7 @@ func travelAtLevel(t *testing.T, maxLevel int, play func(w *travelling)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		w := &travelling{story: &story{world: newWorld(t, "fra", "iad", "sin")}}
-		w.survive = geo.SurviveNode // one node per region: groups are at home
+		w.survive = geo.SurviveNode // one node per region: groups stay in their home region
 		w.maxFeatureLevel = maxLevel
 		w.before = func(n *nodeSetup) { n.DropArrival = w.lost.Load }
 		for _, p := range w.peers {
@@ -57,7 +57,7 @@ func (w *travelling) moves(room, region string) (is starling.RoomMove) {
 	return is
 }
 
-// goesOn checks that the next message of a room has the next seq.
+// goesOn checks that a room's next message gets the next seq.
 func (w *travelling) goesOn(room string, seq uint64) {
 	w.t.Helper()
 	ctx, cancel := context.WithTimeout(w.t.Context(), openWithin)
@@ -73,8 +73,8 @@ func (w *travelling) group(id uint32) string {
 	return g.Region
 }
 
-// A room is forgotten in the group that it has left only once it has arrived, also in one
-// where it was before.
+// The source group drops a room only after it has arrived at the target, even if the target hosted
+// it before.
 func TestRoomThatDoesNotArriveIsKept(t *testing.T) {
 	t.Parallel()
 	travel(t, func(w *travelling) {
@@ -89,7 +89,7 @@ func TestRoomThatDoesNotArriveIsKept(t *testing.T) {
 	})
 }
 
-// What a room has yet to tell inboxes when it moves is told where it comes to, at once.
+// A migrated room's pending inbox updates are delivered immediately by the target group.
 func TestRoomTellsWhereItComesTo(t *testing.T) {
 	t.Parallel()
 	travel(t, func(w *travelling) {
@@ -99,7 +99,7 @@ func TestRoomTellsWhereItComesTo(t *testing.T) {
 		bob := w.dial("bob", 0)
 		say(w.t, bob, client.Message{Room: ours, Kind: client.KindJoin})
 		time.Sleep(5 * time.Second)
-		w.say(w.alice, ours, "hello", 2) // the second waits to be told
+		w.say(w.alice, ours, "hello", 2) // the second inbox update stays pending
 		w.moves(ours, "sin")
 		time.Sleep(3 * time.Second)
 		if is, want := conversations(w.t, bob, "bob"), ours+`: "hello 2", 2 unread, 0 for them`; is != want {
@@ -109,8 +109,8 @@ func TestRoomTellsWhereItComesTo(t *testing.T) {
 	})
 }
 
-// Who asks a group that a room has left long ago is not told that it is wherever it is to go,
-// nor that a room is there which does not exist.
+// A move request to a group that the room left long ago must not report that the room is already at
+// the target, or that a nonexistent room is there.
 func TestRoomIsWhereItIsSaidToBe(t *testing.T) {
 	t.Parallel()
 	travel(t, func(w *travelling) {
@@ -146,7 +146,7 @@ func TestRoomIsWhereItIsSaidToBe(t *testing.T) {
 	})
 }
 
-// Rooms that cannot get to where they are to go hold up no others, and can go elsewhere.
+// Rooms whose target is unreachable do not block other migrations and can be redirected.
 func TestMoveToALostRegionHoldsNobodyUp(t *testing.T) {
 	t.Parallel()
 	travel(t, func(w *travelling) {
@@ -178,7 +178,7 @@ func TestMoveToALostRegionHoldsNobodyUp(t *testing.T) {
 	})
 }
 
-// While a room is on its way earlier placements cannot be settled: nobody would find it.
+// Earlier placements cannot be finalized during a migration: the room could not be found.
 func TestSettlingWaitsForRooms(t *testing.T) {
 	t.Parallel()
 	travel(t, func(w *travelling) {
@@ -209,8 +209,8 @@ func TestSettlingWaitsForRooms(t *testing.T) {
 	})
 }
 
-// What the directory refuses to note of a room that has moved is not written into its log again
-// and again.
+// When the directory rejects the record of a migration, it is not appended to the directory's log
+// repeatedly.
 func TestRefusedMoveIsNoLoad(t *testing.T) {
 	t.Parallel()
 	travel(t, func(w *travelling) {
@@ -231,7 +231,7 @@ func TestRefusedMoveIsNoLoad(t *testing.T) {
 	})
 }
 
-// A room that was lost with a part of its group's log is no more, also for who knew it.
+// A room lost with part of its group's log no longer exists, even for those that knew it.
 func TestLostRoomIsNoMore(t *testing.T) {
 	t.Parallel()
 	travel(t, func(w *travelling) {

@@ -13,7 +13,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// moveTo asks for a room to be moved, again and again, until it has been or can't be.
+// moveTo retries a room move until it succeeds or fails permanently.
 func (s *story) moveTo(room, region string) (is starling.RoomMove, err error) {
 	args := []string{"demo", room, region}
 	for deadline := time.Now().Add(openWithin); ; time.Sleep(50 * time.Millisecond) {
@@ -33,7 +33,7 @@ func (s *story) moveTo(room, region string) (is starling.RoomMove, err error) {
 	}
 }
 
-// move moves a room to the region of a node, and waits until it is there.
+// move migrates a room to a node's region and waits for completion.
 func move(room string, to who) act {
 	return func(s *story) {
 		region := s.regionOf(to(s)[0])
@@ -49,8 +49,8 @@ func (s *story) regionOf(node string) string {
 	return s.peers[slices.IndexFunc(s.peers, func(p starling.Peer) bool { return p.ID == node })].Region
 }
 
-// inOneGroup waits until a room is in the same group on all nodes that have it, and nothing
-// is left of it elsewhere.
+// inOneGroup waits until all nodes that have a room have it in the same group, with no data left in
+// other groups.
 func inOneGroup(room string) act {
 	return func(s *story) {
 		var is string
@@ -74,7 +74,7 @@ func inOneGroup(room string) act {
 	}
 }
 
-// TestRoomMoves moves a room round the world while all chat in it, write and read.
+// TestRoomMoves migrates a room between regions while all users write and read.
 func TestRoomMoves(t *testing.T) {
 	t.Parallel()
 	holds(t, scenario{acts: []act{
@@ -86,7 +86,7 @@ func TestRoomMoves(t *testing.T) {
 	}})
 }
 
-// TestRoomMoveInterrupted kills a node at any moment of a move.
+// TestRoomMoveInterrupted kills a node at an arbitrary point of a migration.
 func TestRoomMoveInterrupted(t *testing.T) {
 	t.Parallel()
 	for seed := range rounds(6, 200) {
@@ -115,8 +115,8 @@ func TestRoomMoveInterrupted(t *testing.T) {
 	}
 }
 
-// TestManyRoomsMove moves many rooms to and fro at one time, while packets are lost and a
-// region is cut off for a while.
+// TestManyRoomsMove migrates many rooms back and forth concurrently, with packet loss and a
+// temporarily partitioned region.
 func TestManyRoomsMove(t *testing.T) {
 	t.Parallel()
 	var names []string

@@ -10,8 +10,8 @@ import (
 	"github.com/starling-im/starling/client"
 )
 
-// A node comes back with an older copy of its disk while too few others are there to
-// say what it lacks: who looks at it from elsewhere sees its doubt, and later its end.
+// A node restarts from a stale disk while too few peers are up to tell what it lacks. Other nodes
+// report its possible data loss, and later that it is resolved.
 func TestNodeWithAnOldDiskIsShown(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -32,7 +32,7 @@ func TestNodeWithAnOldDiskIsShown(t *testing.T) {
 		}
 		old := w.disks["iad-1"].Copy()
 		w.kill("iad-1", 0)
-		w.start("iad-1") // another life, which the others see
+		w.start("iad-1") // a new incarnation, which the peers observe
 		say(10)
 		time.Sleep(5 * time.Second)
 		_ = c.Close()
@@ -62,7 +62,7 @@ func TestNodeWithAnOldDiskIsShown(t *testing.T) {
 	})
 }
 
-// here is what a node says of itself to one that is asked about it.
+// here returns a node's own status, queried through another node.
 func (w *world) here(at, node string) *starling.NodeHere {
 	w.t.Helper()
 	b, err := w.nodes[at].node.Operate(w.t.Context(), "node.show", node)

@@ -17,8 +17,8 @@ import (
 	"github.com/starling-im/starling/internal/simdisk"
 )
 
-// site is a mesh of three regions of which one, gru, is a site that can be cut off. Its
-// users send to a room elsewhere, each with a device of their own.
+// site is a three-region mesh in which gru can be partitioned. Its users send to a remote room,
+// each from a separate device.
 type site struct {
 	*world
 	users []*client.Client
@@ -36,7 +36,7 @@ const (
 
 func newSite(t *testing.T, users int) *site {
 	s := &site{world: newWorld(t, "fra", "iad", "gru")}
-	s.survive = geo.SurviveNode // rooms live at home
+	s.survive = geo.SurviveNode // rooms stay in their home region
 	for _, p := range s.peers {
 		s.start(p.ID)
 	}
@@ -44,7 +44,7 @@ func newSite(t *testing.T, users int) *site {
 		s.users = append(s.users, s.dial(fmt.Sprint("user-", i), 2))
 	}
 	_, err := s.users[0].Publish(t.Context(), client.Message{Room: "~fra/first", Content: "hello"})
-	ok(t, err) // fra has elected somebody, so that nothing is accepted there by chance
+	ok(t, err) // fra has a leader, so nothing is accidentally accepted as pending there
 	return s
 }
 
@@ -53,7 +53,7 @@ func (s *site) cut() {
 }
 func (s *site) heal() { s.net.Heal() }
 
-// say sends n messages of each user, at once, and returns when each is safe.
+// say sends n messages per user concurrently and returns when all are durable.
 func (s *site) say(what string, n int) {
 	var safe sync.WaitGroup
 	for u, c := range s.users {
@@ -90,7 +90,7 @@ func (s *site) note(a client.Ack, err error) {
 	}
 }
 
-// wait waits until each message has its end.
+// wait waits until every send has a final result.
 func (s *site) wait() {
 	s.t.Helper()
 	done := make(chan struct{})
@@ -105,8 +105,8 @@ func (s *site) wait() {
 	}
 }
 
-// judge reads the room and checks that it has all that was sent, once and in the order
-// of each user, and that this was told of all but the last unheard.
+// judge checks that the room has every message once and in per-user order, and that all but the
+// last unheard were reported as committed.
 func (s *site) judge(want, unheard int) {
 	s.t.Helper()
 	s.mu.Lock()
@@ -143,9 +143,9 @@ func (s *site) end() {
 	s.stopAll()
 }
 
-// A site is cut off for a minute, or an hour in the long form, and its node loses its power meanwhile: what its users
-// say to a room elsewhere is kept, and committed once and in order after the cut, also that
-// of one who has gone.
+// A site is partitioned for a minute (an hour in long mode) and its node loses power meanwhile.
+// Messages to a remote room are kept, then committed once and in order after the partition heals,
+// including those of a user who has disconnected.
 func TestFault09OfflineEdge(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -187,8 +187,8 @@ func TestFault09OfflineEdge(t *testing.T) {
 	})
 }
 
-// While a site is cut off its own rooms go on as before, new ones are made there, and
-// people sign in.
+// While a site is partitioned, its local rooms keep working, new rooms can be created, and users
+// can sign in.
 func TestOfflineSiteLives(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -210,7 +210,7 @@ func TestOfflineSiteLives(t *testing.T) {
 		before := p50(s.users[0])
 		s.cut()
 		time.Sleep(time.Minute)
-		late := s.dial("late", 2) // with a token that was made after the cut
+		late := s.dial("late", 2) // with a token issued during the partition
 		during := p50(late)
 		t.Logf("half of the sends to a local room take %v before the cut and %v during it", before, during)
 		if during > before*11/10 {
@@ -236,7 +236,7 @@ func TestOfflineSiteLives(t *testing.T) {
 	})
 }
 
-// Who follows a room at a site that is cut off sees what is pending there.
+// Subscribers at a partitioned site see the messages pending there.
 func TestPendingIsSeen(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -272,7 +272,7 @@ func TestPendingIsSeen(t *testing.T) {
 		sees("user-0: number 0", "user-1: number 0")
 		late, cancel := context.WithTimeout(t.Context(), openWithin)
 		defer cancel()
-		c := s.dial("late", 2) // who begins during the cut reads what the node has, and sees the same
+		c := s.dial("late", 2) // a late subscriber reads the node's local state and sees the same
 		heard := make(chan int, 2)
 		behind, err := c.Follow(late, afar, 0, client.WithPending(func(all []client.Event) { heard <- len(all) }))
 		ok(t, err)
@@ -301,14 +301,14 @@ func TestPendingIsSeen(t *testing.T) {
 	})
 }
 
-// What a site's disk must not hold is not kept there, though its room cannot be reached.
+// A site does not queue messages that its disk must not hold, even if the room is unreachable.
 func TestForbiddenIsNotKept(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 1)
 		s.add("fra", "survive=none", "forbid=gru")
 		ok(t, s.put("secret/*", "fra", "transit", "survive=none", "forbid=gru"))
-		time.Sleep(time.Second) // the site has heard of it
+		time.Sleep(time.Second) // let the change reach the site
 		publish := func(room string) (client.Ack, error) {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 			defer cancel()
@@ -333,8 +333,8 @@ func TestForbiddenIsNotKept(t *testing.T) {
 	})
 }
 
-// What a site has accepted leaves it, though the room has moved meanwhile to where the site must
-// not have it.
+// A site still forwards accepted messages after the room has moved to a placement that forbids the
+// site.
 func TestAcceptedLeavesForbiddenSite(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -364,7 +364,7 @@ func TestAcceptedLeavesForbiddenSite(t *testing.T) {
 	})
 }
 
-// The trace of a message that had to wait says so.
+// The trace of a pending message shows that it waited.
 func TestPendingIsTraced(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -379,7 +379,7 @@ func TestPendingIsTraced(t *testing.T) {
 		if ok(t, err); ack.Level != client.LevelAccepted {
 			t.Errorf("it is %v", ack.Level)
 		}
-		time.Sleep(10 * time.Minute) // of tries, none of which is a hop
+		time.Sleep(10 * time.Minute) // retries, none of which counts as a hop
 		s.heal()
 		ok(t, <-settled)
 		var hops []starling.TraceHop

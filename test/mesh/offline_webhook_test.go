@@ -19,7 +19,7 @@ import (
 	"github.com/starling-im/starling/directory"
 )
 
-// pushes are what a push sender was told, and by which webhook.
+// pushes records the notifications that a push sender received, and from which webhook.
 type pushes struct {
 	mu  sync.Mutex
 	all []string
@@ -46,7 +46,7 @@ func (p *pushes) RoundTrip(r *http.Request) (*http.Response, error) {
 	return httptest.NewRecorder().Result(), nil
 }
 
-// took returns what came since the last call.
+// took returns the notifications since the last call.
 func (p *pushes) took() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -55,7 +55,7 @@ func (p *pushes) took() []string {
 	return all
 }
 
-// alert has the demo app be told of all that happens, and of who is away.
+// alert subscribes the demo app to all events and to offline notifications.
 func (w *world) alert() {
 	for _, h := range []directory.Hook{{Name: "push", Events: []string{"offline"}}, {Name: "all"}} {
 		h.Kind, h.URL, h.Secrets, h.Since = directory.Webhook, "https://example.com/"+h.Name, [][]byte{[]byte("0123456789abcdef0123456789abcdef")}, time.Now().UnixMilli()
@@ -63,8 +63,8 @@ func (w *world) alert() {
 	}
 }
 
-// Who has no session anywhere is alerted, once in a while and with all that there is to be read;
-// not who is there, nor by what is quiet. What is imported nobody hears of.
+// Users without a session get rate-limited notifications covering everything unread. Online users
+// and quiet messages cause none, and imported messages are never announced.
 func TestOffline(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Operators change rules and add groups at any node. Asked again with the same
-// id, as after a lost answer, a change happens once.
+// Operators can change rules and add groups on any node. A change retried with the same ID, as
+// after a lost response, is applied once.
 func TestOperatorsChangeWhereRoomsAreMade(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -26,7 +26,7 @@ func TestOperatorsChangeWhereRoomsAreMade(t *testing.T) {
 		c := w.dial("alice", 0)
 		_, err := c.Publish(t.Context(), client.Message{Room: "team/a", Content: "first"})
 		ok(t, err)
-		time.Sleep(2 * time.Second) // all nodes have linked
+		time.Sleep(2 * time.Second) // wait for all links
 		n := w.nodes["iad-1"].node
 		ask := func(code, what string, args ...string) (answer string) {
 			t.Helper()
@@ -70,7 +70,7 @@ func TestOperatorsChangeWhereRoomsAreMade(t *testing.T) {
 		ask(wire.CodeBadRequest, "groups.add", "8", "sin", "65")
 		ask(wire.CodeNotFound, "groups.add", "8", "mars", "1")
 
-		// The room is where it was made, for everyone; new ones are in sin.
+		// All nodes find the room where it was created; new rooms are in sin.
 		d := w.dial("bob", 2)
 		for _, m := range []client.Message{{Room: "team/a", Content: "second"}, {Room: "team/c", Content: "first"}} {
 			_, err := d.Publish(t.Context(), m)

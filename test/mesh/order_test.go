@@ -12,8 +12,8 @@ import (
 	"github.com/starling-im/starling/client"
 )
 
-// Three regions chat while one is cut off and comes back: everybody sees one
-// order without a gap, and every send ends acknowledged.
+// Three regions chat while one is partitioned and rejoins. All clients see the same gapless order,
+// and every send is acknowledged.
 func TestOneOrderThroughPartitionAndHeal(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -38,7 +38,7 @@ func TestOneOrderThroughPartitionAndHeal(t *testing.T) {
 			})
 			t.Cleanup(func() { _ = c.Close() })
 		}
-		time.Sleep(10 * time.Second) // of virtual time: the chat is under way
+		time.Sleep(10 * time.Second) // virtual time; the chat is in progress
 		w.net.Cut([]string{"10.0.0.1"}, []string{"10.0.1.1", "10.0.2.1"})
 		time.Sleep(20 * time.Second)
 		w.net.Heal()
@@ -69,8 +69,8 @@ func TestOneOrderThroughPartitionAndHeal(t *testing.T) {
 	})
 }
 
-// A device sends without waiting for answers while leaders are killed and cut
-// off. Its messages stand in the room in the order in which it sent them.
+// A device pipelines sends while leaders are killed and partitioned. The room has its messages in
+// send order.
 func TestOwnSendsKeepTheirOrder(t *testing.T) {
 	t.Parallel()
 	for seed := range rounds(2, 100) {

@@ -21,7 +21,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// gate holds a node's copy of the directory back while it is shut.
+// gate blocks updates to a node's directory replica while it is shut.
 type gate struct{ shut atomic.Pointer[chan struct{}] }
 
 func (g *gate) wait() {
@@ -41,8 +41,8 @@ func (g *gate) open() {
 	}
 }
 
-// migration is a mesh whose rules and groups change while rooms are made, by
-// nodes of which one or the other has not heard of it.
+// migration is a mesh whose rules and groups change while rooms are created, some of them by nodes
+// with a stale directory.
 type migration struct {
 	*world
 	t     *testing.T
@@ -50,11 +50,11 @@ type migration struct {
 	gates map[string]*gate
 
 	mu   sync.Mutex
-	acks map[string]map[uint64][]string // of each room and seq: the messages
-	sent map[string][]uint64            // of each client and room: the seqs, in the order of sending
+	acks map[string]map[uint64][]string // messages by room and seq
+	sent map[string][]uint64            // seqs in send order, by client and room
 	bad  []string
 
-	lone []directory.Group // of one voter each
+	lone []directory.Group // single-voter groups
 }
 
 func newMigration(t *testing.T, seed uint64, asks bool) *migration {
@@ -79,7 +79,7 @@ func newMigration(t *testing.T, seed uint64, asks bool) *migration {
 	return m
 }
 
-// change changes where rooms are made while one node is not told.
+// change changes room placement while one node's directory is held back.
 func (m *migration) change(step int) {
 	regions := []string{"fra", "iad", "sin"}
 	late, at := m.rng.IntN(3), m.rng.IntN(2)
@@ -104,7 +104,7 @@ func (m *migration) change(step int) {
 	time.Sleep(time.Duration(m.rng.IntN(500)) * time.Millisecond)
 }
 
-// say sends a message and notes where it stands.
+// say sends a message and records its seq.
 func (m *migration) say(c *client.Client, room, id string, open *sync.WaitGroup) {
 	open.Add(1)
 	lane := fmt.Sprintf("%p to %s", c, room)
@@ -128,8 +128,8 @@ func (m *migration) say(c *client.Client, room, id string, open *sync.WaitGroup)
 	})
 }
 
-// run makes rooms from all regions at once, and says more in those that exist,
-// while the placement changes. It returns the rooms that got two histories.
+// run creates rooms from all regions concurrently and sends to existing ones while the placement
+// changes. It returns the rooms that ended up with two histories.
 func (m *migration) run(changes int) (split []string) {
 	clients := []*client.Client{m.dial("fra", 0), m.dial("iad", 1), m.dial("sin", 2)}
 	_, err := clients[0].Publish(m.t.Context(), client.Message{Room: "first", Content: "ready"})
@@ -187,8 +187,8 @@ func (m *migration) run(changes int) (split []string) {
 	return split
 }
 
-// checkSeen checks that who followed a room saw all of it, and that a page at any
-// node has it.
+// checkSeen checks that subscribers received every event of a room, and that a history page from
+// any node has them.
 func (m *migration) checkSeen(seen map[string][]*observer, clients []*client.Client) {
 	for room, observers := range seen {
 		for i, o := range observers {
@@ -210,8 +210,8 @@ func (m *migration) checkSeen(seen map[string][]*observer, clients []*client.Cli
 	}
 }
 
-// settle makes the mesh forget earlier placements; each room is still found, also
-// by a node that knows nothing but the directory.
+// settle finalizes the placement. Every room must still be found, even by a node that knows only
+// the directory.
 func (m *migration) settle() {
 	m.stop("sin-1")
 	m.start("sin-1")
@@ -232,7 +232,7 @@ func (m *migration) settle() {
 		if err != nil || a.Seq != uint64(len(seqs)+1) {
 			m.t.Errorf("%s has %d messages, the next one is %d, %v", room, len(seqs), a.Seq, err)
 		}
-		// The far node hears of the settling a moment later.
+		// The remote node learns of the finalization slightly later.
 		places, err := []uint32(nil), error(nil)
 		for deadline := time.Now().Add(10 * time.Second); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
 			if places, err = m.nodes["sin-1"].node.Directory().Places("demo", room); len(places) == 1 {
@@ -246,9 +246,9 @@ func (m *migration) settle() {
 	_ = c.Close()
 }
 
-// Rules, with what their rooms outlive, change and groups are added while rooms are made everywhere, by nodes
-// that have not heard of it: no room ever has two histories, and who followed it
-// before it was made sees all of it.
+// Rules and their fault tolerance change and groups are added while nodes with a stale directory
+// create rooms. No room ever has two histories, and clients that subscribed before its creation
+// receive every event.
 func TestOneIDHasOneHistory(t *testing.T) {
 	t.Parallel()
 	for seed := range rounds(3, 60) {
@@ -266,7 +266,7 @@ func TestOneIDHasOneHistory(t *testing.T) {
 	}
 }
 
-// The same where nobody asks the groups of earlier placements must be found out.
+// The same test must detect split histories when groups of earlier placements are not consulted.
 func TestWithoutAskingHistoriesSplit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -278,8 +278,8 @@ func TestWithoutAskingHistoriesSplit(t *testing.T) {
 	})
 }
 
-// Making rooms writes to their own groups only: the directory's log stays as it
-// is while a thousand are made per second.
+// Creating a room writes only to its own group: the directory's log does not grow while a thousand
+// rooms are created per second.
 func TestMakingRoomsWritesNothingElsewhere(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -316,14 +316,14 @@ func TestMakingRoomsWritesNothingElsewhere(t *testing.T) {
 	})
 }
 
-// While the directory has no quorum, and in a region that is cut off, rooms are
-// made whose groups are all at hand: also those that earlier rules would have
-// put into another group there.
+// Without a directory quorum, and in a partitioned region, rooms can be created if all their groups
+// are reachable. This includes rooms that earlier rules would have placed in another group of that
+// region.
 func TestRoomsAreMadeWithoutTheDirectory(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "fra", "iad", "sin")
-		w.survive = geo.SurviveNode // one node per region: groups are at home
+		w.survive = geo.SurviveNode // one node per region: groups stay in their home region
 		for _, p := range w.peers {
 			w.start(p.ID)
 		}
@@ -341,7 +341,7 @@ func TestRoomsAreMadeWithoutTheDirectory(t *testing.T) {
 				if err == nil || !wire.AsError(err).Retryable {
 					break
 				}
-				time.Sleep(100 * time.Millisecond) // its group is on the move
+				time.Sleep(100 * time.Millisecond) // its group is being moved
 				err = w.nodes["sin-1"].node.Change(t.Context(), id, c)
 			}
 			ok(t, err)
@@ -366,7 +366,7 @@ func TestRoomsAreMadeWithoutTheDirectory(t *testing.T) {
 			t.Error("no room was placed elsewhere by the earlier groups")
 		}
 		ok(t, say("~sin/first")) // it is still found
-		// An earlier group that is cut off may have the room: that is not for us to decide.
+		// A partitioned group of an earlier placement may have the room, so this node cannot decide.
 		var err error
 		for k := 0; ; k++ {
 			room := fmt.Sprint("home/", k)

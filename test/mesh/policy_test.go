@@ -16,7 +16,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// newFourRegions is a world of three nodes in one region and one in three others.
+// newFourRegions returns a cluster with three nodes in one region and one in each of three others.
 func newFourRegions(t *testing.T) *world {
 	w := newWorld(t, "fra", "iad", "sin", "gru")
 	w.replaceAfter = 20 * time.Second
@@ -32,10 +32,10 @@ func newFourRegions(t *testing.T) *world {
 	return w
 }
 
-// ask asks a node as an operator, and again if that may help.
+// ask sends an operator query to a node and retries on transient errors.
 func (w *world) ask(at, what string, to any, args ...string) error {
 	for n := w.nodes[at].node; n.Directory().Version() == 0; {
-		time.Sleep(50 * time.Millisecond) // it knows no app yet
+		time.Sleep(50 * time.Millisecond) // the node knows no app yet
 	}
 	var b []byte
 	var err error
@@ -58,13 +58,13 @@ func (w *world) add(region string, class ...string) starling.AddedInfo {
 	return added[0]
 }
 
-// plan waits until a group is as it should be.
+// plan waits until a group matches its plan.
 func (w *world) plan(group uint32) starling.GroupPlan {
 	w.t.Helper()
 	return w.planAt("iad-1", group, func(starling.GroupPlan) bool { return true })
 }
 
-// planAt asks a node until a group is as it should be, and so too.
+// planAt polls a node until a group matches its plan and satisfies so.
 func (w *world) planAt(at string, group uint32, so func(starling.GroupPlan) bool) (p starling.GroupPlan) {
 	w.t.Helper()
 	for range 900 {
@@ -87,8 +87,8 @@ func (w *world) put(rule ...string) error {
 	return err
 }
 
-// Groups of one mesh outlive what they are to: a node, a region, or nothing. No
-// replica is where it must not be.
+// Each group of a mesh survives what its policy says: the loss of a node, of a region, or nothing.
+// No replica is in a forbidden region.
 func TestEachGroupHasItsPolicy(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -107,7 +107,7 @@ func TestEachGroupHasItsPolicy(t *testing.T) {
 		node := w.add("fra", "survive=node")
 		none := w.add("sin", "survive=none")
 		few := w.add("iad", "survive=node", "forbid=fra,gru")
-		far := w.add("fra", "forbid=iad") // what the mesh is to survive, elsewhere
+		far := w.add("fra", "forbid=iad") // the mesh's default fault tolerance, outside iad
 		ok(t, w.put("local/*", "fra", "survive=node"))
 		ok(t, w.put("log/*", "sin", "survive=none"))
 		ok(t, w.put("box/*", "iad", "forbid=gru,fra", "survive=node"))
@@ -147,9 +147,9 @@ func TestEachGroupHasItsPolicy(t *testing.T) {
 			_, err := c.Publish(ctx, client.Message{Room: room, Content: "again"})
 			return err
 		}
-		w.kill("fra-2", 0) // a node
+		w.kill("fra-2", 0) // lose a node
 		ok(t, says("local/a"))
-		w.kill("sin-1", 0) // a region; with it the one voter there
+		w.kill("sin-1", 0) // lose a region, and its single voter
 		ok(t, says("eu/a"))
 		ok(t, says("~iad/any"))
 		if err := says("log/a"); err == nil {

@@ -17,7 +17,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// hook asks a node something about the hooks of the demo app.
+// hook sends a query about the demo app's hooks to a node.
 func (w *world) hook(what string, args ...string) (string, error) {
 	answer, err := w.first().Operate(w.t.Context(), what, args...)
 	return string(answer), err
@@ -30,8 +30,8 @@ func (w *world) putHook(id string, h directory.Hook) {
 	ok(w.t, err)
 }
 
-// Whatever people say goes by the filters of their app, also when a server says it for them; what
-// the app itself says does not.
+// An app's filters apply to all user messages, including those a server sends on a user's behalf,
+// but not to the app's own messages.
 func TestFiltersHearAll(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -85,8 +85,8 @@ func TestFiltersHearAll(t *testing.T) {
 	})
 }
 
-// What comes behind something that a backend is still asked about stays behind it, also when the
-// backend is asked no more.
+// A message queued behind one that awaits a pre-send hook stays behind it, even after the hook is
+// no longer called.
 func TestOrderOutlivesHook(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -120,8 +120,8 @@ func TestOrderOutlivesHook(t *testing.T) {
 	})
 }
 
-// A webhook hears again of all rooms of its app, however many inboxes are among them, from where its
-// operator says. It is counted, and hears what it is to forget.
+// A replay redelivers all of an app's rooms to a webhook from the position the operator gives,
+// however many inboxes there are. Deliveries are counted and include deletions.
 func TestReplay(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -187,14 +187,14 @@ func TestReplay(t *testing.T) {
 	})
 }
 
-// Nobody is told the secrets of hooks. One of them is replaced without a gap, and who puts a hook
-// again need not know them. What is no filter is not deleted as one.
+// Hook secrets are never disclosed. A secret rotates without a gap, and updating a hook does not
+// require its secrets. Deleting a filter does not delete other kinds of hook.
 func TestSecretsOfHooks(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "fra")
 		w.start("fra-1")
-		ok(t, w.dial("alice", 0).Close()) // by then there is the app
+		ok(t, w.dial("alice", 0).Close()) // the app exists after this
 		first, second := strings.Repeat("1", 32), strings.Repeat("2", 32)
 		hook := directory.Hook{Name: "crm", Kind: directory.Webhook, URL: "https://example.com/", Secrets: [][]byte{[]byte(first)}}
 		was, bare := "", `{"name":"crm","kind":"webhook","url":"https://example.com/"}`

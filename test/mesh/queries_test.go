@@ -12,9 +12,9 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// FuzzQueries asks a node all queries with any arguments, divided by newlines: as a user, as a
-// node and as an operator. Each has an answer or an error, and the node is well and serves
-// people afterwards, unless it was asked to go.
+// FuzzQueries sends every query with arbitrary newline-separated arguments, as a user, a node and
+// an operator. Each must return a result or an error, and the node must stay healthy and serve
+// clients unless it was asked to leave.
 func FuzzQueries(f *testing.F) {
 	names := queryNames(f)
 	for _, args := range []string{"", "0", "1\nfra-1", "x\ndemo\nlobby*\nfra", "1\n0\ndemo\nlobby", "id\n\n\n-1\n{}", "99999999999999999999\n\x00\n\xff\n\n\n\n\n\n\n\n\n\n\n\n\n\n\n\n"} {

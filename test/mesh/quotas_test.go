@@ -31,7 +31,7 @@ func quotaWorld(t *testing.T, quota ...string) *world {
 	return w
 }
 
-// flood sends as fast as a client may until a time, and counts what is taken.
+// flood sends as fast as allowed until a deadline and counts the accepted messages.
 func flood(t *testing.T, c *client.Client, room string, until time.Time) *atomic.Int64 {
 	taken := new(atomic.Int64)
 	for i := range 16 {
@@ -46,8 +46,8 @@ func flood(t *testing.T, c *client.Client, room string, until time.Time) *atomic
 	return taken
 }
 
-// An app that sends as much as it can gets its quota, over all nodes, wherever it sends; another
-// one waits for nothing.
+// An app that sends as fast as it can gets its quota, summed over all nodes, wherever it sends.
+// Another app is not delayed.
 func TestQuotaOfSends(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -86,7 +86,7 @@ func TestQuotaOfSends(t *testing.T) {
 	})
 }
 
-// Who is refused hears which quota it was, and when to try again.
+// A rejection names the exceeded quota and gives a retry delay.
 func TestQuotasHaveNames(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -130,7 +130,7 @@ func TestQuotasHaveNames(t *testing.T) {
 	})
 }
 
-// come connects a user of the demo app to a node, if it is let in within some seconds.
+// come connects a demo app user to a node, if it is admitted within a few seconds.
 func (w *world) come(user string, node int) *client.Client {
 	w.next++
 	host := fmt.Sprintf("10.0.%d.%d", node, 10+w.next)
@@ -145,8 +145,8 @@ func (w *world) come(user string, node int) *client.Client {
 	return c
 }
 
-// A crowd comes to three nodes, and as many are let in as the quota says; when some go others
-// come.
+// Many clients connect to three nodes, which admit as many as the quota allows. When some
+// disconnect, others are admitted.
 func TestQuotaOfConnections(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -182,7 +182,7 @@ func TestQuotaOfConnections(t *testing.T) {
 	})
 }
 
-// An app that has stored all that it may can still stop who did that, and make room.
+// An app at its storage quota can still stop the responsible user and free space.
 func TestFullAppTidiesUp(t *testing.T) {
 	atOneNode(t, func(t *testing.T, w *world, alice, _ *client.Client) {
 		_, err := alice.Create(t.Context(), "team", client.AccessGroup)

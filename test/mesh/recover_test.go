@@ -18,7 +18,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// recover asks a node to recover a group, or what would be lost.
+// recover asks a node to recover a group, or to report what would be lost.
 func (w *world) recover(at string, args ...string) (info starling.RecoverInfo, err error) {
 	b, err := w.nodes[at].node.Operate(w.t.Context(), "groups.recover", args...)
 	if err == nil {
@@ -27,7 +27,7 @@ func (w *world) recover(at string, args ...string) (info starling.RecoverInfo, e
 	return info, err
 }
 
-// recovers recovers a group as soon as those that are gone are known to be.
+// recovers recovers a group as soon as its lost nodes are detected as down.
 func (w *world) recovers(at, group string) (info starling.RecoverInfo) {
 	w.t.Helper()
 	var err error
@@ -35,7 +35,7 @@ func (w *world) recovers(at, group string) (info starling.RecoverInfo) {
 		if info, err = w.recover(at, group); err == nil {
 			accept := []string{group, "accept-loss", info.Survivor.Node, fmt.Sprint(info.Epoch)}
 			if info, err = w.recover(at, accept...); err == nil {
-				again, err := w.recover(at, accept...) // as where the answer was lost
+				again, err := w.recover(at, accept...) // as after a lost response
 				if err != nil || !again.Recovered || again.Epoch != info.Epoch {
 					w.t.Errorf("group %s, accepted once and asked for twice: %+v, %v", group, again, err)
 				}
@@ -73,16 +73,16 @@ func (w *world) history(c *client.Client, room string) (texts []string, epoch ui
 
 const lobby = "~fra/lobby"
 
-// losing is a world in which two of the three voters of group 1 are lost.
+// losing is a cluster in which two of the three voters of group 1 are lost.
 type losing struct {
 	*world
 	survivor         string
-	lost, rest       []string // the other two voters, and who has none
+	lost, rest       []string // the other two voters; nodes without a replica
 	near, far, there *client.Client
-	seen             *client.Follow // of far
+	seen             *client.Follow // far's subscription
 }
 
-// newLosing is a world that is whole.
+// newLosing returns the cluster before any loss.
 func newLosing(t *testing.T) *losing {
 	w := &losing{world: newWorld(t, "fra", "iad", "sin", "gru", "syd")}
 	w.replaceAfter = 20 * time.Second
@@ -111,8 +111,8 @@ func newLosing(t *testing.T) *losing {
 	return w
 }
 
-// lose cuts the survivor off, lets the others acknowledge something without it,
-// and then takes them away.
+// lose partitions the survivor, lets the other voters acknowledge messages without it, and then
+// removes them.
 func (w *losing) lose() {
 	time.Sleep(5 * time.Second)
 	var others []string
@@ -133,7 +133,7 @@ func (w *losing) lose() {
 	w.net.Heal()
 }
 
-// told checks what an operator is told who has not agreed to anything.
+// told checks the response to an operator who has not accepted the data loss.
 func (w *losing) told() {
 	info, err := starling.RecoverInfo{}, errors.New("not asked")
 	for range 100 {
@@ -157,7 +157,7 @@ func (w *losing) told() {
 	}
 }
 
-// same checks that all nodes have one history.
+// same checks that all nodes have the same history.
 func (w *losing) same(want []string) {
 	for i, q := range w.peers {
 		c := w.dial("later-"+q.ID, i)
@@ -180,8 +180,8 @@ func (w *losing) same(want []string) {
 	}
 }
 
-// handedOver checks that a lost replica which has come back has written down what it alone
-// had, and that an operator finds it.
+// handedOver checks that a returning lost replica has saved the entries that only it had, and that
+// an operator can find them.
 func (w *losing) handedOver() {
 	w.t.Helper()
 	var files []starling.RecoveredInfo
@@ -205,11 +205,10 @@ func (w *losing) handedOver() {
 	w.t.Errorf("nobody has what was lost: %+v", files)
 }
 
-// Two of the three regions of a group are lost for good. What the third one has
-// goes on by the word of an operator, in another epoch, and gets voters where
-// there are nodes. What the lost ones had acknowledged alone is lost, and who saw
-// it is told. When they come back after all, they change nothing, and do not
-// write down what was in a room that was deleted meanwhile.
+// Two of a group's three regions are lost permanently. On an operator's command the third continues
+// in a new epoch and adds voters on the available nodes. Messages that only the lost replicas
+// acknowledged are gone, and clients that saw them are notified. If the lost replicas return, they
+// change nothing and do not save the content of a room that was deleted meanwhile.
 func TestFault29RecoverWithLoss(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -245,7 +244,7 @@ func TestFault29RecoverWithLoss(t *testing.T) {
 			t.Errorf("epoch %d has %v", epoch, want)
 		}
 		say(t, w.near, client.Message{Room: "~fra/over", Kind: client.KindDelete})
-		time.Sleep(21 * time.Minute) // by then it is emptied
+		time.Sleep(21 * time.Minute) // long enough for it to be purged
 		for _, id := range w.lost {
 			w.start(id)
 		}

@@ -16,8 +16,8 @@ import (
 	"github.com/starling-im/starling/seal"
 )
 
-// An app gets a key after much was said, and later another one: all of it is sealed then, is gone
-// from all disks as it was, and reads as before. The first key is not needed any more.
+// An app with many messages gets a key, and later a second one. All messages are then encrypted,
+// their old form is on no disk, and they read as before. The first key is no longer needed.
 func TestSealedAfterwards(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -68,7 +68,7 @@ func TestSealedAfterwards(t *testing.T) {
 	})
 }
 
-// A backup has what was said without the keys of its mesh, and rooms go on under others.
+// A backup is readable without its mesh's keys, and restored rooms continue under other keys.
 func TestSealedComesBackUnderOtherKeys(t *testing.T) {
 	t.Parallel()
 	archive := blob.Folder(t.TempDir())

@@ -16,19 +16,19 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// freight is what went over each way between two regions of frames of events, and what of it
-// had to.
+// freight records, per route between two regions, the event frame traffic and its theoretical
+// minimum.
 type freight struct {
 	mu    sync.Mutex
-	bytes map[[2]string]int // frames of events, as they were written, and what waited before them
-	least map[[2]string]int // of the events, by regions
-	count map[[2]string]int // the events
-	// frames are those in which they came.
+	bytes map[[2]string]int // event frames as written, plus data queued before them
+	least map[[2]string]int // minimum bytes of the events, by region pair
+	count map[[2]string]int // number of events
+	// frames counts the frames that carried the events.
 	frames map[[2]string]int
 }
 
-// fed notes a frame of events: they had to go, once, compressed as a whole where that is
-// done, without the frame around them.
+// fed records a frame of events. Its minimum cost is one copy of the events without framing,
+// compressed together where compression applies.
 func (f *freight) fed(from, to string, events [][]byte) {
 	way := [2]string{regionName(from), regionName(to)}
 	plain := 0
@@ -42,8 +42,8 @@ func (f *freight) fed(from, to string, events [][]byte) {
 	f.least[way] += min(plain, compressed(events))
 }
 
-// compressed is the size of events in a frame of a link, without its head and those of the
-// protocol around its content.
+// compressed returns the size of events in a link frame, excluding the frame header and the
+// protocol headers around the content.
 func compressed(events [][]byte) int {
 	const head = 6 // version, flags, length
 	p := new(wire.Packer)
@@ -62,7 +62,7 @@ func regionName(node string) string {
 	return region
 }
 
-// metered are the bytes of events that nodes sent to other regions.
+// metered returns the event bytes that nodes sent to other regions.
 func (w *world) metered() map[[2]string]int {
 	sum := map[[2]string]int{}
 	for id, r := range w.nodes {
@@ -75,17 +75,17 @@ func (w *world) metered() map[[2]string]int {
 	return sum
 }
 
-// pace is how fast logs are said. Beyond is how many bytes there may be for each that had to
-// be: heads are a tenth of a single message.
+// pace is the rate at which chat logs are replayed. beyond is the allowed ratio of actual to
+// minimum bytes: headers are a tenth of a single message.
 type pace struct {
 	name   string
-	gap    time.Duration // 0: as the logs have it
+	gap    time.Duration // 0: use the logs' timing
 	one    bool          // all in one room
 	beyond float64
 }
 
-// TestBytes shows that links between regions carry little more of a room than one compressed
-// copy of its events for each far region.
+// TestBytes checks that inter-region links carry little more than one compressed copy of a room's
+// events per remote region.
 func TestBytes(t *testing.T) {
 	t.Parallel()
 	logs := theLogs(t, 100, 2*time.Second)
@@ -103,7 +103,7 @@ func TestBytes(t *testing.T) {
 	}
 }
 
-// carried plays logs, all from one node of the home, to followers on all nodes.
+// carried replays logs from one node of the home region to subscribers on all nodes.
 func carried(t *testing.T, logs []line, regions []string, p pace) {
 	f := &freight{bytes: map[[2]string]int{}, least: map[[2]string]int{}, count: map[[2]string]int{}, frames: map[[2]string]int{}}
 	x := newFarCrowd(t, func(n *nodeSetup) {
@@ -130,7 +130,7 @@ func carried(t *testing.T, logs []line, regions []string, p pace) {
 	x.stop()
 }
 
-// less is what was added since.
+// less returns the increase from before to now.
 func less(now, before map[[2]string]int) map[[2]string]int {
 	for way := range now {
 		now[way] -= before[way]
@@ -138,7 +138,7 @@ func less(now, before map[[2]string]int) map[[2]string]int {
 	return now
 }
 
-// watchAll has a client on each node follow all rooms.
+// watchAll subscribes a client on each node to all rooms.
 func (x *farCrowd) watchAll(rooms []string) (clients []*client.Client) {
 	for i := range x.peers {
 		c := x.dial(fmt.Sprint("user-", i), i)
@@ -158,7 +158,7 @@ func (x *farCrowd) watchAll(rooms []string) (clients []*client.Client) {
 	return clients
 }
 
-// speak says logs, one message each gap, and waits until all are acknowledged.
+// speak replays logs, one message per gap, and waits for all acks.
 func (x *farCrowd) speak(logs []line, rooms map[string]string, gap time.Duration) {
 	speaker := x.dial("bot", 0)
 	began := time.Now()
@@ -190,8 +190,8 @@ func (f *freight) clear() {
 	clear(f.frames)
 }
 
-// judge compares what ways carried with what they had to. All is what they carried with all
-// else that sessions of nodes say.
+// judge compares the traffic on each route with its minimum. all is the total including other
+// traffic of node sessions.
 func (f *freight) judge(t *testing.T, all map[[2]string]int, said int, p pace) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -201,7 +201,7 @@ func (f *freight) judge(t *testing.T, all map[[2]string]int, said int, p pace) {
 		if way[0] == way[1] {
 			continue
 		}
-		net := float64(min(f.bytes[way], all[way])) // both are at least what events took
+		net := float64(min(f.bytes[way], all[way])) // both are upper bounds of the event bytes
 		worst = max(worst, net/float64(f.least[way]))
 		whole = max(whole, float64(all[way])/float64(f.least[way]))
 		bytes, least = bytes+net, least+float64(f.least[way])

@@ -21,8 +21,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// farCrowd is a room of Frankfurt, with its replicas on three of the nodes there, and those
-// who follow it on every node of the mesh.
+// farCrowd is a room homed in Frankfurt, with replicas on three nodes there and subscribers on
+// every node of the mesh.
 type farCrowd struct {
 	*world
 	room string
@@ -52,8 +52,8 @@ func (x *farCrowd) say(many int) {
 	}
 }
 
-// follow has sessions on each node in turn follow the room, each so many times: each
-// follow is a cursor of its own, and is written what it is owed.
+// follow opens sessions round-robin over the nodes and subscribes each the given number of times.
+// Every subscription has its own cursor and receives its own backlog.
 func (x *farCrowd) follow(sessions, times int) {
 	var asking sync.WaitGroup
 	for i := range sessions {
@@ -68,7 +68,7 @@ func (x *farCrowd) follow(sessions, times int) {
 		x.all.Go(func() { _ = s.Run(x.ctx) })
 		asking.Go(func() {
 			for range times {
-				for x.ask(s) != nil { // the node it is asked of has much to do
+				for x.ask(s) != nil { // the node is busy
 					time.Sleep(100 * time.Millisecond)
 				}
 			}
@@ -96,8 +96,8 @@ func (x *farCrowd) stop() {
 	x.stopAll()
 }
 
-// leaving counts the copies of events that have left each node of a region, to other nodes,
-// by relay or as entries of the log.
+// leaving counts the event copies that a region's nodes have sent to other nodes, by relay or as
+// log entries.
 func (w *world) leaving(region string) (copies uint64) {
 	w.t.Helper()
 	answer, err := w.nodes[w.peers[0].ID].node.Operate(w.t.Context(), "links")
@@ -112,8 +112,8 @@ func (w *world) leaving(region string) (copies uint64) {
 	return copies
 }
 
-// TestCopies shows that what leaves a room's home does not grow with those who follow it: a
-// copy to each far region and to each other node there, at most.
+// TestCopies checks that traffic from a room's home region does not grow with the subscribers: at
+// most one copy per remote region and per other home node.
 func TestCopies(t *testing.T) {
 	t.Parallel()
 	regions := []string{"fra", "fra", "fra", "fra", "iad", "iad", "sin", "sin", "gru"}

@@ -20,8 +20,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// newRegion is a world of so many nodes in one region, which have little
-// patience with those that are gone.
+// newRegion returns a single-region cluster of the given size that replaces lost nodes after a
+// short delay.
 func newRegion(t *testing.T, nodes int) *world {
 	w := newWorld(t, "fra")
 	for i := 1; i < nodes; i++ {
@@ -34,8 +34,8 @@ func newRegion(t *testing.T, nodes int) *world {
 	return w
 }
 
-// operate asks any node that runs for something about group 1, of one that knows
-// who leads it.
+// operate sends an operator request about group 1 to any running node that knows the group's
+// leader.
 func (w *world) operate(what string, args ...string) (p starling.GroupPlan, err error) {
 	for _, id := range w.running() {
 		var b []byte
@@ -50,7 +50,7 @@ func (w *world) operate(what string, args ...string) (p starling.GroupPlan, err 
 	return p, err
 }
 
-// equalReplicas fails unless all replicas of a group have applied the same.
+// equalReplicas fails unless all replicas of a group have the same applied state.
 func (w *world) equalReplicas(group uint32) {
 	w.t.Helper()
 	b, err := w.nodes[w.running()[0]].node.Operate(w.t.Context(), "groups")
@@ -75,7 +75,7 @@ func (w *world) running() (ids []string) {
 	return ids
 }
 
-// until asks for group 1 until it is as it should be, and fails after limit.
+// until polls group 1 until it is ready, and fails after limit.
 func (w *world) until(what string, limit time.Duration, ready func(starling.GroupPlan) bool) starling.GroupPlan {
 	w.t.Helper()
 	var p starling.GroupPlan
@@ -90,7 +90,7 @@ func (w *world) until(what string, limit time.Duration, ready func(starling.Grou
 	return p
 }
 
-// chatter sends without a pause until it is stopped; none of its sends may fail.
+// chatter sends continuously until stopped; no send may fail.
 func (w *world) chatter(regions ...int) (stop func() int) {
 	c := w.dial("talker", regions...)
 	w.t.Cleanup(func() { _ = c.Close() })
@@ -114,8 +114,8 @@ func (w *world) chatter(regions ...int) (stop func() int) {
 	}
 }
 
-// One of five nodes is lost for good, disk and all, while people chat: its
-// replicas are made anew elsewhere, one step at a time, and nobody notices.
+// One of five nodes is lost permanently, with its disk, while users chat. Its replicas are rebuilt
+// elsewhere, one step at a time, without affecting clients.
 func TestLostNodeIsReplaced(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -145,7 +145,7 @@ func TestLostNodeIsReplaced(t *testing.T) {
 				t.Errorf("%s looks for the group at %v", id, r.Voters)
 			}
 		}
-		// It comes back with an empty disk, and nobody needs it.
+		// The node returns with an empty disk and is not needed.
 		w.start(lost)
 		time.Sleep(30 * time.Second)
 		if p, err := w.operate("groups.explain"); err != nil || slices.Contains(p.Voters, lost) || p.Next != "" {
@@ -155,7 +155,7 @@ func TestLostNodeIsReplaced(t *testing.T) {
 	})
 }
 
-// While an operator has paused it, nothing moves; then it does.
+// No replica moves while an operator has paused moves; they resume afterwards.
 func TestNothingMovesWhilePaused(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -182,8 +182,7 @@ func TestNothingMovesWhilePaused(t *testing.T) {
 
 func sorted(s []string) []string { return slices.Sorted(slices.Values(s)) }
 
-// An operator hands a group to another leader, and a replica to another node,
-// while people chat.
+// An operator transfers a group's leadership and moves a replica to another node while users chat.
 func TestOperatorMovesReplicas(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -203,7 +202,7 @@ func TestOperatorMovesReplicas(t *testing.T) {
 		next := p.Voters[slices.IndexFunc(p.Voters, func(v string) bool { return v != p.Leader })]
 		_, err := w.operate("groups.move-leader", next)
 		ok(t, err)
-		time.Sleep(time.Minute) // long enough for it to wander back
+		time.Sleep(time.Minute) // long enough for it to move back
 		if q, err := w.operate("groups.explain"); err != nil || q.Leader != next {
 			t.Errorf("%s was to lead: %+v, %v", next, q, err)
 		}
@@ -219,7 +218,7 @@ func TestOperatorMovesReplicas(t *testing.T) {
 		sent := stop()
 		t.Logf("%d sends", sent)
 		time.Sleep(5 * time.Second)
-		for i, o := range observers { // of whom one sat at the node that lost its replica
+		for i, o := range observers { // one was on the node that lost its replica
 			if seen := o.events(t); len(seen) != sent {
 				t.Errorf("at %s %d of %d events were seen", w.peers[i].ID, len(seen), sent)
 			}
@@ -232,8 +231,8 @@ func TestOperatorMovesReplicas(t *testing.T) {
 	})
 }
 
-// A leader is replaced. That is asked for once, at a node that has no replica
-// and must find out who leads now; the next leader gets the order with the lead.
+// A leader is replaced by a single request to a node that has no replica and must discover the
+// current leader. The next leader takes over the pending replacement.
 func TestLeaderIsReplaced(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -243,7 +242,7 @@ func TestLeaderIsReplaced(t *testing.T) {
 		}
 		p := w.until("a leader at home", 20*time.Second, func(p starling.GroupPlan) bool { return len(p.Voters) == 3 && p.Next == "" })
 		free := w.free(p)
-		time.Sleep(5 * time.Second) // all nodes know of all
+		time.Sleep(5 * time.Second) // wait for node discovery
 		stop := w.chatter(0, 1, 2, 3)
 		asked := w.nodes[free].node
 		_, err := asked.Operate(t.Context(), "groups.replace", "1", p.Leader, free)
@@ -268,7 +267,7 @@ func TestLeaderIsReplaced(t *testing.T) {
 	})
 }
 
-// What an operator ordered is told until it is done, and can be called off.
+// A manual replacement is reported until it completes, and can be canceled.
 func TestReplacementIsCalledOff(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -305,14 +304,14 @@ func TestReplacementIsCalledOff(t *testing.T) {
 	})
 }
 
-// free is a node that has no replica of a group.
+// free returns a node that has no replica of a group.
 func (w *world) free(p starling.GroupPlan) string {
 	i := slices.IndexFunc(w.peers, func(x starling.Peer) bool { return !slices.Contains(slices.Concat(p.Voters, p.Learners), x.ID) })
 	return w.peers[i].ID
 }
 
-// A voter is gone. The list of groups says so, and it is not made the leader: that is
-// refused at once, not tried again and again.
+// The group list shows a voter that is down. A leadership transfer to it is rejected immediately
+// instead of being retried.
 func TestSilentVoterIsTold(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -341,7 +340,7 @@ func TestSilentVoterIsTold(t *testing.T) {
 	})
 }
 
-// groupOne is group 1 as a node lists it.
+// groupOne returns group 1 as a node lists it.
 func (w *world) groupOne(at string) (g starling.GroupInfo) {
 	w.t.Helper()
 	b, err := w.nodes[at].node.Operate(w.t.Context(), "groups")

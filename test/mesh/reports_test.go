@@ -12,8 +12,8 @@ import (
 	"github.com/starling-im/starling/edge"
 )
 
-// A user reports what they can read, and the server finds it as it was, whatever becomes of it; to
-// users there are no reports.
+// A user can report a message they can read. The server sees it as it was when reported, despite
+// later changes. Users cannot see reports.
 func TestReports(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -23,7 +23,7 @@ func TestReports(t *testing.T) {
 		ok(t, err)
 		_, err = server.AddMember(ctx, &apiv1.AddMemberRequest{Room: "team", User: "bob"})
 		ok(t, err)
-		long := strings.Repeat("\x01", 20<<10) // which takes more than a message may have, as JSON
+		long := strings.Repeat("\x01", 20<<10) // exceeds the message size limit as JSON
 		for _, text := range []string{"cheap", long} {
 			_, err = server.SendMessage(ctx, &apiv1.SendMessageRequest{Room: "team", ActAs: "alice", Content: text})
 			ok(t, err)
@@ -56,7 +56,7 @@ func TestReports(t *testing.T) {
 			}
 			return all
 		}
-		noise := "bob noise alice " + long[:13] + " " // its beginning
+		noise := "bob noise alice " + long[:13] + " " // its prefix
 		if is := texts(false); !slices.Equal(is, []string{noise, "bob spam alice cheap watches "}) {
 			t.Errorf("there are %q", is)
 		}

@@ -17,8 +17,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// holds returns where a node has a text on its disk: the simulated one, and the folder
-// in which it keeps the rest.
+// holds returns where a text occurs on a node's simulated disk and in the directory that holds its
+// other data.
 func (w *world) holds(id, text string) []string {
 	w.t.Helper()
 	where, err := w.disks[id].Find(text)
@@ -36,14 +36,14 @@ func (w *world) holds(id, text string) []string {
 	return where
 }
 
-// A region whose disks may not hold a room has none of it, though its people speak in the
-// room, follow it and read all of its history, and though replicas are lost and made anew. Where the
-// room may be it is found, and so is, in that region, another room.
+// A forbidden region stores nothing of a room, although its users send, subscribe and read the full
+// history, and replicas are lost and rebuilt. As controls, the room is found in allowed regions,
+// and another room is found in the forbidden one.
 func TestForbiddenDisksHoldNothing(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newFourRegions(t)
-		time.Sleep(5 * time.Second) // all know each other
+		time.Sleep(5 * time.Second) // wait for node discovery
 		group := w.add("fra", "forbid=iad")
 		ok(t, w.put("eu/*", "fra", "transit", "forbid=iad", "survive=region"))
 		ctx, cancel := context.WithCancel(t.Context())
@@ -58,7 +58,7 @@ func TestForbiddenDisksHoldNothing(t *testing.T) {
 				}
 			}
 		}
-		say(0, 300) // more than a tail
+		say(0, 300) // more than the tail holds
 		seen := w.observe(ctx, bob, "eu/a")
 		say(300, 400)
 		w.kill("gru-1", 0)
@@ -87,9 +87,9 @@ func TestForbiddenDisksHoldNothing(t *testing.T) {
 	})
 }
 
-// A room moves out of a region in which it must not be any more: a while later nothing of what was
-// said there before is left on the disk of the region, while its other rooms are whole. So it is
-// where the node loses its power meanwhile, and once a backup has ended that had begun before.
+// After a room moves out of a newly forbidden region, its messages are eventually purged from that
+// region's disk, and other rooms stay intact. This also holds if the node loses power meanwhile,
+// and once a backup that started earlier has ended.
 func TestNothingIsLeftBehind(t *testing.T) {
 	for _, meanwhile := range []string{"nothing", "power loss", "backup"} {
 		t.Run(meanwhile, func(t *testing.T) { leavesNothing(t, meanwhile) })
@@ -134,7 +134,7 @@ func leavesNothing(t *testing.T, meanwhile string) {
 			w.kill("iad-1", 0)
 			w.start("iad-1")
 		case "backup":
-			time.Sleep(2 * time.Minute) // nobody asks for the rest of it
+			time.Sleep(2 * time.Minute) // the rest of it is never requested
 		}
 		time.Sleep(30 * time.Second)
 		if where := w.holds("iad-1", secret); len(where) > 0 {
@@ -152,7 +152,7 @@ func leavesNothing(t *testing.T, meanwhile string) {
 	})
 }
 
-// A room is brought under a newer rule of its app without leaving its region.
+// A room moves to its app's newer rule without leaving its region.
 func TestRoomMovesToItsPolicy(t *testing.T) {
 	t.Parallel()
 	travel(t, func(w *travelling) {
@@ -166,13 +166,13 @@ func TestRoomMovesToItsPolicy(t *testing.T) {
 	})
 }
 
-// Where a room's content must not be on disks, nodes do not serve it, and say where people are
-// to connect; unless a rule of the app lets it pass, and as long as it does.
+// Nodes in a region forbidden to a room do not serve it and tell clients where to connect, except
+// while a rule of the app allows transit.
 func TestContentPassesWhereItMay(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newFourRegions(t)
-		time.Sleep(5 * time.Second) // all know each other
+		time.Sleep(5 * time.Second) // wait for node discovery
 		group := w.add("fra", "forbid=iad")
 		ok(t, w.put("eu/*", "fra", "forbid=iad"))
 		carries := func() bool { return slices.Contains(w.nodes["gru-1"].node.MayCarry("demo", "eu/a", group.ID), "iad") }

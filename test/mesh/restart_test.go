@@ -11,8 +11,8 @@ import (
 	"github.com/starling-im/starling/client"
 )
 
-// A node is killed and comes back on its disk, again and again, at any moment.
-// Who follows it, and no other node, still sees every event soon after.
+// A node is repeatedly killed at random times and restarted from its disk. A subscriber that uses
+// only this node still receives every event promptly.
 func TestFollowerOfANodeThatComesBack(t *testing.T) {
 	t.Parallel()
 	for seed := range rounds(8, 400) {

@@ -13,7 +13,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// slow is a mesh into which the end of each room comes an hour after its beginning.
+// slow is a mesh that receives the end of each room an hour after its beginning.
 type slow struct{ operated }
 
 func (s slow) Adopt(ctx context.Context, p *wire.Parts) (*wire.Parts, error) {
@@ -37,8 +37,8 @@ func (s slow) Adopt(ctx context.Context, p *wire.Parts) (*wire.Parts, error) {
 	return s.operated.Adopt(ctx, rest)
 }
 
-// A large restore brings what two backups have of a room with much time between: nobody takes it
-// for one that was given up meanwhile.
+// A large restore imports a room's data from two backups with a long delay between them. The
+// restore must not be treated as abandoned meanwhile.
 func TestRestoreTakesLong(t *testing.T) {
 	t.Parallel()
 	archive := blob.Folder(t.TempDir())
@@ -52,7 +52,7 @@ func TestRestoreTakesLong(t *testing.T) {
 		m, err := a.Create(t.Context(), operated{w.nodes["iad-1"].node}, backup.CreateOptions{})
 		ok(t, err)
 		w.replace()
-		time.Sleep(10 * time.Second) // it is founded again
+		time.Sleep(10 * time.Second) // the mesh is bootstrapped again
 		done, err := a.Restore(t.Context(), slow{operated{w.nodes["iad-1"].node}}, m, backup.RestoreOptions{})
 		if err != nil || done.Rooms != 1 || done.Failures > 0 {
 			t.Errorf("restored is %+v, %v", done, err)

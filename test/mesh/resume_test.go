@@ -22,7 +22,7 @@ import (
 	"github.com/starling-im/starling/identity"
 )
 
-// noted keeps when a client said what.
+// noted records when a client logged a message.
 type noted struct {
 	slog.Handler
 	at chan time.Time // of "no session"
@@ -37,9 +37,9 @@ func (n noted) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// A client whose node died has the next event from another node one round trip
-// after it has a connection: two after it has noticed. It is resumed, by TLS too:
-// nobody is asked for a token.
+// A client whose node died receives the next event from another node one round trip after
+// connecting, two after detecting the failure. Both the session and TLS are resumed, so no token is
+// requested.
 func TestBackWithinARoundTrip(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -78,7 +78,7 @@ func TestBackWithinARoundTrip(t *testing.T) {
 		ack, err := sender.Publish(t.Context(), client.Message{Room: room, Content: "second"})
 		ok(t, err)
 		acked := time.Now()
-		lost := <-log.at // as its probe has no answer
+		lost := <-log.at // its probe gets no response
 		if acked.After(lost) {
 			t.Fatal("the event was there later than the client wanted it")
 		}
@@ -91,7 +91,7 @@ func TestBackWithinARoundTrip(t *testing.T) {
 		if took := time.Since(lost); took > 2*rtt+rtt/4 {
 			t.Errorf("the next event came %v after the node was given up; the round trip is %v", took, rtt)
 		}
-		synctest.Wait() // the event may have overtaken Welcome
+		synctest.Wait() // the event may arrive before Welcome
 		if node, _ := bob.Node(); node != "iad-1" || tokens != 1 || !resumed {
 			t.Errorf("it is at %s; %d tokens were asked for; TLS resumed: %v", node, tokens, resumed)
 		}
@@ -102,14 +102,14 @@ func TestBackWithinARoundTrip(t *testing.T) {
 	})
 }
 
-// A phone on a bad path loses one connection after the other, without a word to the node. The
-// next one takes the place of the one before, so that they do not add up.
+// A phone on a bad network repeatedly loses its connection without closing it. Each new connection
+// replaces the previous one, so they do not accumulate.
 func TestLostConnectionsDoNotAddUp(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "fra")
 		w.start("fra-1")
-		ok(t, w.dial("alice", 0).Close()) // the node lets clients in
+		ok(t, w.dial("alice", 0).Close()) // the node accepts clients
 		var path net.PacketConn
 		dials := 0
 		lost := noted{slog.DiscardHandler, make(chan time.Time, 1024)}
@@ -133,7 +133,7 @@ func TestLostConnectionsDoNotAddUp(t *testing.T) {
 		}
 		_, err = bob.Publish(t.Context(), client.Message{Room: "~fra/r", Content: "x"})
 		ok(t, err)
-		time.Sleep(time.Second) // what lost its place has had its last words
+		time.Sleep(time.Second) // let the replaced connections finish closing
 		if n := w.nodes["fra-1"].node.Stats().Sessions; n != 1 {
 			t.Errorf("the node has %d connections of one session", n)
 		}
@@ -142,7 +142,7 @@ func TestLostConnectionsDoNotAddUp(t *testing.T) {
 	})
 }
 
-// On the TCP port, too, a client goes on with the TLS session that it has with another node.
+// On the TCP port too, a client resumes a TLS session established with another node.
 func TestTLSResumesOnTCP(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -168,8 +168,8 @@ func TestTLSResumesOnTCP(t *testing.T) {
 	})
 }
 
-// TestCrowdResumes has more clients come than is usual in a second: who resumes among them
-// does so by X25519 alone, and in the protocol that it asks for.
+// TestCrowdResumes connects more clients than usual in one second. Those that resume use only
+// X25519 and get the protocol they request.
 func TestCrowdResumes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -184,12 +184,12 @@ func TestCrowdResumes(t *testing.T) {
 			c := tls.Client(near, config)
 			_, err := io.WriteString(c, says)
 			ok(t, err)
-			_, err = c.Read(make([]byte, 1)) // the ticket comes before
+			_, err = c.Read(make([]byte, 1)) // the ticket arrives before the data
 			ok(t, err)
 			return c.ConnectionState()
 		}
 		for protocol, says := range map[string]string{
-			"h2":       "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + "\x00\x00\x00\x04\x00\x00\x00\x00\x00", // and no settings
+			"h2":       "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + "\x00\x00\x00\x04\x00\x00\x00\x00\x00", // plus an empty SETTINGS frame
 			"http/1.1": "GET /healthz HTTP/1.1\r\nHost: node\r\n\r\n",
 		} {
 			config := &tls.Config{RootCAs: w.roots, ServerName: identity.ServerName("sim"), NextProtos: []string{protocol}, ClientSessionCache: tls.NewLRUClientSessionCache(1)}

@@ -9,12 +9,12 @@ import (
 	"github.com/starling-im/starling/directory"
 )
 
-// What is said is kept as long as the app says, or the room; and all of it where a hold demands it.
+// Messages are retained as the app or room specifies; a hold retains all of them.
 func TestWhatIsKept(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newTown(t, fastScans)
-		w.actAs = "*" // a server may do anything
+		w.actAs = "*" // a server has all permissions
 		server := w.dial("server", 0)
 		short := directory.AppSettings{App: "demo", Settings: directory.Settings{KeepS: 90}}
 		ok(t, w.first().Change(t.Context(), "short", directory.Change{SetApp: short}))

@@ -8,7 +8,7 @@ import (
 	"github.com/starling-im/starling/internal/simnet"
 )
 
-// who names nodes when an act takes place.
+// who selects nodes at the time a step runs.
 type who func(s *story) []string
 
 func nodes(ids ...string) who { return func(*story) []string { return ids } }
@@ -20,7 +20,7 @@ func all(s *story) (ids []string) {
 	return ids
 }
 
-// leader is the node that leads the lobby. It waits until there is one.
+// leader selects the lobby's leader, waiting until there is one.
 func leader(s *story) []string {
 	for deadline := time.Now().Add(openWithin); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
 		if id := s.leads(); id != "" {
@@ -31,7 +31,7 @@ func leader(s *story) []string {
 	return nil
 }
 
-// leads returns who leads the lobby just now, "" if nobody does.
+// leads returns the lobby's current leader, or "" if there is none.
 func (s *story) leads() string {
 	for id, r := range s.nodes {
 		for _, lead := range r.node.Holds("demo", s.rooms[0]) {
@@ -43,7 +43,7 @@ func (s *story) leads() string {
 	return ""
 }
 
-// follower is a node that does not lead the lobby.
+// follower selects a node that does not lead the lobby.
 func follower(s *story) []string {
 	rest := others(leader)(s)
 	return rest[:1]
@@ -80,8 +80,8 @@ func untilAcked(s *story) {
 	}
 }
 
-// kill takes the power from nodes, at one moment: of their disks what was
-// synced is left, and keep percent of the rest.
+// kill cuts power to nodes simultaneously. Their disks retain synced data and keep percent of the
+// unsynced data.
 func kill(w who, keep int) act {
 	return func(s *story) {
 		ids := w(s)
@@ -97,7 +97,7 @@ func kill(w who, keep int) act {
 	}
 }
 
-// restart starts the nodes that do not run.
+// restart starts the stopped nodes.
 func restart(s *story) {
 	for _, p := range s.peers {
 		if s.nodes[p.ID] == nil {
@@ -106,7 +106,7 @@ func restart(s *story) {
 	}
 }
 
-// cut cuts nodes off from the others; clients still reach them.
+// cut partitions nodes from the others; clients still reach them.
 func cut(w who) act {
 	return func(s *story) {
 		ids := w(s)
@@ -114,7 +114,7 @@ func cut(w who) act {
 	}
 }
 
-// deafen lets nodes hear nothing of the others, who hear them.
+// deafen drops traffic from the other nodes to these, but not the reverse.
 func deafen(w who) act {
 	return func(s *story) {
 		ids := w(s)
@@ -122,7 +122,7 @@ func deafen(w who) act {
 	}
 }
 
-// flap cuts nodes off and back again, each for a second.
+// flap partitions and reconnects nodes, for one second each.
 func flap(w who) act {
 	return func(s *story) {
 		ids := w(s)
@@ -130,10 +130,10 @@ func flap(w who) act {
 	}
 }
 
-// noise makes the network bad.
+// noise degrades the network.
 func noise(n simnet.Noise) act { return func(s *story) { s.net.Make(n) } }
 
-// disk lets something happen to the disks of nodes.
+// disk injects a fault into the disks of nodes.
 func disk(w who, f simdisk.Fault) act {
 	return func(s *story) {
 		for _, id := range w(s) {
@@ -142,7 +142,7 @@ func disk(w who, f simdisk.Fault) act {
 	}
 }
 
-// heal makes the network and the disks whole.
+// heal clears all network and disk faults.
 func heal() act {
 	return func(s *story) {
 		s.net.Heal()
@@ -153,7 +153,7 @@ func heal() act {
 	}
 }
 
-// mark gives the nodes that w names now a name for later acts.
+// mark names the nodes that w selects now, for use in later steps.
 func mark(name string, w who) act {
 	return func(s *story) { s.named[name] = w(s) }
 }

@@ -18,29 +18,28 @@ import (
 	"github.com/starling-im/starling/internal/simdisk"
 )
 
-// scenario is a chat in a mesh, and what happens to the mesh meanwhile. In each
-// region a user sends to each room, follows it, and asks how long it is.
+// scenario describes a chat in a mesh and the faults injected during it. In each region a user
+// sends to every room, subscribes to it and polls its head.
 type scenario struct {
 	seed    uint64
 	regions []string // default: fra, iad, sin
 	rooms   []string // default: lobby, kitchen
 	noSync  bool
-	// calm: one user alone sends, and waits for each answer. A node whose disk
-	// waits then has one command under way; more would wait for each other at a
-	// mutex, which in a bubble makes time stand still.
+	// calm: a single user sends and waits for each response, so a node with a stalled disk has one
+	// command in flight. More would block on a mutex, which stops virtual time in a synctest bubble.
 	calm bool
 	// offline: every other send may be accepted before it is committed.
 	offline bool
-	over    string // the transport of clients; "" = QUIC
-	// told gets the requests to hooks.
+	over    string // client transport; "" = QUIC
+	// told receives the hook requests.
 	told http.RoundTripper
 	acts []act
 }
 
-// act is one thing that happens. Acts follow each other; chat passes time.
+// act is one scenario step. Steps run in sequence; chat lets time pass.
 type act func(s *story)
 
-// story is a scenario under way.
+// story is a running scenario.
 type story struct {
 	*world
 	rec *oracle.Recorder
@@ -50,19 +49,19 @@ type story struct {
 	clients []*client.Client
 	talk    sync.WaitGroup // sends and reads
 	hush    context.CancelFunc
-	silent  context.Context // ends the sending
-	watch   sync.WaitGroup  // followers
+	silent  context.Context // stops the senders
+	watch   sync.WaitGroup  // subscribers
 	copies  map[string]*simdisk.Disk
 	named   map[string][]string // see mark
 }
 
-// The bounds of what must end by itself once everything is whole again.
+// Deadlines for recovery after all faults are healed.
 const (
-	openWithin = 60 * time.Second // sends that are under way get their answer
-	headWithin = 30 * time.Second // followers have what was acked
+	openWithin = 60 * time.Second // in-flight sends get a response
+	headWithin = 30 * time.Second // subscribers receive all acked messages
 )
 
-// play runs a scenario and returns what the oracle finds.
+// play runs a scenario and returns the oracle's findings.
 func play(t *testing.T, sc scenario) (found []oracle.Finding, h *oracle.History) {
 	t.Helper()
 	if sc.regions == nil {
@@ -92,13 +91,13 @@ func play(t *testing.T, sc scenario) (found []oracle.Finding, h *oracle.History)
 	return oracle.Check(h), h
 }
 
-// bubble runs a world in virtual time. What was recorded can be judged afterwards, also if
-// something has failed by then.
+// bubble runs a simulation in virtual time. The recorded history can be checked afterwards, even if
+// the test has already failed.
 func bubble(t *testing.T, world func(t *testing.T)) {
 	t.Run("lives", func(t *testing.T) { synctest.Test(t, world) })
 }
 
-// holds plays a scenario that must break no promise.
+// holds runs a scenario that must violate no guarantee.
 func holds(t *testing.T, sc scenario) *oracle.History {
 	t.Helper()
 	found, h := play(t, sc)
@@ -148,8 +147,7 @@ func (s *story) begin() {
 	}
 }
 
-// send sends to a room without waiting for answers, as a device does that is
-// used in a hurry.
+// send sends to a room without waiting for responses, like a device in rapid use.
 func (s *story) send(c *client.Client, user, room string) {
 	rng := rand.New(rand.NewPCG(s.seed, s.rng.Uint64()))
 	s.talk.Go(func() {
@@ -190,7 +188,7 @@ func (s *story) send(c *client.Client, user, room string) {
 	})
 }
 
-// rest waits for d, or less if ctx ends.
+// rest waits for d or until ctx is done.
 func rest(ctx context.Context, d time.Duration) {
 	select {
 	case <-time.After(d):
@@ -198,7 +196,7 @@ func rest(ctx context.Context, d time.Duration) {
 	}
 }
 
-// ask asks for the head of a room again and again; the answers must be up to date.
+// ask polls the head of a room; the responses must be up to date.
 func (s *story) ask(c *client.Client, observer, room string) {
 	s.talk.Go(func() {
 		for after := uint64(0); s.silent.Err() == nil; rest(s.silent, 300*time.Millisecond) {
@@ -233,14 +231,13 @@ func (s *story) follow(c *client.Client, observer, room string) {
 
 func seenBy(observer string, e client.Event) oracle.Seen {
 	is := oracle.Seen{Observer: observer, App: "demo", Room: e.Room, Seq: e.Seq, User: e.User, ID: e.ID, At: time.Now().UnixNano()}
-	if !e.Removed { // else it fits any text
+	if !e.Removed { // a removed message matches any text
 		is.Hash = oracle.Sum(e.Content)
 	}
 	return is
 }
 
-// quiet has nobody say anything, and reports whether all that was said and asked has its end
-// in time.
+// quiet stops the senders and reports whether all sends and reads finish in time.
 func (s *story) quiet() bool {
 	s.hush()
 	quiet := make(chan struct{})
@@ -253,8 +250,7 @@ func (s *story) quiet() bool {
 	}
 }
 
-// end makes everything whole, lets what is open come to its end, and reads
-// what there is.
+// end heals all faults, waits for open operations and reads the final state.
 func (s *story) end() {
 	heal()(s)
 	for _, p := range s.peers {
@@ -281,7 +277,7 @@ func (s *story) end() {
 	s.stopAll()
 }
 
-// export reads all of a room of the first app, and returns its head.
+// export reads a whole room of the first app and returns its head.
 func (s *story) export(c *client.Client, observer, room string) uint64 {
 	return headOf(s.exportOf(place{"demo", room}, c, observer))
 }
@@ -293,7 +289,7 @@ func headOf(events []client.Event) uint64 {
 	return events[len(events)-1].Seq
 }
 
-// exportOf returns all events of a room, none if that is not possible.
+// exportOf returns all events of a room, or none on failure.
 func (s *story) exportOf(at place, c *client.Client, observer string) (all []client.Event) {
 	read := oracle.Read{Observer: observer, App: at.app, Room: at.room, Linearizable: true, Complete: true, Call: time.Now().UnixNano()}
 	ctx, cancel := context.WithTimeout(s.t.Context(), openWithin)
@@ -318,8 +314,8 @@ func (s *story) exportOf(at place, c *client.Client, observer string) (all []cli
 	return all
 }
 
-// even waits until the voters of each group have applied as much, and notes what all replicas
-// have made of it.
+// even waits until each group's voters have the same applied index, then records the state of all
+// replicas.
 func (s *story) even() {
 	var states []oracle.State
 	behind := func() string {
@@ -358,7 +354,7 @@ func (s *story) even() {
 	}
 }
 
-// reach waits until each follower has seen each room to its head.
+// reach waits until every subscriber has reached the head of every room.
 func (s *story) reach(heads map[string]uint64) {
 	behind := func() (names []string) {
 		for _, p := range s.peers {

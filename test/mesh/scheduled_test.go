@@ -13,7 +13,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A message that waits for its time is said once, then, though all nodes start again before.
+// A scheduled message is sent once, on time, even if all nodes restart before then.
 func TestSaidLater(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -50,17 +50,17 @@ func TestSaidLater(t *testing.T) {
 	})
 }
 
-// or its room away. What is for other rooms does not wait for it.
+// A scheduled message is still sent if its room was unreachable, and does not delay other rooms.
 func TestSaidLaterAllTheSame(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "fra", "sin")
-		w.survive = geo.SurviveNone // what is at home in a region is nowhere else
+		w.survive = geo.SurviveNone // rooms are stored only in their home region
 		for _, p := range w.peers {
 			w.start(p.ID)
 		}
 		time.Sleep(10 * time.Second)
-		// The inboxes of these users can be reached all the time.
+		// These users' inboxes are always reachable.
 		var users []string
 		for n := 0; len(users) < 4; n++ {
 			user, dir := fmt.Sprint("user", n), w.first().Directory()
@@ -81,7 +81,7 @@ func TestSaidLaterAllTheSame(t *testing.T) {
 		say(t, server, client.Message{Room: "~fra/quiet", Kind: client.KindMute, Detail: &client.Detail{Subject: users[3], Until: time.Now().Add(30 * time.Second)}})
 		w.net.Cut([]string{"10.0.0.1"}, []string{"10.0.1.1"})
 		time.Sleep(5 * time.Second)
-		const all = 300 // more than are tried at one time
+		const all = 300 // more than one batch of attempts
 		for n := range all {
 			late := client.Message{Room: "~sin/away", Content: "at last", ActAs: users[n%3]}
 			say(t, server, client.Later(late.ActAs, late, time.Now().Add(-25*time.Hour)))
@@ -109,7 +109,7 @@ func TestSaidLaterAllTheSame(t *testing.T) {
 	})
 }
 
-// What is said later goes by the same rights as what is said at once: not to the directory.
+// Scheduled messages need the same permissions as immediate ones: they cannot target the directory.
 func TestLaterGoesByTheRights(t *testing.T) {
 	inAPI(t, directory.SystemApp, func(t *testing.T, w *world) {
 		eve := w.dialOf(w.other, "eve", 0)

@@ -31,7 +31,7 @@ func TestServerWithoutManageIsAUser(t *testing.T) {
 	})
 }
 
-// A server does not read by a webhook what its key may not, nor make its app too large for a backup.
+// A server cannot use a webhook to read beyond its key's scope, or make its app too large to back up.
 func TestHooksThatAreRefused(t *testing.T) {
 	atOneNode(t, func(t *testing.T, w *world, _, _ *client.Client) {
 		put := func(h directory.Hook) string {

@@ -13,7 +13,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Whatever is wrong with a token, or right, it is not in the log, nor is what a session gives to resume, nor a key.
+// Tokens, valid or not, never appear in the log; nor do resume tokens or keys.
 func TestTokensAreNotLogged(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -53,7 +53,7 @@ func TestTokensAreNotLogged(t *testing.T) {
 		ok(t, err)
 		_, err = n.Operate(t.Context(), "apps.adopt", "3", strings.Trim(string(app), "[]"))
 		ok(t, err)
-		for range 3 { // asked until it is done
+		for range 3 { // retry until it is done
 			_, err = n.Operate(t.Context(), "placement.settle")
 			ok(t, err)
 		}

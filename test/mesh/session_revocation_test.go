@@ -8,8 +8,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// While the directory has no leader the sessions of a user end all the same, and older tokens let nobody in.
-// Nodes that were away hear of it once they are back.
+// While the directory has no leader, a user's sessions are still revoked and older tokens are
+// rejected. Nodes that were down learn of the revocation when they return.
 func TestAPIDisconnectsWithoutLeader(t *testing.T) {
 	inAPI(t, "other", func(t *testing.T, w *world) {
 		shop := w.backend(w.key, server, 1)

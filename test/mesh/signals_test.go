@@ -14,12 +14,12 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// edges notes when aggregates and Signals go over each edge.
+// edges records when aggregates and Signals cross each edge.
 type edges struct {
 	mu   sync.Mutex
 	last map[string]time.Time
 	sent int
-	fast []string // those that came too soon after another
+	fast []string // those sent too soon after the previous one
 }
 
 func (e *edges) note(edge string, least time.Duration) {
@@ -33,14 +33,14 @@ func (e *edges) note(edge string, least time.Duration) {
 	e.sent++
 }
 
-// count is how many were noted.
+// count returns the number recorded.
 func (e *edges) count() int {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.sent
 }
 
-// onlooker follows a room with its signals.
+// onlooker subscribes to a room and its signals.
 type onlooker struct {
 	mu  sync.Mutex
 	now client.Signals
@@ -59,7 +59,7 @@ func (w *world) onlook(c *client.Client, room string, each func()) *onlooker {
 }
 
 func (o *onlooker) sees() (typing, sessions int) {
-	if o == nil { // its node is gone
+	if o == nil { // its node is down
 		return 0, 0
 	}
 	o.mu.Lock()
@@ -96,8 +96,8 @@ func newCrowd(t *testing.T, regions ...string) *crowd {
 	return w
 }
 
-// see waits until all onlookers see so many users type and so many sessions; each
-// is called meanwhile.
+// see waits until all onlookers see the given numbers of typing users and sessions, calling each
+// while it waits.
 func (w *crowd) see(typing, sessions int, within time.Duration, each func()) {
 	w.t.Helper()
 	began := time.Now()
@@ -117,7 +117,7 @@ func (w *crowd) see(typing, sessions int, within time.Duration, each func()) {
 	w.t.Logf("%d typing, %d sessions: all saw it after %v", typing, sessions, time.Since(began))
 }
 
-// entries are the indices of all groups on all nodes.
+// entries returns the log indices of all groups on all nodes.
 func (w *crowd) entries() string {
 	var all []uint64
 	for _, p := range w.peers {
@@ -140,7 +140,7 @@ func (w *crowd) end() {
 
 func nothing() {}
 
-// droppedBut counts the signals that a node dropped for another reason.
+// droppedBut counts the signals that a node dropped for any other reason.
 func droppedBut(reason string, is relay.SignalStats) (n uint64) {
 	for drop, dropped := range is.Dropped {
 		if drop.Reason != reason {
@@ -150,9 +150,8 @@ func droppedBut(reason string, is relay.SignalStats) (n uint64) {
 	return n
 }
 
-// A thousand users type in one room, on all nodes of a mesh. Everybody who follows it sees
-// them start and stop, no group has an entry more, and nothing goes over an
-// edge twice within 250 ms.
+// A thousand users on all nodes type in one room. Every subscriber sees them start and stop, no
+// group's log grows, and no edge carries two updates within 250 ms.
 func TestThousandTypers(t *testing.T) {
 	t.Parallel()
 	const typers = 1000
@@ -186,7 +185,7 @@ func TestThousandTypers(t *testing.T) {
 	})
 }
 
-// The typers and onlookers of a node that dies vanish, whichever node that is.
+// The typing users and onlookers of a dead node disappear, whichever node dies.
 func TestTypersOfADeadNodeVanish(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -217,8 +216,8 @@ func TestTypersOfADeadNodeVanish(t *testing.T) {
 	})
 }
 
-// Users who watch another one, on all nodes, see how that one comes, is away, is there
-// with another device, and goes; also with the node on which that one was.
+// Watchers on all nodes see a user come online, become away, return on another device and go
+// offline, including when the user's node dies.
 func TestPresence(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

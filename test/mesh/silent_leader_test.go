@@ -11,13 +11,12 @@ import (
 	"github.com/starling-im/starling/client"
 )
 
-// A leader falls silent while users of all other nodes, with and without a
-// replica, each wait for the answer to the one message that they have sent, and to
-// a question. They get them from the next leader, long before the links to the
-// silent one end.
+// A leader stops responding while users on all other nodes, with and without a replica, each await
+// the response to one message and one query. The next leader responds long before the links to the
+// old one time out.
 func TestNobodyWaitsForSilentLeader(t *testing.T) {
 	t.Parallel()
-	const elected, known, asked = 3 * time.Second, 2 * time.Second, 3 * time.Second // a vote may split
+	const elected, known, asked = 3 * time.Second, 2 * time.Second, 3 * time.Second // allows for a split vote
 	for range rounds(3, 50) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newRegion(t, 5)
@@ -25,7 +24,7 @@ func TestNobodyWaitsForSilentLeader(t *testing.T) {
 				w.start(p.ID)
 			}
 			p := w.until("a leader at home", 20*time.Second, func(p starling.GroupPlan) bool { return len(p.Voters) == 3 && p.Next == "" })
-			time.Sleep(5 * time.Second) // all nodes know of all
+			time.Sleep(5 * time.Second) // wait for node discovery
 			var rest []string
 			var users []*client.Client
 			for i, peer := range w.peers {

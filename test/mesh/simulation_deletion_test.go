@@ -13,9 +13,9 @@ import (
 	"github.com/starling-im/starling/internal/oracle"
 )
 
-// What is said may go: rooms are deleted, people erased, and what is old expires, unless it is held.
+// Deletion steps: rooms are deleted, users are erased, and old messages expire unless on hold.
 
-// setting has a server set something in both groups of a name.
+// setting makes a server change a setting in both groups with the given name.
 func (l *life) setting(group, key, value string) {
 	for app, s := range l.stewards {
 		if at := (place{app, group}); !l.isGone(at) {
@@ -24,13 +24,13 @@ func (l *life) setting(group, key, value string) {
 	}
 }
 
-// keep GROUP MESSAGES: what was said before so many others expires.
+// keep GROUP MESSAGES: all but the newest MESSAGES messages expire.
 func keeps(l *life, words []string) func() {
 	l.setting(words[0], "keep_messages", words[1])
 	return nil
 }
 
-// hold GROUP: nothing that was said there may go.
+// hold GROUP: no message in the group may be removed.
 func held(l *life, words []string) func() {
 	if l.holds[words[0]] {
 		return nil
@@ -49,7 +49,7 @@ func (l *life) isGone(at place) bool {
 	return is
 }
 
-// delete GROUP: the group of the first app is over for all.
+// delete GROUP: the first app's group is deleted for everyone.
 func deleted(l *life, words []string) func() {
 	at := place{l.key.App, words[0]}
 	if l.isGone(at) || l.holds[at.room] {
@@ -73,7 +73,7 @@ func deleted(l *life, words []string) func() {
 	return nil
 }
 
-// ended looks whether a deleted group is so for its server, and its name is not given again.
+// ended checks that the server sees a group as deleted and that its name cannot be reused.
 func (l *life) ended(at place) {
 	c := l.stewards[at.app].c
 	_, reads := c.History(l.t.Context(), at.room, 0, 0, client.Linearizable())
@@ -83,7 +83,7 @@ func (l *life) ended(at place) {
 	}
 }
 
-// erase PERSON: the person leaves their groups for good, and all goes that they have said until now.
+// erase PERSON: the user permanently leaves their groups, and their messages so far are deleted.
 func erased(l *life, words []string) func() {
 	p, until := l.person(words), time.Now()
 	p.erased = true
@@ -125,7 +125,7 @@ func erased(l *life, words []string) func() {
 	return nil
 }
 
-// anyNode asks a node as an operator does, if one runs.
+// anyNode sends operator queries to any running node.
 type anyNode struct{ *life }
 
 func (a anyNode) Query(ctx context.Context, what string, args ...string) ([]byte, error) {
@@ -135,7 +135,7 @@ func (a anyNode) Query(ctx context.Context, what string, args ...string) ([]byte
 	return nil, fmt.Errorf("no node runs")
 }
 
-// gone looks through all events of a room for texts of people who were erased since.
+// gone searches a room's events for texts of users who have since been erased.
 func (l *life) gone(at place, all []client.Event) {
 	for _, e := range all {
 		until, is := l.erased.Load(place{at.app, e.User})
@@ -146,7 +146,7 @@ func (l *life) gone(at place, all []client.Event) {
 	}
 }
 
-// itself records what the mesh has done in a room, which nobody sent.
+// itself records an event that the mesh generated in a room and no client sent.
 func itself(rec *oracle.Recorder, app string, e client.Event) {
 	if e.User == directory.SystemApp {
 		rec.Add(oracle.Send{App: app, Room: e.Room, User: e.User, ID: e.ID, Outcome: oracle.Unknown})

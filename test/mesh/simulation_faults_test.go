@@ -18,15 +18,15 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// verb is a kind of act.
+// verb is a kind of fault action.
 type verb struct {
-	takes string // see words; what stands in brackets may be left out
+	takes string // see words; brackets mark optional arguments
 	do    func(l *life, words []string) (undo func())
 }
 
-// deeds are the acts of a plan by their verbs. Each does what its words say, and returns
-// how it is undone, nil if it is not. WHO names nodes by their ids, or as leader or follower
-// (of the lobby of the first app, if it has a leader), or all.
+// deeds maps a plan's verbs to their actions. Each action returns a function that undoes it, or
+// nil. WHO selects nodes: by ID, leader or follower (of the first app's lobby, if it has a leader),
+// or all.
 var deeds = map[string]verb{
 	"kill":    {"WHO [PERCENT]", killed},
 	"stop":    {"WHO", stopped},
@@ -54,7 +54,7 @@ var deeds = map[string]verb{
 	"whole":   {"", func(l *life, _ []string) func() { l.whole(); return nil }},
 }
 
-// who names nodes by a word.
+// who resolves a WHO argument to node IDs.
 func (l *life) who(word string) []string {
 	switch word {
 	case "all":
@@ -70,7 +70,7 @@ func (l *life) who(word string) []string {
 	return strings.Split(word, ",")
 }
 
-// kill WHO [KEEP]: the power goes; of what was not synced KEEP percent are left.
+// kill WHO [KEEP]: nodes lose power; KEEP percent of unsynced data survives.
 func killed(l *life, words []string) func() {
 	keep := 0
 	if len(words) > 1 {
@@ -81,12 +81,12 @@ func killed(l *life, words []string) func() {
 	return func() { l.begin(ids) }
 }
 
-// up leaves out the nodes that do not run.
+// up filters out the stopped nodes.
 func (l *life) up(ids []string) []string {
 	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return l.nodes[id] == nil })
 }
 
-// begin starts the nodes that do not run.
+// begin starts the stopped nodes.
 func (l *life) begin(ids []string) {
 	for _, id := range ids {
 		if l.nodes[id] == nil {
@@ -95,7 +95,7 @@ func (l *life) begin(ids []string) {
 	}
 }
 
-// stop WHO: nodes end by SIGTERM.
+// stop WHO: nodes shut down on SIGTERM.
 func stopped(l *life, words []string) func() {
 	ids := l.up(l.who(words[0]))
 	for _, id := range ids {
@@ -104,8 +104,8 @@ func stopped(l *life, words []string) func() {
 	return func() { l.begin(ids) }
 }
 
-// drain WHO: nodes go out of service, as before an upgrade. They wait as long as rooms
-// would stand still without them; then the operator loses patience.
+// drain WHO: nodes drain, as before an upgrade. They wait while rooms would be unavailable without
+// them, until the operator gives up waiting.
 func drained(l *life, words []string) func() {
 	ids := l.up(l.who(words[0]))
 	for _, id := range ids {
@@ -122,11 +122,11 @@ func drained(l *life, words []string) func() {
 	}
 }
 
-// reap takes note of nodes that have ended by themselves, as those do that were drained.
+// reap records nodes that exited on their own, as drained nodes do.
 func (l *life) reap() {
 	for _, id := range l.running() {
 		switch err := l.died(id, 0); {
-		case errors.Is(err, consensus.ErrDamaged) && l.harmed[id]: // its operator does as it says
+		case errors.Is(err, consensus.ErrDamaged) && l.harmed[id]: // the operator follows the error's advice
 			l.note("%s gets another disk: %v", id, err)
 			l.disks[id] = simdisk.New(l.rng.Uint64())
 			l.begin([]string{id})
@@ -136,14 +136,14 @@ func (l *life) reap() {
 	}
 }
 
-// without cuts some nodes off in some way, until it is undone; other cuts go on.
+// without partitions some nodes until undone; other partitions stay in effect.
 func (l *life) without(words []string, how func(who) act) func() {
 	ids := l.who(words[0])
 	again := func() { how(nodes(ids...))(l.story) }
 	return l.cutting(again)
 }
 
-// cutting adds a cut to those that there are.
+// cutting adds a partition to the active ones.
 func (l *life) cutting(again func()) (heal func()) {
 	l.cutted++
 	n := l.cutted
@@ -158,24 +158,24 @@ func (l *life) cutting(again func()) (heal func()) {
 	}
 }
 
-// mute lets nobody hear the nodes, who hear the others.
+// mute drops traffic from these nodes to the others, but not the reverse.
 func mute(w who) act { return func(s *story) { deafen(others(w))(s) } }
 
-// noise loss=PERCENT jitter=TIME …: the network is bad.
+// noise loss=PERCENT jitter=TIME …: the network is degraded.
 func noisy(l *life, words []string) func() {
 	n, err := parseNoise(words)
 	ok(l.t, err)
 	l.noise = n
 	l.net.Make(n)
 	return func() {
-		if l.noise == n { // no other one has begun meanwhile
+		if l.noise == n { // no other noise has started since
 			l.net.Make(simnet.Noise{})
 		}
 	}
 }
 
-// disk WHO HARM: nodes lose their power, and their disks are harmed before they begin again.
-// Those that keep something for their people are spared: what is accepted is on one disk.
+// disk WHO HARM: nodes lose power and their disks are damaged before they restart. Nodes with
+// pending messages are spared, because an accepted message is on only one disk.
 func damaged(l *life, words []string) func() {
 	ids := slices.DeleteFunc(l.up(l.who(words[0])), func(id string) bool {
 		var kept []starling.PendingInfo
@@ -224,33 +224,33 @@ func (l *life) person(words []string) *person {
 	panic("a plan names nobody who is not there")
 }
 
-// lose PERSON: the person has no coverage.
+// lose PERSON: the user loses network coverage.
 func outOfReach(l *life, words []string) func() {
 	hosts := []string{l.person(words).host()}
 	return l.cutting(func() { l.net.Cut(hosts, l.hosts(all(l.story))) })
 }
 
-// roam PERSON NODE: the person travels to where the node is.
+// roam PERSON NODE: the user moves to the node's location.
 func roamed(l *life, words []string) func() {
 	l.person(words).travel(slices.Index(all(l.story), words[1]))
 	return nil
 }
 
-// bomb NODE: somebody sends a frame that is small until it is unpacked. It must not be.
+// bomb NODE: a client sends a decompression bomb, which the node must not decompress.
 func bombed(l *life, words []string) func() {
 	at := slices.Index(all(l.story), words[0])
 	ctx, cancel := context.WithTimeout(l.t.Context(), 10*time.Second)
 	defer cancel()
 	conn, err := l.rawTo(ctx, at)
 	if err != nil {
-		return nil // the node is away
+		return nil // the node is down
 	}
 	defer func() { _ = conn.CloseWithError(0, "") }()
 	s, err := conn.OpenStreamSync(ctx)
 	if err != nil {
 		return nil
 	}
-	const size = 3 << 20 // as no client may send, and every node
+	const size = 3 << 20 // over the limit for clients, but not for nodes
 	hello := &wire.Hello{Token: tokenFor(l.t, l.key, time.Hour), Agent: strings.Repeat("0", size)}
 	_, _ = s.Write(new(wire.Packer).Append(nil, &wire.Frame{Id: 1, Body: &wire.Frame_Hello{Hello: hello}}))
 	_ = s.SetReadDeadline(time.Now().Add(10 * time.Second))
@@ -260,9 +260,9 @@ func bombed(l *life, words []string) func() {
 	return nil
 }
 
-// elect: the leader of the lobby loses its power, and so does who has just voted for the next
-// one, which is cut off then, with what people say there. The others begin again and elect one
-// more. Who forgets a vote may give it twice in a term, and two histories have the same terms.
+// elect: the lobby's leader loses power, as does a node that just voted for its successor. The
+// successor is then partitioned with its clients' messages, and the others restart and elect again.
+// A node that forgets its vote could vote twice in a term, giving two histories the same terms.
 func elected(l *life, _ []string) func() {
 	old := l.leads()
 	if old == "" {
@@ -286,9 +286,9 @@ func elected(l *life, _ []string) func() {
 	return heal
 }
 
-// recover: two voters of the lobby's group are lost while nobody speaks, so that the third one
-// has all there is, and an operator lets it go on without them. They come back, and must have
-// no say any more.
+// recover: two voters of the lobby's group are lost while the chat is idle, so the third has all
+// entries, and an operator recovers the group without them. When they return they must have no
+// effect.
 func recovered(l *life, _ []string) func() {
 	l.lastMiles(false)
 	l.settled()
@@ -309,7 +309,7 @@ func recovered(l *life, _ []string) func() {
 	}
 	l.talkAll()
 	return func() {
-		// Lost voters that reach each other, and nobody who knows of the recovery, would go on.
+		// Lost voters would continue if they reached each other but no node that knows of the recovery.
 		l.net.Heal()
 		l.begin(all(l.story))
 		time.Sleep(5 * time.Second)

@@ -13,7 +13,7 @@ import (
 	"github.com/starling-im/starling/internal/oracle"
 )
 
-// steward is the server of an app, which may do anything there, also for others.
+// steward is an app's server. It has all permissions and can act on behalf of users.
 type steward struct {
 	l     *life
 	app   string
@@ -21,10 +21,10 @@ type steward struct {
 	words int
 }
 
-// stewardName is the user of an app's server.
+// stewardName is the user ID of an app's server.
 const stewardName = "steward"
 
-// actsAs is for whom the token of a user is good besides.
+// actsAs returns the other users that a user's token may act as.
 func (w *world) actsAs(user string) string {
 	if user == stewardName {
 		return "*"
@@ -32,7 +32,7 @@ func (w *world) actsAs(user string) string {
 	return w.actAs
 }
 
-// does sends something to a room, as a user or, "", for itself; then hears of it once it is acked.
+// does sends to a room as a user, or as the server if user is "", and calls then after the ack.
 func (s *steward) does(at place, user string, m client.Message, then func(oracle.Send)) {
 	s.words++
 	m.Room, m.ID, m.ActAs = at.room, fmt.Sprint(stewardName, "-", s.words), user
@@ -44,7 +44,7 @@ func (s *steward) does(at place, user string, m client.Message, then func(oracle
 	s.c.Send(s.l.t.Context(), m, func(a client.Ack, err error) {
 		defer s.l.talk.Done()
 		x.Return = time.Now().UnixNano()
-		if errors.Is(err, client.ErrAlreadyMember) { // they were on their way in
+		if errors.Is(err, client.ErrAlreadyMember) { // the user was already joining
 			x.Outcome = oracle.Rejected
 		} else if err != nil {
 			s.l.t.Errorf("seed %d: the server of %s cannot %v in %s: %v", s.l.seed, s.app, m.Kind, at.room, err)
@@ -55,7 +55,7 @@ func (s *steward) does(at place, user string, m client.Message, then func(oracle
 	})
 }
 
-// found has the server of each app make the groups of a plan, with all people of the app in them.
+// found makes each app's server create the plan's groups, with all the app's users as members.
 func (l *life) found() {
 	if len(l.plan.groups) == 0 {
 		return
@@ -75,15 +75,15 @@ func (l *life) found() {
 	}
 }
 
-// isIn reports whether the person is in a group, who is locked.
+// isIn reports whether the user is in a group. The caller must hold p.mu.
 func (p *person) isIn(at place) bool { return p.turns[at]%2 == 1 }
 
-// enter has the person come into a group.
+// enter adds the user to a group.
 func (p *person) enter(at place) {
 	p.l.stewards[at.app].does(at, p.name, client.Message{Kind: client.KindJoin}, func(x oracle.Send) { p.turn(at, x, true) })
 }
 
-// turn notes that the person is in a group, or out of it.
+// turn records that the user joined or left a group.
 func (p *person) turn(at place, x oracle.Send, in bool) {
 	p.l.rec.Add(oracle.Member{App: at.app, Room: at.room, User: p.name, In: in, Seq: x.Seq, Call: x.Call, Return: x.Return})
 	if in {
@@ -93,7 +93,7 @@ func (p *person) turn(at place, x oracle.Send, in bool) {
 	}
 }
 
-// join GROUP PERSON: who is not in a group comes into it.
+// join GROUP PERSON: a non-member joins the group.
 func joined(l *life, words []string) func() {
 	p, at := l.member(words)
 	p.mu.Lock()
@@ -105,7 +105,7 @@ func joined(l *life, words []string) func() {
 	return nil
 }
 
-// leave GROUP PERSON, kick GROUP PERSON: who is in a group is out of it until that is undone.
+// leave GROUP PERSON, kick GROUP PERSON: a member is removed until the action is undone.
 func left(l *life, words []string) func() {
 	return l.out(words, func(p *person) (user string, m client.Message) { return p.name, client.Message{Kind: client.KindLeave} })
 }
@@ -132,13 +132,13 @@ func (l *life) out(words []string, how func(*person) (string, client.Message)) f
 	return func() { joined(l, words) }
 }
 
-// member returns the person whom an act names behind a group, which is that of their app.
+// member returns the user that an action names after a group, and that group in the user's app.
 func (l *life) member(words []string) (*person, place) {
 	p := l.person(words[1:])
 	return p, place{p.key.App, words[0]}
 }
 
-// confer has the people of a group say there what a log has, call each other, and read.
+// confer makes a group's members replay a chat log, mention each other and mark messages read.
 func (l *life) confer(at place) {
 	rng := mathrand.New(mathrand.NewPCG(l.seed, l.rng.Uint64()))
 	var here []*person
@@ -170,7 +170,7 @@ func (l *life) confer(at place) {
 	})
 }
 
-// confide says something in a group, if the person is in it and awake.
+// confide sends to a group if the user is a member and awake.
 func (p *person) confide(at place, text string, d *client.Detail) {
 	p.utter(func() *said {
 		if !p.isIn(at) {
@@ -182,7 +182,7 @@ func (p *person) confide(at place, text string, d *client.Detail) {
 	})
 }
 
-// read has the app's server note that the person has read a group up to somewhere.
+// read makes the app's server set the user's read position in a group.
 func (p *person) read(at place) {
 	p.mu.Lock()
 	e, in := p.marks[at], p.isIn(at)

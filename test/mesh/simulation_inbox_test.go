@@ -9,15 +9,15 @@ import (
 	"github.com/starling-im/starling/client"
 )
 
-// tally is what somebody makes of a group who has all of its events, and counts.
+// tally is a reference model of a group, computed from all of its events.
 type tally struct {
-	in   map[string]uint64 // who is in it, and by which event
-	said []client.Event    // all messages, as they are now
-	cut  uint64            // up to where nothing is kept
-	held bool              // nothing may go
+	in   map[string]uint64 // members, and the event that added each
+	said []client.Event    // all messages in their current state
+	cut  uint64            // nothing is retained up to this seq
+	held bool              // on hold: nothing may be removed
 }
 
-// hear takes the next event, and reports whether it may be there.
+// hear applies the next event and reports whether it is valid.
 func (t *tally) hear(e client.Event) bool {
 	switch e.Kind {
 	case client.KindSet:
@@ -47,7 +47,7 @@ func (t *tally) hear(e client.Event) bool {
 	return true
 }
 
-// takeBack has the texts go that a recall names: one, or a range, of all or of one user.
+// takeBack removes the texts that a recall names: one or a range, from all users or one.
 func (t *tally) takeBack(d *client.Detail) {
 	for i := range t.said {
 		m := &t.said[i]
@@ -57,8 +57,8 @@ func (t *tally) takeBack(d *client.Detail) {
 	}
 }
 
-// conversation is what the inbox of a user is to say, who has read up to an event: "" if they are
-// not in the group.
+// conversation returns the expected inbox entry of a user with the given read position, or "" for a
+// non-member.
 func (t *tally) conversation(room, user string, read uint64) string {
 	joined, in := t.in[user]
 	if !in {
@@ -79,7 +79,7 @@ func (t *tally) conversation(room, user string, read uint64) string {
 	return entry(room, unread, mentions, &last)
 }
 
-// count counts in each group, and notes its head.
+// count computes each group's tally and records its head.
 func (l *life) count(heads map[place]uint64) map[place]*tally {
 	tallies := map[place]*tally{}
 	for app, s := range l.stewards {
@@ -102,7 +102,7 @@ func (l *life) count(heads map[place]uint64) map[place]*tally {
 	return tallies
 }
 
-// entry is a line of an inbox.
+// entry formats an inbox entry.
 func entry(room string, unread int, mentions []uint64, last *client.Glimpse) string {
 	if last == nil {
 		last = new(client.Glimpse)
@@ -110,12 +110,11 @@ func entry(room string, unread int, mentions []uint64, last *client.Glimpse) str
 	return fmt.Sprintf("%s: %d unread, for them %d; last is %d of %s, %.20q", room, unread, mentions, last.Seq, last.User, last.Text)
 }
 
-// inboxWithin is how long inboxes may take to hear of all: who could not be reached is told again
-// after a minute at most.
+// inboxWithin is the deadline for all inbox updates. Delivery to an unreachable inbox is retried
+// within a minute.
 const inboxWithin = 2 * time.Minute
 
-// inboxes waits until each person's inbox says of the groups what somebody counts who has all
-// of their events.
+// inboxes waits until every user's inbox matches the tallies computed from the groups' events.
 func (l *life) inboxes(tallies map[place]*tally) {
 	if len(tallies) == 0 {
 		return
@@ -138,7 +137,7 @@ func (l *life) inboxes(tallies map[place]*tally) {
 	l.t.Errorf("seed %d: %v after the last send inboxes are wrong:\n  %s", l.seed, inboxWithin, strings.Join(wrong, "\n  "))
 }
 
-// inbox is what the inbox of the person says of groups.
+// inbox returns the group entries of the user's inbox.
 func (p *person) inbox() string {
 	page, err := p.l.stewards[p.key.App].c.Messages(p.l.t.Context(), client.InboxRoom(p.name), client.Range{Newest: true}, client.Linearizable())
 	if err != nil {
@@ -154,7 +153,7 @@ func (p *person) inbox() string {
 	return strings.Join(all, "\n    ")
 }
 
-// counted is what it should say.
+// counted returns the expected result of inbox.
 func (p *person) counted(tallies map[place]*tally) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -14,11 +14,11 @@ import (
 	"github.com/starling-im/starling/internal/simnet"
 )
 
-// earliest is when people have come, and the first act may take place.
+// earliest is when users have connected and the first action may run.
 const earliest = 5 * time.Second
 
-// kinds are those of the words that an act takes, by the names that its verb gives them. Each says
-// what is wrong with a word, or "".
+// kinds maps the argument names that verbs use to validators. A validator returns what is wrong
+// with an argument, or "".
 var kinds = map[string]func(p plan, word string) string{
 	"WHO": func(p plan, word string) string {
 		if slices.Contains([]string{"leader", "follower", "all"}, word) {
@@ -69,7 +69,7 @@ func oneOf(word string, all []string) string {
 	return fmt.Sprintf("%q is none of %s", word, strings.Join(all, ", "))
 }
 
-// ids are the nodes of a plan.
+// ids returns the plan's node IDs.
 func (p plan) ids() (ids []string) {
 	count := map[string]int{}
 	for _, region := range p.nodes {
@@ -79,10 +79,10 @@ func (p plan) ids() (ids []string) {
 	return ids
 }
 
-// rooms are those in which people talk, in both apps.
+// rooms returns the rooms that users chat in, in both apps.
 func (p plan) rooms() []string { return []string{"lobby", "kitchen", "~" + p.nodes[1] + "/den"} }
 
-// check returns what nobody could make of a plan.
+// check returns an error if the plan is invalid.
 func (p plan) check() error {
 	if len(p.nodes) < 3 || p.people < 1 || p.length < earliest {
 		return fmt.Errorf("a plan has three nodes or more, as in: nodes fra iad sin, somebody: people 8, and a length from %v on: length 2m", earliest)
@@ -100,7 +100,7 @@ func (p plan) check() error {
 	return nil
 }
 
-// check returns what nobody could make of an act.
+// check returns an error if the action is invalid.
 func (d deed) check(p plan) error {
 	verb, ok := deeds[d.words[0]]
 	if !ok {
@@ -126,8 +126,8 @@ func (d deed) check(p plan) error {
 	return nil
 }
 
-// parseNoise reads what is said of a bad network: loss, replay and corrupt in per cent, jitter
-// as a time, most in bytes.
+// parseNoise parses network noise: loss, replay and corrupt in percent, jitter as a duration, most
+// in bytes.
 func parseNoise(words []string) (n simnet.Noise, err error) {
 	for _, w := range words {
 		name, value, _ := strings.Cut(w, "=")

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// plan says what happens in a world, and can be written down: a line that begins with a
-// time is an act, the others describe the world. What people say follows from the seed.
+// plan describes a simulation and has a text form: a line that begins with a time is an
+// action, and other lines configure the cluster. The seed determines the messages.
 //
 //	seed 7
 //	nodes fra iad sin
@@ -23,16 +23,16 @@ type plan struct {
 	seed   uint64
 	nodes  []string // the region of each
 	people int
-	groups []string // rooms of each app for those who are in them, at first all
+	groups []string // members-only rooms of each app; initially all users are members
 	length time.Duration
 	acts   []deed
 }
 
-// deed is an act of a plan, in words: a verb of deeds, and what that takes.
+// deed is one action of a plan: a verb from deeds and its arguments.
 type deed struct {
 	at    time.Duration
 	words []string
-	// lasts is for how long; 0 = it is over at once, or never.
+	// lasts is the duration; 0 = instantaneous or permanent.
 	lasts time.Duration
 }
 
@@ -44,7 +44,7 @@ func (d deed) String() string {
 	return text
 }
 
-// String writes a plan as readPlan reads it.
+// String formats a plan in the syntax that readPlan reads.
 func (p plan) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "seed %d\nnodes %s\npeople %d\nlength %v\n", p.seed, strings.Join(p.nodes, " "), p.people, p.length)
@@ -57,7 +57,7 @@ func (p plan) String() string {
 	return b.String()
 }
 
-// parsePlan reads a plan; lines that begin with # are for people.
+// parsePlan parses a plan; lines that begin with # are comments.
 func parsePlan(text string) (p plan, err error) {
 	for i, line := range strings.Split(text, "\n") {
 		words := strings.Fields(line)

@@ -9,18 +9,18 @@ import (
 	"time"
 )
 
-// chapter is the time from one moment at which everything is whole to the next.
+// chapter is the interval between two points at which all faults are healed.
 const chapter = 10 * time.Minute
 
-// trouble is a kind of deed that chance may choose: how often, compared to others, what it
-// is, and for how long it lasts at most.
+// trouble is an action that the generator may choose: its relative weight, the action and its
+// maximum duration.
 type trouble struct {
 	often int
 	what  func(c *chances) string
 	lasts time.Duration
 }
 
-// troubles are what happens to nodes; people's are in comings.
+// troubles are node faults; user actions are in comings.
 var troubles = []trouble{
 	{6, func(c *chances) string { return fmt.Sprint("kill ", c.victims(), " ", c.IntN(2)*c.IntN(100)) }, 40 * time.Second},
 	{1, func(c *chances) string { return fmt.Sprint("kill all ", c.IntN(2)*c.IntN(100)) }, 10 * time.Second},
@@ -38,7 +38,7 @@ var troubles = []trouble{
 	}, 0},
 }
 
-// comings are what people do.
+// comings are user actions.
 var comings = []trouble{
 	{4, func(c *chances) string { return "sleep " + c.person() }, 3 * time.Minute},
 	{3, func(c *chances) string { return "lose " + c.person() }, 30 * time.Second},
@@ -49,7 +49,7 @@ var comings = []trouble{
 	{1, func(c *chances) string { return "join team " + c.person() }, 0},
 }
 
-// chances make a plan.
+// chances generates a random plan.
 type chances struct {
 	*rand.Rand
 	plan
@@ -60,7 +60,7 @@ func (c *chances) pick(of ...string) string { return of[c.IntN(len(of))] }
 func (c *chances) node() string             { return c.pick(c.ids...) }
 func (c *chances) person() string           { return fmt.Sprint("u", c.IntN(c.people)) }
 
-// victims are mostly one node, and mostly one that matters.
+// victims usually selects a single node, and usually an important one.
 func (c *chances) victims() string {
 	switch n := c.IntN(10); {
 	case n < 4:
@@ -76,7 +76,7 @@ func (c *chances) noise() string {
 	return c.pick("loss=1", "loss=5", "loss=20", "replay=20", "jitter=50ms", "corrupt=3", "loss=2 replay=5 corrupt=1 jitter=20ms")
 }
 
-// anyPlan is the plan of a seed. One in ten has many nodes.
+// anyPlan generates the plan for a seed. One in ten has many nodes.
 func anyPlan(seed uint64, length time.Duration) plan {
 	c := &chances{
 		Rand: rand.New(rand.NewPCG(seed, 5)), plan: plan{seed: seed, people: 12, groups: []string{"team"}, length: length},
@@ -96,9 +96,9 @@ func anyPlan(seed uint64, length time.Duration) plan {
 		c.fill(begins+15*time.Second, ends, 15*time.Second, comings)
 		switch {
 		case ends-begins > 3*time.Minute && c.IntN(4) == 0:
-			c.add(begins+10*time.Second, "recover", time.Minute) // the group is on one disk then
+			c.add(begins+10*time.Second, "recover", time.Minute) // leaves the group on one disk
 		case ends-begins > time.Minute:
-			// One disk at a time: what two have forgotten may be lost.
+			// One disk at a time: data that two disks lose may be gone.
 			at := begins + 15*time.Second + time.Duration(c.Int64N(int64(ends-begins-30*time.Second)))
 			c.add(at, "disk "+c.node()+" "+c.pick("truncate", "tear", "flip", "empty"), 20*time.Second)
 		}
@@ -116,8 +116,8 @@ func anyPlan(seed uint64, length time.Duration) plan {
 	return c.plan
 }
 
-// forsake cuts a node off while people say something there; they go home, and then the node
-// ends too. It alone has what it accepted.
+// forsake partitions a node while users send to it; they disconnect, and then the node stops. It
+// has the only copy of the messages it accepted.
 func (c *chances) forsake(at time.Duration) {
 	i := c.IntN(len(c.ids))
 	deeds := []deed{{at, []string{"cut", c.ids[i]}, time.Minute}, {at + 20*time.Second, []string{c.pick("kill", "stop"), c.ids[i]}, 10 * time.Second}}
@@ -127,7 +127,7 @@ func (c *chances) forsake(at time.Duration) {
 	c.acts = append(c.acts, deeds...)
 }
 
-// forget has go what was said, each in some chapters.
+// forget adds deletion actions, each in some of the chapters.
 func (c *chances) forget(from, until time.Duration) {
 	for _, t := range []trouble{
 		{2, func(c *chances) string { return "erase " + c.person() }, 0},
@@ -141,7 +141,7 @@ func (c *chances) forget(from, until time.Duration) {
 	}
 }
 
-// fill adds deeds until a time, with pauses of twice the usual at most.
+// fill adds actions until a given time, with pauses of at most twice usual.
 func (c *chances) fill(at, until, usual time.Duration, of []trouble) {
 	all := 0
 	for _, t := range of {

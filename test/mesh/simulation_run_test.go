@@ -22,56 +22,56 @@ import (
 	"github.com/starling-im/starling/internal/simnet"
 )
 
-// life is hours of chat in a mesh under a plan: people who speak, listen, sleep and travel,
-// operators who do their work, and whatever goes wrong.
+// life simulates hours of chat in a mesh under a plan: users who send, subscribe, sleep and roam,
+// operator actions, and faults.
 type life struct {
 	*story
 	plan     plan
 	people   []*person
 	readers  []reader
 	stewards map[string]*steward // by app, if there are groups
-	over     sync.Map            // groups that were deleted, by place
-	holds    map[string]bool     // groups in which nothing may go
-	erased   sync.Map            // until when all is gone that a user had said, by place{app, user}
+	over     sync.Map            // deleted groups, by place
+	holds    map[string]bool     // groups on hold
+	erased   sync.Map            // time up to which a user's messages are erased, by place{app, user}
 	began    time.Time
 	undo     []undoing
 	cuts     map[int]func()
 	cutted   int
-	noise    simnet.Noise    // the last one
-	harmed   map[string]bool // nodes whose disks were
+	noise    simnet.Noise    // the most recent noise
+	harmed   map[string]bool // nodes whose disks were damaged
 	did      map[string]int
 	logs     []line
 	wholes   int
-	calms    atomic.Int64 // since the beginning: until when people are excited
+	calms    atomic.Int64 // end of the activity burst, relative to the start
 }
 
-// reader is somebody at a node who reads rooms of an app, whatever happens to the node.
+// reader reads an app's rooms from one node, regardless of that node's faults.
 type reader struct {
 	app, node string
 	c         *client.Client
 }
 
-// excitement is how long people talk more, and look more often, after something has happened:
-// then most can go wrong.
+// excitement is how long users send and read more often after an action, when bugs are most likely
+// to show.
 const excitement = 4 * time.Second
 
 func (l *life) excited() bool { return int64(time.Since(l.began)) < l.calms.Load() }
 
-// undoing is the end of a deed.
+// undoing is the scheduled end of an action.
 type undoing struct {
 	at   time.Duration
 	what string
 	do   func()
 }
 
-// note says something about the course of events, one dense line each.
+// note logs one compact line about the simulation's progress.
 func (l *life) note(format string, args ...any) {
 	if testing.Verbose() {
 		fmt.Printf("%9.3fs %s\n", time.Since(l.began).Seconds(), fmt.Sprintf(format, args...))
 	}
 }
 
-// live runs a plan in a bubble, and returns what the oracle finds.
+// live runs a plan in a synctest bubble and returns the oracle's findings.
 func live(t *testing.T, p plan) ([]oracle.Finding, map[string]int) {
 	rec, did := &oracle.Recorder{}, map[string]int{}
 	bubble(t, func(t *testing.T) {
@@ -111,7 +111,7 @@ func newLife(t *testing.T, p plan, rec *oracle.Recorder, did map[string]int) *li
 	return l
 }
 
-// newPerson is somebody of one of the two apps, whose rooms have the same names.
+// newPerson creates a user in one of the two apps, which use the same room names.
 func (l *life) newPerson(i int) *person {
 	p := &person{
 		l: l, name: fmt.Sprint("u", i), key: l.key, at: i % len(l.peers), number: 100 + i,
@@ -133,9 +133,9 @@ func (l *life) newPerson(i int) *person {
 	return p
 }
 
-// run takes the plan's time, lets all come to its end, and reads what there is.
+// run runs the plan, waits for open operations and reads the final state.
 func (l *life) run() {
-	time.Sleep(earliest) // nodes can let people in: each is where it is to be
+	time.Sleep(earliest) // nodes accept clients, so each user is on the intended node
 	for _, p := range l.people {
 		p.wake()
 	}
@@ -170,7 +170,7 @@ func (l *life) run() {
 	l.stopAll()
 }
 
-// around lists the nodes, the nearest to one first.
+// around lists the nodes by distance from the given one, nearest first.
 func (l *life) around(at int) (nodes []int) {
 	for i := range l.peers {
 		nodes = append(nodes, (at+i)%len(l.peers))
@@ -178,7 +178,7 @@ func (l *life) around(at int) (nodes []int) {
 	return nodes
 }
 
-// talkAll has everybody speak and wonder until hush.
+// talkAll makes all users send and poll until hush.
 func (l *life) talkAll() {
 	l.silent, l.hush = context.WithCancel(l.t.Context())
 	for k, room := range l.rooms {
@@ -196,7 +196,7 @@ func (l *life) talkAll() {
 	}
 }
 
-// settled waits for the end of what was said, and of the test if there is none.
+// settled waits for all sends to finish and ends the test if they do not.
 func (l *life) settled() {
 	if l.quiet() {
 		return
@@ -207,7 +207,7 @@ func (l *life) settled() {
 	l.t.Fatalf("seed %d: sends or reads have no answer %v after everything is whole: %v", l.seed, openWithin, l.open())
 }
 
-// lastMiles gives people theirs, or perfect ones: a bad one may carry nothing for minutes.
+// lastMiles gives users their own access links, or perfect ones: a bad link can stall for minutes.
 func (l *life) lastMiles(own bool) {
 	for _, p := range l.people {
 		mile := simnet.Access{}
@@ -218,7 +218,7 @@ func (l *life) lastMiles(own bool) {
 	}
 }
 
-// open names what people have said that has no end yet.
+// open returns the IDs of unfinished sends.
 func (l *life) open() (ids []string) {
 	for _, p := range l.people {
 		p.mu.Lock()
@@ -228,8 +228,8 @@ func (l *life) open() (ids []string) {
 	return ids
 }
 
-// whole ends all trouble, and wants everything to come to its end within bounds: sends have
-// an answer, who follows has all there is, and replicas are equal. Then the chat goes on.
+// whole heals all faults and requires recovery within the deadlines: sends have a response,
+// subscribers are caught up and replicas are equal. Then the chat resumes.
 func (l *life) whole() {
 	for _, u := range l.undo {
 		l.reap()
@@ -261,9 +261,9 @@ func (l *life) whole() {
 	l.reachAll(heads)
 	l.inboxes(tallies)
 	l.even()
-	time.Sleep(time.Until(healed.Add(headWithin + time.Second))) // what nobody waits for is due by then
+	time.Sleep(time.Until(healed.Add(headWithin + time.Second))) // background work is due by then
 	l.rec.Add(oracle.Whole{From: healed.UnixNano(), Until: time.Now().UnixNano(), Ends: headWithin, Reaches: headWithin})
-	if *worldSeed != 0 { // nothing else runs in this process; some ten of a node come and go
+	if *worldSeed != 0 { // nothing else runs in this process; about ten goroutines per node are transient
 		now := float64(runtime.NumGoroutine())
 		l.rec.Add(oracle.Measure{Who: "world", What: "goroutines", Value: now, Limit: float64(20 * len(l.peers)), At: time.Now().UnixNano(), Idle: true})
 	}
@@ -271,7 +271,7 @@ func (l *life) whole() {
 	l.talkAll()
 }
 
-// reachAll waits until who follows a place has seen it to its head.
+// reachAll waits until every subscriber has reached the head of its room.
 func (l *life) reachAll(heads map[place]uint64) {
 	var behind []string
 	for deadline := time.Now().Add(headWithin); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
@@ -292,7 +292,7 @@ func (l *life) reachAll(heads map[place]uint64) {
 	l.t.Errorf("seed %d: %v after the last send: %v", l.seed, headWithin, behind)
 }
 
-// until lets time pass, and undoes what is over by then.
+// until advances time and undoes the actions that have expired by then.
 func (l *life) until(at time.Duration) {
 	for len(l.undo) > 0 && l.undo[0].at <= at {
 		u := l.undo[0]
@@ -306,8 +306,8 @@ func (l *life) until(at time.Duration) {
 	l.reap()
 }
 
-// speak lets the people of a place say what a log has, at its times. Each name in it is one
-// of those who follow the place; of who sleeps somebody else says it.
+// speak replays a chat log in a room with its original timing. Each name in the log maps to a
+// subscriber; another user sends for one who is asleep.
 func (l *life) speak(at place, slow int) {
 	rng := mathrand.New(mathrand.NewPCG(l.seed, l.rng.Uint64()))
 	var here []*person
@@ -325,7 +325,7 @@ func (l *life) speak(at place, slow int) {
 			first := regionOf(x.from, len(here))
 			for k := range here {
 				if p := here[(first+k)%len(here)]; p.say(at, x.text) {
-					for n := rng.IntN(100); n < 10; n++ { // somebody is in a hurry, now and then
+					for n := rng.IntN(100); n < 10; n++ { // an occasional burst
 						p.say(at, x.text)
 					}
 					break
@@ -346,7 +346,7 @@ func (l *life) speak(at place, slow int) {
 	})
 }
 
-// wonder asks for the head of one room after the other, as it is at that moment.
+// wonder polls the current head of each room in turn.
 func (l *life) wonder(r reader) {
 	rng := mathrand.New(mathrand.NewPCG(l.seed, l.rng.Uint64()))
 	l.talk.Go(func() {

@@ -10,25 +10,25 @@ import (
 	"time"
 )
 
-// shrinking makes a plan that fails smaller, as long as it still does. Each world lives in
-// a process of its own: it may hang, and take its process with it.
+// shrinking minimizes a failing plan for as long as it still fails. Each simulation runs in its own
+// process because it may hang the process.
 type shrinking struct {
 	t     *testing.T
-	file  string // the smallest one that failed
+	file  string // the smallest failing plan
 	plan  plan
 	lived int
-	// sure: all worlds of the first plan failed, so all of a smaller one have to. Else one of
-	// them is enough: worlds of a plan are alike in story, not bit by bit.
+	// sure: all runs of the original plan failed, so all runs of a smaller one must fail too. Otherwise
+	// one failure suffices: runs of a plan are similar but not identical.
 	sure bool
 }
 
-// worldTries is how many worlds of a plan live.
+// worldTries is the number of runs per plan.
 const worldTries = 3
 
-// worldWithin is how long a world may take, in real time, beside a fifth of its own.
+// worldWithin is a run's real-time limit, in addition to a fifth of its virtual duration.
 const worldWithin = time.Minute
 
-// shrink writes the smallest plan that it finds into a file.
+// shrink writes the smallest failing plan that it finds to a file.
 func shrink(t *testing.T, p plan, file string) {
 	s := &shrinking{t: t, file: file, plan: p, sure: true}
 	if !s.fails(p.acts, p.length) {
@@ -57,15 +57,15 @@ func (s *shrinking) chapters() {
 		one = append(one, d)
 	}
 	all = append(all, one)
-	for i := len(all) - 1; i >= 0 && len(all) > 1; i-- { // the last one is where it was noticed
+	for i := len(all) - 1; i >= 0 && len(all) > 1; i-- { // the failure was detected in the last one
 		if len(all[i]) > 0 && s.fails(all[i], all[i][len(all[i])-1].at+time.Minute) {
 			return
 		}
 	}
 }
 
-// without leaves out acts, many at a time at first (Zeller and Hildebrandt, "Simplifying
-// and isolating failure-inducing input", 2002).
+// without removes actions, in large batches at first (Zeller and Hildebrandt, "Simplifying and
+// isolating failure-inducing input", 2002).
 func (s *shrinking) without() {
 	for size := (len(s.plan.acts) + 1) / 2; size > 0; size /= 2 {
 		for i := 0; i < len(s.plan.acts); {
@@ -77,7 +77,7 @@ func (s *shrinking) without() {
 	}
 }
 
-// shorter takes out time in which nothing happens, as much as it can.
+// shorter removes as much idle time as possible.
 func (s *shrinking) shorter() {
 	const begin, rest = 10 * time.Second, 5 * time.Second
 	for _, most := range []time.Duration{2 * time.Second, 10 * time.Second} {
@@ -101,7 +101,7 @@ func (s *shrinking) shorter() {
 	}
 }
 
-// fails keeps other acts and another length if a world fails with them.
+// fails adopts the given actions and length if a run fails with them.
 func (s *shrinking) fails(acts []deed, length time.Duration) bool {
 	p := s.plan
 	p.acts, p.length = acts, length
@@ -123,7 +123,7 @@ func (s *shrinking) fails(acts []deed, length time.Duration) bool {
 	return fails
 }
 
-// lived runs a world of a plan in a process of its own.
+// lived runs a plan in a separate process.
 func lived(file string, within time.Duration) error {
 	self, err := os.Executable()
 	if err != nil {

@@ -22,7 +22,7 @@ var (
 	worldNote  = flag.String("results", "", "TestWorld: a file that gets a line of JSON about each world")
 )
 
-// TestWorld is a world of a seed. It prints what happened, and how to see it again.
+// TestWorld runs the simulation for a seed. It prints what happened and how to reproduce it.
 func TestWorld(t *testing.T) {
 	t.Parallel()
 	length := time.Duration(*worldHours * float64(time.Hour))
@@ -79,7 +79,7 @@ func TestKnownWorlds(t *testing.T) {
 	}
 }
 
-// result is what is noted of a world that has ended.
+// result is the record of a finished simulation.
 type result struct {
 	Seed    uint64         `json:"seed"`
 	Nodes   int            `json:"nodes"`

@@ -22,62 +22,62 @@ import (
 // place is a room of an app.
 type place struct{ app, room string }
 
-// person is a user with one device, who is somewhere, follows some rooms and speaks there.
-// While the device sleeps it is not connected; it keeps where it was in each room, and what
-// has no end yet, which it sends again as soon as it is awake.
+// person is a user with one device and a location, who subscribes and sends to some rooms. A
+// sleeping device is disconnected. It keeps its cursor in each room and its unfinished sends, which
+// it retries when it wakes.
 type person struct {
 	l       *life
 	name    string
 	key     edge.Key
 	places  []place
-	groups  []place       // which are for those who are in them
+	groups  []place       // members-only rooms
 	over    string        // QUIC or WebSocket
-	mile    simnet.Access // how the device is connected
-	accepts bool          // the app takes accepted messages for sent
-	at      int           // the index of the node beside which the person is
-	number  int           // the last byte of the address there
+	mile    simnet.Access // the device's access link
+	accepts bool          // the app treats accepted messages as sent
+	at      int           // index of the nearest node
+	number  int           // last byte of the address there
 
-	leave context.CancelFunc // of the session, nil while asleep
+	leave context.CancelFunc // ends the session; nil while asleep
 	left  chan struct{}
 
-	mu      sync.Mutex     // no send is made with it held: they wait for each other in virtual time
-	c       *client.Client // nil while asleep, or on the way in
-	saying  sync.WaitGroup // what c is given just now
+	mu      sync.Mutex     // never held during a send: sends wait for each other in virtual time
+	c       *client.Client // nil while asleep or connecting
+	saying  sync.WaitGroup // sends being handed to c
 	roaming *roaming
-	leaving bool // what has no end yet is to be sent again
-	slept   int  // how often; the device has another name afterwards
+	leaving bool // unfinished sends must be retried
+	slept   int  // sleep count; each sleep changes the device name
 	heard   map[place]uint64
 	said    map[place]int // in this session
-	words   int           // ever
+	words   int           // in total
 	open    map[string]*said
 	acked   []*said // the newest
 
-	erased bool                   // once; the inbox went, too, and knows no more up to where the person has read
-	turns  map[place]int          // how often the person came into a group and went; odd = is in it
-	marks  map[place]client.Event // something that was heard in a group
-	reads  map[place]uint64       // up to where the person has read it
+	erased bool                   // was erased, along with the inbox and its read positions
+	turns  map[place]int          // number of joins and leaves per group; odd = member
+	marks  map[place]client.Event // an event received in each group
+	reads  map[place]uint64       // read position in each group
 }
 
-// said is something that a person wants to be in a room.
+// said is a message that a user wants delivered to a room.
 type said struct {
 	place
-	n        int // the person's n-th
+	n        int // the user's n-th message
 	id, text string
-	accepted bool // is enough at first
-	content  bool // and for good: the person does not look again
-	again    bool // it was acked, and the person is not sure
+	accepted bool // acceptance suffices initially
+	content  bool // acceptance is final: the user does not check again
+	again    bool // a retry of an acked message
 
-	// What else than a text it is, and of which message; its own place once it is acked.
+	// The kind, if not text, and the target message; its own position once acked.
 	kind   client.Kind
 	detail *client.Detail
 	seq    uint64
-	turn   int // of the person in a group
+	turn   int // the user's turns value for the group
 }
 
-// mostOpen bounds what a person has open. Who has so much waits.
+// mostOpen limits a user's unfinished sends. At the limit the user waits.
 const mostOpen = 200
 
-// wake connects the person's device, which takes as long as it takes.
+// wake connects the user's device, with no time limit.
 func (p *person) wake() {
 	if p.leave != nil {
 		return
@@ -89,7 +89,7 @@ func (p *person) wake() {
 	go p.live(ctx, p.left)
 }
 
-// sleep ends the person's session.
+// sleep ends the user's session.
 func (p *person) sleep() {
 	if p.leave != nil {
 		p.leave()
@@ -98,7 +98,7 @@ func (p *person) sleep() {
 	}
 }
 
-// live is one session of the person, from waking to sleeping.
+// live runs one session of the user, from wake to sleep.
 func (p *person) live(ctx context.Context, left chan struct{}) {
 	defer close(left)
 	r := &roaming{w: p.l.world, conn: p.l.net.Conn(p.host() + ":9000")}
@@ -143,7 +143,7 @@ func (p *person) live(ctx context.Context, left chan struct{}) {
 	follows.Wait()
 }
 
-// host is where the person's device is now.
+// host returns the current address of the user's device.
 func (p *person) host() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -152,8 +152,8 @@ func (p *person) host() string {
 
 func (p *person) hostAt(node int) string { return fmt.Sprintf("10.0.%d.%d", node, p.number) }
 
-// travel brings the person, asleep or not, to another node. A connection over TCP does not
-// outlive that, one over QUIC does.
+// travel moves the user, asleep or not, to another node. A QUIC connection survives the move; a TCP
+// connection does not.
 func (p *person) travel(to int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -178,8 +178,7 @@ func (p *person) config(tr *quic.Transport) client.Config {
 	return cfg
 }
 
-// follow follows a room from where the person was, and from its beginning once it has another
-// epoch.
+// follow subscribes to a room from the user's cursor, or from the beginning after an epoch change.
 func (p *person) follow(c *client.Client, at place, device string, after uint64) {
 	var changed *client.EpochChanged
 	err := p.hear(c, at, device, after)
@@ -192,7 +191,7 @@ func (p *person) follow(c *client.Client, at place, device string, after uint64)
 	}
 }
 
-// hear notes what comes of a room until it ends.
+// hear records a room's events until the subscription ends.
 func (p *person) hear(c *client.Client, at place, observer string, after uint64) error {
 	is := oracle.Follow{Observer: observer, App: at.app, Room: at.room, After: after, Since: time.Now().UnixNano()}
 	p.l.rec.Add(is)
@@ -218,22 +217,22 @@ func (p *person) hear(c *client.Client, at place, observer string, after uint64)
 	return err
 }
 
-// say sends a text, or reports that the person sleeps.
+// say sends a text, or reports that the user is asleep.
 func (p *person) say(at place, text string) bool {
 	return p.utter(func() *said { return p.new(at, text, p.words%4 == 0) })
 }
 
-// new is something that has no end yet; the person is locked. What is accepted may be enough.
+// new creates an unfinished send, for which acceptance may suffice. The caller must hold p.mu.
 func (p *person) new(at place, text string, content bool) *said {
 	p.words++
-	accepts := p.accepts && p.turns[at] == 0 // who is out by the time may not say it any more
+	accepts := p.accepts && p.turns[at] == 0 // a user removed in the meantime may no longer send it
 	x := &said{place: at, n: p.words, id: fmt.Sprintf("%s-%d", p.name, p.words), text: text, accepted: accepts, content: accepts && content, turn: p.turns[at]}
 	p.open[x.id] = x
 	return x
 }
 
-// bye says something in each place as one does who goes, and waits until that is accepted at
-// least, or for as long as people do.
+// bye sends a last message to each room and waits until it is at least accepted, or the user gives
+// up.
 func (p *person) bye() {
 	for _, at := range p.places {
 		p.utter(func() *said { return p.new(at, "bye", true) })
@@ -241,7 +240,7 @@ func (p *person) bye() {
 	time.Sleep(2 * time.Second)
 }
 
-// repeat sends something again that the person has an ack of.
+// repeat resends a message that was already acked.
 func (p *person) repeat(rng *rand.Rand) {
 	p.utter(func() *said {
 		if len(p.acked) == 0 {
@@ -253,7 +252,7 @@ func (p *person) repeat(rng *rand.Rand) {
 	})
 }
 
-// amend changes something that the person has said of late, each once.
+// amend modifies one of the user's recent messages, each at most once.
 func (p *person) amend(rng *rand.Rand) {
 	p.utter(func() *said {
 		n := len(p.acked)
@@ -293,12 +292,12 @@ func (p *person) utter(what func() *said) bool {
 	return true
 }
 
-// send sends something, for the first time or again.
+// send sends or resends a message.
 func (p *person) send(c *client.Client, x *said) {
 	s := oracle.Send{App: x.app, Room: x.room, User: p.name, ID: x.id, Hash: oracle.Sum(x.text), Call: time.Now().UnixNano(), Outcome: oracle.Unknown}
 	p.mu.Lock()
 	s.Device = fmt.Sprint("phone.", p.slept)
-	if !x.again && !x.content { // a node that keeps it cannot know what another one commits before
+	if !x.again && !x.content { // a node that queues it cannot know what another node commits first
 		p.said[x.place]++
 		s.N = p.said[x.place]
 	}
@@ -309,7 +308,7 @@ func (p *person) send(c *client.Client, x *said) {
 		var rejected *client.Rejected
 		switch {
 		case s.Outcome == oracle.Accepted:
-			return // what becomes of it the person does not hear
+			return // the user never learns the outcome
 		case err == nil:
 			s.Outcome, s.Seq = oracle.Acked, a.Seq
 		case errors.As(err, &rejected):
@@ -331,10 +330,10 @@ func (p *person) send(c *client.Client, x *said) {
 	})
 }
 
-// mostAcked is how many acked messages a person may be unsure of.
+// mostAcked limits the acked messages that a user may resend.
 const mostAcked = 50
 
-// ended notes what became of a send. What has no end yet is sent again after a sleep.
+// ended records the outcome of a send. Unfinished sends are retried after a sleep.
 func (p *person) ended(x *said, s oracle.Send, err error) {
 	s.Return = time.Now().UnixNano()
 	p.l.rec.Add(s)
@@ -348,9 +347,9 @@ func (p *person) ended(x *said, s oracle.Send, err error) {
 			p.acked = append(p.acked[max(0, len(p.acked)-mostAcked):], x)
 		}
 	case x.kind != 0 && slices.Contains([]string{wire.CodeTooLate, wire.CodeNotFound, wire.CodeForbidden}, wire.Code(err)):
-		delete(p.open, x.id) // it took too long, or what it is of was lost, and something else is there
+		delete(p.open, x.id) // it timed out, or its target was lost and replaced by another message
 	case x.turn > 0 && (x.turn < p.turns[x.place] || !p.isIn(x.place)) && slices.Contains([]string{wire.CodeNotFound, wire.CodeNotMember, wire.CodeDeleted}, wire.Code(err)):
-		delete(p.open, x.id) // the person is out, or was
+		delete(p.open, x.id) // the user is or was not a member
 	case !p.leaving:
 		p.l.t.Errorf("seed %d: nothing is a reason to refuse %s: %v", p.l.seed, x.id, err)
 	}

@@ -14,9 +14,9 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A follower stops reading for half a minute of load. It then gets every seq, and
-// others were not held up: neither by one that stops within the client library
-// nor by one whose connection takes nothing any more.
+// A subscriber stops reading for 30 seconds under load. It then receives every seq, and other
+// subscribers are not delayed, whether it stalls in the client library or its connection stops
+// accepting data.
 func TestFollowerThatStopsReadingMissesNothing(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -76,7 +76,7 @@ func TestFollowerThatStopsReadingMissesNothing(t *testing.T) {
 	})
 }
 
-// deaf says Hello, follows the lobby, and never reads what comes of it.
+// deaf sends Hello, subscribes to the lobby and never reads the events.
 func deaf(t *testing.T, conn *quic.Conn, token string) {
 	s, err := conn.OpenStreamSync(t.Context())
 	ok(t, err)

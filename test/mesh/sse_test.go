@@ -19,7 +19,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// streamed is a client to whom nothing but HTTP is open.
+// streamed is a client that can use only HTTP.
 type streamed struct {
 	*browser
 	id    string
@@ -27,7 +27,7 @@ type streamed struct {
 	body  io.Closer
 }
 
-// listen opens a session over HTTP alone.
+// listen opens a session over plain HTTP requests.
 func (b *browser) listen(origin, query string) *streamed {
 	b.t.Helper()
 	answer := b.get("/sse"+query, origin)
@@ -39,7 +39,7 @@ func (b *browser) listen(origin, query string) *streamed {
 	return l
 }
 
-// event returns the next one.
+// event returns the next server-sent event.
 func (l *streamed) event() (kind, data string) {
 	l.t.Helper()
 	for l.lines.Scan() && l.lines.Text() != "" {
@@ -67,7 +67,7 @@ func (l *streamed) hear() *wire.Frame {
 	return f
 }
 
-// post says something, and returns the status.
+// post sends a request and returns the status code.
 func (l *streamed) post(text string) int {
 	l.t.Helper()
 	answer, err := l.backend.http.Post(l.backend.url+"/sse", "text/plain", strings.NewReader(text))
@@ -83,15 +83,15 @@ func (l *streamed) say(f *wire.Frame) {
 	}
 }
 
-// Where nothing but HTTP gets through, one session goes over a stream of events and several
-// POSTs, and it goes on over another one.
+// With only HTTP available, a session uses one event stream and several POSTs, and can resume on
+// another stream.
 func TestServerSentEvents(t *testing.T) {
 	for _, version := range []int{1, 2} {
 		t.Run(fmt.Sprint("HTTP ", version), func(t *testing.T) { synctest.Test(t, func(t *testing.T) { chatByEvents(t, version) }) })
 	}
 }
 
-// The same goes with JSON, for people with curl.
+// The same works with JSON, for curl users.
 func TestServerSentJSON(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "fra")
@@ -148,7 +148,7 @@ func chatByEvents(t *testing.T, version int) {
 	if f := l.hear(); f.Id != 2 || f.GetAck().GetSeq() == 0 {
 		t.Errorf("heard %v", f)
 	}
-	for range 5 { // longer than a request or an answer may take
+	for range 5 { // longer than the request and response timeouts
 		time.Sleep(wire.IdleTimeout / 3)
 		l.say(&wire.Frame{Id: 3, Body: &wire.Frame_Ping{Ping: &wire.Ping{}}})
 		if f := l.hear(); f.Id != 3 {

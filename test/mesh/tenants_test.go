@@ -13,7 +13,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// An app says for how long its people may edit and take back; its servers may for ever.
+// An app limits how long users may edit and delete messages; its servers have no limit.
 func TestAppsSayForHowLong(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -31,7 +31,7 @@ func TestAppsSayForHowLong(t *testing.T) {
 				t.Fatalf("%v makes %s, %v, want %+v", args, answer, err, want)
 			}
 		}
-		// try has somebody say something, wait and change it.
+		// try sends a message, waits and then modifies it.
 		try := func(c *client.Client, kind client.Kind, after time.Duration, want string) {
 			t.Helper()
 			m := client.Message{Room: "lobby", Kind: kind, Detail: &client.Detail{Target: say(t, c, client.Message{Room: "lobby", Content: "x"})}}
@@ -64,7 +64,7 @@ func TestAppsSayForHowLong(t *testing.T) {
 	})
 }
 
-// Guests speak where outsiders may. No room comes to be by them, and they are members of none.
+// Guests can send where non-members can. They cannot create rooms or be members.
 func TestGuestsAreOutsiders(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A session goes on for longer than any of its tokens: the client gets new ones for it.
+// A session outlives its tokens because the client renews them.
 func TestSessionOutlivesItsTokens(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -33,7 +33,7 @@ func TestSessionOutlivesItsTokens(t *testing.T) {
 	})
 }
 
-// A mouth says frames to a node, and an ear hears its next one.
+// A mouth sends frames to a node; an ear receives the node's next frame.
 type (
 	mouth func(*wire.Frame)
 	ear   func() *wire.Frame
@@ -50,7 +50,7 @@ func (w *world) voice(s io.Writer, answers *wire.Reader) (mouth, ear) {
 		}
 }
 
-// Whatever way a client came, its node tells it when its token ends, and takes another one of the same user.
+// On every transport, the node announces token expiry and accepts a new token for the same user.
 func TestRenewalAtEachDoor(t *testing.T) {
 	for name, open := range map[string]func(*browser) (mouth, ear){
 		"QUIC": func(b *browser) (mouth, ear) {
@@ -85,7 +85,7 @@ func renew(t *testing.T, open func(*browser) (mouth, ear)) {
 	}
 	b := w.browser("alice")
 	const life = 10 * time.Second
-	b.token = token("alice", life-wire.ClockSkew) // nodes take it for as long as clocks may differ
+	b.token = token("alice", life-wire.ClockSkew) // nodes accept it for the allowed clock skew
 	end := time.Now().Add(life)
 	say, hear := open(b)
 	if f := hear(); f.GetWelcome() == nil {

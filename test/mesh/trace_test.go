@@ -13,8 +13,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A message from Singapore to a room of Frankfurt that one more node in Singapore
-// follows: each node tells what it did, and between two of them is the way there.
+// A message goes from Singapore to a Frankfurt room with a subscriber on another Singapore node.
+// Each node reports its hops, and the time between two nodes is the network delay.
 func TestTrace(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -32,7 +32,7 @@ func TestTrace(t *testing.T) {
 			ok(t, err)
 			follows = append(follows, f)
 		}
-		time.Sleep(10 * time.Second) // the ways are known
+		time.Sleep(10 * time.Second) // wait for route discovery
 		trace := [16]byte{1, 2, 3, 0xff}
 		sent := time.Now()
 		ack, err := alice.Publish(t.Context(), client.Message{Room: room, ID: "traced", Content: "x", Trace: trace})
@@ -44,7 +44,7 @@ func TestTrace(t *testing.T) {
 				t.Errorf("the event is %+v", e)
 			}
 		}
-		time.Sleep(time.Second) // what has been written is noted
+		time.Sleep(time.Second) // let the writes be recorded
 		hops := traced(t, w, hex.EncodeToString(trace[:]))
 		count := map[string]int{}
 		first := map[string]starling.TraceHop{}
@@ -85,7 +85,7 @@ func TestTrace(t *testing.T) {
 	})
 }
 
-// traced asks a node for the hops of a trace on all.
+// traced asks a node for a trace's hops on all nodes.
 func traced(t *testing.T, w *world, id string) (hops []starling.TraceHop) {
 	t.Helper()
 	answer, err := w.nodes["iad-1"].node.Operate(t.Context(), "trace", id)

@@ -14,13 +14,13 @@ import (
 	"github.com/starling-im/starling/geo"
 )
 
-// A room at home in Frankfurt is followed in Singapore and Hong Kong. Links that
-// cost ten times as much, of both, move Singapore's relay to Hong Kong, which has the
-// room anyway; everybody still sees each event once, and one copy goes to a region.
+// A Frankfurt room has subscribers in Singapore and Hong Kong. A tenfold link cost, for both,
+// switches the upstream of Singapore's relay to Hong Kong, which receives the room anyway. Every
+// subscriber still sees each event once, and each region receives one copy.
 func TestCostMovesARelay(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		room := roomOf("hkg-1", "sin-1", "sin-2") // Hong Kong may not turn to Singapore for it
+		room := roomOf("hkg-1", "sin-1", "sin-2") // Hong Kong must not use Singapore as its upstream
 		w := newWorld(t, "fra", "ams", "lhr", "sin", "sin", "hkg")
 		at := func(price float64) {
 			var costs []starling.Cost
@@ -59,7 +59,7 @@ func TestCostMovesARelay(t *testing.T) {
 		for _, id := range []string{"sin-1", "sin-2", "hkg-1"} {
 			w.stop(id)
 		}
-		w.start("hkg-1") // which then carries the room, at that price
+		w.start("hkg-1") // it then relays the room, at that cost
 		time.Sleep(30 * time.Second)
 		w.start("sin-1")
 		w.start("sin-2")
@@ -88,7 +88,7 @@ func TestCostMovesARelay(t *testing.T) {
 	})
 }
 
-// roomOf is a room of Frankfurt for which the first of some relays comes before the rest.
+// roomOf returns a Frankfurt room for which the first of the given relays ranks highest.
 func roomOf(relays ...string) string {
 	for i := 0; ; i++ {
 		room := fmt.Sprint("~fra/lobby-", i)
@@ -98,8 +98,8 @@ func roomOf(relays ...string) string {
 	}
 }
 
-// checkPath checks by what the relay of Singapore gets a room, and that its reasons
-// name something.
+// checkPath checks the upstream through which Singapore's relay receives a room, and that its
+// reasons mention the given text.
 func checkPath(t *testing.T, w *world, room, role, reason string) {
 	t.Helper()
 	answer, err := w.nodes["fra-1"].node.Operate(t.Context(), "path", "demo", room, "sin")
@@ -120,7 +120,7 @@ func checkPath(t *testing.T, w *world, room, role, reason string) {
 	}
 }
 
-// relayed counts the events that relays have sent into the far regions.
+// relayed counts the events that relays have sent to the remote regions.
 func relayed(t *testing.T, w *world) map[string]uint64 {
 	t.Helper()
 	answer, err := w.nodes["fra-1"].node.Operate(t.Context(), "links")

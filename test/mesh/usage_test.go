@@ -10,7 +10,7 @@ import (
 	"github.com/starling-im/starling/geo"
 )
 
-// usageOf is what an app has used, as a node says.
+// usageOf returns an app's usage as a node reports it.
 func (w *world) usageOf(node, app string) (u starling.UsageInfo) {
 	w.t.Helper()
 	var is []starling.UsageInfo
@@ -23,8 +23,8 @@ func (w *world) usageOf(node, app string) (u starling.UsageInfo) {
 	return u
 }
 
-// What clients use at three nodes is summed at each, also when one of them is away, and counted on
-// when it is back.
+// Every node reports the usage summed over three nodes, even while one is down. Counting continues
+// when it returns.
 func TestUsageIsSummed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -53,7 +53,7 @@ func TestUsageIsSummed(t *testing.T) {
 		}
 		ok(t, clients[2].Close())
 		w.stop("fra-3")
-		time.Sleep(65 * time.Second) // it measures at other times than the others then
+		time.Sleep(65 * time.Second) // offsets its sampling times from the other nodes
 		if u := w.usageOf("fra-1", "demo"); u.Messages != 7 {
 			t.Errorf("without a node %+v", u)
 		}
@@ -64,7 +64,7 @@ func TestUsageIsSummed(t *testing.T) {
 		if u := w.usageOf("fra-3", "demo"); u.Messages != 8 {
 			t.Errorf("in the end %+v", u)
 		}
-		// Who has led a group does not count on what is stored there.
+		// A former leader stops counting the group's storage.
 		for i := range 9 {
 			n := nodes[i%3]
 			_, err := w.first().Operate(t.Context(), "groups.move-leader", "1", n)
@@ -82,7 +82,7 @@ func TestUsageIsSummed(t *testing.T) {
 	})
 }
 
-// A node that is killed has lost the last seconds of what it has counted, and no more.
+// A killed node loses only the last seconds of its usage counts.
 func TestUsageOutlivesAKill(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

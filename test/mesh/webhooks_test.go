@@ -20,17 +20,17 @@ import (
 	"github.com/starling-im/starling/directory"
 )
 
-// ownBackend is an app's own, which is called in memory. Of a room it takes what comes next,
-// and passes over what it has, as the guide says.
+// ownBackend is an in-memory app backend. As the guide recommends, it accepts each room's next
+// event and skips duplicates.
 type ownBackend struct {
 	secret []byte
-	fails  float64       // of how many calls
-	asked  time.Duration // how long an answer takes; 0 = up to 400 ms
+	fails  float64       // fraction of calls that fail
+	asked  time.Duration // response latency; 0 = up to 400 ms
 	away   atomic.Bool
 
 	mu    sync.Mutex
 	rng   *rand.Rand
-	rooms map[string][]string // the events that it has, by room: the first is that of seq first
+	rooms map[string][]string // received events by room, starting at seq first
 	first map[string]uint64
 	twice int
 	bad   error
@@ -40,7 +40,7 @@ func newOwnBackend(fails float64, seed uint64) *ownBackend {
 	return &ownBackend{rng: rand.New(rand.NewPCG(seed, 7)), secret: []byte("0123456789abcdef0123456789abcdef"), fails: fails, rooms: map[string][]string{}, first: map[string]uint64{}}
 }
 
-// told is what this file reads of an event.
+// told holds the event fields that this file reads.
 type told struct {
 	ID, Type string
 	Data     struct {
@@ -72,7 +72,7 @@ func (b *ownBackend) RoundTrip(r *http.Request) (*http.Response, error) {
 	switch {
 	case b.away.Load(), chance < b.fails/2:
 		return nil, errors.New("connection reset by peer")
-	case chance < b.fails: // it has it, and does not say so
+	case chance < b.fails: // stored but not acknowledged
 		defer answer.WriteHeader(http.StatusInternalServerError)
 	}
 	b.take(body, r.Header)
@@ -117,14 +117,14 @@ func (b *ownBackend) has(room string) uint64 {
 	return b.first[room] + uint64(len(b.rooms[room])) - 1
 }
 
-// tell has a backend be told of all that happens.
+// tell subscribes a backend to all events.
 func tell(b *ownBackend) act {
 	return func(s *story) {
 		s.putHook("crm", directory.Hook{Name: "crm", Kind: directory.Webhook, URL: "https://crm.example.com/", Secrets: [][]byte{b.secret}, Since: time.Now().UnixMilli()})
 	}
 }
 
-// allTold waits until a backend has all that was said.
+// allTold waits until a backend has received all messages.
 func allTold(b *ownBackend) act {
 	return func(s *story) {
 		heal()(s)
@@ -132,7 +132,7 @@ func allTold(b *ownBackend) act {
 		if !s.quiet() {
 			s.t.Fatalf("seed %d: it does not get quiet", s.seed)
 		}
-		if b.away.Load() { // what it lacks is known, though nothing happens any more
+		if b.away.Load() { // the backlog is known even without new events
 			chat(10 * time.Second)(s)
 			if s.seed%2 == 0 {
 				kill(all, 50)(s)
@@ -162,8 +162,8 @@ func allTold(b *ownBackend) act {
 	}
 }
 
-// A backend that fails now and then hears of every message, once and in order if it passes
-// over what it has, whatever happens to the nodes.
+// A backend that fails intermittently receives every message despite node faults, once and in order
+// if it skips duplicates.
 func TestWebhooksHearAll(t *testing.T) {
 	t.Parallel()
 	for seed := range rounds(2, 50) {
@@ -181,8 +181,8 @@ func TestWebhooksHearAll(t *testing.T) {
 	}
 }
 
-// Whoever sends on while a backend is being asked keeps the order, also where that fails and
-// messages must not go without its answer.
+// Messages sent during a pre-send hook call keep their order, even if the call fails and the hook
+// is fail-closed.
 func TestBeforeSendKeepsOrder(t *testing.T) {
 	t.Parallel()
 	for seed := range rounds(2, 50) {

@@ -28,8 +28,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// browser comes as a web page does: it asks a node how to come in, and trusts certificates by
-// their hash.
+// browser connects like a web page: it asks a node for connection details and trusts certificates
+// by hash.
 type browser struct {
 	*world
 	backend *backend
@@ -48,7 +48,7 @@ func (w *world) browser(user string) *browser {
 	return b
 }
 
-// get asks a node over TCP.
+// get sends a request to a node over TCP.
 func (b *browser) get(path, origin string) *http.Response {
 	b.t.Helper()
 	r, err := http.NewRequestWithContext(b.t.Context(), http.MethodGet, b.backend.url+path, nil)
@@ -85,7 +85,7 @@ func (b *browser) transport(hashes [][]byte) *webtransport.Transport {
 	}
 }
 
-// open opens a session, and says Hello.
+// open opens a session and sends Hello.
 func (b *browser) open(origin string) (*webtransport.Session, *webtransport.Stream, *wire.Reader) {
 	b.t.Helper()
 	how := b.bootstrap()
@@ -99,8 +99,8 @@ func (b *browser) open(origin string) (*webtransport.Session, *webtransport.Stre
 	return s, commands, wire.NewReader(commands, wire.ClientFrame)
 }
 
-// A web page comes in over WebTransport on the node's one UDP port, hears what others say, and
-// is told with the codes of all clients why its session ends.
+// A web page connects over WebTransport on the node's single UDP port, receives other users'
+// messages, and gets the standard client close codes when its session ends.
 func TestWebTransport(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "fra")
@@ -137,7 +137,7 @@ func TestWebTransport(t *testing.T) {
 	})
 }
 
-// closed waits for the end of a session, and returns its code.
+// closed waits for a session to end and returns its close code.
 func closed(s *webtransport.Session) webtransport.SessionErrorCode {
 	<-s.Context().Done()
 	_, err := s.OpenStream()
@@ -148,7 +148,7 @@ func closed(s *webtransport.Session) webtransport.SessionErrorCode {
 	return why.ErrorCode
 }
 
-// Who may not come in hears why, has the code of all clients, and leaves no place taken.
+// A rejected client gets the reason and the standard close code, and holds no connection slot.
 func TestWebTransportRefuses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "fra")
@@ -181,7 +181,7 @@ func TestWebTransportRefuses(t *testing.T) {
 	})
 }
 
-// What a node answers over TCP it answers over HTTP/3.
+// A node serves the same responses over HTTP/3 as over TCP.
 func TestHTTP3(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "fra")
@@ -205,7 +205,7 @@ func TestHTTP3(t *testing.T) {
 	})
 }
 
-// An app says of which web pages it takes users, whatever way they come.
+// An app's allowed origins apply on every transport.
 func TestOriginsOfAnApp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "fra")

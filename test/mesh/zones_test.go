@@ -11,8 +11,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A voter comes back in the zone of another one, as a pod does on another machine. The group
-// takes a node of the third zone instead, and goes on when the whole first zone loses its power.
+// A voter restarts in another voter's zone, like a rescheduled pod. The group replaces it with a
+// node in the third zone and stays available when the whole first zone loses power.
 func TestZoneIsLost(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
