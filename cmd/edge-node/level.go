@@ -15,9 +15,10 @@ func (a *app) levelCommand() *cobra.Command {
 		Long: `Show the cluster's feature level, and the highest level that each node supports.
 
 The level rises by itself once every registered node supports a higher one. Offline nodes
-count until they are revoked. The level never falls, and a release that does not support it
-cannot run in the cluster. To keep a rollback possible, set max_feature_level on a node
-before you upgrade it.`,
+count until they are revoked. From level 2 on the level never falls, and a release that does
+not support it cannot run in the cluster. To keep a rollback possible, set
+STARLING_MAX_FEATURE_LEVEL to the current level before you upgrade a node. HELD marks the
+nodes with that limit.`,
 		Example: "  edge-node level\n  edge-node level --json",
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -35,6 +36,11 @@ before you upgrade it.`,
 			fmt.Fprintf(a.stdout, "Feature level %d. This release supports up to %d.\n", info.Level, info.Supported)
 			if len(info.WaitingFor) > 0 {
 				fmt.Fprintf(a.stdout, "Waiting for: %s\n", strings.Join(info.WaitingFor, ", "))
+			}
+			for _, n := range info.Nodes {
+				if n.Held && n.Supports < info.Level {
+					fmt.Fprintf(a.stdout, "The limit on %s has no effect: the cluster is already above it, so a rollback is not possible.\n", n.Node)
+				}
 			}
 			yes := map[bool]string{true: "yes", false: "no"}
 			return table(a, info.Nodes, "NODE SUPPORTS HELD ONLINE", func(n admin.NodeLevel) []any {
