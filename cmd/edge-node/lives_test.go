@@ -10,12 +10,14 @@ import (
 // lives learns from what dev says how the processes of its nodes end and begin.
 // It is written to, and keeps no more than the last half of a line.
 type lives struct {
-	mu     sync.Mutex
-	rest   []byte
-	pids   map[string]int // of those that run again; 0 = it has ended
-	begun  map[string]int // how often a node has begun again
-	ended  map[string]int
-	struck map[string]int  // how often a test has ended it
+	mu    sync.Mutex
+	rest  []byte
+	pids  map[string]int // of those that run again; 0 = it has ended
+	begun map[string]int // how often a node has begun again
+	ended map[string]int
+	//lint:ignore U1000 only tests with the tag e2e use it
+	struck map[string]int // how often a test has ended it
+	//lint:ignore U1000 only tests with the tag e2e use it
 	mayEnd map[string]bool // nodes that may end however often
 	raced  bool            // the race detector has found something in a node
 	panics []string

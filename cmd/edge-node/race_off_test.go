@@ -10,5 +10,6 @@ const (
 	atOnce = "4"
 
 	// underRace is nothing without the race detector.
+	//lint:ignore U1000 only tests with the tag e2e use it
 	underRace = 1
 )
