@@ -62,17 +62,19 @@ func TestBalancerChangesItsChoice(t *testing.T) {
 	must(err)
 	for i := range rounds {
 		choose(j.Nodes[i%3].QUIC)
+		acks := make(chan error, each)
 		for n := range each {
-			bob.Send(t.Context(), client.Message{Room: "lobby", Content: fmt.Sprint(i, "/", n, text)}, func(_ client.Ack, err error) {
-				if err != nil {
-					t.Error(err)
-				}
-			})
+			bob.Send(t.Context(), client.Message{Room: "lobby", Content: fmt.Sprint(i, "/", n, text)}, func(_ client.Ack, err error) { acks <- err })
 		}
 		began := time.Now()
 		for n := range each {
 			if e, err := f.Next(t.Context()); err != nil || e.Seq != uint64(i*each+n+1) {
 				t.Fatalf("seq %d, %v, where %d belongs", e.Seq, err, i*each+n+1)
+			}
+		}
+		for range each { // an event can arrive before the ack of its send
+			if err := <-acks; err != nil {
+				t.Error(err)
 			}
 		}
 		t.Logf("%d messages of %d bytes after change %d: %v", each, len(text), i, time.Since(began))
