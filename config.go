@@ -122,6 +122,8 @@ type App struct {
 	Keys  []AppKey `koanf:"keys" help:"keys that sign the app's tokens"`
 	// Guests, as directory.Settings has it.
 	Guests bool `koanf:"guests" help:"who has no token may come in, with the rights of an outsider"`
+	// ChatPage needs feature level 2. It is written only if set, because older releases refuse the key.
+	ChatPage bool `koanf:"chat_page,omitempty" help:"serve the chat page for this app at /chat/NAME/ on every node"`
 }
 
 // AppKey signs tokens of an app; the secret is base64 of at least 32 bytes.
@@ -239,7 +241,7 @@ func (c Config) firstDirectory() directory.Init {
 		}
 	}
 	for _, a := range c.Apps {
-		app := directory.App{Name: a.Name, Open: a.Open, Homes: a.Homes, Settings: directory.Settings{Guests: a.Guests}}
+		app := directory.App{Name: a.Name, Open: a.Open, Homes: a.Homes, Settings: directory.Settings{Guests: a.Guests, ChatPage: a.ChatPage}}
 		if len(app.Homes) == 0 {
 			app.Homes = c.regions()
 		}

@@ -37,6 +37,7 @@ func (c Config) Check() error {
 		{c.TLS.CA == "" || c.TLS.Cert == "" || c.TLS.Key == "", "tls", "needs ca, cert and key"},
 		{(c.Web.Cert == "") != (c.Web.Key == ""), "web", "needs both cert and key"},
 		{c.Web.Cert != "" && len(c.ACME.Names) > 0, "acme", "gets a certificate where web has one already: name one of the two"},
+		{c.maxLevel() < directory.LevelConsumers && slices.ContainsFunc(c.Apps, func(a App) bool { return a.ChatPage }), "apps", "turn on chat_page, which needs feature level 2: remove max_feature_level"},
 		{c.GossipKey == "", "gossip_key", "is missing: name a file"},
 		{!slices.Contains([]string{string(geo.SurviveNode), string(geo.SurviveRegion), string(geo.SurviveNone)}, c.Survive), "survive", fmt.Sprintf("is %q, not node, region or none", c.Survive)},
 		{c.GroupsPerRegion < 1 || c.GroupsPerRegion > maxGroupsPerRegion, "groups_per_region", fmt.Sprintf("is %d, not 1 to %d", c.GroupsPerRegion, maxGroupsPerRegion)},

@@ -251,6 +251,9 @@ func documentOf(c Change) document {
 	if slices.ContainsFunc(append(c.Init.Apps, c.PutApp), App.settled) {
 		d.V = 6
 	}
+	if slices.ContainsFunc(append(c.Init.Apps, c.PutApp, App{Settings: c.SetApp.Settings}, App{Settings: c.SetApp.Was}), App.needsFormat7) {
+		d.V = 7
+	}
 	return d
 }
 

@@ -29,6 +29,18 @@ type LevelRaise struct {
 // LevelConsumers, because earlier releases cannot read a stored level.
 func (s *State) Level() Level { return s.level }
 
+// Level returns the feature level that a cluster needs before c may be proposed.
+func (c Change) Level() Level {
+	if d := documentOf(c); d.V >= 7 && d.Op != opLevelRaise {
+		return LevelConsumers
+	}
+	return LevelInitial
+}
+
+// needsFormat7 reports whether the app has a setting that releases below
+// LevelConsumers cannot read.
+func (a App) needsFormat7() bool { return a.ChatPage }
+
 func (s *State) raiseLevel(r LevelRaise) *Refusal {
 	switch {
 	case r.To > MaxLevel:

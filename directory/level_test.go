@@ -46,3 +46,24 @@ func TestLevelRaise(t *testing.T) {
 		t.Errorf("older releases cannot read the snapshot %s", snapshot)
 	}
 }
+
+func TestChangeLevel(t *testing.T) {
+	on := Settings{ChatPage: true}
+	for name, c := range map[string]struct {
+		change Change
+		want   Level
+	}{
+		"older setting":  {Change{SetApp: AppSettings{App: "a", Settings: Settings{Guests: true}}}, LevelInitial},
+		"raise":          {Change{RaiseLevel: LevelRaise{To: LevelConsumers}}, LevelInitial},
+		"chat page on":   {Change{SetApp: AppSettings{App: "a", Settings: on}}, LevelConsumers},
+		"chat page off":  {Change{SetApp: AppSettings{App: "a", Was: on}}, LevelConsumers},
+		"a restored app": {Change{PutApp: App{Name: "a", Settings: on}}, LevelConsumers},
+	} {
+		if got := c.change.Level(); got != c.want {
+			t.Errorf("%s: level %d, want %d", name, got, c.want)
+		}
+		if _, err := Decode(Encode(c.change)); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}

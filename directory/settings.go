@@ -28,6 +28,8 @@ type Settings struct {
 	Origins string `json:"origins,omitzero"`
 	// Quota is what the operators of the mesh let it use.
 	Quota Quota `json:"quota,omitzero"`
+	// ChatPage makes every node serve the chat page for the app. Since format 7.
+	ChatPage bool `json:"chat_page,omitzero"`
 }
 
 // Quota bounds what an app uses of the whole mesh; 0 = nothing does.

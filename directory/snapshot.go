@@ -66,7 +66,7 @@ func (s *State) Snapshot() ([]byte, error) {
 
 // format returns the oldest format that can hold s.
 func (s *State) format() int {
-	if s.level > 0 {
+	if s.level > 0 || slices.ContainsFunc(s.Apps(), App.needsFormat7) {
 		return 7
 	}
 	if slices.ContainsFunc(s.Apps(), App.settled) || len(s.expelled) > 0 || slices.ContainsFunc(s.Tokens(), func(t Token) bool { return t.Many }) {

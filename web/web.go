@@ -21,6 +21,9 @@ var dist embed.FS
 const policy = "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data: blob: https: http:; media-src 'self' blob: https:; " +
 	"connect-src 'self' https: wss: http: ws:; form-action 'none'; base-uri 'none'; frame-ancestors 'none'"
 
+// ChatPath is the prefix of the chat pages on a node: an app's page is at ChatPath + app + "/".
+const ChatPath = "/chat/"
+
 // Handler serves the page.
 func Handler() http.Handler {
 	files, err := fs.Sub(dist, "dist")

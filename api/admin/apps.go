@@ -20,9 +20,9 @@ type SetAppArgs struct {
 	App string `arg:"app"`
 	// Settings have the form NAME=VALUE: edit, recall and keep in seconds (0 = no
 	// limit), keep_messages=NUMBER, guests=yes|no, devices=any|kind|one and
-	// origins=ORIGIN,.... Only operators may set sealed=yes|no and the quotas (see
-	// QuotaField). Settings that are not listed keep their values.
-	Settings []string `arg:"max=14"`
+	// origins=ORIGIN,.... Only operators may set sealed=yes|no, chat_page=yes|no and
+	// the quotas (see QuotaField). Settings that are not listed keep their values.
+	Settings []string `arg:"max=32"`
 }
 
 // AppInfo describes an app and its settings.
@@ -46,6 +46,8 @@ type AppInfo struct {
 	Sealed bool `json:"sealed"`
 	// Origins lists the web origins that may connect, separated by commas; "" = all.
 	Origins string `json:"origins"`
+	// ChatPage reports whether nodes serve the chat page for the app.
+	ChatPage bool `json:"chat_page,omitzero"`
 	// Quota limits the app across the cluster. A zero field is unlimited.
 	Quota directory.Quota `json:"quota"`
 }

@@ -16,6 +16,9 @@ var ErrRepeatedID = wire.Errorf(wire.CodeConflict, "another change was made with
 // Change submits a change and returns once this node has applied it. A change
 // that is repeated with the same id takes effect once. Errors are *wire.Error.
 func (d *Directory) Change(ctx context.Context, id, user string, change directory.Change) error {
+	if err := d.cfg.Cluster.Require(change.Level(), "this change"); err != nil {
+		return err
+	}
 	c := changeCommand(id, user, change)
 	if _, err := directory.Decode([]byte(c.Content)); err != nil {
 		return cluster.WireError(err)

@@ -37,7 +37,7 @@ func appInfo(a directory.App) admin.AppInfo {
 	return admin.AppInfo{
 		App: a.Name, Open: a.Open, Homes: a.Homes, EditS: cluster.Window(a, room.Edit), RecallS: cluster.Window(a, room.Recall),
 		Guests: a.Guests, KeepS: a.KeepS, KeepMessages: a.KeepMessages, Devices: cmp.Or(a.Devices, anyDevices),
-		Sealed: a.Sealed, Origins: a.Origins, Quota: a.Quota,
+		Sealed: a.Sealed, Origins: a.Origins, ChatPage: a.ChatPage, Quota: a.Quota,
 	}
 }
 
@@ -65,11 +65,11 @@ func (s *Service) setApp(ctx context.Context, p relay.Peer, a admin.SetAppArgs) 
 	return s.showApps(ctx, p, admin.ShowAppsArgs{App: a.App})
 }
 
-// operatorOnly reports whether a NAME=VALUE setting is a quota or the encryption
-// requirement, which an app cannot set for itself.
+// operatorOnly reports whether a NAME=VALUE setting is a quota, the encryption
+// requirement or the chat page, which an app cannot set for itself.
 func operatorOnly(setting string) bool {
 	name, _, _ := strings.Cut(setting, "=")
-	return name == "sealed" || admin.QuotaField(new(directory.Quota), name) != nil
+	return name == "sealed" || name == "chat_page" || admin.QuotaField(new(directory.Quota), name) != nil
 }
 
 // applySetting applies one NAME=VALUE setting.
@@ -98,6 +98,8 @@ func applySetting(s *directory.Settings, setting string) error {
 		s.Guests = value == "yes"
 	case name == "sealed" && isBool:
 		s.Sealed = value == "yes"
+	case name == "chat_page" && isBool:
+		s.ChatPage = value == "yes"
 	case name == "devices" && value == anyDevices:
 		s.Devices = ""
 	case name == "devices":
@@ -105,7 +107,7 @@ func applySetting(s *directory.Settings, setting string) error {
 	case name == "origins":
 		s.Origins = value
 	default:
-		return wire.Errorf(wire.CodeBadRequest, "invalid setting %q: must be edit=SECONDS, recall=SECONDS, keep=SECONDS, keep_messages=NUMBER, guests=yes|no, sealed=yes|no, origins=ORIGIN,… or devices=any|kind|one", setting)
+		return wire.Errorf(wire.CodeBadRequest, "invalid setting %q: must be edit=SECONDS, recall=SECONDS, keep=SECONDS, keep_messages=NUMBER, guests=yes|no, sealed=yes|no, chat_page=yes|no, origins=ORIGIN,… or devices=any|kind|one", setting)
 	}
 	return nil
 }

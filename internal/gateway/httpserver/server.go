@@ -19,6 +19,7 @@ import (
 	"github.com/starling-im/starling/internal/ops/status"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/mesh"
+	"github.com/starling-im/starling/web"
 )
 
 // The paths at which clients open a session.
@@ -113,6 +114,7 @@ func (s *Server) Open() error {
 	mux.Handle("GET "+bootstrapPath, allowOrigins(knownOrigin, http.HandlerFunc(s.serveBootstrap)))
 	mux.Handle("OPTIONS "+bootstrapPath, allowOrigins(knownOrigin, http.HandlerFunc(servePreflight)))
 	mux.Handle(files.Path, s.cfg.Files)
+	mux.Handle("GET "+web.ChatPath+"{app}/{file...}", s.chatPage())
 	mux.Handle("/", s.cfg.API)
 	s.routes = withSecurityHeaders(mux)
 	return nil
