@@ -37,7 +37,7 @@ they are made in those of the mesh's policy. A rule for * is the app's default.`
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	rules.AddCommand(a.rulesListCommand(), a.rulesPutCommand(), a.rulesDeleteCommand())
-	cmd.AddCommand(a.appsCreateCommand(), a.appsShowCommand(), a.appsSetCommand(), a.appsQuotaCommand(), a.appsUsageCommand(), a.appsDeleteCommand(), a.appsSealCommand(), a.contentKeyCommand(), rules, a.issuersCommand(), a.filtersCommand(), a.keysOfAppCommand())
+	cmd.AddCommand(a.appsCreateCommand(), a.appsShowCommand(), a.appsSetCommand(), a.appsQuotaCommand(), a.appsUsageCommand(), a.appsDeleteCommand(), a.appsSealCommand(), a.contentKeyCommand(), rules, a.issuersCommand(), a.filtersCommand(), a.keysOfAppCommand(), a.chatLinkCommand())
 	return cmd
 }
 

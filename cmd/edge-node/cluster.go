@@ -33,7 +33,10 @@ type clusterOptions struct {
 	zone     string
 	survive  string
 	app      string
+	noApp    bool // leave out the open app
 	certLife time.Duration
+	// customize, if set, completes the configuration before it is checked and written.
+	customize func(*starling.Config) error
 }
 
 // The folder of what is to be kept offline, in the first node's data folder.
@@ -74,8 +77,11 @@ region, or a new one after five years: edge-node cluster region.`,
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 			return nil, cobra.ShellCompDirectiveFilterDirs
 		},
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
 			o.dir = args[0]
+			if o.noApp && cmd.Flags().Changed("app") {
+				return usagef("--app and --no-app cannot be combined")
+			}
 			if err := o.check(); err != nil {
 				return err
 			}
@@ -93,6 +99,7 @@ region, or a new one after five years: edge-node cluster region.`,
 	f.StringVar(&o.zone, "zone", "", "zone of the first node within its region, if there are zones")
 	f.StringVar(&o.survive, "survive", string(geo.SurviveNode), "what a room outlives: node (three nodes of its region), region (three regions), none")
 	f.StringVar(&o.app, "app", "demo", "first app (tenant): its rooms come to be at first use")
+	f.BoolVar(&o.noApp, "no-app", false, "do not create the open app; add closed ones later with apps create")
 	f.DurationVar(&o.certLife, "cert-life", identity.NodeLife, "how long certificates of nodes are good for; they are renewed after two thirds of it")
 	must(cmd.RegisterFlagCompletionFunc("regions", cobra.FixedCompletions(geo.Pops().Regions(), cobra.ShellCompDirectiveNoFileComp)))
 	must(cmd.RegisterFlagCompletionFunc("survive", cobra.FixedCompletions([]string{string(geo.SurviveRegion), string(geo.SurviveNode), string(geo.SurviveNone)}, cobra.ShellCompDirectiveNoFileComp)))
@@ -142,6 +149,9 @@ func (a *app) initCluster(o clusterOptions) error {
 	dir, cfg, err := o.whole()
 	if err != nil {
 		return err
+	}
+	if !o.noApp {
+		a.warn(fmt.Sprintf("the app %q is open: each of its users can create rooms and write to them. For production, use --no-app or `edge-node setup`", o.app))
 	}
 	if a.json {
 		return a.printJSON(struct {
@@ -208,11 +218,20 @@ func (o *clusterOptions) make(dir string) (starling.Config, error) {
 	cfg := nodeConfig(dir, o.cluster, o.node, o.regions[0], o.listen)
 	cfg.Peers = []starling.Peer{{ID: o.node, Region: o.regions[0], Addr: o.addr, Key: public, Signer: true}}
 	cfg.Regions, cfg.Zone, cfg.Survive, cfg.CertLife = o.regions, o.zone, o.survive, o.certLife.String()
-	for _, app := range []string{o.app, directory.SystemApp} {
+	apps := []string{o.app, directory.SystemApp}
+	if o.noApp {
+		apps = apps[1:]
+	}
+	for _, app := range apps {
 		cfg.Apps = append(cfg.Apps, starling.App{
 			Name: app, Open: true, Homes: o.regions,
 			Keys: []starling.AppKey{{ID: app + "-1", Secret: base64.StdEncoding.EncodeToString(secret())}},
 		})
+	}
+	if o.customize != nil {
+		if err := o.customize(&cfg); err != nil {
+			return cfg, err
+		}
 	}
 	if err := cfg.Check(); err != nil {
 		return cfg, err

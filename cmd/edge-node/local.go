@@ -70,7 +70,7 @@ func askLocal(c *http.Client) (l starling.Local, err error) {
 
 // localContext is what a node said, as a context.
 func localContext(dir string, l starling.Local) *home.Context {
-	mesh := &home.Context{Format: home.Format, Name: dir, Cluster: l.Cluster, CA: l.CA, ServerName: l.ServerName, Keys: map[string]home.Key{}}
+	mesh := &home.Context{Format: home.Format, Name: dir, Cluster: l.Cluster, CA: l.CA, ServerName: l.ServerName, ClientAddr: l.ClientAddr, Keys: map[string]home.Key{}}
 	for _, n := range l.Nodes {
 		node := home.Node{ID: n.ID, Region: n.Region, Addr: n.Addr}
 		if n.ID == l.Node {

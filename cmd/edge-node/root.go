@@ -99,7 +99,7 @@ func (a *app) root() *cobra.Command {
 		&cobra.Group{ID: groupMesh, Title: "Looking at a mesh:"},
 	)
 	root.AddCommand(
-		a.devCommand(), a.clusterCommand(), a.joinTokenCommand(), a.podCommand(), a.contextCommand(), a.runCommand(), a.healthCommand(), a.drainCommand(), a.leaveCommand(), a.configCommand(),
+		a.devCommand(), a.setupCommand(), a.clusterCommand(), a.joinTokenCommand(), a.podCommand(), a.contextCommand(), a.runCommand(), a.healthCommand(), a.drainCommand(), a.leaveCommand(), a.configCommand(),
 		a.chatCommand(), a.messagesCommand(), a.inboxCommand(), a.filesCommand(), a.reportsCommand(), a.replayCommand(), a.exportCommand(), a.importCommand(), a.tokenCommand(),
 		a.roomsCommand(), a.membersCommand(), a.nodeCommand(), a.keysCommand(), a.groupsCommand(), a.linksCommand(), a.monitorCommand(),
 		a.netcheckCommand(), a.rttCommand(), a.pathCommand(), a.traceCommand(), a.pendingCommand(), a.levelCommand(), a.checkCommand(), a.debugCommand(), a.appsCommand(), a.usersCommand(), a.webhooksCommand(), a.backupCommand(),

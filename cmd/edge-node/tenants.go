@@ -36,7 +36,7 @@ back what they have said, for how long that is kept, and who may come in with ho
 
 func (a *app) appsSetCommand() *cobra.Command {
 	var edit, recall, keep, devices, origins string
-	var guests, sealed bool
+	var guests, sealed, chatPage bool
 	var messages uint32
 	cmd := &cobra.Command{
 		Use: "set APP", Short: "Set what people of an app may do, and for how long what they say is kept",
@@ -78,6 +78,7 @@ key of the app takes none of it, and says so. See edge-node apps content-key.`,
 			for _, f := range []struct{ name, arg string }{
 				{"keep-messages", fmt.Sprintf("keep_messages=%d", messages)}, {"guests", "guests=" + yesNo(guests)},
 				{"sealed", "sealed=" + yesNo(sealed)}, {"devices", "devices=" + devices}, {"origins", "origins=" + origins},
+				{"chat-page", "chat_page=" + yesNo(chatPage)},
 			} {
 				if cmd.Flags().Changed(f.name) {
 					settings = append(settings, f.arg)
@@ -100,6 +101,7 @@ key of the app takes none of it, and says so. See edge-node apps content-key.`,
 	cmd.Flags().StringVar(&devices, "devices", "any", "how many devices of a user may be connected: any, one of a kind, or one")
 	must(cmd.RegisterFlagCompletionFunc("devices", cobra.FixedCompletions([]string{"any", "kind", "one"}, cobra.ShellCompDirectiveNoFileComp)))
 	cmd.Flags().StringVar(&origins, "origins", "", "web pages that may come in, such as https://app.example.org,http://localhost:3000; default all")
+	cmd.Flags().BoolVar(&chatPage, "chat-page", false, "serve the chat page for this app at /chat/APP/ on every node")
 	cmd.Flags().BoolVar(&sealed, "sealed", false, "refuse what is said at nodes that have no key to encrypt it with")
 	cmd.Flags().BoolVar(&guests, "guests", false, "let in who has no token, with the rights of an outsider")
 	return cmd

@@ -23,6 +23,8 @@ type Local struct {
 	CA         string           `json:"ca"` // PEM
 	Nodes      []directory.Node `json:"nodes"`
 	Apps       []directory.App  `json:"apps"`
+	// ClientAddr is the host:port that this node advertises to clients.
+	ClientAddr string `json:"client_addr,omitempty"`
 }
 
 // serveAdmin serves the admin socket until ctx ends. Every route except /healthz is
@@ -53,7 +55,7 @@ func (s *Server) serveLocal(w http.ResponseWriter, _ *http.Request) {
 	local := Local{
 		Cluster: s.cfg.ClusterName, Node: c.Node, ServerName: identity.ServerName(s.cfg.ClusterName),
 		CA:   string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.cfg.RootCertificate().Raw})),
-		Apps: state.Apps(),
+		Apps: state.Apps(), ClientAddr: s.cfg.ClientAddrs()[0],
 	}
 	for _, n := range state.Nodes() {
 		if m, ok := c.View().Member(n.ID); ok && m.Addr != "" {

@@ -45,6 +45,8 @@ type Context struct {
 	Keys map[string]Key `json:"keys"`
 	// Tokens are of the demo users, by user.
 	Tokens map[string]string `json:"tokens,omitempty"`
+	// ClientAddr is the host:port that a local node advertises to clients. It is not saved.
+	ClientAddr string `json:"-"`
 }
 
 // A Node is one node of the mesh; Addr is host:port.
