@@ -21,7 +21,7 @@ import (
 var guides = map[string]func(*testing.T, *document){
 	"docs/guide/calls.md":          makeCalls,
 	"docs/guide/encryption.md":     encrypt,
-	"docs/guide/files.md":          sendFiles,
+	"docs/guide/attachments.md":    sendFiles,
 	"docs/guide/cluster.md":        firstCluster,
 	"docs/guide/hardening.md":      harden,
 	"docs/guide/region-failure.md": loseARegion,
@@ -34,9 +34,9 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/browsers.md":       letBrowsersIn,
 	"docs/guide/rooms.md":          makeRooms,
 	"docs/guide/webhooks.md":       tellBackends,
-	"docs/guide/your-app.md":       makeAnApp,
-	"docs/guide/change-over.md":    changeOver,
-	"docs/guide/without-sdk.md":    speakJSON,
+	"docs/guide/authentication.md": makeAnApp,
+	"docs/guide/migration.md":      changeOver,
+	"docs/guide/http-api.md":       speakJSON,
 }
 
 // TestGuides runs every command of every guide.

@@ -114,7 +114,7 @@ func bounds(t *testing.T) string {
 	})
 	var b strings.Builder
 	fmt.Fprintf(&b, "Any command may be refused with `bad_request`, with `too_large`, if its text has more than %d KiB, with `not_found` where there is no such room for the user, with `deleted` where there is none any more, with `forbidden` and `not_member` by the roles above, ", ContentBytes>>10)
-	b.WriteString("with `conflict` if its `client_msg_id` was used for another one, and with `too_old` if it is [history](../guide/change-over.md). Besides, by kind, where an action is held to the same as a message:\n\n")
+	b.WriteString("with `conflict` if its `client_msg_id` was used for another one, and with `too_old` if it is [history](../guide/migration.md). Besides, by kind, where an action is held to the same as a message:\n\n")
 	b.WriteString("| `Kind` | at most | refused with |\n|---|---|---|\n")
 	for k := Message; k < kinds; k++ {
 		all := slices.Sorted(maps.Keys(codes[k]))
