@@ -24,6 +24,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/attachments.md":    sendFiles,
 	"docs/guide/cluster.md":        firstCluster,
 	"docs/guide/hardening.md":      harden,
+	"docs/guide/production.md":     runInProduction,
 	"docs/guide/region-failure.md": loseARegion,
 	"docs/guide/dev-cluster.md":    showTheMesh,
 	"docs/guide/monitoring.md":     watchAMesh,

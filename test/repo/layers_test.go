@@ -34,6 +34,7 @@ var folderLayers = map[string]int{
 	"internal/ops":     layerOps,
 	"internal/gateway": layerGateway,
 	"test":             layerProgram,
+	"examples":         layerProgram,
 }
 
 // layers places all other packages.
@@ -76,6 +77,7 @@ var layers = map[string]int{
 	".":                   layerRoot,
 	"cmd/edge-node":       layerProgram,
 	"docs":                layerProgram,
+	"examples":            layerProgram,
 	"internal/mutants":    layerProgram,
 	"deploy/canary":       layerProgram,
 }
@@ -154,7 +156,7 @@ var importers = map[string][]string{
 	"google.golang.org/protobuf":             {"wire", "api/v1", "api"}, // the latter two use its timestamp types
 	"connectrpc.com/connect":                 {"api/v1", "api"},
 	"github.com/planetscale/vtprotobuf":      {"wire"},
-	"github.com/golang-jwt/jwt/v5":           {"edge"},
+	"github.com/golang-jwt/jwt/v5":           {"edge", "examples/tokens"}, // the example mints tokens as an app would
 	"github.com/MicahParks/jwkset":           {"keyset"},
 	"github.com/google/uuid":                 {"client"},
 	"github.com/spf13/cobra":                 {"cmd/edge-node"},

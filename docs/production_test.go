@@ -1,0 +1,119 @@
+//go:build e2e && unix
+
+package docs_test
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+)
+
+// runInProduction follows production.md from one node to two regions.
+func runInProduction(t *testing.T, page *document) {
+	dir, ports, run := installed(t, page, 4)
+	// The page uses the default port, which another test may hold.
+	setup := startIn(t, dir, page.command(t, "setup", 0)+ports.Replace(" --listen :7400"))
+	setup.end(t)
+	setup.wait(t, "Trust the local CA")
+	run("offline").end(t)
+	nodes := []*terminal{run("first")}
+	retryUntil(t, regexp.MustCompile(`(?s)/chat/myapp/\?room=dm.*#token=.*#token=`), func() *terminal { return run("links") })
+
+	status := func(app string) string {
+		x := startIn(t, dir, ports.Replace("curl -s -o /dev/null -w %{http_code} --cacert fra-1/web-ca.crt https://localhost:7400/chat/")+app+"/")
+		x.end(t)
+		return strings.TrimSpace(x.text())
+	}
+	if on, other := status("myapp"), status("demo"); on != "200" || other != "404" {
+		t.Errorf("the chat page has status %s, and that of another app %s; want 200 and 404", on, other)
+	}
+	retryUntil(t, regexp.MustCompile(`myapp`), func() *terminal { return run("off") }) // needs the feature level to have risen
+	if off := status("myapp"); off != "404" {
+		t.Errorf("the chat page has status %s after it was turned off", off)
+	}
+
+	run("tokens").end(t)
+	for _, name := range []string{"second", "third"} {
+		n := run(name)
+		n.wait(t, "link up")
+		nodes = append(nodes, n)
+	}
+	retryUntil(t, regexp.MustCompile(`(?m)(^[0-4] .*fra-1@\d+ fra-2@\d+ fra-3@\d+.*\n){5}`), func() *terminal { return run("groups") })
+
+	run("region").end(t)
+	nodes = append(nodes, run("iad"))
+	nodes[3].wait(t, "link up")
+	run("place").end(t)
+	room := run("room")
+	room.end(t)
+	room.wait(t, "iad")
+	for _, n := range nodes {
+		n.interrupt(t)
+	}
+}
+
+// retryUntil repeats a command until it succeeds and its output matches.
+func retryUntil(t *testing.T, want *regexp.Regexp, run func() *terminal) {
+	t.Helper()
+	for deadline := time.Now().Add(patience); ; <-time.After(again) {
+		x := run()
+		<-x.ended
+		if x.cmd.ProcessState.Success() && want.MatchString(x.text()) {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("%s did not print %s:\n%s", x.line, want, x.text())
+		}
+	}
+}
+
+// TestExamples runs the commands of examples/README.md. The browser half of the web app is
+// tested in web/e2e.
+func TestExamples(t *testing.T) {
+	bin := t.TempDir()
+	t.Setenv("GOBIN", bin)
+	t.Setenv("PATH", bin+string(os.PathListSeparator)+os.Getenv("PATH"))
+	page := open(t, "examples/README.md")
+	data := filepath.Join(t.TempDir(), "node")
+	ports := portsFrom(freePorts(t, 1))
+	relocate := strings.NewReplacer("--data node", "--data "+data, "./node/", data+"/", "$PWD/node/", data+"/", "-ca node/", "-ca "+data+"/")
+	block := func(name string) string { return relocate.Replace(ports.Replace(page.command(t, name, 0))) }
+	run := func(script string) *terminal { return startIn(t, "examples", "set -e\n"+block("env")+"\n"+script) }
+
+	start(t, "go install ./cmd/edge-node").end(t)
+	node := startIn(t, "examples", block("node"))
+	node.wait(t, "feature_level=")
+	client := run(block("goclient"))
+	client.end(t)
+	client.wait(t, `alice: "hello from Go"`)
+
+	mint := run(block("tokens"))
+	mint.end(t)
+	tokens := regexp.MustCompile(`(?m)^eyJ\S+`).FindAllString(mint.text(), -1)
+	if len(tokens) != 3 {
+		t.Fatalf("got %d tokens, want 3:\n%s", len(tokens), mint.text())
+	}
+	for _, token := range tokens {
+		list := run("edge-node messages list notes --data " + data + " --token " + token)
+		list.end(t)
+		list.wait(t, "hello from Go")
+	}
+
+	backend := run("export PORT=0\n" + block("webapp"))
+	backend.wait(t, "Open http://")
+	url := regexp.MustCompile(`http://127\S+`).FindString(backend.text())
+	for range 2 { // the second time, the room and the member exist
+		join := run(`curl -sSf -H 'Content-Type: application/json' -d '{"user":"bob","room":"ops"}' ` + url + "/join")
+		join.end(t)
+		join.wait(t, `"room":"team/ops"`)
+	}
+	node.interrupt(t)
+	for _, installed := range []string{"examples/tokens/python/.venv", "examples/tokens/node/node_modules"} {
+		if err := os.RemoveAll(installed); err != nil {
+			t.Error(err)
+		}
+	}
+}

@@ -1,0 +1,120 @@
+package e2e
+
+import (
+	"bufio"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+// productionNode is a running node that `edge-node setup` created.
+type productionNode struct {
+	mesh
+	data string
+	// trusting starts a browser that trusts the node's local CA.
+	trusting chromedp.ExecAllocatorOption
+}
+
+func setUp(t *testing.T) *productionNode {
+	t.Helper()
+	if _, err := exec.LookPath("certutil"); err != nil {
+		t.Skip("needs Debian's packages chromium and libnss3-tools")
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = l.Close()
+	home := t.TempDir()
+	n := &productionNode{mesh: mesh{env: os.Environ()}, data: filepath.Join(home, "node"), trusting: chromedp.Env("HOME=" + home)}
+	steps := string(n.run(t, "setup", "--domain", "localhost", "--app", "myapp", "--chat", "--data", n.data, "--listen", l.Addr().String()))
+
+	// Trust the CA with the command that setup printed.
+	_, command, _ := strings.Cut(steps, "Linux, Chrome")
+	command, _, _ = strings.Cut(command, "\n")
+	trust := exec.Command("sh", "-c", command)
+	trust.Env = append(os.Environ(), "HOME="+home)
+	if out, err := trust.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v: %s", command, err, out)
+	}
+	file, _ := program() // built by run
+	serve(t, exec.Command(file, "run", "--data", n.data), "feature_level=")
+	return n
+}
+
+// serve runs a server until the test ends, and returns its first line that contains ready.
+func serve(t *testing.T, cmd *exec.Cmd, ready string) string {
+	t.Helper()
+	out, err := cmd.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd.Stderr = cmd.Stdout
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = cmd.Process.Signal(syscall.SIGINT)
+		_ = cmd.Wait()
+	})
+	for lines := bufio.NewScanner(out); lines.Scan(); {
+		t.Log(lines.Text())
+		if strings.Contains(lines.Text(), ready) {
+			go func() { _, _ = io.Copy(io.Discard, out) }()
+			return lines.Text()
+		}
+	}
+	t.Fatalf("%s ended before it printed %q", cmd, ready)
+	return ""
+}
+
+// The README's way to production ends with two users chatting in a closed app.
+func TestSetupChatPage(t *testing.T) {
+	t.Parallel()
+	n := setUp(t)
+	links := strings.Fields(string(n.run(t, "apps", "chat-link", "myapp", "alice", "bob", "--data", n.data)))
+	if len(links) != 2 {
+		t.Fatalf("got the links %q, want two", links)
+	}
+	alice, bob := open(t, "alice", links[0], n.trusting), open(t, "bob", links[1], n.trusting)
+	alice.say("hello, bob")
+	bob.sees("hello, bob")
+	bob.say("hello, alice")
+	alice.sees("hello, alice")
+	alice.shoot("setup.png", 1200, 800)
+}
+
+func TestExampleWebApp(t *testing.T) {
+	t.Parallel()
+	n := setUp(t)
+	const dir = "../../examples/webapp"
+	install := exec.Command("npm", "ci", "--ignore-scripts", "--silent")
+	install.Dir = dir
+	if out, err := install.CombinedOutput(); err != nil {
+		t.Fatalf("npm ci: %v: %s", err, out)
+	}
+	settings, err := os.ReadFile(filepath.Join(n.data, "app.env"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	backend := exec.Command("node", "server.js")
+	backend.Dir = dir
+	backend.Env = append(append(os.Environ(), "PORT=0", "NODE_EXTRA_CA_CERTS="+filepath.Join(n.data, "web-ca.crt")), strings.Fields(string(settings))...)
+	url := strings.TrimPrefix(serve(t, backend, "Open "), "Open ")
+
+	join := func(user string) *tab {
+		p := browse(t, user, url, n.trusting)
+		p.do("joins", chromedp.SendKeys("[name=user]", user+"\r"), chromedp.WaitVisible("[name=text]"))
+		return p
+	}
+	alice, bob := join("alice"), join("bob")
+	alice.do("sends", chromedp.SendKeys("[name=text]", "<b>hello</b>\r"))
+	bob.sees("alice: <b>hello</b>")
+}
