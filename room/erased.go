@@ -8,7 +8,7 @@ import (
 )
 
 // Texts go from events, and the events stay: with a hash of what it was, so that the room can be
-// followed from its beginning (docs/adr/0016-what-is-said-may-go.md).
+// followed from its beginning (docs/adr/0016-deleting-message-text.md).
 
 // strip removes from an event what its user has said, and leaves where it stands.
 func (e *Event) strip(id ID) {

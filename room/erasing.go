@@ -7,7 +7,7 @@ import (
 
 // All that one user has said goes by Recalls of which they are the subject: a plain one takes their
 // messages, one with Undo their reactions, and one with a Key what they have set that setting to. The
-// last two are for nodes alone (docs/adr/0023-reactions-and-settings-are-erased.md).
+// last two are for nodes alone (docs/adr/0023-erasing-reactions-and-settings.md).
 
 // Erasure is one of these Recalls.
 type Erasure struct {

@@ -6,7 +6,7 @@ import (
 )
 
 // What people say may come sealed: encrypted by the node that brings it, under a key that no
-// replica needs (docs/adr/0020-sealed-by-who-brings-it.md). A room orders, counts and removes
+// replica needs (docs/adr/0020-encryption-at-rest.md). A room orders, counts and removes
 // such a text like any other.
 //
 // One begins with SealedMark, as no UTF-8 does, so that nothing people say is taken for it. Then

@@ -56,7 +56,7 @@ func (d *Directory) Open() error {
 
 // Introduce learns the zone and feature level of a node. Call it for every new
 // link, because a node may come back in another zone or with another release
-// (docs/adr/0022-a-node-says-its-zone.md).
+// (docs/adr/0022-zones.md).
 func (d *Directory) Introduce(ctx context.Context, node string) {
 	var zone sync.WaitGroup
 	defer zone.Wait()

@@ -35,7 +35,7 @@ type KeysConfig struct {
 
 // Keys encrypts the content of apps that have content keys. The node that
 // accepts a message encrypts it and the nodes that serve it decrypt it; logs
-// and replicas need no key (docs/adr/0020-sealed-by-who-brings-it.md).
+// and replicas need no key (docs/adr/0020-encryption-at-rest.md).
 type Keys struct {
 	cfg  KeysConfig
 	ring atomic.Pointer[seal.Ring]

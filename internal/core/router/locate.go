@@ -107,7 +107,7 @@ func (rt *Router) Cached(id room.ID) (Location, bool) {
 // Until rules or groups first change, the directory alone decides. After that a
 // room may exist under an earlier placement, so on a cache miss Find asks every
 // group that could hold it. One room ID thus never gets two histories
-// (docs/adr/0006-a-room-is-looked-for-before-it-is-made.md).
+// (docs/adr/0006-room-lookup-before-creation.md).
 func (rt *Router) Find(ctx context.Context, id room.ID) (Location, error) {
 	state := rt.cfg.Cluster.State()
 	rt.mu.Lock()

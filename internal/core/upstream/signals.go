@@ -14,7 +14,7 @@ import (
 //
 // A room's signals go to its upstream node. Nodes without one send them to a
 // root replica that all of them agree on. A user's signals go to the root
-// replica of the user's inbox. See docs/adr/0010-signals-are-shares.md.
+// replica of the user's inbox. See docs/adr/0010-signals-as-per-node-state.md.
 func (u *Upstream) SignalParent(about relay.Subject) string {
 	id := room.ID{App: about.App, Room: about.Room}
 	if about.User != "" {
