@@ -36,5 +36,8 @@ func letBrowsersIn(t *testing.T, page *document) {
 	run("sign").end(t)
 	node.wait(t, "the web certificate is replaced")
 	healthy(t, func() *terminal { return run("ask") })
+	origins := run("origins")
+	origins.end(t)
+	origins.wait(t, "https://app.example.org")
 	node.interrupt(t)
 }

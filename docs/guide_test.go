@@ -33,6 +33,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/sizing.md":         measureSize,
 	"docs/guide/backup.md":         backUp,
 	"docs/guide/browsers.md":       letBrowsersIn,
+	"docs/guide/messaging.md":      sendMessages,
 	"docs/guide/rooms.md":          makeRooms,
 	"docs/guide/webhooks.md":       tellBackends,
 	"docs/guide/authentication.md": makeAnApp,
@@ -67,7 +68,11 @@ func installed(t *testing.T, page *document, ports int) (dir string, here *strin
 	dir = t.TempDir()
 	alone := fmt.Sprintf("export STARLING_HOME=%q\n", t.TempDir())
 	here = portsFrom(freePorts(t, ports))
-	start(t, page.command(t, "install", 0)).end(t)
+	install := page
+	if page.blocks["install"] == nil { // the page links to the quick start
+		install = parse(t, "docs/quickstart.md")
+	}
+	start(t, install.command(t, "install", 0)).end(t)
 	return dir, here, func(name string) *terminal { return startIn(t, dir, alone+here.Replace(page.command(t, name, 0))) }
 }
 

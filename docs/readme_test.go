@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"regexp"
@@ -17,34 +18,52 @@ import (
 	"time"
 )
 
-// TestReadme runs the commands of README.md as they are written: a mesh, two
-// people who talk across regions, and the drill.
+// TestReadme runs the command of README.md, and loads the chat links that it prints.
 func TestReadme(t *testing.T) {
 	readme := open(t, "README.md")
 	t.Setenv("STARLING_HOME", t.TempDir())
-
 	mesh := start(t, readme.command(t, "mesh", 0))
 	mesh.wait(t, "chat lobby")
-	alice, bob := start(t, readme.command(t, "alice", 0)), start(t, readme.command(t, "bob", 0))
+	link := regexp.MustCompile(`(http://\S+/)\?room`)
+	for len(link.FindAllString(mesh.text(), -1)) < 2 { // alice and bob
+		mesh.wait(t, "?room")
+	}
+	for _, m := range link.FindAllStringSubmatch(mesh.text(), -1) {
+		response, err := http.Get(m[1])
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = response.Body.Close()
+		if response.StatusCode != http.StatusOK {
+			t.Errorf("GET %s: %s", m[1], response.Status)
+		}
+	}
+	mesh.interrupt(t)
+}
+
+// TestQuickStart runs docs/quickstart.md: two users chat across regions while a node is killed.
+func TestQuickStart(t *testing.T) {
+	page := open(t, "docs/quickstart.md")
+	bin := t.TempDir()
+	t.Setenv("GOBIN", bin)
+	t.Setenv("PATH", bin+string(os.PathListSeparator)+os.Getenv("PATH"))
+	t.Setenv("STARLING_HOME", t.TempDir())
+	start(t, page.command(t, "install", 0)).end(t)
+
+	mesh := start(t, page.command(t, "mesh", 0))
+	mesh.wait(t, "chat lobby")
+	alice, bob := start(t, page.command(t, "alice", 0)), start(t, page.command(t, "bob", 0))
 	meet(t, alice, bob)
 	alice.say(t, "hello from Frankfurt")
 	bob.wait(t, "hello from Frankfurt")
-	alice.leave(t)
-	bob.leave(t)
-	mesh.interrupt(t)
-
-	mesh = start(t, readme.command(t, "mesh", 1))
-	mesh.wait(t, "chat lobby")
-	alice, bob = start(t, readme.command(t, "alice", 0)), start(t, readme.command(t, "bob", 0))
-	meet(t, alice, bob)
-	start(t, strings.Replace(readme.command(t, "kill", 0), "PID", mesh.pid(t, "iad-1"), 1)).end(t)
+	start(t, strings.Replace(page.command(t, "kill", 0), "PID", mesh.pid(t, "iad-1"), 1)).end(t)
 	alice.say(t, "meanwhile")
 	bob.wait(t, "meanwhile")
 	bob.say(t, "after")
 	alice.wait(t, "after")
 	alice.leave(t)
 	bob.leave(t)
-	export := start(t, readme.command(t, "export", 0))
+	export := start(t, page.command(t, "export", 0))
 	export.end(t)
 	dense(t, export.text(), "it is me", "me too", "meanwhile", "after")
 	mesh.interrupt(t)
@@ -72,9 +91,8 @@ type document struct {
 // notRun names commands that no test can run.
 const notRun = "never"
 
-// open reads a document, every command of which has a name, and wants each to
-// have been run when t ends well.
-func open(t *testing.T, name string) *document {
+// parse reads a document. Every block of commands must have a name.
+func parse(t *testing.T, name string) *document {
 	t.Helper()
 	text := read(t, name)
 	d := &document{name: name, blocks: map[string][]string{}, ran: map[string]bool{}}
@@ -85,6 +103,13 @@ func open(t *testing.T, name string) *document {
 	if len(named) != strings.Count(text, "```sh\n") {
 		t.Fatalf("%s has commands that do not say how they are run", name)
 	}
+	return d
+}
+
+// open parses a document, and fails t at its end if a command was not run.
+func open(t *testing.T, name string) *document {
+	t.Helper()
+	d := parse(t, name)
 	t.Cleanup(func() {
 		for block, lines := range d.blocks {
 			for _, line := range lines {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// makeRooms has people in a group change what they said.
+// makeRooms creates, moderates and deletes a group, and blocks a user.
 func makeRooms(t *testing.T, page *document) {
 	_, _, run := installed(t, page, 0)
 	mesh := run("mesh")
@@ -16,14 +16,6 @@ func makeRooms(t *testing.T, page *document) {
 	group.end(t)
 	group.wait(t, "title = The team")
 	group.wait(t, "moderator")
-	messages := run("messages")
-	messages.end(t)
-	for _, want := range []string{"alice: hello all (edited) 👍 1 (1 in its thread)", "(gone)", "bob: what is it about?"} {
-		messages.wait(t, want)
-	}
-	if strings.Contains(messages.text(), "alice: a secret") {
-		t.Errorf("what was taken back is there:\n%s", messages.text())
-	}
 	inbox := run("inbox")
 	inbox.end(t)
 	inbox.wait(t, "just for you")
@@ -31,10 +23,38 @@ func makeRooms(t *testing.T, page *document) {
 	out := run("out")
 	out.end(t)
 	out.wait(t, "1 member")
+	run("block").end(t)
+	blocked := run("blocked")
+	<-blocked.ended
+	blocked.wait(t, "forbidden")
 	over := run("over")
 	over.end(t)
 	if strings.Contains(over.text(), "team") {
 		t.Errorf("the room is still there:\n%s", over.text())
 	}
+	mesh.interrupt(t)
+}
+
+// sendMessages sends and changes messages while a user is subscribed.
+func sendMessages(t *testing.T, page *document) {
+	_, _, run := installed(t, page, 0)
+	mesh := run("mesh")
+	mesh.wait(t, "chat lobby")
+	bob := run("subscribe")
+	run("send").end(t)
+	run("change").end(t)
+	history := run("history")
+	history.end(t)
+	for _, want := range []string{"alice: hello all (edited) 👍 1 (1 in its thread)", "(gone)", "bob: what is it about?"} {
+		history.wait(t, want)
+	}
+	if strings.Contains(history.text(), "alice: a secret") {
+		t.Errorf("the history shows a deleted message:\n%s", history.text())
+	}
+	bob.say(t, "subscribed") // the subscription is active once bob receives his own message
+	bob.wait(t, "subscribed")
+	run("send").end(t)
+	bob.wait(t, "alice: helo all")
+	bob.leave(t)
 	mesh.interrupt(t)
 }

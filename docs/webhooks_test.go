@@ -44,6 +44,8 @@ func tellBackends(t *testing.T, page *document) {
 	filter := run("filter")
 	filter.end(t)
 	filter.wait(t, "alice: ****, see ****************")
+	run("offline").end(t)
+	backend.wait(t, "im.starling.offline 1 alice are you there?")
 	backend.interrupt(t)
 	mesh.interrupt(t)
 }
