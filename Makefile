@@ -111,7 +111,7 @@ measure-rooms: ## a million rooms, a thousand of them active (idle machine; 30 m
 measure-durable: ## durable sends compared with NATS JetStream and bare Raft (idle machine; 5 min)
 	cd bench && go run . durable
 
-measure-crowd: ## effect of stalled readers, floods, a dead node and hot rooms (STARLING_DATA=folder; idle machine; 1 h)
+measure-crowd: ## effect of stalled readers, floods, a dead node and hot rooms (idle machine; 1 h; resumable)
 	.ci/measure-crowd
 
 measure-tenants: ## effect of an app at ten times its quota on another (idle machine; a few minutes)
