@@ -19,26 +19,29 @@ import (
 
 // guides are the tests that run the commands of the pages in docs/guide.
 var guides = map[string]func(*testing.T, *document){
-	"docs/guide/calls.md":          makeCalls,
-	"docs/guide/encryption.md":     encrypt,
-	"docs/guide/attachments.md":    sendFiles,
-	"docs/guide/cluster.md":        firstCluster,
-	"docs/guide/hardening.md":      harden,
-	"docs/guide/production.md":     runInProduction,
-	"docs/guide/region-failure.md": loseARegion,
-	"docs/guide/dev-cluster.md":    showTheMesh,
-	"docs/guide/monitoring.md":     watchAMesh,
-	"docs/guide/operate.md":        operate,
-	"docs/guide/run-a-node.md":     runANode,
-	"docs/guide/sizing.md":         measureSize,
-	"docs/guide/backup.md":         backUp,
-	"docs/guide/browsers.md":       letBrowsersIn,
-	"docs/guide/messaging.md":      sendMessages,
-	"docs/guide/rooms.md":          makeRooms,
-	"docs/guide/webhooks.md":       tellBackends,
-	"docs/guide/authentication.md": makeAnApp,
-	"docs/guide/migration.md":      changeOver,
-	"docs/guide/http-api.md":       speakJSON,
+	"docs/guide/calls.md":           makeCalls,
+	"docs/guide/encryption.md":      encrypt,
+	"docs/guide/attachments.md":     sendFiles,
+	"docs/guide/cluster.md":         firstCluster,
+	"docs/guide/hardening.md":       harden,
+	"docs/guide/production.md":      runInProduction,
+	"docs/guide/region-failure.md":  loseARegion,
+	"docs/guide/dev-cluster.md":     showTheMesh,
+	"docs/guide/monitoring.md":      watchAMesh,
+	"docs/guide/operate.md":         operate,
+	"docs/guide/run-a-node.md":      runANode,
+	"docs/guide/sizing.md":          measureSize,
+	"docs/guide/backup.md":          backUp,
+	"docs/guide/browsers.md":        letBrowsersIn,
+	"docs/guide/messaging.md":       sendMessages,
+	"docs/guide/rooms.md":           makeRooms,
+	"docs/guide/webhooks.md":        tellBackends,
+	"docs/guide/authentication.md":  makeAnApp,
+	"docs/guide/migration.md":       changeOver,
+	"docs/guide/http-api.md":        speakJSON,
+	"docs/guide/reverse-proxy.md":   func(*testing.T, *document) {}, // no commands; open fails if one is added and not run
+	"docs/guide/troubleshooting.md": troubleshoot,
+	"docs/guide/upgrade.md":         upgrade,
 }
 
 // TestGuides runs every command of every guide.
@@ -102,9 +105,6 @@ func runANode(t *testing.T, page *document) {
 		members.wait(t, id)
 	}
 	run("itself").end(t)
-	rtt := run("rtt")
-	rtt.end(t)
-	rtt.wait(t, "sin-1")
 	run("token").end(t)
 	run("issuer").end(t)
 	issuers := run("issuers")
@@ -117,12 +117,6 @@ func runANode(t *testing.T, page *document) {
 	bob.say(t, "over TCP")
 	alice.wait(t, "over TCP")
 	bob.leave(t)
-	late := run("trace")
-	late.end(t)
-	late.wait(t, "3 of 3 clients have it")
-	way := run("path")
-	way.end(t)
-	way.wait(t, "it holds a replica itself")
 	advice := run("advise")
 	advice.end(t)
 	advice.wait(t, "too little to go by")

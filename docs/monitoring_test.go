@@ -16,9 +16,6 @@ func watchAMesh(t *testing.T, page *document) {
 	members := run("members")
 	members.end(t)
 	members.wait(t, `starling_members{state="alive"} 3`)
-	trace := run("trace")
-	trace.end(t)
-	trace.wait(t, "3 of 3 clients have it")
 	start(t, strings.Replace(page.command(t, "kill", 0), "PID", mesh.pid(t, "iad-1"), 1)).end(t)
 	for late := time.Now().Add(patience); ; time.Sleep(again) {
 		members = run("members")
@@ -30,9 +27,5 @@ func watchAMesh(t *testing.T, page *document) {
 			t.Fatalf("nobody misses the node: %s", members.text())
 		}
 	}
-	bundle := run("bundle")
-	bundle.end(t)
-	bundle.wait(t, "metrics/iad-1.txt: left out")
-	bundle.wait(t, "starling-debug-")
 	mesh.interrupt(t)
 }

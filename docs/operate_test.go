@@ -2,7 +2,11 @@
 
 package docs_test
 
-import "testing"
+import (
+	"regexp"
+	"testing"
+	"time"
+)
 
 // measureSize measures what the mesh of the page takes.
 func measureSize(t *testing.T, page *document) {
@@ -42,8 +46,58 @@ func operate(t *testing.T, page *document) {
 	for _, name := range []string{"drain", "leave", "revoke"} {
 		run(name).end(t)
 	}
+	mesh.interrupt(t)
+}
+
+// upgrade holds the feature level, and checks that it rises once the limit is removed.
+func upgrade(t *testing.T, page *document) {
+	_, _, run := installed(t, page, 1)
+	run("init").end(t)
+	node := run("held")
+	node.wait(t, "member alive")
+	awaitOutput(t, `(?s)Feature level 1\..*fra-1 +1 +yes`, func() *terminal { return run("level") })
+	run("drain").end(t)
+	node.end(t)
+	node = run("released")
+	node.wait(t, "member alive")
+	awaitOutput(t, `(?s)Feature level 2\..*fra-1 +2 +no`, func() *terminal { return run("level") })
+	node.interrupt(t)
+}
+
+// awaitOutput repeats a command until its output matches pattern.
+func awaitOutput(t *testing.T, pattern string, run func() *terminal) {
+	t.Helper()
+	expected := regexp.MustCompile(pattern)
+	for deadline := time.Now().Add(patience); ; time.Sleep(again) {
+		x := run()
+		<-x.ended
+		if expected.MatchString(x.text()) {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("%s\ndid not print %s:\n%s", x.line, pattern, x.text())
+		}
+	}
+}
+
+// troubleshoot runs the diagnostic commands, and collects a bundle while a node is down.
+func troubleshoot(t *testing.T, page *document) {
+	_, _, run := installed(t, page, 0)
+	mesh := run("mesh")
+	mesh.wait(t, "chat lobby")
+	trace := run("trace")
+	trace.end(t)
+	trace.wait(t, "3 of 3 clients have it")
+	rtt := run("rtt")
+	rtt.end(t)
+	rtt.wait(t, "sin-1")
+	path := run("path")
+	path.end(t)
+	path.wait(t, "it holds a replica itself")
+	start(t, "kill -9 "+mesh.pid(t, "iad-1")).end(t)
 	bundle := run("bundle")
 	bundle.end(t)
+	bundle.wait(t, "metrics/iad-1.txt: left out")
 	bundle.wait(t, "starling-debug-")
 	mesh.interrupt(t)
 }

@@ -1,4 +1,4 @@
-# Three machines, so that rooms go on while one is away. The first one makes the cluster.
+# Three hosts tolerate the loss of one. The first host creates the cluster.
 starling:
   vars:
     starling_package: edge-node_1.0.0_amd64.deb

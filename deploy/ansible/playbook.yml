@@ -1,6 +1,6 @@
-# A cluster of the machines in the group starling, one after the other: the first one makes it,
-# the others join there. Later runs upgrade and configure them, each once the one before is back.
-- name: Nodes of a Starling mesh
+# Deploys the hosts in the group starling, one at a time. The first host creates the cluster and
+# the others join it. Later runs apply upgrades and configuration changes.
+- name: Deploy Starling nodes
   hosts: starling
   serial: 1
   become: true

@@ -20,14 +20,14 @@ func TestJudge(t *testing.T) {
 		"well, but not for long":         {look{Nodes: 2, Sends: 5000, Objectives: at(0, 0)}, false, false, ""},
 		"well for a window":              {look{Nodes: 2, Sends: 5000, Objectives: at(1, 1)}, true, true, ""},
 		"a little too much, so far":      {look{Nodes: 2, Sends: 5000, Objectives: at(3, 0)}, false, false, ""},
-		"a little too much, in a window": {look{Nodes: 2, Sends: 5000, Objectives: at(3, 0)}, true, true, "objective of sends"},
-		"far too much":                   {look{Nodes: 2, Sends: 5000, Objectives: at(50, 0)}, false, true, "objective of sends"},
-		"far too much elsewhere":         {look{Nodes: 2, Sends: 5000, Objectives: at(0, 50)}, false, true, "objective of sends"},
+		"a little too much, in a window": {look{Nodes: 2, Sends: 5000, Objectives: at(3, 0)}, true, true, "sends SLO"},
+		"far too much":                   {look{Nodes: 2, Sends: 5000, Objectives: at(50, 0)}, false, true, "sends SLO"},
+		"far too much elsewhere":         {look{Nodes: 2, Sends: 5000, Objectives: at(0, 50)}, false, true, "sends SLO"},
 		"one bad send of few":            {look{Nodes: 2, Sends: 5, Objectives: at(50, 0)}, true, false, "5 messages"},
-		"nobody is let in":               {look{Nodes: 2, Objectives: []objective{{"sends", 0, 0}, {"sessions", 100, 0}}}, false, true, "objective of sessions"},
+		"nobody is let in":               {look{Nodes: 2, Objectives: []objective{{"sends", 0, 0}, {"sessions", 100, 0}}}, false, true, "sessions SLO"},
 		"one of few is not let in":       {look{Nodes: 2, Objectives: []objective{{"sends", 0, 0}, {"sessions", 2, 0}}}, false, false, "0 messages"},
-		"a node is away":                 {look{Nodes: 1, Sends: 5, Objectives: at(0, 0)}, false, true, "1 nodes answer"},
-		"a node died":                    {look{Nodes: 2, Crashes: 1, Objectives: at(0, 0)}, false, true, "nodes died"},
+		"a node is away":                 {look{Nodes: 1, Sends: 5, Objectives: at(0, 0)}, false, true, "1 nodes are up"},
+		"a node died":                    {look{Nodes: 2, Crashes: 1, Objectives: at(0, 0)}, false, true, "nodes crashed"},
 	} {
 		enough, err := x.seen.judge(2, 1000, x.over)
 		if enough != x.enough || (err == nil) != (x.why == "") || err != nil && !strings.Contains(err.Error(), x.why) {

@@ -37,13 +37,13 @@ const fast = 14.4
 func (l *look) judge(nodes int, sends float64, over bool) (enough bool, err error) {
 	switch {
 	case l.Nodes < nodes:
-		return true, fmt.Errorf("%d nodes answer, and %d did before", l.Nodes, nodes)
+		return true, fmt.Errorf("only %d nodes are up; %d were up before the deployment", l.Nodes, nodes)
 	case l.Crashes > 0:
-		return true, fmt.Errorf("nodes died, %.0f times", l.Crashes)
+		return true, fmt.Errorf("nodes crashed %.0f times", l.Crashes)
 	case l.lost(fast, "sessions") != nil: // however few sends there are: who is not let in sends nothing
 		return true, l.lost(fast, "sessions")
 	case l.Sends < sends:
-		return false, fmt.Errorf("%.0f messages were sent, which is less than %.0f", l.Sends, sends)
+		return false, fmt.Errorf("only %.0f messages were sent; --sends requires %.0f", l.Sends, sends)
 	case !over:
 		err = l.lost(fast)
 		return err != nil, err
@@ -55,7 +55,7 @@ func (l *look) judge(nodes int, sends float64, over bool) (enough bool, err erro
 func (l *look) lost(burn float64, names ...string) error {
 	for _, o := range l.Objectives {
 		if max(o.Region, o.Others) > burn && (len(names) == 0 || slices.Contains(names, o.Name)) {
-			return fmt.Errorf("the objective of %s is lost: %.1f times as much goes wrong as may, and %.1f times in other regions", o.Name, o.Region, o.Others)
+			return fmt.Errorf("the %s SLO is violated: the burn rate is %.1f in the canary region and %.1f in other regions", o.Name, o.Region, o.Others)
 		}
 	}
 	return nil

@@ -47,16 +47,16 @@ const (
 
 func main() {
 	var r rollout
-	flag.StringVar(&r.prometheus.url, "prometheus", cmp.Or(os.Getenv("PROMETHEUS"), "http://127.0.0.1:9090"), "where Prometheus is, which has the rules of deploy/observability")
-	flag.StringVar(&r.prometheus.job, "job", "starling", "what Prometheus calls the mesh")
-	flag.StringVar(&r.deploy, "deploy", os.Getenv("DEPLOY"), "command that brings the release to $REGION, and returns when its nodes take clients")
-	flag.StringVar(&r.rollback, "rollback", os.Getenv("ROLLBACK"), "command that takes $REGION back")
-	flag.DurationVar(&r.window, "window", 10*time.Minute, "how long the first region is watched")
-	flag.Float64Var(&r.sends, "sends", 1000, "how many messages its people have to send meanwhile")
+	flag.StringVar(&r.prometheus.url, "prometheus", cmp.Or(os.Getenv("PROMETHEUS"), "http://127.0.0.1:9090"), "URL of a Prometheus that has the rules from deploy/observability")
+	flag.StringVar(&r.prometheus.job, "job", "starling", "Prometheus job name of the cluster")
+	flag.StringVar(&r.deploy, "deploy", os.Getenv("DEPLOY"), "command that deploys the release to $REGION and returns when its nodes are ready")
+	flag.StringVar(&r.rollback, "rollback", os.Getenv("ROLLBACK"), "command that rolls back $REGION")
+	flag.DurationVar(&r.window, "window", 10*time.Minute, "how long to watch the canary region")
+	flag.Float64Var(&r.sends, "sends", 1000, "minimum number of messages that the canary region must handle")
 	asJSON := flag.Bool("json", false, "write the outcome as JSON")
 	flag.Parse()
 	if r.deploy == "" || r.rollback == "" || r.window < 10*time.Second || flag.NArg() == 0 {
-		fmt.Fprintln(os.Stderr, "canary: say --deploy, --rollback, a --window of ten seconds at least, and the regions, the one to begin with first")
+		fmt.Fprintln(os.Stderr, "usage: canary --deploy COMMAND --rollback COMMAND CANARY_REGION [REGION...]\n--window must be at least 10s")
 		os.Exit(2)
 	}
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -77,7 +77,7 @@ func (r *rollout) run(ctx context.Context, regions []string) outcome {
 	first := regions[0]
 	before, err := r.prometheus.look(ctx, first, r.window)
 	if err == nil && before.Nodes == 0 {
-		err = fmt.Errorf("no node there with the job %s is known to Prometheus", r.prometheus.job)
+		err = fmt.Errorf("no node of region %s found in the Prometheus job %q", first, r.prometheus.job)
 	}
 	if err == nil {
 		err = before.lost(1)
@@ -94,7 +94,7 @@ func (r *rollout) run(ctx context.Context, regions []string) outcome {
 		if err = errors.Join(err, ctx.Err()); err == nil {
 			continue
 		}
-		fmt.Fprintf(os.Stderr, "%s goes back: %v\n", region, err)
+		fmt.Fprintf(os.Stderr, "rolling back %s: %v\n", region, err)
 		if failed := r.command(r.rollback, region); failed != nil {
 			return outcome{stuck, region, errors.Join(err, failed).Error(), last}
 		}
@@ -145,7 +145,7 @@ func (r *rollout) watch(ctx context.Context, region string, nodes int) (last *lo
 			}
 		}
 		if since > patience*r.window {
-			return last, fmt.Errorf("nobody can tell after %v: %w", since, err)
+			return last, fmt.Errorf("not enough data after %v: %w", since, err)
 		}
 	}
 }

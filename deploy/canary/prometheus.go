@@ -86,7 +86,7 @@ func (p *prometheus) objectives(ctx context.Context) (all []rule, err error) {
 		all[i].allowed = allowed[all[i].name]
 	}
 	if len(all) == 0 {
-		return nil, errors.New("no objectives are watched: give Prometheus the rules of deploy/observability")
+		return nil, errors.New("no SLO rules found: load deploy/observability/rules.yaml into Prometheus")
 	}
 	return all, nil
 }
@@ -98,7 +98,7 @@ var ranged = regexp.MustCompile(`(\w+)(?:\{([^{}]*)\})?\[5m\]`)
 func of(expr, nodes, within string) (string, error) {
 	scoped := ranged.ReplaceAllString(expr, "$1{"+strings.ReplaceAll(nodes, "$", "$$")+",$2}"+within)
 	if scoped == expr || strings.Contains(scoped, "[5m]") && within != "[5m]" {
-		return "", fmt.Errorf("an objective is not made of rates over five minutes: %s", expr)
+		return "", fmt.Errorf("SLO expression must consist of 5-minute rates: %s", expr)
 	}
 	return scoped, nil
 }
@@ -120,7 +120,7 @@ type sample struct {
 }
 
 // errNothing says that Prometheus has no figures of what it was asked for.
-var errNothing = errors.New("no figures yet")
+var errNothing = errors.New("no samples yet")
 
 // value returns what a query comes to.
 func (p *prometheus) value(ctx context.Context, query string) (float64, error) {
@@ -155,10 +155,10 @@ func (p *prometheus) get(ctx context.Context, path string, into any) error {
 		Data  any
 	}{Data: into}
 	if err := json.NewDecoder(resp.Body).Decode(&answer); err != nil {
-		return fmt.Errorf("an answer of Prometheus, %s: %w", resp.Status, err)
+		return fmt.Errorf("invalid response from Prometheus (%s): %w", resp.Status, err)
 	}
 	if answer.Error != "" {
-		return fmt.Errorf("a refusal of Prometheus: %s", answer.Error)
+		return fmt.Errorf("query rejected by Prometheus: %s", answer.Error)
 	}
 	return nil
 }

@@ -50,7 +50,7 @@ func TestLook(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if enough, err := l.judge(2, 1000, false); l.Nodes != 2 || !enough || err == nil || !strings.Contains(err.Error(), "objective of sends") {
+	if enough, err := l.judge(2, 1000, false); l.Nodes != 2 || !enough || err == nil || !strings.Contains(err.Error(), "sends SLO") {
 		t.Errorf("%v: enough %v, %v", l, enough, err)
 	}
 }

@@ -1,4 +1,4 @@
-# A mesh of three regions on one machine; README.md says how to start it.
+# A three-region cluster on one machine. See README.md.
 name: starling
 
 x-starling: &starling
@@ -16,7 +16,7 @@ x-starling: &starling
     timeout: 6s
     start_period: 60s
 
-# A token lets one node in, within an hour. Each start makes new ones; who is in needs none.
+# A join token admits one node within an hour. Each start creates new tokens, which joined nodes ignore.
 x-invite: &invite
   <<: *starling
   restart: on-failure

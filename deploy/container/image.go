@@ -57,12 +57,12 @@ func inspect(binary string) (b built, err error) {
 			}
 		case "CGO_ENABLED":
 			if s.Value != "0" {
-				return b, fmt.Errorf("%s needs a C library, which the image has not: build it with CGO_ENABLED=0", binary)
+				return b, fmt.Errorf("%s needs a C library, which the image does not contain: build it with CGO_ENABLED=0", binary)
 			}
 		}
 	}
 	if b.platform.OS != "linux" {
-		return b, fmt.Errorf("%s is for %s, not for linux", binary, b.platform.OS)
+		return b, fmt.Errorf("%s is built for %s: build it with GOOS=linux", binary, b.platform.OS)
 	}
 	return b, nil
 }
@@ -112,7 +112,7 @@ func (b built) config() v1.Config {
 		},
 		Labels: map[string]string{
 			"org.opencontainers.image.title":       "Starling",
-			"org.opencontainers.image.description": "A mesh of chat relays",
+			"org.opencontainers.image.description": "Starling distributed chat server",
 			"org.opencontainers.image.source":      "https://github.com/starling-im/starling",
 			"org.opencontainers.image.licenses":    "Apache-2.0",
 			"org.opencontainers.image.version":     cmp.Or(b.version, "(devel)"),

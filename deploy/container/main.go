@@ -25,7 +25,7 @@ import (
 
 func main() {
 	if len(os.Args) < 4 {
-		fmt.Fprintln(os.Stderr, "container: say NAME ARCHIVE BINARY..., such as localhost/edge-node:latest image.tar edge-node")
+		fmt.Fprintln(os.Stderr, "usage: container NAME ARCHIVE BINARY...\nexample: container localhost/edge-node:latest image.tar edge-node")
 		os.Exit(2)
 	}
 	digest, err := save(os.Args[1], os.Args[2], os.Args[3:])

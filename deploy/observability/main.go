@@ -61,7 +61,7 @@ func (b board) json() ([]byte, error) {
 	d := dashboard.NewDashboardBuilder(b.title).Uid("starling-"+b.name).Tags([]string{"starling"}).
 		Time("now-6h", "now").Refresh("30s").Tooltip(dashboard.DashboardCursorSyncCrosshair).
 		WithVariable(dashboard.NewDatasourceVariableBuilder("source").Label("Prometheus").Type("prometheus")).
-		WithVariable(choice("job", "Mesh", `label_values(starling_info, job)`))
+		WithVariable(choice("job", "Cluster", `label_values(starling_info, job)`))
 	if b.ofNode {
 		d.WithVariable(choice("instance", "Node", `label_values(starling_info{job="$job"}, instance)`))
 	}

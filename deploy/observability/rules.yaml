@@ -1,12 +1,12 @@
-# What Prometheus is to work out of the figures of a mesh, and to tell its operators. Each alert has a
-# page in runbooks; what a figure is says docs/reference/metrics.md.
+# Prometheus recording and alerting rules. Each alert has a page in runbooks/.
+# docs/reference/metrics.md describes the metrics.
 groups:
-  # Objectives are kept over 30 days: 99.9 % of sends get through at the first try, 99 % of acks come within
-  # half a second, 99 % of events are where they are followed within half a second, and 99 % of sessions
-  # are let in, and do not end by a fault of their node.
+  # Service level objectives (SLOs), over 30 days: 99.9% of sends succeed on the first attempt, 99% of acks
+  # arrive within 0.5 s, 99% of events reach the subscriber's node within 0.5 s, and 99% of sessions
+  # are accepted and are not ended by a node fault.
   #
-  # slo_bad is what goes wrong in a second, slo_allowed what may. A quiet mesh counts as one with one a
-  # second, so that nobody is woken for a handful.
+  # slo_bad is the failures per second, and slo_allowed is the error budget per second. The budget assumes
+  # at least one request per second, so that a few failures in a quiet cluster do not page anyone.
   - name: starling-objectives
     interval: 30s
     rules:
@@ -52,7 +52,7 @@ groups:
           0.01 * clamp_min(
             sum by (job) (rate(starling_sessions_refused_total{code=~"overloaded|too_many|issuer_away|internal"}[5m]))
             + sum by (job) (rate(starling_sessions_opened_total[5m])), 1)
-      # How many times as fast as they may do objectives lose what they have to lose.
+      # Burn rate: failures as a multiple of the error budget.
       - record: starling:slo_burn:5m
         expr: avg_over_time(starling:slo_bad:rate5m[5m]) / avg_over_time(starling:slo_allowed:rate5m[5m])
       - record: starling:slo_burn:30m
@@ -73,16 +73,16 @@ groups:
         for: 2m
         labels: {severity: page}
         annotations:
-          summary: "The objective of {{ $labels.slo }} is being lost"
-          description: 'It loses what is for 30 days {{ $value | printf "%.0f" }} times too fast.'
+          summary: "The {{ $labels.slo }} SLO is burning its error budget fast"
+          description: 'The 30-day error budget is being used at {{ $value | printf "%.0f" }} times the allowed rate.'
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingObjectiveLost.md
       - alert: StarlingObjectiveMissed
         expr: starling:slo_burn:3d > 1 and starling:slo_burn:6h > 1
         for: 15m
         labels: {severity: ticket}
         annotations:
-          summary: "The objective of {{ $labels.slo }} is not met"
-          description: 'Over three days {{ $value | printf "%.1f" }} times as much went wrong as may.'
+          summary: "The {{ $labels.slo }} SLO is not met"
+          description: 'Failures over the last three days were {{ $value | printf "%.1f" }} times the error budget.'
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingObjectiveMissed.md
 
   - name: starling-mesh
@@ -92,40 +92,40 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "No node of the mesh gives metrics"
-          description: "Either all nodes are away, or Prometheus cannot reach them."
+          summary: "No metrics from any node"
+          description: "Either all nodes are down, or Prometheus cannot reach them."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingSilent.md
       - alert: StarlingLeaderless
         expr: max by (job) (starling_groups) - sum by (job) (starling_replicas{state="leader"}) > 0
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "Groups have no leader"
-          description: "The rooms of {{ $value }} groups take no messages."
+          summary: "Raft groups have no leader"
+          description: "Rooms in {{ $value }} groups cannot accept messages."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingLeaderless.md
       - alert: StarlingLacksReplicas
         expr: sum by (job) (starling_groups_lacking) > 0
         for: 30m
         labels: {severity: ticket}
         annotations:
-          summary: "Groups lack replicas"
-          description: "{{ $value }} groups have lost some of what they are to outlive, and the mesh could not make it anew."
+          summary: "Raft groups are under-replicated"
+          description: "{{ $value }} groups are missing replicas that the cluster could not rebuild."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingLacksReplicas.md
       - alert: StarlingNodeGone
         expr: max by (job) (starling_members{state="failed"}) > 0
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "Nodes do not answer"
-          description: "{{ $value }} nodes went without a goodbye, and are not back."
+          summary: "Nodes are unreachable"
+          description: "{{ $value }} nodes failed and have not returned."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingNodeGone.md
       - alert: StarlingNotReady
         expr: starling_ready == 0 unless starling_draining == 1
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} takes no clients"
-          description: "It runs, but does not know the directory of the mesh."
+          summary: "{{ $labels.instance }} is not ready"
+          description: "The node is running, but rejects clients because it has not loaded the directory."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingNotReady.md
       - alert: StarlingUnlinked
         expr: |
@@ -134,8 +134,8 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} lacks links"
-          description: "It should have {{ $value }}, one to each other node, and has fewer."
+          summary: "{{ $labels.instance }} is not connected to all nodes"
+          description: "The node has fewer than the expected {{ $value }} links."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingUnlinked.md
       - alert: StarlingLossy
         expr: |
@@ -144,8 +144,8 @@ groups:
         for: 15m
         labels: {severity: ticket}
         annotations:
-          summary: "The link from {{ $labels.instance }} to {{ $labels.peer }} loses packets"
-          description: "{{ $value | humanizePercentage }} of them are lost."
+          summary: "The link from {{ $labels.instance }} to {{ $labels.peer }} is losing packets"
+          description: "Packet loss is {{ $value | humanizePercentage }}."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingLossy.md
 
   - name: starling-nodes
@@ -156,7 +156,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "The disk of {{ $labels.instance }} is nearly full"
-          description: "{{ $value | humanizePercentage }} are free. A node whose disk is full ends."
+          description: "{{ $value | humanizePercentage }} of the disk is free. The node exits when the disk is full."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingDiskFull.md
       - alert: StarlingDiskSlow
         expr: |
@@ -166,40 +166,40 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The disk of {{ $labels.instance }} is slow"
-          description: "More than one in twenty durable writes takes longer than 62 ms, or they take no end."
+          description: "More than 5% of durable writes take longer than 62 ms, or writes have stalled."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingDiskSlow.md
       - alert: StarlingMemoryShort
         expr: process_resident_memory_bytes / go_gc_gomemlimit_bytes > 0.95 and on (job, instance) starling_info
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} is short of memory"
-          description: "It uses {{ $value | humanizePercentage }} of what it may, and lets nobody in when there is no more."
+          summary: "{{ $labels.instance }} is low on memory"
+          description: "The node uses {{ $value | humanizePercentage }} of its memory limit. At the limit, it rejects new clients."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingMemoryShort.md
       - alert: StarlingClockOff
         expr: abs(starling_clock_seconds - timestamp(starling_clock_seconds)) > 1
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "The clock of {{ $labels.instance }} is off"
-          description: 'It is {{ $value | printf "%.1f" }} s from that of Prometheus.'
+          summary: "The clock of {{ $labels.instance }} is out of sync"
+          description: 'The clock differs from the Prometheus clock by {{ $value | printf "%.1f" }} s.'
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingClockOff.md
       - alert: StarlingCertificateEnds
         expr: starling_certificate_left_seconds < 7 * 24 * 3600
         for: 15m
         labels: {severity: ticket}
         annotations:
-          summary: "A certificate of {{ $labels.instance }} runs out"
-          description: "That of {{ $labels.setting }} is good for {{ $value | humanizeDuration }}, and was not renewed."
+          summary: "A certificate of {{ $labels.instance }} expires soon"
+          description: "The certificate {{ $labels.setting }} expires in {{ $value | humanizeDuration }} and has not been renewed."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingCertificateEnds.md
       - alert: StarlingOneSigner
-        # Only where some node depends on another one. Who signs by hand has no signer at all, and hears of CertificateEnds.
+        # Fires only if another node depends on the signer. StarlingCertificateEnds covers manually issued certificates.
         expr: sum by (job, authority) (starling_signs) == 1 and count by (job, authority) (starling_signs) > 1
         for: 1h
         labels: {severity: ticket}
         annotations:
           summary: "Only one node signs the certificates of {{ $labels.authority }}"
-          description: "If it is lost no node joins there, and none renews its certificate."
+          description: "If the signer fails, nodes in this region cannot join or renew their certificates."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingOneSigner.md
 
   - name: starling-waiting
@@ -209,8 +209,8 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "Messages wait on {{ $labels.instance }}"
-          description: "The oldest was accepted {{ $value | humanizeDuration }} ago, and its room cannot be reached."
+          summary: "Messages are pending on {{ $labels.instance }}"
+          description: "The oldest message was accepted {{ $value | humanizeDuration }} ago, and its room is unreachable."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingPendingOld.md
       - alert: StarlingHooksFail
         expr: |
@@ -219,8 +219,8 @@ groups:
         for: 15m
         labels: {severity: ticket}
         annotations:
-          summary: "Backends of apps do not take what they are told"
-          description: "{{ $value | humanizePercentage }} of the requests to hooks fail."
+          summary: "Requests to app backends are failing"
+          description: "{{ $value | humanizePercentage }} of webhook and pre-send hook requests fail."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingHooksFail.md
       - alert: StarlingKeysStale
         expr: starling_key_set_oldest_seconds > 3600
@@ -228,13 +228,13 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} cannot fetch the keys of an identity provider"
-          description: "It goes on with those of {{ $value | humanizeDuration }} ago, until they are too old."
+          description: "The node uses keys fetched {{ $value | humanizeDuration }} ago. They expire after key_set_life."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingKeysStale.md
       - alert: StarlingBackupOld
         expr: time() - starling_backup_last_success_timestamp_seconds > 2 * 24 * 3600
         for: 15m
         labels: {severity: ticket}
         annotations:
-          summary: "The last backup is old"
-          description: "The newest that is whole began {{ $value | humanizeDuration }} ago."
+          summary: "No recent backup"
+          description: "The last successful backup started {{ $value | humanizeDuration }} ago."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingBackupOld.md

@@ -166,9 +166,9 @@ func TestCommandsOfPages(t *testing.T) {
 	commands := regexp.MustCompile("(?m)^edge-node (.*)$|`edge-node ([a-z -]+)`")
 	pages, _ := filepath.Glob("runbooks/*.md")
 	for _, page := range pages {
-		look, do, ok := strings.Cut(read(t, page), "\n## Do\n")
-		if !ok || !strings.Contains(look, "\n## Look\n") {
-			t.Errorf("%s does not say how to look, and what to do", page)
+		look, do, ok := strings.Cut(read(t, page), "\n## Mitigation\n")
+		if !ok || !strings.Contains(look, "\n## Diagnosis\n") {
+			t.Errorf("%s lacks the section Diagnosis or Mitigation", page)
 		}
 		for _, c := range commands.FindAllStringSubmatch(look, -1) {
 			if strings.HasPrefix(c[1], "monitor ") { // it has no end

@@ -1,20 +1,20 @@
-# Two meshes: one that is well, of which nothing is told, and one that is ill in each way that there is
-# an alert for. Run: promtool test rules rules_test.yaml
+# Two clusters: "well" triggers no alert, and "ill" triggers all of them.
+# Run: promtool test rules rules_test.yaml
 rule_files: [rules.yaml]
 evaluation_interval: 1m
 
 tests:
-  - name: each alert is told of the mesh that is ill, and none of the other
+  - name: every alert fires for the unhealthy cluster and none for the healthy one
     interval: 1m
     input_series:
-      # Of 100 sends a second 2 fail, 20 times what may. Of the other mesh 1 in 10,000.
+      # 2 of 100 sends per second fail, 20 times the budget. In the healthy cluster, 1 in 10,000 fails.
       - {series: 'starling_sends_ended_total{job="ill", outcome="acked"}', values: '0+5880x90'}
       - {series: 'starling_sends_ended_total{job="ill", outcome="failed"}', values: '0+120x90'}
       - {series: 'starling_sends_refused_total{job="ill", code="overloaded"}', values: '0+0x90'}
       - {series: 'starling_sends_ended_total{job="well", outcome="acked"}', values: '0+59994x90'}
       - {series: 'starling_sends_ended_total{job="well", outcome="failed"}', values: '0+6x90'}
       - {series: 'starling_sends_refused_total{job="well", code="overloaded"}', values: '0+0x90'}
-      # A quarter of the acks is late, and half of the events; of the other mesh 1 in 1,000.
+      # 25% of acks and 50% of events are late. In the healthy cluster, 0.1% are.
       - {series: 'starling_ack_seconds_count{job="ill"}', values: '0+6000x90'}
       - {series: 'starling_ack_seconds_bucket{job="ill", le="0.5"}', values: '0+4500x90'}
       - {series: 'starling_ack_seconds_count{job="well"}', values: '0+6000x90'}
@@ -23,7 +23,7 @@ tests:
       - {series: 'starling_relay_lag_seconds_bucket{job="ill", le="0.5"}', values: '0+3000x90'}
       - {series: 'starling_relay_lag_seconds_count{job="well"}', values: '0+6000x90'}
       - {series: 'starling_relay_lag_seconds_bucket{job="well", le="0.5"}', values: '0+5994x90'}
-      # Half of those who come are turned away; of the other mesh one in an hour.
+      # Half of the clients are rejected. In the healthy cluster, one per hour is.
       - {series: 'starling_sessions_opened_total{job="ill"}', values: '0+600x90'}
       - {series: 'starling_sessions_refused_total{job="ill", code="too_many"}', values: '0+600x90'}
       - {series: 'starling_sessions_ended_total{job="ill", code="slow_reader"}', values: '0+0x90'}
@@ -79,7 +79,7 @@ tests:
       - {series: 'starling_signs{job="ill", instance="a", authority="fra"}', values: '1x90'}
       - {series: 'starling_signs{job="ill", instance="b", authority="fra"}', values: '0x90'}
       - {series: 'starling_signs{job="well", instance="a", authority="fra"}', values: '1x90'}
-      - {series: 'starling_signs{job="well", instance="b", authority="fra"}', values: '1x50 _x20 1x20'} # away for a while
+      - {series: 'starling_signs{job="well", instance="b", authority="fra"}', values: '1x50 _x20 1x20'} # temporarily down
       - {series: 'starling_signs{job="well", instance="c", authority="fra"}', values: '0x90'}
       - {series: 'starling_signs{job="well", instance="a", authority="sin"}', values: '1x90'} # a region without nodes
 
@@ -133,10 +133,10 @@ tests:
           - exp_labels: {job: ill, instance: a, severity: page}
             exp_annotations:
               summary: The disk of a is nearly full
-              description: 5% are free. A node whose disk is full ends.
+              description: 5% of the disk is free. The node exits when the disk is full.
               runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingDiskFull.md
 
-  - name: a fault that is over wakes nobody any more
+  - name: the page resolves after the fault ends
     interval: 1m
     input_series: # half of all sends fail for ten minutes
       - {series: 'starling_info{job="mesh"}', values: '1x180'}
@@ -150,7 +150,7 @@ tests:
         exp_samples: [{labels: 'ALERTS{alertname="StarlingObjectiveLost", alertstate="firing", severity="page", job="mesh", slo="sends"}', value: 1}]
       - {expr: 'ALERTS{alertstate="firing", severity="page"}', eval_time: 120m, exp_samples: []}
 
-  - name: a mesh that says nothing
+  - name: a cluster that exports no metrics
     interval: 1m
     input_series:
       - {series: 'starling_info{job="mesh"}', values: '1x10 _x20'}

@@ -6,7 +6,7 @@ section: net
 maintainer: The Starling authors <https://github.com/starling-im/starling>
 homepage: https://github.com/starling-im/starling
 license: Apache-2.0
-description: node of a mesh of chat relays
+description: Starling distributed chat server
 umask: 0o022
 contents:
   - {src: "bin/packages/${ARCH}/edge-node", dst: /usr/bin/edge-node, expand: true, file_info: {mode: 0o755}}

@@ -26,7 +26,7 @@ const source = "https://github.com/starling-im/starling"
 
 func main() {
 	if len(os.Args) < 5 {
-		fmt.Fprintln(os.Stderr, "provenance: say VERSION COMMIT BUILDER FILE...")
+		fmt.Fprintln(os.Stderr, "usage: provenance VERSION COMMIT BUILDER FILE...")
 		os.Exit(2)
 	}
 	text, err := statement(os.Args[1], os.Args[2], os.Args[3], os.Args[4:])

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: starling
-description: Edge-distributed relay mesh for chat, one order per room everywhere
+description: Distributed chat server that delivers each room's messages in the same order in every region
 type: application
 version: 0.1.0
 appVersion: 0.1.0

@@ -1,67 +1,68 @@
-# How nodes run. cluster: a StatefulSet behind one Service, for managed clusters.
-# pop: one node per host on the host's own network, for points of presence; it joins a
-# cluster that is there, by join.secret.
+# cluster: a StatefulSet behind one Service, for managed Kubernetes.
+# pop: one node per host on the host network, for points of presence. The nodes join an
+# existing cluster with the token in join.secret.
 mode: cluster
 
-# Region of the nodes: one release is one region. Default: that of the machines, by their label
-# topology.kubernetes.io/region, which pods know since Kubernetes 1.35.
+# Region of the nodes: one Helm release is one region. Default: the host's label
+# topology.kubernetes.io/region, which requires Kubernetes 1.35.
 region: ""
-# Name of the cluster, which is in every certificate.
+# Cluster name, included in every certificate.
 cluster: starling
-# Nodes, in mode cluster. Three outlive the loss of one.
+# Number of nodes in cluster mode. Three nodes tolerate the loss of one.
 replicas: 3
 
 image:
   repository: ghcr.io/starling-im/edge-node
-  tag: "" # default: that of the chart's appVersion
+  tag: "" # default: "v" and the chart's appVersion
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# In mode pop: a Secret with the key "token", made by edge-node join-token create --many.
+# Pop mode only: a Secret whose key "token" holds the output of edge-node join-token create --many.
 join:
   secret: ""
 
 service:
   type: LoadBalancer
-  port: 443 # for UDP and for TCP, which must be the same
-  nodePort: null # of both, with type NodePort
+  port: 443 # used for both UDP and TCP
+  nodePort: null # used for both UDP and TCP if type is NodePort
   annotations: {}
 
-# The certificate that browsers trust: a Secret of the type kubernetes.io/tls. With an issuer
-# cert-manager makes it, and nodes take each new one while they run.
+# Certificate for browsers: a Secret of type kubernetes.io/tls. If issuer is set, cert-manager
+# creates it. Nodes reload a renewed certificate without a restart.
 web:
   secret: ""
   issuer: "" # a ClusterIssuer
-  names: [] # by which clients find the nodes; they come back to the first one when their pod goes
+  names: [] # public DNS names; clients reconnect to the first name when their pod stops
 
 storage:
   size: 10Gi
-  class: "" # default: that of the cluster
-  hostPath: /var/lib/starling # in mode pop
+  class: "" # default: the default StorageClass
+  hostPath: /var/lib/starling # pop mode only
 
-# Settings of "edge-node run" by their variables, as STARLING_LOG_LEVEL: info.
+# Environment variables for "edge-node run", such as STARLING_LOG_LEVEL: info. Values must be strings.
+# STARLING_MAX_FEATURE_LEVEL: "1" holds the feature level, so that an upgrade can be rolled back.
 settings: {}
 
 resources:
   requests: {cpu: 250m, memory: 512Mi}
   limits: {memory: 2Gi}
 
-# How long a pod may take to hand over what it has before it ends.
+# Time allowed for a pod to drain or hand over its replicas before it is killed.
 terminationGracePeriodSeconds: 300
 
 nodeSelector: {}
 tolerations: []
-zoneKey: topology.kubernetes.io/zone # nodes are spread over its values
+zoneKey: topology.kubernetes.io/zone # pods are spread across the values of this label
 
 networkPolicy:
   enabled: true
 
-# For the Prometheus operator: where the nodes' figures are, and what to tell whom of them.
+# Scrape configuration and alert rules for the Prometheus Operator.
 monitoring:
   enabled: false
-  rules: true # in one release of those that one Prometheus watches
+  rules: true # enable in only one Helm release per Prometheus
 
-# By sessions per pod, which KEDA asks Prometheus for.
+# KEDA scales by the number of sessions per pod, which it reads from Prometheus.
 autoscaling:
   enabled: false
   min: 3
@@ -69,6 +70,6 @@ autoscaling:
   sessions: 5000
   prometheus: http://prometheus-operated.monitoring:9090
 
-# With Istio: the nodes' own port is left out of the mesh of services, whose proxies carry no UDP.
+# Excludes the nodes' port from the Istio service mesh, whose proxies do not carry UDP.
 istio:
   enabled: false

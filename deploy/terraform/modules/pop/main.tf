@@ -1,38 +1,38 @@
-# What cloud-init needs to make a node of a Debian machine that has just been created.
+# Generates cloud-init user data that turns a new Debian machine into a Starling node.
 
 terraform {
   required_version = ">= 1.7"
 }
 
 variable "token" {
-  description = "A join token with a node behind its @, as starling_join_token has it."
+  description = "Join token that ends in @HOST:PORT, as returned by starling_join_token."
   type        = string
   sensitive   = true
 
   validation {
     condition     = can(regex("^sjt1[[:graph:]]+@[[:graph:]]+:[0-9]+$", var.token))
-    error_message = "It has to be a join token with @HOST:PORT behind it."
+    error_message = "The token must be a join token that ends in @HOST:PORT."
   }
 }
 
 variable "package" {
-  description = "Where the machine gets the deb, and the sum that is in SHA256SUMS beside it."
+  description = "URL of the deb package, and its checksum from SHA256SUMS."
   type        = object({ url = string, sha256 = string })
 
   validation {
     condition     = can(regex("^https?://[^'[:space:]]+$", var.package.url)) && can(regex("^[0-9a-f]{64}$", var.package.sha256))
-    error_message = "It has to be a URL, and a SHA-256 of 64 digits."
+    error_message = "The url must be an HTTP or HTTPS URL without quotes or spaces, and sha256 must be 64 lowercase hex digits."
   }
 }
 
 variable "settings" {
-  description = "What else the node is told, by the variables that `edge-node config show` lists, and STARLING_JOIN."
+  description = "Additional environment variables for the node: STARLING_JOIN, or any that `edge-node config show` lists."
   type        = map(string)
   default     = {}
 
   validation {
     condition     = alltrue([for name, value in var.settings : can(regex("^STARLING_[A-Z_]+$", name)) && !can(regex("\n", value))])
-    error_message = "Names begin with STARLING_, and values have one line."
+    error_message = "Each name must start with STARLING_, and each value must be a single line."
   }
 }
 
@@ -49,7 +49,7 @@ locals {
 }
 
 output "user_data" {
-  description = "The user data of the machine. It has the token."
+  description = "Cloud-init user data for the machine. It contains the join token."
   sensitive   = true
   value = "#cloud-config\n${yamlencode({
     write_files = [{

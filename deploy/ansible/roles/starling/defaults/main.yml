@@ -1,13 +1,14 @@
-# Each machine also needs its starling_region, in the inventory.
+# Each host also needs starling_region in the inventory.
 
-# The package, on the machine that Ansible runs on.
+# Path of the deb package on the control machine.
 starling_package: edge-node.deb
 
-# Where it listens; the first machine of the group needs the address at which others reach it.
+# Listen address. On the first host, set an address that the other hosts can reach.
 starling_listen: 0.0.0.0:7400
 
-# More of its configuration by the names in docs/reference/config.md, such as {reachability: outbound}.
+# Additional keys from docs/reference/config.md, such as {reachability: outbound}.
+# {max_feature_level: 1} holds the feature level, so that an upgrade can be rolled back.
 starling_settings: {}
 
-# Whether rooms may stand still while a node is away, as in a cluster of one or two.
+# Drain a node even if rooms become unavailable. Required for clusters of one or two nodes.
 starling_force: false

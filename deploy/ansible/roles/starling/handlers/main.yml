@@ -1,5 +1,5 @@
-# The node ends by itself once others lead what it led, and its clients are with them. That is
-# refused while another one is away: then this waits for it.
+# The node exits after it has transferred its leaderships and clients. A drain is refused while
+# another node is down, so this handler retries.
 - name: Drain the node
   ansible.builtin.command: edge-node drain --data /var/lib/starling {{ '--force' if starling_force else '' }}
   register: starling_drained

@@ -1,6 +1,6 @@
 galaxy_info:
   author: The Starling authors
-  description: A node of a Starling mesh, from its package
+  description: Installs a Starling node from its package
   license: Apache-2.0
   min_ansible_version: "2.14"
   platforms:

@@ -1,4 +1,4 @@
-- name: Make a cluster
+- name: Create the cluster
   ansible.builtin.command:
     argv:
       - runuser
@@ -12,6 +12,6 @@
       - --regions={{ groups.starling | map('extract', hostvars, 'starling_region') | unique | join(',') }}
     creates: /var/lib/starling/node.yaml
 
-- name: Say what is left to do
+- name: Show the next step
   ansible.builtin.debug:
-    msg: Take /var/lib/starling/offline to a place without a network. Whoever has it can make nodes of this cluster.
+    msg: Move /var/lib/starling/offline to offline storage. It holds the root key, which can admit any node to this cluster.

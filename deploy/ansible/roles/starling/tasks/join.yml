@@ -1,5 +1,5 @@
-# The second machine signs certificates too: without one that does the cluster ends with them.
-- name: Make a token for it
+# The second host is also a signer. Without a signer, the cluster stops when its certificates expire.
+- name: Create a join token
   ansible.builtin.command: >-
     edge-node join-token create --data /var/lib/starling --region {{ starling_region }}
     {{ '--signer' if inventory_hostname == groups.starling[1] else '' }}
@@ -8,7 +8,7 @@
   changed_when: true
   no_log: true
 
-- name: Hand it over
+- name: Save the join token on the host
   ansible.builtin.lineinfile:
     path: /etc/starling/edge-node.env
     regexp: ^STARLING_TOKEN=

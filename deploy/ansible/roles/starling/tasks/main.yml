@@ -1,31 +1,31 @@
-- name: Bring the package
+- name: Copy the package
   ansible.builtin.copy:
     src: "{{ starling_package }}"
     dest: /var/cache/edge-node.deb
     mode: "0644"
   register: starling_brought
 
-- name: End a dry run where the program would be another one
+- name: End the dry run if the package would change
   ansible.builtin.meta: end_host
   when: ansible_check_mode and starling_brought is changed
 
-- name: Install it
+- name: Install the package
   ansible.builtin.apt:
     deb: /var/cache/edge-node.deb
     allow_downgrade: true
   notify: Drain the node
 
-- name: Look whether there is a node
+- name: Check for an existing node
   ansible.builtin.stat:
     path: /var/lib/starling/node.yaml
   register: starling_node
 
-- name: Make or join the cluster
+- name: Create or join the cluster
   ansible.builtin.include_tasks:
     file: "{{ 'found' if inventory_hostname == groups.starling[0] else 'join' }}.yml"
   when: not starling_node.stat.exists
 
-- name: Configure it
+- name: Configure the node
   ansible.builtin.blockinfile:
     path: /etc/starling/edge-node.env
     block: |
@@ -34,13 +34,13 @@
       {% endfor %}
   notify: Drain the node
 
-- name: Look whether it runs
+- name: Check whether the service is running
   ansible.builtin.service_facts:
 
-- name: Drain it if it is to change
+- name: Drain the node if its package or configuration changed
   ansible.builtin.meta: flush_handlers
 
-- name: Have it run, and wait until it takes clients
+- name: Start the node and wait until it is ready
   ansible.builtin.systemd:
     name: edge-node
     enabled: true
