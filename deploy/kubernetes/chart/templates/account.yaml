@@ -6,7 +6,7 @@ metadata:
   name: {{ $name }}
   labels: {{- include "starling.labels" . | nindent 4 }}
 ---
-# Pod 0 keeps a join token for the others, and each looks whether it is to come back.
+# Pod 0 stores a join token for the other pods. A stopping pod checks whether it is being scaled away.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

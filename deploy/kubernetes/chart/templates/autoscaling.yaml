@@ -12,7 +12,7 @@ spec:
   advanced:
     horizontalPodAutoscalerConfig:
       behavior:
-        scaleDown: # a node that goes hands over all that it has
+        scaleDown: # a removed node hands over all its replicas
           policies: [{type: Pods, value: 1, periodSeconds: 300}]
   triggers:
     - type: prometheus

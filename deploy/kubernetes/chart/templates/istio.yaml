@@ -1,6 +1,6 @@
 {{- if and .Values.istio.enabled (eq .Values.mode "cluster") }}
 {{- $name := include "starling.name" . }}
-# Nodes prove to each other and to clients who they are, on a port that Istio leaves alone.
+# Nodes authenticate themselves with TLS, on a port that Istio does not intercept.
 apiVersion: security.istio.io/v1
 kind: PeerAuthentication
 metadata:

@@ -6,7 +6,7 @@ metadata:
   name: {{ $name }}
   labels: {{- include "starling.labels" . | nindent 4 }}
 spec:
-  jobLabel: app.kubernetes.io/part-of # rules and dashboards are by job, one for each mesh
+  jobLabel: app.kubernetes.io/part-of # rules and dashboards expect one job per cluster
   selector:
     matchLabels:
       {{- include "starling.selector" . | nindent 6 }}
@@ -15,7 +15,7 @@ spec:
     - port: https
       scheme: https
       path: /metrics
-      tlsConfig: {insecureSkipVerify: true} # the certificate names the mesh, not a host
+      tlsConfig: {insecureSkipVerify: true} # the certificate names the cluster, not a host
 {{- if .Values.monitoring.rules }}
 ---
 apiVersion: monitoring.coreos.com/v1

@@ -9,7 +9,7 @@ spec:
     matchLabels: {{- include "starling.selector" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    # Clients, other nodes, probes and Prometheus: all come to the one port, where each shows who it is.
+    # Clients, other nodes, probes and Prometheus all use this port. The node does its own access control.
     - ports:
         - {port: 7400, protocol: UDP}
         - {port: 7400, protocol: TCP}

@@ -12,7 +12,7 @@ metadata:
 spec:
   type: {{ .Values.service.type }}
   {{- if ne .Values.service.type "ClusterIP" }}
-  externalTrafficPolicy: Local # nodes see from where their clients come
+  externalTrafficPolicy: Local # preserves client addresses
   {{- end }}
   selector: {{- include "starling.selector" . | nindent 4 }}
   ports:
@@ -27,7 +27,7 @@ spec:
     {{- end }}
 ---
 {{- end }}
-# By it Prometheus finds the nodes, and those of a StatefulSet have names that stay when their addresses change.
+# Lets Prometheus discover the nodes, and gives the pods of the StatefulSet stable DNS names.
 apiVersion: v1
 kind: Service
 metadata:

@@ -15,7 +15,7 @@ spec:
   {{- end }}
   {{- end }}
   serviceName: {{ $name }}-nodes
-  # After a loss of all pods none is ready before a majority is there.
+  # After all pods are lost, none becomes ready until a majority is running.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{- include "starling.selector" . | nindent 6 }}

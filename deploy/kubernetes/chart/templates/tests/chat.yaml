@@ -1,6 +1,6 @@
 {{- if eq .Values.mode "cluster" }}
 {{- $name := include "starling.name" . }}
-# helm test: the Service leads to a node that takes clients.
+# helm test: checks that the Service reaches a ready node.
 apiVersion: v1
 kind: Pod
 metadata:
