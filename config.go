@@ -20,94 +20,94 @@ import (
 // Config is what a node has to be told. It is read from a file, the
 // environment and flags by edge-node; see docs/reference/config.md.
 type Config struct {
-	Cluster string `koanf:"cluster" help:"name of the mesh; part of every node's identity"`
-	Node    string `koanf:"node" help:"id of this node, unique in the mesh and kept for ever"`
+	Cluster string `koanf:"cluster" help:"cluster name; part of every node's identity"`
+	Node    string `koanf:"node" help:"permanent ID of this node, unique in the cluster"`
 	Region  string `koanf:"region" help:"region of this node"`
-	Zone    string `koanf:"zone" help:"what fails together with this node within its region, such as an availability zone or a rack; voters of a group are spread over zones"`
-	Listen  string `koanf:"listen" help:"host:port, for UDP (clients, links and gossip) and for TCP (HTTPS: /healthz, /metrics)"`
+	Zone    string `koanf:"zone" help:"failure domain within the region, such as an availability zone or a rack; a group's voters are spread across zones"`
+	Listen  string `koanf:"listen" help:"host:port for UDP (clients, node links and gossip) and TCP (HTTPS: /healthz, /metrics)"`
 	// AdvertiseClients is for nodes that clients do not reach at their own addresses.
-	AdvertiseClients []string `koanf:"advertise_clients" help:"host:port at which clients come in, the nearest first, if not at each node's own: those of balancers; clients that are asked to go elsewhere go there"`
-	Data             string   `koanf:"data" help:"folder of everything that this node keeps"`
+	AdvertiseClients []string `koanf:"advertise_clients" help:"host:port of the load balancers that clients connect to, nearest first; redirected clients are sent there instead of to node addresses"`
+	Data             string   `koanf:"data" help:"data directory of this node"`
 	// Peers are the nodes of a new mesh, this one included. They decide where
 	// groups live at first; afterwards the directory says who there is, and gossip where.
-	Peers []Peer `koanf:"peers" help:"the nodes of a new mesh, this one included: id, region, addr"`
+	Peers []Peer `koanf:"peers" help:"initial nodes of a new cluster, including this one: id, region, addr"`
 	// Regions may have no nodes yet: a mesh can begin with one node.
-	Regions []string `koanf:"regions" help:"regions of a new mesh, that of the directory first; default those of peers"`
-	Seeds   []string `koanf:"seeds" help:"host:port of other nodes, or a service that DNS has (SRV), for one that came in with a join token"`
+	Regions []string `koanf:"regions" help:"regions of a new cluster, starting with the directory's region; default: the regions of peers"`
+	Seeds   []string `koanf:"seeds" help:"host:port of other nodes, or a DNS SRV name; for a node that joined with a join token"`
 	// Directory are the first voters of group 0, for a node that came later.
-	Directory       []string `koanf:"directory" help:"nodes that founded the directory; default chosen among peers"`
-	CertLife        string   `koanf:"cert_life" help:"how long the certificates are good for that this node signs, such as 720h"`
+	Directory       []string `koanf:"directory" help:"initial members of the directory group; default: chosen from peers"`
+	CertLife        string   `koanf:"cert_life" help:"lifetime of the certificates that this node signs, such as 720h"`
 	TLS             TLS      `koanf:"tls" help:"PEM files of this node's identity"`
 	Web             Web      `koanf:"web" help:"PEM files of a certificate that browsers trust"`
-	ACME            ACME     `koanf:"acme" help:"names for which this node gets a certificate that browsers trust by itself"`
-	GossipKey       string   `koanf:"gossip_key" help:"file with the key of the gossip: 32 bytes in base64"`
-	Survive         string   `koanf:"survive" help:"what a room outlives: node (three nodes of its region), region (three regions), none"`
+	ACME            ACME     `koanf:"acme" help:"automatic web certificates through ACME"`
+	GossipKey       string   `koanf:"gossip_key" help:"file with the gossip key: 32 bytes in base64"`
+	Survive         string   `koanf:"survive" help:"failure that a room tolerates: node (three nodes in its region), region (three regions) or none"`
 	GroupsPerRegion int      `koanf:"groups_per_region" help:"Raft groups per region"`
-	Apps            []App    `koanf:"apps" help:"tenants of a new mesh: name, open, homes, keys"`
+	Apps            []App    `koanf:"apps" help:"initial apps of a new cluster: name, open, homes, keys"`
 	// ReplaceAfter is for nodes that do not come back; see geo.FailedGrace.
-	ReplaceAfter string `koanf:"replace_after" help:"how long a node may be gone before its replicas are made anew elsewhere, such as 15m"`
+	ReplaceAfter string `koanf:"replace_after" help:"how long a node may be down before its replicas are rebuilt on other nodes, such as 15m"`
 	// MovesPerHour lets rooms follow their people; see homing.
-	MovesPerHour int `koanf:"moves_per_hour" help:"rooms that this node may bring to its region in an hour, out of those homes that their app names, because their people are there; 0 = none"`
+	MovesPerHour int `koanf:"moves_per_hour" help:"maximum rooms per hour that this node moves to its region to be near their users, within the app's home regions; 0 = none"`
 	// KeySetLife is for sites that are cut off from the identity providers of apps.
-	KeySetLife string `koanf:"key_set_life" help:"how long an issuer's key set is good after it was last fetched, such as 168h"`
+	KeySetLife string `koanf:"key_set_life" help:"how long an issuer's key set (JWKS) stays valid after the last fetch, such as 168h"`
 	// ContentKeys are in a file, or from a program that asks whoever keeps them.
-	ContentKeys     string `koanf:"content_keys" help:"file with the keys that encrypt what is said in apps, on all disks; read again each minute"`
-	ContentKeysFrom string `koanf:"content_keys_from" help:"program that prints these keys instead, with its arguments, as for a key management service"`
+	ContentKeys     string `koanf:"content_keys" help:"file with the keys that encrypt message content at rest; reloaded every minute"`
+	ContentKeysFrom string `koanf:"content_keys_from" help:"command, with arguments, that prints the content keys, for example from a key management service; replaces content_keys"`
 	// HookNetworks are for backends that are not on the public internet.
-	Files         string   `koanf:"files" help:"s3://bucket/prefix for the files of the whole mesh; default each node keeps those that it gets in its data folder"`
-	FilesEndpoint string   `koanf:"files_endpoint" help:"URL of what speaks S3 there; default that of AWS"`
-	HookNetworks  []string `koanf:"hook_networks" help:"private networks in which hooks of apps may be, such as 10.0.0.0/8"`
+	Files         string   `koanf:"files" help:"s3://bucket/prefix for the attachments of the whole cluster; default: each node stores its uploads in its data directory"`
+	FilesEndpoint string   `koanf:"files_endpoint" help:"URL of the S3-compatible service; default: AWS"`
+	HookNetworks  []string `koanf:"hook_networks" help:"private networks that webhooks and pre-send hooks may call, such as 10.0.0.0/8"`
 	// MetricsNetworks are for a Prometheus that comes over the internet.
-	MetricsNetworks []string `koanf:"metrics_networks" help:"networks from which /metrics may be read, such as 203.0.113.7/32; default private ones; this machine always may"`
+	MetricsNetworks []string `koanf:"metrics_networks" help:"networks that may read /metrics, such as 203.0.113.7/32; default: private networks; this machine is always allowed"`
 	// Reachability and Proxy are of links between nodes; clients reach a node as they may.
-	Reachability string `koanf:"reachability" help:"full, or outbound: nobody can dial this node, as behind a NAT or a firewall, so it dials all others"`
-	Proxy        string `koanf:"proxy" help:"http://host:port of an HTTP proxy that links to other nodes go through, by TCP"`
+	Reachability string `koanf:"reachability" help:"full, or outbound for a node behind NAT or a firewall, which accepts no links and dials all other nodes"`
+	Proxy        string `koanf:"proxy" help:"http://host:port of an HTTP proxy for links to other nodes, over TCP"`
 	// Costs are of links of this node; those that are not named are free.
-	Costs    []Cost `koanf:"costs" help:"what a GB costs on links of this node: to, price"`
-	Traces   string `koanf:"traces" help:"http[s]://host:port of a collector of OpenTelemetry that gets traces of some messages; default $OTEL_EXPORTER_OTLP_ENDPOINT, else none"`
-	Limits   string `koanf:"limits" help:"production, or bench: rates off, memory limits on"`
-	WAN      bool   `koanf:"wan" help:"delay packets to other regions by their measured round-trip times; for trying things out on one machine"`
+	Costs    []Cost `koanf:"costs" help:"price per GB on this node's links: to, price"`
+	Traces   string `koanf:"traces" help:"http[s]://host:port of an OpenTelemetry collector for sampled message traces; default: $OTEL_EXPORTER_OTLP_ENDPOINT, if set"`
+	Limits   string `koanf:"limits" help:"production, or bench (rate limits off, memory limits on)"`
+	WAN      bool   `koanf:"wan" help:"delay packets to other regions by their measured round-trip times; for tests on one machine"`
 	LogLevel string `koanf:"log_level" help:"debug, info, warn or error"`
-	NoSync   bool   `koanf:"no_sync" help:"do not wait for the disk; acknowledged messages can be lost"`
+	NoSync   bool   `koanf:"no_sync" help:"skip fsync; acknowledged messages can be lost"`
 	// MaxFeatureLevel keeps a rollback possible during an upgrade; see docs/reference/feature-levels.md.
 	MaxFeatureLevel int `koanf:"max_feature_level" help:"highest feature level that this node advertises; holds the cluster at that level so that a rollback stays possible; 0 = no limit"`
 }
 
 // Peer is a node of the mesh as the configuration names it.
 type Peer struct {
-	ID     string `koanf:"id" json:"id" help:"the node's id"`
-	Region string `koanf:"region" json:"region" help:"its region"`
-	Addr   string `koanf:"addr" json:"addr" help:"its host:port as others reach it"`
-	Key    string `koanf:"key" json:"key,omitempty" help:"its public key: base64 of the PKIX form; not checked if it is missing"`
-	Signer bool   `koanf:"signer" json:"signer,omitzero" help:"it signs certificates, with the authorities in the folder signer of its data"`
+	ID     string `koanf:"id" json:"id" help:"node ID"`
+	Region string `koanf:"region" json:"region" help:"region of the node"`
+	Addr   string `koanf:"addr" json:"addr" help:"host:port at which other nodes reach the node"`
+	Key    string `koanf:"key" json:"key,omitempty" help:"public key of the node, PKIX in base64; not checked if omitted"`
+	Signer bool   `koanf:"signer" json:"signer,omitzero" help:"the node signs certificates with the CAs in the signer folder of its data directory"`
 }
 
 // Cost is the price of a GB on the links to a node, or to all nodes of a region. A
 // link has one price: the higher one if its ends say different ones.
 type Cost struct {
-	To    string  `koanf:"to" json:"to" help:"a node's id, or a region; the node counts if both are named"`
-	Price float64 `koanf:"price" json:"price" help:"per GB, in one unit of money for the whole mesh: 0.01 is worth a detour of 10 ms"`
+	To    string  `koanf:"to" json:"to" help:"node ID or region; an entry for a node overrides the entry for its region"`
+	Price float64 `koanf:"price" json:"price" help:"price per GB, in one currency for the whole cluster; 0.01 justifies a detour of 10 ms"`
 }
 
 // TLS names the PEM files of a node's identity.
 type TLS struct {
-	CA   string `koanf:"ca" help:"PEM file of the root above the nodes' certificates"`
+	CA   string `koanf:"ca" help:"PEM file of the cluster's root CA certificate"`
 	Cert string `koanf:"cert" help:"PEM file of this node's certificate"`
-	Key  string `koanf:"key" help:"PEM file of its private key"`
+	Key  string `koanf:"key" help:"PEM file of the node certificate's private key"`
 }
 
 // Web names the PEM files of a certificate that browsers trust, if there is one. Clients
 // that ask for the mesh by its own name, see identity.ServerName, are shown the node's.
 type Web struct {
-	Cert string `koanf:"cert" help:"PEM file of a certificate for a name at which browsers find this node, and of those above it; read again when it changes"`
-	Key  string `koanf:"key" help:"PEM file of its private key"`
+	Cert string `koanf:"cert" help:"PEM file of the web certificate and its chain; reloaded when it changes"`
+	Key  string `koanf:"key" help:"PEM file of the web certificate's private key"`
 }
 
 // ACME names the hosts for which a node obtains web certificates by itself (RFC 8555).
 type ACME struct {
-	Names     []string `koanf:"names" help:"names at which browsers find this node, and no other one; the authority looks at port 443 of each, which must lead to the node's TCP port"`
-	Email     string   `koanf:"email" help:"to whom the authority writes about the certificates"`
-	Authority string   `koanf:"authority" help:"URL of the directory of an authority that speaks ACME"`
+	Names     []string `koanf:"names" help:"domain names that resolve to this node only; the CA validates each on port 443, which must reach the node's TCP port"`
+	Email     string   `koanf:"email" help:"contact address for the ACME account"`
+	Authority string   `koanf:"authority" help:"directory URL of the ACME CA"`
 }
 
 // letsEncrypt is the default ACME directory.
@@ -116,21 +116,21 @@ const letsEncrypt = "https://acme-v02.api.letsencrypt.org/directory"
 // App is a tenant of a new mesh. An open app's rooms come to be at first use,
 // and anyone of the app may send to them. Each room lives in one of the homes.
 type App struct {
-	Name  string   `koanf:"name" help:"the app's name, which is in every token"`
-	Open  bool     `koanf:"open" help:"rooms come to be at first use, and anyone of the app may send"`
-	Homes []string `koanf:"homes" help:"regions that the rooms spread over; default all"`
+	Name  string   `koanf:"name" help:"app name, which every token contains"`
+	Open  bool     `koanf:"open" help:"create rooms on first use, and let any user of the app send"`
+	Homes []string `koanf:"homes" help:"home regions of the app's rooms; default: all"`
 	Keys  []AppKey `koanf:"keys" help:"keys that sign the app's tokens"`
 	// Guests, as directory.Settings has it.
-	Guests bool `koanf:"guests" help:"who has no token may come in, with the rights of an outsider"`
+	Guests bool `koanf:"guests" help:"let clients without a token connect, with the outsider role"`
 	// ChatPage needs feature level 2. It is written only if set, because older releases refuse the key.
 	ChatPage bool `koanf:"chat_page,omitempty" help:"serve the chat page for this app at /chat/NAME/ on every node"`
 }
 
 // AppKey signs tokens of an app; the secret is base64 of at least 32 bytes.
 type AppKey struct {
-	ID     string   `koanf:"id" help:"the kid of the tokens"`
+	ID     string   `koanf:"id" help:"key ID: the kid header of tokens"`
 	Secret string   `koanf:"secret" help:"at least 32 bytes in base64"`
-	Scopes []string `koanf:"scopes" help:"what its tokens may do at most: read, send, manage, act_as; default all"`
+	Scopes []string `koanf:"scopes" help:"scopes that the key's tokens can grant: read, send, manage, act_as; default: all"`
 }
 
 // DefaultConfig is what a configuration starts from.

@@ -74,7 +74,7 @@ func refusals() string {
 		by[code.String()] = append(by[code.String()], "`"+ours+"`")
 	}
 	var b strings.Builder
-	b.WriteString("\n| `code` | of the protocol |\n|---|---|\n")
+	b.WriteString("\n| `code` | Protocol error codes |\n|---|---|\n")
 	for _, code := range slices.Sorted(maps.Keys(by)) {
 		fmt.Fprintf(&b, "| `%s` | %s |\n", code, strings.Join(slices.Sorted(slices.Values(by[code])), ", "))
 	}
@@ -92,7 +92,7 @@ func (d *document) calls() string {
 				continue
 			}
 			asks, answers := is.RequestBody.Content["application/json"].Schema.name(), is.Responses["200"].Content["application/json"].Schema.name()
-			fmt.Fprintf(&b, "\n### %s\n\n%s Answered by [`%s`](#%s).\n", is.OperationID, is.Description, answers, strings.ToLower(answers))
+			fmt.Fprintf(&b, "\n### %s\n\n%s Returns [`%s`](#%s).\n", is.OperationID, is.Description, answers, strings.ToLower(answers))
 			b.WriteString(d.Components.Schemas[asks].table())
 			delete(d.Components.Schemas, asks)
 		}
@@ -118,7 +118,7 @@ func (s *schema) table() string {
 		return ""
 	}
 	var b strings.Builder
-	b.WriteString("\n| field | type | is |\n|---|---|---|\n")
+	b.WriteString("\n| Field | Type | Description |\n|---|---|---|\n")
 	for _, name := range slices.Sorted(maps.Keys(s.Properties)) {
 		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", name, s.Properties[name].kind(), s.Properties[name].Description)
 	}
@@ -130,13 +130,13 @@ func (s *schema) name() string { return strings.TrimPrefix(s.Ref, "#/components/
 func (s *schema) kind() string {
 	switch call, asks := strings.CutSuffix(s.name(), "Request"); {
 	case asks:
-		return fmt.Sprintf("as for [%s](#%s)", call, strings.ToLower(call))
+		return fmt.Sprintf("[%s](#%s) request", call, strings.ToLower(call))
 	case s.Ref != "":
 		return fmt.Sprintf("[%s](#%s)", s.name(), strings.ToLower(s.name()))
 	case s.Items != nil:
 		return "list of " + s.Items.kind()
 	case s.AdditionalProperties != nil:
-		return "map to " + s.AdditionalProperties.kind()
+		return "map of " + s.AdditionalProperties.kind()
 	case s.Format != "":
 		return s.Format
 	}

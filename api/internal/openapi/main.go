@@ -66,15 +66,15 @@ func operation(s *protogen.Service, m *protogen.Method) object {
 		"tags": []string{s.GoName}, "operationId": m.GoName, "description": words(m.Comments.Leading),
 		"requestBody": object{"required": true, "content": object{"application/json": object{"schema": ref(m.Input.GoIdent.GoName)}}},
 		"responses": object{
-			"200":     answer("It is done.", m.Output.GoIdent.GoName),
-			"default": answer("It was refused.", "ConnectError"),
+			"200":     answer("Success.", m.Output.GoIdent.GoName),
+			"default": answer("Error.", "ConnectError"),
 		},
 	}
 	for _, f := range m.Input.Fields {
 		if f.Desc.Name() == "client_msg_id" {
 			o["parameters"] = []object{{
 				"name": "Idempotency-Key", "in": "header", "schema": object{"type": "string"},
-				"description": "Stands for clientMsgId where that is empty.",
+				"description": "Used as clientMsgId if that field is empty.",
 			}}
 		}
 	}
@@ -147,13 +147,13 @@ func words(c protogen.Comments) string { return strings.Join(strings.Fields(stri
 var connectError = object{
 	"type": "object",
 	"properties": object{
-		"code":    object{"type": "string", "description": "The code of gRPC, in lower case."},
+		"code":    object{"type": "string", "description": "The gRPC status code, in lower case."},
 		"message": object{"type": "string"},
 		"details": object{"type": "array", "items": object{
 			"type": "object",
 			"properties": object{
 				"type":  object{"type": "string"},
-				"value": object{"type": "string", "contentEncoding": "base64", "description": "The detail as protobuf."},
+				"value": object{"type": "string", "contentEncoding": "base64", "description": "The detail, encoded as protobuf."},
 				"debug": ref("Error"),
 			},
 		}},
