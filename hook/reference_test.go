@@ -21,7 +21,7 @@ func TestReference(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const begins, ends = "-update -->\n", "<!-- end of what is made -->"
+	const begins, ends = "-update -->\n", "<!-- end of the examples -->"
 	before, rest, ok := strings.Cut(string(page), begins)
 	_, after, ok2 := strings.Cut(rest, ends)
 	if !ok || !ok2 {
@@ -41,7 +41,7 @@ func TestReference(t *testing.T) {
 
 func samples(t *testing.T) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "\nThe `type` is `%s` and the kind: %s.\n\n", TypePrefix, "`"+strings.Join(kinds(), "`, `")+"`")
+	fmt.Fprintf(&b, "\nThe `type` is `%s` followed by the event kind: %s.\n\n", TypePrefix, "`"+strings.Join(kinds(), "`, `")+"`")
 	for _, e := range []room.Event{
 		{Seq: 17, Kind: room.Message, User: "alice", ClientMsgID: "0190a1", Content: "hello @bob", MsgID: "01KCZQ4E2M0000000000000000", TS: 1_797_876_724_189,
 			Detail: &room.Detail{ReplyTo: 12, Mentions: []string{"bob"}}},
@@ -61,6 +61,6 @@ func samples(t *testing.T) string {
 	if err := json.Indent(&text, encodeOffline(room.ID{App: "demo", Room: room.InboxID("bob")}, 3, &alert), "", "  "); err != nil {
 		t.Fatal(err)
 	}
-	fmt.Fprintf(&b, "That of a user who is [away](#who-is-away), only for webhooks that name it, is `%s`:\n\n```json\n%s\n```\n\n", Offline, text.String())
+	fmt.Fprintf(&b, "Only webhooks that request it receive the [offline notification](#offline-notifications), `%s`:\n\n```json\n%s\n```\n\n", Offline, text.String())
 	return b.String()
 }

@@ -50,13 +50,13 @@ var fieldNames = [...]string{
 func catalogue(t *testing.T, schema string) string {
 	t.Helper()
 	var b strings.Builder
-	b.WriteString("\n| `Kind` | is | `detail` |")
+	b.WriteString("\n| `Kind` | Description | `detail` |")
 	for access := Open; access <= Inbox; access++ {
 		fmt.Fprintf(&b, " %v |", access)
 	}
-	b.WriteString("\n|---|---|---|" + strings.Repeat("---|", int(Inbox)) + "\n| to read | | |")
+	b.WriteString("\n|---|---|---|" + strings.Repeat("---|", int(Inbox)) + "\n| read | | |")
 	roles(&b, Reading)
-	b.WriteString("| to mention everyone | | |")
+	b.WriteString("| mention everyone | | |")
 	roles(&b, Calling)
 	for k := Message; k < kinds; k++ {
 		name := "KIND_" + strings.ToUpper(k.String())
@@ -87,14 +87,14 @@ func catalogue(t *testing.T, schema string) string {
 
 // limits are those of each kind besides what all have.
 var limits = map[Kind]string{
-	Message: fmt.Sprintf("%d users mentioned; gone after %d years", MentionedUsers, LongestTTL/365/24/3600),
-	Edit:    fmt.Sprintf("%s of a message, of which the last %d texts are kept; %d users mentioned", thousands(EditsOfMessage), EditsKept, MentionedUsers),
+	Message: fmt.Sprintf("%d mentioned users; TTL of up to %d years", MentionedUsers, LongestTTL/365/24/3600),
+	Edit:    fmt.Sprintf("%s per message, of which the last %d are retained; %d mentioned users", thousands(EditsOfMessage), EditsKept, MentionedUsers),
 	Recall:  fmt.Sprintf("%s events", thousands(RangeEvents)),
-	React:   fmt.Sprintf("%d ways for a message, each of %d bytes", ReactionsOfMessage, KeyBytes),
-	Pin:     fmt.Sprintf("%d in a room", PinsOfRoom),
-	Set:     fmt.Sprintf("%d in a room; a name of %d bytes, a value of %d KiB", SettingsOfRoom, KeyBytes, SettingBytes>>10),
-	Mark:    fmt.Sprintf("%d ranges hidden in a conversation", HiddenRanges),
-	Later:   fmt.Sprintf("%d in an inbox, %d days ahead; the rest as a message", LaterKept, laterMost/24/3600),
+	React:   fmt.Sprintf("%d distinct reactions per message, each up to %d bytes", ReactionsOfMessage, KeyBytes),
+	Pin:     fmt.Sprintf("%d per room", PinsOfRoom),
+	Set:     fmt.Sprintf("%d per room; a name of %d bytes, a value of %d KiB", SettingsOfRoom, KeyBytes, SettingBytes>>10),
+	Mark:    fmt.Sprintf("%d hidden ranges per conversation", HiddenRanges),
+	Later:   fmt.Sprintf("%d per inbox, %d days ahead; otherwise as for a message", LaterKept, laterMost/24/3600),
 	Expire:  fmt.Sprintf("%s events", thousands(RangeEvents)),
 }
 
@@ -113,9 +113,9 @@ func bounds(t *testing.T) string {
 		}
 	})
 	var b strings.Builder
-	fmt.Fprintf(&b, "Any command may be refused with `bad_request`, with `too_large`, if its text has more than %d KiB, with `not_found` where there is no such room for the user, with `deleted` where there is none any more, with `forbidden` and `not_member` by the roles above, ", ContentBytes>>10)
-	b.WriteString("with `conflict` if its `client_msg_id` was used for another one, and with `too_old` if it is [history](../guide/migration.md). Besides, by kind, where an action is held to the same as a message:\n\n")
-	b.WriteString("| `Kind` | at most | refused with |\n|---|---|---|\n")
+	fmt.Fprintf(&b, "Any command can fail with `bad_request`, `too_large` (text over %d KiB), `not_found`, `deleted`, `forbidden`, `not_member`, ", ContentBytes>>10)
+	b.WriteString("`conflict` (reused `client_msg_id`) or `too_old` ([imports](../guide/migration.md)). Actions have the same limits and errors as messages.\n\n")
+	b.WriteString("| `Kind` | Limits | Additional errors |\n|---|---|---|\n")
 	for k := Message; k < kinds; k++ {
 		all := slices.Sorted(maps.Keys(codes[k]))
 		if limits[k] != "" || len(all) > 0 {
