@@ -20,6 +20,9 @@ import (
 	"github.com/letsencrypt/pebble/v2/db"
 	"github.com/letsencrypt/pebble/v2/va"
 	"github.com/letsencrypt/pebble/v2/wfe"
+
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
 )
 
 // authority runs one that speaks ACME, for which all names lead to a port of this machine. It
@@ -29,24 +32,24 @@ func authority(t *testing.T, port string) (url, root string) {
 	t.Setenv("PEBBLE_VA_NOSLEEP", "1")
 	quiet := log.New(io.Discard, "", 0)
 	probe, err := net.ListenPacket("udp", "127.0.0.1:0")
-	must(err)
+	cli.Must(err)
 	resolver := probe.LocalAddr().String()
-	must(probe.Close())
+	cli.Must(probe.Close())
 	names, err := challtestsrv.New(challtestsrv.Config{DNSAddrs: []string{resolver}, Log: quiet})
-	must(err)
+	cli.Must(err)
 	names.SetDefaultDNSIPv4("127.0.0.1")
 	names.SetDefaultDNSIPv6("")
 	go names.Run()
 	t.Cleanup(names.Shutdown)
 	tcp, err := strconv.Atoi(port)
-	must(err)
+	cli.Must(err)
 	store := db.NewMemoryStore()
 	signer := ca.New(quiet, store, "", "ecdsa", 0, 1, map[string]ca.Profile{"default": {}})
 	front := wfe.New(quiet, store, va.New(quiet, 1, tcp, false, resolver, store), signer, nil, false, false, 1, 1)
 	server := httptest.NewTLSServer(front.Handler())
 	t.Cleanup(server.Close)
 	root = filepath.Join(t.TempDir(), "authority.crt")
-	must(os.WriteFile(root, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600))
+	cli.Must(os.WriteFile(root, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600))
 	return server.URL + wfe.DirectoryPath, root
 }
 
@@ -55,14 +58,14 @@ func TestNodeGetsItsWebCertificate(t *testing.T) {
 	c := newJoiner(t)
 	url, root := authority(t, c.port)
 	output(t, c.home, "", "cluster", "init", c.data("box"), "--regions", "ward", "--listen", c.addr(1))
-	file := filepath.Join(c.data("box"), nodeFile)
+	file := filepath.Join(c.data("box"), nodecmd.NodeFile)
 	text, err := os.ReadFile(file)
-	must(err)
+	cli.Must(err)
 	named := strings.Replace(string(text), "    names: []\n", "    names: [box.example.org]\n", 1)
 	if named == string(text) {
 		t.Fatalf("there is no place for names in %s", text)
 	}
-	must(os.WriteFile(file, []byte(named), 0o600))
+	cli.Must(os.WriteFile(file, []byte(named), 0o600))
 	t.Setenv("SSL_CERT_FILE", root)
 	c.run("box", "--data", c.data("box"), "--acme-authority", url, "--acme-email", "op@example.org")
 	shown := ""

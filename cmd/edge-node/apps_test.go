@@ -7,15 +7,16 @@ import (
 
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
 // changePlaces changes where rooms are made while the mesh runs; what was said in
 // them before is still there.
 func changePlaces(t *testing.T, home string) {
 	said := output(t, home, "", "export", "lobby", "--json")
-	output(t, home, "", "apps", "rules", "put", devApp, "*", "iad")
-	output(t, home, "", "apps", "rules", "put", devApp, "team/*", "sin,fra", "--first")
-	if got := output(t, home, "", "apps", "rules", "list", devApp); !strings.Contains(got, "team/*         sin,fra       region\n*              iad           region\n(all others)") {
+	output(t, home, "", "apps", "rules", "put", cli.DevApp, "*", "iad")
+	output(t, home, "", "apps", "rules", "put", cli.DevApp, "team/*", "sin,fra", "--first")
+	if got := output(t, home, "", "apps", "rules", "list", cli.DevApp); !strings.Contains(got, "team/*         sin,fra       region\n*              iad           region\n(all others)") {
 		t.Errorf("rules are\n%s", got)
 	}
 	added := lines[[]starling.AddedInfo](t, output(t, home, "", "groups", "add", "--region", "iad", "--count", "2", "--json"))[0]
@@ -26,11 +27,11 @@ func changePlaces(t *testing.T, home string) {
 	if len(alone) != 1 || len(alone[0].Voters) != 1 || alone[0].Survive != "none" {
 		t.Errorf("added %+v", alone)
 	}
-	if got := output(t, home, "", "apps", "rules", "put", devApp, "log/*", "iad", "--survive", "none", "--forbid", "sin"); !strings.Contains(got, "none forbid=sin") {
+	if got := output(t, home, "", "apps", "rules", "put", cli.DevApp, "log/*", "iad", "--survive", "none", "--forbid", "sin"); !strings.Contains(got, "none forbid=sin") {
 		t.Errorf("rules are\n%s", got)
 	}
 	output(t, home, "after the change\n", "chat", "lobby", "--as", "carol")
-	output(t, home, "", "apps", "rules", "delete", devApp, "team/*")
+	output(t, home, "", "apps", "rules", "delete", cli.DevApp, "team/*")
 	settled := lines[starling.SettleInfo](t, output(t, home, "", "groups", "settle", "--json"))[0]
 	if !settled.Settled || settled.Placement != 6 {
 		t.Errorf("settled %+v", settled)

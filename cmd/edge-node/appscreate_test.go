@@ -5,6 +5,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
 // useNewApp does in an app what people do who have just made it.
@@ -31,8 +33,8 @@ func useNewApp(t *testing.T, home, name string) {
 		t.Errorf("the secret of a webhook is %q, and when it is put again %q", first, again)
 	}
 	refused(`bad_request: there are no events of the kind "mesage", but of message, action, join, leave, create, edit, recall, react, pin, invite, kick, ban, mute, appoint, set, expire, delete, offline`, append(hook, "--events", "mesage")...)
-	output(t, home, "", "apps", "keys", "delete", name, cliKey(name))
-	refused(`app "`+name+`" has no key to speak in it with: make one with edge-node apps keys create `+name+" "+cliKey(name), in("rooms")...)
-	output(t, home, "", "apps", "keys", "create", name, cliKey(name))
+	output(t, home, "", "apps", "keys", "delete", name, cli.KeyName(name))
+	refused(`app "`+name+`" has no key to speak in it with: make one with edge-node apps keys create `+name+" "+cli.KeyName(name), in("rooms")...)
+	output(t, home, "", "apps", "keys", "create", name, cli.KeyName(name))
 	output(t, home, "", in("rooms")...)
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/starling-im/starling/backup"
+	"github.com/starling-im/starling/cmd/edge-node/internal/datacmd"
 )
 
 // A mesh is backed up twice, encrypted, and restored into another one in which somebody has
@@ -26,16 +27,16 @@ func TestBackup(t *testing.T) {
 	output(t, home, "", "replay", sample, "--json", "--sessions", "4")
 	output(t, home, "hello\n", "chat", "lobby", "--as", "alice")
 	rooms := lines[[]struct{ Room string }](t, output(t, home, "", "rooms", "--json"))[0]
-	first := lines[backupInfo](t, output(t, home, "", "backup", "create", "--to", archive, "--key", key, "--json"))[0]
+	first := lines[datacmd.BackupInfo](t, output(t, home, "", "backup", "create", "--to", archive, "--key", key, "--json"))[0]
 	output(t, home, "one more\n", "chat", "lobby", "--as", "alice")
-	second := lines[backupInfo](t, output(t, home, "", "backup", "create", "--to", archive, "--key", key, "--keep", "1", "--metrics", metrics, "--json"))[0]
+	second := lines[datacmd.BackupInfo](t, output(t, home, "", "backup", "create", "--to", archive, "--key", key, "--keep", "1", "--metrics", metrics, "--json"))[0]
 	if first.Rooms != len(rooms) || first.Events != 301 || second.AddedEvents != 1 || second.Events != 302 || second.Added >= first.Added/4 {
 		t.Errorf("of %d rooms: %+v, then %+v", len(rooms), first, second)
 	}
 	if text, err := os.ReadFile(metrics); err != nil || !bytes.Contains(text, []byte("\nstarling_backup_events{app=\"\"} 302\n")) {
 		t.Errorf("metrics are %s, %v", text, err)
 	}
-	if all := lines[[]backupInfo](t, output(t, home, "", "backup", "list", "--from", archive, "--json"))[0]; len(all) != 1 || all[0].Name != second.Name {
+	if all := lines[[]datacmd.BackupInfo](t, output(t, home, "", "backup", "list", "--from", archive, "--json"))[0]; len(all) != 1 || all[0].Name != second.Name {
 		t.Errorf("the archive has %+v", all)
 	}
 	scheduled(t, home, t.TempDir())
@@ -76,8 +77,8 @@ func barred(t *testing.T, home, archive string) {
 	if _, said, err := tried(t, home, "backup", "create", "--to", archive); err == nil || !strings.Contains(said, "--region") {
 		t.Errorf("without a region it says %q, %v", said, err)
 	}
-	there := lines[backupInfo](t, output(t, home, "", "backup", "create", "--to", archive, "--region", "iad", "--json"))[0]
-	here := lines[backupInfo](t, output(t, home, "", "backup", "create", "--to", archive, "--region", "fra", "--json"))[0]
+	there := lines[datacmd.BackupInfo](t, output(t, home, "", "backup", "create", "--to", archive, "--region", "iad", "--json"))[0]
+	here := lines[datacmd.BackupInfo](t, output(t, home, "", "backup", "create", "--to", archive, "--region", "fra", "--json"))[0]
 	if here.AddedRooms != 1 || here.AddedEvents != 1 || here.Rooms != there.Rooms+1 || len(there.Lacks) > 0 {
 		t.Errorf("the backup in iad has %+v, that in fra %+v", there, here)
 	}
@@ -108,7 +109,7 @@ func scheduled(t *testing.T, home, archive string) {
 	if err := cmd.Wait(); err != nil {
 		t.Errorf("stopped by a signal it ends with %v", err)
 	}
-	if all := lines[[]backupInfo](t, output(t, home, "", "backup", "list", "--from", archive, "--json"))[0]; len(all) < 2 || len(all) > 3 {
+	if all := lines[[]datacmd.BackupInfo](t, output(t, home, "", "backup", "list", "--from", archive, "--json"))[0]; len(all) < 2 || len(all) > 3 {
 		t.Errorf("of the backups %d are kept", len(all))
 	}
 }
@@ -125,7 +126,7 @@ func chosen(t *testing.T, home, archive string) {
 	}
 	output(t, home, "", "backup", "create", "--to", archive, "--app", "demo")
 	refused("name one of these apps with --app", "backup", "restore")
-	whole := lines[backupInfo](t, output(t, home, "", "backup", "create", "--to", archive, "--json"))[0].Name
+	whole := lines[datacmd.BackupInfo](t, output(t, home, "", "backup", "create", "--to", archive, "--json"))[0].Name
 	output(t, home, "", "backup", "create", "--to", archive, "--app", "demo")
 	if out := output(t, home, "", "backup", "restore", "--from", archive, "--json"); !strings.Contains(out, `"present":`) {
 		t.Errorf("restored is %s", out)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
 // balance forwards UDP as a balancer in front of nodes does: what one client sends comes to the
@@ -18,9 +19,9 @@ import (
 func balance(t *testing.T) (addr string, choose func(node string)) {
 	t.Helper()
 	front, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	must(err)
+	cli.Must(err)
 	back, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	must(err)
+	cli.Must(err)
 	t.Cleanup(func() { _, _ = front.Close(), back.Close() })
 	var choice, client atomic.Pointer[net.UDPAddr]
 	pass := func(in, out *net.UDPConn, seen func(*net.UDPAddr) (to *net.UDPAddr)) {
@@ -43,7 +44,7 @@ func balance(t *testing.T) (addr string, choose func(node string)) {
 	})
 	return front.LocalAddr().String(), func(node string) {
 		to, err := net.ResolveUDPAddr("udp", node)
-		must(err)
+		cli.Must(err)
 		choice.Store(to)
 	}
 }
@@ -55,11 +56,11 @@ func TestBalancerChangesItsChoice(t *testing.T) {
 	j := judgedMesh(t, "--regions", "fra", "--nodes", "3")
 	addr, choose := balance(t)
 	choose(j.Nodes[0].QUIC)
-	bob := j.dial(devApp, "bob", addr)
+	bob := j.dial(cli.DevApp, "bob", addr)
 	text := strings.Repeat("long ", 1000)
 	const rounds, each = 6, 50
 	f, err := bob.Follow(t.Context(), "lobby", 0)
-	must(err)
+	cli.Must(err)
 	for i := range rounds {
 		choose(j.Nodes[i%3].QUIC)
 		acks := make(chan error, each)

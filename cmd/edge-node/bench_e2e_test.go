@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/cmd/edge-node/internal/benchcmd"
 )
 
 // TestBench counts some messages and looks for them in the mesh.
@@ -14,7 +15,7 @@ func TestBench(t *testing.T) {
 	t.Parallel()
 	home := t.TempDir()
 	m := startMesh(t, home, t.TempDir(), "--regions", "fra")
-	r := lines[benchResult](t, output(t, home, "", "bench", "--name", "one", "--messages", "300", "--rooms", "5", "--window", "8", "--warm-up", "10ms", "--json"))[0]
+	r := lines[benchcmd.Result](t, output(t, home, "", "bench", "--name", "one", "--messages", "300", "--rooms", "5", "--window", "8", "--warm-up", "10ms", "--json"))[0]
 	if r.Messages < 300 || r.PerSecond <= 0 || r.P50 <= 0 || r.P99 < r.P50 || r.Longest < r.P99 || r.Made <= 0 || r.Rooms != 5 || r.Sessions != 3 || r.Window != 8 {
 		t.Errorf("bench says %+v", r)
 	}

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/identity"
 	"github.com/starling-im/starling/wire"
 )
@@ -62,15 +63,15 @@ func needChromium(t *testing.T) {
 func webCertificate(t *testing.T, cert, key string) (root []byte) {
 	t.Helper()
 	authority, err := identity.NewRoot("site", time.Now())
-	must(err)
+	cli.Must(err)
 	region, err := authority.ForRegion("site", time.Now())
-	must(err)
+	cli.Must(err)
 	own, err := identity.NewKey()
-	must(err)
+	cli.Must(err)
 	chain, err := region.Sign(identity.Request{Node: boxName, Region: "site", Key: own.Public()}, time.Now())
-	must(err)
+	cli.Must(err)
 	pem, err := identity.EncodeKey(own)
-	must(errors.Join(err, os.WriteFile(cert, chain, 0o600), os.WriteFile(key, pem, 0o600)))
+	cli.Must(errors.Join(err, os.WriteFile(cert, chain, 0o600), os.WriteFile(key, pem, 0o600)))
 	return authority.RootPEM()
 }
 
@@ -140,7 +141,7 @@ func browse(t *testing.T, page string, root []byte) []byte {
 
 	home := t.TempDir()
 	trusted := filepath.Join(home, ".pki", "nssdb") // where Chromium looks for roots besides its own
-	must(os.MkdirAll(trusted, 0o700))
+	cli.Must(os.MkdirAll(trusted, 0o700))
 	tool(t, home, nil, "certutil", "-N", "--empty-password", "-d", "sql:"+trusted)
 	if root != nil {
 		tool(t, home, root, "certutil", "-A", "-a", "-n", "site", "-t", "C,,", "-d", "sql:"+trusted)

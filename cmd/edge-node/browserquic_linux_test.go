@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -35,19 +36,19 @@ const transportPage = `<script>
 func bootstrap(t *testing.T, addr, ca, name, token string) string {
 	t.Helper()
 	text, err := os.ReadFile(ca)
-	must(err)
+	cli.Must(err)
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(text)
 	wires := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: name}}
 	defer wires.CloseIdleConnections()
 	ask, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "https://"+addr+"/v1/bootstrap", nil)
-	must(err)
+	cli.Must(err)
 	ask.Header.Set("Authorization", "Bearer "+token)
 	answer, err := (&http.Client{Transport: wires}).Do(ask)
-	must(err)
+	cli.Must(err)
 	defer answer.Body.Close()
 	how, err := io.ReadAll(answer.Body)
-	if must(err); answer.StatusCode != http.StatusOK {
+	if cli.Must(err); answer.StatusCode != http.StatusOK {
 		t.Fatalf("%s %s", answer.Status, how)
 	}
 	return string(how)

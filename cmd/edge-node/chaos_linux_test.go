@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/internal/oracle"
 	"github.com/starling-im/starling/internal/testseed"
 )
@@ -158,7 +159,7 @@ func newChaos(t *testing.T, network *lan, nodes []string, seed uint64) *chaos {
 func (c *chaos) invite(n int) {
 	for i := range n {
 		g := &guest{
-			judged: c.judged, rng: rand.New(rand.NewPCG(c.rng.Uint64(), 3)), app: []string{devApp, otherApp}[i%2], user: fmt.Sprint("guest-", i/2),
+			judged: c.judged, rng: rand.New(rand.NewPCG(c.rng.Uint64(), 3)), app: []string{cli.DevApp, otherApp}[i%2], user: fmt.Sprint("guest-", i/2),
 			transport: []string{client.QUIC, client.WebSocket}[i/2%2], reads: i/4%2 == 0, pause: 2 * time.Second, seen: map[string]uint64{}, came: &c.came,
 		}
 		for _, node := range c.Nodes {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -152,7 +153,7 @@ func (c *chaos) stop(h harm) func() {
 func (c *chaos) drain(h harm) func() {
 	ctx, cancel := context.WithTimeout(c.t.Context(), 2*time.Second)
 	defer cancel()
-	_, err := askDeparture(ctx, c.admin, admin.Drain.Query(admin.DrainArgs{Node: h.nodes[0], Window: "1s"}))
+	_, err := nodecmd.RequestDeparture(ctx, c.admin, admin.Drain.Query(admin.DrainArgs{Node: h.nodes[0], Window: "1s"}))
 	if wire.Code(err) == wire.CodeConflict {
 		c.counts["refused drains"]++
 		return nil
@@ -167,7 +168,7 @@ func (c *chaos) served() {
 		waitFor(c.t, node+" after its drain", func() bool {
 			ctx, cancel := context.WithTimeout(c.t.Context(), 5*time.Second)
 			defer cancel()
-			now, err := askDeparture(ctx, c.admin, admin.DrainProgress.Query(admin.NodeArgs{Node: node}))
+			now, err := nodecmd.RequestDeparture(ctx, c.admin, admin.DrainProgress.Query(admin.NodeArgs{Node: node}))
 			return err == nil && now.Stage == starling.StageServing
 		})
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/wire"
@@ -32,7 +33,7 @@ func playTranscripts(t *testing.T, mesh *home.Context, transport string) {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			t.Parallel()
 			text, err := os.ReadFile(file)
-			must(err)
+			cli.Must(err)
 			p := &player{t: t, mesh: mesh, transport: transport, suffix: "-" + transport + filepath.Base(file), clients: map[string]*client.Client{}, follows: map[string]*client.Follow{}, asked: make(chan struct{}, 100)}
 			for line := range bytes.Lines(text) {
 				if !bytes.HasPrefix(line, []byte("#")) {
@@ -90,7 +91,7 @@ func (p *player) do(s *step) (any, error) {
 	switch s.Do {
 	case "create":
 		access, err := client.ParseAccess(s.Access)
-		must(err)
+		cli.Must(err)
 		ack, err := c.Create(ctx, room, access)
 		return map[string]any{"seq": float64(ack.Seq)}, err
 	case "follow":
@@ -106,7 +107,7 @@ func (p *player) do(s *step) (any, error) {
 		return p.plains(page.Events), err
 	case "read":
 		e, err := c.Said(ctx, room, s.Upto)
-		must(err)
+		cli.Must(err)
 		_, err = c.Read(ctx, s.As+p.suffix, e)
 		return nil, err
 	case "hear", "find":
@@ -135,11 +136,11 @@ func (p *player) hear(ctx context.Context, s *step, f *client.Follow) (any, erro
 
 func (p *player) message(s *step, room string) client.Message {
 	kind, err := client.ParseKind(s.Do)
-	must(err)
+	cli.Must(err)
 	d := s.Detail
 	if s.Role != "" {
 		d.Role, err = client.ParseRole(s.Role)
-		must(err)
+		cli.Must(err)
 	}
 	if d.Subject != "" {
 		d.Subject += p.suffix
@@ -154,19 +155,19 @@ func (p *player) client(user string) *client.Client {
 	if c := p.clients[user]; c != nil {
 		return c
 	}
-	token, err := mint(p.mesh, p.mesh.App, edge.Claims{User: user + p.suffix})
-	must(err)
+	token, err := cli.TokenSource(p.mesh, p.mesh.App, edge.Claims{User: user + p.suffix})
+	cli.Must(err)
 	if user == "brief" {
 		token = p.brief
 	}
 	roots, err := p.mesh.Roots()
-	must(err)
+	cli.Must(err)
 	addrs, err := p.mesh.AllAddrs("", 0)
-	must(err)
+	cli.Must(err)
 	c, err := client.Dial(p.t.Context(), client.Config{
 		Addrs: addrs, Token: token, RootCAs: roots, ServerName: p.mesh.ServerName, Transport: p.transport,
 	})
-	must(err)
+	cli.Must(err)
 	p.t.Cleanup(func() { _ = c.Close() })
 	p.clients[user] = c
 	return c
@@ -216,9 +217,9 @@ func (p *player) plain(e client.Event) any {
 		is["versions"], is["replies"], is["gone"], is["reactions"] = f.Versions, f.Replies, f.Gone, reactions
 	}
 	text, err := json.Marshal(is)
-	must(err)
+	cli.Must(err)
 	var plain any
-	must(json.Unmarshal(bytes.ReplaceAll(text, []byte(p.suffix), nil), &plain))
+	cli.Must(json.Unmarshal(bytes.ReplaceAll(text, []byte(p.suffix), nil), &plain))
 	return plain
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/edge"
 )
 
@@ -38,11 +39,11 @@ func TestManyConversations(t *testing.T) {
 		t.Parallel()
 	}
 	j := judgedMesh(t, "--regions", "fra", "--nodes", "3")
-	token, err := mint(j.context, devApp, edge.Claims{User: serverName, ActAs: "*"})
+	token, err := cli.TokenSource(j.context, cli.DevApp, edge.Claims{User: cli.ServerUser, ActAs: "*"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	server, err := j.app.dial(t.Context(), j.context, connection{addrs: []string{j.Nodes[0].QUIC}, token: token})
+	server, err := j.app.Dial(t.Context(), j.context, cli.DialOptions{Addrs: []string{j.Nodes[0].QUIC}, Token: token})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +99,7 @@ func TestManyConversations(t *testing.T) {
 // countedClient connects a user over a WebSocket, and counts what comes.
 func (j *judged) countedClient(user string) (*client.Client, *atomic.Int64) {
 	j.t.Helper()
-	token, err := mint(j.context, devApp, edge.Claims{User: user})
+	token, err := cli.TokenSource(j.context, cli.DevApp, edge.Claims{User: user})
 	if err != nil {
 		j.t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
 // failover is a mesh in which leaders are killed.
@@ -96,7 +97,7 @@ func (j *judged) failover(n int) time.Duration {
 		return leader != "" && p.Next == ""
 	})
 	others := slices.DeleteFunc(j.names(), func(node string) bool { return node == leader })
-	c := j.dial(devApp, "somebody", j.addr(others[j.rng.IntN(len(others))]))
+	c := j.dial(cli.DevApp, "somebody", j.addr(others[j.rng.IntN(len(others))]))
 	defer c.Close()
 	moment := time.Now().Add(below(j.rng, time.Second))
 	for time.Now().Before(moment) {

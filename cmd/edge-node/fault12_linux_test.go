@@ -19,6 +19,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/edge"
 )
 
@@ -139,7 +140,7 @@ func (s *storm) connect(first, second, third string) {
 
 // one connects the i-th of the crowd.
 func (s *storm) one(i int, addrs []string) (*client.Client, error) {
-	token, err := mint(s.context, devApp, edge.Claims{User: fmt.Sprint("crowd-", i)})
+	token, err := cli.TokenSource(s.context, cli.DevApp, edge.Claims{User: fmt.Sprint("crowd-", i)})
 	if err != nil {
 		return nil, err
 	}
@@ -212,7 +213,7 @@ func TestKilledNodeIsNoticed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	token, err := mint(j.context, devApp, edge.Claims{User: "alice"})
+	token, err := cli.TokenSource(j.context, cli.DevApp, edge.Claims{User: "alice"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -233,7 +234,7 @@ func TestKilledNodeIsNoticed(t *testing.T) {
 	defer c.Close()
 	j.strike(t, os.Kill, node.ID)
 	j.back(t)
-	_ = j.dial(devApp, "bob", node.QUIC).Close() // when it lets clients in again
+	_ = j.dial(cli.DevApp, "bob", node.QUIC).Close() // when it lets clients in again
 	began := time.Now()
 	if _, err := c.Query(t.Context(), "a question that no node knows and that is not short"); err == nil {
 		t.Error("a node knew it")

@@ -14,6 +14,7 @@ import (
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
 // Two of three voters of the directory do not answer. Rooms go on and are made
@@ -22,12 +23,12 @@ func TestFault16DirectoryWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	j := judgedMesh(t, "--regions", "fra,iad,sin,gru,syd")
 	j.pause = 200 * time.Millisecond // there are many rooms, each with a user on every node
-	groups, err := groupsOf(t.Context(), j.admin)
+	groups, err := cli.ListGroups(t.Context(), j.admin)
 	if err != nil {
 		t.Fatal(err)
 	}
 	gone, lives := withoutDirectory(t, groups)
-	maker := j.dial(devApp, "maker", j.addr(awake(groups, gone)))
+	maker := j.dial(cli.DevApp, "maker", j.addr(awake(groups, gone)))
 	var all []string
 	for i := range 12 {
 		all = append(all, fmt.Sprint("old-", i))
@@ -57,7 +58,7 @@ func TestFault16DirectoryWithoutQuorum(t *testing.T) {
 	change.Go(func() {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
-		if _, err := j.admin.Query(ctx, "apps.rules.put", "1", devApp, "team/*", "fra"); err == nil {
+		if _, err := j.admin.Query(ctx, "apps.rules.put", "1", cli.DevApp, "team/*", "fra"); err == nil {
 			t.Error("a rule was changed without the directory")
 		}
 	})
@@ -72,7 +73,7 @@ func TestFault16DirectoryWithoutQuorum(t *testing.T) {
 			t.Errorf("%s of group %d was made: %v; the group had a quorum: %v", r.Room, r.Group, ok, lives[r.Group])
 		}
 	}
-	if _, err := j.admin.Query(t.Context(), "apps.rules.put", "2", devApp, "team/*", "fra"); err != nil {
+	if _, err := j.admin.Query(t.Context(), "apps.rules.put", "2", cli.DevApp, "team/*", "fra"); err != nil {
 		t.Errorf("a rule with the directory back: %v", err)
 	}
 	j.quiet() // who asks goes through the rooms

@@ -14,6 +14,7 @@ import (
 
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
 // Voters are replaced while people chat, the leader and others in turn, each by
@@ -116,7 +117,7 @@ func (j *judged) explain(group uint32) (p starling.GroupPlan) {
 // term is the newest term of a group, at any of its replicas.
 func (j *judged) term(group uint32) uint64 {
 	j.t.Helper()
-	groups, err := groupsOf(j.t.Context(), j.admin)
+	groups, err := cli.ListGroups(j.t.Context(), j.admin)
 	if err != nil {
 		j.t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
 	"github.com/starling-im/starling/internal/testseed"
 )
 
@@ -64,14 +65,14 @@ func (j *judged) replaceProcess(node string) {
 	waitFor(j.t, "drain of "+node, func() bool {
 		ctx, cancel := context.WithTimeout(j.t.Context(), 10*time.Second)
 		defer cancel()
-		_, err := askDeparture(ctx, j.admin, admin.Drain.Query(admin.DrainArgs{Node: node, Window: "1s"}))
+		_, err := nodecmd.RequestDeparture(ctx, j.admin, admin.Drain.Query(admin.DrainArgs{Node: node, Window: "1s"}))
 		return err == nil || j.pid(node) != pid
 	})
 	waitFor(j.t, "next process of "+node, func() bool { return j.pid(node) != pid && j.pid(node) != 0 })
 	waitFor(j.t, node+" in service", func() bool {
 		ctx, cancel := context.WithTimeout(j.t.Context(), 10*time.Second)
 		defer cancel()
-		now, err := askDeparture(ctx, j.admin, admin.DrainProgress.Query(admin.NodeArgs{Node: node}))
+		now, err := nodecmd.RequestDeparture(ctx, j.admin, admin.DrainProgress.Query(admin.NodeArgs{Node: node}))
 		return err == nil && now.Stage == starling.StageServing
 	})
 }

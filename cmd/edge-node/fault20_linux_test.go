@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
 // signal sends a signal that does not end a node.
@@ -42,7 +44,7 @@ func TestFault20LeaderIsStoppedForAWhile(t *testing.T) {
 	group := j.groupOf("lobby")
 	for _, d := range []time.Duration{10 * time.Second, 2 * time.Second} {
 		node := j.explain(group).Leader
-		faithful := j.dial(devApp, "faithful-to-"+node, j.addr(node)) // and knows no other
+		faithful := j.dial(cli.DevApp, "faithful-to-"+node, j.addr(node)) // and knows no other
 		stopped := time.Now()
 		j.signal(node, syscall.SIGSTOP)
 		asking, cancel := context.WithTimeout(t.Context(), d)
@@ -97,7 +99,7 @@ func TestFault20EndsDuringSnapshot(t *testing.T) {
 	j.enter("lobby", "kitchen")
 	j.talk()
 	j.flows(time.Now())
-	archive := &lane{c: j.dial(devApp, "archivist", j.addr("fra-1"), j.addr("fra-2"), j.addr("fra-3")), app: devApp, user: "archivist", room: "archive"}
+	archive := &lane{c: j.dial(cli.DevApp, "archivist", j.addr("fra-1"), j.addr("fra-2"), j.addr("fra-3")), app: cli.DevApp, user: "archivist", room: "archive"}
 	j.send(archive)
 	waitFor(t, "ack of the archive", func() bool { return archive.acked.Load() > 0 })
 	group := j.groupOf(archive.room)
@@ -142,7 +144,7 @@ func TestFault20EndsDuringSnapshot(t *testing.T) {
 	}
 	j.flows(time.Now())
 	j.quiet()
-	j.export(j.rec, archive.c, "export", devApp, archive.room)
+	j.export(j.rec, archive.c, "export", cli.DevApp, archive.room)
 	h := j.judge()
 	t.Logf("%d sends", len(h.Sends))
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
 // floodGrowth is by how much a node may grow in a flood: all handshakes that may be in
@@ -34,7 +35,7 @@ func TestFault26Flood(t *testing.T) {
 	guests := map[door]*raw{}
 	for _, door := range doors {
 		r, err := j.rawClient(rawConfig{node: node.QUIC, user: fmt.Sprint("by ", door), door: door})
-		must(err)
+		cli.Must(err)
 		defer r.close()
 		guests[door] = r
 	}
@@ -123,7 +124,8 @@ func (c *forged) ReadFrom([]byte) (int, net.Addr, error) {
 }
 
 // SetReadBuffer and SetWriteBuffer are what quic-go would like to do.
-func (*forged) SetReadBuffer(int) error  { return nil }
+func (*forged) SetReadBuffer(int) error { return nil }
+
 func (*forged) SetWriteBuffer(int) error { return nil }
 
 // handshakes begins as many as it can.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
 	"github.com/starling-im/starling/identity"
 )
 
@@ -43,11 +44,11 @@ func TestFault28RejoinAfterExpiry(t *testing.T) {
 // expire gives a node a certificate for its next start that has run out.
 func (j *judged) expire(node, file string) {
 	j.t.Helper()
-	signer, err := loadAuthority(filepath.Join(j.data, j.Nodes[0].ID, starling.SignerFolder), "fra")
+	signer, err := nodecmd.LoadAuthority(filepath.Join(j.data, j.Nodes[0].ID, starling.SignerFolder), "fra")
 	if err != nil {
 		j.t.Fatal(err)
 	}
-	key, err := nodeKey(filepath.Dir(file))
+	key, err := nodecmd.NodeKey(filepath.Dir(file))
 	if err != nil {
 		j.t.Fatal(err)
 	}

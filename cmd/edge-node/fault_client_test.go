@@ -16,6 +16,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/wire"
 )
@@ -57,18 +58,24 @@ func (r *roaming) WriteTo(p []byte, to net.Addr) (int, error) {
 	return r.now.Load().WriteTo(p, to)
 }
 
-func (r *roaming) LocalAddr() net.Addr                { return r.now.Load().LocalAddr() }
-func (r *roaming) Close() error                       { return r.now.Load().Close() }
-func (r *roaming) SetDeadline(t time.Time) error      { return r.now.Load().SetDeadline(t) }
-func (r *roaming) SetReadDeadline(t time.Time) error  { return r.now.Load().SetReadDeadline(t) }
+func (r *roaming) LocalAddr() net.Addr { return r.now.Load().LocalAddr() }
+
+func (r *roaming) Close() error { return r.now.Load().Close() }
+
+func (r *roaming) SetDeadline(t time.Time) error { return r.now.Load().SetDeadline(t) }
+
+func (r *roaming) SetReadDeadline(t time.Time) error { return r.now.Load().SetReadDeadline(t) }
+
 func (r *roaming) SetWriteDeadline(t time.Time) error { return r.now.Load().SetWriteDeadline(t) }
-func (r *roaming) SetReadBuffer(n int) error          { return r.now.Load().SetReadBuffer(n) }
-func (r *roaming) SetWriteBuffer(n int) error         { return r.now.Load().SetWriteBuffer(n) }
+
+func (r *roaming) SetReadBuffer(n int) error { return r.now.Load().SetReadBuffer(n) }
+
+func (r *roaming) SetWriteBuffer(n int) error { return r.now.Load().SetWriteBuffer(n) }
 
 // roam connects a user over a socket that roams.
 func (j *judged) roam(user, addr string) (*client.Client, *roaming) {
 	j.t.Helper()
-	token, err := mint(j.context, devApp, edge.Claims{User: user})
+	token, err := cli.TokenSource(j.context, cli.DevApp, edge.Claims{User: user})
 	if err != nil {
 		j.t.Fatal(err)
 	}
@@ -160,7 +167,7 @@ func TestFault10PageMoves(t *testing.T) {
 func TestFault24TokensAreRefused(t *testing.T) {
 	t.Parallel()
 	j := judgedMesh(t, "--regions", "fra")
-	key := edge.Key{ID: j.context.Keys[devApp].ID, App: devApp, Secret: j.context.Keys[devApp].Secret}
+	key := edge.Key{ID: j.context.Keys[cli.DevApp].ID, App: cli.DevApp, Secret: j.context.Keys[cli.DevApp].Secret}
 	make := func(k edge.Key, life time.Duration) string {
 		token, err := edge.Mint(k, edge.Claims{User: "mallory", Expires: time.Now().Add(life)})
 		if err != nil {

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
 // tamper lets a node's system calls do something else, as strace's inject says
@@ -126,7 +128,7 @@ func TestFault05DiskStalls(t *testing.T) {
 // leaderOf returns who leads a group, "" if nobody does or the one named.
 func (j *judged) leaderOf(group uint32, but string) string {
 	j.t.Helper()
-	groups, err := groupsOf(j.t.Context(), j.admin)
+	groups, err := cli.ListGroups(j.t.Context(), j.admin)
 	if err != nil {
 		return "" // the node that was asked cannot tell now
 	}

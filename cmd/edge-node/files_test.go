@@ -15,6 +15,8 @@ import (
 
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
+
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
 // newBucket has a server in memory speak S3, and counts the objects in its bucket.
@@ -66,7 +68,7 @@ func TestUploadOutlivesKills(t *testing.T) {
 			waitFor(t, "the node", func() bool { return c.try("members", "--data", data) == nil })
 			put := program(t, c.home, "files", "put", "lobby", file, "--as", "alice", "--data", data)
 			said, err := os.Create(filepath.Join(t.TempDir(), "said"))
-			must(err)
+			cli.Must(err)
 			defer said.Close()
 			put.Stdout = said
 			if err := put.Start(); err != nil {
@@ -86,7 +88,7 @@ func TestUploadOutlivesKills(t *testing.T) {
 				t.Fatalf("the upload ends with %v", err)
 			}
 			text, err := os.ReadFile(said.Name())
-			must(err)
+			cli.Must(err)
 			id := strings.TrimSpace(string(text))
 			if id != hex.EncodeToString(sum[:]) {
 				t.Errorf("the file has the id %q", id)

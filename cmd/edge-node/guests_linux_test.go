@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/internal/oracle"
 )
@@ -93,14 +94,14 @@ func (g *guest) hears(l *lane) {
 }
 
 func (g *guest) connect() (*client.Client, error) {
-	token, err := mint(g.context, g.app, edge.Claims{User: g.user})
+	token, err := cli.TokenSource(g.context, g.app, edge.Claims{User: g.user})
 	if err != nil {
 		return nil, err
 	}
-	a := &app{home: g.home, context: "default", logLevel: "error", transport: g.transport, stderr: testLog{g.t, g.user}}
+	a := &app{&cli.App{Home: g.home, Context: "default", LogLevel: "error", Transport: g.transport, Stderr: testLog{g.t, g.user}}}
 	addrs := slices.Clone(g.addrs)
 	g.rng.Shuffle(len(addrs), func(i, k int) { addrs[i], addrs[k] = addrs[k], addrs[i] })
-	return a.dial(g.t.Context(), g.context, connection{addrs: addrs, token: token, within: openWithin})
+	return a.Dial(g.t.Context(), g.context, cli.DialOptions{Addrs: addrs, Token: token, Timeout: openWithin})
 }
 
 // read follows a room from where the last stay ended.

@@ -8,6 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/cmd/edge-node/internal/datacmd"
 )
 
 // pastMessages are more than a room takes at once, so that an import can be killed on its way.
@@ -46,19 +49,19 @@ func TestImport(t *testing.T) {
 	}
 	_ = killed.Process.Kill()
 	_ = killed.Wait()
-	done := lines[imported](t, output(t, home, "", "import", past, "--json"))[0]
+	done := lines[datacmd.Imported](t, output(t, home, "", "import", past, "--json"))[0]
 	if done.Present == 0 || done.Events == 0 || done.Present+done.Events != pastMessages+2 {
 		t.Errorf("begun again it has %+v", done)
 	}
 	was := output(t, home, "", "export", "team", "--json")
-	for i, e := range lines[exportedEvent](t, was)[2:] {
+	for i, e := range lines[cli.ExportedEvent](t, was)[2:] {
 		if e.Text != fmt.Sprintf("number %d", i) || e.User != "ann" || e.TS != int64(1101000000001+i) || i%10 == 9 && e.Detail.ReplyTo != e.Seq-5 {
 			t.Fatalf("event %d is %+v", i, e)
 		}
 	}
 
 	// The same under another name, since the first is taken.
-	copied := lines[imported](t, output(t, home, "", "import", file("copy.jsonl", strings.ReplaceAll(was, `"room":"team"`, `"room":"copy"`)), "--json"))[0]
+	copied := lines[datacmd.Imported](t, output(t, home, "", "import", file("copy.jsonl", strings.ReplaceAll(was, `"room":"team"`, `"room":"copy"`)), "--json"))[0]
 	now := output(t, home, "", "export", "copy", "--json")
 	if copied.Events != pastMessages+2 || strings.Count(now, "\n") != pastMessages+2 {
 		t.Errorf("of an export there is %+v", copied)
@@ -68,7 +71,7 @@ func TestImport(t *testing.T) {
 	for !strings.Contains(inbox, "hello") {
 		inbox = output(t, home, "", "inbox", "list", "--as", "bob", "--json")
 	}
-	for _, c := range lines[exportedConversation](t, inbox) {
+	for _, c := range lines[cli.ExportedConversation](t, inbox) {
 		if want := map[string]int{"team": 1, "copy": 0}[c.Room]; c.Unread != want {
 			t.Errorf("in %s are %d to be read, not %d", c.Room, c.Unread, want)
 		}

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
 )
 
 // joiner is a cluster that a test makes node by node.
@@ -26,12 +28,12 @@ type joiner struct {
 
 func newJoiner(t *testing.T) *joiner {
 	t.Helper()
-	probe, err := listen("127.0.0.1:0")
+	probe, err := nodecmd.Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, port, _ := net.SplitHostPort(probe.addr())
-	probe.close()
+	_, port, _ := net.SplitHostPort(probe.Addr())
+	probe.Close()
 	return &joiner{t: t, home: t.TempDir(), dir: t.TempDir(), port: port}
 }
 
@@ -41,7 +43,7 @@ func TestJoin(t *testing.T) {
 	t.Parallel()
 	c := newJoiner(t)
 	output(t, c.home, "", "cluster", "init", c.data("fra-1"), "--regions", "fra,iad", "--listen", c.addr(1))
-	if err := os.Rename(filepath.Join(c.data("fra-1"), offlineFolder), c.data("drawer")); err != nil {
+	if err := os.Rename(filepath.Join(c.data("fra-1"), nodecmd.OfflineFolder), c.data("drawer")); err != nil {
 		t.Fatal(err) // nodes start without it
 	}
 	c.run("fra-1", "--data", c.data("fra-1"))
@@ -88,7 +90,7 @@ func (c *joiner) leaves(id string) {
 	if text := output(c.t, c.home, "", "leave", id, "--data", c.data("fra-1")); !strings.Contains(text, id+": has left") {
 		c.t.Errorf("leave says %q", text)
 	}
-	waitFor(c.t, "end of its process", func() bool { return !occupied(c.data(id)) })
+	waitFor(c.t, "end of its process", func() bool { return !nodecmd.Occupied(c.data(id)) })
 	if err := c.try("run", "--data", c.data(id)); err == nil {
 		c.t.Error("it can be started again")
 	}
@@ -137,7 +139,7 @@ func (c *joiner) token(at, region string, args ...string) string {
 	c.t.Helper()
 	out := output(c.t, c.home, "", append([]string{"join-token", "create", "--data", c.data(at), "--region", region, "--json"}, args...)...)
 	token, addr, _ := strings.Cut(lines[starling.TokenInfo](c.t, out)[0].Token, "@")
-	if !isAddr(addr) {
+	if !cli.IsAddr(addr) {
 		c.t.Errorf("the token says to join at %q", addr)
 	}
 	return token

@@ -17,6 +17,8 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/cmd/edge-node/internal/devcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/internal/oracle"
@@ -80,7 +82,7 @@ func judgeMesh(t *testing.T, m *devMesh, data string, seed uint64) *judged {
 	t.Helper()
 	j := &judged{
 		devMesh: m, t: t, data: data, rng: rand.New(rand.NewPCG(seed, 1)), pause: 150 * time.Millisecond, leave: func() {},
-		app: &app{home: m.home, context: "default", logLevel: "error", stderr: testLog{t, "client"}},
+		app: &app{&cli.App{Home: m.home, Context: "default", LogLevel: "error", Stderr: testLog{t, "client"}}},
 	}
 	j.hush = func() {}
 	t.Cleanup(func() { // when the clients are closed, and before the nodes are killed
@@ -90,10 +92,10 @@ func judgeMesh(t *testing.T, m *devMesh, data string, seed uint64) *judged {
 		j.watch.Wait()
 	})
 	var err error
-	if j.context, err = j.app.mesh(); err != nil {
+	if j.context, err = j.app.LoadContext(); err != nil {
 		t.Fatal(err)
 	}
-	if j.admin, err = j.app.dialOperator(t.Context()); err != nil {
+	if j.admin, err = j.app.DialOperator(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = j.admin.Close() })
@@ -102,20 +104,20 @@ func judgeMesh(t *testing.T, m *devMesh, data string, seed uint64) *judged {
 		for k := range len(m.Nodes) - 1 {
 			addrs = append(addrs, m.Nodes[(i+k+1)%len(m.Nodes)].QUIC)
 		}
-		j.clients = append(j.clients, j.dial(devApp, "user-"+n.ID, addrs...))
+		j.clients = append(j.clients, j.dial(cli.DevApp, "user-"+n.ID, addrs...))
 	}
-	j.readers = map[string]*client.Client{devApp: j.clients[0]}
+	j.readers = map[string]*client.Client{cli.DevApp: j.clients[0]}
 	return j
 }
 
 // dial connects a user of an app, to the first address that answers.
 func (j *judged) dial(app, user string, addrs ...string) *client.Client {
 	j.t.Helper()
-	token, err := mint(j.context, app, edge.Claims{User: user})
+	token, err := cli.TokenSource(j.context, app, edge.Claims{User: user})
 	if err != nil {
 		j.t.Fatal(err)
 	}
-	c, err := j.app.dial(j.t.Context(), j.context, connection{addrs: addrs, token: token, within: openWithin})
+	c, err := j.app.Dial(j.t.Context(), j.context, cli.DialOptions{Addrs: addrs, Token: token, Timeout: openWithin})
 	if err != nil {
 		j.t.Fatal(err)
 	}
@@ -125,7 +127,7 @@ func (j *judged) dial(app, user string, addrs ...string) *client.Client {
 
 // addr is where a node listens.
 func (j *judged) addr(node string) string {
-	return j.Nodes[slices.IndexFunc(j.Nodes, func(n readyNode) bool { return n.ID == node })].QUIC
+	return j.Nodes[slices.IndexFunc(j.Nodes, func(n devcmd.ReadyNode) bool { return n.ID == node })].QUIC
 }
 
 // enter lets everyone leave the rooms where they are and go to others, of which
@@ -139,7 +141,7 @@ func (j *judged) enter(rooms ...string) {
 	j.rooms, j.rec, j.lanes = rooms, new(oracle.Recorder), nil
 	for i, c := range j.clients {
 		for _, room := range rooms {
-			j.lanes = append(j.lanes, &lane{c: c, app: devApp, user: "user-" + j.Nodes[i].ID, room: room})
+			j.lanes = append(j.lanes, &lane{c: c, app: cli.DevApp, user: "user-" + j.Nodes[i].ID, room: room})
 			j.follow(ctx, c, "follower-"+j.Nodes[i].ID, room)
 		}
 	}
@@ -160,7 +162,7 @@ func (j *judged) follow(ctx context.Context, c *client.Client, observer, room st
 				}
 				return
 			}
-			rec.Add(seenBy(observer, devApp, e))
+			rec.Add(seenBy(observer, cli.DevApp, e))
 		}
 	})
 }
@@ -243,7 +245,7 @@ func (j *judged) say(l *lane, content string) {
 
 // ask asks how long a room is; the answer must be up to date.
 func (j *judged) ask(ctx context.Context, c *client.Client, observer, room string) {
-	read := oracle.Read{Observer: observer, App: devApp, Room: room, Linearizable: true, Call: time.Now().UnixNano()}
+	read := oracle.Read{Observer: observer, App: cli.DevApp, Room: room, Linearizable: true, Call: time.Now().UnixNano()}
 	page, err := c.History(ctx, room, 1<<40, 1, client.Linearizable())
 	if err != nil {
 		return // the room is not there yet, or time is over
@@ -285,7 +287,7 @@ func (j *judged) judge() *oracle.History {
 	heads := map[string]uint64{}
 	for i, c := range j.clients {
 		for _, room := range j.rooms {
-			heads[room] = max(heads[room], j.export(j.rec, c, fmt.Sprintf("export-%s-%d", j.Nodes[i].ID, j.judging), devApp, room))
+			heads[room] = max(heads[room], j.export(j.rec, c, fmt.Sprintf("export-%s-%d", j.Nodes[i].ID, j.judging), cli.DevApp, room))
 		}
 	}
 	j.reach(heads)
@@ -325,7 +327,7 @@ func (j *judged) reach(heads map[string]uint64) {
 	waitFor(j.t, "follower at the head of each room", func() bool {
 		for _, n := range j.names() {
 			for room, head := range heads {
-				if j.rec.Cursor("follower-"+n, devApp, room) < head {
+				if j.rec.Cursor("follower-"+n, cli.DevApp, room) < head {
 					return false
 				}
 			}
@@ -346,7 +348,7 @@ func (j *judged) equalReplicas() {
 	}()
 	waitFor(j.t, "equal replicas of each group", func() bool {
 		var err error
-		if groups, err = groupsOf(j.t.Context(), j.admin); err != nil {
+		if groups, err = cli.ListGroups(j.t.Context(), j.admin); err != nil {
 			j.t.Fatal(err)
 		}
 		return !slices.ContainsFunc(groups, func(g admin.GroupInfo) bool { return !equal(g) })

@@ -7,6 +7,8 @@ import (
 	"os"
 	"slices"
 	"testing"
+
+	"github.com/starling-im/starling/cmd/edge-node/internal/devcmd"
 )
 
 // pid is the process of a node, 0 while it does not run.
@@ -16,7 +18,7 @@ func (m *devMesh) pid(node string) int {
 	if pid, again := m.pids[node]; again {
 		return pid
 	}
-	return m.Nodes[slices.IndexFunc(m.Nodes, func(n readyNode) bool { return n.ID == node })].PID
+	return m.Nodes[slices.IndexFunc(m.Nodes, func(n devcmd.ReadyNode) bool { return n.ID == node })].PID
 }
 
 // names are the ids of the nodes.

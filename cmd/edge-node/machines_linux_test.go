@@ -18,7 +18,10 @@ import (
 
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/cmd/edge-node/internal/children"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/cmd/edge-node/internal/devcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
+	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/identity"
 )
@@ -38,10 +41,10 @@ type machines struct {
 func (x machines) run(t *testing.T, data string) *devMesh {
 	t.Helper()
 	m := &devMesh{home: t.TempDir(), said: &heard{also: testLog{t, "dev"}}}
-	a := &app{home: m.home, context: "default", logLevel: "error", stdout: io.Discard, stderr: testLog{t, "dev"}}
-	o := devOptions{
-		regions: []string{"fra"}, nodes: x.nodes, data: data, limits: starling.Bench, logLevel: "error", asked: func(string) bool { return false },
-		replace: geo.FailedGrace, certLife: identity.NodeLife,
+	a := &app{&cli.App{Home: m.home, Context: "default", LogLevel: "error", Stdout: io.Discard, Stderr: testLog{t, "dev"}}}
+	o := devcmd.Options{
+		Regions: []string{"fra"}, Nodes: x.nodes, Data: data, Limits: starling.Bench, LogLevel: "error", FlagSet: func(string) bool { return false },
+		Replace: geo.FailedGrace, CertLife: identity.NodeLife,
 	}
 	p, err := planMachines(o, x.network)
 	if err != nil {
@@ -55,9 +58,9 @@ func (x machines) run(t *testing.T, data string) *devMesh {
 			t.Error(err)
 		}
 	})
-	t.Cleanup(func() { stop(); running.Wait(); p.release() })
-	c := p.context(a.context, o)
-	if err := a.waitReady(t.Context(), c); err != nil {
+	t.Cleanup(func() { stop(); running.Wait(); p.Release() })
+	c := p.Context(a.Context, o)
+	if err := devcmd.WaitReady(t.Context(), a.App, c); err != nil {
 		t.Fatal(err)
 	}
 	family.Settle()
@@ -65,39 +68,39 @@ func (x machines) run(t *testing.T, data string) *devMesh {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.ready = readyLine(c, path, &processes{family})
+	m.ReadyInfo = devcmd.ReadyLine(c, path, &devcmd.Processes{family})
 	return m
 }
 
 // machinesPlan is a plan of dev whose nodes have two apps.
-type machinesPlan struct{ *devPlan }
+type machinesPlan struct{ *devcmd.Plan }
 
-func planMachines(o devOptions, network *lan) (p machinesPlan, err error) {
-	p.devPlan = &devPlan{dir: o.data, close: func() {}, certLife: o.certLife}
-	if err := p.open(o); err != nil {
+func planMachines(o devcmd.Options, network *lan) (p machinesPlan, err error) {
+	p.Plan = &devcmd.Plan{Dir: o.Data, Close: func() {}, CertLife: o.CertLife}
+	if err := p.Open(o); err != nil {
 		return p, err
 	}
-	p.Keys[otherApp] = home.Key{ID: otherApp + "-dev", Secret: secret()}
+	p.Keys[otherApp] = home.Key{ID: otherApp + "-dev", Secret: nodecmd.NewSecret()}
 	if network == nil {
-		if err := p.bind(0); err != nil {
+		if err := p.Bind(0); err != nil {
 			return p, err
 		}
-		for _, s := range p.bound {
-			s.close()
+		for _, s := range p.Bound {
+			s.Close()
 		}
 	} else {
-		for i := range p.nodes {
-			p.nodes[i].Addr = network.at(i + 1)
+		for i := range p.Peers {
+			p.Peers[i].Addr = network.at(i + 1)
 		}
 	}
-	if err := p.authorities(); err != nil {
+	if err := p.Authorities(); err != nil {
 		return p, err
 	}
-	if err := p.identify(); err != nil {
+	if err := p.Identify(); err != nil {
 		return p, err
 	}
-	for i, n := range p.nodes {
-		if err := p.node(n, o); err != nil {
+	for i, n := range p.Peers {
+		if err := p.Node(n, o); err != nil {
 			return p, err
 		}
 		if err := p.addApp(i); err != nil {
@@ -108,15 +111,15 @@ func planMachines(o devOptions, network *lan) (p machinesPlan, err error) {
 }
 
 func (p machinesPlan) addApp(i int) error {
-	k, cfg := p.Keys[otherApp], p.configs[i]
+	k, cfg := p.Keys[otherApp], p.Configs[i]
 	cfg.Apps = append(cfg.Apps, starling.App{
 		Name: otherApp, Open: true, Homes: p.Regions, Keys: []starling.AppKey{{ID: k.ID, Secret: base64.StdEncoding.EncodeToString(k.Secret)}},
 	})
-	text, err := writeConfig(cfg)
+	text, err := nodecmd.WriteConfig(cfg)
 	if err != nil {
 		return err
 	}
-	return home.WriteFile(p.configFile(i), text)
+	return home.WriteFile(p.ConfigFile(i), text)
 }
 
 // children are the processes of the nodes.
@@ -126,8 +129,8 @@ func (x machines) children(t *testing.T, p machinesPlan) (all []children.Child) 
 		x.binary = thisBinary(t)
 	}
 	var err error
-	for i, n := range p.nodes {
-		c := children.Child{Name: n.ID, Path: programOf(p.dir, n.ID), Args: []string{"run", "--config", p.configFile(i)}, Env: append(ownEnv(os.Environ()), asProgram+"=1")}
+	for i, n := range p.Peers {
+		c := children.Child{Name: n.ID, Path: programOf(p.Dir, n.ID), Args: []string{"run", "--config", p.ConfigFile(i)}, Env: append(devcmd.OwnEnv(os.Environ()), asProgram+"=1")}
 		before := ""
 		if x.before != nil {
 			before = x.before(n.ID)

@@ -19,8 +19,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/starling-im/starling/client"
-	"github.com/starling-im/starling/wire"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
 )
 
 // The exit statuses.
@@ -40,73 +40,27 @@ func main() {
 
 // run is the program without its process.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	app := &app{stdin: stdin, stdout: stdout, stderr: stderr, stopProfile: func() {}}
+	app := &app{&cli.App{Stdin: stdin, Stdout: stdout, Stderr: stderr, StopProfile: func() {}}}
 	root := app.root()
 	root.SetArgs(args)
 	root.SetIn(stdin)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	err := root.ExecuteContext(ctx)
-	app.stopProfile()
+	app.StopProfile()
 	if err == nil {
 		return exitOK
 	}
-	fmt.Fprintln(stderr, "edge-node:", oneLine(err))
-	var usage *usageError
+	fmt.Fprintln(stderr, "edge-node:", cli.ErrorLine(err))
+	var usage *cli.UsageError
 	missing := strings.HasPrefix(err.Error(), "required flag(s)") // cobra looks for them late, and has no type for it
-	if !app.started || missing || errors.As(err, &usage) {
+	if !app.Started || missing || errors.As(err, &usage) {
 		fmt.Fprintln(stderr, "Run `edge-node --help`, or add --help to a command, for what it takes.")
 		return exitUsage
 	}
-	var refused *refusedError
+	var refused *nodecmd.RefusedError
 	if errors.As(err, &refused) {
 		return exitRefused
 	}
 	return exitFailed
-}
-
-// A usageError says that the command was called wrongly.
-type usageError struct{ problem string }
-
-func (e *usageError) Error() string { return e.problem }
-
-func usagef(format string, args ...any) error { return &usageError{fmt.Sprintf(format, args...)} }
-
-// oneLine is an error as it is shown, with what to do about it if that is known.
-func oneLine(err error) string {
-	text := joinLines(err.Error())
-	switch {
-	case errors.Is(err, client.ErrTokenExpired):
-		var said *wire.Error
-		if errors.As(err, &said) && said.Code == wire.CodeTokenExpired {
-			text = said.Error() // every node says the same
-		}
-		text += " (mint another with `edge-node token`)"
-	case wire.Code(err) == wire.CodeRegion:
-		var said *wire.Error
-		if errors.As(err, &said) && len(said.Regions) > 0 {
-			text += fmt.Sprintf(" (--region %s)", said.Regions[0])
-		}
-	case errors.Is(err, client.ErrForbidden), errors.Is(err, client.ErrUnauthenticated):
-		text += " (edge-node token makes one that is good here; without --token the keys of the context do)"
-	}
-	return text
-}
-
-// joinLines makes one line of several.
-func joinLines(text string) string {
-	var b strings.Builder
-	for line := range strings.Lines(text) {
-		line = strings.TrimSpace(line)
-		switch before := b.String(); {
-		case line == "":
-			continue
-		case strings.HasSuffix(before, "?") || strings.HasSuffix(before, ":"):
-			b.WriteString(" ")
-		case before != "":
-			b.WriteString("; ")
-		}
-		b.WriteString(line)
-	}
-	return b.String()
 }

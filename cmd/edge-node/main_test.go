@@ -1,19 +1,14 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
-	"errors"
-	"io"
 	"net"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/starling-im/starling/client"
-	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
 	"github.com/starling-im/starling/identity"
-	"github.com/starling-im/starling/wire"
 )
 
 // runHere runs a command in this process and returns all that it writes.
@@ -126,7 +121,7 @@ func TestExitStatuses(t *testing.T) {
 
 func TestRunOnATakenFolder(t *testing.T) {
 	dir := t.TempDir()
-	l, err := listenAdmin(dir)
+	l, err := nodecmd.ListenAdmin(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -145,74 +140,12 @@ func TestRunOnATakenFolder(t *testing.T) {
 func words(line string) []string { return strings.Split(line, " ") }
 
 func TestEveryCommandHelps(t *testing.T) {
-	for _, c := range new(app).root().Commands() {
+	for _, c := range (&app{new(cli.App)}).root().Commands() {
 		if c.Hidden || c.Name() == "help" {
 			continue
 		}
 		if c.Long == "" || c.Example == "" {
 			t.Errorf("%s has no long help or no examples", c.Name())
 		}
-	}
-}
-
-func TestGivenToken(t *testing.T) {
-	now := time.Now()
-	token, err := edge.Mint(edge.Key{ID: "k", App: "demo", Secret: make([]byte, 32)}, edge.Claims{User: "alice", Expires: now.Add(time.Minute)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, tt := range []struct {
-		token, user, app string
-		at               time.Time
-		says             string
-	}{
-		{token, "", "", now, ""},
-		{token, "alice", "demo", now, ""},
-		{token, "bob", "", now, "--as and --token contradict"},
-		{token, "", "other", now, "--app and --token contradict"},
-		{token, "", "", now.Add(time.Minute), "token_expired"},
-		{"nonsense", "bob", "x", now, ""}, // the mesh shall judge
-		{"", "bob", "", now, ""},
-	} {
-		if err := readToken(tt.token).check(tt.user, tt.app, tt.at); (err == nil) != (tt.says == "") || err != nil && !strings.Contains(err.Error(), tt.says) {
-			t.Errorf("%q as %q of %q: %v, want %q", tt.token, tt.user, tt.app, err, tt.says)
-		}
-	}
-}
-
-func TestReadLine(t *testing.T) {
-	long := strings.Repeat("x", wire.Content)
-	in := bufio.NewReaderSize(strings.NewReader("a b \n\n"+long+"\n"+long+"yy\nbad \xff\nlast"), wire.Content+1)
-	for _, want := range []struct {
-		text string
-		err  error
-	}{
-		{"a b ", nil}, {"", nil}, {long, nil}, {"", client.ErrTooLarge}, {"", errNotText}, {"last", nil}, {"", io.EOF},
-	} {
-		if text, err := readLine(in); text != want.text || !errors.Is(err, want.err) {
-			t.Errorf("line of %d bytes, %v; want %d, %v", len(text), err, len(want.text), want.err)
-		}
-	}
-}
-
-func TestUnderstand(t *testing.T) {
-	for line, want := range map[string]utterance{
-		"hi":             {kind: client.KindMessage, text: "hi"},
-		"/me waves":      {kind: client.KindAction, text: "waves"},
-		"/join":          {kind: client.KindJoin},
-		"/leave bye now": {kind: client.KindLeave, text: "bye now"},
-		"/quit":          {quit: true},
-		"/mean":          {kind: client.KindMessage, text: "/mean", unknown: true},
-	} {
-		if got := understand(line); got != want {
-			t.Errorf("%q: %+v, want %+v", line, got, want)
-		}
-	}
-}
-
-func TestPrintable(t *testing.T) {
-	e := client.Event{User: "mal\x1b[2Jlory", Kind: client.KindMessage, Content: "a\tb\u202ec 日本 🎉"}
-	if got, want := sentence(e), "mal�[2Jlory: a b�c 日本 🎉"; got != want {
-		t.Errorf("%q, want %q", got, want)
 	}
 }

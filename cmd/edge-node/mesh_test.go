@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/starling-im/starling/cmd/edge-node/internal/devcmd"
 )
 
 // asProgram makes the test binary be edge-node, so that tests can start it as
@@ -112,7 +114,7 @@ func lines[T any](t *testing.T, out string) (all []T) {
 
 // devMesh is a mesh that dev keeps running.
 type devMesh struct {
-	ready
+	devcmd.ReadyInfo
 	cmd  *exec.Cmd
 	home string
 	said *heard // what dev and its nodes wrote to stderr
@@ -142,7 +144,7 @@ func startMesh(t *testing.T, home, data string, args ...string) *devMesh {
 	if err != nil {
 		t.Fatalf("dev said %q: %v", first, err)
 	}
-	if err := json.Unmarshal([]byte(first), &m.ready); err != nil || !m.Ready {
+	if err := json.Unmarshal([]byte(first), &m.ReadyInfo); err != nil || !m.Ready {
 		t.Fatalf("dev said %q: %v", first, err)
 	}
 	return m

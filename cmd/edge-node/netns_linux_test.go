@@ -16,6 +16,8 @@ import (
 
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/cmd/edge-node/internal/meshcmd"
+	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
 	"github.com/starling-im/starling/mesh"
 )
 
@@ -314,7 +316,7 @@ func TestUDPDropped(t *testing.T) {
 	alice.say("over TCP?")
 	bob.hears("over TCP?", 15*time.Second)
 	t.Logf("UDP is dropped: heard after %v", time.Since(began))
-	check := lines[netCheck](t, n.ask("fra-1", "netcheck", "--json"))[0]
+	check := lines[meshcmd.NetCheck](t, n.ask("fra-1", "netcheck", "--json"))[0]
 	if len(check.Nodes) != 2 || !check.Nodes[0].UDP.Works || check.Nodes[1].UDP.Works || !check.Nodes[1].TCP.Works || len(check.Advice) != 1 {
 		t.Errorf("netcheck says %+v", check)
 	}
@@ -334,7 +336,7 @@ func TestUDPDropped(t *testing.T) {
 	dora := n.chat("iad-2", "dora", "~fra/hall")
 	bob.say("welcome")
 	dora.hears("welcome", 15*time.Second)
-	if _, err := os.Stat(filepath.Join(n.data("iad-2"), nodeFile)); err != nil {
+	if _, err := os.Stat(filepath.Join(n.data("iad-2"), nodecmd.NodeFile)); err != nil {
 		t.Error(err)
 	}
 }

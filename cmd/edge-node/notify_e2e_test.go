@@ -3,6 +3,8 @@
 package main
 
 import (
+	"net"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -31,4 +33,45 @@ func TestNotify(t *testing.T) {
 	if err := node.Wait(); err != nil {
 		t.Errorf("it was stopped: %v", err)
 	}
+}
+
+// hears waits for something, and returns what came before.
+func (m *manager) hears(want string) (before []string) {
+	m.t.Helper()
+	for {
+		said := m.next()
+		if strings.HasPrefix(said, want) {
+			return before
+		}
+		before = append(before, said)
+	}
+}
+
+// next is what it hears next.
+func (m *manager) next() string {
+	m.t.Helper()
+	b := make([]byte, 1<<10)
+	n, err := m.conn.Read(b)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	return string(b[:n])
+}
+
+// manager hears what a process tells systemd.
+type manager struct {
+	t    *testing.T
+	conn *net.UnixConn
+	path string
+}
+
+func newManager(t *testing.T) *manager {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "notify")
+	conn, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: path, Net: "unixgram"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = conn.Close() })
+	return &manager{t, conn, path}
 }

@@ -10,6 +10,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/starling-im/starling/cmd/edge-node/internal/benchcmd"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
 // TestAllKilled kills every process in the middle of a replay and starts the
@@ -35,7 +38,7 @@ func TestAllKilled(t *testing.T) {
 
 	m = startMesh(t, home, data)
 	n := checkAcks(t, home, acks)
-	s := lines[summary](t, output(t, home, "", args...))[0]
+	s := lines[benchcmd.Summary](t, output(t, home, "", args...))[0]
 	if s.Acked != 300 || s.Events != 300 || s.Before < n || len(s.Anomalies()) > 0 {
 		t.Errorf("after %d acks the same run: %+v", n, s)
 	}
@@ -58,10 +61,10 @@ func checkAcks(t *testing.T, home, path string) int {
 		t.Fatal(err)
 	}
 	at := make(map[string][]uint64)
-	for _, e := range lines[exportedEvent](t, output(t, home, "", "export", "#ubuntu", "--json")) {
+	for _, e := range lines[cli.ExportedEvent](t, output(t, home, "", "export", "#ubuntu", "--json")) {
 		at[e.ID] = append(at[e.ID], e.Seq)
 	}
-	acks := lines[exportedEvent](t, string(b))
+	acks := lines[cli.ExportedEvent](t, string(b))
 	for _, a := range acks {
 		if !slices.Equal(at[a.ID], []uint64{a.Seq}) {
 			t.Errorf("%s was acked with seq %d and is at %d", a.ID, a.Seq, at[a.ID])

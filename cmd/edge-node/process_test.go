@@ -17,6 +17,9 @@ import (
 
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/cmd/edge-node/internal/benchcmd"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/cmd/edge-node/internal/devcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 )
 
@@ -38,8 +41,8 @@ func TestMesh(t *testing.T) {
 	}
 	home := t.TempDir()
 	m := startMesh(t, home, t.TempDir())
-	if len(m.Nodes) != 3 || m.App != devApp {
-		t.Errorf("dev said %+v", m.ready)
+	if len(m.Nodes) != 3 || m.App != cli.DevApp {
+		t.Errorf("dev said %+v", m.ReadyInfo)
 	}
 	chatAcross(t, home)
 	liveAcross(t, home)
@@ -150,7 +153,7 @@ func replayWithKill(t *testing.T, m *devMesh, flags ...string) {
 	if err := cmd.Wait(); err != nil {
 		t.Fatalf("replay: %v\n%s", err, out.String())
 	}
-	s := lines[summary](t, out.String())[0]
+	s := lines[benchcmd.Summary](t, out.String())[0]
 	if s.Messages != 300 || s.Acked != 300 || s.Events != 300 || len(s.Regions) != 3 || len(s.Anomalies()) > 0 {
 		t.Errorf("replay: %+v", s)
 	}
@@ -159,7 +162,7 @@ func replayWithKill(t *testing.T, m *devMesh, flags ...string) {
 // exportAsRecorded compares an export with the file that was replayed.
 func exportAsRecorded(t *testing.T, home string) {
 	want := records(t, sample)
-	for i, e := range lines[exportedEvent](t, output(t, home, "", "export", "#ubuntu", "--json")) {
+	for i, e := range lines[cli.ExportedEvent](t, output(t, home, "", "export", "#ubuntu", "--json")) {
 		got := record{e.Room, e.User, e.Kind, e.Text}
 		if i >= len(want) || e.Seq != uint64(i+1) || got != want[i] {
 			t.Fatalf("event %d is %+v", i, e)
@@ -214,7 +217,7 @@ func TestDevInProcess(t *testing.T) {
 	if err != nil {
 		t.Fatalf("dev said %q: %v", line, err)
 	}
-	first := lines[ready](t, line)[0]
+	first := lines[devcmd.ReadyInfo](t, line)[0]
 	_, port, _ := strings.Cut(first.Nodes[0].QUIC, ":")
 
 	var b bytes.Buffer

@@ -3,11 +3,16 @@
 package main
 
 import (
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
 	"github.com/starling-im/starling/mesh"
 )
 
@@ -34,7 +39,38 @@ func TestJoinThroughProxy(t *testing.T) {
 	if n := connected.Load(); n < 2 { // to join, and for the link
 		t.Errorf("the proxy made %d connections", n)
 	}
-	if shown := output(t, c.home, "", "config", "show", c.data("iad-1")+"/"+nodeFile); strings.Contains(shown, "sesame") {
+	if shown := output(t, c.home, "", "config", "show", c.data("iad-1")+"/"+nodecmd.NodeFile); strings.Contains(shown, "sesame") {
 		t.Error("the password is shown")
 	}
+}
+
+// connectProxy is an HTTP proxy that asks for a password, and counts what it connects.
+func connectProxy(t *testing.T, connected *atomic.Int64) string {
+	t.Helper()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		user, password, _ := (&http.Request{Header: http.Header{"Authorization": r.Header["Proxy-Authorization"]}}).BasicAuth()
+		if r.Method != http.MethodConnect || user != "box" || password != "open sesame" {
+			w.WriteHeader(http.StatusProxyAuthRequired)
+			return
+		}
+		to, err := net.Dial("tcp", r.Host)
+		if err != nil {
+			w.WriteHeader(http.StatusBadGateway)
+			return
+		}
+		c, _, err := w.(http.Hijacker).Hijack()
+		if err != nil {
+			return
+		}
+		connected.Add(1)
+		_, _ = io.WriteString(c, "HTTP/1.1 200 OK\r\n\r\n")
+		go func() {
+			_, _ = io.Copy(to, c)
+			_ = to.Close()
+		}()
+		_, _ = io.Copy(c, to)
+		_ = c.Close()
+	}))
+	t.Cleanup(server.Close)
+	return strings.TrimPrefix(server.URL, "http://")
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/quic-go/quic-go/http3"
 	"github.com/quic-go/webtransport-go"
 
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -31,13 +32,13 @@ func TestQuietWebTransportIsBounded(t *testing.T) {
 	dialer := &webtransport.Transport{TLSClientConfig: &tls.Config{NextProtos: []string{http3.NextProtoH3}, InsecureSkipVerify: true}}
 	come := func() {
 		_, s, err := dialer.Dial(t.Context(), "https://"+c.addr(1)+"/wt", nil)
-		must(err)
+		cli.Must(err)
 		t.Cleanup(func() { _ = s.CloseWithError(wire.CloseNormal, "") })
 		commands, err := s.OpenStreamSync(t.Context())
-		must(err)
+		cli.Must(err)
 		_, err = commands.Write(hello)
-		must(err)
-		must(commands.SetReadDeadline(time.Now().Add(patience)))
+		cli.Must(err)
+		cli.Must(commands.SetReadDeadline(time.Now().Add(patience)))
 		if f, err := wire.NewReader(commands, wire.ClientFrame).Frame(); err != nil || f.GetWelcome() == nil {
 			t.Fatalf("heard %v, %v", f, err)
 		}
@@ -62,12 +63,12 @@ func figure(t *testing.T, addr, name string) float64 {
 	wires := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
 	defer wires.CloseIdleConnections()
 	answer, err := (&http.Client{Transport: wires}).Get("https://" + addr + "/metrics")
-	must(err)
+	cli.Must(err)
 	defer answer.Body.Close()
 	for lines := bufio.NewScanner(answer.Body); lines.Scan(); {
 		if value, ok := strings.CutPrefix(lines.Text(), name+" "); ok {
 			n, err := strconv.ParseFloat(value, 64)
-			must(err)
+			cli.Must(err)
 			return n
 		}
 	}

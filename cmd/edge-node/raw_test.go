@@ -22,6 +22,7 @@ import (
 
 	"github.com/quic-go/quic-go"
 
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/wire"
 )
@@ -47,7 +48,7 @@ type rawConfig struct {
 
 // rawClient connects, and says Hello.
 func (j *judged) rawClient(c rawConfig) (*raw, error) {
-	token, err := mint(j.context, devApp, edge.Claims{User: c.user})
+	token, err := cli.TokenSource(j.context, cli.DevApp, edge.Claims{User: c.user})
 	if err != nil {
 		return nil, err
 	}
@@ -191,7 +192,8 @@ func (d deafConn) ReadFrom(p []byte) (int, net.Addr, error) {
 }
 
 // SetReadBuffer and SetWriteBuffer are what quic-go would like to do.
-func (deafConn) SetReadBuffer(int) error  { return nil }
+func (deafConn) SetReadBuffer(int) error { return nil }
+
 func (deafConn) SetWriteBuffer(int) error { return nil }
 
 func (c rawConfig) webSocket(ctx context.Context, tc *tls.Config) (*raw, error) {

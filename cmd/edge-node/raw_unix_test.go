@@ -2,7 +2,9 @@
 
 package main
 
-import "syscall"
+import (
+	"syscall"
+)
 
 // takeLittle bounds what a socket takes in without being read.
 func takeLittle(fd uintptr, bytes int) error {

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
 	"github.com/starling-im/starling/identity"
 	"github.com/starling-im/starling/wire"
 )
@@ -25,10 +27,10 @@ func TestClusterRegion(t *testing.T) {
 	fra, drawer := c.data("fra-1"), c.data("drawer")
 	output(t, c.home, "", "cluster", "init", fra, "--regions", "fra", "--listen", c.addr(1))
 	output(t, c.home, "", "cluster", "init", c.data("other"), "--regions", "fra")
-	if err := os.Rename(filepath.Join(fra, offlineFolder), drawer); err != nil {
+	if err := os.Rename(filepath.Join(fra, nodecmd.OfflineFolder), drawer); err != nil {
 		t.Fatal(err)
 	}
-	others := filepath.Join(c.data("other"), offlineFolder)
+	others := filepath.Join(c.data("other"), nodecmd.OfflineFolder)
 	refused := func(says string, args ...string) {
 		t.Helper()
 		cmd := program(t, c.home, append([]string{"cluster", "region"}, args...)...)
@@ -40,10 +42,10 @@ func TestClusterRegion(t *testing.T) {
 	}
 
 	// It does not run yet.
-	refused(errNoRoot.Error(), "gru", "--data", fra)
+	refused(nodecmd.ErrNoRoot.Error(), "gru", "--data", fra)
 	refused(identity.ErrOtherRoot.Error(), "gru", "--data", fra, "--offline", others)
-	refused(errRegionThere.Error(), "fra", "--data", fra, "--offline", drawer)
-	refused(errNoSigner.Error(), "gru", "--data", c.data("nobody"), "--offline", drawer)
+	refused(nodecmd.ErrRegionThere.Error(), "fra", "--data", fra, "--offline", drawer)
+	refused(nodecmd.ErrNoSigner.Error(), "gru", "--data", c.data("nobody"), "--offline", drawer)
 	output(t, c.home, "", "cluster", "region", "gru", "--data", fra, "--offline", drawer)
 	c.run("fra-1", "--data", fra)
 	waitFor(t, "the first node", func() bool { return c.try("members", "--data", fra) == nil })
@@ -71,7 +73,7 @@ func TestClusterRegion(t *testing.T) {
 // badAuthorities gives a node that runs what is no authority of a region.
 func (c *joiner) badAuthorities(drawer string) {
 	c.t.Helper()
-	root, err := loadAuthority(drawer, "root")
+	root, err := nodecmd.LoadAuthority(drawer, "root")
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -95,7 +97,7 @@ func (c *joiner) badAuthorities(drawer string) {
 	} {
 		body, _ := json.Marshal(r)
 		q, _ := http.NewRequest(http.MethodPut, "http://node/v1/region", bytes.NewReader(body))
-		answer, err := adminClient(c.data("fra-1"), localWithin).Do(q)
+		answer, err := cli.AdminClient(c.data("fra-1"), cli.LocalTimeout).Do(q)
 		if err != nil {
 			c.t.Fatal(err)
 		}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/cmd/edge-node/internal/devcmd"
 )
 
 // A group has one voter, which dies. The list of rooms says that it lacks those of
@@ -23,7 +25,7 @@ func TestRoomsSayWhatTheyLack(t *testing.T) {
 		t.Errorf("pause says %q", out)
 	}
 	added := lines[[]starling.AddedInfo](t, output(t, home, "", "groups", "add", "--region", "fra", "--survive", "none", "--json"))[0]
-	output(t, home, "", "apps", "rules", "put", devApp, "log/*", "fra", "--survive", "none")
+	output(t, home, "", "apps", "rules", "put", cli.DevApp, "log/*", "fra", "--survive", "none")
 	output(t, home, "hello\n", "chat", "log/1", "--as", "alice")
 	waitFor(t, "the group among the completions", func() bool {
 		return strings.Contains(output(t, home, "", "__complete", "groups", "recover", ""), "5\tof fra, led by "+added[0].Voters[0])
@@ -31,7 +33,7 @@ func TestRoomsSayWhatTheyLack(t *testing.T) {
 	if list, said, err := tried(t, home, "rooms"); err != nil || !strings.Contains(list, "log/1") {
 		t.Fatalf("rooms: %q, %q, %v", list, said, err)
 	}
-	i := slices.IndexFunc(m.Nodes, func(n readyNode) bool { return n.ID == added[0].Voters[0] })
+	i := slices.IndexFunc(m.Nodes, func(n devcmd.ReadyNode) bool { return n.ID == added[0].Voters[0] })
 	killNode(t, m.Nodes[i].PID)
 	began := time.Now()
 	list, said, err := tried(t, home, "rooms")

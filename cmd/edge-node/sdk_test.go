@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 )
 
@@ -21,7 +22,7 @@ func TestSDKs(t *testing.T) {
 	folder := t.TempDir()
 	m := startMesh(t, folder, t.TempDir())
 	mesh, err := home.Load(folder, m.Context)
-	must(err)
+	cli.Must(err)
 	for _, transport := range []string{client.QUIC, client.WebSocket} {
 		t.Run(transport, func(t *testing.T) { playTranscripts(t, mesh, transport) })
 	}
@@ -35,7 +36,7 @@ func testTypeScript(t *testing.T, mesh string) {
 		t.Skip("needs Node 20 or later: apt-get install nodejs")
 	}
 	tests, err := filepath.Glob(filepath.Join(typescript, "test", "*.test.js"))
-	must(err)
+	cli.Must(err)
 	cmd := exec.CommandContext(t.Context(), node, "--experimental-websocket", "--test")
 	for _, test := range tests {
 		cmd.Args = append(cmd.Args, filepath.Join("test", filepath.Base(test)))

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
 )
 
 // A detour is a way to a node that can be made slow: it passes on UDP and TCP, and holds
@@ -30,15 +32,15 @@ const flowIdle = 15 * time.Second
 
 func newDetour(t *testing.T, node string) *detour {
 	t.Helper()
-	s, err := listen("127.0.0.1:0")
+	s, err := nodecmd.Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, stop := context.WithCancel(context.WithoutCancel(t.Context()))
-	d := &detour{node: node, addr: s.addr(), ctx: ctx, flows: map[string]net.Conn{}}
-	d.work.Go(func() { d.datagrams(s.udp) })
-	d.work.Go(func() { d.connections(s.tcp) })
-	t.Cleanup(func() { stop(); s.close(); d.work.Wait() })
+	d := &detour{node: node, addr: s.Addr(), ctx: ctx, flows: map[string]net.Conn{}}
+	d.work.Go(func() { d.datagrams(s.UDP) })
+	d.work.Go(func() { d.connections(s.TCP) })
+	t.Cleanup(func() { stop(); s.Close(); d.work.Wait() })
 	return d
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/wire"
 )
@@ -19,10 +20,10 @@ import (
 func TestTenants(t *testing.T) {
 	t.Parallel()
 	j := judgedMesh(t, "--regions", "fra")
-	if got := output(t, j.home, "", "apps", "set", devApp, "--edit", "15m", "--recall", "forever", "--guests"); !strings.Contains(got, "15m0s   forever   yes") {
+	if got := output(t, j.home, "", "apps", "set", cli.DevApp, "--edit", "15m", "--recall", "forever", "--guests"); !strings.Contains(got, "15m0s   forever   yes") {
 		t.Errorf("set are\n%s", got)
 	}
-	if got := lines[[]starling.AppInfo](t, output(t, j.home, "", "apps", "show", devApp, "--json"))[0]; len(got) != 1 || got[0].EditS != 900 || got[0].RecallS != 0 || !got[0].Guests {
+	if got := lines[[]starling.AppInfo](t, output(t, j.home, "", "apps", "show", cli.DevApp, "--json"))[0]; len(got) != 1 || got[0].EditS != 900 || got[0].RecallS != 0 || !got[0].Guests {
 		t.Errorf("set are %+v", got)
 	}
 	if got := output(t, j.home, "", "apps", "create", "shop", "--open"); got != "app shop is at home in fra\n" {
@@ -35,11 +36,11 @@ func TestTenants(t *testing.T) {
 	if got := output(t, j.home, "", "apps", "quota", "shop", "--sends", "0"); !strings.Contains(got, "shop   any           any       any          9") {
 		t.Errorf("the quotas are\n%s", got)
 	}
-	made := lines[[]starling.KeyInfo](t, output(t, j.home, "", "apps", "keys", "create", devApp, "indexer", "--scopes", "read,act_as", "--json"))[0]
-	if got := output(t, j.home, "", "apps", "keys", "list", devApp); len(made) != 1 || strings.Contains(got, made[0].Secret) || !strings.Contains(got, "indexer") {
+	made := lines[[]starling.KeyInfo](t, output(t, j.home, "", "apps", "keys", "create", cli.DevApp, "indexer", "--scopes", "read,act_as", "--json"))[0]
+	if got := output(t, j.home, "", "apps", "keys", "list", cli.DevApp); len(made) != 1 || strings.Contains(got, made[0].Secret) || !strings.Contains(got, "indexer") {
 		t.Fatalf("made %+v, and listed are\n%s", made, got)
 	}
-	token, err := edge.Mint(edge.Key{ID: "indexer", App: devApp, Secret: []byte(made[0].Secret)}, edge.Claims{User: "indexer", ActAs: "*", Expires: time.Now().Add(time.Minute)})
+	token, err := edge.Mint(edge.Key{ID: "indexer", App: cli.DevApp, Secret: []byte(made[0].Secret)}, edge.Claims{User: "indexer", ActAs: "*", Expires: time.Now().Add(time.Minute)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,9 +57,9 @@ func TestTenants(t *testing.T) {
 			t.Errorf("a token for certain rooms speaks in %s: %v", room, err)
 		}
 	}
-	output(t, j.home, "", "apps", "keys", "delete", devApp, "indexer")
+	output(t, j.home, "", "apps", "keys", "delete", cli.DevApp, "indexer")
 	for used := []starling.UsageInfo(nil); len(used) == 0 || used[0].Messages == 0; { // nodes count once a second
-		if used = lines[[]starling.UsageInfo](t, output(t, j.home, "", "apps", "usage", devApp, "--json"))[0]; t.Context().Err() != nil {
+		if used = lines[[]starling.UsageInfo](t, output(t, j.home, "", "apps", "usage", cli.DevApp, "--json"))[0]; t.Context().Err() != nil {
 			t.Fatalf("used is %+v", used)
 		}
 	}
@@ -68,7 +69,7 @@ func TestTenants(t *testing.T) {
 // enterWith connects who has a token.
 func (j *judged) enterWith(token string) *client.Client {
 	j.t.Helper()
-	c, err := j.app.dial(j.t.Context(), j.context, connection{addrs: []string{j.Nodes[0].QUIC}, token: func(context.Context) (string, error) { return token, nil }, within: openWithin})
+	c, err := j.app.Dial(j.t.Context(), j.context, cli.DialOptions{Addrs: []string{j.Nodes[0].QUIC}, Token: func(context.Context) (string, error) { return token, nil }, Timeout: openWithin})
 	if err != nil {
 		j.t.Fatal(err)
 	}
@@ -79,7 +80,7 @@ func (j *judged) enterWith(token string) *client.Client {
 // missingTakesAsLong measures whether the time of an answer tells a room that is not for who
 // asks from one that does not exist. The machine's noise is no fault: it only says so.
 func (j *judged) missingTakesAsLong() {
-	alice, bob := j.dial(devApp, "alice", j.Nodes[0].QUIC), j.dial(devApp, "bob", j.Nodes[0].QUIC)
+	alice, bob := j.dial(cli.DevApp, "alice", j.Nodes[0].QUIC), j.dial(cli.DevApp, "bob", j.Nodes[0].QUIC)
 	if _, err := alice.Create(j.t.Context(), "ours", client.AccessGroup); err != nil {
 		j.t.Fatal(err)
 	}

@@ -17,6 +17,8 @@ import (
 	"testing"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/cmd/edge-node/internal/devcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 	"github.com/starling-im/starling/cmd/edge-node/internal/trace"
 	"github.com/starling-im/starling/edge"
@@ -91,7 +93,7 @@ func TestTrace(t *testing.T) {
 		t.Errorf("of two regions the tree is\n%s", text)
 	}
 	remembered(t, c, m, traced)
-	traceRefuses(t, lines[ready](t, line)[0].Context)
+	traceRefuses(t, lines[devcmd.ReadyInfo](t, line)[0].Context)
 }
 
 // traceRefuses asks for what a mesh cannot do, or not all of it: the exit status says so,
@@ -160,12 +162,12 @@ func withDeadNode(t *testing.T, mesh *home.Context) string {
 // fullNode returns the context of a node of a mesh that has no place for the user many.
 func fullNode(t *testing.T, mesh *home.Context) string {
 	t.Helper()
-	token, err := mint(mesh, mesh.App, edge.Claims{User: "many"})
+	token, err := cli.TokenSource(mesh, mesh.App, edge.Claims{User: "many"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for range 16 {
-		c, err := (&app{stderr: io.Discard, logLevel: "error"}).dial(t.Context(), mesh, connection{addrs: []string{mesh.Nodes[0].Addr}, token: token})
+		c, err := (&app{&cli.App{Stderr: io.Discard, LogLevel: "error"}}).Dial(t.Context(), mesh, cli.DialOptions{Addrs: []string{mesh.Nodes[0].Addr}, Token: token})
 		if err != nil {
 			t.Fatal(err)
 		}

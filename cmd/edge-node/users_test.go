@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
 // All that is known of a user is exported, and nothing of others; then what they have said goes.
@@ -23,7 +25,7 @@ func TestUser(t *testing.T) {
 	do("reports", "add", "lobby", "2", "noise", "--as", "alice")
 	known := do("users", "export", "bob", "--json")
 	var kinds []string
-	for _, e := range lines[exportedEvent](t, known) {
+	for _, e := range lines[cli.ExportedEvent](t, known) {
 		if e.Kind != "news" && e.Kind != "enter" {
 			kinds = append(kinds, e.Room[:5]+" "+e.Kind)
 		}
@@ -45,7 +47,7 @@ func TestUser(t *testing.T) {
 	// What is left can be taken elsewhere, and is the same there.
 	left := do("export", "lobby", "--json") + do("export", "team", "--json") + do("export", "dm/5/alice/bob", "--json")
 	file := filepath.Join(t.TempDir(), "left.jsonl")
-	must(os.WriteFile(file, []byte(strings.ReplaceAll(left, `"room":"`, `"room":"new-`)), 0o600))
+	cli.Must(os.WriteFile(file, []byte(strings.ReplaceAll(left, `"room":"`, `"room":"new-`)), 0o600))
 	do("import", file)
 	if is := do("rooms", "show", "new-team", "--json"); strings.Contains(is, "plans") {
 		t.Errorf("elsewhere the room is %s", is)

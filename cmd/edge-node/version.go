@@ -2,43 +2,11 @@ package main
 
 import (
 	"fmt"
-	"runtime"
-	"runtime/debug"
 
 	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
-
-// build says what this binary was made of.
-type build struct {
-	Version  string `json:"version"`
-	Revision string `json:"revision,omitempty"`
-	Time     string `json:"time,omitempty"`
-	Modified bool   `json:"modified,omitempty"`
-	Go       string `json:"go"`
-	Platform string `json:"platform"`
-}
-
-func buildInfo() build {
-	b := build{Version: "(devel)", Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return b
-	}
-	if info.Main.Version != "" {
-		b.Version = info.Main.Version
-	}
-	for _, s := range info.Settings {
-		switch s.Key {
-		case "vcs.revision":
-			b.Revision = s.Value
-		case "vcs.time":
-			b.Time = s.Value
-		case "vcs.modified":
-			b.Modified = s.Value == "true"
-		}
-	}
-	return b
-}
 
 func (a *app) versionCommand() *cobra.Command {
 	return &cobra.Command{
@@ -46,21 +14,21 @@ func (a *app) versionCommand() *cobra.Command {
 		Short:   "Say which release this is",
 		Long:    "Say which release this is, from which commit, built by which Go for which platform.",
 		Example: "  edge-node version\n  edge-node version --json",
-		Args:    noArgs,
+		Args:    cli.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			b := buildInfo()
-			if a.json {
-				return a.printJSON(b)
+			b := cli.BuildInfo()
+			if a.JSON {
+				return a.PrintJSON(b)
 			}
-			fmt.Fprintf(a.stdout, "edge-node %s\n", b.Version)
+			fmt.Fprintf(a.Stdout, "edge-node %s\n", b.Version)
 			if b.Revision != "" {
 				changed := ""
 				if b.Modified {
 					changed = " with changes"
 				}
-				fmt.Fprintf(a.stdout, "commit %s of %s%s\n", b.Revision, b.Time, changed)
+				fmt.Fprintf(a.Stdout, "commit %s of %s%s\n", b.Revision, b.Time, changed)
 			}
-			fmt.Fprintf(a.stdout, "%s on %s\n", b.Go, b.Platform)
+			fmt.Fprintf(a.Stdout, "%s on %s\n", b.Go, b.Platform)
 			return nil
 		},
 	}

@@ -14,6 +14,9 @@ import (
 	"testing"
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
+
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
 )
 
 // backend is one in a process of its own, which starts again whenever it was killed.
@@ -78,12 +81,12 @@ func TestWebhooks(t *testing.T) {
 	t.Parallel()
 	home := t.TempDir()
 	m := startMesh(t, home, t.TempDir())
-	free, err := listen("127.0.0.1:0")
+	free, err := nodecmd.Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &backend{t: t, addr: free.addr(), file: filepath.Join(t.TempDir(), "told.jsonl")}
-	free.close()
+	b := &backend{t: t, addr: free.Addr(), file: filepath.Join(t.TempDir(), "told.jsonl")}
+	free.Close()
 	ctx, stop := context.WithCancel(t.Context())
 	kills := make(chan int, 1)
 	go func() { kills <- b.run(ctx) }()
@@ -91,13 +94,13 @@ func TestWebhooks(t *testing.T) {
 		stop()
 		t.Logf("the backend was killed %d times", <-kills)
 	}()
-	secret := strings.TrimSpace(output(t, home, "", "webhooks", "put", devApp, "crm", fmt.Sprintf("http://%s/in", b.addr)))
+	secret := strings.TrimSpace(output(t, home, "", "webhooks", "put", cli.DevApp, "crm", fmt.Sprintf("http://%s/in", b.addr)))
 
 	replayWithKill(t, m)
 	waitFor(t, "the backend to hear all", func() bool { return len(b.told(secret, "#ubuntu")) >= 300 })
 
 	before := b.told(secret, "#ubuntu")
-	if said := output(t, home, "", "webhooks", "replay", devApp, "crm", "--room", "#ubuntu", "--from", "1"); said != "1 rooms are told again\n" {
+	if said := output(t, home, "", "webhooks", "replay", cli.DevApp, "crm", "--room", "#ubuntu", "--from", "1"); said != "1 rooms are told again\n" {
 		t.Errorf("replay says %q", said)
 	}
 	again := func() (n int) {

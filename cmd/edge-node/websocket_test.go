@@ -2,7 +2,9 @@
 
 package main
 
-import "testing"
+import (
+	"testing"
+)
 
 // Clients over WebSocket do what those over QUIC do: they say and follow all that is to be
 // said, in order, while a node of theirs dies and comes back.

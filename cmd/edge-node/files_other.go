@@ -1,6 +1,0 @@
-//go:build !unix
-
-package main
-
-// mostFiles is how many files this process may have open, 0 if nobody says.
-func mostFiles() int { return 0 }

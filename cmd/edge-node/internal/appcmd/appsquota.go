@@ -1,0 +1,103 @@
+package appcmd
+
+import (
+	"crypto/rand"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+)
+
+func (a *app) appsQuotaCommand() *cobra.Command {
+	var connections, sends, egress, stored, files, fileSize uint64
+	cmd := &cobra.Command{
+		Use: "quota [APP]", Short: "Show or set how much an app may use of the mesh",
+		Long: `Show how much an app may use of the whole mesh, or all apps; with flags, set it. What no
+flag names stays as it is, and 0 takes a quota away. Nodes hear of it within moments.
+
+Who sends more than the quota lets is told when to try again, by the error rate_limited;
+too_many says that there are too many connections, or that too much is stored, and
+too_large that a file is. Other apps notice nothing.`,
+		Example: "  edge-node apps quota\n  edge-node apps quota shop --connections 10000 --sends 500\n  edge-node apps quota shop --egress 0",
+		Args:    cli.AtMostOne,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			var set []string
+			for _, f := range []struct {
+				name string
+				is   uint64
+			}{{"connections", connections}, {"sends", sends}, {"egress", egress}, {"stored", stored}, {"files", files}, {"file-size", fileSize}} {
+				if !cmd.Flags().Changed(f.name) {
+					continue
+				}
+				if len(args) == 0 {
+					return cli.Usagef("of which app? edge-node apps quota APP --%s %d", f.name, f.is)
+				}
+				set = append(set, fmt.Sprintf("%s=%d", strings.ReplaceAll(f.name, "-", "_"), f.is))
+			}
+			ask := func() ([]byte, error) { return a.settingsOf(cmd.Context(), args) }
+			if len(set) > 0 {
+				ask = func() ([]byte, error) {
+					return a.Query(cmd.Context(), admin.SetApp.Query(admin.SetAppArgs{ID: rand.Text(), App: args[0], Settings: set}))
+				}
+			}
+			answer, err := ask()
+			if err != nil {
+				return err
+			}
+			return cli.ShowTable(a.App, answer, "APP CONNECTIONS SENDS/S EGRESS_B/S STORED FILES_B FILE_SIZE", func(i starling.AppInfo) []any {
+				return []any{i.App, orAny(i.Quota.Connections), orAny(i.Quota.Sends), orAny(i.Quota.Egress), orAny(i.Quota.Stored), orAny(i.Quota.Files), orAny(i.Quota.FileSize)}
+			})
+		},
+	}
+	f := cmd.Flags()
+	f.Uint64Var(&connections, "connections", 0, "connections at one time")
+	f.Uint64Var(&sends, "sends", 0, "messages and other sends per second")
+	f.Uint64Var(&egress, "egress", 0, "bytes per second to clients")
+	f.Uint64Var(&stored, "stored", 0, "events that its rooms keep")
+	f.Uint64Var(&files, "files", 0, "bytes of all its files")
+	f.Uint64Var(&fileSize, "file-size", 0, "bytes of its largest file")
+	return cmd
+}
+
+func orAny(quota uint64) any {
+	if quota == 0 {
+		return "any"
+	}
+	return quota
+}
+
+func (a *app) appsUsageCommand() *cobra.Command {
+	var since string
+	cmd := &cobra.Command{
+		Use: "usage [APP]", Short: "Show what apps have used, for a bill",
+		Long: `Show what an app has used, or all apps, at all nodes together: since the first of this
+month, or since another day of the last three months. Days are those of UTC.
+
+What a node has counted others know too, within a minute, so that it is in the sum
+while that node is away. A node that is killed forgets the last 5 s.`,
+		Example: "  edge-node apps usage\n  edge-node apps usage shop --since 2026-11-01 --json",
+		Args:    cli.AtMostOne,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if since == "" {
+				since = time.Now().UTC().Format("2006-01") + "-01"
+			}
+			answer, err := ofApps(cmd.Context(), a, admin.Usage, func(last admin.UsageInfo) admin.UsageArgs {
+				return admin.UsageArgs{Since: since, App: strings.Join(args, ""), After: last.App}
+			})
+			if err != nil {
+				return err
+			}
+			return cli.ShowTable(a.App, answer, "APP MESSAGES DELIVERIES BYTES_OUT PEAK CONNECTION_HOURS API_CALLS HOOK_CALLS STORED STORED_BYTES FILE_BYTES", func(u admin.UsageInfo) []any {
+				return []any{u.App, u.Messages, u.Deliveries, u.BytesOut, u.PeakConnections, math.Round(u.ConnectionHours*100) / 100, u.APICalls, u.HookCalls, u.StoredEvents, u.StoredBytes, u.FileBytes}
+			})
+		},
+	}
+	cmd.Flags().StringVar(&since, "since", "", "the first day that counts, such as 2026-11-01 (default: the first of this month)")
+	return cmd
+}

@@ -1,0 +1,125 @@
+package appcmd
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/wire"
+)
+
+func (a *app) filtersCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "filters", Short: "Lists of words and links that an app does not want",
+		Long: `Lists of words and links that an app does not want. Nodes look for them before a message
+is sent on, whatever its case, accents, width and look-alikes, with letters that are drawn
+out, apart, or written as digits.`,
+		Example: "  edge-node apps filters list demo\n  edge-node apps filters put demo rude --words darn,heck --mask",
+		Args:    cli.NoSubcommand,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(a.filtersListCommand(), a.filtersPutCommand(), a.filtersDeleteCommand())
+	for _, c := range cmd.Commands() {
+		c.ValidArgsFunction = a.completeApp
+	}
+	return cmd
+}
+
+func (a *app) filtersListCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "list APP", Short: "List the filters of an app",
+		Long:    "List the filters of an app.",
+		Example: "  edge-node apps filters list demo\n  edge-node apps filters list demo --json",
+		Args:    cli.RequireArgs("APP"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.filters(cmd.Context(), admin.Hooks.Query(admin.AppArgs{App: args[0]}))
+		},
+	}
+}
+
+func (a *app) filtersPutCommand() *cobra.Command {
+	h := directory.Hook{Kind: directory.Filter}
+	file := ""
+	cmd := &cobra.Command{
+		Use: "put APP NAME", Short: "Add a filter, or replace the one of this name",
+		Long: `Add a filter, or replace the one of this name. A word is matched whole; with a * before
+or behind it also as a part of others. It may have spaces.
+
+A domain stands for those below it, too. * stands for all links, and those with a !
+before them may be linked to nevertheless.`,
+		Example: `  edge-node apps filters put demo rude --words 'darn,heck*' --mask
+  edge-node apps filters put demo words --file words.txt
+  edge-node apps filters put demo links --domains '*,!example.com'`,
+		Args: cli.RequireArgs("APP", "NAME"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			h.Name = args[1]
+			if file != "" {
+				more, err := readWords(file)
+				if err != nil {
+					return err
+				}
+				h.Words = append(h.Words, more...)
+			}
+			return a.filters(cmd.Context(), admin.PutHook.Query(admin.PutHookArgs{ID: rand.Text(), App: args[0], Hook: h}))
+		},
+	}
+	f := cmd.Flags()
+	f.StringSliceVar(&h.Words, "words", nil, "words that no message may have, such as darn,heck")
+	f.StringVar(&file, "file", "", "file with more words, one a line")
+	f.StringSliceVar(&h.Domains, "domains", nil, "domains that nobody may link to, such as spam.example")
+	f.BoolVar(&h.Mask, "mask", false, "cover with * what is found, and let the message go")
+	for _, flag := range []string{"words", "domains"} {
+		cli.Must(cmd.RegisterFlagCompletionFunc(flag, cobra.NoFileCompletions))
+	}
+	return cmd
+}
+
+func readWords(name string) (words []string, err error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	lines := bufio.NewScanner(f)
+	for lines.Scan() {
+		if word := strings.TrimSpace(lines.Text()); word != "" {
+			words = append(words, word)
+		}
+	}
+	return words, lines.Err()
+}
+
+func (a *app) filtersDeleteCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "delete APP NAME", Short: "Take a filter from an app",
+		Long:    "Take a filter from an app. What was masked stays so.",
+		Example: "  edge-node apps filters delete demo rude",
+		Args:    cli.RequireArgs("APP", "NAME"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.filters(cmd.Context(), admin.DeleteHook.Query(admin.DeleteHookArgs{ID: rand.Text(), App: args[0], Name: args[1], Filter: true}))
+		},
+	}
+}
+
+// filters asks something whose answer is the hooks of an app, and shows its filters.
+func (a *app) filters(ctx context.Context, q *wire.Query) error {
+	return a.hooks(ctx, "NAME DOES WORDS DOMAINS", func(h starling.HookInfo) []any {
+		if h.Kind != directory.Filter {
+			return nil
+		}
+		does := "reject"
+		if h.Mask {
+			does = "mask"
+		}
+		return []any{h.Name, does, cmp.Or(strings.Join(h.Words, ","), "(none)"), cmp.Or(strings.Join(h.Domains, ","), "(none)")}
+	}, q)
+}

@@ -1,0 +1,121 @@
+package appcmd
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/grant"
+	"github.com/starling-im/starling/wire"
+)
+
+// maxTokenLife is the longest life of a token that any node takes.
+const maxTokenLife = 24 * time.Hour
+
+func (a *app) tokenCommand() *cobra.Command {
+	var as, app string
+	var rooms map[string]string
+	var expires time.Duration
+	var actAs, isOperator bool
+	cmd := &cobra.Command{
+		Use: "token USER", Short: "Mint a token for a user", GroupID: cli.GroupChat,
+		Long: `Mint a token with the key of an app that the context holds. Whoever has it is
+that user until it expires.
+
+With --act-as-any its bearer may speak for every user of the app; with --operator
+it is one of the system's own app, and its bearer may look at the mesh.
+
+With --room it is for certain rooms only, and says what its bearer may do there at
+most: read, send, manage. * at the end stands for all rooms that begin so.`,
+		Example: `  edge-node token alice
+  edge-node token alice --room 'team/*=read+send' --room news=read
+  edge-node token carol --expires 15m --json
+  edge-node chat lobby --as carol --token "$(edge-node token carol)"`,
+		Args: cli.AtMostOne,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case len(args) == 1 && as != "" && as != args[0]:
+				return cli.Usagef("for %q or for %q? Name one user", args[0], as)
+			case len(args) == 1:
+				as = args[0]
+			case as == "":
+				return cli.Usagef("for whom? edge-node token USER")
+			}
+			if expires <= 0 || expires > maxTokenLife {
+				return cli.Usagef("--expires is %v: more than 0, and at most %v", expires, maxTokenLife)
+			}
+			claims := edge.Claims{User: as, Expires: time.Now().Add(expires)}
+			if isOperator {
+				claims.Role, app = edge.Operator, directory.SystemApp
+			}
+			var err error
+			if claims.Rooms, err = roomGrants(rooms); err != nil {
+				return err
+			}
+			mesh, err := a.LoadContextFor(cmd.Context(), &cli.UserFlags{App: app})
+			if err != nil {
+				return err
+			}
+			app = cmp.Or(app, mesh.App)
+			if actAs {
+				claims.ActAs = "*"
+			}
+			k, ok := mesh.Keys[app]
+			if !ok {
+				return fmt.Errorf("context %q has no key of app %q", mesh.Name, app)
+			}
+			token, err := edge.Mint(edge.Key{ID: k.ID, App: app, Secret: k.Secret}, claims)
+			if err != nil {
+				return err
+			}
+			return a.showToken(token, app, claims)
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&as, "as", "", "the user, as with the other commands")
+	f.StringVar(&app, "app", "", "app (tenant) of the user (default: that of the context)")
+	f.DurationVar(&expires, "expires", wire.TokenLife, "how long the token is good for, at most 24h; nodes with the limits of production take 1h")
+	cli.Must(cmd.RegisterFlagCompletionFunc("app", a.CompleteFromContext(cli.AppsOf)))
+	f.StringToStringVar(&rooms, "room", nil, "a room, or how ids begin, and what the bearer may do there, such as 'team/*=read+send'; may be repeated")
+	f.BoolVar(&actAs, "act-as-any", false, "let the bearer speak for every user of the app")
+	f.BoolVar(&isOperator, "operator", false, "let the bearer look at the mesh (app "+directory.SystemApp+")")
+	return cmd
+}
+
+func (a *app) showToken(token, app string, claims edge.Claims) error {
+	if a.JSON {
+		return a.PrintJSON(struct {
+			Token   string `json:"token"`
+			App     string `json:"app"`
+			User    string `json:"user"`
+			Expires int64  `json:"expires"`
+		}{token, app, claims.User, claims.Expires.Unix()})
+	}
+	_, err := fmt.Fprintln(a.Stdout, token)
+	return err
+}
+
+// roomGrants reads what a token grants in rooms; nil = it does not speak of any.
+func roomGrants(rooms map[string]string) (map[string][]string, error) {
+	var all map[string][]string
+	for pattern, text := range rooms {
+		scopes := strings.Split(text, "+")
+		for _, s := range scopes {
+			if !slices.Contains(grant.Scopes, s) {
+				return nil, cli.Usagef("--room %s=%s: there is no scope %q, but %s", pattern, text, s, strings.Join(grant.Scopes, ", "))
+			}
+		}
+		if all == nil {
+			all = map[string][]string{}
+		}
+		all[pattern] = scopes
+	}
+	return all, nil
+}

@@ -1,0 +1,79 @@
+package appcmd
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/wire"
+)
+
+func (a *app) exportUserCommand() *cobra.Command {
+	u := cli.UserFlags{Name: "exporter"}
+	cmd := &cobra.Command{
+		Use: "export USER", Short: "Write all that an app knows of a user",
+		Long: `Write all that an app knows of a user to standard output, one event per line, room by room:
+what they have said, edited and taken back, their reactions, when they came, went and got a role,
+the reports that they made, and their inbox with what they have read and what is to be said later.
+With --json the lines are as those of edge-node export.
+
+It reads all rooms of the app. If some cannot be read now that is said at the end, and makes the
+exit status 1.`,
+		Example: "  edge-node users export bob --app demo --json > bob.jsonl",
+		Args:    cli.RequireArgs("USER"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c, err := a.DialUser(cmd.Context(), &u, edge.Claims{User: u.Name, ActAs: "*"})
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			out := bufio.NewWriterSize(a.Stdout, 64<<10)
+			n, err := exportUser(cmd.Context(), c, args[0], a.EventWriter(out))
+			if err == nil && n == 0 {
+				fmt.Fprintf(a.Stderr, "edge-node: nothing is known of %s: is it the right --app?\n", cli.Printable(args[0]))
+			}
+			return errors.Join(err, out.Flush(), a.MissingRooms(cmd.Context()))
+		},
+	}
+	u.AddFlags(a.App, cmd)
+	return cmd
+}
+
+// exportUser writes the events of all rooms that are of a user, and returns how many those were.
+func exportUser(ctx context.Context, c *client.Client, user string, write func(client.Event) error) (n int, err error) {
+	inbox := client.InboxRoom(user)
+	for after := ""; ; {
+		rooms, err := cli.RoomsPage(ctx, c, after)
+		if err != nil || len(rooms) == 0 {
+			return n, err
+		}
+		for _, r := range rooms {
+			if after = r.Room; strings.HasPrefix(after, client.InboxRoom("")) && after != inbox {
+				continue
+			}
+			_, err := cli.ExportRoom(ctx, c, after, func(e client.Event) error {
+				if after != inbox && !isOf(&e, user) {
+					return nil
+				}
+				n++
+				return write(e)
+			})
+			if code := wire.Code(err); err != nil && code != wire.CodeNotFound && code != wire.CodeDeleted { // it is gone meanwhile
+				return n, err
+			}
+		}
+	}
+}
+
+// isOf reports whether an event is something that a user did, or that was done to them. What others
+// have reported of them is neither: it would say who that was.
+func isOf(e *client.Event, user string) bool {
+	return e.User == user || e.Detail != nil && e.Detail.Subject == user && e.Kind != client.KindMessage && e.Kind != client.KindEdit
+}

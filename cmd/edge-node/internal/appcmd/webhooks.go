@@ -1,0 +1,293 @@
+package appcmd
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/wire"
+)
+
+func (a *app) webhooksCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "webhooks", Short: "Tell an app's backend what happens in its rooms", GroupID: cli.GroupMesh,
+		Long: `Tell an app's backend what happens in its rooms: each event goes to each webhook by POST,
+at least once and in the order of its room, for as long as it takes. Or ask the backend
+before a message is committed, with --before-send.
+
+Requests are signed as Standard Webhooks are. The configuration of the nodes says with
+hook_networks which private addresses they may be made to.`,
+		Example: "  edge-node webhooks put demo crm https://crm.example.com/starling\n  edge-node webhooks list demo",
+		Args:    cli.NoSubcommand,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(a.webhooksListCommand(), a.webhooksPutCommand(), a.webhooksDeleteCommand(), a.webhooksSecretCommand(), a.webhooksTestCommand(), a.webhooksReplayCommand())
+	for _, c := range cmd.Commands() {
+		c.ValidArgsFunction = a.completeApp
+	}
+	return cmd
+}
+
+func (a *app) webhooksListCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "list APP", Short: "List the webhooks of an app, and how they fare",
+		Long:    "List the webhooks of an app: in how many rooms something waits for each, and why it\ncould not be delivered last.",
+		Example: "  edge-node webhooks list demo\n  edge-node webhooks list demo --json",
+		Args:    cli.RequireArgs("APP"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.webhooks(cmd.Context(), admin.Hooks.Query(admin.AppArgs{App: args[0]}))
+		},
+	}
+}
+
+func (a *app) webhooksPutCommand() *cobra.Command {
+	h := directory.Hook{Kind: directory.Webhook}
+	before, within := false, 500*time.Millisecond
+	cmd := &cobra.Command{
+		Use: "put APP NAME URL", Short: "Add a webhook, or replace the one of this name",
+		Long: `Add a webhook, or replace the one of this name, which keeps its secret, and print that. A new
+one hears of what happens from now on.
+
+With --before-send it is asked before a message is committed, and may accept, reject or
+rewrite it. Without an answer in time the message goes through, or with --closed does not.`,
+		Example: `  edge-node webhooks put demo crm https://crm.example.com/starling --events message,edit,recall
+  edge-node webhooks put demo judge https://crm.example.com/judge --before-send --within 300ms --closed`,
+		Args: cli.RequireArgs("APP", "NAME", "URL"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			h.Name, h.URL = args[1], args[2]
+			switch {
+			case before && (len(h.Events) > 0 || h.Batch > 0):
+				return cli.Usagef("--events and --batch are of webhooks that are told afterwards, not of those with --before-send")
+			case before:
+				h.Kind, h.WithinMs = directory.BeforeSend, int(within.Milliseconds())
+			case h.Closed || cmd.Flags().Changed("within"):
+				return cli.Usagef("--within and --closed need --before-send")
+			}
+			return a.putWebhook(cmd.Context(), args[0], h)
+		},
+	}
+	f := cmd.Flags()
+	f.StringSliceVar(&h.Events, "events", nil, "kinds of events that it hears of, such as message,edit (default all)")
+	f.IntVar(&h.Batch, "batch", 0, "send lists of up to so many events, 100 at most, for busy rooms (default one event, in no list)")
+	f.BoolVar(&before, "before-send", false, "ask it before a message is committed")
+	f.DurationVar(&within, "within", within, "how long it has for its answer, 5s at most")
+	f.BoolVar(&h.Closed, "closed", false, "let no message go without its answer")
+	cli.Must(cmd.RegisterFlagCompletionFunc("events", cobra.FixedCompletions(hook.Kinds(), cobra.ShellCompDirectiveNoFileComp)))
+	return cmd
+}
+
+// putWebhook gives a hook a secret if it has none, and prints the one that it has: the same command again must not
+// empty the file where that is kept.
+func (a *app) putWebhook(ctx context.Context, app string, h directory.Hook) error {
+	is, err := a.FindApp(ctx, app)
+	if err != nil {
+		return err
+	}
+	secret := newSecret()
+	if was, _ := is.Hook(h.Name); len(was.Secrets) > 0 {
+		secret = was.Secrets[0]
+	} else {
+		h.Secrets = [][]byte{secret}
+	}
+	if _, err := cli.CallOp(ctx, a.App, admin.PutHook, admin.PutHookArgs{ID: rand.Text(), App: app, Hook: h}); err != nil {
+		return err
+	}
+	return a.showSecret(secret)
+}
+
+func newSecret() []byte {
+	secret := make([]byte, 32)
+	_, _ = rand.Read(secret) // it never fails
+	return secret
+}
+
+// showSecret prints a secret as libraries for Standard Webhooks take it.
+func (a *app) showSecret(secret []byte) error {
+	text := "whsec_" + base64.StdEncoding.EncodeToString(secret)
+	if a.JSON {
+		return json.NewEncoder(a.Stdout).Encode(map[string]string{"secret": text})
+	}
+	_, err := fmt.Fprintln(a.Stdout, text)
+	return err
+}
+
+func (a *app) webhooksDeleteCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "delete APP NAME", Short: "Take a webhook from an app",
+		Long:    "Take a webhook from an app. What it has not heard yet it never will.",
+		Example: "  edge-node webhooks delete demo crm",
+		Args:    cli.RequireArgs("APP", "NAME"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.webhooks(cmd.Context(), admin.DeleteHook.Query(admin.DeleteHookArgs{ID: rand.Text(), App: args[0], Name: args[1]}))
+		},
+	}
+}
+
+func (a *app) webhooksSecretCommand() *cobra.Command {
+	end := false
+	cmd := &cobra.Command{
+		Use: "secret APP NAME", Short: "Give a webhook another secret",
+		Long: `Give a webhook another secret, and print it. Requests are signed with it and with the one
+before, until --end says that nobody needs that any more.`,
+		Example: "  edge-node webhooks secret demo crm\n  edge-node webhooks secret demo crm --end",
+		Args:    cli.RequireArgs("APP", "NAME"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			rotate := admin.RotateHookSecretArgs{ID: rand.Text(), App: args[0], Name: args[1]}
+			secret := newSecret()
+			if !end {
+				rotate.Secret = base64.StdEncoding.EncodeToString(secret)
+			}
+			if _, err := cli.CallOp(cmd.Context(), a.App, admin.RotateHookSecret, rotate); err != nil || end {
+				return err
+			}
+			return a.showSecret(secret)
+		},
+	}
+	cmd.Flags().BoolVar(&end, "end", false, "sign with the newest secret only")
+	return cmd
+}
+
+func (a *app) webhooksTestCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "test APP NAME", Short: "Send a webhook an event that says nothing",
+		Long:    "Send a webhook an event of the type im.starling.test, from the node that answers, and say\nwhat came of it.",
+		Example: "  edge-node webhooks test demo crm",
+		Args:    cli.RequireArgs("APP", "NAME"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			answer, err := a.Query(cmd.Context(), admin.TestHook.Query(admin.TestHookArgs{App: args[0], Name: args[1]}))
+			if err != nil {
+				return err
+			}
+			test, err := admin.TestHook.Decode(answer)
+			switch {
+			case err != nil:
+				return fmt.Errorf("the node's answer cannot be read: %w", err)
+			case a.JSON:
+				fmt.Fprintf(a.Stdout, "%s\n", answer)
+				return nil
+			case test.Failure != "":
+				return fmt.Errorf("from %s: %s", test.Node, test.Failure)
+			}
+			fmt.Fprintf(a.Stdout, "%s was answered after %d ms\n", test.Node, test.Ms)
+			return nil
+		},
+	}
+}
+
+func (a *app) webhooksReplayCommand() *cobra.Command {
+	from, room := "", ""
+	cmd := &cobra.Command{
+		Use: "replay APP NAME --from SEQ|TIME", Short: "Have a webhook hear again what has happened",
+		Long: `Have a webhook hear again what has happened, in one room from a seq on, or in one or all
+rooms from a time on. The events are those that it got, byte by byte, but for texts that
+were taken back since. A seq after the last one it has heard passes over what is between.`,
+		Example: `  edge-node webhooks replay demo crm --room lobby --from 17
+  edge-node webhooks replay demo crm --from 2h
+  edge-node webhooks replay demo crm --from 2026-12-24T18:00:00Z`,
+		Args: cli.RequireArgs("APP", "NAME"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			since, err := replayFrom(from, time.Now())
+			if err != nil {
+				return err
+			}
+			if strings.HasPrefix(since, "seq=") && room == "" {
+				return cli.Usagef("--from is a seq, and --room names no room")
+			}
+			return a.replayWebhook(cmd.Context(), admin.ReplayHookArgs{App: args[0], Name: args[1], From: since}, room)
+		},
+	}
+	cmd.Flags().StringVar(&from, "from", "", "the first event: its seq, a time, or how long ago")
+	cmd.Flags().StringVar(&room, "room", "", "the room (default all rooms of the app)")
+	cli.Must(cmd.RegisterFlagCompletionFunc("from", cobra.NoFileCompletions))
+	cli.Must(cmd.RegisterFlagCompletionFunc("room", a.CompleteRoom))
+	return cmd
+}
+
+// replayFrom reads --from.
+func replayFrom(from string, now time.Time) (string, error) {
+	if _, err := strconv.ParseUint(from, 10, 53); err == nil {
+		return "seq=" + from, nil
+	}
+	if ago, err := time.ParseDuration(from); err == nil {
+		return fmt.Sprint("ms=", now.Add(-ago).UnixMilli()), nil
+	}
+	at, err := time.Parse(time.RFC3339, from)
+	if err != nil {
+		return "", cli.Usagef("--from is %q, neither a seq nor a time such as 2h or 2026-12-24T18:00:00Z", from)
+	}
+	return fmt.Sprint("ms=", at.UnixMilli()), nil
+}
+
+// replayWebhook sets a webhook back in a room, or in all, page after page.
+func (a *app) replayWebhook(ctx context.Context, args admin.ReplayHookArgs, room string) error {
+	if room != "" {
+		args.Room = &room
+	}
+	rooms := 0
+	for {
+		is, err := cli.CallOp(ctx, a.App, admin.ReplayHook, args)
+		if err != nil {
+			return err
+		}
+		if rooms += is.Rooms; is.Last == "" {
+			fmt.Fprintf(a.Stdout, "%d rooms are told again\n", rooms)
+			return nil
+		}
+		args.Room, args.After = &is.Last, true
+	}
+}
+
+// webhooks asks something whose answer is the hooks of an app, and shows those with a URL.
+func (a *app) webhooks(ctx context.Context, q *wire.Query) error {
+	return a.hooks(ctx, "NAME URL HEARS WAITING", func(h starling.HookInfo) []any {
+		if h.URL == "" {
+			return nil
+		}
+		hears := cmp.Or(strings.Join(h.Events, ","), "(all)")
+		if h.Kind == directory.BeforeSend {
+			hears = fmt.Sprintf("before, %v", time.Duration(h.WithinMs)*time.Millisecond)
+			if h.Closed {
+				hears += ", closed"
+			}
+		}
+		waiting := fmt.Sprintf("%d rooms", h.Rooms)
+		if h.Failure != "" {
+			waiting += ": " + h.Failure
+		}
+		return []any{h.Name, h.URL, hears, waiting}
+	}, q)
+}
+
+// hooks asks something whose answer is the hooks of an app, and shows those that have a row.
+func (a *app) hooks(ctx context.Context, columns string, row func(starling.HookInfo) []any, q *wire.Query) error {
+	answer, err := a.Query(ctx, q)
+	if err != nil {
+		return err
+	}
+	var all, shown []starling.HookInfo
+	if err := json.Unmarshal(answer, &all); err != nil {
+		return fmt.Errorf("the node's answer is no list: %w", err)
+	}
+	for _, h := range all {
+		if row(h) != nil {
+			shown = append(shown, h)
+		}
+	}
+	if a.JSON {
+		return json.NewEncoder(a.Stdout).Encode(append([]starling.HookInfo{}, shown...))
+	}
+	return cli.PrintTable(a.App, shown, columns, row)
+}

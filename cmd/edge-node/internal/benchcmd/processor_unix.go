@@ -1,0 +1,17 @@
+//go:build unix
+
+package benchcmd
+
+import (
+	"syscall"
+	"time"
+)
+
+// processorTime is what this process has taken of the processors.
+func processorTime() (used time.Duration, known bool) {
+	var u syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
+		return 0, false
+	}
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano()), true
+}

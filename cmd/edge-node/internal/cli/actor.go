@@ -1,0 +1,33 @@
+package cli
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/edge"
+)
+
+// ServerUser is who acts where no user is named.
+const ServerUser = "server"
+
+// AddActorFlags adds the flags of a command that acts for a user, or for the app.
+func (u *UserFlags) AddActorFlags(a *App, cmd *cobra.Command) {
+	u.AddFlags(a, cmd)
+	cmd.Flags().StringVar(&u.Name, "as", "", "the user who does it, with the rights that they have (default: the app's server, which may do anything)")
+}
+
+// DialActor connects as the user of --as, or as the app's server.
+func (a *App) DialActor(cmd *cobra.Command, u *UserFlags) (*client.Client, error) {
+	claims := edge.Claims{User: u.Name}
+	if u.Name == "" {
+		claims = edge.Claims{User: ServerUser, ActAs: "*"}
+	}
+	return a.DialUser(cmd.Context(), u, claims)
+}
+
+// AddOwnerFlags adds the flags of a command about a user's own inbox.
+func (u *UserFlags) AddOwnerFlags(a *App, cmd *cobra.Command) {
+	u.AddFlags(a, cmd)
+	cmd.Flags().StringVar(&u.Name, "as", "", "whose inbox it is")
+	Must(cmd.MarkFlagRequired("as"))
+}

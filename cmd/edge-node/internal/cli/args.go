@@ -1,0 +1,76 @@
+package cli
+
+import (
+	"net"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// RequireArgs is for commands that take these arguments.
+func RequireArgs(what ...string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if len(args) < len(what) {
+			return Usagef("%s is missing; usage: %s", what[len(args)], cmd.UseLine())
+		}
+		for i, name := range what {
+			if strings.TrimSpace(args[i]) == "" {
+				return Usagef("%s is %q, no name; usage: %s", name, args[i], cmd.UseLine())
+			}
+			if _, err := strconv.ParseUint(args[i], 10, 32); name == "GROUP" && err != nil {
+				return Usagef("GROUP is %q, not a number such as 3; usage: %s", args[i], cmd.UseLine())
+			}
+		}
+		return atMost(cmd, args, len(what))
+	}
+}
+
+// GroupArg converts a GROUP argument that needs has already validated.
+func GroupArg(text string) uint32 {
+	group, _ := strconv.ParseUint(text, 10, 32)
+	return uint32(group)
+}
+
+// NoSubcommand is for commands that only have others below them: what was written
+// is none of these.
+func NoSubcommand(cmd *cobra.Command, args []string) error {
+	if len(args) > 0 {
+		return Usagef("unknown command %q for %q", args[0], cmd.CommandPath())
+	}
+	return nil
+}
+
+// AtMostOne accepts no argument or one.
+func AtMostOne(cmd *cobra.Command, args []string) error { return atMost(cmd, args, 1) }
+
+// NoArgs rejects all arguments.
+func NoArgs(cmd *cobra.Command, args []string) error { return atMost(cmd, args, 0) }
+
+func atMost(cmd *cobra.Command, args []string, n int) error {
+	if len(args) > n {
+		return Usagef("%q is one argument too many; usage: %s", args[n], cmd.UseLine())
+	}
+	return nil
+}
+
+// CompleteFile completes the one argument of a command with files of these
+// endings.
+func CompleteFile(endings ...string) cobra.CompletionFunc {
+	return func(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+		if len(args) > 0 {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		return endings, cobra.ShellCompDirectiveFilterFileExt
+	}
+}
+
+// IsAddr reports whether a text is host:port of one port, at which a node can be reached.
+func IsAddr(text string) bool {
+	_, port, err := net.SplitHostPort(text)
+	if err != nil {
+		return false
+	}
+	n, err := net.LookupPort("udp", port)
+	return err == nil && n != 0
+}

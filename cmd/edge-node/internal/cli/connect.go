@@ -1,0 +1,241 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/home"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/wire"
+)
+
+// dialWithin bounds the wait for the first node that answers.
+const dialWithin = 10 * time.Second
+
+// ErrNoAnswer is that no node has let a command in, and why is not known.
+var ErrNoAnswer = errors.New("no answer")
+
+// UserFlags are who a command speaks as, from the flags that such commands share.
+type UserFlags struct {
+	App    string
+	Name   string
+	Token  string
+	Region string
+}
+
+// AddFlags adds the flags of a command that speaks as a user of an app.
+func (u *UserFlags) AddFlags(a *App, cmd *cobra.Command) {
+	cmd.Flags().StringVar(&u.App, "app", "", "app (tenant) to work in (default: that of the context)")
+	cmd.Flags().Var((*tokenFlag)(&u.Token), "token", "use this token instead of minting one with the context's key")
+	cmd.Flags().StringVar(&u.Region, "region", "", "region whose nodes to talk to first (default: that of the context's first node)")
+	Must(cmd.RegisterFlagCompletionFunc("region", a.CompleteFromContext((*home.Context).Regions)))
+	Must(cmd.RegisterFlagCompletionFunc("app", a.CompleteFromContext(AppsOf)))
+}
+
+// tokenFlag is a token. An empty one is that of a variable which is not set, and would have a
+// command speak with the rights of the app's server.
+type tokenFlag string
+
+func (t *tokenFlag) String() string { return string(*t) }
+
+func (t *tokenFlag) Type() string { return "string" }
+
+func (t *tokenFlag) Set(text string) error {
+	if text == "" {
+		return errors.New("it is empty")
+	}
+	*t = tokenFlag(text)
+	return nil
+}
+
+// AppsOf are the apps that a context has keys of.
+func AppsOf(mesh *home.Context) []string { return slices.Sorted(maps.Keys(mesh.Keys)) }
+
+// CompleteFromContext completes a flag with what the context knows.
+func (a *App) CompleteFromContext(names func(*home.Context) []string) cobra.CompletionFunc {
+	return func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+		mesh, err := home.Load(a.HomeOrDefault(), a.Context)
+		if err != nil {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		return names(mesh), cobra.ShellCompDirectiveNoFileComp
+	}
+}
+
+// LoadContext loads the context of a command.
+func (a *App) LoadContext() (*home.Context, error) {
+	if a.Data != "" {
+		return localMesh(a.Data)
+	}
+	return home.Load(a.Home, a.Context)
+}
+
+// LoadContextFor loads the context of a command that speaks as a user. The keys of apps that have come since it was
+// written are with the mesh, which tells them to operators.
+func (a *App) LoadContextFor(ctx context.Context, u *UserFlags) (*home.Context, error) {
+	mesh, err := a.LoadContext()
+	if err != nil || u.Token != "" {
+		return mesh, err
+	}
+	name := u.AppOf(mesh)
+	_, known := mesh.Keys[name]
+	if _, operates := mesh.Keys[directory.SystemApp]; known || !operates || name == "" {
+		return mesh, nil // what is missing is said by mint
+	}
+	is, err := a.FindApp(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	if len(is.Keys) == 0 {
+		return nil, fmt.Errorf("app %q has no key to speak in it with: make one with edge-node apps keys create %s %s", name, name, KeyName(name))
+	}
+	mesh.Keys[name] = KeyOf(is)
+	return mesh, nil
+}
+
+// AppOf is the app to work in.
+func (u *UserFlags) AppOf(mesh *home.Context) string {
+	if u.App != "" {
+		return u.App
+	}
+	return mesh.App
+}
+
+// TokenSource returns what makes tokens of an app for each new connection.
+func TokenSource(mesh *home.Context, app string, claims edge.Claims) (func(context.Context) (string, error), error) {
+	k, ok := mesh.Keys[app]
+	if !ok {
+		return nil, fmt.Errorf("context %q has no key of app %q, only of %s", mesh.Name, app, strings.Join(AppsOf(mesh), ", "))
+	}
+	return func(context.Context) (string, error) {
+		claims := claims
+		claims.Expires = time.Now().Add(wire.TokenLife)
+		return edge.Mint(edge.Key{ID: k.ID, App: app, Secret: k.Secret}, claims)
+	}, nil
+}
+
+// Tokens returns what gives the command its tokens.
+func (u *UserFlags) Tokens(mesh *home.Context, claims edge.Claims) (func(context.Context) (string, error), error) {
+	if u.Token != "" {
+		if err := ReadToken(u.Token).Check("", u.App, time.Now()); err != nil {
+			return nil, err
+		}
+		return func(context.Context) (string, error) { return u.Token, nil }, nil
+	}
+	tokens, err := TokenSource(mesh, u.AppOf(mesh), claims)
+	if err != nil {
+		return nil, fmt.Errorf("%w: name one of these, or pass --token", err)
+	}
+	return tokens, nil
+}
+
+// DialOptions is what a client needs to know beside the mesh.
+type DialOptions struct {
+	Addrs    []string
+	Token    func(context.Context) (string, error)
+	InFlight int
+	Log      *slog.Logger
+	Timeout  time.Duration // default dialWithin
+	maxFrame int           // default wire.ClientFrame
+}
+
+// Dial connects to one of the nodes.
+func (a *App) Dial(ctx context.Context, mesh *home.Context, with DialOptions) (*client.Client, error) {
+	roots, err := mesh.Roots()
+	if err != nil {
+		return nil, err
+	}
+	if with.Timeout == 0 {
+		with.Timeout = dialWithin
+	}
+	if with.Log == nil {
+		with.Log = slog.New(waitTeller{a.Logger().Handler(), a.ReportWait})
+	}
+	late := fmt.Errorf("%w within %v", ErrNoAnswer, with.Timeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, with.Timeout, late)
+	defer cancel()
+	c, err := client.Dial(ctx, client.Config{
+		Addrs: with.Addrs, Token: with.Token, RootCAs: roots, ServerName: mesh.ServerName,
+		Agent: "edge-node " + BuildInfo().Version, InFlight: with.InFlight, Log: with.Log, Transport: a.Transport, MaxFrame: with.maxFrame,
+	})
+	if errors.Is(err, late) {
+		return nil, a.notLetIn(mesh, with, late, err)
+	}
+	return c, err
+}
+
+// notLetIn says why no node has let a client in: what they said, or else what may be.
+func (a *App) notLetIn(mesh *home.Context, with DialOptions, late, err error) error {
+	at := strings.Join(with.Addrs, ", ")
+	var said *wire.Error
+	if errors.As(err, &said) {
+		return fmt.Errorf("no node at %s lets you in within %v: %w", at, with.Timeout, said)
+	}
+	hint := ""
+	if a.Transport != client.WebSocket {
+		hint = " If it is, UDP may be blocked on the way: try --transport websocket"
+	}
+	return fmt.Errorf("no node at %s: %w: is the mesh of context %q running?%s", at, late, mesh.Name, hint)
+}
+
+// UserConnection is how to connect as a user, to a region's nodes first.
+func (a *App) UserConnection(ctx context.Context, u *UserFlags, claims edge.Claims) (*home.Context, DialOptions, error) {
+	mesh, err := a.LoadContextFor(ctx, u)
+	if err != nil {
+		return nil, DialOptions{}, err
+	}
+	addrs, err := mesh.AllAddrs(u.Region, 0)
+	if err != nil {
+		return nil, DialOptions{}, err
+	}
+	token, err := u.Tokens(mesh, claims)
+	return mesh, DialOptions{Addrs: addrs, Token: token}, err
+}
+
+// DialUser connects as a user.
+func (a *App) DialUser(ctx context.Context, u *UserFlags, claims edge.Claims) (*client.Client, error) {
+	mesh, with, err := a.UserConnection(ctx, u, claims)
+	if err != nil {
+		return nil, err
+	}
+	return a.Dial(ctx, mesh, with)
+}
+
+// OperatorClaims are the claims of who looks at the mesh itself.
+var OperatorClaims = edge.Claims{User: "operator", Role: edge.Operator}
+
+// DialOperator connects as an operator, to any node of the context's mesh.
+func (a *App) DialOperator(ctx context.Context) (*client.Client, error) {
+	mesh, err := a.LoadContext()
+	if err != nil {
+		return nil, err
+	}
+	addrs, err := mesh.AllAddrs("", 0)
+	if err != nil {
+		return nil, err
+	}
+	token, err := TokenSource(mesh, directory.SystemApp, OperatorClaims)
+	if err != nil {
+		return nil, err
+	}
+	return a.Dial(ctx, mesh, DialOptions{Addrs: addrs, Token: token, maxFrame: wire.BulkFrame})
+}
+
+// SlowAfter is how long nothing may be acked before chat says that it waits.
+const SlowAfter = 2 * time.Second
+
+// Limits of the commands that send a file of messages.
+const (
+	MaxSessions = 64      // sessions
+	MaxWindow   = 1 << 16 // unacknowledged messages
+)

@@ -1,0 +1,320 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/client"
+)
+
+// ExportedEvent is an event as a line of JSON.
+type ExportedEvent struct {
+	Room string `json:"room"`
+	Seq  uint64 `json:"seq"`
+	User string `json:"user"`
+	Kind string `json:"kind"`
+	Type string `json:"type,omitempty"`
+	Text string `json:"text"`
+	TS   int64  `json:"ts"`
+	ID   string `json:"client_msg_id"`
+	Msg  string `json:"msg_id"`
+	// Access is what kind of room it is, where it begins; Gone says that the text was taken back.
+	Access string `json:"access,omitempty"`
+	Gone   bool   `json:"gone,omitempty"`
+
+	Detail *exportedDetail `json:"detail,omitempty"`
+	Fold   *exportedFold   `json:"fold,omitempty"`
+}
+
+// exportedDetail is what an event says besides its text, in the words of the protocol.
+type exportedDetail struct {
+	Target   uint64   `json:"target_seq,omitempty"`
+	Upto     uint64   `json:"upto_seq,omitempty"`
+	ReplyTo  uint64   `json:"reply_to,omitempty"`
+	Thread   uint64   `json:"thread,omitempty"`
+	Subject  string   `json:"subject,omitempty"`
+	Role     string   `json:"role,omitempty"`
+	Until    int64    `json:"until_ms,omitempty"`
+	Key      string   `json:"key,omitempty"`
+	Undo     bool     `json:"undo,omitempty"`
+	Mentions []string `json:"mentions,omitempty"`
+	Everyone string   `json:"everyone,omitempty"`
+	Here     bool     `json:"here,omitempty"`
+	Silent   bool     `json:"silent,omitempty"`
+	TTL      int64    `json:"ttl_s,omitempty"`
+	Sent     int64    `json:"sent_ms,omitempty"`
+
+	Conversation *ExportedConversation `json:"conversation,omitempty"`
+}
+
+func exportDetail(d *client.Detail) *exportedDetail {
+	if d == nil {
+		return nil
+	}
+	is := &exportedDetail{
+		Target: d.Target, Upto: d.Upto, ReplyTo: d.ReplyTo, Thread: d.Thread, Subject: d.Subject, Key: d.Key, Undo: d.Undo,
+		Mentions: d.Mentions, Here: d.Here, Silent: d.Silent, TTL: int64(d.TTL / time.Second),
+		Conversation: ExportConversation(d.Conversation),
+	}
+	if d.Role != 0 {
+		is.Role = d.Role.String()
+	}
+	if d.Everyone != 0 {
+		is.Everyone = d.Everyone.String()
+	}
+	if !d.Until.IsZero() {
+		is.Until = d.Until.UnixMilli()
+	}
+	if !d.Sent.IsZero() {
+		is.Sent = d.Sent.UnixMilli()
+	}
+	return is
+}
+
+// exportedFold is what has become of a message.
+type exportedFold struct {
+	Versions  int            `json:"versions,omitempty"`
+	Recalled  uint64         `json:"recalled_by,omitempty"`
+	Pinned    uint64         `json:"pinned_by,omitempty"`
+	Gone      bool           `json:"gone,omitempty"`
+	Reactions map[string]int `json:"reactions,omitempty"`
+	Replies   int            `json:"replies,omitempty"`
+}
+
+func exportFold(f *client.Fold) *exportedFold {
+	if f == nil {
+		return nil
+	}
+	is := &exportedFold{Versions: f.Versions, Recalled: f.Recalled, Pinned: f.Pinned, Gone: f.Gone, Replies: f.Replies}
+	for _, r := range f.Reactions {
+		if is.Reactions == nil {
+			is.Reactions = map[string]int{}
+		}
+		is.Reactions[r.Key] = r.Count
+	}
+	return is
+}
+
+// EventWriter writes events, a line each, for programs or people.
+func (a *App) EventWriter(w io.Writer) func(client.Event) error {
+	if a.JSON {
+		return RoomWriter(w, "")
+	}
+	return func(e client.Event) error {
+		_, err := fmt.Fprintf(w, "%s %6d  %s\n", e.Time.Local().Format("15:04:05"), e.Seq, EventLine(e))
+		return err
+	}
+}
+
+// RoomWriter writes events as JSON, the first of a room with what kind of room it is.
+func RoomWriter(w io.Writer, access string) func(client.Event) error {
+	lines := json.NewEncoder(w)
+	lines.SetEscapeHTML(false)
+	return func(e client.Event) error {
+		is := ExportedEvent{
+			Room: e.Room, Seq: e.Seq, User: e.User, Kind: e.Kind.String(), Type: e.Type, Text: e.Content,
+			TS: e.Time.UnixMilli(), ID: e.ID, Msg: e.MsgID, Gone: e.Removed, Detail: exportDetail(e.Detail), Fold: exportFold(e.Fold),
+		}
+		if e.Seq == 1 {
+			is.Access = access
+		}
+		return lines.Encode(is)
+	}
+}
+
+// AccessOf returns what kind of room it is, "" of one that comes to be by itself.
+func AccessOf(ctx context.Context, c *client.Client, room string) string {
+	is, err := admin.ShowRoom.Call(ctx, c, admin.ShowRoomArgs{Room: room})
+	if err != nil || is.Access == client.AccessDirect.String() || is.Access == client.AccessInbox.String() {
+		return ""
+	}
+	return is.Access
+}
+
+// EventLine says what an event is in one line, safe for any terminal.
+func EventLine(e client.Event) string {
+	return DescribeEvent(e, Printable(EventText(e))) + became(e.Fold)
+}
+
+// EventText is what an event says to people: a file has a name, and the id by which they get it.
+func EventText(e client.Event) string {
+	var f client.File
+	if e.Type != client.TypeFile || json.Unmarshal([]byte(e.Content), &f) != nil {
+		return e.Content
+	}
+	return fmt.Sprintf("[file %s, %s, %s]", f.Name, FormatSize(int(f.Size)), f.ID)
+}
+
+// DescribeEvent says what an event is, with this for its content.
+func DescribeEvent(e client.Event, text string) string {
+	who := Printable(e.User)
+	switch e.Kind {
+	case client.KindMessage:
+		return who + ": " + text
+	case client.KindAction:
+		return "* " + who + " " + text
+	case client.KindJoin:
+		return "* " + who + " joined" + inBrackets(text)
+	case client.KindLeave:
+		return "* " + who + " left" + inBrackets(text)
+	case client.KindCreate:
+		return "* " + who + " created the room"
+	}
+	return "* " + who + " " + deed(e, text)
+}
+
+// deed says what somebody did to messages, others or the room.
+func deed(e client.Event, text string) string {
+	d := e.Detail
+	if d == nil {
+		return e.Kind.String() + inBrackets(text)
+	}
+	back := func(does, undoes string) string {
+		if d.Undo {
+			return undoes
+		}
+		return does
+	}
+	about, key := Printable(d.Subject), Printable(d.Key)
+	switch e.Kind {
+	case client.KindEdit:
+		return fmt.Sprintf("edited message %d: %s", d.Target, text)
+	case client.KindRecall:
+		if d.Subject != "" {
+			return fmt.Sprintf("took back what %s had said, up to event %d", about, max(d.Target, d.Upto))
+		}
+		if d.Upto > d.Target {
+			return fmt.Sprintf("took back messages %d to %d", d.Target, d.Upto)
+		}
+		return fmt.Sprintf("took back message %d", d.Target)
+	case client.KindReact:
+		return fmt.Sprintf("%s %s to message %d", back("reacted", "no longer reacts"), key, d.Target)
+	case client.KindPin:
+		return fmt.Sprintf("%s message %d", back("pinned", "unpinned"), d.Target)
+	case client.KindInvite:
+		return "invited " + about
+	case client.KindKick:
+		return "put out " + about
+	case client.KindBan:
+		return back("banned ", "lifted the ban of ") + about
+	case client.KindMute:
+		if d.Until.IsZero() {
+			return "lets " + about + " speak again"
+		}
+		return "muted " + about + " until " + d.Until.Local().Format("2006-01-02 15:04")
+	case client.KindAppoint:
+		return "made " + about + " " + d.Role.String()
+	case client.KindSet:
+		return "set " + key + " to " + text
+	case client.KindNews:
+		return "hears of " + Printable(d.Conversation.Room)
+	case client.KindMark:
+		return "marked " + Printable(d.Conversation.Room) + " as " + key
+	}
+	return e.Kind.String() + inBrackets(text)
+}
+
+func inBrackets(text string) string {
+	if text == "" {
+		return ""
+	}
+	return " (" + text + ")"
+}
+
+// Parse is the other way of exportDetail.
+func (x *exportedDetail) Parse() (*client.Detail, error) {
+	d := &client.Detail{
+		Target: x.Target, Upto: x.Upto, ReplyTo: x.ReplyTo, Thread: x.Thread, Subject: x.Subject, Key: x.Key, Undo: x.Undo,
+		Mentions: x.Mentions, Here: x.Here, Silent: x.Silent, TTL: time.Duration(x.TTL) * time.Second,
+	}
+	var err error
+	if x.Role != "" {
+		d.Role, err = client.ParseRole(x.Role)
+	}
+	if x.Everyone != "" && err == nil {
+		d.Everyone, err = client.ParseRole(x.Everyone)
+	}
+	if x.Until != 0 {
+		d.Until = time.UnixMilli(x.Until)
+	}
+	if x.Sent != 0 {
+		d.Sent = time.UnixMilli(x.Sent)
+	}
+	return d, err
+}
+
+// ExportedConversation is a conversation as JSON, in the words of the protocol.
+type ExportedConversation struct {
+	Room      string   `json:"room"`
+	Access    string   `json:"access,omitempty"`
+	Title     string   `json:"title,omitempty"`
+	Picture   string   `json:"picture,omitempty"`
+	Role      string   `json:"role,omitempty"`
+	Head      uint64   `json:"head_seq"`
+	Unread    int      `json:"unread_messages"`
+	Mentions  []uint64 `json:"mentions,omitempty"`
+	Read      uint64   `json:"read_seq"`
+	Delivered uint64   `json:"delivered_seq,omitempty"`
+	User      string   `json:"last_user,omitempty"`
+	Text      string   `json:"last_text,omitempty"`
+	TS        int64    `json:"last_ts,omitempty"`
+	Marked    bool     `json:"unread,omitempty"`
+	Pinned    bool     `json:"pinned,omitempty"`
+	Archived  bool     `json:"archived,omitempty"`
+	Muted     int64    `json:"muted_until_ms,omitempty"`
+	Hidden    []uint64 `json:"hidden,omitempty"`
+	Later     int64    `json:"sent_at_ms,omitempty"` // of a message that waits: then it is no conversation
+}
+
+// ExportConversation converts a conversation to its JSON form.
+func ExportConversation(c *client.Conversation) *ExportedConversation {
+	if c == nil {
+		return nil
+	}
+	is := &ExportedConversation{
+		Room: c.Room, Head: c.Head, Unread: c.Unread, Mentions: c.Mentions, Read: c.Read, Delivered: c.Delivered,
+		Marked: c.MarkedUnread, Pinned: c.Pinned, Archived: c.Archived, Hidden: c.Hidden,
+		Title: c.Title, Picture: c.Picture,
+	}
+	if c.Access != 0 {
+		is.Access = c.Access.String()
+	}
+	if c.Role != 0 {
+		is.Role = c.Role.String()
+	}
+	if l := c.Last; l != nil {
+		is.User, is.Text, is.TS = l.User, l.Text, l.Time.UnixMilli()
+	}
+	if !c.MutedUntil.IsZero() {
+		is.Muted = c.MutedUntil.UnixMilli()
+	}
+	return is
+}
+
+// became says in one line what has become of a message.
+func became(f *client.Fold) string {
+	if f == nil {
+		return ""
+	}
+	var b strings.Builder
+	if f.Gone {
+		b.WriteString("(gone)")
+	} else if f.Versions > 0 {
+		b.WriteString(" (edited)")
+	}
+	if f.Pinned > 0 {
+		b.WriteString(" (pinned)")
+	}
+	for _, r := range f.Reactions {
+		fmt.Fprintf(&b, " %s %d", Printable(r.Key), r.Count)
+	}
+	if f.Replies > 0 {
+		fmt.Fprintf(&b, " (%d in its thread)", f.Replies)
+	}
+	return b.String()
+}

@@ -1,0 +1,64 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/wire"
+)
+
+// exportWithin is how long an export waits for a page, such as while a room's
+// group elects a leader.
+const exportWithin = 30 * time.Second
+
+// ExportRoom reads a room up to the head that a quorum of its group knows when the
+// first page is read, and returns how many events that were.
+func ExportRoom(ctx context.Context, c *client.Client, room string, write func(client.Event) error) (uint64, error) {
+	page, err := readPage(ctx, c, room, 0, client.Linearizable())
+	if err != nil {
+		return 0, err
+	}
+	head, after := page.Head, uint64(0)
+	for {
+		for _, e := range page.Events {
+			if e.Seq > head {
+				break
+			}
+			if e.Seq != after+1 {
+				return after, wire.Errorf(wire.CodeInternal, "room %q: seq %d comes after %d", room, e.Seq, after)
+			}
+			after = e.Seq
+			if err := write(e); err != nil {
+				return after, err
+			}
+		}
+		if after == head {
+			return head, nil
+		}
+		was := len(page.Events)
+		if page, err = readPage(ctx, c, room, after); err != nil {
+			return after, err
+		}
+		if len(page.Events) == 0 {
+			// The nearest replica is behind; the leader is not.
+			if page, err = readPage(ctx, c, room, after, client.Linearizable()); err != nil {
+				return after, err
+			}
+		}
+		if was == 0 && len(page.Events) == 0 {
+			return after, wire.Errorf(wire.CodeInternal, "room %q ends at %d, before its head %d", room, after, head)
+		}
+	}
+}
+
+func readPage(ctx context.Context, c *client.Client, room string, after uint64, options ...client.HistoryOption) (client.Page, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, exportWithin, fmt.Errorf("no answer within %v", exportWithin))
+	defer cancel()
+	page, err := c.History(ctx, room, after, wire.PageEvents, options...)
+	if err != nil {
+		return page, fmt.Errorf("room %q cannot be read: %w", room, err)
+	}
+	return page, nil
+}

@@ -1,0 +1,61 @@
+package cli
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"os"
+	"strings"
+	"text/tabwriter"
+
+	"golang.org/x/term"
+)
+
+// ShowTable prints a query's answer: as it came, or as a table of these columns.
+func ShowTable[T any](a *App, answer []byte, columns string, row func(T) []any) error {
+	if a.JSON {
+		_, err := a.Stdout.Write(append(bytes.TrimSpace(answer), '\n'))
+		return err
+	}
+	var rows []T
+	if err := json.Unmarshal(answer, &rows); err != nil {
+		return fmt.Errorf("the node's answer is no list: %w", err)
+	}
+	return PrintTable(a, rows, columns, row)
+}
+
+// PrintTable prints rows under the names of their columns.
+func PrintTable[T any](a *App, rows []T, columns string, row func(T) []any) error {
+	w := tabwriter.NewWriter(a.Stdout, 0, 0, 3, ' ', 0)
+	fmt.Fprintln(w, strings.ReplaceAll(columns, " ", "\t"))
+	for _, r := range rows {
+		for i, cell := range row(r) {
+			if i > 0 {
+				fmt.Fprint(w, "\t")
+			}
+			fmt.Fprint(w, cell)
+		}
+		fmt.Fprintln(w)
+	}
+	return w.Flush()
+}
+
+// Terminal reports whether a stream is a terminal, and how wide.
+func Terminal(stream any) (width int, is bool) {
+	f, ok := stream.(*os.File)
+	if !ok || !term.IsTerminal(int(f.Fd())) {
+		return 0, false
+	}
+	width, _, err := term.GetSize(int(f.Fd()))
+	return width, err == nil
+}
+
+// PrintJSON writes one document on one line.
+func (a *App) PrintJSON(v any) error {
+	e := json.NewEncoder(a.Stdout)
+	e.SetEscapeHTML(false)
+	return e.Encode(v)
+}
+
+// Warn says what the user should know, once, on standard error.
+func (a *App) Warn(text string) { fmt.Fprintln(a.Stderr, "edge-node: warning:", text) }

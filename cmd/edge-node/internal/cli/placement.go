@@ -1,0 +1,89 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling"
+)
+
+// ClassFlags say which policy groups have, or which a rule wants.
+type ClassFlags struct {
+	Survive       string
+	Allow, Forbid []string
+}
+
+func (c *ClassFlags) AddFlags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&c.Survive, "survive", "", "what the rooms outlive: node (three nodes of the region), region (three regions), none; default what the mesh does")
+	f.StringSliceVar(&c.Allow, "allow", nil, "regions whose disks may hold the rooms; default all")
+	f.StringSliceVar(&c.Forbid, "forbid", nil, "regions whose disks must not hold the rooms")
+	Must(cmd.RegisterFlagCompletionFunc("survive", cobra.FixedCompletions(survivals, cobra.ShellCompDirectiveNoFileComp)))
+}
+
+// survivals are the values of --survive.
+var survivals = []string{"node", "region", "none"}
+
+// Check validates the flags.
+func (c *ClassFlags) Check() error {
+	if c.Survive != "" && !slices.Contains(survivals, c.Survive) {
+		return Usagef("--survive is %q, not one of %s", c.Survive, strings.Join(survivals, ", "))
+	}
+	return nil
+}
+
+// PolicyText is a policy in a table.
+func PolicyText(survive string, allow, forbid []string) string {
+	if len(allow) > 0 {
+		survive += " allow=" + strings.Join(allow, ",")
+	}
+	if len(forbid) > 0 {
+		survive += " forbid=" + strings.Join(forbid, ",")
+	}
+	return survive
+}
+
+func (a *App) ShowGroup(p starling.GroupPlan) {
+	list := func(nodes []string) string {
+		if len(nodes) == 0 {
+			return "none"
+		}
+		return strings.Join(nodes, " ")
+	}
+	fmt.Fprintf(a.Stdout, "group %d, at home in %s, to survive the loss of: %s\n", p.Group, p.Region, PolicyText(p.Survive, p.Allow, p.Forbid))
+	fmt.Fprintf(a.Stdout, "leader    %s\nvoters    %s\nlearners  %s\n", cmp.Or(p.Leader, "none"), list(p.Voters), list(p.Learners))
+	if len(p.WantVoters) > 0 && !slices.Equal(slices.Sorted(slices.Values(p.Voters)), slices.Sorted(slices.Values(p.WantVoters))) {
+		fmt.Fprintf(a.Stdout, "wanted    %s\n", list(p.WantVoters))
+	}
+	if p.UnderReplicated != "" {
+		fmt.Fprintf(a.Stdout, "under-replicated: %s", p.UnderReplicated)
+		if p.UnderReplicatedSince > 0 {
+			fmt.Fprintf(a.Stdout, ", since %s or before", time.UnixMilli(p.UnderReplicatedSince).Format(time.DateTime))
+		}
+		fmt.Fprintln(a.Stdout)
+	}
+	for _, l := range p.Losses {
+		fmt.Fprintf(a.Stdout, "now       %s\n", l)
+	}
+	next := p.Next
+	switch {
+	case next == "" && p.Paused:
+		next = "nothing, and moves are paused (edge-node groups resume)"
+	case next == "":
+		next = "nothing"
+	case p.Paused:
+		next += ", but moves are paused (edge-node groups resume)"
+	}
+	if len(p.Replace) == 2 {
+		fmt.Fprintf(a.Stdout, "ordered   %s takes the place of %s (edge-node groups replace %d --cancel calls it off)\n", p.Replace[1], p.Replace[0], p.Group)
+	}
+	fmt.Fprintf(a.Stdout, "next      %s\nwhy       %s\n", next, p.Why)
+	if p.Failed != "" {
+		fmt.Fprintf(a.Stdout, "failed    %s\n", p.Failed)
+	}
+}

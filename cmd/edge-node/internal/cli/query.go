@@ -1,0 +1,184 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/home"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/wire"
+)
+
+// QueryTimeout bounds the wait for an answer about the mesh.
+const QueryTimeout = 15 * time.Second
+
+// Query sends a query to the mesh of the context as an operator and returns the answer undecoded.
+func (a *App) Query(ctx context.Context, q *wire.Query) (answer []byte, err error) {
+	err = a.AsOperator(ctx, func(ctx context.Context, c *client.Client) error {
+		answer, err = SendQuery(ctx, c, q)
+		return err
+	})
+	return answer, err
+}
+
+// CallOp calls an operation on the mesh of the context as an operator.
+func CallOp[A, R any](ctx context.Context, a *App, op admin.Op[A, R], args A) (result R, err error) {
+	err = a.AsOperator(ctx, func(ctx context.Context, c *client.Client) error {
+		result, err = op.Call(ctx, c, args)
+		return err
+	})
+	return result, err
+}
+
+// SendQuery returns the answer to a query undecoded, for callers that print it or need its size.
+func SendQuery(ctx context.Context, c *client.Client, q *wire.Query) ([]byte, error) {
+	return c.Query(ctx, q.What, q.Args...)
+}
+
+// AsOperator lets ask speak with the mesh as an operator, within queryWithin.
+func (a *App) AsOperator(ctx context.Context, ask func(context.Context, *client.Client) error) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, QueryTimeout, fmt.Errorf("not done within %v", QueryTimeout))
+	defer cancel()
+	c, err := a.DialOperator(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	return ask(ctx, c)
+}
+
+// Groups asks for all groups, and returns them as one list.
+func (a *App) Groups(ctx context.Context) ([]byte, error) {
+	var groups []admin.GroupInfo
+	err := a.AsOperator(ctx, func(ctx context.Context, c *client.Client) (err error) {
+		groups, err = ListGroups(ctx, c)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(groups)
+}
+
+// ListGroups asks for all groups, page after page.
+func ListGroups(ctx context.Context, c *client.Client) (groups []admin.GroupInfo, err error) {
+	var args admin.GroupsArgs
+	for {
+		answer, err := SendQuery(ctx, c, admin.Groups.Query(args))
+		if err != nil {
+			return nil, err
+		}
+		page, err := admin.Groups.Decode(answer)
+		if err != nil {
+			return nil, fmt.Errorf("the node's answer is no list of groups: %w", err)
+		}
+		groups = append(groups, page...)
+		if len(answer) < wire.ClientFrame/2 || len(page) == 0 {
+			return groups, nil // a page that others follow is full
+		}
+		args.After = &page[len(page)-1].ID
+	}
+}
+
+// KeyName is the name of the key by which this program speaks in an app that it has made.
+func KeyName(app string) string { return app + "-cli" }
+
+// FindApp returns an app as the directory has it: with its secrets, which operators are told.
+func (a *App) FindApp(ctx context.Context, name string) (is directory.App, err error) {
+	err = a.AsOperator(ctx, func(ctx context.Context, c *client.Client) error {
+		all, err := ListApps(ctx, c)
+		if err != nil {
+			return err
+		}
+		i := slices.IndexFunc(all, func(x directory.App) bool { return x.Name == name })
+		if i < 0 {
+			return wire.Errorf(wire.CodeNotFound, "there is no app %q", name)
+		}
+		is = all[i]
+		return nil
+	})
+	return is, err
+}
+
+// ListApps returns all apps with their secrets.
+func ListApps(ctx context.Context, c *client.Client) (all []directory.App, err error) {
+	for after := ""; ; {
+		page, err := admin.ExportApps.Call(ctx, c, admin.ExportAppsArgs{After: after})
+		if err != nil {
+			return nil, err
+		}
+		if len(page) == 0 {
+			return all, nil
+		}
+		all = append(all, page...)
+		after = page[len(page)-1].Name
+	}
+}
+
+func (a *App) GroupsAndMembers(ctx context.Context) (groups []admin.GroupInfo, members []admin.MemberInfo, err error) {
+	err = a.AsOperator(ctx, func(ctx context.Context, c *client.Client) error {
+		if groups, err = ListGroups(ctx, c); err != nil {
+			return err
+		}
+		members, err = admin.Members.Call(ctx, c, admin.NoArgs{})
+		return err
+	})
+	return groups, members, err
+}
+
+// AddrsOf returns the addresses of all nodes in a context.
+func AddrsOf(mesh *home.Context) (addrs []string) {
+	for _, n := range mesh.Nodes {
+		addrs = append(addrs, n.Addr)
+	}
+	return addrs
+}
+
+// MissingRooms says which groups nobody speaks for: a list lacks their rooms. Where
+// the keys of an operator are not at hand it says nothing.
+func (a *App) MissingRooms(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, QueryTimeout)
+	defer cancel()
+	c, err := a.DialOperator(ctx)
+	if err != nil {
+		return nil
+	}
+	defer c.Close()
+	groups, err := ListGroups(ctx, c)
+	var missing []string
+	for _, g := range groups {
+		if g.ID != 0 && len(g.Replicas) == 0 {
+			missing = append(missing, fmt.Sprint(g.ID))
+		}
+	}
+	if err != nil || len(missing) == 0 {
+		return err
+	}
+	return fmt.Errorf("the list lacks the rooms of groups of which no replica answers: %s", strings.Join(missing, " "))
+}
+
+// Rooms asks for a page of the rooms of the user's app.
+func (a *App) Rooms(ctx context.Context, u *UserFlags, after string) ([]admin.RoomInfo, error) {
+	ctx, cancel := context.WithTimeout(ctx, QueryTimeout)
+	defer cancel()
+	c, err := a.DialUser(ctx, u, edge.Claims{User: "operator", ActAs: "*"})
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	return RoomsPage(ctx, c, after)
+}
+
+// RoomsPage asks for the rooms after one, "" = for the first.
+func RoomsPage(ctx context.Context, c *client.Client, after string) (rooms []admin.RoomInfo, err error) {
+	ctx, cancel := context.WithTimeout(ctx, QueryTimeout)
+	defer cancel()
+	return admin.Rooms.Call(ctx, c, admin.RoomsArgs{After: after})
+}

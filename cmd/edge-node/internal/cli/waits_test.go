@@ -1,0 +1,34 @@
+package cli
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"log/slog"
+	"testing"
+
+	"github.com/starling-im/starling/wire"
+)
+
+// noSession is what the client logs when two nodes have no place, or are away.
+func noSession(log *slog.Logger, full bool) {
+	err := errors.New("a:1 is away")
+	if full {
+		said := wire.Errorf(wire.CodeTooMany, "user %q has 16 connections already", "many")
+		err = errors.Join(fmt.Errorf("a:1: %w", said), fmt.Errorf("b:1: %w", said))
+	}
+	log.Info("no session", "why", err, "full", full)
+}
+
+// Why there is no place is told once; what else there is to log goes by its level.
+func TestWaitsAreTold(t *testing.T) {
+	var out bytes.Buffer
+	a := &App{Stderr: &out, LogLevel: "warn"}
+	log := slog.New(waitTeller{a.Logger().Handler(), a.ReportWait})
+	noSession(log, false)
+	noSession(log, true)
+	noSession(log, true)
+	if want := "edge-node: waiting: too_many: user \"many\" has 16 connections already\n"; out.String() != want {
+		t.Errorf("said %q, want %q", out.String(), want)
+	}
+}

@@ -1,0 +1,279 @@
+package datacmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling/backup"
+	"github.com/starling-im/starling/blob"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+)
+
+func (a *app) backupCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "backup", Short: "Back up rooms, and restore them", GroupID: cli.GroupMesh,
+		Long: `Back up the rooms of all apps, or of one, while the mesh goes on, and restore them into
+this mesh or another one. An archive is a folder or a bucket of an object store. Each
+backup in it adds what is new since the last, and can be restored alone.
+
+It has all events of the rooms, and the apps with their keys, homes and rules. It has
+nothing of nodes, groups and join tokens: another mesh has its own.
+
+ARCHIVE is a folder, or s3://BUCKET/PREFIX with --endpoint URL where that is not AWS;
+the keys are looked for where other programs have them: AWS_ACCESS_KEY_ID and
+AWS_SECRET_ACCESS_KEY, the file of AWS, or the role of the machine.`,
+		Example: "  edge-node backup create --to backups\n  edge-node backup list --from backups\n  edge-node backup restore --from backups",
+		Args:    cli.NoSubcommand,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(a.backupCreateCommand(), a.backupListCommand(), a.backupVerifyCommand(), a.backupRestoreCommand(), a.backupKeyCommand())
+	return cmd
+}
+
+// archiveFlags say where an archive is, and how to read it.
+type archiveFlags struct{ at, endpoint, key string }
+
+func (f *archiveFlags) flags(cmd *cobra.Command, at, usage string) {
+	cmd.Flags().StringVar(&f.at, at, "", usage)
+	cli.Must(cmd.MarkFlagRequired(at))
+	cli.Must(cmd.MarkFlagDirname(at))
+	cmd.Flags().StringVar(&f.endpoint, "endpoint", "", "URL of the object store of s3://… (default: AWS)")
+	cmd.Flags().StringVar(&f.key, "key", "", "file with the key of an encrypted archive; see edge-node backup key")
+}
+
+func (f *archiveFlags) open() (*backup.Archive, error) {
+	var key *backup.Key
+	if f.key != "" {
+		text, err := os.ReadFile(f.key)
+		if err != nil {
+			return nil, err
+		}
+		if key, err = backup.ReadKey(string(text)); err != nil {
+			return nil, fmt.Errorf("%s has no key that edge-node backup key makes: %w", f.key, err)
+		}
+	}
+	if strings.Contains(f.at, "://") {
+		bucket, err := blob.NewBucket(f.at, f.endpoint)
+		if err != nil {
+			return nil, &cli.UsageError{Problem: err.Error()}
+		}
+		return backup.Open(bucket, key), nil
+	}
+	return backup.Open(blob.Folder(f.at), key), nil
+}
+
+// find opens the archive, and returns the newest backup whose name begins so. Without a name
+// it is the newest of those that are good for what is wanted; if a damaged one may be newer,
+// that is an error, since who does not look would go back further than need be.
+func (f *archiveFlags) find(ctx context.Context, name string, good func(*backup.Manifest) bool) (*backup.Archive, *backup.Manifest, error) {
+	archive, err := f.open()
+	if err != nil {
+		return nil, nil, err
+	}
+	all, harms, err := archive.List(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	var m *backup.Manifest
+	for _, x := range slices.Backward(all) {
+		if name != "" && strings.HasPrefix(x.Name, name) || name == "" && good(x) {
+			m = x
+			break
+		}
+	}
+	for _, h := range harms {
+		of := strings.TrimPrefix(h.Object, "backups/")
+		switch {
+		case !strings.HasPrefix(of, name):
+		case m == nil:
+			return nil, nil, fmt.Errorf("%s is damaged: %s", h.Object, h.Problem)
+		case of > m.Name:
+			return nil, nil, fmt.Errorf("%s is damaged: %s; the newest one before it is %s: name it to use it", h.Object, h.Problem, m.Name)
+		}
+	}
+	switch {
+	case m != nil:
+		return archive, m, nil
+	case name != "":
+		return nil, nil, fmt.Errorf("there is no backup %s in %s: edge-node backup list shows what there is", name, f.at)
+	case len(all) > 0:
+		return nil, nil, fmt.Errorf("all backups in %s are of one app, as edge-node backup list shows: name one of these apps with --app", f.at)
+	}
+	return nil, nil, fmt.Errorf("there is no backup in %s", f.at)
+}
+
+// withKey says what to do about an error that is a matter of the key.
+func withKey(err error) error {
+	switch {
+	case errors.Is(err, backup.ErrNoKey), errors.Is(err, backup.ErrOtherKey):
+		return fmt.Errorf("%w: name its file with --key", err)
+	case errors.Is(err, backup.ErrPlain):
+		return fmt.Errorf("%w. If you made it without a key, leave out --key", err)
+	}
+	return err
+}
+
+// BackupInfo is a backup as programs see it.
+type BackupInfo struct {
+	Name      string    `json:"name"`
+	Began     time.Time `json:"began"`
+	Ended     time.Time `json:"ended"`
+	App       string    `json:"app,omitempty"`
+	Encrypted bool      `json:"encrypted"`
+	Rooms     int       `json:"rooms"`
+	Events    uint64    `json:"events"`
+	// Bytes are those of the events as the mesh stores them, Size what the backup takes in the
+	// archive, and Added what it has added there.
+	Bytes       int64  `json:"bytes"`
+	Size        int64  `json:"size"`
+	Added       int64  `json:"added"`
+	AddedRooms  int    `json:"added_rooms"`
+	AddedEvents uint64 `json:"added_events"`
+	// Since is the first backup that had some of its events.
+	Since string `json:"since"`
+	// Lacks is what could not be copied.
+	Lacks []string `json:"lacks"`
+}
+
+func infoOf(m *backup.Manifest) BackupInfo {
+	return BackupInfo{
+		Name: m.Name, Began: m.Began, Ended: m.Ended, App: m.App, Encrypted: m.Encrypted, Rooms: m.Rooms, Events: m.Events,
+		Bytes: m.Bytes(), Size: m.Size(), Added: m.Added(), AddedRooms: m.New.Rooms, AddedEvents: m.New.Events, Since: m.Since(), Lacks: append([]string{}, m.Lacks...),
+	}
+}
+
+func (a *app) backupListCommand() *cobra.Command {
+	var f archiveFlags
+	cmd := &cobra.Command{
+		Use: "list", Short: "List the backups in an archive",
+		Long: `List the backups in an archive, the oldest first: how old each is, what it has, what it
+takes in the archive, and how much of that it has added to those before it. SINCE is the
+first backup of which it has a part: what users had said who were erased after that one is
+still in the archive.`,
+		Example: "  edge-node backup list --from backups\n  edge-node backup list --from s3://bucket/starling --json",
+		Args:    cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			archive, err := f.open()
+			if err != nil {
+				return err
+			}
+			all, harms, err := archive.List(cmd.Context())
+			if err != nil {
+				return err
+			}
+			infos := make([]BackupInfo, len(all))
+			for i, m := range all {
+				infos[i] = infoOf(m)
+			}
+			if len(all)+len(harms) == 0 {
+				fmt.Fprintf(a.Stderr, "edge-node: there is no backup in %s\n", f.at)
+			}
+			if err := a.showBackups(infos); err != nil || len(harms) == 0 {
+				return err
+			}
+			return fmt.Errorf("%s is damaged: %s", harms[0].Object, harms[0].Problem)
+		},
+	}
+	f.flags(cmd, "from", "ARCHIVE to look into")
+	return cmd
+}
+
+func (a *app) showBackups(all []BackupInfo) error {
+	if a.JSON {
+		return a.PrintJSON(all)
+	}
+	w := tabwriter.NewWriter(a.Stdout, 0, 0, 3, ' ', 0)
+	fmt.Fprintln(w, "BACKUP\tAGE\tAPP\tROOMS\tEVENTS\tSIZE\tADDED\tSINCE")
+	for _, b := range all {
+		app := b.App
+		if app == "" {
+			app = "(all)"
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%s\t%s\t%s\n", b.Name, cli.FormatAgo(time.Since(b.Began)), app, b.Rooms, b.Events, cli.FormatBytes(b.Size), cli.FormatBytes(b.Added), b.Since)
+	}
+	return w.Flush()
+}
+
+func (a *app) backupVerifyCommand() *cobra.Command {
+	var f archiveFlags
+	cmd := &cobra.Command{
+		Use: "verify [BACKUP]", Short: "Read all of a backup, and say what is damaged",
+		Long: `Read all of a backup, by default the newest, and say what is damaged, and which rooms
+lack something by that. Each object must have its hash, and each room must lead from its
+first event to the state that it had.`,
+		Example: "  edge-node backup verify --from backups\n  edge-node backup verify 20260131T120000.000Z --from s3://bucket/starling",
+		Args:    cli.AtMostOne,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			archive, m, err := f.find(cmd.Context(), strings.Join(args, ""), func(*backup.Manifest) bool { return true })
+			if err != nil {
+				return err
+			}
+			tell, stop := a.tellBackup("verify", m)
+			harms, err := archive.Verify(cmd.Context(), m, tell)
+			stop()
+			if err != nil {
+				return withKey(err)
+			}
+			return a.showHarms(m, harms)
+		},
+	}
+	f.flags(cmd, "from", "ARCHIVE to look into")
+	return cmd
+}
+
+// roomsShown bounds the rooms that are named for each damaged object.
+const roomsShown = 10
+
+func (a *app) showHarms(m *backup.Manifest, harms []backup.Harm) error {
+	if a.JSON {
+		if err := a.PrintJSON(map[string]any{"backup": m.Name, "rooms": m.Rooms, "events": m.Events, "harms": append([]backup.Harm{}, harms...)}); err != nil {
+			return err
+		}
+	}
+	if len(harms) == 0 {
+		if !a.JSON {
+			fmt.Fprintf(a.Stdout, "backup %s is whole: %s, %s\n", m.Name, cli.Plural(m.Rooms, "room"), cli.Plural(int(m.Events), "event"))
+		}
+		return nil
+	}
+	for _, h := range harms {
+		if a.JSON {
+			break
+		}
+		fmt.Fprintf(a.Stdout, "%s: %s\n", h.Object, h.Problem)
+		for i, id := range h.Rooms {
+			if i == roomsShown {
+				fmt.Fprintf(a.Stdout, "  and %s more\n", cli.Plural(len(h.Rooms)-i, "room"))
+				break
+			}
+			fmt.Fprintf(a.Stdout, "  harms %s of %s\n", cli.Printable(id.Room), cli.Printable(id.App))
+		}
+	}
+	return errors.New("the backup is damaged: make a full one (edge-node backup create --full), or restore another")
+}
+
+func (a *app) backupKeyCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "key", Short: "Make a key that encrypts backups",
+		Long: `Make a key that encrypts backups, and write it to standard output: one of age, as
+age-keygen makes them. Who has it can read them, and nobody can without it: keep it in
+another place than the archive.`,
+		Example: "  edge-node backup key > backup.key",
+		Args:    cli.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			key, err := backup.NewKey()
+			if err == nil {
+				_, err = fmt.Fprint(a.Stdout, key)
+			}
+			return err
+		},
+	}
+}

@@ -1,0 +1,206 @@
+package datacmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling/backup"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/cmd/edge-node/internal/home"
+)
+
+// createFlags are the flags of backup create.
+type createFlags struct {
+	archiveFlags
+	backup.CreateOptions
+	every   time.Duration
+	keep    int
+	metrics string
+	region  string
+}
+
+func (a *app) backupCreateCommand() *cobra.Command {
+	var f createFlags
+	cmd := &cobra.Command{
+		Use: "create", Short: "Back up what is new since the last backup",
+		Long: `Back up what is new since the last backup in the archive; the first one has everything.
+It has all that was acknowledged before it began. The rooms of a group are all as they
+were at one moment. One that is interrupted leaves nothing but objects that --keep
+deletes a day later.
+
+Where a policy keeps rooms in some regions, say with --region in which one the archive is:
+rooms that must not be there are left out, and of a place that is no region of the mesh all
+that a policy keeps anywhere. Connect to a node that may have them, too, since
+they are copied through it.
+
+With --every it goes on until it is stopped, and says on standard error if one fails.
+--metrics writes when the last one succeeded, what it has and what failed, for the
+textfile collector of Prometheus' node_exporter.`,
+		Example: `  edge-node backup create --to backups
+  edge-node backup create --to s3://bucket/starling --key backup.key --app demo
+  edge-node backup create --to backups --every 1h --keep 48 --metrics /var/lib/node_exporter/starling.prom`,
+		Args: cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			switch {
+			case f.every < 0 || f.keep < 0:
+				return cli.Usagef("--every and --keep cannot be negative")
+			case f.metrics != "" && filepath.Ext(f.metrics) != ".prom":
+				return cli.Usagef("--metrics is %q, which does not end in .prom, so that nobody would read it", f.metrics)
+			case f.every == 0:
+				return a.createBackup(cmd.Context(), &f)
+			}
+			return a.scheduleBackups(cmd.Context(), &f)
+		},
+	}
+	f.flags(cmd, "to", "ARCHIVE to back up to")
+	cmd.Flags().StringVar(&f.App, "app", "", "back up this app alone")
+	cmd.Flags().BoolVar(&f.Full, "full", false, "use nothing of earlier backups")
+	cmd.Flags().DurationVar(&f.every, "every", 0, "make one every so often, such as 1h, until stopped")
+	cmd.Flags().IntVar(&f.keep, "keep", 0, "afterwards delete all but the newest so many (default: keep all)")
+	cmd.Flags().StringVar(&f.region, "region", "", "region in which the archive is, to leave out rooms that must not be there")
+	cmd.Flags().StringVar(&f.metrics, "metrics", "", "write metrics into this file, whose name ends in .prom")
+	cli.Must(cmd.RegisterFlagCompletionFunc("app", a.CompleteFromContext(cli.AppsOf)))
+	cli.Must(cmd.RegisterFlagCompletionFunc("region", a.CompleteFromContext((*home.Context).Regions)))
+	return cmd
+}
+
+// scheduleBackups makes backups until ctx ends. Each has its time, however long the last took.
+func (a *app) scheduleBackups(ctx context.Context, f *createFlags) error {
+	for next := time.Now(); ; {
+		if err := a.createBackup(ctx, f); err != nil && ctx.Err() == nil {
+			fmt.Fprintln(a.Stderr, "edge-node: the backup failed, and is tried again at its next time:", cli.ErrorLine(err))
+		}
+		for !next.After(time.Now()) {
+			next = next.Add(f.every)
+		}
+		select {
+		case <-time.After(time.Until(next)):
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+func (a *app) createBackup(ctx context.Context, f *createFlags) error {
+	m, err := a.newBackup(ctx, f)
+	f.Full = f.Full && m == nil // the next one can build on it
+	whole := err == nil
+	if whole && f.keep > 0 {
+		var archive *backup.Archive
+		if archive, err = f.open(); err == nil {
+			_, err = archive.Keep(ctx, f.keep, f.App)
+		}
+		if err != nil {
+			err = fmt.Errorf("backup %s is made, but old ones cannot be deleted: %w", m.Name, err)
+		}
+	}
+	if whole && f.metrics != "" {
+		err = errors.Join(err, writeMetrics(f.metrics, f.App, m))
+	}
+	return err
+}
+
+func (a *app) newBackup(ctx context.Context, f *createFlags) (*backup.Manifest, error) {
+	archive, err := f.open()
+	if err != nil {
+		return nil, err
+	}
+	mesh, err := a.backupMesh(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer mesh.Close()
+	mesh.region = f.region
+	o := f.CreateOptions
+	var stop func()
+	o.Progress, stop = a.tellBackup("backup", nil)
+	m, err := archive.Create(ctx, mesh, o)
+	stop()
+	if err != nil {
+		return nil, err
+	}
+	i := infoOf(m)
+	if a.JSON {
+		err = a.PrintJSON(i)
+	} else {
+		fmt.Fprintf(a.Stdout, "backup %s: %s, %s; new are %s of %s, in %s\n",
+			i.Name, cli.Plural(i.Rooms, "room"), cli.Plural(int(i.Events), "event"), cli.Plural(int(i.AddedEvents), "event"), cli.Plural(i.AddedRooms, "room"), cli.FormatBytes(i.Added))
+	}
+	if left := slices.Sorted(maps.Keys(mesh.barred)); len(left) > 0 {
+		fmt.Fprintf(a.Stderr, "edge-node: left out are rooms that must not be in %s: those of groups %s\n", f.region, strings.Trim(fmt.Sprint(left), "[]"))
+	}
+	if len(i.Lacks) > 0 {
+		err = fmt.Errorf("backup %s is made, but lacks %s", i.Name, strings.Join(i.Lacks, "; "))
+	}
+	return m, err
+}
+
+// tellBackup shows how far something is, until stop: on a terminal in one line, else with a
+// line every 10 s. Of is what it will be in the end, nil = unknown.
+func (a *app) tellBackup(what string, of *backup.Manifest) (tell func(backup.Progress), stop func()) {
+	_, onTerminal := cli.Terminal(a.Stderr)
+	every, end := cli.LineInterval, "\n"
+	if onTerminal {
+		every, end = cli.BarInterval, "\r"
+	}
+	var mu sync.Mutex
+	began := time.Now()
+	last, told := began, false
+	tell = func(p backup.Progress) {
+		mu.Lock()
+		defer mu.Unlock()
+		if time.Since(last) < every {
+			return
+		}
+		last, told = time.Now(), true
+		share := ""
+		if of != nil && of.Events > 0 {
+			share = fmt.Sprintf("%d %%, ", 100*p.Events/of.Events)
+		}
+		fmt.Fprintf(a.Stderr, "%s: %s%d rooms, %d events, %s/s   %s", what, share, p.Rooms, p.Events, cli.FormatBytes(int64(float64(p.Bytes)/time.Since(began).Seconds())), end)
+	}
+	return tell, func() {
+		mu.Lock()
+		defer mu.Unlock()
+		if told && onTerminal {
+			fmt.Fprintln(a.Stderr)
+		}
+	}
+}
+
+// writeMetrics writes the metrics of a backup that lacks nothing. Those of the last one stay
+// until then.
+func writeMetrics(file, app string, m *backup.Manifest) error {
+	i := infoOf(m)
+	text := ""
+	for _, x := range []struct {
+		name, help string
+		value      float64
+	}{
+		{"last_success_timestamp_seconds", "When the last backup began that succeeded.", float64(i.Began.UnixMilli()) / 1000},
+		{"duration_seconds", "How long it took.", i.Ended.Sub(i.Began).Seconds()},
+		{"rooms", "The rooms that it has.", float64(i.Rooms)},
+		{"events", "The events that it has.", float64(i.Events)},
+		{"size_bytes", "What it takes in the archive.", float64(i.Size)},
+		{"added_bytes", "What it has added to the archive.", float64(i.Added)},
+	} {
+		name := "starling_backup_" + x.name
+		text += fmt.Sprintf("# HELP %s %s\n# TYPE %s gauge\n%s{app=%q} %s\n", name, x.help, name, name, app, strconv.FormatFloat(x.value, 'f', -1, 64))
+	}
+	part := file + ".part"
+	if err := os.WriteFile(part, []byte(text), 0o644); err != nil {
+		return err
+	}
+	return os.Rename(part, file)
+}

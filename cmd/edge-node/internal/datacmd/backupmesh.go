@@ -1,0 +1,108 @@
+package datacmd
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/backup"
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// backupMesh is a mesh as package backup sees it.
+type backupMesh struct {
+	*client.Client        // of an operator
+	homes          string // instead of those that are not in this mesh
+
+	region string          // where the archive is; "" = that was not said
+	barred map[uint32]bool // groups whose rooms must not be kept there
+}
+
+func (a *app) backupMesh(ctx context.Context) (*backupMesh, error) {
+	c, err := a.DialOperator(ctx)
+	return &backupMesh{Client: c}, err
+}
+
+// copyWithin is how long one question may take, such as while a group has no leader.
+const copyWithin = time.Minute
+
+func within(ctx context.Context, ask func(context.Context) (*wire.Parts, error)) (*wire.Parts, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, copyWithin, fmt.Errorf("no answer within %v", copyWithin))
+	defer cancel()
+	return ask(ctx)
+}
+
+// Copy implements backup.Mesh.
+func (m *backupMesh) Copy(ctx context.Context, c *wire.Copy) (*wire.Parts, error) {
+	if m.barred[c.Group] { // a room has moved there
+		return nil, backup.ErrBarred
+	}
+	return within(ctx, func(ctx context.Context) (*wire.Parts, error) { return m.Client.Copy(ctx, c) })
+}
+
+// Adopt implements backup.Mesh.
+func (m *backupMesh) Adopt(ctx context.Context, p *wire.Parts) (*wire.Parts, error) {
+	return within(ctx, func(ctx context.Context) (*wire.Parts, error) { return m.Client.Adopt(ctx, p) })
+}
+
+// Groups implements backup.Mesh. A group of which no replica answers has rooms too. Left out
+// are those whose rooms must not be kept where the archive is.
+func (m *backupMesh) Groups(ctx context.Context) (ids []uint32, err error) {
+	groups, err := cli.ListGroups(ctx, m.Client)
+	if err != nil {
+		return nil, err
+	}
+	m.barred = map[uint32]bool{}
+	known := slices.ContainsFunc(groups, func(g admin.GroupInfo) bool { return g.Region == m.region })
+	for _, g := range groups {
+		switch {
+		case g.ID == 0:
+		case m.region == "" && len(g.Allow)+len(g.Forbid) > 0:
+			return nil, cli.Usagef("the rooms of group %d may be kept in some regions alone%s: say with --region where the archive is", g.ID, cli.PolicyText("", g.Allow, g.Forbid))
+		case !known && len(g.Allow)+len(g.Forbid) > 0, !(directory.Class{Allow: g.Allow, Forbid: g.Forbid}).Allows(m.region):
+			m.barred[g.ID] = true
+		default:
+			ids = append(ids, g.ID)
+		}
+	}
+	if len(ids) == 0 {
+		return nil, fmt.Errorf("no group has rooms that may be kept in %s", m.region)
+	}
+	return ids, nil
+}
+
+// Apps implements backup.Mesh.
+func (m *backupMesh) Apps(ctx context.Context) ([]directory.App, error) {
+	return cli.ListApps(ctx, m.Client)
+}
+
+// AdoptApp implements backup.Mesh.
+func (m *backupMesh) AdoptApp(ctx context.Context, app directory.App) (present bool, err error) {
+	info, err := admin.ImportApp.Call(ctx, m, admin.ImportAppArgs{ID: rand.Text(), App: app, Homes: m.homes})
+	return info.Present, err
+}
+
+// Erased implements backup.Mesh.
+func (m *backupMesh) Erased(ctx context.Context, app string) (room.Erased, error) {
+	users := room.Erased{}
+	for after := uint64(0); ; {
+		page, err := admin.Erasures.Call(ctx, m, admin.ErasuresArgs{App: app, After: after})
+		if err != nil {
+			return nil, err
+		}
+		if len(page) == 0 {
+			return users, nil
+		}
+		for _, u := range page {
+			u.Note(users)
+			after = u.Seq
+		}
+	}
+}

@@ -1,0 +1,279 @@
+package devcmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/cmd/edge-node/internal/home"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/wire"
+)
+
+const devLong = `Start a mesh on this machine: in each region some nodes, each with a UDP port of
+its own on the loopback interface, and with its own data. When every group has a
+leader and a message went through in every region, it prints where the nodes
+listen, tokens for two demo users, and what to type next. Ctrl-C stops it; a
+second Ctrl-C kills it.
+
+The nodes run in this process; with --processes each is a child process that can
+be killed, and that starts again at the same port. With --data the mesh is there
+again at the next start; otherwise the data is removed at the end. With --wan
+packets between regions take as long as between the cities that the regions are
+named for. With --lan it also prints a QR code, by which a phone or another laptop
+in this network comes to the chat page.
+
+It writes a context to $STARLING_HOME, by which all other commands find the mesh.
+A second mesh needs a --context of its own; a context whose mesh is dead is
+replaced, and what that one left in temporary folders is removed.
+The nodes log errors to standard error, and more if --log-level says so.`
+
+func (a *app) devCommand() *cobra.Command {
+	o := Options{}
+	cmd := &cobra.Command{
+		Use: "dev", Short: "Start a whole mesh on this machine", GroupID: cli.GroupNodes,
+		Long: devLong,
+		Example: `  edge-node dev
+  edge-node dev --regions fra,iad,sin,gru --wan
+  edge-node dev --processes --data ./mesh --port 7400
+  edge-node dev --lan
+  edge-node dev --json | head -1`,
+		Args: cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			o.FlagSet = cmd.Flags().Changed
+			if !o.FlagSet("log-level") {
+				a.LogLevel = "error" // elections are no news to who tries things out
+			}
+			o.LogLevel = a.LogLevel
+			if err := o.check(); err != nil {
+				return err
+			}
+			return a.dev(cmd.Context(), o)
+		},
+	}
+	f := cmd.Flags()
+	f.StringSliceVar(&o.Regions, "regions", []string{"fra", "iad", "sin"}, "regions of the mesh, named for the airports of cities")
+	f.IntVar(&o.Nodes, "nodes", 1, "nodes in each region")
+	f.IntVar(&o.port, "port", 0, "port of the first node, the next ones follow; 0 = any free ones")
+	f.StringVar(&o.Data, "data", "", "folder that keeps the data for the next start (default: temporary)")
+	f.StringVar(&o.Limits, "limits", starling.Bench, "production, or bench: rates off, memory limits on")
+	f.BoolVar(&o.wan, "wan", false, "delay packets between regions by measured round-trip times")
+	f.BoolVar(&o.noSync, "no-sync", false, "do not wait for the disk; acknowledged messages can be lost")
+	f.BoolVar(&o.lan, "lan", false, "let phones and laptops in this network chat too, over plain HTTP, which everybody there can read")
+	f.BoolVar(&o.processes, "processes", false, "run each node as a child process")
+	f.DurationVar(&o.restart, "restart-after", 2*time.Second, "pause before a child process that died starts again; 0 = never")
+	f.DurationVar(&o.Replace, "replace-after", geo.FailedGrace, "how long a node may be gone before its replicas are made anew elsewhere")
+	f.DurationVar(&o.CertLife, "cert-life", identity.NodeLife, "how long the nodes' certificates are good for; they are renewed after two thirds of it")
+	f.StringVar(&o.contentKeys, "content-keys", "", "file with the keys that encrypt what is said in apps, on all disks")
+	cli.Must(cmd.MarkFlagDirname("data"))
+	cli.Must(cmd.MarkFlagFilename("content-keys"))
+	cli.Must(cmd.RegisterFlagCompletionFunc("limits", cobra.FixedCompletions([]string{starling.Bench, starling.Production}, cobra.ShellCompDirectiveNoFileComp)))
+	cli.Must(cmd.RegisterFlagCompletionFunc("regions", cobra.FixedCompletions(geo.Pops().Regions(), cobra.ShellCompDirectiveNoFileComp)))
+	return cmd
+}
+
+func (o *Options) check() error {
+	switch {
+	case len(o.Regions) == 0 || slices.Contains(o.Regions, ""):
+		return cli.Usagef("--regions needs names, such as fra,iad,sin")
+	case len(slices.Compact(slices.Sorted(slices.Values(o.Regions)))) != len(o.Regions):
+		return cli.Usagef("--regions names a region twice")
+	case o.Nodes < 1 || o.Nodes*len(o.Regions) > maxDevNodes:
+		return cli.Usagef("--nodes is %d: at least 1 in each region, and at most %d in all", o.Nodes, maxDevNodes)
+	case o.port < 0 || o.port > 65535-o.Nodes*len(o.Regions):
+		return cli.Usagef("--port is %d, no port for the first of %s", o.port, cli.Plural(o.Nodes*len(o.Regions), "node"))
+	case o.Limits != starling.Bench && o.Limits != starling.Production:
+		return cli.Usagef("--limits is %q, not %s or %s", o.Limits, starling.Production, starling.Bench)
+	case o.Replace <= 0:
+		return cli.Usagef("--replace-after is %v, not a time such as 15m", o.Replace)
+	case o.restart < 0:
+		return cli.Usagef("--restart-after is %v", o.restart)
+	}
+	if o.wan {
+		for _, r := range o.Regions {
+			if _, ok := geo.Pops().Place(r); !ok {
+				return cli.Usagef("--wan has no measurements of region %q; it has %s", r, strings.Join(geo.Pops().Regions(), ", "))
+			}
+		}
+	}
+	if o.lan {
+		hosts, err := lanHosts()
+		o.hosts = hosts
+		return err
+	}
+	return nil
+}
+
+// dev runs a mesh until ctx ends, or until a node must not go on.
+func (a *app) dev(stop context.Context, o Options) error {
+	if err := a.takeOver(stop); err != nil {
+		return err
+	}
+	plan, err := NewPlan(o)
+	if err != nil {
+		return err
+	}
+	defer plan.Close()
+	a.warnOf(plan)
+	ctx, cancel := context.WithCancelCause(stop)
+	defer cancel(nil)
+	nodes := a.newRunner(plan, o)
+	var failed error
+	var work sync.WaitGroup
+	work.Go(func() {
+		failed = nodes.run(ctx)
+		cancel(failed)
+	})
+	c := plan.Context(a.Context, o)
+	if err = WaitReady(ctx, a.App, c); err == nil {
+		nodes.settle()
+		err = a.announce(ctx, plan, c, o, nodes)
+	}
+	if err == nil {
+		<-ctx.Done()
+	}
+	cancel(err)
+	work.Wait()
+	if o.Data == "" {
+		_ = c.Remove(a.Home)
+	}
+	switch {
+	case failed != nil:
+		return failed
+	case stop.Err() != nil:
+		return nil
+	}
+	return err
+}
+
+// demoUsers get tokens that are good for as long as the mesh takes them.
+var demoUsers = []string{"alice", "bob"}
+
+// benchTokenLife is the life of tokens that nodes with the limits of bench take.
+const benchTokenLife = 24 * time.Hour
+
+// tokenLife is how long the tokens of the demo users are good for, and in words.
+func (o *Options) tokenLife() (life time.Duration, words string) {
+	if o.Limits == starling.Bench {
+		return benchTokenLife, "a day"
+	}
+	return wire.TokenLife, "an hour"
+}
+
+// token makes one of an app.
+func (p *Plan) token(app string, claims edge.Claims, life time.Duration) (string, error) {
+	k := p.Keys[app]
+	claims.Expires = time.Now().Add(life)
+	return edge.Mint(edge.Key{ID: k.ID, App: app, Secret: k.Secret}, claims)
+}
+
+// announce writes the context and says that the mesh is ready.
+func (a *app) announce(ctx context.Context, plan *Plan, c *home.Context, o Options, r runner) error {
+	life, words := o.tokenLife()
+	for _, name := range demoUsers {
+		token, err := plan.token(cli.DevApp, edge.Claims{User: name}, life)
+		if err != nil {
+			return err
+		}
+		c.Tokens[name] = token
+	}
+	operates, err := plan.token(directory.SystemApp, cli.OperatorClaims, life)
+	if err != nil {
+		return err
+	}
+	if err := a.takeOver(ctx, c.Nodes...); err != nil { // another may have started meanwhile
+		return err
+	}
+	path, err := c.Save(a.Home)
+	if err != nil {
+		return fmt.Errorf("the context cannot be written: %w", err)
+	}
+	pages, err := servePages(c, o.lan)
+	if err != nil {
+		return err
+	}
+	context.AfterFunc(ctx, pages.close)
+	var links []string
+	for _, host := range o.hosts {
+		links = append(links, pages.link(host, 0, c.Tokens[lanUser]))
+	}
+	if a.JSON {
+		line := ReadyLine(c, path, r)
+		line.LAN, line.Links = links, map[string]string{"operator": pages.meshLink(operates)}
+		for i, name := range demoUsers {
+			line.Links[name] = pages.link(thisMachine, i, c.Tokens[name])
+		}
+		for i, addr := range pages.addrs(thisMachine) {
+			line.Nodes[i].Page = "http://" + addr
+		}
+		return a.PrintJSON(line)
+	}
+	fmt.Fprintf(a.Stdout, "A mesh of %s is ready (limits: %s).\n\n", cli.Plural(len(c.Nodes), "node"), o.Limits)
+	for _, n := range c.Nodes {
+		place, _ := geo.Pops().Place(n.Region)
+		fmt.Fprintf(a.Stdout, "  %-8s %-12s quic %-21s pid %d\n", n.ID, place.City, n.Addr, r.pid(n.ID))
+	}
+	fmt.Fprintf(a.Stdout, "\nContext %q is in %s. Now, in other terminals:\n\n", c.Name, path)
+	flag := ""
+	if a.Context != "default" {
+		flag = " --context " + a.Context
+	}
+	fmt.Fprintf(a.Stdout, "  %s chat lobby --as alice%s\n", cli.ProgramName(), flag)
+	fmt.Fprintf(a.Stdout, "  %s chat lobby --as bob --region %s%s\n\n", cli.ProgramName(), plan.Regions[min(1, len(plan.Regions)-1)], flag)
+	fmt.Fprintf(a.Stdout, "Or in browsers on this machine, each link in a tab of its own:\n\n")
+	for i, name := range demoUsers {
+		fmt.Fprintf(a.Stdout, "  %-6s %s\n", name, pages.link(thisMachine, i, c.Tokens[name]))
+	}
+	if o.lan {
+		if err := invite(a.Stdout, links[0], words); err != nil {
+			return err
+		}
+	}
+	fmt.Fprintf(a.Stdout, "\nThe mesh on a map, with the ways of messages, for who runs it:\n\n  %s\n\n", pages.meshLink(operates))
+	fmt.Fprintf(a.Stdout, "Tokens of the app %q, good for %s, for clients that have no context:\n\n", c.App, words)
+	for _, name := range demoUsers {
+		fmt.Fprintf(a.Stdout, "  %-6s %s\n", name, c.Tokens[name])
+	}
+	fmt.Fprintf(a.Stdout, "\nMetrics of each node are at its address over HTTPS, such as https://%s/metrics.\n", c.Nodes[0].Addr)
+	fmt.Fprintf(a.Stdout, "Ctrl-C stops the mesh%s.\n", map[bool]string{true: " and removes its data", false: "; its data stays in " + plan.Dir}[o.Data == ""])
+	return nil
+}
+
+// ReadyNode and ready are the one line of dev --json.
+type ReadyNode struct {
+	ID     string `json:"id"`
+	Region string `json:"region"`
+	PID    int    `json:"pid"`
+	QUIC   string `json:"quic"`
+	Page   string `json:"page,omitempty"` // for browsers on this machine
+}
+
+// ReadyInfo is the JSON document that dev prints when the cluster is ready.
+type ReadyInfo struct {
+	Ready   bool        `json:"ready"`
+	App     string      `json:"app"`
+	Nodes   []ReadyNode `json:"nodes"`
+	Context string      `json:"context"`
+	// Links sign in, in browsers on this machine: by who is to take them.
+	Links map[string]string `json:"links"`
+	LAN   []string          `json:"lan,omitempty"` // links for others in the network, one for each address of this machine
+}
+
+// ReadyLine describes a running development cluster.
+func ReadyLine(c *home.Context, path string, r runner) ReadyInfo {
+	line := ReadyInfo{Ready: true, App: c.App, Context: path}
+	for _, n := range c.Nodes {
+		line.Nodes = append(line.Nodes, ReadyNode{ID: n.ID, Region: n.Region, PID: r.pid(n.ID), QUIC: n.Addr})
+	}
+	return line
+}

@@ -1,0 +1,69 @@
+package devcmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/skip2/go-qrcode"
+)
+
+// lanUser is whom other devices come in as: who started the mesh has the links of the others.
+const lanUser = "bob"
+
+// lanHosts returns the addresses of this machine in the networks that it shares with others. That of the
+// default route is the first: most likely phones are there.
+func lanHosts() ([]string, error) {
+	interfaces, err := net.Interfaces()
+	if err != nil {
+		return nil, fmt.Errorf("--lan: %w", err)
+	}
+	var hosts []string
+	for _, i := range interfaces {
+		if i.Flags&net.FlagRunning == 0 || i.Flags&(net.FlagLoopback|net.FlagPointToPoint) != 0 { // tunnels lead to nobody near by
+			continue
+		}
+		addrs, _ := i.Addrs() // it may have gone
+		for _, a := range addrs {
+			if n, ok := a.(*net.IPNet); ok && n.IP.To4() != nil && n.IP.IsGlobalUnicast() {
+				hosts = append(hosts, n.IP.String())
+			}
+		}
+	}
+	if len(hosts) == 0 {
+		return nil, errors.New("--lan: this machine has no IPv4 address that others could reach: join a network first, such as the Wi-Fi that the phone is in")
+	}
+	if i := slices.Index(hosts, routed()); i > 0 {
+		hosts[0], hosts[i] = hosts[i], hosts[0]
+	}
+	return hosts, nil
+}
+
+// routed is the address with which this machine speaks to the internet, "" if there is no way there.
+// Nothing is sent: the address belongs to documents.
+func routed() string {
+	conn, err := net.Dial("udp4", "203.0.113.1:9")
+	if err != nil {
+		return ""
+	}
+	defer conn.Close()
+	return conn.LocalAddr().(*net.UDPAddr).IP.String()
+}
+
+// invite prints a link for others in the network, and what it means to use it.
+func invite(w io.Writer, link, life string) error {
+	code, err := qrcode.New(link, qrcode.Low)
+	if err != nil {
+		return fmt.Errorf("no QR code for %s: %w", link, err)
+	}
+	fmt.Fprintf(w, "\nOr on a phone or another laptop in this network, as %s:\n\n", lanUser)
+	for line := range strings.Lines(code.ToSmallString(false)) {
+		fmt.Fprintf(w, "\x1b[40;97m%s\x1b[0m\n", strings.TrimSuffix(line, "\n")) // black on white, whatever the terminal's colours are
+	}
+	fmt.Fprintf(w, "\n  %s\n\n", link)
+	fmt.Fprintf(w, "This goes over plain HTTP: everybody in this network can read along, and whoever\nsees the link can be %s for %s. Say nothing there that is not for all.\n", lanUser, life)
+	return nil
+}

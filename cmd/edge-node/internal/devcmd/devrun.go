@@ -1,0 +1,189 @@
+package devcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/children"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/cmd/edge-node/internal/home"
+	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
+	"github.com/starling-im/starling/directory"
+)
+
+// runner keeps the nodes of a mesh running.
+type runner interface {
+	// run returns after all nodes have ended: nil if ctx did, else why.
+	run(ctx context.Context) error
+	// settle is told that the mesh works.
+	settle()
+	pid(node string) int
+}
+
+func (a *app) newRunner(plan *Plan, o Options) runner {
+	if !o.processes {
+		return &inProcess{app: a, plan: plan}
+	}
+	return newProcesses(a, plan, o)
+}
+
+// inProcess runs all nodes in this process.
+type inProcess struct {
+	app  *app
+	plan *Plan
+}
+
+func (r *inProcess) settle() {}
+
+func (r *inProcess) pid(string) int { return os.Getpid() }
+
+func (r *inProcess) run(ctx context.Context) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	log := r.app.Logger()
+	var work sync.WaitGroup
+	for i, cfg := range r.plan.Configs {
+		work.Go(func() {
+			if err := nodecmd.RunNode(ctx, cfg, r.plan.Bound[i], log); err != nil {
+				cancel(fmt.Errorf("%s: %w", cfg.Node, err))
+			}
+		})
+	}
+	work.Wait()
+	if err := context.Cause(ctx); err != nil && !cli.IsCanceled(err) {
+		return err
+	}
+	return nil
+}
+
+// Processes runs each node as a child.
+type Processes struct{ *children.Family }
+
+func newProcesses(a *app, plan *Plan, o Options) *Processes {
+	cfg := children.Config{RestartAfter: o.restart, Log: a.Stderr}
+	path, err := os.Executable()
+	if err != nil {
+		path = os.Args[0]
+	}
+	for i, n := range plan.Peers {
+		plan.Bound[i].Close()
+		cfg.Children = append(cfg.Children, children.Child{
+			Name: n.ID, Path: path, Args: []string{"run", "--config", plan.ConfigFile(i)}, Env: OwnEnv(os.Environ()),
+		})
+	}
+	return &Processes{children.New(cfg)}
+}
+
+// OwnEnv is env without what configures a node: each has its file, and
+// STARLING_DATA of the shell must not give them all one folder.
+func OwnEnv(env []string) []string {
+	return slices.DeleteFunc(slices.Clone(env), func(v string) bool { return strings.HasPrefix(v, nodecmd.EnvPrefix) })
+}
+
+func (p *Processes) run(ctx context.Context) error { return p.Run(ctx) }
+
+func (p *Processes) settle() { p.Settle() }
+
+func (p *Processes) pid(node string) int { return p.PID(node) }
+
+// WaitReady returns when every group has a leader and has acked a publish.
+func WaitReady(ctx context.Context, shared *cli.App, c *home.Context) error {
+	a := &app{shared}
+	token, err := cli.TokenSource(c, directory.SystemApp, cli.OperatorClaims)
+	if err != nil {
+		return err
+	}
+	var work sync.WaitGroup
+	errs := make([]error, len(c.Regions()))
+	for i, region := range c.Regions() {
+		work.Go(func() { errs[i] = a.regionReady(ctx, c, region, token) })
+	}
+	work.Wait()
+	return errors.Join(errs...)
+}
+
+// readyWithin bounds the start of a mesh.
+const readyWithin = 60 * time.Second
+
+func (a *app) regionReady(ctx context.Context, mesh *home.Context, region string, token func(context.Context) (string, error)) error {
+	c, err := a.Dial(ctx, mesh, cli.DialOptions{Addrs: mesh.Addrs(region, 0), Token: token, Timeout: readyWithin})
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	if err := untilLeaders(ctx, c); err != nil {
+		return fmt.Errorf("region %s is not ready: %w", region, err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, readyWithin)
+	defer cancel()
+	for i := 0; i < probes; i += probesAtOnce {
+		if err := probe(ctx, c, region, i); err != nil {
+			return fmt.Errorf("region %s is not ready: %w", region, err)
+		}
+		groups, err := cli.ListGroups(ctx, c)
+		if err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(groups, func(g admin.GroupInfo) bool { return g.Region == region && g.Rooms == 0 }) {
+			return nil
+		}
+	}
+	return nil
+}
+
+// probe publishes to rooms of the region, to find whether it takes messages.
+func probe(ctx context.Context, c *client.Client, region string, first int) error {
+	acked := make(chan error, probesAtOnce)
+	for i := range probesAtOnce {
+		m := client.Message{Room: fmt.Sprintf("~%s/ready/%d", region, first+i), Content: "ready"}
+		c.Send(ctx, m, func(_ client.Ack, err error) { acked <- err })
+	}
+	var err error
+	for range probesAtOnce {
+		err = errors.Join(err, <-acked)
+	}
+	return err
+}
+
+// probes bounds the rooms that are made in a region until each of its groups
+// has proved, by holding one, that it takes messages.
+const (
+	probes       = 64
+	probesAtOnce = 8
+)
+
+// untilLeaders returns when the node of c knows a leader of every group.
+func untilLeaders(ctx context.Context, c *client.Client) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, readyWithin, fmt.Errorf("groups without a leader after %v", readyWithin))
+	defer cancel()
+	poll := time.NewTicker(cli.ReadyPoll)
+	defer poll.Stop()
+	for {
+		groups, err := cli.ListGroups(ctx, c)
+		if err != nil {
+			return err
+		}
+		led := 0
+		for _, g := range groups {
+			if g.Leader != "" {
+				led++
+			}
+		}
+		if led > 0 && led == len(groups) {
+			return nil
+		}
+		select {
+		case <-poll.C:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}

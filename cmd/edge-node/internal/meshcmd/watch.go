@@ -1,0 +1,139 @@
+package meshcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+)
+
+// watchPoll is the pause between two looks at the members.
+const watchPoll = 500 * time.Millisecond
+
+// memberChange is what has become of a member, as a line of members --watch --json.
+type memberChange struct {
+	At time.Time `json:"at"`
+	admin.MemberInfo
+	Was string `json:"was,omitempty"` // its state before, "" if it is new
+}
+
+func (a *app) membersCommand() *cobra.Command {
+	var watch bool
+	cmd := &cobra.Command{
+		Use: "members", Short: "List the nodes of the mesh", GroupID: cli.GroupMesh,
+		Long: `List the nodes of the mesh as one of them sees it: id, region/zone, address, state,
+release, the round-trip time to it in milliseconds, and how the link to it goes: over udp, tcp,
+or through another node. The states are alive; draining, which
+is about to go; leaving, which gives its replicas away first; left; failed, which does not
+answer; revoked; and unknown, of which nothing was heard yet.
+
+With --watch it goes on, and prints a line each time that a node comes or its state,
+address or release changes, until Ctrl-C.`,
+		Example: "  edge-node members\n  edge-node members --json\n  edge-node members --watch",
+		Args:    cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if watch {
+				return a.watchMembers(cmd.Context())
+			}
+			answer, err := a.Query(cmd.Context(), admin.Members.Query(admin.NoArgs{}))
+			if err != nil {
+				return err
+			}
+			return cli.ShowTable(a.App, answer, "NODE REGION ADDR STATE VERSION RTT PATH", func(m admin.MemberInfo) []any {
+				rtt := "-"
+				if m.RTT > 0 {
+					rtt = fmt.Sprintf("%.1f ms", m.RTT)
+				}
+				return []any{m.ID, path.Join(m.Region, m.Zone), m.Addr, m.State, m.Version, rtt, cmp.Or(m.Path, "-")}
+			})
+		},
+	}
+	cmd.Flags().BoolVar(&watch, "watch", false, "go on, and print what changes")
+	return cmd
+}
+
+// watchMembers prints what becomes of members until ctx ends.
+func (a *app) watchMembers(ctx context.Context) error {
+	c, err := a.DialOperator(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	var was []admin.MemberInfo
+	for ctx.Err() == nil {
+		now, err := membersOf(ctx, c)
+		if err == nil {
+			if err := a.printChanges(changesOf(was, now, time.Now())); err != nil {
+				return err
+			}
+			was = now
+		} else if was == nil {
+			return err
+		}
+		select {
+		case <-time.After(watchPoll):
+		case <-ctx.Done():
+		}
+	}
+	return nil
+}
+
+func membersOf(ctx context.Context, c *client.Client) (members []admin.MemberInfo, err error) {
+	ctx, cancel := context.WithTimeout(ctx, cli.QueryTimeout)
+	defer cancel()
+	return admin.Members.Call(ctx, c, admin.NoArgs{})
+}
+
+// changesOf says what has become of members between two looks. One that is forgotten has
+// left.
+func changesOf(was, now []admin.MemberInfo, at time.Time) (changes []memberChange) {
+	find := func(all []admin.MemberInfo, id string) (admin.MemberInfo, bool) {
+		i := slices.IndexFunc(all, func(m admin.MemberInfo) bool { return m.ID == id })
+		if i < 0 {
+			return admin.MemberInfo{}, false
+		}
+		return all[i], true
+	}
+	for _, m := range now {
+		before, ok := find(was, m.ID)
+		if !ok || before.State != m.State || before.Addr != m.Addr || before.Version != m.Version {
+			changes = append(changes, memberChange{at, m, before.State})
+		}
+	}
+	for _, m := range was {
+		if _, ok := find(now, m.ID); !ok && m.State != starling.StageLeft {
+			gone := m
+			gone.State, gone.RTT = starling.StageLeft, 0
+			changes = append(changes, memberChange{at, gone, m.State})
+		}
+	}
+	return changes
+}
+
+func (a *app) printChanges(changes []memberChange) error {
+	for _, c := range changes {
+		if a.JSON {
+			if err := a.PrintJSON(c); err != nil {
+				return err
+			}
+			continue
+		}
+		from := ""
+		if c.Was != "" && c.Was != c.State {
+			from = ", was " + c.Was
+		}
+		if _, err := fmt.Fprintf(a.Stdout, "%s  %s  %s  %s  %s%s\n", c.At.Format(time.TimeOnly), c.ID, c.Region, c.Addr, c.State, from); err != nil {
+			return err
+		}
+	}
+	return nil
+}

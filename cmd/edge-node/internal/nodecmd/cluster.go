@@ -1,0 +1,263 @@
+package nodecmd
+
+import (
+	"cmp"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/cmd/edge-node/internal/home"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/identity"
+)
+
+// clusterOptions are the flags of cluster init.
+type clusterOptions struct {
+	dir      string
+	cluster  string
+	regions  []string
+	node     string
+	listen   string
+	addr     string // at which others reach this node
+	zone     string
+	survive  string
+	app      string
+	noApp    bool // leave out the open app
+	certLife time.Duration
+	// customize, if set, completes the configuration before it is checked and written.
+	customize func(*starling.Config) error
+}
+
+// The folder of what is to be kept offline, in the first node's data folder.
+const OfflineFolder = "offline"
+
+func (a *app) clusterCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "cluster", Short: "Make a new cluster, or a region in one", GroupID: cli.GroupNodes,
+		Long: `Make a new cluster: a mesh of nodes that know one another by certificates under one
+root. Other nodes come in with tokens, see "edge-node join-token". With the root regions
+can be added later.`,
+		Example: "  edge-node cluster init ./fra-1 --regions fra,iad\n  edge-node cluster region sin --data ./fra-1 --offline ./drawer",
+		Args:    cli.NoSubcommand,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(a.clusterInitCommand(), a.clusterRegionCommand())
+	return cmd
+}
+
+func (a *app) clusterInitCommand() *cobra.Command {
+	o := clusterOptions{}
+	cmd := &cobra.Command{
+		Use: "init DIR", Short: "Make a cluster, and its first node's data folder",
+		Long: `Make a cluster, and in DIR the data folder of its first node, which is in the first
+of the regions. DIR then holds
+
+  offline/   the root of all certificates: move it away, to a place without a network
+  signer/    an authority for each region, by which this node signs certificates
+  node.*     the configuration, certificate and key of this node
+  gossip.key the secret that all nodes share
+
+Nodes start without the root. It is needed again to make the authority of another
+region, or a new one after five years: edge-node cluster region.`,
+		Example: `  edge-node cluster init ./fra-1 --regions fra,iad
+  edge-node run --data ./fra-1
+  edge-node join-token create --data ./fra-1 --region iad`,
+		Args: cli.RequireArgs("DIR"),
+		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+			return nil, cobra.ShellCompDirectiveFilterDirs
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			o.dir = args[0]
+			if o.noApp && cmd.Flags().Changed("app") {
+				return cli.Usagef("--app and --no-app cannot be combined")
+			}
+			if err := o.check(); err != nil {
+				return err
+			}
+			if err := a.initCluster(o); err != nil {
+				return fmt.Errorf("the cluster is not made: %w", err)
+			}
+			return nil
+		},
+	}
+	f := cmd.Flags()
+	f.StringSliceVar(&o.regions, "regions", nil, "regions of the cluster, that of this node first; named for the airports of cities they have places")
+	f.StringVar(&o.cluster, "cluster", "starling", "name of the cluster, which is in every certificate")
+	f.StringVar(&o.node, "node", "", "id of this node (default: its region and 1)")
+	f.StringVar(&o.listen, "listen", "127.0.0.1:7400", "host:port of this node, as others reach it")
+	f.StringVar(&o.zone, "zone", "", "zone of the first node within its region, if there are zones")
+	f.StringVar(&o.survive, "survive", string(geo.SurviveNode), "what a room outlives: node (three nodes of its region), region (three regions), none")
+	f.StringVar(&o.app, "app", "demo", "first app (tenant): its rooms come to be at first use")
+	f.BoolVar(&o.noApp, "no-app", false, "do not create the open app; add closed ones later with apps create")
+	f.DurationVar(&o.certLife, "cert-life", identity.NodeLife, "how long certificates of nodes are good for; they are renewed after two thirds of it")
+	cli.Must(cmd.RegisterFlagCompletionFunc("regions", cobra.FixedCompletions(geo.Pops().Regions(), cobra.ShellCompDirectiveNoFileComp)))
+	cli.Must(cmd.RegisterFlagCompletionFunc("survive", cobra.FixedCompletions([]string{string(geo.SurviveRegion), string(geo.SurviveNode), string(geo.SurviveNone)}, cobra.ShellCompDirectiveNoFileComp)))
+	return cmd
+}
+
+func (o *clusterOptions) check() error {
+	switch {
+	case len(o.regions) == 0 || slices.Contains(o.regions, ""):
+		return cli.Usagef("--regions needs names, such as fra,iad")
+	case len(slices.Compact(slices.Sorted(slices.Values(o.regions)))) != len(o.regions):
+		return cli.Usagef("--regions names a region twice")
+	}
+	if o.node == "" {
+		o.node = o.regions[0] + "-1"
+	}
+	if !cli.IsAddr(o.listen) {
+		return cli.Usagef("--listen is %q, not host:port", o.listen)
+	}
+	o.addr = cmp.Or(o.addr, o.listen)
+	for _, r := range o.regions {
+		if err := identity.CheckName("region", r); err != nil {
+			return cli.Usagef("--regions: %v", err)
+		}
+	}
+	return nil
+}
+
+// whole makes a cluster whole or not at all, in a folder that is empty or not there.
+func (o *clusterOptions) whole() (dir string, cfg starling.Config, err error) {
+	if entries, err := os.ReadDir(o.dir); err == nil && len(entries) > 0 {
+		return "", cfg, fmt.Errorf("%s is not empty: name a folder that is, or that is not there", o.dir)
+	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", cfg, err
+	}
+	if dir, err = filepath.Abs(o.dir); err != nil {
+		return "", cfg, err
+	}
+	if cfg, err = o.make(dir); err != nil {
+		return "", cfg, errors.Join(err, os.RemoveAll(dir))
+	}
+	return dir, cfg, nil
+}
+
+// initCluster makes a cluster, and says what to do next.
+func (a *app) initCluster(o clusterOptions) error {
+	dir, cfg, err := o.whole()
+	if err != nil {
+		return err
+	}
+	if !o.noApp {
+		a.Warn(fmt.Sprintf("the app %q is open: each of its users can create rooms and write to them. For production, use --no-app or `edge-node setup`", o.app))
+	}
+	if a.JSON {
+		return a.PrintJSON(struct {
+			Cluster string   `json:"cluster"`
+			Node    string   `json:"node"`
+			Data    string   `json:"data"`
+			Regions []string `json:"regions"`
+			Offline string   `json:"offline"`
+		}{o.cluster, o.node, dir, o.regions, filepath.Join(dir, OfflineFolder)})
+	}
+	fmt.Fprintf(a.Stdout, `The cluster %q is made, and %s is the data folder of its first node, %s.
+
+Move %s to a place without a network, such as a drive in a drawer.
+Nodes start without it. Whoever has it can make nodes of this cluster.
+
+Then, one after the other:
+
+  %s run --data %s
+  %s join-token create --data %s --region %s
+%s`, o.cluster, o.dir, cfg.Node, filepath.Join(o.dir, OfflineFolder), cli.ProgramName(), o.dir, cli.ProgramName(), o.dir, o.regions[len(o.regions)-1], wants[geo.Survive(o.survive)])
+	return nil
+}
+
+// wants says which nodes a cluster needs for what its rooms are to survive.
+var wants = map[geo.Survive]string{
+	geo.SurviveNode:   "\nRooms survive the loss of a node where their region has three.\n",
+	geo.SurviveRegion: "\nRooms survive the loss of a region once three of them have nodes.\n",
+}
+
+func (o *clusterOptions) make(dir string) (starling.Config, error) {
+	now := time.Now()
+	root, err := identity.NewRoot(o.cluster, now)
+	if err != nil {
+		return starling.Config{}, err
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return starling.Config{}, err
+	}
+	errs := []error{SaveAuthority(filepath.Join(dir, OfflineFolder), "root", root), home.WriteFile(filepath.Join(dir, "ca.crt"), root.RootPEM())}
+	var own *identity.Authority
+	for i, region := range o.regions {
+		authority, err := root.ForRegion(region, now)
+		if err != nil {
+			return starling.Config{}, err
+		}
+		if i == 0 {
+			own = authority
+		}
+		errs = append(errs, SaveAuthority(filepath.Join(dir, starling.SignerFolder), region, authority))
+	}
+	key, err := NodeKey(dir)
+	if err != nil {
+		return starling.Config{}, err
+	}
+	host, _, _ := net.SplitHostPort(o.addr)
+	chain, err := own.Sign(identity.Request{Node: o.node, Region: o.regions[0], Hosts: []string{host}, Key: key.Public(), Life: o.certLife}, now)
+	if err != nil {
+		return starling.Config{}, err
+	}
+	public, err := PublicKey(key)
+	if err != nil {
+		return starling.Config{}, err
+	}
+	cfg := nodeConfig(dir, o.cluster, o.node, o.regions[0], o.listen)
+	cfg.Peers = []starling.Peer{{ID: o.node, Region: o.regions[0], Addr: o.addr, Key: public, Signer: true}}
+	cfg.Regions, cfg.Zone, cfg.Survive, cfg.CertLife = o.regions, o.zone, o.survive, o.certLife.String()
+	apps := []string{o.app, directory.SystemApp}
+	if o.noApp {
+		apps = apps[1:]
+	}
+	for _, app := range apps {
+		cfg.Apps = append(cfg.Apps, starling.App{
+			Name: app, Open: true, Homes: o.regions,
+			Keys: []starling.AppKey{{ID: app + "-1", Secret: base64.StdEncoding.EncodeToString(NewSecret())}},
+		})
+	}
+	if o.customize != nil {
+		if err := o.customize(&cfg); err != nil {
+			return cfg, err
+		}
+	}
+	if err := cfg.Check(); err != nil {
+		return cfg, err
+	}
+	text, err := WriteConfig(cfg)
+	return cfg, errors.Join(append(errs, err,
+		home.WriteFile(cfg.TLS.Cert, chain),
+		home.WriteFile(cfg.GossipKey, EncodeSecret(NewSecret())),
+		home.WriteFile(filepath.Join(dir, NodeFile), text),
+	)...)
+}
+
+// nodeConfig is that of a node whose files are all in its data folder.
+func nodeConfig(dir, cluster, node, region, listen string) starling.Config {
+	cfg := starling.DefaultConfig()
+	cfg.Cluster, cfg.Node, cfg.Region, cfg.Listen, cfg.Data = cluster, node, region, listen, dir
+	cfg.TLS = starling.TLS{CA: filepath.Join(dir, "ca.crt"), Cert: filepath.Join(dir, "node.crt"), Key: filepath.Join(dir, "node.key")}
+	cfg.GossipKey = filepath.Join(dir, "gossip.key")
+	return cfg
+}
+
+// oneRegion is for commands that must be told a region.
+func oneRegion(region string) error {
+	if strings.TrimSpace(region) == "" {
+		return cli.Usagef("--region is missing: name a region of the cluster")
+	}
+	return nil
+}

@@ -1,0 +1,79 @@
+package nodecmd
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+
+	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+)
+
+const configIntro = `# Configuration of a node
+
+` + "`edge-node run --config FILE`" + ` reads these keys from a YAML file. Most
+can also be set by an environment variable and by a flag, lists with commas between
+their elements; flags win over the environment, and that over the file. Unknown keys are refused.
+` + "`edge-node config check FILE`" + ` says whether a node could start with a file, and
+` + "`edge-node config show FILE`" + ` where each value comes from.
+
+| key | type | default | environment | flag | meaning |
+|---|---|---|---|---|---|
+`
+
+// ConfigPage returns the configuration reference as Markdown.
+func ConfigPage() string {
+	var b strings.Builder
+	b.WriteString(cli.GeneratedHeader + configIntro)
+	defaults := reflect.ValueOf(starling.DefaultConfig())
+	for _, s := range settings() {
+		env, flag, value := "", "", ""
+		if s.settable() {
+			env, flag = "`"+s.env()+"`", "`--"+s.flag()+"`"
+			if v := valueOf(defaults, s.Key); !v.IsZero() {
+				value = fmt.Sprintf("`%v`", v)
+			}
+		}
+		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s | %s |\n", s.Key, kindName(s.Kind), value, env, flag, s.Help)
+	}
+	b.WriteString("\n## Elements of lists\n\n| key | type | meaning |\n|---|---|---|\n")
+	elementRows(&b, reflect.TypeFor[starling.Config](), "")
+	return b.String()
+}
+
+// elementRows describes the structs that lists of t consist of.
+func elementRows(b *strings.Builder, t reflect.Type, prefix string) {
+	for f := range fields(t) {
+		if f.Type.Kind() != reflect.Slice || f.Type.Elem().Kind() != reflect.Struct {
+			continue
+		}
+		key := prefix + f.Tag.Get("koanf") + "[]"
+		for e := range fields(f.Type.Elem()) {
+			fmt.Fprintf(b, "| `%s.%s` | %s | %s |\n", key, e.Tag.Get("koanf"), kindName(e.Type.Kind()), e.Tag.Get("help"))
+		}
+		elementRows(b, f.Type.Elem(), key+".")
+	}
+}
+
+// valueOf returns the value of a key such as tls.cert.
+func valueOf(v reflect.Value, key string) reflect.Value {
+	for name := range strings.SplitSeq(key, ".") {
+		for f := range fields(v.Type()) {
+			if f.Tag.Get("koanf") == name {
+				v = v.FieldByIndex(f.Index)
+				break
+			}
+		}
+	}
+	return v
+}
+
+func kindName(k reflect.Kind) string {
+	switch k {
+	case reflect.Slice:
+		return "list"
+	case reflect.Int:
+		return "number"
+	}
+	return k.String()
+}

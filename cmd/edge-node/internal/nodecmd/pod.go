@@ -1,0 +1,236 @@
+package nodecmd
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/cmd/edge-node/internal/kube"
+	"github.com/starling-im/starling/geo"
+)
+
+// pod is this process as one of a StatefulSet of Kubernetes.
+type pod struct {
+	name    string // set-0
+	set     string
+	ordinal int
+	api     *kube.API
+	podOptions
+}
+
+// podOptions are the flags of the pod commands.
+type podOptions struct {
+	secret, service, region, cluster string
+	port                             int
+}
+
+const (
+	// podToken is the key of the join token in the cluster's Secret, podTokenLife how long it is good
+	// for: as long as the authority of a region.
+	podToken     = "token"
+	podTokenLife = 5 * 365 * 24 * time.Hour
+	// podEvery is the pause between two looks at what others are to do first.
+	podEvery = 2 * time.Second
+)
+
+func (a *app) podCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "pod", Short: "Run a node as a pod of Kubernetes", GroupID: cli.GroupNodes,
+		Long: `Run a node as a pod of a StatefulSet, as the Helm chart in deploy/kubernetes does. The
+first pod makes the cluster and keeps a join token in a Secret, by which the others come
+in; whoever goes because there are to be fewer pods leaves its groups first.`,
+		Example: "  edge-node pod run --region fra --service starling-nodes --data /data/node\n  edge-node pod stop --data /data/node",
+		Args:    cli.NoSubcommand,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(a.podRunCommand(), a.podStopCommand())
+	return cmd
+}
+
+func (a *app) podRunCommand() *cobra.Command {
+	var o podOptions
+	cmd := &cobra.Command{
+		Use: "run", Short: "Run the node of this pod",
+		Long: `Run the node of this pod, whose name is in $POD_NAME. With an empty data folder it joins
+the cluster by the token in the Secret. If there is none yet, pod 0 makes a new cluster, and
+the others wait. All settings of "edge-node run" can be given by the environment.`,
+		Example: "  edge-node pod run --region fra --service starling-nodes --secret starling-cluster --data /data/node",
+		Args:    cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			p, err := newPod(o)
+			if err != nil {
+				return err
+			}
+			if a.Data == "" {
+				return cli.Usagef("--data is missing: name the folder of the pod's volume")
+			}
+			args, founds, err := a.arguments(cmd.Context(), p)
+			if err != nil {
+				return err
+			}
+			ctx, stop := context.WithCancel(cmd.Context())
+			defer stop()
+			if founds {
+				go a.invite(ctx, p)
+			}
+			run := a.runCommand()
+			run.SetContext(ctx)
+			if err := run.ParseFlags(args); err != nil {
+				return err
+			}
+			return run.RunE(run, nil)
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&o.region, "region", "", "region of the nodes")
+	f.StringVar(&o.cluster, "cluster", "starling", "name of the cluster, if this makes it")
+	f.StringVar(&o.service, "service", "", "headless Service that gives each pod a name")
+	f.StringVar(&o.secret, "secret", "starling-cluster", "Secret of the join token")
+	f.IntVar(&o.port, "port", 7400, "port of the node, on UDP and TCP")
+	return cmd
+}
+
+func (a *app) podStopCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "stop", Short: "Take the node of this pod out of service",
+		Long: `Take the node of this pod out of service, before Kubernetes ends it: it leaves for good if its
+StatefulSet is to have fewer pods, and else is drained, since it comes back.`,
+		Example: "  edge-node pod stop --data /data/node",
+		Args:    cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			p, err := newPod(podOptions{})
+			if err != nil {
+				return err
+			}
+			replicas, err := p.api.Replicas(cmd.Context(), p.set)
+			if err != nil && !errors.Is(err, kube.ErrNotFound) { // then all of it goes
+				return err
+			}
+			node, known := a.ownNode(nil)
+			if known != nil {
+				return known
+			}
+			d := departure{node: node, query: admin.Drain.Query(admin.DrainArgs{Node: node, Force: true}), within: departWithin}
+			if err == nil && p.ordinal >= replicas {
+				d.query = admin.Leave.Query(admin.LeaveArgs{ID: rand.Text(), Node: node})
+			}
+			return a.depart(cmd.Context(), d)
+		},
+	}
+}
+
+func newPod(o podOptions) (*pod, error) {
+	name := os.Getenv("POD_NAME")
+	dash := strings.LastIndexByte(name, '-')
+	ordinal, err := strconv.Atoi(name[dash+1:])
+	if err != nil || dash < 1 {
+		return nil, cli.Usagef("$POD_NAME is %q, no pod of a StatefulSet", name)
+	}
+	api, err := kube.Here()
+	return &pod{name: name, set: name[:dash], ordinal: ordinal, api: api, podOptions: o}, err
+}
+
+// addr is where others reach a pod, by a name that stays when its address changes, or "" any of them.
+func (p *pod) addr(pod string) string {
+	return net.JoinHostPort(pod+p.service+"."+p.api.Namespace()+".svc", strconv.Itoa(p.port))
+}
+
+// arguments are those of "edge-node run" for this pod. founds reports that it makes the cluster, or
+// has made it, and others may not know that yet.
+func (a *app) arguments(ctx context.Context, p *pod) (args []string, founds bool, err error) {
+	if _, err := os.Stat(filepath.Join(a.Data, starling.LeftFile)); err == nil {
+		if err := os.RemoveAll(a.Data); err != nil {
+			return nil, false, err
+		}
+	}
+	args = []string{"--data", a.Data, "--listen", net.JoinHostPort("0.0.0.0", strconv.Itoa(p.port)), "--advertise", p.addr(p.name + ".")}
+	for told := false; ; told = true {
+		known, err := p.api.Secret(ctx, p.secret)
+		missing := errors.Is(err, kube.ErrNotFound)
+		switch {
+		case ownFile(a.Data) != "":
+			return args, missing && p.ordinal == 0, nil
+		case err == nil:
+			return append(args, "--token", string(known[podToken])), false, nil
+		case !missing:
+			return nil, false, err
+		case p.ordinal == 0 && p.region == "":
+			return nil, false, cli.Usagef("--region is missing: the cluster needs a name for where it is")
+		case p.ordinal == 0:
+			return append(args, "--init", p.region, "--cluster", p.cluster, "--survive", string(geo.SurviveNode)), true, nil
+		case !told:
+			a.Logger().Info("waits for pod 0 to make the cluster", "secret", p.secret)
+		}
+		if err := again(ctx); err != nil {
+			return nil, false, err
+		}
+	}
+}
+
+// again waits until it is time to try something once more.
+func again(ctx context.Context) error {
+	select {
+	case <-time.After(podEvery):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// invite keeps a token in the Secret, for the pods that come next, and the root beside it.
+func (a *app) invite(ctx context.Context, p *pod) {
+	var token admin.TokenInfo // one, however often the Secret has to be tried
+	for log := a.Logger(); ; {
+		var err error
+		if token.Token == "" {
+			token, err = cli.CallOp(ctx, a.App, admin.CreateJoinToken, admin.CreateJoinTokenArgs{
+				ID: rand.Text(), Region: p.region, Seconds: int64(podTokenLife.Seconds()), Signer: true, Many: true,
+			})
+		}
+		if err == nil {
+			err = a.share(ctx, p, token.Token)
+		}
+		if err == nil {
+			log.Info("other pods can join now", "secret", p.secret)
+			return
+		}
+		log.Warn("other pods cannot join yet", "err", err)
+		if again(ctx) != nil {
+			return
+		}
+	}
+}
+
+// share makes the Secrets, and takes the root from the volume. Each may be there from a try before.
+func (a *app) share(ctx context.Context, p *pod, token string) error {
+	offline := filepath.Join(a.Data, OfflineFolder)
+	root := map[string][]byte{}
+	entries, err := os.ReadDir(offline)
+	for _, e := range entries {
+		text, failed := os.ReadFile(filepath.Join(offline, e.Name()))
+		root[e.Name()], err = text, errors.Join(err, failed)
+	}
+	if err != nil {
+		return err
+	}
+	for _, s := range []struct {
+		name string
+		data map[string][]byte
+	}{{p.secret + "-root", root}, {p.secret, map[string][]byte{podToken: []byte(invitation(token, p.addr("")))}}} {
+		if err := p.api.CreateSecret(ctx, s.name, s.data); err != nil && !errors.Is(err, kube.ErrExists) {
+			return err
+		}
+	}
+	return os.RemoveAll(offline)
+}

@@ -1,0 +1,243 @@
+package nodecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/cmd/edge-node/internal/trace"
+)
+
+func (a *app) runCommand() *cobra.Command {
+	var path string
+	var join joinOptions
+	cmd := &cobra.Command{
+		Use: "run", Short: "Run one node of a mesh", GroupID: cli.GroupNodes,
+		Long: `Run one node of a mesh, until it is interrupted or must not go on.
+
+Its configuration comes from a YAML file, the environment and flags; flags win
+over the environment, and that over the file. See "edge-node config" and
+docs/reference/config.md. Without --config it is that of the data folder, as
+"edge-node cluster init" made it, or as it was made here: with a join token an empty
+data folder becomes that of a new node of a cluster, with --init that of the first node
+of a new one; later neither is looked at. The node listens on one UDP port, for clients,
+other nodes and gossip, and on the TCP port of the same number for /healthz and /metrics
+(HTTPS), and for links where UDP does not get through. It logs to standard error from the
+level info on, unless told otherwise. Under systemd it says when it takes clients, and
+gives its watchdog signs of life.`,
+		Example: `  edge-node run --config node.yaml
+  edge-node run --data ./fra-1
+  edge-node run --data ./iad-1 --listen 10.0.0.2:7400 --token-file token
+  STARLING_DATA=/var/lib/starling edge-node run --config /etc/starling/node.yaml`,
+		Args: cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			l, err := a.ownConfig(cmd, path, join)
+			if err != nil {
+				return err
+			}
+			if Occupied(l.Config.Data) {
+				return errOccupied(l.Config.Data)
+			}
+			if _, err := os.Stat(filepath.Join(l.Config.Data, starling.LeftFile)); err == nil {
+				return fmt.Errorf("the node of %s has left its mesh for good: remove the folder, and come in anew with a join token", l.Config.Data)
+			}
+			a.LogLevel = l.Config.LogLevel
+			if _, err := a.Level(); err != nil {
+				return err
+			}
+			if err := l.Config.Check(); err != nil {
+				return err
+			}
+			bound, err := Listen(l.Config.Listen)
+			if err != nil {
+				return err
+			}
+			log := a.Logger()
+			log.Info(fmt.Sprintf("node %s in %s listens on %s, data in %s", l.Config.Node, l.Config.Region, bound.Addr(), l.Config.Data))
+			for _, doubt := range doubts(l.Config) {
+				log.Warn(doubt)
+			}
+			if doubt := astray(path, l.Config); doubt != "" {
+				log.Warn(doubt)
+			}
+			return RunNode(cmd.Context(), l.Config, bound, log)
+		},
+	}
+	cmd.Flags().StringVar(&path, "config", "", "YAML file of the configuration")
+	cli.Must(cmd.MarkFlagFilename("config", "yaml", "yml"))
+	settingFlags(cmd.Flags())
+	join.flags(cmd.Flags())
+	cli.Must(cmd.MarkFlagFilename("token-file"))
+	completeSettings(cmd)
+	return cmd
+}
+
+// ownConfig is the configuration of the node to run, which joins a cluster first if it
+// is to and has not.
+func (a *app) ownConfig(cmd *cobra.Command, path string, join joinOptions) (*loaded, error) {
+	l, err := loadConfig(path, os.Environ(), cmd.Flags())
+	if err != nil || path != "" {
+		return l, err
+	}
+	if ownFile(l.Config.Data) == "" {
+		switch {
+		case len(join.init) > 0 && join.join != "":
+			err = cli.Usagef("--init and --join contradict each other: a node begins a cluster, or joins one")
+		case len(join.init) > 0:
+			err = join.begin(l.Config)
+		case join.wanted():
+			err = a.enroll(cmd.Context(), join, l.Config)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	own := ownFile(l.Config.Data)
+	if own == "" && l.Config.Node == "" {
+		return nil, nothingThere(l.Config.Data)
+	}
+	return loadConfig(own, os.Environ(), cmd.Flags())
+}
+
+// nothingThere says what makes a data folder that of a node.
+func nothingThere(dir string) error {
+	return fmt.Errorf("there is no node in the folder %s: make a cluster with `%s cluster init %s`, join one with --token-file, or name a configuration with --config",
+		dir, cli.ProgramName(), dir)
+}
+
+// Sockets are what a node listens on: one port, on UDP and on TCP.
+type Sockets struct {
+	UDP net.PacketConn
+	TCP net.Listener
+}
+
+func (s Sockets) Addr() string { return s.UDP.LocalAddr().String() }
+
+func (s Sockets) Close() {
+	_ = s.UDP.Close()
+	_ = s.TCP.Close()
+}
+
+// Any port is one of these, which systems do not give to outgoing connections: one of those would
+// take it while its node starts, or starts again. anyPortTries bounds the search.
+const anyPortFirst, anyPorts, anyPortTries = 12_000, 18_000, 20
+
+// Listen opens both sockets. Port 0 stands for any that both have free.
+func Listen(addr string) (Sockets, error) {
+	host, port, err := net.SplitHostPort(addr)
+	if err != nil {
+		return Sockets{}, err
+	}
+	if port != "0" {
+		return listenAt(addr)
+	}
+	for try := 1; ; try++ {
+		s, err := listenAt(net.JoinHostPort(host, strconv.Itoa(anyPortFirst+rand.IntN(anyPorts))))
+		if err == nil || try == anyPortTries {
+			return s, err
+		}
+	}
+}
+
+func listenAt(addr string) (Sockets, error) {
+	udp, err := net.ListenPacket("udp", addr)
+	if err != nil {
+		return Sockets{}, inUse(addr, err)
+	}
+	tcp, err := net.Listen("tcp", addr)
+	if err != nil {
+		_ = udp.Close()
+		return Sockets{}, inUse(addr, err)
+	}
+	return Sockets{udp, tcp}, nil
+}
+
+func inUse(addr string, err error) error {
+	if errors.Is(err, syscall.EADDRINUSE) {
+		return fmt.Errorf("port in use: another program listens at %s; choose another port (%w)", addr, err)
+	}
+	return fmt.Errorf("cannot listen at %s: %w", addr, err)
+}
+
+// RunNode runs a node over its sockets until ctx ends or it must not go on.
+func RunNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.Logger) error {
+	admin, err := ListenAdmin(cfg.Data)
+	if err != nil { // as where the folder's path is too long for a socket
+		log.Warn("commands cannot reach this node by --data", "err", err)
+	}
+	dial, err := cli.DialTCP(cfg.Proxy)
+	if err != nil {
+		return err
+	}
+	collector, traces, err := trace.CollectorOf(cfg.Traces, os.Getenv)
+	if err != nil {
+		return fmt.Errorf("where traces go: %w", err)
+	}
+	collectSooner()
+	exit := newForcedExit()
+	env := starling.Env{
+		Conn: bound.UDP, HTTP: bound.TCP, DialTCP: dial, Admin: admin, Log: log, Version: cli.BuildInfo().Version,
+		Files: mostFiles(), Short: shortOfMemory(log),
+		Broken: exit.diskFailed,
+	}
+	if traces {
+		env.Traces = collector.Take
+	}
+	n, err := starling.New(cfg, env)
+	if err != nil {
+		bound.Close()
+		if admin != nil {
+			_ = admin.Close()
+		}
+		return err
+	}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	go giveBack(ctx)
+	go notify(ctx, n, log)
+	return exit.wait(func() error { return n.Run(ctx) })
+}
+
+// ListenAdmin makes the socket by which commands on this machine find the node. One
+// that is there is of a process that was killed, unless something answers at it.
+func ListenAdmin(dir string) (net.Listener, error) {
+	if Occupied(dir) {
+		return nil, errOccupied(dir)
+	}
+	path := filepath.Join(dir, starling.AdminSocket)
+	_ = os.Remove(path)
+	l, err := net.Listen("unix", path)
+	if err != nil {
+		return nil, err
+	}
+	if err := os.Chmod(path, 0o600); err != nil {
+		_ = l.Close()
+		return nil, err
+	}
+	return l, nil
+}
+
+// Occupied reports whether a node runs on a data folder already.
+func Occupied(dir string) bool {
+	c, err := net.Dial("unix", filepath.Join(dir, starling.AdminSocket))
+	if err != nil {
+		return false
+	}
+	_ = c.Close()
+	return true
+}
+
+func errOccupied(dir string) error {
+	return fmt.Errorf("a node runs on the folder %s already: stop that one first, or give this one a folder of its own", dir)
+}

@@ -1,0 +1,17 @@
+// Package roomcmd implements the commands that work with rooms and their content: rooms, messages, inbox, files and reports.
+package roomcmd
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+)
+
+// app adds the commands of this package to the shared state.
+type app struct{ *cli.App }
+
+// Commands returns the top-level commands of this package.
+func Commands(shared *cli.App) []*cobra.Command {
+	a := &app{shared}
+	return []*cobra.Command{a.messagesCommand(), a.inboxCommand(), a.filesCommand(), a.reportsCommand(), a.roomsCommand()}
+}

@@ -1,0 +1,148 @@
+package roomcmd
+
+import (
+	"errors"
+	"fmt"
+	"mime"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+)
+
+func (a *app) filesCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "files", Short: "Send files to rooms, and get them", GroupID: cli.GroupChat,
+		Long: `Send files to rooms, and get them. A file belongs to the room that it was sent to, and goes
+with the last message that has it.`,
+		Example: "  edge-node files put lobby photo.jpg --as alice\n  edge-node files get lobby FILE_ID --as bob",
+		Args:    cli.NoSubcommand,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(a.putFileCommand(), a.getFileCommand())
+	return cmd
+}
+
+func (a *app) putFileCommand() *cobra.Command {
+	u := cli.UserFlags{}
+	cmd := &cobra.Command{
+		Use: "put ROOM FILE", Short: "Send a file to a room", Args: cli.RequireArgs("ROOM", "FILE"), ValidArgsFunction: a.CompleteRoom,
+		Long: `Send a file to a room, and print its id. Where that was interrupted, the same command goes
+on with it.`,
+		Example: "  edge-node files put lobby photo.jpg --as alice",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			content, err := os.Open(args[1])
+			if err != nil {
+				return err
+			}
+			defer content.Close()
+			c, err := a.DialActor(cmd, &u)
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			progress, stop := a.bytesDone("sent")
+			f, err := c.Upload(cmd.Context(), args[0], filepath.Base(args[1]), mime.TypeByExtension(filepath.Ext(args[1])), content, progress)
+			stop()
+			if err != nil {
+				return err
+			}
+			m := f.Message(args[0])
+			if u.Token != "" {
+				m.ActAs = u.Name
+			}
+			ack, err := c.Publish(cmd.Context(), m)
+			var rejected *client.Rejected
+			if errors.As(err, &rejected) {
+				err = rejected.Err
+			}
+			if err != nil {
+				return err
+			}
+			return a.printFile(f, ack.Seq, "")
+		},
+	}
+	u.AddActorFlags(a.App, cmd)
+	return cmd
+}
+
+func (a *app) getFileCommand() *cobra.Command {
+	u, to := cli.UserFlags{}, ""
+	cmd := &cobra.Command{
+		Use: "get ROOM FILE_ID", Short: "Get a file of a room", Args: cli.RequireArgs("ROOM", "FILE_ID"), ValidArgsFunction: a.CompleteRoom,
+		Long: `Get a file of a room, by the id that its message has. It is written to the current folder
+under its name, or its id if that name is taken, or to --to. It is there only once
+all of it has come.`,
+		Example: "  edge-node files get lobby FILE_ID --to photo.jpg --as bob",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c, err := a.DialActor(cmd, &u)
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			part, err := os.CreateTemp(filepath.Dir(to), ".edge-node-")
+			if err != nil {
+				return err
+			}
+			defer os.Remove(part.Name())
+			progress, stop := a.bytesDone("got")
+			f, err := c.Download(cmd.Context(), args[0], args[1], part, progress)
+			stop()
+			if err = errors.Join(err, part.Close()); err != nil {
+				return err
+			}
+			if to == "" {
+				to = freeName(f)
+			}
+			if err := os.Rename(part.Name(), to); err != nil {
+				return err
+			}
+			return a.printFile(f, 0, to)
+		},
+	}
+	u.AddActorFlags(a.App, cmd)
+	cmd.Flags().StringVar(&to, "to", "", "the file to write (default: its name, in the current folder)")
+	cli.Must(cmd.MarkFlagFilename("to"))
+	return cmd
+}
+
+// freeName returns the name of a file, if that is harmless and free, else its id.
+func freeName(f client.File) string {
+	name := f.Name[strings.LastIndexAny(f.Name, `/\`)+1:]
+	if _, err := os.Lstat(name); err == nil || name == "" || name[0] == '.' || !filepath.IsLocal(name) {
+		return f.ID
+	}
+	return name
+}
+
+// printFile prints what there is to say of a file that was sent, or is now somewhere.
+func (a *app) printFile(f client.File, seq uint64, at string) error {
+	if a.JSON {
+		return a.PrintJSON(struct {
+			client.File
+			Seq uint64 `json:"seq,omitempty"`
+			At  string `json:"at,omitempty"`
+		}{f, seq, at})
+	}
+	text := f.ID
+	if at != "" {
+		text = fmt.Sprintf("%s has the %d bytes of %s", at, f.Size, cli.Printable(f.Name))
+	}
+	_, err := fmt.Fprintln(a.Stdout, text)
+	return err
+}
+
+// bytesDone shows how many bytes have gone over, until stop.
+func (a *app) bytesDone(verb string) (progress func(done, all int64), stop func()) {
+	var done, all atomic.Int64
+	stop = a.ShowProgress("files", func() (string, float64) {
+		n := float64(done.Load())
+		return fmt.Sprintf("%.1f MiB %s", n/(1<<20), verb), n / float64(max(all.Load(), 1))
+	})
+	return func(n, of int64) { all.Store(of); done.Store(n) }, stop
+}

@@ -1,0 +1,134 @@
+package roomcmd
+
+import (
+	"fmt"
+	"strconv"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/wire"
+)
+
+func (a *app) reportsCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "reports", Short: "Report messages, and look after reports", GroupID: cli.GroupChat,
+		Long: `Report messages to those who look after an app, list what was reported, and close reports
+with what was done. A report keeps the message as it was, also when that is taken back.`,
+		Example: "  edge-node reports add lobby 12 spam --as bob\n  edge-node reports list\n  edge-node reports close 2 'the message is taken back'",
+		Args:    cli.NoSubcommand,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(a.addReportCommand(), a.listReportsCommand(), a.closeReportCommand())
+	return cmd
+}
+
+// reportQuery calls an operation on reports as a user or as the app's server.
+func reportQuery[A, R any](cmd *cobra.Command, a *app, u *cli.UserFlags, op admin.Op[A, R], args A) (result R, err error) {
+	c, err := a.DialActor(cmd, u)
+	if err != nil {
+		return result, err
+	}
+	defer c.Close()
+	return op.Call(cmd.Context(), c, args)
+}
+
+func (a *app) addReportCommand() *cobra.Command {
+	u, note := cli.UserFlags{}, ""
+	cmd := &cobra.Command{
+		Use: "add ROOM SEQ REASON", Short: "Report a message", Args: cli.RequireArgs("ROOM", "SEQ", "REASON"), ValidArgsFunction: a.CompleteRoom,
+		Long:    "Report a message that the user can read, once. REASON is a word of your application, such\nas spam.",
+		Example: "  edge-node reports add lobby 12 spam --as bob\n  edge-node reports add lobby 12 other --note 'he sells watches' --as bob",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			seq, err := parseSeq(args[1])
+			if err != nil {
+				return err
+			}
+			is, err := reportQuery(cmd, a, &u, admin.AddReport, admin.AddReportArgs{Room: args[0], Seq: seq, Reason: args[2], Note: note})
+			if err != nil {
+				return err
+			}
+			return a.printReports([]admin.ReportInfo{is})
+		},
+	}
+	u.AddActorFlags(a.App, cmd)
+	cmd.Flags().StringVar(&note, "note", "", "what else there is to say")
+	return cmd
+}
+
+func (a *app) listReportsCommand() *cobra.Command {
+	u, before, all := cli.UserFlags{}, uint64(0), false
+	cmd := &cobra.Command{
+		Use: "list", Short: "List the open reports of an app, the newest first", Args: cli.NoArgs,
+		Long:    "List the open reports of an app, the newest first, or with --all also those that are closed.",
+		Example: "  edge-node reports list\n  edge-node reports list --all --json",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			page, err := reportQuery(cmd, a, &u, admin.Reports, admin.ReportsArgs{Before: before})
+			if err != nil {
+				return err
+			}
+			var shown []admin.ReportInfo
+			for _, r := range page.Reports {
+				if all || r.Outcome == "" {
+					shown = append(shown, r)
+				}
+			}
+			if page.Before > 0 {
+				fmt.Fprintf(a.Stderr, "edge-node: there may be more: --before %d\n", page.Before)
+			}
+			return a.printReports(shown)
+		},
+	}
+	u.AddFlags(a.App, cmd)
+	cmd.Flags().BoolVar(&all, "all", false, "also those that are closed")
+	cmd.Flags().Uint64Var(&before, "before", 0, "go on before this report, which the page before has named")
+	return cmd
+}
+
+func (a *app) closeReportCommand() *cobra.Command {
+	u, by := cli.UserFlags{}, ""
+	cmd := &cobra.Command{
+		Use: "close ID OUTCOME", Short: "Close a report with what was done", Args: cli.RequireArgs("ID", "OUTCOME"),
+		Long:    "Close a report with what was done, once. It does nothing to the message or its author: see\nedge-node messages recall, and edge-node rooms ban.",
+		Example: "  edge-node reports close 2 'the message is taken back' --by carol",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			id, err := strconv.ParseUint(args[0], 10, 53)
+			if err != nil {
+				return wire.Errorf(wire.CodeBadRequest, "%q is not the number of a report", args[0])
+			}
+			is, err := reportQuery(cmd, a, &u, admin.CloseReport, admin.CloseReportArgs{Report: id, Outcome: args[1], User: by})
+			if err != nil {
+				return err
+			}
+			return a.printReports([]admin.ReportInfo{is})
+		},
+	}
+	u.AddFlags(a.App, cmd)
+	cmd.Flags().StringVar(&by, "by", "", "who closes it (default: the app's server)")
+	return cmd
+}
+
+// printReports prints reports: a line of JSON each, or a table.
+func (a *app) printReports(all []admin.ReportInfo) error {
+	w := tabwriter.NewWriter(a.Stdout, 0, 0, 3, ' ', 0)
+	if !a.JSON {
+		fmt.Fprintln(w, "ID\tSINCE\tBY\tREASON\tMESSAGE\tOUTCOME")
+	}
+	for _, r := range all {
+		if a.JSON {
+			if err := a.PrintJSON(r); err != nil {
+				return err
+			}
+			continue
+		}
+		reason := r.Reason
+		if r.Note != "" {
+			reason += ": " + r.Note
+		}
+		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s %d, %s: %s\t%s\n", r.ID, time.UnixMilli(r.TS).Format("2006-01-02 15:04"), cli.Printable(r.By), cli.Printable(reason), cli.Printable(r.Room), r.Seq, cli.Printable(r.User), cli.Printable(r.Text), cli.Printable(r.Outcome))
+	}
+	return w.Flush()
+}

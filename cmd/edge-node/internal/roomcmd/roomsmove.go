@@ -1,0 +1,99 @@
+package roomcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/wire"
+)
+
+// moveEvery is how often a move is asked about: an answer waits for its end.
+const moveEvery = 200 * time.Millisecond
+
+func (a *app) moveRoomCommand() *cobra.Command {
+	app, to := "", ""
+	within := 10 * time.Minute
+	cmd := &cobra.Command{
+		Use: "move ROOM --to REGION", Short: "Move a room to another region, with all that was said",
+		Long: `Move a room to another region: its history, numbers, members and the ids of its
+messages go along, and who follows it notices nothing. Senders wait for some round
+trips between the regions at the end; none of their messages is refused for it.
+
+If the command is interrupted the mesh goes on with the move, unless the node that
+leads the room's group fails before the room has left: begin again to be sure.`,
+		Example: "  edge-node rooms move lobby --to sin\n  edge-node rooms move lobby --to sin --json",
+		Args:    cli.RequireArgs("ROOM"), ValidArgsFunction: a.CompleteRoom,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case to == "":
+				return cli.Usagef("--to names no region")
+			case within <= 0:
+				return cli.Usagef("--within is %v, not more than 0", within)
+			}
+			ctx, cancel := context.WithTimeoutCause(cmd.Context(), within, fmt.Errorf("not done within %v; edge-node rooms explain says how the room is", within))
+			defer cancel()
+			return a.moveRoom(ctx, app, args[0], to)
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&app, "app", "", "the app of the room (default that of the context)")
+	f.StringVar(&to, "to", "", "region that the room is to live in")
+	f.DurationVar(&within, "within", within, "give up waiting after this time")
+	cli.Must(cmd.RegisterFlagCompletionFunc("to", a.CompleteRegion))
+	return cmd
+}
+
+// moveRoom asks for a room to be moved until it is, and tells how far it is.
+func (a *app) moveRoom(ctx context.Context, app, room, to string) error {
+	mesh, err := a.LoadContext()
+	if err != nil {
+		return err
+	}
+	args, told, waits := admin.MoveRoomArgs{App: cmp.Or(app, mesh.App), Room: room, Region: to}, uint64(0), ""
+	for {
+		answer, err := a.Query(ctx, admin.MoveRoom.Query(args))
+		var is admin.RoomMove
+		if err == nil {
+			is, err = admin.MoveRoom.Decode(answer)
+		}
+		switch {
+		case err == nil && is.Moved:
+			return a.showMove(answer, is)
+		case err == nil:
+			args.From = &is.From
+			if is.Events > told {
+				told = is.Events
+				fmt.Fprintf(a.Stderr, "edge-node: %d of %d events are in %s\n", is.Events, is.Of, is.Region)
+			}
+		case ctx.Err() == nil && !wire.AsError(err).Retryable:
+			return err
+		case ctx.Err() == nil && err.Error() != waits:
+			waits = err.Error()
+			a.Warn("waiting: " + cli.ErrorLine(err))
+		}
+		select {
+		case <-time.After(moveEvery):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+func (a *app) showMove(answer []byte, is admin.RoomMove) error {
+	if a.JSON {
+		_, err := fmt.Fprintf(a.Stdout, "%s\n", answer)
+		return err
+	}
+	line := fmt.Sprintf("%s lives in %s, in group %d", cli.Printable(is.Room), is.Region, is.To)
+	if is.PausedMs > 0 {
+		line += fmt.Sprintf("; senders waited for %d ms", is.PausedMs)
+	}
+	_, err := fmt.Fprintln(a.Stdout, line)
+	return err
+}

@@ -1,0 +1,102 @@
+package roomcmd
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+)
+
+func (a *app) showRoomCommand() *cobra.Command {
+	u, after := cli.UserFlags{}, ""
+	cmd := &cobra.Command{
+		Use: "show ROOM", Short: "Show who is in a room, its settings and what is pinned", Args: cli.RequireArgs("ROOM"), ValidArgsFunction: a.CompleteRoom,
+		Long: `Show who is in a room and with which role, its settings and what is pinned there. Up to
+200 people are listed; --after goes on behind one of them.`,
+		Example: "  edge-node rooms show team\n  edge-node rooms show team --after mia --json",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c, err := a.DialActor(cmd, &u)
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			answer, err := cli.SendQuery(cmd.Context(), c, admin.ShowRoom.Query(admin.ShowRoomArgs{Room: args[0], After: after}))
+			if err != nil {
+				return err
+			}
+			if a.JSON {
+				_, err := fmt.Fprintf(a.Stdout, "%s\n", answer)
+				return err
+			}
+			r, err := admin.ShowRoom.Decode(answer)
+			if err != nil {
+				return fmt.Errorf("the node's answer is no room: %w", err)
+			}
+			return a.printRoom(&r)
+		},
+	}
+	u.AddActorFlags(a.App, cmd)
+	cmd.Flags().StringVar(&after, "after", "", "list the people who come after this one")
+	return cmd
+}
+
+func (a *app) readersCommand() *cobra.Command {
+	var u cli.UserFlags
+	cmd := &cobra.Command{
+		Use: "readers ROOM", Short: "Show how far the members of a room have read", Args: cli.RequireArgs("ROOM"), ValidArgsFunction: a.CompleteRoom,
+		Long: `Show up to which message the members of a room have read, and have it on a device. It is
+for rooms of at most 100 members; a room whose setting receipts is off tells nobody.`,
+		Example: "  edge-node rooms readers team --as alice",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c, err := a.DialActor(cmd, &u)
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			readers, err := c.Readers(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			if a.JSON {
+				return json.NewEncoder(a.Stdout).Encode(readers)
+			}
+			w := tabwriter.NewWriter(a.Stdout, 0, 0, 3, ' ', 0)
+			fmt.Fprintln(w, "USER\tREAD\tDELIVERED")
+			for _, r := range readers {
+				fmt.Fprintf(w, "%s\t%d\t%d\n", cli.Printable(r.User), r.Read, r.Delivered)
+			}
+			return w.Flush()
+		},
+	}
+	u.AddActorFlags(a.App, cmd)
+	return cmd
+}
+
+func (a *app) printRoom(r *admin.RoomShown) error {
+	fmt.Fprintf(a.Stdout, "%s (%s): %s, %s\n", cli.Printable(r.Room), r.Access, cli.Plural(int(r.Messages), "message"), cli.Plural(int(r.Members), "member"))
+	for _, s := range r.Settings {
+		fmt.Fprintf(a.Stdout, "  %s = %s\n", cli.Printable(s.Name), cli.Printable(s.Value))
+	}
+	if len(r.Pinned) > 0 {
+		fmt.Fprintf(a.Stdout, "  pinned: %s\n", strings.Trim(fmt.Sprint(r.Pinned), "[]"))
+	}
+	if len(r.People) == 0 {
+		return nil
+	}
+	w := tabwriter.NewWriter(a.Stdout, 0, 0, 3, ' ', 0)
+	fmt.Fprintln(w, "USER\tROLE\tMUTED UNTIL")
+	for _, p := range r.People {
+		muted := ""
+		if until := time.UnixMilli(p.Muted); time.Now().Before(until) {
+			muted = until.Local().Format("2006-01-02 15:04")
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\n", cli.Printable(p.User), p.Role, muted)
+	}
+	return w.Flush()
+}

@@ -1,0 +1,61 @@
+package roomcmd
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+)
+
+// seenCommand says who sees a user, or shows that.
+func (a *app) seenCommand() *cobra.Command {
+	var u cli.UserFlags
+	cmd := &cobra.Command{
+		Use: "seen [BY]", Short: "Say who sees how a user is, and when they were last seen",
+		Long: `Say who of the app sees how a user is, and when they were last seen: everyone or nobody. To
+others a user whom nobody sees is like one who was never there. Without an argument it shows
+what holds now.`,
+		Example: "  edge-node inbox seen --as bob\n  edge-node inbox seen nobody --as bob",
+		Args:    cli.AtMostOne, ValidArgs: []string{client.SeenByEveryone, client.SeenByNobody},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return a.publish(cmd, &u, client.SeenBy(u.Name, args[0]))
+			}
+			return a.showSeen(cmd, &u)
+		},
+	}
+	u.AddOwnerFlags(a.App, cmd)
+	return cmd
+}
+
+func (a *app) showSeen(cmd *cobra.Command, u *cli.UserFlags) error {
+	c, err := a.DialActor(cmd, u)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	page, err := c.History(cmd.Context(), client.InboxRoom(u.Name), 0, 1, client.Linearizable())
+	if err != nil {
+		return err
+	}
+	by, last := cmp.Or(page.SeenBy, client.SeenByEveryone), int64(0)
+	if !page.LastSeen.IsZero() {
+		last = page.LastSeen.UnixMilli()
+	}
+	if a.JSON {
+		return json.NewEncoder(a.Stdout).Encode(struct {
+			By   string `json:"seen_by"`
+			Last int64  `json:"last_seen_ms,omitempty"`
+		}{by, last})
+	}
+	when := "never"
+	if last > 0 {
+		when = page.LastSeen.Local().Format("2006-01-02 15:04:05")
+	}
+	fmt.Fprintf(a.Stdout, "seen by %s, last seen: %s\n", by, when)
+	return nil
+}
