@@ -186,7 +186,7 @@ func readKey(file string) ([]byte, error) {
 	}
 	key, err := base64.StdEncoding.DecodeString(strings.TrimSpace(string(text)))
 	if err != nil || len(key) != 32 {
-		return nil, &ConfigError{Field: "gossip_key", Problem: fmt.Sprintf("%s does not hold 32 bytes in base64", file)}
+		return nil, &ConfigError{Field: "gossip_key", Problem: fmt.Sprintf("file %s must contain 32 bytes in base64", file)}
 	}
 	return key, nil
 }

@@ -25,35 +25,35 @@ func (c Config) Check() error {
 		bad            bool
 		field, problem string
 	}{
-		{c.Cluster == "", "cluster", "is missing"},
-		{c.Node == "", "node", "is missing: give this node an id, such as fra-1"},
-		{c.Region == "", "region", "is missing: give this node's region, such as fra"},
-		{c.Zone != "" && identity.CheckName("zone", c.Zone) != nil, "zone", fmt.Sprintf("is %q, not a name of letters, digits, '-', '_' and '.', such as eu-central-1a", c.Zone)},
-		{badAddr(c.Listen), "listen", fmt.Sprintf("is %q, not host:port", c.Listen)},
-		{slices.ContainsFunc(c.AdvertiseClients, badAddr), "advertise_clients", "has something that is not host:port"},
-		{c.Data == "", "data", "is missing: name a folder"},
-		{self < 0, "peers", fmt.Sprintf("do not include this node, %q", c.Node)},
-		{self >= 0 && c.Peers[self].Region != c.Region, "peers", fmt.Sprintf("say that %q is in another region than %q", c.Node, c.Region)},
-		{c.TLS.CA == "" || c.TLS.Cert == "" || c.TLS.Key == "", "tls", "needs ca, cert and key"},
-		{(c.Web.Cert == "") != (c.Web.Key == ""), "web", "needs both cert and key"},
-		{c.Web.Cert != "" && len(c.ACME.Names) > 0, "acme", "gets a certificate where web has one already: name one of the two"},
-		{c.maxLevel() < directory.LevelConsumers && slices.ContainsFunc(c.Apps, func(a App) bool { return a.ChatPage }), "apps", "turn on chat_page, which needs feature level 2: remove max_feature_level"},
-		{c.GossipKey == "", "gossip_key", "is missing: name a file"},
-		{!slices.Contains([]string{string(geo.SurviveNode), string(geo.SurviveRegion), string(geo.SurviveNone)}, c.Survive), "survive", fmt.Sprintf("is %q, not node, region or none", c.Survive)},
-		{c.GroupsPerRegion < 1 || c.GroupsPerRegion > maxGroupsPerRegion, "groups_per_region", fmt.Sprintf("is %d, not 1 to %d", c.GroupsPerRegion, maxGroupsPerRegion)},
-		{c.certLife() < minCertLife, "cert_life", fmt.Sprintf("is %q, not a time of at least %v, such as 720h", c.CertLife, minCertLife)},
-		{c.grace() <= 0, "replace_after", fmt.Sprintf("is %q, not a time such as 15m", c.ReplaceAfter)},
-		{c.MovesPerHour < 0, "moves_per_hour", fmt.Sprintf("is %d, not 0 or more", c.MovesPerHour)},
+		{c.Cluster == "", "cluster", "is required"},
+		{c.Node == "", "node", "is required: set an ID for this node, such as fra-1"},
+		{c.Region == "", "region", "is required: set this node's region, such as fra"},
+		{c.Zone != "" && identity.CheckName("zone", c.Zone) != nil, "zone", fmt.Sprintf("is %q: must contain only letters, digits, '-', '_' and '.', such as eu-central-1a", c.Zone)},
+		{badAddr(c.Listen), "listen", fmt.Sprintf("is %q: must be host:port", c.Listen)},
+		{slices.ContainsFunc(c.AdvertiseClients, badAddr), "advertise_clients", "has an invalid entry: each must be host:port"},
+		{c.Data == "", "data", "is required: set the path of the data folder"},
+		{self < 0, "peers", fmt.Sprintf("must include this node, %q", c.Node)},
+		{self >= 0 && c.Peers[self].Region != c.Region, "peers", fmt.Sprintf("must list node %q in its own region, %q", c.Node, c.Region)},
+		{c.TLS.CA == "" || c.TLS.Cert == "" || c.TLS.Key == "", "tls", "requires ca, cert and key"},
+		{(c.Web.Cert == "") != (c.Web.Key == ""), "web", "requires both cert and key"},
+		{c.Web.Cert != "" && len(c.ACME.Names) > 0, "acme", "cannot be used together with web: set only one of them"},
+		{c.maxLevel() < directory.LevelConsumers && slices.ContainsFunc(c.Apps, func(a App) bool { return a.ChatPage }), "apps", "set chat_page, which requires feature level 2: remove max_feature_level"},
+		{c.GossipKey == "", "gossip_key", "is required: set the path of the key file"},
+		{!slices.Contains([]string{string(geo.SurviveNode), string(geo.SurviveRegion), string(geo.SurviveNone)}, c.Survive), "survive", fmt.Sprintf("is %q: must be node, region or none", c.Survive)},
+		{c.GroupsPerRegion < 1 || c.GroupsPerRegion > maxGroupsPerRegion, "groups_per_region", fmt.Sprintf("is %d: must be between 1 and %d", c.GroupsPerRegion, maxGroupsPerRegion)},
+		{c.certLife() < minCertLife, "cert_life", fmt.Sprintf("is %q: must be a duration of at least %v, such as 720h", c.CertLife, minCertLife)},
+		{c.grace() <= 0, "replace_after", fmt.Sprintf("is %q: must be a positive duration, such as 15m", c.ReplaceAfter)},
+		{c.MovesPerHour < 0, "moves_per_hour", fmt.Sprintf("is %d: must be 0 or more", c.MovesPerHour)},
 		{c.MaxFeatureLevel < 0, "max_feature_level", fmt.Sprintf("is %d: must be 1 or more, or 0 for no limit", c.MaxFeatureLevel)},
-		{c.keySetLife() <= 0, "key_set_life", fmt.Sprintf("is %q, not a time such as 168h", c.KeySetLife)},
-		{c.ContentKeys != "" && c.ContentKeysFrom != "", "content_keys", "are in a file and from a program: name one of the two"},
-		{networks(c.HookNetworks) == nil, "hook_networks", "are not all networks such as 10.0.0.0/8"},
-		{networks(c.MetricsNetworks) == nil, "metrics_networks", "are not all networks such as 10.0.0.0/8"},
-		{c.Reachability != ReachFull && c.Reachability != ReachOutbound, "reachability", fmt.Sprintf("is %q, not %s or %s", c.Reachability, ReachFull, ReachOutbound)},
-		{c.Proxy != "" && badProxy(c.Proxy), "proxy", "is not http://[user:password@]host:port"},
-		{c.Traces != "" && badURL(c.Traces), "traces", "is not http[s]://host:port"},
-		{c.Limits != Production && c.Limits != Bench, "limits", fmt.Sprintf("is %q, not %s or %s", c.Limits, Production, Bench)},
-		{!slices.Contains([]string{"debug", "info", "warn", "error"}, c.LogLevel), "log_level", fmt.Sprintf("is %q, not debug, info, warn or error", c.LogLevel)},
+		{c.keySetLife() <= 0, "key_set_life", fmt.Sprintf("is %q: must be a positive duration, such as 168h", c.KeySetLife)},
+		{c.ContentKeys != "" && c.ContentKeysFrom != "", "content_keys", "cannot be used together with content_keys_from: set only one of them"},
+		{networks(c.HookNetworks) == nil, "hook_networks", "has an invalid entry: each must be a network such as 10.0.0.0/8"},
+		{networks(c.MetricsNetworks) == nil, "metrics_networks", "has an invalid entry: each must be a network such as 10.0.0.0/8"},
+		{c.Reachability != ReachFull && c.Reachability != ReachOutbound, "reachability", fmt.Sprintf("is %q: must be %s or %s", c.Reachability, ReachFull, ReachOutbound)},
+		{c.Proxy != "" && badProxy(c.Proxy), "proxy", "must have the form http://[user:password@]host:port"},
+		{c.Traces != "" && badURL(c.Traces), "traces", "must have the form http[s]://host:port"},
+		{c.Limits != Production && c.Limits != Bench, "limits", fmt.Sprintf("is %q: must be %s or %s", c.Limits, Production, Bench)},
+		{!slices.Contains([]string{"debug", "info", "warn", "error"}, c.LogLevel), "log_level", fmt.Sprintf("is %q: must be debug, info, warn or error", c.LogLevel)},
 	} {
 		if rule.bad {
 			return &ConfigError{Field: rule.field, Problem: rule.problem}
@@ -79,10 +79,10 @@ const minCertLife = 30 * time.Second
 func (c Config) checkDirectory() error {
 	first := directory.Change{Init: c.firstDirectory()}
 	if _, err := directory.New(geo.Rank).Apply(first); err != nil {
-		return &ConfigError{Field: "peers and apps", Problem: "make no directory: " + err.Error()}
+		return &ConfigError{Field: "peers and apps", Problem: "do not form a valid directory: " + err.Error()}
 	}
 	if n := len(directory.Encode(first)); n > room.ContentBytes {
-		return &ConfigError{Field: "groups_per_region", Problem: fmt.Sprintf("and peers make a first directory of %d bytes, %d are the limit: start with fewer", n, room.ContentBytes)}
+		return &ConfigError{Field: "groups_per_region", Problem: fmt.Sprintf("and peers produce an initial directory of %d bytes; the limit is %d: start with fewer groups or peers", n, room.ContentBytes)}
 	}
 	return nil
 }
@@ -96,17 +96,17 @@ func (c Config) checkPeers() error {
 		field := fmt.Sprintf("peers[%d]", i)
 		switch {
 		case p.ID == "" || p.Region == "":
-			return &ConfigError{Field: field, Problem: "needs id and region"}
+			return &ConfigError{Field: field, Problem: "requires id and region"}
 		case badAddr(p.Addr):
-			return &ConfigError{Field: field, Problem: fmt.Sprintf("has the addr %q, not host:port", p.Addr)}
+			return &ConfigError{Field: field, Problem: fmt.Sprintf("has the invalid addr %q: must be host:port", p.Addr)}
 		case seen[p.ID]:
-			return &ConfigError{Field: field, Problem: fmt.Sprintf("repeats the id %q", p.ID)}
+			return &ConfigError{Field: field, Problem: fmt.Sprintf("has the duplicate id %q", p.ID)}
 		}
 		seen[p.ID] = true
 	}
 	for i, addr := range c.Seeds {
 		if badAddr(addr) && !mesh.IsService(addr) {
-			return &ConfigError{Field: fmt.Sprintf("seeds[%d]", i), Problem: fmt.Sprintf("is %q, neither host:port nor a service such as _starling._udp.example.org", addr)}
+			return &ConfigError{Field: fmt.Sprintf("seeds[%d]", i), Problem: fmt.Sprintf("is %q: must be host:port or a DNS SRV name such as _starling._udp.example.org", addr)}
 		}
 	}
 	return nil
@@ -116,21 +116,21 @@ func (c Config) checkApps() error {
 	for i, a := range c.Apps {
 		field := fmt.Sprintf("apps[%d]", i)
 		if a.Name == "" {
-			return &ConfigError{Field: field, Problem: "needs a name"}
+			return &ConfigError{Field: field, Problem: "requires a name"}
 		}
 		for _, home := range a.Homes {
 			if !slices.Contains(c.regions(), home) {
-				return &ConfigError{Field: field, Problem: fmt.Sprintf("has the home %q, which is none of the regions", home)}
+				return &ConfigError{Field: field, Problem: fmt.Sprintf("has the home %q, which is not a region of the cluster", home)}
 			}
 		}
 		for _, k := range a.Keys {
 			for _, s := range k.Scopes {
 				if !slices.Contains(grant.Scopes, s) {
-					return &ConfigError{Field: field, Problem: fmt.Sprintf("has the key %q with the scope %q, not one of %s", k.ID, s, strings.Join(grant.Scopes, ", "))}
+					return &ConfigError{Field: field, Problem: fmt.Sprintf("has the key %q with the invalid scope %q: must be one of %s", k.ID, s, strings.Join(grant.Scopes, ", "))}
 				}
 			}
 			if b, err := base64.StdEncoding.DecodeString(k.Secret); err != nil || len(b) < 32 {
-				return &ConfigError{Field: field, Problem: fmt.Sprintf("has the key %q whose secret is not base64 of at least 32 bytes", k.ID)}
+				return &ConfigError{Field: field, Problem: fmt.Sprintf("has the key %q with an invalid secret: must be at least 32 bytes in base64", k.ID)}
 			}
 		}
 	}
@@ -169,18 +169,18 @@ const maxCosts = 256
 
 func (c Config) checkCosts() error {
 	if len(c.Costs) > maxCosts {
-		return &ConfigError{Field: "costs", Problem: fmt.Sprintf("are %d, more than %d", len(c.Costs), maxCosts)}
+		return &ConfigError{Field: "costs", Problem: fmt.Sprintf("has %d entries; the limit is %d", len(c.Costs), maxCosts)}
 	}
 	seen := map[string]bool{}
 	for i, cost := range c.Costs {
 		field := fmt.Sprintf("costs[%d]", i)
 		switch {
 		case cost.To == "":
-			return &ConfigError{Field: field, Problem: "needs to: a node or a region"}
+			return &ConfigError{Field: field, Problem: "requires the field to: a node ID or a region"}
 		case seen[cost.To]:
-			return &ConfigError{Field: field, Problem: fmt.Sprintf("repeats %q", cost.To)}
+			return &ConfigError{Field: field, Problem: fmt.Sprintf("has the duplicate destination %q", cost.To)}
 		case !(cost.Price >= 0 && cost.Price <= geo.MaxPrice):
-			return &ConfigError{Field: field, Problem: fmt.Sprintf("has the price %v, not 0 to %v", cost.Price, geo.MaxPrice)}
+			return &ConfigError{Field: field, Problem: fmt.Sprintf("has the invalid price %v: must be between 0 and %v", cost.Price, geo.MaxPrice)}
 		}
 		seen[cost.To] = true
 	}

@@ -90,7 +90,7 @@ func (n *Node) openStore() (*consensus.Host, error) {
 			return consensus.Group{ID: group, Heartbeat: a.cluster.Heartbeat(group)}, known || group == 0
 		},
 		Fatal: func(err error) {
-			err = fmt.Errorf("the disk failed, and a node that is unsure of its log must not go on: %w", err)
+			err = fmt.Errorf("the disk failed, so the node stops to protect its Raft log: %w", err)
 			a.stop(err)
 			if a.env.Broken != nil {
 				a.env.Broken(err)

@@ -95,7 +95,7 @@ func noCall(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNotFound)
 	_ = json.NewEncoder(w).Encode(map[string]string{
 		"code":    connect.CodeUnimplemented.String(),
-		"message": fmt.Sprintf("there is no %s %.100s: calls are POST /starling.api.v1.SERVICE/CALL, and GET /openapi.json has them all", r.Method, r.URL.Path),
+		"message": fmt.Sprintf("unknown route %s %.100s: use POST /starling.api.v1.SERVICE/METHOD; GET /openapi.json lists all methods", r.Method, r.URL.Path),
 	})
 }
 
@@ -130,7 +130,7 @@ func admit(next http.Handler, enter func(string) (Caller, error), refuse *connec
 	})
 }
 
-var errNoToken = wire.Errorf(wire.CodeUnauthenticated, "no token was given: the header Authorization is to be Bearer, a space and the token")
+var errNoToken = wire.Errorf(wire.CodeUnauthenticated, "missing token: send the header Authorization: Bearer TOKEN")
 
 // bounded refuses a call that cannot mean anything, holds others to their time, and makes their errors those
 // of Connect.

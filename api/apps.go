@@ -15,7 +15,7 @@ import (
 
 func (service) CreateApp(ctx context.Context, r *apiv1.CreateAppRequest) (*apiv1.CreateAppResponse, error) {
 	if r.App == "" {
-		return nil, wire.Errorf(wire.CodeBadRequest, "CreateApp needs app, the name of the new one")
+		return nil, wire.Errorf(wire.CodeBadRequest, "CreateApp requires app, the name of the new app")
 	}
 	id := idOf(ctx, r.ClientMsgId)
 	app := directory.App{Name: r.App, Open: r.Open, Homes: r.Homes}
@@ -54,7 +54,7 @@ func homesOf(ctx context.Context, app *directory.App) error {
 	regions = slices.Compact(regions)
 	for _, home := range app.Homes {
 		if !slices.Contains(regions, home) {
-			return wire.Errorf(wire.CodeBadRequest, "no node is of region %q", home)
+			return wire.Errorf(wire.CodeBadRequest, "unknown region %q: no node is in that region", home)
 		}
 	}
 	if len(app.Homes) == 0 {
@@ -77,7 +77,7 @@ func made(ctx context.Context, name, key string) (directory.App, directory.Key, 
 			}
 		}
 		if after = next; after == "" || after >= name {
-			return directory.App{}, directory.Key{}, wire.Errorf(wire.CodeExists, "app %q exists", name)
+			return directory.App{}, directory.Key{}, wire.Errorf(wire.CodeExists, "app %q already exists", name)
 		}
 	}
 }

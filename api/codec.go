@@ -16,7 +16,7 @@ func (s strictJSON) Name() string { return string(s) }
 func (strictJSON) Marshal(m any) ([]byte, error) {
 	is, ok := m.(proto.Message)
 	if !ok {
-		return nil, fmt.Errorf("api: %T is no message", m)
+		return nil, fmt.Errorf("api: %T is not a protobuf message", m)
 	}
 	return protojson.Marshal(is)
 }
@@ -24,17 +24,17 @@ func (strictJSON) Marshal(m any) ([]byte, error) {
 func (strictJSON) Unmarshal(b []byte, m any) error {
 	is, ok := m.(proto.Message)
 	if !ok {
-		return fmt.Errorf("api: %T is no message", m)
+		return fmt.Errorf("api: %T is not a protobuf message", m)
 	}
 	if len(b) == 0 {
-		return fmt.Errorf("api: there is no JSON")
+		return fmt.Errorf("api: the request body is empty: send a JSON object")
 	}
 	err := protojson.Unmarshal(b, is)
 	if err == nil {
 		return nil
 	}
 	if field := enumField.FindStringSubmatch(err.Error()); field != nil {
-		return fmt.Errorf("%w is none of %s", err, valuesOf(field[1], is.ProtoReflect().Descriptor(), enumLevels))
+		return fmt.Errorf("%w: must be one of %s", err, valuesOf(field[1], is.ProtoReflect().Descriptor(), enumLevels))
 	}
 	return err
 }

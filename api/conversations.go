@@ -119,7 +119,7 @@ func (service) UpdateConversation(ctx context.Context, r *apiv1.UpdateConversati
 		}
 	}
 	if last == nil {
-		return nil, wire.Errorf(wire.CodeBadRequest, "nothing is said of the conversation")
+		return nil, wire.Errorf(wire.CodeBadRequest, "the request sets no field of the conversation: set at least one")
 	}
 	return last, nil
 }

@@ -75,7 +75,7 @@ func ask(ctx context.Context, f *wire.Frame) (*wire.Frame, error) {
 			return answer, nil
 		}
 		if ctx.Err() != nil {
-			return nil, wire.Errorf(wire.CodeUnavailable, "no answer in time; the same call with the same client_msg_id is safe")
+			return nil, wire.Errorf(wire.CodeUnavailable, "the request timed out; it is safe to retry with the same client_msg_id")
 		}
 		e := wire.AsError(err)
 		if !passing[e.Code] {

@@ -11,7 +11,7 @@ import (
 
 func (service) BeginUpload(ctx context.Context, r *apiv1.BeginUploadRequest) (*apiv1.Upload, error) {
 	if r.Size > math.MaxInt64 {
-		return nil, wire.Errorf(wire.CodeBadRequest, `"%d" is no size in bytes`, r.Size)
+		return nil, wire.Errorf(wire.CodeBadRequest, `invalid size "%d": too large for a number of bytes`, r.Size)
 	}
 	is, err := query(ctx, admin.BeginUpload, admin.BeginUploadArgs{Room: r.Room, Name: r.Name, Size: int64(r.Size), SHA256: r.Sha256, Type: r.Mime})
 	if err != nil {

@@ -61,7 +61,7 @@ func goOn(h *wire.History, token string) (err error) {
 }
 
 func errPage(token string) error {
-	return wire.Errorf(wire.CodeBadRequest, "%q is no page_token of this list", token)
+	return wire.Errorf(wire.CodeBadRequest, "invalid page_token %q: use a token that this list returned", token)
 }
 
 // history reads a page of a room that exists.
@@ -109,7 +109,7 @@ func pageOf(ctx context.Context, h *wire.History, r *apiv1.ListMessagesRequest) 
 	case seq == 0 && r.AroundTime == nil:
 		return history(ctx, h)
 	case r.PageToken != "" || seq > 0 && r.AroundTime != nil:
-		return nil, wire.Errorf(wire.CodeBadRequest, "a page is named by one of page_token, around_seq and around_time")
+		return nil, wire.Errorf(wire.CodeBadRequest, "set only one of page_token, around_seq and around_time")
 	case seq == 0:
 		seq, err = seqAt(ctx, r.Room, millis(r.AroundTime))
 	}

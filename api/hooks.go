@@ -56,7 +56,7 @@ func hookIn(hooks []*apiv1.Hook, name string) *apiv1.Hook {
 func (service) SetHook(ctx context.Context, r *apiv1.SetHookRequest) (*apiv1.Hook, error) {
 	h := r.Hook
 	if h == nil || hookKinds[h.Kind] == "" {
-		return nil, wire.Errorf(wire.CodeBadRequest, "SetHook needs hook, whose kind is one of %s", values(apiv1.HookKind(0).Descriptor()))
+		return nil, wire.Errorf(wire.CodeBadRequest, "SetHook requires hook, with one of these kinds: %s", values(apiv1.HookKind(0).Descriptor()))
 	}
 	there, err := hooksOf(ctx, admin.Hooks, admin.AppArgs{App: r.App})
 	if err != nil {
@@ -86,7 +86,7 @@ func hookAfter[A any](ctx context.Context, name string, secret []byte, op admin.
 	}
 	is := hookIn(hooks, name)
 	if is == nil {
-		return nil, wire.Errorf(wire.CodeConflict, "somebody has just deleted hook %q", name)
+		return nil, wire.Errorf(wire.CodeConflict, "hook %q was deleted by a concurrent request", name)
 	}
 	if secret != nil {
 		is.Secret = secretPrefix + base64.StdEncoding.EncodeToString(secret)
@@ -106,7 +106,7 @@ func secretOf(given string) ([]byte, error) {
 	}
 	secret, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(given, secretPrefix))
 	if err != nil || len(secret) == 0 {
-		return nil, wire.Errorf(wire.CodeBadRequest, "the secret is not %s and base64", secretPrefix)
+		return nil, wire.Errorf(wire.CodeBadRequest, "invalid secret: must be %s followed by base64", secretPrefix)
 	}
 	return secret, nil
 }
@@ -146,7 +146,7 @@ func (service) ReplayHook(ctx context.Context, r *apiv1.ReplayHookRequest) (*api
 		from = fmt.Sprint("ms=", max(0, millis(r.FromTime)))
 	}
 	if (r.FromSeq > 0) == (r.FromTime != nil) || r.FromSeq > 0 && r.Room == "" {
-		return nil, wire.Errorf(wire.CodeBadRequest, "name from_seq and its room, or from_time")
+		return nil, wire.Errorf(wire.CodeBadRequest, "set either from_seq and room, or from_time")
 	}
 	args := admin.ReplayHookArgs{App: r.App, Name: r.Name, From: from}
 	switch {

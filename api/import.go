@@ -18,7 +18,7 @@ func (service) ImportMessages(ctx context.Context, r *apiv1.ImportMessagesReques
 	requests := make([]*wire.Frame, len(r.Messages))
 	for i, m := range r.Messages {
 		if m.User == "" || millis(m.Time) <= 0 || m.ClientMsgId == "" {
-			return nil, wire.Errorf(wire.CodeBadRequest, "message %d lacks its user, time or client_msg_id, or is of before 1970", i+1)
+			return nil, wire.Errorf(wire.CodeBadRequest, "invalid message %d: user, client_msg_id and a time after 1970 are required", i+1)
 		}
 		requests[i] = &wire.Frame{Body: &wire.Frame_Publish{Publish: pastOf(r.Room, m)}}
 	}
@@ -40,7 +40,7 @@ func atMost(limit, n int, what string) error {
 	if n > 0 && n <= limit {
 		return nil
 	}
-	e := wire.Errorf(wire.CodeTooMany, "%d %s come at once, not 1 to %d", n, what, limit)
+	e := wire.Errorf(wire.CodeTooMany, "the request has %d %s: must have between 1 and %d", n, what, limit)
 	e.Limit = uint64(limit)
 	return e
 }

@@ -15,13 +15,13 @@ func (service) ScheduleMessage(ctx context.Context, r *apiv1.ScheduleMessageRequ
 	m := r.Message
 	switch {
 	case m.GetActAs() == "":
-		return nil, wire.Errorf(wire.CodeBadRequest, "message is missing, or its act_as is empty")
+		return nil, wire.Errorf(wire.CodeBadRequest, "message and message.act_as are required")
 	case r.Time == nil || r.Time.CheckValid() != nil:
-		return nil, wire.Errorf(wire.CodeBadRequest, "time is missing, or is no time")
+		return nil, wire.Errorf(wire.CodeBadRequest, "time is missing or invalid")
 	case r.Time.AsTime().Before(time.Now().Add(-time.Minute)):
-		return nil, wire.Errorf(wire.CodeBadRequest, "time is %v, which is over", r.Time.AsTime().Format(time.RFC3339))
+		return nil, wire.Errorf(wire.CodeBadRequest, "invalid time %v: must be in the future", r.Time.AsTime().Format(time.RFC3339))
 	case m.Kind > apiv1.Kind_KIND_MESSAGE:
-		return nil, wire.Errorf(wire.CodeBadRequest, "only messages are said later, not %v", m.Kind)
+		return nil, wire.Errorf(wire.CodeBadRequest, "invalid kind %v: only messages can be scheduled", m.Kind)
 	}
 	p := saying(m, room.InboxID(m.ActAs))
 	p.Kind, p.Detail.UntilMs, p.Detail.Conversation = wire.Kind_KIND_LATER, millis(r.Time), &wire.Conversation{Room: m.Room}

@@ -40,7 +40,7 @@ func (service) AddMembers(ctx context.Context, r *apiv1.AddMembersRequest) (*api
 	id, requests := idOf(ctx, r.ClientMsgId), make([]*wire.Frame, len(r.Users))
 	for i, user := range r.Users {
 		if user == "" {
-			return nil, wire.Errorf(wire.CodeBadRequest, "user %d of the list is empty", i+1)
+			return nil, wire.Errorf(wire.CodeBadRequest, "user %d in the list is empty", i+1)
 		}
 		requests[i] = joining(r.Room, user, id, nil)
 	}
@@ -100,7 +100,7 @@ func (service) MuteMember(ctx context.Context, r *apiv1.MuteMemberRequest) (*api
 	d := &wire.Detail{Subject: r.User}
 	if r.Until != nil {
 		if err := r.Until.CheckValid(); err != nil || r.Until.AsTime().UnixMilli() < 0 {
-			return nil, wire.Errorf(wire.CodeBadRequest, "until is no time")
+			return nil, wire.Errorf(wire.CodeBadRequest, "until is not a valid timestamp")
 		}
 		d.UntilMs = r.Until.AsTime().UnixMilli()
 	}

@@ -63,7 +63,7 @@ func (service) GetTrace(ctx context.Context, r *apiv1.GetTraceRequest) (*apiv1.G
 		return nil, err
 	}
 	if len(hops) == 0 {
-		return nil, wire.Errorf(wire.CodeNotFound, "no node remembers the trace %s: each keeps its newest, in memory", r.Trace)
+		return nil, wire.Errorf(wire.CodeNotFound, "trace %s not found: nodes keep only their most recent traces, in memory", r.Trace)
 	}
 	way := &apiv1.GetTraceResponse{}
 	for _, h := range hops {

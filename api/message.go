@@ -24,7 +24,7 @@ func eventAt(ctx context.Context, room string, seq uint64) (*wire.Event, error) 
 }
 
 func errNoMessage(room string, seq uint64) error {
-	return wire.Errorf(wire.CodeNotFound, "there is no message %d in room %s", seq, room)
+	return wire.Errorf(wire.CodeNotFound, "message %d not found in room %s", seq, room)
 }
 
 // standing returns a message as it stands now.

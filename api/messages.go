@@ -22,14 +22,14 @@ func (service) SendMessage(ctx context.Context, r *apiv1.SendMessageRequest) (*a
 func send(ctx context.Context, r *apiv1.SendMessageRequest, room string) (*apiv1.Ack, error) {
 	p := saying(r, room)
 	if r.Content == "" && r.Type == "" {
-		return nil, wire.Errorf(wire.CodeBadRequest, "content is empty, and so is type")
+		return nil, wire.Errorf(wire.CodeBadRequest, "content or type is required")
 	}
 	switch r.Kind {
 	case apiv1.Kind_KIND_UNSPECIFIED, apiv1.Kind_KIND_MESSAGE:
 	case apiv1.Kind_KIND_ACTION:
 		p.Kind = wire.Kind_KIND_ACTION
 	default:
-		return nil, wire.Errorf(wire.CodeBadRequest, "what is said is a message or an action, not %v", r.Kind)
+		return nil, wire.Errorf(wire.CodeBadRequest, "invalid kind %v: must be a message or an action", r.Kind)
 	}
 	return change(ctx, p)
 }
@@ -48,11 +48,11 @@ const broadcastAtOnce = 16
 func (service) BroadcastMessage(ctx context.Context, r *apiv1.BroadcastMessageRequest) (*apiv1.BroadcastMessageResponse, error) {
 	switch {
 	case len(r.Rooms) == 0:
-		return nil, wire.Errorf(wire.CodeBadRequest, "no rooms are named")
+		return nil, wire.Errorf(wire.CodeBadRequest, "rooms is empty: name at least one room")
 	case r.Message == nil || r.Message.Room != "":
-		return nil, wire.Errorf(wire.CodeBadRequest, "message is missing, or names a room itself")
+		return nil, wire.Errorf(wire.CodeBadRequest, "message is required, and message.room must be empty")
 	case len(r.Rooms) > BroadcastRooms:
-		e := wire.Errorf(wire.CodeTooMany, "%d rooms are named, the limit is %d", len(r.Rooms), BroadcastRooms)
+		e := wire.Errorf(wire.CodeTooMany, "the request has %d rooms; the limit is %d", len(r.Rooms), BroadcastRooms)
 		e.Limit = BroadcastRooms
 		return nil, e
 	}

@@ -23,9 +23,9 @@ func incomplete(request protoreflect.Message) error {
 		}
 		which := ""
 		if f.Enum() != nil {
-			which = ", which is one of " + values(f.Enum())
+			which = ", which must be one of " + values(f.Enum())
 		}
-		return wire.Errorf(wire.CodeBadRequest, "%s needs %s%s", strings.TrimSuffix(string(is.Name()), "Request"), name, which)
+		return wire.Errorf(wire.CodeBadRequest, "%s requires %s%s", strings.TrimSuffix(string(is.Name()), "Request"), name, which)
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ func (service) ReportMessage(ctx context.Context, r *apiv1.ReportMessageRequest)
 func (service) ListReports(ctx context.Context, r *apiv1.ListReportsRequest) (*apiv1.ListReportsResponse, error) {
 	before, err := strconv.ParseUint(cmp.Or(r.PageToken, "0"), 10, 53)
 	if err != nil {
-		return nil, wire.Errorf(wire.CodeBadRequest, "%q is not the number of a report", r.PageToken)
+		return nil, wire.Errorf(wire.CodeBadRequest, "invalid page_token %q: must be a report ID", r.PageToken)
 	}
 	page, err := query(ctx, admin.Reports, admin.ReportsArgs{Before: before})
 	if err != nil {

@@ -69,7 +69,7 @@ func queryPage[A, R any](ctx context.Context, op admin.Op[A, R], args A) (result
 	}
 	doc := answer.GetAnswer().GetJson()
 	if result, err = op.Decode(doc); err != nil {
-		return result, 0, wire.Errorf(wire.CodeInternal, "%q is answered with %v", q.What, err)
+		return result, 0, wire.Errorf(wire.CodeInternal, "invalid response to query %q: %v", q.What, err)
 	}
 	return result, len(doc), nil
 }

@@ -32,7 +32,7 @@ func (service) ListRules(ctx context.Context, r *apiv1.ListRulesRequest) (*apiv1
 func (service) SetRule(ctx context.Context, r *apiv1.SetRuleRequest) (*apiv1.ListRulesResponse, error) {
 	is := r.Rule
 	if is.GetPattern() == "" || len(is.GetHomes()) == 0 {
-		return nil, wire.Errorf(wire.CodeBadRequest, "SetRule needs rule, with a pattern and homes")
+		return nil, wire.Errorf(wire.CodeBadRequest, "SetRule requires rule, with a pattern and homes")
 	}
 	return rulesOf(ctx, admin.PutRule, admin.PutRuleArgs{
 		ID: rand.Text(), App: r.App, Pattern: is.Pattern, Homes: strings.Join(is.Homes, ","),

@@ -14,7 +14,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-var errWhichApp = wire.Errorf(wire.CodeBadRequest, "app is missing: an operator's token has none of its own")
+var errWhichApp = wire.Errorf(wire.CodeBadRequest, "app is required with an operator token")
 
 // appSet asks something whose answer is what an app has set.
 func appSet[A any](ctx context.Context, op admin.Op[A, []admin.AppInfo], args A) (*apiv1.App, error) {
@@ -38,7 +38,7 @@ func (service) GetApp(ctx context.Context, r *apiv1.GetAppRequest) (*apiv1.App, 
 
 func (service) UpdateApp(ctx context.Context, r *apiv1.UpdateAppRequest) (*apiv1.App, error) {
 	if r.Settings == nil && r.Quota == nil {
-		return nil, wire.Errorf(wire.CodeBadRequest, "settings are missing, or a quota")
+		return nil, wire.Errorf(wire.CodeBadRequest, "settings or quota is required")
 	}
 	args := admin.SetAppArgs{ID: rand.Text(), App: r.App}
 	r.Settings.ProtoReflect().Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {

@@ -93,13 +93,13 @@ func (a *Archive) get(ctx context.Context, o Object) ([]byte, error) {
 	sealed, err := a.store.Get(ctx, name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, &Damaged{name, "it is not there"}
+		return nil, &Damaged{name, "the object is missing"}
 	case err != nil:
 		return nil, err
 	case int64(len(sealed)) != o.Size:
-		return nil, &Damaged{name, fmt.Sprintf("it has %d bytes, not %d", len(sealed), o.Size)}
+		return nil, &Damaged{name, fmt.Sprintf("it has %d bytes, expected %d", len(sealed), o.Size)}
 	case hashOf(sealed) != o.Hash:
-		return nil, &Damaged{name, "its hash is another"}
+		return nil, &Damaged{name, "its hash does not match"}
 	}
 	if bytes.HasPrefix(sealed, []byte(encrypted)) {
 		if sealed, err = a.key.open(sealed); err != nil {
@@ -127,7 +127,7 @@ func (a *Archive) parts(ctx context.Context, o Object, each func(*wire.Parts) er
 			return nil
 		}
 		if err == nil && f.GetParts() == nil {
-			err = fmt.Errorf("it has a %T", f.Body)
+			err = fmt.Errorf("unexpected frame %T", f.Body)
 		}
 		if err != nil {
 			return &Damaged{path.Join(objects, o.Hash), err.Error()}
@@ -187,17 +187,17 @@ func (a *Archive) load(ctx context.Context, name string) (*Manifest, error) {
 	}
 	m := &Manifest{file: name}
 	if hash := strings.TrimPrefix(path.Ext(strings.TrimSuffix(name, ".json")), "."); hashOf(text) != hash {
-		return nil, &Damaged{name, "its hash is another"}
+		return nil, &Damaged{name, "its hash does not match"}
 	}
 	if err := json.Unmarshal(text, m); err != nil {
 		return nil, &Damaged{name, err.Error()}
 	}
 	if m.Format > format {
-		return nil, wire.Errorf(wire.CodeNewerFormat, "%s has format %d, written by a newer release; this one knows %d", name, m.Format, format)
+		return nil, wire.Errorf(wire.CodeNewerFormat, "%s has format %d from a newer release; this release supports format %d", name, m.Format, format)
 	}
 	for o := range m.objects() {
 		if !o.named() {
-			return nil, &Damaged{name, fmt.Sprintf("it has an object %.80q, which is no hash", o.Hash)}
+			return nil, &Damaged{name, fmt.Sprintf("it lists the object %.80q, which is not a valid hash", o.Hash)}
 		}
 	}
 	return m, nil

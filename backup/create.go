@@ -30,7 +30,7 @@ type Mesh interface {
 }
 
 // ErrBarred says that the rooms of a group must not be in the archive.
-var ErrBarred = errors.New("the rooms of the group must not be kept there")
+var ErrBarred = errors.New("the group's residency policy does not allow a backup in that region")
 
 // CreateOptions say what a backup has. The zero value is all that is new in all apps.
 type CreateOptions struct {
@@ -56,23 +56,23 @@ func (a *Archive) Create(ctx context.Context, mesh Mesh, o CreateOptions) (*Mani
 	m := &Manifest{Format: format, Name: began.Format("20060102T150405.000Z"), Began: began, App: o.App, Encrypted: a.key != nil}
 	all, _, err := a.List(ctx) // it builds on those that can be read
 	if err != nil {
-		return nil, fmt.Errorf("the backups before cannot be read: %w", err)
+		return nil, fmt.Errorf("cannot read the earlier backups: %w", err)
 	}
 	if n := len(all); n > 0 && all[n-1].Name >= m.Name {
-		return nil, fmt.Errorf("there is a backup %s, which is not older than this one would be", all[n-1].Name)
+		return nil, fmt.Errorf("the existing backup %s is not older than the new one: check the clock, or retry later", all[n-1].Name)
 	}
 	if n := len(all); n > 0 && all[n-1].Encrypted && a.key == nil {
-		return nil, fmt.Errorf("%w: others could read what this one adds; name the key, or begin another archive", ErrNoKey)
+		return nil, fmt.Errorf("%w: the new backup would be unencrypted; give the key, or start a new archive", ErrNoKey)
 	}
 	c := &creation{mesh: mesh, CreateOptions: o, have: map[room.ID]known{}, half: map[room.ID]room.State{}, gone: map[room.ID]uint32{}, lacks: map[uint32]string{}}
 	var lost []directory.App
 	if base := baseOf(all, m); base != nil && !o.Full {
 		m.Layers = slices.Clone(base.Layers)
 		if lost, err = a.apps(ctx, base); err != nil {
-			return nil, fmt.Errorf("backup %s, on which this one would build, cannot be read (a full one does without): %w", base.Name, err)
+			return nil, fmt.Errorf("cannot read the base backup %s (a full backup does not need it): %w", base.Name, err)
 		}
 		if c.have, err = a.rooms(ctx, base); err != nil {
-			return nil, fmt.Errorf("backup %s, on which this one would build, cannot be read (a full one does without): %w", base.Name, err)
+			return nil, fmt.Errorf("cannot read the base backup %s (a full backup does not need it): %w", base.Name, err)
 		}
 	}
 	if err := a.copyApps(ctx, mesh, m, lost); err != nil {
@@ -115,7 +115,7 @@ func (a *Archive) copyApps(ctx context.Context, mesh Mesh, m *Manifest, before [
 	}
 	if m.App != "" {
 		if apps = slices.DeleteFunc(apps, func(x directory.App) bool { return x.Name != m.App }); len(apps) == 0 {
-			return wire.Errorf(wire.CodeNotFound, "there is no app %q", m.App)
+			return wire.Errorf(wire.CodeNotFound, "app %q not found", m.App)
 		}
 	}
 	for _, b := range before {

@@ -49,7 +49,7 @@ func (c *creation) copyAll() error {
 	}
 	c.groups(groups)
 	if n := len(c.lacks); n > 0 && n == len(groups) {
-		return fmt.Errorf("no group can be copied: it would lack %s", c.lacking()[0])
+		return fmt.Errorf("no group could be backed up; missing: %s", c.lacking()[0])
 	}
 	for range copyAgain {
 		if groups = c.missing(); len(groups) == 0 {
@@ -65,11 +65,11 @@ func (c *creation) copyAll() error {
 func (c *creation) lacking() (all []string) {
 	for _, g := range slices.Sorted(maps.Keys(c.lacks)) {
 		if c.lacks[g] != "" {
-			all = append(all, fmt.Sprintf("what is new in group %d: %s", g, c.lacks[g]))
+			all = append(all, fmt.Sprintf("new events in group %d: %s", g, c.lacks[g]))
 		}
 	}
 	if c.missing(); len(c.gone) > 0 {
-		all = append(all, fmt.Sprintf("rooms that moved all the time: %d", len(c.gone)))
+		all = append(all, fmt.Sprintf("rooms that kept moving during the backup: %d", len(c.gone)))
 	}
 	return all
 }
@@ -187,7 +187,7 @@ func (c *creation) copyNews(of *wire.Copy, rooms []*wire.Part) error {
 			return err
 		}
 		if len(answer.Parts) == 0 || len(answer.Parts) > len(ask.Parts) {
-			return wire.Errorf(wire.CodeProtocol, "%d rooms answer a question for %d", len(answer.Parts), len(ask.Parts))
+			return wire.Errorf(wire.CodeProtocol, "the response has %d rooms, expected %d", len(answer.Parts), len(ask.Parts))
 		}
 		var come []*wire.Part
 		for i, got := range answer.Parts {
@@ -260,7 +260,7 @@ func (c *creation) got(want, got *wire.Part) error {
 	}
 	want.AfterSeq += uint64(len(got.Events))
 	if got.App != want.App || got.Room != want.Room || len(got.Events) == 0 || want.AfterSeq > state.Head {
-		return wire.Errorf(wire.CodeProtocol, "room %q: %d events come, up to %d of %d", want.Room, len(got.Events), want.AfterSeq, state.Head)
+		return wire.Errorf(wire.CodeProtocol, "room %q: unexpected response with %d events, up to seq %d of %d", want.Room, len(got.Events), want.AfterSeq, state.Head)
 	}
 	id := room.ID{App: want.App, Room: want.Room}
 	c.knows.Lock()

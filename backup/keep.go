@@ -18,7 +18,7 @@ func (a *Archive) Keep(ctx context.Context, newest int, app string) (deleted int
 		return 0, err
 	}
 	if len(harms) > 0 { // it may have objects that no other backup has
-		return 0, &Damaged{harms[0].Object, harms[0].Problem + "; nothing is deleted while it is there"}
+		return 0, &Damaged{harms[0].Object, harms[0].Problem + "; no backup is deleted while a damaged one exists"}
 	}
 	old := -max(1, newest)
 	for _, m := range all {

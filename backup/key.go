@@ -63,9 +63,9 @@ const encrypted = "age-encryption.org/"
 
 // Why an archive cannot be read.
 var (
-	ErrNoKey    = errors.New("the backup is encrypted, and there is no key")
-	ErrOtherKey = errors.New("the backup is encrypted with another key")
-	ErrPlain    = errors.New("the backup is not encrypted, though there is a key: others may have written it")
+	ErrNoKey    = errors.New("the backup is encrypted, but no key was given")
+	ErrOtherKey = errors.New("the backup is encrypted with a different key")
+	ErrPlain    = errors.New("a key was given, but the backup is not encrypted: someone else may have written it")
 )
 
 func (k *Key) open(sealed []byte) ([]byte, error) {

@@ -63,7 +63,7 @@ func (l *lane) take(p *wire.Part) error {
 	}
 	after, news, err := follow(is.State, id, p, l.r.until)
 	if err == nil && after.Head == have.Head && after.Digest != have.Digest {
-		err = fmt.Errorf("its history in the backup is not what it was")
+		err = fmt.Errorf("its history in the backup does not match the recorded state")
 	}
 	if err == nil {
 		news, err = l.r.forget(id, news, is.erased)
@@ -115,13 +115,13 @@ func (l *lane) add(p *wire.Part) error {
 func (l *lane) ask() error {
 	began := time.Now()
 	for len(l.next) > 0 {
-		why := "it does not say why"
+		why := "no reason was given"
 		answer, err := l.r.mesh.Adopt(l.ctx, &wire.Parts{Parts: l.next})
 		if err != nil {
 			return err
 		}
 		if len(answer.Parts) != len(l.next) {
-			return wire.Errorf(wire.CodeProtocol, "%d rooms answer for %d", len(answer.Parts), len(l.next))
+			return wire.Errorf(wire.CodeProtocol, "the response has %d rooms, expected %d", len(answer.Parts), len(l.next))
 		}
 		var again []*wire.Part
 		for i, p := range l.next {
@@ -135,7 +135,7 @@ func (l *lane) ask() error {
 		if len(again) < len(l.next) {
 			began = time.Now()
 		} else if time.Since(began) > adoptWithin {
-			return fmt.Errorf("the mesh has taken nothing for %v: %s", adoptWithin, why)
+			return fmt.Errorf("the cluster has accepted no data for %v: %s", adoptWithin, why)
 		}
 		if l.next = again; len(again) > 0 {
 			pause(l.ctx, adoptAgain)

@@ -94,7 +94,7 @@ func (a *Archive) Restore(ctx context.Context, mesh Mesh, m *Manifest, o Restore
 		return &r.done, err
 	}
 	if err := r.erased(ctx, a, m); err != nil {
-		return &r.done, fmt.Errorf("who was erased cannot be read: %w", err)
+		return &r.done, fmt.Errorf("cannot read the list of erased users: %w", err)
 	}
 	r.have = have
 	r.leaveOut()
@@ -132,7 +132,7 @@ func (r *restoration) apps(ctx context.Context, a *Archive, m *Manifest) error {
 	for _, app := range apps {
 		present, err := r.mesh.AdoptApp(ctx, app)
 		if err != nil {
-			return fmt.Errorf("app %s cannot be restored: %w", app.Name, err)
+			return fmt.Errorf("cannot restore app %s: %w", app.Name, err)
 		}
 		if !present {
 			r.done.Apps = append(r.done.Apps, app.Name)
@@ -140,7 +140,7 @@ func (r *restoration) apps(ctx context.Context, a *Archive, m *Manifest) error {
 		}
 		users, err := r.mesh.Erased(ctx, app.Name)
 		if err != nil {
-			return fmt.Errorf("who was erased in app %s is not known: %w", app.Name, err)
+			return fmt.Errorf("cannot get the erased users of app %s: %w", app.Name, err)
 		}
 		if len(users) > 0 {
 			r.users[app.Name], r.knows = users, append(r.knows, app.Name)
@@ -150,7 +150,7 @@ func (r *restoration) apps(ctx context.Context, a *Archive, m *Manifest) error {
 }
 
 // ErrUnbound says that an app is there already, without a rule that kept rooms in some regions.
-var ErrUnbound = errors.New("a rule that keeps rooms in some regions is missing")
+var ErrUnbound = errors.New("a data residency rule is missing")
 
 // sameBounds returns an ErrUnbound if an app lacks such a rule of the backup.
 func sameBounds(of, is directory.App) error {
@@ -160,7 +160,7 @@ func sameBounds(of, is directory.App) error {
 			return x.Pattern == r.Pattern && bounds.Equal(directory.Class{Allow: x.Allow, Forbid: x.Forbid})
 		})
 		if !bounds.Equal(directory.Class{}) && !kept {
-			return fmt.Errorf("%w: app %s is there already, and not its rule %q%s", ErrUnbound, of.Name, r.Pattern, bounds.Flags())
+			return fmt.Errorf("%w: app %s already exists without its rule %q%s", ErrUnbound, of.Name, r.Pattern, bounds.Flags())
 		}
 	}
 	return nil

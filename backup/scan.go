@@ -124,7 +124,7 @@ func (a *Archive) rooms(ctx context.Context, m *Manifest) (map[room.ID]known, er
 // that lacked the rest.
 func follow(is room.State, id room.ID, p *wire.Part, until int64) (after room.State, news [][]byte, err error) {
 	if p.AfterSeq > is.Head {
-		return is, nil, wire.Errorf(wire.CodeConflict, "of room %s event %d comes after %d", id.Room, p.AfterSeq+1, is.Head)
+		return is, nil, wire.Errorf(wire.CodeConflict, "room %s has a gap: event %d follows event %d", id.Room, p.AfterSeq+1, is.Head)
 	}
 	news = p.Events[min(is.Head-p.AfterSeq, uint64(len(p.Events))):]
 	for i, b := range news {

@@ -46,7 +46,7 @@ func (a *Archive) Verify(ctx context.Context, m *Manifest, progress func(Progres
 		return nil, err
 	}
 	for id, k := range v.have {
-		v.harms = append(v.harms, Harm{m.Name, fmt.Sprintf("room %s ends at %d, not at %d", id.Room, v.are[id].Head, k.state.Head), []room.ID{id}})
+		v.harms = append(v.harms, Harm{m.Name, fmt.Sprintf("room %s ends at event %d, expected %d", id.Room, v.are[id].Head, k.state.Head), []room.ID{id}})
 	}
 	return v.harms, nil
 }
@@ -80,7 +80,7 @@ func (v *verification) piece(ctx context.Context, p piece) error {
 		}
 		is, _, err := follow(is, id, part, math.MaxInt64)
 		if is.Head == k.state.Head && is.Digest != k.state.Digest {
-			err = fmt.Errorf("room %s is not what it was", id.Room)
+			err = fmt.Errorf("room %s does not match its recorded state", id.Room)
 		}
 		switch {
 		case err != nil:

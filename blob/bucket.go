@@ -30,14 +30,14 @@ const defaultEndpoint = "https://s3.amazonaws.com"
 func NewBucket(address, endpoint string) (Store, error) {
 	u, err := url.Parse(address)
 	if err != nil || u.Scheme != "s3" || u.Host == "" {
-		return nil, fmt.Errorf("%q is not s3://BUCKET or s3://BUCKET/PREFIX", address)
+		return nil, fmt.Errorf("invalid bucket address %q: must be s3://BUCKET or s3://BUCKET/PREFIX", address)
 	}
 	if endpoint == "" {
 		endpoint = defaultEndpoint
 	}
 	at, err := url.Parse(endpoint)
 	if err != nil || at.Host == "" || at.Scheme != "https" && at.Scheme != "http" {
-		return nil, fmt.Errorf("the endpoint %q is no URL such as https://s3.example.com", endpoint)
+		return nil, fmt.Errorf("invalid endpoint %q: must be a URL such as https://s3.example.com", endpoint)
 	}
 	client, err := minio.New(at.Host, &minio.Options{
 		Secure: at.Scheme == "https",

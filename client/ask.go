@@ -29,7 +29,7 @@ func (c *Client) History(ctx context.Context, room string, after uint64, limit i
 	case err != nil:
 		return Page{}, err
 	case f.GetPage() == nil:
-		return Page{}, wire.Errorf(wire.CodeProtocol, "History was answered with a %T", f.Body)
+		return Page{}, wire.Errorf(wire.CodeProtocol, "unexpected response to History: %T", f.Body)
 	}
 	return pageOf(room, f.GetPage()), nil
 }
@@ -43,7 +43,7 @@ func (c *Client) Query(ctx context.Context, what string, args ...string) ([]byte
 	case err != nil:
 		return nil, err
 	case f.GetAnswer() == nil:
-		return nil, wire.Errorf(wire.CodeProtocol, "Query was answered with a %T", f.Body)
+		return nil, wire.Errorf(wire.CodeProtocol, "unexpected response to Query: %T", f.Body)
 	}
 	return f.GetAnswer().Json, nil
 }
@@ -62,7 +62,7 @@ func (c *Client) ask(ctx context.Context, request *wire.Frame) (*wire.Frame, err
 		case err == nil:
 			return f, nil
 		case ctx.Err() != nil && last != nil:
-			return nil, fmt.Errorf("%w; the last answer was %w", context.Cause(ctx), last)
+			return nil, fmt.Errorf("%w; the last response was %w", context.Cause(ctx), last)
 		case ctx.Err() != nil:
 			return nil, context.Cause(ctx)
 		case wire.Code(err) == "" || !wire.AsError(err).Retryable || c.ctx.Err() != nil:

@@ -72,7 +72,7 @@ func dial(ctx context.Context, cfg Config, connect func(context.Context, string)
 		return nil, c.end
 	case <-ctx.Done():
 		_ = c.Close()
-		return nil, fmt.Errorf("client: no node of %v was reached: %w", cfg.Addrs, errors.Join(context.Cause(ctx), c.lastErr))
+		return nil, fmt.Errorf("client: cannot reach any node of %v: %w", cfg.Addrs, errors.Join(context.Cause(ctx), c.lastErr))
 	}
 }
 
@@ -149,7 +149,7 @@ func (c *Client) run() {
 		if !noPlace {
 			kept = 0
 		}
-		c.cfg.Log.Info("no session", "why", err, "full", noPlace)
+		c.cfg.Log.Info("cannot open a session", "err", err, "full", noPlace)
 		if errors.Is(err, errMoved) {
 			continue
 		}

@@ -25,7 +25,7 @@ func (c *Client) parts(ctx context.Context, request *wire.Frame) (*wire.Parts, e
 	case err != nil:
 		return nil, err
 	case f.GetParts() == nil:
-		return nil, wire.Errorf(wire.CodeProtocol, "%T was answered with a %T", request.Body, f.Body)
+		return nil, wire.Errorf(wire.CodeProtocol, "unexpected response to %T: %T", request.Body, f.Body)
 	}
 	return f.GetParts(), nil
 }

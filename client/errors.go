@@ -66,7 +66,7 @@ type TooFar struct {
 }
 
 func (e *TooFar) Error() string {
-	return fmt.Sprintf("client: room %q does not keep the events after this position any more; its head is %d", e.Room, e.Head)
+	return fmt.Sprintf("client: room %q no longer has the events after this position; its newest seq is %d", e.Room, e.Head)
 }
 
 // EpochChanged ends a Follow whose room was restored from a backup, or recovered
@@ -79,7 +79,7 @@ type EpochChanged struct {
 }
 
 func (e *EpochChanged) Error() string {
-	return fmt.Sprintf("client: room %q was recovered or restored: its epoch went from %d to %d", e.Room, e.Old, e.New)
+	return fmt.Sprintf("client: room %q was recovered or restored: its epoch changed from %d to %d", e.Room, e.Old, e.New)
 }
 
 // ConfigError says which field of a Config is wrong.

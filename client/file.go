@@ -92,7 +92,7 @@ func upload(ctx context.Context, h *http.Client, url string, size int64, content
 	}
 	at, err = offset(ctx, h, http.MethodPatch, url, at, &counted{content, at, size, progress})
 	if err == nil && at < size {
-		err = fmt.Errorf("client: the node has %d of %d bytes", at, size)
+		err = fmt.Errorf("client: the upload is incomplete: the node has %d of %d bytes", at, size)
 	}
 	return err
 }
@@ -124,9 +124,9 @@ func offset(ctx context.Context, h *http.Client, method, url string, at int64, b
 func refusal(answer *http.Response) error {
 	e := new(wire.Error)
 	if err := json.NewDecoder(io.LimitReader(answer.Body, wire.ClientFrame)).Decode(e); err != nil || e.Code == "" {
-		e = wire.Errorf(wire.CodeUnavailable, "the node answers %s", answer.Status)
+		e = wire.Errorf(wire.CodeUnavailable, "the node responded with %s", answer.Status)
 		if answer.StatusCode == http.StatusForbidden || answer.StatusCode == http.StatusNotFound {
-			e = wire.Errorf(wire.CodeForbidden, "the node answers %s", answer.Status)
+			e = wire.Errorf(wire.CodeForbidden, "the node responded with %s", answer.Status)
 		}
 	}
 	return e
@@ -182,7 +182,7 @@ func (c *Client) Download(ctx context.Context, room, id string, w io.Writer, pro
 		return err
 	})
 	if is := hex.EncodeToString(sum.Sum(nil)); err == nil && is != id {
-		err = fmt.Errorf("client: what came has the SHA-256 %s, not %s", is, id)
+		err = fmt.Errorf("client: the downloaded file has SHA-256 %s, expected %s", is, id)
 	}
 	return from.File, err
 }
@@ -204,7 +204,7 @@ func (c *Client) queryFile(ctx context.Context, to *fileURL, what string, args .
 		return err
 	}
 	if err := json.Unmarshal(answer, to); err != nil {
-		return wire.Errorf(wire.CodeProtocol, "%s was answered with %q: %v", what, answer, err)
+		return wire.Errorf(wire.CodeProtocol, "invalid response to %s: %q: %v", what, answer, err)
 	}
 	return nil
 }

@@ -116,7 +116,7 @@ func (c *Client) Said(ctx context.Context, room string, seq uint64) (Event, erro
 		page, err = c.History(ctx, room, seq-1, 1, Linearizable())
 	}
 	if err == nil && len(page.Events) == 0 {
-		err = wire.Errorf(wire.CodeNotFound, "there is no event %d in room %q", seq, room)
+		err = wire.Errorf(wire.CodeNotFound, "event %d not found in room %q", seq, room)
 	}
 	if err != nil {
 		return Event{}, err

@@ -87,7 +87,7 @@ func valueOf(what, prefix string, values map[string]int32, name string) (uint8, 
 	if n := values[prefix+strings.ToUpper(name)]; n != 0 && name == strings.ToLower(name) {
 		return uint8(n), nil
 	}
-	return 0, fmt.Errorf("client: there is no %s %q", what, name)
+	return 0, fmt.Errorf("client: unknown %s %q", what, name)
 }
 
 // Level says how safe a message is.
@@ -112,7 +112,7 @@ func ParseLevel(name string) (Level, error) {
 			return l, nil
 		}
 	}
-	return 0, fmt.Errorf("client: there is no level %q", name)
+	return 0, fmt.Errorf("client: unknown level %q", name)
 }
 
 // String returns "committed", "accepted" or "geo".

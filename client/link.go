@@ -37,8 +37,8 @@ const followsAsked = 8
 // errMoved ends a link whose node goes away, errSilent one whose node does
 // not answer any more.
 var (
-	errMoved  = errors.New("client: the node is going away")
-	errSilent = errors.New("client: the node does not answer")
+	errMoved  = errors.New("client: the node is shutting down")
+	errSilent = errors.New("client: the node is not responding")
 )
 
 // maxUnsent bounds the bytes that wait to be written to a node.
@@ -91,7 +91,7 @@ func (l *link) hello(hello *wire.Hello) error {
 	case err != nil:
 		return err
 	case f.GetWelcome() == nil:
-		return wire.Errorf(wire.CodeProtocol, "Hello was answered with a %T", f.Body)
+		return wire.Errorf(wire.CodeProtocol, "unexpected response to Hello: %T", f.Body)
 	}
 	l.welcome = f.GetWelcome()
 	if l.c.cfg.Heartbeat > 0 {

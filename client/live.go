@@ -74,11 +74,11 @@ func (c *Client) SayLiveAs(user, room, text string) error {
 func (c *Client) sayLive(is *wire.Signal) error {
 	switch {
 	case is.Live == "":
-		return wire.Errorf(wire.CodeBadRequest, "nothing is said")
+		return wire.Errorf(wire.CodeBadRequest, "the live message is empty")
 	case wire.CheckLine(is.Live) != nil:
 		return wire.CheckLine(is.Live)
 	case !c.signal(is):
-		return wire.Errorf(wire.CodeUnavailable, "no node takes what is said live now")
+		return wire.Errorf(wire.CodeUnavailable, "cannot send a live message: the client is not connected to a node that accepts them")
 	}
 	return nil
 }

@@ -94,7 +94,7 @@ type Page struct {
 func newID() string {
 	id, err := uuid.NewV7()
 	if err != nil {
-		panic("client: the system has no random numbers: " + err.Error())
+		panic("client: cannot read random numbers: " + err.Error())
 	}
 	return id.String()
 }

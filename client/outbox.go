@@ -133,7 +133,7 @@ func (o *outbox) answered(s *send, f *wire.Frame, err error) {
 		ack = ackOf(f.GetAck())
 		l.failures = 0
 	case err == nil:
-		end = &Unknown{s.id, wire.Errorf(wire.CodeProtocol, "a send was answered with a %T", f.Body)}
+		end = &Unknown{s.id, wire.Errorf(wire.CodeProtocol, "unexpected response to a send: %T", f.Body)}
 	default:
 		end, settles = s.fails(l, wire.AsError(err))
 	}
@@ -295,7 +295,7 @@ func (s *send) givenUp(cause error) error {
 	case s.refusal != nil:
 		return &Rejected{s.id, s.refusal}
 	}
-	return &Rejected{s.id, wire.Errorf(wire.CodeUnavailable, "no node was reached: %v", cause)}
+	return &Rejected{s.id, wire.Errorf(wire.CodeUnavailable, "no node was reachable: %v", cause)}
 }
 
 // up gives the outbox a session, nil takes it away. A session is taken away

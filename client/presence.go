@@ -65,7 +65,7 @@ type presence struct {
 // too many are.
 func (c *Client) Present(p Presence) error {
 	if len(p.Watch) > wire.Watches {
-		return wire.Errorf(wire.CodeTooMany, "a session watches at most %d users", wire.Watches)
+		return wire.Errorf(wire.CodeTooMany, "a session can watch at most %d users", wire.Watches)
 	}
 	p.Watch = slices.Clone(p.Watch)
 	c.presence.mu.Lock()

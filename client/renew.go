@@ -14,7 +14,7 @@ func (l *link) expiring(*wire.Expiring) {
 			if err == nil {
 				return
 			}
-			l.c.cfg.Log.Info("the session has no new token yet", "why", err)
+			l.c.cfg.Log.Info("cannot refresh the session token yet", "err", err)
 			pause(l.ctx, halfJitter(tries, fullMin, fullMax))
 		}
 	})

@@ -14,7 +14,7 @@ import (
 // noToken is the failure of Config.Token.
 type noToken struct{ err error }
 
-func (e *noToken) Error() string { return fmt.Sprintf("client: no token: %v", e.err) }
+func (e *noToken) Error() string { return fmt.Sprintf("client: cannot get a token: %v", e.err) }
 func (e *noToken) Unwrap() error { return e.err }
 
 // enter connects to a node and says who the client is: by what the last session
@@ -26,7 +26,7 @@ func (c *Client) enter(addr string, within time.Duration) (*link, error) {
 		if code := said(err).GetCode(); code != wire.CodeUnauthenticated && code != wire.CodeTokenExpired {
 			return l, err
 		}
-		c.cfg.Log.Info("not resumed", "addr", addr, "why", err)
+		c.cfg.Log.Info("cannot resume the session", "addr", addr, "err", err)
 	}
 	if c.cfg.Token == nil {
 		return c.open(addr, within, &wire.Hello{App: c.cfg.GuestOf})

@@ -176,7 +176,7 @@ func (s *Session) register(f *wire.Frame, done func(*wire.Frame, error)) error {
 		return errLost(nil)
 	case done == nil:
 	case len(s.open) >= openCalls:
-		return wire.Errorf(wire.CodeOverloaded, "%d calls are unanswered", openCalls)
+		return wire.Errorf(wire.CodeOverloaded, "too many requests in progress: %d", openCalls)
 	default:
 		s.open[f.Id] = done
 	}
@@ -196,7 +196,7 @@ func (s *Session) push(f *wire.Frame) error {
 	}
 	switch err := s.queue.Push(b); {
 	case errors.Is(err, sendq.ErrFull):
-		return wire.Errorf(wire.CodeOverloaded, "%d bytes wait to be sent", s.queue.Len())
+		return wire.Errorf(wire.CodeOverloaded, "the send buffer is full: %d bytes are waiting", s.queue.Len())
 	case err != nil:
 		return errLost(err)
 	}

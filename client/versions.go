@@ -47,7 +47,7 @@ type UserReaction struct {
 func (c *Client) Reactions(ctx context.Context, room string, seq uint64, after UserReaction) (reactions []UserReaction, err error) {
 	answer, err := c.Query(ctx, "rooms.reactions", room, strconv.FormatUint(seq, 10), after.User, after.Key)
 	if err == nil && json.Unmarshal(answer, &reactions) != nil {
-		err = wire.Errorf(wire.CodeProtocol, "the reactions cannot be read")
+		err = wire.Errorf(wire.CodeProtocol, "cannot decode the reactions")
 	}
 	return reactions, err
 }

@@ -39,7 +39,7 @@ func (c Config) connectWebSocket(ctx context.Context, addr string) (*conn, error
 	}
 	if hs.Protocol != wire.WebSocketProtocol {
 		_ = raw.Close()
-		return nil, fmt.Errorf("client: %s does not speak %s", addr, wire.WebSocketProtocol)
+		return nil, fmt.Errorf("client: %s does not support the subprotocol %s", addr, wire.WebSocketProtocol)
 	}
 	s := &webSocket{Conn: raw, in: raw, stop: make(chan struct{})}
 	if early != nil {
@@ -82,7 +82,7 @@ type webSocketClosed struct {
 }
 
 func (e *webSocketClosed) Error() string {
-	return fmt.Sprintf("the node closed the connection with %d: %s", e.code, e.reason)
+	return fmt.Sprintf("the node closed the connection with code %d: %s", e.code, e.reason)
 }
 
 func (s *webSocket) Read(p []byte) (int, error) {
@@ -106,12 +106,12 @@ func (s *webSocket) next() error {
 	case err != nil:
 		return err
 	case h.Masked || h.Rsv != 0:
-		return wire.Errorf(wire.CodeProtocol, "a WebSocket frame of a node is not masked, and without extensions")
+		return wire.Errorf(wire.CodeProtocol, "invalid WebSocket frame: a node must not use masking or extensions")
 	case h.OpCode == ws.OpBinary || h.OpCode == ws.OpContinuation:
 		s.left = h.Length
 		return nil
 	case !h.OpCode.IsControl() || h.Length > ws.MaxControlFramePayloadSize:
-		return wire.Errorf(wire.CodeProtocol, "a WebSocket frame of kind %d", h.OpCode)
+		return wire.Errorf(wire.CodeProtocol, "unexpected WebSocket opcode %d", h.OpCode)
 	}
 	payload := make([]byte, h.Length)
 	if _, err := io.ReadFull(s.in, payload); err != nil {

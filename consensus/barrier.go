@@ -106,7 +106,7 @@ func (g *group) barrier() error {
 		}
 	}
 	if err := g.fsm.wait(ctx, e.Index); err != nil {
-		return wire.Errorf(wire.CodeUnavailable, "barrier: applying takes too long")
+		return wire.Errorf(wire.CodeUnavailable, "barrier: timed out waiting for entries to be applied")
 	}
 	return nil
 }

@@ -194,7 +194,7 @@ func appendOf(node string, b *wire.Beat) *raft.AppendEntriesRequest {
 func beatReply(response any, err error) *wire.BeatReply {
 	r, ok := response.(*raft.AppendEntriesResponse)
 	if err == nil && !ok {
-		err = errors.New("no answer to AppendEntries")
+		err = errors.New("no response to AppendEntries")
 	}
 	if err != nil {
 		return &wire.BeatReply{Error: err.Error()}

@@ -103,7 +103,7 @@ func (l *lanes) check() error {
 		return fmt.Errorf("%d commands of %d bytes wait, and %d bytes are counted", len(l.waiting), bytes, l.bytes)
 	}
 	if l.running < 0 || l.running == 0 && len(l.waiting) > 0 && !l.held {
-		return fmt.Errorf("%d commands wait, and nobody carries them", len(l.waiting))
+		return fmt.Errorf("%d commands are queued, but no goroutine is proposing them", len(l.waiting))
 	}
 	return nil
 }
@@ -120,7 +120,7 @@ func (b *inbox) check() error {
 		return fmt.Errorf("%d requests of %d bytes wait, and %d bytes are counted", len(b.queue), bytes, b.bytes)
 	}
 	if len(b.queue) > 0 && !b.busy && b.g.ctx.Err() == nil {
-		return fmt.Errorf("%d requests wait, and nobody takes them", len(b.queue))
+		return fmt.Errorf("%d requests are queued, but no goroutine is sending them", len(b.queue))
 	}
 	return nil
 }

@@ -66,11 +66,11 @@ var ErrLocked = errors.New("consensus: data folder is in use by another process"
 
 // ErrDamaged says that what the folder holds cannot be read any more. A node of a mesh begins
 // again with an empty one.
-var ErrDamaged = errors.New("consensus: the data is damaged; where other nodes have it, put the folder away and start again: the node gets all from them but what was pending here")
+var ErrDamaged = errors.New("consensus: the data is damaged; if other nodes have replicas, move the data folder away and restart: the node recovers everything from them except its own pending sends")
 
 // ErrHalfRestored says that a group's data is half of a snapshot whose file is
 // gone: it must be given up and fetched anew from the other replicas.
-var ErrHalfRestored = errors.New("consensus: group was left in the middle of a snapshot")
+var ErrHalfRestored = errors.New("consensus: a snapshot installation was interrupted")
 
 // Machine is the state machine of one group. Its methods are called from one
 // goroutine at a time.

@@ -60,7 +60,7 @@ func command(node string, m *wire.RaftMessage) (any, error) {
 	case *wire.RaftMessage_TimeoutNow:
 		return &raft.TimeoutNowRequest{RPCHeader: h}, nil
 	}
-	return nil, fmt.Errorf("no request that this node knows")
+	return nil, fmt.Errorf("unknown request type")
 }
 
 // checkEntry refuses an entry at which Raft would end the process.
@@ -72,14 +72,14 @@ func checkEntry(e *wire.LogEntry) error {
 		_, err := decodeConfiguration(e.Data)
 		return err
 	}
-	return wire.Errorf(wire.CodeBadRequest, "an entry of kind %d", e.Type)
+	return wire.Errorf(wire.CodeBadRequest, "unknown entry type %d", e.Type)
 }
 
 // decodeConfiguration is that of Raft, which panics if it cannot.
 func decodeConfiguration(b []byte) (c raft.Configuration, err error) {
 	defer func() {
 		if why := recover(); why != nil {
-			err = wire.Errorf(wire.CodeBadRequest, "no configuration: %v", why)
+			err = wire.Errorf(wire.CodeBadRequest, "invalid Raft configuration: %v", why)
 		}
 	}()
 	return raft.DecodeConfiguration(b), nil
@@ -107,7 +107,7 @@ func answer(group uint32, id uint64, response any, err error) *wire.RaftMessage 
 	case *raft.InstallSnapshotResponse:
 		m.Body = &wire.RaftMessage_SnapshotReply{SnapshotReply: &wire.InstallSnapshotReply{Term: r.Term, Success: r.Success}}
 	default:
-		m.Error = fmt.Sprintf("unexpected answer %T", response)
+		m.Error = fmt.Sprintf("unexpected response %T", response)
 	}
 	return m
 }
@@ -124,5 +124,5 @@ func isAnswer(m *wire.RaftMessage) bool {
 }
 
 func wrongAnswer(m *wire.RaftMessage) error {
-	return wire.Errorf(wire.CodeProtocol, "raft answer of the wrong kind %T", m.Body)
+	return wire.Errorf(wire.CodeProtocol, "unexpected Raft response type %T", m.Body)
 }

@@ -27,16 +27,16 @@ func (h *Host) Copied(ctx context.Context, id uint32, counts func(node string) b
 		}
 		switch {
 		case g.leader() != h.cfg.Node || r.CurrentTerm() != term: // what others have may be another log
-			return wire.Errorf(wire.CodeNotLeader, "another node leads group %d now", id)
+			return wire.Errorf(wire.CodeNotLeader, "another node is now the leader of group %d", id)
 		case has:
 			return nil
 		case !some:
-			return wire.Errorf(wire.CodeNotFound, "group %d has no replica that counts", id)
+			return wire.Errorf(wire.CodeNotFound, "group %d has no eligible replica to confirm the write", id)
 		}
 		select {
 		case <-news:
 		case <-ctx.Done():
-			return wire.Errorf(wire.CodeUnavailable, "no replica of group %d that counts has answered in time", id)
+			return wire.Errorf(wire.CodeUnavailable, "no eligible replica of group %d confirmed the write in time", id)
 		}
 	}
 }

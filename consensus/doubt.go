@@ -55,8 +55,8 @@ const (
 )
 
 var (
-	errDoubtful = errors.New("consensus: replica takes committed entries only")
-	errSilent   = errors.New("consensus: replica does not stand for election")
+	errDoubtful = errors.New("consensus: the replica is catching up and accepts only committed entries")
+	errSilent   = errors.New("consensus: the replica cannot be a candidate until it has caught up")
 )
 
 // examine finds out whether the store holds all of the group.
@@ -74,7 +74,7 @@ func (g *group) examine() error {
 		return err
 	}
 	if d.lost() && d != fresh {
-		g.h.cfg.Log.Error("replica must catch up before it votes", "group", g.cfg.ID, "reason", d.String(), "last", id.index, "tip", g.target().index)
+		g.h.cfg.Log.Error("the replica may have lost data and will not vote until it has caught up; keep the other replicas running", "group", g.cfg.ID, "reason", d.String(), "last", id.index, "catch_up_to", g.target().index)
 	}
 	g.since(time.Now())
 	return nil
@@ -166,7 +166,7 @@ func (g *group) trust(was doubt, why string) bool {
 		return false
 	}
 	if was != fresh {
-		g.h.cfg.Log.Info("replica takes part again", "group", g.cfg.ID, "reason", why, "last", id.index)
+		g.h.cfg.Log.Info("the replica has caught up and votes again", "group", g.cfg.ID, "reason", why, "last", id.index)
 	}
 	if was != behind {
 		// A new Raft waits for its timeout, as all others do, where a shorter

@@ -72,14 +72,14 @@ func (h *Host) Drop(id uint32) error {
 	}
 	if g := h.group(id); g != nil {
 		if _, in := find(g.replicas(g.instance()), h.cfg.Node); in && !g.removed() {
-			return later("group %d counts on its replica on this node", id)
+			return later("group %d still needs its replica on this node", id)
 		}
 		h.remove(g)
 	}
 	if err := h.s.drop(id); err != nil {
 		return wire.Errorf(wire.CodeUnavailable, "%v", err)
 	}
-	h.cfg.Log.Info("replica is dropped", "group", id)
+	h.cfg.Log.Info("deleted a replica", "group", id)
 	return nil
 }
 
@@ -132,7 +132,7 @@ func (s *store) resumeDrops() error {
 	var groups []uint32
 	for ok := it.First(); ok; ok = it.Next() {
 		if string(it.Key()[5:]) == droppedKey {
-			if err := checkVersion("mark of a dropped group", it.Value(), droppedVersion); err != nil {
+			if err := checkVersion("dropped-group marker", it.Value(), droppedVersion); err != nil {
 				_ = it.Close()
 				return err
 			}
@@ -144,7 +144,7 @@ func (s *store) resumeDrops() error {
 	}
 	for _, g := range groups {
 		if err := s.forget(g); err != nil {
-			return fmt.Errorf("group %d was half dropped: %w", g, err)
+			return fmt.Errorf("the deletion of group %d was interrupted: %w", g, err)
 		}
 	}
 	return nil

@@ -53,13 +53,13 @@ func decodeEntry(b []byte) (entry, error) {
 	for range count {
 		n, size := binary.Uvarint(rest)
 		if size <= 0 || n > uint64(len(rest)-size) {
-			return entry{}, fmt.Errorf("raft entry is cut short")
+			return entry{}, fmt.Errorf("raft entry is truncated")
 		}
 		e.commands = append(e.commands, rest[size:size+int(n)])
 		rest = rest[size+int(n):]
 	}
 	if len(rest) > 0 {
-		return entry{}, fmt.Errorf("raft entry has %d bytes too many", len(rest))
+		return entry{}, fmt.Errorf("raft entry has %d trailing bytes", len(rest))
 	}
 	return e, nil
 }
@@ -90,7 +90,7 @@ func decodeHead(b []byte) (e entry, count int, rest []byte, err error) {
 
 // newer is the error for a record whose version this release does not know.
 func newer(what string, version, known byte) error {
-	return wire.Errorf(wire.CodeNewerFormat, "%s of format %d, this release knows %d", what, version, known)
+	return wire.Errorf(wire.CodeNewerFormat, "%s has format %d; this release supports format %d", what, version, known)
 }
 
 // checkVersion looks at the version byte of a stored record.

@@ -28,7 +28,7 @@ const (
 	inquireEvery = 100 * time.Millisecond
 )
 
-var errOutlived = errors.New("consensus: replica is of an earlier epoch than its group")
+var errOutlived = errors.New("consensus: the replica has an older epoch than its group")
 
 // epochs are the highest epochs heard of, by group; they are in the store too,
 // and stay there when a replica is dropped.
@@ -64,11 +64,11 @@ func encodeEpoch(epoch uint64) []byte {
 }
 
 func decodeEpoch(b []byte) (uint64, error) {
-	if err := checkVersion("epoch of a group", b, epochVersion); err != nil {
+	if err := checkVersion("group epoch", b, epochVersion); err != nil {
 		return 0, err
 	}
 	if len(b) != epochBytes {
-		return 0, errors.New("epoch of a group is malformed")
+		return 0, errors.New("group epoch is malformed")
 	}
 	return binary.BigEndian.Uint64(b[1:]), nil
 }
@@ -172,7 +172,7 @@ func (h *Host) retire(id uint32) {
 	if g == nil || !g.outlived() || h.down() != nil {
 		return
 	}
-	h.cfg.Log.Warn("a replica takes part no more: its group was recovered without it", "group", id, "epoch", g.epoch, "now", h.epochs.of(id))
+	h.cfg.Log.Warn("stopped a replica because its group was recovered without it", "group", id, "epoch", g.epoch, "group_epoch", h.epochs.of(id))
 	h.remove(g)
 }
 

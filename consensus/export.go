@@ -192,10 +192,10 @@ func readEnd(r *bufio.Reader, count uint64) error {
 		return cut(err)
 	}
 	if n != count {
-		return fmt.Errorf("snapshot of %d records has %d", n, count)
+		return fmt.Errorf("snapshot declares %d records but has %d", n, count)
 	}
 	if _, err := r.ReadByte(); !errors.Is(err, io.EOF) {
-		return errors.Join(errors.New("snapshot does not end where it should"), err)
+		return errors.Join(errors.New("snapshot does not end at the expected position"), err)
 	}
 	return nil
 }
@@ -207,7 +207,7 @@ func readBytes(r *bufio.Reader, buf []byte) ([]byte, error) {
 		return nil, cut(err)
 	}
 	if n > exportRecord {
-		return nil, wire.TooLarge("record of a snapshot", n, exportRecord)
+		return nil, wire.TooLarge("snapshot record", n, exportRecord)
 	}
 	if uint64(cap(buf)) < n {
 		buf = make([]byte, n)

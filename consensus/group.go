@@ -218,7 +218,7 @@ func (g *group) restartWith(why string, between func() error) bool {
 		if g.instance().LastIndex() == 0 {
 			level = slog.LevelInfo // as each new replica is
 		}
-		g.h.cfg.Log.Log(g.ctx, level, "raft is started again", "group", g.cfg.ID, "reason", why)
+		g.h.cfg.Log.Log(g.ctx, level, "restarting Raft for a group", "group", g.cfg.ID, "reason", why)
 	}
 	g.instance().stop()()
 	if !g.removed() {

@@ -135,7 +135,7 @@ func readGuard(fs vfs.FS, name string) (*guard, error) {
 		return nil, nil
 	}
 	if head[4] > guardVersion {
-		return nil, newer("tip file", head[4], guardVersion)
+		return nil, newer("write watermark (tip) file", head[4], guardVersion)
 	}
 	b := append(head, make([]byte, n*guardTip+4)...)
 	if _, err := io.ReadFull(f, b[guardHead:]); err != nil {
@@ -215,7 +215,7 @@ func (g *guard) flush() error {
 	g.mu.Unlock()
 	began := time.Now()
 	if err := g.write(b); err != nil {
-		return fmt.Errorf("tip file: %w", err)
+		return fmt.Errorf("write watermark (tip) file: %w", err)
 	}
 	g.mu.Lock()
 	g.took, g.shown = time.Since(began), max(g.shown, life)

@@ -58,7 +58,7 @@ func (g *group) handOver(node string) (string, error) {
 	}
 	// What is under way would end as unknown if it was not waited for.
 	if err := g.lanes.hold(g.ctx, g.cfg.Heartbeat); err != nil {
-		return "", wire.Errorf(wire.CodeUnavailable, "group %d: commands under way do not end", g.cfg.ID)
+		return "", wire.Errorf(wire.CodeUnavailable, "group %d: timed out waiting for commands in progress", g.cfg.ID)
 	}
 	defer g.lanes.release()
 	g.trans.handing.Store(true)
@@ -69,7 +69,7 @@ func (g *group) handOver(node string) (string, error) {
 	}
 	if err := g.end(r.handOver(to)); err != nil {
 		g.unblock(r)
-		return "", wire.Errorf(wire.CodeUnavailable, "group %d was not handed to %s: %v", g.cfg.ID, to, err)
+		return "", wire.Errorf(wire.CodeUnavailable, "cannot transfer the leadership of group %d to %s: %v", g.cfg.ID, to, err)
 	}
 	return g.newLeader(), nil
 }
@@ -102,9 +102,9 @@ func (g *group) successor(r *instance, node string) (string, error) {
 		n, ok := find(all, node)
 		switch {
 		case !ok || !n.Voter:
-			return "", wire.Errorf(wire.CodeBadRequest, "%s is no voter of group %d", node, g.cfg.ID)
+			return "", wire.Errorf(wire.CodeBadRequest, "%s is not a voter of group %d", node, g.cfg.ID)
 		case !n.caughtUp(last, nextBehind):
-			return "", later("%v cannot lead group %d yet, whose last entry is %d", n, g.cfg.ID, last)
+			return "", later("%v cannot lead group %d until it has caught up to entry %d", n, g.cfg.ID, last)
 		}
 		return node, nil
 	}
@@ -115,7 +115,7 @@ func (g *group) successor(r *instance, node string) (string, error) {
 		}
 	}
 	if best.Node == "" {
-		return "", later("no voter of group %d can take over now", g.cfg.ID)
+		return "", later("no voter of group %d can take over the leadership now", g.cfg.ID)
 	}
 	return best.Node, nil
 }
@@ -153,7 +153,7 @@ func (g *group) unblock(r *instance) {
 			return
 		}
 	}
-	g.restart("a transfer of leadership hangs")
+	g.restart("a leadership transfer is stuck")
 }
 
 // end waits for a future of Raft, but not longer than for the group.

@@ -47,7 +47,7 @@ func (l slowLock) Unlock() { <-l }
 // wire.CodeNewerFormat.
 func Open(cfg Config) (*Host, error) {
 	if cfg.Node == "" || cfg.Dir == "" || cfg.Machine == nil || cfg.Dial == nil {
-		return nil, errors.New("consensus: Config needs Node, Dir, Machine and Dial")
+		return nil, errors.New("consensus: Config requires Node, Dir, Machine and Dial")
 	}
 	h := &Host{
 		cfg:       cfg.withDefaults(),
@@ -110,7 +110,7 @@ func (h *Host) startGroup(cfg Group, anew bool) error {
 	}
 	g, err := h.open(cfg)
 	if errors.Is(err, errOutlived) && anew {
-		h.cfg.Log.Warn("a replica is made anew: its group was recovered without it, and what it had is removed", "group", cfg.ID)
+		h.cfg.Log.Warn("recreating a replica and deleting its old data because its group was recovered without it", "group", cfg.ID)
 		if err = h.s.drop(cfg.ID); err == nil {
 			g, err = h.open(cfg)
 		}
@@ -265,7 +265,7 @@ func (h *Host) read(id uint32, read func(*fsm, func(Reader)) error, fn func(Read
 	case err == nil:
 		return nil
 	case errors.Is(err, errClosed):
-		return wire.Errorf(wire.CodeShuttingDown, "the node is going away")
+		return wire.Errorf(wire.CodeShuttingDown, "the node is shutting down")
 	}
 	return wire.Errorf(wire.CodeUnavailable, "%v", err)
 }

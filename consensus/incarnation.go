@@ -16,7 +16,7 @@ import (
 // ErrOldDisk says that a node came with a life that is over: with an old copy of
 // its disk, or with an empty one. Its stream is refused; the node is told, and
 // comes back as one that must catch up before it votes.
-var ErrOldDisk = errors.New("consensus: node comes with an old copy of its disk, or with an empty one")
+var ErrOldDisk = errors.New("consensus: the node started with an outdated or empty data folder")
 
 // life is one life of a node: each start has a higher number, and so has, every
 // renewEvery, one that lasts. The nonce tells lives of one number apart.
@@ -50,10 +50,10 @@ func openLives(s *store) (*lives, error) {
 	for ok := it.First(); ok; ok = it.Next() {
 		value, err := it.ValueAndErr()
 		if err == nil {
-			err = checkVersion("life of a node", value, lifeVersion)
+			err = checkVersion("node incarnation", value, lifeVersion)
 		}
 		if err == nil && len(value) != lifeBytes {
-			err = fmt.Errorf("life of a node of %d bytes", len(value))
+			err = fmt.Errorf("node incarnation has an invalid length of %d bytes", len(value))
 		}
 		if err != nil {
 			return nil, errors.Join(err, it.Close())
@@ -89,7 +89,7 @@ func (l *lives) meet(ctx context.Context, node string, now life) error {
 	case now == last:
 		return nil
 	case now.number <= last.number:
-		return fmt.Errorf("%w: %s comes with life %d, and life %d was seen", ErrOldDisk, node, now.number, last.number)
+		return fmt.Errorf("%w: %s has incarnation %d, but incarnation %d was already seen", ErrOldDisk, node, now.number, last.number)
 	}
 	value := binary.BigEndian.AppendUint64([]byte{lifeVersion}, now.number)
 	value = binary.BigEndian.AppendUint64(value, now.nonce)
@@ -126,7 +126,7 @@ func (h *Host) greeting(node string) *wire.RaftMessage {
 // known here. Its error means that the node must not be listened to.
 func (h *Host) greeted(p *peer, m *wire.NodeLife) error {
 	if m == nil {
-		return wire.Errorf(wire.CodeProtocol, "a stream of raft begins without the life of %s", p.node)
+		return wire.Errorf(wire.CodeProtocol, "the Raft stream from %s does not start with the node's incarnation", p.node)
 	}
 	p.packer.Agree(m.Dictionaries)
 	if h.s.guard == nil {
@@ -137,7 +137,7 @@ func (h *Host) greeted(p *peer, m *wire.NodeLife) error {
 	}
 	err := h.lives.meet(h.ctx, p.node, life{m.Life, m.Nonce})
 	if errors.Is(err, ErrOldDisk) {
-		h.cfg.Log.Error("a node is refused", "peer", p.node, "error", err)
+		h.cfg.Log.Error("refused a Raft connection from a node", "peer", p.node, "error", err)
 		_ = p.send(h.greeting(p.node), false) // so that it learns of it
 	}
 	return err
@@ -163,12 +163,12 @@ func (h *Host) outlived(by string, seen uint64) {
 	if !told || h.down() != nil {
 		return
 	}
-	h.cfg.Log.Error("the disk of this node is an old copy, or was empty: its replicas must catch up before they vote",
+	h.cfg.Log.Error("this node's data folder is outdated or was empty; its replicas will not vote until they have caught up",
 		"peer", by, "seen", seen)
 	for _, g := range h.all() {
 		if g.doubt() == unknown {
 			g.since(time.Now())
-			g.restart("the disk is an old copy")
+			g.restart("the data folder is outdated")
 			g.start(g.settle)
 		}
 	}

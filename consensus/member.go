@@ -43,11 +43,11 @@ func (h *Host) AddLearner(ctx context.Context, id uint32, node string, seen uint
 	return h.change(ctx, id, node, seen, func(g *group, c members) (changer, error) {
 		switch n, ok := find(c.replicas, node); {
 		case ok && n.Voter:
-			return nil, wire.Errorf(wire.CodeBadRequest, "%s is a voter of group %d", node, id)
+			return nil, wire.Errorf(wire.CodeBadRequest, "%s is already a voter of group %d", node, id)
 		case ok:
 			return nil, nil
 		case len(c.replicas) >= ReplicasMost:
-			return nil, wire.Errorf(wire.CodeTooMany, "group %d has %d replicas already", id, len(c.replicas))
+			return nil, wire.Errorf(wire.CodeTooMany, "group %d already has %d replicas, which is the limit", id, len(c.replicas))
 		}
 		return func(at uint64) raft.IndexFuture {
 			return c.r.AddNonvoter(raft.ServerID(node), raft.ServerAddress(node), at, changeTimeout)
@@ -62,11 +62,11 @@ func (h *Host) Promote(ctx context.Context, id uint32, node string, seen uint64)
 		n, ok := find(c.replicas, node)
 		switch last := c.r.LastIndex(); {
 		case !ok:
-			return nil, wire.Errorf(wire.CodeBadRequest, "%s is no learner of group %d", node, id)
+			return nil, wire.Errorf(wire.CodeBadRequest, "%s is not a learner of group %d", node, id)
 		case n.Voter:
 			return nil, nil
 		case !n.caughtUp(last, promoteBehind):
-			return nil, later("%v gets no vote in group %d yet, whose last entry is %d", n, id, last)
+			return nil, later("%v cannot become a voter of group %d until it has caught up to entry %d", n, id, last)
 		}
 		if err := c.survive(append(c.voters(""), n)); err != nil {
 			return nil, err
@@ -84,7 +84,7 @@ func (h *Host) Demote(ctx context.Context, id uint32, node string, seen uint64) 
 	return h.change(ctx, id, node, seen, func(g *group, c members) (changer, error) {
 		switch n, ok := find(c.replicas, node); {
 		case !ok:
-			return nil, wire.Errorf(wire.CodeBadRequest, "%s is no voter of group %d", node, id)
+			return nil, wire.Errorf(wire.CodeBadRequest, "%s is not a voter of group %d", node, id)
 		case !n.Voter:
 			return nil, nil
 		}
@@ -139,10 +139,10 @@ func (c members) survive(voters []Replica) error {
 		}
 	}
 	if len(voters) == 0 {
-		return wire.Errorf(wire.CodeBadRequest, "a group needs a voter")
+		return wire.Errorf(wire.CodeBadRequest, "a group must have at least one voter")
 	}
 	if n <= len(voters)/2 {
-		return later("of the %d voters that there would be %d answer now, which is no quorum", len(voters), n)
+		return later("the change would leave %d voters with only %d reachable, which is not a quorum", len(voters), n)
 	}
 	return nil
 }
@@ -159,7 +159,7 @@ func (c members) without(g *group, node string) error {
 	if err != nil {
 		return err
 	}
-	e := wire.Errorf(wire.CodeNotLeader, "%s gave up the lead of group %d, to go on at the new leader", node, g.cfg.ID)
+	e := wire.Errorf(wire.CodeNotLeader, "%s gave up the leadership of group %d; retry on the new leader", node, g.cfg.ID)
 	e.Node = leader
 	return e
 }
@@ -174,7 +174,7 @@ func later(format string, args ...any) *wire.Error {
 // change makes one change. plan says how, nil = it is as it should be.
 func (h *Host) change(ctx context.Context, id uint32, node string, seen uint64, plan func(*group, members) (changer, error)) error {
 	if node == "" || len(node) > nodeBytes {
-		return wire.Errorf(wire.CodeBadRequest, "a node has a name of 1 to %d bytes", nodeBytes)
+		return wire.Errorf(wire.CodeBadRequest, "a node ID must have 1 to %d bytes", nodeBytes)
 	}
 	g := h.group(id)
 	if g == nil {
@@ -187,7 +187,7 @@ func (h *Host) change(ctx context.Context, id uint32, node string, seen uint64, 
 // ctx ends.
 func (g *group) alone(ctx context.Context, fn func() error) error {
 	if !g.turn.TryLock() {
-		return later("another change of group %d is under way", g.cfg.ID)
+		return later("another membership change of group %d is in progress", g.cfg.ID)
 	}
 	done := make(chan error, 1)
 	if !g.start(func() {
@@ -202,7 +202,7 @@ func (g *group) alone(ctx context.Context, fn func() error) error {
 	case err := <-done:
 		return err
 	case <-ctx.Done():
-		return wire.Errorf(wire.CodeUnavailable, "change of group %d: %v", g.cfg.ID, ctx.Err())
+		return wire.Errorf(wire.CodeUnavailable, "membership change of group %d: %v", g.cfg.ID, ctx.Err())
 	}
 }
 
@@ -220,7 +220,7 @@ func (g *group) change(seen uint64, plan func(*group, members) (changer, error))
 	}
 	at := g.fsm.configured().index
 	if seen != 0 && seen != at {
-		return wire.Errorf(wire.CodeConflict, "the configuration of group %d changed: it is that of entry %d, not %d", g.cfg.ID, at, seen)
+		return wire.Errorf(wire.CodeConflict, "the configuration of group %d changed: it is at entry %d, expected %d", g.cfg.ID, at, seen)
 	}
 	do, err := plan(g, members{r, g.replicas(r)})
 	if do == nil || err != nil {
@@ -231,7 +231,7 @@ func (g *group) change(seen uint64, plan func(*group, members) (changer, error))
 		return err
 	}
 	if err := g.fsm.wait(ctx, f.Index()); err != nil {
-		return wire.Errorf(wire.CodeUnavailable, "group %d: applying takes too long", g.cfg.ID)
+		return wire.Errorf(wire.CodeUnavailable, "group %d: timed out waiting for entries to be applied", g.cfg.ID)
 	}
 	return nil
 }
@@ -244,11 +244,11 @@ func (g *group) changed(err error, at uint64) error {
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress):
 		return g.notLeader()
 	case errors.Is(err, raft.ErrEnqueueTimeout):
-		return later("another change of group %d is not committed yet", g.cfg.ID)
+		return later("another membership change of group %d is not committed yet", g.cfg.ID)
 	case errors.Is(err, raft.ErrLeadershipLost), errors.Is(err, raft.ErrRaftShutdown), errors.Is(err, errClosed):
-		return wire.Errorf(wire.CodeUnavailable, "change of group %d: %v", g.cfg.ID, err)
+		return wire.Errorf(wire.CodeUnavailable, "membership change of group %d: %v", g.cfg.ID, err)
 	}
-	return wire.Errorf(wire.CodeConflict, "change of group %d at entry %d: %v", g.cfg.ID, at, err)
+	return wire.Errorf(wire.CodeConflict, "membership change of group %d at entry %d: %v", g.cfg.ID, at, err)
 }
 
 // configuration is one that is committed, and the entry that it came with.

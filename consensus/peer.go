@@ -15,7 +15,7 @@ import (
 
 var (
 	errBackoff = errors.New("consensus: peer was unreachable a moment ago")
-	errTimeout = errors.New("consensus: peer did not answer in time")
+	errTimeout = errors.New("consensus: peer did not respond in time")
 	errClosed  = errors.New("consensus: host is closed")
 )
 
@@ -199,7 +199,7 @@ func (c *conn) broken(err error) {
 		p.redial = time.Now().Add(p.pause)
 	}
 	p.mu.Unlock()
-	p.failAll(fmt.Errorf("consensus: stream to %s broke: %w", p.node, err))
+	p.failAll(fmt.Errorf("consensus: stream to %s failed: %w", p.node, err))
 }
 
 func (c *conn) close() {

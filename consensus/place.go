@@ -127,7 +127,7 @@ func (g *group) leftOut(leader string, index uint64, asked time.Time) {
 	defer g.place.mu.Unlock()
 	if g.place.removed.Before(asked) {
 		g.place.removed = asked
-		g.h.cfg.Log.Info("replica was taken out of its group", "group", g.cfg.ID, "leader", leader, "entry", index)
+		g.h.cfg.Log.Info("the replica was removed from its group", "group", g.cfg.ID, "leader", leader, "entry", index)
 	}
 }
 

@@ -124,11 +124,11 @@ func (r Replica) caughtUp(last, behind uint64) bool {
 func (r Replica) String() string {
 	switch {
 	case r.Doubtful:
-		return r.Node + " (may have forgotten entries)"
+		return r.Node + " (may have lost entries)"
 	case r.Heard.IsZero():
-		return r.Node + " (has not answered yet)"
+		return r.Node + " (has not responded yet)"
 	}
-	return fmt.Sprintf("%s (has entry %d, answered %v ago)", r.Node, r.Match, time.Since(r.Heard).Round(time.Millisecond))
+	return fmt.Sprintf("%s (has entry %d, responded %v ago)", r.Node, r.Match, time.Since(r.Heard).Round(time.Millisecond))
 }
 
 // find returns the replica of a node.

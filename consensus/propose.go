@@ -257,7 +257,7 @@ func (l *lanes) translate(err error) error {
 
 // notLeader is a certain refusal with a hint.
 func (g *group) notLeader() *wire.Error {
-	e := wire.Errorf(wire.CodeNotLeader, "this node does not lead group %d", g.cfg.ID)
+	e := wire.Errorf(wire.CodeNotLeader, "this node is not the leader of group %d", g.cfg.ID)
 	if leader := g.leader(); leader != g.h.cfg.Node {
 		e.Node = leader
 	}
@@ -327,6 +327,6 @@ func (l *lanes) transferring() {
 		l.refused = now
 	case now.Sub(l.refused) > transferTimeout:
 		l.refused = time.Time{}
-		l.g.start(func() { l.g.restart("a transfer of leadership hangs") })
+		l.g.start(func() { l.g.restart("a leadership transfer is stuck") })
 	}
 }

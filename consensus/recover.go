@@ -34,21 +34,21 @@ func (h *Host) Recover(id uint32, of func(epoch uint64) (command []byte)) (epoch
 	case err != nil:
 		return 0, wire.Errorf(wire.CodeUnavailable, "%v", err)
 	case last.index <= 1:
-		return 0, wire.Errorf(wire.CodeBadRequest, "the replica of group %d on this node has nothing", id)
+		return 0, wire.Errorf(wire.CodeBadRequest, "the replica of group %d on this node has no data", id)
 	case g.removed():
-		return 0, wire.Errorf(wire.CodeBadRequest, "the replica of group %d on this node was taken out of the group", id)
+		return 0, wire.Errorf(wire.CodeBadRequest, "the replica of group %d on this node was removed from the group", id)
 	case g.instance().State() == raft.Leader && g.barrier() == nil:
 		return 0, wire.Errorf(wire.CodeConflict, "group %d has a leader and a quorum", id)
 	}
 	epoch = max(g.epoch+1, uint64(max(0, g.h.cfg.Now().UnixMilli())))
-	h.cfg.Log.Warn("a group is recovered by hand, with this replica alone", "group", id, "epoch", epoch, "last", last.index, "doubt", g.doubt().String())
+	h.cfg.Log.Warn("recovering a group from this replica alone, as an operator requested", "group", id, "epoch", epoch, "last", last.index, "possible_loss", g.doubt().String())
 	h.remove(g)
 	if err = g.goAlone(epoch, of(epoch)); err == nil {
 		g.cfg.Preferred = true // it leads at once
 		g, err = h.open(g.cfg)
 	}
 	if err != nil {
-		return 0, wire.Errorf(wire.CodeUnavailable, "%v", h.s.fail(fmt.Errorf("group %d in the middle of a recovery: %w", id, err)))
+		return 0, wire.Errorf(wire.CodeUnavailable, "%v", h.s.fail(fmt.Errorf("the recovery of group %d was interrupted: %w", id, err)))
 	}
 	h.begin(g)
 	return epoch, nil
@@ -90,7 +90,7 @@ func (g *group) goAlone(epoch uint64, command []byte) error {
 	}
 	g.h.epochs.set(g.cfg.ID, epoch)
 	if d := g.doubt(); d != sure && !g.setDoubt(d, sure, logID{term, last.index + 2}) {
-		return fmt.Errorf("the doubt (%v) does not end", d)
+		return fmt.Errorf("cannot clear the replica's possible data loss state (%v)", d)
 	}
 	return nil
 }

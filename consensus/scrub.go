@@ -27,7 +27,7 @@ func (h *Host) Scrub(ctx context.Context, id uint32) error {
 		err = h.s.scrub(ctx, id)
 	}
 	if err != nil {
-		return wire.Errorf(wire.CodeUnavailable, "group %d cannot be scrubbed: %v", id, err)
+		return wire.Errorf(wire.CodeUnavailable, "cannot purge removed data of group %d from the disk: %v", id, err)
 	}
 	return nil
 }
@@ -82,7 +82,7 @@ func (s *store) scrub(ctx context.Context, group uint32) error {
 		}
 	}
 	if s.db.Metrics().Snapshots.PinnedKeys != pinned {
-		return errors.New("who reads the store still sees what was removed")
+		return errors.New("an open reader of the store can still see the removed data")
 	}
 	return s.cleared(ctx, before)
 }

@@ -78,8 +78,8 @@ func (h *Host) Serve(node string, s Stream) error {
 
 // What peers are told who ask in vain.
 const (
-	notHere = "group is not here"
-	tooMany = "too many requests wait"
+	notHere = "the group is not on this node"
+	tooMany = "too many requests are queued"
 )
 
 func (h *Host) refuse(p *peer, m *wire.RaftMessage, why string) {
@@ -324,7 +324,7 @@ func (h *Host) ServeSnapshot(node string, s Stream) error {
 func (h *Host) receive(node string, m *wire.RaftMessage, data io.Reader) (any, error) {
 	g, head := h.group(m.Group), m.GetSnapshot()
 	if g == nil || head == nil || !h.agree(m.Group, m.Epoch) {
-		return nil, wire.Errorf(wire.CodeBadRequest, "no snapshot of a group that is here")
+		return nil, wire.Errorf(wire.CodeBadRequest, "the request is not a snapshot of a group on this node")
 	}
 	if _, err := decodeConfiguration(head.Configuration); err != nil {
 		return nil, err

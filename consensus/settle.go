@@ -39,7 +39,7 @@ func (g *group) settleNow() {
 			return
 		case d == behind || d == unsure:
 			if g.caughtUp() {
-				g.trust(d, "its log has reached the tip")
+				g.trust(d, "its log has reached the durable write watermark")
 			} else if d == unsure {
 				patience = g.ask(d, patience)
 			}
@@ -157,9 +157,9 @@ func (g *group) settleUnsure(answers []told, voters int) {
 		}
 	}
 	if len(answers) >= voters-1 {
-		g.trust(unsure, "no voter has what was being written")
+		g.trust(unsure, "no voter has the interrupted write")
 	} else if g.doubtFor() > unsureFor && g.leader() == "" {
-		g.trust(unsure, "the voters that answer do not have what was being written")
+		g.trust(unsure, "no reachable voter has the interrupted write")
 	}
 }
 
@@ -191,7 +191,7 @@ func (g *group) adopt(d doubt, a told) {
 		return
 	}
 	if g.setDoubt(d, behind, logID{a.IndexTerm, a.Index}) && d == unknown {
-		g.h.cfg.Log.Info("replica knows how far it must catch up", "group", g.cfg.ID, "tip", a.Index, "leader", a.node)
+		g.h.cfg.Log.Info("the replica learned which entry it must catch up to", "group", g.cfg.ID, "catch_up_to", a.Index, "leader", a.node)
 	}
 }
 
@@ -200,7 +200,7 @@ func (g *group) restartSpent(term uint64) bool {
 	if g.instance().CurrentTerm() > term {
 		return true
 	}
-	return g.restartWith("votes of a former life are spent", func() error { return g.stable.spend(term) })
+	return g.restartWith("skipping terms in which the replica may have voted before it lost data; no action is needed", func() error { return g.stable.spend(term) })
 }
 
 // findTip answers a peer in doubt.
@@ -246,11 +246,11 @@ func (g *group) tipFor() (*wire.FindTipReply, error) {
 	if index > 0 {
 		var ok bool
 		if id.term, ok = g.termOf(index); !ok {
-			return nil, errors.New("log was cut meanwhile")
+			return nil, errors.New("the log was truncated concurrently")
 		}
 	}
 	if r.CurrentTerm() != term {
-		return nil, errors.New("term changed meanwhile")
+		return nil, errors.New("the term changed concurrently")
 	}
 	return &wire.FindTipReply{Term: term, Index: id.index, IndexTerm: id.term, Confirmed: confirmed}, nil
 }

@@ -124,7 +124,7 @@ func (t *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 	m := t.meta
 	t.mu.Unlock()
 	if m.ID != id {
-		return nil, nil, fmt.Errorf("snapshot %s is gone", id)
+		return nil, nil, fmt.Errorf("snapshot %s no longer exists", id)
 	}
 	release, err := t.h.slot(t.h.sending)
 	if err != nil {
@@ -234,7 +234,7 @@ func (t *snapshotStore) installed(r *received, pos position) error {
 	t.logs.setFloor(r.meta)
 	t.meta, t.received = r.meta, nil
 	if err := t.h.cfg.FS.Remove(t.path(r.file)); err != nil {
-		t.h.cfg.Log.Warn("snapshot file stays", "file", r.file, "error", err)
+		t.h.cfg.Log.Warn("cannot delete a snapshot file", "file", r.file, "error", err)
 	}
 	return nil
 }
@@ -273,7 +273,7 @@ type sink struct {
 func (s *sink) ID() string { return s.meta.ID }
 
 // errHave says that a received snapshot ends with an entry that the log has.
-var errHave = errors.New("consensus: the log has what the snapshot covers")
+var errHave = errors.New("consensus: the log already contains the snapshot's entries")
 
 func (s *sink) Write(p []byte) (int, error) {
 	if s.file == nil {

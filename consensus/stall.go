@@ -19,7 +19,7 @@ const (
 	watchDiskEvery = 250 * time.Millisecond
 )
 
-var errStalled = errors.New("consensus: the disk does not answer")
+var errStalled = errors.New("consensus: the disk is not responding")
 
 // stall knows the durable writes that are under way.
 type stall struct {
@@ -90,12 +90,12 @@ func (h *Host) watchDisk() {
 		}
 		now := h.s.stall.stalled()
 		if now && !was {
-			h.cfg.Log.Error("the disk does not answer: this node leads no more", "after", stallAfter)
+			h.cfg.Log.Error("the disk is not responding, so this node gives up its leaderships; check the disk", "after", stallAfter)
 			for _, g := range h.all() {
 				g.abdicate()
 			}
 		} else if was && !now {
-			h.cfg.Log.Warn("the disk answers again")
+			h.cfg.Log.Warn("the disk is responding again")
 		}
 		was = now
 	}

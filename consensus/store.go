@@ -102,7 +102,7 @@ func openStore(cfg Config, fatal func(error)) (*store, error) {
 		return s, nil
 	}
 	if err := s.openGuard(cfg); err != nil {
-		return nil, errors.Join(fmt.Errorf("consensus: tip files of %s: %w", cfg.Dir, err), s.close())
+		return nil, errors.Join(fmt.Errorf("consensus: write watermark (tip) files of %s: %w", cfg.Dir, err), s.close())
 	}
 	return s, nil
 }
@@ -218,7 +218,7 @@ func (s *store) checkVersion(dir string) error {
 	case !ok:
 		return s.set([]byte{tableFormat}, []byte{storeVersion})
 	case len(value) == 0 || value[0] > storeVersion:
-		return wire.Errorf(wire.CodeNewerFormat, "data folder %s has format %v, this release knows %d", dir, value, storeVersion)
+		return wire.Errorf(wire.CodeNewerFormat, "data folder %s has format %v; this release supports format %d", dir, value, storeVersion)
 	}
 	return nil
 }

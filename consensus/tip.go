@@ -70,11 +70,11 @@ func (s *store) writes(group uint32) (uint64, error) {
 	if err != nil || !ok {
 		return 0, err
 	}
-	if err := checkVersion("number of writes", value, writesVersion); err != nil {
+	if err := checkVersion("write counter", value, writesVersion); err != nil {
 		return 0, err
 	}
 	if len(value) != 9 {
-		return 0, fmt.Errorf("number of writes of %d bytes", len(value))
+		return 0, fmt.Errorf("write counter has an invalid length of %d bytes", len(value))
 	}
 	return binary.BigEndian.Uint64(value[1:]), nil
 }

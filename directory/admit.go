@@ -80,10 +80,10 @@ func (s *State) GossipKeys() GossipKeys { return s.gossip }
 
 func (s *State) putToken(t Token) *Refusal {
 	if _, ok := s.tokens[t.ID]; ok {
-		return refuse(CodeConflict, "there is a token %q already", t.ID)
+		return refuse(CodeConflict, "join token %q already exists", t.ID)
 	}
 	if t.Node != "" {
-		return refuse(CodeBadRequest, "token %q is new, and spent", t.ID)
+		return refuse(CodeBadRequest, "new join token %q must not be marked as used", t.ID)
 	}
 	s.tokens = maps.Clone(s.tokens)
 	maps.DeleteFunc(s.tokens, func(_ string, old Token) bool { return old.Expires+tokenKept < t.Made })
@@ -93,7 +93,7 @@ func (s *State) putToken(t Token) *Refusal {
 
 func (s *State) deleteToken(id string) *Refusal {
 	if _, ok := s.tokens[id]; !ok {
-		return refuse(CodeNotFound, "there is no token %q", id)
+		return refuse(CodeNotFound, "join token %q not found", id)
 	}
 	s.tokens = maps.Clone(s.tokens)
 	delete(s.tokens, id)
@@ -107,21 +107,21 @@ func (s *State) join(j Join) *Refusal {
 	is, taken := s.nodes[j.Node.ID]
 	switch {
 	case !ok:
-		return refuse(CodeNotFound, "there is no token %q", j.Token)
+		return refuse(CodeNotFound, "join token %q not found", j.Token)
 	case s.revoked[j.Node.ID]:
-		return refuse(CodeConflict, "node %q was revoked: give the new one another id", j.Node.ID)
+		return refuse(CodeConflict, "node %q was revoked: use a different ID for the new node", j.Node.ID)
 	case j.Node.Key == "":
 		return refuse(CodeBadRequest, "node %q has no key", j.Node.ID)
 	case (t.Node == j.Node.ID || t.Many && is.Region == t.Region) && is.Key == j.Node.Key:
 		// again
 	case t.Node != "" && !t.Many:
-		return refuse(CodeJoinUsed, "the token was used by node %q", t.Node)
+		return refuse(CodeJoinUsed, "the join token was already used by node %q", t.Node)
 	case j.At >= t.Expires:
-		return refuse(CodeJoinExpired, "the token has run out")
+		return refuse(CodeJoinExpired, "the join token has expired: create a new one")
 	case t.Region != j.Node.Region:
-		return refuse(CodeJoinRegion, "the token is for region %q, not for %q", t.Region, j.Node.Region)
+		return refuse(CodeJoinRegion, "the join token is for region %q, not for %q", t.Region, j.Node.Region)
 	case taken:
-		return refuse(CodeConflict, "there is a node %q already: give the new one another id", j.Node.ID)
+		return refuse(CodeConflict, "node %q already exists: use a different ID for the new node", j.Node.ID)
 	}
 	j.Node.Signer = t.Signer
 	t.Node = j.Node.ID
@@ -132,7 +132,7 @@ func (s *State) join(j Join) *Refusal {
 
 func (s *State) revoke(id string) *Refusal {
 	if _, ok := s.nodes[id]; !ok {
-		return refuse(CodeNotFound, "there is no node %q", id)
+		return refuse(CodeNotFound, "node %q not found", id)
 	}
 	s.revoked = maps.Clone(s.revoked)
 	s.revoked[id] = true
@@ -143,7 +143,7 @@ func (s *State) revoke(id string) *Refusal {
 func (s *State) leave(id string, leaving bool) *Refusal {
 	n, ok := s.nodes[id]
 	if !ok {
-		return refuse(CodeNotFound, "there is no node %q", id)
+		return refuse(CodeNotFound, "node %q not found", id)
 	}
 	n.Leaving = leaving
 	s.nodes = maps.Clone(s.nodes)
@@ -153,7 +153,7 @@ func (s *State) leave(id string, leaving bool) *Refusal {
 
 func (s *State) putGossip(k GossipKeys) *Refusal {
 	if k.Version != s.gossip.Version+1 {
-		return refuse(CodeConflict, "the keys of gossip are of version %d by now", s.gossip.Version)
+		return refuse(CodeConflict, "the gossip keys have changed: the current version is %d", s.gossip.Version)
 	}
 	s.gossip = k
 	return nil
@@ -164,7 +164,7 @@ const maxKeyBytes = 256
 
 func checkKey(n Node) *Refusal {
 	if b, err := base64.StdEncoding.DecodeString(n.Key); err != nil || len(b) > maxKeyBytes {
-		return refuse(CodeBadRequest, "node %q has a key that is not base64 of at most %d bytes", n.ID, maxKeyBytes)
+		return refuse(CodeBadRequest, "invalid key of node %q: must be at most %d bytes in base64", n.ID, maxKeyBytes)
 	}
 	return nil
 }
@@ -176,7 +176,7 @@ func (s *State) checkAdmission() *Refusal {
 			return r
 		}
 		if len(t.Hash) != 32 || t.Made <= 0 || t.Expires <= t.Made {
-			return refuse(CodeBadRequest, "token %q needs the hash of its secret and a time", t.ID)
+			return refuse(CodeBadRequest, "join token %q requires a secret hash and an expiry time", t.ID)
 		}
 	}
 	for _, id := range s.Revoked() {
@@ -185,11 +185,11 @@ func (s *State) checkAdmission() *Refusal {
 		}
 	}
 	if s.gossip.Version > 0 && (len(s.gossip.Keys) == 0 || len(s.gossip.Keys) > maxGossipKeys) {
-		return refuse(CodeTooMany, "%d keys of gossip, not 1 to %d", len(s.gossip.Keys), maxGossipKeys)
+		return refuse(CodeTooMany, "invalid number of gossip keys %d: must be between 1 and %d", len(s.gossip.Keys), maxGossipKeys)
 	}
 	for _, k := range s.gossip.Keys {
 		if b, err := base64.StdEncoding.DecodeString(k); err != nil || len(b) != gossipKeyBytes {
-			return refuse(CodeBadRequest, "a key of gossip is not base64 of %d bytes", gossipKeyBytes)
+			return refuse(CodeBadRequest, "invalid gossip key: must be %d bytes in base64", gossipKeyBytes)
 		}
 	}
 	return nil

@@ -135,7 +135,7 @@ func (r AppRule) Check() error {
 	}
 	for i, h := range r.Rule.Homes {
 		if slices.Contains(r.Rule.Homes[:i], h) {
-			return refuse(CodeBadRequest, "rule %q of app %q has the home %q twice", r.Rule.Pattern, r.App, h)
+			return refuse(CodeBadRequest, "rule %q of app %q lists the home region %q twice", r.Rule.Pattern, r.App, h)
 		}
 	}
 	return nil

@@ -79,11 +79,11 @@ func (s *State) checkCounts() *Refusal {
 		n, max int
 	}{
 		{"apps", len(s.apps), maxApps}, {"nodes", len(s.nodes), maxNodes},
-		{"groups", len(s.groups), maxGroups}, {"exceptions, also former ones,", len(s.exceptions), maxExceptions},
+		{"groups", len(s.groups), maxGroups}, {"placement exceptions, including former ones", len(s.exceptions), maxExceptions},
 		{"apps with earlier rules", len(s.earlier), maxApps}, {"join tokens", len(s.tokens), maxTokens}, {"revoked nodes", len(s.revoked), maxRevoked},
 	} {
 		if c.n > c.max {
-			return refuse(CodeTooMany, "%d %s, the limit is %d", c.n, c.what, c.max)
+			return refuse(CodeTooMany, "too many entries: %d %s; the limit is %d", c.n, c.what, c.max)
 		}
 	}
 	return nil
@@ -94,13 +94,13 @@ func (s *State) checkGroup(g Group) *Refusal {
 		return r
 	}
 	if g.ID == 0 {
-		return refuse(CodeBadRequest, "group 0 is the directory's own")
+		return refuse(CodeBadRequest, "group 0 is reserved for the directory")
 	}
 	if r := checkClass(fmt.Sprintf("group %d", g.ID), g.Class, g.Region); r != nil {
 		return r
 	}
 	if g.Since > s.placement {
-		return refuse(CodeBadRequest, "group %d is of placement %d, and %d is the newest", g.ID, g.Since, s.placement)
+		return refuse(CodeBadRequest, "group %d has placement %d, but the newest placement is %d", g.ID, g.Since, s.placement)
 	}
 	if len(g.Now.Voters) == 0 {
 		return s.checkReplicas(g.ID, g.Voters, g.Now.Learners)
@@ -111,7 +111,7 @@ func (s *State) checkGroup(g Group) *Refusal {
 
 func checkVoters(group uint32, voters []string) *Refusal {
 	if len(voters) == 0 || len(voters) > maxVoters {
-		return refuse(CodeTooMany, "group %d has %d voters, not 1 to %d", group, len(voters), maxVoters)
+		return refuse(CodeTooMany, "group %d has %d voters: must have between 1 and %d", group, len(voters), maxVoters)
 	}
 	return nil
 }
@@ -130,7 +130,7 @@ func (s *State) checkReplicas(group uint32, voters, learners []string) *Refusal 
 			does = "learn"
 		}
 		if _, ok := s.nodes[v]; !ok {
-			return refuse(CodeNotFound, "there is no node %q to %s in group %d", v, does, group)
+			return refuse(CodeNotFound, "node %q not found: it cannot %s in group %d", v, does, group)
 		}
 		if seen[v] {
 			return refuse(CodeConflict, "node %q %ss twice in group %d", v, does, group)
@@ -144,13 +144,13 @@ func (s *State) checkReplicas(group uint32, voters, learners []string) *Refusal 
 func (s *State) checkEarlier() *Refusal {
 	for _, list := range sortedValues(s.earlier) {
 		if len(list) > maxEarlier {
-			return refuse(CodeTooMany, "app %q has %d earlier placements, the limit is %d: they have to be settled first (edge-node groups settle)", list[0].App, len(list), maxEarlier)
+			return refuse(CodeTooMany, "app %q has %d earlier placements, the limit is %d: run edge-node groups settle first", list[0].App, len(list), maxEarlier)
 		}
 		until := uint64(0)
 		for _, e := range list {
 			rules := append([]Rule{{Pattern: "*", Homes: e.Homes}}, e.Rules...)
 			if e.Until <= until || e.Until > s.placement || len(e.Rules) > maxRules || slices.ContainsFunc(rules, func(r Rule) bool { return len(r.Homes) == 0 }) {
-				return refuse(CodeBadRequest, "earlier placement %d of app %q makes no sense", e.Until, e.App)
+				return refuse(CodeBadRequest, "earlier placement %d of app %q is invalid", e.Until, e.App)
 			}
 			until = e.Until
 		}
@@ -162,7 +162,7 @@ func (s *State) checkEarlier() *Refusal {
 		}
 		delete(additions, 0)
 		if len(additions) > maxEarlier {
-			return refuse(CodeTooMany, "region %q got groups %d times, the limit is %d: they have to be settled first (edge-node groups settle)", code, len(additions), maxEarlier)
+			return refuse(CodeTooMany, "groups were added to region %q %d times, the limit is %d: run edge-node groups settle first", code, len(additions), maxEarlier)
 		}
 	}
 	return nil
@@ -187,7 +187,7 @@ func (s *State) checkApp(a App, keys map[string]string) *Refusal {
 			}
 		}
 		if i := strings.IndexByte(rule.Pattern, '*'); i >= 0 && i != len(rule.Pattern)-1 {
-			return refuse(CodeBadRequest, "pattern %q of app %q has a * before its end", rule.Pattern, a.Name)
+			return refuse(CodeBadRequest, "invalid pattern %q of app %q: * is allowed only at the end", rule.Pattern, a.Name)
 		}
 	}
 	if len(a.Keys) > maxKeys {
@@ -198,10 +198,10 @@ func (s *State) checkApp(a App, keys map[string]string) *Refusal {
 			return r
 		}
 		if other, ok := keys[k.ID]; ok {
-			return refuse(CodeConflict, "key %q is there twice, of apps %q and %q", k.ID, other, a.Name)
+			return refuse(CodeConflict, "duplicate key ID %q in apps %q and %q", k.ID, other, a.Name)
 		}
 		if len(k.Secret) == 0 || len(k.Secret) > secretBytes {
-			return refuse(CodeBadRequest, "key %q has a secret of %d bytes, not 1 to %d", k.ID, len(k.Secret), secretBytes)
+			return refuse(CodeBadRequest, "key %q has a secret of %d bytes: must have between 1 and %d", k.ID, len(k.Secret), secretBytes)
 		}
 		keys[k.ID] = a.Name
 	}
@@ -210,11 +210,11 @@ func (s *State) checkApp(a App, keys map[string]string) *Refusal {
 
 func (s *State) checkHomes(app string, homes []string) *Refusal {
 	if len(homes) == 0 || len(homes) > maxHomes {
-		return refuse(CodeTooMany, "app %q has %d homes, not 1 to %d", app, len(homes), maxHomes)
+		return refuse(CodeTooMany, "app %q has %d home regions: must have between 1 and %d", app, len(homes), maxHomes)
 	}
 	for _, h := range homes {
 		if _, ok := s.regions[h]; !ok {
-			return refuse(CodeNotFound, "region %q, a home of app %q, is not known", h, app)
+			return refuse(CodeNotFound, "unknown home region %q of app %q", h, app)
 		}
 	}
 	return nil
@@ -239,11 +239,11 @@ func (s *State) checkExceptions() *Refusal {
 func (s *State) checkTurns(at place) *Refusal {
 	turns := s.exceptions[at]
 	if len(turns) > maxEarlier+1 {
-		return refuse(CodeTooMany, "room %q of app %q has had %d exceptions, the limit is %d: they have to be settled first (edge-node groups settle)", at.room, at.app, len(turns)-1, maxEarlier)
+		return refuse(CodeTooMany, "room %q of app %q has had %d placement exceptions, the limit is %d: run edge-node groups settle first", at.room, at.app, len(turns)-1, maxEarlier)
 	}
 	for i, t := range turns {
 		if t.from > s.placement || i > 0 && t.from <= turns[i-1].from {
-			return refuse(CodeBadRequest, "the exceptions of room %q of app %q are in no order", at.room, at.app)
+			return refuse(CodeBadRequest, "the placement exceptions of room %q of app %q are not in order", at.room, at.app)
 		}
 	}
 	return nil
@@ -254,7 +254,7 @@ func (s *State) checkException(at place, group uint32) *Refusal {
 		return r
 	}
 	if _, ok := s.groups[group]; !ok {
-		return refuse(CodeNotFound, "there is no group %d for room %q of app %q", group, at.room, at.app)
+		return refuse(CodeNotFound, "group %d not found for room %q of app %q", group, at.room, at.app)
 	}
 	return nil
 }
@@ -262,7 +262,7 @@ func (s *State) checkException(at place, group uint32) *Refusal {
 // checkRegion: a region's code is part of room ids, between ~ and /.
 func checkRegion(code string) *Refusal {
 	if strings.Contains(code, "/") {
-		return refuse(CodeBadRequest, "region %q has a slash", code)
+		return refuse(CodeBadRequest, "invalid region %q: must not contain a slash", code)
 	}
 	return checkName("region", code, nameBytes)
 }
@@ -274,11 +274,11 @@ func checkName(what, name string, max int) *Refusal {
 	case len(name) > max:
 		return refuse(CodeBadRequest, "%s has %d bytes, the limit is %d", what, len(name), max)
 	case !utf8.ValidString(name):
-		return refuse(CodeBadRequest, "%s is not UTF-8", what)
+		return refuse(CodeBadRequest, "%s is not valid UTF-8", what)
 	}
 	for _, r := range name {
 		if r < 0x20 || r >= 0x7f && r < 0xa0 {
-			return refuse(CodeBadRequest, "%s has the control character %U", what, r)
+			return refuse(CodeBadRequest, "%s contains the control character %U", what, r)
 		}
 	}
 	return nil

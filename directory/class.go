@@ -61,7 +61,7 @@ func (c Class) bare() Class {
 // checkClass checks the class of something that has homes.
 func checkClass(what string, c Class, homes ...string) *Refusal {
 	if !slices.Contains(survives, c.Survive) {
-		return refuse(CodeBadRequest, "%s is to survive %q, not node, region or none", what, c.Survive)
+		return refuse(CodeBadRequest, "%s has the invalid survive value %q: must be node, region or none", what, c.Survive)
 	}
 	for _, list := range [][]string{c.Allow, c.Forbid} {
 		if len(list) > maxHomes {
@@ -69,7 +69,7 @@ func checkClass(what string, c Class, homes ...string) *Refusal {
 		}
 		for i, r := range list {
 			if i > 0 && list[i-1] >= r {
-				return refuse(CodeBadRequest, "%s names regions in no order, or twice: %v", what, list)
+				return refuse(CodeBadRequest, "%s must list its regions sorted and without duplicates: %v", what, list)
 			}
 			if r := checkRegion(r); r != nil {
 				return r
@@ -78,7 +78,7 @@ func checkClass(what string, c Class, homes ...string) *Refusal {
 	}
 	for _, h := range homes {
 		if !c.Allows(h) {
-			return refuse(CodeConflict, "%s has the home %q, whose disks may not hold it", what, h)
+			return refuse(CodeConflict, "%s has the home region %q, which its residency policy does not allow", what, h)
 		}
 	}
 	return nil
@@ -90,13 +90,13 @@ type pool struct{ region, class string }
 // noGroups says that a pool has none.
 func noGroups(region string, c Class) *Refusal {
 	if !c.Allows(region) {
-		return refuse(CodeConflict, "region %q must not hold these rooms:%s", region, c.Flags())
+		return refuse(CodeConflict, "region %q must not store rooms with this policy:%s", region, c.Flags())
 	}
-	of := " of this policy"
+	of := " with this policy"
 	if c.isZero() {
 		of = ""
 	}
-	return refuse(CodeNotFound, "region %q has no groups%s: edge-node groups add --region %s%s", region, of, region, c.Flags())
+	return refuse(CodeNotFound, "region %q has no groups%s: run edge-node groups add --region %s%s", region, of, region, c.Flags())
 }
 
 // classed reports whether groups or rules need the format that knows classes.

@@ -329,12 +329,12 @@ func Decode(b []byte) (Change, error) {
 	case opLevelRaise:
 		c.RaiseLevel = d.Level
 	default:
-		return Change{}, refuse(CodeBadRequest, "op %q is not known", d.Op)
+		return Change{}, refuse(CodeBadRequest, "unknown op %q", d.Op)
 	}
 	// Also what an older format cannot say: releases that know only that one
 	// refuse it, and all must do the same.
 	if !reflect.DeepEqual(documentOf(c), d) {
-		return Change{}, refuse(CodeBadRequest, "%s of format %d needs its own field and no other", d.Op, d.V)
+		return Change{}, refuse(CodeBadRequest, "%s in format %d must set its own field and no other", d.Op, d.V)
 	}
 	return c, nil
 }
@@ -344,11 +344,11 @@ func Decode(b []byte) (Change, error) {
 func decode(b []byte, to any) *Refusal {
 	var head struct{ V int } // and nothing may follow it
 	if err := json.Unmarshal(b, &head); err != nil {
-		return refuse(CodeBadRequest, "no JSON document: %v", err)
+		return refuse(CodeBadRequest, "invalid JSON document: %v", err)
 	}
 	switch {
 	case head.V > documentVersion:
-		return refuse(CodeNewerFormat, "document has format %d, this release knows %d", head.V, documentVersion)
+		return refuse(CodeNewerFormat, "document has format %d; this release supports format %d", head.V, documentVersion)
 	case head.V < 1:
 		return refuse(CodeBadRequest, "document has no version")
 	}

@@ -61,7 +61,7 @@ func (s *State) expulsion(app, print string) Expelled {
 
 func (s *State) expel(e Expelled) *Refusal {
 	if _, ok := s.apps[e.App]; !ok {
-		return refuse(CodeNotFound, "there is no app %q", e.App)
+		return refuse(CodeNotFound, "app %q not found", e.App)
 	}
 	if r := checkName("user", e.User, nameBytes); r != nil {
 		return r

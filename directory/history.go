@@ -55,14 +55,14 @@ func (s *State) retire(was App, is App) {
 func (s *State) putRule(p AppRule) *Refusal {
 	a, ok := s.apps[p.App]
 	if !ok {
-		return refuse(CodeNotFound, "there is no app %q", p.App)
+		return refuse(CodeNotFound, "app %q not found", p.App)
 	}
 	for _, h := range p.Rule.Homes {
 		if len(s.pools[pool{h, p.Rule.key()}].names) == 0 {
 			if !p.Rule.isZero() {
 				return noGroups(h, p.Rule.Class)
 			}
-			return refuse(CodeNotFound, "region %q, a home of app %q, has no groups", h, p.App)
+			return refuse(CodeNotFound, "home region %q of app %q has no groups", h, p.App)
 		}
 	}
 	rules := slices.Clone(a.Rules)
@@ -82,7 +82,7 @@ func (s *State) deleteRule(p AppRule) *Refusal {
 	a := s.apps[p.App]
 	i := slices.IndexFunc(a.Rules, func(r Rule) bool { return r.Pattern == p.Rule.Pattern })
 	if i < 0 || len(p.Rule.Homes) > 0 || !p.Rule.isZero() || p.Rule.Transit || p.First {
-		return refuse(CodeNotFound, "there is no rule %q of app %q", p.Rule.Pattern, p.App)
+		return refuse(CodeNotFound, "rule %q not found in app %q", p.Rule.Pattern, p.App)
 	}
 	s.putRules(a, slices.Delete(slices.Clone(a.Rules), i, i+1))
 	return nil
@@ -101,10 +101,10 @@ func (s *State) addGroups(groups []Group) *Refusal {
 	s.groups = maps.Clone(s.groups)
 	for _, g := range groups {
 		if _, ok := s.groups[g.ID]; ok {
-			return refuse(CodeConflict, "group %d is there already", g.ID)
+			return refuse(CodeConflict, "group %d already exists", g.ID)
 		}
 		if g.Since != 0 || !reflect.ValueOf(g.Now).IsZero() {
-			return refuse(CodeBadRequest, "group %d is new, and has a past", g.ID)
+			return refuse(CodeBadRequest, "new group %d must not have a placement history", g.ID)
 		}
 		g.Since, g.Class = s.placement, g.bare()
 		s.groups[g.ID] = g
@@ -115,7 +115,7 @@ func (s *State) addGroups(groups []Group) *Refusal {
 func (s *State) putGroup(p GroupReplicas) *Refusal {
 	g, ok := s.groups[p.ID]
 	if !ok && p.ID != 0 {
-		return refuse(CodeNotFound, "there is no group %d", p.ID)
+		return refuse(CodeNotFound, "group %d not found", p.ID)
 	}
 	if r := checkVoters(p.ID, p.Voters); r != nil {
 		return r
@@ -136,7 +136,7 @@ func (s *State) putGroup(p GroupReplicas) *Refusal {
 // settle drops what is before a placement.
 func (s *State) settle(before uint64) *Refusal {
 	if before > s.placement {
-		return refuse(CodeBadRequest, "placement %d is settled, and %d is the newest", before, s.placement)
+		return refuse(CodeBadRequest, "cannot settle placement %d: the newest placement is %d", before, s.placement)
 	}
 	earlier := map[string][]Earlier{}
 	for app, list := range s.earlier {
@@ -188,13 +188,13 @@ func (s *State) putException(e Exception) *Refusal {
 // checkNew says why there cannot be a new exception, nil if there can.
 func (s *State) checkNew(e Exception) *Refusal {
 	if _, ok := s.apps[e.App]; !ok {
-		return refuse(CodeNotFound, "there is no app %q", e.App)
+		return refuse(CodeNotFound, "app %q not found", e.App)
 	}
 	if r := s.checkException(place{e.App, e.Room}, e.Group); r != nil {
 		return r
 	}
 	if e.From != 0 {
-		return refuse(CodeBadRequest, "the exception of room %q is new, and has a past", e.Room)
+		return refuse(CodeBadRequest, "the new placement exception of room %q must not have a history", e.Room)
 	}
 	return nil
 }
@@ -217,7 +217,7 @@ func (s *State) moveRoom(e Exception) *Refusal {
 func (s *State) deleteException(e Exception) *Refusal {
 	at := place{e.App, e.Room}
 	if s.exception(at) == 0 || e.From != 0 {
-		return refuse(CodeNotFound, "there is no exception for room %q of app %q", e.Room, e.App)
+		return refuse(CodeNotFound, "room %q of app %q has no placement exception", e.Room, e.App)
 	}
 	return s.turn(at, 0)
 }

@@ -73,20 +73,20 @@ func (a App) hook(name string) int {
 func (s *State) putHook(p AppHook) *Refusal {
 	a, ok := s.apps[p.App]
 	if !ok {
-		return refuse(CodeNotFound, "there is no app %q", p.App)
+		return refuse(CodeNotFound, "app %q not found", p.App)
 	}
 	i, is := a.hook(p.Hook.Name), p.Hook
 	a.Hooks = slices.Clone(a.Hooks)
 	switch {
 	case is.Kind == "" && (i < 0 || !sameHook(is, Hook{Secrets: is.Secrets})):
-		return refuse(CodeNotFound, "there is no hook %q of app %q", is.Name, p.App)
+		return refuse(CodeNotFound, "hook %q not found in app %q", is.Name, p.App)
 	case is.Kind == "" && len(is.Secrets) == 0:
 		a.Hooks = slices.Delete(a.Hooks, i, i+1)
 	case is.Kind == "":
 		was := a.Hooks[i].Secrets
 		switch at := slices.IndexFunc(was, func(s []byte) bool { return bytes.Equal(s, is.Secrets[0]) }); {
 		case at > 0:
-			return refuse(CodeConflict, "hook %q has got another secret since", is.Name)
+			return refuse(CodeConflict, "the secret of hook %q was changed concurrently", is.Name)
 		case at == 0 && len(is.Secrets) > 1: // the answer was lost, and it is given again
 			is.Secrets = was
 		case at < 0 && len(was) > 0: // the one before holds until the new one is given alone
@@ -96,7 +96,7 @@ func (s *State) putHook(p AppHook) *Refusal {
 	case i < 0:
 		a.Hooks = append(a.Hooks, is)
 	case (a.Hooks[i].Kind == Filter) != (is.Kind == Filter):
-		return refuse(CodeConflict, "app %q has a %s with the name %q: delete that, or take another name", p.App, a.Hooks[i].Kind, is.Name)
+		return refuse(CodeConflict, "app %q already has a %s named %q: delete it, or use a different name", p.App, a.Hooks[i].Kind, is.Name)
 	default:
 		if len(is.Secrets) == 0 {
 			is.Secrets = a.Hooks[i].Secrets
@@ -112,7 +112,7 @@ func checkHooks(a App) *Refusal {
 		return refuse(CodeTooMany, "app %q has %d hooks, the limit is %d", a.Name, len(a.Hooks), maxHooks)
 	}
 	if a.Name == SystemApp && len(a.Hooks) > 0 {
-		return refuse(CodeBadRequest, "app %q has no hooks: it holds the secrets of the mesh", a.Name)
+		return refuse(CodeBadRequest, "the system app %q cannot have hooks", a.Name)
 	}
 	size := 0
 	for i, h := range a.Hooks {
@@ -120,14 +120,14 @@ func checkHooks(a App) *Refusal {
 			return r
 		}
 		if a.hook(h.Name) != i {
-			return refuse(CodeConflict, "hook %q is there twice in app %q", h.Name, a.Name)
+			return refuse(CodeConflict, "duplicate hook %q in app %q", h.Name, a.Name)
 		}
 		for _, s := range slices.Concat([]string{h.URL}, h.Events, h.Words, h.Domains) {
 			size += len(s) + 3 // quotes and a comma
 		}
 	}
 	if size > hooksBytes {
-		return refuse(CodeTooMany, "the hooks of app %q say %d bytes, the limit is %d", a.Name, size, hooksBytes)
+		return refuse(CodeTooMany, "the hooks of app %q take %d bytes, the limit is %d", a.Name, size, hooksBytes)
 	}
 	return nil
 }
@@ -138,37 +138,37 @@ func checkHook(h Hook) *Refusal {
 	case Webhook:
 		is.Events, is.Since, is.Batch = h.Events, h.Since, h.Batch
 		if h.Batch < 0 || h.Batch > maxBatch {
-			return refuse(CodeBadRequest, "hook %q has batches of %d events, not 1 to %d", h.Name, h.Batch, maxBatch)
+			return refuse(CodeBadRequest, "hook %q has the invalid batch size %d: must be between 1 and %d", h.Name, h.Batch, maxBatch)
 		}
 	case BeforeSend:
 		is.WithinMs, is.Closed = h.WithinMs, h.Closed
 		if h.WithinMs < 1 || h.WithinMs > maxWithinMs {
-			return refuse(CodeBadRequest, "hook %q has %d ms, not 1 to %d", h.Name, h.WithinMs, maxWithinMs)
+			return refuse(CodeBadRequest, "hook %q has the invalid timeout %d ms: must be between 1 and %d", h.Name, h.WithinMs, maxWithinMs)
 		}
 	case Filter:
 		is.Words, is.Domains, is.Mask = h.Words, h.Domains, h.Mask
 		if len(h.Words)+len(h.Domains) == 0 {
-			return refuse(CodeBadRequest, "filter %q has neither words nor domains", h.Name)
+			return refuse(CodeBadRequest, "filter %q requires at least one word or domain", h.Name)
 		}
 	default:
-		return refuse(CodeBadRequest, "hook %q is of no kind that there is: %q", h.Name, h.Kind)
+		return refuse(CodeBadRequest, "hook %q has the unknown kind %q", h.Name, h.Kind)
 	}
 	if h.Kind != Filter {
 		is.URL, is.Secrets = h.URL, h.Secrets
 		if len(h.URL) > urlBytes || !callable.MatchString(h.URL) {
-			return refuse(CodeBadRequest, "hook %q has no URL of http or https, of %d bytes at most, but %q", h.Name, urlBytes, h.URL)
+			return refuse(CodeBadRequest, "hook %q requires an http or https URL of at most %d bytes, got %q", h.Name, urlBytes, h.URL)
 		}
 		if len(h.Secrets) == 0 || len(h.Secrets) > maxSecrets {
-			return refuse(CodeBadRequest, "hook %q has %d secrets, not 1 to %d", h.Name, len(h.Secrets), maxSecrets)
+			return refuse(CodeBadRequest, "hook %q has %d secrets: must have between 1 and %d", h.Name, len(h.Secrets), maxSecrets)
 		}
 		for _, s := range h.Secrets {
 			if len(s) < 24 || len(s) > 64 {
-				return refuse(CodeBadRequest, "hook %q has a secret of %d bytes, not 24 to 64", h.Name, len(s))
+				return refuse(CodeBadRequest, "hook %q has a secret of %d bytes: must have between 24 and 64", h.Name, len(s))
 			}
 		}
 	}
 	if !sameHook(h, is) {
-		return refuse(CodeBadRequest, "hook %q has fields that no %s has", h.Name, h.Kind)
+		return refuse(CodeBadRequest, "hook %q sets fields that are not allowed for a %s", h.Name, h.Kind)
 	}
 	for _, list := range [][]string{h.Events, h.Words, h.Domains} {
 		for _, s := range list {

@@ -55,7 +55,7 @@ func (s *State) KeySets() (urls []string) {
 func (s *State) putIssuer(p AppIssuer) *Refusal {
 	a, ok := s.apps[p.App]
 	if !ok {
-		return refuse(CodeNotFound, "there is no app %q", p.App)
+		return refuse(CodeNotFound, "app %q not found", p.App)
 	}
 	a.Issuers = slices.Clone(a.Issuers)
 	if i := a.issuer(p.Issuer.URL); i >= 0 {
@@ -71,7 +71,7 @@ func (s *State) deleteIssuer(p AppIssuer) *Refusal {
 	a := s.apps[p.App]
 	i := a.issuer(p.Issuer.URL)
 	if i < 0 || p.Issuer.KeySet != "" || len(p.Issuer.Audiences) > 0 {
-		return refuse(CodeNotFound, "there is no issuer %q of app %q", p.Issuer.URL, p.App)
+		return refuse(CodeNotFound, "issuer %q not found in app %q", p.Issuer.URL, p.App)
 	}
 	a.Issuers = slices.Delete(slices.Clone(a.Issuers), i, i+1)
 	s.replaceApp(a)
@@ -102,14 +102,14 @@ func (s *State) checkIssuers() *Refusal {
 			return refuse(CodeTooMany, "app %q has %d issuers, the limit is %d", a.Name, len(a.Issuers), maxIssuers)
 		}
 		if a.Name == SystemApp && len(a.Issuers) > 0 {
-			return refuse(CodeBadRequest, "app %q has no issuers: its users are those who operate the mesh", a.Name)
+			return refuse(CodeBadRequest, "the system app %q cannot have issuers: its users are the cluster's operators", a.Name)
 		}
 		for at, i := range a.Issuers {
 			if r := checkIssuer(i); r != nil {
 				return r
 			}
 			if a.issuer(i.URL) != at {
-				return refuse(CodeConflict, "issuer %q is there twice in app %q", i.URL, a.Name)
+				return refuse(CodeConflict, "duplicate issuer %q in app %q", i.URL, a.Name)
 			}
 			shared := len(i.Audiences) == 0 && slices.ContainsFunc(s.issuers[i.URL], func(other Issuer) bool { return other.App != a.Name })
 			for _, aud := range i.Audiences {
@@ -118,7 +118,7 @@ func (s *State) checkIssuers() *Refusal {
 				apps[is] = a.Name
 			}
 			if shared {
-				return refuse(CodeConflict, "issuer %q of app %q is also that of another: give each app audiences of its own", i.URL, a.Name)
+				return refuse(CodeConflict, "issuer %q of app %q is also used by another app: give each app its own audiences", i.URL, a.Name)
 			}
 		}
 	}
@@ -126,11 +126,11 @@ func (s *State) checkIssuers() *Refusal {
 }
 
 func checkIssuer(i Issuer) *Refusal {
-	if r := first(checkName("issuer", i.URL, urlBytes), checkName("the URL of a key set", i.KeySet, urlBytes)); r != nil {
+	if r := first(checkName("issuer", i.URL, urlBytes), checkName("the key set URL", i.KeySet, urlBytes)); r != nil {
 		return r
 	}
 	if !secure.MatchString(i.KeySet) {
-		return refuse(CodeBadRequest, "the key set %q of issuer %q is neither at https://HOST/ nor, by http, on the node's own machine", i.KeySet, i.URL)
+		return refuse(CodeBadRequest, "invalid key set URL %q of issuer %q: must use https, or http with a loopback address", i.KeySet, i.URL)
 	}
 	if len(i.Audiences) > maxAudiences {
 		return refuse(CodeTooMany, "issuer %q has %d audiences, the limit is %d", i.URL, len(i.Audiences), maxAudiences)

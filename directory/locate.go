@@ -55,7 +55,7 @@ func (s *State) locateAt(app, room string, placement uint64) (group uint32, from
 	}
 	a, ok := s.apps[app]
 	if !ok {
-		return 0, 0, refuse(CodeNotFound, "there is no app %q", app)
+		return 0, 0, refuse(CodeNotFound, "app %q not found", app)
 	}
 	group, from = s.exceptionAt(place{app, room}, placement)
 	if group != 0 {
@@ -80,7 +80,7 @@ func (s *State) locateAt(app, room string, placement uint64) (group uint32, from
 // groupIn returns the group of a region and class for a key. They were the same since from.
 func (s *State) groupIn(region, key string, class Class, placement uint64) (group uint32, from uint64, r *Refusal) {
 	if _, ok := s.regions[region]; !ok {
-		return 0, 0, refuse(CodeNotFound, "there is no region %q", region)
+		return 0, 0, refuse(CodeNotFound, "region %q not found", region)
 	}
 	in := s.pools[pool{region, class.key()}]
 	names, from := in.at(placement)
@@ -95,7 +95,7 @@ func (s *State) groupIn(region, key string, class Class, placement uint64) (grou
 func (s *State) Home(app, room, region string) (group uint32, err error) {
 	a, ok := s.apps[app]
 	if !ok {
-		return 0, refuse(CodeNotFound, "there is no app %q", app)
+		return 0, refuse(CodeNotFound, "app %q not found", app)
 	}
 	_, class := a.homes(room)
 	group, _, r := s.groupIn(region, app+"\x00"+room, class, s.placement)

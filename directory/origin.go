@@ -44,7 +44,7 @@ func checkOrigins(a App) *Refusal {
 		u, err := url.Parse(o)
 		if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.Scheme+"://"+strings.ToLower(u.Host) != o ||
 			u.Scheme == "https" && u.Port() == "443" || u.Scheme == "http" && u.Port() == "80" {
-			return refuse(CodeBadRequest, "%q is no origin as browsers write it, such as https://app.example.org or http://localhost:3000", o)
+			return refuse(CodeBadRequest, "invalid origin %q: must have the form that browsers send, such as https://app.example.org or http://localhost:3000", o)
 		}
 	}
 	return nil

@@ -111,7 +111,7 @@ func (s *State) changePeople(c Change) *Refusal {
 func (s *State) setApp(p AppSettings) *Refusal {
 	a, ok := s.apps[p.App]
 	if !ok {
-		return refuse(CodeNotFound, "there is no app %q", p.App)
+		return refuse(CodeNotFound, "app %q not found", p.App)
 	}
 	merge(reflect.ValueOf(&a.Settings).Elem(), reflect.ValueOf(p.Settings), reflect.ValueOf(p.Was))
 	s.replaceApp(a)
@@ -132,7 +132,7 @@ func merge(to, next, was reflect.Value) {
 func (s *State) putKey(p AppKey) *Refusal {
 	a, ok := s.apps[p.App]
 	if !ok {
-		return refuse(CodeNotFound, "there is no app %q", p.App)
+		return refuse(CodeNotFound, "app %q not found", p.App)
 	}
 	a.Keys = append(slices.Clone(a.Keys), p.Key)
 	s.replaceApp(a)
@@ -144,11 +144,11 @@ func (s *State) deleteKey(p AppKey) *Refusal {
 	i := slices.IndexFunc(a.Keys, func(k Key) bool { return k.ID == p.Key.ID })
 	switch {
 	case i < 0 || len(p.Key.Secret)+len(p.Key.Scopes) > 0:
-		return refuse(CodeNotFound, "there is no key %q of app %q", p.Key.ID, p.App)
+		return refuse(CodeNotFound, "key %q not found in app %q", p.Key.ID, p.App)
 	}
 	a.Keys = slices.Delete(slices.Clone(a.Keys), i, i+1)
 	if p.App == SystemApp && !slices.ContainsFunc(a.Keys, func(k Key) bool { return len(k.Scopes) == 0 }) {
-		return refuse(CodeConflict, "key %q is the last one of app %q that may do everything, and without it nobody could operate the mesh", p.Key.ID, p.App)
+		return refuse(CodeConflict, "cannot remove key %q: it is the last key of app %q with all scopes, and operators need one to manage the cluster", p.Key.ID, p.App)
 	}
 	s.replaceApp(a)
 	return nil
@@ -162,13 +162,13 @@ func (s *State) replaceApp(a App) {
 
 func checkSettings(a App) *Refusal {
 	if !slices.Contains([]string{"", OneOfAKind, OneDevice}, a.Devices) {
-		return refuse(CodeBadRequest, "app %q may have any devices, one of a kind, or one, not %q", a.Name, a.Devices)
+		return refuse(CodeBadRequest, "app %q has the invalid devices value %q: must be any, kind or one", a.Name, a.Devices)
 	}
 	if a.Name == SystemApp && a.Quota != (Quota{}) {
-		return refuse(CodeBadRequest, "app %q has no quota: its users are those who operate the mesh", a.Name)
+		return refuse(CodeBadRequest, "the system app %q cannot have a quota: its users are the cluster's operators", a.Name)
 	}
 	if a.Name == SystemApp && a.Guests {
-		return refuse(CodeBadRequest, "app %q takes no guests: its users are those who operate the mesh", a.Name)
+		return refuse(CodeBadRequest, "the system app %q cannot allow guests: its users are the cluster's operators", a.Name)
 	}
 	if r := checkOrigins(a); r != nil {
 		return r

@@ -136,7 +136,7 @@ func Restore(b []byte, rank Rank) (*State, error) {
 		return nil, r
 	}
 	if d.V != s.format() {
-		return nil, refuse(CodeBadRequest, "a snapshot of format %d has format %d", s.format(), d.V)
+		return nil, refuse(CodeBadRequest, "a snapshot that requires format %d is marked as format %d", s.format(), d.V)
 	}
 	return s, nil
 }

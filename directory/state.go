@@ -163,7 +163,7 @@ func (s *State) apply(c Change) *Refusal {
 	case opGossipPut:
 		r = s.putGossip(c.PutGossip)
 	default:
-		r = refuse(CodeBadRequest, "a change must say exactly one thing")
+		r = refuse(CodeBadRequest, "a change must set exactly one operation")
 	}
 	if r != nil {
 		return r
@@ -174,7 +174,7 @@ func (s *State) apply(c Change) *Refusal {
 
 func (s *State) reconcile(what string) *Refusal {
 	if what != Pause && what != Resume {
-		return refuse(CodeBadRequest, "reconcile is %q, not %s or %s", what, Pause, Resume)
+		return refuse(CodeBadRequest, "invalid reconcile value %q: must be %s or %s", what, Pause, Resume)
 	}
 	s.paused = what == Pause
 	return nil
@@ -183,7 +183,7 @@ func (s *State) reconcile(what string) *Refusal {
 func (s *State) deleteApp(name string) *Refusal {
 	was, ok := s.apps[name]
 	if !ok {
-		return refuse(CodeNotFound, "there is no app %q", name)
+		return refuse(CodeNotFound, "app %q not found", name)
 	}
 	s.apps = maps.Clone(s.apps)
 	delete(s.apps, name)
@@ -195,15 +195,15 @@ func (s *State) deleteApp(name string) *Refusal {
 
 func (s *State) deleteNode(id string) *Refusal {
 	if _, ok := s.nodes[id]; !ok {
-		return refuse(CodeNotFound, "there is no node %q", id)
+		return refuse(CodeNotFound, "node %q not found", id)
 	}
 	for _, g := range s.Groups() {
 		if r := g.Replicas(); slices.Contains(r.Voters, id) || slices.Contains(r.Learners, id) {
-			return refuse(CodeConflict, "node %q holds a replica of group %d", id, g.ID)
+			return refuse(CodeConflict, "node %q still has a replica of group %d", id, g.ID)
 		}
 	}
 	if slices.Contains(s.root.Voters, id) || slices.Contains(s.root.Learners, id) {
-		return refuse(CodeConflict, "node %q holds a replica of group 0", id)
+		return refuse(CodeConflict, "node %q still has a replica of group 0", id)
 	}
 	s.nodes = maps.Clone(s.nodes)
 	delete(s.nodes, id)
@@ -243,12 +243,12 @@ func own[T any](list []T) []T { return append([]T(nil), list...) }
 func (s *State) found(i Init) *Refusal {
 	for _, g := range i.Groups {
 		if g.Since != 0 || !reflect.ValueOf(g.Now).IsZero() {
-			return refuse(CodeBadRequest, "group %d is new, and has a past", g.ID)
+			return refuse(CodeBadRequest, "new group %d must not have a placement history", g.ID)
 		}
 	}
 	for _, e := range i.Exceptions {
 		if e.From != 0 {
-			return refuse(CodeBadRequest, "the exception of room %q is new, and has a past", e.Room)
+			return refuse(CodeBadRequest, "the new placement exception of room %q must not have a history", e.Room)
 		}
 	}
 	return s.fill(i)
@@ -270,7 +270,7 @@ func (s *State) fill(i Init) *Refusal {
 		s.exceptions[place{e.App, e.Room}] = []turn{{e.From, e.Group}}
 	}
 	if len(s.apps) != len(i.Apps) || len(s.nodes) != len(i.Nodes) || len(s.groups) != len(i.Groups) || len(s.exceptions) != len(i.Exceptions) {
-		return refuse(CodeConflict, "an app, node, group or exception is there twice")
+		return refuse(CodeConflict, "duplicate app, node, group or placement exception")
 	}
 	return nil
 }

@@ -10,12 +10,12 @@ func (d *Door) Check() error {
 	strangers, apps := 0, map[string]int{}
 	for from, n := range p.strangers {
 		if strangers += n; n <= 0 {
-			return fmt.Errorf("%d strangers are connected from %v", n, from)
+			return fmt.Errorf("%d unauthenticated connections are open from %v", n, from)
 		}
 	}
 	for s, pl := range p.sessions {
 		if pl.session != s || pl.stranger != s.Guest {
-			return fmt.Errorf("the session of %s of %s is held by a connection that is not its", s.User, s.App)
+			return fmt.Errorf("the session of user %s of app %s is attached to the wrong connection", s.User, s.App)
 		}
 		apps[s.App]++
 		if s.Guest { // counted as a stranger too

@@ -184,7 +184,7 @@ func (d *Door) closeQUIC(ctx context.Context, conn *quic.Conn, err error) {
 		_ = conn.CloseWithError(wire.CloseNormal, "")
 		return
 	case ctx.Err() != nil:
-		e = wire.Errorf(wire.CodeShuttingDown, "the node is going away")
+		e = wire.Errorf(wire.CodeShuttingDown, "the node is shutting down")
 	}
 	d.cfg.Log.Debug("session ended", "remote", conn.RemoteAddr().String(), "code", e.Code, "reason", e.Message)
 	_ = conn.CloseWithError(quic.ApplicationErrorCode(wire.CloseCode(e)), e.Error())
@@ -285,7 +285,7 @@ func (d *Door) TakesPage(app, origin string) error {
 	if origin == "" || d.cfg.Takes == nil || d.cfg.Takes(app, origin) {
 		return nil
 	}
-	return wire.Errorf(wire.CodeForbidden, "app %q takes no web pages of %s; it names those that it takes with edge-node apps set --origins", app, origin)
+	return wire.Errorf(wire.CodeForbidden, "app %q does not allow the origin %s; allow it with edge-node apps set --origins", app, origin)
 }
 
 // greet tells a client that it is in.
@@ -297,7 +297,7 @@ func greet(commands Commands, welcome *wire.Frame) error {
 	return err
 }
 
-var errSilent = wire.Errorf(wire.CodeOverloaded, "no Hello within %v", wire.AuthenticateWithin)
+var errSilent = wire.Errorf(wire.CodeOverloaded, "no Hello frame received within %v", wire.AuthenticateWithin)
 
 // hello waits for the first frame of a client, not for long.
 func (d *Door) hello(ctx context.Context, l line) (Commands, *wire.Reader, *wire.Frame, error) {

@@ -56,7 +56,7 @@ const recordHeader = 5
 // errNothing is that of a glance. A time-out is what TLS goes on after.
 var errNothing error = &net.OpError{Op: "glance", Err: os.ErrDeadlineExceeded}
 
-var errUnread = wire.Errorf(wire.CodeSlowReader, "the peer does not read: %d bytes wait", eagerMost)
+var errUnread = wire.Errorf(wire.CodeSlowReader, "the peer is reading too slowly: %d bytes are waiting", eagerMost)
 
 // EagerListener makes the connections of a listener eager.
 func EagerListener(l net.Listener) net.Listener {
@@ -100,7 +100,7 @@ func Handshake(c net.Conn) (crowded bool, err error) {
 	select {
 	case e.handshakes.turns <- struct{}{}:
 	case <-late.C:
-		return crowded, wire.Errorf(wire.CodeOverloaded, "a handshake had no turn for %v", handshakeWait)
+		return crowded, wire.Errorf(wire.CodeOverloaded, "the node is busy: the handshake did not start within %v", handshakeWait)
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()

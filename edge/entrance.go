@@ -66,9 +66,9 @@ func (e *entrance) pass(from netip.Prefix, now time.Time) error {
 	rare := here.ahead(now) < seldom*time.Second/time.Duration(e.perSecondFrom)
 	switch {
 	case here.ahead(now) >= entranceBurst:
-		return wire.Errorf(wire.CodeOverloaded, "more than %d clients a second come from your address", e.perSecondFrom).After(here.wait(now, e.perSecondFrom))
+		return wire.Errorf(wire.CodeOverloaded, "too many new connections from your address: the limit is %d per second", e.perSecondFrom).After(here.wait(now, e.perSecondFrom))
 	case e.all.ahead(now) >= entranceBurst && !rare, e.all.ahead(now) >= 2*entranceBurst:
-		return wire.Errorf(wire.CodeOverloaded, "more than %d clients a second come to this node", e.perSecond).After(e.all.wait(now, e.perSecond))
+		return wire.Errorf(wire.CodeOverloaded, "too many new connections to this node: the limit is %d per second", e.perSecond).After(e.all.wait(now, e.perSecond))
 	}
 	here.pass(now, e.perSecondFrom)
 	e.all.pass(now, e.perSecond)

@@ -25,7 +25,7 @@ func (d *Door) Identify(token string) (Identity, error) {
 }
 
 // errDisconnected has the client ask for a new token, which the app need not give.
-var errDisconnected = wire.Errorf(wire.CodeTokenExpired, "the app has ended the session; come with a new token")
+var errDisconnected = wire.Errorf(wire.CodeTokenExpired, "the app ended the session; reconnect with a new token")
 
 // expelled refuses a token from before its app has ended the sessions of the user. Tokens tell
 // whole seconds, and clocks differ: as long as a new one may look old, who comes is only told to
@@ -38,7 +38,7 @@ func (d *Door) expelled(app, user string, issued *jwt.NumericDate) error {
 	case at.IsZero(), issued != nil && issued.After(at):
 		return nil
 	case d.cfg.Now().Sub(at) < wire.ClockSkew:
-		return wire.Errorf(wire.CodeUnavailable, "the app has just ended the sessions of the user; come with a new token").After(time.Second)
+		return wire.Errorf(wire.CodeUnavailable, "the app has just ended the user's sessions; reconnect with a new token").After(time.Second)
 	}
 	return errDisconnected
 }
@@ -61,7 +61,7 @@ func (d *Door) Disconnect(app string, are func(user string) bool) (ended int) {
 // out tries many.
 func (d *Door) audit(from, token string, err error) {
 	if token != "" && wire.Code(err) == wire.CodeUnauthenticated {
-		d.audits.Do(func() { d.cfg.Log.Warn("audit: a token is refused", "from", from, "why", wire.AsError(err).Message) })
+		d.audits.Do(func() { d.cfg.Log.Warn("audit: refused a token", "from", from, "reason", wire.AsError(err).Message) })
 	}
 }
 

@@ -47,7 +47,7 @@ type place struct {
 const appPart = 3
 
 // errResumed ends a connection whose session goes on over another.
-var errResumed = wire.Errorf(wire.CodeConflict, "the session was resumed over another connection")
+var errResumed = wire.Errorf(wire.CodeConflict, "the session was resumed on another connection")
 
 func (p *places) shutDown() {
 	p.mu.Lock()
@@ -64,11 +64,11 @@ func (d *Door) enter(remote net.Addr, carrier transport, end context.CancelCause
 	defer p.mu.Unlock()
 	switch {
 	case p.open >= d.cfg.Connections:
-		return nil, tooMany(d.cfg.Connections, "the node serves %d connections already", p.open)
+		return nil, tooMany(d.cfg.Connections, "the node already has %d connections, which is the limit", p.open)
 	case (carrier == overWebSocket || carrier == overSSE) && d.stats.open[overWebSocket].Load()+d.stats.open[overSSE].Load() >= int64(d.cfg.Sockets):
-		return nil, tooMany(d.cfg.Sockets, "the node has no file for more than %d connections over TCP", d.cfg.Sockets)
+		return nil, tooMany(d.cfg.Sockets, "the node's open file limit allows only %d TCP connections", d.cfg.Sockets)
 	case p.strangers[from] >= d.cfg.PerAddress:
-		return nil, tooMany(d.cfg.PerAddress, "%d connections from your address have not said who they are", p.strangers[from])
+		return nil, tooMany(d.cfg.PerAddress, "too many unauthenticated connections from your address: %d", p.strangers[from])
 	}
 	p.open++
 	p.strangers[from]++
@@ -102,7 +102,7 @@ func (pl *place) settle(s session) error {
 func (d *Door) settled(id Identity) error {
 	p, u := &d.places, user{id.App, id.User}
 	if most := appPart * (d.cfg.Connections - len(p.sessions)); p.apps[id.App] >= most {
-		return tooMany(p.apps[id.App], "app %q has %d connections already, and leaves the node's others to other apps", id.App, p.apps[id.App])
+		return tooMany(p.apps[id.App], "app %q already has %d connections; the node's remaining connections are reserved for other apps", id.App, p.apps[id.App])
 	}
 	if d.cfg.Quota != nil {
 		if err := d.cfg.Quota(id.App, p.apps[id.App]); err != nil {
@@ -111,7 +111,7 @@ func (d *Door) settled(id Identity) error {
 	}
 	if !id.ActAs {
 		if p.users[u] >= d.cfg.PerUser {
-			return tooMany(d.cfg.PerUser, "user %q has %d connections already", id.User, p.users[u])
+			return tooMany(d.cfg.PerUser, "user %q already has %d connections, which is the limit", id.User, p.users[u])
 		}
 		p.users[u]++
 	}

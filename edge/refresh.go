@@ -17,7 +17,7 @@ func (d *Door) refresher(c *caller) func(token string) (Identity, time.Time, str
 		was := c.Identity
 		was.Lacks, was.Rooms = fresh.Lacks, fresh.Rooms
 		if fresh.Identity != was {
-			return Identity{}, time.Time{}, "", wire.Errorf(wire.CodeForbidden, "the session is that of %q of app %q, and the token of somebody else, or for another role", c.User, c.App)
+			return Identity{}, time.Time{}, "", wire.Errorf(wire.CodeForbidden, "the new token must be for the session's user %q and app %q, with the same role", c.User, c.App)
 		}
 		fresh.device, fresh.session = c.device, c.session
 		return fresh.Identity, d.until(fresh), d.resumeToken(fresh), nil

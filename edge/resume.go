@@ -50,7 +50,7 @@ const resumeBytes = 4 << 10
 // caller finds out who says Hello. A resume token counts instead of the token.
 func (d *Door) caller(h *wire.Hello) (*caller, error) {
 	if len(h.GetDevice()) > room.NameBytes {
-		return nil, wire.Errorf(wire.CodeBadRequest, "the device's name has more than %d bytes", room.NameBytes)
+		return nil, wire.Errorf(wire.CodeBadRequest, "the device name exceeds the limit of %d bytes", room.NameBytes)
 	}
 	if h.GetResume() != "" {
 		return d.resumed(h)
@@ -125,7 +125,7 @@ func (d *Door) resumed(h *wire.Hello) (*caller, error) {
 	return is, nil
 }
 
-var errNotResumed = wire.Errorf(wire.CodeUnauthenticated, "the session cannot be resumed here")
+var errNotResumed = wire.Errorf(wire.CodeUnauthenticated, "the session cannot be resumed on this node")
 
 // callerOf makes a caller of claims that are proved.
 func (d *Door) callerOf(c jwtClaims, k Key) (*caller, error) {

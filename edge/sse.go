@@ -100,22 +100,22 @@ func (d *Door) post(w http.ResponseWriter, r *http.Request) {
 	var large *http.MaxBytesError
 	switch {
 	case errors.As(err, &large):
-		http.Error(w, fmt.Sprintf("a POST has at most %d bytes", ssePost), http.StatusRequestEntityTooLarge)
+		http.Error(w, fmt.Sprintf("the POST body exceeds the limit of %d bytes", ssePost), http.StatusRequestEntityTooLarge)
 		return
 	case err != nil:
 		return
 	case !ok:
-		http.Error(w, "there is no such session here: open one by GET, and resume", http.StatusNotFound)
+		http.Error(w, "session not found on this node: open a new stream with GET and resume the session", http.StatusNotFound)
 		return
 	}
 	s := found.(*sse)
 	frames, err := s.decode(text)
 	if err != nil {
-		http.Error(w, "the id is followed by a space and frames: "+err.Error(), http.StatusBadRequest)
+		http.Error(w, "the body must be the session ID, a space and the frames: "+err.Error(), http.StatusBadRequest)
 		return
 	}
 	if !s.posts.TryLock() {
-		http.Error(w, "another POST of the session is under way, and what is said has an order", http.StatusConflict)
+		http.Error(w, "another POST of this session is in progress: send one at a time", http.StatusConflict)
 		return
 	}
 	defer s.posts.Unlock()
@@ -205,7 +205,7 @@ func (s *sse) goodbye(ctx context.Context, err error) {
 	}{wire.CloseCode(e), e.Error()}
 	switch {
 	case ctx.Err() != nil:
-		last.Code, last.Reason = wire.CloseShuttingDown, wire.CodeShuttingDown+": the node is going away"
+		last.Code, last.Reason = wire.CloseShuttingDown, wire.CodeShuttingDown+": the node is shutting down"
 	case errors.Is(err, io.EOF):
 		last.Code, last.Reason = wire.CloseNormal, ""
 	}

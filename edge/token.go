@@ -53,10 +53,10 @@ type jwtClaims struct {
 // Mint makes a token: a JWT signed with HS256.
 func Mint(k Key, c Claims) (string, error) {
 	if len(k.Secret) < minSecret {
-		return "", wire.Errorf(wire.CodeBadRequest, "the secret of key %q has %d bytes, at least %d are needed", k.ID, len(k.Secret), minSecret)
+		return "", wire.Errorf(wire.CodeBadRequest, "the secret of key %q has %d bytes: must have at least %d", k.ID, len(k.Secret), minSecret)
 	}
 	if c.User == "" {
-		return "", wire.Errorf(wire.CodeBadRequest, "a token needs a user")
+		return "", wire.Errorf(wire.CodeBadRequest, "a token requires a user")
 	}
 	t := jwt.NewWithClaims(jwt.SigningMethodHS256, jwtClaims{
 		App: k.App, ActAs: c.ActAs, Role: c.Role, Rooms: c.Rooms,

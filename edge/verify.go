@@ -26,9 +26,9 @@ type Issuer struct {
 // errUnsigned is of a token that nobody has signed who is known here. Its bearer does not hear whether there
 // is such a key, or such an app: who makes tokens up is not helped to make better ones. What a token
 // says of itself they may hear.
-var errUnsigned = errors.New("edge: nobody who is known here has signed the token")
+var errUnsigned = errors.New("edge: the token is not signed by a known key")
 
-var errNoToken = wire.Errorf(wire.CodeUnauthenticated, "no token was given")
+var errNoToken = wire.Errorf(wire.CodeUnauthenticated, "missing token")
 
 // verify finds out whose a token is. One that lives longer than Config.TokenLife is
 // refused, because nothing else ends it. Every refusal is unauthenticated or
@@ -43,15 +43,15 @@ func (d *Door) verify(token string) (*caller, error) {
 		return nil, err
 	case c.ExpiresAt.Sub(d.cfg.Now()) > d.cfg.TokenLife+wire.ClockSkew:
 		if c.IssuedAt != nil && c.IssuedAt.Sub(d.cfg.Now()) > wire.ClockSkew { // another node can tell
-			return nil, wire.Errorf(wire.CodeUnavailable, "the token is of %v, and the clock of %s is behind that", c.IssuedAt.UTC(), d.cfg.Node)
+			return nil, wire.Errorf(wire.CodeUnavailable, "the token was issued at %v, which is in the future for node %s: check the clocks", c.IssuedAt.UTC(), d.cfg.Node)
 		}
-		return nil, wire.Errorf(wire.CodeUnauthenticated, "the token is good until %s, more than %v from now: make one that ends before, with exp in seconds", moment(c.ExpiresAt.Time), d.cfg.TokenLife)
+		return nil, wire.Errorf(wire.CodeUnauthenticated, "the token expires at %s, more than %v from now: set an earlier exp, in seconds since 1970", moment(c.ExpiresAt.Time), d.cfg.TokenLife)
 	case c.Subject == "":
-		return nil, wire.Errorf(wire.CodeUnauthenticated, "the token names no user: sub is missing")
+		return nil, wire.Errorf(wire.CodeUnauthenticated, "the token has no sub claim: set it to the user ID")
 	case room.OfMesh(c.Subject):
-		return nil, wire.Errorf(wire.CodeUnauthenticated, "the user %q is the mesh itself", c.Subject)
+		return nil, wire.Errorf(wire.CodeUnauthenticated, "the user ID %q is reserved for the system", c.Subject)
 	case (room.ID{App: c.Subject, Room: c.Subject}).Validate() != nil: // users are named as rooms are
-		return nil, wire.Errorf(wire.CodeUnauthenticated, "the user %.20q… cannot be named so here: names have at most %d bytes, without control characters", c.Subject, room.NameBytes)
+		return nil, wire.Errorf(wire.CodeUnauthenticated, "invalid user ID %.20q…: must have at most %d bytes and no control characters", c.Subject, room.NameBytes)
 	}
 	return d.callerOf(c, key)
 }
@@ -67,7 +67,7 @@ func (d *Door) prove(token string) (c jwtClaims, key Key, err error) {
 		c, err = d.ofIssuer(token)
 		return c, key, err
 	default:
-		return c, key, wire.Errorf(wire.CodeUnauthenticated, "the token is signed with %.20q, not with %s by a key of the app, or with %s by its identity provider", alg, secretAlgorithm, strings.Join(issuerAlgorithms, ", "))
+		return c, key, wire.Errorf(wire.CodeUnauthenticated, "unsupported token algorithm %.20q: use %s with an app key, or %s with an identity provider", alg, secretAlgorithm, strings.Join(issuerAlgorithms, ", "))
 	}
 }
 
@@ -83,9 +83,9 @@ func (d *Door) ofApp(token string) (c jwtClaims, key Key, err error) {
 	c.Issuer, c.Audience = "", nil // anything that the app likes
 	switch {
 	case err == errUnsigned:
-		err = wire.Errorf(wire.CodeUnauthenticated, "no key %.40q of app %.40q has signed the token with %s: kid and app are those of the key, and its secret signs as the text that it is", kid, c.App, secretAlgorithm)
+		err = wire.Errorf(wire.CodeUnauthenticated, "invalid signature for key %.40q of app %.40q with %s: check kid and app, and use the secret as a raw string, not base64-decoded", kid, c.App, secretAlgorithm)
 	case err == nil && key.App != c.App: // who has the key may know whose it is
-		err = wire.Errorf(wire.CodeUnauthenticated, "the token is signed by a key of app %q, and its app is %.40q", key.App, c.App)
+		err = wire.Errorf(wire.CodeUnauthenticated, "the token is signed with a key of app %q, but its app claim is %.40q", key.App, c.App)
 	}
 	return c, key, err
 }
@@ -98,19 +98,19 @@ func (d *Door) ofIssuer(token string) (c jwtClaims, err error) {
 	err = d.parse(token, &c.RegisteredClaims, func(id string) (_ any, err error) {
 		kid = id
 		if i, err = d.issuer(c.RegisteredClaims); err == errUnsigned {
-			err = wire.Errorf(wire.CodeUnauthenticated, "no app here takes tokens whose iss is %.100q and whose aud is %.100q", c.Issuer, strings.Join(c.Audience, " "))
+			err = wire.Errorf(wire.CodeUnauthenticated, "no app accepts tokens with iss %.100q and aud %.100q", c.Issuer, strings.Join(c.Audience, " "))
 		}
 		if err != nil {
 			return nil, err
 		}
 		public, err := i.Key(kid)
 		if public == nil && err == nil {
-			err = wire.Errorf(wire.CodeUnauthenticated, "the token's issuer publishes no key %.40q, which is its kid", kid)
+			err = wire.Errorf(wire.CodeUnauthenticated, "the token's kid %.40q is not in its issuer's key set", kid)
 		}
 		return public, err
 	}, issuerAlgorithms...)
 	if err == errUnsigned {
-		err = wire.Errorf(wire.CodeUnauthenticated, "the key %.40q of the token's issuer has not signed it", kid)
+		err = wire.Errorf(wire.CodeUnauthenticated, "invalid signature for key %.40q of the token's issuer", kid)
 	}
 	c.App = i.App
 	return c, err
@@ -145,17 +145,17 @@ func (d *Door) parse(token string, c jwt.Claims, find func(kid string) (any, err
 	case wire.Code(err) != "": // what find says
 		return wire.AsError(err)
 	case errors.Is(err, jwt.ErrTokenMalformed):
-		return wire.Errorf(wire.CodeUnauthenticated, "the token is no JWT: %.200v", err)
+		return wire.Errorf(wire.CodeUnauthenticated, "the token is not a valid JWT: %.200v", err)
 	case errors.Is(err, jwt.ErrTokenExpired):
 		until, _ := c.GetExpirationTime()
-		return wire.Errorf(wire.CodeTokenExpired, "the token was good until %s, and it is %s: get a new one", moment(until.Time), moment(now))
+		return wire.Errorf(wire.CodeTokenExpired, "the token expired at %s, and the time is now %s: get a new token", moment(until.Time), moment(now))
 	case errors.Is(err, jwt.ErrTokenNotValidYet):
 		from, _ := c.GetNotBefore()
-		return wire.Errorf(wire.CodeUnauthenticated, "the token is good from %s on, and it is %s: nbf is wrong, or a clock", moment(from.Time), moment(now))
+		return wire.Errorf(wire.CodeUnauthenticated, "the token is not valid before %s, and the time is now %s: check nbf and the clocks", moment(from.Time), moment(now))
 	case errors.Is(err, jwt.ErrTokenRequiredClaimMissing):
-		return wire.Errorf(wire.CodeUnauthenticated, "the token does not say until when it is good: exp is missing, in seconds since 1970")
+		return wire.Errorf(wire.CodeUnauthenticated, "the token has no exp claim: set it to the expiry time, in seconds since 1970")
 	}
-	d.cfg.Log.Debug("a token is refused", "err", err)
+	d.cfg.Log.Debug("refused a token", "err", err)
 	return errUnsigned
 }
 
@@ -175,7 +175,7 @@ func (d *Door) issuer(c jwt.RegisteredClaims) (Issuer, error) {
 	}
 	i, ok, ready := d.cfg.Issuer(c.Issuer, c.Audience)
 	if !ok && ready {
-		d.cfg.Log.Debug("a token is refused: no app has its issuer and audience", "iss", c.Issuer, "aud", c.Audience)
+		d.cfg.Log.Debug("refused a token: no app accepts its issuer and audience", "iss", c.Issuer, "aud", c.Audience)
 	}
 	return i, known(ok, ready)
 }

@@ -22,7 +22,7 @@ import (
 func (d *Door) WebSocket(ctx context.Context) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !offers(r) {
-			http.Error(w, "the subprotocol is "+wire.WebSocketProtocol+" or "+wire.WebSocketJSON, http.StatusBadRequest)
+			http.Error(w, "the WebSocket subprotocol must be "+wire.WebSocketProtocol+" or "+wire.WebSocketJSON, http.StatusBadRequest)
 			return
 		}
 		up := ws.HTTPUpgrader{Protocol: spoken}
@@ -109,7 +109,7 @@ func (d *Door) closeWebSocket(ctx context.Context, s *webSocket, err error) {
 	case errors.Is(err, io.EOF):
 		code, e = wire.CloseNormal, nil
 	case ctx.Err() != nil:
-		code, e = wire.CloseShuttingDown, wire.Errorf(wire.CodeShuttingDown, "the node is going away")
+		code, e = wire.CloseShuttingDown, wire.Errorf(wire.CodeShuttingDown, "the node is shutting down")
 	case errors.As(err, &broken) && broken.Timeout():
 		code, e = wire.CloseIdle, nil
 	case errors.As(err, &broken):
@@ -226,7 +226,7 @@ func (s *webSocket) next() error {
 	h, err := ws.ReadHeader(rawReader{s})
 	switch {
 	case errors.Is(err, ws.ErrHeaderLengthMSB), errors.Is(err, ws.ErrHeaderLengthUnexpected):
-		return wire.Errorf(wire.CodeProtocol, "a WebSocket frame of a length that there is not")
+		return wire.Errorf(wire.CodeProtocol, "invalid WebSocket frame length")
 	case err != nil:
 		return err
 	}
@@ -237,14 +237,14 @@ func (s *webSocket) next() error {
 	}
 	switch {
 	case !h.Masked || h.Rsv != 0:
-		return wire.Errorf(wire.CodeProtocol, "a WebSocket frame of a client is masked, and without extensions")
+		return wire.Errorf(wire.CodeProtocol, "invalid WebSocket frame: a client must use masking and no extensions")
 	case h.OpCode.IsControl():
 		return s.control(h)
 	case h.OpCode == kind && !s.open, h.OpCode == ws.OpContinuation && s.open:
 		s.header, s.open = h, !h.Fin
 		return nil
 	}
-	return wire.Errorf(wire.CodeProtocol, "the messages of %s are %s, and one after the other", protocol, name)
+	return wire.Errorf(wire.CodeProtocol, "messages of subprotocol %s must be %s and must not be interleaved", protocol, name)
 }
 
 // bound bounds the silence before the next header.
@@ -260,7 +260,7 @@ func (s *webSocket) bound() error {
 
 func (s *webSocket) control(h ws.Header) error {
 	if !h.Fin || h.Length > ws.MaxControlFramePayloadSize {
-		return wire.Errorf(wire.CodeProtocol, "a WebSocket control frame is short and whole")
+		return wire.Errorf(wire.CodeProtocol, "invalid WebSocket control frame: must be short and not fragmented")
 	}
 	payload := make([]byte, h.Length)
 	if _, err := io.ReadFull(rawReader{s}, payload); err != nil {
@@ -275,7 +275,7 @@ func (s *webSocket) control(h ws.Header) error {
 	case ws.OpPong:
 		return nil
 	}
-	return wire.Errorf(wire.CodeProtocol, "a WebSocket frame of kind %d", h.OpCode)
+	return wire.Errorf(wire.CodeProtocol, "unexpected WebSocket opcode %d", h.OpCode)
 }
 
 // SetReadDeadline bounds reads, also the one that is under way.

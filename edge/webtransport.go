@@ -89,16 +89,16 @@ func (d *Door) WebTransport(ctx context.Context) http.Handler {
 	return http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		w, ok := r.Context().Value(webKey{}).(*web)
 		if !ok || r.Method != http.MethodConnect {
-			http.Error(rw, "this is for WebTransport", http.StatusBadRequest)
+			http.Error(rw, "this endpoint requires WebTransport", http.StatusBadRequest)
 			return
 		}
 		if !w.taken.CompareAndSwap(false, true) {
-			http.Error(rw, "a connection has one session", http.StatusTooManyRequests)
+			http.Error(rw, "only one session is allowed per connection", http.StatusTooManyRequests)
 			return
 		}
 		s, err := w.server.Upgrade(rw, r)
 		if err != nil {
-			d.cfg.Log.Debug("no session over WebTransport", "remote", r.RemoteAddr, "err", err)
+			d.cfg.Log.Debug("cannot open a WebTransport session", "remote", r.RemoteAddr, "err", err)
 			w.close()
 			w.place.leave()
 			return
@@ -130,7 +130,7 @@ func (d *Door) closeWeb(ctx context.Context, w *web, s *webtransport.Session, er
 	case errors.Is(err, io.EOF), errors.As(err, &left) && left.Remote, errors.As(err, &lost), w.conn.Context().Err() != nil:
 		code, e = wire.CloseNormal, nil
 	case ctx.Err() != nil:
-		code, e = wire.CloseShuttingDown, wire.Errorf(wire.CodeShuttingDown, "the node is going away")
+		code, e = wire.CloseShuttingDown, wire.Errorf(wire.CodeShuttingDown, "the node is shutting down")
 	default:
 		d.cfg.Log.Debug("session ended", "remote", w.conn.RemoteAddr().String(), "code", e.Code, "reason", e.Message)
 	}

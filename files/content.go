@@ -26,7 +26,7 @@ func (c *content) Read(b []byte) (int, error) {
 	n := int(c.at / PartBytes)
 	if c.n != n+1 {
 		if n >= len(c.record.Parts) {
-			return 0, fmt.Errorf("the file %s lacks its part %d", c.record.File, n)
+			return 0, fmt.Errorf("file %s is missing part %d", c.record.File, n)
 		}
 		if c.before != nil {
 			c.before()
@@ -67,7 +67,7 @@ func (c *content) Seek(offset int64, whence int) (int64, error) {
 		offset += c.record.Size
 	}
 	if offset < 0 {
-		return 0, errors.New("a seek before the beginning")
+		return 0, errors.New("seek to a negative position")
 	}
 	c.at = offset
 	return offset, nil

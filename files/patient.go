@@ -36,12 +36,12 @@ func (p *patient) Read(b []byte) (int, error) {
 		until = p.until
 	}
 	if !p.turn.goOn(until) {
-		return 0, wire.Errorf(wire.CodeConflict, "the upload goes on over another connection")
+		return 0, wire.Errorf(wire.CodeConflict, "the upload was continued on another connection")
 	}
 	n, err := p.ReadCloser.Read(b[:min(int64(len(b)), left)])
 	p.came += int64(n)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		err = wire.Errorf(wire.CodeUnavailable, "what is sent comes too slowly: ask with HEAD, and go on from there").After(busyAgain)
+		err = wire.Errorf(wire.CodeUnavailable, "the upload is too slow: get the offset with HEAD and resume from there").After(busyAgain)
 	}
 	return n, err
 }

@@ -26,13 +26,13 @@ func newPlaces() *places {
 func (p *places) take(ctx context.Context, user string, bytes int64) (leave func(), err error) {
 	if p.add(user, bytes) > InMemory/userShare {
 		p.add(user, -bytes)
-		return nil, wire.Errorf(wire.CodeOverloaded, "so many files go over for you at this node as may for one user").After(busyAgain)
+		return nil, wire.Errorf(wire.CodeOverloaded, "too many concurrent file transfers for this user on this node; retry later").After(busyAgain)
 	}
 	ctx, cancel := context.WithTimeout(ctx, busyAgain)
 	defer cancel()
 	if p.free.Acquire(ctx, bytes) != nil {
 		p.add(user, -bytes)
-		return nil, wire.Errorf(wire.CodeOverloaded, "so many files go over at this node as may").After(busyAgain)
+		return nil, wire.Errorf(wire.CodeOverloaded, "too many concurrent file transfers on this node; retry later").After(busyAgain)
 	}
 	return func() { p.free.Release(bytes); p.add(user, -bytes) }, nil
 }

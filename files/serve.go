@@ -67,7 +67,7 @@ func (f *Files) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func badMethod(r *http.Request) error {
-	return wire.Errorf(wire.CodeUnsupported, "%s makes no sense here", r.Method)
+	return wire.Errorf(wire.CodeUnsupported, "method %s is not allowed for this URL", r.Method)
 }
 
 // statuses are those of codes. Of others it is 503 if it may help to try again, else 500.
@@ -87,7 +87,7 @@ func (f *Files) Refuse(w http.ResponseWriter, err error) {
 		status = http.StatusServiceUnavailable
 	case status == 0:
 		status = http.StatusInternalServerError
-		f.cfg.Log.Warn("a request over HTTP failed", "err", err)
+		f.cfg.Log.Warn("a file request failed", "err", err)
 	}
 	if e.RetryAfterMs > 0 {
 		w.Header().Set("Retry-After", strconv.Itoa(int((e.RetryAfterMs+999)/1000)))
@@ -104,7 +104,7 @@ func (f *Files) serveUpload(w http.ResponseWriter, r *http.Request, l Signed) er
 	h.Set(tusHeader, tusVersion)
 	h.Set("Cache-Control", "no-store")
 	if v := r.Header.Get(tusHeader); v != "" && v != tusVersion {
-		return wire.Errorf(wire.CodeBadRequest, "tus %s is not known here, but %s", v, tusVersion)
+		return wire.Errorf(wire.CodeBadRequest, "unsupported tus version %s: must be %s", v, tusVersion)
 	}
 	leave, err := f.uploads.take(r.Context(), l.Share, min(l.Size, PartBytes))
 	if err != nil {
@@ -151,7 +151,7 @@ func (f *Files) goOn(r *http.Request, l Signed, body io.Reader) (offset int64, e
 	case http.MethodHead:
 	case http.MethodPatch:
 		if at := r.Header.Get(offsetName); at != strconv.FormatInt(u.offset(), 10) {
-			return 0, wire.Errorf(wire.CodeConflict, "the upload is at %d, not at %q: ask with HEAD", u.offset(), at)
+			return 0, wire.Errorf(wire.CodeConflict, "the upload is at offset %d, not %q: get the offset with HEAD", u.offset(), at)
 		}
 		err = u.take(r.Context(), body)
 	case http.MethodPut: // from the beginning, which may be there
@@ -224,5 +224,5 @@ func unreadable(err error) error {
 	if wire.Code(err) != "" {
 		return err
 	}
-	return wire.Errorf(wire.CodeUnavailable, "the file cannot be read now: %v", err).After(busyAgain)
+	return wire.Errorf(wire.CodeUnavailable, "cannot read the file now: %v", err).After(busyAgain)
 }

@@ -77,7 +77,7 @@ func (t *tidying) record(ctx context.Context, name string) error {
 	}
 	next, err := f.judge(ctx, r)
 	if err != nil {
-		f.cfg.Log.Debug("nobody can say whether a file is used", "app", app, "room", r.Room, "err", err)
+		f.cfg.Log.Debug("cannot check whether a file is in use", "app", app, "room", r.Room, "err", err)
 		return nil // it stays
 	}
 	if next.After == r.After && next.Said == r.Said && next.Leaving == r.Leaving {

@@ -67,7 +67,7 @@ func (f *Files) stands(ctx context.Context, l Signed) (*upload, error) {
 		return nil, err
 	}
 	if err := u.sum.(encoding.BinaryUnmarshaler).UnmarshalBinary(h.Sum); err != nil {
-		return nil, u.drop(ctx, wire.Errorf(wire.CodeConflict, "another release began the upload: begin again"))
+		return nil, u.drop(ctx, wire.Errorf(wire.CodeConflict, "the upload was started by a different release: restart the upload"))
 	}
 	u.parts, u.last, u.name = h.Parts, data, path.Base(far.Name)
 	u.close()
@@ -161,7 +161,7 @@ func (f *Files) open(ctx context.Context, s Source, app, name string) (h head, d
 	}
 	text, data, _ := bytes.Cut(b, []byte{'\n'})
 	if err := json.Unmarshal(text, &h); err != nil {
-		return h, nil, fmt.Errorf("the part %s is damaged: %w", name, err)
+		return h, nil, fmt.Errorf("part %s is damaged: %w", name, err)
 	}
 	return h, data, nil
 }
@@ -182,7 +182,7 @@ func (u *upload) drop(ctx context.Context, why error) error {
 func (u *upload) finish(ctx context.Context) error {
 	f, l := u.files, u.is
 	if is := hex.EncodeToString(u.sum.Sum(nil)); is != l.File {
-		return u.drop(ctx, wire.Errorf(wire.CodeBadRequest, "what was uploaded has the SHA-256 %s, not %s: begin again", is, l.File))
+		return u.drop(ctx, wire.Errorf(wire.CodeBadRequest, "the uploaded file has SHA-256 %s, expected %s: restart the upload", is, l.File))
 	}
 	r, err := f.same(ctx, l)
 	if err != nil {

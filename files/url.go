@@ -57,17 +57,17 @@ func (l *Signed) Check() error {
 	hash, err := hex.DecodeString(l.File)
 	switch {
 	case err != nil || len(hash) != sha256.Size || strings.ToLower(l.File) != l.File:
-		return wire.Errorf(wire.CodeBadRequest, "sha256 is %q, not 64 digits of hex in lower case", l.File)
+		return wire.Errorf(wire.CodeBadRequest, "invalid sha256 %q: must be 64 lower-case hex digits", l.File)
 	case l.Size < 0:
-		return wire.Errorf(wire.CodeBadRequest, "size is %d", l.Size)
+		return wire.Errorf(wire.CodeBadRequest, "invalid file size %d", l.Size)
 	case l.Size > MostBytes:
 		return wire.TooLarge("a file", uint64(l.Size), MostBytes)
 	case len(l.Name) > nameBytes:
-		return wire.TooLarge("the name of a file", uint64(len(l.Name)), nameBytes)
+		return wire.TooLarge("the file name", uint64(len(l.Name)), nameBytes)
 	case len(l.Type) > typeBytes:
-		return wire.TooLarge("the type of a file", uint64(len(l.Type)), typeBytes)
+		return wire.TooLarge("the file type", uint64(len(l.Type)), typeBytes)
 	case !utf8.ValidString(l.Name + l.Type):
-		return wire.Errorf(wire.CodeBadRequest, "the name or type of the file is not UTF-8")
+		return wire.Errorf(wire.CodeBadRequest, "the file name or type is not valid UTF-8")
 	}
 	return (room.ID{App: l.App, Room: l.Room}).Validate()
 }
@@ -119,10 +119,10 @@ func (f *Files) mac(kind string, text []byte) []byte {
 func (f *Files) verify(kind, signed string) (l Signed, err error) {
 	b, err := base64.RawURLEncoding.DecodeString(signed)
 	if err != nil || len(b) < macBytes || !hmac.Equal(b[:macBytes], f.mac(kind, b[macBytes:])) || json.Unmarshal(b[macBytes:], &l) != nil {
-		return l, wire.Errorf(wire.CodeForbidden, "the URL is none of this mesh: ask for another")
+		return l, wire.Errorf(wire.CodeForbidden, "the URL was not issued by this cluster: request a new one")
 	}
 	if f.cfg.Now().UnixMilli() > l.Until {
-		return l, wire.Errorf(wire.CodeForbidden, "the URL was good until %s: ask for another", time.UnixMilli(l.Until).UTC().Format(time.RFC3339))
+		return l, wire.Errorf(wire.CodeForbidden, "the URL expired at %s: request a new one", time.UnixMilli(l.Until).UTC().Format(time.RFC3339))
 	}
 	return l, nil
 }

@@ -27,7 +27,7 @@ func Better(homes []Home, present string) (region, why string) {
 	whole := i >= 0 && homes[i].UnderReplicated == ""
 	may := slices.DeleteFunc(slices.Clone(homes), func(h Home) bool { return h.Refused != "" || whole && h.UnderReplicated != "" })
 	if len(may) == 0 {
-		return present, "it can be nowhere else"
+		return present, "no other region can host the room"
 	}
 	elsewhere := func(h Home) int {
 		if h.Region == present {
@@ -40,15 +40,15 @@ func Better(homes []Home, present string) (region, why string) {
 	})
 	switch {
 	case i < 0:
-		return best.Region, "it should not be where it is, and this is the best place for it"
+		return best.Region, "the room is not allowed to stay in its region, and this is the best alternative"
 	case best.Region == present:
-		return present, "of the homes that can meet its policy none is faster"
+		return present, "no other region that meets the room's policy is faster"
 	}
 	now := homes[i].total()
 	least := max(moveLeast, time.Duration(moveShare*float64(now)))
-	why = fmt.Sprintf("p50 and p95 of deliveries are together %s in %s and %s in %s", ms(best.total()), best.Region, ms(now), present)
+	why = fmt.Sprintf("the sum of p50 and p95 delivery latency is %s in %s and %s in %s", ms(best.total()), best.Region, ms(now), present)
 	if now-best.total() < least {
-		return present, fmt.Sprintf("%s, and less than %s is not worth a move", why, ms(least))
+		return present, fmt.Sprintf("%s; a gain of less than %s does not justify a move", why, ms(least))
 	}
 	return best.Region, why
 }

@@ -28,7 +28,7 @@ const (
 )
 
 // ErrCoordinate is returned for bytes that are no coordinate of a node.
-var ErrCoordinate = errors.New("geo: no coordinate")
+var ErrCoordinate = errors.New("geo: invalid coordinate")
 
 // Coordinate is where a node is in the space of round-trip times: two of them
 // estimate the time between nodes that have never measured it (Vivaldi: Dabek
@@ -91,7 +91,7 @@ func DecodeCoordinate(b []byte) (Coordinate, error) {
 	for i, part := range c.parts() {
 		*part = float64(math.Float32frombits(binary.BigEndian.Uint32(b[1+4*i:])))
 		if !(math.Abs(*part) <= coordinateMost) { // also what is not a number
-			return Coordinate{}, fmt.Errorf("%w: a part of it is %v", ErrCoordinate, *part)
+			return Coordinate{}, fmt.Errorf("%w: a component is %v", ErrCoordinate, *part)
 		}
 	}
 	if c.height <= 0 || c.error < 0 {

@@ -17,9 +17,9 @@ func (w Way) String() string {
 	case NearReplica, FarReplica:
 		text.WriteString(", a replica")
 	case RegionRelay:
-		text.WriteString(", the relay of the region")
+		text.WriteString(", the region's relay")
 	case Detour:
-		fmt.Fprintf(&text, ", which goes on to %s", w.Then.Node)
+		fmt.Fprintf(&text, ", which forwards to %s", w.Then.Node)
 	}
 	fmt.Fprintf(&text, ": %s (%s)", ms(w.RTT), w.By)
 	if w.Price > 0 {
@@ -42,7 +42,7 @@ func (w Way) Why(taken Way) string {
 	}
 	switch {
 	case dearer > 0:
-		reasons = append(reasons, fmt.Sprintf("%s per GB dearer, which counts as %s", money(dearer), ms(worth(0, dearer))))
+		reasons = append(reasons, fmt.Sprintf("%s per GB more expensive, which counts as %s", money(dearer), ms(worth(0, dearer))))
 	case dearer < 0:
 		reasons = append(reasons, fmt.Sprintf("%s per GB cheaper, which counts as %s", money(-dearer), ms(worth(0, -dearer))))
 	}
@@ -50,7 +50,7 @@ func (w Way) Why(taken Way) string {
 		reasons = append(reasons, fmt.Sprintf("not better by %.0f %% and %s", 100*marginShare, ms(marginLeast)))
 	}
 	if len(reasons) == 0 {
-		return "as good"
+		return "equally good"
 	}
 	return strings.Join(reasons, ", ")
 }
@@ -58,7 +58,7 @@ func (w Way) Why(taken Way) string {
 // Explain says in sentences what was decided and why, the decision first.
 func (d Decision) Explain() []string {
 	if d.Role == NoRole {
-		return []string{"follows nobody: " + d.why}
+		return []string{"no upstream node: " + d.why}
 	}
 	text := []string{"follows " + d.Way.String()}
 	if d.why != "" {
@@ -68,7 +68,7 @@ func (d Decision) Explain() []string {
 		text = append(text, fmt.Sprintf("not %v; %s", w, w.Why(d.Way)))
 	}
 	if !d.Since.IsZero() {
-		text = append(text, fmt.Sprintf("%s is better; it is taken if it still is at %s", d.Better.To.Node, d.Review().UTC().Format(time.TimeOnly)))
+		text = append(text, fmt.Sprintf("%s is better; the node switches to it at %s if it is still better", d.Better.To.Node, d.Review().UTC().Format(time.TimeOnly)))
 	}
 	return text
 }

@@ -49,13 +49,13 @@ type Forecast struct {
 func (f Forecast) Home(p Policy, now Config) Home {
 	h := Home{Region: p.Home}
 	if !p.Allows(p.Home) {
-		h.Refused = "its disks may not hold the room"
+		h.Refused = "the room's residency policy does not allow this region"
 		return h
 	}
 	placed := Place(p, f.Nodes, now, f.Distances)
 	s := f.seat(placed)
 	if len(s.voters) == 0 || s.voters[0].Region != p.Home {
-		h.Refused = cmp.Or(placed.UnderReplicated, fmt.Sprintf("region %s has no node that could lead it", p.Home))
+		h.Refused = cmp.Or(placed.UnderReplicated, fmt.Sprintf("region %s has no node that can be the leader", p.Home))
 		return h
 	}
 	h.Voters, h.UnderReplicated = placed.Voters, placed.UnderReplicated

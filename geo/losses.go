@@ -23,7 +23,7 @@ func Losses(voters, learners, gone []string, nodes []NodeState) []string {
 	learners = slices.DeleteFunc(slices.Clone(learners), isGone)
 	spare := len(here) - quorum(len(voters))
 	if spare < 0 {
-		return []string{fmt.Sprintf("the rooms stand still: %d of %d voters are there, and it takes %d", len(here), len(voters), quorum(len(voters)))}
+		return []string{fmt.Sprintf("the rooms are unavailable: %d of %d voters are up, and a quorum is %d", len(here), len(voters), quorum(len(voters)))}
 	}
 	in := map[string]int{}
 	for _, v := range here {
@@ -46,9 +46,9 @@ func Losses(voters, learners, gone []string, nodes []NodeState) []string {
 	}
 	switch {
 	case len(text) == 0:
-		return []string{"the loss of one node or one region is not noticed"}
+		return []string{"the rooms tolerate the loss of one node or one region"}
 	case spare > 0:
-		return append([]string{"the loss of one node is not noticed"}, text...)
+		return append([]string{"the rooms tolerate the loss of one node"}, text...)
 	}
 	return text
 }
@@ -58,9 +58,9 @@ func Losses(voters, learners, gone []string, nodes []NodeState) []string {
 func without(what string, lost, voters int, learners []string) string {
 	switch {
 	case lost < voters:
-		return fmt.Sprintf("without %s the rooms stand still until it is back, or an operator accepts a loss", what)
+		return fmt.Sprintf("without %s the rooms are unavailable until it returns or an operator accepts data loss", what)
 	case len(learners) > 0:
-		return fmt.Sprintf("without %s the rooms stand still, and if it is lost, so is what %s did not get in time", what, strings.Join(learners, " and "))
+		return fmt.Sprintf("without %s the rooms are unavailable; if it is lost permanently, so are the messages not yet replicated to %s", what, strings.Join(learners, " and "))
 	}
-	return fmt.Sprintf("without %s the rooms stand still, and if it is lost, so are they", what)
+	return fmt.Sprintf("without %s the rooms are unavailable; if it is lost permanently, so are the rooms", what)
 }

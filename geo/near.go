@@ -70,7 +70,7 @@ func Candidates(from, key string, nodes []NodeState, d Distances) []Candidate {
 	for _, r := range byDistance(d, from, regions) {
 		why := "it is in " + r
 		if rtt, ok := d.RTT(from, r); r != from {
-			why = "nobody knows how far " + r + " is"
+			why = "the distance to " + r + " is unknown"
 			if ok {
 				why = fmt.Sprintf("%s is %s from %s", r, ms(rtt), from)
 			}

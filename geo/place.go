@@ -290,15 +290,15 @@ func (c *choice) lack(want int) string {
 	}
 	switch {
 	case !c.policy.Allows(home):
-		return fmt.Sprintf("region %s is the home, and its disks may not hold content", home)
+		return fmt.Sprintf("the home region %s is not allowed to store content", home)
 	case atHome == 0:
-		return fmt.Sprintf("region %s, the home, has no node for a replica", home)
+		return fmt.Sprintf("the home region %s has no node for a replica", home)
 	case len(lost) > 0:
-		return fmt.Sprintf("%s failed too long ago, and no other node can take the place", strings.Join(lost, " and "))
+		return fmt.Sprintf("%s has been down for too long, and no other node is available as a replacement", strings.Join(lost, " and "))
 	case len(c.taken) < want && regions:
-		return fmt.Sprintf("voters in %d regions are wanted, and only %d can have one", want, len(c.taken))
+		return fmt.Sprintf("the policy requires voters in %d regions, but only %d can have one", want, len(c.taken))
 	case len(c.taken) < want:
-		return fmt.Sprintf("%d voters are wanted, and region %s can have only %d", want, home, len(c.taken))
+		return fmt.Sprintf("the policy requires %d voters, but region %s can have only %d", want, home, len(c.taken))
 	}
 	return ""
 }

@@ -141,7 +141,7 @@ func NextRelay(q Hop, last Decision, now time.Time) Decision {
 func (q Hop) ways() (ways []Way, why string) {
 	isReplica := func(s Site) bool { return contains(q.Replicas, s.Node) }
 	if isReplica(q.Self) {
-		return nil, "it holds a replica itself"
+		return nil, "the node has its own replica"
 	}
 	if q.Links == nil {
 		q.Links = TableLinks(Pops())
@@ -165,23 +165,23 @@ func (q Hop) ways() (ways []Way, why string) {
 		for _, node := range Rank(q.Room, near) {
 			ways = append(ways, q.straight(site(node), NearReplica))
 		}
-		return ways[:1], "a replica of the region comes before all others"
+		return ways[:1], "a replica in the same region is always preferred"
 	}
 	if relay := q.regionRelay(); q.Duty == NoDuty && relay != q.Self {
-		return []Way{q.straight(relay, RegionRelay)}, "one node brings the room into the region for all others there"
+		return []Way{q.straight(relay, RegionRelay)}, "one node relays the room to all other nodes of the region"
 	}
 	if len(far) == 0 {
 		for _, node := range Rank(q.Room, dead)[:min(1, len(dead))] {
 			ways = append(ways, q.straight(site(node), FarReplica))
 		}
-		return ways, "no replica can be reached"
+		return ways, "no replica is reachable"
 	}
 	for _, node := range Rank(q.Room, far) {
 		ways = append(ways, q.straight(site(node), FarReplica))
 	}
 	ways = spread(ways)
 	if q.Duty == LastDuty {
-		return ways, "another region counts on it to go to a replica"
+		return ways, "another region relies on this node to subscribe directly to a replica"
 	}
 	return q.withDetours(ways), ""
 }

@@ -35,9 +35,9 @@ func NextStep(now Config, want Placement) (step Step, why string) {
 	n := next{now, want}
 	switch alive := n.alive(now.Voters); {
 	case now.Leader == "":
-		return Step{}, "the group has no leader that could change it"
+		return Step{}, "the group has no leader to make changes"
 	case alive < quorum(len(now.Voters)):
-		return Step{}, fmt.Sprintf("%d of %d voters are alive, which is no quorum: nothing can be changed", alive, len(now.Voters))
+		return Step{}, fmt.Sprintf("%d of %d voters are alive, which is not a quorum: no change is possible", alive, len(now.Voters))
 	}
 	for _, rule := range []func() (Step, string){
 		n.handOver, n.addVoters, n.addLearners, n.removeLearners, n.removeSurplus, n.lead, n.promote, n.removeVoters,
@@ -47,12 +47,12 @@ func NextStep(now Config, want Placement) (step Step, why string) {
 		}
 	}
 	if want.UnderReplicated != "" {
-		return Step{}, "nothing can be done now: " + want.UnderReplicated
+		return Step{}, "no change is possible now: " + want.UnderReplicated
 	}
 	if i := slices.IndexFunc(now.Voters, func(v string) bool { return !slices.Contains(now.Alive, v) }); i >= 0 {
-		return Step{}, now.Voters[i] + " does not answer, and is waited for before another takes its place"
+		return Step{}, now.Voters[i] + " is not responding; it will be replaced if it does not return in time"
 	}
-	return Step{}, "all is as it should be"
+	return Step{}, "no change is needed"
 }
 
 func quorum(voters int) int { return voters/2 + 1 }
@@ -94,7 +94,7 @@ func (n next) handOver() (Step, string) {
 	}
 	for _, v := range n.want.Voters {
 		if slices.Contains(n.now.Voters, v) && n.ready(v) {
-			return Step{Lead, v}, fmt.Sprintf("%s leads and is to give its place up, %s will stay and can lead", n.now.Leader, v)
+			return Step{Lead, v}, fmt.Sprintf("the leader %s is being removed; %s stays and can take over", n.now.Leader, v)
 		}
 	}
 	return Step{}, ""
@@ -105,7 +105,7 @@ func (n next) handOver() (Step, string) {
 func (n next) addVoters() (Step, string) {
 	for _, v := range less(n.missing(), n.now.Learners) {
 		if slices.Contains(n.now.Alive, v) {
-			return Step{AddLearner, v}, fmt.Sprintf("%s is to vote, and learns first what there is", v)
+			return Step{AddLearner, v}, fmt.Sprintf("%s will become a voter and first catches up as a learner", v)
 		}
 	}
 	return Step{}, ""
@@ -114,7 +114,7 @@ func (n next) addVoters() (Step, string) {
 func (n next) addLearners() (Step, string) {
 	for _, v := range less(n.want.Learners, n.now.Learners) {
 		if slices.Contains(n.now.Alive, v) && !slices.Contains(n.now.Voters, v) {
-			why := fmt.Sprintf("%s is to keep a copy", v)
+			why := fmt.Sprintf("%s should be a learner", v)
 			if n.want.UnderReplicated != "" {
 				why += ": " + n.want.UnderReplicated
 			}
@@ -127,7 +127,7 @@ func (n next) addLearners() (Step, string) {
 func (n next) removeLearners() (Step, string) {
 	for _, v := range less(n.now.Learners, n.want.Learners) {
 		if !slices.Contains(n.want.Voters, v) {
-			return Step{Remove, v}, fmt.Sprintf("%s is not to keep a copy any more", v)
+			return Step{Remove, v}, fmt.Sprintf("%s is no longer needed as a learner", v)
 		}
 	}
 	return Step{}, ""
@@ -147,7 +147,7 @@ func (n next) removeSurplus() (Step, string) {
 func (n next) lead() (Step, string) {
 	first := n.want.Voters
 	if len(first) > 0 && first[0] != n.now.Leader && n.ready(first[0]) && slices.Contains(n.now.Voters, first[0]) {
-		return Step{Lead, first[0]}, fmt.Sprintf("%s is to lead: it is of the home region, or the nearest to it", first[0])
+		return Step{Lead, first[0]}, fmt.Sprintf("%s should be the leader: it is in the home region, or nearest to it", first[0])
 	}
 	return Step{}, ""
 }
@@ -166,9 +166,9 @@ func (n next) promote() (Step, string) {
 	voters := len(n.now.Voters)
 	// A second of two voters makes a group weaker, a third one stronger.
 	if len(ready) == 0 || voters%2 == 1 && voters+1 < len(n.want.Voters) && len(ready) < 2 {
-		return Step{}, fmt.Sprintf("%s is to vote and has not caught up yet", less(missing, ready)[0])
+		return Step{}, fmt.Sprintf("%s will become a voter when it has caught up", less(missing, ready)[0])
 	}
-	return Step{Promote, ready[0]}, fmt.Sprintf("%s has caught up and is to vote", ready[0])
+	return Step{Promote, ready[0]}, fmt.Sprintf("%s has caught up and can become a voter", ready[0])
 }
 
 // removeVoters removes the dead first, and the leader only after another leads.
@@ -181,14 +181,14 @@ func (n next) removeVoters() (Step, string) {
 		case v == n.now.Leader:
 			continue
 		case alive < quorum(len(n.now.Voters)-1):
-			return Step{}, fmt.Sprintf("%s is to give its vote up, but without it %d voters alive of %d are no quorum", v, alive, len(n.now.Voters)-1)
+			return Step{}, fmt.Sprintf("%s should stop voting, but without it only %d of %d voters are alive, which is not a quorum", v, alive, len(n.now.Voters)-1)
 		case slices.Contains(n.want.Learners, v):
-			return Step{Demote, v}, fmt.Sprintf("%s is to keep a copy and not to vote", v)
+			return Step{Demote, v}, fmt.Sprintf("%s should be a learner instead of a voter", v)
 		}
-		return Step{Remove, v}, fmt.Sprintf("%s is not to hold the group any more", v)
+		return Step{Remove, v}, fmt.Sprintf("%s should no longer have a replica of the group", v)
 	}
 	if len(surplus) > 0 {
-		return Step{}, fmt.Sprintf("%s is to give its place up, but nobody else can lead yet", n.now.Leader)
+		return Step{}, fmt.Sprintf("the leader %s is being removed, but no other voter can take over yet", n.now.Leader)
 	}
 	return Step{}, ""
 }

@@ -68,7 +68,7 @@ func parse(places, rtts string) (*Table, error) {
 		return nil, err
 	}
 	if len(rows) != len(t.places)+1 {
-		return nil, fmt.Errorf("%d rows of times for %d places", len(rows), len(t.places))
+		return nil, fmt.Errorf("%d rows of round-trip times for %d locations", len(rows), len(t.places))
 	}
 	for _, r := range rows[1:] {
 		var row []time.Duration

@@ -57,11 +57,11 @@ func Authorize(s Subject, a Action, on room.ID) error {
 	case !known || r.may[is] == nowhere:
 		return r.refuse(a, is)
 	case r.needs&s.Lacks != 0:
-		return refuse(room.CodeForbidden, "%s needs the scope %s, which the key of this token does not have", a, r.needs)
+		return refuse(room.CodeForbidden, "%s requires the scope %s, which this token's key does not have", a, r.needs)
 	case s.away(on) > r.may[is]:
 		return missing(on)
 	case !s.Grants(r.needs, on.Room):
-		return refuse(room.CodeForbidden, "the token is for certain rooms, and does not grant %s in %q", r.needs, on.Room)
+		return refuse(room.CodeForbidden, "the token is limited to specific rooms and does not grant %s in %q", r.needs, on.Room)
 	}
 	return nil
 }
@@ -108,11 +108,11 @@ func (r rule) refuse(a Action, is kind) error {
 	what, isQuery := strings.CutPrefix(string(a), queries)
 	switch {
 	case isQuery && r.may[operator] == nowhere:
-		return refuse(room.CodeNotFound, "there is no query %q", what)
+		return refuse(room.CodeNotFound, "unknown query %q", what)
 	case is != node && r.may[operator] > nowhere && r.may[server] == nowhere:
-		return refuse(room.CodeForbidden, "%s needs a token of an operator", a)
+		return refuse(room.CodeForbidden, "%s requires an operator token", a)
 	}
-	return refuse(room.CodeForbidden, "%s is not for a %s", a, kindNames[is])
+	return refuse(room.CodeForbidden, "%s is not allowed for a %s", a, kindNames[is])
 }
 
 // Administers reports whether an action changes the mesh or an app, or reads what is not the subject's

@@ -69,12 +69,12 @@ func RoomsOf(scopes map[string][]string) (Rooms, error) {
 	b := []byte("\n") // so that no rooms are not all rooms
 	for _, pattern := range slices.Sorted(maps.Keys(scopes)) {
 		if strings.ContainsRune(pattern, '\n') {
-			return "", fmt.Errorf("no room is called %q", pattern)
+			return "", fmt.Errorf("invalid room pattern %q", pattern)
 		}
 		b = append(append(append(b, byte(scopeOf(scopes[pattern]...))+'0'), pattern...), '\n')
 	}
 	if len(b) > RoomsBytes {
-		return "", fmt.Errorf("the rooms of the token take %d bytes, the limit is %d", len(b), RoomsBytes)
+		return "", fmt.Errorf("the token's room list takes %d bytes, the limit is %d", len(b), RoomsBytes)
 	}
 	return Rooms(b), nil
 }

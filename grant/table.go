@@ -79,14 +79,14 @@ func parse(text string) (map[Action]rule, []Action) {
 				at := slices.Index(reaches[:], words[1+k])
 				r.may[k] = reach(at)
 				if at < 0 {
-					panic(fmt.Sprintf("grant: %q is no reach", words[1+k]))
+					panic(fmt.Sprintf("grant: unknown reach %q", words[1+k]))
 				}
 			}
 			words = words[1+kinds:]
 		}
 		for _, w := range words {
 			if _, twice := all[Action(w)]; twice {
-				panic("grant: " + w + " stands there twice")
+				panic("grant: " + w + " is listed twice")
 			}
 			all[Action(w)], order = r, append(order, Action(w))
 		}

@@ -41,10 +41,10 @@ type asked struct {
 }
 
 // errRests says that a hook is not asked, since it has not answered of late.
-var errRests = errors.New("it rests")
+var errRests = errors.New("the hook is paused after repeated failures")
 
 // errBusy says that a message did not have its turn in time.
-var errBusy = errors.New("it is busy")
+var errBusy = errors.New("too many concurrent requests to the hook")
 
 // answer is what a hook says of a message.
 type answer struct {
@@ -72,16 +72,16 @@ func (a *Asker) Ask(ctx context.Context, h directory.Hook, c room.Command, now t
 	case err == nil:
 		return c, nil
 	case ctx.Err() != nil: // nobody has said that it may go
-		return c, wire.Errorf(wire.CodeShuttingDown, "the node goes away while the app is being asked")
+		return c, wire.Errorf(wire.CodeShuttingDown, "the node shut down while waiting for the app's before_send hook")
 	case err == errBusy: // never as if it were away, or who sends a lot would get past it
-		return c, wire.Errorf(wire.CodeOverloaded, "the app is being asked about %d other messages", AskedAtOnce).After(askAgain)
+		return c, wire.Errorf(wire.CodeOverloaded, "the app's before_send hook is already checking %d other messages; retry later", AskedAtOnce).After(askAgain)
 	case err != errRests:
-		a.log.Warn("a before_send hook gives no answer", "app", c.ID.App, "hook", h.Name, "closed", h.Closed, "err", err)
+		a.log.Warn("a before_send hook did not respond", "app", c.ID.App, "hook", h.Name, "closed", h.Closed, "err", err)
 	}
 	if !h.Closed {
 		return c, nil
 	}
-	return c, wire.Errorf(wire.CodeHookAway, "the app wants to see messages first, and gives no answer").After(askAgain)
+	return c, wire.Errorf(wire.CodeHookAway, "the app's before_send hook did not respond; retry later").After(askAgain)
 }
 
 // ask asks a hook once, unless it rests. Its answer makes sense, or is an error.
@@ -142,24 +142,24 @@ func (a *Asker) heard(is *asked, something bool) {
 // not sent as it was either.
 func (a *Asker) read(h directory.Hook, c *room.Command, b []byte) (said answer, err error) {
 	if err := json.Unmarshal(b, &said); err != nil {
-		return said, fmt.Errorf("the answer is not JSON as it should be: %w", err)
+		return said, fmt.Errorf("the response is not valid JSON: %w", err)
 	}
 	switch said.Action {
 	case "", "accept", "reject":
 		return said, nil
 	case "rewrite":
 		if said.Content == nil {
-			return said, errors.New("the answer rewrites a message without a content")
+			return said, errors.New("the response has the action rewrite but no content")
 		}
 		is := *c
 		is.Content = *said.Content
 		if err := is.Validate(); err != nil {
-			a.log.Warn("a before_send hook rewrites a message to what cannot be sent", "app", c.ID.App, "hook", h.Name, "err", err)
-			return answer{Action: "reject", Reason: "what the app puts in place of this message cannot be sent"}, nil
+			a.log.Warn("a before_send hook returned an invalid rewritten message", "app", c.ID.App, "hook", h.Name, "err", err)
+			return answer{Action: "reject", Reason: "the app rewrote this message, and the result is invalid"}, nil
 		}
 		return said, nil
 	}
-	return said, fmt.Errorf("the answer has the action %.40q, not accept, reject or rewrite", said.Action)
+	return said, fmt.Errorf("invalid action %.40q in the response: must be accept, reject or rewrite", said.Action)
 }
 
 // reasonOf is what a sender is told.
@@ -169,7 +169,7 @@ func reasonOf(said answer) string {
 		reason = strings.ToValidUTF8(reason[:reasonBytes], "")
 	}
 	if reason == "" {
-		return "the app does not want this message"
+		return "the app rejected this message"
 	}
 	return reason
 }

@@ -49,7 +49,7 @@ type Caller struct {
 }
 
 // errAnswered is among the errors of calls to which the endpoint has said something.
-var errAnswered = errors.New("the endpoint answers")
+var errAnswered = errors.New("the endpoint responded")
 
 // NewCaller returns a Caller that reaches public addresses over https, and those in the given
 // networks over http too. It looks at the address that is dialled, whatever a name or an
@@ -134,7 +134,7 @@ func (c *Caller) call(ctx context.Context, h directory.Hook, id string, body []b
 	case response.StatusCode/100 == 3:
 		return nil, fmt.Errorf("%w with a redirect to %.200q, and redirects are not followed", errAnswered, response.Header.Get("Location"))
 	case response.StatusCode/100 != 2:
-		return nil, fmt.Errorf("%w %d", errAnswered, response.StatusCode)
+		return nil, fmt.Errorf("%w with status %d", errAnswered, response.StatusCode)
 	case err != nil:
 		return nil, err
 	case len(answer) > answerBytes:
@@ -157,7 +157,7 @@ func (c *Caller) Test(ctx context.Context, h directory.Hook, app string) error {
 func reason(err error) error {
 	var dial *net.OpError
 	if errors.Is(err, ssrf.ErrProhibitedIP) && errors.As(err, &dial) {
-		return fmt.Errorf("%v is neither public and reached over https, nor in hook_networks of the node's configuration", dial.Addr)
+		return fmt.Errorf("address %v is not allowed: use a public address with https, or add it to hook_networks in the node's configuration", dial.Addr)
 	}
 	return err
 }

@@ -90,7 +90,7 @@ func (g *Gate) Pass(at Lane, c room.Command, moment uint64, young bool, ask Ask,
 		g.lanes[at] = l
 		g.some.Add(1)
 		if young {
-			p.err, ask = wire.Errorf(wire.CodeOutOfOrder, "the app has just got a hook that is asked before: send again").After(time.Millisecond), nil
+			p.err, ask = wire.Errorf(wire.CodeOutOfOrder, "a before_send hook was just added to the app: send the message again").After(time.Millisecond), nil
 		}
 	}
 	p.ready = ask == nil

@@ -49,7 +49,7 @@ func (a *Authority) ForRegion(region string, now time.Time) (*Authority, error) 
 		return nil, err
 	}
 	if a.Region() != "" {
-		return nil, fmt.Errorf("identity: the authority of %s cannot make that of %s", a.Region(), region)
+		return nil, fmt.Errorf("identity: the authority of %s cannot create the authority of %s", a.Region(), region)
 	}
 	subject := pkix.Name{CommonName: a.Cluster() + " " + region, Organization: []string{a.Cluster()}, OrganizationalUnit: []string{region}}
 	return newAuthority(a, subject, now.Add(regionLife), now)
@@ -80,7 +80,7 @@ func newAuthority(parent *Authority, subject pkix.Name, until, now time.Time) (*
 }
 
 // ErrNoAuthorities says that a root is of a release in which it signed nodes itself.
-var ErrNoAuthorities = errors.New("identity: a root that can sign no authorities of regions")
+var ErrNoAuthorities = errors.New("identity: the root certificate cannot sign region authorities")
 
 // Load reads an authority from the PEM of its chain and of its key.
 func Load(chainPEM, keyPEM []byte) (*Authority, error) {
@@ -96,7 +96,7 @@ func Load(chainPEM, keyPEM []byte) (*Authority, error) {
 	a := &Authority{chain, key}
 	switch {
 	case !ok || !chain[0].IsCA || len(chain[0].Subject.Organization) == 0:
-		return nil, errors.New("identity: not the certificate and key of an authority of a cluster")
+		return nil, errors.New("identity: the certificate and key do not belong to a cluster authority")
 	case a.Region() == "" && chain[0].MaxPathLenZero:
 		return nil, ErrNoAuthorities
 	}
@@ -104,7 +104,7 @@ func Load(chainPEM, keyPEM []byte) (*Authority, error) {
 }
 
 // ErrOtherRoot says that an authority is not under the root of a cluster.
-var ErrOtherRoot = errors.New("identity: an authority of another cluster's root")
+var ErrOtherRoot = errors.New("identity: the authority was signed by another cluster's root")
 
 // Under returns ErrOtherRoot unless the authority is that root's, or the root.
 func (a *Authority) Under(root *x509.Certificate) error {

@@ -12,14 +12,14 @@ import (
 // Why a certificate names no node of the cluster.
 var (
 	// ErrNotNode refuses a certificate that names no node, such as a client's.
-	ErrNotNode = errors.New("certificate of no node")
+	ErrNotNode = errors.New("not a node certificate")
 	// ErrOtherCluster refuses a node of another cluster.
-	ErrOtherCluster = errors.New("node of another cluster")
+	ErrOtherCluster = errors.New("the node belongs to another cluster")
 	// ErrOtherRegion refuses a node whose certificate comes from the authority of
 	// another region.
-	ErrOtherRegion = errors.New("node of another region")
+	ErrOtherRegion = errors.New("the node belongs to another region")
 	// ErrBadName says that a name cannot be part of a certificate.
-	ErrBadName = errors.New("bad name")
+	ErrBadName = errors.New("invalid name")
 )
 
 // nameMax bounds the names of clusters, nodes and regions, in bytes: they are
@@ -47,7 +47,7 @@ func CheckName(what, name string) error {
 		ok = ok && (r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-' || r == '_' || r == '.')
 	}
 	if !ok {
-		return fmt.Errorf("%w: %s %q is not 1 to %d letters, digits, '-', '_' or '.'", ErrBadName, what, name, nameMax)
+		return fmt.Errorf("%w: %s %q must be 1 to %d letters, digits, '-', '_' or '.'", ErrBadName, what, name, nameMax)
 	}
 	return nil
 }

@@ -47,7 +47,7 @@ func ParseChain(text []byte) (chain []*x509.Certificate, err error) {
 		chain = append(chain, c)
 	}
 	if len(chain) == 0 {
-		return nil, errors.New("identity: no certificate in the PEM")
+		return nil, errors.New("identity: no certificate in the PEM data")
 	}
 	return chain, nil
 }
@@ -102,7 +102,7 @@ func ParseSigningRequest(der []byte) (*ecdsa.PublicKey, error) {
 	}
 	key, ok := r.PublicKey.(*ecdsa.PublicKey)
 	if !ok || key.Curve.Params().BitSize != 256 {
-		return nil, errors.New("identity: request: the key is not ECDSA over P-256")
+		return nil, errors.New("identity: request: the key must be ECDSA P-256")
 	}
 	return key, nil
 }

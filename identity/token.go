@@ -21,9 +21,9 @@ func PinOf(root *x509.Certificate) Pin { return sha256.Sum256(root.Raw) }
 
 var (
 	// ErrPin says that who answered is not of the cluster of the token.
-	ErrPin = errors.New("a node of another cluster than the token's")
+	ErrPin = errors.New("the node belongs to a different cluster than the join token")
 	// ErrBadToken says that a text is no token.
-	ErrBadToken = errors.New("not a join token")
+	ErrBadToken = errors.New("invalid join token")
 )
 
 // Token lets one new node into a region of a cluster.
@@ -58,13 +58,13 @@ func (t Token) String() string {
 func ParseToken(text string) (Token, error) {
 	parts := strings.Split(strings.TrimSpace(text), ":")
 	if len(parts) != 6 || parts[0] != tokenPrefix {
-		return Token{}, fmt.Errorf("%w: it does not have the form %s:CLUSTER:REGION:ID:SECRET:PIN", ErrBadToken, tokenPrefix)
+		return Token{}, fmt.Errorf("%w: must have the form %s:CLUSTER:REGION:ID:SECRET:PIN", ErrBadToken, tokenPrefix)
 	}
 	secret, err := base64.RawURLEncoding.DecodeString(parts[4])
 	pin, pinErr := base64.RawURLEncoding.DecodeString(parts[5])
 	err = errors.Join(err, pinErr, CheckName("cluster", parts[1]), CheckName("region", parts[2]), CheckName("id", parts[3]))
 	if err == nil && (len(secret) != secretBytes || len(pin) != sha256.Size) {
-		err = errors.New("a part is too short or too long")
+		err = errors.New("a field is too short or too long")
 	}
 	if err != nil {
 		return Token{}, fmt.Errorf("%w: %w", ErrBadToken, err)

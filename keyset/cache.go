@@ -101,7 +101,7 @@ func Open(cfg Config) (*Cache, error) {
 	return c, cfg.Store.Each(func(url string, b []byte) error {
 		s, err := decode(b)
 		if err != nil {
-			cfg.Log.Warn("a key set on the disk is not readable and is fetched anew", "url", url, "err", err)
+			cfg.Log.Warn("cannot read a cached key set from the disk; fetching it again", "url", url, "err", err)
 		}
 		c.sets[url] = s
 		return nil
@@ -159,19 +159,19 @@ func (c *Cache) Key(url, kid string) (crypto.PublicKey, error) {
 	case s.failure == nil:
 		return nil, errFetching(max(0, s.due.Sub(now)) + comeAgain)
 	case s.fetched.IsZero():
-		return nil, errAway("the node has not got the keys of the token's issuer yet")
+		return nil, errAway("the node has not fetched the key set of the token's issuer yet")
 	case old:
-		return nil, errAway("the node could not fetch the keys of the token's issuer for %v", c.cfg.Life)
+		return nil, errAway("the node could not fetch the key set of the token's issuer for %v", c.cfg.Life)
 	}
-	return nil, errAway("the node does not have the key of the token, and cannot fetch newer ones of its issuer")
+	return nil, errAway("the node does not have the token's key and cannot refresh the issuer's key set")
 }
 
 func errFetching(wait time.Duration) error {
-	return wire.Errorf(wire.CodeOverloaded, "the keys of the token's issuer are being fetched").After(wait)
+	return wire.Errorf(wire.CodeOverloaded, "the node is fetching the key set of the token's issuer; retry later").After(wait)
 }
 
 func errAway(why string, args ...any) error {
-	return wire.Errorf(wire.CodeIssuerAway, why+": come again when it can (edge-node apps issuers list says why not), or with a token that a key of the app has signed", args...).After(unknownAgain + comeAgain)
+	return wire.Errorf(wire.CodeIssuerAway, why+": retry later (edge-node apps issuers list shows the cause), or use a token signed with an app key", args...).After(unknownAgain + comeAgain)
 }
 
 // look has Run look for fetches that are due.
@@ -237,13 +237,13 @@ func (c *Cache) refresh(ctx context.Context, url string, s *set) {
 	if err != nil {
 		if s.failure == nil || now.Sub(s.told) >= toldAgain {
 			s.told = now
-			c.cfg.Log.Warn("a key set could not be fetched", "url", url, "fetched", s.fetched, "good_for", c.cfg.Life, "err", err)
+			c.cfg.Log.Warn("cannot fetch a key set; check the issuer's URL", "url", url, "fetched", s.fetched, "max_age", c.cfg.Life, "err", err)
 		}
 		s.failure, s.due = err, now.Add(failedAgain)
 		return
 	}
 	if s.failure != nil {
-		c.cfg.Log.Info("a key set could be fetched again", "url", url)
+		c.cfg.Log.Info("fetched a key set after earlier failures", "url", url)
 	}
 	s.keys, s.fetched, s.failure, s.due, s.done = keys, now, nil, now.Add(refreshEvery), s.begun
 	maps.DeleteFunc(s.missing, func(_ string, first uint64) bool { return first+2 < s.done })
@@ -251,7 +251,7 @@ func (c *Cache) refresh(ctx context.Context, url string, s *set) {
 
 func (c *Cache) keep(url string, record []byte) {
 	if err := c.cfg.Store.Keep(url, record); err != nil {
-		c.cfg.Log.Error("a key set could not be written", "url", url, "err", err)
+		c.cfg.Log.Error("cannot write a key set to the disk", "url", url, "err", err)
 	}
 }
 

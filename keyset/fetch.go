@@ -45,14 +45,14 @@ func fetch(ctx context.Context, client *http.Client, url string) ([]byte, map[st
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode != http.StatusOK {
-		return nil, nil, fmt.Errorf("%s answers %s", url, answer.Status)
+		return nil, nil, fmt.Errorf("%s responded with %s", url, answer.Status)
 	}
 	body, err := io.ReadAll(io.LimitReader(answer.Body, setBytes+1))
 	if err != nil {
 		return nil, nil, err
 	}
 	if len(body) > setBytes {
-		return nil, nil, fmt.Errorf("the key set has more than %d bytes", setBytes)
+		return nil, nil, fmt.Errorf("the key set exceeds the limit of %d bytes", setBytes)
 	}
 	keys, err := parse(body)
 	return body, keys, err
@@ -63,7 +63,7 @@ func fetch(ctx context.Context, client *http.Client, url string) ([]byte, map[st
 func parse(body []byte) (map[string]crypto.PublicKey, error) {
 	var all struct{ Keys []json.RawMessage }
 	if err := json.Unmarshal(body, &all); err != nil {
-		return nil, fmt.Errorf("no key set: %w", err)
+		return nil, fmt.Errorf("invalid key set: %w", err)
 	}
 	keys := make(map[string]crypto.PublicKey)
 	for _, text := range all.Keys {
@@ -133,7 +133,7 @@ func decode(b []byte) (*set, error) {
 		return s, err
 	}
 	if r.Format != recordFormat {
-		return s, fmt.Errorf("it has format %d, and %d is known", r.Format, recordFormat)
+		return s, fmt.Errorf("the record has format %d; this release supports format %d", r.Format, recordFormat)
 	}
 	keys, err := parse(r.Set)
 	if err != nil {

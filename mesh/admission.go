@@ -36,9 +36,9 @@ func (a *Admission) check(name identity.Name, key crypto.PublicKey) error {
 	case !ok:
 		return fmt.Errorf("%w: %s", ErrNotMember, name.Node)
 	case is.Region != name.Region:
-		return fmt.Errorf("%w: %s is of %q, not of %q", ErrOtherRegion, name.Node, is.Region, name.Region)
+		return fmt.Errorf("%w: %s is registered in %q, not in %q", ErrOtherRegion, name.Node, is.Region, name.Region)
 	case is.Key != nil && !is.Key.Equal(key):
-		return fmt.Errorf("%w: %s comes with another key", ErrOtherKey, name.Node)
+		return fmt.Errorf("%w: %s presented a different key", ErrOtherKey, name.Node)
 	}
 	return nil
 }
@@ -55,9 +55,9 @@ func (a *Admission) checkMeta(cluster, node string, said meta) error {
 	case !ok:
 		return fmt.Errorf("%w: %s", ErrNotMember, node)
 	case is.Region != said.region:
-		return fmt.Errorf("%w: %s is of %q, not of %q", ErrForged, node, is.Region, said.region)
+		return fmt.Errorf("%w: %s is registered in %q, not in %q", ErrForged, node, is.Region, said.region)
 	case is.Key != nil && !said.signedBy(cluster, node, is.Key):
-		return fmt.Errorf("%w: what is said of %s, at %s, is not signed with its key", ErrForged, node, said.addr)
+		return fmt.Errorf("%w: the gossip metadata of %s at %s is not signed with its key", ErrForged, node, said.addr)
 	}
 	return nil
 }

@@ -55,7 +55,7 @@ func (m *Mesh) endMute(l *link) {
 		select {
 		case now := <-look.C:
 			if h.mute(now, l.conn.ConnectionStats()) {
-				_ = l.conn.CloseWithError(closeMoved, "nothing is heard over this link")
+				_ = l.conn.CloseWithError(closeMoved, "nothing was received over this link")
 			}
 		case <-l.conn.Context().Done():
 			return

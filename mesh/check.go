@@ -53,7 +53,7 @@ func (t *tunnels) check() error {
 	defer t.mu.Unlock()
 	for node, all := range t.pipes {
 		if len(all) == 0 {
-			return fmt.Errorf("nothing carries packets to %q, and it is kept", node)
+			return fmt.Errorf("an unused tunnel route to %q is still stored", node)
 		}
 		for _, p := range all {
 			if p.node != node {
@@ -62,7 +62,7 @@ func (t *tunnels) check() error {
 		}
 	}
 	if len(t.routes) > routesKnown {
-		return fmt.Errorf("%d ways of packets are known, and %d may be", len(t.routes), routesKnown)
+		return fmt.Errorf("%d packet routes are stored; the limit is %d", len(t.routes), routesKnown)
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ func (g *gossip) AckPayload() []byte { return g.locator.Coordinate().Encode() }
 func (g *gossip) NotifyPingComplete(other *memberlist.Node, rtt time.Duration, payload []byte) {
 	at, err := geo.DecodeCoordinate(payload)
 	if err != nil {
-		g.m.log.Debug("no coordinate in the answer to a probe", "peer", other.Name, "err", err)
+		g.m.log.Debug("the probe response has no coordinate", "peer", other.Name, "err", err)
 		return
 	}
 	if l := g.m.table.to(other.Name); l != nil {
@@ -29,7 +29,7 @@ func (g *gossip) NotifyPingComplete(other *memberlist.Node, rtt time.Duration, p
 	}
 	own, err := g.locator.Measured(other.Name, at, rtt)
 	if err != nil {
-		g.m.log.Debug("a round trip that says nothing", "peer", other.Name, "rtt", rtt, "err", err)
+		g.m.log.Debug("ignoring an unusable round-trip sample", "peer", other.Name, "rtt", rtt, "err", err)
 		return
 	}
 	g.m.table.located(other.Name, at, own)

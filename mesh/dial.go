@@ -98,7 +98,7 @@ func (m *Mesh) attempts(addr, alpn, node string) (all []attemptAt) {
 	}
 	if len(all) == 0 {
 		all = append(all, attemptAt{0, func(context.Context) (*quic.Conn, error) {
-			return nil, fmt.Errorf("%w: it cannot be dialled, and no node passes packets on to it", ErrNoWay)
+			return nil, fmt.Errorf("%w: it cannot be dialled, and no node forwards packets to it", ErrNoWay)
 		}})
 	}
 	return all
@@ -209,7 +209,7 @@ func (m *Mesh) dialWelcomed(ctx context.Context, over *quic.Transport, to net.Ad
 		if cause := context.Cause(conn.Context()); cause != nil {
 			err = cause
 		}
-		_ = conn.CloseWithError(wire.CloseNormal, "no welcome")
+		_ = conn.CloseWithError(wire.CloseNormal, "no welcome message received")
 		return nil, err
 	}
 	return conn, nil

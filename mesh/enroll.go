@@ -49,7 +49,7 @@ func (m *Mesh) serveEnroll(ctx context.Context, conn *quic.Conn) {
 		}
 	}
 	if err != nil {
-		m.log.Debug("a question to become a node went unanswered", "remote", conn.RemoteAddr().String(), "err", err)
+		m.log.Debug("could not answer an enrollment request", "remote", conn.RemoteAddr().String(), "err", err)
 		_ = conn.CloseWithError(wire.CloseProtocol, "")
 		return
 	}
@@ -64,7 +64,7 @@ func (m *Mesh) serveEnroll(ctx context.Context, conn *quic.Conn) {
 func readAll(s io.Reader, most int) ([]byte, error) {
 	b, err := io.ReadAll(io.LimitReader(s, int64(most)+1))
 	if err == nil && len(b) > most {
-		err = wire.TooLarge("what is said to become a node", 0, uint64(most))
+		err = wire.TooLarge("the enrollment message", 0, uint64(most))
 	}
 	return b, err
 }
@@ -81,7 +81,7 @@ func (m *Mesh) serveEnrollTCP(conn *tls.Conn) {
 		_, err = conn.Write(m.cfg.Enroll(ctx, conn.RemoteAddr(), request))
 	}
 	if err != nil {
-		m.log.Debug("a question to become a node went unanswered", "remote", conn.RemoteAddr().String(), "err", err)
+		m.log.Debug("could not answer an enrollment request", "remote", conn.RemoteAddr().String(), "err", err)
 	}
 }
 
@@ -127,7 +127,7 @@ func Enroll(ctx context.Context, q Question) ([]byte, error) {
 		if answer, tcpErr = q.overTCP(ctx); tcpErr == nil {
 			return answer, nil
 		}
-		err = errors.Join(err, fmt.Errorf("by TCP: %w", tcpErr))
+		err = errors.Join(err, fmt.Errorf("over TCP: %w", tcpErr))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("mesh: %s: %w", q.Addr, refusal(err))
@@ -152,7 +152,7 @@ func (q Question) overUDP(ctx context.Context) (answer []byte, asked bool, err e
 	switch {
 	case transport != nil:
 	case q.Conn == nil:
-		return nil, false, errors.New("not by UDP")
+		return nil, false, errors.New("UDP was not tried")
 	default:
 		transport = &quic.Transport{Conn: q.Conn}
 		defer transport.Close()

@@ -15,7 +15,7 @@ var (
 	// ErrNoCertificate refuses a peer that shows no certificate.
 	ErrNoCertificate = errors.New("mesh: no certificate")
 	// ErrForeignCertificate refuses a certificate that the cluster's CA did not sign.
-	ErrForeignCertificate = errors.New("mesh: certificate of an unknown CA")
+	ErrForeignCertificate = errors.New("mesh: certificate signed by an unknown CA")
 	// ErrExpired refuses a certificate that is not valid any more.
 	ErrExpired = errors.New("mesh: expired certificate")
 	// ErrNotNode refuses a certificate that names no node, such as a client's.
@@ -27,30 +27,30 @@ var (
 	// ErrRevoked refuses a node whose certificate is good for nothing any more.
 	ErrRevoked = errors.New("mesh: revoked node")
 	// ErrNotMember refuses a node that the cluster does not know, or not any more.
-	ErrNotMember = errors.New("mesh: no node of this cluster, or not any more")
+	ErrNotMember = errors.New("mesh: the node is not a member of this cluster")
 	// ErrOtherKey refuses a node that has the id of another, but not its key.
-	ErrOtherKey = errors.New("mesh: the id of another node")
+	ErrOtherKey = errors.New("mesh: the node ID belongs to another node")
 	// ErrForged refuses what is said of a node by somebody else in its name.
 	ErrForged = errors.New("mesh: forged origin")
 	// ErrOtherNode says that another node answered than the one that was dialled.
-	ErrOtherNode = errors.New("mesh: another node than expected")
+	ErrOtherNode = errors.New("mesh: connected to an unexpected node")
 	// ErrSameNode refuses a peer with this node's own id.
-	ErrSameNode = errors.New("mesh: the id of this node")
+	ErrSameNode = errors.New("mesh: duplicate node ID")
 	// ErrNotDialler refuses a link from the node that has to wait for one.
 	ErrNotDialler = errors.New("mesh: link dialled by the wrong side")
 	// ErrRefused says that the peer refused this node's certificate, and no more.
 	ErrRefused = errors.New("mesh: certificate refused")
 	// ErrGossipKey refuses gossip that is encrypted with another key.
-	ErrGossipKey = errors.New("mesh: gossip with another key")
+	ErrGossipKey = errors.New("mesh: gossip key mismatch")
 
 	// ErrNoLink says that there was no link to the node before the context ended.
 	ErrNoLink = errors.New("mesh: no link")
 	// ErrNoWay says that a node can be reached neither by itself nor over another.
-	ErrNoWay = errors.New("mesh: no way to the node")
+	ErrNoWay = errors.New("mesh: no route to the node")
 	// ErrUnknownKind says that the peer does not serve streams of this kind.
 	ErrUnknownKind = errors.New("mesh: unknown stream kind")
 	// ErrNewerVersion says that a format is newer than its reader.
-	ErrNewerVersion = errors.New("mesh: format of a newer version")
+	ErrNewerVersion = errors.New("mesh: data format of a newer release")
 	// ErrBadName says that a name cannot be part of a certificate.
 	ErrBadName = identity.ErrBadName
 )

@@ -82,7 +82,7 @@ func (g *gossip) tell(ctx context.Context, update func(within time.Duration) err
 			if err == nil {
 				break
 			}
-			g.m.log.Debug("saying again what this node says of itself", "err", err)
+			g.m.log.Debug("cannot republish this node's gossip metadata", "err", err)
 		}
 	}
 }
@@ -159,7 +159,7 @@ func (g *gossip) NotifyAlive(n *memberlist.Node) error {
 		return g.believe(n.Name, said)
 	}
 	if said.instance > g.instance() && !g.overtake(said.instance) {
-		err := fmt.Errorf("%w: another process runs with it at %s", ErrSameNode, said.addr)
+		err := fmt.Errorf("%w: another process uses this node's ID at %s", ErrSameNode, said.addr)
 		g.m.refuse(addressed(said.addr), err)
 		return err // and do not argue: the others take the later one
 	}
@@ -212,7 +212,7 @@ func (g *gossip) NodeMeta(int) []byte {
 	key, _ := g.m.cert.Load().PrivateKey.(crypto.Signer)
 	b, err := g.self.encode(g.m.cfg.Cluster, g.m.cfg.Node, key)
 	if err != nil {
-		g.m.log.Error("this node cannot sign what it says of itself", "err", err)
+		g.m.log.Error("cannot sign this node's gossip metadata", "err", err)
 	}
 	return b
 }
@@ -238,11 +238,11 @@ func (m *Mesh) join(ctx context.Context, ml *memberlist.Memberlist) {
 			continue
 		}
 		if _, err := ml.Join(targets); err != nil {
-			m.log.Debug("nobody let this node join yet", "asked", targets, "err", err)
+			m.log.Debug("cannot join the cluster yet", "peers", targets, "err", err)
 			failures++
 			name, _, _ := strings.Cut(targets[0], "/")
 			if err := m.learnKeys(ctx, m.where(name)); err != nil {
-				m.log.Debug("nobody told the keys of gossip", "asked", name, "err", err)
+				m.log.Debug("cannot fetch the gossip keys", "peer", name, "err", err)
 			}
 		} else {
 			failures = 0

@@ -72,7 +72,7 @@ func (m *Mesh) learnKeys(ctx context.Context, addr string) error {
 	if err != nil || version <= m.gossip.keys() {
 		return err
 	}
-	m.log.Info("the keys of gossip have changed meanwhile", "version", version, "told_by", node)
+	m.log.Info("received newer gossip keys from a peer", "version", version, "peer", node)
 	return m.SetGossipKeys(version, keys)
 }
 

@@ -183,7 +183,7 @@ func (m *Mesh) serveUntilMoved(ctx context.Context, id, addr string, conn *quic.
 	m.wg.Go(func() {
 		defer close(found)
 		if next, addr = m.findMoved(ctx, id, addr, conn); next != nil {
-			_ = conn.CloseWithError(closeMoved, "the node is reached in another way")
+			_ = conn.CloseWithError(closeMoved, "switching to another path to the node")
 		}
 	})
 	m.serveLink(ctx, m.newLink(id, conn))
@@ -218,7 +218,7 @@ func (m *Mesh) findMoved(ctx context.Context, id, addr string, conn *quic.Conn) 
 		if err == nil {
 			return next, p.Addr
 		}
-		m.log.Debug("node not where it is said to be", "peer", id, "addr", p.Addr, "err", err)
+		m.log.Debug("the node is not reachable at its advertised address", "peer", id, "addr", p.Addr, "err", err)
 		pausing, cancel := context.WithCancel(ctx)
 		unlink := context.AfterFunc(conn.Context(), cancel)
 		m.pause(pausing, view, p, backoff(failures, backoffMin, backoffMax))
@@ -276,7 +276,7 @@ func (m *Mesh) serve(ctx context.Context, conn *quic.Conn) {
 	}
 	if err != nil {
 		m.refuse(conn.RemoteAddr(), err)
-		_ = conn.CloseWithError(closeNotDialler, "it is the other side that dials")
+		_ = conn.CloseWithError(closeNotDialler, "the other node must dial this link")
 		return
 	}
 	if err := sendWelcome(conn); err != nil {
@@ -316,7 +316,7 @@ func (m *Mesh) serveLink(ctx context.Context, l *link) {
 	goodbye := errors.As(cause, &app) && app.Remote && app.ErrorCode == wire.CloseShuttingDown
 	m.table.linkDown(l, goodbye)
 	if errors.As(cause, &app) && app.Remote && app.ErrorCode == closeNotAdmitted {
-		m.log.Error("another node does not let this one in any more", "peer", l.node, "reason", app.ErrorMessage)
+		m.log.Error("another node refuses this node's connections; check whether this node was revoked", "peer", l.node, "reason", app.ErrorMessage)
 	}
 	if ctx.Err() == nil {
 		m.log.Info("link down", "peer", l.node, "reason", cause)
@@ -335,5 +335,5 @@ func (m *Mesh) serveStreams(ctx context.Context, l *link, handlers map[byte]Hand
 		}
 		m.wg.Go(func() { m.dispatch(ctx, l, handlers, s) })
 	}
-	_ = l.conn.CloseWithError(wire.CloseShuttingDown, "the node is going away") // nothing happens if it was closed before
+	_ = l.conn.CloseWithError(wire.CloseShuttingDown, "the node is shutting down") // nothing happens if it was closed before
 }

@@ -76,9 +76,9 @@ func (c Config) check() error {
 	case err != nil:
 		return err
 	case c.Conn == nil:
-		return errors.New("mesh: Config.Conn is missing")
+		return errors.New("mesh: Config.Conn is required")
 	case c.TCPOnly && c.DialTCP == nil:
-		return errors.New("mesh: Config.TCPOnly without DialTCP")
+		return errors.New("mesh: Config.TCPOnly requires DialTCP")
 	case c.Outbound && len(c.Advertise) > metaAddrOutbound:
 		return fmt.Errorf("mesh: Config.Advertise of an outbound node is longer than %d bytes", metaAddrOutbound)
 	case len(c.Advertise) > metaAddr || len(c.Version) > nameMax:
@@ -86,9 +86,9 @@ func (c Config) check() error {
 	case len(c.Secret) != 32:
 		return fmt.Errorf("%w: Config.Secret has %d bytes, not 32", ErrGossipKey, len(c.Secret))
 	case len(c.GossipKeys) == 0:
-		return fmt.Errorf("%w: Config.GossipKeys are missing", ErrGossipKey)
+		return fmt.Errorf("%w: Config.GossipKeys is required", ErrGossipKey)
 	case c.Credentials.Roots == nil:
-		return fmt.Errorf("%w: Config.Credentials are missing", ErrNoCertificate)
+		return fmt.Errorf("%w: Config.Credentials is required", ErrNoCertificate)
 	}
 	if _, _, err := net.SplitHostPort(c.Advertise); err != nil {
 		return fmt.Errorf("mesh: Config.Advertise %q: %w", c.Advertise, err)
@@ -99,14 +99,14 @@ func (c Config) check() error {
 // checkCert makes sure that a certificate is this node's.
 func (c Config) checkCert(cert tls.Certificate) error {
 	if cert.Leaf == nil {
-		return fmt.Errorf("%w: there is none", ErrNoCertificate)
+		return fmt.Errorf("%w: the credentials contain none", ErrNoCertificate)
 	}
 	name, err := identity.NameOf(cert.Leaf, c.Cluster)
 	switch {
 	case err != nil:
 		return err
 	case name.Node != c.Node:
-		return fmt.Errorf("%w: the certificate is of %s, not of %s", ErrOtherNode, name.Node, c.Node)
+		return fmt.Errorf("%w: the certificate is for node %s, not for %s", ErrOtherNode, name.Node, c.Node)
 	case name.Region != c.Region:
 		return fmt.Errorf("%w: the certificate is for %q, not for %q", ErrOtherRegion, name.Region, c.Region)
 	}
@@ -231,7 +231,7 @@ func (m *Mesh) Run(ctx context.Context) error {
 
 	<-ctx.Done()
 	if err := leave(ml); err != nil {
-		m.log.Debug("left without everybody knowing", "err", err)
+		m.log.Debug("left the cluster without notifying all nodes", "err", err)
 	}
 	_ = listener.Close()
 	_ = tunnelled.Close()

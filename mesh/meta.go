@@ -20,7 +20,7 @@ const metaAddr = 255
 // metaAddrOutbound bounds it for a node that has parents to name, so that they fit.
 const metaAddrOutbound = 100
 
-var errBadMeta = errors.New("mesh: malformed description of a node")
+var errBadMeta = errors.New("mesh: malformed node metadata")
 
 // meta is what a node says of itself in gossip.
 type meta struct {
@@ -86,7 +86,7 @@ func (m meta) signedBy(cluster, node string, key *ecdsa.PublicKey) bool {
 // decodeMeta returns ErrNewerVersion or errBadMeta for what it cannot read.
 func decodeMeta(b []byte) (meta, error) {
 	if len(b) > 0 && b[0] > metaVersion {
-		return meta{}, fmt.Errorf("%w: description of a node, version %d", ErrNewerVersion, b[0])
+		return meta{}, fmt.Errorf("%w: node metadata version %d", ErrNewerVersion, b[0])
 	}
 	if len(b) < 9 || b[0] != metaVersion {
 		return meta{}, errBadMeta

@@ -27,7 +27,7 @@ func (m *Mesh) keepParents(view *View) {
 	if slices.Equal(now, was) {
 		return
 	}
-	m.log.Info("reached over other parents", "parents", now)
+	m.log.Info("the nodes that forward packets to this node have changed", "parents", now)
 	m.gossip.say(func(self *meta) { self.parents = now })
 	m.table.setParents(now)
 }

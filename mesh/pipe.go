@@ -81,7 +81,7 @@ func (t *tunnels) read(node string, over *pipe, r io.Reader) {
 		p, err := readPacket(buf)
 		if err != nil {
 			if err == errBadPacket {
-				t.m.log.Warn("no packets of tunnels", "peer", node)
+				t.m.log.Warn("received a malformed tunnel packet", "peer", node)
 			}
 			return
 		}

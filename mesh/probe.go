@@ -106,10 +106,10 @@ func askProbe(s io.ReadWriter) (best Probed, err error) {
 		took := time.Since(began)
 		var p Probed
 		if err := json.Unmarshal(line, &p); err != nil {
-			return best, fmt.Errorf("mesh: no answer to a probe: %w", err)
+			return best, fmt.Errorf("mesh: no response to a probe: %w", err)
 		}
 		if err := p.check(); err != nil { // it is shown to people, and nobody has proved it
-			return best, fmt.Errorf("mesh: no answer to a probe: %w", err)
+			return best, fmt.Errorf("mesh: no response to a probe: %w", err)
 		}
 		p.RTT, p.Clock = took, time.Unix(0, p.Time).Sub(began.Add(took/2))
 		if i == 0 || p.RTT < best.RTT {

@@ -224,7 +224,7 @@ func encode(number uint64, r *wire.PendingRecord) Record {
 func decode(value []byte) (r *wire.PendingRecord, c room.Command, err error) {
 	r = new(wire.PendingRecord)
 	if len(value) == 0 || value[0] != recordVersion {
-		return r, c, wire.Errorf(wire.CodeNewerFormat, "a pending send has format %v, this release knows %d", value[:min(1, len(value))], recordVersion)
+		return r, c, wire.Errorf(wire.CodeNewerFormat, "a pending send has format %v; this release supports format %d", value[:min(1, len(value))], recordVersion)
 	}
 	if err := r.UnmarshalVT(value[1:]); err != nil {
 		return r, c, fmt.Errorf("pending: a record is damaged: %w", err)
@@ -260,7 +260,7 @@ func (q *Queue) load() error {
 			return err
 		}
 		if err := q.cfg.Open(&c); err != nil { // it waits until it can be
-			q.cfg.Log.Warn("a pending send cannot be read", "app", c.ID.App, "room", c.ID.Room, "err", err)
+			q.cfg.Log.Warn("cannot read a pending send", "app", c.ID.App, "room", c.ID.Room, "err", err)
 		}
 		q.last = binary.BigEndian.Uint64(rec.Key)
 		since := time.UnixMilli(r.SinceMs)

@@ -187,7 +187,7 @@ func (s *send) refused(e *wire.Error) *wire.Error {
 	if !s.maybe || e.Final() || e.Unknown() {
 		return e
 	}
-	unknown := wire.Errorf(wire.CodeUnavailable, "it may have taken effect before it was refused: %v", e)
+	unknown := wire.Errorf(wire.CodeUnavailable, "the send was refused, but an earlier attempt may have been committed: %v", e)
 	unknown.Retryable = false
 	return unknown
 }

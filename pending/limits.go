@@ -38,7 +38,7 @@ const (
 	writeBytes = 4 << 20
 )
 
-var errFull = wire.Errorf(wire.CodePendingFull, "the room cannot be reached, and this node keeps as much as it may").After(fullPause)
+var errFull = wire.Errorf(wire.CodePendingFull, "the room is unreachable, and this node's queue of pending sends is full").After(fullPause)
 
 // fullPause is when to ask again for a place.
 const fullPause = 2 * time.Second

@@ -177,13 +177,15 @@ func (q *Queue) again(s, repeated *send) {
 	done, old := repeated.done, s.done
 	switch {
 	case s.payload != repeated.payload:
-		q.tell(func() { done(nil, wire.Errorf(wire.CodeConflict, "the client_msg_id is that of another pending send")) })
+		q.tell(func() { done(nil, wire.Errorf(wire.CodeConflict, "another pending send has the same client_msg_id")) })
 	case old == nil:
 		s.later = repeated.later
 		q.tell(func() { done(s.accepted(), nil) })
 	default: // of a session that is gone, or one that asks twice
 		s.done, s.later = done, repeated.later
-		q.tell(func() { old(nil, wire.Errorf(wire.CodeUnavailable, "the message was sent again")) })
+		q.tell(func() {
+			old(nil, wire.Errorf(wire.CodeUnavailable, "this request was superseded by a retry of the same message"))
+		})
 	}
 }
 

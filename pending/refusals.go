@@ -95,7 +95,7 @@ func (q *Queue) refused(s *send, err *wire.Error, later func(*wire.Ack, error) b
 func (q *Queue) forget(now time.Time) {
 	for _, r := range q.refusals.expired(now) {
 		user, id := r.key[:r.user], r.key[r.user+1:]
-		q.cfg.Log.Warn("the sender of a refused message never asked for it", "app", r.room.App, "room", r.room.Room, "user", user, "client_msg_id", id, "err", r.err)
+		q.cfg.Log.Warn("discarding the rejection of a pending send that its sender never retrieved", "app", r.room.App, "room", r.room.Room, "user", user, "client_msg_id", id, "err", r.err)
 		q.change(write{remove: r.number})
 	}
 }

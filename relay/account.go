@@ -73,7 +73,7 @@ func (a *Account) admit(now time.Time, tidies bool) error {
 	}
 	if l := a.rate.Load(); l != nil {
 		if wait := spend(l, now); wait > 0 {
-			return OverQuota(wire.CodeRateLimited, QuotaSends, uint64(max(1, l.Limit())), "the app sends more than %v messages per second at this node, which is its part of the quota", l.Limit()).After(max(wait, quotaPause))
+			return OverQuota(wire.CodeRateLimited, QuotaSends, uint64(max(1, l.Limit())), "the app exceeds %v messages per second on this node, which is the node's share of the app's quota", l.Limit()).After(max(wait, quotaPause))
 		}
 	}
 	return nil

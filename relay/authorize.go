@@ -19,14 +19,14 @@ func (s *Session) authorize(f *wire.Frame) error {
 		return nil
 	}
 	if a == grant.Publish(0) {
-		return wire.Errorf(wire.CodeBadRequest, "what is said has no kind that this node knows, such as message")
+		return wire.Errorf(wire.CodeBadRequest, "missing or unknown kind: use a kind such as message")
 	}
 	err := grant.Authorize(*s.peer.Load(), a, on)
 	if err == nil && f.GetPublish() != nil && s.cfg.Peer.Node == "" && slices.ContainsFunc(room.Parties(on.Room), room.OfMesh) {
-		err = wire.Errorf(wire.CodeForbidden, "only the mesh itself writes to %s", on.Room)
+		err = wire.Errorf(wire.CodeForbidden, "only the system can write to %s", on.Room)
 	}
 	if err == nil && a == grant.Publish(room.Set) && f.GetPublish().GetDetail().GetKey() == room.SettingHold && s.peer.Load().Reader() != "" {
-		err = wire.Errorf(wire.CodeForbidden, "only the app's server puts a room under hold, or ends that")
+		err = wire.Errorf(wire.CodeForbidden, "only the app's server can set or remove a hold on a room")
 	}
 	if to := f.GetPublish().GetDetail().GetConversation().GetRoom(); err == nil && to != "" && f.GetPublish().Kind == wire.Kind_KIND_LATER {
 		err = grant.Authorize(*s.peer.Load(), grant.Publish(room.Message), s.roomOf("", to))

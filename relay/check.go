@@ -114,9 +114,9 @@ func (t *topic) check() error {
 	for _, c := range t.waiting {
 		switch {
 		case c.topic != t || c.gone || c.session.late.session.Load() == nil:
-			return fmt.Errorf("a follow waits whose session has ended it, after %d", c.after)
+			return fmt.Errorf("a subscription of an ended session is still waiting after seq %d", c.after)
 		case !t.drained(c.position):
-			return fmt.Errorf("a follow waits after %d, and %d comes next", c.after, t.next)
+			return fmt.Errorf("a subscription is waiting after seq %d, but the next seq is %d", c.after, t.next)
 		}
 	}
 	return nil
@@ -143,11 +143,11 @@ func (p *pump) check() error {
 	}
 	for _, rooms := range p.turns.all[p.turns.first:] {
 		if rooms.len() == 0 {
-			return errors.New("an app has a turn, and no room with something to send")
+			return errors.New("an app is scheduled but has no room with events to send")
 		}
 		for _, t := range rooms.all[rooms.first:] {
 			if len(t.jobs) == 0 {
-				return errors.New("a room has a turn, and nothing to send")
+				return errors.New("a room is scheduled but has no events to send")
 			}
 		}
 	}
@@ -178,9 +178,9 @@ func (s *Session) checkCounts() error {
 	case s.sends.open < strict || s.sends.open > s.sends.max:
 		return fmt.Errorf("it has %d sends, %d of them to be committed, and may have %d", s.sends.open, strict, s.sends.max)
 	case s.follows != nil && s.writing == resting && s.next < len(s.ready):
-		return fmt.Errorf("%d follows have something to be sent, and nobody sends", len(s.ready)-s.next)
+		return fmt.Errorf("%d subscriptions have events to send, but no writer is running", len(s.ready)-s.next)
 	case s.fetching == nil && (s.fetched != nil || len(s.behind) > 0):
-		return fmt.Errorf("%d follows wait for history that nobody reads", len(s.behind))
+		return fmt.Errorf("%d subscriptions are waiting for history, but no reader is running", len(s.behind))
 	}
 	for id, c := range s.follows {
 		if c.follow != id || c.ended {

@@ -27,10 +27,10 @@ func (x *Signals) Check() error {
 		}
 	}
 	if err := x.talking.check(); err != nil {
-		return fmt.Errorf("bytes that are said live: %w", err)
+		return fmt.Errorf("live message bytes: %w", err)
 	}
 	if bytes != x.talking.held {
-		return fmt.Errorf("%d bytes are said live, and %d are counted", bytes, x.talking.held)
+		return fmt.Errorf("live messages take %d bytes, but %d are counted", bytes, x.talking.held)
 	}
 	return nil
 }
@@ -38,7 +38,7 @@ func (x *Signals) Check() error {
 // check: who listens is counted, and what was said live is within its bounds.
 func (g *gathering) check() error {
 	if len(g.audience) != len(g.listeners) {
-		return fmt.Errorf("%d are told, and %d listen", len(g.audience), len(g.listeners))
+		return fmt.Errorf("the audience has %d entries, but there are %d listeners", len(g.audience), len(g.listeners))
 	}
 	for i, l := range g.audience {
 		if l.index != i {
@@ -68,7 +68,7 @@ func (t *talk) check() error {
 		by[l.by] += l.says()
 	}
 	if bytes != t.bytes || bytes > talkBytes || len(t.lines) > talkLines {
-		return fmt.Errorf("%d lines of %d bytes are said live, and %d are counted", len(t.lines), bytes, t.bytes)
+		return fmt.Errorf("%d live messages take %d bytes, but %d are counted", len(t.lines), bytes, t.bytes)
 	}
 	for node, is := range t.nodes {
 		if is.lines != by[is] || is.after > is.upto {

@@ -45,7 +45,7 @@ func (s *Session) start(ctx context.Context, c *cursor, f *wire.Follow) error {
 	life, current := c.topic.meet(head.Seq > 0 || f.Epoch > 0, head.Epoch)
 	if !current || f.Epoch > head.Epoch {
 		s.abandon(c)
-		return wire.Errorf(wire.CodeUnavailable, "this node has yet to hear of the epoch of room %q", c.topic.id.Room).After(readAgain)
+		return wire.Errorf(wire.CodeUnavailable, "this node has not learned the new epoch of room %q yet", c.topic.id.Room).After(readAgain)
 	}
 	c.early = head.Seq == 0 && s.cfg.Peer.Reader() != ""
 	c.position = c.topic.position(f.AfterSeq, life)
@@ -82,7 +82,7 @@ func (s *Session) tooFar(f *wire.Follow, head Head) error {
 	if f.FromHead || s.cfg.Peer.Reader() == "" || f.Epoch > 0 && f.Epoch != head.Epoch || head.Seq <= f.AfterSeq+wire.FollowsBack {
 		return nil
 	}
-	e := wire.Errorf(wire.CodeTooFar, "room %q has %d events after %d, and %d are streamed at most", f.Room, head.Seq-f.AfterSeq, f.AfterSeq, wire.FollowsBack)
+	e := wire.Errorf(wire.CodeTooFar, "room %q has %d events after seq %d, and a subscription replays at most %d: read the history instead", f.Room, head.Seq-f.AfterSeq, f.AfterSeq, wire.FollowsBack)
 	e.HeadSeq = head.Seq
 	return e
 }
@@ -108,11 +108,11 @@ func (s *Session) reserve(id uint64) (*cursor, error) {
 	case s.follows == nil:
 		return nil, context.Cause(s.ctx)
 	case len(s.follows) >= s.cfg.Limits.Follows:
-		e := wire.Errorf(wire.CodeTooMany, "a session follows at most %d rooms", s.cfg.Limits.Follows)
+		e := wire.Errorf(wire.CodeTooMany, "a session can subscribe to at most %d rooms", s.cfg.Limits.Follows)
 		e.Limit = uint64(s.cfg.Limits.Follows)
 		return nil, e
 	case id == 0 || s.follows[id] != nil:
-		return nil, wire.Errorf(wire.CodeBadRequest, "the id %d of a follow must be new and not 0", id)
+		return nil, wire.Errorf(wire.CodeBadRequest, "invalid subscription ID %d: must be unused and not 0", id)
 	}
 	c := &cursor{session: s, follow: id}
 	s.follows[id] = c
@@ -124,7 +124,7 @@ func (s *Session) reserve(id uint64) (*cursor, error) {
 func (s *Session) meet(ctx context.Context, c *cursor, f *wire.Follow) (Head, error) {
 	where, err := s.roomID(f.App, f.Room)
 	if err == nil && f.AfterSeq > maxSeq {
-		err = wire.Errorf(wire.CodeBadRequest, "a room has no seq %d", f.AfterSeq)
+		err = wire.Errorf(wire.CodeBadRequest, "invalid after_seq %d: out of range", f.AfterSeq)
 	}
 	if err != nil {
 		return Head{}, err
@@ -141,7 +141,7 @@ func (s *Session) meet(ctx context.Context, c *cursor, f *wire.Follow) (Head, er
 	s.mu.Unlock()
 	if ended {
 		s.cfg.Hub.release(t, s.cfg.Peer.Node == "")
-		return Head{}, wire.Errorf(wire.CodeBadRequest, "the follow %d was ended before it began", c.follow)
+		return Head{}, wire.Errorf(wire.CodeBadRequest, "subscription %d was cancelled before it started", c.follow)
 	}
 	if err := s.may("Follow", where); err != nil { // a Refresh may have come since it was asked for
 		return Head{}, err

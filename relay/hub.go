@@ -249,13 +249,13 @@ func (h *Hub) acquire(id room.ID, duty Duty, client bool) (*topic, error) {
 }
 
 func tooManyTopics(n int, whose string) error {
-	e := wire.Errorf(wire.CodeTooMany, "%d rooms%s are followed on this node", n, whose).After(placeAgain)
+	e := wire.Errorf(wire.CodeTooMany, "%d rooms%s have subscribers on this node; no more are allowed", n, whose).After(placeAgain)
 	e.Limit, e.Retryable = uint64(n), true
 	return e
 }
 
 // errGone is what a hub answers that was closed.
-var errGone = wire.Errorf(wire.CodeShuttingDown, "the node is going away")
+var errGone = wire.Errorf(wire.CodeShuttingDown, "the node is shutting down")
 
 // running runs f, unless the hub was closed, which then waits for it.
 func (h *Hub) running(f func()) bool {

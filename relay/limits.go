@@ -89,11 +89,11 @@ func (x *sends) admit(to string, attempt uint32, level wire.AckLevel, past bool,
 	}
 	delete(x.rooms, to) // a client sends its attempts in order
 	if x.open >= x.max {
-		return level, x.refuse(to, attempt, wire.Errorf(wire.CodeOverloaded, "%d sends are unanswered", x.open).After(overloadPause))
+		return level, x.refuse(to, attempt, wire.Errorf(wire.CodeOverloaded, "too many sends in progress: %d", x.open).After(overloadPause))
 	}
 	if x.limiter != nil && !past {
 		if wait := spend(x.limiter, now); wait > 0 {
-			return level, x.refuse(to, attempt, wire.Errorf(wire.CodeRateLimited, "more than %v sends per second", x.limiter.Limit()).After(wait))
+			return level, x.refuse(to, attempt, wire.Errorf(wire.CodeRateLimited, "rate limit exceeded: at most %v sends per second", x.limiter.Limit()).After(wait))
 		}
 	}
 	x.open++

@@ -63,7 +63,7 @@ func (p *pages) get(ctx context.Context, t *topic, after, life uint64) (*block, 
 			return pg.block, pg.err
 		}
 	}
-	return nil, wire.Errorf(wire.CodeUnavailable, "many read the history of %q", t.id.Room)
+	return nil, wire.Errorf(wire.CodeUnavailable, "too many concurrent history reads of room %q; retry later", t.id.Room)
 }
 
 // take returns a page that has, or may get, the event after a position; mine if the caller

@@ -20,7 +20,7 @@ func (s *Session) publish(id uint64, p *wire.Publish) {
 		return
 	}
 	if p.Ack > wire.AckLevel_ACK_LEVEL_GEO {
-		s.refuse(id, wire.Errorf(wire.CodeBadRequest, "this node does not know the ack level %d", p.Ack))
+		s.refuse(id, wire.Errorf(wire.CodeBadRequest, "unknown ack level %d", p.Ack))
 		return
 	}
 	access := room.Access(0)
@@ -44,7 +44,7 @@ func (s *Session) past(sentMs int64, to string) error {
 	if sentMs == 0 || s.cfg.Peer.ActAs && s.peer.Load().Grants(grant.Manage, to) {
 		return nil
 	}
-	return wire.Errorf(wire.CodeForbidden, "history from elsewhere takes a token that may act as others, and manage the room")
+	return wire.Errorf(wire.CodeForbidden, "importing history requires a token that can act as other users and manage the room")
 }
 
 // rank is the role that the session has in all rooms: a server that may manage has that of an owner, but
@@ -81,12 +81,12 @@ func (s *Session) speaker(actAs string) (string, error) {
 	case actAs == "" || actAs == s.cfg.Peer.User:
 		return s.cfg.Peer.User, nil
 	case !s.cfg.Peer.ActAs:
-		err := wire.Errorf(wire.CodeForbidden, "the token does not allow to act as %q", actAs)
+		err := wire.Errorf(wire.CodeForbidden, "the token does not allow acting as %q", actAs)
 		s.tried("act_as", err)
 		return "", err
 	}
 	if room.OfMesh(actAs) {
-		return "", wire.Errorf(wire.CodeForbidden, "%q is the mesh itself", actAs)
+		return "", wire.Errorf(wire.CodeForbidden, "the user ID %q is reserved for the system", actAs)
 	}
 	return actAs, nil
 }

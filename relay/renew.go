@@ -44,7 +44,7 @@ func (s *Session) endAt(until time.Time) {
 			s.reply(&wire.Frame{Body: &wire.Frame_Expiring{Expiring: &wire.Expiring{InMs: uint32(warning.Milliseconds())}}})
 		}),
 		time.AfterFunc(left, func() {
-			s.end(wire.Errorf(wire.CodeTokenExpired, "the session's token has expired: come with a new one"))
+			s.end(wire.Errorf(wire.CodeTokenExpired, "the session's token has expired: reconnect with a new token"))
 		}),
 	}
 }

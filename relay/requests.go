@@ -51,12 +51,12 @@ func (s *Session) handle(f *wire.Frame) error {
 	case *wire.Frame_Compression:
 		s.agree(f.Id, b.Compression)
 	case *wire.Frame_Hello:
-		return wire.Errorf(wire.CodeProtocol, "a second Hello")
+		return wire.Errorf(wire.CodeProtocol, "duplicate Hello frame")
 	case nil:
 		// A kind of frame from the future: say so, and let the peer go on.
-		s.replyError(f.Id, wire.Errorf(wire.CodeUnsupported, "this node does not know the frame"))
+		s.replyError(f.Id, wire.Errorf(wire.CodeUnsupported, "this node does not support the frame type"))
 	default:
-		return wire.Errorf(wire.CodeProtocol, "a %T is not for a server", b)
+		return wire.Errorf(wire.CodeProtocol, "frame %T cannot be sent to a server", b)
 	}
 	return nil
 }
@@ -115,7 +115,7 @@ func (s *Session) mayAsk() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.asking >= s.cfg.Limits.Asks {
-		return wire.Errorf(wire.CodeOverloaded, "%d requests are unanswered", s.cfg.Limits.Asks).After(overloadPause)
+		return wire.Errorf(wire.CodeOverloaded, "too many requests in progress: %d", s.cfg.Limits.Asks).After(overloadPause)
 	}
 	s.asking++
 	return nil
@@ -124,7 +124,7 @@ func (s *Session) mayAsk() error {
 func (s *Session) askRate() error {
 	if s.asks != nil {
 		if wait := spend(s.asks, time.Now()); wait > 0 {
-			return wire.Errorf(wire.CodeRateLimited, "more than %v requests per second", s.asks.Limit()).After(wait)
+			return wire.Errorf(wire.CodeRateLimited, "rate limit exceeded: at most %v requests per second", s.asks.Limit()).After(wait)
 		}
 	}
 	return nil
@@ -189,7 +189,7 @@ func (s *Session) query(ctx context.Context, q *wire.Query) (*wire.Frame, error)
 		max = wire.NodeFrame
 	}
 	if max -= frameMargin; len(doc) > max {
-		return nil, wire.TooLarge(fmt.Sprintf("the answer to %q", q.What), uint64(len(doc)), uint64(max))
+		return nil, wire.TooLarge(fmt.Sprintf("the response to %q", q.What), uint64(len(doc)), uint64(max))
 	}
 	return &wire.Frame{Body: &wire.Frame_Answer{Answer: &wire.Answer{Json: doc}}}, nil
 }

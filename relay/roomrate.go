@@ -25,11 +25,11 @@ func (r *roomRate) admit(id room.ID, user string, now time.Time) error {
 	scarce := r.all.TokensAt(now) < float64(r.all.Burst())/2
 	if scarce {
 		if wait := r.over(user, now); wait > 0 {
-			return wire.Errorf(wire.CodeRateLimited, "more than your share of %v sends per second to %q", r.all.Limit(), id.Room).After(wait)
+			return wire.Errorf(wire.CodeRateLimited, "rate limit exceeded: you have used your share of the %v sends per second to room %q", r.all.Limit(), id.Room).After(wait)
 		}
 	}
 	if wait := spend(r.all, now); wait > 0 {
-		return wire.Errorf(wire.CodeRateLimited, "more than %v sends per second to %q", r.all.Limit(), id.Room).After(wait)
+		return wire.Errorf(wire.CodeRateLimited, "rate limit exceeded: at most %v sends per second to room %q", r.all.Limit(), id.Room).After(wait)
 	}
 	if scarce {
 		r.sent[user]++

@@ -284,5 +284,5 @@ func errorFrame(id uint64, err error) *wire.Frame {
 
 // stalled is the end of a session whose peer takes nothing any more.
 func stalled(err error) error {
-	return wire.Errorf(wire.CodeSlowReader, "the peer does not read: %v", err)
+	return wire.Errorf(wire.CodeSlowReader, "the peer is reading too slowly: %v", err)
 }

@@ -162,7 +162,7 @@ func (s *Session) present(id uint64, b *wire.Presence) {
 
 // noPlace says that there will be place again, since others leave.
 func noPlace(limit int) error {
-	e := wire.Errorf(wire.CodeTooMany, "this node has no place for all of these users: it has places for %d rooms and users with signals, of which the last are for rooms, and an app its share", limit).After(placeAgain)
+	e := wire.Errorf(wire.CodeTooMany, "this node cannot watch all of these users: it tracks signals for at most %d rooms and users, reserves part of that for rooms, and limits each app to its share", limit).After(placeAgain)
 	e.Limit, e.Retryable = uint64(limit), true
 	return e
 }
@@ -172,13 +172,13 @@ const placeAgain = time.Second
 
 func (s *Session) watchable(b *wire.Presence) error {
 	if s.cfg.Signals == nil {
-		return wire.Errorf(wire.CodeUnsupported, "this node has no signals")
+		return wire.Errorf(wire.CodeUnsupported, "this node does not support signals")
 	}
 	if !s.signals(ofPresence) {
-		return wire.Errorf(wire.CodeRateLimited, "more than %v signals per second", s.signalling.Limit()).After(time.Second)
+		return wire.Errorf(wire.CodeRateLimited, "rate limit exceeded: at most %v signals per second", s.signalling.Limit()).After(time.Second)
 	}
 	if len(b.Watch) > wire.Watches {
-		e := wire.Errorf(wire.CodeTooMany, "a session watches at most %d users", wire.Watches)
+		e := wire.Errorf(wire.CodeTooMany, "a session can watch at most %d users", wire.Watches)
 		e.Limit = wire.Watches
 		return e
 	}
@@ -210,7 +210,7 @@ func (s *Session) aggregate(a *wire.Aggregate) error {
 	if a.User == "" {
 		_, err = s.roomID(a.App, a.Room)
 	} else if err = named(a.User); a.Room != "" {
-		err = wire.Errorf(wire.CodeBadRequest, "an aggregate is of a room or of a user")
+		err = wire.Errorf(wire.CodeBadRequest, "an aggregate must name either a room or a user")
 	}
 	if err == nil && s.cfg.Signals != nil {
 		s.cfg.Signals.hearChild(s, a)

@@ -180,7 +180,7 @@ func (t *topic) ended(life uint64) error {
 	if life == t.life {
 		return nil
 	}
-	return wire.Errorf(wire.CodeEpochChanged, "follow room %q again: it was recovered with loss, or is not here any more", t.id.Room)
+	return wire.Errorf(wire.CodeEpochChanged, "subscribe to room %q again: it was recovered with data loss, or has moved", t.id.Room)
 }
 
 // changed wakes all who wait; t is locked.
@@ -334,7 +334,7 @@ func following(t *topic, after uint64, events [][]byte) error {
 	}
 	for i, e := range events {
 		if want := after + 1 + uint64(i); wire.EventSeq(e) != want {
-			return wire.Errorf(wire.CodeInternal, "history of %q has seq %d where %d belongs", t.id.Room, wire.EventSeq(e), want)
+			return wire.Errorf(wire.CodeInternal, "history of %q has seq %d, expected %d", t.id.Room, wire.EventSeq(e), want)
 		}
 	}
 	return nil

@@ -189,7 +189,7 @@ func (c *cursor) parting(run []byte) error {
 	if k := len(events); k > 0 && wire.EventKind(events[k-1]) == wire.Kind_KIND_DELETE {
 		return wire.Errorf(wire.CodeDeleted, "room %q was deleted", c.topic.id.Room)
 	}
-	return wire.Errorf(wire.CodeEpochChanged, "follow room %q again: who may read it has changed", c.topic.id.Room)
+	return wire.Errorf(wire.CodeEpochChanged, "subscribe to room %q again: its read access has changed", c.topic.id.Room)
 }
 
 // judges reports whether it is to be asked again if the reader may read the room.

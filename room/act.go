@@ -19,7 +19,7 @@ func (s *State) act(c *Command, ts int64, f Facts) (Person, *Refusal) {
 		return Person{}, deleted(c.ID)
 	}
 	if c.Kind == Create {
-		return Person{}, refuse(CodeExists, "room %s exists", c.ID.Room)
+		return Person{}, refuse(CodeExists, "room %s already exists", c.ID.Room)
 	}
 	if c.Kind.speaks() && c.Detail == nil && !s.Marked && s.Slow == 0 && s.Needs(Message) <= Outsider {
 		return Person{}, nil // nothing needs to be looked up
@@ -81,11 +81,11 @@ func (s *State) needs(me *actor, k Kind) *Refusal {
 	case me.may < s.Needs(Reading):
 		return missing(me.ID)
 	case need == nobody:
-		return refuse(CodeForbidden, "there is no %v in %v rooms", k, s.Access)
+		return refuse(CodeForbidden, "%v is not allowed in %v rooms", k, s.Access)
 	case need == Member:
 		return refuse(CodeNotMember, "%s is not a member of %s", me.User, me.ID.Room)
 	}
-	return refuse(CodeForbidden, "%v needs the role %v in %s, and %s is %v", k, need, me.ID.Room, me.User, me.may)
+	return refuse(CodeForbidden, "%v requires the role %v in %s, but %s has the role %v", k, need, me.ID.Room, me.User, me.may)
 }
 
 // missing is the refusal of a room that does not exist, or is not for who asks: it says
@@ -101,14 +101,14 @@ func (s *State) begin(c *Command) (Person, *Refusal) {
 	case access != 0 && (c.User != a && c.User != b || !access.beginsWith(c.Kind) || c.sighting()): // who was erased meanwhile stays so
 		return Person{}, missing(c.ID)
 	case access == 0 && reserved:
-		return Person{}, refuse(CodeBadRequest, "%s is not the id of a room for those whom it names", c.ID.Room)
+		return Person{}, refuse(CodeBadRequest, "room ID %s does not match the users of the direct conversation", c.ID.Room)
 	case c.Kind == Create:
 		s.Access, s.Members = c.Access, 1
 		return Person{c.User, Standing{Role: Owner, Joined: 1}}, nil
 	case access == 0 && (c.Access != Open || c.Kind > Create):
 		return Person{}, missing(c.ID)
 	case refers:
-		return Person{}, refuse(CodeNotFound, "there is no message yet in %s", c.ID.Room)
+		return Person{}, refuse(CodeNotFound, "room %s has no messages yet", c.ID.Room)
 	}
 	s.Access = max(access, Open)
 	if c.Kind == Join {
@@ -128,7 +128,7 @@ func (s *State) join(me *actor) (Person, *Refusal) {
 		if s.Access == Open {
 			return Person{}, nil
 		}
-		return Person{}, refuse(CodeAlreadyMember, "%s is a member of %s", me.User, me.ID.Room)
+		return Person{}, refuse(CodeAlreadyMember, "%s is already a member of %s", me.User, me.ID.Room)
 	}
 	if r := s.needs(me, Join); r != nil {
 		return Person{}, r
@@ -202,7 +202,7 @@ func (s *State) speak(me *actor) (Person, *Refusal) {
 		return Person{}, r
 	}
 	if wait := me.Spoke + int64(s.Slow)*1000 - me.ts; wait > 0 && me.Spoke > 0 && me.may < Moderator {
-		r := refuse(CodeRateLimited, "%s takes a message of each user every %d s", me.ID.Room, s.Slow)
+		r := refuse(CodeRateLimited, "%s is in slow mode: each user can send one message every %d s", me.ID.Room, s.Slow)
 		r.After = wait
 		return Person{}, r
 	}
@@ -217,7 +217,7 @@ func (s *State) calls(me *actor) *Refusal {
 	if me.Detail == nil || me.Detail.Everyone == 0 || me.Detail.Everyone > Member || me.may >= need {
 		return nil
 	}
-	return refuse(CodeForbidden, "%severyone is %v in %s, and %s is %v: mention nobody, or some by name", settingNeeds, need, me.ID.Room, me.User, me.may)
+	return refuse(CodeForbidden, "%severyone requires the role %v in %s, but %s has the role %v: mention users by name instead", settingNeeds, need, me.ID.Room, me.User, me.may)
 }
 
 // refers checks what a message refers to.
@@ -226,14 +226,14 @@ func (s *State) refers(me *actor) *Refusal {
 		return nil
 	}
 	if me.Detail.ReplyTo > s.Head {
-		return refuse(CodeNotFound, "there is no message %d in %s", me.Detail.ReplyTo, me.ID.Room)
+		return refuse(CodeNotFound, "message %d not found in %s", me.Detail.ReplyTo, me.ID.Room)
 	}
 	if me.Detail.Thread == 0 {
 		return nil
 	}
 	root, _, r := me.said(me.Detail.Thread)
 	if r == nil && root.Detail != nil && root.Detail.Thread != 0 {
-		r = refuse(CodeBadRequest, "message %d is in a thread itself", root.Seq)
+		r = refuse(CodeBadRequest, "message %d is a reply and cannot start a thread", root.Seq)
 	}
 	return r
 }
@@ -242,7 +242,7 @@ func (s *State) refers(me *actor) *Refusal {
 func (me *actor) said(seq uint64) (Event, Fold, *Refusal) {
 	e, fold := me.facts.Said(seq)
 	if !there(&e, &fold) {
-		return e, fold, refuse(CodeNotFound, "there is no message %d in %s", seq, me.ID.Room)
+		return e, fold, refuse(CodeNotFound, "message %d not found in %s", seq, me.ID.Room)
 	}
 	return e, fold, nil
 }
@@ -258,7 +258,7 @@ func (s *State) judge(me *actor) (Person, *Refusal) {
 	d := me.Detail
 	is := s.standing(me.ID, d.Subject, me.facts.Standing)
 	if me.Kind != Invite && is.Role >= me.may && me.may < Owner {
-		return Person{}, refuse(CodeForbidden, "%s is %v in %s, and %s is %v", d.Subject, is.Role, me.ID.Room, me.User, me.may)
+		return Person{}, refuse(CodeForbidden, "insufficient role: %s has the role %v in %s, and %s has the role %v", d.Subject, is.Role, me.ID.Room, me.User, me.may)
 	}
 	no := func(format string, args ...any) (Person, *Refusal) {
 		return Person{}, refuse(CodeConflict, format, args...)
@@ -266,17 +266,17 @@ func (s *State) judge(me *actor) (Person, *Refusal) {
 	switch me.Kind {
 	case Invite:
 		if is.Role != Outsider {
-			return no("%s is %v already", d.Subject, is.Role)
+			return no("%s already has the role %v", d.Subject, is.Role)
 		}
 		return s.place(d.Subject, is, Invited), nil
 	case Kick:
 		if is.Role < Invited {
-			return no("%s is %v", d.Subject, is.Role)
+			return no("%s has the role %v", d.Subject, is.Role)
 		}
 		return s.place(d.Subject, is, Outsider), nil
 	case Ban:
 		if d.Undo != (is.Role == Banned) {
-			return no("%s is %v", d.Subject, is.Role)
+			return no("%s has the role %v", d.Subject, is.Role)
 		}
 		if d.Undo {
 			return s.place(d.Subject, is, Outsider), nil
@@ -289,11 +289,11 @@ func (s *State) judge(me *actor) (Person, *Refusal) {
 	}
 	switch { // Appoint
 	case is.Role < Member:
-		return no("%s is %v, not a member", d.Subject, is.Role)
+		return no("%s has the role %v and is not a member", d.Subject, is.Role)
 	case d.Role < Member:
-		return Person{}, refuse(CodeBadRequest, "nobody is appointed %v", d.Role)
+		return Person{}, refuse(CodeBadRequest, "the role %v cannot be assigned", d.Role)
 	case d.Role > me.may:
-		return Person{}, refuse(CodeForbidden, "%s is %v and cannot make others %v", me.User, me.may, d.Role)
+		return Person{}, refuse(CodeForbidden, "%s has the role %v and cannot assign the role %v", me.User, me.may, d.Role)
 	}
 	return s.place(d.Subject, is, d.Role), nil
 }
@@ -306,9 +306,9 @@ func (s *State) banOther(me *actor) (Person, *Refusal) {
 	is := me.facts.Standing(d.Subject)
 	switch banned := is.Role == Banned; {
 	case !in || d.Subject == me.User:
-		return Person{}, refuse(CodeConflict, "%s is not the other one in %s", d.Subject, me.ID.Room)
+		return Person{}, refuse(CodeConflict, "%s is not the other user in the direct conversation %s", d.Subject, me.ID.Room)
 	case banned && !d.Undo:
-		return Person{}, refuse(CodeConflict, "%s is banned already", d.Subject)
+		return Person{}, refuse(CodeConflict, "%s is already banned", d.Subject)
 	case !banned && d.Undo:
 		return Person{}, refuse(CodeConflict, "%s is not banned", d.Subject)
 	}
@@ -338,16 +338,16 @@ func (s *State) change(me *actor) *Refusal {
 	case me.Kind == Edit:
 		r = me.mine(&e)
 		if r == nil && fold.Versions >= EditsOfMessage {
-			r = refuse(CodeTooMany, "message %d was changed %d times, which is the limit", d.Target, EditsOfMessage)
+			r = refuse(CodeTooMany, "message %d was edited %d times, which is the limit", d.Target, EditsOfMessage)
 		} else if r == nil && len(fold.Edits) >= EditsKept && s.holds(me) {
-			r = refuse(CodeTooMany, "message %d has as many earlier texts as are kept, and none may go", d.Target)
+			r = refuse(CodeTooMany, "message %d has the maximum number of earlier versions, and the room is under hold", d.Target)
 		}
 	case me.Kind == React:
 		r = me.reacts(&fold)
 	case d.Undo && fold.Pinned == 0:
 		r = refuse(CodeConflict, "message %d is not pinned", d.Target)
 	case !d.Undo && fold.Pinned != 0:
-		r = refuse(CodeConflict, "message %d is pinned", d.Target)
+		r = refuse(CodeConflict, "message %d is already pinned", d.Target)
 	case d.Undo:
 		s.Pins--
 	case s.Pins >= PinsOfRoom:
@@ -364,9 +364,9 @@ func (me *actor) mine(e *Event) *Refusal {
 	case me.replay:
 		return nil
 	case e.User != me.User:
-		return refuse(CodeForbidden, "message %d is of %s", e.Seq, e.User)
+		return refuse(CodeForbidden, "message %d belongs to another user, %s", e.Seq, e.User)
 	case me.Within > 0 && late > int64(me.Within)*1000:
-		return refuse(CodeTooLate, "message %d is %d s old, and may be changed for %d s", e.Seq, late/1000, me.Within)
+		return refuse(CodeTooLate, "message %d is %d s old, and can be changed only within %d s", e.Seq, late/1000, me.Within)
 	}
 	return nil
 }
@@ -377,9 +377,9 @@ func (me *actor) reacts(fold *Fold) *Refusal {
 	switch {
 	case me.replay: // what came before may have been erased
 	case d.Undo && !did:
-		return refuse(CodeNotFound, "%s has not reacted so to message %d", me.User, d.Target)
+		return refuse(CodeNotFound, "%s has not added this reaction to message %d", me.User, d.Target)
 	case !d.Undo && did:
-		return refuse(CodeExists, "%s has reacted so to message %d", me.User, d.Target)
+		return refuse(CodeExists, "%s has already added this reaction to message %d", me.User, d.Target)
 	case !d.Undo && fold.reaction(d.Key) < 0 && len(fold.Reactions) >= ReactionsOfMessage:
 		return refuse(CodeTooMany, "message %d has %d reactions, which is the limit", d.Target, ReactionsOfMessage)
 	}

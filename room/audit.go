@@ -15,7 +15,7 @@ func Check(r Reader, id ID) error {
 		return nil
 	}
 	if group, ok := Moved(r, id); ok && s.Access != 0 {
-		return fmt.Errorf("%v: is here, and should be in group %d", id, group)
+		return fmt.Errorf("%v: stored in this group, but belongs in group %d", id, group)
 	}
 	if err := checkEvents(r, id, s.Head); err != nil {
 		return fmt.Errorf("%v: %w", id, err)
@@ -79,7 +79,7 @@ func checkReceipts(r Reader, id ID, s State) (err error) {
 		case seen[seq-1]:
 			err = fmt.Errorf("two receipts for event %d", seq)
 		case receipt.MsgID.TS() > s.TS:
-			err = fmt.Errorf("receipt for event %d is later than the room", seq)
+			err = fmt.Errorf("receipt for event %d is newer than the room's state", seq)
 		default:
 			seen[seq-1] = true
 			count++

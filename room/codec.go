@@ -124,7 +124,7 @@ func decodeCommand(b []byte) (c Command, r *Refusal) {
 	c.Consumers = string(consumers)
 	c.bringsErased = erases && c.Kind == Adopt
 	if r == nil && c.newer() == nil && c.erases() != erases {
-		r = refuse(CodeBadRequest, "%v of another format than its own", c.Kind)
+		r = refuse(CodeBadRequest, "%v has the wrong command format", c.Kind)
 	}
 	return c, r
 }
@@ -134,36 +134,36 @@ func decodeFields(b []byte) (c Command, r *Refusal) {
 	case len(b) == 0 || b[0] == 0 || b[0] == erasesVersion || b[0] == consumersVersion:
 		return c, refuse(CodeBadRequest, "command has no version")
 	case b[0] > commandVersion: // first of all: the rules below are those of this version
-		return c, refuse(CodeNewerFormat, "command has format %d, this release knows %d", b[0], commandVersion)
+		return c, refuse(CodeNewerFormat, "command has format %d; this release supports format %d", b[0], commandVersion)
 	case len(b) > commandBytes && b[0] != movingVersion, len(b) > movingBytes:
 		return c, refuse(CodeTooLarge, "command has %d bytes, the limit is %d", len(b), commandBytes)
 	case len(b) < 3:
-		return c, refuse(CodeBadRequest, "command is cut short")
+		return c, refuse(CodeBadRequest, "command is truncated")
 	}
 	c.Kind, c.Access = Kind(b[1]), Access(b[2])
 	fields := b[3:]
 	if b[0] >= placedVersion {
 		if len(fields) < placedBytes {
-			return c, refuse(CodeBadRequest, "command is cut short")
+			return c, refuse(CodeBadRequest, "command is truncated")
 		}
 		c.Placement, c.Group = binary.BigEndian.Uint64(fields), binary.BigEndian.Uint32(fields[8:])
 		fields = fields[placedBytes:]
 	}
 	if b[0] == tracedVersion || b[0] >= detailVersion {
 		if len(fields) < TraceBytes {
-			return c, refuse(CodeBadRequest, "command is cut short")
+			return c, refuse(CodeBadRequest, "command is truncated")
 		}
 		c.Trace, fields = string(fields[:TraceBytes]), fields[TraceBytes:]
 	}
 	if b[0] >= detailVersion {
 		if len(fields) < rankBytes {
-			return c, refuse(CodeBadRequest, "command is cut short")
+			return c, refuse(CodeBadRequest, "command is truncated")
 		}
 		if c.Trace == noTrace {
 			c.Trace = ""
 		}
 		if fields[rankBytes-1] > 1 {
-			return c, refuse(CodeBadRequest, "command is owed %d times", fields[rankBytes-1])
+			return c, refuse(CodeBadRequest, "command has invalid consumer flags %d", fields[rankBytes-1])
 		}
 		c.Rank, c.Within, c.Owed, fields = Role(fields[0]), binary.BigEndian.Uint32(fields[1:]), fields[rankBytes-1] == 1, fields[rankBytes:]
 	}
@@ -172,7 +172,7 @@ func decodeFields(b []byte) (c Command, r *Refusal) {
 	for _, field := range [...]*string{&c.ID.App, &c.ID.Room, &c.User, &c.ClientMsgID, &c.Type, &c.Content} {
 		n, size := uvarint(rest)
 		if size == 0 || n > uint64(len(rest)-size) {
-			return c, refuse(CodeBadRequest, "command is cut short")
+			return c, refuse(CodeBadRequest, "command is truncated")
 		}
 		if size > 1 && n < 1<<(7*(size-1)) {
 			return c, refuse(CodeBadRequest, "command has a padded length")
@@ -182,15 +182,15 @@ func decodeFields(b []byte) (c Command, r *Refusal) {
 	if b[0] >= detailVersion {
 		var ok bool
 		if c.Detail, ok = decodeDetail(rest); !ok {
-			return c, refuse(CodeBadRequest, "command has a detail that cannot be read")
+			return c, refuse(CodeBadRequest, "cannot decode the command's detail")
 		}
 		rest = ""
 	}
 	if rest != "" {
-		return c, refuse(CodeBadRequest, "command has %d bytes too many", len(rest))
+		return c, refuse(CodeBadRequest, "command has %d trailing bytes", len(rest))
 	}
 	if c.newer() == nil && c.format() != b[0] {
-		return c, refuse(CodeBadRequest, "%v of format %d", c.Kind, b[0])
+		return c, refuse(CodeBadRequest, "%v is not allowed in command format %d", c.Kind, b[0])
 	}
 	return c, nil
 }
@@ -201,9 +201,9 @@ func decodeFields(b []byte) (c Command, r *Refusal) {
 func (c *Command) newer() *Refusal {
 	switch {
 	case c.Kind >= kinds && c.Kind < Claim || c.Kind > Reseal:
-		return refuse(CodeNewerFormat, "command has %v, which this release does not know", c.Kind)
+		return refuse(CodeNewerFormat, "command has the kind %v, which this release does not support", c.Kind)
 	case c.Access > Inbox:
-		return refuse(CodeNewerFormat, "command has %v, which this release does not know", c.Access)
+		return refuse(CodeNewerFormat, "command has the kind %v, which this release does not support", c.Access)
 	}
 	return nil
 }

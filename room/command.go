@@ -179,16 +179,16 @@ type Command struct {
 // control characters; only the type may be empty.
 func (c Command) Validate() error {
 	if c.Kind >= kinds || c.Kind == News || c.Kind == Enter || c.sighting() {
-		return refuse(CodeBadRequest, "%v is not for doors", c.Kind)
+		return refuse(CodeBadRequest, "clients cannot send %v", c.Kind)
 	}
 	if c.erases() {
-		return refuse(CodeBadRequest, "%v with what it cannot say: reactions and settings go when their user is erased", c.Kind)
+		return refuse(CodeBadRequest, "%v has a field that is not allowed: reactions and settings are removed only when their user is erased", c.Kind)
 	}
 	if r := c.wellFormed(); r != nil {
 		return r
 	}
 	if c.marked() { // only nodes seal
-		return refuse(CodeBadRequest, "content is not UTF-8")
+		return refuse(CodeBadRequest, "content is not valid UTF-8")
 	}
 	if err := c.ID.Validate(); err != nil {
 		return err
@@ -245,13 +245,13 @@ func (c *Command) wellFormed() *Refusal {
 		return c.wellPlaced()
 	}
 	if c.Group != 0 {
-		return refuse(CodeBadRequest, "%v with a group", c.Kind)
+		return refuse(CodeBadRequest, "%v must not name a group", c.Kind)
 	}
 	if c.Kind < Message || c.Kind >= kinds {
-		return refuse(CodeBadRequest, "%v is not known", c.Kind)
+		return refuse(CodeBadRequest, "unknown kind: %v", c.Kind)
 	}
 	if c.Access > Inbox || c.Rank > Owner || c.Kind == Create && c.Access == 0 {
-		return refuse(CodeBadRequest, "there is no %v, but %s", c.Access, strings.Join(accessNames[Open:], ", "))
+		return refuse(CodeBadRequest, "invalid room type %v: must be one of %s", c.Access, strings.Join(accessNames[Open:], ", "))
 	}
 	if r := checkName("app", c.ID.App, NameBytes); r != nil {
 		return r
@@ -274,10 +274,10 @@ func (c *Command) wellFormed() *Refusal {
 		return refuse(CodeTooLarge, "content has %d bytes, the limit is %d", len(c.Content), ContentBytes)
 	}
 	if !readable(c.Content) {
-		return refuse(CodeBadRequest, "content is not UTF-8")
+		return refuse(CodeBadRequest, "content is not valid UTF-8")
 	}
 	if len(c.Trace) != 0 && len(c.Trace) != TraceBytes {
-		return refuse(CodeBadRequest, "trace has %d bytes, not %d", len(c.Trace), TraceBytes)
+		return refuse(CodeBadRequest, "trace has %d bytes: must have %d", len(c.Trace), TraceBytes)
 	}
 	return c.detailed()
 }
@@ -292,11 +292,11 @@ func checkName(what, name string, max int) *Refusal {
 	for i, r := range name {
 		// The controls of Unicode are these for ever.
 		if r < 0x20 || r >= 0x7f && r < 0xa0 {
-			return refuse(CodeBadRequest, "%s has the control character %U", what, r)
+			return refuse(CodeBadRequest, "%s contains the control character %U", what, r)
 		}
 		if r == utf8.RuneError {
 			if _, n := utf8.DecodeRuneInString(name[i:]); n == 1 {
-				return refuse(CodeBadRequest, "%s is not UTF-8", what)
+				return refuse(CodeBadRequest, "%s is not valid UTF-8", what)
 			}
 		}
 	}

@@ -152,33 +152,33 @@ func (c Conversation) mark(key string, n *Conversation) (Conversation, *Refusal)
 		c.Muted = n.Muted
 	case MarkHidden:
 		if len(n.Hidden) != 2 || n.Read < n.Hidden[1] {
-			return c, refuse(CodeBadRequest, "a range is hidden, up to what was read, and only one")
+			return c, refuse(CodeBadRequest, "invalid hidden range: hide one range at a time, and only up to the last read message")
 		}
 		c = c.read(n.Read, n.ReadCount)
 		c.Hidden = c.Hidden.with(n.Hidden[0], n.Hidden[1])
 		return c, c.Hidden.wellFormed()
 	default:
-		return c, refuse(CodeBadRequest, "a conversation has no mark %q", key)
+		return c, refuse(CodeBadRequest, "unknown conversation mark %q", key)
 	}
 	return c, nil
 }
 
 func (c *Conversation) wellFormed() *Refusal {
-	if r := checkName("the room of a conversation", c.Room, longRoomBytes); r != nil {
+	if r := checkName("the conversation's room", c.Room, longRoomBytes); r != nil {
 		return r
 	}
 	l := &c.Last
 	switch {
 	case c.Count > c.Head || c.ReadCount > c.Read || max(c.Head, c.Read, c.Delivered) >= lastSeq:
-		return refuse(CodeBadRequest, "a conversation with more messages than events, or more than a room can have")
+		return refuse(CodeBadRequest, "invalid conversation: it has more messages than events, or its seq is out of range")
 	case c.Role > Owner, c.Access > Inbox:
-		return refuse(CodeBadRequest, "%v or %v is not known", c.Role, c.Access)
+		return refuse(CodeBadRequest, "unknown role or room type: %v, %v", c.Role, c.Access)
 	case exceeds(c.Title, GlimpseBytes), exceeds(c.Picture, PictureBytes):
-		return refuse(CodeTooLarge, "a title has at most %d bytes, a picture %d", GlimpseBytes, PictureBytes)
+		return refuse(CodeTooLarge, "a title can have at most %d bytes, and a picture at most %d", GlimpseBytes, PictureBytes)
 	case c.Muted > maxTS || l.TS > maxTS:
-		return refuse(CodeBadRequest, "there is no time %d", max(c.Muted, l.TS))
+		return refuse(CodeBadRequest, "time %d is out of range", max(c.Muted, l.TS))
 	case exceeds(l.Text, GlimpseBytes), len(l.User) > NameBytes, len(l.Type) > NameBytes:
-		return refuse(CodeTooLarge, "a glimpse of a message has %d bytes, the limit is %d", len(l.Text), GlimpseBytes)
+		return refuse(CodeTooLarge, "the message preview has %d bytes, the limit is %d", len(l.Text), GlimpseBytes)
 	}
 	return c.Hidden.wellFormed()
 }

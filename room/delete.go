@@ -9,7 +9,7 @@ import "encoding/binary"
 
 // deleted is the refusal of a room that was deleted.
 func deleted(id ID) *Refusal {
-	return refuse(CodeDeleted, "room %s was deleted; its name is not given again", id.Room)
+	return refuse(CodeDeleted, "room %s was deleted, and its name cannot be reused", id.Room)
 }
 
 // end deletes a room.
@@ -18,7 +18,7 @@ func (s *State) end(me *actor) *Refusal {
 		return r
 	}
 	if s.holds(me) {
-		return refuse(CodeForbidden, "nothing that was said in %s may go", me.ID.Room)
+		return refuse(CodeForbidden, "the messages of room %s cannot be deleted: the room is under hold", me.ID.Room)
 	}
 	s.Deleted = true
 	return nil

@@ -215,25 +215,25 @@ func (c *Command) detailed() *Refusal {
 	}
 	switch s := sayings[c.Kind]; {
 	case c.Detail != nil && has == 0:
-		return refuse(CodeBadRequest, "%v with a detail that says nothing", c.Kind)
+		return refuse(CodeBadRequest, "%v has an empty detail", c.Kind)
 	case c.removed != "" && (c.Kind.notes() || c.Kind == Later):
 		return nil
 	case c.removed != "" && c.Kind == React && has&^bits(fieldSent) == bits(fieldTarget):
 	case c.removed != "" && c.Kind == Set && has&^bits(fieldSent) == bits(fieldKey, fieldUndo):
 	case has&s.must != s.must:
-		return refuse(CodeBadRequest, "%v does not say what it is about", c.Kind)
+		return refuse(CodeBadRequest, "%v is missing a required field, such as its target or subject", c.Kind)
 	case has&^(s.may|s.must) != 0 && (has&^(s.may|s.must) != bits(fieldSent) || c.Kind > Set):
-		return refuse(CodeBadRequest, "%v with what it cannot say", c.Kind)
+		return refuse(CodeBadRequest, "%v has a field that is not allowed for this kind", c.Kind)
 	case !c.Kind.texts() && (c.Type != "" || c.Content != ""):
-		return refuse(CodeBadRequest, "%v has no text", c.Kind)
+		return refuse(CodeBadRequest, "%v must not have content", c.Kind)
 	case has == 0:
 		return nil
 	case c.Kind == Later && !reflect.DeepEqual(c.Detail.Conversation, &Conversation{Room: c.Detail.Conversation.Room}):
-		return refuse(CodeBadRequest, "%v with what is not known yet", c.Kind)
+		return refuse(CodeBadRequest, "%v must set only the room of its conversation", c.Kind)
 	case c.Kind <= Edit && c.Detail.Subject != "" && c.Rank < Owner: // which no role in the room gives
-		return refuse(CodeForbidden, "only a server says whom a message is about")
+		return refuse(CodeForbidden, "only a server token can set the user that a message is about")
 	case c.Kind == Leave && c.Detail.Subject != "" && c.Detail.Subject+c.Type+c.Content != c.User:
-		return refuse(CodeBadRequest, "who is erased leaves without a word, and nobody else does")
+		return refuse(CodeBadRequest, "a leave that erases a user must name that user as its subject and have no type or content")
 	case c.erases():
 		return c.Detail.wellErasing()
 	}
@@ -243,17 +243,17 @@ func (c *Command) detailed() *Refusal {
 func (d *Detail) wellFormed() *Refusal {
 	switch {
 	case max(d.Target, d.Upto, d.ReplyTo, d.Thread) >= lastSeq:
-		return refuse(CodeBadRequest, "a room has no such seq")
+		return refuse(CodeBadRequest, "seq is out of range")
 	case d.Upto != 0 && (d.Upto < d.Target || d.Upto-d.Target >= RangeEvents):
-		return refuse(CodeBadRequest, "a range goes from its first seq up, for at most %d", RangeEvents)
+		return refuse(CodeBadRequest, "invalid range: must be ascending and cover at most %d events", RangeEvents)
 	case d.Role > Owner, d.Everyone > Owner:
-		return refuse(CodeBadRequest, "%v is not known", max(d.Role, d.Everyone))
+		return refuse(CodeBadRequest, "unknown kind: %v", max(d.Role, d.Everyone))
 	case max(d.Until, d.Sent) > maxTS:
-		return refuse(CodeBadRequest, "there is no time %d", max(d.Until, d.Sent))
+		return refuse(CodeBadRequest, "time %d is out of range", max(d.Until, d.Sent))
 	case d.TTL > LongestTTL:
 		return refuse(CodeBadRequest, "ttl is %d s, the limit is %d", d.TTL, LongestTTL)
 	case d.Here && d.Everyone == 0:
-		return refuse(CodeBadRequest, "here needs a role")
+		return refuse(CodeBadRequest, "a mention of the users who are online (here) requires the field everyone")
 	case len(d.Mentions) > MentionedUsers:
 		return refuse(CodeTooLarge, "%d users are mentioned, the limit is %d", len(d.Mentions), MentionedUsers)
 	}

@@ -47,7 +47,7 @@ func readRenewed(r Reader) uint64 {
 	if !ok {
 		return 0
 	}
-	return must(decodeNumber("epoch of a group", v, renewedVersion))
+	return must(decodeNumber("group epoch", v, renewedVersion))
 }
 
 // Epoch returns the epoch of a room of the group: of one that does not exist, the

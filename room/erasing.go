@@ -56,7 +56,7 @@ func (d *Detail) erases() bool { return d != nil && (d.Undo || d.Key != "") }
 // wellErasing is wellFormed of such a one.
 func (d *Detail) wellErasing() *Refusal {
 	if d.Subject == "" || d.Undo && d.Key != "" || IsRule(d.Key) {
-		return refuse(CodeBadRequest, "of one user go either reactions, or a setting that is no rule")
+		return refuse(CodeBadRequest, "an erasure must name one user's reactions, or a setting that is not a room rule")
 	}
 	return d.wellFormed()
 }

@@ -107,7 +107,7 @@ func decodeFold(b []byte) (f Fold, err error) {
 		f.Repliers = append(f.Repliers, s.text())
 	}
 	if s.bad || len(s.rest) > 0 {
-		return Fold{}, refuse(CodeInternal, "stored fold is damaged")
+		return Fold{}, refuse(CodeInternal, "the stored message state is damaged")
 	}
 	return f, nil
 }

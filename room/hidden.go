@@ -48,15 +48,15 @@ func (h Hidden) upto(seq uint64) Hidden {
 
 func (h Hidden) wellFormed() *Refusal {
 	if len(h) > 2*HiddenRanges {
-		return refuse(CodeTooMany, "%d ranges are hidden, the limit is %d: hide all up to a message", len(h)/2, HiddenRanges)
+		return refuse(CodeTooMany, "%d ranges are hidden, the limit is %d: hide all messages up to a seq instead", len(h)/2, HiddenRanges)
 	}
 	for i, seq := range h {
 		if seq == 0 || seq >= lastSeq || i > 0 && (seq < h[i-1] || i%2 == 0 && seq <= h[i-1]+1) {
-			return refuse(CodeBadRequest, "what is hidden is no ranges in order")
+			return refuse(CodeBadRequest, "the hidden ranges are not in ascending order")
 		}
 	}
 	if len(h)%2 != 0 {
-		return refuse(CodeBadRequest, "what is hidden ends nowhere")
+		return refuse(CodeBadRequest, "the last hidden range has no end")
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func (c *Command) noted(f Facts) (told *Command, known uint64, r *Refusal) {
 		case is.Subject == c.Detail.Subject:
 			return nil, seq, nil
 		case c.Detail.Undo && seq > 0:
-			return nil, 0, refuse(CodeConflict, "another session has the place of this one")
+			return nil, 0, refuse(CodeConflict, "another session has replaced this one")
 		}
 		return c, 0, nil
 	}

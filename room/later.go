@@ -43,11 +43,11 @@ func (s *State) schedule(me *actor) *Refusal {
 	switch until := int64(me.Detail.Until); {
 	case r != nil:
 	case s.Pins >= LaterKept:
-		return refuse(CodeTooMany, "%d messages of %s wait for their time, which is the limit", s.Pins, me.User)
+		return refuse(CodeTooMany, "%d messages of %s are scheduled, which is the limit", s.Pins, me.User)
 	case until-me.ts > laterMost*1000:
-		return refuse(CodeBadRequest, "a message waits for at most %d days", laterMost/24/3600)
+		return refuse(CodeBadRequest, "a message can be scheduled at most %d days ahead", laterMost/24/3600)
 	case me.Detail.Conversation.Room == me.ID.Room:
-		return refuse(CodeBadRequest, "nothing is said in inboxes")
+		return refuse(CodeBadRequest, "messages cannot be sent to inboxes")
 	default:
 		s.Pins++
 	}

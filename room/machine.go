@@ -140,7 +140,7 @@ func (m *Machine) apply(s Store, now int64, b []byte) Result {
 		return m.move(s, &c, room)
 	}
 	if m.removing(s, c.ID.App) {
-		return Result{Refusal: refuse(CodeNotFound, "app %s is being removed", c.ID.App)}
+		return Result{Refusal: refuse(CodeNotFound, "app %s is being deleted", c.ID.App)}
 	}
 	if refusal := m.misplaced(s, &c, room); refusal != nil {
 		return Result{Refusal: refusal}

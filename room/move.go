@@ -110,25 +110,25 @@ func (c *Command) wellMoving() *Refusal {
 	case Adopt:
 		bare.Access, bare.Placement, bare.Group, bare.Content, bare.bringsErased = c.Access, c.Placement, c.Group, c.Content, c.bringsErased
 		if c.Access == 0 {
-			return refuse(CodeBadRequest, "%v is not known", c.Access)
+			return refuse(CodeBadRequest, "unknown kind: %v", c.Access)
 		}
 	case Arrive, Reseal:
 		bare.Content = c.Content
 	case Deliver:
 		bare.Placement, bare.Group, bare.Content, bare.Consumers = c.Placement, c.Group, c.Content, c.Consumers
 		if c.Group >= uint32(listeners) {
-			return refuse(CodeBadRequest, "deliver to nobody who is known")
+			return refuse(CodeBadRequest, "deliver names an unknown consumer")
 		}
 	case Remove:
 		bare.Group = c.Group
 	case Depart:
 		bare.Group = c.Group
 		if c.Group == 0 {
-			return refuse(CodeBadRequest, "depart needs a group")
+			return refuse(CodeBadRequest, "depart requires a group")
 		}
 	}
 	if *c != bare {
-		return refuse(CodeBadRequest, "%v has fields that are not its own", c.Kind)
+		return refuse(CodeBadRequest, "%v has fields that are not allowed for this kind", c.Kind)
 	}
 	return nil
 }
@@ -159,17 +159,17 @@ func (m *Machine) move(s Store, c *Command, room *cached) Result {
 func (m *Machine) adopt(s Store, c *Command, room *cached) Result {
 	switch {
 	case m.removing(s, c.ID.App):
-		return Result{Refusal: refuse(CodeNotFound, "app %s is being removed", c.ID.App)}
+		return Result{Refusal: refuse(CodeNotFound, "app %s is being deleted", c.ID.App)}
 	case room.phase == departed:
-		return Result{Refusal: refuse(CodeStale, "room %s has just left, and is not forgotten yet", c.ID.Room)}
+		return Result{Refusal: refuse(CodeStale, "room %s has just moved away, and its old data is not removed yet", c.ID.Room)}
 	case room.phase == spoiled:
-		return Result{Refusal: refuse(CodeConflict, "what is here of room %s is half forgotten", c.ID.Room)}
+		return Result{Refusal: refuse(CodeConflict, "the data of room %s in this group is partly removed", c.ID.Room)}
 	case room.state.Stay > c.Group:
-		return Result{Refusal: refuse(CodeExists, "room %s is here", c.ID.Room)}
+		return Result{Refusal: refuse(CodeExists, "room %s already exists in this group", c.ID.Room)}
 	case room.here():
 		return Result{Refusal: another(c.ID)}
 	case m.hasBeen(s, c.ID, c.Group+1):
-		return Result{Refusal: refuse(CodeExists, "room %s has been here, and has moved on", c.ID.Room)}
+		return Result{Refusal: refuse(CodeExists, "room %s has already moved on from this group", c.ID.Room)}
 	}
 	if c.Placement != room.state.Head {
 		return Result{Ack: Ack{Seq: room.state.Head}}
@@ -177,12 +177,12 @@ func (m *Machine) adopt(s Store, c *Command, room *cached) Result {
 	for rest := c.Content; rest != ""; {
 		said, ts, after, ok := nextEvent(c.ID, c.Access, rest)
 		if !ok || erased(said.Kind, said.Detail, said.removed) && !c.bringsErased { // as replicas of 0.1.0 say, whose leader has sent it
-			return Result{Refusal: refuse(CodeBadRequest, "what is after event %d of room %s is no event", room.state.Head, c.ID.Room)}
+			return Result{Refusal: refuse(CodeBadRequest, "the record after event %d of room %s is not a valid event", room.state.Head, c.ID.Room)}
 		}
 		m.facts = facts{m, s, room}
 		state, out := room.state.apply(&said, ts, &m.facts)
 		if out.Event.Seq == 0 || out.Event.TS != ts {
-			return Result{Refusal: refuse(CodeConflict, "what is after event %d of room %s cannot have come there", room.state.Head, c.ID.Room)}
+			return Result{Refusal: refuse(CodeConflict, "the record after event %d of room %s is not a valid next event", room.state.Head, c.ID.Room)}
 		}
 		room.state, room.phase = state, arriving
 		m.touch(room)
@@ -194,7 +194,7 @@ func (m *Machine) adopt(s Store, c *Command, room *cached) Result {
 
 // another refuses a room whose id another one has here: that has not come from where this is.
 func another(id ID) *Refusal {
-	return refuse(CodeConflict, "another room %s is here, with a history of its own", id.Room)
+	return refuse(CodeConflict, "a room %s with a different history already exists in this group", id.Room)
 }
 
 // hasBeen reports whether a stay of a room here, or a later one, is over: whoever brings it
@@ -211,7 +211,7 @@ func (m *Machine) hasBeen(s Store, id ID, stay uint32) bool {
 func (m *Machine) arrive(s Store, c *Command, room *cached) Result {
 	left, err := DecodeState([]byte(c.Content))
 	if err != nil {
-		return Result{Refusal: refuse(CodeBadRequest, "arrive without a state")}
+		return Result{Refusal: refuse(CodeBadRequest, "arrive requires a state")}
 	}
 	is := room.state
 	switch {
@@ -222,9 +222,9 @@ func (m *Machine) arrive(s Store, c *Command, room *cached) Result {
 	case m.hasBeen(s, c.ID, left.Stay+1):
 		return Result{Ack: Ack{Seq: left.Head, Epoch: left.Epoch, TS: left.TS}}
 	case room.phase != arriving || is.Head != left.Head:
-		return Result{Refusal: refuse(CodeStale, "room %s has %d events here, and %d in all", c.ID.Room, is.Head, left.Head)}
+		return Result{Refusal: refuse(CodeStale, "room %s has %d events in this group, expected %d", c.ID.Room, is.Head, left.Head)}
 	case is.Digest != left.Digest:
-		return Result{Refusal: refuse(CodeConflict, "room %s has another history here than where it comes from", c.ID.Room)}
+		return Result{Refusal: refuse(CodeConflict, "the history of room %s in this group differs from its source", c.ID.Room)}
 	}
 	// What counts is the sum of both epochs: it may wrap around, see Epoch.
 	room.state.Epoch, room.state.Stay = left.Epoch-m.renewed(s), left.Stay+1
@@ -243,18 +243,18 @@ func (m *Machine) arrive(s Store, c *Command, room *cached) Result {
 func (m *Machine) depart(s Store, c *Command, room *cached) Result {
 	switch {
 	case c.Group == m.cfg.Group:
-		return Result{Refusal: refuse(CodeBadRequest, "room %s cannot leave for the group that it is in", c.ID.Room)}
+		return Result{Refusal: refuse(CodeBadRequest, "room %s is already in the target group", c.ID.Room)}
 	case room.phase == departed || room.state.Access == 0:
 		refusal := m.moved(s, c.ID)
 		if refusal != nil && refusal.Group == c.Group {
 			return Result{Ack: Ack{Seq: room.state.Head}}
 		}
 		if refusal == nil {
-			refusal = refuse(CodeNotFound, "there is no room %s here", c.ID.Room)
+			refusal = refuse(CodeNotFound, "room %s not found in this group", c.ID.Room)
 		}
 		return Result{Refusal: refusal}
 	case room.phase != present:
-		return Result{Refusal: refuse(CodeStale, "room %s is not here yet", c.ID.Room)}
+		return Result{Refusal: refuse(CodeStale, "room %s has not arrived in this group yet", c.ID.Room)}
 	case room.state.Deleted: // and its events may be going
 		return Result{Refusal: deleted(c.ID)}
 	}
@@ -273,7 +273,7 @@ func (m *Machine) depart(s Store, c *Command, room *cached) Result {
 func (m *Machine) forget(s Store, room *cached) Result {
 	if room.phase == present {
 		if room.state.Access != 0 {
-			return Result{Refusal: refuse(CodeExists, "room %s is here", room.id.Room)}
+			return Result{Refusal: refuse(CodeExists, "room %s already exists in this group", room.id.Room)}
 		}
 		return Result{}
 	}

@@ -6,7 +6,7 @@ package room
 // all that was said until then.
 func (s State) Next(id ID, e *Event) (State, error) {
 	if e.Seq != s.Head+1 || e.TS < s.TS || e.TS > maxTS {
-		return s, refuse(CodeConflict, "event %d of room %s, of time %d, comes after event %d of time %d", e.Seq, id.Room, e.TS, s.Head, s.TS)
+		return s, refuse(CodeConflict, "event %d of room %s with time %d cannot follow event %d with time %d", e.Seq, id.Room, e.TS, s.Head, s.TS)
 	}
 	after := s
 	if s.Head == 0 {
@@ -17,7 +17,7 @@ func (s State) Next(id ID, e *Event) (State, error) {
 	c.Access = s.Access
 	after.Digest = after.chain(&c, c.payload())
 	if after.MsgID() != e.MsgID {
-		return s, refuse(CodeConflict, "event %d of room %s is not what was said there", e.Seq, id.Room)
+		return s, refuse(CodeConflict, "event %d of room %s does not match the room's history", e.Seq, id.Room)
 	}
 	return after, nil
 }

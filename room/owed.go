@@ -93,14 +93,14 @@ func (m *Machine) setOwed(s Store, room *cached, to Listener, after uint64, furt
 // where the room comes from.
 func (m *Machine) deliver(s Store, c *Command, room *cached) Result {
 	if _, ok := decodeFurther(c.Content); !ok || len(c.Content) > owedBytes {
-		return Result{Refusal: refuse(CodeBadRequest, "deliver with cursors that cannot be read")}
+		return Result{Refusal: refuse(CodeBadRequest, "cannot decode the cursors of deliver")}
 	}
 	head, to := room.state.Head, Listener(c.Group)
 	switch {
 	case !room.here() && room.phase != arriving:
-		return Result{Refusal: refuse(CodeStale, "room %s is not here", c.ID.Room)}
+		return Result{Refusal: refuse(CodeStale, "room %s is not in this group", c.ID.Room)}
 	case c.Placement > head:
-		return Result{Refusal: refuse(CodeStale, "room %s has %d events here, not %d", c.ID.Room, head, c.Placement)}
+		return Result{Refusal: refuse(CodeStale, "room %s has %d events in this group, not %d", c.ID.Room, head, c.Placement)}
 	case c.Consumers != "":
 		advanceConsumer(s, c, room)
 	case c.Placement == head, room.state.Removed():
@@ -145,13 +145,13 @@ func OwedToAll(r Reader, id ID) (all []Owed) {
 }
 
 func decodeOwed(id ID, to Listener, v []byte) Owed {
-	if refusal := checkFormat("what is owed", v, owedVersion, 0); refusal != nil {
+	if refusal := checkFormat("delivery backlog", v, owedVersion, 0); refusal != nil {
 		panic(refusal)
 	}
 	after, n := binary.Uvarint(v[1:])
 	further, ok := decodeFurther(string(v[1+max(0, n):]))
 	if n <= 0 || !ok {
-		panic(refuse(CodeInternal, "what is stored as owed of room %s cannot be read", id.Room))
+		panic(refuse(CodeInternal, "cannot decode the stored delivery backlog of room %s", id.Room))
 	}
 	return Owed{ID: id, To: to, After: after, Further: further}
 }

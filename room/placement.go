@@ -46,7 +46,7 @@ func (c *Command) wellPlaced() *Refusal {
 	bare := Command{ID: c.ID, Kind: c.Kind, Placement: c.Placement, Group: c.Group}
 	_, knows := c.staying()
 	if *c != bare || c.Placement == 0 || knows || (c.Kind == Elsewhere) != (c.Group != 0) {
-		return refuse(CodeBadRequest, "%v needs room and placement, elsewhere a group, and neither any more", c.Kind)
+		return refuse(CodeBadRequest, "%v requires a room and a placement; elsewhere also requires a group; no other fields are allowed", c.Kind)
 	}
 	return nil
 }
@@ -67,7 +67,7 @@ func (m *Machine) claim(s Store, c *Command, room *cached) Result {
 // elsewhere notes that a room is in another group.
 func (m *Machine) elsewhere(s Store, c *Command, room *cached) Result {
 	if room.here() {
-		return Result{Refusal: refuse(CodeExists, "room %s is here, not in group %d", c.ID.Room, c.Group)}
+		return Result{Refusal: refuse(CodeExists, "room %s is in this group, not in group %d", c.ID.Room, c.Group)}
 	}
 	p := m.placed(s)
 	if refusal := m.moved(s, c.ID); refusal != nil {
@@ -97,7 +97,7 @@ func (m *Machine) misplaced(s Store, c *Command, room *cached) *Refusal {
 		}
 	}
 	if room.phase != present {
-		return refuse(CodeStale, "room %s is not here now: it moves", c.ID.Room)
+		return refuse(CodeStale, "room %s is moving to another group", c.ID.Room)
 	}
 	newest := m.placed(s).newest
 	stay, knows := c.staying()
@@ -105,13 +105,13 @@ func (m *Machine) misplaced(s Store, c *Command, room *cached) *Refusal {
 	case knows && exists && stay == room.state.Stay, !knows && c.Placement >= newest && room.state.Stay == 0:
 		return nil
 	case exists:
-		r := refuse(CodeMoved, "room %s is here, in group %d", c.ID.Room, m.cfg.Group)
+		r := refuse(CodeMoved, "room %s is in this group, %d", c.ID.Room, m.cfg.Group)
 		r.Group, r.Stay = m.cfg.Group, room.state.Stay
 		return r
 	case knows:
-		return refuse(CodeStale, "room %s is not here any more", c.ID.Room)
+		return refuse(CodeStale, "room %s is no longer in this group", c.ID.Room)
 	}
-	return refuse(CodeStale, "room %s is looked for by placement %d, and this group knows of %d", c.ID.Room, c.Placement, newest)
+	return refuse(CodeStale, "the request for room %s uses placement %d, but this group has placement %d", c.ID.Room, c.Placement, newest)
 }
 
 // moved is the refusal of a room that is elsewhere, nil if it is not.

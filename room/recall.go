@@ -27,11 +27,11 @@ func (s *State) recall(me *actor) *Refusal {
 	case r != nil:
 		return r
 	case me.Kind == Expire && d.Target != s.Cut+1:
-		return refuse(CodeConflict, "what is first in %s is event %d", me.ID.Room, s.Cut+1)
+		return refuse(CodeConflict, "the oldest event in %s is %d", me.ID.Room, s.Cut+1)
 	case d.Subject != "" && !anyones:
 		return s.needs(me, Recall)
 	case s.holds(me):
-		return refuse(CodeForbidden, "nothing that was said in %s may go", me.ID.Room)
+		return refuse(CodeForbidden, "the messages of room %s cannot be deleted: the room is under hold", me.ID.Room)
 	}
 	some := me.Kind == Expire
 	for seq := d.Target; seq <= max(d.Target, min(d.Upto, s.Head)); seq++ {
@@ -48,7 +48,7 @@ func (s *State) recall(me *actor) *Refusal {
 		}
 	}
 	if !some && !me.replay { // nobody sees any more that an inbox has shown a text, once it is gone
-		return refuse(CodeNotFound, "there is no message %d in %s", d.Target, me.ID.Room)
+		return refuse(CodeNotFound, "message %d not found in %s", d.Target, me.ID.Room)
 	}
 	if me.Kind == Expire {
 		s.Cut = min(d.Upto, s.Head)

@@ -28,7 +28,7 @@ func Resealed(id ID, events []Event) (c Command, taken int) {
 // it has changed.
 func (m *Machine) reseal(s Store, c *Command, room *cached) Result {
 	if !room.here() {
-		return Result{Refusal: refuse(CodeNotFound, "there is no room %s here", c.ID.Room)}
+		return Result{Refusal: refuse(CodeNotFound, "room %s not found in this group", c.ID.Room)}
 	}
 	changed := uint64(0)
 	for rest := (scanner{rest: []byte(c.Content)}); len(rest.rest) > 0; {

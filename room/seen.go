@@ -16,7 +16,7 @@ func (c *Command) sighting() bool { return c.Kind == Seen && c.Detail != nil && 
 func (c *Command) seen(f Facts) (told *Command, known uint64, r *Refusal) {
 	switch is, seq := f.Place(""); {
 	case c.Detail.Key != SeenByEveryone && c.Detail.Key != SeenByNobody:
-		return nil, 0, refuse(CodeBadRequest, "a user is seen by %s or %s, not by %q", SeenByEveryone, SeenByNobody, c.Detail.Key)
+		return nil, 0, refuse(CodeBadRequest, "presence visibility must be %s or %s, got %q", SeenByEveryone, SeenByNobody, c.Detail.Key)
 	case seq > 0 && (is.Key == c.Detail.Key && is.Until >= c.Detail.Until || is.Key == SeenByNobody && c.sighting()):
 		return nil, seq, nil
 	}

@@ -31,11 +31,11 @@ func checkSetting(name, value string) *Refusal {
 	switch _, err := strconv.ParseUint(value, 10, 32); {
 	case value == "":
 	case name == SettingKeep && err != nil:
-		return refuse(CodeBadRequest, "%s = %q is no number of seconds", name, value)
+		return refuse(CodeBadRequest, "invalid setting %s = %q: must be a number of seconds", name, value)
 	case name == SettingMessages && err != nil:
-		return refuse(CodeBadRequest, "%s = %q is no number of messages", name, value)
+		return refuse(CodeBadRequest, "invalid setting %s = %q: must be a number of messages", name, value)
 	case name == SettingReceipts && value != "off":
-		return refuse(CodeBadRequest, "%s = %q is not off; without a value they are on", name, value)
+		return refuse(CodeBadRequest, "invalid setting %s = %q: must be off, or empty for on", name, value)
 	}
 	return nil
 }
@@ -51,9 +51,9 @@ func (s *State) rules(me *actor) *Refusal {
 	key, two := me.Detail.Key, s.Access == Direct
 	switch {
 	case two && (key == settingSlow || strings.HasPrefix(key, settingNeeds)):
-		return refuse(CodeForbidden, "there is no %s in %v rooms", key, s.Access)
+		return refuse(CodeForbidden, "the setting %s is not allowed in %v rooms", key, s.Access)
 	case me.may < Owner && (key == SettingHold || two && strings.HasPrefix(key, "keep_")):
-		return refuse(CodeForbidden, "%s is %v and cannot say what stays in %s", me.User, me.may, me.ID.Room)
+		return refuse(CodeForbidden, "%s has the role %v and cannot change the retention settings of %s", me.User, me.may, me.ID.Room)
 	}
 	return nil
 }
@@ -77,16 +77,16 @@ func (s *State) set(me *actor) *Refusal {
 		k, ok := parseKind(kind)
 		role := parseRole(me.Content)
 		if !ok || role == 0 && me.Content != "" || role == Banned {
-			return refuse(CodeBadRequest, "%s = %q names no kind and role", d.Key, me.Content)
+			return refuse(CodeBadRequest, "invalid setting %s = %q: the key must name a kind, and the value a role", d.Key, me.Content)
 		}
 		if role > me.may {
-			return refuse(CodeForbidden, "%s is %v and cannot demand %v", me.User, me.may, role)
+			return refuse(CodeForbidden, "%s has the role %v and cannot require the role %v", me.User, me.may, role)
 		}
 		s.Least[k] = role
 	} else if d.Key == settingSlow {
 		n, err := strconv.ParseUint(me.Content, 10, 32)
 		if me.Content != "" && (err != nil || n > slowest) {
-			return refuse(CodeBadRequest, "%s = %q is no number of seconds up to %d", d.Key, me.Content, slowest)
+			return refuse(CodeBadRequest, "invalid setting %s = %q: must be a number of seconds up to %d", d.Key, me.Content, slowest)
 		}
 		s.Slow = uint32(n)
 	} else if r := checkSetting(d.Key, me.Content); r != nil && !me.replay {

@@ -142,7 +142,7 @@ func (s State) apply(c *Command, now int64, f Facts) (State, Outcome) {
 	if s.Access != 0 && !c.Kind.notes() {
 		if old, ok := f.Receipt(c.User, c.ClientMsgID); ok {
 			if !c.repeats(payload, old.Payload) {
-				return s, Outcome{Refusal: refuse(CodeConflict, "client_msg_id %s was used for another command, seq %d", c.ClientMsgID, old.Seq)}
+				return s, Outcome{Refusal: refuse(CodeConflict, "client_msg_id %s was already used for a different command, at seq %d", c.ClientMsgID, old.Seq)}
 			}
 			return s, Outcome{Ack: old.ack(s.Epoch, true)}
 		}
@@ -151,7 +151,7 @@ func (s State) apply(c *Command, now int64, f Facts) (State, Outcome) {
 	if c.Detail.past() && !c.replay {
 		sent := int64(c.Detail.Sent)
 		if s.TS-sent > pastWithin {
-			return s, Outcome{Refusal: refuse(CodeTooOld, "room %s has newer events: history goes into a room that is not there yet, or ends before it; or send it without its time", c.ID.Room)}
+			return s, Outcome{Refusal: refuse(CodeTooOld, "room %s has newer events: import history only into a new room or after the room's last event, or send the message without a time", c.ID.Room)}
 		}
 		now = min(now, sent)
 	}
@@ -215,15 +215,15 @@ func (s State) Check() error {
 	case s == State{}:
 		return nil
 	case s.Access == 0 || s.Access > Inbox:
-		return fmt.Errorf("room: %v is not known", s.Access)
+		return fmt.Errorf("room: unknown room type %v", s.Access)
 	case s.Head == 0:
-		return fmt.Errorf("room: no events in a room that exists")
+		return fmt.Errorf("room: the room exists but has no events")
 	case s.TS < 0 || s.TS > maxTS:
 		return fmt.Errorf("room: time %d is out of range", s.TS)
 	case s.Cut > s.Head:
-		return fmt.Errorf("room: it is cut at %d, after its last event %d", s.Cut, s.Head)
+		return fmt.Errorf("room: truncated at %d, after its last event %d", s.Cut, s.Head)
 	case uint64(s.Members) > s.Head, s.Uncounted > s.Head:
-		return fmt.Errorf("room: %d members and %d events that do not count after %d", s.Members, s.Uncounted, s.Head)
+		return fmt.Errorf("room: invalid counts: %d members and %d uncounted events at head %d", s.Members, s.Uncounted, s.Head)
 	}
 	return nil
 }
@@ -339,7 +339,7 @@ func DecodeState(b []byte) (State, error) {
 	}
 	err := s.Check()
 	if err == nil && b[0] > stateVersion && !bytes.Equal(s.Append(nil), b) {
-		err = errors.New("room: it has another form")
+		err = errors.New("room: the encoding is not canonical")
 	}
 	if err != nil {
 		return State{}, refuse(CodeInternal, "stored state is damaged: %v", err)
@@ -353,9 +353,9 @@ func checkFormat(what string, b []byte, version byte, size int) *Refusal {
 	case len(b) == 0 || b[0] == 0:
 		return refuse(CodeInternal, "stored %s has no version", what)
 	case b[0] > version:
-		return refuse(CodeNewerFormat, "stored %s has format %d, this release knows %d", what, b[0], version)
+		return refuse(CodeNewerFormat, "stored %s has format %d; this release supports format %d", what, b[0], version)
 	case size != 0 && len(b) != size:
-		return refuse(CodeInternal, "stored %s has %d bytes, not %d", what, len(b), size)
+		return refuse(CodeInternal, "stored %s has %d bytes, expected %d", what, len(b), size)
 	}
 	return nil
 }

@@ -64,7 +64,7 @@ func Parse(text string) (*Ring, error) {
 		}
 		app, k, err := parse(strings.Fields(line))
 		if err == nil && slices.ContainsFunc(r.apps[app], func(x key) bool { return x.id == k.id }) {
-			err = fmt.Errorf("the app %s has another key %s", app, k.id)
+			err = fmt.Errorf("app %s already has a key with the ID %s", app, k.id)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", n, err)
@@ -79,18 +79,18 @@ func Parse(text string) (*Ring, error) {
 
 func parse(fields []string) (app string, k key, err error) {
 	if len(fields) != 4 {
-		return "", k, fmt.Errorf("there are %d fields, not app, id, time and secret", len(fields))
+		return "", k, fmt.Errorf("found %d fields, expected 4: app, ID, time and secret", len(fields))
 	}
 	app, k.id = fields[0], fields[1]
 	if len(k.id) > IDBytes {
-		return "", k, fmt.Errorf("the id has %d bytes, the limit is %d", len(k.id), IDBytes)
+		return "", k, fmt.Errorf("the key ID has %d bytes, the limit is %d", len(k.id), IDBytes)
 	}
 	if k.from, err = time.Parse(time.RFC3339, fields[2]); err != nil {
-		return "", k, fmt.Errorf("%q is no time such as 2026-01-31T12:00:00Z", fields[2])
+		return "", k, fmt.Errorf("invalid time %q: must have the form 2026-01-31T12:00:00Z", fields[2])
 	}
 	secret, err := base64.StdEncoding.DecodeString(fields[3])
 	if err != nil || len(secret) != chacha20poly1305.KeySize {
-		return "", k, fmt.Errorf("the secret is not %d bytes in base64", chacha20poly1305.KeySize)
+		return "", k, fmt.Errorf("invalid secret: must be %d bytes in base64", chacha20poly1305.KeySize)
 	}
 	of := func(what string) []byte {
 		b, err := hkdf.Key(sha256.New, secret, nil, "starling "+what, chacha20poly1305.KeySize)
@@ -279,11 +279,11 @@ func (r *Ring) Export(id room.ID, text string) (string, error) {
 // Missing is the error of who needs a key that is not there; "" = any.
 func Missing(id room.ID, keyID string) error {
 	if keyID == "" {
-		return wire.Errorf(wire.CodeKeyMissing, "what is said in the app %s is to be encrypted, and this node has no key for that", id.App)
+		return wire.Errorf(wire.CodeKeyMissing, "app %s requires encryption at rest, but this node has no content key for it", id.App)
 	}
-	return wire.Errorf(wire.CodeKeyMissing, "what was said in room %q is encrypted with the key %s of the app %s, which this node does not have", id.Room, keyID, id.App)
+	return wire.Errorf(wire.CodeKeyMissing, "messages in room %q are encrypted with content key %s of app %s, which this node does not have", id.Room, keyID, id.App)
 }
 
 func damaged(id room.ID, keyID string) error {
-	return wire.Errorf(wire.CodeInternal, "a text in room %q cannot be read with the key %s of the app %s: one of the two was changed", id.Room, keyID, id.App)
+	return wire.Errorf(wire.CodeInternal, "cannot decrypt a message in room %q with content key %s of app %s: the key or the data has changed", id.Room, keyID, id.App)
 }

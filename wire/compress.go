@@ -78,7 +78,7 @@ func decompress(packed []byte) ([]byte, error) {
 	case errors.Is(err, zstd.ErrUnknownDictionary):
 		var h zstd.Header
 		_ = h.Decode(packed)
-		return nil, Errorf(CodeProtocol, "frame compressed with dictionary %d, this side knows %v", h.DictionaryID, Dictionaries())
+		return nil, Errorf(CodeProtocol, "frame compressed with unknown dictionary %d; supported: %v", h.DictionaryID, Dictionaries())
 	case err != nil:
 		return nil, Errorf(CodeProtocol, "frame cannot be decompressed: %v", err)
 	}

@@ -49,7 +49,7 @@ func SplitRun(run []byte) (events [][]byte) {
 	for len(run) > 0 {
 		e, n := protowire.ConsumeBytes(run[1:])
 		if n < 0 {
-			panic("wire: a run is cut off")
+			panic("wire: truncated run of events")
 		}
 		events, run = append(events, e), run[1+n:]
 	}

@@ -83,14 +83,14 @@ func (r *Reader) Payload() ([]byte, error) {
 		return nil, err
 	}
 	if v := r.header[0]; v != Version {
-		return nil, Errorf(CodeProtocol, "frame of version %d, this side knows %d", v, Version)
+		return nil, Errorf(CodeProtocol, "unsupported frame version %d: must be %d", v, Version)
 	}
 	flags := r.header[1]
 	if flags&^flagZstd != 0 {
 		return nil, Errorf(CodeProtocol, "frame with unknown flags %#x", flags)
 	}
 	if flags&flagZstd != 0 && r.max <= ClientFrame {
-		return nil, Errorf(CodeProtocol, "compressed frame, which only nodes send to each other")
+		return nil, Errorf(CodeProtocol, "compressed frames are allowed only between nodes")
 	}
 	n := int64(binary.BigEndian.Uint32(r.header[2:]))
 	if n > int64(r.max) {

@@ -26,7 +26,7 @@ func DecodeJSON(text []byte) (*Frame, error) {
 	m := dynamicpb.NewMessage(jsonSchema().Messages().ByName("Frame"))
 	if err := protojson.Unmarshal(text, m); err != nil {
 		why := strings.TrimLeft(strings.TrimPrefix(err.Error(), "proto:"), " \u00a0") // which of them changes from build to build
-		return identified(text), Errorf(CodeBadRequest, "the message is no frame: %s", why)
+		return identified(text), Errorf(CodeBadRequest, "invalid frame: %s", why)
 	}
 	f := new(Frame)
 	b, err := proto.Marshal(m)
@@ -35,9 +35,9 @@ func DecodeJSON(text []byte) (*Frame, error) {
 	}
 	switch {
 	case err != nil:
-		return identified(text), Errorf(CodeBadRequest, "the message is no frame: %v", err)
+		return identified(text), Errorf(CodeBadRequest, "invalid frame: %v", err)
 	case f.Body == nil:
-		return f, Errorf(CodeBadRequest, `the frame says nothing: beside its id it needs a part such as "hello" or "publish"`)
+		return f, Errorf(CodeBadRequest, `the frame has no body: add a field such as "hello" or "publish"`)
 	}
 	return f, nil
 }

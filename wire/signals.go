@@ -10,9 +10,9 @@ import (
 func CheckLine(text string) error {
 	switch {
 	case len(text) > LineBytes:
-		return TooLarge("what is said live", uint64(len(text)), LineBytes)
+		return TooLarge("the live message", uint64(len(text)), LineBytes)
 	case !utf8.ValidString(text):
-		return Errorf(CodeBadRequest, "what is said live is not UTF-8")
+		return Errorf(CodeBadRequest, "the live message is not valid UTF-8")
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ func (x *Texts) Next(dst, frames []byte) (text, others []byte, err error) {
 	if !ok {
 		f := new(Frame)
 		if err := f.UnmarshalVT(payload); err != nil {
-			return nil, nil, Errorf(CodeInternal, "a frame for a client cannot be decoded: %v", err)
+			return nil, nil, Errorf(CodeInternal, "cannot decode a frame for a client: %v", err)
 		}
 		return appendJSON(dst, f), others, nil
 	}

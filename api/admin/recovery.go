@@ -88,7 +88,7 @@ func (i RecoverInfo) Loss() []string {
 	text := []string{
 		fmt.Sprintf("%s has the log up to entry %d, committed up to entry %d; the newest command in its %d rooms is entry %d or earlier, %s", s.Node, s.Last, s.Committed, s.Rooms, s.Applied, at),
 		"anything that other replicas acknowledged after that is lost, even if clients have seen it",
-		"the group's rooms get a new epoch, so their subscribers start over",
+		"the group's rooms get a new epoch, so their subscribers must load them again",
 		fmt.Sprintf("the other voters (%v) must not rejoin with their old data: a replica that returns is ignored, and replaced if the group needs one on that node", others),
 	}
 	if s.Doubt != "" {

@@ -77,7 +77,7 @@ func (report *Report) rounds(ctx context.Context, m Mesh, app, user string) ([]g
 			return err
 		})
 		if err == nil && found && !pause(ctx) {
-			err = fmt.Errorf("rooms and inboxes may still have something of %s: the same command goes on", user)
+			err = fmt.Errorf("rooms and inboxes may still have data of %s: run the same command again to continue", user)
 		}
 	}
 	return groups, err
@@ -86,10 +86,10 @@ func (report *Report) rounds(ctx context.Context, m Mesh, app, user string) ([]g
 // complete returns an error if something is left that nobody goes on with.
 func (report *Report) complete(user string) error {
 	if report.Noted == 0 {
-		return wire.Errorf(wire.CodeUnavailable, "nobody could note that %s is erased, so an older backup would bring it back: begin again", user).After(again)
+		return wire.Errorf(wire.CodeUnavailable, "cannot record the erasure of %s, so restoring an older backup would bring the data back: run the command again", user).After(again)
 	}
 	if len(report.Shown) > 0 && len(report.Unreached) == 0 {
-		return wire.Errorf(wire.CodeUnavailable, "inboxes still show a title or picture that %s gave the rooms %q: begin again in a minute", user, report.Shown).After(time.Minute)
+		return wire.Errorf(wire.CodeUnavailable, "inboxes still show a title or picture that %s set for the rooms %q: run the command again in a minute", user, report.Shown).After(time.Minute)
 	}
 	return report.Left.complete()
 }
@@ -157,7 +157,7 @@ func (l *Left) empty(ctx context.Context, m Mesh, app string, evenHeld bool) ([]
 			err = missing
 		}
 		if err == nil && !pause(ctx) {
-			err = fmt.Errorf("there may still be rooms of %s: the same command goes on", app)
+			err = fmt.Errorf("app %s may still have rooms: run the same command again to continue", app)
 		}
 		if err != nil {
 			return nil, err

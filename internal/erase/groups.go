@@ -87,7 +87,7 @@ func (l *Left) complete() error {
 	if len(l.Unreached) == 0 {
 		return nil
 	}
-	return wire.Errorf(wire.CodeUnavailable, "no answer from the groups %v, which may still have something: begin again once they have leaders", l.Unreached).After(again)
+	return wire.Errorf(wire.CodeUnavailable, "groups %v did not respond and may still have data: run the command again when they have leaders", l.Unreached).After(again)
 }
 
 // order has all disks be scrubbed, and returns which scrub that is, by group.

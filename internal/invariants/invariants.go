@@ -12,6 +12,6 @@ package invariants
 // Hold panics with an error, unless it is nil.
 func Hold(err error) {
 	if err != nil {
-		panic("an invariant does not hold: " + err.Error())
+		panic("invariant violated: " + err.Error())
 	}
 }

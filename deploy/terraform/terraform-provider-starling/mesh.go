@@ -87,7 +87,7 @@ func refusedWith(err error, code string) bool {
 }
 
 // errGone is that of what no list has.
-var errGone = &refusal{"not_found", "it is not there"}
+var errGone = &refusal{"not_found", "the object is missing"}
 
 // gone reports whether a node has said that something is not there.
 func gone(err error) bool { return refusedWith(err, "not_found") }

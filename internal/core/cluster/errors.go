@@ -12,7 +12,7 @@ func RoomDeleted(id room.ID) error {
 }
 
 // NoApp returns the error for an unknown app.
-func NoApp(name string) error { return wire.Errorf(wire.CodeNotFound, "there is no app %q", name) }
+func NoApp(name string) error { return wire.Errorf(wire.CodeNotFound, "app %q not found", name) }
 
 // NoGroup returns the error for an unknown group. Groups are never removed, so this node's directory must be stale.
 func NoGroup(group uint32) error {

@@ -11,7 +11,7 @@ import (
 )
 
 // ErrRepeatedID means that a different change was already made with the same ID.
-var ErrRepeatedID = wire.Errorf(wire.CodeConflict, "another change was made with this id")
+var ErrRepeatedID = wire.Errorf(wire.CodeConflict, "another change was already made with this ID")
 
 // Change submits a change and returns once this node has applied it. A change
 // that is repeated with the same id takes effect once. Errors are *wire.Error.

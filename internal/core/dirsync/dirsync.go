@@ -125,7 +125,7 @@ func (d *Directory) follow(ctx context.Context) error {
 	if current.Seq > 0 && head.Epoch > max(1, current.Epoch) {
 		// Group 0 was recovered with loss, so this copy may hold lost changes.
 		// It stays in use until a new copy has caught up.
-		d.cfg.Log.Warn("the directory has a new epoch; fetching it again", "was", current.Epoch, "is", head.Epoch)
+		d.cfg.Log.Warn("the directory has a new epoch; fetching it again", "old", current.Epoch, "new", head.Epoch)
 		current, visibleFrom = cluster.Copy{State: directory.New(geo.Rank)}, head.HeadSeq
 		fromStart, err := d.cfg.Hub.Follow(cluster.DirectoryRoom, 0)
 		if err != nil {

@@ -40,7 +40,7 @@ func (d *Directory) Load() error {
 	var state *directory.State
 	if err = json.Unmarshal(text, &saved); err == nil {
 		if saved.Format > fileFormat {
-			return wire.Errorf(wire.CodeNewerFormat, "%s has format %d, written by a newer release; this one knows %d", File, saved.Format, fileFormat)
+			return wire.Errorf(wire.CodeNewerFormat, "%s has format %d from a newer release; this release supports format %d", File, saved.Format, fileFormat)
 		}
 		state, err = directory.Restore(saved.State, geo.Rank)
 	}

@@ -39,7 +39,7 @@ func CallLeader[A, R any](ctx context.Context, r *Registry, group uint32, op adm
 		return result, err
 	}
 	if ctx.Err() != nil { // the leader is silent: try another voter next time
-		r.cfg.NoteLeaderError(group, wire.Errorf(wire.CodeNotLeader, "no answer from %s", leader))
+		r.cfg.NoteLeaderError(group, wire.Errorf(wire.CodeNotLeader, "no response from %s", leader))
 	} else {
 		r.cfg.NoteLeaderError(group, err)
 	}

@@ -118,7 +118,7 @@ func (r *Registry) Serve(ctx context.Context, p relay.Peer, q *wire.Query) (answ
 		return nil, cluster.WireError(err)
 	}
 	if e == nil {
-		return nil, wire.Errorf(wire.CodeNotFound, "there is no query %q", q.What)
+		return nil, wire.Errorf(wire.CodeNotFound, "unknown query %q", q.What)
 	}
 	if p.Node == "" && e.Audit != admin.AuditNone {
 		defer func() { r.record(CallerName(p), q.What, auditedArgs(e.Audit, q.Args), err) }()

@@ -75,7 +75,7 @@ func (k *Keys) Load(ctx context.Context) (err error) {
 	// The file may be half written, and a program may print nothing.
 	for _, app := range k.Ring().Apps() {
 		if _, exists := k.cfg.Cluster.State().App(app); exists && !ring.Has(app, farFuture) {
-			return &configerr.Error{Field: field, Problem: "have no key for " + app + " any more: restart the node if that is intended"}
+			return &configerr.Error{Field: field, Problem: "no longer include a key for " + app + ": restart the node if that is intended"}
 		}
 	}
 	k.ring.Store(ring)

@@ -79,7 +79,7 @@ func (r *Replicas) Leader(group uint32) (string, error) {
 
 // NotLeader returns a not_leader error that names the group's leader, if known.
 func (r *Replicas) NotLeader(group uint32) error {
-	e := wire.Errorf(wire.CodeNotLeader, "this node does not lead group %d", group).After(cluster.RetryDelay)
+	e := wire.Errorf(wire.CodeNotLeader, "this node is not the leader of group %d", group).After(cluster.RetryDelay)
 	e.Node = r.Host().Leader(group)
 	return e
 }

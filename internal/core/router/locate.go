@@ -164,7 +164,7 @@ func (rt *Router) lookup(ctx context.Context, id room.ID, groups []uint32, place
 	for _, g := range groups[1:] {
 		loc, err := rt.probeAndFence(ctx, g, id, placement)
 		if err != nil {
-			return Location{}, retryable(wire.CodeNotLeader, "room %q may be in group %d, which does not answer: %v", id.Room, g, err)
+			return Location{}, retryable(wire.CodeNotLeader, "room %q may be in group %d, which is not responding: %v", id.Room, g, err)
 		}
 		if loc.Exists {
 			rt.leaveRedirect(home.Group, id, loc.Group, placement)
@@ -228,7 +228,7 @@ func (rt *Router) leaveRedirect(home uint32, id room.ID, actual uint32, placemen
 	c := room.Command{ID: id, Kind: room.Elsewhere, Placement: placement, Group: actual}
 	rt.Propose(home, rt.Generation(), c.Append(nil), func(_ *wire.Ack, err error) {
 		if wire.Code(err) == wire.CodeExists {
-			rt.cfg.Log.Error("a room has two histories", "app", id.App, "room", id.Room, "groups", []uint32{home, actual}, "err", err)
+			rt.cfg.Log.Error("a room exists in two groups with different histories; this is a bug, please report it", "app", id.App, "room", id.Room, "groups", []uint32{home, actual}, "err", err)
 		}
 	})
 }

@@ -109,6 +109,6 @@ func Await(ctx context.Context, send func(done Done)) (*wire.Ack, error) {
 	case o := <-outcomes:
 		return o.ack, o.err
 	case <-ctx.Done():
-		return nil, wire.Errorf(wire.CodeUnavailable, "there was no answer in time")
+		return nil, wire.Errorf(wire.CodeUnavailable, "the request timed out")
 	}
 }

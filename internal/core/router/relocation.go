@@ -122,9 +122,9 @@ func (rt *Router) awaitArrival(ctx context.Context, id room.ID, loc Location) (L
 }
 
 func errMoving(id room.ID) error {
-	return retryable(wire.CodeUnavailable, "room %q moves to another group", id.Room)
+	return retryable(wire.CodeUnavailable, "room %q is moving to another group", id.Room)
 }
 
 func errInTransit(id room.ID, group uint32) error {
-	return retryable(wire.CodeUnavailable, "room %q is on its way to group %d", id.Room, group)
+	return retryable(wire.CodeUnavailable, "room %q is moving to group %d", id.Room, group)
 }

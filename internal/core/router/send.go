@@ -156,7 +156,7 @@ func (rt *Router) sendTo(found Location, c room.Command, generation uint64, done
 	id := c.ID
 	loc, ok := rt.beginSend(id, found)
 	if !ok {
-		err := retryable(wire.CodeStale, "room %q has just changed its group", id.Room)
+		err := retryable(wire.CodeStale, "room %q has just moved to another group", id.Room)
 		rt.refuse(id, nil, err)
 		done(nil, err)
 		return err

@@ -101,7 +101,7 @@ func (u *Upstream) choose(c *choice, id room.ID, group uint32) (geo.Way, error) 
 	before := c.Way
 	c.Decision = geo.NextRelay(hop, c.Decision, time.Now())
 	if before.Role != geo.NoRole && before.To != c.To {
-		u.cfg.Log.Debug("upstream node changed", "app", id.App, "room", id.Room, "was", before.String(), "is", c.Way.String())
+		u.cfg.Log.Debug("upstream node changed", "app", id.App, "room", id.Room, "old", before.String(), "new", c.Way.String())
 	}
 	return c.Way, nil
 }

@@ -53,7 +53,7 @@ func (s *Service) forgetUserHere(ctx context.Context, _ relay.Peer, a peerop.For
 func (s *Service) findInbox(ctx context.Context, app, user string) (inbox room.ID, group uint32, err error) {
 	inbox = room.ID{App: app, Room: room.InboxID(user)}
 	if _, ok := s.cfg.Cluster.State().App(app); !ok || user == "" || inbox.Validate() != nil {
-		return inbox, 0, wire.Errorf(wire.CodeNotFound, "there is no user %q of app %q", user, app)
+		return inbox, 0, wire.Errorf(wire.CodeNotFound, "user %q not found in app %q", user, app)
 	}
 	location, err := s.cfg.Router.Find(ctx, inbox)
 	return inbox, location.Group, err

@@ -32,7 +32,7 @@ func (s *Service) runScrubs(ctx context.Context) {
 	for ctx.Err() == nil {
 		backoff.Sleep(ctx, scrubPollInterval)
 		if err := errors.Join(s.scrubMovedRooms(ctx), s.orderScheduled(ctx), s.scrubOrdered(ctx)); err != nil && ctx.Err() == nil {
-			s.cfg.Log.Warn("scrub failed; removed data is still on the disk", "err", err)
+			s.cfg.Log.Warn("purge (scrub) failed; removed data is still on the disk", "err", err)
 		}
 	}
 }
@@ -58,7 +58,7 @@ func (s *Service) scrubIfLittered(ctx context.Context, group uint32) {
 		return
 	}
 	if err := s.proposeScrub(ctx, group); err != nil {
-		s.cfg.Log.Debug("failed to order a scrub", "group", group, "err", err)
+		s.cfg.Log.Debug("failed to request a purge (scrub)", "group", group, "err", err)
 	}
 }
 

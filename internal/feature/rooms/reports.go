@@ -68,7 +68,7 @@ func (s *Service) addReport(ctx context.Context, p relay.Peer, a admin.AddReport
 	report := admin.ReportInfo{By: cmp.Or(a.User, p.User), Room: a.Room, Seq: a.Seq, Reason: a.Reason, Note: a.Note}
 	switch {
 	case report.By != p.User && !p.ActAs:
-		return none, wire.Errorf(wire.CodeForbidden, "the token does not allow to act as %q", a.User)
+		return none, wire.Errorf(wire.CodeForbidden, "the token does not allow acting as %q", a.User)
 	case !p.ActAs && !s.reportLimit.allow(p, time.Now()):
 		return none, wire.Errorf(wire.CodeRateLimited, "a user may report at most %d messages a minute", reportsPerMinute).After(time.Minute)
 	case a.Seq == 0:
@@ -92,7 +92,7 @@ func (s *Service) addReport(ctx context.Context, p relay.Peer, a admin.AddReport
 		}
 	}
 	if wire.Code(err) == wire.CodeConflict {
-		return none, wire.Errorf(wire.CodeExists, "%s has reported message %d before", report.By, a.Seq)
+		return none, wire.Errorf(wire.CodeExists, "%s has already reported message %d", report.By, a.Seq)
 	}
 	if err != nil {
 		return none, err
@@ -138,7 +138,7 @@ func (s *Service) currentMessage(ctx context.Context, id room.ID, seq uint64, re
 		return nil, err
 	}
 	if !found(page) || page.Events[0].Kind > wire.Kind_KIND_ACTION || len(page.Events[0].Removed) > 0 {
-		return nil, wire.Errorf(wire.CodeNotFound, "there is no message %d in %s", seq, id.Room)
+		return nil, wire.Errorf(wire.CodeNotFound, "message %d not found in %s", seq, id.Room)
 	}
 	return page.Events[0], nil
 }
@@ -206,11 +206,11 @@ func (s *Service) closeReport(ctx context.Context, p relay.Peer, a admin.CloseRe
 		report, found = decodeReport(e)
 	}
 	if !found {
-		return none, wire.Errorf(wire.CodeNotFound, "there is no report %d", a.Report)
+		return none, wire.Errorf(wire.CodeNotFound, "report %d not found", a.Report)
 	}
 	by := cmp.Or(a.User, p.User)
 	if report.Outcome != "" && (report.Outcome != a.Outcome || report.ClosedBy != by) {
-		return none, wire.Errorf(wire.CodeExists, "%s has closed report %d: %s", report.ClosedBy, a.Report, report.Outcome)
+		return none, wire.Errorf(wire.CodeExists, "%s has already closed report %d: %s", report.ClosedBy, a.Report, report.Outcome)
 	}
 	report.Outcome, report.ClosedBy = a.Outcome, by
 	stored := report

@@ -37,7 +37,7 @@ func keyInfo(app string, k directory.Key) admin.KeyInfo {
 func (s *Service) putKey(ctx context.Context, p relay.Peer, a admin.PutAppKeyArgs) ([]admin.KeyInfo, error) {
 	for _, scope := range a.Scopes {
 		if !slices.Contains(grant.Scopes, scope) {
-			return nil, wire.Errorf(wire.CodeBadRequest, "there is no scope %q: must be one of %s", scope, strings.Join(grant.Scopes, ", "))
+			return nil, wire.Errorf(wire.CodeBadRequest, "invalid scope %q: must be one of %s", scope, strings.Join(grant.Scopes, ", "))
 		}
 	}
 	secret := rand.Text() + rand.Text() // text, because every JWT library accepts that unchanged

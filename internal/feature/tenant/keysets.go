@@ -33,8 +33,8 @@ func (s *Service) trackKeySets(state *directory.State) {
 }
 
 var (
-	keySetCount  = metric.New("key_sets", "Key sets of issuers, by whether they could be fetched when it was last tried.", "fetched")
-	keySetOldest = metric.New("key_set_oldest_seconds", "How long ago the oldest of them was fetched; 0 if there are none.")
+	keySetCount  = metric.New("key_sets", "Key sets of token issuers, by whether the last fetch succeeded.", "fetched")
+	keySetOldest = metric.New("key_set_oldest_seconds", "Age of the least recently fetched key set; 0 if there are none.")
 )
 
 // Collect reports how fresh the key sets are.

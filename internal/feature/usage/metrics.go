@@ -7,7 +7,7 @@ import (
 	"github.com/starling-im/starling/relay"
 )
 
-var quotaUsed = metric.New("quota_used_ratio", "How much of a quota an app uses in the whole mesh; above 1 it wants more than it gets.", "app", "quota")
+var quotaUsed = metric.New("quota_used_ratio", "Fraction of a quota that an app uses across the cluster; above 1, demand exceeds the quota.", "app", "quota")
 
 // maxMetricApps limits the apps in metrics: the first ones by name that have a quota.
 const maxMetricApps = 100

@@ -88,7 +88,7 @@ func (s *Service) put(ctx context.Context, p relay.Peer, a admin.PutHookArgs) ([
 func prepareHook(app directory.App, h directory.Hook, now time.Time) (directory.Hook, error) {
 	for _, kind := range h.Events {
 		if !slices.Contains(hook.Kinds(), kind) {
-			return h, wire.Errorf(wire.CodeBadRequest, "there are no events of the kind %.40q, but of %s", kind, strings.Join(hook.Kinds(), ", "))
+			return h, wire.Errorf(wire.CodeBadRequest, "invalid event kind %.40q: must be one of %s", kind, strings.Join(hook.Kinds(), ", "))
 		}
 	}
 	if h.Kind == directory.Webhook {

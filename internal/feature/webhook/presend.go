@@ -96,7 +96,7 @@ func (p *policy) filter(text string) (string, error) {
 	for _, f := range p.filters {
 		var ok bool
 		if text, ok = f.Apply(text); !ok {
-			return "", wire.Errorf(wire.CodeRejected, "the app does not want a word or a link in this message")
+			return "", wire.Errorf(wire.CodeRejected, "the app's filter does not allow a word or link in this message")
 		}
 	}
 	return text, nil

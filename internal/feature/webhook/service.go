@@ -98,8 +98,8 @@ func (s *Service) CheckPreSend() error { return s.gate.Check() }
 func (s *Service) hooks(app string) []directory.Hook { return source{&s.cfg}.Hooks(app) }
 
 var (
-	hookCalls = metric.New("hook_calls_total", "Requests to hooks of apps, by how they ended.", "outcome")
-	hookRooms = metric.New("hook_rooms", "Rooms of which webhooks have yet to hear something, as far as they are in memory.")
+	hookCalls = metric.New("hook_calls_total", "Requests to app hooks, by outcome.", "outcome")
+	hookRooms = metric.New("hook_rooms", "Rooms in memory that have undelivered webhook events.")
 )
 
 // Collect reports hook calls and the delivery backlog.

@@ -49,7 +49,7 @@ func (s *Server) serveLocal(w http.ResponseWriter, _ *http.Request) {
 	c := s.cfg.Cluster
 	state := c.State()
 	if state.Version() == 0 {
-		http.Error(w, "the node does not know the directory yet", http.StatusServiceUnavailable)
+		http.Error(w, "the node has not loaded the directory yet", http.StatusServiceUnavailable)
 		return
 	}
 	local := Local{

@@ -31,7 +31,7 @@ const (
 	minImbalance = 20
 )
 
-var metricBalanced = metric.New("sessions_balanced_total", "Clients that were asked to go to a node of the region that has fewer.")
+var metricBalanced = metric.New("sessions_balanced_total", "Clients redirected to a node in the same region that has fewer clients.")
 
 // Collect reports the balancer's metrics.
 func (d *Drainer) Collect(out metric.Sink) {
@@ -80,7 +80,7 @@ func (d *Drainer) balanceOnce(ctx context.Context) int {
 	goaway := &wire.Goaway{Alternates: d.advertised([]string{neighbor.Addr}), AfterMaxMs: uint32(balanceInterval.Milliseconds())}
 	redirected := d.sessions.redirectSome(goaway, limit)
 	d.balanced.Add(uint64(redirected))
-	d.log.Info("redirecting clients to a node that has fewer", "node", neighbor.ID, "clients", redirected)
+	d.log.Info("redirecting clients to a node that has fewer clients", "node", neighbor.ID, "clients", redirected)
 	return redirected
 }
 

@@ -162,7 +162,7 @@ func (d *Drainer) Draining() bool {
 // nil if it accepts them.
 func (d *Drainer) Closed() error {
 	if d.Draining() {
-		return wire.Errorf(wire.CodeShuttingDown, "the node is going away")
+		return wire.Errorf(wire.CodeShuttingDown, "the node is shutting down")
 	}
 	if d.cfg.LowMemory != nil && d.cfg.LowMemory() {
 		return wire.Errorf(wire.CodeOverloaded, "the node is short of memory").After(memoryRetryDelay)
@@ -196,9 +196,9 @@ func (d *Drainer) start(user string, window time.Duration, force bool) error {
 		if d.cluster.Now().Sub(d.cluster.Started) < startupGrace {
 			return wire.Errorf(wire.CodeStale, "%s has just started and does not yet know which other voters of groups %v are reachable", d.cluster.Node, groups).After(startupRetryDelay)
 		}
-		return wire.Errorf(wire.CodeConflict, "the rooms of groups %v would be unavailable without %s: the other reachable voters are no quorum; wait for the missing voters, add a node to the region, or force the drain", groups, d.cluster.Node)
+		return wire.Errorf(wire.CodeConflict, "the rooms of groups %v would be unavailable without %s: the other reachable voters are not a quorum; wait for the missing voters, add a node to the region, or force the drain", groups, d.cluster.Node)
 	}
-	d.log.Warn("audit: the node drains", "by", user, "forced", d.forced)
+	d.log.Warn("audit: draining the node", "by", user, "forced", d.forced)
 	d.stage, d.window = admin.StageLeads, window
 	d.cfg.Mesh().SetDraining(true)
 	close(d.started)
@@ -251,7 +251,7 @@ func (d *Drainer) awaitQuorums(ctx context.Context) {
 			return
 		}
 		if !logged {
-			d.log.Warn("the drain is waiting: since it started, groups have come to need this node for their quorum", "groups", groups)
+			d.log.Warn("the drain is waiting because some groups now need this node for their quorum", "groups", groups)
 		}
 		backoff.Sleep(ctx, pollInterval)
 	}

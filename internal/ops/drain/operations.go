@@ -113,9 +113,9 @@ func (d *Drainer) progressOf(ctx context.Context, node string) (admin.DrainInfo,
 }
 
 func noNode(node string) error {
-	return wire.Errorf(wire.CodeNotFound, "there is no node %q", node)
+	return wire.Errorf(wire.CodeNotFound, "node %q not found", node)
 }
 
 func unreachable(node, action string) error {
-	return wire.Errorf(wire.CodeConflict, "%s does not answer, so it cannot %s; if it is gone for good: edge-node node revoke %s", node, action, node)
+	return wire.Errorf(wire.CodeConflict, "%s is not responding, so it cannot %s; if it is permanently gone, run edge-node node revoke %s", node, action, node)
 }

@@ -65,7 +65,7 @@ func (s *Service) advise(ctx context.Context, id room.ID, candidates []string) (
 		})
 	}
 	if events < minEventsForAdvice {
-		advice.Why = fmt.Sprintf("too little to go by: advice needs %d messages sent or delivered, and there were %d", minEventsForAdvice, events)
+		advice.Why = fmt.Sprintf("not enough traffic: advice requires %d messages sent or delivered, and there were %d", minEventsForAdvice, events)
 		return advice, nil
 	}
 	if advice.Move, advice.Why = geo.Better(homes, g.Region); advice.Move == g.Region {

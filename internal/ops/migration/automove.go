@@ -76,7 +76,7 @@ func (a *autoMover) check(ctx context.Context) {
 			advisedSince[id] = since
 			continue
 		}
-		a.cfg.Log.Info("audit: a room comes to the region where its users are", "app", id.App, "room", id.Room)
+		a.cfg.Log.Info("audit: moving a room to the region where its users are", "app", id.App, "room", id.Room)
 		if err := a.moveHere(ctx, id); err != nil {
 			a.cfg.Log.Warn("failed to move a room to the region where its users are", "app", id.App, "room", id.Room, "err", err)
 		}

@@ -54,17 +54,17 @@ func (s *Service) findRoom(ctx context.Context, id room.ID) (g directory.Group, 
 // placementReason says why a room is in group g.
 func placementReason(dir *directory.State, id room.ID, g directory.Group) string {
 	if group, err := dir.Locate(id.App, id.Room); err != nil || group != g.ID {
-		return "it was made there by earlier rules or groups, and stays"
+		return "it was created there under earlier rules or groups"
 	}
 	switch by, pattern := dir.Why(id.App, id.Room); by {
 	case directory.ByException:
 		return "it was moved there"
 	case directory.ByName:
-		return "its id names the region"
+		return "its ID names the region"
 	case directory.ByRule:
-		return fmt.Sprintf("the rule %q of the app says so", pattern)
+		return fmt.Sprintf("the app's rule %q places it there", pattern)
 	}
-	return "the region is a home of the app, and no rule of the app says otherwise"
+	return "the region is a home region of the app, and no rule overrides that"
 }
 
 // policyMismatch returns a suffix for placementReason if the app's rules want another policy than g has.
@@ -81,5 +81,5 @@ func policyMismatch(dir *directory.State, id room.ID, g directory.Group) string 
 	if wanted, _ := dir.Group(group); err != nil || wanted.Class.Equal(g.Class) {
 		return ""
 	}
-	return fmt.Sprintf("; but a rule of its app wants another policy for it by now: edge-node rooms move %s --to %s", id.Room, region)
+	return fmt.Sprintf("; but an app rule now requires a different policy: run edge-node rooms move %s --to %s", id.Room, region)
 }

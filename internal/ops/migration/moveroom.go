@@ -126,5 +126,5 @@ func progressAt(progress admin.RoomMove, dir *directory.State, group uint32) adm
 }
 
 func noRoom(id room.ID) error {
-	return wire.Errorf(wire.CodeNotFound, "there is no room %q in app %q", id.Room, id.App)
+	return wire.Errorf(wire.CodeNotFound, "room %q not found in app %q", id.Room, id.App)
 }

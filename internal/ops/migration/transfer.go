@@ -165,7 +165,7 @@ func (m *migrator) sendBatch(ctx context.Context, mv *move, parts []room.Command
 	done := func(ack *wire.Ack, err error) { results <- result{ack, err} }
 	for _, c := range parts {
 		if c.Kind == room.Arrive && m.cfg.DropArrival != nil && m.cfg.DropArrival() {
-			done(nil, wire.Errorf(wire.CodeUnavailable, "the arrival was dropped"))
+			done(nil, wire.Errorf(wire.CodeUnavailable, "the room transfer was cancelled"))
 			continue
 		}
 		m.cfg.Router.Propose(mv.to, m.cfg.Router.Generation(), c.Append(nil), done)

@@ -81,7 +81,7 @@ func (m *Manager) enrollAsSigner(ctx context.Context, req admin.Enrollment) ([]b
 	if node.ID, err = m.join(ctx, node, token.ID); err != nil {
 		return nil, err
 	}
-	m.log.Warn("audit: let a node in", "peer", node.ID, "region", node.Region, "addr", node.Addr, "token", token.ID, "remote", req.From)
+	m.log.Warn("audit: enrolled a node", "peer", node.ID, "region", node.Region, "addr", node.Addr, "token", token.ID, "remote", req.From)
 	return m.enrollmentResponse(authority, node, token, req.CSR)
 }
 
@@ -89,7 +89,7 @@ func (m *Manager) enrollAsSigner(ctx context.Context, req admin.Enrollment) ([]b
 // only that it holds the key of the CSR, so the directory must know the node by that key.
 func (m *Manager) renewExpired(req admin.Enrollment) ([]byte, error) {
 	if node, ok := m.cluster.State().Node(req.Node); ok && decodePublicKey(node.Key) == nil {
-		return nil, wire.Errorf(wire.CodeForbidden, "the directory does not know the key of node %q: it needs a certificate made by hand", req.Node)
+		return nil, wire.Errorf(wire.CodeForbidden, "the directory has no key for node %q: issue its certificate manually", req.Node)
 	}
 	chain, err := m.sign(req.Node, req.CSR)
 	if err != nil {
@@ -138,7 +138,7 @@ func (m *Manager) chooseNodeID(node directory.Node) string {
 func advertisedAddr(req admin.Enrollment) (string, error) {
 	host, port, err := net.SplitHostPort(req.Addr)
 	if err != nil || port == "" || port == "0" {
-		return "", wire.Errorf(wire.CodeBadRequest, "the address %q is not host:port", req.Addr)
+		return "", wire.Errorf(wire.CodeBadRequest, "invalid address %q: must be host:port", req.Addr)
 	}
 	if host == "" || net.ParseIP(host).IsUnspecified() {
 		if host, _, err = net.SplitHostPort(req.From); err != nil {

@@ -144,8 +144,8 @@ func (m *Manager) WebCertificate(serverName string) *tls.Certificate {
 }
 
 var (
-	metricCertificateLeft = metric.New("certificate_left_seconds", "How long a certificate is still good; below 0 once it has run out.", "setting")
-	metricSigns           = metric.New("signs", "1 for each region whose certificates this node signs; 0 for its own, if it does not.", "authority")
+	metricCertificateLeft = metric.New("certificate_left_seconds", "Time until a certificate expires; negative after it has expired.", "setting")
+	metricSigns           = metric.New("signs", "1 for each region whose certificates this node signs; 0 for its own region if it is not a signer.", "authority")
 )
 
 // Collect reports the certificate metrics.

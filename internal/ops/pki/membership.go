@@ -75,7 +75,7 @@ func (m *Manager) showNode(ctx context.Context, _ relay.Peer, args admin.NodeArg
 	state := m.cluster.State()
 	node, ok := state.Node(args.Node)
 	if !ok {
-		return admin.NodeInfo{}, wire.Errorf(wire.CodeNotFound, "there is no node %q", args.Node)
+		return admin.NodeInfo{}, wire.Errorf(wire.CodeNotFound, "node %q not found", args.Node)
 	}
 	info := admin.NodeInfo{
 		MemberInfo: admin.MemberInfo{ID: node.ID, Region: node.Region, Addr: node.Addr, State: mesh.Unknown.String()},

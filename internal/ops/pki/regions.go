@@ -65,14 +65,14 @@ func (m *Manager) addRegion(ctx context.Context, body io.Reader) error {
 	case region == "":
 		return wire.Errorf(wire.CodeBadRequest, "a node cannot hold the root authority: use it to create the authority of a region")
 	case !registered:
-		return wire.Errorf(wire.CodeUnavailable, "the node does not know the directory yet")
+		return wire.Errorf(wire.CodeUnavailable, "the node has not loaded the directory yet")
 	case !req.Again && m.regionExists(ctx, region):
 		return wire.Errorf(wire.CodeExists, "the cluster already has the region %q", region)
 	}
 	if err := m.authorities.add(authority); err != nil {
 		return wire.Errorf(wire.CodeInternal, "the authority could not be saved: %v", err)
 	}
-	m.log.Warn("audit: signs for a region", "region", region)
+	m.log.Warn("audit: this node now signs certificates for a region", "region", region)
 	if self.Signer {
 		return nil
 	}

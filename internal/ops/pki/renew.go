@@ -53,7 +53,7 @@ func (m *Manager) renewPeriodically(ctx context.Context) {
 			remaining := leaf.NotAfter.Sub(m.cluster.Now())
 			if time.Since(warned) >= renewWarnInterval {
 				warned = time.Now()
-				m.log.Warn("the certificate could not be renewed yet", "good_until", leaf.NotAfter, "err", err)
+				m.log.Warn("cannot renew the node certificate yet; retrying", "expires", leaf.NotAfter, "err", err)
 			}
 			backoff.Sleep(ctx, min(max(minRenewRetryDelay, remaining/20), maxRenewRetryDelay))
 		}
@@ -144,6 +144,6 @@ func (m *Manager) install(chain []byte, key crypto.Signer) error {
 	credentials := m.Credentials()
 	credentials.Cert = cert
 	m.credentials.Store(&credentials)
-	m.log.Info("the certificate is renewed", "good_until", cert.Leaf.NotAfter)
+	m.log.Info("renewed the node certificate", "expires", cert.Leaf.NotAfter)
 	return atomicfile.WriteSync(m.cfg.CertFile, chain)
 }

@@ -32,7 +32,7 @@ func (m *Manager) sign(id string, csr []byte) (chain []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	m.log.Info("audit: signed a certificate", "peer", id, "region", node.Region, "life", m.cfg.CertLife)
+	m.log.Info("audit: signed a certificate", "peer", id, "region", node.Region, "lifetime", m.cfg.CertLife)
 	return chain, nil
 }
 

@@ -57,12 +57,12 @@ func (m *Manager) createToken(ctx context.Context, p relay.Peer, args admin.Crea
 	}
 	err = m.cfg.Directory.Change(ctx, args.ID, p.User, directory.Change{PutToken: stored})
 	if errors.Is(err, dirsync.ErrRepeatedID) {
-		return admin.TokenInfo{}, wire.Errorf(wire.CodeConflict, "a token for region %q was created, but the answer with its text was lost: delete the unused token from the list and create another", args.Region)
+		return admin.TokenInfo{}, wire.Errorf(wire.CodeConflict, "a token for region %q was created, but the response with the token was lost: delete the unused token from the list and create another", args.Region)
 	}
 	if err != nil {
 		return admin.TokenInfo{}, err
 	}
-	m.log.Warn("audit: made a join token", "token", token.ID, "region", args.Region, "signer", args.Signer, "many", args.Many, "life", life.String(), "by", p.User)
+	m.log.Warn("audit: created a join token", "token", token.ID, "region", args.Region, "signer", args.Signer, "many", args.Many, "lifetime", life.String(), "by", p.User)
 	return admin.TokenInfo{Token: token.String(), ID: token.ID, Region: args.Region, Signer: args.Signer, Many: args.Many, Expires: stored.Expires}, nil
 }
 
@@ -85,7 +85,7 @@ func (m *Manager) verifyToken(req admin.Enrollment) (directory.Token, error) {
 		return directory.Token{}, wire.Errorf(wire.CodeJoinForged, "this cluster did not issue the token, or has deleted it")
 	}
 	if token.Region != req.Region {
-		return directory.Token{}, wire.Errorf(wire.CodeJoinRegion, "the token is for region %q, not for %q", token.Region, req.Region)
+		return directory.Token{}, wire.Errorf(wire.CodeJoinRegion, "the join token is for region %q, not for %q", token.Region, req.Region)
 	}
 	return token, nil
 }

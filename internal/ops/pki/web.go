@@ -60,15 +60,15 @@ func (w *webFiles) watch(ctx context.Context, log *slog.Logger) {
 			lastError = ""
 		case err.Error() != lastError:
 			lastError = err.Error()
-			log.Warn("the web certificate's files are broken; keeping the previous certificate", "good_until", leaf.NotAfter, "err", err)
+			log.Warn("cannot load the web certificate files; keeping the previous certificate", "expires", leaf.NotAfter, "err", err)
 		}
 		if changed {
 			warned = time.Time{}
-			log.Info("the web certificate is replaced", "good_until", leaf.NotAfter)
+			log.Info("reloaded the web certificate", "expires", leaf.NotAfter)
 		}
 		if renewalOverdue(leaf) && time.Since(warned) >= webWarnInterval {
 			warned = time.Now()
-			log.Warn("the web certificate runs out, and browsers will not trust it then: renew it", "good_until", leaf.NotAfter)
+			log.Warn("the web certificate is about to expire: renew it, or browsers will reject it", "expires", leaf.NotAfter)
 		}
 		backoff.Sleep(ctx, webPollInterval)
 	}

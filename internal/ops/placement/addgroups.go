@@ -28,7 +28,7 @@ func (r *Reconciler) addGroups(ctx context.Context, from relay.Peer, a admin.Add
 		return nil, err
 	}
 	if !class.Allows(a.Region) {
-		return nil, wire.Errorf(wire.CodeBadRequest, "groups at home in %q cannot be kept off its disks", a.Region)
+		return nil, wire.Errorf(wire.CodeBadRequest, "the residency policy must allow the groups' home region %q", a.Region)
 	}
 	if a.Count < 1 || a.Count > maxGroupsAdded {
 		return nil, wire.Errorf(wire.CodeBadRequest, "invalid group count %d: must be between 1 and %d", a.Count, maxGroupsAdded)

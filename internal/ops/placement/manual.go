@@ -18,7 +18,7 @@ import (
 // an operator's request to the leader. A request from another node is not forwarded again.
 func atLeader[A any](ctx context.Context, r *Reconciler, from relay.Peer, group uint32, op admin.Op[A, admin.GroupPlan], args A, local func(plan) (plan, error)) (admin.GroupPlan, error) {
 	if _, ok := r.cfg.Cluster.Group(group); !ok {
-		return admin.GroupPlan{}, wire.Errorf(wire.CodeNotFound, "there is no group %d", group)
+		return admin.GroupPlan{}, wire.Errorf(wire.CodeNotFound, "group %d not found", group)
 	}
 	leader, err := r.cfg.Router.Leader(group)
 	switch {
@@ -60,11 +60,11 @@ func (r *Reconciler) moveLeader(ctx context.Context, from relay.Peer, a admin.Mo
 		if err := r.transferLeadership(ctx, p, a.Node); err != nil {
 			return p, err
 		}
-		p.Leader, p.Next, p.Why = a.Node, "", a.Node+" leads now"
+		p.Leader, p.Next, p.Why = a.Node, "", a.Node+" is now the leader"
 		g, _ := r.cfg.Cluster.Group(p.Group)
 		want := r.Wanted(g, r.cfg.Cluster.Nodes(), geo.Config{Voters: p.Voters, Learners: p.Learners, Leader: p.Leader})
 		if best := want.Voters[0]; best != p.Leader {
-			p.Why += ", and gives the lead back to " + best + " soon, which is nearer to home, unless moves are paused"
+			p.Why += "; the leadership will soon return to " + best + ", which is nearer to the home region, unless moves are paused"
 		}
 		return p, nil
 	})
@@ -76,7 +76,7 @@ func (r *Reconciler) transferLeadership(ctx context.Context, p plan, node string
 		return wire.Errorf(wire.CodeBadRequest, "%q is not a voter of group %d; only voters can lead: %v", node, p.Group, p.Voters)
 	}
 	if slices.Contains(p.unresponsive, node) { // not retryable: the caller would retry in vain
-		return wire.Errorf(wire.CodeConflict, "%s does not answer, so it cannot lead group %d; name a voter that does (%s), or wait until edge-node members shows it alive",
+		return wire.Errorf(wire.CodeConflict, "%s is not responding, so it cannot lead group %d; choose a responding voter (%s), or wait until edge-node members shows it alive",
 			node, p.Group, strings.Join(without(p.Voters, p.unresponsive...), ", "))
 	}
 	if _, err := r.cfg.Replicas.Host().Transfer(ctx, p.Group, node); err != nil {
@@ -97,7 +97,7 @@ func (r *Reconciler) replaceReplica(ctx context.Context, from relay.Peer, a admi
 func (r *Reconciler) cancelReplacement(ctx context.Context, from relay.Peer, a admin.GroupPlanArgs) (admin.GroupPlan, error) {
 	return atLeader(ctx, r, from, a.Group, admin.CancelReplacement, a, func(p plan) (plan, error) {
 		if !r.replacements.cancel(a.Group) {
-			return p, wire.Errorf(wire.CodeNotFound, "no replacement is under way in group %d that an operator ordered", a.Group)
+			return p, wire.Errorf(wire.CodeNotFound, "group %d has no manual replacement in progress", a.Group)
 		}
 		return r.currentPlan(a.Group)
 	})

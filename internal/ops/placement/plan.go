@@ -66,7 +66,7 @@ func (r *Reconciler) plan(s consensus.Status, nodes []geo.NodeState) plan {
 	want, replacing := r.replacements.apply(s.ID, now, r.Wanted(g, nodes, now))
 	step, why := geo.NextStep(now, want)
 	if step.Do == geo.Lead && slices.Contains(want.Voters, s.Leader) && !r.mayTransfer(s.ID, step.Node) {
-		step, why = geo.Step{}, fmt.Sprintf("%s is to lead, once it has been up for a while", step.Node)
+		step, why = geo.Step{}, fmt.Sprintf("%s will become the leader after it has been up for a while", step.Node)
 	}
 	p := plan{
 		GroupPlan: admin.GroupPlan{
@@ -164,14 +164,14 @@ func (r *Reconciler) leaderlessPlan(group uint32) admin.GroupPlan {
 	p := admin.GroupPlan{
 		Group: group, Region: g.Region, Survive: string(c.Policy(g).Survive), Allow: g.Allow, Forbid: g.Forbid,
 		Losses: geo.Losses(listed.Voters, listed.Learners, down, c.Nodes()), Voters: listed.Voters, Learners: listed.Learners, WantVoters: []string{},
-		Why: "nobody leads the group now; its voters may be holding an election", Paused: c.State().Paused(),
+		Why: "the group has no leader; its voters may be holding an election", Paused: c.State().Paused(),
 	}
 	if len(down) > 0 {
 		command := fmt.Sprint("edge-node groups recover ", group)
 		if group != 0 && r.directoryLacksQuorum() { // nodes find a recovered group through the directory
 			command = "edge-node groups recover 0, and then " + command
 		}
-		p.Why = fmt.Sprintf("nobody leads the group now, and no answer comes from %s; if that is for good: %s", strings.Join(down, ", "), command)
+		p.Why = fmt.Sprintf("the group has no leader, and there is no response from %s; if the loss is permanent, run %s", strings.Join(down, ", "), command)
 	}
 	return p
 }

@@ -81,7 +81,7 @@ func (r *Reconciler) Run(ctx context.Context) error {
 	}
 }
 
-var metricLacking = metric.New("groups_lacking", "Groups led here that lack replicas: some do not answer, or there are too few nodes.")
+var metricLacking = metric.New("groups_lacking", "Groups led by this node that are under-replicated because replicas are not responding or there are too few nodes.")
 
 // Collect reports the Reconciler's metrics.
 func (r *Reconciler) Collect(sink metric.Sink) {
@@ -110,7 +110,7 @@ func (r *Reconciler) reconcile(ctx context.Context) {
 			p := r.plan(s, nodes)
 			budget -= laggingLearners(s)
 			if p.step.Do == geo.AddLearner && budget <= 0 {
-				p.step, p.Next, p.Why = geo.Step{}, "", "other replicas are being filled first"
+				p.step, p.Next, p.Why = geo.Step{}, "", "waiting for other new replicas to catch up first"
 			}
 			if p.step.Do != "" && !p.Paused {
 				p.Failed = r.takeStep(ctx, p)
@@ -166,7 +166,7 @@ func (r *Reconciler) takeStep(ctx context.Context, p plan) (failure string) {
 		r.cfg.Log.Warn("failed to change a group", "group", p.Group, "step", p.Next, "err", err)
 		return wire.AsError(err).Message
 	}
-	r.cfg.Log.Info("a group changes", "group", p.Group, "step", p.Next, "why", p.Why)
+	r.cfg.Log.Info("changing a group's replicas", "group", p.Group, "step", p.Next, "reason", p.Why)
 	return ""
 }
 

@@ -95,7 +95,7 @@ func (r *Reconciler) startReplacement(p plan, from, to string) error {
 	fromVotes, toVotes := slices.Contains(p.Voters, from), slices.Contains(p.Voters, to)
 	switch {
 	case !fromVotes && !slices.ContainsFunc(nodes, func(x geo.NodeState) bool { return x.Node == from }):
-		return wire.Errorf(wire.CodeNotFound, "there is no node %q", from)
+		return wire.Errorf(wire.CodeNotFound, "node %q not found", from)
 	case !fromVotes && toVotes:
 		return nil // already finished
 	case !fromVotes:
@@ -103,12 +103,12 @@ func (r *Reconciler) startReplacement(p plan, from, to string) error {
 	case toVotes && len(p.Voters) <= len(p.WantVoters):
 		return wire.Errorf(wire.CodeBadRequest, "%q is already a voter of group %d; the voters are %v", to, p.Group, p.Voters)
 	case !slices.ContainsFunc(nodes, func(x geo.NodeState) bool { return x.Node == to && x.State == geo.Alive }):
-		return wire.Errorf(wire.CodeNotFound, "there is no node %q that is alive", to)
+		return wire.Errorf(wire.CodeNotFound, "node %q is unknown or not alive", to)
 	}
 	g, _ := c.Group(p.Group)
 	after := geo.Config{Voters: append(without(p.Voters, from), to), Leader: p.Leader}
 	if want := geo.Place(c.Policy(g), nodes, after, c.Distances()); !slices.Contains(want.Voters, to) || slices.Contains(want.Voters, from) {
-		return wire.Errorf(wire.CodeBadRequest, "the group's policy (survive %s) would not leave the replica at %q; it wants the voters %v", p.Survive, to, want.Voters)
+		return wire.Errorf(wire.CodeBadRequest, "the group's policy (survive %s) does not allow a replica on %q; it requires the voters %v", p.Survive, to, want.Voters)
 	}
 	r.replacements.put(p.Group, replacement{from, to})
 	return nil

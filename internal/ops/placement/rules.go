@@ -68,7 +68,7 @@ func canonicalClass(class directory.Class, defaultSurvive string, hasNodesIn fun
 	}
 	for _, region := range slices.Concat(class.Allow, class.Forbid) {
 		if !hasNodesIn(region) {
-			return class, wire.Errorf(wire.CodeBadRequest, "no node is of region %q, which allow or forbid names", region)
+			return class, wire.Errorf(wire.CodeBadRequest, "unknown region %q in allow or forbid: no node is in that region", region)
 		}
 	}
 	if class.Survive == defaultSurvive {

@@ -59,7 +59,7 @@ func adaptHomes(app directory.App, fallback string, hasNodesIn func(region strin
 		case fallback != "":
 			*homes = strings.Split(fallback, ",")
 		default:
-			return app, wire.Errorf(wire.CodeNotFound, "app %q is at home in %s, where this mesh has no node: choose other regions with --homes", app.Name, strings.Join(*homes, ", "))
+			return app, wire.Errorf(wire.CodeNotFound, "app %q has the home regions %s, where this cluster has no node: choose other regions with --homes", app.Name, strings.Join(*homes, ", "))
 		}
 	}
 	return app, nil

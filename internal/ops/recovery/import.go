@@ -164,7 +164,7 @@ func (s *Service) checkSameHistory(ctx context.Context, id room.ID, state room.S
 	case err != nil:
 		return 0, err
 	case len(page.Events) == 0 || page.Events[0].MsgId != state.MsgID():
-		return 0, wire.Errorf(wire.CodeExists, "it is there with another history")
+		return 0, wire.Errorf(wire.CodeExists, "the room already exists with a different history")
 	}
 	return page.HeadSeq, nil
 }

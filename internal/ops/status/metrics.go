@@ -12,17 +12,17 @@ import (
 )
 
 var (
-	metricInfo                  = metric.New("info", "Who this node is; always 1.", "node", "region", "version")
-	metricReady                 = metric.New("ready", "1 if the node takes clients.")
-	metricDraining              = metric.New("draining", "1 if the node is about to leave.")
-	metricSessionUnsentMaxBytes = metric.New("session_unsent_max_bytes", "The most that ever waited for one client.")
-	metricTailBytes             = metric.New("tail_bytes", "What the newest events of followed rooms take in memory.")
-	metricClock                 = metric.New("clock_seconds", "The clock of the node, in Unix time.")
+	metricInfo                  = metric.New("info", "Node identity and version, as labels; always 1.", "node", "region", "version")
+	metricReady                 = metric.New("ready", "1 if the node accepts clients.")
+	metricDraining              = metric.New("draining", "1 if the node is draining.")
+	metricSessionUnsentMaxBytes = metric.New("session_unsent_max_bytes", "Largest number of bytes ever queued for one client.")
+	metricTailBytes             = metric.New("tail_bytes", "Memory used by the cache of recent events of subscribed rooms.")
+	metricClock                 = metric.New("clock_seconds", "The node's clock, in Unix time.")
 	metricReplicas              = metric.New("replicas", "Replicas of groups on this node, by state.", "state")
-	metricGroups                = metric.New("groups", "Groups of the mesh, as this node knows it.")
-	metricDiskFreeBytes         = metric.New("disk_free_bytes", "What is free on the disk of the data folder.")
-	metricDiskSizeBytes         = metric.New("disk_size_bytes", "How large that disk is.")
-	metricDiskWrite             = metric.New("disk_write_seconds", "How long durable writes took.")
+	metricGroups                = metric.New("groups", "Groups in the cluster, as known to this node.")
+	metricDiskFreeBytes         = metric.New("disk_free_bytes", "Free space on the disk of the data folder.")
+	metricDiskSizeBytes         = metric.New("disk_size_bytes", "Total size of the disk of the data folder.")
+	metricDiskWrite             = metric.New("disk_write_seconds", "Duration of durable disk writes.")
 )
 
 // maxConcurrentScrapes limits the metrics requests that one handler serves at a time.
