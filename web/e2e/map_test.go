@@ -94,7 +94,7 @@ func TestMeshPageIsForOperators(t *testing.T) {
 	m := startMesh(t)
 	page, _, _ := strings.Cut(m.Links["operator"], "#")
 	stranger := browse(t, "a stranger", page)
-	stranger.sees("Sign in by the link for operators")
+	stranger.sees("open the operator link")
 	_, token, _ := strings.Cut(m.Links["alice"], "#")
 	alice := browse(t, "alice", page+"#"+token)
 	alice.sees("needs a token of an operator")

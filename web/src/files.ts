@@ -46,7 +46,7 @@ export function attachmentOf(type: string, text: string): Attachment | undefined
 function problemOf(e: unknown, file: File): string {
   if (!(e instanceof StarlingError)) return say('The file cannot be read')
   if (e.code === 'too_large') return `${say('The file is too large')}: ${sizeOf(file.size)}, ${say('at most')} ${sizeOf(e.limit)}`
-  if (e.code === 'too_many') return say('There is no more room for files')
-  if (e.code === 'forbidden' || e.code === 'not_found') return say('You may not send files here')
+  if (e.code === 'too_many') return say('The file storage quota is full')
+  if (e.code === 'forbidden' || e.code === 'not_found') return say('You do not have permission to send files here')
   return e.message
 }

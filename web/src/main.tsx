@@ -18,7 +18,7 @@ const page = document.getElementById('page')!
 document.documentElement.lang = navigator.language
 const token = tokenOf(location)
 if (!token) {
-  render(<main class="empty">{say('Sign in by one of the links that the mesh printed.')}</main>, page)
+  render(<main class="empty">{say('To sign in, open a link printed by edge-node dev or edge-node apps chat-link.')}</main>, page)
 } else {
   render(<main class="empty">{say('connecting')}…</main>, page)
   enter(token).then(

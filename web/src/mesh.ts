@@ -38,8 +38,8 @@ export async function enter(token: string): Promise<Chat> {
     },
     find(text) {
       const name = text.replace(/^[@#]/, '')
-      const person = { room: directRoom(client.user, name), name, deed: say('Message {}, only you two', name) }
-      const room = { room: name, name, deed: say('Open the room {}, anyone can read', name) }
+      const person = { room: directRoom(client.user, name), name, deed: say('Send a direct message to {}', name) }
+      const room = { room: name, name, deed: say('Open public room {}', name) }
       return [...(name === client.user || text.startsWith('#') ? [] : [person]), ...(text.startsWith('@') ? [] : [room])]
     },
     async create({ title, members }) {

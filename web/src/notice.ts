@@ -7,10 +7,10 @@ const english: Partial<Record<string, (e: RoomEvent) => string>> = {
   leave: (e) => `${e.user} left`,
   invite: (e) => `${e.user} invited ${e.subject}`,
   kick: (e) => `${e.user} removed ${e.subject}`,
-  ban: (e) => `${e.user} ${e.undo ? 'lifted the ban of' : 'banned'} ${e.subject}`,
+  ban: (e) => `${e.user} ${e.undo ? 'unbanned' : 'banned'} ${e.subject}`,
   mute: (e) => `${e.user} muted ${e.subject}`,
   appoint: (e) => `${e.user} made ${e.subject} ${e.role}`,
-  set: (e) => `${e.user} set ${e.key} to ${e.content || 'nothing'}`,
+  set: (e) => (e.content ? `${e.user} set ${e.key} to ${e.content}` : `${e.user} cleared ${e.key}`),
 }
 
 const chinese: typeof english = {

@@ -23,7 +23,7 @@ export async function ways(token: string): Promise<Pick<Options, 'servers' | 'tr
         ...quic,
         dial: (origin, ...rest) => {
           const behind = doors.find((d) => d.door === origin)
-          if (!behind) throw new Error(`${origin} has no door for pages`)
+          if (!behind) throw new Error(`${origin} has no HTTP address for browsers`)
           return quic.dial(behind.node, ...rest)
         },
       },

@@ -49,7 +49,7 @@ func page(name, example string, r resource.Resource) string {
 	var is resource.SchemaResponse
 	r.Schema(context.Background(), resource.SchemaRequest{}, &is)
 	var b strings.Builder
-	fmt.Fprintf(&b, "# %s\n\n%s\n\n```hcl\n%s\n```\n\n| attribute | type | is |\n|---|---|---|\n", name, is.Schema.MarkdownDescription, example)
+	fmt.Fprintf(&b, "# %s\n\n%s\n\n```hcl\n%s\n```\n\n| Attribute | Type | Description |\n|---|---|---|\n", name, is.Schema.MarkdownDescription, example)
 	for _, name := range slices.Sorted(maps.Keys(is.Schema.Attributes)) {
 		a := is.Schema.Attributes[name]
 		kind := strings.ToLower(strings.NewReplacer("types.", "", "basetypes.", "", "Type", "", "[", " of ", "]", "", "Int64", "number").Replace(a.GetType().String()))
@@ -57,13 +57,13 @@ func page(name, example string, r resource.Resource) string {
 		case a.IsRequired():
 			kind += ", required"
 		case !a.IsOptional():
-			kind += ", told by the mesh"
+			kind += ", read-only"
 		}
 		if a.IsSensitive() {
-			kind += ", secret"
+			kind += ", sensitive"
 		}
 		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", name, kind, a.GetMarkdownDescription())
 	}
-	fmt.Fprintf(&b, "\nFor `terraform import` its ID is `%s`.\n", r.(interface{ id() string }).id())
+	fmt.Fprintf(&b, "\nThe ID for `terraform import` is `%s`.\n", r.(interface{ id() string }).id())
 	return b.String()
 }

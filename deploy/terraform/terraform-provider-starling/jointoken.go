@@ -22,15 +22,15 @@ func newJoinToken() resource.Resource {
 	return &kind[joinToken]{
 		name: "join_token", ids: []string{"id"}, fixed: map[string]string{"region": "", "life_s": "", "many": "", "signer": ""},
 		schema: schema.Schema{
-			MarkdownDescription: "A token by which new nodes come in. One that has run out stays as it is, so that machines that came in by it are not made anew; `terraform apply -replace` makes another one.",
+			MarkdownDescription: "A token that allows new nodes to join. An expired token is not replaced automatically, so machines that depend on it are not recreated. Use `terraform apply -replace` to create a new one.",
 			Attributes: map[string]schema.Attribute{
-				"region":  required("That of the new nodes."),
-				"life_s":  schema.Int64Attribute{Optional: true, MarkdownDescription: "For how many seconds it is good: an hour if nothing is said, at most a week, or five years with `many`."},
-				"many":    yes("It lets in any number of nodes, not one."),
-				"signer":  yes("The new nodes sign certificates of their region too."),
-				"id":      told("Known to the mesh, and no secret."),
-				"expires": told("When it runs out."),
-				"token":   secret("What `edge-node run --token` takes, with a node behind the `@` that lets its bearer in. The mesh tells it once, so an imported one has none."),
+				"region":  required("The region of the new nodes."),
+				"life_s":  schema.Int64Attribute{Optional: true, MarkdownDescription: "The lifetime in seconds. Defaults to an hour. At most a week, or five years with `many`."},
+				"many":    yes("Allows any number of nodes to join with the token."),
+				"signer":  yes("Allows the new nodes to sign certificates for their region."),
+				"id":      told("The token's ID, which is not secret."),
+				"expires": told("The expiry time."),
+				"token":   secret("The value for `edge-node run --token`, including a node's address after the `@`. Returned only on creation, so an imported token has none."),
 			},
 		},
 		create: createJoinToken, read: readJoinToken,

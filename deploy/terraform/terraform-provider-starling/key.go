@@ -18,12 +18,12 @@ func newKey() resource.Resource {
 	return &kind[key]{
 		name: "key", ids: []string{"app", "name"}, fixed: map[string]string{"scopes": ""},
 		schema: schema.Schema{
-			MarkdownDescription: "A key with which a backend signs the tokens of its users. Whatever is changed makes another key.",
+			MarkdownDescription: "A key that a backend uses to sign user tokens. Any change replaces the key.",
 			Attributes: map[string]schema.Attribute{
-				"app":    required("The app whose tokens it signs."),
-				"name":   required("Unique in the mesh; the `kid` of tokens."),
-				"scopes": names("What its tokens may grant: `read`, `send`, `manage` and `act_as`; all, if nothing is said."),
-				"secret": secret("With it HS256 signs tokens, as it stands here. The mesh tells it once, so an imported key has none."),
+				"app":    required("The app that the key belongs to."),
+				"name":   required("The `kid` header of tokens. Unique in the cluster."),
+				"scopes": names("The scopes that its tokens can grant: `read`, `send`, `manage` and `act_as`. Defaults to all."),
+				"secret": secret("The HS256 signing secret. Use it as a raw string. Returned only on creation, so an imported key has none."),
 			},
 		},
 		create: func(ctx context.Context, m *mesh, is *key) error {

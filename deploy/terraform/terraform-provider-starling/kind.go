@@ -53,7 +53,7 @@ func (r *kind[T]) ModifyPlan(_ context.Context, req resource.ModifyPlanRequest, 
 	}
 	var was, plan, config map[string]tftypes.Value
 	if err := errors.Join(req.State.Raw.As(&was), req.Plan.Raw.As(&plan), req.Config.Raw.As(&config)); err != nil {
-		resp.Diagnostics.AddError("The plan cannot be read", err.Error())
+		resp.Diagnostics.AddError("Cannot read the plan", err.Error())
 		return
 	}
 	for name := range plan {
@@ -94,7 +94,7 @@ func (r *kind[T]) Create(ctx context.Context, req resource.CreateRequest, resp *
 		resp.Diagnostics.Append(resp.State.Set(ctx, is)...)
 	}
 	if err != nil {
-		resp.Diagnostics.AddError("The mesh makes no starling_"+r.name, err.Error())
+		resp.Diagnostics.AddError("Cannot create starling_"+r.name, err.Error())
 	}
 }
 
@@ -108,7 +108,7 @@ func (r *kind[T]) Read(ctx context.Context, req resource.ReadRequest, resp *reso
 	case gone(err):
 		resp.State.RemoveResource(ctx)
 	case err != nil:
-		resp.Diagnostics.AddError("The mesh does not show a starling_"+r.name, err.Error())
+		resp.Diagnostics.AddError("Cannot read starling_"+r.name, err.Error())
 	default:
 		resp.Diagnostics.Append(resp.State.Set(ctx, is)...)
 	}
@@ -129,7 +129,7 @@ func (r *kind[T]) Update(ctx context.Context, req resource.UpdateRequest, resp *
 		err = r.read(ctx, r.mesh, &is)
 	}
 	if err != nil {
-		resp.Diagnostics.AddError("The mesh does not change a starling_"+r.name, err.Error())
+		resp.Diagnostics.AddError("Cannot update starling_"+r.name, err.Error())
 		return
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, is)...)
@@ -142,14 +142,14 @@ func (r *kind[T]) Delete(ctx context.Context, req resource.DeleteRequest, resp *
 		return
 	}
 	if err := r.remove(ctx, r.mesh, &is); err != nil && !gone(err) {
-		resp.Diagnostics.AddError("The mesh does not delete a starling_"+r.name, err.Error())
+		resp.Diagnostics.AddError("Cannot delete starling_"+r.name, err.Error())
 	}
 }
 
 func (r *kind[T]) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	parts := strings.SplitN(req.ID, "/", len(r.ids))
 	if len(parts) < len(r.ids) || slices.Contains(parts, "") {
-		resp.Diagnostics.AddError("Which starling_"+r.name+"?", fmt.Sprintf("Its ID is %s, not %q.", r.id(), req.ID))
+		resp.Diagnostics.AddError("Invalid import ID for starling_"+r.name, fmt.Sprintf("Expected %s, got %q.", r.id(), req.ID))
 		return
 	}
 	for i, name := range r.ids {

@@ -49,14 +49,14 @@ type token struct {
 func newMesh(text string) (*mesh, error) {
 	m := &mesh{tokens: map[string]token{}}
 	if err := json.Unmarshal([]byte(text), &m.meshContext); err != nil {
-		return nil, fmt.Errorf("it is not what `edge-node context` prints: %w", err)
+		return nil, fmt.Errorf("expected the output of `edge-node context`: %w", err)
 	}
 	roots := x509.NewCertPool()
 	switch {
 	case len(m.Nodes) == 0 || !roots.AppendCertsFromPEM([]byte(m.CA)):
-		return nil, errors.New("it names no node, or no authority to trust there")
+		return nil, errors.New("the context has no node address or no CA certificate")
 	case m.Keys[operatorApp].ID == "":
-		return nil, errors.New("it has no key for operators: take the context of a node, not of a user")
+		return nil, errors.New("the context has no operator key: use a node's context, not a user's")
 	}
 	m.client.Transport = &http.Transport{DialContext: m.dial, TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: m.ServerName}, ForceAttemptHTTP2: true}
 	return m, nil
@@ -87,7 +87,7 @@ func refusedWith(err error, code string) bool {
 }
 
 // errGone is that of what no list has.
-var errGone = &refusal{"not_found", "the object is missing"}
+var errGone = &refusal{"not_found", "the resource does not exist"}
 
 // gone reports whether a node has said that something is not there.
 func gone(err error) bool { return refusedWith(err, "not_found") }
@@ -145,13 +145,13 @@ func (m *mesh) post(ctx context.Context, token, what string, request, answer any
 	r.Header.Set("Content-Type", "application/json")
 	resp, err := m.client.Do(r)
 	if err != nil {
-		return fmt.Errorf("no node answers: %w", err)
+		return fmt.Errorf("no node is reachable: %w", err)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
 		said := new(refusal)
 		if err := json.NewDecoder(resp.Body).Decode(said); err != nil || said.Code == "" {
-			return fmt.Errorf("%s is answered with %s", what, resp.Status)
+			return fmt.Errorf("%s returned %s", what, resp.Status)
 		}
 		said.Message = cmp.Or(said.Message, what)
 		return said

@@ -25,11 +25,11 @@ func (starling) Metadata(_ context.Context, _ provider.MetadataRequest, resp *pr
 
 func (starling) Schema(_ context.Context, _ provider.SchemaRequest, resp *provider.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Apps of a Starling mesh with their keys, rooms, rules and webhooks, and tokens for new nodes.",
+		MarkdownDescription: "Manages the apps, keys, rooms, placement rules, webhooks and join tokens of a Starling cluster.",
 		Attributes: map[string]schema.Attribute{
 			"context": schema.StringAttribute{
 				Optional: true, Sensitive: true,
-				MarkdownDescription: "How to reach the mesh: what `edge-node context` prints on a node. If it is not set, `$" + contextVariable + "` is taken. It has the key of operators.",
+				MarkdownDescription: "The output of `edge-node context` on a node. Defaults to `$" + contextVariable + "`. Contains the operator key.",
 			},
 		},
 	}
@@ -42,16 +42,16 @@ func (starling) Configure(ctx context.Context, req provider.ConfigureRequest, re
 		text = types.StringValue(os.Getenv(contextVariable))
 	}
 	if text.IsUnknown() {
-		resp.Diagnostics.AddAttributeError(path.Root("context"), "The context is not known yet", "Apply first, with -target, what makes the mesh.")
+		resp.Diagnostics.AddAttributeError(path.Root("context"), "The context is not known yet", "Create the cluster first with terraform apply -target.")
 	} else if text.ValueString() == "" {
-		resp.Diagnostics.AddAttributeError(path.Root("context"), "Which mesh?", "Set context, or $"+contextVariable+", to what `edge-node context --data FOLDER` prints on a node.")
+		resp.Diagnostics.AddAttributeError(path.Root("context"), "Missing cluster context", "Set context, or $"+contextVariable+", to the output of `edge-node context --data FOLDER` on a node.")
 	}
 	if resp.Diagnostics.HasError() {
 		return
 	}
 	m, err := newMesh(text.ValueString())
 	if err != nil {
-		resp.Diagnostics.AddAttributeError(path.Root("context"), "The context cannot be used", err.Error())
+		resp.Diagnostics.AddAttributeError(path.Root("context"), "Invalid cluster context", err.Error())
 		return
 	}
 	resp.ResourceData = m

@@ -112,7 +112,7 @@ func TestLife(t *testing.T) {
 
 // TestNoMesh says what is missing where nobody says which mesh, or something else than its context.
 func TestNoMesh(t *testing.T) {
-	for context, want := range map[string]string{"": "Which mesh", "{}": "names no node", "mesh.json": "not what `edge-node context` prints"} {
+	for context, want := range map[string]string{"": "Missing cluster context", "{}": "has no node address", "mesh.json": "expected the output of `edge-node context`"} {
 		terraformed(t, context, resource.TestCase{Steps: []resource.TestStep{{Config: shop, ExpectError: regexp.MustCompile(want)}}})
 	}
 }

@@ -23,19 +23,19 @@ func newRoom() resource.Resource {
 	return &kind[room]{
 		name: "room", ids: []string{"app", "name"},
 		fixed: map[string]string{
-			"access": "A room stays of its kind. Its settings that begin with needs. say who may do what.",
-			"owner":  "Who has a room gives it to others in its app.",
+			"access": "The room type is fixed. To change permissions, use the needs.* settings.",
+			"owner":  "Transfer ownership by assigning the owner role in the app.",
 		},
 		schema: schema.Schema{
-			MarkdownDescription: "A room that is always there, such as for news. **To destroy it deletes all that was said there**, and its name is not given again. Who is in it is the affair of its app.",
+			MarkdownDescription: "A permanent room, such as an announcement channel. **Destroying it deletes all its messages**, and its name cannot be reused. The app manages its members.",
 			Attributes: map[string]schema.Attribute{
-				"app":    required("The app that has it."),
-				"name":   required("Unique in the app. `~REGION/NAME` has it live in that region."),
-				"access": required("Who may read and speak there at first: `open`, `members`, `group`, `channel` or `live`. It cannot be changed."),
-				"owner":  required("The user of the app who makes it, and has it at first. It cannot be changed."),
+				"app":    required("The app that the room belongs to."),
+				"name":   required("Unique in the app. `~REGION/NAME` places the room in that region."),
+				"access": required("The room type: `open`, `members`, `group`, `channel` or `live`. Cannot be changed."),
+				"owner":  required("The user who creates the room and is its first owner. Cannot be changed."),
 				"settings": schema.MapAttribute{
 					Optional: true, ElementType: types.StringType,
-					MarkdownDescription: "Such as `title`. Others than those that are named here stay as they are.",
+					MarkdownDescription: "Room settings, such as `title`. Settings not listed here are unchanged.",
 				},
 			},
 		},

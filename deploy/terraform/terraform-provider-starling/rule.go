@@ -25,15 +25,15 @@ func newRule() resource.Resource {
 	return &kind[rule]{
 		name: "rule", ids: []string{"app", "pattern"},
 		schema: schema.Schema{
-			MarkdownDescription: "Where rooms of an app are made, and the policy of the disks that hold them. The first rule that matches counts, in the order in which they were made: `depends_on` says it. Rooms that exist stay where they are.",
+			MarkdownDescription: "A placement rule for an app's new rooms. The first matching rule applies, in creation order. Use `depends_on` to set the order. Existing rooms do not move.",
 			Attributes: map[string]schema.Attribute{
-				"app":     required("The app whose rooms it is for."),
-				"pattern": required("The id of a room, or with a `*` at its end how ids begin."),
-				"homes":   schema.SetAttribute{Required: true, ElementType: types.StringType, MarkdownDescription: "The regions over which the rooms spread."},
-				"survive": text("What they outlive: `node`, `region` or `none`. With this, `allow` or `forbid` the mesh needs groups of just this policy: `edge-node groups add` makes them."),
-				"allow":   names("The regions whose disks alone may hold the rooms."),
-				"forbid":  names("The regions whose disks must not hold them."),
-				"transit": yes("People may connect to nodes of other regions all the same."),
+				"app":     required("The app that the rule belongs to."),
+				"pattern": required("A room ID, or an ID prefix followed by `*`."),
+				"homes":   schema.SetAttribute{Required: true, ElementType: types.StringType, MarkdownDescription: "The regions across which the rooms are distributed."},
+				"survive": text("The failure that the rooms tolerate: `node`, `region` or `none`. `survive`, `allow` and `forbid` require groups with exactly that policy. Create them with `edge-node groups add`."),
+				"allow":   names("The only regions that may store the rooms."),
+				"forbid":  names("The regions that must not store the rooms."),
+				"transit": yes("Allows clients to connect through nodes in other regions."),
 			},
 		},
 		create: set, read: readRule,

@@ -30,17 +30,17 @@ func newWebhook() resource.Resource {
 	return &kind[webhook]{
 		name: "webhook", ids: []string{"app", "name"}, fixed: map[string]string{"before_send": ""},
 		schema: schema.Schema{
-			MarkdownDescription: "A place where the backend of an app hears what happens in its rooms, or is asked before a message is said.",
+			MarkdownDescription: "A webhook that receives an app's room events, or a pre-send hook that checks its messages.",
 			Attributes: map[string]schema.Attribute{
-				"app":         required("The app whose events it hears of."),
+				"app":         required("The app that the webhook belongs to."),
 				"name":        required("Unique in the app."),
-				"url":         required("Where requests go."),
-				"before_send": yes("It is asked before a message is committed, and may reject or rewrite it."),
-				"events":      names("The kinds of events that it hears of, such as `message` or `offline`; all, if nothing is said."),
-				"batch":       number("Requests have lists of up to so many events; 0 = one event, in no list."),
-				"within_ms":   number("With `before_send`: how long it has for its answer."),
-				"closed":      yes("With `before_send`: messages without an answer are refused."),
-				"secret":      secret("Requests are signed with it. The mesh tells it once, so an imported webhook has none."),
+				"url":         required("The endpoint URL."),
+				"before_send": yes("Makes this a pre-send hook, which can reject or rewrite a message before it is committed."),
+				"events":      names("The event types to deliver, such as `message` or `offline`. Defaults to all."),
+				"batch":       number("Delivers arrays of up to this many events. If 0, delivers single events without an array."),
+				"within_ms":   number("With `before_send`: the timeout in milliseconds."),
+				"closed":      yes("With `before_send`: rejects messages when the hook does not respond."),
+				"secret":      secret("The secret that signs requests. Returned only on creation, so an imported webhook has none."),
 			},
 		},
 		create: createWebhook, read: readWebhook,
@@ -64,7 +64,7 @@ func createWebhook(ctx context.Context, m *mesh, is *webhook) error {
 	there := webhook{App: is.App, Name: is.Name}
 	if err := readWebhook(ctx, m, &there); !gone(err) {
 		if err == nil {
-			err = fmt.Errorf("app %s has a webhook %s, whose secret is known to others: import it, or delete it", is.App, is.Name)
+			err = fmt.Errorf("app %s already has a webhook %s with a different secret: import or delete it", is.App, is.Name)
 		}
 		return err
 	}

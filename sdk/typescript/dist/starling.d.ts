@@ -11,44 +11,45 @@ declare enum Kind {
 	 */
 	UNSPECIFIED = 0,
 	/**
-	 * A text to be read.
+	 * A regular message.
 	 *
 	 * @generated from enum value: KIND_MESSAGE = 1;
 	 */
 	MESSAGE = 1,
 	/**
-	 * What the user does, as in "* alice waves".
+	 * An action message, as in "* alice waves".
 	 *
 	 * @generated from enum value: KIND_ACTION = 2;
 	 */
 	ACTION = 2,
 	/**
-	 * The user becomes a member.
+	 * The user joins.
 	 *
 	 * @generated from enum value: KIND_JOIN = 3;
 	 */
 	JOIN = 3,
 	/**
-	 * The user is no member any more. If they are the subject, too, they are erased.
+	 * The user leaves. If the user is also the subject, the user is erased.
 	 *
 	 * @generated from enum value: KIND_LEAVE = 4;
 	 */
 	LEAVE = 4,
 	/**
-	 * The first event of a room that Create has made.
+	 * The first event of a room made by Create.
 	 *
 	 * @generated from enum value: KIND_CREATE = 5;
 	 */
 	CREATE = 5,
 	/**
-	 * Another text for a message of one's own.
+	 * Edits one of the user's own messages.
 	 *
 	 * @generated from enum value: KIND_EDIT = 6;
 	 */
 	EDIT = 6,
 	/**
-	 * Messages are taken back: their texts are gone. Where a user is erased the mesh itself also says `undo`: the
-	 * reactions of the subject in the range are gone instead, or `key`: the values that they gave this setting there.
+	 * Deletes the text of messages. When a user is erased, the server also sets
+	 * `undo` to delete the subject's reactions in the range instead, or `key` to
+	 * delete the subject's values of that setting.
 	 *
 	 * @generated from enum value: KIND_RECALL = 7;
 	 */
@@ -60,92 +61,93 @@ declare enum Kind {
 	 */
 	REACT = 8,
 	/**
-	 * A message is to be found easily.
+	 * Pins a message.
 	 *
 	 * @generated from enum value: KIND_PIN = 9;
 	 */
 	PIN = 9,
 	/**
-	 * The subject may join.
+	 * Invites the subject.
 	 *
 	 * @generated from enum value: KIND_INVITE = 10;
 	 */
 	INVITE = 10,
 	/**
-	 * The subject is out, and may come again as anyone.
+	 * Removes the subject, without a ban.
 	 *
 	 * @generated from enum value: KIND_KICK = 11;
 	 */
 	KICK = 11,
 	/**
-	 * The subject is out, and may not come again.
+	 * Bans the subject.
 	 *
 	 * @generated from enum value: KIND_BAN = 12;
 	 */
 	BAN = 12,
 	/**
-	 * The subject may not say anything for a while.
+	 * Mutes the subject until until_ms.
 	 *
 	 * @generated from enum value: KIND_MUTE = 13;
 	 */
 	MUTE = 13,
 	/**
-	 * The subject, a member, gets a role.
+	 * Assigns a role to the subject, who must be a member.
 	 *
 	 * @generated from enum value: KIND_APPOINT = 14;
 	 */
 	APPOINT = 14,
 	/**
-	 * A setting of the room: its name is the key, its value the content; empty = it goes.
+	 * Changes a room setting. key is the name and content is the value. An empty
+	 * value removes the setting.
 	 *
 	 * @generated from enum value: KIND_SET = 15;
 	 */
 	SET = 15,
 	/**
-	 * What is new in a conversation. Nodes tell it to the inboxes of those who are in it.
+	 * A conversation update, which nodes write to the inboxes of the members.
 	 *
 	 * @generated from enum value: KIND_NEWS = 16;
 	 */
 	NEWS = 16,
 	/**
-	 * What the user says of a conversation: the key names which field of it counts, read,
-	 * delivered, unread, pinned, archived, muted or hidden.
+	 * The user updates a conversation. key selects the field: read, delivered,
+	 * unread, pinned, archived, muted or hidden.
 	 *
 	 * @generated from enum value: KIND_MARK = 17;
 	 */
 	MARK = 17,
 	/**
-	 * A message to be said in the room of conversation at until_ms, with the other fields that a
-	 * message has. To take it back before is a recall in the inbox; that is done too when it was
-	 * said.
+	 * Schedules a message for the room in conversation at until_ms. The other
+	 * fields are those of a message. A recall in the inbox cancels it. The server
+	 * also writes that recall after sending.
 	 *
 	 * @generated from enum value: KIND_LATER = 18;
 	 */
 	LATER = 18,
 	/**
-	 * A device of the user, whose kind is the key, has the session that the subject names; the
-	 * one before it ends; with undo it only keeps its place, if no other has it. Nodes say so in
-	 * apps where a user has one device of a kind.
+	 * Registers the session in subject for the device kind in key, and ends the
+	 * previous session. With undo, the session only keeps its slot if no other
+	 * session has it. Written by nodes in apps with a device limit.
 	 *
 	 * @generated from enum value: KIND_ENTER = 19;
 	 */
 	ENTER = 19,
 	/**
-	 * What was said from target_seq to upto_seq, which is the first that was left, is not kept
-	 * any more.
+	 * Retention removed the messages from target_seq, which was the oldest
+	 * retained event, to upto_seq.
 	 *
 	 * @generated from enum value: KIND_EXPIRE = 20;
 	 */
 	EXPIRE = 20,
 	/**
-	 * The room is over for all, and all goes that was said there. It is the last event.
+	 * Deletes the room and all its messages. This is the room's last event.
 	 *
 	 * @generated from enum value: KIND_DELETE = 21;
 	 */
 	DELETE = 21,
 	/**
-	 * Who sees how the user is, and when they were last seen: the key is everyone or nobody. Nodes
-	 * say with until_ms when that was.
+	 * Sets who can see the user's presence: key is everyone or nobody. Nodes
+	 * record the last-seen time in until_ms.
 	 *
 	 * @generated from enum value: KIND_SEEN = 22;
 	 */
@@ -161,7 +163,7 @@ declare enum Role {
 	 */
 	BANNED = 1,
 	/**
-	 * Whoever the room knows nothing of.
+	 * A user with no other role in the room.
 	 *
 	 * @generated from enum value: ROLE_OUTSIDER = 2;
 	 */
@@ -189,27 +191,27 @@ declare enum Role {
 }
 declare enum AckLevel {
 	/**
-	 * The same as committed.
+	 * The same as ACK_LEVEL_COMMITTED.
 	 *
 	 * @generated from enum value: ACK_LEVEL_UNSPECIFIED = 0;
 	 */
 	UNSPECIFIED = 0,
 	/**
-	 * On the disk of the node that took it, which commits it once it can; it has no place
-	 * in its room yet.
+	 * On the disk of the receiving node, which commits it when it can. The event
+	 * has no seq yet.
 	 *
 	 * @generated from enum value: ACK_LEVEL_ACCEPTED = 1;
 	 */
 	ACCEPTED = 1,
 	/**
-	 * A quorum of the room's home has it on disk.
+	 * On the disks of a quorum of the room's replicas.
 	 *
 	 * @generated from enum value: ACK_LEVEL_COMMITTED = 2;
 	 */
 	COMMITTED = 2,
 	/**
-	 * A replica in another region than the leader's has it on disk too. Where none says so
-	 * within some seconds, or there is none, the Ack says committed.
+	 * Also on the disk of a replica outside the leader's region. If no such
+	 * replica confirms within a few seconds, the Ack has the level committed.
 	 *
 	 * @generated from enum value: ACK_LEVEL_GEO = 3;
 	 */
@@ -221,43 +223,45 @@ declare enum Access {
 	 */
 	UNSPECIFIED = 0,
 	/**
-	 * Anyone of the app may speak.
+	 * Any user of the app can send.
 	 *
 	 * @generated from enum value: ACCESS_OPEN = 1;
 	 */
 	OPEN = 1,
 	/**
-	 * Who has joined may speak; anyone may join, and read.
+	 * Members can send. Anyone can join and read.
 	 *
 	 * @generated from enum value: ACCESS_MEMBERS = 2;
 	 */
 	MEMBERS = 2,
 	/**
-	 * For those who were invited. To others the room does not exist.
+	 * Invitation only. The room is invisible to other users.
 	 *
 	 * @generated from enum value: ACCESS_GROUP = 3;
 	 */
 	GROUP = 3,
 	/**
-	 * For the two users who are named in the id. It comes to be by itself.
+	 * A direct conversation between the two users named in the room ID. Created
+	 * automatically.
 	 *
 	 * @generated from enum value: ACCESS_DIRECT = 4;
 	 */
 	DIRECT = 4,
 	/**
-	 * Moderators speak, anyone reads.
+	 * Moderators can send. Anyone can read.
 	 *
 	 * @generated from enum value: ACCESS_CHANNEL = 5;
 	 */
 	CHANNEL = 5,
 	/**
-	 * Anyone may speak, and nobody is a member.
+	 * Anyone can send. The room has no members.
 	 *
 	 * @generated from enum value: ACCESS_LIVE = 6;
 	 */
 	LIVE = 6,
 	/**
-	 * The conversations of the user who is named in the id. It comes to be by itself.
+	 * The conversation list of the user named in the room ID. Created
+	 * automatically.
 	 *
 	 * @generated from enum value: ACCESS_INBOX = 7;
 	 */

@@ -85,7 +85,7 @@ function errorOf(e) {
   });
 }
 function lost(why) {
-  return new StarlingError("unavailable", `the connection was lost: ${why}`, { retryable: true });
+  return new StarlingError("unavailable", `connection failed: ${why}`, { retryable: true });
 }
 function asError(e) {
   if (e instanceof StarlingError) return e;
@@ -3650,7 +3650,7 @@ var Decoder = class {
     while (rest.length >= header) {
       const length = new DataView(rest.buffer, rest.byteOffset).getUint32(2);
       if (rest[0] !== version || rest[1] !== 0 || length > largest) {
-        throw new StarlingError("protocol_error", `a frame of version ${rest[0]} with flags ${rest[1]} and ${length} bytes`);
+        throw new StarlingError("protocol_error", `invalid frame header: version ${rest[0]}, flags ${rest[1]}, length ${length}`);
       }
       if (rest.length < header + length) break;
       frames.push(fromBinary(FrameSchema, rest.subarray(header, header + length)));
@@ -3713,9 +3713,9 @@ var Session = class {
   }
   /** Says why a frame of so many bytes cannot be sent. */
   #refuses(bytes) {
-    if (this.#over || !this.#connection) return this.#over ?? lost("it is not there yet");
+    if (this.#over || !this.#connection) return this.#over ?? lost("not connected yet");
     if (bytes > largest2) return new StarlingError("too_large", `a request of ${bytes} bytes exceeds the limit of ${largest2} bytes`, { limit: largest2 });
-    if (this.unsent > unsent) return new StarlingError("overloaded", `${this.unsent} bytes wait to be sent`, { retryable: true });
+    if (this.unsent > unsent) return new StarlingError("overloaded", `send buffer is full (${this.unsent} bytes): retry later`, { retryable: true });
     return void 0;
   }
   /** Ends a follow. */
@@ -3740,7 +3740,7 @@ var Session = class {
         signal?.removeEventListener("abort", abort);
         if (error) reject(error);
         else if (answer.case === kind) resolve(answer);
-        else reject(new StarlingError("protocol_error", `${body.case} was answered with ${answer.case}`));
+        else reject(new StarlingError("protocol_error", `unexpected response to ${body.case}: ${answer.case}`));
       });
     });
   }
@@ -3751,7 +3751,7 @@ var Session = class {
       try {
         for (const frame2 of decoder.push(chunk)) this.#take(frame2);
       } catch (e) {
-        this.close(e instanceof StarlingError ? e : new StarlingError("protocol_error", `a frame cannot be read: ${asError(e).message}`));
+        this.close(e instanceof StarlingError ? e : new StarlingError("protocol_error", `cannot decode frame: ${asError(e).message}`));
       }
     };
   }
@@ -3785,7 +3785,7 @@ var Session = class {
 };
 function goodbye(code, reason) {
   const [, name, message] = /^([a-z_]+): (.*)$/.exec(reason) ?? [];
-  return name ? new StarlingError(name, message ?? "", { retryable: code < closeFinal }) : lost(reason || "nobody said why");
+  return name ? new StarlingError(name, message ?? "", { retryable: code < closeFinal }) : lost(reason || "closed without a reason");
 }
 function final(e) {
   return ["unauthenticated", "protocol_error", "too_large", "bad_request", "unsupported", "forbidden", "replaced", "closed"].includes(e.code);
@@ -3817,7 +3817,7 @@ async function until(signals, ms, work) {
     signal?.throwIfAborted();
     signal?.addEventListener("abort", abort);
   }
-  const timer = ms < Infinity ? setTimeout(() => any.abort(lost(`there was no answer for ${ms} ms`)), ms) : void 0;
+  const timer = ms < Infinity ? setTimeout(() => any.abort(lost(`no response within ${ms} ms`)), ms) : void 0;
   try {
     return await work(any.signal);
   } finally {
@@ -3878,7 +3878,7 @@ function dialAny(origins2, transports, memory, push, signal) {
 }
 async function dial(origin, transports, memory, push, signal) {
   const usable = memory.sort(transports);
-  if (usable.length === 0) throw lost("this runtime has no way to a node: give connect a WebSocket");
+  if (usable.length === 0) throw lost("no transport is available in this runtime: pass a WebSocket implementation to connect");
   return race(usable, (transport) => transport.waits ?? headStart, async (transport, stop) => {
     const session = new Session(push);
     session.over(await transport.dial(origin, session, stop), transport.name);
@@ -3902,7 +3902,7 @@ async function race(ways, waits, go, signal) {
   async function run({ way, index, stop }, earlier) {
     if (earlier) await Promise.race([pause(waits(way, index), stop.signal), new Promise((failed) => earlier.catch(failed))]);
     const got = await go(way, stop.signal);
-    for (const racer of racers) if (racer.stop !== stop) racer.stop.abort(lost("another way was faster"));
+    for (const racer of racers) if (racer.stop !== stop) racer.stop.abort(lost("another transport connected first"));
     return got;
   }
 }
@@ -4013,7 +4013,7 @@ var Entrance = class {
       this.#known = true;
       return token;
     } catch (e) {
-      const message = `getToken has failed: ${asError(e).message}`;
+      const message = `getToken failed: ${asError(e).message}`;
       throw this.#known ? new StarlingError("unavailable", message, { retryable: true }) : new StarlingError("unauthenticated", message);
     }
   }
@@ -4034,10 +4034,10 @@ function serverSentEvents() {
       signal.addEventListener("abort", abort);
       try {
         const answer = await fetch(`${origin}/sse`, { signal: end.signal, cache: "no-store" });
-        if (!answer.ok || !answer.body) throw lost(`${origin} answers ${answer.status}`);
+        if (!answer.ok || !answer.body) throw lost(`${origin} returned HTTP ${answer.status}`);
         const events = eventsOf(answer.body);
         const first = await events.next();
-        if (first.done || first.value.kind !== "open") throw lost(`${origin} opens no session`);
+        if (first.done || first.value.kind !== "open") throw lost(`${origin} did not open a server-sent events session`);
         const connection = new Posts(`${origin}/sse`, first.value.data, end, listener);
         void connection.hear(events);
         return connection;
@@ -4101,7 +4101,7 @@ var Posts = class {
       }
       try {
         const answer = await fetch(this.url, { method: "POST", body: `${this.id} ${btoa(text)}`, signal: this.end.signal });
-        if (!answer.ok) throw lost(`a POST is answered ${answer.status}`);
+        if (!answer.ok) throw lost(`POST returned HTTP ${answer.status}`);
       } catch (e) {
         this.end.abort(e);
       }
@@ -4110,7 +4110,7 @@ var Posts = class {
     this.#posting = false;
   }
   close() {
-    this.end.abort(lost("it was closed"));
+    this.end.abort(lost("closed by the client"));
   }
 };
 
@@ -4153,7 +4153,7 @@ var Keeper = class extends Emitter {
       } catch (e) {
         why = asError(e);
         if (this.#closing.signal.aborted || final(why)) break;
-        if (!known && tries === 0) console.warn("starling: no node lets the client in yet; it goes on trying.", why);
+        if (!known && tries === 0) console.warn("starling: cannot connect to any node; retrying.", why);
         await this.#pause(tries, why);
       }
     }
@@ -4205,9 +4205,9 @@ var Keeper = class extends Emitter {
     for (let tries = 0; !session.isOver; tries++) {
       try {
         const next = await this.#enter(others.length > 0 ? others : this.origins);
-        if (session.isOver) return next.session.close(new StarlingError("closed", "it is not needed"));
+        if (session.isOver) return next.session.close(new StarlingError("closed", "the connection is no longer needed"));
         this.#next = next;
-        session.close(new StarlingError("shutting_down", "the node is going away", { retryable: true }));
+        session.close(new StarlingError("shutting_down", "the node is shutting down", { retryable: true }));
       } catch (e) {
         await this.#pause(tries, asError(e));
       }
@@ -4284,14 +4284,14 @@ var levels = names(AckLevel);
 
 // src/options.ts
 function origins({ servers, getToken, guestOf }) {
-  if (!getToken && !guestOf) throw new StarlingError("bad_request", "connect needs getToken, or guestOf");
+  if (!getToken && !guestOf) throw new StarlingError("bad_request", "connect requires getToken or guestOf");
   const all = typeof servers === "string" ? [servers] : servers;
-  if (all.length === 0) throw new StarlingError("bad_request", "connect needs at least one of servers");
+  if (all.length === 0) throw new StarlingError("bad_request", "connect requires at least one address in servers");
   return all.map((server) => {
     try {
       return new URL(server.includes("://") ? server.replace(/^ws/, "http") : `https://${server}`).origin;
     } catch {
-      throw new StarlingError("bad_request", `servers has ${JSON.stringify(server)}, which is neither host:port nor a URL`);
+      throw new StarlingError("bad_request", `invalid server ${JSON.stringify(server)}: must be host:port or a URL`);
     }
   });
 }
@@ -4471,7 +4471,7 @@ var Outbox = class {
         }
         if (error) this.#failed(lane, send, error);
         else if (answer.case === "ack") this.#acked(lane, send, ackOf(answer.value));
-        else this.#settle(lane, send, () => send.message.failed(new StarlingError("protocol_error", `a send was answered with ${answer.case}`)));
+        else this.#settle(lane, send, () => send.message.failed(new StarlingError("protocol_error", `unexpected response to a send: ${answer.case}`)));
         this.#rest(lane);
       });
     }
@@ -4486,7 +4486,7 @@ var Outbox = class {
   #failed(lane, send, error) {
     send.maybe ||= error.unknown;
     if (!error.retryable) {
-      const end = send.maybe && !error.unknown && !certain.has(error.code) ? new StarlingError("unavailable", `it may have taken effect before this: ${error.message}`) : error;
+      const end = send.maybe && !error.unknown && !certain.has(error.code) ? new StarlingError("unavailable", `outcome unknown: an earlier attempt may have succeeded, and the retry failed: ${error.message}`) : error;
       return this.#settle(lane, send, () => send.message.failed(end));
     }
     if (!lane.held) {
@@ -4937,7 +4937,7 @@ async function tus(url, at, next, signal) {
   if (answer.ok) return Number(answer.headers.get("Upload-Offset"));
   const why = await answer.json().catch(() => ({}));
   const refused = answer.status === 403 || answer.status === 404;
-  throw new StarlingError(why.code ?? (refused ? "forbidden" : "unavailable"), why.message ?? `the node answers ${answer.status}`, {
+  throw new StarlingError(why.code ?? (refused ? "forbidden" : "unavailable"), why.message ?? `the node returned HTTP ${answer.status}`, {
     retryable: why.code ? why.retryable : !refused,
     retryAfterMs: why.retry_after_ms,
     limit: why.limit
@@ -5008,9 +5008,9 @@ var Follow = class {
   #followed({ value: is }) {
     const [epoch, headSeq] = [Number(is.epoch), Number(is.headSeq)];
     if (this.#known && this.last > 0 && this.epoch > 0 && epoch > 0 && epoch !== this.epoch) {
-      return this.end(new StarlingError("epoch_changed", `room ${this.room} was recovered or restored: read it again`, { headSeq }));
+      return this.end(new StarlingError("epoch_changed", `room ${this.room} was recovered or restored: reload its history`, { headSeq }));
     }
-    if (!is.recovered) return this.end(new StarlingError("too_far", `room ${this.room} does not keep what came after ${this.last}`, { headSeq }));
+    if (!is.recovered) return this.end(new StarlingError("too_far", `room ${this.room} no longer has the events after seq ${this.last}: reload its history`, { headSeq }));
     if (epoch > 0) this.epoch = epoch;
     if (!this.#known) [this.#known, this.last] = [true, headSeq];
     this.#live = true;
@@ -5062,7 +5062,7 @@ var Follow = class {
     this.#over = true;
     this.#now?.session.unfollow(this.#now.id);
     this.#now = void 0;
-    this.#refuse(why ?? new StarlingError("closed", `room ${this.room} is not followed any more`));
+    this.#refuse(why ?? new StarlingError("closed", `the subscription to room ${this.room} was closed`));
     if (why) this.follower.ended(why);
   }
 };
@@ -5397,7 +5397,7 @@ function webSocket(Socket) {
     available: Socket !== void 0,
     dial: (origin, listener, signal) => new Promise((resolve, reject) => {
       signal.throwIfAborted();
-      if (!Socket) throw new StarlingError("unsupported", "this runtime has no WebSocket: give connect one");
+      if (!Socket) throw new StarlingError("unsupported", "this runtime has no WebSocket: pass an implementation to connect");
       const socket = new Socket(`${origin.replace("http", "ws")}/ws`, subprotocol);
       socket.binaryType = "arraybuffer";
       const abort = () => {
@@ -5413,7 +5413,7 @@ function webSocket(Socket) {
       socket.onmessage = (m) => take(new Uint8Array(m.data));
       socket.onclose = (e) => {
         signal.removeEventListener("abort", abort);
-        reject(lost(`${origin} cannot be reached`));
+        reject(lost(`${origin} is unreachable`));
         listener.closed(e.code >= closeNormal && e.code < 4e3 ? e.code : 0, e.reason);
       };
     })
@@ -5450,7 +5450,7 @@ function webTransport(certificateHashes = []) {
         return over2(transport, commands.writable.getWriter());
       } catch (e) {
         signal.throwIfAborted();
-        throw lost(`${origin} takes no WebTransport: ${String(e)}`);
+        throw lost(`cannot open a WebTransport session to ${origin}: ${String(e)}`);
       } finally {
         signal.removeEventListener("abort", abort);
       }
@@ -5539,7 +5539,7 @@ var Client = class _Client extends Emitter {
    * It replaces what was said before.
    */
   present(own, watch = []) {
-    if (watch.length > watches) throw new StarlingError("too_many", `a client watches at most ${watches} users`, { limit: watches });
+    if (watch.length > watches) throw new StarlingError("too_many", `cannot watch ${watch.length} users: the limit is ${watches}`, { limit: watches });
     this.#presence = { own: states.value(own), watch: [...watch] };
     if (this.#keeper.link) void this.#present(this.#keeper.link.session);
   }

@@ -96,7 +96,7 @@ export class Client extends Emitter<ClientEvents> {
    * It replaces what was said before.
    */
   present(own: State | undefined, watch: readonly string[] = []): void {
-    if (watch.length > watches) throw new StarlingError('too_many', `a client watches at most ${watches} users`, { limit: watches })
+    if (watch.length > watches) throw new StarlingError('too_many', `cannot watch ${watch.length} users: the limit is ${watches}`, { limit: watches })
     this.#presence = { own: states.value(own), watch: [...watch] }
     if (this.#keeper.link) void this.#present(this.#keeper.link.session)
   }

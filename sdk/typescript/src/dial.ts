@@ -67,7 +67,7 @@ export function dialAny(origins: readonly string[], transports: readonly Transpo
 /** Races the transports to a node, each with a head start before the next, and returns a session over the first that connects. */
 async function dial(origin: string, transports: readonly Transport[], memory: Memory, push: Hears, signal: AbortSignal): Promise<Session> {
   const usable = memory.sort(transports)
-  if (usable.length === 0) throw lost('this runtime has no way to a node: give connect a WebSocket')
+  if (usable.length === 0) throw lost('no transport is available in this runtime: pass a WebSocket implementation to connect')
   return race(usable, (transport) => transport.waits ?? headStart, async (transport, stop) => {
     const session = new Session(push)
     session.over(await transport.dial(origin, session, stop), transport.name)
@@ -97,7 +97,7 @@ async function race<Way, Got>(ways: readonly Way[], waits: (way: Way, index: num
   async function run({ way, index, stop }: (typeof racers)[number], earlier?: Promise<Got>): Promise<Got> {
     if (earlier) await Promise.race([pause(waits(way, index), stop.signal), new Promise((failed) => earlier.catch(failed))])
     const got = await go(way, stop.signal)
-    for (const racer of racers) if (racer.stop !== stop) racer.stop.abort(lost('another way was faster'))
+    for (const racer of racers) if (racer.stop !== stop) racer.stop.abort(lost('another transport connected first'))
     return got
   }
 }

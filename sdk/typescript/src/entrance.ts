@@ -75,7 +75,7 @@ export class Entrance {
       this.#known = true
       return token
     } catch (e) {
-      const message = `getToken has failed: ${asError(e).message}`
+      const message = `getToken failed: ${asError(e).message}`
       throw this.#known ? new StarlingError('unavailable', message, { retryable: true }) : new StarlingError('unauthenticated', message)
     }
   }

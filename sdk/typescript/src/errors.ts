@@ -53,7 +53,7 @@ export function errorOf(e: WireError): StarlingError {
 
 /** The connection went, and with it the answers. */
 export function lost(why: string): StarlingError {
-  return new StarlingError('unavailable', `the connection was lost: ${why}`, { retryable: true })
+  return new StarlingError('unavailable', `connection failed: ${why}`, { retryable: true })
 }
 
 /** Anything that was thrown, as an error that has a code. */

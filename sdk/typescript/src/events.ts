@@ -17,10 +17,10 @@ export function serverSentEvents(): Transport {
       signal.addEventListener('abort', abort)
       try {
         const answer = await fetch(`${origin}/sse`, { signal: end.signal, cache: 'no-store' })
-        if (!answer.ok || !answer.body) throw lost(`${origin} answers ${answer.status}`)
+        if (!answer.ok || !answer.body) throw lost(`${origin} returned HTTP ${answer.status}`)
         const events = eventsOf(answer.body)
         const first = await events.next()
-        if (first.done || first.value.kind !== 'open') throw lost(`${origin} opens no session`)
+        if (first.done || first.value.kind !== 'open') throw lost(`${origin} did not open a server-sent events session`)
         const connection = new Posts(`${origin}/sse`, first.value.data, end, listener)
         void connection.hear(events)
         return connection
@@ -82,7 +82,7 @@ class Posts implements Connection {
       }
       try {
         const answer = await fetch(this.url, { method: 'POST', body: `${this.id} ${btoa(text)}`, signal: this.end.signal })
-        if (!answer.ok) throw lost(`a POST is answered ${answer.status}`)
+        if (!answer.ok) throw lost(`POST returned HTTP ${answer.status}`)
       } catch (e) {
         this.end.abort(e) // nobody knows what was read
       }
@@ -92,6 +92,6 @@ class Posts implements Connection {
   }
 
   close(): void {
-    this.end.abort(lost('it was closed'))
+    this.end.abort(lost('closed by the client'))
   }
 }

@@ -79,7 +79,7 @@ async function tus(url: string, at: number, next: Blob | undefined, signal?: Abo
   if (answer.ok) return Number(answer.headers.get('Upload-Offset'))
   const why = await answer.json().catch(() => ({})) as { code?: ErrorCode; message?: string; retryable?: boolean; retry_after_ms?: number; limit?: number }
   const refused = answer.status === 403 || answer.status === 404 // HEAD says no more than that
-  throw new StarlingError(why.code ?? (refused ? 'forbidden' : 'unavailable'), why.message ?? `the node answers ${answer.status}`, {
+  throw new StarlingError(why.code ?? (refused ? 'forbidden' : 'unavailable'), why.message ?? `the node returned HTTP ${answer.status}`, {
     retryable: why.code ? why.retryable : !refused, retryAfterMs: why.retry_after_ms, limit: why.limit,
   })
 }

@@ -85,9 +85,9 @@ export class Follow {
   #followed({ value: is }: BodyOf<'followed'>): void {
     const [epoch, headSeq] = [Number(is.epoch), Number(is.headSeq)]
     if (this.#known && this.last > 0 && this.epoch > 0 && epoch > 0 && epoch !== this.epoch) {
-      return this.end(new StarlingError('epoch_changed', `room ${this.room} was recovered or restored: read it again`, { headSeq }))
+      return this.end(new StarlingError('epoch_changed', `room ${this.room} was recovered or restored: reload its history`, { headSeq }))
     }
-    if (!is.recovered) return this.end(new StarlingError('too_far', `room ${this.room} does not keep what came after ${this.last}`, { headSeq }))
+    if (!is.recovered) return this.end(new StarlingError('too_far', `room ${this.room} no longer has the events after seq ${this.last}: reload its history`, { headSeq }))
     if (epoch > 0) this.epoch = epoch
     if (!this.#known) [this.#known, this.last] = [true, headSeq]
     this.#live = true
@@ -143,7 +143,7 @@ export class Follow {
     this.#over = true
     this.#now?.session.unfollow(this.#now.id)
     this.#now = undefined
-    this.#refuse(why ?? new StarlingError('closed', `room ${this.room} is not followed any more`))
+    this.#refuse(why ?? new StarlingError('closed', `the subscription to room ${this.room} was closed`))
     if (why) this.follower.ended(why)
   }
 }

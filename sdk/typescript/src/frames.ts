@@ -46,7 +46,7 @@ export class Decoder {
     while (rest.length >= header) {
       const length = new DataView(rest.buffer, rest.byteOffset).getUint32(2)
       if (rest[0] !== version || rest[1] !== 0 || length > largest) {
-        throw new StarlingError('protocol_error', `a frame of version ${rest[0]} with flags ${rest[1]} and ${length} bytes`)
+        throw new StarlingError('protocol_error', `invalid frame header: version ${rest[0]}, flags ${rest[1]}, length ${length}`)
       }
       if (rest.length < header + length) break
       frames.push(fromBinary(FrameSchema, rest.subarray(header, header + length)))

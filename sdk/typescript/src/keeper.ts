@@ -52,7 +52,7 @@ export class Keeper extends Emitter<KeeperEvents> {
       } catch (e) {
         why = asError(e)
         if (this.#closing.signal.aborted || final(why)) break
-        if (!known && tries === 0) console.warn('starling: no node lets the client in yet; it goes on trying.', why)
+        if (!known && tries === 0) console.warn('starling: cannot connect to any node; retrying.', why)
         await this.#pause(tries, why)
       }
     }
@@ -107,9 +107,9 @@ export class Keeper extends Emitter<KeeperEvents> {
     for (let tries = 0; !session.isOver; tries++) {
       try {
         const next = await this.#enter(others.length > 0 ? others : this.origins)
-        if (session.isOver) return next.session.close(new StarlingError('closed', 'it is not needed'))
+        if (session.isOver) return next.session.close(new StarlingError('closed', 'the connection is no longer needed'))
         this.#next = next
-        session.close(new StarlingError('shutting_down', 'the node is going away', { retryable: true }))
+        session.close(new StarlingError('shutting_down', 'the node is shutting down', { retryable: true }))
       } catch (e) {
         await this.#pause(tries, asError(e))
       }

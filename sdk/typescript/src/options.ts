@@ -35,14 +35,14 @@ export interface Options {
 
 /** Where the servers are, such as `https://host:port`. */
 export function origins({ servers, getToken, guestOf }: Options): string[] {
-  if (!getToken && !guestOf) throw new StarlingError('bad_request', 'connect needs getToken, or guestOf')
+  if (!getToken && !guestOf) throw new StarlingError('bad_request', 'connect requires getToken or guestOf')
   const all = typeof servers === 'string' ? [servers] : servers
-  if (all.length === 0) throw new StarlingError('bad_request', 'connect needs at least one of servers')
+  if (all.length === 0) throw new StarlingError('bad_request', 'connect requires at least one address in servers')
   return all.map((server) => {
     try {
       return new URL(server.includes('://') ? server.replace(/^ws/, 'http') : `https://${server}`).origin
     } catch {
-      throw new StarlingError('bad_request', `servers has ${JSON.stringify(server)}, which is neither host:port nor a URL`)
+      throw new StarlingError('bad_request', `invalid server ${JSON.stringify(server)}: must be host:port or a URL`)
     }
   })
 }

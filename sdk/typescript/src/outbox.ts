@@ -100,7 +100,7 @@ export class Outbox {
         }
         if (error) this.#failed(lane, send, error)
         else if (answer.case === 'ack') this.#acked(lane, send, ackOf(answer.value))
-        else this.#settle(lane, send, () => send.message.failed(new StarlingError('protocol_error', `a send was answered with ${answer.case}`)))
+        else this.#settle(lane, send, () => send.message.failed(new StarlingError('protocol_error', `unexpected response to a send: ${answer.case}`)))
         this.#rest(lane)
       })
     }
@@ -117,7 +117,7 @@ export class Outbox {
   #failed(lane: Lane, send: Send, error: StarlingError): void {
     send.maybe ||= error.unknown
     if (!error.retryable) {
-      const end = send.maybe && !error.unknown && !certain.has(error.code) ? new StarlingError('unavailable', `it may have taken effect before this: ${error.message}`) : error
+      const end = send.maybe && !error.unknown && !certain.has(error.code) ? new StarlingError('unavailable', `outcome unknown: an earlier attempt may have succeeded, and the retry failed: ${error.message}`) : error
       return this.#settle(lane, send, () => send.message.failed(end))
     }
     if (!lane.held) {

@@ -62,9 +62,9 @@ export class Session implements Listener {
 
   /** Says why a frame of so many bytes cannot be sent. */
   #refuses(bytes: number): StarlingError | undefined {
-    if (this.#over || !this.#connection) return this.#over ?? lost('it is not there yet')
+    if (this.#over || !this.#connection) return this.#over ?? lost('not connected yet')
     if (bytes > largest) return new StarlingError('too_large', `a request of ${bytes} bytes exceeds the limit of ${largest} bytes`, { limit: largest })
-    if (this.unsent > unsent) return new StarlingError('overloaded', `${this.unsent} bytes wait to be sent`, { retryable: true })
+    if (this.unsent > unsent) return new StarlingError('overloaded', `send buffer is full (${this.unsent} bytes): retry later`, { retryable: true })
     return undefined
   }
 
@@ -93,7 +93,7 @@ export class Session implements Listener {
         signal?.removeEventListener('abort', abort)
         if (error) reject(error)
         else if (answer.case === kind) resolve(answer as BodyOf<Name>)
-        else reject(new StarlingError('protocol_error', `${body.case} was answered with ${answer.case}`))
+        else reject(new StarlingError('protocol_error', `unexpected response to ${body.case}: ${answer.case}`))
       })
     })
   }
@@ -105,7 +105,7 @@ export class Session implements Listener {
       try {
         for (const frame of decoder.push(chunk)) this.#take(frame)
       } catch (e) {
-        this.close(e instanceof StarlingError ? e : new StarlingError('protocol_error', `a frame cannot be read: ${asError(e).message}`))
+        this.close(e instanceof StarlingError ? e : new StarlingError('protocol_error', `cannot decode frame: ${asError(e).message}`))
       }
     }
   }
@@ -144,7 +144,7 @@ export class Session implements Listener {
 /** What a node says as it closes a connection: its error's code and message. */
 function goodbye(code: number, reason: string): StarlingError {
   const [, name, message] = /^([a-z_]+): (.*)$/.exec(reason) ?? []
-  return name ? new StarlingError(name as ErrorCode, message ?? '', { retryable: code < closeFinal }) : lost(reason || 'nobody said why')
+  return name ? new StarlingError(name as ErrorCode, message ?? '', { retryable: code < closeFinal }) : lost(reason || 'closed without a reason')
 }
 
 /** Whether what ended a session would end the next one too: the close codes from 3500 on. */

@@ -25,7 +25,7 @@ export async function until<T>(signals: readonly (AbortSignal | undefined)[], ms
     signal?.throwIfAborted()
     signal?.addEventListener('abort', abort)
   }
-  const timer = ms < Infinity ? setTimeout(() => any.abort(lost(`there was no answer for ${ms} ms`)), ms) : undefined
+  const timer = ms < Infinity ? setTimeout(() => any.abort(lost(`no response within ${ms} ms`)), ms) : undefined
   try {
     return await work(any.signal)
   } finally {

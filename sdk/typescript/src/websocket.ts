@@ -10,7 +10,7 @@ export function webSocket(Socket: typeof WebSocket | undefined): Transport {
     available: Socket !== undefined,
     dial: (origin, listener, signal) => new Promise((resolve, reject) => {
       signal.throwIfAborted()
-      if (!Socket) throw new StarlingError('unsupported', 'this runtime has no WebSocket: give connect one')
+      if (!Socket) throw new StarlingError('unsupported', 'this runtime has no WebSocket: pass an implementation to connect')
       const socket = new Socket(`${origin.replace('http', 'ws')}/ws`, subprotocol)
       socket.binaryType = 'arraybuffer'
       const abort = () => { socket.close(); reject(signal.reason) }
@@ -23,7 +23,7 @@ export function webSocket(Socket: typeof WebSocket | undefined): Transport {
       socket.onmessage = (m) => take(new Uint8Array(m.data as ArrayBuffer))
       socket.onclose = (e) => {
         signal.removeEventListener('abort', abort)
-        reject(lost(`${origin} cannot be reached`))
+        reject(lost(`${origin} is unreachable`))
         listener.closed(e.code >= closeNormal && e.code < 4000 ? e.code : 0, e.reason)
       }
     }),

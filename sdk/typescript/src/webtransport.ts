@@ -29,7 +29,7 @@ export function webTransport(certificateHashes: readonly string[] = []): Transpo
         return over(transport, commands.writable.getWriter())
       } catch (e) {
         signal.throwIfAborted()
-        throw lost(`${origin} takes no WebTransport: ${String(e)}`)
+        throw lost(`cannot open a WebTransport session to ${origin}: ${String(e)}`)
       } finally {
         signal.removeEventListener('abort', abort)
       }

@@ -46,7 +46,7 @@ test('a node that does not answer has a second, then the next one is tried too',
     new Promise((_, fail) => signal.addEventListener('abort', () => fail(given = signal.reason)))
   const alice = await join(t, 'alice', { transports: [wire], servers: ['mute.test', ...servers] })
   await alice.room(fresh('mute')).send('hello').committed
-  assert.match(given.message, /another way was faster/)
+  assert.match(given.message, /another transport connected first/)
 })
 
 test('what is refused on its way goes again before what was sent behind it', { timeout }, async (t) => {

@@ -9,7 +9,7 @@ const titles: Record<Figure, string> = {
   sends: 'Messages per second',
   deliveries: 'Deliveries per second',
   sessions: 'Sessions',
-  rtt: 'Round trip to other regions, ms',
+  rtt: 'Round trip to other regions (ms)',
 }
 
 export function Charts({ history, regions }: { history: History; regions: string[] }) {

@@ -59,19 +59,19 @@ function Page({ token }: { token: string }) {
 
   const [mesh, problem] = [watch.mesh.value, watch.problem.value]
   if (problem instanceof Refusal && ['unauthenticated', 'permission_denied'].includes(problem.code)) return <main class="empty">{problem.message}</main>
-  if (!mesh) return <main class="empty">{say(problem ? 'no answer, trying again' : 'looking for the mesh')}</main>
+  if (!mesh) return <main class="empty">{say(problem ? 'No response, retrying' : 'Connecting to the cluster')}</main>
   const regions = [...new Set(mesh.nodes.map((n) => n.region))].sort()
   const there = mesh.nodes.filter((n) => n.load).length
   return (
     <main class="mesh">
       <header>
-        <h1>{say('The mesh')}</h1>
+        <h1>{say('Cluster map')}</h1>
         <p>
           {count(there, 'node', 'nodes')}
-          {there < mesh.nodes.length && ` ${say('of {} answer', mesh.nodes.length)}`} · {count(regions.length, 'region', 'regions')}
+          {there < mesh.nodes.length && ` ${say('of {} responding', mesh.nodes.length)}`} · {count(regions.length, 'region', 'regions')}
         </p>
         <p class={problem ? 'pulse off' : 'pulse'} role="status">
-          {say(problem ? 'no answer, trying again' : 'live')}
+          {say(problem ? 'No response, retrying' : 'live')}
         </p>
       </header>
       <WorldMap mesh={mesh} traffic={watch.traffic.value} hops={hops} />
@@ -85,6 +85,6 @@ function Page({ token }: { token: string }) {
 document.documentElement.lang = navigator.language
 const token = tokenOf(location)
 render(
-  token ? <Page token={token} /> : <main class="empty">{say('Sign in by the link for operators that the mesh printed.')}</main>,
+  token ? <Page token={token} /> : <main class="empty">{say('To sign in, open the operator link printed by edge-node dev.')}</main>,
   document.getElementById('page')!,
 )

@@ -6,12 +6,12 @@ import { compact, millis, rate, say } from './words'
 export function Tables({ mesh, traffic }: { mesh: Mesh; traffic: Map<string, number> }) {
   return (
     <div class="tables">
-      <Table name="Nodes" columns={['Node', 'Region', 'State', 'Sessions', 'Leads', 'Version']}>
+      <Table name="Nodes" columns={['Node', 'Region', 'State', 'Sessions', 'Groups led', 'Version']}>
         {mesh.nodes.map((n) => (
           <tr key={n.node}>
             <th scope="row">{n.node}</th>
             <td>{n.place ? `${n.place.city} (${n.region})` : n.region}</td>
-            <td class={n.load ? 'good' : 'bad'}>{say(n.load || n.state !== 'alive' ? n.state : 'does not answer')}</td>
+            <td class={n.load ? 'good' : 'bad'}>{say(n.load || n.state !== 'alive' ? n.state : 'not responding')}</td>
             <td>{n.load ? compact(n.load.sessions) : '–'}</td>
             <td>{mesh.groups.filter((g) => g.leader === n.node).length}</td>
             <td>{n.version || '–'}</td>
@@ -29,7 +29,7 @@ export function Tables({ mesh, traffic }: { mesh: Mesh; traffic: Map<string, num
           </tr>
         ))}
       </Table>
-      <Table name="Groups" note="Inboxes, and what the mesh keeps for itself, count as rooms." columns={['Group', 'Home', 'Leader', 'Rooms', 'Replicas']}>
+      <Table name="Groups" note="Room counts include inboxes and system rooms." columns={['Group', 'Home', 'Leader', 'Rooms', 'Replicas']}>
         {mesh.groups.map((g) => (
           <tr key={g.group}>
             <th scope="row">{g.group}</th>
@@ -43,7 +43,7 @@ export function Tables({ mesh, traffic }: { mesh: Mesh; traffic: Map<string, num
           </tr>
         ))}
       </Table>
-      {mesh.cut && <p>{say('The mesh has more groups or links than are shown here.')}</p>}
+      {mesh.cut && <p>{say('Some groups or links are not shown.')}</p>}
     </div>
   )
 }

@@ -27,7 +27,7 @@ export function Ways(props: {
   const [seq, setSeq] = useState('')
   return (
     <section class="ways card" aria-labelledby="ways">
-      <h2 id="ways">{say('Ways of messages')}</h2>
+      <h2 id="ways">{say('Message traces')}</h2>
       <form
         onSubmit={(e) => {
           e.preventDefault()
@@ -37,8 +37,8 @@ export function Ways(props: {
         <input name="room" placeholder={say('Room')} aria-label={say('Room')} value={room} onInput={(e) => setRoom(e.currentTarget.value)} />
         <input
           name="seq"
-          placeholder={say('Number')}
-          aria-label={say('Number')}
+          placeholder={say('Seq')}
+          aria-label={say('Seq')}
           inputMode="numeric"
           pattern="[0-9]*"
           value={seq}
@@ -48,11 +48,7 @@ export function Ways(props: {
       </form>
       {!messages.length && (
         <p class="nothing">
-          {say(
-            wanted.room || wanted.seq
-              ? 'Nodes remember no such message: each keeps the newest of its samples.'
-              : 'Say something in a room, and it appears here.',
-          )}
+          {say(wanted.room || wanted.seq ? 'No trace found. Nodes keep only their most recent samples.' : 'Send a message in a room to see its trace here.')}
         </p>
       )}
       <ul>
@@ -63,7 +59,7 @@ export function Ways(props: {
             <li key={`${m.trace} ${m.clientMsgId}`}>
               <button class="traced" aria-expanded={open} onClick={() => choose(open ? undefined : m)}>
                 <b>{m.room}</b>
-                <span>{seq ? `#${seq}` : say(Date.now() - Date.parse(m.time) < expected ? 'on its way' : 'not in the room')}</span>
+                <span>{seq ? `#${seq}` : say(Date.now() - Date.parse(m.time) < expected ? 'in transit' : 'not committed')}</span>
                 <span class="who">{m.user}</span>
                 <time>{timeOf(m.time)}</time>
               </button>
@@ -91,13 +87,13 @@ function Way({ trace, hops, regions }: { trace: string; hops: Hop[]; regions: st
     <div class="way" ref={box}>
       <Lanes hops={hops} regions={regions} />
       <table>
-        <caption>{say('What each node did, in milliseconds since the first one had it')}</caption>
+        <caption>{say('Steps on each node, in milliseconds since the first node received the message')}</caption>
         <thead>
           <tr>
-            <th scope="col">{say('at, ms')}</th>
+            <th scope="col">{say('Start (ms)')}</th>
             <th scope="col">{say('Node')}</th>
-            <th scope="col">{say('Did')}</th>
-            <th scope="col">{say('took, ms')}</th>
+            <th scope="col">{say('Step')}</th>
+            <th scope="col">{say('Duration (ms)')}</th>
           </tr>
         </thead>
         <tbody>
@@ -115,7 +111,7 @@ function Way({ trace, hops, regions }: { trace: string; hops: Hop[]; regions: st
         </tbody>
       </table>
       <p>
-        {say('The same on the command line:')} <code>edge-node trace --id {trace}</code>
+        {say('On the command line:')} <code>edge-node trace --id {trace}</code>
       </p>
     </div>
   )
@@ -156,19 +152,19 @@ const lane = 26
 function deedOf(h: Hop): string {
   switch (h.what) {
     case 'edge':
-      return say('takes it from {}', h.user) + (h.to && h.to !== h.node ? ` ${say('and passes it on to {}', h.to)}` : '')
+      return say('receives from {}', h.user) + (h.to && h.to !== h.node ? ` ${say('and forwards to {}', h.to)}` : '')
     case 'keep':
-      return say('keeps it on its disk until the room can be reached')
+      return say('stores on disk until the room is reachable')
     case 'propose':
-      return say('leads the group, and gives it to the voters')
+      return say('replicates to the voters as leader')
     case 'apply':
-      return say('applies what a quorum has')
+      return say('applies the committed entry')
     case 'relay':
-      return say('gets it from {}', h.from || say('another node'))
+      return say('receives from {}', h.from || say('another node'))
     case 'write':
-      return say('writes it to {}', h.to || h.user)
+      return say('sends to {}', h.to || h.user)
     case 'ack':
-      return say('tells {} that it is in the room', h.user)
+      return say('acknowledges to {}', h.user)
   }
   return h.what // of a later release
 }

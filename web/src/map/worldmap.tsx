@@ -17,7 +17,7 @@ export function WorldMap({ mesh, traffic, hops }: { mesh: Mesh; traffic: Map<str
   return (
     <div class="map" ref={box}>
       {geography && (
-        <svg width={width} height={height} role="img" aria-label={say('Map of the mesh')}>
+        <svg width={width} height={height} role="img" aria-label={say('Map of the cluster')}>
           <path class="land" d={geography.land} />
           {pairs(geography.sites).map(([a, b]) => (
             <Between key={`${a.region} ${b.region}`} {...{ a, b, mesh, traffic }} sites={geography.sites} faint={hops.length > 0} />

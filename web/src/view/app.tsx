@@ -56,11 +56,11 @@ function NewRoom({ chat, go, close }: { chat: Chat; go: (room: string) => void; 
       <form onSubmit={create}>
         <h2>{say('New room')}</h2>
         <label>
-          {say('Name of the room')}
+          {say('Room name')}
           <input required autofocus maxLength={100} value={title} onInput={(e) => (title.value = e.currentTarget.value)} />
         </label>
         <label>
-          {say('Members, one name each line; empty = everyone')}
+          {say('Members, one per line. Leave empty to allow everyone.')}
           <textarea rows={4} value={members} onInput={(e) => (members.value = e.currentTarget.value)} />
         </label>
         {problem.value && <p role="alert">{problem}</p>}

@@ -7,7 +7,7 @@ const names: Record<string, string> = { webtransport: 'WebTransport', websocket:
 /** Where the page is connected, and how. */
 export function Badge({ link }: { link: ReadonlySignal<Link> }) {
   const { state, id, region, transport, trip } = link.value
-  const text = state === 'connected' ? `${id} · ${region} · ${names[transport] ?? transport}` : say(state === 'ended' ? 'signed out' : 'looking for a node')
+  const text = state === 'connected' ? `${id} · ${region} · ${names[transport] ?? transport}` : say(state === 'ended' ? 'signed out' : 'reconnecting')
   return (
     <footer class={`badge ${state}`}>
       <i /> <span role="status">{text}</span>
@@ -21,7 +21,7 @@ export function Away({ link }: { link: ReadonlySignal<Link> }) {
   const { state, problem } = link.value
   return (
     <p class="away" role="status">
-      {state === 'away' && say('No node can be reached just now. What you write is sent once one is there.')}
+      {state === 'away' && say('You are offline. Your messages will be sent when the connection is restored.')}
       {state === 'ended' && `${say('You are signed out')}: ${problem}`}
     </p>
   )

@@ -57,7 +57,7 @@ export function Conversation({ chat, room, back }: { chat: Chat; room: Room; bac
           <p class="typing" aria-live="polite">
             {typingText(room.typing.value)}
           </p>
-          {room.out.value ? <p class="out">{say('You are not in this room any more')}</p> : <Composer room={room} draft={draft} me={chat.me} />}
+          {room.out.value ? <p class="out">{say('You are no longer in this room')}</p> : <Composer room={room} draft={draft} me={chat.me} />}
         </>
       )}
       {over.value && <p class="drop">{say('Drop files to send them')}</p>}
@@ -164,7 +164,7 @@ function Lines({ room, me, draft, thread }: { room: Room; me: string; draft: (d:
           </div>
         )
       })}
-      <button class={`newest ${atEnd.value && !more.after ? 'gone' : ''}`} onClick={newest} aria-label={say('To the newest')}>
+      <button class={`newest ${atEnd.value && !more.after ? 'gone' : ''}`} onClick={newest} aria-label={say('Jump to latest')}>
         <Icon of="down" />
       </button>
     </div>

@@ -52,7 +52,7 @@ export function File({ file, room }: { file: Attachment; room: Room }) {
           <span>{file.name}</span> <small>{sizeOf(file.size)}</small>
         </>
       )}
-      {missing.value && <small role="alert">{say('The file cannot be had now')}</small>}
+      {missing.value && <small role="alert">{say('The file is temporarily unavailable')}</small>}
     </a>
   )
 }

@@ -4,9 +4,9 @@ import { say } from '../words'
 import { Icon } from './icon'
 
 const deeds: [mark: keyof Marks, set: string, unset: string][] = [
-  ['pinned', 'Pin to the top', 'Unpin'],
+  ['pinned', 'Pin to top', 'Unpin'],
   ['muted', 'Mute', 'Unmute'],
-  ['archived', 'Archive', 'Take out of the archive'],
+  ['archived', 'Archive', 'Unarchive'],
 ]
 
 /** How the user wants to see a conversation. */

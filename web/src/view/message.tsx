@@ -37,14 +37,14 @@ export function Message({ line, me, room, follows, answers, draft, thread }: Pro
       )}
       {line.replyTo && (
         <button class="answers" onClick={() => room.around(line.replyTo!)}>
-          {answers ? `${answers.user}: ${answers.gone ? say('taken back') : answers.text}` : `#${line.replyTo}`}
+          {answers ? `${answers.user}: ${answers.gone ? say('Message deleted') : answers.text}` : `#${line.replyTo}`}
         </button>
       )}
       <div class="said">
-        {line.gone ? <p class="gone">{say('taken back')}</p> : line.file ? <File file={line.file} room={room} /> : <Text text={line.text} me={me} />}
+        {line.gone ? <p class="gone">{say('Message deleted')}</p> : line.file ? <File file={line.file} room={room} /> : <Text text={line.text} me={me} />}
         {line.edited && !line.gone && <small>{say('edited')}</small>}
         {mine && <Mark line={line} read={line.seq > 0 && line.seq <= room.readByOthers.value} />}
-        {line.state === 'accepted' && <small>{say('kept at the node, not yet in the room')}</small>}
+        {line.state === 'accepted' && <small>{say('Saved on the node, waiting for delivery')}</small>}
         {line.state === 'failed' && (
           <>
             <small>{line.problem}</small>
@@ -79,9 +79,9 @@ function Mark({ line, read }: { line: Line; read: boolean }) {
     line.state === 'failed'
       ? (['close', line.problem ?? say('not sent')] as const)
       : line.state === 'pending'
-        ? (['clock', say('on its way')] as const)
+        ? (['clock', say('sending')] as const)
         : line.state === 'accepted'
-          ? (['clock', say('kept at the node, not yet in the room')] as const)
+          ? (['clock', say('Saved on the node, waiting for delivery')] as const)
           : read
             ? (['seen', say('read')] as const)
             : (['sent', say('sent')] as const)
@@ -135,7 +135,7 @@ function Deeds({ line, mine, room, draft, thread }: Pick<Props, 'line' | 'room' 
             </button>
           )}
           {mine && (
-            <button title={say('Take back')} aria-label={say('Take back')} onClick={() => room.recall(line)}>
+            <button title={say('Delete')} aria-label={say('Delete')} onClick={() => room.recall(line)}>
               <Icon of="close" />
             </button>
           )}

@@ -25,9 +25,9 @@ export function People({ room, me, close, left }: { room: Room; me: string; clos
         ))}
       </ul>
       <div class="manage">
-        {may.invite && <Field name="Invite somebody" deed="Invite" send={(user) => run(() => room.invite(user))} />}
-        {may.rename && <Field name="Name of the room" deed="Rename" send={(title) => run(() => room.rename(title))} />}
-        {may.leave && <button onClick={() => run(() => room.leave().then(left))}>{say('Leave the room')}</button>}
+        {may.invite && <Field name="Invite a user" deed="Invite" send={(user) => run(() => room.invite(user))} />}
+        {may.rename && <Field name="Room name" deed="Rename" send={(title) => run(() => room.rename(title))} />}
+        {may.leave && <button onClick={() => run(() => room.leave().then(left))}>{say('Leave room')}</button>}
         {problem && <p role="alert">{problem}</p>}
       </div>
     </Side>

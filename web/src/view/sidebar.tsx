@@ -38,7 +38,7 @@ export function Sidebar({ chat, at, go, create }: { chat: Chat; at: string; go: 
       <header>
         <Face name={chat.me} />
         <strong>{chat.me}</strong>
-        <button class="icon" title={`${say('Colours')}: ${say(theme.value)}`} aria-label={`${say('Colours')}: ${say(theme.value)}`} onClick={nextTheme}>
+        <button class="icon" title={`${say('Theme')}: ${say(theme.value)}`} aria-label={`${say('Theme')}: ${say(theme.value)}`} onClick={nextTheme}>
           <Icon of="theme" />
         </button>
         <button class="icon" title={say('New room')} aria-label={say('New room')} onClick={create}>
@@ -70,7 +70,7 @@ export function Sidebar({ chat, at, go, create }: { chat: Chat; at: string; go: 
             </button>
           </li>
         ))}
-        {!known.length && !others.length && <li class="nothing">{name ? say('Nothing was found') : say('No conversations yet')}</li>}
+        {!known.length && !others.length && <li class="nothing">{name ? say('No results') : say('No conversations yet')}</li>}
       </ul>
       {(archived > 0 || archive.value) && (
         <button class="archive" aria-pressed={archive.value} onClick={() => (archive.value = !archive.value)}>

@@ -9,15 +9,15 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
-const configIntro = `# Configuration of a node
+const configIntro = `# Node configuration
 
-` + "`edge-node run --config FILE`" + ` reads these keys from a YAML file. Most
-can also be set by an environment variable and by a flag, lists with commas between
-their elements; flags win over the environment, and that over the file. Unknown keys are refused.
-` + "`edge-node config check FILE`" + ` says whether a node could start with a file, and
-` + "`edge-node config show FILE`" + ` where each value comes from.
+` + "`edge-node run --config FILE`" + ` reads these keys from a YAML file. Unknown keys are an error.
+Most keys also have an environment variable and a flag, in which lists are comma-separated.
+Flags override the environment, which overrides the file.
+` + "`edge-node config check FILE`" + ` validates a file, and
+` + "`edge-node config show FILE`" + ` shows the source of each value.
 
-| key | type | default | environment | flag | meaning |
+| Key | Type | Default | Environment | Flag | Description |
 |---|---|---|---|---|---|
 `
 
@@ -36,7 +36,7 @@ func ConfigPage() string {
 		}
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s | %s |\n", s.Key, kindName(s.Kind), value, env, flag, s.Help)
 	}
-	b.WriteString("\n## Elements of lists\n\n| key | type | meaning |\n|---|---|---|\n")
+	b.WriteString("\n## List elements\n\n| Key | Type | Description |\n|---|---|---|\n")
 	elementRows(&b, reflect.TypeFor[starling.Config](), "")
 	return b.String()
 }
