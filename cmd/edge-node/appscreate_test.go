@@ -34,7 +34,7 @@ func useNewApp(t *testing.T, home, name string) {
 	}
 	refused(`bad_request: there are no events of the kind "mesage", but of message, action, join, leave, create, edit, recall, react, pin, invite, kick, ban, mute, appoint, set, expire, delete, offline`, append(hook, "--events", "mesage")...)
 	output(t, home, "", "apps", "keys", "delete", name, cli.KeyName(name))
-	refused(`app "`+name+`" has no key to speak in it with: make one with edge-node apps keys create `+name+" "+cli.KeyName(name), in("rooms")...)
+	refused(`app "`+name+`" has no signing key; create one with: edge-node apps keys create `+name+" "+cli.KeyName(name), in("rooms")...)
 	output(t, home, "", "apps", "keys", "create", name, cli.KeyName(name))
 	output(t, home, "", in("rooms")...)
 }

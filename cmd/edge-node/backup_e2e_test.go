@@ -52,7 +52,7 @@ func TestBackup(t *testing.T) {
 	taken := rooms[0].Room
 	output(t, home, "I was here first\n", "chat", taken, "--as", "mallory")
 	out, said, err := tried(t, home, "backup", "restore", "--from", archive, "--key", key)
-	if err == nil || !strings.Contains(out, "not restored: "+taken+" of demo: it is there") || !strings.Contains(said, "1 room is not restored") {
+	if err == nil || !strings.Contains(out, "not restored: room "+taken+" of app demo: it is there") || !strings.Contains(said, "1 room is not restored") {
 		t.Errorf("restore says %q and %q, %v", out, said, err)
 	}
 	for _, r := range rooms[1:] {
@@ -125,7 +125,7 @@ func chosen(t *testing.T, home, archive string) {
 		}
 	}
 	output(t, home, "", "backup", "create", "--to", archive, "--app", "demo")
-	refused("name one of these apps with --app", "backup", "restore")
+	refused("select an app with --app", "backup", "restore")
 	whole := lines[datacmd.BackupInfo](t, output(t, home, "", "backup", "create", "--to", archive, "--json"))[0].Name
 	output(t, home, "", "backup", "create", "--to", archive, "--app", "demo")
 	if out := output(t, home, "", "backup", "restore", "--from", archive, "--json"); !strings.Contains(out, `"present":`) {
@@ -138,7 +138,7 @@ func chosen(t *testing.T, home, archive string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	refused("the newest one before it is "+whole, "backup", "restore")
+	refused("to use the previous backup, specify "+whole, "backup", "restore")
 	refused("its hash is another", "backup", "verify")
 	output(t, home, "", "backup", "verify", whole, "--from", archive)
 }
@@ -146,14 +146,14 @@ func chosen(t *testing.T, home, archive string) {
 // damaged flips a byte in each object of an archive, which verify must find.
 func damaged(t *testing.T, home, archive, key string) {
 	t.Helper()
-	if out := output(t, home, "", "backup", "verify", "--from", archive, "--key", key); !strings.Contains(out, "is whole") {
+	if out := output(t, home, "", "backup", "verify", "--from", archive, "--key", key); !strings.Contains(out, "is intact") {
 		t.Errorf("verify says %q", out)
 	}
 	for _, x := range []struct{ args, want string }{
 		{"verify --from " + archive, backup.ErrNoKey.Error()},
-		{"verify --from " + archive + " 2001", "there is no backup 2001 in "},
-		{"restore --from " + archive + " --at 2999-01-31T12:00:00Z", "was begun after 2999-01-31T12:00:00Z"},
-		{"restore --from " + archive + "/none", "there is no backup in "},
+		{"verify --from " + archive + " 2001", "backup 2001 not found in "},
+		{"restore --from " + archive + " --at 2999-01-31T12:00:00Z", "started after 2999-01-31T12:00:00Z"},
+		{"restore --from " + archive + "/none", "no backups found in "},
 		{"verify --from s3://", "is not s3://BUCKET"},
 		{"verify", `"from" not set`},
 	} {
@@ -180,7 +180,7 @@ func damaged(t *testing.T, home, archive, key string) {
 		if err != nil && strings.Contains(out, filepath.Base(f)+": its hash is another") {
 			found++
 		}
-		harmed += strings.Count(out, "  harms ")
+		harmed += strings.Count(out, "  affects room ")
 		if err := os.WriteFile(f, whole, 0o600); err != nil {
 			t.Fatal(err)
 		}

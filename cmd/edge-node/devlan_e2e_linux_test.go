@@ -49,7 +49,7 @@ func TestNoLAN(t *testing.T) {
 	n := newLAN(t, map[string][]int{"alone": {}})
 	cmd := n.on("alone", program(t, n.home, "dev", "--lan"))
 	cmd.Stderr = nil
-	if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), "this machine has no IPv4 address that others could reach") {
+	if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), "this machine has no reachable IPv4 address") {
 		t.Errorf("%v: %s", err, out)
 	}
 }

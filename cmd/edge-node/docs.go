@@ -20,7 +20,7 @@ func (a *app) docsCommand() *cobra.Command {
 	var man bool
 	cmd := &cobra.Command{
 		Use: "docs DIR", Hidden: true,
-		Short: "Write the reference pages that derive from the code",
+		Short: "Generate the reference pages",
 		Args:  cli.RequireArgs("DIR"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if man {
@@ -34,7 +34,7 @@ func (a *app) docsCommand() *cobra.Command {
 			return nil
 		},
 	}
-	cmd.Flags().BoolVar(&man, "man", false, "manual pages instead, one for each command")
+	cmd.Flags().BoolVar(&man, "man", false, "generate one man page per command instead")
 	return cmd
 }
 
@@ -61,7 +61,7 @@ func referencePages(root *cobra.Command) map[string]string {
 
 func cliPage(root *cobra.Command) string {
 	var b strings.Builder
-	b.WriteString(cli.GeneratedHeader + "# Commands of edge-node\n\n")
+	b.WriteString(cli.GeneratedHeader + "# Command reference\n\n")
 	section(&b, root)
 	return b.String()
 }
@@ -105,6 +105,6 @@ func flagTable(b *strings.Builder, flags *pflag.FlagSet) {
 		fmt.Fprintf(&rows, "| `--%s` | %s | %s |\n", f.Name, value, f.Usage)
 	})
 	if rows.Len() > 0 {
-		b.WriteString("| flag | default | meaning |\n|---|---|---|\n" + rows.String() + "\n")
+		b.WriteString("| flag | default | description |\n|---|---|---|\n" + rows.String() + "\n")
 	}
 }

@@ -26,12 +26,12 @@ func TestHealth(t *testing.T) {
 		got := run(t.Context(), append([]string{"health", "--home", c.home, "--data", c.data("fra-1")}, args...), nil, &out, &errs)
 		return got == status && strings.Contains(out.String()+errs.String(), says)
 	}
-	if !health(exitFailed, "no node runs on", "--live") {
+	if !health(exitFailed, "no node is running in", "--live") {
 		t.Error("a node is well that is not there")
 	}
 	c.run("fra-1", "--config", plan.ConfigFile(0))
 	waitFor(t, "a node that is alone", func() bool { return health(exitOK, "fra-1 is starting", "--live") })
-	if !health(exitFailed, "takes no clients: it is starting") || !health(exitFailed, `"ready":false`, "--json") {
+	if !health(exitFailed, "is not accepting clients: it is starting") || !health(exitFailed, `"ready":false`, "--json") {
 		t.Error("a node takes clients that knows no directory")
 	}
 	c.run("iad-1", "--config", plan.ConfigFile(1))

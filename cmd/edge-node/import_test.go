@@ -78,11 +78,11 @@ func TestImport(t *testing.T) {
 	}
 	const more = `{"room":"team","user":"ann","text":"one more","ts":1201000000000,"client_msg_id":"more"}` + "\n"
 	for _, x := range []struct{ text, says string }{
-		{more, "line 1 of team: too_old: "},
+		{more, "line 1, room team: too_old: "},
 		{more + "no\n", "line 2: "},
-		{more + `{"room":"team","user":"ann","text":"before","ts":1101000000000}`, "line 2: it is older"},
+		{more + `{"room":"team","user":"ann","text":"before","ts":1101000000000}`, "line 2: the event is older"},
 		{`{"room":"team","user":"ann","text":"when?"}`, "line 1: ts is missing"},
-		{strings.Replace(more, "}", `,"detail":{"reply_to":7}}`, 1), "line 1: it refers to 7"},
+		{strings.Replace(more, "}", `,"detail":{"reply_to":7}}`, 1), "line 1: the event refers to seq 7"},
 		{strings.Replace(more, "}", `,"detail":{"mentions":["bob","bob"]}}`, 1), "line 1: bad_request: bob is mentioned twice"},
 		{strings.Replace(more, "ann", "", 1), "line 1: bad_request: user is empty"},
 		{strings.Replace(more, "team", "nowhere\x7f", 1), "control character"},

@@ -87,7 +87,7 @@ func TestJoin(t *testing.T) {
 // signer cannot.
 func (c *joiner) leaves(id string) {
 	c.t.Helper()
-	if text := output(c.t, c.home, "", "leave", id, "--data", c.data("fra-1")); !strings.Contains(text, id+": has left") {
+	if text := output(c.t, c.home, "", "leave", id, "--data", c.data("fra-1")); !strings.Contains(text, id+": left") {
 		c.t.Errorf("leave says %q", text)
 	}
 	waitFor(c.t, "end of its process", func() bool { return !nodecmd.Occupied(c.data(id)) })
@@ -231,7 +231,7 @@ func (c *joiner) refusals(short string) {
 		{"taken back", 1, "fra", back, exitRefused, "join_forged"},
 		{"of another cluster", 1, "fra", stranger, exitRefused, "another cluster"},
 		{"no token", 1, "fra", "hello", exitRefused, "not a join token"},
-		{"good, and nobody is there", 7, "fra", good, exitFailed, "no node of the cluster answers"},
+		{"good, and nobody is there", 7, "fra", good, exitFailed, "no cluster node responded"},
 	} {
 		cmd := program(c.t, c.home, append([]string{"run"}, c.joining("x", 8, r.at, r.region, r.token)...)...)
 		said := &heard{also: testLog{c.t, r.name}}

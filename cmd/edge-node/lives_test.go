@@ -42,7 +42,7 @@ func (l *lives) line(line string) {
 		l.pids, l.begun, l.ended = map[string]int{}, map[string]int{}, map[string]int{}
 	}
 	node, what, _ := strings.Cut(strings.TrimPrefix(line, "["), "] ")
-	if pid, ok := strings.CutPrefix(what, "runs again, pid "); ok {
+	if pid, ok := strings.CutPrefix(what, "restarted, pid "); ok {
 		l.pids[node], _ = strconv.Atoi(pid)
 		l.begun[node]++
 	}
@@ -50,7 +50,7 @@ func (l *lives) line(line string) {
 	if strings.HasPrefix(what, "panic: ") || strings.HasPrefix(what, "fatal error: ") {
 		l.panics = append(l.panics, line)
 	}
-	if strings.HasPrefix(what, "ended (") {
+	if strings.HasPrefix(what, "exited (") {
 		l.pids[node] = 0
 		l.ended[node]++
 	}

@@ -55,7 +55,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	var usage *cli.UsageError
 	missing := strings.HasPrefix(err.Error(), "required flag(s)") // cobra looks for them late, and has no type for it
 	if !app.Started || missing || errors.As(err, &usage) {
-		fmt.Fprintln(stderr, "Run `edge-node --help`, or add --help to a command, for what it takes.")
+		fmt.Fprintln(stderr, `Run "edge-node --help" or "edge-node COMMAND --help" for usage.`)
 		return exitUsage
 	}
 	var refused *nodecmd.RefusedError

@@ -40,7 +40,7 @@ func TestMonitor(t *testing.T) {
 			continue
 		}
 		_ = node.Process.Signal(os.Interrupt)
-		if err := cmd.Wait(); err == nil || !strings.Contains(ended.String(), "has ended") {
+		if err := cmd.Wait(); err == nil || !strings.Contains(ended.String(), "stopped") {
 			t.Errorf("the node has ended: %v, %s", err, ended)
 		}
 	}

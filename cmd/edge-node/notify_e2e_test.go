@@ -21,7 +21,7 @@ func TestNotify(t *testing.T) {
 	if err := node.Start(); err != nil {
 		t.Fatal(err)
 	}
-	systemd.hears("READY=1\nSTATUS=serves 0 clients")
+	systemd.hears("READY=1\nSTATUS=serving 0 clients")
 	if out := output(t, c.home, "hello\n/quit\n", "chat", "lobby", "--as", "bob", "--data", c.data("fra-1")); !strings.Contains(out, "hello") {
 		t.Errorf("it is ready, and bob sees %q", out)
 	}

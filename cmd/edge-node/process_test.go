@@ -221,7 +221,7 @@ func TestDevInProcess(t *testing.T) {
 	_, port, _ := strings.Cut(first.Nodes[0].QUIC, ":")
 
 	var b bytes.Buffer
-	if code := run(ctx, here("dev"), nil, &b, &b); code != exitFailed || !strings.Contains(b.String(), `context "default" is running`) {
+	if code := run(ctx, here("dev"), nil, &b, &b); code != exitFailed || !strings.Contains(b.String(), `context "default" is already running`) {
 		t.Errorf("a second dev: status %d, %s", code, b.String())
 	}
 	b.Reset()
@@ -250,17 +250,17 @@ func TestDevInProcess(t *testing.T) {
 		says   string
 	}{
 		{[]string{"replay", empty}, exitOK, "has no records"},
-		{[]string{"replay", sample, "--room", "nosuch"}, exitOK, `no record of the rooms ["nosuch"]`},
+		{[]string{"replay", sample, "--room", "nosuch"}, exitOK, `no records for the rooms ["nosuch"]`},
 		{[]string{"replay", t.TempDir()}, exitFailed, "is a folder"},
-		{[]string{"replay", sample, "--region", "nowhere"}, exitFailed, `no region "nowhere"; it has fra, iad`},
-		{[]string{"chat", "r", "--region", "nowhere"}, exitFailed, `no region "nowhere"; it has fra, iad`},
+		{[]string{"replay", sample, "--region", "nowhere"}, exitFailed, `no region "nowhere"; available regions: fra, iad`},
+		{[]string{"chat", "r", "--region", "nowhere"}, exitFailed, `no region "nowhere"; available regions: fra, iad`},
 		{[]string{"__complete", "chat", "r", "--region", ""}, exitOK, "fra\niad\n"},
 		{[]string{"__complete", "rooms", "--app", ""}, exitOK, "demo\nstarling\n"},
 		{[]string{"__complete", "export", ""}, exitOK, "r\n"},
 		{[]string{"__complete", "chat", ""}, exitOK, "r\n"},
 		{[]string{"__complete", "trace", ""}, exitOK, "r\n"},
-		{[]string{"chat", "r", "--app", "nope"}, exitFailed, `there is no app "nope"`},
-		{[]string{"chat", "r", "--token", strings.TrimSpace(output(t, home, "", "token", "alice")), "--as", "bob"}, exitUsage, "contradict"},
+		{[]string{"chat", "r", "--app", "nope"}, exitFailed, `app "nope" not found`},
+		{[]string{"chat", "r", "--token", strings.TrimSpace(output(t, home, "", "token", "alice")), "--as", "bob"}, exitUsage, "does not match --token"},
 	} {
 		b.Reset()
 		if code := run(ctx, here(tt.args...), nil, &b, &b); code != tt.status || !strings.Contains(b.String(), tt.says) || strings.Contains(b.String(), "DELIVERED") {

@@ -28,7 +28,7 @@ func TestRoomsSayWhatTheyLack(t *testing.T) {
 	output(t, home, "", "apps", "rules", "put", cli.DevApp, "log/*", "fra", "--survive", "none")
 	output(t, home, "hello\n", "chat", "log/1", "--as", "alice")
 	waitFor(t, "the group among the completions", func() bool {
-		return strings.Contains(output(t, home, "", "__complete", "groups", "recover", ""), "5\tof fra, led by "+added[0].Voters[0])
+		return strings.Contains(output(t, home, "", "__complete", "groups", "recover", ""), "5\tregion fra, leader "+added[0].Voters[0])
 	})
 	if list, said, err := tried(t, home, "rooms"); err != nil || !strings.Contains(list, "log/1") {
 		t.Fatalf("rooms: %q, %q, %v", list, said, err)
@@ -37,7 +37,7 @@ func TestRoomsSayWhatTheyLack(t *testing.T) {
 	killNode(t, m.Nodes[i].PID)
 	began := time.Now()
 	list, said, err := tried(t, home, "rooms")
-	if _, failed := err.(*exec.ExitError); !failed || strings.Contains(list, "log/1") || !strings.Contains(said, "no replica answers: 5") {
+	if _, failed := err.(*exec.ExitError); !failed || strings.Contains(list, "log/1") || !strings.Contains(said, "no replica responded for these groups: 5") {
 		t.Errorf("rooms of a group that is gone: %q, %q, %v after %v", list, said, err, time.Since(began))
 	}
 	waitFor(t, "word that nobody leads the group", func() bool {

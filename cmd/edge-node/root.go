@@ -22,24 +22,25 @@ import (
 // app adds the root command to the shared state.
 type app struct{ *cli.App }
 
-const rootLong = `Starling is a mesh of relays for chat: nodes near their users in every region,
-one order of messages per room that is the same everywhere, and nothing lost
-that was acknowledged.
+const rootLong = `Starling is a multi-region chat server. Users connect to a nearby node, each room has
+the same message order everywhere, and acknowledged messages are not lost.
 
-Start a mesh of three regions on this machine, and talk in it:
+Start a three-region cluster on this machine and chat in it:
 
   edge-node dev
   edge-node chat lobby --as alice                (in a second terminal)
-  edge-node chat lobby --as bob --region iad     (in a third one)
+  edge-node chat lobby --as bob --region iad     (in a third terminal)
 
-Commands find the mesh by a context, a file that "dev" writes to $STARLING_HOME,
-or by --data, the data folder of a node on this machine.
-Exit status: 0 done, 1 failed, 2 called wrongly, 3 not let into the cluster.`
+Commands find the cluster through a context, which is a file that "edge-node dev" writes
+to $STARLING_HOME. To use a node on this machine instead, pass its data folder with
+--data.
+
+Exit status: 0 success, 1 failure, 2 usage error, 3 the cluster rejected the join.`
 
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:           "edge-node",
-		Short:         "A mesh of chat relays, run from one binary",
+		Short:         "Run and manage a Starling chat cluster",
 		Long:          rootLong,
 		SilenceErrors: true,
 		SilenceUsage:  true,
@@ -50,7 +51,7 @@ func (a *app) root() *cobra.Command {
 				return err
 			}
 			if !slices.Contains(cli.Transports, a.Transport) {
-				return cli.Usagef("--transport is %q, not one of %s", a.Transport, strings.Join(cli.Transports, ", "))
+				return cli.Usagef("invalid --transport %q: must be one of %s", a.Transport, strings.Join(cli.Transports, ", "))
 			}
 			if err := a.StartProfile(); err != nil {
 				return err
@@ -65,18 +66,18 @@ func (a *app) root() *cobra.Command {
 	}
 	root.SetVersionTemplate("edge-node {{.Version}}\n")
 	flags := root.PersistentFlags()
-	flags.StringVar(&a.Home, "home", "", "folder of contexts (default $STARLING_HOME, else \"starling\" in the user's configuration)")
-	flags.StringVar(&a.Context, "context", "default", "name of the context that says which mesh, or its file")
-	flags.StringVar(&a.Data, "data", "", "data folder of a node that runs on this machine, to work in its mesh")
-	flags.StringVar(&a.Transport, "transport", client.QUIC, "how to connect as a client: quic, or websocket where UDP is blocked")
-	flags.BoolVar(&a.JSON, "json", false, "write JSON, for programs")
-	flags.StringVar(&a.LogLevel, "log-level", "warn", "least level to log: debug, info, warn, error; if not set, run has info, dev error")
+	flags.StringVar(&a.Home, "home", "", `folder that stores contexts (default: $STARLING_HOME, or "starling" in the user's configuration folder)`)
+	flags.StringVar(&a.Context, "context", "default", "name or file of the context that selects the cluster")
+	flags.StringVar(&a.Data, "data", "", "data folder of a local node; connects to that node's cluster")
+	flags.StringVar(&a.Transport, "transport", client.QUIC, "client transport: quic, or websocket if UDP is blocked")
+	flags.BoolVar(&a.JSON, "json", false, "print JSON output")
+	flags.StringVar(&a.LogLevel, "log-level", "warn", `minimum log level: debug, info, warn or error; "run" defaults to info and "dev" to error`)
 	flags.StringVar(&a.Profile, "cpu-profile", "", "write a CPU profile to this file, for go tool pprof")
 	cli.Must(flags.MarkHidden("cpu-profile"))
 	root.AddGroup(
-		&cobra.Group{ID: cli.GroupNodes, Title: "Running nodes:"},
-		&cobra.Group{ID: cli.GroupChat, Title: "Using a mesh:"},
-		&cobra.Group{ID: cli.GroupMesh, Title: "Looking at a mesh:"},
+		&cobra.Group{ID: cli.GroupNodes, Title: "Run nodes:"},
+		&cobra.Group{ID: cli.GroupChat, Title: "Chat and messages:"},
+		&cobra.Group{ID: cli.GroupMesh, Title: "Manage and inspect a cluster:"},
 	)
 	root.AddCommand(a.versionCommand(), a.docsCommand())
 	root.AddCommand(nodecmd.Commands(a.App)...)

@@ -45,7 +45,7 @@ func TestFault09SiteCutOff(t *testing.T) {
 		fmt.Fprintln(in, "line", i)
 	}
 	_ = in.Close()
-	if err := script.Wait(); err != nil || !strings.Contains(said.String(), fmt.Sprint(all, " lines are kept by the node")) {
+	if err := script.Wait(); err != nil || !strings.Contains(said.String(), fmt.Sprint(all, " lines are queued on the node")) {
 		t.Errorf("the script ends with %v, and says %q", err, said)
 	}
 	t.Logf("%d lines are safe %v after the cut", all, time.Since(began))

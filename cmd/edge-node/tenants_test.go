@@ -26,7 +26,7 @@ func TestTenants(t *testing.T) {
 	if got := lines[[]starling.AppInfo](t, output(t, j.home, "", "apps", "show", cli.DevApp, "--json"))[0]; len(got) != 1 || got[0].EditS != 900 || got[0].RecallS != 0 || !got[0].Guests {
 		t.Errorf("set are %+v", got)
 	}
-	if got := output(t, j.home, "", "apps", "create", "shop", "--open"); got != "app shop is at home in fra\n" {
+	if got := output(t, j.home, "", "apps", "create", "shop", "--open"); got != "created app shop (home regions: fra)\n" {
 		t.Errorf("made is %q", got)
 	}
 	useNewApp(t, j.home, "shop")

@@ -86,10 +86,10 @@ func TestTrace(t *testing.T) {
 		}
 	}
 	c.check(t, m)
-	if text := traced("lobby", "--region", "fra"); !strings.Contains(text, "4 of 4 clients have it") || !strings.Contains(text, "a quorum has it on disk\n") {
+	if text := traced("lobby", "--region", "fra"); !strings.Contains(text, "delivered to 4 of 4 clients") || !strings.Contains(text, "a quorum writes the message to disk\n") {
 		t.Errorf("the tree is\n%s", text)
 	}
-	if text := traced("lobby", "--region", "fra", "--region", "iad"); !strings.Contains(text, "8 of 8 clients have it") {
+	if text := traced("lobby", "--region", "fra", "--region", "iad"); !strings.Contains(text, "delivered to 8 of 8 clients") {
 		t.Errorf("of two regions the tree is\n%s", text)
 	}
 	remembered(t, c, m, traced)
@@ -107,18 +107,18 @@ func traceRefuses(t *testing.T, file string) {
 	dead, full := withDeadNode(t, mesh), fullNode(t, mesh)
 	var all sync.WaitGroup
 	for args, says := range map[string][]string{
-		"lobby --region nowhere": {`no region "nowhere"; it has fra, iad`},
-		"typo":                   {`there is no room "typo": look for its name with edge-node rooms, or say --create`},
-		"lobby --app nope":       {`not_found: there is no app "nope"` + "\n"},
-		"lobby --within 1ns":     {"give it more time with --within: no node at ", "UDP may be blocked on the way: try --transport websocket"},
-		"lobby --within 1s --from sin --context " + dead: {"cannot be sent from sin: name another region with --from"},
+		"lobby --region nowhere": {`no region "nowhere"; available regions: fra, iad`},
+		"typo":                   {`room "typo" not found: check the name with "edge-node rooms", or pass --create`},
+		"lobby --app nope":       {`not_found: app "nope" not found` + "\n"},
+		"lobby --within 1ns":     {"try a longer --within: cannot connect to ", "UDP may be blocked: try --transport websocket"},
+		"lobby --within 1s --from sin --context " + dead: {"cannot send the message from sin: try another --from region"},
 		"lobby --within 4s --context " + dead: {
-			"8 of 9 clients have it", "the room cannot be followed at sin-1: no answer\n", "no client has the message at sin-1",
+			"delivered to 8 of 9 clients", "cannot subscribe to the room on sin-1: no response\n", "the message was not delivered at sin-1",
 		},
 		"lobby --as many --within 5s --context " + full: {
-			`waiting: too_many: user "many" has 16 connections already`, `lets you in within 5s: too_many: user "many" has 16 connections already`,
+			`waiting: too_many: user "many" has 16 connections already`, `accepted the connection within 5s: too_many: user "many" has 16 connections already`,
 		},
-		"--id 00000000000000000000000000000000": {"no node remembers the trace"},
+		"--id 00000000000000000000000000000000": {"not found: nodes keep only recent traces"},
 	} {
 		all.Go(func() {
 			var said bytes.Buffer
@@ -137,7 +137,7 @@ func traceRefuses(t *testing.T, file string) {
 // tree, as JSON and for a collector.
 func remembered(t *testing.T, c *collector, m tracedJSON, traced func(...string) string) {
 	t.Helper()
-	if text := traced("--id", m.Trace); !strings.Contains(text, "a quorum has it on disk\n") || strings.Count(text, "writes it to the client of trace") != len(m.Clients) {
+	if text := traced("--id", m.Trace); !strings.Contains(text, "a quorum writes the message to disk\n") || strings.Count(text, "writes the message to the client of trace") != len(m.Clients) {
 		t.Errorf("what is remembered is\n%s", text)
 	}
 	c.spans = nil

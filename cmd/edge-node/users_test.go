@@ -38,7 +38,7 @@ func TestUser(t *testing.T) {
 	do("rooms", "set", "team", "topic", "plans")
 	do("rooms", "set", "team", "topic", "good plans", "--as", "bob")
 	do("messages", "send", "dm/5/alice/bob", "good evening", "--as", "bob")
-	if is := do("users", "erase", "bob", "--yes"); !strings.Contains(is, "removed, also from all disks\n") || !strings.Contains(is, "backups that were begun before 2") {
+	if is := do("users", "erase", "bob", "--yes"); !strings.Contains(is, "deleted and purged from all disks\n") || !strings.Contains(is, "backups started before 2") {
 		t.Errorf("erasing says %q", is)
 	}
 	if known = do("users", "export", "bob", "--json"); strings.Contains(known, "good") || strings.Contains(known, "loud") || strings.Contains(known, "wave") {

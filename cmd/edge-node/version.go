@@ -11,8 +11,8 @@ import (
 func (a *app) versionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:     "version",
-		Short:   "Say which release this is",
-		Long:    "Say which release this is, from which commit, built by which Go for which platform.",
+		Short:   "Show the version",
+		Long:    "Show the release version, commit, Go version and platform.",
 		Example: "  edge-node version\n  edge-node version --json",
 		Args:    cli.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
@@ -24,9 +24,9 @@ func (a *app) versionCommand() *cobra.Command {
 			if b.Revision != "" {
 				changed := ""
 				if b.Modified {
-					changed = " with changes"
+					changed = " (modified)"
 				}
-				fmt.Fprintf(a.Stdout, "commit %s of %s%s\n", b.Revision, b.Time, changed)
+				fmt.Fprintf(a.Stdout, "commit %s from %s%s\n", b.Revision, b.Time, changed)
 			}
 			fmt.Fprintf(a.Stdout, "%s on %s\n", b.Go, b.Platform)
 			return nil

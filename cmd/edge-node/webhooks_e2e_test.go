@@ -100,7 +100,7 @@ func TestWebhooks(t *testing.T) {
 	waitFor(t, "the backend to hear all", func() bool { return len(b.told(secret, "#ubuntu")) >= 300 })
 
 	before := b.told(secret, "#ubuntu")
-	if said := output(t, home, "", "webhooks", "replay", cli.DevApp, "crm", "--room", "#ubuntu", "--from", "1"); said != "1 rooms are told again\n" {
+	if said := output(t, home, "", "webhooks", "replay", cli.DevApp, "crm", "--room", "#ubuntu", "--from", "1"); said != "rooms scheduled for redelivery: 1\n" {
 		t.Errorf("replay says %q", said)
 	}
 	again := func() (n int) {

@@ -15,23 +15,25 @@ import (
 
 func (a *app) appsCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "apps", Short: "Say where rooms of apps are made, who comes in, and what they may do", GroupID: cli.GroupMesh,
-		Long: `Say where the rooms of apps (tenants) are made, which keys and identity providers sign
-in their users, and what those may do. Rooms that exist stay where they are, whatever
-the rules say later.`,
+		Use: "apps", Short: "Manage apps and their keys, settings and quotas", GroupID: cli.GroupMesh,
+		Long: `Manage apps (tenants): signing keys, identity providers, settings, quotas, content
+filters and room placement rules.`,
 		Example: "  edge-node apps show\n  edge-node apps rules list demo",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	rules := &cobra.Command{
-		Use: "rules", Short: "Rules that give regions to the rooms of an app",
-		Long: `Rules give regions to the rooms whose id matches a pattern: a whole id or, with
-a * at its end, how ids begin. The first rule that matches counts, and the app's
-homes if none does. A room ~REGION/NAME is made in its region by any rules.
+		Use: "rules", Short: "Manage room placement rules",
+		Long: `Manage the rules that choose the region for new rooms. Existing rooms do not move.
 
-A rule may also say what its rooms outlive, and which regions' disks may hold them.
-They are then made in groups that were added with just this policy; without one
-they are made in those of the mesh's policy. A rule for * is the app's default.`,
+A pattern is a room ID, or a prefix followed by *. The first matching rule applies. If
+no rule matches, the app's home regions apply. A room named ~REGION/NAME is always
+created in REGION.
+
+A rule can also set a placement policy: the failure that its rooms must survive, and the
+regions that may store them. Such rooms are created in groups with exactly that policy.
+Other rooms use groups with the cluster's default policy. A rule for * sets the app's
+default.`,
 		Example: "  edge-node apps rules list demo\n  edge-node apps rules put demo 'eu/*' fra,ams",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -43,8 +45,9 @@ they are made in those of the mesh's policy. A rule for * is the app's default.`
 
 func (a *app) rulesListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list APP", Short: "List the rules of an app, in the order in which they are tried",
-		Long:    "List the rules of an app in the order in which they are tried, its homes last.",
+		Use: "list APP", Short: "List the placement rules of an app",
+		Long: `List the placement rules of an app in evaluation order. The last row shows the app's
+home regions.`,
 		Example: "  edge-node apps rules list demo\n  edge-node apps rules list demo --json",
 		Args:    cli.RequireArgs("APP"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -57,19 +60,18 @@ func (a *app) rulesPutCommand() *cobra.Command {
 	var first, transit bool
 	var class cli.ClassFlags
 	cmd := &cobra.Command{
-		Use: "put APP PATTERN REGION[,REGION…]", Short: "Add a rule, or replace the one of this pattern",
-		Long: `Add a rule after all others, or replace the one of this pattern where it stands.
-Nodes hear of it within moments, and make new rooms by it. One that has not
-heard of it cannot make a second room of the same id somewhere else. Rooms that
-exist stay in their groups, with the policy of those.
+		Use: "put APP PATTERN REGION[,REGION…]", Short: "Add or replace a placement rule",
+		Long: `Add a rule at the end of the list, or replace the rule with the same pattern. The rule
+applies to new rooms within moments. Existing rooms keep their group and policy. A rule
+change never creates two rooms with the same ID.
 
---survive, --allow and --forbid name the policy of the groups that hold the rooms.
-Where a region of the rule has no such group the rule is refused; it then says
-which edge-node groups add is missing. A room ~REGION/NAME is of the policy only
-where its region has such groups.
+--survive, --allow and --forbid select groups with that placement policy. Each region of
+the rule needs such a group; otherwise the error shows the "edge-node groups add"
+command to run. A room named ~REGION/NAME gets the policy only if REGION has such a
+group.
 
-Nodes of regions that must not hold a room do not serve it either, and tell people
-where to connect: with --transit they do, and its content passes through their memory.`,
+Nodes in regions that may not store a room redirect its clients to another region. With
+--transit, these nodes serve the room, and its content passes through their memory.`,
 		Example: `  edge-node apps rules put demo 'eu/*' fra,ams
   edge-node apps rules put demo eu/secret fra --first
   edge-node apps rules put demo 'log/*' fra --survive none
@@ -85,16 +87,16 @@ where to connect: with --transit they do, and its content passes through their m
 			}))
 		},
 	}
-	cmd.Flags().BoolVar(&first, "first", false, "put a new rule before all others")
-	cmd.Flags().BoolVar(&transit, "transit", false, "let nodes of all regions serve the rooms, none of it on their disks")
+	cmd.Flags().BoolVar(&first, "first", false, "insert a new rule at the start of the list")
+	cmd.Flags().BoolVar(&transit, "transit", false, "let nodes in any region serve the rooms without storing them")
 	class.AddFlags(cmd)
 	return cmd
 }
 
 func (a *app) rulesDeleteCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "delete APP PATTERN", Short: "Delete the rule of a pattern",
-		Long:    "Delete the rule of a pattern. Rooms that were made by it stay where they are.",
+		Use: "delete APP PATTERN", Short: "Delete a placement rule",
+		Long:    "Delete the placement rule for a pattern. Existing rooms do not move.",
 		Example: "  edge-node apps rules delete demo 'eu/*'",
 		Args:    cli.RequireArgs("APP", "PATTERN"),
 		RunE: func(cmd *cobra.Command, args []string) error {

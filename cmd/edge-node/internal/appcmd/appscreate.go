@@ -17,13 +17,15 @@ func (a *app) appsCreateCommand() *cobra.Command {
 	var homes []string
 	var open bool
 	cmd := &cobra.Command{
-		Use: "create APP", Short: "Add an app to the mesh",
-		Long: `Add an app (tenant) to a mesh that runs. Its rooms and users are its own. Commands speak in
-it with --app at once, by the key APP-cli. Then give its backend a key of its own, by which
-that signs in its users, and the app a quota, if it is to have one.
+		Use: "create APP", Short: "Create an app",
+		Long: `Create an app (tenant) with its own rooms and users.
 
-With --open a room comes to be when somebody first speaks in it; otherwise the app's
-backend makes rooms.`,
+You can use the app at once with --app; commands sign their tokens with the key APP-cli.
+Next, create a separate key for your backend to sign user tokens. You can also set a
+quota.
+
+By default, the app's backend must create rooms. With --open, the first message to a
+room creates the room.`,
 		Example: "  edge-node apps create shop --homes fra,iad\n  edge-node rooms create team --app shop --as alice\n  edge-node apps keys create shop backend\n  edge-node apps quota shop --sends 100",
 		Args:    cli.RequireArgs("APP"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -32,8 +34,8 @@ backend makes rooms.`,
 			})
 		},
 	}
-	cmd.Flags().StringSliceVar(&homes, "homes", nil, "regions over which its rooms spread (default: all)")
-	cmd.Flags().BoolVar(&open, "open", false, "let rooms come to be by speaking in them")
+	cmd.Flags().StringSliceVar(&homes, "homes", nil, "home regions for the app's rooms (default: all regions)")
+	cmd.Flags().BoolVar(&open, "open", false, "create rooms automatically on the first message")
 	return cmd
 }
 
@@ -43,10 +45,10 @@ func (a *app) createApp(ctx context.Context, made directory.App) error {
 	case err != nil:
 		return err
 	case info.Present:
-		return fmt.Errorf("there is an app %q already", made.Name)
+		return fmt.Errorf("app %q already exists", made.Name)
 	case a.JSON:
 		return a.PrintJSON(info)
 	}
-	_, err = fmt.Fprintf(a.Stdout, "app %s is at home in %s\n", made.Name, strings.Join(info.Homes, ", "))
+	_, err = fmt.Fprintf(a.Stdout, "created app %s (home regions: %s)\n", made.Name, strings.Join(info.Homes, ", "))
 	return err
 }

@@ -17,13 +17,15 @@ import (
 func (a *app) appsQuotaCommand() *cobra.Command {
 	var connections, sends, egress, stored, files, fileSize uint64
 	cmd := &cobra.Command{
-		Use: "quota [APP]", Short: "Show or set how much an app may use of the mesh",
-		Long: `Show how much an app may use of the whole mesh, or all apps; with flags, set it. What no
-flag names stays as it is, and 0 takes a quota away. Nodes hear of it within moments.
+		Use: "quota [APP]", Short: "Show or set app quotas",
+		Long: `Show the cluster-wide quotas of one app or all apps. Use flags to set quotas. Other
+quotas do not change, and 0 removes a quota. Changes take effect within moments.
 
-Who sends more than the quota lets is told when to try again, by the error rate_limited;
-too_many says that there are too many connections, or that too much is stored, and
-too_large that a file is. Other apps notice nothing.`,
+An app that exceeds a quota does not affect other apps. Its clients get these errors:
+
+  rate_limited   too many sends; the error includes a retry delay
+  too_many       too many connections, or too much stored data
+  too_large      the file exceeds the size limit`,
 		Example: "  edge-node apps quota\n  edge-node apps quota shop --connections 10000 --sends 500\n  edge-node apps quota shop --egress 0",
 		Args:    cli.AtMostOne,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -36,7 +38,7 @@ too_large that a file is. Other apps notice nothing.`,
 					continue
 				}
 				if len(args) == 0 {
-					return cli.Usagef("of which app? edge-node apps quota APP --%s %d", f.name, f.is)
+					return cli.Usagef("missing APP; usage: edge-node apps quota APP --%s %d", f.name, f.is)
 				}
 				set = append(set, fmt.Sprintf("%s=%d", strings.ReplaceAll(f.name, "-", "_"), f.is))
 			}
@@ -56,12 +58,12 @@ too_large that a file is. Other apps notice nothing.`,
 		},
 	}
 	f := cmd.Flags()
-	f.Uint64Var(&connections, "connections", 0, "connections at one time")
-	f.Uint64Var(&sends, "sends", 0, "messages and other sends per second")
-	f.Uint64Var(&egress, "egress", 0, "bytes per second to clients")
-	f.Uint64Var(&stored, "stored", 0, "events that its rooms keep")
-	f.Uint64Var(&files, "files", 0, "bytes of all its files")
-	f.Uint64Var(&fileSize, "file-size", 0, "bytes of its largest file")
+	f.Uint64Var(&connections, "connections", 0, "maximum concurrent connections")
+	f.Uint64Var(&sends, "sends", 0, "maximum messages and other sends per second")
+	f.Uint64Var(&egress, "egress", 0, "maximum bytes per second sent to clients")
+	f.Uint64Var(&stored, "stored", 0, "maximum number of stored events")
+	f.Uint64Var(&files, "files", 0, "maximum total size of all files, in bytes")
+	f.Uint64Var(&fileSize, "file-size", 0, "maximum size of one file, in bytes")
 	return cmd
 }
 
@@ -75,12 +77,12 @@ func orAny(quota uint64) any {
 func (a *app) appsUsageCommand() *cobra.Command {
 	var since string
 	cmd := &cobra.Command{
-		Use: "usage [APP]", Short: "Show what apps have used, for a bill",
-		Long: `Show what an app has used, or all apps, at all nodes together: since the first of this
-month, or since another day of the last three months. Days are those of UTC.
+		Use: "usage [APP]", Short: "Show app usage for billing",
+		Long: `Show the cluster-wide usage of one app or all apps since the first day of this month.
+--since selects another day in the last three months. Days are in UTC.
 
-What a node has counted others know too, within a minute, so that it is in the sum
-while that node is away. A node that is killed forgets the last 5 s.`,
+Nodes share their counters within a minute, so the totals include offline nodes. A node
+that crashes loses its last 5 seconds of usage data.`,
 		Example: "  edge-node apps usage\n  edge-node apps usage shop --since 2026-11-01 --json",
 		Args:    cli.AtMostOne,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -98,6 +100,6 @@ while that node is away. A node that is killed forgets the last 5 s.`,
 			})
 		},
 	}
-	cmd.Flags().StringVar(&since, "since", "", "the first day that counts, such as 2026-11-01 (default: the first of this month)")
+	cmd.Flags().StringVar(&since, "since", "", "first day to include, such as 2026-11-01 (default: the first day of this month)")
 	return cmd
 }

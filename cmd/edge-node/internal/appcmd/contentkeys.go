@@ -18,36 +18,38 @@ import (
 func (a *app) contentKeyCommand() *cobra.Command {
 	in := 10 * time.Minute
 	cmd := &cobra.Command{
-		Use: "content-key APP", Short: "Make a key that encrypts what is said in an app",
-		Long: `Make a key that encrypts what is said in an app, on the disks of all nodes, and print it as a
-line for the file that content_keys names. It asks no node. What is said is encrypted with the
-newest key whose time has come, and read with any: so the line has to be in the files of all
-nodes before its time. Nodes read them again each minute.
+		Use: "content-key APP", Short: "Generate a key to encrypt an app's messages at rest",
+		Long: `Generate a key that encrypts an app's messages on disk. The command prints one line for
+the file that the content_keys setting names. It does not contact a node.
 
-Without its key what was said cannot be read, by nobody: keep a copy.`,
+Nodes encrypt with the newest active key and decrypt with any key. Add the line to the
+key file on every node before the key becomes active (see --in). Nodes reload the file
+every minute.
+
+Keep a copy of the key. Without it, the messages cannot be decrypted.`,
 		Example: "  edge-node apps content-key demo >> content-keys\n  edge-node apps content-key demo --in 24h",
 		Args:    cli.RequireArgs("APP"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if len(strings.Fields(args[0])) != 1 || args[0][0] == '#' {
-				return cli.Usagef("%q cannot be in a file of keys: it has spaces, or begins with #", args[0])
+				return cli.Usagef("invalid app name %q for a key file: must not contain spaces or start with #", args[0])
 			}
 			fmt.Fprintln(a.Stdout, seal.NewKey(args[0], time.Now().Add(in)))
 			return nil
 		},
 	}
-	cmd.Flags().DurationVar(&in, "in", in, "when the time of the key comes: once all nodes have it")
+	cmd.Flags().DurationVar(&in, "in", in, "delay until the key becomes active; all nodes must have the key by then")
 	return cmd
 }
 
 func (a *app) appsSealCommand() *cobra.Command {
 	within := 10 * time.Minute
 	cmd := &cobra.Command{
-		Use: "seal APP", Short: "Encrypt all that was said in an app with its newest content key",
-		Long: `Encrypt all that was said in an app with its newest content key: what was said before there was
-one, and what is under older ones. Then the disks of all nodes are scrubbed of what it was before.
-Once nothing is left an older key is not needed any more, save for nodes that were away.
+		Use: "seal APP", Short: "Re-encrypt an app's messages with its newest content key",
+		Long: `Re-encrypt all messages of an app with its newest content key, including messages that
+are not yet encrypted. The command then purges the old data from all disks. After that,
+only nodes that were offline still need the older keys.
 
-It may be interrupted and repeated, and people chat meanwhile.`,
+The app stays available. You can interrupt the command and run it again.`,
 		Example: "  edge-node apps seal demo",
 		Args:    cli.RequireArgs("APP"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -65,7 +67,7 @@ It may be interrupted and repeated, and people chat meanwhile.`,
 			return errors.Join(a.printSealed(&is), err)
 		},
 	}
-	cmd.Flags().DurationVar(&within, "within", within, "how long to wait for the disks of all nodes")
+	cmd.Flags().DurationVar(&within, "within", within, "how long to wait for all nodes to purge their disks")
 	return cmd
 }
 
@@ -73,13 +75,13 @@ func (a *app) printSealed(is *erase.Sealed) error {
 	if a.JSON {
 		return json.NewEncoder(a.Stdout).Encode(is)
 	}
-	fmt.Fprintf(a.Stdout, "%d events are under the newest key now\n", is.Events)
+	fmt.Fprintf(a.Stdout, "re-encrypted %d events with the newest key\n", is.Events)
 	a.printLeft(&is.Left)
 	if is.Unread > 0 {
-		return fmt.Errorf("%d events are as they were: %s", is.Unread, is.Why)
+		return fmt.Errorf("%d events were not re-encrypted: %s", is.Unread, is.Why)
 	}
 	if len(is.Waiting)+len(is.Unreached) == 0 {
-		fmt.Fprintln(a.Stdout, "nothing needs an older one")
+		fmt.Fprintln(a.Stdout, "older keys are no longer needed")
 	}
 	return nil
 }

@@ -15,30 +15,30 @@ import (
 
 func (a *app) usersCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "users", Short: "Export or remove what is known of a user", GroupID: cli.GroupMesh,
-		Long:    "Export what an app knows of a user, or remove them and what they have said, everywhere.",
+		Use: "users", Short: "Export or erase a user's data", GroupID: cli.GroupMesh,
+		Long:    "Export a user's data, or erase the user and the user's messages from an app.",
 		Example: "  edge-node users export bob --app demo --json\n  edge-node users erase bob --app demo --yes",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(a.exportUserCommand(), a.eraser(eraser{
-		use: "erase USER", arg: "USER", short: "Remove a user from all rooms, and all that they have said",
-		long: `Have a user leave all rooms of an app; one that they own gets another member for its owner.
-End their sessions first, or their devices may come back. Remove all that
-they have said there: messages with their edits, reactions, titles and other settings that are no
-rules, what is shown of these in the inboxes of others, reports that they made or that are about
-them, the user's own inbox, and then from the disks of all nodes. Their files follow within a
-quarter of an hour, and within an hour more from caches.
+		use: "erase USER", arg: "USER", short: "Erase a user and the user's messages",
+		long: `Erase a user from all rooms of an app and purge the data from all disks. Another member
+becomes the owner of each room that the user owns. End the user's sessions first, or the
+user's devices may reconnect.
 
-What stays: the places of their messages, with their name, the client_msg_id, who was mentioned
-and a hash of the text; the names of rooms and settings; the outcome of others' reports that were
-closed in their name; and what others have made their own, a quotation or a file that they have
-sent on. Exports are files of yours: to import an older one brings back what it has.
+Erased: the user's messages, edits, reactions and inbox; titles and other descriptive
+settings that the user set; previews in other inboxes; and reports by or about the user.
+Files are deleted within 15 minutes, and from caches within another hour.
 
-The app remembers who was erased, so that an older backup does not bring it back: who restores
-one leaves out what they had said until then.`,
+Kept: a placeholder for each message, with the user ID, client_msg_id, mentions and a
+hash of the text; the names of rooms and settings; the outcomes of other users' reports
+that the user closed; and quotes or files that other users forwarded.
+
+The app records the erasure, so restoring an older backup does not restore the user's
+messages. Importing an older export does restore them.`,
 		example: "  edge-node users erase bob --app demo --yes",
-		what:    "all that %s has said",
+		what:    "all messages of %s",
 		run: func(ctx context.Context, m erase.Mesh, app, user string) (erase.Report, error) {
 			return erase.User(ctx, m, app, user)
 		},
@@ -49,12 +49,12 @@ one leaves out what they had said until then.`,
 func (a *app) appsDeleteCommand() *cobra.Command {
 	var evenHeld bool
 	cmd := a.eraser(eraser{
-		use: "delete APP", arg: "APP", short: "Delete an app with all of its rooms",
-		long: `Delete an app: its tokens are good for nothing any more, all of its rooms, inboxes and
-messages are removed, and then the disks of all nodes are scrubbed of them. While a room of
-it is under hold, by its setting of that name, that is refused unless you say --even-held.`,
+		use: "delete APP", arg: "APP", short: "Delete an app and all its rooms",
+		long: `Delete an app. Its tokens become invalid, and all its rooms, inboxes and messages are
+purged from all disks. If a room has the "hold" setting, the command fails unless you
+pass --even-held.`,
 		example: "  edge-node apps delete demo --yes",
-		what:    "the app %s with all that it has",
+		what:    "app %s and all its data",
 		run: func(ctx context.Context, m erase.Mesh, _, app string) (erase.Report, error) {
 			if evenHeld {
 				return erase.App(ctx, m, app, "even-held")
@@ -62,7 +62,7 @@ it is under hold, by its setting of that name, that is refused unless you say --
 			return erase.App(ctx, m, app)
 		},
 	})
-	cmd.Flags().BoolVar(&evenHeld, "even-held", false, "delete it though a room has to keep all that was said")
+	cmd.Flags().BoolVar(&evenHeld, "even-held", false, `delete the app even if a room has the "hold" setting`)
 	return cmd
 }
 
@@ -80,16 +80,17 @@ func (a *app) eraser(x eraser) *cobra.Command {
 		Use: x.use, Short: x.short, Example: x.example, Args: cli.RequireArgs(x.arg),
 		Long: x.long + `
 
-Nodes that are away do it once they are back; who they are is said at the end, as are rooms that
-keep everything by their setting hold. Groups that do not answer are named, and make the exit
-status 1: the same command goes on with them, as it does after an interruption.
+You cannot undo this command. At the end, it lists rooms that the "hold" setting
+protects, and offline nodes, which purge their disks when they return. If a group does
+not respond, the command exits with status 1. After a failure or interruption, run it
+again.
 
-Backups are files of yours, and still have what was removed: those from before, and later ones that
-build on them, as edge-node backup list shows. Make a full one (edge-node backup create --full), and delete the others. There is no
-way back from here.`,
+Existing backups, and later backups that build on them, still contain the data (see
+"edge-node backup list"). Run "edge-node backup create --full", then delete the other
+backups.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !yes {
-				return cli.Usagef("this removes "+x.what+", for good. Say --yes if you mean it", args[0])
+				return cli.Usagef("this permanently deletes "+x.what+"; pass --yes to confirm", args[0])
 			}
 			mesh, err := a.LoadContext()
 			if err != nil {
@@ -114,11 +115,11 @@ way back from here.`,
 	}
 	f := cmd.Flags()
 	if x.arg == "USER" {
-		f.StringVar(&app, "app", "", "app (tenant) of the user (default: that of the context)")
+		f.StringVar(&app, "app", "", "app of the user (default: the context's app)")
 		cli.Must(cmd.RegisterFlagCompletionFunc("app", a.CompleteFromContext(cli.AppsOf)))
 	}
-	f.BoolVar(&yes, "yes", false, "do it")
-	f.DurationVar(&within, "within", within, "how long to wait for the disks of all nodes")
+	f.BoolVar(&yes, "yes", false, "confirm the deletion")
+	f.DurationVar(&within, "within", within, "how long to wait for all nodes to purge their disks")
 	return cmd
 }
 
@@ -127,25 +128,25 @@ func (a *app) printErased(r *erase.Report, app, what string) error {
 		return json.NewEncoder(a.Stdout).Encode(r)
 	}
 	for _, room := range r.Held {
-		fmt.Fprintf(a.Stdout, "kept by its setting hold: room %s\n", cli.Printable(room))
+		fmt.Fprintf(a.Stdout, "kept because of the hold setting: room %s\n", cli.Printable(room))
 	}
 	for _, room := range r.Leaving {
-		fmt.Fprintf(a.Stdout, "room %s was deleted before: all that was said there goes by itself, once everyone has heard that\n", cli.Printable(room))
+		fmt.Fprintf(a.Stdout, "room %s is already deleted; its messages are purged automatically after the deletion notices are delivered\n", cli.Printable(room))
 	}
 	a.printLeft(&r.Left)
 	switch {
 	case app != "" && r.Ranges+r.Rooms+len(r.Held)+len(r.Leaving)+len(r.Unreached) == 0:
-		fmt.Fprintf(a.Stdout, "nothing that %s has said was found in app %s: is it the right --app?\n", cli.Printable(what), cli.Printable(app))
+		fmt.Fprintf(a.Stdout, "no messages from %s found in app %s; check --app\n", cli.Printable(what), cli.Printable(app))
 	case len(r.Held)+len(r.Waiting)+len(r.Unreached)+len(r.Shown) == 0:
-		fmt.Fprintln(a.Stdout, "removed, also from all disks")
+		fmt.Fprintln(a.Stdout, "deleted and purged from all disks")
 	case len(r.Waiting)+len(r.Unreached)+len(r.Shown) == 0:
-		fmt.Fprintln(a.Stdout, "all else is removed, also from all disks")
+		fmt.Fprintln(a.Stdout, "everything else is deleted and purged from all disks")
 	}
 	if app != "" && r.Ranges > 0 {
-		fmt.Fprintln(a.Stdout, "files that were attached follow within a quarter of an hour, and within an hour more from caches")
+		fmt.Fprintln(a.Stdout, "attachments will be deleted within 15 minutes, and from caches within another hour")
 	}
 	if r.Noted > 0 {
-		fmt.Fprintf(a.Stdout, "backups that were begun before %s still have it, and so have those that build on them, until you delete them\n", time.UnixMilli(r.Noted).UTC().Format(time.RFC3339))
+		fmt.Fprintf(a.Stdout, "backups started before %s, and backups that build on them, contain the data until you delete them\n", time.UnixMilli(r.Noted).UTC().Format(time.RFC3339))
 	}
 	return nil
 }
@@ -153,6 +154,6 @@ func (a *app) printErased(r *erase.Report, app, what string) error {
 // printLeft says which disks are not done yet.
 func (a *app) printLeft(left *erase.Left) {
 	for _, w := range left.Waiting {
-		fmt.Fprintf(a.Stdout, "not done yet: the disk of %s, group %d; it is as soon as the node is back\n", w.Node, w.Group)
+		fmt.Fprintf(a.Stdout, "not purged yet: node %s, group %d; the node purges its disk when it is back online\n", w.Node, w.Group)
 	}
 }

@@ -19,10 +19,12 @@ import (
 
 func (a *app) filtersCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "filters", Short: "Lists of words and links that an app does not want",
-		Long: `Lists of words and links that an app does not want. Nodes look for them before a message
-is sent on, whatever its case, accents, width and look-alikes, with letters that are drawn
-out, apart, or written as digits.`,
+		Use: "filters", Short: "Manage word and link filters",
+		Long: `Manage the lists of words and links that an app blocks or masks.
+
+Nodes apply filters before they deliver a message. Matching ignores case, accents and
+character width. It also detects look-alike characters, repeated or spaced letters, and
+digits used as letters.`,
 		Example: "  edge-node apps filters list demo\n  edge-node apps filters put demo rude --words darn,heck --mask",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -50,12 +52,13 @@ func (a *app) filtersPutCommand() *cobra.Command {
 	h := directory.Hook{Kind: directory.Filter}
 	file := ""
 	cmd := &cobra.Command{
-		Use: "put APP NAME", Short: "Add a filter, or replace the one of this name",
-		Long: `Add a filter, or replace the one of this name. A word is matched whole; with a * before
-or behind it also as a part of others. It may have spaces.
+		Use: "put APP NAME", Short: "Add or replace a filter",
+		Long: `Add a filter, or replace the filter with the same name.
 
-A domain stands for those below it, too. * stands for all links, and those with a !
-before them may be linked to nevertheless.`,
+Words match as whole words and can contain spaces. Add * before or after a word to also
+match it inside other words.
+
+A domain also matches its subdomains. * matches all links, and !DOMAIN allows a domain.`,
 		Example: `  edge-node apps filters put demo rude --words 'darn,heck*' --mask
   edge-node apps filters put demo words --file words.txt
   edge-node apps filters put demo links --domains '*,!example.com'`,
@@ -73,10 +76,10 @@ before them may be linked to nevertheless.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&h.Words, "words", nil, "words that no message may have, such as darn,heck")
-	f.StringVar(&file, "file", "", "file with more words, one a line")
-	f.StringSliceVar(&h.Domains, "domains", nil, "domains that nobody may link to, such as spam.example")
-	f.BoolVar(&h.Mask, "mask", false, "cover with * what is found, and let the message go")
+	f.StringSliceVar(&h.Words, "words", nil, "words to block, such as darn,heck")
+	f.StringVar(&file, "file", "", "file with more words, one per line")
+	f.StringSliceVar(&h.Domains, "domains", nil, "link domains to block, such as spam.example")
+	f.BoolVar(&h.Mask, "mask", false, "replace matches with * instead of rejecting the message")
 	for _, flag := range []string{"words", "domains"} {
 		cli.Must(cmd.RegisterFlagCompletionFunc(flag, cobra.NoFileCompletions))
 	}
@@ -100,8 +103,8 @@ func readWords(name string) (words []string, err error) {
 
 func (a *app) filtersDeleteCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "delete APP NAME", Short: "Take a filter from an app",
-		Long:    "Take a filter from an app. What was masked stays so.",
+		Use: "delete APP NAME", Short: "Delete a filter",
+		Long:    "Delete a filter. Messages that are already masked stay masked.",
 		Example: "  edge-node apps filters delete demo rude",
 		Args:    cli.RequireArgs("APP", "NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -112,7 +115,7 @@ func (a *app) filtersDeleteCommand() *cobra.Command {
 
 // filters asks something whose answer is the hooks of an app, and shows its filters.
 func (a *app) filters(ctx context.Context, q *wire.Query) error {
-	return a.hooks(ctx, "NAME DOES WORDS DOMAINS", func(h starling.HookInfo) []any {
+	return a.hooks(ctx, "NAME ACTION WORDS DOMAINS", func(h starling.HookInfo) []any {
 		if h.Kind != directory.Filter {
 			return nil
 		}

@@ -17,14 +17,16 @@ import (
 
 func (a *app) issuersCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "issuers", Short: "Identity providers that sign in the users of an app",
-		Long: `Issuers are identity providers whose tokens sign in the users of an app, beside those
-that its own keys have signed. A token of one is a JWT signed with RS256, ES256 or
-EdDSA by a key of the issuer's key set (JWKS, RFC 7517), which each node fetches and
-keeps. Its sub is the user; whatever else it says grants nothing.
+		Use: "issuers", Short: "Manage external identity providers",
+		Long: `Manage the identity providers (issuers) whose tokens authenticate an app's users. Tokens
+signed with the app's own keys keep working.
 
-A node that cannot reach an issuer goes on with the key set that it has, for as long
-as key_set_life in its configuration says.`,
+An issuer's token is a JWT signed with RS256, ES256 or EdDSA. Each node fetches and
+caches the issuer's key set (JWKS, RFC 7517). The "sub" claim is the user ID; other
+claims grant no permissions.
+
+If an issuer is unreachable, a node uses the cached key set for the time that its
+key_set_life setting allows.`,
 		Example: "  edge-node apps issuers list demo\n  edge-node apps issuers put demo https://login.example.com https://login.example.com/jwks.json --audience chat",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -46,9 +48,9 @@ func (a *app) completeApp(cmd *cobra.Command, args []string, typed string) ([]st
 
 func (a *app) issuersListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list APP", Short: "List the issuers of an app, and how fresh their keys are",
-		Long: `List the issuers of an app, and how long ago the node that answers fetched their key
-sets. If it cannot fetch one now, the reason is there too; --data asks another node.`,
+		Use: "list APP", Short: "List the issuers of an app",
+		Long: `List the issuers of an app. FETCHED shows when the responding node last fetched each key
+set, and any fetch error. Use --data to query a specific node.`,
 		Example: "  edge-node apps issuers list demo\n  edge-node apps issuers list demo --json",
 		Args:    cli.RequireArgs("APP"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -60,14 +62,16 @@ sets. If it cannot fetch one now, the reason is there too; --data asks another n
 func (a *app) issuersPutCommand() *cobra.Command {
 	var audiences []string
 	cmd := &cobra.Command{
-		Use: "put APP ISSUER KEYSET", Short: "Add an issuer, or replace the one of this URL",
-		Long: `Add an issuer, or replace the one of this URL. ISSUER is the iss of its tokens to the
-letter, and KEYSET the URL of its key set: the issuer and the jwks_uri in its
-/.well-known/openid-configuration, if it has one. The key set must be at https://, or on
-the node's own machine.
+		Use: "put APP ISSUER KEYSET", Short: "Add or replace an issuer",
+		Long: `Add an issuer, or replace the issuer with the same URL.
 
-With --audience a token must name one of these in its aud. Without it every token of
-the issuer lets in, also one that was made for another service.`,
+ISSUER must exactly match the "iss" claim of the tokens. KEYSET is the URL of the key
+set; it must use HTTPS unless it is on the node's own machine. For OpenID Connect, use
+"issuer" and "jwks_uri" from /.well-known/openid-configuration.
+
+With --audience, a token's "aud" claim must contain one of the given values. Without
+--audience, every token from the issuer is accepted, including tokens for other
+services.`,
 		Example: `  edge-node apps issuers put demo https://login.example.com https://login.example.com/jwks.json --audience chat
   edge-node apps issuers put demo http://127.0.0.1:8080 http://127.0.0.1:8080/jwks.json`,
 		Args: cli.RequireArgs("APP", "ISSUER", "KEYSET"),
@@ -75,16 +79,16 @@ the issuer lets in, also one that was made for another service.`,
 			return a.issuers(cmd.Context(), admin.PutIssuer.Query(admin.PutIssuerArgs{ID: rand.Text(), App: args[0], Issuer: args[1], KeySet: args[2], Audiences: audiences}))
 		},
 	}
-	cmd.Flags().StringSliceVar(&audiences, "audience", nil, "audiences of which a token must name one, such as chat,web")
+	cmd.Flags().StringSliceVar(&audiences, "audience", nil, `accepted values of the "aud" claim, such as chat,web`)
 	cli.Must(cmd.RegisterFlagCompletionFunc("audience", cobra.NoFileCompletions))
 	return cmd
 }
 
 func (a *app) issuersDeleteCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "delete APP ISSUER", Short: "Take an issuer from an app",
-		Long: `Take an issuer from an app. Its tokens let in nobody any more; sessions that are open
-go on until their tokens expire.`,
+		Use: "delete APP ISSUER", Short: "Delete an issuer",
+		Long: `Delete an issuer. New connections with its tokens are rejected. Open sessions continue
+until their tokens expire.`,
 		Example: "  edge-node apps issuers delete demo https://login.example.com",
 		Args:    cli.RequireArgs("APP", "ISSUER"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -105,7 +109,7 @@ func (a *app) issuers(ctx context.Context, q *wire.Query) error {
 			fetched = cli.FormatAgo(time.Since(time.UnixMilli(i.FetchedMs))) + " ago"
 		}
 		if i.Failure != "" {
-			fetched += ", and not now: " + i.Failure
+			fetched += ", last attempt failed: " + i.Failure
 		}
 		return []any{i.Issuer, i.KeySet, cmp.Or(strings.Join(i.Audiences, ","), "(any)"), fetched}
 	})

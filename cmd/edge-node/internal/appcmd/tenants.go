@@ -20,9 +20,9 @@ import (
 
 func (a *app) appsShowCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "show [APP]", Short: "Show what apps have set for their people",
-		Long: `Show what an app has set for its people, or all apps: for how long they may edit and take
-back what they have said, for how long that is kept, and who may come in with how many devices.`,
+		Use: "show [APP]", Short: "Show app settings",
+		Long: `Show the settings of one app or all apps: the time limits for edits and deletions,
+message retention, guest access and device limits.`,
 		Example: "  edge-node apps show\n  edge-node apps show demo --json",
 		Args:    cli.AtMostOne,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -35,34 +35,35 @@ back what they have said, for how long that is kept, and who may come in with ho
 	}
 }
 
-const appsSetLong = `Set what an app wants of its people. What no flag names stays as it is. Nodes hear of it
-within moments.
+const appsSetLong = `Change the settings of an app. Only the settings that you pass change. Changes take
+effect within moments.
 
---edit and --recall are for how long people may edit and take back what they have said,
-such as 15m, or forever. Moderators take back at any time, and servers do both.
+--edit and --recall limit how long users can edit and delete their messages, for example
+15m or forever. Moderators can always delete messages. The app's server can always edit
+and delete them.
 
---keep is for how long what is said is kept, and --keep-messages how many of the last messages
-of a room are; a room may say otherwise by its settings keep_s and keep_messages, and keeps
-everything while it has the setting hold.
+--keep and --keep-messages set the message retention. The room settings keep_s and
+keep_messages override them. A room with the "hold" setting keeps all messages.
 
-With --devices kind a user has one phone, one browser and so on, by how the name of the
-device begins, up to a colon; with one a single device. The one that came last stays.
+--devices limits the connected devices of a user. "one" allows a single device. "kind"
+allows one device of each kind, where the kind is the part of the device name before the
+colon. The newest connection replaces the older one.
 
-With --guests who has no token may come in. Guests are called guest- and something new
-each time. They read and speak in rooms where outsiders may, and nothing else: they
-join no rooms and make none.
+--guests allows connections without a token. Each guest gets a new name that starts with
+"guest-". Guests can read and send in rooms that allow non-members to do so. They cannot
+join or create rooms.
 
-With --origins only web pages of these may come in as the app's; '' lets in all again.
+--origins restricts browser access to the given origins. Pass '' to allow all origins.
 
-With --sealed what is said has to be encrypted on all disks: a node that has no content
-key of the app takes none of it, and says so. See edge-node apps content-key.`
+--sealed requires encryption at rest. A node without a content key for the app rejects
+its messages; see "edge-node apps content-key".`
 
 func (a *app) appsSetCommand() *cobra.Command {
 	var edit, recall, keep, devices, origins string
 	var guests, sealed, chatPage bool
 	var messages uint32
 	cmd := &cobra.Command{
-		Use: "set APP", Short: "Set what people of an app may do, and for how long what they say is kept",
+		Use: "set APP", Short: "Change app settings",
 		Long:    appsSetLong,
 		Example: "  edge-node apps set demo --edit 15m --recall forever\n  edge-node apps set demo --guests\n  edge-node apps set demo --guests=false",
 		Args:    cli.RequireArgs("APP"),
@@ -74,7 +75,7 @@ func (a *app) appsSetCommand() *cobra.Command {
 				}
 				seconds, err := secondsOf(f.value)
 				if err != nil {
-					return cli.Usagef("--%s is %q: %v", f.name, f.value, err)
+					return cli.Usagef("invalid --%s %q: %v", f.name, f.value, err)
 				}
 				settings = append(settings, fmt.Sprintf("%s=%d", f.name, seconds))
 			}
@@ -88,7 +89,7 @@ func (a *app) appsSetCommand() *cobra.Command {
 				}
 			}
 			if len(settings) == 0 {
-				return cli.Usagef("what is to be set? Name --edit, --recall, --keep, --keep-messages, --devices, --guests, --origins or --sealed")
+				return cli.Usagef("no setting given: pass --edit, --recall, --keep, --keep-messages, --devices, --guests, --origins or --sealed")
 			}
 			answer, err := a.Query(cmd.Context(), admin.SetApp.Query(admin.SetAppArgs{ID: rand.Text(), App: args[0], Settings: settings}))
 			if err != nil {
@@ -97,16 +98,16 @@ func (a *app) appsSetCommand() *cobra.Command {
 			return a.showSettings(answer)
 		},
 	}
-	cmd.Flags().StringVar(&edit, "edit", forever, "for how long people may edit what they have said")
-	cmd.Flags().StringVar(&recall, "recall", "2m", "for how long they may take it back")
-	cmd.Flags().StringVar(&keep, "keep", forever, "for how long what is said is kept")
-	cmd.Flags().Uint32Var(&messages, "keep-messages", 0, "how many of the last messages of a room are kept; 0 = all")
-	cmd.Flags().StringVar(&devices, "devices", "any", "how many devices of a user may be connected: any, one of a kind, or one")
+	cmd.Flags().StringVar(&edit, "edit", forever, "how long users can edit their messages")
+	cmd.Flags().StringVar(&recall, "recall", "2m", "how long users can delete their messages")
+	cmd.Flags().StringVar(&keep, "keep", forever, "how long messages are kept")
+	cmd.Flags().Uint32Var(&messages, "keep-messages", 0, "number of recent messages to keep per room (0 keeps all)")
+	cmd.Flags().StringVar(&devices, "devices", "any", "connected devices allowed per user: any, kind (one of each kind) or one")
 	cli.Must(cmd.RegisterFlagCompletionFunc("devices", cobra.FixedCompletions([]string{"any", "kind", "one"}, cobra.ShellCompDirectiveNoFileComp)))
-	cmd.Flags().StringVar(&origins, "origins", "", "web pages that may come in, such as https://app.example.org,http://localhost:3000; default all")
+	cmd.Flags().StringVar(&origins, "origins", "", "allowed browser origins, such as https://app.example.org,http://localhost:3000 (default: all)")
 	cmd.Flags().BoolVar(&chatPage, "chat-page", false, "serve the chat page for this app at /chat/APP/ on every node")
-	cmd.Flags().BoolVar(&sealed, "sealed", false, "refuse what is said at nodes that have no key to encrypt it with")
-	cmd.Flags().BoolVar(&guests, "guests", false, "let in who has no token, with the rights of an outsider")
+	cmd.Flags().BoolVar(&sealed, "sealed", false, "reject messages on nodes that have no content key for the app")
+	cmd.Flags().BoolVar(&guests, "guests", false, "allow users without a token, with the permissions of non-members")
 	return cmd
 }
 
@@ -120,7 +121,7 @@ func secondsOf(text string) (uint32, error) {
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil || d < time.Second || d/time.Second >= 1<<32-1 {
-		return 0, fmt.Errorf("say a time of at least 1s, such as 15m, or %s", forever)
+		return 0, fmt.Errorf("must be a duration of at least 1s, such as 15m, or %s", forever)
 	}
 	return uint32(d / time.Second), nil
 }
@@ -158,7 +159,7 @@ func ofApps[A, T any](ctx context.Context, a *app, op admin.Op[A, []T], after fu
 			}
 			page, err := op.Decode(answer)
 			if err != nil {
-				return fmt.Errorf("the node's answer is no list of apps: %w", err)
+				return fmt.Errorf("invalid app list from node: %w", err)
 			}
 			all = append(all, page...)
 			if len(answer) < wire.ClientFrame/2 || len(page) == 0 {
@@ -187,23 +188,23 @@ func (a *app) showSettings(answer []byte) error {
 
 func (a *app) keysOfAppCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "keys", Short: "Keys that sign the tokens of an app, and what these may do",
-		Long: `Keys sign the tokens of an app. What a key has no scope for, none of its tokens may do,
-whatever it says: so give a server a key that can do no more than it has to.
+		Use: "keys", Short: "Manage the keys that sign an app's tokens",
+		Long: `Manage the keys that sign an app's tokens. A key's scopes limit all tokens that the key
+signs. Give each server a key with only the scopes that it needs.
 
-  read     follow and read rooms
-  send     say something, and change what was said
-  manage   make rooms, and say who is in them with which role
-  act_as   speak for any user of the app
+  read     subscribe to rooms and read their history
+  send     send and change messages
+  manage   create rooms and manage members and roles
+  act_as   act as any user of the app
 
-A key of the app starling with the scope read alone lets a program look at the mesh, and
-change nothing.`,
+For read-only monitoring of the cluster, create a key for the app "starling" with only
+the read scope.`,
 		Example: "  edge-node apps keys list demo\n  edge-node apps keys create demo search-indexer --scopes read,act_as",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	list := &cobra.Command{
-		Use: "list APP", Short: "List the keys of an app", Long: "List the keys of an app with their scopes. Their secrets are told to nobody again.",
+		Use: "list APP", Short: "List the keys of an app", Long: "List the keys of an app and their scopes. Secrets are not shown.",
 		Example: "  edge-node apps keys list demo", Args: cli.RequireArgs("APP"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.keys(cmd.Context(), admin.AppKeys.Query(admin.AppArgs{App: args[0]}))
@@ -211,21 +212,24 @@ change nothing.`,
 	}
 	var scopes []string
 	create := &cobra.Command{
-		Use: "create APP KEY", Short: "Make a key, and show its secret this once",
-		Long: `Make a key, and show its secret this once: a text that signs tokens as it is. KEY is its name, unique in the
-mesh: the kid in the header of the tokens that it signs.`,
+		Use: "create APP KEY", Short: "Create a signing key",
+		Long: `Create a signing key and print its secret. The secret is shown only once. Use it as a
+raw string to sign tokens; do not base64-decode it.
+
+KEY is the key ID, which must be unique in the cluster. Put it in the "kid" header of
+each token.`,
 		Example: "  edge-node apps keys create demo backend\n  edge-node apps keys create demo search-indexer --scopes read,act_as --json",
 		Args:    cli.RequireArgs("APP", "KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.keys(cmd.Context(), admin.PutAppKey.Query(admin.PutAppKeyArgs{ID: rand.Text(), App: args[0], Key: args[1], Scopes: scopes}))
 		},
 	}
-	create.Flags().StringSliceVar(&scopes, "scopes", nil, "what its tokens may do at most: "+strings.Join(grant.Scopes, ", ")+" (default: all)")
+	create.Flags().StringSliceVar(&scopes, "scopes", nil, "scopes that the key's tokens can have: "+strings.Join(grant.Scopes, ", ")+" (default: all)")
 	cli.Must(create.RegisterFlagCompletionFunc("scopes", cobra.FixedCompletions(grant.Scopes, cobra.ShellCompDirectiveNoFileComp)))
 	remove := &cobra.Command{
-		Use: "delete APP KEY", Short: "Take a key from an app",
-		Long: `Take a key from an app. Its tokens let in nobody any more; sessions that are open go on
-until their tokens expire.`,
+		Use: "delete APP KEY", Short: "Delete a signing key",
+		Long: `Delete a signing key. New connections with its tokens are rejected. Open sessions
+continue until their tokens expire.`,
 		Example: "  edge-node apps keys delete demo search-indexer", Args: cli.RequireArgs("APP", "KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.keys(cmd.Context(), admin.DeleteAppKey.Query(admin.DeleteAppKeyArgs{ID: rand.Text(), App: args[0], Key: args[1]}))

@@ -25,15 +25,15 @@ func (a *app) tokenCommand() *cobra.Command {
 	var expires time.Duration
 	var actAs, isOperator bool
 	cmd := &cobra.Command{
-		Use: "token USER", Short: "Mint a token for a user", GroupID: cli.GroupChat,
-		Long: `Mint a token with the key of an app that the context holds. Whoever has it is
-that user until it expires.
+		Use: "token USER", Short: "Create a token for a user", GroupID: cli.GroupChat,
+		Long: `Create a token for a user, signed with the app key in the context. Anyone with the token
+can act as that user until the token expires.
 
-With --act-as-any its bearer may speak for every user of the app; with --operator
-it is one of the system's own app, and its bearer may look at the mesh.
+--act-as-any lets the token act as any user of the app. --operator creates a token for
+the system app, which gives operator access to the cluster.
 
-With --room it is for certain rooms only, and says what its bearer may do there at
-most: read, send, manage. * at the end stands for all rooms that begin so.`,
+--room limits the token to specific rooms and scopes (read, send, manage). A trailing *
+matches all rooms with that prefix.`,
 		Example: `  edge-node token alice
   edge-node token alice --room 'team/*=read+send' --room news=read
   edge-node token carol --expires 15m --json
@@ -42,14 +42,14 @@ most: read, send, manage. * at the end stands for all rooms that begin so.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case len(args) == 1 && as != "" && as != args[0]:
-				return cli.Usagef("for %q or for %q? Name one user", args[0], as)
+				return cli.Usagef("conflicting users %q and %q: pass either USER or --as", args[0], as)
 			case len(args) == 1:
 				as = args[0]
 			case as == "":
-				return cli.Usagef("for whom? edge-node token USER")
+				return cli.Usagef("missing USER; usage: edge-node token USER")
 			}
 			if expires <= 0 || expires > maxTokenLife {
-				return cli.Usagef("--expires is %v: more than 0, and at most %v", expires, maxTokenLife)
+				return cli.Usagef("invalid --expires %v: must be greater than 0 and at most %v", expires, maxTokenLife)
 			}
 			claims := edge.Claims{User: as, Expires: time.Now().Add(expires)}
 			if isOperator {
@@ -69,7 +69,7 @@ most: read, send, manage. * at the end stands for all rooms that begin so.`,
 			}
 			k, ok := mesh.Keys[app]
 			if !ok {
-				return fmt.Errorf("context %q has no key of app %q", mesh.Name, app)
+				return fmt.Errorf("context %q has no key for app %q", mesh.Name, app)
 			}
 			token, err := edge.Mint(edge.Key{ID: k.ID, App: app, Secret: k.Secret}, claims)
 			if err != nil {
@@ -79,13 +79,13 @@ most: read, send, manage. * at the end stands for all rooms that begin so.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&as, "as", "", "the user, as with the other commands")
-	f.StringVar(&app, "app", "", "app (tenant) of the user (default: that of the context)")
-	f.DurationVar(&expires, "expires", wire.TokenLife, "how long the token is good for, at most 24h; nodes with the limits of production take 1h")
+	f.StringVar(&as, "as", "", "user of the token (alternative to USER)")
+	f.StringVar(&app, "app", "", "app of the user (default: the context's app)")
+	f.DurationVar(&expires, "expires", wire.TokenLife, "token lifetime, at most 24h; nodes with production limits accept at most 1h")
 	cli.Must(cmd.RegisterFlagCompletionFunc("app", a.CompleteFromContext(cli.AppsOf)))
-	f.StringToStringVar(&rooms, "room", nil, "a room, or how ids begin, and what the bearer may do there, such as 'team/*=read+send'; may be repeated")
-	f.BoolVar(&actAs, "act-as-any", false, "let the bearer speak for every user of the app")
-	f.BoolVar(&isOperator, "operator", false, "let the bearer look at the mesh (app "+directory.SystemApp+")")
+	f.StringToStringVar(&rooms, "room", nil, "room or prefix, with the allowed scopes, such as 'team/*=read+send' (repeatable)")
+	f.BoolVar(&actAs, "act-as-any", false, "let the token act as any user of the app")
+	f.BoolVar(&isOperator, "operator", false, "create an operator token (app "+directory.SystemApp+")")
 	return cmd
 }
 
@@ -109,7 +109,7 @@ func roomGrants(rooms map[string]string) (map[string][]string, error) {
 		scopes := strings.Split(text, "+")
 		for _, s := range scopes {
 			if !slices.Contains(grant.Scopes, s) {
-				return nil, cli.Usagef("--room %s=%s: there is no scope %q, but %s", pattern, text, s, strings.Join(grant.Scopes, ", "))
+				return nil, cli.Usagef("invalid --room %s=%s: unknown scope %q; valid scopes: %s", pattern, text, s, strings.Join(grant.Scopes, ", "))
 			}
 		}
 		if all == nil {

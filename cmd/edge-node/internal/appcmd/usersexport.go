@@ -18,14 +18,16 @@ import (
 func (a *app) exportUserCommand() *cobra.Command {
 	u := cli.UserFlags{Name: "exporter"}
 	cmd := &cobra.Command{
-		Use: "export USER", Short: "Write all that an app knows of a user",
-		Long: `Write all that an app knows of a user to standard output, one event per line, room by room:
-what they have said, edited and taken back, their reactions, when they came, went and got a role,
-the reports that they made, and their inbox with what they have read and what is to be said later.
-With --json the lines are as those of edge-node export.
+		Use: "export USER", Short: "Export all data of a user",
+		Long: `Write all data of a user to standard output, one event per line, grouped by room. --json
+uses the same format as "edge-node export".
 
-It reads all rooms of the app. If some cannot be read now that is said at the end, and makes the
-exit status 1.`,
+The export contains the user's messages, edits, deletions, reactions, membership and
+role changes, and reports. It also contains the user's inbox, with read positions and
+scheduled messages.
+
+The command reads all rooms of the app. If some rooms are unavailable, it reports that
+at the end and exits with status 1.`,
 		Example: "  edge-node users export bob --app demo --json > bob.jsonl",
 		Args:    cli.RequireArgs("USER"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -37,7 +39,7 @@ exit status 1.`,
 			out := bufio.NewWriterSize(a.Stdout, 64<<10)
 			n, err := exportUser(cmd.Context(), c, args[0], a.EventWriter(out))
 			if err == nil && n == 0 {
-				fmt.Fprintf(a.Stderr, "edge-node: nothing is known of %s: is it the right --app?\n", cli.Printable(args[0]))
+				fmt.Fprintf(a.Stderr, "edge-node: no data found for user %s; check --app\n", cli.Printable(args[0]))
 			}
 			return errors.Join(err, out.Flush(), a.MissingRooms(cmd.Context()))
 		},

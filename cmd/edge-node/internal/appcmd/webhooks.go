@@ -23,13 +23,15 @@ import (
 
 func (a *app) webhooksCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "webhooks", Short: "Tell an app's backend what happens in its rooms", GroupID: cli.GroupMesh,
-		Long: `Tell an app's backend what happens in its rooms: each event goes to each webhook by POST,
-at least once and in the order of its room, for as long as it takes. Or ask the backend
-before a message is committed, with --before-send.
+		Use: "webhooks", Short: "Manage webhooks and pre-send hooks", GroupID: cli.GroupMesh,
+		Long: `Manage the webhooks of an app.
 
-Requests are signed as Standard Webhooks are. The configuration of the nodes says with
-hook_networks which private addresses they may be made to.`,
+A webhook receives each room event by HTTP POST, at least once and in order for each
+room. Failed deliveries are retried until they succeed. A pre-send hook (--before-send)
+instead checks each message before it is committed.
+
+Requests are signed according to the Standard Webhooks specification. The node setting
+hook_networks lists the private networks that webhooks may use.`,
 		Example: "  edge-node webhooks put demo crm https://crm.example.com/starling\n  edge-node webhooks list demo",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -43,8 +45,9 @@ hook_networks which private addresses they may be made to.`,
 
 func (a *app) webhooksListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list APP", Short: "List the webhooks of an app, and how they fare",
-		Long:    "List the webhooks of an app: in how many rooms something waits for each, and why it\ncould not be delivered last.",
+		Use: "list APP", Short: "List the webhooks of an app and their status",
+		Long: `List the webhooks of an app. WAITING shows the number of rooms with undelivered events,
+and the last delivery error.`,
 		Example: "  edge-node webhooks list demo\n  edge-node webhooks list demo --json",
 		Args:    cli.RequireArgs("APP"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -57,34 +60,35 @@ func (a *app) webhooksPutCommand() *cobra.Command {
 	h := directory.Hook{Kind: directory.Webhook}
 	before, within := false, 500*time.Millisecond
 	cmd := &cobra.Command{
-		Use: "put APP NAME URL", Short: "Add a webhook, or replace the one of this name",
-		Long: `Add a webhook, or replace the one of this name, which keeps its secret, and print that. A new
-one hears of what happens from now on.
+		Use: "put APP NAME URL", Short: "Add or replace a webhook",
+		Long: `Add or replace a webhook, and print its signing secret. A replaced webhook keeps its
+secret. A new webhook receives only events that happen after its creation.
 
-With --before-send it is asked before a message is committed, and may accept, reject or
-rewrite it. Without an answer in time the message goes through, or with --closed does not.`,
+With --before-send, the hook is called before each message is committed. It can accept,
+reject or rewrite the message. If the hook does not respond in time, the message is
+accepted, or rejected if you set --closed.`,
 		Example: `  edge-node webhooks put demo crm https://crm.example.com/starling --events message,edit,recall
-  edge-node webhooks put demo judge https://crm.example.com/judge --before-send --within 300ms --closed`,
+  edge-node webhooks put demo moderation https://crm.example.com/moderate --before-send --within 300ms --closed`,
 		Args: cli.RequireArgs("APP", "NAME", "URL"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			h.Name, h.URL = args[1], args[2]
 			switch {
 			case before && (len(h.Events) > 0 || h.Batch > 0):
-				return cli.Usagef("--events and --batch are of webhooks that are told afterwards, not of those with --before-send")
+				return cli.Usagef("cannot use --events or --batch with --before-send")
 			case before:
 				h.Kind, h.WithinMs = directory.BeforeSend, int(within.Milliseconds())
 			case h.Closed || cmd.Flags().Changed("within"):
-				return cli.Usagef("--within and --closed need --before-send")
+				return cli.Usagef("--within and --closed require --before-send")
 			}
 			return a.putWebhook(cmd.Context(), args[0], h)
 		},
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&h.Events, "events", nil, "kinds of events that it hears of, such as message,edit (default all)")
-	f.IntVar(&h.Batch, "batch", 0, "send lists of up to so many events, 100 at most, for busy rooms (default one event, in no list)")
-	f.BoolVar(&before, "before-send", false, "ask it before a message is committed")
-	f.DurationVar(&within, "within", within, "how long it has for its answer, 5s at most")
-	f.BoolVar(&h.Closed, "closed", false, "let no message go without its answer")
+	f.StringSliceVar(&h.Events, "events", nil, "event kinds to deliver, such as message,edit (default all)")
+	f.IntVar(&h.Batch, "batch", 0, "deliver JSON arrays of up to this many events, at most 100 (default: one event per request, not in an array)")
+	f.BoolVar(&before, "before-send", false, "call the hook before each message is committed")
+	f.DurationVar(&within, "within", within, "timeout of the pre-send hook (at most 5s)")
+	f.BoolVar(&h.Closed, "closed", false, "reject messages if the pre-send hook does not respond (fail closed)")
 	cli.Must(cmd.RegisterFlagCompletionFunc("events", cobra.FixedCompletions(hook.Kinds(), cobra.ShellCompDirectiveNoFileComp)))
 	return cmd
 }
@@ -126,8 +130,8 @@ func (a *app) showSecret(secret []byte) error {
 
 func (a *app) webhooksDeleteCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "delete APP NAME", Short: "Take a webhook from an app",
-		Long:    "Take a webhook from an app. What it has not heard yet it never will.",
+		Use: "delete APP NAME", Short: "Delete a webhook",
+		Long:    "Delete a webhook. Its undelivered events are discarded.",
 		Example: "  edge-node webhooks delete demo crm",
 		Args:    cli.RequireArgs("APP", "NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -139,9 +143,9 @@ func (a *app) webhooksDeleteCommand() *cobra.Command {
 func (a *app) webhooksSecretCommand() *cobra.Command {
 	end := false
 	cmd := &cobra.Command{
-		Use: "secret APP NAME", Short: "Give a webhook another secret",
-		Long: `Give a webhook another secret, and print it. Requests are signed with it and with the one
-before, until --end says that nobody needs that any more.`,
+		Use: "secret APP NAME", Short: "Rotate a webhook's signing secret",
+		Long: `Generate and print a new signing secret for a webhook. Requests are signed with both the
+new and the previous secret until you run the command with --end.`,
 		Example: "  edge-node webhooks secret demo crm\n  edge-node webhooks secret demo crm --end",
 		Args:    cli.RequireArgs("APP", "NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -156,14 +160,15 @@ before, until --end says that nobody needs that any more.`,
 			return a.showSecret(secret)
 		},
 	}
-	cmd.Flags().BoolVar(&end, "end", false, "sign with the newest secret only")
+	cmd.Flags().BoolVar(&end, "end", false, "finish the rotation and sign only with the newest secret")
 	return cmd
 }
 
 func (a *app) webhooksTestCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "test APP NAME", Short: "Send a webhook an event that says nothing",
-		Long:    "Send a webhook an event of the type im.starling.test, from the node that answers, and say\nwhat came of it.",
+		Use: "test APP NAME", Short: "Send a test event to a webhook",
+		Long: `Send an im.starling.test event to a webhook from the responding node, and show the
+result.`,
 		Example: "  edge-node webhooks test demo crm",
 		Args:    cli.RequireArgs("APP", "NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -174,14 +179,14 @@ func (a *app) webhooksTestCommand() *cobra.Command {
 			test, err := admin.TestHook.Decode(answer)
 			switch {
 			case err != nil:
-				return fmt.Errorf("the node's answer cannot be read: %w", err)
+				return fmt.Errorf("invalid response from node: %w", err)
 			case a.JSON:
 				fmt.Fprintf(a.Stdout, "%s\n", answer)
 				return nil
 			case test.Failure != "":
-				return fmt.Errorf("from %s: %s", test.Node, test.Failure)
+				return fmt.Errorf("test request from %s failed: %s", test.Node, test.Failure)
 			}
-			fmt.Fprintf(a.Stdout, "%s was answered after %d ms\n", test.Node, test.Ms)
+			fmt.Fprintf(a.Stdout, "%s received a response in %d ms\n", test.Node, test.Ms)
 			return nil
 		},
 	}
@@ -190,10 +195,13 @@ func (a *app) webhooksTestCommand() *cobra.Command {
 func (a *app) webhooksReplayCommand() *cobra.Command {
 	from, room := "", ""
 	cmd := &cobra.Command{
-		Use: "replay APP NAME --from SEQ|TIME", Short: "Have a webhook hear again what has happened",
-		Long: `Have a webhook hear again what has happened, in one room from a seq on, or in one or all
-rooms from a time on. The events are those that it got, byte by byte, but for texts that
-were taken back since. A seq after the last one it has heard passes over what is between.`,
+		Use: "replay APP NAME --from SEQ|TIME", Short: "Redeliver past events to a webhook",
+		Long: `Redeliver past events to a webhook. Start from a sequence number in one room, or from a
+time in one room or all rooms.
+
+The events are identical to the originals, except for message texts that were deleted
+later. If the sequence number is ahead of the webhook's position, the events in between
+are skipped.`,
 		Example: `  edge-node webhooks replay demo crm --room lobby --from 17
   edge-node webhooks replay demo crm --from 2h
   edge-node webhooks replay demo crm --from 2026-12-24T18:00:00Z`,
@@ -204,13 +212,13 @@ were taken back since. A seq after the last one it has heard passes over what is
 				return err
 			}
 			if strings.HasPrefix(since, "seq=") && room == "" {
-				return cli.Usagef("--from is a seq, and --room names no room")
+				return cli.Usagef("--from with a sequence number requires --room")
 			}
 			return a.replayWebhook(cmd.Context(), admin.ReplayHookArgs{App: args[0], Name: args[1], From: since}, room)
 		},
 	}
-	cmd.Flags().StringVar(&from, "from", "", "the first event: its seq, a time, or how long ago")
-	cmd.Flags().StringVar(&room, "room", "", "the room (default all rooms of the app)")
+	cmd.Flags().StringVar(&from, "from", "", "first event to deliver: a sequence number, a time, or a duration before now")
+	cmd.Flags().StringVar(&room, "room", "", "replay only this room (default: all rooms of the app)")
 	cli.Must(cmd.RegisterFlagCompletionFunc("from", cobra.NoFileCompletions))
 	cli.Must(cmd.RegisterFlagCompletionFunc("room", a.CompleteRoom))
 	return cmd
@@ -226,7 +234,7 @@ func replayFrom(from string, now time.Time) (string, error) {
 	}
 	at, err := time.Parse(time.RFC3339, from)
 	if err != nil {
-		return "", cli.Usagef("--from is %q, neither a seq nor a time such as 2h or 2026-12-24T18:00:00Z", from)
+		return "", cli.Usagef("invalid --from %q: must be a sequence number, a duration such as 2h, or a time such as 2026-12-24T18:00:00Z", from)
 	}
 	return fmt.Sprint("ms=", at.UnixMilli()), nil
 }
@@ -243,7 +251,7 @@ func (a *app) replayWebhook(ctx context.Context, args admin.ReplayHookArgs, room
 			return err
 		}
 		if rooms += is.Rooms; is.Last == "" {
-			fmt.Fprintf(a.Stdout, "%d rooms are told again\n", rooms)
+			fmt.Fprintf(a.Stdout, "rooms scheduled for redelivery: %d\n", rooms)
 			return nil
 		}
 		args.Room, args.After = &is.Last, true
@@ -252,13 +260,13 @@ func (a *app) replayWebhook(ctx context.Context, args admin.ReplayHookArgs, room
 
 // webhooks asks something whose answer is the hooks of an app, and shows those with a URL.
 func (a *app) webhooks(ctx context.Context, q *wire.Query) error {
-	return a.hooks(ctx, "NAME URL HEARS WAITING", func(h starling.HookInfo) []any {
+	return a.hooks(ctx, "NAME URL EVENTS WAITING", func(h starling.HookInfo) []any {
 		if h.URL == "" {
 			return nil
 		}
 		hears := cmp.Or(strings.Join(h.Events, ","), "(all)")
 		if h.Kind == directory.BeforeSend {
-			hears = fmt.Sprintf("before, %v", time.Duration(h.WithinMs)*time.Millisecond)
+			hears = fmt.Sprintf("before-send, %v", time.Duration(h.WithinMs)*time.Millisecond)
 			if h.Closed {
 				hears += ", closed"
 			}
@@ -279,7 +287,7 @@ func (a *app) hooks(ctx context.Context, columns string, row func(starling.HookI
 	}
 	var all, shown []starling.HookInfo
 	if err := json.Unmarshal(answer, &all); err != nil {
-		return fmt.Errorf("the node's answer is no list: %w", err)
+		return fmt.Errorf("invalid response from node: %w", err)
 	}
 	for _, h := range all {
 		if row(h) != nil {

@@ -20,25 +20,21 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-const benchLong = `Send messages to rooms of the mesh as fast as it acknowledges them, and say how
-many that were a second, and how long each took.
+const benchLong = `Measure the cluster's message throughput and latency.
 
-Always exactly --window sends are unanswered, dealt evenly to the --sessions,
-which connect to one node of the region after the other. Each of the rooms
-belongs to one session. First every room is made and the mesh is under load for
-the time of --warm-up; then what is acknowledged counts, for --seconds or until
---messages of them. A send that ends otherwise than with an ack ends the run.
-With --rate so many sends begin in a second once every room is made, evenly, and
-no more than --window are unanswered.
+The benchmark keeps --window messages in flight, divided evenly among --sessions. The
+sessions are spread over the nodes of one region, and each room belongs to one session.
+--rate limits the number of sends per second after the rooms are created.
 
-The messages stay in the mesh, in rooms whose names begin with bench/ and the
---name of the run; one name twice means the same rooms twice. With the
-limits "production" the mesh holds each session to 20 sends a second; "dev" has
-the limits "bench", unless told otherwise.
+The benchmark first creates the rooms and runs for the --warm-up time. Then it measures
+for --seconds, or until --messages are acknowledged. Any failed send stops the run.
 
-The times are those from a send to its ack, which means: on the disks of a
-quorum. CLIENT µS is what this command, not the mesh, takes of a processor per
-message.`
+The messages stay in the cluster, in rooms whose names start with bench/ and the --name
+of the run. Runs with the same name use the same rooms. The "production" limits allow 20
+sends per second per session; "edge-node dev" uses the "bench" limits by default.
+
+Latency is the time from a send to its acknowledgement, which means that a quorum has
+the message on disk. CLIENT µS is the CPU time that this command uses per message.`
 
 // benchOptions are the flags of bench.
 type benchOptions struct {
@@ -66,7 +62,7 @@ const (
 func (a *app) benchCommand() *cobra.Command {
 	var o benchOptions
 	cmd := &cobra.Command{
-		Use: "bench", Short: "Measure how many messages the mesh takes", GroupID: cli.GroupMesh,
+		Use: "bench", Short: "Measure message throughput and latency", GroupID: cli.GroupMesh,
 		Long: benchLong,
 		Example: `  edge-node bench
   edge-node bench --rooms 1 --window 1 --seconds 5
@@ -82,40 +78,40 @@ func (a *app) benchCommand() *cobra.Command {
 	}
 	o.AddFlags(a.App, cmd)
 	f := cmd.Flags()
-	f.StringVar(&o.run, "name", "", "name in the names of the rooms (default: one that no other run has)")
-	f.IntVar(&o.rooms, "rooms", 200, "rooms to send to, in turn")
-	f.IntVar(&o.sessions, "sessions", 3, "sessions that send; no more than --window are used")
-	f.IntVar(&o.window, "window", 256, "sends that are unanswered at any time, of all sessions together")
-	f.IntVar(&o.size, "size", 128, "bytes of each message's content")
-	f.Float64Var(&o.seconds, "seconds", 10, "how long to count")
-	f.IntVar(&o.messages, "messages", 0, "count until so many are acknowledged, instead of --seconds")
-	f.Float64Var(&o.rate, "rate", 0, "sends that begin in a second; 0 = as many as the window lets through")
-	f.DurationVar(&o.warmUp, "warm-up", 2*time.Second, "how long to send before it counts")
+	f.StringVar(&o.run, "name", "", "run name, used in the room names (default: random)")
+	f.IntVar(&o.rooms, "rooms", 200, "number of rooms to send to")
+	f.IntVar(&o.sessions, "sessions", 3, "number of sending sessions (at most --window)")
+	f.IntVar(&o.window, "window", 256, "maximum unacknowledged messages, across all sessions")
+	f.IntVar(&o.size, "size", 128, "message size in bytes")
+	f.Float64Var(&o.seconds, "seconds", 10, "measurement duration in seconds")
+	f.IntVar(&o.messages, "messages", 0, "stop after this many acknowledged messages, instead of after --seconds")
+	f.Float64Var(&o.rate, "rate", 0, "sends per second (0 means limited only by --window)")
+	f.DurationVar(&o.warmUp, "warm-up", 2*time.Second, "time to send before the measurement starts")
 	return cmd
 }
 
 func (o *benchOptions) check(asked func(flag string) bool) error {
 	switch {
 	case o.rooms < 1 || o.rooms > maxBenchRooms:
-		return cli.Usagef("--rooms is %d, not 1 to %d", o.rooms, maxBenchRooms)
+		return cli.Usagef("invalid --rooms %d: must be between 1 and %d", o.rooms, maxBenchRooms)
 	case o.sessions < 1 || o.sessions > cli.MaxSessions:
-		return cli.Usagef("--sessions is %d, not 1 to %d", o.sessions, cli.MaxSessions)
+		return cli.Usagef("invalid --sessions %d: must be between 1 and %d", o.sessions, cli.MaxSessions)
 	case o.window < 1 || o.window > cli.MaxWindow:
-		return cli.Usagef("--window is %d, not 1 to %d", o.window, cli.MaxWindow)
+		return cli.Usagef("invalid --window %d: must be between 1 and %d", o.window, cli.MaxWindow)
 	case o.size < 1 || o.size > wire.Content:
-		return cli.Usagef("--size is %d, not 1 to %d", o.size, wire.Content)
+		return cli.Usagef("invalid --size %d: must be between 1 and %d", o.size, wire.Content)
 	case !(o.seconds > 0 && o.seconds <= maxBenchSeconds):
-		return cli.Usagef("--seconds is %v, not above 0 and up to %d", o.seconds, maxBenchSeconds)
+		return cli.Usagef("invalid --seconds %v: must be greater than 0 and at most %d", o.seconds, maxBenchSeconds)
 	case o.messages < 0 || o.messages == 0 && asked("messages"):
-		return cli.Usagef("--messages is %d", o.messages)
+		return cli.Usagef("invalid --messages %d: must be at least 1", o.messages)
 	case o.messages > 0 && asked("seconds"):
-		return cli.Usagef("--seconds and --messages exclude each other")
+		return cli.Usagef("cannot use --seconds with --messages")
 	case o.rate != 0 && !(o.rate >= minBenchRate && o.rate <= maxBenchRate):
-		return cli.Usagef("--rate is %v, not %v to %d, or 0", o.rate, minBenchRate, maxBenchRate)
+		return cli.Usagef("invalid --rate %v: must be 0, or between %v and %d", o.rate, minBenchRate, maxBenchRate)
 	case len(o.run) > maxBenchName || o.run != cli.Printable(o.run) || asked("name") && o.run == "":
-		return cli.Usagef("--name is %q, not 1 to %d bytes without control characters", o.run, maxBenchName)
+		return cli.Usagef("invalid --name %q: must be 1 to %d bytes without control characters", o.run, maxBenchName)
 	case o.warmUp < 0:
-		return cli.Usagef("--warm-up is %v", o.warmUp)
+		return cli.Usagef("invalid --warm-up %v: must not be negative", o.warmUp)
 	}
 	o.sessions = min(o.sessions, o.window, o.rooms)
 	return nil
@@ -157,9 +153,9 @@ func (a *app) bench(ctx context.Context, o *benchOptions) error {
 	measured, err := load.Run(ctx, cfg)
 	switch {
 	case errors.Is(err, context.Canceled):
-		return errors.New("the bench was interrupted before it was done")
+		return errors.New("benchmark interrupted")
 	case err != nil:
-		return fmt.Errorf("the bench failed: %w", err)
+		return fmt.Errorf("benchmark failed: %w", err)
 	}
 	return a.printBench(benchOutcome(o, measured, used))
 }
@@ -199,9 +195,9 @@ func (a *app) benchSays(o *benchOptions, p load.Progress) {
 	text := ""
 	switch {
 	case p.Phase == load.Making:
-		text = fmt.Sprintf("%.1f s, %d of %s made", p.Took.Seconds(), p.Messages, cli.Plural(o.rooms, "room"))
+		text = fmt.Sprintf("%.1f s, %d of %s created", p.Took.Seconds(), p.Messages, cli.Plural(o.rooms, "room"))
 	case p.Phase == load.WarmingUp:
-		text = fmt.Sprintf("%s made in %.1f s, warming up for %v", cli.Plural(o.rooms, "room"), p.Took.Seconds(), o.warmUp)
+		text = fmt.Sprintf("%s created in %.1f s, warming up for %v", cli.Plural(o.rooms, "room"), p.Took.Seconds(), o.warmUp)
 	case p.Phase == load.Done:
 		text = "done counting"
 	case p.Took == 0:

@@ -22,36 +22,34 @@ import (
 	"github.com/starling-im/starling/edge"
 )
 
-const replayLong = `Play a recorded chat through the mesh, and judge what comes out.
+const replayLong = `Send a recorded chat through the cluster and verify the delivery.
 
-FILE, plain or compressed with gzip, has one record per line:
+FILE has one JSON record per line and can be compressed with gzip:
 
   {"t":1101000000000,"room":"#ubuntu","from":"nick","kind":"message","text":"hi"}
 
-where t is Unix time in milliseconds and kind is message, action, join or leave.
-Dialogues {"lang","src","dialog","turn","text"} work too: they become rooms
-lang/<lang> and users <src>-<turn mod 7>. Every user is at one region, always
-the same; every room has followers in every region, each of which talks only to
-its own region's nodes. Each record becomes exactly one event.
+"t" is in Unix milliseconds, and "kind" is message, action, join or leave. Dialogue
+records {"lang","src","dialog","turn","text"} also work; they use the room lang/<lang>
+and the user <src>-<turn mod 7>. The replay stops at the first invalid line and reports
+it.
 
-The ids of the messages derive from --run and the line numbers, so the same name
-goes on where it stopped, and nothing doubles: the summary says how many records
-were there before. Their acks are appended to --acks again. It stops at the first
-line that is no record, and names it; what was sent before that counts.
+Each record becomes one event. Each user always sends from the same region. Each room
+has subscribers in every region, which connect only to that region's nodes. Up to 64
+sessions send for all users, so the token needs act_as: *.
 
-The summary is computed from what the followers received: gaps, duplicates,
-disorder, changed contents, and a hash of each region's view, which must be the
-same everywhere. Any anomaly makes the exit status 1. With --json the summary is
-one object on the last line. In its tables
+Message IDs derive from --run and the line number. Repeat a run name to resume without
+duplicates. The summary counts the records that already existed, and their
+acknowledgements are appended to --acks again.
 
-  COPIES   is how many copies of an event came into the region from others, per
-           event whose room is at home elsewhere; 1 is the least, and - is unknown
-           or no such event
-  (bound)  with --wan, is the least time that light and a quorum allow: half a
-           round trip to the room's home, one from there to the nearest other
-           region, and half a one back
+The summary reports gaps, duplicates, reordering and changed content. It also shows a
+hash of each region's history, which must be the same in all regions. Any anomaly sets
+the exit status to 1. With --json, the summary is the last line.
 
-At most 64 sessions speak for all users, which takes a token with act_as: *.`
+  COPIES    copies received from other regions, per event of a remote room;
+            1 is optimal, and "-" means unknown or no such events
+  (bound)   with --wan, the lowest possible latency: half a round trip to the
+            room's home region, one round trip from there to the nearest other
+            region, and half a round trip back`
 
 // replayOptions are the flags of replay.
 type replayOptions struct {
@@ -71,7 +69,7 @@ const (
 func (a *app) replayCommand() *cobra.Command {
 	var o replayOptions
 	cmd := &cobra.Command{
-		Use: "replay FILE", Short: "Play a recorded chat and judge what is delivered", GroupID: cli.GroupChat,
+		Use: "replay FILE", Short: "Replay a recorded chat and verify the delivery", GroupID: cli.GroupChat,
 		Long: replayLong,
 		Example: `  edge-node replay chat.jsonl.gz --window 256
   edge-node replay chat.jsonl --in-order --run monday --acks acks.jsonl --json
@@ -87,16 +85,16 @@ func (a *app) replayCommand() *cobra.Command {
 	}
 	o.AddFlags(a.App, cmd)
 	f := cmd.Flags()
-	f.IntVar(&o.pace.Window, "window", 64, "sends that may be unanswered at once")
-	f.BoolVar(&o.pace.InOrder, "in-order", false, "send a room's next record only after the ack of its last")
-	f.Float64Var(&o.pace.Rate, "rate", 0, "records per second (default: as fast as it goes)")
+	f.IntVar(&o.pace.Window, "window", 64, "maximum unacknowledged messages")
+	f.BoolVar(&o.pace.InOrder, "in-order", false, "wait for each acknowledgement before sending the room's next record")
+	f.Float64Var(&o.pace.Rate, "rate", 0, "records per second (default: unlimited)")
 	f.Float64Var(&o.pace.Speed, "speed", 0, "play at this multiple of the original speed")
-	f.StringVar(&o.run, "run", "", "name of the run; the same name goes on where it stopped (default: random)")
-	f.StringVar(&o.acks, "acks", "", "append each ack to this file before it is counted; one that the file has already too")
+	f.StringVar(&o.run, "run", "", "run name; repeat a name to resume that run (default: random)")
+	f.StringVar(&o.acks, "acks", "", "append each acknowledgement to this file before counting it, including duplicates")
 	f.StringSliceVar(&o.rooms, "room", nil, "play only the records of these rooms")
-	f.IntVar(&o.followers, "followers", 1, "followers of every room in each region")
-	f.IntVar(&o.sessions, "sessions", 1, "sessions that send, over all regions; at least one in each")
-	f.Lookup("region").Usage = "region whose nodes to ask where rooms are at home; records are sent in all regions (default: that of the context's first node)"
+	f.IntVar(&o.followers, "followers", 1, "subscribers per room in each region")
+	f.IntVar(&o.sessions, "sessions", 1, "total number of sending sessions (at least one per region)")
+	f.Lookup("region").Usage = "region to query for room locations; records are sent in all regions (default: the region of the context's first node)"
 	cli.Must(cmd.MarkFlagFilename("acks"))
 	return cmd
 }
@@ -106,17 +104,17 @@ var runName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
 func (o *replayOptions) check() error {
 	switch {
 	case o.pace.Window < 1 || o.pace.Window > cli.MaxWindow:
-		return cli.Usagef("--window is %d, not 1 to %d", o.pace.Window, cli.MaxWindow)
+		return cli.Usagef("invalid --window %d: must be between 1 and %d", o.pace.Window, cli.MaxWindow)
 	case o.sessions < 1 || o.sessions > cli.MaxSessions:
-		return cli.Usagef("--sessions is %d, not 1 to %d", o.sessions, cli.MaxSessions)
+		return cli.Usagef("invalid --sessions %d: must be between 1 and %d", o.sessions, cli.MaxSessions)
 	case o.followers < 1 || o.followers > maxFollowers:
-		return cli.Usagef("--followers is %d, not 1 to %d", o.followers, maxFollowers)
+		return cli.Usagef("invalid --followers %d: must be between 1 and %d", o.followers, maxFollowers)
 	case o.run != "" && !runName.MatchString(o.run):
-		return cli.Usagef("--run is %q: use up to 64 letters, digits, dots and dashes", o.run)
+		return cli.Usagef("invalid --run %q: use up to 64 letters, digits, dots and dashes", o.run)
 	case o.pace.Rate < 0 || o.pace.Speed < 0 || math.IsNaN(o.pace.Rate) || math.IsNaN(o.pace.Speed):
 		return cli.Usagef("--rate and --speed must not be negative")
 	case o.pace.Rate > 0 && o.pace.Speed > 0:
-		return cli.Usagef("--rate and --speed exclude each other")
+		return cli.Usagef("cannot use --rate with --speed")
 	}
 	return nil
 }
@@ -184,11 +182,11 @@ func verdict(s *Summary, failed error) error {
 	found := s.Anomalies()
 	switch {
 	case failed != nil && errors.Is(failed, context.Canceled):
-		return fmt.Errorf("the replay was interrupted; --run %s goes on where it stopped", s.Run)
+		return fmt.Errorf("replay interrupted; resume it with --run %s", s.Run)
 	case failed != nil:
-		return fmt.Errorf("the replay failed: %w", failed)
+		return fmt.Errorf("replay failed: %w", failed)
 	case len(found) > 0:
-		return fmt.Errorf("the replay found: %s", join(found))
+		return fmt.Errorf("replay found anomalies: %s", join(found))
 	}
 	return nil
 }
@@ -196,7 +194,7 @@ func verdict(s *Summary, failed error) error {
 // nothingIn says why nothing was played.
 func nothingIn(path string, rooms []string) string {
 	if len(rooms) > 0 {
-		return fmt.Sprintf("%s has no record of the rooms %q", path, rooms)
+		return fmt.Sprintf("%s has no records for the rooms %q", path, rooms)
 	}
 	return path + " has no records"
 }
@@ -307,7 +305,7 @@ func (a *app) refusals() func(replay.Record, error) {
 		case n <= maxRefusals:
 			fmt.Fprintf(a.Stderr, "edge-node: line %d: %s\n", r.Line, cli.ErrorLine(err))
 		case n == maxRefusals+1:
-			fmt.Fprintln(a.Stderr, "edge-node: further lines are counted only")
+			fmt.Fprintln(a.Stderr, "edge-node: further failed lines are counted but not shown")
 		}
 	}
 }

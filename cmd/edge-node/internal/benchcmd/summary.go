@@ -67,7 +67,7 @@ func join(parts []string) string { return strings.Join(parts, ", ") }
 func (a *app) meshLinks(ctx context.Context) []admin.LinkInfo {
 	links, err := cli.CallOp(ctx, a.App, admin.Links, admin.NoArgs{})
 	if err != nil {
-		a.Logger().Info("links are unknown", "err", err)
+		a.Logger().Info("cannot get link statistics", "err", err)
 	}
 	return links
 }
@@ -112,7 +112,7 @@ func (a *app) homes(ctx context.Context, o *replayOptions) map[string]string {
 	u := o.UserFlags
 	rooms, err := a.Rooms(ctx, &u, "")
 	if err != nil {
-		a.Logger().Info("rooms are unknown", "err", err)
+		a.Logger().Info("cannot list rooms", "err", err)
 	}
 	for _, r := range rooms {
 		homes[r.Room] = r.Region
@@ -193,10 +193,10 @@ func (a *app) printSummary(s *Summary, mesh *home.Context) error {
 	fmt.Fprintf(a.Stdout, "acked %d, rejected %d, unknown %d, events %d; acks p50 %.1f ms, p99 %.1f ms\n",
 		s.Acked, s.Rejected, s.Unknown, s.Events, s.P50, s.P99)
 	if s.Before > 0 {
-		fmt.Fprintf(a.Stdout, "%d of the acked were there before: sent by an earlier run, or again after a lost ack\n", s.Before)
+		fmt.Fprintf(a.Stdout, "%d acked messages already existed: sent by an earlier run, or resent after a lost ack\n", s.Before)
 	}
 	if s.Sessions.Moved+s.Sessions.Lost > 0 {
-		fmt.Fprintf(a.Stdout, "%s by a node that went away, %d lost\n", cli.Plural(s.Sessions.Moved, "session")+" asked to move", s.Sessions.Lost)
+		fmt.Fprintf(a.Stdout, "%s by a draining node, %d lost\n", cli.Plural(s.Sessions.Moved, "session")+" redirected", s.Sessions.Lost)
 	}
 	fmt.Fprintln(a.Stdout)
 	w := tabwriter.NewWriter(a.Stdout, 0, 0, 3, ' ', 0)
@@ -219,8 +219,8 @@ func (a *app) printSummary(s *Summary, mesh *home.Context) error {
 
 // What stands under the tables.
 const (
-	copiesNote = "COPIES: events that came in from other regions, per event of rooms that are at home elsewhere; 1 is the least."
-	boundNote  = "(bound): the least that light and a quorum allow. More about both is in edge-node replay --help."
+	copiesNote = "COPIES: copies received from other regions, per event of a remote room; 1 is optimal."
+	boundNote  = `(bound): the lowest possible latency. See "edge-node replay --help".`
 )
 
 // copiesOf is a number, or a dash if nothing had to come from elsewhere.

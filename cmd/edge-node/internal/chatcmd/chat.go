@@ -15,47 +15,44 @@ import (
 	"github.com/starling-im/starling/edge"
 )
 
-const chatLong = `Talk in a room. A room comes to be when something is first said in it.
+const chatLong = `Chat in a room. In an open app, the first message creates the room.
 
-On a terminal it shows what was said last and what is being said; what you type
-stands there as pending until the room's order is known. Type /me waves for an
-action, /join, /leave, /help, and /quit (or press Ctrl-D) to go: it waits up to 10 s
-for what is pending. Ctrl-C and Esc go at once. What is marked as kept is on your node's
-disk, which cannot reach the room now: it is sent once that is possible, also if you have
-gone. So you see what others at your node say meanwhile.
-// at the start of a line stands for a / that is part of the text. A paste keeps
-its lines and tabs, which the input shows as ␤ and ␉. Long messages are shown in
-part; export has them whole.
+On a terminal, the chat shows recent and new messages. Your message is pending until the
+room commits it. A message marked "queued" is on your node's disk because the node
+cannot reach the room. Other users on that node see the message, and the node sends it
+later, even if you quit.
 
-The status line has who you are, your node, that you come to it over WebSocket if not
-over QUIC, and how many users are here: "3 here" counts those who chat on a terminal or with --live, and not those
-whose chat is a script without it.
+  /me TEXT        send an action
+  /join, /leave   join or leave the room
+  /help           show the chat commands
+  /quit, Ctrl-D   quit; waits up to 10 seconds for pending messages
+  Ctrl-C, Esc     quit immediately
 
-Without a terminal, on one that is dumb ($TERM), or with --json, each line of standard input is sent as it is
-(save /me, /join, /leave and /quit; empty lines are passed over), and events are
-printed as they come. At the end of input it leaves once everything is
-acknowledged; after /quit it gives up what is not within 10 s. A line that cannot be
-sent is reported with its number; the others are sent all the same, and the exit
-status is 1. With the limits of production a node takes 20 lines a second; it is said
-once on standard error that the others wait.
+Start a message with // to send a leading /. Pasted line breaks and tabs are kept and
+appear as ␤ and ␉. Long messages are truncated on screen; "edge-node export" shows the
+full text. The status line shows your user, your node, and the transport if it is
+WebSocket. "3 here" counts the users who chat on a terminal or with --live.
 
-With --ack accepted a line is done once a node has it on its disk, though it cannot reach the
-room now: it is sent later, also if you have gone, and standard error says how many lines are kept so.
+Script mode applies without a terminal, with TERM=dumb, or with --json. Each non-empty
+input line is one message, except for /me, /join, /leave and /quit. Events are printed
+as they arrive. At the end of the input, the command waits for all acknowledgements. If
+a line fails, the command reports the line number, sends the other lines and exits with
+status 1. The "production" limits allow 20 lines per second. With --ack accepted, a line
+is done when the node has queued it on disk.
 
-With --live what you type is said live, as comments beside a broadcast: those who are in
-the room with --live just now hear it, if not too much is said, and nobody keeps it. What others say
-so is shown beside the messages, with "… and 214 more" for what was left out.
-/me, /join and /leave are sent as without it. Ten lines a second are said of a script.
-With --json a line that was said live has "live":true, "user", "text" and "ts" (Unix
-milliseconds), and no "seq"; a row with "live":true and "left_out":31 stands for 31 lines
-that are not shown.`
+With --live, messages are ephemeral, like comments on a live stream. They are not
+stored, and only users who are connected with --live receive them. Under load, some are
+dropped and shown as "… and 214 more". /me, /join and /leave work as usual. Script mode
+sends 10 live messages per second. With --json, a live message has "live":true, "user",
+"text" and "ts" (Unix milliseconds), but no "seq". A row with "left_out":31 means that
+31 live messages were dropped.`
 
 func (a *app) chatCommand() *cobra.Command {
 	var u cli.UserFlags
 	var live bool
 	ack := client.LevelCommitted.String()
 	cmd := &cobra.Command{
-		Use: "chat ROOM", Short: "Talk in a room", GroupID: cli.GroupChat,
+		Use: "chat ROOM", Short: "Chat in a room", GroupID: cli.GroupChat,
 		Long: chatLong,
 		Example: `  edge-node chat lobby --as alice
   edge-node chat lobby --as bob --region iad
@@ -66,11 +63,11 @@ func (a *app) chatCommand() *cobra.Command {
 		ValidArgsFunction: a.CompleteRoom,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("as") && strings.TrimSpace(u.Name) == "" {
-				return cli.Usagef("--as is %q, no name", u.Name)
+				return cli.Usagef("invalid --as %q: must not be empty", u.Name)
 			}
 			level, err := client.ParseLevel(ack)
 			if err != nil {
-				return cli.Usagef("--ack is %q, not committed, accepted or geo", ack)
+				return cli.Usagef("invalid --ack %q: must be committed, accepted or geo", ack)
 			}
 			said := cli.ReadToken(u.Token)
 			if err := said.Check(u.Name, "", time.Now()); err != nil {
@@ -84,9 +81,9 @@ func (a *app) chatCommand() *cobra.Command {
 		},
 	}
 	u.AddFlags(a.App, cmd)
-	cmd.Flags().StringVar(&u.Name, "as", "", "the user who talks (default: that of --token, else your name on this system)")
-	cmd.Flags().BoolVar(&live, "live", false, "say what is typed live, and show what others say so: it is not kept")
-	cmd.Flags().StringVar(&ack, "ack", ack, "what a line of a script must be: committed, accepted by a node that may not reach the room now, or geo: in a second region too")
+	cmd.Flags().StringVar(&u.Name, "as", "", "user to chat as (default: the user of --token, or your system user name)")
+	cmd.Flags().BoolVar(&live, "live", false, "send and show ephemeral live messages, which are not stored")
+	cmd.Flags().StringVar(&ack, "ack", ack, "acknowledgement level in script mode: committed, accepted (queued on the node) or geo (also stored in a second region)")
 	cli.Must(cmd.RegisterFlagCompletionFunc("ack", cobra.FixedCompletions([]string{"committed", "accepted", "geo"}, cobra.ShellCompDirectiveNoFileComp)))
 	return cmd
 }

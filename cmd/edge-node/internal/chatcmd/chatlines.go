@@ -82,7 +82,7 @@ func (a *app) chatLines(ctx context.Context, chat *lineChat) error {
 	chat.mu.Lock()
 	defer chat.mu.Unlock()
 	if chat.kept > 0 {
-		fmt.Fprintf(a.Stderr, "edge-node: %s kept by the node, which cannot reach the room now and sends them once it can\n", cli.PluralIs(chat.kept, "line"))
+		fmt.Fprintf(a.Stderr, "edge-node: %s queued on the node and will be sent when the room is reachable\n", cli.PluralIs(chat.kept, "line"))
 	}
 	if ctx.Err() == nil && follow != nil {
 		wait, cancel := context.WithTimeout(ctx, echoWithin)
@@ -108,7 +108,7 @@ func (l *lineChat) follow(ctx context.Context) (*client.Follow, error) {
 	defer cancel()
 	f, err := l.c.FollowFromHead(soon, l.room, l.listen(ctx)...)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
-		l.app.Warn("the room cannot be reached now: nothing is shown of it")
+		l.app.Warn("the room is unreachable; its messages are not shown")
 		return nil, nil
 	}
 	return f, err
@@ -151,7 +151,7 @@ func (l *lineChat) print(ctx context.Context, follow *client.Follow, printed *ma
 		events, err := follow.NextBatch(ctx, printBatch)
 		changed := (*client.EpochChanged)(nil)
 		if errors.As(err, &changed) {
-			l.app.Warn("the room was recovered or restored: what was said last may be gone")
+			l.app.Warn("the room was recovered or restored; recent messages may be lost")
 			if follow, err = l.c.Follow(ctx, l.room, min(last, changed.Head), l.listen(ctx)...); err == nil {
 				continue
 			}
@@ -248,7 +248,7 @@ func (l *lineChat) settled(after time.Duration) {
 	l.open--
 	if after > cli.SlowAfter && l.late != nil && !l.slowed {
 		l.slowed = true
-		fmt.Fprintf(l.app.Stderr, "edge-node: slowed down: lines come faster than they are taken (with the limits of production 20 a second); the others wait\n")
+		fmt.Fprintf(l.app.Stderr, "edge-node: throttled: input is faster than the node accepts (20 lines per second with production limits); remaining lines are delayed\n")
 	}
 	switch {
 	case l.late == nil:
@@ -312,7 +312,7 @@ func readLines(ctx context.Context, r io.Reader) <-chan inputLine {
 	return lines
 }
 
-var errNotText = errors.New("it is not UTF-8")
+var errNotText = errors.New("invalid UTF-8")
 
 // readLine reads a line of at most the reader's buffer. A longer one is passed
 // over and is an error, and so is one that is not text.

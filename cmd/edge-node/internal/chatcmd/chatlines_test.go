@@ -85,7 +85,7 @@ func TestChatSaysOnceThatItIsSlowedDown(t *testing.T) {
 	for range 3 {
 		l.settled(cli.SlowAfter + 1)
 	}
-	if strings.Count(out.String(), "edge-node: slowed down: ") != 1 {
+	if strings.Count(out.String(), "edge-node: throttled: ") != 1 {
 		t.Errorf("said %q", out.String())
 	}
 }

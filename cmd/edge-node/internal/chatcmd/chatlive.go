@@ -109,7 +109,7 @@ func (l *lineChat) listen(ctx context.Context) []client.FollowOption {
 }
 
 // unheard is what a user is told whose node has no place for signals.
-const unheard = "the node has no place for what is said live here: you hear nothing of it"
+const unheard = "live messages are unavailable in this room: the node is at capacity"
 
 // sayLive says a line live, and waits until the node takes another.
 func (l *lineChat) sayLive(ctx context.Context, number int, text string) {
@@ -146,7 +146,7 @@ func (s *screen) hearLive(is client.Live) {
 // say says live what was typed. What cannot be said stays in the input.
 func (s *screen) say(text string) {
 	if err := s.live(text); err != nil {
-		s.note = "not said: " + cli.ErrorLine(err)
+		s.note = "not sent: " + cli.ErrorLine(err)
 		return
 	}
 	s.input.Reset()

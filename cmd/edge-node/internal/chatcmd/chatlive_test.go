@@ -32,7 +32,7 @@ func TestLiveOnTheScreen(t *testing.T) {
 	enter("/me waves")
 	refuse = errors.New("no node takes it")
 	enter("again")
-	if got := strings.Join(said, ", "); got != "goal!, /goal, again" || s.note != "not said: no node takes it" || s.input.Value() != "again" {
+	if got := strings.Join(said, ", "); got != "goal!, /goal, again" || s.note != "not sent: no node takes it" || s.input.Value() != "again" {
 		t.Errorf("said %s; note %q, input %q", got, s.note, s.input.Value())
 	}
 	if m := <-typed; m.Kind != client.KindAction || len(typed) > 0 {
@@ -51,7 +51,7 @@ func TestLiveOnTheScreen(t *testing.T) {
 		t.Errorf("the screen shows\n%q", all)
 	}
 	s.Update(signalsMsg(client.Signals{Unheard: true}))
-	if all := s.View().Content; !strings.Contains(all, "no place") {
+	if all := s.View().Content; !strings.Contains(all, "the node is at capacity") {
 		t.Errorf("the status line does not say that nothing is heard:\n%s", all)
 	}
 }

@@ -27,10 +27,9 @@ const (
 
 // chatHelp is what /help says. It stands among the messages, where it fits
 // any width.
-const chatHelp = `/me waves   say what you do: “* you waves”
-/join, /leave   say that you come or go, with a reason if you add one
-/quit   go; so do Ctrl-D, and at once Ctrl-C and Esc
-//text   say something that begins with a /
+const chatHelp = `/me waves   send an action: “* you waves”
+/join, /leave   join or leave the room, with an optional reason
+/quit   quit (also Ctrl-D); Ctrl-C and Esc quit immediately
 ↑ ↓ PgUp PgDn   scroll`
 
 // What the screen is told, besides keys and sizes.
@@ -100,7 +99,7 @@ func (a *app) chatScreen(ctx context.Context, c *client.Client, state *linkState
 	case s.failed != nil:
 		return s.failed
 	case s.text.unsafe() > 0:
-		return fmt.Errorf("not answered yet: %s", cli.Plural(s.text.unsafe(), "message"))
+		return fmt.Errorf("not acknowledged: %s", cli.Plural(s.text.unsafe(), "message"))
 	}
 	return nil
 }
@@ -150,7 +149,7 @@ func newScreen(node func() (id, region string), name, room string, typed chan<- 
 	in.Prompt = "> "
 	in.CharLimit = wire.Content
 	in.KeyMap.Paste.SetEnabled(false) // it would lose lines; the terminal's own paste does not
-	in.Placeholder = "say something, or /help"
+	in.Placeholder = "type a message, or /help"
 	return &screen{node: node, name: name, room: room, typed: typed, types: func() {}, rests: func() {}, input: in, session: rand.Text(), link: "connected"}
 }
 
@@ -288,7 +287,7 @@ func (s *screen) enter() tea.Cmd {
 	case strings.HasPrefix(line, "//"):
 		says.text = line[1:]
 	case says.unknown:
-		s.note = "there is no command " + cli.Printable(word) + "; // begins a text with a /"
+		s.note = "unknown command " + cli.Printable(word) + "; type // to start a message with /"
 		return nil
 	}
 	if s.live != nil && says.kind == client.KindMessage {
@@ -303,7 +302,7 @@ func (s *screen) enter() tea.Cmd {
 	select {
 	case s.typed <- m:
 	default:
-		s.note = "too much is unsent; wait for the mesh"
+		s.note = "too many unsent messages; wait for the cluster to catch up"
 		return nil
 	}
 	s.said++
@@ -327,7 +326,7 @@ func (s *screen) View() tea.View {
 			status += fmt.Sprintf("  %d pending", n)
 		}
 		if n := s.text.onTheirWay(); n > 0 && s.leaving {
-			status = fmt.Sprintf(" leaving once %s acknowledged; Ctrl-C goes at once", cli.PluralIs(n, "message"))
+			status = fmt.Sprintf(" quitting when %s acknowledged; press Ctrl-C to quit now", cli.PluralIs(n, "message"))
 		}
 	}
 	bar := styleStatus.Width(s.width).MaxHeight(1).Render(status)

@@ -40,7 +40,7 @@ func TestLongMessagesCostNothingPerKey(t *testing.T) {
 		t.Errorf("a key takes %v", per)
 	}
 	view := s.View().Content
-	if !strings.Contains(view, "… 31 KB in all; see edge-node export lobby") || strings.Count(view, "\n") != 23 {
+	if !strings.Contains(view, "… 31 KB in total; see edge-node export lobby") || strings.Count(view, "\n") != 23 {
 		t.Errorf("the screen shows\n%s", view)
 	}
 }
@@ -78,7 +78,7 @@ func TestCommandsOfTheScreen(t *testing.T) {
 	s, typed := newTestScreen()
 	s.input.SetValue("/nosuch thing")
 	s.Update(tea.KeyPressMsg{Code: tea.KeyEnter})
-	if s.note != "there is no command /nosuch; // begins a text with a /" || len(typed) > 0 {
+	if s.note != "unknown command /nosuch; type // to start a message with /" || len(typed) > 0 {
 		t.Errorf("/nosuch: %q, %d sent", s.note, len(typed))
 	}
 	s.Update(tea.WindowSizeMsg{Width: 40, Height: 24})
@@ -106,7 +106,7 @@ func TestScreenLeavesAfterAcks(t *testing.T) {
 	enter(s, "one")
 	enter(s, "two")
 	first, second := <-typed, <-typed
-	if cmd := enter(s, "/quit"); cmd == nil || !s.leaving || !strings.Contains(s.View().Content, "leaving once 2 messages are acknowledged") {
+	if cmd := enter(s, "/quit"); cmd == nil || !s.leaving || !strings.Contains(s.View().Content, "quitting when 2 messages are acknowledged") {
 		t.Errorf("/quit with two pending shows\n%s", s.View().Content)
 	}
 	if enter(s, "three"); len(typed) > 0 {
@@ -142,12 +142,12 @@ func TestScreenShowsWhatIsKept(t *testing.T) {
 	s.Update(settleMsg{id: own.ID, kept: true})
 	s.Update(keptMsg{{ID: own.ID, User: "alice", Kind: client.KindMessage, Content: "one"}, {ID: "b", User: "bob", Kind: client.KindMessage, Content: "two"}})
 	view := s.View().Content
-	if strings.Count(view, "kept") != 2 || strings.Count(view, "one") != 1 || !strings.Contains(view, "bob: two") || s.text.onTheirWay() > 0 {
+	if strings.Count(view, "queued") != 2 || strings.Count(view, "one") != 1 || !strings.Contains(view, "bob: two") || s.text.onTheirWay() > 0 {
 		t.Errorf("the screen shows\n%s", view)
 	}
 	s.Update(keptMsg{})
 	s.Update(saidMsg{{Seq: 1, ID: own.ID, User: "alice", Kind: client.KindMessage, Content: "one"}})
-	if view = s.View().Content; strings.Contains(view, "kept") {
+	if view = s.View().Content; strings.Contains(view, "queued") {
 		t.Errorf("the screen still shows\n%s", view)
 	}
 }

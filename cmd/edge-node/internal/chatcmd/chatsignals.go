@@ -85,7 +85,7 @@ func also(is client.Signals) (text string) {
 }
 
 // chatRenewed stands where a room was recovered with loss, or restored from a backup.
-const chatRenewed = "The room was recovered or restored: what was said last may be gone. It is now:"
+const chatRenewed = "The room was recovered or restored, so recent messages may be lost. Current history:"
 
 // hear tells the screen what is said, also where the room gets another epoch and is followed
 // anew.

@@ -69,12 +69,12 @@ func unsaid(id string, e client.Event) *block {
 
 // keep marks what the node has on its disk.
 func (b *block) keep() {
-	b.kept, b.label = true, fmt.Sprintf("%6s", "kept")
+	b.kept, b.label = true, fmt.Sprintf("%6s", "queued")
 }
 
 func newBlock(e client.Event, label string) *block {
 	content := cli.EventText(e)
-	b := &block{label: label, end: fmt.Sprintf("… %s in all; see edge-node export %s", cli.FormatSize(len(content)), cli.Printable(e.Room))}
+	b := &block{label: label, end: fmt.Sprintf("… %s in total; see edge-node export %s", cli.FormatSize(len(content)), cli.Printable(e.Room))}
 	if len(content) > chatShown {
 		at := chatShown
 		for !utf8.RuneStart(content[at]) {

@@ -104,7 +104,7 @@ func (f *Family) keep(ctx context.Context, c Child) error {
 		f.mu.Lock()
 		settled := f.settled
 		f.mu.Unlock()
-		why := "it ended"
+		why := "no error"
 		if err != nil {
 			why = err.Error()
 		}
@@ -112,11 +112,11 @@ func (f *Family) keep(ctx context.Context, c Child) error {
 			return fmt.Errorf("%s did not start: %s", c.Name, strings.TrimSpace(last+" ("+why+")"))
 		}
 		if f.cfg.RestartAfter == 0 {
-			f.say(c.Name, "ended (%s)", why)
+			f.say(c.Name, "exited (%s)", why)
 			<-ctx.Done()
 			return nil
 		}
-		f.say(c.Name, "ended (%s), starts again in %v", why, f.cfg.RestartAfter)
+		f.say(c.Name, "exited (%s), restarting in %v", why, f.cfg.RestartAfter)
 		t := time.NewTimer(f.cfg.RestartAfter)
 		select {
 		case <-t.C:
@@ -152,7 +152,7 @@ func (f *Family) setPID(name string, pid int) {
 	f.pids[name] = pid
 	f.mu.Unlock()
 	if again {
-		f.say(name, "runs again, pid %d", pid)
+		f.say(name, "restarted, pid %d", pid)
 	}
 }
 

@@ -67,8 +67,8 @@ func TestRestart(t *testing.T) {
 	if err := p.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	log.want(t, "ended (signal: killed), starts again in 1ms")
-	log.want(t, "runs again, pid")
+	log.want(t, "exited (signal: killed), restarting in 1ms")
+	log.want(t, "restarted, pid")
 	log.want(t, "[a-1] up")
 	if second := f.PID("a-1"); second == 0 || second == first {
 		t.Errorf("pid was %d, is %d", first, second)

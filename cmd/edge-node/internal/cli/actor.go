@@ -13,7 +13,7 @@ const ServerUser = "server"
 // AddActorFlags adds the flags of a command that acts for a user, or for the app.
 func (u *UserFlags) AddActorFlags(a *App, cmd *cobra.Command) {
 	u.AddFlags(a, cmd)
-	cmd.Flags().StringVar(&u.Name, "as", "", "the user who does it, with the rights that they have (default: the app's server, which may do anything)")
+	cmd.Flags().StringVar(&u.Name, "as", "", "act as this user, with the user's permissions (default: the app's server, which has all permissions)")
 }
 
 // DialActor connects as the user of --as, or as the app's server.
@@ -28,6 +28,6 @@ func (a *App) DialActor(cmd *cobra.Command, u *UserFlags) (*client.Client, error
 // AddOwnerFlags adds the flags of a command about a user's own inbox.
 func (u *UserFlags) AddOwnerFlags(a *App, cmd *cobra.Command) {
 	u.AddFlags(a, cmd)
-	cmd.Flags().StringVar(&u.Name, "as", "", "whose inbox it is")
+	cmd.Flags().StringVar(&u.Name, "as", "", "user who owns the inbox")
 	Must(cmd.MarkFlagRequired("as"))
 }

@@ -81,7 +81,7 @@ var LogLevels = []string{"debug", "info", "warn", "error"}
 func (a *App) Level() (slog.Level, error) {
 	var l slog.Level
 	if err := l.UnmarshalText([]byte(a.LogLevel)); err != nil {
-		return l, Usagef("--log-level is %q, not one of %s", a.LogLevel, strings.Join(LogLevels, ", "))
+		return l, Usagef("invalid --log-level %q: must be one of %s", a.LogLevel, strings.Join(LogLevels, ", "))
 	}
 	return l, nil
 }

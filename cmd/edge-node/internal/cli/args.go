@@ -12,14 +12,14 @@ import (
 func RequireArgs(what ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) < len(what) {
-			return Usagef("%s is missing; usage: %s", what[len(args)], cmd.UseLine())
+			return Usagef("missing %s; usage: %s", what[len(args)], cmd.UseLine())
 		}
 		for i, name := range what {
 			if strings.TrimSpace(args[i]) == "" {
-				return Usagef("%s is %q, no name; usage: %s", name, args[i], cmd.UseLine())
+				return Usagef("invalid %s %q: must not be empty; usage: %s", name, args[i], cmd.UseLine())
 			}
 			if _, err := strconv.ParseUint(args[i], 10, 32); name == "GROUP" && err != nil {
-				return Usagef("GROUP is %q, not a number such as 3; usage: %s", args[i], cmd.UseLine())
+				return Usagef("invalid GROUP %q: must be a number, such as 3; usage: %s", args[i], cmd.UseLine())
 			}
 		}
 		return atMost(cmd, args, len(what))
@@ -49,7 +49,7 @@ func NoArgs(cmd *cobra.Command, args []string) error { return atMost(cmd, args, 
 
 func atMost(cmd *cobra.Command, args []string, n int) error {
 	if len(args) > n {
-		return Usagef("%q is one argument too many; usage: %s", args[n], cmd.UseLine())
+		return Usagef("unexpected argument %q; usage: %s", args[n], cmd.UseLine())
 	}
 	return nil
 }

@@ -33,11 +33,11 @@ func (b bearer) Check(user, app string, now time.Time) error {
 	expires := time.Unix(int64(b.Expires), 0)
 	switch {
 	case user != "" && b.User != "" && user != b.User:
-		return Usagef("--as and --token contradict each other: the token is of %q, not of %q", b.User, user)
+		return Usagef("--as does not match --token: the token is for user %q, not %q", b.User, user)
 	case app != "" && b.App != "" && app != b.App:
-		return Usagef("--app and --token contradict each other: the token is of the app %q, not of %q", b.App, app)
+		return Usagef("--app does not match --token: the token is for app %q, not %q", b.App, app)
 	case b.Expires > 0 && !now.Before(expires):
-		return wire.Errorf(wire.CodeTokenExpired, "the token was good until %s", expires.Local().Format(time.DateTime))
+		return wire.Errorf(wire.CodeTokenExpired, "the token expired at %s", expires.Local().Format(time.DateTime))
 	}
 	return nil
 }

@@ -21,8 +21,8 @@ func TestGivenToken(t *testing.T) {
 	}{
 		{token, "", "", now, ""},
 		{token, "alice", "demo", now, ""},
-		{token, "bob", "", now, "--as and --token contradict"},
-		{token, "", "other", now, "--app and --token contradict"},
+		{token, "bob", "", now, "--as does not match --token"},
+		{token, "", "other", now, "--app does not match --token"},
 		{token, "", "", now.Add(time.Minute), "token_expired"},
 		{"nonsense", "bob", "x", now, ""}, // the mesh shall judge
 		{"", "bob", "", now, ""},

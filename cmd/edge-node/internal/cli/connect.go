@@ -23,7 +23,7 @@ import (
 const dialWithin = 10 * time.Second
 
 // ErrNoAnswer is that no node has let a command in, and why is not known.
-var ErrNoAnswer = errors.New("no answer")
+var ErrNoAnswer = errors.New("no response")
 
 // UserFlags are who a command speaks as, from the flags that such commands share.
 type UserFlags struct {
@@ -35,9 +35,9 @@ type UserFlags struct {
 
 // AddFlags adds the flags of a command that speaks as a user of an app.
 func (u *UserFlags) AddFlags(a *App, cmd *cobra.Command) {
-	cmd.Flags().StringVar(&u.App, "app", "", "app (tenant) to work in (default: that of the context)")
-	cmd.Flags().Var((*tokenFlag)(&u.Token), "token", "use this token instead of minting one with the context's key")
-	cmd.Flags().StringVar(&u.Region, "region", "", "region whose nodes to talk to first (default: that of the context's first node)")
+	cmd.Flags().StringVar(&u.App, "app", "", "app to use (default: the context's app)")
+	cmd.Flags().Var((*tokenFlag)(&u.Token), "token", "use this token instead of creating one with the context's key")
+	cmd.Flags().StringVar(&u.Region, "region", "", "preferred region to connect to (default: the region of the context's first node)")
 	Must(cmd.RegisterFlagCompletionFunc("region", a.CompleteFromContext((*home.Context).Regions)))
 	Must(cmd.RegisterFlagCompletionFunc("app", a.CompleteFromContext(AppsOf)))
 }
@@ -52,7 +52,7 @@ func (t *tokenFlag) Type() string { return "string" }
 
 func (t *tokenFlag) Set(text string) error {
 	if text == "" {
-		return errors.New("it is empty")
+		return errors.New("must not be empty")
 	}
 	*t = tokenFlag(text)
 	return nil
@@ -97,7 +97,7 @@ func (a *App) LoadContextFor(ctx context.Context, u *UserFlags) (*home.Context, 
 		return nil, err
 	}
 	if len(is.Keys) == 0 {
-		return nil, fmt.Errorf("app %q has no key to speak in it with: make one with edge-node apps keys create %s %s", name, name, KeyName(name))
+		return nil, fmt.Errorf("app %q has no signing key; create one with: edge-node apps keys create %s %s", name, name, KeyName(name))
 	}
 	mesh.Keys[name] = KeyOf(is)
 	return mesh, nil
@@ -115,7 +115,7 @@ func (u *UserFlags) AppOf(mesh *home.Context) string {
 func TokenSource(mesh *home.Context, app string, claims edge.Claims) (func(context.Context) (string, error), error) {
 	k, ok := mesh.Keys[app]
 	if !ok {
-		return nil, fmt.Errorf("context %q has no key of app %q, only of %s", mesh.Name, app, strings.Join(AppsOf(mesh), ", "))
+		return nil, fmt.Errorf("context %q has no key for app %q; it has keys for %s", mesh.Name, app, strings.Join(AppsOf(mesh), ", "))
 	}
 	return func(context.Context) (string, error) {
 		claims := claims
@@ -134,7 +134,7 @@ func (u *UserFlags) Tokens(mesh *home.Context, claims edge.Claims) (func(context
 	}
 	tokens, err := TokenSource(mesh, u.AppOf(mesh), claims)
 	if err != nil {
-		return nil, fmt.Errorf("%w: name one of these, or pass --token", err)
+		return nil, fmt.Errorf("%w: use one of these apps, or pass --token", err)
 	}
 	return tokens, nil
 }
@@ -179,13 +179,13 @@ func (a *App) notLetIn(mesh *home.Context, with DialOptions, late, err error) er
 	at := strings.Join(with.Addrs, ", ")
 	var said *wire.Error
 	if errors.As(err, &said) {
-		return fmt.Errorf("no node at %s lets you in within %v: %w", at, with.Timeout, said)
+		return fmt.Errorf("no node at %s accepted the connection within %v: %w", at, with.Timeout, said)
 	}
 	hint := ""
 	if a.Transport != client.WebSocket {
-		hint = " If it is, UDP may be blocked on the way: try --transport websocket"
+		hint = " If it is, UDP may be blocked: try --transport websocket"
 	}
-	return fmt.Errorf("no node at %s: %w: is the mesh of context %q running?%s", at, late, mesh.Name, hint)
+	return fmt.Errorf("cannot connect to %s: %w: is the cluster of context %q running?%s", at, late, mesh.Name, hint)
 }
 
 // UserConnection is how to connect as a user, to a region's nodes first.

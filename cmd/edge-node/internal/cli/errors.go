@@ -26,14 +26,14 @@ func ErrorLine(err error) string {
 		if errors.As(err, &said) && said.Code == wire.CodeTokenExpired {
 			text = said.Error() // every node says the same
 		}
-		text += " (mint another with `edge-node token`)"
+		text += ` (create a new token with "edge-node token")`
 	case wire.Code(err) == wire.CodeRegion:
 		var said *wire.Error
 		if errors.As(err, &said) && len(said.Regions) > 0 {
-			text += fmt.Sprintf(" (--region %s)", said.Regions[0])
+			text += fmt.Sprintf(" (try --region %s)", said.Regions[0])
 		}
 	case errors.Is(err, client.ErrForbidden), errors.Is(err, client.ErrUnauthenticated):
-		text += " (edge-node token makes one that is good here; without --token the keys of the context do)"
+		text += ` (create a valid token with "edge-node token", or omit --token to use the context's keys)`
 	}
 	return text
 }

@@ -186,25 +186,25 @@ func deed(e client.Event, text string) string {
 		return fmt.Sprintf("edited message %d: %s", d.Target, text)
 	case client.KindRecall:
 		if d.Subject != "" {
-			return fmt.Sprintf("took back what %s had said, up to event %d", about, max(d.Target, d.Upto))
+			return fmt.Sprintf("deleted the messages of %s up to event %d", about, max(d.Target, d.Upto))
 		}
 		if d.Upto > d.Target {
-			return fmt.Sprintf("took back messages %d to %d", d.Target, d.Upto)
+			return fmt.Sprintf("deleted messages %d to %d", d.Target, d.Upto)
 		}
-		return fmt.Sprintf("took back message %d", d.Target)
+		return fmt.Sprintf("deleted message %d", d.Target)
 	case client.KindReact:
-		return fmt.Sprintf("%s %s to message %d", back("reacted", "no longer reacts"), key, d.Target)
+		return fmt.Sprintf("%s %s on message %d", back("added reaction", "removed reaction"), key, d.Target)
 	case client.KindPin:
 		return fmt.Sprintf("%s message %d", back("pinned", "unpinned"), d.Target)
 	case client.KindInvite:
 		return "invited " + about
 	case client.KindKick:
-		return "put out " + about
+		return "removed " + about
 	case client.KindBan:
-		return back("banned ", "lifted the ban of ") + about
+		return back("banned ", "unbanned ") + about
 	case client.KindMute:
 		if d.Until.IsZero() {
-			return "lets " + about + " speak again"
+			return "unmuted " + about
 		}
 		return "muted " + about + " until " + d.Until.Local().Format("2006-01-02 15:04")
 	case client.KindAppoint:
@@ -212,7 +212,7 @@ func deed(e client.Event, text string) string {
 	case client.KindSet:
 		return "set " + key + " to " + text
 	case client.KindNews:
-		return "hears of " + Printable(d.Conversation.Room)
+		return "received an update for " + Printable(d.Conversation.Room)
 	case client.KindMark:
 		return "marked " + Printable(d.Conversation.Room) + " as " + key
 	}
@@ -303,7 +303,7 @@ func became(f *client.Fold) string {
 	}
 	var b strings.Builder
 	if f.Gone {
-		b.WriteString("(gone)")
+		b.WriteString("(deleted)")
 	} else if f.Versions > 0 {
 		b.WriteString(" (edited)")
 	}
@@ -314,7 +314,7 @@ func became(f *client.Fold) string {
 		fmt.Fprintf(&b, " %s %d", Printable(r.Key), r.Count)
 	}
 	if f.Replies > 0 {
-		fmt.Fprintf(&b, " (%d in its thread)", f.Replies)
+		fmt.Fprintf(&b, " (%d in thread)", f.Replies)
 	}
 	return b.String()
 }

@@ -54,11 +54,11 @@ func ExportRoom(ctx context.Context, c *client.Client, room string, write func(c
 }
 
 func readPage(ctx context.Context, c *client.Client, room string, after uint64, options ...client.HistoryOption) (client.Page, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, exportWithin, fmt.Errorf("no answer within %v", exportWithin))
+	ctx, cancel := context.WithTimeoutCause(ctx, exportWithin, fmt.Errorf("no response within %v", exportWithin))
 	defer cancel()
 	page, err := c.History(ctx, room, after, wire.PageEvents, options...)
 	if err != nil {
-		return page, fmt.Errorf("room %q cannot be read: %w", room, err)
+		return page, fmt.Errorf("cannot read room %q: %w", room, err)
 	}
 	return page, nil
 }

@@ -30,7 +30,7 @@ func localMesh(dir string) (*home.Context, error) {
 	}
 	switch {
 	case errors.Is(err, errNotReady):
-		return nil, fmt.Errorf("the node of %s does not know its mesh yet: try again in a while", dir)
+		return nil, fmt.Errorf("the node in %s is still starting: try again shortly", dir)
 	case err != nil:
 		return nil, NoNodeError(dir, err)
 	}
@@ -50,7 +50,7 @@ func AdminClient(dir string, within time.Duration) *http.Client {
 
 // NoNodeError is the error where no node answers at the socket in dir.
 func NoNodeError(dir string, err error) error {
-	return fmt.Errorf("no node runs on %s: start it with `edge-node run --data %s` (%w)", dir, dir, errors.Unwrap(err))
+	return fmt.Errorf(`no node is running in %s: start it with "edge-node run --data %s" (%w)`, dir, dir, errors.Unwrap(err))
 }
 
 // errNotReady is of a node that has just been started.

@@ -19,7 +19,7 @@ func ShowTable[T any](a *App, answer []byte, columns string, row func(T) []any) 
 	}
 	var rows []T
 	if err := json.Unmarshal(answer, &rows); err != nil {
-		return fmt.Errorf("the node's answer is no list: %w", err)
+		return fmt.Errorf("invalid response from node: %w", err)
 	}
 	return PrintTable(a, rows, columns, row)
 }

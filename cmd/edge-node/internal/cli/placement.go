@@ -20,9 +20,9 @@ type ClassFlags struct {
 
 func (c *ClassFlags) AddFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&c.Survive, "survive", "", "what the rooms outlive: node (three nodes of the region), region (three regions), none; default what the mesh does")
-	f.StringSliceVar(&c.Allow, "allow", nil, "regions whose disks may hold the rooms; default all")
-	f.StringSliceVar(&c.Forbid, "forbid", nil, "regions whose disks must not hold the rooms")
+	f.StringVar(&c.Survive, "survive", "", "failure that rooms must survive: node (needs three nodes in the region), region (needs three regions) or none (default: the cluster's setting)")
+	f.StringSliceVar(&c.Allow, "allow", nil, "regions that may store the rooms (default: all)")
+	f.StringSliceVar(&c.Forbid, "forbid", nil, "regions that must not store the rooms")
 	Must(cmd.RegisterFlagCompletionFunc("survive", cobra.FixedCompletions(survivals, cobra.ShellCompDirectiveNoFileComp)))
 }
 
@@ -32,7 +32,7 @@ var survivals = []string{"node", "region", "none"}
 // Check validates the flags.
 func (c *ClassFlags) Check() error {
 	if c.Survive != "" && !slices.Contains(survivals, c.Survive) {
-		return Usagef("--survive is %q, not one of %s", c.Survive, strings.Join(survivals, ", "))
+		return Usagef("invalid --survive %q: must be one of %s", c.Survive, strings.Join(survivals, ", "))
 	}
 	return nil
 }
@@ -55,32 +55,32 @@ func (a *App) ShowGroup(p starling.GroupPlan) {
 		}
 		return strings.Join(nodes, " ")
 	}
-	fmt.Fprintf(a.Stdout, "group %d, at home in %s, to survive the loss of: %s\n", p.Group, p.Region, PolicyText(p.Survive, p.Allow, p.Forbid))
+	fmt.Fprintf(a.Stdout, "group %d, home region %s, survives failure of: %s\n", p.Group, p.Region, PolicyText(p.Survive, p.Allow, p.Forbid))
 	fmt.Fprintf(a.Stdout, "leader    %s\nvoters    %s\nlearners  %s\n", cmp.Or(p.Leader, "none"), list(p.Voters), list(p.Learners))
 	if len(p.WantVoters) > 0 && !slices.Equal(slices.Sorted(slices.Values(p.Voters)), slices.Sorted(slices.Values(p.WantVoters))) {
-		fmt.Fprintf(a.Stdout, "wanted    %s\n", list(p.WantVoters))
+		fmt.Fprintf(a.Stdout, "desired   %s\n", list(p.WantVoters))
 	}
 	if p.UnderReplicated != "" {
 		fmt.Fprintf(a.Stdout, "under-replicated: %s", p.UnderReplicated)
 		if p.UnderReplicatedSince > 0 {
-			fmt.Fprintf(a.Stdout, ", since %s or before", time.UnixMilli(p.UnderReplicatedSince).Format(time.DateTime))
+			fmt.Fprintf(a.Stdout, ", since %s or earlier", time.UnixMilli(p.UnderReplicatedSince).Format(time.DateTime))
 		}
 		fmt.Fprintln(a.Stdout)
 	}
 	for _, l := range p.Losses {
-		fmt.Fprintf(a.Stdout, "now       %s\n", l)
+		fmt.Fprintf(a.Stdout, "risk      %s\n", l)
 	}
 	next := p.Next
 	switch {
 	case next == "" && p.Paused:
-		next = "nothing, and moves are paused (edge-node groups resume)"
+		next = "nothing; moves are paused (edge-node groups resume)"
 	case next == "":
 		next = "nothing"
 	case p.Paused:
 		next += ", but moves are paused (edge-node groups resume)"
 	}
 	if len(p.Replace) == 2 {
-		fmt.Fprintf(a.Stdout, "ordered   %s takes the place of %s (edge-node groups replace %d --cancel calls it off)\n", p.Replace[1], p.Replace[0], p.Group)
+		fmt.Fprintf(a.Stdout, "replacing %s with %s (to cancel: edge-node groups replace %d --cancel)\n", p.Replace[0], p.Replace[1], p.Group)
 	}
 	fmt.Fprintf(a.Stdout, "next      %s\nwhy       %s\n", next, p.Why)
 	if p.Failed != "" {

@@ -20,7 +20,7 @@ func DialTCP(proxy string) (func(ctx context.Context, addr string) (net.Conn, er
 	}
 	u, err := url.Parse(proxy)
 	if err != nil || u.Scheme != "http" || u.Port() == "" {
-		return nil, Usagef("the proxy is not http://[user:password@]host:port")
+		return nil, Usagef("invalid proxy URL: must be http://[user:password@]host:port")
 	}
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		c, err := direct.DialContext(ctx, "tcp", u.Host)
@@ -56,10 +56,10 @@ func connect(c net.Conn, proxy *url.URL, addr string) (net.Conn, error) {
 		return nil, err
 	}
 	if answer.StatusCode/100 != 2 {
-		return nil, fmt.Errorf("it answers %s to CONNECT %s", answer.Status, addr)
+		return nil, fmt.Errorf("got status %s for CONNECT %s", answer.Status, addr)
 	}
 	if r.Buffered() > 0 { // in TLS the side that dialled speaks first
-		return nil, fmt.Errorf("it sent bytes after its answer to CONNECT %s", addr)
+		return nil, fmt.Errorf("unexpected data after the response to CONNECT %s", addr)
 	}
 	return c, nil
 }

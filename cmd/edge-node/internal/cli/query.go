@@ -44,7 +44,7 @@ func SendQuery(ctx context.Context, c *client.Client, q *wire.Query) ([]byte, er
 
 // AsOperator lets ask speak with the mesh as an operator, within queryWithin.
 func (a *App) AsOperator(ctx context.Context, ask func(context.Context, *client.Client) error) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, QueryTimeout, fmt.Errorf("not done within %v", QueryTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, QueryTimeout, fmt.Errorf("timed out after %v", QueryTimeout))
 	defer cancel()
 	c, err := a.DialOperator(ctx)
 	if err != nil {
@@ -77,7 +77,7 @@ func ListGroups(ctx context.Context, c *client.Client) (groups []admin.GroupInfo
 		}
 		page, err := admin.Groups.Decode(answer)
 		if err != nil {
-			return nil, fmt.Errorf("the node's answer is no list of groups: %w", err)
+			return nil, fmt.Errorf("invalid group list from node: %w", err)
 		}
 		groups = append(groups, page...)
 		if len(answer) < wire.ClientFrame/2 || len(page) == 0 {
@@ -99,7 +99,7 @@ func (a *App) FindApp(ctx context.Context, name string) (is directory.App, err e
 		}
 		i := slices.IndexFunc(all, func(x directory.App) bool { return x.Name == name })
 		if i < 0 {
-			return wire.Errorf(wire.CodeNotFound, "there is no app %q", name)
+			return wire.Errorf(wire.CodeNotFound, "app %q not found", name)
 		}
 		is = all[i]
 		return nil
@@ -161,7 +161,7 @@ func (a *App) MissingRooms(ctx context.Context) error {
 	if err != nil || len(missing) == 0 {
 		return err
 	}
-	return fmt.Errorf("the list lacks the rooms of groups of which no replica answers: %s", strings.Join(missing, " "))
+	return fmt.Errorf("the list is incomplete: no replica responded for these groups: %s", strings.Join(missing, " "))
 }
 
 // Rooms asks for a page of the rooms of the user's app.

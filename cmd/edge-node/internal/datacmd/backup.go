@@ -19,17 +19,17 @@ import (
 
 func (a *app) backupCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "backup", Short: "Back up rooms, and restore them", GroupID: cli.GroupMesh,
-		Long: `Back up the rooms of all apps, or of one, while the mesh goes on, and restore them into
-this mesh or another one. An archive is a folder or a bucket of an object store. Each
-backup in it adds what is new since the last, and can be restored alone.
+		Use: "backup", Short: "Back up and restore rooms", GroupID: cli.GroupMesh,
+		Long: `Back up the rooms of all apps, or of one app, while the cluster runs. You can restore a
+backup into the same cluster or another cluster.
 
-It has all events of the rooms, and the apps with their keys, homes and rules. It has
-nothing of nodes, groups and join tokens: another mesh has its own.
+Backups are stored in an archive. They are incremental, and you can restore any one of
+them. A backup contains all room events, and the apps with their keys, home regions and
+rules. It does not contain nodes, groups or join tokens.
 
-ARCHIVE is a folder, or s3://BUCKET/PREFIX with --endpoint URL where that is not AWS;
-the keys are looked for where other programs have them: AWS_ACCESS_KEY_ID and
-AWS_SECRET_ACCESS_KEY, the file of AWS, or the role of the machine.`,
+ARCHIVE is a folder or s3://BUCKET/PREFIX. Use --endpoint for an object store other than
+AWS. Credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, the AWS
+credentials file, or the machine's IAM role.`,
 		Example: "  edge-node backup create --to backups\n  edge-node backup list --from backups\n  edge-node backup restore --from backups",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -45,8 +45,8 @@ func (f *archiveFlags) flags(cmd *cobra.Command, at, usage string) {
 	cmd.Flags().StringVar(&f.at, at, "", usage)
 	cli.Must(cmd.MarkFlagRequired(at))
 	cli.Must(cmd.MarkFlagDirname(at))
-	cmd.Flags().StringVar(&f.endpoint, "endpoint", "", "URL of the object store of s3://… (default: AWS)")
-	cmd.Flags().StringVar(&f.key, "key", "", "file with the key of an encrypted archive; see edge-node backup key")
+	cmd.Flags().StringVar(&f.endpoint, "endpoint", "", "URL of the S3-compatible object store (default: AWS)")
+	cmd.Flags().StringVar(&f.key, "key", "", `key file for an encrypted archive; see "edge-node backup key"`)
 }
 
 func (f *archiveFlags) open() (*backup.Archive, error) {
@@ -57,7 +57,7 @@ func (f *archiveFlags) open() (*backup.Archive, error) {
 			return nil, err
 		}
 		if key, err = backup.ReadKey(string(text)); err != nil {
-			return nil, fmt.Errorf("%s has no key that edge-node backup key makes: %w", f.key, err)
+			return nil, fmt.Errorf(`%s does not contain a key from "edge-node backup key": %w`, f.key, err)
 		}
 	}
 	if strings.Contains(f.at, "://") {
@@ -96,27 +96,27 @@ func (f *archiveFlags) find(ctx context.Context, name string, good func(*backup.
 		case m == nil:
 			return nil, nil, fmt.Errorf("%s is damaged: %s", h.Object, h.Problem)
 		case of > m.Name:
-			return nil, nil, fmt.Errorf("%s is damaged: %s; the newest one before it is %s: name it to use it", h.Object, h.Problem, m.Name)
+			return nil, nil, fmt.Errorf("%s is damaged: %s; to use the previous backup, specify %s", h.Object, h.Problem, m.Name)
 		}
 	}
 	switch {
 	case m != nil:
 		return archive, m, nil
 	case name != "":
-		return nil, nil, fmt.Errorf("there is no backup %s in %s: edge-node backup list shows what there is", name, f.at)
+		return nil, nil, fmt.Errorf(`backup %s not found in %s; run "edge-node backup list" to see the backups`, name, f.at)
 	case len(all) > 0:
-		return nil, nil, fmt.Errorf("all backups in %s are of one app, as edge-node backup list shows: name one of these apps with --app", f.at)
+		return nil, nil, fmt.Errorf(`%s contains only single-app backups; select an app with --app (see "edge-node backup list")`, f.at)
 	}
-	return nil, nil, fmt.Errorf("there is no backup in %s", f.at)
+	return nil, nil, fmt.Errorf("no backups found in %s", f.at)
 }
 
 // withKey says what to do about an error that is a matter of the key.
 func withKey(err error) error {
 	switch {
 	case errors.Is(err, backup.ErrNoKey), errors.Is(err, backup.ErrOtherKey):
-		return fmt.Errorf("%w: name its file with --key", err)
+		return fmt.Errorf("%w: pass the key file with --key", err)
 	case errors.Is(err, backup.ErrPlain):
-		return fmt.Errorf("%w. If you made it without a key, leave out --key", err)
+		return fmt.Errorf("%w; omit --key if you created the archive without a key", err)
 	}
 	return err
 }
@@ -154,10 +154,11 @@ func (a *app) backupListCommand() *cobra.Command {
 	var f archiveFlags
 	cmd := &cobra.Command{
 		Use: "list", Short: "List the backups in an archive",
-		Long: `List the backups in an archive, the oldest first: how old each is, what it has, what it
-takes in the archive, and how much of that it has added to those before it. SINCE is the
-first backup of which it has a part: what users had said who were erased after that one is
-still in the archive.`,
+		Long: `List the backups in an archive, oldest first.
+
+SIZE is the space that a backup uses in the archive, and ADDED is the part that it
+added. SINCE is the oldest backup whose data it reuses. The archive still contains the
+messages of users who were erased after the SINCE backup.`,
 		Example: "  edge-node backup list --from backups\n  edge-node backup list --from s3://bucket/starling --json",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -174,7 +175,7 @@ still in the archive.`,
 				infos[i] = infoOf(m)
 			}
 			if len(all)+len(harms) == 0 {
-				fmt.Fprintf(a.Stderr, "edge-node: there is no backup in %s\n", f.at)
+				fmt.Fprintf(a.Stderr, "edge-node: no backups found in %s\n", f.at)
 			}
 			if err := a.showBackups(infos); err != nil || len(harms) == 0 {
 				return err
@@ -182,7 +183,7 @@ still in the archive.`,
 			return fmt.Errorf("%s is damaged: %s", harms[0].Object, harms[0].Problem)
 		},
 	}
-	f.flags(cmd, "from", "ARCHIVE to look into")
+	f.flags(cmd, "from", "archive to read: a folder or s3://BUCKET/PREFIX")
 	return cmd
 }
 
@@ -205,10 +206,12 @@ func (a *app) showBackups(all []BackupInfo) error {
 func (a *app) backupVerifyCommand() *cobra.Command {
 	var f archiveFlags
 	cmd := &cobra.Command{
-		Use: "verify [BACKUP]", Short: "Read all of a backup, and say what is damaged",
-		Long: `Read all of a backup, by default the newest, and say what is damaged, and which rooms
-lack something by that. Each object must have its hash, and each room must lead from its
-first event to the state that it had.`,
+		Use: "verify [BACKUP]", Short: "Verify the integrity of a backup",
+		Long: `Read a whole backup (by default, the newest) and report damaged objects and the affected
+rooms.
+
+The command checks the hash of each object. It also checks that the events of each room
+reproduce the room's saved state.`,
 		Example: "  edge-node backup verify --from backups\n  edge-node backup verify 20260131T120000.000Z --from s3://bucket/starling",
 		Args:    cli.AtMostOne,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -225,7 +228,7 @@ first event to the state that it had.`,
 			return a.showHarms(m, harms)
 		},
 	}
-	f.flags(cmd, "from", "ARCHIVE to look into")
+	f.flags(cmd, "from", "archive to read: a folder or s3://BUCKET/PREFIX")
 	return cmd
 }
 
@@ -240,7 +243,7 @@ func (a *app) showHarms(m *backup.Manifest, harms []backup.Harm) error {
 	}
 	if len(harms) == 0 {
 		if !a.JSON {
-			fmt.Fprintf(a.Stdout, "backup %s is whole: %s, %s\n", m.Name, cli.Plural(m.Rooms, "room"), cli.Plural(int(m.Events), "event"))
+			fmt.Fprintf(a.Stdout, "backup %s is intact: %s, %s\n", m.Name, cli.Plural(m.Rooms, "room"), cli.Plural(int(m.Events), "event"))
 		}
 		return nil
 	}
@@ -254,18 +257,20 @@ func (a *app) showHarms(m *backup.Manifest, harms []backup.Harm) error {
 				fmt.Fprintf(a.Stdout, "  and %s more\n", cli.Plural(len(h.Rooms)-i, "room"))
 				break
 			}
-			fmt.Fprintf(a.Stdout, "  harms %s of %s\n", cli.Printable(id.Room), cli.Printable(id.App))
+			fmt.Fprintf(a.Stdout, "  affects room %s of app %s\n", cli.Printable(id.Room), cli.Printable(id.App))
 		}
 	}
-	return errors.New("the backup is damaged: make a full one (edge-node backup create --full), or restore another")
+	return errors.New("the backup is damaged; create a full backup (edge-node backup create --full) or restore another backup")
 }
 
 func (a *app) backupKeyCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "key", Short: "Make a key that encrypts backups",
-		Long: `Make a key that encrypts backups, and write it to standard output: one of age, as
-age-keygen makes them. Who has it can read them, and nobody can without it: keep it in
-another place than the archive.`,
+		Use: "key", Short: "Generate a backup encryption key",
+		Long: `Generate a backup encryption key and write it to standard output. The key has the same
+format as a key from age-keygen.
+
+Anyone with the key can read the backups, and you cannot restore them without it. Store
+the key separately from the archive.`,
 		Example: "  edge-node backup key > backup.key",
 		Args:    cli.NoArgs,
 		RunE: func(*cobra.Command, []string) error {

@@ -33,20 +33,22 @@ type createFlags struct {
 func (a *app) backupCreateCommand() *cobra.Command {
 	var f createFlags
 	cmd := &cobra.Command{
-		Use: "create", Short: "Back up what is new since the last backup",
-		Long: `Back up what is new since the last backup in the archive; the first one has everything.
-It has all that was acknowledged before it began. The rooms of a group are all as they
-were at one moment. One that is interrupted leaves nothing but objects that --keep
-deletes a day later.
+		Use: "create", Short: "Create an incremental backup",
+		Long: `Back up all changes since the last backup in the archive. The first backup is a full
+backup.
 
-Where a policy keeps rooms in some regions, say with --region in which one the archive is:
-rooms that must not be there are left out, and of a place that is no region of the mesh all
-that a policy keeps anywhere. Connect to a node that may have them, too, since
-they are copied through it.
+A backup contains every message that was acknowledged before the backup started. All
+rooms of a group are copied at the same point in time. An interrupted backup leaves only
+unused objects, which --keep deletes one day later.
 
-With --every it goes on until it is stopped, and says on standard error if one fails.
---metrics writes when the last one succeeded, what it has and what failed, for the
-textfile collector of Prometheus' node_exporter.`,
+If a placement policy restricts rooms to certain regions, set --region to the archive's
+region. The backup skips rooms that are not allowed there. If that region is not part of
+the cluster, the backup skips all restricted rooms. The data passes through the node
+that you connect to, so choose a node in an allowed region.
+
+With --every, the command runs until you stop it and reports failures on standard error.
+--metrics writes the time and size of the last successful backup for the textfile
+collector of the Prometheus node_exporter.`,
 		Example: `  edge-node backup create --to backups
   edge-node backup create --to s3://bucket/starling --key backup.key --app demo
   edge-node backup create --to backups --every 1h --keep 48 --metrics /var/lib/node_exporter/starling.prom`,
@@ -54,22 +56,22 @@ textfile collector of Prometheus' node_exporter.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case f.every < 0 || f.keep < 0:
-				return cli.Usagef("--every and --keep cannot be negative")
+				return cli.Usagef("--every and --keep must not be negative")
 			case f.metrics != "" && filepath.Ext(f.metrics) != ".prom":
-				return cli.Usagef("--metrics is %q, which does not end in .prom, so that nobody would read it", f.metrics)
+				return cli.Usagef("invalid --metrics %q: the file name must end in .prom", f.metrics)
 			case f.every == 0:
 				return a.createBackup(cmd.Context(), &f)
 			}
 			return a.scheduleBackups(cmd.Context(), &f)
 		},
 	}
-	f.flags(cmd, "to", "ARCHIVE to back up to")
-	cmd.Flags().StringVar(&f.App, "app", "", "back up this app alone")
-	cmd.Flags().BoolVar(&f.Full, "full", false, "use nothing of earlier backups")
-	cmd.Flags().DurationVar(&f.every, "every", 0, "make one every so often, such as 1h, until stopped")
-	cmd.Flags().IntVar(&f.keep, "keep", 0, "afterwards delete all but the newest so many (default: keep all)")
-	cmd.Flags().StringVar(&f.region, "region", "", "region in which the archive is, to leave out rooms that must not be there")
-	cmd.Flags().StringVar(&f.metrics, "metrics", "", "write metrics into this file, whose name ends in .prom")
+	f.flags(cmd, "to", "archive to write: a folder or s3://BUCKET/PREFIX")
+	cmd.Flags().StringVar(&f.App, "app", "", "back up only this app")
+	cmd.Flags().BoolVar(&f.Full, "full", false, "create a full backup that does not depend on earlier backups")
+	cmd.Flags().DurationVar(&f.every, "every", 0, "repeat at this interval, such as 1h, until stopped")
+	cmd.Flags().IntVar(&f.keep, "keep", 0, "keep only this many backups and delete older ones (default: keep all)")
+	cmd.Flags().StringVar(&f.region, "region", "", "region of the archive; rooms that are not allowed there are skipped")
+	cmd.Flags().StringVar(&f.metrics, "metrics", "", "write Prometheus metrics to this file (must end in .prom)")
 	cli.Must(cmd.RegisterFlagCompletionFunc("app", a.CompleteFromContext(cli.AppsOf)))
 	cli.Must(cmd.RegisterFlagCompletionFunc("region", a.CompleteFromContext((*home.Context).Regions)))
 	return cmd
@@ -79,7 +81,7 @@ textfile collector of Prometheus' node_exporter.`,
 func (a *app) scheduleBackups(ctx context.Context, f *createFlags) error {
 	for next := time.Now(); ; {
 		if err := a.createBackup(ctx, f); err != nil && ctx.Err() == nil {
-			fmt.Fprintln(a.Stderr, "edge-node: the backup failed, and is tried again at its next time:", cli.ErrorLine(err))
+			fmt.Fprintln(a.Stderr, "edge-node: backup failed, retrying at the next interval:", cli.ErrorLine(err))
 		}
 		for !next.After(time.Now()) {
 			next = next.Add(f.every)
@@ -102,7 +104,7 @@ func (a *app) createBackup(ctx context.Context, f *createFlags) error {
 			_, err = archive.Keep(ctx, f.keep, f.App)
 		}
 		if err != nil {
-			err = fmt.Errorf("backup %s is made, but old ones cannot be deleted: %w", m.Name, err)
+			err = fmt.Errorf("created backup %s, but cannot delete old backups: %w", m.Name, err)
 		}
 	}
 	if whole && f.metrics != "" {
@@ -134,14 +136,14 @@ func (a *app) newBackup(ctx context.Context, f *createFlags) (*backup.Manifest, 
 	if a.JSON {
 		err = a.PrintJSON(i)
 	} else {
-		fmt.Fprintf(a.Stdout, "backup %s: %s, %s; new are %s of %s, in %s\n",
+		fmt.Fprintf(a.Stdout, "backup %s: %s, %s; added %s from %s (%s)\n",
 			i.Name, cli.Plural(i.Rooms, "room"), cli.Plural(int(i.Events), "event"), cli.Plural(int(i.AddedEvents), "event"), cli.Plural(i.AddedRooms, "room"), cli.FormatBytes(i.Added))
 	}
 	if left := slices.Sorted(maps.Keys(mesh.barred)); len(left) > 0 {
-		fmt.Fprintf(a.Stderr, "edge-node: left out are rooms that must not be in %s: those of groups %s\n", f.region, strings.Trim(fmt.Sprint(left), "[]"))
+		fmt.Fprintf(a.Stderr, "edge-node: skipped rooms that are not allowed in %s (groups %s)\n", f.region, strings.Trim(fmt.Sprint(left), "[]"))
 	}
 	if len(i.Lacks) > 0 {
-		err = fmt.Errorf("backup %s is made, but lacks %s", i.Name, strings.Join(i.Lacks, "; "))
+		err = fmt.Errorf("backup %s is incomplete; missing: %s", i.Name, strings.Join(i.Lacks, "; "))
 	}
 	return m, err
 }
@@ -188,12 +190,12 @@ func writeMetrics(file, app string, m *backup.Manifest) error {
 		name, help string
 		value      float64
 	}{
-		{"last_success_timestamp_seconds", "When the last backup began that succeeded.", float64(i.Began.UnixMilli()) / 1000},
-		{"duration_seconds", "How long it took.", i.Ended.Sub(i.Began).Seconds()},
-		{"rooms", "The rooms that it has.", float64(i.Rooms)},
-		{"events", "The events that it has.", float64(i.Events)},
-		{"size_bytes", "What it takes in the archive.", float64(i.Size)},
-		{"added_bytes", "What it has added to the archive.", float64(i.Added)},
+		{"last_success_timestamp_seconds", "Start time of the last successful backup.", float64(i.Began.UnixMilli()) / 1000},
+		{"duration_seconds", "Duration of the last successful backup.", i.Ended.Sub(i.Began).Seconds()},
+		{"rooms", "Number of rooms in the last successful backup.", float64(i.Rooms)},
+		{"events", "Number of events in the last successful backup.", float64(i.Events)},
+		{"size_bytes", "Size of the last successful backup in the archive.", float64(i.Size)},
+		{"added_bytes", "Bytes that the last successful backup added to the archive.", float64(i.Added)},
 	} {
 		name := "starling_backup_" + x.name
 		text += fmt.Sprintf("# HELP %s %s\n# TYPE %s gauge\n%s{app=%q} %s\n", name, x.help, name, name, app, strconv.FormatFloat(x.value, 'f', -1, 64))

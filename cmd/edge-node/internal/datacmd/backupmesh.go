@@ -34,7 +34,7 @@ func (a *app) backupMesh(ctx context.Context) (*backupMesh, error) {
 const copyWithin = time.Minute
 
 func within(ctx context.Context, ask func(context.Context) (*wire.Parts, error)) (*wire.Parts, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, copyWithin, fmt.Errorf("no answer within %v", copyWithin))
+	ctx, cancel := context.WithTimeoutCause(ctx, copyWithin, fmt.Errorf("no response within %v", copyWithin))
 	defer cancel()
 	return ask(ctx)
 }
@@ -65,7 +65,7 @@ func (m *backupMesh) Groups(ctx context.Context) (ids []uint32, err error) {
 		switch {
 		case g.ID == 0:
 		case m.region == "" && len(g.Allow)+len(g.Forbid) > 0:
-			return nil, cli.Usagef("the rooms of group %d may be kept in some regions alone%s: say with --region where the archive is", g.ID, cli.PolicyText("", g.Allow, g.Forbid))
+			return nil, cli.Usagef("the rooms of group %d are restricted to certain regions%s: set --region to the archive's region", g.ID, cli.PolicyText("", g.Allow, g.Forbid))
 		case !known && len(g.Allow)+len(g.Forbid) > 0, !(directory.Class{Allow: g.Allow, Forbid: g.Forbid}).Allows(m.region):
 			m.barred[g.ID] = true
 		default:
@@ -73,7 +73,7 @@ func (m *backupMesh) Groups(ctx context.Context) (ids []uint32, err error) {
 		}
 	}
 	if len(ids) == 0 {
-		return nil, fmt.Errorf("no group has rooms that may be kept in %s", m.region)
+		return nil, fmt.Errorf("no group allows its rooms to be stored in %s", m.region)
 	}
 	return ids, nil
 }

@@ -18,25 +18,24 @@ func (a *app) backupRestoreCommand() *cobra.Command {
 	var o backup.RestoreOptions
 	at, homes := "", ""
 	cmd := &cobra.Command{
-		Use: "restore", Short: "Put the rooms of a backup into the mesh",
-		Long: `Put the rooms of a backup into the mesh of the context, and apps that it lacks. They go on
-with their seqs, ids and members, in another epoch, by which clients know that they may
-have seen more.
+		Use: "restore", Short: "Restore rooms from a backup",
+		Long: `Restore the rooms of a backup into the cluster, and create any missing apps. Rooms keep
+their sequence numbers, message IDs and members. Each room gets a new epoch, which tells
+clients that newer messages may be gone.
 
-Nothing is overwritten. A room that is there with another history stays as it is, is
-named, and makes the exit status 1; the others are restored. One that was restored before
-counts as there: so a restore that was interrupted is finished by another one. Of a damaged
-backup the rooms that are whole are restored.
+By default, the command uses the newest backup that contains all apps, or the app of
+--app. --at selects a backup by name or by time. With a time, the command uses the first
+backup after that time and skips later messages.
 
-What a user had said who was erased later (edge-node users erase) does not come back: the mesh
-knows of it, or a later backup in the archive.
+A restore never overwrites data. If a room already exists with a different history, the
+command reports the room, restores the other rooms and exits with status 1. If a restore
+is interrupted, run it again. From a damaged backup, the intact rooms are restored.
 
-If an app is there already without a rule that kept rooms in some regions, nothing is
-restored: make the groups and the rule first, or say --anywhere.
+Messages of erased users are not restored if the cluster or a later backup records the
+erasure (see "edge-node users erase").
 
-The newest backup is taken that has all apps, or the one of --app. --at names another one,
-or a moment such as 2026-01-31T12:00:00Z: then the first backup after it is taken, without
-what was said later.`,
+If an existing app lacks a rule that restricted its rooms to certain regions, nothing is
+restored. Create the groups and the rule first, or pass --anywhere.`,
 		Example: `  edge-node backup restore --from backups
   edge-node backup restore --from s3://bucket/starling --key backup.key --app demo
   edge-node backup restore --from backups --at 2026-01-31T12:00:00Z`,
@@ -60,18 +59,18 @@ what was said later.`,
 			case keyed != err:
 				return keyed
 			case errors.Is(err, backup.ErrUnbound):
-				return fmt.Errorf("%w: make it first (edge-node groups add, edge-node apps rules put), or say --anywhere", err)
+				return fmt.Errorf("%w: create the rule first (edge-node groups add, edge-node apps rules put), or pass --anywhere", err)
 			case err != nil:
-				return fmt.Errorf("%w (the same command goes on from here)", err)
+				return fmt.Errorf("%w (run the same command again to resume)", err)
 			}
 			return a.showRestored(m, done)
 		},
 	}
-	f.flags(cmd, "from", "ARCHIVE to restore from")
-	cmd.Flags().StringVar(&at, "at", "", "name of a backup, or a moment such as 2026-01-31T12:00:00Z (default: the newest backup)")
-	cmd.Flags().StringVar(&o.App, "app", "", "restore this app alone")
-	cmd.Flags().BoolVar(&o.Anywhere, "anywhere", false, "restore rooms that rules kept in some regions without these rules")
-	cmd.Flags().StringVar(&homes, "homes", "", "regions for apps whose own are not in this mesh, such as fra,iad")
+	f.flags(cmd, "from", "archive to restore from: a folder or s3://BUCKET/PREFIX")
+	cmd.Flags().StringVar(&at, "at", "", "backup name, or a time such as 2026-01-31T12:00:00Z (default: the newest backup)")
+	cmd.Flags().StringVar(&o.App, "app", "", "restore only this app")
+	cmd.Flags().BoolVar(&o.Anywhere, "anywhere", false, "restore region-restricted rooms even if their placement rules are missing")
+	cmd.Flags().StringVar(&homes, "homes", "", "home regions for apps whose original regions are not in this cluster, such as fra,iad")
 	cli.Must(cmd.RegisterFlagCompletionFunc("homes", a.CompleteFromContext((*home.Context).Regions)))
 	return cmd
 }
@@ -98,7 +97,7 @@ func (f *archiveFlags) findAt(ctx context.Context, at string, o *backup.RestoreO
 			return archive, m, nil
 		}
 	}
-	return nil, nil, fmt.Errorf("no backup in %s was begun after %s: name one that edge-node backup list shows", f.at, at)
+	return nil, nil, fmt.Errorf(`no backup in %s started after %s; choose a backup from "edge-node backup list"`, f.at, at)
 }
 
 func (a *app) showRestored(m *backup.Manifest, done *backup.Restored) error {
@@ -109,20 +108,20 @@ func (a *app) showRestored(m *backup.Manifest, done *backup.Restored) error {
 	} else {
 		fmt.Fprintf(a.Stdout, "restored from backup %s: %s, %s\n", m.Name, cli.Plural(done.Rooms, "room"), cli.Plural(int(done.Events), "event"))
 		if done.Present > 0 {
-			fmt.Fprintf(a.Stdout, "there already, and left as they are: %s\n", cli.Plural(done.Present, "room"))
+			fmt.Fprintf(a.Stdout, "already present, not changed: %s\n", cli.Plural(done.Present, "room"))
 		}
 		for _, x := range done.Unknown {
-			fmt.Fprintf(a.Stdout, "users who were erased later may be back: %s\n", x)
+			fmt.Fprintf(a.Stdout, "data of erased users may have been restored: %s\n", x)
 		}
 		for _, x := range done.Failed {
-			fmt.Fprintf(a.Stdout, "not restored: %s of %s: %s\n", cli.Printable(x.Room), cli.Printable(x.App), x.Why)
+			fmt.Fprintf(a.Stdout, "not restored: room %s of app %s: %s\n", cli.Printable(x.Room), cli.Printable(x.App), x.Why)
 		}
 	}
 	if done.Failures > 0 {
 		return errors.New(cli.PluralIs(done.Failures, "room") + " not restored")
 	}
 	if len(done.Unknown) > 0 {
-		return errors.New("not all later backups could be read: erase again who was erased since then (edge-node users erase)")
+		return errors.New("cannot read all later backups; repeat any user erasures made since this backup (edge-node users erase)")
 	}
 	return nil
 }

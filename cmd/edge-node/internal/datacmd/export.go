@@ -13,14 +13,14 @@ import (
 func (a *app) exportCommand() *cobra.Command {
 	u := cli.UserFlags{Name: "exporter"}
 	cmd := &cobra.Command{
-		Use: "export ROOM", Short: "Write the whole history of a room", GroupID: cli.GroupChat,
-		Long: `Write the whole history of a room to standard output, one event per line, in the
-order of seq. It contains every event that was acknowledged before the command
-began; for that it waits up to 30 s for a leader of the room's group.
+		Use: "export ROOM", Short: "Export the full history of a room", GroupID: cli.GroupChat,
+		Long: `Write the full history of a room to standard output, one event per line, in sequence
+order. The export contains every event that was acknowledged before the command started.
+The command waits up to 30 seconds for the room's group to have a leader.
 
-With --json each line is an object with at least seq, user, kind (message,
-action, join, leave, create, edit and others), text, ts (Unix time in milliseconds) and
-client_msg_id; user and text are exactly as they were sent. edge-node import takes it.`,
+With --json, each line is an object that "edge-node import" can read. It has at least
+the fields seq, user, kind (such as message, action, join, leave, create or edit), text,
+ts (Unix milliseconds) and client_msg_id. The user and text fields are exactly as sent.`,
 		Example: `  edge-node export lobby
   edge-node export '#ubuntu' --json > ubuntu.jsonl
   edge-node export gitter/appium --json | wc -l`,

@@ -13,43 +13,46 @@ import (
 	"github.com/starling-im/starling/edge"
 )
 
-const importLong = `Bring the history of another chat system to an app, with those who said it and when.
-Webhooks do not hear of it, and nobody has to read it.
+const importLong = `Import message history from another chat system, with the original authors and
+timestamps. Imported messages do not trigger webhooks or count as unread.
 
-FILE, plain or compressed with gzip, has one event per line, those of a room in the order
-in which they happened. What edge-node export --json writes is such a file, and so is this:
+FILE has one JSON event per line and can be compressed with gzip. The events of each
+room must be in time order. You can import the output of "edge-node export --json", or a
+file like this:
 
   {"room":"team","kind":"create","access":"group","user":"ann","ts":1101000000000,"client_msg_id":"r1"}
   {"room":"team","kind":"join","user":"bob","ts":1101000000100,"client_msg_id":"j1"}
   {"room":"team","user":"ann","text":"hi","ts":1101000060000,"client_msg_id":"m1","seq":7}
   {"room":"team","user":"bob","text":"yes?","ts":1101000061000,"client_msg_id":"m2","seq":8,"detail":{"reply_to":7}}
 
-ts is Unix time in milliseconds; kind is message if it is not said. seq is needed for what
-others refer to: any numbers that rise within a room.
+"ts" is in Unix milliseconds, and "kind" defaults to "message". An event needs "seq"
+only if another event refers to it; the numbers must increase within a room.
 
-All lines are checked before the first one is sent. The same client_msg_id of a user changes
-nothing in a room, so that an import that was interrupted is simply begun again. A room that
-has newer events takes nothing older: import its history before anybody speaks there. If a
-room refuses a line all the same, its later ones are left out, but for up to --window that were on
-their way; other rooms go on, and the exit status is 1.`
+The command validates all lines before it sends any. Events are deduplicated by user and
+client_msg_id, so you can safely repeat an interrupted import.
+
+Import a room's history before users send messages to it, because a room rejects events
+that are older than its latest event. If a room rejects a line, the room's later lines
+are skipped, except for up to --window lines already in flight. Other rooms continue,
+and the exit status is 1.`
 
 func (a *app) importCommand() *cobra.Command {
 	u, window := cli.UserFlags{}, 1024
 	cmd := &cobra.Command{
-		Use: "import FILE", Short: "Bring the history of another chat system", GroupID: cli.GroupChat, Long: importLong,
+		Use: "import FILE", Short: "Import message history from another chat system", GroupID: cli.GroupChat, Long: importLong,
 		Example:           "  edge-node import history.jsonl.gz --app demo\n  edge-node import team.jsonl --json",
 		Args:              cli.RequireArgs("FILE"),
 		ValidArgsFunction: cli.CompleteFile("jsonl", "gz"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if window < 1 || window > cli.MaxWindow {
-				return cli.Usagef("--window is %d, not 1 to %d", window, cli.MaxWindow)
+				return cli.Usagef("invalid --window %d: must be between 1 and %d", window, cli.MaxWindow)
 			}
 			mesh, with, err := a.UserConnection(cmd.Context(), &u, edge.Claims{User: cli.ServerUser, ActAs: "*"})
 			if err != nil {
 				return err
 			}
 			if err := checkPast(args[0], u.AppOf(mesh)); err != nil {
-				return fmt.Errorf("nothing is imported: %w", err)
+				return fmt.Errorf("nothing was imported: %w", err)
 			}
 			with.InFlight = window
 			c, err := a.Dial(cmd.Context(), mesh, with)
@@ -61,7 +64,7 @@ func (a *app) importCommand() *cobra.Command {
 		},
 	}
 	u.AddFlags(a.App, cmd)
-	cmd.Flags().IntVar(&window, "window", window, "events that may be unanswered at once")
+	cmd.Flags().IntVar(&window, "window", window, "maximum unacknowledged events")
 	return cmd
 }
 
@@ -79,23 +82,23 @@ func (a *app) importFile(ctx context.Context, c *client.Client, path string) err
 	done := i.end()
 	switch {
 	case errors.Is(err, context.Canceled):
-		return fmt.Errorf("the import was interrupted after %s; the same command goes on from there", cli.Plural(done.Events+done.Present, "event"))
+		return fmt.Errorf("import interrupted after %s; run the same command again to resume", cli.Plural(done.Events+done.Present, "event"))
 	case err != nil:
-		return fmt.Errorf("%w (the same command goes on from here)", err)
+		return fmt.Errorf("%w (run the same command again to resume)", err)
 	}
 	if a.JSON {
 		err = a.PrintJSON(done)
 	} else {
-		_, err = fmt.Fprintf(a.Stdout, "imported: %s of %s\n", cli.Plural(done.Events, "event"), cli.Plural(done.Rooms, "room"))
+		_, err = fmt.Fprintf(a.Stdout, "imported: %s in %s\n", cli.Plural(done.Events, "event"), cli.Plural(done.Rooms, "room"))
 		if done.Present > 0 {
-			fmt.Fprintf(a.Stdout, "there already: %s\n", cli.Plural(done.Present, "event"))
+			fmt.Fprintf(a.Stdout, "already present: %s\n", cli.Plural(done.Present, "event"))
 		}
 		for _, f := range done.Failed {
-			fmt.Fprintf(a.Stdout, "line %d of %s: %s\n", f.Line, cli.Printable(f.Room), f.Why)
+			fmt.Fprintf(a.Stdout, "line %d, room %s: %s\n", f.Line, cli.Printable(f.Room), f.Why)
 		}
 	}
 	if err == nil && done.Failures > 0 {
-		err = errors.New(cli.PluralIs(done.Failures, "room") + " not imported whole")
+		err = errors.New(cli.PluralIs(done.Failures, "room") + " not fully imported")
 	}
 	return err
 }

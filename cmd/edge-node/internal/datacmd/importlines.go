@@ -79,7 +79,7 @@ func (l *pastLine) event(number int) (e pastEvent, err error) {
 		d.Sent = time.UnixMilli(cmp.Or(l.TS, l.T))
 	}
 	if d.Sent.UnixMilli() <= 0 {
-		return e, errors.New("ts is missing, or before 1970")
+		return e, errors.New("ts is missing or before 1970")
 	}
 	user := cmp.Or(l.User, l.From)
 	if room.OfMesh(user) { // it has appointed the heir of who was erased, and nobody else speaks in its name
@@ -126,13 +126,13 @@ func checkPast(path, app string) error {
 		err = e.Check(app)
 		for _, seq := range refers {
 			if seq != 0 && (seq > is.seq || seq < is.first) {
-				err = fmt.Errorf("it refers to %d, and no line of room %q before it has that seq", seq, e.Room)
+				err = fmt.Errorf("the event refers to seq %d, but no earlier line of room %q has that seq", seq, e.Room)
 			}
 		}
 		switch {
 		case err != nil:
 		case is.last.Sub(d.Sent) > disorder:
-			err = fmt.Errorf("it is older than what room %q has before it: sort the lines by time", e.Room)
+			err = fmt.Errorf("the event is older than an earlier event of room %q: sort the lines by time", e.Room)
 		case e.seq != 0 && e.seq <= is.seq:
 			err = fmt.Errorf("seq %d of room %q comes after %d", e.seq, e.Room, is.seq)
 		}

@@ -66,7 +66,7 @@ func TestCheckNode(t *testing.T) {
 		says   string
 	}{
 		"another node's certificate":  {func(c *starling.Config) { c.TLS = p.Configs[1].TLS }, "iad-1"},
-		"another CA":                  {func(c *starling.Config) { c.TLS.CA = stranger.Configs[0].TLS.CA }, "is not good under"},
+		"another CA":                  {func(c *starling.Config) { c.TLS.CA = stranger.Configs[0].TLS.CA }, "cannot verify certificate"},
 		"no certificate":              {func(c *starling.Config) { c.TLS.Cert = file }, "tls"},
 		"no key of gossip":            {func(c *starling.Config) { c.GossipKey = file }, "gossip_key"},
 		"a web certificate alone":     {func(c *starling.Config) { c.Web.Cert = c.TLS.Cert }, "web needs both"},

@@ -20,28 +20,27 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-const devLong = `Start a mesh on this machine: in each region some nodes, each with a UDP port of
-its own on the loopback interface, and with its own data. When every group has a
-leader and a message went through in every region, it prints where the nodes
-listen, tokens for two demo users, and what to type next. Ctrl-C stops it; a
-second Ctrl-C kills it.
+const devLong = `Start a multi-region development cluster on this machine. Each node has its own loopback
+port and its own data. When the cluster is ready, the command prints the node addresses,
+tokens for two demo users and the next steps. Press Ctrl-C to stop the cluster, or twice
+to kill it.
 
-The nodes run in this process; with --processes each is a child process that can
-be killed, and that starts again at the same port. With --data the mesh is there
-again at the next start; otherwise the data is removed at the end. With --wan
-packets between regions take as long as between the cities that the regions are
-named for. With --lan it also prints a QR code, by which a phone or another laptop
-in this network comes to the chat page.
+By default, all nodes run in this process, and their data is deleted on exit. With
+--processes, each node is a child process that restarts on the same port if you kill it.
+--data keeps the data between runs. --wan simulates the latency between the regions'
+cities. --lan prints a QR code that opens the chat page on another device in your
+network.
 
-It writes a context to $STARLING_HOME, by which all other commands find the mesh.
-A second mesh needs a --context of its own; a context whose mesh is dead is
-replaced, and what that one left in temporary folders is removed.
-The nodes log errors to standard error, and more if --log-level says so.`
+The command writes a context to $STARLING_HOME, which other commands use to find the
+cluster. To run a second cluster, choose another --context name. The context and
+temporary data of a stopped cluster are replaced.
+
+Nodes log errors to standard error. Use --log-level for more detail.`
 
 func (a *app) devCommand() *cobra.Command {
 	o := Options{}
 	cmd := &cobra.Command{
-		Use: "dev", Short: "Start a whole mesh on this machine", GroupID: cli.GroupNodes,
+		Use: "dev", Short: "Start a development cluster on this machine", GroupID: cli.GroupNodes,
 		Long: devLong,
 		Example: `  edge-node dev
   edge-node dev --regions fra,iad,sin,gru --wan
@@ -62,19 +61,19 @@ func (a *app) devCommand() *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&o.Regions, "regions", []string{"fra", "iad", "sin"}, "regions of the mesh, named for the airports of cities")
-	f.IntVar(&o.Nodes, "nodes", 1, "nodes in each region")
-	f.IntVar(&o.port, "port", 0, "port of the first node, the next ones follow; 0 = any free ones")
-	f.StringVar(&o.Data, "data", "", "folder that keeps the data for the next start (default: temporary)")
-	f.StringVar(&o.Limits, "limits", starling.Bench, "production, or bench: rates off, memory limits on")
-	f.BoolVar(&o.wan, "wan", false, "delay packets between regions by measured round-trip times")
-	f.BoolVar(&o.noSync, "no-sync", false, "do not wait for the disk; acknowledged messages can be lost")
-	f.BoolVar(&o.lan, "lan", false, "let phones and laptops in this network chat too, over plain HTTP, which everybody there can read")
+	f.StringSliceVar(&o.Regions, "regions", []string{"fra", "iad", "sin"}, "regions of the cluster, as airport codes")
+	f.IntVar(&o.Nodes, "nodes", 1, "number of nodes per region")
+	f.IntVar(&o.port, "port", 0, "port of the first node; other nodes use the following ports (0 picks free ports)")
+	f.StringVar(&o.Data, "data", "", "folder that keeps the data between runs (default: a temporary folder)")
+	f.StringVar(&o.Limits, "limits", starling.Bench, "limits profile: production, or bench (memory limits but no rate limits)")
+	f.BoolVar(&o.wan, "wan", false, "simulate measured round-trip times between regions")
+	f.BoolVar(&o.noSync, "no-sync", false, "skip fsync; acknowledged messages can be lost")
+	f.BoolVar(&o.lan, "lan", false, "serve the chat page to the local network over unencrypted HTTP")
 	f.BoolVar(&o.processes, "processes", false, "run each node as a child process")
-	f.DurationVar(&o.restart, "restart-after", 2*time.Second, "pause before a child process that died starts again; 0 = never")
-	f.DurationVar(&o.Replace, "replace-after", geo.FailedGrace, "how long a node may be gone before its replicas are made anew elsewhere")
-	f.DurationVar(&o.CertLife, "cert-life", identity.NodeLife, "how long the nodes' certificates are good for; they are renewed after two thirds of it")
-	f.StringVar(&o.contentKeys, "content-keys", "", "file with the keys that encrypt what is said in apps, on all disks")
+	f.DurationVar(&o.restart, "restart-after", 2*time.Second, "delay before a child process restarts after it exits (0 disables restarts)")
+	f.DurationVar(&o.Replace, "replace-after", geo.FailedGrace, "how long a node can be down before its replicas are rebuilt on other nodes")
+	f.DurationVar(&o.CertLife, "cert-life", identity.NodeLife, "lifetime of node certificates; nodes renew them after two thirds of this time")
+	f.StringVar(&o.contentKeys, "content-keys", "", "file with the keys that encrypt messages at rest")
 	cli.Must(cmd.MarkFlagDirname("data"))
 	cli.Must(cmd.MarkFlagFilename("content-keys"))
 	cli.Must(cmd.RegisterFlagCompletionFunc("limits", cobra.FixedCompletions([]string{starling.Bench, starling.Production}, cobra.ShellCompDirectiveNoFileComp)))
@@ -85,24 +84,24 @@ func (a *app) devCommand() *cobra.Command {
 func (o *Options) check() error {
 	switch {
 	case len(o.Regions) == 0 || slices.Contains(o.Regions, ""):
-		return cli.Usagef("--regions needs names, such as fra,iad,sin")
+		return cli.Usagef("--regions requires region names, such as fra,iad,sin")
 	case len(slices.Compact(slices.Sorted(slices.Values(o.Regions)))) != len(o.Regions):
-		return cli.Usagef("--regions names a region twice")
+		return cli.Usagef("--regions contains a duplicate region")
 	case o.Nodes < 1 || o.Nodes*len(o.Regions) > maxDevNodes:
-		return cli.Usagef("--nodes is %d: at least 1 in each region, and at most %d in all", o.Nodes, maxDevNodes)
+		return cli.Usagef("invalid --nodes %d: must be at least 1 per region and at most %d in total", o.Nodes, maxDevNodes)
 	case o.port < 0 || o.port > 65535-o.Nodes*len(o.Regions):
-		return cli.Usagef("--port is %d, no port for the first of %s", o.port, cli.Plural(o.Nodes*len(o.Regions), "node"))
+		return cli.Usagef("invalid --port %d: must be a port number that leaves room for %s", o.port, cli.Plural(o.Nodes*len(o.Regions), "node"))
 	case o.Limits != starling.Bench && o.Limits != starling.Production:
-		return cli.Usagef("--limits is %q, not %s or %s", o.Limits, starling.Production, starling.Bench)
+		return cli.Usagef("invalid --limits %q: must be %s or %s", o.Limits, starling.Production, starling.Bench)
 	case o.Replace <= 0:
-		return cli.Usagef("--replace-after is %v, not a time such as 15m", o.Replace)
+		return cli.Usagef("invalid --replace-after %v: must be a positive duration, such as 15m", o.Replace)
 	case o.restart < 0:
-		return cli.Usagef("--restart-after is %v", o.restart)
+		return cli.Usagef("invalid --restart-after %v: must not be negative", o.restart)
 	}
 	if o.wan {
 		for _, r := range o.Regions {
 			if _, ok := geo.Pops().Place(r); !ok {
-				return cli.Usagef("--wan has no measurements of region %q; it has %s", r, strings.Join(geo.Pops().Regions(), ", "))
+				return cli.Usagef("--wan has no latency data for region %q; regions with data: %s", r, strings.Join(geo.Pops().Regions(), ", "))
 			}
 		}
 	}
@@ -196,7 +195,7 @@ func (a *app) announce(ctx context.Context, plan *Plan, c *home.Context, o Optio
 	}
 	path, err := c.Save(a.Home)
 	if err != nil {
-		return fmt.Errorf("the context cannot be written: %w", err)
+		return fmt.Errorf("cannot write the context: %w", err)
 	}
 	pages, err := servePages(c, o.lan)
 	if err != nil {
@@ -218,19 +217,19 @@ func (a *app) announce(ctx context.Context, plan *Plan, c *home.Context, o Optio
 		}
 		return a.PrintJSON(line)
 	}
-	fmt.Fprintf(a.Stdout, "A mesh of %s is ready (limits: %s).\n\n", cli.Plural(len(c.Nodes), "node"), o.Limits)
+	fmt.Fprintf(a.Stdout, "A cluster of %s is ready (limits: %s).\n\n", cli.Plural(len(c.Nodes), "node"), o.Limits)
 	for _, n := range c.Nodes {
 		place, _ := geo.Pops().Place(n.Region)
 		fmt.Fprintf(a.Stdout, "  %-8s %-12s quic %-21s pid %d\n", n.ID, place.City, n.Addr, r.pid(n.ID))
 	}
-	fmt.Fprintf(a.Stdout, "\nContext %q is in %s. Now, in other terminals:\n\n", c.Name, path)
+	fmt.Fprintf(a.Stdout, "\nSaved context %q to %s. To chat, run these commands in other terminals:\n\n", c.Name, path)
 	flag := ""
 	if a.Context != "default" {
 		flag = " --context " + a.Context
 	}
 	fmt.Fprintf(a.Stdout, "  %s chat lobby --as alice%s\n", cli.ProgramName(), flag)
 	fmt.Fprintf(a.Stdout, "  %s chat lobby --as bob --region %s%s\n\n", cli.ProgramName(), plan.Regions[min(1, len(plan.Regions)-1)], flag)
-	fmt.Fprintf(a.Stdout, "Or in browsers on this machine, each link in a tab of its own:\n\n")
+	fmt.Fprintf(a.Stdout, "Or open each link in its own browser tab on this machine:\n\n")
 	for i, name := range demoUsers {
 		fmt.Fprintf(a.Stdout, "  %-6s %s\n", name, pages.link(thisMachine, i, c.Tokens[name]))
 	}
@@ -239,13 +238,13 @@ func (a *app) announce(ctx context.Context, plan *Plan, c *home.Context, o Optio
 			return err
 		}
 	}
-	fmt.Fprintf(a.Stdout, "\nThe mesh on a map, with the ways of messages, for who runs it:\n\n  %s\n\n", pages.meshLink(operates))
-	fmt.Fprintf(a.Stdout, "Tokens of the app %q, good for %s, for clients that have no context:\n\n", c.App, words)
+	fmt.Fprintf(a.Stdout, "\nCluster map and message traces, for operators:\n\n  %s\n\n", pages.meshLink(operates))
+	fmt.Fprintf(a.Stdout, "Tokens for app %q, valid for %s, for clients without a context:\n\n", c.App, words)
 	for _, name := range demoUsers {
 		fmt.Fprintf(a.Stdout, "  %-6s %s\n", name, c.Tokens[name])
 	}
-	fmt.Fprintf(a.Stdout, "\nMetrics of each node are at its address over HTTPS, such as https://%s/metrics.\n", c.Nodes[0].Addr)
-	fmt.Fprintf(a.Stdout, "Ctrl-C stops the mesh%s.\n", map[bool]string{true: " and removes its data", false: "; its data stays in " + plan.Dir}[o.Data == ""])
+	fmt.Fprintf(a.Stdout, "\nEach node serves metrics over HTTPS, for example at https://%s/metrics.\n", c.Nodes[0].Addr)
+	fmt.Fprintf(a.Stdout, "Press Ctrl-C to stop the cluster%s.\n", map[bool]string{true: " and delete its data", false: "; its data stays in " + plan.Dir}[o.Data == ""])
 	return nil
 }
 

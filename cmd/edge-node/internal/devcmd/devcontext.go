@@ -46,14 +46,14 @@ func (a *app) takeOver(ctx context.Context, ours ...home.Node) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("%w; remove it, or use --context NAME", err)
+		return fmt.Errorf("%w; delete the context file, or use --context NAME", err)
 	}
 	switch {
 	case old.Cluster != cli.DevCluster:
-		return fmt.Errorf("context %q is of the mesh %q, which dev did not make: use --context NAME", a.Context, old.Cluster)
+		return fmt.Errorf("context %q belongs to cluster %q, which is not a dev cluster: use --context NAME", a.Context, old.Cluster)
 	case slices.ContainsFunc(old.Nodes, func(n home.Node) bool { return slices.Contains(ours, n) }):
 	case a.answers(ctx, old):
-		return fmt.Errorf("the mesh of context %q is running: stop that one, or use --context NAME", a.Context)
+		return fmt.Errorf("the cluster of context %q is already running: stop it, or use --context NAME", a.Context)
 	}
 	removeTemporary(old.Temporary)
 	return nil
@@ -120,7 +120,7 @@ func removeTemporary(dir string) {
 func (a *app) warnOf(plan *Plan) {
 	for _, r := range plan.Regions {
 		if _, ok := geo.Pops().Place(r); !ok {
-			a.Warn(fmt.Sprintf("no place known for %s: distances are unknown", r))
+			a.Warn(fmt.Sprintf("unknown location for region %s: distances cannot be estimated", r))
 		}
 	}
 	if weak := nodecmd.FaultToleranceWarning(plan.Configs[0]); weak != "" {

@@ -34,7 +34,7 @@ func lanHosts() ([]string, error) {
 		}
 	}
 	if len(hosts) == 0 {
-		return nil, errors.New("--lan: this machine has no IPv4 address that others could reach: join a network first, such as the Wi-Fi that the phone is in")
+		return nil, errors.New("--lan: this machine has no reachable IPv4 address; connect it to the same network as the other device")
 	}
 	if i := slices.Index(hosts, routed()); i > 0 {
 		hosts[0], hosts[i] = hosts[i], hosts[0]
@@ -57,13 +57,13 @@ func routed() string {
 func invite(w io.Writer, link, life string) error {
 	code, err := qrcode.New(link, qrcode.Low)
 	if err != nil {
-		return fmt.Errorf("no QR code for %s: %w", link, err)
+		return fmt.Errorf("cannot create a QR code for %s: %w", link, err)
 	}
-	fmt.Fprintf(w, "\nOr on a phone or another laptop in this network, as %s:\n\n", lanUser)
+	fmt.Fprintf(w, "\nOr chat as %s from another device on this network:\n\n", lanUser)
 	for line := range strings.Lines(code.ToSmallString(false)) {
 		fmt.Fprintf(w, "\x1b[40;97m%s\x1b[0m\n", strings.TrimSuffix(line, "\n")) // black on white, whatever the terminal's colours are
 	}
 	fmt.Fprintf(w, "\n  %s\n\n", link)
-	fmt.Fprintf(w, "This goes over plain HTTP: everybody in this network can read along, and whoever\nsees the link can be %s for %s. Say nothing there that is not for all.\n", lanUser, life)
+	fmt.Fprintf(w, "This link uses unencrypted HTTP. Anyone on this network can read the messages, and anyone\nwith the link can act as %s for %s. Do not send anything private.\n", lanUser, life)
 	return nil
 }

@@ -48,7 +48,7 @@ func servePages(c *home.Context, lan bool) (*devPages, error) {
 	}
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM([]byte(c.CA)) {
-		return nil, fmt.Errorf("the context has no certificate of the mesh")
+		return nil, fmt.Errorf("the context has no CA certificate")
 	}
 	p := new(devPages)
 	mux := http.NewServeMux()

@@ -149,7 +149,7 @@ func (p *Plan) Open(o Options) error {
 }
 
 // errLocked says that another dev uses the folder.
-var errLocked = errors.New("is in use by another edge-node")
+var errLocked = errors.New("is in use by another edge-node process")
 
 func (p *Plan) load(o Options) error {
 	path := filepath.Join(p.Dir, "dev.json")
@@ -169,9 +169,9 @@ func (p *Plan) load(o Options) error {
 	}
 	switch {
 	case p.Format > devFormat:
-		return fmt.Errorf("data folder %s is from a newer release: format %d, this one knows %d; use that release, or another --data", p.Dir, p.Format, devFormat)
+		return fmt.Errorf("data folder %s is from a newer release (format %d; this release supports %d): use the newer release or another --data folder", p.Dir, p.Format, devFormat)
 	case o.FlagSet("regions") && !slices.Equal(o.Regions, p.Regions), o.FlagSet("nodes") && o.Nodes != p.Nodes:
-		return fmt.Errorf("data folder %s holds a mesh of %v with %s each: leave --regions and --nodes out, or use another --data", p.Dir, p.Regions, cli.Plural(p.Nodes, "node"))
+		return fmt.Errorf("data folder %s contains a cluster with regions %v and %s per region: omit --regions and --nodes, or use another --data folder", p.Dir, p.Regions, cli.Plural(p.Nodes, "node"))
 	}
 	return nil
 }

@@ -162,7 +162,7 @@ const (
 
 // untilLeaders returns when the node of c knows a leader of every group.
 func untilLeaders(ctx context.Context, c *client.Client) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, readyWithin, fmt.Errorf("groups without a leader after %v", readyWithin))
+	ctx, cancel := context.WithTimeoutCause(ctx, readyWithin, fmt.Errorf("some groups have no leader after %v", readyWithin))
 	defer cancel()
 	poll := time.NewTicker(cli.ReadyPoll)
 	defer poll.Stop()

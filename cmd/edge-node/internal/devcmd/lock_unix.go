@@ -22,7 +22,7 @@ func lockFile(path string) (unlock func(), err error) {
 	}
 	_ = f.Close()
 	if errors.Is(err, syscall.EWOULDBLOCK) {
-		return nil, fmt.Errorf("data folder %s %w: stop that one, or use another --data", filepath.Dir(path), errLocked)
+		return nil, fmt.Errorf("data folder %s %w: stop that process, or use another --data folder", filepath.Dir(path), errLocked)
 	}
-	return nil, fmt.Errorf("lock of %s: %w", path, err)
+	return nil, fmt.Errorf("cannot lock %s: %w", path, err)
 }

@@ -64,7 +64,7 @@ type Key struct {
 
 // The errors of Load; each is wrapped in a sentence that says what to do.
 var (
-	ErrNone  = errors.New("there is no context")
+	ErrNone  = errors.New("cannot find context")
 	ErrNewer = errors.New("written by a newer release")
 )
 
@@ -90,7 +90,7 @@ func file(dir, name string) (string, error) {
 		return name, nil
 	}
 	if !validName.MatchString(name) {
-		return "", fmt.Errorf("context name %q: use letters, digits, dots and dashes, or the path of a .json file", name)
+		return "", fmt.Errorf("invalid context name %q: use letters, digits, dots and dashes, or the path of a .json file", name)
 	}
 	return filepath.Join(dir, "contexts", name+".json"), nil
 }
@@ -103,7 +103,7 @@ func Load(dir, name string) (*Context, error) {
 	}
 	b, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%w %q in %s: start a mesh with `edge-node dev`, name another with --context, or with --data the folder of a node that runs here", ErrNone, name, dir)
+		return nil, fmt.Errorf(`%w %q in %s: start a cluster with "edge-node dev", select another context with --context, or pass the data folder of a local node with --data`, ErrNone, name, dir)
 	}
 	if err != nil {
 		return nil, err
@@ -207,7 +207,7 @@ func (c *Context) AllAddrs(region string, n int) ([]string, error) {
 	}
 	addrs := c.Addrs(region, n)
 	if len(addrs) == 0 {
-		return nil, fmt.Errorf("context %q has no region %q; it has %s", c.Name, region, strings.Join(c.Regions(), ", "))
+		return nil, fmt.Errorf("context %q has no region %q; available regions: %s", c.Name, region, strings.Join(c.Regions(), ", "))
 	}
 	for _, node := range c.Nodes {
 		if node.Region != region {
@@ -221,7 +221,7 @@ func (c *Context) AllAddrs(region string, n int) ([]string, error) {
 func (c *Context) Roots() (*x509.CertPool, error) {
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM([]byte(c.CA)) {
-		return nil, fmt.Errorf("context %q holds no certificate in ca", c.Name)
+		return nil, fmt.Errorf(`context %q has no CA certificate in "ca"`, c.Name)
 	}
 	return pool, nil
 }

@@ -30,8 +30,8 @@ const (
 
 // ErrNotFound and ErrExists say so of what was asked for, or was to be made.
 var (
-	ErrNotFound = errors.New("kube: there is no such object")
-	ErrExists   = errors.New("kube: the object is there already")
+	ErrNotFound = errors.New("kube: object not found")
+	ErrExists   = errors.New("kube: object already exists")
 )
 
 // API is that of the cluster, in the namespace of the pod.
@@ -46,7 +46,7 @@ type API struct {
 func Here() (*API, error) {
 	host, port := os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")
 	if host == "" || port == "" {
-		return nil, errors.New("this is no pod of Kubernetes: KUBERNETES_SERVICE_HOST is not set")
+		return nil, errors.New("not running in a Kubernetes pod: KUBERNETES_SERVICE_HOST is not set")
 	}
 	return at("https://"+net.JoinHostPort(host, port), account)
 }

@@ -97,7 +97,7 @@ func TestSecret(t *testing.T) {
 // What is no pod of Kubernetes says so.
 func TestHere(t *testing.T) {
 	t.Setenv("KUBERNETES_SERVICE_HOST", "")
-	if _, err := Here(); err == nil || !strings.Contains(err.Error(), "no pod") {
+	if _, err := Here(); err == nil || !strings.Contains(err.Error(), "not running in a Kubernetes pod") {
 		t.Error(err)
 	}
 }

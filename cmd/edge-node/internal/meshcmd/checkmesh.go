@@ -11,17 +11,18 @@ import (
 
 func (a *app) checkCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "check", Short: "Have each node check itself", GroupID: cli.GroupMesh,
-		Long: `Have each node check whether what it holds in memory fits together: counts and what they
-count, logs and what was applied of them, followers and what they wait for. It takes a node
-a moment, and changes nothing.
+		Use: "check", Short: "Run a consistency check on every node", GroupID: cli.GroupMesh,
+		Long: `Check the in-memory state of every node for consistency: counters, logs and
+subscriptions. The check is quick and changes nothing.
 
-A node is ok, or each thing that does not fit is named; then the exit status is 1, as it is
-if a node does not answer. What is named is a fault of the program: please report it. Often
-it goes away when the node is started again, but some of it is read back from the disk. A
-node of an older release may not know how to check itself, which is said.
+The command prints "ok" or a list of problems for each node. It exits with status 1 if a
+node has a problem or does not respond. Nodes of older releases may not support the
+check.
 
-For a configuration there is edge-node config check.`,
+A problem indicates a bug in Starling, so please report it. Restarting the node often
+clears the problem, unless the bad state is on disk.
+
+To validate a configuration file, use "edge-node config check".`,
 		Example: "  edge-node check\n  edge-node check --json",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -31,7 +32,7 @@ For a configuration there is edge-node config check.`,
 			}
 			nodes, err := admin.Check.Decode(answer)
 			if err != nil {
-				return fmt.Errorf("the node's answer is no list: %w", err)
+				return fmt.Errorf("invalid response from node: %w", err)
 			}
 			if err := a.showChecks(answer, nodes); err != nil {
 				return err
@@ -50,9 +51,9 @@ func (a *app) showChecks(answer []byte, nodes []admin.CheckInfo) error {
 	for _, n := range nodes {
 		switch {
 		case n.Older:
-			rows = append(rows, []any{n.Node, "of an older release, which cannot check itself"})
+			rows = append(rows, []any{n.Node, "not supported by this node's release"})
 		case !n.Answers:
-			rows = append(rows, []any{n.Node, "does not answer"})
+			rows = append(rows, []any{n.Node, "not responding"})
 		case len(n.Problems) == 0:
 			rows = append(rows, []any{n.Node, "ok"})
 		}
@@ -60,7 +61,7 @@ func (a *app) showChecks(answer []byte, nodes []admin.CheckInfo) error {
 			rows = append(rows, []any{n.Node, cli.Printable(problem)})
 		}
 	}
-	return cli.PrintTable(a.App, rows, "NODE IS", func(row []any) []any { return row })
+	return cli.PrintTable(a.App, rows, "NODE STATUS", func(row []any) []any { return row })
 }
 
 // judge makes an error of what is wrong with nodes.
@@ -77,9 +78,9 @@ func judge(nodes []admin.CheckInfo) error {
 	}
 	switch {
 	case harmed > 0:
-		return fmt.Errorf("%d of %d nodes are not consistent: please report what is named; it may go away when they are started again, one after the other", harmed, len(nodes))
+		return fmt.Errorf("%d of %d nodes failed the consistency check; please report these problems; restarting the nodes one at a time may clear them", harmed, len(nodes))
 	case silent > 0:
-		return fmt.Errorf("%d of %d nodes do not answer: edge-node members says how they are", silent, len(nodes))
+		return fmt.Errorf(`%d of %d nodes did not respond; run "edge-node members" to see their state`, silent, len(nodes))
 	}
 	return nil
 }

@@ -17,15 +17,15 @@ func TestChecksAreShownAndJudged(t *testing.T) {
 		shown, judge string
 	}{
 		{[]admin.CheckInfo{well}, "fra-1 ok", ""},
-		{[]admin.CheckInfo{well, {Node: "iad-1", Older: true}}, "fra-1 ok iad-1 of an older release, which cannot check itself", ""},
-		{[]admin.CheckInfo{well, silent}, "fra-1 ok iad-1 does not answer", "1 of 2 nodes do not answer"},
-		{[]admin.CheckInfo{well, silent, harmed}, "fra-1 ok iad-1 does not answer sin-1 relay: a sin-1 edge: b�[2J", "1 of 3 nodes are not consistent"},
+		{[]admin.CheckInfo{well, {Node: "iad-1", Older: true}}, "fra-1 ok iad-1 not supported by this node's release", ""},
+		{[]admin.CheckInfo{well, silent}, "fra-1 ok iad-1 not responding", "1 of 2 nodes did not respond"},
+		{[]admin.CheckInfo{well, silent, harmed}, "fra-1 ok iad-1 not responding sin-1 relay: a sin-1 edge: b�[2J", "1 of 3 nodes failed the consistency check"},
 	} {
 		var b strings.Builder
 		if err := (&app{&cli.App{Stdout: &b}}).showChecks(nil, c.nodes); err != nil {
 			t.Fatal(err)
 		}
-		if got := strings.Join(strings.Fields(b.String()), " "); got != "NODE IS "+c.shown {
+		if got := strings.Join(strings.Fields(b.String()), " "); got != "NODE STATUS "+c.shown {
 			t.Errorf("shown as %q, not %q", got, c.shown)
 		}
 		if err := judge(c.nodes); (err == nil) != (c.judge == "") || err != nil && !strings.HasPrefix(err.Error(), c.judge) {

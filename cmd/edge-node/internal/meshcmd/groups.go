@@ -12,11 +12,13 @@ import (
 
 func (a *app) settleCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "settle", Short: "Forget where rooms were made by earlier rules and groups",
-		Long: `Forget where rooms were made by earlier rules and groups. Before that, for each
-room that is not where it belongs now, the group where it belongs is told. Only a
-few changes of rules and groups can be made without it; it stops nothing, and may
-be stopped and started again.`,
+		Use: "settle", Short: "Finalize earlier placement changes",
+		Long: `Finalize earlier changes to placement rules and groups. The cluster allows only a few
+such changes before you must run this command.
+
+The command records the location of each room that the current rules would place
+elsewhere. Then it discards the old placement history. It causes no downtime, and you
+can interrupt it and run it again.`,
 		Example: "  edge-node groups settle",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -27,15 +29,15 @@ be stopped and started again.`,
 				}
 				info, err := admin.SettlePlacement.Decode(answer)
 				if err != nil {
-					return fmt.Errorf("the node's answer is no document: %w", err)
+					return fmt.Errorf("invalid response from node: %w", err)
 				}
 				switch {
 				case info.Settled && a.JSON:
 					fmt.Fprintf(a.Stdout, "%s\n", answer)
 				case info.Settled:
-					fmt.Fprintf(a.Stdout, "placement %d is settled\n", info.Placement)
+					fmt.Fprintf(a.Stdout, "placement %d finalized\n", info.Placement)
 				default:
-					fmt.Fprintf(a.Stderr, "%d of %d groups are done\n", info.Groups, info.Of)
+					fmt.Fprintf(a.Stderr, "%d of %d groups done\n", info.Groups, info.Of)
 					continue
 				}
 				return nil
@@ -46,11 +48,12 @@ be stopped and started again.`,
 
 func (a *app) groupsCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "groups", Short: "List the Raft groups", GroupID: cli.GroupMesh,
-		Long: `List the Raft groups: where each is at home and what it outlives, which node leads it, how many rooms
-live in it (the mesh has some of its own), and each replica with the last log index that it has applied, or with
-a ? if it does not answer. With --json also a hash of its rooms: replicas at one
-index have one hash.`,
+		Use: "groups", Short: "List and manage Raft groups", GroupID: cli.GroupMesh,
+		Long: `List the Raft groups with their home region, fault tolerance, leader and replicas.
+
+ROOMS includes the cluster's internal rooms. REPLICAS shows the last applied log index
+of each replica, or ? if the replica does not respond. --json adds a hash of each
+replica's rooms; replicas at the same index have the same hash.`,
 		Example: "  edge-node groups\n  edge-node groups --json",
 		Args:    cli.NoSubcommand,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -21,20 +21,20 @@ func (a *app) groupsAddCommand() *cobra.Command {
 	var class cli.ClassFlags
 	cmd := &cobra.Command{
 		Use: "add --region REGION", Short: "Add Raft groups to a region",
-		Long: `Add Raft groups to a region, on nodes that are there now. New rooms spread over
-them, too; those that exist stay in their groups.
+		Long: `Add Raft groups to a region, on the current nodes. New rooms are spread over all groups.
+Existing rooms do not move.
 
-With --survive, --allow or --forbid they are of a policy of their own, and hold the
-rooms of rules that name just this policy: see edge-node apps rules put.`,
+--survive, --allow and --forbid give the groups their own placement policy. Such groups
+store only rooms whose rule has exactly that policy; see "edge-node apps rules put".`,
 		Example: `  edge-node groups add --region fra --count 4
   edge-node groups add --region fra --survive node --forbid iad,sin`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case region == "":
-				return cli.Usagef("--region is missing; usage: %s", cmd.UseLine())
+				return cli.Usagef("missing --region; usage: %s", cmd.UseLine())
 			case count < 1 || count > maxAdded:
-				return cli.Usagef("--count is %d, not 1 to %d", count, maxAdded)
+				return cli.Usagef("invalid --count %d: must be between 1 and %d", count, maxAdded)
 			}
 			if err := class.Check(); err != nil {
 				return err
@@ -53,8 +53,8 @@ rooms of rules that name just this policy: see edge-node apps rules put.`,
 			})
 		},
 	}
-	cmd.Flags().StringVar(&region, "region", "", "the region, such as fra")
-	cmd.Flags().IntVar(&count, "count", 1, fmt.Sprintf("how many groups, at most %d at once", maxAdded))
+	cmd.Flags().StringVar(&region, "region", "", "home region of the groups, such as fra")
+	cmd.Flags().IntVar(&count, "count", 1, fmt.Sprintf("number of groups to add (at most %d)", maxAdded))
 	class.AddFlags(cmd)
 	return cmd
 }

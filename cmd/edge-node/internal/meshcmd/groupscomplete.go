@@ -41,7 +41,7 @@ func groupWords(groups []admin.GroupInfo, members []admin.MemberInfo, args []str
 		id := fmt.Sprint(g.ID)
 		switch {
 		case len(args) == 0:
-			words = append(words, fmt.Sprintf("%s\tof %s, led by %s", id, g.Region, cmp.Or(g.Leader, "nobody")))
+			words = append(words, fmt.Sprintf("%s\tregion %s, leader %s", id, g.Region, cmp.Or(g.Leader, "none")))
 		case id == args[0]:
 			return nodes[len(args)-1](g, members, args[1:])
 		}

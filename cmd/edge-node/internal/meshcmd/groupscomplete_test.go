@@ -22,7 +22,7 @@ func TestGroupsComplete(t *testing.T) {
 		nodes []nodesFor
 		want  string
 	}{
-		{"", nil, "0\tof fra, led by nobody|7\tof iad, led by a"},
+		{"", nil, "0\tregion fra, leader none|7\tregion iad, leader a"},
 		{"7", []nodesFor{heirsOf}, "b"},
 		{"7", []nodesFor{votersOf, sparesOf}, "a|b|c"},
 		{"7 b", []nodesFor{votersOf, sparesOf}, "d|e"},

@@ -17,10 +17,10 @@ import (
 // groupMoves are the commands about the replicas of groups.
 func (a *app) groupMoves() []*cobra.Command {
 	explain := &cobra.Command{
-		Use: "explain GROUP", Short: "Tell where a group's replicas are, where they should be, and what happens next",
-		Long: `Tell where a group's replicas are and where they should be, the step that is
-taken next, and why that one, or why none; and what would be lost without a node or
-a region as things are now. Whoever leads the group answers.`,
+		Use: "explain GROUP", Short: "Explain the replica placement of a group",
+		Long: `Show the current and desired replicas of a group, the next placement step and the reason
+for it. The output also shows what a node or region failure would lose. The information
+comes from the group's leader.`,
 		Example: "  edge-node groups explain 3\n  edge-node groups explain 3 --json",
 		Args:    cli.RequireArgs("GROUP"), ValidArgsFunction: a.completeGroup(),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -28,10 +28,12 @@ a region as things are now. Whoever leads the group answers.`,
 		},
 	}
 	lead := &cobra.Command{
-		Use: "move-leader GROUP NODE", Short: "Let another voter lead a group",
-		Long: `Hand the lead of a group to one of its voters, and prefer that node from now on.
-Sends that are under way end first, so that none fails. A node that is farther from
-the group's home than another voter gives the lead back soon, unless moves are paused.`,
+		Use: "move-leader GROUP NODE", Short: "Transfer the leadership of a group",
+		Long: `Transfer the leadership of a group to one of its voters, and prefer that node from now
+on. Sends in progress finish first, so none of them fails.
+
+If another voter is closer to the group's home region, the leadership soon moves back,
+unless replica moves are paused.`,
 		Example: "  edge-node groups move-leader 3 fra-2",
 		Args:    cli.RequireArgs("GROUP", "NODE"), ValidArgsFunction: a.completeGroup(heirsOf),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -44,13 +46,13 @@ the group's home than another voter gives the lead back soon, unless moves are p
 // reconcileCommand pauses or resumes the moves of replicas.
 func (a *app) reconcileCommand(what string) *cobra.Command {
 	short := map[string]string{
-		"pause":  "Leave replicas where they are, whatever happens",
-		"resume": "Move replicas again to where they should be",
+		"pause":  "Pause automatic replica moves",
+		"resume": "Resume automatic replica moves",
 	}[what]
 	return &cobra.Command{
 		Use: what, Short: short,
-		Long: short + `. It holds for all groups of
-the mesh; what would be done meanwhile is told by edge-node groups explain.`,
+		Long: short + `. The setting applies to all groups in the cluster.
+"edge-node groups explain" shows the planned moves.`,
 		Example: "  edge-node groups " + what,
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -61,8 +63,8 @@ the mesh; what would be done meanwhile is told by edge-node groups explain.`,
 				fmt.Fprintf(a.Stdout, "{\"paused\":%v}\n", what == "pause")
 			} else {
 				fmt.Fprintln(a.Stdout, map[string]string{
-					"pause":  "replicas stay where they are until edge-node groups resume",
-					"resume": "replicas move again to where they should be",
+					"pause":  `replica moves paused; run "edge-node groups resume" to resume them`,
+					"resume": "replica moves resumed",
 				}[what])
 			}
 			return nil
@@ -86,7 +88,7 @@ func (a *app) showPlan(answer []byte) error {
 	}
 	var p starling.GroupPlan
 	if err := json.Unmarshal(answer, &p); err != nil {
-		return fmt.Errorf("the node's answer is no plan of a group: %w", err)
+		return fmt.Errorf("invalid group plan from node: %w", err)
 	}
 	a.ShowGroup(p)
 	return nil

@@ -15,24 +15,25 @@ import (
 )
 
 // errNoConsent ends a recovery that was only looked at.
-var errNoConsent = errors.New("nothing was done: say --accept-loss to go on with what is left")
+var errNoConsent = errors.New("nothing changed: pass --accept-loss to recover the group from the remaining data")
 
 func (a *app) recoverCommand() *cobra.Command {
 	var accept bool
 	cmd := &cobra.Command{
-		Use: "recover GROUP", Short: "Go on with what is left of a group whose quorum is lost for good",
-		Long: `Go on with what one replica has of a group that lost a quorum of its voters for
-good, or whose voters' disks are all in doubt. Without --accept-loss it only tells
-what that would be, and what may be lost.
+		Use: "recover GROUP", Short: "Recover a group that has permanently lost its quorum",
+		Long: `Recover a group from one replica. Use this command when a majority of the voters is
+permanently lost, or when all voters may have lost data. Without --accept-loss, it only
+shows the plan and the possible data loss.
 
-The replica with the newest log becomes the only voter, and the group gets others
-where there are nodes. Its rooms get another epoch, so that clients which followed
-them start again. It is refused where a quorum of voters answers: then there is
-nothing to recover. Group 0, the directory, may need it too, and first.
+The replica with the newest log becomes the only voter, and the cluster adds new
+replicas on the available nodes. The group's rooms get a new epoch, so subscribers
+resynchronize. The command fails if a quorum of voters responds. If group 0 (the cluster
+directory) also needs recovery, recover it first.
 
-Be sure that the others are lost. Two of them that are only cut off, and that reach
-each other, go on too until they hear of this; what they took then is lost. Nodes
-that come back later are ignored, and made anew where a group wants a replica.`,
+Make sure that the other voters are really lost. Two voters that are only partitioned,
+and can reach each other, keep accepting messages until they learn of the recovery.
+Those messages are lost. Replicas that return later are ignored, and rebuilt if the
+group needs them.`,
 		Example: "  edge-node groups recover 3\n  edge-node groups recover 3 --accept-loss",
 		Args:    cli.RequireArgs("GROUP"), ValidArgsFunction: a.completeGroup(),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -50,17 +51,18 @@ that come back later are ignored, and made anew where a group wants a replica.`,
 			return errNoConsent
 		},
 	}
-	cmd.Flags().BoolVar(&accept, "accept-loss", false, "do it, whatever is lost by that")
+	cmd.Flags().BoolVar(&accept, "accept-loss", false, "perform the recovery and accept the data loss")
 	return cmd
 }
 
 func (a *app) recoveredCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "recovered", Short: "List what lost replicas had alone, if they came back after all",
-		Long: `List what replicas had alone that were lost when their group was recovered, and that
-came back after all. Each has written it into a file in its data folder, a line of JSON
-for each message, before it was made anew. Nothing of it comes into a room by itself:
-read it, and say again what matters.`,
+		Use: "recovered", Short: "List messages saved from replicas that returned after a recovery",
+		Long: `List the files with messages that a group recovery discarded.
+
+When a lost replica returns, it saves the messages that only it had to a file in its
+data folder, one JSON object per line. Then the replica is rebuilt. The messages are not
+restored automatically: review the file and resend the messages that you need.`,
 		Example: "  edge-node groups recovered\n  edge-node groups recovered --json",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -91,14 +93,14 @@ func (a *app) showRecovery(answer []byte) error {
 	}
 	var i starling.RecoverInfo
 	if err := json.Unmarshal(answer, &i); err != nil {
-		return fmt.Errorf("the node's answer does not tell what is left of a group: %w", err)
+		return fmt.Errorf("invalid recovery plan from node: %w", err)
 	}
 	here := "none"
 	if len(i.Here) > 0 {
 		here = strings.Join(i.Here, " ")
 	}
 	fmt.Fprintf(a.Stdout, "group %d, voters %s\n", i.Group, strings.Join(i.Voters, " "))
-	fmt.Fprintf(a.Stdout, "there     %s; %d would have to be\n", here, i.Needed)
+	fmt.Fprintf(a.Stdout, "reachable %s; a quorum needs %d\n", here, i.Needed)
 	for n, line := range i.Loss() {
 		head := "loss      "
 		if n > 0 {
@@ -107,7 +109,7 @@ func (a *app) showRecovery(answer []byte) error {
 		fmt.Fprintf(a.Stdout, "%s%s\n", head, line)
 	}
 	if i.Recovered {
-		fmt.Fprintf(a.Stdout, "recovered %s goes on alone, in epoch %d\n", i.Survivor.Node, i.Epoch)
+		fmt.Fprintf(a.Stdout, "recovered %s is the only voter, in epoch %d\n", i.Survivor.Node, i.Epoch)
 	}
 	return nil
 }

@@ -23,14 +23,15 @@ func (a *app) replaceCommand() *cobra.Command {
 	var within time.Duration
 	var callOff bool
 	cmd := &cobra.Command{
-		Use: "replace GROUP {OLD NEW | --cancel}", Short: "Move a replica of a group from one node to another",
-		Long: `Move a replica of a group from node OLD to node NEW: NEW learns all there is, gets
-a vote, and OLD gives its own up. It is refused where the group's policy would
-move the replica back. The command ends when that is done.
+		Use: "replace GROUP {OLD NEW | --cancel}", Short: "Move a group's replica to another node",
+		Long: `Move a group's replica from node OLD to node NEW, and wait until the move is done. NEW
+copies the data and becomes a voter, and then OLD is removed. The command fails if the
+group's policy would move the replica back.
 
-If it is interrupted or runs out of time, the mesh goes on with it, unless who leads
-the group fails: begin again to be sure. --cancel calls it off; what was begun is
-then taken back or finished, as the group's policy wants.`,
+If the command is interrupted or times out, the move continues unless the group's leader
+fails. Run the command again to make sure that the move finishes. --cancel cancels the
+request; the group's policy then decides whether a partial move is reverted or
+completed.`,
 		Example: "  edge-node groups replace 3 fra-2 fra-4\n  edge-node groups replace 3 --cancel",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if callOff {
@@ -44,15 +45,15 @@ then taken back or finished, as the group's policy wants.`,
 			case callOff:
 				return a.explain(cmd.Context(), admin.CancelReplacement.Query(admin.GroupPlanArgs{Group: cli.GroupArg(args[0])}))
 			case within <= 0:
-				return cli.Usagef("--within is %v, not more than 0", within)
+				return cli.Usagef("invalid --within %v: must be greater than 0", within)
 			}
-			ctx, cancel := context.WithTimeoutCause(cmd.Context(), within, fmt.Errorf("not done within %v", within))
+			ctx, cancel := context.WithTimeoutCause(cmd.Context(), within, fmt.Errorf("timed out after %v", within))
 			defer cancel()
 			return (&replacement{app: a, group: args[0], old: args[1], new: args[2]}).run(ctx)
 		},
 	}
-	cmd.Flags().DurationVar(&within, "within", 10*time.Minute, "give up waiting after this time")
-	cmd.Flags().BoolVar(&callOff, "cancel", false, "call off what was ordered for the group and is not done yet")
+	cmd.Flags().DurationVar(&within, "within", 10*time.Minute, "how long to wait for the move")
+	cmd.Flags().BoolVar(&callOff, "cancel", false, "cancel the group's pending replacement")
 	return cmd
 }
 
@@ -108,7 +109,7 @@ func (r *replacement) hear(p starling.GroupPlan) error {
 	case has:
 		r.leader, r.term = p.Leader, p.Term
 	case r.leader == p.Leader && r.term == p.Term:
-		return fmt.Errorf("%s is not to take the place of %s in group %s any more: that was called off, or something else was ordered; edge-node groups explain %s tells more", r.new, r.old, r.group, r.group)
+		return fmt.Errorf(`%s is no longer replacing %s in group %s: the request was canceled or superseded; see "edge-node groups explain %s"`, r.new, r.old, r.group, r.group)
 	default:
 		r.leader = ""
 	}
@@ -125,19 +126,19 @@ func (r *replacement) words(p starling.GroupPlan) (stage int, text string) {
 	votes := slices.Contains(p.Voters, r.new)
 	switch {
 	case !votes && !slices.Contains(p.Learners, r.new):
-		stage, text = 0, fmt.Sprintf("%s is to take the place of %s in group %s", r.new, r.old, r.group)
+		stage, text = 0, fmt.Sprintf("%s will replace %s in group %s", r.new, r.old, r.group)
 	case !votes:
-		stage, text = 1, fmt.Sprintf("%s learns what there is", r.new)
+		stage, text = 1, fmt.Sprintf("%s is catching up", r.new)
 	default:
-		stage, text = 2, fmt.Sprintf("%s has its vote, and %s is to give its own up", r.new, r.old)
+		stage, text = 2, fmt.Sprintf("%s is a voter; removing %s", r.new, r.old)
 	}
 	switch {
 	case p.Leader == "":
-		text += "; nobody leads the group now"
+		text += "; the group has no leader"
 	case p.Paused:
 		text += "; moves are paused: edge-node groups resume"
 	case p.Failed != "":
-		text += "; the last try failed: " + p.Failed
+		text += "; the last attempt failed: " + p.Failed
 	}
 	return stage, text
 }
@@ -150,10 +151,10 @@ func (r *replacement) late(why, err error) error {
 	}
 	if r.leader == "" {
 		if wire.Code(err) != "" {
-			why = fmt.Errorf("%w; the last answer was %w", why, wire.AsError(err))
+			why = fmt.Errorf("%w; last error: %w", why, wire.AsError(err))
 		}
-		return fmt.Errorf("%w; whether the mesh has the order is not known: edge-node groups explain %s tells", why, r.group)
+		return fmt.Errorf(`%w; the cluster may not have received the request; check with "edge-node groups explain %s"`, why, r.group)
 	}
-	return fmt.Errorf("%w: %s has not taken the place of %s in group %s yet, and the mesh goes on with it; edge-node groups explain %s tells how far it is, edge-node groups replace %s --cancel calls it off",
+	return fmt.Errorf(`%w: %s has not replaced %s in group %s yet, but the move continues; check it with "edge-node groups explain %s", or cancel it with "edge-node groups replace %s --cancel"`,
 		why, r.new, r.old, r.group, r.group, r.group)
 }

@@ -27,14 +27,14 @@ func TestReplacementIsTold(t *testing.T) {
 		leader string // that is known to have the order
 		says   string
 	}{
-		{plan("a", "a b c", "", "b", "d"), "a", "d is to take the place of b in group 3"},
-		{paused, "a", "d is to take the place of b in group 3; moves are paused: edge-node groups resume"},
-		{plan("a", "a b c", "d", "b", "d"), "a", "d learns what there is"},
-		{plan("", "a b c", "d"), "a", "d learns what there is; nobody leads the group now"},
-		{plan("c", "a b c", "d"), "", "d learns what there is"},
+		{plan("a", "a b c", "", "b", "d"), "a", "d will replace b in group 3"},
+		{paused, "a", "d will replace b in group 3; moves are paused: edge-node groups resume"},
+		{plan("a", "a b c", "d", "b", "d"), "a", "d is catching up"},
+		{plan("", "a b c", "d"), "a", "d is catching up; the group has no leader"},
+		{plan("c", "a b c", "d"), "", "d is catching up"},
 		{plan("c", "a b c", "d", "b", "d"), "c", ""},
-		{failed, "a", "d learns what there is; the last try failed: it is full"},
-		{plan("a", "a b c d", "", "b", "d"), "a", "d has its vote, and b is to give its own up"},
+		{failed, "a", "d is catching up; the last attempt failed: it is full"},
+		{plan("a", "a b c d", "", "b", "d"), "a", "d is a voter; removing b"},
 		{plan("a", "a b c", "d", "b", "d"), "a", ""},
 	} {
 		said.Reset()
@@ -52,17 +52,17 @@ func TestReplacementIsTold(t *testing.T) {
 	}
 	r.leader = "a"
 	for _, order := range [][]string{nil, {"b", "e"}} {
-		if err := r.hear(plan("a", "a b c d", "", order...)); err == nil || !strings.Contains(err.Error(), "called off") {
+		if err := r.hear(plan("a", "a b c d", "", order...)); err == nil || !strings.Contains(err.Error(), "was canceled") {
 			t.Errorf("the leader that had the order has %q: %v", order, err)
 		}
 	}
-	if got := r.late(errors.New("not done within 1s"), nil).Error(); got != "not done within 1s: d has not taken the place of b in group 3 yet, and the mesh goes on with it; "+
-		"edge-node groups explain 3 tells how far it is, edge-node groups replace 3 --cancel calls it off" {
+	if got := r.late(errors.New("timed out after 1s"), nil).Error(); got != "timed out after 1s: d has not replaced b in group 3 yet, but the move continues; "+
+		`check it with "edge-node groups explain 3", or cancel it with "edge-node groups replace 3 --cancel"` {
 		t.Errorf("late: %s", got)
 	}
 	r.leader = ""
-	if got := r.late(context.Canceled, wire.Errorf(wire.CodeUnavailable, "who leads?")).Error(); got != "interrupted; the last answer was unavailable: who leads?; "+
-		"whether the mesh has the order is not known: edge-node groups explain 3 tells" {
+	if got := r.late(context.Canceled, wire.Errorf(wire.CodeUnavailable, "who leads?")).Error(); got != "interrupted; last error: unavailable: who leads?; "+
+		`the cluster may not have received the request; check with "edge-node groups explain 3"` {
 		t.Errorf("interrupted: %s", got)
 	}
 }

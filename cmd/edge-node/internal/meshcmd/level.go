@@ -15,11 +15,12 @@ func (a *app) levelCommand() *cobra.Command {
 		Use: "level", Short: "Show the cluster's feature level", GroupID: cli.GroupMesh,
 		Long: `Show the cluster's feature level, and the highest level that each node supports.
 
-The level rises by itself once every registered node supports a higher one. Offline nodes
-count until they are revoked. From level 2 on the level never falls, and a release that does
-not support it cannot run in the cluster. To keep a rollback possible, set
-STARLING_MAX_FEATURE_LEVEL to the current level before you upgrade a node. HELD marks the
-nodes with that limit.`,
+The level rises automatically when every registered node supports a higher level.
+Offline nodes count until they are revoked. From level 2, the level never decreases, and
+releases that do not support it cannot run in the cluster.
+
+To keep a rollback possible, set STARLING_MAX_FEATURE_LEVEL to the current level before
+you upgrade a node. HELD marks the nodes with that limit.`,
 		Example: "  edge-node level\n  edge-node level --json",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -9,9 +9,9 @@ import (
 
 func (a *app) linksCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "links", Short: "Count the events on each link between nodes", GroupID: cli.GroupMesh,
-		Long: `Count the events that each node has sent to each other one since it started: as
-commands to replicas (class raft), and as events to nodes that follow (relay).`,
+		Use: "links", Short: "Show event counts for the links between nodes", GroupID: cli.GroupMesh,
+		Long: `Show how many events each node has sent to each other node since it started. Class
+"raft" is replication traffic, and class "relay" is delivery to nodes with subscribers.`,
 		Example: "  edge-node links\n  edge-node links --json",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -22,24 +22,24 @@ import (
 func (a *app) monitorCommand() *cobra.Command {
 	var level string
 	cmd := &cobra.Command{
-		Use: "monitor", Short: "Follow the log of a node on this machine", GroupID: cli.GroupMesh,
-		Long: `Follow the log of the node of --data as it is written, until Ctrl-C or until the node
-ends. The level is that of this command alone: what the node itself logs, and where, stays
-as it is, and it writes what nobody else sees only while somebody follows. Where lines come
-faster than they are taken, some are left out, and a line says how many.`,
+		Use: "monitor", Short: "Stream the log of a local node", GroupID: cli.GroupMesh,
+		Long: `Stream the log of the node of --data until you press Ctrl-C or the node stops.
+
+--level applies only to this stream and does not change the node's own log. If the
+stream cannot keep up, the node drops lines and reports how many.`,
 		Example: "  edge-node monitor --data ./fra-1\n  edge-node monitor --data ./fra-1 --level debug\n  edge-node monitor --data ./fra-1 --level warn --json",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case a.Data == "":
-				return cli.Usagef("which node? Say --data FOLDER for one that runs on this machine")
+				return cli.Usagef("missing --data: specify the data folder of a node on this machine")
 			case !slices.Contains(cli.LogLevels, level):
-				return cli.Usagef("--level is %q, not one of %s", level, strings.Join(cli.LogLevels, ", "))
+				return cli.Usagef("invalid --level %q: must be one of %s", level, strings.Join(cli.LogLevels, ", "))
 			}
 			return a.monitor(cmd.Context(), level)
 		},
 	}
-	cmd.Flags().StringVar(&level, "level", "info", "from this level on: debug, info, warn, error")
+	cmd.Flags().StringVar(&level, "level", "info", "minimum log level: debug, info, warn or error")
 	cli.Must(cmd.RegisterFlagCompletionFunc("level", cobra.FixedCompletions(cli.LogLevels, cobra.ShellCompDirectiveNoFileComp)))
 	return cmd
 }
@@ -58,7 +58,7 @@ func (a *app) monitor(ctx context.Context, level string) error {
 	defer answer.Body.Close()
 	if answer.StatusCode != http.StatusOK {
 		why, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<10))
-		return fmt.Errorf("the node of %s does not show its log: %s", a.Data, bytes.TrimSpace(why))
+		return fmt.Errorf("cannot stream the log of the node in %s: %s", a.Data, bytes.TrimSpace(why))
 	}
 	lines := bufio.NewReader(answer.Body)
 	for {
@@ -67,7 +67,7 @@ func (a *app) monitor(ctx context.Context, level string) error {
 		case ctx.Err() != nil:
 			return nil
 		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-			return fmt.Errorf("the node of %s has ended", a.Data)
+			return fmt.Errorf("the node in %s stopped", a.Data)
 		case err != nil:
 			return err
 		}
@@ -85,7 +85,7 @@ func (a *app) printLog(line []byte) error {
 	}
 	r, err := readLog(line)
 	if err != nil {
-		return fmt.Errorf("a line of the log is none: %w", err)
+		return fmt.Errorf("invalid log line: %w", err)
 	}
 	return slog.NewTextHandler(a.Stdout, &slog.HandlerOptions{Level: slog.LevelDebug}).Handle(context.Background(), r)
 }

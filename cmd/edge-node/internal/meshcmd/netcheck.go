@@ -55,16 +55,16 @@ type NetCheck struct {
 func (a *app) netcheckCommand() *cobra.Command {
 	proxy := ""
 	cmd := &cobra.Command{
-		Use: "netcheck [ADDR...]", Short: "Say what gets through from here to nodes of a mesh", GroupID: cli.GroupMesh,
-		Long: `Say what gets through from this machine to nodes: UDP (QUIC), or only TLS on TCP; the
-address that they see, the round trip to each region, and how far their clocks are from
-this one. ADDR is the host:port of any node, also of a mesh that this machine is not part
-of yet; without one it asks all nodes of the mesh. Where neither works to any node the exit
-status is 1.
+		Use: "netcheck [ADDR...]", Short: "Test network connectivity to nodes", GroupID: cli.GroupMesh,
+		Long: `Test the connectivity from this machine to nodes over UDP (QUIC) and TCP (TLS). The
+output shows the round-trip times, this machine's address as each node sees it, and the
+clock offsets.
 
-A node links over UDP where it can, and over TCP where UDP is silent: nothing is to be set
-for that. It is to be told if nobody can dial it (--reachability outbound), and if there is a
-proxy (--proxy).`,
+ADDR is the host:port of a node in any cluster. Without ADDR, the command tests all
+nodes of the current cluster. It exits with status 1 if no node is reachable.
+
+Nodes prefer UDP and fall back to TCP automatically. Set --reachability outbound on a
+node that cannot accept connections, and --proxy on a node behind a proxy.`,
 		Example: "  edge-node netcheck\n  edge-node netcheck 10.0.0.1:7400 --json\n  edge-node netcheck chat.example.org:443 --proxy http://10.0.0.9:3128",
 		RunE: func(cmd *cobra.Command, addrs []string) error {
 			if len(addrs) == 0 {
@@ -76,11 +76,11 @@ proxy (--proxy).`,
 			}
 			for _, addr := range addrs {
 				if !cli.IsAddr(addr) {
-					return cli.Usagef("%q is not host:port", addr)
+					return cli.Usagef("invalid address %q: must be host:port", addr)
 				}
 			}
 			if len(addrs) > netcheckMax {
-				fmt.Fprintf(cmd.ErrOrStderr(), "only the first %d of %d addresses are asked\n", netcheckMax, len(addrs))
+				fmt.Fprintf(cmd.ErrOrStderr(), "testing only the first %d of %d addresses\n", netcheckMax, len(addrs))
 			}
 			check, err := netcheck(cmd.Context(), addrs[:min(len(addrs), netcheckMax)], proxy)
 			if err != nil {
@@ -90,12 +90,12 @@ proxy (--proxy).`,
 				return err
 			}
 			if len(check.Regions) == 0 {
-				return errors.New("no node answers: is one running there, and does a firewall let UDP or TCP to its port out?")
+				return errors.New("no node responded: check that a node is running and that firewalls allow UDP or TCP to its port")
 			}
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&proxy, "proxy", "", "http://host:port of the HTTP proxy to go through, by TCP")
+	cmd.Flags().StringVar(&proxy, "proxy", "", "HTTP proxy for TCP connections, as http://host:port")
 	return cmd
 }
 
@@ -155,7 +155,7 @@ func probeUDP(ctx context.Context, addr string) (mesh.Probed, error) {
 
 func checked(p mesh.Probed, err error) (mesh.Probed, pathCheck) {
 	if errors.Is(err, context.DeadlineExceeded) {
-		err = errors.New("nothing came back in time")
+		err = errors.New("timed out")
 	}
 	if err != nil {
 		return mesh.Probed{}, pathCheck{Error: err.Error()}
@@ -198,18 +198,18 @@ func (c *NetCheck) advise(own []string) (advice []string) {
 	case answered == 0:
 		return nil
 	case udp == 0:
-		advice = append(advice, "UDP does not get through: links run over TLS on TCP, and so must clients. If a firewall is yours, let UDP to the nodes' port through.")
+		advice = append(advice, "UDP is blocked: nodes and clients must use TLS over TCP. If you control the firewall, allow UDP to the nodes' port.")
 	case udp < answered:
-		advice = append(advice, fmt.Sprintf("UDP gets through to %d of %d nodes: links to the others run over TLS on TCP.", udp, answered))
+		advice = append(advice, fmt.Sprintf("UDP reaches %d of %d nodes. Links to the other nodes use TLS over TCP.", udp, answered))
 	}
 	if tcp < answered {
-		advice = append(advice, fmt.Sprintf("TCP gets through to %d of %d nodes: there is no other way to the others if UDP is dropped one day.", tcp, answered))
+		advice = append(advice, fmt.Sprintf("TCP reaches %d of %d nodes. Links to the other nodes have no fallback if UDP fails.", tcp, answered))
 	}
 	if outside != "" {
-		advice = append(advice, fmt.Sprintf("This machine is seen as %s, which is none of its addresses: it is behind a NAT or a proxy. A node here needs --reachability outbound, unless its port is forwarded.", outside))
+		advice = append(advice, fmt.Sprintf("This machine is behind a NAT or proxy: nodes see it as %s. A node on this machine needs --reachability outbound, unless its port is forwarded.", outside))
 	}
 	if time.Duration(off*float64(time.Millisecond)).Abs() >= clockOff {
-		advice = append(advice, fmt.Sprintf("The clock of this machine is off by %.1f s: set it, for certificates and tokens are good for a time.", -off/1000))
+		advice = append(advice, fmt.Sprintf("This machine's clock is off by %.1f s. Correct the clock, because certificate and token checks depend on it.", -off/1000))
 	}
 	return advice
 }

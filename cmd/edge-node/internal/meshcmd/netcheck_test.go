@@ -16,12 +16,12 @@ func TestNetcheckAdvice(t *testing.T) {
 	}{
 		{"all is well", []nodeCheck{{UDP: works, TCP: works}, {UDP: works, TCP: works}}, nil},
 		{"nobody answers", []nodeCheck{{}}, nil},
-		{"no UDP", []nodeCheck{{UDP: no, TCP: works}, {}}, []string{"UDP does not get through"}},
-		{"UDP to one", []nodeCheck{{UDP: no, TCP: works}, {UDP: works, TCP: works}}, []string{"to 1 of 2 nodes"}},
-		{"no TCP", []nodeCheck{{UDP: works}}, []string{"TCP gets through to 0 of 1"}},
+		{"no UDP", []nodeCheck{{UDP: no, TCP: works}, {}}, []string{"UDP is blocked"}},
+		{"UDP to one", []nodeCheck{{UDP: no, TCP: works}, {UDP: works, TCP: works}}, []string{"UDP reaches 1 of 2 nodes"}},
+		{"no TCP", []nodeCheck{{UDP: works}}, []string{"TCP reaches 0 of 1"}},
 		{"our clock", []nodeCheck{{UDP: slow, TCP: slow}}, []string{"off by 90.0 s"}},
 		{"their clock", []nodeCheck{{UDP: slow, TCP: slow}, {UDP: works, TCP: works}}, nil},
-		{"a NAT", []nodeCheck{{UDP: nat, TCP: nat}}, []string{"seen as 192.0.2.1"}},
+		{"a NAT", []nodeCheck{{UDP: nat, TCP: nat}}, []string{"see it as 192.0.2.1"}},
 	} {
 		got := (&NetCheck{Nodes: test.nodes}).advise([]string{"10.0.0.5"})
 		if len(got) != len(test.want) {

@@ -15,11 +15,12 @@ import (
 
 func (a *app) rttCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "rtt A B", Short: "Say how far two nodes or regions are from each other", GroupID: cli.GroupMesh,
-		Long: `Say how long a round trip takes between two nodes, or between the nodes of two
-regions: as the first measures it on its link to the second (smoothed, the least, and
-the jitter), as their network coordinates estimate it, and as the table of regions has
-it. A - is what is not known.`,
+		Use: "rtt A B", Short: "Show the round-trip time between two nodes or regions", GroupID: cli.GroupMesh,
+		Long: `Show the round-trip time between two nodes, or between the nodes of two regions.
+
+MEASURED (smoothed), MIN and JITTER come from the link from A to B. ESTIMATE comes from
+the nodes' network coordinates. TABLE comes from the built-in table of regions. "-"
+means unknown.`,
 		Example: "  edge-node rtt fra-1 iad-1\n  edge-node rtt fra sin --json",
 		Args:    cli.RequireArgs("A", "B"), ValidArgsFunction: a.CompletePlaces(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -37,16 +38,17 @@ it. A - is what is not known.`,
 func (a *app) pathCommand() *cobra.Command {
 	app, from := "", ""
 	cmd := &cobra.Command{
-		Use: "path ROOM --from REGION", Short: "Say which way a room's events take to a region, and why", GroupID: cli.GroupMesh,
-		Long: `Say which way the events of a room take to a region: from the node there to which a
-client would go, relay after relay, to a replica. Each hop has its round trip, what a
-GB costs on it, and the reasons of the node that decides: what it takes and what it
-does not. Where nobody follows the room, it is what a node would do.`,
+		Use: "path ROOM --from REGION", Short: "Show how a room's events are routed to a region", GroupID: cli.GroupMesh,
+		Long: `Show the route of a room's events to a region. The route starts at the node that a
+client in that region would use, and passes through relays to a replica.
+
+Each hop shows its round-trip time, its cost per GB and why the node chose it. If the
+room has no subscribers, the output shows the route that the nodes would choose.`,
 		Example: "  edge-node path lobby --from sin\n  edge-node path lobby --from sin --app demo --json",
 		Args:    cli.RequireArgs("ROOM"), ValidArgsFunction: a.CompleteRoom,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if strings.TrimSpace(from) == "" {
-				return cli.Usagef("--from is missing: name a region of the mesh")
+				return cli.Usagef("missing --from: specify a region of the cluster")
 			}
 			mesh, err := a.LoadContext()
 			if err != nil {
@@ -59,8 +61,8 @@ does not. Where nobody follows the room, it is what a node would do.`,
 			return a.showPath(answer)
 		},
 	}
-	cmd.Flags().StringVar(&app, "app", "", "the app of the room (default that of the context)")
-	cmd.Flags().StringVar(&from, "from", "", "the region to which the events come")
+	cmd.Flags().StringVar(&app, "app", "", "app of the room (default: the context's app)")
+	cmd.Flags().StringVar(&from, "from", "", "region of the subscribers")
 	cli.Must(cmd.RegisterFlagCompletionFunc("from", a.CompleteRegion))
 	return cmd
 }
@@ -72,7 +74,7 @@ func (a *app) showPath(answer []byte) error {
 	}
 	var p starling.PathInfo
 	if err := json.Unmarshal(answer, &p); err != nil {
-		return fmt.Errorf("the node's answer is no path: %w", err)
+		return fmt.Errorf("invalid path from node: %w", err)
 	}
 	fmt.Fprintf(a.Stdout, "%s to %s: %.1f ms", cli.Printable(p.Room), p.Region, p.RTT)
 	if p.Price > 0 {
@@ -80,14 +82,14 @@ func (a *app) showPath(answer []byte) error {
 	}
 	fmt.Fprintf(a.Stdout, " (group %d)\n", p.Group)
 	for _, h := range p.Hops {
-		mood := "if it is asked:"
+		mood := "planned route:"
 		if h.Followed {
-			mood = "now:"
+			mood = "current route:"
 		}
 		fmt.Fprintf(a.Stdout, "%s in %s, %s\n  %s\n", h.Node, h.Region, mood, strings.Join(h.Why, "\n  "))
 	}
 	if p.Incomplete != "" {
-		a.Warn("the path ends here: " + p.Incomplete)
+		a.Warn("the path is incomplete: " + p.Incomplete)
 	}
 	return nil
 }

@@ -12,15 +12,16 @@ import (
 
 func (a *app) pendingCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "pending", Short: "List the rooms that messages wait for", GroupID: cli.GroupMesh,
-		Long: `List the rooms for which nodes have accepted messages that they could not commit yet,
-because the room cannot be reached from there: how many there are, and for how long the
-oldest has been waiting. REFUSED are those that the room did not take in the end, and whose
-senders have yet to hear of that.
+		Use: "pending", Short: "List rooms with queued messages", GroupID: cli.GroupMesh,
+		Long: `List the rooms with queued messages. A node queues a message when it accepts the message
+but cannot reach the room.
 
-The node that answers speaks for itself and for those that it can reach: of a site that is
-cut off ask a node there, with --data or a context of its own. Each names the 200 rooms that
-have waited longest.`,
+WAITING is the age of the oldest message. REFUSED counts messages that the room later
+rejected and whose senders have not been notified yet.
+
+The list covers the responding node and the nodes that it can reach. To inspect a
+disconnected site, query a node there with --data or --context. Each node reports the
+200 rooms that have waited longest.`,
 		Example: "  edge-node pending\n  edge-node pending --json",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

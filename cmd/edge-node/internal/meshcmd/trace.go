@@ -35,28 +35,27 @@ const (
 	traceType = "trace"
 )
 
-const traceLong = `Send a message to a room and say how long each hop and each way took: from the
-sender to the edge, to the leader of the room's group, until it had its turn, until a
-quorum had it on disk, to each node, by Raft or from another node, and to a client there.
+const traceLong = `Send a message to a room and show the latency of each hop. The trace covers the sender's
+node, the group leader, the quorum write, the relays and the receiving clients. The
+command needs operator keys.
 
-It follows the room at one node of each region first, then at the others, 16 in all. Two
-messages of type "trace" stay in the room: the first makes the ways known, the second is
-traced. A room that nothing was said in yet is refused, unless --create says that it may
-be made. Each line has what the step took and when it was over, in milliseconds since
-the sending; the steps of a branch add up to that. Clocks of nodes that are off are
-corrected as netcheck finds them.
+It subscribes to the room on up to 16 nodes, starting with one node per region. It then
+sends two messages of type "trace", which stay in the room. The first message sets up
+the routes, and the second is traced. The room must exist unless you pass --create.
 
-It has three parts, each of which may take the time of --within: the nodes let it in and
-it follows the room there; all have the first message; all have the second. The exit
-status is 1 if a client does not have the message, also since its node does not answer.
+Each line shows the duration of a step and the time since the send, in milliseconds.
+Times are corrected for clock offsets between nodes.
 
-With --id nothing is sent: it shows what the nodes remember of a trace that an app has
-put into its message, or that trace itself has made. Then the times count from when the
-first node took the message, and end when nodes had written it to their clients.
+--within applies separately to subscribing and to each of the two messages. The exit
+status is 1 if any subscriber does not receive the message, or its node does not
+respond.
 
-The keys of an operator must be at hand. The nodes remember hops for a while, in memory.
-With --otlp the steps also go to a collector of OpenTelemetry (OTLP over HTTP, as JSON),
-under the same trace id.`
+With --id, the command sends nothing and shows an earlier trace from an app or from this
+command. Nodes keep recent traces in memory. These times start when the first node
+receives the message, and end when the nodes write it to their clients.
+
+--otlp also exports the steps to an OpenTelemetry collector (OTLP/HTTP, JSON) with the
+same trace ID.`
 
 // traceOptions are the flags of trace.
 type traceOptions struct {
@@ -72,7 +71,7 @@ type traceOptions struct {
 func (a *app) traceCommand() *cobra.Command {
 	o := traceOptions{}
 	cmd := &cobra.Command{
-		Use: "trace {ROOM | --id HEX}", Short: "Send a message, and say where its time goes", GroupID: cli.GroupMesh,
+		Use: "trace {ROOM | --id HEX}", Short: "Trace a message and show the latency of each hop", GroupID: cli.GroupMesh,
 		Long: traceLong,
 		Example: `  edge-node trace lobby
   edge-node trace drill --create
@@ -98,14 +97,14 @@ func (a *app) traceCommand() *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.App, "app", "", "app (tenant) to work in (default: that of the context)")
-	f.StringVar(&o.Name, "as", traceType, "the user who sends and follows")
-	f.StringVar(&o.from, "from", "", "region where the message is sent, and nowhere else (default: any, that of the context's first node first)")
-	f.StringSliceVar(&o.regions, "region", nil, "follow the room in these regions alone")
-	f.BoolVar(&o.create, "create", false, "make the room if it is not there yet")
-	f.StringVar(&o.id, "id", "", "show this trace, 32 hex digits, and send nothing")
-	f.StringVar(&o.otlp, "otlp", "", "http[s]://host:port of a collector of OpenTelemetry that gets the steps too")
-	f.DurationVar(&o.within, "within", 10*time.Second, "how long each part may take: to come in and follow, the first message, the second")
+	f.StringVar(&o.App, "app", "", "app to use (default: the context's app)")
+	f.StringVar(&o.Name, "as", traceType, "user who sends and subscribes")
+	f.StringVar(&o.from, "from", "", "send only from this region (default: any region, preferring that of the context's first node)")
+	f.StringSliceVar(&o.regions, "region", nil, "subscribe only in these regions")
+	f.BoolVar(&o.create, "create", false, "create the room if it does not exist")
+	f.StringVar(&o.id, "id", "", "show the trace with this ID (32 hex digits) instead of sending a message")
+	f.StringVar(&o.otlp, "otlp", "", "also export the trace to this OpenTelemetry collector, as http[s]://host:port")
+	f.DurationVar(&o.within, "within", 10*time.Second, "timeout for each phase: subscribing, the first message and the second message")
 	for _, flag := range []string{"from", "region"} {
 		cli.Must(cmd.RegisterFlagCompletionFunc(flag, a.CompleteFromContext((*home.Context).Regions)))
 	}
@@ -117,16 +116,16 @@ func (a *app) traceCommand() *cobra.Command {
 func (o *traceOptions) check(changed func(flag string) bool) error {
 	for _, flag := range []string{"app", "as", "from", "region", "create", "within"} {
 		if changed("id") && changed(flag) {
-			return cli.Usagef("--id and --%s exclude each other: with --id nothing is sent", flag)
+			return cli.Usagef("cannot use --id with --%s: --id does not send a message", flag)
 		}
 	}
 	switch id, err := hex.DecodeString(o.id); {
 	case changed("id") && (err != nil || len(id) != room.TraceBytes):
-		return cli.Usagef("--id is %q, not %d hex digits", o.id, 2*room.TraceBytes)
+		return cli.Usagef("invalid --id %q: must be %d hex digits", o.id, 2*room.TraceBytes)
 	case strings.TrimSpace(o.Name) == "":
-		return cli.Usagef("--as is %q, no name", o.Name)
+		return cli.Usagef("invalid --as %q: must not be empty", o.Name)
 	case o.within <= 0:
-		return cli.Usagef("--within is %v, not above 0", o.within)
+		return cli.Usagef("invalid --within %v: must be greater than 0", o.within)
 	case o.otlp == "":
 		return nil
 	}
@@ -161,7 +160,7 @@ func (a *app) trace(ctx context.Context, o *traceOptions, room string) error {
 		}
 	}
 	if len(lack) > 0 {
-		return fmt.Errorf("no client has the message at %s", strings.Join(lack, ", "))
+		return fmt.Errorf("the message was not delivered at %s", strings.Join(lack, ", "))
 	}
 	return nil
 }
@@ -179,7 +178,7 @@ func (a *app) traceOf(ctx context.Context, o *traceOptions) error {
 		return err
 	}
 	if len(hops) == 0 {
-		return fmt.Errorf("no node remembers the trace %s: each keeps its newest, in memory", o.id)
+		return fmt.Errorf("trace %s not found: nodes keep only recent traces in memory", o.id)
 	}
 	known := <-clocks
 	for _, m := range trace.Remembered(strings.ToLower(o.id), hops, known) {
@@ -281,7 +280,7 @@ func (a *app) sendTraced(ctx context.Context, sender *client.Client, readers []t
 	}
 	reading.Wait()
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("the message is not acknowledged after %v; --within gives it more time", within)
+		return fmt.Errorf("the message was not acknowledged within %v; try a longer --within", within)
 	}
 	return err
 }
@@ -340,7 +339,7 @@ func (a *app) hopsOf(ctx context.Context, id string) (hops []starling.TraceHop, 
 			}
 		}
 		if err := json.Unmarshal(before, &hops); err != nil {
-			return fmt.Errorf("the node's answer is no list of hops: %w", err)
+			return fmt.Errorf("invalid trace from node: %w", err)
 		}
 		return nil
 	})

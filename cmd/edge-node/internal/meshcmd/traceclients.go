@@ -37,11 +37,11 @@ func (a *app) traceClients(ctx context.Context, mesh *home.Context, o *traceOpti
 	nodes := traceAt(mesh.Nodes, o.regions)
 	for _, region := range o.regions {
 		if !slices.Contains(mesh.Regions(), region) {
-			return nil, nil, fmt.Errorf("context %q has no region %q; it has %s", mesh.Name, region, strings.Join(mesh.Regions(), ", "))
+			return nil, nil, fmt.Errorf("context %q has no region %q; available regions: %s", mesh.Name, region, strings.Join(mesh.Regions(), ", "))
 		}
 	}
 	late := time.AfterFunc(cli.SlowAfter, func() {
-		fmt.Fprintf(a.Stderr, "edge-node: waiting: not all nodes have answered yet; --within gives them %v\n", o.within)
+		fmt.Fprintf(a.Stderr, "edge-node: waiting: some nodes have not responded yet (--within is %v)\n", o.within)
 	})
 	defer late.Stop()
 	var sending error
@@ -55,9 +55,9 @@ func (a *app) traceClients(ctx context.Context, mesh *home.Context, o *traceOpti
 	case sending == nil:
 		err = refuseRoom(readers, o.create, room)
 	case o.from != "":
-		err = fmt.Errorf("the message cannot be sent from %s: name another region with --from, or give it more time with --within: %w", o.from, sending)
+		err = fmt.Errorf("cannot send the message from %s: try another --from region or a longer --within: %w", o.from, sending)
 	default:
-		err = fmt.Errorf("the message cannot be sent: give it more time with --within: %w", sending)
+		err = fmt.Errorf("cannot send the message: try a longer --within: %w", sending)
 	}
 	if err != nil && sender != nil {
 		_ = sender.Close()
@@ -78,9 +78,9 @@ func refuseRoom(readers []traceReader, create bool, room string) error {
 		}
 	}
 	if !some {
-		return errors.New("the room cannot be followed at any node: --within gives them more time")
+		return errors.New("cannot subscribe to the room on any node: try a longer --within")
 	}
-	return fmt.Errorf("there is no room %q: look for its name with edge-node rooms, or say --create", room)
+	return fmt.Errorf(`room %q not found: check the name with "edge-node rooms", or pass --create`, room)
 }
 
 // traceReader is a client that follows the room at one node, or why there is none.
@@ -121,7 +121,7 @@ func (a *app) traceReaders(ctx context.Context, mesh *home.Context, o *traceOpti
 	dialling.Wait()
 	for _, r := range readers {
 		if r.err != nil {
-			a.Warn(fmt.Sprintf("the room cannot be followed at %s: %s", r.name(), r.why()))
+			a.Warn(fmt.Sprintf("cannot subscribe to the room on %s: %s", r.name(), r.why()))
 		}
 	}
 	return readers

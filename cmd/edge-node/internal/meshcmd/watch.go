@@ -29,15 +29,20 @@ type memberChange struct {
 func (a *app) membersCommand() *cobra.Command {
 	var watch bool
 	cmd := &cobra.Command{
-		Use: "members", Short: "List the nodes of the mesh", GroupID: cli.GroupMesh,
-		Long: `List the nodes of the mesh as one of them sees it: id, region/zone, address, state,
-release, the round-trip time to it in milliseconds, and how the link to it goes: over udp, tcp,
-or through another node. The states are alive; draining, which
-is about to go; leaving, which gives its replicas away first; left; failed, which does not
-answer; revoked; and unknown, of which nothing was heard yet.
+		Use: "members", Short: "List the nodes of the cluster", GroupID: cli.GroupMesh,
+		Long: `List the nodes of the cluster, as seen by the responding node. RTT is the round-trip
+time from that node. PATH is udp, tcp or the node that relays the link.
 
-With --watch it goes on, and prints a line each time that a node comes or its state,
-address or release changes, until Ctrl-C.`,
+  alive      in service
+  draining   about to stop
+  leaving    moving its replicas to other nodes before removal
+  left       stopped or removed
+  failed     not responding
+  revoked    certificate revoked
+  unknown    not seen yet
+
+--watch prints a line when a node joins, or when its state, address or version changes.
+Press Ctrl-C to stop.`,
 		Example: "  edge-node members\n  edge-node members --json\n  edge-node members --watch",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -57,7 +62,7 @@ address or release changes, until Ctrl-C.`,
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&watch, "watch", false, "go on, and print what changes")
+	cmd.Flags().BoolVar(&watch, "watch", false, "keep running and print changes")
 	return cmd
 }
 

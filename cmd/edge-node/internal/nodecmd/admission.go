@@ -23,10 +23,11 @@ const tokenLife = time.Hour
 
 func (a *app) joinTokenCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "join-token", Short: "Make tokens by which new nodes come in", GroupID: cli.GroupNodes,
-		Long: `Make, list and take back the tokens by which new nodes come in. A token lets one node
-into one region. It holds a pin of the cluster's root, so that a new node knows
-that it speaks with this cluster and no other.`,
+		Use: "join-token", Short: "Manage join tokens for new nodes", GroupID: cli.GroupNodes,
+		Long: `Create, list and revoke join tokens.
+
+A join token lets one new node join one region. The token contains a fingerprint of the
+cluster's root CA, which the new node uses to verify the cluster.`,
 		Example: "  edge-node join-token create --data ./fra-1 --region iad\n  edge-node join-token list --data ./fra-1",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -40,15 +41,18 @@ func (a *app) joinTokenCreateCommand() *cobra.Command {
 	var life time.Duration
 	var signer, many bool
 	cmd := &cobra.Command{
-		Use: "create", Short: "Make a token for one new node",
-		Long: `Make a token that lets one new node into a region, within an hour. It is printed once
-and kept nowhere, or written to the file of --out. Behind its @ is a node where to join;
-"run --join" names another one. With --signer the node gets the key of its region's
-authority, and signs certificates of the region: nodes can join while one such node lives.
+		Use: "create", Short: "Create a join token",
+		Long: `Create a token that lets one new node join a region. By default, the token expires after
+one hour.
 
-With --many any number of nodes come in by it, as where machines are started by an
-autoscaler. Keep it as you keep a key, and take it back with "delete" when it is not
-needed any more.`,
+The token is shown only once. The address after the @ is the node to join through;
+"edge-node run --join" overrides this address.
+
+With --signer, the new node receives the region's CA key and can sign certificates.
+Nodes can join a region while at least one of its signers is running.
+
+With --many, any number of nodes can use the token, for example with an autoscaler. Keep
+such a token secret, and delete it when you no longer need it.`,
 		Example: `  edge-node join-token create --data ./fra-1 --region iad
   edge-node join-token create --data ./fra-1 --region iad --many --ttl 8760h
   edge-node join-token create --data ./fra-1 --region iad --json`,
@@ -58,7 +62,7 @@ needed any more.`,
 				return err
 			}
 			if life < time.Second {
-				return cli.Usagef("--ttl is %v, less than a second", life)
+				return cli.Usagef("invalid --ttl %v: must be at least 1s", life)
 			}
 			mesh, err := a.LoadContext()
 			if err != nil {
@@ -82,24 +86,25 @@ needed any more.`,
 			if t.Many {
 				whom = "any number of nodes"
 			}
-			fmt.Fprintf(a.Stderr, "It lets %s into %s until %s. With this line in a file, say there:\n\n  %s run --data DIR --listen HOST:PORT --token-file FILE\n",
+			fmt.Fprintf(a.Stderr, "This token lets %s join region %s until %s.\nSave the token to a file on the new machine, then run:\n\n  %s run --data DIR --listen HOST:PORT --token-file FILE\n",
 				whom, t.Region, time.UnixMilli(t.Expires).Format(time.DateTime), cli.ProgramName())
 			return nil
 		},
 	}
 	cmd.Flags().StringVar(&region, "region", "", "region of the new node")
-	cmd.Flags().StringVar(&out, "out", "", "write the token to this file, which its owner alone can read")
+	cmd.Flags().StringVar(&out, "out", "", "write the token to this file, readable only by its owner")
 	cli.Must(cmd.MarkFlagFilename("out"))
-	cmd.Flags().DurationVar(&life, "ttl", tokenLife, "how long the token is good for, at most a week, or five years with --many")
-	cmd.Flags().BoolVar(&many, "many", false, "the token lets in any number of nodes until it ends")
-	cmd.Flags().BoolVar(&signer, "signer", false, "the new node signs certificates of its region too")
+	cmd.Flags().DurationVar(&life, "ttl", tokenLife, "token lifetime (at most one week, or five years with --many)")
+	cmd.Flags().BoolVar(&many, "many", false, "let any number of nodes use the token until it expires")
+	cmd.Flags().BoolVar(&signer, "signer", false, "let the new node sign certificates for its region")
 	return cmd
 }
 
 func (a *app) joinTokenListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List the tokens, also those that are used",
-		Long:    "List the tokens by which nodes came in, or may come in, until a day after their end. The secret texts are not kept.",
+		Use: "list", Short: "List join tokens",
+		Long: `List used and unused join tokens. A token stays in the list for one day after it
+expires. Token secrets are not stored.`,
 		Example: "  edge-node join-token list --data ./fra-1 --json",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -120,8 +125,9 @@ func (a *app) joinTokenListCommand() *cobra.Command {
 
 func (a *app) joinTokenDeleteCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "delete ID", Short: "Take a token back",
-		Long:              "Take a token back by its id, which list shows, before a node has come in with it.",
+		Use: "delete ID", Short: "Revoke a join token",
+		Long: `Revoke a join token so that no node can join with it. "edge-node join-token list" shows
+the token IDs.`,
 		Example:           "  edge-node join-token delete 7k2mq4xw1z --data ./fra-1",
 		Args:              cli.RequireArgs("ID"),
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -134,7 +140,7 @@ func (a *app) joinTokenDeleteCommand() *cobra.Command {
 				_, err = a.Stdout.Write(append(answer, '\n'))
 				return err
 			}
-			_, err = fmt.Fprintf(a.Stdout, "token %s is taken back\n", args[0])
+			_, err = fmt.Fprintf(a.Stdout, "token %s revoked\n", args[0])
 			return err
 		},
 	}
@@ -142,8 +148,8 @@ func (a *app) joinTokenDeleteCommand() *cobra.Command {
 
 func (a *app) nodeCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "node", Short: "Look at a node, or revoke it", GroupID: cli.GroupMesh,
-		Long:    "Look at a node of the mesh, or make its certificate good for nothing.",
+		Use: "node", Short: "Show or revoke a node", GroupID: cli.GroupMesh,
+		Long:    "Show the details of a node, or revoke the node's certificate.",
 		Example: "  edge-node node show fra-1\n  edge-node node revoke iad-2",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -154,11 +160,12 @@ func (a *app) nodeCommand() *cobra.Command {
 
 func (a *app) nodeShowCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "show ID", Short: "Say what is known of a node",
-		Long: `Say what is known of a node: where it is, how it is, whether it signs certificates,
-and in which groups it holds a replica; and what it says of itself: until when its certificate
-is good, how far it is on its way out, and which of its replicas have no vote since its disk
-is an older copy or lost something.`,
+		Use: "show ID", Short: "Show the details of a node",
+		Long: `Show a node's region, address, state, version, signer role and replicas.
+
+If the node responds, the output also shows when its certificate expires and the
+progress of a drain. It also lists replicas that cannot vote because the disk may have
+lost data.`,
 		Example: "  edge-node node show fra-1 --json",
 		Args:    cli.RequireArgs("ID"), ValidArgsFunction: a.CompleteNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -169,10 +176,12 @@ is an older copy or lost something.`,
 
 func (a *app) nodeRevokeCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "revoke ID", Short: "Make a node's certificate good for nothing",
-		Long: `Make a node's certificate good for nothing, for ever: all other nodes cut their links to
-it within seconds, and let it in no more. Its replicas are made anew elsewhere. The
-machine can come back as a new node only, with another id and a new token.`,
+		Use: "revoke ID", Short: "Revoke a node's certificate",
+		Long: `Permanently revoke a node's certificate. All other nodes disconnect from the node within
+seconds and reject it from then on. The cluster rebuilds the node's replicas on other
+nodes.
+
+To add the machine again, use a new node ID and a new join token.`,
 		Example: "  edge-node node revoke iad-2",
 		Args:    cli.RequireArgs("ID"), ValidArgsFunction: a.CompleteNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -206,7 +215,7 @@ func (a *app) showNode(ctx context.Context, q *wire.Query) error {
 	}
 	fmt.Fprint(a.Stdout, hereText(n.Here, n.Revoked))
 	for _, g := range n.Stranded {
-		a.Warn(fmt.Sprintf("group %d has no quorum without %s, and takes no messages until an operator gives up what only %s has: edge-node groups recover %d --accept-loss", g, n.ID, n.ID, g))
+		a.Warn(fmt.Sprintf("group %d has no quorum without %s and rejects messages; to discard the data that only %s has, run: edge-node groups recover %d --accept-loss", g, n.ID, n.ID, g))
 	}
 	return nil
 }
@@ -217,26 +226,26 @@ func hereText(h *starling.NodeHere, revoked bool) string {
 	case revoked:
 		return ""
 	case h == nil:
-		return "answers  no\n"
+		return "online   no\n"
 	}
-	text := fmt.Sprintf("cert     good until %s\n", time.UnixMilli(h.CertificateUntil).Format(time.DateTime))
+	text := fmt.Sprintf("cert     valid until %s\n", time.UnixMilli(h.CertificateUntil).Format(time.DateTime))
 	if h.Out.Stage != starling.StageServing {
-		text += fmt.Sprintf("out      %s\n", strings.TrimPrefix(stageText(h.Out), h.Out.Node+": "))
+		text += fmt.Sprintf("drain    %s\n", strings.TrimPrefix(stageText(h.Out), h.Out.Node+": "))
 	}
 	for _, d := range h.Doubts {
-		needs := "waits for others to say how far the group is"
+		needs := "waiting for other replicas to report the group's log position"
 		if d.Tip > 0 {
-			needs = fmt.Sprintf("its log has come to %d of %d", d.Last, d.Tip)
+			needs = fmt.Sprintf("log is at index %d of %d", d.Last, d.Tip)
 		}
-		text += fmt.Sprintf("doubt    group %d: %s: it has no vote, %s\n", d.Group, d.Why, needs)
+		text += fmt.Sprintf("suspect  group %d: %s: replica cannot vote, %s\n", d.Group, d.Why, needs)
 	}
 	return text
 }
 
 func (a *app) keysCommand() *cobra.Command {
 	show := &cobra.Command{
-		Use: "keys", Short: "Look at the keys of gossip, or rotate them", GroupID: cli.GroupMesh,
-		Long:    "Say which version of the keys of gossip the mesh has, and which members have yet to hear of it.",
+		Use: "keys", Short: "Show or rotate the gossip encryption key", GroupID: cli.GroupMesh,
+		Long:    "Show the version of the gossip encryption key, and the nodes that do not have it yet.",
 		Example: "  edge-node keys\n  edge-node keys rotate",
 		Args:    cli.NoSubcommand,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -248,11 +257,12 @@ func (a *app) keysCommand() *cobra.Command {
 		},
 	}
 	rotate := &cobra.Command{
-		Use: "rotate", Short: "Replace the key of gossip, without a gap",
-		Long: `Replace the key of gossip: the next one is made known to all members, then used, then
-the old one is forgotten. Each step waits for all members that are alive; one that is
-away gets the keys when it comes back and has proved who it is. Stopped half way it is finished
-by calling it again.`,
+		Use: "rotate", Short: "Rotate the gossip encryption key",
+		Long: `Rotate the gossip encryption key without downtime. The command distributes the new key,
+switches to it, and then removes the old key.
+
+Each step waits for all live nodes. An offline node receives the keys after it
+reconnects and authenticates. If the rotation is interrupted, run the command again.`,
 		Example: "  edge-node keys rotate --data ./fra-1",
 		Args:    cli.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.rotateKeys(cmd.Context()) },
@@ -292,12 +302,12 @@ func (a *app) rotateKeys(ctx context.Context) error {
 			if now, err = admin.StepGossipKeys.Call(ctx, c, admin.StepGossipKeysArgs{Version: now.Version}); err != nil {
 				return err
 			}
-			fmt.Fprintf(a.Stderr, "keys of version %d; %s\n", now.Version, waitingFor(now))
+			fmt.Fprintf(a.Stderr, "key version %d; %s\n", now.Version, waitingFor(now))
 		}
 		select {
 		case <-time.After(stepPoll):
 		case <-ctx.Done():
-			return fmt.Errorf("the rotation stands at version %d, %s: call it again once they answer, or revoke them", now.Version, waitingFor(now))
+			return fmt.Errorf("key rotation stopped at version %d, %s: run the command again when these nodes respond, or revoke them", now.Version, waitingFor(now))
 		}
 		if now, err = admin.GossipKeys.Call(ctx, c, admin.NoArgs{}); err != nil {
 			return err
@@ -307,7 +317,7 @@ func (a *app) rotateKeys(ctx context.Context) error {
 
 func waitingFor(k admin.KeysInfo) string {
 	if len(k.Waiting) == 0 {
-		return "all members have them"
+		return "all nodes are up to date"
 	}
 	return "waiting for " + strings.Join(k.Waiting, ", ")
 }
@@ -321,10 +331,10 @@ func (a *app) showKeys(answer []byte) error {
 	if err := json.Unmarshal(answer, &k); err != nil {
 		return err
 	}
-	state := "no rotation is under way"
+	state := "no rotation in progress"
 	if k.Rotating {
-		state = "a rotation is under way"
+		state = "rotation in progress"
 	}
-	_, err := fmt.Fprintf(a.Stdout, "keys of version %d: %s; %s\n", k.Version, waitingFor(k), state)
+	_, err := fmt.Fprintf(a.Stdout, "key version %d: %s; %s\n", k.Version, waitingFor(k), state)
 	return err
 }

@@ -73,7 +73,7 @@ func NodeKey(dir string) (*ecdsa.PrivateKey, error) {
 func parseKey(path string, text []byte) (*ecdsa.PrivateKey, error) {
 	block, _ := pem.Decode(text)
 	if block == nil {
-		return nil, fmt.Errorf("%s holds no key", path)
+		return nil, fmt.Errorf("%s contains no PEM-encoded key", path)
 	}
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {
@@ -81,7 +81,7 @@ func parseKey(path string, text []byte) (*ecdsa.PrivateKey, error) {
 	}
 	ec, ok := key.(*ecdsa.PrivateKey)
 	if !ok {
-		return nil, fmt.Errorf("%s holds another key than one of ECDSA", path)
+		return nil, fmt.Errorf("%s does not contain an ECDSA key", path)
 	}
 	return ec, nil
 }

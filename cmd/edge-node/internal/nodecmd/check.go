@@ -70,7 +70,7 @@ func checkIdentity(t starling.TLS) error {
 	}
 	_, err = chain[0].Verify(x509.VerifyOptions{Roots: id.Roots, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
 	if err != nil {
-		return fmt.Errorf("%s is not good under %s: %w", t.Cert, t.CA, err)
+		return fmt.Errorf("cannot verify certificate %s with CA %s: %w", t.Cert, t.CA, err)
 	}
 	return nil
 }
@@ -83,7 +83,7 @@ func checkFolder(dir string) error {
 		case err == nil && info.IsDir():
 			return nil
 		case err == nil:
-			return fmt.Errorf("is %s, and %s is no folder", dir, path)
+			return fmt.Errorf("is %s, but %s is not a folder", dir, path)
 		case !errors.Is(err, fs.ErrNotExist) || path == filepath.Dir(path):
 			return fmt.Errorf("is %s: %w", dir, err)
 		}
@@ -100,7 +100,7 @@ func doubts(cfg starling.Config) (all []string) {
 		}
 	}
 	if cfg.WAN && len(unknown) > 0 {
-		all = append(all, fmt.Sprintf("wan delays nothing to and from %s, where nothing was measured; there are measurements of %s",
+		all = append(all, fmt.Sprintf("wan adds no delay for %s: no latency data; regions with data: %s",
 			strings.Join(unknown, ", "), strings.Join(geo.Pops().Regions(), ", ")))
 	}
 	if weak := FaultToleranceWarning(cfg); weak != "" {
@@ -126,7 +126,7 @@ func FaultToleranceWarning(cfg starling.Config) string {
 	switch geo.Survive(cfg.Survive) {
 	case geo.SurviveRegion:
 		if len(nodes) < voters {
-			return fmt.Sprintf("rooms survive the loss of nothing: survive is region, which takes %d regions, and the peers are in %d", voters, len(nodes))
+			return fmt.Sprintf("rooms have no fault tolerance: survive=region requires %d regions, but the peers are in %d", voters, len(nodes))
 		}
 	case geo.SurviveNode:
 		var few []string
@@ -136,7 +136,7 @@ func FaultToleranceWarning(cfg starling.Config) string {
 			}
 		}
 		if len(few) > 0 {
-			return fmt.Sprintf("rooms survive the loss of nothing: survive is node, which takes %d nodes in a room's region, and %s", voters, strings.Join(few, ", "))
+			return fmt.Sprintf("rooms have no fault tolerance: survive=node requires %d nodes in a room's region, but %s", voters, strings.Join(few, ", "))
 		}
 	}
 	return ""
@@ -158,7 +158,7 @@ func astray(path string, cfg starling.Config) string {
 	if i < 0 || cfg.Peers[i].Addr != l.Config.Listen || covers(cfg.Listen, l.Config.Listen) {
 		return ""
 	}
-	return fmt.Sprintf("others dial %s at %s, where it is not: to move it, change listen and its addr in peers, in %s", cfg.Node, l.Config.Listen, own)
+	return fmt.Sprintf("other nodes connect to %s at %s, but the node does not listen there; to change the address, update both listen and the node's addr under peers in %s", cfg.Node, l.Config.Listen, own)
 }
 
 // covers reports whether who listens at one address hears what is sent to another.

@@ -11,7 +11,7 @@ import (
 
 func TestDoubts(t *testing.T) {
 	cfg := starling.Config{WAN: true, Survive: "none", Peers: []starling.Peer{{Region: "fra"}, {Region: "atlantis"}, {Region: "atlantis"}}}
-	if got := doubts(cfg); len(got) != 1 || !strings.Contains(got[0], "to and from atlantis,") || !strings.Contains(got[0], "fra") {
+	if got := doubts(cfg); len(got) != 1 || !strings.Contains(got[0], "no delay for atlantis:") || !strings.Contains(got[0], "fra") {
 		t.Errorf("a WAN with an unknown region: %q", got)
 	}
 	cfg.WAN = false
@@ -35,7 +35,7 @@ func TestFragile(t *testing.T) {
 		{"region", peers("fra", "iad", "sin"), ""},
 		{"region", peers("fra", "fra", "iad"), "the peers are in 2"},
 		{"node", peers("fra", "fra", "fra"), ""},
-		{"node", peers("fra", "fra", "fra", "iad"), "and iad has 1"},
+		{"node", peers("fra", "fra", "fra", "iad"), "but iad has 1"},
 		{"none", peers("fra"), ""},
 	} {
 		if got := FaultToleranceWarning(starling.Config{Survive: tt.survive, Peers: tt.peers}); (got == "") != (tt.says == "") || !strings.Contains(got, tt.says) {

@@ -45,10 +45,12 @@ const OfflineFolder = "offline"
 
 func (a *app) clusterCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "cluster", Short: "Make a new cluster, or a region in one", GroupID: cli.GroupNodes,
-		Long: `Make a new cluster: a mesh of nodes that know one another by certificates under one
-root. Other nodes come in with tokens, see "edge-node join-token". With the root regions
-can be added later.`,
+		Use: "cluster", Short: "Create a cluster or add a region", GroupID: cli.GroupNodes,
+		Long: `Create a cluster or add a region.
+
+The nodes of a cluster authenticate each other with certificates under one root CA. New
+nodes join with a token; see "edge-node join-token". You need the root CA to add a
+region later.`,
 		Example: "  edge-node cluster init ./fra-1 --regions fra,iad\n  edge-node cluster region sin --data ./fra-1 --offline ./drawer",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -60,17 +62,17 @@ can be added later.`,
 func (a *app) clusterInitCommand() *cobra.Command {
 	o := clusterOptions{}
 	cmd := &cobra.Command{
-		Use: "init DIR", Short: "Make a cluster, and its first node's data folder",
-		Long: `Make a cluster, and in DIR the data folder of its first node, which is in the first
-of the regions. DIR then holds
+		Use: "init DIR", Short: "Create a cluster and its first node",
+		Long: `Create a cluster, and the data folder of its first node in DIR. The node is in the first
+region of --regions. DIR contains:
 
-  offline/   the root of all certificates: move it away, to a place without a network
-  signer/    an authority for each region, by which this node signs certificates
-  node.*     the configuration, certificate and key of this node
-  gossip.key the secret that all nodes share
+  offline/     the root CA; move this folder to offline storage
+  signer/      one CA per region, which this node uses to sign certificates
+  node.*       this node's configuration, certificate and key
+  gossip.key   the secret that all nodes share
 
-Nodes start without the root. It is needed again to make the authority of another
-region, or a new one after five years: edge-node cluster region.`,
+Nodes run without the root CA. You need it only to add a region, or to renew a region's
+CA after five years; see "edge-node cluster region".`,
 		Example: `  edge-node cluster init ./fra-1 --regions fra,iad
   edge-node run --data ./fra-1
   edge-node join-token create --data ./fra-1 --region iad`,
@@ -87,21 +89,21 @@ region, or a new one after five years: edge-node cluster region.`,
 				return err
 			}
 			if err := a.initCluster(o); err != nil {
-				return fmt.Errorf("the cluster is not made: %w", err)
+				return fmt.Errorf("cannot create the cluster: %w", err)
 			}
 			return nil
 		},
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&o.regions, "regions", nil, "regions of the cluster, that of this node first; named for the airports of cities they have places")
-	f.StringVar(&o.cluster, "cluster", "starling", "name of the cluster, which is in every certificate")
-	f.StringVar(&o.node, "node", "", "id of this node (default: its region and 1)")
-	f.StringVar(&o.listen, "listen", "127.0.0.1:7400", "host:port of this node, as others reach it")
-	f.StringVar(&o.zone, "zone", "", "zone of the first node within its region, if there are zones")
-	f.StringVar(&o.survive, "survive", string(geo.SurviveNode), "what a room outlives: node (three nodes of its region), region (three regions), none")
-	f.StringVar(&o.app, "app", "demo", "first app (tenant): its rooms come to be at first use")
+	f.StringSliceVar(&o.regions, "regions", nil, "regions of the cluster, starting with this node's region; use airport codes, such as fra, so that locations are known")
+	f.StringVar(&o.cluster, "cluster", "starling", "cluster name, included in every certificate")
+	f.StringVar(&o.node, "node", "", "ID of this node (default: REGION-1)")
+	f.StringVar(&o.listen, "listen", "127.0.0.1:7400", "host:port at which other nodes reach this node")
+	f.StringVar(&o.zone, "zone", "", "availability zone of this node (optional)")
+	f.StringVar(&o.survive, "survive", string(geo.SurviveNode), "failure that rooms must survive: node (needs three nodes in the region), region (needs three regions) or none")
+	f.StringVar(&o.app, "app", "demo", "name of the first app; this app is open, so its rooms are created on first use")
 	f.BoolVar(&o.noApp, "no-app", false, "do not create the open app; add closed ones later with apps create")
-	f.DurationVar(&o.certLife, "cert-life", identity.NodeLife, "how long certificates of nodes are good for; they are renewed after two thirds of it")
+	f.DurationVar(&o.certLife, "cert-life", identity.NodeLife, "lifetime of node certificates; nodes renew them after two thirds of this time")
 	cli.Must(cmd.RegisterFlagCompletionFunc("regions", cobra.FixedCompletions(geo.Pops().Regions(), cobra.ShellCompDirectiveNoFileComp)))
 	cli.Must(cmd.RegisterFlagCompletionFunc("survive", cobra.FixedCompletions([]string{string(geo.SurviveRegion), string(geo.SurviveNode), string(geo.SurviveNone)}, cobra.ShellCompDirectiveNoFileComp)))
 	return cmd
@@ -110,15 +112,15 @@ region, or a new one after five years: edge-node cluster region.`,
 func (o *clusterOptions) check() error {
 	switch {
 	case len(o.regions) == 0 || slices.Contains(o.regions, ""):
-		return cli.Usagef("--regions needs names, such as fra,iad")
+		return cli.Usagef("--regions requires region names, such as fra,iad")
 	case len(slices.Compact(slices.Sorted(slices.Values(o.regions)))) != len(o.regions):
-		return cli.Usagef("--regions names a region twice")
+		return cli.Usagef("--regions contains a duplicate region")
 	}
 	if o.node == "" {
 		o.node = o.regions[0] + "-1"
 	}
 	if !cli.IsAddr(o.listen) {
-		return cli.Usagef("--listen is %q, not host:port", o.listen)
+		return cli.Usagef("invalid --listen %q: must be host:port", o.listen)
 	}
 	o.addr = cmp.Or(o.addr, o.listen)
 	for _, r := range o.regions {
@@ -132,7 +134,7 @@ func (o *clusterOptions) check() error {
 // whole makes a cluster whole or not at all, in a folder that is empty or not there.
 func (o *clusterOptions) whole() (dir string, cfg starling.Config, err error) {
 	if entries, err := os.ReadDir(o.dir); err == nil && len(entries) > 0 {
-		return "", cfg, fmt.Errorf("%s is not empty: name a folder that is, or that is not there", o.dir)
+		return "", cfg, fmt.Errorf("%s is not empty: specify an empty or new folder", o.dir)
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", cfg, err
 	}
@@ -163,12 +165,12 @@ func (a *app) initCluster(o clusterOptions) error {
 			Offline string   `json:"offline"`
 		}{o.cluster, o.node, dir, o.regions, filepath.Join(dir, OfflineFolder)})
 	}
-	fmt.Fprintf(a.Stdout, `The cluster %q is made, and %s is the data folder of its first node, %s.
+	fmt.Fprintf(a.Stdout, `Created cluster %q. %s is the data folder of the first node, %s.
 
-Move %s to a place without a network, such as a drive in a drawer.
-Nodes start without it. Whoever has it can make nodes of this cluster.
+Move %s to offline storage. Nodes run without this folder.
+It contains the root CA: anyone who has it can add nodes to the cluster.
 
-Then, one after the other:
+Next, start the node and create a join token for another node:
 
   %s run --data %s
   %s join-token create --data %s --region %s
@@ -178,8 +180,8 @@ Then, one after the other:
 
 // wants says which nodes a cluster needs for what its rooms are to survive.
 var wants = map[geo.Survive]string{
-	geo.SurviveNode:   "\nRooms survive the loss of a node where their region has three.\n",
-	geo.SurviveRegion: "\nRooms survive the loss of a region once three of them have nodes.\n",
+	geo.SurviveNode:   "\nRooms survive a node failure when their region has three nodes.\n",
+	geo.SurviveRegion: "\nRooms survive a region failure when three regions have nodes.\n",
 }
 
 func (o *clusterOptions) make(dir string) (starling.Config, error) {
@@ -257,7 +259,7 @@ func nodeConfig(dir, cluster, node, region, listen string) starling.Config {
 // oneRegion is for commands that must be told a region.
 func oneRegion(region string) error {
 	if strings.TrimSpace(region) == "" {
-		return cli.Usagef("--region is missing: name a region of the cluster")
+		return cli.Usagef("missing --region: specify a region of the cluster")
 	}
 	return nil
 }

@@ -16,11 +16,12 @@ import (
 
 func (a *app) configCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "config", Short: "Check or show the configuration of a node", GroupID: cli.GroupNodes,
-		Long: `Check or show the configuration of a node. It comes from a YAML file, from the
-environment ($STARLING_NODE sets the key node, $STARLING_TLS_CERT tls.cert) and
-from flags; flags win over the environment, and that over the file. All keys are
-listed in docs/reference/config.md.`,
+		Use: "config", Short: "Validate or show a node's configuration", GroupID: cli.GroupNodes,
+		Long: `Validate or show a node's configuration.
+
+Settings come from flags, environment variables and a YAML file, in that order of
+precedence. For example, $STARLING_NODE sets "node" and $STARLING_TLS_CERT sets
+"tls.cert". docs/reference/config.md lists all keys.`,
 		Example: "  edge-node config check node.yaml\n  edge-node config show node.yaml --json",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -31,13 +32,15 @@ listed in docs/reference/config.md.`,
 
 func (a *app) configCheckCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "check FILE", Short: "Say whether a node could start with this configuration",
-		Long: `Say whether a node could start with this configuration: every key is known,
-every value has its type, the whole makes sense, the certificate is this node's
-and good under the CA, and the data can be kept where it says. Nothing is started
-or written. Too few peers for what rooms shall survive, and regions that wan has
-no measurements of, are worth a warning on standard error; the exit status is 0
-all the same.`,
+		Use: "check FILE", Short: "Validate a configuration file",
+		Long: `Check whether a node can start with this configuration. The command does not start a
+node or write any file.
+
+It checks the keys, their values and the data folder. It also checks that the
+certificate belongs to this node and is signed by the CA.
+
+The command prints a warning if there are too few peers for the "survive" setting, or if
+"wan" has no latency data for a region. Warnings do not change the exit status.`,
 		Example: "  edge-node config check node.yaml && edge-node run --config node.yaml",
 		Args:    cli.RequireArgs("FILE"), ValidArgsFunction: cli.CompleteFile("yaml", "yml"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -57,7 +60,7 @@ all the same.`,
 					Node string `json:"node"`
 				}{true, l.Config.Node})
 			}
-			_, err = fmt.Fprintf(a.Stdout, "%s is fine: node %s in %s\n", args[0], l.Config.Node, l.Config.Region)
+			_, err = fmt.Fprintf(a.Stdout, "%s is valid: node %s in %s\n", args[0], l.Config.Node, l.Config.Region)
 			return err
 		},
 	}
@@ -68,9 +71,9 @@ all the same.`,
 
 func (a *app) configShowCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "show [FILE]", Short: "Show every value and where it came from",
-		Long: `Show the value of every key and where it came from: default, file, env or flag.
-The secrets of apps are left out.`,
+		Use: "show [FILE]", Short: "Show each setting and its source",
+		Long: `Show the value of each setting and its source: default, file, env or flag. App secrets
+are omitted.`,
 		Example: "  edge-node config show node.yaml\n  STARLING_LIMITS=bench edge-node config show node.yaml --json",
 		Args:    cli.AtMostOne, ValidArgsFunction: cli.CompleteFile("yaml", "yml"),
 		RunE: func(cmd *cobra.Command, args []string) error {

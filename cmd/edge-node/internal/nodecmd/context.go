@@ -10,11 +10,12 @@ import (
 func (a *app) contextCommand() *cobra.Command {
 	var addrs []string
 	cmd := &cobra.Command{
-		Use: "context", Short: "Print how to reach a mesh, for commands on another machine", GroupID: cli.GroupMesh,
-		Long: `Print the context of a mesh: where its nodes are, whom to trust there, and the keys by which
-commands make tokens, also those of operators. Keep it as you keep a key. Another machine
-takes it as a file by --context. With --addr it names these addresses instead of those by
-which nodes find each other, as where a balancer is in front of them.`,
+		Use: "context", Short: "Export connection settings for another machine", GroupID: cli.GroupMesh,
+		Long: `Print the cluster's context: the node addresses, the CA certificate and the keys that
+sign tokens. The context gives operator access, so keep it secret.
+
+Save the output to a file, and pass that file with --context on another machine. Use
+--addr to replace the node addresses, for example with the address of a load balancer.`,
 		Example: "  edge-node context --data ./fra-1 > mesh.json\n  kubectl exec starling-0 -- /edge-node context --data /data/node --addr chat.example.org:443 > mesh.json\n  edge-node chat lobby --as alice --context mesh.json",
 		Args:    cli.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
@@ -25,7 +26,7 @@ which nodes find each other, as where a balancer is in front of them.`,
 			region := mesh.Nodes[0].Region
 			for i, addr := range addrs {
 				if !cli.IsAddr(addr) {
-					return cli.Usagef("--addr is %q, not host:port", addr)
+					return cli.Usagef("invalid --addr %q: must be host:port", addr)
 				}
 				if i == 0 {
 					mesh.Nodes = nil
@@ -35,6 +36,6 @@ which nodes find each other, as where a balancer is in front of them.`,
 			return a.PrintJSON(mesh)
 		},
 	}
-	cmd.Flags().StringSliceVar(&addrs, "addr", nil, "host:port at which that machine reaches the nodes")
+	cmd.Flags().StringSliceVar(&addrs, "addr", nil, "host:port at which the other machine reaches the cluster")
 	return cmd
 }

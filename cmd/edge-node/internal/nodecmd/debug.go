@@ -30,9 +30,9 @@ const (
 
 func (a *app) debugCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "debug", Short: "Gather what one needs to look into a fault", GroupID: cli.GroupMesh,
-		Long: `Gather what one needs to look into a fault, in a mesh that runs. What is wrong now is often said
-by edge-node check, groups and members.`,
+		Use: "debug", Short: "Collect diagnostic information", GroupID: cli.GroupMesh,
+		Long: `Collect diagnostic information from a running cluster. For a quick diagnosis, try
+"edge-node check", "edge-node groups" and "edge-node members".`,
 		Example: "  edge-node debug bundle --data ./fra-1",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -44,20 +44,20 @@ by edge-node check, groups and members.`,
 func (a *app) bundleCommand() *cobra.Command {
 	var to string
 	cmd := &cobra.Command{
-		Use: "bundle", Short: "Write all that one needs to look into a fault into one file",
-		Long: `Write a .tar.gz with what one needs to look into a fault, for a report or for later: the
-release, members, groups, links, what check finds, and the metrics of all nodes. With --data it
-also has of that node its configuration, the end of its log, its goroutines and what is on its heap.
+		Use: "bundle", Short: "Write a diagnostic bundle for a bug report",
+		Long: `Write a .tar.gz file with the version, nodes, groups, links, consistency check results
+and metrics of the cluster. With --data, the bundle also contains that node's
+configuration, recent log, goroutine dump and heap profile.
 
-There are no messages in it, no tokens and no keys. There are names of nodes, apps and users,
-and addresses. What cannot be had now is left out, which is said, and stands in parts.json.`,
+The bundle contains no messages, tokens or keys. It does contain addresses and the names
+of nodes, apps and users. Unavailable parts are skipped and listed in parts.json.`,
 		Example: "  edge-node debug bundle\n  edge-node debug bundle --data ./fra-1\n  edge-node debug bundle --to fault.tar.gz --json",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.bundle(cmd.Context(), to)
 		},
 	}
-	cmd.Flags().StringVar(&to, "to", "", "file to write, which must not be there yet (default: starling-debug-TIME.tar.gz in this folder)")
+	cmd.Flags().StringVar(&to, "to", "", "output file, which must not exist (default: starling-debug-TIME.tar.gz in the current folder)")
 	cli.Must(cmd.MarkFlagFilename("to", "tar.gz"))
 	return cmd
 }
@@ -89,7 +89,7 @@ func (a *app) bundle(ctx context.Context, to string) error {
 			said := cli.FormatBytes(int64(len(text)))
 			if err != nil {
 				parts[i] = bundlePart{Name: name, Lacking: cli.ErrorLine(err)}
-				said = "left out: " + parts[i].Lacking
+				said = "skipped: " + parts[i].Lacking
 			}
 			telling.Lock()
 			defer telling.Unlock()
@@ -112,7 +112,7 @@ func (a *app) bundle(ctx context.Context, to string) error {
 		}{file, size, parts})
 	}
 	if a.Data == "" {
-		fmt.Fprintln(a.Stderr, "For the log, configuration and profiles of a node call this on its machine, with --data.")
+		fmt.Fprintln(a.Stderr, "To include a node's log, configuration and profiles, run this command on that node's machine with --data.")
 	}
 	_, err = fmt.Fprintf(a.Stdout, "%s, %s\n", file, cli.FormatBytes(size))
 	return err

@@ -21,7 +21,7 @@ import (
 func nodeClient(mesh *home.Context) (*http.Client, error) {
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM([]byte(mesh.CA)) {
-		return nil, errors.New("the context has no certificate of the mesh")
+		return nil, errors.New("the context has no CA certificate")
 	}
 	return &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: mesh.ServerName, MinVersion: tls.VersionTLS13}}}, nil
 }
@@ -43,7 +43,7 @@ func writeBundle(to string, now time.Time, parts []bundlePart) (name string, siz
 		size, err = file.Seek(0, io.SeekCurrent)
 	}
 	if err = errors.Join(err, file.Close()); err != nil {
-		return "", 0, errors.Join(fmt.Errorf("%s is not whole: %w", name, err), os.Remove(name))
+		return "", 0, errors.Join(fmt.Errorf("cannot write %s: %w", name, err), os.Remove(name))
 	}
 	return name, size, nil
 }

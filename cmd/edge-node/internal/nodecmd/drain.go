@@ -31,15 +31,17 @@ func (a *app) drainCommand() *cobra.Command {
 	var force, detach bool
 	var window, within time.Duration
 	cmd := &cobra.Command{
-		Use: "drain [NODE]", Short: "Take a node out of service, for an upgrade or a restart", GroupID: cli.GroupNodes,
-		Long: `Take a node out of service without anybody noticing, and end its process: it is not
-ready any more, others lead what it led, its clients are asked to go to other nodes and go
-one by one, then it says goodbye. It keeps its replicas, and is itself again when it is
-started. NODE is the one of --data unless told otherwise. Stopped half way the command
-can be called again; the node goes on draining meanwhile.
+		Use: "drain [NODE]", Short: "Drain a node before an upgrade or restart", GroupID: cli.GroupNodes,
+		Long: `Take a node out of service without downtime, and stop its process. NODE defaults to the
+node of --data.
 
-It is refused where rooms would stand still while the node is away, and waits where they
-would by now, since another node has gone meanwhile: --force does it all the same.`,
+The node reports that it is not ready, transfers its group leaderships and gradually
+moves its clients to other nodes. It keeps its replicas and rejoins the cluster when you
+start it again. If you interrupt the command, the drain continues; run the command again
+to watch it.
+
+The command fails if rooms would be unavailable without the node. The drain pauses if
+another node's failure creates that risk later. --force skips both checks.`,
 		Example: "  edge-node drain --data ./fra-1\n  edge-node drain iad-2 --window 30s",
 		Args:    cobra.MaximumNArgs(1), ValidArgsFunction: a.CompleteNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -54,8 +56,8 @@ would by now, since another node has gone meanwhile: --force does it all the sam
 			return a.depart(cmd.Context(), departure{node: node, query: admin.Drain.Query(drain), detach: detach, within: within})
 		},
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "also where rooms stand still while the node is away")
-	cmd.Flags().DurationVar(&window, "window", 0, "time in which the clients go (default: 1s to 1m, by how many they are)")
+	cmd.Flags().BoolVar(&force, "force", false, "drain even if rooms become unavailable")
+	cmd.Flags().DurationVar(&window, "window", 0, "time over which clients are moved (default: 1s to 1m, depending on the number of clients)")
 	departFlags(cmd, &detach, &within)
 	return cmd
 }
@@ -64,14 +66,15 @@ func (a *app) leaveCommand() *cobra.Command {
 	var force, cancel, detach bool
 	var within time.Duration
 	cmd := &cobra.Command{
-		Use: "leave [NODE]", Short: "Take a node out of the mesh for good", GroupID: cli.GroupNodes,
-		Long: `Take a node out of the mesh for good: other nodes get its replicas first, then it is
-drained, and nobody knows it any more. NODE is the one of --data unless told otherwise. Its
-data folder is of no use afterwards. Stopped half way the command can be called again, and
---cancel takes it back while replicas are still being moved.
+		Use: "leave [NODE]", Short: "Permanently remove a node from the cluster", GroupID: cli.GroupNodes,
+		Long: `Decommission a node: move its replicas to other nodes, drain it and remove it from the
+cluster. NODE defaults to the node of --data. You cannot reuse the node's data folder.
 
-It is refused where a group cannot do without the node. With --force it goes at once, as if
-it had been revoked: what only it has is lost. For a node that does not answer there is
+If the command is interrupted, run it again. While replicas are still moving, --cancel
+keeps the node in the cluster.
+
+The command fails if a group needs the node. --force removes the node immediately, and
+data that only this node has is lost. To remove a node that does not respond, use
 "edge-node node revoke".`,
 		Example: "  edge-node leave --data ./fra-3\n  edge-node leave iad-2 --json",
 		Args:    cobra.MaximumNArgs(1), ValidArgsFunction: a.CompleteNodes,
@@ -83,22 +86,22 @@ it had been revoked: what only it has is lost. For a node that does not answer t
 			d := departure{node: node, query: admin.Leave.Query(admin.LeaveArgs{ID: rand.Text(), Node: node, Force: force}), detach: detach, within: within}
 			switch {
 			case cancel && force:
-				return cli.Usagef("--cancel and --force cannot go together")
+				return cli.Usagef("cannot use --cancel with --force")
 			case cancel:
 				d.query, d.detach = admin.Stay.Query(admin.ChangeNodeArgs{ID: rand.Text(), Node: node}), true
 			}
 			return a.depart(cmd.Context(), d)
 		},
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "go at once, with what only this node has")
-	cmd.Flags().BoolVar(&cancel, "cancel", false, "let the node stay after all")
+	cmd.Flags().BoolVar(&force, "force", false, "remove the node immediately and lose any data that only this node has")
+	cmd.Flags().BoolVar(&cancel, "cancel", false, "cancel the removal and keep the node")
 	departFlags(cmd, &detach, &within)
 	return cmd
 }
 
 func departFlags(cmd *cobra.Command, detach *bool, within *time.Duration) {
-	cmd.Flags().BoolVar(detach, "detach", false, "do not wait until the node has gone")
-	cmd.Flags().DurationVar(within, "timeout", departWithin, "how long to wait until the node has gone")
+	cmd.Flags().BoolVar(detach, "detach", false, "do not wait for the node to stop")
+	cmd.Flags().DurationVar(within, "timeout", departWithin, "how long to wait for the node to stop")
 }
 
 // ownNode is the node that a command is about: that of --data unless it names one.
@@ -107,7 +110,7 @@ func (a *app) ownNode(args []string) (string, error) {
 		return args[0], nil
 	}
 	if a.Data == "" {
-		return "", cli.Usagef("which node? Name it, or say --data FOLDER for the one that runs here")
+		return "", cli.Usagef("missing NODE: specify a node ID, or pass --data FOLDER for a node on this machine")
 	}
 	mesh, err := a.LoadContext()
 	if err != nil {
@@ -126,7 +129,7 @@ type departure struct {
 
 // depart asks a node to go and shows its progress until it has gone.
 func (a *app) depart(ctx context.Context, d departure) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, d.within, fmt.Errorf("%s has not gone within %v; it goes on, and this command can be called again", d.node, d.within))
+	ctx, cancel := context.WithTimeoutCause(ctx, d.within, fmt.Errorf("%s did not stop within %v; the operation continues, so run this command again to keep waiting", d.node, d.within))
 	defer cancel()
 	c, err := a.DialOperator(ctx)
 	if err != nil {
@@ -154,7 +157,7 @@ func (a *app) depart(ctx context.Context, d departure) error {
 		next, err := RequestDeparture(ctx, c, admin.DrainProgress.Query(admin.NodeArgs{Node: d.node}))
 		switch {
 		case err == nil && next.Stage == starling.StageServing && d.query.What == admin.Drain.Name:
-			return fmt.Errorf("%s was started again while it drained: call this again", d.node)
+			return fmt.Errorf("%s restarted during the drain: run this command again", d.node)
 		case err == nil:
 			now, heard = next, time.Now()
 		case now.Stage == starling.StageLinks && errors.Is(err, client.ErrClosed), wire.Code(err) == wire.CodeNotFound:
@@ -162,7 +165,7 @@ func (a *app) depart(ctx context.Context, d departure) error {
 		case time.Since(heard) > departSilent && now.Stage == starling.StageLinks:
 			now.Stage = starling.StageLeft // nobody else is there to say so
 		case time.Since(heard) > departSilent:
-			return fmt.Errorf("nobody says how %s is: %w", d.node, err)
+			return fmt.Errorf("cannot get the status of %s: %w", d.node, err)
 		}
 	}
 	if a.JSON {
@@ -185,29 +188,29 @@ func RequestDeparture(ctx context.Context, c *client.Client, q *wire.Query) (i s
 // stageText says how far a node is, in a sentence.
 func stageText(i starling.DrainInfo) string {
 	if i.Pending > 0 && (i.Stage == starling.StageReplicas && len(i.Replicas) == 0 || i.Stage == starling.StageLinks) {
-		return fmt.Sprintf("%s: %s accepted here to be committed first (edge-node pending says where)", i.Node, cli.PluralIs(i.Pending, "send"))
+		return fmt.Sprintf(`%s: %s queued and must be committed first (see "edge-node pending")`, i.Node, cli.PluralIs(i.Pending, "send"))
 	}
 	switch i.Stage {
 	case starling.StageReplicas:
 		if len(i.Replicas) == 0 {
-			return i.Node + ": all its replicas are moved"
+			return i.Node + ": all replicas moved"
 		}
-		return fmt.Sprintf("%s: %s to be moved: %s (edge-node groups explain GROUP says what each waits for)",
+		return fmt.Sprintf(`%s: %s waiting to move: %s (see "edge-node groups explain GROUP")`,
 			i.Node, cli.PluralIs(len(i.Replicas), "replica"), strings.Trim(fmt.Sprint(i.Replicas), "[]"))
 	case starling.StageLeads:
 		if i.Leads == 0 {
-			return i.Node + ": leads nothing any more"
+			return i.Node + ": all leaderships transferred"
 		}
-		return fmt.Sprintf("%s: others take over the lead of %s", i.Node, cli.Plural(i.Leads, "group"))
+		return fmt.Sprintf("%s: transferring leadership of %s", i.Node, cli.Plural(i.Leads, "group"))
 	case starling.StageClients:
 		if i.Clients == 0 {
-			return i.Node + ": no client is left"
+			return i.Node + ": all clients moved"
 		}
-		return fmt.Sprintf("%s: %s asked to go to other nodes", i.Node, cli.PluralIs(i.Clients, "client"))
+		return fmt.Sprintf("%s: %s moving to other nodes", i.Node, cli.PluralIs(i.Clients, "client"))
 	case starling.StageLinks:
-		return fmt.Sprintf("%s: says goodbye", i.Node)
+		return fmt.Sprintf("%s: shutting down", i.Node)
 	case starling.StageLeft:
-		return fmt.Sprintf("%s: has left", i.Node)
+		return fmt.Sprintf("%s: left", i.Node)
 	}
-	return fmt.Sprintf("%s: serves", i.Node)
+	return fmt.Sprintf("%s: serving", i.Node)
 }

@@ -14,21 +14,23 @@ import (
 func (a *app) healthCommand() *cobra.Command {
 	var live bool
 	cmd := &cobra.Command{
-		Use: "health", Short: "Say whether the node on this machine takes clients", GroupID: cli.GroupNodes,
-		Long: `Ask the node of --data whether it takes clients, for whoever restarts nodes or sends
-clients to them: a container's health check, a probe, a script. The exit status is 0 if it
-does, and 1 if it is starting, draining, or not there. With --live it is 0 as soon as the
-node answers. With --json the answer is that of /healthz.`,
+		Use: "health", Short: "Check whether a local node is ready", GroupID: cli.GroupNodes,
+		Long: `Check whether the node of --data accepts clients. Use this command in container health
+checks, probes and scripts.
+
+The exit status is 0 if the node is ready, and 1 if it is starting, draining or not
+running. With --live, the status is 0 if the node responds. --json prints the /healthz
+response.`,
 		Example: "  edge-node health --data ./fra-1\n  edge-node health --data ./fra-1 --live",
 		Args:    cli.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if a.Data == "" {
-				return cli.Usagef("which node? Say --data FOLDER for one that runs on this machine")
+				return cli.Usagef("missing --data: specify the data folder of a node on this machine")
 			}
 			return a.health(live)
 		},
 	}
-	cmd.Flags().BoolVar(&live, "live", false, "it is enough that the node answers")
+	cmd.Flags().BoolVar(&live, "live", false, "check only that the node responds (liveness)")
 	return cmd
 }
 
@@ -45,7 +47,7 @@ func (a *app) health(live bool) error {
 	}
 	var text json.RawMessage
 	if err := json.NewDecoder(answer.Body).Decode(&text); err != nil {
-		return fmt.Errorf("the node of %s does not say how it is: %w", a.Data, err)
+		return fmt.Errorf("invalid health response from the node in %s: %w", a.Data, err)
 	}
 	if err := json.Unmarshal(text, &is); err != nil {
 		return err
@@ -63,7 +65,7 @@ func (a *app) health(live bool) error {
 		_, err = fmt.Fprintf(a.Stdout, "%s is %s\n", is.Node, state)
 	}
 	if err == nil && !live && state != "ready" {
-		err = fmt.Errorf("the node takes no clients: it is %s", state)
+		err = fmt.Errorf("the node is not accepting clients: it is %s", state)
 	}
 	return err
 }

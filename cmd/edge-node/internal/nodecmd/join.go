@@ -33,25 +33,25 @@ type joinOptions struct {
 }
 
 func (o *joinOptions) flags(f *pflag.FlagSet) {
-	f.StringSliceVar(&o.init, "init", nil, "regions of a new cluster that begins with this node, its own first, as cluster init makes it; once it has, this is not looked at")
-	f.StringVar(&o.join, "join", "", "host:port of any node of the cluster that this new node is to join ($STARLING_JOIN; default: the one in the token)")
-	f.StringVar(&o.token, "token", "", "join token, see edge-node join-token ($STARLING_TOKEN)")
-	f.StringVar(&o.tokenFile, "token-file", "", "file with the join token")
-	f.StringVar(&o.advertise, "advertise", "", "host:port at which others reach the new node (default: --listen)")
+	f.StringSliceVar(&o.init, "init", nil, "create a new cluster with these regions, starting with this node's region (ignored after the first start)")
+	f.StringVar(&o.join, "join", "", "host:port of a cluster node to join through ($STARLING_JOIN; default: the address in the token)")
+	f.StringVar(&o.token, "token", "", `join token from "edge-node join-token create" ($STARLING_TOKEN)`)
+	f.StringVar(&o.tokenFile, "token-file", "", "file that contains the join token")
+	f.StringVar(&o.advertise, "advertise", "", "host:port at which other nodes reach this node (default: --listen)")
 }
 
 // begin makes an empty data folder that of the first node of a new cluster.
 func (o *joinOptions) begin(cfg starling.Config) error {
 	life, err := time.ParseDuration(cfg.CertLife)
 	if err != nil {
-		return cli.Usagef("--cert-life is %q, not a time such as 720h", cfg.CertLife)
+		return cli.Usagef("invalid --cert-life %q: must be a duration, such as 720h", cfg.CertLife)
 	}
 	addr := cmp.Or(o.advertise, cfg.Listen)
 	switch host, _, _ := net.SplitHostPort(addr); {
 	case !cli.IsAddr(addr):
-		return cli.Usagef("--advertise is %q, not host:port", o.advertise)
+		return cli.Usagef("invalid --advertise %q: must be host:port", o.advertise)
 	case host == "" || net.ParseIP(host).IsUnspecified():
-		return cli.Usagef("at which address do others reach this node? Say --advertise HOST:PORT")
+		return cli.Usagef("missing --advertise: specify the HOST:PORT at which other nodes reach this node")
 	}
 	c := clusterOptions{
 		dir: cfg.Data, cluster: cfg.Cluster, regions: o.init, node: cfg.Node, listen: cfg.Listen, addr: addr,
@@ -67,7 +67,7 @@ func (o *joinOptions) begin(cfg starling.Config) error {
 // A RefusedError says that a cluster did not let this machine in.
 type RefusedError struct{ reason error }
 
-func (e *RefusedError) Error() string { return "not let in: " + e.reason.Error() }
+func (e *RefusedError) Error() string { return "cannot join the cluster: " + e.reason.Error() }
 
 func (e *RefusedError) Unwrap() error { return e.reason }
 
@@ -88,7 +88,7 @@ func (o *joinOptions) accept() (token string, err error) {
 	}
 	token, addr, _ := strings.Cut(text, "@")
 	if o.join = cmp.Or(o.join, os.Getenv(EnvPrefix+"JOIN"), addr); o.join == "" {
-		return "", cli.Usagef("the token does not say where: name with --join a node of the cluster that lets this one in")
+		return "", cli.Usagef("the join token contains no address: specify a cluster node with --join")
 	}
 	return token, nil
 }
@@ -96,7 +96,7 @@ func (o *joinOptions) accept() (token string, err error) {
 // secretText is the text of the token: of the flag, the file, or the environment.
 func (o *joinOptions) secretText() (string, error) {
 	if o.token != "" && o.tokenFile != "" {
-		return "", cli.Usagef("--token and --token-file are both there: name one")
+		return "", cli.Usagef("cannot use --token with --token-file")
 	}
 	if o.tokenFile != "" {
 		text, err := os.ReadFile(o.tokenFile)
@@ -104,7 +104,7 @@ func (o *joinOptions) secretText() (string, error) {
 	}
 	text := cmp.Or(o.token, os.Getenv(EnvPrefix+"TOKEN"))
 	if text == "" {
-		return "", cli.Usagef("--join needs a token: --token, --token-file or $%sTOKEN; make one with `edge-node join-token create`", EnvPrefix)
+		return "", cli.Usagef(`--join requires a token: set --token, --token-file or $%sTOKEN; create a token with "edge-node join-token create"`, EnvPrefix)
 	}
 	return text, nil
 }
@@ -118,9 +118,9 @@ func (a *app) enroll(ctx context.Context, o joinOptions, cfg starling.Config) er
 	}
 	switch {
 	case !cli.IsAddr(o.join):
-		return cli.Usagef("--join is %q, not host:port", o.join)
+		return cli.Usagef("invalid --join %q: must be host:port", o.join)
 	case o.advertise != "" && !cli.IsAddr(o.advertise):
-		return cli.Usagef("--advertise is %q, not host:port", o.advertise)
+		return cli.Usagef("invalid --advertise %q: must be host:port", o.advertise)
 	}
 	token, err := identity.ParseToken(text)
 	if err != nil {
@@ -167,14 +167,14 @@ func (a *app) enroll(ctx context.Context, o joinOptions, cfg starling.Config) er
 	}
 	answer, err := mesh.Enroll(ctx, q)
 	if errors.Is(err, identity.ErrPin) {
-		return &RefusedError{fmt.Errorf("at %s is %w", o.join, identity.ErrPin)}
+		return &RefusedError{fmt.Errorf("cannot verify the node at %s: %w", o.join, identity.ErrPin)}
 	}
 	if err != nil {
-		return fmt.Errorf("no node of the cluster answers at %s: is one running there, and does UDP or TCP get through? (%w)", o.join, err)
+		return fmt.Errorf("no cluster node responded at %s: check that the node is running and reachable over UDP or TCP (%w)", o.join, err)
 	}
 	var e starling.Enrolled
 	if err := json.Unmarshal(answer, &e); err != nil {
-		return &RefusedError{fmt.Errorf("the answer is of no release that this one knows: %w", err)}
+		return &RefusedError{fmt.Errorf("invalid response, possibly from an incompatible release: %w", err)}
 	}
 	if e.Code != "" {
 		return &RefusedError{wire.Errorf(e.Code, "%s", e.Message)}
@@ -192,7 +192,7 @@ func (o *joinOptions) reachable(cfg starling.Config) error {
 	if here := net.ParseIP(host); there == nil || there.IsLoopback() || here == nil || !here.IsLoopback() || cfg.Reachability == starling.ReachOutbound {
 		return nil
 	}
-	return cli.Usagef("other machines cannot reach this node at %s: name an address of this machine with --listen, or with --advertise that of one which sends on to it", addr)
+	return cli.Usagef("other machines cannot reach this node at %s: set --listen to an external address, or --advertise to an address that forwards to this node", addr)
 }
 
 // free says that a node could not listen at an address.

@@ -67,7 +67,7 @@ func shortOfMemory(log *slog.Logger) func() bool {
 	if most > 1<<50 {
 		return nil
 	}
-	log.Debug("memory is limited", "bytes", most)
+	log.Debug("memory limit set", "bytes", most)
 	return func() bool { return liveBytes() > most/100*scarce }
 }
 

@@ -33,7 +33,7 @@ func notify(ctx context.Context, n unit, log *slog.Logger) {
 	pause := notifyLook
 	watchdog, err := daemon.SdWatchdogEnabled(false)
 	if err != nil {
-		log.Warn("the watchdog of systemd gets no signs of life", "err", err)
+		log.Warn("cannot read the systemd watchdog settings; watchdog notifications are disabled", "err", err)
 	}
 	if watchdog > 0 {
 		pause = min(pause, watchdog/3)
@@ -47,7 +47,7 @@ func notify(ctx context.Context, n unit, log *slog.Logger) {
 		}
 		if watchdog > 0 && time.Since(alive) >= watchdog/3 {
 			if err := n.Check(); err != nil {
-				log.Error("the node is not consistent, which is a fault of the program; systemd starts it again if that lasts", "err", err)
+				log.Error("consistency check failed, please report this bug; systemd restarts the node if the failure persists", "err", err)
 			} else if tellSystemd(daemon.SdNotifyWatchdog) {
 				alive = time.Now()
 			}
@@ -57,7 +57,7 @@ func notify(ctx context.Context, n unit, log *slog.Logger) {
 		case <-ctx.Done():
 		}
 	}
-	tellSystemd(daemon.SdNotifyStopping + "\nSTATUS=stops")
+	tellSystemd(daemon.SdNotifyStopping + "\nSTATUS=stopping")
 }
 
 // tellSystemd reports whether systemd was told something; if not, the next look tries again.
@@ -71,9 +71,9 @@ func tellSystemd(state string) bool {
 func unitState(s starling.Stats) string {
 	switch {
 	case s.Draining:
-		return fmt.Sprintf("STATUS=drains: %s left", cli.PluralIs(s.Sessions, "client"))
+		return fmt.Sprintf("STATUS=draining: %s left", cli.PluralIs(s.Sessions, "client"))
 	case !s.Ready:
-		return "STATUS=waits for the directory, which a quorum of the nodes that founded the mesh has"
+		return "STATUS=waiting for the cluster directory; a quorum of the founding nodes must be running"
 	}
-	return fmt.Sprintf("%s\nSTATUS=serves %s", daemon.SdNotifyReady, cli.Plural(s.Sessions, "client"))
+	return fmt.Sprintf("%s\nSTATUS=serving %s", daemon.SdNotifyReady, cli.Plural(s.Sessions, "client"))
 }

@@ -82,7 +82,7 @@ func TestNoSignOfLife(t *testing.T) {
 	t.Setenv("WATCHDOG_USEC", "3000")
 	ctx, end := context.WithCancel(t.Context())
 	notify(ctx, &illness{end: end}, slog.New(slog.DiscardHandler))
-	want := []string{"READY=1\nSTATUS=serves 0 clients", "WATCHDOG=1", "WATCHDOG=1"}
+	want := []string{"READY=1\nSTATUS=serving 0 clients", "WATCHDOG=1", "WATCHDOG=1"}
 	if said := systemd.hears("STOPPING=1"); !slices.Equal(said, want) {
 		t.Errorf("systemd hears %q", said)
 	}

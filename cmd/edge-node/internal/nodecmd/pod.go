@@ -46,10 +46,13 @@ const (
 
 func (a *app) podCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "pod", Short: "Run a node as a pod of Kubernetes", GroupID: cli.GroupNodes,
-		Long: `Run a node as a pod of a StatefulSet, as the Helm chart in deploy/kubernetes does. The
-first pod makes the cluster and keeps a join token in a Secret, by which the others come
-in; whoever goes because there are to be fewer pods leaves its groups first.`,
+		Use: "pod", Short: "Run a node in a Kubernetes pod", GroupID: cli.GroupNodes,
+		Long: `Run a node in a StatefulSet pod. The Helm chart in deploy/kubernetes uses these
+commands.
+
+The first pod creates the cluster and stores a join token in a Secret, which the other
+pods use to join. On scale-down, a pod moves its replicas to other nodes before it
+stops.`,
 		Example: "  edge-node pod run --region fra --service starling-nodes --data /data/node\n  edge-node pod stop --data /data/node",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -61,10 +64,12 @@ in; whoever goes because there are to be fewer pods leaves its groups first.`,
 func (a *app) podRunCommand() *cobra.Command {
 	var o podOptions
 	cmd := &cobra.Command{
-		Use: "run", Short: "Run the node of this pod",
-		Long: `Run the node of this pod, whose name is in $POD_NAME. With an empty data folder it joins
-the cluster by the token in the Secret. If there is none yet, pod 0 makes a new cluster, and
-the others wait. All settings of "edge-node run" can be given by the environment.`,
+		Use: "run", Short: "Run this pod's node",
+		Long: `Run the node of the pod named in $POD_NAME.
+
+If the data folder is empty, the node joins the cluster with the token in the Secret. If
+the Secret does not exist, pod 0 creates the cluster while the other pods wait. Use
+environment variables for the settings of "edge-node run".`,
 		Example: "  edge-node pod run --region fra --service starling-nodes --secret starling-cluster --data /data/node",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -73,7 +78,7 @@ the others wait. All settings of "edge-node run" can be given by the environment
 				return err
 			}
 			if a.Data == "" {
-				return cli.Usagef("--data is missing: name the folder of the pod's volume")
+				return cli.Usagef("missing --data: specify a folder on the pod's volume")
 			}
 			args, founds, err := a.arguments(cmd.Context(), p)
 			if err != nil {
@@ -94,18 +99,19 @@ the others wait. All settings of "edge-node run" can be given by the environment
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.region, "region", "", "region of the nodes")
-	f.StringVar(&o.cluster, "cluster", "starling", "name of the cluster, if this makes it")
-	f.StringVar(&o.service, "service", "", "headless Service that gives each pod a name")
-	f.StringVar(&o.secret, "secret", "starling-cluster", "Secret of the join token")
-	f.IntVar(&o.port, "port", 7400, "port of the node, on UDP and TCP")
+	f.StringVar(&o.cluster, "cluster", "starling", "cluster name, used if this pod creates the cluster")
+	f.StringVar(&o.service, "service", "", "headless Service that gives each pod a DNS name")
+	f.StringVar(&o.secret, "secret", "starling-cluster", "name of the Secret that stores the join token")
+	f.IntVar(&o.port, "port", 7400, "UDP and TCP port of the node")
 	return cmd
 }
 
 func (a *app) podStopCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "stop", Short: "Take the node of this pod out of service",
-		Long: `Take the node of this pod out of service, before Kubernetes ends it: it leaves for good if its
-StatefulSet is to have fewer pods, and else is drained, since it comes back.`,
+		Use: "stop", Short: "Drain or remove this pod's node",
+		Long: `Take this pod's node out of service before Kubernetes stops the pod. If the StatefulSet
+is scaling down, the node leaves the cluster permanently. Otherwise, the node is
+drained.`,
 		Example: "  edge-node pod stop --data /data/node",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -135,7 +141,7 @@ func newPod(o podOptions) (*pod, error) {
 	dash := strings.LastIndexByte(name, '-')
 	ordinal, err := strconv.Atoi(name[dash+1:])
 	if err != nil || dash < 1 {
-		return nil, cli.Usagef("$POD_NAME is %q, no pod of a StatefulSet", name)
+		return nil, cli.Usagef("invalid $POD_NAME %q: must be the name of a StatefulSet pod, such as starling-0", name)
 	}
 	api, err := kube.Here()
 	return &pod{name: name, set: name[:dash], ordinal: ordinal, api: api, podOptions: o}, err
@@ -166,11 +172,11 @@ func (a *app) arguments(ctx context.Context, p *pod) (args []string, founds bool
 		case !missing:
 			return nil, false, err
 		case p.ordinal == 0 && p.region == "":
-			return nil, false, cli.Usagef("--region is missing: the cluster needs a name for where it is")
+			return nil, false, cli.Usagef("missing --region: a new cluster needs a region name")
 		case p.ordinal == 0:
 			return append(args, "--init", p.region, "--cluster", p.cluster, "--survive", string(geo.SurviveNode)), true, nil
 		case !told:
-			a.Logger().Info("waits for pod 0 to make the cluster", "secret", p.secret)
+			a.Logger().Info("waiting for pod 0 to create the cluster", "secret", p.secret)
 		}
 		if err := again(ctx); err != nil {
 			return nil, false, err
@@ -202,10 +208,10 @@ func (a *app) invite(ctx context.Context, p *pod) {
 			err = a.share(ctx, p, token.Token)
 		}
 		if err == nil {
-			log.Info("other pods can join now", "secret", p.secret)
+			log.Info("join token published; other pods can join", "secret", p.secret)
 			return
 		}
-		log.Warn("other pods cannot join yet", "err", err)
+		log.Warn("cannot publish the join token yet; retrying", "err", err)
 		if again(ctx) != nil {
 			return
 		}

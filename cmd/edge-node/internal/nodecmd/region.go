@@ -25,9 +25,9 @@ import (
 
 // Why a region is not added to a cluster, besides what a node answers.
 var (
-	ErrNoRoot      = errors.New("the root of the cluster is not there")
-	ErrRegionThere = errors.New("the region is there already")
-	ErrNoSigner    = errors.New("not the data folder of a node that signs certificates")
+	ErrNoRoot      = errors.New("root CA not found")
+	ErrRegionThere = errors.New("the region already exists")
+	ErrNoSigner    = errors.New("not the data folder of a signer node")
 )
 
 // newRegion is what cluster region is asked for.
@@ -40,15 +40,16 @@ func (a *app) clusterRegionCommand() *cobra.Command {
 	r := newRegion{}
 	cmd := &cobra.Command{
 		Use: "region REGION", Short: "Add a region to a cluster",
-		Long: `Add a region to a cluster: the root, which was moved away when the cluster was made,
-signs an authority for it, and the node of --data signs certificates of its nodes from now
-on. Any node that runs will do; one that does not run must have signed before. Bring the folder of the root
-back for this, name it with --offline, and take it away again. Then nodes of the region
-come in with tokens, and "edge-node groups add" makes groups for rooms that are at home there.
+		Long: `Add a region to a cluster. The root CA signs a CA for the region, and the node of --data
+becomes the region's certificate signer. Use any running node, or a stopped node that is
+already a signer.
 
-With --again the region may be there: the node gets a new authority of it, so that there is
-a second one that signs, or one again where the last is lost, or before the old authority
-ends after five years.`,
+Pass the root CA folder with --offline, and return the folder to offline storage
+afterwards. Then add nodes to the region with join tokens, and create its groups with
+"edge-node groups add".
+
+Use --again to issue a new CA for an existing region. Do this to add a second signer, to
+replace a lost signer, or to renew the CA before it expires after five years.`,
 		Example: `  edge-node cluster region sin --data ./fra-1
   edge-node cluster region sin --data ./fra-1 --offline /media/drawer
   edge-node join-token create --data ./fra-1 --region sin`,
@@ -60,13 +61,13 @@ ends after five years.`,
 				return cli.Usagef("REGION: %v", err)
 			}
 			if r.data == "" {
-				return cli.Usagef("which node is to sign for it? Say --data FOLDER for one on this machine")
+				return cli.Usagef("missing --data: specify the data folder of the local node that will sign for the region")
 			}
 			return a.addRegion(cmd.Context(), r)
 		},
 	}
-	cmd.Flags().StringVar(&r.offline, "offline", "", "folder of the root (default: offline in that of --data, where cluster init made it)")
-	cmd.Flags().BoolVar(&r.again, "again", false, "the region may be there: make a new authority of it")
+	cmd.Flags().StringVar(&r.offline, "offline", "", `folder that contains the root CA (default: "offline" in the --data folder)`)
+	cmd.Flags().BoolVar(&r.again, "again", false, "issue a new CA even if the region exists")
 	cli.Must(cmd.MarkFlagDirname("offline"))
 	return cmd
 }
@@ -75,7 +76,7 @@ func (a *app) addRegion(ctx context.Context, r newRegion) error {
 	dir := cmp.Or(r.offline, filepath.Join(r.data, OfflineFolder))
 	root, err := LoadAuthority(dir, "root")
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%w: %s has no root.crt and root.key; bring back the folder that `cluster init` said to move away, and name it with --offline", ErrNoRoot, dir)
+		return fmt.Errorf(`%w: %s does not contain root.crt and root.key; use --offline to specify the offline folder from "edge-node cluster init"`, ErrNoRoot, dir)
 	}
 	if err != nil {
 		return err
@@ -98,11 +99,11 @@ func (a *app) addRegion(ctx context.Context, r newRegion) error {
 	}
 	when := "signs"
 	if !running {
-		when = "will sign, once it is started,"
+		when = "will sign, after it starts,"
 	}
-	_, err = fmt.Fprintf(a.Stdout, `The node of %s %s certificates of the region %s. Take %s away again.
+	_, err = fmt.Fprintf(a.Stdout, `The node in %s %s certificates for region %s. Return %s to offline storage.
 
-Then, for each node of it:
+Next, create a join token for each node in the region:
 
   %s join-token create --data %s --region %s
 `, r.data, when, r.region, dir, cli.ProgramName(), r.data, r.region)
@@ -136,7 +137,7 @@ func (r newRegion) give(ctx context.Context, authority *identity.Authority) (run
 	}
 	var e wire.Error
 	if err := json.NewDecoder(answer.Body).Decode(&e); err != nil {
-		return false, fmt.Errorf("the node of %s does not take regions: %s", r.data, answer.Status)
+		return false, fmt.Errorf("the node in %s rejected the new region: %s", r.data, answer.Status)
 	}
 	return false, &e
 }
@@ -150,7 +151,7 @@ func (r newRegion) keep(authority *identity.Authority) error {
 		return err
 	}
 	if len(keys) == 0 {
-		return fmt.Errorf("%w: %s; one whose data were made by `cluster init`, or that came in with a token of `join-token create --signer`, is", ErrNoSigner, r.data)
+		return fmt.Errorf(`%w: %s; use a node that was created by "cluster init" or joined with a token from "join-token create --signer"`, ErrNoSigner, r.data)
 	}
 	text, err := os.ReadFile(filepath.Join(r.data, "ca.crt"))
 	if err != nil {

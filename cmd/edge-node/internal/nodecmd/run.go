@@ -23,19 +23,21 @@ func (a *app) runCommand() *cobra.Command {
 	var path string
 	var join joinOptions
 	cmd := &cobra.Command{
-		Use: "run", Short: "Run one node of a mesh", GroupID: cli.GroupNodes,
-		Long: `Run one node of a mesh, until it is interrupted or must not go on.
+		Use: "run", Short: "Run a node", GroupID: cli.GroupNodes,
+		Long: `Run a node until it is interrupted or a fatal error occurs.
 
-Its configuration comes from a YAML file, the environment and flags; flags win
-over the environment, and that over the file. See "edge-node config" and
-docs/reference/config.md. Without --config it is that of the data folder, as
-"edge-node cluster init" made it, or as it was made here: with a join token an empty
-data folder becomes that of a new node of a cluster, with --init that of the first node
-of a new one; later neither is looked at. The node listens on one UDP port, for clients,
-other nodes and gossip, and on the TCP port of the same number for /healthz and /metrics
-(HTTPS), and for links where UDP does not get through. It logs to standard error from the
-level info on, unless told otherwise. Under systemd it says when it takes clients, and
-gives its watchdog signs of life.`,
+Settings come from flags, environment variables and a YAML file, in that order of
+precedence; see docs/reference/config.md. Without --config, the node uses node.yaml in
+its data folder.
+
+If the data folder is empty, pass a join token to join a cluster, or --init to create a
+cluster. Later starts ignore these options.
+
+The node uses one port number. UDP carries client, node and gossip traffic. TCP serves
+/healthz and /metrics over HTTPS, and carries node links if UDP is blocked.
+
+The node logs to standard error, at level info by default. It supports systemd readiness
+and watchdog notifications.`,
 		Example: `  edge-node run --config node.yaml
   edge-node run --data ./fra-1
   edge-node run --data ./iad-1 --listen 10.0.0.2:7400 --token-file token
@@ -50,7 +52,7 @@ gives its watchdog signs of life.`,
 				return errOccupied(l.Config.Data)
 			}
 			if _, err := os.Stat(filepath.Join(l.Config.Data, starling.LeftFile)); err == nil {
-				return fmt.Errorf("the node of %s has left its mesh for good: remove the folder, and come in anew with a join token", l.Config.Data)
+				return fmt.Errorf("the node in %s has permanently left its cluster: delete the folder and join again with a new token", l.Config.Data)
 			}
 			a.LogLevel = l.Config.LogLevel
 			if _, err := a.Level(); err != nil {
@@ -74,7 +76,7 @@ gives its watchdog signs of life.`,
 			return RunNode(cmd.Context(), l.Config, bound, log)
 		},
 	}
-	cmd.Flags().StringVar(&path, "config", "", "YAML file of the configuration")
+	cmd.Flags().StringVar(&path, "config", "", "YAML configuration file")
 	cli.Must(cmd.MarkFlagFilename("config", "yaml", "yml"))
 	settingFlags(cmd.Flags())
 	join.flags(cmd.Flags())
@@ -93,7 +95,7 @@ func (a *app) ownConfig(cmd *cobra.Command, path string, join joinOptions) (*loa
 	if ownFile(l.Config.Data) == "" {
 		switch {
 		case len(join.init) > 0 && join.join != "":
-			err = cli.Usagef("--init and --join contradict each other: a node begins a cluster, or joins one")
+			err = cli.Usagef("cannot use --init with --join: a node either creates a cluster or joins one")
 		case len(join.init) > 0:
 			err = join.begin(l.Config)
 		case join.wanted():
@@ -112,7 +114,7 @@ func (a *app) ownConfig(cmd *cobra.Command, path string, join joinOptions) (*loa
 
 // nothingThere says what makes a data folder that of a node.
 func nothingThere(dir string) error {
-	return fmt.Errorf("there is no node in the folder %s: make a cluster with `%s cluster init %s`, join one with --token-file, or name a configuration with --config",
+	return fmt.Errorf(`no node found in folder %s: create a cluster with "%s cluster init %s", join one with --token-file, or pass a configuration file with --config`,
 		dir, cli.ProgramName(), dir)
 }
 
@@ -165,16 +167,16 @@ func listenAt(addr string) (Sockets, error) {
 
 func inUse(addr string, err error) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return fmt.Errorf("port in use: another program listens at %s; choose another port (%w)", addr, err)
+		return fmt.Errorf("port in use: another program is listening on %s; choose another port (%w)", addr, err)
 	}
-	return fmt.Errorf("cannot listen at %s: %w", addr, err)
+	return fmt.Errorf("cannot listen on %s: %w", addr, err)
 }
 
 // RunNode runs a node over its sockets until ctx ends or it must not go on.
 func RunNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.Logger) error {
 	admin, err := ListenAdmin(cfg.Data)
 	if err != nil { // as where the folder's path is too long for a socket
-		log.Warn("commands cannot reach this node by --data", "err", err)
+		log.Warn("cannot open the admin socket; commands cannot reach this node with --data", "err", err)
 	}
 	dial, err := cli.DialTCP(cfg.Proxy)
 	if err != nil {
@@ -182,7 +184,7 @@ func RunNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.
 	}
 	collector, traces, err := trace.CollectorOf(cfg.Traces, os.Getenv)
 	if err != nil {
-		return fmt.Errorf("where traces go: %w", err)
+		return fmt.Errorf("invalid trace collector settings: %w", err)
 	}
 	collectSooner()
 	exit := newForcedExit()
@@ -239,5 +241,5 @@ func Occupied(dir string) bool {
 }
 
 func errOccupied(dir string) error {
-	return fmt.Errorf("a node runs on the folder %s already: stop that one first, or give this one a folder of its own", dir)
+	return fmt.Errorf("a node is already running in folder %s: stop that node, or use another data folder", dir)
 }

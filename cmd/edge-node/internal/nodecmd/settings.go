@@ -197,7 +197,7 @@ func (l *loaded) decode(path string) error {
 		if !found {
 			text = err.Error()
 		}
-		return &starling.ConfigError{Field: l.source(text, cmp.Or(path, "file")), Problem: "does not fit: " + text}
+		return &starling.ConfigError{Field: l.source(text, cmp.Or(path, "file")), Problem: "has an invalid value: " + text}
 	case len(read.Unused) > 0:
 		slices.Sort(read.Unused)
 		return &starling.ConfigError{Field: cmp.Or(path, "file"), Problem: fmt.Sprintf("has the unknown key %q", read.Unused[0])}

@@ -53,7 +53,7 @@ func (f *followers) follow(wait, ctx context.Context, room string) error {
 func (f *followers) start(wait, ctx context.Context, one *follower, room string) error {
 	c, err := one.client(wait)
 	if err != nil {
-		return fmt.Errorf("no follower in %s: %w", one.region, err)
+		return fmt.Errorf("cannot subscribe in %s: %w", one.region, err)
 	}
 	var feed *client.Follow
 	after := uint64(0)
@@ -65,12 +65,12 @@ func (f *followers) start(wait, ctx context.Context, one *follower, room string)
 		feed, err = c.Follow(wait, room, 0)
 	}
 	if err != nil {
-		return fmt.Errorf("no follower in %s: %w", one.region, err)
+		return fmt.Errorf("cannot subscribe in %s: %w", one.region, err)
 	}
 	watch := one.view.watch(room, after)
 	f.work.Go(func() {
 		if err := listen(ctx, feed, watch); err != nil && ctx.Err() == nil {
-			f.fail(fmt.Errorf("the follower of %q in %s failed: %w", room, one.region, err))
+			f.fail(fmt.Errorf("the subscriber to %q in %s failed: %w", room, one.region, err))
 		}
 	})
 	return nil

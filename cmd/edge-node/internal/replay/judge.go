@@ -165,7 +165,7 @@ func (j *Judge) Behind() (behind []string) {
 	for _, v := range j.views {
 		for i, room := range rooms {
 			if at := v.at(room); at < top[i] {
-				behind = append(behind, fmt.Sprintf("%s is at %d of %d of %s", j.regions[v.region], at, top[i], room))
+				behind = append(behind, fmt.Sprintf("%s is at seq %d of %d in room %s", j.regions[v.region], at, top[i], room))
 			}
 		}
 	}

@@ -56,10 +56,10 @@ func TestJudge(t *testing.T) {
 		{"end missing", func(h *history) { h.cut("iad", 4) }, "1 missing in iad, different histories"},
 		{"duplicate", func(h *history) { h.events["fra"] = append(h.events["fra"], h.events["fra"][1]) }, "1 duplicate in fra"},
 		{"disorder", func(h *history) { e := h.events["iad"]; e[1], e[2] = e[2], e[1] }, "1 out of order in iad, different histories"},
-		{"changed text at one", func(h *history) { h.events["iad"][2].Text = "other" }, "1 delivered with another content, different histories"},
-		{"changed text everywhere", func(h *history) { h.events["fra"][2].Text = "x"; h.events["iad"][2].Text = "x" }, "1 delivered with another content"},
-		{"changed user", func(h *history) { h.events["fra"][0].User = "v" }, "delivered with another content, different histories"},
-		{"moved text", func(h *history) { h.events["fra"][0].User, h.events["fra"][0].Kind = "um", "essage" }, "delivered with another content, different histories"},
+		{"changed text at one", func(h *history) { h.events["iad"][2].Text = "other" }, "1 delivered with changed content, different histories"},
+		{"changed text everywhere", func(h *history) { h.events["fra"][2].Text = "x"; h.events["iad"][2].Text = "x" }, "1 delivered with changed content"},
+		{"changed user", func(h *history) { h.events["fra"][0].User = "v" }, "delivered with changed content, different histories"},
+		{"moved text", func(h *history) { h.events["fra"][0].User, h.events["fra"][0].Kind = "um", "essage" }, "delivered with changed content, different histories"},
 		{"two seqs", func(h *history) {
 			for _, region := range []string{"fra", "iad"} {
 				again := h.events[region][0]
@@ -124,7 +124,7 @@ func TestJudgeRejectedButSeen(t *testing.T) {
 func TestBehind(t *testing.T) {
 	h := perfect()
 	h.cut("iad", 4)
-	if got := h.judge().Behind(); len(got) != 1 || got[0] != "iad is at 4 of 5 of r" {
+	if got := h.judge().Behind(); len(got) != 1 || got[0] != "iad is at seq 4 of 5 in room r" {
 		t.Errorf("behind: %q", got)
 	}
 }

@@ -255,7 +255,7 @@ func (p *player) due(r *Record) time.Duration {
 func (p *player) send(ctx context.Context, r Record) {
 	if !p.followed[r.Room] {
 		if err := p.follow(ctx, r.Room); err != nil {
-			p.ended = fmt.Errorf("room %q cannot be followed: %w", r.Room, err)
+			p.ended = fmt.Errorf("cannot subscribe to room %q: %w", r.Room, err)
 			p.release(r.Room)
 			return
 		}

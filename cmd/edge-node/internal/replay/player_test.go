@@ -281,9 +281,9 @@ func TestDamagedFiles(t *testing.T) {
 		content string
 		says    string
 	}{
-		"header.gz": {whole.String()[:5], "is not a whole gzip file"},
-		"cut.gz":    {whole.String()[:whole.Len()-9], "the compressed file is cut short"},
-		"long":      {strings.Repeat("x", maxLine+1), "line 1: it is longer than 256 KiB"},
+		"header.gz": {whole.String()[:5], "is not a valid gzip file"},
+		"cut.gz":    {whole.String()[:whole.Len()-9], "the compressed file is truncated"},
+		"long":      {strings.Repeat("x", maxLine+1), "line 1: the line is longer than 256 KiB"},
 	} {
 		path := filepath.Join(t.TempDir(), name)
 		if err := os.WriteFile(path, []byte(tt.content), 0o600); err != nil {

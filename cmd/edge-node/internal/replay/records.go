@@ -70,7 +70,7 @@ func Open(path string) (*Records, error) {
 	r := &Records{file: file}
 	info, err := file.Stat()
 	if err == nil && info.IsDir() {
-		err = fmt.Errorf("%s is a folder; name a file of records", path)
+		err = fmt.Errorf("%s is a folder; specify a file of records", path)
 	}
 	if err != nil {
 		_ = file.Close()
@@ -83,7 +83,7 @@ func Open(path string) (*Records, error) {
 		z, err := gzip.NewReader(in)
 		if err != nil {
 			_ = file.Close()
-			return nil, fmt.Errorf("%s is not a whole gzip file: %w", path, err)
+			return nil, fmt.Errorf("%s is not a valid gzip file: %w", path, err)
 		}
 		text = z
 	}
@@ -116,9 +116,9 @@ func (r *Records) Line() (number int, text []byte, err error) {
 	case err == nil:
 		return r.line, nil, io.EOF
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		err = fmt.Errorf("the compressed file is cut short: %w", err)
+		err = fmt.Errorf("the compressed file is truncated: %w", err)
 	case errors.Is(err, bufio.ErrTooLong):
-		err = fmt.Errorf("it is longer than %d KiB", maxLine>>10)
+		err = fmt.Errorf("the line is longer than %d KiB", maxLine>>10)
 	}
 	r.line++
 	return r.line, nil, r.Wrong(err)
@@ -143,10 +143,10 @@ func (r *Records) parse(line []byte) (Record, error) {
 		rec.Kind = "message"
 	}
 	if rec.Room == "" || rec.User == "" {
-		return Record{}, r.Wrong(errors.New("neither room and from, nor lang and src"))
+		return Record{}, r.Wrong(errors.New(`the record needs either "room" and "from", or "lang" and "src"`))
 	}
 	if _, ok := kinds[rec.Kind]; !ok {
-		return Record{}, r.Wrong(fmt.Errorf("kind %q is none of message, action, join, leave", rec.Kind))
+		return Record{}, r.Wrong(fmt.Errorf("invalid kind %q: must be message, action, join or leave", rec.Kind))
 	}
 	return rec, nil
 }

@@ -84,7 +84,7 @@ func (v Verdict) Anomalies() (found []string) {
 	add(v.Rejected, "rejected")
 	add(v.Unknown, "with an unknown outcome")
 	add(v.Lost, "acked but not delivered with that seq")
-	add(v.Changed, "delivered with another content than was sent")
+	add(v.Changed, "delivered with changed content")
 	add(v.Doubled, "delivered with two seqs")
 	add(v.Unwanted, "rejected but delivered")
 	sums := map[string]bool{}
@@ -94,7 +94,7 @@ func (v Verdict) Anomalies() (found []string) {
 		count(r.Gaps, "gap", name)
 		count(r.Duplicates, "duplicate", name)
 		add(r.Disorder, "out of order in %s", name)
-		add(r.Differ, "not agreeing with the first follower in %s", name)
+		add(r.Differ, "differing from the first subscriber in %s", name)
 		add(v.Events-r.Delivered, "missing in %s", name)
 	}
 	if len(sums) > 1 {

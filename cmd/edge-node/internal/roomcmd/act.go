@@ -87,7 +87,7 @@ func (a *app) acked(ack client.Ack, err error) error {
 func parseSeq(text string) (uint64, error) {
 	n, err := strconv.ParseUint(text, 10, 53)
 	if err != nil || n == 0 {
-		return 0, cli.Usagef("SEQ is %q, not the number of a message such as 12", text)
+		return 0, cli.Usagef("invalid SEQ %q: must be a message sequence number, such as 12", text)
 	}
 	return n, nil
 }
@@ -113,35 +113,39 @@ func (a *app) peopleCommands() []*cobra.Command {
 	return []*cobra.Command{
 		a.createRoomCommand(),
 		a.act(act{
-			use: "join ROOM", short: "Have a user join a room", kind: client.KindJoin,
-			long:    "Have a user join a room. A group takes those who were invited.",
+			use: "join ROOM", short: "Join a room as a user", kind: client.KindJoin,
+			long:    "Join a room as a user. A room with group access requires an invitation.",
 			example: "  edge-node rooms join team --as bob",
 		}),
 		a.act(act{
-			use: "leave ROOM", short: "Have a user leave a room", kind: client.KindLeave,
-			long: "Have a user leave a room.", example: "  edge-node rooms leave team --as bob",
+			use: "leave ROOM", short: "Leave a room as a user", kind: client.KindLeave,
+			long: "Leave a room as a user.", example: "  edge-node rooms leave team --as bob",
 		}),
 		a.act(act{
 			use: "invite ROOM USER", short: "Invite a user to a room", kind: client.KindInvite, args: []string{"USER"}, says: to,
-			long: "Invite a user, who may join then.", example: "  edge-node rooms invite team bob --as alice",
+			long: "Invite a user to a room. The user can then join the room.", example: "  edge-node rooms invite team bob --as alice",
 		}),
 		a.act(act{
-			use: "kick ROOM USER", short: "Put a user out of a room", kind: client.KindKick, args: []string{"USER"}, says: to,
-			long: "Put a user out of a room. They may come again as anyone may.", example: "  edge-node rooms kick team bob",
+			use: "kick ROOM USER", short: "Remove a user from a room", kind: client.KindKick, args: []string{"USER"}, says: to,
+			long: "Remove a user from a room. The user can rejoin if the room's access mode allows it.", example: "  edge-node rooms kick team bob",
 		}),
 		a.act(act{
-			use: "ban ROOM USER", short: "Keep a user out of a room", kind: client.KindBan, args: []string{"USER"}, says: to, undo: "let the user come again",
-			long: "Put a user out of a room, whoever invites them, until the ban is lifted.", example: "  edge-node rooms ban team bob\n  edge-node rooms ban team bob --undo",
+			use: "ban ROOM USER", short: "Ban a user from a room", kind: client.KindBan, args: []string{"USER"}, says: to, undo: "lift the ban",
+			long: `Remove a user from a room. The user cannot rejoin, even with an invitation, until the
+ban is lifted.`, example: "  edge-node rooms ban team bob\n  edge-node rooms ban team bob --undo",
 		}),
 		a.muteCommand(),
 		a.act(act{
-			use: "appoint ROOM USER ROLE", short: "Give a member of a room a role", kind: client.KindAppoint, args: []string{"USER", "ROLE"},
-			long:    "Give a member of a room a role: member, moderator, admin or owner. Nobody can give\nmore than they have, nor take from who has as much.",
+			use: "appoint ROOM USER ROLE", short: "Assign a role to a room member", kind: client.KindAppoint, args: []string{"USER", "ROLE"},
+			long: `Assign a role to a room member: member, moderator, admin or owner.
+
+You cannot assign a role above your own. You cannot demote a member whose role is equal
+to or above your own.`,
 			example: "  edge-node rooms appoint team bob moderator",
 			says: func(m *client.Message, args []string) (err error) {
 				m.Detail.Subject = args[0]
 				if m.Detail.Role, err = client.ParseRole(args[1]); err != nil {
-					return cli.Usagef("ROLE is %q, not member, moderator, admin or owner", args[1])
+					return cli.Usagef("invalid ROLE %q: must be member, moderator, admin or owner", args[1])
 				}
 				return nil
 			},
@@ -154,43 +158,44 @@ func (a *app) peopleCommands() []*cobra.Command {
 func (a *app) deleteRoomCommand() *cobra.Command {
 	yes := false
 	cmd := a.act(act{
-		use: "delete ROOM", short: "Delete a room for all", kind: client.KindDelete,
-		long: `Delete a room for all, as its owner or the app's server may. Nobody finds it any more, those who
-are there hear that it is over, and all that was said there goes from the disks of all
-nodes, within hours, or a week where a webhook is away. There is no way back, and the name is not
-given again. A room with the setting hold stays.`,
+		use: "delete ROOM", short: "Delete a room and its messages", kind: client.KindDelete,
+		long: `Delete a room and its messages. Only the room's owner or the app's server can do this.
+You cannot undo the deletion or reuse the room's name.
+
+Subscribers are notified. The messages are purged from all disks within hours, or within
+a week if a webhook is unreachable. A room with the "hold" setting cannot be deleted.`,
 		example: "  edge-node rooms delete team --yes",
 		says: func(m *client.Message, _ []string) error {
 			if !yes {
-				return cli.Usagef("this removes room %s with all that was said there, for good. Say --yes if you mean it", m.Room)
+				return cli.Usagef("this permanently deletes room %s and all its messages; pass --yes to confirm", m.Room)
 			}
 			return nil
 		},
 	})
-	cmd.Flags().BoolVar(&yes, "yes", false, "do it")
+	cmd.Flags().BoolVar(&yes, "yes", false, "confirm the deletion")
 	return cmd
 }
 
 func (a *app) createRoomCommand() *cobra.Command {
 	u, access := cli.UserFlags{}, client.AccessMembers.String()
 	cmd := &cobra.Command{
-		Use: "create ROOM", Short: "Make a room",
-		Long: `Make a room. Who makes it is its owner. --access says who may do what there:
+		Use: "create ROOM", Short: "Create a room",
+		Long: `Create a room. The creator becomes the owner. --access sets the access mode:
 
-  open      anyone of the app speaks; such rooms also come to be by themselves
-  members   who has joined speaks; anyone may join, and read
-  group     for those who were invited; to others it does not exist
-  channel   moderators speak, anyone reads
-  live      anyone speaks, and nobody is a member`,
+  open      any user of the app can send; rooms created on first use have this mode
+  members   only members can send; anyone can join and read
+  group     invitation only; hidden from other users
+  channel   only moderators can send; anyone can read
+  live      anyone can send; the room has no members`,
 		Example: "  edge-node rooms create team --access group --as alice",
 		Args:    cli.RequireArgs("ROOM"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			is, err := client.ParseAccess(access)
 			if err != nil || is == client.AccessDirect {
-				return cli.Usagef("--access is %q, not open, members, group, channel or live", access)
+				return cli.Usagef("invalid --access %q: must be open, members, group, channel or live", access)
 			}
 			if u.Token != "" && u.Name != "" {
-				return cli.Usagef("--as and --token contradict each other: the token says who makes the room")
+				return cli.Usagef("cannot use --as with --token: the token's user creates the room")
 			}
 			c, err := a.DialActor(cmd, &u)
 			if err != nil {
@@ -201,7 +206,7 @@ func (a *app) createRoomCommand() *cobra.Command {
 		},
 	}
 	u.AddActorFlags(a.App, cmd)
-	cmd.Flags().StringVar(&access, "access", access, "who may do what: open, members, group, channel or live")
+	cmd.Flags().StringVar(&access, "access", access, "access mode: open, members, group, channel or live")
 	cli.Must(cmd.RegisterFlagCompletionFunc("access", cobra.FixedCompletions([]string{"open", "members", "group", "channel", "live"}, cobra.ShellCompDirectiveNoFileComp)))
 	return cmd
 }
@@ -209,8 +214,9 @@ func (a *app) createRoomCommand() *cobra.Command {
 func (a *app) muteCommand() *cobra.Command {
 	within := time.Hour
 	cmd := a.act(act{
-		use: "mute ROOM USER", short: "Keep a user from speaking in a room", kind: client.KindMute, args: []string{"USER"},
-		long: "Keep a user from speaking in a room for a while. With --for 0 they may speak again.", example: "  edge-node rooms mute team bob --for 10m\n  edge-node rooms mute team bob --for 0",
+		use: "mute ROOM USER", short: "Mute a user in a room", kind: client.KindMute, args: []string{"USER"},
+		long: `Stop a user from sending messages to a room for a limited time. Use --for 0 to unmute
+the user.`, example: "  edge-node rooms mute team bob --for 10m\n  edge-node rooms mute team bob --for 0",
 		says: func(m *client.Message, args []string) error {
 			if m.Detail.Subject = args[0]; within > 0 {
 				m.Detail.Until = time.Now().Add(within)
@@ -218,26 +224,28 @@ func (a *app) muteCommand() *cobra.Command {
 			return nil
 		},
 	})
-	cmd.Flags().DurationVar(&within, "for", within, "how long")
+	cmd.Flags().DurationVar(&within, "for", within, "duration of the mute (0 unmutes)")
 	return cmd
 }
 
 func (a *app) setRoomCommand() *cobra.Command {
 	u := cli.UserFlags{}
 	cmd := &cobra.Command{
-		Use: "set ROOM NAME [VALUE]", Short: "Change a setting of a room",
-		Long: `Change a setting of a room, or remove it if there is no value. Any name will do, such as
-title, topic or picture. These are rules:
+		Use: "set ROOM NAME [VALUE]", Short: "Change a room setting",
+		Long: `Change a room setting. Omit VALUE to remove the setting.
 
-  slow_s          seconds between two messages of a user
-  keep_s          for how many seconds messages are kept
-  keep_messages   how many of the last messages are kept
-  receipts        off: nobody is told who has read what
-  hold            with any value, such as the reason, nothing that was said may go; without
-                  one that ends. Only for the app's server: leave out --as
-  needs.KIND      the role that one needs for something: read, message, react, join, recall
-                  (what others said), pin, invite, kick, ban, mute, appoint, set,
-                  or everyone (to mention all members)`,
+NAME can be any name, such as title, topic or picture. These names have a special
+meaning:
+
+  slow_s          minimum number of seconds between two messages from one user
+  keep_s          message retention time in seconds
+  keep_messages   number of recent messages to keep
+  receipts        "off" disables read receipts
+  hold            any value, such as a reason, blocks the deletion of messages;
+                  only the app's server can change this setting (omit --as)
+  needs.KIND      minimum role for an action: read, message, react, join, pin,
+                  invite, kick, ban, mute, appoint, set, recall (delete messages
+                  of other users) or everyone (mention all members)`,
 		Example:           "  edge-node rooms set team title 'The team'\n  edge-node rooms set team needs.message moderator\n  edge-node rooms set team slow_s 10",
 		ValidArgsFunction: a.CompleteRoom,
 		Args: func(cmd *cobra.Command, args []string) error {

@@ -17,9 +17,9 @@ import (
 
 func (a *app) filesCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "files", Short: "Send files to rooms, and get them", GroupID: cli.GroupChat,
-		Long: `Send files to rooms, and get them. A file belongs to the room that it was sent to, and goes
-with the last message that has it.`,
+		Use: "files", Short: "Upload and download attachments", GroupID: cli.GroupChat,
+		Long: `Upload and download attachments. A file belongs to the room that it was sent to. It is
+deleted with the last message that refers to it.`,
 		Example: "  edge-node files put lobby photo.jpg --as alice\n  edge-node files get lobby FILE_ID --as bob",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -31,9 +31,9 @@ with the last message that has it.`,
 func (a *app) putFileCommand() *cobra.Command {
 	u := cli.UserFlags{}
 	cmd := &cobra.Command{
-		Use: "put ROOM FILE", Short: "Send a file to a room", Args: cli.RequireArgs("ROOM", "FILE"), ValidArgsFunction: a.CompleteRoom,
-		Long: `Send a file to a room, and print its id. Where that was interrupted, the same command goes
-on with it.`,
+		Use: "put ROOM FILE", Short: "Upload a file and send it to a room", Args: cli.RequireArgs("ROOM", "FILE"), ValidArgsFunction: a.CompleteRoom,
+		Long: `Upload a file, send it to a room and print the file ID. To resume an interrupted upload,
+run the same command again.`,
 		Example: "  edge-node files put lobby photo.jpg --as alice",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			content, err := os.Open(args[1])
@@ -74,10 +74,10 @@ on with it.`,
 func (a *app) getFileCommand() *cobra.Command {
 	u, to := cli.UserFlags{}, ""
 	cmd := &cobra.Command{
-		Use: "get ROOM FILE_ID", Short: "Get a file of a room", Args: cli.RequireArgs("ROOM", "FILE_ID"), ValidArgsFunction: a.CompleteRoom,
-		Long: `Get a file of a room, by the id that its message has. It is written to the current folder
-under its name, or its id if that name is taken, or to --to. It is there only once
-all of it has come.`,
+		Use: "get ROOM FILE_ID", Short: "Download a file from a room", Args: cli.RequireArgs("ROOM", "FILE_ID"), ValidArgsFunction: a.CompleteRoom,
+		Long: `Download a file by the ID in its message. By default, the file is saved in the current
+folder under its original name, or under its ID if that name is taken. The file appears
+only when the download is complete.`,
 		Example: "  edge-node files get lobby FILE_ID --to photo.jpg --as bob",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.DialActor(cmd, &u)
@@ -90,7 +90,7 @@ all of it has come.`,
 				return err
 			}
 			defer os.Remove(part.Name())
-			progress, stop := a.bytesDone("got")
+			progress, stop := a.bytesDone("received")
 			f, err := c.Download(cmd.Context(), args[0], args[1], part, progress)
 			stop()
 			if err = errors.Join(err, part.Close()); err != nil {
@@ -106,7 +106,7 @@ all of it has come.`,
 		},
 	}
 	u.AddActorFlags(a.App, cmd)
-	cmd.Flags().StringVar(&to, "to", "", "the file to write (default: its name, in the current folder)")
+	cmd.Flags().StringVar(&to, "to", "", "output file (default: the original name, in the current folder)")
 	cli.Must(cmd.MarkFlagFilename("to"))
 	return cmd
 }
@@ -131,7 +131,7 @@ func (a *app) printFile(f client.File, seq uint64, at string) error {
 	}
 	text := f.ID
 	if at != "" {
-		text = fmt.Sprintf("%s has the %d bytes of %s", at, f.Size, cli.Printable(f.Name))
+		text = fmt.Sprintf("saved %s (%d bytes, original name %s)", at, f.Size, cli.Printable(f.Name))
 	}
 	_, err := fmt.Fprintln(a.Stdout, text)
 	return err

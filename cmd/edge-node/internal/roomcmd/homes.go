@@ -21,23 +21,24 @@ import (
 // roomHomes are the commands about where a room is at home.
 func (a *app) roomHomes() []*cobra.Command {
 	advise := &cobra.Command{
-		Use: "advise ROOM", Short: "Tell where a room would be at home best, given where its people are",
-		Long: `Tell for each region what sends and deliveries would take if the room were at home
-there: half of them at most P50, 95 of 100 at most P95. SENDS are from the node of
-the sender until the ack is back there, DELIVERIES from there to the nodes of all who
-follow. It follows from the round trips between nodes and from where people are,
-which the nodes count: who speaks and who hears, for one day to two days, and no
-longer than they run.
+		Use: "advise ROOM", Short: "Recommend the best home region for a room",
+		Long: `Estimate a room's latency for each possible home region. The command does not move the
+room.
 
-A move is advised where the P50 and P95 of deliveries together become less by a fifth,
-and by 20 ms; the last line is the command that does it. Nothing is moved by this one.`,
+SENDS is the time until the sender's node receives the acknowledgement. DELIVERIES is
+the time from the sender's node to the subscribers' nodes. The estimates use the
+round-trip times between nodes and the room's traffic in the last one to two days. A
+node's traffic counters reset when it restarts.
+
+A move is recommended if it lowers the combined P50 and P95 delivery latency by at least
+20% and 20 ms. The last line then shows the command that moves the room.`,
 		Example: "  edge-node rooms advise lobby\n  edge-node rooms advise lobby --app demo --json",
 	}
 	explain := &cobra.Command{
-		Use: "explain ROOM", Short: "Tell where a room is and why, and what becomes of its group",
-		Long: `Tell in which group and region a room is and why, how far it has come, and of its
-group who leads it, who holds it, what it lacks, and what happens next, as
-edge-node groups explain does.`,
+		Use: "explain ROOM", Short: "Explain the placement of a room",
+		Long: `Show a room's group, region and latest sequence number, and the reason for its
+placement. The output also includes the "edge-node groups explain" report for the room's
+group.`,
 		Example: "  edge-node rooms explain lobby\n  edge-node rooms explain lobby --app demo --json",
 	}
 	a.aboutRoom(advise, admin.AdviseRoom.Query, a.showAdvice)
@@ -64,14 +65,14 @@ func (a *app) aboutRoom(cmd *cobra.Command, query func(admin.RoomHomeArgs) *wire
 		}
 		return show(answer, mesh.App)
 	}
-	cmd.Flags().StringVar(&app, "app", "", "the app of the room (default that of the context)")
+	cmd.Flags().StringVar(&app, "app", "", "app of the room (default: the context's app)")
 	cli.Must(cmd.RegisterFlagCompletionFunc("app", a.CompleteFromContext(cli.AppsOf)))
 }
 
 func (a *app) showAdvice(answer []byte, app string) error {
 	var i starling.AdviceInfo
 	if err := json.Unmarshal(answer, &i); err != nil {
-		return fmt.Errorf("the node's answer is no advice: %w", err)
+		return fmt.Errorf("invalid placement advice from node: %w", err)
 	}
 	w := tabwriter.NewWriter(a.Stdout, 0, 0, 3, ' ', 0)
 	fmt.Fprintln(w, "HOME\tSENDS P50\tP95\tDELIVERIES P50\tP95\tNOTE")
@@ -79,7 +80,7 @@ func (a *app) showAdvice(answer []byte, app string) error {
 	for _, h := range i.Homes {
 		note := []string{h.Refused, h.UnderReplicated, h.First}
 		if h.Region == i.Region {
-			note = append([]string{"it is here"}, note...)
+			note = append([]string{"current home"}, note...)
 		}
 		if h.Region == i.Move {
 			first = h.First
@@ -87,7 +88,7 @@ func (a *app) showAdvice(answer []byte, app string) error {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", h.Region, cli.FormatMillis(h.SendP50), cli.FormatMillis(h.SendP95), cli.FormatMillis(h.DeliveryP50), cli.FormatMillis(h.DeliveryP95),
 			strings.Join(slices.DeleteFunc(note, func(s string) bool { return s == "" }), "; "))
 	}
-	fmt.Fprintln(w, "\nPEOPLE\tMESSAGES\tBY USERS\tHEARD\tFOLLOWS NOW")
+	fmt.Fprintln(w, "\nREGION\tMESSAGES\tSENDERS\tDELIVERIES\tSUBSCRIBERS")
 	for _, p := range i.People {
 		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%d\n", p.Region, p.Said, p.Speakers, p.Heard, p.Follows)
 	}
@@ -96,15 +97,15 @@ func (a *app) showAdvice(answer []byte, app string) error {
 	}
 	fmt.Fprintf(a.Stdout, "counted since %s", time.UnixMilli(i.Since).Format(time.DateTime))
 	if len(i.Silent) > 0 {
-		fmt.Fprintf(a.Stdout, ", without %s: no answer", strings.Join(i.Silent, " "))
+		fmt.Fprintf(a.Stdout, ", excluding %s (no response)", strings.Join(i.Silent, " "))
 	}
 	if i.Move == "" {
-		fmt.Fprintf(a.Stdout, "\n\nleave it in %s: %s\n", i.Region, i.Why)
+		fmt.Fprintf(a.Stdout, "\n\nkeep the room in %s: %s\n", i.Region, i.Why)
 		return nil
 	}
-	fmt.Fprintf(a.Stdout, "\n\nmove it to %s: %s\n", i.Move, i.Why)
+	fmt.Fprintf(a.Stdout, "\n\nmove the room to %s: %s\n", i.Move, i.Why)
 	if first != "" {
-		fmt.Fprintf(a.Stdout, "  before that: %s\n", first)
+		fmt.Fprintf(a.Stdout, "  first: %s\n", first)
 	}
 	if i.App != app {
 		i.Move += " --app " + quoted(i.App)
@@ -127,10 +128,10 @@ func quoted(word string) string {
 func (a *app) showRoom(answer []byte, _ string) error {
 	var p starling.RoomPlan
 	if err := json.Unmarshal(answer, &p); err != nil {
-		return fmt.Errorf("the node's answer is no plan of a room: %w", err)
+		return fmt.Errorf("invalid room plan from node: %w", err)
 	}
-	fmt.Fprintf(a.Stdout, "%s of %s, at seq %d in epoch %d\n", cli.Printable(p.Room), cli.Printable(p.App), p.Seq, p.Epoch)
-	fmt.Fprintf(a.Stdout, "in group %d of %s: %s\n\n", p.Group.Group, p.Group.Region, cli.Printable(p.Reason))
+	fmt.Fprintf(a.Stdout, "room %s of app %s, at seq %d in epoch %d\n", cli.Printable(p.Room), cli.Printable(p.App), p.Seq, p.Epoch)
+	fmt.Fprintf(a.Stdout, "in group %d, region %s: %s\n\n", p.Group.Group, p.Group.Region, cli.Printable(p.Reason))
 	a.ShowGroup(p.Group)
 	return nil
 }

@@ -16,15 +16,15 @@ import (
 
 func (a *app) inboxCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "inbox", Short: "Show a user's conversations, and mark them", GroupID: cli.GroupChat,
-		Long: `Show the conversations of a user with what there is to be read, and mark them as read,
-pinned, archived or muted. All devices of the user see that.`,
+		Use: "inbox", Short: "Show and manage a user's conversations", GroupID: cli.GroupChat,
+		Long: `Show a user's conversations with unread counts, and mark them as read, pinned, archived
+or muted. Changes apply to all devices of the user.`,
 		Example: "  edge-node inbox list --as bob\n  edge-node inbox read team --as bob",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(a.listInboxCommand(), a.readCommand(), a.clearCommand(), a.muteConversationCommand(), a.seenCommand(),
-		a.flagCommand("unread", "Show a conversation as unread", client.MarkUnread, func(c *client.Conversation) *bool { return &c.MarkedUnread }),
+		a.flagCommand("unread", "Mark a conversation as unread", client.MarkUnread, func(c *client.Conversation) *bool { return &c.MarkedUnread }),
 		a.flagCommand("pin", "Pin a conversation", client.MarkPinned, func(c *client.Conversation) *bool { return &c.Pinned }),
 		a.flagCommand("archive", "Archive a conversation", client.MarkArchived, func(c *client.Conversation) *bool { return &c.Archived }))
 	return cmd
@@ -33,8 +33,8 @@ pinned, archived or muted. All devices of the user see that.`,
 func (a *app) listInboxCommand() *cobra.Command {
 	u, in := cli.UserFlags{}, client.Range{Newest: true, Limit: 100}
 	cmd := &cobra.Command{
-		Use: "list", Short: "List a user's conversations, those first where something was said last", Args: cobra.NoArgs,
-		Long:    "List a user's conversations: how much there is to be read, how much of it is for the user\nin particular, and the last message.",
+		Use: "list", Short: "List a user's conversations, most recent first", Args: cobra.NoArgs,
+		Long:    "List a user's conversations with their unread count, mention count and last message.",
 		Example: "  edge-node inbox list --as bob\n  edge-node inbox list --as bob --before 120 --json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.DialActor(cmd, &u)
@@ -50,15 +50,15 @@ func (a *app) listInboxCommand() *cobra.Command {
 				return err
 			}
 			if page.First > 1 && len(page.Events) > 0 {
-				fmt.Fprintf(a.Stderr, "edge-node: there may be more: --before %d\n", page.First)
+				fmt.Fprintf(a.Stderr, "edge-node: more results may be available: use --before %d\n", page.First)
 			}
 			return nil
 		},
 	}
 	u.AddOwnerFlags(a.App, cmd)
-	cmd.Flags().Uint64Var(&in.Before, "before", 0, "go on before this number, which the page before has named")
-	cmd.Flags().BoolVar(&in.Pinned, "pinned", false, "only those that are pinned")
-	cmd.Flags().IntVar(&in.Limit, "limit", in.Limit, "how many, at most 200")
+	cmd.Flags().Uint64Var(&in.Before, "before", 0, "show the next page, using the cursor that the previous page printed")
+	cmd.Flags().BoolVar(&in.Pinned, "pinned", false, "list only pinned conversations")
+	cmd.Flags().IntVar(&in.Limit, "limit", in.Limit, "maximum number of conversations (at most 200)")
 	return cmd
 }
 
@@ -66,7 +66,7 @@ func (a *app) listInboxCommand() *cobra.Command {
 func (a *app) printInbox(events []client.Event) error {
 	w := tabwriter.NewWriter(a.Stdout, 0, 0, 3, ' ', 0)
 	if !a.JSON {
-		fmt.Fprintln(w, "ROOM\tUNREAD\tFOR YOU\tLAST MESSAGE\tIS")
+		fmt.Fprintln(w, "ROOM\tUNREAD\tMENTIONS\tLAST MESSAGE\tSTATE")
 	}
 	slices.SortStableFunc(events, func(a, b client.Event) int { return client.LastAt(&a).Compare(client.LastAt(&b)) })
 	for i := range events {
@@ -83,7 +83,7 @@ func (a *app) printInbox(events []client.Event) error {
 			continue
 		}
 		if e.Kind == client.KindLater {
-			fmt.Fprintf(w, "%s\t\t\t%s: %s\tto be sent at %s, number %d\n", cli.Printable(c.Room), cli.Printable(e.User), cli.Printable(e.Content), e.Detail.Until.Local().Format("2006-01-02 15:04:05"), e.Seq)
+			fmt.Fprintf(w, "%s\t\t\t%s: %s\tscheduled for %s, seq %d\n", cli.Printable(c.Room), cli.Printable(e.User), cli.Printable(e.Content), e.Detail.Until.Local().Format("2006-01-02 15:04:05"), e.Seq)
 			continue
 		}
 		last := ""
@@ -102,9 +102,9 @@ func (a *app) printInbox(events []client.Event) error {
 func marksOf(c *client.Conversation) string {
 	var all []string
 	if c.Role == client.RoleInvited {
-		all = append(all, "an invitation")
+		all = append(all, "invited")
 		if c.Last != nil {
-			all[0] += " of " + cli.Printable(c.Last.User)
+			all[0] += " by " + cli.Printable(c.Last.User)
 		}
 	}
 	for _, x := range []struct {
@@ -124,8 +124,8 @@ func marksOf(c *client.Conversation) string {
 func (a *app) readCommand() *cobra.Command {
 	var u cli.UserFlags
 	cmd := &cobra.Command{
-		Use: "read ROOM [SEQ]", Short: "Say that a user has read a room", Args: cobra.RangeArgs(1, 2), ValidArgsFunction: a.CompleteRoom,
-		Long:    "Say that a user has read a room, up to a message or all of it.",
+		Use: "read ROOM [SEQ]", Short: "Mark a room as read", Args: cobra.RangeArgs(1, 2), ValidArgsFunction: a.CompleteRoom,
+		Long:    "Mark a room as read for a user, up to message SEQ or up to the latest message.",
 		Example: "  edge-node inbox read team --as bob\n  edge-node inbox read team 12 --as bob",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			upto := uint64(0)
@@ -154,9 +154,9 @@ func (a *app) readCommand() *cobra.Command {
 func (a *app) clearCommand() *cobra.Command {
 	var u cli.UserFlags
 	cmd := &cobra.Command{
-		Use: "clear ROOM", Short: "Empty a conversation for its user", Args: cli.RequireArgs("ROOM"), ValidArgsFunction: a.CompleteRoom,
-		Long: `Empty a conversation for its user, who sees nothing more of what was said there until now.
-Others see it as before. edge-node messages hide does that with some messages.`,
+		Use: "clear ROOM", Short: "Clear a conversation for one user", Args: cli.RequireArgs("ROOM"), ValidArgsFunction: a.CompleteRoom,
+		Long: `Hide all current messages of a room from one user. Other users still see the messages.
+To hide only some messages, use "edge-node messages hide".`,
 		Example: "  edge-node inbox clear team --as bob",
 		RunE:    func(cmd *cobra.Command, args []string) error { return a.hide(cmd, &u, args[0], 1, 0) },
 	}
@@ -189,25 +189,25 @@ func (a *app) hide(cmd *cobra.Command, u *cli.UserFlags, room string, from, upto
 func (a *app) flagCommand(verb, short, key string, flag func(*client.Conversation) *bool) *cobra.Command {
 	undo := false
 	cmd := a.markCommand(verb, short, key, func(c *client.Conversation) { *flag(c) = !undo })
-	cmd.Flags().BoolVar(&undo, "undo", false, "take it back")
+	cmd.Flags().BoolVar(&undo, "undo", false, "remove the mark")
 	return cmd
 }
 
 func (a *app) muteConversationCommand() *cobra.Command {
 	within := 8 * time.Hour
-	cmd := a.markCommand("mute", "Have a conversation alert nobody for a while", client.MarkMuted, func(c *client.Conversation) {
+	cmd := a.markCommand("mute", "Mute a conversation's notifications", client.MarkMuted, func(c *client.Conversation) {
 		if within > 0 {
 			c.MutedUntil = time.Now().Add(within)
 		}
 	})
-	cmd.Flags().DurationVar(&within, "for", within, "how long; 0 = it alerts again")
+	cmd.Flags().DurationVar(&within, "for", within, "duration of the mute (0 unmutes)")
 	return cmd
 }
 
 func (a *app) markCommand(verb, short, key string, fill func(*client.Conversation)) *cobra.Command {
 	var u cli.UserFlags
 	cmd := &cobra.Command{
-		Use: verb + " ROOM", Short: short, Long: short + ". Only its user sees that.", Args: cli.RequireArgs("ROOM"), ValidArgsFunction: a.CompleteRoom,
+		Use: verb + " ROOM", Short: short, Long: short + ". The change affects only this user.", Args: cli.RequireArgs("ROOM"), ValidArgsFunction: a.CompleteRoom,
 		Example: "  edge-node inbox " + verb + " team --as bob",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c := client.Conversation{Room: args[0]}

@@ -12,8 +12,8 @@ import (
 )
 
 func (a *app) versionsCommand() *cobra.Command {
-	return a.askAbout("versions", "Show what a message has said before it was edited", `Show what a message has said, from its first text to the one that it has now. Of those
-between them the last 50 are kept.`, func(cmd *cobra.Command, c *client.Client, room string, seq uint64) error {
+	return a.askAbout("versions", "Show the edit history of a message", `Show the edit history of a message: the original text, the current text and up to 50 of
+the most recent versions between them.`, func(cmd *cobra.Command, c *client.Client, room string, seq uint64) error {
 		versions, err := c.Versions(cmd.Context(), room, seq)
 		if err != nil {
 			return err
@@ -30,7 +30,7 @@ between them the last 50 are kept.`, func(cmd *cobra.Command, c *client.Client, 
 }
 
 func (a *app) reactionsCommand() *cobra.Command {
-	return a.askAbout("reactions", "Show who has reacted to a message, and how", "Show who has reacted to a message, and how, in the order of their names.",
+	return a.askAbout("reactions", "List the reactions to a message", "List the reactions to a message, sorted by user.",
 		func(cmd *cobra.Command, c *client.Client, room string, seq uint64) error {
 			for last := (client.UserReaction{}); ; {
 				page, err := c.Reactions(cmd.Context(), room, seq, last)

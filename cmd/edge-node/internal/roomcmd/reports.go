@@ -15,10 +15,10 @@ import (
 
 func (a *app) reportsCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "reports", Short: "Report messages, and look after reports", GroupID: cli.GroupChat,
-		Long: `Report messages to those who look after an app, list what was reported, and close reports
-with what was done. A report keeps the message as it was, also when that is taken back.`,
-		Example: "  edge-node reports add lobby 12 spam --as bob\n  edge-node reports list\n  edge-node reports close 2 'the message is taken back'",
+		Use: "reports", Short: "Report messages and review reports", GroupID: cli.GroupChat,
+		Long: `Report messages to an app's moderators, list the reports and close them. A report keeps
+a copy of the message, even if the message is deleted.`,
+		Example: "  edge-node reports add lobby 12 spam --as bob\n  edge-node reports list\n  edge-node reports close 2 'message deleted'",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -40,7 +40,8 @@ func (a *app) addReportCommand() *cobra.Command {
 	u, note := cli.UserFlags{}, ""
 	cmd := &cobra.Command{
 		Use: "add ROOM SEQ REASON", Short: "Report a message", Args: cli.RequireArgs("ROOM", "SEQ", "REASON"), ValidArgsFunction: a.CompleteRoom,
-		Long:    "Report a message that the user can read, once. REASON is a word of your application, such\nas spam.",
+		Long: `Report a message that the user can read. A user can report each message only once.
+REASON is a word that your application defines, such as spam.`,
 		Example: "  edge-node reports add lobby 12 spam --as bob\n  edge-node reports add lobby 12 other --note 'he sells watches' --as bob",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			seq, err := parseSeq(args[1])
@@ -55,15 +56,15 @@ func (a *app) addReportCommand() *cobra.Command {
 		},
 	}
 	u.AddActorFlags(a.App, cmd)
-	cmd.Flags().StringVar(&note, "note", "", "what else there is to say")
+	cmd.Flags().StringVar(&note, "note", "", "additional details")
 	return cmd
 }
 
 func (a *app) listReportsCommand() *cobra.Command {
 	u, before, all := cli.UserFlags{}, uint64(0), false
 	cmd := &cobra.Command{
-		Use: "list", Short: "List the open reports of an app, the newest first", Args: cli.NoArgs,
-		Long:    "List the open reports of an app, the newest first, or with --all also those that are closed.",
+		Use: "list", Short: "List open reports, newest first", Args: cli.NoArgs,
+		Long:    "List the open reports of an app, newest first. --all includes closed reports.",
 		Example: "  edge-node reports list\n  edge-node reports list --all --json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			page, err := reportQuery(cmd, a, &u, admin.Reports, admin.ReportsArgs{Before: before})
@@ -77,27 +78,30 @@ func (a *app) listReportsCommand() *cobra.Command {
 				}
 			}
 			if page.Before > 0 {
-				fmt.Fprintf(a.Stderr, "edge-node: there may be more: --before %d\n", page.Before)
+				fmt.Fprintf(a.Stderr, "edge-node: more results may be available: use --before %d\n", page.Before)
 			}
 			return a.printReports(shown)
 		},
 	}
 	u.AddFlags(a.App, cmd)
-	cmd.Flags().BoolVar(&all, "all", false, "also those that are closed")
-	cmd.Flags().Uint64Var(&before, "before", 0, "go on before this report, which the page before has named")
+	cmd.Flags().BoolVar(&all, "all", false, "include closed reports")
+	cmd.Flags().Uint64Var(&before, "before", 0, "show the next page, using the cursor that the previous page printed")
 	return cmd
 }
 
 func (a *app) closeReportCommand() *cobra.Command {
 	u, by := cli.UserFlags{}, ""
 	cmd := &cobra.Command{
-		Use: "close ID OUTCOME", Short: "Close a report with what was done", Args: cli.RequireArgs("ID", "OUTCOME"),
-		Long:    "Close a report with what was done, once. It does nothing to the message or its author: see\nedge-node messages recall, and edge-node rooms ban.",
-		Example: "  edge-node reports close 2 'the message is taken back' --by carol",
+		Use: "close ID OUTCOME", Short: "Close a report", Args: cli.RequireArgs("ID", "OUTCOME"),
+		Long: `Close a report and record the outcome. A report can be closed only once.
+
+Closing a report does not affect the message or its author. For that, use
+"edge-node messages recall" or "edge-node rooms ban".`,
+		Example: "  edge-node reports close 2 'message deleted' --by carol",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := strconv.ParseUint(args[0], 10, 53)
 			if err != nil {
-				return wire.Errorf(wire.CodeBadRequest, "%q is not the number of a report", args[0])
+				return wire.Errorf(wire.CodeBadRequest, "invalid report ID %q: must be a number", args[0])
 			}
 			is, err := reportQuery(cmd, a, &u, admin.CloseReport, admin.CloseReportArgs{Report: id, Outcome: args[1], User: by})
 			if err != nil {
@@ -107,7 +111,7 @@ func (a *app) closeReportCommand() *cobra.Command {
 		},
 	}
 	u.AddFlags(a.App, cmd)
-	cmd.Flags().StringVar(&by, "by", "", "who closes it (default: the app's server)")
+	cmd.Flags().StringVar(&by, "by", "", "user who closes the report (default: the app's server)")
 	return cmd
 }
 

@@ -19,12 +19,12 @@ func (a *app) roomsCommand() *cobra.Command {
 	u := cli.UserFlags{Name: "operator"}
 	after, all := "", false
 	cmd := &cobra.Command{
-		Use: "rooms", Short: "List the rooms of an app", GroupID: cli.GroupMesh,
-		Long: `List the rooms of an app in the order of their names: the newest seq of each, the
-group that orders it, and the region where that group is at home.
+		Use: "rooms", Short: "List and manage rooms", GroupID: cli.GroupMesh,
+		Long: `List the rooms of an app by name, with the latest sequence number, group and home region
+of each room.
 
-A mesh may have millions: the list is the first page, of up to 500 rooms, and a
-line on standard error says where the next one begins. --all lists page after page.`,
+The command prints up to 500 rooms. If there are more, it shows the --after value for
+the next page on standard error. --all lists all rooms.`,
 		Example: "  edge-node rooms\n  edge-node rooms --app demo --json\n  edge-node rooms --after team/x\n  edge-node rooms --all > rooms.txt",
 		Args:    cli.NoSubcommand, SuggestFor: []string{"explain", "advise"},
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -37,8 +37,8 @@ line on standard error says where the next one begins. --all lists page after pa
 		},
 	}
 	u.AddFlags(a.App, cmd)
-	cmd.Flags().StringVar(&after, "after", "", "list the rooms that come after this one")
-	cmd.Flags().BoolVar(&all, "all", false, "list all rooms, page after page")
+	cmd.Flags().StringVar(&after, "after", "", "list the rooms after this room name")
+	cmd.Flags().BoolVar(&all, "all", false, "list all rooms instead of one page")
 	cmd.AddCommand(append(a.roomHomes(), a.moveRoomCommand())...)
 	cmd.AddCommand(append(a.peopleCommands(), a.showRoomCommand(), a.readersCommand())...)
 	return cmd
@@ -63,7 +63,7 @@ func (a *app) listRooms(ctx context.Context, c *client.Client, after string, all
 			continue
 		}
 		if more, err := cli.RoomsPage(ctx, c, after); err == nil && len(more) > 0 {
-			fmt.Fprintf(a.Stderr, "edge-node: there are more: --after %q, or --all\n", after)
+			fmt.Fprintf(a.Stderr, "edge-node: more rooms are available: use --after %q or --all\n", after)
 		}
 		return list.end()
 	}

@@ -20,31 +20,31 @@ func (a *app) moveRoomCommand() *cobra.Command {
 	app, to := "", ""
 	within := 10 * time.Minute
 	cmd := &cobra.Command{
-		Use: "move ROOM --to REGION", Short: "Move a room to another region, with all that was said",
-		Long: `Move a room to another region: its history, numbers, members and the ids of its
-messages go along, and who follows it notices nothing. Senders wait for some round
-trips between the regions at the end; none of their messages is refused for it.
+		Use: "move ROOM --to REGION", Short: "Move a room to another region",
+		Long: `Move a room to another region, with its history, sequence numbers, members and message
+IDs. Subscribers are not interrupted. At the end of the move, sends are delayed by a few
+round trips between the regions, but none is rejected.
 
-If the command is interrupted the mesh goes on with the move, unless the node that
-leads the room's group fails before the room has left: begin again to be sure.`,
+If the command is interrupted, the move continues unless the leader of the room's group
+fails first. Run the command again to make sure that the move finishes.`,
 		Example: "  edge-node rooms move lobby --to sin\n  edge-node rooms move lobby --to sin --json",
 		Args:    cli.RequireArgs("ROOM"), ValidArgsFunction: a.CompleteRoom,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case to == "":
-				return cli.Usagef("--to names no region")
+				return cli.Usagef("missing --to: specify the destination region")
 			case within <= 0:
-				return cli.Usagef("--within is %v, not more than 0", within)
+				return cli.Usagef("invalid --within %v: must be greater than 0", within)
 			}
-			ctx, cancel := context.WithTimeoutCause(cmd.Context(), within, fmt.Errorf("not done within %v; edge-node rooms explain says how the room is", within))
+			ctx, cancel := context.WithTimeoutCause(cmd.Context(), within, fmt.Errorf(`timed out after %v; run "edge-node rooms explain" to see the room's state`, within))
 			defer cancel()
 			return a.moveRoom(ctx, app, args[0], to)
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&app, "app", "", "the app of the room (default that of the context)")
-	f.StringVar(&to, "to", "", "region that the room is to live in")
-	f.DurationVar(&within, "within", within, "give up waiting after this time")
+	f.StringVar(&app, "app", "", "app of the room (default: the context's app)")
+	f.StringVar(&to, "to", "", "destination region")
+	f.DurationVar(&within, "within", within, "how long to wait for the move")
 	cli.Must(cmd.RegisterFlagCompletionFunc("to", a.CompleteRegion))
 	return cmd
 }
@@ -69,7 +69,7 @@ func (a *app) moveRoom(ctx context.Context, app, room, to string) error {
 			args.From = &is.From
 			if is.Events > told {
 				told = is.Events
-				fmt.Fprintf(a.Stderr, "edge-node: %d of %d events are in %s\n", is.Events, is.Of, is.Region)
+				fmt.Fprintf(a.Stderr, "edge-node: copied %d of %d events to %s\n", is.Events, is.Of, is.Region)
 			}
 		case ctx.Err() == nil && !wire.AsError(err).Retryable:
 			return err
@@ -90,9 +90,9 @@ func (a *app) showMove(answer []byte, is admin.RoomMove) error {
 		_, err := fmt.Fprintf(a.Stdout, "%s\n", answer)
 		return err
 	}
-	line := fmt.Sprintf("%s lives in %s, in group %d", cli.Printable(is.Room), is.Region, is.To)
+	line := fmt.Sprintf("%s is in region %s, group %d", cli.Printable(is.Room), is.Region, is.To)
 	if is.PausedMs > 0 {
-		line += fmt.Sprintf("; senders waited for %d ms", is.PausedMs)
+		line += fmt.Sprintf("; sends were paused for %d ms", is.PausedMs)
 	}
 	_, err := fmt.Fprintln(a.Stdout, line)
 	return err

@@ -16,9 +16,9 @@ import (
 func (a *app) showRoomCommand() *cobra.Command {
 	u, after := cli.UserFlags{}, ""
 	cmd := &cobra.Command{
-		Use: "show ROOM", Short: "Show who is in a room, its settings and what is pinned", Args: cli.RequireArgs("ROOM"), ValidArgsFunction: a.CompleteRoom,
-		Long: `Show who is in a room and with which role, its settings and what is pinned there. Up to
-200 people are listed; --after goes on behind one of them.`,
+		Use: "show ROOM", Short: "Show a room's members, settings and pinned messages", Args: cli.RequireArgs("ROOM"), ValidArgsFunction: a.CompleteRoom,
+		Long: `Show a room's members and their roles, its settings and its pinned messages. The command
+lists up to 200 users; use --after for the next page.`,
 		Example: "  edge-node rooms show team\n  edge-node rooms show team --after mia --json",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.DialActor(cmd, &u)
@@ -36,22 +36,23 @@ func (a *app) showRoomCommand() *cobra.Command {
 			}
 			r, err := admin.ShowRoom.Decode(answer)
 			if err != nil {
-				return fmt.Errorf("the node's answer is no room: %w", err)
+				return fmt.Errorf("invalid room details from node: %w", err)
 			}
 			return a.printRoom(&r)
 		},
 	}
 	u.AddActorFlags(a.App, cmd)
-	cmd.Flags().StringVar(&after, "after", "", "list the people who come after this one")
+	cmd.Flags().StringVar(&after, "after", "", "list the users after this user")
 	return cmd
 }
 
 func (a *app) readersCommand() *cobra.Command {
 	var u cli.UserFlags
 	cmd := &cobra.Command{
-		Use: "readers ROOM", Short: "Show how far the members of a room have read", Args: cli.RequireArgs("ROOM"), ValidArgsFunction: a.CompleteRoom,
-		Long: `Show up to which message the members of a room have read, and have it on a device. It is
-for rooms of at most 100 members; a room whose setting receipts is off tells nobody.`,
+		Use: "readers ROOM", Short: "Show the read receipts of a room", Args: cli.RequireArgs("ROOM"), ValidArgsFunction: a.CompleteRoom,
+		Long: `Show the last message that each member has read and the last message delivered to the
+member's devices. Read receipts are available in rooms with up to 100 members, unless
+the "receipts" setting is off.`,
 		Example: "  edge-node rooms readers team --as alice",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.DialActor(cmd, &u)

@@ -15,10 +15,10 @@ import (
 func (a *app) seenCommand() *cobra.Command {
 	var u cli.UserFlags
 	cmd := &cobra.Command{
-		Use: "seen [BY]", Short: "Say who sees how a user is, and when they were last seen",
-		Long: `Say who of the app sees how a user is, and when they were last seen: everyone or nobody. To
-others a user whom nobody sees is like one who was never there. Without an argument it shows
-what holds now.`,
+		Use: "seen [BY]", Short: "Show or set who can see a user's presence",
+		Long: `Set who can see a user's presence and last-seen time. BY is "everyone" or "nobody". With
+"nobody", the user appears to have never been online. Without BY, the command shows the
+current setting.`,
 		Example: "  edge-node inbox seen --as bob\n  edge-node inbox seen nobody --as bob",
 		Args:    cli.AtMostOne, ValidArgs: []string{client.SeenByEveryone, client.SeenByNobody},
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -56,6 +56,6 @@ func (a *app) showSeen(cmd *cobra.Command, u *cli.UserFlags) error {
 	if last > 0 {
 		when = page.LastSeen.Local().Format("2006-01-02 15:04:05")
 	}
-	fmt.Fprintf(a.Stdout, "seen by %s, last seen: %s\n", by, when)
+	fmt.Fprintf(a.Stdout, "visible to %s, last seen: %s\n", by, when)
 	return nil
 }

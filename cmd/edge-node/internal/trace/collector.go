@@ -74,12 +74,12 @@ func (c Collector) post(ctx context.Context, traces otlpTraces) error {
 	q.Header.Set("Content-Type", "application/json")
 	answer, err := http.DefaultClient.Do(q)
 	if err != nil {
-		return fmt.Errorf("the collector does not answer: %w", err)
+		return fmt.Errorf("cannot reach the trace collector: %w", err)
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode/100 != 2 {
 		said, _ := io.ReadAll(io.LimitReader(answer.Body, otlpAnswer))
-		return fmt.Errorf("the collector at %s refuses the trace: %s %s", c.Addr, answer.Status, bytes.TrimSpace(said))
+		return fmt.Errorf("the collector at %s rejected the trace: %s %s", c.Addr, answer.Status, bytes.TrimSpace(said))
 	}
 	return nil
 }

@@ -20,19 +20,19 @@ func (m *Message) Draw(w io.Writer) error {
 		}
 	}
 	if m.remembered() {
-		fmt.Fprintf(&b, "seq %d of %s: %.1f ms in all (trace %s)\n\n", m.Seq, cmp.Or(m.User, "a user who is not known"), m.Total(), m.Trace)
+		fmt.Fprintf(&b, "seq %d from %s: %.1f ms in total (trace %s)\n\n", m.Seq, cmp.Or(m.User, "an unknown user"), m.Total(), m.Trace)
 	} else {
-		fmt.Fprintf(&b, "%s, seq %d: %d of %d clients have it, the last after %.1f ms (trace %s)\n\n", m.Room, m.Seq, got, len(m.Clients), m.Total(), m.Trace)
+		fmt.Fprintf(&b, "%s, seq %d: delivered to %d of %d clients in %.1f ms (trace %s)\n\n", m.Room, m.Seq, got, len(m.Clients), m.Total(), m.Trace)
 	}
 	fmt.Fprintf(&b, "%10s %10s\n", "TOOK MS", "AT MS")
 	tree.draw(&b, "")
 	for _, c := range m.Clocks {
 		if c.Off() {
-			fmt.Fprintf(&b, "\nThe clock of %s is %.1f ms ahead of this machine's, give or take %.1f ms; its times are corrected by that.", c.Node, c.Ahead, c.Within)
+			fmt.Fprintf(&b, "\nThe clock of %s is %.1f ms ahead of this machine (±%.1f ms). Its times are corrected for this offset.", c.Node, c.Ahead, c.Within)
 		}
 	}
 	if unknown := m.unknown(); len(unknown) > 0 {
-		fmt.Fprintf(&b, "\nHow far the clocks of %s are from this machine's is not known: ways to and from there are off by it.", strings.Join(unknown, ", "))
+		fmt.Fprintf(&b, "\nThe clock offset of %s is unknown, so the times of hops to and from there may be wrong.", strings.Join(unknown, ", "))
 	}
 	if text := b.String(); !strings.HasSuffix(text, "\n") {
 		b.WriteString("\n")
@@ -72,7 +72,7 @@ func (s *Step) draw(b *strings.Builder, indent string) {
 			if next.Others == 1 {
 				others = "another client"
 			}
-			fmt.Fprintf(b, "%10s %10s  %s%s(and writes it to %s)\n", "", "", indent, below, others)
+			fmt.Fprintf(b, "%10s %10s  %s%s(also written to %s)\n", "", "", indent, below, others)
 		}
 		next.draw(b, indent+below)
 	}
@@ -98,26 +98,26 @@ func (s *Step) String() string {
 		}
 		return fmt.Sprintf("ack: %s → %s in %s", s.From, s.To, s.Region)
 	case starling.HopEdge:
-		text = s.Node + " takes it, and finds the leader"
+		text = s.Node + " receives the message and finds the leader"
 	case Queue:
-		text = s.Node + " leads: waits for its turn"
+		text = s.Node + " (leader) queues the message"
 	case Quorum:
-		text = "a quorum has it on disk"
+		text = "a quorum writes the message to disk"
 	case starling.HopApply:
-		text = s.Node + " applies it"
+		text = s.Node + " applies the message"
 	case starling.HopRelay:
-		text = s.Node + " passes it on"
+		text = s.Node + " relays the message"
 	case starling.HopWrite:
 		to := s.To
 		if to == "" {
 			to = "the client"
 		}
 		if s.User != "" {
-			to += " of " + s.User
+			to += " by " + s.User
 		}
-		text = fmt.Sprintf("%s writes it to %s", s.Node, to)
+		text = fmt.Sprintf("%s writes the message to %s", s.Node, to)
 		if s.Queued > 0 {
-			text += fmt.Sprintf(", after %.3f ms of waiting", s.Queued)
+			text += fmt.Sprintf(", after %.3f ms in the queue", s.Queued)
 		}
 	}
 	return text

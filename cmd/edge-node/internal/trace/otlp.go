@@ -61,7 +61,7 @@ const tracesPath = "/v1/traces"
 func OTLPAddr(addr string) (string, error) {
 	u, err := url.Parse(addr)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return "", fmt.Errorf("%q is not http[s]://host:port", addr)
+		return "", fmt.Errorf("invalid collector URL %q: must be http[s]://host:port", addr)
 	}
 	if strings.Trim(u.Path, "/") == "" {
 		u.Path = tracesPath

@@ -47,29 +47,29 @@ func far() *Message {
 	return m
 }
 
-const drawn = `lobby, seq 7: 3 of 4 clients have it, the last after 183.0 ms (trace 0af7651916cd43dd8448eb211c80319c)
+const drawn = `lobby, seq 7: delivered to 3 of 4 clients in 183.0 ms (trace 0af7651916cd43dd8448eb211c80319c)
 
    TOOK MS      AT MS
      0.400      0.400  from the sender to sin-1 in sin
-     0.100      0.500  sin-1 takes it, and finds the leader
+     0.100      0.500  sin-1 receives the message and finds the leader
     80.000     80.500  sin-1 → fra-1 in fra
-     0.500     81.000  fra-1 leads: waits for its turn
-    19.000    100.000  a quorum has it on disk
+     0.500     81.000  fra-1 (leader) queues the message
+    19.000    100.000  a quorum writes the message to disk
     41.000    141.000  ├─ fra-1 → iad-1 in iad, by Raft
-     0.100    141.100  │  iad-1 applies it
+     0.100    141.100  │  iad-1 applies the message
      0.900    142.000  │  to the client at iad-1 in iad
-     0.100    100.100  └─ fra-1 applies it
-                          (and writes it to another client)
-     0.900    101.000     ├─ fra-1 writes it to the client
+     0.100    100.100  └─ fra-1 applies the message
+                          (also written to another client)
+     0.900    101.000     ├─ fra-1 writes the message to the client
      0.000    101.000     │  to the client at fra-1 in fra
     79.900    180.000     ├─ ack: fra-1 → sin-1 in sin
      0.600    180.600     │  ack: to the sender
-     0.500    100.600     └─ fra-1 writes it to sin-2, after 0.200 ms of waiting
+     0.500    100.600     └─ fra-1 writes the message to sin-2, after 0.200 ms in the queue
     80.400    181.000        fra-1 → sin-2 in sin
      2.000    183.000        to the client at sin-2 in sin
 
-The clock of iad-1 is 1000.0 ms ahead of this machine's, give or take 2.0 ms; its times are corrected by that.
-How far the clocks of sin-2 are from this machine's is not known: ways to and from there are off by it.
+The clock of iad-1 is 1000.0 ms ahead of this machine (±2.0 ms). Its times are corrected for this offset.
+The clock offset of sin-2 is unknown, so the times of hops to and from there may be wrong.
 `
 
 func TestDraw(t *testing.T) {
