@@ -12,7 +12,7 @@ import (
 // letBrowsersIn asks a mesh for development how pages come in, gives a node a web certificate, and
 // replaces it.
 func letBrowsersIn(t *testing.T, page *document) {
-	_, _, run := installed(t, page, 3)
+	dir, _, run := installed(t, page, 3)
 	mesh := run("dev")
 	mesh.wait(t, "chat lobby")
 	how := run("bootstrap")
@@ -36,8 +36,7 @@ func letBrowsersIn(t *testing.T, page *document) {
 	run("sign").end(t)
 	node.wait(t, "the web certificate is replaced")
 	healthy(t, func() *terminal { return run("ask") })
-	origins := run("origins")
-	origins.end(t)
-	origins.wait(t, "https://app.example.org")
+	run("origins").end(t)
+	retryUntil(t, regexp.MustCompile(`https://app\.example\.org`), func() *terminal { return startIn(t, dir, "edge-node apps show --json --data box") })
 	node.interrupt(t)
 }
