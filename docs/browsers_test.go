@@ -20,7 +20,7 @@ func letBrowsersIn(t *testing.T, page *document) {
 	how.wait(t, `"certificate_hashes":["`)
 	mesh.interrupt(t)
 	lan := run("lan")
-	lan.wait(t, "plain HTTP")
+	lan.wait(t, "unencrypted HTTP")
 	links := regexp.MustCompile(`(?m)^  (http://\S+/)\?room`).FindAllStringSubmatch(lan.text(), -1)
 	answer, err := http.Get(links[len(links)-1][1])
 	if err != nil || answer.StatusCode != http.StatusOK || strings.Contains(answer.Request.URL.Host, "127.0.0.1") {
@@ -34,7 +34,7 @@ func letBrowsersIn(t *testing.T, page *document) {
 	node.wait(t, "member alive")
 	healthy(t, func() *terminal { return run("ask") })
 	run("sign").end(t)
-	node.wait(t, "the web certificate is replaced")
+	node.wait(t, "reloaded the web certificate")
 	healthy(t, func() *terminal { return run("ask") })
 	run("origins").end(t)
 	retryUntil(t, regexp.MustCompile(`https://app\.example\.org`), func() *terminal { return startIn(t, dir, "edge-node apps show --json --data box") })

@@ -21,7 +21,7 @@ func changeOver(t *testing.T, page *document) {
 	mesh := run("mesh")
 	mesh.wait(t, "chat lobby")
 	for _, x := range []struct{ name, says string }{
-		{"import", "bob: I do"}, {"again", "there already: 4 events"}, {"mirror", `"seq":"6"`}, {"readers", `"seq":"7"`},
+		{"import", "bob: I do"}, {"again", "already present: 4 events"}, {"mirror", `"seq":"6"`}, {"readers", `"seq":"7"`},
 	} {
 		step := run(x.name)
 		step.end(t)

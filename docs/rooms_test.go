@@ -45,7 +45,7 @@ func sendMessages(t *testing.T, page *document) {
 	run("change").end(t)
 	history := run("history")
 	history.end(t)
-	for _, want := range []string{"alice: hello all (edited) 👍 1 (1 in its thread)", "(gone)", "bob: what is it about?"} {
+	for _, want := range []string{"alice: hello all (edited) 👍 1 (1 in thread)", "(deleted)", "bob: what is it about?"} {
 		history.wait(t, want)
 	}
 	if strings.Contains(history.text(), "alice: a secret") {
