@@ -20,13 +20,13 @@ func encrypt(t *testing.T, page *document) {
 	say.wait(t, "it is on no disk")
 	rotate := run("rotate")
 	rotate.end(t)
-	rotate.wait(t, "nothing needs an older one")
-	if strings.Contains(rotate.text(), "0 events are") {
+	rotate.wait(t, "older keys are no longer needed")
+	if strings.Contains(rotate.text(), "re-encrypted 0 events") {
 		t.Errorf("the new key is for nothing:\n%s", rotate.text())
 	}
 	retire := run("retire")
 	retire.end(t)
-	retire.wait(t, "0 events are under the newest key now")
+	retire.wait(t, "re-encrypted 0 events")
 	retire.wait(t, said)
 	node.interrupt(t)
 }

@@ -92,7 +92,7 @@ func runANode(t *testing.T, page *document) {
 	}
 	check := run("check")
 	check.end(t)
-	check.wait(t, "node.yaml is fine: node fra-1 in fra")
+	check.wait(t, "node.yaml is valid: node fra-1 in fra")
 	nodes := []*terminal{run("fra"), run("iad"), run("sin")}
 	for _, n := range nodes {
 		n.wait(t, "listens on")
@@ -119,10 +119,10 @@ func runANode(t *testing.T, page *document) {
 	bob.leave(t)
 	advice := run("advise")
 	advice.end(t)
-	advice.wait(t, "too little to go by")
+	advice.wait(t, "not enough traffic")
 	why := run("why")
 	why.end(t)
-	why.wait(t, "the region is a home of the app")
+	why.wait(t, "the region is a home region of the app")
 	nodes[2].interrupt(t)
 	alice.say(t, "two of three")
 	alice.wait(t, "two of three")
@@ -167,7 +167,7 @@ func firstCluster(t *testing.T, page *document) {
 	alice.leave(t)
 	region := run("region")
 	region.end(t)
-	region.wait(t, "certificates of the region sin")
+	region.wait(t, "certificates for region sin")
 	run("invite").end(t)
 	nodes = append(nodes, run("sin"))
 	nodes[3].wait(t, "link up")
@@ -186,7 +186,7 @@ func firstCluster(t *testing.T, page *document) {
 	votes(t, func() *terminal { return run("voter") })
 	drained := run("drain")
 	drained.end(t)
-	drained.wait(t, "has left")
+	drained.wait(t, "iad-2: left")
 	nodes[2].end(t)
 	nodes[2] = run("third")
 	nodes[2].wait(t, "link up")
@@ -230,7 +230,7 @@ func loseARegion(t *testing.T, page *document) {
 	start(t, kill).end(t)
 	recover := run("recover")
 	recover.end(t)
-	if n := strings.Count(recover.text(), "goes on alone"); n != 5 {
+	if n := strings.Count(recover.text(), "is the only voter"); n != 5 {
 		t.Errorf("%d groups of 5 are recovered: %s", n, recover.text())
 	}
 	alice.say(t, "after")
@@ -239,7 +239,7 @@ func loseARegion(t *testing.T, page *document) {
 	alice.leave(t)
 	moved := run("move")
 	moved.end(t)
-	moved.wait(t, "lives in iad")
+	moved.wait(t, "is in region iad")
 	run("settle").end(t)
 	whole := regexp.MustCompile(`(?m)^0 .* iad-1@\d+ iad-2@\d+ iad-3@\d+`)
 	for late := time.Now().Add(patience); ; time.Sleep(again) {
@@ -269,10 +269,10 @@ func backUp(t *testing.T, page *document) {
 	alice.leave(t)
 	again := run("again")
 	again.end(t)
-	again.wait(t, "new are 1 event of 1 room")
+	again.wait(t, "added 1 event from 1 room")
 	verify := run("verify")
 	verify.end(t)
-	verify.wait(t, "is whole")
+	verify.wait(t, "is intact")
 	mesh.interrupt(t)
 	run("lose").end(t)
 	mesh = run("other")
