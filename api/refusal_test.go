@@ -20,16 +20,16 @@ func TestRefusalsSayWhatToDo(t *testing.T) {
 		status            int
 		code, want        string
 	}{
-		{"POST /v1/rooms", bearer, "{}", http.StatusNotFound, unknown, "there is no POST /v1/rooms: calls are POST /starling.api.v1.SERVICE/CALL"},
-		{"POST " + rooms + "MakeRoom", "", "{}", http.StatusNotFound, unknown, "there is no POST " + rooms + "MakeRoom"},
-		{"GET " + rooms + "ListRooms", bearer, "", http.StatusNotFound, unknown, "there is no GET " + rooms + "ListRooms"},
-		{"POST " + rooms + "ListRooms", "", "{}", http.StatusUnauthorized, "unauthenticated", "the header Authorization is to be Bearer, a space and the token"},
-		{"POST " + rooms + "ListRooms", "x", "{}", http.StatusUnauthorized, "unauthenticated", "the header Authorization is to be Bearer"},
-		{"POST " + rooms + "CreateRoom", bearer, `{"room":"team"}`, http.StatusBadRequest, "invalid_argument", "CreateRoom needs access, which is one of ACCESS_OPEN, ACCESS_MEMBERS, ACCESS_GROUP, "},
-		{"POST " + rooms + "CreateRoom", bearer, `{"room":"team","access":"GROUP"}`, http.StatusBadRequest, "invalid_argument", `field access: "GROUP" is none of ACCESS_OPEN, `},
-		{"POST " + rooms + "AddMember", bearer, `{"room":"team"}`, http.StatusBadRequest, "invalid_argument", "AddMember needs user"},
-		{"POST /starling.api.v1.MessageService/EditMessage", bearer, `{"room":"team","content":"x"}`, http.StatusBadRequest, "invalid_argument", "EditMessage needs seq"},
-		{"POST /starling.api.v1.HookService/SetHook", bearer, `{"hook":{"kind":"WEBHOOK"}}`, http.StatusBadRequest, "invalid_argument", "is none of HOOK_KIND_WEBHOOK, HOOK_KIND_BEFORE_SEND, HOOK_KIND_FILTER"},
+		{"POST /v1/rooms", bearer, "{}", http.StatusNotFound, unknown, "unknown route POST /v1/rooms: use POST /starling.api.v1.SERVICE/METHOD"},
+		{"POST " + rooms + "MakeRoom", "", "{}", http.StatusNotFound, unknown, "unknown route POST " + rooms + "MakeRoom"},
+		{"GET " + rooms + "ListRooms", bearer, "", http.StatusNotFound, unknown, "unknown route GET " + rooms + "ListRooms"},
+		{"POST " + rooms + "ListRooms", "", "{}", http.StatusUnauthorized, "unauthenticated", "missing token: send the header Authorization: Bearer TOKEN"},
+		{"POST " + rooms + "ListRooms", "x", "{}", http.StatusUnauthorized, "unauthenticated", "send the header Authorization: Bearer"},
+		{"POST " + rooms + "CreateRoom", bearer, `{"room":"team"}`, http.StatusBadRequest, "invalid_argument", "CreateRoom requires access, which must be one of ACCESS_OPEN, ACCESS_MEMBERS, ACCESS_GROUP, "},
+		{"POST " + rooms + "CreateRoom", bearer, `{"room":"team","access":"GROUP"}`, http.StatusBadRequest, "invalid_argument", `field access: "GROUP": must be one of ACCESS_OPEN, `},
+		{"POST " + rooms + "AddMember", bearer, `{"room":"team"}`, http.StatusBadRequest, "invalid_argument", "AddMember requires user"},
+		{"POST /starling.api.v1.MessageService/EditMessage", bearer, `{"room":"team","content":"x"}`, http.StatusBadRequest, "invalid_argument", "EditMessage requires seq"},
+		{"POST /starling.api.v1.HookService/SetHook", bearer, `{"hook":{"kind":"WEBHOOK"}}`, http.StatusBadRequest, "invalid_argument", "must be one of HOOK_KIND_WEBHOOK, HOOK_KIND_BEFORE_SEND, HOOK_KIND_FILTER"},
 	} {
 		method, path, _ := strings.Cut(c.call, " ")
 		r := httptest.NewRequest(method, path, strings.NewReader(c.body))

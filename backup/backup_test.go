@@ -142,7 +142,7 @@ func TestRoomMovesMeanwhile(t *testing.T) {
 		f.say("acme", "nomad", 30)
 		nomad := room.ID{App: "acme", Room: "nomad"}
 		f.away = map[room.ID]int{nomad: 1000}
-		if m := create(t, a, f, CreateOptions{}); m.Events != 30 || len(m.Lacks) != 1 || !strings.HasSuffix(m.Lacks[0], "all the time: 1") {
+		if m := create(t, a, f, CreateOptions{}); m.Events != 30 || len(m.Lacks) != 1 || !strings.HasSuffix(m.Lacks[0], "kept moving during the backup: 1") {
 			t.Errorf("without the room that moves: %+v", m)
 		}
 		f.away[nomad] = 5

@@ -41,9 +41,9 @@ func TestCheckBites(t *testing.T) {
 			},
 			"newest entries of": func() func() { l.bytes++; return func() { l.bytes-- } },
 			"0 commands of":     func() func() { g.lanes.bytes++; return func() { g.lanes.bytes-- } },
-			"nobody carries":    func() func() { g.lanes.waiting = make([]proposal, 1); return func() { g.lanes.waiting = nil } },
+			"is proposing them": func() func() { g.lanes.waiting = make([]proposal, 1); return func() { g.lanes.waiting = nil } },
 			"0 requests of":     func() func() { g.inbox.bytes++; return func() { g.inbox.bytes-- } },
-			"nobody takes":      func() func() { g.inbox.queue = make([]inboxItem, 1); return func() { g.inbox.queue = nil } },
+			"is sending them":   func() func() { g.inbox.queue = make([]inboxItem, 1); return func() { g.inbox.queue = nil } },
 		} {
 			undo := change()
 			if err := h.Check(); err == nil || !strings.Contains(err.Error(), want) {

@@ -136,7 +136,7 @@ func TestChangesRefused(t *testing.T) {
 		}
 		expect("another group", a.Remove(ctx, 7, "b", 0), wire.CodeNotLeader, "not on this node")
 		expect("no name", a.AddLearner(ctx, 1, "", 0), wire.CodeBadRequest, "")
-		expect("promote a stranger", a.Promote(ctx, 1, "d", 0), wire.CodeBadRequest, "no learner")
+		expect("promote a stranger", a.Promote(ctx, 1, "d", 0), wire.CodeBadRequest, "not a learner")
 		expect("learner that votes", a.AddLearner(ctx, 1, "b", 0), wire.CodeBadRequest, "voter")
 		at := a.group(1).status().ConfigIndex
 		expect("old configuration", a.AddLearner(ctx, 1, "d", at+1), wire.CodeConflict, "changed")
@@ -145,7 +145,7 @@ func TestChangesRefused(t *testing.T) {
 		if err := a.AddLearner(ctx, 1, "d", at); err != nil {
 			t.Fatal(err)
 		}
-		expect("far behind", a.Promote(ctx, 1, "d", 0), wire.CodeConflict, "d (has not answered yet)")
+		expect("far behind", a.Promote(ctx, 1, "d", 0), wire.CodeConflict, "d (has not responded yet)")
 		c.isolate("d", false)
 		c.addVoter("d")
 		c.remove("d")
@@ -155,12 +155,12 @@ func TestChangesRefused(t *testing.T) {
 
 		g := a.group(1)
 		g.turn.Lock()
-		expect("two at a time", a.AddLearner(ctx, 1, "d", 0), wire.CodeConflict, "under way")
+		expect("two at a time", a.AddLearner(ctx, 1, "d", 0), wire.CodeConflict, "in progress")
 		g.turn.Unlock()
 		c.isolate("c", true)
 		time.Sleep(heardWithin + time.Second)
 		err = a.Remove(ctx, 1, "b", 0)
-		expect("no quorum after it", err, wire.CodeConflict, "no quorum")
+		expect("no quorum after it", err, wire.CodeConflict, "not a quorum")
 		if e := wire.AsError(err); !e.Retryable || e.RetryAfterMs == 0 {
 			t.Errorf("not to be tried again: %v", e)
 		}

@@ -61,7 +61,7 @@ func TestJSONSession(t *testing.T) {
 		want(`{"id":3,"publish":{"content":"in parts"}}`)
 	}
 	g.write(text(`{"id": 4, "publish": {"text": "hi"}}`))
-	want(`{"id":4,"error":{"code":"bad_request","message":"the message is no frame: (line 1:23): unknown field \"text\""}}`)
+	want(`{"id":4,"error":{"code":"bad_request","message":"invalid frame: (line 1:23): unknown field \"text\""}}`)
 	large := strings.Repeat("\n", 40_000) // takes two bytes each
 	g.write(text(fmt.Sprintf(`{"id": 5, "publish": {"content": %q}}`, large)))
 	want(fmt.Sprintf(`{"id":5,"publish":{"content":%q}}`, large))
@@ -78,9 +78,9 @@ func TestJSONRefuses(t *testing.T) {
 		said []byte
 		want string
 	}{
-		"binary":      {binary(say(2, "x")), "the messages of im.1.json are text, and one after the other"},
-		"no JSON":     {text("hello"), "the message is no frame: syntax error (line 1:1): invalid value hello"},
-		"no id":       {text(`{"unfollow": {"folow": 3}}`), `the message is no frame: (line 1:15): unknown field \"folow\"`},
+		"binary":      {binary(say(2, "x")), "messages of subprotocol im.1.json must be text and must not be interleaved"},
+		"no JSON":     {text("hello"), "invalid frame: syntax error (line 1:1): invalid value hello"},
+		"no id":       {text(`{"unfollow": {"folow": 3}}`), `invalid frame: (line 1:15): unknown field \"folow\"`},
 		"large frame": {text(`{"id": 2, "publish": {"content": "` + large + `"}}`), "frame of 65546 bytes exceeds the limit of 65536 bytes"},
 		"large text":  {text(strings.Repeat(" ", wire.ClientText) + "{}"), "message of 262146 bytes exceeds the limit of 262144 bytes"},
 		"large parts": {append(frame(ws.OpText, false, make([]byte, wire.ClientText)), frame(ws.OpContinuation, true, []byte("{}"))...), "message of 262146 bytes exceeds the limit of 262144 bytes"},
@@ -109,7 +109,7 @@ func TestJSONRefuses(t *testing.T) {
 func TestJSONHello(t *testing.T) {
 	h := openTCP(t, echo)
 	g := h.comeWith(wire.WebSocketJSON, text(`{"id": 1, "hello": {"tokn": "x"}}`), text(`{"id": 2, "hello": {"token": "x"}}`))
-	for _, want := range []string{`{"id":1,"error":{"code":"bad_request","message":"the message is no frame: (line 1:21): unknown field \"tokn\""}}`, `{"id":2,"error":{"code":"unauthenticated","message":"the token is no JWT: token is malformed: token contains an invalid number of segments"}}`} {
+	for _, want := range []string{`{"id":1,"error":{"code":"bad_request","message":"invalid frame: (line 1:21): unknown field \"tokn\""}}`, `{"id":2,"error":{"code":"unauthenticated","message":"the token is not a valid JWT: token is malformed: token contains an invalid number of segments"}}`} {
 		if is := g.read(); is != want {
 			t.Errorf("heard %s, not %s", is, want)
 		}

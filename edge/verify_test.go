@@ -149,25 +149,25 @@ func TestRefusedTokensSayWhy(t *testing.T) {
 		return sign(t, "RS256", kid, with, claims)
 	}
 	unsigned := func(kid string) string {
-		return "no key \"" + kid + "\" of app \"demo\" has signed the token with HS256: kid and app are those of the key, and its secret signs as the text that it is"
+		return "invalid signature for key \"" + kid + "\" of app \"demo\" with HS256: check kid and app, and use the secret as a raw string, not base64-decoded"
 	}
 	for _, c := range []struct{ token, want string }{
-		{"", "no token was given"},
-		{"abc", "the token is no JWT: token is malformed: token contains an invalid number of segments"},
-		{app(key.ID, key.Secret, jwt.MapClaims{"exp": "soon"}), "the token is no JWT: token is malformed: could not JSON decode claim"},
-		{sign(t, "HS512", key.ID, key.Secret, nil), `the token is signed with "HS512", not with HS256 by a key of the app, or with RS256, ES256, EdDSA by its identity provider`},
+		{"", "missing token"},
+		{"abc", "the token is not a valid JWT: token is malformed: token contains an invalid number of segments"},
+		{app(key.ID, key.Secret, jwt.MapClaims{"exp": "soon"}), "the token is not a valid JWT: token is malformed: could not JSON decode claim"},
+		{sign(t, "HS512", key.ID, key.Secret, nil), `unsupported token algorithm "HS512": use HS256 with an app key, or RS256, ES256, EdDSA with an identity provider`},
 		{app("nothing", key.Secret, nil), unsigned("nothing")},
 		{app(other.ID, key.Secret, nil), unsigned(other.ID)},
 		{app(key.ID, other.Secret, nil), unsigned(key.ID)},
-		{app(other.ID, other.Secret, nil), `the token is signed by a key of app "else", and its app is "demo"`},
-		{app(key.ID, key.Secret, jwt.MapClaims{"sub": nil}), "the token names no user: sub is missing"},
-		{app(key.ID, key.Secret, jwt.MapClaims{"exp": nil}), "the token does not say until when it is good: exp is missing, in seconds since 1970"},
-		{app(key.ID, key.Secret, jwt.MapClaims{"exp": in(-time.Minute)}), "the token was good until 2026-12-24T17:59:00Z, and it is 2026-12-24T18:00:00Z: get a new one"},
-		{app(key.ID, key.Secret, jwt.MapClaims{"exp": 1000 * in(time.Minute)}), "more than 1h0m0s from now: make one that ends before, with exp in seconds"},
-		{app(key.ID, key.Secret, jwt.MapClaims{"nbf": in(time.Minute)}), "the token is good from 2026-12-24T18:01:00Z on, and it is 2026-12-24T18:00:00Z: nbf is wrong, or a clock"},
-		{issuer("RS256", all["RS256"], jwt.MapClaims{"aud": "mail"}), `no app here takes tokens whose iss is "https://login.example.com" and whose aud is "mail"`},
-		{issuer("old", all["RS256"], nil), `the token's issuer publishes no key "old", which is its kid`},
-		{issuer("RS256", signers(t)["RS256"], nil), `the key "RS256" of the token's issuer has not signed it`},
+		{app(other.ID, other.Secret, nil), `the token is signed with a key of app "else", but its app claim is "demo"`},
+		{app(key.ID, key.Secret, jwt.MapClaims{"sub": nil}), "the token has no sub claim: set it to the user ID"},
+		{app(key.ID, key.Secret, jwt.MapClaims{"exp": nil}), "the token has no exp claim: set it to the expiry time, in seconds since 1970"},
+		{app(key.ID, key.Secret, jwt.MapClaims{"exp": in(-time.Minute)}), "the token expired at 2026-12-24T17:59:00Z, and the time is now 2026-12-24T18:00:00Z: get a new token"},
+		{app(key.ID, key.Secret, jwt.MapClaims{"exp": 1000 * in(time.Minute)}), "more than 1h0m0s from now: set an earlier exp, in seconds since 1970"},
+		{app(key.ID, key.Secret, jwt.MapClaims{"nbf": in(time.Minute)}), "the token is not valid before 2026-12-24T18:01:00Z, and the time is now 2026-12-24T18:00:00Z: check nbf and the clocks"},
+		{issuer("RS256", all["RS256"], jwt.MapClaims{"aud": "mail"}), `no app accepts tokens with iss "https://login.example.com" and aud "mail"`},
+		{issuer("old", all["RS256"], nil), `the token's kid "old" is not in its issuer's key set`},
+		{issuer("RS256", signers(t)["RS256"], nil), `invalid signature for key "RS256" of the token's issuer`},
 	} {
 		if _, err := d.Identify(c.token); !strings.Contains(wire.AsError(err).Message, c.want) {
 			t.Errorf("%.60s… is refused with\n%v, not with\n%s", c.token, err, c.want)

@@ -85,15 +85,15 @@ func TestExplain(t *testing.T) {
 		Self: Site{"s", "sin"}, Room: "r", Replicas: sites("f@fra i@iad"), Alive: sites("s@sin h@hkg f@fra i@iad"), Duty: RelayDuty,
 		Links: table("s f 160 0.2\ns i 220 0.2\ns h 40\nh f 150"),
 	}
-	want := `follows h in hkg, which goes on to f: 190.0 ms (measured)
-not f in fra, a replica: 160.0 ms (measured), 0.2 per GB; 30.0 ms shorter, 0.2 per GB dearer, which counts as 200.0 ms
-not i in iad, a replica: 220.0 ms (measured), 0.2 per GB; 30.0 ms longer, 0.2 per GB dearer, which counts as 200.0 ms`
+	want := `follows h in hkg, which forwards to f: 190.0 ms (measured)
+not f in fra, a replica: 160.0 ms (measured), 0.2 per GB; 30.0 ms shorter, 0.2 per GB more expensive, which counts as 200.0 ms
+not i in iad, a replica: 220.0 ms (measured), 0.2 per GB; 30.0 ms longer, 0.2 per GB more expensive, which counts as 200.0 ms`
 	if got := strings.Join(NextRelay(q, Decision{}, time.Time{}).Explain(), "\n"); got != want {
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)
 	}
 	for replicas, want := range map[string]string{
-		"s@sin": "follows nobody: it holds a replica itself",
-		"z@sin": "follows z in sin, a replica: 500.0 ms (guessed); a replica of the region comes before all others",
+		"s@sin": "no upstream node: the node has its own replica",
+		"z@sin": "follows z in sin, a replica: 500.0 ms (guessed); a replica in the same region is always preferred",
 	} {
 		q.Replicas, q.Alive = sites(replicas), sites("z@sin")
 		if got := NextRelay(q, Decision{}, time.Time{}).Explain(); len(got) != 1 || got[0] != want {
@@ -154,7 +154,7 @@ func TestWhy(t *testing.T) {
 		{101, 0.2, "1.0 ms longer"},
 		{99, 0.2, "1.0 ms shorter, not better by 10 % and 2.0 ms"},
 		{100, 0.1, "0.1 per GB cheaper, which counts as 100.0 ms, not better by 10 % and 2.0 ms"},
-		{100, 0.3, "0.1 per GB dearer, which counts as 100.0 ms"},
+		{100, 0.3, "0.1 per GB more expensive, which counts as 100.0 ms"},
 	} {
 		if got := (Way{RTT: c.rtt * time.Millisecond, Price: c.price}).Why(taken); got != c.want {
 			t.Errorf("%d ms at %v: %q, want %q", c.rtt, c.price, got, c.want)
@@ -188,7 +188,7 @@ func TestHysteresis(t *testing.T) {
 		if d = at(step.second, d, step.fra, step.iad); d.To.Node != step.want {
 			t.Fatalf("at %d s: follows %s, want %s", step.second, d.To.Node, step.want)
 		}
-		said, want := d.Explain(), "i is better; it is taken if it still is at 00:00:22"
+		said, want := d.Explain(), "i is better; the node switches to it at 00:00:22 if it is still better"
 		if soon := said[len(said)-1] == want; soon != (step.second == 2 || step.second == 20) || soon != d.Review().Equal(began.Add(22*time.Second)) {
 			t.Errorf("at %d s: to look again at %v, and says %q", step.second, d.Review(), said)
 		}
@@ -276,7 +276,7 @@ func TestCandidates(t *testing.T) {
 	for _, c := range Candidates("fra", "alice", nodes, Pops()) {
 		got = append(got, c.Node+": "+c.Why)
 	}
-	want := "f1: it is in fra|f2: it is in fra|i: iad is 92.2 ms from fra|s: sin is 165.0 ms from fra|b: nobody knows how far box is"
+	want := "f1: it is in fra|f2: it is in fra|i: iad is 92.2 ms from fra|s: sin is 165.0 ms from fra|b: the distance to box is unknown"
 	if text := strings.Join(got, "|"); text != want && text != strings.Replace(want, "f1: it is in fra|f2", "f2: it is in fra|f1", 1) {
 		t.Errorf("got %s", text)
 	}

@@ -102,7 +102,7 @@ func TestStepsAreOfThoseThatAnswer(t *testing.T) {
 		{}, {Voters: []string{"a"}, Learners: []string{"x"}}, {Voters: []string{"a", "x", "y"}}, {Voters: []string{"x", "a"}},
 	} {
 		now := Config{Voters: []string{"a"}, Leader: "a", Alive: []string{"a"}, CaughtUp: []string{"a", "x"}}
-		if step, why := NextStep(now, want); step.Do != "" || len(want.Voters) == 0 && why != "a is to give its place up, but nobody else can lead yet" {
+		if step, why := NextStep(now, want); step.Do != "" || len(want.Voters) == 0 && why != "the leader a is being removed, but no other voter can take over yet" {
 			t.Errorf("to %+v: %v, since %s", want, step, why)
 		}
 	}

@@ -69,7 +69,7 @@ func TestAsk(t *testing.T) {
 		}{
 			{"{}", 200, "hello", "hello"},
 			{`{"action": "accept"}`, 200, "hello", "hello"},
-			{`{"action": "reject"}`, 200, "rejected: the app does not want this message", "rejected: the app does not want this message"},
+			{`{"action": "reject"}`, 200, "rejected: the app rejected this message", "rejected: the app rejected this message"},
 			{`{"action": "reject", "reason": "` + strings.Repeat("é", 200) + `"}`, 200, "rejected: " + strings.Repeat("é", 128), "rejected: " + strings.Repeat("é", 128)},
 			{`{"action": "rewrite", "content": "bye"}`, 200, "bye", "bye"},
 			{`{"action": "rewrite", "content": "` + strings.Repeat("x", room.ContentBytes+1) + `"}`, 200, "rejected", "rejected"},

@@ -49,7 +49,7 @@ func TestPrivateNetworksAreNotReached(t *testing.T) {
 			}
 		}
 	}
-	if _, err := call(t, none, "http://192.0.43.10/", CallWithin); err == nil || !strings.Contains(err.Error(), "over https") {
+	if _, err := call(t, none, "http://192.0.43.10/", CallWithin); err == nil || !strings.Contains(err.Error(), "use a public address with https") {
 		t.Errorf("a public address over http: %v", err)
 	}
 	redirects := httptest.NewServer(http.RedirectHandler(private.URL, http.StatusTemporaryRedirect))

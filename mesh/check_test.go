@@ -28,7 +28,7 @@ func TestCheckBites(t *testing.T) {
 			"is one to":              {&a.table.mu, func() { a.table.link["b"] = &link{node: "c"} }, func() { a.table.link["b"] = toB }},
 			"and 1 are counted":      {&a.handshakes.mu, func() { a.handshakes.all++ }, func() { a.handshakes.all-- }},
 			"0 handshakes with":      {&a.handshakes.mu, func() { a.handshakes.from[from] = 0 }, func() { delete(a.handshakes.from, from) }},
-			"nothing carries":        {&a.tunnels.mu, func() { a.tunnels.pipes["b"] = nil }, func() { delete(a.tunnels.pipes, "b") }},
+			"unused tunnel route":    {&a.tunnels.mu, func() { a.tunnels.pipes["b"] = nil }, func() { delete(a.tunnels.pipes, "b") }},
 			`"b" go to "c"`:          {&a.tunnels.mu, func() { a.tunnels.pipes["b"] = []*pipe{newPipe("c", nil)} }, func() { delete(a.tunnels.pipes, "b") }},
 		} {
 			locked(broken.mu, broken.change)

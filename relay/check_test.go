@@ -42,25 +42,25 @@ func TestChecksBite(t *testing.T) {
 				return func() { topic.account(-5) }
 			},
 			"block of the tail": func() func() { topic.blocks[0].ends[0]++; return func() { topic.blocks[0].ends[0]-- } },
-			"comes next":        func() func() { c.after--; return func() { c.after++ } },
-			"session has ended it": func() func() {
+			"the next seq is":   func() func() { c.after--; return func() { c.after++ } },
+			"of an ended session": func() func() {
 				s.late.session.Store(nil)
 				return func() { s.late.session.Store(s) }
 			},
-			"workers run":                      add(&w.hub.pump.busy, 1000),
-			"alice: it has 17 requests":        add(&s.asking, 17),
-			"65 sends":                         add(&s.sends.open, 65),
-			"and may have 0":                   add(&s.cfg.Limits.Follows, -s.cfg.Limits.Follows),
-			"nobody sends":                     func() func() { s.ready = append(s.ready, c); return func() { s.ready = s.ready[:0] } },
-			"nobody reads":                     func() func() { s.behind = append(s.behind, c); return func() { s.behind = nil } },
-			"the follow 1 has ended":           func() func() { c.ended = true; return func() { c.ended = false } },
-			"sends without an answer":          add(&a.open.held, 1),
-			"have their time":                  func() func() { d := w.signals.due; w.signals.due = nil; return func() { w.signals.due = d } },
-			"are not where their time is":      add(&heard.index, 1),
-			"are told, and 1 listen":           func() func() { all := heard.audience; heard.audience = nil; return func() { heard.audience = all } },
-			"with 2 follows":                   add(&heard.crowd.follows, 1),
-			"bytes are said live":              func() func() { w.signals.talking.add("demo", 5); return func() { w.signals.talking.add("demo", -5) } },
-			"0 lines of 0 bytes are said live": add(&heard.crowd.talk.bytes, 9),
+			"workers run":                        add(&w.hub.pump.busy, 1000),
+			"alice: it has 17 requests":          add(&s.asking, 17),
+			"65 sends":                           add(&s.sends.open, 65),
+			"and may have 0":                     add(&s.cfg.Limits.Follows, -s.cfg.Limits.Follows),
+			"no writer is running":               func() func() { s.ready = append(s.ready, c); return func() { s.ready = s.ready[:0] } },
+			"no reader is running":               func() func() { s.behind = append(s.behind, c); return func() { s.behind = nil } },
+			"the follow 1 has ended":             func() func() { c.ended = true; return func() { c.ended = false } },
+			"sends without an answer":            add(&a.open.held, 1),
+			"have their time":                    func() func() { d := w.signals.due; w.signals.due = nil; return func() { w.signals.due = d } },
+			"are not where their time is":        add(&heard.index, 1),
+			"entries, but there are 1 listeners": func() func() { all := heard.audience; heard.audience = nil; return func() { heard.audience = all } },
+			"with 2 follows":                     add(&heard.crowd.follows, 1),
+			": live messages take":               func() func() { w.signals.talking.add("demo", 5); return func() { w.signals.talking.add("demo", -5) } },
+			"0 live messages take 0 bytes":       add(&heard.crowd.talk.bytes, 9),
 		} {
 			undo := change()
 			if err := w.inconsistent(a, s); err == nil || !strings.Contains(err.Error(), want) {

@@ -133,11 +133,11 @@ func TestParseRefuses(t *testing.T) {
 	good := seal.NewKey("demo", start)
 	f := strings.Fields(good)
 	for want, text := range map[string]string{
-		"line 1: there are 3 fields":         strings.Join(f[:3], " "),
-		"line 2: the app demo has another":   good + "\n" + good,
-		"is no time":                         strings.Replace(good, f[2], "today", 1),
-		"is not 32 bytes":                    strings.Replace(good, f[3], "AAAA", 1),
-		"line 1: the id has 65 bytes, the l": strings.Replace(good, f[1], strings.Repeat("x", 65), 1),
+		"line 1: found 3 fields":                 strings.Join(f[:3], " "),
+		"line 2: app demo already has a key":     good + "\n" + good,
+		"invalid time":                           strings.Replace(good, f[2], "today", 1),
+		"must be 32 bytes":                       strings.Replace(good, f[3], "AAAA", 1),
+		"line 1: the key ID has 65 bytes, the l": strings.Replace(good, f[1], strings.Repeat("x", 65), 1),
 	} {
 		if _, err := seal.Parse(text); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), f[3]) {
 			t.Errorf("%v, want %s", err, want)

@@ -139,7 +139,7 @@ func chosen(t *testing.T, home, archive string) {
 		t.Fatal(err)
 	}
 	refused("to use the previous backup, specify "+whole, "backup", "restore")
-	refused("its hash is another", "backup", "verify")
+	refused("its hash does not match", "backup", "verify")
 	output(t, home, "", "backup", "verify", whole, "--from", archive)
 }
 
@@ -154,7 +154,7 @@ func damaged(t *testing.T, home, archive, key string) {
 		{"verify --from " + archive + " 2001", "backup 2001 not found in "},
 		{"restore --from " + archive + " --at 2999-01-31T12:00:00Z", "started after 2999-01-31T12:00:00Z"},
 		{"restore --from " + archive + "/none", "no backups found in "},
-		{"verify --from s3://", "is not s3://BUCKET"},
+		{"verify --from s3://", "must be s3://BUCKET"},
 		{"verify", `"from" not set`},
 	} {
 		if _, said, err := tried(t, home, append([]string{"backup"}, strings.Fields(x.args)...)...); err == nil || !strings.Contains(said, x.want) {
@@ -177,7 +177,7 @@ func damaged(t *testing.T, home, archive, key string) {
 			t.Fatal(err)
 		}
 		out, _, err := tried(t, home, "backup", "verify", "--from", archive, "--key", key)
-		if err != nil && strings.Contains(out, filepath.Base(f)+": its hash is another") {
+		if err != nil && strings.Contains(out, filepath.Base(f)+": its hash does not match") {
 			found++
 		}
 		harmed += strings.Count(out, "  affects room ")

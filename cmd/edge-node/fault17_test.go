@@ -78,7 +78,7 @@ func TestFault17VotersAreReplaced(t *testing.T) {
 // taken out: the lead was given to whom it is meant for, or a voter lost sight of the rest
 // by itself, as on a machine that has too much to do.
 func otherwise(said string, group uint32, out string) bool {
-	if regexp.MustCompile(fmt.Sprintf(`msg="a group changes" node=\S+ group=%d step="lead `, group)).MatchString(said) {
+	if regexp.MustCompile(fmt.Sprintf(`msg="changing a group's replicas" node=\S+ group=%d step="lead `, group)).MatchString(said) {
 		return true
 	}
 	cause := regexp.MustCompile(fmt.Sprintf(`raft: (?:failed to contact quorum of nodes, stepping down|heartbeat timeout reached, starting election)" node=(\S+) group=%d\b`, group))

@@ -171,7 +171,7 @@ func TestFault04DiskForgets(t *testing.T) {
 			}
 			j.back(t)
 			waitFor(t, "word of "+node+" about what its disk has lost", func() bool {
-				return strings.Contains(j.said.String(), "must catch up before it votes")
+				return strings.Contains(j.said.String(), "will not vote until it has caught up")
 			})
 			j.flows(time.Now())
 			j.judge()

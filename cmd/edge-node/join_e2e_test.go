@@ -229,8 +229,8 @@ func (c *joiner) refusals(short string) {
 		{"of another region", 1, "iad", good, exitRefused, "join_region"},
 		{"forged", 1, "fra", forged, exitRefused, "join_forged"},
 		{"taken back", 1, "fra", back, exitRefused, "join_forged"},
-		{"of another cluster", 1, "fra", stranger, exitRefused, "another cluster"},
-		{"no token", 1, "fra", "hello", exitRefused, "not a join token"},
+		{"of another cluster", 1, "fra", stranger, exitRefused, "different cluster"},
+		{"no token", 1, "fra", "hello", exitRefused, "invalid join token"},
 		{"good, and nobody is there", 7, "fra", good, exitFailed, "no cluster node responded"},
 	} {
 		cmd := program(c.t, c.home, append([]string{"run"}, c.joining("x", 8, r.at, r.region, r.token)...)...)

@@ -97,7 +97,7 @@ func TestExitStatuses(t *testing.T) {
 		{"run --data nowhere --token x", exitUsage, "the join token contains no address: specify a cluster node with --join"},
 		{"run --data nowhere --token x --join 127.0.0.1", exitUsage, `invalid --join "127.0.0.1": must be host:port`},
 		{"run --data nowhere --token " + someToken + " --join 10.0.0.1:7400", exitUsage, "other machines cannot reach this node at 127.0.0.1:7400"},
-		{"run --data nowhere --token " + someToken + " --join 10.0.0.1:7400 --listen 127.0.0.1:1x", exitFailed, "not host:port"},
+		{"run --data nowhere --token " + someToken + " --join 10.0.0.1:7400 --listen 127.0.0.1:1x", exitFailed, "must be host:port"},
 		{"run --data nowhere --token " + someToken + " --join 127.0.0.1:1 --listen " + taken.Addr().String(), exitFailed, "port in use"},
 		{"cluster init nowhere --regions fra --listen 127.0.0.1:99999", exitUsage, "must be host:port"},
 		{"trace", exitUsage, "missing ROOM; usage: edge-node trace {ROOM | --id HEX}"},

@@ -19,8 +19,8 @@ func TestMonitor(t *testing.T) {
 	}
 	waitFor(t, "the node", func() bool { return c.try("members", "--data", c.data("fra-1")) == nil })
 	for _, m := range []struct{ says, args string }{
-		{`msg="audit: made a join token" node=fra-1 token=`, ""},
-		{`"msg":"audit: made a join token","node":"fra-1","token":"`, "--json"},
+		{`msg="audit: created a join token" node=fra-1 token=`, ""},
+		{`"msg":"audit: created a join token","node":"fra-1","token":"`, "--json"},
 	} {
 		said, ended := &heard{also: testLog{t, "monitor"}}, &heard{also: testLog{t, "monitor"}}
 		cmd := program(t, c.home, append([]string{"monitor", "--data", c.data("fra-1")}, strings.Fields(m.args)...)...)

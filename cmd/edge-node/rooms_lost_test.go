@@ -47,10 +47,10 @@ func TestRoomsSayWhatTheyLack(t *testing.T) {
 	if list := output(t, home, "", "groups"); !strings.Contains(list, " "+added[0].Voters[0]+"@?") {
 		t.Errorf("groups without %s:\n%s", added[0].Voters[0], list)
 	}
-	if _, said, err := tried(t, home, "groups", "move-leader", "1", added[0].Voters[0]); err == nil || !strings.Contains(said, added[0].Voters[0]+" does not answer") {
+	if _, said, err := tried(t, home, "groups", "move-leader", "1", added[0].Voters[0]); err == nil || !strings.Contains(said, added[0].Voters[0]+" is not responding") {
 		t.Errorf("a node that is gone is to lead: %q, %v", said, err)
 	}
-	if _, said, err := tried(t, home, "groups", "replace", "1", "--cancel"); err == nil || !strings.Contains(said, "no replacement is under way in group 1") {
+	if _, said, err := tried(t, home, "groups", "replace", "1", "--cancel"); err == nil || !strings.Contains(said, "group 1 has no manual replacement in progress") {
 		t.Errorf("what nobody ordered is called off: %q, %v", said, err)
 	}
 }

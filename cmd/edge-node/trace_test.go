@@ -116,7 +116,7 @@ func traceRefuses(t *testing.T, file string) {
 			"delivered to 8 of 9 clients", "cannot subscribe to the room on sin-1: no response\n", "the message was not delivered at sin-1",
 		},
 		"lobby --as many --within 5s --context " + full: {
-			`waiting: too_many: user "many" has 16 connections already`, `accepted the connection within 5s: too_many: user "many" has 16 connections already`,
+			`waiting: too_many: user "many" already has 16 connections`, `accepted the connection within 5s: too_many: user "many" already has 16 connections`,
 		},
 		"--id 00000000000000000000000000000000": {"not found: nodes keep only recent traces"},
 	} {

@@ -109,7 +109,7 @@ func TestAPIMakesJoinTokens(t *testing.T) {
 			return err
 		}
 		ok(t, again())
-		if err := again(); wire.Code(err) != wire.CodeConflict || !strings.Contains(err.Error(), "the answer with its text was lost") {
+		if err := again(); wire.Code(err) != wire.CodeConflict || !strings.Contains(err.Error(), "the response with the token was lost") {
 			t.Errorf("asked again after the answer was lost: %v", err)
 		}
 	})

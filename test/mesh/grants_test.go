@@ -305,7 +305,7 @@ func TestNothingOfAnotherApp(t *testing.T) {
 }
 
 // refusals matches the denial messages of package grant.
-var refusals = regexp.MustCompile(`there is no query|needs a token of an operator|is not for a |needs the scope|is for certain rooms`)
+var refusals = regexp.MustCompile(`unknown query|requires an operator token|is not allowed for a |requires the scope|is limited to specific rooms`)
 
 // Each client tries each action of the permission table on each kind of room. Exactly the actions
 // that the table denies are rejected, with the table's messages.

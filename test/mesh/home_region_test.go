@@ -319,7 +319,7 @@ func TestRoomsAreExplained(t *testing.T) {
 			}
 		}
 		for room, why := range map[string]string{
-			"box/a": `the rule "box/*" of the app says so`, "~sin/a": "its id names the region", "box/old": "it was made there by earlier rules or groups, and stays; but a rule of its app wants another policy for it by now: edge-node rooms move box/old --to iad",
+			"box/a": `the app's rule "box/*" places it there`, "~sin/a": "its ID names the region", "box/old": "it was created there under earlier rules or groups; but an app rule now requires a different policy: run edge-node rooms move box/old --to iad",
 		} {
 			var p starling.RoomPlan
 			ok(t, w.ask("gru-1", "rooms.explain", &p, "demo", room))
@@ -347,7 +347,7 @@ func TestRoomsAreExplained(t *testing.T) {
 			t.Errorf("a room of sin whose people are in iad: %+v", a)
 		}
 		ok(t, w.ask("gru-1", "rooms.advise", &a, "demo", "box/old"))
-		if !strings.HasPrefix(a.Why, "too little to go by") {
+		if !strings.HasPrefix(a.Why, "not enough traffic") {
 			t.Errorf("one message is enough for %q", a.Why)
 		}
 		if err := w.ask("gru-1", "rooms.explain", &a, "demo", "none"); wire.Code(err) != wire.CodeNotFound {

@@ -97,7 +97,7 @@ func TestEachGroupHasItsPolicy(t *testing.T) {
 			t.Errorf("a rule without groups: %v", err)
 		}
 		for class, why := range map[string]string{
-			"survive=xx": "node, region or none", "forbid=idd": `no node is of region "idd"`, "forbid=fra": "cannot be kept off",
+			"survive=xx": "node, region or none", "forbid=idd": `unknown region "idd"`, "forbid=fra": "must allow the groups' home region",
 		} {
 			var added []starling.AddedInfo
 			if err := w.ask("iad-1", "groups.add", &added, class, "fra", "1", class); wire.Code(err) != wire.CodeBadRequest || !strings.Contains(err.Error(), why) {
@@ -123,16 +123,16 @@ func TestEachGroupHasItsPolicy(t *testing.T) {
 			}
 		}
 		for group, want := range map[uint32][4]string{
-			node.ID: {"fra-1 fra-2 fra-3", "iad-1", "", "what iad-1 did not get in time"},
-			none.ID: {"sin-1", "", "", "if it is lost, so are they"},
-			few.ID:  {"iad-1", "sin-1", "3 voters are wanted", "what sin-1 did not get in time"},
+			node.ID: {"fra-1 fra-2 fra-3", "iad-1", "", "not yet replicated to iad-1"},
+			none.ID: {"sin-1", "", "", "if it is lost permanently, so are the rooms"},
+			few.ID:  {"iad-1", "sin-1", "requires 3 voters", "not yet replicated to sin-1"},
 		} {
 			p := w.plan(group)
 			if got := strings.Join(sorted(p.Voters), " "); got != want[0] || strings.Join(p.Learners, " ") != want[1] || !strings.Contains(p.UnderReplicated, want[2]) || !strings.Contains(strings.Join(p.Losses, "; "), want[3]) {
 				t.Errorf("group %d, want %q: %+v", group, want, p)
 			}
 		}
-		if p := w.plan(far.ID); len(p.Voters) != 3 || slices.Contains(p.Voters, "iad-1") || p.UnderReplicated != "" || p.Losses[0] != "the loss of one node or one region is not noticed" {
+		if p := w.plan(far.ID); len(p.Voters) != 3 || slices.Contains(p.Voters, "iad-1") || p.UnderReplicated != "" || p.Losses[0] != "the rooms tolerate the loss of one node or one region" {
 			t.Errorf("three regions without iad: %+v", p)
 		}
 		var groups []starling.GroupInfo

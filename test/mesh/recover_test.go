@@ -152,7 +152,7 @@ func (w *losing) told() {
 	}
 	var q starling.GroupPlan
 	ok(w.t, w.ask(w.rest[0], "groups.explain", &q, "1"))
-	if q.Leader != "" || !strings.Contains(q.Why, "edge-node groups recover 1") || !strings.Contains(q.Losses[0], "the rooms stand still: 1 of 3 voters") {
+	if q.Leader != "" || !strings.Contains(q.Why, "edge-node groups recover 1") || !strings.Contains(q.Losses[0], "the rooms are unavailable: 1 of 3 voters") {
 		w.t.Errorf("a group that nobody can lead: %+v", q)
 	}
 }

@@ -330,7 +330,7 @@ func TestSilentVoterIsTold(t *testing.T) {
 		began := time.Now()
 		_, err := w.nodes[p.Leader].node.Operate(t.Context(), "groups.move-leader", "1", p.Voters[i])
 		e := wire.AsError(err)
-		if e.Code != wire.CodeConflict || e.Retryable || !strings.Contains(e.Message, p.Voters[i]+" does not answer") || time.Since(began) > time.Second {
+		if e.Code != wire.CodeConflict || e.Retryable || !strings.Contains(e.Message, p.Voters[i]+" is not responding") || time.Since(began) > time.Second {
 			t.Errorf("a node that is gone was to lead: %v after %v", err, time.Since(began))
 		}
 		if g := w.groupOne(p.Leader); len(g.Replicas) != 2 || !slices.Equal(g.Missing, []string{p.Voters[i]}) {

@@ -25,13 +25,13 @@ import (
 // noted records when a client logged a message.
 type noted struct {
 	slog.Handler
-	at chan time.Time // of "no session"
+	at chan time.Time // of "cannot open a session"
 }
 
 func (n noted) Enabled(context.Context, slog.Level) bool { return true }
 
 func (n noted) Handle(_ context.Context, r slog.Record) error {
-	if r.Message == "no session" {
+	if r.Message == "cannot open a session" {
 		n.at <- r.Time
 	}
 	return nil

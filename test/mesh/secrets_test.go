@@ -71,7 +71,7 @@ func TestTokensAreNotLogged(t *testing.T) {
 				}
 			}
 		}
-		for _, want := range []string{`msg="audit: a token is refused"`, "level=DEBUG", `msg="audit: apps.keys.put" node=fra-1 by=op on="1 demo bot" result=done`, `msg="audit: apps.adopt"`, `msg="audit: apps.token"`} {
+		for _, want := range []string{`msg="audit: refused a token"`, "level=DEBUG", `msg="audit: apps.keys.put" node=fra-1 by=op on="1 demo bot" result=done`, `msg="audit: apps.adopt"`, `msg="audit: apps.token"`} {
 			if !strings.Contains(text, want) {
 				t.Errorf("the log has no %q", want)
 			}

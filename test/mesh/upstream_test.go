@@ -53,7 +53,7 @@ func TestCostMovesARelay(t *testing.T) {
 		time.Sleep(time.Minute)
 		say(20)
 		time.Sleep(10 * time.Second)
-		checkPath(t, w, room, "far replica", "in hkg, which goes on to")
+		checkPath(t, w, room, "far replica", "in hkg, which forwards to")
 
 		at(0.2)
 		for _, id := range []string{"sin-1", "sin-2", "hkg-1"} {
@@ -64,7 +64,7 @@ func TestCostMovesARelay(t *testing.T) {
 		w.start("sin-1")
 		w.start("sin-2")
 		time.Sleep(2 * time.Minute)
-		checkPath(t, w, room, "detour", "0.2 per GB dearer, which counts as 200.0 ms")
+		checkPath(t, w, room, "detour", "0.2 per GB more expensive, which counts as 200.0 ms")
 		before := relayed(t, w)
 		say(50)
 		time.Sleep(10 * time.Second)

@@ -97,7 +97,7 @@ func TestMeshPageIsForOperators(t *testing.T) {
 	stranger.sees("open the operator link")
 	_, token, _ := strings.Cut(m.Links["alice"], "#")
 	alice := browse(t, "alice", page+"#"+token)
-	alice.sees("needs a token of an operator")
+	alice.sees("requires an operator token")
 	for _, p := range []*tab{stranger, alice} {
 		p.until("sees no more", `() => !document.querySelector('.map, table') && !/fra|iad|sin/.test(document.body.innerText)`)
 	}

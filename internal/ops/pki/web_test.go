@@ -79,14 +79,14 @@ func TestWebCertificateIsKept(t *testing.T) {
 			}
 		}
 		after(2 * time.Hour)
-		after(time.Hour, "runs out")
+		after(time.Hour, "about to expire")
 		writeWebFiles(t, w, 4*time.Hour, false)
-		after(time.Minute, "files are broken")
+		after(time.Minute, "cannot load the web certificate files")
 		if w.current.Load() != first {
 			t.Error("broken files replaced the valid certificate")
 		}
 		writeWebFiles(t, w, 4*time.Hour, true)
-		after(webPollInterval, "is replaced")
+		after(webPollInterval, "reloaded the web certificate")
 		if w.current.Load() == first {
 			t.Error("the old certificate is still in use")
 		}

@@ -204,8 +204,8 @@ func TestWaitsOnTheScreen(t *testing.T) {
 func noSession(log *slog.Logger, full bool) {
 	err := errors.New("a:1 is away")
 	if full {
-		said := wire.Errorf(wire.CodeTooMany, "user %q has 16 connections already", "many")
+		said := wire.Errorf(wire.CodeTooMany, "user %q already has 16 connections", "many")
 		err = errors.Join(fmt.Errorf("a:1: %w", said), fmt.Errorf("b:1: %w", said))
 	}
-	log.Info("no session", "why", err, "full", full)
+	log.Info("cannot open a session", "err", err, "full", full)
 }

@@ -14,10 +14,10 @@ import (
 func noSession(log *slog.Logger, full bool) {
 	err := errors.New("a:1 is away")
 	if full {
-		said := wire.Errorf(wire.CodeTooMany, "user %q has 16 connections already", "many")
+		said := wire.Errorf(wire.CodeTooMany, "user %q already has 16 connections", "many")
 		err = errors.Join(fmt.Errorf("a:1: %w", said), fmt.Errorf("b:1: %w", said))
 	}
-	log.Info("no session", "why", err, "full", full)
+	log.Info("cannot open a session", "err", err, "full", full)
 }
 
 // Why there is no place is told once; what else there is to log goes by its level.
@@ -28,7 +28,7 @@ func TestWaitsAreTold(t *testing.T) {
 	noSession(log, false)
 	noSession(log, true)
 	noSession(log, true)
-	if want := "edge-node: waiting: too_many: user \"many\" has 16 connections already\n"; out.String() != want {
+	if want := "edge-node: waiting: too_many: user \"many\" already has 16 connections\n"; out.String() != want {
 		t.Errorf("said %q, want %q", out.String(), want)
 	}
 }

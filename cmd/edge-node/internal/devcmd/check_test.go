@@ -69,13 +69,13 @@ func TestCheckNode(t *testing.T) {
 		"another CA":                  {func(c *starling.Config) { c.TLS.CA = stranger.Configs[0].TLS.CA }, "cannot verify certificate"},
 		"no certificate":              {func(c *starling.Config) { c.TLS.Cert = file }, "tls"},
 		"no key of gossip":            {func(c *starling.Config) { c.GossipKey = file }, "gossip_key"},
-		"a web certificate alone":     {func(c *starling.Config) { c.Web.Cert = c.TLS.Cert }, "web needs both"},
+		"a web certificate alone":     {func(c *starling.Config) { c.Web.Cert = c.TLS.Cert }, "web requires both"},
 		"a web certificate of nobody": {func(c *starling.Config) { c.Web = starling.Web{Cert: file, Key: c.TLS.Key} }, "web cannot be used"},
 		"another cluster":             {func(c *starling.Config) { c.Cluster = "other" }, "cluster"},
-		"a price below nothing":       {func(c *starling.Config) { c.Costs = []starling.Cost{{To: "iad", Price: -1}} }, "costs[0] has the price -1"},
-		"no number as a price":        {func(c *starling.Config) { c.Costs = []starling.Cost{{To: "iad", Price: math.NaN()}} }, "costs[0] has the price NaN"},
-		"a price for nobody":          {func(c *starling.Config) { c.Costs = []starling.Cost{{Price: 1}} }, "costs[0] needs to"},
-		"two prices":                  {func(c *starling.Config) { c.Costs = []starling.Cost{{To: "iad"}, {To: "iad", Price: 1}} }, "costs[1] repeats"},
+		"a price below nothing":       {func(c *starling.Config) { c.Costs = []starling.Cost{{To: "iad", Price: -1}} }, "costs[0] has the invalid price -1"},
+		"no number as a price":        {func(c *starling.Config) { c.Costs = []starling.Cost{{To: "iad", Price: math.NaN()}} }, "costs[0] has the invalid price NaN"},
+		"a price for nobody":          {func(c *starling.Config) { c.Costs = []starling.Cost{{Price: 1}} }, "costs[0] requires the field to"},
+		"two prices":                  {func(c *starling.Config) { c.Costs = []starling.Cost{{To: "iad"}, {To: "iad", Price: 1}} }, "costs[1] has the duplicate destination"},
 		"data in a file":              {func(c *starling.Config) { c.Data = filepath.Join(file, "data") }, "data"},
 	} {
 		bad := cfg
