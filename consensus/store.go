@@ -156,8 +156,9 @@ func (s *store) options(cfg Config, lock *pebble.Lock) *pebble.Options {
 	o := &pebble.Options{
 		FS:   &s.disk,
 		Lock: lock,
-		// The newest format has checksums on everything and the fastest tables.
-		FormatMajorVersion: pebble.FormatNewest,
+		// The format is pinned: Pebble upgrades a store when it opens it, and a release
+		// with an older Pebble could not open that store after a rollback.
+		FormatMajorVersion: pebble.FormatValueSeparation,
 		MemTableSize:       uint64(memTable),
 		// A third memtable lets writes go on while one is flushed.
 		MemTableStopWritesThreshold: 3,
