@@ -59,7 +59,7 @@ func TestChecksBite(t *testing.T) {
 			"are not where their time is":        add(&heard.index, 1),
 			"entries, but there are 1 listeners": func() func() { all := heard.audience; heard.audience = nil; return func() { heard.audience = all } },
 			"with 2 follows":                     add(&heard.crowd.follows, 1),
-			": live messages take":               func() func() { w.signals.talking.add("demo", 5); return func() { w.signals.talking.add("demo", -5) } },
+			"take 0 bytes, but 5 are counted":    func() func() { w.signals.talking.add("demo", 5); return func() { w.signals.talking.add("demo", -5) } },
 			"0 live messages take 0 bytes":       add(&heard.crowd.talk.bytes, 9),
 		} {
 			undo := change()
