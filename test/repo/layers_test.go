@@ -52,6 +52,7 @@ var layers = map[string]int{
 	"internal/times":      layerFormat,
 	"internal/backoff":    layerFormat,
 	"internal/atomicfile": layerFormat,
+	"internal/textfile":   layerFormat,
 	"internal/tasks":      layerContract,
 	"internal/configerr":  layerFormat,
 	"internal/metric":     layerContract,
