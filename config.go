@@ -27,7 +27,7 @@ type Config struct {
 	Listen  string `koanf:"listen" help:"host:port for UDP (clients, node links and gossip) and TCP (HTTPS: /healthz, /metrics)"`
 	// AdvertiseClients is for nodes that clients do not reach at their own addresses.
 	AdvertiseClients []string `koanf:"advertise_clients" help:"host:port of the load balancers that clients connect to, nearest first; redirected clients are sent there instead of to node addresses"`
-	Data             string   `koanf:"data" help:"data directory of this node"`
+	Data             string   `koanf:"data" help:"data folder of this node"`
 	// Peers are the nodes of a new mesh, this one included. They decide where
 	// groups live at first; afterwards the directory says who there is, and gossip where.
 	Peers []Peer `koanf:"peers" help:"initial nodes of a new cluster, including this one: id, region, addr"`
@@ -54,7 +54,7 @@ type Config struct {
 	ContentKeys     string `koanf:"content_keys" help:"file with the keys that encrypt message content at rest; reloaded every minute"`
 	ContentKeysFrom string `koanf:"content_keys_from" help:"command, with arguments, that prints the content keys, for example from a key management service; replaces content_keys"`
 	// HookNetworks are for backends that are not on the public internet.
-	Files         string   `koanf:"files" help:"s3://bucket/prefix for the attachments of the whole cluster; default: each node stores its uploads in its data directory"`
+	Files         string   `koanf:"files" help:"s3://bucket/prefix for the attachments of the whole cluster; default: each node stores its uploads in its data folder"`
 	FilesEndpoint string   `koanf:"files_endpoint" help:"URL of the S3-compatible service; default: AWS"`
 	HookNetworks  []string `koanf:"hook_networks" help:"private networks that webhooks and pre-send hooks may call, such as 10.0.0.0/8"`
 	// MetricsNetworks are for a Prometheus that comes over the internet.
@@ -79,7 +79,7 @@ type Peer struct {
 	Region string `koanf:"region" json:"region" help:"region of the node"`
 	Addr   string `koanf:"addr" json:"addr" help:"host:port at which other nodes reach the node"`
 	Key    string `koanf:"key" json:"key,omitempty" help:"public key of the node, PKIX in base64; not checked if omitted"`
-	Signer bool   `koanf:"signer" json:"signer,omitzero" help:"the node signs certificates with the CAs in the signer folder of its data directory"`
+	Signer bool   `koanf:"signer" json:"signer,omitzero" help:"the node signs certificates with the CAs in the signer folder of its data folder"`
 }
 
 // Cost is the price of a GB on the links to a node, or to all nodes of a region. A

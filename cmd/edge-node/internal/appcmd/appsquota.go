@@ -18,8 +18,9 @@ func (a *app) appsQuotaCommand() *cobra.Command {
 	var connections, sends, egress, stored, files, fileSize uint64
 	cmd := &cobra.Command{
 		Use: "quota [APP]", Short: "Show or set app quotas",
-		Long: `Show the cluster-wide quotas of one app or all apps. Use flags to set quotas. Other
-quotas do not change, and 0 removes a quota. Changes take effect within moments.
+		Long: `Show the cluster-wide quotas of one app or all apps. Use flags to set quotas. Quotas
+that you omit keep their values, and 0 removes a quota. Changes take effect within
+moments.
 
 An app that exceeds a quota does not affect other apps. Its clients get these errors:
 

@@ -80,10 +80,10 @@ func (a *app) eraser(x eraser) *cobra.Command {
 		Use: x.use, Short: x.short, Example: x.example, Args: cli.RequireArgs(x.arg),
 		Long: x.long + `
 
-You cannot undo this command. At the end, it lists rooms that the "hold" setting
-protects, and offline nodes, which purge their disks when they return. If a group does
-not respond, the command exits with status 1. After a failure or interruption, run it
-again.
+You cannot undo this command. The output lists rooms that were kept because of the
+"hold" setting. It also lists offline nodes; they purge their disks when they return. If
+a group does not respond, the command exits with status 1. After a failure or
+interruption, run the command again.
 
 Existing backups, and later backups that build on them, still contain the data (see
 "edge-node backup list"). Run "edge-node backup create --full", then delete the other

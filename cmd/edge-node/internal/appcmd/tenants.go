@@ -35,7 +35,7 @@ message retention, guest access and device limits.`,
 	}
 }
 
-const appsSetLong = `Change the settings of an app. Only the settings that you pass change. Changes take
+const appsSetLong = `Change the settings of an app. Settings that you omit keep their values. Changes take
 effect within moments.
 
 --edit and --recall limit how long users can edit and delete their messages, for example
@@ -56,7 +56,7 @@ join or create rooms.
 --origins restricts browser access to the given origins. Pass '' to allow all origins.
 
 --sealed requires encryption at rest. A node without a content key for the app rejects
-its messages; see "edge-node apps content-key".`
+the app's messages; see "edge-node apps content-key".`
 
 func (a *app) appsSetCommand() *cobra.Command {
 	var edit, recall, keep, devices, origins string

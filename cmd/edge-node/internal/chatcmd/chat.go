@@ -31,14 +31,16 @@ later, even if you quit.
 Start a message with // to send a leading /. Pasted line breaks and tabs are kept and
 appear as ␤ and ␉. Long messages are truncated on screen; "edge-node export" shows the
 full text. The status line shows your user, your node, and the transport if it is
-WebSocket. "3 here" counts the users who chat on a terminal or with --live.
+WebSocket. It also shows the number of users in the room, such as "3 here". Scripts
+count as users only with --live.
 
 Script mode applies without a terminal, with TERM=dumb, or with --json. Each non-empty
 input line is one message, except for /me, /join, /leave and /quit. Events are printed
-as they arrive. At the end of the input, the command waits for all acknowledgements. If
-a line fails, the command reports the line number, sends the other lines and exits with
-status 1. The "production" limits allow 20 lines per second. With --ack accepted, a line
-is done when the node has queued it on disk.
+as they arrive. At the end of the input, the command waits for all acknowledgements;
+after /quit, it waits up to 10 seconds. If a line fails, the command reports the line
+number, sends the other lines and exits with status 1. The "production" limits allow 20
+lines per second. With --ack accepted, a line is done when the node has queued it on
+disk.
 
 With --live, messages are ephemeral, like comments on a live stream. They are not
 stored, and only users who are connected with --live receive them. Under load, some are

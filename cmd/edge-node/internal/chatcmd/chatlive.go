@@ -109,7 +109,7 @@ func (l *lineChat) listen(ctx context.Context) []client.FollowOption {
 }
 
 // unheard is what a user is told whose node has no place for signals.
-const unheard = "live messages are unavailable in this room: the node is at capacity"
+const unheard = "no live messages: node at capacity"
 
 // sayLive says a line live, and waits until the node takes another.
 func (l *lineChat) sayLive(ctx context.Context, number int, text string) {

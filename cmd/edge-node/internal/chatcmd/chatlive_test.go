@@ -51,7 +51,7 @@ func TestLiveOnTheScreen(t *testing.T) {
 		t.Errorf("the screen shows\n%q", all)
 	}
 	s.Update(signalsMsg(client.Signals{Unheard: true}))
-	if all := s.View().Content; !strings.Contains(all, "the node is at capacity") {
+	if all := s.View().Content; !strings.Contains(all, "node at capacity") {
 		t.Errorf("the status line does not say that nothing is heard:\n%s", all)
 	}
 }

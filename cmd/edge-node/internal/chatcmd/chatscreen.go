@@ -30,6 +30,7 @@ const (
 const chatHelp = `/me waves   send an action: “* you waves”
 /join, /leave   join or leave the room, with an optional reason
 /quit   quit (also Ctrl-D); Ctrl-C and Esc quit immediately
+//text   send a message that starts with /
 ↑ ↓ PgUp PgDn   scroll`
 
 // What the screen is told, besides keys and sizes.

@@ -23,19 +23,21 @@ func (a *app) backupRestoreCommand() *cobra.Command {
 their sequence numbers, message IDs and members. Each room gets a new epoch, which tells
 clients that newer messages may be gone.
 
-By default, the command uses the newest backup that contains all apps, or the app of
---app. --at selects a backup by name or by time. With a time, the command uses the first
-backup after that time and skips later messages.
+By default, the command uses the newest backup that contains all apps. With --app, it
+uses the newest backup that contains that app. --at selects a backup by name or by time.
+With a time, the command uses the first backup after that time and skips later messages.
 
 A restore never overwrites data. If a room already exists with a different history, the
 command reports the room, restores the other rooms and exits with status 1. If a restore
-is interrupted, run it again. From a damaged backup, the intact rooms are restored.
+is interrupted, run it again. If the backup is damaged, the command restores the intact
+rooms.
 
 Messages of erased users are not restored if the cluster or a later backup records the
 erasure (see "edge-node users erase").
 
-If an existing app lacks a rule that restricted its rooms to certain regions, nothing is
-restored. Create the groups and the rule first, or pass --anywhere.`,
+A backup can contain rules that restrict an app's rooms to certain regions. If the app
+already exists without these rules, nothing is restored. Create the groups and the rules
+first, or pass --anywhere.`,
 		Example: `  edge-node backup restore --from backups
   edge-node backup restore --from s3://bucket/starling --key backup.key --app demo
   edge-node backup restore --from backups --at 2026-01-31T12:00:00Z`,

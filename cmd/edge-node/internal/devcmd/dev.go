@@ -32,8 +32,9 @@ cities. --lan prints a QR code that opens the chat page on another device in you
 network.
 
 The command writes a context to $STARLING_HOME, which other commands use to find the
-cluster. To run a second cluster, choose another --context name. The context and
-temporary data of a stopped cluster are replaced.
+cluster. To run a second cluster, choose another --context name. If the context belongs
+to a stopped cluster, the command replaces the context and deletes that cluster's
+temporary data.
 
 Nodes log errors to standard error. Use --log-level for more detail.`
 

@@ -19,7 +19,7 @@ func (a *app) groupMoves() []*cobra.Command {
 	explain := &cobra.Command{
 		Use: "explain GROUP", Short: "Explain the replica placement of a group",
 		Long: `Show the current and desired replicas of a group, the next placement step and the reason
-for it. The output also shows what a node or region failure would lose. The information
+for it. The output also shows the effect of a node or region failure. The information
 comes from the group's leader.`,
 		Example: "  edge-node groups explain 3\n  edge-node groups explain 3 --json",
 		Args:    cli.RequireArgs("GROUP"), ValidArgsFunction: a.completeGroup(),

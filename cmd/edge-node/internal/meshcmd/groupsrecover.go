@@ -60,9 +60,10 @@ func (a *app) recoveredCommand() *cobra.Command {
 		Use: "recovered", Short: "List messages saved from replicas that returned after a recovery",
 		Long: `List the files with messages that a group recovery discarded.
 
-When a lost replica returns, it saves the messages that only it had to a file in its
-data folder, one JSON object per line. Then the replica is rebuilt. The messages are not
-restored automatically: review the file and resend the messages that you need.`,
+A lost replica can hold messages that no other replica has. When the replica returns, it
+saves these messages to a file in its data folder, one JSON object per line. Then the
+replica is rebuilt. The messages are not restored automatically: review the file and
+resend the messages that you need.`,
 		Example: "  edge-node groups recovered\n  edge-node groups recovered --json",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

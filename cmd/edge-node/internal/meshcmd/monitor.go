@@ -23,7 +23,7 @@ func (a *app) monitorCommand() *cobra.Command {
 	var level string
 	cmd := &cobra.Command{
 		Use: "monitor", Short: "Stream the log of a local node", GroupID: cli.GroupMesh,
-		Long: `Stream the log of the node of --data until you press Ctrl-C or the node stops.
+		Long: `Stream the log of the local node (--data) until you press Ctrl-C or the node stops.
 
 --level applies only to this stream and does not change the node's own log. If the
 stream cannot keep up, the node drops lines and reports how many.`,

@@ -51,7 +51,7 @@ func (a *app) clusterCommand() *cobra.Command {
 The nodes of a cluster authenticate each other with certificates under one root CA. New
 nodes join with a token; see "edge-node join-token". You need the root CA to add a
 region later.`,
-		Example: "  edge-node cluster init ./fra-1 --regions fra,iad\n  edge-node cluster region sin --data ./fra-1 --offline ./drawer",
+		Example: "  edge-node cluster init ./fra-1 --regions fra,iad\n  edge-node cluster region sin --data ./fra-1 --offline /media/usb/offline",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}

@@ -33,7 +33,7 @@ func (a *app) drainCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "drain [NODE]", Short: "Drain a node before an upgrade or restart", GroupID: cli.GroupNodes,
 		Long: `Take a node out of service without downtime, and stop its process. NODE defaults to the
-node of --data.
+local node (--data).
 
 The node reports that it is not ready, transfers its group leaderships and gradually
 moves its clients to other nodes. It keeps its replicas and rejoins the cluster when you
@@ -68,7 +68,8 @@ func (a *app) leaveCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "leave [NODE]", Short: "Permanently remove a node from the cluster", GroupID: cli.GroupNodes,
 		Long: `Decommission a node: move its replicas to other nodes, drain it and remove it from the
-cluster. NODE defaults to the node of --data. You cannot reuse the node's data folder.
+cluster. NODE defaults to the local node (--data). You cannot reuse the node's data
+folder.
 
 If the command is interrupted, run it again. While replicas are still moving, --cancel
 keeps the node in the cluster.

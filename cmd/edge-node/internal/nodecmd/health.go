@@ -15,8 +15,8 @@ func (a *app) healthCommand() *cobra.Command {
 	var live bool
 	cmd := &cobra.Command{
 		Use: "health", Short: "Check whether a local node is ready", GroupID: cli.GroupNodes,
-		Long: `Check whether the node of --data accepts clients. Use this command in container health
-checks, probes and scripts.
+		Long: `Check whether the local node (--data) accepts clients. Use this command in container
+health checks, probes and scripts.
 
 The exit status is 0 if the node is ready, and 1 if it is starting, draining or not
 running. With --live, the status is 0 if the node responds. --json prints the /healthz

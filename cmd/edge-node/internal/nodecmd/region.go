@@ -40,9 +40,9 @@ func (a *app) clusterRegionCommand() *cobra.Command {
 	r := newRegion{}
 	cmd := &cobra.Command{
 		Use: "region REGION", Short: "Add a region to a cluster",
-		Long: `Add a region to a cluster. The root CA signs a CA for the region, and the node of --data
-becomes the region's certificate signer. Use any running node, or a stopped node that is
-already a signer.
+		Long: `Add a region to a cluster. The root CA signs a CA for the region, and the local node
+(--data) becomes the region's certificate signer. Use any running node, or a stopped
+node that is already a signer.
 
 Pass the root CA folder with --offline, and return the folder to offline storage
 afterwards. Then add nodes to the region with join tokens, and create its groups with
@@ -51,7 +51,7 @@ afterwards. Then add nodes to the region with join tokens, and create its groups
 Use --again to issue a new CA for an existing region. Do this to add a second signer, to
 replace a lost signer, or to renew the CA before it expires after five years.`,
 		Example: `  edge-node cluster region sin --data ./fra-1
-  edge-node cluster region sin --data ./fra-1 --offline /media/drawer
+  edge-node cluster region sin --data ./fra-1 --offline /media/usb/offline
   edge-node join-token create --data ./fra-1 --region sin`,
 		Args:              cli.RequireArgs("REGION"),
 		ValidArgsFunction: cobra.FixedCompletions(geo.Pops().Regions(), cobra.ShellCompDirectiveNoFileComp),

@@ -113,7 +113,7 @@ func (s *Step) String() string {
 			to = "the client"
 		}
 		if s.User != "" {
-			to += " by " + s.User
+			to += " of " + s.User
 		}
 		text = fmt.Sprintf("%s writes the message to %s", s.Node, to)
 		if s.Queued > 0 {
