@@ -8,6 +8,7 @@ import (
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/inbox"
+	"github.com/starling-im/starling/internal/feature/webhook"
 	"github.com/starling-im/starling/internal/ops/recovery"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -22,10 +23,11 @@ type backend struct {
 	router   *router.Router
 	inbox    *inbox.Service
 	recovery *recovery.Service
+	webhooks *webhook.Service
 }
 
 func (a *assembly) backend() relay.Backend {
-	return &backend{a.cluster, a.registry, a.replicas, a.router, a.inbox, a.recovery}
+	return &backend{a.cluster, a.registry, a.replicas, a.router, a.inbox, a.recovery, a.webhooks}
 }
 
 func (b *backend) Moment() uint64 { return b.router.Generation() }
@@ -39,7 +41,7 @@ func (b *backend) Accept(c room.Command, generation uint64, done router.Done, la
 }
 
 func (b *backend) Watch(id room.ID, notify func(*wire.Pending)) (stop func()) {
-	return b.router.Watch(id, notify)
+	return b.router.Watch(id, func(p *wire.Pending) { notify(b.webhooks.FilterPending(id.App, p)) })
 }
 
 func (b *backend) Spread(id room.ID, done func(spread bool)) { b.router.Spread(id, done) }

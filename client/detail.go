@@ -16,7 +16,7 @@ type Detail struct {
 
 	ReplyTo  uint64        // the seq of the message that is answered
 	Thread   uint64        // that of the message under which this one stands
-	Mentions []string      // users whom it is for
+	Mentions []string      // users whom it is for; in an edit, nil keeps the mentions and an empty slice clears them
 	Everyone Role          // it is for all who have this role or a higher one
 	Here     bool          // those who are there now are meant; it counts for all
 	Silent   bool          // nobody is to be alerted
@@ -95,7 +95,7 @@ func (d *Detail) wire() *wire.Detail {
 	if !d.Sent.IsZero() {
 		is.SentMs = d.Sent.UnixMilli()
 	}
-	if len(d.Mentions) > 0 || d.Everyone != 0 {
+	if d.Mentions != nil || d.Everyone != 0 {
 		is.Mentions = &wire.Mentions{Users: d.Mentions, Everyone: wire.Role(d.Everyone), Here: d.Here}
 	}
 	if is.SizeVT() == 0 {

@@ -39,7 +39,7 @@ func (c Change) Level() Level {
 
 // needsFormat7 reports whether the app has a setting that releases below
 // LevelConsumers cannot read.
-func (a App) needsFormat7() bool { return a.ChatPage }
+func (a App) needsFormat7() bool { return a.ChatPage || a.ReservedRooms != "" }
 
 func (s *State) raiseLevel(r LevelRaise) *Refusal {
 	switch {

@@ -30,6 +30,9 @@ type Settings struct {
 	Quota Quota `json:"quota,omitzero"`
 	// ChatPage makes every node serve the chat page for the app. Since format 7.
 	ChatPage bool `json:"chat_page,omitzero"`
+	// ReservedRooms lists the rooms that only the app's backend may create and delete: IDs, or
+	// prefixes followed by *, separated by commas. Since format 7.
+	ReservedRooms string `json:"reserved_rooms,omitzero"`
 }
 
 // Quota bounds what an app uses of the whole mesh; 0 = nothing does.
@@ -170,7 +173,7 @@ func checkSettings(a App) *Refusal {
 	if a.Name == SystemApp && a.Guests {
 		return refuse(CodeBadRequest, "the system app %q cannot allow guests: its users are the cluster's operators", a.Name)
 	}
-	if r := checkOrigins(a); r != nil {
+	if r := first(checkOrigins(a), checkReservedRooms(a)); r != nil {
 		return r
 	}
 	for _, k := range a.Keys {

@@ -1,6 +1,7 @@
 package hook
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -97,15 +98,31 @@ func alerts(inbox room.ID, badge uint64) func(*room.Event) []byte {
 		if e.Kind != room.News || d == nil || d.Conversation == nil || d.Silent || d.Conversation.Quiet(now) || now-e.TS >= OfflineFor.Milliseconds() {
 			return nil
 		}
-		return encodeOffline(inbox, badge, e)
+		last := alertAbout(d.Conversation, e.User)
+		if last.Seq == 0 {
+			return nil
+		}
+		return encodeOffline(inbox, badge, e, last)
 	}
 }
 
-// encodeOffline encodes what alerts the user of an inbox: the last message of a conversation.
-func encodeOffline(inbox room.ID, badge uint64, e *room.Event) []byte {
+// alertAbout returns the message that an alert shows: the conversation's last one, unless the
+// recipient wrote it. Then only a mention is worth an alert, and the inbox knows just its seq.
+func alertAbout(c *room.Conversation, recipient string) room.Glimpse {
+	switch n := len(c.Mentions); {
+	case c.Last.Seq != 0 && c.Last.User != recipient:
+		return c.Last
+	case n > 0 && c.Mentions[n-1] > c.Last.Seq:
+		return room.Glimpse{Seq: c.Mentions[n-1]}
+	}
+	return room.Glimpse{}
+}
+
+// encodeOffline encodes what alerts the user of an inbox.
+func encodeOffline(inbox room.ID, badge uint64, e *room.Event, last room.Glimpse) []byte {
 	c := e.Detail.Conversation
 	return encodeData(TypePrefix+Offline, e.MsgID, e.TS, data{
-		App: inbox.App, Room: c.Room, Seq: c.Last.Seq, Epoch: c.Epoch, TSMs: int64(c.Last.TS), User: c.Last.User,
-		Type: c.Last.Type, Content: c.Last.Text, To: e.User, Badge: badge,
+		App: inbox.App, Room: c.Room, Seq: last.Seq, Epoch: c.Epoch, TSMs: cmp.Or(int64(last.TS), e.TS), User: last.User,
+		Type: last.Type, Content: last.Text, To: e.User, Badge: badge,
 	})
 }

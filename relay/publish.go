@@ -23,9 +23,13 @@ func (s *Session) publish(id uint64, p *wire.Publish) {
 		s.refuse(id, wire.Errorf(wire.CodeBadRequest, "unknown ack level %d", p.Ack))
 		return
 	}
-	access := room.Access(0)
-	if s.cfg.Peer.Guest {
-		access = room.Members // so that guests make no rooms
+	access, reserved := room.Access(0), s.reserved(p.Room)
+	if reserved && (p.Kind == wire.Kind_KIND_CREATE || p.Kind == wire.Kind_KIND_DELETE) {
+		s.refuse(id, errReserved(p.Room))
+		return
+	}
+	if s.cfg.Peer.Guest || reserved {
+		access = room.Members // so that the send creates no room
 	}
 	c := room.Command{
 		ID: room.ID{App: s.cfg.Peer.App, Room: p.Room}, User: user, ClientMsgID: p.ClientMsgId,
@@ -34,6 +38,9 @@ func (s *Session) publish(id uint64, p *wire.Publish) {
 	}
 	if p.Detail.GetSentMs() != 0 { // it has happened, whoever is in the room now
 		c.Rank = room.Owner
+	}
+	if c.Kind == room.Edit && p.Detail.GetMentions() == nil {
+		c.Options = room.KeepMentions
 	}
 	s.send(id, p.Attempt, p.Ack, c)
 }
@@ -66,6 +73,10 @@ func (s *Session) create(id uint64, c *wire.Create) {
 	}
 	if err := s.past(c.SentMs, c.Room); err != nil {
 		s.refuse(id, err)
+		return
+	}
+	if s.reserved(c.Room) {
+		s.refuse(id, errReserved(c.Room))
 		return
 	}
 	made := &wire.Detail{SentMs: c.SentMs}
@@ -107,6 +118,9 @@ func (s *Session) send(id uint64, attempt uint32, level wire.AckLevel, c room.Co
 	end := func(ack *wire.Ack, err error) {
 		if err == nil && !ack.GetDuplicate() {
 			s.cfg.Account.took()
+		}
+		if s.cfg.Peer.ActAs && c.Rank == 0 && c.Kind != room.Create {
+			err = explainNotFound(err, c.User)
 		}
 		s.settle(c.ID, attempt, level, err)
 		s.cfg.Admission.settle(c.ID.App, now, err)

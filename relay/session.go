@@ -100,6 +100,8 @@ type SessionConfig struct {
 	Admission *Admission
 	// Account is that of the peer's app; nil = nothing counts.
 	Account *Account
+	// Reserved reports whether only the app's backend may create and delete a room; may be nil.
+	Reserved func(room.ID) bool
 	// Refused is called when the peer wants what it may not; may be nil.
 	Refused func(Peer, grant.Action, error)
 	// Sent is called before each write of events with their number and with

@@ -214,7 +214,7 @@ func (s *State) speak(me *actor) (Person, *Refusal) {
 // speak there.
 func (s *State) calls(me *actor) *Refusal {
 	need := s.Needs(Calling)
-	if me.Detail == nil || me.Detail.Everyone == 0 || me.Detail.Everyone > Member || me.may >= need {
+	if me.Detail == nil || me.Detail.Everyone == 0 || me.Detail.Everyone > Member || me.may >= need || me.Kind == Edit && me.Options&KeepMentions != 0 {
 		return nil
 	}
 	return refuse(CodeForbidden, "%severyone requires the role %v in %s, but %s has the role %v: mention users by name instead", settingNeeds, need, me.ID.Room, me.User, me.may)

@@ -12,6 +12,7 @@ import "encoding/binary"
 // the fifth for commands with something that is sealed, or was, or with a detail that has Sent. The seventh
 // is its number and then one of the others, for commands that the release before would take otherwise: see Erases.
 // The eighth is its number, Command.Consumers as a uvarint length and bytes, and then one of the first seven.
+// The ninth is its number, Command.Options as one byte, and then one of the first eight.
 const (
 	plainVersion  = 1
 	placedVersion = 2
@@ -25,9 +26,11 @@ const (
 	// tracedFrom is where the trace is in a command that has one.
 	tracedFrom = 3 + placedBytes
 	// commandVersion is the newest of these.
-	commandVersion = consumersVersion
+	commandVersion = optionsVersion
 	// consumersVersion wraps a command that names consumers.
 	consumersVersion = 8
+	// optionsVersion wraps a command that has options.
+	optionsVersion = 9
 )
 
 // format is the first format that can hold c.
@@ -65,6 +68,9 @@ const noTrace = "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x0
 
 // Append appends the encoding of c to dst.
 func (c Command) Append(dst []byte) []byte {
+	if c.Options != 0 {
+		dst = append(dst, optionsVersion, byte(c.Options))
+	}
 	if c.Consumers != "" {
 		dst = appendString(append(dst, consumersVersion), c.Consumers)
 	}
@@ -115,13 +121,14 @@ func DecodeCommand(b []byte) (Command, error) {
 }
 
 func decodeCommand(b []byte) (c Command, r *Refusal) {
+	options, _ := cutOptions(b)
 	consumers, b := cutConsumers(b)
-	erases := !UsesConsumers(b) && Erases(b)
+	erases := len(b) > 0 && b[0] == erasesVersion
 	if erases {
 		b = b[1:]
 	}
 	c, r = decodeFields(b)
-	c.Consumers = string(consumers)
+	c.Consumers, c.Options = string(consumers), options
 	c.bringsErased = erases && c.Kind == Adopt
 	if r == nil && c.newer() == nil && c.erases() != erases {
 		r = refuse(CodeBadRequest, "%v has the wrong command format", c.Kind)
@@ -131,7 +138,7 @@ func decodeCommand(b []byte) (c Command, r *Refusal) {
 
 func decodeFields(b []byte) (c Command, r *Refusal) {
 	switch {
-	case len(b) == 0 || b[0] == 0 || b[0] == erasesVersion || b[0] == consumersVersion:
+	case len(b) == 0 || b[0] == 0 || b[0] == erasesVersion || b[0] == consumersVersion || b[0] == optionsVersion:
 		return c, refuse(CodeBadRequest, "command has no version")
 	case b[0] > commandVersion: // first of all: the rules below are those of this version
 		return c, refuse(CodeNewerFormat, "command has format %d; this release supports format %d", b[0], commandVersion)
@@ -202,8 +209,10 @@ func (c *Command) newer() *Refusal {
 	switch {
 	case c.Kind >= kinds && c.Kind < Claim || c.Kind > Reseal:
 		return refuse(CodeNewerFormat, "command has the kind %v, which this release does not support", c.Kind)
+	case c.Options&^allOptions != 0:
+		return refuse(CodeNewerFormat, "command has the options %#x, which this release does not support", c.Options)
 	case c.Access > Inbox:
-		return refuse(CodeNewerFormat, "command has the kind %v, which this release does not support", c.Access)
+		return refuse(CodeNewerFormat, "command has the access %v, which this release does not support", c.Access)
 	}
 	return nil
 }

@@ -161,6 +161,8 @@ type Command struct {
 	// Consumers lists the named consumers that must receive the event, separated by commas. In
 	// Deliver it is the one consumer whose record is replaced.
 	Consumers string
+	// Options select rules that older releases do not have.
+	Options Options
 
 	// Sender is who is signed in, if User is somebody for whom they speak. It is for the node
 	// that has the session, and no part of the encoding.

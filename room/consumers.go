@@ -20,12 +20,16 @@ const (
 
 // UsesConsumers reports whether an encoded command names consumers. Releases without named
 // consumers answer such a command with newer_format.
-func UsesConsumers(command []byte) bool { return len(command) > 0 && command[0] == consumersVersion }
+func UsesConsumers(command []byte) bool {
+	_, command = cutOptions(command)
+	return len(command) > 0 && command[0] == consumersVersion
+}
 
-// cutConsumers splits an encoded command into its consumer names and the command that they wrap.
+// cutConsumers splits an encoded command into its consumer names and the command that they wrap,
+// dropping any options.
 // inner is nil if the names are empty, truncated or not in canonical form.
 func cutConsumers(b []byte) (names, inner []byte) {
-	if !UsesConsumers(b) {
+	if _, b = cutOptions(b); len(b) == 0 || b[0] != consumersVersion {
 		return nil, b
 	}
 	n, size := binary.Uvarint(b[1:])

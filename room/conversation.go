@@ -25,7 +25,7 @@ type Conversation struct {
 	Read      uint64 // up to where the user has read
 	ReadCount uint64 // how many messages there are up to Read
 	Delivered uint64 // up to where a device of the user has the messages
-	// Own are the seqs of the user's own messages after Read, at most OwnKept. Of those before
+	// Own are the seqs of the user's own messages and of deleted ones after Read, at most OwnKept. Of those before
 	// them OwnMore are not listed, of which OwnUpto is the last: who reads up to one of these has
 	// more to read than is counted, until they read on.
 	Own              []uint64
@@ -67,7 +67,7 @@ const (
 )
 
 // Unreads returns how many messages the user has yet to read: those after Read that others
-// have written.
+// have written, and that were not deleted.
 func (c *Conversation) Unreads() uint64 {
 	own := uint64(len(c.Own)) + c.OwnMore
 	if c.Count < c.ReadCount+own {

@@ -5,10 +5,11 @@ import (
 	"unicode/utf8"
 )
 
-// glimpsed bounds the events among which the last message is looked for: people may come and go.
-const glimpsed = 200
+// glimpsed bounds the events among which the last message is looked for: people may come and go,
+// and one Recall can delete RangeEvents messages.
+const glimpsed = 200 + RangeEvents
 
-// glimpse returns the last message of the room up to the head.
+// glimpse returns the last message of the room up to the head that was not deleted.
 func (t *telling) glimpse() Glimpse {
 	before := t.head + 1
 	for range glimpsed {
@@ -16,7 +17,7 @@ func (t *telling) glimpse() Glimpse {
 		if len(said) == 0 {
 			break
 		}
-		if e := &said[0]; e.Kind.speaks() {
+		if e := &said[0]; e.Kind.speaks() && !e.Gone {
 			return Glimpse{e.Seq, uint64(e.TS), e.User, e.Type, e.shown()}
 		}
 		before = said[0].Seq

@@ -96,7 +96,7 @@ func (m *Machine) Apply(s Store, now int64, commands [][]byte) []any {
 	m.now = now
 	results := make([]any, len(commands))
 	for i, b := range commands {
-		results[i] = m.apply(s, now, b)
+		results[i] = m.apply(s, b)
 	}
 	m.flush(s)
 	m.facts = facts{}
@@ -111,7 +111,7 @@ func (m *Machine) Take() []Published {
 	return p
 }
 
-func (m *Machine) apply(s Store, now int64, b []byte) Result {
+func (m *Machine) apply(s Store, b []byte) Result {
 	c, refusal := decodeCommand(b)
 	if refusal == nil {
 		refusal = c.newer()
@@ -145,9 +145,14 @@ func (m *Machine) apply(s Store, now int64, b []byte) Result {
 	if refusal := m.misplaced(s, &c, room); refusal != nil {
 		return Result{Refusal: refusal}
 	}
+	return m.commit(s, room, &c)
+}
+
+// commit applies a command to a room that is in this group, and stores its event.
+func (m *Machine) commit(s Store, room *cached, c *Command) Result {
 	m.facts = facts{m, s, room}
 	created := room.state.Access == 0
-	state, out := room.state.apply(&c, now, &m.facts)
+	state, out := room.state.apply(c, m.now, &m.facts)
 	if out.Refusal == nil {
 		out.Ack.Epoch += m.renewed(s)
 	}
@@ -159,11 +164,16 @@ func (m *Machine) apply(s Store, now int64, b []byte) Result {
 	if created {
 		m.countRooms(s, 1)
 	}
+	who := out.Person
+	demoted := c.Options&AppointSuccessor != 0 && who.User != "" && who.Role < Owner && m.facts.Standing(who.User).Role == Owner
 	m.store(s, room, &out)
 	told := room.state.tells(&out.Event)
 	m.owes(s, room, Inboxes, told)
 	m.markConsumers(s, room, c.Consumers)
 	m.published = append(m.published, Published{ID: room.id, Seq: out.Event.Seq, Data: m.data, Told: told, Owed: m.owes(s, room, Webhooks, c.Owed), Consumers: c.Consumers})
+	if demoted {
+		m.appointSuccessor(s, room, c, who.User)
+	}
 	return Result{Ack: out.Ack}
 }
 

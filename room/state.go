@@ -138,14 +138,20 @@ func (s State) apply(c *Command, now int64, f Facts) (State, Outcome) {
 		}
 		c = told
 	}
+	if s.Access != 0 {
+		c.resolve(f)
+	}
 	payload := c.payload()
 	if s.Access != 0 && !c.Kind.notes() {
 		if old, ok := f.Receipt(c.User, c.ClientMsgID); ok {
-			if !c.repeats(payload, old.Payload) {
+			if !c.isRetry(payload, old) {
 				return s, Outcome{Refusal: refuse(CodeConflict, "client_msg_id %s was already used for a different command, at seq %d", c.ClientMsgID, old.Seq)}
 			}
 			return s, Outcome{Ack: old.ack(s.Epoch, true)}
 		}
+	}
+	if c.Options&RetryOnly != 0 {
+		return s, Outcome{Refusal: refuse(CodeNotFound, "no earlier command has the client_msg_id %s", c.ClientMsgID)}
 	}
 	before := s
 	if c.Detail.past() && !c.replay {
@@ -170,6 +176,9 @@ func (s State) apply(c *Command, now int64, f Facts) (State, Outcome) {
 	s.Digest = s.chain(c, payload)
 
 	receipt := Receipt{Seq: s.Head, MsgID: newMsgID(s.TS, s.Digest), Payload: payload}
+	if c.Options&Rewritten != 0 {
+		receipt.Payload = anyPayload
+	}
 	ack := receipt.ack(s.Epoch, false)
 	return s, Outcome{
 		Ack: ack,

@@ -54,6 +54,10 @@ func Look(r Reader, decode func([]byte) (Event, error), id ID, user string, c Co
 	}
 	t.head = t.state.Head
 	t.since = max(min(c.Read, t.head), t.head-min(t.head, toldEvents))
+	if from := min(t.head, max(c.Read, t.state.Cut)); c.OwnMore > 0 && t.head-from <= maxRecount {
+		t.since, c.Own, c.OwnMore, c.OwnUpto = from, nil, 0, 0 // the inbox lists only some of them
+	}
+	t.deleted = t.deletedBetween(min(t.head, max(c.Read, c.OwnUpto, t.state.Cut)), t.head)
 	t.to[user], t.hidden = nil, c.Hidden
 	t.tell()
 	return c.hear(&t.to[user].Conversation)
@@ -75,6 +79,7 @@ type telling struct {
 	names              map[string]bool // who is to hear of it,
 	least              Role            // as are all who have this role; 0 = nobody else
 	gone               []uint64        // messages that called somebody, and were taken back
+	deleted            []uint64        // counted messages that were deleted
 	to                 map[string]*listener
 	hidden             Hidden // from the one who asks
 }
@@ -104,7 +109,8 @@ func (t *telling) meet() {
 		}
 		retitled = retitled || e.Kind == Recall && inInboxes(e.Detail.Key)
 		t.about(e)
-		if len(t.gone) >= toldEvents {
+		t.deleted = append(t.deleted, t.deletedBy(e)...)
+		if len(t.gone) >= toldEvents || len(t.deleted) >= toldEvents {
 			t.head = e.Seq
 		}
 		return e.Seq < t.head
@@ -115,6 +121,8 @@ func (t *telling) meet() {
 		t.least = Member
 		if uint64(s.Members)+went+more > KeptMembers { // it was larger, and told less
 			t.since -= min(t.since, ownEvery)
+			t.deleted = t.deletedBetween(max(min(s.Cut, t.head), t.head-min(t.head, maxRecount)), t.head)
+			t.deleted = t.deleted[max(0, len(t.deleted)-toldEvents):]
 		}
 	case uint64(s.Members) <= KeptMembers+came+more: // it has just become too large for that, and says so
 		t.least = Member
@@ -206,6 +214,13 @@ func (t *telling) tell() {
 		t.hear(e)
 		return true
 	})
+	for _, c := range t.to {
+		if c.reads && len(t.deleted) > 0 {
+			c.Own = append(c.Own, t.deleted...)
+			slices.Sort(c.Own)
+			c.Own = slices.Compact(after(c.Own, c.Read))
+		}
+	}
 }
 
 // toldBytes bounds what is in memory of the events that are looked at.

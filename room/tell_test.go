@@ -61,7 +61,7 @@ func TestLargeRoomTells(t *testing.T) {
 	}
 	w.does("user9", Command{Kind: Leave})
 	w.tell(t)
-	if one, other := w.of("user1"), w.of("user3"); one.Unreads() != 17 || other.Unreads() != 32 || !one.Kept {
+	if one, other := w.of("user1"), w.of("user3"); one.Unreads() != 15 || other.Unreads() != 30 || !one.Kept {
 		t.Errorf("user1 has %d to read and user3 %d: %+v", one.Unreads(), other.Unreads(), one)
 	}
 }

@@ -1,6 +1,7 @@
 package room
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -20,6 +21,7 @@ type crowd struct {
 	own     map[string][]uint64 // which of them each user has said
 	calls   map[uint64]*Detail  // whom each message is for now, that was not taken back
 	called  map[string][]uint64 // which were for each user at some time; "" is everyone
+	deleted map[uint64]bool     // the events that a Recall has covered
 	readers map[string]*reader  // who is in it
 	left    map[string]bool     // who was, and is not
 	cut     uint64              // what was said up to this seq is not kept any more
@@ -28,7 +30,7 @@ type crowd struct {
 func newCrowd(room string) *crowd {
 	return &crowd{
 		id: ID{"acme", room}, count: []int{0}, own: map[string][]uint64{}, calls: map[uint64]*Detail{}, called: map[string][]uint64{},
-		readers: map[string]*reader{}, left: map[string]bool{},
+		readers: map[string]*reader{}, left: map[string]bool{}, deleted: map[uint64]bool{},
 	}
 }
 
@@ -52,6 +54,9 @@ func (k *crowd) hear(e Event) {
 		for seq := e.Detail.Target; seq <= max(e.Detail.Target, e.Detail.Upto); seq++ {
 			if e.Detail.Subject == "" || seq <= e.Seq && k.said[seq-1].User == e.Detail.Subject {
 				delete(k.calls, seq)
+				if seq < e.Seq && !e.Detail.erases() {
+					k.deleted[seq] = true
+				}
 			}
 		}
 	case Create, Join:
@@ -88,6 +93,11 @@ func (k *crowd) unread(user string) (messages int, mentions []uint64, were int) 
 	is := k.readers[user]
 	from := max(is.joined, is.read, k.cut)
 	messages = k.count[len(k.said)] - k.count[from] - len(after(k.own[user], from))
+	for seq := range k.deleted {
+		if seq > from && k.count[seq] > k.count[seq-1] && k.said[seq-1].User != user {
+			messages--
+		}
+	}
 	called := slices.Concat(k.called[user], k.called[""])
 	slices.Sort(called)
 	for _, seq := range after(slices.Compact(called), from) {
@@ -100,6 +110,19 @@ func (k *crowd) unread(user string) (messages int, mentions []uint64, were int) 
 		}
 	}
 	return messages, mentions, were
+}
+
+// preview returns the last message outside threads that is neither deleted nor past its TTL.
+func (k *crowd) preview() uint64 {
+	now := k.said[len(k.said)-1].TS
+	for seq := uint64(len(k.said)); seq > k.cut; seq-- {
+		e := k.said[seq-1]
+		d := cmp.Or(e.Detail, &Detail{})
+		if e.Kind.speaks() && d.Thread == 0 && !k.deleted[seq] && (d.TTL == 0 || e.TS+int64(d.TTL)*1000 > now) {
+			return seq
+		}
+	}
+	return 0
 }
 
 // keeps reports whether an inbox has the last of all mentions: it forgets what is before as many as it
@@ -248,7 +271,7 @@ func (u *unread) compare(s Reader, decode func([]byte) (Event, error), k *crowd,
 	inboxes, asking := map[string]Conversation{}, map[string]Conversation{}
 	for user := range k.readers {
 		c, _ := ConversationOf(s, decode, ID{"acme", InboxID(user)}, k.id.Room)
-		if inboxes[user] = c; !c.Kept {
+		if inboxes[user] = c; !c.Kept || c.OwnMore > 0 {
 			asking[user] = c
 		}
 	}
@@ -258,6 +281,9 @@ func (u *unread) compare(s Reader, decode func([]byte) (Event, error), k *crowd,
 		messages, called, were := k.unread(user)
 		if int(c.Unreads()) != messages || !keeps(c.Mentions, called, were) {
 			u.t.Fatalf("%s: %s has %d to read in %s and %v for them, and should have %d and %v", at, user, c.Unreads(), k.id.Room, c.Mentions, messages, called)
+		}
+		if last := k.preview(); c.Kept && c.Last.Seq != last {
+			u.t.Fatalf("%s: %s sees message %d as the last one in %s, and should see %d", at, user, c.Last.Seq, k.id.Room, last)
 		}
 		u.unread += messages
 		u.mentions += len(called)
@@ -278,9 +304,14 @@ func (u *unread) look(s Reader, decode func([]byte) (Event, error), k *crowd, in
 	for user := range inboxes {
 		t.to[user] = nil
 	}
+	t.deleted = t.deletedBetween(t.state.Cut, t.head)
 	t.tell()
 	n := 0
 	for user, c := range inboxes {
+		if c.OwnMore > 0 { // Look reads another range for each of these
+			inboxes[user] = Look(s, decode, k.id, user, c)
+			continue
+		}
 		inboxes[user] = c.hear(&t.to[user].Conversation)
 		if n++; n%100 == 1 && !reflect.DeepEqual(inboxes[user], Look(s, decode, k.id, user, c)) {
 			u.t.Fatalf("%s looks at %s and sees %+v, not %+v", user, k.id.Room, Look(s, decode, k.id, user, c), inboxes[user])

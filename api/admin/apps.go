@@ -19,8 +19,8 @@ type SetAppArgs struct {
 	ID  string
 	App string `arg:"app"`
 	// Settings have the form NAME=VALUE: edit, recall and keep in seconds (0 = no
-	// limit), keep_messages=NUMBER, guests=yes|no, devices=any|kind|one and
-	// origins=ORIGIN,.... Only operators may set sealed=yes|no, chat_page=yes|no and
+	// limit), keep_messages=NUMBER, guests=yes|no, devices=any|kind|one,
+	// reserved_rooms=PATTERN,... and origins=ORIGIN,.... Only operators may set sealed=yes|no, chat_page=yes|no and
 	// the quotas (see QuotaField). Settings that are not listed keep their values.
 	Settings []string `arg:"max=32"`
 }
@@ -48,6 +48,8 @@ type AppInfo struct {
 	Origins string `json:"origins"`
 	// ChatPage reports whether nodes serve the chat page for the app.
 	ChatPage bool `json:"chat_page,omitzero"`
+	// ReservedRooms lists the patterns of rooms that only the backend may create and delete.
+	ReservedRooms string `json:"reserved_rooms,omitzero"`
 	// Quota limits the app across the cluster. A zero field is unlimited.
 	Quota directory.Quota `json:"quota"`
 }

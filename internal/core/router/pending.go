@@ -68,6 +68,7 @@ func (rt *Router) Accept(c room.Command, generation uint64, done Done, later fun
 		rt.Submit(c, generation, done)
 		return
 	}
+	rt.setOptions(&c) // an older release may have to read the stored command
 	rt.pending.Accept(c, rt.cfg.Tracer.Published(&c, done), rt.cfg.Tracer.Settled(&c, later))
 }
 

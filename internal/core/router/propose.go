@@ -44,6 +44,9 @@ func (rt *Router) requireLevel(command []byte) error {
 	if room.UsesConsumers(command) {
 		return rt.cfg.Cluster.Require(directory.LevelConsumers, "using consumer offsets")
 	}
+	if room.UsesOptions(command) {
+		return rt.cfg.Cluster.Require(directory.LevelConsumers, "applying the current room rules")
+	}
 	if room.Erases(command) {
 		return rt.cfg.Cluster.Require(directory.LevelChat, "erasing reactions and settings, or moving or restoring such a room")
 	}

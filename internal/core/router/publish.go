@@ -57,6 +57,7 @@ func (rt *Router) Publish(c room.Command, generation uint64, done Done) {
 			return
 		}
 	}
+	rt.setOptions(&c)
 	if c.Rank == 0 {
 		c.Within = cluster.Window(app, c.Kind)
 	}

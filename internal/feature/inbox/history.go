@@ -35,7 +35,7 @@ func (s *Service) History(ctx context.Context, p relay.Peer, id room.ID, h *wire
 	}
 	page, err := s.cfg.Router.ReadOrCached(ctx, id, h, maxBytes)
 	if private, _ := room.Private(id.Room, ""); err == nil && private && h.Folded {
-		s.refreshConversations(ctx, id, page)
+		s.refreshConversations(ctx, id, h, page)
 		router.FitPage(page, h.Newest, maxBytes)
 	}
 	return page, err
@@ -69,12 +69,13 @@ func (s *Service) readWithoutHidden(ctx context.Context, id room.ID, h *wire.His
 
 // refreshConversations updates the stale entries of an inbox page from their rooms,
 // and drops those of deleted rooms.
-func (s *Service) refreshConversations(ctx context.Context, inbox room.ID, page *wire.Page) {
+func (s *Service) refreshConversations(ctx context.Context, inbox room.ID, h *wire.History, page *wire.Page) {
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	user := room.Parties(inbox.Room)[0]
 	var wg sync.WaitGroup
 	slots := make(chan struct{}, maxConcurrentRefreshes)
+	stored := badgeOf(page.Events)
 	for _, e := range page.Events {
 		if !needsRefresh(e) {
 			continue
@@ -83,8 +84,8 @@ func (s *Service) refreshConversations(ctx context.Context, inbox room.ID, page 
 		wg.Go(func() {
 			defer func() { <-slots }()
 			c := e.Detail.Conversation
-			h := &wire.History{Limit: router.HeadOnly, User: user, Conversation: c}
-			current, err := s.cfg.Router.Read(ctx, room.ID{App: inbox.App, Room: c.Room}, h, 0)
+			head := &wire.History{Limit: router.HeadOnly, User: user, Conversation: c}
+			current, err := s.cfg.Router.Read(ctx, room.ID{App: inbox.App, Room: c.Room}, head, 0)
 			if err == nil && current.Conversation != nil {
 				e.Detail.Conversation = current.Conversation
 			}
@@ -93,14 +94,28 @@ func (s *Service) refreshConversations(ctx context.Context, inbox room.ID, page 
 	}
 	wg.Wait()
 	page.Events = slices.DeleteFunc(page.Events, func(e *wire.Event) bool { return e.Detail.GetConversation().GetDeleted() })
+	if h.Newest && h.BeforeSeq == 0 { // only the first page has the badge
+		page.UnreadMessages = max(page.UnreadMessages, stored) - stored + badgeOf(page.Events)
+	}
+}
+
+// badgeOf returns what the entries of an inbox page contribute to the badge.
+func badgeOf(entries []*wire.Event) (unread uint64) {
+	now := time.Now().UnixMilli()
+	for _, e := range entries {
+		if c := e.Detail.GetConversation(); c != nil && !c.Archived && c.MutedUntilMs <= now {
+			unread += c.UnreadMessages
+		}
+	}
+	return unread
 }
 
 // needsRefresh reports whether an inbox entry can be stale: its room does not fan
-// out every update, or its last message is hidden and an earlier one may be visible.
+// out every update, it lists only some of the messages that do not count, or its last message is hidden and an earlier one may be visible.
 func needsRefresh(e *wire.Event) bool {
 	c := e.Detail.GetConversation()
 	if c == nil || c.Role == wire.Role_ROLE_INVITED || e.Kind == wire.Kind_KIND_LATER {
 		return false
 	}
-	return !c.Kept || c.Last == nil && len(c.Hidden) > 0 && (c.Hidden[0] > 1 || len(c.Hidden) > 2)
+	return !c.Kept || c.OwnMore > 0 || c.Last == nil && len(c.Hidden) > 0 && (c.Hidden[0] > 1 || len(c.Hidden) > 2)
 }

@@ -133,8 +133,11 @@ func (s *scheduler) send(ctx context.Context, d *room.Due) error {
 	if d.Event.Reword(dec.Text); dec.Err() != nil {
 		return dec.Err()
 	}
-	rt := s.cfg.Router
-	_, err := router.Await(ctx, func(done router.Done) { rt.Publish(d.Command(), rt.Generation(), done) })
+	rt, c := s.cfg.Router, d.Command()
+	if s.cfg.Cluster.Reserved(c.ID) {
+		c.Access = room.Members // so that the send creates no room
+	}
+	_, err := router.Await(ctx, func(done router.Done) { rt.Publish(c, rt.Generation(), done) })
 	late := s.cfg.Cluster.Now().Sub(time.UnixMilli(int64(d.Event.Detail.Until)))
 	if err != nil && shouldDropScheduled(wire.AsError(err), late) {
 		s.cfg.Log.Debug("dropping a scheduled message", "app", d.ID.App, "room", d.Event.Detail.Conversation.Room, "err", err)

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/text/unicode/norm"
+
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
@@ -37,7 +39,7 @@ func appInfo(a directory.App) admin.AppInfo {
 	return admin.AppInfo{
 		App: a.Name, Open: a.Open, Homes: a.Homes, EditS: cluster.Window(a, room.Edit), RecallS: cluster.Window(a, room.Recall),
 		Guests: a.Guests, KeepS: a.KeepS, KeepMessages: a.KeepMessages, Devices: cmp.Or(a.Devices, anyDevices),
-		Sealed: a.Sealed, Origins: a.Origins, ChatPage: a.ChatPage, Quota: a.Quota,
+		Sealed: a.Sealed, Origins: a.Origins, ChatPage: a.ChatPage, ReservedRooms: a.ReservedRooms, Quota: a.Quota,
 	}
 }
 
@@ -104,10 +106,12 @@ func applySetting(s *directory.Settings, setting string) error {
 		s.Devices = ""
 	case name == "devices":
 		s.Devices = value
+	case name == "reserved_rooms":
+		s.ReservedRooms = norm.NFC.String(strings.ReplaceAll(value, ", ", ",")) // room IDs are in this form
 	case name == "origins":
 		s.Origins = value
 	default:
-		return wire.Errorf(wire.CodeBadRequest, "invalid setting %q: must be edit=SECONDS, recall=SECONDS, keep=SECONDS, keep_messages=NUMBER, guests=yes|no, sealed=yes|no, chat_page=yes|no, origins=ORIGIN,… or devices=any|kind|one", setting)
+		return wire.Errorf(wire.CodeBadRequest, "invalid setting %q: must be edit=SECONDS, recall=SECONDS, keep=SECONDS, keep_messages=NUMBER, guests=yes|no, sealed=yes|no, chat_page=yes|no, reserved_rooms=PATTERN,…, origins=ORIGIN,… or devices=any|kind|one", setting)
 	}
 	return nil
 }

@@ -28,22 +28,29 @@ func (s *Service) intercept(c room.Command, generation uint64, next router.SendF
 	}
 	policy := s.policies.get(c.ID.App, hooks)
 	imported := c.Detail != nil && c.Detail.Sent != 0 // history does not trigger webhooks
-	c.Owed = !imported && subscribed(hooks, c.Kind)
+	c.Owed = !imported && (subscribed(hooks, c.Kind) || c.Options&room.AppointSuccessor != 0 && subscribed(hooks, room.Appoint))
 	checked := c.Rank != room.Owner && hasUserText(&c) // the app's backend is exempt
+	v := &verdict{enabled: s.cfg.Router.SupportsOptions()}
 	if checked {
+		filtered := c
 		var err error
-		if c.Content, err = policy.filter(c.Content); err != nil {
+		filtered.Content, err = policy.filter(c.Content)
+		if c, err = v.apply(c, filtered, err); err != nil {
 			done(nil, err)
 			return
 		}
+		done = v.report(done)
 	}
 	if len(policy.preSend) == 0 && !s.gate.Holds(lane) {
 		next(c, generation, done)
 		return
 	}
 	var ask hook.Ask
-	if checked && len(policy.preSend) > 0 {
-		ask = func(c room.Command) (room.Command, error) { return s.callPreSend(policy.preSend, c) }
+	if checked && len(policy.preSend) > 0 && v.rejection == nil {
+		ask = func(c room.Command) (room.Command, error) {
+			after, err := s.callPreSend(policy.preSend, c)
+			return v.apply(c, after, err)
+		}
 	}
 	s.gate.Pass(lane, c, generation, time.Since(policy.created) < policyGracePeriod, ask, next, done)
 }

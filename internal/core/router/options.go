@@ -1,0 +1,23 @@
+package router
+
+import (
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/room"
+)
+
+// SupportsOptions reports whether every replica understands room.Options.
+func (rt *Router) SupportsOptions() bool { return rt.cfg.Cluster.Supports(directory.LevelConsumers) }
+
+// setOptions selects the current rules for a client's command, or the older ones while the
+// feature level is lower. Imported history is stored exactly as it is described.
+func (rt *Router) setOptions(c *room.Command) {
+	switch c.Kind {
+	case room.React:
+		c.Options |= room.MergeReaction
+	case room.Leave, room.Kick, room.Ban, room.Appoint:
+		c.Options |= room.AppointSuccessor
+	}
+	if c.Options != 0 && (c.Detail != nil && c.Detail.Sent != 0 || !rt.SupportsOptions()) {
+		c.Options = 0
+	}
+}

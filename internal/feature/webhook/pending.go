@@ -1,0 +1,24 @@
+package webhook
+
+import "github.com/starling-im/starling/wire"
+
+// FilterPending applies an app's filters to sends that local subscribers see before their room is
+// reachable. It leaves out those that a filter rejects.
+func (s *Service) FilterPending(app string, p *wire.Pending) *wire.Pending {
+	if len(s.hooks(app)) == 0 {
+		return p
+	}
+	filtered := &wire.Pending{Follow: p.Follow, Ended: p.Ended}
+	for _, e := range p.Events {
+		text, err := s.Filter(app, e.Content)
+		if err != nil {
+			continue
+		}
+		if text != e.Content {
+			e = &wire.Event{User: e.User, Kind: e.Kind, Type: e.Type, TsMs: e.TsMs, ClientMsgId: e.ClientMsgId, Detail: e.Detail} // other subscribers share it
+			e.Content = text
+		}
+		filtered.Events = append(filtered.Events, e)
+	}
+	return filtered
+}

@@ -1,0 +1,39 @@
+package webhook
+
+import (
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// verdict applies the decision of filters and pre-send hooks to one command, such that a retry
+// still gets its first ack: the decision may have been another one then.
+type verdict struct {
+	enabled   bool // every replica understands room.Options
+	rejection error
+}
+
+// apply returns the command to send in place of before, given what a check made of it. A rejected
+// command is sent without its text, only to look up an earlier ack.
+func (v *verdict) apply(before, after room.Command, err error) (room.Command, error) {
+	switch {
+	case !v.enabled:
+	case err != nil && wire.Code(err) == wire.CodeRejected:
+		v.rejection = err
+		before.Options, before.Content = room.RetryOnly, ""
+		return before, nil
+	case err == nil && (after.Content != before.Content || after.Type != before.Type):
+		after.Options |= room.Rewritten
+	}
+	return after, err
+}
+
+// report returns a Done that reports the rejection if the room has no earlier ack.
+func (v *verdict) report(done router.Done) router.Done {
+	return func(ack *wire.Ack, err error) {
+		if v.rejection != nil && err != nil && !wire.AsError(err).Retryable {
+			err = v.rejection
+		}
+		done(ack, err)
+	}
+}

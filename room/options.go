@@ -1,0 +1,128 @@
+package room
+
+import "strings"
+
+// Options select rules that older releases do not have. A node sets them only once every replica
+// supports them, so a command without options is applied as it always was.
+//
+// Options decide which events a command becomes. They are not stored: the events are ordinary ones,
+// and a room that is rebuilt from its events is the same.
+type Options uint8
+
+const (
+	// KeepMentions gives an Edit the mentions that its message has now.
+	KeepMentions Options = 1 << iota
+	// MergeReaction gives a React the spelling that the message already has for the same emoji.
+	MergeReaction
+	// AppointSuccessor appoints a new owner if the command removes or demotes the last one.
+	AppointSuccessor
+	// Rewritten says that a filter or hook changed the text. Its payload then no longer identifies
+	// a retry, so the client_msg_id alone does.
+	Rewritten
+	// RetryOnly returns the ack of an earlier command with the same client_msg_id. If there is
+	// none, it is refused with CodeNotFound. It never creates an event.
+	RetryOnly
+
+	allOptions = RetryOnly<<1 - 1
+)
+
+// systemUser is the author of events that a room adds by itself.
+const systemUser = "starling/system"
+
+// UsesOptions reports whether an encoded command has options. Releases without them answer such a
+// command with newer_format.
+func UsesOptions(command []byte) bool { return len(command) > 0 && command[0] == optionsVersion }
+
+// cutOptions splits an encoded command into its options and the command that they wrap. inner is
+// nil if the options are missing or zero.
+func cutOptions(b []byte) (o Options, inner []byte) {
+	switch {
+	case !UsesOptions(b):
+		return 0, b
+	case len(b) < 2 || b[1] == 0:
+		return 0, nil
+	}
+	return Options(b[1]), b[2:]
+}
+
+// resolve applies KeepMentions and MergeReaction to c. A retry is resolved from its first event,
+// so that it has the same payload whatever has happened since.
+func (c *Command) resolve(f Facts) {
+	if c.Options&(KeepMentions|MergeReaction) == 0 || c.Kind != Edit && c.Kind != React {
+		return
+	}
+	var first Event
+	if receipt, ok := f.Receipt(c.User, c.ClientMsgID); ok {
+		first, _ = f.Said(receipt.Seq)
+	}
+	switch {
+	case c.Kind == Edit && c.Options&KeepMentions != 0:
+		if first.Seq == 0 {
+			first = currentVersion(f, c.Detail.Target)
+		}
+		c.Detail = c.Detail.mentioning(first.Detail)
+	case c.Kind == React && c.Options&MergeReaction != 0:
+		detail := *c.Detail
+		if first.Seq == 0 {
+			detail.Key = knownSpelling(f, c.User, &detail)
+		} else if first.Detail != nil && SameReaction(first.Detail.Key, detail.Key) {
+			detail.Key = first.Detail.Key
+		}
+		c.Detail = &detail
+	}
+}
+
+// currentVersion returns the last edit of a message, or the message itself.
+func currentVersion(f Facts, seq uint64) Event {
+	e, fold := f.Said(seq)
+	if n := len(fold.Edits); n > 0 {
+		e, _ = f.Said(fold.Edits[n-1])
+	}
+	return e
+}
+
+// knownSpelling returns the key under which the target message counts the reaction d. Older data
+// can have several spellings; then the one that the user has reacted with is preferred.
+func knownSpelling(f Facts, user string, d *Detail) string {
+	_, fold := f.Said(d.Target)
+	key, found := d.Key, false
+	for _, r := range fold.Reactions {
+		switch {
+		case !SameReaction(r.Key, d.Key):
+		case f.Reacted(d.Target, user, r.Key):
+			return r.Key
+		case !found:
+			key, found = r.Key, true
+		}
+	}
+	return key
+}
+
+// presentationSelectors removes the variation selectors that choose between the text and the emoji
+// form of a character.
+var presentationSelectors = strings.NewReplacer("\ufe0e", "", "\ufe0f", "")
+
+// SameReaction reports whether two reactions differ at most in emoji variation selectors.
+func SameReaction(a, b string) bool {
+	return presentationSelectors.Replace(a) == presentationSelectors.Replace(b)
+}
+
+// isRetry reports whether c repeats the command of a receipt with the same client_msg_id.
+func (c *Command) isRetry(payload [16]byte, old Receipt) bool {
+	return c.Options&(Rewritten|RetryOnly) != 0 || old.Payload == anyPayload || c.repeats(payload, old.Payload)
+}
+
+// anyPayload is the payload in the receipt of a Rewritten command.
+var anyPayload [16]byte
+
+// appointSuccessor appoints a new owner after cause has taken that role from a user, unless
+// another owner is left or no member qualifies.
+func (m *Machine) appointSuccessor(s Store, room *cached, cause *Command, former string) {
+	t := telling{Reader: s, id: room.id, state: room.state}
+	if successor := t.heir(former); successor != "" {
+		m.commit(s, room, &Command{
+			ID: room.id, User: systemUser, ClientMsgID: "successor-" + room.state.MsgID(), Kind: Appoint, Rank: Owner,
+			Detail: &Detail{Subject: successor, Role: Owner}, Owed: cause.Owed, Consumers: cause.Consumers,
+		})
+	}
+}

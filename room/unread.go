@@ -1,0 +1,49 @@
+package room
+
+import "encoding/binary"
+
+// An inbox counts unread messages as the difference of two message counts, less the messages in
+// Conversation.Own. That list holds every counted message that is not unread for the user: their
+// own, and those that were deleted.
+
+// maxRecount limits the events that Look reads to count exactly for one conversation.
+const maxRecount = 10_000
+
+// deletedBy returns the counted messages that a Recall has deleted.
+func (t *telling) deletedBy(recall *Event) (seqs []uint64) {
+	d := recall.Detail
+	if recall.Kind != Recall || d.erases() {
+		return nil
+	}
+	for seq := d.Target; seq <= max(d.Target, min(d.Upto, recall.Seq-1)); seq++ {
+		if loadFold(t, t.id, seq).Recalled == recall.Seq && t.isCounted(seq) {
+			seqs = append(seqs, seq)
+		}
+	}
+	return seqs
+}
+
+// deletedBetween returns the counted messages after one seq and up to another that are deleted. It
+// looks at the first maxRecount messages that were changed in any way.
+func (t *telling) deletedBetween(after, upto uint64) []uint64 {
+	var recalled, seqs []uint64
+	n := 0
+	t.Scan(appendSeqKey(nil, tableFold, t.id, after+1), appendSeqKey(nil, tableFold, t.id, upto+1), func(key, value []byte) bool {
+		if must(decodeFold(value)).Recalled != 0 {
+			recalled = append(recalled, seqOfKey(key))
+		}
+		n++
+		return n < maxRecount
+	})
+	for _, seq := range recalled {
+		if t.isCounted(seq) {
+			seqs = append(seqs, seq)
+		}
+	}
+	return seqs
+}
+
+// isCounted reports whether an event is a message that can be unread.
+func (t *telling) isCounted(seq uint64) bool { return t.counted(seq) > t.counted(seq-1) }
+
+func seqOfKey(key []byte) uint64 { return binary.BigEndian.Uint64(key[len(key)-8:]) }
