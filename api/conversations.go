@@ -89,6 +89,11 @@ func (service) UpdateConversation(ctx context.Context, r *apiv1.UpdateConversati
 	is := &wire.Conversation{
 		Room: r.Room, ReadSeq: r.ReadSeq, DeliveredSeq: r.DeliveredSeq, Unread: r.GetMarkedUnread(), Pinned: r.GetPinned(), Archived: r.GetArchived(), MutedUntilMs: max(0, millis(r.MutedUntil)), Hidden: hidden,
 	}
+	if r.ReadAll {
+		if is.ReadSeq, err = headOf(ctx, r.Room); err != nil {
+			return nil, err
+		}
+	}
 	if hidden != nil {
 		is.ReadSeq = max(is.ReadSeq, hidden[1])
 	}
@@ -104,7 +109,7 @@ func (service) UpdateConversation(ctx context.Context, r *apiv1.UpdateConversati
 		key string
 		set bool
 	}{
-		{room.MarkRead, r.ReadSeq > 0}, {room.MarkDelivered, r.DeliveredSeq > 0}, {room.MarkUnread, r.MarkedUnread != nil},
+		{room.MarkRead, r.ReadSeq > 0 || r.ReadAll}, {room.MarkDelivered, r.DeliveredSeq > 0}, {room.MarkUnread, r.MarkedUnread != nil},
 		{room.MarkPinned, r.Pinned != nil}, {room.MarkArchived, r.Archived != nil}, {room.MarkMuted, r.MutedUntil != nil},
 		{room.MarkHidden, hidden != nil},
 	} {

@@ -23,6 +23,15 @@ func eventAt(ctx context.Context, room string, seq uint64) (*wire.Event, error) 
 	return nil, errNoMessage(room, seq)
 }
 
+// headOf returns the seq of a room's last event.
+func headOf(ctx context.Context, room string) (uint64, error) {
+	page, err := history(ctx, &wire.History{Room: room, Limit: 1, Linearizable: true})
+	if err == nil && page.HeadSeq == 0 {
+		err = wire.Errorf(wire.CodeNotFound, "room %s does not exist", room)
+	}
+	return page.GetHeadSeq(), err
+}
+
 func errNoMessage(room string, seq uint64) error {
 	return wire.Errorf(wire.CodeNotFound, "message %d not found in room %s", seq, room)
 }

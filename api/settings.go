@@ -28,7 +28,7 @@ func appSet[A any](ctx context.Context, op admin.Op[A, []admin.AppInfo], args A)
 	i := infos[0]
 	return &apiv1.App{
 		App: i.App, Open: i.Open, Homes: i.Homes, Quota: &apiv1.Quota{Connections: i.Quota.Connections, Sends: i.Quota.Sends, Egress: i.Quota.Egress, Stored: i.Quota.Stored, Files: i.Quota.Files, FileSize: i.Quota.FileSize},
-		Settings: &apiv1.AppSettings{EditS: &i.EditS, RecallS: &i.RecallS, KeepS: &i.KeepS, KeepMessages: &i.KeepMessages, Guests: &i.Guests, Devices: &i.Devices, Sealed: &i.Sealed, Origins: &i.Origins},
+		Settings: &apiv1.AppSettings{EditS: &i.EditS, RecallS: &i.RecallS, KeepS: &i.KeepS, KeepMessages: &i.KeepMessages, Guests: &i.Guests, Devices: &i.Devices, Sealed: &i.Sealed, Origins: &i.Origins, ReservedRooms: &i.ReservedRooms, ChatPage: &i.ChatPage},
 	}, nil
 }
 

@@ -95,7 +95,7 @@ func (d *Detail) wire() *wire.Detail {
 	if !d.Sent.IsZero() {
 		is.SentMs = d.Sent.UnixMilli()
 	}
-	if d.Mentions != nil || d.Everyone != 0 {
+	if len(d.Mentions) > 0 || d.Everyone != 0 || d.Mentions != nil && d.Target != 0 {
 		is.Mentions = &wire.Mentions{Users: d.Mentions, Everyone: wire.Role(d.Everyone), Here: d.Here}
 	}
 	if is.SizeVT() == 0 {

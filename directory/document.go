@@ -237,6 +237,12 @@ func documentOf(c Change) document {
 		}
 		d.Groups, d.Group, d.Placement, d.Reconcile = c.AddGroups, c.PutGroup, c.Settle, c.Reconcile
 	}
+	d.raiseFormat(c)
+	return d
+}
+
+// raiseFormat raises the format of d to the oldest that can hold the values in c.
+func (d *document) raiseFormat(c Change) {
 	rules := append(rulesOf(append(c.Init.Apps, c.PutApp)), []Rule{c.PutRule.Rule, c.DeleteRule.Rule})
 	if classed(slices.Concat(c.Init.Groups, c.AddGroups), rules...) ||
 		d.Op == opGroupPut && c.PutGroup.ID == 0 {
@@ -254,7 +260,6 @@ func documentOf(c Change) document {
 	if slices.ContainsFunc(append(c.Init.Apps, c.PutApp, App{Settings: c.SetApp.Settings}, App{Settings: c.SetApp.Was}), App.needsFormat7) {
 		d.V = 7
 	}
-	return d
 }
 
 // brief leaves out lists that are there and empty, as Encode does.

@@ -31,6 +31,9 @@ func (s *Session) publish(id uint64, p *wire.Publish) {
 	if s.cfg.Peer.Guest || reserved {
 		access = room.Members // so that the send creates no room
 	}
+	if m := p.Detail.GetMentions(); m != nil && m.SizeVT() == 0 && p.Kind != wire.Kind_KIND_EDIT {
+		p.Detail.Mentions = nil // only in an edit does an empty list differ from none
+	}
 	c := room.Command{
 		ID: room.ID{App: s.cfg.Peer.App, Room: p.Room}, User: user, ClientMsgID: p.ClientMsgId,
 		Kind: room.Kind(p.Kind), Type: p.Type, Content: p.Content, Trace: string(p.Trace), Detail: p.Detail.Room(),

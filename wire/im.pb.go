@@ -1355,7 +1355,9 @@ type Detail struct {
 	// A reaction, or the name of a setting.
 	Key string `protobuf:"bytes,8,opt,name=key,proto3" json:"key,omitempty"`
 	// Reverses the action: remove a reaction, unpin or unban.
-	Undo     bool      `protobuf:"varint,9,opt,name=undo,proto3" json:"undo,omitempty"`
+	Undo bool `protobuf:"varint,9,opt,name=undo,proto3" json:"undo,omitempty"`
+	// In an edit: if omitted, the message keeps its mentions; if empty, they are
+	// cleared.
 	Mentions *Mentions `protobuf:"bytes,10,opt,name=mentions,proto3" json:"mentions,omitempty"`
 	// Suppresses notifications.
 	Silent bool `protobuf:"varint,11,opt,name=silent,proto3" json:"silent,omitempty"`
@@ -1519,12 +1521,13 @@ type Conversation struct {
 	ReadMessages uint64 `protobuf:"varint,9,opt,name=read_messages,json=readMessages,proto3" json:"read_messages,omitempty"`
 	// The last seq delivered to any of the user's devices.
 	DeliveredSeq uint64 `protobuf:"varint,10,opt,name=delivered_seq,json=deliveredSeq,proto3" json:"delivered_seq,omitempty"`
-	// The number of messages from other users after read_seq.
+	// The number of messages from other users after read_seq, without deleted
+	// ones.
 	UnreadMessages uint64 `protobuf:"varint,11,opt,name=unread_messages,json=unreadMessages,proto3" json:"unread_messages,omitempty"`
 	// The messages after read_seq that mention the user, at most 100.
 	Mentions []uint64 `protobuf:"varint,12,rep,packed,name=mentions,proto3" json:"mentions,omitempty"`
-	// The user's most recent own messages after read_seq. own_more counts the
-	// earlier ones, and own_upto is the last of those.
+	// The most recent messages after read_seq that are the user's own or were
+	// deleted. own_more counts the earlier ones, and own_upto is the last of those.
 	Own     []uint64 `protobuf:"varint,13,rep,packed,name=own,proto3" json:"own,omitempty"`
 	OwnMore uint64   `protobuf:"varint,14,opt,name=own_more,json=ownMore,proto3" json:"own_more,omitempty"`
 	OwnUpto uint64   `protobuf:"varint,15,opt,name=own_upto,json=ownUpto,proto3" json:"own_upto,omitempty"`

@@ -3225,13 +3225,14 @@ func (x *UserReaction) GetReaction() string {
 // EditMessageRequest replaces a message's text. Only the sender can edit a
 // message.
 type EditMessageRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Room          string                 `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
-	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
-	Content       string                 `protobuf:"bytes,3,opt,name=content,proto3" json:"content,omitempty"`
-	Mentions      *Mentions              `protobuf:"bytes,4,opt,name=mentions,proto3" json:"mentions,omitempty"`
-	ActAs         string                 `protobuf:"bytes,5,opt,name=act_as,json=actAs,proto3" json:"act_as,omitempty"`
-	ClientMsgId   string                 `protobuf:"bytes,6,opt,name=client_msg_id,json=clientMsgId,proto3" json:"client_msg_id,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Room    string                 `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
+	Seq     uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	Content string                 `protobuf:"bytes,3,opt,name=content,proto3" json:"content,omitempty"`
+	// Replaces the message's mentions. If omitted, they are kept; {} clears them.
+	Mentions      *Mentions `protobuf:"bytes,4,opt,name=mentions,proto3" json:"mentions,omitempty"`
+	ActAs         string    `protobuf:"bytes,5,opt,name=act_as,json=actAs,proto3" json:"act_as,omitempty"`
+	ClientMsgId   string    `protobuf:"bytes,6,opt,name=client_msg_id,json=clientMsgId,proto3" json:"client_msg_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4639,14 +4640,14 @@ type Conversation struct {
 	Room  string                 `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
 	// The user's role. Not set in rooms that need no membership.
 	Role Role `protobuf:"varint,2,opt,name=role,proto3,enum=starling.api.v1.Role" json:"role,omitempty"`
-	// The number of unread messages from other users.
+	// The number of unread messages from other users, without deleted ones.
 	Unread uint64 `protobuf:"varint,3,opt,name=unread,proto3" json:"unread,omitempty"`
 	// The number of unread messages that mention the user, up to 100.
 	Mentions uint32 `protobuf:"varint,4,opt,name=mentions,proto3" json:"mentions,omitempty"`
 	// The seq of the last event that the user has read.
 	ReadSeq uint64 `protobuf:"varint,5,opt,name=read_seq,json=readSeq,proto3" json:"read_seq,omitempty"`
-	// A preview of the last message: seq, user, type, time and the start of the
-	// content.
+	// A preview of the last message that was not deleted: seq, user, type, time
+	// and the start of the content.
 	Last *Message `protobuf:"bytes,6,opt,name=last,proto3" json:"last,omitempty"`
 	// The user pinned the conversation.
 	Pinned     bool                   `protobuf:"varint,7,opt,name=pinned,proto3" json:"pinned,omitempty"`
@@ -4802,8 +4803,11 @@ type UpdateConversationRequest struct {
 	// Hides this message for this user only. With hide_upto_seq, hides the range;
 	// hide_upto_seq alone hides everything up to that seq. Hidden messages count
 	// as read.
-	HideSeq       uint64 `protobuf:"varint,10,opt,name=hide_seq,json=hideSeq,proto3" json:"hide_seq,omitempty"`
-	HideUptoSeq   uint64 `protobuf:"varint,11,opt,name=hide_upto_seq,json=hideUptoSeq,proto3" json:"hide_upto_seq,omitempty"`
+	HideSeq     uint64 `protobuf:"varint,10,opt,name=hide_seq,json=hideSeq,proto3" json:"hide_seq,omitempty"`
+	HideUptoSeq uint64 `protobuf:"varint,11,opt,name=hide_upto_seq,json=hideUptoSeq,proto3" json:"hide_upto_seq,omitempty"`
+	// Marks the whole room as read, including mentions in threads. Replaces
+	// read_seq.
+	ReadAll       bool `protobuf:"varint,12,opt,name=read_all,json=readAll,proto3" json:"read_all,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4913,6 +4917,13 @@ func (x *UpdateConversationRequest) GetHideUptoSeq() uint64 {
 		return x.HideUptoSeq
 	}
 	return 0
+}
+
+func (x *UpdateConversationRequest) GetReadAll() bool {
+	if x != nil {
+		return x.ReadAll
+	}
+	return false
 }
 
 // GetPresenceRequest identifies a user.
@@ -6327,7 +6338,12 @@ type AppSettings struct {
 	Sealed *bool `protobuf:"varint,6,opt,name=sealed,proto3,oneof" json:"sealed,omitempty"`
 	// The allowed web origins, separated by commas, such as
 	// https://app.example.org. Empty means all.
-	Origins       *string `protobuf:"bytes,8,opt,name=origins,proto3,oneof" json:"origins,omitempty"`
+	Origins *string `protobuf:"bytes,8,opt,name=origins,proto3,oneof" json:"origins,omitempty"`
+	// The rooms that only the app's backend may create and delete: room IDs, or
+	// prefixes followed by *, separated by commas. Direct rooms are exempt.
+	ReservedRooms *string `protobuf:"bytes,9,opt,name=reserved_rooms,json=reservedRooms,proto3,oneof" json:"reserved_rooms,omitempty"`
+	// Every node serves the chat page for the app at /chat/APP/. Operators only.
+	ChatPage      *bool `protobuf:"varint,10,opt,name=chat_page,json=chatPage,proto3,oneof" json:"chat_page,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6416,6 +6432,20 @@ func (x *AppSettings) GetOrigins() string {
 		return *x.Origins
 	}
 	return ""
+}
+
+func (x *AppSettings) GetReservedRooms() string {
+	if x != nil && x.ReservedRooms != nil {
+		return *x.ReservedRooms
+	}
+	return ""
+}
+
+func (x *AppSettings) GetChatPage() bool {
+	if x != nil && x.ChatPage != nil {
+		return *x.ChatPage
+	}
+	return false
 }
 
 // Quota limits an app's resource use. 0 means unlimited.
@@ -9205,7 +9235,7 @@ const file_api_proto_rawDesc = "" +
 	" \x01(\bR\fmarkedUnread\x12/\n" +
 	"\x06access\x18\v \x01(\x0e2\x17.starling.api.v1.AccessR\x06access\x12\x14\n" +
 	"\x05title\x18\f \x01(\tR\x05title\x12\x18\n" +
-	"\apicture\x18\r \x01(\tR\apicture\"\xb5\x03\n" +
+	"\apicture\x18\r \x01(\tR\apicture\"\xd0\x03\n" +
 	"\x19UpdateConversationRequest\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x12\n" +
 	"\x04room\x18\x02 \x01(\tR\x04room\x12\x19\n" +
@@ -9219,7 +9249,8 @@ const file_api_proto_rawDesc = "" +
 	"\rclient_msg_id\x18\t \x01(\tR\vclientMsgId\x12\x19\n" +
 	"\bhide_seq\x18\n" +
 	" \x01(\x04R\ahideSeq\x12\"\n" +
-	"\rhide_upto_seq\x18\v \x01(\x04R\vhideUptoSeqB\x10\n" +
+	"\rhide_upto_seq\x18\v \x01(\x04R\vhideUptoSeq\x12\x19\n" +
+	"\bread_all\x18\f \x01(\bR\areadAllB\x10\n" +
 	"\x0e_marked_unreadB\t\n" +
 	"\a_pinnedB\v\n" +
 	"\t_archived\"(\n" +
@@ -9314,7 +9345,7 @@ const file_api_proto_rawDesc = "" +
 	"\x04open\x18\x03 \x01(\bR\x04open\x12\x17\n" +
 	"\akey_ids\x18\x04 \x03(\tR\x06keyIds\x128\n" +
 	"\bsettings\x18\x05 \x01(\v2\x1c.starling.api.v1.AppSettingsR\bsettings\x12,\n" +
-	"\x05quota\x18\x06 \x01(\v2\x16.starling.api.v1.QuotaR\x05quota\"\xea\x02\n" +
+	"\x05quota\x18\x06 \x01(\v2\x16.starling.api.v1.QuotaR\x05quota\"\xd9\x03\n" +
 	"\vAppSettings\x12\x1a\n" +
 	"\x06edit_s\x18\x01 \x01(\rH\x00R\x05editS\x88\x01\x01\x12\x1e\n" +
 	"\brecall_s\x18\x02 \x01(\rH\x01R\arecallS\x88\x01\x01\x12\x1a\n" +
@@ -9323,7 +9354,10 @@ const file_api_proto_rawDesc = "" +
 	"\x06guests\x18\x04 \x01(\bH\x04R\x06guests\x88\x01\x01\x12\x1d\n" +
 	"\adevices\x18\x05 \x01(\tH\x05R\adevices\x88\x01\x01\x12\x1b\n" +
 	"\x06sealed\x18\x06 \x01(\bH\x06R\x06sealed\x88\x01\x01\x12\x1d\n" +
-	"\aorigins\x18\b \x01(\tH\aR\aorigins\x88\x01\x01B\t\n" +
+	"\aorigins\x18\b \x01(\tH\aR\aorigins\x88\x01\x01\x12*\n" +
+	"\x0ereserved_rooms\x18\t \x01(\tH\bR\rreservedRooms\x88\x01\x01\x12 \n" +
+	"\tchat_page\x18\n" +
+	" \x01(\bH\tR\bchatPage\x88\x01\x01B\t\n" +
 	"\a_edit_sB\v\n" +
 	"\t_recall_sB\t\n" +
 	"\a_keep_sB\x10\n" +
@@ -9333,7 +9367,10 @@ const file_api_proto_rawDesc = "" +
 	"\b_devicesB\t\n" +
 	"\a_sealedB\n" +
 	"\n" +
-	"\b_origins\"\xa2\x01\n" +
+	"\b_originsB\x11\n" +
+	"\x0f_reserved_roomsB\f\n" +
+	"\n" +
+	"_chat_page\"\xa2\x01\n" +
 	"\x05Quota\x12 \n" +
 	"\vconnections\x18\x01 \x01(\x04R\vconnections\x12\x14\n" +
 	"\x05sends\x18\x02 \x01(\x04R\x05sends\x12\x16\n" +

@@ -78,7 +78,6 @@ var layers = map[string]int{
 	".":                   layerRoot,
 	"cmd/edge-node":       layerProgram,
 	"docs":                layerProgram,
-	"examples":            layerProgram,
 	"internal/mutants":    layerProgram,
 	"deploy/canary":       layerProgram,
 }

@@ -36,7 +36,8 @@ var skips = map[string]string{
 	"cmd/edge-node/netns_linux_test.go:newLAN":                      "only root may make network namespaces, with the tools of Debian's iproute2 and nftables",
 	"deploy/canary/prometheus_test.go:started":                      "only a real Prometheus can evaluate the queries: Debian's package prometheus",
 	"web/e2e/mesh_test.go:startMesh":                                "only a real browser can render the pages: Debian's chromium",
-	"web/e2e/map_test.go:tryMesh":                                   "the same",
+	"web/e2e/setup_test.go:setUp":                                   "only a real browser shows that it trusts the local CA: Debian's chromium and libnss3-tools",
+	"web/e2e/map_test.go:tryMesh":                                   "only a real browser can render the pages: Debian's chromium",
 	"web/e2e/ways_test.go:ownNetwork":                               "only root may make network namespaces",
 	"cmd/edge-node/sdk_test.go:testTypeScript":                      "the test needs Node, which building the Go program does not; the SDK's dist is committed",
 }

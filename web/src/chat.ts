@@ -92,7 +92,7 @@ export interface Room {
   /** Where a file is. */
   file(id: string): Promise<FileLinks>
   retry(line: Line): void
-  edit(line: Line, text: string): Promise<void>
+  edit(line: Line, text: string, mentions: string[]): Promise<void>
   recall(line: Line): Promise<void>
   react(line: Line, key: string): Promise<void>
   /** The user has seen all up to a line. */

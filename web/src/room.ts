@@ -212,8 +212,8 @@ export class MeshRoom implements Room {
     this.#say(this.#room.publish(failed.event))
   }
 
-  edit(line: Line, text: string) {
-    return this.#done(this.#room.edit(line.seq, text))
+  edit(line: Line, text: string, mentions: string[]) {
+    return this.#done(this.#room.edit(line.seq, text, { mentions }))
   }
 
   recall(line: Line) {

@@ -755,6 +755,7 @@ export declare class Room extends Emitter<RoomEvents> {
 	/** Has something said here at a time, within a year. Until then it stands in the inbox, where it can be taken back. */
 	later(content: string, at: Date, options?: SendOptions): Outgoing;
 	/** Gives a message of one's own another text. */
+	/** Without `mentions` the message keeps its mentions; an empty list clears them. */
 	edit(target: number, content: string, options?: Pick<Detail, "mentions" | "everyone" | "here">): Outgoing;
 	/** Takes a message back, or all up to another one. */
 	recall(target: number, upto?: number): Outgoing;

@@ -4365,7 +4365,7 @@ function detailOf(d) {
   return Object.fromEntries(Object.entries(all).filter(([, value]) => value));
 }
 function detailInit(d, conversation) {
-  const mentions = d.mentions?.length || d.everyone ? { users: [...d.mentions ?? []], everyone: roles.value(d.everyone), here: d.here ?? false } : void 0;
+  const mentions = d.mentions || d.everyone ? { users: [...d.mentions ?? []], everyone: roles.value(d.everyone), here: d.here ?? false } : void 0;
   return {
     targetSeq: BigInt(d.target ?? 0),
     uptoSeq: BigInt(d.upto ?? 0),
@@ -5202,6 +5202,7 @@ var Room = class extends Emitter {
     return this.#note({ ...options, content, kind: "later", until: at }, {});
   }
   /** Gives a message of one's own another text. */
+  /** Without `mentions` the message keeps its mentions; an empty list clears them. */
   edit(target, content, options = {}) {
     return this.publish({ ...options, kind: "edit", target, content });
   }

@@ -125,7 +125,7 @@ function detailOf(d: WireDetail): Detail {
 }
 
 export function detailInit(d: Detail, conversation?: MessageInitShape<typeof ConversationSchema>): MessageInitShape<typeof DetailSchema> {
-  const mentions = d.mentions?.length || d.everyone
+  const mentions = d.mentions?.length || d.everyone || (d.mentions && d.target)
     ? { users: [...(d.mentions ?? [])], everyone: roles.value(d.everyone), here: d.here ?? false }
     : undefined
   return {

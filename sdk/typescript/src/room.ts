@@ -142,6 +142,7 @@ export class Room extends Emitter<RoomEvents> {
   }
 
   /** Gives a message of one's own another text. */
+  /** Without `mentions` the message keeps its mentions; an empty list clears them. */
   edit(target: number, content: string, options: Pick<Detail, 'mentions' | 'everyone' | 'here'> = {}): Outgoing {
     return this.publish({ ...options, kind: 'edit', target, content })
   }

@@ -59,7 +59,7 @@ join or create rooms.
 the app's messages; see "edge-node apps content-key".`
 
 func (a *app) appsSetCommand() *cobra.Command {
-	var edit, recall, keep, devices, origins string
+	var edit, recall, keep, devices, origins, reserved string
 	var guests, sealed, chatPage bool
 	var messages uint32
 	cmd := &cobra.Command{
@@ -82,7 +82,7 @@ func (a *app) appsSetCommand() *cobra.Command {
 			for _, f := range []struct{ name, arg string }{
 				{"keep-messages", fmt.Sprintf("keep_messages=%d", messages)}, {"guests", "guests=" + yesNo(guests)},
 				{"sealed", "sealed=" + yesNo(sealed)}, {"devices", "devices=" + devices}, {"origins", "origins=" + origins},
-				{"chat-page", "chat_page=" + yesNo(chatPage)},
+				{"chat-page", "chat_page=" + yesNo(chatPage)}, {"reserved-rooms", "reserved_rooms=" + reserved},
 			} {
 				if cmd.Flags().Changed(f.name) {
 					settings = append(settings, f.arg)
@@ -105,6 +105,7 @@ func (a *app) appsSetCommand() *cobra.Command {
 	cmd.Flags().StringVar(&devices, "devices", "any", "connected devices allowed per user: any, kind (one of each kind) or one")
 	cli.Must(cmd.RegisterFlagCompletionFunc("devices", cobra.FixedCompletions([]string{"any", "kind", "one"}, cobra.ShellCompDirectiveNoFileComp)))
 	cmd.Flags().StringVar(&origins, "origins", "", "allowed browser origins, such as https://app.example.org,http://localhost:3000 (default: all)")
+	cmd.Flags().StringVar(&reserved, "reserved-rooms", "", "rooms that only the app's backend can create and delete, such as 'order-*,support'; '*' reserves all but direct rooms")
 	cmd.Flags().BoolVar(&chatPage, "chat-page", false, "serve the chat page for this app at /chat/APP/ on every node")
 	cmd.Flags().BoolVar(&sealed, "sealed", false, "reject messages on nodes that have no content key for the app")
 	cmd.Flags().BoolVar(&guests, "guests", false, "allow users without a token, with the permissions of non-members")

@@ -1,6 +1,7 @@
 package roomcmd
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -139,7 +140,7 @@ func (a *app) readCommand() *cobra.Command {
 				return err
 			}
 			defer c.Close()
-			e, err := c.Said(cmd.Context(), args[0], upto)
+			e, err := eventOrHead(cmd.Context(), c, args[0], upto)
 			if err != nil {
 				return err
 			}
@@ -171,18 +172,24 @@ func (a *app) hide(cmd *cobra.Command, u *cli.UserFlags, room string, from, upto
 		return err
 	}
 	defer c.Close()
-	if upto == 0 {
-		page, err := c.History(cmd.Context(), room, 0, 1, client.Linearizable())
-		if err != nil {
-			return err
-		}
-		upto = max(1, page.Head)
-	}
-	last, err := c.Said(cmd.Context(), room, upto)
+	last, err := eventOrHead(cmd.Context(), c, room, upto)
 	if err != nil {
 		return err
 	}
 	return a.say(cmd, c, u, client.Hiding(u.Name, from, last))
+}
+
+// eventOrHead returns an event of a room, or its last one if seq is 0. The last event can be in a
+// thread, or change an earlier message.
+func eventOrHead(ctx context.Context, c *client.Client, room string, seq uint64) (client.Event, error) {
+	if seq == 0 {
+		page, err := c.History(ctx, room, 0, 1, client.Linearizable())
+		if err != nil {
+			return client.Event{}, err
+		}
+		seq = max(1, page.Head)
+	}
+	return c.Said(ctx, room, seq)
 }
 
 // flagCommand makes the command of what a conversation is or is not.

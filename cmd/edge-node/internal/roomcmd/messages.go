@@ -25,11 +25,7 @@ change is a room event, which "edge-node export" shows.`,
 	}
 	cmd.AddCommand(
 		a.listMessagesCommand(), a.sendMessageCommand(),
-		a.act(act{
-			use: "edit ROOM SEQ TEXT", short: "Edit a message", kind: client.KindEdit, args: []string{"SEQ", "TEXT"},
-			long: "Replace the text of a message. Users can edit their own messages.", example: "  edge-node messages edit lobby 12 'hello all' --as alice",
-			says: about(func(m *client.Message, rest []string) { m.Content = rest[0] }),
-		}),
+		a.editCommand(),
 		a.recallCommand(), a.hideCommand(),
 		a.act(act{
 			use: "react ROOM SEQ REACTION", short: "React to a message", kind: client.KindReact, args: []string{"SEQ", "REACTION"}, undo: "remove the reaction",

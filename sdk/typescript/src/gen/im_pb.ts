@@ -507,6 +507,9 @@ export type Detail = Message<"starling.v1.Detail"> & {
   undo: boolean;
 
   /**
+   * In an edit: if omitted, the message keeps its mentions; if empty, they are
+   * cleared.
+   *
    * @generated from field: starling.v1.Mentions mentions = 10;
    */
   mentions?: Mentions | undefined;
@@ -617,7 +620,8 @@ export type Conversation = Message<"starling.v1.Conversation"> & {
   deliveredSeq: bigint;
 
   /**
-   * The number of messages from other users after read_seq.
+   * The number of messages from other users after read_seq, without deleted
+   * ones.
    *
    * @generated from field: uint64 unread_messages = 11;
    */
@@ -631,8 +635,8 @@ export type Conversation = Message<"starling.v1.Conversation"> & {
   mentions: bigint[];
 
   /**
-   * The user's most recent own messages after read_seq. own_more counts the
-   * earlier ones, and own_upto is the last of those.
+   * The most recent messages after read_seq that are the user's own or were
+   * deleted. own_more counts the earlier ones, and own_upto is the last of those.
    *
    * @generated from field: repeated uint64 own = 13;
    */
