@@ -5,6 +5,7 @@ package docs_test
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -23,6 +24,7 @@ func makeAnApp(t *testing.T, page *document) {
 	app := run("app")
 	app.end(t)
 	app.wait(t, `"secret":`)
+	retryUntil(t, regexp.MustCompile("shop"), func() *terminal { return run("reserve") }) // once the feature level has risen
 	room := run("room")
 	room.end(t)
 	room.wait(t, `{"seq":"3"`)

@@ -35,6 +35,7 @@ func runInProduction(t *testing.T, page *document) {
 		t.Errorf("the chat page has status %s after it was turned off", off)
 	}
 
+	run("reserve").end(t)
 	run("tokens").end(t)
 	for _, name := range []string{"second", "third"} {
 		n := run(name)

@@ -4365,7 +4365,7 @@ function detailOf(d) {
   return Object.fromEntries(Object.entries(all).filter(([, value]) => value));
 }
 function detailInit(d, conversation) {
-  const mentions = d.mentions || d.everyone ? { users: [...d.mentions ?? []], everyone: roles.value(d.everyone), here: d.here ?? false } : void 0;
+  const mentions = d.mentions?.length || d.everyone || d.mentions && d.target ? { users: [...d.mentions ?? []], everyone: roles.value(d.everyone), here: d.here ?? false } : void 0;
   return {
     targetSeq: BigInt(d.target ?? 0),
     uptoSeq: BigInt(d.upto ?? 0),

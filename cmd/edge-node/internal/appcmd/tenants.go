@@ -89,7 +89,7 @@ func (a *app) appsSetCommand() *cobra.Command {
 				}
 			}
 			if len(settings) == 0 {
-				return cli.Usagef("no setting given: pass --edit, --recall, --keep, --keep-messages, --devices, --guests, --origins or --sealed")
+				return cli.Usagef("no setting given: pass --edit, --recall, --keep, --keep-messages, --devices, --guests, --origins, --reserved-rooms, --chat-page or --sealed")
 			}
 			answer, err := a.Query(cmd.Context(), admin.SetApp.Query(admin.SetAppArgs{ID: rand.Text(), App: args[0], Settings: settings}))
 			if err != nil {
