@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
-	"github.com/starling-im/starling/cmd/edge-node/internal/datacmd"
+	"github.com/starling-im/starling/cmd/edge-node/internal/importer"
 )
 
 // pastMessages are more than a room takes at once, so that an import can be killed on its way.
@@ -49,7 +49,7 @@ func TestImport(t *testing.T) {
 	}
 	_ = killed.Process.Kill()
 	_ = killed.Wait()
-	done := lines[datacmd.Imported](t, output(t, home, "", "import", past, "--json"))[0]
+	done := lines[importer.Result](t, output(t, home, "", "import", past, "--json"))[0]
 	if done.Present == 0 || done.Events == 0 || done.Present+done.Events != pastMessages+2 {
 		t.Errorf("begun again it has %+v", done)
 	}
@@ -61,7 +61,7 @@ func TestImport(t *testing.T) {
 	}
 
 	// The same under another name, since the first is taken.
-	copied := lines[datacmd.Imported](t, output(t, home, "", "import", file("copy.jsonl", strings.ReplaceAll(was, `"room":"team"`, `"room":"copy"`)), "--json"))[0]
+	copied := lines[importer.Result](t, output(t, home, "", "import", file("copy.jsonl", strings.ReplaceAll(was, `"room":"team"`, `"room":"copy"`)), "--json"))[0]
 	now := output(t, home, "", "export", "copy", "--json")
 	if copied.Events != pastMessages+2 || strings.Count(now, "\n") != pastMessages+2 {
 		t.Errorf("of an export there is %+v", copied)
@@ -84,13 +84,23 @@ func TestImport(t *testing.T) {
 		{`{"room":"team","user":"ann","text":"when?"}`, "line 1: ts is missing"},
 		{strings.Replace(more, "}", `,"detail":{"reply_to":7}}`, 1), "line 1: the event refers to seq 7"},
 		{strings.Replace(more, "}", `,"detail":{"mentions":["bob","bob"]}}`, 1), "line 1: bad_request: bob is mentioned twice"},
-		{strings.Replace(more, "ann", "", 1), "line 1: bad_request: user is empty"},
+		{strings.Replace(more, "ann", "", 1), "line 1: user is missing"},
 		{strings.Replace(more, "team", "nowhere\x7f", 1), "control character"},
 	} {
 		out, said, err := tried(t, home, "import", file("wrong.jsonl", x.text))
 		if err == nil || !strings.Contains(out+said, x.says) {
 			t.Errorf("of %s it says %q and %q, %v", x.text, out, said, err)
 		}
+	}
+	// Standard input is validated as a whole too: the valid first line must not be sent.
+	const piped = "\uFEFF" + `{"room":"piped","user":"ann","text":"hi","ts":1101000000}` + "\r\n"
+	invalid := program(t, home, "import", "-")
+	invalid.Stdin = strings.NewReader(piped + "no\r\n")
+	if err := invalid.Run(); err == nil {
+		t.Error("invalid standard input is accepted")
+	}
+	if got := output(t, home, piped, "import", "-"); got != "imported: 1 event in 1 room\n" {
+		t.Errorf("import of standard input printed %q", got)
 	}
 	m.stop(t)
 }

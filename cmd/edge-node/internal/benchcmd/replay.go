@@ -28,7 +28,7 @@ FILE has one JSON record per line and can be compressed with gzip:
 
   {"t":1101000000000,"room":"#ubuntu","from":"nick","kind":"message","text":"hi"}
 
-"t" is in Unix milliseconds, and "kind" is message, action, join or leave. Dialogue
+"t" is a Unix time or an RFC 3339 date. "kind" is message, action, join or leave. Dialogue
 records {"lang","src","dialog","turn","text"} also work; they use the room lang/<lang>
 and the user <src>-<turn mod 7>. The replay stops at the first invalid line and reports
 it.

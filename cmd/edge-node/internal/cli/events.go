@@ -226,28 +226,6 @@ func inBrackets(text string) string {
 	return " (" + text + ")"
 }
 
-// Parse is the other way of exportDetail.
-func (x *exportedDetail) Parse() (*client.Detail, error) {
-	d := &client.Detail{
-		Target: x.Target, Upto: x.Upto, ReplyTo: x.ReplyTo, Thread: x.Thread, Subject: x.Subject, Key: x.Key, Undo: x.Undo,
-		Mentions: x.Mentions, Here: x.Here, Silent: x.Silent, TTL: time.Duration(x.TTL) * time.Second,
-	}
-	var err error
-	if x.Role != "" {
-		d.Role, err = client.ParseRole(x.Role)
-	}
-	if x.Everyone != "" && err == nil {
-		d.Everyone, err = client.ParseRole(x.Everyone)
-	}
-	if x.Until != 0 {
-		d.Until = time.UnixMilli(x.Until)
-	}
-	if x.Sent != 0 {
-		d.Sent = time.UnixMilli(x.Sent)
-	}
-	return d, err
-}
-
 // ExportedConversation is a conversation as JSON, in the words of the protocol.
 type ExportedConversation struct {
 	Room      string   `json:"room"`

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -15,6 +14,7 @@ import (
 	"github.com/starling-im/starling/backup"
 	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/internal/textfile"
 )
 
 func (a *app) backupCommand() *cobra.Command {
@@ -52,11 +52,11 @@ func (f *archiveFlags) flags(cmd *cobra.Command, at, usage string) {
 func (f *archiveFlags) open() (*backup.Archive, error) {
 	var key *backup.Key
 	if f.key != "" {
-		text, err := os.ReadFile(f.key)
+		lines, err := textfile.Lines(f.key)
 		if err != nil {
 			return nil, err
 		}
-		if key, err = backup.ReadKey(string(text)); err != nil {
+		if key, err = backup.ReadKey(strings.Join(lines, "\n")); err != nil {
 			return nil, fmt.Errorf(`%s does not contain a key from "edge-node backup key": %w`, f.key, err)
 		}
 	}

@@ -4,101 +4,180 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
-	"github.com/starling-im/starling/cmd/edge-node/internal/replay"
+	"github.com/starling-im/starling/cmd/edge-node/internal/importer"
 	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/wire"
 )
 
 const importLong = `Import message history from another chat system, with the original authors and
 timestamps. Imported messages do not trigger webhooks or count as unread.
 
-FILE has one JSON event per line and can be compressed with gzip. The events of each
-room must be in time order. You can import the output of "edge-node export --json", or a
-file like this:
+FILE has one JSON event per line, or a JSON array of events. It can be compressed with
+gzip, and "-" means standard input. The events of each room must be in time order. You
+can import the output of "edge-node export --json", or a file like this:
 
   {"room":"team","kind":"create","access":"group","user":"ann","ts":1101000000000,"client_msg_id":"r1"}
   {"room":"team","kind":"join","user":"bob","ts":1101000000100,"client_msg_id":"j1"}
   {"room":"team","user":"ann","text":"hi","ts":1101000060000,"client_msg_id":"m1","seq":7}
   {"room":"team","user":"bob","text":"yes?","ts":1101000061000,"client_msg_id":"m2","seq":8,"detail":{"reply_to":7}}
 
-"ts" is in Unix milliseconds, and "kind" defaults to "message". An event needs "seq"
-only if another event refers to it; the numbers must increase within a room.
+"ts" is a Unix time in seconds, milliseconds, microseconds or nanoseconds, or an RFC 3339
+date. "kind" defaults to "message". An event needs "seq" only if a later event refers to
+it; any string or number that is unique in the room works. Convert the exports of Slack,
+Telegram, Discord, Mattermost and WhatsApp first: see docs/guide/migration.md.
 
-The command validates all lines before it sends any. Events are deduplicated by user and
-client_msg_id, so you can safely repeat an interrupted import.
+The command validates all lines before it sends any, and warns of unknown keys. Use
+--dry-run to see the warnings first, because an import cannot be corrected afterwards.
+Events are deduplicated by user and client_msg_id, so you can safely repeat an
+interrupted import.
 
 Import a room's history before users send messages to it, because a room rejects events
 that are older than its latest event. If a room rejects a line, the room's later lines
 are skipped, except for up to --window lines already in flight. Other rooms continue,
 and the exit status is 1.`
 
+// importOptions are the flags of import.
+type importOptions struct {
+	cli.UserFlags
+	window int
+	zone   string
+	dryRun bool
+}
+
 func (a *app) importCommand() *cobra.Command {
-	u, window := cli.UserFlags{}, 1024
+	var o importOptions
 	cmd := &cobra.Command{
 		Use: "import FILE", Short: "Import message history from another chat system", GroupID: cli.GroupChat, Long: importLong,
-		Example:           "  edge-node import history.jsonl.gz --app demo\n  edge-node import team.jsonl --json",
+		Example:           "  edge-node import history.jsonl.gz --app demo\n  edge-node import team.jsonl --dry-run\n  ./convert.sh | edge-node import - --json",
 		Args:              cli.RequireArgs("FILE"),
-		ValidArgsFunction: cli.CompleteFile("jsonl", "gz"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if window < 1 || window > cli.MaxWindow {
-				return cli.Usagef("invalid --window %d: must be between 1 and %d", window, cli.MaxWindow)
-			}
-			mesh, with, err := a.UserConnection(cmd.Context(), &u, edge.Claims{User: cli.ServerUser, ActAs: "*"})
-			if err != nil {
-				return err
-			}
-			if err := checkPast(args[0], u.AppOf(mesh)); err != nil {
-				return fmt.Errorf("nothing was imported: %w", err)
-			}
-			with.InFlight = window
-			c, err := a.Dial(cmd.Context(), mesh, with)
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			return a.importFile(cmd.Context(), c, args[0])
-		},
+		ValidArgsFunction: cli.CompleteFile("jsonl", "json", "gz"),
+		RunE:              func(cmd *cobra.Command, args []string) error { return a.importFile(cmd.Context(), &o, args[0]) },
 	}
-	u.AddFlags(a.App, cmd)
-	cmd.Flags().IntVar(&window, "window", window, "maximum unacknowledged events")
+	o.AddFlags(a.App, cmd)
+	cmd.Flags().IntVar(&o.window, "window", 1024, "maximum unacknowledged events")
+	cmd.Flags().StringVar(&o.zone, "time-zone", "", "time zone of dates that have no UTC offset, such as UTC or Europe/Berlin")
+	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "validate the file and send nothing")
+	cli.Must(cmd.RegisterFlagCompletionFunc("time-zone", cobra.NoFileCompletions))
 	return cmd
 }
 
-// importFile sends the lines of a file that was checked.
-func (a *app) importFile(ctx context.Context, c *client.Client, path string) error {
-	records, err := replay.Open(path)
+func (a *app) importFile(ctx context.Context, o *importOptions, path string) (err error) {
+	if o.window < 1 || o.window > cli.MaxWindow {
+		return cli.Usagef("invalid --window %d: must be between 1 and %d", o.window, cli.MaxWindow)
+	}
+	var opts importer.Options
+	if o.zone != "" {
+		if opts.Zone, err = time.LoadLocation(o.zone); err != nil {
+			return cli.Usagef("invalid --time-zone %q: must be UTC or a zone that this machine knows, such as Europe/Berlin", o.zone)
+		}
+	}
+	mesh, with, err := a.UserConnection(ctx, &o.UserFlags, edge.Claims{User: cli.ServerUser, ActAs: "*"})
 	if err != nil {
 		return err
 	}
-	defer records.Close()
-	i := newImporter(c)
-	stop := a.ShowProgress("import", func() (string, float64) { return i.progress(), records.Share() })
-	err = i.run(ctx, records)
+	with.InFlight = o.window
+	var c *client.Client
+	connect := func() (err error) { // as late as possible, so that an invalid file needs no running cluster
+		if c == nil {
+			c, err = a.Dial(ctx, mesh, with)
+		}
+		return err
+	}
+	defer func() {
+		if c != nil {
+			c.Close()
+		}
+	}()
+	src, err := importer.Open(ctx, path, a.Stdin)
+	if err != nil {
+		return fmt.Errorf("nothing was imported: %w", err)
+	}
+	defer src.Close()
+	opts.App, opts.Now = o.AppOf(mesh), time.Now()
+	opts.RoomExists = func(room string) (bool, error) {
+		if err := connect(); err != nil {
+			return false, err
+		}
+		_, err := admin.ShowRoom.Call(ctx, c, admin.ShowRoomArgs{Room: room})
+		return wire.Code(err) != wire.CodeNotFound, nil // after another error, the room itself decides
+	}
+	summary, err := a.validateImport(ctx, src, opts)
+	switch {
+	case err != nil:
+		return fmt.Errorf("nothing was imported: %w", err)
+	case o.dryRun && a.JSON:
+		return a.PrintJSON(summary)
+	case o.dryRun:
+		_, err = fmt.Fprintf(a.Stdout, "valid: %s in %s\n", cli.Plural(summary.Events, "event"), cli.Plural(summary.Rooms, "room"))
+		return err
+	}
+	if err := connect(); err != nil {
+		return err
+	}
+	return a.sendImport(ctx, c, src, opts)
+}
+
+// validateImport validates a file, and prints its warnings or its invalid lines.
+func (a *app) validateImport(ctx context.Context, src *importer.Source, opts importer.Options) (importer.Summary, error) {
+	stop := a.ShowProgress("import", func() (string, float64) { return "validating", src.Progress() })
+	summary, err := importer.Validate(ctx, src, opts)
 	stop()
-	done := i.end()
+	for _, warning := range summary.Warnings {
+		a.Warn(cli.Printable(warning))
+	}
+	invalid, ok := errors.AsType[*importer.InvalidError](err)
+	if !ok {
+		return summary, err
+	}
+	if len(invalid.Problems) == 1 {
+		return summary, errors.New(cli.Printable(err.Error()))
+	}
+	for _, problem := range invalid.Problems {
+		fmt.Fprintln(a.Stderr, cli.Printable(problem.Error()))
+	}
+	if invalid.Truncated {
+		return summary, fmt.Errorf("validation stopped after %d invalid lines", len(invalid.Problems))
+	}
+	return summary, fmt.Errorf("%d lines are invalid", len(invalid.Problems))
+}
+
+// sendImport sends a validated file and prints the result.
+func (a *app) sendImport(ctx context.Context, c *client.Client, src *importer.Source, opts importer.Options) error {
+	sender, start := importer.NewSender(c), time.Now()
+	stop := a.ShowProgress("import", func() (string, float64) {
+		result := sender.Result()
+		n := result.Events + result.Present
+		return fmt.Sprintf("%d events, %.0f/s", n, float64(n)/time.Since(start).Seconds()), src.Progress()
+	})
+	err := sender.Run(ctx, src, opts)
+	stop()
+	result := sender.Result()
 	switch {
 	case errors.Is(err, context.Canceled):
-		return fmt.Errorf("import interrupted after %s; run the same command again to resume", cli.Plural(done.Events+done.Present, "event"))
+		return fmt.Errorf("import interrupted after %s; run the same command again to resume", cli.Plural(result.Events+result.Present, "event"))
 	case err != nil:
 		return fmt.Errorf("%w (run the same command again to resume)", err)
 	}
 	if a.JSON {
-		err = a.PrintJSON(done)
+		err = a.PrintJSON(result)
 	} else {
-		_, err = fmt.Fprintf(a.Stdout, "imported: %s in %s\n", cli.Plural(done.Events, "event"), cli.Plural(done.Rooms, "room"))
-		if done.Present > 0 {
-			fmt.Fprintf(a.Stdout, "already present: %s\n", cli.Plural(done.Present, "event"))
+		_, err = fmt.Fprintf(a.Stdout, "imported: %s in %s\n", cli.Plural(result.Events, "event"), cli.Plural(result.Rooms, "room"))
+		if result.Present > 0 {
+			fmt.Fprintf(a.Stdout, "already present: %s\n", cli.Plural(result.Present, "event"))
 		}
-		for _, f := range done.Failed {
+		for _, f := range result.Failed {
 			fmt.Fprintf(a.Stdout, "line %d, room %s: %s\n", f.Line, cli.Printable(f.Room), f.Why)
 		}
 	}
-	if err == nil && done.Failures > 0 {
-		err = errors.New(cli.PluralIs(done.Failures, "room") + " not fully imported")
+	if err == nil && result.Failures > 0 {
+		err = errors.New(cli.PluralIs(result.Failures, "room") + " not fully imported")
 	}
 	return err
 }

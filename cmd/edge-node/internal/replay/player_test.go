@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/cmd/edge-node/internal/jsonl"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -254,7 +255,7 @@ nonsense
 		}
 	}
 	for _, line := range []int{4, 5, 6} {
-		var bad *LineError
+		var bad *jsonl.Error
 		if _, err := r.Next(); !errors.As(err, &bad) || bad.Line != line || !strings.Contains(err.Error(), path) {
 			t.Errorf("got %v, want an error of line %d", err, line)
 		}
@@ -283,7 +284,7 @@ func TestDamagedFiles(t *testing.T) {
 	}{
 		"header.gz": {whole.String()[:5], "is not a valid gzip file"},
 		"cut.gz":    {whole.String()[:whole.Len()-9], "the compressed file is truncated"},
-		"long":      {strings.Repeat("x", maxLine+1), "line 1: the line is longer than 256 KiB"},
+		"long":      {`{"text":"` + strings.Repeat("x", jsonl.MaxObjectBytes), "line 1: the line is longer than 256 KiB"},
 	} {
 		path := filepath.Join(t.TempDir(), name)
 		if err := os.WriteFile(path, []byte(tt.content), 0o600); err != nil {

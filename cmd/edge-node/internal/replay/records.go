@@ -1,61 +1,39 @@
 package replay
 
 import (
-	"bufio"
-	"compress/gzip"
-	"encoding/json"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
-	"strconv"
+	"strings"
 	"sync/atomic"
+	"time"
+
+	"github.com/starling-im/starling/cmd/edge-node/internal/jsonl"
+	"github.com/starling-im/starling/internal/textfile"
 )
 
 // A Record is one line of a recorded chat.
 type Record struct {
-	Line   int   // counted from 1
-	Millis int64 // when it was said, Unix time; 0 = unknown
+	Line   int   // counted from 1; unique, even if several records share a line
+	Millis int64 // when it was sent, in Unix milliseconds; 0 = unknown
 	Room   string
 	User   string
 	Kind   string // message, action, join or leave
 	Text   string
 }
 
-// A LineError says which line of the file is no record, and why.
-type LineError struct {
-	File string
-	Line int // counted from 1
-	Err  error
-}
-
-func (e *LineError) Error() string { return fmt.Sprintf("%s, line %d: %v", e.File, e.Line, e.Err) }
-func (e *LineError) Unwrap() error { return e.Err }
-
-// maxLine bounds a line of the file, in bytes: the largest content, escaped.
-const maxLine = 256 << 10
-
-// Records reads a file of records, plain or compressed with gzip.
+// Records reads a file of records in any form that package jsonl accepts.
 type Records struct {
 	file  *os.File
 	size  int64
 	read  atomic.Int64 // bytes of the file
-	lines *bufio.Scanner
-	line  int
-	raw   rawRecord
-}
-
-// rawRecord has the fields of both formats: chats with a time, room and
-// sender, and dialogues with a language, source and turn.
-type rawRecord struct {
-	T    int64  `json:"t"`
-	Room string `json:"room"`
-	From string `json:"from"`
-	Kind string `json:"kind"`
-	Text string `json:"text"`
-	Lang string `json:"lang"`
-	Src  string `json:"src"`
-	Turn int    `json:"turn"`
+	lines *jsonl.Reader
+	line  int // of the last record
+	times jsonl.TimeFormat
+	timed bool // a record had a time
 }
 
 // speakers is how many users share the turns of a dialogue.
@@ -63,90 +41,64 @@ const speakers = 7
 
 // Open opens a file of records.
 func Open(path string) (*Records, error) {
-	file, err := os.Open(path)
+	file, err := textfile.Open(path)
 	if err != nil {
 		return nil, err
 	}
-	r := &Records{file: file}
-	info, err := file.Stat()
-	if err == nil && info.IsDir() {
-		err = fmt.Errorf("%s is a folder; specify a file of records", path)
+	r := &Records{file: file, times: jsonl.TimeFormat{Zone: time.UTC}} // only the intervals matter
+	if info, err := file.Stat(); err == nil {
+		r.size = info.Size()
 	}
-	if err != nil {
+	if r.lines, err = jsonl.NewReader(path, &counted{file, &r.read}); err != nil {
 		_ = file.Close()
 		return nil, err
 	}
-	r.size = info.Size()
-	in := bufio.NewReaderSize(&counted{file, &r.read}, 64<<10)
-	var text io.Reader = in
-	if magic, _ := in.Peek(2); len(magic) == 2 && magic[0] == 0x1f && magic[1] == 0x8b {
-		z, err := gzip.NewReader(in)
-		if err != nil {
-			_ = file.Close()
-			return nil, fmt.Errorf("%s is not a valid gzip file: %w", path, err)
-		}
-		text = z
-	}
-	r.lines = bufio.NewScanner(text)
-	r.lines.Buffer(make([]byte, 0, 64<<10), maxLine)
 	return r, nil
 }
 
-// Next returns the next record, io.EOF after the last, and a *LineError for a
-// line that is none. Empty lines are passed over.
+// Next returns the next record, io.EOF after the last, and a *jsonl.Error for an invalid line.
 func (r *Records) Next() (Record, error) {
-	_, text, err := r.Line()
+	object, err := r.lines.Next()
 	if err != nil {
 		return Record{}, err
 	}
-	return r.parse(text)
+	r.line = max(r.line+1, r.lines.Position().Line)
+	rec, err := r.parse(jsonl.NewFields(object))
+	if err != nil {
+		return Record{}, r.lines.Wrap(err)
+	}
+	return rec, nil
 }
 
-// Line returns the next line that is not empty, which holds until the one after it, and its number;
-// its errors are those of Next.
-func (r *Records) Line() (number int, text []byte, err error) {
-	for r.lines.Scan() {
-		r.line++
-		if len(r.lines.Bytes()) > 0 {
-			return r.line, r.lines.Bytes(), nil
-		}
+// parse reads both formats: chats with a time, room and sender, and dialogues with a language,
+// source and turn. It also takes "user" and "ts", the names that import uses.
+func (r *Records) parse(f jsonl.Fields) (Record, error) {
+	hasText := f.Has("text")
+	rec := Record{Line: r.line, Room: f.ID("room"), User: f.ID("from"), Kind: strings.ToLower(strings.TrimSpace(f.Text("kind"))), Text: f.Text("text")}
+	if rec.User == "" {
+		rec.User = f.ID("user")
 	}
-	err = r.lines.Err()
-	switch {
-	case err == nil:
-		return r.line, nil, io.EOF
-	case errors.Is(err, io.ErrUnexpectedEOF):
-		err = fmt.Errorf("the compressed file is truncated: %w", err)
-	case errors.Is(err, bufio.ErrTooLong):
-		err = fmt.Errorf("the line is longer than %d KiB", maxLine>>10)
+	if rec.Millis = f.Time("t", r.times); rec.Millis == 0 {
+		rec.Millis = f.Time("ts", r.times)
 	}
-	r.line++
-	return r.line, nil, r.Wrong(err)
-}
-
-// Wrong is the error of the line that was read last.
-func (r *Records) Wrong(err error) error { return &LineError{r.file.Name(), r.line, err} }
-
-func (r *Records) parse(line []byte) (Record, error) {
-	r.raw = rawRecord{}
-	if err := json.Unmarshal(line, &r.raw); err != nil {
-		return Record{}, r.Wrong(err)
+	if rec.Millis != 0 && !r.timed { // a recording that starts near 0 counts milliseconds throughout
+		r.timed, r.times.Millis = true, rec.Millis < jsonl.EarliestMillis
 	}
-	raw := &r.raw
-	rec := Record{Line: r.line, Millis: raw.T, Room: raw.Room, User: raw.From, Kind: raw.Kind, Text: raw.Text}
-	if raw.Lang != "" && raw.Room == "" {
-		rec.Room = "lang/" + raw.Lang
-		rec.User = raw.Src + "-" + strconv.Itoa(raw.Turn%speakers)
-		rec.Kind = "message"
+	if lang := f.Text("lang"); lang != "" && rec.Room == "" {
+		rec.Room, rec.Kind = "lang/"+lang, "message"
+		rec.User = fmt.Sprintf("%s-%d", f.ID("src"), f.Count("turn", math.MaxInt64)%speakers)
 	}
-	if rec.Kind == "" {
-		rec.Kind = "message"
-	}
-	if rec.Room == "" || rec.User == "" {
-		return Record{}, r.Wrong(errors.New(`the record needs either "room" and "from", or "lang" and "src"`))
-	}
-	if _, ok := kinds[rec.Kind]; !ok {
-		return Record{}, r.Wrong(fmt.Errorf("invalid kind %q: must be message, action, join or leave", rec.Kind))
+	rec.Kind = cmp.Or(rec.Kind, "message")
+	_, known := kinds[rec.Kind]
+	switch unused := f.Unused(); {
+	case f.Err() != nil:
+		return rec, f.Err()
+	case rec.Room == "" || rec.User == "":
+		return rec, errors.New(`the record needs either "room" and "from", or "lang" and "src"`)
+	case !known:
+		return rec, fmt.Errorf("invalid kind %q: must be message, action, join or leave", rec.Kind)
+	case !hasText && len(unused) > 0 && (rec.Kind == "message" || rec.Kind == "action"):
+		return rec, fmt.Errorf(`the record has no "text", but the unknown keys %.40q`, unused[:min(len(unused), 8)])
 	}
 	return rec, nil
 }

@@ -1,0 +1,22 @@
+// Package importer imports message history from a file of JSON events.
+//
+// It reads the file twice. [Validate] finds every problem that the file shows, and sends nothing.
+// [Sender.Run] then sends the events. Both passes use the same planner, which applies the events
+// to a model of each room and numbers them. The sender maps these numbers to the sequence numbers
+// that the cluster assigns.
+package importer
+
+// The limits of one import. The planner needs about 100 bytes per event, plus the users, rooms
+// and reactions, but keeps no message text.
+const (
+	maxEvents = 20_000_000
+	maxRooms  = 1_000_000
+	// maxSpoolBytes limits the temporary copy of an input that can be read only once.
+	maxSpoolBytes = 16 << 30
+	// maxProblems is the number of invalid lines after which validation stops.
+	maxProblems = 20
+	// maxWarnings limits the distinct warnings.
+	maxWarnings = 50
+	// maxFailures limits Result.Failed.
+	maxFailures = 100
+)

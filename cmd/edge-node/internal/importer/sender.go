@@ -1,0 +1,176 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+
+	"github.com/starling-im/starling/client"
+)
+
+// Result is the outcome of an import.
+type Result struct {
+	Rooms   int `json:"rooms"`
+	Events  int `json:"events"`
+	Present int `json:"present"` // duplicates, and events that changed nothing
+	// Failed has the first rejected line of each room, up to maxFailures. Failures counts all such rooms.
+	Failed   []Failure `json:"failed"`
+	Failures int       `json:"failures"`
+}
+
+// Failure is a line that the cluster rejected.
+type Failure struct {
+	Line int    `json:"line"`
+	Room string `json:"room"`
+	Why  string `json:"why"`
+}
+
+// Client is the part of [client.Client] that a Sender uses.
+type Client interface {
+	Send(ctx context.Context, m client.Message, done func(client.Ack, error))
+}
+
+// Sender sends the events of a validated file, in order within each room.
+type Sender struct {
+	client Client
+
+	mu       sync.Mutex
+	answered *sync.Cond // signaled when a send completes
+	inFlight int
+	rooms    map[string]*sentRoom
+	result   Result
+}
+
+type sentRoom struct {
+	inFlight int
+	failed   bool
+	seqs     []uint64 // by number in the model; 0 until acknowledged, or if the room added no event
+}
+
+// NewSender returns a sender for one import.
+func NewSender(c Client) *Sender {
+	s := &Sender{client: c, rooms: map[string]*sentRoom{}, result: Result{Failed: []Failure{}}}
+	s.answered = sync.NewCond(&s.mu)
+	return s
+}
+
+// Run sends all events and waits for their outcomes. Rejected events are in [Sender.Result].
+func (s *Sender) Run(ctx context.Context, src *Source, opts Options) error {
+	p, err := newPlanner(src, opts)
+	for err == nil {
+		var events []*event
+		events, err = p.next(ctx)
+		for _, e := range events {
+			s.send(ctx, e)
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for s.inFlight > 0 {
+		s.answered.Wait()
+	}
+	if err == io.EOF {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// Result returns the outcome so far. It is safe to call during Run.
+func (s *Sender) Result() Result {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.result.Rooms = len(s.rooms)
+	return s.result
+}
+
+func (s *Sender) send(ctx context.Context, e *event) {
+	r, ok := s.prepare(e)
+	if !ok {
+		return
+	}
+	s.client.Send(ctx, e.Message, func(ack client.Ack, err error) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.inFlight--
+		r.inFlight--
+		s.record(r, e, ack, err)
+		s.answered.Broadcast()
+	})
+}
+
+// prepare translates the references of an event, and reports whether to send it.
+func (s *Sender) prepare(e *event) (*sentRoom, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := s.rooms[e.Room]
+	if r == nil {
+		r = &sentRoom{seqs: []uint64{0}}
+		s.rooms[e.Room] = r
+	}
+	if r.failed {
+		return nil, false
+	}
+	d := e.Detail
+	for d.Target < d.Upto && s.await(r, d.Target) == 0 { // a range shrinks to the events that the room added
+		d.Target++
+	}
+	for d.Target < d.Upto && s.await(r, d.Upto) == 0 {
+		d.Upto--
+	}
+	for _, ref := range [...]*uint64{&d.ReplyTo, &d.Thread, &d.Target, &d.Upto} {
+		if *ref == 0 {
+			continue
+		}
+		if *ref = s.await(r, *ref); *ref == 0 {
+			s.fail(r, e, "the event refers to a line that added no event to the room")
+		}
+	}
+	if r.failed {
+		return nil, false
+	}
+	if e.number != 0 {
+		r.seqs = append(r.seqs, 0)
+	}
+	s.inFlight++
+	r.inFlight++
+	return r, true
+}
+
+// await returns the seq that the room gave to an event, or 0 if it gave none. s.mu is held.
+func (s *Sender) await(r *sentRoom, number uint64) uint64 {
+	for r.seqs[number] == 0 && r.inFlight > 0 {
+		s.answered.Wait()
+	}
+	return r.seqs[number]
+}
+
+// record counts the outcome of a send. s.mu is held.
+func (s *Sender) record(r *sentRoom, e *event, ack client.Ack, err error) {
+	rejected, isRejected := errors.AsType[*client.Rejected](err)
+	switch {
+	case isRejected && e.changesNothing(rejected.Err.Code), err == nil && ack.Duplicate:
+		s.result.Present++
+	case isRejected:
+		s.fail(r, e, rejected.Err.Error())
+	case err != nil:
+		s.fail(r, e, fmt.Sprintf("%v (run the same command again to resume)", err))
+	default:
+		s.result.Events++
+	}
+	if err == nil && e.number != 0 {
+		r.seqs[e.number] = ack.Seq
+	}
+}
+
+// fail stops the import of a room. s.mu is held.
+func (s *Sender) fail(r *sentRoom, e *event, why string) {
+	if r.failed {
+		return
+	}
+	r.failed = true
+	if s.result.Failures++; len(s.result.Failed) < maxFailures {
+		s.result.Failed = append(s.result.Failed, Failure{e.position.Line, e.Room, why})
+	}
+}
