@@ -4,7 +4,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/textfile"
 	"github.com/starling-im/starling/keyset"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
@@ -180,7 +180,7 @@ func (c Config) addr() string {
 }
 
 func readKey(file string) ([]byte, error) {
-	text, err := os.ReadFile(file)
+	text, err := textfile.Read(file)
 	if err != nil {
 		return nil, &ConfigError{Field: "gossip_key", Problem: err.Error()}
 	}

@@ -161,6 +161,7 @@ var importers = map[string][]string{
 	"github.com/google/uuid":                 {"client"},
 	"github.com/spf13/cobra":                 {"cmd/edge-node"},
 	"github.com/spf13/pflag":                 {"cmd/edge-node"},
+	"go.yaml.in/yaml/v3":                     {"cmd/edge-node"},
 	"github.com/knadh/koanf":                 {"cmd/edge-node"},
 	"charm.land/bubbletea/v2":                {"cmd/edge-node"},
 	"charm.land/bubbles/v2":                  {"cmd/edge-node"},

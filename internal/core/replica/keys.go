@@ -4,16 +4,16 @@ import (
 	"bytes"
 	"context"
 	"log/slog"
-	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/configerr"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/textfile"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/seal"
 )
@@ -55,9 +55,11 @@ func (k *Keys) Load(ctx context.Context) (err error) {
 		ctx, cancel := context.WithTimeout(ctx, keyCommandTimeout)
 		defer cancel()
 		field = "content_keys_from"
-		text, err = exec.CommandContext(ctx, program[0], program[1:]...).Output()
+		if text, err = exec.CommandContext(ctx, program[0], program[1:]...).Output(); err == nil {
+			text, err = textfile.Decode("the output of "+program[0], text)
+		}
 	} else if k.cfg.File != "" {
-		text, err = os.ReadFile(k.cfg.File)
+		text, err = textfile.Read(k.cfg.File)
 	} else {
 		return nil
 	}
@@ -84,12 +86,46 @@ func (k *Keys) Load(ctx context.Context) (err error) {
 
 // Run reloads the keys periodically until ctx ends.
 func (k *Keys) Run(ctx context.Context) error {
-	for backoff.Sleep(ctx, keyReloadInterval); ctx.Err() == nil; backoff.Sleep(ctx, keyReloadInterval) {
-		if err := k.Load(ctx); err != nil {
-			k.cfg.Log.Warn("cannot reload the content keys; keeping the current ones", "err", err)
+	if k.Ring() == nil {
+		return nil // no source is configured
+	}
+	if len(k.Ring().Apps()) == 0 {
+		k.cfg.Log.Warn("the content keys are configured but empty; no content is encrypted")
+	}
+	reload := time.NewTicker(keyReloadInterval)
+	defer reload.Stop()
+	var unused []string
+	for {
+		changed := k.cfg.Cluster.Changed()
+		unused = k.reportUnused(unused)
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-changed:
+		case <-reload.C:
+			if err := k.Load(ctx); err != nil {
+				k.cfg.Log.Warn("cannot reload the content keys; keeping the current ones", "err", err)
+			}
 		}
 	}
-	return nil
+}
+
+// reportUnused returns the apps that have a key but do not exist, and logs those that are not in
+// reported. Such a key is no error, because operators add the key before they create the app.
+func (k *Keys) reportUnused(reported []string) (unused []string) {
+	state := k.cfg.Cluster.State()
+	if len(state.Nodes()) == 0 { // the directory has not arrived yet
+		return reported
+	}
+	for _, app := range k.Ring().Apps() {
+		if _, exists := state.App(app); exists {
+			continue
+		}
+		if unused = append(unused, app); !slices.Contains(reported, app) {
+			k.cfg.Log.Warn("a content key is for an app that does not exist; if the name is misspelled, the intended app is not encrypted", "app", app)
+		}
+	}
+	return unused
 }
 
 // Encrypt encrypts the user content of c, if its app has a key.

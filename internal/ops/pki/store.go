@@ -12,6 +12,7 @@ import (
 
 	"github.com/starling-im/starling/identity"
 	"github.com/starling-im/starling/internal/atomicfile"
+	"github.com/starling-im/starling/internal/textfile"
 )
 
 // SignerFolder is the folder, within a node's data folder, with the certificate
@@ -22,7 +23,7 @@ func readCredentials(caFile, certFile, keyFile string) (identity.Credentials, er
 	var pems [3][]byte
 	for i, name := range []string{caFile, certFile, keyFile} {
 		var err error
-		if pems[i], err = os.ReadFile(name); err != nil {
+		if pems[i], err = textfile.ReadPEM(name); err != nil {
 			return identity.Credentials{}, err
 		}
 	}
@@ -54,11 +55,11 @@ func (s *authorities) load() error {
 		return err
 	}
 	for _, keyFile := range keyFiles {
-		key, err := os.ReadFile(keyFile)
+		key, err := textfile.ReadPEM(keyFile)
 		if err != nil {
 			return err
 		}
-		chain, err := os.ReadFile(strings.TrimSuffix(keyFile, ".key") + ".crt")
+		chain, err := textfile.ReadPEM(strings.TrimSuffix(keyFile, ".key") + ".crt")
 		if err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/configerr"
+	"github.com/starling-im/starling/internal/textfile"
 )
 
 const (
@@ -33,7 +34,7 @@ func (w *webFiles) load() (changed bool, err error) {
 	if w.certFile == "" {
 		return false, nil
 	}
-	next, err := tls.LoadX509KeyPair(w.certFile, w.keyFile)
+	next, err := textfile.LoadX509KeyPair(w.certFile, w.keyFile)
 	if err != nil {
 		return false, &configerr.Error{Field: "web", Problem: "cannot be used: " + err.Error()}
 	}

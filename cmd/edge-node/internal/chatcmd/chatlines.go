@@ -2,6 +2,7 @@ package chatcmd
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/internal/textfile"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -293,7 +295,7 @@ func readLines(ctx context.Context, r io.Reader) <-chan inputLine {
 	lines := make(chan inputLine)
 	go func() {
 		defer close(lines)
-		in := bufio.NewReaderSize(r, wire.Content+1)
+		in := bufio.NewReaderSize(textfile.Transcode(r), wire.Content+1)
 		for n := 1; ; n++ {
 			text, err := readLine(in)
 			if errors.Is(err, io.EOF) {
@@ -328,7 +330,7 @@ func readLine(in *bufio.Reader) (string, error) {
 		return "", err
 	}
 	if b[len(b)-1] == '\n' {
-		b = b[:len(b)-1]
+		b = bytes.TrimSuffix(b[:len(b)-1], []byte("\r"))
 	}
 	if !utf8.Valid(b) {
 		return "", errNotText

@@ -13,7 +13,7 @@ import (
 
 func TestReadLine(t *testing.T) {
 	long := strings.Repeat("x", wire.Content)
-	in := bufio.NewReaderSize(strings.NewReader("a b \n\n"+long+"\n"+long+"yy\nbad \xff\nlast"), wire.Content+1)
+	in := bufio.NewReaderSize(strings.NewReader("a b \r\n\n"+long+"\n"+long+"yy\nbad \xff\nlast"), wire.Content+1)
 	for _, want := range []struct {
 		text string
 		err  error

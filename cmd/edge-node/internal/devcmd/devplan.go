@@ -19,6 +19,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/textfile"
 )
 
 // Options are the flags of dev.
@@ -153,7 +154,7 @@ var errLocked = errors.New("is in use by another edge-node process")
 
 func (p *Plan) load(o Options) error {
 	path := filepath.Join(p.Dir, "dev.json")
-	b, err := os.ReadFile(path)
+	b, err := textfile.Read(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		p.devFile = newDevFile(o)

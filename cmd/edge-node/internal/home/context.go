@@ -17,6 +17,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/starling-im/starling/internal/textfile"
 )
 
 // Format is the version of the files that this package writes.
@@ -101,7 +103,7 @@ func Load(dir, name string) (*Context, error) {
 	if err != nil {
 		return nil, err
 	}
-	b, err := os.ReadFile(path)
+	b, err := textfile.Read(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf(`%w %q in %s: start a cluster with "edge-node dev", select another context with --context, or pass the data folder of a local node with --data`, ErrNone, name, dir)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/textfile"
 )
 
 // NodeFile is a node's configuration in its data folder, where run finds it.
@@ -21,11 +22,11 @@ const NodeFile = "node.yaml"
 
 // LoadAuthority reads DIR/NAME.crt and .key; fs.ErrNotExist if one is missing.
 func LoadAuthority(dir, name string) (*identity.Authority, error) {
-	chain, err := os.ReadFile(filepath.Join(dir, name+".crt"))
+	chain, err := textfile.ReadPEM(filepath.Join(dir, name+".crt"))
 	if err != nil {
 		return nil, err
 	}
-	key, err := os.ReadFile(filepath.Join(dir, name+".key"))
+	key, err := textfile.ReadPEM(filepath.Join(dir, name+".key"))
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +54,7 @@ func SaveAuthority(dir, name string, a *identity.Authority) error {
 // folder.
 func NodeKey(dir string) (*ecdsa.PrivateKey, error) {
 	path := filepath.Join(dir, "node.key")
-	text, err := os.ReadFile(path)
+	text, err := textfile.ReadPEM(path)
 	if err == nil {
 		return parseKey(path, text)
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/textfile"
 )
 
 // CheckNode says whether a node could start with a configuration. It reads the
@@ -50,7 +51,7 @@ func CheckNode(cfg starling.Config) error {
 func checkIdentity(t starling.TLS) error {
 	var pems [3][]byte
 	for i, name := range []string{t.CA, t.Cert, t.Key} {
-		b, err := os.ReadFile(name)
+		b, err := textfile.ReadPEM(name)
 		if err != nil {
 			return err
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/textfile"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/wire"
 )
@@ -99,7 +100,7 @@ func (o *joinOptions) secretText() (string, error) {
 		return "", cli.Usagef("cannot use --token with --token-file")
 	}
 	if o.tokenFile != "" {
-		text, err := os.ReadFile(o.tokenFile)
+		text, err := textfile.Read(o.tokenFile)
 		return strings.TrimSpace(string(text)), err
 	}
 	text := cmp.Or(o.token, os.Getenv(EnvPrefix+"TOKEN"))

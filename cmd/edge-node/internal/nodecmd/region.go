@@ -20,6 +20,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/textfile"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -153,7 +154,7 @@ func (r newRegion) keep(authority *identity.Authority) error {
 	if len(keys) == 0 {
 		return fmt.Errorf(`%w: %s; use a node that was created by "cluster init" or joined with a token from "join-token create --signer"`, ErrNoSigner, r.data)
 	}
-	text, err := os.ReadFile(filepath.Join(r.data, "ca.crt"))
+	text, err := textfile.ReadPEM(filepath.Join(r.data, "ca.crt"))
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package nodecmd
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -11,7 +10,6 @@ import (
 	"github.com/go-viper/mapstructure/v2"
 	"github.com/knadh/koanf/parsers/yaml"
 	"github.com/knadh/koanf/providers/env/v2"
-	"github.com/knadh/koanf/providers/file"
 	"github.com/knadh/koanf/providers/posflag"
 	"github.com/knadh/koanf/providers/structs"
 	"github.com/knadh/koanf/v2"
@@ -133,14 +131,15 @@ type loaded struct {
 // over defaults. path = "" means no file, environ is that of os.Environ.
 func loadConfig(path string, environ []string, flags *pflag.FlagSet) (*loaded, error) {
 	l := &loaded{values: koanf.New("."), from: make(map[string]string)}
-	if err := l.add(fromDefault, structs.Provider(starling.DefaultConfig(), "koanf"), nil); err != nil {
+	if err := l.add(fromDefault, structs.Provider(starling.DefaultConfig(), "koanf")); err != nil {
 		return nil, err
 	}
 	if path != "" {
-		if _, err := os.Stat(path); err != nil {
+		file, err := readConfigFile(path)
+		if err != nil {
 			return nil, err
 		}
-		if err := l.add(fromFile, file.Provider(path), yaml.Parser()); err != nil {
+		if err := l.add(fromFile, file); err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
 	}
@@ -160,23 +159,23 @@ func loadConfig(path string, environ []string, flags *pflag.FlagSet) (*loaded, e
 		},
 		EnvironFunc: func() []string { return environ },
 	})
-	if err := l.add(fromEnv, variables, nil); err != nil {
+	if err := l.add(fromEnv, variables); err != nil {
 		return nil, err
 	}
 	given := pflag.NewFlagSet("", pflag.ContinueOnError)
 	flags.Visit(func(f *pflag.Flag) { given.AddFlag(f) })
 	if err := l.add(fromFlag, posflag.ProviderWithFlag(given, ".", nil, func(f *pflag.Flag) (string, any) {
 		return byFlag[f.Name], posflag.FlagVal(given, f)
-	}), nil); err != nil {
+	})); err != nil {
 		return nil, err
 	}
 	return l, l.decode(path)
 }
 
 // add lays a source over those before.
-func (l *loaded) add(from string, p koanf.Provider, parser koanf.Parser) error {
+func (l *loaded) add(from string, p koanf.Provider) error {
 	layer := koanf.New(".")
-	if err := layer.Load(p, parser); err != nil {
+	if err := layer.Load(p, nil); err != nil {
 		return err
 	}
 	for _, key := range layer.Keys() {
@@ -189,7 +188,7 @@ func (l *loaded) add(from string, p koanf.Provider, parser koanf.Parser) error {
 func (l *loaded) decode(path string) error {
 	var read mapstructure.Metadata
 	err := l.values.UnmarshalWithConf("", &l.Config, koanf.UnmarshalConf{DecoderConfig: &mapstructure.DecoderConfig{
-		Result: &l.Config, TagName: "koanf", WeaklyTypedInput: true, Metadata: &read,
+		Result: &l.Config, TagName: "koanf", WeaklyTypedInput: true, Metadata: &read, DecodeHook: mapstructure.DecodeHookFuncKind(convertSetting),
 	}})
 	switch {
 	case err != nil:

@@ -1,7 +1,6 @@
 package nodecmd
 
 import (
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -15,6 +14,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 	"github.com/starling-im/starling/cmd/edge-node/internal/localca"
+	"github.com/starling-im/starling/internal/textfile"
 )
 
 // The sources of a web certificate.
@@ -74,7 +74,7 @@ func (o *certificateOptions) check(domain string) error {
 	case o.cert == "":
 		return nil
 	}
-	pair, err := tls.LoadX509KeyPair(o.cert, o.key)
+	pair, err := textfile.LoadX509KeyPair(o.cert, o.key)
 	if err != nil {
 		return fmt.Errorf("cannot load the certificate %s with the key %s: %w", o.cert, o.key, err)
 	}
