@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"testing"
 
 	"github.com/starling-im/starling/client"
@@ -27,6 +28,26 @@ func TestSDKs(t *testing.T) {
 		t.Run(transport, func(t *testing.T) { playTranscripts(t, mesh, transport) })
 	}
 	t.Run("typescript", func(t *testing.T) { testTypeScript(t, m.Context) })
+}
+
+// TestSDKSurvivesKill runs the TypeScript SDK with the ws package, and kills its node.
+func TestSDKSurvivesKill(t *testing.T) {
+	t.Parallel()
+	if _, err := os.Stat(filepath.Join(typescript, "node_modules", "ws")); err != nil {
+		install := exec.CommandContext(t.Context(), "npm", "ci", "--ignore-scripts")
+		install.Dir = typescript
+		if out, err := install.CombinedOutput(); err != nil {
+			t.Fatalf("npm ci: %v\n%s", err, out)
+		}
+	}
+	m := startMesh(t, t.TempDir(), t.TempDir())
+	cmd := exec.CommandContext(t.Context(), "node", "--test", filepath.Join("test", "ws", "kill.test.js"))
+	cmd.Env = append(os.Environ(), "STARLING_CONTEXT="+m.Context, "NODE_TLS_REJECT_UNAUTHORIZED=0", "NODE_NO_WARNINGS=1",
+		"STARLING_NODE="+m.Nodes[0].QUIC, "STARLING_PID="+strconv.Itoa(m.Nodes[0].PID))
+	cmd.Dir = typescript
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
 }
 
 // testTypeScript runs the tests of the SDK as it is in dist, for which nothing has to be installed.

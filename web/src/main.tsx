@@ -1,5 +1,6 @@
 import { render } from 'preact'
 import { enter } from './mesh'
+import { sessionStore } from './storage'
 import './style.css'
 import { App } from './view/app'
 import { say } from './words'
@@ -8,10 +9,10 @@ import { say } from './words'
 function tokenOf(l: Location): string | null {
   const token = new URLSearchParams(l.hash.slice(1)).get('token')
   if (token) {
-    sessionStorage.setItem('token', token)
+    sessionStore.setItem('token', token)
     history.replaceState(null, '', l.pathname + l.search)
   }
-  return sessionStorage.getItem('token')
+  return sessionStore.getItem('token')
 }
 
 const page = document.getElementById('page')!

@@ -3,6 +3,7 @@ import { computed, signal } from '@preact/signals'
 import type { Chat, Conversation, Line, Link } from './chat'
 import { hearPresence } from './presence'
 import { MeshRoom } from './room'
+import { localStore } from './storage'
 import { ways } from './ways'
 import { say } from './words'
 
@@ -59,11 +60,11 @@ export async function enter(token: string): Promise<Chat> {
 const newId = () => Array.from(crypto.getRandomValues(new Uint32Array(4)), (n) => n.toString(36)).join('-')
 
 /** Rooms that are open to all have no members, and so are in nobody's inbox: the browser keeps which ones the user went to. */
-const visited = signal<string[]>(JSON.parse(localStorage.getItem('visited') ?? '[]') as string[])
+const visited = signal<string[]>(JSON.parse(localStore.getItem('visited') ?? '[]') as string[])
 
 function visit(room: string) {
   visited.value = [room, ...visited.peek().filter((r) => r !== room)].slice(0, 50)
-  localStorage.setItem('visited', JSON.stringify(visited.peek()))
+  localStore.setItem('visited', JSON.stringify(visited.peek()))
 }
 
 /** What was said last in rooms that were open here: inboxes hear nothing from those that are open to all. */

@@ -6,6 +6,7 @@ import { otherOf, titleOf } from './mesh'
 import { noticeOf } from './notice'
 import { online } from './presence'
 import { rightsOf } from './rights'
+import { sessionStore } from './storage'
 
 /** pageSize is how many messages are fetched at a time, and linesKept how many the page shows at most. */
 const pageSize = 60
@@ -54,7 +55,7 @@ export class MeshRoom implements Room {
     this.title.value = known?.title ?? titleOf(client.user, id)
     this.unreadAfter.value = known?.unread ? known.read : 0
     this.#read = known?.read ?? 0
-    this.readByOthers = signal(Number(sessionStorage.getItem(`read ${id}`)))
+    this.readByOthers = signal(Number(sessionStore.getItem(`read ${id}`)))
     this.#ends.push(
       this.#room.on('event', (event) => this.#hear(event)),
       effect(() => {
@@ -105,7 +106,7 @@ export class MeshRoom implements Room {
   /** The browser keeps it too: of rooms that are open to all it is told once. */
   #readTo(seq: number) {
     this.readByOthers.value = Math.max(this.readByOthers.peek(), seq)
-    sessionStorage.setItem(`read ${this.id}`, String(this.readByOthers.peek()))
+    sessionStore.setItem(`read ${this.id}`, String(this.readByOthers.peek()))
   }
 
   /** Shows events, which are all that there is from one `seq` to another. */

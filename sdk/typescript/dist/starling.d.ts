@@ -1,8 +1,8 @@
 declare class Emitter<Events extends object> {
 	#private;
-	/** Has a listener called each time, until the function that this returns is called. */
+	/** Adds a listener and returns a function that removes it. */
 	on<Name extends keyof Events>(name: Name, listener: (value: Events[Name]) => void): () => void;
-	/** Waits for the next time. It rejects with the signal's reason. */
+	/** Waits for the next event with this name. If the signal aborts first, it rejects with the signal's reason. */
 	once<Name extends keyof Events>(name: Name, signal?: AbortSignal): Promise<Events[Name]>;
 }
 declare enum Kind {
@@ -285,7 +285,7 @@ declare enum State {
 	 */
 	ONLINE = 3
 }
-/** What a node may answer: see docs/reference/errors.md. `closed` is of the client alone: its owner closed it. */
+/** All error codes: see docs/reference/errors.md. Only the SDK uses `closed`, after the client or a subscription is closed. */
 export declare const codes: readonly [
 	"bad_request",
 	"too_large",
@@ -331,57 +331,60 @@ export declare const codes: readonly [
 	"revoked",
 	"closed"
 ];
-/** The kind of a {@link StarlingError}. A code keeps its meaning for ever; nodes of later releases may have others. */
+/** The code of a {@link StarlingError}. A code never changes its meaning. Newer nodes may send other codes. */
 export type ErrorCode = (typeof codes)[number];
-/** A refusal, or why something came to nothing. Programs look at `code`, people at `message`. */
+/** An error from a node or from the SDK. Compare `code` in programs: `message` is for people and may change. */
 export declare class StarlingError extends Error {
 	readonly code: ErrorCode;
 	readonly name = "StarlingError";
 	/** The same request may succeed later. */
 	readonly retryable: boolean;
-	/** After how many milliseconds; 0 = not said. */
+	/** The time to wait before a retry, in milliseconds, or 0 if the node gave none. */
 	readonly retryAfterMs: number;
-	/** The bound that was exceeded; 0 = none. */
+	/** The limit that was exceeded, or 0. */
 	readonly limit: number;
-	/** For `too_far` and `epoch_changed`: the last event of the room. */
+	/** For `too_far` and `epoch_changed`: the `seq` of the room's latest event. */
 	readonly headSeq: number;
-	/** For `region`: connect to a node of one of these. */
+	/** For `region`: the regions whose nodes accept the request. */
 	readonly regions: readonly string[];
-	/** For `rate_limited` and `too_many`: the quota of the app that is used up. */
+	/** For `rate_limited` and `too_many`: the name of the app's exhausted quota. */
 	readonly quota: string;
 	constructor(code: ErrorCode, message: string, more?: Partial<Pick<StarlingError, "retryable" | "retryAfterMs" | "limit" | "headSeq" | "regions" | "quota">>);
-	/** A send that ended so may have taken effect. To send it again with the same id is safe. */
+	/** Whether the outcome is unknown: the send may have succeeded. It is safe to send again with the same `id`. */
 	get unknown(): boolean;
 }
-/** What an event does to its room: see "What is said" in docs/reference/protocol.md. */
+/** The kind of an event. See docs/reference/protocol.md. */
 type Kind$1 = Name<typeof Kind>;
-/** What a user is in a room. A higher one may all that a lower one may. */
+/** A user's role in a room. A higher role has all permissions of the lower ones. */
 type Role$1 = Name<typeof Role>;
-/** What kind of room it is: who may do what there, at first. */
+/** The type of a room, which sets its default permissions. */
 type Access$1 = Name<typeof Access>;
-/** How a user is. */
+/** A user's presence. */
 type State$1 = Name<typeof State>;
-/** How safe a message is: on the disk of its node, of a quorum of the room's home, or of a second region too. */
+/** The durability of a message: stored on the connected node, on a quorum of the room's replicas, or also in a second region. */
 export type Level = Name<typeof AckLevel>;
 type Name<Values> = Exclude<Lowercase<keyof Values & string>, "unspecified">;
-/** A message on its way, as a {@link Store} keeps it. */
+/** An unsent message in a {@link Store}. */
 export interface Stored {
-	/** Unique. */
+	/** The unique key. */
 	key: string;
-	/** Whose it is: app and user. */
+	/** Identifies the app and the user. */
 	owner: string;
-	/** The order in which they were sent. */
+	/** Sorts the messages in send order. */
 	place: number;
+	/** The encoded message. */
 	frame: Uint8Array;
 }
-/** Keeps messages on their way, so that they outlive a page or a process. */
+/** Stores unsent messages, so that they survive a page reload or a restart. */
 export interface Store {
-	/** All of an owner, in any order. */
+	/** Returns all messages of an owner, in any order. */
 	all(owner: string): Promise<Stored[]>;
+	/** Adds a message, or replaces the one with the same key. */
 	put(message: Stored): Promise<void>;
+	/** Removes a message. */
 	delete(key: string): Promise<void>;
 }
-/** Keeps messages in IndexedDB. */
+/** A {@link Store} that uses IndexedDB. It is the default in browsers. */
 export declare class IndexedDBStore implements Store {
 	#private;
 	constructor(name?: string);
@@ -389,73 +392,99 @@ export declare class IndexedDBStore implements Store {
 	put(message: Stored): Promise<void>;
 	delete(key: string): Promise<void>;
 }
-/** A way to a node, such as WebSocket. */
+/** A protocol for connecting to a node, such as WebSocket. */
 export interface Transport {
-	/** How it is called where it is remembered. */
+	/** The name under which the client reports and remembers the transport. */
 	readonly name: string;
-	/** Whether this runtime has it. */
+	/** Whether this runtime supports the transport. */
 	readonly available: boolean;
-	/** How many milliseconds the one before it is alone, unless it fails (default 300). */
+	/** The head start of the previous transport, in milliseconds. It ends early if that transport fails. Default: 300. */
 	readonly waits?: number;
-	/** Connects to a node, such as `https://host:port`. The signal gives up, while it lasts. */
+	/** Connects to a node's origin, such as `https://host:port`. The signal cancels the attempt, but not an open connection. */
 	dial(origin: string, listener: Listener, signal: AbortSignal): Promise<Connection>;
 }
-/** Who is told what comes over a {@link Connection}. */
+/** Receives the data of a {@link Connection}. */
 export interface Listener {
-	/** Returns who takes the bytes of one stream of frames, in their order. */
+	/** Returns a function that takes the bytes of one stream of frames, in order. */
 	stream(): (chunk: Uint8Array) => void;
-	/** It is over, for ever; `code` is that of a node's goodbye, see the close codes of the protocol; 0 = there was none. */
+	/**
+	 * Reports that the connection has ended. `code` is the node's close code (see docs/reference/protocol.md), or 0 if it
+	 * sent none.
+	 */
 	closed(code: number, reason: string): void;
 }
-/** An open stream of frames. */
+/** An open connection to a node. */
 export interface Connection {
-	/** Never waits. */
+	/** Queues a frame without blocking. */
 	send(frame: Uint8Array<ArrayBuffer>): void;
-	/** How many bytes wait to be sent. */
+	/** The number of queued bytes. */
 	readonly unsent: number;
 	close(): void;
 }
-/** Where nodes are, and who comes. */
+/** The part of a WebSocket that the SDK uses. The standard class and the `ws` package both provide it. */
+export interface WebSocketLike {
+	binaryType: string;
+	readonly bufferedAmount: number;
+	onopen: ((event: any) => void) | null;
+	onmessage: ((event: any) => void) | null;
+	onerror: ((event: any) => void) | null;
+	onclose: ((event: any) => void) | null;
+	send(data: Uint8Array<ArrayBuffer>): void;
+	close(code?: number): void;
+}
+/** A WebSocket constructor, such as the global `WebSocket` or the default export of `ws`. */
+export type WebSocketClass = new (url: string, protocol: string) => WebSocketLike;
+/** Returns the WebSocket transport. Browsers and Node 22 have a global `WebSocket`; in Node 20, use the `ws` package. */
+export declare function webSocket(Socket: WebSocketClass | undefined): Transport;
+/** Options for {@link connect}. */
 export interface Options {
-	/** Nodes, as `host:port` or a URL, the preferred one first. One that begins with `http:` is a door without TLS, which browsers take on their own machine. */
+	/** Node addresses as `host:port` or URLs, in order of preference. An `http:` URL connects without TLS, for local development. */
 	servers: string | readonly string[];
-	/** Returns a fresh token, which proves who the user is. It is asked for the first connection, and before a token ends: the session goes on with the next one. */
+	/** Returns a new token for the user. The client calls it to connect, and again before the token expires. */
 	getToken?: () => string | Promise<string>;
-	/** Without `getToken`: the app to come to as a guest. */
+	/** The app to join as a guest, if `getToken` is not set. */
 	guestOf?: string;
-	/** Tells the devices of one user apart. */
+	/** Identifies this device among the user's devices. */
 	device?: string;
-	/** The program's name and version. */
+	/** The name and version of your program. */
 	agent?: string;
-	/** Gives up connecting for the first time. */
+	/** Cancels the first connection: {@link connect} rejects with the signal's reason. */
 	signal?: AbortSignal;
-	/** Keeps messages on their way (default: IndexedDB, where there is one). */
-	store?: Store;
-	/** For runtimes without a WebSocket of their own, such as Node 20. */
-	WebSocket?: typeof WebSocket;
 	/**
-	 * The SHA-256 of nodes' certificates in base64, by which WebTransport knows nodes whose certificate the browser does
-	 * not trust by itself.
+	 * Called each time an attempt to connect or reconnect fails and will be retried. The error names the cause if the
+	 * runtime reveals it; browsers do not. Default: a console warning if the first attempt fails.
+	 */
+	onConnectError?: (error: StarlingError) => void;
+	/** Stores unsent messages. Default: IndexedDB, where it is available. */
+	store?: Store;
+	/** The WebSocket class, for runtimes that have none. In Node 20, pass the class from the `ws` package. */
+	WebSocket?: WebSocketClass;
+	/**
+	 * SHA-256 hashes of node certificates, in base64. WebTransport accepts these certificates even if the browser does
+	 * not trust them.
 	 */
 	certificateHashes?: readonly string[];
-	/** The ways to a node, the preferred one first (default: WebTransport, WebSocket and server-sent events). */
+	/** The transports to try, in order of preference. Default: WebTransport, WebSocket, server-sent events. */
 	transports?: readonly Transport[];
-	/** Names the network that the device is in; for each is remembered which transport worked there. */
+	/** Returns a name for the device's current network. The client remembers which transport worked on each network. */
 	network?: () => string;
-	/** Milliseconds of silence after which the client makes sure that its node is still there (default 10,000). */
+	/** The idle time after which the client pings its node, in milliseconds. Default: 10,000. */
 	heartbeatMs?: number;
 }
-/** A user's view of a room, as their inbox has it. */
+/** One room in a user's inbox. */
 export interface Conversation {
 	room: string;
-	/** What the user is there: `outsider` is there no more; undefined = nobody has to be anything. */
+	/** The user's role. It is `outsider` if the user has left, and undefined if the room needs no membership. */
 	role: Role$1 | undefined;
 	access: Access$1 | undefined;
 	title: string;
 	picture: string;
-	/** The last event that the inbox has heard of. */
+	/** The `seq` of the latest event that the inbox knows. */
 	head: number;
-	/** The last message: at most 200 bytes of its text. Of an invitation it has no text, and says who invited. */
+	/**
+	 * A preview of the latest message, with at most 200 bytes of text. For an invitation, the text is empty and `user` is
+	 * the inviter.
+	 */
 	last?: {
 		seq: number;
 		user: string;
@@ -463,26 +492,28 @@ export interface Conversation {
 		text: string;
 		time: Date;
 	};
-	/** How many messages of others are to be read, and the `seq`s of those that are for the user in particular. */
+	/** The number of unread messages from other users. */
 	unread: number;
+	/** The `seq` of each unread message that mentions the user. */
 	mentions: readonly number[];
-	/** Up to where the user has read, and up to where a device has the messages. */
+	/** The `seq` up to which the user has read. */
 	read: number;
+	/** The `seq` up to which one of the user's devices has received messages. */
 	delivered: number;
-	/** What the user has said of it. */
+	/** The user marked the conversation as unread. {@link Room.mark} sets this field and the next three. */
 	markedUnread: boolean;
 	pinned: boolean;
 	archived: boolean;
 	mutedUntil?: Date;
-	/** What the user wants to see no more: the first and the last `seq` of each range. */
+	/** The ranges that the user has hidden, as first and last `seq`. */
 	hidden: readonly (readonly [
 		number,
 		number
 	])[];
-	/** It is over for all. */
+	/** The room was deleted. */
 	deleted: boolean;
 }
-/** What a user may say of a conversation, one at a time: see {@link Room.mark}. */
+/** One change to the user's view of a conversation. See {@link Room.mark}. */
 export type Mark = {
 	unread: boolean;
 } | {
@@ -492,95 +523,107 @@ export type Mark = {
 } | {
 	muted: Date | undefined;
 };
-/** What is said besides a text. Which fields a kind takes is in docs/reference/protocol.md. */
+/** The fields of an event other than its text. docs/reference/protocol.md lists the fields of each kind. */
 export interface Detail {
-	/** The `seq` of the message that is changed, and of the last one if it is a range. */
+	/** The `seq` of the message that the event changes. */
 	target?: number;
+	/** The last `seq`, if the event changes a range of messages. */
 	upto?: number;
-	/** The `seq` of the message that is answered, and of the one under which this one stands. */
+	/** The `seq` of the message that this one replies to. */
 	replyTo?: number;
+	/** The `seq` of the thread's root message. */
 	thread?: number;
-	/** Users whom it is for; it is never read from the text. */
+	/** The mentioned users. Mentions are never parsed from the text. */
 	mentions?: readonly string[];
-	/** It is for all who have this role, or a higher one. */
+	/** Mentions all members with this role or a higher one. */
 	everyone?: Role$1;
-	/** Those who are there now are meant; it counts for all. */
+	/** With `everyone`: the mention is meant for users who are online. It still counts as a mention for all. */
 	here?: boolean;
-	/** Nobody is to be alerted. */
+	/** The message should cause no notification. */
 	silent?: boolean;
-	/** Seconds after which the text is gone. */
+	/** The number of seconds after which the text expires. */
 	ttl?: number;
-	/** The user whom it is about, the role that they get, and when it ends. */
+	/** The user that the event is about, such as the invited or banned user. */
 	subject?: string;
+	/** The role that `subject` gets. */
 	role?: Role$1;
+	/** When a mute ends, or when a scheduled message is sent. */
 	until?: Date;
-	/** A reaction, or the name of a setting. */
+	/** The reaction, or the name of the setting. */
 	key?: string;
-	/** The opposite: a reaction taken back, a pin or a ban lifted. */
+	/** Reverses the action: removes a reaction, a pin or a ban. */
 	undo?: boolean;
 }
-/** One entry of a room's history. */
+/** One entry in a room's history. */
 export interface RoomEvent extends Detail {
 	room: string;
-	/** 1, 2, 3 … in each room. */
+	/** The position in the room: 1, 2, 3 and so on, without gaps. */
 	seq: number;
+	/** The sender. */
 	user: string;
-	/** undefined = one of a later release. */
+	/** Undefined if the kind is newer than this SDK. */
 	kind: Kind$1 | undefined;
-	/** What the content is, for the application. */
+	/** The content type, which the application defines. */
 	type: string;
 	content: string;
 	time: Date;
-	/** Chosen by the sender. */
+	/** The ID that the sender chose. */
 	id: string;
-	/** Given by the server, sortable by time. */
+	/** The ID that the server assigned. These IDs sort by time. */
 	msgId: string;
-	/** What was said is gone: it was taken back. */
+	/** The content was deleted. */
 	removed: boolean;
-	/** How many events up to this one are nothing to be read: `seq` less this is a count of messages. */
+	/** The number of events up to this one that are not messages. `seq - uncounted` is the number of messages. */
 	uncounted: number;
-	/** What has become of it; only in what {@link Room.messages} returns. */
+	/** The message's current state. Only {@link Room.messages} sets it. */
 	fold?: Fold;
-	/** Of events of an inbox: what it knows of a room now. */
+	/** For inbox events: the current state of the conversation. */
 	conversation?: Conversation;
 }
-/** What has become of a message, whose text is the one that it has now. */
+/** The current state of a message: its edits, reactions, pin and thread. */
 export interface Fold {
-	/** How often it was edited, and when the last time. */
+	/** The number of edits. */
 	versions: number;
+	/** The time of the latest edit. */
 	edited?: Date;
-	/** The `seq` by which it was taken back and pinned; 0 = it was not. */
+	/** The `seq` of the event that deleted the message, or 0. */
 	recalledBy: number;
+	/** The `seq` of the event that pinned the message, or 0. */
 	pinnedBy: number;
-	/** The text is not there any more. */
+	/** The text is no longer available. */
 	gone: boolean;
+	/** The count of each reaction. `mine` is true if the user added that reaction. */
 	reactions: {
 		key: string;
 		count: number;
 		mine: boolean;
 	}[];
-	/** What stands in its thread: how many messages, the last one, some of those who wrote them. */
+	/** The number of messages in the message's thread. */
 	replies: number;
+	/** The `seq` of the latest message in the thread. */
 	lastReply: number;
+	/** Some of the users who wrote in the thread. */
 	repliers: readonly string[];
 }
-/** A part of a room's history. */
+/** One page of a room's history. */
 export interface Page {
 	events: RoomEvent[];
-	/** The last event of the room. */
+	/** The `seq` of the room's latest event. */
 	head: number;
+	/** The room's epoch, which changes when the room is recovered or restored. Pass it to {@link Room.follow}. */
 	epoch: number;
-	/** There are events after this page. */
+	/** More events are available. */
 	more: boolean;
-	/** Of messages: nothing else stands from the first of these seqs to the last. */
+	/** For {@link Room.messages}: the first `seq` that the page covers. Pass it as `before` to get the previous page. */
 	first: number;
+	/** For {@link Room.messages}: the last `seq` that the page covers. Pass it as `after` to get the next page. */
 	last: number;
-	/** What was said up to this event is not kept any more. */
+	/** Retention has deleted the events up to this `seq`. */
 	cut: number;
-	/** Of conversations: messages to be read in all that are neither muted nor archived. */
+	/** For an inbox: the number of unread messages in all conversations that are not muted or archived. */
 	unread: number;
 }
-/** Where a message is in its room, and how safe. */
+/** The acknowledgement of a message: its position in the room and its durability level. */
 export interface Ack {
 	level: Level;
 	msgId: string;
@@ -588,139 +631,151 @@ export interface Ack {
 	epoch: number;
 	time: Date;
 }
-/** What is to be said in a room, with the fields that its kind takes. */
+/** An event to publish. Set only the fields that its kind uses. */
 export interface Draft extends Detail {
 	/** Default: `message`. */
 	kind?: Kind$1;
 	content?: string;
-	/** What the content is, for the application. */
+	/** The content type, which the application defines. */
 	type?: string;
-	/** Makes it happen once, however often it is tried (default: a UUIDv7). */
+	/** The idempotency key: sends with the same ID create one event. Default: a UUIDv7. */
 	id?: string;
-	/** Speaks for this user, which only tokens of servers allow. */
+	/** Sends as this user. It requires a server token. */
 	actAs?: string;
-	/** What it is to reach before it is `committed` or `accepted` (default: accepted, which is told if the room cannot be reached). */
+	/** The durability to wait for. Default: `accepted`, which the node reports only if it cannot reach the room. */
 	level?: Level;
 }
 /**
- * How a message of one's own is: it waits; its node has it on disk, and commits it once it can;
- * it has its place in the room; it was refused.
+ * The state of an outgoing message. `pending`: not acknowledged yet. `accepted`: stored on the node, which commits it
+ * later. `committed`: it has its position in the room. `failed`: see {@link Outgoing.error}.
  */
 export type Progress = "pending" | "accepted" | "committed" | "failed";
-/** A message of one's own on its way. To be shown at once: what it says is in {@link Outgoing.event}. */
+/** A message that the user has sent. You can display {@link Outgoing.event} immediately. */
 export declare class Outgoing {
 	#private;
 	readonly id: string;
 	readonly room: string;
 	private readonly body;
 	private readonly tell;
-	/** How it is now; the room's `outgoing` tells of each change. */
+	/** The current state. The room's `outgoing` event reports each change. */
 	state: Progress;
-	/** Why it has failed. If its outcome is `unknown` it may be sent again with the same id. */
+	/** Why the message failed. If `error.unknown` is true, you can send it again with the same ID. */
 	error?: StarlingError;
+	/** The latest acknowledgement. */
 	ack?: Ack;
-	/** Resolves when it is committed, rejects with a {@link StarlingError} when it has failed. Nobody has to wait for it. */
+	/** Resolves when the message is committed, or rejects with a {@link StarlingError}. Awaiting it is optional. */
 	readonly committed: Promise<Ack>;
-	/** What it will be in the room; its `seq` is 0 before it is committed. */
+	/** The message as a room event. Its `seq` is 0 until the message is committed. */
 	readonly event: RoomEvent;
 }
-/** What a room has of a file. As JSON it is the text of a message of the type `file`, which carries it. */
+/** An uploaded file. To attach it, send it as JSON in a message of type `file`. */
 export interface FileInfo {
-	/** Its SHA-256, in hex. */
+	/** The SHA-256 of the content, in hexadecimal. */
 	file_id: string;
 	name: string;
+	/** The size in bytes. */
 	size: number;
 	mime: string;
-	/** Of an image, in pixels. */
+	/** The width of an image, in pixels. */
 	w?: number;
+	/** The height of an image, in pixels. */
 	h?: number;
 }
-/** A file and where it is, and a small version of an image, until a time in Unix milliseconds. */
+/** A file with temporary download URLs. */
 export interface FileLinks extends FileInfo {
 	url: string;
+	/** The URL of an image's thumbnail. */
 	thumbnail?: string;
+	/** When the URLs expire, in Unix milliseconds. */
 	until_ms: number;
 }
-/** How a file is uploaded. */
+/** Options for {@link Room.upload}. */
 export interface UploadOptions {
-	/** Default: that of the `File`. */
+	/** The file name. Default: the name of the `File`. */
 	name?: string;
-	/** Hears how many bytes the node has. */
+	/** Called with the number of bytes that the node has received. */
 	progress?: (bytes: number) => void;
+	/** Cancels the upload. */
 	signal?: AbortSignal;
 }
-/** From where on a room is followed. */
+/** The position at which a subscription starts. */
 export interface From {
-	/** The last event that one has; 0 = none (default: only what comes from now on). */
+	/** The `seq` of the last event that you have, or 0 to start at the beginning. Default: only new events. */
 	after?: number;
-	/** The epoch in which that was read. If the room has another by now the follow ends with `epoch_changed`. */
+	/** The epoch in which you read that event. If the room's epoch differs, the subscription ends with `epoch_changed`. */
 	epoch?: number;
 }
-/** What goes on in a room besides its events. */
+/** Ephemeral activity in a room. */
 export interface Signals {
-	/** Some of the other users who type, and how many more do. */
+	/** Some of the other users who are typing. */
 	typing: readonly string[];
+	/** The number of typing users who are not listed in `typing`. */
 	others: number;
-	/** How many follow the room just now in the whole mesh, and how many users these are. */
+	/** The number of sessions subscribed to the room, in the whole cluster. */
 	sessions: number;
+	/** The number of distinct users among those sessions. */
 	users: number;
 }
-/** What a user said live. */
+/** An ephemeral message. See {@link Room.say}. */
 export interface Line {
 	user: string;
 	content: string;
 	time: Date;
 }
-/** What a {@link Room} tells. */
+/** The events of a {@link Room}. */
 export interface RoomEvents {
-	/** Each event of a room that is followed, once and in the order of `seq`. */
+	/** An event in the room, after {@link Room.follow}. Each event arrives once, in `seq` order. */
 	event: RoomEvent;
-	/** A message of one's own in another state: see {@link Outgoing}. */
+	/** The state of an {@link Outgoing} message changed. */
 	outgoing: Outgoing;
-	/** Who types and how many are there, whenever it changes. */
+	/** The typing users or the number of subscribers changed. */
 	signals: Signals;
-	/** What somebody has said live. */
+	/** A user sent an ephemeral message with {@link Room.say}. */
 	live: Line;
-	/** Up to where somebody has read, told live; who has to know asks {@link Room.readers}. */
+	/** A user has read up to `seq`. This event may be lost; {@link Room.readers} returns the stored positions. */
 	read: {
 		user: string;
 		seq: number;
 	};
-	/** Why the room is followed no more, such as `too_far`, `epoch_changed` or `deleted`. */
+	/** The subscription ended with an error, such as `too_far`, `epoch_changed` or `deleted`. */
 	end: StarlingError;
 }
-/** Which part of what stands in a room. */
+/** Selects the messages that {@link Room.messages} returns. */
 interface Range$1 {
-	/** What is between these `seq`s; without `before` up to the last. */
+	/** Only messages after this `seq`. */
 	after?: number;
+	/** Only messages before this `seq`. Default: up to the latest message. */
 	before?: number;
-	/** Instead of `after`: what was said from this time on. */
+	/** Only messages from this time on. Use it instead of `after`. */
 	from?: Date;
-	/** If there is too much, what is next to `after`, not what is next to `before`. */
+	/** If the range exceeds `limit`, return its oldest messages instead of its newest. */
 	oldest?: boolean;
-	/** What stands under this message, not in the room itself. */
+	/** Return the thread of the message with this `seq`. */
 	thread?: number;
-	/** Only what is pinned. */
+	/** Only pinned messages. */
 	pinned?: boolean;
-	/** At most 200. */
+	/** The page size, at most 200. */
 	limit?: number;
-	/** The page is to have all that was acknowledged before; else the nearest replica answers, which may be a little behind. */
+	/** Include every event acknowledged before the request. By default the nearest replica answers, and it may lag slightly. */
 	linearizable?: boolean;
 	signal?: AbortSignal;
 }
-/** What a room is, and who is in it. */
+/** A room's settings and members. */
 export interface RoomInfo {
 	access: Access$1;
-	/** The last event, how many messages there are, and members. */
+	/** The `seq` of the latest event. */
 	seq: number;
+	/** The number of messages. */
 	messages: number;
+	/** The number of members. */
 	members: number;
 	settings?: {
 		name: string;
 		value: string;
 	}[];
+	/** The `seq` of each pinned message. */
 	pinned?: number[];
-	/** In the order of their names, 200 at most: ask for those after the last one. */
+	/** Up to 200 members, sorted by user ID. Pass the last ID to {@link Room.info} to get the next page. */
 	people?: {
 		user: string;
 		role: Role$1;
@@ -728,159 +783,166 @@ export interface RoomInfo {
 		muted_until_ms?: number;
 	}[];
 }
-/** How one user has reacted to a message, who may do so in several ways. */
+/** One reaction of one user. A user can add several reactions to a message. */
 export interface UserReaction {
 	user: string;
 	reaction: string;
 }
-/** Is what one says with a message besides its text. */
+/** Options for {@link Room.send}. */
 export type SendOptions = Pick<Draft, "type" | "id" | "level" | "actAs" | "replyTo" | "thread" | "mentions" | "everyone" | "here" | "silent" | "ttl">;
-/** A room, as the client's user sees it. Use {@link Client.room}. */
+/** A room, as the client's user sees it. Get one with {@link Client.room}. */
 export declare class Room extends Emitter<RoomEvents> {
 	#private;
 	private readonly client;
 	readonly name: string;
-	/** Follows the room: `event` tells what comes, over whatever nodes that takes. It resolves once a node has answered. */
+	/** Subscribes to the room, and resolves when a node confirms. Events arrive as `event`. The subscription survives reconnects. */
 	follow(from?: From, signal?: AbortSignal): Promise<void>;
-	/** Follows the room no more. */
+	/** Ends the subscription. */
 	unfollow(): void;
-	/** From where to follow the room again later: the last event that was told, and its epoch. */
+	/** The position of the subscription. Save it and pass it to {@link Room.follow} to resume later. */
 	get cursor(): Required<From> | undefined;
-	/** Says something. It can be shown at once, and goes as soon as there is a node, in order and once. */
+	/** Sends a message and returns immediately. The client retries across reconnects, without duplicates and in order. */
 	send(content: string, options?: SendOptions): Outgoing;
-	/** Says anything that a kind of event can say: the other methods are short for it. */
+	/** Sends an event of any kind. Most other methods are shortcuts for this one. */
 	publish(draft: Draft): Outgoing;
-	/** Makes the room, with the user as its owner. Open apps need none of this. */
+	/** Creates the room, with the user as its owner. In an open app, the first message creates the room. */
 	create(access: Access$1): Outgoing;
-	/** Has something said here at a time, within a year. Until then it stands in the inbox, where it can be taken back. */
+	/** Schedules a message, at most one year ahead. Until then it is in the user's inbox, where it can be canceled. */
 	later(content: string, at: Date, options?: SendOptions): Outgoing;
-	/** Gives a message of one's own another text. */
-	/** Without `mentions` the message keeps its mentions; an empty list clears them. */
+	/**
+	 * Replaces the text of the user's message whose `seq` is `target`. Without `mentions`, the message keeps its
+	 * mentions; an empty list clears them.
+	 */
 	edit(target: number, content: string, options?: Pick<Detail, "mentions" | "everyone" | "here">): Outgoing;
-	/** Takes a message back, or all up to another one. */
+	/** Deletes a message for everyone, or all messages from `target` to `upto`. */
 	recall(target: number, upto?: number): Outgoing;
-	/** Reacts to a message, in one way once. */
+	/** Adds a reaction to a message. Each user can add each reaction once. */
 	react(target: number, key: string): Outgoing;
-	/** Takes a reaction back. */
+	/** Removes the user's reaction. */
 	unreact(target: number, key: string): Outgoing;
-	/** Has a message be found easily: see {@link Range.pinned}. */
+	/** Pins a message. See {@link Range.pinned}. */
 	pin(target: number): Outgoing;
-	/** Is the opposite of {@link Room.pin}. */
+	/** Unpins a message. */
 	unpin(target: number): Outgoing;
-	/** Has the user become a member, or accept an invitation. */
+	/** Joins the room, or accepts an invitation. */
 	join(): Outgoing;
-	/** Has the user be no member any more, or decline an invitation. */
+	/** Leaves the room, or declines an invitation. */
 	leave(): Outgoing;
-	/** Lets a user join. */
+	/** Invites a user. */
 	invite(subject: string): Outgoing;
-	/** Puts a user out, who may come again as anyone. */
+	/** Removes a user from the room. Unlike a ban, this does not stop the user from joining again. */
 	kick(subject: string): Outgoing;
-	/** Puts a user out, who may not come again. */
+	/** Removes a user from the room, and stops the user from joining again. */
 	ban(subject: string): Outgoing;
 	/** Lifts a ban. */
 	unban(subject: string): Outgoing;
-	/** Has a user say nothing until a time. */
+	/** Stops a user from sending until the given time. */
 	mute(subject: string, until: Date): Outgoing;
-	/** Gives a member a role. */
+	/** Assigns a role to a member. */
 	appoint(subject: string, role: Role$1): Outgoing;
-	/** Gives the room a setting, such as `title`; without a value it goes. */
+	/** Changes a room setting, such as `title`. An empty value removes the setting. */
 	set(key: string, value?: string): Outgoing;
 	/**
-	 * What stands in the room now: messages with all that has become of them, who came and went; the newest first to be
-	 * had. Ask for what is `before` the page's `first` or `after` its `last` to go on.
+	 * Returns messages in their current state, with edits and reactions applied, and membership changes. By default it
+	 * returns the newest page. To continue, pass the page's `first` as `before`, or its `last` as `after`.
 	 */
 	messages({ after, before, from, oldest, thread, pinned, limit, linearizable, signal }?: Range$1): Promise<Page>;
-	/** What was said when: the events after one, at most 200. */
+	/** Returns up to 200 raw events after a `seq`. Edits and reactions are separate events. */
 	history(after?: number, { limit, linearizable, signal }?: Pick<Range$1, "limit" | "linearizable" | "signal">): Promise<Page>;
-	/** What the room is, and who is in it: those who come after a user. */
+	/** Returns the room's settings, and the members whose IDs sort after `after`. */
 	info(after?: string, signal?: AbortSignal): Promise<RoomInfo>;
-	/** Up to where the members of a room of at most 100 have read, and have the messages on a device. */
+	/** Returns each member's read and delivery positions. The room must have at most 100 members. */
 	readers(signal?: AbortSignal): Promise<{
 		user: string;
 		read_seq: number;
 		delivered_seq: number;
 	}[]>;
-	/** Who has reacted to a message, and how: those who come after one, 200 at most. */
+	/** Returns up to 200 reactions to a message. Pass the last one as `after` to get the next page. */
 	reactions(seq: number, after?: UserReaction, signal?: AbortSignal): Promise<UserReaction[]>;
-	/** Brings a file to the room, which goes on after a lost connection. Send a message of the type `file` then: see {@link FileInfo}. */
+	/** Uploads a file, and resumes after a lost connection. To attach the file, send the result: see {@link FileInfo}. */
 	upload(content: Blob, options?: UploadOptions): Promise<FileInfo>;
-	/** What the room has of a file, and links to it that are good for some minutes. */
+	/** Returns a file's metadata, with download URLs that expire after a few minutes. */
 	file(id: string, signal?: AbortSignal): Promise<FileLinks>;
-	/** Says that the user types. Call it at each keystroke: what was said lately is not said again. */
+	/** Reports that the user is typing. Call it on each keystroke: the SDK limits the rate. */
 	typing(): void;
-	/** Says that the user no longer types. */
+	/** Reports that the user has stopped typing. */
 	stopTyping(): void;
-	/** Says a text of at most 512 bytes to those who follow the room just now; nobody keeps it, and it may be lost. */
+	/** Sends an ephemeral message of at most 512 bytes to the current subscribers. It is not stored and may be lost. */
 	say(live: string): void;
-	/** Says that the user has read up to an event: to the inbox, and to those who follow the room just now. */
+	/** Marks the room as read up to an event, on all of the user's devices, and notifies the current subscribers. */
 	read(upto: RoomEvent): Outgoing;
-	/** Says that this device has the messages up to an event. */
+	/** Reports that this device has received the messages up to an event. */
 	delivered(upto: RoomEvent): Outgoing;
-	/** Has the user see no more what stands from a `seq` up to an event, on any device. Others see it as before. */
+	/** Hides the messages from a `seq` up to an event, on all of the user's devices. Other users still see them. */
 	hide(from: number, upto: RoomEvent): Outgoing;
-	/** Says how the user wants to see the conversation. */
+	/** Pins, archives or mutes the conversation, or marks it as unread, for this user only. */
 	mark(is: Mark): Outgoing;
 }
-/** The room that holds a user's conversations. It is followed as any other, and {@link RoomEvent.conversation} says what is new. */
+/** Returns the room ID of a user's inbox. Subscribe to it like any room: {@link RoomEvent.conversation} carries each update. */
 export declare const inboxOf: (user: string) => string;
-/** The room of two users, whoever of them asks. It comes to be when one of them says something there. */
+/** Returns the room ID of the direct conversation between two users, in either order. The first message creates the room. */
 export declare function directRoom(a: string, b: string): string;
-/** What a {@link Client} tells. */
+/** The events of a {@link Client}. */
 export interface ClientEvents {
-	/** Whether a node is there. What is sent meanwhile goes later. */
+	/** The connection state changed. Messages sent while disconnected are queued. */
 	state: ClientState;
-	/** The node of a new session, which may be the same as before. */
+	/** A new session started. The node may be the same as before. */
 	node: Client["node"];
-	/** How a user is who is watched, first and whenever it changes: see {@link Client.present}. */
+	/** The presence of a watched user: first the current state, then each change. See {@link Client.present}. */
 	presence: {
 		user: string;
 		state: State$1;
 	};
-	/** Why the client has ended by itself: the same attempt would end the same way. */
+	/** The client stopped because of an error that reconnecting cannot fix. `close()` does not cause this event. */
 	end: StarlingError;
 }
+/** The connection state of a {@link Client}. `closed` is final. */
 export type ClientState = "connecting" | "connected" | "closed";
-/** Keeps a session with one of several nodes alive. Use {@link connect}. */
+/** A connection to a cluster that reconnects automatically. Create one with {@link connect}. */
 export declare class Client extends Emitter<ClientEvents> {
 	#private;
-	/** The user and the app that the token is for. */
+	/** The ID of the signed-in user. */
 	user: string;
+	/** The user's app. */
 	app: string;
-	/** The id and the region of the node, and the name of the transport by which it is reached. */
+	/** The ID and region of the connected node, and the name of the transport. */
 	node: {
 		id: string;
 		region: string;
 		transport: string;
 	};
-	/** Whether a node is there now. */
+	/** The current connection state. */
 	state: ClientState;
 	private constructor();
-	/** A room, by its id; always the same object. Nothing is asked of a node. */
+	/** Returns the room with this ID, always as the same object. It makes no request. */
 	room(name: string): Room;
-	/** Messages of one's own without an end, of one room or of all, in their order. Those of an earlier page are there too. */
+	/**
+	 * Returns the user's unfinished messages in send order, for one room or for all. It includes messages restored from
+	 * the {@link Store}.
+	 */
 	outgoing(room?: string): Outgoing[];
 	/**
-	 * Says how the user is, as far as this client goes, and whom to watch: at most 256 users, of whom `presence` tells.
-	 * It replaces what was said before.
+	 * Sets the user's presence for this client, and the users to watch (at most 256). The `presence` event reports their
+	 * states. Each call replaces the previous one.
 	 */
 	present(own: State$1 | undefined, watch?: readonly string[]): void;
-	/** How many milliseconds the node takes to answer. One that does not is left for another at once, not only after some silence. */
+	/**
+	 * Returns the round-trip time to the node in milliseconds. If the node does not answer within 3 seconds, the promise
+	 * rejects and the client reconnects.
+	 */
 	ping(): Promise<number>;
-	/** Ends the session. Messages without an end stay in the store, and go when the user connects again. */
+	/** Closes the client. Unsent messages stay in the {@link Store} and are sent when the user connects again. */
 	close(): void;
 }
-/** Connects to the first of the nodes that lets the client in. It rejects if that is hopeless, or with the signal's reason. */
-export declare function connect(options: Options): Promise<Client>;
-/** Server-sent events and POST, for networks that let nothing else through. */
-export declare function serverSentEvents(): Transport;
-/** WebSocket, as browsers and Node 22 have it; earlier ones are given a class that is like it. */
-export declare function webSocket(Socket: typeof WebSocket | undefined): Transport;
 /**
- * WebTransport, where a browser has it. The client opens one bidirectional stream for commands and their
- * answers; the node opens one for events. Signals may come as datagrams, each of which is one frame.
- *
- * `certificateHashes` are the SHA-256 of nodes' certificates in base64, for those that the browser does not trust by itself.
+ * Connects to the first node that accepts the client. While no node is reachable, it keeps trying: see
+ * {@link Options.signal} and {@link Options.onConnectError}. It rejects with a {@link StarlingError} if retrying
+ * cannot help, for example if the token is invalid or, in Node, if no server has a trusted certificate.
  */
+export declare function connect(options: Options): Promise<Client>;
+/** Returns the transport that uses server-sent events and POST requests, for networks that allow only HTTP. */
+export declare function serverSentEvents(): Transport;
+/** Returns the WebTransport transport, for browsers that support it. See {@link Options.certificateHashes} for the argument. */
 export declare function webTransport(certificateHashes?: readonly string[]): Transport;
 
 export {

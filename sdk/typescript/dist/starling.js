@@ -59,17 +59,17 @@ var StarlingError = class extends Error {
   name = "StarlingError";
   /** The same request may succeed later. */
   retryable;
-  /** After how many milliseconds; 0 = not said. */
+  /** The time to wait before a retry, in milliseconds, or 0 if the node gave none. */
   retryAfterMs;
-  /** The bound that was exceeded; 0 = none. */
+  /** The limit that was exceeded, or 0. */
   limit;
-  /** For `too_far` and `epoch_changed`: the last event of the room. */
+  /** For `too_far` and `epoch_changed`: the `seq` of the room's latest event. */
   headSeq;
-  /** For `region`: connect to a node of one of these. */
+  /** For `region`: the regions whose nodes accept the request. */
   regions;
-  /** For `rate_limited` and `too_many`: the quota of the app that is used up. */
+  /** For `rate_limited` and `too_many`: the name of the app's exhausted quota. */
   quota;
-  /** A send that ended so may have taken effect. To send it again with the same id is safe. */
+  /** Whether the outcome is unknown: the send may have succeeded. It is safe to send again with the same `id`. */
   get unknown() {
     return this.code === "unavailable" || this.code === "shutting_down" || this.code === "internal";
   }
@@ -90,6 +90,37 @@ function lost(why) {
 function asError(e) {
   if (e instanceof StarlingError) return e;
   return Object.assign(new StarlingError("unavailable", e instanceof Error ? e.message : String(e), { retryable: true }), { cause: e });
+}
+
+// src/cause.ts
+var certificateCode = /CERT|^UNABLE_TO_VERIFY_/;
+var DialError = class extends StarlingError {
+  /** `untrusted` means that certificate verification is the only known cause. */
+  constructor(message, untrusted, failures) {
+    super("unavailable", message, { retryable: true });
+    this.untrusted = untrusted;
+    this.cause = new AggregateError(failures);
+  }
+  untrusted;
+};
+function nodeFailure(origin, failures, timedOut) {
+  const causes = failures.map(rootCause);
+  const known = causes.filter((cause) => cause.code);
+  const untrusted = !timedOut && known.length > 0 && known.every((cause) => certificateCode.test(cause.code));
+  const texts = new Set((known.length > 0 && !timedOut ? known : causes).map((cause) => cause.text));
+  const hint = untrusted ? "; give the node a trusted web certificate, or set NODE_EXTRA_CA_CERTS" : "";
+  return new DialError(`cannot connect to ${origin}: ${[...texts].join(", ")}${hint}`, untrusted, failures);
+}
+function clusterFailure(failures) {
+  if (failures.length === 1) return failures[0];
+  return new DialError(failures.map((e) => e.message).join("\n"), failures.every((e) => e.untrusted), failures);
+}
+function rootCause(error) {
+  let e = error;
+  for (let depth = 0; e?.cause instanceof Error && depth < 8; depth++) e = e.cause;
+  const code = typeof e?.code === "string" && !(e instanceof StarlingError) ? e.code : "";
+  const text = (e?.message ?? String(e)).replace(/^connection failed: /, "");
+  return { text: text.includes(code) ? text : `${text} (${code})`.trim(), code };
 }
 
 // node_modules/@bufbuild/protobuf/dist/esm/is-message.js
@@ -3846,22 +3877,22 @@ var Memory = class {
   #known = /* @__PURE__ */ new Map();
   /** Puts the one that worked here first. */
   sort(transports) {
-    const [name, at] = (this.#known.get(this.#key()) ?? stored()?.getItem(this.#key()) ?? "").split(" ");
+    const [name, at] = (this.#known.get(this.#key()) ?? withStorage((storage) => storage.getItem(this.#key())) ?? "").split(" ");
     const best = Date.now() - Number(at) < remembered ? name : void 0;
     return transports.filter((t) => t.available).sort((a, b) => Number(b.name === best) - Number(a.name === best));
   }
   worked(transport) {
     const is = `${transport.name} ${Date.now()}`;
     this.#known.set(this.#key(), is);
-    stored()?.setItem(this.#key(), is);
+    withStorage((storage) => storage.setItem(this.#key(), is));
   }
   #key() {
     return `starling.transport.${this.network()}`;
   }
 };
-function stored() {
+function withStorage(use) {
   try {
-    return typeof document === "undefined" ? void 0 : localStorage;
+    return typeof document === "undefined" ? void 0 : use(localStorage);
   } catch {
     return void 0;
   }
@@ -3874,7 +3905,10 @@ var dialWithin = 6e3;
 function dialAny(origins2, transports, memory, push, signal) {
   return race(origins2, (_, i) => i === 1 ? nodeHeadStart : i * dialWithin / 2, async (origin, stop) => {
     return { session: await until([stop], dialWithin, (signal2) => dial(origin, transports, memory, push, signal2)), origin };
-  }, signal);
+  }, signal, (failures) => {
+    if (signal.aborted) return signal.reason;
+    return failures.every((e) => e instanceof DialError) ? clusterFailure(failures) : failures.at(-1);
+  });
 }
 async function dial(origin, transports, memory, push, signal) {
   const usable = memory.sort(transports);
@@ -3884,9 +3918,12 @@ async function dial(origin, transports, memory, push, signal) {
     session.over(await transport.dial(origin, session, stop), transport.name);
     if (!transport.waits) memory.worked(transport);
     return session;
-  }, signal);
+  }, signal, (failures) => {
+    const last2 = failures.at(-1);
+    return last2 instanceof StarlingError && last2.code !== "unavailable" ? last2 : nodeFailure(origin, failures, signal.aborted);
+  });
 }
-async function race(ways, waits, go, signal) {
+async function race(ways, waits, go, signal, combine) {
   const racers = ways.map((way, index) => ({ way, index, stop: new AbortController() }));
   const abort = () => racers.forEach(({ stop }) => stop.abort(signal.reason));
   signal.addEventListener("abort", abort);
@@ -3894,8 +3931,7 @@ async function race(ways, waits, go, signal) {
   try {
     return await Promise.any(racers.map((racer) => before = run(racer, before)));
   } catch (e) {
-    signal.throwIfAborted();
-    throw e.errors.at(-1);
+    throw combine(e.errors);
   } finally {
     signal.removeEventListener("abort", abort);
   }
@@ -3910,13 +3946,13 @@ async function race(ways, waits, go, signal) {
 // src/emitter.ts
 var Emitter = class {
   #listeners = /* @__PURE__ */ new Map();
-  /** Has a listener called each time, until the function that this returns is called. */
+  /** Adds a listener and returns a function that removes it. */
   on(name, listener) {
     const all = this.#listeners.get(name) ?? /* @__PURE__ */ new Set();
     this.#listeners.set(name, all.add(listener));
     return () => void all.delete(listener);
   }
-  /** Waits for the next time. It rejects with the signal's reason. */
+  /** Waits for the next event with this name. If the signal aborts first, it rejects with the signal's reason. */
   once(name, signal) {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
@@ -4153,7 +4189,8 @@ var Keeper = class extends Emitter {
       } catch (e) {
         why = asError(e);
         if (this.#closing.signal.aborted || final(why)) break;
-        if (!known && tries === 0) console.warn("starling: cannot connect to any node; retrying.", why);
+        if (!known && why instanceof DialError && why.untrusted) break;
+        this.emit("retry", { error: why, first: !known && tries === 0 });
         await this.#pause(tries, why);
       }
     }
@@ -4544,14 +4581,15 @@ var Outgoing = class {
   room;
   body;
   tell;
-  /** How it is now; the room's `outgoing` tells of each change. */
+  /** The current state. The room's `outgoing` event reports each change. */
   state = "pending";
-  /** Why it has failed. If its outcome is `unknown` it may be sent again with the same id. */
+  /** Why the message failed. If `error.unknown` is true, you can send it again with the same ID. */
   error;
+  /** The latest acknowledgement. */
   ack;
-  /** Resolves when it is committed, rejects with a {@link StarlingError} when it has failed. Nobody has to wait for it. */
+  /** Resolves when the message is committed, or rejects with a {@link StarlingError}. Awaiting it is optional. */
   committed;
-  /** What it will be in the room; its `seq` is 0 before it is committed. */
+  /** The message as a room event. Its `seq` is 0 until the message is committed. */
   event;
   #resolve;
   #reject;
@@ -5147,7 +5185,7 @@ var Room = class extends Emitter {
   name;
   #follow;
   #signals;
-  /** Follows the room: `event` tells what comes, over whatever nodes that takes. It resolves once a node has answered. */
+  /** Subscribes to the room, and resolves when a node confirms. Events arrive as `event`. The subscription survives reconnects. */
   async follow(from = {}, signal) {
     this.unfollow();
     this.#signals.begin();
@@ -5164,12 +5202,12 @@ var Room = class extends Emitter {
     signal?.addEventListener("abort", abort);
     await follow.begun.finally(() => signal?.removeEventListener("abort", abort));
   }
-  /** Follows the room no more. */
+  /** Ends the subscription. */
   unfollow() {
     this.#follow?.end();
     this.#follow = void 0;
   }
-  /** From where to follow the room again later: the last event that was told, and its epoch. */
+  /** The position of the subscription. Save it and pass it to {@link Room.follow} to resume later. */
   get cursor() {
     return this.#follow && { after: this.#follow.last, epoch: this.#follow.epoch };
   }
@@ -5183,66 +5221,68 @@ var Room = class extends Emitter {
     this.#signals.begin();
     this.#follow?.end(why);
   }
-  /** Says something. It can be shown at once, and goes as soon as there is a node, in order and once. */
+  /** Sends a message and returns immediately. The client retries across reconnects, without duplicates and in order. */
   send(content, options = {}) {
     return this.publish({ ...options, content });
   }
-  /** Says anything that a kind of event can say: the other methods are short for it. */
+  /** Sends an event of any kind. Most other methods are shortcuts for this one. */
   publish(draft) {
     const id = draft.id ?? newId();
     return this.client.send(id, this.name, sendable(this.name, id, draft));
   }
-  /** Makes the room, with the user as its owner. Open apps need none of this. */
+  /** Creates the room, with the user as its owner. In an open app, the first message creates the room. */
   create(access) {
     const id = newId();
     return this.client.send(id, this.name, creation(this.name, id, access));
   }
-  /** Has something said here at a time, within a year. Until then it stands in the inbox, where it can be taken back. */
+  /** Schedules a message, at most one year ahead. Until then it is in the user's inbox, where it can be canceled. */
   later(content, at, options = {}) {
     return this.#note({ ...options, content, kind: "later", until: at }, {});
   }
-  /** Gives a message of one's own another text. */
-  /** Without `mentions` the message keeps its mentions; an empty list clears them. */
+  /**
+   * Replaces the text of the user's message whose `seq` is `target`. Without `mentions`, the message keeps its
+   * mentions; an empty list clears them.
+   */
   edit(target, content, options = {}) {
     return this.publish({ ...options, kind: "edit", target, content });
   }
-  /** Takes a message back, or all up to another one. */
+  /** Deletes a message for everyone, or all messages from `target` to `upto`. */
   recall(target, upto) {
     return this.publish({ kind: "recall", target, upto });
   }
-  /** Reacts to a message, in one way once. */
+  /** Adds a reaction to a message. Each user can add each reaction once. */
   react(target, key) {
     return this.publish({ kind: "react", target, key });
   }
-  /** Takes a reaction back. */
+  /** Removes the user's reaction. */
   unreact(target, key) {
     return this.publish({ kind: "react", target, key, undo: true });
   }
-  /** Has a message be found easily: see {@link Range.pinned}. */
+  /** Pins a message. See {@link Range.pinned}. */
   pin(target) {
     return this.publish({ kind: "pin", target });
   }
-  /** Is the opposite of {@link Room.pin}. */
+  /** Unpins a message. */
   unpin(target) {
     return this.publish({ kind: "pin", target, undo: true });
   }
-  /** Has the user become a member, or accept an invitation. */
+  /** Joins the room, or accepts an invitation. */
   join() {
     return this.publish({ kind: "join" });
   }
-  /** Has the user be no member any more, or decline an invitation. */
+  /** Leaves the room, or declines an invitation. */
   leave() {
     return this.publish({ kind: "leave" });
   }
-  /** Lets a user join. */
+  /** Invites a user. */
   invite(subject) {
     return this.publish({ kind: "invite", subject });
   }
-  /** Puts a user out, who may come again as anyone. */
+  /** Removes a user from the room. Unlike a ban, this does not stop the user from joining again. */
   kick(subject) {
     return this.publish({ kind: "kick", subject });
   }
-  /** Puts a user out, who may not come again. */
+  /** Removes a user from the room, and stops the user from joining again. */
   ban(subject) {
     return this.publish({ kind: "ban", subject });
   }
@@ -5250,21 +5290,21 @@ var Room = class extends Emitter {
   unban(subject) {
     return this.publish({ kind: "ban", subject, undo: true });
   }
-  /** Has a user say nothing until a time. */
+  /** Stops a user from sending until the given time. */
   mute(subject, until2) {
     return this.publish({ kind: "mute", subject, until: until2 });
   }
-  /** Gives a member a role. */
+  /** Assigns a role to a member. */
   appoint(subject, role) {
     return this.publish({ kind: "appoint", subject, role });
   }
-  /** Gives the room a setting, such as `title`; without a value it goes. */
+  /** Changes a room setting, such as `title`. An empty value removes the setting. */
   set(key, value = "") {
     return this.publish({ kind: "set", key, content: value });
   }
   /**
-   * What stands in the room now: messages with all that has become of them, who came and went; the newest first to be
-   * had. Ask for what is `before` the page's `first` or `after` its `last` to go on.
+   * Returns messages in their current state, with edits and reactions applied, and membership changes. By default it
+   * returns the newest page. To continue, pass the page's `first` as `before`, or its `last` as `after`.
    */
   async messages({ after = 0, before = 0, from, oldest = false, thread = 0, pinned, limit, linearizable, signal } = {}) {
     const value = {
@@ -5282,59 +5322,59 @@ var Room = class extends Emitter {
     const page = await this.client.ask({ case: "history", value }, "page", signal);
     return pageOf(this.name, page.value);
   }
-  /** What was said when: the events after one, at most 200. */
+  /** Returns up to 200 raw events after a `seq`. Edits and reactions are separate events. */
   async history(after = 0, { limit, linearizable, signal } = {}) {
     const page = await this.client.ask({ case: "history", value: { room: this.name, afterSeq: BigInt(after), limit, linearizable } }, "page", signal);
     return pageOf(this.name, page.value);
   }
-  /** What the room is, and who is in it: those who come after a user. */
+  /** Returns the room's settings, and the members whose IDs sort after `after`. */
   info(after = "", signal) {
     return this.client.query("rooms.show", [this.name, ...after ? [after] : []], signal);
   }
-  /** Up to where the members of a room of at most 100 have read, and have the messages on a device. */
+  /** Returns each member's read and delivery positions. The room must have at most 100 members. */
   readers(signal) {
     return this.client.query("rooms.readers", [this.name], signal);
   }
-  /** Who has reacted to a message, and how: those who come after one, 200 at most. */
+  /** Returns up to 200 reactions to a message. Pass the last one as `after` to get the next page. */
   reactions(seq, after = { user: "", reaction: "" }, signal) {
     return this.client.query("rooms.reactions", [this.name, String(seq), after.user, after.reaction], signal);
   }
-  /** Brings a file to the room, which goes on after a lost connection. Send a message of the type `file` then: see {@link FileInfo}. */
+  /** Uploads a file, and resumes after a lost connection. To attach the file, send the result: see {@link FileInfo}. */
   upload(content, options = {}) {
     return upload(this.client, this.name, content, options);
   }
-  /** What the room has of a file, and links to it that are good for some minutes. */
+  /** Returns a file's metadata, with download URLs that expire after a few minutes. */
   async file(id, signal) {
     const is = await this.client.query("files.show", [this.name, id], signal);
     for (const link of ["url", "thumbnail"]) if (is[link]) is[link] = await this.client.at(is[link], signal);
     return is;
   }
-  /** Says that the user types. Call it at each keystroke: what was said lately is not said again. */
+  /** Reports that the user is typing. Call it on each keystroke: the SDK limits the rate. */
   typing() {
     this.#signals.type();
   }
-  /** Says that the user no longer types. */
+  /** Reports that the user has stopped typing. */
   stopTyping() {
     this.#signals.stop();
   }
-  /** Says a text of at most 512 bytes to those who follow the room just now; nobody keeps it, and it may be lost. */
+  /** Sends an ephemeral message of at most 512 bytes to the current subscribers. It is not stored and may be lost. */
   say(live) {
     this.#signals.say({ live });
   }
-  /** Says that the user has read up to an event: to the inbox, and to those who follow the room just now. */
+  /** Marks the room as read up to an event, on all of the user's devices, and notifies the current subscribers. */
   read(upto) {
     this.#signals.say({ readSeq: BigInt(upto.seq) });
     return this.#mark("read", readUpto(upto));
   }
-  /** Says that this device has the messages up to an event. */
+  /** Reports that this device has received the messages up to an event. */
   delivered(upto) {
     return this.#mark("delivered", { deliveredSeq: BigInt(upto.seq) });
   }
-  /** Has the user see no more what stands from a `seq` up to an event, on any device. Others see it as before. */
+  /** Hides the messages from a `seq` up to an event, on all of the user's devices. Other users still see them. */
   hide(from, upto) {
     return this.#mark("hidden", { ...readUpto(upto), hidden: [BigInt(from), BigInt(upto.seq)] });
   }
-  /** Says how the user wants to see the conversation. */
+  /** Pins, archives or mutes the conversation, or marks it as unread, for this user only. */
   mark(is) {
     return this.#mark(...markOf(is));
   }
@@ -5361,7 +5401,11 @@ function compare(a, b) {
 
 // src/store.ts
 function defaultStore() {
-  return typeof indexedDB === "undefined" ? void 0 : new IndexedDBStore();
+  try {
+    return new IndexedDBStore();
+  } catch {
+    return void 0;
+  }
 }
 var IndexedDBStore = class {
   #db;
@@ -5369,6 +5413,8 @@ var IndexedDBStore = class {
     const opening = indexedDB.open(name, 1);
     opening.onupgradeneeded = () => opening.result.createObjectStore("outbox", { keyPath: "key" }).createIndex("owner", "owner");
     this.#db = result(opening);
+    this.#db.catch(() => {
+    });
   }
   async all(owner) {
     return result((await this.#outbox("readonly")).index("owner").getAll(owner));
@@ -5392,6 +5438,7 @@ function result(request) {
 
 // src/websocket.ts
 var subprotocol = "im.1.pb";
+var handshakeFailed = "the WebSocket handshake failed";
 function webSocket(Socket) {
   return {
     name: "websocket",
@@ -5402,8 +5449,8 @@ function webSocket(Socket) {
       const socket = new Socket(`${origin.replace("http", "ws")}/ws`, subprotocol);
       socket.binaryType = "arraybuffer";
       const abort = () => {
-        socket.close();
         reject(signal.reason);
+        socket.close();
       };
       signal.addEventListener("abort", abort);
       socket.onopen = () => {
@@ -5412,9 +5459,13 @@ function webSocket(Socket) {
       };
       const take = listener.stream();
       socket.onmessage = (m) => take(new Uint8Array(m.data));
+      socket.onerror = (e) => {
+        signal.removeEventListener("abort", abort);
+        reject(Object.assign(lost(handshakeFailed), { cause: e.error }));
+      };
       socket.onclose = (e) => {
         signal.removeEventListener("abort", abort);
-        reject(lost(`${origin} is unreachable`));
+        reject(lost(handshakeFailed));
         listener.closed(e.code >= closeNormal && e.code < 4e3 ? e.code : 0, e.reason);
       };
     })
@@ -5437,7 +5488,10 @@ function webTransport(certificateHashes = []) {
   return {
     name: "webtransport",
     available: typeof WebTransport !== "undefined",
+    // The client opens one bidirectional stream for requests and responses, and the node opens one stream for
+    // events. Each datagram carries one frame of signals.
     async dial(origin, listener, signal) {
+      signal.throwIfAborted();
       const transport = new WebTransport(`${origin}${path}`, hashes.length > 0 ? { serverCertificateHashes: hashes } : {});
       const abort = () => transport.close();
       signal.addEventListener("abort", abort);
@@ -5483,12 +5537,13 @@ function over2(transport, commands) {
 var heartbeat = 1e4;
 var watches = 256;
 var Client = class _Client extends Emitter {
-  /** The user and the app that the token is for. */
+  /** The ID of the signed-in user. */
   user = "";
+  /** The user's app. */
   app = "";
-  /** The id and the region of the node, and the name of the transport by which it is reached. */
+  /** The ID and region of the connected node, and the name of the transport. */
   node = { id: "", region: "", transport: "" };
-  /** Whether a node is there now. */
+  /** The current connection state. */
   state = "connecting";
   #keeper;
   #rooms = /* @__PURE__ */ new Map();
@@ -5506,6 +5561,10 @@ var Client = class _Client extends Emitter {
     this.#keeper.on("up", (link) => this.#up(link));
     this.#keeper.on("down", ({ briefly }) => this.#down(briefly));
     this.#keeper.on("push", (body) => this.#hear(body));
+    this.#keeper.on("retry", ({ error, first }) => {
+      if (options.onConnectError) options.onConnectError(error);
+      else if (first) console.warn(`starling: ${error.message}; retrying`);
+    });
     this.#keeper.on("end", (why) => this.#ended(why));
   }
   /** @internal */
@@ -5525,30 +5584,36 @@ var Client = class _Client extends Emitter {
       throw e;
     }
   }
-  /** A room, by its id; always the same object. Nothing is asked of a node. */
+  /** Returns the room with this ID, always as the same object. It makes no request. */
   room(name) {
     let room = this.#rooms.get(name);
     if (!room) this.#rooms.set(name, room = new Room(this, name));
     return room;
   }
-  /** Messages of one's own without an end, of one room or of all, in their order. Those of an earlier page are there too. */
+  /**
+   * Returns the user's unfinished messages in send order, for one room or for all. It includes messages restored from
+   * the {@link Store}.
+   */
   outgoing(room) {
     return this.#outbox.messages(room);
   }
   /**
-   * Says how the user is, as far as this client goes, and whom to watch: at most 256 users, of whom `presence` tells.
-   * It replaces what was said before.
+   * Sets the user's presence for this client, and the users to watch (at most 256). The `presence` event reports their
+   * states. Each call replaces the previous one.
    */
   present(own, watch = []) {
     if (watch.length > watches) throw new StarlingError("too_many", `cannot watch ${watch.length} users: the limit is ${watches}`, { limit: watches });
     this.#presence = { own: states.value(own), watch: [...watch] };
     if (this.#keeper.link) void this.#present(this.#keeper.link.session);
   }
-  /** How many milliseconds the node takes to answer. One that does not is left for another at once, not only after some silence. */
+  /**
+   * Returns the round-trip time to the node in milliseconds. If the node does not answer within 3 seconds, the promise
+   * rejects and the client reconnects.
+   */
   ping() {
     return this.#keeper.ping();
   }
-  /** Ends the session. Messages without an end stay in the store, and go when the user connects again. */
+  /** Closes the client. Unsent messages stay in the {@link Store} and are sent when the user connects again. */
   close() {
     this.#keeper.close();
   }

@@ -16,32 +16,34 @@ import { pause } from './wait.js'
 import { webSocket } from './websocket.js'
 import { webTransport } from './webtransport.js'
 
-/** What a {@link Client} tells. */
+/** The events of a {@link Client}. */
 export interface ClientEvents {
-  /** Whether a node is there. What is sent meanwhile goes later. */
+  /** The connection state changed. Messages sent while disconnected are queued. */
   state: ClientState
-  /** The node of a new session, which may be the same as before. */
+  /** A new session started. The node may be the same as before. */
   node: Client['node']
-  /** How a user is who is watched, first and whenever it changes: see {@link Client.present}. */
+  /** The presence of a watched user: first the current state, then each change. See {@link Client.present}. */
   presence: { user: string; state: State }
-  /** Why the client has ended by itself: the same attempt would end the same way. */
+  /** The client stopped because of an error that reconnecting cannot fix. `close()` does not cause this event. */
   end: StarlingError
 }
 
+/** The connection state of a {@link Client}. `closed` is final. */
 export type ClientState = 'connecting' | 'connected' | 'closed'
 
 const heartbeat = 10_000
 /** The most users whom one session watches. */
 const watches = 256
 
-/** Keeps a session with one of several nodes alive. Use {@link connect}. */
+/** A connection to a cluster that reconnects automatically. Create one with {@link connect}. */
 export class Client extends Emitter<ClientEvents> {
-  /** The user and the app that the token is for. */
+  /** The ID of the signed-in user. */
   user = ''
+  /** The user's app. */
   app = ''
-  /** The id and the region of the node, and the name of the transport by which it is reached. */
+  /** The ID and region of the connected node, and the name of the transport. */
   node = { id: '', region: '', transport: '' }
-  /** Whether a node is there now. */
+  /** The current connection state. */
   state: ClientState = 'connecting'
 
   readonly #keeper: Keeper
@@ -60,6 +62,10 @@ export class Client extends Emitter<ClientEvents> {
     this.#keeper.on('up', (link) => this.#up(link))
     this.#keeper.on('down', ({ briefly }) => this.#down(briefly))
     this.#keeper.on('push', (body) => this.#hear(body))
+    this.#keeper.on('retry', ({ error, first }) => {
+      if (options.onConnectError) options.onConnectError(error)
+      else if (first) console.warn(`starling: ${error.message}; retrying`)
+    })
     this.#keeper.on('end', (why) => this.#ended(why))
   }
 
@@ -79,21 +85,24 @@ export class Client extends Emitter<ClientEvents> {
     }
   }
 
-  /** A room, by its id; always the same object. Nothing is asked of a node. */
+  /** Returns the room with this ID, always as the same object. It makes no request. */
   room(name: string): Room {
     let room = this.#rooms.get(name)
     if (!room) this.#rooms.set(name, (room = new Room(this, name)))
     return room
   }
 
-  /** Messages of one's own without an end, of one room or of all, in their order. Those of an earlier page are there too. */
+  /**
+   * Returns the user's unfinished messages in send order, for one room or for all. It includes messages restored from
+   * the {@link Store}.
+   */
   outgoing(room?: string): Outgoing[] {
     return this.#outbox.messages(room)
   }
 
   /**
-   * Says how the user is, as far as this client goes, and whom to watch: at most 256 users, of whom `presence` tells.
-   * It replaces what was said before.
+   * Sets the user's presence for this client, and the users to watch (at most 256). The `presence` event reports their
+   * states. Each call replaces the previous one.
    */
   present(own: State | undefined, watch: readonly string[] = []): void {
     if (watch.length > watches) throw new StarlingError('too_many', `cannot watch ${watch.length} users: the limit is ${watches}`, { limit: watches })
@@ -101,12 +110,15 @@ export class Client extends Emitter<ClientEvents> {
     if (this.#keeper.link) void this.#present(this.#keeper.link.session)
   }
 
-  /** How many milliseconds the node takes to answer. One that does not is left for another at once, not only after some silence. */
+  /**
+   * Returns the round-trip time to the node in milliseconds. If the node does not answer within 3 seconds, the promise
+   * rejects and the client reconnects.
+   */
   ping(): Promise<number> {
     return this.#keeper.ping()
   }
 
-  /** Ends the session. Messages without an end stay in the store, and go when the user connects again. */
+  /** Closes the client. Unsent messages stay in the {@link Store} and are sent when the user connects again. */
   close(): void {
     this.#keeper.close()
   }
@@ -210,7 +222,11 @@ export class Client extends Emitter<ClientEvents> {
   }
 }
 
-/** Connects to the first of the nodes that lets the client in. It rejects if that is hopeless, or with the signal's reason. */
+/**
+ * Connects to the first node that accepts the client. While no node is reachable, it keeps trying: see
+ * {@link Options.signal} and {@link Options.onConnectError}. It rejects with a {@link StarlingError} if retrying
+ * cannot help, for example if the token is invalid or, in Node, if no server has a trusted certificate.
+ */
 export function connect(options: Options): Promise<Client> {
   return Client.connect(options)
 }

@@ -2,36 +2,41 @@ import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { ConversationSchema, Conversation as WireConversation } from './gen/im_pb.js'
 import { type Access, type Role, accesses, roles } from './names.js'
 
-/** A user's view of a room, as their inbox has it. */
+/** One room in a user's inbox. */
 export interface Conversation {
   room: string
-  /** What the user is there: `outsider` is there no more; undefined = nobody has to be anything. */
+  /** The user's role. It is `outsider` if the user has left, and undefined if the room needs no membership. */
   role: Role | undefined
   access: Access | undefined
   title: string
   picture: string
-  /** The last event that the inbox has heard of. */
+  /** The `seq` of the latest event that the inbox knows. */
   head: number
-  /** The last message: at most 200 bytes of its text. Of an invitation it has no text, and says who invited. */
+  /**
+   * A preview of the latest message, with at most 200 bytes of text. For an invitation, the text is empty and `user` is
+   * the inviter.
+   */
   last?: { seq: number; user: string; type: string; text: string; time: Date }
-  /** How many messages of others are to be read, and the `seq`s of those that are for the user in particular. */
+  /** The number of unread messages from other users. */
   unread: number
+  /** The `seq` of each unread message that mentions the user. */
   mentions: readonly number[]
-  /** Up to where the user has read, and up to where a device has the messages. */
+  /** The `seq` up to which the user has read. */
   read: number
+  /** The `seq` up to which one of the user's devices has received messages. */
   delivered: number
-  /** What the user has said of it. */
+  /** The user marked the conversation as unread. {@link Room.mark} sets this field and the next three. */
   markedUnread: boolean
   pinned: boolean
   archived: boolean
   mutedUntil?: Date
-  /** What the user wants to see no more: the first and the last `seq` of each range. */
+  /** The ranges that the user has hidden, as first and last `seq`. */
   hidden: readonly (readonly [number, number])[]
-  /** It is over for all. */
+  /** The room was deleted. */
   deleted: boolean
 }
 
-/** What a user may say of a conversation, one at a time: see {@link Room.mark}. */
+/** One change to the user's view of a conversation. See {@link Room.mark}. */
 export type Mark = { unread: boolean } | { pinned: boolean } | { archived: boolean } | { muted: Date | undefined }
 
 export function conversationOf(c: WireConversation): Conversation {

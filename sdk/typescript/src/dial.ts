@@ -1,4 +1,5 @@
-import { lost } from './errors.js'
+import { DialError, clusterFailure, nodeFailure } from './cause.js'
+import { StarlingError, lost } from './errors.js'
 import { type Hears, Session } from './session.js'
 import type { Transport } from './transport.js'
 import { pause, until } from './wait.js'
@@ -18,7 +19,7 @@ export class Memory {
 
   /** Puts the one that worked here first. */
   sort(transports: readonly Transport[]): Transport[] {
-    const [name, at] = (this.#known.get(this.#key()) ?? stored()?.getItem(this.#key()) ?? '').split(' ')
+    const [name, at] = (this.#known.get(this.#key()) ?? withStorage((storage) => storage.getItem(this.#key())) ?? '').split(' ')
     const best = Date.now() - Number(at) < remembered ? name : undefined
     return transports.filter((t) => t.available).sort((a, b) => Number(b.name === best) - Number(a.name === best))
   }
@@ -26,7 +27,7 @@ export class Memory {
   worked(transport: Transport): void {
     const is = `${transport.name} ${Date.now()}`
     this.#known.set(this.#key(), is)
-    stored()?.setItem(this.#key(), is)
+    withStorage((storage) => storage.setItem(this.#key(), is))
   }
 
   #key(): string {
@@ -34,10 +35,10 @@ export class Memory {
   }
 }
 
-/** What browsers keep for a page; some forbid it, and Node has none. */
-function stored(): Storage | undefined {
+/** Uses localStorage if it works. It may be missing, forbidden or full. */
+function withStorage<T>(use: (storage: Storage) => T): T | undefined {
   try {
-    return typeof document === 'undefined' ? undefined : localStorage
+    return typeof document === 'undefined' ? undefined : use(localStorage)
   } catch {
     return undefined
   }
@@ -61,7 +62,10 @@ const dialWithin = 6000
 export function dialAny(origins: readonly string[], transports: readonly Transport[], memory: Memory, push: Hears, signal: AbortSignal): Promise<{ session: Session, origin: string }> {
   return race(origins, (_, i) => i === 1 ? nodeHeadStart : i * dialWithin / 2, async (origin, stop) => {
     return { session: await until([stop], dialWithin, (signal) => dial(origin, transports, memory, push, signal)), origin }
-  }, signal)
+  }, signal, (failures) => {
+    if (signal.aborted) return signal.reason
+    return failures.every((e) => e instanceof DialError) ? clusterFailure(failures) : failures.at(-1)
+  })
 }
 
 /** Races the transports to a node, each with a head start before the next, and returns a session over the first that connects. */
@@ -73,14 +77,18 @@ async function dial(origin: string, transports: readonly Transport[], memory: Me
     session.over(await transport.dial(origin, session, stop), transport.name)
     if (!transport.waits) memory.worked(transport) // a last resort is none for a day
     return session
-  }, signal)
+  }, signal, (failures) => {
+    const last = failures.at(-1)
+    return last instanceof StarlingError && last.code !== 'unavailable' ? last : nodeFailure(origin, failures, signal.aborted)
+  })
 }
 
 /**
  * Tries several ways, each after so many milliseconds or once the one before has failed, and returns
  * what the first gives that works. The others are stopped (RFC 8305, section 5).
+ * If all fail, it throws what `combine` makes of their errors.
  */
-async function race<Way, Got>(ways: readonly Way[], waits: (way: Way, index: number) => number, go: (way: Way, stop: AbortSignal) => Promise<Got>, signal: AbortSignal): Promise<Got> {
+async function race<Way, Got>(ways: readonly Way[], waits: (way: Way, index: number) => number, go: (way: Way, stop: AbortSignal) => Promise<Got>, signal: AbortSignal, combine: (failures: unknown[]) => unknown): Promise<Got> {
   const racers = ways.map((way, index) => ({ way, index, stop: new AbortController() }))
   const abort = () => racers.forEach(({ stop }) => stop.abort(signal.reason))
   signal.addEventListener('abort', abort)
@@ -88,8 +96,7 @@ async function race<Way, Got>(ways: readonly Way[], waits: (way: Way, index: num
   try {
     return await Promise.any(racers.map((racer) => (before = run(racer, before))))
   } catch (e) {
-    signal.throwIfAborted()
-    throw (e as AggregateError).errors.at(-1)
+    throw combine((e as AggregateError).errors)
   } finally {
     signal.removeEventListener('abort', abort)
   }

@@ -1,15 +1,15 @@
-/** Calls listeners by the name of what happens. `Events` maps names to what listeners are given. */
+/** A typed event emitter. `Events` maps each event name to the type of its value. */
 export class Emitter<Events extends object> {
   readonly #listeners = new Map<keyof Events, Set<(value: never) => void>>()
 
-  /** Has a listener called each time, until the function that this returns is called. */
+  /** Adds a listener and returns a function that removes it. */
   on<Name extends keyof Events>(name: Name, listener: (value: Events[Name]) => void): () => void {
     const all = this.#listeners.get(name) ?? new Set()
     this.#listeners.set(name, all.add(listener))
     return () => void all.delete(listener)
   }
 
-  /** Waits for the next time. It rejects with the signal's reason. */
+  /** Waits for the next event with this name. If the signal aborts first, it rejects with the signal's reason. */
   once<Name extends keyof Events>(name: Name, signal?: AbortSignal): Promise<Events[Name]> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted()

@@ -1,6 +1,6 @@
 import type { Error as WireError } from './gen/im_pb.js'
 
-/** What a node may answer: see docs/reference/errors.md. `closed` is of the client alone: its owner closed it. */
+/** All error codes: see docs/reference/errors.md. Only the SDK uses `closed`, after the client or a subscription is closed. */
 export const codes = [
   'bad_request', 'too_large', 'too_many', 'unauthenticated', 'token_expired', 'issuer_away', 'forbidden', 'not_found', 'deleted',
   'not_member', 'rejected', 'hook_away', 'region', 'already_member', 'exists', 'muted', 'too_late', 'too_old', 'conflict', 'rate_limited',
@@ -9,23 +9,23 @@ export const codes = [
   'join_expired', 'join_region', 'revoked', 'closed',
 ] as const
 
-/** The kind of a {@link StarlingError}. A code keeps its meaning for ever; nodes of later releases may have others. */
+/** The code of a {@link StarlingError}. A code never changes its meaning. Newer nodes may send other codes. */
 export type ErrorCode = (typeof codes)[number]
 
-/** A refusal, or why something came to nothing. Programs look at `code`, people at `message`. */
+/** An error from a node or from the SDK. Compare `code` in programs: `message` is for people and may change. */
 export class StarlingError extends Error {
   override readonly name = 'StarlingError'
   /** The same request may succeed later. */
   readonly retryable: boolean
-  /** After how many milliseconds; 0 = not said. */
+  /** The time to wait before a retry, in milliseconds, or 0 if the node gave none. */
   readonly retryAfterMs: number
-  /** The bound that was exceeded; 0 = none. */
+  /** The limit that was exceeded, or 0. */
   readonly limit: number
-  /** For `too_far` and `epoch_changed`: the last event of the room. */
+  /** For `too_far` and `epoch_changed`: the `seq` of the room's latest event. */
   readonly headSeq: number
-  /** For `region`: connect to a node of one of these. */
+  /** For `region`: the regions whose nodes accept the request. */
   readonly regions: readonly string[]
-  /** For `rate_limited` and `too_many`: the quota of the app that is used up. */
+  /** For `rate_limited` and `too_many`: the name of the app's exhausted quota. */
   readonly quota: string
 
   constructor(readonly code: ErrorCode, message: string, more: Partial<Pick<StarlingError, 'retryable' | 'retryAfterMs' | 'limit' | 'headSeq' | 'regions' | 'quota'>> = {}) {
@@ -38,7 +38,7 @@ export class StarlingError extends Error {
     this.quota = more.quota ?? ''
   }
 
-  /** A send that ended so may have taken effect. To send it again with the same id is safe. */
+  /** Whether the outcome is unknown: the send may have succeeded. It is safe to send again with the same `id`. */
   get unknown(): boolean {
     return this.code === 'unavailable' || this.code === 'shutting_down' || this.code === 'internal'
   }

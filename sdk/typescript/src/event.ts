@@ -3,95 +3,107 @@ import { type Conversation, conversationOf } from './conversation.js'
 import type { ConversationSchema, Ack as WireAck, Detail as WireDetail, DetailSchema, Event as WireEvent, Fold as WireFold, Page as WirePage } from './gen/im_pb.js'
 import { type Kind, type Level, type Role, kinds, levels, roles } from './names.js'
 
-/** What is said besides a text. Which fields a kind takes is in docs/reference/protocol.md. */
+/** The fields of an event other than its text. docs/reference/protocol.md lists the fields of each kind. */
 export interface Detail {
-  /** The `seq` of the message that is changed, and of the last one if it is a range. */
+  /** The `seq` of the message that the event changes. */
   target?: number
+  /** The last `seq`, if the event changes a range of messages. */
   upto?: number
-  /** The `seq` of the message that is answered, and of the one under which this one stands. */
+  /** The `seq` of the message that this one replies to. */
   replyTo?: number
+  /** The `seq` of the thread's root message. */
   thread?: number
-  /** Users whom it is for; it is never read from the text. */
+  /** The mentioned users. Mentions are never parsed from the text. */
   mentions?: readonly string[]
-  /** It is for all who have this role, or a higher one. */
+  /** Mentions all members with this role or a higher one. */
   everyone?: Role
-  /** Those who are there now are meant; it counts for all. */
+  /** With `everyone`: the mention is meant for users who are online. It still counts as a mention for all. */
   here?: boolean
-  /** Nobody is to be alerted. */
+  /** The message should cause no notification. */
   silent?: boolean
-  /** Seconds after which the text is gone. */
+  /** The number of seconds after which the text expires. */
   ttl?: number
-  /** The user whom it is about, the role that they get, and when it ends. */
+  /** The user that the event is about, such as the invited or banned user. */
   subject?: string
+  /** The role that `subject` gets. */
   role?: Role
+  /** When a mute ends, or when a scheduled message is sent. */
   until?: Date
-  /** A reaction, or the name of a setting. */
+  /** The reaction, or the name of the setting. */
   key?: string
-  /** The opposite: a reaction taken back, a pin or a ban lifted. */
+  /** Reverses the action: removes a reaction, a pin or a ban. */
   undo?: boolean
 }
 
-/** One entry of a room's history. */
+/** One entry in a room's history. */
 export interface RoomEvent extends Detail {
   room: string
-  /** 1, 2, 3 … in each room. */
+  /** The position in the room: 1, 2, 3 and so on, without gaps. */
   seq: number
+  /** The sender. */
   user: string
-  /** undefined = one of a later release. */
+  /** Undefined if the kind is newer than this SDK. */
   kind: Kind | undefined
-  /** What the content is, for the application. */
+  /** The content type, which the application defines. */
   type: string
   content: string
   time: Date
-  /** Chosen by the sender. */
+  /** The ID that the sender chose. */
   id: string
-  /** Given by the server, sortable by time. */
+  /** The ID that the server assigned. These IDs sort by time. */
   msgId: string
-  /** What was said is gone: it was taken back. */
+  /** The content was deleted. */
   removed: boolean
-  /** How many events up to this one are nothing to be read: `seq` less this is a count of messages. */
+  /** The number of events up to this one that are not messages. `seq - uncounted` is the number of messages. */
   uncounted: number
-  /** What has become of it; only in what {@link Room.messages} returns. */
+  /** The message's current state. Only {@link Room.messages} sets it. */
   fold?: Fold
-  /** Of events of an inbox: what it knows of a room now. */
+  /** For inbox events: the current state of the conversation. */
   conversation?: Conversation
 }
 
-/** What has become of a message, whose text is the one that it has now. */
+/** The current state of a message: its edits, reactions, pin and thread. */
 export interface Fold {
-  /** How often it was edited, and when the last time. */
+  /** The number of edits. */
   versions: number
+  /** The time of the latest edit. */
   edited?: Date
-  /** The `seq` by which it was taken back and pinned; 0 = it was not. */
+  /** The `seq` of the event that deleted the message, or 0. */
   recalledBy: number
+  /** The `seq` of the event that pinned the message, or 0. */
   pinnedBy: number
-  /** The text is not there any more. */
+  /** The text is no longer available. */
   gone: boolean
+  /** The count of each reaction. `mine` is true if the user added that reaction. */
   reactions: { key: string; count: number; mine: boolean }[]
-  /** What stands in its thread: how many messages, the last one, some of those who wrote them. */
+  /** The number of messages in the message's thread. */
   replies: number
+  /** The `seq` of the latest message in the thread. */
   lastReply: number
+  /** Some of the users who wrote in the thread. */
   repliers: readonly string[]
 }
 
-/** A part of a room's history. */
+/** One page of a room's history. */
 export interface Page {
   events: RoomEvent[]
-  /** The last event of the room. */
+  /** The `seq` of the room's latest event. */
   head: number
+  /** The room's epoch, which changes when the room is recovered or restored. Pass it to {@link Room.follow}. */
   epoch: number
-  /** There are events after this page. */
+  /** More events are available. */
   more: boolean
-  /** Of messages: nothing else stands from the first of these seqs to the last. */
+  /** For {@link Room.messages}: the first `seq` that the page covers. Pass it as `before` to get the previous page. */
   first: number
+  /** For {@link Room.messages}: the last `seq` that the page covers. Pass it as `after` to get the next page. */
   last: number
-  /** What was said up to this event is not kept any more. */
+  /** Retention has deleted the events up to this `seq`. */
   cut: number
-  /** Of conversations: messages to be read in all that are neither muted nor archived. */
+  /** For an inbox: the number of unread messages in all conversations that are not muted or archived. */
   unread: number
 }
 
-/** Where a message is in its room, and how safe. */
+/** The acknowledgement of a message: its position in the room and its durability level. */
 export interface Ack {
   level: Level
   msgId: string

@@ -4,7 +4,7 @@ import { type Connection, type Listener, type Transport } from './transport.js'
 /** The most bytes of frames in one POST: in base64 nodes take 128 KiB. */
 const post = 90 << 10
 
-/** Server-sent events and POST, for networks that let nothing else through. */
+/** Returns the transport that uses server-sent events and POST requests, for networks that allow only HTTP. */
 export function serverSentEvents(): Transport {
   return {
     name: 'sse',

@@ -3,31 +3,36 @@ import type { Client } from './client.js'
 import { type ErrorCode, StarlingError, asError } from './errors.js'
 import { halfJitter, pause, retry } from './wait.js'
 
-/** What a room has of a file. As JSON it is the text of a message of the type `file`, which carries it. */
+/** An uploaded file. To attach it, send it as JSON in a message of type `file`. */
 export interface FileInfo {
-  /** Its SHA-256, in hex. */
+  /** The SHA-256 of the content, in hexadecimal. */
   file_id: string
   name: string
+  /** The size in bytes. */
   size: number
   mime: string
-  /** Of an image, in pixels. */
+  /** The width of an image, in pixels. */
   w?: number
+  /** The height of an image, in pixels. */
   h?: number
 }
 
-/** A file and where it is, and a small version of an image, until a time in Unix milliseconds. */
+/** A file with temporary download URLs. */
 export interface FileLinks extends FileInfo {
   url: string
+  /** The URL of an image's thumbnail. */
   thumbnail?: string
+  /** When the URLs expire, in Unix milliseconds. */
   until_ms: number
 }
 
-/** How a file is uploaded. */
+/** Options for {@link Room.upload}. */
 export interface UploadOptions {
-  /** Default: that of the `File`. */
+  /** The file name. Default: the name of the `File`. */
   name?: string
-  /** Hears how many bytes the node has. */
+  /** Called with the number of bytes that the node has received. */
   progress?: (bytes: number) => void
+  /** Cancels the upload. */
   signal?: AbortSignal
 }
 

@@ -5,11 +5,11 @@ import type { Event, Signals } from './gen/im_pb.js'
 import type { Session } from './session.js'
 import { halfJitter, pause, retry } from './wait.js'
 
-/** From where on a room is followed. */
+/** The position at which a subscription starts. */
 export interface From {
-  /** The last event that one has; 0 = none (default: only what comes from now on). */
+  /** The `seq` of the last event that you have, or 0 to start at the beginning. Default: only new events. */
   after?: number
-  /** The epoch in which that was read. If the room has another by now the follow ends with `epoch_changed`. */
+  /** The epoch in which you read that event. If the room's epoch differs, the subscription ends with `epoch_changed`. */
   epoch?: number
 }
 

@@ -12,5 +12,5 @@ export { type Range, type Room, type RoomEvents, type RoomInfo, type SendOptions
 export type { Line, Signals } from './signals.js'
 export { IndexedDBStore, type Store, type Stored } from './store.js'
 export type { Connection, Listener, Transport } from './transport.js'
-export { webSocket } from './websocket.js'
+export { type WebSocketClass, type WebSocketLike, webSocket } from './websocket.js'
 export { webTransport } from './webtransport.js'

@@ -1,3 +1,4 @@
+import { DialError } from './cause.js'
 import { Emitter } from './emitter.js'
 import type { Entrance, Link } from './entrance.js'
 import { StarlingError, asError } from './errors.js'
@@ -16,6 +17,8 @@ export interface KeeperEvents {
   up: Link
   /** `briefly`: another link follows at once, or none ever. */
   down: { briefly: boolean }
+  /** An attempt to connect failed and will be retried. `first`: it was the client's first attempt. */
+  retry: { error: StarlingError; first: boolean }
   end: StarlingError
   push: Body
 }
@@ -52,7 +55,9 @@ export class Keeper extends Emitter<KeeperEvents> {
       } catch (e) {
         why = asError(e)
         if (this.#closing.signal.aborted || final(why)) break
-        if (!known && tries === 0) console.warn('starling: cannot connect to any node; retrying.', why)
+        // An untrusted certificate is a configuration error at the start. Later, the operator may be replacing it.
+        if (!known && why instanceof DialError && why.untrusted) break
+        this.emit('retry', { error: why, first: !known && tries === 0 })
         await this.#pause(tries, why)
       }
     }

@@ -1,14 +1,14 @@
 import { AckLevel, Access as WireAccess, Kind as WireKind, Role as WireRole, State as WireState } from './gen/im_pb.js'
 
-/** What an event does to its room: see "What is said" in docs/reference/protocol.md. */
+/** The kind of an event. See docs/reference/protocol.md. */
 export type Kind = Name<typeof WireKind>
-/** What a user is in a room. A higher one may all that a lower one may. */
+/** A user's role in a room. A higher role has all permissions of the lower ones. */
 export type Role = Name<typeof WireRole>
-/** What kind of room it is: who may do what there, at first. */
+/** The type of a room, which sets its default permissions. */
 export type Access = Name<typeof WireAccess>
-/** How a user is. */
+/** A user's presence. */
 export type State = Name<typeof WireState>
-/** How safe a message is: on the disk of its node, of a quorum of the room's home, or of a second region too. */
+/** The durability of a message: stored on the connected node, on a quorum of the room's replicas, or also in a second region. */
 export type Level = Name<typeof AckLevel>
 
 type Name<Values> = Exclude<Lowercase<keyof Values & string>, 'unspecified'>

@@ -1,35 +1,41 @@
 import { StarlingError } from './errors.js'
 import type { Store } from './store.js'
 import type { Transport } from './transport.js'
+import type { WebSocketClass } from './websocket.js'
 
-/** Where nodes are, and who comes. */
+/** Options for {@link connect}. */
 export interface Options {
-  /** Nodes, as `host:port` or a URL, the preferred one first. One that begins with `http:` is a door without TLS, which browsers take on their own machine. */
+  /** Node addresses as `host:port` or URLs, in order of preference. An `http:` URL connects without TLS, for local development. */
   servers: string | readonly string[]
-  /** Returns a fresh token, which proves who the user is. It is asked for the first connection, and before a token ends: the session goes on with the next one. */
+  /** Returns a new token for the user. The client calls it to connect, and again before the token expires. */
   getToken?: () => string | Promise<string>
-  /** Without `getToken`: the app to come to as a guest. */
+  /** The app to join as a guest, if `getToken` is not set. */
   guestOf?: string
-  /** Tells the devices of one user apart. */
+  /** Identifies this device among the user's devices. */
   device?: string
-  /** The program's name and version. */
+  /** The name and version of your program. */
   agent?: string
-  /** Gives up connecting for the first time. */
+  /** Cancels the first connection: {@link connect} rejects with the signal's reason. */
   signal?: AbortSignal
-  /** Keeps messages on their way (default: IndexedDB, where there is one). */
-  store?: Store
-  /** For runtimes without a WebSocket of their own, such as Node 20. */
-  WebSocket?: typeof WebSocket
   /**
-   * The SHA-256 of nodes' certificates in base64, by which WebTransport knows nodes whose certificate the browser does
-   * not trust by itself.
+   * Called each time an attempt to connect or reconnect fails and will be retried. The error names the cause if the
+   * runtime reveals it; browsers do not. Default: a console warning if the first attempt fails.
+   */
+  onConnectError?: (error: StarlingError) => void
+  /** Stores unsent messages. Default: IndexedDB, where it is available. */
+  store?: Store
+  /** The WebSocket class, for runtimes that have none. In Node 20, pass the class from the `ws` package. */
+  WebSocket?: WebSocketClass
+  /**
+   * SHA-256 hashes of node certificates, in base64. WebTransport accepts these certificates even if the browser does
+   * not trust them.
    */
   certificateHashes?: readonly string[]
-  /** The ways to a node, the preferred one first (default: WebTransport, WebSocket and server-sent events). */
+  /** The transports to try, in order of preference. Default: WebTransport, WebSocket, server-sent events. */
   transports?: readonly Transport[]
-  /** Names the network that the device is in; for each is remembered which transport worked there. */
+  /** Returns a name for the device's current network. The client remembers which transport worked on each network. */
   network?: () => string
-  /** Milliseconds of silence after which the client makes sure that its node is still there (default 10,000). */
+  /** The idle time after which the client pings its node, in milliseconds. Default: 10,000. */
   heartbeatMs?: number
 }
 

@@ -5,37 +5,38 @@ import type { Body } from './frames.js'
 import { type ConversationSchema, EventSchema, FrameSchema } from './gen/im_pb.js'
 import { type Access, type Kind, type Level, accesses, kinds, levels } from './names.js'
 
-/** What is to be said in a room, with the fields that its kind takes. */
+/** An event to publish. Set only the fields that its kind uses. */
 export interface Draft extends Detail {
   /** Default: `message`. */
   kind?: Kind
   content?: string
-  /** What the content is, for the application. */
+  /** The content type, which the application defines. */
   type?: string
-  /** Makes it happen once, however often it is tried (default: a UUIDv7). */
+  /** The idempotency key: sends with the same ID create one event. Default: a UUIDv7. */
   id?: string
-  /** Speaks for this user, which only tokens of servers allow. */
+  /** Sends as this user. It requires a server token. */
   actAs?: string
-  /** What it is to reach before it is `committed` or `accepted` (default: accepted, which is told if the room cannot be reached). */
+  /** The durability to wait for. Default: `accepted`, which the node reports only if it cannot reach the room. */
   level?: Level
 }
 
 /**
- * How a message of one's own is: it waits; its node has it on disk, and commits it once it can;
- * it has its place in the room; it was refused.
+ * The state of an outgoing message. `pending`: not acknowledged yet. `accepted`: stored on the node, which commits it
+ * later. `committed`: it has its position in the room. `failed`: see {@link Outgoing.error}.
  */
 export type Progress = 'pending' | 'accepted' | 'committed' | 'failed'
 
-/** A message of one's own on its way. To be shown at once: what it says is in {@link Outgoing.event}. */
+/** A message that the user has sent. You can display {@link Outgoing.event} immediately. */
 export class Outgoing {
-  /** How it is now; the room's `outgoing` tells of each change. */
+  /** The current state. The room's `outgoing` event reports each change. */
   state: Progress = 'pending'
-  /** Why it has failed. If its outcome is `unknown` it may be sent again with the same id. */
+  /** Why the message failed. If `error.unknown` is true, you can send it again with the same ID. */
   error?: StarlingError
+  /** The latest acknowledgement. */
   ack?: Ack
-  /** Resolves when it is committed, rejects with a {@link StarlingError} when it has failed. Nobody has to wait for it. */
+  /** Resolves when the message is committed, or rejects with a {@link StarlingError}. Awaiting it is optional. */
   readonly committed: Promise<Ack>
-  /** What it will be in the room; its `seq` is 0 before it is committed. */
+  /** The message as a room event. Its `seq` is 0 until the message is committed. */
   readonly event: RoomEvent
 
   #resolve!: (ack: Ack) => void

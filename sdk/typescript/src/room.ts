@@ -12,65 +12,69 @@ import { type Draft, type Outgoing, creation, sendable } from './outgoing.js'
 import type { Session } from './session.js'
 import { type Line, Signaller, type Signals } from './signals.js'
 
-/** What a {@link Room} tells. */
+/** The events of a {@link Room}. */
 export interface RoomEvents {
-  /** Each event of a room that is followed, once and in the order of `seq`. */
+  /** An event in the room, after {@link Room.follow}. Each event arrives once, in `seq` order. */
   event: RoomEvent
-  /** A message of one's own in another state: see {@link Outgoing}. */
+  /** The state of an {@link Outgoing} message changed. */
   outgoing: Outgoing
-  /** Who types and how many are there, whenever it changes. */
+  /** The typing users or the number of subscribers changed. */
   signals: Signals
-  /** What somebody has said live. */
+  /** A user sent an ephemeral message with {@link Room.say}. */
   live: Line
-  /** Up to where somebody has read, told live; who has to know asks {@link Room.readers}. */
+  /** A user has read up to `seq`. This event may be lost; {@link Room.readers} returns the stored positions. */
   read: { user: string; seq: number }
-  /** Why the room is followed no more, such as `too_far`, `epoch_changed` or `deleted`. */
+  /** The subscription ended with an error, such as `too_far`, `epoch_changed` or `deleted`. */
   end: StarlingError
 }
 
-/** Which part of what stands in a room. */
+/** Selects the messages that {@link Room.messages} returns. */
 export interface Range {
-  /** What is between these `seq`s; without `before` up to the last. */
+  /** Only messages after this `seq`. */
   after?: number
+  /** Only messages before this `seq`. Default: up to the latest message. */
   before?: number
-  /** Instead of `after`: what was said from this time on. */
+  /** Only messages from this time on. Use it instead of `after`. */
   from?: Date
-  /** If there is too much, what is next to `after`, not what is next to `before`. */
+  /** If the range exceeds `limit`, return its oldest messages instead of its newest. */
   oldest?: boolean
-  /** What stands under this message, not in the room itself. */
+  /** Return the thread of the message with this `seq`. */
   thread?: number
-  /** Only what is pinned. */
+  /** Only pinned messages. */
   pinned?: boolean
-  /** At most 200. */
+  /** The page size, at most 200. */
   limit?: number
-  /** The page is to have all that was acknowledged before; else the nearest replica answers, which may be a little behind. */
+  /** Include every event acknowledged before the request. By default the nearest replica answers, and it may lag slightly. */
   linearizable?: boolean
   signal?: AbortSignal
 }
 
-/** What a room is, and who is in it. */
+/** A room's settings and members. */
 export interface RoomInfo {
   access: Access
-  /** The last event, how many messages there are, and members. */
+  /** The `seq` of the latest event. */
   seq: number
+  /** The number of messages. */
   messages: number
+  /** The number of members. */
   members: number
   settings?: { name: string; value: string }[]
+  /** The `seq` of each pinned message. */
   pinned?: number[]
-  /** In the order of their names, 200 at most: ask for those after the last one. */
+  /** Up to 200 members, sorted by user ID. Pass the last ID to {@link Room.info} to get the next page. */
   people?: { user: string; role: Role; joined_seq?: number; muted_until_ms?: number }[]
 }
 
-/** How one user has reacted to a message, who may do so in several ways. */
+/** One reaction of one user. A user can add several reactions to a message. */
 export interface UserReaction {
   user: string
   reaction: string
 }
 
-/** Is what one says with a message besides its text. */
+/** Options for {@link Room.send}. */
 export type SendOptions = Pick<Draft, 'type' | 'id' | 'level' | 'actAs' | 'replyTo' | 'thread' | 'mentions' | 'everyone' | 'here' | 'silent' | 'ttl'>
 
-/** A room, as the client's user sees it. Use {@link Client.room}. */
+/** A room, as the client's user sees it. Get one with {@link Client.room}. */
 export class Room extends Emitter<RoomEvents> {
   #follow: Follow | undefined
   readonly #signals: Signaller
@@ -81,7 +85,7 @@ export class Room extends Emitter<RoomEvents> {
     this.#signals = new Signaller(this, client)
   }
 
-  /** Follows the room: `event` tells what comes, over whatever nodes that takes. It resolves once a node has answered. */
+  /** Subscribes to the room, and resolves when a node confirms. Events arrive as `event`. The subscription survives reconnects. */
   async follow(from: From = {}, signal?: AbortSignal): Promise<void> {
     this.unfollow()
     this.#signals.begin()
@@ -96,13 +100,13 @@ export class Room extends Emitter<RoomEvents> {
     await follow.begun.finally(() => signal?.removeEventListener('abort', abort))
   }
 
-  /** Follows the room no more. */
+  /** Ends the subscription. */
   unfollow(): void {
     this.#follow?.end()
     this.#follow = undefined
   }
 
-  /** From where to follow the room again later: the last event that was told, and its epoch. */
+  /** The position of the subscription. Save it and pass it to {@link Room.follow} to resume later. */
   get cursor(): Required<From> | undefined {
     return this.#follow && { after: this.#follow.last, epoch: this.#follow.epoch }
   }
@@ -119,69 +123,71 @@ export class Room extends Emitter<RoomEvents> {
     this.#follow?.end(why)
   }
 
-  /** Says something. It can be shown at once, and goes as soon as there is a node, in order and once. */
+  /** Sends a message and returns immediately. The client retries across reconnects, without duplicates and in order. */
   send(content: string, options: SendOptions = {}): Outgoing {
     return this.publish({ ...options, content })
   }
 
-  /** Says anything that a kind of event can say: the other methods are short for it. */
+  /** Sends an event of any kind. Most other methods are shortcuts for this one. */
   publish(draft: Draft): Outgoing {
     const id = draft.id ?? newId()
     return this.client.send(id, this.name, sendable(this.name, id, draft))
   }
 
-  /** Makes the room, with the user as its owner. Open apps need none of this. */
+  /** Creates the room, with the user as its owner. In an open app, the first message creates the room. */
   create(access: Access): Outgoing {
     const id = newId()
     return this.client.send(id, this.name, creation(this.name, id, access))
   }
 
-  /** Has something said here at a time, within a year. Until then it stands in the inbox, where it can be taken back. */
+  /** Schedules a message, at most one year ahead. Until then it is in the user's inbox, where it can be canceled. */
   later(content: string, at: Date, options: SendOptions = {}): Outgoing {
     return this.#note({ ...options, content, kind: 'later', until: at }, {})
   }
 
-  /** Gives a message of one's own another text. */
-  /** Without `mentions` the message keeps its mentions; an empty list clears them. */
+  /**
+   * Replaces the text of the user's message whose `seq` is `target`. Without `mentions`, the message keeps its
+   * mentions; an empty list clears them.
+   */
   edit(target: number, content: string, options: Pick<Detail, 'mentions' | 'everyone' | 'here'> = {}): Outgoing {
     return this.publish({ ...options, kind: 'edit', target, content })
   }
 
-  /** Takes a message back, or all up to another one. */
+  /** Deletes a message for everyone, or all messages from `target` to `upto`. */
   recall(target: number, upto?: number): Outgoing { return this.publish({ kind: 'recall', target, upto }) }
 
-  /** Reacts to a message, in one way once. */
+  /** Adds a reaction to a message. Each user can add each reaction once. */
   react(target: number, key: string): Outgoing { return this.publish({ kind: 'react', target, key }) }
-  /** Takes a reaction back. */
+  /** Removes the user's reaction. */
   unreact(target: number, key: string): Outgoing { return this.publish({ kind: 'react', target, key, undo: true }) }
 
-  /** Has a message be found easily: see {@link Range.pinned}. */
+  /** Pins a message. See {@link Range.pinned}. */
   pin(target: number): Outgoing { return this.publish({ kind: 'pin', target }) }
-  /** Is the opposite of {@link Room.pin}. */
+  /** Unpins a message. */
   unpin(target: number): Outgoing { return this.publish({ kind: 'pin', target, undo: true }) }
 
-  /** Has the user become a member, or accept an invitation. */
+  /** Joins the room, or accepts an invitation. */
   join(): Outgoing { return this.publish({ kind: 'join' }) }
-  /** Has the user be no member any more, or decline an invitation. */
+  /** Leaves the room, or declines an invitation. */
   leave(): Outgoing { return this.publish({ kind: 'leave' }) }
-  /** Lets a user join. */
+  /** Invites a user. */
   invite(subject: string): Outgoing { return this.publish({ kind: 'invite', subject }) }
-  /** Puts a user out, who may come again as anyone. */
+  /** Removes a user from the room. Unlike a ban, this does not stop the user from joining again. */
   kick(subject: string): Outgoing { return this.publish({ kind: 'kick', subject }) }
-  /** Puts a user out, who may not come again. */
+  /** Removes a user from the room, and stops the user from joining again. */
   ban(subject: string): Outgoing { return this.publish({ kind: 'ban', subject }) }
   /** Lifts a ban. */
   unban(subject: string): Outgoing { return this.publish({ kind: 'ban', subject, undo: true }) }
-  /** Has a user say nothing until a time. */
+  /** Stops a user from sending until the given time. */
   mute(subject: string, until: Date): Outgoing { return this.publish({ kind: 'mute', subject, until }) }
-  /** Gives a member a role. */
+  /** Assigns a role to a member. */
   appoint(subject: string, role: Role): Outgoing { return this.publish({ kind: 'appoint', subject, role }) }
-  /** Gives the room a setting, such as `title`; without a value it goes. */
+  /** Changes a room setting, such as `title`. An empty value removes the setting. */
   set(key: string, value = ''): Outgoing { return this.publish({ kind: 'set', key, content: value }) }
 
   /**
-   * What stands in the room now: messages with all that has become of them, who came and went; the newest first to be
-   * had. Ask for what is `before` the page's `first` or `after` its `last` to go on.
+   * Returns messages in their current state, with edits and reactions applied, and membership changes. By default it
+   * returns the newest page. To continue, pass the page's `first` as `before`, or its `last` as `after`.
    */
   async messages({ after = 0, before = 0, from, oldest = false, thread = 0, pinned, limit, linearizable, signal }: Range = {}): Promise<Page> {
     const value = {
@@ -192,63 +198,63 @@ export class Room extends Emitter<RoomEvents> {
     return pageOf(this.name, page.value)
   }
 
-  /** What was said when: the events after one, at most 200. */
+  /** Returns up to 200 raw events after a `seq`. Edits and reactions are separate events. */
   async history(after = 0, { limit, linearizable, signal }: Pick<Range, 'limit' | 'linearizable' | 'signal'> = {}): Promise<Page> {
     const page = await this.client.ask({ case: 'history', value: { room: this.name, afterSeq: BigInt(after), limit, linearizable } }, 'page', signal)
     return pageOf(this.name, page.value)
   }
 
-  /** What the room is, and who is in it: those who come after a user. */
+  /** Returns the room's settings, and the members whose IDs sort after `after`. */
   info(after = '', signal?: AbortSignal): Promise<RoomInfo> {
     return this.client.query('rooms.show', [this.name, ...(after ? [after] : [])], signal)
   }
 
-  /** Up to where the members of a room of at most 100 have read, and have the messages on a device. */
+  /** Returns each member's read and delivery positions. The room must have at most 100 members. */
   readers(signal?: AbortSignal): Promise<{ user: string; read_seq: number; delivered_seq: number }[]> {
     return this.client.query('rooms.readers', [this.name], signal)
   }
 
-  /** Who has reacted to a message, and how: those who come after one, 200 at most. */
+  /** Returns up to 200 reactions to a message. Pass the last one as `after` to get the next page. */
   reactions(seq: number, after: UserReaction = { user: '', reaction: '' }, signal?: AbortSignal): Promise<UserReaction[]> {
     return this.client.query('rooms.reactions', [this.name, String(seq), after.user, after.reaction], signal)
   }
 
-  /** Brings a file to the room, which goes on after a lost connection. Send a message of the type `file` then: see {@link FileInfo}. */
+  /** Uploads a file, and resumes after a lost connection. To attach the file, send the result: see {@link FileInfo}. */
   upload(content: Blob, options: UploadOptions = {}): Promise<FileInfo> {
     return upload(this.client, this.name, content, options)
   }
 
-  /** What the room has of a file, and links to it that are good for some minutes. */
+  /** Returns a file's metadata, with download URLs that expire after a few minutes. */
   async file(id: string, signal?: AbortSignal): Promise<FileLinks> {
     const is = await this.client.query<FileLinks>('files.show', [this.name, id], signal)
     for (const link of ['url', 'thumbnail'] as const) if (is[link]) is[link] = await this.client.at(is[link], signal)
     return is
   }
 
-  /** Says that the user types. Call it at each keystroke: what was said lately is not said again. */
+  /** Reports that the user is typing. Call it on each keystroke: the SDK limits the rate. */
   typing(): void { this.#signals.type() }
 
-  /** Says that the user no longer types. */
+  /** Reports that the user has stopped typing. */
   stopTyping(): void { this.#signals.stop() }
 
-  /** Says a text of at most 512 bytes to those who follow the room just now; nobody keeps it, and it may be lost. */
+  /** Sends an ephemeral message of at most 512 bytes to the current subscribers. It is not stored and may be lost. */
   say(live: string): void { this.#signals.say({ live }) }
 
-  /** Says that the user has read up to an event: to the inbox, and to those who follow the room just now. */
+  /** Marks the room as read up to an event, on all of the user's devices, and notifies the current subscribers. */
   read(upto: RoomEvent): Outgoing {
     this.#signals.say({ readSeq: BigInt(upto.seq) })
     return this.#mark('read', readUpto(upto))
   }
 
-  /** Says that this device has the messages up to an event. */
+  /** Reports that this device has received the messages up to an event. */
   delivered(upto: RoomEvent): Outgoing { return this.#mark('delivered', { deliveredSeq: BigInt(upto.seq) }) }
 
-  /** Has the user see no more what stands from a `seq` up to an event, on any device. Others see it as before. */
+  /** Hides the messages from a `seq` up to an event, on all of the user's devices. Other users still see them. */
   hide(from: number, upto: RoomEvent): Outgoing {
     return this.#mark('hidden', { ...readUpto(upto), hidden: [BigInt(from), BigInt(upto.seq)] })
   }
 
-  /** Says how the user wants to see the conversation. */
+  /** Pins, archives or mutes the conversation, or marks it as unread, for this user only. */
   mark(is: Mark): Outgoing { return this.#mark(...markOf(is)) }
 
   #mark(key: string, conversation: Parameters<typeof sendable>[3]): Outgoing {
@@ -265,10 +271,10 @@ export class Room extends Emitter<RoomEvents> {
 /** Who has read up to an event has read so many messages. */
 const readUpto = (e: RoomEvent) => ({ readSeq: BigInt(e.seq), readMessages: BigInt(e.seq - e.uncounted) })
 
-/** The room that holds a user's conversations. It is followed as any other, and {@link RoomEvent.conversation} says what is new. */
+/** Returns the room ID of a user's inbox. Subscribe to it like any room: {@link RoomEvent.conversation} carries each update. */
 export const inboxOf = (user: string): string => `inbox/${user}`
 
-/** The room of two users, whoever of them asks. It comes to be when one of them says something there. */
+/** Returns the room ID of the direct conversation between two users, in either order. The first message creates the room. */
 export function directRoom(a: string, b: string): string {
   const [low, high] = [a, b].map((name) => new TextEncoder().encode(name)).sort(compare) as [Uint8Array, Uint8Array]
   const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes)

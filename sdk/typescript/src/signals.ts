@@ -3,17 +3,19 @@ import type { Client } from './client.js'
 import type { SignalSchema, Signals as WireSignals } from './gen/im_pb.js'
 import type { Room } from './room.js'
 
-/** What goes on in a room besides its events. */
+/** Ephemeral activity in a room. */
 export interface Signals {
-  /** Some of the other users who type, and how many more do. */
+  /** Some of the other users who are typing. */
   typing: readonly string[]
+  /** The number of typing users who are not listed in `typing`. */
   others: number
-  /** How many follow the room just now in the whole mesh, and how many users these are. */
+  /** The number of sessions subscribed to the room, in the whole cluster. */
   sessions: number
+  /** The number of distinct users among those sessions. */
   users: number
 }
 
-/** What a user said live. */
+/** An ephemeral message. See {@link Room.say}. */
 export interface Line {
   user: string
   content: string

@@ -1,28 +1,35 @@
-/** A message on its way, as a {@link Store} keeps it. */
+/** An unsent message in a {@link Store}. */
 export interface Stored {
-  /** Unique. */
+  /** The unique key. */
   key: string
-  /** Whose it is: app and user. */
+  /** Identifies the app and the user. */
   owner: string
-  /** The order in which they were sent. */
+  /** Sorts the messages in send order. */
   place: number
+  /** The encoded message. */
   frame: Uint8Array
 }
 
-/** Keeps messages on their way, so that they outlive a page or a process. */
+/** Stores unsent messages, so that they survive a page reload or a restart. */
 export interface Store {
-  /** All of an owner, in any order. */
+  /** Returns all messages of an owner, in any order. */
   all(owner: string): Promise<Stored[]>
+  /** Adds a message, or replaces the one with the same key. */
   put(message: Stored): Promise<void>
+  /** Removes a message. */
   delete(key: string): Promise<void>
 }
 
 /** The store of browsers. Elsewhere messages are kept as long as the process lives, if one is not given another. */
 export function defaultStore(): Store | undefined {
-  return typeof indexedDB === 'undefined' ? undefined : new IndexedDBStore()
+  try {
+    return new IndexedDBStore()
+  } catch {
+    return undefined // IndexedDB is missing, or forbidden as in a sandboxed iframe
+  }
 }
 
-/** Keeps messages in IndexedDB. */
+/** A {@link Store} that uses IndexedDB. It is the default in browsers. */
 export class IndexedDBStore implements Store {
   readonly #db: Promise<IDBDatabase>
 
@@ -30,6 +37,7 @@ export class IndexedDBStore implements Store {
     const opening = indexedDB.open(name, 1)
     opening.onupgradeneeded = () => opening.result.createObjectStore('outbox', { keyPath: 'key' }).createIndex('owner', 'owner')
     this.#db = result(opening)
+    this.#db.catch(() => {}) // each method reports the failure
   }
 
   async all(owner: string): Promise<Stored[]> {

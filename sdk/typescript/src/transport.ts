@@ -1,28 +1,31 @@
-/** A way to a node, such as WebSocket. */
+/** A protocol for connecting to a node, such as WebSocket. */
 export interface Transport {
-  /** How it is called where it is remembered. */
+  /** The name under which the client reports and remembers the transport. */
   readonly name: string
-  /** Whether this runtime has it. */
+  /** Whether this runtime supports the transport. */
   readonly available: boolean
-  /** How many milliseconds the one before it is alone, unless it fails (default 300). */
+  /** The head start of the previous transport, in milliseconds. It ends early if that transport fails. Default: 300. */
   readonly waits?: number
-  /** Connects to a node, such as `https://host:port`. The signal gives up, while it lasts. */
+  /** Connects to a node's origin, such as `https://host:port`. The signal cancels the attempt, but not an open connection. */
   dial(origin: string, listener: Listener, signal: AbortSignal): Promise<Connection>
 }
 
-/** Who is told what comes over a {@link Connection}. */
+/** Receives the data of a {@link Connection}. */
 export interface Listener {
-  /** Returns who takes the bytes of one stream of frames, in their order. */
+  /** Returns a function that takes the bytes of one stream of frames, in order. */
   stream(): (chunk: Uint8Array) => void
-  /** It is over, for ever; `code` is that of a node's goodbye, see the close codes of the protocol; 0 = there was none. */
+  /**
+   * Reports that the connection has ended. `code` is the node's close code (see docs/reference/protocol.md), or 0 if it
+   * sent none.
+   */
   closed(code: number, reason: string): void
 }
 
-/** An open stream of frames. */
+/** An open connection to a node. */
 export interface Connection {
-  /** Never waits. */
+  /** Queues a frame without blocking. */
   send(frame: Uint8Array<ArrayBuffer>): void
-  /** How many bytes wait to be sent. */
+  /** The number of queued bytes. */
   readonly unsent: number
   close(): void
 }

@@ -2,9 +2,26 @@ import { StarlingError, lost } from './errors.js'
 import { type Connection, type Transport, closeNormal } from './transport.js'
 
 const subprotocol = 'im.1.pb'
+const handshakeFailed = 'the WebSocket handshake failed'
 
-/** WebSocket, as browsers and Node 22 have it; earlier ones are given a class that is like it. */
-export function webSocket(Socket: typeof WebSocket | undefined): Transport {
+/** The part of a WebSocket that the SDK uses. The standard class and the `ws` package both provide it. */
+export interface WebSocketLike {
+  binaryType: string
+  readonly bufferedAmount: number
+  // The event types differ between implementations, and only `any` is compatible with all of them.
+  onopen: ((event: any) => void) | null
+  onmessage: ((event: any) => void) | null
+  onerror: ((event: any) => void) | null
+  onclose: ((event: any) => void) | null
+  send(data: Uint8Array<ArrayBuffer>): void
+  close(code?: number): void
+}
+
+/** A WebSocket constructor, such as the global `WebSocket` or the default export of `ws`. */
+export type WebSocketClass = new (url: string, protocol: string) => WebSocketLike
+
+/** Returns the WebSocket transport. Browsers and Node 22 have a global `WebSocket`; in Node 20, use the `ws` package. */
+export function webSocket(Socket: WebSocketClass | undefined): Transport {
   return {
     name: 'websocket',
     available: Socket !== undefined,
@@ -13,24 +30,29 @@ export function webSocket(Socket: typeof WebSocket | undefined): Transport {
       if (!Socket) throw new StarlingError('unsupported', 'this runtime has no WebSocket: pass an implementation to connect')
       const socket = new Socket(`${origin.replace('http', 'ws')}/ws`, subprotocol)
       socket.binaryType = 'arraybuffer'
-      const abort = () => { socket.close(); reject(signal.reason) }
+      const abort = () => { reject(signal.reason); socket.close() }
       signal.addEventListener('abort', abort)
       socket.onopen = () => {
         signal.removeEventListener('abort', abort)
         resolve(over(socket))
       }
       const take = listener.stream()
-      socket.onmessage = (m) => take(new Uint8Array(m.data as ArrayBuffer))
-      socket.onclose = (e) => {
+      socket.onmessage = (m: { data: ArrayBuffer }) => take(new Uint8Array(m.data))
+      // Without this handler, `ws` ends the process. After a failed handshake, Node's own class sends no close event.
+      socket.onerror = (e: { error?: unknown }) => {
         signal.removeEventListener('abort', abort)
-        reject(lost(`${origin} is unreachable`))
+        reject(Object.assign(lost(handshakeFailed), { cause: e.error }))
+      }
+      socket.onclose = (e: { code: number; reason: string }) => {
+        signal.removeEventListener('abort', abort)
+        reject(lost(handshakeFailed))
         listener.closed(e.code >= closeNormal && e.code < 4000 ? e.code : 0, e.reason)
       }
     }),
   }
 }
 
-function over(socket: WebSocket): Connection {
+function over(socket: WebSocketLike): Connection {
   return {
     send: (frame) => socket.send(frame),
     get unsent() { return socket.bufferedAmount },

@@ -4,18 +4,16 @@ import { type Connection, type Transport, closeNormal } from './transport.js'
 /** Where a node takes sessions over WebTransport. */
 const path = '/wt'
 
-/**
- * WebTransport, where a browser has it. The client opens one bidirectional stream for commands and their
- * answers; the node opens one for events. Signals may come as datagrams, each of which is one frame.
- *
- * `certificateHashes` are the SHA-256 of nodes' certificates in base64, for those that the browser does not trust by itself.
- */
+/** Returns the WebTransport transport, for browsers that support it. See {@link Options.certificateHashes} for the argument. */
 export function webTransport(certificateHashes: readonly string[] = []): Transport {
   const hashes = certificateHashes.map((hash) => ({ algorithm: 'sha-256', value: Uint8Array.from(atob(hash), (c) => c.charCodeAt(0)) }))
   return {
     name: 'webtransport',
     available: typeof WebTransport !== 'undefined',
+    // The client opens one bidirectional stream for requests and responses, and the node opens one stream for
+    // events. Each datagram carries one frame of signals.
     async dial(origin, listener, signal) {
+      signal.throwIfAborted()
       const transport = new WebTransport(`${origin}${path}`, hashes.length > 0 ? { serverCertificateHashes: hashes } : {})
       const abort = () => transport.close()
       signal.addEventListener('abort', abort)

@@ -1,5 +1,6 @@
 import { render } from 'preact'
 import { useCallback, useEffect, useMemo, useState } from 'preact/hooks'
+import { sessionStore } from '../storage'
 import '../style.css'
 import { Charts } from './charts'
 import { Api, type Hop, Refusal, type Traced, Watch } from './mesh'
@@ -16,10 +17,10 @@ const pause = 1000
 function tokenOf(l: Location): string | null {
   const token = new URLSearchParams(l.hash.slice(1)).get('token')
   if (token) {
-    sessionStorage.setItem('operator', token)
+    sessionStore.setItem('operator', token)
     history.replaceState(null, '', l.pathname)
   }
-  return sessionStorage.getItem('operator')
+  return sessionStore.getItem('operator')
 }
 
 /** Does something now and again and again, each time after the last one is over. */
