@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/starling-im/starling/wire"
@@ -207,7 +208,7 @@ func (e *fullError) Unwrap() error { return e.err }
 // the next try is given more time: a crowd may be at all doors.
 func (c *Client) openAny(tries int) (*link, error) {
 	var failed error
-	tried, strangers, expired, noPlace, answered := 0, 0, 0, 0, false
+	tried, strangers, expired, noPlace, refused, answered := 0, 0, 0, 0, 0, false
 	addrs, mute := c.addrs()
 	for _, addr := range addrs {
 		if addr == mute && (answered || tries == 0 && len(addrs) > 1) {
@@ -228,6 +229,9 @@ func (c *Client) openAny(tries int) (*link, error) {
 		if badCertificate(err) {
 			strangers++
 		}
+		if errors.Is(err, syscall.ECONNREFUSED) {
+			refused++
+		}
 		if full(err) {
 			noPlace++
 		}
@@ -242,6 +246,9 @@ func (c *Client) openAny(tries int) (*link, error) {
 	// will the trust that the caller configured.
 	if expired == len(addrs) || strangers == len(addrs) && !c.started() {
 		failed = &hopelessError{failed}
+	}
+	if c.cfg.FailFast && refused == len(addrs) && !c.started() {
+		failed = &hopelessError{errors.Join(ErrConnectionRefused, failed)}
 	}
 	if noPlace == tried { // one that is away may be back sooner
 		failed = &fullError{failed}

@@ -47,6 +47,10 @@ type Config struct {
 	Dial func(ctx context.Context, addr string, t *tls.Config, q *quic.Config) (*quic.Conn, error)
 	// DialTCP connects by TCP, for a WebSocket; nil = from any local address.
 	DialTCP func(ctx context.Context, addr string) (net.Conn, error)
+	// FailFast makes Dial return an error that wraps ErrConnectionRefused as soon as
+	// every address has refused the connection. Dial still waits for a node that is slow
+	// or silent, and a client that has connected once still reconnects.
+	FailFast bool
 	// Log hears of connections lost and made; nil = nobody.
 	Log *slog.Logger
 

@@ -16,6 +16,10 @@ import (
 // protocol is the ALPN name of what clients speak.
 const protocol = "im/1"
 
+// ErrConnectionRefused is the error of Dial with Config.FailFast when nothing listens at any
+// address. Over TCP the connection was reset. Over UDP the host answered "port unreachable".
+var ErrConnectionRefused = errors.New("client: every address refused the connection")
+
 // A conn is a connection to a node, as far as a session needs it.
 type conn struct {
 	commands Stream
