@@ -25,6 +25,8 @@ type Local struct {
 	Apps       []directory.App  `json:"apps"`
 	// ClientAddr is the host:port that this node advertises to clients.
 	ClientAddr string `json:"client_addr,omitempty"`
+	// Listen is the host:port that this node is bound to. It can differ from its address in Nodes.
+	Listen string `json:"listen,omitempty"`
 }
 
 // serveAdmin serves the admin socket until ctx ends. Every route except /healthz is
@@ -56,6 +58,9 @@ func (s *Server) serveLocal(w http.ResponseWriter, _ *http.Request) {
 		Cluster: s.cfg.ClusterName, Node: c.Node, ServerName: identity.ServerName(s.cfg.ClusterName),
 		CA:   string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.cfg.RootCertificate().Raw})),
 		Apps: state.Apps(), ClientAddr: s.cfg.ClientAddrs()[0],
+	}
+	if s.cfg.Listener != nil {
+		local.Listen = s.cfg.Listener.Addr().String()
 	}
 	for _, n := range state.Nodes() {
 		if m, ok := c.View().Member(n.ID); ok && m.Addr != "" {
