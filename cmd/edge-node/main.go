@@ -46,10 +46,14 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	root.SetIn(stdin)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
-	err := root.ExecuteContext(ctx)
+	cmd, err := root.ExecuteContextC(ctx)
 	app.StopProfile()
 	if err == nil {
 		return exitOK
+	}
+	var word string
+	if n, _ := fmt.Sscanf(err.Error(), "unknown command %q", &word); n == 1 && cmd == root { // cobra has no type for this error
+		err = cli.UnknownCommand(root, word)
 	}
 	fmt.Fprintln(stderr, "edge-node:", cli.ErrorLine(err))
 	var usage *cli.UsageError

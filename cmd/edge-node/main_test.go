@@ -46,7 +46,7 @@ func TestExitStatuses(t *testing.T) {
 		{"__complete token ", exitOK, ":4\n"},
 		{"nosuch", exitUsage, "edge-node: unknown command"},
 		{"version --nosuch", exitUsage, "edge-node: unknown flag"},
-		{"chta", exitUsage, `unknown command "chta" for "edge-node"; Did you mean this? chat`},
+		{"chta", exitUsage, `unknown command "chta" for "edge-node"; did you mean "chat"?`},
 		{"config nosuch", exitUsage, `unknown command "nosuch" for "edge-node config"`},
 		{"version extra", exitUsage, `unexpected argument "extra"; usage: edge-node version`},
 		{"apps rules put demo x", exitUsage, "missing REGION; usage: edge-node apps rules put APP PATTERN"},

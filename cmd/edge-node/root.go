@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"slices"
 	"strings"
 
@@ -39,32 +40,17 @@ Exit status: 0 success, 1 failure, 2 usage error, 3 the cluster rejected the joi
 
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
-		Use:           "edge-node",
-		Short:         "Run and manage a Starling chat cluster",
-		Long:          rootLong,
-		SilenceErrors: true,
-		SilenceUsage:  true,
-		Version:       cli.BuildInfo().Version,
-		PersistentPreRunE: func(*cobra.Command, []string) error {
-			a.Started = true
-			if _, err := a.Level(); err != nil {
-				return err
-			}
-			if !slices.Contains(cli.Transports, a.Transport) {
-				return cli.Usagef("invalid --transport %q: must be one of %s", a.Transport, strings.Join(cli.Transports, ", "))
-			}
-			if err := a.StartProfile(); err != nil {
-				return err
-			}
-			if a.Home != "" {
-				return nil
-			}
-			dir, err := home.Dir()
-			a.Home = dir
-			return err
-		},
+		Use:                "edge-node",
+		Short:              "Run and manage a Starling chat cluster",
+		Long:               rootLong,
+		SilenceErrors:      true,
+		SilenceUsage:       true,
+		DisableSuggestions: true, // see cli.UnknownCommand
+		Version:            cli.BuildInfo().Version,
+		PersistentPreRunE:  a.prepare,
 	}
 	root.SetVersionTemplate("edge-node {{.Version}}\n")
+	root.SetFlagErrorFunc(cli.FlagError)
 	flags := root.PersistentFlags()
 	flags.StringVar(&a.Home, "home", "", `folder that stores contexts (default: $STARLING_HOME, or "starling" in the user's configuration folder)`)
 	flags.StringVar(&a.Context, "context", "default", "name or file of the context that selects the cluster")
@@ -88,6 +74,7 @@ func (a *app) root() *cobra.Command {
 	root.AddCommand(meshcmd.Commands(a.App)...)
 	root.AddCommand(datacmd.Commands(a.App)...)
 	root.AddCommand(benchcmd.Commands(a.App)...)
+	addSynonyms(root)
 	cli.Must(root.RegisterFlagCompletionFunc("context", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 		return home.Names(a.HomeOrDefault()), cobra.ShellCompDirectiveNoFileComp
 	}))
@@ -102,6 +89,31 @@ func (a *app) root() *cobra.Command {
 	cli.Must(root.RegisterFlagCompletionFunc("transport", cobra.FixedCompletions(cli.Transports, cobra.ShellCompDirectiveNoFileComp)))
 	cli.Must(root.RegisterFlagCompletionFunc("log-level", cobra.FixedCompletions(cli.LogLevels, cobra.ShellCompDirectiveNoFileComp)))
 	return root
+}
+
+// prepare checks the global flags and the environment before any command runs.
+func (a *app) prepare(cmd *cobra.Command, _ []string) error {
+	a.Started = true
+	if cmd.Name() != cobra.ShellCompRequestCmd {
+		for _, warning := range cli.MisspelledVariables(os.Environ(), append(nodecmd.Variables(), "STARLING_HOME")) {
+			a.Warn(warning)
+		}
+	}
+	if _, err := a.Level(); err != nil {
+		return err
+	}
+	if !slices.Contains(cli.Transports, a.Transport) {
+		return cli.Usagef("invalid --transport %q: must be one of %s", a.Transport, strings.Join(cli.Transports, ", "))
+	}
+	if err := a.StartProfile(); err != nil {
+		return err
+	}
+	if a.Home != "" {
+		return nil
+	}
+	dir, err := home.Dir()
+	a.Home = dir
+	return err
 }
 
 // noFiles keeps shells from completing arguments with files, save where a command

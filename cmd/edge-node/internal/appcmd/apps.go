@@ -38,8 +38,8 @@ default.`,
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	rules.AddCommand(a.rulesListCommand(), a.rulesPutCommand(), a.rulesDeleteCommand())
-	cmd.AddCommand(a.appsCreateCommand(), a.appsShowCommand(), a.appsSetCommand(), a.appsQuotaCommand(), a.appsUsageCommand(), a.appsDeleteCommand(), a.appsSealCommand(), a.contentKeyCommand(), rules, a.issuersCommand(), a.filtersCommand(), a.keysOfAppCommand(), a.chatLinkCommand())
+	rules.AddCommand(a.rulesListCommand(), a.rulesShowCommand(), a.rulesPutCommand(), a.rulesDeleteCommand())
+	cmd.AddCommand(a.appsListCommand(), a.appsCreateCommand(), a.appsShowCommand(), a.appsSetCommand(), a.appsQuotaCommand(), a.appsUsageCommand(), a.appsDeleteCommand(), a.appsSealCommand(), a.contentKeyCommand(), rules, a.issuersCommand(), a.filtersCommand(), a.keysOfAppCommand(), a.chatLinkCommand())
 	return cmd
 }
 

@@ -29,7 +29,7 @@ digits used as letters.`,
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(a.filtersListCommand(), a.filtersPutCommand(), a.filtersDeleteCommand())
+	cmd.AddCommand(a.filtersListCommand(), a.filtersShowCommand(), a.filtersPutCommand(), a.filtersDeleteCommand())
 	for _, c := range cmd.Commands() {
 		c.ValidArgsFunction = a.completeApp
 	}

@@ -31,7 +31,7 @@ key_set_life setting allows.`,
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(a.issuersListCommand(), a.issuersPutCommand(), a.issuersDeleteCommand())
+	cmd.AddCommand(a.issuersListCommand(), a.issuersShowCommand(), a.issuersPutCommand(), a.issuersDeleteCommand())
 	for _, c := range cmd.Commands() {
 		c.ValidArgsFunction = a.completeApp
 	}

@@ -236,7 +236,7 @@ continue until their tokens expire.`,
 			return a.keys(cmd.Context(), admin.DeleteAppKey.Query(admin.DeleteAppKeyArgs{ID: rand.Text(), App: args[0], Key: args[1]}))
 		},
 	}
-	cmd.AddCommand(list, create, remove)
+	cmd.AddCommand(list, a.keysShowCommand(), create, remove)
 	return cmd
 }
 

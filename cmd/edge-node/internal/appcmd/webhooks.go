@@ -36,7 +36,7 @@ hook_networks lists the private networks that webhooks may use.`,
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(a.webhooksListCommand(), a.webhooksPutCommand(), a.webhooksDeleteCommand(), a.webhooksSecretCommand(), a.webhooksTestCommand(), a.webhooksReplayCommand())
+	cmd.AddCommand(a.webhooksListCommand(), a.webhooksShowCommand(), a.webhooksPutCommand(), a.webhooksDeleteCommand(), a.webhooksSecretCommand(), a.webhooksTestCommand(), a.webhooksReplayCommand())
 	for _, c := range cmd.Commands() {
 		c.ValidArgsFunction = a.completeApp
 	}

@@ -36,7 +36,7 @@ func GroupArg(text string) uint32 {
 // is none of these.
 func NoSubcommand(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return Usagef("unknown command %q for %q", args[0], cmd.CommandPath())
+		return UnknownCommand(cmd, args[0])
 	}
 	return nil
 }
@@ -49,6 +49,9 @@ func NoArgs(cmd *cobra.Command, args []string) error { return atMost(cmd, args, 
 
 func atMost(cmd *cobra.Command, args []string, n int) error {
 	if len(args) > n {
+		if n == 0 && len(similarCommands(cmd, args[0])) > 0 {
+			return UnknownCommand(cmd, args[0])
+		}
 		return Usagef("unexpected argument %q; usage: %s", args[n], cmd.UseLine())
 	}
 	return nil

@@ -146,7 +146,9 @@ type DialOptions struct {
 	InFlight int
 	Log      *slog.Logger
 	Timeout  time.Duration // default dialWithin
-	maxFrame int           // default wire.ClientFrame
+	// FailFast ends the wait as soon as every address has refused the connection.
+	FailFast bool
+	maxFrame int // default wire.ClientFrame
 }
 
 // Dial connects to one of the nodes.
@@ -167,11 +169,24 @@ func (a *App) Dial(ctx context.Context, mesh *home.Context, with DialOptions) (*
 	c, err := client.Dial(ctx, client.Config{
 		Addrs: with.Addrs, Token: with.Token, RootCAs: roots, ServerName: mesh.ServerName,
 		Agent: "edge-node " + BuildInfo().Version, InFlight: with.InFlight, Log: with.Log, Transport: a.Transport, MaxFrame: with.maxFrame,
+		FailFast: with.FailFast,
 	})
+	if errors.Is(err, client.ErrConnectionRefused) {
+		return nil, a.refusedError(mesh, with.Addrs)
+	}
 	if errors.Is(err, late) {
 		return nil, a.notLetIn(mesh, with, late, err)
 	}
 	return c, err
+}
+
+// refusedError explains that nothing listens at any of the addresses.
+func (a *App) refusedError(mesh *home.Context, addrs []string) error {
+	hint := ""
+	if a.Transport != client.WebSocket {
+		hint = ". If it is running, a firewall may reject UDP: try --transport websocket"
+	}
+	return fmt.Errorf("connection refused at %s: check that the cluster of context %q is running%s", strings.Join(addrs, ", "), mesh.Name, hint)
 }
 
 // notLetIn says why no node has let a client in: what they said, or else what may be.
@@ -199,7 +214,7 @@ func (a *App) UserConnection(ctx context.Context, u *UserFlags, claims edge.Clai
 		return nil, DialOptions{}, err
 	}
 	token, err := u.Tokens(mesh, claims)
-	return mesh, DialOptions{Addrs: addrs, Token: token}, err
+	return mesh, DialOptions{Addrs: addrs, Token: token, FailFast: true}, err
 }
 
 // DialUser connects as a user.
@@ -228,7 +243,7 @@ func (a *App) DialOperator(ctx context.Context) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return a.Dial(ctx, mesh, DialOptions{Addrs: addrs, Token: token, maxFrame: wire.BulkFrame})
+	return a.Dial(ctx, mesh, DialOptions{Addrs: addrs, Token: token, FailFast: true, maxFrame: wire.BulkFrame})
 }
 
 // SlowAfter is how long nothing may be acked before chat says that it waits.

@@ -7,8 +7,11 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/netip"
 	"path/filepath"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/starling-im/starling"
@@ -74,6 +77,7 @@ func localContext(dir string, l starling.Local) *home.Context {
 	for _, n := range l.Nodes {
 		node := home.Node{ID: n.ID, Region: n.Region, Addr: n.Addr}
 		if n.ID == l.Node {
+			mesh.LocalAddr = localAddr(l.Listen, n.Addr)
 			mesh.Nodes = append([]home.Node{node}, mesh.Nodes...) // it is there, others may not be
 		} else {
 			mesh.Nodes = append(mesh.Nodes, node)
@@ -89,6 +93,23 @@ func localContext(dir string, l starling.Local) *home.Context {
 		}
 	}
 	return mesh
+}
+
+// localAddr returns where this machine reaches a node that is bound to listen. It returns ""
+// if the advertised address is enough, or if the node is too old to report listen.
+func localAddr(listen, advertised string) string {
+	bound, err := netip.ParseAddrPort(listen)
+	switch {
+	case err != nil || listen == advertised:
+		return ""
+	case !bound.Addr().IsUnspecified():
+		return listen
+	}
+	port := strconv.Itoa(int(bound.Port()))
+	if strings.HasSuffix(advertised, ":"+port) {
+		return ""
+	}
+	return net.JoinHostPort("127.0.0.1", port) // a wildcard socket accepts IPv4, also as [::]
 }
 
 // KeyOf returns a key of an app that has some, one that may do anything if there is.

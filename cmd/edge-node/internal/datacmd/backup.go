@@ -34,7 +34,7 @@ credentials file, or the machine's IAM role.`,
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(a.backupCreateCommand(), a.backupListCommand(), a.backupVerifyCommand(), a.backupRestoreCommand(), a.backupKeyCommand())
+	cmd.AddCommand(a.backupCreateCommand(), a.backupListCommand(), a.backupShowCommand(), a.backupDeleteCommand(), a.backupVerifyCommand(), a.backupRestoreCommand(), a.backupKeyCommand())
 	return cmd
 }
 

@@ -65,6 +65,7 @@ func (a *app) devCommand() *cobra.Command {
 	f.StringSliceVar(&o.Regions, "regions", []string{"fra", "iad", "sin"}, "regions of the cluster, as airport codes")
 	f.IntVar(&o.Nodes, "nodes", 1, "number of nodes per region")
 	f.IntVar(&o.port, "port", 0, "port of the first node; other nodes use the following ports (0 picks free ports)")
+	f.IntVar(&o.pagePort, "page-port", 0, "HTTP port of the web pages at the first node; the other nodes use the following ports; 0 = any free ports")
 	f.StringVar(&o.Data, "data", "", "folder that keeps the data between runs (default: a temporary folder)")
 	f.StringVar(&o.Limits, "limits", starling.Bench, "limits profile: production, or bench (memory limits but no rate limits)")
 	f.BoolVar(&o.wan, "wan", false, "simulate measured round-trip times between regions")
@@ -83,6 +84,7 @@ func (a *app) devCommand() *cobra.Command {
 }
 
 func (o *Options) check() error {
+	total := o.Nodes * len(o.Regions)
 	switch {
 	case len(o.Regions) == 0 || slices.Contains(o.Regions, ""):
 		return cli.Usagef("--regions requires region names, such as fra,iad,sin")
@@ -92,6 +94,10 @@ func (o *Options) check() error {
 		return cli.Usagef("invalid --nodes %d: must be at least 1 per region and at most %d in total", o.Nodes, maxDevNodes)
 	case o.port < 0 || o.port > 65535-o.Nodes*len(o.Regions):
 		return cli.Usagef("invalid --port %d: must be a port number that leaves room for %s", o.port, cli.Plural(o.Nodes*len(o.Regions), "node"))
+	case o.pagePort < 0 || o.pagePort+total-1 > 65535:
+		return cli.Usagef("invalid --page-port %d: must be between 0 and %d, because each node needs one port", o.pagePort, 65536-total)
+	case o.port != 0 && o.pagePort != 0 && o.port < o.pagePort+total && o.pagePort < o.port+total:
+		return cli.Usagef("--page-port %d overlaps --port %d: they must be at least %d apart", o.pagePort, o.port, total)
 	case o.Limits != starling.Bench && o.Limits != starling.Production:
 		return cli.Usagef("invalid --limits %q: must be %s or %s", o.Limits, starling.Production, starling.Bench)
 	case o.Replace <= 0:
@@ -198,7 +204,7 @@ func (a *app) announce(ctx context.Context, plan *Plan, c *home.Context, o Optio
 	if err != nil {
 		return fmt.Errorf("cannot write the context: %w", err)
 	}
-	pages, err := servePages(c, o.lan)
+	pages, err := servePages(c, o.lan, o.pagePort)
 	if err != nil {
 		return err
 	}

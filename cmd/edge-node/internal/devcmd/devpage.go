@@ -41,11 +41,7 @@ type Endpoint struct {
 const ServersPath = "/servers.json"
 
 // servePages opens the doors to this machine, or to its network too.
-func servePages(c *home.Context, lan bool) (*devPages, error) {
-	at := net.JoinHostPort(thisMachine, "0")
-	if lan {
-		at = ":0"
-	}
+func servePages(c *home.Context, lan bool, firstPort int) (*devPages, error) {
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM([]byte(c.CA)) {
 		return nil, fmt.Errorf("the context has no CA certificate")
@@ -60,15 +56,12 @@ func servePages(c *home.Context, lan bool) (*devPages, error) {
 		}
 		_ = json.NewEncoder(w).Encode(doors)
 	})
-	var listeners []net.Listener
-	for _, n := range c.Nodes {
-		l, err := net.Listen("tcp", at)
-		if err != nil {
-			p.close()
-			return nil, err
-		}
-		listeners = append(listeners, l)
-		p.ports = append(p.ports, strconv.Itoa(l.Addr().(*net.TCPAddr).Port))
+	listeners, err := listenPages(len(c.Nodes), lan, firstPort)
+	if err != nil {
+		return nil, err
+	}
+	for i, n := range c.Nodes {
+		p.ports = append(p.ports, strconv.Itoa(listeners[i].Addr().(*net.TCPAddr).Port))
 		node := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "https", Host: n.Addr})
 		node.Transport = &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: c.ServerName, MinVersion: tls.VersionTLS13}}
 		node.ModifyResponse = readable
@@ -85,6 +78,29 @@ func servePages(c *home.Context, lan bool) (*devPages, error) {
 		go func() { _ = s.Serve(listeners[i]) }()
 	}
 	return p, nil
+}
+
+// listenPages opens count consecutive TCP ports from firstPort, or any free ports if it is 0.
+func listenPages(count int, lan bool, firstPort int) (listeners []net.Listener, err error) {
+	host := thisMachine
+	if lan {
+		host = ""
+	}
+	for i := range count {
+		port := 0
+		if firstPort != 0 {
+			port = firstPort + i
+		}
+		l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
+		if err != nil {
+			for _, open := range listeners {
+				_ = open.Close()
+			}
+			return nil, fmt.Errorf("cannot serve the web pages: %w; choose another --page-port", err)
+		}
+		listeners = append(listeners, l)
+	}
+	return listeners, nil
 }
 
 // readable lets pages that came from another door read what a node streams; a session proves itself.

@@ -27,6 +27,7 @@ type Options struct {
 	Regions     []string
 	Nodes       int
 	port        int
+	pagePort    int
 	Data        string
 	contentKeys string
 	Limits      string

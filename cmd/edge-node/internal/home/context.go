@@ -49,6 +49,9 @@ type Context struct {
 	Tokens map[string]string `json:"tokens,omitempty"`
 	// ClientAddr is the host:port that a local node advertises to clients. It is not saved.
 	ClientAddr string `json:"-"`
+	// LocalAddr is where this machine reaches the first node, if that node does not listen at
+	// its advertised address. It is not saved.
+	LocalAddr string `json:"-"`
 }
 
 // A Node is one node of the mesh; Addr is host:port.
@@ -143,11 +146,7 @@ func (c *Context) Remove(dir string) error {
 	if err != nil || now.Instance != c.Instance {
 		return nil // another mesh has taken the name
 	}
-	path, err := file(dir, c.Name)
-	if err != nil {
-		return err
-	}
-	return os.Remove(path)
+	return Delete(dir, c.Name)
 }
 
 // Names lists the contexts.
@@ -198,7 +197,15 @@ func (c *Context) Addrs(region string, n int) []string {
 		return nil
 	}
 	n %= len(addrs)
-	return slices.Concat(addrs[n:], addrs[:n])
+	return c.withLocal(slices.Concat(addrs[n:], addrs[:n]))
+}
+
+// withLocal inserts LocalAddr before the advertised address of the first node.
+func (c *Context) withLocal(addrs []string) []string {
+	if i := slices.Index(addrs, c.Nodes[0].Addr); i >= 0 && c.LocalAddr != "" && !slices.Contains(addrs, c.LocalAddr) {
+		return slices.Insert(addrs, i, c.LocalAddr)
+	}
+	return addrs
 }
 
 // AllAddrs returns the addresses of all nodes, those of a region first; an
@@ -216,7 +223,7 @@ func (c *Context) AllAddrs(region string, n int) ([]string, error) {
 			addrs = append(addrs, node.Addr)
 		}
 	}
-	return addrs, nil
+	return c.withLocal(addrs), nil
 }
 
 // Roots returns whom to trust for the nodes' certificates.
@@ -226,4 +233,13 @@ func (c *Context) Roots() (*x509.CertPool, error) {
 		return nil, fmt.Errorf(`context %q has no CA certificate in "ca"`, c.Name)
 	}
 	return pool, nil
+}
+
+// Delete removes the file of a context, even a damaged one.
+func Delete(dir, name string) error {
+	path, err := file(dir, name)
+	if err != nil {
+		return err
+	}
+	return os.Remove(path)
 }

@@ -13,5 +13,5 @@ type app struct{ *cli.App }
 // Commands returns the top-level commands of this package.
 func Commands(shared *cli.App) []*cobra.Command {
 	a := &app{shared}
-	return []*cobra.Command{a.membersCommand(), a.groupsCommand(), a.linksCommand(), a.monitorCommand(), a.netcheckCommand(), a.rttCommand(), a.pathCommand(), a.traceCommand(), a.pendingCommand(), a.levelCommand(), a.checkCommand()}
+	return []*cobra.Command{a.statusCommand(), a.membersCommand(), a.groupsCommand(), a.linksCommand(), a.monitorCommand(), a.netcheckCommand(), a.rttCommand(), a.pathCommand(), a.traceCommand(), a.pendingCommand(), a.levelCommand(), a.checkCommand()}
 }

@@ -32,7 +32,7 @@ cluster's root CA, which the new node uses to verify the cluster.`,
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(a.joinTokenCreateCommand(), a.joinTokenListCommand(), a.joinTokenDeleteCommand())
+	cmd.AddCommand(a.joinTokenCreateCommand(), a.joinTokenListCommand(), a.joinTokenShowCommand(), a.joinTokenDeleteCommand())
 	return cmd
 }
 
@@ -119,6 +119,22 @@ expires. Token secrets are not stored.`,
 				}
 				return []any{t.ID, t.Region, t.Signer, time.UnixMilli(t.Expires).Format(time.DateTime), node}
 			})
+		},
+	}
+}
+
+func (a *app) joinTokenShowCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "show ID", Short: "Show one join token",
+		Long:    "Show the settings of one join token. The cluster does not store the token's secret text.",
+		Example: "  edge-node join-token show ID --data ./fra-1",
+		Args:    cli.RequireArgs("ID"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			tokens, err := cli.CallOp(cmd.Context(), a.App, admin.JoinTokens, admin.NoArgs{})
+			if err != nil {
+				return err
+			}
+			return cli.PrintMatch(a.App, tokens, "join token", args[0], func(t admin.TokenInfo) bool { return t.ID == args[0] })
 		},
 	}
 }

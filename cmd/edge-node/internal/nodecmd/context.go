@@ -37,5 +37,6 @@ Save the output to a file, and pass that file with --context on another machine.
 		},
 	}
 	cmd.Flags().StringSliceVar(&addrs, "addr", nil, "host:port at which the other machine reaches the cluster")
+	cmd.AddCommand(a.contextListCommand(), a.contextDeleteCommand())
 	return cmd
 }

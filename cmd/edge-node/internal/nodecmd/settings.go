@@ -50,6 +50,17 @@ func (s setting) settable() bool { return s.Kind != reflect.Slice || s.List }
 
 const EnvPrefix = "STARLING_"
 
+// Variables returns the environment variables that configure a node.
+func Variables() []string {
+	names := []string{EnvPrefix + "JOIN", EnvPrefix + "TOKEN"}
+	for _, s := range settings() {
+		if s.settable() {
+			names = append(names, s.env())
+		}
+	}
+	return names
+}
+
 // settings lists every key of starling.Config in its order.
 func settings() []setting { return settingsOf(reflect.TypeFor[starling.Config](), "", "") }
 

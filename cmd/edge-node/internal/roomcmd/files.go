@@ -24,7 +24,7 @@ deleted with the last message that refers to it.`,
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(a.putFileCommand(), a.getFileCommand())
+	cmd.AddCommand(a.listFilesCommand(), a.showFileCommand(), a.putFileCommand(), a.getFileCommand())
 	return cmd
 }
 

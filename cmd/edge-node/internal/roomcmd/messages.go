@@ -24,7 +24,7 @@ change is a room event, which "edge-node export" shows.`,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(
-		a.listMessagesCommand(), a.sendMessageCommand(),
+		a.listMessagesCommand(), a.showMessageCommand(), a.sendMessageCommand(),
 		a.editCommand(),
 		a.recallCommand(), a.hideCommand(),
 		a.act(act{

@@ -22,12 +22,12 @@ a copy of the message, even if the message is deleted.`,
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(a.addReportCommand(), a.listReportsCommand(), a.closeReportCommand())
+	cmd.AddCommand(a.addReportCommand(), a.listReportsCommand(), a.showReportCommand(), a.closeReportCommand())
 	return cmd
 }
 
-// reportQuery calls an operation on reports as a user or as the app's server.
-func reportQuery[A, R any](cmd *cobra.Command, a *app, u *cli.UserFlags, op admin.Op[A, R], args A) (result R, err error) {
+// callAsActor calls an operation as the user of --as, or as the app's server.
+func callAsActor[A, R any](cmd *cobra.Command, a *app, u *cli.UserFlags, op admin.Op[A, R], args A) (result R, err error) {
 	c, err := a.DialActor(cmd, u)
 	if err != nil {
 		return result, err
@@ -48,7 +48,7 @@ REASON is a word that your application defines, such as spam.`,
 			if err != nil {
 				return err
 			}
-			is, err := reportQuery(cmd, a, &u, admin.AddReport, admin.AddReportArgs{Room: args[0], Seq: seq, Reason: args[2], Note: note})
+			is, err := callAsActor(cmd, a, &u, admin.AddReport, admin.AddReportArgs{Room: args[0], Seq: seq, Reason: args[2], Note: note})
 			if err != nil {
 				return err
 			}
@@ -67,7 +67,7 @@ func (a *app) listReportsCommand() *cobra.Command {
 		Long:    "List the open reports of an app, newest first. --all includes closed reports.",
 		Example: "  edge-node reports list\n  edge-node reports list --all --json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			page, err := reportQuery(cmd, a, &u, admin.Reports, admin.ReportsArgs{Before: before})
+			page, err := callAsActor(cmd, a, &u, admin.Reports, admin.ReportsArgs{Before: before})
 			if err != nil {
 				return err
 			}
@@ -103,7 +103,7 @@ Closing a report does not affect the message or its author. For that, use
 			if err != nil {
 				return wire.Errorf(wire.CodeBadRequest, "invalid report ID %q: must be a number", args[0])
 			}
-			is, err := reportQuery(cmd, a, &u, admin.CloseReport, admin.CloseReportArgs{Report: id, Outcome: args[1], User: by})
+			is, err := callAsActor(cmd, a, &u, admin.CloseReport, admin.CloseReportArgs{Report: id, Outcome: args[1], User: by})
 			if err != nil {
 				return err
 			}
