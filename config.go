@@ -27,7 +27,13 @@ type Config struct {
 	Listen  string `koanf:"listen" help:"host:port for UDP (clients, node links and gossip) and TCP (HTTPS: /healthz, /metrics)"`
 	// AdvertiseClients is for nodes that clients do not reach at their own addresses.
 	AdvertiseClients []string `koanf:"advertise_clients" help:"host:port of the load balancers that clients connect to, nearest first; redirected clients are sent there instead of to node addresses"`
-	Data             string   `koanf:"data" help:"data folder of this node"`
+	// The settings for reverse proxies: see docs/guide/reverse-proxy.md.
+	TrustedProxies        []string `koanf:"trusted_proxies" help:"addresses or networks of reverse proxies whose X-Forwarded-For and PROXY protocol headers are believed, such as 10.0.0.0/24"`
+	ListenHTTP            string   `koanf:"listen_http" help:"host:port for HTTP without TLS, for a proxy that terminates TLS; requires trusted_proxies"`
+	ConnectionsPerAddress int      `koanf:"connections_per_address" help:"maximum unauthenticated connections from one client address; 0 = 256"`
+	GuestsPerAddress      int      `koanf:"guests_per_address" help:"maximum guest sessions from one client address; 0 = 256"`
+	ConnectRatePerAddress int      `koanf:"connect_rate_per_address" help:"maximum new sessions per second from one client address; 0 = 1000"`
+	Data                  string   `koanf:"data" help:"data folder of this node"`
 	// Peers are the nodes of a new mesh, this one included. They decide where
 	// groups live at first; afterwards the directory says who there is, and gossip where.
 	Peers []Peer `koanf:"peers" help:"initial nodes of a new cluster, including this one: id, region, addr"`

@@ -14,6 +14,7 @@ import (
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/realip"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/room"
 )
@@ -31,6 +32,11 @@ func (c Config) Check() error {
 		{c.Zone != "" && identity.CheckName("zone", c.Zone) != nil, "zone", fmt.Sprintf("is %q: must contain only letters, digits, '-', '_' and '.', such as eu-central-1a", c.Zone)},
 		{badAddr(c.Listen), "listen", fmt.Sprintf("is %q: must be host:port", c.Listen)},
 		{slices.ContainsFunc(c.AdvertiseClients, badAddr), "advertise_clients", "has an invalid entry: each must be host:port"},
+		{c.ListenHTTP != "" && badAddr(c.ListenHTTP), "listen_http", fmt.Sprintf("is %q: must be host:port", c.ListenHTTP)},
+		{c.ListenHTTP != "" && len(c.TrustedProxies) == 0, "listen_http", "requires trusted_proxies: set the address of the proxy, such as 127.0.0.1"},
+		{c.ConnectionsPerAddress < 0, "connections_per_address", fmt.Sprintf("is %d: must be 1 or more, or 0 for the default", c.ConnectionsPerAddress)},
+		{c.GuestsPerAddress < 0, "guests_per_address", fmt.Sprintf("is %d: must be 1 or more, or 0 for the default", c.GuestsPerAddress)},
+		{c.ConnectRatePerAddress < 0, "connect_rate_per_address", fmt.Sprintf("is %d: must be 1 or more, or 0 for the default", c.ConnectRatePerAddress)},
 		{c.Data == "", "data", "is required: set the path of the data folder"},
 		{self < 0, "peers", fmt.Sprintf("must include this node, %q", c.Node)},
 		{self >= 0 && c.Peers[self].Region != c.Region, "peers", fmt.Sprintf("must list node %q in its own region, %q", c.Node, c.Region)},
@@ -58,6 +64,9 @@ func (c Config) Check() error {
 		if rule.bad {
 			return &ConfigError{Field: rule.field, Problem: rule.problem}
 		}
+	}
+	if _, err := realip.Parse(c.TrustedProxies); err != nil {
+		return &ConfigError{Field: "trusted_proxies", Problem: err.Error()}
 	}
 	if err := c.checkPeers(); err != nil {
 		return err

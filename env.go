@@ -18,6 +18,8 @@ type Env struct {
 	// HTTP is the TCP port, or nil. It serves HTTP, and links to nodes that UDP
 	// cannot reach. Run closes it.
 	HTTP net.Listener
+	// PlainHTTP is the port of Config.ListenHTTP, or nil. Run closes it.
+	PlainHTTP net.Listener
 	// DialTCP connects to other nodes when UDP is blocked or a proxy is
 	// configured. If nil, links use UDP only.
 	DialTCP func(ctx context.Context, addr string) (net.Conn, error)

@@ -10,7 +10,9 @@ import (
 	"github.com/starling-im/starling/identity"
 	"github.com/starling-im/starling/internal/gateway/httpserver"
 	"github.com/starling-im/starling/internal/gateway/loopback"
+	"github.com/starling-im/starling/internal/metric"
 	"github.com/starling-im/starling/internal/ops/status"
+	"github.com/starling-im/starling/internal/realip"
 	"github.com/starling-im/starling/internal/wanem"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/relay"
@@ -31,6 +33,7 @@ func (a *assembly) buildListeners() error {
 	a.door = edge.New(edge.Config{
 		Node: cfg.Node, Region: cfg.Region, SystemApp: directory.SystemApp, Secret: a.secret, Now: a.env.Now, Log: a.log,
 		InFlight: cfg.sessionLimits().InFlight, TokenLife: cfg.tokenLife(), Sockets: a.env.Files / 2,
+		PerAddress: cfg.ConnectionsPerAddress, GuestsPerAddress: cfg.GuestsPerAddress, PerSecondFrom: cfg.ConnectRatePerAddress,
 		Key: a.tenants.Key, Issuer: a.tenants.Issuer, Guests: a.tenants.Guests, Takes: a.tenants.Takes, Expelled: a.tenants.Expelled,
 		Serve: a.serveClient, Closed: a.drain.Closed, Quota: a.usage.AdmitConnection,
 		HTTP: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { a.http.ServeHTTP(w, r) }),
@@ -39,6 +42,11 @@ func (a *assembly) buildListeners() error {
 	if err := a.buildMesh(shortLived); err != nil {
 		return err
 	}
+	proxies, err := realip.Parse(cfg.TrustedProxies)
+	if err != nil {
+		return err
+	}
+	a.collectors = append(a.collectors, func(out metric.Sink) { a.http.ConnectionMetrics(out) })
 	a.buildStatus()
 	callers := add(a, loopback.New(loopback.Config{
 		Tasks: &a.tasks, Limits: cfg.sessionLimits(), Identify: a.door.Identify, NewSession: a.newSession, CountCall: a.usage.CountAPICall,
@@ -46,7 +54,10 @@ func (a *assembly) buildListeners() error {
 	a.http = add(a, httpserver.New(httpserver.Config{
 		Cluster: a.cluster, Registry: a.registry, Tasks: &a.tasks, Mesh: a.mesh, Door: a.door, Log: a.log,
 		Listener: a.env.HTTP, AdminListener: a.env.Admin, ClusterName: cfg.Cluster, MetricsNetworks: networks(cfg.MetricsNetworks),
-		API: api.New(callers.Authenticate), Files: a.attachments, WriteError: a.attachments.Refuse,
+		PlainListener: a.env.PlainHTTP, TrustedProxies: proxies, AdvertisesClients: len(cfg.AdvertiseClients) > 0,
+		MaxConnections: a.env.Files / 4, ConnectionsPerAddress: cfg.ConnectionsPerAddress,
+		API:   api.WithDiscovery(api.New(callers.Authenticate), func() bool { return a.status.Stats().Ready }),
+		Files: a.attachments, WriteError: a.attachments.Refuse,
 		Stats: a.status.Stats, Metrics: a.status.MetricsHandler(), ServeLog: a.logs.ServeHTTP, ServeDebug: a.status.ServeDebug,
 		ServeRegion: a.pki.ServeRegion, RootCertificate: a.pki.Root, WebCertificate: a.pki.WebCertificate, ACMEChallenge: a.pki.ACMEChallenge,
 		CertificateHashes: shortLived.Hashes, ClientAddrs: a.drain.ClientAddrs,
@@ -68,7 +79,7 @@ func (a *assembly) buildMesh(shortLived *identity.ShortLived) (err error) {
 		Credentials: a.pki.Credentials(), Web: a.pki.WebCertificate, Hashed: shortLived.Certificate, Secret: a.secret, GossipKeys: a.pki.GossipKeys(),
 		Peers: a.pki.KnownMembers(), Seeds: cfg.Seeds, Enroll: a.pki.Enroll,
 		Outbound: cfg.Reachability == ReachOutbound, DialTCP: a.env.DialTCP, TCPOnly: cfg.Proxy != "",
-		Sockets: a.env.Files / 4, Version: a.env.Version, Clients: a.door.ServeQUIC, Now: a.env.Now, Log: a.log,
+		Version: a.env.Version, Clients: a.door.ServeQUIC, Now: a.env.Now, Log: a.log,
 	})
 	if err != nil {
 		return err

@@ -40,6 +40,9 @@ func (n *Node) Run(ctx context.Context) error {
 	ctx, a.cancel = context.WithCancelCause(ctx)
 	defer a.stop(nil)
 	defer a.conn.Close()
+	if a.env.PlainHTTP != nil {
+		defer a.env.PlainHTTP.Close()
+	}
 	if a.env.HTTP != nil {
 		defer a.env.HTTP.Close()
 	}

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	apiv1 "github.com/starling-im/starling/api/v1"
+	"github.com/starling-im/starling/internal/connlimit"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -125,6 +126,7 @@ func admit(next http.Handler, enter func(string) (Caller, error), refuse *connec
 			_ = refuse.Write(w, r, refusal(r.Context(), err))
 			return
 		}
+		connlimit.Authenticated(r.Context())
 		c := &call{Caller: caller, key: r.Header.Get("Idempotency-Key")}
 		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), callKey{}, c)))
 	})

@@ -14,13 +14,10 @@ func (d *Door) Check() error {
 		}
 	}
 	for s, pl := range p.sessions {
-		if pl.session != s || pl.stranger != s.Guest {
+		if pl.session != s || pl.stranger || (pl.counted != nil) != s.Guest {
 			return fmt.Errorf("the session of user %s of app %s is attached to the wrong connection", s.User, s.App)
 		}
 		apps[s.App]++
-		if s.Guest { // counted as a stranger too
-			strangers--
-		}
 	}
 	// A connection whose session another one has may not be gone yet.
 	if known := strangers + len(p.sessions); p.open < known || p.open > d.cfg.Connections {

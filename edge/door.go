@@ -64,6 +64,8 @@ type Config struct {
 	// that have not said who they are (default 256). Afterwards only the user
 	// counts: a whole clinic may share one address.
 	PerAddress int
+	// GuestsPerAddress limits the guest sessions of one address (default 256).
+	GuestsPerAddress int
 	// PerSecond bounds how many come in per second, and PerSecondFrom how many of one
 	// address, as for PerAddress (default 2,000 and 1,000); the others are told when to
 	// come again. Operators come in always.
@@ -121,6 +123,7 @@ type Door struct {
 	entrance entrance
 	stats    *stats
 	audits   rate.Sometimes // of refused tokens
+	limited  rate.Sometimes // the warning about a connection limit
 	serving  sync.WaitGroup // over TCP
 	events   sync.Map       // *sse by its id
 	texts    wire.Texts
@@ -134,6 +137,7 @@ func New(cfg Config) *Door {
 	cfg.PerUser = cmp.Or(cfg.PerUser, 16)
 	cfg.InFlight = cmp.Or(cfg.InFlight, wire.InFlight)
 	cfg.PerAddress = cmp.Or(cfg.PerAddress, 256)
+	cfg.GuestsPerAddress = cmp.Or(cfg.GuestsPerAddress, 256)
 	cfg.PerSecond = cmp.Or(cfg.PerSecond, 2000)
 	cfg.PerSecondFrom = cmp.Or(cfg.PerSecondFrom, 1000)
 	cfg.TokenLife = cmp.Or(cfg.TokenLife, wire.TokenLife)
@@ -148,9 +152,11 @@ func New(cfg Config) *Door {
 	}
 	return &Door{
 		cfg: cfg, stats: newStats(), audits: rate.Sometimes{First: 20, Interval: time.Second},
+		limited:  rate.Sometimes{Interval: 10 * time.Second},
 		decoding: make(chan struct{}, runtime.GOMAXPROCS(0)),
 		places: places{
 			strangers: make(map[netip.Prefix]int), sessions: make(map[session]*place),
+			guests: make(map[netip.Prefix]int), callers: make(map[netip.Prefix]int),
 			users: make(map[user]int), apps: make(map[string]int),
 		},
 		entrance: entrance{perSecond: cfg.PerSecond, perSecondFrom: cfg.PerSecondFrom, from: make(map[netip.Prefix]*pace)},
@@ -210,6 +216,7 @@ func (d *Door) admit(ctx context.Context, l line) (run func() error, err error) 
 		p.end = cancel
 	} else if p, err = d.enter(l.remote, l.transport, cancel); err != nil {
 		cancel(nil)
+		d.warnLimit(l.remote, err)
 		d.stats.refused.count(wire.AsError(err).Code)
 		return nil, err
 	}
@@ -268,10 +275,16 @@ func (d *Door) letIn(p *place, l line, h *wire.Hello) (*caller, error) {
 		}
 	}
 	if err := p.settle(session{c.Identity, c.session}); err != nil {
+		if c.Guest {
+			d.warnLimit(l.remote, err)
+		}
 		return nil, err
 	}
 	if err := d.expelled(c.App, c.User, c.claims.issued); err != nil { // since the token was looked at
 		return nil, err
+	}
+	if l.signedIn != nil {
+		l.signedIn.Store(!c.Guest)
 	}
 	d.stats.opened.Add(1)
 	if h.Resume != "" {

@@ -138,6 +138,16 @@ func (e *eager) Close() error {
 	return e.Conn.Close()
 }
 
+type closeWriter interface{ CloseWrite() error }
+
+// CloseWrite shuts down the sending side, if the connection below can.
+func (e *eager) CloseWrite() error {
+	if half, ok := e.Conn.(closeWriter); ok {
+		return half.CloseWrite()
+	}
+	return nil
+}
+
 // NetConn returns the connection below.
 func (e *eager) NetConn() net.Conn { return e.Conn }
 

@@ -105,22 +105,28 @@ func TestGuests(t *testing.T) {
 	enter(&wire.Hello{App: "demo"}, wire.CodeUnauthenticated)
 }
 
-// Guests have said of themselves as little as strangers, and are as many at most.
-func TestGuestsAreCountedAsStrangers(t *testing.T) {
-	d := New(Config{PerAddress: 2})
+// An address has a limited number of guests, who do not keep its users out.
+func TestGuestsAreLimitedPerAddress(t *testing.T) {
+	d := New(Config{PerAddress: 2, GuestsPerAddress: 2})
 	var places []*place
-	for _, name := range []string{"a", "b"} {
+	join := func(name string, guest bool) error {
 		p, err := d.enter(addr("10.0.0.1"), overQUIC, func(error) {})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := p.settle(session{Identity{App: "demo", User: name, Guest: true}, name}); err != nil {
+		places = append(places, p)
+		return p.settle(session{Identity{App: "demo", User: name, Guest: guest}, name})
+	}
+	for _, name := range []string{"a", "b", "b"} { // the last one resumes
+		if err := join(name, true); err != nil {
 			t.Fatal(err)
 		}
-		places = append(places, p)
 	}
-	if _, err := d.enter(addr("10.0.0.1"), overQUIC, func(error) {}); wire.Code(err) != wire.CodeTooMany {
-		t.Errorf("a third one: %v", err)
+	if err := join("c", true); wire.Code(err) != wire.CodeTooMany {
+		t.Errorf("a third guest: %v", err)
+	}
+	if err := join("alice", false); err != nil {
+		t.Errorf("a user beside the guests: %v", err)
 	}
 	if err := d.Check(); err != nil {
 		t.Error(err)
@@ -128,7 +134,7 @@ func TestGuestsAreCountedAsStrangers(t *testing.T) {
 	for _, p := range places {
 		p.leave()
 	}
-	if _, err := d.enter(addr("10.0.0.1"), overQUIC, func(error) {}); err != nil {
+	if err := join("d", true); err != nil {
 		t.Errorf("after they have left: %v", err)
 	}
 }

@@ -54,7 +54,7 @@ func open(t *testing.T, l net.Listener, dial func() (net.Conn, error), serve fun
 		if n := h.Sessions(); n != 0 {
 			t.Errorf("%d connections are left", n)
 		}
-		if p := &h.places; len(p.strangers)+len(p.sessions)+len(p.users)+len(p.apps) > 0 {
+		if p := &h.places; len(p.strangers)+len(p.guests)+len(p.sessions)+len(p.users)+len(p.apps) > 0 {
 			t.Errorf("of those who are gone is left: %v %v %v %v", p.strangers, p.sessions, p.users, p.apps)
 		}
 	})
@@ -208,7 +208,7 @@ func (g *guest) goodbye() uint64 {
 			continue
 		}
 		code, why := ws.ParseCloseFrameData(f.Payload)
-		if !code.IsApplicationSpec() && !code.IsPrivateSpec() || strings.ToValidUTF8(why, "") != why {
+		if code != ws.StatusNormalClosure && !code.IsApplicationSpec() && !code.IsPrivateSpec() || strings.ToValidUTF8(why, "") != why {
 			g.Errorf("closed with %d %q", code, why)
 		}
 		if _, err := g.in.ReadByte(); !errors.Is(err, io.EOF) {

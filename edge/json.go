@@ -2,6 +2,7 @@ package edge
 
 import (
 	"slices"
+	"unicode/utf8"
 
 	"github.com/gobwas/ws"
 
@@ -81,6 +82,9 @@ func (s *jsonSocket) message() (text []byte, err error) {
 			text = text[:len(text)+n]
 		}
 		if !s.open {
+			if !utf8.Valid(text) {
+				return nil, s.invalidUTF8()
+			}
 			return text, nil
 		}
 		if err := s.wait(); err != nil {

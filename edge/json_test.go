@@ -66,7 +66,7 @@ func TestJSONSession(t *testing.T) {
 	g.write(text(fmt.Sprintf(`{"id": 5, "publish": {"content": %q}}`, large)))
 	want(fmt.Sprintf(`{"id":5,"publish":{"content":%q}}`, large))
 	g.write(frame(ws.OpClose, true, ws.NewCloseFrameBody(1000, "bye")))
-	if code := g.goodbye(); code != wire.CloseNormal {
+	if code := g.goodbye(); code != 1000 {
 		t.Errorf("closed with %d", code)
 	}
 }

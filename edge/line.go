@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quic-go/quic-go"
@@ -30,6 +31,8 @@ type line struct {
 	origin string
 	// place is the one of the connection, if it has been given one already.
 	place *place
+	// signedIn, if not nil, is set once a user other than a guest has authenticated.
+	signedIn *atomic.Bool
 }
 
 // quicLine is a line over a QUIC connection.

@@ -16,6 +16,8 @@ type places struct {
 	open      int
 	shut      bool                 // nobody comes in over WebSocket any more
 	strangers map[netip.Prefix]int // those not yet authenticated, by address
+	guests    map[netip.Prefix]int // guest sessions, by address
+	callers   map[netip.Prefix]int // HTTP/3 connections with an authenticated request but no session
 	sessions  map[session]*place   // of the others
 	users     map[user]int         // and how many each has
 	apps      map[string]int
@@ -36,8 +38,9 @@ type place struct {
 	door     *Door
 	carrier  transport
 	from     netip.Prefix
-	stranger bool    // it has not been said whose it is
-	session  session // zero: a stranger's, or another connection has it by now
+	counted  map[netip.Prefix]int // strangers, guests or callers of places; nil if it counts in none
+	stranger bool                 // it has not been said whose it is
+	session  session              // zero: a stranger's, or another connection has it by now
 	end      context.CancelCauseFunc
 }
 
@@ -71,9 +74,41 @@ func (d *Door) enter(remote net.Addr, carrier transport, end context.CancelCause
 		return nil, tooMany(d.cfg.PerAddress, "too many unauthenticated connections from your address: %d", p.strangers[from])
 	}
 	p.open++
-	p.strangers[from]++
 	d.stats.open[carrier].Add(1)
-	return &place{door: d, carrier: carrier, from: from, stranger: true, end: end}, nil
+	pl := &place{door: d, carrier: carrier, from: from, stranger: true, end: end}
+	pl.countIn(p.strangers)
+	return pl, nil
+}
+
+// countIn moves a place to another per-address count, or to none. The places are locked.
+func (pl *place) countIn(counts map[netip.Prefix]int) {
+	if pl.counted != nil {
+		less(pl.counted, pl.from)
+	}
+	if pl.counted = counts; counts != nil {
+		counts[pl.from]++
+	}
+}
+
+// callerShare divides Config.Connections to give the limit of one address's callers.
+const callerShare = 8
+
+// authenticate stops counting an HTTP/3 connection against Config.PerAddress.
+func (pl *place) authenticate() {
+	p := &pl.door.places
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if pl.stranger && p.callers[pl.from] < pl.door.cfg.Connections/callerShare {
+		pl.stranger = false
+		pl.countIn(p.callers)
+	}
+}
+
+// warnLimit logs some of the connections that a limit refuses.
+func (d *Door) warnLimit(remote net.Addr, err error) {
+	d.limited.Do(func() {
+		d.cfg.Log.Warn("refused a session", "remote", remote.String(), "reason", wire.AsError(err).Message)
+	})
 }
 
 // settle makes a stranger's place that of a session. If a connection here has that session
@@ -86,13 +121,18 @@ func (pl *place) settle(s session) error {
 	if before := p.sessions[s]; before != nil {
 		before.session = session{}
 		before.end(errResumed)
+		before.countIn(nil)
+	} else if most := pl.door.cfg.GuestsPerAddress; s.Guest && p.guests[pl.from] >= most {
+		return tooMany(most, "too many guests from your address: the limit is %d", most)
 	} else if err := pl.door.settled(s.Identity); err != nil {
 		return err
 	}
 	p.sessions[s], pl.session = pl, s
-	if !s.Guest { // nobody will ever know who a guest is
-		pl.stranger = false
-		less(p.strangers, pl.from)
+	pl.stranger = false
+	if s.Guest { // counted apart, so that guests cannot lock out the users at their address
+		pl.countIn(p.guests)
+	} else {
+		pl.countIn(nil)
 	}
 	return nil
 }
@@ -134,9 +174,8 @@ func (pl *place) leave() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.open--
-	if pl.stranger {
-		less(p.strangers, pl.from)
-	}
+	pl.stranger = false
+	pl.countIn(nil)
 	if s := pl.session; s != (session{}) {
 		delete(p.sessions, s)
 		less(p.apps, s.App)

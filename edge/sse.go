@@ -14,8 +14,10 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/starling-im/starling/internal/connlimit"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -26,6 +28,7 @@ type sse struct {
 	answer   http.ResponseWriter
 	control  *http.ResponseController
 
+	events   sync.Mutex // held while an event is written
 	mu       sync.Mutex
 	until    time.Time // the deadline of writes
 	writing  bool
@@ -33,7 +36,9 @@ type sse struct {
 	posts    sync.Mutex // held by the POST that is under way
 	from     net.Conn   // where POSTs write
 	silences *time.Timer
-	json     bool // one frame each, instead of base64
+	ping     *time.Timer
+	signedIn atomic.Bool // the session is that of a user, not of a guest
+	json     bool        // one frame each, instead of base64
 	door     *Door
 }
 
@@ -62,12 +67,14 @@ func (d *Door) ServerSentEvents(ctx context.Context) http.Handler {
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("X-Accel-Buffering", "no") // nginx would keep events back
 		_ = s.SetWriteDeadline(time.Now().Add(wire.WriteStall))
-		if s.event("open", id) != nil {
+		// EventSource has an "open" event of its own. Older clients need this one first.
+		if r.URL.Query().Get("open") != "false" && s.event("open", id) != nil || s.event("session", id) != nil {
 			return
 		}
 		l := line{
 			transport: overSSE, remote: remoteOf(r), origin: r.Header.Get("Origin"),
 			commands: func(context.Context) (Commands, error) { return s, nil },
+			signedIn: &s.signedIn,
 		}
 		over := make(chan struct{})
 		if d.begin(func() { // the end of the server does not wait for its handlers, Wait does for this
@@ -83,7 +90,15 @@ func newSSE(d *Door, w http.ResponseWriter) *sse {
 	s := &sse{door: d, answer: w, control: http.NewResponseController(w)}
 	s.Conn, s.from = net.Pipe()
 	s.silences = time.AfterFunc(wire.IdleTimeout, func() { _ = s.from.Close() })
+	s.ping = time.AfterFunc(pingAfter, s.sendPing)
 	return s
+}
+
+// sendPing asks a silent client for a POST, and keeps proxies from closing the stream.
+func (s *sse) sendPing() {
+	s.events.Lock()
+	defer s.events.Unlock()
+	_ = s.send("ping", "{}", time.Now().Add(wire.WriteStall)) // without a POST, the session ends
 }
 
 // remoteOf returns the address that a request comes from.
@@ -109,6 +124,14 @@ func (d *Door) post(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s := found.(*sse)
+	if s.signedIn.Load() {
+		connlimit.Authenticated(r.Context())
+	}
+	if strings.TrimSpace(text) == "" { // the answer to a ping
+		s.heard()
+		w.WriteHeader(http.StatusNoContent)
+		return
+	}
 	frames, err := s.decode(text)
 	if err != nil {
 		http.Error(w, "the body must be the session ID, a space and the frames: "+err.Error(), http.StatusBadRequest)
@@ -119,13 +142,19 @@ func (d *Door) post(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer s.posts.Unlock()
-	s.silences.Reset(wire.IdleTimeout)
+	s.heard()
 	_ = s.from.SetWriteDeadline(time.Now().Add(wire.WriteStall))
 	if _, err := s.from.Write(frames); err != nil {
 		http.Error(w, "the session has ended", http.StatusNotFound)
 		return
 	}
 	w.WriteHeader(http.StatusNoContent)
+}
+
+// heard restarts the timers that run while the client is silent.
+func (s *sse) heard() {
+	s.silences.Reset(wire.IdleTimeout)
+	s.ping.Reset(pingAfter)
 }
 
 // decode returns the frames of a POST.
@@ -160,13 +189,23 @@ func (s *sse) Write(p []byte) (int, error) {
 
 // event sends an event of a kind, "" = a message.
 func (s *sse) event(kind, data string) error {
+	s.events.Lock()
+	defer s.events.Unlock()
+	return s.send(kind, data, time.Time{})
+}
+
+// send writes an event before a deadline; zero means that of SetWriteDeadline. The caller holds s.events.
+func (s *sse) send(kind, data string, until time.Time) error {
 	s.mu.Lock()
-	if s.over || !s.until.IsZero() && !time.Now().Before(s.until) {
+	if until.IsZero() {
+		until = s.until
+	}
+	if s.over || !until.IsZero() && !time.Now().Before(until) {
 		s.mu.Unlock()
 		return os.ErrDeadlineExceeded
 	}
 	s.writing = true
-	_ = s.control.SetWriteDeadline(s.until)
+	_ = s.control.SetWriteDeadline(until)
 	s.mu.Unlock()
 	if kind != "" {
 		kind = "event: " + kind + "\n"
@@ -218,7 +257,13 @@ func (s *sse) goodbye(ctx context.Context, err error) {
 func (s *sse) end() {
 	s.mu.Lock()
 	s.over = true
+	if s.writing { // a ping
+		_ = s.control.SetWriteDeadline(past)
+	}
 	s.mu.Unlock()
+	s.events.Lock()
+	defer s.events.Unlock()
 	s.silences.Stop()
+	s.ping.Stop()
 	_, _ = s.from.Close(), s.Conn.Close()
 }

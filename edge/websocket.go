@@ -17,8 +17,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// WebSocket returns the handler that makes requests of HTTP/1.1 over TLS clients'
-// connections, which are served until they or ctx end.
+// WebSocket returns the handler that upgrades HTTP/1.1 requests to client connections,
+// which are served until they or ctx end. Without TLS, the listener must be an EagerListener.
 func (d *Door) WebSocket(ctx context.Context) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !offers(r) {
@@ -27,8 +27,9 @@ func (d *Door) WebSocket(ctx context.Context) http.Handler {
 		}
 		up := ws.HTTPUpgrader{Protocol: spoken}
 		conn, rw, agreed, err := up.Upgrade(r, w)
-		c, ok := conn.(*tls.Conn)
-		if err != nil || !ok { // it has been told, but nobody closes the connection any more
+		_, secure := conn.(*tls.Conn)
+		_, plain := conn.(*eager)
+		if err != nil || !secure && !plain { // it has been told, but nobody closes the connection any more
 			if conn != nil {
 				_ = conn.Close()
 			}
@@ -36,12 +37,12 @@ func (d *Door) WebSocket(ctx context.Context) http.Handler {
 		}
 		// What serves HTTP, its stack and its buffers, is let go.
 		early, _ := rw.Reader.Peek(rw.Reader.Buffered())
-		s := newWebSocket(c, bytes.Clone(early), agreed.Protocol == wire.WebSocketJSON)
-		if released, ok := innermost(c).(interface{ Released() }); ok {
+		s := newWebSocket(conn, bytes.Clone(early), agreed.Protocol == wire.WebSocketJSON)
+		if released, ok := innermost(conn).(interface{ Released() }); ok {
 			released.Released()
 		}
-		origin := strings.Clone(r.Header.Get("Origin"))
-		if !d.begin(func() { d.serveWebSocket(ctx, s, origin) }) {
+		remote, origin := remoteOf(r), strings.Clone(r.Header.Get("Origin"))
+		if !d.begin(func() { d.serveWebSocket(ctx, s, remote, origin) }) {
 			_ = conn.Close()
 		}
 	})
@@ -80,28 +81,29 @@ func (d *Door) Wait() {
 	d.serving.Wait()
 }
 
-func (d *Door) serveWebSocket(ctx context.Context, s *webSocket, origin string) {
+func (d *Door) serveWebSocket(ctx context.Context, s *webSocket, remote net.Addr, origin string) {
 	interrupted := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
 		defer close(interrupted)
 		s.interrupt()
 	})
+	s.startPings()
 	var commands Commands = s
 	if s.text {
 		commands = &jsonSocket{webSocket: s, door: d}
 	}
 	d.serve(ctx, line{
-		transport: overWebSocket, remote: s.conn.RemoteAddr(), origin: origin,
+		transport: overWebSocket, remote: remote, origin: origin,
 		commands: func(context.Context) (Commands, error) { return commands, nil },
 	}, d.serving.Go, func(err error) {
 		if !stop() {
 			<-interrupted // it must not cut the goodbye
 		}
-		d.closeWebSocket(ctx, s, err)
+		d.closeWebSocket(ctx, s, remote, err)
 	})
 }
 
-func (d *Door) closeWebSocket(ctx context.Context, s *webSocket, err error) {
+func (d *Door) closeWebSocket(ctx context.Context, s *webSocket, remote net.Addr, err error) {
 	e := wire.AsError(err)
 	code := wire.CloseCode(e)
 	var broken net.Error
@@ -115,14 +117,13 @@ func (d *Door) closeWebSocket(ctx context.Context, s *webSocket, err error) {
 	case errors.As(err, &broken):
 		code, e = wire.CloseNormal, nil
 	default:
-		d.cfg.Log.Debug("session ended", "remote", s.conn.RemoteAddr().String(), "code", e.Code, "reason", e.Message)
+		d.cfg.Log.Debug("session ended", "remote", remote.String(), "code", e.Code, "reason", e.Message)
 	}
 	s.hangUp(code, e)
 }
 
-// innermost is what a TLS connection runs over.
-func innermost(c *tls.Conn) net.Conn {
-	inner := c.NetConn()
+// innermost is the connection below all wrappers.
+func innermost(inner net.Conn) net.Conn {
 	for {
 		n, ok := inner.(interface{ NetConn() net.Conn })
 		if !ok {
@@ -135,9 +136,9 @@ func innermost(c *tls.Conn) net.Conn {
 // webSocket is a connection over WebSocket (RFC 6455), as the one stream of a client.
 // One goroutine reads. Writes wait for the peer, Send does not.
 type webSocket struct {
-	conn *tls.Conn
-	tcp  *eager // below conn; nil: Send gives its bytes to a goroutine
-	text bool   // its messages are
+	conn net.Conn // a *tls.Conn, or tcp itself
+	tcp  *eager   // below conn; nil: Send gives its bytes to a goroutine
+	text bool     // its messages are
 
 	// Of the reader.
 	early  []byte // came with the request, or while it was awaited
@@ -153,14 +154,24 @@ type webSocket struct {
 	busy   bool      // somebody writes, or what was written has yet to go
 	own    bool      // and has WriteStall for it, whatever the deadline of Writes
 	idle   chan struct{}
+	ping   *time.Timer   // runs while the peer is silent; nil once the connection closes
+	status ws.StatusCode // the close code that RFC 6455 requires; 0 = the session decides
 }
 
-func newWebSocket(c *tls.Conn, early []byte, text bool) *webSocket {
+func newWebSocket(c net.Conn, early []byte, text bool) *webSocket {
 	s := &webSocket{conn: c, early: early, text: text}
-	if s.tcp, _ = c.NetConn().(*eager); s.tcp != nil {
+	if s.tcp, _ = s.transport().(*eager); s.tcp != nil {
 		s.tcp.begin()
 	}
 	return s
+}
+
+// transport returns the connection below TLS.
+func (s *webSocket) transport() net.Conn {
+	if c, ok := s.conn.(*tls.Conn); ok {
+		return c.NetConn()
+	}
+	return s.conn
 }
 
 // Read reads of the payload of messages. A message's end is no boundary.
@@ -251,6 +262,9 @@ func (s *webSocket) next() error {
 func (s *webSocket) bound() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.ping != nil {
+		s.ping.Reset(pingAfter)
+	}
 	until := time.Now().Add(wire.IdleTimeout)
 	if !s.reads.IsZero() && s.reads.Before(until) {
 		until = s.reads
@@ -269,7 +283,7 @@ func (s *webSocket) control(h ws.Header) error {
 	ws.Cipher(payload, h.Mask, 0)
 	switch h.OpCode {
 	case ws.OpClose:
-		return io.EOF
+		return s.closedByPeer(payload)
 	case ws.OpPing:
 		return s.write(messageOf(ws.OpPong, payload), true)
 	case ws.OpPong:

@@ -52,7 +52,7 @@ func TestWebSocketSession(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 	g.write(frame(ws.OpClose, true, ws.NewCloseFrameBody(1000, "bye")))
-	if code := g.goodbye(); code != wire.CloseNormal {
+	if code := g.goodbye(); code != 1000 {
 		t.Errorf("closed with %d", code)
 	}
 }
@@ -151,7 +151,10 @@ func TestWebSocketSilence(t *testing.T) {
 		}
 		g := h.enter()
 		for range 3 {
-			time.Sleep(wire.IdleTimeout * 3 / 4)
+			if f := g.heard(); f.Header.OpCode != ws.OpPing {
+				t.Fatalf("heard %+v", f.Header)
+			}
+			time.Sleep(wire.IdleTimeout / 4)
 			g.write(frame(ws.OpPing, true, nil))
 			if f := g.heard(); f.Header.OpCode != ws.OpPong {
 				t.Fatalf("heard %+v", f.Header)
@@ -202,7 +205,7 @@ func TestWebSocketSlowReader(t *testing.T) {
 			return err
 		}
 		// A deadline that is left of a wait, and over, is no matter.
-		_ = to.(*webSocket).conn.NetConn().SetWriteDeadline(past)
+		_ = to.(*webSocket).transport().SetWriteDeadline(past)
 		for range 10 {
 			if done, err := one(); err != nil {
 				return err
@@ -241,12 +244,13 @@ func TestWebSocketSlowReader(t *testing.T) {
 // How long a client may take nothing is counted from its own pause, not from the last
 // reply's deadline.
 func TestWebSocketStall(t *testing.T) {
+	const quiet = wire.WriteStall * 3 / 2 // after the deadline of the Welcome, and before the first ping
 	for _, pause := range []time.Duration{wire.WriteStall * 9 / 10, wire.WriteStall * 11 / 10} {
 		t.Run(fmt.Sprint(pause), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				result := make(chan error, 1)
 				h := openPipes(t, func(_ context.Context, c Client) error {
-					time.Sleep(time.Minute) // the deadline of the Welcome is long over
+					time.Sleep(quiet)
 					sent := make(chan error, 1)
 					done, err := c.Commands.(sender).Send(append(make([]byte, wire.Headroom), say(2, "x")...), func(err error) { sent <- err })
 					if !done {
@@ -256,7 +260,7 @@ func TestWebSocketStall(t *testing.T) {
 					return io.EOF
 				})
 				g := h.enter()
-				time.Sleep(time.Minute + pause)
+				time.Sleep(quiet + pause)
 				if pause < wire.WriteStall {
 					if f := g.hear(); f.Id != 2 {
 						t.Errorf("heard %v", f)
@@ -347,7 +351,7 @@ func TestWebSocketInPieces(t *testing.T) {
 		}
 	}
 	g.write(frame(ws.OpClose, true, ws.NewCloseFrameBody(1000, "bye")))
-	if code := g.goodbye(); code != wire.CloseNormal {
+	if code := g.goodbye(); code != 1000 {
 		t.Errorf("closed with %d", code)
 	}
 }

@@ -181,7 +181,7 @@ func (s *webSocket) SetWriteDeadline(t time.Time) error {
 	if !s.busy || s.own && !s.cut {
 		return nil
 	}
-	return s.conn.NetConn().SetWriteDeadline(s.deadline())
+	return s.transport().SetWriteDeadline(s.deadline())
 }
 
 // prolong gives a Write the time that it has waited for its turn: the peer has read meanwhile.
@@ -206,7 +206,7 @@ func (s *webSocket) Close() error { return nil }
 
 // hangUp closes the connection, with a word of why if e is not nil.
 func (s *webSocket) hangUp(code uint64, e *wire.Error) {
-	tcp := s.conn.NetConn()
+	tcp := s.transport()
 	defer tcp.Close()
 	why := ""
 	if e != nil {
@@ -216,11 +216,11 @@ func (s *webSocket) hangUp(code uint64, e *wire.Error) {
 		why = strings.ToValidUTF8(why[:most], "")
 	}
 	_ = s.SetWriteDeadline(time.Now().Add(lastWords))
-	if err := s.write(messageOf(ws.OpClose, ws.NewCloseFrameBody(ws.StatusCode(code), why)), false); err != nil {
+	if err := s.write(messageOf(ws.OpClose, s.closeFrame(code, why)), false); err != nil {
 		return
 	}
-	if s.tcp != nil { // else it might wait
-		_ = s.conn.CloseWrite()
+	if half, ok := s.conn.(closeWriter); ok && s.tcp != nil { // else it might wait
+		_ = half.CloseWrite()
 	}
 	// Bytes of the peer that nobody has read would have the system reset the connection,
 	// and the peer miss the words.

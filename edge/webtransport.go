@@ -14,6 +14,7 @@ import (
 	"github.com/quic-go/quic-go/http3"
 	"github.com/quic-go/webtransport-go"
 
+	"github.com/starling-im/starling/internal/connlimit"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -23,6 +24,10 @@ const (
 	webWithin = 10 * time.Second // for a request, and for its answer
 	webIdle   = time.Minute      // without a request or a session
 )
+
+// webTransportSettings makes the server send its initial flow control limits, without
+// which Safari refuses the session. They never apply, because QUIC's own limits are lower.
+var webTransportSettings = webtransport.Config{MaxIncomingStreams: 1 << 60, MaxIncomingUniStreams: 1 << 60, MaxIncomingData: 1 << 60}
 
 // web is a connection over HTTP/3. It takes one place, be it for requests or for the one
 // session over WebTransport that may come over it.
@@ -40,6 +45,7 @@ type webKey struct{}
 func (d *Door) serveWeb(ctx context.Context, conn *quic.Conn) {
 	p, err := d.enter(conn.RemoteAddr(), overWebTransport, func(error) {})
 	if err != nil {
+		d.warnLimit(conn.RemoteAddr(), err)
 		d.stats.refused.count(wire.AsError(err).Code)
 		_ = conn.CloseWithError(quic.ApplicationErrorCode(http3.ErrCodeExcessiveLoad), err.Error())
 		return
@@ -48,8 +54,11 @@ func (d *Door) serveWeb(ctx context.Context, conn *quic.Conn) {
 	w.server = &webtransport.Server{
 		H3: &http3.Server{
 			Handler: timed(d.cfg.HTTP), MaxHeaderBytes: webHeader, IdleTimeout: webIdle, Logger: d.cfg.Log,
-			ConnContext: func(ctx context.Context, _ *quic.Conn) context.Context { return context.WithValue(ctx, webKey{}, w) },
+			ConnContext: func(ctx context.Context, _ *quic.Conn) context.Context {
+				return connlimit.OnAuthenticated(context.WithValue(ctx, webKey{}, w), p.authenticate)
+			},
 		},
+		Config:      &webTransportSettings,
 		CheckOrigin: func(*http.Request) bool { return true }, // apps say which: see letIn
 	}
 	stop := context.AfterFunc(ctx, func() {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/starling-im/starling/internal/connlimit"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -46,6 +47,7 @@ func (f *Files) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	signed, _, _ = strings.Cut(signed, "/")
 	l, err := f.verify(kind, signed)
 	if err == nil {
+		connlimit.Authenticated(r.Context())
 		err = f.cfg.May(room.ID{App: l.App, Room: l.Room}, kind == toUpload)
 	}
 	switch {

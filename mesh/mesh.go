@@ -53,7 +53,7 @@ type Config struct {
 	// nil = they are over UDP only. TCPOnly: UDP is not tried.
 	DialTCP func(ctx context.Context, addr string) (net.Conn, error)
 	TCPOnly bool
-	// Sockets bounds the connections to the TCP port that nobody else counts; 0 = thousands.
+	// Sockets limits the connections of LimitTCP; 0 = thousands.
 	Sockets int
 	// Version is the version of the program, for others to see.
 	Version string

@@ -19,6 +19,9 @@ const (
 
 // LimitTCP returns the listener of the TCP port with its limits: what comes beyond
 // them is closed at once.
+//
+// Deprecated: a node limits its TCP port in its HTTP server, which knows which
+// connections are idle or authenticated.
 func (m *Mesh) LimitTCP(l net.Listener) net.Listener {
 	most := tcpMax
 	if m.cfg.Sockets > 0 {
@@ -44,7 +47,7 @@ func (l *tcpLimit) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		from := origin(c.RemoteAddr())
-		if l.begin(from, l.m.isMember(c.RemoteAddr())) {
+		if l.begin(from, l.m.IsMemberHost(c.RemoteAddr())) {
 			return &tcpConn{Conn: c, end: sync.OnceFunc(func() { l.end(from) })}, nil
 		}
 		l.m.meter.limit.Add(1)
@@ -95,9 +98,9 @@ func (c *tcpConn) Close() error {
 	return c.Conn.Close()
 }
 
-// isMember reports whether a member says that it is at the host of an address: whoever
-// dials by TCP does so from any port.
-func (m *Mesh) isMember(addr net.Addr) bool {
+// IsMemberHost reports whether a member advertises the host of addr. The port is
+// ignored, because a node dials TCP from any port.
+func (m *Mesh) IsMemberHost(addr net.Addr) bool {
 	host := addrPort(addr).Addr()
 	for _, p := range m.View().Members {
 		if p.State.Here() && m.resolver.remembered(p.Addr).Addr() == host {

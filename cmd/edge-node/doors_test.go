@@ -131,6 +131,9 @@ func (s *rawEvents) Read(p []byte) (int, error) {
 		if err != nil {
 			return 0, err
 		}
+		if kind == "session" || kind == "ping" {
+			continue
+		}
 		if kind == "close" {
 			var last struct{ Reason string }
 			err = json.Unmarshal([]byte(data), &last)

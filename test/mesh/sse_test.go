@@ -36,6 +36,9 @@ func (b *browser) listen(origin, query string) *streamed {
 	if kind, l.id = l.event(); kind != "open" {
 		b.t.Fatalf("the first event is %q %q", kind, l.id)
 	}
+	if kind, id := l.event(); kind != "session" || id != l.id {
+		b.t.Fatalf("the second event is %q %q", kind, id)
+	}
 	return l
 }
 
@@ -153,6 +156,11 @@ func chatByEvents(t *testing.T, version int) {
 		l.say(&wire.Frame{Id: 3, Body: &wire.Frame_Ping{Ping: &wire.Ping{}}})
 		if f := l.hear(); f.Id != 3 {
 			t.Errorf("heard %v", f)
+		}
+	}
+	for range 5 { // a hidden tab only answers pings
+		if kind, _ := l.event(); kind != "ping" || l.post(l.id) != http.StatusNoContent {
+			t.Fatalf("a silent client got the event %q, or its answer was refused", kind)
 		}
 	}
 	for text, want := range map[string]int{

@@ -54,6 +54,8 @@ var layers = map[string]int{
 	"internal/atomicfile": layerFormat,
 	"internal/textfile":   layerFormat,
 	"internal/tasks":      layerContract,
+	"internal/realip":     layerFormat,
+	"internal/connlimit":  layerContract,
 	"internal/configerr":  layerFormat,
 	"internal/metric":     layerContract,
 	"api/admin":           layerAdmin,
@@ -155,6 +157,9 @@ var importers = map[string][]string{
 	"github.com/minio/minio-go/v7":           {"blob"},
 	"google.golang.org/protobuf":             {"wire", "api/v1", "api"}, // the latter two use its timestamp types
 	"connectrpc.com/connect":                 {"api/v1", "api"},
+	"connectrpc.com/grpchealth":              {"api"},
+	"connectrpc.com/grpcreflect":             {"api"},
+	"github.com/pires/go-proxyproto":         {"internal/realip"},
 	"github.com/planetscale/vtprotobuf":      {"wire"},
 	"github.com/golang-jwt/jwt/v5":           {"edge", "examples/tokens"}, // the example mints tokens as an app would
 	"github.com/MicahParks/jwkset":           {"keyset"},

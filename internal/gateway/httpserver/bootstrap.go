@@ -3,6 +3,8 @@ package httpserver
 import (
 	"net/http"
 	"strings"
+
+	"github.com/starling-im/starling/internal/connlimit"
 )
 
 const bootstrapPath = "/v1/bootstrap"
@@ -62,12 +64,13 @@ func (s *Server) bootstrap(r *http.Request) (*Bootstrap, error) {
 	if err != nil {
 		return nil, err
 	}
+	connlimit.Authenticated(r.Context())
 	if err := s.cfg.Door.TakesPage(id.App, r.Header.Get("Origin")); err != nil {
 		return nil, err
 	}
 	limits := s.cfg.Door.Limits()
 	b := &Bootstrap{
-		App: id.App, User: id.User, Nodes: s.cfg.ClientAddrs(), Transports: browserTransports, Features: []string{},
+		App: id.App, User: id.User, Nodes: s.clientAddrs(r), Transports: browserTransports, Features: []string{},
 		Limits: BootstrapLimits{limits.FrameBytes, limits.ContentBytes, limits.Follows, limits.InFlight},
 	}
 	if s.cfg.WebCertificate("") == nil {

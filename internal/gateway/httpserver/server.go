@@ -14,9 +14,11 @@ import (
 
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/files"
+	"github.com/starling-im/starling/internal/connlimit"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/ops/status"
+	"github.com/starling-im/starling/internal/realip"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/web"
@@ -50,6 +52,14 @@ type Config struct {
 
 	// Listener is the TCP port and AdminListener the admin socket. Either may be nil.
 	Listener, AdminListener net.Listener
+	// PlainListener serves HTTP without TLS to a proxy that terminates TLS. It may be nil.
+	PlainListener net.Listener
+	// TrustedProxies may state the addresses of their clients.
+	TrustedProxies realip.Proxies
+	// MaxConnections and ConnectionsPerAddress are connlimit.Config's Max and PerAddress.
+	MaxConnections, ConnectionsPerAddress int
+	// AdvertisesClients is true if ClientAddrs returns configured addresses of load balancers.
+	AdvertisesClients bool
 	// ClusterName is the configured name of the cluster.
 	ClusterName string
 	// MetricsNetworks may read /metrics, besides this machine. If empty, private networks may.
@@ -88,13 +98,17 @@ type Config struct {
 
 // Server serves a node's HTTP routes.
 type Server struct {
-	cfg    Config
-	routes http.Handler // set by Open
+	cfg            Config
+	routes         http.Handler // set by Open
+	limiter        *connlimit.Limiter
+	untrustedProxy sync.Once // the warning about one
 }
 
 // New returns a server that is not running.
 func New(cfg Config) *Server {
-	return &Server{cfg: cfg}
+	return &Server{cfg: cfg, limiter: connlimit.New(connlimit.Config{
+		Max: cfg.MaxConnections, PerAddress: cfg.ConnectionsPerAddress, Proxies: cfg.TrustedProxies, IsNode: cfg.Mesh.IsMemberHost, Log: cfg.Log,
+	})}
 }
 
 // Open builds the routes. It must be called before Run and before the mesh accepts
@@ -116,7 +130,7 @@ func (s *Server) Open() error {
 	mux.Handle(files.Path, s.cfg.Files)
 	mux.Handle("GET "+web.ChatPath+"{app}/{file...}", s.chatPage())
 	mux.Handle("/", s.cfg.API)
-	s.routes = withSecurityHeaders(mux)
+	s.routes = withSecurityHeaders(s.resolveClient(mux))
 	return nil
 }
 
@@ -125,64 +139,23 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.routes.ServeHTTP(w, r)
 }
 
-// Run serves both listeners until ctx ends, closes them, and waits for the sessions on
-// the TCP port to end. A failed listener is logged and does not stop the node.
+// Run serves the listeners until ctx ends, closes them, and waits for the sessions over
+// TCP to end. A failed listener is logged and does not stop the node.
 func (s *Server) Run(ctx context.Context) error {
 	var servers sync.WaitGroup
 	if s.cfg.Listener != nil {
 		servers.Go(func() { s.serveTCP(ctx) })
+	}
+	if s.cfg.PlainListener != nil {
+		servers.Go(func() { s.servePlain(ctx) })
 	}
 	if s.cfg.AdminListener != nil {
 		servers.Go(func() { s.serveAdmin(ctx) })
 	}
 	<-ctx.Done()
 	servers.Wait()
-	return nil
-}
-
-// serveTCP serves the TCP port, which clients share with other nodes.
-func (s *Server) serveTCP(ctx context.Context) {
-	m := s.cfg.Mesh
-	server := &http.Server{
-		Handler: s.routes, MaxHeaderBytes: maxHeaderBytes,
-		ReadHeaderTimeout: readTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout,
-		ErrorLog: slog.NewLogLogger(s.cfg.Log.Handler(), slog.LevelDebug), // peers that do not speak TLS
-		// ServeTLS would add NextProtos only to its own copy of this configuration.
-		// The one for session resumption is derived earlier and needs them too.
-		TLSConfig:    &tls.Config{GetCertificate: m.Certificate, MinVersion: tls.VersionTLS13, NextProtos: []string{"h2", "http/1.1"}, DynamicRecordSizingDisabled: true},
-		TLSNextProto: make(map[string]func(*http.Server, *tls.Conn, http.Handler)),
-		Protocols:    new(http.Protocols),
-	}
-	resumption := m.ResumeTLS(server.TLSConfig)
-	server.TLSConfig.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) { return s.tlsConfigFor(hello, resumption) }
-	server.Protocols.SetHTTP1(true)
-	server.Protocols.SetHTTP2(true)
-	for _, protocol := range mesh.TCPProtocols {
-		server.TLSNextProto[protocol] = func(_ *http.Server, c *tls.Conn, _ http.Handler) { m.ServeTCP(c) }
-	}
-	stop := context.AfterFunc(ctx, func() { _ = server.Close() })
-	defer stop()
-	if err := server.ServeTLS(edge.EagerListener(m.LimitTCP(s.cfg.Listener)), "", ""); err != nil && ctx.Err() == nil {
-		s.cfg.Log.Error("the HTTP port failed", "err", err)
-	}
 	s.cfg.Door.Wait()
-}
-
-// tlsConfigFor selects the TLS configuration of a connection to the TCP port; nil is
-// the default one. Clients that return during a reconnect storm get resumption.
-func (s *Server) tlsConfigFor(hello *tls.ClientHelloInfo, resumption *tls.Config) (*tls.Config, error) {
-	if config := s.cfg.ACMEChallenge(hello); config != nil {
-		return config, nil
-	}
-	config, err := s.cfg.Mesh.TCPConfig(hello)
-	if config != nil || err != nil { // nodes, including joining ones, do not queue behind clients
-		return config, err
-	}
-	storm, err := edge.Handshake(hello.Conn)
-	if storm && mesh.Resumes(hello) {
-		config = resumption
-	}
-	return config, err
+	return nil
 }
 
 // serveHealth reports the node's state, with status 200 if it accepts clients and 503 if not.

@@ -165,6 +165,18 @@ func listenAt(addr string) (Sockets, error) {
 	return Sockets{udp, tcp}, nil
 }
 
+// listenPlain opens the port of listen_http. It returns nil if addr is empty.
+func listenPlain(addr string) (net.Listener, error) {
+	if addr == "" {
+		return nil, nil
+	}
+	l, err := net.Listen("tcp", addr)
+	if err != nil {
+		return nil, fmt.Errorf("listen_http: %w", inUse(addr, err))
+	}
+	return l, nil
+}
+
 func inUse(addr string, err error) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return fmt.Errorf("port in use: another program is listening on %s; choose another port (%w)", addr, err)
@@ -196,11 +208,16 @@ func RunNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.
 	if traces {
 		env.Traces = collector.Take
 	}
-	n, err := starling.New(cfg, env)
+	var n *starling.Node
+	if env.PlainHTTP, err = listenPlain(cfg.ListenHTTP); err == nil {
+		n, err = starling.New(cfg, env)
+	}
 	if err != nil {
 		bound.Close()
-		if admin != nil {
-			_ = admin.Close()
+		for _, l := range []net.Listener{admin, env.PlainHTTP} {
+			if l != nil {
+				_ = l.Close()
+			}
 		}
 		return err
 	}

@@ -226,6 +226,14 @@ func WriteConfig(cfg starling.Config) ([]byte, error) {
 			k.Delete(key) // 0.1.0 does not know it, and a node may go back to that
 		}
 	}
+	for key, unset := range map[string]bool{
+		"trusted_proxies": len(cfg.TrustedProxies) == 0, "listen_http": cfg.ListenHTTP == "", "connections_per_address": cfg.ConnectionsPerAddress == 0,
+		"guests_per_address": cfg.GuestsPerAddress == 0, "connect_rate_per_address": cfg.ConnectRatePerAddress == 0,
+	} {
+		if unset {
+			k.Delete(key) // older releases refuse unknown keys
+		}
+	}
 	return k.Marshal(yaml.Parser())
 }
 
