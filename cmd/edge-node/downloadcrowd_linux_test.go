@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"crypto/tls"
 	"io"
 	"net/http"
 	"os"
@@ -11,6 +12,9 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/quic-go/quic-go"
+	"github.com/quic-go/quic-go/http3"
 )
 
 // More clients than the node has connections download one file and stay connected, while
@@ -95,5 +99,24 @@ func TestConnectionPoolOfOneAddress(t *testing.T) {
 	}
 	if metrics := readBody(t, n.do(n.client(n.addr), http.MethodGet, "/metrics", nil)); !bytes.Contains(metrics, []byte("\nstarling_http_connections_evicted_total 0\n")) {
 		t.Error("connections of the pool were evicted")
+	}
+}
+
+// The same holds over HTTP/3, where the node also sends the settings that Safari requires.
+func TestHTTP3PoolAndSettings(t *testing.T) {
+	t.Parallel()
+	n := startWebNode(t, "", "--connections-per-address", "1")
+	for range 3 {
+		conn, err := quic.DialAddr(t.Context(), n.addr, &tls.Config{RootCAs: n.roots, ServerName: webName, NextProtos: []string{http3.NextProtoH3}}, nil)
+		check(t, err)
+		defer conn.CloseWithError(0, "")
+		c := new(http3.Transport).NewClientConn(conn)
+		n.call(&http.Client{Transport: c}, "MessageService/SendMessage", `{"room": "lobby", "content": "hi"}`, new(any))
+		<-c.ReceivedSettings()
+		for name, id := range map[string]uint64{"DATA": 0x2b61, "STREAMS_UNI": 0x2b64, "STREAMS_BIDI": 0x2b65} {
+			if c.Settings().Other[id] == 0 {
+				t.Errorf("SETTINGS_WT_INITIAL_MAX_%s is missing", name)
+			}
+		}
 	}
 }

@@ -17,10 +17,12 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
@@ -86,6 +88,10 @@ func startWebNode(t *testing.T, openFiles string, flags ...string) *webNode {
 	check(t, cmd.Start())
 	c := n.client(n.addr)
 	waitFor(t, "ready node", func() bool { return n.status(c, "/healthz") == http.StatusOK })
+	waitFor(t, "leader of each group", func() bool {
+		groups := lines[[]admin.GroupInfo](t, output(t, dir, "", "groups", "--json", "--data", data))[0]
+		return !slices.ContainsFunc(groups, func(g admin.GroupInfo) bool { return g.Leader == "" })
+	})
 	check(t, os.WriteFile(contextFile, []byte(output(t, dir, "", "context", "--data", data)), 0o600))
 	n.context, err = home.Load("", contextFile)
 	check(t, err)

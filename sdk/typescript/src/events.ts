@@ -56,6 +56,7 @@ class Posts implements Connection {
     try {
       for await (const { kind, data } of events) {
         if (kind === '') take(Uint8Array.from(atob(data), (c) => c.charCodeAt(0)))
+        if (kind === 'ping') this.send(new Uint8Array()) // a hidden tab's timers are too slow to keep the session
         if (kind === 'close') last = JSON.parse(data) as typeof last
       }
     } catch (e) {
