@@ -4113,6 +4113,7 @@ var Posts = class {
     try {
       for await (const { kind, data } of events) {
         if (kind === "") take(Uint8Array.from(atob(data), (c) => c.charCodeAt(0)));
+        if (kind === "ping") this.send(new Uint8Array());
         if (kind === "close") last2 = JSON.parse(data);
       }
     } catch (e) {
