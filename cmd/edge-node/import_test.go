@@ -92,7 +92,12 @@ func TestImport(t *testing.T) {
 			t.Errorf("of %s it says %q and %q, %v", x.text, out, said, err)
 		}
 	}
-	// Standard input is validated as a whole too: the valid first line must not be sent.
+	importStandardInput(t, home)
+	m.stop(t)
+}
+
+// importStandardInput checks that no line of standard input is sent before all are valid.
+func importStandardInput(t *testing.T, home string) {
 	const piped = "\uFEFF" + `{"room":"piped","user":"ann","text":"hi","ts":1101000000}` + "\r\n"
 	invalid := program(t, home, "import", "-")
 	invalid.Stdin = strings.NewReader(piped + "no\r\n")
@@ -102,5 +107,4 @@ func TestImport(t *testing.T) {
 	if got := output(t, home, piped, "import", "-"); got != "imported: 1 event in 1 room\n" {
 		t.Errorf("import of standard input printed %q", got)
 	}
-	m.stop(t)
 }

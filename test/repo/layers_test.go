@@ -177,7 +177,7 @@ var importers = map[string][]string{
 	"golang.org/x/term":                      {"cmd/edge-node"},
 	"github.com/skip2/go-qrcode":             {"cmd/edge-node"},
 	"github.com/coreos/go-systemd/v22":       {"cmd/edge-node"},
-	"golang.org/x/text":                      {"room", "hook", "internal/feature/tenant"}, // NFC names; accent folding
+	"golang.org/x/text":                      {"room", "hook", "internal/feature/tenant", "cmd/edge-node"}, // NFC names; accent folding; imported names
 	"code.dny.dev/ssrf":                      {"hook"},
 	"golang.org/x/crypto":                    {"seal"},
 	"golang.org/x/crypto/x509roots/fallback": {"cmd/edge-node"},

@@ -90,7 +90,7 @@ func (k *Keys) Run(ctx context.Context) error {
 		return nil // no source is configured
 	}
 	if len(k.Ring().Apps()) == 0 {
-		k.cfg.Log.Warn("the content keys are configured but empty; no content is encrypted")
+		k.cfg.Log.Error("the content keys are configured but empty; no content is encrypted")
 	}
 	reload := time.NewTicker(keyReloadInterval)
 	defer reload.Stop()
@@ -111,7 +111,7 @@ func (k *Keys) Run(ctx context.Context) error {
 }
 
 // reportUnused returns the apps that have a key but do not exist, and logs those that are not in
-// reported. Such a key is no error, because operators add the key before they create the app.
+// reported. The node keeps running, because operators add a key before they create its app.
 func (k *Keys) reportUnused(reported []string) (unused []string) {
 	state := k.cfg.Cluster.State()
 	if len(state.Nodes()) == 0 { // the directory has not arrived yet
@@ -122,7 +122,7 @@ func (k *Keys) reportUnused(reported []string) (unused []string) {
 			continue
 		}
 		if unused = append(unused, app); !slices.Contains(reported, app) {
-			k.cfg.Log.Warn("a content key is for an app that does not exist; if the name is misspelled, the intended app is not encrypted", "app", app)
+			k.cfg.Log.Error("a content key is for an app that does not exist; if the name is misspelled, the intended app is not encrypted", "app", app)
 		}
 	}
 	return unused

@@ -6,11 +6,15 @@
 // that the cluster assigns.
 package importer
 
+import "github.com/starling-im/starling/room"
+
 // The limits of one import. The planner needs about 100 bytes per event, plus the users, rooms
 // and reactions, but keeps no message text.
 const (
 	maxEvents = 20_000_000
 	maxRooms  = 1_000_000
+	// maxRoomBytes limits a room ID before it is validated. A direct conversation has two users in its ID.
+	maxRoomBytes = 3 * room.NameBytes
 	// maxSpoolBytes limits the temporary copy of an input that can be read only once.
 	maxSpoolBytes = 16 << 30
 	// maxProblems is the number of invalid lines after which validation stops.

@@ -30,7 +30,8 @@ type event struct {
 	skip        string   // why the event cannot be imported; empty if it can
 	unknownKeys []string // with a prefix if nested
 
-	number uint64 // in the model of its room; 0 if the event does not change the model
+	number    uint64 // in the model of its room; 0 if the event does not change the model
+	redundant bool   // the earlier lines already have its effect, like a join by the room's creator
 }
 
 // parseEvent converts a line. If the line is invalid, the event has the fields that were readable.
@@ -92,7 +93,7 @@ func parseName[T any](f jsonl.Fields, key, name string, parse func(string) (T, e
 func (e *event) parseDetail(f jsonl.Fields, zone *time.Location) {
 	e.replyTo, e.thread, e.target, e.upto = f.ID("reply_to"), f.ID("thread"), f.ID("target_seq"), f.ID("upto_seq")
 	e.Detail = &client.Detail{
-		Subject: f.ID("subject"), Key: f.Text("key"), Mentions: f.IDs("mentions"), Here: f.Bool("here"), Silent: f.Bool("silent"),
+		Subject: f.ID("subject"), Key: f.ID("key"), Mentions: f.IDs("mentions"), Here: f.Bool("here"), Silent: f.Bool("silent"),
 		Undo:     f.Bool("undo") && e.Kind != client.KindSet, // an erased setting is imported as unset
 		Role:     parseName(f, "role", f.Text("role"), client.ParseRole, roleNames),
 		Everyone: parseName(f, "everyone", f.Text("everyone"), client.ParseRole, roleNames),

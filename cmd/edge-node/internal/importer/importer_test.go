@@ -160,6 +160,23 @@ func TestRejectedRoomStopsAlone(t *testing.T) {
 	}
 }
 
+func TestRepeatedImportPassesRedundantEvents(t *testing.T) {
+	f := fakeCluster{reject: func(m client.Message) string { return map[client.Kind]string{client.KindJoin: wire.CodeTooOld}[m.Kind] }}
+	if _, result := f.importText(t, file(`"kind":"create","access":"group"`, `"kind":"join"`, `"text":"hi"`)); result.Failures != 0 || result.Present != 1 {
+		t.Errorf("a join by the creator: %+v", result)
+	}
+	if _, result := f.importText(t, file(`"kind":"create","access":"group"`, `"kind":"join","user":"bob"`)); result.Failures != 1 {
+		t.Errorf("a join by a new member: %+v", result)
+	}
+}
+
+func TestSimilarNamesAreWarnings(t *testing.T) {
+	summary, _ := new(fakeCluster).importText(t, file(`"text":"a"`, `"text":"b","room":"R ","user":"ann "`))
+	if w := summary.Warnings; len(w) != 2 || !strings.Contains(w[0], `"r" and "R " are imported as two`) || !strings.Contains(w[1], "ends with a space") {
+		t.Errorf("got %q", w)
+	}
+}
+
 func TestInvalidLines(t *testing.T) {
 	before := []string{
 		`"text":"a","seq":10,"client_msg_id":"a"`, `"text":"b","seq":20,"detail":{"thread":10}`, `"kind":"join","seq":21`,

@@ -7,7 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
+
+	"golang.org/x/text/unicode/norm"
 
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/jsonl"
@@ -35,6 +38,7 @@ type planner struct {
 	rooms    map[string]*plannedRoom
 	sources  map[digest]sourceEntry // by room and source ID
 	sent     map[digest]sentEntry   // by room, user and client_msg_id
+	similar  map[string]string      // room IDs by their simplified form
 	count    int
 	warnings warnings
 }
@@ -96,10 +100,14 @@ func (p *planner) next(ctx context.Context) ([]*event, error) {
 	}
 	e, err := parseEvent(object, p.Options)
 	e.position = p.lines.Position()
+	if len(e.Room) > maxRoomBytes {
+		return nil, p.lines.Wrap(fmt.Errorf("room has %d bytes, the limit is %d", len(e.Room), room.NameBytes))
+	}
 	r := p.rooms[e.Room]
 	if r == nil {
 		r = &plannedRoom{}
 		p.rooms[e.Room] = r
+		p.warnOfSimilarRoom(e)
 	}
 	if p.count++; p.count > maxEvents || len(p.rooms) > maxRooms {
 		return nil, fmt.Errorf("the file has more than %d events or %d rooms: split it by room", maxEvents, maxRooms)
@@ -124,6 +132,9 @@ func (p *planner) plan(r *plannedRoom, e *event) (events []*event, err error) {
 			text += "; to import it, " + advice
 		}
 		p.warnings.add(e.position, text)
+	}
+	if e.ActAs != strings.TrimSpace(e.ActAs) {
+		p.warnings.add(e.position, "the user starts or ends with a space, which is part of the user's ID")
 	}
 	if e.skip != "" {
 		p.warnings.add(e.position, e.skip)
@@ -165,6 +176,16 @@ func (p *planner) plan(r *plannedRoom, e *event) (events []*event, err error) {
 	return events, nil
 }
 
+// warnOfSimilarRoom warns of a new room whose ID looks like a misspelling of an earlier one.
+func (p *planner) warnOfSimilarRoom(e *event) {
+	simple := strings.Trim(strings.ToLower(norm.NFKC.String(e.Room)), " .")
+	if other, found := p.similar[simple]; found {
+		p.warnings.add(e.position, fmt.Sprintf("%q and %q are imported as two different rooms", other, e.Room))
+		return
+	}
+	set(&p.similar, simple, e.Room)
+}
+
 // assignID gives a line without client_msg_id an ID, and reports whether a line repeats an earlier one.
 func (p *planner) assignID(e *event) (duplicate bool, err error) {
 	key := digestOf(e.Room, e.ActAs, cmp.Or(e.ID, e.idPrefix))
@@ -195,7 +216,10 @@ func (p *planner) apply(r *plannedRoom, e *event) error {
 	var refusal *room.Refusal
 	e.number, refusal = r.apply(command(p.App, &e.Message))
 	switch {
-	case refusal == nil, e.changesNothing(refusal.Code):
+	case refusal == nil:
+		return nil
+	case e.changesNothing(refusal.Code):
+		e.redundant = true
 		return nil
 	case e.target != "" || e.thread != "" || e.replyTo != "":
 		return e.referenceError(r, refusal)
@@ -218,6 +242,8 @@ func (p *planner) apply(r *plannedRoom, e *event) error {
 // changesNothing reports whether a rejection means that the room is already as the event describes.
 func (e *event) changesNothing(code string) bool {
 	switch code {
+	case wire.CodeTooOld: // a room does not remember a redundant event, so a repeated import sends it too late
+		return e.redundant
 	case wire.CodeNotFound: // an export does not contain erased settings and texts
 		return e.Kind == client.KindSet && e.Content == "" || e.Kind == client.KindRecall && e.Detail.Subject != ""
 	case wire.CodeNotMember: // an erased user also leaves direct conversations, which have no members

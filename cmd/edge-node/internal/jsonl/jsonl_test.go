@@ -80,7 +80,7 @@ func fieldsOf(t *testing.T, value string) Fields {
 
 func TestID(t *testing.T) {
 	for value, want := range map[string]string{
-		`7`: "7", `7.0`: "7", `"7"`: "7", `7e2`: "700", `"007"`: "007", `-7`: "-7", `null`: "", `{"$oid":"5f"}`: "5f",
+		`7`: "7", `7.0`: "7", `"7"`: "7", `7e2`: "700", `"007"`: "007", `-7`: "-7", `null`: "", `"Rene\u0301"`: "Ren\u00e9", `{"$oid":"5f"}`: "5f",
 		`123456789012345678901234567890`: "123456789012345678901234567890", `1700000000.000100`: "1700000000.000100",
 	} {
 		if f := fieldsOf(t, value); f.ID("a") != want || f.Err() != nil {

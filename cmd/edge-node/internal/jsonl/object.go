@@ -12,6 +12,8 @@ import (
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/unicode/norm"
 )
 
 // Object maps keys, in lower case, to valid JSON values.
@@ -147,6 +149,7 @@ func (f Fields) text(key string, value []byte) string {
 }
 
 // ID returns a string, or a number of any size. The values 7, 7.0 and "7" are the same ID.
+// A string is converted to Unicode normal form C, which rooms require and macOS does not always write.
 func (f Fields) ID(key string) string { return f.id(key, f.Take(key)) }
 
 func (f Fields) id(key string, value []byte) string {
@@ -161,7 +164,7 @@ func (f Fields) id(key string, value []byte) string {
 			return n.Num().String()
 		}
 	}
-	return text
+	return norm.NFC.String(text)
 }
 
 // unwrap returns the value inside MongoDB's extended JSON, such as {"$oid":"..."} or {"$date":...}.

@@ -33,17 +33,33 @@ func readConfigFile(path string) (configFile, error) {
 	return values, nil
 }
 
-var tabIndent = regexp.MustCompile(`(?m)^ *\t`)
+// pasteMistakes are the usual causes of syntax errors in text that was copied from a web page.
+var pasteMistakes = []struct {
+	pattern *regexp.Regexp
+	problem string
+}{
+	{regexp.MustCompile(`(?m)^ *\t`), "is indented with a tab: use spaces"},
+	{regexp.MustCompile("(?m)^```"), "is a Markdown code fence: remove it"},
+	{regexp.MustCompile(`(?m)(^ *|:)\x{A0}`), "has a no-break space: use an ordinary space"},
+}
+
+// explainSyntax adds the likely cause to a syntax error.
+func explainSyntax(text []byte, err error) error {
+	for _, mistake := range pasteMistakes {
+		if at := mistake.pattern.FindIndex(text); at != nil {
+			return fmt.Errorf("line %d %s (%w)", bytes.Count(text[:at[0]], []byte("\n"))+1, mistake.problem, err)
+		}
+	}
+	return err
+}
 
 func parseConfig(text []byte) (values map[string]any, err error) {
 	for decoder := yaml.NewDecoder(bytes.NewReader(text)); ; {
 		var document yaml.Node
 		if err := decoder.Decode(&document); err == io.EOF {
 			return values, nil
-		} else if at := tabIndent.FindIndex(text); err != nil && at != nil {
-			return nil, fmt.Errorf("line %d is indented with a tab: use spaces (%w)", bytes.Count(text[:at[0]], []byte("\n"))+1, err)
 		} else if err != nil {
-			return nil, err
+			return nil, explainSyntax(text, err)
 		}
 		root := document.Content[0]
 		switch {

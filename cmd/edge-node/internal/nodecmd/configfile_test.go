@@ -33,6 +33,7 @@ func TestConfigDoesNotGuess(t *testing.T) {
 		"node: a\n---\nno_sync: true\n":      "line 2 starts a second YAML document",
 		"tls:\n\tca: x\n":                    "line 2 is indented with a tab",
 		"node: a\nzone: K\xf6ln\n":           "line 2: found text that is not UTF-8",
+		"node:\u00a0a\nzone: b\n":            "line 1 has a no-break space",
 		"node = a\n":                         `"key: value"`,
 	} {
 		if _, err := loadConfig(writeFile(t, text), nil, flagsOf(t)); err == nil || !strings.Contains(err.Error(), want) {
