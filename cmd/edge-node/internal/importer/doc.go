@@ -8,8 +8,8 @@ package importer
 
 import "github.com/starling-im/starling/room"
 
-// The limits of one import. The planner needs about 100 bytes per event, plus the users, rooms
-// and reactions, but keeps no message text.
+// The limits of one import. The planner keeps hashes of the IDs of each event, and the users,
+// rooms and reactions, but no message text.
 const (
 	maxEvents = 20_000_000
 	maxRooms  = 1_000_000

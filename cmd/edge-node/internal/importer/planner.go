@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"reflect"
 	"strconv"
 	"strings"
 	"time"
@@ -69,7 +70,7 @@ type sentEntry struct {
 type digest [16]byte
 
 func digestOf(parts ...string) digest {
-	var b []byte
+	b := make([]byte, 0, 256)
 	for _, part := range parts {
 		b = append(strconv.AppendInt(b, int64(len(part)), 10), ':')
 		b = append(b, part...)
@@ -192,7 +193,11 @@ func (p *planner) assignID(e *event) (duplicate bool, err error) {
 	first, seen := p.sent[key]
 	d := *e.Detail
 	d.Sent = time.Time{} // rooms ignore the time when they compare
-	sum := digestOf(e.Kind.String(), e.Type, e.Content, fmt.Sprint(d))
+	detail := ""
+	if !reflect.ValueOf(&d).Elem().IsZero() { // most lines have none, and formatting is slow
+		detail = fmt.Sprint(d)
+	}
+	sum := digestOf(e.Kind.String(), e.Type, e.Content, detail)
 	content := [8]byte(sum[:8])
 	switch {
 	case !seen:

@@ -3,6 +3,7 @@ package jsonl
 import (
 	"math"
 	"math/big"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -40,7 +41,10 @@ func (f Fields) Time(key string, format TimeFormat) int64 {
 	if text == "" {
 		return 0
 	}
-	var millis int64
+	millis, err := strconv.ParseInt(text, 10, 64)
+	if err == nil && millis >= 1e11 && millis < 1e14 {
+		return millis // the common case needs no exact arithmetic
+	}
 	var problem string
 	if n, ok := parseNumber(text); ok {
 		millis, problem = format.fromNumber(n)
