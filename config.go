@@ -26,7 +26,7 @@ type Config struct {
 	Zone    string `koanf:"zone" help:"failure domain within the region, such as an availability zone or a rack; a group's voters are spread across zones"`
 	Listen  string `koanf:"listen" help:"host:port for UDP (clients, node links and gossip) and TCP (HTTPS: /healthz, /metrics)"`
 	// AdvertiseClients is for nodes that clients do not reach at their own addresses.
-	AdvertiseClients []string `koanf:"advertise_clients" help:"host:port of the load balancers that clients connect to, nearest first; redirected clients are sent there instead of to node addresses"`
+	AdvertiseClients []string `koanf:"advertise_clients" help:"host:port of the load balancers that clients connect to, nearest first; the node redirects clients to these addresses, not to other nodes"`
 	// The settings for reverse proxies: see docs/guide/reverse-proxy.md.
 	TrustedProxies        []string `koanf:"trusted_proxies" help:"addresses or networks of reverse proxies whose X-Forwarded-For and PROXY protocol headers are believed, such as 10.0.0.0/24"`
 	ListenHTTP            string   `koanf:"listen_http" help:"host:port for HTTP without TLS, for a proxy that terminates TLS; requires trusted_proxies"`
@@ -39,7 +39,7 @@ type Config struct {
 	Peers []Peer `koanf:"peers" help:"initial nodes of a new cluster, including this one: id, region, addr"`
 	// Regions may have no nodes yet: a mesh can begin with one node.
 	Regions []string `koanf:"regions" help:"regions of a new cluster, starting with the directory's region; default: the regions of peers"`
-	Seeds   []string `koanf:"seeds" help:"host:port of other nodes, or a DNS SRV name; for a node that joined with a join token"`
+	Seeds   []string `koanf:"seeds" help:"host:port of other nodes, or a DNS SRV name; set automatically when the node joins with a join token"`
 	// Directory are the first voters of group 0, for a node that came later.
 	Directory       []string `koanf:"directory" help:"initial members of the directory group; default: chosen from peers"`
 	CertLife        string   `koanf:"cert_life" help:"lifetime of the certificates that this node signs, such as 720h"`

@@ -63,7 +63,7 @@ func (l *lane) take(p *wire.Part) error {
 	}
 	after, news, err := follow(is.State, id, p, l.r.until)
 	if err == nil && after.Head == have.Head && after.Digest != have.Digest {
-		err = fmt.Errorf("its history in the backup does not match the recorded state")
+		err = fmt.Errorf("the room's history in the backup does not match the recorded state")
 	}
 	if err == nil {
 		news, err = l.r.forget(id, news, is.erased)

@@ -30,7 +30,7 @@ func (g *group) check() error {
 		return nil // it was dropped
 	}
 	if known := g.h.epochs.of(g.cfg.ID); known < g.epoch {
-		return fmt.Errorf("it is of epoch %d, and %d is the newest known", g.epoch, known)
+		return fmt.Errorf("the replica has epoch %d, but the newest known epoch is %d", g.epoch, known)
 	}
 	if err := g.checkApplied(); err != nil {
 		return err
@@ -53,10 +53,10 @@ func (g *group) checkApplied() error {
 	defer g.logs.mu.RUnlock()
 	covered := g.logs.floor
 	if covered.Index != g.snaps.meta.Index || covered.Term != g.snaps.meta.Term {
-		return fmt.Errorf("the log goes on after entry %d, and the snapshot has %d", covered.Index, g.snaps.meta.Index)
+		return fmt.Errorf("the log starts after entry %d, but the snapshot ends at entry %d (index or term mismatch)", covered.Index, g.snaps.meta.Index)
 	}
 	if last := max(g.logs.last, covered.Index); applied > max(last, brought) {
-		return fmt.Errorf("entry %d is applied, and the last one is %d", applied, last)
+		return fmt.Errorf("entry %d is applied, but the last stored entry is %d", applied, last)
 	}
 	return nil
 }
@@ -72,21 +72,21 @@ func (l *logStore) check() error {
 		count = int(l.last + 1 - l.first)
 	}
 	if l.first > l.last || count != len(l.sizes.each) || sum(l.sizes.each) != l.sizes.all {
-		return fmt.Errorf("the log has the entries %d to %d, and %d sizes", l.first, l.last, len(l.sizes.each))
+		return fmt.Errorf("the log has the entries %d to %d, which do not match its %d recorded entry sizes", l.first, l.last, len(l.sizes.each))
 	}
 	if l.first > l.floor.Index+1 {
-		return fmt.Errorf("the log begins with entry %d, and the snapshot ends with %d", l.first, l.floor.Index)
+		return fmt.Errorf("the log has a gap: it starts at entry %d, but the snapshot ends at entry %d", l.first, l.floor.Index)
 	}
 	bytes, next := 0, l.last+1-uint64(len(l.recent))
 	for _, e := range l.recent {
 		if e.Index != next {
-			return fmt.Errorf("the newest entries have %d where %d belongs", e.Index, next)
+			return fmt.Errorf("the log cache has entry %d, expected entry %d", e.Index, next)
 		}
 		next++
 		bytes += len(e.Data)
 	}
 	if bytes != l.bytes || len(l.recent) > count {
-		return fmt.Errorf("%d newest entries of %d have %d bytes, and %d are counted", len(l.recent), count, bytes, l.bytes)
+		return fmt.Errorf("the log cache has %d of %d entries and uses %d bytes, but its byte counter is %d", len(l.recent), count, bytes, l.bytes)
 	}
 	return nil
 }
@@ -100,7 +100,7 @@ func (l *lanes) check() error {
 		bytes += len(p.command)
 	}
 	if bytes != l.bytes || len(l.waiting) > QueuedCommands {
-		return fmt.Errorf("%d commands of %d bytes wait, and %d bytes are counted", len(l.waiting), bytes, l.bytes)
+		return fmt.Errorf("the proposal queue is too long or miscounted: %d commands use %d bytes, and the byte counter is %d", len(l.waiting), bytes, l.bytes)
 	}
 	if l.running < 0 || l.running == 0 && len(l.waiting) > 0 && !l.held {
 		return fmt.Errorf("%d commands are queued, but no goroutine is proposing them", len(l.waiting))
@@ -117,7 +117,7 @@ func (b *inbox) check() error {
 		bytes += it.size
 	}
 	if bytes != b.bytes || len(b.queue) > inboxMessages {
-		return fmt.Errorf("%d requests of %d bytes wait, and %d bytes are counted", len(b.queue), bytes, b.bytes)
+		return fmt.Errorf("the Raft request queue is too long or miscounted: %d requests use %d bytes, and the byte counter is %d", len(b.queue), bytes, b.bytes)
 	}
 	if len(b.queue) > 0 && !b.busy && b.g.ctx.Err() == nil {
 		return fmt.Errorf("%d requests are queued, but no goroutine is sending them", len(b.queue))
@@ -134,7 +134,7 @@ func (g *guard) check() error {
 	defer g.mu.Unlock()
 	for group, t := range g.tips {
 		if t.synced > t.writes {
-			return fmt.Errorf("group %d: of %d writes %d are durable", group, t.writes, t.synced)
+			return fmt.Errorf("group %d has %d writes, but %d are marked as durable", group, t.writes, t.synced)
 		}
 	}
 	return nil
@@ -143,7 +143,7 @@ func (g *guard) check() error {
 // checkOrder: entries are applied in their order, each once; for builds that check each step.
 func checkOrder(after position, logs []*raft.Log, now position) error {
 	if now.index < after.index || now.term < after.term || now.index != logs[len(logs)-1].Index {
-		return fmt.Errorf("entry %d of term %d is applied after %d of term %d", now.index, now.term, after.index, after.term)
+		return fmt.Errorf("entry %d of term %d was applied out of order, after entry %d of term %d", now.index, now.term, after.index, after.term)
 	}
 	return nil
 }

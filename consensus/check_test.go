@@ -23,26 +23,26 @@ func TestCheckBites(t *testing.T) {
 			return func() func() { *n += by; return func() { *n -= by } }
 		}
 		for want, change := range map[string]func() (undo func()){
-			"is the newest known": num(&g.epoch, 1),
-			"are durable":         num(&h.s.guard.tip(1).synced, 9),
-			"the snapshot has 0":  num(&l.floor.Index, 1),
-			"is applied":          num(&g.fsm.pos.index, 99),
-			"sizes":               num(&l.last, 1),
-			"the log begins with": func() func() {
+			"newest known epoch":     num(&g.epoch, 1),
+			"marked as durable":      num(&h.s.guard.tip(1).synced, 9),
+			"ends at entry 0 (index": num(&l.floor.Index, 1),
+			"is applied":             num(&g.fsm.pos.index, 99),
+			"sizes":                  num(&l.last, 1),
+			"the log has a gap": func() func() {
 				first, each, all, recent, bytes := l.first, l.sizes.each, l.sizes.all, l.recent, l.bytes
 				l.first, l.recent, l.bytes = first+1, nil, 0
 				l.sizes.dropFirst(1)
 				return func() { l.first, l.sizes, l.recent, l.bytes = first, sizes{each, all}, recent, bytes }
 			},
-			"belongs": func() func() {
+			"expected entry": func() func() {
 				e := l.recent[1]
 				l.recent[1] = &raft.Log{Index: 77}
 				return func() { l.recent[1] = e }
 			},
-			"newest entries of": func() func() { l.bytes++; return func() { l.bytes-- } },
-			"0 commands of":     func() func() { g.lanes.bytes++; return func() { g.lanes.bytes-- } },
+			"entries and uses":  func() func() { l.bytes++; return func() { l.bytes-- } },
+			"0 commands use":    func() func() { g.lanes.bytes++; return func() { g.lanes.bytes-- } },
 			"is proposing them": func() func() { g.lanes.waiting = make([]proposal, 1); return func() { g.lanes.waiting = nil } },
-			"0 requests of":     func() func() { g.inbox.bytes++; return func() { g.inbox.bytes-- } },
+			"0 requests use":    func() func() { g.inbox.bytes++; return func() { g.inbox.bytes-- } },
 			"is sending them":   func() func() { g.inbox.queue = make([]inboxItem, 1); return func() { g.inbox.queue = nil } },
 		} {
 			undo := change()

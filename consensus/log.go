@@ -193,7 +193,7 @@ func (l *logStore) added(entries []*raft.Log) {
 	for _, e := range entries {
 		if l.last != 0 && e.Index != l.last+1 {
 			// Raft removes what conflicts first; a hole would be lost data.
-			_ = l.s.fail(fmt.Errorf("raft log of group %d: entry %d after %d", l.group, e.Index, l.last))
+			_ = l.s.fail(fmt.Errorf("raft log of group %d: entry %d cannot come after entry %d", l.group, e.Index, l.last))
 			return
 		}
 		if l.first == 0 {
@@ -293,11 +293,11 @@ func decodeLog(b []byte, e *raft.Log) error {
 		return err
 	}
 	if len(b) < 22 {
-		return fmt.Errorf("raft log entry of %d bytes", len(b))
+		return fmt.Errorf("raft log entry has an invalid length of %d bytes", len(b))
 	}
 	n := uint64(binary.BigEndian.Uint32(b[18:]))
 	if n > uint64(len(b)-22) {
-		return fmt.Errorf("raft log entry with extensions of %d bytes", n)
+		return fmt.Errorf("raft log entry has extensions with an invalid length of %d bytes", n)
 	}
 	e.Type = raft.LogType(b[1])
 	e.Term = binary.BigEndian.Uint64(b[2:])

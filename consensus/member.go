@@ -202,7 +202,7 @@ func (g *group) alone(ctx context.Context, fn func() error) error {
 	case err := <-done:
 		return err
 	case <-ctx.Done():
-		return wire.Errorf(wire.CodeUnavailable, "membership change of group %d: %v", g.cfg.ID, ctx.Err())
+		return wire.Errorf(wire.CodeUnavailable, "cannot change the members of group %d: %v", g.cfg.ID, ctx.Err())
 	}
 }
 
@@ -246,9 +246,9 @@ func (g *group) changed(err error, at uint64) error {
 	case errors.Is(err, raft.ErrEnqueueTimeout):
 		return later("another membership change of group %d is not committed yet", g.cfg.ID)
 	case errors.Is(err, raft.ErrLeadershipLost), errors.Is(err, raft.ErrRaftShutdown), errors.Is(err, errClosed):
-		return wire.Errorf(wire.CodeUnavailable, "membership change of group %d: %v", g.cfg.ID, err)
+		return wire.Errorf(wire.CodeUnavailable, "cannot change the members of group %d: %v", g.cfg.ID, err)
 	}
-	return wire.Errorf(wire.CodeConflict, "membership change of group %d at entry %d: %v", g.cfg.ID, at, err)
+	return wire.Errorf(wire.CodeConflict, "cannot change the members of group %d at entry %d: %v", g.cfg.ID, at, err)
 }
 
 // configuration is one that is committed, and the entry that it came with.

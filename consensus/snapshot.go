@@ -177,7 +177,7 @@ func (t *snapshotStore) record(m raft.SnapshotMeta) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if m.Index < t.meta.Index {
-		return fmt.Errorf("snapshot at %d is older than the one at %d", m.Index, t.meta.Index)
+		return fmt.Errorf("the snapshot at entry %d is older than the current snapshot at entry %d", m.Index, t.meta.Index)
 	}
 	b := t.s.db.NewBatch()
 	_ = b.Set(key(tableMeta, t.group, snapshotKey), encodeMeta(m, ""), nil)

@@ -110,7 +110,7 @@ func (t *stableStore) GetUint64(k []byte) (uint64, error) {
 		return 0, err
 	}
 	if len(value) != 8 {
-		return 0, t.s.fail(fmt.Errorf("raft %s of %d bytes", k, len(value)))
+		return 0, t.s.fail(fmt.Errorf("raft %s has an invalid length of %d bytes", k, len(value)))
 	}
 	return binary.BigEndian.Uint64(value), nil
 }

@@ -127,7 +127,7 @@ func checkHooks(a App) *Refusal {
 		}
 	}
 	if size > hooksBytes {
-		return refuse(CodeTooMany, "the hooks of app %q take %d bytes, the limit is %d", a.Name, size, hooksBytes)
+		return refuse(CodeTooMany, "the hooks of app %q use %d bytes, the limit is %d", a.Name, size, hooksBytes)
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ func (d *Door) Check() error {
 	strangers, apps := 0, map[string]int{}
 	for from, n := range p.strangers {
 		if strangers += n; n <= 0 {
-			return fmt.Errorf("%d unauthenticated connections are open from %v", n, from)
+			return fmt.Errorf("invalid count %d of unauthenticated connections from %v: must be positive", n, from)
 		}
 	}
 	for s, pl := range p.sessions {
@@ -21,16 +21,16 @@ func (d *Door) Check() error {
 	}
 	// A connection whose session another one has may not be gone yet.
 	if known := strangers + len(p.sessions); p.open < known || p.open > d.cfg.Connections {
-		return fmt.Errorf("%d connections are open, and %d counted; there may be %d", known, p.open, d.cfg.Connections)
+		return fmt.Errorf("invalid connection count: %d connections are open, the counter is %d, and the limit is %d", known, p.open, d.cfg.Connections)
 	}
 	for app, n := range p.apps {
 		if apps[app] != n {
-			return fmt.Errorf("app %q has %d sessions, and %d are counted", app, apps[app], n)
+			return fmt.Errorf("app %q has %d sessions, but its session counter is %d", app, apps[app], n)
 		}
 	}
 	for u, n := range p.users {
 		if n <= 0 || n > p.apps[u.app] || n > d.cfg.PerUser {
-			return fmt.Errorf("%s of %s has %d sessions, and may have %d", u.name, u.app, n, d.cfg.PerUser)
+			return fmt.Errorf("user %s of app %s has the invalid session count %d; the limit is %d", u.name, u.app, n, d.cfg.PerUser)
 		}
 	}
 	return nil

@@ -85,7 +85,7 @@ func (c Coordinate) Encode() []byte {
 // coordinate, and for numbers that no node can have.
 func DecodeCoordinate(b []byte) (Coordinate, error) {
 	if len(b) < coordinateBytes || b[0] != coordinateVersion {
-		return Coordinate{}, fmt.Errorf("%w: %d bytes, or a version other than %d", ErrCoordinate, len(b), coordinateVersion)
+		return Coordinate{}, fmt.Errorf("%w: wrong length (%d bytes) or wrong version (expected %d)", ErrCoordinate, len(b), coordinateVersion)
 	}
 	var c Coordinate
 	for i, part := range c.parts() {
@@ -95,7 +95,7 @@ func DecodeCoordinate(b []byte) (Coordinate, error) {
 		}
 	}
 	if c.height <= 0 || c.error < 0 {
-		return Coordinate{}, fmt.Errorf("%w: its height is %v and its error %v", ErrCoordinate, c.height, c.error)
+		return Coordinate{}, fmt.Errorf("%w: the height %v or the error estimate %v is out of range", ErrCoordinate, c.height, c.error)
 	}
 	return c, nil
 }

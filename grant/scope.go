@@ -74,7 +74,7 @@ func RoomsOf(scopes map[string][]string) (Rooms, error) {
 		b = append(append(append(b, byte(scopeOf(scopes[pattern]...))+'0'), pattern...), '\n')
 	}
 	if len(b) > RoomsBytes {
-		return "", fmt.Errorf("the token's room list takes %d bytes, the limit is %d", len(b), RoomsBytes)
+		return "", fmt.Errorf("the token's room list has %d bytes, the limit is %d", len(b), RoomsBytes)
 	}
 	return Rooms(b), nil
 }

@@ -9,11 +9,11 @@ func (c *Courier) Check() error {
 	queues := map[address]int{}
 	for at, l := range c.table.Rooms() {
 		if l.Key != at || !c.table.Leads(at.Group) {
-			return fmt.Errorf("room %v is in memory as %v, in a group that is not led", l.Key, at)
+			return fmt.Errorf("the delivery state of room %v (stored as %v) has the wrong key, or this node does not lead the room's group", l.Key, at)
 		}
 		for name, x := range l.cursors {
 			if x.seq > l.Head {
-				return fmt.Errorf("webhook %q has %d events of room %v, which has %d", name, x.seq, at.ID, l.Head)
+				return fmt.Errorf("webhook %q is at seq %d of room %v, but the room's last seq is %d", name, x.seq, at.ID, l.Head)
 			}
 			if x.state == queued {
 				queues[address{at.ID.App, name}]++
@@ -24,14 +24,14 @@ func (c *Courier) Check() error {
 		here := 0
 		for _, l := range e.ready {
 			if x := l.cursors[e.hook]; x == nil || x.state != queued {
-				return fmt.Errorf("room %v waits for webhook %v, and does not know", l.ID, at)
+				return fmt.Errorf("room %v is in the queue of webhook %v, but is not marked as queued", l.ID, at)
 			}
 			if c.table.Holds(l) {
 				here++
 			}
 		}
 		if here != queues[at] || e.working < 0 || e.working > RoomsAtOnce {
-			return fmt.Errorf("%d rooms wait for webhook %v, %d think so, and %d are being told", here, at, queues[at], e.working)
+			return fmt.Errorf("inconsistent counts: %d rooms are in the queue of webhook %v, %d are marked as queued, and %d deliveries are in progress", here, at, queues[at], e.working)
 		}
 	}
 	return nil
@@ -44,11 +44,11 @@ func (g *Gate) Check() error {
 	for at, l := range g.lanes {
 		switch {
 		case l.open < 0 || l.telling < 0 || l.telling > l.open:
-			return fmt.Errorf("lane %v has %d commands under way, and tells of %d", at, l.open, l.telling)
+			return fmt.Errorf("pre-send queue %v has inconsistent counts: %d commands in progress, %d results being reported", at, l.open, l.telling)
 		case !l.passes && len(l.waiting) > 0 && l.waiting[0].ready:
-			return fmt.Errorf("lane %v holds a command that may go on", at)
+			return fmt.Errorf("pre-send queue %v has a ready command, but no goroutine is forwarding it", at)
 		case !l.passes && len(l.waiting)+l.open == 0 && !l.kept:
-			return fmt.Errorf("lane %v is left over", at)
+			return fmt.Errorf("pre-send queue %v is empty but was not removed", at)
 		}
 	}
 	return nil

@@ -36,7 +36,7 @@ func (a *Admission) check(name identity.Name, key crypto.PublicKey) error {
 	case !ok:
 		return fmt.Errorf("%w: %s", ErrNotMember, name.Node)
 	case is.Region != name.Region:
-		return fmt.Errorf("%w: %s is registered in %q, not in %q", ErrOtherRegion, name.Node, is.Region, name.Region)
+		return fmt.Errorf("%w: node %s is registered in region %q, not in %q", ErrOtherRegion, name.Node, is.Region, name.Region)
 	case is.Key != nil && !is.Key.Equal(key):
 		return fmt.Errorf("%w: %s presented a different key", ErrOtherKey, name.Node)
 	}
@@ -55,7 +55,7 @@ func (a *Admission) checkMeta(cluster, node string, said meta) error {
 	case !ok:
 		return fmt.Errorf("%w: %s", ErrNotMember, node)
 	case is.Region != said.region:
-		return fmt.Errorf("%w: %s is registered in %q, not in %q", ErrForged, node, is.Region, said.region)
+		return fmt.Errorf("%w: node %s is registered in region %q, not in %q", ErrForged, node, is.Region, said.region)
 	case is.Key != nil && !said.signedBy(cluster, node, is.Key):
 		return fmt.Errorf("%w: the gossip metadata of %s at %s is not signed with its key", ErrForged, node, said.addr)
 	}

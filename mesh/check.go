@@ -17,17 +17,17 @@ func (t *table) check() error {
 	defer t.mu.Unlock()
 	view := t.view.Load()
 	if len(view.Members) != len(t.all) || t.all[t.self] == nil {
-		return fmt.Errorf("%d members are shown, and %d known", len(view.Members), len(t.all))
+		return fmt.Errorf("the cluster view has %d nodes and the node table has %d: the counts differ, or this node is missing", len(view.Members), len(t.all))
 	}
 	for id, e := range t.all {
 		shown, ok := view.Member(id)
 		if !ok || e.ID != id || shown.State != e.State || shown.Addr != e.Addr || shown.Linked != (t.link[id] != nil) {
-			return fmt.Errorf("member %q is %v at %q, and shown as %q, %v at %q", id, e.State, e.Addr, shown.ID, shown.State, shown.Addr)
+			return fmt.Errorf("node %q is %v at %q in the node table, but the cluster view has %q, %v at %q", id, e.State, e.Addr, shown.ID, shown.State, shown.Addr)
 		}
 	}
 	for id, l := range t.link {
 		if l.node != id || id == t.self {
-			return fmt.Errorf("the link to %q is one to %q", id, l.node)
+			return fmt.Errorf("the link stored for node %q connects to node %q", id, l.node)
 		}
 	}
 	return nil
@@ -39,11 +39,11 @@ func (h *handshakes) check() error {
 	sum := 0
 	for from, n := range h.from {
 		if sum += n; n <= 0 {
-			return fmt.Errorf("%d handshakes with %v are in progress", n, from)
+			return fmt.Errorf("invalid count %d of handshakes with %v: must be positive", n, from)
 		}
 	}
 	if sum != h.all {
-		return fmt.Errorf("%d handshakes are in progress, and %d are counted", sum, h.all)
+		return fmt.Errorf("%d handshakes are in progress, but the counter is %d", sum, h.all)
 	}
 	return nil
 }
@@ -57,7 +57,7 @@ func (t *tunnels) check() error {
 		}
 		for _, p := range all {
 			if p.node != node {
-				return fmt.Errorf("packets for %q go to %q", node, p.node)
+				return fmt.Errorf("a tunnel route stored for node %q leads to node %q", node, p.node)
 			}
 		}
 	}

@@ -23,13 +23,13 @@ func TestCheckBites(t *testing.T) {
 			mu           sync.Locker // the node lives on meanwhile
 			change, undo func()
 		}{
-			"are shown, and 4 known": {&a.table.mu, func() { a.table.all["d"] = b }, func() { delete(a.table.all, "d") }},
-			`"b" is left`:            {&a.table.mu, func() { b.State = Left }, func() { b.State = Alive }},
-			"is one to":              {&a.table.mu, func() { a.table.link["b"] = &link{node: "c"} }, func() { a.table.link["b"] = toB }},
-			"and 1 are counted":      {&a.handshakes.mu, func() { a.handshakes.all++ }, func() { a.handshakes.all-- }},
-			"0 handshakes with":      {&a.handshakes.mu, func() { a.handshakes.from[from] = 0 }, func() { delete(a.handshakes.from, from) }},
-			"unused tunnel route":    {&a.tunnels.mu, func() { a.tunnels.pipes["b"] = nil }, func() { delete(a.tunnels.pipes, "b") }},
-			`"b" go to "c"`:          {&a.tunnels.mu, func() { a.tunnels.pipes["b"] = []*pipe{newPipe("c", nil)} }, func() { delete(a.tunnels.pipes, "b") }},
+			"the node table has 4":  {&a.table.mu, func() { a.table.all["d"] = b }, func() { delete(a.table.all, "d") }},
+			`"b" is left`:           {&a.table.mu, func() { b.State = Left }, func() { b.State = Alive }},
+			"connects to node":      {&a.table.mu, func() { a.table.link["b"] = &link{node: "c"} }, func() { a.table.link["b"] = toB }},
+			"but the counter is 1":  {&a.handshakes.mu, func() { a.handshakes.all++ }, func() { a.handshakes.all-- }},
+			"count 0 of handshakes": {&a.handshakes.mu, func() { a.handshakes.from[from] = 0 }, func() { delete(a.handshakes.from, from) }},
+			"unused tunnel route":   {&a.tunnels.mu, func() { a.tunnels.pipes["b"] = nil }, func() { delete(a.tunnels.pipes, "b") }},
+			`"b" leads to node "c"`: {&a.tunnels.mu, func() { a.tunnels.pipes["b"] = []*pipe{newPipe("c", nil)} }, func() { delete(a.tunnels.pipes, "b") }},
 		} {
 			locked(broken.mu, broken.change)
 			if err := a.Check(); err == nil || !strings.Contains(err.Error(), want) {

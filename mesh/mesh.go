@@ -82,7 +82,7 @@ func (c Config) check() error {
 	case c.Outbound && len(c.Advertise) > metaAddrOutbound:
 		return fmt.Errorf("mesh: Config.Advertise of an outbound node is longer than %d bytes", metaAddrOutbound)
 	case len(c.Advertise) > metaAddr || len(c.Version) > nameMax:
-		return fmt.Errorf("mesh: Config.Advertise or Version is longer than %d or %d bytes", metaAddr, nameMax)
+		return fmt.Errorf("mesh: Config.Advertise must have at most %d bytes, and Config.Version at most %d", metaAddr, nameMax)
 	case len(c.Secret) != 32:
 		return fmt.Errorf("%w: Config.Secret has %d bytes, not 32", ErrGossipKey, len(c.Secret))
 	case len(c.GossipKeys) == 0:
@@ -99,7 +99,7 @@ func (c Config) check() error {
 // checkCert makes sure that a certificate is this node's.
 func (c Config) checkCert(cert tls.Certificate) error {
 	if cert.Leaf == nil {
-		return fmt.Errorf("%w: the credentials contain none", ErrNoCertificate)
+		return fmt.Errorf("%w: Config.Credentials contains no certificate", ErrNoCertificate)
 	}
 	name, err := identity.NameOf(cert.Leaf, c.Cluster)
 	switch {

@@ -11,7 +11,7 @@ func (q *Queue) Check() error {
 	for id, l := range q.lanes {
 		u, err := l.check()
 		if err == nil && l.held && l.calls == 0 && l.timer == nil && !q.closed {
-			err = fmt.Errorf("%d sends are held, and nothing will send them", len(l.known))
+			err = fmt.Errorf("%d sends are queued, but no retry is scheduled", len(l.known))
 		}
 		if err != nil {
 			return fmt.Errorf("pending sends to room %q of %s: %w", id.Room, id.App, err)
@@ -21,11 +21,11 @@ func (q *Queue) Check() error {
 	}
 	for app, is := range q.apps {
 		if kept[app] != is {
-			return fmt.Errorf("pending sends of %s: %+v are kept, and %+v counted", app, kept[app], is)
+			return fmt.Errorf("the stored pending sends of app %s total %+v, but the counters are %+v", app, kept[app], is)
 		}
 	}
 	if all != q.all {
-		return fmt.Errorf("pending sends: %+v are kept, and %+v counted", all, q.all)
+		return fmt.Errorf("the stored pending sends total %+v, but the counters are %+v", all, q.all)
 	}
 	return q.refusals.check()
 }
@@ -38,7 +38,7 @@ func (l *lane) check() (kept usage, err error) {
 			continue
 		}
 		if s.lane != l || s.place != l.first+uint64(i) {
-			return kept, fmt.Errorf("the one at %d has the place %d", l.first+uint64(i), s.place)
+			return kept, fmt.Errorf("the send at queue position %d records the position %d, or another queue", l.first+uint64(i), s.place)
 		}
 		open++
 		user, _ := s.name()
@@ -53,13 +53,13 @@ func (l *lane) check() (kept usage, err error) {
 	}
 	switch {
 	case open == 0 || l.sends[0] == nil:
-		return kept, fmt.Errorf("%d are there, and the first has its end", open)
+		return kept, fmt.Errorf("the queue has %d unfinished sends, but its first send is already finished", open)
 	case open != len(l.known) || len(users) != len(l.users):
-		return kept, fmt.Errorf("%d of %d users are there, and %d of %d users are known", open, len(users), len(l.known), len(l.users))
+		return kept, fmt.Errorf("the queue has %d sends from %d users, but its index has %d sends from %d users", open, len(users), len(l.known), len(l.users))
 	case kept.sends != l.kept || calls != l.calls || bytes != l.bytes:
-		return kept, fmt.Errorf("%d are kept and %d under way with %d bytes, and %d, %d and %d are counted", kept.sends, calls, bytes, l.kept, l.calls, l.bytes)
+		return kept, fmt.Errorf("the queue has %d stored sends and %d sends in progress with %d bytes, but the counters are %d, %d and %d", kept.sends, calls, bytes, l.kept, l.calls, l.bytes)
 	case l.next < l.first || l.next > l.end() || l.unkept < l.first || l.unkept > l.end():
-		return kept, fmt.Errorf("%d goes next and %d is kept next, of %d to %d", l.next, l.unkept, l.first, l.end())
+		return kept, fmt.Errorf("the next position to send (%d) or to store (%d) is outside the queue's range %d to %d", l.next, l.unkept, l.first, l.end())
 	}
 	return kept, nil
 }
@@ -72,11 +72,11 @@ func (x *refusals) check() error {
 	}
 	for app, all := range x.order {
 		if ordered += len(all); len(all) == 0 || len(all) > RefusalsPerApp {
-			return fmt.Errorf("%d refusals are kept for %s", len(all), app)
+			return fmt.Errorf("invalid count %d of rejected sends stored for app %s", len(all), app)
 		}
 	}
 	if found != ordered {
-		return fmt.Errorf("%d refusals can be found, and %d forgotten", found, ordered)
+		return fmt.Errorf("the index has %d rejected sends, but the eviction list has %d", found, ordered)
 	}
 	return nil
 }

@@ -19,16 +19,16 @@ func TestCheckBites(t *testing.T) {
 		q := w.q
 		l := q.lanes[lobby]
 		for want, change := range map[string]func() (undo func()){
-			"of demo: {sends:2":   func() func() { q.use("demo", 1, 9); return func() { q.use("demo", -1, -9) } },
-			"sends: {sends:2":     func() func() { q.all.sends++; return func() { q.all.sends-- } },
-			"has the place":       func() func() { l.sends[1].place++; return func() { l.sends[1].place-- } },
-			"first has its end":   func() func() { s := l.sends[0]; l.sends[0] = nil; return func() { l.sends[0] = s } },
-			"users are known":     func() func() { l.users["carol"] = 1; return func() { delete(l.users, "carol") } },
-			"are counted":         func() func() { l.kept++; return func() { l.kept-- } },
-			"goes next":           func() func() { l.next += 9; return func() { l.next -= 9 } },
-			"nothing will send":   func() func() { timer := l.timer; l.timer, l.held = nil, true; return func() { l.timer = timer } },
-			"0 refusals are kept": func() func() { q.refusals.order["demo"] = nil; return func() { delete(q.refusals.order, "demo") } },
-			"1 refusals can be found, and 0": func() func() {
+			"of app demo total {sends:2":  func() func() { q.use("demo", 1, 9); return func() { q.use("demo", -1, -9) } },
+			"sends total {sends:2":        func() func() { q.all.sends++; return func() { q.all.sends-- } },
+			"records the position":        func() func() { l.sends[1].place++; return func() { l.sends[1].place-- } },
+			"is already finished":         func() func() { s := l.sends[0]; l.sends[0] = nil; return func() { l.sends[0] = s } },
+			"but its index has":           func() func() { l.users["carol"] = 1; return func() { delete(l.users, "carol") } },
+			"bytes, but the counters are": func() func() { l.kept++; return func() { l.kept-- } },
+			"next position to send":       func() func() { l.next += 9; return func() { l.next -= 9 } },
+			"no retry is scheduled":       func() func() { timer := l.timer; l.timer, l.held = nil, true; return func() { l.timer = timer } },
+			"count 0 of rejected sends":   func() func() { q.refusals.order["demo"] = nil; return func() { delete(q.refusals.order, "demo") } },
+			"1 rejected sends, but the eviction list has 0": func() func() {
 				q.refusals.byRoom[lobby] = map[string]*refusal{"x": {err: wire.Errorf(wire.CodeNotMember, "no")}}
 				return func() { delete(q.refusals.byRoom, lobby) }
 			},

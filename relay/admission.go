@@ -160,7 +160,7 @@ func (a *Admission) admit(id room.ID, user string, now time.Time) error {
 		return wire.Errorf(wire.CodeOverloaded, "too many sends in progress on this node: %d", a.open.held).After(overloadPause)
 	}
 	if a.open.over(id.App) {
-		return wire.Errorf(wire.CodeOverloaded, "your app has %d sends in progress on this node, which is its share", a.open.by[id.App]).After(overloadPause)
+		return wire.Errorf(wire.CodeOverloaded, "your app has %d sends in progress on this node, which is the limit for one app", a.open.by[id.App]).After(overloadPause)
 	}
 	if a.cfg.RoomPerSecond > 0 {
 		if err := a.rate(id).admit(id, user, now); err != nil {

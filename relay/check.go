@@ -44,17 +44,17 @@ func (h *Hub) checkCounts() ([]*topic, error) {
 		refs += t.refs
 		by[t.id.App]++
 		if t.refs < 1 || t.clients < 0 || t.clients > t.refs {
-			return topics, fmt.Errorf("room %q of %s is kept for %d follows, %d of them of clients", t.id.Room, t.id.App, t.refs, t.clients)
+			return topics, fmt.Errorf("room %q of app %s has invalid subscription counts: %d in total, %d from clients", t.id.Room, t.id.App, t.refs, t.clients)
 		}
 	}
 	if err := h.apps.check(); err != nil {
-		return topics, fmt.Errorf("topics: %w", err)
+		return topics, fmt.Errorf("counters of subscribed rooms: %w", err)
 	}
 	if !maps.Equal(by, h.apps.by) {
-		return topics, fmt.Errorf("the apps have %v topics, and %v are counted", by, h.apps.by)
+		return topics, fmt.Errorf("the subscribed rooms per app are %v, but the counters are %v", by, h.apps.by)
 	}
 	if refs != h.followers {
-		return topics, fmt.Errorf("the topics are kept for %d follows, and %d are counted", refs, h.followers)
+		return topics, fmt.Errorf("the rooms have %d subscriptions, but the counter is %d", refs, h.followers)
 	}
 	bytes := int64(0)
 	for _, t := range topics {
@@ -63,7 +63,7 @@ func (h *Hub) checkCounts() ([]*topic, error) {
 		bytes += int64(t.bytes)
 	}
 	if all := h.bytes.Load(); all != bytes {
-		return topics, fmt.Errorf("the tails have %d bytes, and %d are counted", bytes, all)
+		return topics, fmt.Errorf("the event caches use %d bytes, but the byte counter is %d", bytes, all)
 	}
 	return topics, nil
 }
@@ -73,11 +73,11 @@ func (a *apps) check() error {
 	sum := 0
 	for app, n := range a.by {
 		if sum += n; n <= 0 {
-			return fmt.Errorf("app %q holds %d", app, n)
+			return fmt.Errorf("app %q has the invalid count %d: must be positive", app, n)
 		}
 	}
 	if sum != a.held {
-		return fmt.Errorf("the apps hold %d, and %d are counted", sum, a.held)
+		return fmt.Errorf("the counters of the apps add up to %d, but the total counter is %d", sum, a.held)
 	}
 	return nil
 }
@@ -100,16 +100,16 @@ func (t *topic) check() error {
 	bytes, next := 0, uint64(0)
 	for i, b := range t.blocks {
 		if i > 0 && b.first != next {
-			return fmt.Errorf("a block of the tail begins with %d, and %d comes next", b.first, next)
+			return fmt.Errorf("a block of the event cache starts at seq %d, expected seq %d", b.first, next)
 		}
 		if n := len(b.ends); n == 0 || int(b.ends[n-1]) != len(b.run) {
-			return fmt.Errorf("the block of the tail from %d on has %d events, not in its %d bytes", b.first, n, len(b.run))
+			return fmt.Errorf("the event cache block at seq %d has %d events, which do not match its size of %d bytes", b.first, n, len(b.run))
 		}
 		bytes += b.bytes()
 		next = b.next()
 	}
 	if bytes != t.bytes || len(t.blocks) > 0 && next != t.next {
-		return fmt.Errorf("the tail has %d bytes up to %d, and %d up to %d are counted", bytes, next, t.bytes, t.next)
+		return fmt.Errorf("the event cache has %d bytes and the next seq %d, but its counters have %d bytes and the next seq %d", bytes, next, t.bytes, t.next)
 	}
 	for _, c := range t.waiting {
 		switch {
@@ -127,7 +127,7 @@ func (t *topic) checkNewest() error {
 	b := t.blocks[len(t.blocks)-1]
 	for i, e := range wire.SplitRun(b.run) {
 		if seq := wire.EventSeq(e); seq != b.first+uint64(i) {
-			return fmt.Errorf("the tail has event %d where %d belongs", seq, b.first+uint64(i))
+			return fmt.Errorf("the event cache has seq %d, expected seq %d", seq, b.first+uint64(i))
 		}
 	}
 	return t.check()
@@ -139,7 +139,7 @@ func (p *pump) check() error {
 	defer p.mu.Unlock()
 	apps := p.turns.len()
 	if p.busy < 0 || p.busy > p.workers || p.busy == 0 && apps > 0 {
-		return fmt.Errorf("%d of %d workers run, and the rooms of %d apps have something to send", p.busy, p.workers, apps)
+		return fmt.Errorf("invalid delivery worker count: %d of %d workers are running while %d apps have events to send", p.busy, p.workers, apps)
 	}
 	for _, rooms := range p.turns.all[p.turns.first:] {
 		if rooms.len() == 0 {
@@ -172,11 +172,11 @@ func (s *Session) checkCounts() error {
 	}
 	switch {
 	case len(s.follows) > l.Follows:
-		return fmt.Errorf("it has %d follows, and may have %d", len(s.follows), l.Follows)
+		return fmt.Errorf("the session has %d subscriptions, the limit is %d", len(s.follows), l.Follows)
 	case s.asking < 0 || s.asking > l.Asks:
-		return fmt.Errorf("it has %d requests, and may have %d", s.asking, l.Asks)
+		return fmt.Errorf("the session has %d requests in progress, the limit is %d", s.asking, l.Asks)
 	case s.sends.open < strict || s.sends.open > s.sends.max:
-		return fmt.Errorf("it has %d sends, %d of them to be committed, and may have %d", s.sends.open, strict, s.sends.max)
+		return fmt.Errorf("the session has invalid send counts: %d in progress, %d waiting for a commit, and the limit is %d", s.sends.open, strict, s.sends.max)
 	case s.follows != nil && s.writing == resting && s.next < len(s.ready):
 		return fmt.Errorf("%d subscriptions have events to send, but no writer is running", len(s.ready)-s.next)
 	case s.fetching == nil && (s.fetched != nil || len(s.behind) > 0):
@@ -184,7 +184,7 @@ func (s *Session) checkCounts() error {
 	}
 	for id, c := range s.follows {
 		if c.follow != id || c.ended {
-			return fmt.Errorf("the follow %d has ended", id)
+			return fmt.Errorf("subscription %d is still registered, but has ended or has another ID", id)
 		}
 	}
 	return nil
@@ -195,10 +195,10 @@ func (a *Admission) Check() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if err := a.open.check(); err != nil {
-		return fmt.Errorf("sends without an answer: %w", err)
+		return fmt.Errorf("counters of sends in progress: %w", err)
 	}
 	if a.open.held > a.open.max || len(a.young) > limitedRooms || len(a.old) > limitedRooms {
-		return fmt.Errorf("%d sends are open, and %d and %d rooms have rates", a.open.held, len(a.young), len(a.old))
+		return fmt.Errorf("a limit is exceeded: %d sends are in progress, and the rate limiter tracks %d recent and %d older rooms", a.open.held, len(a.young), len(a.old))
 	}
 	return nil
 }

@@ -29,38 +29,38 @@ func TestChecksBite(t *testing.T) {
 		}
 		c := topic.waiting[0]
 		for want, change := range map[string]func() (undo func()){
-			"is kept for":           add(&topic.clients, 7),
-			"are kept for":          add(&w.hub.followers, 1),
-			"topics: the apps hold": add(&w.hub.apps.held, 1),
-			"and map[demo:1 x:1]": func() func() {
+			"invalid subscription counts":     add(&topic.clients, 7),
+			"subscriptions, but the counter":  add(&w.hub.followers, 1),
+			"rooms: the counters of the apps": add(&w.hub.apps.held, 1),
+			"counters are map[demo:1 x:1]": func() func() {
 				w.hub.apps.take("x")
 				return func() { w.hub.apps.release("x") }
 			},
-			"the tails have": func() func() { w.hub.bytes.Add(1); return func() { w.hub.bytes.Add(-1) } },
-			"the tail has": func() func() {
+			"the event caches use": func() func() { w.hub.bytes.Add(1); return func() { w.hub.bytes.Add(-1) } },
+			"the event cache has": func() func() {
 				topic.account(5)
 				return func() { topic.account(-5) }
 			},
-			"block of the tail": func() func() { topic.blocks[0].ends[0]++; return func() { topic.blocks[0].ends[0]-- } },
+			"event cache block": func() func() { topic.blocks[0].ends[0]++; return func() { topic.blocks[0].ends[0]-- } },
 			"the next seq is":   func() func() { c.after--; return func() { c.after++ } },
 			"of an ended session": func() func() {
 				s.late.session.Store(nil)
 				return func() { s.late.session.Store(s) }
 			},
-			"workers run":                        add(&w.hub.pump.busy, 1000),
-			"alice: it has 17 requests":          add(&s.asking, 17),
-			"65 sends":                           add(&s.sends.open, 65),
-			"and may have 0":                     add(&s.cfg.Limits.Follows, -s.cfg.Limits.Follows),
+			"workers are running":                add(&w.hub.pump.busy, 1000),
+			"alice: the session has 17 requests": add(&s.asking, 17),
+			"send counts: 65 in progress":        add(&s.sends.open, 65),
+			"subscriptions, the limit is 0":      add(&s.cfg.Limits.Follows, -s.cfg.Limits.Follows),
 			"no writer is running":               func() func() { s.ready = append(s.ready, c); return func() { s.ready = s.ready[:0] } },
 			"no reader is running":               func() func() { s.behind = append(s.behind, c); return func() { s.behind = nil } },
-			"the follow 1 has ended":             func() func() { c.ended = true; return func() { c.ended = false } },
-			"sends without an answer":            add(&a.open.held, 1),
-			"have their time":                    func() func() { d := w.signals.due; w.signals.due = nil; return func() { w.signals.due = d } },
-			"are not where their time is":        add(&heard.index, 1),
-			"entries, but there are 1 listeners": func() func() { all := heard.audience; heard.audience = nil; return func() { heard.audience = all } },
-			"with 2 follows":                     add(&heard.crowd.follows, 1),
-			"take 0 bytes, but 5 are counted":    func() func() { w.signals.talking.add("demo", 5); return func() { w.signals.talking.add("demo", -5) } },
-			"0 live messages take 0 bytes":       add(&heard.crowd.talk.bytes, 9),
+			"subscription 1 is still registered": func() func() { c.ended = true; return func() { c.ended = false } },
+			"counters of sends in progress":      add(&a.open.held, 1),
+			"the timer queue has":                func() func() { d := w.signals.due; w.signals.due = nil; return func() { w.signals.due = d } },
+			"wrong position in the timer queue":  add(&heard.index, 1),
+			"but the subscriber index has 1":     func() func() { all := heard.audience; heard.audience = nil; return func() { heard.audience = all } },
+			"its total counter is 2":             add(&heard.crowd.follows, 1),
+			"0 bytes, but the byte counter is 5": func() func() { w.signals.talking.add("demo", 5); return func() { w.signals.talking.add("demo", -5) } },
+			"0 live messages use 0 bytes":        add(&heard.crowd.talk.bytes, 9),
 		} {
 			undo := change()
 			if err := w.inconsistent(a, s); err == nil || !strings.Contains(err.Error(), want) {

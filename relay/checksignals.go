@@ -12,12 +12,12 @@ func (x *Signals) Check() error {
 		return fmt.Errorf("signals: %w", err)
 	}
 	if len(x.all) != x.apps.held || len(x.due) != len(x.all) {
-		return fmt.Errorf("signals: of %d subjects %d are counted, and %d have their time", len(x.all), x.apps.held, len(x.due))
+		return fmt.Errorf("signals: %d rooms and users are tracked, but the counter is %d and the timer queue has %d", len(x.all), x.apps.held, len(x.due))
 	}
 	bytes := 0
 	for i, g := range x.due {
 		if x.all[g.about] != g || g.index != i || i > 0 && x.due.Less(i, (i-1)/2) {
-			return fmt.Errorf("signals of %+v are not where their time is", g.about)
+			return fmt.Errorf("signals of %+v are at the wrong position in the timer queue", g.about)
 		}
 		if err := g.check(); err != nil {
 			return fmt.Errorf("signals of %+v: %w", g.about, err)
@@ -30,7 +30,7 @@ func (x *Signals) Check() error {
 		return fmt.Errorf("live message bytes: %w", err)
 	}
 	if bytes != x.talking.held {
-		return fmt.Errorf("live messages take %d bytes, but %d are counted", bytes, x.talking.held)
+		return fmt.Errorf("live messages use %d bytes, but the byte counter is %d", bytes, x.talking.held)
 	}
 	return nil
 }
@@ -38,24 +38,24 @@ func (x *Signals) Check() error {
 // check: who listens is counted, and what was said live is within its bounds.
 func (g *gathering) check() error {
 	if len(g.audience) != len(g.listeners) {
-		return fmt.Errorf("the audience has %d entries, but there are %d listeners", len(g.audience), len(g.listeners))
+		return fmt.Errorf("the subscriber list has %d entries, but the subscriber index has %d", len(g.audience), len(g.listeners))
 	}
 	for i, l := range g.audience {
 		if l.index != i {
-			return fmt.Errorf("the listener %d is held to be the listener %d", i, l.index)
+			return fmt.Errorf("the subscriber at position %d records the position %d", i, l.index)
 		}
 	}
 	people := 0
 	for user, n := range g.crowd.people {
 		if people += n; n <= 0 {
-			return fmt.Errorf("%q listens %d times", user, n)
+			return fmt.Errorf("user %q has the invalid subscription count %d: must be positive", user, n)
 		}
 	}
 	if g.about.Room != "" && (people != len(g.listeners) || g.crowd.follows != people) {
-		return fmt.Errorf("%d listen, who are %d people with %d follows", len(g.listeners), people, g.crowd.follows)
+		return fmt.Errorf("the room has %d subscribers, but the counters of its users add up to %d and its total counter is %d", len(g.listeners), people, g.crowd.follows)
 	}
 	if g.crowd.away < 0 || g.crowd.follows < g.crowd.away || len(g.crowd.typers) > crowdTypers || len(g.crowd.shares) > crowdNodes+1 {
-		return fmt.Errorf("%d are there, %d away, %d type, and %d nodes have said so", g.crowd.follows, g.crowd.away, len(g.crowd.typers), len(g.crowd.shares))
+		return fmt.Errorf("invalid presence counts: %d subscriptions, %d away, %d typing, reported by %d nodes", g.crowd.follows, g.crowd.away, len(g.crowd.typers), len(g.crowd.shares))
 	}
 	return g.crowd.talk.check()
 }
@@ -68,11 +68,11 @@ func (t *talk) check() error {
 		by[l.by] += l.says()
 	}
 	if bytes != t.bytes || bytes > talkBytes || len(t.lines) > talkLines {
-		return fmt.Errorf("%d live messages take %d bytes, but %d are counted", len(t.lines), bytes, t.bytes)
+		return fmt.Errorf("%d live messages use %d bytes, but the byte counter is %d", len(t.lines), bytes, t.bytes)
 	}
 	for node, is := range t.nodes {
 		if is.lines != by[is] || is.after > is.upto {
-			return fmt.Errorf("of %s there are %d lines, and %d are counted", node, by[is], is.lines)
+			return fmt.Errorf("node %s has %d live messages, but its counter is %d", node, by[is], is.lines)
 		}
 	}
 	return nil

@@ -249,7 +249,7 @@ func (h *Hub) acquire(id room.ID, duty Duty, client bool) (*topic, error) {
 }
 
 func tooManyTopics(n int, whose string) error {
-	e := wire.Errorf(wire.CodeTooMany, "%d rooms%s have subscribers on this node; no more are allowed", n, whose).After(placeAgain)
+	e := wire.Errorf(wire.CodeTooMany, "%d rooms%s have subscribers on this node, which is the limit", n, whose).After(placeAgain)
 	e.Limit, e.Retryable = uint64(n), true
 	return e
 }

@@ -32,7 +32,7 @@ func Check(r Reader, id ID) error {
 		return true
 	})
 	if members != s.Members {
-		return fmt.Errorf("%v: %d members stored, %d counted", id, members, s.Members)
+		return fmt.Errorf("%v: %d members are stored, but the member counter is %d", id, members, s.Members)
 	}
 	return nil
 }
@@ -47,7 +47,7 @@ func checkEvents(r Reader, id ID, head uint64) (err error) {
 		}
 		seq := binary.BigEndian.Uint64(key[len(prefix):])
 		if seq != last+1 {
-			err = fmt.Errorf("event %d follows %d", seq, last)
+			err = fmt.Errorf("event %d is stored directly after event %d", seq, last)
 			return false
 		}
 		if r := checkFormat("event", value, eventVersion, 0); r != nil {
@@ -58,7 +58,7 @@ func checkEvents(r Reader, id ID, head uint64) (err error) {
 		return true
 	})
 	if err == nil && last != head {
-		err = fmt.Errorf("last event is %d, head is %d", last, head)
+		err = fmt.Errorf("the last stored event is %d, but the room's last seq is %d", last, head)
 	}
 	return err
 }
@@ -75,11 +75,11 @@ func checkReceipts(r Reader, id ID, s State) (err error) {
 		}
 		switch seq := receipt.Seq; {
 		case seq == 0 || seq > s.Head:
-			err = fmt.Errorf("receipt for event %d, head is %d", seq, s.Head)
+			err = fmt.Errorf("a deduplication record refers to event %d, but the room's last seq is %d", seq, s.Head)
 		case seen[seq-1]:
-			err = fmt.Errorf("two receipts for event %d", seq)
+			err = fmt.Errorf("event %d has two deduplication records", seq)
 		case receipt.MsgID.TS() > s.TS:
-			err = fmt.Errorf("receipt for event %d is newer than the room's state", seq)
+			err = fmt.Errorf("the deduplication record of event %d is newer than the room's state", seq)
 		default:
 			seen[seq-1] = true
 			count++
@@ -87,7 +87,7 @@ func checkReceipts(r Reader, id ID, s State) (err error) {
 		return err == nil
 	})
 	if err == nil && count != s.Head {
-		err = fmt.Errorf("%d receipts for %d events", count, s.Head)
+		err = fmt.Errorf("the room has %d deduplication records for %d events", count, s.Head)
 	}
 	return err
 }

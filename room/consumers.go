@@ -49,7 +49,7 @@ func (c *Command) checkConsumers() *Refusal {
 	case c.Kind == Deliver && c.Group == 0 && c.Content == "":
 		limit = 1
 	case c.Kind >= Claim:
-		return refuse(CodeBadRequest, "%v cannot name consumers: only events and a deliver without listener and cursors can", c.Kind)
+		return refuse(CodeBadRequest, "%v cannot name consumers: this is allowed only for events, and for a deliver command that has no listener and no cursors", c.Kind)
 	}
 	if n := strings.Count(c.Consumers, ",") + 1; n > limit {
 		return refuse(CodeBadRequest, "%v names %d consumers, the limit is %d", c.Kind, n, limit)

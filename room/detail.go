@@ -233,7 +233,7 @@ func (c *Command) detailed() *Refusal {
 	case c.Kind <= Edit && c.Detail.Subject != "" && c.Rank < Owner: // which no role in the room gives
 		return refuse(CodeForbidden, "only a server token can set the user that a message is about")
 	case c.Kind == Leave && c.Detail.Subject != "" && c.Detail.Subject+c.Type+c.Content != c.User:
-		return refuse(CodeBadRequest, "a leave that erases a user must name that user as its subject and have no type or content")
+		return refuse(CodeBadRequest, "invalid leave event for a user erasure: the subject must be the erased user, and the type and content must be empty")
 	case c.erases():
 		return c.Detail.wellErasing()
 	}

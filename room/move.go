@@ -117,14 +117,14 @@ func (c *Command) wellMoving() *Refusal {
 	case Deliver:
 		bare.Placement, bare.Group, bare.Content, bare.Consumers = c.Placement, c.Group, c.Content, c.Consumers
 		if c.Group >= uint32(listeners) {
-			return refuse(CodeBadRequest, "deliver names an unknown consumer")
+			return refuse(CodeBadRequest, "the deliver command names an unknown consumer")
 		}
 	case Remove:
 		bare.Group = c.Group
 	case Depart:
 		bare.Group = c.Group
 		if c.Group == 0 {
-			return refuse(CodeBadRequest, "depart requires a group")
+			return refuse(CodeBadRequest, "the depart command requires a group")
 		}
 	}
 	if *c != bare {
@@ -182,7 +182,7 @@ func (m *Machine) adopt(s Store, c *Command, room *cached) Result {
 		m.facts = facts{m, s, room}
 		state, out := room.state.apply(&said, ts, &m.facts)
 		if out.Event.Seq == 0 || out.Event.TS != ts {
-			return Result{Refusal: refuse(CodeConflict, "the record after event %d of room %s is not a valid next event", room.state.Head, c.ID.Room)}
+			return Result{Refusal: refuse(CodeConflict, "the event after event %d of room %s does not match the room's history", room.state.Head, c.ID.Room)}
 		}
 		room.state, room.phase = state, arriving
 		m.touch(room)
@@ -211,7 +211,7 @@ func (m *Machine) hasBeen(s Store, id ID, stay uint32) bool {
 func (m *Machine) arrive(s Store, c *Command, room *cached) Result {
 	left, err := DecodeState([]byte(c.Content))
 	if err != nil {
-		return Result{Refusal: refuse(CodeBadRequest, "arrive requires a state")}
+		return Result{Refusal: refuse(CodeBadRequest, "the arrive command requires a room state")}
 	}
 	is := room.state
 	switch {

@@ -93,7 +93,7 @@ func (m *Machine) setOwed(s Store, room *cached, to Listener, after uint64, furt
 // where the room comes from.
 func (m *Machine) deliver(s Store, c *Command, room *cached) Result {
 	if _, ok := decodeFurther(c.Content); !ok || len(c.Content) > owedBytes {
-		return Result{Refusal: refuse(CodeBadRequest, "cannot decode the cursors of deliver")}
+		return Result{Refusal: refuse(CodeBadRequest, "cannot decode the cursors of the deliver command")}
 	}
 	head, to := room.state.Head, Listener(c.Group)
 	switch {

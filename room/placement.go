@@ -105,7 +105,7 @@ func (m *Machine) misplaced(s Store, c *Command, room *cached) *Refusal {
 	case knows && exists && stay == room.state.Stay, !knows && c.Placement >= newest && room.state.Stay == 0:
 		return nil
 	case exists:
-		r := refuse(CodeMoved, "room %s is in this group, %d", c.ID.Room, m.cfg.Group)
+		r := refuse(CodeMoved, "room %s is already in this group (group %d)", c.ID.Room, m.cfg.Group)
 		r.Group, r.Stay = m.cfg.Group, room.state.Stay
 		return r
 	case knows:

@@ -35,7 +35,7 @@ func checkSetting(name, value string) *Refusal {
 	case name == SettingMessages && err != nil:
 		return refuse(CodeBadRequest, "invalid setting %s = %q: must be a number of messages", name, value)
 	case name == SettingReceipts && value != "off":
-		return refuse(CodeBadRequest, "invalid setting %s = %q: must be off, or empty for on", name, value)
+		return refuse(CodeBadRequest, "invalid setting %s = %q: must be off, or empty to turn the setting on", name, value)
 	}
 	return nil
 }

@@ -110,10 +110,10 @@ func traceRefuses(t *testing.T, file string) {
 		"lobby --region nowhere": {`no region "nowhere"; available regions: fra, iad`},
 		"typo":                   {`room "typo" not found: check the name with "edge-node rooms", or pass --create`},
 		"lobby --app nope":       {`not_found: app "nope" not found` + "\n"},
-		"lobby --within 1ns":     {"try a longer --within: cannot connect to ", "UDP may be blocked: try --transport websocket"},
-		"lobby --within 1s --from sin --context " + dead: {"cannot send the message from sin: try another --from region"},
+		"lobby --within 1ns":     {"(try a longer --within): cannot connect to ", "UDP may be blocked: try --transport websocket"},
+		"lobby --within 1s --from sin --context " + dead: {"cannot send the message from sin (try another --from region"},
 		"lobby --within 4s --context " + dead: {
-			"delivered to 8 of 9 clients", "cannot subscribe to the room on sin-1: no response\n", "the message was not delivered at sin-1",
+			"delivered to 8 of 9 clients", "cannot subscribe to the room on sin-1: no response\n", "the message did not reach the test clients on these nodes: sin-1",
 		},
 		"lobby --as many --within 5s --context " + full: {
 			`waiting: too_many: user "many" already has 16 connections`, `accepted the connection within 5s: too_many: user "many" already has 16 connections`,

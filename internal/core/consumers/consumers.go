@@ -117,7 +117,7 @@ func (s *Set) checkName(name string) error {
 	case len(s.all) >= room.MaxConsumers:
 		return fmt.Errorf("the limit is %d consumers", room.MaxConsumers)
 	case slices.ContainsFunc(s.all, func(n named) bool { return n.Name == name }):
-		return errors.New("the name is taken")
+		return errors.New("the name is already in use")
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func (u *Upstream) servePath(ctx context.Context, p relay.Peer, args admin.PathA
 		}
 		node, duty = hop.Follows, geo.Duty(hop.Asks)
 	}
-	info.Incomplete = "the nodes currently disagree about the state of the mesh"
+	info.Incomplete = "the nodes currently disagree about the state of the cluster"
 	return info, nil
 }
 

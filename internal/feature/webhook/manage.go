@@ -97,7 +97,7 @@ func prepareHook(app directory.App, h directory.Hook, now time.Time) (directory.
 	}
 	others := slices.DeleteFunc(slices.Clone(app.Hooks), func(other directory.Hook) bool { return other.Name == h.Name })
 	if encoded, _ := json.Marshal(append(others, h)); len(encoded) > hooksJSON {
-		return h, wire.Errorf(wire.CodeTooMany, "the hooks of app %q take %d bytes as JSON, the limit is %d", app.Name, len(encoded), hooksJSON)
+		return h, wire.Errorf(wire.CodeTooMany, "the hooks of app %q use %d bytes as JSON, the limit is %d", app.Name, len(encoded), hooksJSON)
 	}
 	return h, nil
 }

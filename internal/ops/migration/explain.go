@@ -32,7 +32,7 @@ func (s *Service) findRoom(ctx context.Context, id room.ID) (g directory.Group, 
 		return g, nil, wire.Errorf(wire.CodeBadRequest, "%v", err)
 	}
 	if id == cluster.DirectoryRoom {
-		return g, nil, wire.Errorf(wire.CodeBadRequest, "the directory is always in group 0: edge-node groups explain 0")
+		return g, nil, wire.Errorf(wire.CodeBadRequest, "the directory is always in group 0: run edge-node groups explain 0")
 	}
 	if head, err = s.cfg.Router.Read(ctx, id, &wire.History{Limit: router.HeadOnly}, 0); err != nil {
 		return g, nil, err

@@ -37,7 +37,7 @@ func (m *Manager) sign(id string, csr []byte) (chain []byte, err error) {
 }
 
 func (m *Manager) notSigner(region string) error {
-	return wire.Errorf(wire.CodeNotFound, "%s does not sign for region %q", m.cluster.Node, region)
+	return wire.Errorf(wire.CodeNotFound, "node %s is not a certificate signer for region %q", m.cluster.Node, region)
 }
 
 // certificateHosts returns the host of addr, if it has one.

@@ -98,8 +98,8 @@ func (a *app) appsSetCommand() *cobra.Command {
 			return a.showSettings(answer)
 		},
 	}
-	cmd.Flags().StringVar(&edit, "edit", forever, "how long users can edit their messages")
-	cmd.Flags().StringVar(&recall, "recall", "2m", "how long users can delete their messages")
+	cmd.Flags().StringVar(&edit, "edit", forever, "how long after sending a user can edit a message")
+	cmd.Flags().StringVar(&recall, "recall", "2m", "how long after sending a user can delete a message")
 	cmd.Flags().StringVar(&keep, "keep", forever, "how long messages are kept")
 	cmd.Flags().Uint32Var(&messages, "keep-messages", 0, "number of recent messages to keep per room (0 keeps all)")
 	cmd.Flags().StringVar(&devices, "devices", "any", "connected devices allowed per user: any, kind (one of each kind) or one")

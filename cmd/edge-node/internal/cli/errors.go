@@ -32,7 +32,7 @@ func ErrorLine(err error) string {
 		if errors.As(err, &said) && len(said.Regions) > 0 {
 			text += fmt.Sprintf(" (try --region %s)", said.Regions[0])
 		}
-	case errors.Is(err, client.ErrForbidden), errors.Is(err, client.ErrUnauthenticated):
+	case errors.Is(err, client.ErrUnauthenticated), errors.Is(err, client.ErrForbidden) && strings.Contains(text, "token"): // another token does not lift a ban
 		text += ` (create a valid token with "edge-node token", or omit --token to use the context's keys)`
 	}
 	return text

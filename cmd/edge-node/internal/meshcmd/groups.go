@@ -14,7 +14,7 @@ func (a *app) settleCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "settle", Short: "Finalize earlier placement changes",
 		Long: `Finalize earlier changes to placement rules and groups. The cluster allows only a few
-such changes before you must run this command.
+such changes. At the limit, run this command before you make another change.
 
 The command records the location of each room that the current rules would place
 elsewhere. Then it discards the old placement history. It causes no downtime, and you

@@ -32,7 +32,7 @@ comes from the group's leader.`,
 		Long: `Transfer the leadership of a group to one of its voters, and prefer that node from now
 on. Sends in progress finish first, so none of them fails.
 
-If another voter is closer to the group's home region, the leadership soon moves back,
+If another voter is closer to the group's home region, that voter soon becomes the leader,
 unless replica moves are paused.`,
 		Example: "  edge-node groups move-leader 3 fra-2",
 		Args:    cli.RequireArgs("GROUP", "NODE"), ValidArgsFunction: a.completeGroup(heirsOf),

@@ -30,8 +30,8 @@ replicas on the available nodes. The group's rooms get a new epoch, so subscribe
 resynchronize. The command fails if a quorum of voters responds. If group 0 (the cluster
 directory) also needs recovery, recover it first.
 
-Make sure that the other voters are really lost. Two voters that are only partitioned,
-and can reach each other, keep accepting messages until they learn of the recovery.
+Make sure that the other voters are really lost. If two of them still run and can reach
+each other, they keep accepting messages until they learn of the recovery.
 Those messages are lost. Replicas that return later are ignored, and rebuilt if the
 group needs them.`,
 		Example: "  edge-node groups recover 3\n  edge-node groups recover 3 --accept-loss",

@@ -160,7 +160,7 @@ func (a *app) trace(ctx context.Context, o *traceOptions, room string) error {
 		}
 	}
 	if len(lack) > 0 {
-		return fmt.Errorf("the message was not delivered at %s", strings.Join(lack, ", "))
+		return fmt.Errorf("the message did not reach the test clients on these nodes: %s", strings.Join(lack, ", "))
 	}
 	return nil
 }

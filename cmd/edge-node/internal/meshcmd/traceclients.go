@@ -55,9 +55,9 @@ func (a *app) traceClients(ctx context.Context, mesh *home.Context, o *traceOpti
 	case sending == nil:
 		err = refuseRoom(readers, o.create, room)
 	case o.from != "":
-		err = fmt.Errorf("cannot send the message from %s: try another --from region or a longer --within: %w", o.from, sending)
+		err = fmt.Errorf("cannot send the message from %s (try another --from region or a longer --within): %w", o.from, sending)
 	default:
-		err = fmt.Errorf("cannot send the message: try a longer --within: %w", sending)
+		err = fmt.Errorf("cannot send the message (try a longer --within): %w", sending)
 	}
 	if err != nil && sender != nil {
 		_ = sender.Close()

@@ -71,7 +71,7 @@ region of --regions. DIR contains:
   node.*       this node's configuration, certificate and key
   gossip.key   the secret that all nodes share
 
-Nodes run without the root CA. You need it only to add a region, or to renew a region's
+Nodes do not need the root key. You need it only to add a region, or to renew a region's
 CA after five years; see "edge-node cluster region".`,
 		Example: `  edge-node cluster init ./fra-1 --regions fra,iad
   edge-node run --data ./fra-1
