@@ -56,9 +56,9 @@ func (n *webNode) startProxy(config, name string, args ...string) {
 // proxied starts a node that trusts a proxy at 127.0.0.1, and lets each client address
 // open one session per second.
 func proxied(t *testing.T) *webNode {
-	plain := freeAddr(t)
+	plain := unusedAddr(t)
 	n := startWebNode(t, "", "--trusted-proxies", "127.0.0.1", "--listen-http", plain, "--connect-rate-per-address", "1")
-	n.plain, n.front = plain, freeAddr(t)
+	n.plain, n.front = plain, unusedAddr(t)
 	return n
 }
 

@@ -52,7 +52,7 @@ func check(t *testing.T, err error) {
 	}
 }
 
-func freeAddr(t *testing.T) string {
+func unusedAddr(t *testing.T) string {
 	s, err := nodecmd.Listen("127.0.0.1:0")
 	check(t, err)
 	defer s.Close()
@@ -71,7 +71,7 @@ func nextClientIP() net.IP {
 func startWebNode(t *testing.T, openFiles string, flags ...string) *webNode {
 	dir := t.TempDir()
 	data, contextFile := filepath.Join(dir, "node"), filepath.Join(dir, "context.json")
-	n := &webNode{t: t, addr: freeAddr(t), cert: filepath.Join(dir, "cert.pem"), key: filepath.Join(dir, "key.pem"), roots: x509.NewCertPool()}
+	n := &webNode{t: t, addr: unusedAddr(t), cert: filepath.Join(dir, "cert.pem"), key: filepath.Join(dir, "key.pem"), roots: x509.NewCertPool()}
 	source := httptest.NewTLSServer(nil)
 	source.Close()
 	n.roots.AddCert(source.Certificate())
