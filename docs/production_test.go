@@ -51,6 +51,8 @@ func runInProduction(t *testing.T, page *document) {
 	room := run("room")
 	room.end(t)
 	room.wait(t, "iad")
+	run("renew").end(t)
+	startIn(t, dir, "openssl verify -CAfile fra-1/web-ca.crt -purpose sslserver -verify_hostname localhost fra-1/web.crt").end(t)
 	for _, n := range nodes {
 		n.interrupt(t)
 	}

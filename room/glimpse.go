@@ -9,18 +9,23 @@ import (
 // and one Recall can delete RangeEvents messages.
 const glimpsed = 200 + RangeEvents
 
+// glimpsePage bounds the events that are read at once for that.
+const glimpsePage = 64
+
 // glimpse returns the last message of the room up to the head that was not deleted.
 func (t *telling) glimpse() Glimpse {
-	before := t.head + 1
-	for range glimpsed {
-		said, _, _ := History(t, t.decode, t.id, Range{Before: before, Newest: true, Limit: 1, Bytes: math.MaxInt, Now: t.state.TS, Hidden: t.hidden})
+	// Mostly the first event is the one, so pages start small and double.
+	for before, limit, seen := t.head+1, 1, 0; seen < glimpsed; limit = min(2*limit, glimpsePage) {
+		said, _, _ := History(t, t.decode, t.id, Range{Before: before, Newest: true, Limit: limit, Bytes: math.MaxInt, Now: t.state.TS, Hidden: t.hidden})
 		if len(said) == 0 {
 			break
 		}
-		if e := &said[0]; e.Kind.speaks() && !e.Gone {
-			return Glimpse{e.Seq, uint64(e.TS), e.User, e.Type, e.shown()}
+		for i := len(said) - 1; i >= 0; i-- {
+			if e := &said[i]; e.Kind.speaks() && !e.Gone {
+				return Glimpse{e.Seq, uint64(e.TS), e.User, e.Type, e.shown()}
+			}
 		}
-		before = said[0].Seq
+		before, seen = said[0].Seq, seen+len(said)
 	}
 	return Glimpse{}
 }

@@ -264,7 +264,9 @@ func (t *telling) listener(user string) *listener {
 		c.Access, c.Title, c.Picture = s.Access, t.title, t.picture
 	}
 	if c.reads = is.Role >= s.Needs(Reading) && (c.Role == 0 || c.Role >= Member); c.reads {
-		c.Last, c.Count = t.last, t.count
+		if c.Count = t.count; t.last.Seq > anew { // earlier messages were for an erased user of that name
+			c.Last = t.last
+		}
 		// What was said before they came, or is not kept any more, is nothing that they have yet to read.
 		if first := max(is.Joined, s.Cut); first > t.since || s.Cut > is.Joined || anew > 0 {
 			c.Read, c.ReadCount = first, t.counted(first)

@@ -52,7 +52,7 @@ func (t *tally) takeBack(d *client.Detail) {
 	for i := range t.said {
 		m := &t.said[i]
 		if m.Seq >= d.Target && m.Seq <= max(d.Target, d.Upto) && (d.Subject == "" || d.Subject == m.User) {
-			m.Content, m.Detail = "", nil
+			m.Kind, m.Content, m.Detail = client.KindRecall, "", nil
 		}
 	}
 }
@@ -67,6 +67,9 @@ func (t *tally) conversation(room, user string, read uint64) string {
 	var last client.Glimpse
 	unread, mentions := 0, []uint64(nil)
 	for _, m := range t.said {
+		if m.Kind == client.KindRecall { // deleted or expired
+			continue
+		}
 		last = client.Glimpse{Seq: m.Seq, User: m.User, Text: m.Content}
 		if m.Seq <= max(joined, read, t.cut) || m.User == user {
 			continue

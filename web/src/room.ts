@@ -222,7 +222,8 @@ export class MeshRoom implements Room {
   }
 
   react(line: Line, key: string) {
-    const mine = line.reactions.some((r) => r.key === key && r.mine)
+    const plain = (text: string) => text.replace(/[\ufe0e\ufe0f]/g, '') // rooms merge these spellings of an emoji
+    const mine = line.reactions.some((r) => plain(r.key) === plain(key) && r.mine)
     return this.#done(mine ? this.#room.unreact(line.seq, key) : this.#room.react(line.seq, key))
   }
 

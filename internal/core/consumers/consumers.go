@@ -145,7 +145,7 @@ func (s *Set) mark(c *room.Command) {
 	app, _ := s.cfg.Cluster.State().App(c.ID.App)
 	names := make([]string, 0, room.MaxConsumers)
 	for _, n := range s.all {
-		if n.Wants(app, c) {
+		if n.Wants(app, c) || c.Options&room.AppointSuccessor != 0 && n.Wants(app, &room.Command{ID: c.ID, Kind: room.Appoint, Detail: &room.Detail{Role: room.Owner}}) {
 			names = append(names, n.Name)
 		}
 	}

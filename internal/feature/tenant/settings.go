@@ -58,6 +58,9 @@ func (s *Service) setApp(ctx context.Context, p relay.Peer, a admin.SetAppArgs) 
 			return nil, err
 		}
 	}
+	if settings.ChatPage && a.App == directory.SystemApp {
+		return nil, wire.Errorf(wire.CodeBadRequest, "the system app %q cannot have a chat page", a.App)
+	}
 	if settings != app.Settings { // they are equal when a request is repeated
 		change := directory.Change{SetApp: directory.AppSettings{App: a.App, Settings: settings, Was: app.Settings}}
 		if err := s.cfg.Directory.Change(ctx, a.ID, query.CallerName(p), change); err != nil {

@@ -1,14 +1,24 @@
 package webhook
 
-import "github.com/starling-im/starling/wire"
+import (
+	"slices"
+
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/wire"
+)
 
 // FilterPending applies an app's filters to sends that local subscribers see before their room is
-// reachable. It leaves out those that a filter rejects.
+// reachable. It leaves out those that a filter rejects, and all of them if a pre-send hook has
+// the last word.
 func (s *Service) FilterPending(app string, p *wire.Pending) *wire.Pending {
-	if len(s.hooks(app)) == 0 {
+	hooks := s.hooks(app)
+	if len(hooks) == 0 {
 		return p
 	}
 	filtered := &wire.Pending{Follow: p.Follow, Ended: p.Ended}
+	if slices.ContainsFunc(hooks, func(h directory.Hook) bool { return h.Kind == directory.BeforeSend }) {
+		return filtered
+	}
 	for _, e := range p.Events {
 		text, err := s.Filter(app, e.Content)
 		if err != nil {

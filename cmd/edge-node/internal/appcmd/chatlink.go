@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
+	rooms "github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/web"
 	"github.com/starling-im/starling/wire"
 )
@@ -46,6 +48,9 @@ same link: https://NODE/chat/APP/#token=TOKEN.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if u, err := url.Parse(base); base != "" && (err != nil || u.Scheme != "https" || u.Host == "") {
 				return cli.Usagef("invalid --url %q: use https://HOST or https://HOST:PORT", base)
+			}
+			if i := slices.IndexFunc(args[1:], rooms.OfMesh); i >= 0 {
+				return cli.Usagef("invalid user %q: IDs that start with starling/ are reserved", args[1+i])
 			}
 			if room == "" && len(args) == 3 && args[1] != args[2] {
 				room = client.DirectRoom(args[1], args[2])

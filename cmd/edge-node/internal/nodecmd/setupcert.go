@@ -69,6 +69,8 @@ func (o *certificateOptions) check(domain string) error {
 		return cli.Usagef("--acme and --cert cannot be combined: choose one source for the web certificate")
 	case !o.acme && o.email+o.directory != "":
 		return cli.Usagef("--email and --acme-directory need --acme")
+	case o.directory != "" && !strings.HasPrefix(o.directory, "https://"):
+		return cli.Usagef("invalid --acme-directory %q: use an https:// URL", o.directory)
 	case o.acme && o.directory == "" && (net.ParseIP(domain) != nil || !strings.Contains(domain, ".")):
 		return cli.Usagef("--acme needs a public domain name, not %q: leave out --acme to use a local CA", domain)
 	case o.cert == "":

@@ -38,8 +38,8 @@ In another terminal, print sign-in links to the chat page for two users:
 Give {{.EnvFile}} to your backend. It holds the URL {{.URL}} and the
 secret key {{.KeyID}}, which signs your users' tokens.
 
-Move {{.Offline}} to offline storage. It holds the root key of the cluster,
-which you need only to add a region.
+Move {{.Offline}} to offline storage. It holds the root keys, which you need
+only to add a region{{if .CA}} or to renew the web certificate{{end}}.
 
 Next, add nodes and regions: https://github.com/starling-im/starling/blob/main/docs/guide/production.md
 `))
