@@ -1,7 +1,7 @@
 package main
 
-// What most machines have and an image made of nothing else lacks: the authorities that
-// the world's certificates are under, and time zones. Those of the machine come first.
+// Embed root certificates and time zones for container images that have none. Those of the
+// system take precedence.
 import (
 	_ "time/tzdata"
 

@@ -38,23 +38,22 @@ func (a *app) docsCommand() *cobra.Command {
 	return cmd
 }
 
-// manPages writes the manual. Its date is that of $SOURCE_DATE_EPOCH, if that is set.
+// manPages writes the manual pages, dated $SOURCE_DATE_EPOCH if that is set.
 func manPages(root *cobra.Command, dir string) error {
-	exampleLines(root)
+	indentExamples(root)
 	root.DisableAutoGenTag = true
 	return doc.GenManTree(root, &doc.GenManHeader{Source: "Starling", Manual: "Starling"}, dir)
 }
 
-// exampleLines has the lines that are set off in texts stay lines in Markdown, of which the
-// manual is made.
-func exampleLines(c *cobra.Command) {
+// indentExamples indents the example lines in help texts, so that Markdown keeps their line breaks.
+func indentExamples(c *cobra.Command) {
 	c.Long = strings.ReplaceAll(c.Long, "\n  ", "\n      ")
 	for _, sub := range c.Commands() {
-		exampleLines(sub)
+		indentExamples(sub)
 	}
 }
 
-// referencePages returns the pages by the names of their files.
+// referencePages returns the reference pages by file name.
 func referencePages(root *cobra.Command) map[string]string {
 	return map[string]string{"config.md": nodecmd.ConfigPage(), "cli.md": cliPage(root)}
 }

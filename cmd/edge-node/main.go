@@ -1,12 +1,9 @@
-// Command edge-node is the one binary of Starling: it runs a node of the mesh,
-// starts a whole mesh on one machine for trying things out, and talks to
-// meshes as a user, an operator or a test would.
+// Command edge-node is Starling's only binary. It runs a node, starts a development cluster, and
+// is the client for users, operators and tests.
 //
-// It promises that a program can rely on its exit status (0 = done, 1 = it
-// failed, 2 = it was called wrongly, in a way that can be told without asking a
-// mesh), that standard output carries only what
-// was asked for, and that an error is one line on standard error which says
-// what to do next, where that is known.
+// The exit status is 0 for success, 1 for failure, 2 for a usage error and 3 if a cluster
+// refuses to admit the node. Standard output has only the requested result. An error is one line
+// on standard error, with the next step if that is known.
 package main
 
 import (
@@ -28,7 +25,7 @@ const (
 	exitOK     = 0
 	exitFailed = 1
 	exitUsage  = 2
-	// exitRefused: a cluster did not let this machine in.
+	// exitRefused means that a cluster refused to admit this node.
 	exitRefused = 3
 )
 
@@ -38,7 +35,7 @@ func main() {
 	os.Exit(run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 
-// run is the program without its process.
+// run executes a command line and returns the exit status.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	app := &app{&cli.App{Stdin: stdin, Stdout: stdout, Stderr: stderr, StopProfile: func() {}}}
 	root := app.root()
@@ -57,7 +54,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	}
 	fmt.Fprintln(stderr, "edge-node:", cli.ErrorLine(err))
 	var usage *cli.UsageError
-	missing := strings.HasPrefix(err.Error(), "required flag(s)") // cobra looks for them late, and has no type for it
+	missing := strings.HasPrefix(err.Error(), "required flag(s)") // cobra checks them late and has no error type for this
 	if !app.Started || missing || errors.As(err, &usage) {
 		fmt.Fprintln(stderr, `Run "edge-node --help" or "edge-node COMMAND --help" for usage.`)
 		return exitUsage

@@ -116,8 +116,7 @@ func (a *app) prepare(cmd *cobra.Command, _ []string) error {
 	return err
 }
 
-// noFiles keeps shells from completing arguments with files, save where a command
-// says that it takes some.
+// noFiles turns off file completion for commands that have no completion function.
 func noFiles(c *cobra.Command) {
 	if c.ValidArgsFunction == nil {
 		c.ValidArgsFunction = cobra.NoFileCompletions

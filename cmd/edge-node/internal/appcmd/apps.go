@@ -105,7 +105,7 @@ func (a *app) rulesDeleteCommand() *cobra.Command {
 	}
 }
 
-// rules asks something whose answer is the rules of an app, and shows them.
+// rules sends a query that returns an app's rules, and prints them.
 func (a *app) rules(ctx context.Context, q *wire.Query) error {
 	answer, err := a.Query(ctx, q)
 	if err != nil {

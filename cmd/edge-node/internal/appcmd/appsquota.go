@@ -43,7 +43,7 @@ An app that exceeds a quota does not affect other apps. Its clients get these er
 				}
 				set = append(set, fmt.Sprintf("%s=%d", strings.ReplaceAll(f.name, "-", "_"), f.is))
 			}
-			ask := func() ([]byte, error) { return a.settingsOf(cmd.Context(), args) }
+			ask := func() ([]byte, error) { return a.appSettings(cmd.Context(), args) }
 			if len(set) > 0 {
 				ask = func() ([]byte, error) {
 					return a.Query(cmd.Context(), admin.SetApp.Query(admin.SetAppArgs{ID: rand.Text(), App: args[0], Settings: set}))
@@ -90,7 +90,7 @@ that crashes loses its last 5 seconds of usage data.`,
 			if since == "" {
 				since = time.Now().UTC().Format("2006-01") + "-01"
 			}
-			answer, err := ofApps(cmd.Context(), a, admin.Usage, func(last admin.UsageInfo) admin.UsageArgs {
+			answer, err := collectPages(cmd.Context(), a, admin.Usage, func(last admin.UsageInfo) admin.UsageArgs {
 				return admin.UsageArgs{Since: since, App: strings.Join(args, ""), After: last.App}
 			})
 			if err != nil {

@@ -76,7 +76,7 @@ func (a *app) printSealed(is *erase.Sealed) error {
 		return json.NewEncoder(a.Stdout).Encode(is)
 	}
 	fmt.Fprintf(a.Stdout, "re-encrypted %d events with the newest key\n", is.Events)
-	a.printLeft(&is.Left)
+	a.printUnpurged(&is.Left)
 	if is.Unread > 0 {
 		return fmt.Errorf("%d events were not re-encrypted: %s", is.Unread, is.Why)
 	}

@@ -66,7 +66,7 @@ pass --even-held.`,
 	return cmd
 }
 
-// eraser is a command that removes something for good.
+// eraser describes a command that permanently erases data.
 type eraser struct {
 	use, arg, short, long, example, what string
 	run                                  func(ctx context.Context, m erase.Mesh, app, what string) (erase.Report, error)
@@ -133,7 +133,7 @@ func (a *app) printErased(r *erase.Report, app, what string) error {
 	for _, room := range r.Leaving {
 		fmt.Fprintf(a.Stdout, "room %s is already deleted; its messages are purged automatically after the deletion notices are delivered\n", cli.Printable(room))
 	}
-	a.printLeft(&r.Left)
+	a.printUnpurged(&r.Left)
 	switch {
 	case app != "" && r.Ranges+r.Rooms+len(r.Held)+len(r.Leaving)+len(r.Unreached) == 0:
 		fmt.Fprintf(a.Stdout, "no messages from %s found in app %s; check --app\n", cli.Printable(what), cli.Printable(app))
@@ -151,8 +151,8 @@ func (a *app) printErased(r *erase.Report, app, what string) error {
 	return nil
 }
 
-// printLeft says which disks are not done yet.
-func (a *app) printLeft(left *erase.Left) {
+// printUnpurged lists the disks that have not been purged yet.
+func (a *app) printUnpurged(left *erase.Left) {
 	for _, w := range left.Waiting {
 		fmt.Fprintf(a.Stdout, "not purged yet: node %s, group %d; the node purges its disk when it is back online\n", w.Node, w.Group)
 	}

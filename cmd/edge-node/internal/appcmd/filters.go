@@ -113,7 +113,7 @@ func (a *app) filtersDeleteCommand() *cobra.Command {
 	}
 }
 
-// filters asks something whose answer is the hooks of an app, and shows its filters.
+// filters sends a query that returns an app's hooks, and prints the filters.
 func (a *app) filters(ctx context.Context, q *wire.Query) error {
 	return a.hooks(ctx, "NAME ACTION WORDS DOMAINS", func(h starling.HookInfo) []any {
 		if h.Kind != directory.Filter {

@@ -97,7 +97,7 @@ until their tokens expire.`,
 	}
 }
 
-// issuers asks something whose answer is the issuers of an app, and shows them.
+// issuers sends a query that returns an app's issuers, and prints them.
 func (a *app) issuers(ctx context.Context, q *wire.Query) error {
 	answer, err := a.Query(ctx, q)
 	if err != nil {

@@ -26,7 +26,7 @@ message retention, guest access and device limits.`,
 		Example: "  edge-node apps show\n  edge-node apps show demo --json",
 		Args:    cli.AtMostOne,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			answer, err := a.settingsOf(cmd.Context(), args)
+			answer, err := a.appSettings(cmd.Context(), args)
 			if err != nil {
 				return err
 			}
@@ -73,7 +73,7 @@ func (a *app) appsSetCommand() *cobra.Command {
 				if !cmd.Flags().Changed(f.name) {
 					continue
 				}
-				seconds, err := secondsOf(f.value)
+				seconds, err := parseSeconds(f.value)
 				if err != nil {
 					return cli.Usagef("invalid --%s %q: %v", f.name, f.value, err)
 				}
@@ -112,11 +112,11 @@ func (a *app) appsSetCommand() *cobra.Command {
 	return cmd
 }
 
-// forever is how people say it; the mesh says 0.
+// forever is the flag value for no time limit, which the cluster stores as 0.
 const forever = "forever"
 
-// secondsOf reads for how long something may be done.
-func secondsOf(text string) (uint32, error) {
+// parseSeconds parses a duration or "forever".
+func parseSeconds(text string) (uint32, error) {
 	if text == forever {
 		return 0, nil
 	}
@@ -141,16 +141,16 @@ func yesNo(yes bool) string {
 	return "no"
 }
 
-// settingsOf asks what an app has set, or all apps.
-func (a *app) settingsOf(ctx context.Context, apps []string) ([]byte, error) {
-	return ofApps(ctx, a, admin.ShowApps, func(last admin.AppInfo) admin.ShowAppsArgs {
+// appSettings returns the settings of one app, or of all apps.
+func (a *app) appSettings(ctx context.Context, apps []string) ([]byte, error) {
+	return collectPages(ctx, a, admin.ShowApps, func(last admin.AppInfo) admin.ShowAppsArgs {
 		return admin.ShowAppsArgs{App: strings.Join(apps, ""), After: last.App}
 	})
 }
 
-// ofApps asks something about an app, or about all, page after page. after returns the
-// arguments for the page that follows a row; for the first page the row is zero.
-func ofApps[A, T any](ctx context.Context, a *app, op admin.Op[A, []T], after func(last T) A) ([]byte, error) {
+// collectPages fetches all pages of a result about one app or all apps. The function after
+// returns the arguments for the page that follows a row; for the first page the row is zero.
+func collectPages[A, T any](ctx context.Context, a *app, op admin.Op[A, []T], after func(last T) A) ([]byte, error) {
 	all := []T{}
 	err := a.AsOperator(ctx, func(ctx context.Context, c *client.Client) error {
 		for last := *new(T); ; last = all[len(all)-1] {
@@ -164,7 +164,7 @@ func ofApps[A, T any](ctx context.Context, a *app, op admin.Op[A, []T], after fu
 			}
 			all = append(all, page...)
 			if len(answer) < wire.ClientFrame/2 || len(page) == 0 {
-				return nil // a page that others follow is full
+				return nil // only the last page is not full
 			}
 		}
 	})
@@ -174,7 +174,7 @@ func ofApps[A, T any](ctx context.Context, a *app, op admin.Op[A, []T], after fu
 	return json.Marshal(all)
 }
 
-// showSettings shows what apps have set.
+// showSettings prints the settings of apps.
 func (a *app) showSettings(answer []byte) error {
 	long := func(seconds uint32) string {
 		if seconds == 0 {
@@ -240,7 +240,7 @@ continue until their tokens expire.`,
 	return cmd
 }
 
-// keys asks something whose answer is keys of an app, and shows them.
+// keys sends a query that returns an app's keys, and prints them.
 func (a *app) keys(ctx context.Context, q *wire.Query) error {
 	answer, err := a.Query(ctx, q)
 	if err != nil {

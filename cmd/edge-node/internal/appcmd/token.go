@@ -16,7 +16,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// maxTokenLife is the longest life of a token that any node takes.
+// maxTokenLife is the longest token lifetime that any node accepts.
 const maxTokenLife = 24 * time.Hour
 
 func (a *app) tokenCommand() *cobra.Command {
@@ -102,7 +102,7 @@ func (a *app) showToken(token, app string, claims edge.Claims) error {
 	return err
 }
 
-// roomGrants reads what a token grants in rooms; nil = it does not speak of any.
+// roomGrants parses a token's per-room permissions. It returns nil if there are none.
 func roomGrants(rooms map[string]string) (map[string][]string, error) {
 	var all map[string][]string
 	for pattern, text := range rooms {

@@ -48,7 +48,7 @@ at the end and exits with status 1.`,
 	return cmd
 }
 
-// exportUser writes the events of all rooms that are of a user, and returns how many those were.
+// exportUser writes a user's events from all rooms, and returns their number.
 func exportUser(ctx context.Context, c *client.Client, user string, write func(client.Event) error) (n int, err error) {
 	inbox := client.InboxRoom(user)
 	for after := ""; ; {
@@ -61,21 +61,21 @@ func exportUser(ctx context.Context, c *client.Client, user string, write func(c
 				continue
 			}
 			_, err := cli.ExportRoom(ctx, c, after, func(e client.Event) error {
-				if after != inbox && !isOf(&e, user) {
+				if after != inbox && !involvesUser(&e, user) {
 					return nil
 				}
 				n++
 				return write(e)
 			})
-			if code := wire.Code(err); err != nil && code != wire.CodeNotFound && code != wire.CodeDeleted { // it is gone meanwhile
+			if code := wire.Code(err); err != nil && code != wire.CodeNotFound && code != wire.CodeDeleted { // the room may have been deleted meanwhile
 				return n, err
 			}
 		}
 	}
 }
 
-// isOf reports whether an event is something that a user did, or that was done to them. What others
-// have reported of them is neither: it would say who that was.
-func isOf(e *client.Event, user string) bool {
+// involvesUser reports whether the user performed the event or is its subject. Reports about the
+// user are excluded, because they would identify the reporter.
+func involvesUser(e *client.Event, user string) bool {
 	return e.User == user || e.Detail != nil && e.Detail.Subject == user && e.Kind != client.KindMessage && e.Kind != client.KindEdit
 }

@@ -93,8 +93,8 @@ accepted, or rejected if you set --closed.`,
 	return cmd
 }
 
-// putWebhook gives a hook a secret if it has none, and prints the one that it has: the same command again must not
-// empty the file where that is kept.
+// putWebhook stores a webhook, with a new secret if it has none. It always prints the secret, so
+// that repeating the command does not empty a file that receives the output.
 func (a *app) putWebhook(ctx context.Context, app string, h directory.Hook) error {
 	is, err := a.FindApp(ctx, app)
 	if err != nil {
@@ -118,7 +118,7 @@ func newSecret() []byte {
 	return secret
 }
 
-// showSecret prints a secret as libraries for Standard Webhooks take it.
+// showSecret prints a secret in the format of the Standard Webhooks libraries.
 func (a *app) showSecret(secret []byte) error {
 	text := "whsec_" + base64.StdEncoding.EncodeToString(secret)
 	if a.JSON {
@@ -239,7 +239,7 @@ func replayFrom(from string, now time.Time) (string, error) {
 	return fmt.Sprint("ms=", at.UnixMilli()), nil
 }
 
-// replayWebhook sets a webhook back in a room, or in all, page after page.
+// replayWebhook rewinds a webhook in one room, or in all rooms.
 func (a *app) replayWebhook(ctx context.Context, args admin.ReplayHookArgs, room string) error {
 	if room != "" {
 		args.Room = &room
@@ -258,7 +258,7 @@ func (a *app) replayWebhook(ctx context.Context, args admin.ReplayHookArgs, room
 	}
 }
 
-// webhooks asks something whose answer is the hooks of an app, and shows those with a URL.
+// webhooks sends a query that returns an app's hooks, and prints those with a URL.
 func (a *app) webhooks(ctx context.Context, q *wire.Query) error {
 	return a.hooks(ctx, "NAME URL EVENTS WAITING", func(h starling.HookInfo) []any {
 		if h.URL == "" {
@@ -279,7 +279,7 @@ func (a *app) webhooks(ctx context.Context, q *wire.Query) error {
 	}, q)
 }
 
-// hooks asks something whose answer is the hooks of an app, and shows those that have a row.
+// hooks sends a query that returns an app's hooks, and prints those for which row is not nil.
 func (a *app) hooks(ctx context.Context, columns string, row func(starling.HookInfo) []any, q *wire.Query) error {
 	answer, err := a.Query(ctx, q)
 	if err != nil {

@@ -50,7 +50,7 @@ type benchOptions struct {
 	warmUp   time.Duration
 }
 
-// The bounds of a bench.
+// The limits of bench.
 const (
 	maxBenchRooms   = 1 << 20
 	maxBenchSeconds = 24 * 60 * 60
@@ -117,7 +117,7 @@ func (o *benchOptions) check(asked func(flag string) bool) error {
 	return nil
 }
 
-// bench measures and prints what came of it.
+// bench runs the measurement and prints the result.
 func (a *app) bench(ctx context.Context, o *benchOptions) error {
 	mesh, err := a.LoadContextFor(ctx, &o.UserFlags)
 	if err != nil {
@@ -148,7 +148,7 @@ func (a *app) bench(ctx context.Context, o *benchOptions) error {
 	var used cpuMeter
 	cfg.Say = func(p load.Progress) {
 		used.phase(p.Phase)
-		a.benchSays(o, p)
+		a.reportBenchProgress(o, p)
 	}
 	measured, err := load.Run(ctx, cfg)
 	switch {
@@ -160,7 +160,7 @@ func (a *app) bench(ctx context.Context, o *benchOptions) error {
 	return a.printBench(benchOutcome(o, measured, used))
 }
 
-// benchClients connects the sessions, each to the region's next node first.
+// benchClients connects the sessions, spread over the region's nodes.
 func (a *app) benchClients(ctx context.Context, mesh *home.Context, o *benchOptions) (clients []*client.Client, err error) {
 	token, err := o.Tokens(mesh, edge.Claims{User: "bench"})
 	if err != nil {
@@ -189,9 +189,8 @@ func roomNames(run string, n int) []string {
 	return names
 }
 
-// benchSays reports a phase, and how far the counting is. Programs that watch
-// the nodes while it counts wait for these lines.
-func (a *app) benchSays(o *benchOptions, p load.Progress) {
+// reportBenchProgress prints the phase and its progress. Monitoring scripts wait for these lines.
+func (a *app) reportBenchProgress(o *benchOptions, p load.Progress) {
 	text := ""
 	switch {
 	case p.Phase == load.Making:
@@ -208,7 +207,7 @@ func (a *app) benchSays(o *benchOptions, p load.Progress) {
 	fmt.Fprintln(a.Stderr, "bench:", text)
 }
 
-// cpuMeter measures the processor time of this process while it counts.
+// cpuMeter measures this process's CPU time during the measured phase.
 type cpuMeter struct {
 	from, used time.Duration
 	known      bool
@@ -224,7 +223,7 @@ func (m *cpuMeter) phase(p load.Phase) {
 	}
 }
 
-// Result is what came of a bench; times of acks are in ms.
+// Result is the result of bench. Acknowledgment latencies are in ms.
 type Result struct {
 	PerSecond float64 `json:"per_s"`
 	P50       float64 `json:"p50_ms"`
@@ -232,9 +231,9 @@ type Result struct {
 	Longest   float64 `json:"longest_ms"`
 	Messages  int     `json:"messages"`
 	Seconds   float64 `json:"seconds"`
-	// Made is how long it took until each room had had its first message, in s.
+	// Made is the time until every room had its first message, in seconds.
 	Made float64 `json:"made_s"`
-	// CPU is the processor time of this process in s; nil = not known here.
+	// CPU is this process's CPU time in seconds, or nil if it is unknown.
 	CPU      *float64 `json:"client_cpu_s,omitempty"`
 	Size     int      `json:"size"`
 	Rooms    int      `json:"rooms"`

@@ -4,5 +4,5 @@ package benchcmd
 
 import "time"
 
-// processorTime is not known here.
+// processorTime reports that the CPU time is unknown on this platform.
 func processorTime() (used time.Duration, known bool) { return 0, false }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// processorTime is what this process has taken of the processors.
+// processorTime returns the CPU time that this process has used.
 func processorTime() (used time.Duration, known bool) {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

@@ -134,11 +134,11 @@ func (a *app) replay(ctx context.Context, o *replayOptions, path string) (err er
 	}
 	defer records.Close()
 	cfg := replay.Config{
-		Run: o.run, Resume: o.run != "", Pace: o.pace, Records: only(records, o.rooms), Regions: mesh.Regions(),
+		Run: o.run, Resume: o.run != "", Pace: o.pace, Records: filterRooms(records, o.rooms), Regions: mesh.Regions(),
 		Sessions: o.sessions, Followers: o.followers,
 	}
 	if cfg.Run == "" {
-		cfg.Run = fmt.Sprintf("%x-%s", time.Now().UnixMilli(), rand.Text()[:10]) // later ids sort later, as those of clients do
+		cfg.Run = fmt.Sprintf("%x-%s", time.Now().UnixMilli(), rand.Text()[:10]) // later IDs sort later, like those of clients
 	}
 	if o.acks != "" {
 		file, err := openAcks(o.acks)
@@ -164,9 +164,9 @@ func (a *app) replay(ctx context.Context, o *replayOptions, path string) (err er
 	a.addMesh(context.WithoutCancel(ctx), s, judge, mesh, o, before)
 	if s.Messages == 0 {
 		if failed != nil {
-			return verdict(s, failed) // a table of zeros would tell nothing
+			return replayError(s, failed) // omit a table of zeros
 		}
-		a.Warn(nothingIn(path, o.rooms))
+		a.Warn(emptyReplayReason(path, o.rooms))
 		if !a.JSON {
 			return nil
 		}
@@ -174,11 +174,11 @@ func (a *app) replay(ctx context.Context, o *replayOptions, path string) (err er
 	if err := a.printSummary(s, mesh); err != nil {
 		return err
 	}
-	return verdict(s, failed)
+	return replayError(s, failed)
 }
 
-// verdict is the error of a replay, if it deserves one.
-func verdict(s *Summary, failed error) error {
+// replayError returns an error if the replay failed.
+func replayError(s *Summary, failed error) error {
 	found := s.Anomalies()
 	switch {
 	case failed != nil && errors.Is(failed, context.Canceled):
@@ -191,16 +191,16 @@ func verdict(s *Summary, failed error) error {
 	return nil
 }
 
-// nothingIn says why nothing was played.
-func nothingIn(path string, rooms []string) string {
+// emptyReplayReason explains why no record was played.
+func emptyReplayReason(path string, rooms []string) string {
 	if len(rooms) > 0 {
 		return fmt.Sprintf("%s has no records for the rooms %q", path, rooms)
 	}
 	return path + " has no records"
 }
 
-// only passes on the records of some rooms; none named means all.
-func only(records *replay.Records, rooms []string) interface{ Next() (replay.Record, error) } {
+// filterRooms passes on the records of the given rooms, or all records if there are none.
+func filterRooms(records *replay.Records, rooms []string) interface{ Next() (replay.Record, error) } {
 	if len(rooms) == 0 {
 		return records
 	}
@@ -226,7 +226,7 @@ func (f *filter) Next() (replay.Record, error) {
 	}
 }
 
-// connections says how the sessions and followers of a replay connect.
+// connections configures how the senders and subscribers of a replay connect.
 func (a *app) connections(mesh *home.Context, o *replayOptions, cfg *replay.Config) (*clients, error) {
 	speak, err := o.Tokens(mesh, edge.Claims{User: "replay", ActAs: "*"})
 	if err != nil {
@@ -241,12 +241,12 @@ func (a *app) connections(mesh *home.Context, o *replayOptions, cfg *replay.Conf
 		return all.add(a.Dial(ctx, mesh, cli.DialOptions{Addrs: addrs, Token: speak, InFlight: o.pace.Window}))
 	}
 	cfg.Follower = func(ctx context.Context, region string, n int) (*client.Client, error) {
-		return all.add(a.Dial(ctx, mesh, cli.DialOptions{Addrs: mesh.Addrs(region, n), Token: speak, Timeout: followWithin}))
+		return all.add(a.Dial(ctx, mesh, cli.DialOptions{Addrs: mesh.Addrs(region, n), Token: speak, Timeout: subscriberDialTimeout}))
 	}
 	return all, nil
 }
 
-// clients are those of a replay.
+// clients holds the clients of a replay.
 type clients struct {
 	mu  sync.Mutex
 	all []*client.Client
@@ -261,7 +261,7 @@ func (c *clients) add(one *client.Client, err error) (*client.Client, error) {
 	return one, err
 }
 
-// ends is how the sessions of all clients have ended.
+// ends sums how the sessions of all clients ended.
 func (c *clients) ends() (sum client.Ends) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -272,11 +272,11 @@ func (c *clients) ends() (sum client.Ends) {
 	return sum
 }
 
-// followWithin is how long a region's followers wait for a node of theirs.
-const followWithin = time.Minute
+// subscriberDialTimeout limits the wait for a node in the subscribers' region.
+const subscriberDialTimeout = time.Minute
 
-// openAcks opens a file of acks for appending. A line that was cut short by a
-// crash is ended, so that it does not spoil the next one.
+// openAcks opens the file of acknowledgments for appending. It terminates a line that a crash
+// left incomplete.
 func openAcks(path string) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR|os.O_APPEND, 0o644)
 	if err != nil {
@@ -291,15 +291,15 @@ func openAcks(path string) (*os.File, error) {
 	return f, nil
 }
 
-// maxRefusals bounds the refused records that are reported one by one.
+// maxRefusals limits the rejected records that are reported individually.
 const maxRefusals = 10
 
-// refusals reports the first records that were not acked.
+// refusals returns a function that reports the first unacknowledged records.
 func (a *app) refusals() func(replay.Record, error) {
 	n := 0
 	return func(r replay.Record, err error) {
 		if cli.IsCanceled(err) {
-			return // all that were open when the user stopped it
+			return // outstanding when the user stopped the replay
 		}
 		switch n++; {
 		case n <= maxRefusals:

@@ -18,7 +18,7 @@ import (
 	"github.com/starling-im/starling/geo"
 )
 
-// Summary is what a replay came to.
+// Summary is the result of a replay.
 type Summary struct {
 	Run string `json:"run"`
 	replay.Verdict
@@ -29,12 +29,12 @@ type Summary struct {
 	P99       float64     `json:"p99_ms"`
 	Pairs     []pair      `json:"pairs,omitempty"`
 	Links     []linkCount `json:"links"`
-	// Copies are the copies of an event that came into a region from others,
-	// per event whose room is at home elsewhere.
+	// Copies is, for each region, the number of copies received from other regions per event of a
+	// remote room.
 	Copies map[string]float64 `json:"copies,omitempty"`
 }
 
-// pair is a replay.Pair beside what light and a quorum would take at least.
+// pair is a replay.Pair with the lower bounds that distance and the quorum impose.
 type pair struct {
 	replay.Pair
 	RTT          float64            `json:"rtt_ms"`
@@ -42,10 +42,10 @@ type pair struct {
 	DeliverBound map[string]float64 `json:"deliver_bound_ms"`
 }
 
-// linkCount is what a replay added to a link.
+// linkCount is the traffic that a replay added to a link.
 type linkCount struct {
 	admin.LinkInfo
-	// PerEvent are the copies of each of the replay's events on this link.
+	// PerEvent is the number of copies of each event on this link.
 	PerEvent float64 `json:"per_event"`
 }
 
@@ -63,7 +63,7 @@ func round(x float64) float64 { return math.Round(x*1000) / 1000 }
 
 func join(parts []string) string { return strings.Join(parts, ", ") }
 
-// meshLinks asks for the counters of all links; none if that does not work.
+// meshLinks returns the counters of all links, or nil on failure.
 func (a *app) meshLinks(ctx context.Context) []admin.LinkInfo {
 	links, err := cli.CallOp(ctx, a.App, admin.Links, admin.NoArgs{})
 	if err != nil {
@@ -72,11 +72,11 @@ func (a *app) meshLinks(ctx context.Context) []admin.LinkInfo {
 	return links
 }
 
-// addMesh adds what the mesh knows: where rooms live, and the copies per link.
+// addMesh adds the rooms' home regions and the copies per link to the summary.
 func (a *app) addMesh(ctx context.Context, s *Summary, j *replay.Judge, mesh *home.Context, o *replayOptions, before []admin.LinkInfo) {
 	homes := a.homes(ctx, o)
 	for _, p := range j.Pairs(func(room string) string { return homes[room] }) {
-		s.Pairs = append(s.Pairs, bounded(p, mesh))
+		s.Pairs = append(s.Pairs, withBounds(p, mesh))
 	}
 	var known bool
 	if s.Links, known = linkCounts(s.Events, before, a.meshLinks(ctx)); known {
@@ -84,8 +84,8 @@ func (a *app) addMesh(ctx context.Context, s *Summary, j *replay.Judge, mesh *ho
 	}
 }
 
-// linkCounts are the events that went over each link meanwhile. They are known
-// unless a node was started again, since it then counts from 0.
+// linkCounts returns the events that crossed each link during the replay. The counts are unknown
+// if a node restarted, because that resets its counters.
 func linkCounts(events int, before, after []admin.LinkInfo) (counts []linkCount, known bool) {
 	type link struct{ from, to, class string }
 	was := make(map[link]admin.LinkInfo)
@@ -106,7 +106,7 @@ func linkCounts(events int, before, after []admin.LinkInfo) (counts []linkCount,
 	return counts, true
 }
 
-// homes maps rooms to the regions where they live: those of the first page.
+// homes maps the first page of rooms to their home regions.
 func (a *app) homes(ctx context.Context, o *replayOptions) map[string]string {
 	homes := make(map[string]string)
 	u := o.UserFlags
@@ -120,10 +120,10 @@ func (a *app) homes(ctx context.Context, o *replayOptions) map[string]string {
 	return homes
 }
 
-// bounded puts lower bounds beside a pair's times: half a round trip to the
-// room's home, one from there to the nearest further voter, and half a one
-// back or to the follower. Without --wan they are 0.
-func bounded(p replay.Pair, mesh *home.Context) pair {
+// withBounds adds lower bounds to a pair's latencies: half a round trip to the room's home, one
+// round trip from there to the nearest other voter, and half a round trip back or to the
+// subscriber. Without --wan, the bounds are 0.
+func withBounds(p replay.Pair, mesh *home.Context) pair {
 	b := pair{Pair: p, DeliverBound: make(map[string]float64)}
 	rtt := func(x, y string) float64 {
 		if !mesh.WAN {
@@ -139,7 +139,7 @@ func bounded(p replay.Pair, mesh *home.Context) pair {
 		}
 	}
 	if len(mesh.Regions()) < 3 {
-		quorum = 0 // all voters are at home
+		quorum = 0 // all voters are in the home region
 	}
 	b.RTT = round(rtt(p.From, p.Home))
 	b.AckBound = round(b.RTT + quorum)
@@ -149,8 +149,7 @@ func bounded(p replay.Pair, mesh *home.Context) pair {
 	return b
 }
 
-// copies counts, for each region, the copies that came from other regions per
-// event whose room is at home in another; nil if a room's home is unknown.
+// copies computes Summary.Copies. It returns nil if a room's home region is unknown.
 func copies(s *Summary, events map[string]int, homes map[string]string, mesh *home.Context) map[string]float64 {
 	for room := range events {
 		if homes[room] == "" {
@@ -181,7 +180,7 @@ func copies(s *Summary, events map[string]int, homes map[string]string, mesh *ho
 	return far
 }
 
-// printSummary writes the summary: tables for people, or one object.
+// printSummary prints the summary as tables or as one JSON object.
 func (a *app) printSummary(s *Summary, mesh *home.Context) error {
 	if a.JSON {
 		if mesh.WAN {
@@ -217,13 +216,13 @@ func (a *app) printSummary(s *Summary, mesh *home.Context) error {
 	return nil
 }
 
-// What stands under the tables.
+// The notes below the tables.
 const (
 	copiesNote = "COPIES: copies received from other regions, per event of a remote room; 1 is optimal."
 	boundNote  = `(bound): the lowest possible latency. See "edge-node replay --help".`
 )
 
-// copiesOf is a number, or a dash if nothing had to come from elsewhere.
+// copiesOf formats a region's copies, or a dash if the region has no remote rooms.
 func copiesOf(s *Summary, region string) string {
 	n, ok := s.Copies[region]
 	if !ok {
@@ -232,7 +231,7 @@ func copiesOf(s *Summary, region string) string {
 	return fmt.Sprintf("%.2f", n)
 }
 
-// printPairs writes the times per pair of regions beside their lower bounds.
+// printPairs prints the latencies of each pair of regions with their lower bounds.
 func (a *app) printPairs(s *Summary, w *tabwriter.Writer) {
 	regions := slices.Sorted(maps.Keys(s.Regions))
 	fmt.Fprint(w, "p50 in ms (bound)\tsender\thome\trtt\tack\t")
@@ -250,7 +249,7 @@ func (a *app) printPairs(s *Summary, w *tabwriter.Writer) {
 	_ = w.Flush()
 }
 
-// progress shows how far a replay is, until stop.
+// progress shows the replay's progress until stop is called.
 func (a *app) progress(j *replay.Judge, records *replay.Records) (stop func()) {
 	return a.ShowProgress("replay", func() (string, float64) {
 		sent, acked, ended, since := j.Progress()

@@ -18,11 +18,11 @@ func threeRegions(wan bool) *home.Context {
 
 func TestBounds(t *testing.T) {
 	p := replay.Pair{From: "sin", Home: "fra", Deliver: map[string]float64{"fra": 1, "iad": 1}}
-	if b := bounded(p, threeRegions(false)); b.RTT != 0 || b.AckBound != 0 {
+	if b := withBounds(p, threeRegions(false)); b.RTT != 0 || b.AckBound != 0 {
 		t.Errorf("without a WAN: %+v", b)
 	}
-	b := bounded(p, threeRegions(true))
-	near := bounded(replay.Pair{From: "iad", Home: "fra"}, threeRegions(true)).RTT
+	b := withBounds(p, threeRegions(true))
+	near := withBounds(replay.Pair{From: "iad", Home: "fra"}, threeRegions(true)).RTT
 	if b.RTT < 100 || b.AckBound != round(b.RTT+near) {
 		t.Errorf("sin to fra takes %v, acks %v; want %v more than that, the way to the next voter", b.RTT, b.AckBound, near)
 	}

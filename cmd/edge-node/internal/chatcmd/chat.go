@@ -116,33 +116,33 @@ func (a *app) chat(ctx context.Context, u *cli.UserFlags, room string, live bool
 	}
 	defer c.Close()
 	if onTerminal {
-		_ = c.Present(client.Presence{Own: client.Online}) // it fails only for who watches too many
+		_ = c.Present(client.Presence{Own: client.Online}) // fails only when watching too many users
 		return a.chatScreen(ctx, c, state, u.Name, room, live)
 	}
 	return a.chatLines(ctx, &lineChat{app: a, c: c, room: room, live: live, level: level})
 }
 
-// utterance is what a typed line means.
-type utterance struct {
+// chatInput is a parsed input line.
+type chatInput struct {
 	kind client.Kind
 	text string
 	quit bool
-	// unknown is a command that there is none of.
+	// unknown marks an unrecognized slash command.
 	unknown bool
 }
 
-// understand tells commands from text.
-func understand(line string) utterance {
+// parseInput distinguishes slash commands from text.
+func parseInput(line string) chatInput {
 	word, rest, _ := strings.Cut(line, " ")
 	switch word {
 	case "/me":
-		return utterance{kind: client.KindAction, text: rest}
+		return chatInput{kind: client.KindAction, text: rest}
 	case "/join":
-		return utterance{kind: client.KindJoin, text: rest}
+		return chatInput{kind: client.KindJoin, text: rest}
 	case "/leave":
-		return utterance{kind: client.KindLeave, text: rest}
+		return chatInput{kind: client.KindLeave, text: rest}
 	case "/quit":
-		return utterance{quit: true}
+		return chatInput{quit: true}
 	}
-	return utterance{kind: client.KindMessage, text: line, unknown: strings.HasPrefix(line, "/")}
+	return chatInput{kind: client.KindMessage, text: line, unknown: strings.HasPrefix(line, "/")}
 }

@@ -17,15 +17,15 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// echoWithin is how long chat waits, after its input has ended and everything
-// was acked, to print its own last events.
-const echoWithin = 10 * time.Second
+// echoTimeout limits the wait for the user's own last events, after the input has ended and all
+// sends are acknowledged.
+const echoTimeout = 10 * time.Second
 
-// quitWithin is how long chat waits for what was sent after the user said /quit.
-const quitWithin = 10 * time.Second
+// quitTimeout limits the wait for acknowledgments after /quit.
+const quitTimeout = 10 * time.Second
 
-// errQuit ends sends that /quit has waited for in vain.
-var errQuit = fmt.Errorf("not acknowledged within %v of /quit", quitWithin)
+// errQuit cancels the sends that are still unacknowledged after quitTimeout.
+var errQuit = fmt.Errorf("not acknowledged within %v of /quit", quitTimeout)
 
 // printBatch bounds the events that are printed at once.
 const printBatch = 256
@@ -36,20 +36,20 @@ type lineChat struct {
 	c    *client.Client
 	room string
 	live bool
-	some bool // something was said live
-	// level is what a line must reach before it is done.
+	some bool // a live message was sent
+	// level is the durability that a line must reach.
 	level client.Level
 
-	printing sync.Mutex // held while something is printed
+	printing sync.Mutex // held while printing
 	sent     sync.WaitGroup
 	mu       sync.Mutex
 	top      uint64 // the highest acked seq
 	bad      int    // lines that could not be sent
 	all      int
-	kept     int         // of these, by a node that cannot reach the room
+	kept     int         // accepted by a node that cannot reach the room
 	open     int         // lines that are sent and not acked
-	late     *time.Timer // runs while there are any; fires once
-	slowed   bool        // it was said that lines wait
+	late     *time.Timer // runs while lines are unacknowledged; fires once
+	slowed   bool        // the delay has been reported
 }
 
 func (a *app) chatLines(ctx context.Context, chat *lineChat) error {
@@ -60,7 +60,7 @@ func (a *app) chatLines(ctx context.Context, chat *lineChat) error {
 	if err != nil {
 		return err
 	}
-	late := time.AfterFunc(cli.SlowAfter, chat.waits)
+	late := time.AfterFunc(cli.SlowAfter, chat.reportDelay)
 	defer late.Stop()
 	late.Stop()
 	chat.late = late
@@ -80,35 +80,35 @@ func (a *app) chatLines(ctx context.Context, chat *lineChat) error {
 			open = false
 		}
 	}
-	chat.settle(ctx, quit, cancel)
+	chat.awaitSends(ctx, quit, cancel)
 	chat.mu.Lock()
 	defer chat.mu.Unlock()
 	if chat.kept > 0 {
 		fmt.Fprintf(a.Stderr, "edge-node: %s queued on the node and will be sent when the room is reachable\n", cli.PluralIs(chat.kept, "line"))
 	}
 	if ctx.Err() == nil && follow != nil {
-		wait, cancel := context.WithTimeout(ctx, echoWithin)
+		wait, cancel := context.WithTimeout(ctx, echoTimeout)
 		defer cancel()
 		printed.reach(wait, chat.top)
 	}
 	switch cause := context.Cause(ctx); {
 	case chat.bad > 0:
-		return chat.lost()
+		return chat.lossError()
 	case cause != nil && !cli.IsCanceled(cause):
 		return cause
 	}
 	return nil
 }
 
-// follow begins to follow the room. Lines that may wait do not need it: then it returns nil
-// if that takes too long.
+// follow subscribes to the room. If lines may be queued at the node, it returns nil after
+// subscribeTimeout instead of failing.
 func (l *lineChat) follow(ctx context.Context) (*client.Follow, error) {
 	if l.level != client.LevelAccepted {
-		return l.c.FollowFromHead(ctx, l.room, l.listen(ctx)...)
+		return l.c.FollowFromHead(ctx, l.room, l.liveOptions(ctx)...)
 	}
-	soon, cancel := context.WithTimeout(ctx, followPatience)
+	soon, cancel := context.WithTimeout(ctx, subscribeTimeout)
 	defer cancel()
-	f, err := l.c.FollowFromHead(soon, l.room, l.listen(ctx)...)
+	f, err := l.c.FollowFromHead(soon, l.room, l.liveOptions(ctx)...)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		l.app.Warn("the room is unreachable; its messages are not shown")
 		return nil, nil
@@ -116,11 +116,11 @@ func (l *lineChat) follow(ctx context.Context) (*client.Follow, error) {
 	return f, err
 }
 
-// followPatience is how long a script whose lines may wait is patient with the room.
-const followPatience = 5 * time.Second
+// subscribeTimeout limits the wait for a subscription when lines may be queued at the node.
+const subscribeTimeout = 5 * time.Second
 
-// lost says how many lines came to nothing. Those that are said live have no answer.
-func (l *lineChat) lost() error {
+// lossError reports how many lines failed. Live messages are not acknowledged, so they do not count.
+func (l *lineChat) lossError() error {
 	verb, what := "were", "acknowledged"
 	if l.bad == 1 {
 		verb = "was"
@@ -131,16 +131,16 @@ func (l *lineChat) lost() error {
 	return fmt.Errorf("%d of %s %s not %s", l.bad, cli.Plural(l.all, "line"), verb, what)
 }
 
-// settle waits for the sends. A user who said /quit does not wait for ever: what is
-// open by then is given up, and told as not acknowledged.
-func (l *lineChat) settle(ctx context.Context, quit bool, giveUp context.CancelCauseFunc) {
+// awaitSends waits for the outstanding sends. After /quit, it cancels them at quitTimeout and
+// reports them as unacknowledged.
+func (l *lineChat) awaitSends(ctx context.Context, quit bool, giveUp context.CancelCauseFunc) {
 	if quit {
-		late := time.AfterFunc(quitWithin, func() { giveUp(errQuit) })
+		late := time.AfterFunc(quitTimeout, func() { giveUp(errQuit) })
 		defer late.Stop()
 	}
 	l.sent.Wait()
 	if l.some {
-		l.said(ctx)
+		l.flushLive(ctx)
 	}
 }
 
@@ -154,7 +154,7 @@ func (l *lineChat) print(ctx context.Context, follow *client.Follow, printed *ma
 		changed := (*client.EpochChanged)(nil)
 		if errors.As(err, &changed) {
 			l.app.Warn("the room was recovered or restored; recent messages may be lost")
-			if follow, err = l.c.Follow(ctx, l.room, min(last, changed.Head), l.listen(ctx)...); err == nil {
+			if follow, err = l.c.Follow(ctx, l.room, min(last, changed.Head), l.liveOptions(ctx)...); err == nil {
 				continue
 			}
 		}
@@ -179,12 +179,12 @@ func (l *lineChat) print(ctx context.Context, follow *client.Follow, printed *ma
 	}
 }
 
-// send sends a line; false means that the user wants to go.
+// send sends a line. It returns false if the user wants to quit.
 func (l *lineChat) send(ctx context.Context, in inputLine) bool {
 	if in.err == nil && in.text == "" {
 		return true
 	}
-	says := understand(in.text)
+	says := parseInput(in.text)
 	if says.quit {
 		return false
 	}
@@ -194,17 +194,17 @@ func (l *lineChat) send(ctx context.Context, in inputLine) bool {
 		return true
 	}
 	if l.live && says.kind == client.KindMessage {
-		l.sayLive(ctx, in.number, says.text)
+		l.sendLive(ctx, in.number, says.text)
 		return true
 	}
 	l.count(1)
 	l.sent.Add(1)
 	began := time.Now()
 	m := client.Message{Room: l.room, Kind: says.kind, Content: says.text, Level: l.level}
-	m.Settled = func(_ client.Ack, err error) { l.later(in.number, err) }
+	m.Settled = func(_ client.Ack, err error) { l.onQueuedResult(in.number, err) }
 	l.c.Send(ctx, m, func(ack client.Ack, err error) {
 		defer l.sent.Done()
-		l.settled(time.Since(began))
+		l.onResult(time.Since(began))
 		if err != nil {
 			l.failed(in.number, err)
 			return
@@ -219,10 +219,10 @@ func (l *lineChat) send(ctx context.Context, in inputLine) bool {
 	return true
 }
 
-// later takes the end of a line that a node had kept.
-func (l *lineChat) later(number int, err error) {
+// onQueuedResult handles the final result of a line that a node had queued.
+func (l *lineChat) onQueuedResult(number int, err error) {
 	if errors.Is(err, client.ErrClosed) {
-		return // the node goes on with it
+		return // the node keeps trying
 	}
 	l.mu.Lock()
 	l.kept--
@@ -232,7 +232,7 @@ func (l *lineChat) later(number int, err error) {
 	}
 }
 
-// count counts a line, and whether it is sent.
+// count counts an input line, and whether it was sent.
 func (l *lineChat) count(sent int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -242,9 +242,9 @@ func (l *lineChat) count(sent int) {
 	}
 }
 
-// settled notes that a line that was sent has an answer, after some time. Where answers
-// come, but long after their lines, it says so once: a node slows down who floods it.
-func (l *lineChat) settled(after time.Duration) {
+// onResult records the result of a sent line and its latency. If results are slow, it warns
+// once: nodes throttle clients that flood them.
+func (l *lineChat) onResult(after time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.open--
@@ -261,8 +261,8 @@ func (l *lineChat) settled(after time.Duration) {
 	}
 }
 
-// waits says once that the mesh takes its time.
-func (l *lineChat) waits() {
+// reportDelay prints, once, that the cluster is slow.
+func (l *lineChat) reportDelay() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.open == 0 || l.late == nil {
@@ -283,7 +283,7 @@ func (l *lineChat) failed(number int, err error) {
 	fmt.Fprintf(l.app.Stderr, "edge-node: line %d: %s\n", number, cli.ErrorLine(err))
 }
 
-// inputLine is a line of standard input, or why it is none.
+// inputLine is a line of standard input, or a read error.
 type inputLine struct {
 	number int
 	text   string
@@ -316,8 +316,8 @@ func readLines(ctx context.Context, r io.Reader) <-chan inputLine {
 
 var errNotText = errors.New("invalid UTF-8")
 
-// readLine reads a line of at most the reader's buffer. A longer one is passed
-// over and is an error, and so is one that is not text.
+// readLine reads one line that fits in the reader's buffer. It skips a longer line or a line
+// that is not text, and returns an error.
 func readLine(in *bufio.Reader) (string, error) {
 	b, err := in.ReadSlice('\n')
 	if errors.Is(err, bufio.ErrBufferFull) {
@@ -338,7 +338,7 @@ func readLine(in *bufio.Reader) (string, error) {
 	return string(b), nil
 }
 
-// mark is a seq that rises, and that can be waited for.
+// mark is a rising seq that goroutines can wait for.
 type mark struct {
 	mu    sync.Mutex
 	seq   uint64

@@ -19,7 +19,7 @@ func TestQuitWaitsForAcks(t *testing.T) {
 		acked time.Duration // 0 = when it is given up
 		ends  time.Duration
 	}{
-		{true, quitWithin / 2, quitWithin / 2}, {true, 0, quitWithin}, {false, 3 * quitWithin, 3 * quitWithin},
+		{true, quitTimeout / 2, quitTimeout / 2}, {true, 0, quitTimeout}, {false, 3 * quitTimeout, 3 * quitTimeout},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			l := &lineChat{}
@@ -31,7 +31,7 @@ func TestQuitWaitsForAcks(t *testing.T) {
 				time.AfterFunc(tt.acked, func() { cancel(nil) })
 			}
 			began := time.Now()
-			l.settle(ctx, tt.quit, cancel)
+			l.awaitSends(ctx, tt.quit, cancel)
 			if took := time.Since(began); took != tt.ends || (context.Cause(ctx) == errQuit) != (tt.acked == 0) {
 				t.Errorf("%+v: it ends after %v with %v", tt, took, context.Cause(ctx))
 			}
@@ -48,7 +48,7 @@ func TestChatSaysOnceThatItWaits(t *testing.T) {
 			defer l.mu.Unlock()
 			return out.String()
 		}
-		l.late = time.AfterFunc(cli.SlowAfter, l.waits)
+		l.late = time.AfterFunc(cli.SlowAfter, l.reportDelay)
 		l.late.Stop()
 		l.count(0) // a line that is not sent is waited for by nobody
 		time.Sleep(2 * cli.SlowAfter)
@@ -56,14 +56,14 @@ func TestChatSaysOnceThatItWaits(t *testing.T) {
 			l.count(1)
 		}
 		time.Sleep(cli.SlowAfter / 2)
-		l.settled(0)
+		l.onResult(0)
 		time.Sleep(cli.SlowAfter * 3 / 4)
 		synctest.Wait()
 		if early := said(); early != "" {
 			t.Errorf("too early: %s", early)
 		}
 		time.Sleep(cli.SlowAfter)
-		l.settled(0)
+		l.onResult(0)
 		l.count(1)
 		time.Sleep(3 * cli.SlowAfter)
 		synctest.Wait()
@@ -78,12 +78,12 @@ func TestChatSaysOnceThatItIsSlowedDown(t *testing.T) {
 	var out bytes.Buffer
 	l := &lineChat{app: &app{&cli.App{Stderr: &out}}, late: time.NewTimer(time.Hour)}
 	defer l.late.Stop()
-	l.settled(cli.SlowAfter)
+	l.onResult(cli.SlowAfter)
 	if out.Len() > 0 {
 		t.Errorf("too early: %s", out.String())
 	}
 	for range 3 {
-		l.settled(cli.SlowAfter + 1)
+		l.onResult(cli.SlowAfter + 1)
 	}
 	if strings.Count(out.String(), "edge-node: throttled: ") != 1 {
 		t.Errorf("said %q", out.String())
@@ -96,7 +96,7 @@ func TestChatSaysWhatIsLost(t *testing.T) {
 		"30 of 30 lines were not acknowledged": {bad: 30, all: 30},
 		"30 of 30 lines were not sent":         {bad: 30, all: 30, live: true},
 	} {
-		if err := l.lost(); err.Error() != want {
+		if err := l.lossError(); err.Error() != want {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}

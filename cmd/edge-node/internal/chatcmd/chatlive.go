@@ -13,17 +13,17 @@ import (
 )
 
 const (
-	// liveWaiting bounds what waits to be shown of what is said live, in parts of 250 ms.
-	liveWaiting = 16
-	// liveEvery is how long lines of a script wait for each other: a node takes no more.
-	liveEvery = 100 * time.Millisecond
-	// liveLabel stands where stored messages have their seq.
+	// liveBuffer limits the batches of live messages, 250 ms each, that wait to be shown.
+	liveBuffer = 16
+	// liveInterval is the pause between a script's live messages, which matches the node's rate limit.
+	liveInterval = 100 * time.Millisecond
+	// liveLabel replaces the seq for live messages.
 	liveLabel = "live"
 )
 
-// overhear keeps what is said live for who takes it from the channel. It does not block:
-// what finds no place there is left out.
-func overhear(heard chan<- client.Live) func(client.Live) {
+// forwardLive returns a callback that sends live messages to the channel. It drops them if the
+// channel is full.
+func forwardLive(heard chan<- client.Live) func(client.Live) {
 	missed := 0
 	return func(is client.Live) {
 		is.LeftOut += missed
@@ -36,21 +36,21 @@ func overhear(heard chan<- client.Live) func(client.Live) {
 	}
 }
 
-// leftOut says how many lines are not shown.
-func leftOut(n int) string { return fmt.Sprintf("… and %d more", n) }
+// omittedText reports how many lines are not shown.
+func omittedText(n int) string { return fmt.Sprintf("… and %d more", n) }
 
-// exportedLine is a line that was said live, as JSON.
+// exportedLine is the JSON form of a live message.
 type exportedLine struct {
 	Room string `json:"room"`
 	Live bool   `json:"live"`
 	User string `json:"user,omitempty"`
 	Text string `json:"text,omitempty"`
 	TS   int64  `json:"ts,omitempty"`
-	// LeftOut is how many more were said.
+	// LeftOut counts the messages that were omitted.
 	LeftOut int `json:"left_out,omitempty"`
 }
 
-// liveWriter returns what writes to w what is said live.
+// liveWriter returns a function that writes live messages to w.
 func (a *app) liveWriter(w io.Writer, room string) func(client.Live) error {
 	write := func(l exportedLine, at time.Time, text string) error {
 		_, err := fmt.Fprintf(w, "%s %6s  %s\n", at.Local().Format("15:04:05"), liveLabel, text)
@@ -71,16 +71,16 @@ func (a *app) liveWriter(w io.Writer, room string) func(client.Live) error {
 		if is.LeftOut == 0 {
 			return nil
 		}
-		return write(exportedLine{Room: room, Live: true, LeftOut: is.LeftOut}, time.Now(), leftOut(is.LeftOut))
+		return write(exportedLine{Room: room, Live: true, LeftOut: is.LeftOut}, time.Now(), omittedText(is.LeftOut))
 	}
 }
 
-// listen returns the options of a follow by which lines that are said live are printed.
-func (l *lineChat) listen(ctx context.Context) []client.FollowOption {
+// liveOptions returns the subscription options that print live messages.
+func (l *lineChat) liveOptions(ctx context.Context) []client.FollowOption {
 	if !l.live {
 		return nil
 	}
-	heard := make(chan client.Live, liveWaiting)
+	heard := make(chan client.Live, liveBuffer)
 	go func() {
 		out := bufio.NewWriter(l.app.Stdout)
 		write := l.app.liveWriter(out, l.room)
@@ -94,57 +94,57 @@ func (l *lineChat) listen(ctx context.Context) []client.FollowOption {
 				}
 				l.printing.Unlock()
 				if err != nil {
-					return // what prints events says so
+					return // the event printer reports the error
 				}
 			case <-ctx.Done():
 				return
 			}
 		}
 	}()
-	return []client.FollowOption{client.WithLive(overhear(heard)), client.WithSignals(func(is client.Signals) {
+	return []client.FollowOption{client.WithLive(forwardLive(heard)), client.WithSignals(func(is client.Signals) {
 		if is.Unheard {
-			fmt.Fprintln(l.app.Stderr, "edge-node: "+unheard)
+			fmt.Fprintln(l.app.Stderr, "edge-node: "+liveUnavailable)
 		}
 	})}
 }
 
-// unheard is what a user is told whose node has no place for signals.
-const unheard = "no live messages: node at capacity"
+// liveUnavailable is shown when the node has no capacity for live messages.
+const liveUnavailable = "no live messages: node at capacity"
 
-// sayLive says a line live, and waits until the node takes another.
-func (l *lineChat) sayLive(ctx context.Context, number int, text string) {
+// sendLive sends a live message and waits until the rate limit allows another.
+func (l *lineChat) sendLive(ctx context.Context, number int, text string) {
 	l.count(0)
 	l.some = true
 	if err := l.c.SayLive(l.room, text); err != nil {
 		l.failed(number, err)
 	}
 	select {
-	case <-time.After(liveEvery):
+	case <-time.After(liveInterval):
 	case <-ctx.Done():
 	}
 }
 
-// said waits until the node has read what was said live: it reads in order.
-func (l *lineChat) said(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, quitWithin)
+// flushLive waits until the node has read all live messages. The node reads frames in order.
+func (l *lineChat) flushLive(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, quitTimeout)
 	defer cancel()
 	_, _ = l.c.History(ctx, l.room, 0, 1)
 }
 
-// hearLive shows what was said live.
-func (s *screen) hearLive(is client.Live) {
+// showLive shows live messages.
+func (s *screen) showLive(is client.Live) {
 	for _, l := range is.Lines {
-		b := said(client.Event{Room: s.room, User: l.User, Kind: client.KindMessage, Content: l.Content})
+		b := eventBlock(client.Event{Room: s.room, User: l.User, Kind: client.KindMessage, Content: l.Content})
 		b.label = fmt.Sprintf("%6s", liveLabel)
-		s.text.hear(b)
+		s.text.add(b)
 	}
 	if is.LeftOut > 0 {
-		s.text.hear(&block{label: fmt.Sprintf("%6s", ""), text: leftOut(is.LeftOut), style: styleOther})
+		s.text.add(&block{label: fmt.Sprintf("%6s", ""), text: omittedText(is.LeftOut), style: styleOther})
 	}
 }
 
-// say says live what was typed. What cannot be said stays in the input.
-func (s *screen) say(text string) {
+// sendLive sends the input as a live message. On failure the text stays in the input field.
+func (s *screen) sendLive(text string) {
 	if err := s.live(text); err != nil {
 		s.note = "not sent: " + cli.ErrorLine(err)
 		return

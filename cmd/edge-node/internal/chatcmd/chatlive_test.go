@@ -77,7 +77,7 @@ func TestLiveLinesArePrinted(t *testing.T) {
 // Who does not take what is said live holds up nobody, and learns how much it was.
 func TestOverhear(t *testing.T) {
 	heard := make(chan client.Live, 1)
-	hear := overhear(heard)
+	hear := forwardLive(heard)
 	for range 3 {
 		hear(client.Live{Lines: make([]client.Line, 2), LeftOut: 10})
 	}

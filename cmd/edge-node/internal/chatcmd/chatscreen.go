@@ -19,27 +19,26 @@ import (
 )
 
 const (
-	// chatHistory is how many events are shown of what was said before.
+	// chatHistory is the number of earlier events to show.
 	chatHistory = 50
-	// chatUnsent bounds what was typed and is not with the client yet.
+	// chatUnsent limits the typed messages that wait to be passed to the client.
 	chatUnsent = 64
 )
 
-// chatHelp is what /help says. It stands among the messages, where it fits
-// any width.
+// chatHelp is the text of /help. It appears among the messages, so it wraps at any width.
 const chatHelp = `/me waves   send an action: “* you waves”
 /join, /leave   join or leave the room, with an optional reason
 /quit   quit (also Ctrl-D); Ctrl-C and Esc quit immediately
 //text   send a message that starts with /
 ↑ ↓ PgUp PgDn   scroll`
 
-// What the screen is told, besides keys and sizes.
+// The messages that the screen receives, besides keys and sizes.
 type (
 	saidMsg   []client.Event
 	settleMsg struct {
 		id   string
 		err  error
-		kept bool // by the node, until it can reach the room
+		kept bool // queued at the node until it can reach the room
 	}
 	keptMsg    []client.Event
 	renewedMsg struct{} // the room has another epoch
@@ -51,16 +50,16 @@ type (
 
 // chatScreen shows a room on a terminal until the user leaves.
 func (a *app) chatScreen(ctx context.Context, c *client.Client, state *linkState, name, room string, live bool) error {
-	page, err := c.History(ctx, room, 1<<53-1, 1) // the head alone, which a node knows that is cut off
+	page, err := c.History(ctx, room, 1<<53-1, 1) // only the head, which even a disconnected node knows
 	if err != nil {
 		return err
 	}
 	heard := make(chan client.Signals, 1)
-	lines := make(chan client.Live, liveWaiting)
+	lines := make(chan client.Live, liveBuffer)
 	kept := make(chan []client.Event, 1)
 	opts := []client.FollowOption{client.WithSignals(newest(heard)), client.WithPending(newest(kept))}
 	if live {
-		opts = append(opts, client.WithLive(overhear(lines)))
+		opts = append(opts, client.WithLive(forwardLive(lines)))
 	}
 	follow, err := c.Follow(ctx, room, page.Head-min(page.Head, chatHistory), opts...)
 	if err != nil {
@@ -77,9 +76,9 @@ func (a *app) chatScreen(ctx context.Context, c *client.Client, state *linkState
 	}
 	p := tea.NewProgram(m, tea.WithContext(ctx), tea.WithInput(a.Stdin), tea.WithOutput(a.Stdout))
 	state.listen(func(text string) { p.Send(linkMsg{text}) })
-	go hear(ctx, p, follow, func(from uint64) (*client.Follow, error) { return c.Follow(ctx, room, from, opts...) })
-	go tell(ctx, p, heard, kept, lines)
-	go func() { // one sender, so that what is typed keeps its order
+	go forwardEvents(ctx, p, follow, func(from uint64) (*client.Follow, error) { return c.Follow(ctx, room, from, opts...) })
+	go forwardSignals(ctx, p, heard, kept, lines)
+	go func() { // a single sender preserves the order
 		for {
 			select {
 			case msg := <-typed:
@@ -99,8 +98,8 @@ func (a *app) chatScreen(ctx context.Context, c *client.Client, state *linkState
 		return err
 	case s.failed != nil:
 		return s.failed
-	case s.text.unsafe() > 0:
-		return fmt.Errorf("not acknowledged: %s", cli.Plural(s.text.unsafe(), "message"))
+	case s.text.atRisk() > 0:
+		return fmt.Errorf("not acknowledged: %s", cli.Plural(s.text.atRisk(), "message"))
 	}
 	return nil
 }
@@ -108,7 +107,7 @@ func (a *app) chatScreen(ctx context.Context, c *client.Client, state *linkState
 // screen is the model of the terminal chat.
 type screen struct {
 	node func() (id, region string)
-	// transport is how the client comes to that.
+	// transport is the protocol of the connection.
 	transport string
 
 	name  string
@@ -118,22 +117,21 @@ type screen struct {
 	text    transcript
 	said    int // messages typed so far; part of their ids
 	session string
-	link    string // what the client said of its link last
-	note    string // stands in the status line until the next key
-	leaving bool   // once nothing is on its way
+	link    string // the connection state that the client last logged
+	note    string // shown in the status line until the next key
+	leaving bool   // quit once no send is outstanding
 	failed  error
 	signals client.Signals
-	// types says that the user types, rests that they no longer do.
+	// types and rests start and stop the typing indicator.
 	types, rests func()
-	// live says a text live; nil = what is typed is sent.
+	// live sends a live message. If it is nil, input is sent as stored messages.
 	live func(text string) error
 
 	input textinput.Model
 	width int
 }
 
-// Stand-ins for what a line of input cannot hold, from the private part of
-// Unicode; a paste keeps its lines and tabs by them.
+// Private-use characters represent the newlines and tabs of pasted text in the one-line input field.
 const (
 	standInLine = "\U0010F00A"
 	standInTab  = "\U0010F009"
@@ -165,28 +163,28 @@ func (s *screen) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 		s.text.resize(msg.Width, max(1, msg.Height-2))
 		s.input.SetWidth(max(1, msg.Width-len(s.input.Prompt)-1))
 	case saidMsg:
-		s.hear(msg)
+		s.receive(msg)
 		return s, s.leaveDone()
 	case settleMsg:
-		switch { // what was acked stays pending until its event comes, which has the seq
+		switch { // an acknowledged message stays pending until its event arrives with the seq
 		case msg.kept:
-			s.text.kept(msg.id)
+			s.text.markQueued(msg.id)
 		case msg.err != nil && !errors.Is(msg.err, client.ErrClosed):
-			s.text.failed(msg.id, cli.ErrorLine(msg.err))
+			s.text.markFailed(msg.id, cli.ErrorLine(msg.err))
 		}
 		return s, s.leaveDone()
 	case keptMsg:
-		s.text.wait(msg)
+		s.text.setQueued(msg)
 		return s, nil
 	case signalsMsg:
 		s.signals = client.Signals(msg)
 		return s, nil
 	case liveMsg:
-		s.hearLive(client.Live(msg))
+		s.showLive(client.Live(msg))
 		return s, nil
 	case renewedMsg:
 		s.text.said = nil
-		s.text.hear(&block{text: chatRenewed, style: styleOther})
+		s.text.add(&block{text: chatRenewed, style: styleOther})
 		return s, nil
 	case linkMsg:
 		s.link = msg.text
@@ -231,34 +229,33 @@ func (s *screen) edit(msg tea.Msg) (cmd tea.Cmd) {
 	return cmd
 }
 
-// leave ends the chat once nothing is on its way any more, or after quitWithin. Who
-// asks again goes at once.
+// leave quits once no send is outstanding, or after quitTimeout. A second call quits at once.
 func (s *screen) leave() tea.Cmd {
-	if s.leaving || s.text.onTheirWay() == 0 {
+	if s.leaving || s.text.outstanding() == 0 {
 		return tea.Quit
 	}
 	s.leaving = true
 	s.input.Reset()
-	return tea.Tick(quitWithin, func(time.Time) tea.Msg { return tea.Quit() })
+	return tea.Tick(quitTimeout, func(time.Time) tea.Msg { return tea.Quit() })
 }
 
-// leaveDone ends the chat if it was only waiting for what is here now.
+// leaveDone quits if the last outstanding send has completed after leave.
 func (s *screen) leaveDone() tea.Cmd {
-	if s.leaving && s.text.onTheirWay() == 0 {
+	if s.leaving && s.text.outstanding() == 0 {
 		return tea.Quit
 	}
 	return nil
 }
 
-// hear takes events in; own ones are no longer pending.
-func (s *screen) hear(events []client.Event) {
+// receive adds events to the transcript. The user's own messages stop being pending.
+func (s *screen) receive(events []client.Event) {
 	for _, e := range events {
-		s.text.hear(said(e))
-		s.text.arrived(e.ID)
+		s.text.add(eventBlock(e))
+		s.text.removePending(e.ID)
 	}
 }
 
-// paste puts a text into the input if the message stays one that can be sent.
+// paste inserts text into the input field if the message stays valid.
 func (s *screen) paste(text string) tea.Cmd {
 	s.note = ""
 	if n := len(fromInput.Replace(s.input.Value())) + len(text); n > wire.Content {
@@ -268,10 +265,10 @@ func (s *screen) paste(text string) tea.Cmd {
 	return s.edit(tea.PasteMsg{Content: toInput.Replace(text)})
 }
 
-// enter sends what was typed. What cannot be sent stays in the input.
+// enter sends the input. On failure the text stays in the input field.
 func (s *screen) enter() tea.Cmd {
 	line := fromInput.Replace(s.input.Value())
-	says := understand(line)
+	says := parseInput(line)
 	word, _, _ := strings.Cut(line, " ")
 	switch {
 	case strings.TrimSpace(line) == "":
@@ -282,7 +279,7 @@ func (s *screen) enter() tea.Cmd {
 		return nil
 	case word == "/help":
 		s.input.Reset()
-		s.text.hear(&block{text: chatHelp, style: styleOther})
+		s.text.add(&block{text: chatHelp, style: styleOther})
 		s.text.back = 0
 		return nil
 	case strings.HasPrefix(line, "//"):
@@ -292,7 +289,7 @@ func (s *screen) enter() tea.Cmd {
 		return nil
 	}
 	if s.live != nil && says.kind == client.KindMessage {
-		s.say(says.text)
+		s.sendLive(says.text)
 		return nil
 	}
 	if n := len(says.text); n > wire.Content {
@@ -309,7 +306,7 @@ func (s *screen) enter() tea.Cmd {
 	s.said++
 	s.input.Reset()
 	s.signal()
-	s.text.await(unsaid(m.ID, client.Event{Room: s.room, User: s.name, Kind: m.Kind, Content: m.Content}))
+	s.text.addPending(pendingBlock(m.ID, client.Event{Room: s.room, User: s.name, Kind: m.Kind, Content: m.Content}))
 	return nil
 }
 
@@ -320,13 +317,13 @@ func (s *screen) View() tea.View {
 		node, region := s.node()
 		status = fmt.Sprintf(" %s  %s at %s (%s)  %s", cli.Printable(s.room), cli.Printable(s.name), node, region, s.link)
 		if s.transport == client.WebSocket {
-			status += " over websocket" // the other way has no words: what others do needs the place
+			status += " over websocket" // QUIC is not named, to leave room for typing indicators
 		}
-		status += also(s.signals)
+		status += signalsText(s.signals)
 		if n := len(s.text.pending); n > 0 {
 			status += fmt.Sprintf("  %d pending", n)
 		}
-		if n := s.text.onTheirWay(); n > 0 && s.leaving {
+		if n := s.text.outstanding(); n > 0 && s.leaving {
 			status = fmt.Sprintf(" quitting when %s acknowledged; press Ctrl-C to quit now", cli.PluralIs(n, "message"))
 		}
 	}
@@ -337,12 +334,11 @@ func (s *screen) View() tea.View {
 	return v
 }
 
-// linkState turns what the client logs about its link into words for the
-// status line.
+// linkState is a log handler that turns the client's connection logs into status line text.
 type linkState struct {
 	mu   sync.Mutex
 	tell func(string) // nil = there is no screen yet
-	// early is told before there is a screen why there is no place.
+	// early receives the reason for a wait before the screen exists.
 	early func(why string)
 }
 
@@ -357,8 +353,8 @@ func (l *linkState) logger() *slog.Logger { return slog.New(l) }
 // Enabled implements slog.Handler.
 func (l *linkState) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelInfo }
 
-// Handle implements slog.Handler: "session" is a link that was made, all else
-// is about there being none.
+// Handle implements slog.Handler. The message "session" means connected, and all others mean
+// disconnected.
 func (l *linkState) Handle(_ context.Context, r slog.Record) error {
 	text, why := "connected", cli.WaitReason(r)
 	switch {

@@ -27,7 +27,7 @@ func press(s *screen, key rune) { s.Update(tea.KeyPressMsg{Code: key, Text: stri
 
 func TestLongMessagesCostNothingPerKey(t *testing.T) {
 	s, _ := newTestScreen()
-	for i := range chatKept {
+	for i := range maxScrollback {
 		s.Update(saidMsg{{Room: "lobby", Seq: uint64(i + 1), User: "bob", Kind: client.KindMessage, Content: strings.Repeat("words ", wire.Content/6)}})
 	}
 	began := time.Now()
@@ -142,7 +142,7 @@ func TestScreenShowsWhatIsKept(t *testing.T) {
 	s.Update(settleMsg{id: own.ID, kept: true})
 	s.Update(keptMsg{{ID: own.ID, User: "alice", Kind: client.KindMessage, Content: "one"}, {ID: "b", User: "bob", Kind: client.KindMessage, Content: "two"}})
 	view := s.View().Content
-	if strings.Count(view, "queued") != 2 || strings.Count(view, "one") != 1 || !strings.Contains(view, "bob: two") || s.text.onTheirWay() > 0 {
+	if strings.Count(view, "queued") != 2 || strings.Count(view, "one") != 1 || !strings.Contains(view, "bob: two") || s.text.outstanding() > 0 {
 		t.Errorf("the screen shows\n%s", view)
 	}
 	s.Update(keptMsg{})
@@ -155,9 +155,9 @@ func TestScreenShowsWhatIsKept(t *testing.T) {
 func TestTranscript(t *testing.T) {
 	tr := transcript{width: 20, height: 3}
 	for seq, text := range []string{"one", "two\nlines", "a text of more than one row"} {
-		tr.hear(said(client.Event{Seq: uint64(seq + 1), User: "bob", Kind: client.KindAction, Content: text}))
+		tr.add(eventBlock(client.Event{Seq: uint64(seq + 1), User: "bob", Kind: client.KindAction, Content: text}))
 	}
-	tr.await(unsaid("m", client.Event{User: "al", Kind: client.KindMessage, Content: "hi"}))
+	tr.addPending(pendingBlock("m", client.Event{User: "al", Kind: client.KindMessage, Content: "hi"}))
 	shows := func(want ...string) {
 		t.Helper()
 		for _, w := range want {
@@ -170,12 +170,12 @@ func TestTranscript(t *testing.T) {
 		}
 	}
 	shows("…", "al: hi")
-	tr.failed("m", "no")
+	tr.markFailed("m", "no")
 	shows("not sent")
-	tr.arrived("m")
+	tr.removePending("m")
 	tr.scroll(1000)
 	shows("one", "* bob two", "lines")
-	tr.hear(said(client.Event{Seq: 4, User: "bob", Kind: client.KindMessage, Content: "x"}))
+	tr.add(eventBlock(client.Event{Seq: 4, User: "bob", Kind: client.KindMessage, Content: "x"}))
 	shows("one")
 	tr.resize(80, 10)
 	shows("a text of more than one row", "one", "bob")

@@ -12,20 +12,20 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
-// newest keeps the newest of what is heard for who takes it from the channel, which holds
-// one. It does not block.
+// newest returns a callback that keeps only the newest value in a channel of capacity one. It
+// does not block.
 func newest[T any](heard chan T) func(T) {
 	return func(is T) {
 		select {
 		case <-heard:
 		default:
 		}
-		heard <- is // nobody else puts anything there
+		heard <- is // there is no other sender
 	}
 }
 
-// tell tells the screen of what is heard until ctx ends.
-func tell(ctx context.Context, p *tea.Program, heard <-chan client.Signals, kept <-chan []client.Event, lines <-chan client.Live) {
+// forwardSignals passes signals and queued messages to the screen until ctx ends.
+func forwardSignals(ctx context.Context, p *tea.Program, heard <-chan client.Signals, kept <-chan []client.Event, lines <-chan client.Live) {
 	for {
 		select {
 		case is := <-heard:
@@ -40,7 +40,7 @@ func tell(ctx context.Context, p *tea.Program, heard <-chan client.Signals, kept
 	}
 }
 
-// signal says whether the user types; commands are not for others.
+// signal updates the typing indicator. Slash commands do not count as typing.
 func (s *screen) signal() {
 	text := s.input.Value()
 	switch {
@@ -51,18 +51,18 @@ func (s *screen) signal() {
 	}
 }
 
-// typingShown bounds the names in “alice and bob are typing”.
-const typingShown = 2
+// maxTypingNames limits the names in “alice and bob are typing”.
+const maxTypingNames = 2
 
-// also is what the status line says of others in the room.
-func also(is client.Signals) (text string) {
+// signalsText returns the status line text about other users in the room.
+func signalsText(is client.Signals) (text string) {
 	if is.Unheard {
-		return "  " + unheard
+		return "  " + liveUnavailable
 	}
 	if is.Users > 1 {
 		text = fmt.Sprintf("  %d here", is.Users)
 	}
-	names := is.Typing[:min(len(is.Typing), typingShown)]
+	names := is.Typing[:min(len(is.Typing), maxTypingNames)]
 	shown := make([]string, len(names))
 	for i, name := range names {
 		shown[i] = cli.Printable(name)
@@ -84,17 +84,16 @@ func also(is client.Signals) (text string) {
 	}
 }
 
-// chatRenewed stands where a room was recovered with loss, or restored from a backup.
+// chatRenewed is shown after a room was recovered with data loss or restored from a backup.
 const chatRenewed = "The room was recovered or restored, so recent messages may be lost. Current history:"
 
-// hear tells the screen what is said, also where the room gets another epoch and is followed
-// anew.
-func hear(ctx context.Context, p *tea.Program, follow *client.Follow, again func(from uint64) (*client.Follow, error)) {
+// forwardEvents passes events to the screen, and subscribes again when the room's epoch changes.
+func forwardEvents(ctx context.Context, p *tea.Program, follow *client.Follow, again func(from uint64) (*client.Follow, error)) {
 	defer func() { follow.Close() }()
 	for {
 		events, err := follow.NextBatch(ctx, printBatch)
 		changed := (*client.EpochChanged)(nil)
-		if errors.As(err, &changed) { // what is on the screen may be no more
+		if errors.As(err, &changed) { // the messages on the screen may have been lost
 			p.Send(renewedMsg{})
 			var next *client.Follow
 			if next, err = again(changed.Head - min(changed.Head, chatHistory)); err == nil {

@@ -13,14 +13,14 @@ import (
 )
 
 const (
-	// chatKept bounds the messages that can be scrolled back to.
-	chatKept = 2000
-	// chatRows bounds the rows of the screen that one message takes.
-	chatRows = 10
-	// chatShown bounds the bytes of one message that are laid out: more than
-	// its rows hold on any screen.
-	chatShown = 8 << 10
-	// chatIndent is the width of the column of numbers.
+	// maxScrollback limits the messages in the transcript.
+	maxScrollback = 2000
+	// maxMessageRows limits the screen rows of one message.
+	maxMessageRows = 10
+	// maxMessageBytes limits the bytes of one message that are laid out. It exceeds what
+	// maxMessageRows can show.
+	maxMessageBytes = 8 << 10
+	// chatIndent is the width of the seq column.
 	chatIndent = 8
 )
 
@@ -32,25 +32,25 @@ var (
 	styleStatus  = lipgloss.NewStyle().Reverse(true)
 )
 
-// nameColors are for names; the same name always has the same.
+// nameColors are the colors for user names. A name always gets the same color.
 var nameColors = []string{"2", "3", "4", "5", "6", "9", "10", "11", "12", "13", "14"}
 
-// block is one message on the screen. It is laid out once for each width of
-// the screen: what a key changes must not cost what was said before.
+// block is one message on the screen. Its layout is cached for each width, so that the cost of a
+// key press does not grow with the history.
 type block struct {
-	id    string // client_msg_id of what is pending
+	id    string // client_msg_id of a pending message
 	label string // its seq
-	name  string // what of the text is a name to be coloured; "" = none
-	text  string // safe for a terminal, cut to chatShown
-	end   string // what follows the rows if the message is longer
+	name  string // the user name in text, to be colored; "" = none
+	text  string // safe for a terminal, cut to maxMessageBytes
+	end   string // shown after a truncated message
 	style lipgloss.Style
 	rows  []string
-	lost  bool // is pending for good: it was not sent
-	kept  bool // is on the disk of the node, which sends it once it can
+	lost  bool // the send failed
+	kept  bool // queued on the node's disk
 }
 
-// said is the block of an event.
-func said(e client.Event) *block {
+// eventBlock returns the block for an event.
+func eventBlock(e client.Event) *block {
 	b := newBlock(e, fmt.Sprintf("%6d", e.Seq))
 	if e.Kind == client.KindMessage {
 		b.name = cli.Printable(e.User)
@@ -60,23 +60,23 @@ func said(e client.Event) *block {
 	return b
 }
 
-// unsaid is the block of what was typed and has no seq yet.
-func unsaid(id string, e client.Event) *block {
+// pendingBlock returns the block for a typed message that has no seq yet.
+func pendingBlock(id string, e client.Event) *block {
 	b := newBlock(e, fmt.Sprintf("%6s", "…"))
 	b.id, b.style = id, stylePending
 	return b
 }
 
-// keep marks what the node has on its disk.
-func (b *block) keep() {
+// markQueued marks the message as queued on the node's disk.
+func (b *block) markQueued() {
 	b.kept, b.label = true, fmt.Sprintf("%6s", "queued")
 }
 
 func newBlock(e client.Event, label string) *block {
 	content := cli.EventText(e)
 	b := &block{label: label, end: fmt.Sprintf("… %s in total; see edge-node export %s", cli.FormatSize(len(content)), cli.Printable(e.Room))}
-	if len(content) > chatShown {
-		at := chatShown
+	if len(content) > maxMessageBytes {
+		at := maxMessageBytes
 		for !utf8.RuneStart(content[at]) {
 			at--
 		}
@@ -90,11 +90,11 @@ func newBlock(e client.Event, label string) *block {
 	return b
 }
 
-// layout makes the rows of a block for a width.
+// layout computes a block's rows for a width.
 func (b *block) layout(width int) {
 	rows := strings.Split(lipgloss.Wrap(b.text, max(1, width-chatIndent), ""), "\n")
-	if len(rows) > chatRows {
-		rows = append(rows[:chatRows-1:chatRows-1], b.end)
+	if len(rows) > maxMessageRows {
+		rows = append(rows[:maxMessageRows-1:maxMessageRows-1], b.end)
 	}
 	b.rows = make([]string, len(rows))
 	for i, row := range rows {
@@ -119,17 +119,16 @@ func nameStyle(name string) lipgloss.Style {
 	return lipgloss.NewStyle().Foreground(color).Bold(true)
 }
 
-// transcript is what was said, and what is pending below it, as far as it
-// fits the screen.
+// transcript holds the room's messages, followed by the pending ones.
 type transcript struct {
 	width, height int
 	said          []*block
-	waiting       []*block // what others have said, and the node could not commit yet
+	waiting       []*block // messages of others that are queued at the node
 	pending       []*block
-	back          int // rows that were scrolled up from the end
+	back          int // rows scrolled up from the end
 }
 
-// resize lays everything out anew.
+// resize recomputes the layout.
 func (t *transcript) resize(width, height int) {
 	t.height = height
 	if width != t.width {
@@ -141,11 +140,11 @@ func (t *transcript) resize(width, height int) {
 	t.scroll(0)
 }
 
-// hear adds what was said. Who has scrolled up goes on seeing the same.
-func (t *transcript) hear(b *block) {
+// add appends a message. If the user has scrolled up, the view stays in place.
+func (t *transcript) add(b *block) {
 	b.layout(t.width)
 	t.said = append(t.said, b)
-	if over := len(t.said) - chatKept; over > 0 {
+	if over := len(t.said) - maxScrollback; over > 0 {
 		clear(t.said[:over])
 		t.said = t.said[over:]
 	}
@@ -154,21 +153,21 @@ func (t *transcript) hear(b *block) {
 	}
 }
 
-// await adds what is pending, and shows it.
-func (t *transcript) await(b *block) {
+// addPending appends a pending message and scrolls to it.
+func (t *transcript) addPending(b *block) {
 	b.layout(t.width)
 	t.pending = append(t.pending, b)
 	t.back = 0
 }
 
-// arrived takes out what is no longer pending.
-func (t *transcript) arrived(id string) {
+// removePending removes a pending message.
+func (t *transcript) removePending(id string) {
 	is := func(b *block) bool { return b.id == id }
 	t.pending, t.waiting = slices.DeleteFunc(t.pending, is), slices.DeleteFunc(t.waiting, is)
 }
 
-// failed marks what was not sent.
-func (t *transcript) failed(id string, why string) {
+// markFailed marks a pending message as failed.
+func (t *transcript) markFailed(id string, why string) {
 	for _, b := range t.pending {
 		if b.id == id {
 			b.text, b.style, b.lost = "(not sent: "+why+") "+b.text, styleFailed, true
@@ -177,23 +176,23 @@ func (t *transcript) failed(id string, why string) {
 	}
 }
 
-// kept marks what is pending and safe at the node.
-func (t *transcript) kept(id string) {
+// markQueued marks a pending message as queued at the node.
+func (t *transcript) markQueued(id string) {
 	for _, b := range t.pending {
 		if b.id == id {
-			b.keep()
+			b.markQueued()
 			b.layout(t.width)
 		}
 	}
 }
 
-// wait shows what the node keeps, of others and of this user elsewhere.
-func (t *transcript) wait(events []client.Event) {
+// setQueued shows the node's queued messages from other users and other devices.
+func (t *transcript) setQueued(events []client.Event) {
 	t.waiting = nil
 	for _, e := range events {
 		if !slices.ContainsFunc(t.pending, func(b *block) bool { return b.id == e.ID }) {
-			b := unsaid(e.ID, e)
-			b.keep()
+			b := pendingBlock(e.ID, e)
+			b.markQueued()
 			b.layout(t.width)
 			t.waiting = append(t.waiting, b)
 		}
@@ -201,8 +200,8 @@ func (t *transcript) wait(events []client.Event) {
 	t.scroll(0)
 }
 
-// onTheirWay counts what is pending and is worth waiting for.
-func (t *transcript) onTheirWay() (n int) {
+// outstanding counts the pending messages that are worth waiting for.
+func (t *transcript) outstanding() (n int) {
 	for _, b := range t.pending {
 		if !b.lost && !b.kept {
 			n++
@@ -211,8 +210,8 @@ func (t *transcript) onTheirWay() (n int) {
 	return n
 }
 
-// unsafe counts what is pending and may be lost if the user goes.
-func (t *transcript) unsafe() (n int) {
+// atRisk counts the pending messages that may be lost if the user quits.
+func (t *transcript) atRisk() (n int) {
 	for _, b := range t.pending {
 		if !b.kept {
 			n++
@@ -221,7 +220,7 @@ func (t *transcript) unsafe() (n int) {
 	return n
 }
 
-// scroll moves up by some rows, down if they are negative, as far as there are any.
+// scroll scrolls up, or down if rows is negative.
 func (t *transcript) scroll(rows int) {
 	all := 0
 	for _, b := range t.said {

@@ -27,7 +27,7 @@ func TestReadLine(t *testing.T) {
 }
 
 func TestUnderstand(t *testing.T) {
-	for line, want := range map[string]utterance{
+	for line, want := range map[string]chatInput{
 		"hi":             {kind: client.KindMessage, text: "hi"},
 		"/me waves":      {kind: client.KindAction, text: "waves"},
 		"/join":          {kind: client.KindJoin},
@@ -35,7 +35,7 @@ func TestUnderstand(t *testing.T) {
 		"/quit":          {quit: true},
 		"/mean":          {kind: client.KindMessage, text: "/mean", unknown: true},
 	} {
-		if got := understand(line); got != want {
+		if got := parseInput(line); got != want {
 			t.Errorf("%q: %+v, want %+v", line, got, want)
 		}
 	}

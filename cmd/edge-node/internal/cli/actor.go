@@ -7,7 +7,7 @@ import (
 	"github.com/starling-im/starling/edge"
 )
 
-// ServerUser is who acts where no user is named.
+// ServerUser is the user name of the app's server, which acts when --as is not set.
 const ServerUser = "server"
 
 // AddActorFlags adds the flags of a command that acts for a user, or for the app.

@@ -15,7 +15,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 )
 
-// ProgramName is how the user called this program, if it can be called so.
+// ProgramName returns the command with which the user can run this program again.
 func ProgramName() string {
 	if strings.Contains(os.Args[0], "go-build") {
 		return "go run ./cmd/edge-node"
@@ -29,17 +29,17 @@ const (
 	DevApp     = "demo"
 )
 
-// IsCanceled reports whether a context ended because somebody asked for it.
+// IsCanceled reports whether err is caused by a canceled context.
 func IsCanceled(err error) bool { return errors.Is(err, context.Canceled) }
 
-// ReadyPoll is the pause between two looks at a mesh that starts.
+// ReadyPoll is the polling interval while a cluster starts.
 const ReadyPoll = 20 * time.Millisecond
 
-// App is what all commands share: their surroundings and the flags of root.
+// App holds the standard streams and the global flags.
 type App struct {
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
-	Started        bool // flags and arguments were fine
+	Started        bool // the flags and arguments are valid
 	waits          sync.Once
 
 	Home        string
@@ -59,7 +59,7 @@ const (
 	GroupMesh  = "mesh"
 )
 
-// Must is for what only a mistake in this program can break.
+// Must panics on an error that only a bug in this program can cause.
 func Must(err error) {
 	if err != nil {
 		panic("edge-node: " + err.Error())
@@ -86,7 +86,7 @@ func (a *App) Level() (slog.Level, error) {
 	return l, nil
 }
 
-// StartProfile profiles the command, if that is asked for.
+// StartProfile starts a CPU profile if --cpu-profile is set.
 func (a *App) StartProfile() error {
 	if a.Profile == "" {
 		return nil

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// RequireArgs is for commands that take these arguments.
+// RequireArgs accepts exactly the named arguments. It checks that GROUP is a number.
 func RequireArgs(what ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) < len(what) {
@@ -26,14 +26,13 @@ func RequireArgs(what ...string) cobra.PositionalArgs {
 	}
 }
 
-// GroupArg converts a GROUP argument that needs has already validated.
+// GroupArg converts a GROUP argument that RequireArgs has validated.
 func GroupArg(text string) uint32 {
 	group, _ := strconv.ParseUint(text, 10, 32)
 	return uint32(group)
 }
 
-// NoSubcommand is for commands that only have others below them: what was written
-// is none of these.
+// NoSubcommand rejects any argument as an unknown subcommand.
 func NoSubcommand(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
 		return UnknownCommand(cmd, args[0])
@@ -57,8 +56,7 @@ func atMost(cmd *cobra.Command, args []string, n int) error {
 	return nil
 }
 
-// CompleteFile completes the one argument of a command with files of these
-// endings.
+// CompleteFile completes the first argument with files that have one of the extensions.
 func CompleteFile(endings ...string) cobra.CompletionFunc {
 	return func(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 		if len(args) > 0 {
@@ -68,7 +66,7 @@ func CompleteFile(endings ...string) cobra.CompletionFunc {
 	}
 }
 
-// IsAddr reports whether a text is host:port of one port, at which a node can be reached.
+// IsAddr reports whether text is a host:port with a nonzero port.
 func IsAddr(text string) bool {
 	_, port, err := net.SplitHostPort(text)
 	if err != nil {

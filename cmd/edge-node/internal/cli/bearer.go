@@ -9,15 +9,14 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// bearer is what a token says of itself. Nothing of it is proved here; it
-// serves to tell the user at once what the mesh would refuse.
+// bearer holds the unverified claims of a token. They serve only to report problems early.
 type bearer struct {
 	App     string  `json:"app"`
 	User    string  `json:"sub"`
 	Expires float64 `json:"exp"` // Unix time in seconds; 0 = unknown
 }
 
-// ReadToken returns what a token says; nothing if it cannot be read.
+// ReadToken decodes a token's claims without verifying them. A malformed token has no claims.
 func ReadToken(token string) (b bearer) {
 	if parts := strings.Split(token, "."); len(parts) == 3 {
 		if text, err := base64.RawURLEncoding.DecodeString(parts[1]); err == nil {
@@ -27,8 +26,8 @@ func ReadToken(token string) (b bearer) {
 	return b
 }
 
-// Check returns why a token cannot serve: it has expired, or it is of another
-// user or app than was asked for. "" asks for none.
+// Check returns an error if the token has expired or is for another user or app. An empty user
+// or app matches any.
 func (b bearer) Check(user, app string, now time.Time) error {
 	expires := time.Unix(int64(b.Expires), 0)
 	switch {

@@ -5,7 +5,7 @@ import (
 	"runtime/debug"
 )
 
-// build says what this binary was made of.
+// build describes this binary.
 type build struct {
 	Version  string `json:"version"`
 	Revision string `json:"revision,omitempty"`

@@ -8,10 +8,10 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// CompletionTimeout is how long a shell waits for the mesh to complete an argument.
+// CompletionTimeout limits the cluster queries of shell completion.
 const CompletionTimeout = time.Second
 
-// CompleteNodes completes the one argument of a command about a node.
+// CompleteNodes completes the first argument with node IDs.
 func (a *App) CompleteNodes(_ *cobra.Command, args []string, _ string) (ids []string, _ cobra.ShellCompDirective) {
 	const never = cobra.ShellCompDirectiveNoFileComp
 	if len(args) > 0 {
@@ -30,13 +30,12 @@ func (a *App) CompleteNodes(_ *cobra.Command, args []string, _ string) (ids []st
 	return ids, never
 }
 
-// CompleteRegion completes the value of a flag with the regions that there are.
+// CompleteRegion completes a flag with the cluster's regions.
 func (a *App) CompleteRegion(cmd *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
 	return a.CompletePlaces(1)(cmd, nil, typed)
 }
 
-// CompletePlaces completes up to so many arguments with nodes and regions, if the
-// mesh answers at once.
+// CompletePlaces completes up to most arguments with regions, and with nodes if most exceeds 1.
 func (a *App) CompletePlaces(most int) cobra.CompletionFunc {
 	return func(_ *cobra.Command, args []string, _ string) (words []string, _ cobra.ShellCompDirective) {
 		const never = cobra.ShellCompDirectiveNoFileComp
@@ -62,8 +61,7 @@ func (a *App) CompletePlaces(most int) cobra.CompletionFunc {
 	}
 }
 
-// CompleteRoom completes the name of a room, if the mesh answers soon: its groups may be
-// on the other side of the world, and the first node not there.
+// CompleteRoom completes a room name. Its timeout is longer, because the query reaches all regions.
 func (a *App) CompleteRoom(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 	const patience = 2 * time.Second
 	if len(args) > 0 {

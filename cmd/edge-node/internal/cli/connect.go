@@ -19,13 +19,13 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// dialWithin bounds the wait for the first node that answers.
-const dialWithin = 10 * time.Second
+// dialTimeout limits the wait for the first connection.
+const dialTimeout = 10 * time.Second
 
-// ErrNoAnswer is that no node has let a command in, and why is not known.
+// ErrNoAnswer means that no node responded before the timeout.
 var ErrNoAnswer = errors.New("no response")
 
-// UserFlags are who a command speaks as, from the flags that such commands share.
+// UserFlags identify the user and the app for which a command acts.
 type UserFlags struct {
 	App    string
 	Name   string
@@ -33,7 +33,7 @@ type UserFlags struct {
 	Region string
 }
 
-// AddFlags adds the flags of a command that speaks as a user of an app.
+// AddFlags adds --app, --token and --region.
 func (u *UserFlags) AddFlags(a *App, cmd *cobra.Command) {
 	cmd.Flags().StringVar(&u.App, "app", "", "app to use (default: the context's app)")
 	cmd.Flags().Var((*tokenFlag)(&u.Token), "token", "use this token instead of creating one with the context's key")
@@ -42,8 +42,8 @@ func (u *UserFlags) AddFlags(a *App, cmd *cobra.Command) {
 	Must(cmd.RegisterFlagCompletionFunc("app", a.CompleteFromContext(AppsOf)))
 }
 
-// tokenFlag is a token. An empty one is that of a variable which is not set, and would have a
-// command speak with the rights of the app's server.
+// tokenFlag rejects an empty token. Otherwise an unset shell variable would give the command the
+// permissions of the app's server.
 type tokenFlag string
 
 func (t *tokenFlag) String() string { return string(*t) }
@@ -58,10 +58,10 @@ func (t *tokenFlag) Set(text string) error {
 	return nil
 }
 
-// AppsOf are the apps that a context has keys of.
+// AppsOf returns the apps for which a context has keys.
 func AppsOf(mesh *home.Context) []string { return slices.Sorted(maps.Keys(mesh.Keys)) }
 
-// CompleteFromContext completes a flag with what the context knows.
+// CompleteFromContext completes a flag with names from the context.
 func (a *App) CompleteFromContext(names func(*home.Context) []string) cobra.CompletionFunc {
 	return func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 		mesh, err := home.Load(a.HomeOrDefault(), a.Context)
@@ -72,16 +72,16 @@ func (a *App) CompleteFromContext(names func(*home.Context) []string) cobra.Comp
 	}
 }
 
-// LoadContext loads the context of a command.
+// LoadContext loads the context that --data or --context selects.
 func (a *App) LoadContext() (*home.Context, error) {
 	if a.Data != "" {
-		return localMesh(a.Data)
+		return loadLocalContext(a.Data)
 	}
 	return home.Load(a.Home, a.Context)
 }
 
-// LoadContextFor loads the context of a command that speaks as a user. The keys of apps that have come since it was
-// written are with the mesh, which tells them to operators.
+// LoadContextFor loads the context for a command that acts as a user. If the context lacks the
+// app's key, it fetches the key from the cluster as an operator.
 func (a *App) LoadContextFor(ctx context.Context, u *UserFlags) (*home.Context, error) {
 	mesh, err := a.LoadContext()
 	if err != nil || u.Token != "" {
@@ -90,7 +90,7 @@ func (a *App) LoadContextFor(ctx context.Context, u *UserFlags) (*home.Context, 
 	name := u.AppOf(mesh)
 	_, known := mesh.Keys[name]
 	if _, operates := mesh.Keys[directory.SystemApp]; known || !operates || name == "" {
-		return mesh, nil // what is missing is said by mint
+		return mesh, nil // TokenSource reports a missing key
 	}
 	is, err := a.FindApp(ctx, name)
 	if err != nil {
@@ -103,7 +103,7 @@ func (a *App) LoadContextFor(ctx context.Context, u *UserFlags) (*home.Context, 
 	return mesh, nil
 }
 
-// AppOf is the app to work in.
+// AppOf returns the app of --app, or else the context's app.
 func (u *UserFlags) AppOf(mesh *home.Context) string {
 	if u.App != "" {
 		return u.App
@@ -111,7 +111,7 @@ func (u *UserFlags) AppOf(mesh *home.Context) string {
 	return mesh.App
 }
 
-// TokenSource returns what makes tokens of an app for each new connection.
+// TokenSource returns a function that signs a new token for each connection.
 func TokenSource(mesh *home.Context, app string, claims edge.Claims) (func(context.Context) (string, error), error) {
 	k, ok := mesh.Keys[app]
 	if !ok {
@@ -124,7 +124,7 @@ func TokenSource(mesh *home.Context, app string, claims edge.Claims) (func(conte
 	}, nil
 }
 
-// Tokens returns what gives the command its tokens.
+// Tokens returns the command's token source: --token, or else the context's key.
 func (u *UserFlags) Tokens(mesh *home.Context, claims edge.Claims) (func(context.Context) (string, error), error) {
 	if u.Token != "" {
 		if err := ReadToken(u.Token).Check("", u.App, time.Now()); err != nil {
@@ -139,13 +139,13 @@ func (u *UserFlags) Tokens(mesh *home.Context, claims edge.Claims) (func(context
 	return tokens, nil
 }
 
-// DialOptions is what a client needs to know beside the mesh.
+// DialOptions configure App.Dial.
 type DialOptions struct {
 	Addrs    []string
 	Token    func(context.Context) (string, error)
 	InFlight int
 	Log      *slog.Logger
-	Timeout  time.Duration // default dialWithin
+	Timeout  time.Duration // default dialTimeout
 	// FailFast ends the wait as soon as every address has refused the connection.
 	FailFast bool
 	maxFrame int // default wire.ClientFrame
@@ -158,10 +158,10 @@ func (a *App) Dial(ctx context.Context, mesh *home.Context, with DialOptions) (*
 		return nil, err
 	}
 	if with.Timeout == 0 {
-		with.Timeout = dialWithin
+		with.Timeout = dialTimeout
 	}
 	if with.Log == nil {
-		with.Log = slog.New(waitTeller{a.Logger().Handler(), a.ReportWait})
+		with.Log = slog.New(waitHandler{a.Logger().Handler(), a.ReportWait})
 	}
 	late := fmt.Errorf("%w within %v", ErrNoAnswer, with.Timeout)
 	ctx, cancel := context.WithTimeoutCause(ctx, with.Timeout, late)
@@ -175,7 +175,7 @@ func (a *App) Dial(ctx context.Context, mesh *home.Context, with DialOptions) (*
 		return nil, a.refusedError(mesh, with.Addrs)
 	}
 	if errors.Is(err, late) {
-		return nil, a.notLetIn(mesh, with, late, err)
+		return nil, a.timeoutError(mesh, with, late, err)
 	}
 	return c, err
 }
@@ -189,8 +189,8 @@ func (a *App) refusedError(mesh *home.Context, addrs []string) error {
 	return fmt.Errorf("connection refused at %s: check that the cluster of context %q is running%s", strings.Join(addrs, ", "), mesh.Name, hint)
 }
 
-// notLetIn says why no node has let a client in: what they said, or else what may be.
-func (a *App) notLetIn(mesh *home.Context, with DialOptions, late, err error) error {
+// timeoutError explains a connection timeout with a node's refusal, or else with likely causes.
+func (a *App) timeoutError(mesh *home.Context, with DialOptions, late, err error) error {
 	at := strings.Join(with.Addrs, ", ")
 	var said *wire.Error
 	if errors.As(err, &said) {
@@ -203,7 +203,8 @@ func (a *App) notLetIn(mesh *home.Context, with DialOptions, late, err error) er
 	return fmt.Errorf("cannot connect to %s: %w: is the cluster of context %q running?%s", at, late, mesh.Name, hint)
 }
 
-// UserConnection is how to connect as a user, to a region's nodes first.
+// UserConnection returns the context and the options for connecting as a user. The nodes of
+// --region come first.
 func (a *App) UserConnection(ctx context.Context, u *UserFlags, claims edge.Claims) (*home.Context, DialOptions, error) {
 	mesh, err := a.LoadContextFor(ctx, u)
 	if err != nil {
@@ -226,7 +227,7 @@ func (a *App) DialUser(ctx context.Context, u *UserFlags, claims edge.Claims) (*
 	return a.Dial(ctx, mesh, with)
 }
 
-// OperatorClaims are the claims of who looks at the mesh itself.
+// OperatorClaims are the token claims of a cluster operator.
 var OperatorClaims = edge.Claims{User: "operator", Role: edge.Operator}
 
 // DialOperator connects as an operator, to any node of the context's mesh.
@@ -246,7 +247,7 @@ func (a *App) DialOperator(ctx context.Context) (*client.Client, error) {
 	return a.Dial(ctx, mesh, DialOptions{Addrs: addrs, Token: token, FailFast: true, maxFrame: wire.BulkFrame})
 }
 
-// SlowAfter is how long nothing may be acked before chat says that it waits.
+// SlowAfter is how long a message may be unacknowledged before a command reports the delay.
 const SlowAfter = 2 * time.Second
 
 // Limits of the commands that send a file of messages.

@@ -9,7 +9,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A UsageError says that the command was called wrongly.
+// A UsageError reports invalid arguments or flags. The exit status is 2.
 type UsageError struct{ Problem string }
 
 func (e *UsageError) Error() string { return e.Problem }
@@ -17,14 +17,14 @@ func (e *UsageError) Error() string { return e.Problem }
 // Usagef formats a [UsageError].
 func Usagef(format string, args ...any) error { return &UsageError{fmt.Sprintf(format, args...)} }
 
-// ErrorLine is an error as it is shown, with what to do about it if that is known.
+// ErrorLine formats an error as one line, with a hint if one is known.
 func ErrorLine(err error) string {
 	text := joinLines(err.Error())
 	switch {
 	case errors.Is(err, client.ErrTokenExpired):
 		var said *wire.Error
 		if errors.As(err, &said) && said.Code == wire.CodeTokenExpired {
-			text = said.Error() // every node says the same
+			text = said.Error() // all nodes return the same error
 		}
 		text += ` (create a new token with "edge-node token")`
 	case wire.Code(err) == wire.CodeRegion:
@@ -38,7 +38,7 @@ func ErrorLine(err error) string {
 	return text
 }
 
-// joinLines makes one line of several.
+// joinLines joins the lines of text into one.
 func joinLines(text string) string {
 	var b strings.Builder
 	for line := range strings.Lines(text) {

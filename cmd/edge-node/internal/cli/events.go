@@ -12,7 +12,7 @@ import (
 	"github.com/starling-im/starling/client"
 )
 
-// ExportedEvent is an event as a line of JSON.
+// ExportedEvent is the JSON form of an event.
 type ExportedEvent struct {
 	Room string `json:"room"`
 	Seq  uint64 `json:"seq"`
@@ -23,7 +23,7 @@ type ExportedEvent struct {
 	TS   int64  `json:"ts"`
 	ID   string `json:"client_msg_id"`
 	Msg  string `json:"msg_id"`
-	// Access is what kind of room it is, where it begins; Gone says that the text was taken back.
+	// Access is the room's type, set on its first event. Gone means that the text was deleted.
 	Access string `json:"access,omitempty"`
 	Gone   bool   `json:"gone,omitempty"`
 
@@ -31,7 +31,7 @@ type ExportedEvent struct {
 	Fold   *exportedFold   `json:"fold,omitempty"`
 }
 
-// exportedDetail is what an event says besides its text, in the words of the protocol.
+// exportedDetail is the JSON form of an event's metadata, with the protocol's field names.
 type exportedDetail struct {
 	Target   uint64   `json:"target_seq,omitempty"`
 	Upto     uint64   `json:"upto_seq,omitempty"`
@@ -76,7 +76,7 @@ func exportDetail(d *client.Detail) *exportedDetail {
 	return is
 }
 
-// exportedFold is what has become of a message.
+// exportedFold is the JSON form of a message's current state.
 type exportedFold struct {
 	Versions  int            `json:"versions,omitempty"`
 	Recalled  uint64         `json:"recalled_by,omitempty"`
@@ -100,7 +100,7 @@ func exportFold(f *client.Fold) *exportedFold {
 	return is
 }
 
-// EventWriter writes events, a line each, for programs or people.
+// EventWriter returns a function that writes one event per line, as text or as JSON.
 func (a *App) EventWriter(w io.Writer) func(client.Event) error {
 	if a.JSON {
 		return RoomWriter(w, "")
@@ -111,7 +111,7 @@ func (a *App) EventWriter(w io.Writer) func(client.Event) error {
 	}
 }
 
-// RoomWriter writes events as JSON, the first of a room with what kind of room it is.
+// RoomWriter returns a function that writes events as JSON. A room's first event includes access.
 func RoomWriter(w io.Writer, access string) func(client.Event) error {
 	lines := json.NewEncoder(w)
 	lines.SetEscapeHTML(false)
@@ -127,7 +127,7 @@ func RoomWriter(w io.Writer, access string) func(client.Event) error {
 	}
 }
 
-// AccessOf returns what kind of room it is, "" of one that comes to be by itself.
+// AccessOf returns a room's type, or "" for a room that was created implicitly.
 func AccessOf(ctx context.Context, c *client.Client, room string) string {
 	is, err := admin.ShowRoom.Call(ctx, c, admin.ShowRoomArgs{Room: room})
 	if err != nil || is.Access == client.AccessDirect.String() || is.Access == client.AccessInbox.String() {
@@ -136,12 +136,12 @@ func AccessOf(ctx context.Context, c *client.Client, room string) string {
 	return is.Access
 }
 
-// EventLine says what an event is in one line, safe for any terminal.
+// EventLine formats an event as one line that is safe to print on a terminal.
 func EventLine(e client.Event) string {
-	return DescribeEvent(e, Printable(EventText(e))) + became(e.Fold)
+	return DescribeEvent(e, Printable(EventText(e))) + describeState(e.Fold)
 }
 
-// EventText is what an event says to people: a file has a name, and the id by which they get it.
+// EventText returns an event's text. For a file, that is its name, size and ID.
 func EventText(e client.Event) string {
 	var f client.File
 	if e.Type != client.TypeFile || json.Unmarshal([]byte(e.Content), &f) != nil {
@@ -150,7 +150,7 @@ func EventText(e client.Event) string {
 	return fmt.Sprintf("[file %s, %s, %s]", f.Name, FormatSize(int(f.Size)), f.ID)
 }
 
-// DescribeEvent says what an event is, with this for its content.
+// DescribeEvent describes an event, with text as its content.
 func DescribeEvent(e client.Event, text string) string {
 	who := Printable(e.User)
 	switch e.Kind {
@@ -165,11 +165,11 @@ func DescribeEvent(e client.Event, text string) string {
 	case client.KindCreate:
 		return "* " + who + " created the room"
 	}
-	return "* " + who + " " + deed(e, text)
+	return "* " + who + " " + describeAction(e, text)
 }
 
-// deed says what somebody did to messages, others or the room.
-func deed(e client.Event, text string) string {
+// describeAction describes an action on a message, a member or the room.
+func describeAction(e client.Event, text string) string {
 	d := e.Detail
 	if d == nil {
 		return e.Kind.String() + inBrackets(text)
@@ -226,7 +226,7 @@ func inBrackets(text string) string {
 	return " (" + text + ")"
 }
 
-// ExportedConversation is a conversation as JSON, in the words of the protocol.
+// ExportedConversation is the JSON form of a conversation, with the protocol's field names.
 type ExportedConversation struct {
 	Room      string   `json:"room"`
 	Access    string   `json:"access,omitempty"`
@@ -246,7 +246,7 @@ type ExportedConversation struct {
 	Archived  bool     `json:"archived,omitempty"`
 	Muted     int64    `json:"muted_until_ms,omitempty"`
 	Hidden    []uint64 `json:"hidden,omitempty"`
-	Later     int64    `json:"sent_at_ms,omitempty"` // of a message that waits: then it is no conversation
+	Later     int64    `json:"sent_at_ms,omitempty"` // set only for a scheduled message
 }
 
 // ExportConversation converts a conversation to its JSON form.
@@ -274,8 +274,8 @@ func ExportConversation(c *client.Conversation) *ExportedConversation {
 	return is
 }
 
-// became says in one line what has become of a message.
-func became(f *client.Fold) string {
+// describeState describes the current state of a message in one line.
+func describeState(f *client.Fold) string {
 	if f == nil {
 		return ""
 	}

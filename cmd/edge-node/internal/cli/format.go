@@ -7,7 +7,7 @@ import (
 	"unicode"
 )
 
-// FormatAgo is a time span in its largest unit.
+// FormatAgo formats a duration in its largest unit.
 func FormatAgo(d time.Duration) string {
 	switch {
 	case d >= 48*time.Hour:
@@ -20,7 +20,7 @@ func FormatAgo(d time.Duration) string {
 	return fmt.Sprintf("%d s", d/time.Second)
 }
 
-// FormatBytes is a size as people read it.
+// FormatBytes formats a size with a unit.
 func FormatBytes(n int64) string {
 	size, units := float64(n), "KMGT"
 	if n < 1024 {
@@ -32,7 +32,7 @@ func FormatBytes(n int64) string {
 	return fmt.Sprintf("%.1f %ciB", size, units[0])
 }
 
-// FormatSize is a number of bytes in words.
+// FormatSize formats a size in bytes or KB.
 func FormatSize(n int) string {
 	if n < 1<<10 {
 		return fmt.Sprintf("%d bytes", n)
@@ -40,7 +40,7 @@ func FormatSize(n int) string {
 	return fmt.Sprintf("%d KB", n>>10)
 }
 
-// Printable takes out of a text what would steer a terminal.
+// Printable replaces the control characters in text, so that it is safe to print on a terminal.
 func Printable(text string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
@@ -53,7 +53,7 @@ func Printable(text string) string {
 	}, text)
 }
 
-// FormatMillis shows a time that may not be known.
+// FormatMillis formats a duration in milliseconds that may be unknown.
 func FormatMillis(ms float64) string {
 	if ms == 0 {
 		return "-"
@@ -61,7 +61,7 @@ func FormatMillis(ms float64) string {
 	return fmt.Sprintf("%.1f ms", ms)
 }
 
-// PluralIs is a number of things in words, of which something is to be said.
+// PluralIs is Plural followed by "is" or "are".
 func PluralIs(n int, thing string) string {
 	if n == 1 {
 		return Plural(n, thing) + " is"
@@ -69,7 +69,7 @@ func PluralIs(n int, thing string) string {
 	return Plural(n, thing) + " are"
 }
 
-// Plural is a number of things in words.
+// Plural formats a count with its noun, such as "1 node" or "3 nodes".
 func Plural(n int, thing string) string {
 	if n == 1 {
 		return "1 " + thing

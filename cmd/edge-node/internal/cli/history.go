@@ -9,12 +9,11 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// exportWithin is how long an export waits for a page, such as while a room's
-// group elects a leader.
-const exportWithin = 30 * time.Second
+// pageTimeout limits the wait for one page. It allows for a leader election.
+const pageTimeout = 30 * time.Second
 
-// ExportRoom reads a room up to the head that a quorum of its group knows when the
-// first page is read, and returns how many events that were.
+// ExportRoom passes a room's events to write, up to the head that was committed when it started.
+// It returns the number of events.
 func ExportRoom(ctx context.Context, c *client.Client, room string, write func(client.Event) error) (uint64, error) {
 	page, err := readPage(ctx, c, room, 0, client.Linearizable())
 	if err != nil {
@@ -54,7 +53,7 @@ func ExportRoom(ctx context.Context, c *client.Client, room string, write func(c
 }
 
 func readPage(ctx context.Context, c *client.Client, room string, after uint64, options ...client.HistoryOption) (client.Page, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, exportWithin, fmt.Errorf("no response within %v", exportWithin))
+	ctx, cancel := context.WithTimeoutCause(ctx, pageTimeout, fmt.Errorf("no response within %v", pageTimeout))
 	defer cancel()
 	page, err := c.History(ctx, room, after, wire.PageEvents, options...)
 	if err != nil {

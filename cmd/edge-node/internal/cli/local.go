@@ -19,12 +19,11 @@ import (
 	"github.com/starling-im/starling/directory"
 )
 
-// LocalTimeout bounds the wait for a node on this machine.
+// LocalTimeout limits the wait for a local node's admin socket.
 const LocalTimeout = 5 * time.Second
 
-// localMesh asks the node whose data is in dir where the mesh is and how to work in
-// it, as a context says it of a mesh that dev made.
-func localMesh(dir string) (*home.Context, error) {
+// loadLocalContext builds a context by querying the node whose data folder is dir.
+func loadLocalContext(dir string) (*home.Context, error) {
 	c := AdminClient(dir, LocalTimeout)
 	l, err := askLocal(c)
 	for late := time.Now().Add(LocalTimeout); errors.Is(err, errNotReady) && time.Now().Before(late); {
@@ -40,8 +39,8 @@ func localMesh(dir string) (*home.Context, error) {
 	return localContext(dir, l), nil
 }
 
-// AdminClient speaks to the node whose data is in dir, whatever the host of an address;
-// within bounds each question, 0 does not.
+// AdminClient returns an HTTP client for the admin socket in dir. It ignores the host in URLs.
+// The timeout applies to each request; 0 means none.
 func AdminClient(dir string, within time.Duration) *http.Client {
 	path := filepath.Join(dir, starling.AdminSocket)
 	return &http.Client{Timeout: within, Transport: &http.Transport{
@@ -51,12 +50,12 @@ func AdminClient(dir string, within time.Duration) *http.Client {
 	}}
 }
 
-// NoNodeError is the error where no node answers at the socket in dir.
+// NoNodeError reports that no node responds on the admin socket in dir.
 func NoNodeError(dir string, err error) error {
 	return fmt.Errorf(`no node is running in %s: start it with "edge-node run --data %s" (%w)`, dir, dir, errors.Unwrap(err))
 }
 
-// errNotReady is of a node that has just been started.
+// errNotReady means that the node has not loaded the directory yet.
 var errNotReady = errors.New("the node is starting")
 
 func askLocal(c *http.Client) (l starling.Local, err error) {
@@ -71,14 +70,14 @@ func askLocal(c *http.Client) (l starling.Local, err error) {
 	return l, json.NewDecoder(answer.Body).Decode(&l)
 }
 
-// localContext is what a node said, as a context.
+// localContext converts a node's description of its cluster to a context.
 func localContext(dir string, l starling.Local) *home.Context {
 	mesh := &home.Context{Format: home.Format, Name: dir, Cluster: l.Cluster, CA: l.CA, ServerName: l.ServerName, ClientAddr: l.ClientAddr, Keys: map[string]home.Key{}}
 	for _, n := range l.Nodes {
 		node := home.Node{ID: n.ID, Region: n.Region, Addr: n.Addr}
 		if n.ID == l.Node {
 			mesh.LocalAddr = localAddr(l.Listen, n.Addr)
-			mesh.Nodes = append([]home.Node{node}, mesh.Nodes...) // it is there, others may not be
+			mesh.Nodes = append([]home.Node{node}, mesh.Nodes...) // first, because it is known to be running
 		} else {
 			mesh.Nodes = append(mesh.Nodes, node)
 		}
@@ -112,7 +111,7 @@ func localAddr(listen, advertised string) string {
 	return net.JoinHostPort("127.0.0.1", port) // a wildcard socket accepts IPv4, also as [::]
 }
 
-// KeyOf returns a key of an app that has some, one that may do anything if there is.
+// KeyOf returns one of an app's keys, preferably one without scope limits. The app must have a key.
 func KeyOf(app directory.App) home.Key {
 	key := app.Keys[max(0, slices.IndexFunc(app.Keys, func(k directory.Key) bool { return len(k.Scopes) == 0 }))]
 	return home.Key{ID: key.ID, Secret: key.Secret}

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/term"
 )
 
-// ShowTable prints a query's answer: as it came, or as a table of these columns.
+// ShowTable prints a JSON list: unchanged with --json, otherwise as a table.
 func ShowTable[T any](a *App, answer []byte, columns string, row func(T) []any) error {
 	if a.JSON {
 		_, err := a.Stdout.Write(append(bytes.TrimSpace(answer), '\n'))
@@ -24,7 +24,7 @@ func ShowTable[T any](a *App, answer []byte, columns string, row func(T) []any) 
 	return PrintTable(a, rows, columns, row)
 }
 
-// PrintTable prints rows under the names of their columns.
+// PrintTable prints rows below a header. Spaces separate the names in columns.
 func PrintTable[T any](a *App, rows []T, columns string, row func(T) []any) error {
 	w := tabwriter.NewWriter(a.Stdout, 0, 0, 3, ' ', 0)
 	fmt.Fprintln(w, strings.ReplaceAll(columns, " ", "\t"))
@@ -40,7 +40,7 @@ func PrintTable[T any](a *App, rows []T, columns string, row func(T) []any) erro
 	return w.Flush()
 }
 
-// Terminal reports whether a stream is a terminal, and how wide.
+// Terminal reports whether a stream is a terminal, and its width.
 func Terminal(stream any) (width int, is bool) {
 	f, ok := stream.(*os.File)
 	if !ok || !term.IsTerminal(int(f.Fd())) {
@@ -57,5 +57,5 @@ func (a *App) PrintJSON(v any) error {
 	return e.Encode(v)
 }
 
-// Warn says what the user should know, once, on standard error.
+// Warn prints a warning on standard error.
 func (a *App) Warn(text string) { fmt.Fprintln(a.Stderr, "edge-node: warning:", text) }

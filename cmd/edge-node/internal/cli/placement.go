@@ -12,7 +12,7 @@ import (
 	"github.com/starling-im/starling"
 )
 
-// ClassFlags say which policy groups have, or which a rule wants.
+// ClassFlags hold the placement policy of groups or of a rule.
 type ClassFlags struct {
 	Survive       string
 	Allow, Forbid []string
@@ -23,21 +23,21 @@ func (c *ClassFlags) AddFlags(cmd *cobra.Command) {
 	f.StringVar(&c.Survive, "survive", "", "failure that rooms must survive: node (needs three nodes in the region), region (needs three regions) or none (default: the cluster's setting)")
 	f.StringSliceVar(&c.Allow, "allow", nil, "regions that may store the rooms (default: all)")
 	f.StringSliceVar(&c.Forbid, "forbid", nil, "regions that must not store the rooms")
-	Must(cmd.RegisterFlagCompletionFunc("survive", cobra.FixedCompletions(survivals, cobra.ShellCompDirectiveNoFileComp)))
+	Must(cmd.RegisterFlagCompletionFunc("survive", cobra.FixedCompletions(surviveValues, cobra.ShellCompDirectiveNoFileComp)))
 }
 
-// survivals are the values of --survive.
-var survivals = []string{"node", "region", "none"}
+// surviveValues are the values of --survive.
+var surviveValues = []string{"node", "region", "none"}
 
 // Check validates the flags.
 func (c *ClassFlags) Check() error {
-	if c.Survive != "" && !slices.Contains(survivals, c.Survive) {
-		return Usagef("invalid --survive %q: must be one of %s", c.Survive, strings.Join(survivals, ", "))
+	if c.Survive != "" && !slices.Contains(surviveValues, c.Survive) {
+		return Usagef("invalid --survive %q: must be one of %s", c.Survive, strings.Join(surviveValues, ", "))
 	}
 	return nil
 }
 
-// PolicyText is a policy in a table.
+// PolicyText formats a placement policy for a table.
 func PolicyText(survive string, allow, forbid []string) string {
 	if len(allow) > 0 {
 		survive += " allow=" + strings.Join(allow, ",")

@@ -12,8 +12,8 @@ const (
 	LineInterval = 10 * time.Second
 )
 
-// ShowProgress shows how much of a file is done, until stop: a bar on a terminal, else a line now
-// and then.
+// ShowProgress reports progress until stop is called: with a bar on a terminal, otherwise with
+// periodic lines.
 func (a *App) ShowProgress(what string, state func() (text string, share float64)) (stop func()) {
 	done := make(chan struct{})
 	ended := make(chan struct{})

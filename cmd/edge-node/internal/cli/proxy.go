@@ -11,8 +11,7 @@ import (
 	"time"
 )
 
-// DialTCP returns what connects to other nodes by TCP: by itself, or through an HTTP
-// proxy if its URL is not "".
+// DialTCP returns a TCP dialer. If proxy is not empty, the dialer tunnels through that HTTP proxy.
 func DialTCP(proxy string) (func(ctx context.Context, addr string) (net.Conn, error), error) {
 	direct := new(net.Dialer)
 	if proxy == "" {
@@ -50,7 +49,7 @@ func connect(c net.Conn, proxy *url.URL, addr string) (net.Conn, error) {
 	if err := request.Write(c); err != nil {
 		return nil, err
 	}
-	r := bufio.NewReaderSize(c, proxyAnswer)
+	r := bufio.NewReaderSize(c, proxyBufferSize)
 	answer, err := http.ReadResponse(r, request)
 	if err != nil {
 		return nil, err
@@ -58,11 +57,11 @@ func connect(c net.Conn, proxy *url.URL, addr string) (net.Conn, error) {
 	if answer.StatusCode/100 != 2 {
 		return nil, fmt.Errorf("got status %s for CONNECT %s", answer.Status, addr)
 	}
-	if r.Buffered() > 0 { // in TLS the side that dialled speaks first
+	if r.Buffered() > 0 { // in TLS, the client sends first
 		return nil, fmt.Errorf("unexpected data after the response to CONNECT %s", addr)
 	}
 	return c, nil
 }
 
-// proxyAnswer is the size in bytes of the buffer for the answer of a proxy.
-const proxyAnswer = 4 << 10
+// proxyBufferSize is the size of the buffer for the proxy's response.
+const proxyBufferSize = 4 << 10

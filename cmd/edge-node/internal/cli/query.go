@@ -16,10 +16,10 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// QueryTimeout bounds the wait for an answer about the mesh.
+// QueryTimeout limits the wait for a query's result.
 const QueryTimeout = 15 * time.Second
 
-// Query sends a query to the mesh of the context as an operator and returns the answer undecoded.
+// Query sends a query as an operator and returns the raw result.
 func (a *App) Query(ctx context.Context, q *wire.Query) (answer []byte, err error) {
 	err = a.AsOperator(ctx, func(ctx context.Context, c *client.Client) error {
 		answer, err = SendQuery(ctx, c, q)
@@ -28,7 +28,7 @@ func (a *App) Query(ctx context.Context, q *wire.Query) (answer []byte, err erro
 	return answer, err
 }
 
-// CallOp calls an operation on the mesh of the context as an operator.
+// CallOp calls an operation as an operator.
 func CallOp[A, R any](ctx context.Context, a *App, op admin.Op[A, R], args A) (result R, err error) {
 	err = a.AsOperator(ctx, func(ctx context.Context, c *client.Client) error {
 		result, err = op.Call(ctx, c, args)
@@ -37,12 +37,12 @@ func CallOp[A, R any](ctx context.Context, a *App, op admin.Op[A, R], args A) (r
 	return result, err
 }
 
-// SendQuery returns the answer to a query undecoded, for callers that print it or need its size.
+// SendQuery returns a query's raw result, for callers that print it or need its size.
 func SendQuery(ctx context.Context, c *client.Client, q *wire.Query) ([]byte, error) {
 	return c.Query(ctx, q.What, q.Args...)
 }
 
-// AsOperator lets ask speak with the mesh as an operator, within queryWithin.
+// AsOperator connects as an operator and calls ask, all within QueryTimeout.
 func (a *App) AsOperator(ctx context.Context, ask func(context.Context, *client.Client) error) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, QueryTimeout, fmt.Errorf("timed out after %v", QueryTimeout))
 	defer cancel()
@@ -54,7 +54,7 @@ func (a *App) AsOperator(ctx context.Context, ask func(context.Context, *client.
 	return ask(ctx, c)
 }
 
-// Groups asks for all groups, and returns them as one list.
+// Groups returns all groups as one JSON list.
 func (a *App) Groups(ctx context.Context) ([]byte, error) {
 	var groups []admin.GroupInfo
 	err := a.AsOperator(ctx, func(ctx context.Context, c *client.Client) (err error) {
@@ -67,7 +67,7 @@ func (a *App) Groups(ctx context.Context) ([]byte, error) {
 	return json.Marshal(groups)
 }
 
-// ListGroups asks for all groups, page after page.
+// ListGroups fetches all pages of groups.
 func ListGroups(ctx context.Context, c *client.Client) (groups []admin.GroupInfo, err error) {
 	var args admin.GroupsArgs
 	for {
@@ -81,16 +81,16 @@ func ListGroups(ctx context.Context, c *client.Client) (groups []admin.GroupInfo
 		}
 		groups = append(groups, page...)
 		if len(answer) < wire.ClientFrame/2 || len(page) == 0 {
-			return groups, nil // a page that others follow is full
+			return groups, nil // only the last page is not full
 		}
 		args.After = &page[len(page)-1].ID
 	}
 }
 
-// KeyName is the name of the key by which this program speaks in an app that it has made.
+// KeyName returns the ID of the key that this program creates for its own use in an app.
 func KeyName(app string) string { return app + "-cli" }
 
-// FindApp returns an app as the directory has it: with its secrets, which operators are told.
+// FindApp returns an app's directory record, including its secrets.
 func (a *App) FindApp(ctx context.Context, name string) (is directory.App, err error) {
 	err = a.AsOperator(ctx, func(ctx context.Context, c *client.Client) error {
 		all, err := ListApps(ctx, c)
@@ -141,8 +141,8 @@ func AddrsOf(mesh *home.Context) (addrs []string) {
 	return addrs
 }
 
-// MissingRooms says which groups nobody speaks for: a list lacks their rooms. Where
-// the keys of an operator are not at hand it says nothing.
+// MissingRooms returns an error if a room list is incomplete because a group is unreachable.
+// Without operator credentials it returns nil.
 func (a *App) MissingRooms(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, QueryTimeout)
 	defer cancel()
@@ -164,7 +164,7 @@ func (a *App) MissingRooms(ctx context.Context) error {
 	return fmt.Errorf("the list is incomplete: no replica responded for these groups: %s", strings.Join(missing, " "))
 }
 
-// Rooms asks for a page of the rooms of the user's app.
+// Rooms returns a page of the app's rooms.
 func (a *App) Rooms(ctx context.Context, u *UserFlags, after string) ([]admin.RoomInfo, error) {
 	ctx, cancel := context.WithTimeout(ctx, QueryTimeout)
 	defer cancel()
@@ -176,7 +176,7 @@ func (a *App) Rooms(ctx context.Context, u *UserFlags, after string) ([]admin.Ro
 	return RoomsPage(ctx, c, after)
 }
 
-// RoomsPage asks for the rooms after one, "" = for the first.
+// RoomsPage returns the page of rooms that follows after, or the first page if after is empty.
 func RoomsPage(ctx context.Context, c *client.Client, after string) (rooms []admin.RoomInfo, err error) {
 	ctx, cancel := context.WithTimeout(ctx, QueryTimeout)
 	defer cancel()

@@ -9,19 +9,19 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// waitTeller is a log that also tells why a client waits for a place.
-type waitTeller struct {
+// waitHandler is a log handler that also reports why a client is waiting for capacity.
+type waitHandler struct {
 	slog.Handler
 	tell func(why string)
 }
 
-// Enabled implements slog.Handler: the client logs at this level that it has no session.
-func (t waitTeller) Enabled(ctx context.Context, level slog.Level) bool {
+// Enabled implements slog.Handler. The client logs failed connections at the info level.
+func (t waitHandler) Enabled(ctx context.Context, level slog.Level) bool {
 	return level >= slog.LevelInfo || t.Handler.Enabled(ctx, level)
 }
 
 // Handle implements slog.Handler.
-func (t waitTeller) Handle(ctx context.Context, r slog.Record) error {
+func (t waitHandler) Handle(ctx context.Context, r slog.Record) error {
 	if why := WaitReason(r); why != "" {
 		t.tell(why)
 	}
@@ -31,8 +31,8 @@ func (t waitTeller) Handle(ctx context.Context, r slog.Record) error {
 	return t.Handler.Handle(ctx, r)
 }
 
-// WaitReason returns why a client is not let in that comes again later, from what it
-// logs; "" if the record is of something else.
+// WaitReason returns the reason from a client's log record that all nodes are full. For other
+// records it returns "".
 func WaitReason(r slog.Record) (why string) {
 	full := false
 	r.Attrs(func(at slog.Attr) bool {
@@ -42,7 +42,7 @@ func WaitReason(r slog.Record) (why string) {
 		case error:
 			var said *wire.Error
 			if why = joinLines(v.Error()); errors.As(v, &said) {
-				why = said.Error() // each node says much the same
+				why = said.Error() // all nodes return nearly the same error
 			}
 		}
 		return true
@@ -53,7 +53,7 @@ func WaitReason(r slog.Record) (why string) {
 	return why
 }
 
-// ReportWait says once for all clients of a command why they wait.
+// ReportWait prints why the command is waiting, once for all its clients.
 func (a *App) ReportWait(why string) {
 	a.waits.Do(func() { fmt.Fprintln(a.Stderr, "edge-node: waiting:", why) })
 }

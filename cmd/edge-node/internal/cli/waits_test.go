@@ -24,7 +24,7 @@ func noSession(log *slog.Logger, full bool) {
 func TestWaitsAreTold(t *testing.T) {
 	var out bytes.Buffer
 	a := &App{Stderr: &out, LogLevel: "warn"}
-	log := slog.New(waitTeller{a.Logger().Handler(), a.ReportWait})
+	log := slog.New(waitHandler{a.Logger().Handler(), a.ReportWait})
 	noSession(log, false)
 	noSession(log, true)
 	noSession(log, true)

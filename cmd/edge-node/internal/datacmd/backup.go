@@ -38,7 +38,7 @@ credentials file, or the machine's IAM role.`,
 	return cmd
 }
 
-// archiveFlags say where an archive is, and how to read it.
+// archiveFlags locate an archive and its key.
 type archiveFlags struct{ at, endpoint, key string }
 
 func (f *archiveFlags) flags(cmd *cobra.Command, at, usage string) {
@@ -70,9 +70,9 @@ func (f *archiveFlags) open() (*backup.Archive, error) {
 	return backup.Open(blob.Folder(f.at), key), nil
 }
 
-// find opens the archive, and returns the newest backup whose name begins so. Without a name
-// it is the newest of those that are good for what is wanted; if a damaged one may be newer,
-// that is an error, since who does not look would go back further than need be.
+// find opens the archive and returns the newest backup whose name begins with name. If name is
+// empty, it returns the newest backup that good accepts. It fails if a damaged backup may be
+// newer, so that nobody restores older data unknowingly.
 func (f *archiveFlags) find(ctx context.Context, name string, good func(*backup.Manifest) bool) (*backup.Archive, *backup.Manifest, error) {
 	archive, err := f.open()
 	if err != nil {
@@ -110,7 +110,7 @@ func (f *archiveFlags) find(ctx context.Context, name string, good func(*backup.
 	return nil, nil, fmt.Errorf("no backups found in %s", f.at)
 }
 
-// withKey says what to do about an error that is a matter of the key.
+// withKey adds a hint to an error about the encryption key.
 func withKey(err error) error {
 	switch {
 	case errors.Is(err, backup.ErrNoKey), errors.Is(err, backup.ErrOtherKey):
@@ -121,7 +121,7 @@ func withKey(err error) error {
 	return err
 }
 
-// BackupInfo is a backup as programs see it.
+// BackupInfo is the JSON form of a backup.
 type BackupInfo struct {
 	Name      string    `json:"name"`
 	Began     time.Time `json:"began"`
@@ -130,16 +130,16 @@ type BackupInfo struct {
 	Encrypted bool      `json:"encrypted"`
 	Rooms     int       `json:"rooms"`
 	Events    uint64    `json:"events"`
-	// Bytes are those of the events as the mesh stores them, Size what the backup takes in the
-	// archive, and Added what it has added there.
+	// Bytes is the stored size of the events in the cluster. Size is the backup's size in the
+	// archive, and Added is the part of it that this backup added.
 	Bytes       int64  `json:"bytes"`
 	Size        int64  `json:"size"`
 	Added       int64  `json:"added"`
 	AddedRooms  int    `json:"added_rooms"`
 	AddedEvents uint64 `json:"added_events"`
-	// Since is the first backup that had some of its events.
+	// Since is the oldest backup with which this one shares events.
 	Since string `json:"since"`
-	// Lacks is what could not be copied.
+	// Lacks lists what could not be copied.
 	Lacks []string `json:"lacks"`
 }
 
@@ -219,7 +219,7 @@ reproduce the room's saved state.`,
 			if err != nil {
 				return err
 			}
-			tell, stop := a.tellBackup("verify", m)
+			tell, stop := a.backupProgress("verify", m)
 			harms, err := archive.Verify(cmd.Context(), m, tell)
 			stop()
 			if err != nil {
@@ -232,8 +232,8 @@ reproduce the room's saved state.`,
 	return cmd
 }
 
-// roomsShown bounds the rooms that are named for each damaged object.
-const roomsShown = 10
+// maxRoomsShown limits the rooms that are listed for each damaged object.
+const maxRoomsShown = 10
 
 func (a *app) showHarms(m *backup.Manifest, harms []backup.Harm) error {
 	if a.JSON {
@@ -253,7 +253,7 @@ func (a *app) showHarms(m *backup.Manifest, harms []backup.Harm) error {
 		}
 		fmt.Fprintf(a.Stdout, "%s: %s\n", h.Object, h.Problem)
 		for i, id := range h.Rooms {
-			if i == roomsShown {
+			if i == maxRoomsShown {
 				fmt.Fprintf(a.Stdout, "  and %s more\n", cli.Plural(len(h.Rooms)-i, "room"))
 				break
 			}

@@ -77,7 +77,8 @@ collector of the Prometheus node_exporter.`,
 	return cmd
 }
 
-// scheduleBackups makes backups until ctx ends. Each has its time, however long the last took.
+// scheduleBackups creates backups until ctx ends. The schedule does not depend on how long a
+// backup takes.
 func (a *app) scheduleBackups(ctx context.Context, f *createFlags) error {
 	for next := time.Now(); ; {
 		if err := a.createBackup(ctx, f); err != nil && ctx.Err() == nil {
@@ -126,7 +127,7 @@ func (a *app) newBackup(ctx context.Context, f *createFlags) (*backup.Manifest, 
 	mesh.region = f.region
 	o := f.CreateOptions
 	var stop func()
-	o.Progress, stop = a.tellBackup("backup", nil)
+	o.Progress, stop = a.backupProgress("backup", nil)
 	m, err := archive.Create(ctx, mesh, o)
 	stop()
 	if err != nil {
@@ -148,9 +149,9 @@ func (a *app) newBackup(ctx context.Context, f *createFlags) (*backup.Manifest, 
 	return m, err
 }
 
-// tellBackup shows how far something is, until stop: on a terminal in one line, else with a
-// line every 10 s. Of is what it will be in the end, nil = unknown.
-func (a *app) tellBackup(what string, of *backup.Manifest) (tell func(backup.Progress), stop func()) {
+// backupProgress reports progress until stop is called: in one line on a terminal, otherwise
+// every 10 s. The totals come from of, which may be nil.
+func (a *app) backupProgress(what string, of *backup.Manifest) (tell func(backup.Progress), stop func()) {
 	_, onTerminal := cli.Terminal(a.Stderr)
 	every, end := cli.LineInterval, "\n"
 	if onTerminal {
@@ -181,8 +182,8 @@ func (a *app) tellBackup(what string, of *backup.Manifest) (tell func(backup.Pro
 	}
 }
 
-// writeMetrics writes the metrics of a backup that lacks nothing. Those of the last one stay
-// until then.
+// writeMetrics writes the metrics of a complete backup. Until then, the file keeps those of the
+// previous one.
 func writeMetrics(file, app string, m *backup.Manifest) error {
 	i := infoOf(m)
 	text := ""

@@ -16,13 +16,13 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// backupMesh is a mesh as package backup sees it.
+// backupMesh implements backup.Mesh.
 type backupMesh struct {
-	*client.Client        // of an operator
-	homes          string // instead of those that are not in this mesh
+	*client.Client        // connected as an operator
+	homes          string // replace home regions that this cluster lacks
 
-	region string          // where the archive is; "" = that was not said
-	barred map[uint32]bool // groups whose rooms must not be kept there
+	region string          // the archive's region; "" = unspecified
+	barred map[uint32]bool // groups whose rooms must not be stored in that region
 }
 
 func (a *app) backupMesh(ctx context.Context) (*backupMesh, error) {
@@ -30,18 +30,18 @@ func (a *app) backupMesh(ctx context.Context) (*backupMesh, error) {
 	return &backupMesh{Client: c}, err
 }
 
-// copyWithin is how long one question may take, such as while a group has no leader.
-const copyWithin = time.Minute
+// copyTimeout limits one request. It allows for a leader election.
+const copyTimeout = time.Minute
 
 func within(ctx context.Context, ask func(context.Context) (*wire.Parts, error)) (*wire.Parts, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, copyWithin, fmt.Errorf("no response within %v", copyWithin))
+	ctx, cancel := context.WithTimeoutCause(ctx, copyTimeout, fmt.Errorf("no response within %v", copyTimeout))
 	defer cancel()
 	return ask(ctx)
 }
 
 // Copy implements backup.Mesh.
 func (m *backupMesh) Copy(ctx context.Context, c *wire.Copy) (*wire.Parts, error) {
-	if m.barred[c.Group] { // a room has moved there
+	if m.barred[c.Group] { // a room has moved to that group
 		return nil, backup.ErrBarred
 	}
 	return within(ctx, func(ctx context.Context) (*wire.Parts, error) { return m.Client.Copy(ctx, c) })
@@ -52,8 +52,8 @@ func (m *backupMesh) Adopt(ctx context.Context, p *wire.Parts) (*wire.Parts, err
 	return within(ctx, func(ctx context.Context) (*wire.Parts, error) { return m.Client.Adopt(ctx, p) })
 }
 
-// Groups implements backup.Mesh. A group of which no replica answers has rooms too. Left out
-// are those whose rooms must not be kept where the archive is.
+// Groups implements backup.Mesh. It includes unreachable groups, and omits groups that must not
+// be stored in the archive's region.
 func (m *backupMesh) Groups(ctx context.Context) (ids []uint32, err error) {
 	groups, err := cli.ListGroups(ctx, m.Client)
 	if err != nil {

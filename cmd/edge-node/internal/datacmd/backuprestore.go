@@ -53,7 +53,7 @@ first, or pass --anywhere.`,
 			}
 			defer mesh.Close()
 			mesh.homes = homes
-			tell, stop := a.tellBackup("restore", m)
+			tell, stop := a.backupProgress("restore", m)
 			o.Progress = tell
 			done, err := archive.Restore(cmd.Context(), mesh, m, o)
 			stop()
@@ -77,8 +77,8 @@ first, or pass --anywhere.`,
 	return cmd
 }
 
-// findAt finds the backup that --at means. For a moment that is the first one which began
-// after it, and o says what to leave out of that.
+// findAt finds the backup that --at selects. For a time, that is the first backup that began
+// later, and findAt sets o to omit the newer events.
 func (f *archiveFlags) findAt(ctx context.Context, at string, o *backup.RestoreOptions) (*backup.Archive, *backup.Manifest, error) {
 	good := func(m *backup.Manifest) bool { return m.App == "" || m.App == o.App }
 	moment, err := time.Parse(time.RFC3339, at)

@@ -27,7 +27,7 @@ ts (Unix milliseconds) and client_msg_id. The user and text fields are exactly a
 		Args:              cli.RequireArgs("ROOM"),
 		ValidArgsFunction: a.CompleteRoom,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := a.DialUser(cmd.Context(), &u, edge.Claims{User: u.Name, ActAs: "*"}) // rooms are read that are not for everyone
+			c, err := a.DialUser(cmd.Context(), &u, edge.Claims{User: u.Name, ActAs: "*"}) // also reads private rooms
 			if err != nil {
 				return err
 			}

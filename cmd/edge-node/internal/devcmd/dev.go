@@ -52,7 +52,7 @@ func (a *app) devCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o.FlagSet = cmd.Flags().Changed
 			if !o.FlagSet("log-level") {
-				a.LogLevel = "error" // elections are no news to who tries things out
+				a.LogLevel = "error" // hide routine warnings, such as elections
 			}
 			o.LogLevel = a.LogLevel
 			if err := o.check(); err != nil {
@@ -120,7 +120,7 @@ func (o *Options) check() error {
 	return nil
 }
 
-// dev runs a mesh until ctx ends, or until a node must not go on.
+// dev runs a cluster until the context ends or a node fails.
 func (a *app) dev(stop context.Context, o Options) error {
 	if err := a.takeOver(stop); err != nil {
 		return err
@@ -130,7 +130,7 @@ func (a *app) dev(stop context.Context, o Options) error {
 		return err
 	}
 	defer plan.Close()
-	a.warnOf(plan)
+	a.warnAbout(plan)
 	ctx, cancel := context.WithCancelCause(stop)
 	defer cancel(nil)
 	nodes := a.newRunner(plan, o)
@@ -142,7 +142,7 @@ func (a *app) dev(stop context.Context, o Options) error {
 	})
 	c := plan.Context(a.Context, o)
 	if err = WaitReady(ctx, a.App, c); err == nil {
-		nodes.settle()
+		nodes.markReady()
 		err = a.announce(ctx, plan, c, o, nodes)
 	}
 	if err == nil {
@@ -162,13 +162,13 @@ func (a *app) dev(stop context.Context, o Options) error {
 	return err
 }
 
-// demoUsers get tokens that are good for as long as the mesh takes them.
+// demoUsers get tokens with the longest lifetime that the cluster accepts.
 var demoUsers = []string{"alice", "bob"}
 
-// benchTokenLife is the life of tokens that nodes with the limits of bench take.
+// benchTokenLife is the longest token lifetime under the bench limits.
 const benchTokenLife = 24 * time.Hour
 
-// tokenLife is how long the tokens of the demo users are good for, and in words.
+// tokenLife returns the lifetime of the demo tokens, also as text.
 func (o *Options) tokenLife() (life time.Duration, words string) {
 	if o.Limits == starling.Bench {
 		return benchTokenLife, "a day"
@@ -176,14 +176,14 @@ func (o *Options) tokenLife() (life time.Duration, words string) {
 	return wire.TokenLife, "an hour"
 }
 
-// token makes one of an app.
+// token signs a token for an app.
 func (p *Plan) token(app string, claims edge.Claims, life time.Duration) (string, error) {
 	k := p.Keys[app]
 	claims.Expires = time.Now().Add(life)
 	return edge.Mint(edge.Key{ID: k.ID, App: app, Secret: k.Secret}, claims)
 }
 
-// announce writes the context and says that the mesh is ready.
+// announce saves the context and prints that the cluster is ready.
 func (a *app) announce(ctx context.Context, plan *Plan, c *home.Context, o Options, r runner) error {
 	life, words := o.tokenLife()
 	for _, name := range demoUsers {
@@ -197,7 +197,7 @@ func (a *app) announce(ctx context.Context, plan *Plan, c *home.Context, o Optio
 	if err != nil {
 		return err
 	}
-	if err := a.takeOver(ctx, c.Nodes...); err != nil { // another may have started meanwhile
+	if err := a.takeOver(ctx, c.Nodes...); err != nil { // another dev may have started meanwhile
 		return err
 	}
 	path, err := c.Save(a.Home)
@@ -215,11 +215,11 @@ func (a *app) announce(ctx context.Context, plan *Plan, c *home.Context, o Optio
 	}
 	if a.JSON {
 		line := ReadyLine(c, path, r)
-		line.LAN, line.Links = links, map[string]string{"operator": pages.meshLink(operates)}
+		line.LAN, line.Links = links, map[string]string{"operator": pages.dashboardLink(operates)}
 		for i, name := range demoUsers {
-			line.Links[name] = pages.link(thisMachine, i, c.Tokens[name])
+			line.Links[name] = pages.link(loopback, i, c.Tokens[name])
 		}
-		for i, addr := range pages.addrs(thisMachine) {
+		for i, addr := range pages.addrs(loopback) {
 			line.Nodes[i].Page = "http://" + addr
 		}
 		return a.PrintJSON(line)
@@ -238,14 +238,14 @@ func (a *app) announce(ctx context.Context, plan *Plan, c *home.Context, o Optio
 	fmt.Fprintf(a.Stdout, "  %s chat lobby --as bob --region %s%s\n\n", cli.ProgramName(), plan.Regions[min(1, len(plan.Regions)-1)], flag)
 	fmt.Fprintf(a.Stdout, "Or open each link in its own browser tab on this machine:\n\n")
 	for i, name := range demoUsers {
-		fmt.Fprintf(a.Stdout, "  %-6s %s\n", name, pages.link(thisMachine, i, c.Tokens[name]))
+		fmt.Fprintf(a.Stdout, "  %-6s %s\n", name, pages.link(loopback, i, c.Tokens[name]))
 	}
 	if o.lan {
-		if err := invite(a.Stdout, links[0], words); err != nil {
+		if err := printInvitation(a.Stdout, links[0], words); err != nil {
 			return err
 		}
 	}
-	fmt.Fprintf(a.Stdout, "\nCluster map and message traces, for operators:\n\n  %s\n\n", pages.meshLink(operates))
+	fmt.Fprintf(a.Stdout, "\nCluster map and message traces, for operators:\n\n  %s\n\n", pages.dashboardLink(operates))
 	fmt.Fprintf(a.Stdout, "Tokens for app %q, valid for %s, for clients without a context:\n\n", c.App, words)
 	for _, name := range demoUsers {
 		fmt.Fprintf(a.Stdout, "  %-6s %s\n", name, c.Tokens[name])
@@ -255,7 +255,7 @@ func (a *app) announce(ctx context.Context, plan *Plan, c *home.Context, o Optio
 	return nil
 }
 
-// ReadyNode and ready are the one line of dev --json.
+// ReadyNode is one node in ReadyInfo.
 type ReadyNode struct {
 	ID     string `json:"id"`
 	Region string `json:"region"`
@@ -270,9 +270,9 @@ type ReadyInfo struct {
 	App     string      `json:"app"`
 	Nodes   []ReadyNode `json:"nodes"`
 	Context string      `json:"context"`
-	// Links sign in, in browsers on this machine: by who is to take them.
+	// Links are sign-in links for browsers on this machine, by user.
 	Links map[string]string `json:"links"`
-	LAN   []string          `json:"lan,omitempty"` // links for others in the network, one for each address of this machine
+	LAN   []string          `json:"lan,omitempty"` // links for other devices, one for each address of this machine
 }
 
 // ReadyLine describes a running development cluster.

@@ -22,7 +22,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Context is how the other commands find the mesh.
+// Context returns the context with which other commands find the cluster.
 func (p *Plan) Context(name string, o Options) *home.Context {
 	c := &home.Context{
 		Name: name, Cluster: p.Cluster, Instance: rand.Text(), App: cli.DevApp, CA: string(p.root.RootPEM()),
@@ -37,9 +37,9 @@ func (p *Plan) Context(name string, o Options) *home.Context {
 	return c
 }
 
-// takeOver makes sure that the context may be replaced: it is of a mesh that
-// dev made and that answers no more. What such a mesh left behind, since it
-// was killed, is removed. Nodes at the addresses of ours are ours: they have the ports by now.
+// takeOver checks that the saved context may be replaced: it must belong to a dev cluster that
+// is no longer running. It removes the files that such a cluster left behind. It ignores the
+// addresses in ours, because this cluster holds those ports.
 func (a *app) takeOver(ctx context.Context, ours ...home.Node) error {
 	old, err := a.LoadContext()
 	if errors.Is(err, home.ErrNone) {
@@ -52,20 +52,19 @@ func (a *app) takeOver(ctx context.Context, ours ...home.Node) error {
 	case old.Cluster != cli.DevCluster:
 		return fmt.Errorf("context %q belongs to cluster %q, which is not a dev cluster: use --context NAME", a.Context, old.Cluster)
 	case slices.ContainsFunc(old.Nodes, func(n home.Node) bool { return slices.Contains(ours, n) }):
-	case a.answers(ctx, old):
+	case a.isRunning(ctx, old):
 		return fmt.Errorf("the cluster of context %q is already running: stop it, or use --context NAME", a.Context)
 	}
 	removeTemporary(old.Temporary)
 	return nil
 }
 
-// answersWithin is how long a mesh has to say that it is there.
-const answersWithin = 2 * time.Second
+// probeTimeout limits the check for a running cluster.
+const probeTimeout = 2 * time.Second
 
-// answers reports whether a node of a mesh lets an operator in, or has a
-// reason not to.
-func (a *app) answers(ctx context.Context, mesh *home.Context) bool {
-	if !listens(ctx, mesh) {
+// isRunning reports whether any node of the cluster responds, even with a refusal.
+func (a *app) isRunning(ctx context.Context, mesh *home.Context) bool {
+	if !anyPortOpen(ctx, mesh) {
 		return false
 	}
 	token, err := cli.TokenSource(mesh, directory.SystemApp, cli.OperatorClaims)
@@ -76,7 +75,7 @@ func (a *app) answers(ctx context.Context, mesh *home.Context) bool {
 	if err != nil {
 		return false
 	}
-	c, err := a.Dial(ctx, mesh, cli.DialOptions{Addrs: addrs, Token: token, Timeout: answersWithin})
+	c, err := a.Dial(ctx, mesh, cli.DialOptions{Addrs: addrs, Token: token, Timeout: probeTimeout})
 	if err == nil {
 		_ = c.Close()
 	}
@@ -84,10 +83,9 @@ func (a *app) answers(ctx context.Context, mesh *home.Context) bool {
 	return err == nil || errors.As(err, &said)
 }
 
-// listens is false if no node's TCP port is open, which a machine tells at
-// once, other than of UDP.
-func listens(ctx context.Context, mesh *home.Context) bool {
-	d := net.Dialer{Timeout: answersWithin}
+// anyPortOpen reports whether any node's TCP port is open. A closed port is detected at once.
+func anyPortOpen(ctx context.Context, mesh *home.Context) bool {
+	d := net.Dialer{Timeout: probeTimeout}
 	for _, n := range mesh.Nodes {
 		c, err := d.DialContext(ctx, "tcp", n.Addr)
 		if err == nil {
@@ -100,24 +98,24 @@ func listens(ctx context.Context, mesh *home.Context) bool {
 	return false
 }
 
-// temporaryPrefix begins the names of dev's temporary folders.
+// temporaryPrefix is the name prefix of dev's temporary folders.
 const temporaryPrefix = "starling-dev-"
 
-// removeTemporary removes a folder that dev made for a mesh that is dead.
+// removeTemporary removes the temporary folder of a dev cluster that has stopped.
 func removeTemporary(dir string) {
 	if dir == "" || !strings.HasPrefix(filepath.Base(dir), temporaryPrefix) {
 		return
 	}
 	unlock, err := lockFile(filepath.Join(dir, "dev.lock"))
 	if err != nil {
-		return // gone, or in use after all
+		return // already removed, or still in use
 	}
 	unlock()
 	_ = os.RemoveAll(dir)
 }
 
-// warnOf says what is odd about a mesh that is started all the same.
-func (a *app) warnOf(plan *Plan) {
+// warnAbout prints warnings about a valid but suspicious plan.
+func (a *app) warnAbout(plan *Plan) {
 	for _, r := range plan.Regions {
 		if _, ok := geo.Pops().Place(r); !ok {
 			a.Warn(fmt.Sprintf("unknown location for region %s: distances cannot be estimated", r))

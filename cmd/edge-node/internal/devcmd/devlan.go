@@ -11,11 +11,11 @@ import (
 	"github.com/skip2/go-qrcode"
 )
 
-// lanUser is whom other devices come in as: who started the mesh has the links of the others.
+// lanUser is the user for other devices. The links for the other users stay on this machine.
 const lanUser = "bob"
 
-// lanHosts returns the addresses of this machine in the networks that it shares with others. That of the
-// default route is the first: most likely phones are there.
+// lanHosts returns this machine's LAN addresses. The address of the default route is first,
+// because phones are most likely in that network.
 func lanHosts() ([]string, error) {
 	interfaces, err := net.Interfaces()
 	if err != nil {
@@ -23,10 +23,10 @@ func lanHosts() ([]string, error) {
 	}
 	var hosts []string
 	for _, i := range interfaces {
-		if i.Flags&net.FlagRunning == 0 || i.Flags&(net.FlagLoopback|net.FlagPointToPoint) != 0 { // tunnels lead to nobody near by
+		if i.Flags&net.FlagRunning == 0 || i.Flags&(net.FlagLoopback|net.FlagPointToPoint) != 0 { // tunnels do not lead to nearby devices
 			continue
 		}
-		addrs, _ := i.Addrs() // it may have gone
+		addrs, _ := i.Addrs() // the interface may be gone
 		for _, a := range addrs {
 			if n, ok := a.(*net.IPNet); ok && n.IP.To4() != nil && n.IP.IsGlobalUnicast() {
 				hosts = append(hosts, n.IP.String())
@@ -36,15 +36,15 @@ func lanHosts() ([]string, error) {
 	if len(hosts) == 0 {
 		return nil, errors.New("--lan: this machine has no reachable IPv4 address; connect it to the same network as the other device")
 	}
-	if i := slices.Index(hosts, routed()); i > 0 {
+	if i := slices.Index(hosts, defaultRouteAddr()); i > 0 {
 		hosts[0], hosts[i] = hosts[i], hosts[0]
 	}
 	return hosts, nil
 }
 
-// routed is the address with which this machine speaks to the internet, "" if there is no way there.
-// Nothing is sent: the address belongs to documents.
-func routed() string {
+// defaultRouteAddr returns the source address of the default route, or "" if there is none. It
+// sends nothing: the destination is reserved for documentation.
+func defaultRouteAddr() string {
 	conn, err := net.Dial("udp4", "203.0.113.1:9")
 	if err != nil {
 		return ""
@@ -53,8 +53,8 @@ func routed() string {
 	return conn.LocalAddr().(*net.UDPAddr).IP.String()
 }
 
-// invite prints a link for others in the network, and what it means to use it.
-func invite(w io.Writer, link, life string) error {
+// printInvitation prints a link for other devices, with its QR code and a security note.
+func printInvitation(w io.Writer, link, life string) error {
 	code, err := qrcode.New(link, qrcode.Low)
 	if err != nil {
 		return fmt.Errorf("cannot create a QR code for %s: %w", link, err)

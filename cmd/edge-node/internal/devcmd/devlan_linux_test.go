@@ -14,7 +14,7 @@ import (
 func TestInvitation(t *testing.T) {
 	link := fmt.Sprintf("http://192.0.2.7:40000/?room=lobby#token=%s", strings.Repeat("aB3-", 60))
 	var b strings.Builder
-	cli.Must(invite(&b, link, "a day"))
+	cli.Must(printInvitation(&b, link, "a day"))
 	if !strings.Contains(b.String(), "\n  "+link+"\n") {
 		t.Errorf("the link is not there: %s", &b)
 	}

@@ -11,12 +11,12 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 )
 
-// meshPath begins the calls of the page that shows the mesh.
+// meshPath is the path prefix of the dashboard's API calls.
 const meshPath = "/" + apiv1.MeshServiceName + "/"
 
-// meshCalls passes these on to the node of a door, or to another one while that is not there: any of them
-// answers, and the page shows who is gone.
-func meshCalls(node *httputil.ReverseProxy, all []home.Node) http.Handler {
+// dashboardProxy forwards the dashboard's calls to the proxy's node, or to another node while
+// that one is down.
+func dashboardProxy(node *httputil.ReverseProxy, all []home.Node) http.Handler {
 	calls, by := *node, node.Transport.(*http.Transport).Clone()
 	by.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
 		var dialer net.Dialer
@@ -30,7 +30,7 @@ func meshCalls(node *httputil.ReverseProxy, all []home.Node) http.Handler {
 	return &calls
 }
 
-// meshLink is how an operator comes to that page.
-func (p *devPages) meshLink(token string) string {
-	return fmt.Sprintf("http://%s/mesh.html#token=%s", p.addrs(thisMachine)[0], token)
+// dashboardLink returns the dashboard's URL with an operator token.
+func (p *devPages) dashboardLink(token string) string {
+	return fmt.Sprintf("http://%s/mesh.html#token=%s", p.addrs(loopback)[0], token)
 }

@@ -19,28 +19,27 @@ import (
 	"github.com/starling-im/starling/web"
 )
 
-// devPages serve the chat page of a mesh to browsers on this machine, or in its network. Browsers do not
-// trust the certificates of such a mesh; they do trust plain HTTP of their own machine, and make do with it
-// from others. So each node has a door of that kind, which passes on to it what is not the page's own.
+// devPages serves the web pages over plain HTTP, because browsers do not trust a dev cluster's
+// certificates. Each node gets one HTTP server, which proxies API requests to that node.
 type devPages struct {
 	servers []*http.Server
-	ports   []string // of each node's, in the order of the context
+	ports   []string // one for each node, in the order of the context
 }
 
-// thisMachine is where its own browsers find the doors.
-const thisMachine = "127.0.0.1"
+// loopback is the host of the HTTP servers for local browsers.
+const loopback = "127.0.0.1"
 
-// Endpoint is what the page is told of a node: where its door is, and where the node itself takes
-// WebTransport, for which browsers need no certificate that they trust.
+// Endpoint describes a node to the web page: its HTTP proxy, and its own address for
+// WebTransport, which needs no trusted certificate.
 type Endpoint struct {
 	Door string `json:"door"`
 	Node string `json:"node"`
 }
 
-// ServersPath tells the page where the doors of all nodes are.
+// ServersPath serves the endpoints of all nodes.
 const ServersPath = "/servers.json"
 
-// servePages opens the doors to this machine, or to its network too.
+// servePages starts the HTTP servers on loopback, or on all interfaces if lan is set.
 func servePages(c *home.Context, lan bool, firstPort int) (*devPages, error) {
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM([]byte(c.CA)) {
@@ -64,14 +63,14 @@ func servePages(c *home.Context, lan bool, firstPort int) (*devPages, error) {
 		p.ports = append(p.ports, strconv.Itoa(listeners[i].Addr().(*net.TCPAddr).Port))
 		node := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "https", Host: n.Addr})
 		node.Transport = &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: c.ServerName, MinVersion: tls.VersionTLS13}}
-		node.ModifyResponse = readable
-		node.ErrorLog = log.New(io.Discard, "", 0) // nodes of a mesh that is tried out come and go
+		node.ModifyResponse = allowCrossOriginSSE
+		node.ErrorLog = log.New(io.Discard, "", 0) // nodes of a dev cluster often restart
 		here := http.NewServeMux()
 		here.Handle("/", mux)
 		for _, path := range []string{"/ws", "/sse", "/v1/", files.Path} {
 			here.Handle(path, node)
 		}
-		here.Handle(meshPath, meshCalls(node, c.Nodes))
+		here.Handle(meshPath, dashboardProxy(node, c.Nodes))
 		p.servers = append(p.servers, &http.Server{Handler: here, ReadHeaderTimeout: 10 * time.Second})
 	}
 	for i, s := range p.servers {
@@ -82,7 +81,7 @@ func servePages(c *home.Context, lan bool, firstPort int) (*devPages, error) {
 
 // listenPages opens count consecutive TCP ports from firstPort, or any free ports if it is 0.
 func listenPages(count int, lan bool, firstPort int) (listeners []net.Listener, err error) {
-	host := thisMachine
+	host := loopback
 	if lan {
 		host = ""
 	}
@@ -103,8 +102,9 @@ func listenPages(count int, lan bool, firstPort int) (listeners []net.Listener, 
 	return listeners, nil
 }
 
-// readable lets pages that came from another door read what a node streams; a session proves itself.
-func readable(r *http.Response) error {
+// allowCrossOriginSSE lets a page from another node's server read the event stream. The session
+// has its own authentication.
+func allowCrossOriginSSE(r *http.Response) error {
 	if r.Request.URL.Path == "/sse" {
 		r.Header.Set("Access-Control-Allow-Origin", "*")
 	}
@@ -117,7 +117,7 @@ func (p *devPages) close() {
 	}
 }
 
-// addrs are where the doors of all nodes are for who finds this machine at a host.
+// addrs returns the addresses of all HTTP servers at host.
 func (p *devPages) addrs(host string) []string {
 	all := make([]string, len(p.ports))
 	for i, port := range p.ports {
@@ -126,7 +126,7 @@ func (p *devPages) addrs(host string) []string {
 	return all
 }
 
-// link is how a user comes to the page: their token is behind the #, which no server sees.
+// link returns a user's sign-in link. The token is in the fragment, which browsers do not send.
 func (p *devPages) link(host string, node int, token string) string {
 	return fmt.Sprintf("http://%s/?room=lobby#token=%s", p.addrs(host)[node%len(p.ports)], token)
 }

@@ -34,9 +34,9 @@ type Options struct {
 	wan         bool
 	noSync      bool
 	LogLevel    string
-	FlagSet     func(flag string) bool // whether it was given
+	FlagSet     func(flag string) bool // reports whether a flag was set
 	lan         bool
-	hosts       []string // of this machine in the LAN, if others there may come
+	hosts       []string // this machine's LAN addresses, with --lan
 	processes   bool
 	restart     time.Duration
 	Replace     time.Duration
@@ -46,8 +46,8 @@ type Options struct {
 // devFormat is the version of devFile.
 const devFormat = 1
 
-// devFile is what a mesh on one machine keeps in DIR/dev.json, so that the
-// next start on DIR makes the same mesh, at other ports if need be.
+// devFile is the content of DIR/dev.json. With it, the next start on DIR creates the same
+// cluster, possibly on other ports.
 type devFile struct {
 	Format  int      `json:"format"`
 	Cluster string   `json:"cluster"`
@@ -56,17 +56,17 @@ type devFile struct {
 	Groups  int      `json:"groups_per_region"`
 	Survive string   `json:"survive"`
 	Gossip  []byte   `json:"gossip_key"`
-	// Keys make tokens, by app.
+	// Keys sign tokens, by app.
 	Keys map[string]home.Key `json:"keys"`
 }
 
 const (
 	devGroups = 4
-	// maxDevNodes bounds the nodes of a mesh on one machine.
+	// maxDevNodes limits the size of a dev cluster.
 	maxDevNodes = 64
 )
 
-// Plan is a mesh that is ready to be started.
+// Plan is a cluster that is ready to start.
 type Plan struct {
 	devFile
 	Dir      string
@@ -75,12 +75,11 @@ type Plan struct {
 	Peers    []starling.Peer
 	Configs  []starling.Config
 	CertLife time.Duration
-	Bound    []nodecmd.Sockets // of each node; closed before a child takes over
-	Close    func()            // gives the folder back
+	Bound    []nodecmd.Sockets // one for each node; closed before a child process starts
+	Close    func()            // releases the folder
 }
 
-// NewPlan makes or reuses the folder, takes the ports and writes what the
-// nodes read.
+// NewPlan creates or reuses the folder, binds the ports and writes the nodes' files.
 func NewPlan(o Options) (plan *Plan, err error) {
 	p := &Plan{Dir: o.Data, Close: func() {}}
 	defer func() {
@@ -106,7 +105,7 @@ func NewPlan(o Options) (plan *Plan, err error) {
 	return p, nil
 }
 
-// Release gives back what planDev took.
+// Release frees the resources that NewPlan acquired.
 func (p *Plan) Release() {
 	for _, s := range p.Bound {
 		s.Close()
@@ -150,7 +149,7 @@ func (p *Plan) Open(o Options) error {
 	return nil
 }
 
-// errLocked says that another dev uses the folder.
+// errLocked means that another dev process uses the folder.
 var errLocked = errors.New("is in use by another edge-node process")
 
 func (p *Plan) load(o Options) error {
@@ -192,7 +191,7 @@ func newDevFile(o Options) devFile {
 	return f
 }
 
-// Bind takes a port for each node.
+// Bind binds a port for each node.
 func (p *Plan) Bind(first int) error {
 	for i := range p.Peers {
 		port := 0
@@ -209,8 +208,7 @@ func (p *Plan) Bind(first int) error {
 	return nil
 }
 
-// Authorities loads or makes the root of the mesh and the authorities of its regions,
-// which the first node signs with.
+// Authorities loads or creates the root CA and the regional CAs. The first node is the signer.
 func (p *Plan) Authorities() error {
 	first := filepath.Join(p.Dir, p.Peers[0].ID)
 	p.signers = map[string]*identity.Authority{}
@@ -279,7 +277,7 @@ func (p *Plan) Node(n starling.Peer, o Options) error {
 	cfg.GossipKey = filepath.Join(p.Dir, "gossip.key")
 	cfg.Survive, cfg.GroupsPerRegion = p.Survive, p.Groups
 	cfg.ReplaceAfter, cfg.CertLife = o.Replace.String(), o.CertLife.String()
-	cfg.HookNetworks = []string{"127.0.0.0/8", "::1/128"} // backends that are tried out beside it
+	cfg.HookNetworks = []string{"127.0.0.0/8", "::1/128"} // allow webhooks to local backends
 	cfg.Limits, cfg.WAN, cfg.LogLevel, cfg.NoSync = o.Limits, o.wan, o.LogLevel, o.noSync
 	for _, app := range []string{cli.DevApp, directory.SystemApp} {
 		k := p.Keys[app]

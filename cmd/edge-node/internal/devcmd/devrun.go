@@ -19,12 +19,12 @@ import (
 	"github.com/starling-im/starling/directory"
 )
 
-// runner keeps the nodes of a mesh running.
+// runner keeps the nodes of a dev cluster running.
 type runner interface {
-	// run returns after all nodes have ended: nil if ctx did, else why.
+	// run returns after all nodes have stopped: nil if ctx ended, otherwise the cause.
 	run(ctx context.Context) error
-	// settle is told that the mesh works.
-	settle()
+	// markReady records that the cluster has started successfully.
+	markReady()
 	pid(node string) int
 }
 
@@ -41,7 +41,7 @@ type inProcess struct {
 	plan *Plan
 }
 
-func (r *inProcess) settle() {}
+func (r *inProcess) markReady() {}
 
 func (r *inProcess) pid(string) int { return os.Getpid() }
 
@@ -64,7 +64,7 @@ func (r *inProcess) run(ctx context.Context) error {
 	return nil
 }
 
-// Processes runs each node as a child.
+// Processes runs each node as a child process.
 type Processes struct{ *children.Family }
 
 func newProcesses(a *app, plan *Plan, o Options) *Processes {
@@ -82,15 +82,15 @@ func newProcesses(a *app, plan *Plan, o Options) *Processes {
 	return &Processes{children.New(cfg)}
 }
 
-// OwnEnv is env without what configures a node: each has its file, and
-// STARLING_DATA of the shell must not give them all one folder.
+// OwnEnv returns env without the variables that configure a node. Otherwise STARLING_DATA, for
+// example, would give all nodes the same folder.
 func OwnEnv(env []string) []string {
 	return slices.DeleteFunc(slices.Clone(env), func(v string) bool { return strings.HasPrefix(v, nodecmd.EnvPrefix) })
 }
 
 func (p *Processes) run(ctx context.Context) error { return p.Run(ctx) }
 
-func (p *Processes) settle() { p.Settle() }
+func (p *Processes) markReady() { p.Settle() }
 
 func (p *Processes) pid(node string) int { return p.PID(node) }
 
@@ -110,19 +110,19 @@ func WaitReady(ctx context.Context, shared *cli.App, c *home.Context) error {
 	return errors.Join(errs...)
 }
 
-// readyWithin bounds the start of a mesh.
-const readyWithin = 60 * time.Second
+// readyTimeout limits the start of a cluster.
+const readyTimeout = 60 * time.Second
 
 func (a *app) regionReady(ctx context.Context, mesh *home.Context, region string, token func(context.Context) (string, error)) error {
-	c, err := a.Dial(ctx, mesh, cli.DialOptions{Addrs: mesh.Addrs(region, 0), Token: token, Timeout: readyWithin})
+	c, err := a.Dial(ctx, mesh, cli.DialOptions{Addrs: mesh.Addrs(region, 0), Token: token, Timeout: readyTimeout})
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	if err := untilLeaders(ctx, c); err != nil {
+	if err := waitForLeaders(ctx, c); err != nil {
 		return fmt.Errorf("region %s is not ready: %w", region, err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, readyWithin)
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	for i := 0; i < probes; i += probesAtOnce {
 		if err := probe(ctx, c, region, i); err != nil {
@@ -139,7 +139,7 @@ func (a *app) regionReady(ctx context.Context, mesh *home.Context, region string
 	return nil
 }
 
-// probe publishes to rooms of the region, to find whether it takes messages.
+// probe publishes to rooms in the region to check that it accepts messages.
 func probe(ctx context.Context, c *client.Client, region string, first int) error {
 	acked := make(chan error, probesAtOnce)
 	for i := range probesAtOnce {
@@ -153,16 +153,15 @@ func probe(ctx context.Context, c *client.Client, region string, first int) erro
 	return err
 }
 
-// probes bounds the rooms that are made in a region until each of its groups
-// has proved, by holding one, that it takes messages.
+// probes limits the rooms that are created in a region until each of its groups has accepted a message.
 const (
 	probes       = 64
 	probesAtOnce = 8
 )
 
-// untilLeaders returns when the node of c knows a leader of every group.
-func untilLeaders(ctx context.Context, c *client.Client) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, readyWithin, fmt.Errorf("some groups have no leader after %v", readyWithin))
+// waitForLeaders returns when the connected node knows a leader for every group.
+func waitForLeaders(ctx context.Context, c *client.Client) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, readyTimeout, fmt.Errorf("some groups have no leader after %v", readyTimeout))
 	defer cancel()
 	poll := time.NewTicker(cli.ReadyPoll)
 	defer poll.Stop()

@@ -2,5 +2,5 @@
 
 package devcmd
 
-// lockFile takes nothing here: each node locks its own data.
+// lockFile does nothing on this platform. Each node still locks its own data.
 func lockFile(string) (unlock func(), err error) { return func() {}, nil }

@@ -10,7 +10,7 @@ import (
 	"syscall"
 )
 
-// lockFile takes a folder for this process, until unlock or its end.
+// lockFile locks a file until unlock is called or the process exits.
 func lockFile(path string) (unlock func(), err error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {

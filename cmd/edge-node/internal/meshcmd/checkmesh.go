@@ -37,12 +37,12 @@ To validate a configuration file, use "edge-node config check".`,
 			if err := a.showChecks(answer, nodes); err != nil {
 				return err
 			}
-			return judge(nodes)
+			return checkError(nodes)
 		},
 	}
 }
 
-// showChecks prints a line for each node that is well, and for each problem of others.
+// showChecks prints one line for each healthy node and one for each problem.
 func (a *app) showChecks(answer []byte, nodes []admin.CheckInfo) error {
 	if a.JSON {
 		return cli.ShowTable[admin.CheckInfo](a.App, answer, "", nil)
@@ -64,8 +64,8 @@ func (a *app) showChecks(answer []byte, nodes []admin.CheckInfo) error {
 	return cli.PrintTable(a.App, rows, "NODE STATUS", func(row []any) []any { return row })
 }
 
-// judge makes an error of what is wrong with nodes.
-func judge(nodes []admin.CheckInfo) error {
+// checkError returns an error if any node is inconsistent or does not respond.
+func checkError(nodes []admin.CheckInfo) error {
 	harmed, silent := 0, 0
 	for _, n := range nodes {
 		switch {

@@ -28,7 +28,7 @@ func TestChecksAreShownAndJudged(t *testing.T) {
 		if got := strings.Join(strings.Fields(b.String()), " "); got != "NODE STATUS "+c.shown {
 			t.Errorf("shown as %q, not %q", got, c.shown)
 		}
-		if err := judge(c.nodes); (err == nil) != (c.judge == "") || err != nil && !strings.HasPrefix(err.Error(), c.judge) {
+		if err := checkError(c.nodes); (err == nil) != (c.judge == "") || err != nil && !strings.HasPrefix(err.Error(), c.judge) {
 			t.Errorf("%v, want %q", err, c.judge)
 		}
 	}

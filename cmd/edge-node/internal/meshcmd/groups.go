@@ -78,6 +78,6 @@ replica's rooms; replicas at the same index have the same hash.`,
 		},
 	}
 	cmd.AddCommand(a.groupsAddCommand(), a.settleCommand())
-	cmd.AddCommand(a.groupMoves()...)
+	cmd.AddCommand(a.replicaCommands()...)
 	return cmd
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
-// maxAdded is how many groups the mesh adds at once.
+// maxAdded limits the groups that one command adds.
 const maxAdded = 64
 
 func (a *app) groupsAddCommand() *cobra.Command {

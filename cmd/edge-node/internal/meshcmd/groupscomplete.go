@@ -12,12 +12,10 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
-// nodesFor picks those nodes that an argument may name, of a group and after the
-// arguments before it.
+// nodesFor selects the nodes that are valid as an argument, given the group and the earlier arguments.
 type nodesFor func(g admin.GroupInfo, members []admin.MemberInfo, before []string) []string
 
-// completeGroup completes the arguments of a command about a group, if the mesh
-// answers at once: the first with groups, each other one with nodes.
+// completeGroup completes the first argument with groups and each later argument with nodes.
 func (a *app) completeGroup(nodes ...nodesFor) cobra.CompletionFunc {
 	return func(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 		const never = cobra.ShellCompDirectiveNoFileComp
@@ -31,12 +29,12 @@ func (a *app) completeGroup(nodes ...nodesFor) cobra.CompletionFunc {
 		if err != nil {
 			return nil, never
 		}
-		return groupWords(groups, members, args, nodes), never
+		return groupCompletions(groups, members, args, nodes), never
 	}
 }
 
-// groupWords are what may come after these arguments.
-func groupWords(groups []admin.GroupInfo, members []admin.MemberInfo, args []string, nodes []nodesFor) (words []string) {
+// groupCompletions returns the candidates for the argument after args.
+func groupCompletions(groups []admin.GroupInfo, members []admin.MemberInfo, args []string, nodes []nodesFor) (words []string) {
 	for _, g := range groups {
 		id := fmt.Sprint(g.ID)
 		switch {
@@ -49,8 +47,8 @@ func groupWords(groups []admin.GroupInfo, members []admin.MemberInfo, args []str
 	return words
 }
 
-// heirsOf are the nodes that could lead a group instead.
-func heirsOf(g admin.GroupInfo, _ []admin.MemberInfo, _ []string) (ids []string) {
+// leaderCandidates returns the nodes that could take over a group's leadership.
+func leaderCandidates(g admin.GroupInfo, _ []admin.MemberInfo, _ []string) (ids []string) {
 	for _, r := range g.Replicas {
 		if r.Voter && r.Node != g.Leader {
 			ids = append(ids, r.Node)
@@ -59,8 +57,7 @@ func heirsOf(g admin.GroupInfo, _ []admin.MemberInfo, _ []string) (ids []string)
 	return ids
 }
 
-// votersOf are the nodes that may have a vote in a group: of those that do not answer
-// it is not known.
+// votersOf returns a group's possible voters, including replicas that do not respond.
 func votersOf(g admin.GroupInfo, _ []admin.MemberInfo, _ []string) (ids []string) {
 	for _, r := range g.Replicas {
 		if r.Voter {
@@ -70,8 +67,8 @@ func votersOf(g admin.GroupInfo, _ []admin.MemberInfo, _ []string) (ids []string
 	return append(ids, g.Missing...)
 }
 
-// sparesOf are the nodes that could get a vote in a group.
-func sparesOf(g admin.GroupInfo, members []admin.MemberInfo, before []string) (ids []string) {
+// voterCandidates returns the nodes that could become voters of a group.
+func voterCandidates(g admin.GroupInfo, members []admin.MemberInfo, before []string) (ids []string) {
 	for _, m := range members {
 		if m.State == "alive" && !slices.Contains(slices.Concat(votersOf(g, nil, nil), before), m.ID) {
 			ids = append(ids, m.ID)

@@ -23,13 +23,13 @@ func TestGroupsComplete(t *testing.T) {
 		want  string
 	}{
 		{"", nil, "0\tregion fra, leader none|7\tregion iad, leader a"},
-		{"7", []nodesFor{heirsOf}, "b"},
-		{"7", []nodesFor{votersOf, sparesOf}, "a|b|c"},
-		{"7 b", []nodesFor{votersOf, sparesOf}, "d|e"},
-		{"7 e", []nodesFor{votersOf, sparesOf}, "d"},
-		{"8", []nodesFor{heirsOf}, ""},
+		{"7", []nodesFor{leaderCandidates}, "b"},
+		{"7", []nodesFor{votersOf, voterCandidates}, "a|b|c"},
+		{"7 b", []nodesFor{votersOf, voterCandidates}, "d|e"},
+		{"7 e", []nodesFor{votersOf, voterCandidates}, "d"},
+		{"8", []nodesFor{leaderCandidates}, ""},
 	} {
-		if got := strings.Join(groupWords(groups, members, strings.Fields(tt.args), tt.nodes), "|"); got != tt.want {
+		if got := strings.Join(groupCompletions(groups, members, strings.Fields(tt.args), tt.nodes), "|"); got != tt.want {
 			t.Errorf("after %q: %q, want %q", tt.args, got, tt.want)
 		}
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// groupMoves are the commands about the replicas of groups.
-func (a *app) groupMoves() []*cobra.Command {
+// replicaCommands returns the subcommands that manage a group's replicas.
+func (a *app) replicaCommands() []*cobra.Command {
 	explain := &cobra.Command{
 		Use: "explain GROUP", Short: "Explain the replica placement of a group",
 		Long: `Show the current and desired replicas of a group, the next placement step and the reason
@@ -35,7 +35,7 @@ on. Sends in progress finish first, so none of them fails.
 If another voter is closer to the group's home region, that voter soon becomes the leader,
 unless replica moves are paused.`,
 		Example: "  edge-node groups move-leader 3 fra-2",
-		Args:    cli.RequireArgs("GROUP", "NODE"), ValidArgsFunction: a.completeGroup(heirsOf),
+		Args:    cli.RequireArgs("GROUP", "NODE"), ValidArgsFunction: a.completeGroup(leaderCandidates),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.explain(cmd.Context(), admin.MoveLeader.Query(admin.MoveLeaderArgs{Group: cli.GroupArg(args[0]), Node: args[1]}))
 		},
@@ -43,7 +43,7 @@ unless replica moves are paused.`,
 	return []*cobra.Command{explain, lead, a.replaceCommand(), a.recoverCommand(), a.recoveredCommand(), a.reconcileCommand("pause"), a.reconcileCommand("resume")}
 }
 
-// reconcileCommand pauses or resumes the moves of replicas.
+// reconcileCommand builds the command that pauses or resumes replica moves.
 func (a *app) reconcileCommand(what string) *cobra.Command {
 	short := map[string]string{
 		"pause":  "Pause automatic replica moves",
@@ -72,7 +72,7 @@ func (a *app) reconcileCommand(what string) *cobra.Command {
 	}
 }
 
-// explain asks for something about a group, and tells how it is then.
+// explain sends a query that returns a group's plan, and prints the plan.
 func (a *app) explain(ctx context.Context, q *wire.Query) error {
 	answer, err := a.Query(ctx, q)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
-// errNoConsent ends a recovery that was only looked at.
+// errNoConsent ends a recovery that was only previewed.
 var errNoConsent = errors.New("nothing changed: pass --accept-loss to recover the group from the remaining data")
 
 func (a *app) recoverCommand() *cobra.Command {
@@ -78,7 +78,7 @@ resend the messages that you need.`,
 	}
 }
 
-// acceptLoss goes on with what a look has shown, and with nothing else.
+// acceptLoss performs exactly the recovery that the preview showed.
 func (a *app) acceptLoss(ctx context.Context, group uint32, shown []byte) ([]byte, error) {
 	i, err := admin.RecoverGroup.Decode(shown)
 	if err != nil {

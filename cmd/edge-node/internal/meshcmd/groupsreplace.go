@@ -16,8 +16,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// replaceEvery is how often a replacement is looked at until it is done.
-const replaceEvery = time.Second
+// replacePollInterval is the polling interval during a replacement.
+const replacePollInterval = time.Second
 
 func (a *app) replaceCommand() *cobra.Command {
 	var within time.Duration
@@ -39,7 +39,7 @@ completed.`,
 			}
 			return cli.RequireArgs("GROUP", "OLD", "NEW")(cmd, args)
 		},
-		ValidArgsFunction: a.completeGroup(votersOf, sparesOf),
+		ValidArgsFunction: a.completeGroup(votersOf, voterCandidates),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case callOff:
@@ -57,19 +57,19 @@ completed.`,
 	return cmd
 }
 
-// replacement is a replica's way from one node to another, as its command sees it.
+// replacement tracks the move of a replica from one node to another.
 type replacement struct {
 	app             *app
 	group, old, new string
 
-	leader string // who has the order, as far as is known
-	term   uint64 // in which that one led when it had it
-	stage  int    // the last that was told
+	leader string // the last leader known to have the request
+	term   uint64 // that leader's term
+	stage  int    // the last stage that was printed
 	told   string
 }
 
-// run orders the replacement and looks at it until it is done. A leader that knows
-// of it may fail, and the next one not have heard: then it is ordered again.
+// run requests the replacement and polls until it completes. It repeats the request after a
+// leader change, because the new leader may not have it.
 func (r *replacement) run(ctx context.Context) error {
 	for {
 		q := admin.ExplainGroup.Query(admin.GroupPlanArgs{Group: cli.GroupArg(r.group)})
@@ -85,27 +85,26 @@ func (r *replacement) run(ctx context.Context) error {
 		case err == nil && slices.Contains(p.Voters, r.new) && !slices.Contains(p.Voters, r.old):
 			return r.app.showPlan(answer)
 		case err == nil:
-			if err := r.hear(p); err != nil {
+			if err := r.observe(p); err != nil {
 				return err
 			}
 		case ctx.Err() == nil && !wire.AsError(err).Retryable:
 			return err
 		}
 		select {
-		case <-time.After(replaceEvery):
+		case <-time.After(replacePollInterval):
 		case <-ctx.Done():
-			return r.late(context.Cause(ctx), err)
+			return r.unfinishedError(context.Cause(ctx), err)
 		}
 	}
 }
 
-// hear takes in how the group is while the replacement is not done, and tells what
-// is new in that. It is an error if the leader that had the order has it no more; one
-// that lost the lead meanwhile and has it again has forgotten.
-func (r *replacement) hear(p starling.GroupPlan) error {
+// observe prints new progress from the group's plan. It returns an error if the leader that had
+// the request has dropped it. A leader that was re-elected counts as a new leader.
+func (r *replacement) observe(p starling.GroupPlan) error {
 	has := slices.Equal(p.Replace, []string{r.old, r.new})
 	switch {
-	case p.Leader == "": // until somebody leads nobody knows
+	case p.Leader == "": // unknown until a leader is elected
 	case has:
 		r.leader, r.term = p.Leader, p.Term
 	case r.leader == p.Leader && r.term == p.Term:
@@ -113,16 +112,16 @@ func (r *replacement) hear(p starling.GroupPlan) error {
 	default:
 		r.leader = ""
 	}
-	if stage, text := r.words(p); stage >= r.stage && text != r.told { // a look at an older leader tells of an earlier stage
+	if stage, text := r.describe(p); stage >= r.stage && text != r.told { // an older leader can report an earlier stage
 		r.stage, r.told = stage, text
 		fmt.Fprintln(r.app.Stderr, "edge-node:", text)
 	}
 	return nil
 }
 
-// words say how far the replacement is. They do not repeat the reasons of steps,
-// which may be about other replicas of the group.
-func (r *replacement) words(p starling.GroupPlan) (stage int, text string) {
+// describe returns the replacement's stage and its description. It omits the plan's reasons,
+// which may concern other replicas.
+func (r *replacement) describe(p starling.GroupPlan) (stage int, text string) {
 	votes := slices.Contains(p.Voters, r.new)
 	switch {
 	case !votes && !slices.Contains(p.Learners, r.new):
@@ -143,9 +142,9 @@ func (r *replacement) words(p starling.GroupPlan) (stage int, text string) {
 	return stage, text
 }
 
-// late says how things are when the command ends before the replacement does, and
-// why it does; err is the last failure to ask, if any.
-func (r *replacement) late(why, err error) error {
+// unfinishedError describes the state when the command ends before the replacement does. The
+// cause is why, and err is the last query error, if any.
+func (r *replacement) unfinishedError(why, err error) error {
 	if errors.Is(why, context.Canceled) {
 		why = errors.New("interrupted")
 	}

@@ -38,7 +38,7 @@ func TestReplacementIsTold(t *testing.T) {
 		{plan("a", "a b c", "d", "b", "d"), "a", ""},
 	} {
 		said.Reset()
-		if err := r.hear(tt.plan); err != nil || r.leader != tt.leader {
+		if err := r.observe(tt.plan); err != nil || r.leader != tt.leader {
 			t.Errorf("after %+v the order is with %q, %v; want %q", tt.plan, r.leader, err, tt.leader)
 		}
 		if got := strings.TrimPrefix(strings.TrimSpace(said.String()), "edge-node: "); got != tt.says {
@@ -47,21 +47,21 @@ func TestReplacementIsTold(t *testing.T) {
 	}
 	again := plan("a", "a b c d", "")
 	again.Term = 2
-	if err := r.hear(again); err != nil || r.leader != "" {
+	if err := r.observe(again); err != nil || r.leader != "" {
 		t.Errorf("the leader lost the lead and has it again, without the order: %v, it is with %q", err, r.leader)
 	}
 	r.leader = "a"
 	for _, order := range [][]string{nil, {"b", "e"}} {
-		if err := r.hear(plan("a", "a b c d", "", order...)); err == nil || !strings.Contains(err.Error(), "was canceled") {
+		if err := r.observe(plan("a", "a b c d", "", order...)); err == nil || !strings.Contains(err.Error(), "was canceled") {
 			t.Errorf("the leader that had the order has %q: %v", order, err)
 		}
 	}
-	if got := r.late(errors.New("timed out after 1s"), nil).Error(); got != "timed out after 1s: d has not replaced b in group 3 yet, but the move continues; "+
+	if got := r.unfinishedError(errors.New("timed out after 1s"), nil).Error(); got != "timed out after 1s: d has not replaced b in group 3 yet, but the move continues; "+
 		`check it with "edge-node groups explain 3", or cancel it with "edge-node groups replace 3 --cancel"` {
 		t.Errorf("late: %s", got)
 	}
 	r.leader = ""
-	if got := r.late(context.Canceled, wire.Errorf(wire.CodeUnavailable, "who leads?")).Error(); got != "interrupted; last error: unavailable: who leads?; "+
+	if got := r.unfinishedError(context.Canceled, wire.Errorf(wire.CodeUnavailable, "who leads?")).Error(); got != "interrupted; last error: unavailable: who leads?; "+
 		`the cluster may not have received the request; check with "edge-node groups explain 3"` {
 		t.Errorf("interrupted: %s", got)
 	}

@@ -44,7 +44,7 @@ stream cannot keep up, the node drops lines and reports how many.`,
 	return cmd
 }
 
-// monitor prints what the node of --data logs until ctx or the node ends.
+// monitor prints the log of the node of --data until ctx ends or the node stops.
 func (a *app) monitor(ctx context.Context, level string) error {
 	q, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://node/v1/log?level="+level, nil)
 	if err != nil {
@@ -77,7 +77,7 @@ func (a *app) monitor(ctx context.Context, level string) error {
 	}
 }
 
-// printLog prints a line of a node's log as the node would.
+// printLog prints a JSON log line in the node's text format.
 func (a *app) printLog(line []byte) error {
 	if a.JSON {
 		_, err := a.Stdout.Write(line)
@@ -90,7 +90,7 @@ func (a *app) printLog(line []byte) error {
 	return slog.NewTextHandler(a.Stdout, &slog.HandlerOptions{Level: slog.LevelDebug}).Handle(context.Background(), r)
 }
 
-// readLog reads a line of JSON back into what was logged, its attributes in their order.
+// readLog parses a JSON log line and keeps the order of its attributes.
 func readLog(line []byte) (slog.Record, error) {
 	var head struct {
 		Time  time.Time

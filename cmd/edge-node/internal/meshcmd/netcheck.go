@@ -19,23 +19,23 @@ import (
 	"github.com/starling-im/starling/mesh"
 )
 
-// netcheckMax bounds the nodes that are asked.
+// netcheckMax limits the nodes that are probed.
 const netcheckMax = 64
 
-// clockOff is from where on the clock of this machine is worth a word: messages carry
-// the time of their room's leader, and tokens end by the clock.
-const clockOff = time.Second
+// maxClockOffset is the clock offset above which netcheck warns. Message timestamps and token
+// expiry depend on clocks.
+const maxClockOffset = time.Second
 
-// pathCheck is what one protocol does on the way to a node.
+// pathCheck is the result of probing a node over one protocol.
 type pathCheck struct {
 	Works bool    `json:"works"`
 	Error string  `json:"error,omitempty"`
 	Seen  string  `json:"seen,omitempty"` // the address that the node sees
 	RTT   float64 `json:"rtt_ms,omitempty"`
-	Clock float64 `json:"clock_ms"` // how much the node's clock is ahead
+	Clock float64 `json:"clock_ms"` // how far the node's clock is ahead
 }
 
-// nodeCheck is what gets through to one node.
+// nodeCheck holds the results for one node.
 type nodeCheck struct {
 	Addr   string    `json:"addr"`
 	Node   string    `json:"node,omitempty"`
@@ -44,10 +44,10 @@ type nodeCheck struct {
 	TCP    pathCheck `json:"tcp"`
 }
 
-// NetCheck is all that netcheck found out.
+// NetCheck is the result of netcheck.
 type NetCheck struct {
 	Nodes []nodeCheck `json:"nodes"`
-	// Regions are the least round trips to regions, in ms.
+	// Regions holds the shortest round-trip time to each region, in ms.
 	Regions map[string]float64 `json:"regions_ms"`
 	Advice  []string           `json:"advice"`
 }
@@ -99,7 +99,7 @@ node that cannot accept connections, and --proxy on a node behind a proxy.`,
 	return cmd
 }
 
-// netcheck asks nodes, all at once.
+// netcheck probes the nodes concurrently.
 func netcheck(ctx context.Context, addrs []string, proxy string) (*NetCheck, error) {
 	dial, err := cli.DialTCP(proxy)
 	if err != nil {
@@ -134,7 +134,7 @@ func netcheck(ctx context.Context, addrs []string, proxy string) (*NetCheck, err
 func ownIPs() (own []string) {
 	addrs, err := net.InterfaceAddrs()
 	if err != nil {
-		return nil // then nothing is said of a NAT
+		return nil // skip the NAT check
 	}
 	for _, a := range addrs {
 		if n, ok := a.(*net.IPNet); ok {
@@ -164,7 +164,7 @@ func checked(p mesh.Probed, err error) (mesh.Probed, pathCheck) {
 	return p, pathCheck{Works: true, Seen: p.Seen, RTT: ms(p.RTT), Clock: ms(p.Clock)}
 }
 
-// best is what works of the two, UDP before TCP.
+// best returns the working path, and prefers UDP.
 func (n nodeCheck) best() pathCheck {
 	if n.UDP.Works {
 		return n.UDP
@@ -172,7 +172,7 @@ func (n nodeCheck) best() pathCheck {
 	return n.TCP
 }
 
-// advise says what follows from what was found, for a machine with these addresses.
+// advise returns advice for a machine with the addresses own.
 func (c *NetCheck) advise(own []string) (advice []string) {
 	answered, udp, tcp, off, outside := 0, 0, 0, 0.0, ""
 	for _, n := range c.Nodes {
@@ -188,7 +188,7 @@ func (c *NetCheck) advise(own []string) (advice []string) {
 			tcp++
 		}
 		if answered == 1 || math.Abs(best.Clock) < math.Abs(off) {
-			off = best.Clock // of the node that agrees most: one clock that is wrong may be theirs
+			off = best.Clock // use the closest clock, because one node's clock may be wrong
 		}
 		if host, _, err := net.SplitHostPort(best.Seen); err == nil && len(own) > 0 && !slices.Contains(own, host) {
 			outside = host
@@ -208,7 +208,7 @@ func (c *NetCheck) advise(own []string) (advice []string) {
 	if outside != "" {
 		advice = append(advice, fmt.Sprintf("This machine is behind a NAT or proxy: nodes see it as %s. A node on this machine needs --reachability outbound, unless its port is forwarded.", outside))
 	}
-	if time.Duration(off*float64(time.Millisecond)).Abs() >= clockOff {
+	if time.Duration(off*float64(time.Millisecond)).Abs() >= maxClockOffset {
 		advice = append(advice, fmt.Sprintf("This machine's clock is off by %.1f s. Correct the clock, because certificate and token checks depend on it.", -off/1000))
 	}
 	return advice
@@ -230,12 +230,12 @@ func (a *app) showNetCheck(c *NetCheck) error {
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	_, err := fmt.Fprint(a.Stdout, c.words())
+	_, err := fmt.Fprint(a.Stdout, c.explanation())
 	return err
 }
 
-// words says why what does not work does not, and what follows.
-func (c *NetCheck) words() string {
+// explanation returns the reasons for failed probes, and the advice.
+func (c *NetCheck) explanation() string {
 	var b strings.Builder
 	for _, n := range c.Nodes {
 		for _, p := range []struct {

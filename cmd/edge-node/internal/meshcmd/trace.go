@@ -27,11 +27,11 @@ import (
 )
 
 const (
-	// traceAgain is the pause between two questions for hops, of which there are at most
-	// traceAsks: until two answers are the same.
-	traceAgain = 50 * time.Millisecond
-	traceAsks  = 20
-	// traceType is the type of the messages, and their content.
+	// hopsPollInterval is the pause between queries for hops. The queries stop when two results are
+	// equal, or after traceAsks.
+	hopsPollInterval = 50 * time.Millisecond
+	traceAsks        = 20
+	// traceType is both the type and the content of trace messages.
 	traceType = "trace"
 )
 
@@ -91,7 +91,7 @@ func (a *app) traceCommand() *cobra.Command {
 				return err
 			}
 			if len(args) == 0 {
-				return a.traceOf(cmd.Context(), &o)
+				return a.showStoredTrace(cmd.Context(), &o)
 			}
 			return a.trace(cmd.Context(), &o, args[0])
 		},
@@ -112,7 +112,7 @@ func (a *app) traceCommand() *cobra.Command {
 	return cmd
 }
 
-// check finds what is wrong with the flags without asking a mesh.
+// check validates the flags without contacting the cluster.
 func (o *traceOptions) check(changed func(flag string) bool) error {
 	for _, flag := range []string{"app", "as", "from", "region", "create", "within"} {
 		if changed("id") && changed(flag) {
@@ -137,13 +137,13 @@ func (o *traceOptions) check(changed func(flag string) bool) error {
 	return nil
 }
 
-// trace sends a message, shows what became of it, and exports that.
+// trace sends a traced message, and prints and exports its trace.
 func (a *app) trace(ctx context.Context, o *traceOptions, room string) error {
 	mesh, err := a.LoadContextFor(ctx, &o.UserFlags)
 	if err != nil {
 		return err
 	}
-	m, err := a.traced(ctx, mesh, o, room)
+	m, err := a.traceDelivery(ctx, mesh, o, room)
 	if err != nil {
 		return err
 	}
@@ -165,9 +165,8 @@ func (a *app) trace(ctx context.Context, o *traceOptions, room string) error {
 	return nil
 }
 
-// traceOf shows what the nodes remember of a trace: of each of its messages, the first one
-// first.
-func (a *app) traceOf(ctx context.Context, o *traceOptions) error {
+// showStoredTrace prints what the nodes have stored for a trace ID, oldest message first.
+func (a *app) showStoredTrace(ctx context.Context, o *traceOptions) error {
 	mesh, err := a.LoadContext()
 	if err != nil {
 		return err
@@ -215,8 +214,8 @@ func (a *app) printTrace(m *trace.Message) error {
 	}{m, m.Total(), m.Tree()})
 }
 
-// traced sends a message that is traced to clients at nodes, and waits until they have it.
-func (a *app) traced(ctx context.Context, mesh *home.Context, o *traceOptions, room string) (*trace.Message, error) {
+// traceDelivery sends a traced message and waits until the subscribers receive it.
+func (a *app) traceDelivery(ctx context.Context, mesh *home.Context, o *traceOptions, room string) (*trace.Message, error) {
 	token, err := cli.TokenSource(mesh, o.AppOf(mesh), edge.Claims{User: o.Name})
 	if err != nil {
 		return nil, err
@@ -245,8 +244,7 @@ func (a *app) traced(ctx context.Context, mesh *home.Context, o *traceOptions, r
 	return m, err
 }
 
-// sendTraced sends a message, and notes when each reader has it. Those that do not have
-// it in time are no error.
+// sendTraced sends a message and records when each reader receives it. A late reader is not an error.
 func (a *app) sendTraced(ctx context.Context, sender *client.Client, readers []traceReader, within time.Duration, m *trace.Message) error {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
@@ -292,7 +290,7 @@ func traceMessage(m *trace.Message) (client.Message, error) {
 	return is, err
 }
 
-// clocks looks at the clocks of all nodes, and says once how far they are from this one.
+// clocks measures the clock offsets of all nodes and sends them once on the channel.
 func (a *app) clocks(ctx context.Context, mesh *home.Context) <-chan []trace.Clock {
 	nodes := mesh.Nodes[:min(len(mesh.Nodes), netcheckMax)]
 	answer := make(chan []trace.Clock, 1)
@@ -319,7 +317,7 @@ func (a *app) clocks(ctx context.Context, mesh *home.Context) <-chan []trace.Clo
 	return answer
 }
 
-// hopsOf asks all nodes for the hops of a trace, until they have no more to tell.
+// hopsOf queries all nodes for a trace's hops until the result is stable.
 func (a *app) hopsOf(ctx context.Context, id string) (hops []starling.TraceHop, err error) {
 	err = a.AsOperator(ctx, func(ctx context.Context, c *client.Client) error {
 		var before []byte
@@ -333,7 +331,7 @@ func (a *app) hopsOf(ctx context.Context, id string) (hops []starling.TraceHop, 
 			}
 			before = answer
 			select {
-			case <-time.After(traceAgain):
+			case <-time.After(hopsPollInterval):
 			case <-ctx.Done():
 				return context.Cause(ctx)
 			}

@@ -16,11 +16,11 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// traceNodes bounds the nodes at which the room of a trace is followed.
-const traceNodes = 16
+// maxTraceNodes limits the nodes at which a trace subscribes to the room.
+const maxTraceNodes = 16
 
-// senderAt returns where a message is to be sent: in the region that was asked for.
-func senderAt(mesh *home.Context, from string) ([]string, error) {
+// senderAddrs returns the addresses for the sender, in the requested region.
+func senderAddrs(mesh *home.Context, from string) ([]string, error) {
 	all, err := mesh.AllAddrs(from, 0)
 	if err != nil || from == "" {
 		return all, err
@@ -28,13 +28,13 @@ func senderAt(mesh *home.Context, from string) ([]string, error) {
 	return mesh.Addrs(from, 0), nil
 }
 
-// traceClients are who sends and who follows: all come in at the same time.
+// traceClients connects the sender and the subscribers concurrently.
 func (a *app) traceClients(ctx context.Context, mesh *home.Context, o *traceOptions, room string, token func(context.Context) (string, error)) (sender *client.Client, readers []traceReader, err error) {
-	addrs, err := senderAt(mesh, o.from)
+	addrs, err := senderAddrs(mesh, o.from)
 	if err != nil {
 		return nil, nil, err
 	}
-	nodes := traceAt(mesh.Nodes, o.regions)
+	nodes := chooseTraceNodes(mesh.Nodes, o.regions)
 	for _, region := range o.regions {
 		if !slices.Contains(mesh.Regions(), region) {
 			return nil, nil, fmt.Errorf("context %q has no region %q; available regions: %s", mesh.Name, region, strings.Join(mesh.Regions(), ", "))
@@ -53,7 +53,7 @@ func (a *app) traceClients(ctx context.Context, mesh *home.Context, o *traceOpti
 	dialling.Wait()
 	switch {
 	case sending == nil:
-		err = refuseRoom(readers, o.create, room)
+		err = checkTraceRoom(readers, o.create, room)
 	case o.from != "":
 		err = fmt.Errorf("cannot send the message from %s (try another --from region or a longer --within): %w", o.from, sending)
 	default:
@@ -65,9 +65,9 @@ func (a *app) traceClients(ctx context.Context, mesh *home.Context, o *traceOpti
 	return sender, readers, err
 }
 
-// refuseRoom says why no message is sent to a room: it is followed nowhere, or it is not
-// there and must not be made.
-func refuseRoom(readers []traceReader, create bool, room string) error {
+// checkTraceRoom returns an error if no reader could subscribe, or if the room does not exist
+// and must not be created.
+func checkTraceRoom(readers []traceReader, create bool, room string) error {
 	some := false
 	for _, r := range readers {
 		if r.err == nil {
@@ -83,7 +83,7 @@ func refuseRoom(readers []traceReader, create bool, room string) error {
 	return fmt.Errorf(`room %q not found: check the name with "edge-node rooms", or pass --create`, room)
 }
 
-// traceReader is a client that follows the room at one node, or why there is none.
+// traceReader is a subscriber at one node, or the error that prevented it.
 type traceReader struct {
 	node   home.Node
 	client *client.Client
@@ -91,7 +91,7 @@ type traceReader struct {
 	err    error
 }
 
-// name is that of the reader's node.
+// name returns the name of the reader's node.
 func (r traceReader) name() string { return cmp.Or(r.node.ID, r.node.Addr) }
 
 func closeReaders(readers []traceReader) {
@@ -102,7 +102,7 @@ func closeReaders(readers []traceReader) {
 	}
 }
 
-// traceReaders follow the room at nodes.
+// traceReaders subscribes to the room at each node.
 func (a *app) traceReaders(ctx context.Context, mesh *home.Context, o *traceOptions, nodes []home.Node, room string, token func(context.Context) (string, error)) []traceReader {
 	ctx, cancel := context.WithTimeoutCause(ctx, o.within, fmt.Errorf("%w within %v", cli.ErrNoAnswer, o.within))
 	defer cancel()
@@ -121,14 +121,14 @@ func (a *app) traceReaders(ctx context.Context, mesh *home.Context, o *traceOpti
 	dialling.Wait()
 	for _, r := range readers {
 		if r.err != nil {
-			a.Warn(fmt.Sprintf("cannot subscribe to the room on %s: %s", r.name(), r.why()))
+			a.Warn(fmt.Sprintf("cannot subscribe to the room on %s: %s", r.name(), r.failure()))
 		}
 	}
 	return readers
 }
 
-// why says shortly why there is no client.
-func (r traceReader) why() string {
+// failure briefly explains why the reader has no client.
+func (r traceReader) failure() string {
 	var said *wire.Error
 	switch {
 	case errors.As(r.err, &said):
@@ -139,8 +139,9 @@ func (r traceReader) why() string {
 	return cli.ErrorLine(r.err)
 }
 
-// traceAt chooses nodes of regions, none = all: one of each, then the others.
-func traceAt(nodes []home.Node, regions []string) []home.Node {
+// chooseTraceNodes selects nodes in the regions, or in all regions if none is given. One node of
+// each region comes first.
+func chooseTraceNodes(nodes []home.Node, regions []string) []home.Node {
 	var first, more []home.Node
 	seen := map[string]bool{}
 	for _, n := range nodes {
@@ -154,5 +155,5 @@ func traceAt(nodes []home.Node, regions []string) []home.Node {
 		}
 	}
 	all := append(first, more...)
-	return all[:min(len(all), traceNodes)]
+	return all[:min(len(all), maxTraceNodes)]
 }

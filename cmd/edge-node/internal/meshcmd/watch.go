@@ -16,14 +16,14 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
-// watchPoll is the pause between two looks at the members.
+// watchPoll is the polling interval of members --watch.
 const watchPoll = 500 * time.Millisecond
 
-// memberChange is what has become of a member, as a line of members --watch --json.
+// memberChange is one line of members --watch --json.
 type memberChange struct {
 	At time.Time `json:"at"`
 	admin.MemberInfo
-	Was string `json:"was,omitempty"` // its state before, "" if it is new
+	Was string `json:"was,omitempty"` // the previous state; "" for a new node
 }
 
 func (a *app) membersCommand() *cobra.Command {
@@ -66,7 +66,7 @@ Press Ctrl-C to stop.`,
 	return cmd
 }
 
-// watchMembers prints what becomes of members until ctx ends.
+// watchMembers prints changes of the nodes until ctx ends.
 func (a *app) watchMembers(ctx context.Context) error {
 	c, err := a.DialOperator(ctx)
 	if err != nil {
@@ -98,8 +98,7 @@ func membersOf(ctx context.Context, c *client.Client) (members []admin.MemberInf
 	return admin.Members.Call(ctx, c, admin.NoArgs{})
 }
 
-// changesOf says what has become of members between two looks. One that is forgotten has
-// left.
+// changesOf returns the differences between two node lists. A node that disappears has left.
 func changesOf(was, now []admin.MemberInfo, at time.Time) (changes []memberChange) {
 	find := func(all []admin.MemberInfo, id string) (admin.MemberInfo, bool) {
 		i := slices.IndexFunc(all, func(m admin.MemberInfo) bool { return m.ID == id })

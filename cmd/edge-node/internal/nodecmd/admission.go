@@ -18,8 +18,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// tokenLife is how long a join token is good for unless told otherwise.
-const tokenLife = time.Hour
+// defaultTokenLife is the default lifetime of a join token.
+const defaultTokenLife = time.Hour
 
 func (a *app) joinTokenCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -58,7 +58,7 @@ such a token secret, and delete it when you no longer need it.`,
   edge-node join-token create --data ./fra-1 --region iad --json`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := oneRegion(region); err != nil {
+			if err := requireRegion(region); err != nil {
 				return err
 			}
 			if life < time.Second {
@@ -94,7 +94,7 @@ such a token secret, and delete it when you no longer need it.`,
 	cmd.Flags().StringVar(&region, "region", "", "region of the new node")
 	cmd.Flags().StringVar(&out, "out", "", "write the token to this file, readable only by its owner")
 	cli.Must(cmd.MarkFlagFilename("out"))
-	cmd.Flags().DurationVar(&life, "ttl", tokenLife, "token lifetime (at most one week, or five years with --many)")
+	cmd.Flags().DurationVar(&life, "ttl", defaultTokenLife, "token lifetime (at most one week, or five years with --many)")
 	cmd.Flags().BoolVar(&many, "many", false, "let any number of nodes use the token until it expires")
 	cmd.Flags().BoolVar(&signer, "signer", false, "let the new node sign certificates for its region")
 	return cmd
@@ -206,7 +206,7 @@ To add the machine again, use a new node ID and a new join token.`,
 	}
 }
 
-// showNode asks about a node, or to change it, and shows how it is.
+// showNode sends a query that returns a node, and prints the node.
 func (a *app) showNode(ctx context.Context, q *wire.Query) error {
 	answer, err := a.Query(ctx, q)
 	if err != nil {
@@ -229,15 +229,15 @@ func (a *app) showNode(ctx context.Context, q *wire.Query) error {
 	if len(n.Learner) > 0 {
 		fmt.Fprintf(a.Stdout, "learner  %s\n", strings.Trim(fmt.Sprint(n.Learner), "[]"))
 	}
-	fmt.Fprint(a.Stdout, hereText(n.Here, n.Revoked))
+	fmt.Fprint(a.Stdout, selfReportText(n.Here, n.Revoked))
 	for _, g := range n.Stranded {
 		a.Warn(fmt.Sprintf("group %d has no quorum without %s and rejects messages; to discard the data that only %s has, run: edge-node groups recover %d --accept-loss", g, n.ID, n.ID, g))
 	}
 	return nil
 }
 
-// hereText is what a node says of itself, as lines of node show.
-func hereText(h *starling.NodeHere, revoked bool) string {
+// selfReportText formats a node's own report for node show.
+func selfReportText(h *starling.NodeHere, revoked bool) string {
 	switch {
 	case revoked:
 		return ""
@@ -287,14 +287,14 @@ reconnects and authenticates. If the rotation is interrupted, run the command ag
 	return show
 }
 
-// rotateWithin bounds a rotation, stepPoll is the pause between two looks at it.
+// rotateTimeout limits a key rotation, and stepPoll is its polling interval.
 const (
-	rotateWithin = 2 * time.Minute
-	stepPoll     = 200 * time.Millisecond
+	rotateTimeout = 2 * time.Minute
+	stepPoll      = 200 * time.Millisecond
 )
 
 func (a *app) rotateKeys(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, rotateWithin)
+	ctx, cancel := context.WithTimeout(ctx, rotateTimeout)
 	defer cancel()
 	c, err := a.DialOperator(ctx)
 	if err != nil {

@@ -26,7 +26,7 @@ func TestWhatANodeSaysOfItself(t *testing.T) {
 		{&doubts, false, cert + "suspect  group 2: disk is old or was empty: replica cannot vote, waiting for other replicas to report the group's log position\n" +
 			"suspect  group 3: lost its newest records: replica cannot vote, log is at index 7 of 9\n"},
 	} {
-		if got := hereText(c.here, c.revoked); got != c.want {
+		if got := selfReportText(c.here, c.revoked); got != c.want {
 			t.Errorf("%+v: %q, want %q", c.here, got, c.want)
 		}
 	}

@@ -17,10 +17,10 @@ import (
 	"github.com/starling-im/starling/internal/textfile"
 )
 
-// NodeFile is a node's configuration in its data folder, where run finds it.
+// NodeFile is the name of the configuration file in a data folder.
 const NodeFile = "node.yaml"
 
-// LoadAuthority reads DIR/NAME.crt and .key; fs.ErrNotExist if one is missing.
+// LoadAuthority reads DIR/NAME.crt and DIR/NAME.key. It returns fs.ErrNotExist if either is missing.
 func LoadAuthority(dir, name string) (*identity.Authority, error) {
 	chain, err := textfile.ReadPEM(filepath.Join(dir, name+".crt"))
 	if err != nil {
@@ -33,7 +33,8 @@ func LoadAuthority(dir, name string) (*identity.Authority, error) {
 	return identity.Load(chain, key)
 }
 
-// SaveAuthority writes what loadAuthority reads. The key comes last: nodes look for it.
+// SaveAuthority writes the files that LoadAuthority reads. It writes the key last, because nodes
+// look for that file.
 func SaveAuthority(dir, name string, a *identity.Authority) error {
 	key, err := a.KeyPEM()
 	if err != nil {
@@ -50,8 +51,7 @@ func SaveAuthority(dir, name string, a *identity.Authority) error {
 	)
 }
 
-// NodeKey loads or makes the private key that a node keeps for life, in its data
-// folder.
+// NodeKey loads or creates the node's permanent private key in its data folder.
 func NodeKey(dir string) (*ecdsa.PrivateKey, error) {
 	path := filepath.Join(dir, "node.key")
 	text, err := textfile.ReadPEM(path)
@@ -87,7 +87,7 @@ func parseKey(path string, text []byte) (*ecdsa.PrivateKey, error) {
 	return ec, nil
 }
 
-// PublicKey is a node's public key as the configuration and the directory have it.
+// PublicKey encodes a node's public key for the configuration and the directory.
 func PublicKey(key *ecdsa.PrivateKey) (string, error) {
 	der, err := x509.MarshalPKIXPublicKey(key.Public())
 	return base64.StdEncoding.EncodeToString(der), err

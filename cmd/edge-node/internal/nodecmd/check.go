@@ -22,8 +22,8 @@ import (
 	"github.com/starling-im/starling/internal/textfile"
 )
 
-// CheckNode says whether a node could start with a configuration. It reads the
-// files that this one names, and starts and writes nothing.
+// CheckNode checks that a node could start with a configuration. It reads the referenced files,
+// but starts and writes nothing.
 func CheckNode(cfg starling.Config) error {
 	if err := cfg.Check(); err != nil {
 		return err
@@ -37,7 +37,7 @@ func CheckNode(cfg starling.Config) error {
 	if err := checkFolder(cfg.Data); err != nil {
 		return &starling.ConfigError{Field: "data", Problem: err.Error()}
 	}
-	// A node that is made and not run proves that the rest fits together.
+	// Building a node without running it validates the rest.
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
 		return err
@@ -47,7 +47,7 @@ func CheckNode(cfg starling.Config) error {
 	return err
 }
 
-// checkIdentity makes sure that other nodes will believe the certificate.
+// checkIdentity checks that other nodes will accept the certificate.
 func checkIdentity(t starling.TLS) error {
 	var pems [3][]byte
 	for i, name := range []string{t.CA, t.Cert, t.Key} {
@@ -76,7 +76,7 @@ func checkIdentity(t starling.TLS) error {
 	return nil
 }
 
-// checkFolder makes sure that there is a folder, or that one can be made.
+// checkFolder checks that the folder exists or can be created.
 func checkFolder(dir string) error {
 	for path := filepath.Clean(dir); ; path = filepath.Dir(path) {
 		info, err := os.Stat(path)
@@ -91,9 +91,8 @@ func checkFolder(dir string) error {
 	}
 }
 
-// doubts are what is odd about a node's configuration with which it can run
-// all the same.
-func doubts(cfg starling.Config) (all []string) {
+// configWarnings returns warnings about a valid but suspicious configuration.
+func configWarnings(cfg starling.Config) (all []string) {
 	var unknown []string
 	for _, p := range cfg.Peers {
 		if _, ok := geo.Pops().Place(p.Region); !ok && !slices.Contains(unknown, p.Region) {
@@ -110,12 +109,11 @@ func doubts(cfg starling.Config) (all []string) {
 	return all
 }
 
-// voters is how many nodes have a copy of a room that survives anything.
+// voters is the number of replicas that a room needs to tolerate a failure.
 const voters = 3
 
-// FaultToleranceWarning says that rooms survive less than survive asks for, since there are
-// too few peers for it; "" if all is well. Nobody asked for anything with none. Where
-// the regions are named, as by cluster init, nodes come in later and are no peers.
+// FaultToleranceWarning returns a warning if there are too few peers for the survive setting,
+// otherwise "". It ignores a configuration that lists regions, because its nodes join later.
 func FaultToleranceWarning(cfg starling.Config) string {
 	if len(cfg.Regions) > 0 {
 		return ""
@@ -143,11 +141,11 @@ func FaultToleranceWarning(cfg starling.Config) string {
 	return ""
 }
 
-// astray says that a node of a cluster is told to listen elsewhere than where the others
-// dial it, which is what they were told when it came in; "" if not. What it listens at
-// behind an address of another machine is its own affair.
-func astray(path string, cfg starling.Config) string {
-	own := ownFile(cfg.Data)
+// listenWarning returns a warning if a node does not listen at the address that other nodes
+// dial, otherwise "". It accepts any listen address if the advertised one belongs to another
+// machine.
+func listenWarning(path string, cfg starling.Config) string {
+	own := configFileIn(cfg.Data)
 	if path != "" || own == "" {
 		return ""
 	}
@@ -162,7 +160,7 @@ func astray(path string, cfg starling.Config) string {
 	return fmt.Sprintf("other nodes connect to %s at %s, but the node does not listen there; to change the address, update both listen and the node's addr under peers in %s", cfg.Node, l.Config.Listen, own)
 }
 
-// covers reports whether who listens at one address hears what is sent to another.
+// covers reports whether a socket bound to listen receives the packets sent to addr.
 func covers(listen, addr string) bool {
 	host, port, _ := net.SplitHostPort(listen)
 	_, to, _ := net.SplitHostPort(addr)

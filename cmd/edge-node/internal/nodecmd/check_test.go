@@ -11,11 +11,11 @@ import (
 
 func TestDoubts(t *testing.T) {
 	cfg := starling.Config{WAN: true, Survive: "none", Peers: []starling.Peer{{Region: "fra"}, {Region: "atlantis"}, {Region: "atlantis"}}}
-	if got := doubts(cfg); len(got) != 1 || !strings.Contains(got[0], "no delay for atlantis:") || !strings.Contains(got[0], "fra") {
+	if got := configWarnings(cfg); len(got) != 1 || !strings.Contains(got[0], "no delay for atlantis:") || !strings.Contains(got[0], "fra") {
 		t.Errorf("a WAN with an unknown region: %q", got)
 	}
 	cfg.WAN = false
-	if got := doubts(cfg); len(got) != 0 {
+	if got := configWarnings(cfg); len(got) != 0 {
 		t.Errorf("without a WAN: %q", got)
 	}
 }
@@ -65,10 +65,10 @@ func TestAstray(t *testing.T) {
 		{"10.0.0.3:7400", "203.0.113.9:443", false}, // of a machine that sends on to this one
 	} {
 		cfg := starling.Config{Node: "fra-1", Data: dir, Listen: tt.listen, Peers: []starling.Peer{{ID: "fra-1", Addr: tt.addr}}}
-		if got := astray("", cfg); (got != "") != tt.astray {
+		if got := listenWarning("", cfg); (got != "") != tt.astray {
 			t.Errorf("listens at %s, dialled at %s: %q", tt.listen, tt.addr, got)
 		}
-		if got := astray("node.yaml", cfg); got != "" {
+		if got := listenWarning("node.yaml", cfg); got != "" {
 			t.Errorf("with a file of its own: %q", got)
 		}
 	}

@@ -30,7 +30,7 @@ type clusterOptions struct {
 	regions  []string
 	node     string
 	listen   string
-	addr     string // at which others reach this node
+	addr     string // the address that this node advertises
 	zone     string
 	survive  string
 	app      string
@@ -40,7 +40,7 @@ type clusterOptions struct {
 	customize func(*starling.Config) error
 }
 
-// The folder of what is to be kept offline, in the first node's data folder.
+// OfflineFolder is the subfolder of the first node's data folder with the keys to store offline.
 const OfflineFolder = "offline"
 
 func (a *app) clusterCommand() *cobra.Command {
@@ -131,8 +131,8 @@ func (o *clusterOptions) check() error {
 	return nil
 }
 
-// whole makes a cluster whole or not at all, in a folder that is empty or not there.
-func (o *clusterOptions) whole() (dir string, cfg starling.Config, err error) {
+// createAtomically creates a cluster in an empty or missing folder. On failure it leaves nothing behind.
+func (o *clusterOptions) createAtomically() (dir string, cfg starling.Config, err error) {
 	if entries, err := os.ReadDir(o.dir); err == nil && len(entries) > 0 {
 		return "", cfg, fmt.Errorf("%s is not empty: specify an empty or new folder", o.dir)
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -147,9 +147,9 @@ func (o *clusterOptions) whole() (dir string, cfg starling.Config, err error) {
 	return dir, cfg, nil
 }
 
-// initCluster makes a cluster, and says what to do next.
+// initCluster creates a cluster and prints the next steps.
 func (a *app) initCluster(o clusterOptions) error {
-	dir, cfg, err := o.whole()
+	dir, cfg, err := o.createAtomically()
 	if err != nil {
 		return err
 	}
@@ -174,12 +174,12 @@ Next, start the node and create a join token for another node:
 
   %s run --data %s
   %s join-token create --data %s --region %s
-%s`, o.cluster, o.dir, cfg.Node, filepath.Join(o.dir, OfflineFolder), cli.ProgramName(), o.dir, cli.ProgramName(), o.dir, o.regions[len(o.regions)-1], wants[geo.Survive(o.survive)])
+%s`, o.cluster, o.dir, cfg.Node, filepath.Join(o.dir, OfflineFolder), cli.ProgramName(), o.dir, cli.ProgramName(), o.dir, o.regions[len(o.regions)-1], requiredNodes[geo.Survive(o.survive)])
 	return nil
 }
 
-// wants says which nodes a cluster needs for what its rooms are to survive.
-var wants = map[geo.Survive]string{
+// requiredNodes describes the nodes that each survive setting needs.
+var requiredNodes = map[geo.Survive]string{
 	geo.SurviveNode:   "\nRooms survive a node failure when their region has three nodes.\n",
 	geo.SurviveRegion: "\nRooms survive a region failure when three regions have nodes.\n",
 }
@@ -247,7 +247,7 @@ func (o *clusterOptions) make(dir string) (starling.Config, error) {
 	)...)
 }
 
-// nodeConfig is that of a node whose files are all in its data folder.
+// nodeConfig returns the configuration of a node that keeps all its files in its data folder.
 func nodeConfig(dir, cluster, node, region, listen string) starling.Config {
 	cfg := starling.DefaultConfig()
 	cfg.Cluster, cfg.Node, cfg.Region, cfg.Listen, cfg.Data = cluster, node, region, listen, dir
@@ -256,8 +256,8 @@ func nodeConfig(dir, cluster, node, region, listen string) starling.Config {
 	return cfg
 }
 
-// oneRegion is for commands that must be told a region.
-func oneRegion(region string) error {
+// requireRegion validates a required region.
+func requireRegion(region string) error {
 	if strings.TrimSpace(region) == "" {
 		return cli.Usagef("missing --region: specify a region of the cluster")
 	}

@@ -51,7 +51,7 @@ The command prints a warning if there are too few peers for the "survive" settin
 			if err != nil {
 				return err
 			}
-			for _, doubt := range doubts(l.Config) {
+			for _, doubt := range configWarnings(l.Config) {
 				a.Warn(doubt)
 			}
 			if a.JSON {
@@ -93,17 +93,17 @@ are omitted.`,
 	return cmd
 }
 
-// shown is a value of the configuration as `config show --json` has it.
-type shown struct {
+// shownSetting is one value in the output of config show --json.
+type shownSetting struct {
 	Value any    `json:"value"`
 	From  string `json:"from"`
 }
 
 func (a *app) showConfig(l *loaded) error {
-	values := make(map[string]shown)
+	values := make(map[string]shownSetting)
 	w := tabwriter.NewWriter(a.Stdout, 0, 0, 3, ' ', 0)
 	for _, s := range settings() {
-		v := shown{l.values.Get(s.Key), l.from[s.Key]}
+		v := shownSetting{l.values.Get(s.Key), l.from[s.Key]}
 		switch s.Key {
 		case "apps":
 			v.Value = withoutSecrets(l.Config.Apps)
@@ -135,7 +135,7 @@ func (a *app) showConfig(l *loaded) error {
 	return w.Flush()
 }
 
-// withoutSecrets is what may be shown of apps.
+// withoutSecrets returns the apps without their secrets.
 func withoutSecrets(apps []starling.App) []map[string]any {
 	all := []map[string]any{}
 	for _, app := range apps {

@@ -41,7 +41,7 @@ func ConfigPage() string {
 	return b.String()
 }
 
-// elementRows describes the structs that lists of t consist of.
+// elementRows documents the fields of the structs in the lists of t.
 func elementRows(b *strings.Builder, t reflect.Type, prefix string) {
 	for f := range fields(t) {
 		if f.Type.Kind() != reflect.Slice || f.Type.Elem().Kind() != reflect.Struct {

@@ -23,9 +23,9 @@ import (
 )
 
 const (
-	// partWithin bounds the wait for one part of a bundle, and partBytes its size.
-	partWithin = cli.QueryTimeout + 5*time.Second
-	partBytes  = 64 << 20
+	// partTimeout limits the wait for one part of a bundle, and partBytes limits its size.
+	partTimeout = cli.QueryTimeout + 5*time.Second
+	partBytes   = 64 << 20
 )
 
 func (a *app) debugCommand() *cobra.Command {
@@ -62,7 +62,7 @@ of nodes, apps and users. Unavailable parts are skipped and listed in parts.json
 	return cmd
 }
 
-// bundlePart is a file of a bundle, or why it is not there.
+// bundlePart is one file of a bundle, or the error that prevented it.
 type bundlePart struct {
 	Name    string `json:"name"`
 	Bytes   int    `json:"bytes"`
@@ -70,7 +70,7 @@ type bundlePart struct {
 	text    []byte
 }
 
-// bundle gathers all parts at one time, and writes them.
+// bundle collects all parts concurrently and writes the bundle.
 func (a *app) bundle(ctx context.Context, to string) error {
 	mesh, err := a.LoadContext()
 	if err != nil {
@@ -82,7 +82,7 @@ func (a *app) bundle(ctx context.Context, to string) error {
 	var telling sync.Mutex
 	for i, name := range slices.Sorted(maps.Keys(sources)) {
 		gathering.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, partWithin)
+			ctx, cancel := context.WithTimeout(ctx, partTimeout)
 			defer cancel()
 			text, err := sources[name](ctx)
 			parts[i] = bundlePart{Name: name, Bytes: len(text), text: text}
@@ -118,7 +118,7 @@ func (a *app) bundle(ctx context.Context, to string) error {
 	return err
 }
 
-// bundleSources are what gets each part, by its name.
+// bundleSources returns the function that fetches each part, by name.
 func (a *app) bundleSources(mesh *home.Context) map[string]func(context.Context) ([]byte, error) {
 	all := map[string]func(context.Context) ([]byte, error){
 		"version.json": func(context.Context) ([]byte, error) { return json.Marshal(cli.BuildInfo()) },
@@ -140,7 +140,7 @@ func (a *app) bundleSources(mesh *home.Context) map[string]func(context.Context)
 	if a.Data == "" {
 		return all
 	}
-	node := cli.AdminClient(a.Data, partWithin)
+	node := cli.AdminClient(a.Data, partTimeout)
 	for name, part := range map[string]string{"log.jsonl": "log", "goroutines.txt": "goroutine", "heap.pprof": "heap"} {
 		all["node/"+name] = func(ctx context.Context) ([]byte, error) { return fetch(ctx, node, "http://node/v1/debug/"+part) }
 	}
@@ -153,7 +153,7 @@ func (a *app) bundleSources(mesh *home.Context) map[string]func(context.Context)
 		if err := json.Unmarshal(text, &cfg); err != nil {
 			return nil, err
 		}
-		named, err := structs.Provider(cfg, "koanf").Read() // as the reference calls them
+		named, err := structs.Provider(cfg, "koanf").Read() // use the key names of the reference
 		if err != nil {
 			return nil, err
 		}
@@ -162,7 +162,7 @@ func (a *app) bundleSources(mesh *home.Context) map[string]func(context.Context)
 	return all
 }
 
-// fetch returns what answers at an address.
+// fetch returns the response body of a URL.
 func fetch(ctx context.Context, c *http.Client, address string) ([]byte, error) {
 	q, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
@@ -170,7 +170,7 @@ func fetch(ctx context.Context, c *http.Client, address string) ([]byte, error) 
 	}
 	answer, err := c.Do(q)
 	if err != nil {
-		return nil, errors.Unwrap(err) // of *url.Error, which names the address again
+		return nil, errors.Unwrap(err) // drop the *url.Error, which repeats the address
 	}
 	defer answer.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(answer.Body, partBytes))

@@ -17,7 +17,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 )
 
-// nodeClient speaks HTTPS with the nodes of a mesh.
+// nodeClient returns an HTTPS client that trusts the cluster's nodes.
 func nodeClient(mesh *home.Context) (*http.Client, error) {
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM([]byte(mesh.CA)) {
@@ -26,7 +26,7 @@ func nodeClient(mesh *home.Context) (*http.Client, error) {
 	return &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: mesh.ServerName, MinVersion: tls.VersionTLS13}}}, nil
 }
 
-// writeBundle writes parts into a new file that only its owner reads, and a list of them beside.
+// writeBundle writes the parts and a list of them to a new file that only its owner can read.
 func writeBundle(to string, now time.Time, parts []bundlePart) (name string, size int64, err error) {
 	folder := "starling-debug-" + now.Format("20060102T150405Z")
 	name = cmp.Or(to, folder+".tar.gz")
@@ -48,7 +48,7 @@ func writeBundle(to string, now time.Time, parts []bundlePart) (name string, siz
 	return name, size, nil
 }
 
-// pack writes those parts that are there.
+// pack writes the parts that were fetched to an archive.
 func pack(to io.Writer, folder string, now time.Time, parts []bundlePart) error {
 	packed := gzip.NewWriter(to)
 	files := tar.NewWriter(packed)

@@ -19,12 +19,12 @@ import (
 )
 
 const (
-	// departPoll is the pause between two looks at a node on its way out.
+	// departPoll is the polling interval while a node drains or leaves.
 	departPoll = 200 * time.Millisecond
-	// departSilent is how long nobody may know how it is.
-	departSilent = 10 * time.Second
-	// departWithin is how long a command waits until a node has gone, unless told otherwise.
-	departWithin = 10 * time.Minute
+	// departUnknownTimeout limits how long the node's progress may be unknown.
+	departUnknownTimeout = 10 * time.Second
+	// departTimeout is the default time to wait until the node has gone.
+	departTimeout = 10 * time.Minute
 )
 
 func (a *app) drainCommand() *cobra.Command {
@@ -45,7 +45,7 @@ another node's failure creates that risk later. --force skips both checks.`,
 		Example: "  edge-node drain --data ./fra-1\n  edge-node drain iad-2 --window 30s",
 		Args:    cobra.MaximumNArgs(1), ValidArgsFunction: a.CompleteNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			node, err := a.ownNode(args)
+			node, err := a.targetNode(args)
 			if err != nil {
 				return err
 			}
@@ -80,7 +80,7 @@ data that only this node has is lost. To remove a node that does not respond, us
 		Example: "  edge-node leave --data ./fra-3\n  edge-node leave iad-2 --json",
 		Args:    cobra.MaximumNArgs(1), ValidArgsFunction: a.CompleteNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			node, err := a.ownNode(args)
+			node, err := a.targetNode(args)
 			if err != nil {
 				return err
 			}
@@ -102,11 +102,11 @@ data that only this node has is lost. To remove a node that does not respond, us
 
 func departFlags(cmd *cobra.Command, detach *bool, within *time.Duration) {
 	cmd.Flags().BoolVar(detach, "detach", false, "do not wait for the node to stop")
-	cmd.Flags().DurationVar(within, "timeout", departWithin, "how long to wait for the node to stop")
+	cmd.Flags().DurationVar(within, "timeout", departTimeout, "how long to wait for the node to stop")
 }
 
-// ownNode is the node that a command is about: that of --data unless it names one.
-func (a *app) ownNode(args []string) (string, error) {
+// targetNode returns the node in args, or else the node of --data.
+func (a *app) targetNode(args []string) (string, error) {
 	if len(args) > 0 {
 		return args[0], nil
 	}
@@ -120,7 +120,7 @@ func (a *app) ownNode(args []string) (string, error) {
 	return mesh.Nodes[0].ID, nil
 }
 
-// departure is a node's way out, as a command asks for it.
+// departure is a request to drain or decommission a node.
 type departure struct {
 	node   string
 	query  *wire.Query
@@ -128,7 +128,7 @@ type departure struct {
 	within time.Duration
 }
 
-// depart asks a node to go and shows its progress until it has gone.
+// depart sends the request and prints its progress until the node has gone.
 func (a *app) depart(ctx context.Context, d departure) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, d.within, fmt.Errorf("%s did not stop within %v; the operation continues, so run this command again to keep waiting", d.node, d.within))
 	defer cancel()
@@ -163,9 +163,9 @@ func (a *app) depart(ctx context.Context, d departure) error {
 			now, heard = next, time.Now()
 		case now.Stage == starling.StageLinks && errors.Is(err, client.ErrClosed), wire.Code(err) == wire.CodeNotFound:
 			now.Stage = starling.StageLeft
-		case time.Since(heard) > departSilent && now.Stage == starling.StageLinks:
-			now.Stage = starling.StageLeft // nobody else is there to say so
-		case time.Since(heard) > departSilent:
+		case time.Since(heard) > departUnknownTimeout && now.Stage == starling.StageLinks:
+			now.Stage = starling.StageLeft // no other node remains to report it
+		case time.Since(heard) > departUnknownTimeout:
 			return fmt.Errorf("cannot get the status of %s: %w", d.node, err)
 		}
 	}
@@ -186,7 +186,7 @@ func RequestDeparture(ctx context.Context, c *client.Client, q *wire.Query) (i s
 	return i, err
 }
 
-// stageText says how far a node is, in a sentence.
+// stageText describes a node's progress in one sentence.
 func stageText(i starling.DrainInfo) string {
 	if i.Pending > 0 && (i.Stage == starling.StageReplicas && len(i.Replicas) == 0 || i.Stage == starling.StageLinks) {
 		return fmt.Sprintf(`%s: %s queued and must be committed first (see "edge-node pending")`, i.Node, cli.PluralIs(i.Pending, "send"))

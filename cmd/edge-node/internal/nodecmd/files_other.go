@@ -2,5 +2,5 @@
 
 package nodecmd
 
-// mostFiles is how many files this process may have open, 0 if nobody says.
-func mostFiles() int { return 0 }
+// openFileLimit returns 0, because the limit is unknown on this platform.
+func openFileLimit() int { return 0 }

@@ -7,9 +7,9 @@ import (
 	"syscall"
 )
 
-// mostFiles is how many files this process may have open, 0 if nobody says. The runtime has
-// asked for as many as there may be.
-func mostFiles() int {
+// openFileLimit returns the process's limit of open files, or 0 if it is unknown. The Go runtime
+// has already raised it to the hard limit.
+func openFileLimit() int {
 	var l syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &l); err != nil || uint64(l.Cur) > math.MaxInt32 {
 		return 0

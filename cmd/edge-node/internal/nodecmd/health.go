@@ -34,7 +34,7 @@ response.`,
 	return cmd
 }
 
-// health says how the node of --data is; the error is why that is not good enough.
+// health prints the health of the node of --data, and returns an error if it is not healthy.
 func (a *app) health(live bool) error {
 	answer, err := cli.AdminClient(a.Data, cli.LocalTimeout).Get("http://node/healthz")
 	if err != nil {

@@ -24,7 +24,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// joinOptions are the flags by which run makes a new node.
+// joinOptions are the flags with which run creates a new node.
 type joinOptions struct {
 	init      []string
 	join      string
@@ -41,8 +41,8 @@ func (o *joinOptions) flags(f *pflag.FlagSet) {
 	f.StringVar(&o.advertise, "advertise", "", "host:port at which other nodes reach this node (default: --listen)")
 }
 
-// begin makes an empty data folder that of the first node of a new cluster.
-func (o *joinOptions) begin(cfg starling.Config) error {
+// initFirstNode initializes an empty data folder as the first node of a new cluster.
+func (o *joinOptions) initFirstNode(cfg starling.Config) error {
 	life, err := time.ParseDuration(cfg.CertLife)
 	if err != nil {
 		return cli.Usagef("invalid --cert-life %q: must be a duration, such as 720h", cfg.CertLife)
@@ -56,34 +56,34 @@ func (o *joinOptions) begin(cfg starling.Config) error {
 	}
 	c := clusterOptions{
 		dir: cfg.Data, cluster: cfg.Cluster, regions: o.init, node: cfg.Node, listen: cfg.Listen, addr: addr,
-		zone: lastingZone(cfg), survive: cfg.Survive, app: cli.DevApp, certLife: life,
+		zone: persistentZone(cfg), survive: cfg.Survive, app: cli.DevApp, certLife: life,
 	}
 	if err := c.check(); err != nil {
 		return err
 	}
-	_, _, err = c.whole()
+	_, _, err = c.createAtomically()
 	return err
 }
 
-// A RefusedError says that a cluster did not let this machine in.
+// A RefusedError means that a cluster refused to admit this node.
 type RefusedError struct{ reason error }
 
 func (e *RefusedError) Error() string { return "cannot join the cluster: " + e.reason.Error() }
 
 func (e *RefusedError) Unwrap() error { return e.reason }
 
-// wanted reports whether a new node is to join a cluster.
-func (o *joinOptions) wanted() bool {
+// requested reports whether flags or variables ask to join a cluster.
+func (o *joinOptions) requested() bool {
 	return o.join != "" || o.token != "" || o.tokenFile != "" || os.Getenv(EnvPrefix+"TOKEN") != ""
 }
 
-// invitation is the text of a token as it is handed over: with a node that lets its bearer in.
+// invitation combines a join token with the address of a node that accepts it.
 func invitation(token, addr string) string { return token + "@" + addr }
 
-// accept takes an invitation apart: it returns the token, and remembers where to join unless
-// that was said. A token alone is good too.
-func (o *joinOptions) accept() (token string, err error) {
-	text, err := o.secretText()
+// parseInvitation returns the token of an invitation. It uses the invitation's address unless
+// one is already set. It also accepts a bare token.
+func (o *joinOptions) parseInvitation() (token string, err error) {
+	text, err := o.readToken()
 	if err != nil {
 		return "", err
 	}
@@ -94,8 +94,8 @@ func (o *joinOptions) accept() (token string, err error) {
 	return token, nil
 }
 
-// secretText is the text of the token: of the flag, the file, or the environment.
-func (o *joinOptions) secretText() (string, error) {
+// readToken returns the token text from the flag, the file or the environment.
+func (o *joinOptions) readToken() (string, error) {
 	if o.token != "" && o.tokenFile != "" {
 		return "", cli.Usagef("cannot use --token with --token-file")
 	}
@@ -110,10 +110,10 @@ func (o *joinOptions) secretText() (string, error) {
 	return text, nil
 }
 
-// enroll makes a data folder that of a new node of a cluster. cfg says which node, in
-// which region, at which address.
+// enroll joins a cluster and initializes the data folder. The node's ID, region and address come
+// from cfg.
 func (a *app) enroll(ctx context.Context, o joinOptions, cfg starling.Config) error {
-	text, err := o.accept()
+	text, err := o.parseInvitation()
 	if err != nil {
 		return err
 	}
@@ -136,10 +136,10 @@ func (a *app) enroll(ctx context.Context, o joinOptions, cfg starling.Config) er
 	}
 	draft := newNode(dir, token.Cluster, cmp.Or(cfg.Node, "new"), token.Region, cfg)
 	draft.Peers = []starling.Peer{{ID: draft.Node, Region: draft.Region, Addr: cfg.Listen}}
-	if err := cmp.Or(draft.Check(), o.reachable(cfg)); err != nil {
+	if err := cmp.Or(draft.Check(), o.checkReachable(cfg)); err != nil {
 		return err // before the token is used up
 	}
-	if err := free(cfg.Listen); err != nil {
+	if err := checkPortFree(cfg.Listen); err != nil {
 		return err
 	}
 	key, err := NodeKey(dir)
@@ -180,12 +180,12 @@ func (a *app) enroll(ctx context.Context, o joinOptions, cfg starling.Config) er
 	if e.Code != "" {
 		return &RefusedError{wire.Errorf(e.Code, "%s", e.Message)}
 	}
-	return furnish(dir, cfg, e)
+	return saveEnrollment(dir, cfg, e)
 }
 
-// reachable says that nobody on another machine could dial the new node, as with the
-// default of --listen. One that nobody has to dial may say what it likes.
-func (o *joinOptions) reachable(cfg starling.Config) error {
+// checkReachable returns an error if other machines could not dial the new node, as with the
+// default --listen. Outbound-only nodes are exempt.
+func (o *joinOptions) checkReachable(cfg starling.Config) error {
 	addr := cmp.Or(o.advertise, cfg.Listen)
 	host, _, _ := net.SplitHostPort(o.join)
 	there := net.ParseIP(host)
@@ -196,8 +196,8 @@ func (o *joinOptions) reachable(cfg starling.Config) error {
 	return cli.Usagef("other machines cannot reach this node at %s: set --listen to an external address, or --advertise to an address that forwards to this node", addr)
 }
 
-// free says that a node could not listen at an address.
-func free(addr string) error {
+// checkPortFree returns an error if a node could not listen at addr.
+func checkPortFree(addr string) error {
 	s, err := Listen(addr)
 	if err == nil {
 		s.Close()
@@ -205,26 +205,26 @@ func free(addr string) error {
 	return err
 }
 
-// newNode is the configuration of a node that joins a cluster, as far as it was asked for here.
+// newNode returns the locally chosen part of a joining node's configuration.
 func newNode(dir, cluster, node, region string, cfg starling.Config) starling.Config {
 	is := nodeConfig(dir, cluster, node, region, cfg.Listen)
-	is.Zone, is.Reachability, is.Proxy = lastingZone(cfg), cfg.Reachability, cfg.Proxy
+	is.Zone, is.Reachability, is.Proxy = persistentZone(cfg), cfg.Reachability, cfg.Proxy
 	is.Limits, is.LogLevel, is.WAN = cfg.Limits, cfg.LogLevel, cfg.WAN
 	return is
 }
 
-// lastingZone is the zone for the file of a new node. One of the environment is not: a pod is told
-// at each start, and may go back to 0.1.0, which refuses the key.
-func lastingZone(cfg starling.Config) string {
+// persistentZone returns the zone to write to a new node's file. It omits a zone from the
+// environment: a pod gets it at each start, and may roll back to 0.1.0, which rejects the key.
+func persistentZone(cfg starling.Config) string {
 	if cfg.Zone == os.Getenv(EnvPrefix+"ZONE") {
 		return ""
 	}
 	return cfg.Zone
 }
 
-// furnish writes what a new node was given. Its configuration comes last: with that it
-// is a node.
-func furnish(dir string, cfg starling.Config, e starling.Enrolled) error {
+// saveEnrollment writes a new node's files. It writes the configuration last, because that file
+// marks the folder as initialized.
+func saveEnrollment(dir string, cfg starling.Config, e starling.Enrolled) error {
 	is := newNode(dir, e.Cluster, e.Node, e.Region, cfg)
 	is.Peers = []starling.Peer{{ID: e.Node, Region: e.Region, Addr: e.Addr, Signer: e.AuthorityKey != ""}}
 	is.Regions, is.Seeds, is.Directory, is.Survive = e.Regions, e.Seeds, e.Directory, e.Survive
@@ -257,8 +257,8 @@ func furnish(dir string, cfg starling.Config, e starling.Enrolled) error {
 	return home.WriteFile(filepath.Join(dir, NodeFile), text)
 }
 
-// ownFile is the configuration in a data folder, "" if there is none.
-func ownFile(dir string) string {
+// configFileIn returns the configuration file in a data folder, or "" if there is none.
+func configFileIn(dir string) string {
 	path := filepath.Join(dir, NodeFile)
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		return ""

@@ -11,7 +11,7 @@ func TestWhereToJoin(t *testing.T) {
 	} {
 		t.Setenv("STARLING_JOIN", c.variable)
 		o := joinOptions{join: c.flag, token: invitation("sjt1", "token:1")}
-		if token, err := o.accept(); token != "sjt1" || o.join != c.want || err != nil {
+		if token, err := o.parseInvitation(); token != "sjt1" || o.join != c.want || err != nil {
 			t.Errorf("%+v: %q at %q, %v", c, token, o.join, err)
 		}
 	}

@@ -13,23 +13,21 @@ import (
 )
 
 const (
-	// memoryEvery is how often a node looks whether it has become quiet: since the look
-	// before it has allocated at most quietLeast, or a quarter of what is in use.
-	memoryEvery = 10 * time.Second
-	quietLeast  = 8 << 20
-	// garbage is how much of it there may be until the collector runs, in percent of what is in
-	// use, unless GOGC says so. With Go's 100 a quiet connection holds 6 KiB more in the holes
-	// that handshakes leave, and acknowledged messages cost the same or a little more.
-	garbage = 50
-	// slackLeast is what is worth giving back, in bytes.
-	slackLeast = 8 << 20
+	// memoryInterval is how often a node checks whether it is idle. It is idle if it has allocated
+	// at most quietLeast, or a quarter of the live heap, since the last check.
+	memoryInterval = 10 * time.Second
+	quietLeast     = 8 << 20
+	// gcPercent is the default for GOGC. With Go's default of 100, an idle connection holds 6 KiB
+	// more in fragmented heap, and acknowledged messages cost the same or slightly more.
+	gcPercent = 50
+	// minSlack is the fewest bytes worth returning to the system.
+	minSlack = 8 << 20
 )
 
-// memory is what the runtime says of the heap, in bytes.
+// memory holds heap statistics in bytes.
 type memory struct{ allocated, live, held uint64 }
 
-// readMemory reads what was allocated so far, what is in use by objects, and what the heap
-// holds of the system's memory.
+// readMemory reads the total allocation, the live heap and the memory that the heap holds.
 func readMemory() memory {
 	s := []metrics.Sample{
 		{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/free:bytes"},
@@ -39,28 +37,28 @@ func readMemory() memory {
 	return memory{s[0].Value.Uint64(), s[1].Value.Uint64(), s[2].Value.Uint64() + s[3].Value.Uint64() + s[4].Value.Uint64()}
 }
 
-// slack reports whether a process that was quiet since before holds much that it does not use.
+// slack reports whether the process has been idle since before and holds much unused memory.
 func (m memory) slack(before memory) bool {
-	return m.allocated-before.allocated < max(quietLeast, m.live/4) && m.held > m.live+max(slackLeast, m.live/4)
+	return m.allocated-before.allocated < max(quietLeast, m.live/4) && m.held > m.live+max(minSlack, m.live/4)
 }
 
-// collectSooner sets how much garbage there may be.
-func collectSooner() {
+// setGCPercent applies gcPercent unless GOGC is set.
+func setGCPercent() {
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(garbage)
+		debug.SetGCPercent(gcPercent)
 	}
 }
 
-// scarce is the part of the memory that a node may have, in percent, from which on no more
-// clients come in: what is live may grow by half before the collector looks again.
-const scarce = 60
+// lowMemoryPercent is the share of the memory limit above which a node refuses new clients. The
+// live heap may grow by half before the next collection.
+const lowMemoryPercent = 60
 
-// shortOfMemory returns what tells whether memory is short; nil if there is no limit but the
-// machine's. Who runs nodes gives one by a cgroup, as containers have, or by GOMEMLIMIT.
+// shortOfMemory returns a function that reports low memory. It returns nil if neither a cgroup
+// nor GOMEMLIMIT sets a limit.
 func shortOfMemory(log *slog.Logger) func() bool {
 	if os.Getenv("GOMEMLIMIT") == "" {
 		if most, err := memlimit.FromCgroup(); err == nil && most < math.MaxInt64 {
-			debug.SetMemoryLimit(int64(most / 10 * 9)) // the rest is the kernel's, for sockets
+			debug.SetMemoryLimit(int64(most / 10 * 9)) // leave the rest for the kernel's socket buffers
 		}
 	}
 	most := uint64(debug.SetMemoryLimit(-1))
@@ -68,22 +66,22 @@ func shortOfMemory(log *slog.Logger) func() bool {
 		return nil
 	}
 	log.Debug("memory limit set", "bytes", most)
-	return func() bool { return liveBytes() > most/100*scarce }
+	return func() bool { return liveBytes() > most/100*lowMemoryPercent }
 }
 
-// liveBytes is the memory that the collector cannot free, in bytes, as it was found last.
+// liveBytes returns the live heap as of the last collection.
 func liveBytes() uint64 {
 	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
 	metrics.Read(s)
 	return s[0].Value.Uint64() + s[1].Value.Uint64()
 }
 
-// giveBack returns memory to the system whenever the node has become quiet, as after a
-// storm of clients: by itself the runtime keeps twice of what is in use, for minutes.
-func giveBack(ctx context.Context) {
-	tick := time.NewTicker(memoryEvery)
+// releaseIdleMemory returns memory to the system whenever the node becomes idle, such as after a
+// reconnect storm. The runtime alone keeps twice the live heap for minutes.
+func releaseIdleMemory(ctx context.Context) {
+	tick := time.NewTicker(memoryInterval)
 	defer tick.Stop()
-	var left uint64 // what was held when memory was last given back: some cannot be
+	var left uint64 // memory held after the last release; some cannot be released
 	for before := readMemory(); ; {
 		select {
 		case <-tick.C:
@@ -91,7 +89,7 @@ func giveBack(ctx context.Context) {
 			return
 		}
 		now := readMemory()
-		if now.slack(before) && now.held > left+slackLeast/2 {
+		if now.slack(before) && now.held > left+minSlack/2 {
 			debug.FreeOSMemory()
 			now = readMemory()
 			left = now.held

@@ -13,24 +13,23 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
-// notifyLook is the longest pause between two looks at what systemd is to know.
-const notifyLook = time.Second
+// notifyInterval is the longest pause between checks of the state to report to systemd.
+const notifyInterval = time.Second
 
-// A unit is what systemd is told of.
+// A unit is the node whose state is reported to systemd.
 type unit interface {
 	Stats() starling.Stats
 	Check() error
 }
 
-// notify tells systemd how a node is until ctx ends: that it is ready once it takes clients,
-// in a few words what it does, and that it is alive. One that hangs, or that is not consistent
-// for as long as the unit's WatchdogSec, gives no more signs of life: then systemd starts it
-// again, from its disk. Where no systemd has started the process nobody is told anything.
+// notify reports a node's readiness, status and watchdog pings to systemd until ctx ends. The
+// pings stop if the node hangs or is inconsistent, so systemd restarts it after WatchdogSec.
+// Without systemd, notify does nothing.
 func notify(ctx context.Context, n unit, log *slog.Logger) {
 	if os.Getenv("NOTIFY_SOCKET") == "" {
 		return
 	}
-	pause := notifyLook
+	pause := notifyInterval
 	watchdog, err := daemon.SdWatchdogEnabled(false)
 	if err != nil {
 		log.Warn("cannot read the systemd watchdog settings; watchdog notifications are disabled", "err", err)
@@ -42,13 +41,13 @@ func notify(ctx context.Context, n unit, log *slog.Logger) {
 	defer tick.Stop()
 	var said string
 	for alive := time.Now(); ctx.Err() == nil; {
-		if state := unitState(n.Stats()); state != said && tellSystemd(state) {
+		if state := unitState(n.Stats()); state != said && sendToSystemd(state) {
 			said = state
 		}
 		if watchdog > 0 && time.Since(alive) >= watchdog/3 {
 			if err := n.Check(); err != nil {
 				log.Error("consistency check failed, please report this bug; systemd restarts the node if the failure persists", "err", err)
-			} else if tellSystemd(daemon.SdNotifyWatchdog) {
+			} else if sendToSystemd(daemon.SdNotifyWatchdog) {
 				alive = time.Now()
 			}
 		}
@@ -57,17 +56,17 @@ func notify(ctx context.Context, n unit, log *slog.Logger) {
 		case <-ctx.Done():
 		}
 	}
-	tellSystemd(daemon.SdNotifyStopping + "\nSTATUS=stopping")
+	sendToSystemd(daemon.SdNotifyStopping + "\nSTATUS=stopping")
 }
 
-// tellSystemd reports whether systemd was told something; if not, the next look tries again.
-func tellSystemd(state string) bool {
+// sendToSystemd reports whether systemd received the state. If not, the next check tries again.
+func sendToSystemd(state string) bool {
 	told, _ := daemon.SdNotify(false, state)
 	return told
 }
 
-// unitState is what systemd shows of a node. One that drains is not stopping yet for it: it
-// would kill the node when its patience is over, though rooms may stand still without it.
+// unitState returns the status that systemd shows. A draining node is not reported as stopping:
+// systemd would kill it after its timeout, even if rooms still depend on it.
 func unitState(s starling.Stats) string {
 	switch {
 	case s.Draining:

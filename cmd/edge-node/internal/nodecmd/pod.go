@@ -20,7 +20,7 @@ import (
 	"github.com/starling-im/starling/geo"
 )
 
-// pod is this process as one of a StatefulSet of Kubernetes.
+// pod describes this process as a member of a Kubernetes StatefulSet.
 type pod struct {
 	name    string // set-0
 	set     string
@@ -36,12 +36,12 @@ type podOptions struct {
 }
 
 const (
-	// podToken is the key of the join token in the cluster's Secret, podTokenLife how long it is good
-	// for: as long as the authority of a region.
+	// podToken is the key of the join token in the cluster's Secret. podTokenLife is the token's
+	// lifetime, which equals that of a regional CA.
 	podToken     = "token"
 	podTokenLife = 5 * 365 * 24 * time.Hour
-	// podEvery is the pause between two looks at what others are to do first.
-	podEvery = 2 * time.Second
+	// podPollInterval is the polling interval while a pod waits for other pods.
+	podPollInterval = 2 * time.Second
 )
 
 func (a *app) podCommand() *cobra.Command {
@@ -80,14 +80,14 @@ environment variables for the settings of "edge-node run".`,
 			if a.Data == "" {
 				return cli.Usagef("missing --data: specify a folder on the pod's volume")
 			}
-			args, founds, err := a.arguments(cmd.Context(), p)
+			args, founds, err := a.runArguments(cmd.Context(), p)
 			if err != nil {
 				return err
 			}
 			ctx, stop := context.WithCancel(cmd.Context())
 			defer stop()
 			if founds {
-				go a.invite(ctx, p)
+				go a.publishJoinToken(ctx, p)
 			}
 			run := a.runCommand()
 			run.SetContext(ctx)
@@ -123,11 +123,11 @@ drained.`,
 			if err != nil && !errors.Is(err, kube.ErrNotFound) { // then all of it goes
 				return err
 			}
-			node, known := a.ownNode(nil)
+			node, known := a.targetNode(nil)
 			if known != nil {
 				return known
 			}
-			d := departure{node: node, query: admin.Drain.Query(admin.DrainArgs{Node: node, Force: true}), within: departWithin}
+			d := departure{node: node, query: admin.Drain.Query(admin.DrainArgs{Node: node, Force: true}), within: departTimeout}
 			if err == nil && p.ordinal >= replicas {
 				d.query = admin.Leave.Query(admin.LeaveArgs{ID: rand.Text(), Node: node})
 			}
@@ -147,14 +147,14 @@ func newPod(o podOptions) (*pod, error) {
 	return &pod{name: name, set: name[:dash], ordinal: ordinal, api: api, podOptions: o}, err
 }
 
-// addr is where others reach a pod, by a name that stays when its address changes, or "" any of them.
+// addr returns the stable DNS address of a pod, or of any pod if the name is empty.
 func (p *pod) addr(pod string) string {
 	return net.JoinHostPort(pod+p.service+"."+p.api.Namespace()+".svc", strconv.Itoa(p.port))
 }
 
-// arguments are those of "edge-node run" for this pod. founds reports that it makes the cluster, or
-// has made it, and others may not know that yet.
-func (a *app) arguments(ctx context.Context, p *pod) (args []string, founds bool, err error) {
+// runArguments returns the arguments of "edge-node run" for this pod. The result founds reports
+// that this pod creates the cluster, or created it and may not have published that yet.
+func (a *app) runArguments(ctx context.Context, p *pod) (args []string, founds bool, err error) {
 	if _, err := os.Stat(filepath.Join(a.Data, starling.LeftFile)); err == nil {
 		if err := os.RemoveAll(a.Data); err != nil {
 			return nil, false, err
@@ -165,7 +165,7 @@ func (a *app) arguments(ctx context.Context, p *pod) (args []string, founds bool
 		known, err := p.api.Secret(ctx, p.secret)
 		missing := errors.Is(err, kube.ErrNotFound)
 		switch {
-		case ownFile(a.Data) != "":
+		case configFileIn(a.Data) != "":
 			return args, missing && p.ordinal == 0, nil
 		case err == nil:
 			return append(args, "--token", string(known[podToken])), false, nil
@@ -178,25 +178,25 @@ func (a *app) arguments(ctx context.Context, p *pod) (args []string, founds bool
 		case !told:
 			a.Logger().Info("waiting for pod 0 to create the cluster", "secret", p.secret)
 		}
-		if err := again(ctx); err != nil {
+		if err := waitToRetry(ctx); err != nil {
 			return nil, false, err
 		}
 	}
 }
 
-// again waits until it is time to try something once more.
-func again(ctx context.Context) error {
+// waitToRetry waits before the next attempt.
+func waitToRetry(ctx context.Context) error {
 	select {
-	case <-time.After(podEvery):
+	case <-time.After(podPollInterval):
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-// invite keeps a token in the Secret, for the pods that come next, and the root beside it.
-func (a *app) invite(ctx context.Context, p *pod) {
-	var token admin.TokenInfo // one, however often the Secret has to be tried
+// publishJoinToken stores a join token for later pods, and the root CA, in Secrets.
+func (a *app) publishJoinToken(ctx context.Context, p *pod) {
+	var token admin.TokenInfo // created once, even if writing the Secret is retried
 	for log := a.Logger(); ; {
 		var err error
 		if token.Token == "" {
@@ -205,21 +205,21 @@ func (a *app) invite(ctx context.Context, p *pod) {
 			})
 		}
 		if err == nil {
-			err = a.share(ctx, p, token.Token)
+			err = a.createSecrets(ctx, p, token.Token)
 		}
 		if err == nil {
 			log.Info("join token published; other pods can join", "secret", p.secret)
 			return
 		}
 		log.Warn("cannot publish the join token yet; retrying", "err", err)
-		if again(ctx) != nil {
+		if waitToRetry(ctx) != nil {
 			return
 		}
 	}
 }
 
-// share makes the Secrets, and takes the root from the volume. Each may be there from a try before.
-func (a *app) share(ctx context.Context, p *pod, token string) error {
+// createSecrets creates the Secrets and removes the root CA from the volume. It is safe to retry.
+func (a *app) createSecrets(ctx context.Context, p *pod, token string) error {
 	offline := filepath.Join(a.Data, OfflineFolder)
 	root := map[string][]byte{}
 	entries, err := os.ReadDir(offline)

@@ -24,14 +24,14 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Why a region is not added to a cluster, besides what a node answers.
+// Local reasons why a region cannot be added.
 var (
 	ErrNoRoot      = errors.New("root CA not found")
 	ErrRegionThere = errors.New("the region already exists")
 	ErrNoSigner    = errors.New("not the data folder of a signer node")
 )
 
-// newRegion is what cluster region is asked for.
+// newRegion holds the arguments of cluster region.
 type newRegion struct {
 	region, data, offline string
 	again                 bool
@@ -86,7 +86,7 @@ func (a *app) addRegion(ctx context.Context, r newRegion) error {
 	if err != nil {
 		return err
 	}
-	running, err := r.give(ctx, authority)
+	running, err := r.install(ctx, authority)
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (a *app) addRegion(ctx context.Context, r newRegion) error {
 			Cluster string `json:"cluster"`
 			Region  string `json:"region"`
 			Data    string `json:"data"`
-			Running bool   `json:"running"` // whether the node took it, or will when it starts
+			Running bool   `json:"running"` // false = the node loads the CA at its next start
 		}{root.Cluster(), r.region, r.data, running})
 	}
 	when := "signs"
@@ -111,8 +111,8 @@ Next, create a join token for each node in the region:
 	return err
 }
 
-// give hands an authority to the node of r.data, which runs or does not.
-func (r newRegion) give(ctx context.Context, authority *identity.Authority) (running bool, err error) {
+// install passes a regional CA to the node of r.data, whether or not the node is running.
+func (r newRegion) install(ctx context.Context, authority *identity.Authority) (running bool, err error) {
 	key, err := authority.KeyPEM()
 	if err != nil {
 		return false, err
@@ -127,8 +127,8 @@ func (r newRegion) give(ctx context.Context, authority *identity.Authority) (run
 	}
 	answer, err := cli.AdminClient(r.data, 2*cli.LocalTimeout).Do(q)
 	switch {
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED): // no socket, or that of a process that was killed
-		return false, r.keep(authority)
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED): // no socket, or a stale one
+		return false, r.saveOffline(authority)
 	case err != nil:
 		return false, err
 	}
@@ -143,9 +143,8 @@ func (r newRegion) give(ctx context.Context, authority *identity.Authority) (run
 	return false, &e
 }
 
-// keep puts an authority into the data folder of a node that does not run, and has
-// others.
-func (r newRegion) keep(authority *identity.Authority) error {
+// saveOffline writes a regional CA to the data folder of a stopped node that already has other CAs.
+func (r newRegion) saveOffline(authority *identity.Authority) error {
 	dir := filepath.Join(r.data, starling.SignerFolder)
 	keys, err := filepath.Glob(filepath.Join(dir, "*.key"))
 	if err != nil {

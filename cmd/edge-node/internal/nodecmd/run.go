@@ -44,7 +44,7 @@ and watchdog notifications.`,
   STARLING_DATA=/var/lib/starling edge-node run --config /etc/starling/node.yaml`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			l, err := a.ownConfig(cmd, path, join)
+			l, err := a.resolveConfig(cmd, path, join)
 			if err != nil {
 				return err
 			}
@@ -67,10 +67,10 @@ and watchdog notifications.`,
 			}
 			log := a.Logger()
 			log.Info(fmt.Sprintf("node %s in %s listens on %s, data in %s", l.Config.Node, l.Config.Region, bound.Addr(), l.Config.Data))
-			for _, doubt := range doubts(l.Config) {
+			for _, doubt := range configWarnings(l.Config) {
 				log.Warn(doubt)
 			}
-			if doubt := astray(path, l.Config); doubt != "" {
+			if doubt := listenWarning(path, l.Config); doubt != "" {
 				log.Warn(doubt)
 			}
 			return RunNode(cmd.Context(), l.Config, bound, log)
@@ -85,40 +85,40 @@ and watchdog notifications.`,
 	return cmd
 }
 
-// ownConfig is the configuration of the node to run, which joins a cluster first if it
-// is to and has not.
-func (a *app) ownConfig(cmd *cobra.Command, path string, join joinOptions) (*loaded, error) {
+// resolveConfig returns the configuration of the node to run. It first creates or joins a
+// cluster if the flags ask for that and the folder is empty.
+func (a *app) resolveConfig(cmd *cobra.Command, path string, join joinOptions) (*loaded, error) {
 	l, err := loadConfig(path, os.Environ(), cmd.Flags())
 	if err != nil || path != "" {
 		return l, err
 	}
-	if ownFile(l.Config.Data) == "" {
+	if configFileIn(l.Config.Data) == "" {
 		switch {
 		case len(join.init) > 0 && join.join != "":
 			err = cli.Usagef("cannot use --init with --join: a node either creates a cluster or joins one")
 		case len(join.init) > 0:
-			err = join.begin(l.Config)
-		case join.wanted():
+			err = join.initFirstNode(l.Config)
+		case join.requested():
 			err = a.enroll(cmd.Context(), join, l.Config)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	own := ownFile(l.Config.Data)
+	own := configFileIn(l.Config.Data)
 	if own == "" && l.Config.Node == "" {
-		return nil, nothingThere(l.Config.Data)
+		return nil, errNoNode(l.Config.Data)
 	}
 	return loadConfig(own, os.Environ(), cmd.Flags())
 }
 
-// nothingThere says what makes a data folder that of a node.
-func nothingThere(dir string) error {
+// errNoNode explains how to initialize a data folder.
+func errNoNode(dir string) error {
 	return fmt.Errorf(`no node found in folder %s: create a cluster with "%s cluster init %s", join one with --token-file, or pass a configuration file with --config`,
 		dir, cli.ProgramName(), dir)
 }
 
-// Sockets are what a node listens on: one port, on UDP and on TCP.
+// Sockets are a node's UDP and TCP sockets, which share one port.
 type Sockets struct {
 	UDP net.PacketConn
 	TCP net.Listener
@@ -131,11 +131,11 @@ func (s Sockets) Close() {
 	_ = s.TCP.Close()
 }
 
-// Any port is one of these, which systems do not give to outgoing connections: one of those would
-// take it while its node starts, or starts again. anyPortTries bounds the search.
+// Port 0 selects a port in this range. It is below the ephemeral ports, so no outgoing
+// connection takes the port while a node restarts. anyPortTries limits the search.
 const anyPortFirst, anyPorts, anyPortTries = 12_000, 18_000, 20
 
-// Listen opens both sockets. Port 0 stands for any that both have free.
+// Listen opens both sockets. Port 0 selects a port that is free for both.
 func Listen(addr string) (Sockets, error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -184,10 +184,10 @@ func inUse(addr string, err error) error {
 	return fmt.Errorf("cannot listen on %s: %w", addr, err)
 }
 
-// RunNode runs a node over its sockets until ctx ends or it must not go on.
+// RunNode runs a node on its sockets until ctx ends or the node fails.
 func RunNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.Logger) error {
 	admin, err := ListenAdmin(cfg.Data)
-	if err != nil { // as where the folder's path is too long for a socket
+	if err != nil { // for example, the path is too long for a socket
 		log.Warn("cannot open the admin socket; commands cannot reach this node with --data", "err", err)
 	}
 	dial, err := cli.DialTCP(cfg.Proxy)
@@ -198,11 +198,11 @@ func RunNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.
 	if err != nil {
 		return fmt.Errorf("invalid trace collector settings: %w", err)
 	}
-	collectSooner()
+	setGCPercent()
 	exit := newForcedExit()
 	env := starling.Env{
 		Conn: bound.UDP, HTTP: bound.TCP, DialTCP: dial, Admin: admin, Log: log, Version: cli.BuildInfo().Version,
-		Files: mostFiles(), Short: shortOfMemory(log),
+		Files: openFileLimit(), Short: shortOfMemory(log),
 		Broken: exit.diskFailed,
 	}
 	if traces {
@@ -223,13 +223,12 @@ func RunNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	go giveBack(ctx)
+	go releaseIdleMemory(ctx)
 	go notify(ctx, n, log)
 	return exit.wait(func() error { return n.Run(ctx) })
 }
 
-// ListenAdmin makes the socket by which commands on this machine find the node. One
-// that is there is of a process that was killed, unless something answers at it.
+// ListenAdmin opens the admin socket for local commands. It replaces a stale socket.
 func ListenAdmin(dir string) (net.Listener, error) {
 	if Occupied(dir) {
 		return nil, errOccupied(dir)
@@ -247,7 +246,7 @@ func ListenAdmin(dir string) (net.Listener, error) {
 	return l, nil
 }
 
-// Occupied reports whether a node runs on a data folder already.
+// Occupied reports whether a node is already running on a data folder.
 func Occupied(dir string) bool {
 	c, err := net.Dial("unix", filepath.Join(dir, starling.AdminSocket))
 	if err != nil {

@@ -26,11 +26,11 @@ type setting struct {
 	Key  string // such as tls.cert
 	Help string
 	Kind reflect.Kind
-	// List: of texts, which a variable has with commas between them.
+	// List marks a list of strings. In a variable, commas separate them.
 	List bool
 }
 
-// env is the environment variable that sets a key; lists of anything but texts have none.
+// env returns the setting's environment variable, or "" for a list of structs.
 func (s setting) env() string {
 	if !s.settable() {
 		return ""
@@ -38,7 +38,7 @@ func (s setting) env() string {
 	return EnvPrefix + strings.ToUpper(strings.ReplaceAll(s.Key, ".", "_"))
 }
 
-// flag is the flag that sets a key; those lists have none.
+// flag returns the setting's flag, or "" for a list of structs.
 func (s setting) flag() string {
 	if !s.settable() {
 		return ""
@@ -64,8 +64,7 @@ func Variables() []string {
 // settings lists every key of starling.Config in its order.
 func settings() []setting { return settingsOf(reflect.TypeFor[starling.Config](), "", "") }
 
-// settingsOf lists the keys of a struct that is at a prefix, and that has a
-// help of its own for keys that have none.
+// settingsOf lists the keys of a struct below prefix. Keys without a help text inherit help.
 func settingsOf(t reflect.Type, prefix, help string) (all []setting) {
 	for f := range fields(t) {
 		key := prefix + f.Tag.Get("koanf")
@@ -78,7 +77,7 @@ func settingsOf(t reflect.Type, prefix, help string) (all []setting) {
 	return all
 }
 
-// fields yields the fields of a struct that the configuration knows.
+// fields yields the struct fields that are configuration keys.
 func fields(t reflect.Type) func(func(reflect.StructField) bool) {
 	return func(yield func(reflect.StructField) bool) {
 		for i := range t.NumField() {
@@ -89,15 +88,15 @@ func fields(t reflect.Type) func(func(reflect.StructField) bool) {
 	}
 }
 
-// settingFlags adds a flag for each key that has one. Their defaults are those
-// of the configuration; only a flag that is given counts.
+// settingFlags adds a flag for each setting that has one. Only flags that the user sets override
+// other sources.
 func settingFlags(flags *pflag.FlagSet) {
 	defaults := koanf.New(".")
 	cli.Must(defaults.Load(structs.Provider(starling.DefaultConfig(), "koanf"), nil))
 	for _, s := range settings() {
 		help := fmt.Sprintf("%s ($%s)", s.Help, s.env())
 		switch {
-		case s.flag() == "" || s.flag() == "log-level": // every command has that one
+		case s.flag() == "" || s.flag() == "log-level": // a global flag
 		case s.List:
 			flags.StringSlice(s.flag(), defaults.Strings(s.Key), help)
 		case s.Kind == reflect.Bool:
@@ -123,7 +122,7 @@ func completeSettings(cmd *cobra.Command) {
 	cli.Must(cmd.MarkFlagDirname("data"))
 }
 
-// Where a value came from, the weakest source first.
+// The sources of a value, in rising precedence.
 const (
 	fromDefault = "default"
 	fromFile    = "file"
@@ -131,15 +130,15 @@ const (
 	fromFlag    = "flag"
 )
 
-// loaded is a configuration and where each key's value came from.
+// loaded is a configuration with the source of each value.
 type loaded struct {
 	Config starling.Config
 	values *koanf.Koanf
 	from   map[string]string
 }
 
-// loadConfig puts a configuration together: flags over environment over file
-// over defaults. path = "" means no file, environ is that of os.Environ.
+// loadConfig merges defaults, the file, the environment and flags, in rising precedence. An
+// empty path means no file. The format of environ is that of os.Environ.
 func loadConfig(path string, environ []string, flags *pflag.FlagSet) (*loaded, error) {
 	l := &loaded{values: koanf.New("."), from: make(map[string]string)}
 	if err := l.add(fromDefault, structs.Provider(starling.DefaultConfig(), "koanf")); err != nil {
@@ -183,7 +182,7 @@ func loadConfig(path string, environ []string, flags *pflag.FlagSet) (*loaded, e
 	return l, l.decode(path)
 }
 
-// add lays a source over those before.
+// add merges a source over the earlier ones.
 func (l *loaded) add(from string, p koanf.Provider) error {
 	layer := koanf.New(".")
 	if err := layer.Load(p, nil); err != nil {
@@ -195,7 +194,7 @@ func (l *loaded) add(from string, p koanf.Provider) error {
 	return l.values.Merge(layer)
 }
 
-// decode fills Config and refuses keys that it does not have.
+// decode fills Config and rejects unknown keys.
 func (l *loaded) decode(path string) error {
 	var read mapstructure.Metadata
 	err := l.values.UnmarshalWithConf("", &l.Config, koanf.UnmarshalConf{DecoderConfig: &mapstructure.DecoderConfig{
@@ -223,7 +222,7 @@ func WriteConfig(cfg starling.Config) ([]byte, error) {
 	}
 	for key, unset := range map[string]bool{"zone": cfg.Zone == "", "traces": cfg.Traces == "", "advertise_clients": len(cfg.AdvertiseClients) == 0, "metrics_networks": len(cfg.MetricsNetworks) == 0, "max_feature_level": cfg.MaxFeatureLevel == 0} {
 		if unset {
-			k.Delete(key) // 0.1.0 does not know it, and a node may go back to that
+			k.Delete(key) // 0.1.0 rejects the key, and a node may roll back
 		}
 	}
 	for key, unset := range map[string]bool{
@@ -237,8 +236,8 @@ func WriteConfig(cfg starling.Config) ([]byte, error) {
 	return k.Marshal(yaml.Parser())
 }
 
-// source is what the value came from that an error of decoding begins with: a variable of
-// the environment, or else the file.
+// source returns the source of the value that a decoding error names: an environment variable,
+// or else the file.
 func (l *loaded) source(text, file string) string {
 	for _, s := range settings() {
 		if l.from[s.Key] == fromEnv && strings.HasPrefix(text, "'"+s.Key+"' ") {

@@ -177,7 +177,7 @@ func (o *setupOptions) create(data string) (setupResult, error) {
 	if err := cluster.check(); err != nil {
 		return result, err
 	}
-	_, cfg, err := cluster.whole()
+	_, cfg, err := cluster.createAtomically()
 	result.Node = cfg.Node
 	return result, err
 }

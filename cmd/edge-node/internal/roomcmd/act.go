@@ -13,26 +13,25 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
-// act is a command that says one thing to a room, other than a text to read.
-type act struct {
+// action describes a command that publishes one event other than a text message.
+type action struct {
 	use, short, long, example string
 	kind                      client.Kind
 	args                      []string
-	undo                      string // what --undo does; "" = there is none
-	// says fills a message from the arguments after the room.
-	says func(m *client.Message, args []string) error
+	undo                      string // help of --undo; "" = no such flag
+	// fill fills in the message from the arguments after ROOM.
+	fill func(m *client.Message, args []string) error
 }
 
-// command makes the command of an act. Without --as it is done by the app's server, which may
-// do anything in its rooms.
-func (a *app) act(x act) *cobra.Command {
+// actionCommand builds the command for an action. Without --as, the app's server performs it.
+func (a *app) actionCommand(x action) *cobra.Command {
 	u, undo := cli.UserFlags{}, false
 	cmd := &cobra.Command{
 		Use: x.use, Short: x.short, Long: x.long, Example: x.example, Args: cli.RequireArgs(append([]string{"ROOM"}, x.args...)...), ValidArgsFunction: a.CompleteRoom,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			m := client.Message{Room: args[0], Kind: x.kind, Detail: &client.Detail{Undo: undo}}
-			if x.says != nil {
-				if err := x.says(&m, args[1:]); err != nil {
+			if x.fill != nil {
+				if err := x.fill(&m, args[1:]); err != nil {
 					return err
 				}
 			}
@@ -46,7 +45,7 @@ func (a *app) act(x act) *cobra.Command {
 	return cmd
 }
 
-// publish says something and prints where it stands.
+// publish connects, sends a message and prints its seq.
 func (a *app) publish(cmd *cobra.Command, u *cli.UserFlags, m client.Message) error {
 	c, err := a.DialActor(cmd, u)
 	if err != nil {
@@ -57,7 +56,7 @@ func (a *app) publish(cmd *cobra.Command, u *cli.UserFlags, m client.Message) er
 }
 
 func (a *app) say(cmd *cobra.Command, c *client.Client, u *cli.UserFlags, m client.Message) error {
-	if u.Token != "" { // which says who it is, and whether they may speak for others
+	if u.Token != "" { // the token names the user, who may act for others
 		m.ActAs = u.Name
 	}
 	ack, err := c.Publish(cmd.Context(), m)
@@ -83,7 +82,7 @@ func (a *app) acked(ack client.Ack, err error) error {
 	}{ack.Seq, ack.MsgID, ack.Time.UnixMilli(), ack.Duplicate})
 }
 
-// parseSeq reads the number of a message.
+// parseSeq parses a SEQ argument.
 func parseSeq(text string) (uint64, error) {
 	n, err := strconv.ParseUint(text, 10, 53)
 	if err != nil || n == 0 {
@@ -92,8 +91,8 @@ func parseSeq(text string) (uint64, error) {
 	return n, nil
 }
 
-// about is for acts on one message.
-func about(then func(m *client.Message, rest []string)) func(*client.Message, []string) error {
+// targetMessage returns a fill function for an action whose first argument is a SEQ.
+func targetMessage(then func(m *client.Message, rest []string)) func(*client.Message, []string) error {
 	return func(m *client.Message, args []string) (err error) {
 		if m.Detail.Target, err = parseSeq(args[0]); err == nil && then != nil {
 			then(m, args[1:])
@@ -102,47 +101,47 @@ func about(then func(m *client.Message, rest []string)) func(*client.Message, []
 	}
 }
 
-// to is for acts on one user.
-func to(m *client.Message, args []string) error {
+// targetUser is the fill function for an action whose first argument is a USER.
+func targetUser(m *client.Message, args []string) error {
 	m.Detail.Subject = args[0]
 	return nil
 }
 
-// peopleCommands are those of "rooms" by which rooms are made and looked after.
-func (a *app) peopleCommands() []*cobra.Command {
+// roomAdminCommands returns the subcommands that create, configure and moderate rooms.
+func (a *app) roomAdminCommands() []*cobra.Command {
 	return []*cobra.Command{
 		a.createRoomCommand(),
-		a.act(act{
+		a.actionCommand(action{
 			use: "join ROOM", short: "Join a room as a user", kind: client.KindJoin,
 			long:    "Join a room as a user. A room with group access requires an invitation.",
 			example: "  edge-node rooms join team --as bob",
 		}),
-		a.act(act{
+		a.actionCommand(action{
 			use: "leave ROOM", short: "Leave a room as a user", kind: client.KindLeave,
 			long: "Leave a room as a user.", example: "  edge-node rooms leave team --as bob",
 		}),
-		a.act(act{
-			use: "invite ROOM USER", short: "Invite a user to a room", kind: client.KindInvite, args: []string{"USER"}, says: to,
+		a.actionCommand(action{
+			use: "invite ROOM USER", short: "Invite a user to a room", kind: client.KindInvite, args: []string{"USER"}, fill: targetUser,
 			long: "Invite a user to a room. The user can then join the room.", example: "  edge-node rooms invite team bob --as alice",
 		}),
-		a.act(act{
-			use: "kick ROOM USER", short: "Remove a user from a room", kind: client.KindKick, args: []string{"USER"}, says: to,
+		a.actionCommand(action{
+			use: "kick ROOM USER", short: "Remove a user from a room", kind: client.KindKick, args: []string{"USER"}, fill: targetUser,
 			long: "Remove a user from a room. The user can rejoin if the room's access mode allows it.", example: "  edge-node rooms kick team bob",
 		}),
-		a.act(act{
-			use: "ban ROOM USER", short: "Ban a user from a room", kind: client.KindBan, args: []string{"USER"}, says: to, undo: "lift the ban",
+		a.actionCommand(action{
+			use: "ban ROOM USER", short: "Ban a user from a room", kind: client.KindBan, args: []string{"USER"}, fill: targetUser, undo: "lift the ban",
 			long: `Remove a user from a room. The user cannot rejoin, even with an invitation, until the
 ban is lifted.`, example: "  edge-node rooms ban team bob\n  edge-node rooms ban team bob --undo",
 		}),
 		a.muteCommand(),
-		a.act(act{
+		a.actionCommand(action{
 			use: "appoint ROOM USER ROLE", short: "Assign a role to a room member", kind: client.KindAppoint, args: []string{"USER", "ROLE"},
 			long: `Assign a role to a room member: member, moderator, admin or owner.
 
 You cannot assign a role above your own. You cannot demote a member whose role is equal
 to or above your own.`,
 			example: "  edge-node rooms appoint team bob moderator",
-			says: func(m *client.Message, args []string) (err error) {
+			fill: func(m *client.Message, args []string) (err error) {
 				m.Detail.Subject = args[0]
 				if m.Detail.Role, err = client.ParseRole(args[1]); err != nil {
 					return cli.Usagef("invalid ROLE %q: must be member, moderator, admin or owner", args[1])
@@ -157,7 +156,7 @@ to or above your own.`,
 
 func (a *app) deleteRoomCommand() *cobra.Command {
 	yes := false
-	cmd := a.act(act{
+	cmd := a.actionCommand(action{
 		use: "delete ROOM", short: "Delete a room and its messages", kind: client.KindDelete,
 		long: `Delete a room and its messages. Only the room's owner or the app's server can do this.
 You cannot undo the deletion or reuse the room's name.
@@ -165,7 +164,7 @@ You cannot undo the deletion or reuse the room's name.
 Subscribers are notified. The messages are purged from all disks within hours, or within
 a week if a webhook is unreachable. A room with the "hold" setting cannot be deleted.`,
 		example: "  edge-node rooms delete team --yes",
-		says: func(m *client.Message, _ []string) error {
+		fill: func(m *client.Message, _ []string) error {
 			if !yes {
 				return cli.Usagef("this permanently deletes room %s and all its messages; pass --yes to confirm", m.Room)
 			}
@@ -213,11 +212,11 @@ func (a *app) createRoomCommand() *cobra.Command {
 
 func (a *app) muteCommand() *cobra.Command {
 	within := time.Hour
-	cmd := a.act(act{
+	cmd := a.actionCommand(action{
 		use: "mute ROOM USER", short: "Mute a user in a room", kind: client.KindMute, args: []string{"USER"},
 		long: `Stop a user from sending messages to a room for a limited time. Use --for 0 to unmute
 the user.`, example: "  edge-node rooms mute team bob --for 10m\n  edge-node rooms mute team bob --for 0",
-		says: func(m *client.Message, args []string) error {
+		fill: func(m *client.Message, args []string) error {
 			if m.Detail.Subject = args[0]; within > 0 {
 				m.Detail.Until = time.Now().Add(within)
 			}

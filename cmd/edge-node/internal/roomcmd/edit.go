@@ -9,11 +9,11 @@ import (
 func (a *app) editCommand() *cobra.Command {
 	var cmd *cobra.Command
 	var mentions []string
-	cmd = a.act(act{
+	cmd = a.actionCommand(action{
 		use: "edit ROOM SEQ TEXT", short: "Change the text of a message", kind: client.KindEdit, args: []string{"SEQ", "TEXT"},
 		long:    "Change the text of a message. Only its author can edit it. The message keeps its\nmentions unless you give --mention.",
 		example: "  edge-node messages edit lobby 12 'hello all' --as alice\n  edge-node messages edit lobby 12 'hello' --mention '' --as alice",
-		says: about(func(m *client.Message, rest []string) {
+		fill: targetMessage(func(m *client.Message, rest []string) {
 			m.Content = rest[0]
 			if cmd.Flags().Changed("mention") {
 				m.Detail.Mentions = append([]string{}, mentions...) // not nil, so that an empty list clears them

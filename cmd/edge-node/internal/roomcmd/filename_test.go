@@ -16,7 +16,7 @@ func TestFilesHaveNames(t *testing.T) {
 		"notes.txt": "notes.txt", `C:\My Files\notes.txt`: "notes.txt", "../../etc/passwd": "passwd",
 		"taken.txt": "id", ".bashrc": "id", "": "id", "..": "id",
 	} {
-		if got := freeName(client.File{ID: "id", Name: name}); got != want {
+		if got := localFileName(client.File{ID: "id", Name: name}); got != want {
 			t.Errorf("%q is kept as %q, not %q", name, got, want)
 		}
 	}

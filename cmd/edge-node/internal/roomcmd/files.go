@@ -46,7 +46,7 @@ run the same command again.`,
 				return err
 			}
 			defer c.Close()
-			progress, stop := a.bytesDone("sent")
+			progress, stop := a.transferProgress("sent")
 			f, err := c.Upload(cmd.Context(), args[0], filepath.Base(args[1]), mime.TypeByExtension(filepath.Ext(args[1])), content, progress)
 			stop()
 			if err != nil {
@@ -90,14 +90,14 @@ only when the download is complete.`,
 				return err
 			}
 			defer os.Remove(part.Name())
-			progress, stop := a.bytesDone("received")
+			progress, stop := a.transferProgress("received")
 			f, err := c.Download(cmd.Context(), args[0], args[1], part, progress)
 			stop()
 			if err = errors.Join(err, part.Close()); err != nil {
 				return err
 			}
 			if to == "" {
-				to = freeName(f)
+				to = localFileName(f)
 			}
 			if err := os.Rename(part.Name(), to); err != nil {
 				return err
@@ -111,8 +111,8 @@ only when the download is complete.`,
 	return cmd
 }
 
-// freeName returns the name of a file, if that is harmless and free, else its id.
-func freeName(f client.File) string {
+// localFileName returns the file's name if it is safe and not in use, otherwise its ID.
+func localFileName(f client.File) string {
 	name := f.Name[strings.LastIndexAny(f.Name, `/\`)+1:]
 	if _, err := os.Lstat(name); err == nil || name == "" || name[0] == '.' || !filepath.IsLocal(name) {
 		return f.ID
@@ -120,7 +120,7 @@ func freeName(f client.File) string {
 	return name
 }
 
-// printFile prints what there is to say of a file that was sent, or is now somewhere.
+// printFile prints a file that was uploaded as message seq, or downloaded to the path at.
 func (a *app) printFile(f client.File, seq uint64, at string) error {
 	if a.JSON {
 		return a.PrintJSON(struct {
@@ -137,8 +137,8 @@ func (a *app) printFile(f client.File, seq uint64, at string) error {
 	return err
 }
 
-// bytesDone shows how many bytes have gone over, until stop.
-func (a *app) bytesDone(verb string) (progress func(done, all int64), stop func()) {
+// transferProgress shows the transferred bytes until stop is called.
+func (a *app) transferProgress(verb string) (progress func(done, all int64), stop func()) {
 	var done, all atomic.Int64
 	stop = a.ShowProgress("files", func() (string, float64) {
 		n := float64(done.Load())

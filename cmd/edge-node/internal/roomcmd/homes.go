@@ -18,8 +18,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// roomHomes are the commands about where a room is at home.
-func (a *app) roomHomes() []*cobra.Command {
+// roomPlacementCommands returns the subcommands that explain a room's home region.
+func (a *app) roomPlacementCommands() []*cobra.Command {
 	advise := &cobra.Command{
 		Use: "advise ROOM", Short: "Recommend the best home region for a room",
 		Long: `Estimate a room's latency for each possible home region. The command does not move the
@@ -41,13 +41,13 @@ placement. The output also includes the "edge-node groups explain" report for th
 group.`,
 		Example: "  edge-node rooms explain lobby\n  edge-node rooms explain lobby --app demo --json",
 	}
-	a.aboutRoom(advise, admin.AdviseRoom.Query, a.showAdvice)
-	a.aboutRoom(explain, admin.ExplainRoom.Query, a.showRoom)
+	a.roomQueryCommand(advise, admin.AdviseRoom.Query, a.showAdvice)
+	a.roomQueryCommand(explain, admin.ExplainRoom.Query, a.showRoom)
 	return []*cobra.Command{advise, explain}
 }
 
-// aboutRoom has a command ask something of one room, and show the answer.
-func (a *app) aboutRoom(cmd *cobra.Command, query func(admin.RoomHomeArgs) *wire.Query, show func(answer []byte, app string) error) {
+// roomQueryCommand makes cmd send a query about one room and print the result.
+func (a *app) roomQueryCommand(cmd *cobra.Command, query func(admin.RoomHomeArgs) *wire.Query, show func(answer []byte, app string) error) {
 	app := ""
 	cmd.Args, cmd.ValidArgsFunction = cli.RequireArgs("ROOM"), a.CompleteRoom
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -108,14 +108,14 @@ func (a *app) showAdvice(answer []byte, app string) error {
 		fmt.Fprintf(a.Stdout, "  first: %s\n", first)
 	}
 	if i.App != app {
-		i.Move += " --app " + quoted(i.App)
+		i.Move += " --app " + shellQuote(i.App)
 	}
-	fmt.Fprintf(a.Stdout, "  edge-node rooms move %s --to %s\n", quoted(i.Room), i.Move)
+	fmt.Fprintf(a.Stdout, "  edge-node rooms move %s --to %s\n", shellQuote(i.Room), i.Move)
 	return nil
 }
 
-// quoted is a word as a shell takes it.
-func quoted(word string) string {
+// shellQuote quotes a word for a shell if necessary.
+func shellQuote(word string) string {
 	plain := func(r rune) bool {
 		return r < unicode.MaxASCII && (unicode.IsLetter(r) || unicode.IsDigit(r)) || strings.ContainsRune("-_./:@%+,", r)
 	}

@@ -63,7 +63,7 @@ func (a *app) listInboxCommand() *cobra.Command {
 	return cmd
 }
 
-// printInbox prints what the events of an inbox say, the last one first.
+// printInbox prints the conversations of an inbox, newest first.
 func (a *app) printInbox(events []client.Event) error {
 	w := tabwriter.NewWriter(a.Stdout, 0, 0, 3, ' ', 0)
 	if !a.JSON {
@@ -94,13 +94,13 @@ func (a *app) printInbox(events []client.Event) error {
 				last = c.Last.User + ": [file]"
 			}
 		}
-		fmt.Fprintf(w, "%s\t%d\t%d\t%s\t%s\n", cli.Printable(c.Room), c.Unread, len(c.Mentions), cli.Printable(last), marksOf(c))
+		fmt.Fprintf(w, "%s\t%d\t%d\t%s\t%s\n", cli.Printable(c.Room), c.Unread, len(c.Mentions), cli.Printable(last), conversationFlags(c))
 	}
 	return w.Flush()
 }
 
-// marksOf says in a few words what is special about a conversation.
-func marksOf(c *client.Conversation) string {
+// conversationFlags summarizes a conversation's state, such as pinned or muted.
+func conversationFlags(c *client.Conversation) string {
 	var all []string
 	if c.Role == client.RoleInvited {
 		all = append(all, "invited")
@@ -165,7 +165,7 @@ To hide only some messages, use "edge-node messages hide".`,
 	return cmd
 }
 
-// hide has a user see no more what stands in a room between two events; upto = 0 is the last one.
+// hide hides a range of messages from one user. If upto is 0, the range ends at the room's head.
 func (a *app) hide(cmd *cobra.Command, u *cli.UserFlags, room string, from, upto uint64) error {
 	c, err := a.DialActor(cmd, u)
 	if err != nil {
@@ -192,7 +192,7 @@ func eventOrHead(ctx context.Context, c *client.Client, room string, seq uint64)
 	return c.Said(ctx, room, seq)
 }
 
-// flagCommand makes the command of what a conversation is or is not.
+// flagCommand builds a command that sets or clears a flag of a conversation.
 func (a *app) flagCommand(verb, short, key string, flag func(*client.Conversation) *bool) *cobra.Command {
 	undo := false
 	cmd := a.markCommand(verb, short, key, func(c *client.Conversation) { *flag(c) = !undo })

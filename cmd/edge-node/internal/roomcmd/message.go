@@ -12,7 +12,7 @@ import (
 )
 
 func (a *app) versionsCommand() *cobra.Command {
-	return a.askAbout("versions", "Show the edit history of a message", `Show the edit history of a message: the original text, the current text and up to 50 of
+	return a.messageQueryCommand("versions", "Show the edit history of a message", `Show the edit history of a message: the original text, the current text and up to 50 of
 the most recent versions between them.`, func(cmd *cobra.Command, c *client.Client, room string, seq uint64) error {
 		versions, err := c.Versions(cmd.Context(), room, seq)
 		if err != nil {
@@ -30,7 +30,7 @@ the most recent versions between them.`, func(cmd *cobra.Command, c *client.Clie
 }
 
 func (a *app) reactionsCommand() *cobra.Command {
-	return a.askAbout("reactions", "List the reactions to a message", "List the reactions to a message, sorted by user.",
+	return a.messageQueryCommand("reactions", "List the reactions to a message", "List the reactions to a message, sorted by user.",
 		func(cmd *cobra.Command, c *client.Client, room string, seq uint64) error {
 			for last := (client.UserReaction{}); ; {
 				page, err := c.Reactions(cmd.Context(), room, seq, last)
@@ -51,8 +51,8 @@ func (a *app) reactionsCommand() *cobra.Command {
 		})
 }
 
-// askAbout makes the command of a question about one message.
-func (a *app) askAbout(verb, short, long string, show func(cmd *cobra.Command, c *client.Client, room string, seq uint64) error) *cobra.Command {
+// messageQueryCommand builds a command that queries one message.
+func (a *app) messageQueryCommand(verb, short, long string, show func(cmd *cobra.Command, c *client.Client, room string, seq uint64) error) *cobra.Command {
 	var u cli.UserFlags
 	cmd := &cobra.Command{
 		Use: verb + " ROOM SEQ", Short: short, Long: long, Args: cli.RequireArgs("ROOM", "SEQ"), ValidArgsFunction: a.CompleteRoom,

@@ -27,15 +27,15 @@ change is a room event, which "edge-node export" shows.`,
 		a.listMessagesCommand(), a.showMessageCommand(), a.sendMessageCommand(),
 		a.editCommand(),
 		a.recallCommand(), a.hideCommand(),
-		a.act(act{
+		a.actionCommand(action{
 			use: "react ROOM SEQ REACTION", short: "React to a message", kind: client.KindReact, args: []string{"SEQ", "REACTION"}, undo: "remove the reaction",
 			long: `Add a reaction to a message: an emoji or a short word. A user can add each reaction only
 once.`, example: "  edge-node messages react lobby 12 👍 --as bob\n  edge-node messages react lobby 12 👍 --as bob --undo",
-			says: about(func(m *client.Message, rest []string) { m.Detail.Key = rest[0] }),
+			fill: targetMessage(func(m *client.Message, rest []string) { m.Detail.Key = rest[0] }),
 		}),
-		a.act(act{
+		a.actionCommand(action{
 			use: "pin ROOM SEQ", short: "Pin a message", kind: client.KindPin, args: []string{"SEQ"}, undo: "unpin the message",
-			long: "Pin a message in a room for all users.", example: "  edge-node messages pin lobby 12", says: about(nil),
+			long: "Pin a message in a room for all users.", example: "  edge-node messages pin lobby 12", fill: targetMessage(nil),
 		}),
 		a.versionsCommand(), a.reactionsCommand(),
 	)
@@ -44,7 +44,7 @@ once.`, example: "  edge-node messages react lobby 12 👍 --as bob\n  edge-node
 
 func (a *app) recallCommand() *cobra.Command {
 	upto := uint64(0)
-	cmd := a.act(act{
+	cmd := a.actionCommand(action{
 		use: "recall ROOM SEQ", short: "Delete a message for everyone", kind: client.KindRecall, args: []string{"SEQ"},
 		long: `Delete the text of a message for all users. By default, authors can delete their
 messages for two minutes. Moderators can delete messages at any time.
@@ -52,7 +52,7 @@ messages for two minutes. Moderators can delete messages at any time.
 --upto deletes a range of messages. If any message in the range cannot be deleted, none
 is deleted.`,
 		example: "  edge-node messages recall lobby 12 --as alice\n  edge-node messages recall lobby 12 --upto 40",
-		says:    about(func(m *client.Message, _ []string) { m.Detail.Upto = upto }),
+		fill:    targetMessage(func(m *client.Message, _ []string) { m.Detail.Upto = upto }),
 	})
 	cmd.Flags().Uint64Var(&upto, "upto", 0, "sequence number of the last message in the range")
 	return cmd
@@ -149,7 +149,7 @@ pages. For the full event history, use "edge-node export".`,
 			if err != nil {
 				return err
 			}
-			if page.Head == 0 { // as of one that is not for the user
+			if page.Head == 0 { // a room that the user may not read looks the same
 				return wire.Errorf(wire.CodeNotFound, "room %s does not exist", args[0])
 			}
 			out := bufio.NewWriter(a.Stdout)

@@ -115,7 +115,7 @@ Closing a report does not affect the message or its author. For that, use
 	return cmd
 }
 
-// printReports prints reports: a line of JSON each, or a table.
+// printReports prints reports as a table, or as one JSON line each.
 func (a *app) printReports(all []admin.ReportInfo) error {
 	w := tabwriter.NewWriter(a.Stdout, 0, 0, 3, ' ', 0)
 	if !a.JSON {

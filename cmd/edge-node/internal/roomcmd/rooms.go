@@ -39,12 +39,12 @@ the next page on standard error. --all lists all rooms.`,
 	u.AddFlags(a.App, cmd)
 	cmd.Flags().StringVar(&after, "after", "", "list the rooms after this room name")
 	cmd.Flags().BoolVar(&all, "all", false, "list all rooms instead of one page")
-	cmd.AddCommand(append(a.roomHomes(), a.moveRoomCommand())...)
-	cmd.AddCommand(append(a.peopleCommands(), a.showRoomCommand(), a.readersCommand())...)
+	cmd.AddCommand(append(a.roomPlacementCommands(), a.moveRoomCommand())...)
+	cmd.AddCommand(append(a.roomAdminCommands(), a.showRoomCommand(), a.readersCommand())...)
 	return cmd
 }
 
-// listRooms prints the rooms after one: a page, or all there are.
+// listRooms prints one page of rooms, or all pages.
 func (a *app) listRooms(ctx context.Context, c *client.Client, after string, all bool) error {
 	list := a.newRoomList()
 	for {
@@ -69,11 +69,11 @@ func (a *app) listRooms(ctx context.Context, c *client.Client, after string, all
 	}
 }
 
-// roomList prints pages of rooms as one list, and keeps none of them.
+// roomList prints pages of rooms as one list without keeping them in memory.
 type roomList struct {
 	a     *app
-	table *tabwriter.Writer // of this page; nil = JSON
-	some  bool              // has been printed
+	table *tabwriter.Writer // for the current page; nil = JSON
+	some  bool              // a room has been printed
 }
 
 func (a *app) newRoomList() *roomList {

@@ -13,8 +13,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// moveEvery is how often a move is asked about: an answer waits for its end.
-const moveEvery = 200 * time.Millisecond
+// movePollInterval is the pause between queries for the progress of a move.
+const movePollInterval = 200 * time.Millisecond
 
 func (a *app) moveRoomCommand() *cobra.Command {
 	app, to := "", ""
@@ -49,7 +49,7 @@ fails first. Run the command again to make sure that the move finishes.`,
 	return cmd
 }
 
-// moveRoom asks for a room to be moved until it is, and tells how far it is.
+// moveRoom requests a move and prints its progress until it completes.
 func (a *app) moveRoom(ctx context.Context, app, room, to string) error {
 	mesh, err := a.LoadContext()
 	if err != nil {
@@ -78,7 +78,7 @@ func (a *app) moveRoom(ctx context.Context, app, room, to string) error {
 			a.Warn("waiting: " + cli.ErrorLine(err))
 		}
 		select {
-		case <-time.After(moveEvery):
+		case <-time.After(movePollInterval):
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}

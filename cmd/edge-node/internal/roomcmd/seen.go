@@ -11,7 +11,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
-// seenCommand says who sees a user, or shows that.
+// seenCommand sets or shows who may see a user's presence.
 func (a *app) seenCommand() *cobra.Command {
 	var u cli.UserFlags
 	cmd := &cobra.Command{
