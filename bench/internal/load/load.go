@@ -1,9 +1,8 @@
-// Package load keeps a number of sends unanswered, or sends so many a second,
-// and measures how many are answered and how soon.
+// Package load generates sends, with a fixed number in flight or at a fixed rate, and
+// measures throughput and latency.
 //
-// It promises that what counts was answered under the whole load: every target
-// had had a message and the warm-up was over before, and sending went on until
-// after.
+// It counts only responses under full load: after the warm-up and every target's first
+// message, and before sending stops.
 package load
 
 import (

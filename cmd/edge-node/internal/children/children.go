@@ -1,9 +1,7 @@
-// Package children runs programs as direct children of this process and
-// starts them again when they die.
+// Package children runs child processes and restarts them when they exit.
 //
-// It promises that no child outlives Run, nor the process where the system
-// allows that, and that a child which cannot even start is an error rather
-// than a loop.
+// No child outlives Run or, where the system supports it, this process. A child that cannot
+// start is an error and is not retried.
 package children
 
 import (

@@ -1,9 +1,7 @@
-// Package home keeps what the commands remember between each other: contexts,
-// each of which says where a mesh is, whom to trust there, and with which keys
-// to make tokens for it.
+// Package home stores contexts. A context has a cluster's addresses, its CA and the keys
+// that sign tokens for it.
 //
-// It promises that only the user can read a context, and that a reader sees a
-// whole one: files are replaced, never rewritten in place.
+// Only the user can read a context file. Files are replaced atomically.
 package home
 
 import (

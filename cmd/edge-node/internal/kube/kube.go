@@ -1,5 +1,5 @@
-// Package kube asks the API of the Kubernetes cluster in which this process is a pod, as the pod's service
-// account. It promises no more than what a node needs there: how many pods there are to be, and one Secret.
+// Package kube is a minimal Kubernetes API client that uses the pod's service account. It
+// reads the desired number of pods, and reads and writes Secrets.
 package kube
 
 import (

@@ -1,8 +1,7 @@
-// Package trace makes a tree of what nodes noted of one message: who had it, when, and
-// how long each hop and each way between two hops took.
+// Package trace builds a tree from the hops that nodes recorded for one message.
 //
-// It promises that times add up: what a step takes is counted from the end of the step
-// before, so that the steps from the sender to a client sum to the time between the two.
+// Each step is measured from the end of the previous one, so the steps from the sender to a
+// client add up to the total latency.
 package trace
 
 import (
