@@ -1,11 +1,9 @@
 package appcmd
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"crypto/rand"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,6 +12,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/textfile"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -66,7 +65,7 @@ A domain also matches its subdomains. * matches all links, and !DOMAIN allows a 
 		RunE: func(cmd *cobra.Command, args []string) error {
 			h.Name = args[1]
 			if file != "" {
-				more, err := readWords(file)
+				more, err := textfile.Lines(file)
 				if err != nil {
 					return err
 				}
@@ -84,21 +83,6 @@ A domain also matches its subdomains. * matches all links, and !DOMAIN allows a 
 		cli.Must(cmd.RegisterFlagCompletionFunc(flag, cobra.NoFileCompletions))
 	}
 	return cmd
-}
-
-func readWords(name string) (words []string, err error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	lines := bufio.NewScanner(f)
-	for lines.Scan() {
-		if word := strings.TrimSpace(lines.Text()); word != "" {
-			words = append(words, word)
-		}
-	}
-	return words, lines.Err()
 }
 
 func (a *app) filtersDeleteCommand() *cobra.Command {
