@@ -8,6 +8,7 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/internal/core/appstore"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers"
 	"github.com/starling-im/starling/internal/core/dirsync"
@@ -75,6 +76,7 @@ type assembly struct {
 	upstream  *upstream.Upstream
 	directory *dirsync.Directory
 	consumers *consumers.Set
+	store     *appstore.Store
 
 	usage       *usage.Meter
 	tenants     *tenant.Service
@@ -115,7 +117,7 @@ func assemble(cfg Config, env Env) (a *assembly, err error) {
 		env.Hooks.OnAssembled(testhook.Parts{
 			Ready: a.ready, Mesh: a.mesh, Hub: a.hub, Signals: a.signals, Backend: a.backend(), Metrics: a.status.MetricsHandler(),
 			Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Router: a.router, Upstream: a.upstream,
-			Directory: a.directory, OpenExports: a.recovery.OpenExports,
+			Directory: a.directory, Store: a.store, OpenExports: a.recovery.OpenExports,
 		})
 	}
 	return a, nil
@@ -174,7 +176,7 @@ func (a *assembly) buildCore() {
 		NoteLeaderError: func(group uint32, err error) { a.replicas.NoteLeaderError(group, err) },
 		Throttle:        func(app string) error { return a.usage.ThrottleChange(app) },
 	})
-	a.keys = add(a, replica.NewKeys(replica.KeysConfig{Cluster: a.cluster, File: cfg.ContentKeys, Command: cfg.ContentKeysFrom, Log: a.log}))
+	a.keys = add(a, replica.NewKeys(replica.KeysConfig{Cluster: a.cluster, File: cfg.ContentKeys, Command: cfg.ContentKeysFrom, Secret: a.secret, Log: a.log}))
 	a.replicas = add(a, replica.New(replica.Config{Cluster: a.cluster, Registry: a.registry, Tracer: a.tracer, Hub: a.hub, Keys: a.keys, Log: a.log}))
 	a.router = add(a, router.New(router.Config{
 		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Tracer: a.tracer, Hub: a.hub,
@@ -191,6 +193,7 @@ func (a *assembly) buildCore() {
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Hub: a.hub, Log: a.log,
 		DataDir: cfg.Data, Initial: cfg.firstDirectory, Stop: a.stop, BeforeChange: a.hooks.BeforeDirectoryChange,
 	}))
+	a.store = add(a, appstore.New(appstore.Config{Cluster: a.cluster, Keys: a.keys, Router: a.router, Directory: a.directory, Log: a.log, DataDir: cfg.Data}))
 }
 
 func (a *assembly) buildPKI() {
@@ -223,7 +226,7 @@ func (a *assembly) buildFeatures() (err error) {
 	}))
 	a.webhooks = add(a, webhook.New(webhook.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
-		Tasks: &a.tasks, Log: a.log, Networks: networks(cfg.HookNetworks), Transport: a.env.Transport, CountCall: a.usage.CountHookCall,
+		Store: a.store, Tasks: &a.tasks, Log: a.log, Networks: networks(cfg.HookNetworks), Transport: a.env.Transport, CountCall: a.usage.CountHookCall,
 	}))
 	details := rooms.New(rooms.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Admission: a.admission, Account: a.usage.Account,
@@ -264,7 +267,7 @@ func (a *assembly) buildOps() {
 	}))
 	a.recovery = add(a, recovery.New(recovery.Config{
 		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
-		Tasks: &a.tasks, Log: a.log, DataDir: cfg.Data, CheckAppNameFree: a.retention.CheckAppNameFree,
+		Store: a.store, Tasks: &a.tasks, Log: a.log, DataDir: cfg.Data, CheckAppNameFree: a.retention.CheckAppNameFree,
 	}))
 	a.drain = add(a, drain.New(drain.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Directory: a.directory, Log: a.log,

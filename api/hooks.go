@@ -20,12 +20,17 @@ var hookKinds = map[apiv1.HookKind]string{
 }
 
 // hooksOf asks something whose answer is the hooks of an app.
-func hooksOf[A any](ctx context.Context, op admin.Op[A, []admin.HookInfo], args A) (hooks []*apiv1.Hook, err error) {
+func hooksOf[A any](ctx context.Context, op admin.Op[A, []admin.HookInfo], args A, entriesOf func(*admin.HookInfo) error) (hooks []*apiv1.Hook, err error) {
 	infos, err := query(ctx, op, args)
 	if err != nil {
 		return nil, err
 	}
 	for _, h := range infos {
+		if entriesOf != nil {
+			if err := entriesOf(&h); err != nil {
+				return nil, err
+			}
+		}
 		is := &apiv1.Hook{
 			Name: h.Name, Url: h.URL, Events: h.Events, Batch: uint32(h.Batch), WithinMs: uint32(h.WithinMs), Closed: h.Closed,
 			Words: h.Words, Domains: h.Domains, Mask: h.Mask, WaitingRooms: uint32(h.Rooms), Failure: h.Failure,
@@ -40,8 +45,15 @@ func hooksOf[A any](ctx context.Context, op admin.Op[A, []admin.HookInfo], args 
 	return hooks, nil
 }
 
+// storedEntries returns a function that loads the entries of an app's large filters.
+func storedEntries(ctx context.Context, app string) func(*admin.HookInfo) error {
+	return func(h *admin.HookInfo) error {
+		return h.LoadEntries(app, func(a admin.FilterEntriesArgs) (admin.FilterPage, error) { return query(ctx, admin.FilterEntries, a) })
+	}
+}
+
 func (service) ListHooks(ctx context.Context, r *apiv1.ListHooksRequest) (*apiv1.ListHooksResponse, error) {
-	hooks, err := hooksOf(ctx, admin.Hooks, admin.AppArgs{App: r.App})
+	hooks, err := hooksOf(ctx, admin.Hooks, admin.AppArgs{App: r.App}, storedEntries(ctx, r.App))
 	return &apiv1.ListHooksResponse{Hooks: hooks}, err
 }
 
@@ -58,7 +70,7 @@ func (service) SetHook(ctx context.Context, r *apiv1.SetHookRequest) (*apiv1.Hoo
 	if h == nil || hookKinds[h.Kind] == "" {
 		return nil, wire.Errorf(wire.CodeBadRequest, "SetHook requires hook, with one of these kinds: %s", values(apiv1.HookKind(0).Descriptor()))
 	}
-	there, err := hooksOf(ctx, admin.Hooks, admin.AppArgs{App: r.App})
+	there, err := hooksOf(ctx, admin.Hooks, admin.AppArgs{App: r.App}, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -75,12 +87,16 @@ func (service) SetHook(ctx context.Context, r *apiv1.SetHookRequest) (*apiv1.Hoo
 	} else {
 		is.Secrets = [][]byte{secret}
 	}
-	return hookAfter(ctx, h.Name, secret, admin.PutHook, admin.PutHookArgs{ID: rand.Text(), App: r.App, Hook: is})
+	set, err := hookAfter(ctx, h.Name, secret, admin.PutHook, admin.PutHookArgs{ID: rand.Text(), App: r.App, Hook: is})
+	if err == nil {
+		set.Words, set.Domains = h.Words, h.Domains // the node omits large lists
+	}
+	return set, err
 }
 
 // hookAfter changes a hook, and returns it with its secret if that is new.
 func hookAfter[A any](ctx context.Context, name string, secret []byte, op admin.Op[A, []admin.HookInfo], args A) (*apiv1.Hook, error) {
-	hooks, err := hooksOf(ctx, op, args)
+	hooks, err := hooksOf(ctx, op, args, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -112,13 +128,13 @@ func secretOf(given string) ([]byte, error) {
 }
 
 func (service) DeleteHook(ctx context.Context, r *apiv1.DeleteHookRequest) (*apiv1.ListHooksResponse, error) {
-	there, err := hooksOf(ctx, admin.Hooks, admin.AppArgs{App: r.App})
+	there, err := hooksOf(ctx, admin.Hooks, admin.AppArgs{App: r.App}, nil)
 	if err != nil {
 		return nil, err
 	}
 	is := hookIn(there, r.Name)
 	filter := is != nil && is.Kind == apiv1.HookKind_HOOK_KIND_FILTER
-	hooks, err := hooksOf(ctx, admin.DeleteHook, admin.DeleteHookArgs{ID: rand.Text(), App: r.App, Name: r.Name, Filter: filter})
+	hooks, err := hooksOf(ctx, admin.DeleteHook, admin.DeleteHookArgs{ID: rand.Text(), App: r.App, Name: r.Name, Filter: filter}, storedEntries(ctx, r.App))
 	return &apiv1.ListHooksResponse{Hooks: hooks}, err
 }
 

@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"fmt"
+	"math"
 	"sync"
 	"time"
 
@@ -61,7 +62,11 @@ func (l *lane) take(p *wire.Part) error {
 	if is.Access = have.Access; !ok {
 		is.erased = room.Erased{}
 	}
-	after, news, err := follow(is.State, id, p, l.r.until)
+	until := l.r.until
+	if id.Room == room.StoreRoom { // it must match the app's settings, which have no history
+		until = math.MaxInt64
+	}
+	after, news, err := follow(is.State, id, p, until)
 	if err == nil && after.Head == have.Head && after.Digest != have.Digest {
 		err = fmt.Errorf("the room's history in the backup does not match the recorded state")
 	}

@@ -257,7 +257,7 @@ func (d *document) raiseFormat(c Change) {
 	if slices.ContainsFunc(append(c.Init.Apps, c.PutApp), App.settled) {
 		d.V = 6
 	}
-	if slices.ContainsFunc(append(c.Init.Apps, c.PutApp, App{Settings: c.SetApp.Settings}, App{Settings: c.SetApp.Was}), App.needsFormat7) {
+	if slices.ContainsFunc(append(c.Init.Apps, c.PutApp, App{Settings: c.SetApp.Settings}, App{Settings: c.SetApp.Was}, App{Hooks: []Hook{c.PutHook.Hook}}), App.needsFormat7) {
 		d.V = 7
 	}
 }

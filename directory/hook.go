@@ -32,6 +32,9 @@ type Hook struct {
 	Words   []string `json:"words,omitempty"`
 	Domains []string `json:"domains,omitempty"`
 	Mask    bool     `json:"mask,omitzero"`
+	// Stored says that a filter's words and domains are in the app's store, and not here.
+	// Nodes set it for large lists. Since format 7.
+	Stored bool `json:"stored,omitzero"`
 }
 
 // The kinds of Hook.
@@ -146,8 +149,11 @@ func checkHook(h Hook) *Refusal {
 			return refuse(CodeBadRequest, "hook %q has the invalid timeout %d ms: must be between 1 and %d", h.Name, h.WithinMs, maxWithinMs)
 		}
 	case Filter:
-		is.Words, is.Domains, is.Mask = h.Words, h.Domains, h.Mask
-		if len(h.Words)+len(h.Domains) == 0 {
+		is.Mask, is.Stored = h.Mask, h.Stored
+		if h.Stored {
+			break
+		}
+		if is.Words, is.Domains = h.Words, h.Domains; len(h.Words)+len(h.Domains) == 0 {
 			return refuse(CodeBadRequest, "filter %q requires at least one word or domain", h.Name)
 		}
 	default:
@@ -185,5 +191,5 @@ var callable = regexp.MustCompile(`^https?://[^/?#@[:space:][:cntrl:]]+(/[^#[:sp
 
 func sameHook(a, b Hook) bool {
 	return a.URL == b.URL && len(a.Secrets) == len(b.Secrets) && len(a.Events) == len(b.Events) && a.Since == b.Since && a.Batch == b.Batch &&
-		a.WithinMs == b.WithinMs && a.Closed == b.Closed && len(a.Words) == len(b.Words) && len(a.Domains) == len(b.Domains) && a.Mask == b.Mask
+		a.WithinMs == b.WithinMs && a.Closed == b.Closed && len(a.Words) == len(b.Words) && len(a.Domains) == len(b.Domains) && a.Mask == b.Mask && a.Stored == b.Stored
 }

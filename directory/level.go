@@ -1,5 +1,7 @@
 package directory
 
+import "slices"
+
 // Level is a cluster feature level. A command, record or rule that older
 // releases would misread is used only once the cluster has reached its level.
 type Level uint32
@@ -39,7 +41,9 @@ func (c Change) Level() Level {
 
 // needsFormat7 reports whether the app has a setting that releases below
 // LevelConsumers cannot read.
-func (a App) needsFormat7() bool { return a.ChatPage || a.ReservedRooms != "" }
+func (a App) needsFormat7() bool {
+	return a.ChatPage || a.ReservedRooms != "" || a.StoreVersion != "" || slices.ContainsFunc(a.Hooks, func(h Hook) bool { return h.Stored })
+}
 
 func (s *State) raiseLevel(r LevelRaise) *Refusal {
 	switch {

@@ -33,6 +33,9 @@ type Settings struct {
 	// ReservedRooms lists the rooms that only the app's backend may create and delete: IDs, or
 	// prefixes followed by *, separated by commas. Since format 7.
 	ReservedRooms string `json:"reserved_rooms,omitzero"`
+	// StoreVersion changes after each write to the app's store, which makes nodes update
+	// their copies; "" = the app has never stored a value. Since format 7.
+	StoreVersion string `json:"store_version,omitzero"`
 }
 
 // Quota bounds what an app uses of the whole mesh; 0 = nothing does.

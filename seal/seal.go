@@ -35,7 +35,10 @@ import (
 const IDBytes = 64
 
 // Ring has the keys of apps. It does not change; nil has none.
-type Ring struct{ apps map[string][]key } // by the time from which they are used
+type Ring struct {
+	apps    map[string][]key // by the time from which they are used
+	cluster []key            // see WithClusterSecret
+}
 
 type key struct {
 	id    string
@@ -92,6 +95,12 @@ func parse(fields []string) (app string, k key, err error) {
 	if err != nil || len(secret) != chacha20poly1305.KeySize {
 		return "", k, fmt.Errorf("invalid secret: must be %d bytes in base64", chacha20poly1305.KeySize)
 	}
+	err = k.derive(secret)
+	return app, k, err
+}
+
+// derive sets the cipher and the hash of k from its secret.
+func (k *key) derive(secret []byte) (err error) {
 	of := func(what string) []byte {
 		b, err := hkdf.Key(sha256.New, secret, nil, "starling "+what, chacha20poly1305.KeySize)
 		if err != nil {
@@ -102,7 +111,7 @@ func parse(fields []string) (app string, k key, err error) {
 	print := of("print")
 	k.print = &sync.Pool{New: func() any { return hmac.New(sha256.New, print) }}
 	k.text, err = chacha20poly1305.NewX(of("text"))
-	return app, k, err
+	return err
 }
 
 // Apps returns the apps that have keys, in order.
@@ -127,7 +136,7 @@ func newest(keys []key, now time.Time) int {
 
 // Seal seals what c says, if its app has a key.
 func (r *Ring) Seal(c *room.Command, now time.Time) {
-	if !r.Has(c.ID.App, now) {
+	if r = r.forRoom(c.ID); !r.Has(c.ID.App, now) {
 		return
 	}
 	payload, x := c.Payload(), scratches.Get().(*scratch)
@@ -140,7 +149,7 @@ func (r *Ring) Seal(c *room.Command, now time.Time) {
 
 // SealEvent seals an event that is brought to a room as it is, or is there.
 func (r *Ring) SealEvent(id room.ID, e *room.Event, now time.Time) {
-	if r.Has(id.App, now) {
+	if r = r.forRoom(id); r.Has(id.App, now) {
 		e.Keep(id)
 		e.Reword(func(text string) string { return r.seal(id, nil, text, now) })
 	}
@@ -149,7 +158,7 @@ func (r *Ring) SealEvent(id room.ID, e *room.Event, now time.Time) {
 // Renew has an event that a room has be under the newest key of its app, and reports whether it
 // was not. If a key is missing the event stays as it is.
 func (r *Ring) Renew(id room.ID, e *room.Event, now time.Time) (renewed bool, err error) {
-	if !r.Has(id.App, now) {
+	if r = r.forRoom(id); !r.Has(id.App, now) {
 		return false, Missing(id, "")
 	}
 	keys := r.apps[id.App]
@@ -235,7 +244,7 @@ func (r *Ring) Open(id room.ID, text string) (string, error) {
 	}
 	x := scratches.Get().(*scratch)
 	defer scratches.Put(x)
-	if r != nil {
+	if r = r.forRoom(id); r != nil {
 		for _, k := range r.apps[id.App] {
 			if k.id != keyID {
 				continue

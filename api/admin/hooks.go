@@ -9,6 +9,10 @@ type HookInfo struct {
 	// Failure is the error of the last delivery, if it failed.
 	Rooms   int    `json:"rooms,omitzero"`
 	Failure string `json:"failure,omitempty"`
+	// StoredWords and StoredDomains count the entries of a stored filter, which
+	// FilterEntries returns. Its Failure says why the node cannot read them.
+	StoredWords   int `json:"stored_words,omitzero"`
+	StoredDomains int `json:"stored_domains,omitzero"`
 }
 
 // PutHookArgs are the arguments of PutHook.

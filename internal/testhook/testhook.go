@@ -5,6 +5,7 @@ package testhook
 import (
 	"net/http"
 
+	"github.com/starling-im/starling/internal/core/appstore"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/peer"
@@ -81,6 +82,7 @@ type Parts struct {
 	Router    *router.Router
 	Upstream  *upstream.Upstream
 	Directory *dirsync.Directory
+	Store     *appstore.Store
 
 	// OpenExports returns the number of snapshot exports in progress.
 	OpenExports func() int

@@ -72,6 +72,7 @@ func (f *Filter) checkWord(x *reader, entry string) error {
 	switch {
 	case len(compile(x, entry).letters) == 0:
 		return errors.New("has no letter, digit or symbol to match")
+	case !strings.ContainsFunc(entry, isSyntax): // as most entries; the patterns below are slow
 	case looksLikeList(text):
 		return errors.New("looks like several entries: give one entry per line, without commas or semicolons")
 	case quoted.MatchString(text):
@@ -88,6 +89,8 @@ func (f *Filter) checkWord(x *reader, entry string) error {
 	}
 	return nil
 }
+
+func isSyntax(r rune) bool { return unicode.IsPunct(r) || unicode.IsSymbol(r) }
 
 // looksLikeList tells "drat, darn" from a phrase with one comma between groups of
 // words, and from a symbol such as ";)".

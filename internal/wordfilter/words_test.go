@@ -120,6 +120,15 @@ func TestLargeList(t *testing.T) {
 	}
 }
 
+func BenchmarkCheck(b *testing.B) {
+	words := randomWords(80_000)
+	for b.Loop() {
+		if err := Check(words, nil); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
 func BenchmarkListSize(b *testing.B) {
 	text := strings.Repeat("the quick brown fox jumps over the lazy dog ", 3)
 	for _, n := range []int{100, 10_000, 100_000} {

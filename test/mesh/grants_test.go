@@ -140,7 +140,7 @@ func (a *asker) ask(f *wire.Frame) *wire.Frame {
 
 // ofApp matches app-wide queries, and lateApp those in which the app is not the first argument.
 var (
-	ofApp   = regexp.MustCompile(`^Query:(rooms|rooms\.missing|users\.(disconnect|online|forget)|reports|reports\.close|apps\.(show|usage|keys|set)|hooks(\.(put|delete|secret|test|replay))?)$`)
+	ofApp   = regexp.MustCompile(`^Query:(rooms|rooms\.missing|users\.(disconnect|online|forget)|reports|reports\.close|apps\.(show|usage|keys|set)|hooks(\.(put|delete|secret|test|replay|entries))?)$`)
 	lateApp = regexp.MustCompile(`^(apps\.(usage|set)|hooks\.(put|delete|secret))$`)
 )
 

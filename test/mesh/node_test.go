@@ -19,6 +19,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/appstore"
 	"github.com/starling-im/starling/internal/core/peer"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/oracle"
@@ -63,6 +64,28 @@ func (n *testNode) Operate(ctx context.Context, what string, args ...string) ([]
 func (n *testNode) Change(ctx context.Context, id string, c directory.Change) error {
 	<-n.parts.Ready
 	return n.parts.Directory.Change(ctx, id, "operator", c)
+}
+
+// Store returns the node's access to the stored values of apps.
+func (n *testNode) Store() *appstore.Store {
+	<-n.parts.Ready
+	return n.parts.Store
+}
+
+// ContentsOf returns the decrypted contents that remain in a room, whoever may read it.
+func (n *testNode) ContentsOf(t *testing.T, id room.ID) (contents []string) {
+	t.Helper()
+	for after, more := uint64(0), true; more; {
+		page, err := n.parts.Router.Read(t.Context(), id, &wire.History{AfterSeq: after, Linearizable: true}, wire.PageBytes)
+		ok(t, err)
+		for _, e := range page.Events {
+			if after = e.Seq; e.Content != "" {
+				contents = append(contents, e.Content)
+			}
+		}
+		more = page.HasMore
+	}
+	return contents
 }
 
 // Directory returns the node's copy of the directory.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/client"
@@ -43,10 +44,17 @@ func TestHooksThatAreRefused(t *testing.T) {
 			t.Errorf("a webhook without the scope read: %q", code)
 		}
 		words := slices.Repeat([]string{strings.Repeat("<", 64)}, 60)
-		for i, want := range []string{"", wire.CodeTooMany} {
-			if code := put(directory.Hook{Name: fmt.Sprint("f", i), Kind: directory.Filter, Words: words}); code != want {
-				t.Errorf("filter %d: %q, want %q", i, code, want)
+		time.Sleep(10 * time.Second) // the feature level rises
+		for i := range 4 {
+			if code := put(directory.Hook{Name: fmt.Sprint("f", i), Kind: directory.Filter, Words: words}); code != "" {
+				t.Errorf("filter %d: %q", i, code)
 			}
+		}
+		if code := put(directory.Hook{Name: "huge", Kind: directory.Filter, Words: slices.Repeat(words, 42)}); code != wire.CodeTooMany {
+			t.Errorf("a filter beyond the app's limit: %q", code)
+		}
+		if apps, err := w.hook("apps.copy"); err != nil || len(apps) > wire.ClientFrame/2 {
+			t.Errorf("the app takes %d bytes in a backup: %v", len(apps), err)
 		}
 	})
 }

@@ -26,7 +26,7 @@ const (
 )
 
 // coreOrder lists the packages in internal/core. Each may import only those before it.
-var coreOrder = [...]string{"tracing", "cluster", "peer", "query", "replica", "router", "consumers", "upstream", "dirsync"}
+var coreOrder = [...]string{"tracing", "cluster", "peer", "query", "replica", "router", "consumers", "upstream", "dirsync", "appstore"}
 
 // folderLayers gives a layer to every package directly in these folders.
 var folderLayers = map[string]int{
@@ -50,6 +50,7 @@ var layers = map[string]int{
 	"api/v1":              layerFormat,
 	"internal/sendq":      layerFormat,
 	"internal/times":      layerFormat,
+	"internal/wordfilter": layerFormat,
 	"internal/backoff":    layerFormat,
 	"internal/atomicfile": layerFormat,
 	"internal/textfile":   layerFormat,
@@ -177,13 +178,13 @@ var importers = map[string][]string{
 	"golang.org/x/term":                      {"cmd/edge-node"},
 	"github.com/skip2/go-qrcode":             {"cmd/edge-node"},
 	"github.com/coreos/go-systemd/v22":       {"cmd/edge-node"},
-	"golang.org/x/text":                      {"room", "hook", "internal/feature/tenant", "cmd/edge-node"}, // NFC names; accent folding; imported names
+	"golang.org/x/text":                      {"room", "internal/wordfilter", "internal/feature/tenant", "cmd/edge-node"}, // NFC names; accent folding; imported names
 	"code.dny.dev/ssrf":                      {"hook"},
 	"golang.org/x/crypto":                    {"seal"},
 	"golang.org/x/crypto/x509roots/fallback": {"cmd/edge-node"},
 	"golang.org/x/image":                     {"files"},
 	"golang.org/x/sync":                      {"files", "blob"},
-	"golang.org/x/net":                       {"mesh"},                                   // quic-go reads sockets through it
+	"golang.org/x/net":                       {"mesh", "internal/wordfilter"},            // quic-go reads sockets through it; Punycode and top-level domains
 	"golang.org/x/time":                      {"relay", "edge", "internal/*/*"},          // each has its own rate limits
 	"github.com/prometheus/client_golang":    {"internal/metric", "internal/ops/status"}, // the latter serves /metrics
 	"github.com/caddyserver/certmagic":       {"internal/ops/pki"},

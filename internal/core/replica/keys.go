@@ -30,7 +30,9 @@ type KeysConfig struct {
 	Cluster *cluster.Cluster
 	File    string // the setting content_keys
 	Command string // the setting content_keys_from; takes precedence over File
-	Log     *slog.Logger
+	// Secret is shared by all nodes. It protects the store of an app without content keys.
+	Secret []byte
+	Log    *slog.Logger
 }
 
 // Keys encrypts the content of apps that have content keys. The node that
@@ -41,10 +43,14 @@ type Keys struct {
 	ring atomic.Pointer[seal.Ring]
 }
 
-// NewKeys returns an empty set of keys; see [Keys.Load].
-func NewKeys(cfg KeysConfig) *Keys { return &Keys{cfg: cfg} }
+// NewKeys returns a set without content keys; see [Keys.Load].
+func NewKeys(cfg KeysConfig) *Keys {
+	k := &Keys{cfg: cfg}
+	k.ring.Store(k.Ring().WithClusterSecret(cfg.Secret))
+	return k
+}
 
-// Ring returns the current keys. A nil ring is valid and has no keys.
+// Ring returns the current keys.
 func (k *Keys) Ring() *seal.Ring { return k.ring.Load() }
 
 // Load reads the keys from the configured source. On error the current keys stay.
@@ -80,7 +86,7 @@ func (k *Keys) Load(ctx context.Context) (err error) {
 			return &configerr.Error{Field: field, Problem: "no longer include a key for " + app + ": restart the node if that is intended"}
 		}
 	}
-	k.ring.Store(ring)
+	k.ring.Store(ring.WithClusterSecret(k.cfg.Secret))
 	return nil
 }
 

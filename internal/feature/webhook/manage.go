@@ -35,6 +35,9 @@ func (s *Service) list(ctx context.Context, _ relay.Peer, a admin.AppArgs) ([]ad
 	for _, h := range app.Hooks {
 		h.Secrets = nil
 		info := admin.HookInfo{Hook: h}
+		if h.Kind == directory.Filter {
+			s.describeFilter(a.App, &info)
+		}
 		for _, stat := range stats {
 			if stat.Hook == h.Name {
 				info.Rooms += stat.Rooms
@@ -69,12 +72,18 @@ func (s *Service) update(ctx context.Context, p relay.Peer, id, appName string, 
 	if err := s.cfg.Directory.Change(ctx, id, query.CallerName(p), change); err != nil {
 		return nil, err
 	}
+	if err := s.deleteUnusedList(ctx, appName, h.Name); err != nil {
+		return nil, err
+	}
 	return s.list(ctx, p, admin.AppArgs{App: appName})
 }
 
 // put handles admin.PutHook.
 func (s *Service) put(ctx context.Context, p relay.Peer, a admin.PutHookArgs) ([]admin.HookInfo, error) {
 	return s.update(ctx, p, a.ID, a.App, func(app directory.App) (directory.Hook, error) {
+		if a.Hook.Kind == directory.Filter {
+			return s.placeFilter(ctx, app, a.Hook)
+		}
 		h, err := prepareHook(app, a.Hook, s.cfg.Cluster.Now())
 		if err == nil && h.URL != "" && !p.Grants(grant.Read, "") {
 			err = wire.Errorf(wire.CodeForbidden, "a hook with a URL receives messages, so setting one also requires the scope read")

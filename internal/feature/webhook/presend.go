@@ -9,6 +9,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/wordfilter"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -34,7 +35,7 @@ func (s *Service) intercept(c room.Command, generation uint64, next router.SendF
 	if checked {
 		filtered := c
 		var err error
-		filtered.Content, err = policy.filter(c.Content)
+		filtered.Content, err = s.filterContent(policy, &c)
 		if c, err = v.apply(c, filtered, err); err != nil {
 			done(nil, err)
 			return
@@ -71,7 +72,7 @@ func (s *Service) Filter(app, text string) (string, error) {
 	if len(hooks) == 0 {
 		return text, nil
 	}
-	return s.policies.get(app, hooks).filter(text)
+	return s.filterText(app, s.policies.get(app, hooks), text)
 }
 
 // hasUserText reports whether a command is a message, or has other text that users see.
@@ -93,16 +94,43 @@ func subscribed(hooks []directory.Hook, kind room.Kind) bool {
 // policy is the compiled form of an app's filters and pre-send hooks.
 type policy struct {
 	hooks   []directory.Hook // its source
-	filters []*hook.Filter
+	filters []filter
 	preSend []directory.Hook
 	created time.Time
 }
 
-// filter returns text with the filters applied, or an error if one rejects it.
-func (p *policy) filter(text string) (string, error) {
-	for _, f := range p.filters {
-		var ok bool
-		if text, ok = f.Apply(text); !ok {
+// filter is a filter's hook and its compiled entries, unless those are stored.
+type filter struct {
+	directory.Hook
+	inline *wordfilter.Filter
+}
+
+// filterContent applies the filters to the parts of a command's content that people read.
+func (s *Service) filterContent(p *policy, c *room.Command) (string, error) {
+	if len(p.filters) == 0 {
+		return c.Content, nil
+	}
+	app, messageType := c.ID.App, c.Type
+	if c.Kind == room.Set && c.Detail.Key != "title" { // other settings may hold JSON
+		messageType = "setting"
+	}
+	return wordfilter.MapText(messageType, c.Content, func(text string) (string, error) { return s.filterText(app, p, text) })
+}
+
+// filterText returns text with the filters applied, or an error if one rejects it.
+func (s *Service) filterText(app string, p *policy, text string) (string, error) {
+	for i := range p.filters {
+		f := &p.filters[i]
+		list := f.inline
+		if f.Stored {
+			stored, err := s.compiled(app, f.Name)
+			if err != nil {
+				return "", err
+			}
+			list = stored.filter
+		}
+		var found bool
+		if text, found = list.Mask(text); found && !f.Mask {
 			return "", wire.Errorf(wire.CodeRejected, "the app's filter does not allow a word or link in this message")
 		}
 	}
@@ -126,7 +154,7 @@ func (c *policyCache) get(app string, hooks []directory.Hook) *policy {
 	for _, h := range hooks {
 		switch h.Kind {
 		case directory.Filter:
-			p.filters = append(p.filters, hook.NewFilter(h))
+			p.filters = append(p.filters, filter{h, wordfilter.New(h.Words, h.Domains)})
 		case directory.BeforeSend:
 			p.preSend = append(p.preSend, h)
 		}

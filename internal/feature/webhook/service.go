@@ -5,10 +5,12 @@ import (
 	"log/slog"
 	"net/http"
 	"net/netip"
+	"sync"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/internal/core/appstore"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/query"
@@ -28,6 +30,7 @@ type Config struct {
 	Keys      *replica.Keys
 	Router    *router.Router
 	Directory *dirsync.Directory
+	Store     *appstore.Store
 	Tasks     *tasks.Group
 	Log       *slog.Logger
 
@@ -48,6 +51,8 @@ type Service struct {
 	asker      *hook.Asker
 	gate       *hook.Gate
 	policies   policyCache
+	lists      listCache
+	compiling  sync.Mutex // held while a stored list is compiled
 }
 
 // New returns a Service. It registers its operations, a commit observer, and the
@@ -59,6 +64,7 @@ func New(cfg Config) *Service {
 	s.asker = hook.NewAsker(s.caller, cfg.Log)
 	s.gate = hook.NewGate(cfg.Router.GenerationCounter(), cfg.Tasks.Go)
 
+	cfg.Store.OnChange(s.storeChanged)
 	cfg.Router.Intercept(s.intercept)
 	cfg.Router.MarkWith(func(c *room.Command) { c.Owed = subscribed(s.hooks(c.ID.App), c.Kind) })
 	cfg.Replicas.Observe(replica.Observer{
@@ -73,6 +79,7 @@ func New(cfg Config) *Service {
 	reg := cfg.Registry
 	query.Handle(reg, admin.Hooks, s.list)
 	query.Handle(reg, peerop.HookStats, s.localStats)
+	query.Handle(reg, admin.FilterEntries, s.filterEntries)
 	query.Handle(reg, admin.PutHook, s.put)
 	query.Handle(reg, admin.DeleteHook, s.delete)
 	query.Handle(reg, admin.RotateHookSecret, s.rotateSecret)

@@ -150,13 +150,14 @@ func (p *Pool) closeLocked(s *session) {
 func (p *Pool) connect(id edge.Identity) *session {
 	ctx, cancel := context.WithCancel(p.cfg.Tasks.Context())
 	clientEnd, nodeEnd := net.Pipe()
-	s := &session{Session: client.NewSession(client.SessionConfig{Commands: clientEnd, MaxUnsent: maxUnsentBytes}), id: id, cancel: cancel}
-	limits := p.cfg.Limits
+	limits, maxFrame := p.cfg.Limits, wire.ClientFrame
 	if id.ActAs || id.Operator { // calls on behalf of many users
 		limits.SendsPerSecond, limits.AsksPerSecond = -1, -1
 		limits.InFlight, limits.Asks = maxServerSends, maxServerRequests
+		maxFrame = wire.BulkFrame // for word lists; the API limits the size of requests
 	}
-	server := p.cfg.NewSession(edge.Client{Identity: id, Frames: wire.NewReader(nodeEnd, wire.ClientFrame), Commands: nodeEnd}, limits)
+	s := &session{Session: client.NewSession(client.SessionConfig{Commands: clientEnd, MaxUnsent: maxUnsentBytes, MaxFrame: maxFrame}), id: id, cancel: cancel}
+	server := p.cfg.NewSession(edge.Client{Identity: id, Frames: wire.NewReader(nodeEnd, maxFrame), Commands: nodeEnd}, limits)
 	p.cfg.Tasks.Go(func() {
 		_ = server.Run(ctx)
 		_ = nodeEnd.Close()

@@ -34,6 +34,11 @@ func (s *Service) Adopt(ctx context.Context, req *wire.Parts) (*wire.Parts, erro
 // importPart imports a part of one room and records the progress in result.
 func (s *Service) importPart(ctx context.Context, p, result *wire.Part) error {
 	id := room.ID{App: p.App, Room: p.Room}
+	if id.Room == room.StoreRoom {
+		if err := s.cfg.Store.Require(); err != nil {
+			return err
+		}
+	}
 	state, err := room.DecodeState(p.State)
 	if err != nil {
 		return wire.Errorf(wire.CodeBadRequest, "invalid state of room %q: %v", p.Room, err)
@@ -74,7 +79,15 @@ func (s *Service) importPart(ctx context.Context, p, result *wire.Part) error {
 	if err != nil || !p.Whole {
 		return err
 	}
-	for user, erasedAt := range p.Erased {
+	return s.finishRoom(ctx, id, group, p.Erased)
+}
+
+// finishRoom announces a restored store, or removes erased users from a restored room.
+func (s *Service) finishRoom(ctx context.Context, id room.ID, group uint32, erased room.Erased) error {
+	if id.Room == room.StoreRoom {
+		return s.cfg.Store.Announce(ctx, id.App)
+	}
+	for user, erasedAt := range erased {
 		args := peerop.RemoveErasedMemberArgs{App: id.App, Group: group, Room: id.Room, User: user, Before: erasedAt}
 		if _, err := query.CallLeader(ctx, s.cfg.Registry, group, peerop.RemoveErasedMember, args); err != nil {
 			return err

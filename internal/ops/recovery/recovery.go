@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/appstore"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/peer"
@@ -25,6 +26,7 @@ type Config struct {
 	Keys      *replica.Keys
 	Router    *router.Router
 	Directory *dirsync.Directory
+	Store     *appstore.Store
 	Tasks     *tasks.Group
 	Log       *slog.Logger
 

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/directory"
@@ -21,9 +23,9 @@ func (a *app) filtersCommand() *cobra.Command {
 		Use: "filters", Short: "Manage word and link filters",
 		Long: `Manage the lists of words and links that an app blocks or masks.
 
-Nodes apply filters before they deliver a message. Matching ignores case, accents and
-character width. It also detects look-alike characters, repeated or spaced letters, and
-digits used as letters.`,
+Nodes apply filters before they deliver a message. Matching ignores case, character width
+and decorative accents, but not vowel signs, tones or voicing marks. It also detects
+look-alike characters, repeated or spaced letters, and digits used as letters.`,
 		Example: "  edge-node apps filters list demo\n  edge-node apps filters put demo rude --words darn,heck --mask",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -38,11 +40,11 @@ digits used as letters.`,
 func (a *app) filtersListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list APP", Short: "List the filters of an app",
-		Long:    "List the filters of an app.",
+		Long:    "List the filters of an app. For a large filter, only --json prints the entries.",
 		Example: "  edge-node apps filters list demo\n  edge-node apps filters list demo --json",
 		Args:    cli.RequireArgs("APP"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.filters(cmd.Context(), admin.Hooks.Query(admin.AppArgs{App: args[0]}))
+			return a.filters(cmd.Context(), args[0], admin.Hooks.Query(admin.AppArgs{App: args[0]}))
 		},
 	}
 }
@@ -55,7 +57,8 @@ func (a *app) filtersPutCommand() *cobra.Command {
 		Long: `Add a filter, or replace the filter with the same name.
 
 Words match as whole words and can contain spaces. Add * before or after a word to also
-match it inside other words.
+match it inside other words. !WORD allows a word that another entry would match. Emoji and
+symbols, as in c++, match literally. If an entry cannot work, the filter is refused.
 
 A domain also matches its subdomains. * matches all links, and !DOMAIN allows a domain.`,
 		Example: `  edge-node apps filters put demo rude --words 'darn,heck*' --mask
@@ -71,7 +74,7 @@ A domain also matches its subdomains. * matches all links, and !DOMAIN allows a 
 				}
 				h.Words = append(h.Words, more...)
 			}
-			return a.filters(cmd.Context(), admin.PutHook.Query(admin.PutHookArgs{ID: rand.Text(), App: args[0], Hook: h}))
+			return a.filters(cmd.Context(), args[0], admin.PutHook.Query(admin.PutHookArgs{ID: rand.Text(), App: args[0], Hook: h}))
 		},
 	}
 	f := cmd.Flags()
@@ -92,21 +95,46 @@ func (a *app) filtersDeleteCommand() *cobra.Command {
 		Example: "  edge-node apps filters delete demo rude",
 		Args:    cli.RequireArgs("APP", "NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.filters(cmd.Context(), admin.DeleteHook.Query(admin.DeleteHookArgs{ID: rand.Text(), App: args[0], Name: args[1], Filter: true}))
+			return a.filters(cmd.Context(), args[0], admin.DeleteHook.Query(admin.DeleteHookArgs{ID: rand.Text(), App: args[0], Name: args[1], Filter: true}))
 		},
 	}
 }
 
-// filters sends a query that returns an app's hooks, and prints the filters.
-func (a *app) filters(ctx context.Context, q *wire.Query) error {
-	return a.hooks(ctx, "NAME ACTION WORDS DOMAINS", func(h starling.HookInfo) []any {
-		if h.Kind != directory.Filter {
-			return nil
+// filters runs a query that returns an app's hooks, and prints the filters.
+func (a *app) filters(ctx context.Context, appName string, q *wire.Query) error {
+	answer, err := a.Query(ctx, q)
+	if err != nil {
+		return err
+	}
+	hooks, err := admin.Hooks.Decode(answer)
+	if err != nil {
+		return err
+	}
+	hooks = slices.DeleteFunc(hooks, func(h admin.HookInfo) bool { return h.Kind != directory.Filter })
+	if !a.JSON {
+		return cli.PrintTable(a.App, hooks, "NAME ACTION WORDS DOMAINS", filterRow)
+	}
+	for i := range hooks {
+		err := hooks[i].LoadEntries(appName, func(args admin.FilterEntriesArgs) (admin.FilterPage, error) {
+			return cli.CallOp(ctx, a.App, admin.FilterEntries, args)
+		})
+		if err != nil {
+			return err
 		}
-		does := "reject"
-		if h.Mask {
-			does = "mask"
+	}
+	return json.NewEncoder(a.Stdout).Encode(hooks)
+}
+
+func filterRow(h admin.HookInfo) []any {
+	action := "reject"
+	if h.Mask {
+		action = "mask"
+	}
+	cell := func(entries []string, stored int) string {
+		if stored > 0 {
+			return fmt.Sprintf("(%d entries)", stored)
 		}
-		return []any{h.Name, does, cmp.Or(strings.Join(h.Words, ","), "(none)"), cmp.Or(strings.Join(h.Domains, ","), "(none)")}
-	}, q)
+		return cmp.Or(strings.Join(entries, ","), "(none)")
+	}
+	return []any{h.Name, action, cmp.Or(h.Failure, cell(h.Words, h.StoredWords)), cell(h.Domains, h.StoredDomains)}
 }

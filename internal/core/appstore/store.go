@@ -1,0 +1,187 @@
+// Package appstore keeps the settings and secrets of apps that do not belong in
+// the directory, because they are large or must be encrypted.
+//
+// A value is a named byte string. Each node has an encrypted copy of all values
+// on its disk, so reads use no network and work on a node that is cut off.
+// Writes are linearizable, and need feature level 2. No client can read a value:
+// a feature that stores one decides what its operations return.
+//
+// By convention a name starts with the feature that owns it, as in "filters/rude".
+// docs/adr/0026-app-store.md explains the design.
+package appstore
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/dirsync"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/wire"
+)
+
+// The limits of one app's store.
+const (
+	MaxNameBytes  = 192
+	MaxValueBytes = 8 << 20
+	MaxValues     = 128
+	MaxAppBytes   = 64 << 20
+)
+
+// Config is what a Store needs.
+type Config struct {
+	Cluster   *cluster.Cluster
+	Keys      *replica.Keys
+	Router    *router.Router
+	Directory *dirsync.Directory
+	Log       *slog.Logger
+	// DataDir is the node's data folder.
+	DataDir string
+}
+
+// Store is a node's access to the values of all apps. It is safe for concurrent
+// use. Its errors are *wire.Error.
+type Store struct {
+	cfg       Config
+	observers []func(app string)
+	downloads chan struct{} // a semaphore
+
+	mu     sync.Mutex
+	copies map[string]*localCopy // by app
+}
+
+// Info describes a value.
+type Info struct {
+	Name string `json:"name"`
+	Size int    `json:"size"`
+	// SHA256 is the hash of the value in hex. Use it as the key of a cache.
+	SHA256 string `json:"sha256"`
+	// Revision identifies the write that stored the value. It is never 0.
+	Revision uint64 `json:"rev"`
+}
+
+// New returns a Store.
+func New(cfg Config) *Store {
+	s := &Store{cfg: cfg, downloads: make(chan struct{}, maxConcurrentDownloads), copies: map[string]*localCopy{}}
+	// This is synchronous, so that a new app of the same name never sees the old values.
+	cfg.Directory.Watch(dirsync.Watcher{After: func(applied dirsync.Applied) {
+		if app := applied.Change.DeleteApp; app != "" {
+			s.drop(app)
+		}
+	}})
+	return s
+}
+
+// OnChange registers a function that is called after this node's copy of an app's
+// values has changed or was removed. Call OnChange before the node runs.
+func (s *Store) OnChange(fn func(app string)) { s.observers = append(s.observers, fn) }
+
+func (s *Store) notify(app string) {
+	for _, fn := range s.observers {
+		fn(app)
+	}
+}
+
+// Stat describes a value in this node's copy, and is cheap enough to call for each
+// message. The error is not_found, or unavailable if the value may be on its way.
+func (s *Store) Stat(app, name string) (Info, error) {
+	_, e, err := s.find(app, name)
+	return e.Info, err
+}
+
+// Get reads a value from this node's disk. The value can be older than the last
+// write through another node; call [Store.Sync] first if that matters.
+func (s *Store) Get(app, name string) ([]byte, Info, error) {
+	for {
+		c, e, err := s.find(app, name)
+		if err != nil {
+			return nil, Info{}, err
+		}
+		value, err := c.read(e.Upload)
+		if err == nil {
+			return value, e.Info, nil
+		}
+		if _, current, _ := s.find(app, name); current != e {
+			continue // it was replaced meanwhile
+		}
+		s.cfg.Log.Warn("cannot read a stored value; downloading it again", "app", app, "name", name, "err", err)
+		c.discard(e.Upload)
+		return nil, Info{}, notSynced(app)
+	}
+}
+
+// List describes the values in this node's copy whose names start with prefix, sorted by name.
+func (s *Store) List(app, prefix string) []Info {
+	var infos []Info
+	if c, _ := s.copyOf(app); c != nil {
+		for _, e := range c.current.Load().Index.Entries {
+			if strings.HasPrefix(e.Name, prefix) {
+				infos = append(infos, e.Info)
+			}
+		}
+	}
+	return infos
+}
+
+// Sync returns once this node's copy has all writes that completed before the call.
+func (s *Store) Sync(ctx context.Context, app string) error {
+	if c, _ := s.copyOf(app); c != nil {
+		return retry(ctx, func() error { return s.download(ctx, c) })
+	}
+	return nil
+}
+
+func (s *Store) find(app, name string) (*localCopy, entry, error) {
+	if c, version := s.copyOf(app); c != nil {
+		saved := c.current.Load()
+		if i, ok := saved.Index.find(name); ok {
+			return c, saved.Index.Entries[i], nil
+		}
+		if saved.Version != version {
+			return nil, entry{}, notSynced(app)
+		}
+	}
+	return nil, entry{}, notFound(app, name)
+}
+
+// copyOf returns the copy of an app and the version that the directory announces,
+// or nil if the app has never stored a value.
+func (s *Store) copyOf(app string) (*localCopy, string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	a, _ := s.cfg.Cluster.State().App(app)
+	if a.StoreVersion == "" {
+		return nil, ""
+	}
+	if s.copies[app] == nil {
+		s.copies[app] = openCopy(&s.cfg, app)
+	}
+	return s.copies[app], a.StoreVersion
+}
+
+// drop removes the copy of an app from memory and disk.
+func (s *Store) drop(app string) {
+	s.mu.Lock()
+	c := s.copies[app]
+	delete(s.copies, app)
+	if c != nil {
+		c.close()
+	}
+	s.removeFolder(folderName(app))
+	s.mu.Unlock()
+	if c != nil {
+		s.notify(app)
+	}
+}
+
+func notFound(app, name string) error {
+	return wire.Errorf(wire.CodeNotFound, "app %q has no stored value %q", app, name)
+}
+
+func notSynced(app string) error {
+	return wire.Errorf(wire.CodeUnavailable, "the stored settings of app %q have not reached this node yet", app).After(100 * time.Millisecond)
+}
