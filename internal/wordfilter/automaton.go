@@ -96,6 +96,9 @@ func (a *automaton) find(found []span, text []unit) []span {
 	for i := range text {
 		at = a.step(at, text[i].char)
 		for n := at; n != 0; n = a.nodes[n].output {
+			if a.nodes[n].patterns == 0 {
+				continue
+			}
 			if s, ok := a.match(&a.nodes[n], text, i+1); ok {
 				found = append(found, s)
 				break
@@ -107,9 +110,6 @@ func (a *automaton) find(found []span, text []unit) []span {
 
 // match checks the patterns of a node against the units before end.
 func (a *automaton) match(n *node, text []unit, end int) (span, bool) {
-	if n.patterns == 0 {
-		return span{}, false
-	}
 	units := text[end-int(n.depth) : end]
 	for _, p := range a.patterns[n.patterns-1] {
 		if p.matches(units) {

@@ -1,7 +1,6 @@
 package wordfilter
 
 import (
-	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -30,8 +29,12 @@ func segment(units []unit) []unit {
 
 // appendMerged appends a run of one class, with digits read as letters if the run has letters.
 func appendMerged(out, run []unit) []unit {
-	hasLetters := slices.ContainsFunc(run, func(u unit) bool { return unicode.IsLetter(u.char) })
-	for i, u := range run {
+	hasLetters := false
+	for i := 0; i < len(run) && !hasLetters; i++ {
+		hasLetters = unicode.IsLetter(run[i].char)
+	}
+	for i := range run {
+		u := &run[i]
 		if hasLetters && u.char < utf8.RuneSelf && leet[u.char] != 0 {
 			u.char = leet[u.char]
 		}
@@ -40,7 +43,7 @@ func appendMerged(out, run []unit) []unit {
 			continue
 		}
 		u.first, u.last, u.strict = false, false, 0
-		out = append(out, u)
+		out = append(out, *u)
 	}
 	return out
 }
@@ -117,8 +120,20 @@ const minSpelled = 3
 // joinSpelled removes the gaps from words that are spelled out, such as "d.a.r.n".
 // It works in place and reports whether there were any.
 func joinSpelled(units []unit) (_ []unit, found bool) {
-	out := units[:0]
-	for i := 0; i < len(units); {
+	start := 0
+	for ; start < len(units); start++ {
+		if !units[start].first {
+			continue
+		}
+		if _, letters := spelled(units, start); letters >= minSpelled {
+			break
+		}
+	}
+	if start == len(units) {
+		return units, false
+	}
+	out := units[:start]
+	for i := start; i < len(units); {
 		end, letters := spelled(units, i)
 		if letters < minSpelled {
 			out = append(out, units[i])
@@ -130,10 +145,6 @@ func joinSpelled(units []unit) (_ []unit, found bool) {
 				out = append(out, units[i])
 			}
 		}
-		found = true
-	}
-	if !found {
-		return units, false
 	}
 	return segment(out), true
 }

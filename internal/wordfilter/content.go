@@ -21,7 +21,7 @@ var (
 // and media types. They do not read its keys and numbers.
 func MapText(messageType, content string, fn func(text string) (string, error)) (string, error) {
 	switch {
-	case identifier.MatchString(content):
+	case !strings.Contains(content, " ") && identifier.MatchString(content):
 		return content, nil
 	case !isStructured(messageType, content):
 		return fn(content)

@@ -46,6 +46,16 @@ func kindOf(r rune) pieceKind {
 	return labelPiece
 }
 
+// mayHaveHost is a quick test for a dot with more than a space after it.
+func mayHaveHost(text string) bool {
+	for i, r := range text {
+		if r == '.' && i+1 < len(text) && text[i+1] > ' ' || r >= '。' && strings.ContainsRune(dots, r) {
+			return true
+		}
+	}
+	return false
+}
+
 // hostRuns yields each run of pieces that has a dot inside. The slice is reused.
 func hostRuns(text string) iter.Seq[[]piece] {
 	return func(yield func([]piece) bool) {

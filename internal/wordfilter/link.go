@@ -105,7 +105,7 @@ func (set *linkSet) find(text string) (found []span) {
 
 // findHosts finds listed host names, with or without a scheme.
 func (set *linkSet) findHosts(text string) (found []span) {
-	if !strings.ContainsAny(text, dots) {
+	if !mayHaveHost(text) {
 		return nil
 	}
 	for run := range hostRuns(text) {

@@ -48,6 +48,11 @@ func (x *reader) release() {
 func (x *reader) read(text string, symbols bool) []unit {
 	x.units, x.symbols = x.units[:0], symbols
 	for i := 0; i < len(text); {
+		if c := text[i]; c >= 'a' && c <= 'z' { // a shortcut for the most common case
+			x.units = append(x.units, unit{span: span{i, i + 1}, char: rune(c), count: 1, class: spaced})
+			i++
+			continue
+		}
 		r, size := utf8.DecodeRuneInString(text[i:])
 		at := span{i, i + size}
 		var parts []byte
