@@ -334,7 +334,7 @@ func TestRoomsAreExplained(t *testing.T) {
 		ok(t, w.ask("gru-1", "rooms.advise", &a, "demo", "box/a"))
 		for _, h := range a.Homes {
 			refused, first := h.Region == "fra", h.Region == "sin" || h.Region == "gru"
-			if (h.Refused != "") != refused || (h.First == fmt.Sprintf("region %q has no groups of this policy: edge-node groups add --region %s --survive node --forbid fra", h.Region, h.Region)) != first {
+			if (h.Refused != "") != refused || (h.First == fmt.Sprintf("region %q has no groups with this policy: run edge-node groups add --region %s --survive node --forbid fra", h.Region, h.Region)) != first {
 				t.Errorf("a home in %s: %+v", h.Region, h)
 			}
 		}

@@ -192,6 +192,9 @@ func chatByEvents(t *testing.T, version int) {
 		t.Errorf("it ends with %s %s", kind, data)
 	}
 	time.Sleep(wire.IdleTimeout + time.Second)
+	if kind, _ := next.event(); kind != "ping" {
+		t.Errorf("a silent client gets %s, not a ping", kind)
+	}
 	if kind, data := next.event(); kind != "close" || !strings.Contains(data, "3000") {
 		t.Errorf("a silent client ends with %s %s", kind, data)
 	}
