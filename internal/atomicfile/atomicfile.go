@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"syscall"
 )
 
 // Write replaces a file without waiting for the disk. A power loss can leave
@@ -28,12 +29,23 @@ func WriteSync(name string, data []byte) error {
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	if err := os.Rename(name+".new", name); err != nil || runtime.GOOS == "windows" { // Windows cannot sync a folder
+	if err := os.Rename(name+".new", name); err != nil {
 		return err
 	}
-	dir, err := os.Open(filepath.Dir(name))
+	return SyncDir(filepath.Dir(name))
+}
+
+// SyncDir makes the names in a folder durable.
+func SyncDir(name string) error {
+	if runtime.GOOS == "windows" { // Windows cannot sync a folder
+		return nil
+	}
+	dir, err := os.Open(name)
 	if err != nil {
 		return err
 	}
-	return errors.Join(dir.Sync(), dir.Close())
+	if err = dir.Sync(); errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) { // nor can some network file systems
+		err = nil
+	}
+	return errors.Join(err, dir.Close())
 }

@@ -72,7 +72,7 @@ func (d *Drainer) deregister(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, deregisterTimeout)
 	defer cancel()
-	markLeft := func() error { return atomicfile.Write(filepath.Join(d.cfg.DataDir, LeftFile), nil) }
+	markLeft := func() error { return atomicfile.WriteSync(filepath.Join(d.cfg.DataDir, LeftFile), nil) }
 	change := directory.Change{RevokeNode: d.cluster.Node}
 	if len(d.assignedGroups()) == 0 {
 		// Other nodes may drop this one before it hears that the change was committed.

@@ -58,7 +58,7 @@ func writeRecovered(dataDir string, group uint32, epoch uint64, events []Recover
 			return err
 		}
 	}
-	return atomicfile.Write(filepath.Join(folder, fmt.Sprintf(recoveredFileName, group, epoch)), out.Bytes())
+	return atomicfile.WriteSync(filepath.Join(folder, fmt.Sprintf(recoveredFileName, group, epoch)), out.Bytes())
 }
 
 // listRecovered describes the readable files of salvaged events in a node's data folder.

@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/starling-im/starling/internal/atomicfile"
 	"github.com/starling-im/starling/internal/textfile"
 )
 
@@ -169,8 +170,9 @@ func WriteFile(path string, b []byte) error {
 	}
 	if err != nil {
 		_ = os.Remove(f.Name())
+		return err
 	}
-	return err
+	return atomicfile.SyncDir(filepath.Dir(path))
 }
 
 // Regions returns the regions of the mesh in order, once each.
