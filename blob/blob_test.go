@@ -29,8 +29,7 @@ func newBucket(t *testing.T) Store {
 	ok(t, memory.CreateBucket("bucket"))
 	server := httptest.NewServer(gofakes3.New(memory).Server())
 	t.Cleanup(server.Close)
-	t.Setenv("AWS_ACCESS_KEY_ID", "one")
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "two")
+	setEnv(t, "key", "")
 	s, err := NewBucket("s3://bucket/some/prefix", server.URL)
 	ok(t, err)
 	return s

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net/http"
 	"net/url"
 	"path"
 	"strings"
@@ -19,10 +18,9 @@ import (
 type bucket struct {
 	client       *minio.Client
 	name, prefix string
+	credentials  *credentialChain
+	belowPath    bool // the endpoint has a path
 }
-
-// defaultEndpoint is that of AWS, which finds the region of a bucket by itself.
-const defaultEndpoint = "https://s3.amazonaws.com"
 
 // NewBucket returns the store of an address such as s3://bucket/prefix. The endpoint is the
 // URL of the service, "" = that of AWS. The keys come from where other programs have them:
@@ -32,26 +30,29 @@ func NewBucket(address, endpoint string) (Store, error) {
 	if err != nil || u.Scheme != "s3" || u.Host == "" {
 		return nil, fmt.Errorf("invalid bucket address %q: must be s3://BUCKET or s3://BUCKET/PREFIX", address)
 	}
-	if endpoint == "" {
-		endpoint = defaultEndpoint
+	at, err := parseEndpoint(endpoint, u.Host)
+	if err != nil {
+		return nil, err
 	}
-	at, err := url.Parse(endpoint)
-	if err != nil || at.Host == "" || at.Scheme != "https" && at.Scheme != "http" {
-		return nil, fmt.Errorf("invalid endpoint %q: must be a URL such as https://s3.example.com", endpoint)
-	}
-	client, err := minio.New(at.Host, &minio.Options{
-		Secure: at.Scheme == "https",
-		Creds:  credentials.NewChainCredentials([]credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, &credentials.IAM{}}),
-	})
-	return &bucket{client, u.Host, strings.Trim(u.Path, "/")}, err
+	b := &bucket{name: u.Host, prefix: strings.Trim(u.Path, "/"), credentials: newCredentialChain(), belowPath: at.path != ""}
+	b.client, err = at.newClient(credentials.New(b.credentials))
+	return b, err
 }
 
 func (b *bucket) key(name string) string { return path.Join(b.prefix, name) }
 
 // Put implements Store.
 func (b *bucket) Put(ctx context.Context, name string, data []byte) error {
-	_, err := b.client.PutObject(ctx, b.name, b.key(name), bytes.NewReader(data), int64(len(data)), minio.PutObjectOptions{ContentType: "application/octet-stream"})
+	_, err := b.put(ctx, name, data)
 	return err
+}
+
+// put stores an object, and returns its version ID if the bucket is versioned.
+func (b *bucket) put(ctx context.Context, name string, data []byte) (version string, err error) {
+	// prefixTransport cannot sign a body in chunks again, so a checksum protects the body.
+	options := minio.PutObjectOptions{ContentType: "application/octet-stream", DisableContentSha256: b.belowPath, SendContentMd5: b.belowPath}
+	info, err := b.client.PutObject(ctx, b.name, b.key(name), bytes.NewReader(data), int64(len(data)), options)
+	return info.VersionID, b.explain(err)
 }
 
 // Get implements Store.
@@ -62,10 +63,10 @@ func (b *bucket) Get(ctx context.Context, name string) ([]byte, error) {
 	}
 	defer o.Close()
 	data, err := io.ReadAll(o)
-	if minio.ToErrorResponse(err).StatusCode == http.StatusNotFound {
+	if isMissing(err) {
 		err = fmt.Errorf("%s: %w", name, fs.ErrNotExist)
 	}
-	return data, err
+	return data, b.explain(err)
 }
 
 // List implements Store.
@@ -74,14 +75,9 @@ func (b *bucket) List(ctx context.Context, folder string) (all []Listed, err err
 	defer stop()
 	for o := range b.client.ListObjects(ctx, b.name, minio.ListObjectsOptions{Prefix: b.key(folder) + "/", Recursive: true}) {
 		if o.Err != nil {
-			return nil, o.Err
+			return nil, b.explain(o.Err)
 		}
 		all = append(all, Listed{strings.TrimPrefix(strings.TrimPrefix(o.Key, b.prefix), "/"), o.Size, o.LastModified})
 	}
-	return all, nil
-}
-
-// Delete implements Store.
-func (b *bucket) Delete(ctx context.Context, name string) error {
-	return b.client.RemoveObject(ctx, b.name, b.key(name), minio.RemoveObjectOptions{})
+	return all, ctx.Err() // a canceled listing may end without an error
 }
