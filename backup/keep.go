@@ -13,7 +13,8 @@ import (
 const orphanAge = 24 * time.Hour
 
 // Keep deletes all but the newest backups of one app ("" = of those of all apps), and then
-// the objects that no backup has. It returns how many backups are deleted.
+// the objects that no backup has. It returns how many backups are deleted. A failed deletion
+// does not stop the others.
 func (a *Archive) Keep(ctx context.Context, newest int, app string) (deleted int, err error) {
 	all, err := a.listIntact(ctx)
 	if err != nil {
@@ -67,13 +68,15 @@ func (a *Archive) listIntact(ctx context.Context) ([]*Manifest, error) {
 // prune deletes the backups that drop selects, and then the objects that no other backup uses.
 func (a *Archive) prune(ctx context.Context, all []*Manifest, drop func(*Manifest) bool) (deleted int, err error) {
 	had := map[string]bool{}
+	var failures []error
 	for _, m := range all {
 		if drop(m) {
-			if err := a.store.Delete(ctx, m.file); err != nil {
-				return deleted, err
+			err := a.store.Delete(ctx, m.file)
+			if err == nil {
+				deleted++
+				continue
 			}
-			deleted++
-			continue
+			failures = append(failures, err) // the backup stays, and needs its objects
 		}
 		for o := range m.objects() {
 			had[path.Join(objects, o.Hash)] = true
@@ -84,11 +87,14 @@ func (a *Archive) prune(ctx context.Context, all []*Manifest, drop func(*Manifes
 		return deleted, err
 	}
 	for _, l := range listed {
-		if !had[l.Name] && time.Since(l.Changed) > orphanAge {
+		if !had[l.Name] && time.Since(l.Changed) > orphanAge && ctx.Err() == nil {
 			if err := a.store.Delete(ctx, l.Name); err != nil {
-				return deleted, err
+				failures = append(failures, err)
 			}
 		}
 	}
-	return deleted, nil
+	if len(failures) > 0 {
+		return deleted, fmt.Errorf("failed deletions: %d; the first: %w", len(failures), failures[0])
+	}
+	return deleted, ctx.Err()
 }

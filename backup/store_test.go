@@ -1,6 +1,8 @@
 package backup
 
 import (
+	"context"
+	"errors"
 	"net/http/httptest"
 	"testing"
 
@@ -31,5 +33,36 @@ func TestArchiveInBucket(t *testing.T) {
 	same(t, empty, f)
 	if n, err := a.Keep(t.Context(), 1, ""); n != 0 || err != nil {
 		t.Errorf("the only backup: %d are deleted, %v", n, err)
+	}
+}
+
+// lockedStore refuses to delete one object.
+type lockedStore struct {
+	blob.Store
+	locked string
+}
+
+var errLocked = errors.New("locked")
+
+func (s *lockedStore) Delete(ctx context.Context, name string) error {
+	if name == s.locked {
+		return errLocked
+	}
+	return s.Store.Delete(ctx, name)
+}
+
+func TestKeepContinuesAfterAFailure(t *testing.T) {
+	s := &lockedStore{Store: blob.Folder(t.TempDir())}
+	f, a := newFake("acme"), Open(s, nil)
+	for range 4 {
+		f.say("acme", "lobby", 10)
+		_, err := a.Create(t.Context(), f, CreateOptions{})
+		ok(t, err)
+	}
+	all, _, err := a.List(t.Context())
+	ok(t, err)
+	s.locked = all[0].file
+	if n, err := a.Keep(t.Context(), 1, ""); n != 2 || !errors.Is(err, errLocked) {
+		t.Errorf("deleted %d backups, %v; want 2 and the failure", n, err)
 	}
 }

@@ -3,6 +3,7 @@ package retention
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
@@ -123,20 +124,23 @@ func (s *Service) scrubProgress() []admin.ScrubbedInfo {
 }
 
 // scrubOrdered scrubs each local replica whose log orders a scrub that it has not completed.
+// A replica that fails does not delay the others.
 func (s *Service) scrubOrdered(ctx context.Context) error {
+	var failures []error
 	for _, info := range s.scrubProgress() {
-		if info.Done >= info.Wanted {
+		if info.Done >= info.Wanted || ctx.Err() != nil {
 			continue
 		}
 		if err := s.scrubDisk(ctx, info.Group); err != nil {
-			return err
+			failures = append(failures, fmt.Errorf("group %d: %w", info.Group, err))
+			continue
 		}
 		if err := s.cfg.Replicas.Host().Keep(completedRecord(info.Group, info.Wanted)); err != nil {
 			return err
 		}
 		s.cfg.Log.Info("audit: scrubbed removed data from the disk", "group", info.Group, "scrub", info.Wanted)
 	}
-	return nil
+	return errors.Join(failures...)
 }
 
 func (s *Service) scrubDisk(ctx context.Context, group uint32) error {
