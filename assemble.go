@@ -241,7 +241,7 @@ func (a *assembly) buildFeatures() (err error) {
 		Tasks: &a.tasks, Log: a.log, InboxDelivered: fanout.Delivered, ExpiryLimit: details.ExpiryLimit, ScanSpeedup: a.hooks.ScanSpeedup,
 	}))
 	a.attachments, err = attachment.New(attachment.Config{
-		Cluster: a.cluster, Registry: a.registry, Keys: a.keys, Router: a.router, Log: a.log,
+		Cluster: a.cluster, Registry: a.registry, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log,
 		DataDir: cfg.Data, Bucket: cfg.Files, BucketEndpoint: cfg.FilesEndpoint, Secret: a.secret,
 		AdmitUpload: a.usage.AdmitUpload, AdmitBytes: a.usage.AdmitFileBytes, Closed: func() error { return a.drain.Closed() },
 		OpenStream: func(ctx context.Context, node string) (*mesh.Stream, error) {

@@ -46,7 +46,7 @@ type fileURL struct {
 const uploadAway = 10
 
 // Upload brings a file to a room, whose messages may carry it from then on; kind is its type, which
-// counts if its bytes do not tell. It goes on where an earlier one stopped, and after a lost
+// counts if it fits the bytes. It goes on where an earlier one stopped, and after a lost
 // connection, until ctx ends. progress, if there is one, hears how many bytes of all were sent.
 func (c *Client) Upload(ctx context.Context, room, name, kind string, content io.ReadSeeker, progress func(sent, all int64)) (File, error) {
 	sum := sha256.New()
@@ -77,6 +77,7 @@ func (c *Client) Upload(ctx context.Context, room, name, kind string, content io
 	})
 	if err == nil {
 		err = c.queryFile(ctx, &to, "files.show", room, id)
+		to.Name = name // the room may have the same content under other names
 	}
 	return to.File, err
 }

@@ -8,12 +8,13 @@
 //
 //   - What was acknowledged is in the store, and so outlives the node's process and the loss of power.
 //   - A file is there as a whole, with the SHA-256 by which it is found, or not at all.
-//   - The same content is stored once for all rooms of an app, and never shared between apps. Whoever
-//     wants it in another room has to upload it there, so that nobody learns what others have.
-//   - What is served cannot run in the name of the node's address: types are those of the bytes,
-//     not those that were claimed.
+//   - The same content is stored once for all rooms of an app, and never shared between apps. A room gets
+//     it by an upload, or from a room that the sender can read, so nobody learns what others have.
+//   - The name and the type belong to an upload, not to the content.
+//   - What is served cannot run in the name of the node's address: a claimed type counts only if it
+//     fits the bytes, and only media and plain text are served inline.
 //   - A file goes when no message of its room has it any more.
 //
-// In a store there are records, one for each room that has a file, and parts. Their names are keyed
-// hashes: from a store nobody can tell which files are in it.
+// In a store there are records, one for each room that has a file, parts, and an index of records
+// by user. Their names are keyed hashes: from a store nobody can tell which files are in it.
 package files

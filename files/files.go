@@ -8,12 +8,14 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"maps"
 	"net/http"
 	"path"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/starling-im/starling/blob"
@@ -66,8 +68,13 @@ type Config struct {
 	// Find looks for the message that carries a file, after the event that its record names. The error
 	// is fs.ErrNotExist if the room is no more.
 	Find func(context.Context, Record) (Found, error)
-	Now  func() time.Time
-	Log  *slog.Logger
+	// FindUpload is Find for the message of one upload. TrackUploads reports whether all nodes
+	// can read Record.Uploads. Both may be nil: a record then describes its newest upload only.
+	FindUpload   func(context.Context, Record, Upload) (Found, error)
+	TrackUploads func() bool
+
+	Now func() time.Time
+	Log *slog.Logger
 }
 
 // Files are those of a node. Use New.
@@ -78,6 +85,9 @@ type Files struct {
 	thumb sync.Mutex // one is made at a time
 
 	uploads, downloads *places
+
+	locks    [64]sync.Mutex // of records, by a hash of their names
+	failures atomic.Uint64  // of cleanup
 
 	mu     sync.Mutex
 	stored map[string]int64 // bytes, by app
@@ -98,6 +108,8 @@ type Found struct {
 	Upto uint64 // the last event that was looked at
 	// Gone: the user has taken back something, which may have been that message.
 	Gone bool
+	// User is the author of the message, and Name the file's name in it, if any.
+	User, Name string
 }
 
 // Record is what is known of a file in a room.
@@ -123,6 +135,11 @@ type Record struct {
 	Said  bool   `json:"said,omitzero"`
 	// Leaving: it is not served any more, and goes the next time that somebody looks.
 	Leaving bool `json:"leaving,omitzero"`
+
+	// Version is 0 or 2. Version 2 lists the uploads of this content to the room, oldest first.
+	// In both versions, User, Name and Type are those of the newest upload.
+	Version int      `json:"v,omitzero"`
+	Uploads []Upload `json:"uploads,omitempty"`
 }
 
 // hashed makes a name of words that tells nothing of them.
@@ -197,6 +214,9 @@ func (f *Files) recordIn(app, name string, sealed []byte) (r Record, err error) 
 	if err == nil {
 		err = json.Unmarshal(text, &r)
 	}
+	if err == nil && r.Version > recordVersion {
+		return Record{}, fmt.Errorf("the file's record has version %d, and this release reads up to %d: upgrade this node", r.Version, recordVersion)
+	}
 	return r, err
 }
 
@@ -205,15 +225,32 @@ func (f *Files) write(ctx context.Context, r Record) error {
 	if err != nil {
 		return err
 	}
-	return f.put(ctx, r.App, f.record(r.App, r.Room, r.File), text)
+	return f.replace(ctx, r.App, f.record(r.App, r.Room, r.File), text)
 }
 
+// put stores a new object.
 func (f *Files) put(ctx context.Context, app, name string, data []byte) error {
 	sealed, err := f.cfg.Seal(app, name, data)
 	if err != nil {
 		return err
 	}
 	return f.cfg.Store.Put(ctx, name, sealed)
+}
+
+// replace stores an object that may exist.
+func (f *Files) replace(ctx context.Context, app, name string, data []byte) error {
+	sealed, err := f.cfg.Seal(app, name, data)
+	if err != nil {
+		return err
+	}
+	// An earlier version may hold an erased name, or be encrypted with a retired key.
+	err = blob.Replace(ctx, f.cfg.Store, name, sealed)
+	if errors.Is(err, blob.ErrOldVersions) {
+		f.failures.Add(1)
+		f.cfg.Log.Warn("the bucket keeps replaced data", "err", err)
+		return nil
+	}
+	return err
 }
 
 // there is err unless that says that something is not there.

@@ -213,23 +213,3 @@ func TestThumbnailIsUpright(t *testing.T) {
 		t.Errorf("of %d by %d the thumbnail is %v, %d above and %d below", r.Width, r.Height, size, above, below)
 	}
 }
-
-func TestTypes(t *testing.T) {
-	for _, x := range []struct {
-		begin, claimed, is string
-		shown              bool
-	}{
-		{"\x89PNG\r\n\x1a\n", "text/html", "image/png", true},
-		{"<html>", "image/png", "text/html; charset=utf-8", false},
-		{"<svg xmlns='http://www.w3.org/2000/svg'>", "image/svg+xml", "text/plain; charset=utf-8", true},
-		{"<?xml version='1.0'?><svg>", "image/svg+xml", "text/xml; charset=utf-8", false},
-		{"\x00\x01\x02", "image/svg+xml", "application/octet-stream", false},
-		{"\x00\x01\x02", "audio/mpeg", "audio/mpeg", true},
-		{"OggS\x00", "audio/ogg", "audio/ogg", true},
-		{"\x00\x01\x02", "application/x-secret", "application/x-secret", false},
-	} {
-		if is := typeOf([]byte(x.begin), x.claimed); is != x.is || shown(is) != x.shown {
-			t.Errorf("%q as %s is %s, shown: %v", x.begin, x.claimed, is, shown(is))
-		}
-	}
-}

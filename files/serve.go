@@ -2,6 +2,7 @@ package files
 
 import (
 	"encoding/json"
+	"errors"
 	"io"
 	"mime"
 	"net/http"
@@ -31,12 +32,13 @@ const (
 func (f *Files) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("Access-Control-Allow-Origin", "*")
-	h.Set("Access-Control-Expose-Headers", "Upload-Offset, Upload-Length, Tus-Resumable, Retry-After")
+	h.Set("Access-Control-Expose-Headers", "Upload-Offset, Upload-Length, Tus-Resumable, Tus-Version, Tus-Max-Size, Retry-After")
 	h.Set("X-Content-Type-Options", "nosniff")
 	if r.Method == http.MethodOptions {
-		h.Set("Access-Control-Allow-Methods", "GET, HEAD, PATCH, PUT")
-		h.Set("Access-Control-Allow-Headers", "Content-Type, Range, Tus-Resumable, Upload-Offset")
+		h.Set("Access-Control-Allow-Methods", "GET, HEAD, PATCH, POST, PUT")
+		h.Set("Access-Control-Allow-Headers", "Content-Type, Range, Tus-Resumable, Upload-Offset, "+overrideHeader)
 		h.Set("Access-Control-Max-Age", "86400")
+		h.Set(tusHeader, tusVersion)
 		h.Set("Tus-Version", tusVersion)
 		h.Set("Tus-Max-Size", strconv.Itoa(MostBytes))
 		w.WriteHeader(http.StatusNoContent)
@@ -46,6 +48,12 @@ func (f *Files) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	kind, signed, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, Path), "/")
 	signed, _, _ = strings.Cut(signed, "/")
 	l, err := f.verify(kind, signed)
+	if kind == toUpload {
+		h.Set(tusHeader, tusVersion)
+		if err == nil {
+			err = checkUploadRequest(w, r)
+		}
+	}
 	if err == nil {
 		connlimit.Authenticated(r.Context())
 		err = f.cfg.May(room.ID{App: l.App, Room: l.Room}, kind == toUpload)
@@ -84,7 +92,10 @@ var statuses = map[string]int{
 func (f *Files) Refuse(w http.ResponseWriter, err error) {
 	e := wire.AsError(err)
 	status := statuses[e.Code]
+	var tus statusError
 	switch {
+	case errors.As(err, &tus):
+		status = tus.status
 	case status == 0 && e.Retryable:
 		status = http.StatusServiceUnavailable
 	case status == 0:
@@ -103,11 +114,7 @@ func (f *Files) Refuse(w http.ResponseWriter, err error) {
 // serveUpload says how far an upload is, and goes on with it.
 func (f *Files) serveUpload(w http.ResponseWriter, r *http.Request, l Signed) error {
 	h, conn := w.Header(), http.NewResponseController(w)
-	h.Set(tusHeader, tusVersion)
 	h.Set("Cache-Control", "no-store")
-	if v := r.Header.Get(tusHeader); v != "" && v != tusVersion {
-		return wire.Errorf(wire.CodeBadRequest, "unsupported tus version %s: must be %s", v, tusVersion)
-	}
 	leave, err := f.uploads.take(r.Context(), l.Share, min(l.Size, PartBytes))
 	if err != nil {
 		return err
@@ -160,8 +167,6 @@ func (f *Files) goOn(r *http.Request, l Signed, body io.Reader) (offset int64, e
 		if _, err = io.CopyN(io.Discard, body, u.offset()); err == nil {
 			err = u.take(r.Context(), body)
 		}
-	default:
-		err = badMethod(r)
 	}
 	if err == nil && u.offset() == l.Size {
 		err = u.finish(r.Context())
@@ -195,12 +200,15 @@ func (f *Files) serveDownload(w http.ResponseWriter, r *http.Request, l Signed, 
 	if err := c.begin(r.Header.Get("Range")); err != nil {
 		return unreadable(err)
 	}
+	if l.Type != "" { // URLs of earlier releases have none
+		is.Name, is.Type = l.Name, l.Type
+	}
 	disposition := "inline"
 	if !shown(is.Type) {
 		disposition = "attachment"
 		h.Set("Content-Security-Policy", "sandbox; default-src 'none'")
 	}
-	h.Set("Content-Type", is.Type)
+	h.Set("Content-Type", servedType(is.Type))
 	h.Set("Content-Disposition", mime.FormatMediaType(disposition, map[string]string{"filename": fileName(is.Name)}))
 	h.Set("Etag", `"`+is.File+`"`)
 	http.ServeContent(w, r, "", time.Time{}, c)

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -102,11 +103,11 @@ func TestUploadWhileTidying(t *testing.T) {
 // reading is a store that counts what is read.
 type reading struct {
 	blob.Store
-	gets int
+	gets atomic.Int64
 }
 
 func (s *reading) Get(ctx context.Context, name string) ([]byte, error) {
-	s.gets++
+	s.gets.Add(1)
 	return s.Store.Get(ctx, name)
 }
 
@@ -119,8 +120,8 @@ func TestTidyReadsLittle(t *testing.T) {
 	h.objects(time.Hour)
 	s := &reading{Store: h.store}
 	h.nodes[0].cfg.Store = s
-	if h.ok(h.nodes[0].Tidy(t.Context(), []string{"demo"})); s.gets != 2 {
-		t.Errorf("for two files there are %d reads", s.gets)
+	if h.ok(h.nodes[0].Tidy(t.Context(), []string{"demo"})); s.gets.Load() != 2 {
+		t.Errorf("for two files there are %d reads", s.gets.Load())
 	}
 }
 

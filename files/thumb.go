@@ -38,7 +38,7 @@ func (f *Files) look(ctx context.Context, r *Record, l Signed) error {
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
 		return err
 	}
-	if r.Type = typeOf(begin[:n], l.Type); !strings.HasPrefix(r.Type, "image/") {
+	if r.Type = typeOf(begin[:n], ""); !strings.HasPrefix(r.Type, "image/") {
 		return nil
 	}
 	c.at = 0

@@ -197,9 +197,7 @@ func (u *upload) finish(ctx context.Context) error {
 			return err
 		}
 	}
-	r.App, r.Room, r.File, r.User, r.Name, r.Size = l.App, l.Room, l.File, l.User, l.Name, l.Size
-	r.Since, r.After, r.Said = f.cfg.Now().UnixMilli(), l.After, false
-	if err := f.write(ctx, r); err != nil {
+	if err := f.addUpload(ctx, r, l, ""); err != nil {
 		return err
 	}
 	if r.Folder != u.folder {
@@ -234,13 +232,12 @@ func (f *Files) whole(ctx context.Context, r Record) bool {
 	return err == nil && !r.Leaving && !slices.ContainsFunc(r.Parts, func(name string) bool { return !has[name] })
 }
 
-// had reports whether the room has the file already. Then it waits for a message from now on.
+// had reports whether the room has the file already. If so, it records the upload.
 func (f *Files) had(ctx context.Context, l Signed) (bool, error) {
 	name := f.record(l.App, l.Room, l.File)
 	r, err := f.read(ctx, f.cfg.Store, l.App, name)
 	if err != nil || !f.whole(ctx, r) {
 		return false, there(err)
 	}
-	r.Since, r.Said = f.cfg.Now().UnixMilli(), false
-	return true, f.write(ctx, r)
+	return true, f.addUpload(ctx, r, l, "")
 }

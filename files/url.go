@@ -43,7 +43,7 @@ type Signed struct {
 	// URL. In a URL it is a hash.
 	Share string `json:"share,omitzero"`
 
-	// Of uploads. Parts is where they go.
+	// Of uploads. Parts is where they go. A download has the Name and Type of one upload.
 	User  string `json:"user,omitzero"`
 	Size  int64  `json:"size,omitzero"`
 	Name  string `json:"name,omitzero"`
@@ -77,7 +77,11 @@ func (l *Signed) Check() error {
 func (f *Files) Upload(l Signed) (url string, until time.Time) {
 	until = f.cfg.Now().Add(UploadLife)
 	l.Until, l.Share = until.UnixMilli(), f.share(l.App, l.Share)
-	l.Parts = path.Join(f.hashed("app", l.App), f.hashed("parts", l.App, l.Room, l.User, l.File, strconv.FormatInt(l.Size, 10)))
+	folder := f.hashed("app", l.App)
+	if f.tracksUploads() { // EraseUser finds unfinished uploads there
+		folder = f.userFolder(l.App, l.User)
+	}
+	l.Parts = path.Join(folder, f.hashed("parts", l.App, l.Room, l.User, l.File, strconv.FormatInt(l.Size, 10)))
 	return Path + toUpload + "/" + f.sign(toUpload, l), until
 }
 
@@ -91,7 +95,9 @@ func (f *Files) share(app, user string) string {
 func (f *Files) Download(node, share string, r Record) (whole, small string, until time.Time) {
 	until = f.cfg.Now().Add(URLLife)
 	l := Signed{App: r.App, Room: r.Room, File: r.File, Node: node, Until: until.UnixMilli(), Share: f.share(r.App, share)}
-	whole = Path + toDownload + "/" + f.sign(toDownload, l) + "/" + url.PathEscape(fileName(r.Name))
+	named := l
+	named.Name, named.Type = r.Name, r.Type
+	whole = Path + toDownload + "/" + f.sign(toDownload, named) + "/" + url.PathEscape(fileName(r.Name))
 	if r.Thumb {
 		small = Path + toThumb + "/" + f.sign(toThumb, l)
 	}

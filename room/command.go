@@ -167,6 +167,9 @@ type Command struct {
 	// Sender is who is signed in, if User is somebody for whom they speak. It is for the node
 	// that has the session, and no part of the encoding.
 	Sender string
+	// Caller is the identity of the session that sent the command, for checks on that session's
+	// node. It is opaque to this package, and no part of the encoding.
+	Caller any
 
 	// removed is the payload of an event whose text is gone, and replay that the command is
 	// made of an event: it was allowed.

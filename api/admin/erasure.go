@@ -13,6 +13,8 @@ import (
 var (
 	// EraseUser erases a user from the next rooms of one group.
 	EraseUser = Define[EraseUserArgs, ErasedInfo](Spec{Name: "users.erase", Permission: OperatorManage, Audit: AuditLeadingArgs})
+	// EraseFiles deletes the attachments of a user whose messages have been erased.
+	EraseFiles = Define[EraseFilesArgs, ErasedFilesInfo](Spec{Name: "users.erase-files", Permission: OperatorManage, Audit: AuditLeadingArgs})
 	// RecordErasure records an erasure, so that restoring an older backup does not undo it.
 	RecordErasure = Define[RecordErasureArgs, ErasedUser](Spec{Name: "users.erasing", Permission: OperatorManage, Audit: AuditLeadingArgs})
 	// Erasures returns a page of an app's erasure records.
@@ -49,6 +51,18 @@ type ErasedInfo struct {
 	Leaving []string `json:"leaving,omitempty"`
 	// Shown lists the rooms whose title or picture the user set and some inbox still shows.
 	Shown []string `json:"shown,omitempty"`
+}
+
+// EraseFilesArgs are the arguments of [EraseFiles].
+type EraseFilesArgs struct {
+	App  string
+	User string
+}
+
+// ErasedFilesInfo is the result of [EraseFiles].
+type ErasedFilesInfo struct {
+	// More reports that the caller must repeat the operation.
+	More bool `json:"more"`
 }
 
 // RecordErasureArgs are the arguments of [RecordErasure].

@@ -3848,7 +3848,7 @@ type BeginUploadRequest struct {
 	Size uint64 `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`
 	// The SHA-256 of the whole file, in hex.
 	Sha256 string `protobuf:"bytes,4,opt,name=sha256,proto3" json:"sha256,omitempty"`
-	// The media type, such as audio/mpeg. Used only if it cannot be detected from
+	// The media type, such as audio/mpeg. Used only if it fits the format of
 	// the content.
 	Mime          string `protobuf:"bytes,5,opt,name=mime,proto3" json:"mime,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -4044,7 +4044,7 @@ type File struct {
 	FileId string `protobuf:"bytes,1,opt,name=file_id,json=fileId,proto3" json:"file_id,omitempty"`
 	Name   string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Size   uint64 `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`
-	// The detected media type, or the declared type if detection failed.
+	// The declared media type if it fits the content, or else the detected type.
 	Mime string `protobuf:"bytes,4,opt,name=mime,proto3" json:"mime,omitempty"`
 	// For images, in pixels.
 	Width  uint32 `protobuf:"varint,5,opt,name=width,proto3" json:"width,omitempty"`

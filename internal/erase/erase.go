@@ -39,17 +39,36 @@ type Report struct {
 // the same, and the error says so.
 func User(ctx context.Context, m Mesh, app, user string) (report Report, err error) {
 	groups, err := report.rounds(ctx, m, app, user)
-	if err == nil {
-		err = report.scrub(ctx, m, groups)
+	if err != nil {
+		return report, err
 	}
-	return report, cmp.Or(err, report.complete(user))
+	filesErr := report.eraseFiles(ctx, m, app, user)
+	err = report.scrub(ctx, m, groups)
+	return report, cmp.Or(err, report.complete(user), filesErr)
 }
 
 // Said is User, but orders no scrubs: groups note what was removed, and have it go from the disks
 // together with what else goes in that time.
 func Said(ctx context.Context, m Mesh, app, user string) (report Report, err error) {
-	_, err = report.rounds(ctx, m, app, user)
-	return report, cmp.Or(err, report.complete(user))
+	if _, err = report.rounds(ctx, m, app, user); err != nil {
+		return report, err
+	}
+	return report, cmp.Or(report.complete(user), report.eraseFiles(ctx, m, app, user))
+}
+
+// eraseFiles deletes the user's attachments, once all groups have erased the user's messages.
+func (report *Report) eraseFiles(ctx context.Context, m Mesh, app, user string) error {
+	for more := len(report.Unreached) == 0; more; {
+		step, err := ask(ctx, m, admin.EraseFiles, admin.EraseFilesArgs{App: app, User: user})
+		if wire.Code(err) == wire.CodeNotFound { // an earlier release leaves files to the regular cleanup
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		more = step.More
+	}
+	return nil
 }
 
 // mostRounds bounds how often all rooms are gone through. A round or two find what was on its way;

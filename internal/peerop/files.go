@@ -1,6 +1,10 @@
 package peerop
 
-import "encoding/json"
+import (
+	"encoding/json"
+
+	"github.com/starling-im/starling/api/admin"
+)
 
 // LocateFileArgs are the arguments of LocateFile.
 type LocateFileArgs struct {
@@ -19,3 +23,33 @@ type FileLocation struct {
 
 // LocateFile returns one location if the receiving node stores the attachment.
 var LocateFile = define[LocateFileArgs, []FileLocation]("files.here")
+
+// FileRoom is a room that has an attachment.
+type FileRoom struct {
+	Node string `json:"node"` // "" = the shared bucket
+	Room string `json:"room"`
+}
+
+// FileRooms returns the rooms that have an attachment in the receiving node's store.
+// It ignores LocateFileArgs.Room.
+var FileRooms = define[LocateFileArgs, []FileRoom]("files.rooms.here")
+
+// LinkFileArgs are the arguments of LinkFile.
+type LinkFileArgs struct {
+	App      string `arg:"envelope"`
+	Room     string
+	FileID   string
+	Source   string // a room that has the attachment
+	User     string
+	Name     string
+	Type     string
+	After    uint64 // the head of Room before the message
+	Replaces string // the backend whose upload passes to User
+}
+
+// LinkFile gives a room an attachment that the receiving node stores for a source
+// room. The calling node has checked the user's access to both rooms.
+var LinkFile = define[LinkFileArgs, bool]("files.link.here")
+
+// EraseFiles deletes an erased user's attachments from the receiving node's store.
+var EraseFiles = define[admin.EraseFilesArgs, admin.ErasedFilesInfo]("users.erase-files.here")

@@ -182,6 +182,7 @@ var importers = map[string][]string{
 	"code.dny.dev/ssrf":                      {"hook"},
 	"golang.org/x/crypto":                    {"seal"},
 	"golang.org/x/crypto/x509roots/fallback": {"cmd/edge-node"},
+	"github.com/gabriel-vasile/mimetype":     {"files"},
 	"golang.org/x/image":                     {"files"},
 	"golang.org/x/sync":                      {"files", "blob"},
 	"golang.org/x/net":                       {"mesh", "internal/wordfilter"},            // quic-go reads sockets through it; Punycode and top-level domains
@@ -205,7 +206,7 @@ var testImports = map[string][]string{
 	// The tests dial nodes, read their metrics, call the API and verify webhooks.
 	"test/mesh": {"github.com/prometheus/client_model", "github.com/quic-go/quic-go", "github.com/quic-go/webtransport-go", "google.golang.org/protobuf", "connectrpc.com/connect", standardWebhooks},
 	// Two thousand clients over a few sockets, web pages, and an ACME server with its own DNS.
-	"cmd/edge-node": {"github.com/quic-go/quic-go", "github.com/quic-go/webtransport-go", "github.com/letsencrypt/pebble/v2", "github.com/letsencrypt/challtestsrv", standardWebhooks, "github.com/johannesboyne/gofakes3", "github.com/makiuchi-d/gozxing"},
+	"cmd/edge-node": {"github.com/quic-go/quic-go", "github.com/quic-go/webtransport-go", "github.com/letsencrypt/pebble/v2", "github.com/letsencrypt/challtestsrv", standardWebhooks, "github.com/johannesboyne/gofakes3", "github.com/minio/minio-go/v7", "github.com/makiuchi-d/gozxing"},
 	"hook":          {standardWebhooks},
 	// An in-memory file system for a real store.
 	"internal/core/consumers": {"github.com/cockroachdb/pebble/v2"},

@@ -46,6 +46,9 @@ func (s *Service) showFile(ctx context.Context, p relay.Peer, a admin.ShowFileAr
 	if json.Unmarshal(loc.Record, &r) != nil { // there is no record
 		return admin.FileInfo{}, wire.Errorf(wire.CodeNotFound, "room %q has no file %q, or the node that stores it is unreachable", a.Room, a.FileID)
 	}
+	ctx, cancel := context.WithTimeout(ctx, roomReadTimeout)
+	defer cancel()
+	r = s.files.Describe(ctx, r, p.User)
 	download, thumbnail, expires := s.files.Download(loc.Node, p.Reader(), r)
 	return admin.FileInfo{
 		FileID: r.File, Name: r.Name, Size: r.Size, Mime: r.Type, Width: r.Width, Height: r.Height,

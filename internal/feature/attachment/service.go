@@ -12,12 +12,14 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/files"
+	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/configerr"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -37,6 +39,7 @@ type Config struct {
 	Registry *query.Registry
 	Keys     *replica.Keys
 	Router   *router.Router
+	Tasks    *tasks.Group
 	Log      *slog.Logger
 
 	// DataDir is the node's data folder.
@@ -67,6 +70,7 @@ type Service struct {
 	files     *files.Files
 	transport *peerTransport
 	handedOff map[handoffKey]bool
+	gate      *hook.Gate // holds messages while their files are forwarded
 }
 
 // New returns a Service and registers its operations. The caller passes the
@@ -89,7 +93,14 @@ func New(cfg Config) (*Service, error) {
 		Pass: s.proxy,
 		Seal: cfg.Keys.EncryptData, Open: cfg.Keys.DecryptData, Old: cfg.Keys.Outdated,
 		May: s.checkAccess, Admit: cfg.AdmitBytes, Find: s.findReference, Now: cfg.Cluster.Now, Log: cfg.Log,
+		FindUpload: s.findUpload, TrackUploads: s.tracksUploads,
 	})
+	s.gate = hook.NewGate(cfg.Router.GenerationCounter(), cfg.Tasks.Go)
+	cfg.Router.Intercept(s.intercept)
+	query.Handle(cfg.Registry, peerop.FileRooms, s.fileRooms)
+	query.Handle(cfg.Registry, peerop.LinkFile, s.linkFile)
+	query.Handle(cfg.Registry, admin.EraseFiles, s.eraseFiles)
+	query.Handle(cfg.Registry, peerop.EraseFiles, s.eraseLocalFiles)
 	query.Handle(cfg.Registry, admin.BeginUpload, s.beginUpload)
 	query.Handle(cfg.Registry, admin.ShowFile, s.showFile)
 	query.Handle(cfg.Registry, peerop.LocateFile, func(ctx context.Context, _ relay.Peer, a peerop.LocateFileArgs) ([]peerop.FileLocation, error) {

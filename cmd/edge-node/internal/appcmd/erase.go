@@ -29,7 +29,7 @@ user's devices may reconnect.
 
 Erased: the user's messages, edits, reactions and inbox; titles and other descriptive
 settings that the user set; previews in other inboxes; and reports by or about the user.
-Files are deleted within 15 minutes, and from caches within another hour.
+The user's files are deleted too. Caches keep them for up to an hour.
 
 Kept: a placeholder for each message, with the user ID, client_msg_id, mentions and a
 hash of the text; the names of rooms and settings; the outcomes of other users' reports
@@ -143,7 +143,7 @@ func (a *app) printErased(r *erase.Report, app, what string) error {
 		fmt.Fprintln(a.Stdout, "everything else is deleted and purged from all disks")
 	}
 	if app != "" && r.Ranges > 0 {
-		fmt.Fprintln(a.Stdout, "attachments will be deleted within 15 minutes, and from caches within another hour")
+		fmt.Fprintln(a.Stdout, "caches keep attachments for up to an hour; offline nodes and earlier releases delete them later")
 	}
 	if r.Noted > 0 {
 		fmt.Fprintf(a.Stdout, "backups started before %s, and backups that build on them, contain the data until you delete them\n", time.UnixMilli(r.Noted).UTC().Format(time.RFC3339))

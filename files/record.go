@@ -1,0 +1,180 @@
+package files
+
+import (
+	"context"
+	"errors"
+	"hash/crc32"
+	"io"
+	"reflect"
+	"slices"
+	"time"
+)
+
+const (
+	// recordVersion is the version of a Record with Uploads.
+	recordVersion = 2
+	// maxUploads limits the uploads of the same content that a room remembers.
+	maxUploads = 16
+)
+
+// Upload is one user's use of a file in a room. The name and the type belong to the
+// upload, so the same bytes can have several of each.
+type Upload struct {
+	User string `json:"user"`
+	Name string `json:"name"`
+	Type string `json:"type"`
+	// Head is the room's last event at the time of the upload.
+	Head uint64 `json:"head"`
+	// Since, After and Said are as in Record, for the message of this upload.
+	Since int64  `json:"since"`
+	After uint64 `json:"after"`
+	Said  bool   `json:"said,omitzero"`
+}
+
+// uploads returns a copy of the uploads of a record of any version, oldest first.
+func (r Record) uploads() []Upload {
+	if len(r.Uploads) > 0 {
+		return slices.Clone(r.Uploads)
+	}
+	return []Upload{{User: r.User, Name: r.Name, Type: r.Type, Head: r.After, Since: r.Since, After: r.After, Said: r.Said}}
+}
+
+// HasUpload reports whether a user has uploaded the file under a name; "" means any name.
+func (r Record) HasUpload(user, name string) bool {
+	return slices.ContainsFunc(r.uploads(), func(u Upload) bool { return u.User == user && (name == "" || u.Name == name) })
+}
+
+// as returns the record with the user, name and type of one upload.
+func (r Record) as(u Upload) Record {
+	r.User, r.Name, r.Type = u.User, u.Name, u.Type
+	return r
+}
+
+// withUploads returns the record with a list of uploads, which must not be empty.
+func (f *Files) withUploads(r Record, uploads []Upload) Record {
+	if r.Version == recordVersion || f.tracksUploads() {
+		r.Version, r.Uploads = recordVersion, uploads[max(0, len(uploads)-maxUploads):]
+	}
+	return r.as(uploads[len(uploads)-1])
+}
+
+func (f *Files) tracksUploads() bool { return f.cfg.TrackUploads != nil && f.cfg.TrackUploads() }
+
+// addUpload records an upload in its room. content is a record of the same bytes, from
+// any room. The earlier uploads of the user replaces are dropped.
+func (f *Files) addUpload(ctx context.Context, content Record, l Signed, replaces string) error {
+	begin, err := f.beginning(ctx, content)
+	if err != nil {
+		return err
+	}
+	name := f.record(l.App, l.Room, l.File)
+	defer f.lock(name)()
+	old, err := f.read(ctx, f.cfg.Store, l.App, name)
+	if there(err) != nil {
+		return err
+	}
+	u := Upload{User: l.User, Name: l.Name, Type: typeOf(begin, l.Type), Head: l.After, Since: f.cfg.Now().UnixMilli(), After: l.After}
+	r := Record{
+		App: l.App, Room: l.Room, File: l.File, Size: content.Size, Width: content.Width, Height: content.Height, Thumb: content.Thumb,
+		Folder: content.Folder, Parts: content.Parts, Since: u.Since, After: l.After,
+	}
+	var uploads []Upload
+	if err == nil && !old.Leaving {
+		r.Version, r.After = old.Version, min(r.After, old.After)
+		for _, earlier := range old.uploads() {
+			switch {
+			case earlier.User == u.User && earlier.Name == u.Name:
+				u.After = min(u.After, earlier.After)
+			case earlier.User != replaces || replaces == "":
+				uploads = append(uploads, earlier)
+			}
+		}
+	}
+	if err := f.write(ctx, f.withUploads(r, append(uploads, u))); err != nil || !f.tracksUploads() {
+		return err
+	}
+	return f.cfg.Store.Put(ctx, f.indexEntry(l.App, l.User, name), nil)
+}
+
+// beginning returns the bytes of a file that decide its type.
+func (f *Files) beginning(ctx context.Context, r Record) ([]byte, error) {
+	return io.ReadAll(io.LimitReader(&content{ctx: ctx, files: f, source: f.cfg.Store, record: r}, sniffBytes))
+}
+
+// lock serializes this node's changes of a record.
+func (f *Files) lock(record string) (unlock func()) {
+	mu := &f.locks[crc32.ChecksumIEEE([]byte(record))%uint32(len(f.locks))]
+	mu.Lock()
+	return mu.Unlock
+}
+
+// errChanged means that a record changed since it was read, usually by another upload.
+var errChanged = errors.New("the file's record has changed")
+
+// ifUnchanged calls do if the stored record still equals r.
+func (f *Files) ifUnchanged(ctx context.Context, r Record, do func(name string) error) error {
+	name := f.record(r.App, r.Room, r.File)
+	defer f.lock(name)()
+	stored, err := f.read(ctx, f.cfg.Store, r.App, name)
+	if err != nil {
+		return err
+	}
+	if !reflect.DeepEqual(stored, r) {
+		return errChanged
+	}
+	return do(name)
+}
+
+// update replaces the record old by next, unless the stored one has changed.
+func (f *Files) update(ctx context.Context, old, next Record) error {
+	if reflect.DeepEqual(old, next) {
+		return nil
+	}
+	return f.ifUnchanged(ctx, old, func(string) error { return f.write(ctx, next) })
+}
+
+// Describe returns a record with the name and type that a user should see: those of
+// the user's own upload, or else of the newest upload whose message still exists.
+func (f *Files) Describe(ctx context.Context, r Record, user string) Record {
+	uploads := r.uploads()
+	if !slices.ContainsFunc(uploads, func(u Upload) bool { return u.Name != r.Name || u.Type != r.Type }) {
+		return r
+	}
+	for _, own := range []bool{true, false} {
+		for _, u := range slices.Backward(uploads) {
+			if own != (u.User == user) {
+				continue
+			}
+			u, sent, err := f.track(ctx, r, u)
+			if err == nil && sent || own && !u.Said {
+				return r.as(u)
+			}
+		}
+	}
+	return r
+}
+
+// track looks for the message of an upload. It returns the upload with the progress
+// of the search, and whether the message exists.
+func (f *Files) track(ctx context.Context, r Record, u Upload) (_ Upload, sent bool, err error) {
+	found, err := f.cfg.FindUpload(ctx, r, u)
+	switch {
+	case err != nil:
+	case found.Seq > 0:
+		u.After, u.Said = found.Seq-1, true
+	default:
+		u.After, u.Said = found.Upto, u.Said || found.Gone
+	}
+	return u, found.Seq > 0, err
+}
+
+// expired reports whether an upload without a message has waited long enough for one.
+func (f *Files) expired(since int64, said bool) bool {
+	age := f.cfg.Now().Sub(time.UnixMilli(since))
+	return age > UploadLife || said && age > justSent
+}
+
+// uploadOf returns an upload for a message that refers to a file without having one.
+func uploadOf(r Record, found Found) Upload {
+	return Upload{User: found.User, Name: found.Name, Type: r.Type, Since: r.Since, Head: found.Seq - 1, After: found.Seq - 1, Said: true}
+}

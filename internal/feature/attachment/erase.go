@@ -1,0 +1,64 @@
+package attachment
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// eraseStep is how long one call starts further batches of files.
+	eraseStep = 5 * time.Second
+	// eraseTimeout limits one call, including its last batch.
+	eraseTimeout = 20 * time.Second
+)
+
+// eraseFiles handles admin.EraseFiles. It skips offline nodes, and does nothing below
+// feature level 2. The regular cleanup deletes those files.
+func (s *Service) eraseFiles(ctx context.Context, p relay.Peer, a admin.EraseFilesArgs) (info admin.ErasedFilesInfo, err error) {
+	if !s.tracksUploads() {
+		return info, nil
+	}
+	if s.owner == "" {
+		return s.eraseLocalFiles(ctx, p, a)
+	}
+	ctx, cancel := context.WithTimeout(ctx, eraseTimeout+query.GatherTimeout)
+	defer cancel()
+	var mu sync.Mutex
+	var calls sync.WaitGroup
+	for _, node := range s.cfg.Cluster.Alive() {
+		calls.Go(func() {
+			step, failed := query.Call(ctx, s.cfg.Registry, node, peerop.EraseFiles, a)
+			mu.Lock()
+			defer mu.Unlock()
+			if info.More = info.More || step.More; wire.Code(failed) == wire.CodeInternal {
+				err = failed
+			}
+		})
+	}
+	calls.Wait()
+	return info, err
+}
+
+// eraseLocalFiles handles peerop.EraseFiles.
+func (s *Service) eraseLocalFiles(ctx context.Context, _ relay.Peer, a admin.EraseFilesArgs) (admin.ErasedFilesInfo, error) {
+	ctx, cancel := context.WithTimeout(ctx, eraseTimeout)
+	defer cancel()
+	more, err := s.files.EraseUser(ctx, a.App, a.User, time.Now().Add(eraseStep))
+	if err != nil {
+		s.cfg.Log.Warn("cannot delete all files of an erased user; the regular cleanup retries", "app", a.App, "err", err)
+		if errors.Is(err, context.DeadlineExceeded) {
+			err = errors.New("the store or a room did not respond in time")
+		}
+		// The error is final, so that callers report it and do not retry forever.
+		err = &wire.Error{Code: wire.CodeInternal, Message: "node " + s.cfg.Cluster.Node + " cannot delete all files of " + a.User + ": " + err.Error()}
+	}
+	return admin.ErasedFilesInfo{More: more}, err
+}

@@ -1,0 +1,171 @@
+package attachment
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/files"
+	"github.com/starling-im/starling/grant"
+	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// maxForwardSources limits the rooms per store in which a forwarded file is looked up.
+	maxForwardSources = 256
+	// maxConcurrentSourceReads limits how many of those rooms are read at once.
+	maxConcurrentSourceReads = 32
+	// forwardTimeout limits how long a message waits for its files.
+	forwardTimeout = 8 * time.Second
+	// roomReadTimeout limits the wait for a room when a file can be handled without it.
+	roomReadTimeout = 2 * time.Second
+)
+
+// intercept gives a room the files that a message forwards, before the message is
+// sent. The sender's later messages wait, so that their order stays the same.
+func (s *Service) intercept(c room.Command, generation uint64, next router.SendFunc, done router.Done) {
+	var link hook.Ask
+	if p, ok := c.Caller.(*relay.Peer); ok && c.ID.Room != room.InboxID(c.User) {
+		if refs := references(c.Type, c.Content); len(refs) > 0 {
+			link = func(c room.Command) (room.Command, error) { return c, s.linkAll(*p, c, refs) }
+		}
+	}
+	lane := hook.Lane{Room: c.ID, Sender: cmp.Or(c.Sender, c.User)}
+	if link == nil && !s.gate.Holds(lane) {
+		next(c, generation, done)
+		return
+	}
+	// The command keeps its own generation, because earlier commands bypassed the gate
+	// and may fail while this one waits.
+	send := func(c room.Command, _ uint64, done router.Done) { next(c, generation, done) }
+	s.gate.Pass(lane, c, generation, false, link, send, done)
+}
+
+// linkAll returns only errors after which the sender retries. A message with a file
+// that the sender cannot read is sent like any other text, and grants no access.
+func (s *Service) linkAll(p relay.Peer, c room.Command, refs []reference) error {
+	ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), forwardTimeout)
+	defer cancel()
+	for _, ref := range refs {
+		if err := s.link(ctx, p, c, ref); isTransient(err) {
+			return wire.Errorf(wire.CodeUnavailable, "cannot forward file %s now: %v", ref.ID, err).After(time.Second)
+		}
+	}
+	return nil
+}
+
+func isTransient(err error) bool {
+	return err != nil && (wire.Code(err) == "" || wire.AsError(err).Retryable)
+}
+
+// link makes sure that the room of a message has a file, as an upload of the message's author.
+func (s *Service) link(ctx context.Context, p relay.Peer, c room.Command, ref reference) error {
+	args := peerop.LinkFileArgs{App: c.ID.App, Room: c.ID.Room, FileID: ref.ID, User: c.User, Name: ref.Name, Type: ref.Type}
+	var r files.Record
+	if loc := s.locate(ctx, c.ID, ref.ID); json.Unmarshal(loc.Record, &r) == nil {
+		if !s.tracksUploads() || r.HasUpload(c.User, ref.Name) {
+			return nil
+		}
+		if args.Source = c.ID.Room; p.User != c.User {
+			args.Replaces = p.User
+		}
+		_ = s.linkAt(ctx, p, loc.Node, args) // the file opens without it
+		return nil
+	}
+	if c.User != p.User { // a backend sends for a user, with that user's access
+		p.User, p.ActAs, p.Operator = c.User, false, false
+	}
+	source, err := s.findSource(ctx, p, ref.ID)
+	if source.Room == "" {
+		return err
+	}
+	args.Source = source.Room
+	return s.linkAt(ctx, p, source.Node, args)
+}
+
+// findSource returns a room from which a peer could download a file, or the zero value.
+func (s *Service) findSource(ctx context.Context, p relay.Peer, file string) (_ peerop.FileRoom, transient error) {
+	var rooms []peerop.FileRoom
+	if args := (peerop.LocateFileArgs{App: p.App, FileID: file}); s.owner == "" {
+		rooms, transient = s.fileRooms(ctx, p, args)
+	} else {
+		rooms = query.Gather(ctx, s.cfg.Registry, peerop.FileRooms, args)
+	}
+	rooms = slices.DeleteFunc(rooms, func(source peerop.FileRoom) bool {
+		return grant.Authorize(p, grant.Query(admin.ShowFile.Name), room.ID{App: p.App, Room: source.Room}) != nil
+	})
+	for batch := range slices.Chunk(rooms, maxConcurrentSourceReads) {
+		errs := make([]error, len(batch))
+		var reads sync.WaitGroup
+		for i, source := range batch {
+			reads.Go(func() { _, errs[i] = s.readableHeadSoon(ctx, p, room.ID{App: p.App, Room: source.Room}) })
+		}
+		reads.Wait()
+		if i := slices.Index(errs, nil); i >= 0 {
+			return batch[i], nil
+		}
+		if slices.ContainsFunc(errs, isTransient) { // the cause would name a room that the peer may not know
+			transient = wire.Errorf(wire.CodeUnavailable, "a room is unavailable")
+		}
+	}
+	return peerop.FileRoom{}, transient
+}
+
+func (s *Service) readableHeadSoon(ctx context.Context, p relay.Peer, id room.ID) (uint64, error) {
+	ctx, cancel := context.WithTimeout(ctx, roomReadTimeout)
+	defer cancel()
+	return s.readableHead(ctx, p, id)
+}
+
+// linkAt links a file on the node that stores it, if the peer could upload to the room.
+func (s *Service) linkAt(ctx context.Context, p relay.Peer, node string, args peerop.LinkFileArgs) (err error) {
+	id := room.ID{App: args.App, Room: args.Room}
+	if err := grant.Authorize(p, grant.Query(admin.BeginUpload.Name), id); err != nil {
+		return wire.Errorf(wire.CodeForbidden, "%v", err)
+	}
+	if args.After, err = s.readableHeadSoon(ctx, p, id); err != nil {
+		return err
+	}
+	_, err = query.Call(ctx, s.cfg.Registry, cmp.Or(node, s.cfg.Cluster.Node), peerop.LinkFile, args)
+	return err
+}
+
+// fileRooms handles peerop.FileRooms.
+func (s *Service) fileRooms(ctx context.Context, _ relay.Peer, a peerop.LocateFileArgs) ([]peerop.FileRoom, error) {
+	rooms, err := s.files.Rooms(ctx, a.App, a.FileID, maxForwardSources)
+	if len(rooms) == 0 {
+		return nil, err
+	}
+	found := make([]peerop.FileRoom, len(rooms))
+	for i, name := range rooms {
+		found[i] = peerop.FileRoom{Node: s.owner, Room: name}
+	}
+	return query.Fit(found), nil
+}
+
+// linkFile handles peerop.LinkFile.
+func (s *Service) linkFile(ctx context.Context, _ relay.Peer, a peerop.LinkFileArgs) (bool, error) {
+	if err := s.checkAccess(room.ID{App: a.App, Room: a.Room}, true); err != nil {
+		return false, err
+	}
+	upload := files.Signed{App: a.App, Room: a.Room, File: a.FileID, User: a.User, Name: a.Name, Type: a.Type, After: a.After}
+	err := s.files.Link(ctx, a.Source, upload, a.Replaces)
+	if err != nil && wire.Code(err) == "" {
+		err = wire.Errorf(wire.CodeUnavailable, "%v", err).After(time.Second)
+	}
+	return err == nil, err
+}
+
+// tracksUploads is files.Config.TrackUploads.
+func (s *Service) tracksUploads() bool { return s.cfg.Cluster.Supports(directory.LevelConsumers) }
