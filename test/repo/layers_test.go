@@ -156,7 +156,7 @@ var importers = map[string][]string{
 	"github.com/klauspost/compress":          {"wire", "consensus", "backup"},   // frames, snapshots, archives
 	"filippo.io/age":                         {"backup"},
 	"github.com/minio/minio-go/v7":           {"blob"},
-	"google.golang.org/protobuf":             {"wire", "api/v1", "api"}, // the latter two use its timestamp types
+	"google.golang.org/protobuf":             {"wire", "api/v1", "api", "cmd/edge-node"}, // the latter two use its timestamp types; OTLP encoding
 	"connectrpc.com/connect":                 {"api/v1", "api"},
 	"connectrpc.com/grpchealth":              {"api"},
 	"connectrpc.com/grpcreflect":             {"api"},
@@ -185,9 +185,9 @@ var importers = map[string][]string{
 	"github.com/gabriel-vasile/mimetype":     {"files"},
 	"golang.org/x/image":                     {"files"},
 	"golang.org/x/sync":                      {"files", "blob"},
-	"golang.org/x/net":                       {"mesh", "internal/wordfilter"},            // quic-go reads sockets through it; Punycode and top-level domains
-	"golang.org/x/time":                      {"relay", "edge", "internal/*/*"},          // each has its own rate limits
-	"github.com/prometheus/client_golang":    {"internal/metric", "internal/ops/status"}, // the latter serves /metrics
+	"golang.org/x/net":                       {"mesh", "internal/wordfilter", "cmd/edge-node"}, // quic-go reads sockets through it; Punycode and top-level domains; validation of OTLP headers
+	"golang.org/x/time":                      {"relay", "edge", "internal/*/*"},                // each has its own rate limits
+	"github.com/prometheus/client_golang":    {"internal/metric", "internal/ops/status"},       // the latter serves /metrics
 	"github.com/caddyserver/certmagic":       {"internal/ops/pki"},
 	"go.uber.org/zap":                        {"internal/ops/pki"}, // certmagic logs through it
 	"github.com/prometheus/client_model":     {"internal/metric"},

@@ -265,3 +265,12 @@ func configFileIn(dir string) string {
 	}
 	return path
 }
+
+// canonicalAddr removes the brackets around a host that is not an IPv6 address, because URLs do not allow
+// them. The Helm chart always writes brackets: it cannot know the family of the host's address.
+func canonicalAddr(addr string) string {
+	if host, port, err := net.SplitHostPort(addr); err == nil {
+		return net.JoinHostPort(host, port)
+	}
+	return addr
+}

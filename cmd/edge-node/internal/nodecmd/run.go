@@ -93,6 +93,7 @@ func (a *app) resolveConfig(cmd *cobra.Command, path string, join joinOptions) (
 		return l, err
 	}
 	if configFileIn(l.Config.Data) == "" {
+		join.advertise = canonicalAddr(join.advertise)
 		switch {
 		case len(join.init) > 0 && join.join != "":
 			err = cli.Usagef("cannot use --init with --join: a node either creates a cluster or joins one")
@@ -194,9 +195,9 @@ func RunNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.
 	if err != nil {
 		return err
 	}
-	collector, traces, err := trace.CollectorOf(cfg.Traces, os.Getenv)
-	if err != nil {
-		return fmt.Errorf("invalid trace collector settings: %w", err)
+	collector, warnings := trace.CollectorOf(cfg.Traces, os.Getenv)
+	for _, warning := range warnings {
+		log.Warn(warning)
 	}
 	setGCPercent()
 	exit := newForcedExit()
@@ -205,7 +206,7 @@ func RunNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.
 		Files: openFileLimit(), Short: shortOfMemory(log),
 		Broken: exit.diskFailed,
 	}
-	if traces {
+	if collector != nil {
 		env.Traces = collector.Take
 	}
 	var n *starling.Node

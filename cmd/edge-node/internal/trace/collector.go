@@ -1,87 +1,45 @@
 package trace
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"crypto/sha256"
+	"encoding/binary"
 	"encoding/hex"
-	"encoding/json"
-	"fmt"
-	"io"
+	"maps"
 	"net/http"
-	"net/url"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/starling-im/starling"
 )
 
-// A Collector of OpenTelemetry takes traces over HTTP.
+// A Collector is an OpenTelemetry collector. With only Addr set, it receives every trace as JSON over HTTP.
 type Collector struct {
-	Addr   string // with the path for traces
+	Addr   string // the URL of export requests
 	Header http.Header
+
+	protocol  string
+	gzip      bool
+	timeout   time.Duration
+	client    *http.Client
+	resource  map[string]string // overrides the default resource attributes
+	dropRatio float64           // the share of traces that are not exported
 }
 
-// CollectorOf is the one that a configuration names, or else the environment, as OpenTelemetry says it:
-// OTEL_EXPORTER_OTLP_TRACES_ENDPOINT, or below OTEL_EXPORTER_OTLP_ENDPOINT, and OTEL_EXPORTER_OTLP_HEADERS.
-// ok is false if none does.
-func CollectorOf(configured string, env func(string) string) (c Collector, ok bool, err error) {
-	c.Addr = cmp.Or(configured, env("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"))
-	if root := env("OTEL_EXPORTER_OTLP_ENDPOINT"); c.Addr == "" && root != "" {
-		c.Addr = strings.TrimRight(root, "/") + tracesPath
-	}
-	if c.Addr == "" {
-		return c, false, nil
-	}
-	if c.Addr, err = OTLPAddr(c.Addr); err != nil {
-		return c, false, err
-	}
-	c.Header = http.Header{}
-	for pair := range strings.SplitSeq(env("OTEL_EXPORTER_OTLP_HEADERS"), ",") {
-		if name, value, ok := strings.Cut(pair, "="); ok {
-			plain, err := url.PathUnescape(strings.TrimSpace(value))
-			if err != nil {
-				return c, false, fmt.Errorf("OTEL_EXPORTER_OTLP_HEADERS: %w", err)
-			}
-			c.Header.Set(strings.TrimSpace(name), plain)
-		}
-	}
-	return c, true, nil
+// sampled reports whether a trace is exported. The result depends only on the ID, so all nodes agree.
+func (c Collector) sampled(trace string) bool {
+	sum := sha256.Sum256([]byte(trace))
+	return float64(binary.BigEndian.Uint32(sum[:]))/(1<<32) >= c.dropRatio
 }
 
-const (
-	// exportWithin bounds an export, and otlpAnswer how much of what a collector says
-	// against it is read, in bytes.
-	exportWithin = 10 * time.Second
-	otlpAnswer   = 1 << 10
-)
-
-func (c Collector) post(ctx context.Context, traces otlpTraces) error {
-	body, err := json.Marshal(traces)
-	if err != nil {
-		return err
+func (c Collector) resourceOf(node, region string) (r otlpResource) {
+	all := map[string]string{"service.name": "edge-node", "service.instance.id": node, "cloud.region": region}
+	maps.Copy(all, c.resource)
+	for _, key := range slices.Sorted(maps.Keys(all)) {
+		r.Attributes = append(r.Attributes, attributes(key, all[key])...)
 	}
-	ctx, cancel := context.WithTimeout(ctx, exportWithin)
-	defer cancel()
-	q, err := http.NewRequestWithContext(ctx, http.MethodPost, c.Addr, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	for name, values := range c.Header {
-		q.Header[name] = values
-	}
-	q.Header.Set("Content-Type", "application/json")
-	answer, err := http.DefaultClient.Do(q)
-	if err != nil {
-		return fmt.Errorf("cannot reach the trace collector: %w", err)
-	}
-	defer answer.Body.Close()
-	if answer.StatusCode/100 != 2 {
-		said, _ := io.ReadAll(io.LimitReader(answer.Body, otlpAnswer))
-		return fmt.Errorf("the collector at %s rejected the trace: %s %s", c.Addr, answer.Status, bytes.TrimSpace(said))
-	}
-	return nil
+	return r
 }
 
 // Take exports what a node did. The span of a message is that of the node which took it from its client,
@@ -91,6 +49,9 @@ func (c Collector) Take(ctx context.Context, traced []starling.Traced) error {
 	var spans []otlpSpan
 	node, region := "", ""
 	for _, t := range traced {
+		if !c.sampled(t.Trace) {
+			continue
+		}
 		acked := map[string]int64{}
 		for _, h := range t.Hops {
 			if h.What == starling.HopAck || h.What == starling.HopKeep {
@@ -110,8 +71,11 @@ func (c Collector) Take(ctx context.Context, traced []starling.Traced) error {
 			spans = append(spans, span)
 		}
 	}
+	if len(spans) == 0 {
+		return nil
+	}
 	return c.post(ctx, otlpTraces{[]otlpResourceSpans{{
-		Resource:   otlpResource{attributes("service.name", "edge-node", "service.instance.id", node, "cloud.region", region)},
+		Resource:   c.resourceOf(node, region),
 		ScopeSpans: []otlpScopeSpans{{otlpScope{"starling"}, spans}},
 	}}})
 }

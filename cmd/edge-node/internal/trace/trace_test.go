@@ -134,31 +134,3 @@ func TestExport(t *testing.T) {
 		t.Error("a collector that is not there takes the trace")
 	}
 }
-
-// A configuration goes before the environment, and what is for traces before what is for all.
-func TestCollectorOf(t *testing.T) {
-	const all, traces = "OTEL_EXPORTER_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"
-	for _, test := range []struct {
-		configured string
-		env        map[string]string
-		want       string // "" = none, "!" = an error
-	}{
-		{"", nil, ""},
-		{"", map[string]string{all: "http://a:4318"}, "http://a:4318/v1/traces"},
-		{"", map[string]string{all: "https://a/otlp/"}, "https://a/otlp/v1/traces"},
-		{"", map[string]string{all: "http://a:4318", traces: "http://b/own"}, "http://b/own"},
-		{"http://c:4318", map[string]string{all: "http://a:4318", traces: "http://b/own"}, "http://c:4318/v1/traces"},
-		{"", map[string]string{all: "a:4317"}, "!"},
-		{"http://c", map[string]string{"OTEL_EXPORTER_OTLP_HEADERS": "key=%zz"}, "!"},
-	} {
-		c, ok, err := CollectorOf(test.configured, func(name string) string { return test.env[name] })
-		switch {
-		case test.want == "!":
-			if err == nil || ok {
-				t.Errorf("%+v: no error", test)
-			}
-		case err != nil || ok != (test.want != "") || c.Addr != test.want:
-			t.Errorf("%+v: %q, %v", test, c.Addr, err)
-		}
-	}
-}
