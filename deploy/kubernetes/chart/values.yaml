@@ -26,6 +26,22 @@ service:
   port: 443 # used for both UDP and TCP
   nodePort: null # used for both UDP and TCP if type is NodePort
   annotations: {}
+  labels: {}
+  externalTrafficPolicy: Local # Local preserves client addresses
+  sessionAffinity: None # ClientIP keeps all requests of a client on one pod
+  sessionAffinityConfig: {}
+  ipFamilyPolicy: "" # SingleStack, PreferDualStack or RequireDualStack
+  ipFamilies: []
+  # These three apply if type is LoadBalancer.
+  loadBalancerClass: ""
+  loadBalancerIP: ""
+  loadBalancerSourceRanges: []
+
+# The annotations can grant a cloud role for S3, such as eks.amazonaws.com/role-arn.
+serviceAccount:
+  create: null # default: true in cluster mode, false in pop mode
+  name: "" # default: the release's name if the account is created, otherwise "default"
+  annotations: {}
 
 # Certificate for browsers: a Secret of type kubernetes.io/tls. If issuer is set, cert-manager
 # creates it. Nodes reload a renewed certificate without a restart.
@@ -38,10 +54,26 @@ storage:
   size: 10Gi
   class: "" # default: the default StorageClass
   hostPath: /var/lib/starling # pop mode only
+  annotations: {} # of the volume claims; cannot change after installation
 
 # Environment variables for "edge-node run", such as STARLING_LOG_LEVEL: info. Values must be strings.
 # STARLING_MAX_FEATURE_LEVEL: "1" holds the feature level, so that an upgrade can be rolled back.
 settings: {}
+
+# Additions to the pod, in the syntax of Kubernetes. Use extraEnv or envFrom for values from Secrets.
+extraEnv: []
+envFrom: []
+extraVolumes: []
+extraVolumeMounts: []
+initContainers: []
+extraContainers: []
+
+commonLabels: {} # added to every object
+podLabels: {}
+podAnnotations: {}
+
+podSecurityContext: {} # overrides the chart's fields, such as runAsUser: 65532; null removes a field
+securityContext: {} # the same for the node's container, whose root file system is read-only
 
 resources:
   requests: {cpu: 250m, memory: 512Mi}
@@ -52,6 +84,9 @@ terminationGracePeriodSeconds: 300
 
 nodeSelector: {}
 tolerations: []
+affinity: {}
+priorityClassName: ""
+topologySpreadConstraints: [] # cluster mode only; replaces the default spread across zoneKey
 zoneKey: topology.kubernetes.io/zone # pods are spread across the values of this label
 
 networkPolicy:
@@ -61,6 +96,7 @@ networkPolicy:
 monitoring:
   enabled: false
   rules: true # enable in only one Helm release per Prometheus
+  labels: {} # labels that your Prometheus selects, such as release: kube-prometheus-stack
 
 # KEDA scales by the number of sessions per pod, which it reads from Prometheus.
 autoscaling:

@@ -1,5 +1,5 @@
-// Package kube is a minimal Kubernetes API client that uses the pod's service account. It
-// reads the desired number of pods, and reads and writes Secrets.
+// Package kube is a minimal Kubernetes API client that uses the pod's service account. It reads the
+// desired number of pods and volume claims, and reads and writes Secrets.
 package kube
 
 import (
@@ -48,10 +48,11 @@ func Here() (*API, error) {
 	if host == "" || port == "" {
 		return nil, errors.New("not running in a Kubernetes pod: KUBERNETES_SERVICE_HOST is not set")
 	}
-	return at("https://"+net.JoinHostPort(host, port), account)
+	return At("https://"+net.JoinHostPort(host, port), account)
 }
 
-func at(url, folder string) (*API, error) {
+// At returns the API at a URL, for the service account whose files are in folder.
+func At(url, folder string) (*API, error) {
 	namespace, err := os.ReadFile(filepath.Join(folder, "namespace"))
 	if err != nil {
 		return nil, fmt.Errorf("the pod has no service account: %w", err)
@@ -106,6 +107,27 @@ func (a *API) CreateSecret(ctx context.Context, name string, data map[string][]b
 	return a.ask(ctx, http.MethodPost, "/api/v1/namespaces/"+a.namespace+"/secrets", secret{"v1", "Secret", map[string]string{"name": name}, data}, nil)
 }
 
+// Owner identifies an object that owns another. Kubernetes deletes an object once all its owners are gone.
+type Owner struct {
+	APIVersion string `json:"apiVersion"`
+	Kind       string `json:"kind"`
+	Name       string `json:"name"`
+	UID        string `json:"uid"`
+}
+
+// Claim returns a PersistentVolumeClaim as an owner.
+func (a *API) Claim(ctx context.Context, name string) (Owner, error) {
+	var claim struct{ Metadata struct{ UID string } }
+	err := a.ask(ctx, http.MethodGet, "/api/v1/namespaces/"+a.namespace+"/persistentvolumeclaims/"+name, nil, &claim)
+	return Owner{"v1", "PersistentVolumeClaim", name, claim.Metadata.UID}, err
+}
+
+// AddSecretOwners adds owners to a Secret and keeps its existing ones.
+func (a *API) AddSecretOwners(ctx context.Context, name string, owners []Owner) error {
+	patch := map[string]any{"metadata": map[string]any{"ownerReferences": owners}}
+	return a.ask(ctx, http.MethodPatch, "/api/v1/namespaces/"+a.namespace+"/secrets/"+name, patch, nil)
+}
+
 func (a *API) ask(ctx context.Context, method, path string, question, answer any) error {
 	var body io.Reader
 	if question != nil {
@@ -125,6 +147,9 @@ func (a *API) ask(ctx context.Context, method, path string, question, answer any
 	}
 	r.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
 	r.Header.Set("Content-Type", "application/json")
+	if method == http.MethodPatch {
+		r.Header.Set("Content-Type", "application/strategic-merge-patch+json") // merges owners by UID
+	}
 	got, err := a.client.Do(r)
 	if err != nil {
 		return fmt.Errorf("kube: %w", err)

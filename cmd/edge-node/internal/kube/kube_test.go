@@ -2,60 +2,17 @@ package kube
 
 import (
 	"encoding/json"
-	"encoding/pem"
 	"errors"
-	"io"
-	"net/http"
-	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/starling-im/starling/cmd/edge-node/internal/kube/kubetest"
 )
 
-// api answers as the API server does, which has one Secret at most.
 func api(t *testing.T) *API {
 	t.Helper()
-	var kept []byte
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /apis/apps/v1/namespaces/chat/statefulsets/starling", func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = io.WriteString(w, `{"kind":"StatefulSet","spec":{"replicas":5}}`)
-	})
-	mux.HandleFunc("GET /apis/apps/v1/namespaces/chat/statefulsets/other", func(w http.ResponseWriter, _ *http.Request) {
-		w.WriteHeader(http.StatusForbidden)
-		_, _ = io.WriteString(w, `{"kind":"Status","message":"statefulsets \"other\" is forbidden"}`)
-	})
-	mux.HandleFunc("GET /api/v1/namespaces/chat/secrets/starling", func(w http.ResponseWriter, _ *http.Request) {
-		if kept == nil {
-			w.WriteHeader(http.StatusNotFound)
-		}
-		_, _ = w.Write(kept)
-	})
-	mux.HandleFunc("POST /api/v1/namespaces/chat/secrets", func(w http.ResponseWriter, r *http.Request) {
-		if kept != nil {
-			w.WriteHeader(http.StatusConflict)
-			return
-		}
-		kept, _ = io.ReadAll(r.Body)
-		w.WriteHeader(http.StatusCreated)
-	})
-	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get("Authorization") != "Bearer secret" {
-			w.WriteHeader(http.StatusUnauthorized)
-			return
-		}
-		mux.ServeHTTP(w, r)
-	}))
-	t.Cleanup(server.Close)
-	folder := t.TempDir()
-	for name, text := range map[string]string{
-		"namespace": "chat", "token": "secret\n", "ca.crt": string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})),
-	} {
-		if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	a, err := at(server.URL, folder)
+	server := kubetest.New(t)
+	a, err := At(server.URL, server.Account)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,9 +4,12 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,6 +21,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/cmd/edge-node/internal/kube"
 	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/wire"
 )
 
 // pod describes this process as a member of a Kubernetes StatefulSet.
@@ -26,6 +30,8 @@ type pod struct {
 	set     string
 	ordinal int
 	api     *kube.API
+	data    string // the node's data folder
+	log     *slog.Logger
 	podOptions
 }
 
@@ -35,14 +41,8 @@ type podOptions struct {
 	port                             int
 }
 
-const (
-	// podToken is the key of the join token in the cluster's Secret. podTokenLife is the token's
-	// lifetime, which equals that of a regional CA.
-	podToken     = "token"
-	podTokenLife = 5 * 365 * 24 * time.Hour
-	// podPollInterval is the polling interval while a pod waits for other pods.
-	podPollInterval = 2 * time.Second
-)
+// podPollInterval is the interval at which a pod polls the Kubernetes API.
+const podPollInterval = 2 * time.Second
 
 func (a *app) podCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -73,28 +73,30 @@ environment variables for the settings of "edge-node run".`,
 		Example: "  edge-node pod run --region fra --service starling-nodes --secret starling-cluster --data /data/node",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			p, err := newPod(o)
+			p, err := a.newPod(o)
 			if err != nil {
 				return err
 			}
 			if a.Data == "" {
 				return cli.Usagef("missing --data: specify a folder on the pod's volume")
 			}
-			args, founds, err := a.runArguments(cmd.Context(), p)
+			args, err := p.runArguments(cmd.Context())
 			if err != nil {
 				return err
 			}
 			ctx, stop := context.WithCancel(cmd.Context())
 			defer stop()
-			if founds {
-				go a.publishJoinToken(ctx, p)
-			}
 			run := a.runCommand()
 			run.SetContext(ctx)
 			if err := run.ParseFlags(args); err != nil {
 				return err
 			}
-			return run.RunE(run, nil)
+			go p.maintainSecret(ctx, a.newJoinToken)
+			err = run.RunE(run, nil)
+			if err != nil && slices.Contains(args, "--token") && configFileIn(p.data) == "" {
+				return fmt.Errorf("%w; if the cluster and all its volumes were deleted, also delete the Secret %s", err, p.secret)
+			}
+			return err
 		},
 	}
 	f := cmd.Flags()
@@ -115,28 +117,20 @@ drained.`,
 		Example: "  edge-node pod stop --data /data/node",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			p, err := newPod(podOptions{})
+			p, err := a.newPod(podOptions{})
 			if err != nil {
 				return err
 			}
-			replicas, err := p.api.Replicas(cmd.Context(), p.set)
-			if err != nil && !errors.Is(err, kube.ErrNotFound) { // then all of it goes
+			node, err := a.targetNode(nil)
+			if err != nil {
 				return err
 			}
-			node, known := a.targetNode(nil)
-			if known != nil {
-				return known
-			}
-			d := departure{node: node, query: admin.Drain.Query(admin.DrainArgs{Node: node, Force: true}), within: departTimeout}
-			if err == nil && p.ordinal >= replicas {
-				d.query = admin.Leave.Query(admin.LeaveArgs{ID: rand.Text(), Node: node})
-			}
-			return a.depart(cmd.Context(), d)
+			return a.depart(cmd.Context(), departure{node: node, query: p.stopQuery(cmd.Context(), node), within: departTimeout})
 		},
 	}
 }
 
-func newPod(o podOptions) (*pod, error) {
+func (a *app) newPod(o podOptions) (*pod, error) {
 	name := os.Getenv("POD_NAME")
 	dash := strings.LastIndexByte(name, '-')
 	ordinal, err := strconv.Atoi(name[dash+1:])
@@ -144,7 +138,7 @@ func newPod(o podOptions) (*pod, error) {
 		return nil, cli.Usagef("invalid $POD_NAME %q: must be the name of a StatefulSet pod, such as starling-0", name)
 	}
 	api, err := kube.Here()
-	return &pod{name: name, set: name[:dash], ordinal: ordinal, api: api, podOptions: o}, err
+	return &pod{name: name, set: name[:dash], ordinal: ordinal, api: api, data: a.Data, log: a.Logger(), podOptions: o}, err
 }
 
 // addr returns the stable DNS address of a pod, or of any pod if the name is empty.
@@ -152,34 +146,46 @@ func (p *pod) addr(pod string) string {
 	return net.JoinHostPort(pod+p.service+"."+p.api.Namespace()+".svc", strconv.Itoa(p.port))
 }
 
-// runArguments returns the arguments of "edge-node run" for this pod. The result founds reports
-// that this pod creates the cluster, or created it and may not have published that yet.
-func (a *app) runArguments(ctx context.Context, p *pod) (args []string, founds bool, err error) {
-	if _, err := os.Stat(filepath.Join(a.Data, starling.LeftFile)); err == nil {
-		if err := os.RemoveAll(a.Data); err != nil {
-			return nil, false, err
+// stopQuery returns the query that takes the pod's node out of service. The node leaves the cluster only
+// if the StatefulSet is known to be scaling down. A drain is the safe choice in all other cases.
+func (p *pod) stopQuery(ctx context.Context, node string) *wire.Query {
+	replicas, err := p.api.Replicas(ctx, p.set)
+	switch {
+	case err == nil && p.ordinal >= replicas:
+		return admin.Leave.Query(admin.LeaveArgs{ID: rand.Text(), Node: node})
+	case err != nil && !errors.Is(err, kube.ErrNotFound):
+		p.log.Warn(`cannot read the StatefulSet; draining the node. If the pod does not return, run "edge-node node revoke"`, "node", node, "err", err)
+	}
+	return admin.Drain.Query(admin.DrainArgs{Node: node, Force: true})
+}
+
+// runArguments returns the arguments of "edge-node run" for this pod. A pod with a node needs no API server.
+func (p *pod) runArguments(ctx context.Context) ([]string, error) {
+	if _, err := os.Stat(filepath.Join(p.data, starling.LeftFile)); err == nil {
+		if err := os.RemoveAll(p.data); err != nil {
+			return nil, err
 		}
 	}
-	args = []string{"--data", a.Data, "--listen", net.JoinHostPort("0.0.0.0", strconv.Itoa(p.port)), "--advertise", p.addr(p.name + ".")}
-	for told := false; ; told = true {
+	args := []string{"--data", p.data, "--listen", net.JoinHostPort("0.0.0.0", strconv.Itoa(p.port)), "--advertise", p.addr(p.name + ".")}
+	if configFileIn(p.data) != "" {
+		return args, nil
+	}
+	for logged := false; ; logged = true {
 		known, err := p.api.Secret(ctx, p.secret)
-		missing := errors.Is(err, kube.ErrNotFound)
 		switch {
-		case configFileIn(a.Data) != "":
-			return args, missing && p.ordinal == 0, nil
 		case err == nil:
-			return append(args, "--token", string(known[podToken])), false, nil
-		case !missing:
-			return nil, false, err
+			return append(args, "--token", string(known[podToken])), nil
+		case !errors.Is(err, kube.ErrNotFound):
+			return nil, err
 		case p.ordinal == 0 && p.region == "":
-			return nil, false, cli.Usagef("missing --region: a new cluster needs a region name")
+			return nil, cli.Usagef("missing --region: a new cluster needs a region name")
 		case p.ordinal == 0:
-			return append(args, "--init", p.region, "--cluster", p.cluster, "--survive", string(geo.SurviveNode)), true, nil
-		case !told:
-			a.Logger().Info("waiting for pod 0 to create the cluster", "secret", p.secret)
+			return append(args, "--init", p.region, "--cluster", p.cluster, "--survive", string(geo.SurviveNode)), nil
+		case !logged:
+			p.log.Info("waiting for pod 0 to create the cluster", "secret", p.secret)
 		}
 		if err := waitToRetry(ctx); err != nil {
-			return nil, false, err
+			return nil, err
 		}
 	}
 }
@@ -192,51 +198,4 @@ func waitToRetry(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-}
-
-// publishJoinToken stores a join token for later pods, and the root CA, in Secrets.
-func (a *app) publishJoinToken(ctx context.Context, p *pod) {
-	var token admin.TokenInfo // created once, even if writing the Secret is retried
-	for log := a.Logger(); ; {
-		var err error
-		if token.Token == "" {
-			token, err = cli.CallOp(ctx, a.App, admin.CreateJoinToken, admin.CreateJoinTokenArgs{
-				ID: rand.Text(), Region: p.region, Seconds: int64(podTokenLife.Seconds()), Signer: true, Many: true,
-			})
-		}
-		if err == nil {
-			err = a.createSecrets(ctx, p, token.Token)
-		}
-		if err == nil {
-			log.Info("join token published; other pods can join", "secret", p.secret)
-			return
-		}
-		log.Warn("cannot publish the join token yet; retrying", "err", err)
-		if waitToRetry(ctx) != nil {
-			return
-		}
-	}
-}
-
-// createSecrets creates the Secrets and removes the root CA from the volume. It is safe to retry.
-func (a *app) createSecrets(ctx context.Context, p *pod, token string) error {
-	offline := filepath.Join(a.Data, OfflineFolder)
-	root := map[string][]byte{}
-	entries, err := os.ReadDir(offline)
-	for _, e := range entries {
-		text, failed := os.ReadFile(filepath.Join(offline, e.Name()))
-		root[e.Name()], err = text, errors.Join(err, failed)
-	}
-	if err != nil {
-		return err
-	}
-	for _, s := range []struct {
-		name string
-		data map[string][]byte
-	}{{p.secret + "-root", root}, {p.secret, map[string][]byte{podToken: []byte(invitation(token, p.addr("")))}}} {
-		if err := p.api.CreateSecret(ctx, s.name, s.data); err != nil && !errors.Is(err, kube.ErrExists) {
-			return err
-		}
-	}
-	return os.RemoveAll(offline)
 }

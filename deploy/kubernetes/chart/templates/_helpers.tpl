@@ -8,6 +8,16 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
 {{- define "starling.labels" -}}
+{{ include "starling.labelsWith" (list . dict) }}
+{{- end }}
+
+{{/* Takes the root context and a map of more labels. */}}
+{{- define "starling.labelsWith" -}}
+{{- $root := first . }}
+{{- merge (dict) (last . | default dict) ($root.Values.commonLabels | default dict) (include "starling.chartLabels" $root | fromYaml) | toYaml }}
+{{- end }}
+
+{{- define "starling.chartLabels" -}}
 {{ include "starling.selector" . }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
@@ -18,10 +28,34 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{ include "starling.name" . }}-cluster
 {{- end }}
 
+{{- define "starling.image" -}}
+{{ .Values.image.repository }}:{{ .Values.image.tag | default (printf "v%s" .Chart.AppVersion) }}
+{{- end }}
+
+{{/* Not empty if the chart creates the ServiceAccount. "helm upgrade --reuse-values" may leave the values unset. */}}
+{{- define "starling.createsAccount" -}}
+{{- $create := (.Values.serviceAccount).create }}
+{{- if kindIs "bool" $create | ternary $create (eq .Values.mode "cluster") }}true{{ end }}
+{{- end }}
+
+{{- define "starling.account" -}}
+{{- (.Values.serviceAccount).name | default (include "starling.createsAccount" . | empty | ternary "default" (include "starling.name" .)) }}
+{{- end }}
+
+{{/* Takes a map of default fields and a map of overrides. An override of null removes the field. */}}
+{{- define "starling.override" -}}
+{{- $fields := first . }}
+{{- range $key, $value := last . }}
+{{- $_ := set $fields $key $value }}
+{{- if kindIs "invalid" $value }}{{ $_ := unset $fields $key }}{{ end }}
+{{- end }}
+{{- toYaml $fields }}
+{{- end }}
+
 {{/* What both modes have in common of a container. */}}
 {{- define "starling.container" -}}
 name: node
-image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default (printf "v%s" .Chart.AppVersion) }}"
+image: {{ include "starling.image" . | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 ports:
   - {name: quic, containerPort: 7400, protocol: UDP}
@@ -37,10 +71,11 @@ readinessProbe:
   httpGet: {path: /healthz, port: https, scheme: HTTPS}
   periodSeconds: 2
   timeoutSeconds: 2
-securityContext:
-  readOnlyRootFilesystem: true
-  allowPrivilegeEscalation: false
-  capabilities: {drop: [ALL]}
+{{- $defaults := dict "readOnlyRootFilesystem" true "allowPrivilegeEscalation" false "capabilities" (dict "drop" (list "ALL")) }}
+securityContext: {{- include "starling.override" (list $defaults .Values.securityContext) | nindent 2 }}
+{{- with .Values.envFrom }}
+envFrom: {{- toYaml . | nindent 2 }}
+{{- end }}
 resources:
   {{- toYaml .Values.resources | nindent 2 }}
 {{- end }}
@@ -71,22 +106,49 @@ resources:
 - name: {{ $name }}
   value: {{ $value | quote }}
 {{- end }}
+{{- with .Values.extraEnv }}
+{{ toYaml . }}
+{{- end }}
 {{- end }}
 
-{{- define "starling.web" -}}
+{{/* The optional volumes of both modes, and their mounts. */}}
+{{- define "starling.volumes" -}}
+{{- with .Values.web.secret }}
 - name: web
-  secret: {secretName: {{ .Values.web.secret }}, defaultMode: 0440}
+  secret: {secretName: {{ . }}, defaultMode: 0440}
+{{- end }}
+{{- with .Values.extraVolumes }}
+{{ toYaml . }}
+{{- end }}
+{{- end }}
+
+{{- define "starling.mounts" -}}
+{{- if .Values.web.secret }}
+- {name: web, mountPath: /web, readOnly: true}
+{{- end }}
+{{- with .Values.extraVolumeMounts }}
+{{ toYaml . }}
+{{- end }}
+{{- end }}
+
+{{- define "starling.podSecurityContext" -}}
+{{- $defaults := dict "runAsNonRoot" true "runAsUser" 65532 "runAsGroup" 65532 "fsGroup" 65532 "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
+{{- include "starling.override" (list $defaults .Values.podSecurityContext) }}
 {{- end }}
 
 {{- define "starling.pod" -}}
 terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
-  fsGroup: 65532
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: {type: RuntimeDefault}
+serviceAccountName: {{ include "starling.account" . }}
+securityContext: {{- include "starling.podSecurityContext" . | nindent 2 }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ . }}
+{{- end }}
+{{- with .Values.affinity }}
+affinity: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.initContainers }}
+initContainers: {{- toYaml . | nindent 2 }}
+{{- end }}
 {{- with .Values.imagePullSecrets }}
 imagePullSecrets: {{- toYaml . | nindent 2 }}
 {{- end }}

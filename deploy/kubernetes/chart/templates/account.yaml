@@ -1,12 +1,18 @@
-{{- if eq .Values.mode "cluster" }}
 {{- $name := include "starling.name" . }}
+{{- if include "starling.createsAccount" . }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: {{ $name }}
+  name: {{ include "starling.account" . }}
   labels: {{- include "starling.labels" . | nindent 4 }}
+  {{- with (.Values.serviceAccount).annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
+{{- end }}
+{{- if eq .Values.mode "cluster" }}
 ---
-# Pod 0 stores a join token for the other pods. A stopping pod checks whether it is being scaled away.
+# Pod 0 stores a join token for the other pods, and the pods make their volume claims the owners of that
+# Secret. Some clusters require "delete" to set owners. A stopping pod checks whether it is being scaled away.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -16,10 +22,13 @@ rules:
   - apiGroups: [""]
     resources: [secrets]
     resourceNames: [{{ include "starling.secret" . }}]
-    verbs: [get]
+    verbs: [get, patch, delete]
   - apiGroups: [""]
     resources: [secrets]
     verbs: [create]
+  - apiGroups: [""]
+    resources: [persistentvolumeclaims]
+    verbs: [get]
   - apiGroups: [apps]
     resources: [statefulsets]
     resourceNames: [{{ $name }}]
@@ -31,5 +40,5 @@ metadata:
   name: {{ $name }}
   labels: {{- include "starling.labels" . | nindent 4 }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}}
-subjects: [{kind: ServiceAccount, name: {{ $name }}}]
+subjects: [{kind: ServiceAccount, name: {{ include "starling.account" . }}}]
 {{- end }}

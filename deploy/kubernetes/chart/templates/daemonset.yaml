@@ -12,7 +12,10 @@ spec:
     rollingUpdate: {maxUnavailable: 1}
   template:
     metadata:
-      labels: {{- include "starling.labels" . | nindent 8 }}
+      labels: {{- include "starling.labelsWith" (list . .Values.podLabels) | nindent 8 }}
+      {{- with .Values.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
     spec:
       {{- include "starling.pod" . | nindent 6 }}
       hostNetwork: true
@@ -20,7 +23,7 @@ spec:
       automountServiceAccountToken: false
       containers:
         - {{- include "starling.container" . | nindent 10 }}
-          args: [run, "--listen=0.0.0.0:7400", "--advertise=$(HOST_IP):7400", --token-file=/join/token]
+          args: [run, "--listen=0.0.0.0:7400", "--advertise=[$(HOST_IP)]:7400", --token-file=/join/token]
           env:
             {{- include "starling.env" . | nindent 12 }}
             - {name: STARLING_DATA, value: /data/node}
@@ -32,15 +35,14 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: join, mountPath: /join, readOnly: true}
-            {{- if .Values.web.secret }}
-            - {name: web, mountPath: /web, readOnly: true}
-            {{- end }}
-      volumes:
-        {{- if .Values.web.secret }}
-        {{- include "starling.web" . | nindent 8 }}
+            {{- with include "starling.mounts" . }}{{ indent 12 . }}{{ end }}
+        {{- with .Values.extraContainers }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
+      volumes:
+        {{- with include "starling.volumes" . }}{{ indent 8 . }}{{ end }}
         - name: data
           hostPath: {path: {{ .Values.storage.hostPath }}, type: Directory}
         - name: join
-          secret: {secretName: {{ required "mode pop joins a cluster that is there: join.secret is missing" .Values.join.secret }}}
+          secret: {secretName: {{ required "mode pop requires join.secret" .Values.join.secret }}}
 {{- end }}

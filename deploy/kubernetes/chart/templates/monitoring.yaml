@@ -4,7 +4,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: {{ $name }}
-  labels: {{- include "starling.labels" . | nindent 4 }}
+  labels: {{- include "starling.labelsWith" (list . .Values.monitoring.labels) | nindent 4 }}
 spec:
   jobLabel: app.kubernetes.io/part-of # rules and dashboards expect one job per cluster
   selector:
@@ -22,7 +22,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: {{ $name }}
-  labels: {{- include "starling.labels" . | nindent 4 }}
+  labels: {{- include "starling.labelsWith" (list . .Values.monitoring.labels) | nindent 4 }}
 spec:
   {{- .Files.Get "rules.yaml" | nindent 2 }}
 {{- end }}

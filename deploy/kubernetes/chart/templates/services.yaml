@@ -5,14 +5,23 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
-  labels: {{- include "starling.labels" . | nindent 4 }}
+  labels: {{- include "starling.labelsWith" (list . .Values.service.labels) | nindent 4 }}
   {{- with .Values.service.annotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
   type: {{ .Values.service.type }}
   {{- if ne .Values.service.type "ClusterIP" }}
-  externalTrafficPolicy: Local # preserves client addresses
+  externalTrafficPolicy: {{ .Values.service.externalTrafficPolicy | default "Local" }}
+  {{- end }}
+  {{- $fields := list "sessionAffinity" "sessionAffinityConfig" "ipFamilyPolicy" "ipFamilies" }}
+  {{- if eq .Values.service.type "LoadBalancer" }}
+  {{- $fields = concat $fields (list "loadBalancerClass" "loadBalancerIP" "loadBalancerSourceRanges") }}
+  {{- end }}
+  {{- range $field := $fields }}
+  {{- with get $.Values.service $field }}
+  {{ $field }}: {{ toJson . }}
+  {{- end }}
   {{- end }}
   selector: {{- include "starling.selector" . | nindent 4 }}
   ports:
@@ -33,9 +42,7 @@ kind: Service
 metadata:
   name: {{ include "starling.name" . }}-nodes
   labels:
-    {{- include "starling.labels" . | nindent 4 }}
-    app.kubernetes.io/component: nodes
-    app.kubernetes.io/part-of: {{ .Values.cluster }}
+    {{- include "starling.labelsWith" (list . (dict "app.kubernetes.io/component" "nodes" "app.kubernetes.io/part-of" .Values.cluster)) | nindent 4 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true

@@ -21,21 +21,23 @@ spec:
     matchLabels: {{- include "starling.selector" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "starling.labels" . | nindent 8 }}
-      {{- if .Values.istio.enabled }}
-      annotations:
-        traffic.sidecar.istio.io/excludeInboundPorts: "7400"
-        traffic.sidecar.istio.io/excludeOutboundPorts: "7400"
+      labels: {{- include "starling.labelsWith" (list . .Values.podLabels) | nindent 8 }}
+      {{- $istio := dict "traffic.sidecar.istio.io/excludeInboundPorts" "7400" "traffic.sidecar.istio.io/excludeOutboundPorts" "7400" }}
+      {{- with merge (dict) (.Values.podAnnotations | default dict) (ternary $istio dict .Values.istio.enabled) }}
+      annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
       {{- include "starling.pod" . | nindent 6 }}
-      serviceAccountName: {{ $name }}
       topologySpreadConstraints:
+        {{- with .Values.topologySpreadConstraints }}
+        {{- toYaml . | nindent 8 }}
+        {{- else }}
         - maxSkew: 1
           topologyKey: {{ .Values.zoneKey }}
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {{- include "starling.selector" . | nindent 14 }}
+        {{- end }}
       containers:
         - {{- include "starling.container" . | nindent 10 }}
           args:
@@ -53,13 +55,19 @@ spec:
                 command: [/edge-node, pod, stop, --data=/data/node]
           volumeMounts:
             - {name: data, mountPath: /data}
-            {{- if .Values.web.secret }}
-            - {name: web, mountPath: /web, readOnly: true}
-      volumes: {{- include "starling.web" . | nindent 8 }}
-            {{- end }}
+            {{- with include "starling.mounts" . }}{{ indent 12 . }}{{ end }}
+        {{- with .Values.extraContainers }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+      {{- with include "starling.volumes" . }}
+      volumes: {{- indent 8 . }}
+      {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
+        {{- with .Values.storage.annotations }}
+        annotations: {{- toYaml . | nindent 10 }}
+        {{- end }}
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.storage.class }}

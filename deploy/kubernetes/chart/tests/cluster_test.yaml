@@ -47,15 +47,16 @@ tests:
           path: "spec.template.spec.containers[0].env"
           content: {name: REGION, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/region']"}}}
 
-  - it: lets its nodes read and make one Secret, and nothing else
+  - it: grants access to the join Secret, the volume claims and its StatefulSet only
     template: account.yaml
     documentSelector: {path: kind, value: Role}
     asserts:
       - equal:
           path: rules
           value:
-            - {apiGroups: [""], resources: [secrets], resourceNames: [chat-starling-cluster], verbs: [get]}
+            - {apiGroups: [""], resources: [secrets], resourceNames: [chat-starling-cluster], verbs: [get, patch, delete]}
             - {apiGroups: [""], resources: [secrets], verbs: [create]}
+            - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get]}
             - {apiGroups: [apps], resources: [statefulsets], resourceNames: [chat-starling], verbs: [get]}
 
   - it: keeps its own port out of Istio

@@ -6,7 +6,7 @@ tests:
     template: daemonset.yaml
     asserts:
       - equal: {path: spec.template.spec.hostNetwork, value: true}
-      - contains: {path: "spec.template.spec.containers[0].args", content: "--advertise=$(HOST_IP):7400"}
+      - contains: {path: "spec.template.spec.containers[0].args", content: "--advertise=[$(HOST_IP)]:7400"}
       - contains: {path: spec.template.spec.volumes, content: {name: join, secret: {secretName: ticket}}}
 
   - it: has no balancer, no volumes and no rights

@@ -24,3 +24,11 @@ tests:
   - it: points of presence that come and go by load
     set: {mode: pop, join.secret: ticket, autoscaling.enabled: true}
     asserts: [{failedTemplate: {errorPattern: "at '/autoscaling/enabled': value must be false"}}]
+
+  - it: a pod label that would break the selector
+    set: {podLabels: {app.kubernetes.io/name: other}}
+    asserts: [{failedTemplate: {errorPattern: "invalid propertyName 'app.kubernetes.io/name'"}}]
+
+  - it: a mount without a path
+    set: {extraVolumeMounts: [{name: keys}]}
+    asserts: [{failedTemplate: {errorPattern: "missing property 'mountPath'"}}]

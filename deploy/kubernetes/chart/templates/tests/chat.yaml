@@ -6,16 +6,20 @@ kind: Pod
 metadata:
   name: {{ $name }}-test
   labels:
-    app.kubernetes.io/instance: {{ .Release.Name }}
+    {{- merge (dict "app.kubernetes.io/instance" .Release.Name) (.Values.commonLabels | default dict) | toYaml | nindent 4 }}
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
   restartPolicy: Never
   automountServiceAccountToken: false
-  securityContext: {runAsNonRoot: true, runAsUser: 65532}
+  securityContext: {{- include "starling.podSecurityContext" . | nindent 4 }}
+  {{- with .Values.imagePullSecrets }}
+  imagePullSecrets: {{- toYaml . | nindent 4 }}
+  {{- end }}
   containers:
     - name: netcheck
-      image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+      image: {{ include "starling.image" . | quote }}
+      securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
       args: [netcheck, "{{ $name }}:{{ .Values.service.port }}"]
 {{- end }}

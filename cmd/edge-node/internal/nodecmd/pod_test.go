@@ -1,0 +1,126 @@
+package nodecmd
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/cmd/edge-node/internal/kube"
+	"github.com/starling-im/starling/cmd/edge-node/internal/kube/kubetest"
+)
+
+// testPod returns a pod with an empty volume.
+func testPod(t *testing.T, s *kubetest.Server, ordinal int) *pod {
+	t.Helper()
+	api, err := kube.At(s.URL, s.Account)
+	cli.Must(err)
+	p := &pod{
+		name: fmt.Sprint("starling-", ordinal), set: "starling", ordinal: ordinal, api: api, data: t.TempDir(), log: slog.New(slog.DiscardHandler),
+		podOptions: podOptions{secret: "join", service: "nodes", region: "fra", cluster: "starling", port: 7400},
+	}
+	s.AddClaim("data-"+p.name, p.data)
+	return p
+}
+
+// startPod imitates "pod run" and returns the arguments of the node. A pod that creates a cluster uses
+// the given name as its root key and its token.
+func startPod(t *testing.T, p *pod, cluster string) string {
+	t.Helper()
+	args, err := p.runArguments(t.Context())
+	cli.Must(err)
+	if slices.Contains(args, "--init") {
+		cli.Must(os.Mkdir(filepath.Join(p.data, OfflineFolder), 0o700))
+		cli.Must(os.WriteFile(filepath.Join(p.data, OfflineFolder, "root.key"), []byte(cluster), 0o600))
+	}
+	cli.Must(os.WriteFile(filepath.Join(p.data, NodeFile), nil, 0o600))
+	ctx, cancel := context.WithTimeout(t.Context(), 10*podPollInterval)
+	defer cancel()
+	p.maintainSecret(ctx, func(context.Context, string) (string, error) { return cluster, nil })
+	if ctx.Err() != nil {
+		t.Fatalf("%s did not set up the Secret", p.name)
+	}
+	return strings.Join(args, " ")
+}
+
+func TestJoinSecretLastsAsLongAsTheVolumes(t *testing.T) {
+	s := kubetest.New(t)
+	expect := func(ordinal int, cluster, want string) {
+		t.Helper()
+		if args := startPod(t, testPod(t, s, ordinal), cluster); !strings.Contains(args, want) {
+			t.Fatalf("pod %d runs with %q, want %q", ordinal, args, want)
+		}
+	}
+	expect(0, "old", "--init fra")
+	expect(1, "", "--token old@")
+
+	s.DeleteClaim("data-starling-0") // a lost disk must not cause a second cluster
+	expect(0, "wrong", "--token old@")
+
+	s.DeleteClaim("data-starling-0")
+	s.DeleteClaim("data-starling-1")
+	expect(0, "new", "--init fra")
+	expect(1, "", "--token new@")
+
+	api, err := kube.At(s.URL, s.Account)
+	cli.Must(err)
+	var keys []string
+	for _, name := range s.Secrets() {
+		if data, _ := api.Secret(t.Context(), name); strings.HasPrefix(name, "join-root") {
+			keys = append(keys, string(data["root.key"]))
+		}
+	}
+	if !slices.Equal(keys, []string{"old", "new"}) {
+		t.Errorf("root keys in %v: %q, want those of both clusters", s.Secrets(), keys)
+	}
+}
+
+// The root key has left the volume by then, which must not stop pod 0.
+func TestDeletedJoinSecretIsPublishedAgain(t *testing.T) {
+	s := kubetest.New(t)
+	p := testPod(t, s, 0)
+	cli.Must(os.WriteFile(filepath.Join(p.data, NodeFile), nil, 0o600))
+	if args := startPod(t, p, "again"); strings.Contains(args, "--init") || !slices.Equal(s.Secrets(), []string{"join"}) {
+		t.Errorf("arguments %q, Secrets %v", args, s.Secrets())
+	}
+}
+
+func TestStoppingPod(t *testing.T) {
+	for _, c := range []struct {
+		name, set string
+		ordinal   int
+		apiDown   bool
+		want      string
+	}{
+		{"restart", "starling", 4, false, admin.Drain.Name},
+		{"scale-down", "starling", 5, false, admin.Leave.Name},
+		{"uninstall", "gone", 5, false, admin.Drain.Name},
+		{"access forbidden", "other", 5, false, admin.Drain.Name},
+		{"API server down", "starling", 5, true, admin.Drain.Name},
+	} {
+		s := kubetest.New(t)
+		p := testPod(t, s, c.ordinal)
+		if p.set = c.set; c.apiDown {
+			s.Close()
+		}
+		if got := p.stopQuery(t.Context(), "fra-1").What; got != c.want {
+			t.Errorf("%s: got %s, want %s", c.name, got, c.want)
+		}
+	}
+}
+
+func TestCanonicalAddr(t *testing.T) {
+	for addr, want := range map[string]string{
+		"[192.0.2.1]:7400": "192.0.2.1:7400", "[2001:db8::1]:7400": "[2001:db8::1]:7400", "node:7400": "node:7400", "node": "node", "": "",
+	} {
+		if got := canonicalAddr(addr); got != want {
+			t.Errorf("canonicalAddr(%q) = %q, want %q", addr, got, want)
+		}
+	}
+}
