@@ -33,7 +33,9 @@ func (p *prometheus) look(ctx context.Context, region string, since time.Duratio
 	}
 	here := fmt.Sprintf("job=%q,instance=~%q", p.job, strings.Join(addresses, "|"))
 	others := strings.Replace(here, "=~", "!~", 1)
-	crashes, err1 := p.value(ctx, "sum(changes(process_start_time_seconds{"+here+"}"+within+"))")
+	// A node has no start time if its systemd unit sets ProcSubset=pid. A restart also resets its CPU time.
+	crashes, err1 := p.value(ctx, "sum(changes(process_start_time_seconds{"+here+"}"+within+")"+
+		" or resets(process_cpu_seconds_total{"+here+"}"+within+"))")
 	sends, err2 := p.value(ctx, "sum(increase(starling_sends_ended_total{"+here+"}"+within+"))"+
 		" + sum(increase(starling_sends_refused_total{"+here+`,code=~"overloaded|internal"}`+within+"))")
 	l := &look{Nodes: len(nodes), Crashes: crashes, Sends: sends}

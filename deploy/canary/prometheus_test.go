@@ -55,6 +55,39 @@ func TestLook(t *testing.T) {
 	}
 }
 
+// Each crash counts once, whether or not the node reports its start time.
+func TestCrashes(t *testing.T) {
+	var series strings.Builder
+	now := time.Now().Unix()
+	for second := range 121 {
+		for _, region := range []string{"fra", "iad", "sin"} {
+			values := map[string]int{
+				`starling_info{region="` + region + `",node="` + region + `-1",`: 1, `process_cpu_seconds_total{`: second,
+				`starling_sends_ended_total{outcome="acked",`: second, `starling_sends_ended_total{outcome="failed",`: 0,
+				`starling_sends_refused_total{code="overloaded",`: 0, `starling_sessions_opened_total{`: second,
+				`starling_ack_seconds_count{`: second, `starling_ack_seconds_bucket{le="0.5",`: second,
+				`starling_relay_lag_seconds_count{`: second, `starling_relay_lag_seconds_bucket{le="0.5",`: second,
+				`starling_sessions_refused_total{code="internal",`: 0, `starling_sessions_ended_total{code="internal",`: 0,
+			}
+			if region != "fra" { // restarts at second 100
+				values[`process_cpu_seconds_total{`] = second % 100
+			}
+			if region == "sin" {
+				values[`process_start_time_seconds{`] = second / 100
+			}
+			for name, value := range values {
+				fmt.Fprintf(&series, "%sjob=\"starling\",instance=%q} %d %d\n", name, region, value, now-120+int64(second))
+			}
+		}
+	}
+	p := started(t, series.String())
+	for region, want := range map[string]float64{"fra": 0, "iad": 1, "sin": 1} {
+		if l, err := p.look(t.Context(), region, 2*time.Minute); err != nil || l.Crashes != want {
+			t.Errorf("%s: got %+v, %v; want %v crashes", region, l, err, want)
+		}
+	}
+}
+
 // started is a Prometheus that has our rules and these series.
 func started(t *testing.T, series string) *prometheus {
 	t.Helper()
