@@ -28,7 +28,7 @@ type Config struct {
 	// AdvertiseClients is for nodes that clients do not reach at their own addresses.
 	AdvertiseClients []string `koanf:"advertise_clients" help:"host:port of the load balancers that clients connect to, nearest first; the node redirects clients to these addresses, not to other nodes"`
 	// The settings for reverse proxies: see docs/guide/reverse-proxy.md.
-	TrustedProxies        []string `koanf:"trusted_proxies" help:"addresses or networks of reverse proxies whose X-Forwarded-For and PROXY protocol headers are believed, such as 10.0.0.0/24"`
+	TrustedProxies        []string `koanf:"trusted_proxies" help:"addresses or networks of reverse proxies whose X-Forwarded-For and PROXY protocol headers are trusted, such as 10.0.0.0/24"`
 	ListenHTTP            string   `koanf:"listen_http" help:"host:port for HTTP without TLS, for a proxy that terminates TLS; requires trusted_proxies"`
 	ConnectionsPerAddress int      `koanf:"connections_per_address" help:"maximum unauthenticated connections from one client address; 0 = 256"`
 	GuestsPerAddress      int      `koanf:"guests_per_address" help:"maximum guest sessions from one client address; 0 = 256"`
@@ -53,7 +53,7 @@ type Config struct {
 	// ReplaceAfter is for nodes that do not come back; see geo.FailedGrace.
 	ReplaceAfter string `koanf:"replace_after" help:"how long a node may be down before its replicas are rebuilt on other nodes, such as 15m"`
 	// MovesPerHour lets rooms follow their people; see homing.
-	MovesPerHour int `koanf:"moves_per_hour" help:"maximum rooms per hour that this node moves to its region to be near their users, within the app's home regions; 0 = none"`
+	MovesPerHour int `koanf:"moves_per_hour" help:"maximum rooms per hour that this node moves to its own region, closer to their users; rooms stay within the app's home regions; 0 = none"`
 	// KeySetLife is for sites that are cut off from the identity providers of apps.
 	KeySetLife string `koanf:"key_set_life" help:"how long an issuer's key set (JWKS) stays valid after the last fetch, such as 168h"`
 	// ContentKeys are in a file, or from a program that asks whoever keeps them.
@@ -66,7 +66,7 @@ type Config struct {
 	// MetricsNetworks are for a Prometheus that comes over the internet.
 	MetricsNetworks []string `koanf:"metrics_networks" help:"networks that may read /metrics, such as 203.0.113.7/32; default: private networks; this machine is always allowed"`
 	// Reachability and Proxy are of links between nodes; clients reach a node as they may.
-	Reachability string `koanf:"reachability" help:"full, or outbound for a node behind NAT or a firewall, which accepts no links and dials all other nodes"`
+	Reachability string `koanf:"reachability" help:"full or outbound; an outbound node, such as one behind NAT or a firewall, accepts no links and dials all other nodes"`
 	Proxy        string `koanf:"proxy" help:"http://host:port of an HTTP proxy for links to other nodes, over TCP"`
 	// Costs are of links of this node; those that are not named are free.
 	Costs    []Cost `koanf:"costs" help:"price per GB on this node's links: to, price"`
@@ -111,7 +111,7 @@ type Web struct {
 
 // ACME names the hosts for which a node obtains web certificates by itself (RFC 8555).
 type ACME struct {
-	Names     []string `koanf:"names" help:"domain names that resolve to this node only; the CA validates each on port 443, which must reach the node's TCP port"`
+	Names     []string `koanf:"names" help:"domain names for the ACME certificate; each must resolve only to this node, and its port 443 must reach the node's TCP port"`
 	Email     string   `koanf:"email" help:"contact address for the ACME account"`
 	Authority string   `koanf:"authority" help:"directory URL of the ACME CA"`
 }

@@ -62,7 +62,7 @@ func (service) ExportUser(ctx context.Context, r *apiv1.ExportUserRequest) (*api
 		return nil, errPage(r.PageToken)
 	}
 	if missing, err := missingGroups(ctx); err != nil || len(missing) > 0 {
-		return nil, cmp.Or(err, error(wire.Errorf(wire.CodeUnavailable, "no node with a replica of groups %v is reachable", missing)))
+		return nil, cmp.Or(err, error(wire.Errorf(wire.CodeUnavailable, "no replica of groups %v is reachable", missing)))
 	}
 	if after > 0 { // in the midst of a room
 		if err := e.room(ctx, room, after); err != nil || e.page.NextPageToken != "" {

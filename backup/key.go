@@ -65,7 +65,7 @@ const encrypted = "age-encryption.org/"
 var (
 	ErrNoKey    = errors.New("the backup is encrypted, but no key was given")
 	ErrOtherKey = errors.New("the backup is encrypted with a different key")
-	ErrPlain    = errors.New("a key was given, but the backup is not encrypted: someone else may have written it")
+	ErrPlain    = errors.New("a key was given, but the backup is not encrypted: someone else may have written the backup")
 )
 
 func (k *Key) open(sealed []byte) ([]byte, error) {

@@ -29,7 +29,7 @@ func (c *Client) History(ctx context.Context, room string, after uint64, limit i
 	case err != nil:
 		return Page{}, err
 	case f.GetPage() == nil:
-		return Page{}, wire.Errorf(wire.CodeProtocol, "unexpected response to History: %T", f.Body)
+		return Page{}, wire.Errorf(wire.CodeProtocol, "unexpected response to a history request: %T", f.Body)
 	}
 	return pageOf(room, f.GetPage()), nil
 }

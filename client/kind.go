@@ -112,7 +112,7 @@ func ParseLevel(name string) (Level, error) {
 			return l, nil
 		}
 	}
-	return 0, fmt.Errorf("client: unknown level %q", name)
+	return 0, fmt.Errorf("client: unknown ack level %q", name)
 }
 
 // String returns "committed", "accepted" or "geo".

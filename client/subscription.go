@@ -65,7 +65,7 @@ func (s *subscription) unfollow() {
 func (s *subscription) answered(frame *wire.Frame, err error) {
 	s.link.followed()
 	if err == nil && frame.GetFollowed() == nil {
-		err = wire.Errorf(wire.CodeProtocol, "unexpected response to Follow: %T", frame.Body)
+		err = wire.Errorf(wire.CodeProtocol, "unexpected response to a subscription request: %T", frame.Body)
 	}
 	if err != nil {
 		s.ended(wire.AsError(err))

@@ -66,7 +66,7 @@ var ErrLocked = errors.New("consensus: data folder is in use by another process"
 
 // ErrDamaged says that what the folder holds cannot be read any more. A node of a mesh begins
 // again with an empty one.
-var ErrDamaged = errors.New("consensus: the data is damaged; if other nodes have replicas, move the data folder away and restart: the node recovers everything from them except its own pending sends")
+var ErrDamaged = errors.New("consensus: the data is damaged; if other nodes have replicas, move the data folder away and restart; the node then copies its data from those replicas, but loses its pending sends")
 
 // ErrHalfRestored says that a group's data is half of a snapshot whose file is
 // gone: it must be given up and fetched anew from the other replicas.

@@ -59,7 +59,7 @@ func (l *Signed) Check() error {
 	case err != nil || len(hash) != sha256.Size || strings.ToLower(l.File) != l.File:
 		return wire.Errorf(wire.CodeBadRequest, "invalid sha256 %q: must be 64 lower-case hex digits", l.File)
 	case l.Size < 0:
-		return wire.Errorf(wire.CodeBadRequest, "invalid file size %d", l.Size)
+		return wire.Errorf(wire.CodeBadRequest, "invalid file size %d: must not be negative", l.Size)
 	case l.Size > MostBytes:
 		return wire.TooLarge("a file", uint64(l.Size), MostBytes)
 	case len(l.Name) > nameBytes:

@@ -69,7 +69,7 @@ func RoomsOf(scopes map[string][]string) (Rooms, error) {
 	b := []byte("\n") // so that no rooms are not all rooms
 	for _, pattern := range slices.Sorted(maps.Keys(scopes)) {
 		if strings.ContainsRune(pattern, '\n') {
-			return "", fmt.Errorf("invalid room pattern %q", pattern)
+			return "", fmt.Errorf("invalid room pattern %q: must not contain a line break", pattern)
 		}
 		b = append(append(append(b, byte(scopeOf(scopes[pattern]...))+'0'), pattern...), '\n')
 	}

@@ -98,7 +98,7 @@ func (m *Mesh) attempts(addr, alpn, node string) (all []attemptAt) {
 	}
 	if len(all) == 0 {
 		all = append(all, attemptAt{0, func(context.Context) (*quic.Conn, error) {
-			return nil, fmt.Errorf("%w: it cannot be dialled, and no node forwards packets to it", ErrNoWay)
+			return nil, fmt.Errorf("%w: the node accepts no connections, and no other node forwards packets to it", ErrNoWay)
 		}})
 	}
 	return all

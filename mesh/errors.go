@@ -31,7 +31,7 @@ var (
 	// ErrOtherKey refuses a node that has the id of another, but not its key.
 	ErrOtherKey = errors.New("mesh: the node ID belongs to another node")
 	// ErrForged refuses what is said of a node by somebody else in its name.
-	ErrForged = errors.New("mesh: forged origin")
+	ErrForged = errors.New("mesh: node metadata does not match the node's identity")
 	// ErrOtherNode says that another node answered than the one that was dialled.
 	ErrOtherNode = errors.New("mesh: connected to an unexpected node")
 	// ErrSameNode refuses a peer with this node's own id.

@@ -97,7 +97,7 @@ func (m *Mesh) ResumeTLS(config *tls.Config) (crowd *tls.Config) {
 	return crowd
 }
 
-var errStaleTicket = errors.New("mesh: invalid session ticket; full handshakes are refused under high load")
+var errStaleTicket = errors.New("mesh: the node is overloaded and accepts only handshakes with a valid session ticket")
 
 // preSharedKey is the number of the extension by which a client offers to go on with a
 // session (RFC 8446, section 4.2).

@@ -26,7 +26,7 @@ func (s *Session) authorize(f *wire.Frame) error {
 		err = wire.Errorf(wire.CodeForbidden, "only the system can write to %s", on.Room)
 	}
 	if err == nil && a == grant.Publish(room.Set) && f.GetPublish().GetDetail().GetKey() == room.SettingHold && s.peer.Load().Reader() != "" {
-		err = wire.Errorf(wire.CodeForbidden, "only the app's server can set or remove a hold on a room")
+		err = wire.Errorf(wire.CodeForbidden, "only the app's backend can set or remove a hold on a room")
 	}
 	if to := f.GetPublish().GetDetail().GetConversation().GetRoom(); err == nil && to != "" && f.GetPublish().Kind == wire.Kind_KIND_LATER {
 		err = grant.Authorize(*s.peer.Load(), grant.Publish(room.Message), s.roomOf("", to))

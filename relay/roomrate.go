@@ -25,7 +25,7 @@ func (r *roomRate) admit(id room.ID, user string, now time.Time) error {
 	scarce := r.all.TokensAt(now) < float64(r.all.Burst())/2
 	if scarce {
 		if wait := r.over(user, now); wait > 0 {
-			return wire.Errorf(wire.CodeRateLimited, "rate limit exceeded: you have used your share of the %v sends per second to room %q", r.all.Limit(), id.Room).After(wait)
+			return wire.Errorf(wire.CodeRateLimited, "rate limit exceeded: all users share %v sends per second to room %q, and your share is used up", r.all.Limit(), id.Room).After(wait)
 		}
 	}
 	if wait := spend(r.all, now); wait > 0 {

@@ -162,7 +162,7 @@ func (s *Session) present(id uint64, b *wire.Presence) {
 
 // noPlace says that there will be place again, since others leave.
 func noPlace(limit int) error {
-	e := wire.Errorf(wire.CodeTooMany, "this node cannot watch all of these users: it tracks signals for at most %d rooms and users, reserves part of that for rooms, and limits each app to its share", limit).After(placeAgain)
+	e := wire.Errorf(wire.CodeTooMany, "too many watched users: this node tracks at most %d rooms and users, and each app can use only a part of that for users", limit).After(placeAgain)
 	e.Limit, e.Retryable = uint64(limit), true
 	return e
 }

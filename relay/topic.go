@@ -330,7 +330,7 @@ func (t *topic) forget(c *cursor) {
 // lags behind the topic is to be asked again; one that skips is a fault.
 func following(t *topic, after uint64, events [][]byte) error {
 	if len(events) == 0 && t.lags(after) {
-		return wire.Errorf(wire.CodeUnavailable, "history of %q does not reach back to %d yet", t.id.Room, after)
+		return wire.Errorf(wire.CodeUnavailable, "the events of room %q after seq %d are not available yet", t.id.Room, after)
 	}
 	for i, e := range events {
 		if want := after + 1 + uint64(i); wire.EventSeq(e) != want {

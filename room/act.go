@@ -340,7 +340,7 @@ func (s *State) change(me *actor) *Refusal {
 		if r == nil && fold.Versions >= EditsOfMessage {
 			r = refuse(CodeTooMany, "message %d was edited %d times, which is the limit", d.Target, EditsOfMessage)
 		} else if r == nil && len(fold.Edits) >= EditsKept && s.holds(me) {
-			r = refuse(CodeTooMany, "message %d has the maximum number of earlier versions, and the room is under hold", d.Target)
+			r = refuse(CodeTooMany, "message %d has the maximum number of earlier versions, and the room has a legal hold", d.Target)
 		}
 	case me.Kind == React:
 		r = me.reacts(&fold)

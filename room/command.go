@@ -206,13 +206,13 @@ func (c Command) Validate() error {
 	if d := c.Detail; d != nil {
 		for _, name := range append([]string{d.Subject, d.Key}, d.Mentions...) {
 			if !norm.NFC.IsNormalString(name) {
-				return refuse(CodeBadRequest, "%q is not in Unicode normal form C", name)
+				return refuse(CodeBadRequest, "%q must be normalized to Unicode NFC", name)
 			}
 		}
 	}
 	for _, n := range [...]struct{ what, name string }{{"user", c.User}, {"client_msg_id", c.ClientMsgID}, {"type", c.Type}} {
 		if !norm.NFC.IsNormalString(n.name) {
-			return refuse(CodeBadRequest, "%s is not in Unicode normal form C", n.what)
+			return refuse(CodeBadRequest, "%s must be normalized to Unicode NFC", n.what)
 		}
 	}
 	return nil
@@ -232,7 +232,7 @@ func (id ID) Validate() error {
 			return r
 		}
 		if !norm.NFC.IsNormalString(n.name) {
-			return refuse(CodeBadRequest, "%s is not in Unicode normal form C", n.what)
+			return refuse(CodeBadRequest, "%s must be normalized to Unicode NFC", n.what)
 		}
 	}
 	return nil

@@ -152,7 +152,7 @@ func (c Conversation) mark(key string, n *Conversation) (Conversation, *Refusal)
 		c.Muted = n.Muted
 	case MarkHidden:
 		if len(n.Hidden) != 2 || n.Read < n.Hidden[1] {
-			return c, refuse(CodeBadRequest, "invalid hidden range: hide one range at a time, and only up to the last read message")
+			return c, refuse(CodeBadRequest, "cannot hide these messages: give one range that ends at or before the last read message")
 		}
 		c = c.read(n.Read, n.ReadCount)
 		c.Hidden = c.Hidden.with(n.Hidden[0], n.Hidden[1])

@@ -18,7 +18,7 @@ func (s *State) end(me *actor) *Refusal {
 		return r
 	}
 	if s.holds(me) {
-		return refuse(CodeForbidden, "the messages of room %s cannot be deleted: the room is under hold", me.ID.Room)
+		return refuse(CodeForbidden, "the messages of room %s cannot be deleted: the room has a legal hold", me.ID.Room)
 	}
 	s.Deleted = true
 	return nil

@@ -223,7 +223,7 @@ func (c *Command) detailed() *Refusal {
 	case has&s.must != s.must:
 		return refuse(CodeBadRequest, "%v is missing a required field, such as its target or subject", c.Kind)
 	case has&^(s.may|s.must) != 0 && (has&^(s.may|s.must) != bits(fieldSent) || c.Kind > Set):
-		return refuse(CodeBadRequest, "%v has a field that is not allowed for this kind", c.Kind)
+		return refuse(CodeBadRequest, "the %v event has a field that its kind does not allow", c.Kind)
 	case !c.Kind.texts() && (c.Type != "" || c.Content != ""):
 		return refuse(CodeBadRequest, "%v must not have content", c.Kind)
 	case has == 0:
@@ -231,7 +231,7 @@ func (c *Command) detailed() *Refusal {
 	case c.Kind == Later && !reflect.DeepEqual(c.Detail.Conversation, &Conversation{Room: c.Detail.Conversation.Room}):
 		return refuse(CodeBadRequest, "%v must set only the room of its conversation", c.Kind)
 	case c.Kind <= Edit && c.Detail.Subject != "" && c.Rank < Owner: // which no role in the room gives
-		return refuse(CodeForbidden, "only a server token can set the user that a message is about")
+		return refuse(CodeForbidden, "only a backend token can set the subject (a user) of a message")
 	case c.Kind == Leave && c.Detail.Subject != "" && c.Detail.Subject+c.Type+c.Content != c.User:
 		return refuse(CodeBadRequest, "invalid leave event for a user erasure: the subject must be the erased user, and the type and content must be empty")
 	case c.erases():
@@ -243,7 +243,7 @@ func (c *Command) detailed() *Refusal {
 func (d *Detail) wellFormed() *Refusal {
 	switch {
 	case max(d.Target, d.Upto, d.ReplyTo, d.Thread) >= lastSeq:
-		return refuse(CodeBadRequest, "seq is out of range")
+		return refuse(CodeBadRequest, "a seq in target_seq, upto_seq, reply_to or thread is too large")
 	case d.Upto != 0 && (d.Upto < d.Target || d.Upto-d.Target >= RangeEvents):
 		return refuse(CodeBadRequest, "invalid range: must be ascending and cover at most %d events", RangeEvents)
 	case d.Role > Owner, d.Everyone > Owner:
@@ -253,7 +253,7 @@ func (d *Detail) wellFormed() *Refusal {
 	case d.TTL > LongestTTL:
 		return refuse(CodeBadRequest, "ttl is %d s, the limit is %d", d.TTL, LongestTTL)
 	case d.Here && d.Everyone == 0:
-		return refuse(CodeBadRequest, "a mention of the users who are online (here) requires the field everyone")
+		return refuse(CodeBadRequest, "to mention online users (here), also set the field everyone")
 	case len(d.Mentions) > MentionedUsers:
 		return refuse(CodeTooLarge, "%d users are mentioned, the limit is %d", len(d.Mentions), MentionedUsers)
 	}

@@ -128,7 +128,7 @@ func (c *Command) wellMoving() *Refusal {
 		}
 	}
 	if *c != bare {
-		return refuse(CodeBadRequest, "%v has fields that are not allowed for this kind", c.Kind)
+		return refuse(CodeBadRequest, "the %v command has fields that its kind does not allow", c.Kind)
 	}
 	return nil
 }
@@ -169,7 +169,7 @@ func (m *Machine) adopt(s Store, c *Command, room *cached) Result {
 	case room.here():
 		return Result{Refusal: another(c.ID)}
 	case m.hasBeen(s, c.ID, c.Group+1):
-		return Result{Refusal: refuse(CodeExists, "room %s has already moved on from this group", c.ID.Room)}
+		return Result{Refusal: refuse(CodeExists, "room %s has already moved out of this group", c.ID.Room)}
 	}
 	if c.Placement != room.state.Head {
 		return Result{Ack: Ack{Seq: room.state.Head}}

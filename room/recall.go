@@ -31,7 +31,7 @@ func (s *State) recall(me *actor) *Refusal {
 	case d.Subject != "" && !anyones:
 		return s.needs(me, Recall)
 	case s.holds(me):
-		return refuse(CodeForbidden, "the messages of room %s cannot be deleted: the room is under hold", me.ID.Room)
+		return refuse(CodeForbidden, "the messages of room %s cannot be deleted: the room has a legal hold", me.ID.Room)
 	}
 	some := me.Kind == Expire
 	for seq := d.Target; seq <= max(d.Target, min(d.Upto, s.Head)); seq++ {

@@ -77,7 +77,7 @@ func (s *State) set(me *actor) *Refusal {
 		k, ok := parseKind(kind)
 		role := parseRole(me.Content)
 		if !ok || role == 0 && me.Content != "" || role == Banned {
-			return refuse(CodeBadRequest, "invalid setting %s = %q: the key must name a kind, and the value a role", d.Key, me.Content)
+			return refuse(CodeBadRequest, "invalid setting %s = %q: use needs.KIND with a role, such as needs.invite = admin", d.Key, me.Content)
 		}
 		if role > me.may {
 			return refuse(CodeForbidden, "%s has the role %v and cannot require the role %v", me.User, me.may, role)

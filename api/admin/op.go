@@ -88,7 +88,7 @@ func (op Op[A, R]) Query(args A) *wire.Query {
 // Decode parses the answer to a call.
 func (op Op[A, R]) Decode(answer []byte) (result R, err error) {
 	if err := json.Unmarshal(answer, &result); err != nil {
-		return result, wire.Errorf(wire.CodeProtocol, "invalid answer to %q: %v", op.Name, err)
+		return result, wire.Errorf(wire.CodeProtocol, "invalid response to query %q: %v", op.Name, err)
 	}
 	return result, nil
 }

@@ -122,7 +122,7 @@ func (f *Filter) checkDomain(entry string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("is an exception to nothing: also list %s or a parent domain", AnyLink)
+	return fmt.Errorf("is an exception, but no listed domain matches it: also list %s or a parent domain", AnyLink)
 }
 
 var (
@@ -145,7 +145,7 @@ func parseDomain(entry string) (domain string, exception bool, err error) {
 	case strings.ContainsAny(domain, ":@"):
 		err = errors.New("has a port, a user or an IPv6 address: give only a domain or an IPv4 address")
 	case strings.Contains(domain, "*"):
-		err = errors.New("has a wildcard inside: a domain already includes its subdomains, and * alone matches all links")
+		err = errors.New("has a * in the middle: a domain already includes its subdomains, and * alone matches all links")
 	case !domainName.MatchString(domain) || strings.TrimRight(domain, "-_") != domain:
 		err = errors.New("is not a domain name such as spam.example")
 	}

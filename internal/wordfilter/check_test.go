@@ -34,13 +34,13 @@ func TestInvalidWords(t *testing.T) {
 
 func TestInvalidDomains(t *testing.T) {
 	for reason, entries := range map[string][]string{
-		"has a path":           {"junk.example/x", "https://junk.example/?a"},
-		"has a port":           {"junk.example:80", "me@junk.example", "[2001:db8::1]"},
-		"wildcard":             {"junk.*", "*junk.example", "!*"},
-		"not a domain":         {"a b.example", "a..example", "a.example,b.example", ".", "!", "junk.example-"},
-		"has no dot":           {"junk"},
-		"exception to nothing": {"!ok.example"},
-		"also listed":          {"!fine.example"},
+		"has a path":        {"junk.example/x", "https://junk.example/?a"},
+		"has a port":        {"junk.example:80", "me@junk.example", "[2001:db8::1]"},
+		"a * in the middle": {"junk.*", "*junk.example", "!*"},
+		"not a domain":      {"a b.example", "a..example", "a.example,b.example", ".", "!", "junk.example-"},
+		"has no dot":        {"junk"},
+		"no listed domain":  {"!ok.example"},
+		"also listed":       {"!fine.example"},
 	} {
 		for _, entry := range entries {
 			if err := Check(nil, []string{"fine.example", entry}); err == nil || !strings.Contains(err.Error(), reason) {

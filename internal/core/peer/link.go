@@ -42,7 +42,7 @@ func (l *Link) Follow(ctx context.Context, request *wire.Follow, onEvents func(e
 	answered := make(chan result, 1)
 	l.Call(&wire.Frame{Body: &wire.Frame_Follow{Follow: request}}, func(a *wire.Frame, err error) {
 		if err == nil && a.GetFollowed() == nil {
-			err = wire.Errorf(wire.CodeProtocol, "node %q answered Follow with %T", l.Node, a.Body)
+			err = wire.Errorf(wire.CodeProtocol, "unexpected response from node %q to a subscription request: %T", l.Node, a.Body)
 		}
 		if err != nil {
 			answered <- result{err: err}

@@ -136,7 +136,7 @@ func (f *inFlight) failedSince(generation uint64) error {
 	if !failed {
 		return nil
 	}
-	return wire.Errorf(wire.CodeOutOfOrder, "a send failed while this one waited")
+	return wire.Errorf(wire.CodeOutOfOrder, "an earlier send failed while this send was queued")
 }
 
 func (f *inFlight) groupLocked(group uint32) *groupProposals {

@@ -150,7 +150,7 @@ func (rt *Router) readRemote(ctx context.Context, node string, group uint32, id 
 	}
 	page := answer.GetPage()
 	if page == nil {
-		return nil, wire.Errorf(wire.CodeInternal, "node %q answered History with %T, want a page", node, answer.Body)
+		return nil, wire.Errorf(wire.CodeInternal, "unexpected response from node %q to a history request: %T", node, answer.Body)
 	}
 	if page.AgeMs != nil && !h.Linearizable {
 		setAge(page, time.Duration(*page.AgeMs)*time.Millisecond+time.Since(start))

@@ -47,10 +47,10 @@ func (s *Service) checkNoHold(ctx context.Context, app string) error {
 		return nil
 	}
 	if missing := s.cfg.Cluster.UnreachableGroups(); len(missing) > 0 {
-		return wire.Errorf(wire.CodeUnavailable, "group %d is unreachable: cannot check whether one of its rooms is under hold", missing[0]).After(time.Second)
+		return wire.Errorf(wire.CodeUnavailable, "group %d is unreachable: cannot check whether one of its rooms has a legal hold", missing[0]).After(time.Second)
 	}
 	if held := query.Gather(ctx, s.cfg.Registry, peerop.HeldRooms, peerop.AppDataArgs{App: app}); len(held) > 0 {
-		return wire.Errorf(wire.CodeForbidden, "room %q is under hold: remove its setting hold, or use --even-held", slices.Min(held))
+		return wire.Errorf(wire.CodeForbidden, "room %q has a legal hold: remove the hold setting, or use --even-held", slices.Min(held))
 	}
 	return nil
 }
@@ -69,7 +69,7 @@ func (s *Service) heldRooms(_ context.Context, _ relay.Peer, a peerop.AppDataArg
 // one disconnected node could block the creation of all apps.
 func (s *Service) CheckAppNameFree(ctx context.Context, app string) error {
 	if groups := query.Gather(ctx, s.cfg.Registry, peerop.GroupsWithApp, peerop.AppDataArgs{App: app}); len(groups) > 0 {
-		return wire.Errorf(wire.CodeConflict, "group %d still has rooms of an earlier app %q: choose another name, or delete that app again", slices.Min(groups), app)
+		return wire.Errorf(wire.CodeConflict, "group %d still has rooms of an earlier app %q: choose another name, or repeat the deletion of that app", slices.Min(groups), app)
 	}
 	return nil
 }

@@ -46,7 +46,7 @@ func appInfo(a directory.App) admin.AppInfo {
 // setApp handles admin.SetApp.
 func (s *Service) setApp(ctx context.Context, p relay.Peer, a admin.SetAppArgs) ([]admin.AppInfo, error) {
 	if i := slices.IndexFunc(a.Settings, operatorOnly); i >= 0 && !p.Operator {
-		return nil, wire.Errorf(wire.CodeForbidden, "only operators may set %q, not the app's server", a.Settings[i])
+		return nil, wire.Errorf(wire.CodeForbidden, "only operators may set %q, not the app's backend", a.Settings[i])
 	}
 	app, err := s.app(a.App)
 	if err != nil {

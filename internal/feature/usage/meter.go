@@ -94,7 +94,7 @@ func (m *Meter) ThrottleChange(app string) error {
 	if m.account(app).changes.Allow() {
 		return nil
 	}
-	return wire.Errorf(wire.CodeRateLimited, "app %q may disconnect users and change its settings and hooks at most %d times a minute on one node", app, changesPerMinute).After(time.Second)
+	return wire.Errorf(wire.CodeRateLimited, "app %q exceeded %d changes per minute on this node (settings, hooks and user disconnects)", app, changesPerMinute).After(time.Second)
 }
 
 func (m *Meter) account(app string) *account {

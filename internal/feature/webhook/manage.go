@@ -86,7 +86,7 @@ func (s *Service) put(ctx context.Context, p relay.Peer, a admin.PutHookArgs) ([
 		}
 		h, err := prepareHook(app, a.Hook, s.cfg.Cluster.Now())
 		if err == nil && h.URL != "" && !p.Grants(grant.Read, "") {
-			err = wire.Errorf(wire.CodeForbidden, "a hook with a URL receives messages, so setting one also requires the scope read")
+			err = wire.Errorf(wire.CodeForbidden, "setting a hook with a URL also requires the read scope, because the hook receives messages")
 		}
 		return h, err
 	})
@@ -115,7 +115,7 @@ func prepareHook(app directory.App, h directory.Hook, now time.Time) (directory.
 func (s *Service) delete(ctx context.Context, p relay.Peer, a admin.DeleteHookArgs) ([]admin.HookInfo, error) {
 	return s.update(ctx, p, a.ID, a.App, func(app directory.App) (directory.Hook, error) {
 		if h, ok := app.Hook(a.Name); ok && (h.Kind == directory.Filter) != a.Filter {
-			return directory.Hook{}, wire.Errorf(wire.CodeNotFound, "%q of app %q is a %s", a.Name, a.App, h.Kind)
+			return directory.Hook{}, wire.Errorf(wire.CodeNotFound, "cannot delete %q of app %q with this command: it is a %s", a.Name, a.App, h.Kind)
 		}
 		return directory.Hook{Name: a.Name}, nil
 	})

@@ -142,7 +142,7 @@ func (d *Drainer) Run(ctx context.Context) error {
 	d.awaitQuorums(ctx)
 	d.awaitPendingSends(ctx)
 	if err := d.deregister(ctx); err != nil {
-		d.log.Warn("the directory has not confirmed that this node has left; run edge-node members on another node to see whether it is still listed", "err", err)
+		d.log.Warn("the directory has not confirmed that this node has left; run edge-node nodes list on another node to see whether it is still listed", "err", err)
 	}
 	if ctx.Err() != nil {
 		return nil

@@ -97,7 +97,7 @@ func (s *Service) moveLocalRoom(ctx context.Context, id room.ID, group uint32, r
 	case mv == nil:
 		return progress, wire.Errorf(wire.CodeShuttingDown, "the node is shutting down")
 	case mv.to != progress.To:
-		return progress, wire.Errorf(wire.CodeUnavailable, "room %q is moving to group %d; it can move on once it has arrived", id.Room, mv.to).After(moveWait)
+		return progress, wire.Errorf(wire.CodeUnavailable, "room %q is moving to group %d; wait for that move to finish", id.Room, mv.to).After(moveWait)
 	}
 	select {
 	case <-mv.done:

@@ -36,7 +36,7 @@ func tokenLife(seconds int64, many bool) (time.Duration, error) {
 		limit = maxReusableTokenLife
 	}
 	if seconds < 1 || seconds > int64(limit/time.Second) {
-		return 0, wire.Errorf(wire.CodeBadRequest, "invalid token lifetime of %d seconds: must be between a second and a week, or five years for a token for many nodes", seconds)
+		return 0, wire.Errorf(wire.CodeBadRequest, "invalid token lifetime of %d seconds: must be between one second and one week (five years with --many)", seconds)
 	}
 	return time.Duration(seconds) * time.Second, nil
 }

@@ -76,7 +76,7 @@ func (r *Reconciler) transferLeadership(ctx context.Context, p plan, node string
 		return wire.Errorf(wire.CodeBadRequest, "%q is not a voter of group %d; only voters can lead: %v", node, p.Group, p.Voters)
 	}
 	if slices.Contains(p.unresponsive, node) { // not retryable: the caller would retry in vain
-		return wire.Errorf(wire.CodeConflict, "%s is not responding, so it cannot lead group %d; choose a responding voter (%s), or wait until edge-node members shows it alive",
+		return wire.Errorf(wire.CodeConflict, "%s is not responding, so it cannot lead group %d; choose a responding voter (%s), or wait until edge-node nodes list shows it alive",
 			node, p.Group, strings.Join(without(p.Voters, p.unresponsive...), ", "))
 	}
 	if _, err := r.cfg.Replicas.Host().Transfer(ctx, p.Group, node); err != nil {

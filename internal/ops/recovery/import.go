@@ -64,7 +64,7 @@ func (s *Service) importPart(ctx context.Context, p, result *wire.Part) error {
 		switch {
 		case err != nil || !p.Whole:
 		case result.AfterSeq > state.Head:
-			err = wire.Errorf(wire.CodeConflict, "the group has more events than the backup")
+			err = wire.Errorf(wire.CodeConflict, "the room already has more events in this cluster than in the backup")
 		default:
 			_, err = s.cfg.Router.ProposeWait(ctx, group, room.Arrival(id, state))
 		}

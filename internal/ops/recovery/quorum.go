@@ -45,7 +45,7 @@ func (s *Service) recoverGroup(ctx context.Context, _ relay.Peer, a admin.Recove
 	case consent == nil:
 		return info, nil
 	case *consent != admin.LossConsent{Survivor: survivor, Epoch: info.Epoch}:
-		return info, wire.Errorf(wire.CodeConflict, "group %d would continue from %s in epoch %d, which is not what was accepted; inspect the group again", group, survivor, info.Epoch)
+		return info, wire.Errorf(wire.CodeConflict, "the recovery plan changed: group %d would continue from %s in epoch %d; inspect the group again", group, survivor, info.Epoch)
 	}
 	after, err := query.Call(ctx, s.cfg.Registry, survivor, peerop.Survivors, peerop.SurvivorsArgs{Group: group, AcceptLoss: true})
 	if err != nil {

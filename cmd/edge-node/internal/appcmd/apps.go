@@ -62,7 +62,7 @@ func (a *app) rulesPutCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "put APP PATTERN REGION[,REGION…]", Short: "Add or replace a placement rule",
 		Long: `Add a rule at the end of the list, or replace the rule with the same pattern. The rule
-applies to new rooms within moments. Existing rooms keep their group and policy. A rule
+applies to new rooms almost immediately. Existing rooms keep their group and policy. A rule
 change never creates two rooms with the same ID.
 
 --survive, --allow and --forbid select groups with that placement policy. Each region of

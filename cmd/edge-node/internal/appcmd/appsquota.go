@@ -19,8 +19,8 @@ func (a *app) appsQuotaCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "quota [APP]", Short: "Show or set app quotas",
 		Long: `Show the cluster-wide quotas of one app or all apps. Use flags to set quotas. Quotas
-that you omit keep their values, and 0 removes a quota. Changes take effect within
-moments.
+that you omit keep their values, and 0 removes a quota. Changes take effect almost
+immediately.
 
 An app that exceeds a quota does not affect other apps. Its clients get these errors:
 

@@ -36,10 +36,10 @@ message retention, guest access and device limits.`,
 }
 
 const appsSetLong = `Change the settings of an app. Settings that you omit keep their values. Changes take
-effect within moments.
+effect almost immediately.
 
 --edit and --recall limit how long users can edit and delete their messages, for example
-15m or forever. Moderators can always delete messages. The app's server can always edit
+15m or forever. Moderators can always delete messages. The app's backend can always edit
 and delete them.
 
 --keep and --keep-messages set the message retention. The room settings keep_s and

@@ -200,8 +200,8 @@ func (a *app) webhooksReplayCommand() *cobra.Command {
 time in one room or all rooms.
 
 The events are identical to the originals, except for message texts that were deleted
-later. If the sequence number is ahead of the webhook's position, the events in between
-are skipped.`,
+later. If --from is a sequence number, any undelivered events before that number are
+skipped.`,
 		Example: `  edge-node webhooks replay demo crm --room lobby --from 17
   edge-node webhooks replay demo crm --from 2h
   edge-node webhooks replay demo crm --from 2026-12-24T18:00:00Z`,

@@ -29,8 +29,8 @@ sessions are spread over the nodes of one region, and each room belongs to one s
 The benchmark first creates the rooms and runs for the --warm-up time. Then it measures
 for --seconds, or until --messages are acknowledged. Any failed send stops the run.
 
-The messages stay in the cluster, in rooms whose names start with bench/ and the --name
-of the run. Runs with the same name use the same rooms. The "production" limits allow 20
+The messages stay in the cluster, in rooms whose names start with bench/ followed by the
+run's --name. Runs with the same name use the same rooms. The "production" limits allow 20
 sends per second per session; "edge-node dev" uses the "bench" limits by default.
 
 Latency is the time from a send to its acknowledgement, which means that a quorum has

@@ -45,11 +45,11 @@ The summary reports gaps, duplicates, reordering and changed content. It also sh
 hash of each region's history, which must be the same in all regions. Any anomaly sets
 the exit status to 1. With --json, the summary is the last line.
 
-  COPIES    copies received from other regions, per event of a remote room;
+  COPIES    cross-region copies received for each event of a room in another region;
             1 is optimal, and "-" means unknown or no such events
-  (bound)   with --wan, the lowest possible latency: half a round trip to the
-            room's home region, one round trip from there to the nearest other
-            region, and half a round trip back`
+  (bound)   the lowest possible latency with --wan. It is the sum of the trip
+            to the room's home region, a round trip from there to the nearest
+            other region, and the trip back`
 
 // replayOptions are the flags of replay.
 type replayOptions struct {
@@ -94,7 +94,7 @@ func (a *app) replayCommand() *cobra.Command {
 	f.StringSliceVar(&o.rooms, "room", nil, "play only the records of these rooms")
 	f.IntVar(&o.followers, "followers", 1, "subscribers per room in each region")
 	f.IntVar(&o.sessions, "sessions", 1, "total number of sending sessions (at least one per region)")
-	f.Lookup("region").Usage = "region to query for room locations; records are sent in all regions (default: the region of the context's first node)"
+	f.Lookup("region").Usage = "region in which to look up room locations; records are still sent from all regions (default: the region of the context's first node)"
 	cli.Must(cmd.MarkFlagFilename("acks"))
 	return cmd
 }

@@ -218,7 +218,7 @@ func (a *app) printSummary(s *Summary, mesh *home.Context) error {
 
 // The notes below the tables.
 const (
-	copiesNote = "COPIES: copies received from other regions, per event of a remote room; 1 is optimal."
+	copiesNote = "COPIES: cross-region copies received for each event of a room in another region; 1 is optimal."
 	boundNote  = `(bound): the lowest possible latency. See "edge-node replay --help".`
 )
 

@@ -32,9 +32,9 @@ Start a message with // to send a leading /. Pasted line breaks and tabs are kep
 appear as ␤ and ␉. Long messages are truncated on screen; "edge-node export" shows the
 full text. The status line shows your user, your node, and the transport if it is
 WebSocket. It also shows the number of users in the room, such as "3 here". Scripts
-count as users only with --live.
+are counted only if they use --live.
 
-Script mode applies without a terminal, with TERM=dumb, or with --json. Each non-empty
+Chat uses script mode if there is no terminal, TERM is dumb or --json is set. Each non-empty
 input line is one message, except for /me, /join, /leave and /quit. Events are printed
 as they arrive. At the end of the input, the command waits for all acknowledgements;
 after /quit, it waits up to 10 seconds. If a line fails, the command reports the line

@@ -13,7 +13,7 @@ const ServerUser = "server"
 // AddActorFlags adds the flags of a command that acts for a user, or for the app.
 func (u *UserFlags) AddActorFlags(a *App, cmd *cobra.Command) {
 	u.AddFlags(a, cmd)
-	cmd.Flags().StringVar(&u.Name, "as", "", "act as this user, with the user's permissions (default: the app's server, which has all permissions)")
+	cmd.Flags().StringVar(&u.Name, "as", "", "act as this user, with the user's permissions (default: the app's backend, which has all permissions)")
 }
 
 // DialActor connects as the user of --as, or as the app's server.

@@ -47,7 +47,7 @@ func ExportRoom(ctx context.Context, c *client.Client, room string, write func(c
 			}
 		}
 		if was == 0 && len(page.Events) == 0 {
-			return after, wire.Errorf(wire.CodeInternal, "room %q ends at %d, before its head %d", room, after, head)
+			return after, wire.Errorf(wire.CodeInternal, "the history of room %q ends at seq %d, but its last seq is %d", room, after, head)
 		}
 	}
 }

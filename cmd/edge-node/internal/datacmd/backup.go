@@ -156,8 +156,8 @@ func (a *app) backupListCommand() *cobra.Command {
 		Use: "list", Short: "List the backups in an archive",
 		Long: `List the backups in an archive, oldest first.
 
-SIZE is the space that a backup uses in the archive, and ADDED is the part that it
-added. SINCE is the oldest backup whose data it reuses. The archive still contains the
+SIZE is the space that a backup uses in the archive. ADDED is the new part of that
+space. SINCE is the oldest backup whose data it reuses. The archive still contains the
 messages of users who were erased after the SINCE backup.`,
 		Example: "  edge-node backup list --from backups\n  edge-node backup list --from s3://bucket/starling --json",
 		Args:    cli.NoArgs,

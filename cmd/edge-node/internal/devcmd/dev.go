@@ -89,7 +89,7 @@ func (o *Options) check() error {
 	case len(o.Regions) == 0 || slices.Contains(o.Regions, ""):
 		return cli.Usagef("--regions requires region names, such as fra,iad,sin")
 	case len(slices.Compact(slices.Sorted(slices.Values(o.Regions)))) != len(o.Regions):
-		return cli.Usagef("--regions contains a duplicate region")
+		return cli.Usagef("--regions contains a duplicate region: list each region once")
 	case o.Nodes < 1 || o.Nodes*len(o.Regions) > maxDevNodes:
 		return cli.Usagef("invalid --nodes %d: must be at least 1 per region and at most %d in total", o.Nodes, maxDevNodes)
 	case o.port < 0 || o.port > 65535-o.Nodes*len(o.Regions):

@@ -175,9 +175,9 @@ func checkTime(sent time.Time, exported bool, now time.Time) error {
 	date := sent.UTC().Format(time.RFC3339)
 	switch {
 	case sent.UnixMilli() < jsonl.EarliestMillis && !exported && sent.UnixMilli() != 0:
-		return fmt.Errorf("ts means %s, which is before 1980: %s", date, check)
+		return fmt.Errorf("ts is the time %s, which is before 1980: %s", date, check)
 	case sent.After(now.Add(maxClockSkew)) && !exported:
-		return fmt.Errorf("ts means %s, which is in the future: check the time zone and the unit", date)
+		return fmt.Errorf("ts is the time %s, which is in the future: check the time zone and the unit", date)
 	}
 	return nil
 }

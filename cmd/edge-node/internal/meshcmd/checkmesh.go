@@ -80,7 +80,7 @@ func checkError(nodes []admin.CheckInfo) error {
 	case harmed > 0:
 		return fmt.Errorf("%d of %d nodes failed the consistency check; please report these problems; restarting the nodes one at a time may clear them", harmed, len(nodes))
 	case silent > 0:
-		return fmt.Errorf(`%d of %d nodes did not respond; run "edge-node members" to see their state`, silent, len(nodes))
+		return fmt.Errorf(`%d of %d nodes did not respond; run "edge-node nodes list" to see their state`, silent, len(nodes))
 	}
 	return nil
 }

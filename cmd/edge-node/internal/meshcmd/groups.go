@@ -13,8 +13,8 @@ import (
 func (a *app) settleCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "settle", Short: "Finalize earlier placement changes",
-		Long: `Finalize earlier changes to placement rules and groups. The cluster allows only a few
-such changes. At the limit, run this command before you make another change.
+		Long: `Finalize earlier changes to placement rules and groups. The number of open changes is
+limited. At the limit, run this command before you make another change.
 
 The command records the location of each room that the current rules would place
 elsewhere. Then it discards the old placement history. It causes no downtime, and you

@@ -29,9 +29,9 @@ copies the data and becomes a voter, and then OLD is removed. The command fails 
 group's policy would move the replica back.
 
 If the command is interrupted or times out, the move continues unless the group's leader
-fails. Run the command again to make sure that the move finishes. --cancel cancels the
-request; the group's policy then decides whether a partial move is reverted or
-completed.`,
+fails. Run the command again to make sure that the move finishes. --cancel withdraws the
+request. The group's policy then decides whether to undo or finish a partial
+move.`,
 		Example: "  edge-node groups replace 3 fra-2 fra-4\n  edge-node groups replace 3 --cancel",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if callOff {

@@ -16,8 +16,8 @@ func (a *app) levelCommand() *cobra.Command {
 		Long: `Show the cluster's feature level, and the highest level that each node supports.
 
 The level rises automatically when every registered node supports a higher level.
-Offline nodes count until they are revoked. A level of 2 or higher never decreases, and
-releases that do not support it cannot run in the cluster.
+Offline nodes count until they are revoked. A level of 2 or higher never decreases.
+Releases that do not support the level cannot run in the cluster.
 
 To keep a rollback possible, set STARLING_MAX_FEATURE_LEVEL to the current level before
 you upgrade a node. HELD marks the nodes with that limit.`,

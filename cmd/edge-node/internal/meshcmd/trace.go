@@ -99,7 +99,7 @@ func (a *app) traceCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&o.App, "app", "", "app to use (default: the context's app)")
 	f.StringVar(&o.Name, "as", traceType, "user who sends and subscribes")
-	f.StringVar(&o.from, "from", "", "send only from this region (default: any region, preferring that of the context's first node)")
+	f.StringVar(&o.from, "from", "", "send only from this region (default: any region; the region of the context's first node is tried first)")
 	f.StringSliceVar(&o.regions, "region", nil, "subscribe only in these regions")
 	f.BoolVar(&o.create, "create", false, "create the room if it does not exist")
 	f.StringVar(&o.id, "id", "", "show the trace with this ID (32 hex digits) instead of sending a message")

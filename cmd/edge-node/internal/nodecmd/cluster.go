@@ -114,7 +114,7 @@ func (o *clusterOptions) check() error {
 	case len(o.regions) == 0 || slices.Contains(o.regions, ""):
 		return cli.Usagef("--regions requires region names, such as fra,iad")
 	case len(slices.Compact(slices.Sorted(slices.Values(o.regions)))) != len(o.regions):
-		return cli.Usagef("--regions contains a duplicate region")
+		return cli.Usagef("--regions contains a duplicate region: list each region once")
 	}
 	if o.node == "" {
 		o.node = o.regions[0] + "-1"

@@ -32,7 +32,7 @@ func (a *app) debugCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "debug", Short: "Collect diagnostic information", GroupID: cli.GroupMesh,
 		Long: `Collect diagnostic information from a running cluster. For a quick diagnosis, try
-"edge-node check", "edge-node groups" and "edge-node members".`,
+"edge-node check", "edge-node groups" and "edge-node nodes list".`,
 		Example: "  edge-node debug bundle --data ./fra-1",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },

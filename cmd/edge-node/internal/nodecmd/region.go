@@ -42,8 +42,8 @@ func (a *app) clusterRegionCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "region REGION", Short: "Add a region to a cluster",
 		Long: `Add a region to a cluster. The root CA signs a CA for the region, and the local node
-(--data) becomes the region's certificate signer. Use any running node, or a stopped
-node that is already a signer.
+(--data) becomes the region's certificate signer. The node must be running, unless it
+is already a signer.
 
 Pass the root CA folder with --offline, and return the folder to offline storage
 afterwards. Then add nodes to the region with join tokens, and create its groups with

@@ -158,7 +158,7 @@ func (a *app) deleteRoomCommand() *cobra.Command {
 	yes := false
 	cmd := a.actionCommand(action{
 		use: "delete ROOM", short: "Delete a room and its messages", kind: client.KindDelete,
-		long: `Delete a room and its messages. Only the room's owner or the app's server can do this.
+		long: `Delete a room and its messages. Only the room's owner or the app's backend can do this.
 You cannot undo the deletion or reuse the room's name.
 
 Subscribers are notified. The messages are purged from all disks within hours, or within
@@ -241,7 +241,7 @@ meaning:
   keep_messages   number of recent messages to keep
   receipts        "off" disables read receipts
   hold            any value, such as a reason, blocks the deletion of messages;
-                  only the app's server can change this setting (omit --as)
+                  only the app's backend can change this setting (omit --as)
   needs.KIND      minimum role for an action: read, message, react, join, pin,
                   invite, kick, ban, mute, appoint, set, recall (delete messages
                   of other users) or everyone (mention all members)`,

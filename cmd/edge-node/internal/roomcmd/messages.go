@@ -64,7 +64,7 @@ func (a *app) hideCommand() *cobra.Command {
 		Use: "hide ROOM SEQ", Short: "Hide a message from one user", Args: cli.RequireArgs("ROOM", "SEQ"), ValidArgsFunction: a.CompleteRoom,
 		Long: `Hide a message from one user, on all devices of that user. --upto hides a range of
 messages. Other users still see the messages. To delete a message for everyone, use
-"edge-node messages recall".`,
+"edge-node messages delete".`,
 		Example: "  edge-node messages hide lobby 12 --as bob\n  edge-node messages hide lobby 12 --upto 40 --as bob",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			seq, err := parseSeq(args[1])

@@ -95,8 +95,8 @@ func (a *app) closeReportCommand() *cobra.Command {
 		Use: "close ID OUTCOME", Short: "Close a report", Args: cli.RequireArgs("ID", "OUTCOME"),
 		Long: `Close a report and record the outcome. A report can be closed only once.
 
-Closing a report does not affect the message or its author. For that, use
-"edge-node messages recall" or "edge-node rooms ban".`,
+Closing a report does not affect the message or its author. To act on it,
+use "edge-node messages delete" or "edge-node rooms ban".`,
 		Example: "  edge-node reports close 2 'message deleted' --by carol",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := strconv.ParseUint(args[0], 10, 53)
@@ -111,7 +111,7 @@ Closing a report does not affect the message or its author. For that, use
 		},
 	}
 	u.AddFlags(a.App, cmd)
-	cmd.Flags().StringVar(&by, "by", "", "user who closes the report (default: the app's server)")
+	cmd.Flags().StringVar(&by, "by", "", "user who closes the report (default: the app's backend)")
 	return cmd
 }
 
