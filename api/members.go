@@ -100,7 +100,7 @@ func (service) MuteMember(ctx context.Context, r *apiv1.MuteMemberRequest) (*api
 	d := &wire.Detail{Subject: r.User}
 	if r.Until != nil {
 		if err := r.Until.CheckValid(); err != nil || r.Until.AsTime().UnixMilli() < 0 {
-			return nil, wire.Errorf(wire.CodeBadRequest, "until is not a valid timestamp")
+			return nil, wire.Errorf(wire.CodeBadRequest, `the "until" field is not a valid timestamp`)
 		}
 		d.UntilMs = r.Until.AsTime().UnixMilli()
 	}

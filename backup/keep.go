@@ -94,7 +94,7 @@ func (a *Archive) prune(ctx context.Context, all []*Manifest, drop func(*Manifes
 		}
 	}
 	if len(failures) > 0 {
-		return deleted, fmt.Errorf("failed deletions: %d; the first: %w", len(failures), failures[0])
+		return deleted, fmt.Errorf("could not delete %d of the backup objects; first error: %w", len(failures), failures[0])
 	}
 	return deleted, ctx.Err()
 }

@@ -109,7 +109,7 @@ func (t *topic) check() error {
 		next = b.next()
 	}
 	if bytes != t.bytes || len(t.blocks) > 0 && next != t.next {
-		return fmt.Errorf("the event cache has %d bytes and the next seq %d, but its counters have %d bytes and the next seq %d", bytes, next, t.bytes, t.next)
+		return fmt.Errorf("the event cache (%d bytes, next seq %d) does not match its counters (%d bytes, next seq %d)", bytes, next, t.bytes, t.next)
 	}
 	for _, c := range t.waiting {
 		switch {

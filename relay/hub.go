@@ -229,7 +229,7 @@ func (h *Hub) acquire(id room.ID, duty Duty, client bool) (*topic, error) {
 	case t == nil && h.apps.full():
 		return nil, tooManyTopics(h.apps.held, "")
 	case t == nil && client && h.apps.over(id.App):
-		return nil, tooManyTopics(h.apps.by[id.App], " of your app, which is its share,")
+		return nil, tooManyTopics(h.apps.by[id.App], " for your app")
 	case t == nil:
 		t = &topic{id: id, hub: h, duty: duty}
 		h.topics[id] = t
@@ -249,7 +249,7 @@ func (h *Hub) acquire(id room.ID, duty Duty, client bool) (*topic, error) {
 }
 
 func tooManyTopics(n int, whose string) error {
-	e := wire.Errorf(wire.CodeTooMany, "%d rooms%s have subscribers on this node, which is the limit", n, whose).After(placeAgain)
+	e := wire.Errorf(wire.CodeTooMany, "this node has reached its limit of %d rooms with subscribers%s", n, whose).After(placeAgain)
 	e.Limit, e.Retryable = uint64(n), true
 	return e
 }

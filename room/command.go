@@ -187,7 +187,7 @@ func (c Command) Validate() error {
 		return refuse(CodeBadRequest, "clients cannot send %v", c.Kind)
 	}
 	if c.erases() {
-		return refuse(CodeBadRequest, "%v has a field that is not allowed: reactions and settings are removed only when their user is erased", c.Kind)
+		return refuse(CodeBadRequest, "%v has a field that is reserved for user erasure: clients cannot set it", c.Kind)
 	}
 	if r := c.wellFormed(); r != nil {
 		return r

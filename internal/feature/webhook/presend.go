@@ -131,7 +131,7 @@ func (s *Service) filterText(app string, p *policy, text string) (string, error)
 		}
 		var found bool
 		if text, found = list.Mask(text); found && !f.Mask {
-			return "", wire.Errorf(wire.CodeRejected, "the app's filter does not allow a word or link in this message")
+			return "", wire.Errorf(wire.CodeRejected, "this message contains a word or link that the app's filter blocks")
 		}
 	}
 	return text, nil

@@ -65,9 +65,8 @@ func (a *app) rulesPutCommand() *cobra.Command {
 applies to new rooms almost immediately. Existing rooms keep their group and policy. A rule
 change never creates two rooms with the same ID.
 
---survive, --allow and --forbid select groups with that placement policy. Each region of
-the rule needs such a group; otherwise the error shows the "edge-node groups add"
-command to run. A room named ~REGION/NAME gets the policy only if REGION has such a
+--survive, --allow and --forbid select groups with that placement policy. Each region in the rule needs a group with that policy.
+If a region has none, the command fails and shows the "edge-node groups add" command to run. A room named ~REGION/NAME gets the policy only if REGION has such a
 group.
 
 Nodes in regions that may not store a room redirect its clients to another region. With

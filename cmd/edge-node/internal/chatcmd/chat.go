@@ -43,8 +43,8 @@ lines per second. With --ack accepted, a line is done when the node has queued i
 disk.
 
 With --live, messages are ephemeral, like comments on a live stream. They are not
-stored, and only users who are connected with --live receive them. Under load, some are
-dropped and shown as "… and 214 more". /me, /join and /leave work as usual. Script mode
+stored, and only users who are connected with --live receive them. Under load, some messages are dropped.
+A line such as "… and 214 more" shows how many. /me, /join and /leave work as usual. Script mode
 sends 10 live messages per second. With --json, a live message has "live":true, "user",
 "text" and "ts" (Unix milliseconds), but no "seq". A row with "left_out":31 means that
 31 live messages were dropped.`

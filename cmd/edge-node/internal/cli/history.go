@@ -26,7 +26,7 @@ func ExportRoom(ctx context.Context, c *client.Client, room string, write func(c
 				break
 			}
 			if e.Seq != after+1 {
-				return after, wire.Errorf(wire.CodeInternal, "room %q: seq %d comes after %d", room, e.Seq, after)
+				return after, wire.Errorf(wire.CodeInternal, "the history of room %q has a gap: received seq %d directly after seq %d", room, e.Seq, after)
 			}
 			after = e.Seq
 			if err := write(e); err != nil {
