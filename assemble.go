@@ -226,7 +226,7 @@ func (a *assembly) buildFeatures() (err error) {
 	}))
 	a.webhooks = add(a, webhook.New(webhook.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
-		Store: a.store, Tasks: &a.tasks, Log: a.log, Networks: networks(cfg.HookNetworks), Transport: a.env.Transport, CountCall: a.usage.CountHookCall,
+		Store: a.store, Tasks: &a.tasks, Log: a.log, Networks: networks(cfg.HookNetworks), Proxy: cfg.hookProxy(), Transport: a.env.Transport, CountCall: a.usage.CountHookCall,
 	}))
 	details := rooms.New(rooms.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Admission: a.admission, Account: a.usage.Account,

@@ -63,6 +63,8 @@ type Config struct {
 	Files         string   `koanf:"files" help:"s3://bucket/prefix for the attachments of the whole cluster; default: each node stores its uploads in its data folder"`
 	FilesEndpoint string   `koanf:"files_endpoint" help:"URL of the S3-compatible service; default: AWS"`
 	HookNetworks  []string `koanf:"hook_networks" help:"private networks that webhooks and pre-send hooks may call, such as 10.0.0.0/8"`
+	// HookProxy is for networks that allow outbound requests only through a proxy.
+	HookProxy string `koanf:"hook_proxy" help:"http://[user:password@]host:port of an HTTP proxy for webhooks and pre-send hooks; hook_networks still applies"`
 	// MetricsNetworks are for a Prometheus that comes over the internet.
 	MetricsNetworks []string `koanf:"metrics_networks" help:"networks that may read /metrics, such as 203.0.113.7/32; default: private networks; this machine is always allowed"`
 	// Reachability and Proxy are of links between nodes; clients reach a node as they may.
@@ -285,6 +287,15 @@ func (c Config) tokenLife() time.Duration {
 	return wire.TokenLife
 }
 
+// hookProxy returns the proxy for hooks, or nil.
+func (c Config) hookProxy() *url.URL {
+	if c.HookProxy == "" {
+		return nil
+	}
+	u, _ := url.Parse(c.HookProxy) // the configuration was checked
+	return u
+}
+
 // maxLevel returns the highest feature level that the node advertises.
 func (c Config) maxLevel() directory.Level {
 	if c.MaxFeatureLevel == 0 || c.MaxFeatureLevel > int(directory.MaxLevel) {
@@ -321,7 +332,7 @@ func (c Config) withoutSecrets() Config {
 	if program, arguments, _ := strings.Cut(c.ContentKeysFrom, " "); arguments != "" {
 		c.ContentKeysFrom = program + " " + hidden
 	}
-	for _, address := range []*string{&c.Proxy, &c.Traces, &c.Files, &c.FilesEndpoint, &c.ACME.Authority} {
+	for _, address := range []*string{&c.Proxy, &c.HookProxy, &c.Traces, &c.Files, &c.FilesEndpoint, &c.ACME.Authority} {
 		u, err := url.Parse(*address)
 		switch {
 		case err != nil:

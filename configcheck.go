@@ -56,6 +56,7 @@ func (c Config) Check() error {
 		{networks(c.HookNetworks) == nil, "hook_networks", "has an invalid entry: each must be a network such as 10.0.0.0/8"},
 		{networks(c.MetricsNetworks) == nil, "metrics_networks", "has an invalid entry: each must be a network such as 10.0.0.0/8"},
 		{c.Reachability != ReachFull && c.Reachability != ReachOutbound, "reachability", fmt.Sprintf("is %q: must be %s or %s", c.Reachability, ReachFull, ReachOutbound)},
+		{c.HookProxy != "" && badProxy(c.HookProxy), "hook_proxy", "must have the form http://[user:password@]host:port"},
 		{c.Proxy != "" && badProxy(c.Proxy), "proxy", "must have the form http://[user:password@]host:port"},
 		{c.Traces != "" && badURL(c.Traces), "traces", "must have the form http[s]://host:port"},
 		{c.Limits != Production && c.Limits != Bench, "limits", fmt.Sprintf("is %q: must be %s or %s", c.Limits, Production, Bench)},

@@ -11,7 +11,8 @@ func TestConfigWithoutSecrets(t *testing.T) {
 	const secret = "hunter2"
 	c := Config{
 		Node: "fra-1", Apps: []App{{Name: "demo", Keys: []AppKey{{ID: "k", Secret: secret}}}}, Proxy: "http://me:" + secret + "@proxy:3128",
-		Traces: "https://" + secret + "@otel", Files: "s3://bucket/files?key=" + secret, FilesEndpoint: "http://a:" + secret + "@s3", ContentKeysFrom: "vault read " + secret,
+		HookProxy: "http://me:" + secret + "@proxy:3128",
+		Traces:    "https://" + secret + "@otel", Files: "s3://bucket/files?key=" + secret, FilesEndpoint: "http://a:" + secret + "@s3", ContentKeysFrom: "vault read " + secret,
 	}
 	text, err := json.Marshal(c.withoutSecrets())
 	if err != nil || strings.Contains(string(text), secret) || !strings.Contains(string(text), "proxy:3128") || !strings.Contains(string(text), "vault") {

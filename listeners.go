@@ -34,7 +34,8 @@ func (a *assembly) buildListeners() error {
 		Node: cfg.Node, Region: cfg.Region, SystemApp: directory.SystemApp, Secret: a.secret, Now: a.env.Now, Log: a.log,
 		InFlight: cfg.sessionLimits().InFlight, TokenLife: cfg.tokenLife(), Sockets: a.env.Files / 2,
 		PerAddress: cfg.ConnectionsPerAddress, GuestsPerAddress: cfg.GuestsPerAddress, PerSecondFrom: cfg.ConnectRatePerAddress,
-		Key: a.tenants.Key, Issuer: a.tenants.Issuer, Guests: a.tenants.Guests, Takes: a.tenants.Takes, Expelled: a.tenants.Expelled,
+		Key: a.tenants.Key, KeyOf: a.tenants.KeyOf, IssuerByClaims: a.tenants.IssuerByClaims,
+		Guests: a.tenants.Guests, Takes: a.tenants.Takes, Expelled: a.tenants.Expelled,
 		Serve: a.serveClient, Closed: a.drain.Closed, Quota: a.usage.AdmitConnection,
 		HTTP: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { a.http.ServeHTTP(w, r) }),
 	})
@@ -96,6 +97,7 @@ func (a *assembly) buildStatus() {
 		Admission: a.admission, Signals: a.signals, Logs: a.logs, Log: a.log, Zone: a.cfg.Zone, Ready: a.ready, Collectors: a.collectors,
 		Pending: a.router.Pending, Draining: a.drain.Draining, Closed: a.drain.Closed, DrainProgress: a.drain.Progress,
 		CertificateExpiry: a.pki.CertificateExpiry, RedactedConfig: func() any { return a.cfg.withoutSecrets() },
+		Warnings: a.webhooks.Warnings,
 		Checks: []status.Check{
 			{Name: "directory", Run: func() error { return a.cluster.State().Check() }},
 			{Name: "mesh", Run: a.mesh.Check},

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/base64"
@@ -33,7 +34,7 @@ func hooksOf[A any](ctx context.Context, op admin.Op[A, []admin.HookInfo], args 
 		}
 		is := &apiv1.Hook{
 			Name: h.Name, Url: h.URL, Events: h.Events, Batch: uint32(h.Batch), WithinMs: uint32(h.WithinMs), Closed: h.Closed,
-			Words: h.Words, Domains: h.Domains, Mask: h.Mask, WaitingRooms: uint32(h.Rooms), Failure: h.Failure,
+			Words: h.Words, Domains: h.Domains, Mask: h.Mask, WaitingRooms: uint32(h.Rooms), Failure: cmp.Or(h.Warning, h.Failure),
 		}
 		for kind, name := range hookKinds {
 			if name == h.Kind {

@@ -62,7 +62,8 @@ type Rule struct {
 	Transit bool `json:"transit,omitzero"`
 }
 
-// Key is a secret by which an app signs tokens. IDs are unique in the mesh.
+// Key is a secret by which an app signs tokens. Its ID is unique in the app, and below
+// LevelConsumers in the cluster.
 type Key struct {
 	ID     string `json:"id"`
 	App    string `json:"-"` // whose it is; set by State.Key only

@@ -168,7 +168,7 @@ func (s *State) checkEarlier() *Refusal {
 	return nil
 }
 
-// checkApp also notes the app's keys, whose ids are unique.
+// checkApp also records the app's key IDs in keys.
 func (s *State) checkApp(a App, keys map[string]string) *Refusal {
 	if r := first(checkName("app", a.Name, nameBytes), s.checkHomes(a.Name, a.Homes)); r != nil {
 		return r
@@ -197,7 +197,7 @@ func (s *State) checkApp(a App, keys map[string]string) *Refusal {
 		if r := checkName("key", k.ID, nameBytes); r != nil {
 			return r
 		}
-		if other, ok := keys[k.ID]; ok {
+		if other, ok := keys[k.ID]; ok && (other == a.Name || s.level < LevelConsumers) {
 			return refuse(CodeConflict, "duplicate key ID %q in apps %q and %q", k.ID, other, a.Name)
 		}
 		if len(k.Secret) == 0 || len(k.Secret) > secretBytes {

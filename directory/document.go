@@ -56,7 +56,7 @@ type Change struct {
 	PutKey    AppKey
 	DeleteKey AppKey // by app and id
 	// PutHook replaces the app's hook of that name, which keeps its secrets if there are none. One
-	// without a kind gives it another secret, or if there is none deletes it.
+	// without a kind gives it another secret, or if there is none deletes it; see also DisableHook.
 	PutHook AppHook
 	Expel   Expelled
 
@@ -257,7 +257,10 @@ func (d *document) raiseFormat(c Change) {
 	if slices.ContainsFunc(append(c.Init.Apps, c.PutApp), App.settled) {
 		d.V = 6
 	}
-	if slices.ContainsFunc(append(c.Init.Apps, c.PutApp, App{Settings: c.SetApp.Settings}, App{Settings: c.SetApp.Was}, App{Hooks: []Hook{c.PutHook.Hook}}), App.needsFormat7) {
+	if slices.ContainsFunc(append(c.Init.Apps, c.PutApp, App{Settings: c.SetApp.Settings}, App{Settings: c.SetApp.Was}), App.needsFormat7) {
+		d.V = 7
+	}
+	if (App{Issuers: []Issuer{d.Issuer.Issuer}, Hooks: []Hook{d.Hook.Hook}}).needsFormat7() {
 		d.V = 7
 	}
 }

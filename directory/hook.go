@@ -22,6 +22,9 @@ type Hook struct {
 	Events []string `json:"events,omitempty"`
 	Since  int64    `json:"since,omitzero"`
 	Batch  int      `json:"batch,omitzero"`
+	// Disabled is set when a webhook responds with 410 Gone, until the hook is put again.
+	// Since format 7.
+	Disabled bool `json:"disabled,omitzero"`
 
 	// Of BeforeSend. WithinMs is how long it has for its answer; Closed refuses messages
 	// without one.
@@ -73,6 +76,15 @@ func (a App) hook(name string) int {
 	return slices.IndexFunc(a.Hooks, func(h Hook) bool { return h.Name == name })
 }
 
+func (a App) hasDisabledHook() bool {
+	return slices.ContainsFunc(a.Hooks, func(h Hook) bool { return h.Disabled })
+}
+
+// DisableHook returns the change that disables a webhook, unless its URL has changed.
+func DisableHook(app string, h Hook) Change {
+	return Change{PutHook: AppHook{App: app, Hook: Hook{Name: h.Name, URL: h.URL, Disabled: true}}}
+}
+
 func (s *State) putHook(p AppHook) *Refusal {
 	a, ok := s.apps[p.App]
 	if !ok {
@@ -81,6 +93,11 @@ func (s *State) putHook(p AppHook) *Refusal {
 	i, is := a.hook(p.Hook.Name), p.Hook
 	a.Hooks = slices.Clone(a.Hooks)
 	switch {
+	case is.Kind == "" && is.Disabled && i >= 0:
+		if a.Hooks[i].URL != is.URL {
+			return refuse(CodeConflict, "the URL of hook %q was changed concurrently", is.Name)
+		}
+		a.Hooks[i].Disabled = true
 	case is.Kind == "" && (i < 0 || !sameHook(is, Hook{Secrets: is.Secrets})):
 		return refuse(CodeNotFound, "hook %q not found in app %q", is.Name, p.App)
 	case is.Kind == "" && len(is.Secrets) == 0:
@@ -139,7 +156,7 @@ func checkHook(h Hook) *Refusal {
 	is := Hook{Name: h.Name, Kind: h.Kind}
 	switch h.Kind {
 	case Webhook:
-		is.Events, is.Since, is.Batch = h.Events, h.Since, h.Batch
+		is.Events, is.Since, is.Batch, is.Disabled = h.Events, h.Since, h.Batch, h.Disabled
 		if h.Batch < 0 || h.Batch > maxBatch {
 			return refuse(CodeBadRequest, "hook %q has the invalid batch size %d: must be between 1 and %d", h.Name, h.Batch, maxBatch)
 		}
@@ -190,6 +207,6 @@ func checkHook(h Hook) *Refusal {
 var callable = regexp.MustCompile(`^https?://[^/?#@[:space:][:cntrl:]]+(/[^#[:space:][:cntrl:]]*)?$`)
 
 func sameHook(a, b Hook) bool {
-	return a.URL == b.URL && len(a.Secrets) == len(b.Secrets) && len(a.Events) == len(b.Events) && a.Since == b.Since && a.Batch == b.Batch &&
+	return a.URL == b.URL && len(a.Secrets) == len(b.Secrets) && len(a.Events) == len(b.Events) && a.Since == b.Since && a.Batch == b.Batch && a.Disabled == b.Disabled &&
 		a.WithinMs == b.WithinMs && a.Closed == b.Closed && len(a.Words) == len(b.Words) && len(a.Domains) == len(b.Domains) && a.Mask == b.Mask && a.Stored == b.Stored
 }

@@ -1,6 +1,7 @@
 package directory
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 )
@@ -15,6 +16,8 @@ type Issuer struct {
 	KeySet string `json:"jwks_uri,omitempty"`
 	// Audiences are those of which a token must name one; none = its aud is no matter.
 	Audiences []string `json:"audiences,omitempty"`
+	// AudienceClaim is the claim that holds a token's audiences; "" = aud. Since format 7.
+	AudienceClaim string `json:"audience_claim,omitzero"`
 }
 
 // AppIssuer is an issuer of one app, known by its URL.
@@ -26,11 +29,26 @@ type AppIssuer struct {
 // issued reports whether a says what formats before 5 have no words for.
 func (a App) issued() bool { return len(a.Issuers) > 0 }
 
+func (a App) hasAudienceClaim() bool {
+	return slices.ContainsFunc(a.Issuers, func(i Issuer) bool { return i.AudienceClaim != "" })
+}
+
 // Issuer returns the issuer with the URL iss for a token that names these audiences.
 // There is none if several apps could be meant.
 func (s *State) Issuer(iss string, audiences []string) (found Issuer, ok bool) {
+	return s.IssuerByClaims(iss, func(name string) []string {
+		if name != "aud" {
+			return nil
+		}
+		return audiences
+	})
+}
+
+// IssuerByClaims is like Issuer, but also finds issuers with an AudienceClaim. claim
+// returns the values of one of the token's claims.
+func (s *State) IssuerByClaims(iss string, claim func(name string) []string) (found Issuer, ok bool) {
 	for _, i := range s.issuers[iss] {
-		if len(i.Audiences) > 0 && !overlap(i.Audiences, audiences) {
+		if len(i.Audiences) > 0 && !overlap(i.Audiences, claim(cmp.Or(i.AudienceClaim, "aud"))) {
 			continue
 		}
 		if ok {
@@ -70,7 +88,7 @@ func (s *State) putIssuer(p AppIssuer) *Refusal {
 func (s *State) deleteIssuer(p AppIssuer) *Refusal {
 	a := s.apps[p.App]
 	i := a.issuer(p.Issuer.URL)
-	if i < 0 || p.Issuer.KeySet != "" || len(p.Issuer.Audiences) > 0 {
+	if i < 0 || p.Issuer.KeySet != "" || len(p.Issuer.Audiences) > 0 || p.Issuer.AudienceClaim != "" {
 		return refuse(CodeNotFound, "issuer %q not found in app %q", p.Issuer.URL, p.App)
 	}
 	a.Issuers = slices.Delete(slices.Clone(a.Issuers), i, i+1)
@@ -140,7 +158,13 @@ func checkIssuer(i Issuer) *Refusal {
 			return r
 		}
 	}
-	return nil
+	switch {
+	case i.AudienceClaim == "":
+		return nil
+	case len(i.Audiences) == 0:
+		return refuse(CodeBadRequest, "issuer %q has the audience claim %.40q but no audiences: list the accepted values", i.URL, i.AudienceClaim)
+	}
+	return checkName("the audience claim", i.AudienceClaim, nameBytes)
 }
 
 // secure are the URLs whose answers nobody on the way can change. A pattern, since all

@@ -42,7 +42,8 @@ func (c Change) Level() Level {
 // needsFormat7 reports whether the app has a setting that releases below
 // LevelConsumers cannot read.
 func (a App) needsFormat7() bool {
-	return a.ChatPage || a.ReservedRooms != "" || a.StoreVersion != "" || slices.ContainsFunc(a.Hooks, func(h Hook) bool { return h.Stored })
+	return a.ChatPage || a.ReservedRooms != "" || a.StoreVersion != "" || slices.ContainsFunc(a.Hooks, func(h Hook) bool { return h.Stored }) ||
+		a.hasAppOrigin() || a.hasAudienceClaim() || a.hasDisabledHook()
 }
 
 func (s *State) raiseLevel(r LevelRaise) *Refusal {

@@ -57,6 +57,10 @@ func TestChangeLevel(t *testing.T) {
 		"raise":          {Change{RaiseLevel: LevelRaise{To: LevelConsumers}}, LevelInitial},
 		"chat page on":   {Change{SetApp: AppSettings{App: "a", Settings: on}}, LevelConsumers},
 		"chat page off":  {Change{SetApp: AppSettings{App: "a", Was: on}}, LevelConsumers},
+		"a wildcard":     {Change{SetApp: AppSettings{App: "a", Settings: Settings{Origins: "https://*.a.test"}}}, LevelInitial},
+		"an app origin":  {Change{SetApp: AppSettings{App: "a", Settings: Settings{Origins: "https://a.test,ionic://localhost"}}}, LevelConsumers},
+		"audience claim": {Change{PutIssuer: AppIssuer{"a", Issuer{URL: "i", AudienceClaim: "azp"}}}, LevelConsumers},
+		"disabled hook":  {DisableHook("a", Hook{Name: "h", URL: "https://a.test"}), LevelConsumers},
 		"a restored app": {Change{PutApp: App{Name: "a", Settings: on}}, LevelConsumers},
 	} {
 		if got := c.change.Level(); got != c.want {

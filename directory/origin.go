@@ -2,6 +2,8 @@ package directory
 
 import (
 	"net/url"
+	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -13,12 +15,41 @@ func (a App) Takes(origin string) bool { return a.Origins == "" || a.names(origi
 
 // names reports whether the app names an origin among those of its pages.
 func (a App) names(origin string) bool {
+	origin = strings.ToLower(origin) // Safari writes the hosts of extensions in upper case
 	for o := range strings.SplitSeq(a.Origins, ",") {
-		if o == origin && o != "" {
+		if o == origin && o != "" || matchesWildcard(o, origin) {
 			return true
 		}
 	}
 	return false
+}
+
+// matchesWildcard reports whether pattern is scheme://*.domain[:port], and origin is a
+// subdomain of that domain, at any depth, with the same scheme and port.
+func matchesWildcard(pattern, origin string) bool {
+	scheme, domain, ok := strings.Cut(pattern, "://*.")
+	if !ok {
+		return false
+	}
+	host, sameScheme := strings.CutPrefix(origin, scheme+"://")
+	labels, sameDomain := strings.CutSuffix(host, "."+domain)
+	return sameScheme && sameDomain && subdomainLabels.MatchString(labels)
+}
+
+var subdomainLabels = regexp.MustCompile(`^[a-z0-9_-]+(\.[a-z0-9_-]+)*$`)
+
+// customOrigin is an origin with any scheme. It is a pattern because all releases must
+// accept the same origins.
+var customOrigin = regexp.MustCompile(`^[a-z][a-z0-9+.-]*://(\*\.)?[a-z0-9._-]+(:[0-9]+)?$`)
+
+// isAppOrigin reports whether an origin has the scheme of a hybrid app or a browser
+// extension, as capacitor://localhost does. Since format 7.
+func isAppOrigin(origin string) bool {
+	return !strings.HasPrefix(origin, "https://") && !strings.HasPrefix(origin, "http://") && customOrigin.MatchString(origin)
+}
+
+func (a App) hasAppOrigin() bool {
+	return slices.ContainsFunc(strings.Split(a.Origins, ","), isAppOrigin)
 }
 
 // HasPages reports whether an app names an origin among those of its pages.
@@ -41,6 +72,9 @@ func checkOrigins(a App) *Refusal {
 		return refuse(CodeTooMany, "app %q has %d origins in %d bytes, the limits are %d and %d", a.Name, len(all), len(a.Origins), maxOrigins, maxOrigins*nameBytes)
 	}
 	for _, o := range all {
+		if isAppOrigin(o) {
+			continue
+		}
 		u, err := url.Parse(o)
 		if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.Scheme+"://"+strings.ToLower(u.Host) != o ||
 			u.Scheme == "https" && u.Port() == "443" || u.Scheme == "http" && u.Port() == "80" {

@@ -41,3 +41,22 @@ func TestOrigins(t *testing.T) {
 		t.Error("an app without origins takes none")
 	}
 }
+
+func TestWildcardAndAppOrigins(t *testing.T) {
+	a := App{Settings: Settings{Origins: "https://*.example.org,http://*.dev.test:3000,capacitor://localhost,safari-web-extension://ab-12"}}
+	if r := checkOrigins(a); r != nil {
+		t.Fatal(r)
+	}
+	for origin, want := range map[string]bool{
+		"https://chat.example.org": true, "https://a.b.example.org": true, "http://x.dev.test:3000": true,
+		"capacitor://localhost": true, "safari-web-extension://AB-12": true,
+		"https://example.org": false, "https://.example.org": false, "https://badexample.org": false,
+		"http://chat.example.org": false, "https://chat.example.org:8443": false, "http://x.dev.test": false,
+		"https://chat.example.org.other.test": false, "https://other.test/.example.org": false,
+		"ionic://localhost": false, "null": false,
+	} {
+		if a.Takes(origin) != want {
+			t.Errorf("Takes(%q) = %v, want %v", origin, !want, want)
+		}
+	}
+}

@@ -59,10 +59,22 @@ func (s *State) App(name string) (App, bool) {
 // Apps returns all apps by name.
 func (s *State) Apps() []App { return sortedValues(s.apps) }
 
-// Key returns a key by its id, with the app whose it is.
+// Key returns a key by its ID, with its app. If several apps use the ID, it is the key of
+// the first app by name; see KeyOf.
 func (s *State) Key(id string) (Key, bool) {
 	k, ok := s.keys[id]
 	return k, ok
+}
+
+// KeyOf returns a key of an app by its ID.
+func (s *State) KeyOf(app, id string) (Key, bool) {
+	for _, k := range s.apps[app].Keys {
+		if k.ID == id {
+			k.App = app
+			return k, true
+		}
+	}
+	return Key{}, false
 }
 
 // Group returns a group by its id.
@@ -280,8 +292,10 @@ func (s *State) index() {
 	s.keys, s.regions, s.pools = map[string]Key{}, map[string]region{}, map[pool]region{}
 	for _, a := range s.apps {
 		for _, k := range a.Keys {
-			k.App = a.Name
-			s.keys[k.ID] = k
+			if other, ok := s.keys[k.ID]; !ok || a.Name < other.App {
+				k.App = a.Name
+				s.keys[k.ID] = k
+			}
 		}
 	}
 	s.indexIssuers()

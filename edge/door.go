@@ -33,9 +33,14 @@ type Config struct {
 	Serve func(c Client) (run func(context.Context) error)
 	// Key finds the key of a token; ready = false if the node cannot tell yet.
 	Key func(kid string) (k Key, ok, ready bool)
+	// KeyOf finds a key among those of one app, for clusters where apps share key IDs;
+	// nil = Key is enough.
+	KeyOf func(app, kid string) (k Key, ok bool)
 	// Issuer finds whose tokens have this iss and aud; ready is as with Key. nil = there
 	// are no issuers.
 	Issuer func(iss string, audience []string) (i Issuer, ok, ready bool)
+	// IssuerByClaims replaces Issuer if it is set. claim returns the values of a claim of the token.
+	IssuerByClaims func(iss string, claim func(name string) []string) (i Issuer, ok, ready bool)
 	// Guests reports whether an app lets in who has no token; ready is as with Key. nil = none does.
 	Guests func(app string) (ok, ready bool)
 	// Expelled returns when an app has ended the sessions of a user: tokens from before are good for
@@ -70,7 +75,8 @@ type Config struct {
 	// address, as for PerAddress (default 2,000 and 1,000); the others are told when to
 	// come again. Operators come in always.
 	PerSecond, PerSecondFrom int
-	// TokenLife is the longest life of a token (default wire.TokenLife).
+	// TokenLife is the longest life of an app's token, and of a session that is not
+	// refreshed (default wire.TokenLife).
 	TokenLife time.Duration
 	// Now tells the time by which tokens end; nil = time.Now.
 	Now func() time.Time
@@ -280,7 +286,7 @@ func (d *Door) letIn(p *place, l line, h *wire.Hello) (*caller, error) {
 		}
 		return nil, err
 	}
-	if err := d.expelled(c.App, c.User, c.claims.issued); err != nil { // since the token was looked at
+	if err := d.expelled(c.App, c.User, c.claims.issued, c.claims.Expires); err != nil { // since the token was looked at
 		return nil, err
 	}
 	if l.signedIn != nil {

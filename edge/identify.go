@@ -30,13 +30,15 @@ var errDisconnected = wire.Errorf(wire.CodeTokenExpired, "the app ended the sess
 // expelled refuses a token from before its app has ended the sessions of the user. Tokens tell
 // whole seconds, and clocks differ: as long as a new one may look old, who comes is only told to
 // come again.
-func (d *Door) expelled(app, user string, issued *jwt.NumericDate) error {
+func (d *Door) expelled(app, user string, issued *jwt.NumericDate, expires time.Time) error {
 	if d.cfg.Expelled == nil {
 		return nil
 	}
 	switch at := d.cfg.Expelled(app, user); {
 	case at.IsZero(), issued != nil && issued.After(at):
 		return nil
+	case issued == nil && d.cfg.Now().Sub(at) > d.cfg.TokenLife+2*wire.ClockSkew && !d.outlives(expires, d.cfg.TokenLife):
+		return nil // the revocation is kept this long only for the long-lived tokens of issuers
 	case d.cfg.Now().Sub(at) < wire.ClockSkew:
 		return wire.Errorf(wire.CodeUnavailable, "the app has just ended the user's sessions; reconnect with a new token").After(time.Second)
 	}

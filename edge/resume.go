@@ -42,6 +42,16 @@ type resumeClaims struct {
 	Device  string `json:"device,omitempty"`
 	Guest   bool   `json:"guest,omitzero"`
 	Session string `json:"session"`
+	// AudienceClaim is the claim of the issuer's token whose values are in aud.
+	AudienceClaim string `json:"aud_claim,omitempty"`
+}
+
+// claim returns the values that a claim of the issuer's token had, if they were kept.
+func (c *resumeClaims) claim(name string) []string {
+	if name != cmp.Or(c.AudienceClaim, "aud") {
+		return nil
+	}
+	return c.Audience
 }
 
 // resumeBytes bounds a resume token. A session whose own would be longer gets none.
@@ -105,7 +115,7 @@ func (d *Door) resumed(h *wire.Hello) (*caller, error) {
 				err = d.takesGuests(c.App)
 			} else if c.Issuer == "" {
 				key, err = d.secret(kid, c.App)
-			} else if i, unknown := d.issuer(c.RegisteredClaims); unknown != nil || i.App != c.App {
+			} else if i, unknown := d.issuer(c.Issuer, c.claim); unknown != nil || i.App != c.App {
 				err = cmp.Or(unknown, errUnsigned)
 			}
 			return resumeKey(d.cfg.Secret, key), err
@@ -117,6 +127,7 @@ func (d *Door) resumed(h *wire.Hello) (*caller, error) {
 	case err != nil || c.Device != h.Device || c.Subject == "" || c.Session == "":
 		return nil, errNotResumed
 	}
+	c.audienceClaim = c.AudienceClaim
 	is, err := d.callerOf(c.jwtClaims, key)
 	if err != nil {
 		return nil, errNotResumed
@@ -129,14 +140,17 @@ var errNotResumed = wire.Errorf(wire.CodeUnauthenticated, "the session cannot be
 
 // callerOf makes a caller of claims that are proved.
 func (d *Door) callerOf(c jwtClaims, k Key) (*caller, error) {
-	if err := d.expelled(c.App, c.Subject, c.IssuedAt); err != nil {
+	if err := d.expelled(c.App, c.Subject, c.IssuedAt, c.ExpiresAt.Time); err != nil {
 		return nil, err
+	}
+	if d.outlives(c.ExpiresAt.Time, d.cfg.TokenLife) { // only an issuer's token can
+		c.ExpiresAt = jwt.NewNumericDate(d.cfg.Now().Add(d.cfg.TokenLife))
 	}
 	rooms, err := grant.RoomsOf(c.Rooms)
 	if err != nil {
 		return nil, wire.Errorf(wire.CodeUnauthenticated, "%v", err)
 	}
-	claims := Claims{User: c.Subject, ActAs: c.ActAs, Role: c.Role, Rooms: c.Rooms, Expires: c.ExpiresAt.Time, issued: c.IssuedAt, issuer: c.Issuer, audience: c.Audience}
+	claims := Claims{User: c.Subject, ActAs: c.ActAs, Role: c.Role, Rooms: c.Rooms, Expires: c.ExpiresAt.Time, issued: c.IssuedAt, issuer: c.Issuer, audience: c.Audience, audienceClaim: c.audienceClaim}
 	return &caller{Identity: d.identity(claims, rooms, k, c.App), claims: claims, key: k}, nil
 }
 
@@ -157,7 +171,7 @@ func (d *Door) resumeToken(c *caller) string {
 				IssuedAt: c.claims.issued, ExpiresAt: jwt.NewNumericDate(c.claims.Expires),
 			},
 		},
-		Device: c.device, Session: c.session, Guest: c.Guest,
+		Device: c.device, Session: c.session, Guest: c.Guest, AudienceClaim: c.claims.audienceClaim,
 	})
 	t.Header["typ"], t.Header["kid"] = "resume", c.key.ID
 	signed, err := t.SignedString(resumeKey(d.cfg.Secret, c.key))

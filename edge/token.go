@@ -30,9 +30,10 @@ type Claims struct {
 	// how these begin; nil = those of the key in all rooms.
 	Rooms map[string][]string
 
-	issued   *jwt.NumericDate // nil = it does not say
-	issuer   string           // whose token it was, "" if a key of the app has signed it
-	audience []string
+	issued        *jwt.NumericDate // nil = it does not say
+	issuer        string           // whose token it was, "" if a key of the app has signed it
+	audience      []string
+	audienceClaim string // where audience is from; "" = aud
 }
 
 // Operator is the role that may ask about the mesh. Only tokens of the system
@@ -48,6 +49,8 @@ type jwtClaims struct {
 	Role  string              `json:"role,omitempty"`
 	Rooms map[string][]string `json:"rooms,omitzero"`
 	jwt.RegisteredClaims
+
+	audienceClaim string // where Audience is from; "" = aud
 }
 
 // Mint makes a token: a JWT signed with HS256.

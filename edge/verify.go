@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -21,7 +22,15 @@ type Issuer struct {
 	// Key finds a public key of the issuer by its kid, nil if there is none. It does not
 	// block: an error of it tells the client when to come again.
 	Key func(kid string) (crypto.PublicKey, error)
+	// KeyFor replaces Key if it is set. It returns only a key for the algorithm alg.
+	KeyFor func(kid, alg string) (crypto.PublicKey, error)
+	// AudienceClaim is the claim by which the issuer was found; "" = aud.
+	AudienceClaim string
 }
+
+// IssuerTokenLife is the longest life of an issuer's token. Its sessions still end after
+// Config.TokenLife unless they are refreshed.
+const IssuerTokenLife = 30 * 24 * time.Hour
 
 // errUnsigned is of a token that nobody has signed who is known here. Its bearer does not hear whether there
 // is such a key, or such an app: who makes tokens up is not helped to make better ones. What a token
@@ -30,22 +39,26 @@ var errUnsigned = errors.New("edge: the token is not signed by a known key")
 
 var errNoToken = wire.Errorf(wire.CodeUnauthenticated, "missing token")
 
-// verify finds out whose a token is. One that lives longer than Config.TokenLife is
-// refused, because nothing else ends it. Every refusal is unauthenticated or
+// verify finds out whose a token is. One that lives longer than Config.TokenLife, or
+// IssuerTokenLife, is refused, because nothing else ends it. Every refusal is unauthenticated or
 // token_expired, unless the client is to come again with the same token.
 func (d *Door) verify(token string) (*caller, error) {
 	if token == "" {
 		return nil, errNoToken
 	}
 	c, key, err := d.prove(token)
+	life := d.cfg.TokenLife
+	if c.Issuer != "" {
+		life = max(life, IssuerTokenLife)
+	}
 	switch {
 	case err != nil:
 		return nil, err
-	case c.ExpiresAt.Sub(d.cfg.Now()) > d.cfg.TokenLife+wire.ClockSkew:
+	case d.outlives(c.ExpiresAt.Time, life):
 		if c.IssuedAt != nil && c.IssuedAt.Sub(d.cfg.Now()) > wire.ClockSkew { // another node can tell
 			return nil, wire.Errorf(wire.CodeUnavailable, "the token was issued at %v, which is in the future for node %s: check the clocks", c.IssuedAt.UTC(), d.cfg.Node)
 		}
-		return nil, wire.Errorf(wire.CodeUnauthenticated, "the token expires at %s, more than %v from now: set an earlier exp, in seconds since 1970", moment(c.ExpiresAt.Time), d.cfg.TokenLife)
+		return nil, wire.Errorf(wire.CodeUnauthenticated, "the token expires at %s, more than %v from now: set an earlier exp, in seconds since 1970", moment(c.ExpiresAt.Time), life)
 	case c.Subject == "":
 		return nil, wire.Errorf(wire.CodeUnauthenticated, "the token has no sub claim: set it to the user ID")
 	case room.OfMesh(c.Subject):
@@ -56,6 +69,11 @@ func (d *Door) verify(token string) (*caller, error) {
 	return d.callerOf(c, key)
 }
 
+// outlives reports whether a token that expires at a time has more than life left.
+func (d *Door) outlives(expires time.Time, life time.Duration) bool {
+	return expires.Sub(d.cfg.Now()) > life+wire.ClockSkew
+}
+
 // prove returns the claims that count, and the key of the app if one has signed them. The
 // algorithm alone says who may have signed, the app or an issuer: if a public key could
 // be taken for a secret, everybody could sign with it (RFC 8725, 2.1).
@@ -64,7 +82,7 @@ func (d *Door) prove(token string) (c jwtClaims, key Key, err error) {
 	case alg == secretAlgorithm, alg == "":
 		return d.ofApp(token)
 	case slices.Contains(issuerAlgorithms, alg):
-		c, err = d.ofIssuer(token)
+		c, err = d.ofIssuer(token, alg)
 		return c, key, err
 	default:
 		return c, key, wire.Errorf(wire.CodeUnauthenticated, "unsupported token algorithm %.20q: use %s with an app key, or %s with an identity provider", alg, secretAlgorithm, strings.Join(issuerAlgorithms, ", "))
@@ -74,12 +92,15 @@ func (d *Door) prove(token string) (c jwtClaims, key Key, err error) {
 // ofApp proves a token that a key of an app has signed.
 func (d *Door) ofApp(token string) (c jwtClaims, key Key, err error) {
 	kid := ""
-	err = d.parse(token, &c, func(id string) (any, error) {
+	var parsed appClaims
+	err = d.parse(token, &parsed, func(id string) (any, error) {
 		var ok, ready bool
 		kid = id
-		key, ok, ready = d.cfg.Key(kid)
+		key, ok, ready = d.key(parsed.App, kid)
 		return key.Secret, known(ok, ready)
 	}, secretAlgorithm)
+	c = parsed.jwtClaims
+	c.Subject = string(parsed.Sub)
 	c.Issuer, c.Audience = "", nil // anything that the app likes
 	switch {
 	case err == errUnsigned:
@@ -92,35 +113,60 @@ func (d *Door) ofApp(token string) (c jwtClaims, key Key, err error) {
 
 // ofIssuer proves a token of an identity provider, whose keys are public. An issuer says who somebody is.
 // Nothing else that it says is read: it grants nothing.
-func (d *Door) ofIssuer(token string) (c jwtClaims, err error) {
+func (d *Door) ofIssuer(token, alg string) (c jwtClaims, err error) {
 	var i Issuer
-	kid := ""
-	err = d.parse(token, &c.RegisteredClaims, func(id string) (_ any, err error) {
+	var parsed issuerClaims
+	kid, claim := "", parsed.lookup(token)
+	err = d.parse(token, &parsed, func(id string) (_ any, err error) {
 		kid = id
-		if i, err = d.issuer(c.RegisteredClaims); err == errUnsigned {
-			err = wire.Errorf(wire.CodeUnauthenticated, "no app accepts tokens with iss %.100q and aud %.100q", c.Issuer, strings.Join(c.Audience, " "))
+		if i, err = d.issuer(parsed.Issuer, claim); err == errUnsigned {
+			err = errNoIssuer(parsed.Issuer, claim)
 		}
 		if err != nil {
 			return nil, err
 		}
-		public, err := i.Key(kid)
-		if public == nil && err == nil {
-			err = wire.Errorf(wire.CodeUnauthenticated, "the token's kid %.40q is not in its issuer's key set", kid)
-		}
-		return public, err
+		return i.publicKey(kid, alg)
 	}, issuerAlgorithms...)
 	if err == errUnsigned {
 		err = wire.Errorf(wire.CodeUnauthenticated, "invalid signature for key %.40q of the token's issuer", kid)
 	}
-	c.App = i.App
+	c = jwtClaims{App: i.App, RegisteredClaims: parsed.RegisteredClaims}
+	c.Subject = string(parsed.Sub)
+	if err == nil && i.AudienceClaim != "" {
+		c.Audience, c.audienceClaim = claim(i.AudienceClaim), i.AudienceClaim
+	}
 	return c, err
+}
+
+func errNoIssuer(iss string, claim func(name string) []string) error {
+	hint := ""
+	if len(claim("aud")) == 0 && len(claim("client_id")) > 0 {
+		hint = fmt.Sprintf(": to accept its client_id, put the issuer with --audience-claim client_id --audience %.100q", claim("client_id")[0])
+	}
+	return wire.Errorf(wire.CodeUnauthenticated, "no app accepts tokens with iss %.100q and aud %.100q%s", iss, strings.Join(claim("aud"), " "), hint)
+}
+
+// publicKey returns the key for a token's header, or an error for the client.
+func (i Issuer) publicKey(kid, alg string) (key crypto.PublicKey, err error) {
+	if i.KeyFor != nil {
+		key, err = i.KeyFor(kid, alg)
+	} else {
+		key, err = i.Key(kid)
+	}
+	switch {
+	case key != nil || err != nil:
+		return key, err
+	case kid == "":
+		return nil, wire.Errorf(wire.CodeUnauthenticated, "the token has no kid, and its issuer's key set does not have exactly one key for %s", alg)
+	}
+	return nil, wire.Errorf(wire.CodeUnauthenticated, "the token's kid %.40q is not in its issuer's key set, or is not a key for %s", kid, alg)
 }
 
 // secretAlgorithm is that of the apps' own keys.
 const secretAlgorithm = "HS256"
 
 // issuerAlgorithms are those of identity providers.
-var issuerAlgorithms = []string{"RS256", "ES256", "EdDSA"}
+var issuerAlgorithms = []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"}
 
 // algorithm returns the one that a token names, "" if it cannot be read.
 func algorithm(token string) string {
@@ -145,7 +191,7 @@ func (d *Door) parse(token string, c jwt.Claims, find func(kid string) (any, err
 	case wire.Code(err) != "": // what find says
 		return wire.AsError(err)
 	case errors.Is(err, jwt.ErrTokenMalformed):
-		return wire.Errorf(wire.CodeUnauthenticated, "the token is not a valid JWT: %.200v", err)
+		return errMalformed(token, err)
 	case errors.Is(err, jwt.ErrTokenExpired):
 		until, _ := c.GetExpirationTime()
 		return wire.Errorf(wire.CodeTokenExpired, "the token expired at %s, and the time is now %s: get a new token", moment(until.Time), moment(now))
@@ -164,18 +210,31 @@ func moment(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // secret finds a key of an app.
 func (d *Door) secret(kid, app string) (Key, error) {
-	key, ok, ready := d.cfg.Key(kid)
+	key, ok, ready := d.key(app, kid)
 	return key, known(ok && key.App == app, ready)
 }
 
-// issuer finds whose users those of a token are, by its iss and aud.
-func (d *Door) issuer(c jwt.RegisteredClaims) (Issuer, error) {
-	if d.cfg.Issuer == nil {
-		return Issuer{}, errUnsigned
+// key finds the key with an ID, and prefers that of app. The result may belong to another app.
+func (d *Door) key(app, kid string) (key Key, ok, ready bool) {
+	if d.cfg.KeyOf != nil {
+		if key, ok = d.cfg.KeyOf(app, kid); ok {
+			return key, true, true
+		}
 	}
-	i, ok, ready := d.cfg.Issuer(c.Issuer, c.Audience)
+	return d.cfg.Key(kid)
+}
+
+// issuer finds the issuer of a token by its iss and its audience.
+func (d *Door) issuer(iss string, claim func(name string) []string) (i Issuer, _ error) {
+	ok, ready := false, true
+	switch {
+	case d.cfg.IssuerByClaims != nil:
+		i, ok, ready = d.cfg.IssuerByClaims(iss, claim)
+	case d.cfg.Issuer != nil:
+		i, ok, ready = d.cfg.Issuer(iss, claim("aud"))
+	}
 	if !ok && ready {
-		d.cfg.Log.Debug("refused a token: no app accepts its issuer and audience", "iss", c.Issuer, "aud", c.Audience)
+		d.cfg.Log.Debug("refused a token: no app accepts its issuer and audience", "iss", iss, "aud", claim("aud"))
 	}
 	return i, known(ok, ready)
 }

@@ -43,6 +43,7 @@ const (
 // Caller makes signed requests to endpoints of apps. It is safe for concurrent use.
 type Caller struct {
 	secure, plain    http.RoundTripper
+	rules            *addressRules // nil if a test replaces the transport
 	now              func() time.Time
 	answered, failed atomic.Uint64
 	called           func(app string)
@@ -59,18 +60,8 @@ func NewCaller(networks []netip.Prefix, transport http.RoundTripper, now func() 
 	if transport != nil {
 		return &Caller{secure: transport, plain: transport, now: now, called: called}
 	}
-	var v4, v6 []netip.Prefix
-	for _, n := range networks {
-		if n.Addr().Is4() {
-			v4 = append(v4, n)
-		} else {
-			v6 = append(v6, n)
-		}
-	}
-	opened := []ssrf.Option{ssrf.WithAnyPort(), ssrf.WithAllowedV4Prefixes(v4...), ssrf.WithAllowedV6Prefixes(v6...)}
-	// What is said in rooms goes in clear only where the operator has said so.
-	none := []ssrf.Option{ssrf.WithDeniedV4Prefixes(netip.MustParsePrefix("0.0.0.0/0")), ssrf.WithDeniedV6Prefixes(netip.MustParsePrefix("::/0"))}
-	return &Caller{secure: newTransport(ssrf.New(opened...)), plain: newTransport(ssrf.New(append(opened, none...)...)), now: now, called: called}
+	rules := newAddressRules(networks)
+	return &Caller{secure: newTransport(rules.secure), plain: newTransport(rules.plain), rules: rules, now: now, called: called}
 }
 
 func newTransport(guard *ssrf.Guardian) *http.Transport {
@@ -134,7 +125,7 @@ func (c *Caller) call(ctx context.Context, h directory.Hook, id string, body []b
 	case response.StatusCode/100 == 3:
 		return nil, fmt.Errorf("%w with a redirect to %.200q, and redirects are not followed", errAnswered, response.Header.Get("Location"))
 	case response.StatusCode/100 != 2:
-		return nil, fmt.Errorf("%w with status %d", errAnswered, response.StatusCode)
+		return nil, &statusError{response.StatusCode, retryAfter(response.Header, c.now())}
 	case err != nil:
 		return nil, err
 	case len(answer) > answerBytes:
@@ -145,7 +136,7 @@ func (c *Caller) call(ctx context.Context, h directory.Hook, id string, body []b
 
 // Test calls a hook with an event that says nothing, as it is called otherwise.
 func (c *Caller) Test(ctx context.Context, h directory.Hook, app string) error {
-	ctx, cancel := context.WithTimeout(ctx, CallWithin)
+	ctx, cancel := context.WithTimeout(ctx, testTimeout)
 	defer cancel()
 	now := c.now()
 	id := "test-" + strconv.FormatInt(now.UnixMilli(), 10)
@@ -157,7 +148,7 @@ func (c *Caller) Test(ctx context.Context, h directory.Hook, app string) error {
 func reason(err error) error {
 	var dial *net.OpError
 	if errors.Is(err, ssrf.ErrProhibitedIP) && errors.As(err, &dial) {
-		return fmt.Errorf("address %v is not allowed: use a public address with https, or add it to hook_networks in the node's configuration", dial.Addr)
+		return errNotAllowed(dial.Addr)
 	}
 	return err
 }

@@ -46,9 +46,10 @@ type Source interface {
 // Courier delivers the events of the rooms whose groups this node leads to the webhooks of
 // their apps. Use NewCourier, then Run.
 type Courier struct {
-	source Source
-	caller *Caller
-	log    *slog.Logger
+	source  Source
+	caller  *Caller
+	log     *slog.Logger
+	disable DisableFunc
 
 	mu        sync.Mutex
 	table     *consumer.Table[*ledger]
@@ -93,7 +94,7 @@ func NewCourier(source Source, caller *Caller, log *slog.Logger) *Courier {
 			CheckpointInterval: KeptEvery, IdleCheckpointDelay: KeptAfter, MaxQueued: RoomsWaiting,
 		},
 		Store: sourceStore{source}, Mu: &c.mu,
-		Open: c.open, Offer: c.offer, Visit: c.checkpoint, Poll: c.rescanEndpoints,
+		Open: c.open, Offer: c.offer, Visit: c.checkpoint, Poll: c.poll,
 	})
 	return c
 }
@@ -114,6 +115,15 @@ func (c *Courier) News(group uint32, id room.ID, seq uint64) {
 // is read anew.
 func (c *Courier) Turned(group uint32, id room.ID) {
 	c.table.Reset(group, id)
+}
+
+// poll is called regularly, with mu held.
+func (c *Courier) poll() {
+	for _, e := range c.endpoints {
+		c.start(e) // its suspension may have ended
+		c.storeDisabled(e)
+	}
+	c.rescanEndpoints()
 }
 
 // rescanEndpoints scans the store for the rooms that did not fit into an endpoint's queue, once the

@@ -86,7 +86,7 @@ func (s *store) Events(_ uint32, id room.ID, after uint64, limit, _ int) (events
 	for seq := after + 1; seq <= s.heads[id] && len(events) < limit && s.fails == nil; seq++ {
 		e := room.Event{Seq: seq, TS: s.said[id][seq-1], Kind: room.Message, MsgID: fmt.Sprint(id.Room, "/", seq)}
 		if isInbox(id) {
-			e.Kind, e.Detail = room.News, &room.Detail{Conversation: &room.Conversation{Room: "r"}}
+			e.Kind, e.Detail = room.News, &room.Detail{Conversation: &room.Conversation{Room: "r", Last: room.Glimpse{Seq: seq, User: "sender"}}}
 		}
 		events = append(events, e)
 	}

@@ -2,9 +2,11 @@ package hook
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"math"
+	"net/http"
 	"slices"
 	"time"
 
@@ -18,13 +20,14 @@ import (
 // little, and the rooms of others nothing. A room that it never takes counts once: others go on.
 type endpoint struct {
 	address
-	ready    []*ledger
-	working  int
-	failures int // rooms that have failed in a row
-	tries    int // how often it has rested since a success
-	rests    bool
-	waiting  int   // rooms that wait for another turn, each for its own
-	failure  error // the last one, nil after a success
+	ready      []*ledger
+	working    int
+	failures   int // rooms that have failed in a row
+	tries      int // how often it has rested since a success
+	rests      bool
+	waiting    int   // rooms that wait for another turn, each for its own
+	failure    error // the last one, nil after a success
+	suspension suspension
 	// passed: some rooms found no place, and are looked for once there is some. looks are those
 	// that go on, by group, and began is when they did.
 	passed bool
@@ -48,7 +51,7 @@ func (c *Courier) start(e *endpoint) {
 	if e.failures >= TripsAfter {
 		most = 1
 	}
-	for c.table.Running() && !e.rests && e.working < most && len(e.ready) > 0 {
+	for c.table.Running() && !e.rests && e.working < most && len(e.ready) > 0 && !c.suspended(e) {
 		l := e.ready[0]
 		e.ready = e.ready[1:]
 		l.cursors[e.hook].state = busy
@@ -159,14 +162,34 @@ func (c *Courier) deliver(ctx context.Context, e *endpoint, l *ledger) error {
 	if isInbox(l.ID) {
 		encode = alerts(l.ID, c.source.Badge(l.Group, l.ID))
 	}
-	for len(events) > 0 {
-		n, id, body := pack(next.hook.Batch, next.since, events, encode)
+	return c.send(ctx, e, l, next, events, encode)
+}
+
+// send delivers events in order. It halves a batch that the endpoint refuses as too large.
+// It is called without mu.
+func (c *Courier) send(ctx context.Context, e *endpoint, l *ledger, next task, events []room.Event, encode func(*room.Event) []byte) error {
+	for batch := next.hook.Batch; len(events) > 0; {
+		packed := 0
+		n, id, body := pack(batch, next.since, events, func(event *room.Event) []byte {
+			b := encode(event)
+			if b != nil {
+				packed++
+			}
+			return b
+		})
 		if body != nil {
 			call, cancel := context.WithTimeout(ctx, CallWithin)
 			_, err := c.caller.Call(call, l.ID.App, next.hook, id, body)
 			cancel()
-			if err != nil {
-				return err
+			switch tooLarge := statusOf(err).code == http.StatusRequestEntityTooLarge; {
+			case tooLarge && packed > 1:
+				batch = packed / 2
+				continue
+			case tooLarge:
+				return fmt.Errorf("%w to a single event of %d bytes in room %q: raise the endpoint's limit, or skip the event with edge-node webhooks replay --from %d",
+					err, len(body), l.ID.Room, events[n-1].Seq+1)
+			case err != nil:
+				return c.suspend(e, next.hook, err)
 			}
 		}
 		if !c.has(e, l, next.turns, events[n-1], body != nil) {
@@ -251,7 +274,7 @@ func (c *Courier) has(e *endpoint, l *ledger, turn int, event room.Event, called
 	if event.TS >= x.since {
 		x.since = 0
 	}
-	return true
+	return e.suspension.cause == nil
 }
 
 // forget is called without mu.
@@ -290,8 +313,8 @@ func (c *Courier) Stats(app string) []Stats {
 			continue
 		}
 		s := Stats{Hook: at.hook}
-		if e.failure != nil {
-			s.Failure = e.failure.Error()
+		if err := cmp.Or(e.suspension.cause, e.failure); err != nil {
+			s.Failure = err.Error()
 		}
 		for _, l := range c.table.Rooms() {
 			if x := l.cursors[at.hook]; l.ID.App == app && x != nil && x.seq < l.Head {

@@ -10,7 +10,15 @@ const (
 	// again in the store.
 	RoomsWaiting = 4096
 	// CallWithin bounds one request to a webhook.
-	CallWithin = 10 * time.Second
+	CallWithin = 15 * time.Second
+	// testTimeout limits a test request, whose result must reach the caller in time.
+	testTimeout = 10 * time.Second
+	// MaxRetryAfter limits the pause that a Retry-After header can ask for. ThrottlePause
+	// follows a 429 without that header.
+	MaxRetryAfter = 24 * time.Hour
+	ThrottlePause = 5 * time.Second
+	// GonePause follows a 410 if the cluster cannot store that the webhook is disabled.
+	GonePause = time.Hour
 	// TripsAfter is after how many rooms that fail in a row a webhook is called once in a while
 	// only.
 	TripsAfter = 5

@@ -32,6 +32,8 @@ const (
 	// unknownAgain is the time between two fetches of a set for the sake of keys that are
 	// not in it.
 	unknownAgain = 10 * time.Second
+	// unnamedRefreshInterval replaces refreshEvery while tokens are matched without a kid.
+	unnamedRefreshInterval = time.Minute
 	// fetchesAtOnce bounds the fetches of a node.
 	fetchesAtOnce = 16
 	// maxMissing bounds the keys that are remembered as not being in a set, and kidBytes
@@ -77,11 +79,11 @@ type Cache struct {
 
 // set is one key set, with what became of its fetches.
 type set struct {
-	keys    map[string]crypto.PublicKey // by kid
-	fetched time.Time                   // when keys were; zero: never
-	due     time.Time                   // when to fetch next
-	began   time.Time                   // the last fetch
-	busy    bool                        // it goes on
+	keys    keys
+	fetched time.Time // when keys were; zero: never
+	due     time.Time // when to fetch next
+	began   time.Time // the last fetch
+	busy    bool      // it goes on
 	// begun counts the fetches, and done is the last of them that succeeded.
 	begun, done uint64
 	// missing are the kids that clients had and the set did not, with the fetch that was
@@ -132,7 +134,11 @@ func (c *Cache) Want(urls []string) {
 
 // Key returns a key of the set at a URL by its kid, nil if the set does not have it. It
 // does not block: the error, overloaded or issuer_away, tells a client to come again.
-func (c *Cache) Key(url, kid string) (crypto.PublicKey, error) {
+func (c *Cache) Key(url, kid string) (crypto.PublicKey, error) { return c.KeyFor(url, kid, "") }
+
+// KeyFor is like Key, but returns only a key for the algorithm alg; "" = any. If the token
+// or the set has no kid, the set must have exactly one key for the algorithm.
+func (c *Cache) KeyFor(url, kid, alg string) (crypto.PublicKey, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.sets[url]
@@ -141,7 +147,10 @@ func (c *Cache) Key(url, kid string) (crypto.PublicKey, error) {
 	}
 	now := time.Now()
 	old := now.Sub(s.fetched) >= c.cfg.Life
-	if key := s.keys[kid]; key != nil && !old {
+	if key, named := s.keys.find(kid, alg); !old && (key != nil || named || kid == "") {
+		if !named { // no unknown kid will reveal that the issuer has replaced its key
+			c.fetchBy(s, s.began.Add(unnamedRefreshInterval))
+		}
 		return key, nil
 	}
 	first, asked := s.missing[kid]
@@ -151,10 +160,7 @@ func (c *Cache) Key(url, kid string) (crypto.PublicKey, error) {
 	case !asked && len(s.missing) < maxMissing:
 		s.missing[kid] = s.begun
 	}
-	if next := s.began.Add(unknownAgain); !s.busy && next.Before(s.due) {
-		s.due = next
-		c.look()
-	}
+	c.fetchBy(s, s.began.Add(unknownAgain))
 	switch {
 	case s.failure == nil:
 		return nil, errFetching(max(0, s.due.Sub(now)) + comeAgain)
@@ -164,6 +170,14 @@ func (c *Cache) Key(url, kid string) (crypto.PublicKey, error) {
 		return nil, errAway("the node could not fetch the key set of the token's issuer for %v", c.cfg.Life)
 	}
 	return nil, errAway("the node does not have the token's key and cannot refresh the issuer's key set")
+}
+
+// fetchBy makes the next fetch of a set start no later than at a time. It is called with mu held.
+func (c *Cache) fetchBy(s *set, at time.Time) {
+	if !s.busy && at.Before(s.due) {
+		s.due = at
+		c.look()
+	}
 }
 
 func errFetching(wait time.Duration) error {
@@ -244,6 +258,9 @@ func (c *Cache) refresh(ctx context.Context, url string, s *set) {
 	}
 	if s.failure != nil {
 		c.cfg.Log.Info("fetched a key set after earlier failures", "url", url)
+	}
+	if len(keys.skipped) > 0 && !slices.Equal(keys.skipped, s.keys.skipped) {
+		c.cfg.Log.Warn("skipped keys of a key set; tokens signed with them are refused", "url", url, "keys", keys.skipped)
 	}
 	s.keys, s.fetched, s.failure, s.due, s.done = keys, now, nil, now.Add(refreshEvery), s.begun
 	maps.DeleteFunc(s.missing, func(_ string, first uint64) bool { return first+2 < s.done })

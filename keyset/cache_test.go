@@ -229,7 +229,7 @@ func TestBadAnswers(t *testing.T) {
 		"other keys":  say(`{"keys":[{"kty":"oct","kid":"b","k":"c2VjcmV0"},{"kty":"new","kid":"c"}]}`),
 		"private use": say(strings.ReplaceAll(setOf(t, "b"), `"kid"`, `"use":"enc","kid"`)),
 		"another alg": say(strings.ReplaceAll(setOf(t, "b"), `"EdDSA"`, `"ES256"`)),
-		"without kid": say(strings.ReplaceAll(setOf(t, "b"), `"kid"`, `"id"`)),
+		"without x":   say(strings.ReplaceAll(setOf(t, "b"), `"x"`, `"z"`)),
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

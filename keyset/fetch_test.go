@@ -39,12 +39,13 @@ func TestParse(t *testing.T) {
 		t.Fatal(err)
 	}
 	got, err := parse(text)
-	if err != nil || len(got) != 2 {
-		t.Errorf("%d keys of 4, %v", len(got), err)
+	if err != nil || len(got.usable) != 3 || len(got.skipped) != 1 {
+		t.Errorf("%d keys of 4, %v", len(got.usable), err)
 	}
-	for _, kid := range []string{"RSA", "P-256"} {
-		if is, ok := got[kid].(interface{ Equal(crypto.PublicKey) bool }); !ok || !is.Equal(keys[kid].Public()) {
-			t.Errorf("%s is %v", kid, got[kid])
+	for _, kid := range []string{"RSA", "P-256", "P-384"} {
+		key, _ := got.find(kid, "")
+		if is, ok := key.(interface{ Equal(crypto.PublicKey) bool }); !ok || !is.Equal(keys[kid].Public()) {
+			t.Errorf("%s is %v", kid, key)
 		}
 	}
 }

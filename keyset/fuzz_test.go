@@ -15,13 +15,13 @@ func FuzzParse(f *testing.F) {
 		if err != nil {
 			return
 		}
-		for kid, key := range keys {
-			if kid == "" || algorithm(key) == "" {
-				t.Fatalf("the key %q is a %T", kid, key)
+		for _, k := range keys.usable {
+			if _, err := algorithmsOf(k.public); err != nil || len(k.algorithms) == 0 {
+				t.Fatalf("the key %q is a %T", k.id, k.public)
 			}
 		}
-		if s, err := decode(encode(time.UnixMilli(5), body)); err != nil || len(s.keys) != len(keys) {
-			t.Fatalf("%d keys of %d are kept: %v", len(s.keys), len(keys), err)
+		if s, err := decode(encode(time.UnixMilli(5), body)); err != nil || len(s.keys.usable) != len(keys.usable) {
+			t.Fatalf("%d keys of %d are kept: %v", len(s.keys.usable), len(keys.usable), err)
 		}
 	})
 }
@@ -31,7 +31,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(encode(time.UnixMilli(5), []byte(setOf(f, "one"))))
 	f.Add([]byte(`{"format":2}`))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if s, err := decode(b); s == nil || err == nil && len(s.keys) == 0 {
+		if s, err := decode(b); s == nil || err == nil && len(s.keys.usable) == 0 {
 			t.Fatalf("%+v, %v", s, err)
 		}
 	})

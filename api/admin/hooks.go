@@ -5,6 +5,8 @@ import "github.com/starling-im/starling/directory"
 // HookInfo describes a webhook, a pre-send hook or a filter.
 type HookInfo struct {
 	directory.Hook // without its secrets
+	// Warning says why nodes cannot call the hook's URL. Only PutHook sets it.
+	Warning string `json:"warning,omitempty"`
 	// Rooms counts the rooms with undelivered events that nodes hold in memory.
 	// Failure is the error of the last delivery, if it failed.
 	Rooms   int    `json:"rooms,omitzero"`

@@ -12,6 +12,16 @@ type PutIssuerArgs struct {
 	Audiences []string `arg:"max=16"`
 }
 
+// PutIssuerWithClaimArgs are the arguments of PutIssuerWithClaim.
+type PutIssuerWithClaimArgs struct {
+	ID            string
+	App           string
+	Issuer        string
+	KeySet        string
+	AudienceClaim string   // replaces aud, for example client_id
+	Audiences     []string `arg:"max=16"`
+}
+
 // DeleteIssuerArgs are the arguments of DeleteIssuer.
 type DeleteIssuerArgs struct {
 	ID     string
@@ -25,6 +35,8 @@ type IssuerInfo struct {
 	Issuer    string   `json:"issuer"`
 	KeySet    string   `json:"jwks_uri"`
 	Audiences []string `json:"audiences,omitempty"`
+	// AudienceClaim is the claim that must contain one of the audiences; "" = aud.
+	AudienceClaim string `json:"audience_claim,omitempty"`
 	// FetchedMs is when the answering node last fetched the key set, in Unix ms;
 	// 0 = never. Failure is the error of the last attempt, if it failed.
 	FetchedMs int64  `json:"fetched_ms,omitzero"`
@@ -36,6 +48,8 @@ var (
 	Issuers = Define[IssuersArgs, []IssuerInfo](Spec{Name: "apps.issuers", Permission: OperatorRead})
 	// PutIssuer adds or replaces an issuer and lists the app's issuers.
 	PutIssuer = Define[PutIssuerArgs, []IssuerInfo](Spec{Name: "apps.issuers.put", Permission: OperatorManage, Audit: AuditLeadingArgs})
+	// PutIssuerWithClaim is PutIssuer for tokens that name their audience in a claim other than aud.
+	PutIssuerWithClaim = Define[PutIssuerWithClaimArgs, []IssuerInfo](Spec{Name: "apps.issuers.put-claim", Permission: OperatorManage, Audit: AuditLeadingArgs})
 	// DeleteIssuer deletes an issuer and lists the remaining ones.
 	DeleteIssuer = Define[DeleteIssuerArgs, []IssuerInfo](Spec{Name: "apps.issuers.delete", Permission: OperatorManage, Audit: AuditLeadingArgs})
 )

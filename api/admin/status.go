@@ -53,6 +53,8 @@ type CheckInfo struct {
 	Older bool `json:"older,omitzero"`
 	// Problems lists the inconsistencies in the node's memory; a healthy node has none.
 	Problems []string `json:"problems"`
+	// Warnings lists the settings that cannot work on this node.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Overview is a summary of the cluster that is cheap enough to poll every second.

@@ -22,7 +22,23 @@ type ReplayHookArgs struct {
 	From string
 }
 
+// HookChangedArgs are the arguments of HookChanged.
+type HookChangedArgs struct {
+	App  string
+	Name string
+	URL  string // the node may not have applied the change yet
+}
+
+// HookProblem says why a node cannot call the URL of a hook.
+type HookProblem struct {
+	Node    string `json:"node"`
+	Problem string `json:"problem"`
+}
+
 var (
+	// HookChanged ends the pause of a webhook on the receiving node, and checks whether
+	// the node may call its URL.
+	HookChanged = define[HookChangedArgs, []HookProblem]("hooks.changed.here")
 	// HookStats returns the delivery state of an app's webhooks on the receiving node.
 	HookStats = define[HookStatsArgs, []HookStat]("hooks.here")
 	// ReplayHook rewinds a webhook in a room whose group the receiving node leads.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -42,8 +43,13 @@ func (p *provider) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // token returns a token for a user, issued by the provider.
 func (p *provider) token(user string) string {
+	return p.sign(fmt.Sprintf(`"sub":%q,"exp":%d`, user, time.Now().Add(time.Minute).Unix()))
+}
+
+// sign returns a token with the provider's usual claims and some more, given as JSON members.
+func (p *provider) sign(claims string) string {
 	text := base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"EdDSA","kid":"1"}`)) + "." + base64.RawURLEncoding.EncodeToString(
-		fmt.Appendf(nil, `{"iss":%q,"aud":"chat","sub":%q,"exp":%d,"act_as":"*"}`, providerURL, user, time.Now().Add(time.Minute).Unix()))
+		fmt.Appendf(nil, `{"iss":%q,"aud":"chat",%s,"act_as":"*"}`, providerURL, claims))
 	return text + "." + base64.RawURLEncoding.EncodeToString(ed25519.Sign(p.key, []byte(text)))
 }
 
@@ -154,6 +160,33 @@ func TestOperatorsChangeIssuers(t *testing.T) {
 		ask(wire.CodeNotFound, "apps.issuers.delete", "5", "demo", "https://else")
 		if left := ask("", "apps.issuers", "demo"); len(left) != 1 || left[0].Issuer != providerURL {
 			t.Errorf("issuers are %+v", left)
+		}
+		w.stopAll()
+	})
+}
+
+// A revocation lasts as long as the tokens of the app's issuers can.
+func TestIssuersLongTokensStayRevoked(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, p := newWorld(t, "fra"), newProvider()
+		w.actAs, w.before = "*", func(n *nodeSetup) { n.Env.Transport = p }
+		w.start("fra-1")
+		time.Sleep(5 * time.Second)
+		operateFirst(w, admin.PutIssuer, admin.PutIssuerArgs{ID: "1", App: "demo", Issuer: providerURL, KeySet: providerKeys})
+		token := func(user string) string {
+			return p.sign(fmt.Sprintf(`"sub":%q,"iat":%d,"exp":%d`, user, time.Now().Unix(), time.Now().Add(24*time.Hour).Unix()))
+		}
+		alice, bob, backend := token("alice"), token("bob"), w.dial("backend", 0)
+		_, err := backend.Query(t.Context(), "users.disconnect", "alice")
+		ok(t, err)
+		backend.Close()
+		clock := w.clocks["fra-1"]
+		clock.mu.Lock()
+		clock.ahead = 2 * time.Hour
+		clock.mu.Unlock()
+		if a, b := w.signIn(alice), w.signIn(bob); a.GetError().GetCode() != wire.CodeTokenExpired || b.GetWelcome() == nil {
+			t.Errorf("two hours later, alice gets %v and bob gets %v", a, b)
 		}
 		w.stopAll()
 	})

@@ -52,6 +52,7 @@ var layers = map[string]int{
 	"internal/times":      layerFormat,
 	"internal/wordfilter": layerFormat,
 	"internal/backoff":    layerFormat,
+	"internal/httpproxy":  layerContract,
 	"internal/atomicfile": layerFormat,
 	"internal/textfile":   layerFormat,
 	"internal/tasks":      layerContract,
@@ -185,9 +186,9 @@ var importers = map[string][]string{
 	"github.com/gabriel-vasile/mimetype":     {"files"},
 	"golang.org/x/image":                     {"files"},
 	"golang.org/x/sync":                      {"files", "blob"},
-	"golang.org/x/net":                       {"mesh", "internal/wordfilter", "cmd/edge-node"}, // quic-go reads sockets through it; Punycode and top-level domains; validation of OTLP headers
-	"golang.org/x/time":                      {"relay", "edge", "internal/*/*"},                // each has its own rate limits
-	"github.com/prometheus/client_golang":    {"internal/metric", "internal/ops/status"},       // the latter serves /metrics
+	"golang.org/x/net":                       {"mesh", "internal/wordfilter", "hook", "internal/feature/tenant", "cmd/edge-node"}, // quic-go reads sockets through it; Punycode and top-level domains; validation of OTLP headers
+	"golang.org/x/time":                      {"relay", "edge", "internal/*/*"},                                                   // each has its own rate limits
+	"github.com/prometheus/client_golang":    {"internal/metric", "internal/ops/status"},                                          // the latter serves /metrics
 	"github.com/caddyserver/certmagic":       {"internal/ops/pki"},
 	"go.uber.org/zap":                        {"internal/ops/pki"}, // certmagic logs through it
 	"github.com/prometheus/client_model":     {"internal/metric"},

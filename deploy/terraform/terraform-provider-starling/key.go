@@ -21,7 +21,7 @@ func newKey() resource.Resource {
 			MarkdownDescription: "A key that a backend uses to sign user tokens. Any change replaces the key.",
 			Attributes: map[string]schema.Attribute{
 				"app":    required("The app that the key belongs to."),
-				"name":   required("The `kid` header of tokens. Unique in the cluster."),
+				"name":   required("The `kid` header of tokens. Unique in the app."),
 				"scopes": names("The scopes that its tokens can grant: `read`, `send`, `manage` and `act_as`. Defaults to all."),
 				"secret": secret("The HS256 signing secret. Use it as a raw string. Returned only on creation, so an imported key has none."),
 			},

@@ -4,6 +4,7 @@ import (
 	"crypto"
 	"time"
 
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/grant"
 )
@@ -15,15 +16,25 @@ import (
 func (s *Service) Key(kid string) (key edge.Key, ok, ready bool) {
 	state := s.cfg.Cluster.State()
 	k, ok := state.Key(kid)
-	return edge.Key{ID: k.ID, App: k.App, Secret: k.Secret, Lacks: grant.Lacking(k.Scopes)}, ok, state.Version() > 0
+	return edgeKey(k), ok, state.Version() > 0
 }
 
-// Issuer returns the issuer of a token with the given iss and aud claims.
-func (s *Service) Issuer(iss string, audience []string) (issuer edge.Issuer, ok, ready bool) {
+// KeyOf returns the key of an app with the given ID.
+func (s *Service) KeyOf(app, kid string) (key edge.Key, ok bool) {
+	k, ok := s.cfg.Cluster.State().KeyOf(app, kid)
+	return edgeKey(k), ok
+}
+
+func edgeKey(k directory.Key) edge.Key {
+	return edge.Key{ID: k.ID, App: k.App, Secret: k.Secret, Lacks: grant.Lacking(k.Scopes)}
+}
+
+// IssuerByClaims returns the issuer of a token with the given claims.
+func (s *Service) IssuerByClaims(iss string, claim func(name string) []string) (issuer edge.Issuer, ok, ready bool) {
 	state := s.cfg.Cluster.State()
-	found, ok := state.Issuer(iss, audience)
-	key := func(kid string) (crypto.PublicKey, error) { return s.keySets.Key(found.KeySet, kid) }
-	return edge.Issuer{App: found.App, Key: key}, ok, state.Version() > 0
+	found, ok := state.IssuerByClaims(iss, claim)
+	key := func(kid, alg string) (crypto.PublicKey, error) { return s.keySets.KeyFor(found.KeySet, kid, alg) }
+	return edge.Issuer{App: found.App, KeyFor: key, AudienceClaim: found.AudienceClaim}, ok, state.Version() > 0
 }
 
 // Guests reports whether an app accepts guests.

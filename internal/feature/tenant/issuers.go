@@ -19,7 +19,7 @@ func (s *Service) listIssuers(_ context.Context, _ relay.Peer, a admin.IssuersAr
 	stats := s.keySets.Stats()
 	infos := []admin.IssuerInfo{}
 	for _, issuer := range app.Issuers {
-		info := admin.IssuerInfo{App: a.App, Issuer: issuer.URL, KeySet: issuer.KeySet, Audiences: issuer.Audiences}
+		info := admin.IssuerInfo{App: a.App, Issuer: issuer.URL, KeySet: issuer.KeySet, Audiences: issuer.Audiences, AudienceClaim: issuer.AudienceClaim}
 		if i := slices.IndexFunc(stats, func(k keyset.Stats) bool { return k.URL == issuer.KeySet }); i >= 0 {
 			if fetched := stats[i].Fetched; !fetched.IsZero() {
 				info.FetchedMs = fetched.UnixMilli()
@@ -35,7 +35,15 @@ func (s *Service) listIssuers(_ context.Context, _ relay.Peer, a admin.IssuersAr
 
 // putIssuer handles admin.PutIssuer.
 func (s *Service) putIssuer(ctx context.Context, p relay.Peer, a admin.PutIssuerArgs) ([]admin.IssuerInfo, error) {
+	return s.putIssuerWithClaim(ctx, p, admin.PutIssuerWithClaimArgs{ID: a.ID, App: a.App, Issuer: a.Issuer, KeySet: a.KeySet, Audiences: a.Audiences})
+}
+
+// putIssuerWithClaim handles admin.PutIssuerWithClaim.
+func (s *Service) putIssuerWithClaim(ctx context.Context, p relay.Peer, a admin.PutIssuerWithClaimArgs) ([]admin.IssuerInfo, error) {
 	issuer := directory.Issuer{URL: a.Issuer, KeySet: a.KeySet, Audiences: sortedSet(a.Audiences)}
+	if a.AudienceClaim != "aud" {
+		issuer.AudienceClaim = a.AudienceClaim
+	}
 	change := directory.Change{PutIssuer: directory.AppIssuer{App: a.App, Issuer: issuer}}
 	if err := s.cfg.Directory.Change(ctx, a.ID, p.User, change); err != nil {
 		return nil, err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
@@ -82,7 +83,11 @@ func (s *Service) disconnect(ctx context.Context, p relay.Peer, a admin.Connecti
 		return info, cluster.WireError(err)
 	}
 	now := s.cfg.Cluster.Now()
-	until := now.Add(s.cfg.TokenLife + 2*wire.ClockSkew)
+	life := s.cfg.TokenLife
+	if app, _ := s.cfg.Cluster.State().App(p.App); len(app.Issuers) > 0 {
+		life = max(life, edge.IssuerTokenLife)
+	}
+	until := now.Add(life + 2*wire.ClockSkew)
 	r := peerop.SessionRevocation{Expelled: directory.Expel(p.App, a.User, now.UnixMilli(), until.UnixMilli()), ID: rand.Text(), By: p.User}
 	for _, closed := range query.Gather(ctx, s.cfg.Registry, peerop.DisconnectUser, peerop.DisconnectUserArgs{Revocation: r}) {
 		info.Sessions += closed

@@ -59,6 +59,7 @@ func New(cfg Config) *Service {
 	query.Handle(reg, admin.AppToken, s.issueToken)
 	query.Handle(reg, admin.Issuers, s.listIssuers)
 	query.Handle(reg, admin.PutIssuer, s.putIssuer)
+	query.Handle(reg, admin.PutIssuerWithClaim, s.putIssuerWithClaim)
 	query.Handle(reg, admin.DeleteIssuer, s.deleteIssuer)
 	query.Handle(reg, admin.UserOnline, s.countSessions)
 	query.Handle(reg, peerop.UserOnline, s.countLocalSessions)

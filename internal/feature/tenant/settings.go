@@ -112,7 +112,11 @@ func applySetting(s *directory.Settings, setting string) error {
 	case name == "reserved_rooms":
 		s.ReservedRooms = norm.NFC.String(strings.ReplaceAll(value, ", ", ",")) // room IDs are in this form
 	case name == "origins":
-		s.Origins = value
+		origins, err := normalizeOrigins(value)
+		if err != nil {
+			return err
+		}
+		s.Origins = origins
 	default:
 		return wire.Errorf(wire.CodeBadRequest, "invalid setting %q: must be edit=SECONDS, recall=SECONDS, keep=SECONDS, keep_messages=NUMBER, guests=yes|no, sealed=yes|no, chat_page=yes|no, reserved_rooms=PATTERN,…, origins=ORIGIN,… or devices=any|kind|one", setting)
 	}

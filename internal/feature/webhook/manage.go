@@ -44,6 +44,9 @@ func (s *Service) list(ctx context.Context, _ relay.Peer, a admin.AppArgs) ([]ad
 				info.Failure = max(info.Failure, stat.Failure)
 			}
 		}
+		if h.Disabled {
+			info.Failure = disabledNotice
+		}
 		infos = append(infos, info)
 	}
 	return infos, nil
@@ -78,7 +81,7 @@ func (s *Service) update(ctx context.Context, p relay.Peer, id, appName string, 
 	return s.list(ctx, p, admin.AppArgs{App: appName})
 }
 
-// put handles admin.PutHook.
+// put adds or replaces a hook.
 func (s *Service) put(ctx context.Context, p relay.Peer, a admin.PutHookArgs) ([]admin.HookInfo, error) {
 	return s.update(ctx, p, a.ID, a.App, func(app directory.App) (directory.Hook, error) {
 		if a.Hook.Kind == directory.Filter {
@@ -100,6 +103,12 @@ func prepareHook(app directory.App, h directory.Hook, now time.Time) (directory.
 			return h, wire.Errorf(wire.CodeBadRequest, "invalid event kind %.40q: must be one of %s", kind, strings.Join(hook.Kinds(), ", "))
 		}
 	}
+	if h.URL != "" {
+		if err := hook.ValidateURL(h.URL); err != nil {
+			return h, wire.Errorf(wire.CodeBadRequest, "hook %q: %v", h.Name, err)
+		}
+	}
+	h.Disabled = false
 	if h.Kind == directory.Webhook {
 		old, _ := app.Hook(h.Name)
 		h.Since = cmp.Or(old.Since, now.UnixMilli())

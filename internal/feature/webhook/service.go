@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"sync"
 
 	"github.com/starling-im/starling/api/admin"
@@ -36,6 +37,8 @@ type Config struct {
 
 	// Networks are the private networks that hooks may call.
 	Networks []netip.Prefix
+	// Proxy is the HTTP proxy for all calls to hooks; nil = none.
+	Proxy *url.URL
 	// Transport replaces the one that calls hooks; nil = the default.
 	Transport http.RoundTripper
 
@@ -60,7 +63,9 @@ type Service struct {
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg}
 	s.caller = hook.NewCaller(cfg.Networks, cfg.Transport, cfg.Cluster.Now, cfg.CountCall)
+	s.caller.UseProxy(cfg.Proxy)
 	s.dispatcher = hook.NewCourier(source{&s.cfg}, s.caller, cfg.Log)
+	s.dispatcher.OnGone(s.disable)
 	s.asker = hook.NewAsker(s.caller, cfg.Log)
 	s.gate = hook.NewGate(cfg.Router.GenerationCounter(), cfg.Tasks.Go)
 
@@ -80,7 +85,8 @@ func New(cfg Config) *Service {
 	query.Handle(reg, admin.Hooks, s.list)
 	query.Handle(reg, peerop.HookStats, s.localStats)
 	query.Handle(reg, admin.FilterEntries, s.filterEntries)
-	query.Handle(reg, admin.PutHook, s.put)
+	query.Handle(reg, admin.PutHook, s.putAndCheck)
+	query.Handle(reg, peerop.HookChanged, s.hookChanged)
 	query.Handle(reg, admin.DeleteHook, s.delete)
 	query.Handle(reg, admin.RotateHookSecret, s.rotateSecret)
 	query.Handle(reg, admin.TestHook, s.test)

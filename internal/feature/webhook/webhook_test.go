@@ -23,7 +23,7 @@ func TestPrepareHook(t *testing.T) {
 	if _, err := prepareHook(app, directory.Hook{Name: "x", Events: []string{"mesage"}}, now); wire.Code(err) != wire.CodeBadRequest {
 		t.Errorf("an unknown event kind: got %v, want bad_request", err)
 	}
-	if _, err := prepareHook(app, directory.Hook{Name: "x", URL: strings.Repeat("<", hooksJSON/6)}, now); wire.Code(err) != wire.CodeTooMany {
+	if _, err := prepareHook(app, directory.Hook{Name: "x", URL: "https://a.test/" + strings.Repeat("<", hooksJSON/6)}, now); wire.Code(err) != wire.CodeTooMany {
 		t.Errorf("a hook that grows when escaped: got %v, want too_many", err)
 	}
 }

@@ -40,11 +40,14 @@ func (r *Reporter) Check() error {
 }
 
 // checkSelf returns the result of Check as a list of one row.
-func (r *Reporter) checkSelf() []admin.CheckInfo {
+func (r *Reporter) checkSelf(ctx context.Context) []admin.CheckInfo {
 	result := admin.CheckInfo{Node: r.cluster.Node, Answers: true, Problems: []string{}}
 	if err := r.Check(); err != nil {
 		r.cfg.Log.Error("the node's state is inconsistent; this is a bug, please report it", "err", err)
 		result.Problems = strings.Split(err.Error(), "\n")
+	}
+	if r.cfg.Warnings != nil {
+		result.Warnings = r.cfg.Warnings(ctx)
 	}
 	return []admin.CheckInfo{result}
 }
@@ -52,11 +55,11 @@ func (r *Reporter) checkSelf() []admin.CheckInfo {
 // checkCluster checks every node that should be running. Unlike query.Gather, it also
 // reports those that do not answer.
 func (r *Reporter) checkCluster(ctx context.Context, _ relay.Peer, _ admin.NoArgs) ([]admin.CheckInfo, error) {
+	results := r.checkSelf(ctx)
 	ctx, cancel := context.WithTimeout(ctx, query.GatherTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var calls sync.WaitGroup
-	results := r.checkSelf()
 	for _, m := range r.cluster.View().Members {
 		if m.ID == r.cluster.Node || m.State == mesh.Left || r.cluster.State().IsRevoked(m.ID) {
 			continue

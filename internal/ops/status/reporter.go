@@ -39,6 +39,8 @@ type Config struct {
 	Ready <-chan struct{}
 	// Checks are the consistency checks of the node's components, in reporting order.
 	Checks []Check
+	// Warnings returns the settings that cannot work on this node; may be nil.
+	Warnings func(context.Context) []string
 	// Collectors are the Collect methods of the components that have their own metrics.
 	Collectors []func(metric.Sink)
 
@@ -76,7 +78,9 @@ func New(cfg Config) *Reporter {
 	})
 	query.AllNodes(reg, admin.Links, peerop.Links, func(admin.NoArgs) []admin.LinkInfo { return r.localLinks() }, nil)
 	query.Handle(reg, admin.Check, r.checkCluster)
-	query.Handle(reg, peerop.Check, local(r.checkSelf))
+	query.Handle(reg, peerop.Check, func(ctx context.Context, _ relay.Peer, _ admin.NoArgs) ([]admin.CheckInfo, error) {
+		return r.checkSelf(ctx), nil
+	})
 	query.Handle(reg, admin.ShowOverview, r.overview)
 	query.Handle(reg, peerop.Overview, local(r.localOverview))
 	return r

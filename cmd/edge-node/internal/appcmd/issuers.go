@@ -21,9 +21,9 @@ func (a *app) issuersCommand() *cobra.Command {
 		Long: `Manage the identity providers (issuers) whose tokens authenticate an app's users. Tokens
 signed with the app's own keys keep working.
 
-An issuer's token is a JWT signed with RS256, ES256 or EdDSA. Each node fetches and
-caches the issuer's key set (JWKS, RFC 7517). The "sub" claim is the user ID; other
-claims grant no permissions.
+An issuer's token is a JWT signed with EdDSA or an RS, PS or ES algorithm, such as
+RS256. It may be valid for up to 30 days. Each node fetches and caches the issuer's key
+set (JWKS, RFC 7517). The "sub" claim is the user ID; other claims grant no permissions.
 
 If an issuer is unreachable, a node uses the cached key set for the time that its
 key_set_life setting allows.`,
@@ -61,6 +61,7 @@ set, and any fetch error. Use --data to query a specific node.`,
 
 func (a *app) issuersPutCommand() *cobra.Command {
 	var audiences []string
+	var claim string
 	cmd := &cobra.Command{
 		Use: "put APP ISSUER KEYSET", Short: "Add or replace an issuer",
 		Long: `Add an issuer, or replace the issuer with the same URL.
@@ -71,15 +72,21 @@ set; it must use HTTPS unless it is on the node's own machine. For OpenID Connec
 
 With --audience, a token's "aud" claim must contain one of the given values. Without
 --audience, every token from the issuer is accepted, including tokens for other
-services.`,
+services. If the tokens have no "aud", name another claim with --audience-claim.`,
 		Example: `  edge-node apps issuers put demo https://login.example.com https://login.example.com/jwks.json --audience chat
   edge-node apps issuers put demo http://127.0.0.1:8080 http://127.0.0.1:8080/jwks.json`,
 		Args: cli.RequireArgs("APP", "ISSUER", "KEYSET"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if claim != "" {
+				put := admin.PutIssuerWithClaimArgs{ID: rand.Text(), App: args[0], Issuer: args[1], KeySet: args[2], AudienceClaim: claim, Audiences: audiences}
+				return a.issuers(cmd.Context(), admin.PutIssuerWithClaim.Query(put))
+			}
 			return a.issuers(cmd.Context(), admin.PutIssuer.Query(admin.PutIssuerArgs{ID: rand.Text(), App: args[0], Issuer: args[1], KeySet: args[2], Audiences: audiences}))
 		},
 	}
 	cmd.Flags().StringSliceVar(&audiences, "audience", nil, `accepted values of the "aud" claim, such as chat,web`)
+	cmd.Flags().StringVar(&claim, "audience-claim", "", `claim to compare with --audience instead of "aud", such as client_id`)
+	cli.Must(cmd.RegisterFlagCompletionFunc("audience-claim", cobra.NoFileCompletions))
 	cli.Must(cmd.RegisterFlagCompletionFunc("audience", cobra.NoFileCompletions))
 	return cmd
 }
@@ -88,7 +95,7 @@ func (a *app) issuersDeleteCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "delete APP ISSUER", Short: "Delete an issuer",
 		Long: `Delete an issuer. New connections with its tokens are rejected. Open sessions continue
-until their tokens expire.`,
+until they need a refresh.`,
 		Example: "  edge-node apps issuers delete demo https://login.example.com",
 		Args:    cli.RequireArgs("APP", "ISSUER"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -111,6 +118,10 @@ func (a *app) issuers(ctx context.Context, q *wire.Query) error {
 		if i.Failure != "" {
 			fetched += ", last attempt failed: " + i.Failure
 		}
-		return []any{i.Issuer, i.KeySet, cmp.Or(strings.Join(i.Audiences, ","), "(any)"), fetched}
+		audiences := cmp.Or(strings.Join(i.Audiences, ","), "(any)")
+		if i.AudienceClaim != "" {
+			audiences = i.AudienceClaim + "=" + audiences
+		}
+		return []any{i.Issuer, i.KeySet, audiences, fetched}
 	})
 }

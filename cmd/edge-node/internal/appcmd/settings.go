@@ -54,6 +54,8 @@ colon. The newest connection replaces the older one.
 join or create rooms.
 
 --origins restricts browser access to the given origins. Pass '' to allow all origins.
+https://*.example.org matches all subdomains. Hybrid apps have origins such as
+capacitor://localhost.
 
 --sealed requires encryption at rest. A node without a content key for the app rejects
 the app's messages; see "edge-node apps content-key".`
@@ -217,8 +219,8 @@ the read scope.`,
 		Long: `Create a signing key and print its secret. The secret is shown only once. Use it as a
 raw string to sign tokens; do not base64-decode it.
 
-KEY is the key ID, which must be unique in the cluster. Put it in the "kid" header of
-each token.`,
+KEY is the key ID, which must be unique in the app (below feature level 2, in the
+cluster). Put it in the "kid" header of each token.`,
 		Example: "  edge-node apps keys create demo backend\n  edge-node apps keys create demo search-indexer --scopes read,act_as --json",
 		Args:    cli.RequireArgs("APP", "KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -27,8 +27,8 @@ func (a *app) webhooksCommand() *cobra.Command {
 		Long: `Manage the webhooks of an app.
 
 A webhook receives each room event by HTTP POST, at least once and in order for each
-room. Failed deliveries are retried until they succeed. A pre-send hook (--before-send)
-instead checks each message before it is committed.
+room. Failed deliveries are retried until they succeed, but 410 Gone disables the webhook.
+A pre-send hook (--before-send) instead checks each message before it is committed.
 
 Requests are signed according to the Standard Webhooks specification. The node setting
 hook_networks lists the private networks that webhooks may use.`,
@@ -63,6 +63,9 @@ func (a *app) webhooksPutCommand() *cobra.Command {
 		Use: "put APP NAME URL", Short: "Add or replace a webhook",
 		Long: `Add or replace a webhook, and print its signing secret. A replaced webhook keeps its
 secret. A new webhook receives only events that happen after its creation.
+
+The command warns if a node cannot call the URL. It also resumes a webhook that is
+disabled after 410 Gone, or paused by Retry-After.
 
 With --before-send, the hook is called before each message is committed. It can accept,
 reject or rewrite the message. If the hook does not respond in time, the message is
@@ -106,8 +109,14 @@ func (a *app) putWebhook(ctx context.Context, app string, h directory.Hook) erro
 	} else {
 		h.Secrets = [][]byte{secret}
 	}
-	if _, err := cli.CallOp(ctx, a.App, admin.PutHook, admin.PutHookArgs{ID: rand.Text(), App: app, Hook: h}); err != nil {
+	hooks, err := cli.CallOp(ctx, a.App, admin.PutHook, admin.PutHookArgs{ID: rand.Text(), App: app, Hook: h})
+	if err != nil {
 		return err
+	}
+	for _, info := range hooks {
+		if info.Warning != "" {
+			a.Warn(cli.Printable(info.Warning))
+		}
 	}
 	return a.showSecret(secret)
 }

@@ -22,6 +22,9 @@ check.
 A problem indicates a bug in Starling, so please report it. Restarting the node often
 clears the problem, unless the bad state is on disk.
 
+A warning names a webhook that the node cannot call, for example because of its
+hook_networks setting. Warnings do not change the exit status.
+
 To validate a configuration file, use "edge-node config check".`,
 		Example: "  edge-node check\n  edge-node check --json",
 		Args:    cli.NoArgs,
@@ -54,8 +57,11 @@ func (a *app) showChecks(answer []byte, nodes []admin.CheckInfo) error {
 			rows = append(rows, []any{n.Node, "not supported by this node's release"})
 		case !n.Answers:
 			rows = append(rows, []any{n.Node, "not responding"})
-		case len(n.Problems) == 0:
+		case len(n.Problems)+len(n.Warnings) == 0:
 			rows = append(rows, []any{n.Node, "ok"})
+		}
+		for _, warning := range n.Warnings {
+			rows = append(rows, []any{n.Node, "warning: " + cli.Printable(warning)})
 		}
 		for _, problem := range n.Problems {
 			rows = append(rows, []any{n.Node, cli.Printable(problem)})

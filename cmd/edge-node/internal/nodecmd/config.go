@@ -107,8 +107,8 @@ func (a *app) showConfig(l *loaded) error {
 		switch s.Key {
 		case "apps":
 			v.Value = withoutSecrets(l.Config.Apps)
-		case "proxy":
-			if u, err := url.Parse(l.Config.Proxy); err == nil {
+		case "proxy", "hook_proxy":
+			if u, err := url.Parse(l.values.String(s.Key)); err == nil {
 				v.Value = u.Redacted()
 			}
 		case "peers":

@@ -220,7 +220,7 @@ func WriteConfig(cfg starling.Config) ([]byte, error) {
 	if err := k.Load(structs.Provider(cfg, "koanf"), nil); err != nil {
 		return nil, err
 	}
-	for key, unset := range map[string]bool{"zone": cfg.Zone == "", "traces": cfg.Traces == "", "advertise_clients": len(cfg.AdvertiseClients) == 0, "metrics_networks": len(cfg.MetricsNetworks) == 0, "max_feature_level": cfg.MaxFeatureLevel == 0} {
+	for key, unset := range map[string]bool{"zone": cfg.Zone == "", "hook_proxy": cfg.HookProxy == "", "traces": cfg.Traces == "", "advertise_clients": len(cfg.AdvertiseClients) == 0, "metrics_networks": len(cfg.MetricsNetworks) == 0, "max_feature_level": cfg.MaxFeatureLevel == 0} {
 		if unset {
 			k.Delete(key) // 0.1.0 rejects the key, and a node may roll back
 		}
