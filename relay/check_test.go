@@ -37,7 +37,7 @@ func TestChecksBite(t *testing.T) {
 				return func() { w.hub.apps.release("x") }
 			},
 			"the event caches use": func() func() { w.hub.bytes.Add(1); return func() { w.hub.bytes.Add(-1) } },
-			"the event cache has": func() func() {
+			"does not match its counters": func() func() {
 				topic.account(5)
 				return func() { topic.account(-5) }
 			},
