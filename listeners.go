@@ -36,7 +36,7 @@ func (a *assembly) buildListeners() error {
 		PerAddress: cfg.ConnectionsPerAddress, GuestsPerAddress: cfg.GuestsPerAddress, PerSecondFrom: cfg.ConnectRatePerAddress,
 		Key: a.tenants.Key, KeyOf: a.tenants.KeyOf, IssuerByClaims: a.tenants.IssuerByClaims,
 		Guests: a.tenants.Guests, Takes: a.tenants.Takes, Expelled: a.tenants.Expelled,
-		Serve: a.serveClient, Closed: a.drain.Closed, Quota: a.usage.AdmitConnection,
+		LongIssuerTokens: a.tenants.LongIssuerTokens, Serve: a.serveClient, Closed: a.drain.Closed, Quota: a.usage.AdmitConnection,
 		HTTP: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { a.http.ServeHTTP(w, r) }),
 	})
 	shortLived := &identity.ShortLived{Secret: a.secret, Now: a.env.Now}

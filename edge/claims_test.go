@@ -58,7 +58,7 @@ func TestLongLivedIssuerTokens(t *testing.T) {
 	d.cfg.Expelled = func(string, string) time.Time { return start.Add(time.Minute) }
 	for name, c := range map[string]struct{ token, code string }{
 		"issued before":            {token, wire.CodeTokenExpired},
-		"long-lived without iat":   {sign(t, "ES256", "ES256", all["ES256"], jwt.MapClaims{"exp": end.Unix()}), wire.CodeTokenExpired},
+		"long-lived without iat":   {sign(t, "ES256", "ES256", all["ES256"], jwt.MapClaims{"exp": end.Unix()}), wire.CodeUnauthenticated},
 		"issued afterwards":        {sign(t, "ES256", "ES256", all["ES256"], jwt.MapClaims{"iat": now.Unix(), "exp": end.Unix()}), ""},
 		"an app token without iat": {sign(t, "HS256", key.ID, key.Secret, jwt.MapClaims{"app": "demo", "exp": now.Unix() + 60}), ""},
 		"a long-lived app token":   {sign(t, "HS256", key.ID, key.Secret, jwt.MapClaims{"app": "demo", "exp": end.Unix()}), wire.CodeUnauthenticated},

@@ -78,6 +78,8 @@ type Config struct {
 	// TokenLife is the longest life of an app's token, and of a session that is not
 	// refreshed (default wire.TokenLife).
 	TokenLife time.Duration
+	// LongIssuerTokens reports whether an issuer's token may live up to IssuerTokenLife; nil = it may.
+	LongIssuerTokens func() bool
 	// Now tells the time by which tokens end; nil = time.Now.
 	Now func() time.Time
 	Log *slog.Logger

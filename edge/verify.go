@@ -48,7 +48,8 @@ func (d *Door) verify(token string) (*caller, error) {
 	}
 	c, key, err := d.prove(token)
 	life := d.cfg.TokenLife
-	if c.Issuer != "" {
+	// Without iat, a revocation cannot tell an old token from a new one.
+	if c.Issuer != "" && c.IssuedAt != nil && (d.cfg.LongIssuerTokens == nil || d.cfg.LongIssuerTokens()) {
 		life = max(life, IssuerTokenLife)
 	}
 	switch {

@@ -53,9 +53,21 @@ func (r Record) as(u Upload) Record {
 // withUploads returns the record with a list of uploads, which must not be empty.
 func (f *Files) withUploads(r Record, uploads []Upload) Record {
 	if r.Version == recordVersion || f.tracksUploads() {
-		r.Version, r.Uploads = recordVersion, uploads[max(0, len(uploads)-maxUploads):]
+		r.Version, r.Uploads = recordVersion, trimUploads(uploads)
 	}
 	return r.as(uploads[len(uploads)-1])
+}
+
+// trimUploads drops uploads beyond maxUploads. The newest uploader's own go first, so that
+// one user cannot push out the name that another user gave the file.
+func trimUploads(uploads []Upload) []Upload {
+	uploads = slices.Clone(uploads)
+	for len(uploads) > maxUploads {
+		last := len(uploads) - 1
+		own := slices.IndexFunc(uploads[:last], func(u Upload) bool { return u.User == uploads[last].User })
+		uploads = slices.Delete(uploads, max(own, 0), max(own, 0)+1)
+	}
+	return uploads
 }
 
 func (f *Files) tracksUploads() bool { return f.cfg.TrackUploads != nil && f.cfg.TrackUploads() }

@@ -10,7 +10,11 @@ import (
 var (
 	// identifier matches hashes and UUIDs, which contain any short word by chance.
 	identifier = regexp.MustCompile(`^(?:[[:xdigit:]]{24,}|[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12})$`)
-	mediaType  = regexp.MustCompile(`^(?:application|audio|font|image|message|model|text|video)/[\w.+-]+(?:; ?[\w-]+=[\w.,"-]+)*$`)
+	// fieldName matches the keys that programs use. Any other key can carry prose.
+	fieldName = regexp.MustCompile(`^"[\w-]{1,32}"$`)
+	// typeField matches the keys whose values are media types.
+	typeField = regexp.MustCompile(`(?i)mime|type`)
+	mediaType = regexp.MustCompile(`^(?:application|audio|font|image|message|model|text|video)/[\w.+-]+(?:; ?[\w-]+=[\w.,"-]+)*$`)
 )
 
 // MapText calls fn for each part of a message that people read, and returns the
@@ -18,7 +22,7 @@ var (
 //
 // Content is structured if it is a JSON object or array and the message has a
 // type other than text. People read its string values, except for identifiers
-// and media types. They do not read its keys and numbers.
+// and media types. They do not read its field names and numbers.
 func MapText(messageType, content string, fn func(text string) (string, error)) (string, error) {
 	switch {
 	case !strings.Contains(content, " ") && identifier.MatchString(content):
@@ -27,6 +31,7 @@ func MapText(messageType, content string, fn func(text string) (string, error)) 
 		return fn(content)
 	}
 	var out strings.Builder
+	key := ""
 	for {
 		start := strings.IndexByte(content, '"')
 		if start < 0 {
@@ -39,9 +44,13 @@ func MapText(messageType, content string, fn func(text string) (string, error)) 
 			}
 		}
 		literal, rest := content[start:end+1], content[end+1:]
-		if isKey := strings.HasPrefix(strings.TrimSpace(rest), ":"); !isKey {
+		isKey := strings.HasPrefix(strings.TrimSpace(rest), ":")
+		if isKey {
+			key = literal
+		}
+		if !isKey || !fieldName.MatchString(literal) {
 			var err error
-			if literal, err = mapString(literal, fn); err != nil {
+			if literal, err = mapString(literal, !isKey && typeField.MatchString(key), fn); err != nil {
 				return "", err
 			}
 		}
@@ -76,12 +85,12 @@ func isFile(content string) bool {
 }
 
 // mapString applies fn to a JSON string. It keeps the literal unless fn changes the text.
-func mapString(literal string, fn func(string) (string, error)) (string, error) {
+func mapString(literal string, mayBeType bool, fn func(string) (string, error)) (string, error) {
 	var text string
 	if err := json.Unmarshal([]byte(literal), &text); err != nil {
 		return "", err
 	}
-	if identifier.MatchString(text) || mediaType.MatchString(text) {
+	if identifier.MatchString(text) || mayBeType && mediaType.MatchString(text) {
 		return literal, nil
 	}
 	mapped, err := fn(text)

@@ -40,3 +40,16 @@ func TestMapTextReturnsTheError(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestStructuredContentHidesNoProse(t *testing.T) {
+	for content, want := range map[string]string{
+		`{"see spam.example":0}`:        "see spam.example",
+		`{"note":"text/spam.example"}`:  "text/spam.example",
+		`{"mime":"text/plain","a":"b"}`: "b",
+	} {
+		read := ""
+		if _, err := MapText("card", content, func(text string) (string, error) { read += text; return text, nil }); err != nil || read != want {
+			t.Errorf("%s: the filter reads %q, %v; want %q", content, read, err, want)
+		}
+	}
+}

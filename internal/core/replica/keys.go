@@ -92,7 +92,7 @@ func (k *Keys) Load(ctx context.Context) (err error) {
 
 // Run reloads the keys periodically until ctx ends.
 func (k *Keys) Run(ctx context.Context) error {
-	if k.Ring() == nil {
+	if k.cfg.File == "" && k.cfg.Command == "" {
 		return nil // no source is configured
 	}
 	if len(k.Ring().Apps()) == 0 {

@@ -38,7 +38,7 @@ func (s *Service) eraseFiles(ctx context.Context, p relay.Peer, a admin.EraseFil
 			step, failed := query.Call(ctx, s.cfg.Registry, node, peerop.EraseFiles, a)
 			mu.Lock()
 			defer mu.Unlock()
-			if info.More = info.More || step.More; wire.Code(failed) == wire.CodeInternal {
+			if info.More = info.More || step.More; failed != nil && wire.Code(err) != wire.CodeInternal { // a final error wins
 				err = failed
 			}
 		})

@@ -37,7 +37,13 @@ const (
 func (s *Service) intercept(c room.Command, generation uint64, next router.SendFunc, done router.Done) {
 	var link hook.Ask
 	if p, ok := c.Caller.(*relay.Peer); ok && c.ID.Room != room.InboxID(c.User) {
-		if refs := references(c.Type, c.Content); len(refs) > 0 {
+		refs := references(c.Type, c.Content)
+		if p.Reader() == "" && c.User == p.User {
+			// A backend reads every room, and may be quoting a user's text. Only a file
+			// message shows that it means to share the file.
+			refs = slices.DeleteFunc(refs, func(r reference) bool { return !describes(c.Type, c.Content, r.ID) })
+		}
+		if len(refs) > 0 {
 			link = func(c room.Command) (room.Command, error) { return c, s.linkAll(*p, c, refs) }
 		}
 	}
@@ -98,7 +104,10 @@ func (s *Service) link(ctx context.Context, p relay.Peer, c room.Command, ref re
 func (s *Service) findSource(ctx context.Context, p relay.Peer, file string) (_ peerop.FileRoom, transient error) {
 	var rooms []peerop.FileRoom
 	if args := (peerop.LocateFileArgs{App: p.App, FileID: file}); s.owner == "" {
-		rooms, transient = s.fileRooms(ctx, p, args)
+		var err error
+		if rooms, err = s.fileRooms(ctx, p, args); err != nil { // a bucket outage must not stop messages
+			s.cfg.Log.Warn("cannot look up a forwarded file; the message is sent without access to it", "app", p.App, "err", err)
+		}
 	} else {
 		rooms = query.Gather(ctx, s.cfg.Registry, peerop.FileRooms, args)
 	}

@@ -54,6 +54,12 @@ func referenceTo(id, messageType, content string) (ref reference) {
 	return ref
 }
 
+// describes reports whether a message is a file message for the file.
+func describes(messageType, content, id string) bool {
+	var ref reference
+	return messageType == fileMessage && json.Unmarshal([]byte(content), &ref) == nil && ref.ID == id
+}
+
 // findReference searches a room for a message that refers to a file. It is files.Config.Find.
 func (s *Service) findReference(ctx context.Context, r files.Record) (files.Found, error) {
 	return s.search(ctx, r, files.Upload{User: r.User, After: r.After}, func(string, string) bool { return true })

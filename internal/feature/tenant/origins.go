@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"golang.org/x/net/idna"
+	"golang.org/x/net/publicsuffix"
 
 	"github.com/starling-im/starling/wire"
 )
@@ -67,6 +68,9 @@ func normalizeOrigin(entry string) (string, error) {
 	host, isIP, ok := normalizeHost(host, web)
 	if !ok || isIP && wildcard != "" {
 		return "", errors.New("the host must be a domain name, or an IP address without a wildcard")
+	}
+	if suffix, icann := publicsuffix.PublicSuffix(host); wildcard != "" && icann && suffix == host {
+		return "", errors.New("a wildcard must not cover a whole top-level domain or public suffix")
 	}
 	origin := scheme + "://" + wildcard + host
 	if port == "" {

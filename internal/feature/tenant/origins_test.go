@@ -37,6 +37,7 @@ func TestOriginsMatchWhatBrowsersSend(t *testing.T) {
 func TestOriginsThatCannotMatchAreRefused(t *testing.T) {
 	for want, entries := range map[string][]string{
 		"empty list":     {"*"},
+		"public suffix":  {"https://*.com", "https://*.co.uk"},
 		"origin null":    {"null", "file://", "file:///index.html"},
 		"scheme://host":  {"example.org", "*.example.org", "localhost:3000", " ", ",", "https://a.test,"},
 		"scheme of the":  {"wss://a.test", "htps://a.test"},

@@ -84,7 +84,7 @@ func (s *Service) disconnect(ctx context.Context, p relay.Peer, a admin.Connecti
 	}
 	now := s.cfg.Cluster.Now()
 	life := s.cfg.TokenLife
-	if app, _ := s.cfg.Cluster.State().App(p.App); len(app.Issuers) > 0 {
+	if app, _ := s.cfg.Cluster.State().App(p.App); len(app.Issuers) > 0 && s.LongIssuerTokens() {
 		life = max(life, edge.IssuerTokenLife)
 	}
 	until := now.Add(life + 2*wire.ClockSkew)
@@ -142,3 +142,7 @@ func (s *Service) retryRevocations(ctx context.Context) {
 		}
 	}
 }
+
+// LongIssuerTokens is edge.Config.LongIssuerTokens. Older releases keep a revocation only for
+// as long as an app's token lives.
+func (s *Service) LongIssuerTokens() bool { return s.cfg.Cluster.Supports(directory.LevelConsumers) }

@@ -81,9 +81,12 @@ func FlagError(cmd *cobra.Command, err error) error {
 // one of the known names. Other unknown variables may belong to other programs.
 func MisspelledVariables(environ, known []string) (warnings []string) {
 	for _, entry := range environ {
-		name, _, _ := strings.Cut(entry, "=")
+		name, value, _ := strings.Cut(entry, "=")
 		if slices.Contains(known, name) {
 			continue
+		}
+		if _, err := strconv.ParseUint(value, 10, 64); err == nil && name == "STARLING_SEED" {
+			continue // the random seed of the tests; STARLING_SEEDS takes addresses
 		}
 		_, suffix, _ := strings.Cut(name, "_") // all known names have the same prefix
 		if similar := nearest(name, known, maxTypos(suffix)); len(similar) > 0 {
