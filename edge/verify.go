@@ -158,7 +158,7 @@ func (i Issuer) publicKey(kid, alg string) (key crypto.PublicKey, err error) {
 	case key != nil || err != nil:
 		return key, err
 	case kid == "":
-		return nil, wire.Errorf(wire.CodeUnauthenticated, "the token has no kid, and its issuer's key set does not have exactly one key for %s", alg)
+		return nil, wire.Errorf(wire.CodeUnauthenticated, "the token needs a kid header: its issuer has no key or several keys for %s", alg)
 	}
 	return nil, wire.Errorf(wire.CodeUnauthenticated, "the token's kid %.40q is not in its issuer's key set, or is not a key for %s", kid, alg)
 }

@@ -12,7 +12,7 @@ func (s *Session) reserved(name string) bool {
 }
 
 func errReserved(name string) error {
-	return wire.Errorf(wire.CodeForbidden, "the room ID %q is reserved: only the app's backend (a token with act_as) can create or delete this room", name)
+	return wire.Errorf(wire.CodeForbidden, "the room ID %q is reserved: only the app's backend can create or delete this room", name)
 }
 
 // explainNotFound adds the likely cause to a not_found for a backend that acts as a user. A room

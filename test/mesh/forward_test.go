@@ -44,8 +44,9 @@ func TestForwardedFile(t *testing.T) {
 		}
 
 		f.Name = "renamed.bin"
-		say(t, bob, f.Message("by-member"))
+		// This message names no file name, so it comes while only one room has the file.
 		say(t, bob, client.Message{Room: "nested", Content: `{"attachments":[{"file_id": "` + f.ID + `"}]}`})
+		say(t, bob, f.Message("by-member"))
 		sendAs(server, "for-member", "bob")
 		say(t, alice, client.Message{Room: dm, Kind: client.KindRecall, Detail: &client.Detail{Target: seq}})
 		for range 2 {

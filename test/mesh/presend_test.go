@@ -193,6 +193,7 @@ func TestSecretsOfHooks(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "fra")
+		w.before = func(n *nodeSetup) { n.Env.Transport = &pushes{} } // so that the hook's host is not looked up
 		w.start("fra-1")
 		ok(t, w.dial("alice", 0).Close()) // the app exists after this
 		first, second := strings.Repeat("1", 32), strings.Repeat("2", 32)

@@ -74,7 +74,7 @@ func (s *Service) addReport(ctx context.Context, p relay.Peer, a admin.AddReport
 	case a.Seq == 0:
 		return none, wire.Errorf(wire.CodeBadRequest, "invalid message seq 0: must be at least 1")
 	case a.Reason == "" || len(a.Reason) > maxReasonBytes || len(a.Note) > maxNoteBytes:
-		return none, wire.Errorf(wire.CodeBadRequest, "a report's reason must have 1 to %d bytes and its note at most %d; they have %d and %d", maxReasonBytes, maxNoteBytes, len(a.Reason), len(a.Note))
+		return none, wire.Errorf(wire.CodeBadRequest, "a report's reason must have 1 to %d bytes and its note at most %d; the reason has %d and the note has %d", maxReasonBytes, maxNoteBytes, len(a.Reason), len(a.Note))
 	}
 	e, err := s.currentMessage(ctx, room.ID{App: p.App, Room: a.Room}, a.Seq, p.Reader())
 	if err != nil {

@@ -71,7 +71,7 @@ func (s *Service) issueToken(_ context.Context, p relay.Peer, a admin.AppTokenAr
 	}
 	i := slices.IndexFunc(app.Keys, func(k directory.Key) bool { return grant.Lacking(k.Scopes) == 0 })
 	if i < 0 {
-		return admin.AppTokenInfo{}, wire.Errorf(wire.CodeConflict, "app %q has no key with all scopes to sign the token: create one", a.App)
+		return admin.AppTokenInfo{}, wire.Errorf(wire.CodeConflict, "cannot sign the token: app %q needs a key that has all scopes; create one", a.App)
 	}
 	key := edge.Key{ID: app.Keys[i].ID, App: a.App, Secret: app.Keys[i].Secret}
 	expires := s.cfg.Cluster.Now().Add(wire.TokenLife)

@@ -28,10 +28,11 @@ func (v *verdict) apply(before, after room.Command, err error) (room.Command, er
 	return after, err
 }
 
-// report returns a Done that reports the rejection if the room has no earlier ack.
+// report returns a Done that reports the rejection if the room has no earlier ack, or cannot be
+// asked now: a site that is cut off must still reject at once.
 func (v *verdict) report(done router.Done) router.Done {
 	return func(ack *wire.Ack, err error) {
-		if v.rejection != nil && err != nil && !wire.AsError(err).Retryable {
+		if v.rejection != nil && err != nil {
 			err = v.rejection
 		}
 		done(ack, err)

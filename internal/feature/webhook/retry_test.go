@@ -23,7 +23,8 @@ func TestVerdictOfRejectedCommand(t *testing.T) {
 		want    string
 	}{
 		{wire.Errorf(wire.CodeNotFound, "no earlier command"), wire.CodeRejected},
-		{wire.Errorf(wire.CodeUnavailable, "no leader").After(1), wire.CodeUnavailable},
+		{wire.Errorf(wire.CodeUnavailable, "no leader").After(1), wire.CodeRejected},
+		{nil, ""},
 	} {
 		v.report(func(_ *wire.Ack, err error) {
 			if wire.Code(err) != c.want {

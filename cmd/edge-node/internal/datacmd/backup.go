@@ -157,8 +157,8 @@ func (a *app) backupListCommand() *cobra.Command {
 		Long: `List the backups in an archive, oldest first.
 
 SIZE is the space that a backup uses in the archive. ADDED is the new part of that
-space. SINCE is the oldest backup whose data it reuses. The archive still contains the
-messages of users who were erased after the SINCE backup.`,
+space. SINCE is the oldest backup whose data it reuses. If a user was erased after the backup in the SINCE column, their messages
+are still in the archive.`,
 		Example: "  edge-node backup list --from backups\n  edge-node backup list --from s3://bucket/starling --json",
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -116,7 +116,7 @@ func (a *app) traceCommand() *cobra.Command {
 func (o *traceOptions) check(changed func(flag string) bool) error {
 	for _, flag := range []string{"app", "as", "from", "region", "create", "within"} {
 		if changed("id") && changed(flag) {
-			return cli.Usagef("cannot use --id with --%s: --id does not send a message", flag)
+			return cli.Usagef("cannot use --id with --%s: that flag is for a new message, and --id traces an existing one", flag)
 		}
 	}
 	switch id, err := hex.DecodeString(o.id); {

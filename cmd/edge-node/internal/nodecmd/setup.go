@@ -55,7 +55,7 @@ only after somebody creates it. The app's key is written to app.env in the data 
 
 The web certificate comes from one of three sources:
 
-  (default)      A new local CA that can sign only for the domain. Install the CA on
+  (default)      A new local CA, limited to this domain. Install the CA on
                  each device; setup prints how.
   --acme         Let's Encrypt, renewed automatically. TCP port 443 of the domain must
                  reach this node from the internet. You accept the CA's terms of service.
