@@ -68,7 +68,7 @@ func (x machines) run(t *testing.T, data string) *devMesh {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.ReadyInfo = devcmd.ReadyLine(c, path, &devcmd.Processes{family})
+	m.ReadyInfo = devcmd.ReadyLine(c, path, &devcmd.Processes{Family: family})
 	return m
 }
 
