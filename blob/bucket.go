@@ -50,7 +50,9 @@ func (b *bucket) Put(ctx context.Context, name string, data []byte) error {
 // put stores an object, and returns its version ID if the bucket is versioned.
 func (b *bucket) put(ctx context.Context, name string, data []byte) (version string, err error) {
 	// prefixTransport cannot sign a body in chunks again, so a checksum protects the body.
-	options := minio.PutObjectOptions{ContentType: "application/octet-stream", DisableContentSha256: b.belowPath, SendContentMd5: b.belowPath}
+	// An empty body in chunks would lack Content-Length, which S3 requires.
+	unchunked := b.belowPath || len(data) == 0
+	options := minio.PutObjectOptions{ContentType: "application/octet-stream", DisableContentSha256: unchunked, SendContentMd5: unchunked}
 	info, err := b.client.PutObject(ctx, b.name, b.key(name), bytes.NewReader(data), int64(len(data)), options)
 	return info.VersionID, b.explain(err)
 }

@@ -126,3 +126,11 @@ func TestDeleteWithoutAccessToVersions(t *testing.T) {
 		}
 	}
 }
+
+func TestPutEmptyObject(t *testing.T) {
+	s := newBucket(t)
+	ok(t, s.Put(t.Context(), "index/entry", nil))
+	if data, err := s.Get(t.Context(), "index/entry"); err != nil || len(data) > 0 {
+		t.Errorf("got %q, %v", data, err)
+	}
+}

@@ -52,7 +52,7 @@ func TestBackup(t *testing.T) {
 	taken := rooms[0].Room
 	output(t, home, "I was here first\n", "chat", taken, "--as", "mallory")
 	out, said, err := tried(t, home, "backup", "restore", "--from", archive, "--key", key)
-	if err == nil || !strings.Contains(out, "not restored: room "+taken+" of app demo: it is there") || !strings.Contains(said, "1 room is not restored") {
+	if err == nil || !strings.Contains(out, "not restored: room "+taken+" of app demo: the room already exists") || !strings.Contains(said, "1 room is not restored") {
 		t.Errorf("restore says %q and %q, %v", out, said, err)
 	}
 	for _, r := range rooms[1:] {
