@@ -89,7 +89,7 @@ func (c *Caller) UseProxy(proxy *url.URL) {
 func (r *addressRules) proxied(guard *ssrf.Guardian, proxy *url.URL) *http.Transport {
 	t := newTransport(guard)
 	t.DialContext = func(ctx context.Context, _, addr string) (conn net.Conn, err error) {
-		ctx, cancel := context.WithTimeout(ctx, CallWithin) // a dial can outlive its request
+		ctx, cancel := context.WithTimeout(ctx, DeliverWithin) // a dial can outlive its request
 		defer cancel()
 		host, port, err := net.SplitHostPort(addr)
 		if err != nil {

@@ -136,7 +136,7 @@ func (c *Caller) call(ctx context.Context, h directory.Hook, id string, body []b
 
 // Test calls a hook with an event that says nothing, as it is called otherwise.
 func (c *Caller) Test(ctx context.Context, h directory.Hook, app string) error {
-	ctx, cancel := context.WithTimeout(ctx, testTimeout)
+	ctx, cancel := context.WithTimeout(ctx, CallWithin)
 	defer cancel()
 	now := c.now()
 	id := "test-" + strconv.FormatInt(now.UnixMilli(), 10)

@@ -178,7 +178,7 @@ func (c *Courier) send(ctx context.Context, e *endpoint, l *ledger, next task, e
 			return b
 		})
 		if body != nil {
-			call, cancel := context.WithTimeout(ctx, CallWithin)
+			call, cancel := context.WithTimeout(ctx, DeliverWithin)
 			_, err := c.caller.Call(call, l.ID.App, next.hook, id, body)
 			cancel()
 			switch tooLarge := statusOf(err).code == http.StatusRequestEntityTooLarge; {

@@ -9,10 +9,9 @@ const (
 	// RoomsWaiting bounds the rooms that wait in memory for one endpoint; the others are found
 	// again in the store.
 	RoomsWaiting = 4096
-	// CallWithin bounds one request to a webhook.
-	CallWithin = 15 * time.Second
-	// testTimeout limits a test request, whose result must reach the caller in time.
-	testTimeout = 10 * time.Second
+	// CallWithin bounds a test request to a webhook, and DeliverWithin one that delivers events.
+	CallWithin    = 10 * time.Second
+	DeliverWithin = 15 * time.Second
 	// MaxRetryAfter limits the pause that a Retry-After header can ask for. ThrottlePause
 	// follows a 429 without that header.
 	MaxRetryAfter = 24 * time.Hour
