@@ -118,6 +118,9 @@ func kicked(l *life, words []string) func() {
 
 func (l *life) out(words []string, how func(*person) (string, client.Message)) func() {
 	p, at := l.member(words)
+	if l.isGone(at) { // a join that was acknowledged after the deletion began still counts as membership
+		return nil
+	}
 	p.mu.Lock()
 	in := p.isIn(at)
 	if in {
