@@ -86,10 +86,10 @@ func (p *person) enter(at place) {
 // turn records that the user joined or left a group.
 func (p *person) turn(at place, x oracle.Send, in bool) {
 	p.l.rec.Add(oracle.Member{App: at.app, Room: at.room, User: p.name, In: in, Seq: x.Seq, Call: x.Call, Return: x.Return})
-	if in {
-		p.mu.Lock()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if in && !p.l.isGone(at) { // the group's deletion may have begun while the join was in flight
 		p.turns[at]++
-		p.mu.Unlock()
 	}
 }
 
@@ -118,9 +118,6 @@ func kicked(l *life, words []string) func() {
 
 func (l *life) out(words []string, how func(*person) (string, client.Message)) func() {
 	p, at := l.member(words)
-	if l.isGone(at) { // a join that was acknowledged after the deletion began still counts as membership
-		return nil
-	}
 	p.mu.Lock()
 	in := p.isIn(at)
 	if in {
