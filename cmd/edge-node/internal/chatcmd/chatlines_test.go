@@ -11,8 +11,8 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
-// After /quit what was sent is waited for, but not for ever; the end of input waits
-// as long as it takes.
+// After /quit, the chat waits a limited time for outstanding sends. At the end of the input,
+// it waits without a limit.
 func TestQuitWaitsForAcks(t *testing.T) {
 	for _, tt := range []struct {
 		quit  bool
@@ -73,7 +73,7 @@ func TestChatSaysOnceThatItWaits(t *testing.T) {
 	})
 }
 
-// Who says more than a node takes is told once; that it takes a moment now and then is no news.
+// A rate-limited user gets one notice. A short delay causes none.
 func TestChatSaysOnceThatItIsSlowedDown(t *testing.T) {
 	var out bytes.Buffer
 	l := &lineChat{app: &app{&cli.App{Stderr: &out}}, late: time.NewTimer(time.Hour)}

@@ -13,8 +13,8 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
-// With --live what is typed is said live and stays in the input if that fails; commands are
-// sent. What others say is shown among the messages.
+// With --live, typed text is sent as an ephemeral message, and stays in the input if that fails.
+// Commands are sent normally. Ephemeral messages of other users appear among the messages.
 func TestLiveOnTheScreen(t *testing.T) {
 	s, typed := newTestScreen()
 	var said []string
@@ -74,7 +74,7 @@ func TestLiveLinesArePrinted(t *testing.T) {
 	}
 }
 
-// Who does not take what is said live holds up nobody, and learns how much it was.
+// A slow reader of ephemeral messages blocks nobody, and learns how many were dropped.
 func TestOverhear(t *testing.T) {
 	heard := make(chan client.Live, 1)
 	hear := forwardLive(heard)

@@ -14,7 +14,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// newTestScreen is a screen of 80 columns and what is typed on it.
+// newTestScreen returns a screen of 80 columns and its input.
 func newTestScreen() (*screen, chan client.Message) {
 	typed := make(chan client.Message, chatUnsent)
 	s := newScreen(func() (string, string) { return "fra-1", "fra" }, "alice", "lobby", typed)
@@ -94,7 +94,7 @@ func TestCommandsOfTheScreen(t *testing.T) {
 	}
 }
 
-// /quit waits for what is on its way, not for what cannot be sent, and only once.
+// /quit waits for messages in flight, but not for those that cannot be sent. A second /quit does not wait.
 func TestScreenLeavesAfterAcks(t *testing.T) {
 	enter := func(s *screen, line string) tea.Cmd {
 		s.input.SetValue(line)
@@ -126,11 +126,11 @@ func TestScreenLeavesAfterAcks(t *testing.T) {
 	enter(s, "one")
 	enter(s, "/quit")
 	if _, cmd := s.Update(tea.KeyPressMsg{Code: 'd', Mod: tea.ModCtrl}); !quits(cmd) {
-		t.Error("who asks again still waits")
+		t.Error("a second /quit still waits")
 	}
 }
 
-// What the node keeps is marked, of others too, and nobody waits for it.
+// Messages that the node has queued are marked, also other users', and the chat does not wait for them.
 func TestScreenShowsWhatIsKept(t *testing.T) {
 	s, typed := newTestScreen()
 	s.input.SetValue("one")
@@ -181,7 +181,7 @@ func TestTranscript(t *testing.T) {
 	shows("a text of more than one row", "one", "bob")
 }
 
-// The status line has it; before there is one it is told on standard error.
+// The status line shows why the chat waits. Until that line exists, standard error does.
 func TestWaitsOnTheScreen(t *testing.T) {
 	var early []string
 	state := &linkState{early: func(why string) { early = append(early, why) }}
@@ -200,7 +200,7 @@ func TestWaitsOnTheScreen(t *testing.T) {
 	}
 }
 
-// noSession is what the client logs when two nodes have no place, or are away.
+// noSession is the client's log record for two nodes that are full or unreachable.
 func noSession(log *slog.Logger, full bool) {
 	err := errors.New("a:1 is away")
 	if full {

@@ -42,7 +42,7 @@ func TestWhoIsTyping(t *testing.T) {
 		press(s, key)
 	}
 	if types != 2 {
-		t.Error("a command is told to others")
+		t.Error("typing a command is signaled to other users")
 	}
 	heard := make(chan client.Signals, 1)
 	hear := newest(heard)

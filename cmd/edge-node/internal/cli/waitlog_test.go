@@ -10,7 +10,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// noSession is what the client logs when two nodes have no place, or are away.
+// noSession is the client's log record for two nodes that are full or unreachable.
 func noSession(log *slog.Logger, full bool) {
 	err := errors.New("a:1 is away")
 	if full {
@@ -20,7 +20,7 @@ func noSession(log *slog.Logger, full bool) {
 	log.Info("cannot open a session", "err", err, "full", full)
 }
 
-// Why there is no place is told once; what else there is to log goes by its level.
+// The reason for a refused connection is reported once. Other records follow the log level.
 func TestWaitsAreTold(t *testing.T) {
 	var out bytes.Buffer
 	a := &App{Stderr: &out, LogLevel: "warn"}

@@ -49,11 +49,11 @@ func servePages(c *home.Context, lan bool, firstPort int) (*devPages, error) {
 	mux := http.NewServeMux()
 	mux.Handle("/", web.Handler())
 	mux.HandleFunc(ServersPath, func(w http.ResponseWriter, r *http.Request) {
-		doors := make([]Endpoint, len(p.ports))
+		endpoints := make([]Endpoint, len(p.ports))
 		for i, addr := range p.addrs((&url.URL{Host: r.Host}).Hostname()) {
-			doors[i] = Endpoint{"http://" + addr, "https://" + c.Nodes[i].Addr}
+			endpoints[i] = Endpoint{"http://" + addr, "https://" + c.Nodes[i].Addr}
 		}
-		_ = json.NewEncoder(w).Encode(doors)
+		_ = json.NewEncoder(w).Encode(endpoints)
 	})
 	listeners, err := listenPages(len(c.Nodes), lan, firstPort)
 	if err != nil {

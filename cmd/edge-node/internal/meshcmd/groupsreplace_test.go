@@ -12,8 +12,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// What is told of a replacement goes on and never back, and its end before it is
-// done says what the mesh does.
+// A replacement's reported progress never goes back. If the command ends early, its error says
+// what the cluster does next.
 func TestReplacementIsTold(t *testing.T) {
 	var said bytes.Buffer
 	r := &replacement{app: &app{&cli.App{Stderr: &said}}, group: "3", old: "b", new: "d"}
@@ -61,7 +61,7 @@ func TestReplacementIsTold(t *testing.T) {
 		t.Errorf("late: %s", got)
 	}
 	r.leader = ""
-	if got := r.unfinishedError(context.Canceled, wire.Errorf(wire.CodeUnavailable, "who leads?")).Error(); got != "interrupted; last error: unavailable: who leads?; "+
+	if got := r.unfinishedError(context.Canceled, wire.Errorf(wire.CodeUnavailable, "no leader")).Error(); got != "interrupted; last error: unavailable: no leader; "+
 		`the cluster may not have received the request; check with "edge-node groups explain 3"` {
 		t.Errorf("interrupted: %s", got)
 	}

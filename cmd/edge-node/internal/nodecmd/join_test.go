@@ -4,7 +4,7 @@ import (
 	"testing"
 )
 
-// A machine joins where it is told to: by the flag, else by the variable, else by the token.
+// The join address comes from the flag, else from the environment, else from the token.
 func TestWhereToJoin(t *testing.T) {
 	for _, c := range []struct{ flag, variable, want string }{
 		{"", "", "token:1"}, {"", "variable:1", "variable:1"}, {"flag:1", "variable:1", "flag:1"},

@@ -15,7 +15,7 @@ import (
 	"github.com/starling-im/starling"
 )
 
-// manager hears what a process tells systemd.
+// manager receives a process's notifications to systemd.
 type manager struct {
 	t    *testing.T
 	conn *net.UnixConn
@@ -33,7 +33,7 @@ func newManager(t *testing.T) *manager {
 	return &manager{t, conn, path}
 }
 
-// next is what it hears next.
+// next returns the next notification.
 func (m *manager) next() string {
 	m.t.Helper()
 	b := make([]byte, 1<<10)
@@ -44,7 +44,7 @@ func (m *manager) next() string {
 	return string(b[:n])
 }
 
-// hears waits for something, and returns what came before.
+// hears waits for a notification, and returns the earlier ones.
 func (m *manager) hears(want string) (before []string) {
 	m.t.Helper()
 	for {
@@ -56,7 +56,7 @@ func (m *manager) hears(want string) (before []string) {
 	}
 }
 
-// illness is of a node that is no longer consistent after a while, which no real one is.
+// illness fakes a node whose consistency check starts to fail after a while.
 type illness struct {
 	checks int
 	end    context.CancelFunc
@@ -75,7 +75,7 @@ func (i *illness) Check() error {
 	return nil
 }
 
-// TestNoSignOfLife looks at what the watchdog hears of a node that is ill.
+// TestNoSignOfLife checks the watchdog notifications of an unhealthy node.
 func TestNoSignOfLife(t *testing.T) {
 	systemd := newManager(t)
 	t.Setenv("NOTIFY_SOCKET", systemd.path)
