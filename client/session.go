@@ -135,7 +135,7 @@ var longAgo = time.Unix(1, 0)
 // blocks. done, which may be nil, is called once with the answer, or with the
 // *wire.Error that came instead, and after an Ack of the level accepted once more, with
 // the end; never before Call returns from within it, so the caller may hold a lock that
-// done takes. If too much waits to be written
+// done takes. For ReadStream it is called with each Delta. If too much waits to be written
 // the error is wire.CodeOverloaded, and nothing was sent.
 func (s *Session) Call(f *wire.Frame, done func(*wire.Frame, error)) uint64 {
 	err := s.call(f, done)
@@ -336,7 +336,7 @@ func (s *Session) handle(f *wire.Frame) error {
 	case done != nil && e != nil:
 		done(nil, e)
 	case done != nil:
-		if f.GetAck().GetLevel() == wire.AckLevel_ACK_LEVEL_ACCEPTED {
+		if f.GetAck().GetLevel() == wire.AckLevel_ACK_LEVEL_ACCEPTED || f.GetDelta() != nil && !f.GetDelta().Last {
 			s.await(f.Id, done)
 		}
 		done(f, nil)

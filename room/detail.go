@@ -30,6 +30,8 @@ type Detail struct {
 	// Sent is when it was said in another system, Unix milliseconds: it is history from there, of
 	// which nobody is told. It is no part of what was said.
 	Sent uint64
+
+	Stream *Stream // of a streamed message, and of the edits that restart or end it
 }
 
 // The bounds of a Detail.

@@ -233,6 +233,66 @@ func (Role) EnumDescriptor() ([]byte, []int) {
 	return file_im_proto_rawDescGZIP(), []int{1}
 }
 
+// StreamState says whether a streamed message is still being written, and why
+// it ended.
+type StreamState int32
+
+const (
+	StreamState_STREAM_STATE_UNSPECIFIED StreamState = 0
+	StreamState_STREAM_STATE_OPEN        StreamState = 1
+	StreamState_STREAM_STATE_DONE        StreamState = 2
+	StreamState_STREAM_STATE_CANCELLED   StreamState = 3
+	StreamState_STREAM_STATE_FAILED      StreamState = 4
+	StreamState_STREAM_STATE_TOO_LONG    StreamState = 5
+)
+
+// Enum value maps for StreamState.
+var (
+	StreamState_name = map[int32]string{
+		0: "STREAM_STATE_UNSPECIFIED",
+		1: "STREAM_STATE_OPEN",
+		2: "STREAM_STATE_DONE",
+		3: "STREAM_STATE_CANCELLED",
+		4: "STREAM_STATE_FAILED",
+		5: "STREAM_STATE_TOO_LONG",
+	}
+	StreamState_value = map[string]int32{
+		"STREAM_STATE_UNSPECIFIED": 0,
+		"STREAM_STATE_OPEN":        1,
+		"STREAM_STATE_DONE":        2,
+		"STREAM_STATE_CANCELLED":   3,
+		"STREAM_STATE_FAILED":      4,
+		"STREAM_STATE_TOO_LONG":    5,
+	}
+)
+
+func (x StreamState) Enum() *StreamState {
+	p := new(StreamState)
+	*p = x
+	return p
+}
+
+func (x StreamState) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (StreamState) Descriptor() protoreflect.EnumDescriptor {
+	return file_im_proto_enumTypes[2].Descriptor()
+}
+
+func (StreamState) Type() protoreflect.EnumType {
+	return &file_im_proto_enumTypes[2]
+}
+
+func (x StreamState) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use StreamState.Descriptor instead.
+func (StreamState) EnumDescriptor() ([]byte, []int) {
+	return file_im_proto_rawDescGZIP(), []int{2}
+}
+
 // AckLevel is the durability of an event.
 type AckLevel int32
 
@@ -276,11 +336,11 @@ func (x AckLevel) String() string {
 }
 
 func (AckLevel) Descriptor() protoreflect.EnumDescriptor {
-	return file_im_proto_enumTypes[2].Descriptor()
+	return file_im_proto_enumTypes[3].Descriptor()
 }
 
 func (AckLevel) Type() protoreflect.EnumType {
-	return &file_im_proto_enumTypes[2]
+	return &file_im_proto_enumTypes[3]
 }
 
 func (x AckLevel) Number() protoreflect.EnumNumber {
@@ -289,7 +349,7 @@ func (x AckLevel) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use AckLevel.Descriptor instead.
 func (AckLevel) EnumDescriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{2}
+	return file_im_proto_rawDescGZIP(), []int{3}
 }
 
 // Access is the room type. It determines the room's default permissions.
@@ -350,11 +410,11 @@ func (x Access) String() string {
 }
 
 func (Access) Descriptor() protoreflect.EnumDescriptor {
-	return file_im_proto_enumTypes[3].Descriptor()
+	return file_im_proto_enumTypes[4].Descriptor()
 }
 
 func (Access) Type() protoreflect.EnumType {
-	return &file_im_proto_enumTypes[3]
+	return &file_im_proto_enumTypes[4]
 }
 
 func (x Access) Number() protoreflect.EnumNumber {
@@ -363,7 +423,7 @@ func (x Access) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Access.Descriptor instead.
 func (Access) EnumDescriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{3}
+	return file_im_proto_rawDescGZIP(), []int{4}
 }
 
 // State is a user's presence state.
@@ -403,11 +463,11 @@ func (x State) String() string {
 }
 
 func (State) Descriptor() protoreflect.EnumDescriptor {
-	return file_im_proto_enumTypes[4].Descriptor()
+	return file_im_proto_enumTypes[5].Descriptor()
 }
 
 func (State) Type() protoreflect.EnumType {
-	return &file_im_proto_enumTypes[4]
+	return &file_im_proto_enumTypes[5]
 }
 
 func (x State) Number() protoreflect.EnumNumber {
@@ -416,7 +476,7 @@ func (x State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use State.Descriptor instead.
 func (State) EnumDescriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{4}
+	return file_im_proto_rawDescGZIP(), []int{5}
 }
 
 // Frame is the unit of every command and event stream.
@@ -455,6 +515,11 @@ type Frame struct {
 	//	*Frame_Propose
 	//	*Frame_Compression
 	//	*Frame_Aggregate
+	//	*Frame_Append
+	//	*Frame_Appended
+	//	*Frame_ReadStream
+	//	*Frame_Delta
+	//	*Frame_CancelStream
 	Body          isFrame_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -765,6 +830,51 @@ func (x *Frame) GetAggregate() *Aggregate {
 	return nil
 }
 
+func (x *Frame) GetAppend() *Append {
+	if x != nil {
+		if x, ok := x.Body.(*Frame_Append); ok {
+			return x.Append
+		}
+	}
+	return nil
+}
+
+func (x *Frame) GetAppended() *Appended {
+	if x != nil {
+		if x, ok := x.Body.(*Frame_Appended); ok {
+			return x.Appended
+		}
+	}
+	return nil
+}
+
+func (x *Frame) GetReadStream() *ReadStream {
+	if x != nil {
+		if x, ok := x.Body.(*Frame_ReadStream); ok {
+			return x.ReadStream
+		}
+	}
+	return nil
+}
+
+func (x *Frame) GetDelta() *Delta {
+	if x != nil {
+		if x, ok := x.Body.(*Frame_Delta); ok {
+			return x.Delta
+		}
+	}
+	return nil
+}
+
+func (x *Frame) GetCancelStream() *CancelStream {
+	if x != nil {
+		if x, ok := x.Body.(*Frame_CancelStream); ok {
+			return x.CancelStream
+		}
+	}
+	return nil
+}
+
 type isFrame_Body interface {
 	isFrame_Body()
 }
@@ -888,6 +998,27 @@ type Frame_Aggregate struct {
 	Aggregate *Aggregate `protobuf:"bytes,32,opt,name=aggregate,proto3,oneof"`
 }
 
+type Frame_Append struct {
+	// Streamed messages.
+	Append *Append `protobuf:"bytes,33,opt,name=append,proto3,oneof"`
+}
+
+type Frame_Appended struct {
+	Appended *Appended `protobuf:"bytes,34,opt,name=appended,proto3,oneof"`
+}
+
+type Frame_ReadStream struct {
+	ReadStream *ReadStream `protobuf:"bytes,35,opt,name=read_stream,json=readStream,proto3,oneof"`
+}
+
+type Frame_Delta struct {
+	Delta *Delta `protobuf:"bytes,36,opt,name=delta,proto3,oneof"`
+}
+
+type Frame_CancelStream struct {
+	CancelStream *CancelStream `protobuf:"bytes,37,opt,name=cancel_stream,json=cancelStream,proto3,oneof"`
+}
+
 func (*Frame_Hello) isFrame_Body() {}
 
 func (*Frame_Welcome) isFrame_Body() {}
@@ -945,6 +1076,16 @@ func (*Frame_Propose) isFrame_Body() {}
 func (*Frame_Compression) isFrame_Body() {}
 
 func (*Frame_Aggregate) isFrame_Body() {}
+
+func (*Frame_Append) isFrame_Body() {}
+
+func (*Frame_Appended) isFrame_Body() {}
+
+func (*Frame_ReadStream) isFrame_Body() {}
+
+func (*Frame_Delta) isFrame_Body() {}
+
+func (*Frame_CancelStream) isFrame_Body() {}
 
 // Hello opens a session. It is the client's first frame.
 type Hello struct {
@@ -1366,7 +1507,9 @@ type Detail struct {
 	Conversation *Conversation `protobuf:"bytes,13,opt,name=conversation,proto3" json:"conversation,omitempty"`
 	// For imports: the send time in the other system. Imported events trigger no
 	// notifications. Backends only.
-	SentMs        int64 `protobuf:"varint,14,opt,name=sent_ms,json=sentMs,proto3" json:"sent_ms,omitempty"`
+	SentMs int64 `protobuf:"varint,14,opt,name=sent_ms,json=sentMs,proto3" json:"sent_ms,omitempty"`
+	// Set in a streamed message and in the edits that restart or end it.
+	Stream        *StreamInfo `protobuf:"bytes,15,opt,name=stream,proto3" json:"stream,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1499,6 +1642,116 @@ func (x *Detail) GetSentMs() int64 {
 	return 0
 }
 
+func (x *Detail) GetStream() *StreamInfo {
+	if x != nil {
+		return x.Stream
+	}
+	return nil
+}
+
+// StreamInfo is the stored state of a streamed message. A message with the
+// state open and no content starts the stream. An edit with another state ends
+// it and has the whole text. In folded history, the message has the StreamInfo
+// of its last edit.
+type StreamInfo struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	State StreamState            `protobuf:"varint,1,opt,name=state,proto3,enum=starling.v1.StreamState" json:"state,omitempty"`
+	// Counts restarts from 0. Edits and appends of another attempt fail with
+	// conflict.
+	Attempt uint32 `protobuf:"varint,2,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	// In an edit with the state open: starts the next attempt, and readers
+	// discard the text so far. Without it, such an edit only replaces data.
+	Restart bool `protobuf:"varint,3,opt,name=restart,proto3" json:"restart,omitempty"`
+	// A model's reasoning, kept apart from the answer. Only at the end.
+	Reasoning string `protobuf:"bytes,4,opt,name=reasoning,proto3" json:"reasoning,omitempty"`
+	// A JSON object with a bot's sources, tool calls and error. Backends only.
+	Data string `protobuf:"bytes,5,opt,name=data,proto3" json:"data,omitempty"`
+	// The model's token usage, as reported by the writer.
+	InputTokens   uint32 `protobuf:"varint,6,opt,name=input_tokens,json=inputTokens,proto3" json:"input_tokens,omitempty"`
+	OutputTokens  uint32 `protobuf:"varint,7,opt,name=output_tokens,json=outputTokens,proto3" json:"output_tokens,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StreamInfo) Reset() {
+	*x = StreamInfo{}
+	mi := &file_im_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StreamInfo) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StreamInfo) ProtoMessage() {}
+
+func (x *StreamInfo) ProtoReflect() protoreflect.Message {
+	mi := &file_im_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StreamInfo.ProtoReflect.Descriptor instead.
+func (*StreamInfo) Descriptor() ([]byte, []int) {
+	return file_im_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *StreamInfo) GetState() StreamState {
+	if x != nil {
+		return x.State
+	}
+	return StreamState_STREAM_STATE_UNSPECIFIED
+}
+
+func (x *StreamInfo) GetAttempt() uint32 {
+	if x != nil {
+		return x.Attempt
+	}
+	return 0
+}
+
+func (x *StreamInfo) GetRestart() bool {
+	if x != nil {
+		return x.Restart
+	}
+	return false
+}
+
+func (x *StreamInfo) GetReasoning() string {
+	if x != nil {
+		return x.Reasoning
+	}
+	return ""
+}
+
+func (x *StreamInfo) GetData() string {
+	if x != nil {
+		return x.Data
+	}
+	return ""
+}
+
+func (x *StreamInfo) GetInputTokens() uint32 {
+	if x != nil {
+		return x.InputTokens
+	}
+	return 0
+}
+
+func (x *StreamInfo) GetOutputTokens() uint32 {
+	if x != nil {
+		return x.OutputTokens
+	}
+	return 0
+}
+
 // Conversation is a user's view of a room. The latest inbox event about a room
 // holds the complete state and replaces the earlier events.
 type Conversation struct {
@@ -1551,7 +1804,7 @@ type Conversation struct {
 
 func (x *Conversation) Reset() {
 	*x = Conversation{}
-	mi := &file_im_proto_msgTypes[6]
+	mi := &file_im_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1563,7 +1816,7 @@ func (x *Conversation) String() string {
 func (*Conversation) ProtoMessage() {}
 
 func (x *Conversation) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[6]
+	mi := &file_im_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1576,7 +1829,7 @@ func (x *Conversation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conversation.ProtoReflect.Descriptor instead.
 func (*Conversation) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{6}
+	return file_im_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Conversation) GetRoom() string {
@@ -1762,7 +2015,7 @@ type Glimpse struct {
 
 func (x *Glimpse) Reset() {
 	*x = Glimpse{}
-	mi := &file_im_proto_msgTypes[7]
+	mi := &file_im_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1774,7 +2027,7 @@ func (x *Glimpse) String() string {
 func (*Glimpse) ProtoMessage() {}
 
 func (x *Glimpse) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[7]
+	mi := &file_im_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1787,7 +2040,7 @@ func (x *Glimpse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Glimpse.ProtoReflect.Descriptor instead.
 func (*Glimpse) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{7}
+	return file_im_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Glimpse) GetSeq() uint64 {
@@ -1843,7 +2096,7 @@ type Mentions struct {
 
 func (x *Mentions) Reset() {
 	*x = Mentions{}
-	mi := &file_im_proto_msgTypes[8]
+	mi := &file_im_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1855,7 +2108,7 @@ func (x *Mentions) String() string {
 func (*Mentions) ProtoMessage() {}
 
 func (x *Mentions) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[8]
+	mi := &file_im_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1868,7 +2121,7 @@ func (x *Mentions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mentions.ProtoReflect.Descriptor instead.
 func (*Mentions) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{8}
+	return file_im_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Mentions) GetUsers() []string {
@@ -1919,7 +2172,7 @@ type Publish struct {
 
 func (x *Publish) Reset() {
 	*x = Publish{}
-	mi := &file_im_proto_msgTypes[9]
+	mi := &file_im_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1931,7 +2184,7 @@ func (x *Publish) String() string {
 func (*Publish) ProtoMessage() {}
 
 func (x *Publish) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[9]
+	mi := &file_im_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1944,7 +2197,7 @@ func (x *Publish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Publish.ProtoReflect.Descriptor instead.
 func (*Publish) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{9}
+	return file_im_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Publish) GetRoom() string {
@@ -2034,7 +2287,7 @@ type Create struct {
 
 func (x *Create) Reset() {
 	*x = Create{}
-	mi := &file_im_proto_msgTypes[10]
+	mi := &file_im_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2046,7 +2299,7 @@ func (x *Create) String() string {
 func (*Create) ProtoMessage() {}
 
 func (x *Create) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[10]
+	mi := &file_im_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2059,7 +2312,7 @@ func (x *Create) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Create.ProtoReflect.Descriptor instead.
 func (*Create) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{10}
+	return file_im_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Create) GetRoom() string {
@@ -2122,7 +2375,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_im_proto_msgTypes[11]
+	mi := &file_im_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2134,7 +2387,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[11]
+	mi := &file_im_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2147,7 +2400,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{11}
+	return file_im_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Ack) GetClientMsgId() string {
@@ -2226,7 +2479,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_im_proto_msgTypes[12]
+	mi := &file_im_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2238,7 +2491,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[12]
+	mi := &file_im_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2251,7 +2504,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{12}
+	return file_im_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Event) GetSeq() uint64 {
@@ -2371,7 +2624,7 @@ type Fold struct {
 
 func (x *Fold) Reset() {
 	*x = Fold{}
-	mi := &file_im_proto_msgTypes[13]
+	mi := &file_im_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2383,7 +2636,7 @@ func (x *Fold) String() string {
 func (*Fold) ProtoMessage() {}
 
 func (x *Fold) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[13]
+	mi := &file_im_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2396,7 +2649,7 @@ func (x *Fold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fold.ProtoReflect.Descriptor instead.
 func (*Fold) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{13}
+	return file_im_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Fold) GetVersions() uint32 {
@@ -2482,7 +2735,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_im_proto_msgTypes[14]
+	mi := &file_im_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2494,7 +2747,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[14]
+	mi := &file_im_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2507,7 +2760,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{14}
+	return file_im_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Reaction) GetKey() string {
@@ -2557,7 +2810,7 @@ type Follow struct {
 
 func (x *Follow) Reset() {
 	*x = Follow{}
-	mi := &file_im_proto_msgTypes[15]
+	mi := &file_im_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2569,7 +2822,7 @@ func (x *Follow) String() string {
 func (*Follow) ProtoMessage() {}
 
 func (x *Follow) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[15]
+	mi := &file_im_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2582,7 +2835,7 @@ func (x *Follow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follow.ProtoReflect.Descriptor instead.
 func (*Follow) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{15}
+	return file_im_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Follow) GetRoom() string {
@@ -2663,7 +2916,7 @@ type Followed struct {
 
 func (x *Followed) Reset() {
 	*x = Followed{}
-	mi := &file_im_proto_msgTypes[16]
+	mi := &file_im_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2675,7 +2928,7 @@ func (x *Followed) String() string {
 func (*Followed) ProtoMessage() {}
 
 func (x *Followed) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[16]
+	mi := &file_im_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2688,7 +2941,7 @@ func (x *Followed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Followed.ProtoReflect.Descriptor instead.
 func (*Followed) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{16}
+	return file_im_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Followed) GetRecovered() bool {
@@ -2719,7 +2972,7 @@ func (x *Followed) GetNoSignals() bool {
 	return false
 }
 
-// Unfollow ends the subscription with this frame id.
+// Unfollow ends the subscription or the ReadStream with this frame id.
 type Unfollow struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Follow        uint64                 `protobuf:"varint,1,opt,name=follow,proto3" json:"follow,omitempty"`
@@ -2729,7 +2982,7 @@ type Unfollow struct {
 
 func (x *Unfollow) Reset() {
 	*x = Unfollow{}
-	mi := &file_im_proto_msgTypes[17]
+	mi := &file_im_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2741,7 +2994,7 @@ func (x *Unfollow) String() string {
 func (*Unfollow) ProtoMessage() {}
 
 func (x *Unfollow) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[17]
+	mi := &file_im_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2754,7 +3007,7 @@ func (x *Unfollow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unfollow.ProtoReflect.Descriptor instead.
 func (*Unfollow) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{17}
+	return file_im_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Unfollow) GetFollow() uint64 {
@@ -2775,7 +3028,7 @@ type Events struct {
 
 func (x *Events) Reset() {
 	*x = Events{}
-	mi := &file_im_proto_msgTypes[18]
+	mi := &file_im_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2787,7 +3040,7 @@ func (x *Events) String() string {
 func (*Events) ProtoMessage() {}
 
 func (x *Events) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[18]
+	mi := &file_im_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2800,7 +3053,7 @@ func (x *Events) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Events.ProtoReflect.Descriptor instead.
 func (*Events) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{18}
+	return file_im_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Events) GetFollow() uint64 {
@@ -2835,7 +3088,7 @@ type Pending struct {
 
 func (x *Pending) Reset() {
 	*x = Pending{}
-	mi := &file_im_proto_msgTypes[19]
+	mi := &file_im_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2847,7 +3100,7 @@ func (x *Pending) String() string {
 func (*Pending) ProtoMessage() {}
 
 func (x *Pending) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[19]
+	mi := &file_im_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2860,7 +3113,7 @@ func (x *Pending) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pending.ProtoReflect.Descriptor instead.
 func (*Pending) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{19}
+	return file_im_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Pending) GetFollow() uint64 {
@@ -2928,7 +3181,7 @@ type History struct {
 
 func (x *History) Reset() {
 	*x = History{}
-	mi := &file_im_proto_msgTypes[20]
+	mi := &file_im_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2940,7 +3193,7 @@ func (x *History) String() string {
 func (*History) ProtoMessage() {}
 
 func (x *History) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[20]
+	mi := &file_im_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2953,7 +3206,7 @@ func (x *History) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use History.ProtoReflect.Descriptor instead.
 func (*History) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{20}
+	return file_im_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *History) GetRoom() string {
@@ -3116,7 +3369,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_im_proto_msgTypes[21]
+	mi := &file_im_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3128,7 +3381,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[21]
+	mi := &file_im_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3141,7 +3394,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{21}
+	return file_im_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Page) GetEvents() []*Event {
@@ -3283,7 +3536,7 @@ type Seen struct {
 
 func (x *Seen) Reset() {
 	*x = Seen{}
-	mi := &file_im_proto_msgTypes[22]
+	mi := &file_im_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3295,7 +3548,7 @@ func (x *Seen) String() string {
 func (*Seen) ProtoMessage() {}
 
 func (x *Seen) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[22]
+	mi := &file_im_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3308,7 +3561,7 @@ func (x *Seen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seen.ProtoReflect.Descriptor instead.
 func (*Seen) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{22}
+	return file_im_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Seen) GetHidden() bool {
@@ -3341,7 +3594,7 @@ type Query struct {
 
 func (x *Query) Reset() {
 	*x = Query{}
-	mi := &file_im_proto_msgTypes[23]
+	mi := &file_im_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3353,7 +3606,7 @@ func (x *Query) String() string {
 func (*Query) ProtoMessage() {}
 
 func (x *Query) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[23]
+	mi := &file_im_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3366,7 +3619,7 @@ func (x *Query) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Query.ProtoReflect.Descriptor instead.
 func (*Query) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{23}
+	return file_im_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Query) GetWhat() string {
@@ -3400,7 +3653,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_im_proto_msgTypes[24]
+	mi := &file_im_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3412,7 +3665,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[24]
+	mi := &file_im_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3425,7 +3678,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{24}
+	return file_im_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Answer) GetJson() []byte {
@@ -3458,7 +3711,7 @@ type Copy struct {
 
 func (x *Copy) Reset() {
 	*x = Copy{}
-	mi := &file_im_proto_msgTypes[25]
+	mi := &file_im_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3470,7 +3723,7 @@ func (x *Copy) String() string {
 func (*Copy) ProtoMessage() {}
 
 func (x *Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[25]
+	mi := &file_im_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3483,7 +3736,7 @@ func (x *Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Copy.ProtoReflect.Descriptor instead.
 func (*Copy) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{25}
+	return file_im_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Copy) GetGroup() uint32 {
@@ -3562,7 +3815,7 @@ type Part struct {
 
 func (x *Part) Reset() {
 	*x = Part{}
-	mi := &file_im_proto_msgTypes[26]
+	mi := &file_im_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3574,7 +3827,7 @@ func (x *Part) String() string {
 func (*Part) ProtoMessage() {}
 
 func (x *Part) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[26]
+	mi := &file_im_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3587,7 +3840,7 @@ func (x *Part) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Part.ProtoReflect.Descriptor instead.
 func (*Part) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{26}
+	return file_im_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Part) GetApp() string {
@@ -3666,7 +3919,7 @@ type Parts struct {
 
 func (x *Parts) Reset() {
 	*x = Parts{}
-	mi := &file_im_proto_msgTypes[27]
+	mi := &file_im_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3678,7 +3931,7 @@ func (x *Parts) String() string {
 func (*Parts) ProtoMessage() {}
 
 func (x *Parts) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[27]
+	mi := &file_im_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3691,7 +3944,7 @@ func (x *Parts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parts.ProtoReflect.Descriptor instead.
 func (*Parts) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{27}
+	return file_im_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Parts) GetCopy() string {
@@ -3719,7 +3972,7 @@ type Ping struct {
 
 func (x *Ping) Reset() {
 	*x = Ping{}
-	mi := &file_im_proto_msgTypes[28]
+	mi := &file_im_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3731,7 +3984,7 @@ func (x *Ping) String() string {
 func (*Ping) ProtoMessage() {}
 
 func (x *Ping) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[28]
+	mi := &file_im_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3744,7 +3997,7 @@ func (x *Ping) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ping.ProtoReflect.Descriptor instead.
 func (*Ping) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{28}
+	return file_im_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Ping) GetPadding() []byte {
@@ -3763,7 +4016,7 @@ type Pong struct {
 
 func (x *Pong) Reset() {
 	*x = Pong{}
-	mi := &file_im_proto_msgTypes[29]
+	mi := &file_im_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3775,7 +4028,7 @@ func (x *Pong) String() string {
 func (*Pong) ProtoMessage() {}
 
 func (x *Pong) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[29]
+	mi := &file_im_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3788,7 +4041,7 @@ func (x *Pong) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pong.ProtoReflect.Descriptor instead.
 func (*Pong) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{29}
+	return file_im_proto_rawDescGZIP(), []int{30}
 }
 
 // Goaway tells a client to reconnect to another node within a time window.
@@ -3803,7 +4056,7 @@ type Goaway struct {
 
 func (x *Goaway) Reset() {
 	*x = Goaway{}
-	mi := &file_im_proto_msgTypes[30]
+	mi := &file_im_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3815,7 +4068,7 @@ func (x *Goaway) String() string {
 func (*Goaway) ProtoMessage() {}
 
 func (x *Goaway) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[30]
+	mi := &file_im_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3828,7 +4081,7 @@ func (x *Goaway) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Goaway.ProtoReflect.Descriptor instead.
 func (*Goaway) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{30}
+	return file_im_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Goaway) GetAlternates() []string {
@@ -3862,7 +4115,7 @@ type Refresh struct {
 
 func (x *Refresh) Reset() {
 	*x = Refresh{}
-	mi := &file_im_proto_msgTypes[31]
+	mi := &file_im_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3874,7 +4127,7 @@ func (x *Refresh) String() string {
 func (*Refresh) ProtoMessage() {}
 
 func (x *Refresh) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[31]
+	mi := &file_im_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3887,7 +4140,7 @@ func (x *Refresh) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refresh.ProtoReflect.Descriptor instead.
 func (*Refresh) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{31}
+	return file_im_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Refresh) GetToken() string {
@@ -3908,7 +4161,7 @@ type Refreshed struct {
 
 func (x *Refreshed) Reset() {
 	*x = Refreshed{}
-	mi := &file_im_proto_msgTypes[32]
+	mi := &file_im_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3920,7 +4173,7 @@ func (x *Refreshed) String() string {
 func (*Refreshed) ProtoMessage() {}
 
 func (x *Refreshed) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[32]
+	mi := &file_im_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3933,7 +4186,7 @@ func (x *Refreshed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refreshed.ProtoReflect.Descriptor instead.
 func (*Refreshed) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{32}
+	return file_im_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Refreshed) GetResumeToken() string {
@@ -3953,7 +4206,7 @@ type Expiring struct {
 
 func (x *Expiring) Reset() {
 	*x = Expiring{}
-	mi := &file_im_proto_msgTypes[33]
+	mi := &file_im_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3965,7 +4218,7 @@ func (x *Expiring) String() string {
 func (*Expiring) ProtoMessage() {}
 
 func (x *Expiring) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[33]
+	mi := &file_im_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3978,7 +4231,7 @@ func (x *Expiring) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expiring.ProtoReflect.Descriptor instead.
 func (*Expiring) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{33}
+	return file_im_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Expiring) GetInMs() uint32 {
@@ -4005,7 +4258,7 @@ type Propose struct {
 
 func (x *Propose) Reset() {
 	*x = Propose{}
-	mi := &file_im_proto_msgTypes[34]
+	mi := &file_im_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4017,7 +4270,7 @@ func (x *Propose) String() string {
 func (*Propose) ProtoMessage() {}
 
 func (x *Propose) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[34]
+	mi := &file_im_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4030,7 +4283,7 @@ func (x *Propose) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Propose.ProtoReflect.Descriptor instead.
 func (*Propose) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{34}
+	return file_im_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Propose) GetGroup() uint32 {
@@ -4067,7 +4320,7 @@ type Compression struct {
 
 func (x *Compression) Reset() {
 	*x = Compression{}
-	mi := &file_im_proto_msgTypes[35]
+	mi := &file_im_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4079,7 +4332,7 @@ func (x *Compression) String() string {
 func (*Compression) ProtoMessage() {}
 
 func (x *Compression) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[35]
+	mi := &file_im_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4092,7 +4345,7 @@ func (x *Compression) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Compression.ProtoReflect.Descriptor instead.
 func (*Compression) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{35}
+	return file_im_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Compression) GetDictionaries() []uint32 {
@@ -4123,7 +4376,7 @@ type Signal struct {
 
 func (x *Signal) Reset() {
 	*x = Signal{}
-	mi := &file_im_proto_msgTypes[36]
+	mi := &file_im_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4135,7 +4388,7 @@ func (x *Signal) String() string {
 func (*Signal) ProtoMessage() {}
 
 func (x *Signal) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[36]
+	mi := &file_im_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4148,7 +4401,7 @@ func (x *Signal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signal.ProtoReflect.Descriptor instead.
 func (*Signal) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{36}
+	return file_im_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Signal) GetRoom() string {
@@ -4217,7 +4470,7 @@ type Signals struct {
 
 func (x *Signals) Reset() {
 	*x = Signals{}
-	mi := &file_im_proto_msgTypes[37]
+	mi := &file_im_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4229,7 +4482,7 @@ func (x *Signals) String() string {
 func (*Signals) ProtoMessage() {}
 
 func (x *Signals) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[37]
+	mi := &file_im_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4242,7 +4495,7 @@ func (x *Signals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signals.ProtoReflect.Descriptor instead.
 func (*Signals) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{37}
+	return file_im_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Signals) GetFollow() uint64 {
@@ -4323,7 +4576,7 @@ type Line struct {
 
 func (x *Line) Reset() {
 	*x = Line{}
-	mi := &file_im_proto_msgTypes[38]
+	mi := &file_im_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4335,7 +4588,7 @@ func (x *Line) String() string {
 func (*Line) ProtoMessage() {}
 
 func (x *Line) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[38]
+	mi := &file_im_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4348,7 +4601,7 @@ func (x *Line) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Line.ProtoReflect.Descriptor instead.
 func (*Line) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{38}
+	return file_im_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Line) GetUser() string {
@@ -4393,7 +4646,7 @@ type UserState struct {
 
 func (x *UserState) Reset() {
 	*x = UserState{}
-	mi := &file_im_proto_msgTypes[39]
+	mi := &file_im_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4405,7 +4658,7 @@ func (x *UserState) String() string {
 func (*UserState) ProtoMessage() {}
 
 func (x *UserState) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[39]
+	mi := &file_im_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4418,7 +4671,7 @@ func (x *UserState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserState.ProtoReflect.Descriptor instead.
 func (*UserState) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{39}
+	return file_im_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *UserState) GetUser() string {
@@ -4456,7 +4709,7 @@ type Presence struct {
 
 func (x *Presence) Reset() {
 	*x = Presence{}
-	mi := &file_im_proto_msgTypes[40]
+	mi := &file_im_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4468,7 +4721,7 @@ func (x *Presence) String() string {
 func (*Presence) ProtoMessage() {}
 
 func (x *Presence) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[40]
+	mi := &file_im_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4481,7 +4734,7 @@ func (x *Presence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Presence.ProtoReflect.Descriptor instead.
 func (*Presence) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{40}
+	return file_im_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Presence) GetOwn() State {
@@ -4522,7 +4775,7 @@ type Aggregate struct {
 
 func (x *Aggregate) Reset() {
 	*x = Aggregate{}
-	mi := &file_im_proto_msgTypes[41]
+	mi := &file_im_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4534,7 +4787,7 @@ func (x *Aggregate) String() string {
 func (*Aggregate) ProtoMessage() {}
 
 func (x *Aggregate) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[41]
+	mi := &file_im_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4547,7 +4800,7 @@ func (x *Aggregate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Aggregate.ProtoReflect.Descriptor instead.
 func (*Aggregate) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{41}
+	return file_im_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Aggregate) GetApp() string {
@@ -4619,7 +4872,7 @@ type Talk struct {
 
 func (x *Talk) Reset() {
 	*x = Talk{}
-	mi := &file_im_proto_msgTypes[42]
+	mi := &file_im_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4631,7 +4884,7 @@ func (x *Talk) String() string {
 func (*Talk) ProtoMessage() {}
 
 func (x *Talk) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[42]
+	mi := &file_im_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4644,7 +4897,7 @@ func (x *Talk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Talk.ProtoReflect.Descriptor instead.
 func (*Talk) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{42}
+	return file_im_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Talk) GetNode() string {
@@ -4713,7 +4966,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_im_proto_msgTypes[43]
+	mi := &file_im_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4725,7 +4978,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[43]
+	mi := &file_im_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4738,7 +4991,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{43}
+	return file_im_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Share) GetNode() string {
@@ -4797,11 +5050,460 @@ func (x *Share) GetAway() uint32 {
 	return 0
 }
 
+// Append adds text to an open streamed message of the sender. The text is held
+// in memory by the room's leader and never stored. The response is Appended.
+// A writer that has nothing to add sends an empty Append at least every 20 s.
+type Append struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Room    string                 `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
+	Seq     uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	Attempt uint32                 `protobuf:"varint,3,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	// Where text starts in the whole answer, in bytes of UTF-8. Text that the
+	// leader already has is ignored, and so is text after a gap.
+	Offset uint32 `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`
+	Text   string `protobuf:"bytes,5,opt,name=text,proto3" json:"text,omitempty"`
+	// The same for the reasoning.
+	ReasoningOffset uint32 `protobuf:"varint,6,opt,name=reasoning_offset,json=reasoningOffset,proto3" json:"reasoning_offset,omitempty"`
+	Reasoning       string `protobuf:"bytes,7,opt,name=reasoning,proto3" json:"reasoning,omitempty"`
+	// Writes as this user. Requires the token's act_as grant.
+	ActAs string `protobuf:"bytes,8,opt,name=act_as,json=actAs,proto3" json:"act_as,omitempty"`
+	// Node links only: the room's app.
+	App           string `protobuf:"bytes,9,opt,name=app,proto3" json:"app,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Append) Reset() {
+	*x = Append{}
+	mi := &file_im_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Append) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Append) ProtoMessage() {}
+
+func (x *Append) ProtoReflect() protoreflect.Message {
+	mi := &file_im_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Append.ProtoReflect.Descriptor instead.
+func (*Append) Descriptor() ([]byte, []int) {
+	return file_im_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *Append) GetRoom() string {
+	if x != nil {
+		return x.Room
+	}
+	return ""
+}
+
+func (x *Append) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *Append) GetAttempt() uint32 {
+	if x != nil {
+		return x.Attempt
+	}
+	return 0
+}
+
+func (x *Append) GetOffset() uint32 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *Append) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *Append) GetReasoningOffset() uint32 {
+	if x != nil {
+		return x.ReasoningOffset
+	}
+	return 0
+}
+
+func (x *Append) GetReasoning() string {
+	if x != nil {
+		return x.Reasoning
+	}
+	return ""
+}
+
+func (x *Append) GetActAs() string {
+	if x != nil {
+		return x.ActAs
+	}
+	return ""
+}
+
+func (x *Append) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+// Appended is the response to Append.
+type Appended struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The bytes that the leader holds. The writer continues from there: after a
+	// leader change they start at 0 again.
+	Offset          uint32 `protobuf:"varint,1,opt,name=offset,proto3" json:"offset,omitempty"`
+	ReasoningOffset uint32 `protobuf:"varint,2,opt,name=reasoning_offset,json=reasoningOffset,proto3" json:"reasoning_offset,omitempty"`
+	// If not open, the message has ended and the writer must stop.
+	State         StreamState `protobuf:"varint,3,opt,name=state,proto3,enum=starling.v1.StreamState" json:"state,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Appended) Reset() {
+	*x = Appended{}
+	mi := &file_im_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Appended) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Appended) ProtoMessage() {}
+
+func (x *Appended) ProtoReflect() protoreflect.Message {
+	mi := &file_im_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Appended.ProtoReflect.Descriptor instead.
+func (*Appended) Descriptor() ([]byte, []int) {
+	return file_im_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *Appended) GetOffset() uint32 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *Appended) GetReasoningOffset() uint32 {
+	if x != nil {
+		return x.ReasoningOffset
+	}
+	return 0
+}
+
+func (x *Appended) GetState() StreamState {
+	if x != nil {
+		return x.State
+	}
+	return StreamState_STREAM_STATE_UNSPECIFIED
+}
+
+// ReadStream subscribes to the text of an open streamed message. Delta frames
+// with this frame id follow, until one has last set or an Error comes. After a
+// retryable error or a reconnect, send it again with the offsets reached.
+type ReadStream struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The frame id of an answered Follow of the room. The read ends with it.
+	Follow uint64 `protobuf:"varint,1,opt,name=follow,proto3" json:"follow,omitempty"`
+	Seq    uint64 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	// The attempt and the bytes of UTF-8 that the reader already has.
+	Attempt         uint32 `protobuf:"varint,3,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	Offset          uint32 `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`
+	ReasoningOffset uint32 `protobuf:"varint,5,opt,name=reasoning_offset,json=reasoningOffset,proto3" json:"reasoning_offset,omitempty"`
+	// Node links only, instead of follow.
+	App           string `protobuf:"bytes,6,opt,name=app,proto3" json:"app,omitempty"`
+	Room          string `protobuf:"bytes,7,opt,name=room,proto3" json:"room,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadStream) Reset() {
+	*x = ReadStream{}
+	mi := &file_im_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadStream) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadStream) ProtoMessage() {}
+
+func (x *ReadStream) ProtoReflect() protoreflect.Message {
+	mi := &file_im_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadStream.ProtoReflect.Descriptor instead.
+func (*ReadStream) Descriptor() ([]byte, []int) {
+	return file_im_proto_rawDescGZIP(), []int{47}
+}
+
+func (x *ReadStream) GetFollow() uint64 {
+	if x != nil {
+		return x.Follow
+	}
+	return 0
+}
+
+func (x *ReadStream) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *ReadStream) GetAttempt() uint32 {
+	if x != nil {
+		return x.Attempt
+	}
+	return 0
+}
+
+func (x *ReadStream) GetOffset() uint32 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *ReadStream) GetReasoningOffset() uint32 {
+	if x != nil {
+		return x.ReasoningOffset
+	}
+	return 0
+}
+
+func (x *ReadStream) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *ReadStream) GetRoom() string {
+	if x != nil {
+		return x.Room
+	}
+	return ""
+}
+
+// Delta continues the text of a streamed message without a gap. If attempt is
+// higher than before, the text starts again at offset 0.
+type Delta struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Attempt uint32                 `protobuf:"varint,1,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	// Where text starts, in bytes of UTF-8. Not set if text is empty.
+	Offset uint32 `protobuf:"varint,2,opt,name=offset,proto3" json:"offset,omitempty"`
+	Text   string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
+	// The same for the reasoning.
+	ReasoningOffset uint32 `protobuf:"varint,4,opt,name=reasoning_offset,json=reasoningOffset,proto3" json:"reasoning_offset,omitempty"`
+	Reasoning       string `protobuf:"bytes,5,opt,name=reasoning,proto3" json:"reasoning,omitempty"`
+	// No Delta follows. The final text comes as an edit in the room's events.
+	Last          bool `protobuf:"varint,6,opt,name=last,proto3" json:"last,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Delta) Reset() {
+	*x = Delta{}
+	mi := &file_im_proto_msgTypes[48]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Delta) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Delta) ProtoMessage() {}
+
+func (x *Delta) ProtoReflect() protoreflect.Message {
+	mi := &file_im_proto_msgTypes[48]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Delta.ProtoReflect.Descriptor instead.
+func (*Delta) Descriptor() ([]byte, []int) {
+	return file_im_proto_rawDescGZIP(), []int{48}
+}
+
+func (x *Delta) GetAttempt() uint32 {
+	if x != nil {
+		return x.Attempt
+	}
+	return 0
+}
+
+func (x *Delta) GetOffset() uint32 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *Delta) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *Delta) GetReasoningOffset() uint32 {
+	if x != nil {
+		return x.ReasoningOffset
+	}
+	return 0
+}
+
+func (x *Delta) GetReasoning() string {
+	if x != nil {
+		return x.Reasoning
+	}
+	return ""
+}
+
+func (x *Delta) GetLast() bool {
+	if x != nil {
+		return x.Last
+	}
+	return false
+}
+
+// CancelStream ends an open streamed message with the text so far. Its author,
+// the user it answers, and moderators may cancel it. The response is Appended
+// with the final state, also if the message had already ended.
+type CancelStream struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Room  string                 `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
+	Seq   uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	// Cancels as this user. Requires the token's act_as grant.
+	ActAs string `protobuf:"bytes,3,opt,name=act_as,json=actAs,proto3" json:"act_as,omitempty"`
+	// Node links only: the room's app, and the role that the sender's token
+	// gives in all rooms.
+	App           string `protobuf:"bytes,4,opt,name=app,proto3" json:"app,omitempty"`
+	Rank          Role   `protobuf:"varint,5,opt,name=rank,proto3,enum=starling.v1.Role" json:"rank,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelStream) Reset() {
+	*x = CancelStream{}
+	mi := &file_im_proto_msgTypes[49]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelStream) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelStream) ProtoMessage() {}
+
+func (x *CancelStream) ProtoReflect() protoreflect.Message {
+	mi := &file_im_proto_msgTypes[49]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelStream.ProtoReflect.Descriptor instead.
+func (*CancelStream) Descriptor() ([]byte, []int) {
+	return file_im_proto_rawDescGZIP(), []int{49}
+}
+
+func (x *CancelStream) GetRoom() string {
+	if x != nil {
+		return x.Room
+	}
+	return ""
+}
+
+func (x *CancelStream) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *CancelStream) GetActAs() string {
+	if x != nil {
+		return x.ActAs
+	}
+	return ""
+}
+
+func (x *CancelStream) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *CancelStream) GetRank() Role {
+	if x != nil {
+		return x.Rank
+	}
+	return Role_ROLE_UNSPECIFIED
+}
+
 var File_im_proto protoreflect.FileDescriptor
 
 const file_im_proto_rawDesc = "" +
 	"\n" +
-	"\bim.proto\x12\vstarling.v1\"\x93\v\n" +
+	"\bim.proto\x12\vstarling.v1\"\xa1\r\n" +
 	"\x05Frame\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12*\n" +
 	"\x05hello\x18\x02 \x01(\v2\x12.starling.v1.HelloH\x00R\x05hello\x120\n" +
@@ -4833,7 +5535,13 @@ const file_im_proto_rawDesc = "" +
 	"\trefreshed\x18\x1b \x01(\v2\x16.starling.v1.RefreshedH\x00R\trefreshed\x120\n" +
 	"\apropose\x18\x1e \x01(\v2\x14.starling.v1.ProposeH\x00R\apropose\x12<\n" +
 	"\vcompression\x18\x1f \x01(\v2\x18.starling.v1.CompressionH\x00R\vcompression\x126\n" +
-	"\taggregate\x18  \x01(\v2\x16.starling.v1.AggregateH\x00R\taggregateB\x06\n" +
+	"\taggregate\x18  \x01(\v2\x16.starling.v1.AggregateH\x00R\taggregate\x12-\n" +
+	"\x06append\x18! \x01(\v2\x13.starling.v1.AppendH\x00R\x06append\x123\n" +
+	"\bappended\x18\" \x01(\v2\x15.starling.v1.AppendedH\x00R\bappended\x12:\n" +
+	"\vread_stream\x18# \x01(\v2\x17.starling.v1.ReadStreamH\x00R\n" +
+	"readStream\x12*\n" +
+	"\x05delta\x18$ \x01(\v2\x12.starling.v1.DeltaH\x00R\x05delta\x12@\n" +
+	"\rcancel_stream\x18% \x01(\v2\x19.starling.v1.CancelStreamH\x00R\fcancelStreamB\x06\n" +
 	"\x04body\"u\n" +
 	"\x05Hello\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x16\n" +
@@ -4869,7 +5577,7 @@ const file_im_proto_rawDesc = "" +
 	"\x04stay\x18\t \x01(\rR\x04stay\x12\x18\n" +
 	"\aregions\x18\n" +
 	" \x03(\tR\aregions\x12\x14\n" +
-	"\x05quota\x18\v \x01(\tR\x05quota\"\xaf\x03\n" +
+	"\x05quota\x18\v \x01(\tR\x05quota\"\xe0\x03\n" +
 	"\x06Detail\x12\x1d\n" +
 	"\n" +
 	"target_seq\x18\x01 \x01(\x04R\ttargetSeq\x12\x19\n" +
@@ -4886,7 +5594,17 @@ const file_im_proto_rawDesc = "" +
 	"\x06silent\x18\v \x01(\bR\x06silent\x12\x13\n" +
 	"\x05ttl_s\x18\f \x01(\rR\x04ttlS\x12=\n" +
 	"\fconversation\x18\r \x01(\v2\x19.starling.v1.ConversationR\fconversation\x12\x17\n" +
-	"\asent_ms\x18\x0e \x01(\x03R\x06sentMs\"\xc7\x05\n" +
+	"\asent_ms\x18\x0e \x01(\x03R\x06sentMs\x12/\n" +
+	"\x06stream\x18\x0f \x01(\v2\x17.starling.v1.StreamInfoR\x06stream\"\xea\x01\n" +
+	"\n" +
+	"StreamInfo\x12.\n" +
+	"\x05state\x18\x01 \x01(\x0e2\x18.starling.v1.StreamStateR\x05state\x12\x18\n" +
+	"\aattempt\x18\x02 \x01(\rR\aattempt\x12\x18\n" +
+	"\arestart\x18\x03 \x01(\bR\arestart\x12\x1c\n" +
+	"\treasoning\x18\x04 \x01(\tR\treasoning\x12\x12\n" +
+	"\x04data\x18\x05 \x01(\tR\x04data\x12!\n" +
+	"\finput_tokens\x18\x06 \x01(\rR\vinputTokens\x12#\n" +
+	"\routput_tokens\x18\a \x01(\rR\foutputTokens\"\xc7\x05\n" +
 	"\fConversation\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12%\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x11.starling.v1.RoleR\x04role\x12\x14\n" +
@@ -5159,7 +5877,43 @@ const file_im_proto_rawDesc = "" +
 	"\x06typers\x18\x05 \x01(\rR\x06typers\x12\x1a\n" +
 	"\bsessions\x18\x06 \x01(\rR\bsessions\x12\x14\n" +
 	"\x05users\x18\a \x01(\rR\x05users\x12\x12\n" +
-	"\x04away\x18\b \x01(\rR\x04away*\xf9\x02\n" +
+	"\x04away\x18\b \x01(\rR\x04away\"\xe6\x01\n" +
+	"\x06Append\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\tR\x04room\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x18\n" +
+	"\aattempt\x18\x03 \x01(\rR\aattempt\x12\x16\n" +
+	"\x06offset\x18\x04 \x01(\rR\x06offset\x12\x12\n" +
+	"\x04text\x18\x05 \x01(\tR\x04text\x12)\n" +
+	"\x10reasoning_offset\x18\x06 \x01(\rR\x0freasoningOffset\x12\x1c\n" +
+	"\treasoning\x18\a \x01(\tR\treasoning\x12\x15\n" +
+	"\x06act_as\x18\b \x01(\tR\x05actAs\x12\x10\n" +
+	"\x03app\x18\t \x01(\tR\x03app\"}\n" +
+	"\bAppended\x12\x16\n" +
+	"\x06offset\x18\x01 \x01(\rR\x06offset\x12)\n" +
+	"\x10reasoning_offset\x18\x02 \x01(\rR\x0freasoningOffset\x12.\n" +
+	"\x05state\x18\x03 \x01(\x0e2\x18.starling.v1.StreamStateR\x05state\"\xb9\x01\n" +
+	"\n" +
+	"ReadStream\x12\x16\n" +
+	"\x06follow\x18\x01 \x01(\x04R\x06follow\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x18\n" +
+	"\aattempt\x18\x03 \x01(\rR\aattempt\x12\x16\n" +
+	"\x06offset\x18\x04 \x01(\rR\x06offset\x12)\n" +
+	"\x10reasoning_offset\x18\x05 \x01(\rR\x0freasoningOffset\x12\x10\n" +
+	"\x03app\x18\x06 \x01(\tR\x03app\x12\x12\n" +
+	"\x04room\x18\a \x01(\tR\x04room\"\xaa\x01\n" +
+	"\x05Delta\x12\x18\n" +
+	"\aattempt\x18\x01 \x01(\rR\aattempt\x12\x16\n" +
+	"\x06offset\x18\x02 \x01(\rR\x06offset\x12\x12\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text\x12)\n" +
+	"\x10reasoning_offset\x18\x04 \x01(\rR\x0freasoningOffset\x12\x1c\n" +
+	"\treasoning\x18\x05 \x01(\tR\treasoning\x12\x12\n" +
+	"\x04last\x18\x06 \x01(\bR\x04last\"\x84\x01\n" +
+	"\fCancelStream\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\tR\x04room\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x15\n" +
+	"\x06act_as\x18\x03 \x01(\tR\x05actAs\x12\x10\n" +
+	"\x03app\x18\x04 \x01(\tR\x03app\x12%\n" +
+	"\x04rank\x18\x05 \x01(\x0e2\x11.starling.v1.RoleR\x04rank*\xf9\x02\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fKIND_MESSAGE\x10\x01\x12\x0f\n" +
@@ -5199,7 +5953,14 @@ const file_im_proto_rawDesc = "" +
 	"\n" +
 	"ROLE_ADMIN\x10\x06\x12\x0e\n" +
 	"\n" +
-	"ROLE_OWNER\x10\a*i\n" +
+	"ROLE_OWNER\x10\a*\xa9\x01\n" +
+	"\vStreamState\x12\x1c\n" +
+	"\x18STREAM_STATE_UNSPECIFIED\x10\x00\x12\x15\n" +
+	"\x11STREAM_STATE_OPEN\x10\x01\x12\x15\n" +
+	"\x11STREAM_STATE_DONE\x10\x02\x12\x1a\n" +
+	"\x16STREAM_STATE_CANCELLED\x10\x03\x12\x17\n" +
+	"\x13STREAM_STATE_FAILED\x10\x04\x12\x19\n" +
+	"\x15STREAM_STATE_TOO_LONG\x10\x05*i\n" +
 	"\bAckLevel\x12\x19\n" +
 	"\x15ACK_LEVEL_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12ACK_LEVEL_ACCEPTED\x10\x01\x12\x17\n" +
@@ -5233,131 +5994,147 @@ func file_im_proto_rawDescGZIP() []byte {
 	return file_im_proto_rawDescData
 }
 
-var file_im_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_im_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
+var file_im_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
+var file_im_proto_msgTypes = make([]protoimpl.MessageInfo, 51)
 var file_im_proto_goTypes = []any{
 	(Kind)(0),            // 0: starling.v1.Kind
 	(Role)(0),            // 1: starling.v1.Role
-	(AckLevel)(0),        // 2: starling.v1.AckLevel
-	(Access)(0),          // 3: starling.v1.Access
-	(State)(0),           // 4: starling.v1.State
-	(*Frame)(nil),        // 5: starling.v1.Frame
-	(*Hello)(nil),        // 6: starling.v1.Hello
-	(*Welcome)(nil),      // 7: starling.v1.Welcome
-	(*Limits)(nil),       // 8: starling.v1.Limits
-	(*Error)(nil),        // 9: starling.v1.Error
-	(*Detail)(nil),       // 10: starling.v1.Detail
-	(*Conversation)(nil), // 11: starling.v1.Conversation
-	(*Glimpse)(nil),      // 12: starling.v1.Glimpse
-	(*Mentions)(nil),     // 13: starling.v1.Mentions
-	(*Publish)(nil),      // 14: starling.v1.Publish
-	(*Create)(nil),       // 15: starling.v1.Create
-	(*Ack)(nil),          // 16: starling.v1.Ack
-	(*Event)(nil),        // 17: starling.v1.Event
-	(*Fold)(nil),         // 18: starling.v1.Fold
-	(*Reaction)(nil),     // 19: starling.v1.Reaction
-	(*Follow)(nil),       // 20: starling.v1.Follow
-	(*Followed)(nil),     // 21: starling.v1.Followed
-	(*Unfollow)(nil),     // 22: starling.v1.Unfollow
-	(*Events)(nil),       // 23: starling.v1.Events
-	(*Pending)(nil),      // 24: starling.v1.Pending
-	(*History)(nil),      // 25: starling.v1.History
-	(*Page)(nil),         // 26: starling.v1.Page
-	(*Seen)(nil),         // 27: starling.v1.Seen
-	(*Query)(nil),        // 28: starling.v1.Query
-	(*Answer)(nil),       // 29: starling.v1.Answer
-	(*Copy)(nil),         // 30: starling.v1.Copy
-	(*Part)(nil),         // 31: starling.v1.Part
-	(*Parts)(nil),        // 32: starling.v1.Parts
-	(*Ping)(nil),         // 33: starling.v1.Ping
-	(*Pong)(nil),         // 34: starling.v1.Pong
-	(*Goaway)(nil),       // 35: starling.v1.Goaway
-	(*Refresh)(nil),      // 36: starling.v1.Refresh
-	(*Refreshed)(nil),    // 37: starling.v1.Refreshed
-	(*Expiring)(nil),     // 38: starling.v1.Expiring
-	(*Propose)(nil),      // 39: starling.v1.Propose
-	(*Compression)(nil),  // 40: starling.v1.Compression
-	(*Signal)(nil),       // 41: starling.v1.Signal
-	(*Signals)(nil),      // 42: starling.v1.Signals
-	(*Line)(nil),         // 43: starling.v1.Line
-	(*UserState)(nil),    // 44: starling.v1.UserState
-	(*Presence)(nil),     // 45: starling.v1.Presence
-	(*Aggregate)(nil),    // 46: starling.v1.Aggregate
-	(*Talk)(nil),         // 47: starling.v1.Talk
-	(*Share)(nil),        // 48: starling.v1.Share
-	nil,                  // 49: starling.v1.Part.ErasedEntry
+	(StreamState)(0),     // 2: starling.v1.StreamState
+	(AckLevel)(0),        // 3: starling.v1.AckLevel
+	(Access)(0),          // 4: starling.v1.Access
+	(State)(0),           // 5: starling.v1.State
+	(*Frame)(nil),        // 6: starling.v1.Frame
+	(*Hello)(nil),        // 7: starling.v1.Hello
+	(*Welcome)(nil),      // 8: starling.v1.Welcome
+	(*Limits)(nil),       // 9: starling.v1.Limits
+	(*Error)(nil),        // 10: starling.v1.Error
+	(*Detail)(nil),       // 11: starling.v1.Detail
+	(*StreamInfo)(nil),   // 12: starling.v1.StreamInfo
+	(*Conversation)(nil), // 13: starling.v1.Conversation
+	(*Glimpse)(nil),      // 14: starling.v1.Glimpse
+	(*Mentions)(nil),     // 15: starling.v1.Mentions
+	(*Publish)(nil),      // 16: starling.v1.Publish
+	(*Create)(nil),       // 17: starling.v1.Create
+	(*Ack)(nil),          // 18: starling.v1.Ack
+	(*Event)(nil),        // 19: starling.v1.Event
+	(*Fold)(nil),         // 20: starling.v1.Fold
+	(*Reaction)(nil),     // 21: starling.v1.Reaction
+	(*Follow)(nil),       // 22: starling.v1.Follow
+	(*Followed)(nil),     // 23: starling.v1.Followed
+	(*Unfollow)(nil),     // 24: starling.v1.Unfollow
+	(*Events)(nil),       // 25: starling.v1.Events
+	(*Pending)(nil),      // 26: starling.v1.Pending
+	(*History)(nil),      // 27: starling.v1.History
+	(*Page)(nil),         // 28: starling.v1.Page
+	(*Seen)(nil),         // 29: starling.v1.Seen
+	(*Query)(nil),        // 30: starling.v1.Query
+	(*Answer)(nil),       // 31: starling.v1.Answer
+	(*Copy)(nil),         // 32: starling.v1.Copy
+	(*Part)(nil),         // 33: starling.v1.Part
+	(*Parts)(nil),        // 34: starling.v1.Parts
+	(*Ping)(nil),         // 35: starling.v1.Ping
+	(*Pong)(nil),         // 36: starling.v1.Pong
+	(*Goaway)(nil),       // 37: starling.v1.Goaway
+	(*Refresh)(nil),      // 38: starling.v1.Refresh
+	(*Refreshed)(nil),    // 39: starling.v1.Refreshed
+	(*Expiring)(nil),     // 40: starling.v1.Expiring
+	(*Propose)(nil),      // 41: starling.v1.Propose
+	(*Compression)(nil),  // 42: starling.v1.Compression
+	(*Signal)(nil),       // 43: starling.v1.Signal
+	(*Signals)(nil),      // 44: starling.v1.Signals
+	(*Line)(nil),         // 45: starling.v1.Line
+	(*UserState)(nil),    // 46: starling.v1.UserState
+	(*Presence)(nil),     // 47: starling.v1.Presence
+	(*Aggregate)(nil),    // 48: starling.v1.Aggregate
+	(*Talk)(nil),         // 49: starling.v1.Talk
+	(*Share)(nil),        // 50: starling.v1.Share
+	(*Append)(nil),       // 51: starling.v1.Append
+	(*Appended)(nil),     // 52: starling.v1.Appended
+	(*ReadStream)(nil),   // 53: starling.v1.ReadStream
+	(*Delta)(nil),        // 54: starling.v1.Delta
+	(*CancelStream)(nil), // 55: starling.v1.CancelStream
+	nil,                  // 56: starling.v1.Part.ErasedEntry
 }
 var file_im_proto_depIdxs = []int32{
-	6,  // 0: starling.v1.Frame.hello:type_name -> starling.v1.Hello
-	7,  // 1: starling.v1.Frame.welcome:type_name -> starling.v1.Welcome
-	9,  // 2: starling.v1.Frame.error:type_name -> starling.v1.Error
-	14, // 3: starling.v1.Frame.publish:type_name -> starling.v1.Publish
-	16, // 4: starling.v1.Frame.ack:type_name -> starling.v1.Ack
-	15, // 5: starling.v1.Frame.create:type_name -> starling.v1.Create
-	20, // 6: starling.v1.Frame.follow:type_name -> starling.v1.Follow
-	21, // 7: starling.v1.Frame.followed:type_name -> starling.v1.Followed
-	22, // 8: starling.v1.Frame.unfollow:type_name -> starling.v1.Unfollow
-	23, // 9: starling.v1.Frame.events:type_name -> starling.v1.Events
-	25, // 10: starling.v1.Frame.history:type_name -> starling.v1.History
-	26, // 11: starling.v1.Frame.page:type_name -> starling.v1.Page
-	28, // 12: starling.v1.Frame.query:type_name -> starling.v1.Query
-	29, // 13: starling.v1.Frame.answer:type_name -> starling.v1.Answer
-	35, // 14: starling.v1.Frame.goaway:type_name -> starling.v1.Goaway
-	36, // 15: starling.v1.Frame.refresh:type_name -> starling.v1.Refresh
-	41, // 16: starling.v1.Frame.signal:type_name -> starling.v1.Signal
-	42, // 17: starling.v1.Frame.signals:type_name -> starling.v1.Signals
-	45, // 18: starling.v1.Frame.presence:type_name -> starling.v1.Presence
-	33, // 19: starling.v1.Frame.ping:type_name -> starling.v1.Ping
-	34, // 20: starling.v1.Frame.pong:type_name -> starling.v1.Pong
-	30, // 21: starling.v1.Frame.copy:type_name -> starling.v1.Copy
-	32, // 22: starling.v1.Frame.parts:type_name -> starling.v1.Parts
-	24, // 23: starling.v1.Frame.pending:type_name -> starling.v1.Pending
-	38, // 24: starling.v1.Frame.expiring:type_name -> starling.v1.Expiring
-	37, // 25: starling.v1.Frame.refreshed:type_name -> starling.v1.Refreshed
-	39, // 26: starling.v1.Frame.propose:type_name -> starling.v1.Propose
-	40, // 27: starling.v1.Frame.compression:type_name -> starling.v1.Compression
-	46, // 28: starling.v1.Frame.aggregate:type_name -> starling.v1.Aggregate
-	8,  // 29: starling.v1.Welcome.limits:type_name -> starling.v1.Limits
-	1,  // 30: starling.v1.Detail.role:type_name -> starling.v1.Role
-	13, // 31: starling.v1.Detail.mentions:type_name -> starling.v1.Mentions
-	11, // 32: starling.v1.Detail.conversation:type_name -> starling.v1.Conversation
-	1,  // 33: starling.v1.Conversation.role:type_name -> starling.v1.Role
-	12, // 34: starling.v1.Conversation.last:type_name -> starling.v1.Glimpse
-	3,  // 35: starling.v1.Conversation.access:type_name -> starling.v1.Access
-	1,  // 36: starling.v1.Mentions.everyone:type_name -> starling.v1.Role
-	0,  // 37: starling.v1.Publish.kind:type_name -> starling.v1.Kind
-	2,  // 38: starling.v1.Publish.ack:type_name -> starling.v1.AckLevel
-	10, // 39: starling.v1.Publish.detail:type_name -> starling.v1.Detail
-	3,  // 40: starling.v1.Create.access:type_name -> starling.v1.Access
-	2,  // 41: starling.v1.Ack.level:type_name -> starling.v1.AckLevel
-	0,  // 42: starling.v1.Event.kind:type_name -> starling.v1.Kind
-	10, // 43: starling.v1.Event.detail:type_name -> starling.v1.Detail
-	18, // 44: starling.v1.Event.fold:type_name -> starling.v1.Fold
-	19, // 45: starling.v1.Fold.reactions:type_name -> starling.v1.Reaction
-	17, // 46: starling.v1.Events.events:type_name -> starling.v1.Event
-	17, // 47: starling.v1.Pending.events:type_name -> starling.v1.Event
-	17, // 48: starling.v1.Pending.ended:type_name -> starling.v1.Event
-	11, // 49: starling.v1.History.conversation:type_name -> starling.v1.Conversation
-	17, // 50: starling.v1.Page.events:type_name -> starling.v1.Event
-	11, // 51: starling.v1.Page.conversation:type_name -> starling.v1.Conversation
-	27, // 52: starling.v1.Page.seen:type_name -> starling.v1.Seen
-	31, // 53: starling.v1.Copy.parts:type_name -> starling.v1.Part
-	49, // 54: starling.v1.Part.erased:type_name -> starling.v1.Part.ErasedEntry
-	9,  // 55: starling.v1.Part.error:type_name -> starling.v1.Error
-	31, // 56: starling.v1.Parts.parts:type_name -> starling.v1.Part
-	44, // 57: starling.v1.Signals.states:type_name -> starling.v1.UserState
-	43, // 58: starling.v1.Signals.live:type_name -> starling.v1.Line
-	4,  // 59: starling.v1.UserState.state:type_name -> starling.v1.State
-	4,  // 60: starling.v1.Presence.own:type_name -> starling.v1.State
-	48, // 61: starling.v1.Aggregate.shares:type_name -> starling.v1.Share
-	47, // 62: starling.v1.Aggregate.talks:type_name -> starling.v1.Talk
-	27, // 63: starling.v1.Aggregate.seen:type_name -> starling.v1.Seen
-	43, // 64: starling.v1.Talk.lines:type_name -> starling.v1.Line
-	65, // [65:65] is the sub-list for method output_type
-	65, // [65:65] is the sub-list for method input_type
-	65, // [65:65] is the sub-list for extension type_name
-	65, // [65:65] is the sub-list for extension extendee
-	0,  // [0:65] is the sub-list for field type_name
+	7,  // 0: starling.v1.Frame.hello:type_name -> starling.v1.Hello
+	8,  // 1: starling.v1.Frame.welcome:type_name -> starling.v1.Welcome
+	10, // 2: starling.v1.Frame.error:type_name -> starling.v1.Error
+	16, // 3: starling.v1.Frame.publish:type_name -> starling.v1.Publish
+	18, // 4: starling.v1.Frame.ack:type_name -> starling.v1.Ack
+	17, // 5: starling.v1.Frame.create:type_name -> starling.v1.Create
+	22, // 6: starling.v1.Frame.follow:type_name -> starling.v1.Follow
+	23, // 7: starling.v1.Frame.followed:type_name -> starling.v1.Followed
+	24, // 8: starling.v1.Frame.unfollow:type_name -> starling.v1.Unfollow
+	25, // 9: starling.v1.Frame.events:type_name -> starling.v1.Events
+	27, // 10: starling.v1.Frame.history:type_name -> starling.v1.History
+	28, // 11: starling.v1.Frame.page:type_name -> starling.v1.Page
+	30, // 12: starling.v1.Frame.query:type_name -> starling.v1.Query
+	31, // 13: starling.v1.Frame.answer:type_name -> starling.v1.Answer
+	37, // 14: starling.v1.Frame.goaway:type_name -> starling.v1.Goaway
+	38, // 15: starling.v1.Frame.refresh:type_name -> starling.v1.Refresh
+	43, // 16: starling.v1.Frame.signal:type_name -> starling.v1.Signal
+	44, // 17: starling.v1.Frame.signals:type_name -> starling.v1.Signals
+	47, // 18: starling.v1.Frame.presence:type_name -> starling.v1.Presence
+	35, // 19: starling.v1.Frame.ping:type_name -> starling.v1.Ping
+	36, // 20: starling.v1.Frame.pong:type_name -> starling.v1.Pong
+	32, // 21: starling.v1.Frame.copy:type_name -> starling.v1.Copy
+	34, // 22: starling.v1.Frame.parts:type_name -> starling.v1.Parts
+	26, // 23: starling.v1.Frame.pending:type_name -> starling.v1.Pending
+	40, // 24: starling.v1.Frame.expiring:type_name -> starling.v1.Expiring
+	39, // 25: starling.v1.Frame.refreshed:type_name -> starling.v1.Refreshed
+	41, // 26: starling.v1.Frame.propose:type_name -> starling.v1.Propose
+	42, // 27: starling.v1.Frame.compression:type_name -> starling.v1.Compression
+	48, // 28: starling.v1.Frame.aggregate:type_name -> starling.v1.Aggregate
+	51, // 29: starling.v1.Frame.append:type_name -> starling.v1.Append
+	52, // 30: starling.v1.Frame.appended:type_name -> starling.v1.Appended
+	53, // 31: starling.v1.Frame.read_stream:type_name -> starling.v1.ReadStream
+	54, // 32: starling.v1.Frame.delta:type_name -> starling.v1.Delta
+	55, // 33: starling.v1.Frame.cancel_stream:type_name -> starling.v1.CancelStream
+	9,  // 34: starling.v1.Welcome.limits:type_name -> starling.v1.Limits
+	1,  // 35: starling.v1.Detail.role:type_name -> starling.v1.Role
+	15, // 36: starling.v1.Detail.mentions:type_name -> starling.v1.Mentions
+	13, // 37: starling.v1.Detail.conversation:type_name -> starling.v1.Conversation
+	12, // 38: starling.v1.Detail.stream:type_name -> starling.v1.StreamInfo
+	2,  // 39: starling.v1.StreamInfo.state:type_name -> starling.v1.StreamState
+	1,  // 40: starling.v1.Conversation.role:type_name -> starling.v1.Role
+	14, // 41: starling.v1.Conversation.last:type_name -> starling.v1.Glimpse
+	4,  // 42: starling.v1.Conversation.access:type_name -> starling.v1.Access
+	1,  // 43: starling.v1.Mentions.everyone:type_name -> starling.v1.Role
+	0,  // 44: starling.v1.Publish.kind:type_name -> starling.v1.Kind
+	3,  // 45: starling.v1.Publish.ack:type_name -> starling.v1.AckLevel
+	11, // 46: starling.v1.Publish.detail:type_name -> starling.v1.Detail
+	4,  // 47: starling.v1.Create.access:type_name -> starling.v1.Access
+	3,  // 48: starling.v1.Ack.level:type_name -> starling.v1.AckLevel
+	0,  // 49: starling.v1.Event.kind:type_name -> starling.v1.Kind
+	11, // 50: starling.v1.Event.detail:type_name -> starling.v1.Detail
+	20, // 51: starling.v1.Event.fold:type_name -> starling.v1.Fold
+	21, // 52: starling.v1.Fold.reactions:type_name -> starling.v1.Reaction
+	19, // 53: starling.v1.Events.events:type_name -> starling.v1.Event
+	19, // 54: starling.v1.Pending.events:type_name -> starling.v1.Event
+	19, // 55: starling.v1.Pending.ended:type_name -> starling.v1.Event
+	13, // 56: starling.v1.History.conversation:type_name -> starling.v1.Conversation
+	19, // 57: starling.v1.Page.events:type_name -> starling.v1.Event
+	13, // 58: starling.v1.Page.conversation:type_name -> starling.v1.Conversation
+	29, // 59: starling.v1.Page.seen:type_name -> starling.v1.Seen
+	33, // 60: starling.v1.Copy.parts:type_name -> starling.v1.Part
+	56, // 61: starling.v1.Part.erased:type_name -> starling.v1.Part.ErasedEntry
+	10, // 62: starling.v1.Part.error:type_name -> starling.v1.Error
+	33, // 63: starling.v1.Parts.parts:type_name -> starling.v1.Part
+	46, // 64: starling.v1.Signals.states:type_name -> starling.v1.UserState
+	45, // 65: starling.v1.Signals.live:type_name -> starling.v1.Line
+	5,  // 66: starling.v1.UserState.state:type_name -> starling.v1.State
+	5,  // 67: starling.v1.Presence.own:type_name -> starling.v1.State
+	50, // 68: starling.v1.Aggregate.shares:type_name -> starling.v1.Share
+	49, // 69: starling.v1.Aggregate.talks:type_name -> starling.v1.Talk
+	29, // 70: starling.v1.Aggregate.seen:type_name -> starling.v1.Seen
+	45, // 71: starling.v1.Talk.lines:type_name -> starling.v1.Line
+	2,  // 72: starling.v1.Appended.state:type_name -> starling.v1.StreamState
+	1,  // 73: starling.v1.CancelStream.rank:type_name -> starling.v1.Role
+	74, // [74:74] is the sub-list for method output_type
+	74, // [74:74] is the sub-list for method input_type
+	74, // [74:74] is the sub-list for extension type_name
+	74, // [74:74] is the sub-list for extension extendee
+	0,  // [0:74] is the sub-list for field type_name
 }
 
 func init() { file_im_proto_init() }
@@ -5395,16 +6172,21 @@ func file_im_proto_init() {
 		(*Frame_Propose)(nil),
 		(*Frame_Compression)(nil),
 		(*Frame_Aggregate)(nil),
+		(*Frame_Append)(nil),
+		(*Frame_Appended)(nil),
+		(*Frame_ReadStream)(nil),
+		(*Frame_Delta)(nil),
+		(*Frame_CancelStream)(nil),
 	}
-	file_im_proto_msgTypes[20].OneofWrappers = []any{}
 	file_im_proto_msgTypes[21].OneofWrappers = []any{}
+	file_im_proto_msgTypes[22].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_im_proto_rawDesc), len(file_im_proto_rawDesc)),
-			NumEnums:      5,
-			NumMessages:   45,
+			NumEnums:      6,
+			NumMessages:   51,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
