@@ -4,10 +4,12 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"net/http"
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/core/appstore"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers"
@@ -51,6 +53,8 @@ type assembly struct {
 	logs   *status.Logs
 	secret []byte // shared by all nodes
 	conn   net.PacketConn
+
+	outbound *http.Client // calls model servers and tools, under the address rules of webhooks
 
 	ready  chan struct{} // closed once the store and all components are open
 	cancel context.CancelCauseFunc
@@ -102,6 +106,7 @@ func assemble(cfg Config, env Env) (a *assembly, err error) {
 	if a.secret, err = readKey(cfg.GossipKey); err != nil {
 		return nil, err
 	}
+	a.outbound = hook.NewOutboundClient(networks(cfg.HookNetworks), cfg.hookProxy(), env.Transport)
 	a.buildCore()
 	a.buildPKI() // its directory watcher admits nodes, and must run first
 	if err := a.buildFeatures(); err != nil {

@@ -40,6 +40,7 @@ func (n *Node) Run(ctx context.Context) error {
 	ctx, a.cancel = context.WithCancelCause(ctx)
 	defer a.stop(nil)
 	defer a.conn.Close()
+	defer a.outbound.CloseIdleConnections()
 	if a.env.PlainHTTP != nil {
 		defer a.env.PlainHTTP.Close()
 	}

@@ -62,6 +62,7 @@ var layers = map[string]int{
 	"internal/metric":     layerContract,
 	"api/admin":           layerAdmin,
 	"internal/consumer":   layerContract,
+	"internal/llm":        layerContract,
 	"mesh":                layerComponent,
 	"consensus":           layerComponent,
 	"relay":               layerComponent,
@@ -94,10 +95,11 @@ var onlyImports = map[string][]string{
 
 // testOnly are the simulators, the history checker and the source of seeds. Only tests import them.
 var testOnly = map[string]bool{
-	"internal/oracle":   true,
-	"internal/simdisk":  true,
-	"internal/simnet":   true,
-	"internal/testseed": true,
+	"internal/llm/llmtest": true,
+	"internal/oracle":      true,
+	"internal/simdisk":     true,
+	"internal/simnet":      true,
+	"internal/testseed":    true,
 }
 
 // layerOf returns the layer of the package in a folder, and whether it has one.
