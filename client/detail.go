@@ -33,6 +33,10 @@ type Detail struct {
 	// Sent is when it was said in another system: it is history from there, of which nobody is
 	// told. Only servers may say so.
 	Sent time.Time
+
+	// Stream is set in a streamed message and in the edits that restart or end it. To write one, use
+	// Client.OpenStream.
+	Stream *StreamInfo
 }
 
 // Fold is what has become of a message. Its text is the one that it has now.
@@ -88,6 +92,7 @@ func (d *Detail) wire() *wire.Detail {
 	is := &wire.Detail{
 		TargetSeq: d.Target, UptoSeq: d.Upto, ReplyTo: d.ReplyTo, Thread: d.Thread, Subject: d.Subject, Role: wire.Role(d.Role),
 		Key: d.Key, Undo: d.Undo, Silent: d.Silent, TtlS: uint32(d.TTL / time.Second), Conversation: d.Conversation.wire(),
+		Stream: d.Stream.wire(),
 	}
 	if !d.Until.IsZero() {
 		is.UntilMs = d.Until.UnixMilli()
@@ -113,6 +118,7 @@ func detailOf(d *wire.Detail) *Detail {
 		Target: d.TargetSeq, Upto: d.UptoSeq, ReplyTo: d.ReplyTo, Thread: d.Thread, Subject: d.Subject, Role: Role(d.Role),
 		Key: d.Key, Undo: d.Undo, Silent: d.Silent, TTL: time.Duration(d.TtlS) * time.Second,
 		Mentions: m.GetUsers(), Everyone: Role(m.GetEveryone()), Here: m.GetHere(), Conversation: conversationOf(d.Conversation),
+		Stream: streamInfoOf(d.Stream),
 	}
 	if d.UntilMs != 0 {
 		is.Until = time.UnixMilli(d.UntilMs)

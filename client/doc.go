@@ -13,5 +13,8 @@
 //   - Whoever stops reading a Follow costs nobody else anything.
 //   - A session outlives its token: the client asks for the next one in time.
 //
+// [Client.OpenStream] writes a message whose text grows while others read it with
+// [Follow.ReadStream].
+//
 // A [Session] is the layer below: one connection, without reconnecting.
 package client

@@ -19,7 +19,7 @@ const (
 )
 
 // Follow yields the events of one room in order, without a gap or a double.
-// Its methods may be called by one goroutine at a time, save Head and Close.
+// Its methods may be called by one goroutine at a time, save Head, Close and ReadStream.
 type Follow struct {
 	c       *Client
 	room    string
@@ -40,6 +40,7 @@ type Follow struct {
 	tries    int           // without success between
 	timer    *time.Timer
 	err      error // what Next returns after the queue
+	streams  map[*streamReader]struct{}
 }
 
 // Follow follows a room from after the event with seq after; 0 = from its
@@ -211,6 +212,7 @@ func (f *Follow) failLocked(err error) {
 	f.detach()
 	f.started()
 	f.wake()
+	f.wakeStreams()
 	f.c.forget(f)
 }
 

@@ -112,6 +112,7 @@ func (s *subscription) answered(frame *wire.Frame, err error) {
 		f.c.spawn(s.fill)
 	}
 	f.started()
+	f.wakeStreams()
 }
 
 // ended is the end of the subscription by the node or with its link.
@@ -197,6 +198,7 @@ func (s *subscription) append(seq uint64, event []byte) {
 	f.queue = append(f.queue, event)
 	f.bytes += len(event) + eventOverhead
 	f.wake()
+	f.showStreams(event)
 	if wire.EventKind(event) == wire.Kind_KIND_DELETE {
 		f.failLocked(wire.Errorf(wire.CodeDeleted, "room %q was deleted", f.room))
 		return
