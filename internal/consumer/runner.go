@@ -3,7 +3,6 @@ package consumer
 import (
 	"context"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"time"
 
@@ -50,6 +49,11 @@ type RunnerConfig[S any] struct {
 	Limits
 	// MaxConcurrent limits the handler calls that run at once. Other rooms wait their turn.
 	MaxConcurrent int
+	// MaxPerApp, if not zero, limits the calls for one app. As many of its rooms again wait in
+	// memory, and a later scan finds the others.
+	MaxPerApp int
+	// CancelDropped ends the context of a call when the term ends or the room moves.
+	CancelDropped bool
 	Store         Store
 	Handle        Handler[S]
 }
@@ -60,8 +64,9 @@ type Runner[S any] struct {
 	table *Table[*job[S]]
 
 	mu      sync.Mutex
-	ready   []*job[S]    // rooms that wait for a turn, oldest first
-	running map[Key]bool // by key, because a call can outlive its entry in the table
+	ready   []*job[S]        // rooms that wait for a turn, oldest first
+	running map[Key]*call[S] // by key, because a call can outlive its entry in the table
+	apps    map[string]*appLoad[S]
 }
 
 // job is a Runner's entry for a room.
@@ -83,13 +88,13 @@ func (j *job[S]) pending() bool { return j.more || j.Head > j.seen }
 
 // NewRunner returns a Runner that delivers nothing until Run is called.
 func NewRunner[S any](cfg RunnerConfig[S]) *Runner[S] {
-	r := &Runner[S]{cfg: cfg, running: map[Key]bool{}}
+	r := &Runner[S]{cfg: cfg, running: map[Key]*call[S]{}, apps: map[string]*appLoad[S]{}}
 	r.table = NewTable(TableConfig[*job[S]]{
 		Limits: cfg.Limits, Store: cfg.Store, Mu: &r.mu,
 		Open:  func(b Room) *job[S] { return &job[S]{Room: b, delivered: b.Stored.After} },
-		Offer: func(j *job[S]) { r.schedule(j, time.Now()) },
+		Offer: r.offer,
 		Visit: r.schedule,
-		Poll:  func() { r.ready = slices.DeleteFunc(r.ready, func(j *job[S]) bool { return !r.table.Holds(j) }) },
+		Poll:  r.forgetDropped,
 	})
 	return r
 }
@@ -101,7 +106,14 @@ func (r *Runner[S]) Run(ctx context.Context, led func() map[uint32]uint64) { r.t
 func (r *Runner[S]) Notify(group uint32, id room.ID, seq uint64) { r.table.Notify(group, id, seq) }
 
 // Reset reports that a room has entered or left a group.
-func (r *Runner[S]) Reset(group uint32, id room.ID) { r.table.Reset(group, id) }
+func (r *Runner[S]) Reset(group uint32, id room.ID) {
+	r.table.Reset(group, id)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if c := r.running[Key{group, id}]; c != nil {
+		r.cancelIfDropped(c)
+	}
+}
 
 // Delivered returns the seq up to which a room is delivered, which may be ahead of its stored
 // record. It returns 0 if the room is not in memory.
@@ -117,7 +129,7 @@ func (r *Runner[S]) Delivered(group uint32, id room.ID) uint64 {
 // schedule gives a room a turn if one is due. A checkpoint needs a turn too: the handler must first
 // pass the events that caused no wake-up, or the record would not reach the head and be deleted.
 func (r *Runner[S]) schedule(j *job[S], now time.Time) {
-	if j.scheduled || r.running[j.Key] {
+	if j.scheduled || r.running[j.Key] != nil {
 		return
 	}
 	if j.failures > 0 && now.Before(j.retryAt) {
@@ -136,8 +148,8 @@ func (r *Runner[S]) dispatch() {
 	for len(r.ready) > 0 && len(r.running) < r.cfg.MaxConcurrent {
 		j := r.ready[0]
 		r.ready[0], r.ready = nil, r.ready[1:]
-		if after := j.delivered; r.table.Holds(j) && r.table.Go(func(ctx context.Context) { r.turn(ctx, j, after) }) {
-			r.running[j.Key], j.seen = true, j.Head
+		if r.table.Holds(j) && r.table.Running() && r.admit(j) {
+			r.start(j)
 		}
 	}
 }
@@ -155,13 +167,13 @@ func (r *Runner[S]) turn(ctx context.Context, j *job[S], after uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	defer r.dispatch()
-	delete(r.running, j.Key)
+	r.finish(j)
 	now := time.Now()
 	j.scheduled, j.seen = false, max(j.seen, head)
 	if result.Delivered > after {
 		j.failures = 0
 	}
-	j.delivered, j.more, j.retryAt = max(after, result.Delivered), result.More, result.RetryAt
+	j.delivered, j.more, j.retryAt = max(j.delivered, after, result.Delivered), result.More, result.RetryAt
 	if !j.retryAt.IsZero() && !j.retryAt.After(now) {
 		j.retryAt = now.Add(r.cfg.PollInterval) // a handler that keeps returning a past time must not spin
 	}

@@ -24,11 +24,14 @@ import (
 const (
 	// maxBatchEvents and maxBatchBytes limit one Batch.
 	maxBatchEvents, maxBatchBytes = 64, 256 << 10
-	// maxConcurrentBatches limits the calls of Handle that run at once, and handleTimeout each call.
+	// maxConcurrentBatches and handleTimeout are the defaults of Consumer.MaxConcurrent and Timeout.
 	maxConcurrentBatches, handleTimeout = 64, 30 * time.Second
 	// maxConsumerRooms limits the rooms in memory. A scan finds the others.
 	maxConsumerRooms = 8192
 )
+
+// NoTimeout, as Consumer.Timeout, lets Handle run for as long as the node leads the room.
+const NoTimeout time.Duration = -1
 
 var errNoProgress = errors.New("the handler returned neither progress nor an error")
 
@@ -44,16 +47,25 @@ type Consumer struct {
 	Wants func(app directory.App, c *room.Command) bool
 	// Handle processes a batch and returns the seq of the last event that it has finished, or 0 for
 	// none. It is called again for the rest, with exponential backoff after an error. Calls for one
-	// room do not overlap on a node.
+	// room do not overlap on a node. ctx ends when the node loses the leadership or the room moves.
 	Handle func(ctx context.Context, b Batch) (seq uint64, err error)
+	// Timeout limits one call of Handle, and MaxConcurrent the calls that run at once on a node.
+	// Zero selects the defaults, 30 s and 64.
+	Timeout       time.Duration
+	MaxConcurrent int
+	// MaxPerApp, if not zero, limits the calls for one app that run at once on a node.
+	MaxPerApp int
 }
 
 // Batch is one or more decrypted events of a room, in order. A backlog is a range of the room's
 // events, so a batch can include events that the consumer did not want.
 type Batch struct {
 	ID     room.ID
+	Group  uint32
 	Epoch  uint64
 	Events []room.Event
+	// Tail serves a Handle that runs for long and must see the events after the batch.
+	Tail *Tail
 }
 
 // Config configures a Set.
@@ -68,7 +80,7 @@ type Config struct {
 // Set runs the named consumers of a node.
 type Set struct {
 	cfg Config
-	all []named // written before the node runs, and read without a lock afterwards
+	all []*named // written before the node runs, and read without a lock afterwards
 }
 
 type named struct {
@@ -93,21 +105,23 @@ func (s *Set) Add(c Consumer) {
 		s.cfg.Router.MarkWith(s.mark)
 		s.cfg.Replicas.Observe(replica.Observer{Event: s.committed, Moved: s.moved})
 	}
-	s.all = append(s.all, named{c, consumer.NewRunner(consumer.RunnerConfig[struct{}]{
+	n := &named{Consumer: c}
+	s.all = append(s.all, n)
+	n.runner = consumer.NewRunner(consumer.RunnerConfig[struct{}]{
 		Limits: consumer.Limits{
 			PollInterval: 500 * time.Millisecond, RescanInterval: time.Minute, CheckpointInterval: 10 * time.Second,
 			MaxQueued: maxConsumerRooms, MaxRooms: maxConsumerRooms,
 		},
-		MaxConcurrent: maxConcurrentBatches,
-		Store:         Store{Replicas: s.cfg.Replicas, Router: s.cfg.Router, Log: s.cfg.Log, Name: c.Name},
+		MaxConcurrent: cmp.Or(c.MaxConcurrent, maxConcurrentBatches), MaxPerApp: c.MaxPerApp, CancelDropped: true,
+		Store: Store{Replicas: s.cfg.Replicas, Router: s.cfg.Router, Log: s.cfg.Log, Name: c.Name},
 		Handle: func(ctx context.Context, r consumer.Range, _ *struct{}) (consumer.Result, error) {
-			result, err := s.deliver(ctx, c, r)
+			result, err := s.deliver(ctx, n, r)
 			if err != nil {
 				s.cfg.Log.Debug("a consumer failed", "consumer", c.Name, "app", r.ID.App, "room", r.ID.Room, "err", err)
 			}
 			return result, err
 		},
-	})})
+	})
 }
 
 func (s *Set) checkName(name string) error {
@@ -116,7 +130,7 @@ func (s *Set) checkName(name string) error {
 		return fmt.Errorf("a name must have 1 to %d lower-case letters, digits or hyphens", room.MaxConsumerNameBytes)
 	case len(s.all) >= room.MaxConsumers:
 		return fmt.Errorf("the limit is %d consumers", room.MaxConsumers)
-	case slices.ContainsFunc(s.all, func(n named) bool { return n.Name == name }):
+	case slices.ContainsFunc(s.all, func(n *named) bool { return n.Name == name }):
 		return errors.New("the name is already in use")
 	}
 	return nil
@@ -169,15 +183,20 @@ func (s *Set) moved(group uint32, id room.ID) {
 }
 
 // deliver passes the first batch of a range to a consumer.
-func (s *Set) deliver(ctx context.Context, c Consumer, r consumer.Range) (consumer.Result, error) {
+func (s *Set) deliver(ctx context.Context, n *named, r consumer.Range) (consumer.Result, error) {
 	batch, err := s.read(r)
 	if len(batch.Events) == 0 { // events before an unreadable one are still delivered
 		return consumer.Result{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, handleTimeout)
-	defer cancel()
-	seq, err := c.Handle(ctx, batch)
-	if seq = min(seq, batch.Events[len(batch.Events)-1].Seq); seq <= r.After {
+	if n.Timeout != NoTimeout {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, cmp.Or(n.Timeout, handleTimeout))
+		defer cancel()
+	}
+	tail := &Tail{set: s, runner: n.runner, key: r.Key, last: batch.Events[len(batch.Events)-1].Seq}
+	batch.Tail = tail
+	seq, err := n.Handle(ctx, batch)
+	if seq = min(seq, tail.last); seq <= r.After {
 		err = cmp.Or(err, errNoProgress)
 	}
 	return consumer.Result{Delivered: seq, More: seq < r.Head}, err
@@ -185,7 +204,7 @@ func (s *Set) deliver(ctx context.Context, c Consumer, r consumer.Range) (consum
 
 // read returns the first batch of a range. It has no events if the room has left the group.
 func (s *Set) read(r consumer.Range) (Batch, error) {
-	batch := Batch{ID: r.ID}
+	batch := Batch{ID: r.ID, Group: r.Group}
 	var unreadable error
 	err := s.cfg.Replicas.Read(r.Group, func(store consensus.Reader) {
 		if _, here := room.Load(store, r.ID); !here {
