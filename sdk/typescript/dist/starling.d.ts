@@ -189,6 +189,32 @@ declare enum Role {
 	 */
 	OWNER = 7
 }
+declare enum StreamState {
+	/**
+	 * @generated from enum value: STREAM_STATE_UNSPECIFIED = 0;
+	 */
+	UNSPECIFIED = 0,
+	/**
+	 * @generated from enum value: STREAM_STATE_OPEN = 1;
+	 */
+	OPEN = 1,
+	/**
+	 * @generated from enum value: STREAM_STATE_DONE = 2;
+	 */
+	DONE = 2,
+	/**
+	 * @generated from enum value: STREAM_STATE_CANCELLED = 3;
+	 */
+	CANCELLED = 3,
+	/**
+	 * @generated from enum value: STREAM_STATE_FAILED = 4;
+	 */
+	FAILED = 4,
+	/**
+	 * @generated from enum value: STREAM_STATE_TOO_LONG = 5;
+	 */
+	TOO_LONG = 5
+}
 declare enum AckLevel {
 	/**
 	 * The same as ACK_LEVEL_COMMITTED.
@@ -363,6 +389,8 @@ type Access$1 = Name<typeof Access>;
 type State$1 = Name<typeof State>;
 /** The durability of a message: stored on the connected node, on a quorum of the room's replicas, or also in a second region. */
 export type Level = Name<typeof AckLevel>;
+/** Whether a streamed message is still being written, and why it ended. */
+type StreamState$1 = Name<typeof StreamState>;
 type Name<Values> = Exclude<Lowercase<keyof Values & string>, "unspecified">;
 /** An unsent message in a {@link Store}. */
 export interface Stored {
@@ -553,6 +581,24 @@ export interface Detail {
 	key?: string;
 	/** Reverses the action: removes a reaction, a pin or a ban. */
 	undo?: boolean;
+	/** Set in a streamed message, and in the edits that restart or end it. See `@starling-im/client/streams`. */
+	stream?: StreamInfo;
+}
+/** The stored state of a streamed message. */
+export interface StreamInfo {
+	/** A state that is newer than this SDK appears as `failed`. */
+	state: StreamState$1;
+	/** Counts restarts from 0. */
+	attempt: number;
+	/** In an edit: starts the next attempt, which discards the text so far. */
+	restart?: boolean;
+	/** A model's reasoning. Only the end has it. */
+	reasoning?: string;
+	/** A JSON object with a bot's sources, tool calls and error. */
+	data?: string;
+	/** The model's token usage, as the writer reported it. */
+	inputTokens?: number;
+	outputTokens?: number;
 }
 /** One entry in a room's history. */
 export interface RoomEvent extends Detail {
@@ -582,7 +628,7 @@ export interface RoomEvent extends Detail {
 }
 /** The current state of a message: its edits, reactions, pin and thread. */
 export interface Fold {
-	/** The number of edits. */
+	/** The number of edits. The edits that write a streamed message do not count as long as it has no other edit. */
 	versions: number;
 	/** The time of the latest edit. */
 	edited?: Date;
@@ -630,6 +676,8 @@ export interface Ack {
 	seq: number;
 	epoch: number;
 	time: Date;
+	/** An earlier send with the same ID created the event. It may have been a retry by this client. */
+	duplicate?: boolean;
 }
 /** An event to publish. Set only the fields that its kind uses. */
 export interface Draft extends Detail {
@@ -793,7 +841,6 @@ export type SendOptions = Pick<Draft, "type" | "id" | "level" | "actAs" | "reply
 /** A room, as the client's user sees it. Get one with {@link Client.room}. */
 export declare class Room extends Emitter<RoomEvents> {
 	#private;
-	private readonly client;
 	readonly name: string;
 	/** Subscribes to the room, and resolves when a node confirms. Events arrive as `event`. The subscription survives reconnects. */
 	follow(from?: From, signal?: AbortSignal): Promise<void>;
@@ -848,7 +895,7 @@ export declare class Room extends Emitter<RoomEvents> {
 	 */
 	messages({ after, before, from, oldest, thread, pinned, limit, linearizable, signal }?: Range$1): Promise<Page>;
 	/** Returns up to 200 raw events after a `seq`. Edits and reactions are separate events. */
-	history(after?: number, { limit, linearizable, signal }?: Pick<Range$1, "limit" | "linearizable" | "signal">): Promise<Page>;
+	history(after?: number, { from, limit, linearizable, signal }?: Pick<Range$1, "from" | "limit" | "linearizable" | "signal">): Promise<Page>;
 	/** Returns the room's settings, and the members whose IDs sort after `after`. */
 	info(after?: string, signal?: AbortSignal): Promise<RoomInfo>;
 	/** Returns each member's read and delivery positions. The room must have at most 100 members. */
@@ -951,6 +998,7 @@ export {
 	Range$1 as Range,
 	Role$1 as Role,
 	State$1 as State,
+	StreamState$1 as StreamState,
 };
 
 export {};

@@ -47,7 +47,7 @@ export class Client extends Emitter<ClientEvents> {
   state: ClientState = 'connecting'
 
   readonly #keeper: Keeper
-  readonly #rooms = new Map<string, Room>()
+  readonly #rooms = new Map<string | symbol, Room>()
   readonly #store: Store | undefined
   readonly #outbox = new Outbox((message) => this.#store?.delete(this.#key(message.room, message.id)).catch(() => {}))
   #place = 0
@@ -121,6 +121,14 @@ export class Client extends Emitter<ClientEvents> {
   /** Closes the client. Unsent messages stay in the {@link Store} and are sent when the user connects again. */
   close(): void {
     this.#keeper.close()
+  }
+
+  /** @internal Returns a separate object for a room, so that an extension can subscribe without disturbing the application. */
+  privateRoom(name: string): { room: Room; release(): void } {
+    const [key, room] = [Symbol(), new Room(this, name)]
+    if (this.state === 'closed') throw new StarlingError('closed', 'the client was closed')
+    this.#rooms.set(key, room)
+    return { room, release: () => { room.unfollow(); this.#rooms.delete(key) } }
   }
 
   /** @internal Sends a message, as often as it takes. */

@@ -1,7 +1,7 @@
 import { type MessageInitShape } from '@bufbuild/protobuf'
 import { type Conversation, conversationOf } from './conversation.js'
-import type { ConversationSchema, Ack as WireAck, Detail as WireDetail, DetailSchema, Event as WireEvent, Fold as WireFold, Page as WirePage } from './gen/im_pb.js'
-import { type Kind, type Level, type Role, kinds, levels, roles } from './names.js'
+import type { ConversationSchema, Ack as WireAck, Detail as WireDetail, DetailSchema, Event as WireEvent, Fold as WireFold, Page as WirePage, StreamInfo as WireStreamInfo } from './gen/im_pb.js'
+import { type Kind, type Level, type Role, type StreamState, kinds, levels, roles, streamStates } from './names.js'
 
 /** The fields of an event other than its text. docs/reference/protocol.md lists the fields of each kind. */
 export interface Detail {
@@ -33,6 +33,25 @@ export interface Detail {
   key?: string
   /** Reverses the action: removes a reaction, a pin or a ban. */
   undo?: boolean
+  /** Set in a streamed message, and in the edits that restart or end it. See `@starling-im/client/streams`. */
+  stream?: StreamInfo
+}
+
+/** The stored state of a streamed message. */
+export interface StreamInfo {
+  /** A state that is newer than this SDK appears as `failed`. */
+  state: StreamState
+  /** Counts restarts from 0. */
+  attempt: number
+  /** In an edit: starts the next attempt, which discards the text so far. */
+  restart?: boolean
+  /** A model's reasoning. Only the end has it. */
+  reasoning?: string
+  /** A JSON object with a bot's sources, tool calls and error. */
+  data?: string
+  /** The model's token usage, as the writer reported it. */
+  inputTokens?: number
+  outputTokens?: number
 }
 
 /** One entry in a room's history. */
@@ -64,7 +83,7 @@ export interface RoomEvent extends Detail {
 
 /** The current state of a message: its edits, reactions, pin and thread. */
 export interface Fold {
-  /** The number of edits. */
+  /** The number of edits. The edits that write a streamed message do not count as long as it has no other edit. */
   versions: number
   /** The time of the latest edit. */
   edited?: Date
@@ -110,6 +129,8 @@ export interface Ack {
   seq: number
   epoch: number
   time: Date
+  /** An earlier send with the same ID created the event. It may have been a retry by this client. */
+  duplicate?: boolean
 }
 
 const set = <T>(value: T, is: boolean): T | undefined => (is ? value : undefined)
@@ -121,7 +142,7 @@ export function eventOf(room: string, e: WireEvent): RoomEvent {
     ...(e.detail && detailOf(e.detail)),
   }
   if (e.detail?.conversation) is.conversation = conversationOf(e.detail.conversation)
-  if (e.fold) is.fold = foldOf(e.fold)
+  if (e.fold) is.fold = foldOf(is.stream ? { ...e.fold, versions: 0, editedMs: 0n } : e.fold)
   return is
 }
 
@@ -131,9 +152,13 @@ function detailOf(d: WireDetail): Detail {
     target: Number(d.targetSeq), upto: Number(d.uptoSeq), replyTo: Number(d.replyTo), thread: Number(d.thread),
     mentions: set(d.mentions?.users, !!d.mentions?.users.length), everyone: roles.of(d.mentions?.everyone ?? 0), here: d.mentions?.here,
     silent: d.silent, ttl: d.ttlS, subject: d.subject, role: roles.of(d.role), until: set(new Date(Number(d.untilMs)), d.untilMs !== 0n),
-    key: d.key, undo: d.undo,
+    key: d.key, undo: d.undo, stream: d.stream && streamOf(d.stream),
   }
   return Object.fromEntries(Object.entries(all).filter(([, value]) => value))
+}
+
+function streamOf({ state, attempt, restart, reasoning, data, inputTokens, outputTokens }: WireStreamInfo): StreamInfo {
+  return { state: streamStates.of(state) ?? 'failed', attempt, restart, reasoning, data, inputTokens, outputTokens }
 }
 
 export function detailInit(d: Detail, conversation?: MessageInitShape<typeof ConversationSchema>): MessageInitShape<typeof DetailSchema> {
@@ -143,6 +168,7 @@ export function detailInit(d: Detail, conversation?: MessageInitShape<typeof Con
   return {
     targetSeq: BigInt(d.target ?? 0), uptoSeq: BigInt(d.upto ?? 0), replyTo: BigInt(d.replyTo ?? 0), thread: BigInt(d.thread ?? 0), mentions,
     silent: d.silent, ttlS: d.ttl, subject: d.subject, role: roles.value(d.role), untilMs: BigInt(d.until?.getTime() ?? 0), key: d.key, undo: d.undo, conversation,
+    stream: d.stream && { ...d.stream, state: streamStates.value(d.stream.state) },
   }
 }
 
@@ -162,5 +188,5 @@ export function pageOf(room: string, p: WirePage): Page {
 }
 
 export function ackOf(a: WireAck): Ack {
-  return { level: levels.of(a.level) ?? 'committed', msgId: a.msgId, seq: Number(a.seq), epoch: Number(a.epoch), time: new Date(Number(a.tsMs)) }
+  return { level: levels.of(a.level) ?? 'committed', msgId: a.msgId, seq: Number(a.seq), epoch: Number(a.epoch), time: new Date(Number(a.tsMs)), duplicate: a.duplicate }
 }

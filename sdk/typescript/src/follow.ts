@@ -18,6 +18,8 @@ export interface Follower {
   event(event: RoomEvent): void
   signals(is: Signals): void
   ended(why: StarlingError): void
+  /** A node has confirmed the subscription, for the first time or again. */
+  confirmed(): void
 }
 
 /** How many events are kept while a hole before them is fetched; those behind them are fetched too. */
@@ -93,7 +95,13 @@ export class Follow {
     this.#live = true
     this.#tries = 0
     this.#begin()
+    this.follower.confirmed()
     this.#drain()
+  }
+
+  /** The session and frame ID of the subscription, while a node has confirmed it. */
+  get confirmed(): { session: Session; id: bigint } | undefined {
+    return this.#live ? this.#now : undefined
   }
 
   /** Tells what comes next, drops what was told, and has holes filled. */

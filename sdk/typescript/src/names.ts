@@ -1,4 +1,4 @@
-import { AckLevel, Access as WireAccess, Kind as WireKind, Role as WireRole, State as WireState } from './gen/im_pb.js'
+import { AckLevel, Access as WireAccess, Kind as WireKind, Role as WireRole, State as WireState, StreamState as WireStreamState } from './gen/im_pb.js'
 
 /** The kind of an event. See docs/reference/protocol.md. */
 export type Kind = Name<typeof WireKind>
@@ -10,6 +10,8 @@ export type Access = Name<typeof WireAccess>
 export type State = Name<typeof WireState>
 /** The durability of a message: stored on the connected node, on a quorum of the room's replicas, or also in a second region. */
 export type Level = Name<typeof AckLevel>
+/** Whether a streamed message is still being written, and why it ended. */
+export type StreamState = Name<typeof WireStreamState>
 
 type Name<Values> = Exclude<Lowercase<keyof Values & string>, 'unspecified'>
 
@@ -35,3 +37,4 @@ export const roles = names(WireRole)
 export const accesses = names(WireAccess)
 export const states = names(WireState)
 export const levels = names(AckLevel)
+export const streamStates = names(WireStreamState)

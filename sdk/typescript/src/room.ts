@@ -26,6 +26,8 @@ export interface RoomEvents {
   read: { user: string; seq: number }
   /** The subscription ended with an error, such as `too_far`, `epoch_changed` or `deleted`. */
   end: StarlingError
+  /** @internal A node has confirmed the subscription, for the first time or again. */
+  confirmed: undefined
 }
 
 /** Selects the messages that {@link Room.messages} returns. */
@@ -78,10 +80,13 @@ export type SendOptions = Pick<Draft, 'type' | 'id' | 'level' | 'actAs' | 'reply
 export class Room extends Emitter<RoomEvents> {
   #follow: Follow | undefined
   readonly #signals: Signaller
+  /** @internal */
+  readonly client: Client
 
   /** @internal */
-  constructor(private readonly client: Client, readonly name: string) {
+  constructor(client: Client, readonly name: string) {
     super()
+    this.client = client
     this.#signals = new Signaller(this, client)
   }
 
@@ -93,6 +98,7 @@ export class Room extends Emitter<RoomEvents> {
       event: (event) => this.emit('event', event),
       signals: (is: WireSignals) => this.#signals.hear(is),
       ended: (why) => { this.#follow = undefined; this.emit('end', why) },
+      confirmed: () => this.emit('confirmed', undefined),
     }))
     if (this.client.session) follow.attach(this.client.session)
     const abort = () => follow.end()
@@ -109,6 +115,11 @@ export class Room extends Emitter<RoomEvents> {
   /** The position of the subscription. Save it and pass it to {@link Room.follow} to resume later. */
   get cursor(): Required<From> | undefined {
     return this.#follow && { after: this.#follow.last, epoch: this.#follow.epoch }
+  }
+
+  /** @internal The session and frame ID of the subscription, while a node has confirmed it. */
+  get confirmed(): Follow['confirmed'] {
+    return this.#follow?.confirmed
   }
 
   /** @internal */
@@ -199,8 +210,9 @@ export class Room extends Emitter<RoomEvents> {
   }
 
   /** Returns up to 200 raw events after a `seq`. Edits and reactions are separate events. */
-  async history(after = 0, { limit, linearizable, signal }: Pick<Range, 'limit' | 'linearizable' | 'signal'> = {}): Promise<Page> {
-    const page = await this.client.ask({ case: 'history', value: { room: this.name, afterSeq: BigInt(after), limit, linearizable } }, 'page', signal)
+  async history(after = 0, { from, limit, linearizable, signal }: Pick<Range, 'from' | 'limit' | 'linearizable' | 'signal'> = {}): Promise<Page> {
+    const value = { room: this.name, afterSeq: BigInt(after), fromMs: BigInt(from?.getTime() ?? 0), limit, linearizable }
+    const page = await this.client.ask({ case: 'history', value }, 'page', signal)
     return pageOf(this.name, page.value)
   }
 

@@ -3,7 +3,7 @@ import { type Body, type BodyOf, type Case, Decoder, type Request, encode } from
 import { AckLevel, type Frame } from './gen/im_pb.js'
 import { type Connection, type Listener, closeFinal } from './transport.js'
 
-/** Takes the answer to a call, or why there is none; after an ack of the level accepted once more. */
+/** Takes the answer to a call, or why there is none; after an ack of the level accepted once more. It also takes each delta of a stream. */
 export type Done = (error: StarlingError | undefined, answer: Body) => void
 
 /** Takes what is no answer. */
@@ -68,9 +68,9 @@ export class Session implements Listener {
     return undefined
   }
 
-  /** Ends a follow. */
+  /** Ends a follow, or the reading of a stream. */
   unfollow(follow: bigint): void {
-    if (this.#follows.delete(follow)) this.call({ case: 'unfollow', value: { follow } })
+    if (this.#follows.delete(follow) || this.#open.delete(follow)) this.call({ case: 'unfollow', value: { follow } })
   }
 
   /** Whether it has ended. */
@@ -115,7 +115,7 @@ export class Session implements Listener {
     if (id === 0n && body.case === 'error') {
       this.close(errorOf(body.value))
     } else if (done) {
-      const again = body.case === 'ack' && body.value.level === AckLevel.ACCEPTED
+      const again = body.case === 'ack' ? body.value.level === AckLevel.ACCEPTED : body.case === 'delta' && !body.value.last
       if (!again) this.#open.delete(id)
       done(body.case === 'error' ? errorOf(body.value) : undefined, body)
     } else {

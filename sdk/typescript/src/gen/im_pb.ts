@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file im.proto.
  */
 export const file_im: GenFile = /*@__PURE__*/
-  fileDesc("CghpbS5wcm90bxILc3RhcmxpbmcudjEinAkKBUZyYW1lEgoKAmlkGAEgASgEEiMKBWhlbGxvGAIgASgLMhIuc3RhcmxpbmcudjEuSGVsbG9IABInCgd3ZWxjb21lGAMgASgLMhQuc3RhcmxpbmcudjEuV2VsY29tZUgAEiMKBWVycm9yGAQgASgLMhIuc3RhcmxpbmcudjEuRXJyb3JIABInCgdwdWJsaXNoGAUgASgLMhQuc3RhcmxpbmcudjEuUHVibGlzaEgAEh8KA2FjaxgGIAEoCzIQLnN0YXJsaW5nLnYxLkFja0gAEiUKBmNyZWF0ZRgHIAEoCzITLnN0YXJsaW5nLnYxLkNyZWF0ZUgAEiUKBmZvbGxvdxgIIAEoCzITLnN0YXJsaW5nLnYxLkZvbGxvd0gAEikKCGZvbGxvd2VkGAkgASgLMhUuc3RhcmxpbmcudjEuRm9sbG93ZWRIABIpCgh1bmZvbGxvdxgKIAEoCzIVLnN0YXJsaW5nLnYxLlVuZm9sbG93SAASJQoGZXZlbnRzGAsgASgLMhMuc3RhcmxpbmcudjEuRXZlbnRzSAASJwoHaGlzdG9yeRgMIAEoCzIULnN0YXJsaW5nLnYxLkhpc3RvcnlIABIhCgRwYWdlGA0gASgLMhEuc3RhcmxpbmcudjEuUGFnZUgAEiMKBXF1ZXJ5GA4gASgLMhIuc3RhcmxpbmcudjEuUXVlcnlIABIlCgZhbnN3ZXIYDyABKAsyEy5zdGFybGluZy52MS5BbnN3ZXJIABIlCgZnb2F3YXkYECABKAsyEy5zdGFybGluZy52MS5Hb2F3YXlIABInCgdyZWZyZXNoGBEgASgLMhQuc3RhcmxpbmcudjEuUmVmcmVzaEgAEiUKBnNpZ25hbBgSIAEoCzITLnN0YXJsaW5nLnYxLlNpZ25hbEgAEicKB3NpZ25hbHMYEyABKAsyFC5zdGFybGluZy52MS5TaWduYWxzSAASKQoIcHJlc2VuY2UYFCABKAsyFS5zdGFybGluZy52MS5QcmVzZW5jZUgAEiEKBHBpbmcYFSABKAsyES5zdGFybGluZy52MS5QaW5nSAASIQoEcG9uZxgWIAEoCzIRLnN0YXJsaW5nLnYxLlBvbmdIABIhCgRjb3B5GBcgASgLMhEuc3RhcmxpbmcudjEuQ29weUgAEiMKBXBhcnRzGBggASgLMhIuc3RhcmxpbmcudjEuUGFydHNIABInCgdwZW5kaW5nGBkgASgLMhQuc3RhcmxpbmcudjEuUGVuZGluZ0gAEikKCGV4cGlyaW5nGBogASgLMhUuc3RhcmxpbmcudjEuRXhwaXJpbmdIABIrCglyZWZyZXNoZWQYGyABKAsyFi5zdGFybGluZy52MS5SZWZyZXNoZWRIABInCgdwcm9wb3NlGB4gASgLMhQuc3RhcmxpbmcudjEuUHJvcG9zZUgAEi8KC2NvbXByZXNzaW9uGB8gASgLMhguc3RhcmxpbmcudjEuQ29tcHJlc3Npb25IABIrCglhZ2dyZWdhdGUYICABKAsyFi5zdGFybGluZy52MS5BZ2dyZWdhdGVIAEIGCgRib2R5IlIKBUhlbGxvEg0KBXRva2VuGAEgASgJEg4KBmRldmljZRgCIAEoCRINCgVhZ2VudBgDIAEoCRIOCgZyZXN1bWUYBCABKAkSCwoDYXBwGAUgASgJIrwBCgdXZWxjb21lEg8KB3Nlc3Npb24YASABKAkSDAoEbm9kZRgCIAEoCRIOCgZyZWdpb24YAyABKAkSCwoDYXBwGAQgASgJEgwKBHVzZXIYBSABKAkSFgoOc2VydmVyX3RpbWVfbXMYBiABKAMSFAoMaGVhcnRiZWF0X21zGAcgASgNEiMKBmxpbWl0cxgIIAEoCzITLnN0YXJsaW5nLnYxLkxpbWl0cxIUCgxyZXN1bWVfdG9rZW4YCSABKAkiWAoGTGltaXRzEhMKC2ZyYW1lX2J5dGVzGAEgASgNEhUKDWNvbnRlbnRfYnl0ZXMYAiABKA0SDwoHZm9sbG93cxgDIAEoDRIRCglpbl9mbGlnaHQYBCABKA0ivQEKBUVycm9yEgwKBGNvZGUYASABKAkSDwoHbWVzc2FnZRgCIAEoCRIRCglyZXRyeWFibGUYAyABKAgSFgoOcmV0cnlfYWZ0ZXJfbXMYBCABKA0SDQoFbGltaXQYBSABKAQSEAoIaGVhZF9zZXEYBiABKAQSDAoEbm9kZRgHIAEoCRINCgVncm91cBgIIAEoDRIMCgRzdGF5GAkgASgNEg8KB3JlZ2lvbnMYCiADKAkSDQoFcXVvdGEYCyABKAkiuQIKBkRldGFpbBISCgp0YXJnZXRfc2VxGAEgASgEEhAKCHVwdG9fc2VxGAIgASgEEhAKCHJlcGx5X3RvGAMgASgEEg4KBnRocmVhZBgEIAEoBBIPCgdzdWJqZWN0GAUgASgJEh8KBHJvbGUYBiABKA4yES5zdGFybGluZy52MS5Sb2xlEhAKCHVudGlsX21zGAcgASgDEgsKA2tleRgIIAEoCRIMCgR1bmRvGAkgASgIEicKCG1lbnRpb25zGAogASgLMhUuc3RhcmxpbmcudjEuTWVudGlvbnMSDgoGc2lsZW50GAsgASgIEg0KBXR0bF9zGAwgASgNEi8KDGNvbnZlcnNhdGlvbhgNIAEoCzIZLnN0YXJsaW5nLnYxLkNvbnZlcnNhdGlvbhIPCgdzZW50X21zGA4gASgDIu4DCgxDb252ZXJzYXRpb24SDAoEcm9vbRgBIAEoCRIfCgRyb2xlGAIgASgOMhEuc3RhcmxpbmcudjEuUm9sZRINCgVlcG9jaBgDIAEoBBIQCghoZWFkX3NlcRgEIAEoBBIQCghtZXNzYWdlcxgFIAEoBBIiCgRsYXN0GAYgASgLMhQuc3RhcmxpbmcudjEuR2xpbXBzZRIMCgRrZXB0GAcgASgIEhAKCHJlYWRfc2VxGAggASgEEhUKDXJlYWRfbWVzc2FnZXMYCSABKAQSFQoNZGVsaXZlcmVkX3NlcRgKIAEoBBIXCg91bnJlYWRfbWVzc2FnZXMYCyABKAQSEAoIbWVudGlvbnMYDCADKAQSCwoDb3duGA0gAygEEhAKCG93bl9tb3JlGA4gASgEEhAKCG93bl91cHRvGA8gASgEEg4KBnVucmVhZBgQIAEoCBIOCgZwaW5uZWQYESABKAgSEAoIYXJjaGl2ZWQYEiABKAgSFgoObXV0ZWRfdW50aWxfbXMYEyABKAMSDwoHZGVsZXRlZBgUIAEoCBIOCgZoaWRkZW4YFSADKAQSIwoGYWNjZXNzGBYgASgOMhMuc3RhcmxpbmcudjEuQWNjZXNzEg0KBXRpdGxlGBcgASgJEg8KB3BpY3R1cmUYGCABKAkiTwoHR2xpbXBzZRILCgNzZXEYASABKAQSDAoEdXNlchgCIAEoCRIMCgR0eXBlGAMgASgJEgwKBHRleHQYBCABKAkSDQoFdHNfbXMYBSABKAMiTAoITWVudGlvbnMSDQoFdXNlcnMYASADKAkSIwoIZXZlcnlvbmUYAiABKA4yES5zdGFybGluZy52MS5Sb2xlEgwKBGhlcmUYAyABKAgi5wEKB1B1Ymxpc2gSDAoEcm9vbRgBIAEoCRIVCg1jbGllbnRfbXNnX2lkGAIgASgJEh8KBGtpbmQYAyABKA4yES5zdGFybGluZy52MS5LaW5kEgwKBHR5cGUYBCABKAkSDwoHY29udGVudBgFIAEoCRIOCgZhY3RfYXMYBiABKAkSDwoHYXR0ZW1wdBgHIAEoDRINCgV0cmFjZRgIIAEoDBIiCgNhY2sYCSABKA4yFS5zdGFybGluZy52MS5BY2tMZXZlbBIjCgZkZXRhaWwYCiABKAsyEy5zdGFybGluZy52MS5EZXRhaWwihAEKBkNyZWF0ZRIMCgRyb29tGAEgASgJEhUKDWNsaWVudF9tc2dfaWQYAiABKAkSIwoGYWNjZXNzGAMgASgOMhMuc3RhcmxpbmcudjEuQWNjZXNzEg4KBmFjdF9hcxgEIAEoCRIPCgdhdHRlbXB0GAUgASgNEg8KB3NlbnRfbXMYBiABKAMikAEKA0FjaxIVCg1jbGllbnRfbXNnX2lkGAEgASgJEg4KBm1zZ19pZBgCIAEoCRILCgNzZXEYAyABKAQSDQoFZXBvY2gYBCABKAQSDQoFdHNfbXMYBSABKAMSEQoJZHVwbGljYXRlGAYgASgIEiQKBWxldmVsGAcgASgOMhUuc3RhcmxpbmcudjEuQWNrTGV2ZWwikQIKBUV2ZW50EgsKA3NlcRgBIAEoBBIMCgR1c2VyGAIgASgJEh8KBGtpbmQYAyABKA4yES5zdGFybGluZy52MS5LaW5kEgwKBHR5cGUYBCABKAkSDwoHY29udGVudBgFIAEoCRINCgV0c19tcxgGIAEoAxIVCg1jbGllbnRfbXNnX2lkGAcgASgJEg4KBm1zZ19pZBgIIAEoCRINCgV0cmFjZRgJIAEoDBIjCgZkZXRhaWwYCiABKAsyEy5zdGFybGluZy52MS5EZXRhaWwSEQoJdW5jb3VudGVkGAsgASgEEg8KB3JlbW92ZWQYDCABKAwSHwoEZm9sZBgNIAEoCzIRLnN0YXJsaW5nLnYxLkZvbGQi0QEKBEZvbGQSEAoIdmVyc2lvbnMYASABKA0SEQoJZWRpdGVkX21zGAIgASgDEhMKC3JlY2FsbGVkX2J5GAMgASgEEhEKCXBpbm5lZF9ieRgEIAEoBBIoCglyZWFjdGlvbnMYBSADKAsyFS5zdGFybGluZy52MS5SZWFjdGlvbhIPCgdyZXBsaWVzGAYgASgNEhIKCmxhc3RfcmVwbHkYByABKAQSEAoIcmVwbGllcnMYCCADKAkSDAoEZ29uZRgJIAEoCBINCgVlZGl0cxgKIAMoBCI0CghSZWFjdGlvbhILCgNrZXkYASABKAkSDQoFY291bnQYAiABKA0SDAoEbWluZRgDIAEoCCKgAQoGRm9sbG93EgwKBHJvb20YASABKAkSEQoJYWZ0ZXJfc2VxGAIgASgEEg0KBWVwb2NoGAMgASgEEhEKCWZyb21faGVhZBgEIAEoCBILCgNhcHAYBSABKAkSEAoIYXNfcmVsYXkYBiABKAgSEgoKdG9fcmVwbGljYRgHIAEoCBIPCgdzaWduYWxzGAggASgIEg8KB3BlbmRpbmcYCSABKAgiUgoIRm9sbG93ZWQSEQoJcmVjb3ZlcmVkGAEgASgIEhAKCGhlYWRfc2VxGAIgASgEEg0KBWVwb2NoGAMgASgEEhIKCm5vX3NpZ25hbHMYBCABKAgiGgoIVW5mb2xsb3cSDgoGZm9sbG93GAEgASgEIjwKBkV2ZW50cxIOCgZmb2xsb3cYASABKAQSIgoGZXZlbnRzGAIgAygLMhIuc3RhcmxpbmcudjEuRXZlbnQiYAoHUGVuZGluZxIOCgZmb2xsb3cYASABKAQSIgoGZXZlbnRzGAIgAygLMhIuc3RhcmxpbmcudjEuRXZlbnQSIQoFZW5kZWQYAyADKAsyEi5zdGFybGluZy52MS5FdmVudCLBAgoHSGlzdG9yeRIMCgRyb29tGAEgASgJEhEKCWFmdGVyX3NlcRgCIAEoBBINCgVsaW1pdBgDIAEoDRIUCgxsaW5lYXJpemFibGUYBCABKAgSCwoDYXBwGAUgASgJEhEKCW1heF9ieXRlcxgGIAEoDRISCgVncm91cBgHIAEoDUgAiAEBEg4KBmZvbGRlZBgIIAEoCBISCgpiZWZvcmVfc2VxGAkgASgEEg4KBm5ld2VzdBgKIAEoCBIOCgZ0aHJlYWQYCyABKAQSDAoEdXNlchgMIAEoCRIvCgxjb252ZXJzYXRpb24YDSABKAsyGS5zdGFybGluZy52MS5Db252ZXJzYXRpb24SDwoHZnJvbV9tcxgOIAEoAxIOCgZoaWRkZW4YDyADKAQSDgoGcGlubmVkGBAgASgIQggKBl9ncm91cCKVAwoEUGFnZRIiCgZldmVudHMYASADKAsyEi5zdGFybGluZy52MS5FdmVudBIQCghoZWFkX3NlcRgCIAEoBBINCgVlcG9jaBgDIAEoBBIQCghoYXNfbW9yZRgEIAEoCBINCgVtb3ZlZBgFIAEoDRIRCglwbGFjZW1lbnQYBiABKAQSEwoGYWdlX21zGAcgASgNSACIAQESDAoEc3RheRgIIAEoDRIRCglmaXJzdF9zZXEYCSABKAQSEAoIbGFzdF9zZXEYCiABKAQSDwoHZ3VhcmRlZBgLIAEoCBIOCgZiYXJyZWQYDCABKAgSLwoMY29udmVyc2F0aW9uGA0gASgLMhkuc3RhcmxpbmcudjEuQ29udmVyc2F0aW9uEg8KB2N1dF9zZXEYDiABKAQSEwoLbm9fcmVjZWlwdHMYDyABKAgSDwoHZGVsZXRlZBgQIAEoCBIXCg91bnJlYWRfbWVzc2FnZXMYESABKAQSHwoEc2VlbhgSIAEoCzIRLnN0YXJsaW5nLnYxLlNlZW5CCQoHX2FnZV9tcyInCgRTZWVuEg4KBmhpZGRlbhgBIAEoCBIPCgdsYXN0X21zGAIgASgDIjAKBVF1ZXJ5EgwKBHdoYXQYASABKAkSCwoDYXBwGAIgASgJEgwKBGFyZ3MYAyADKAkiFgoGQW5zd2VyEgwKBGpzb24YASABKAwifAoEQ29weRINCgVncm91cBgBIAEoDRIMCgRjb3B5GAIgASgJEgsKA2FwcBgDIAEoCRIMCgRyb29tGAQgASgJEiAKBXBhcnRzGAUgAygLMhEuc3RhcmxpbmcudjEuUGFydBIMCgRnb25lGAYgASgIEgwKBG92ZXIYByABKAgi9AEKBFBhcnQSCwoDYXBwGAEgASgJEgwKBHJvb20YAiABKAkSEQoJYWZ0ZXJfc2VxGAMgASgEEg4KBmV2ZW50cxgEIAMoDBINCgVzdGF0ZRgFIAEoDBINCgV3aG9sZRgGIAEoCBItCgZlcmFzZWQYCSADKAsyHS5zdGFybGluZy52MS5QYXJ0LkVyYXNlZEVudHJ5EiEKBWVycm9yGAcgASgLMhIuc3RhcmxpbmcudjEuRXJyb3ISDwoHcHJlc2VudBgIIAEoCBotCgtFcmFzZWRFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAM6AjgBIjcKBVBhcnRzEgwKBGNvcHkYASABKAkSIAoFcGFydHMYAiADKAsyES5zdGFybGluZy52MS5QYXJ0IhcKBFBpbmcSDwoHcGFkZGluZxgBIAEoDCIGCgRQb25nIkgKBkdvYXdheRISCgphbHRlcm5hdGVzGAEgAygJEhQKDGFmdGVyX21pbl9tcxgCIAEoDRIUCgxhZnRlcl9tYXhfbXMYAyABKA0iGAoHUmVmcmVzaBINCgV0b2tlbhgBIAEoCSIhCglSZWZyZXNoZWQSFAoMcmVzdW1lX3Rva2VuGAEgASgJIhkKCEV4cGlyaW5nEg0KBWluX21zGAEgASgNIjoKB1Byb3Bvc2USDQoFZ3JvdXAYASABKA0SDwoHY29tbWFuZBgCIAEoDBIPCgdhdHRlbXB0GAMgASgEIiMKC0NvbXByZXNzaW9uEhQKDGRpY3Rpb25hcmllcxgBIAMoDSJWCgZTaWduYWwSDAoEcm9vbRgBIAEoCRIOCgZ0eXBpbmcYAiABKAgSDgoGYWN0X2FzGAMgASgJEgwKBGxpdmUYBCABKAkSEAoIcmVhZF9zZXEYBSABKAQiwgEKB1NpZ25hbHMSDgoGZm9sbG93GAEgASgEEg4KBnR5cGluZxgCIAMoCRIOCgZvdGhlcnMYAyABKA0SEAoIc2Vzc2lvbnMYBCABKA0SDQoFdXNlcnMYBSABKA0SJgoGc3RhdGVzGAYgAygLMhYuc3RhcmxpbmcudjEuVXNlclN0YXRlEg8KB2VkaXRpb24YByABKAQSHwoEbGl2ZRgIIAMoCzIRLnN0YXJsaW5nLnYxLkxpbmUSDAoEc2FpZBgJIAEoBCJGCgRMaW5lEgwKBHVzZXIYASABKAkSDwoHY29udGVudBgCIAEoCRINCgV0c19tcxgDIAEoAxIQCghyZWFkX3NlcRgEIAEoBCJSCglVc2VyU3RhdGUSDAoEdXNlchgBIAEoCRIhCgVzdGF0ZRgCIAEoDjISLnN0YXJsaW5nLnYxLlN0YXRlEhQKDGxhc3Rfc2Vlbl9tcxgDIAEoAyI6CghQcmVzZW5jZRIfCgNvd24YASABKA4yEi5zdGFybGluZy52MS5TdGF0ZRINCgV3YXRjaBgCIAMoCSKpAQoJQWdncmVnYXRlEgsKA2FwcBgBIAEoCRIMCgRyb29tGAIgASgJEiIKBnNoYXJlcxgDIAMoCzISLnN0YXJsaW5nLnYxLlNoYXJlEgwKBG92ZXIYBCABKAgSDAoEdXNlchgFIAEoCRIgCgV0YWxrcxgGIAMoCzIRLnN0YXJsaW5nLnYxLlRhbGsSHwoEc2VlbhgHIAEoCzIRLnN0YXJsaW5nLnYxLlNlZW4idwoEVGFsaxIMCgRub2RlGAEgASgJEhAKCGJlZ2FuX21zGAIgASgDEg0KBWFmdGVyGAMgASgEEgwKBHVwdG8YBCABKAQSIAoFbGluZXMYBSADKAsyES5zdGFybGluZy52MS5MaW5lEhAKCHJlY2VpcHRzGAYgASgEIoMBCgVTaGFyZRIMCgRub2RlGAEgASgJEg0KBXN0YW1wGAIgASgEEg4KBmFnZV9tcxgDIAEoDRIOCgZ0eXBpbmcYBCADKAkSDgoGdHlwZXJzGAUgASgNEhAKCHNlc3Npb25zGAYgASgNEg0KBXVzZXJzGAcgASgNEgwKBGF3YXkYCCABKA0q+QIKBEtpbmQSFAoQS0lORF9VTlNQRUNJRklFRBAAEhAKDEtJTkRfTUVTU0FHRRABEg8KC0tJTkRfQUNUSU9OEAISDQoJS0lORF9KT0lOEAMSDgoKS0lORF9MRUFWRRAEEg8KC0tJTkRfQ1JFQVRFEAUSDQoJS0lORF9FRElUEAYSDwoLS0lORF9SRUNBTEwQBxIOCgpLSU5EX1JFQUNUEAgSDAoIS0lORF9QSU4QCRIPCgtLSU5EX0lOVklURRAKEg0KCUtJTkRfS0lDSxALEgwKCEtJTkRfQkFOEAwSDQoJS0lORF9NVVRFEA0SEAoMS0lORF9BUFBPSU5UEA4SDAoIS0lORF9TRVQQDxINCglLSU5EX05FV1MQEBINCglLSU5EX01BUksQERIOCgpLSU5EX0xBVEVSEBISDgoKS0lORF9FTlRFUhATEg8KC0tJTkRfRVhQSVJFEBQSDwoLS0lORF9ERUxFVEUQFRINCglLSU5EX1NFRU4QFiqXAQoEUm9sZRIUChBST0xFX1VOU1BFQ0lGSUVEEAASDwoLUk9MRV9CQU5ORUQQARIRCg1ST0xFX09VVFNJREVSEAISEAoMUk9MRV9JTlZJVEVEEAMSDwoLUk9MRV9NRU1CRVIQBBISCg5ST0xFX01PREVSQVRPUhAFEg4KClJPTEVfQURNSU4QBhIOCgpST0xFX09XTkVSEAcqaQoIQWNrTGV2ZWwSGQoVQUNLX0xFVkVMX1VOU1BFQ0lGSUVEEAASFgoSQUNLX0xFVkVMX0FDQ0VQVEVEEAESFwoTQUNLX0xFVkVMX0NPTU1JVFRFRBACEhEKDUFDS19MRVZFTF9HRU8QAyqhAQoGQWNjZXNzEhYKEkFDQ0VTU19VTlNQRUNJRklFRBAAEg8KC0FDQ0VTU19PUEVOEAESEgoOQUNDRVNTX01FTUJFUlMQAhIQCgxBQ0NFU1NfR1JPVVAQAxIRCg1BQ0NFU1NfRElSRUNUEAQSEgoOQUNDRVNTX0NIQU5ORUwQBRIPCgtBQ0NFU1NfTElWRRAGEhAKDEFDQ0VTU19JTkJPWBAHKlMKBVN0YXRlEhUKEVNUQVRFX1VOU1BFQ0lGSUVEEAASEQoNU1RBVEVfT0ZGTElORRABEg4KClNUQVRFX0FXQVkQAhIQCgxTVEFURV9PTkxJTkUQA0IrWilnaXRodWIuY29tL3N0YXJsaW5nLWltL3N0YXJsaW5nL3dpcmU7d2lyZWIGcHJvdG8z");
+  fileDesc("CghpbS5wcm90bxILc3RhcmxpbmcudjEi9woKBUZyYW1lEgoKAmlkGAEgASgEEiMKBWhlbGxvGAIgASgLMhIuc3RhcmxpbmcudjEuSGVsbG9IABInCgd3ZWxjb21lGAMgASgLMhQuc3RhcmxpbmcudjEuV2VsY29tZUgAEiMKBWVycm9yGAQgASgLMhIuc3RhcmxpbmcudjEuRXJyb3JIABInCgdwdWJsaXNoGAUgASgLMhQuc3RhcmxpbmcudjEuUHVibGlzaEgAEh8KA2FjaxgGIAEoCzIQLnN0YXJsaW5nLnYxLkFja0gAEiUKBmNyZWF0ZRgHIAEoCzITLnN0YXJsaW5nLnYxLkNyZWF0ZUgAEiUKBmZvbGxvdxgIIAEoCzITLnN0YXJsaW5nLnYxLkZvbGxvd0gAEikKCGZvbGxvd2VkGAkgASgLMhUuc3RhcmxpbmcudjEuRm9sbG93ZWRIABIpCgh1bmZvbGxvdxgKIAEoCzIVLnN0YXJsaW5nLnYxLlVuZm9sbG93SAASJQoGZXZlbnRzGAsgASgLMhMuc3RhcmxpbmcudjEuRXZlbnRzSAASJwoHaGlzdG9yeRgMIAEoCzIULnN0YXJsaW5nLnYxLkhpc3RvcnlIABIhCgRwYWdlGA0gASgLMhEuc3RhcmxpbmcudjEuUGFnZUgAEiMKBXF1ZXJ5GA4gASgLMhIuc3RhcmxpbmcudjEuUXVlcnlIABIlCgZhbnN3ZXIYDyABKAsyEy5zdGFybGluZy52MS5BbnN3ZXJIABIlCgZnb2F3YXkYECABKAsyEy5zdGFybGluZy52MS5Hb2F3YXlIABInCgdyZWZyZXNoGBEgASgLMhQuc3RhcmxpbmcudjEuUmVmcmVzaEgAEiUKBnNpZ25hbBgSIAEoCzITLnN0YXJsaW5nLnYxLlNpZ25hbEgAEicKB3NpZ25hbHMYEyABKAsyFC5zdGFybGluZy52MS5TaWduYWxzSAASKQoIcHJlc2VuY2UYFCABKAsyFS5zdGFybGluZy52MS5QcmVzZW5jZUgAEiEKBHBpbmcYFSABKAsyES5zdGFybGluZy52MS5QaW5nSAASIQoEcG9uZxgWIAEoCzIRLnN0YXJsaW5nLnYxLlBvbmdIABIhCgRjb3B5GBcgASgLMhEuc3RhcmxpbmcudjEuQ29weUgAEiMKBXBhcnRzGBggASgLMhIuc3RhcmxpbmcudjEuUGFydHNIABInCgdwZW5kaW5nGBkgASgLMhQuc3RhcmxpbmcudjEuUGVuZGluZ0gAEikKCGV4cGlyaW5nGBogASgLMhUuc3RhcmxpbmcudjEuRXhwaXJpbmdIABIrCglyZWZyZXNoZWQYGyABKAsyFi5zdGFybGluZy52MS5SZWZyZXNoZWRIABInCgdwcm9wb3NlGB4gASgLMhQuc3RhcmxpbmcudjEuUHJvcG9zZUgAEi8KC2NvbXByZXNzaW9uGB8gASgLMhguc3RhcmxpbmcudjEuQ29tcHJlc3Npb25IABIrCglhZ2dyZWdhdGUYICABKAsyFi5zdGFybGluZy52MS5BZ2dyZWdhdGVIABIlCgZhcHBlbmQYISABKAsyEy5zdGFybGluZy52MS5BcHBlbmRIABIpCghhcHBlbmRlZBgiIAEoCzIVLnN0YXJsaW5nLnYxLkFwcGVuZGVkSAASLgoLcmVhZF9zdHJlYW0YIyABKAsyFy5zdGFybGluZy52MS5SZWFkU3RyZWFtSAASIwoFZGVsdGEYJCABKAsyEi5zdGFybGluZy52MS5EZWx0YUgAEjIKDWNhbmNlbF9zdHJlYW0YJSABKAsyGS5zdGFybGluZy52MS5DYW5jZWxTdHJlYW1IAEIGCgRib2R5IlIKBUhlbGxvEg0KBXRva2VuGAEgASgJEg4KBmRldmljZRgCIAEoCRINCgVhZ2VudBgDIAEoCRIOCgZyZXN1bWUYBCABKAkSCwoDYXBwGAUgASgJIrwBCgdXZWxjb21lEg8KB3Nlc3Npb24YASABKAkSDAoEbm9kZRgCIAEoCRIOCgZyZWdpb24YAyABKAkSCwoDYXBwGAQgASgJEgwKBHVzZXIYBSABKAkSFgoOc2VydmVyX3RpbWVfbXMYBiABKAMSFAoMaGVhcnRiZWF0X21zGAcgASgNEiMKBmxpbWl0cxgIIAEoCzITLnN0YXJsaW5nLnYxLkxpbWl0cxIUCgxyZXN1bWVfdG9rZW4YCSABKAkiWAoGTGltaXRzEhMKC2ZyYW1lX2J5dGVzGAEgASgNEhUKDWNvbnRlbnRfYnl0ZXMYAiABKA0SDwoHZm9sbG93cxgDIAEoDRIRCglpbl9mbGlnaHQYBCABKA0ivQEKBUVycm9yEgwKBGNvZGUYASABKAkSDwoHbWVzc2FnZRgCIAEoCRIRCglyZXRyeWFibGUYAyABKAgSFgoOcmV0cnlfYWZ0ZXJfbXMYBCABKA0SDQoFbGltaXQYBSABKAQSEAoIaGVhZF9zZXEYBiABKAQSDAoEbm9kZRgHIAEoCRINCgVncm91cBgIIAEoDRIMCgRzdGF5GAkgASgNEg8KB3JlZ2lvbnMYCiADKAkSDQoFcXVvdGEYCyABKAki4gIKBkRldGFpbBISCgp0YXJnZXRfc2VxGAEgASgEEhAKCHVwdG9fc2VxGAIgASgEEhAKCHJlcGx5X3RvGAMgASgEEg4KBnRocmVhZBgEIAEoBBIPCgdzdWJqZWN0GAUgASgJEh8KBHJvbGUYBiABKA4yES5zdGFybGluZy52MS5Sb2xlEhAKCHVudGlsX21zGAcgASgDEgsKA2tleRgIIAEoCRIMCgR1bmRvGAkgASgIEicKCG1lbnRpb25zGAogASgLMhUuc3RhcmxpbmcudjEuTWVudGlvbnMSDgoGc2lsZW50GAsgASgIEg0KBXR0bF9zGAwgASgNEi8KDGNvbnZlcnNhdGlvbhgNIAEoCzIZLnN0YXJsaW5nLnYxLkNvbnZlcnNhdGlvbhIPCgdzZW50X21zGA4gASgDEicKBnN0cmVhbRgPIAEoCzIXLnN0YXJsaW5nLnYxLlN0cmVhbUluZm8ipQEKClN0cmVhbUluZm8SJwoFc3RhdGUYASABKA4yGC5zdGFybGluZy52MS5TdHJlYW1TdGF0ZRIPCgdhdHRlbXB0GAIgASgNEg8KB3Jlc3RhcnQYAyABKAgSEQoJcmVhc29uaW5nGAQgASgJEgwKBGRhdGEYBSABKAkSFAoMaW5wdXRfdG9rZW5zGAYgASgNEhUKDW91dHB1dF90b2tlbnMYByABKA0i7gMKDENvbnZlcnNhdGlvbhIMCgRyb29tGAEgASgJEh8KBHJvbGUYAiABKA4yES5zdGFybGluZy52MS5Sb2xlEg0KBWVwb2NoGAMgASgEEhAKCGhlYWRfc2VxGAQgASgEEhAKCG1lc3NhZ2VzGAUgASgEEiIKBGxhc3QYBiABKAsyFC5zdGFybGluZy52MS5HbGltcHNlEgwKBGtlcHQYByABKAgSEAoIcmVhZF9zZXEYCCABKAQSFQoNcmVhZF9tZXNzYWdlcxgJIAEoBBIVCg1kZWxpdmVyZWRfc2VxGAogASgEEhcKD3VucmVhZF9tZXNzYWdlcxgLIAEoBBIQCghtZW50aW9ucxgMIAMoBBILCgNvd24YDSADKAQSEAoIb3duX21vcmUYDiABKAQSEAoIb3duX3VwdG8YDyABKAQSDgoGdW5yZWFkGBAgASgIEg4KBnBpbm5lZBgRIAEoCBIQCghhcmNoaXZlZBgSIAEoCBIWCg5tdXRlZF91bnRpbF9tcxgTIAEoAxIPCgdkZWxldGVkGBQgASgIEg4KBmhpZGRlbhgVIAMoBBIjCgZhY2Nlc3MYFiABKA4yEy5zdGFybGluZy52MS5BY2Nlc3MSDQoFdGl0bGUYFyABKAkSDwoHcGljdHVyZRgYIAEoCSJPCgdHbGltcHNlEgsKA3NlcRgBIAEoBBIMCgR1c2VyGAIgASgJEgwKBHR5cGUYAyABKAkSDAoEdGV4dBgEIAEoCRINCgV0c19tcxgFIAEoAyJMCghNZW50aW9ucxINCgV1c2VycxgBIAMoCRIjCghldmVyeW9uZRgCIAEoDjIRLnN0YXJsaW5nLnYxLlJvbGUSDAoEaGVyZRgDIAEoCCLnAQoHUHVibGlzaBIMCgRyb29tGAEgASgJEhUKDWNsaWVudF9tc2dfaWQYAiABKAkSHwoEa2luZBgDIAEoDjIRLnN0YXJsaW5nLnYxLktpbmQSDAoEdHlwZRgEIAEoCRIPCgdjb250ZW50GAUgASgJEg4KBmFjdF9hcxgGIAEoCRIPCgdhdHRlbXB0GAcgASgNEg0KBXRyYWNlGAggASgMEiIKA2FjaxgJIAEoDjIVLnN0YXJsaW5nLnYxLkFja0xldmVsEiMKBmRldGFpbBgKIAEoCzITLnN0YXJsaW5nLnYxLkRldGFpbCKEAQoGQ3JlYXRlEgwKBHJvb20YASABKAkSFQoNY2xpZW50X21zZ19pZBgCIAEoCRIjCgZhY2Nlc3MYAyABKA4yEy5zdGFybGluZy52MS5BY2Nlc3MSDgoGYWN0X2FzGAQgASgJEg8KB2F0dGVtcHQYBSABKA0SDwoHc2VudF9tcxgGIAEoAyKQAQoDQWNrEhUKDWNsaWVudF9tc2dfaWQYASABKAkSDgoGbXNnX2lkGAIgASgJEgsKA3NlcRgDIAEoBBINCgVlcG9jaBgEIAEoBBINCgV0c19tcxgFIAEoAxIRCglkdXBsaWNhdGUYBiABKAgSJAoFbGV2ZWwYByABKA4yFS5zdGFybGluZy52MS5BY2tMZXZlbCKRAgoFRXZlbnQSCwoDc2VxGAEgASgEEgwKBHVzZXIYAiABKAkSHwoEa2luZBgDIAEoDjIRLnN0YXJsaW5nLnYxLktpbmQSDAoEdHlwZRgEIAEoCRIPCgdjb250ZW50GAUgASgJEg0KBXRzX21zGAYgASgDEhUKDWNsaWVudF9tc2dfaWQYByABKAkSDgoGbXNnX2lkGAggASgJEg0KBXRyYWNlGAkgASgMEiMKBmRldGFpbBgKIAEoCzITLnN0YXJsaW5nLnYxLkRldGFpbBIRCgl1bmNvdW50ZWQYCyABKAQSDwoHcmVtb3ZlZBgMIAEoDBIfCgRmb2xkGA0gASgLMhEuc3RhcmxpbmcudjEuRm9sZCLRAQoERm9sZBIQCgh2ZXJzaW9ucxgBIAEoDRIRCgllZGl0ZWRfbXMYAiABKAMSEwoLcmVjYWxsZWRfYnkYAyABKAQSEQoJcGlubmVkX2J5GAQgASgEEigKCXJlYWN0aW9ucxgFIAMoCzIVLnN0YXJsaW5nLnYxLlJlYWN0aW9uEg8KB3JlcGxpZXMYBiABKA0SEgoKbGFzdF9yZXBseRgHIAEoBBIQCghyZXBsaWVycxgIIAMoCRIMCgRnb25lGAkgASgIEg0KBWVkaXRzGAogAygEIjQKCFJlYWN0aW9uEgsKA2tleRgBIAEoCRINCgVjb3VudBgCIAEoDRIMCgRtaW5lGAMgASgIIqABCgZGb2xsb3cSDAoEcm9vbRgBIAEoCRIRCglhZnRlcl9zZXEYAiABKAQSDQoFZXBvY2gYAyABKAQSEQoJZnJvbV9oZWFkGAQgASgIEgsKA2FwcBgFIAEoCRIQCghhc19yZWxheRgGIAEoCBISCgp0b19yZXBsaWNhGAcgASgIEg8KB3NpZ25hbHMYCCABKAgSDwoHcGVuZGluZxgJIAEoCCJSCghGb2xsb3dlZBIRCglyZWNvdmVyZWQYASABKAgSEAoIaGVhZF9zZXEYAiABKAQSDQoFZXBvY2gYAyABKAQSEgoKbm9fc2lnbmFscxgEIAEoCCIaCghVbmZvbGxvdxIOCgZmb2xsb3cYASABKAQiPAoGRXZlbnRzEg4KBmZvbGxvdxgBIAEoBBIiCgZldmVudHMYAiADKAsyEi5zdGFybGluZy52MS5FdmVudCJgCgdQZW5kaW5nEg4KBmZvbGxvdxgBIAEoBBIiCgZldmVudHMYAiADKAsyEi5zdGFybGluZy52MS5FdmVudBIhCgVlbmRlZBgDIAMoCzISLnN0YXJsaW5nLnYxLkV2ZW50IsECCgdIaXN0b3J5EgwKBHJvb20YASABKAkSEQoJYWZ0ZXJfc2VxGAIgASgEEg0KBWxpbWl0GAMgASgNEhQKDGxpbmVhcml6YWJsZRgEIAEoCBILCgNhcHAYBSABKAkSEQoJbWF4X2J5dGVzGAYgASgNEhIKBWdyb3VwGAcgASgNSACIAQESDgoGZm9sZGVkGAggASgIEhIKCmJlZm9yZV9zZXEYCSABKAQSDgoGbmV3ZXN0GAogASgIEg4KBnRocmVhZBgLIAEoBBIMCgR1c2VyGAwgASgJEi8KDGNvbnZlcnNhdGlvbhgNIAEoCzIZLnN0YXJsaW5nLnYxLkNvbnZlcnNhdGlvbhIPCgdmcm9tX21zGA4gASgDEg4KBmhpZGRlbhgPIAMoBBIOCgZwaW5uZWQYECABKAhCCAoGX2dyb3VwIpUDCgRQYWdlEiIKBmV2ZW50cxgBIAMoCzISLnN0YXJsaW5nLnYxLkV2ZW50EhAKCGhlYWRfc2VxGAIgASgEEg0KBWVwb2NoGAMgASgEEhAKCGhhc19tb3JlGAQgASgIEg0KBW1vdmVkGAUgASgNEhEKCXBsYWNlbWVudBgGIAEoBBITCgZhZ2VfbXMYByABKA1IAIgBARIMCgRzdGF5GAggASgNEhEKCWZpcnN0X3NlcRgJIAEoBBIQCghsYXN0X3NlcRgKIAEoBBIPCgdndWFyZGVkGAsgASgIEg4KBmJhcnJlZBgMIAEoCBIvCgxjb252ZXJzYXRpb24YDSABKAsyGS5zdGFybGluZy52MS5Db252ZXJzYXRpb24SDwoHY3V0X3NlcRgOIAEoBBITCgtub19yZWNlaXB0cxgPIAEoCBIPCgdkZWxldGVkGBAgASgIEhcKD3VucmVhZF9tZXNzYWdlcxgRIAEoBBIfCgRzZWVuGBIgASgLMhEuc3RhcmxpbmcudjEuU2VlbkIJCgdfYWdlX21zIicKBFNlZW4SDgoGaGlkZGVuGAEgASgIEg8KB2xhc3RfbXMYAiABKAMiMAoFUXVlcnkSDAoEd2hhdBgBIAEoCRILCgNhcHAYAiABKAkSDAoEYXJncxgDIAMoCSIWCgZBbnN3ZXISDAoEanNvbhgBIAEoDCJ8CgRDb3B5Eg0KBWdyb3VwGAEgASgNEgwKBGNvcHkYAiABKAkSCwoDYXBwGAMgASgJEgwKBHJvb20YBCABKAkSIAoFcGFydHMYBSADKAsyES5zdGFybGluZy52MS5QYXJ0EgwKBGdvbmUYBiABKAgSDAoEb3ZlchgHIAEoCCL0AQoEUGFydBILCgNhcHAYASABKAkSDAoEcm9vbRgCIAEoCRIRCglhZnRlcl9zZXEYAyABKAQSDgoGZXZlbnRzGAQgAygMEg0KBXN0YXRlGAUgASgMEg0KBXdob2xlGAYgASgIEi0KBmVyYXNlZBgJIAMoCzIdLnN0YXJsaW5nLnYxLlBhcnQuRXJhc2VkRW50cnkSIQoFZXJyb3IYByABKAsyEi5zdGFybGluZy52MS5FcnJvchIPCgdwcmVzZW50GAggASgIGi0KC0VyYXNlZEVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoAzoCOAEiNwoFUGFydHMSDAoEY29weRgBIAEoCRIgCgVwYXJ0cxgCIAMoCzIRLnN0YXJsaW5nLnYxLlBhcnQiFwoEUGluZxIPCgdwYWRkaW5nGAEgASgMIgYKBFBvbmciSAoGR29hd2F5EhIKCmFsdGVybmF0ZXMYASADKAkSFAoMYWZ0ZXJfbWluX21zGAIgASgNEhQKDGFmdGVyX21heF9tcxgDIAEoDSIYCgdSZWZyZXNoEg0KBXRva2VuGAEgASgJIiEKCVJlZnJlc2hlZBIUCgxyZXN1bWVfdG9rZW4YASABKAkiGQoIRXhwaXJpbmcSDQoFaW5fbXMYASABKA0iOgoHUHJvcG9zZRINCgVncm91cBgBIAEoDRIPCgdjb21tYW5kGAIgASgMEg8KB2F0dGVtcHQYAyABKAQiIwoLQ29tcHJlc3Npb24SFAoMZGljdGlvbmFyaWVzGAEgAygNIlYKBlNpZ25hbBIMCgRyb29tGAEgASgJEg4KBnR5cGluZxgCIAEoCBIOCgZhY3RfYXMYAyABKAkSDAoEbGl2ZRgEIAEoCRIQCghyZWFkX3NlcRgFIAEoBCLCAQoHU2lnbmFscxIOCgZmb2xsb3cYASABKAQSDgoGdHlwaW5nGAIgAygJEg4KBm90aGVycxgDIAEoDRIQCghzZXNzaW9ucxgEIAEoDRINCgV1c2VycxgFIAEoDRImCgZzdGF0ZXMYBiADKAsyFi5zdGFybGluZy52MS5Vc2VyU3RhdGUSDwoHZWRpdGlvbhgHIAEoBBIfCgRsaXZlGAggAygLMhEuc3RhcmxpbmcudjEuTGluZRIMCgRzYWlkGAkgASgEIkYKBExpbmUSDAoEdXNlchgBIAEoCRIPCgdjb250ZW50GAIgASgJEg0KBXRzX21zGAMgASgDEhAKCHJlYWRfc2VxGAQgASgEIlIKCVVzZXJTdGF0ZRIMCgR1c2VyGAEgASgJEiEKBXN0YXRlGAIgASgOMhIuc3RhcmxpbmcudjEuU3RhdGUSFAoMbGFzdF9zZWVuX21zGAMgASgDIjoKCFByZXNlbmNlEh8KA293bhgBIAEoDjISLnN0YXJsaW5nLnYxLlN0YXRlEg0KBXdhdGNoGAIgAygJIqkBCglBZ2dyZWdhdGUSCwoDYXBwGAEgASgJEgwKBHJvb20YAiABKAkSIgoGc2hhcmVzGAMgAygLMhIuc3RhcmxpbmcudjEuU2hhcmUSDAoEb3ZlchgEIAEoCBIMCgR1c2VyGAUgASgJEiAKBXRhbGtzGAYgAygLMhEuc3RhcmxpbmcudjEuVGFsaxIfCgRzZWVuGAcgASgLMhEuc3RhcmxpbmcudjEuU2VlbiJ3CgRUYWxrEgwKBG5vZGUYASABKAkSEAoIYmVnYW5fbXMYAiABKAMSDQoFYWZ0ZXIYAyABKAQSDAoEdXB0bxgEIAEoBBIgCgVsaW5lcxgFIAMoCzIRLnN0YXJsaW5nLnYxLkxpbmUSEAoIcmVjZWlwdHMYBiABKAQigwEKBVNoYXJlEgwKBG5vZGUYASABKAkSDQoFc3RhbXAYAiABKAQSDgoGYWdlX21zGAMgASgNEg4KBnR5cGluZxgEIAMoCRIOCgZ0eXBlcnMYBSABKA0SEAoIc2Vzc2lvbnMYBiABKA0SDQoFdXNlcnMYByABKA0SDAoEYXdheRgIIAEoDSKcAQoGQXBwZW5kEgwKBHJvb20YASABKAkSCwoDc2VxGAIgASgEEg8KB2F0dGVtcHQYAyABKA0SDgoGb2Zmc2V0GAQgASgNEgwKBHRleHQYBSABKAkSGAoQcmVhc29uaW5nX29mZnNldBgGIAEoDRIRCglyZWFzb25pbmcYByABKAkSDgoGYWN0X2FzGAggASgJEgsKA2FwcBgJIAEoCSJdCghBcHBlbmRlZBIOCgZvZmZzZXQYASABKA0SGAoQcmVhc29uaW5nX29mZnNldBgCIAEoDRInCgVzdGF0ZRgDIAEoDjIYLnN0YXJsaW5nLnYxLlN0cmVhbVN0YXRlIn8KClJlYWRTdHJlYW0SDgoGZm9sbG93GAEgASgEEgsKA3NlcRgCIAEoBBIPCgdhdHRlbXB0GAMgASgNEg4KBm9mZnNldBgEIAEoDRIYChByZWFzb25pbmdfb2Zmc2V0GAUgASgNEgsKA2FwcBgGIAEoCRIMCgRyb29tGAcgASgJInEKBURlbHRhEg8KB2F0dGVtcHQYASABKA0SDgoGb2Zmc2V0GAIgASgNEgwKBHRleHQYAyABKAkSGAoQcmVhc29uaW5nX29mZnNldBgEIAEoDRIRCglyZWFzb25pbmcYBSABKAkSDAoEbGFzdBgGIAEoCCJnCgxDYW5jZWxTdHJlYW0SDAoEcm9vbRgBIAEoCRILCgNzZXEYAiABKAQSDgoGYWN0X2FzGAMgASgJEgsKA2FwcBgEIAEoCRIfCgRyYW5rGAUgASgOMhEuc3RhcmxpbmcudjEuUm9sZSr5AgoES2luZBIUChBLSU5EX1VOU1BFQ0lGSUVEEAASEAoMS0lORF9NRVNTQUdFEAESDwoLS0lORF9BQ1RJT04QAhINCglLSU5EX0pPSU4QAxIOCgpLSU5EX0xFQVZFEAQSDwoLS0lORF9DUkVBVEUQBRINCglLSU5EX0VESVQQBhIPCgtLSU5EX1JFQ0FMTBAHEg4KCktJTkRfUkVBQ1QQCBIMCghLSU5EX1BJThAJEg8KC0tJTkRfSU5WSVRFEAoSDQoJS0lORF9LSUNLEAsSDAoIS0lORF9CQU4QDBINCglLSU5EX01VVEUQDRIQCgxLSU5EX0FQUE9JTlQQDhIMCghLSU5EX1NFVBAPEg0KCUtJTkRfTkVXUxAQEg0KCUtJTkRfTUFSSxAREg4KCktJTkRfTEFURVIQEhIOCgpLSU5EX0VOVEVSEBMSDwoLS0lORF9FWFBJUkUQFBIPCgtLSU5EX0RFTEVURRAVEg0KCUtJTkRfU0VFThAWKpcBCgRSb2xlEhQKEFJPTEVfVU5TUEVDSUZJRUQQABIPCgtST0xFX0JBTk5FRBABEhEKDVJPTEVfT1VUU0lERVIQAhIQCgxST0xFX0lOVklURUQQAxIPCgtST0xFX01FTUJFUhAEEhIKDlJPTEVfTU9ERVJBVE9SEAUSDgoKUk9MRV9BRE1JThAGEg4KClJPTEVfT1dORVIQByqpAQoLU3RyZWFtU3RhdGUSHAoYU1RSRUFNX1NUQVRFX1VOU1BFQ0lGSUVEEAASFQoRU1RSRUFNX1NUQVRFX09QRU4QARIVChFTVFJFQU1fU1RBVEVfRE9ORRACEhoKFlNUUkVBTV9TVEFURV9DQU5DRUxMRUQQAxIXChNTVFJFQU1fU1RBVEVfRkFJTEVEEAQSGQoVU1RSRUFNX1NUQVRFX1RPT19MT05HEAUqaQoIQWNrTGV2ZWwSGQoVQUNLX0xFVkVMX1VOU1BFQ0lGSUVEEAASFgoSQUNLX0xFVkVMX0FDQ0VQVEVEEAESFwoTQUNLX0xFVkVMX0NPTU1JVFRFRBACEhEKDUFDS19MRVZFTF9HRU8QAyqhAQoGQWNjZXNzEhYKEkFDQ0VTU19VTlNQRUNJRklFRBAAEg8KC0FDQ0VTU19PUEVOEAESEgoOQUNDRVNTX01FTUJFUlMQAhIQCgxBQ0NFU1NfR1JPVVAQAxIRCg1BQ0NFU1NfRElSRUNUEAQSEgoOQUNDRVNTX0NIQU5ORUwQBRIPCgtBQ0NFU1NfTElWRRAGEhAKDEFDQ0VTU19JTkJPWBAHKlMKBVN0YXRlEhUKEVNUQVRFX1VOU1BFQ0lGSUVEEAASEQoNU1RBVEVfT0ZGTElORRABEg4KClNUQVRFX0FXQVkQAhIQCgxTVEFURV9PTkxJTkUQA0IrWilnaXRodWIuY29tL3N0YXJsaW5nLWltL3N0YXJsaW5nL3dpcmU7d2lyZWIGcHJvdG8z");
 
 /**
  * Frame is the unit of every command and event stream.
@@ -210,6 +210,38 @@ export type Frame = Message<"starling.v1.Frame"> & {
      */
     value: Aggregate;
     case: "aggregate";
+  } | {
+    /**
+     * Streamed messages.
+     *
+     * @generated from field: starling.v1.Append append = 33;
+     */
+    value: Append;
+    case: "append";
+  } | {
+    /**
+     * @generated from field: starling.v1.Appended appended = 34;
+     */
+    value: Appended;
+    case: "appended";
+  } | {
+    /**
+     * @generated from field: starling.v1.ReadStream read_stream = 35;
+     */
+    value: ReadStream;
+    case: "readStream";
+  } | {
+    /**
+     * @generated from field: starling.v1.Delta delta = 36;
+     */
+    value: Delta;
+    case: "delta";
+  } | {
+    /**
+     * @generated from field: starling.v1.CancelStream cancel_stream = 37;
+     */
+    value: CancelStream;
+    case: "cancelStream";
   } | { case: undefined; value?: undefined };
 };
 
@@ -540,6 +572,13 @@ export type Detail = Message<"starling.v1.Detail"> & {
    * @generated from field: int64 sent_ms = 14;
    */
   sentMs: bigint;
+
+  /**
+   * Set in a streamed message and in the edits that restart or end it.
+   *
+   * @generated from field: starling.v1.StreamInfo stream = 15;
+   */
+  stream?: StreamInfo | undefined;
 };
 
 /**
@@ -548,6 +587,70 @@ export type Detail = Message<"starling.v1.Detail"> & {
  */
 export const DetailSchema: GenMessage<Detail> = /*@__PURE__*/
   messageDesc(file_im, 5);
+
+/**
+ * StreamInfo is the stored state of a streamed message. A message with the
+ * state open and no content starts the stream. An edit with another state ends
+ * it and has the whole text. In folded history, the message has the StreamInfo
+ * of its last edit.
+ *
+ * @generated from message starling.v1.StreamInfo
+ */
+export type StreamInfo = Message<"starling.v1.StreamInfo"> & {
+  /**
+   * @generated from field: starling.v1.StreamState state = 1;
+   */
+  state: StreamState;
+
+  /**
+   * Counts restarts from 0. Edits and appends of another attempt fail with
+   * conflict.
+   *
+   * @generated from field: uint32 attempt = 2;
+   */
+  attempt: number;
+
+  /**
+   * In an edit with the state open: starts the next attempt, and readers
+   * discard the text so far. Without it, such an edit only replaces data.
+   *
+   * @generated from field: bool restart = 3;
+   */
+  restart: boolean;
+
+  /**
+   * A model's reasoning, kept apart from the answer. Only at the end.
+   *
+   * @generated from field: string reasoning = 4;
+   */
+  reasoning: string;
+
+  /**
+   * A JSON object with a bot's sources, tool calls and error. Backends only.
+   *
+   * @generated from field: string data = 5;
+   */
+  data: string;
+
+  /**
+   * The model's token usage, as reported by the writer.
+   *
+   * @generated from field: uint32 input_tokens = 6;
+   */
+  inputTokens: number;
+
+  /**
+   * @generated from field: uint32 output_tokens = 7;
+   */
+  outputTokens: number;
+};
+
+/**
+ * Describes the message starling.v1.StreamInfo.
+ * Use `create(StreamInfoSchema)` to create a new message.
+ */
+export const StreamInfoSchema: GenMessage<StreamInfo> = /*@__PURE__*/
+  messageDesc(file_im, 6);
 
 /**
  * Conversation is a user's view of a room. The latest inbox event about a room
@@ -712,7 +815,7 @@ export type Conversation = Message<"starling.v1.Conversation"> & {
  * Use `create(ConversationSchema)` to create a new message.
  */
 export const ConversationSchema: GenMessage<Conversation> = /*@__PURE__*/
-  messageDesc(file_im, 6);
+  messageDesc(file_im, 7);
 
 /**
  * Glimpse is a message preview for conversation lists, with at most 200 bytes
@@ -752,7 +855,7 @@ export type Glimpse = Message<"starling.v1.Glimpse"> & {
  * Use `create(GlimpseSchema)` to create a new message.
  */
 export const GlimpseSchema: GenMessage<Glimpse> = /*@__PURE__*/
-  messageDesc(file_im, 7);
+  messageDesc(file_im, 8);
 
 /**
  * Mentions lists the users that a message mentions. The server never parses
@@ -789,7 +892,7 @@ export type Mentions = Message<"starling.v1.Mentions"> & {
  * Use `create(MentionsSchema)` to create a new message.
  */
 export const MentionsSchema: GenMessage<Mentions> = /*@__PURE__*/
-  messageDesc(file_im, 8);
+  messageDesc(file_im, 9);
 
 /**
  * Publish sends one event to a room.
@@ -865,7 +968,7 @@ export type Publish = Message<"starling.v1.Publish"> & {
  * Use `create(PublishSchema)` to create a new message.
  */
 export const PublishSchema: GenMessage<Publish> = /*@__PURE__*/
-  messageDesc(file_im, 9);
+  messageDesc(file_im, 10);
 
 /**
  * Create creates a room of a given type. Open apps create rooms automatically.
@@ -913,7 +1016,7 @@ export type Create = Message<"starling.v1.Create"> & {
  * Use `create(CreateSchema)` to create a new message.
  */
 export const CreateSchema: GenMessage<Create> = /*@__PURE__*/
-  messageDesc(file_im, 10);
+  messageDesc(file_im, 11);
 
 /**
  * Ack is the response to Publish and Create once the event has reached level.
@@ -965,7 +1068,7 @@ export type Ack = Message<"starling.v1.Ack"> & {
  * Use `create(AckSchema)` to create a new message.
  */
 export const AckSchema: GenMessage<Ack> = /*@__PURE__*/
-  messageDesc(file_im, 11);
+  messageDesc(file_im, 12);
 
 /**
  * Event is one numbered entry of a room's history.
@@ -1053,7 +1156,7 @@ export type Event = Message<"starling.v1.Event"> & {
  * Use `create(EventSchema)` to create a new message.
  */
 export const EventSchema: GenMessage<Event> = /*@__PURE__*/
-  messageDesc(file_im, 12);
+  messageDesc(file_im, 13);
 
 /**
  * Fold is the state of a message after later events. The message carries its
@@ -1129,7 +1232,7 @@ export type Fold = Message<"starling.v1.Fold"> & {
  * Use `create(FoldSchema)` to create a new message.
  */
 export const FoldSchema: GenMessage<Fold> = /*@__PURE__*/
-  messageDesc(file_im, 13);
+  messageDesc(file_im, 14);
 
 /**
  * Reaction is the number of users who added the same reaction.
@@ -1160,7 +1263,7 @@ export type Reaction = Message<"starling.v1.Reaction"> & {
  * Use `create(ReactionSchema)` to create a new message.
  */
 export const ReactionSchema: GenMessage<Reaction> = /*@__PURE__*/
-  messageDesc(file_im, 14);
+  messageDesc(file_im, 15);
 
 /**
  * Follow subscribes to a room's events after a position, until the session
@@ -1231,7 +1334,7 @@ export type Follow = Message<"starling.v1.Follow"> & {
  * Use `create(FollowSchema)` to create a new message.
  */
 export const FollowSchema: GenMessage<Follow> = /*@__PURE__*/
-  messageDesc(file_im, 15);
+  messageDesc(file_im, 16);
 
 /**
  * Followed is the response to Follow.
@@ -1269,10 +1372,10 @@ export type Followed = Message<"starling.v1.Followed"> & {
  * Use `create(FollowedSchema)` to create a new message.
  */
 export const FollowedSchema: GenMessage<Followed> = /*@__PURE__*/
-  messageDesc(file_im, 16);
+  messageDesc(file_im, 17);
 
 /**
- * Unfollow ends the subscription with this frame id.
+ * Unfollow ends the subscription or the ReadStream with this frame id.
  *
  * @generated from message starling.v1.Unfollow
  */
@@ -1288,7 +1391,7 @@ export type Unfollow = Message<"starling.v1.Unfollow"> & {
  * Use `create(UnfollowSchema)` to create a new message.
  */
 export const UnfollowSchema: GenMessage<Unfollow> = /*@__PURE__*/
-  messageDesc(file_im, 17);
+  messageDesc(file_im, 18);
 
 /**
  * Events delivers consecutive events to the subscription with this frame id.
@@ -1312,7 +1415,7 @@ export type Events = Message<"starling.v1.Events"> & {
  * Use `create(EventsSchema)` to create a new message.
  */
 export const EventsSchema: GenMessage<Events> = /*@__PURE__*/
-  messageDesc(file_im, 18);
+  messageDesc(file_im, 19);
 
 /**
  * Pending lists the sends to a room that the node has accepted but not yet
@@ -1350,7 +1453,7 @@ export type Pending = Message<"starling.v1.Pending"> & {
  * Use `create(PendingSchema)` to create a new message.
  */
 export const PendingSchema: GenMessage<Pending> = /*@__PURE__*/
-  messageDesc(file_im, 19);
+  messageDesc(file_im, 20);
 
 /**
  * History requests a page of a room's events in seq order.
@@ -1475,7 +1578,7 @@ export type History = Message<"starling.v1.History"> & {
  * Use `create(HistorySchema)` to create a new message.
  */
 export const HistorySchema: GenMessage<History> = /*@__PURE__*/
-  messageDesc(file_im, 20);
+  messageDesc(file_im, 21);
 
 /**
  * Page is the response to History.
@@ -1612,7 +1715,7 @@ export type Page = Message<"starling.v1.Page"> & {
  * Use `create(PageSchema)` to create a new message.
  */
 export const PageSchema: GenMessage<Page> = /*@__PURE__*/
-  messageDesc(file_im, 21);
+  messageDesc(file_im, 22);
 
 /**
  * Seen is the presence data stored in a user's inbox.
@@ -1640,7 +1743,7 @@ export type Seen = Message<"starling.v1.Seen"> & {
  * Use `create(SeenSchema)` to create a new message.
  */
 export const SeenSchema: GenMessage<Seen> = /*@__PURE__*/
-  messageDesc(file_im, 22);
+  messageDesc(file_im, 23);
 
 /**
  * Query requests information about a node or the cluster, or an idempotent
@@ -1675,7 +1778,7 @@ export type Query = Message<"starling.v1.Query"> & {
  * Use `create(QuerySchema)` to create a new message.
  */
 export const QuerySchema: GenMessage<Query> = /*@__PURE__*/
-  messageDesc(file_im, 23);
+  messageDesc(file_im, 24);
 
 /**
  * Answer is the JSON response to a Query.
@@ -1694,7 +1797,7 @@ export type Answer = Message<"starling.v1.Answer"> & {
  * Use `create(AnswerSchema)` to create a new message.
  */
 export const AnswerSchema: GenMessage<Answer> = /*@__PURE__*/
-  messageDesc(file_im, 24);
+  messageDesc(file_im, 25);
 
 /**
  * Copy reads a snapshot of a group's rooms, for backups. The response is Parts.
@@ -1755,7 +1858,7 @@ export type Copy = Message<"starling.v1.Copy"> & {
  * Use `create(CopySchema)` to create a new message.
  */
 export const CopySchema: GenMessage<Copy> = /*@__PURE__*/
-  messageDesc(file_im, 25);
+  messageDesc(file_im, 26);
 
 /**
  * Part is a segment of a room's history.
@@ -1829,7 +1932,7 @@ export type Part = Message<"starling.v1.Part"> & {
  * Use `create(PartSchema)` to create a new message.
  */
 export const PartSchema: GenMessage<Part> = /*@__PURE__*/
-  messageDesc(file_im, 26);
+  messageDesc(file_im, 27);
 
 /**
  * Parts is the response to Copy. An operator sends Parts to restore rooms. The
@@ -1856,7 +1959,7 @@ export type Parts = Message<"starling.v1.Parts"> & {
  * Use `create(PartsSchema)` to create a new message.
  */
 export const PartsSchema: GenMessage<Parts> = /*@__PURE__*/
-  messageDesc(file_im, 27);
+  messageDesc(file_im, 28);
 
 /**
  * Ping checks that a node is reachable. The node responds immediately.
@@ -1877,7 +1980,7 @@ export type Ping = Message<"starling.v1.Ping"> & {
  * Use `create(PingSchema)` to create a new message.
  */
 export const PingSchema: GenMessage<Ping> = /*@__PURE__*/
-  messageDesc(file_im, 28);
+  messageDesc(file_im, 29);
 
 /**
  * Pong is the response to Ping.
@@ -1892,7 +1995,7 @@ export type Pong = Message<"starling.v1.Pong"> & {
  * Use `create(PongSchema)` to create a new message.
  */
 export const PongSchema: GenMessage<Pong> = /*@__PURE__*/
-  messageDesc(file_im, 29);
+  messageDesc(file_im, 30);
 
 /**
  * Goaway tells a client to reconnect to another node within a time window.
@@ -1921,7 +2024,7 @@ export type Goaway = Message<"starling.v1.Goaway"> & {
  * Use `create(GoawaySchema)` to create a new message.
  */
 export const GoawaySchema: GenMessage<Goaway> = /*@__PURE__*/
-  messageDesc(file_im, 30);
+  messageDesc(file_im, 31);
 
 /**
  * Refresh replaces a session's token with a new token for the same user.
@@ -1940,7 +2043,7 @@ export type Refresh = Message<"starling.v1.Refresh"> & {
  * Use `create(RefreshSchema)` to create a new message.
  */
 export const RefreshSchema: GenMessage<Refresh> = /*@__PURE__*/
-  messageDesc(file_im, 31);
+  messageDesc(file_im, 32);
 
 /**
  * Refreshed is the response to Refresh.
@@ -1961,7 +2064,7 @@ export type Refreshed = Message<"starling.v1.Refreshed"> & {
  * Use `create(RefreshedSchema)` to create a new message.
  */
 export const RefreshedSchema: GenMessage<Refreshed> = /*@__PURE__*/
-  messageDesc(file_im, 32);
+  messageDesc(file_im, 33);
 
 /**
  * Expiring warns that the session will end unless the client sends Refresh.
@@ -1980,7 +2083,7 @@ export type Expiring = Message<"starling.v1.Expiring"> & {
  * Use `create(ExpiringSchema)` to create a new message.
  */
 export const ExpiringSchema: GenMessage<Expiring> = /*@__PURE__*/
-  messageDesc(file_im, 33);
+  messageDesc(file_im, 34);
 
 /**
  * Propose forwards a command to the leader of a group.
@@ -2016,7 +2119,7 @@ export type Propose = Message<"starling.v1.Propose"> & {
  * Use `create(ProposeSchema)` to create a new message.
  */
 export const ProposeSchema: GenMessage<Propose> = /*@__PURE__*/
-  messageDesc(file_im, 34);
+  messageDesc(file_im, 35);
 
 /**
  * Compression is the first frame of a link's session, and its response. Each
@@ -2039,7 +2142,7 @@ export type Compression = Message<"starling.v1.Compression"> & {
  * Use `create(CompressionSchema)` to create a new message.
  */
 export const CompressionSchema: GenMessage<Compression> = /*@__PURE__*/
-  messageDesc(file_im, 35);
+  messageDesc(file_im, 36);
 
 /**
  * Signal reports a user's current activity in a room. It has no response, is
@@ -2089,7 +2192,7 @@ export type Signal = Message<"starling.v1.Signal"> & {
  * Use `create(SignalSchema)` to create a new message.
  */
 export const SignalSchema: GenMessage<Signal> = /*@__PURE__*/
-  messageDesc(file_im, 36);
+  messageDesc(file_im, 37);
 
 /**
  * Signals delivers a room's typing state, presence counts and ephemeral
@@ -2168,7 +2271,7 @@ export type Signals = Message<"starling.v1.Signals"> & {
  * Use `create(SignalsSchema)` to create a new message.
  */
 export const SignalsSchema: GenMessage<Signals> = /*@__PURE__*/
-  messageDesc(file_im, 37);
+  messageDesc(file_im, 38);
 
 /**
  * Line is an ephemeral message.
@@ -2206,7 +2309,7 @@ export type Line = Message<"starling.v1.Line"> & {
  * Use `create(LineSchema)` to create a new message.
  */
 export const LineSchema: GenMessage<Line> = /*@__PURE__*/
-  messageDesc(file_im, 38);
+  messageDesc(file_im, 39);
 
 /**
  * UserState is a user's presence as visible to other users.
@@ -2238,7 +2341,7 @@ export type UserState = Message<"starling.v1.UserState"> & {
  * Use `create(UserStateSchema)` to create a new message.
  */
 export const UserStateSchema: GenMessage<UserState> = /*@__PURE__*/
-  messageDesc(file_im, 39);
+  messageDesc(file_im, 40);
 
 /**
  * Presence sets the user's state for this session, and the users to watch. It
@@ -2266,7 +2369,7 @@ export type Presence = Message<"starling.v1.Presence"> & {
  * Use `create(PresenceSchema)` to create a new message.
  */
 export const PresenceSchema: GenMessage<Presence> = /*@__PURE__*/
-  messageDesc(file_im, 40);
+  messageDesc(file_im, 41);
 
 /**
  * Aggregate carries a room's signals between nodes along the subscription path,
@@ -2328,7 +2431,7 @@ export type Aggregate = Message<"starling.v1.Aggregate"> & {
  * Use `create(AggregateSchema)` to create a new message.
  */
 export const AggregateSchema: GenMessage<Aggregate> = /*@__PURE__*/
-  messageDesc(file_im, 41);
+  messageDesc(file_im, 42);
 
 /**
  * Talk is a batch of ephemeral messages from one node. The node numbers each
@@ -2379,7 +2482,7 @@ export type Talk = Message<"starling.v1.Talk"> & {
  * Use `create(TalkSchema)` to create a new message.
  */
 export const TalkSchema: GenMessage<Talk> = /*@__PURE__*/
-  messageDesc(file_im, 42);
+  messageDesc(file_im, 43);
 
 /**
  * Share is one node's presence and typing state. A newer share replaces it.
@@ -2445,7 +2548,265 @@ export type Share = Message<"starling.v1.Share"> & {
  * Use `create(ShareSchema)` to create a new message.
  */
 export const ShareSchema: GenMessage<Share> = /*@__PURE__*/
-  messageDesc(file_im, 43);
+  messageDesc(file_im, 44);
+
+/**
+ * Append adds text to an open streamed message of the sender. The text is held
+ * in memory by the room's leader and never stored. The response is Appended.
+ * A writer that has nothing to add sends an empty Append at least every 20 s.
+ *
+ * @generated from message starling.v1.Append
+ */
+export type Append = Message<"starling.v1.Append"> & {
+  /**
+   * @generated from field: string room = 1;
+   */
+  room: string;
+
+  /**
+   * @generated from field: uint64 seq = 2;
+   */
+  seq: bigint;
+
+  /**
+   * @generated from field: uint32 attempt = 3;
+   */
+  attempt: number;
+
+  /**
+   * Where text starts in the whole answer, in bytes of UTF-8. Text that the
+   * leader already has is ignored, and so is text after a gap.
+   *
+   * @generated from field: uint32 offset = 4;
+   */
+  offset: number;
+
+  /**
+   * @generated from field: string text = 5;
+   */
+  text: string;
+
+  /**
+   * The same for the reasoning.
+   *
+   * @generated from field: uint32 reasoning_offset = 6;
+   */
+  reasoningOffset: number;
+
+  /**
+   * @generated from field: string reasoning = 7;
+   */
+  reasoning: string;
+
+  /**
+   * Writes as this user. Requires the token's act_as grant.
+   *
+   * @generated from field: string act_as = 8;
+   */
+  actAs: string;
+
+  /**
+   * Node links only: the room's app.
+   *
+   * @generated from field: string app = 9;
+   */
+  app: string;
+};
+
+/**
+ * Describes the message starling.v1.Append.
+ * Use `create(AppendSchema)` to create a new message.
+ */
+export const AppendSchema: GenMessage<Append> = /*@__PURE__*/
+  messageDesc(file_im, 45);
+
+/**
+ * Appended is the response to Append.
+ *
+ * @generated from message starling.v1.Appended
+ */
+export type Appended = Message<"starling.v1.Appended"> & {
+  /**
+   * The bytes that the leader holds. The writer continues from there: after a
+   * leader change they start at 0 again.
+   *
+   * @generated from field: uint32 offset = 1;
+   */
+  offset: number;
+
+  /**
+   * @generated from field: uint32 reasoning_offset = 2;
+   */
+  reasoningOffset: number;
+
+  /**
+   * If not open, the message has ended and the writer must stop.
+   *
+   * @generated from field: starling.v1.StreamState state = 3;
+   */
+  state: StreamState;
+};
+
+/**
+ * Describes the message starling.v1.Appended.
+ * Use `create(AppendedSchema)` to create a new message.
+ */
+export const AppendedSchema: GenMessage<Appended> = /*@__PURE__*/
+  messageDesc(file_im, 46);
+
+/**
+ * ReadStream subscribes to the text of an open streamed message. Delta frames
+ * with this frame id follow, until one has last set or an Error comes. After a
+ * retryable error or a reconnect, send it again with the offsets reached.
+ *
+ * @generated from message starling.v1.ReadStream
+ */
+export type ReadStream = Message<"starling.v1.ReadStream"> & {
+  /**
+   * The frame id of an answered Follow of the room. The read ends with it.
+   *
+   * @generated from field: uint64 follow = 1;
+   */
+  follow: bigint;
+
+  /**
+   * @generated from field: uint64 seq = 2;
+   */
+  seq: bigint;
+
+  /**
+   * The attempt and the bytes of UTF-8 that the reader already has.
+   *
+   * @generated from field: uint32 attempt = 3;
+   */
+  attempt: number;
+
+  /**
+   * @generated from field: uint32 offset = 4;
+   */
+  offset: number;
+
+  /**
+   * @generated from field: uint32 reasoning_offset = 5;
+   */
+  reasoningOffset: number;
+
+  /**
+   * Node links only, instead of follow.
+   *
+   * @generated from field: string app = 6;
+   */
+  app: string;
+
+  /**
+   * @generated from field: string room = 7;
+   */
+  room: string;
+};
+
+/**
+ * Describes the message starling.v1.ReadStream.
+ * Use `create(ReadStreamSchema)` to create a new message.
+ */
+export const ReadStreamSchema: GenMessage<ReadStream> = /*@__PURE__*/
+  messageDesc(file_im, 47);
+
+/**
+ * Delta continues the text of a streamed message without a gap. If attempt is
+ * higher than before, the text starts again at offset 0.
+ *
+ * @generated from message starling.v1.Delta
+ */
+export type Delta = Message<"starling.v1.Delta"> & {
+  /**
+   * @generated from field: uint32 attempt = 1;
+   */
+  attempt: number;
+
+  /**
+   * Where text starts, in bytes of UTF-8. Not set if text is empty.
+   *
+   * @generated from field: uint32 offset = 2;
+   */
+  offset: number;
+
+  /**
+   * @generated from field: string text = 3;
+   */
+  text: string;
+
+  /**
+   * The same for the reasoning.
+   *
+   * @generated from field: uint32 reasoning_offset = 4;
+   */
+  reasoningOffset: number;
+
+  /**
+   * @generated from field: string reasoning = 5;
+   */
+  reasoning: string;
+
+  /**
+   * No Delta follows. The final text comes as an edit in the room's events.
+   *
+   * @generated from field: bool last = 6;
+   */
+  last: boolean;
+};
+
+/**
+ * Describes the message starling.v1.Delta.
+ * Use `create(DeltaSchema)` to create a new message.
+ */
+export const DeltaSchema: GenMessage<Delta> = /*@__PURE__*/
+  messageDesc(file_im, 48);
+
+/**
+ * CancelStream ends an open streamed message with the text so far. Its author,
+ * the user it answers, and moderators may cancel it. The response is Appended
+ * with the final state, also if the message had already ended.
+ *
+ * @generated from message starling.v1.CancelStream
+ */
+export type CancelStream = Message<"starling.v1.CancelStream"> & {
+  /**
+   * @generated from field: string room = 1;
+   */
+  room: string;
+
+  /**
+   * @generated from field: uint64 seq = 2;
+   */
+  seq: bigint;
+
+  /**
+   * Cancels as this user. Requires the token's act_as grant.
+   *
+   * @generated from field: string act_as = 3;
+   */
+  actAs: string;
+
+  /**
+   * Node links only: the room's app, and the role that the sender's token
+   * gives in all rooms.
+   *
+   * @generated from field: string app = 4;
+   */
+  app: string;
+
+  /**
+   * @generated from field: starling.v1.Role rank = 5;
+   */
+  rank: Role;
+};
+
+/**
+ * Describes the message starling.v1.CancelStream.
+ * Use `create(CancelStreamSchema)` to create a new message.
+ */
+export const CancelStreamSchema: GenMessage<CancelStream> = /*@__PURE__*/
+  messageDesc(file_im, 49);
 
 /**
  * Kind is the type of a room event.
@@ -2686,6 +3047,50 @@ export const RoleSchema: GenEnum<Role> = /*@__PURE__*/
   enumDesc(file_im, 1);
 
 /**
+ * StreamState says whether a streamed message is still being written, and why
+ * it ended.
+ *
+ * @generated from enum starling.v1.StreamState
+ */
+export enum StreamState {
+  /**
+   * @generated from enum value: STREAM_STATE_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED = 0,
+
+  /**
+   * @generated from enum value: STREAM_STATE_OPEN = 1;
+   */
+  OPEN = 1,
+
+  /**
+   * @generated from enum value: STREAM_STATE_DONE = 2;
+   */
+  DONE = 2,
+
+  /**
+   * @generated from enum value: STREAM_STATE_CANCELLED = 3;
+   */
+  CANCELLED = 3,
+
+  /**
+   * @generated from enum value: STREAM_STATE_FAILED = 4;
+   */
+  FAILED = 4,
+
+  /**
+   * @generated from enum value: STREAM_STATE_TOO_LONG = 5;
+   */
+  TOO_LONG = 5,
+}
+
+/**
+ * Describes the enum starling.v1.StreamState.
+ */
+export const StreamStateSchema: GenEnum<StreamState> = /*@__PURE__*/
+  enumDesc(file_im, 2);
+
+/**
  * AckLevel is the durability of an event.
  *
  * @generated from enum starling.v1.AckLevel
@@ -2726,7 +3131,7 @@ export enum AckLevel {
  * Describes the enum starling.v1.AckLevel.
  */
 export const AckLevelSchema: GenEnum<AckLevel> = /*@__PURE__*/
-  enumDesc(file_im, 2);
+  enumDesc(file_im, 3);
 
 /**
  * Access is the room type. It determines the room's default permissions.
@@ -2795,7 +3200,7 @@ export enum Access {
  * Describes the enum starling.v1.Access.
  */
 export const AccessSchema: GenEnum<Access> = /*@__PURE__*/
-  enumDesc(file_im, 3);
+  enumDesc(file_im, 4);
 
 /**
  * State is a user's presence state.
@@ -2828,5 +3233,5 @@ export enum State {
  * Describes the enum starling.v1.State.
  */
 export const StateSchema: GenEnum<State> = /*@__PURE__*/
-  enumDesc(file_im, 4);
+  enumDesc(file_im, 5);
 

@@ -1,0 +1,25 @@
+// Builds one module per entry point, and the type declarations of all but the core: node build.js FOLDER
+// The modules import each other by relative path, so there is one copy of each class and no import map is needed.
+import { readFileSync } from 'node:fs'
+import { basename, relative, resolve } from 'node:path'
+import { build } from 'esbuild'
+import ts from 'typescript'
+
+const outdir = process.argv[2]
+const entries = Object.values(JSON.parse(readFileSync('package.json', 'utf8')).exports).map((files) => basename(files.default, '.js'))
+
+const siblings = {
+  name: 'siblings',
+  setup: (bundler) => bundler.onResolve({ filter: new RegExp(`^\\.\\.?/(${entries.join('|')})\\.js$`) }, ({ path }) => ({ path: `./${basename(path)}`, external: true })),
+}
+await build({ entryPoints: entries.map((name) => `src/${name}.ts`), outdir, bundle: true, format: 'esm', target: 'es2022', logLevel: 'warning', plugins: [siblings] })
+
+// An extension consists of src/NAME.ts and src/NAME/. Its declarations refer to the core's bundled starling.d.ts.
+const config = ts.parseJsonConfigFileContent(ts.readConfigFile('tsconfig.json', ts.sys.readFile).config, ts.sys, resolve('.'))
+const program = ts.createProgram(config.fileNames, { ...config.options, noEmit: false, declaration: true, emitDeclarationOnly: true, rootDir: resolve('src'), outDir: resolve(outdir) })
+for (const file of config.fileNames) {
+  const [entry] = relative('src', file).split(/[./\\]/)
+  if (entry === 'starling' || !entries.includes(entry)) continue
+  const { diagnostics } = program.emit(program.getSourceFile(file))
+  if (diagnostics.length > 0) throw new Error(ts.formatDiagnostics(diagnostics, ts.createCompilerHost({})))
+}

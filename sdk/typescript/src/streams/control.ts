@@ -1,0 +1,16 @@
+import type { Room, StreamState } from '../starling.js'
+import { stateName } from './message.js'
+
+/**
+ * Ends a streamed message with the text so far, and returns its final state, also if it had already ended. The author,
+ * the user whom it answers, and moderators may cancel it.
+ */
+export async function cancelStream(room: Room, seq: number, { actAs, signal }: { actAs?: string; signal?: AbortSignal } = {}): Promise<StreamState> {
+  const { value } = await room.client.ask({ case: 'cancelStream', value: { room: room.name, seq: BigInt(seq), actAs } }, 'appended', signal)
+  return stateName(value.state)
+}
+
+/** Allows or denies a tool call that awaits approval in the bot's answer `seq`. Only the user who asked may decide. */
+export async function approveToolCall(room: Room, seq: number, callId: string, approved: boolean, signal?: AbortSignal): Promise<void> {
+  await room.client.ask({ case: 'query', value: { what: 'bots.approve', args: [room.name, String(seq), callId, String(approved)] } }, 'answer', signal)
+}
