@@ -56,7 +56,11 @@ func licenses(inputs string) error {
 	slices.Sort(folders)
 	var all []byte
 	for _, folder := range slices.Compact(folders) {
-		text, err := os.ReadFile(filepath.Join(folder, "LICENSE"))
+		names, _ := filepath.Glob(filepath.Join(folder, "LICENSE*"))
+		if len(names) == 0 {
+			return fmt.Errorf("%s has no license file", folder)
+		}
+		text, err := os.ReadFile(names[0])
 		if err != nil {
 			return err
 		}

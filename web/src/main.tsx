@@ -2,6 +2,7 @@ import { render } from 'preact'
 import { enter } from './mesh'
 import { sessionStore } from './storage'
 import './style.css'
+import './text.css'
 import { App } from './view/app'
 import { say } from './words'
 

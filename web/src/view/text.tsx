@@ -1,24 +1,103 @@
-import type { ComponentChildren } from 'preact'
+import { type ComponentChildren, h } from 'preact'
+import { useEffect, useMemo, useState } from 'preact/hooks'
+import { type Element, completeMarkup, mentionPattern, parse, printable, urlPattern } from '../markdown'
+import { say } from '../words'
 
-const parts = /(https?:\/\/[^\s<>"]+[^\s<>".,;:!?)\]}'])|(@[\p{L}\p{N}._-]*[\p{L}\p{N}_-])/gu
+const parts = new RegExp(`(${urlPattern.source})|(${mentionPattern.source})`, 'gu')
 
-/** A text with its links and the names that it calls. */
-export function Text({ text, me }: { text: string; me: string }) {
+/** The elements that Markdown can produce as they are. None takes an attribute from the text. */
+const plainTags = new Set(['p', 'blockquote', 'ul', 'li', 'strong', 'em', 's', 'thead', 'tbody', 'tr', 'hr', 'br'])
+
+/** A message's Markdown, links and mentions, built as elements: no text is ever parsed as HTML. */
+export function Text({ text, me, growing = false }: { text: string; me: string; growing?: boolean }) {
+  return useMemo(() => {
+    const clean = printable(text)
+    const tree = parse(growing ? completeMarkup(clean) : clean)
+    return <div class="text">{tree ? render(tree, me, false) : <p>{clean}</p>}</div>
+  }, [text, me, growing])
+}
+
+function render(elements: Element[], me: string, inLink: boolean): ComponentChildren[] {
+  return elements.map(({ token, children }) => {
+    const isLink = token.type === 'link_open' || token.type === 'image'
+    const inner = render(children, me, inLink || isLink)
+    if (token.type === 'text' || token.type === 'text_special') return inLink ? token.content : linkify(token.content, me)
+    if (token.hidden) return inner
+    if (plainTags.has(token.tag)) return h(token.tag, null, ...inner)
+    switch (token.type) {
+      case 'link_open':
+      case 'image': {
+        // An image is only linked: loading it would tell its server who reads the room.
+        const href = String(token.attrGet('href') ?? token.attrGet('src'))
+        const label = children.length ? inner : href
+        return href && !inLink ? <Link href={href}>{label}</Link> : label
+      }
+      case 'code_inline':
+        return <code>{token.content}</code>
+      case 'fence':
+        return <CodeBlock language={token.info.trim()} code={token.content.replace(/\n$/, '')} />
+      case 'heading_open':
+        return h(`h${Math.min(6, token.markup.length + 2)}`, null, ...inner) // the page itself uses h1 and h2
+      case 'ordered_list_open':
+        return <ol start={Number(token.attrGet('start') ?? 1)}>{inner}</ol>
+      case 'table_open':
+        return (
+          <div class="table" tabIndex={0}>
+            <table>{inner}</table>
+          </div>
+        )
+      case 'th_open':
+      case 'td_open':
+        return h(token.tag, { class: /center|right/.exec(String(token.attrGet('style')))?.[0] }, ...inner)
+      default:
+        return inner
+    }
+  })
+}
+
+function linkify(text: string, me: string): ComponentChildren[] {
   const out: ComponentChildren[] = []
   let at = 0
   for (const m of text.matchAll(parts)) {
-    out.push(text.slice(at, m.index))
-    out.push(
-      m[1] ? (
-        <a href={m[1]} target="_blank" rel="noopener noreferrer nofollow">
-          {m[1]}
-        </a>
-      ) : (
-        <b class={m[2] === `@${me}` ? 'me' : ''}>{m[2]}</b>
-      ),
-    )
+    out.push(text.slice(at, m.index), m[1] ? <Link href={m[1]}>{m[1]}</Link> : <b class={m[2] === `@${me}` ? 'me' : ''}>{m[2]}</b>)
     at = m.index + m[0].length
   }
-  out.push(text.slice(at))
-  return <p class="text">{out}</p>
+  return [...out, text.slice(at)]
+}
+
+function Link({ href, children }: { href: string; children: ComponentChildren }) {
+  return (
+    <a href={href} title={href} target="_blank" rel="noopener noreferrer nofollow">
+      {children}
+    </a>
+  )
+}
+
+function CodeBlock({ language, code }: { language: string; code: string }) {
+  const [result, setResult] = useState('')
+  useEffect(() => {
+    const timer = result ? setTimeout(() => setResult(''), 2000) : undefined
+    return () => clearTimeout(timer)
+  }, [result])
+  const copy = async (e: Event) => {
+    const pre = (e.currentTarget as HTMLElement).closest('.code')!.querySelector('pre')!
+    try {
+      await navigator.clipboard.writeText(code)
+      setResult('Copied')
+    } catch {
+      getSelection()?.selectAllChildren(pre) // a page served over plain HTTP has no clipboard API
+      setResult(document.execCommand('copy') ? 'Copied' : 'Not copied')
+    }
+  }
+  return (
+    <div class="code">
+      <div>
+        <small>{language}</small>
+        <button onClick={copy}>{say(result || 'Copy')}</button>
+      </div>
+      <pre tabIndex={0}>
+        <code>{code}</code>
+      </pre>
+    </div>
+  )
 }

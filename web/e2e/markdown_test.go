@@ -1,0 +1,116 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+// evaluate returns the value of a JavaScript expression.
+func evaluate[T any](p *tab, script string) T {
+	p.t.Helper()
+	v, err := chromedp.Run(p.ctx, chromedp.Evaluate[T](script, chromedp.EvalAwaitPromise))
+	if err != nil {
+		p.t.Fatalf("%s: %s: %v", p.name, script, err)
+	}
+	return v
+}
+
+// paste puts a text into the composer at once and sends it.
+func (p *tab) paste(text string) {
+	p.t.Helper()
+	p.do("pastes", js(`{
+		const field = document.querySelector('.conversation > .composer textarea')
+		field.value = `+quote(text)+`
+		field.dispatchEvent(new Event('input'))
+	}`))
+	p.press("Enter")
+}
+
+// lastText is the rendered text of the room's last message.
+const lastText = `[...document.querySelectorAll('.conversation > .lines .said > .text')].at(-1)`
+
+// rendered sends a text and returns the elements that it became, with href and start as the only attributes.
+func (p *tab) rendered(text string) string {
+	p.t.Helper()
+	before := evaluate[int](p, `document.querySelectorAll('.message').length`)
+	p.paste(text)
+	p.until("sees the message", `(n) => document.querySelectorAll('.message').length > n`, before)
+	return evaluate[string](p, `{
+		const show = (n) => {
+			if (n.nodeType === Node.TEXT_NODE) return n.data
+			const attribute = n.getAttribute('href') ?? n.getAttribute('start')
+			const inner = [...n.childNodes].map(show).join('')
+			return n.localName === 'div' ? inner : n.localName + (attribute ? '=' + attribute : '') + '{' + inner + '}'
+		}
+		show(`+lastText+`)
+	}`)
+}
+
+func TestMarkdown(t *testing.T) {
+	t.Parallel()
+	m := startMesh(t)
+	alice := m.open(t, "alice", 0, "lobby")
+	for _, c := range [][2]string{
+		{"**bold** *one* _two_ ~~gone~~ `a<b> @bob`", "p{strong{bold} em{one} em{two} s{gone} code{a<b> @bob}}"},
+		{"**注意：**这是**重点**。", "p{strong{注意：}这是strong{重点}。}"},
+		{"# Title\n- a\n  - b\n\n3. c\n\n> d", "h3{Title}ul{li{aul{li{b}}}}ol=3{li{c}}blockquote{p{d}}"},
+		{"|a|b|\n|-|-:|\n|1|2|", "table{thead{tr{th{a}th{b}}}tbody{tr{td{1}td{2}}}}"},
+		{"@bob see https://example.org/_a_/*b*/c.", "p{b{@bob} see a=https://example.org/_a_/*b*/c{https://example.org/_a_/*b*/c}.}"},
+		{"**https://example.org** [mail](mailto:a@example.org)", "p{strong{a=https://example.org{https://example.org}} a=mailto:a@example.org{mail}}"},
+		{"[https://a.example](https://b.example)", "p{a=https://b.example{https://a.example}}"},
+		{"![cat](https://example.org/cat.png)", "p{a=https://example.org/cat.png{cat}}"},
+		{"a\x1b[31mb\u202ec \\*d\\*", "p{a␛[31mb\ufffdc *d*}"},
+		{">_<", ">_<"},
+		{"-", "-"},
+	} {
+		if got := alice.rendered(c[0]); got != c[1] {
+			t.Errorf("%q became\n%s, want\n%s", c[0], got, c[1])
+		}
+	}
+	for _, text := range []string{
+		`2*3*4 (a+b)*(c+d)*e 长*宽*高 2**3**4 snake_case_name __init__ src/*.go,lib/*.ts ¯\_(ツ)_/¯ \\host\share &lt; #1`,
+		"one\n    two\n===",
+		"[a]: b",
+		`<img src=x onerror=alert(1)><script>alert(1)</script>`,
+		"[a](javascript:alert(1)) [b](JaVa\tScript:x) [c](data:text/html,x) [d](//example.org) [e](/x) <javascript:alert(1)> ![f](data:image/png;base64,AA)",
+	} {
+		if got := alice.rendered(text); got != "p{"+text+"}" {
+			t.Errorf("%q became %q", text, got)
+		}
+	}
+	if !evaluate[bool](alice, `[...document.querySelectorAll('.text a')].every((a) => a.relList.contains('noopener') && a.relList.contains('noreferrer'))`) {
+		t.Error("a link lacks noopener or noreferrer")
+	}
+
+	if got, want := alice.rendered("```go\nif a < b {\n\t**c**\n}\n```"), "small{go}button{Copy}pre{code{if a < b {\n\t**c**\n}}}"; got != want {
+		t.Errorf("a code block became %q, want %q", got, want)
+	}
+	alice.do("watches the clipboard", js(`navigator.clipboard.writeText = async (text) => { window.copied = text }`))
+	alice.click("Copy")
+	alice.until("has copied the code", `(code) => window.copied === code`, "if a < b {\n\t**c**\n}")
+	alice.sees("Copied")
+	alice.openToAll("markdown")
+}
+
+// Text that is built to be expensive is shown whole, as plain text.
+func TestPathologicalMarkdown(t *testing.T) {
+	t.Parallel()
+	alice := startMesh(t).open(t, "alice", 0, "lobby")
+	table := strings.Repeat("|a", 250) + "\n" + strings.Repeat("|-", 250) + "\n" + strings.Repeat("a\n", 250) + "\n"
+	for _, text := range []string{
+		strings.Repeat("[", 32000) + "a",
+		strings.Repeat("![", 16000) + "a",
+		strings.Repeat("[a](", 8000) + "a",
+		strings.Repeat("> ", 16000) + "a",
+		strings.Repeat("- ", 16000) + "a",
+		strings.Repeat("*a ", 1000) + strings.Repeat("a* ", 1000) + "a",
+		strings.Repeat("*", 16000) + "a" + strings.Repeat("*", 16000),
+		strings.Repeat(table, 20) + "a",
+	} {
+		if got := alice.rendered(text); got != "p{"+text+"}" {
+			t.Errorf("%.20q… became %.60q…", text, got)
+		}
+	}
+}
