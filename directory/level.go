@@ -43,7 +43,7 @@ func (c Change) Level() Level {
 // LevelConsumers cannot read.
 func (a App) needsFormat7() bool {
 	return a.ChatPage || a.ReservedRooms != "" || a.StoreVersion != "" || slices.ContainsFunc(a.Hooks, func(h Hook) bool { return h.Stored }) ||
-		a.hasAppOrigin() || a.hasAudienceClaim() || a.hasDisabledHook()
+		a.hasAppOrigin() || a.hasAudienceClaim() || a.hasDisabledHook() || a.StreamUnchecked || a.Quota.Tokens > 0
 }
 
 func (s *State) raiseLevel(r LevelRaise) *Refusal {

@@ -36,6 +36,9 @@ type Settings struct {
 	// StoreVersion changes after each write to the app's store, which makes nodes update
 	// their copies; "" = the app has never stored a value. Since format 7.
 	StoreVersion string `json:"store_version,omitzero"`
+	// StreamUnchecked lets readers see a streamed message grow although the app has a
+	// before_send hook, which checks only the final text. Since format 7.
+	StreamUnchecked bool `json:"stream_unchecked,omitzero"`
 }
 
 // Quota bounds what an app uses of the whole mesh; 0 = nothing does.
@@ -46,6 +49,7 @@ type Quota struct {
 	Stored      uint64 `json:"stored,omitzero"` // events in rooms
 	Files       uint64 `json:"files,omitzero"`  // bytes of files
 	FileSize    uint64 `json:"file_size,omitzero"`
+	Tokens      uint64 `json:"tokens,omitzero"` // model tokens per UTC day; since format 7
 }
 
 // What Devices may be.

@@ -58,8 +58,11 @@ func (r *addressRules) resolve(ctx context.Context, guard *ssrf.Guardian, host s
 	return allowed, nil
 }
 
+// ErrNotAllowed is wrapped by the error for an address that the rules forbid.
+var ErrNotAllowed = errors.New("not allowed")
+
 func errNotAllowed(address fmt.Stringer) error {
-	return fmt.Errorf("address %v is not allowed: use a public address with https, or add it to hook_networks in the node's configuration", address)
+	return fmt.Errorf("address %v is %w: use a public address with https, or add it to hook_networks in the node's configuration", address, ErrNotAllowed)
 }
 
 // CheckAddress returns why this node cannot call a URL: its host does not resolve, or has

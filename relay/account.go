@@ -60,6 +60,7 @@ const (
 	QuotaConnections = "connections"
 	QuotaFiles       = "files"     // bytes in all
 	QuotaFileSize    = "file_size" // bytes of one
+	QuotaTokens      = "tokens"    // model tokens per UTC day
 )
 
 // admit counts a send, or says why the app may have none now. One that tidies is held to the rate alone.

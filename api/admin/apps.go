@@ -19,7 +19,7 @@ type SetAppArgs struct {
 	ID  string
 	App string `arg:"app"`
 	// Settings have the form NAME=VALUE: edit, recall and keep in seconds (0 = no
-	// limit), keep_messages=NUMBER, guests=yes|no, devices=any|kind|one,
+	// limit), keep_messages=NUMBER, guests=yes|no, stream_unchecked=yes|no, devices=any|kind|one,
 	// reserved_rooms=PATTERN,... and origins=ORIGIN,.... Only operators may set sealed=yes|no, chat_page=yes|no and
 	// the quotas (see QuotaField). Settings that are not listed keep their values.
 	Settings []string `arg:"max=32"`
@@ -50,6 +50,8 @@ type AppInfo struct {
 	ChatPage bool `json:"chat_page,omitzero"`
 	// ReservedRooms lists the patterns of rooms that only the backend may create and delete.
 	ReservedRooms string `json:"reserved_rooms,omitzero"`
+	// StreamUnchecked reports whether streamed text is shown before a before_send hook has checked it.
+	StreamUnchecked bool `json:"stream_unchecked,omitzero"`
 	// Quota limits the app across the cluster. A zero field is unlimited.
 	Quota directory.Quota `json:"quota"`
 }

@@ -30,6 +30,9 @@ type UsageInfo struct {
 	StoredBytes  uint64 `json:"stored_bytes"`
 	// FileBytes is the current size of the app's attachments.
 	FileBytes uint64 `json:"file_bytes"`
+	// InputTokens and OutputTokens count the tokens sent to and received from models.
+	InputTokens  uint64 `json:"input_tokens"`
+	OutputTokens uint64 `json:"output_tokens"`
 }
 
 // Usage returns one page of apps with their usage, ordered by name.
@@ -51,6 +54,8 @@ func QuotaField(q *directory.Quota, name string) *uint64 {
 		return &q.Files
 	case "file_size":
 		return &q.FileSize
+	case "tokens":
+		return &q.Tokens
 	}
 	return nil
 }

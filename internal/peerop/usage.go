@@ -20,6 +20,8 @@ const (
 	UsageHookCalls
 	UsageConnectedMs // summed over all connections
 	UsagePeak        // concurrent connections to the whole cluster
+	UsageInputTokens
+	UsageOutputTokens
 	usageCounters
 )
 
@@ -49,6 +51,14 @@ type Demand struct {
 	Egress  float64 `json:"egress,omitzero"` // bytes per second
 	Stored  uint64  `json:"stored,omitzero"` // events
 	Files   uint64  `json:"files,omitzero"`  // bytes
+	// Tokens is set for an app with a token quota.
+	Tokens *TokenUse `json:"tokens,omitempty"`
+}
+
+// TokenUse holds the model tokens that an app has used on one UTC day.
+type TokenUse struct {
+	Day    string            `json:"day"`
+	ByNode map[string]uint64 `json:"nodes,omitempty"`
 }
 
 // ReportDemandArgs are the arguments of ReportDemand.

@@ -127,6 +127,12 @@ func (s *Store) List(app, prefix string) []Info {
 	return infos
 }
 
+// Current reports whether this node's copy has all writes that its directory announces.
+func (s *Store) Current(app string) bool {
+	c, version := s.copyOf(app)
+	return c == nil || c.current.Load().Version == version
+}
+
 // Sync returns once this node's copy has all writes that completed before the call.
 func (s *Store) Sync(ctx context.Context, app string) error {
 	if c, _ := s.copyOf(app); c != nil {

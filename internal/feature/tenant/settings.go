@@ -39,7 +39,7 @@ func appInfo(a directory.App) admin.AppInfo {
 	return admin.AppInfo{
 		App: a.Name, Open: a.Open, Homes: a.Homes, EditS: cluster.Window(a, room.Edit), RecallS: cluster.Window(a, room.Recall),
 		Guests: a.Guests, KeepS: a.KeepS, KeepMessages: a.KeepMessages, Devices: cmp.Or(a.Devices, anyDevices),
-		Sealed: a.Sealed, Origins: a.Origins, ChatPage: a.ChatPage, ReservedRooms: a.ReservedRooms, Quota: a.Quota,
+		Sealed: a.Sealed, Origins: a.Origins, ChatPage: a.ChatPage, ReservedRooms: a.ReservedRooms, StreamUnchecked: a.StreamUnchecked, Quota: a.Quota,
 	}
 }
 
@@ -105,6 +105,8 @@ func applySetting(s *directory.Settings, setting string) error {
 		s.Sealed = value == "yes"
 	case name == "chat_page" && isBool:
 		s.ChatPage = value == "yes"
+	case name == "stream_unchecked" && isBool:
+		s.StreamUnchecked = value == "yes"
 	case name == "devices" && value == anyDevices:
 		s.Devices = ""
 	case name == "devices":
@@ -118,7 +120,7 @@ func applySetting(s *directory.Settings, setting string) error {
 		}
 		s.Origins = origins
 	default:
-		return wire.Errorf(wire.CodeBadRequest, "invalid setting %q: must be edit=SECONDS, recall=SECONDS, keep=SECONDS, keep_messages=NUMBER, guests=yes|no, sealed=yes|no, chat_page=yes|no, reserved_rooms=PATTERN,…, origins=ORIGIN,… or devices=any|kind|one", setting)
+		return wire.Errorf(wire.CodeBadRequest, "invalid setting %q: must be edit=SECONDS, recall=SECONDS, keep=SECONDS, keep_messages=NUMBER, guests=yes|no, sealed=yes|no, chat_page=yes|no, stream_unchecked=yes|no, reserved_rooms=PATTERN,…, origins=ORIGIN,… or devices=any|kind|one", setting)
 	}
 	return nil
 }

@@ -35,10 +35,13 @@ func (d *days) add(k peerop.UsageKey, delta peerop.UsageCounters) {
 	if r := d.records[k]; r != nil {
 		next = r.counters
 	}
-	for i, n := range delta[:peerop.UsagePeak] {
-		next[i] += n
+	for i, n := range delta {
+		if i == peerop.UsagePeak {
+			next[i] = max(next[i], n)
+		} else {
+			next[i] += n
+		}
 	}
-	next[peerop.UsagePeak] = max(next[peerop.UsagePeak], delta[peerop.UsagePeak])
 	d.merge(k, next)
 }
 
@@ -70,7 +73,11 @@ func newest(a, b peerop.UsageCounters) peerop.UsageCounters {
 func (d *days) unsaved() (notes []consensus.Note) {
 	for k, r := range d.records {
 		if !r.saved {
-			value, _ := json.Marshal(r.counters) // an array of numbers cannot fail
+			counters := r.counters[:]
+			if r.tokens() == 0 {
+				counters = counters[:peerop.UsageInputTokens] // the format below feature level 2
+			}
+			value, _ := json.Marshal(counters) // an array of numbers cannot fail
 			notes = append(notes, consensus.Note{Key: noteKey(k), Value: value})
 			r.saved = true
 		}

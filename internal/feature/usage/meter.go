@@ -49,6 +49,8 @@ type Meter struct {
 	cfg    Config
 	quotas quotaState
 
+	inputTokens, outputTokens atomic.Uint64 // of all apps, since the node started
+
 	mu         sync.Mutex
 	accounts   map[string]*account
 	days       days
@@ -172,6 +174,7 @@ func (m *Meter) sample(now time.Time) map[string]peerop.Demand {
 		d.Stored, d.Files = size.events, size.fileBytes
 		demand[app] = d
 	}
+	m.addTokenDemandLocked(demand)
 	return demand
 }
 

@@ -135,6 +135,8 @@ func sumByApp(records map[peerop.UsageKey]peerop.UsageCounters, since, after str
 		sum.BytesOut += c[peerop.UsageBytes]
 		sum.APICalls += c[peerop.UsageAPICalls]
 		sum.HookCalls += c[peerop.UsageHookCalls]
+		sum.InputTokens += c[peerop.UsageInputTokens]
+		sum.OutputTokens += c[peerop.UsageOutputTokens]
 		sum.ConnectionHours += time.Duration(c[peerop.UsageConnectedMs] * uint64(time.Millisecond)).Hours()
 		sum.PeakConnections = max(sum.PeakConnections, c[peerop.UsagePeak])
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 func (a *app) appsQuotaCommand() *cobra.Command {
-	var connections, sends, egress, stored, files, fileSize uint64
+	var connections, sends, egress, stored, files, fileSize, tokens uint64
 	cmd := &cobra.Command{
 		Use: "quota [APP]", Short: "Show or set app quotas",
 		Long: `Show the cluster-wide quotas of one app or all apps. Use flags to set quotas. Quotas
@@ -26,7 +26,9 @@ An app that exceeds a quota does not affect other apps. Its clients get these er
 
   rate_limited   too many sends; the error includes a retry delay
   too_many       too many connections, or too much stored data
-  too_large      the file exceeds the size limit`,
+  too_large      the file exceeds the size limit
+
+When an app has used its tokens for the day, its bots answer with an error until 00:00 UTC.`,
 		Example: "  edge-node apps quota\n  edge-node apps quota shop --connections 10000 --sends 500\n  edge-node apps quota shop --egress 0",
 		Args:    cli.AtMostOne,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -34,7 +36,7 @@ An app that exceeds a quota does not affect other apps. Its clients get these er
 			for _, f := range []struct {
 				name string
 				is   uint64
-			}{{"connections", connections}, {"sends", sends}, {"egress", egress}, {"stored", stored}, {"files", files}, {"file-size", fileSize}} {
+			}{{"connections", connections}, {"sends", sends}, {"egress", egress}, {"stored", stored}, {"files", files}, {"file-size", fileSize}, {"tokens", tokens}} {
 				if !cmd.Flags().Changed(f.name) {
 					continue
 				}
@@ -53,8 +55,8 @@ An app that exceeds a quota does not affect other apps. Its clients get these er
 			if err != nil {
 				return err
 			}
-			return cli.ShowTable(a.App, answer, "APP CONNECTIONS SENDS/S EGRESS_B/S STORED FILES_B FILE_SIZE", func(i starling.AppInfo) []any {
-				return []any{i.App, orAny(i.Quota.Connections), orAny(i.Quota.Sends), orAny(i.Quota.Egress), orAny(i.Quota.Stored), orAny(i.Quota.Files), orAny(i.Quota.FileSize)}
+			return cli.ShowTable(a.App, answer, "APP CONNECTIONS SENDS/S EGRESS_B/S STORED FILES_B FILE_SIZE TOKENS/DAY", func(i starling.AppInfo) []any {
+				return []any{i.App, orAny(i.Quota.Connections), orAny(i.Quota.Sends), orAny(i.Quota.Egress), orAny(i.Quota.Stored), orAny(i.Quota.Files), orAny(i.Quota.FileSize), orAny(i.Quota.Tokens)}
 			})
 		},
 	}
@@ -65,6 +67,7 @@ An app that exceeds a quota does not affect other apps. Its clients get these er
 	f.Uint64Var(&stored, "stored", 0, "maximum number of stored events")
 	f.Uint64Var(&files, "files", 0, "maximum total size of all files, in bytes")
 	f.Uint64Var(&fileSize, "file-size", 0, "maximum size of one file, in bytes")
+	f.Uint64Var(&tokens, "tokens", 0, "maximum model tokens per UTC day, input and output together")
 	return cmd
 }
 
@@ -96,8 +99,8 @@ that crashes loses its last 5 seconds of usage data.`,
 			if err != nil {
 				return err
 			}
-			return cli.ShowTable(a.App, answer, "APP MESSAGES DELIVERIES BYTES_OUT PEAK CONNECTION_HOURS API_CALLS HOOK_CALLS STORED STORED_BYTES FILE_BYTES", func(u admin.UsageInfo) []any {
-				return []any{u.App, u.Messages, u.Deliveries, u.BytesOut, u.PeakConnections, math.Round(u.ConnectionHours*100) / 100, u.APICalls, u.HookCalls, u.StoredEvents, u.StoredBytes, u.FileBytes}
+			return cli.ShowTable(a.App, answer, "APP MESSAGES DELIVERIES BYTES_OUT PEAK CONNECTION_HOURS API_CALLS HOOK_CALLS STORED STORED_BYTES FILE_BYTES INPUT_TOKENS OUTPUT_TOKENS", func(u admin.UsageInfo) []any {
+				return []any{u.App, u.Messages, u.Deliveries, u.BytesOut, u.PeakConnections, math.Round(u.ConnectionHours*100) / 100, u.APICalls, u.HookCalls, u.StoredEvents, u.StoredBytes, u.FileBytes, u.InputTokens, u.OutputTokens}
 			})
 		},
 	}

@@ -57,12 +57,16 @@ join or create rooms.
 https://*.example.org matches all subdomains. Hybrid apps have origins such as
 capacitor://localhost.
 
+--stream-unchecked applies to an app with a before_send hook, which checks only the final
+text of a streamed message. By default, readers see nothing until then. With this flag
+they see the text as it grows, even if the hook rejects it in the end.
+
 --sealed requires encryption at rest. A node without a content key for the app rejects
 the app's messages; see "edge-node apps content-key".`
 
 func (a *app) appsSetCommand() *cobra.Command {
 	var edit, recall, keep, devices, origins, reserved string
-	var guests, sealed, chatPage bool
+	var guests, sealed, chatPage, streamUnchecked bool
 	var messages uint32
 	cmd := &cobra.Command{
 		Use: "set APP", Short: "Change app settings",
@@ -85,13 +89,14 @@ func (a *app) appsSetCommand() *cobra.Command {
 				{"keep-messages", fmt.Sprintf("keep_messages=%d", messages)}, {"guests", "guests=" + yesNo(guests)},
 				{"sealed", "sealed=" + yesNo(sealed)}, {"devices", "devices=" + devices}, {"origins", "origins=" + origins},
 				{"chat-page", "chat_page=" + yesNo(chatPage)}, {"reserved-rooms", "reserved_rooms=" + reserved},
+				{"stream-unchecked", "stream_unchecked=" + yesNo(streamUnchecked)},
 			} {
 				if cmd.Flags().Changed(f.name) {
 					settings = append(settings, f.arg)
 				}
 			}
 			if len(settings) == 0 {
-				return cli.Usagef("no setting given: pass --edit, --recall, --keep, --keep-messages, --devices, --guests, --origins, --reserved-rooms, --chat-page or --sealed")
+				return cli.Usagef("no setting given: pass --edit, --recall, --keep, --keep-messages, --devices, --guests, --origins, --reserved-rooms, --chat-page, --stream-unchecked or --sealed")
 			}
 			answer, err := a.Query(cmd.Context(), admin.SetApp.Query(admin.SetAppArgs{ID: rand.Text(), App: args[0], Settings: settings}))
 			if err != nil {
@@ -109,6 +114,7 @@ func (a *app) appsSetCommand() *cobra.Command {
 	cmd.Flags().StringVar(&origins, "origins", "", "allowed browser origins, such as https://app.example.org,http://localhost:3000 (default: all)")
 	cmd.Flags().StringVar(&reserved, "reserved-rooms", "", "rooms that only the app's backend can create and delete, such as 'order-*,support'; '*' reserves all but direct rooms")
 	cmd.Flags().BoolVar(&chatPage, "chat-page", false, "serve the chat page for this app at /chat/APP/ on every node")
+	cmd.Flags().BoolVar(&streamUnchecked, "stream-unchecked", false, "show streamed messages as they grow, before the app's before_send hook has checked them")
 	cmd.Flags().BoolVar(&sealed, "sealed", false, "reject messages on nodes that have no content key for the app")
 	cmd.Flags().BoolVar(&guests, "guests", false, "allow users without a token, with the permissions of non-members")
 	return cmd
@@ -184,8 +190,8 @@ func (a *app) showSettings(answer []byte) error {
 		}
 		return (time.Duration(seconds) * time.Second).String()
 	}
-	return cli.ShowTable(a.App, answer, "APP OPEN EDIT RECALL GUESTS KEEP MESSAGES DEVICES CHAT-PAGE RESERVED", func(i starling.AppInfo) []any {
-		return []any{i.App, yesNo(i.Open), long(i.EditS), long(i.RecallS), yesNo(i.Guests), long(i.KeepS), orAll(i.KeepMessages), i.Devices, yesNo(i.ChatPage), cli.Printable(i.ReservedRooms)}
+	return cli.ShowTable(a.App, answer, "APP OPEN EDIT RECALL GUESTS KEEP MESSAGES DEVICES CHAT-PAGE STREAM-UNCHECKED RESERVED", func(i starling.AppInfo) []any {
+		return []any{i.App, yesNo(i.Open), long(i.EditS), long(i.RecallS), yesNo(i.Guests), long(i.KeepS), orAll(i.KeepMessages), i.Devices, yesNo(i.ChatPage), yesNo(i.StreamUnchecked), cli.Printable(i.ReservedRooms)}
 	})
 }
 
