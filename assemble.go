@@ -18,6 +18,7 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/core/streams"
 	"github.com/starling-im/starling/internal/core/tracing"
 	"github.com/starling-im/starling/internal/core/upstream"
 	"github.com/starling-im/starling/internal/feature/attachment"
@@ -82,6 +83,7 @@ type assembly struct {
 	directory *dirsync.Directory
 	consumers *consumers.Set
 	store     *appstore.Store
+	streams   *streams.Service
 
 	usage       *usage.Meter
 	tenants     *tenant.Service
@@ -170,7 +172,7 @@ func (a *assembly) buildCore() {
 		Cluster: a.cluster, Tasks: &a.tasks, Log: a.log,
 		Session: func() relay.SessionConfig {
 			<-a.ready
-			return relay.SessionConfig{Hub: a.hub, Backend: a.backend(), Signals: a.signals}
+			return relay.SessionConfig{Hub: a.hub, Backend: a.backend(), Signals: a.signals, Streams: a.streams}
 		},
 		Host:            func() *consensus.Host { <-a.ready; return a.replicas.Host() },
 		OnAggregate:     func(node string, agg *wire.Aggregate) { a.signals.HearParent(node, agg) },
@@ -201,6 +203,14 @@ func (a *assembly) buildCore() {
 		DataDir: cfg.Data, Initial: cfg.firstDirectory, Stop: a.stop, BeforeChange: a.hooks.BeforeDirectoryChange,
 	}))
 	a.store = add(a, appstore.New(appstore.Config{Cluster: a.cluster, Keys: a.keys, Router: a.router, Directory: a.directory, Log: a.log, DataDir: cfg.Data}))
+	a.buildStreams()
+}
+
+func (a *assembly) buildStreams() {
+	a.streams = add(a, streams.New(streams.Config{
+		Cluster: a.cluster, Peers: a.peers, Replicas: a.replicas, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log,
+		Policy: func(app string) (streams.Preview, bool) { return a.webhooks.StreamPolicy(app) },
+	}))
 }
 
 func (a *assembly) buildPKI() {

@@ -132,6 +132,6 @@ func (a *assembly) newSession(c edge.Client, limits relay.Limits) *relay.Session
 	return relay.NewSession(relay.SessionConfig{
 		Peer: c.Identity, Frames: c.Frames, Replies: c.Commands, Until: c.Until, Refresh: c.Refresh, Events: events, Datagram: c.Datagram,
 		Hub: a.hub, Backend: a.backend(), Limits: limits, Admission: a.admission, Account: a.usage.Account(c.App), Signals: a.signals,
-		Reserved: a.cluster.Reserved, Refused: a.registry.Refused, Sent: a.status.ObserveUnsent,
+		Streams: a.streams, Reserved: a.cluster.Reserved, Refused: a.registry.Refused, Sent: a.status.ObserveUnsent,
 	})
 }

@@ -18,11 +18,12 @@ import (
 // each operation declares its own permission (see operations.go).
 const table = `
 needs   guest  user  server  operator  node
--       rooms  own   app     app       all   Ping Unfollow
+-       rooms  own   app     app       all   Ping Unfollow ReadStream
 -       -      own   app     app       -     Refresh
 read    rooms  own   app     app       all   Follow History
 read    -      own   app     app       -     Presence
 send    rooms  own   app     app       -     Signal Publish:message Publish:action Publish:edit Publish:recall Publish:react
+send    rooms  own   app     app       all   Append CancelStream
 send    -      own   app     app       -     Publish:join Publish:leave Publish:mark Publish:seen Publish:later
 manage  -      own   app     app       -     Create Publish:pin Publish:invite Publish:kick Publish:ban Publish:mute Publish:appoint Publish:set Publish:delete
 manage  -      -     -       all       all   Copy Parts

@@ -152,7 +152,9 @@ func (a *Asker) read(h directory.Hook, c *room.Command, b []byte) (said answer, 
 			return said, errors.New("the response has the action rewrite but no content")
 		}
 		is := *c
-		is.Content = *said.Content
+		if c.Detail == nil || !c.Detail.Stream.IsOpen() {
+			is.Content = *said.Content
+		}
 		if err := is.Validate(); err != nil {
 			a.log.Warn("a before_send hook returned an invalid rewritten message", "app", c.ID.App, "hook", h.Name, "err", err)
 			return answer{Action: "reject", Reason: "the app rewrote this message, and the result is invalid"}, nil

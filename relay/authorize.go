@@ -62,6 +62,12 @@ func (s *Session) action(f *wire.Frame) (grant.Action, room.ID) {
 		return "History", s.roomOf(b.History.GetApp(), b.History.GetRoom())
 	case *wire.Frame_Signal:
 		return "Signal", s.roomOf("", b.Signal.GetRoom())
+	case *wire.Frame_Append:
+		return "Append", s.roomOf(b.Append.GetApp(), b.Append.GetRoom())
+	case *wire.Frame_CancelStream:
+		return "CancelStream", s.roomOf(b.CancelStream.GetApp(), b.CancelStream.GetRoom())
+	case *wire.Frame_ReadStream: // a client's right to read is that of its subscription
+		return "ReadStream", app
 	case *wire.Frame_Presence:
 		return "Presence", app
 	case *wire.Frame_Unfollow:

@@ -16,6 +16,7 @@ type cursor struct {
 	position
 	session *Session
 	follow  uint64 // the frame id that named the follow
+	first   uint64 // as in Entry; guarded by the session's lock
 	topic   *topic // nil until the follow has begun; then it does not change
 	ended   bool   // unfollowed; guarded by the session's lock
 	signals bool   // wants signals; likewise

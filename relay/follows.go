@@ -62,7 +62,7 @@ func (s *Session) start(ctx context.Context, c *cursor, f *wire.Follow) error {
 		c.after, head.Seq = entry.Upto, 0
 	}
 	s.mu.Lock()
-	c.entered = !c.barred
+	c.entered, c.first = !c.barred, entry.First
 	s.mu.Unlock()
 	unheard := s.listen(c, f.Signals && !c.barred)
 	s.reply(&wire.Frame{Id: c.follow, Body: &wire.Frame_Followed{Followed: &wire.Followed{
@@ -165,5 +165,7 @@ func (s *Session) unfollow(id uint64) {
 	s.mu.Unlock()
 	if c != nil {
 		s.abandon(c)
+		return
 	}
+	s.endReads(func(read uint64, _ *streamRead) bool { return read == id }, nil)
 }

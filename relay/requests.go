@@ -38,6 +38,12 @@ func (s *Session) handle(f *wire.Frame) error {
 		s.parts(f.Id, func(ctx context.Context) (*wire.Parts, error) { return s.cfg.Backend.Copy(ctx, s.cfg.Peer, b.Copy) })
 	case *wire.Frame_Parts:
 		s.parts(f.Id, func(ctx context.Context) (*wire.Parts, error) { return s.cfg.Backend.Adopt(ctx, b.Parts) })
+	case *wire.Frame_Append:
+		s.append(f.Id, b.Append)
+	case *wire.Frame_ReadStream:
+		s.readStream(f.Id, b.ReadStream)
+	case *wire.Frame_CancelStream:
+		s.ask(f.Id, func(ctx context.Context) (*wire.Frame, error) { return s.cancelStream(ctx, b.CancelStream) })
 	case *wire.Frame_Ping:
 		s.pong(f.Id)
 	case *wire.Frame_Refresh:

@@ -95,6 +95,8 @@ type SessionConfig struct {
 	Limits  Limits
 	// Signals are those of the node; nil = none.
 	Signals *Signals
+	// Streams serves the text of streamed messages; nil = unsupported.
+	Streams Streams
 	// Admission bounds the sends of all clients of the node; needed by those
 	// sessions alone whose peer may publish.
 	Admission *Admission
@@ -148,6 +150,7 @@ type Session struct {
 	asking   int           // requests being answered by ask
 	expiry   []*time.Timer // of the token: they warn the peer, and end the session
 	events   Stream
+	streams  *sessionStreams // nil until the peer reads or writes a streamed message
 	// inside is a room that has let the peer in of late, at insideSince, and receipts whether
 	// others are told there who has read what.
 	inside      room.ID
@@ -253,6 +256,7 @@ func (s *Session) close() {
 	for _, c := range all {
 		s.drop(c)
 	}
+	s.endReads(func(uint64, *streamRead) bool { return true }, nil)
 	if quiet != nil {
 		<-quiet
 	}

@@ -306,6 +306,7 @@ func (s *Session) drop(c *cursor) bool {
 	}
 	listened, unwatch, t := c.signals, c.unwatch, c.topic
 	s.mu.Unlock()
+	s.endReadsOf(c)
 	if unwatch != nil {
 		unwatch()
 	}

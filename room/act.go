@@ -335,11 +335,17 @@ func (s *State) change(me *actor) *Refusal {
 	e, fold, r := me.said(d.Target)
 	switch {
 	case r != nil:
+	case d.Stream.IsEnd(): // neither the edit window nor the limit of edits may keep a stream open
+		r = me.continuesStream(&e)
 	case me.Kind == Edit:
-		r = me.mine(&e)
+		if d.Stream != nil {
+			r = me.continuesStream(&e)
+		} else {
+			r = me.mine(&e)
+		}
 		if r == nil && fold.Versions >= EditsOfMessage {
 			r = refuse(CodeTooMany, "message %d was edited %d times, which is the limit", d.Target, EditsOfMessage)
-		} else if r == nil && len(fold.Edits) >= EditsKept && s.holds(me) {
+		} else if r == nil && len(fold.Edits) >= EditsKept-streamReserve(d) && s.holds(me) {
 			r = refuse(CodeTooMany, "message %d has the maximum number of earlier versions, and the room has a legal hold", d.Target)
 		}
 	case me.Kind == React:

@@ -21,6 +21,7 @@ func (m *Machine) change(s Store, id ID, e *Event) {
 	if due := e.due(); due > 0 {
 		s.Set(appendLaterKey(due, id, e.Seq), nil)
 	}
+	indexStream(s, id, e)
 	switch {
 	case e.Kind == Set:
 		m.setting(s, id, e)
@@ -104,6 +105,9 @@ func (m *Machine) recall(s Store, id ID, seq uint64, by *Event) {
 		m.strip(s, id, edit)
 	}
 	m.strip(s, id, seq)
+	if e.Detail.stream() != nil {
+		unindexStream(s, id, seq)
+	}
 	if due := e.due(); due > 0 {
 		s.Delete(appendLaterKey(due, id, seq))
 	}

@@ -195,6 +195,9 @@ func (c Command) Validate() error {
 	if c.marked() { // only nodes seal
 		return refuse(CodeBadRequest, "content is not valid UTF-8")
 	}
+	if r := c.validateStream(); r != nil {
+		return r
+	}
 	if err := c.ID.Validate(); err != nil {
 		return err
 	}

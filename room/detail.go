@@ -70,6 +70,7 @@ const (
 	fieldMention
 	fieldConversation
 	fieldSent // a number all the same, as those came before
+	fieldStream
 )
 
 // numbers are the fields that are not strings.
@@ -120,6 +121,9 @@ func (d *Detail) append(dst []byte) []byte {
 	if d.Sent != 0 {
 		dst = appendString(append(dst, byte(fieldSent)), string(binary.AppendUvarint(nil, d.Sent)))
 	}
+	if d.Stream != nil {
+		dst = appendString(append(dst, byte(fieldStream)), string(d.Stream.append(nil)))
+	}
 	return dst
 }
 
@@ -144,6 +148,8 @@ func decodeDetail(b string) (d *Detail, ok bool) {
 			texts.Mentions = append(texts.Mentions, s.text())
 		case f == fieldConversation:
 			texts.Conversation = decodeConversation(s.text())
+		case f == fieldStream:
+			texts.Stream = decodeStream(s.text())
 		default:
 			sent := scanner{rest: []byte(s.text())}
 			texts.Sent = sent.number()
@@ -151,6 +157,7 @@ func decodeDetail(b string) (d *Detail, ok bool) {
 	}
 	d = n.detail()
 	d.Subject, d.Key, d.Mentions, d.Conversation, d.Sent = texts.Subject, texts.Key, texts.Mentions, texts.Conversation, texts.Sent
+	d.Stream = texts.Stream
 	return d, string(d.append(nil)) == b // there is one form
 }
 
@@ -181,8 +188,8 @@ func bits(all ...field) (set uint32) {
 
 // sayings has all kinds that make events.
 var sayings = [...]saying{
-	Message: {may: words | bits(fieldSubject)}, Action: {may: words}, Join: {}, Leave: {may: bits(fieldSubject)}, Create: {},
-	Edit:    {must: bits(fieldTarget), may: bits(fieldEveryone, fieldHere, fieldMention, fieldSubject)},
+	Message: {may: words | bits(fieldSubject, fieldStream)}, Action: {may: words}, Join: {}, Leave: {may: bits(fieldSubject)}, Create: {},
+	Edit:    {must: bits(fieldTarget), may: bits(fieldEveryone, fieldHere, fieldMention, fieldSubject, fieldStream)},
 	Recall:  {must: bits(fieldTarget), may: bits(fieldUpto, fieldSubject, fieldUndo, fieldKey)},
 	React:   {must: bits(fieldTarget, fieldKey), may: bits(fieldUndo)},
 	Pin:     {must: bits(fieldTarget), may: bits(fieldUndo)},
@@ -238,6 +245,10 @@ func (c *Command) detailed() *Refusal {
 		return refuse(CodeBadRequest, "invalid leave event for a user erasure: the subject must be the erased user, and the type and content must be empty")
 	case c.erases():
 		return c.Detail.wellErasing()
+	case c.Detail.Stream != nil:
+		if r := c.wellFormedStream(); r != nil {
+			return r
+		}
 	}
 	return c.Detail.wellFormed()
 }

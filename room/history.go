@@ -182,6 +182,7 @@ func (h *history) fold(s *Said) {
 			s.Type = e.Type
 		}
 		s.Detail = s.Detail.mentioning(e.Detail)
+		s.Detail.Stream = e.Detail.stream()
 	}
 	if len(s.Reactions) > 0 && h.in.Reader != "" {
 		s.Mine = reactionsOf(h, h.id, s.Seq, h.in.Reader)
@@ -191,6 +192,7 @@ func (h *history) fold(s *Said) {
 	}
 	if s.Gone = s.Gone || s.Removed != ""; s.Gone && s.Detail != nil {
 		s.Detail = s.Detail.mentioning(nil)
+		s.Detail.Stream = nil
 	}
 }
 

@@ -137,6 +137,9 @@ func (e *Event) Keep(id ID) {
 }
 
 func (d *Detail) reword(fn func(text string) string) *Detail {
+	if d.stream() != nil {
+		return d.rewordStream(fn)
+	}
 	if d == nil || d.Conversation == nil {
 		return d
 	}

@@ -298,7 +298,13 @@ func (t *telling) hear(e *Event) {
 		return
 	}
 	there := e.Removed == ""
-	fresh := there && !d.Silent && e.Seq > t.after && e.TS >= t.old
+	silent, thread := d.Silent || d.Stream.IsOpen(), d.Thread
+	if d.Stream.IsEnd() { // a streamed message alerts when its text is complete
+		opened, _ := loadEvent(t, t.decode, t.id, d.Target)
+		first := cmp.Or(opened.Detail, &Detail{})
+		silent, thread = first.Silent || d.Stream.State == StreamCancelled, first.Thread
+	}
+	fresh := there && !silent && e.Seq > t.after && e.TS >= t.old
 	for user, c := range t.to {
 		own, calls := user == e.User, there && d.calls(user, c.Role)
 		switch {
@@ -306,6 +312,7 @@ func (t *telling) hear(e *Event) {
 		case e.Kind == Edit:
 			if !own {
 				c.called(d.Target, calls)
+				c.alerted = c.alerted || fresh && d.Stream.IsEnd() && (calls || c.Kept && thread == 0)
 			}
 		case own:
 			if d.Thread == 0 {

@@ -42,7 +42,7 @@ func detailOf(d *room.Detail) *Detail {
 	if len(d.Mentions) > 0 || d.Everyone != 0 {
 		is.Mentions = &Mentions{Users: d.Mentions, Everyone: Role(d.Everyone), Here: d.Here}
 	}
-	is.Conversation = ConversationOf(d.Conversation)
+	is.Conversation, is.Stream = ConversationOf(d.Conversation), StreamOf(d.Stream)
 	return is
 }
 
@@ -57,6 +57,7 @@ func (d *Detail) Room() *room.Detail {
 		Target: d.TargetSeq, Upto: d.UptoSeq, ReplyTo: d.ReplyTo, Thread: d.Thread, Subject: d.Subject, Role: role(d.Role),
 		Until: uint64(d.UntilMs), Key: d.Key, Undo: d.Undo, Silent: d.Silent, TTL: uint64(d.TtlS),
 		Mentions: m.GetUsers(), Everyone: role(m.GetEveryone()), Here: m.GetHere(), Conversation: d.Conversation.Known(), Sent: uint64(d.SentMs),
+		Stream: d.Stream.Room(),
 	}
 }
 

@@ -26,7 +26,7 @@ const (
 )
 
 // coreOrder lists the packages in internal/core. Each may import only those before it.
-var coreOrder = [...]string{"tracing", "cluster", "peer", "query", "replica", "router", "consumers", "upstream", "dirsync", "appstore"}
+var coreOrder = [...]string{"tracing", "cluster", "peer", "query", "replica", "router", "consumers", "upstream", "dirsync", "appstore", "streams"}
 
 // folderLayers gives a layer to every package directly in these folders.
 var folderLayers = map[string]int{

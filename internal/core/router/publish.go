@@ -57,6 +57,12 @@ func (rt *Router) Publish(c room.Command, generation uint64, done Done) {
 			return
 		}
 	}
+	if c.Detail != nil && c.Detail.Stream != nil {
+		if err := rt.cfg.Cluster.Require(directory.LevelConsumers, "streaming messages"); err != nil {
+			done(nil, err)
+			return
+		}
+	}
 	rt.setOptions(&c)
 	if c.Rank == 0 {
 		c.Within = cluster.Window(app, c.Kind)

@@ -30,7 +30,11 @@ func (s *Service) intercept(c room.Command, generation uint64, next router.SendF
 	policy := s.policies.get(c.ID.App, hooks)
 	imported := c.Detail != nil && c.Detail.Sent != 0 // history does not trigger webhooks
 	c.Owed = !imported && (subscribed(hooks, c.Kind) || c.Options&room.AppointSuccessor != 0 && subscribed(hooks, room.Appoint))
-	checked := c.Rank != room.Owner && hasUserText(&c) // the app's backend is exempt
+	if err := s.filterReasoning(policy, &c); err != nil {
+		done(nil, err)
+		return
+	}
+	checked := isChecked(&c)
 	v := &verdict{enabled: s.cfg.Router.SupportsOptions()}
 	if checked {
 		filtered := c
@@ -62,6 +66,9 @@ func (s *Service) callPreSend(hooks []directory.Hook, c room.Command) (_ room.Co
 		if c, err = s.asker.Ask(s.cfg.Tasks.Context(), h, c, s.cfg.Cluster.Now()); err != nil {
 			return c, err
 		}
+	}
+	if c.Detail != nil && c.Detail.Stream.IsOpen() { // it has no text to rewrite yet
+		c.Content = ""
 	}
 	return c, nil
 }
@@ -121,13 +128,9 @@ func (s *Service) filterContent(p *policy, c *room.Command) (string, error) {
 func (s *Service) filterText(app string, p *policy, text string) (string, error) {
 	for i := range p.filters {
 		f := &p.filters[i]
-		list := f.inline
-		if f.Stored {
-			stored, err := s.compiled(app, f.Name)
-			if err != nil {
-				return "", err
-			}
-			list = stored.filter
+		list, err := s.listOf(app, f)
+		if err != nil {
+			return "", err
 		}
 		var found bool
 		if text, found = list.Mask(text); found && !f.Mask {
@@ -135,6 +138,18 @@ func (s *Service) filterText(app string, p *policy, text string) (string, error)
 		}
 	}
 	return text, nil
+}
+
+// listOf returns the compiled entries of a filter.
+func (s *Service) listOf(app string, f *filter) (*wordfilter.Filter, error) {
+	if !f.Stored {
+		return f.inline, nil
+	}
+	stored, err := s.compiled(app, f.Name)
+	if err != nil {
+		return nil, err
+	}
+	return stored.filter, nil
 }
 
 // policyCache compiles each app's policy on first use. The zero value is ready to use.

@@ -7,6 +7,7 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -46,6 +47,11 @@ func (s *Service) importPart(ctx context.Context, p, result *wire.Part) error {
 	events, err := decodeEvents(p)
 	if err != nil {
 		return err
+	}
+	if room.UsesStreams(events) {
+		if err := s.cfg.Cluster.Require(directory.LevelConsumers, "restoring streamed messages"); err != nil {
+			return err
+		}
 	}
 	for i := range events {
 		e := &events[i]
