@@ -1,6 +1,7 @@
 package botconfig
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -160,14 +161,19 @@ func (s *Service) tryUpdate(ctx context.Context, app string, change func([]admin
 	if err := s.cfg.Store.Sync(ctx, app); err != nil {
 		return err
 	}
-	bots, info, err := s.read(app)
-	if err == nil {
-		bots, err = change(bots)
-	}
+	old, info, err := s.read(app)
 	if err != nil {
 		return err
 	}
-	value, err := json.Marshal(document{Format: format, Bots: bots})
+	bots, err := change(old.Bots)
+	if err != nil {
+		return err
+	}
+	created := map[string]int64{}
+	for _, b := range bots {
+		created[b.Name] = cmp.Or(old.Created[b.Name], s.cfg.Cluster.Now().UnixMilli())
+	}
+	value, err := json.Marshal(document{Format: format, Bots: bots, Created: created})
 	if err != nil {
 		return err
 	}

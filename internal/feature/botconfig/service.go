@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"time"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/core/appstore"
@@ -27,6 +28,8 @@ const (
 type document struct {
 	Format int         `json:"v"`
 	Bots   []admin.Bot `json:"bots"`
+	// Created is when each bot was added, in Unix milliseconds. Replacing a bot keeps it.
+	Created map[string]int64 `json:"created,omitempty"`
 }
 
 // Config configures a Service.
@@ -55,8 +58,9 @@ type Service struct {
 
 // snapshot is one version of an app's bots. It is never modified.
 type snapshot struct {
-	hash string
-	bots []admin.Bot
+	hash    string
+	bots    []admin.Bot
+	created map[string]int64
 }
 
 // New returns a Service and registers its operations.
@@ -95,6 +99,14 @@ func (s *Service) Bots(app string) []admin.Bot {
 		return current.(*snapshot).bots
 	}
 	return nil
+}
+
+// Created returns when a bot was added. Like Bots, it takes no lock and does no I/O.
+func (s *Service) Created(app, bot string) time.Time {
+	if current, ok := s.apps.Load(app); ok {
+		return time.UnixMilli(current.(*snapshot).created[bot])
+	}
+	return time.Time{}
 }
 
 // Ready waits until Bots reflects every change that this node's directory announces.
@@ -151,29 +163,29 @@ func (s *Service) refresh(app string) error {
 	if current, ok := s.apps.Load(app); ok && current.(*snapshot).hash == info.SHA256 {
 		return nil
 	}
-	bots, info, err := s.read(app)
+	d, info, err := s.read(app)
 	if err != nil {
 		return err
 	}
-	for i, b := range bots {
-		bots[i] = effective(b)
+	for i, b := range d.Bots {
+		d.Bots[i] = effective(b)
 	}
-	s.apps.Store(app, &snapshot{hash: info.SHA256, bots: bots})
+	s.apps.Store(app, &snapshot{hash: info.SHA256, bots: d.Bots, created: d.Created})
 	return nil
 }
 
 // read returns the bots in this node's copy of the store, as they were put.
-func (s *Service) read(app string) ([]admin.Bot, appstore.Info, error) {
+func (s *Service) read(app string) (document, appstore.Info, error) {
 	value, info, err := s.cfg.Store.Get(app, valueName)
 	if wire.Code(err) == wire.CodeNotFound {
-		return nil, info, nil
+		return document{}, info, nil
 	}
 	if err != nil {
-		return nil, info, err
+		return document{}, info, err
 	}
 	var d document
 	if json.Unmarshal(value, &d) != nil || d.Format != format { // the decoder's error could quote a key
-		return nil, info, wire.Errorf(wire.CodeConflict, "the bots of app %q are stored in format %d, and this release reads format %d: upgrade this node", app, d.Format, format)
+		return document{}, info, wire.Errorf(wire.CodeConflict, "the bots of app %q are stored in format %d, and this release reads format %d: upgrade this node", app, d.Format, format)
 	}
-	return d.Bots, info, nil
+	return d, info, nil
 }
