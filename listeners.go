@@ -10,6 +10,7 @@ import (
 	"github.com/starling-im/starling/identity"
 	"github.com/starling-im/starling/internal/gateway/httpserver"
 	"github.com/starling-im/starling/internal/gateway/loopback"
+	"github.com/starling-im/starling/internal/gateway/mcpserver"
 	"github.com/starling-im/starling/internal/metric"
 	"github.com/starling-im/starling/internal/ops/status"
 	"github.com/starling-im/starling/internal/realip"
@@ -58,6 +59,7 @@ func (a *assembly) buildListeners() error {
 		PlainListener: a.env.PlainHTTP, TrustedProxies: proxies, AdvertisesClients: len(cfg.AdvertiseClients) > 0,
 		MaxConnections: a.env.Files / 4, ConnectionsPerAddress: cfg.ConnectionsPerAddress,
 		API:   api.WithDiscovery(api.New(callers.Authenticate), func() bool { return a.status.Stats().Ready }),
+		MCP:   mcpserver.NewHandler(mcpserver.Config{Version: a.env.Version, Identify: a.door.Identify, Caller: callers.Caller}),
 		Files: a.attachments, WriteError: a.attachments.Refuse,
 		Stats: a.status.Stats, Metrics: a.status.MetricsHandler(), ServeLog: a.logs.ServeHTTP, ServeDebug: a.status.ServeDebug,
 		ServeRegion: a.pki.ServeRegion, RootCertificate: a.pki.Root, WebCertificate: a.pki.WebCertificate, ACMEChallenge: a.pki.ACMEChallenge,

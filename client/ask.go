@@ -48,6 +48,15 @@ func (c *Client) Query(ctx context.Context, what string, args ...string) ([]byte
 	return f.GetAnswer().Json, nil
 }
 
+// Ask sends a History or Query frame and returns the response. Like Query, it repeats
+// the request after a retryable error.
+func (c *Client) Ask(ctx context.Context, request *wire.Frame) (*wire.Frame, error) {
+	if request.GetHistory() == nil && request.GetQuery() == nil {
+		return nil, wire.Errorf(wire.CodeBadRequest, "invalid request %T: must be History or Query", request.GetBody())
+	}
+	return c.ask(ctx, request)
+}
+
 // ask asks one node after the other until one answers. The request must be
 // one that may be carried out twice.
 func (c *Client) ask(ctx context.Context, request *wire.Frame) (*wire.Frame, error) {

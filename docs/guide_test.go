@@ -37,6 +37,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/rooms.md":           makeRooms,
 	"docs/guide/webhooks.md":        tellBackends,
 	"docs/guide/authentication.md":  makeAnApp,
+	"docs/guide/mcp.md":             callMCP,
 	"docs/guide/migration.md":       changeOver,
 	"docs/guide/http-api.md":        speakJSON,
 	"docs/guide/reverse-proxy.md":   func(*testing.T, *document) {}, // no commands; open fails if one is added and not run

@@ -77,6 +77,7 @@ var layers = map[string]int{
 	"api":                 layerComponent,
 	"web":                 layerComponent,
 	"internal/erase":      layerComponent,
+	"internal/bottool":    layerComponent,
 	"internal/peerop":     layerPeerOp,
 	"internal/wanem":      layerComponent,
 	"internal/testhook":   layerHooks,
@@ -182,6 +183,7 @@ var importers = map[string][]string{
 	"github.com/skip2/go-qrcode":             {"cmd/edge-node"},
 	"github.com/coreos/go-systemd/v22":       {"cmd/edge-node"},
 	"golang.org/x/text":                      {"room", "internal/wordfilter", "internal/feature/tenant", "cmd/edge-node"}, // NFC names; accent folding; imported names
+	"github.com/modelcontextprotocol/go-sdk": {"internal/bottool", "internal/gateway/mcpserver"},                          // its client and its server
 	"code.dny.dev/ssrf":                      {"hook"},
 	"golang.org/x/crypto":                    {"seal"},
 	"golang.org/x/crypto/x509roots/fallback": {"cmd/edge-node"},
@@ -207,10 +209,11 @@ var testImports = map[string][]string{
 	// The guards type-check uses of the released API.
 	"test/compat": {"golang.org/x/tools"},
 	// The tests dial nodes, read their metrics, call the API and verify webhooks.
-	"test/mesh": {"github.com/prometheus/client_model", "github.com/quic-go/quic-go", "github.com/quic-go/webtransport-go", "google.golang.org/protobuf", "connectrpc.com/connect", standardWebhooks},
+	"test/mesh": {"github.com/prometheus/client_model", "github.com/quic-go/quic-go", "github.com/quic-go/webtransport-go", "google.golang.org/protobuf", "connectrpc.com/connect", standardWebhooks, "github.com/modelcontextprotocol/go-sdk"},
 	// Two thousand clients over a few sockets, web pages, and an ACME server with its own DNS.
-	"cmd/edge-node": {"github.com/quic-go/quic-go", "github.com/quic-go/webtransport-go", "github.com/letsencrypt/pebble/v2", "github.com/letsencrypt/challtestsrv", standardWebhooks, "github.com/johannesboyne/gofakes3", "github.com/minio/minio-go/v7", "github.com/makiuchi-d/gozxing"},
-	"hook":          {standardWebhooks},
+	"cmd/edge-node":    {"github.com/quic-go/quic-go", "github.com/quic-go/webtransport-go", "github.com/letsencrypt/pebble/v2", "github.com/letsencrypt/challtestsrv", standardWebhooks, "github.com/johannesboyne/gofakes3", "github.com/minio/minio-go/v7", "github.com/makiuchi-d/gozxing"},
+	"hook":             {standardWebhooks},
+	"internal/bottool": {standardWebhooks},
 	// An in-memory file system for a real store.
 	"internal/core/consumers": {"github.com/cockroachdb/pebble/v2"},
 	// An S3 server.

@@ -31,6 +31,8 @@ const (
 	eventsPath       = "/sse"
 )
 
+const mcpPath = "/mcp"
+
 const (
 	maxHeaderBytes = 16 << 10
 	readTimeout    = 10 * time.Second
@@ -67,6 +69,8 @@ type Config struct {
 
 	// API serves every path that has no other handler: api.New.
 	API http.Handler
+	// MCP serves the Model Context Protocol.
+	MCP http.Handler
 	// Files serves attachments under files.Path.
 	Files http.Handler
 	// WriteError writes a *wire.Error as an HTTP response: files.Files.Refuse.
@@ -127,6 +131,7 @@ func (s *Server) Open() error {
 	mux.Handle("POST "+eventsPath, events)
 	mux.Handle("GET "+bootstrapPath, allowOrigins(knownOrigin, http.HandlerFunc(s.serveBootstrap)))
 	mux.Handle("OPTIONS "+bootstrapPath, allowOrigins(knownOrigin, http.HandlerFunc(servePreflight)))
+	mux.Handle(mcpPath, s.cfg.MCP)
 	mux.Handle(files.Path, s.cfg.Files)
 	mux.Handle("GET "+web.ChatPath+"{app}/{file...}", s.chatPage())
 	mux.Handle("/", s.cfg.API)

@@ -15,8 +15,11 @@ func (p *Pool) Authenticate(token string) (api.Caller, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &caller{p, id}, nil
+	return p.Caller(id), nil
 }
+
+// Caller returns a caller with an identity that is already verified.
+func (p *Pool) Caller(id edge.Identity) api.Caller { return &caller{p, id} }
 
 // caller makes requests over the session of one identity.
 type caller struct {

@@ -67,7 +67,7 @@ func servePages(c *home.Context, lan bool, firstPort int) (*devPages, error) {
 		node.ErrorLog = log.New(io.Discard, "", 0) // nodes of a dev cluster often restart
 		here := http.NewServeMux()
 		here.Handle("/", mux)
-		for _, path := range []string{"/ws", "/sse", "/v1/", files.Path} {
+		for _, path := range []string{"/ws", "/sse", "/mcp", "/v1/", files.Path} {
 			here.Handle(path, node)
 		}
 		here.Handle(meshPath, dashboardProxy(node, c.Nodes))
