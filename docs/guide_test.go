@@ -19,6 +19,7 @@ import (
 
 // guides are the tests that run the commands of the pages in docs/guide.
 var guides = map[string]func(*testing.T, *document){
+	"docs/guide/ai.md":              tryAI,
 	"docs/guide/calls.md":           makeCalls,
 	"docs/guide/encryption.md":      encrypt,
 	"docs/guide/attachments.md":     sendFiles,

@@ -39,7 +39,7 @@ func TestMain(m *testing.M) {
 }
 
 // program is a run of edge-node as a process.
-func program(t *testing.T, home string, args ...string) *exec.Cmd {
+func program(t testing.TB, home string, args ...string) *exec.Cmd {
 	t.Helper()
 	path, err := os.Executable()
 	if err != nil {
@@ -59,7 +59,7 @@ func program(t *testing.T, home string, args ...string) *exec.Cmd {
 
 // testLog shows what a process says when its test fails.
 type testLog struct {
-	t    *testing.T
+	t    testing.TB
 	name string
 }
 
@@ -122,7 +122,7 @@ type devMesh struct {
 }
 
 // startMesh starts dev --processes and waits until it is ready.
-func startMesh(t *testing.T, home, data string, args ...string) *devMesh {
+func startMesh(t testing.TB, home, data string, args ...string) *devMesh {
 	t.Helper()
 	m := &devMesh{home: home, cmd: program(t, home, append([]string{"dev", "--json", "--processes", "--data", data}, args...)...)}
 	m.said = &heard{also: m.cmd.Stderr}

@@ -33,6 +33,7 @@ var skips = map[string]string{
 	"cmd/edge-node/browser_linux_test.go:needChromium":              "only a real browser shows which certificates it trusts: Debian's chromium, and certutil of libnss3-tools",
 	"cmd/edge-node/disk_linux_test.go:TestFullDiskEndsItsNodeAlone": "only root may mount a small disk",
 	"cmd/edge-node/fault_disk_linux_test.go:judged.tamper":          "only strace, and root, can make the disk of a process fail",
+	"cmd/edge-node/llama_e2e_test.go:startLlama":                    "the test needs llama.cpp's server and a model file: need_llama in .ci/tools",
 	"cmd/edge-node/netns_linux_test.go:newLAN":                      "only root may make network namespaces, with the tools of Debian's iproute2 and nftables",
 	"deploy/canary/prometheus_test.go:started":                      "only a real Prometheus can evaluate the queries: Debian's package prometheus",
 	"web/e2e/mesh_test.go:startMesh":                                "only a real browser can render the pages: Debian's chromium",

@@ -31,6 +31,9 @@ By default, all nodes run in this process, and their data is deleted on exit. Wi
 cities. --lan prints a QR code that opens the chat page on another device in your
 network.
 
+--ai adds the bot "assistant" to the room lobby. It answers with a model of the
+OpenAI-compatible server at that URL, such as llama.cpp or Ollama.
+
 The command writes a context to $STARLING_HOME, which other commands use to find the
 cluster. To run a second cluster, choose another --context name. If the context belongs
 to a stopped cluster, the command replaces the context and deletes that cluster's
@@ -47,6 +50,7 @@ func (a *app) devCommand() *cobra.Command {
   edge-node dev --regions fra,iad,sin,gru --wan
   edge-node dev --processes --data ./mesh --port 7400
   edge-node dev --lan
+  edge-node dev --ai http://localhost:11434/v1 --model qwen3:0.6b
   edge-node dev --json | head -1`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -56,6 +60,9 @@ func (a *app) devCommand() *cobra.Command {
 			}
 			o.LogLevel = a.LogLevel
 			if err := o.check(); err != nil {
+				return err
+			}
+			if err := o.ai.check(o.FlagSet); err != nil {
 				return err
 			}
 			return a.dev(cmd.Context(), o)
@@ -76,6 +83,10 @@ func (a *app) devCommand() *cobra.Command {
 	f.DurationVar(&o.Replace, "replace-after", geo.FailedGrace, "how long a node can be down before its replicas are rebuilt on other nodes")
 	f.DurationVar(&o.CertLife, "cert-life", identity.NodeLife, "lifetime of node certificates; nodes renew them after two thirds of this time")
 	f.StringVar(&o.contentKeys, "content-keys", "", "file with the keys that encrypt messages at rest")
+	f.StringVar(&o.ai.url, "ai", "", "base URL of an OpenAI-compatible model server; adds the bot \"assistant\" to the lobby")
+	f.StringVar(&o.ai.model, "model", "", "model for --ai (default: the first model that the server lists)")
+	f.StringVar(&o.ai.keyFile, "ai-key-file", "", "file with the API key for --ai")
+	cli.Must(cmd.MarkFlagFilename("ai-key-file"))
 	cli.Must(cmd.MarkFlagDirname("data"))
 	cli.Must(cmd.MarkFlagFilename("content-keys"))
 	cli.Must(cmd.RegisterFlagCompletionFunc("limits", cobra.FixedCompletions([]string{starling.Bench, starling.Production}, cobra.ShellCompDirectiveNoFileComp)))
@@ -125,6 +136,9 @@ func (a *app) dev(stop context.Context, o Options) error {
 	if err := a.takeOver(stop); err != nil {
 		return err
 	}
+	if err := o.ai.prepare(stop, a.Warn); err != nil {
+		return err
+	}
 	plan, err := NewPlan(o)
 	if err != nil {
 		return err
@@ -143,6 +157,9 @@ func (a *app) dev(stop context.Context, o Options) error {
 	c := plan.Context(a.Context, o)
 	if err = WaitReady(ctx, a.App, c); err == nil {
 		nodes.markReady()
+		err = a.addAssistant(ctx, c, &o.ai)
+	}
+	if err == nil {
 		err = a.announce(ctx, plan, c, o, nodes)
 	}
 	if err == nil {
@@ -216,6 +233,7 @@ func (a *app) announce(ctx context.Context, plan *Plan, c *home.Context, o Optio
 	if a.JSON {
 		line := ReadyLine(c, path, r)
 		line.LAN, line.Links = links, map[string]string{"operator": pages.dashboardLink(operates)}
+		line.Bot = o.ai.ready()
 		for i, name := range demoUsers {
 			line.Links[name] = pages.link(loopback, i, c.Tokens[name])
 		}
@@ -240,6 +258,7 @@ func (a *app) announce(ctx context.Context, plan *Plan, c *home.Context, o Optio
 	for i, name := range demoUsers {
 		fmt.Fprintf(a.Stdout, "  %-6s %s\n", name, pages.link(loopback, i, c.Tokens[name]))
 	}
+	o.ai.printUsage(a.Stdout)
 	if o.lan {
 		if err := printInvitation(a.Stdout, links[0], words); err != nil {
 			return err
@@ -273,6 +292,7 @@ type ReadyInfo struct {
 	// Links are sign-in links for browsers on this machine, by user.
 	Links map[string]string `json:"links"`
 	LAN   []string          `json:"lan,omitempty"` // links for other devices, one for each address of this machine
+	Bot   *ReadyBot         `json:"bot,omitempty"` // with --ai
 }
 
 // ReadyLine describes a running development cluster.

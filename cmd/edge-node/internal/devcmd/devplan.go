@@ -41,6 +41,7 @@ type Options struct {
 	restart     time.Duration
 	Replace     time.Duration
 	CertLife    time.Duration
+	ai          assistant
 }
 
 // devFormat is the version of devFile.
@@ -277,7 +278,9 @@ func (p *Plan) Node(n starling.Peer, o Options) error {
 	cfg.GossipKey = filepath.Join(p.Dir, "gossip.key")
 	cfg.Survive, cfg.GroupsPerRegion = p.Survive, p.Groups
 	cfg.ReplaceAfter, cfg.CertLife = o.Replace.String(), o.CertLife.String()
-	cfg.HookNetworks = []string{"127.0.0.0/8", "::1/128"} // allow webhooks to local backends
+	for _, network := range o.ai.networks() {
+		cfg.HookNetworks = append(cfg.HookNetworks, network.String())
+	}
 	cfg.Limits, cfg.WAN, cfg.LogLevel, cfg.NoSync = o.Limits, o.wan, o.LogLevel, o.noSync
 	for _, app := range []string{cli.DevApp, directory.SystemApp} {
 		k := p.Keys[app]
