@@ -27,8 +27,8 @@ func appSet[A any](ctx context.Context, op admin.Op[A, []admin.AppInfo], args A)
 	}
 	i := infos[0]
 	return &apiv1.App{
-		App: i.App, Open: i.Open, Homes: i.Homes, Quota: &apiv1.Quota{Connections: i.Quota.Connections, Sends: i.Quota.Sends, Egress: i.Quota.Egress, Stored: i.Quota.Stored, Files: i.Quota.Files, FileSize: i.Quota.FileSize},
-		Settings: &apiv1.AppSettings{EditS: &i.EditS, RecallS: &i.RecallS, KeepS: &i.KeepS, KeepMessages: &i.KeepMessages, Guests: &i.Guests, Devices: &i.Devices, Sealed: &i.Sealed, Origins: &i.Origins, ReservedRooms: &i.ReservedRooms, ChatPage: &i.ChatPage},
+		App: i.App, Open: i.Open, Homes: i.Homes, Quota: &apiv1.Quota{Connections: i.Quota.Connections, Sends: i.Quota.Sends, Egress: i.Quota.Egress, Stored: i.Quota.Stored, Files: i.Quota.Files, FileSize: i.Quota.FileSize, Tokens: i.Quota.Tokens},
+		Settings: &apiv1.AppSettings{EditS: &i.EditS, RecallS: &i.RecallS, KeepS: &i.KeepS, KeepMessages: &i.KeepMessages, Guests: &i.Guests, Devices: &i.Devices, Sealed: &i.Sealed, Origins: &i.Origins, ReservedRooms: &i.ReservedRooms, ChatPage: &i.ChatPage, StreamUnchecked: &i.StreamUnchecked},
 	}, nil
 }
 
@@ -74,5 +74,6 @@ func (service) GetUsage(ctx context.Context, r *apiv1.GetUsageRequest) (*apiv1.U
 	return &apiv1.Usage{
 		Messages: i.Messages, Deliveries: i.Deliveries, BytesOut: i.BytesOut, PeakConnections: i.PeakConnections, ConnectionS: uint64(i.ConnectionHours * 3600),
 		ApiCalls: i.APICalls, HookCalls: i.HookCalls, StoredEvents: i.StoredEvents, StoredBytes: i.StoredBytes, FileBytes: i.FileBytes,
+		InputTokens: i.InputTokens, OutputTokens: i.OutputTokens,
 	}, nil
 }

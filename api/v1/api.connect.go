@@ -31,6 +31,8 @@ const (
 	UserServiceName = "starling.api.v1.UserService"
 	// HookServiceName is the fully-qualified name of the HookService service.
 	HookServiceName = "starling.api.v1.HookService"
+	// BotServiceName is the fully-qualified name of the BotService service.
+	BotServiceName = "starling.api.v1.BotService"
 	// AppServiceName is the fully-qualified name of the AppService service.
 	AppServiceName = "starling.api.v1.AppService"
 	// MeshServiceName is the fully-qualified name of the MeshService service.
@@ -162,6 +164,16 @@ const (
 	HookServiceTestHookProcedure = "/starling.api.v1.HookService/TestHook"
 	// HookServiceReplayHookProcedure is the fully-qualified name of the HookService's ReplayHook RPC.
 	HookServiceReplayHookProcedure = "/starling.api.v1.HookService/ReplayHook"
+	// BotServiceListBotsProcedure is the fully-qualified name of the BotService's ListBots RPC.
+	BotServiceListBotsProcedure = "/starling.api.v1.BotService/ListBots"
+	// BotServiceGetBotProcedure is the fully-qualified name of the BotService's GetBot RPC.
+	BotServiceGetBotProcedure = "/starling.api.v1.BotService/GetBot"
+	// BotServiceSetBotProcedure is the fully-qualified name of the BotService's SetBot RPC.
+	BotServiceSetBotProcedure = "/starling.api.v1.BotService/SetBot"
+	// BotServiceDeleteBotProcedure is the fully-qualified name of the BotService's DeleteBot RPC.
+	BotServiceDeleteBotProcedure = "/starling.api.v1.BotService/DeleteBot"
+	// BotServiceTestBotProcedure is the fully-qualified name of the BotService's TestBot RPC.
+	BotServiceTestBotProcedure = "/starling.api.v1.BotService/TestBot"
 	// AppServiceGetAppProcedure is the fully-qualified name of the AppService's GetApp RPC.
 	AppServiceGetAppProcedure = "/starling.api.v1.AppService/GetApp"
 	// AppServiceUpdateAppProcedure is the fully-qualified name of the AppService's UpdateApp RPC.
@@ -1920,6 +1932,214 @@ func (UnimplementedHookServiceHandler) TestHook(context.Context, *TestHookReques
 
 func (UnimplementedHookServiceHandler) ReplayHook(context.Context, *ReplayHookRequest) (*ReplayHookResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.api.v1.HookService.ReplayHook is not implemented"))
+}
+
+// BotServiceClient is a client for the starling.api.v1.BotService service.
+type BotServiceClient interface {
+	// Lists the app's bots, sorted by name.
+	ListBots(context.Context, *ListBotsRequest) (*ListBotsResponse, error)
+	// Returns a bot with its defaults.
+	GetBot(context.Context, *GetBotRequest) (*Bot, error)
+	// Creates a bot, or replaces all settings of the bot with the same name. It
+	// also requires the scopes read and send.
+	SetBot(context.Context, *SetBotRequest) (*Bot, error)
+	// Deletes a bot and returns it. Its messages remain.
+	DeleteBot(context.Context, *DeleteBotRequest) (*Bot, error)
+	// Sends one prompt to a bot's model, without tools or knowledge, and waits up
+	// to 5 seconds for the result.
+	TestBot(context.Context, *TestBotRequest) (*TestBotResponse, error)
+}
+
+// NewBotServiceClient constructs a client for the starling.api.v1.BotService service. By default,
+// it uses the Connect protocol with the binary Protobuf Codec, asks for gzipped responses, and
+// sends uncompressed requests. To use the gRPC or gRPC-Web protocols, supply the connect.WithGRPC()
+// or connect.WithGRPCWeb() options.
+//
+// The URL supplied here should be the base URL for the Connect or gRPC server (for example,
+// http://api.acme.com or https://acme.com/grpc).
+func NewBotServiceClient(httpClient connect.HTTPClient, baseURL string, opts ...connect.ClientOption) BotServiceClient {
+	baseURL = strings.TrimRight(baseURL, "/")
+	botServiceMethods := File_api_proto.Services().ByName("BotService").Methods()
+	return &botServiceClient{
+		listBots: connect.NewClient[ListBotsRequest, ListBotsResponse](
+			httpClient,
+			baseURL+BotServiceListBotsProcedure,
+			connect.WithSchema(botServiceMethods.ByName("ListBots")),
+			connect.WithClientOptions(opts...),
+		),
+		getBot: connect.NewClient[GetBotRequest, Bot](
+			httpClient,
+			baseURL+BotServiceGetBotProcedure,
+			connect.WithSchema(botServiceMethods.ByName("GetBot")),
+			connect.WithClientOptions(opts...),
+		),
+		setBot: connect.NewClient[SetBotRequest, Bot](
+			httpClient,
+			baseURL+BotServiceSetBotProcedure,
+			connect.WithSchema(botServiceMethods.ByName("SetBot")),
+			connect.WithClientOptions(opts...),
+		),
+		deleteBot: connect.NewClient[DeleteBotRequest, Bot](
+			httpClient,
+			baseURL+BotServiceDeleteBotProcedure,
+			connect.WithSchema(botServiceMethods.ByName("DeleteBot")),
+			connect.WithClientOptions(opts...),
+		),
+		testBot: connect.NewClient[TestBotRequest, TestBotResponse](
+			httpClient,
+			baseURL+BotServiceTestBotProcedure,
+			connect.WithSchema(botServiceMethods.ByName("TestBot")),
+			connect.WithClientOptions(opts...),
+		),
+	}
+}
+
+// botServiceClient implements BotServiceClient.
+type botServiceClient struct {
+	listBots  *connect.Client[ListBotsRequest, ListBotsResponse]
+	getBot    *connect.Client[GetBotRequest, Bot]
+	setBot    *connect.Client[SetBotRequest, Bot]
+	deleteBot *connect.Client[DeleteBotRequest, Bot]
+	testBot   *connect.Client[TestBotRequest, TestBotResponse]
+}
+
+// ListBots calls starling.api.v1.BotService.ListBots.
+func (c *botServiceClient) ListBots(ctx context.Context, req *ListBotsRequest) (*ListBotsResponse, error) {
+	response, err := c.listBots.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// GetBot calls starling.api.v1.BotService.GetBot.
+func (c *botServiceClient) GetBot(ctx context.Context, req *GetBotRequest) (*Bot, error) {
+	response, err := c.getBot.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// SetBot calls starling.api.v1.BotService.SetBot.
+func (c *botServiceClient) SetBot(ctx context.Context, req *SetBotRequest) (*Bot, error) {
+	response, err := c.setBot.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// DeleteBot calls starling.api.v1.BotService.DeleteBot.
+func (c *botServiceClient) DeleteBot(ctx context.Context, req *DeleteBotRequest) (*Bot, error) {
+	response, err := c.deleteBot.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// TestBot calls starling.api.v1.BotService.TestBot.
+func (c *botServiceClient) TestBot(ctx context.Context, req *TestBotRequest) (*TestBotResponse, error) {
+	response, err := c.testBot.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// BotServiceHandler is an implementation of the starling.api.v1.BotService service.
+type BotServiceHandler interface {
+	// Lists the app's bots, sorted by name.
+	ListBots(context.Context, *ListBotsRequest) (*ListBotsResponse, error)
+	// Returns a bot with its defaults.
+	GetBot(context.Context, *GetBotRequest) (*Bot, error)
+	// Creates a bot, or replaces all settings of the bot with the same name. It
+	// also requires the scopes read and send.
+	SetBot(context.Context, *SetBotRequest) (*Bot, error)
+	// Deletes a bot and returns it. Its messages remain.
+	DeleteBot(context.Context, *DeleteBotRequest) (*Bot, error)
+	// Sends one prompt to a bot's model, without tools or knowledge, and waits up
+	// to 5 seconds for the result.
+	TestBot(context.Context, *TestBotRequest) (*TestBotResponse, error)
+}
+
+// NewBotServiceHandler builds an HTTP handler from the service implementation. It returns the path
+// on which to mount the handler and the handler itself.
+//
+// By default, handlers support the Connect, gRPC, and gRPC-Web protocols with the binary Protobuf
+// and JSON codecs. They also support gzip compression.
+func NewBotServiceHandler(svc BotServiceHandler, opts ...connect.HandlerOption) (string, http.Handler) {
+	botServiceMethods := File_api_proto.Services().ByName("BotService").Methods()
+	botServiceListBotsHandler := connect.NewUnaryHandlerSimple(
+		BotServiceListBotsProcedure,
+		svc.ListBots,
+		connect.WithSchema(botServiceMethods.ByName("ListBots")),
+		connect.WithHandlerOptions(opts...),
+	)
+	botServiceGetBotHandler := connect.NewUnaryHandlerSimple(
+		BotServiceGetBotProcedure,
+		svc.GetBot,
+		connect.WithSchema(botServiceMethods.ByName("GetBot")),
+		connect.WithHandlerOptions(opts...),
+	)
+	botServiceSetBotHandler := connect.NewUnaryHandlerSimple(
+		BotServiceSetBotProcedure,
+		svc.SetBot,
+		connect.WithSchema(botServiceMethods.ByName("SetBot")),
+		connect.WithHandlerOptions(opts...),
+	)
+	botServiceDeleteBotHandler := connect.NewUnaryHandlerSimple(
+		BotServiceDeleteBotProcedure,
+		svc.DeleteBot,
+		connect.WithSchema(botServiceMethods.ByName("DeleteBot")),
+		connect.WithHandlerOptions(opts...),
+	)
+	botServiceTestBotHandler := connect.NewUnaryHandlerSimple(
+		BotServiceTestBotProcedure,
+		svc.TestBot,
+		connect.WithSchema(botServiceMethods.ByName("TestBot")),
+		connect.WithHandlerOptions(opts...),
+	)
+	return "/starling.api.v1.BotService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case BotServiceListBotsProcedure:
+			botServiceListBotsHandler.ServeHTTP(w, r)
+		case BotServiceGetBotProcedure:
+			botServiceGetBotHandler.ServeHTTP(w, r)
+		case BotServiceSetBotProcedure:
+			botServiceSetBotHandler.ServeHTTP(w, r)
+		case BotServiceDeleteBotProcedure:
+			botServiceDeleteBotHandler.ServeHTTP(w, r)
+		case BotServiceTestBotProcedure:
+			botServiceTestBotHandler.ServeHTTP(w, r)
+		default:
+			http.NotFound(w, r)
+		}
+	})
+}
+
+// UnimplementedBotServiceHandler returns CodeUnimplemented from all methods.
+type UnimplementedBotServiceHandler struct{}
+
+func (UnimplementedBotServiceHandler) ListBots(context.Context, *ListBotsRequest) (*ListBotsResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.api.v1.BotService.ListBots is not implemented"))
+}
+
+func (UnimplementedBotServiceHandler) GetBot(context.Context, *GetBotRequest) (*Bot, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.api.v1.BotService.GetBot is not implemented"))
+}
+
+func (UnimplementedBotServiceHandler) SetBot(context.Context, *SetBotRequest) (*Bot, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.api.v1.BotService.SetBot is not implemented"))
+}
+
+func (UnimplementedBotServiceHandler) DeleteBot(context.Context, *DeleteBotRequest) (*Bot, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.api.v1.BotService.DeleteBot is not implemented"))
+}
+
+func (UnimplementedBotServiceHandler) TestBot(context.Context, *TestBotRequest) (*TestBotResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.api.v1.BotService.TestBot is not implemented"))
 }
 
 // AppServiceClient is a client for the starling.api.v1.AppService service.

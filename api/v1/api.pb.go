@@ -5567,6 +5567,943 @@ func (x *Hook) GetFailure() string {
 	return ""
 }
 
+// Bot is a user whose messages a language model writes. A number that is 0
+// selects its default.
+type Bot struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The bot's user ID.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The base URL of an OpenAI-compatible API, such as https://api.openai.com/v1.
+	Url   string `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
+	Model string `protobuf:"bytes,3,opt,name=model,proto3" json:"model,omitempty"`
+	// The system prompt.
+	System string `protobuf:"bytes,4,opt,name=system,proto3" json:"system,omitempty"`
+	// The provider's API key. It is never returned.
+	Key string `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`
+	// Output only. A key is stored.
+	HasKey bool `protobuf:"varint,6,opt,name=has_key,json=hasKey,proto3" json:"has_key,omitempty"`
+	// The knowledge bases that are searched for each question.
+	Knowledge []string `protobuf:"bytes,7,rep,name=knowledge,proto3" json:"knowledge,omitempty"`
+	// Variants by name. A user selects one by starting a message with /NAME.
+	Presets  map[string]*BotPreset `protobuf:"bytes,8,rep,name=presets,proto3" json:"presets,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Fallback *BotFallback          `protobuf:"bytes,9,opt,name=fallback,proto3" json:"fallback,omitempty"`
+	// The token budget of the prompt. Defaults to 3072.
+	ContextTokens uint32 `protobuf:"varint,10,opt,name=context_tokens,json=contextTokens,proto3" json:"context_tokens,omitempty"`
+	// The limit of one answer. Defaults to 2048.
+	MaxOutputTokens uint32 `protobuf:"varint,11,opt,name=max_output_tokens,json=maxOutputTokens,proto3" json:"max_output_tokens,omitempty"`
+	// From 0 to 2. Defaults to the provider's value.
+	Temperature *float64 `protobuf:"fixed64,12,opt,name=temperature,proto3,oneof" json:"temperature,omitempty"`
+	// The wait for the first token. Defaults to 2 minutes.
+	FirstTokenTimeoutMs uint32 `protobuf:"varint,13,opt,name=first_token_timeout_ms,json=firstTokenTimeoutMs,proto3" json:"first_token_timeout_ms,omitempty"`
+	// The wait for each later token. Defaults to 30 seconds.
+	SilenceTimeoutMs uint32 `protobuf:"varint,14,opt,name=silence_timeout_ms,json=silenceTimeoutMs,proto3" json:"silence_timeout_ms,omitempty"`
+	// The longest chain of bot answers. With 1, the bot never answers another
+	// bot. Defaults to 3.
+	MaxHops uint32 `protobuf:"varint,15,opt,name=max_hops,json=maxHops,proto3" json:"max_hops,omitempty"`
+	// Leaves the messages of other users out of the prompt.
+	AskerContextOnly bool `protobuf:"varint,16,opt,name=asker_context_only,json=askerContextOnly,proto3" json:"asker_context_only,omitempty"`
+	// The regions whose nodes may call the provider. Defaults to all.
+	Regions []string   `protobuf:"bytes,17,rep,name=regions,proto3" json:"regions,omitempty"`
+	Tools   []*BotTool `protobuf:"bytes,18,rep,name=tools,proto3" json:"tools,omitempty"`
+	// Output of SetBot only: nodes that cannot call a URL, and removed keys.
+	Warnings      []string `protobuf:"bytes,19,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Bot) Reset() {
+	*x = Bot{}
+	mi := &file_api_proto_msgTypes[74]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Bot) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Bot) ProtoMessage() {}
+
+func (x *Bot) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[74]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Bot.ProtoReflect.Descriptor instead.
+func (*Bot) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{74}
+}
+
+func (x *Bot) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Bot) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+func (x *Bot) GetModel() string {
+	if x != nil {
+		return x.Model
+	}
+	return ""
+}
+
+func (x *Bot) GetSystem() string {
+	if x != nil {
+		return x.System
+	}
+	return ""
+}
+
+func (x *Bot) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Bot) GetHasKey() bool {
+	if x != nil {
+		return x.HasKey
+	}
+	return false
+}
+
+func (x *Bot) GetKnowledge() []string {
+	if x != nil {
+		return x.Knowledge
+	}
+	return nil
+}
+
+func (x *Bot) GetPresets() map[string]*BotPreset {
+	if x != nil {
+		return x.Presets
+	}
+	return nil
+}
+
+func (x *Bot) GetFallback() *BotFallback {
+	if x != nil {
+		return x.Fallback
+	}
+	return nil
+}
+
+func (x *Bot) GetContextTokens() uint32 {
+	if x != nil {
+		return x.ContextTokens
+	}
+	return 0
+}
+
+func (x *Bot) GetMaxOutputTokens() uint32 {
+	if x != nil {
+		return x.MaxOutputTokens
+	}
+	return 0
+}
+
+func (x *Bot) GetTemperature() float64 {
+	if x != nil && x.Temperature != nil {
+		return *x.Temperature
+	}
+	return 0
+}
+
+func (x *Bot) GetFirstTokenTimeoutMs() uint32 {
+	if x != nil {
+		return x.FirstTokenTimeoutMs
+	}
+	return 0
+}
+
+func (x *Bot) GetSilenceTimeoutMs() uint32 {
+	if x != nil {
+		return x.SilenceTimeoutMs
+	}
+	return 0
+}
+
+func (x *Bot) GetMaxHops() uint32 {
+	if x != nil {
+		return x.MaxHops
+	}
+	return 0
+}
+
+func (x *Bot) GetAskerContextOnly() bool {
+	if x != nil {
+		return x.AskerContextOnly
+	}
+	return false
+}
+
+func (x *Bot) GetRegions() []string {
+	if x != nil {
+		return x.Regions
+	}
+	return nil
+}
+
+func (x *Bot) GetTools() []*BotTool {
+	if x != nil {
+		return x.Tools
+	}
+	return nil
+}
+
+func (x *Bot) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
+// BotPreset overrides some settings of a bot.
+type BotPreset struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Model         string                 `protobuf:"bytes,1,opt,name=model,proto3" json:"model,omitempty"`
+	System        string                 `protobuf:"bytes,2,opt,name=system,proto3" json:"system,omitempty"`
+	Temperature   *float64               `protobuf:"fixed64,3,opt,name=temperature,proto3,oneof" json:"temperature,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BotPreset) Reset() {
+	*x = BotPreset{}
+	mi := &file_api_proto_msgTypes[75]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BotPreset) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BotPreset) ProtoMessage() {}
+
+func (x *BotPreset) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[75]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BotPreset.ProtoReflect.Descriptor instead.
+func (*BotPreset) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{75}
+}
+
+func (x *BotPreset) GetModel() string {
+	if x != nil {
+		return x.Model
+	}
+	return ""
+}
+
+func (x *BotPreset) GetSystem() string {
+	if x != nil {
+		return x.System
+	}
+	return ""
+}
+
+func (x *BotPreset) GetTemperature() float64 {
+	if x != nil && x.Temperature != nil {
+		return *x.Temperature
+	}
+	return 0
+}
+
+// BotFallback is the model to ask if the first one fails before it answers.
+type BotFallback struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Defaults to the bot's URL.
+	Url string `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`
+	// Defaults to the bot's model.
+	Model string `protobuf:"bytes,2,opt,name=model,proto3" json:"model,omitempty"`
+	// Never returned. Defaults to the bot's key if both URLs have the same
+	// scheme, host and port.
+	Key string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	// Output only.
+	HasKey        bool `protobuf:"varint,4,opt,name=has_key,json=hasKey,proto3" json:"has_key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BotFallback) Reset() {
+	*x = BotFallback{}
+	mi := &file_api_proto_msgTypes[76]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BotFallback) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BotFallback) ProtoMessage() {}
+
+func (x *BotFallback) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[76]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BotFallback.ProtoReflect.Descriptor instead.
+func (*BotFallback) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{76}
+}
+
+func (x *BotFallback) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+func (x *BotFallback) GetModel() string {
+	if x != nil {
+		return x.Model
+	}
+	return ""
+}
+
+func (x *BotFallback) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *BotFallback) GetHasKey() bool {
+	if x != nil {
+		return x.HasKey
+	}
+	return false
+}
+
+// BotTool is an HTTP endpoint or an MCP server that a bot's model may call.
+type BotTool struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Tells the model what the tool does.
+	Description string `protobuf:"bytes,2,opt,name=description,proto3" json:"description,omitempty"`
+	Url         string `protobuf:"bytes,3,opt,name=url,proto3" json:"url,omitempty"`
+	// http (the default) or mcp.
+	Type string `protobuf:"bytes,4,opt,name=type,proto3" json:"type,omitempty"`
+	// The JSON Schema of an HTTP tool's arguments, as JSON text.
+	Parameters string `protobuf:"bytes,5,opt,name=parameters,proto3" json:"parameters,omitempty"`
+	// Authenticates the calls. It is never returned.
+	Secret string `protobuf:"bytes,6,opt,name=secret,proto3" json:"secret,omitempty"`
+	// Output only.
+	HasSecret bool `protobuf:"varint,7,opt,name=has_secret,json=hasSecret,proto3" json:"has_secret,omitempty"`
+	// The tool changes nothing, so it runs without the asker's approval.
+	ReadOnly bool `protobuf:"varint,8,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
+	// The tool honors the idempotency key, so a call may be repeated.
+	Idempotent    bool `protobuf:"varint,9,opt,name=idempotent,proto3" json:"idempotent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BotTool) Reset() {
+	*x = BotTool{}
+	mi := &file_api_proto_msgTypes[77]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BotTool) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BotTool) ProtoMessage() {}
+
+func (x *BotTool) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[77]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BotTool.ProtoReflect.Descriptor instead.
+func (*BotTool) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{77}
+}
+
+func (x *BotTool) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *BotTool) GetDescription() string {
+	if x != nil {
+		return x.Description
+	}
+	return ""
+}
+
+func (x *BotTool) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+func (x *BotTool) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
+func (x *BotTool) GetParameters() string {
+	if x != nil {
+		return x.Parameters
+	}
+	return ""
+}
+
+func (x *BotTool) GetSecret() string {
+	if x != nil {
+		return x.Secret
+	}
+	return ""
+}
+
+func (x *BotTool) GetHasSecret() bool {
+	if x != nil {
+		return x.HasSecret
+	}
+	return false
+}
+
+func (x *BotTool) GetReadOnly() bool {
+	if x != nil {
+		return x.ReadOnly
+	}
+	return false
+}
+
+func (x *BotTool) GetIdempotent() bool {
+	if x != nil {
+		return x.Idempotent
+	}
+	return false
+}
+
+// ListBotsRequest requests a page of bots.
+type ListBotsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Operators only. Defaults to the token's app, as in the other bot calls.
+	App           string `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	PageToken     string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListBotsRequest) Reset() {
+	*x = ListBotsRequest{}
+	mi := &file_api_proto_msgTypes[78]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListBotsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListBotsRequest) ProtoMessage() {}
+
+func (x *ListBotsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[78]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListBotsRequest.ProtoReflect.Descriptor instead.
+func (*ListBotsRequest) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{78}
+}
+
+func (x *ListBotsRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *ListBotsRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+// ListBotsResponse is a page of bots, sorted by name.
+type ListBotsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Bots          []*Bot                 `protobuf:"bytes,1,rep,name=bots,proto3" json:"bots,omitempty"`
+	NextPageToken string                 `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListBotsResponse) Reset() {
+	*x = ListBotsResponse{}
+	mi := &file_api_proto_msgTypes[79]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListBotsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListBotsResponse) ProtoMessage() {}
+
+func (x *ListBotsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[79]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListBotsResponse.ProtoReflect.Descriptor instead.
+func (*ListBotsResponse) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{79}
+}
+
+func (x *ListBotsResponse) GetBots() []*Bot {
+	if x != nil {
+		return x.Bots
+	}
+	return nil
+}
+
+func (x *ListBotsResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+// GetBotRequest identifies a bot.
+type GetBotRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetBotRequest) Reset() {
+	*x = GetBotRequest{}
+	mi := &file_api_proto_msgTypes[80]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetBotRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetBotRequest) ProtoMessage() {}
+
+func (x *GetBotRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[80]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetBotRequest.ProtoReflect.Descriptor instead.
+func (*GetBotRequest) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{80}
+}
+
+func (x *GetBotRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *GetBotRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+// SetBotRequest creates or replaces a bot.
+type SetBotRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	App   string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	// An empty key or tool secret keeps the stored one, unless the scheme, host
+	// or port of its URL changes.
+	Bot *Bot `protobuf:"bytes,2,opt,name=bot,proto3" json:"bot,omitempty"`
+	// Keeps no stored key or tool secret.
+	ClearKeys     bool `protobuf:"varint,3,opt,name=clear_keys,json=clearKeys,proto3" json:"clear_keys,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetBotRequest) Reset() {
+	*x = SetBotRequest{}
+	mi := &file_api_proto_msgTypes[81]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetBotRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetBotRequest) ProtoMessage() {}
+
+func (x *SetBotRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[81]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetBotRequest.ProtoReflect.Descriptor instead.
+func (*SetBotRequest) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{81}
+}
+
+func (x *SetBotRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *SetBotRequest) GetBot() *Bot {
+	if x != nil {
+		return x.Bot
+	}
+	return nil
+}
+
+func (x *SetBotRequest) GetClearKeys() bool {
+	if x != nil {
+		return x.ClearKeys
+	}
+	return false
+}
+
+// DeleteBotRequest identifies a bot.
+type DeleteBotRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteBotRequest) Reset() {
+	*x = DeleteBotRequest{}
+	mi := &file_api_proto_msgTypes[82]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteBotRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteBotRequest) ProtoMessage() {}
+
+func (x *DeleteBotRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[82]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteBotRequest.ProtoReflect.Descriptor instead.
+func (*DeleteBotRequest) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{82}
+}
+
+func (x *DeleteBotRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *DeleteBotRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+// TestBotRequest starts a test of a bot, or waits for one.
+type TestBotRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	App   string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	Name  string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// Defaults to a request for a short greeting.
+	Prompt string `protobuf:"bytes,3,opt,name=prompt,proto3" json:"prompt,omitempty"`
+	// Tests the fallback model.
+	Fallback bool `protobuf:"varint,4,opt,name=fallback,proto3" json:"fallback,omitempty"`
+	// From an earlier response. Another node than the one that responded starts
+	// a new test.
+	TestId        string `protobuf:"bytes,5,opt,name=test_id,json=testId,proto3" json:"test_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TestBotRequest) Reset() {
+	*x = TestBotRequest{}
+	mi := &file_api_proto_msgTypes[83]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TestBotRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TestBotRequest) ProtoMessage() {}
+
+func (x *TestBotRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[83]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TestBotRequest.ProtoReflect.Descriptor instead.
+func (*TestBotRequest) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{83}
+}
+
+func (x *TestBotRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *TestBotRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *TestBotRequest) GetPrompt() string {
+	if x != nil {
+		return x.Prompt
+	}
+	return ""
+}
+
+func (x *TestBotRequest) GetFallback() bool {
+	if x != nil {
+		return x.Fallback
+	}
+	return false
+}
+
+func (x *TestBotRequest) GetTestId() string {
+	if x != nil {
+		return x.TestId
+	}
+	return ""
+}
+
+// TestBotResponse is the result of a test.
+type TestBotResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Set while the model is still answering. Repeat the request with it.
+	TestId string `protobuf:"bytes,1,opt,name=test_id,json=testId,proto3" json:"test_id,omitempty"`
+	// The node that called the model.
+	Node         string `protobuf:"bytes,2,opt,name=node,proto3" json:"node,omitempty"`
+	Model        string `protobuf:"bytes,3,opt,name=model,proto3" json:"model,omitempty"`
+	Answer       string `protobuf:"bytes,4,opt,name=answer,proto3" json:"answer,omitempty"`
+	FirstTokenMs uint32 `protobuf:"varint,5,opt,name=first_token_ms,json=firstTokenMs,proto3" json:"first_token_ms,omitempty"`
+	TookMs       uint32 `protobuf:"varint,6,opt,name=took_ms,json=tookMs,proto3" json:"took_ms,omitempty"`
+	InputTokens  uint32 `protobuf:"varint,7,opt,name=input_tokens,json=inputTokens,proto3" json:"input_tokens,omitempty"`
+	OutputTokens uint32 `protobuf:"varint,8,opt,name=output_tokens,json=outputTokens,proto3" json:"output_tokens,omitempty"`
+	// The provider reported no token counts.
+	Estimated bool `protobuf:"varint,9,opt,name=estimated,proto3" json:"estimated,omitempty"`
+	// Why the test failed. Empty on success.
+	Failure       string `protobuf:"bytes,10,opt,name=failure,proto3" json:"failure,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TestBotResponse) Reset() {
+	*x = TestBotResponse{}
+	mi := &file_api_proto_msgTypes[84]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TestBotResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TestBotResponse) ProtoMessage() {}
+
+func (x *TestBotResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[84]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TestBotResponse.ProtoReflect.Descriptor instead.
+func (*TestBotResponse) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{84}
+}
+
+func (x *TestBotResponse) GetTestId() string {
+	if x != nil {
+		return x.TestId
+	}
+	return ""
+}
+
+func (x *TestBotResponse) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *TestBotResponse) GetModel() string {
+	if x != nil {
+		return x.Model
+	}
+	return ""
+}
+
+func (x *TestBotResponse) GetAnswer() string {
+	if x != nil {
+		return x.Answer
+	}
+	return ""
+}
+
+func (x *TestBotResponse) GetFirstTokenMs() uint32 {
+	if x != nil {
+		return x.FirstTokenMs
+	}
+	return 0
+}
+
+func (x *TestBotResponse) GetTookMs() uint32 {
+	if x != nil {
+		return x.TookMs
+	}
+	return 0
+}
+
+func (x *TestBotResponse) GetInputTokens() uint32 {
+	if x != nil {
+		return x.InputTokens
+	}
+	return 0
+}
+
+func (x *TestBotResponse) GetOutputTokens() uint32 {
+	if x != nil {
+		return x.OutputTokens
+	}
+	return 0
+}
+
+func (x *TestBotResponse) GetEstimated() bool {
+	if x != nil {
+		return x.Estimated
+	}
+	return false
+}
+
+func (x *TestBotResponse) GetFailure() string {
+	if x != nil {
+		return x.Failure
+	}
+	return ""
+}
+
 // ListHooksRequest requests all hooks of an app.
 type ListHooksRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -5578,7 +6515,7 @@ type ListHooksRequest struct {
 
 func (x *ListHooksRequest) Reset() {
 	*x = ListHooksRequest{}
-	mi := &file_api_proto_msgTypes[74]
+	mi := &file_api_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5590,7 +6527,7 @@ func (x *ListHooksRequest) String() string {
 func (*ListHooksRequest) ProtoMessage() {}
 
 func (x *ListHooksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[74]
+	mi := &file_api_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5603,7 +6540,7 @@ func (x *ListHooksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooksRequest.ProtoReflect.Descriptor instead.
 func (*ListHooksRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{74}
+	return file_api_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ListHooksRequest) GetApp() string {
@@ -5623,7 +6560,7 @@ type ListHooksResponse struct {
 
 func (x *ListHooksResponse) Reset() {
 	*x = ListHooksResponse{}
-	mi := &file_api_proto_msgTypes[75]
+	mi := &file_api_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5635,7 +6572,7 @@ func (x *ListHooksResponse) String() string {
 func (*ListHooksResponse) ProtoMessage() {}
 
 func (x *ListHooksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[75]
+	mi := &file_api_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5648,7 +6585,7 @@ func (x *ListHooksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooksResponse.ProtoReflect.Descriptor instead.
 func (*ListHooksResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{75}
+	return file_api_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ListHooksResponse) GetHooks() []*Hook {
@@ -5669,7 +6606,7 @@ type SetHookRequest struct {
 
 func (x *SetHookRequest) Reset() {
 	*x = SetHookRequest{}
-	mi := &file_api_proto_msgTypes[76]
+	mi := &file_api_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5681,7 +6618,7 @@ func (x *SetHookRequest) String() string {
 func (*SetHookRequest) ProtoMessage() {}
 
 func (x *SetHookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[76]
+	mi := &file_api_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5694,7 +6631,7 @@ func (x *SetHookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetHookRequest.ProtoReflect.Descriptor instead.
 func (*SetHookRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{76}
+	return file_api_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *SetHookRequest) GetApp() string {
@@ -5722,7 +6659,7 @@ type DeleteHookRequest struct {
 
 func (x *DeleteHookRequest) Reset() {
 	*x = DeleteHookRequest{}
-	mi := &file_api_proto_msgTypes[77]
+	mi := &file_api_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5734,7 +6671,7 @@ func (x *DeleteHookRequest) String() string {
 func (*DeleteHookRequest) ProtoMessage() {}
 
 func (x *DeleteHookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[77]
+	mi := &file_api_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5747,7 +6684,7 @@ func (x *DeleteHookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteHookRequest.ProtoReflect.Descriptor instead.
 func (*DeleteHookRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{77}
+	return file_api_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *DeleteHookRequest) GetApp() string {
@@ -5781,7 +6718,7 @@ type RotateHookSecretRequest struct {
 
 func (x *RotateHookSecretRequest) Reset() {
 	*x = RotateHookSecretRequest{}
-	mi := &file_api_proto_msgTypes[78]
+	mi := &file_api_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5793,7 +6730,7 @@ func (x *RotateHookSecretRequest) String() string {
 func (*RotateHookSecretRequest) ProtoMessage() {}
 
 func (x *RotateHookSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[78]
+	mi := &file_api_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5806,7 +6743,7 @@ func (x *RotateHookSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateHookSecretRequest.ProtoReflect.Descriptor instead.
 func (*RotateHookSecretRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{78}
+	return file_api_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *RotateHookSecretRequest) GetApp() string {
@@ -5848,7 +6785,7 @@ type TestHookRequest struct {
 
 func (x *TestHookRequest) Reset() {
 	*x = TestHookRequest{}
-	mi := &file_api_proto_msgTypes[79]
+	mi := &file_api_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5860,7 +6797,7 @@ func (x *TestHookRequest) String() string {
 func (*TestHookRequest) ProtoMessage() {}
 
 func (x *TestHookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[79]
+	mi := &file_api_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5873,7 +6810,7 @@ func (x *TestHookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestHookRequest.ProtoReflect.Descriptor instead.
 func (*TestHookRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{79}
+	return file_api_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *TestHookRequest) GetApp() string {
@@ -5904,7 +6841,7 @@ type TestHookResponse struct {
 
 func (x *TestHookResponse) Reset() {
 	*x = TestHookResponse{}
-	mi := &file_api_proto_msgTypes[80]
+	mi := &file_api_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5916,7 +6853,7 @@ func (x *TestHookResponse) String() string {
 func (*TestHookResponse) ProtoMessage() {}
 
 func (x *TestHookResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[80]
+	mi := &file_api_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5929,7 +6866,7 @@ func (x *TestHookResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestHookResponse.ProtoReflect.Descriptor instead.
 func (*TestHookResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{80}
+	return file_api_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *TestHookResponse) GetNode() string {
@@ -5970,7 +6907,7 @@ type ReplayHookRequest struct {
 
 func (x *ReplayHookRequest) Reset() {
 	*x = ReplayHookRequest{}
-	mi := &file_api_proto_msgTypes[81]
+	mi := &file_api_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5982,7 +6919,7 @@ func (x *ReplayHookRequest) String() string {
 func (*ReplayHookRequest) ProtoMessage() {}
 
 func (x *ReplayHookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[81]
+	mi := &file_api_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5995,7 +6932,7 @@ func (x *ReplayHookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayHookRequest.ProtoReflect.Descriptor instead.
 func (*ReplayHookRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{81}
+	return file_api_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ReplayHookRequest) GetApp() string {
@@ -6053,7 +6990,7 @@ type ReplayHookResponse struct {
 
 func (x *ReplayHookResponse) Reset() {
 	*x = ReplayHookResponse{}
-	mi := &file_api_proto_msgTypes[82]
+	mi := &file_api_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6065,7 +7002,7 @@ func (x *ReplayHookResponse) String() string {
 func (*ReplayHookResponse) ProtoMessage() {}
 
 func (x *ReplayHookResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[82]
+	mi := &file_api_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6078,7 +7015,7 @@ func (x *ReplayHookResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayHookResponse.ProtoReflect.Descriptor instead.
 func (*ReplayHookResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{82}
+	return file_api_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ReplayHookResponse) GetRooms() uint32 {
@@ -6110,7 +7047,7 @@ type CreateAppRequest struct {
 
 func (x *CreateAppRequest) Reset() {
 	*x = CreateAppRequest{}
-	mi := &file_api_proto_msgTypes[83]
+	mi := &file_api_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6122,7 +7059,7 @@ func (x *CreateAppRequest) String() string {
 func (*CreateAppRequest) ProtoMessage() {}
 
 func (x *CreateAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[83]
+	mi := &file_api_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6135,7 +7072,7 @@ func (x *CreateAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAppRequest.ProtoReflect.Descriptor instead.
 func (*CreateAppRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{83}
+	return file_api_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *CreateAppRequest) GetApp() string {
@@ -6181,7 +7118,7 @@ type CreateAppResponse struct {
 
 func (x *CreateAppResponse) Reset() {
 	*x = CreateAppResponse{}
-	mi := &file_api_proto_msgTypes[84]
+	mi := &file_api_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6193,7 +7130,7 @@ func (x *CreateAppResponse) String() string {
 func (*CreateAppResponse) ProtoMessage() {}
 
 func (x *CreateAppResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[84]
+	mi := &file_api_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6206,7 +7143,7 @@ func (x *CreateAppResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAppResponse.ProtoReflect.Descriptor instead.
 func (*CreateAppResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{84}
+	return file_api_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *CreateAppResponse) GetApp() *App {
@@ -6247,7 +7184,7 @@ type App struct {
 
 func (x *App) Reset() {
 	*x = App{}
-	mi := &file_api_proto_msgTypes[85]
+	mi := &file_api_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6259,7 +7196,7 @@ func (x *App) String() string {
 func (*App) ProtoMessage() {}
 
 func (x *App) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[85]
+	mi := &file_api_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6272,7 +7209,7 @@ func (x *App) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use App.ProtoReflect.Descriptor instead.
 func (*App) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{85}
+	return file_api_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *App) GetApp() string {
@@ -6343,14 +7280,17 @@ type AppSettings struct {
 	// prefixes followed by *, separated by commas. Direct rooms are exempt.
 	ReservedRooms *string `protobuf:"bytes,9,opt,name=reserved_rooms,json=reservedRooms,proto3,oneof" json:"reserved_rooms,omitempty"`
 	// Every node serves the chat page for the app at /chat/APP/. Operators only.
-	ChatPage      *bool `protobuf:"varint,10,opt,name=chat_page,json=chatPage,proto3,oneof" json:"chat_page,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ChatPage *bool `protobuf:"varint,10,opt,name=chat_page,json=chatPage,proto3,oneof" json:"chat_page,omitempty"`
+	// Readers see a streamed message grow although the app has a pre-send hook,
+	// which checks only the final text.
+	StreamUnchecked *bool `protobuf:"varint,11,opt,name=stream_unchecked,json=streamUnchecked,proto3,oneof" json:"stream_unchecked,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *AppSettings) Reset() {
 	*x = AppSettings{}
-	mi := &file_api_proto_msgTypes[86]
+	mi := &file_api_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6362,7 +7302,7 @@ func (x *AppSettings) String() string {
 func (*AppSettings) ProtoMessage() {}
 
 func (x *AppSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[86]
+	mi := &file_api_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6375,7 +7315,7 @@ func (x *AppSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppSettings.ProtoReflect.Descriptor instead.
 func (*AppSettings) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{86}
+	return file_api_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *AppSettings) GetEditS() uint32 {
@@ -6448,6 +7388,13 @@ func (x *AppSettings) GetChatPage() bool {
 	return false
 }
 
+func (x *AppSettings) GetStreamUnchecked() bool {
+	if x != nil && x.StreamUnchecked != nil {
+		return *x.StreamUnchecked
+	}
+	return false
+}
+
 // Quota limits an app's resource use. 0 means unlimited.
 type Quota struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -6459,15 +7406,17 @@ type Quota struct {
 	// Events stored in rooms.
 	Stored uint64 `protobuf:"varint,4,opt,name=stored,proto3" json:"stored,omitempty"`
 	// The total size of attachments in bytes. file_size limits a single file.
-	Files         uint64 `protobuf:"varint,5,opt,name=files,proto3" json:"files,omitempty"`
-	FileSize      uint64 `protobuf:"varint,6,opt,name=file_size,json=fileSize,proto3" json:"file_size,omitempty"`
+	Files    uint64 `protobuf:"varint,5,opt,name=files,proto3" json:"files,omitempty"`
+	FileSize uint64 `protobuf:"varint,6,opt,name=file_size,json=fileSize,proto3" json:"file_size,omitempty"`
+	// Model tokens per UTC day, input and output together.
+	Tokens        uint64 `protobuf:"varint,7,opt,name=tokens,proto3" json:"tokens,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Quota) Reset() {
 	*x = Quota{}
-	mi := &file_api_proto_msgTypes[87]
+	mi := &file_api_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6479,7 +7428,7 @@ func (x *Quota) String() string {
 func (*Quota) ProtoMessage() {}
 
 func (x *Quota) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[87]
+	mi := &file_api_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6492,7 +7441,7 @@ func (x *Quota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Quota.ProtoReflect.Descriptor instead.
 func (*Quota) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{87}
+	return file_api_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Quota) GetConnections() uint64 {
@@ -6537,6 +7486,13 @@ func (x *Quota) GetFileSize() uint64 {
 	return 0
 }
 
+func (x *Quota) GetTokens() uint64 {
+	if x != nil {
+		return x.Tokens
+	}
+	return 0
+}
+
 // GetAppRequest identifies an app.
 type GetAppRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -6548,7 +7504,7 @@ type GetAppRequest struct {
 
 func (x *GetAppRequest) Reset() {
 	*x = GetAppRequest{}
-	mi := &file_api_proto_msgTypes[88]
+	mi := &file_api_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6560,7 +7516,7 @@ func (x *GetAppRequest) String() string {
 func (*GetAppRequest) ProtoMessage() {}
 
 func (x *GetAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[88]
+	mi := &file_api_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6573,7 +7529,7 @@ func (x *GetAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAppRequest.ProtoReflect.Descriptor instead.
 func (*GetAppRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{88}
+	return file_api_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *GetAppRequest) GetApp() string {
@@ -6596,7 +7552,7 @@ type UpdateAppRequest struct {
 
 func (x *UpdateAppRequest) Reset() {
 	*x = UpdateAppRequest{}
-	mi := &file_api_proto_msgTypes[89]
+	mi := &file_api_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6608,7 +7564,7 @@ func (x *UpdateAppRequest) String() string {
 func (*UpdateAppRequest) ProtoMessage() {}
 
 func (x *UpdateAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[89]
+	mi := &file_api_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6621,7 +7577,7 @@ func (x *UpdateAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAppRequest.ProtoReflect.Descriptor instead.
 func (*UpdateAppRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{89}
+	return file_api_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *UpdateAppRequest) GetApp() string {
@@ -6658,7 +7614,7 @@ type GetUsageRequest struct {
 
 func (x *GetUsageRequest) Reset() {
 	*x = GetUsageRequest{}
-	mi := &file_api_proto_msgTypes[90]
+	mi := &file_api_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6670,7 +7626,7 @@ func (x *GetUsageRequest) String() string {
 func (*GetUsageRequest) ProtoMessage() {}
 
 func (x *GetUsageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[90]
+	mi := &file_api_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6683,7 +7639,7 @@ func (x *GetUsageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetUsageRequest.ProtoReflect.Descriptor instead.
 func (*GetUsageRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{90}
+	return file_api_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *GetUsageRequest) GetApp() string {
@@ -6717,14 +7673,17 @@ type Usage struct {
 	StoredEvents uint64 `protobuf:"varint,8,opt,name=stored_events,json=storedEvents,proto3" json:"stored_events,omitempty"`
 	StoredBytes  uint64 `protobuf:"varint,9,opt,name=stored_bytes,json=storedBytes,proto3" json:"stored_bytes,omitempty"`
 	// The total size of attachments.
-	FileBytes     uint64 `protobuf:"varint,10,opt,name=file_bytes,json=fileBytes,proto3" json:"file_bytes,omitempty"`
+	FileBytes uint64 `protobuf:"varint,10,opt,name=file_bytes,json=fileBytes,proto3" json:"file_bytes,omitempty"`
+	// Tokens sent to models, and output_tokens those received from them.
+	InputTokens   uint64 `protobuf:"varint,11,opt,name=input_tokens,json=inputTokens,proto3" json:"input_tokens,omitempty"`
+	OutputTokens  uint64 `protobuf:"varint,12,opt,name=output_tokens,json=outputTokens,proto3" json:"output_tokens,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_api_proto_msgTypes[91]
+	mi := &file_api_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6736,7 +7695,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[91]
+	mi := &file_api_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6749,7 +7708,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{91}
+	return file_api_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Usage) GetMessages() uint64 {
@@ -6822,6 +7781,20 @@ func (x *Usage) GetFileBytes() uint64 {
 	return 0
 }
 
+func (x *Usage) GetInputTokens() uint64 {
+	if x != nil {
+		return x.InputTokens
+	}
+	return 0
+}
+
+func (x *Usage) GetOutputTokens() uint64 {
+	if x != nil {
+		return x.OutputTokens
+	}
+	return 0
+}
+
 // ListAppsRequest requests a page of apps.
 type ListAppsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6832,7 +7805,7 @@ type ListAppsRequest struct {
 
 func (x *ListAppsRequest) Reset() {
 	*x = ListAppsRequest{}
-	mi := &file_api_proto_msgTypes[92]
+	mi := &file_api_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6844,7 +7817,7 @@ func (x *ListAppsRequest) String() string {
 func (*ListAppsRequest) ProtoMessage() {}
 
 func (x *ListAppsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[92]
+	mi := &file_api_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6857,7 +7830,7 @@ func (x *ListAppsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAppsRequest.ProtoReflect.Descriptor instead.
 func (*ListAppsRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{92}
+	return file_api_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *ListAppsRequest) GetPageToken() string {
@@ -6878,7 +7851,7 @@ type ListAppsResponse struct {
 
 func (x *ListAppsResponse) Reset() {
 	*x = ListAppsResponse{}
-	mi := &file_api_proto_msgTypes[93]
+	mi := &file_api_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6890,7 +7863,7 @@ func (x *ListAppsResponse) String() string {
 func (*ListAppsResponse) ProtoMessage() {}
 
 func (x *ListAppsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[93]
+	mi := &file_api_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6903,7 +7876,7 @@ func (x *ListAppsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAppsResponse.ProtoReflect.Descriptor instead.
 func (*ListAppsResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{93}
+	return file_api_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *ListAppsResponse) GetApps() []*App {
@@ -6936,7 +7909,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_api_proto_msgTypes[94]
+	mi := &file_api_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6948,7 +7921,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[94]
+	mi := &file_api_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6961,7 +7934,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{94}
+	return file_api_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Key) GetKeyId() string {
@@ -6999,7 +7972,7 @@ type CreateKeyRequest struct {
 
 func (x *CreateKeyRequest) Reset() {
 	*x = CreateKeyRequest{}
-	mi := &file_api_proto_msgTypes[95]
+	mi := &file_api_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7011,7 +7984,7 @@ func (x *CreateKeyRequest) String() string {
 func (*CreateKeyRequest) ProtoMessage() {}
 
 func (x *CreateKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[95]
+	mi := &file_api_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7024,7 +7997,7 @@ func (x *CreateKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateKeyRequest.ProtoReflect.Descriptor instead.
 func (*CreateKeyRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{95}
+	return file_api_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *CreateKeyRequest) GetApp() string {
@@ -7058,7 +8031,7 @@ type ListKeysRequest struct {
 
 func (x *ListKeysRequest) Reset() {
 	*x = ListKeysRequest{}
-	mi := &file_api_proto_msgTypes[96]
+	mi := &file_api_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7070,7 +8043,7 @@ func (x *ListKeysRequest) String() string {
 func (*ListKeysRequest) ProtoMessage() {}
 
 func (x *ListKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[96]
+	mi := &file_api_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7083,7 +8056,7 @@ func (x *ListKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListKeysRequest.ProtoReflect.Descriptor instead.
 func (*ListKeysRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{96}
+	return file_api_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ListKeysRequest) GetApp() string {
@@ -7103,7 +8076,7 @@ type ListKeysResponse struct {
 
 func (x *ListKeysResponse) Reset() {
 	*x = ListKeysResponse{}
-	mi := &file_api_proto_msgTypes[97]
+	mi := &file_api_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7115,7 +8088,7 @@ func (x *ListKeysResponse) String() string {
 func (*ListKeysResponse) ProtoMessage() {}
 
 func (x *ListKeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[97]
+	mi := &file_api_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7128,7 +8101,7 @@ func (x *ListKeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListKeysResponse.ProtoReflect.Descriptor instead.
 func (*ListKeysResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{97}
+	return file_api_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *ListKeysResponse) GetKeys() []*Key {
@@ -7149,7 +8122,7 @@ type DeleteKeyRequest struct {
 
 func (x *DeleteKeyRequest) Reset() {
 	*x = DeleteKeyRequest{}
-	mi := &file_api_proto_msgTypes[98]
+	mi := &file_api_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7161,7 +8134,7 @@ func (x *DeleteKeyRequest) String() string {
 func (*DeleteKeyRequest) ProtoMessage() {}
 
 func (x *DeleteKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[98]
+	mi := &file_api_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7174,7 +8147,7 @@ func (x *DeleteKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteKeyRequest.ProtoReflect.Descriptor instead.
 func (*DeleteKeyRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{98}
+	return file_api_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *DeleteKeyRequest) GetApp() string {
@@ -7201,7 +8174,7 @@ type DeleteAppRequest struct {
 
 func (x *DeleteAppRequest) Reset() {
 	*x = DeleteAppRequest{}
-	mi := &file_api_proto_msgTypes[99]
+	mi := &file_api_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7213,7 +8186,7 @@ func (x *DeleteAppRequest) String() string {
 func (*DeleteAppRequest) ProtoMessage() {}
 
 func (x *DeleteAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[99]
+	mi := &file_api_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7226,7 +8199,7 @@ func (x *DeleteAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAppRequest.ProtoReflect.Descriptor instead.
 func (*DeleteAppRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{99}
+	return file_api_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *DeleteAppRequest) GetApp() string {
@@ -7245,7 +8218,7 @@ type DeleteAppResponse struct {
 
 func (x *DeleteAppResponse) Reset() {
 	*x = DeleteAppResponse{}
-	mi := &file_api_proto_msgTypes[100]
+	mi := &file_api_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7257,7 +8230,7 @@ func (x *DeleteAppResponse) String() string {
 func (*DeleteAppResponse) ProtoMessage() {}
 
 func (x *DeleteAppResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[100]
+	mi := &file_api_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7270,7 +8243,7 @@ func (x *DeleteAppResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAppResponse.ProtoReflect.Descriptor instead.
 func (*DeleteAppResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{100}
+	return file_api_proto_rawDescGZIP(), []int{111}
 }
 
 // CreateAppTokenRequest identifies an app.
@@ -7283,7 +8256,7 @@ type CreateAppTokenRequest struct {
 
 func (x *CreateAppTokenRequest) Reset() {
 	*x = CreateAppTokenRequest{}
-	mi := &file_api_proto_msgTypes[101]
+	mi := &file_api_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7295,7 +8268,7 @@ func (x *CreateAppTokenRequest) String() string {
 func (*CreateAppTokenRequest) ProtoMessage() {}
 
 func (x *CreateAppTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[101]
+	mi := &file_api_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7308,7 +8281,7 @@ func (x *CreateAppTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAppTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateAppTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{101}
+	return file_api_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *CreateAppTokenRequest) GetApp() string {
@@ -7329,7 +8302,7 @@ type AppToken struct {
 
 func (x *AppToken) Reset() {
 	*x = AppToken{}
-	mi := &file_api_proto_msgTypes[102]
+	mi := &file_api_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7341,7 +8314,7 @@ func (x *AppToken) String() string {
 func (*AppToken) ProtoMessage() {}
 
 func (x *AppToken) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[102]
+	mi := &file_api_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7354,7 +8327,7 @@ func (x *AppToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppToken.ProtoReflect.Descriptor instead.
 func (*AppToken) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{102}
+	return file_api_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *AppToken) GetToken() string {
@@ -7394,7 +8367,7 @@ type Rule struct {
 
 func (x *Rule) Reset() {
 	*x = Rule{}
-	mi := &file_api_proto_msgTypes[103]
+	mi := &file_api_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7406,7 +8379,7 @@ func (x *Rule) String() string {
 func (*Rule) ProtoMessage() {}
 
 func (x *Rule) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[103]
+	mi := &file_api_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7419,7 +8392,7 @@ func (x *Rule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rule.ProtoReflect.Descriptor instead.
 func (*Rule) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{103}
+	return file_api_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Rule) GetPattern() string {
@@ -7474,7 +8447,7 @@ type ListRulesRequest struct {
 
 func (x *ListRulesRequest) Reset() {
 	*x = ListRulesRequest{}
-	mi := &file_api_proto_msgTypes[104]
+	mi := &file_api_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7486,7 +8459,7 @@ func (x *ListRulesRequest) String() string {
 func (*ListRulesRequest) ProtoMessage() {}
 
 func (x *ListRulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[104]
+	mi := &file_api_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7499,7 +8472,7 @@ func (x *ListRulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRulesRequest.ProtoReflect.Descriptor instead.
 func (*ListRulesRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{104}
+	return file_api_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *ListRulesRequest) GetApp() string {
@@ -7519,7 +8492,7 @@ type ListRulesResponse struct {
 
 func (x *ListRulesResponse) Reset() {
 	*x = ListRulesResponse{}
-	mi := &file_api_proto_msgTypes[105]
+	mi := &file_api_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7531,7 +8504,7 @@ func (x *ListRulesResponse) String() string {
 func (*ListRulesResponse) ProtoMessage() {}
 
 func (x *ListRulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[105]
+	mi := &file_api_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7544,7 +8517,7 @@ func (x *ListRulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRulesResponse.ProtoReflect.Descriptor instead.
 func (*ListRulesResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{105}
+	return file_api_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *ListRulesResponse) GetRules() []*Rule {
@@ -7567,7 +8540,7 @@ type SetRuleRequest struct {
 
 func (x *SetRuleRequest) Reset() {
 	*x = SetRuleRequest{}
-	mi := &file_api_proto_msgTypes[106]
+	mi := &file_api_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7579,7 +8552,7 @@ func (x *SetRuleRequest) String() string {
 func (*SetRuleRequest) ProtoMessage() {}
 
 func (x *SetRuleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[106]
+	mi := &file_api_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7592,7 +8565,7 @@ func (x *SetRuleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRuleRequest.ProtoReflect.Descriptor instead.
 func (*SetRuleRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{106}
+	return file_api_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *SetRuleRequest) GetApp() string {
@@ -7627,7 +8600,7 @@ type DeleteRuleRequest struct {
 
 func (x *DeleteRuleRequest) Reset() {
 	*x = DeleteRuleRequest{}
-	mi := &file_api_proto_msgTypes[107]
+	mi := &file_api_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7639,7 +8612,7 @@ func (x *DeleteRuleRequest) String() string {
 func (*DeleteRuleRequest) ProtoMessage() {}
 
 func (x *DeleteRuleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[107]
+	mi := &file_api_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7652,7 +8625,7 @@ func (x *DeleteRuleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRuleRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRuleRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{107}
+	return file_api_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *DeleteRuleRequest) GetApp() string {
@@ -7678,7 +8651,7 @@ type GetMeshRequest struct {
 
 func (x *GetMeshRequest) Reset() {
 	*x = GetMeshRequest{}
-	mi := &file_api_proto_msgTypes[108]
+	mi := &file_api_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7690,7 +8663,7 @@ func (x *GetMeshRequest) String() string {
 func (*GetMeshRequest) ProtoMessage() {}
 
 func (x *GetMeshRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[108]
+	mi := &file_api_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7703,7 +8676,7 @@ func (x *GetMeshRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetMeshRequest.ProtoReflect.Descriptor instead.
 func (*GetMeshRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{108}
+	return file_api_proto_rawDescGZIP(), []int{119}
 }
 
 // Mesh is one node's view of the cluster, including what other nodes report.
@@ -7721,7 +8694,7 @@ type Mesh struct {
 
 func (x *Mesh) Reset() {
 	*x = Mesh{}
-	mi := &file_api_proto_msgTypes[109]
+	mi := &file_api_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7733,7 +8706,7 @@ func (x *Mesh) String() string {
 func (*Mesh) ProtoMessage() {}
 
 func (x *Mesh) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[109]
+	mi := &file_api_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7746,7 +8719,7 @@ func (x *Mesh) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mesh.ProtoReflect.Descriptor instead.
 func (*Mesh) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{109}
+	return file_api_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Mesh) GetNodes() []*Node {
@@ -7796,7 +8769,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_api_proto_msgTypes[110]
+	mi := &file_api_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7808,7 +8781,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[110]
+	mi := &file_api_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7821,7 +8794,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{110}
+	return file_api_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Node) GetNode() string {
@@ -7879,7 +8852,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_api_proto_msgTypes[111]
+	mi := &file_api_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7891,7 +8864,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[111]
+	mi := &file_api_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7904,7 +8877,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{111}
+	return file_api_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Place) GetCity() string {
@@ -7944,7 +8917,7 @@ type Load struct {
 
 func (x *Load) Reset() {
 	*x = Load{}
-	mi := &file_api_proto_msgTypes[112]
+	mi := &file_api_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7956,7 +8929,7 @@ func (x *Load) String() string {
 func (*Load) ProtoMessage() {}
 
 func (x *Load) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[112]
+	mi := &file_api_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7969,7 +8942,7 @@ func (x *Load) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Load.ProtoReflect.Descriptor instead.
 func (*Load) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{112}
+	return file_api_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Load) GetStarted() *timestamppb.Timestamp {
@@ -8019,7 +8992,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_api_proto_msgTypes[113]
+	mi := &file_api_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8031,7 +9004,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[113]
+	mi := &file_api_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8044,7 +9017,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{113}
+	return file_api_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Group) GetGroup() uint32 {
@@ -8106,7 +9079,7 @@ type Link struct {
 
 func (x *Link) Reset() {
 	*x = Link{}
-	mi := &file_api_proto_msgTypes[114]
+	mi := &file_api_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8118,7 +9091,7 @@ func (x *Link) String() string {
 func (*Link) ProtoMessage() {}
 
 func (x *Link) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[114]
+	mi := &file_api_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8131,7 +9104,7 @@ func (x *Link) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Link.ProtoReflect.Descriptor instead.
 func (*Link) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{114}
+	return file_api_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Link) GetFrom() string {
@@ -8182,7 +9155,7 @@ type ListTracesRequest struct {
 
 func (x *ListTracesRequest) Reset() {
 	*x = ListTracesRequest{}
-	mi := &file_api_proto_msgTypes[115]
+	mi := &file_api_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8194,7 +9167,7 @@ func (x *ListTracesRequest) String() string {
 func (*ListTracesRequest) ProtoMessage() {}
 
 func (x *ListTracesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[115]
+	mi := &file_api_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8207,7 +9180,7 @@ func (x *ListTracesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTracesRequest.ProtoReflect.Descriptor instead.
 func (*ListTracesRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{115}
+	return file_api_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *ListTracesRequest) GetRoom() string {
@@ -8234,7 +9207,7 @@ type ListTracesResponse struct {
 
 func (x *ListTracesResponse) Reset() {
 	*x = ListTracesResponse{}
-	mi := &file_api_proto_msgTypes[116]
+	mi := &file_api_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8246,7 +9219,7 @@ func (x *ListTracesResponse) String() string {
 func (*ListTracesResponse) ProtoMessage() {}
 
 func (x *ListTracesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[116]
+	mi := &file_api_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8259,7 +9232,7 @@ func (x *ListTracesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTracesResponse.ProtoReflect.Descriptor instead.
 func (*ListTracesResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{116}
+	return file_api_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *ListTracesResponse) GetMessages() []*TracedMessage {
@@ -8289,7 +9262,7 @@ type TracedMessage struct {
 
 func (x *TracedMessage) Reset() {
 	*x = TracedMessage{}
-	mi := &file_api_proto_msgTypes[117]
+	mi := &file_api_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8301,7 +9274,7 @@ func (x *TracedMessage) String() string {
 func (*TracedMessage) ProtoMessage() {}
 
 func (x *TracedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[117]
+	mi := &file_api_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8314,7 +9287,7 @@ func (x *TracedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TracedMessage.ProtoReflect.Descriptor instead.
 func (*TracedMessage) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{117}
+	return file_api_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *TracedMessage) GetTrace() string {
@@ -8384,7 +9357,7 @@ type GetTraceRequest struct {
 
 func (x *GetTraceRequest) Reset() {
 	*x = GetTraceRequest{}
-	mi := &file_api_proto_msgTypes[118]
+	mi := &file_api_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8396,7 +9369,7 @@ func (x *GetTraceRequest) String() string {
 func (*GetTraceRequest) ProtoMessage() {}
 
 func (x *GetTraceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[118]
+	mi := &file_api_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8409,7 +9382,7 @@ func (x *GetTraceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTraceRequest.ProtoReflect.Descriptor instead.
 func (*GetTraceRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{118}
+	return file_api_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *GetTraceRequest) GetTrace() string {
@@ -8430,7 +9403,7 @@ type GetTraceResponse struct {
 
 func (x *GetTraceResponse) Reset() {
 	*x = GetTraceResponse{}
-	mi := &file_api_proto_msgTypes[119]
+	mi := &file_api_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8442,7 +9415,7 @@ func (x *GetTraceResponse) String() string {
 func (*GetTraceResponse) ProtoMessage() {}
 
 func (x *GetTraceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[119]
+	mi := &file_api_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8455,7 +9428,7 @@ func (x *GetTraceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTraceResponse.ProtoReflect.Descriptor instead.
 func (*GetTraceResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{119}
+	return file_api_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *GetTraceResponse) GetHops() []*Hop {
@@ -8492,7 +9465,7 @@ type Hop struct {
 
 func (x *Hop) Reset() {
 	*x = Hop{}
-	mi := &file_api_proto_msgTypes[120]
+	mi := &file_api_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8504,7 +9477,7 @@ func (x *Hop) String() string {
 func (*Hop) ProtoMessage() {}
 
 func (x *Hop) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[120]
+	mi := &file_api_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8517,7 +9490,7 @@ func (x *Hop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hop.ProtoReflect.Descriptor instead.
 func (*Hop) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{120}
+	return file_api_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Hop) GetNode() string {
@@ -8606,7 +9579,7 @@ type ListJoinTokensRequest struct {
 
 func (x *ListJoinTokensRequest) Reset() {
 	*x = ListJoinTokensRequest{}
-	mi := &file_api_proto_msgTypes[121]
+	mi := &file_api_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8618,7 +9591,7 @@ func (x *ListJoinTokensRequest) String() string {
 func (*ListJoinTokensRequest) ProtoMessage() {}
 
 func (x *ListJoinTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[121]
+	mi := &file_api_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8631,7 +9604,7 @@ func (x *ListJoinTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJoinTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListJoinTokensRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{121}
+	return file_api_proto_rawDescGZIP(), []int{132}
 }
 
 // ListJoinTokensResponse lists the join tokens.
@@ -8644,7 +9617,7 @@ type ListJoinTokensResponse struct {
 
 func (x *ListJoinTokensResponse) Reset() {
 	*x = ListJoinTokensResponse{}
-	mi := &file_api_proto_msgTypes[122]
+	mi := &file_api_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8656,7 +9629,7 @@ func (x *ListJoinTokensResponse) String() string {
 func (*ListJoinTokensResponse) ProtoMessage() {}
 
 func (x *ListJoinTokensResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[122]
+	mi := &file_api_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8669,7 +9642,7 @@ func (x *ListJoinTokensResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJoinTokensResponse.ProtoReflect.Descriptor instead.
 func (*ListJoinTokensResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{122}
+	return file_api_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *ListJoinTokensResponse) GetTokens() []*JoinToken {
@@ -8697,7 +9670,7 @@ type CreateJoinTokenRequest struct {
 
 func (x *CreateJoinTokenRequest) Reset() {
 	*x = CreateJoinTokenRequest{}
-	mi := &file_api_proto_msgTypes[123]
+	mi := &file_api_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8709,7 +9682,7 @@ func (x *CreateJoinTokenRequest) String() string {
 func (*CreateJoinTokenRequest) ProtoMessage() {}
 
 func (x *CreateJoinTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[123]
+	mi := &file_api_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8722,7 +9695,7 @@ func (x *CreateJoinTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateJoinTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateJoinTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{123}
+	return file_api_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *CreateJoinTokenRequest) GetRegion() string {
@@ -8772,7 +9745,7 @@ type JoinToken struct {
 
 func (x *JoinToken) Reset() {
 	*x = JoinToken{}
-	mi := &file_api_proto_msgTypes[124]
+	mi := &file_api_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8784,7 +9757,7 @@ func (x *JoinToken) String() string {
 func (*JoinToken) ProtoMessage() {}
 
 func (x *JoinToken) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[124]
+	mi := &file_api_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8797,7 +9770,7 @@ func (x *JoinToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinToken.ProtoReflect.Descriptor instead.
 func (*JoinToken) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{124}
+	return file_api_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *JoinToken) GetId() string {
@@ -8859,7 +9832,7 @@ type DeleteJoinTokenRequest struct {
 
 func (x *DeleteJoinTokenRequest) Reset() {
 	*x = DeleteJoinTokenRequest{}
-	mi := &file_api_proto_msgTypes[125]
+	mi := &file_api_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8871,7 +9844,7 @@ func (x *DeleteJoinTokenRequest) String() string {
 func (*DeleteJoinTokenRequest) ProtoMessage() {}
 
 func (x *DeleteJoinTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[125]
+	mi := &file_api_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8884,7 +9857,7 @@ func (x *DeleteJoinTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJoinTokenRequest.ProtoReflect.Descriptor instead.
 func (*DeleteJoinTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{125}
+	return file_api_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *DeleteJoinTokenRequest) GetId() string {
@@ -9296,7 +10269,93 @@ const file_api_proto_rawDesc = "" +
 	" \x01(\bR\x04mask\x12\x16\n" +
 	"\x06secret\x18\v \x01(\tR\x06secret\x12#\n" +
 	"\rwaiting_rooms\x18\f \x01(\rR\fwaitingRooms\x12\x18\n" +
-	"\afailure\x18\r \x01(\tR\afailure\"$\n" +
+	"\afailure\x18\r \x01(\tR\afailure\"\x8d\x06\n" +
+	"\x03Bot\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
+	"\x03url\x18\x02 \x01(\tR\x03url\x12\x14\n" +
+	"\x05model\x18\x03 \x01(\tR\x05model\x12\x16\n" +
+	"\x06system\x18\x04 \x01(\tR\x06system\x12\x10\n" +
+	"\x03key\x18\x05 \x01(\tR\x03key\x12\x17\n" +
+	"\ahas_key\x18\x06 \x01(\bR\x06hasKey\x12\x1c\n" +
+	"\tknowledge\x18\a \x03(\tR\tknowledge\x12;\n" +
+	"\apresets\x18\b \x03(\v2!.starling.api.v1.Bot.PresetsEntryR\apresets\x128\n" +
+	"\bfallback\x18\t \x01(\v2\x1c.starling.api.v1.BotFallbackR\bfallback\x12%\n" +
+	"\x0econtext_tokens\x18\n" +
+	" \x01(\rR\rcontextTokens\x12*\n" +
+	"\x11max_output_tokens\x18\v \x01(\rR\x0fmaxOutputTokens\x12%\n" +
+	"\vtemperature\x18\f \x01(\x01H\x00R\vtemperature\x88\x01\x01\x123\n" +
+	"\x16first_token_timeout_ms\x18\r \x01(\rR\x13firstTokenTimeoutMs\x12,\n" +
+	"\x12silence_timeout_ms\x18\x0e \x01(\rR\x10silenceTimeoutMs\x12\x19\n" +
+	"\bmax_hops\x18\x0f \x01(\rR\amaxHops\x12,\n" +
+	"\x12asker_context_only\x18\x10 \x01(\bR\x10askerContextOnly\x12\x18\n" +
+	"\aregions\x18\x11 \x03(\tR\aregions\x12.\n" +
+	"\x05tools\x18\x12 \x03(\v2\x18.starling.api.v1.BotToolR\x05tools\x12\x1a\n" +
+	"\bwarnings\x18\x13 \x03(\tR\bwarnings\x1aV\n" +
+	"\fPresetsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x120\n" +
+	"\x05value\x18\x02 \x01(\v2\x1a.starling.api.v1.BotPresetR\x05value:\x028\x01B\x0e\n" +
+	"\f_temperature\"p\n" +
+	"\tBotPreset\x12\x14\n" +
+	"\x05model\x18\x01 \x01(\tR\x05model\x12\x16\n" +
+	"\x06system\x18\x02 \x01(\tR\x06system\x12%\n" +
+	"\vtemperature\x18\x03 \x01(\x01H\x00R\vtemperature\x88\x01\x01B\x0e\n" +
+	"\f_temperature\"`\n" +
+	"\vBotFallback\x12\x10\n" +
+	"\x03url\x18\x01 \x01(\tR\x03url\x12\x14\n" +
+	"\x05model\x18\x02 \x01(\tR\x05model\x12\x10\n" +
+	"\x03key\x18\x03 \x01(\tR\x03key\x12\x17\n" +
+	"\ahas_key\x18\x04 \x01(\bR\x06hasKey\"\xf9\x01\n" +
+	"\aBotTool\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
+	"\vdescription\x18\x02 \x01(\tR\vdescription\x12\x10\n" +
+	"\x03url\x18\x03 \x01(\tR\x03url\x12\x12\n" +
+	"\x04type\x18\x04 \x01(\tR\x04type\x12\x1e\n" +
+	"\n" +
+	"parameters\x18\x05 \x01(\tR\n" +
+	"parameters\x12\x16\n" +
+	"\x06secret\x18\x06 \x01(\tR\x06secret\x12\x1d\n" +
+	"\n" +
+	"has_secret\x18\a \x01(\bR\thasSecret\x12\x1b\n" +
+	"\tread_only\x18\b \x01(\bR\breadOnly\x12\x1e\n" +
+	"\n" +
+	"idempotent\x18\t \x01(\bR\n" +
+	"idempotent\"B\n" +
+	"\x0fListBotsRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x02 \x01(\tR\tpageToken\"d\n" +
+	"\x10ListBotsResponse\x12(\n" +
+	"\x04bots\x18\x01 \x03(\v2\x14.starling.api.v1.BotR\x04bots\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"5\n" +
+	"\rGetBotRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"h\n" +
+	"\rSetBotRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12&\n" +
+	"\x03bot\x18\x02 \x01(\v2\x14.starling.api.v1.BotR\x03bot\x12\x1d\n" +
+	"\n" +
+	"clear_keys\x18\x03 \x01(\bR\tclearKeys\"8\n" +
+	"\x10DeleteBotRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"\x83\x01\n" +
+	"\x0eTestBotRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
+	"\x06prompt\x18\x03 \x01(\tR\x06prompt\x12\x1a\n" +
+	"\bfallback\x18\x04 \x01(\bR\bfallback\x12\x17\n" +
+	"\atest_id\x18\x05 \x01(\tR\x06testId\"\xab\x02\n" +
+	"\x0fTestBotResponse\x12\x17\n" +
+	"\atest_id\x18\x01 \x01(\tR\x06testId\x12\x12\n" +
+	"\x04node\x18\x02 \x01(\tR\x04node\x12\x14\n" +
+	"\x05model\x18\x03 \x01(\tR\x05model\x12\x16\n" +
+	"\x06answer\x18\x04 \x01(\tR\x06answer\x12$\n" +
+	"\x0efirst_token_ms\x18\x05 \x01(\rR\ffirstTokenMs\x12\x17\n" +
+	"\atook_ms\x18\x06 \x01(\rR\x06tookMs\x12!\n" +
+	"\finput_tokens\x18\a \x01(\rR\vinputTokens\x12#\n" +
+	"\routput_tokens\x18\b \x01(\rR\foutputTokens\x12\x1c\n" +
+	"\testimated\x18\t \x01(\bR\testimated\x12\x18\n" +
+	"\afailure\x18\n" +
+	" \x01(\tR\afailure\"$\n" +
 	"\x10ListHooksRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\"@\n" +
 	"\x11ListHooksResponse\x12+\n" +
@@ -9345,7 +10404,7 @@ const file_api_proto_rawDesc = "" +
 	"\x04open\x18\x03 \x01(\bR\x04open\x12\x17\n" +
 	"\akey_ids\x18\x04 \x03(\tR\x06keyIds\x128\n" +
 	"\bsettings\x18\x05 \x01(\v2\x1c.starling.api.v1.AppSettingsR\bsettings\x12,\n" +
-	"\x05quota\x18\x06 \x01(\v2\x16.starling.api.v1.QuotaR\x05quota\"\xd9\x03\n" +
+	"\x05quota\x18\x06 \x01(\v2\x16.starling.api.v1.QuotaR\x05quota\"\x9e\x04\n" +
 	"\vAppSettings\x12\x1a\n" +
 	"\x06edit_s\x18\x01 \x01(\rH\x00R\x05editS\x88\x01\x01\x12\x1e\n" +
 	"\brecall_s\x18\x02 \x01(\rH\x01R\arecallS\x88\x01\x01\x12\x1a\n" +
@@ -9357,7 +10416,9 @@ const file_api_proto_rawDesc = "" +
 	"\aorigins\x18\b \x01(\tH\aR\aorigins\x88\x01\x01\x12*\n" +
 	"\x0ereserved_rooms\x18\t \x01(\tH\bR\rreservedRooms\x88\x01\x01\x12 \n" +
 	"\tchat_page\x18\n" +
-	" \x01(\bH\tR\bchatPage\x88\x01\x01B\t\n" +
+	" \x01(\bH\tR\bchatPage\x88\x01\x01\x12.\n" +
+	"\x10stream_unchecked\x18\v \x01(\bH\n" +
+	"R\x0fstreamUnchecked\x88\x01\x01B\t\n" +
 	"\a_edit_sB\v\n" +
 	"\t_recall_sB\t\n" +
 	"\a_keep_sB\x10\n" +
@@ -9370,14 +10431,16 @@ const file_api_proto_rawDesc = "" +
 	"\b_originsB\x11\n" +
 	"\x0f_reserved_roomsB\f\n" +
 	"\n" +
-	"_chat_page\"\xa2\x01\n" +
+	"_chat_pageB\x13\n" +
+	"\x11_stream_unchecked\"\xba\x01\n" +
 	"\x05Quota\x12 \n" +
 	"\vconnections\x18\x01 \x01(\x04R\vconnections\x12\x14\n" +
 	"\x05sends\x18\x02 \x01(\x04R\x05sends\x12\x16\n" +
 	"\x06egress\x18\x03 \x01(\x04R\x06egress\x12\x16\n" +
 	"\x06stored\x18\x04 \x01(\x04R\x06stored\x12\x14\n" +
 	"\x05files\x18\x05 \x01(\x04R\x05files\x12\x1b\n" +
-	"\tfile_size\x18\x06 \x01(\x04R\bfileSize\"!\n" +
+	"\tfile_size\x18\x06 \x01(\x04R\bfileSize\x12\x16\n" +
+	"\x06tokens\x18\a \x01(\x04R\x06tokens\"!\n" +
 	"\rGetAppRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\"\x8c\x01\n" +
 	"\x10UpdateAppRequest\x12\x10\n" +
@@ -9386,7 +10449,7 @@ const file_api_proto_rawDesc = "" +
 	"\x05quota\x18\x03 \x01(\v2\x16.starling.api.v1.QuotaR\x05quota\"U\n" +
 	"\x0fGetUsageRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x120\n" +
-	"\x05since\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\"\xd1\x02\n" +
+	"\x05since\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\"\x99\x03\n" +
 	"\x05Usage\x12\x1a\n" +
 	"\bmessages\x18\x01 \x01(\x04R\bmessages\x12\x1e\n" +
 	"\n" +
@@ -9402,7 +10465,9 @@ const file_api_proto_rawDesc = "" +
 	"\fstored_bytes\x18\t \x01(\x04R\vstoredBytes\x12\x1d\n" +
 	"\n" +
 	"file_bytes\x18\n" +
-	" \x01(\x04R\tfileBytes\"0\n" +
+	" \x01(\x04R\tfileBytes\x12!\n" +
+	"\finput_tokens\x18\v \x01(\x04R\vinputTokens\x12#\n" +
+	"\routput_tokens\x18\f \x01(\x04R\foutputTokens\"0\n" +
 	"\x0fListAppsRequest\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x01 \x01(\tR\tpageToken\"d\n" +
@@ -9642,7 +10707,14 @@ const file_api_proto_rawDesc = "" +
 	"\x10RotateHookSecret\x12(.starling.api.v1.RotateHookSecretRequest\x1a\x15.starling.api.v1.Hook\x12O\n" +
 	"\bTestHook\x12 .starling.api.v1.TestHookRequest\x1a!.starling.api.v1.TestHookResponse\x12U\n" +
 	"\n" +
-	"ReplayHook\x12\".starling.api.v1.ReplayHookRequest\x1a#.starling.api.v1.ReplayHookResponse2\x8a\b\n" +
+	"ReplayHook\x12\".starling.api.v1.ReplayHookRequest\x1a#.starling.api.v1.ReplayHookResponse2\xf1\x02\n" +
+	"\n" +
+	"BotService\x12O\n" +
+	"\bListBots\x12 .starling.api.v1.ListBotsRequest\x1a!.starling.api.v1.ListBotsResponse\x12>\n" +
+	"\x06GetBot\x12\x1e.starling.api.v1.GetBotRequest\x1a\x14.starling.api.v1.Bot\x12>\n" +
+	"\x06SetBot\x12\x1e.starling.api.v1.SetBotRequest\x1a\x14.starling.api.v1.Bot\x12D\n" +
+	"\tDeleteBot\x12!.starling.api.v1.DeleteBotRequest\x1a\x14.starling.api.v1.Bot\x12L\n" +
+	"\aTestBot\x12\x1f.starling.api.v1.TestBotRequest\x1a .starling.api.v1.TestBotResponse2\x8a\b\n" +
 	"\n" +
 	"AppService\x12>\n" +
 	"\x06GetApp\x12\x1e.starling.api.v1.GetAppRequest\x1a\x14.starling.api.v1.App\x12D\n" +
@@ -9681,7 +10753,7 @@ func file_api_proto_rawDescGZIP() []byte {
 }
 
 var file_api_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_api_proto_msgTypes = make([]protoimpl.MessageInfo, 128)
+var file_api_proto_msgTypes = make([]protoimpl.MessageInfo, 140)
 var file_api_proto_goTypes = []any{
 	(Access)(0),                           // 0: starling.api.v1.Access
 	(Role)(0),                             // 1: starling.api.v1.Role
@@ -9761,78 +10833,90 @@ var file_api_proto_goTypes = []any{
 	(*ExportUserRequest)(nil),             // 75: starling.api.v1.ExportUserRequest
 	(*ExportUserResponse)(nil),            // 76: starling.api.v1.ExportUserResponse
 	(*Hook)(nil),                          // 77: starling.api.v1.Hook
-	(*ListHooksRequest)(nil),              // 78: starling.api.v1.ListHooksRequest
-	(*ListHooksResponse)(nil),             // 79: starling.api.v1.ListHooksResponse
-	(*SetHookRequest)(nil),                // 80: starling.api.v1.SetHookRequest
-	(*DeleteHookRequest)(nil),             // 81: starling.api.v1.DeleteHookRequest
-	(*RotateHookSecretRequest)(nil),       // 82: starling.api.v1.RotateHookSecretRequest
-	(*TestHookRequest)(nil),               // 83: starling.api.v1.TestHookRequest
-	(*TestHookResponse)(nil),              // 84: starling.api.v1.TestHookResponse
-	(*ReplayHookRequest)(nil),             // 85: starling.api.v1.ReplayHookRequest
-	(*ReplayHookResponse)(nil),            // 86: starling.api.v1.ReplayHookResponse
-	(*CreateAppRequest)(nil),              // 87: starling.api.v1.CreateAppRequest
-	(*CreateAppResponse)(nil),             // 88: starling.api.v1.CreateAppResponse
-	(*App)(nil),                           // 89: starling.api.v1.App
-	(*AppSettings)(nil),                   // 90: starling.api.v1.AppSettings
-	(*Quota)(nil),                         // 91: starling.api.v1.Quota
-	(*GetAppRequest)(nil),                 // 92: starling.api.v1.GetAppRequest
-	(*UpdateAppRequest)(nil),              // 93: starling.api.v1.UpdateAppRequest
-	(*GetUsageRequest)(nil),               // 94: starling.api.v1.GetUsageRequest
-	(*Usage)(nil),                         // 95: starling.api.v1.Usage
-	(*ListAppsRequest)(nil),               // 96: starling.api.v1.ListAppsRequest
-	(*ListAppsResponse)(nil),              // 97: starling.api.v1.ListAppsResponse
-	(*Key)(nil),                           // 98: starling.api.v1.Key
-	(*CreateKeyRequest)(nil),              // 99: starling.api.v1.CreateKeyRequest
-	(*ListKeysRequest)(nil),               // 100: starling.api.v1.ListKeysRequest
-	(*ListKeysResponse)(nil),              // 101: starling.api.v1.ListKeysResponse
-	(*DeleteKeyRequest)(nil),              // 102: starling.api.v1.DeleteKeyRequest
-	(*DeleteAppRequest)(nil),              // 103: starling.api.v1.DeleteAppRequest
-	(*DeleteAppResponse)(nil),             // 104: starling.api.v1.DeleteAppResponse
-	(*CreateAppTokenRequest)(nil),         // 105: starling.api.v1.CreateAppTokenRequest
-	(*AppToken)(nil),                      // 106: starling.api.v1.AppToken
-	(*Rule)(nil),                          // 107: starling.api.v1.Rule
-	(*ListRulesRequest)(nil),              // 108: starling.api.v1.ListRulesRequest
-	(*ListRulesResponse)(nil),             // 109: starling.api.v1.ListRulesResponse
-	(*SetRuleRequest)(nil),                // 110: starling.api.v1.SetRuleRequest
-	(*DeleteRuleRequest)(nil),             // 111: starling.api.v1.DeleteRuleRequest
-	(*GetMeshRequest)(nil),                // 112: starling.api.v1.GetMeshRequest
-	(*Mesh)(nil),                          // 113: starling.api.v1.Mesh
-	(*Node)(nil),                          // 114: starling.api.v1.Node
-	(*Place)(nil),                         // 115: starling.api.v1.Place
-	(*Load)(nil),                          // 116: starling.api.v1.Load
-	(*Group)(nil),                         // 117: starling.api.v1.Group
-	(*Link)(nil),                          // 118: starling.api.v1.Link
-	(*ListTracesRequest)(nil),             // 119: starling.api.v1.ListTracesRequest
-	(*ListTracesResponse)(nil),            // 120: starling.api.v1.ListTracesResponse
-	(*TracedMessage)(nil),                 // 121: starling.api.v1.TracedMessage
-	(*GetTraceRequest)(nil),               // 122: starling.api.v1.GetTraceRequest
-	(*GetTraceResponse)(nil),              // 123: starling.api.v1.GetTraceResponse
-	(*Hop)(nil),                           // 124: starling.api.v1.Hop
-	(*ListJoinTokensRequest)(nil),         // 125: starling.api.v1.ListJoinTokensRequest
-	(*ListJoinTokensResponse)(nil),        // 126: starling.api.v1.ListJoinTokensResponse
-	(*CreateJoinTokenRequest)(nil),        // 127: starling.api.v1.CreateJoinTokenRequest
-	(*JoinToken)(nil),                     // 128: starling.api.v1.JoinToken
-	(*DeleteJoinTokenRequest)(nil),        // 129: starling.api.v1.DeleteJoinTokenRequest
-	nil,                                   // 130: starling.api.v1.CreateRoomRequest.SettingsEntry
-	nil,                                   // 131: starling.api.v1.Room.SettingsEntry
-	(*timestamppb.Timestamp)(nil),         // 132: google.protobuf.Timestamp
+	(*Bot)(nil),                           // 78: starling.api.v1.Bot
+	(*BotPreset)(nil),                     // 79: starling.api.v1.BotPreset
+	(*BotFallback)(nil),                   // 80: starling.api.v1.BotFallback
+	(*BotTool)(nil),                       // 81: starling.api.v1.BotTool
+	(*ListBotsRequest)(nil),               // 82: starling.api.v1.ListBotsRequest
+	(*ListBotsResponse)(nil),              // 83: starling.api.v1.ListBotsResponse
+	(*GetBotRequest)(nil),                 // 84: starling.api.v1.GetBotRequest
+	(*SetBotRequest)(nil),                 // 85: starling.api.v1.SetBotRequest
+	(*DeleteBotRequest)(nil),              // 86: starling.api.v1.DeleteBotRequest
+	(*TestBotRequest)(nil),                // 87: starling.api.v1.TestBotRequest
+	(*TestBotResponse)(nil),               // 88: starling.api.v1.TestBotResponse
+	(*ListHooksRequest)(nil),              // 89: starling.api.v1.ListHooksRequest
+	(*ListHooksResponse)(nil),             // 90: starling.api.v1.ListHooksResponse
+	(*SetHookRequest)(nil),                // 91: starling.api.v1.SetHookRequest
+	(*DeleteHookRequest)(nil),             // 92: starling.api.v1.DeleteHookRequest
+	(*RotateHookSecretRequest)(nil),       // 93: starling.api.v1.RotateHookSecretRequest
+	(*TestHookRequest)(nil),               // 94: starling.api.v1.TestHookRequest
+	(*TestHookResponse)(nil),              // 95: starling.api.v1.TestHookResponse
+	(*ReplayHookRequest)(nil),             // 96: starling.api.v1.ReplayHookRequest
+	(*ReplayHookResponse)(nil),            // 97: starling.api.v1.ReplayHookResponse
+	(*CreateAppRequest)(nil),              // 98: starling.api.v1.CreateAppRequest
+	(*CreateAppResponse)(nil),             // 99: starling.api.v1.CreateAppResponse
+	(*App)(nil),                           // 100: starling.api.v1.App
+	(*AppSettings)(nil),                   // 101: starling.api.v1.AppSettings
+	(*Quota)(nil),                         // 102: starling.api.v1.Quota
+	(*GetAppRequest)(nil),                 // 103: starling.api.v1.GetAppRequest
+	(*UpdateAppRequest)(nil),              // 104: starling.api.v1.UpdateAppRequest
+	(*GetUsageRequest)(nil),               // 105: starling.api.v1.GetUsageRequest
+	(*Usage)(nil),                         // 106: starling.api.v1.Usage
+	(*ListAppsRequest)(nil),               // 107: starling.api.v1.ListAppsRequest
+	(*ListAppsResponse)(nil),              // 108: starling.api.v1.ListAppsResponse
+	(*Key)(nil),                           // 109: starling.api.v1.Key
+	(*CreateKeyRequest)(nil),              // 110: starling.api.v1.CreateKeyRequest
+	(*ListKeysRequest)(nil),               // 111: starling.api.v1.ListKeysRequest
+	(*ListKeysResponse)(nil),              // 112: starling.api.v1.ListKeysResponse
+	(*DeleteKeyRequest)(nil),              // 113: starling.api.v1.DeleteKeyRequest
+	(*DeleteAppRequest)(nil),              // 114: starling.api.v1.DeleteAppRequest
+	(*DeleteAppResponse)(nil),             // 115: starling.api.v1.DeleteAppResponse
+	(*CreateAppTokenRequest)(nil),         // 116: starling.api.v1.CreateAppTokenRequest
+	(*AppToken)(nil),                      // 117: starling.api.v1.AppToken
+	(*Rule)(nil),                          // 118: starling.api.v1.Rule
+	(*ListRulesRequest)(nil),              // 119: starling.api.v1.ListRulesRequest
+	(*ListRulesResponse)(nil),             // 120: starling.api.v1.ListRulesResponse
+	(*SetRuleRequest)(nil),                // 121: starling.api.v1.SetRuleRequest
+	(*DeleteRuleRequest)(nil),             // 122: starling.api.v1.DeleteRuleRequest
+	(*GetMeshRequest)(nil),                // 123: starling.api.v1.GetMeshRequest
+	(*Mesh)(nil),                          // 124: starling.api.v1.Mesh
+	(*Node)(nil),                          // 125: starling.api.v1.Node
+	(*Place)(nil),                         // 126: starling.api.v1.Place
+	(*Load)(nil),                          // 127: starling.api.v1.Load
+	(*Group)(nil),                         // 128: starling.api.v1.Group
+	(*Link)(nil),                          // 129: starling.api.v1.Link
+	(*ListTracesRequest)(nil),             // 130: starling.api.v1.ListTracesRequest
+	(*ListTracesResponse)(nil),            // 131: starling.api.v1.ListTracesResponse
+	(*TracedMessage)(nil),                 // 132: starling.api.v1.TracedMessage
+	(*GetTraceRequest)(nil),               // 133: starling.api.v1.GetTraceRequest
+	(*GetTraceResponse)(nil),              // 134: starling.api.v1.GetTraceResponse
+	(*Hop)(nil),                           // 135: starling.api.v1.Hop
+	(*ListJoinTokensRequest)(nil),         // 136: starling.api.v1.ListJoinTokensRequest
+	(*ListJoinTokensResponse)(nil),        // 137: starling.api.v1.ListJoinTokensResponse
+	(*CreateJoinTokenRequest)(nil),        // 138: starling.api.v1.CreateJoinTokenRequest
+	(*JoinToken)(nil),                     // 139: starling.api.v1.JoinToken
+	(*DeleteJoinTokenRequest)(nil),        // 140: starling.api.v1.DeleteJoinTokenRequest
+	nil,                                   // 141: starling.api.v1.CreateRoomRequest.SettingsEntry
+	nil,                                   // 142: starling.api.v1.Room.SettingsEntry
+	nil,                                   // 143: starling.api.v1.Bot.PresetsEntry
+	(*timestamppb.Timestamp)(nil),         // 144: google.protobuf.Timestamp
 }
 var file_api_proto_depIdxs = []int32{
-	132, // 0: starling.api.v1.Ack.time:type_name -> google.protobuf.Timestamp
+	144, // 0: starling.api.v1.Ack.time:type_name -> google.protobuf.Timestamp
 	0,   // 1: starling.api.v1.CreateRoomRequest.access:type_name -> starling.api.v1.Access
-	132, // 2: starling.api.v1.CreateRoomRequest.time:type_name -> google.protobuf.Timestamp
-	130, // 3: starling.api.v1.CreateRoomRequest.settings:type_name -> starling.api.v1.CreateRoomRequest.SettingsEntry
+	144, // 2: starling.api.v1.CreateRoomRequest.time:type_name -> google.protobuf.Timestamp
+	141, // 3: starling.api.v1.CreateRoomRequest.settings:type_name -> starling.api.v1.CreateRoomRequest.SettingsEntry
 	0,   // 4: starling.api.v1.Room.access:type_name -> starling.api.v1.Access
-	131, // 5: starling.api.v1.Room.settings:type_name -> starling.api.v1.Room.SettingsEntry
+	142, // 5: starling.api.v1.Room.settings:type_name -> starling.api.v1.Room.SettingsEntry
 	8,   // 6: starling.api.v1.ListRoomsResponse.rooms:type_name -> starling.api.v1.Room
 	15,  // 7: starling.api.v1.ListMembersResponse.members:type_name -> starling.api.v1.Member
 	1,   // 8: starling.api.v1.Member.role:type_name -> starling.api.v1.Role
-	132, // 9: starling.api.v1.Member.muted_until:type_name -> google.protobuf.Timestamp
+	144, // 9: starling.api.v1.Member.muted_until:type_name -> google.protobuf.Timestamp
 	19,  // 10: starling.api.v1.AddMembersResponse.results:type_name -> starling.api.v1.MemberResult
 	4,   // 11: starling.api.v1.MemberResult.ack:type_name -> starling.api.v1.Ack
 	5,   // 12: starling.api.v1.MemberResult.error:type_name -> starling.api.v1.Error
 	1,   // 13: starling.api.v1.SetRoleRequest.role:type_name -> starling.api.v1.Role
-	132, // 14: starling.api.v1.MuteMemberRequest.until:type_name -> google.protobuf.Timestamp
+	144, // 14: starling.api.v1.MuteMemberRequest.until:type_name -> google.protobuf.Timestamp
 	27,  // 15: starling.api.v1.ListReadersResponse.readers:type_name -> starling.api.v1.Reader
 	1,   // 16: starling.api.v1.Mentions.everyone:type_name -> starling.api.v1.Role
 	28,  // 17: starling.api.v1.SendMessageRequest.mentions:type_name -> starling.api.v1.Mentions
@@ -9845,197 +10929,213 @@ var file_api_proto_depIdxs = []int32{
 	35,  // 24: starling.api.v1.ImportMessagesResponse.results:type_name -> starling.api.v1.ImportResult
 	4,   // 25: starling.api.v1.ImportResult.ack:type_name -> starling.api.v1.Ack
 	5,   // 26: starling.api.v1.ImportResult.error:type_name -> starling.api.v1.Error
-	132, // 27: starling.api.v1.ListMessagesRequest.around_time:type_name -> google.protobuf.Timestamp
+	144, // 27: starling.api.v1.ListMessagesRequest.around_time:type_name -> google.protobuf.Timestamp
 	38,  // 28: starling.api.v1.ListMessagesResponse.messages:type_name -> starling.api.v1.Message
-	132, // 29: starling.api.v1.Message.time:type_name -> google.protobuf.Timestamp
+	144, // 29: starling.api.v1.Message.time:type_name -> google.protobuf.Timestamp
 	2,   // 30: starling.api.v1.Message.kind:type_name -> starling.api.v1.Kind
 	28,  // 31: starling.api.v1.Message.mentions:type_name -> starling.api.v1.Mentions
 	1,   // 32: starling.api.v1.Message.role:type_name -> starling.api.v1.Role
-	132, // 33: starling.api.v1.Message.edited:type_name -> google.protobuf.Timestamp
+	144, // 33: starling.api.v1.Message.edited:type_name -> google.protobuf.Timestamp
 	39,  // 34: starling.api.v1.Message.reactions:type_name -> starling.api.v1.Reaction
-	132, // 35: starling.api.v1.Message.until:type_name -> google.protobuf.Timestamp
+	144, // 35: starling.api.v1.Message.until:type_name -> google.protobuf.Timestamp
 	38,  // 36: starling.api.v1.ListVersionsResponse.versions:type_name -> starling.api.v1.Message
 	45,  // 37: starling.api.v1.ListReactionsResponse.reactions:type_name -> starling.api.v1.UserReaction
 	28,  // 38: starling.api.v1.EditMessageRequest.mentions:type_name -> starling.api.v1.Mentions
 	29,  // 39: starling.api.v1.ScheduleMessageRequest.message:type_name -> starling.api.v1.SendMessageRequest
-	132, // 40: starling.api.v1.ScheduleMessageRequest.time:type_name -> google.protobuf.Timestamp
+	144, // 40: starling.api.v1.ScheduleMessageRequest.time:type_name -> google.protobuf.Timestamp
 	53,  // 41: starling.api.v1.ListScheduledMessagesResponse.messages:type_name -> starling.api.v1.ScheduledMessage
-	132, // 42: starling.api.v1.ScheduledMessage.time:type_name -> google.protobuf.Timestamp
+	144, // 42: starling.api.v1.ScheduledMessage.time:type_name -> google.protobuf.Timestamp
 	29,  // 43: starling.api.v1.ScheduledMessage.message:type_name -> starling.api.v1.SendMessageRequest
-	132, // 44: starling.api.v1.Upload.until:type_name -> google.protobuf.Timestamp
-	132, // 45: starling.api.v1.File.until:type_name -> google.protobuf.Timestamp
-	132, // 46: starling.api.v1.Report.time:type_name -> google.protobuf.Timestamp
+	144, // 44: starling.api.v1.Upload.until:type_name -> google.protobuf.Timestamp
+	144, // 45: starling.api.v1.File.until:type_name -> google.protobuf.Timestamp
+	144, // 46: starling.api.v1.Report.time:type_name -> google.protobuf.Timestamp
 	38,  // 47: starling.api.v1.Report.message:type_name -> starling.api.v1.Message
 	60,  // 48: starling.api.v1.ListReportsResponse.reports:type_name -> starling.api.v1.Report
 	66,  // 49: starling.api.v1.ListConversationsResponse.conversations:type_name -> starling.api.v1.Conversation
 	1,   // 50: starling.api.v1.Conversation.role:type_name -> starling.api.v1.Role
 	38,  // 51: starling.api.v1.Conversation.last:type_name -> starling.api.v1.Message
-	132, // 52: starling.api.v1.Conversation.muted_until:type_name -> google.protobuf.Timestamp
+	144, // 52: starling.api.v1.Conversation.muted_until:type_name -> google.protobuf.Timestamp
 	0,   // 53: starling.api.v1.Conversation.access:type_name -> starling.api.v1.Access
-	132, // 54: starling.api.v1.UpdateConversationRequest.muted_until:type_name -> google.protobuf.Timestamp
-	132, // 55: starling.api.v1.Presence.last_seen:type_name -> google.protobuf.Timestamp
+	144, // 54: starling.api.v1.UpdateConversationRequest.muted_until:type_name -> google.protobuf.Timestamp
+	144, // 55: starling.api.v1.Presence.last_seen:type_name -> google.protobuf.Timestamp
 	38,  // 56: starling.api.v1.ExportUserResponse.messages:type_name -> starling.api.v1.Message
 	3,   // 57: starling.api.v1.Hook.kind:type_name -> starling.api.v1.HookKind
-	77,  // 58: starling.api.v1.ListHooksResponse.hooks:type_name -> starling.api.v1.Hook
-	77,  // 59: starling.api.v1.SetHookRequest.hook:type_name -> starling.api.v1.Hook
-	132, // 60: starling.api.v1.ReplayHookRequest.from_time:type_name -> google.protobuf.Timestamp
-	89,  // 61: starling.api.v1.CreateAppResponse.app:type_name -> starling.api.v1.App
-	90,  // 62: starling.api.v1.App.settings:type_name -> starling.api.v1.AppSettings
-	91,  // 63: starling.api.v1.App.quota:type_name -> starling.api.v1.Quota
-	90,  // 64: starling.api.v1.UpdateAppRequest.settings:type_name -> starling.api.v1.AppSettings
-	91,  // 65: starling.api.v1.UpdateAppRequest.quota:type_name -> starling.api.v1.Quota
-	132, // 66: starling.api.v1.GetUsageRequest.since:type_name -> google.protobuf.Timestamp
-	89,  // 67: starling.api.v1.ListAppsResponse.apps:type_name -> starling.api.v1.App
-	98,  // 68: starling.api.v1.ListKeysResponse.keys:type_name -> starling.api.v1.Key
-	132, // 69: starling.api.v1.AppToken.expires:type_name -> google.protobuf.Timestamp
-	107, // 70: starling.api.v1.ListRulesResponse.rules:type_name -> starling.api.v1.Rule
-	107, // 71: starling.api.v1.SetRuleRequest.rule:type_name -> starling.api.v1.Rule
-	114, // 72: starling.api.v1.Mesh.nodes:type_name -> starling.api.v1.Node
-	117, // 73: starling.api.v1.Mesh.groups:type_name -> starling.api.v1.Group
-	118, // 74: starling.api.v1.Mesh.links:type_name -> starling.api.v1.Link
-	115, // 75: starling.api.v1.Node.place:type_name -> starling.api.v1.Place
-	116, // 76: starling.api.v1.Node.load:type_name -> starling.api.v1.Load
-	132, // 77: starling.api.v1.Load.started:type_name -> google.protobuf.Timestamp
-	121, // 78: starling.api.v1.ListTracesResponse.messages:type_name -> starling.api.v1.TracedMessage
-	132, // 79: starling.api.v1.TracedMessage.time:type_name -> google.protobuf.Timestamp
-	124, // 80: starling.api.v1.GetTraceResponse.hops:type_name -> starling.api.v1.Hop
-	128, // 81: starling.api.v1.ListJoinTokensResponse.tokens:type_name -> starling.api.v1.JoinToken
-	132, // 82: starling.api.v1.JoinToken.expires:type_name -> google.protobuf.Timestamp
-	6,   // 83: starling.api.v1.RoomService.CreateRoom:input_type -> starling.api.v1.CreateRoomRequest
-	7,   // 84: starling.api.v1.RoomService.GetRoom:input_type -> starling.api.v1.GetRoomRequest
-	9,   // 85: starling.api.v1.RoomService.ListRooms:input_type -> starling.api.v1.ListRoomsRequest
-	11,  // 86: starling.api.v1.RoomService.SetSetting:input_type -> starling.api.v1.SetSettingRequest
-	12,  // 87: starling.api.v1.RoomService.DeleteRoom:input_type -> starling.api.v1.DeleteRoomRequest
-	13,  // 88: starling.api.v1.RoomService.ListMembers:input_type -> starling.api.v1.ListMembersRequest
-	16,  // 89: starling.api.v1.RoomService.AddMember:input_type -> starling.api.v1.AddMemberRequest
-	17,  // 90: starling.api.v1.RoomService.AddMembers:input_type -> starling.api.v1.AddMembersRequest
-	20,  // 91: starling.api.v1.RoomService.InviteMember:input_type -> starling.api.v1.InviteMemberRequest
-	21,  // 92: starling.api.v1.RoomService.RemoveMember:input_type -> starling.api.v1.RemoveMemberRequest
-	22,  // 93: starling.api.v1.RoomService.SetRole:input_type -> starling.api.v1.SetRoleRequest
-	23,  // 94: starling.api.v1.RoomService.MuteMember:input_type -> starling.api.v1.MuteMemberRequest
-	24,  // 95: starling.api.v1.RoomService.BanMember:input_type -> starling.api.v1.BanMemberRequest
-	25,  // 96: starling.api.v1.RoomService.ListReaders:input_type -> starling.api.v1.ListReadersRequest
-	29,  // 97: starling.api.v1.MessageService.SendMessage:input_type -> starling.api.v1.SendMessageRequest
-	30,  // 98: starling.api.v1.MessageService.BroadcastMessage:input_type -> starling.api.v1.BroadcastMessageRequest
-	33,  // 99: starling.api.v1.MessageService.ImportMessages:input_type -> starling.api.v1.ImportMessagesRequest
-	36,  // 100: starling.api.v1.MessageService.ListMessages:input_type -> starling.api.v1.ListMessagesRequest
-	40,  // 101: starling.api.v1.MessageService.GetMessage:input_type -> starling.api.v1.GetMessageRequest
-	41,  // 102: starling.api.v1.MessageService.ListVersions:input_type -> starling.api.v1.ListVersionsRequest
-	43,  // 103: starling.api.v1.MessageService.ListReactions:input_type -> starling.api.v1.ListReactionsRequest
-	46,  // 104: starling.api.v1.MessageService.EditMessage:input_type -> starling.api.v1.EditMessageRequest
-	47,  // 105: starling.api.v1.MessageService.RecallMessage:input_type -> starling.api.v1.RecallMessageRequest
-	48,  // 106: starling.api.v1.MessageService.ReactToMessage:input_type -> starling.api.v1.ReactToMessageRequest
-	49,  // 107: starling.api.v1.MessageService.PinMessage:input_type -> starling.api.v1.PinMessageRequest
-	50,  // 108: starling.api.v1.MessageService.ScheduleMessage:input_type -> starling.api.v1.ScheduleMessageRequest
-	51,  // 109: starling.api.v1.MessageService.ListScheduledMessages:input_type -> starling.api.v1.ListScheduledMessagesRequest
-	54,  // 110: starling.api.v1.MessageService.CancelScheduledMessage:input_type -> starling.api.v1.CancelScheduledMessageRequest
-	59,  // 111: starling.api.v1.MessageService.ReportMessage:input_type -> starling.api.v1.ReportMessageRequest
-	61,  // 112: starling.api.v1.MessageService.ListReports:input_type -> starling.api.v1.ListReportsRequest
-	63,  // 113: starling.api.v1.MessageService.CloseReport:input_type -> starling.api.v1.CloseReportRequest
-	55,  // 114: starling.api.v1.MessageService.BeginUpload:input_type -> starling.api.v1.BeginUploadRequest
-	57,  // 115: starling.api.v1.MessageService.GetFile:input_type -> starling.api.v1.GetFileRequest
-	64,  // 116: starling.api.v1.UserService.ListConversations:input_type -> starling.api.v1.ListConversationsRequest
-	67,  // 117: starling.api.v1.UserService.UpdateConversation:input_type -> starling.api.v1.UpdateConversationRequest
-	68,  // 118: starling.api.v1.UserService.GetPresence:input_type -> starling.api.v1.GetPresenceRequest
-	70,  // 119: starling.api.v1.UserService.HidePresence:input_type -> starling.api.v1.HidePresenceRequest
-	71,  // 120: starling.api.v1.UserService.DisconnectUser:input_type -> starling.api.v1.DisconnectUserRequest
-	73,  // 121: starling.api.v1.UserService.EraseUser:input_type -> starling.api.v1.EraseUserRequest
-	75,  // 122: starling.api.v1.UserService.ExportUser:input_type -> starling.api.v1.ExportUserRequest
-	78,  // 123: starling.api.v1.HookService.ListHooks:input_type -> starling.api.v1.ListHooksRequest
-	80,  // 124: starling.api.v1.HookService.SetHook:input_type -> starling.api.v1.SetHookRequest
-	81,  // 125: starling.api.v1.HookService.DeleteHook:input_type -> starling.api.v1.DeleteHookRequest
-	82,  // 126: starling.api.v1.HookService.RotateHookSecret:input_type -> starling.api.v1.RotateHookSecretRequest
-	83,  // 127: starling.api.v1.HookService.TestHook:input_type -> starling.api.v1.TestHookRequest
-	85,  // 128: starling.api.v1.HookService.ReplayHook:input_type -> starling.api.v1.ReplayHookRequest
-	92,  // 129: starling.api.v1.AppService.GetApp:input_type -> starling.api.v1.GetAppRequest
-	93,  // 130: starling.api.v1.AppService.UpdateApp:input_type -> starling.api.v1.UpdateAppRequest
-	94,  // 131: starling.api.v1.AppService.GetUsage:input_type -> starling.api.v1.GetUsageRequest
-	100, // 132: starling.api.v1.AppService.ListKeys:input_type -> starling.api.v1.ListKeysRequest
-	87,  // 133: starling.api.v1.AppService.CreateApp:input_type -> starling.api.v1.CreateAppRequest
-	96,  // 134: starling.api.v1.AppService.ListApps:input_type -> starling.api.v1.ListAppsRequest
-	99,  // 135: starling.api.v1.AppService.CreateKey:input_type -> starling.api.v1.CreateKeyRequest
-	102, // 136: starling.api.v1.AppService.DeleteKey:input_type -> starling.api.v1.DeleteKeyRequest
-	103, // 137: starling.api.v1.AppService.DeleteApp:input_type -> starling.api.v1.DeleteAppRequest
-	105, // 138: starling.api.v1.AppService.CreateAppToken:input_type -> starling.api.v1.CreateAppTokenRequest
-	108, // 139: starling.api.v1.AppService.ListRules:input_type -> starling.api.v1.ListRulesRequest
-	110, // 140: starling.api.v1.AppService.SetRule:input_type -> starling.api.v1.SetRuleRequest
-	111, // 141: starling.api.v1.AppService.DeleteRule:input_type -> starling.api.v1.DeleteRuleRequest
-	112, // 142: starling.api.v1.MeshService.GetMesh:input_type -> starling.api.v1.GetMeshRequest
-	119, // 143: starling.api.v1.MeshService.ListTraces:input_type -> starling.api.v1.ListTracesRequest
-	122, // 144: starling.api.v1.MeshService.GetTrace:input_type -> starling.api.v1.GetTraceRequest
-	125, // 145: starling.api.v1.MeshService.ListJoinTokens:input_type -> starling.api.v1.ListJoinTokensRequest
-	127, // 146: starling.api.v1.MeshService.CreateJoinToken:input_type -> starling.api.v1.CreateJoinTokenRequest
-	129, // 147: starling.api.v1.MeshService.DeleteJoinToken:input_type -> starling.api.v1.DeleteJoinTokenRequest
-	4,   // 148: starling.api.v1.RoomService.CreateRoom:output_type -> starling.api.v1.Ack
-	8,   // 149: starling.api.v1.RoomService.GetRoom:output_type -> starling.api.v1.Room
-	10,  // 150: starling.api.v1.RoomService.ListRooms:output_type -> starling.api.v1.ListRoomsResponse
-	4,   // 151: starling.api.v1.RoomService.SetSetting:output_type -> starling.api.v1.Ack
-	4,   // 152: starling.api.v1.RoomService.DeleteRoom:output_type -> starling.api.v1.Ack
-	14,  // 153: starling.api.v1.RoomService.ListMembers:output_type -> starling.api.v1.ListMembersResponse
-	4,   // 154: starling.api.v1.RoomService.AddMember:output_type -> starling.api.v1.Ack
-	18,  // 155: starling.api.v1.RoomService.AddMembers:output_type -> starling.api.v1.AddMembersResponse
-	4,   // 156: starling.api.v1.RoomService.InviteMember:output_type -> starling.api.v1.Ack
-	4,   // 157: starling.api.v1.RoomService.RemoveMember:output_type -> starling.api.v1.Ack
-	4,   // 158: starling.api.v1.RoomService.SetRole:output_type -> starling.api.v1.Ack
-	4,   // 159: starling.api.v1.RoomService.MuteMember:output_type -> starling.api.v1.Ack
-	4,   // 160: starling.api.v1.RoomService.BanMember:output_type -> starling.api.v1.Ack
-	26,  // 161: starling.api.v1.RoomService.ListReaders:output_type -> starling.api.v1.ListReadersResponse
-	4,   // 162: starling.api.v1.MessageService.SendMessage:output_type -> starling.api.v1.Ack
-	31,  // 163: starling.api.v1.MessageService.BroadcastMessage:output_type -> starling.api.v1.BroadcastMessageResponse
-	34,  // 164: starling.api.v1.MessageService.ImportMessages:output_type -> starling.api.v1.ImportMessagesResponse
-	37,  // 165: starling.api.v1.MessageService.ListMessages:output_type -> starling.api.v1.ListMessagesResponse
-	38,  // 166: starling.api.v1.MessageService.GetMessage:output_type -> starling.api.v1.Message
-	42,  // 167: starling.api.v1.MessageService.ListVersions:output_type -> starling.api.v1.ListVersionsResponse
-	44,  // 168: starling.api.v1.MessageService.ListReactions:output_type -> starling.api.v1.ListReactionsResponse
-	4,   // 169: starling.api.v1.MessageService.EditMessage:output_type -> starling.api.v1.Ack
-	4,   // 170: starling.api.v1.MessageService.RecallMessage:output_type -> starling.api.v1.Ack
-	4,   // 171: starling.api.v1.MessageService.ReactToMessage:output_type -> starling.api.v1.Ack
-	4,   // 172: starling.api.v1.MessageService.PinMessage:output_type -> starling.api.v1.Ack
-	4,   // 173: starling.api.v1.MessageService.ScheduleMessage:output_type -> starling.api.v1.Ack
-	52,  // 174: starling.api.v1.MessageService.ListScheduledMessages:output_type -> starling.api.v1.ListScheduledMessagesResponse
-	4,   // 175: starling.api.v1.MessageService.CancelScheduledMessage:output_type -> starling.api.v1.Ack
-	60,  // 176: starling.api.v1.MessageService.ReportMessage:output_type -> starling.api.v1.Report
-	62,  // 177: starling.api.v1.MessageService.ListReports:output_type -> starling.api.v1.ListReportsResponse
-	60,  // 178: starling.api.v1.MessageService.CloseReport:output_type -> starling.api.v1.Report
-	56,  // 179: starling.api.v1.MessageService.BeginUpload:output_type -> starling.api.v1.Upload
-	58,  // 180: starling.api.v1.MessageService.GetFile:output_type -> starling.api.v1.File
-	65,  // 181: starling.api.v1.UserService.ListConversations:output_type -> starling.api.v1.ListConversationsResponse
-	4,   // 182: starling.api.v1.UserService.UpdateConversation:output_type -> starling.api.v1.Ack
-	69,  // 183: starling.api.v1.UserService.GetPresence:output_type -> starling.api.v1.Presence
-	4,   // 184: starling.api.v1.UserService.HidePresence:output_type -> starling.api.v1.Ack
-	72,  // 185: starling.api.v1.UserService.DisconnectUser:output_type -> starling.api.v1.DisconnectUserResponse
-	74,  // 186: starling.api.v1.UserService.EraseUser:output_type -> starling.api.v1.EraseUserResponse
-	76,  // 187: starling.api.v1.UserService.ExportUser:output_type -> starling.api.v1.ExportUserResponse
-	79,  // 188: starling.api.v1.HookService.ListHooks:output_type -> starling.api.v1.ListHooksResponse
-	77,  // 189: starling.api.v1.HookService.SetHook:output_type -> starling.api.v1.Hook
-	79,  // 190: starling.api.v1.HookService.DeleteHook:output_type -> starling.api.v1.ListHooksResponse
-	77,  // 191: starling.api.v1.HookService.RotateHookSecret:output_type -> starling.api.v1.Hook
-	84,  // 192: starling.api.v1.HookService.TestHook:output_type -> starling.api.v1.TestHookResponse
-	86,  // 193: starling.api.v1.HookService.ReplayHook:output_type -> starling.api.v1.ReplayHookResponse
-	89,  // 194: starling.api.v1.AppService.GetApp:output_type -> starling.api.v1.App
-	89,  // 195: starling.api.v1.AppService.UpdateApp:output_type -> starling.api.v1.App
-	95,  // 196: starling.api.v1.AppService.GetUsage:output_type -> starling.api.v1.Usage
-	101, // 197: starling.api.v1.AppService.ListKeys:output_type -> starling.api.v1.ListKeysResponse
-	88,  // 198: starling.api.v1.AppService.CreateApp:output_type -> starling.api.v1.CreateAppResponse
-	97,  // 199: starling.api.v1.AppService.ListApps:output_type -> starling.api.v1.ListAppsResponse
-	98,  // 200: starling.api.v1.AppService.CreateKey:output_type -> starling.api.v1.Key
-	101, // 201: starling.api.v1.AppService.DeleteKey:output_type -> starling.api.v1.ListKeysResponse
-	104, // 202: starling.api.v1.AppService.DeleteApp:output_type -> starling.api.v1.DeleteAppResponse
-	106, // 203: starling.api.v1.AppService.CreateAppToken:output_type -> starling.api.v1.AppToken
-	109, // 204: starling.api.v1.AppService.ListRules:output_type -> starling.api.v1.ListRulesResponse
-	109, // 205: starling.api.v1.AppService.SetRule:output_type -> starling.api.v1.ListRulesResponse
-	109, // 206: starling.api.v1.AppService.DeleteRule:output_type -> starling.api.v1.ListRulesResponse
-	113, // 207: starling.api.v1.MeshService.GetMesh:output_type -> starling.api.v1.Mesh
-	120, // 208: starling.api.v1.MeshService.ListTraces:output_type -> starling.api.v1.ListTracesResponse
-	123, // 209: starling.api.v1.MeshService.GetTrace:output_type -> starling.api.v1.GetTraceResponse
-	126, // 210: starling.api.v1.MeshService.ListJoinTokens:output_type -> starling.api.v1.ListJoinTokensResponse
-	128, // 211: starling.api.v1.MeshService.CreateJoinToken:output_type -> starling.api.v1.JoinToken
-	126, // 212: starling.api.v1.MeshService.DeleteJoinToken:output_type -> starling.api.v1.ListJoinTokensResponse
-	148, // [148:213] is the sub-list for method output_type
-	83,  // [83:148] is the sub-list for method input_type
-	83,  // [83:83] is the sub-list for extension type_name
-	83,  // [83:83] is the sub-list for extension extendee
-	0,   // [0:83] is the sub-list for field type_name
+	143, // 58: starling.api.v1.Bot.presets:type_name -> starling.api.v1.Bot.PresetsEntry
+	80,  // 59: starling.api.v1.Bot.fallback:type_name -> starling.api.v1.BotFallback
+	81,  // 60: starling.api.v1.Bot.tools:type_name -> starling.api.v1.BotTool
+	78,  // 61: starling.api.v1.ListBotsResponse.bots:type_name -> starling.api.v1.Bot
+	78,  // 62: starling.api.v1.SetBotRequest.bot:type_name -> starling.api.v1.Bot
+	77,  // 63: starling.api.v1.ListHooksResponse.hooks:type_name -> starling.api.v1.Hook
+	77,  // 64: starling.api.v1.SetHookRequest.hook:type_name -> starling.api.v1.Hook
+	144, // 65: starling.api.v1.ReplayHookRequest.from_time:type_name -> google.protobuf.Timestamp
+	100, // 66: starling.api.v1.CreateAppResponse.app:type_name -> starling.api.v1.App
+	101, // 67: starling.api.v1.App.settings:type_name -> starling.api.v1.AppSettings
+	102, // 68: starling.api.v1.App.quota:type_name -> starling.api.v1.Quota
+	101, // 69: starling.api.v1.UpdateAppRequest.settings:type_name -> starling.api.v1.AppSettings
+	102, // 70: starling.api.v1.UpdateAppRequest.quota:type_name -> starling.api.v1.Quota
+	144, // 71: starling.api.v1.GetUsageRequest.since:type_name -> google.protobuf.Timestamp
+	100, // 72: starling.api.v1.ListAppsResponse.apps:type_name -> starling.api.v1.App
+	109, // 73: starling.api.v1.ListKeysResponse.keys:type_name -> starling.api.v1.Key
+	144, // 74: starling.api.v1.AppToken.expires:type_name -> google.protobuf.Timestamp
+	118, // 75: starling.api.v1.ListRulesResponse.rules:type_name -> starling.api.v1.Rule
+	118, // 76: starling.api.v1.SetRuleRequest.rule:type_name -> starling.api.v1.Rule
+	125, // 77: starling.api.v1.Mesh.nodes:type_name -> starling.api.v1.Node
+	128, // 78: starling.api.v1.Mesh.groups:type_name -> starling.api.v1.Group
+	129, // 79: starling.api.v1.Mesh.links:type_name -> starling.api.v1.Link
+	126, // 80: starling.api.v1.Node.place:type_name -> starling.api.v1.Place
+	127, // 81: starling.api.v1.Node.load:type_name -> starling.api.v1.Load
+	144, // 82: starling.api.v1.Load.started:type_name -> google.protobuf.Timestamp
+	132, // 83: starling.api.v1.ListTracesResponse.messages:type_name -> starling.api.v1.TracedMessage
+	144, // 84: starling.api.v1.TracedMessage.time:type_name -> google.protobuf.Timestamp
+	135, // 85: starling.api.v1.GetTraceResponse.hops:type_name -> starling.api.v1.Hop
+	139, // 86: starling.api.v1.ListJoinTokensResponse.tokens:type_name -> starling.api.v1.JoinToken
+	144, // 87: starling.api.v1.JoinToken.expires:type_name -> google.protobuf.Timestamp
+	79,  // 88: starling.api.v1.Bot.PresetsEntry.value:type_name -> starling.api.v1.BotPreset
+	6,   // 89: starling.api.v1.RoomService.CreateRoom:input_type -> starling.api.v1.CreateRoomRequest
+	7,   // 90: starling.api.v1.RoomService.GetRoom:input_type -> starling.api.v1.GetRoomRequest
+	9,   // 91: starling.api.v1.RoomService.ListRooms:input_type -> starling.api.v1.ListRoomsRequest
+	11,  // 92: starling.api.v1.RoomService.SetSetting:input_type -> starling.api.v1.SetSettingRequest
+	12,  // 93: starling.api.v1.RoomService.DeleteRoom:input_type -> starling.api.v1.DeleteRoomRequest
+	13,  // 94: starling.api.v1.RoomService.ListMembers:input_type -> starling.api.v1.ListMembersRequest
+	16,  // 95: starling.api.v1.RoomService.AddMember:input_type -> starling.api.v1.AddMemberRequest
+	17,  // 96: starling.api.v1.RoomService.AddMembers:input_type -> starling.api.v1.AddMembersRequest
+	20,  // 97: starling.api.v1.RoomService.InviteMember:input_type -> starling.api.v1.InviteMemberRequest
+	21,  // 98: starling.api.v1.RoomService.RemoveMember:input_type -> starling.api.v1.RemoveMemberRequest
+	22,  // 99: starling.api.v1.RoomService.SetRole:input_type -> starling.api.v1.SetRoleRequest
+	23,  // 100: starling.api.v1.RoomService.MuteMember:input_type -> starling.api.v1.MuteMemberRequest
+	24,  // 101: starling.api.v1.RoomService.BanMember:input_type -> starling.api.v1.BanMemberRequest
+	25,  // 102: starling.api.v1.RoomService.ListReaders:input_type -> starling.api.v1.ListReadersRequest
+	29,  // 103: starling.api.v1.MessageService.SendMessage:input_type -> starling.api.v1.SendMessageRequest
+	30,  // 104: starling.api.v1.MessageService.BroadcastMessage:input_type -> starling.api.v1.BroadcastMessageRequest
+	33,  // 105: starling.api.v1.MessageService.ImportMessages:input_type -> starling.api.v1.ImportMessagesRequest
+	36,  // 106: starling.api.v1.MessageService.ListMessages:input_type -> starling.api.v1.ListMessagesRequest
+	40,  // 107: starling.api.v1.MessageService.GetMessage:input_type -> starling.api.v1.GetMessageRequest
+	41,  // 108: starling.api.v1.MessageService.ListVersions:input_type -> starling.api.v1.ListVersionsRequest
+	43,  // 109: starling.api.v1.MessageService.ListReactions:input_type -> starling.api.v1.ListReactionsRequest
+	46,  // 110: starling.api.v1.MessageService.EditMessage:input_type -> starling.api.v1.EditMessageRequest
+	47,  // 111: starling.api.v1.MessageService.RecallMessage:input_type -> starling.api.v1.RecallMessageRequest
+	48,  // 112: starling.api.v1.MessageService.ReactToMessage:input_type -> starling.api.v1.ReactToMessageRequest
+	49,  // 113: starling.api.v1.MessageService.PinMessage:input_type -> starling.api.v1.PinMessageRequest
+	50,  // 114: starling.api.v1.MessageService.ScheduleMessage:input_type -> starling.api.v1.ScheduleMessageRequest
+	51,  // 115: starling.api.v1.MessageService.ListScheduledMessages:input_type -> starling.api.v1.ListScheduledMessagesRequest
+	54,  // 116: starling.api.v1.MessageService.CancelScheduledMessage:input_type -> starling.api.v1.CancelScheduledMessageRequest
+	59,  // 117: starling.api.v1.MessageService.ReportMessage:input_type -> starling.api.v1.ReportMessageRequest
+	61,  // 118: starling.api.v1.MessageService.ListReports:input_type -> starling.api.v1.ListReportsRequest
+	63,  // 119: starling.api.v1.MessageService.CloseReport:input_type -> starling.api.v1.CloseReportRequest
+	55,  // 120: starling.api.v1.MessageService.BeginUpload:input_type -> starling.api.v1.BeginUploadRequest
+	57,  // 121: starling.api.v1.MessageService.GetFile:input_type -> starling.api.v1.GetFileRequest
+	64,  // 122: starling.api.v1.UserService.ListConversations:input_type -> starling.api.v1.ListConversationsRequest
+	67,  // 123: starling.api.v1.UserService.UpdateConversation:input_type -> starling.api.v1.UpdateConversationRequest
+	68,  // 124: starling.api.v1.UserService.GetPresence:input_type -> starling.api.v1.GetPresenceRequest
+	70,  // 125: starling.api.v1.UserService.HidePresence:input_type -> starling.api.v1.HidePresenceRequest
+	71,  // 126: starling.api.v1.UserService.DisconnectUser:input_type -> starling.api.v1.DisconnectUserRequest
+	73,  // 127: starling.api.v1.UserService.EraseUser:input_type -> starling.api.v1.EraseUserRequest
+	75,  // 128: starling.api.v1.UserService.ExportUser:input_type -> starling.api.v1.ExportUserRequest
+	89,  // 129: starling.api.v1.HookService.ListHooks:input_type -> starling.api.v1.ListHooksRequest
+	91,  // 130: starling.api.v1.HookService.SetHook:input_type -> starling.api.v1.SetHookRequest
+	92,  // 131: starling.api.v1.HookService.DeleteHook:input_type -> starling.api.v1.DeleteHookRequest
+	93,  // 132: starling.api.v1.HookService.RotateHookSecret:input_type -> starling.api.v1.RotateHookSecretRequest
+	94,  // 133: starling.api.v1.HookService.TestHook:input_type -> starling.api.v1.TestHookRequest
+	96,  // 134: starling.api.v1.HookService.ReplayHook:input_type -> starling.api.v1.ReplayHookRequest
+	82,  // 135: starling.api.v1.BotService.ListBots:input_type -> starling.api.v1.ListBotsRequest
+	84,  // 136: starling.api.v1.BotService.GetBot:input_type -> starling.api.v1.GetBotRequest
+	85,  // 137: starling.api.v1.BotService.SetBot:input_type -> starling.api.v1.SetBotRequest
+	86,  // 138: starling.api.v1.BotService.DeleteBot:input_type -> starling.api.v1.DeleteBotRequest
+	87,  // 139: starling.api.v1.BotService.TestBot:input_type -> starling.api.v1.TestBotRequest
+	103, // 140: starling.api.v1.AppService.GetApp:input_type -> starling.api.v1.GetAppRequest
+	104, // 141: starling.api.v1.AppService.UpdateApp:input_type -> starling.api.v1.UpdateAppRequest
+	105, // 142: starling.api.v1.AppService.GetUsage:input_type -> starling.api.v1.GetUsageRequest
+	111, // 143: starling.api.v1.AppService.ListKeys:input_type -> starling.api.v1.ListKeysRequest
+	98,  // 144: starling.api.v1.AppService.CreateApp:input_type -> starling.api.v1.CreateAppRequest
+	107, // 145: starling.api.v1.AppService.ListApps:input_type -> starling.api.v1.ListAppsRequest
+	110, // 146: starling.api.v1.AppService.CreateKey:input_type -> starling.api.v1.CreateKeyRequest
+	113, // 147: starling.api.v1.AppService.DeleteKey:input_type -> starling.api.v1.DeleteKeyRequest
+	114, // 148: starling.api.v1.AppService.DeleteApp:input_type -> starling.api.v1.DeleteAppRequest
+	116, // 149: starling.api.v1.AppService.CreateAppToken:input_type -> starling.api.v1.CreateAppTokenRequest
+	119, // 150: starling.api.v1.AppService.ListRules:input_type -> starling.api.v1.ListRulesRequest
+	121, // 151: starling.api.v1.AppService.SetRule:input_type -> starling.api.v1.SetRuleRequest
+	122, // 152: starling.api.v1.AppService.DeleteRule:input_type -> starling.api.v1.DeleteRuleRequest
+	123, // 153: starling.api.v1.MeshService.GetMesh:input_type -> starling.api.v1.GetMeshRequest
+	130, // 154: starling.api.v1.MeshService.ListTraces:input_type -> starling.api.v1.ListTracesRequest
+	133, // 155: starling.api.v1.MeshService.GetTrace:input_type -> starling.api.v1.GetTraceRequest
+	136, // 156: starling.api.v1.MeshService.ListJoinTokens:input_type -> starling.api.v1.ListJoinTokensRequest
+	138, // 157: starling.api.v1.MeshService.CreateJoinToken:input_type -> starling.api.v1.CreateJoinTokenRequest
+	140, // 158: starling.api.v1.MeshService.DeleteJoinToken:input_type -> starling.api.v1.DeleteJoinTokenRequest
+	4,   // 159: starling.api.v1.RoomService.CreateRoom:output_type -> starling.api.v1.Ack
+	8,   // 160: starling.api.v1.RoomService.GetRoom:output_type -> starling.api.v1.Room
+	10,  // 161: starling.api.v1.RoomService.ListRooms:output_type -> starling.api.v1.ListRoomsResponse
+	4,   // 162: starling.api.v1.RoomService.SetSetting:output_type -> starling.api.v1.Ack
+	4,   // 163: starling.api.v1.RoomService.DeleteRoom:output_type -> starling.api.v1.Ack
+	14,  // 164: starling.api.v1.RoomService.ListMembers:output_type -> starling.api.v1.ListMembersResponse
+	4,   // 165: starling.api.v1.RoomService.AddMember:output_type -> starling.api.v1.Ack
+	18,  // 166: starling.api.v1.RoomService.AddMembers:output_type -> starling.api.v1.AddMembersResponse
+	4,   // 167: starling.api.v1.RoomService.InviteMember:output_type -> starling.api.v1.Ack
+	4,   // 168: starling.api.v1.RoomService.RemoveMember:output_type -> starling.api.v1.Ack
+	4,   // 169: starling.api.v1.RoomService.SetRole:output_type -> starling.api.v1.Ack
+	4,   // 170: starling.api.v1.RoomService.MuteMember:output_type -> starling.api.v1.Ack
+	4,   // 171: starling.api.v1.RoomService.BanMember:output_type -> starling.api.v1.Ack
+	26,  // 172: starling.api.v1.RoomService.ListReaders:output_type -> starling.api.v1.ListReadersResponse
+	4,   // 173: starling.api.v1.MessageService.SendMessage:output_type -> starling.api.v1.Ack
+	31,  // 174: starling.api.v1.MessageService.BroadcastMessage:output_type -> starling.api.v1.BroadcastMessageResponse
+	34,  // 175: starling.api.v1.MessageService.ImportMessages:output_type -> starling.api.v1.ImportMessagesResponse
+	37,  // 176: starling.api.v1.MessageService.ListMessages:output_type -> starling.api.v1.ListMessagesResponse
+	38,  // 177: starling.api.v1.MessageService.GetMessage:output_type -> starling.api.v1.Message
+	42,  // 178: starling.api.v1.MessageService.ListVersions:output_type -> starling.api.v1.ListVersionsResponse
+	44,  // 179: starling.api.v1.MessageService.ListReactions:output_type -> starling.api.v1.ListReactionsResponse
+	4,   // 180: starling.api.v1.MessageService.EditMessage:output_type -> starling.api.v1.Ack
+	4,   // 181: starling.api.v1.MessageService.RecallMessage:output_type -> starling.api.v1.Ack
+	4,   // 182: starling.api.v1.MessageService.ReactToMessage:output_type -> starling.api.v1.Ack
+	4,   // 183: starling.api.v1.MessageService.PinMessage:output_type -> starling.api.v1.Ack
+	4,   // 184: starling.api.v1.MessageService.ScheduleMessage:output_type -> starling.api.v1.Ack
+	52,  // 185: starling.api.v1.MessageService.ListScheduledMessages:output_type -> starling.api.v1.ListScheduledMessagesResponse
+	4,   // 186: starling.api.v1.MessageService.CancelScheduledMessage:output_type -> starling.api.v1.Ack
+	60,  // 187: starling.api.v1.MessageService.ReportMessage:output_type -> starling.api.v1.Report
+	62,  // 188: starling.api.v1.MessageService.ListReports:output_type -> starling.api.v1.ListReportsResponse
+	60,  // 189: starling.api.v1.MessageService.CloseReport:output_type -> starling.api.v1.Report
+	56,  // 190: starling.api.v1.MessageService.BeginUpload:output_type -> starling.api.v1.Upload
+	58,  // 191: starling.api.v1.MessageService.GetFile:output_type -> starling.api.v1.File
+	65,  // 192: starling.api.v1.UserService.ListConversations:output_type -> starling.api.v1.ListConversationsResponse
+	4,   // 193: starling.api.v1.UserService.UpdateConversation:output_type -> starling.api.v1.Ack
+	69,  // 194: starling.api.v1.UserService.GetPresence:output_type -> starling.api.v1.Presence
+	4,   // 195: starling.api.v1.UserService.HidePresence:output_type -> starling.api.v1.Ack
+	72,  // 196: starling.api.v1.UserService.DisconnectUser:output_type -> starling.api.v1.DisconnectUserResponse
+	74,  // 197: starling.api.v1.UserService.EraseUser:output_type -> starling.api.v1.EraseUserResponse
+	76,  // 198: starling.api.v1.UserService.ExportUser:output_type -> starling.api.v1.ExportUserResponse
+	90,  // 199: starling.api.v1.HookService.ListHooks:output_type -> starling.api.v1.ListHooksResponse
+	77,  // 200: starling.api.v1.HookService.SetHook:output_type -> starling.api.v1.Hook
+	90,  // 201: starling.api.v1.HookService.DeleteHook:output_type -> starling.api.v1.ListHooksResponse
+	77,  // 202: starling.api.v1.HookService.RotateHookSecret:output_type -> starling.api.v1.Hook
+	95,  // 203: starling.api.v1.HookService.TestHook:output_type -> starling.api.v1.TestHookResponse
+	97,  // 204: starling.api.v1.HookService.ReplayHook:output_type -> starling.api.v1.ReplayHookResponse
+	83,  // 205: starling.api.v1.BotService.ListBots:output_type -> starling.api.v1.ListBotsResponse
+	78,  // 206: starling.api.v1.BotService.GetBot:output_type -> starling.api.v1.Bot
+	78,  // 207: starling.api.v1.BotService.SetBot:output_type -> starling.api.v1.Bot
+	78,  // 208: starling.api.v1.BotService.DeleteBot:output_type -> starling.api.v1.Bot
+	88,  // 209: starling.api.v1.BotService.TestBot:output_type -> starling.api.v1.TestBotResponse
+	100, // 210: starling.api.v1.AppService.GetApp:output_type -> starling.api.v1.App
+	100, // 211: starling.api.v1.AppService.UpdateApp:output_type -> starling.api.v1.App
+	106, // 212: starling.api.v1.AppService.GetUsage:output_type -> starling.api.v1.Usage
+	112, // 213: starling.api.v1.AppService.ListKeys:output_type -> starling.api.v1.ListKeysResponse
+	99,  // 214: starling.api.v1.AppService.CreateApp:output_type -> starling.api.v1.CreateAppResponse
+	108, // 215: starling.api.v1.AppService.ListApps:output_type -> starling.api.v1.ListAppsResponse
+	109, // 216: starling.api.v1.AppService.CreateKey:output_type -> starling.api.v1.Key
+	112, // 217: starling.api.v1.AppService.DeleteKey:output_type -> starling.api.v1.ListKeysResponse
+	115, // 218: starling.api.v1.AppService.DeleteApp:output_type -> starling.api.v1.DeleteAppResponse
+	117, // 219: starling.api.v1.AppService.CreateAppToken:output_type -> starling.api.v1.AppToken
+	120, // 220: starling.api.v1.AppService.ListRules:output_type -> starling.api.v1.ListRulesResponse
+	120, // 221: starling.api.v1.AppService.SetRule:output_type -> starling.api.v1.ListRulesResponse
+	120, // 222: starling.api.v1.AppService.DeleteRule:output_type -> starling.api.v1.ListRulesResponse
+	124, // 223: starling.api.v1.MeshService.GetMesh:output_type -> starling.api.v1.Mesh
+	131, // 224: starling.api.v1.MeshService.ListTraces:output_type -> starling.api.v1.ListTracesResponse
+	134, // 225: starling.api.v1.MeshService.GetTrace:output_type -> starling.api.v1.GetTraceResponse
+	137, // 226: starling.api.v1.MeshService.ListJoinTokens:output_type -> starling.api.v1.ListJoinTokensResponse
+	139, // 227: starling.api.v1.MeshService.CreateJoinToken:output_type -> starling.api.v1.JoinToken
+	137, // 228: starling.api.v1.MeshService.DeleteJoinToken:output_type -> starling.api.v1.ListJoinTokensResponse
+	159, // [159:229] is the sub-list for method output_type
+	89,  // [89:159] is the sub-list for method input_type
+	89,  // [89:89] is the sub-list for extension type_name
+	89,  // [89:89] is the sub-list for extension extendee
+	0,   // [0:89] is the sub-list for field type_name
 }
 
 func init() { file_api_proto_init() }
@@ -10044,16 +11144,18 @@ func file_api_proto_init() {
 		return
 	}
 	file_api_proto_msgTypes[63].OneofWrappers = []any{}
-	file_api_proto_msgTypes[86].OneofWrappers = []any{}
+	file_api_proto_msgTypes[74].OneofWrappers = []any{}
+	file_api_proto_msgTypes[75].OneofWrappers = []any{}
+	file_api_proto_msgTypes[97].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_proto_rawDesc), len(file_api_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   128,
+			NumMessages:   140,
 			NumExtensions: 0,
-			NumServices:   6,
+			NumServices:   7,
 		},
 		GoTypes:           file_api_proto_goTypes,
 		DependencyIndexes: file_api_proto_depIdxs,

@@ -10,6 +10,7 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/appcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/benchcmd"
+	"github.com/starling-im/starling/cmd/edge-node/internal/botcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/chatcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/cmd/edge-node/internal/datacmd"
@@ -71,6 +72,7 @@ func (a *app) root() *cobra.Command {
 	root.AddCommand(chatcmd.Commands(a.App)...)
 	root.AddCommand(roomcmd.Commands(a.App)...)
 	root.AddCommand(appcmd.Commands(a.App)...)
+	root.AddCommand(botcmd.Commands(a.App)...)
 	root.AddCommand(meshcmd.Commands(a.App)...)
 	root.AddCommand(datacmd.Commands(a.App)...)
 	root.AddCommand(benchcmd.Commands(a.App)...)

@@ -1,0 +1,110 @@
+package botcmd
+
+import (
+	"encoding/json"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+)
+
+// build parses the flags of put in a folder that holds files.
+func build(t *testing.T, files map[string]string, flags string) (admin.Bot, error) {
+	t.Helper()
+	t.Chdir(t.TempDir())
+	for name, content := range files {
+		if err := os.WriteFile(name, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var cmd cobra.Command
+	p := putFlags{changed: cmd.Flags().Changed, stdin: strings.NewReader("from-stdin\n")}
+	p.define(&cmd)
+	if err := cmd.ParseFlags(strings.Fields(flags)); err != nil {
+		t.Fatal(err)
+	}
+	return p.build("helper")
+}
+
+const required = "--url https://a.example/v1 --model m "
+
+func TestKeyFilesInAnyEncoding(t *testing.T) {
+	for _, content := range []string{"sk-1", "sk-1\n", " sk-1\r\n\r\n", "\xef\xbb\xbfsk-1\r\n", "\xff\xfes\x00k\x00-\x001\x00\r\x00\n\x00"} {
+		if b, err := build(t, map[string]string{"key": content}, required+"--key-file key"); err != nil || b.Key != "sk-1" {
+			t.Errorf("%q: got key %q, %v", content, b.Key, err)
+		}
+	}
+}
+
+func TestFlagsOverrideTheFile(t *testing.T) {
+	file := `{"name": "other", "url": "https://a.example/v1", "model": "small", "has_key": true, "max_hops": 1, "silence_timeout": "5s",
+		"fallback": {"url": "https://b.example/v1"}, "tools": [{"name": "t", "url": "https://t.example"}]}`
+	b, err := build(t, map[string]string{"bot.json": file, "prompt": "Be brief.\r\nBe kind.\r\n", "secret": "s3\n"},
+		"--file bot.json --model large --temperature 0 --fallback-model spare --fallback-key-file - --system-file prompt --tool-secret-file t=secret")
+	got, _ := json.Marshal(b)
+	want := `{"name":"helper","url":"https://a.example/v1","model":"large","system":"Be brief.\nBe kind.","has_key":true,` +
+		`"fallback":{"url":"https://b.example/v1","model":"spare","key":"from-stdin","has_key":false},"temperature":0,"silence_timeout":"5s","max_hops":1,` +
+		`"tools":[{"name":"t","url":"https://t.example","secret":"s3","has_secret":false}]}`
+	if err != nil || string(got) != want {
+		t.Errorf("got %s, %v\nwant %s", got, err, want)
+	}
+}
+
+func TestBadInputIsNamed(t *testing.T) {
+	files := map[string]string{
+		"empty": "\n", "two": "sk-secret\nsk-other\n", "large": strings.Repeat("x", maxFileBytes+1), "typo": `{"modell": "m"}`,
+		"syntax": "{\n\"model\": 'm'}", "type": `{"max_hops": "3"}`, "unit": `{"silence_timeout": "5"}`, "twice": "{} {}",
+	}
+	for flags, want := range map[string]string{
+		"--model m":                               "missing --url",
+		"--url https://a.example":                 "missing --model",
+		required + "--key-file empty":             "empty is empty",
+		required + "--key-file two":               "must contain only the key",
+		required + "--key-file large":             "more than 262144 bytes",
+		required + "--key-file missing":           "missing",
+		required + "--key-file=":                  "needs a file name",
+		required + "--key-file - --system-file -": "only one file",
+		required + "--system a --system-file two": "cannot use --system with",
+		required + "--fallback-key-file two":      "requires --fallback-url",
+		required + "--tool-secret-file t=two":     "with a tool from --file",
+		required + "--temperature NaN":            "invalid --temperature",
+		"--file typo":                             `unknown field "modell"`,
+		"--file syntax":                           "line 2",
+		"--file type":                             "max_hops cannot be a JSON string",
+		"--file unit":                             "must have a unit",
+		"--file twice":                            "exactly one JSON object",
+		"--file empty":                            "exactly one JSON object",
+	} {
+		if _, err := build(t, files, flags); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "sk-") {
+			t.Errorf("%s: got %v, want %q", flags, err, want)
+		}
+	}
+}
+
+func TestOutputHasNoTerminalEscapes(t *testing.T) {
+	var out strings.Builder
+	a := &app{&cli.App{Stdout: &out}}
+	const hostile = "a\x1b[2J\u009b\r\a\nb"
+	if err := a.printTest(admin.BotTest{Model: hostile, Answer: hostile}); err != nil {
+		t.Fatal(err)
+	}
+	if err := a.printBot(admin.BotInfo{Bot: admin.Bot{System: hostile, Presets: map[string]admin.BotPreset{"p": {System: hostile}}}}); err != nil {
+		t.Fatal(err)
+	}
+	failure := a.printTest(admin.BotTest{Failure: hostile})
+	if text := out.String() + failure.Error(); strings.ContainsAny(text, "\x1b\u009b\r\a") || !strings.Contains(text, "\nb\n") {
+		t.Errorf("printed %q", text)
+	}
+}
+
+func TestFailedTestIsAnErrorWithJSON(t *testing.T) {
+	var out strings.Builder
+	err := (&app{&cli.App{Stdout: &out, JSON: true}}).printTest(admin.BotTest{Failure: "no key"})
+	if err == nil || !strings.Contains(out.String(), `"failure":"no key"`) {
+		t.Errorf("printed %q and returned %v", &out, err)
+	}
+}
