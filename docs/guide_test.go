@@ -21,6 +21,7 @@ import (
 var guides = map[string]func(*testing.T, *document){
 	"docs/guide/ai.md":              tryAI,
 	"docs/guide/calls.md":           makeCalls,
+	"docs/guide/chatai.md":          func(*testing.T, *document) {}, // no commands; TestExamples runs the bot
 	"docs/guide/encryption.md":      encrypt,
 	"docs/guide/attachments.md":     sendFiles,
 	"docs/guide/cluster.md":         firstCluster,

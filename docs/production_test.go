@@ -3,12 +3,15 @@
 package docs_test
 
 import (
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/starling-im/starling/internal/llm/llmtest"
 )
 
 // runInProduction follows production.md from one node to two regions.
@@ -113,8 +116,17 @@ func TestExamples(t *testing.T) {
 		join.end(t)
 		join.wait(t, `"room":"team/ops"`)
 	}
+
+	model := httptest.NewServer(&llmtest.Server{})
+	defer model.Close()
+	bot := run("export OPENAI_BASE_URL=" + model.URL + "/v1 OPENAI_API_KEY=none MODEL=" + llmtest.Model + "\n" + block("bot"))
+	bot.wait(t, "helper is listening")
+	ask, list, _ := strings.Cut(block("ask"), "\n")
+	run(ask+"\nuntil "+list+" | grep 'You said'; do sleep 0.2; done").wait(t, "You said: What is a starling?")
+	bot.interrupt(t)
+
 	node.interrupt(t)
-	for _, installed := range []string{"examples/tokens/python/.venv", "examples/tokens/node/node_modules"} {
+	for _, installed := range []string{"examples/bot/node_modules", "examples/tokens/python/.venv", "examples/tokens/node/node_modules"} {
 		if err := os.RemoveAll(installed); err != nil {
 			t.Error(err)
 		}

@@ -3,10 +3,13 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"sync"
 	"testing"
 
 	"github.com/starling-im/starling/client"
@@ -33,12 +36,8 @@ func TestSDKs(t *testing.T) {
 // TestSDKSurvivesKill runs the TypeScript SDK with the ws package, and kills its node.
 func TestSDKSurvivesKill(t *testing.T) {
 	t.Parallel()
-	if _, err := os.Stat(filepath.Join(typescript, "node_modules", "ws")); err != nil {
-		install := exec.CommandContext(t.Context(), "npm", "ci", "--ignore-scripts")
-		install.Dir = typescript
-		if out, err := install.CombinedOutput(); err != nil {
-			t.Fatalf("npm ci: %v\n%s", err, out)
-		}
+	if err := installSDKPackages(); err != nil {
+		t.Fatal(err)
 	}
 	m := startMesh(t, t.TempDir(), t.TempDir())
 	cmd := exec.CommandContext(t.Context(), "node", "--test", filepath.Join("test", "ws", "kill.test.js"))
@@ -49,6 +48,41 @@ func TestSDKSurvivesKill(t *testing.T) {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
+
+// TestSDKWithAIPackages runs the chat client of the ai package through the SDK's transport, against a
+// built-in bot and against a bot of the SDK that uses the openai package.
+func TestSDKWithAIPackages(t *testing.T) {
+	t.Parallel()
+	if err := installSDKPackages(); err != nil {
+		t.Fatal(err)
+	}
+	folder := t.TempDir()
+	m := startMesh(t, folder, t.TempDir())
+	edgeNode := program(t, folder, "bots")
+	cmd := exec.CommandContext(t.Context(), "node", "--experimental-websocket", "--test", filepath.Join("test", "ai", "transport.test.js"))
+	cmd.Env = append(edgeNode.Env, "STARLING_BIN="+edgeNode.Path, "STARLING_CONTEXT="+m.Context, "NODE_TLS_REJECT_UNAUTHORIZED=0", "NODE_NO_WARNINGS=1")
+	cmd.Dir = typescript
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// installSDKPackages installs the SDK's development dependencies if any that the tests import is missing.
+var installSDKPackages = sync.OnceValue(func() error {
+	missing := func(name string) bool {
+		_, err := os.Stat(filepath.Join(typescript, "node_modules", name))
+		return err != nil
+	}
+	if !slices.ContainsFunc([]string{"ws", "ai", "openai"}, missing) {
+		return nil
+	}
+	install := exec.Command("npm", "ci", "--ignore-scripts")
+	install.Dir = typescript
+	if out, err := install.CombinedOutput(); err != nil {
+		return fmt.Errorf("npm ci: %w\n%s", err, out)
+	}
+	return nil
+})
 
 // testTypeScript runs the tests of the SDK as it is in dist, for which nothing has to be installed.
 func testTypeScript(t *testing.T, mesh string) {

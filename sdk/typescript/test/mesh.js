@@ -8,12 +8,15 @@ const context = JSON.parse(readFileSync(process.env.STARLING_CONTEXT, 'utf8'))
 /** The addresses of the nodes, in the order of their regions. */
 export const servers = context.nodes.map((node) => node.addr)
 
+/** The app of all users. */
+export const { app } = context
+
 /** Makes a token for a user, good for some seconds. */
-export function tokenOf(user, seconds = 600) {
+export function tokenOf(user, seconds = 600, claims = {}) {
   const { id, secret } = context.keys[context.app]
   const part = (is) => Buffer.from(JSON.stringify(is)).toString('base64url')
   const now = Math.floor(Date.now() / 1000)
-  const said = `${part({ alg: 'HS256', typ: 'JWT', kid: id })}.${part({ app: context.app, sub: user, iat: now, exp: now + seconds })}`
+  const said = `${part({ alg: 'HS256', typ: 'JWT', kid: id })}.${part({ app: context.app, sub: user, iat: now, exp: now + seconds, ...claims })}`
   return `${said}.${createHmac('sha256', Buffer.from(secret, 'base64')).update(said).digest('base64url')}`
 }
 

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import test from 'node:test'
 import * as sdk from '../dist/starling.js'
+import * as streams from '../dist/streams.js'
 import { join, servers, tokenOf } from './mesh.js'
 
 const page = readFileSync(new URL('../README.md', import.meta.url), 'utf8')
@@ -13,11 +14,11 @@ test('the README has examples', () => assert.equal(examples.length, page.match(/
 
 for (const [, name, code] of examples) {
   test(name, { timeout: 20_000 }, async (t) => {
-    const here = { ...sdk, connect: (options) => join(t, 'alice', { ...options, servers }) }
+    const here = { ...sdk, ...streams, connect: (options) => join(t, 'alice', { ...options, servers }) }
     const client = await here.connect({})
     client.room('lobby').send('here I am')
     const fetch = async () => new Response(tokenOf('alice'))
-    const body = code.replace(/import (.*) from '@starling-im\/client'/, 'const $1 = sdk').replace('const client =', 'client =')
+    const body = code.replace(/import (.*) from '@starling-im\/client(?:\/streams)?'/, 'const $1 = sdk').replace('const client =', 'client =')
     let said
     const spoken = new Promise((resolve) => { said = resolve })
     await new AsyncFunction('sdk', 'client', 'fetch', 'console', body)(here, client, fetch, { log: said })

@@ -1,0 +1,63 @@
+import { type Room, type RoomEvent, StarlingError } from '../starling.js'
+import type { ChunkSource, StreamWriter } from '../streams.js'
+
+/** One message of a model's context, in the form that the `openai` and `ai` packages take. */
+export type ChatMessage = { role: 'user'; content: string } | { role: 'assistant'; content: string }
+
+/** A message that the bot must answer. */
+export interface Trigger {
+  room: Room
+  /** The direct message or mention. It is the command itself for `/regenerate`. */
+  message: RoomEvent
+  /** The conversation, oldest first, up to the question. Outside direct rooms, users' messages start with `NAME: `. */
+  messages: ChatMessage[]
+  /** Aborts when the answer is cancelled or the bot stops. Pass it to the model call. */
+  signal: AbortSignal
+  /** The open answer, for a handler that appends to it instead of returning a source. */
+  answer: StreamWriter
+}
+
+/** Produces an answer. If it throws, or produces no text, the room sees a failed answer. */
+export type Handler = (trigger: Trigger) => ChunkSource | void | PromiseLike<ChunkSource | void>
+
+/** Options for {@link runBot}. */
+export interface BotOptions {
+  /** Rooms to subscribe to, in addition to those that the bot's inbox reports. */
+  rooms?: readonly string[]
+  /** The most messages in a context, up to 200. Default: 50. */
+  contextMessages?: number
+  /** The most bytes of text in a context. The question is always included. Default: 32,768. */
+  contextBytes?: number
+  /** The most streamed messages in one chain of replies, which stops bots that answer each other. Default: 3. */
+  maxHops?: number
+  /** The most rooms that are served at once. Each room gets one answer at a time. Default: 32. */
+  concurrency?: number
+  /** Older triggers are ignored, such as those sent while the bot was down for long. Default: one hour. */
+  maxAgeMs?: number
+  /** How long another instance's answer may stop growing before this instance restarts it. Keep it below 60,000. Default: 20,000. */
+  takeoverMs?: number
+  /** The text of a failed answer. The error itself is not shown, because it may contain secrets. */
+  failureText?: string
+  /** Receives errors of the handler and of requests. Default: `console.error`. */
+  onError?: (error: unknown) => void
+}
+
+/** @internal */
+export function withDefaults(options: BotOptions): Required<BotOptions> {
+  const number = (name: keyof BotOptions, fallback: number, max = 2 ** 31 - 1): number => {
+    const value = options[name] ?? fallback
+    if (typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= max) return value
+    throw new StarlingError('bad_request', `invalid ${name} ${String(value)}: must be an integer from 1 to ${max}`)
+  }
+  return {
+    rooms: options.rooms ?? [],
+    contextMessages: number('contextMessages', 50, 200),
+    contextBytes: number('contextBytes', 32 << 10),
+    maxHops: number('maxHops', 3),
+    concurrency: number('concurrency', 32),
+    maxAgeMs: number('maxAgeMs', 3_600_000, Number.MAX_SAFE_INTEGER),
+    takeoverMs: number('takeoverMs', 20_000),
+    failureText: options.failureText ?? 'The bot could not answer. Try again later.',
+    onError: options.onError ?? ((error) => console.error('starling bot:', error)),
+  }
+}
