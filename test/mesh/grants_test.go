@@ -29,7 +29,7 @@ func openApp(key edge.Key) starling.App {
 }
 
 // answers are the frames that only a server sends, plus Hello, which precedes authentication.
-var answers = strings.Fields("Hello Welcome Error Ack Followed Events Page Answer Goaway Expiring Refreshed Signals Pong Pending")
+var answers = strings.Fields("Hello Welcome Error Ack Followed Events Page Answer Goaway Expiring Refreshed Signals Pong Pending Appended Delta")
 
 // TestTableIsWhole checks that the permission table covers every possible request: frames, kinds,
 // queries and the routes of the admin socket.
@@ -187,19 +187,22 @@ func wants(t *testing.T, a grant.Action, app, name, id string) *wire.Frame {
 		return &wire.Frame{Body: &wire.Frame_Publish{Publish: p}}
 	}
 	f := map[grant.Action]*wire.Frame{
-		"Ping":        {Body: &wire.Frame_Ping{Ping: &wire.Ping{}}},
-		"Unfollow":    {Body: &wire.Frame_Unfollow{Unfollow: &wire.Unfollow{}}},
-		"Refresh":     {Body: &wire.Frame_Refresh{Refresh: &wire.Refresh{Token: "x"}}},
-		"Follow":      {Body: &wire.Frame_Follow{Follow: &wire.Follow{Room: name, App: app, Signals: true, Pending: true}}},
-		"History":     {Body: &wire.Frame_History{History: &wire.History{Room: name, App: app, Group: new(uint32), Linearizable: true}}},
-		"Presence":    {Body: &wire.Frame_Presence{Presence: &wire.Presence{Own: wire.State_STATE_ONLINE, Watch: []string{"bob"}}}},
-		"Signal":      {Body: &wire.Frame_Signal{Signal: &wire.Signal{Room: name, Typing: true, Live: "x"}}},
-		"Create":      {Body: &wire.Frame_Create{Create: &wire.Create{Room: name, ClientMsgId: id, Access: wire.Access_ACCESS_GROUP}}},
-		"Copy":        {Body: &wire.Frame_Copy{Copy: &wire.Copy{Group: 1, App: app, Room: name}}},
-		"Parts":       {Body: &wire.Frame_Parts{Parts: &wire.Parts{Parts: []*wire.Part{{App: app, Room: name}}}}},
-		"Propose":     {Body: &wire.Frame_Propose{Propose: &wire.Propose{Group: 1, Command: room.Command{ID: room.ID{App: app, Room: name}, User: "bob", ClientMsgID: id, Kind: room.Message, Content: "x"}.Append(nil)}}},
-		"Compression": {Body: &wire.Frame_Compression{Compression: &wire.Compression{}}},
-		"Aggregate":   {Body: &wire.Frame_Aggregate{Aggregate: &wire.Aggregate{App: app, Room: name}}},
+		"Ping":         {Body: &wire.Frame_Ping{Ping: &wire.Ping{}}},
+		"Unfollow":     {Body: &wire.Frame_Unfollow{Unfollow: &wire.Unfollow{}}},
+		"Refresh":      {Body: &wire.Frame_Refresh{Refresh: &wire.Refresh{Token: "x"}}},
+		"Follow":       {Body: &wire.Frame_Follow{Follow: &wire.Follow{Room: name, App: app, Signals: true, Pending: true}}},
+		"History":      {Body: &wire.Frame_History{History: &wire.History{Room: name, App: app, Group: new(uint32), Linearizable: true}}},
+		"Presence":     {Body: &wire.Frame_Presence{Presence: &wire.Presence{Own: wire.State_STATE_ONLINE, Watch: []string{"bob"}}}},
+		"Signal":       {Body: &wire.Frame_Signal{Signal: &wire.Signal{Room: name, Typing: true, Live: "x"}}},
+		"Create":       {Body: &wire.Frame_Create{Create: &wire.Create{Room: name, ClientMsgId: id, Access: wire.Access_ACCESS_GROUP}}},
+		"Copy":         {Body: &wire.Frame_Copy{Copy: &wire.Copy{Group: 1, App: app, Room: name}}},
+		"Parts":        {Body: &wire.Frame_Parts{Parts: &wire.Parts{Parts: []*wire.Part{{App: app, Room: name}}}}},
+		"Propose":      {Body: &wire.Frame_Propose{Propose: &wire.Propose{Group: 1, Command: room.Command{ID: room.ID{App: app, Room: name}, User: "bob", ClientMsgID: id, Kind: room.Message, Content: "x"}.Append(nil)}}},
+		"Append":       {Body: &wire.Frame_Append{Append: &wire.Append{App: app, Room: name, Seq: 1, Text: "x"}}},
+		"ReadStream":   {Body: &wire.Frame_ReadStream{ReadStream: &wire.ReadStream{App: app, Room: name, Seq: 1}}},
+		"CancelStream": {Body: &wire.Frame_CancelStream{CancelStream: &wire.CancelStream{App: app, Room: name, Seq: 1}}},
+		"Compression":  {Body: &wire.Frame_Compression{Compression: &wire.Compression{}}},
+		"Aggregate":    {Body: &wire.Frame_Aggregate{Aggregate: &wire.Aggregate{App: app, Room: name}}},
 	}[a]
 	if f == nil {
 		t.Fatalf("this test knows no frame for %s", a)
