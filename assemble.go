@@ -22,6 +22,7 @@ import (
 	"github.com/starling-im/starling/internal/core/tracing"
 	"github.com/starling-im/starling/internal/core/upstream"
 	"github.com/starling-im/starling/internal/feature/attachment"
+	"github.com/starling-im/starling/internal/feature/bot"
 	"github.com/starling-im/starling/internal/feature/botconfig"
 	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/feature/retention"
@@ -116,6 +117,7 @@ func assemble(cfg Config, env Env) (a *assembly, err error) {
 	if err := a.buildFeatures(); err != nil {
 		return nil, err
 	}
+	a.buildBots()
 	a.buildOps()
 	for _, load := range []func() error{func() error { return a.keys.Load(context.Background()) }, a.directory.Load, a.pki.Load, a.buildListeners} {
 		if err := load(); err != nil {
@@ -274,6 +276,15 @@ func (a *assembly) buildFeatures() (err error) {
 	}
 	add(a, a.attachments)
 	return nil
+}
+
+func (a *assembly) buildBots() {
+	bots := bot.New(bot.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers, Streams: a.streams,
+		Log: a.log, HTTP: a.outbound, Bots: a.botConfig.Bots, Created: a.botConfig.Created, Ready: a.botConfig.Ready, Current: a.store.Current,
+		AdmitTokens: a.usage.AdmitTokens, CountTokens: a.usage.CountTokens,
+	})
+	a.collectors = append(a.collectors, bots.Collect)
 }
 
 func (a *assembly) buildOps() {

@@ -1,0 +1,12 @@
+// Package bot answers the messages that address an app's bots. It is a durable consumer, so it
+// runs on the leader of each room's group.
+//
+// Each trigger gets exactly one answer: a streamed message whose client_msg_id is made from the
+// trigger's seq. The consumer's cursor passes a trigger only after its answer has ended. A new
+// leader therefore finds the trigger again, and restarts the same message with a higher attempt,
+// which fences the old leader. The model may be asked more than once. Tool calls are committed
+// before they are made, so that a call with side effects is not.
+//
+// A dispatcher reads the events of one room and keeps a queue of jobs for each bot. An answer
+// runs one attempt of a job. docs/guide/bot-behavior.md describes what users see.
+package bot

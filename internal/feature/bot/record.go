@@ -1,0 +1,86 @@
+package bot
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/starling-im/starling/room"
+)
+
+// The statuses of a tool call.
+const (
+	statusAwaiting = "awaiting_approval"
+	statusRunning  = "running"
+	statusDone     = "done"
+	statusFailed   = "failed"
+	statusDenied   = "denied"
+	statusUnknown  = "unknown"
+)
+
+// record is the stream data of an answer. Clients show it, and a later attempt continues from it.
+type record struct {
+	Sources []source     `json:"sources,omitempty"`
+	Tools   []callRecord `json:"tools,omitempty"`
+	Error   string       `json:"error,omitempty"`
+}
+
+// callRecord is one tool call. Its position among the calls is part of its idempotency key.
+type callRecord struct {
+	ID        string `json:"id"`
+	Name      string `json:"name"`
+	Arguments string `json:"arguments"`
+	Status    string `json:"status"`
+	Result    string `json:"result,omitempty"`
+	// After is the room's head when approval was requested. Only later messages can decide.
+	After uint64 `json:"after,omitempty"`
+	// Reasoned says that the model sent reasoning with the call, and may expect some back.
+	Reasoned bool `json:"reasoned,omitempty"`
+}
+
+func (c *callRecord) finished() bool { return c.Status != statusAwaiting && c.Status != statusRunning }
+
+// decodeRecord returns the record in stream data, which is empty for a first attempt.
+func decodeRecord(data string) (r record) {
+	_ = json.Unmarshal([]byte(data), &r)
+	return r
+}
+
+// settle gives the calls that the end of an answer interrupts a final status.
+func (r *record) settle() {
+	for i, c := range r.Tools {
+		switch c.Status {
+		case statusAwaiting:
+			r.Tools[i].Status = statusDenied
+		case statusRunning:
+			r.Tools[i].Status = statusUnknown
+		}
+	}
+}
+
+// encode returns the record as stream data. To fit, it shortens the results and arguments of
+// finished calls, and then drops the sources. It never changes an unfinished call, so the caller
+// must check the size after adding one.
+func (r record) encode() string {
+	if len(r.Sources)+len(r.Tools)+len(r.Error) == 0 {
+		return ""
+	}
+	r.Tools = slices.Clone(r.Tools)
+	for limit := room.StreamExtraBytes; ; limit = limit * 3 / 4 {
+		for i := range r.Tools {
+			if c := &r.Tools[i]; c.finished() {
+				c.Arguments, c.Result = cutBytes(c.Arguments, limit), cutBytes(c.Result, limit)
+			}
+		}
+		if limit == 0 {
+			r.Sources = nil
+		}
+		var data strings.Builder
+		encoder := json.NewEncoder(&data)
+		encoder.SetEscapeHTML(false)
+		_ = encoder.Encode(r) // strings and finite numbers
+		if data.Len() <= room.StreamExtraBytes || limit == 0 {
+			return strings.TrimSpace(data.String())
+		}
+	}
+}

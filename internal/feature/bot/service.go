@@ -1,0 +1,114 @@
+package bot
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/consumers"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/core/streams"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/room"
+)
+
+// maxRooms limits the rooms in which a node answers at once, and maxRoomsPerApp those of one app.
+const maxRooms, maxRoomsPerApp = 2048, 1024
+
+// Config configures a Service.
+type Config struct {
+	Cluster   *cluster.Cluster
+	Registry  *query.Registry
+	Replicas  *replica.Replicas
+	Keys      *replica.Keys
+	Router    *router.Router
+	Consumers *consumers.Set
+	Streams   *streams.Service
+	Log       *slog.Logger
+	// HTTP calls model servers and tools.
+	HTTP *http.Client
+
+	// Bots returns this node's copy of an app's bots, and Created when one was added. Current reports
+	// whether the copy has every announced change. All must be fast. Ready waits until it has.
+	Bots    func(app string) []admin.Bot
+	Created func(app, bot string) time.Time
+	Current func(app string) bool
+	Ready   func(ctx context.Context, app string) error
+	// AdmitTokens is called before each call of a model, and CountTokens after it.
+	AdmitTokens func(app string) error
+	CountTokens func(app string, input, output int)
+	// Search returns the best passages of a knowledge base.
+	Search func(ctx context.Context, app, kb, query string, limit int) ([]admin.KnowledgeHit, error)
+}
+
+// Service answers triggers. Its work runs in the consumer set.
+type Service struct {
+	cfg      Config
+	stats    stats
+	warnings rate.Sometimes
+
+	mu       sync.Mutex
+	awaiting map[answerKey]*job // the answers on this node that wait for an approval
+}
+
+// New returns a Service, and registers its consumer and operations.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg, awaiting: map[answerKey]*job{}, warnings: rate.Sometimes{First: 20, Interval: 10 * time.Second}}
+	s.stats.since = time.Now()
+	cfg.Consumers.Add(consumers.Consumer{
+		Name: "bots", Wants: s.wants, Handle: s.handle,
+		Timeout: consumers.NoTimeout, MaxConcurrent: maxRooms, MaxPerApp: maxRoomsPerApp,
+	})
+	query.Handle(cfg.Registry, admin.ApproveToolCall, s.approve)
+	query.Handle(cfg.Registry, peerop.ApproveToolCall, s.approveAtLeader)
+	return s
+}
+
+// wants reports whether a command may concern a bot. It runs on the sender's node; the leader decides.
+func (s *Service) wants(app directory.App, c *room.Command) bool {
+	if app.StoreVersion == "" { // bots are kept in the app store
+		return false
+	}
+	e := room.Event{User: c.User, Kind: c.Kind, Type: c.Type, Content: c.Content, Detail: c.Detail}
+	if !mayConcernBot(c.ID.Room, &e) {
+		return false
+	}
+	if !s.cfg.Current(app.Name) { // the app may have a new bot
+		return true
+	}
+	switch bots := s.cfg.Bots(app.Name); {
+	case len(bots) == 0:
+		return false
+	case c.Kind == room.Edit: // the message's mentions are not known here
+		return true
+	case c.Kind == room.Invite:
+		return findBot(bots, detailOf(&e).Subject) != nil
+	default:
+		return strings.HasPrefix(textOf(&e), "/") || len(addressed(bots, c.ID.Room, &e)) > 0
+	}
+}
+
+// warn logs a problem that an operator may have to fix. A provider's outage must not flood the log.
+func (s *Service) warn(message string, j *job, problem string) {
+	s.warnings.Do(func() { s.cfg.Log.Warn(message, "app", j.id.App, "bot", j.bot, "err", problem) })
+}
+
+// findBot returns the bot of that name, or nil.
+func findBot(bots []admin.Bot, name string) *admin.Bot {
+	for i := range bots {
+		if bots[i].Name == name {
+			return &bots[i]
+		}
+	}
+	return nil
+}
