@@ -1,7 +1,7 @@
 # Shortcuts for common tasks; `make help` lists them. The go command alone is
 # enough to build and test.
 
-.PHONY: help build test e2e ci-full image release e2e-canary e2e-compose e2e-k8s race soak bugs mutants fuzz lint generate ci measure-chat measure-chat-cost measure-idle measure-kills measure-chaos measure-upgrade measure-failover measure-durable measure-relay measure-groups measure-geo measure-gossip measure-compression measure-links measure-latency measure-crowd measure-tenants measure-service measure-snapshot measure-rooms sizes packages e2e-packages e2e-ansible e2e-terraform clean
+.PHONY: help build test e2e ci-full image release e2e-canary e2e-compose e2e-k8s race soak bugs mutants fuzz lint generate ci measure-answers measure-chat measure-chat-cost measure-idle measure-kills measure-chaos measure-upgrade measure-failover measure-durable measure-relay measure-groups measure-geo measure-gossip measure-compression measure-links measure-latency measure-crowd measure-tenants measure-service measure-snapshot measure-rooms sizes packages e2e-packages e2e-ansible e2e-terraform clean
 .DEFAULT_GOAL := help
 
 help: ## list the targets
@@ -59,6 +59,9 @@ ci: ## run the checks that CI runs for each change
 
 ci-full: ## run all checks with a fresh seed (up to 70 min)
 	.ci/run --full
+
+measure-answers: ## delay and memory that a node adds to bots' answers (idle machine; 2 min)
+	.ci/measure-answers
 
 measure-chat: build ## throughput with recorded chat (STARLING_DATA=folder)
 	.ci/measure-chat
