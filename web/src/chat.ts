@@ -1,5 +1,6 @@
 import type { ReadonlySignal } from '@preact/signals'
-import type { Role } from '@starling-im/client'
+import type { Role, RoomEvent } from '@starling-im/client'
+import type { Snapshot } from '@starling-im/client/streams'
 
 /** What the page shows of a mesh, and does there. `mesh.ts` makes it of the SDK. */
 export interface Chat {
@@ -95,6 +96,13 @@ export interface Room {
   edit(line: Line, text: string, mentions: string[]): Promise<void>
   recall(line: Line): Promise<void>
   react(line: Line, key: string): Promise<void>
+  /** Reports the growing text of a streamed message until it ends or `signal` aborts. Rejects if reading stops first. */
+  readStream(stream: Stream, onUpdate: (now: Snapshot) => void, signal: AbortSignal): Promise<unknown>
+  cancelStream(line: Line): Promise<void>
+  /** Approves or denies a bot's tool call. */
+  decideToolCall(line: Line, call: string, approved: boolean): Promise<void>
+  /** Asks a bot for another answer. */
+  regenerate(line: Line): void
   /** The user has seen all up to a line. */
   seen(seq: number): void
   type(): void
@@ -112,6 +120,8 @@ export interface Rights {
   leave: boolean
   invite: boolean
   rename: boolean
+  /** May stop other users' streamed messages. */
+  moderate: boolean
   remove(person: Person): boolean
 }
 
@@ -170,4 +180,11 @@ export interface Line {
   file?: Attachment
   /** What happened in the room, if it is no message. */
   notice?: string
+  stream?: Stream
+}
+
+/** A streamed message as it is stored. While it is open, its text comes from `Room.readStream`. */
+export interface Stream {
+  stored: Snapshot
+  event: RoomEvent
 }

@@ -3,6 +3,7 @@ import { enter } from './mesh'
 import { sessionStore } from './storage'
 import './style.css'
 import './text.css'
+import './answer.css'
 import { App } from './view/app'
 import { say } from './words'
 

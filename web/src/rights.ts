@@ -15,7 +15,9 @@ export function rightsOf(info: RoomInfo | undefined, role: Role | undefined): Ri
     const set = info?.settings?.find((s) => s.name === `needs.${deed}`)?.value as Role | undefined
     return own >= rank(set ?? needed[deed])
   }
+  const moderator = info?.settings?.find((s) => s.name === 'needs.recall')?.value as Role | undefined
   return {
+    moderate: rank(role) >= rank(moderator ?? 'moderator'),
     leave: own >= rank('member'),
     invite: may('invite'),
     rename: may('set'),

@@ -1,6 +1,7 @@
 import { type Signal, computed, effect, signal, untracked } from '@preact/signals'
 import type { Client, Outgoing, Page, Room as MeshRoomOf, RoomEvent, RoomInfo } from '@starling-im/client'
-import type { Conversation, Line, Person, Room } from './chat'
+import { type Snapshot, approveToolCall, cancelStream, readStream, snapshotOf } from '@starling-im/client/streams'
+import type { Conversation, Line, Person, Room, Stream } from './chat'
 import { attachmentOf, sendFile, sending } from './files'
 import { otherOf, titleOf } from './mesh'
 import { noticeOf } from './notice'
@@ -59,7 +60,7 @@ export class MeshRoom implements Room {
     this.#ends.push(
       this.#room.on('event', (event) => this.#hear(event)),
       effect(() => {
-        const last = this.lines.value.findLast((l) => l.seq > 0 && !l.notice && !l.gone)
+        const last = this.lines.value.findLast((l) => l.seq > 0 && !l.notice && !l.gone && l.text)
         if (last && !this.more.value.after) untracked(() => tellLast(last))
       }),
       this.#room.on('end', ({ code }) => (code === 'too_far' || code === 'epoch_changed') && void this.#begin().catch(() => {})),
@@ -227,6 +228,22 @@ export class MeshRoom implements Room {
     return this.#done(mine ? this.#room.unreact(line.seq, key) : this.#room.react(line.seq, key))
   }
 
+  readStream(stream: Stream, onUpdate: (now: Snapshot) => void, signal: AbortSignal) {
+    return readStream(this.#room, stream.event, { onUpdate, signal }).done
+  }
+
+  async cancelStream(line: Line) {
+    await cancelStream(this.#room, line.seq)
+  }
+
+  decideToolCall(line: Line, call: string, approved: boolean) {
+    return approveToolCall(this.#room, line.seq, call, approved)
+  }
+
+  regenerate(line: Line) {
+    this.send('/regenerate', { replyTo: line.seq, thread: line.stream?.event.thread, mentions: [line.user] })
+  }
+
   async #done(is: Outgoing) {
     await is.committed
   }
@@ -287,6 +304,7 @@ function lineOf(e: RoomEvent, o?: Outgoing): Line {
     ...(o?.error && { problem: o.error.message }),
     ...(file && { file }),
     ...(notice && { notice }),
+    ...(e.stream && e.seq > 0 && { stream: { stored: snapshotOf(e), event: e } }),
   }
 }
 

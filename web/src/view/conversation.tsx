@@ -2,12 +2,14 @@ import { useSignal } from '@preact/signals'
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
 import type { Chat, Line, Room } from '../chat'
 import { dayOf, say } from '../words'
+import { latestAnswerTo } from './answer'
 import { Away } from './badge'
 import { Composer, type Draft } from './composer'
 import { Invitation } from './invitation'
 import { MarksMenu } from './marks'
 import { Message } from './message'
 import { People } from './people'
+import { useScrollPin } from './scroll'
 import { Thread } from './thread'
 import { Icon } from './icon'
 
@@ -74,31 +76,22 @@ function typingText(who: string[]): string {
 }
 
 function Lines({ room, me, draft, thread }: { room: Room; me: string; draft: (d: Draft) => void; thread: (line: Line) => void }) {
-  const list = useRef<HTMLDivElement>(null)
-  const atEnd = useSignal(true)
-  const anchor = useRef<{ line: HTMLElement; top: number } | undefined>(undefined)
+  const { list, content, atEnd, onScroll, restore } = useScrollPin(() => room.more.peek().after)
   const fetching = useRef(false)
   const lines = room.lines.value
   const more = room.more.value
+  const latestAnswer = latestAnswerTo(me, lines)
 
   // What comes above must not move what is being read; what comes below is shown to who reads the end, or has said it.
   const sent = lines.findLast((l) => l.user === me && !l.seq)?.id
   useLayoutEffect(() => {
     if (sent) atEnd.value = true
   }, [sent])
-  useLayoutEffect(() => {
-    const el = list.current!
-    const { line, top } = anchor.current ?? {}
-    if (atEnd.value && !more.after) el.scrollTop = el.scrollHeight
-    else if (line?.isConnected) el.scrollTop = line.offsetTop - top!
-  }, [lines])
+  useLayoutEffect(restore, [lines])
   const look = async () => {
     const el = list.current!
     const below = el.scrollHeight - el.scrollTop - el.clientHeight
-    atEnd.value = below < 40
-    const middle = el.scrollTop + el.clientHeight / 2 // at the top the first line loses its heading when others come before it
-    const line = [...el.querySelectorAll<HTMLElement>('.line')].find((l) => l.offsetTop + l.offsetHeight > middle)
-    anchor.current = line && { line, top: line.offsetTop - el.scrollTop }
+    onScroll()
     const last = lines.findLast((l) => l.seq > 0)
     if (atEnd.value && last && document.hasFocus()) room.seen(last.seq)
     if (fetching.current) return
@@ -116,12 +109,6 @@ function Lines({ room, me, draft, thread }: { room: Room; me: string; draft: (d:
     addEventListener('focus', again)
     return () => removeEventListener('focus', again)
   }, [lines])
-  useEffect(() => {
-    const el = list.current!
-    const seen = new ResizeObserver(() => atEnd.peek() && (el.scrollTop = el.scrollHeight)) // such as when it is told that no node is there
-    seen.observe(el)
-    return () => seen.disconnect()
-  }, [])
   // By the arrow keys from message to message, whose deeds the Tab key reaches then.
   const walk = (e: KeyboardEvent) => {
     if (e.key !== 'ArrowUp' && e.key !== 'ArrowDown') return
@@ -144,6 +131,7 @@ function Lines({ room, me, draft, thread }: { room: Room; me: string; draft: (d:
           {say('Show earlier messages')}
         </button>
       )}
+<div ref={content}>
       {lines.map((line, i) => {
         const last = lines[i - 1]
         const day = !last || dayOf(last.at) !== dayOf(line.at)
@@ -158,12 +146,14 @@ function Lines({ room, me, draft, thread }: { room: Room; me: string; draft: (d:
               room={room}
               follows={!day && !fresh && !line.notice && !last?.notice && last?.user === line.user && line.at - last.at < together}
               answers={line.replyTo ? lines.find((l) => l.seq === line.replyTo) : undefined}
+              latestAnswer={line === latestAnswer}
               draft={draft}
               thread={thread}
             />
           </div>
         )
       })}
+</div>
       <button class={`newest ${atEnd.value && !more.after ? 'gone' : ''}`} onClick={newest} aria-label={say('Jump to latest')}>
         <Icon of="down" />
       </button>

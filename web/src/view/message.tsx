@@ -1,6 +1,7 @@
 import { useSignal } from '@preact/signals'
 import type { Line, Room } from '../chat'
 import { say, timeOf } from '../words'
+import { Answer } from './answer'
 import type { Draft } from './composer'
 import { Face } from './face'
 import { File } from './file'
@@ -16,13 +17,17 @@ interface Props {
   /** It stands under the name of the one before. */
   follows: boolean
   answers?: Line
+  /** It is the latest answer of a bot to the user. */
+  latestAnswer?: boolean
   draft?: (d: Draft) => void
   thread?: (line: Line) => void
 }
 
-export function Message({ line, me, room, follows, answers, draft, thread }: Props) {
+export function Message({ line, me, room, follows, answers, latestAnswer = false, draft, thread }: Props) {
   if (line.notice) return <p class="notice">{line.notice}</p>
   const mine = line.user === me
+  const stream = line.gone ? undefined : line.stream
+  const underQuestion = stream && line.replyTo === line.seq - 1
   return (
     <article
       tabIndex={-1}
@@ -35,13 +40,14 @@ export function Message({ line, me, room, follows, answers, draft, thread }: Pro
           <strong>{line.user}</strong> <time dateTime={new Date(line.at).toISOString()}>{timeOf(line.at)}</time>
         </header>
       )}
-      {line.replyTo && (
+      {line.replyTo && !underQuestion && (
         <button class="answers" onClick={() => room.around(line.replyTo!)}>
           {answers ? `${answers.user}: ${answers.gone ? say('Message deleted') : answers.text}` : `#${line.replyTo}`}
         </button>
       )}
+      {stream && <Answer line={line} stream={stream} question={answers} latest={latestAnswer} me={me} room={room} />}
       <div class="said">
-        {line.gone ? <p class="gone">{say('Message deleted')}</p> : line.file ? <File file={line.file} room={room} /> : <Text text={line.text} me={me} />}
+        {line.gone ? <p class="gone">{say('Message deleted')}</p> : stream ? null : line.file ? <File file={line.file} room={room} /> : <Text text={line.text} me={me} />}
         {line.edited && !line.gone && <small>{say('edited')}</small>}
         {mine && <Mark line={line} read={line.seq > 0 && line.seq <= room.readByOthers.value} />}
         {line.state === 'accepted' && <small>{say('Saved on the node, waiting for delivery')}</small>}

@@ -2,8 +2,10 @@ import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import type { Line, Room } from '../chat'
 import { say } from '../words'
+import { latestAnswerTo } from './answer'
 import { Composer, type Draft } from './composer'
 import { Message } from './message'
+import { useScrollPin } from './scroll'
 import { Side } from './side'
 
 /** A message and what was said under it. */
@@ -17,12 +19,17 @@ export function Thread({ room, root, me, close }: { room: Room; root: Line; me: 
       here = false
     }
   }, [root.seq, room.lines.value])
+  const all = [room.lines.value.find((l) => l.seq === root.seq) ?? root, ...lines.value]
+  const latestAnswer = latestAnswerTo(me, all)
+  const pin = useScrollPin()
   return (
     <Side title={say('Thread')} close={close}>
-      <div class="lines" role="log">
-        {[root, ...lines.value].map((line) => (
-          <Message key={line.id} line={line} me={me} room={room} follows={false} />
+      <div class="lines" role="log" aria-label={say('Thread')} tabIndex={0} ref={pin.list} onScroll={pin.onScroll}>
+        <div ref={pin.content}>
+        {all.map((line) => (
+          <Message key={line.id} line={line} me={me} room={room} follows={false} answers={all.find((l) => l.seq === line.replyTo)} latestAnswer={line === latestAnswer} />
         ))}
+        </div>
       </div>
       <Composer room={room} draft={draft} me={me} thread={root.seq} />
     </Side>
