@@ -86,6 +86,8 @@ export interface Room {
   later(): Promise<void>
   around(seq: number): Promise<void>
   thread(root: number): Promise<Line[]>
+  /** The users whom a text mentions. */
+  mentionsIn(text: string): string[]
   send(text: string, more?: { replyTo?: number; thread?: number; mentions?: string[] }): void
   /** Files that are uploaded now, before there is a line of them. */
   readonly uploads: ReadonlySignal<Upload[]>

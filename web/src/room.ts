@@ -3,6 +3,7 @@ import type { Client, Outgoing, Page, Room as MeshRoomOf, RoomEvent, RoomInfo } 
 import { type Snapshot, approveToolCall, cancelStream, readStream, snapshotOf } from '@starling-im/client/streams'
 import type { Conversation, Line, Person, Room, Stream } from './chat'
 import { attachmentOf, sendFile, sending } from './files'
+import { mentionsIn } from './mentions'
 import { otherOf, titleOf } from './mesh'
 import { noticeOf } from './notice'
 import { online } from './presence'
@@ -183,6 +184,11 @@ export class MeshRoom implements Room {
   async thread(root: number) {
     const page = await this.#room.messages({ thread: root })
     return page.events.map((e) => lineOf(e))
+  }
+
+  mentionsIn(text: string) {
+    const isOpen = (this.#info.peek()?.access ?? 'open') === 'open' && !otherOf(this.client.user, this.id) // a first message creates an open room
+    return mentionsIn(text, new Set(this.#people.peek().map((p) => p.id)), isOpen)
   }
 
   send(text: string, { replyTo, thread, mentions }: { replyTo?: number; thread?: number; mentions?: string[] } = {}) {

@@ -49,6 +49,15 @@ function useSnapshot(room: Room, stream: Stream): Snapshot {
   return (open && live) || stream.stored
 }
 
+/** A built-in bot also lists the sources that it cited at the end of its text, for other clients. They are shown once. */
+function splitSources({ text, data }: Snapshot) {
+  const heading = '\n\nSources:\n'
+  const at = data.sources?.length ? text.lastIndexOf(heading) : -1
+  const cited = at < 0 ? [] : text.slice(at + heading.length).trimEnd().split('\n')
+  if (at >= 0 && cited.every((line) => line.startsWith('- ['))) return { text: text.slice(0, at), sources: cited.map((line) => line.slice(2)) }
+  return { text, sources: [...new Set(data.sources?.map((s) => s.source))] }
+}
+
 interface Props {
   line: Line
   stream: Stream
@@ -61,11 +70,12 @@ interface Props {
 
 /** A streamed message: its growing text, what a bot adds to it, and its controls. */
 export function Answer({ line, stream, question, latest, me, room }: Props) {
-  const { state, text, reasoning, data } = useSnapshot(room, stream)
+  const snapshot = useSnapshot(room, stream)
+  const { state, reasoning, data } = snapshot
+  const { text, sources } = splitSources(snapshot)
   const { problem, run } = useDeed()
   const open = state === 'open'
   const asked = stream.event.subject === me || question?.user === me
-  const sources = [...new Set(data.sources?.map((s) => s.source))]
   const decide = (call: ToolCall) => (approved: boolean) => run(() => room.decideToolCall(line, call.id, approved))
   return (
     <div class="answer" data-state={state}>
@@ -85,8 +95,8 @@ export function Answer({ line, stream, question, latest, me, room }: Props) {
       {sources.length > 0 && (
         <ul class="sources" aria-label={say('Sources')}>
           <li aria-hidden="true">{say('Sources')}</li>
-          {sources.map((source) => (
-            <li key={source}>{printable(source)}</li>
+          {sources.map((source, i) => (
+            <li key={i}>{printable(source)}</li>
           ))}
         </ul>
       )}

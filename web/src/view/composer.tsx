@@ -29,8 +29,7 @@ export function Composer({ room, draft, me, thread }: { room: Room; draft: Signa
   const send = () => {
     const is = text.value.trim()
     if (!is) return
-    const called = [...is.matchAll(/@([\p{L}\p{N}._-]*[\p{L}\p{N}_-])/gu)].map((m) => m[1]!)
-    const mentions = [...new Set(called)].filter((name) => room.people.value.some((p) => p.id === name))
+    const mentions = room.mentionsIn(is)
     if (edits) void room.edit(edits, is, mentions)
     else room.send(is, { mentions, ...(replyTo && { replyTo: replyTo.seq }), ...(thread && { thread }) })
     done()

@@ -131,29 +131,29 @@ function Lines({ room, me, draft, thread }: { room: Room; me: string; draft: (d:
           {say('Show earlier messages')}
         </button>
       )}
-<div ref={content}>
-      {lines.map((line, i) => {
-        const last = lines[i - 1]
-        const day = !last || dayOf(last.at) !== dayOf(line.at)
-        const fresh = room.unreadAfter.value > 0 && line.seq > room.unreadAfter.value && (!last || last.seq <= room.unreadAfter.value)
-        return (
-          <div class="line" key={line.id} data-seq={line.seq}>
-            {day && <h2 class="day">{dayOf(line.at)}</h2>}
-            {fresh && line.user !== me && <h2 class="fresh">{say('New messages')}</h2>}
-            <Message
-              line={line}
-              me={me}
-              room={room}
-              follows={!day && !fresh && !line.notice && !last?.notice && last?.user === line.user && line.at - last.at < together}
-              answers={line.replyTo ? lines.find((l) => l.seq === line.replyTo) : undefined}
-              latestAnswer={line === latestAnswer}
-              draft={draft}
-              thread={thread}
-            />
-          </div>
-        )
-      })}
-</div>
+      <div ref={content}>
+        {lines.map((line, i) => {
+          const last = lines[i - 1]
+          const day = !last || dayOf(last.at) !== dayOf(line.at)
+          const fresh = room.unreadAfter.value > 0 && line.seq > room.unreadAfter.value && (!last || last.seq <= room.unreadAfter.value)
+          return (
+            <div class="line" key={line.id} data-seq={line.seq}>
+              {day && <h2 class="day">{dayOf(line.at)}</h2>}
+              {fresh && line.user !== me && <h2 class="fresh">{say('New messages')}</h2>}
+              <Message
+                line={line}
+                me={me}
+                room={room}
+                follows={!day && !fresh && !line.notice && !last?.notice && last?.user === line.user && line.at - last.at < together}
+                answers={line.replyTo ? lines.find((l) => l.seq === line.replyTo) : undefined}
+                latestAnswer={line === latestAnswer}
+                draft={draft}
+                thread={thread}
+              />
+            </div>
+          )
+        })}
+      </div>
       <button class={`newest ${atEnd.value && !more.after ? 'gone' : ''}`} onClick={newest} aria-label={say('Jump to latest')}>
         <Icon of="down" />
       </button>

@@ -47,7 +47,13 @@ export function Message({ line, me, room, follows, answers, latestAnswer = false
       )}
       {stream && <Answer line={line} stream={stream} question={answers} latest={latestAnswer} me={me} room={room} />}
       <div class="said">
-        {line.gone ? <p class="gone">{say('Message deleted')}</p> : stream ? null : line.file ? <File file={line.file} room={room} /> : <Text text={line.text} me={me} />}
+        {line.gone ? (
+          <p class="gone">{say('Message deleted')}</p>
+        ) : stream ? null : line.file ? (
+          <File file={line.file} room={room} />
+        ) : (
+          <Text text={line.text} me={me} />
+        )}
         {line.edited && !line.gone && <small>{say('edited')}</small>}
         {mine && <Mark line={line} read={line.seq > 0 && line.seq <= room.readByOthers.value} />}
         {line.state === 'accepted' && <small>{say('Saved on the node, waiting for delivery')}</small>}

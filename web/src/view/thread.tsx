@@ -26,9 +26,17 @@ export function Thread({ room, root, me, close }: { room: Room; root: Line; me: 
     <Side title={say('Thread')} close={close}>
       <div class="lines" role="log" aria-label={say('Thread')} tabIndex={0} ref={pin.list} onScroll={pin.onScroll}>
         <div ref={pin.content}>
-        {all.map((line) => (
-          <Message key={line.id} line={line} me={me} room={room} follows={false} answers={all.find((l) => l.seq === line.replyTo)} latestAnswer={line === latestAnswer} />
-        ))}
+          {all.map((line) => (
+            <Message
+              key={line.id}
+              line={line}
+              me={me}
+              room={room}
+              follows={false}
+              answers={all.find((l) => l.seq === line.replyTo)}
+              latestAnswer={line === latestAnswer}
+            />
+          ))}
         </div>
       </div>
       <Composer room={room} draft={draft} me={me} thread={root.seq} />
