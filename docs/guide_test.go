@@ -34,6 +34,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/run-a-node.md":      runANode,
 	"docs/guide/sizing.md":          measureSize,
 	"docs/guide/backup.md":          backUp,
+	"docs/guide/web-chat.md":        func(*testing.T, *document) {}, // no commands; web/e2e tests the page
 	"docs/guide/browsers.md":        letBrowsersIn,
 	"docs/guide/messaging.md":       sendMessages,
 	"docs/guide/rooms.md":           makeRooms,
