@@ -53,7 +53,13 @@ function useSnapshot(room: Room, stream: Stream): Snapshot {
 function splitSources({ text, data }: Snapshot) {
   const heading = '\n\nSources:\n'
   const at = data.sources?.length ? text.lastIndexOf(heading) : -1
-  const cited = at < 0 ? [] : text.slice(at + heading.length).trimEnd().split('\n')
+  const cited =
+    at < 0
+      ? []
+      : text
+          .slice(at + heading.length)
+          .trimEnd()
+          .split('\n')
   if (at >= 0 && cited.every((line) => line.startsWith('- ['))) return { text: text.slice(0, at), sources: cited.map((line) => line.slice(2)) }
   return { text, sources: [...new Set(data.sources?.map((s) => s.source))] }
 }
