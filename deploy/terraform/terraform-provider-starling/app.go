@@ -16,16 +16,17 @@ type app struct {
 	Homes []string `tfsdk:"homes"`
 	Open  *bool    `tfsdk:"open"`
 
-	EditS         *int64  `tfsdk:"edit_s"`
-	RecallS       *int64  `tfsdk:"recall_s"`
-	KeepS         *int64  `tfsdk:"keep_s"`
-	KeepMessages  *int64  `tfsdk:"keep_messages"`
-	Guests        *bool   `tfsdk:"guests"`
-	Devices       *string `tfsdk:"devices"`
-	Sealed        *bool   `tfsdk:"sealed"`
-	Origins       *string `tfsdk:"origins"`
-	ReservedRooms *string `tfsdk:"reserved_rooms"`
-	ChatPage      *bool   `tfsdk:"chat_page"`
+	EditS           *int64  `tfsdk:"edit_s"`
+	RecallS         *int64  `tfsdk:"recall_s"`
+	KeepS           *int64  `tfsdk:"keep_s"`
+	KeepMessages    *int64  `tfsdk:"keep_messages"`
+	Guests          *bool   `tfsdk:"guests"`
+	Devices         *string `tfsdk:"devices"`
+	Sealed          *bool   `tfsdk:"sealed"`
+	Origins         *string `tfsdk:"origins"`
+	ReservedRooms   *string `tfsdk:"reserved_rooms"`
+	ChatPage        *bool   `tfsdk:"chat_page"`
+	StreamUnchecked *bool   `tfsdk:"stream_unchecked"`
 
 	Quota map[string]int64 `tfsdk:"quota"`
 }
@@ -40,22 +41,23 @@ func newApp() resource.Resource {
 		schema: schema.Schema{
 			MarkdownDescription: "An app: a tenant of the cluster with its own rooms and users. **Destroying it permanently deletes all its messages.** Use `prevent_destroy` to avoid accidents.",
 			Attributes: map[string]schema.Attribute{
-				"name":           required("Unique in the cluster."),
-				"homes":          names("The home regions of the app's rooms. Defaults to all regions. Cannot be changed."),
-				"open":           yes("Creates rooms automatically on the first message. Cannot be changed."),
-				"edit_s":         number("How long after sending a user can edit a message, in seconds. 0 means unlimited."),
-				"recall_s":       number("How long after sending a user can delete a message, in seconds. 0 means unlimited."),
-				"keep_s":         number("The message retention period in seconds. 0 means unlimited."),
-				"keep_messages":  number("The number of most recent messages to retain per room. 0 means all."),
-				"guests":         yes("Allows clients without a token to connect."),
-				"devices":        text("The device limit per user: `any`, one of each `kind`, or `one`."),
-				"sealed":         yes("Requires encryption at rest: nodes without the app's content key reject its messages."),
-				"origins":        text("The allowed web origins, separated by commas. Empty means all."),
-				"reserved_rooms": text("The rooms that only the backend can create and delete: IDs, or prefixes followed by `*`, separated by commas."),
-				"chat_page":      yes("Serves the chat page for the app on every node."),
+				"name":             required("Unique in the cluster."),
+				"homes":            names("The home regions of the app's rooms. Defaults to all regions. Cannot be changed."),
+				"open":             yes("Creates rooms automatically on the first message. Cannot be changed."),
+				"edit_s":           number("How long after sending a user can edit a message, in seconds. 0 means unlimited."),
+				"recall_s":         number("How long after sending a user can delete a message, in seconds. 0 means unlimited."),
+				"keep_s":           number("The message retention period in seconds. 0 means unlimited."),
+				"keep_messages":    number("The number of most recent messages to retain per room. 0 means all."),
+				"guests":           yes("Allows clients without a token to connect."),
+				"devices":          text("The device limit per user: `any`, one of each `kind`, or `one`."),
+				"sealed":           yes("Requires encryption at rest: nodes without the app's content key reject its messages."),
+				"origins":          text("The allowed web origins, separated by commas. Empty means all."),
+				"reserved_rooms":   text("The rooms that only the backend can create and delete: IDs, or prefixes followed by `*`, separated by commas."),
+				"chat_page":        yes("Serves the chat page for the app on every node."),
+				"stream_unchecked": yes("Shows streamed messages as they grow, before a pre-send hook has checked them."),
 				"quota": schema.MapAttribute{
 					Optional: true, ElementType: types.Int64Type,
-					MarkdownDescription: "The app's resource limits: `connections`, `sends` per second, `egress` in bytes per second, `stored` events, `files` in bytes, `file_size`. Omitted resources are unlimited.",
+					MarkdownDescription: "The app's resource limits: `connections`, `sends` per second, `egress` in bytes per second, `stored` events, `files` in bytes, `file_size`, model `tokens` per day. Omitted resources are unlimited.",
 				},
 			},
 		},
@@ -82,7 +84,7 @@ func updateApp(ctx context.Context, m *mesh, is *app) error {
 	return m.call(ctx, "AppService/UpdateApp", fields{"app": is.Name, "quota": quota, "settings": fields{
 		"editS": is.EditS, "recallS": is.RecallS, "keepS": is.KeepS, "keepMessages": is.KeepMessages,
 		"guests": is.Guests, "devices": is.Devices, "sealed": is.Sealed, "origins": is.Origins,
-		"reservedRooms": is.ReservedRooms, "chatPage": is.ChatPage,
+		"reservedRooms": is.ReservedRooms, "chatPage": is.ChatPage, "streamUnchecked": is.StreamUnchecked,
 	}}, &struct{}{})
 }
 
@@ -91,9 +93,9 @@ func readApp(ctx context.Context, m *mesh, is *app) error {
 		Homes    []string
 		Open     bool
 		Settings struct {
-			EditS, RecallS, KeepS, KeepMessages int64
-			Guests, Sealed, ChatPage            bool
-			Devices, Origins, ReservedRooms     string
+			EditS, RecallS, KeepS, KeepMessages       int64
+			Guests, Sealed, ChatPage, StreamUnchecked bool
+			Devices, Origins, ReservedRooms           string
 		}
 		Quota map[string]string
 	}
@@ -104,7 +106,7 @@ func readApp(ctx context.Context, m *mesh, is *app) error {
 	is.Homes, is.Open = all(shown.Homes), &shown.Open
 	is.EditS, is.RecallS, is.KeepS, is.KeepMessages = &s.EditS, &s.RecallS, &s.KeepS, &s.KeepMessages
 	is.Guests, is.Devices, is.Sealed, is.Origins = &s.Guests, &s.Devices, &s.Sealed, &s.Origins
-	is.ReservedRooms, is.ChatPage = &s.ReservedRooms, &s.ChatPage
+	is.ReservedRooms, is.ChatPage, is.StreamUnchecked = &s.ReservedRooms, &s.ChatPage, &s.StreamUnchecked
 	quota := map[string]int64{}
 	for name, text := range shown.Quota {
 		if name == "fileSize" {

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 )
 
 var update = flag.Bool("update", false, "write the pages anew")
@@ -50,9 +51,23 @@ func page(name, example string, r resource.Resource) string {
 	r.Schema(context.Background(), resource.SchemaRequest{}, &is)
 	var b strings.Builder
 	fmt.Fprintf(&b, "# %s\n\n%s\n\n```hcl\n%s\n```\n\n| Attribute | Type | Description |\n|---|---|---|\n", name, is.Schema.MarkdownDescription, example)
-	for _, name := range slices.Sorted(maps.Keys(is.Schema.Attributes)) {
-		a := is.Schema.Attributes[name]
+	writeRows(&b, "", is.Schema.Attributes)
+	fmt.Fprintf(&b, "\nThe ID for `terraform import` is `%s`.\n", r.(interface{ id() string }).id())
+	return b.String()
+}
+
+// writeRows writes a table row for each attribute, followed by those of its nested attributes.
+func writeRows(b *strings.Builder, prefix string, attributes map[string]schema.Attribute) {
+	for _, name := range slices.Sorted(maps.Keys(attributes)) {
+		a := attributes[name]
 		kind := strings.ToLower(strings.NewReplacer("types.", "", "basetypes.", "", "Type", "", "[", " of ", "]", "", "Int64", "number").Replace(a.GetType().String()))
+		var nested map[string]schema.Attribute
+		switch a := a.(type) {
+		case schema.SingleNestedAttribute:
+			kind, nested = "object", a.Attributes
+		case schema.MapNestedAttribute:
+			kind, nested = "map of object", a.NestedObject.Attributes
+		}
 		switch {
 		case a.IsRequired():
 			kind += ", required"
@@ -62,8 +77,7 @@ func page(name, example string, r resource.Resource) string {
 		if a.IsSensitive() {
 			kind += ", sensitive"
 		}
-		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", name, kind, a.GetMarkdownDescription())
+		fmt.Fprintf(b, "| `%s` | %s | %s |\n", prefix+name, kind, a.GetMarkdownDescription())
+		writeRows(b, prefix+name+".", nested)
 	}
-	fmt.Fprintf(&b, "\nThe ID for `terraform import` is `%s`.\n", r.(interface{ id() string }).id())
-	return b.String()
 }

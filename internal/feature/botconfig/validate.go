@@ -47,10 +47,12 @@ const (
 var (
 	// botName keeps names mentionable as @NAME. It also excludes the system's users, which contain a slash.
 	botName = regexp.MustCompile(`^[\pL\pN_]([\pL\pM\pN_.-]*[\pL\pM\pN_])?$`)
+	// baseName is the form of a knowledge base's name.
+	baseName = regexp.MustCompile(`^[\pL\pM\pN_.-]+$`)
 	// toolName is the form of a function name in the chat completions API.
 	toolName = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
 	// commands are the slash commands that every bot has.
-	commands = []string{"stop", "regenerate"}
+	commands = []string{"stop", "regenerate", "approve", "deny"}
 )
 
 func normalName(name string) string { return norm.NFC.String(name) }
@@ -179,8 +181,8 @@ func checkLists(b admin.Bot) error {
 		return err
 	}
 	for i, name := range b.Knowledge {
-		if name == "" || len(name) > maxNameBytes || strings.ContainsFunc(name, unicode.IsControl) {
-			return fmt.Errorf("invalid knowledge base %.80q: must have 1 to %d bytes and no control characters", name, maxNameBytes)
+		if len(name) > maxNameBytes || !baseName.MatchString(name) {
+			return fmt.Errorf("invalid knowledge base %.80q: must be 1 to %d bytes of letters, digits, '-', '_' or '.'", name, maxNameBytes)
 		}
 		if slices.Contains(b.Knowledge[:i], name) {
 			return fmt.Errorf("knowledge base %q is listed twice", name)

@@ -1,0 +1,267 @@
+package mesh_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/base64"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	apiv1 "github.com/starling-im/starling/api/v1"
+	"github.com/starling-im/starling/backup"
+	"github.com/starling-im/starling/blob"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/edge"
+	"github.com/starling-im/starling/grant"
+	"github.com/starling-im/starling/internal/erase"
+	"github.com/starling-im/starling/internal/llm/llmtest"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/wire"
+)
+
+// operatorAt calls operations as an operator on one node.
+type operatorAt struct {
+	w    *world
+	node string
+}
+
+func (o operatorAt) Query(ctx context.Context, what string, args ...string) ([]byte, error) {
+	return o.w.nodes[o.node].node.Operate(ctx, what, args...)
+}
+
+func (o operatorAt) putBot(name, key string) error {
+	b := admin.Bot{Name: name, URL: llmtest.URL, Model: llmtest.Model, System: "Be brief.", Key: key}
+	_, err := admin.PutBot.Call(o.w.t.Context(), o, admin.PutBotArgs{App: "demo", Bot: b})
+	return err
+}
+
+// testBot returns the failure of a test, or else its answer.
+func (o operatorAt) testBot(name string) string {
+	result, err := admin.RunBotTest(o.w.t.Context(), o, admin.TestBotArgs{App: "demo", Name: name, Prompt: "hi"})
+	if err != nil {
+		return wire.Code(err)
+	}
+	return result.Failure + result.Answer
+}
+
+func (o operatorAt) expectTest(name, want string) {
+	o.w.t.Helper()
+	if got := o.testBot(name); !strings.Contains(got, want) {
+		o.w.t.Errorf("the test of %s on %s: got %q, want %q", name, o.node, got, want)
+	}
+}
+
+// A bot is on every node when put returns, and survives a restart and a restore. Its key is in no
+// log, archive or data folder. Deleting the app deletes the bot.
+func TestBotConfigLifecycle(t *testing.T) {
+	t.Parallel()
+	folder := t.TempDir()
+	archive := backup.Open(blob.Folder(folder), nil)
+	logs, err := os.Create(filepath.Join(folder, "log"))
+	ok(t, err)
+	defer logs.Close()
+	synctest.Test(t, func(t *testing.T) {
+		w, model := newWorld(t, "fra", "iad", "sin"), &llmtest.Server{Key: storedSecret}
+		w.before = func(n *nodeSetup) {
+			n.Env.Transport, n.Env.Log = model, slog.New(slog.NewTextHandler(logs, &slog.HandlerOptions{Level: slog.LevelDebug}))
+		}
+		w.startAll()
+		fra, sin := operatorAt{w, "fra-1"}, operatorAt{w, "sin-1"}
+		ok(t, fra.putBot("helper", storedSecret))
+		if _, err := w.store("sin-1").Stat("demo", "bots"); err != nil {
+			t.Errorf("put returned before sin-1 had the bot: %v", err)
+		}
+		ok(t, sin.putBot("helper", "")) // keeps the key
+		fra.expectTest("helper", "You said: hi")
+		w.stop("sin-1")
+		w.start("sin-1")
+		sin.expectTest("helper", "You said: hi")
+		time.Sleep(10 * time.Second)
+		m, err := archive.Create(t.Context(), operated{w.first()}, backup.CreateOptions{})
+		ok(t, err)
+		w.expectNoPlaintext()
+
+		w.replace()
+		time.Sleep(15 * time.Second)
+		if done, err := archive.Restore(t.Context(), operated{w.first()}, m, backup.RestoreOptions{}); err != nil || done.Failures > 0 {
+			t.Fatalf("restore: %+v, %v", done, err)
+		}
+		time.Sleep(5 * time.Second)
+		sin.expectTest("helper", "You said: hi")
+		w.expectNoPlaintext()
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		ok(t, erase.AppOrdered(ctx, operating{w}, "demo"))
+		time.Sleep(30 * time.Second)
+		ok(t, w.first().Change(t.Context(), "again", directory.Change{PutApp: directory.App{Name: "demo", Homes: []string{"fra"}}}))
+		time.Sleep(time.Second)
+		for id := range w.nodes {
+			operatorAt{w, id}.expectTest("helper", wire.CodeNotFound)
+		}
+		w.stopAll()
+	})
+	text, err := os.ReadFile(logs.Name())
+	ok(t, err)
+	if !bytes.Contains(text, []byte(`on="demo helper models.test"`)) {
+		t.Error("the log has no audit record of the put")
+	}
+	ok(t, filepath.WalkDir(folder, func(path string, _ os.DirEntry, err error) error {
+		data, _ := os.ReadFile(path) // a folder has none
+		if bytes.Contains(data, []byte(storedSecret)) || bytes.Contains(data, []byte(base64.StdEncoding.EncodeToString([]byte(storedSecret))[:24])) {
+			t.Errorf("the key is in %s", path)
+		}
+		return err
+	}))
+}
+
+// Concurrent puts lose no bot. Tokens are summed over the nodes, also over one that has died, and
+// the quota refuses calls until the next UTC day.
+func TestBotTokenQuota(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(23*time.Hour + 56*time.Minute) // virtual time starts at midnight
+		w := newWorld(t, "fra", "iad", "sin")
+		model := &llmtest.Server{Script: func(llmtest.Request) llmtest.Reply {
+			return llmtest.Reply{Text: "fine", InputTokens: 30, OutputTokens: 20}
+		}}
+		w.before = func(n *nodeSetup) { n.Env.Transport = model }
+		w.startAll()
+		var puts sync.WaitGroup
+		for id := range w.nodes {
+			puts.Go(func() {
+				if err := (operatorAt{w, id}).putBot(id, ""); err != nil {
+					t.Errorf("%s: %v", id, err)
+				}
+			})
+		}
+		puts.Wait()
+		fra, iad, sin := operatorAt{w, "fra-1"}, operatorAt{w, "iad-1"}, operatorAt{w, "sin-1"}
+		_, err := w.hook("apps.set", "1", "demo", "tokens=100")
+		ok(t, err)
+		fra.expectTest("sin-1", "fine")
+		sin.expectTest("iad-1", "fine")
+		time.Sleep(3 * time.Second)
+		iad.expectTest("fra-1", "quota of 100 model tokens per day")
+		time.Sleep(time.Minute)
+		usage, err := admin.Usage.Call(t.Context(), iad, admin.UsageArgs{Since: "2000-01-01", App: "demo"})
+		if err != nil || len(usage) != 1 || usage[0].InputTokens != 60 || usage[0].OutputTokens != 40 || len(model.Requests()) != 2 {
+			t.Errorf("usage after %d requests: %+v, %v", len(model.Requests()), usage, err)
+		}
+		w.kill("fra-1", 0)
+		time.Sleep(time.Minute)
+		iad.expectTest("fra-1", "quota of 100")
+		time.Sleep(2 * time.Minute)
+		iad.expectTest("fra-1", "fine")
+		w.stopAll()
+	})
+}
+
+// Bots and their settings wait for feature level 2.
+func TestBotConfigNeedsTheFeatureLevel(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra")
+		w.maxFeatureLevel = 1
+		w.startAll()
+		_, quota := w.hook("apps.set", "1", "demo", "tokens=100")
+		_, unchecked := w.hook("apps.set", "2", "demo", "stream_unchecked=yes")
+		for _, err := range []error{operatorAt{w, "fra-1"}.putBot("helper", ""), quota, unchecked} {
+			if err == nil || !strings.Contains(err.Error(), "feature level 2") {
+				t.Errorf("got %v, want an error about the feature level", err)
+			}
+		}
+		w.stopAll()
+	})
+}
+
+// The API never returns a key, pages through large bots, waits for a slow model, and keeps apps apart.
+func TestAPIManagesBots(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, model, ctx := newWorld(t, "fra"), &llmtest.Server{Key: storedSecret}, t.Context()
+		w.other = edge.Key{ID: "other-1", App: "other", Secret: []byte(strings.Repeat("other", 8))}
+		w.before = func(n *nodeSetup) { n.Env.Transport = model }
+		w.startAll()
+		var clients []apiv1.BotServiceClient
+		for _, b := range []*backend{w.backend(w.key, server, 0), w.backend(w.other, server, 0), w.backend(w.key, edge.Claims{User: "bob"}, 0)} {
+			defer b.http.CloseIdleConnections()
+			clients = append(clients, apiv1.NewBotServiceClient(b.http, b.url))
+		}
+		demo, other, bob := clients[0], clients[1], clients[2]
+		for i := range 3 {
+			set, err := demo.SetBot(ctx, &apiv1.SetBotRequest{Bot: &apiv1.Bot{
+				Name: fmt.Sprint("bot", i), Url: llmtest.URL, Model: "m", Key: storedSecret, System: strings.Repeat("x", 25_000),
+				Fallback: &apiv1.BotFallback{Url: "https://spare.test/v1"}, Tools: []*apiv1.BotTool{{Name: "t", Url: "https://tool.test", Secret: storedSecret}},
+			}})
+			if err != nil || !set.HasKey || set.Fallback.HasKey || !set.Tools[0].HasSecret || set.MaxHops != 3 || strings.Contains(compact(set), storedSecret) {
+				t.Fatalf("SetBot: %.300v, %v", set, err)
+			}
+		}
+		first, err := demo.ListBots(ctx, &apiv1.ListBotsRequest{})
+		ok(t, err)
+		last, err := demo.ListBots(ctx, &apiv1.ListBotsRequest{PageToken: first.NextPageToken})
+		if err != nil || len(first.Bots) != 2 || len(last.Bots) != 1 || last.NextPageToken != "" || strings.Contains(compact(first), storedSecret) {
+			t.Errorf("pages of %d and %d bots, %v", len(first.Bots), len(last.GetBots()), err)
+		}
+		expectBotTests(t, demo, model)
+		expectBotCallsRefused(t, other, "demo", "not_found/not_found")
+		expectBotCallsRefused(t, bob, "", "permission_denied/forbidden")
+		if theirs, err := other.ListBots(ctx, &apiv1.ListBotsRequest{}); err != nil || len(theirs.Bots) > 0 {
+			t.Errorf("the other app has %.300v, %v", theirs, err)
+		}
+		for _, lacks := range []grant.Scope{grant.Read, grant.Send, grant.Manage} {
+			_, err := w.askAs(relay.Peer{App: "demo", User: "shop", ActAs: true, Lacks: lacks}, "bots.put", "demo", `{"name":"b","url":"https://a.test","model":"m"}`)
+			if wire.Code(err) != wire.CodeForbidden {
+				t.Errorf("a put without the scope %v: %v", lacks, err)
+			}
+		}
+		cleared, err := demo.SetBot(ctx, &apiv1.SetBotRequest{Bot: &apiv1.Bot{Name: "bot0", Url: llmtest.URL, Model: "m"}, ClearKeys: true})
+		if err != nil || cleared.HasKey {
+			t.Errorf("after clearing the keys: %v, %v", cleared, err)
+		}
+		_, err = demo.DeleteBot(ctx, &apiv1.DeleteBotRequest{Name: "bot0"})
+		ok(t, err)
+		_, err = demo.GetBot(ctx, &apiv1.GetBotRequest{Name: "bot0"})
+		refuses(t, "a deleted bot", err, "not_found/not_found")
+		w.stopAll()
+	})
+}
+
+func expectBotTests(t *testing.T, c apiv1.BotServiceClient, model *llmtest.Server) {
+	t.Helper()
+	model.Enqueue(llmtest.Reply{Text: "echo " + storedSecret, Delay: 7 * time.Second, InputTokens: 5, OutputTokens: 2})
+	running, err := c.TestBot(t.Context(), &apiv1.TestBotRequest{Name: "bot0"})
+	ok(t, err)
+	done, err := c.TestBot(t.Context(), &apiv1.TestBotRequest{Name: "bot0", TestId: running.TestId})
+	if err != nil || running.TestId == "" || done.TestId != "" || done.Answer != "echo [key]" || done.FirstTokenMs != 7000 || done.InputTokens != 5 || len(model.Requests()) != 1 {
+		t.Errorf("a slow test: %v, then %v, %v", running, done, err)
+	}
+	failed, err := c.TestBot(t.Context(), &apiv1.TestBotRequest{Name: "bot0", Fallback: true})
+	if err != nil || !strings.Contains(failed.Failure, "HTTP 401") {
+		t.Errorf("the fallback on another server must not get the bot's key: %v, %v", failed, err)
+	}
+}
+
+func expectBotCallsRefused(t *testing.T, c apiv1.BotServiceClient, app, codes string) {
+	t.Helper()
+	s := &transcript{ctx: t.Context(), room: "no room"}
+	does(s, c.ListBots, &apiv1.ListBotsRequest{App: app})
+	does(s, c.GetBot, &apiv1.GetBotRequest{App: app, Name: "bot0"})
+	does(s, c.SetBot, &apiv1.SetBotRequest{App: app, Bot: &apiv1.Bot{Name: "bot0", Url: llmtest.URL, Model: "m"}})
+	does(s, c.TestBot, &apiv1.TestBotRequest{App: app, Name: "bot0"})
+	does(s, c.DeleteBot, &apiv1.DeleteBotRequest{App: app, Name: "bot0"})
+	for i := 1; i < len(s.lines); i += 2 {
+		if s.lines[i] != "! "+codes {
+			t.Errorf("%s: %.200s, want %s", s.lines[i-1], s.lines[i], codes)
+		}
+	}
+}
