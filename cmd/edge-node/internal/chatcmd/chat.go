@@ -24,9 +24,14 @@ later, even if you quit.
 
   /me TEXT        send an action
   /join, /leave   join or leave the room
+  /stop [SEQ]     stop a message that is being written, such as a bot's answer
+  /approve [SEQ]  allow a bot's tool call; /deny refuses it
   /help           show the chat commands
   /quit, Ctrl-D   quit; waits up to 10 seconds for pending messages
   Ctrl-C, Esc     quit immediately
+
+Write @NAME to mention a user or a bot. A streamed message grows in place; script mode
+prints it when it ends, or with --json as its events.
 
 Start a message with // to send a leading /. Pasted line breaks and tabs are kept and
 appear as ␤ and ␉. Long messages are truncated on screen; "edge-node export" shows the

@@ -147,7 +147,7 @@ func (l *lineChat) awaitSends(ctx context.Context, quit bool, giveUp context.Can
 // print prints events until ctx ends.
 func (l *lineChat) print(ctx context.Context, follow *client.Follow, printed *mark) error {
 	out := bufio.NewWriter(l.app.Stdout)
-	write := l.app.EventWriter(out)
+	write := l.app.FollowWriter(out)
 	last := follow.Head()
 	for {
 		events, err := follow.NextBatch(ctx, printBatch)
@@ -200,7 +200,7 @@ func (l *lineChat) send(ctx context.Context, in inputLine) bool {
 	l.count(1)
 	l.sent.Add(1)
 	began := time.Now()
-	m := client.Message{Room: l.room, Kind: says.kind, Content: says.text, Level: l.level}
+	m := client.Message{Room: l.room, Kind: says.kind, Content: says.text, Detail: says.detail(), Level: l.level}
 	m.Settled = func(_ client.Ack, err error) { l.onQueuedResult(in.number, err) }
 	l.c.Send(ctx, m, func(ack client.Ack, err error) {
 		defer l.sent.Done()

@@ -28,6 +28,8 @@ const (
 // chatHelp is the text of /help. It appears among the messages, so it wraps at any width.
 const chatHelp = `/me waves   send an action: “* you waves”
 /join, /leave   join or leave the room, with an optional reason
+/stop   stop a bot's answer
+/approve, /deny   decide on a bot's tool call
 /quit   quit (also Ctrl-D); Ctrl-C and Esc quit immediately
 //text   send a message that starts with /
 ↑ ↓ PgUp PgDn   scroll`
@@ -69,7 +71,7 @@ func (a *app) chatScreen(ctx context.Context, c *client.Client, state *linkState
 	defer cancel()
 	typed := make(chan client.Message, chatUnsent)
 	m := newScreen(c.Node, name, room, typed)
-	m.transport = a.Transport
+	m.transport, m.streams = a.Transport, c
 	m.types, m.rests = func() { c.Typing(room) }, func() { c.StopTyping(room) }
 	if live {
 		m.live = func(text string) error { return c.SayLive(room, text) }
@@ -125,7 +127,8 @@ type screen struct {
 	// types and rests start and stop the typing indicator.
 	types, rests func()
 	// live sends a live message. If it is nil, input is sent as stored messages.
-	live func(text string) error
+	live    func(text string) error
+	streams streamActions
 
 	input textinput.Model
 	width int
@@ -173,6 +176,10 @@ func (s *screen) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 			s.text.markFailed(msg.id, cli.ErrorLine(msg.err))
 		}
 		return s, s.leaveDone()
+	case streamMsg:
+		s.growStream(msg)
+	case noteMsg:
+		s.note = string(msg)
 	case keptMsg:
 		s.text.setQueued(msg)
 		return s, nil
@@ -194,29 +201,33 @@ func (s *screen) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 	case tea.PasteMsg:
 		return s, s.paste(msg.Content)
 	case tea.KeyPressMsg:
-		s.note = ""
-		switch msg.String() {
-		case "ctrl+c", "esc":
-			return s, tea.Quit
-		case "ctrl+d":
-			return s, s.leave()
-		case "enter":
-			return s, s.enter()
-		case "up":
-			s.text.scroll(1)
-			return s, nil
-		case "down":
-			s.text.scroll(-1)
-			return s, nil
-		case "pgup":
-			s.text.scroll(s.text.height)
-			return s, nil
-		case "pgdown":
-			s.text.scroll(-s.text.height)
-			return s, nil
-		}
+		return s, s.key(msg)
 	}
 	return s, s.edit(msg)
+}
+
+// key handles a key press.
+func (s *screen) key(msg tea.KeyPressMsg) tea.Cmd {
+	s.note = ""
+	switch msg.String() {
+	case "ctrl+c", "esc":
+		return tea.Quit
+	case "ctrl+d":
+		return s.leave()
+	case "enter":
+		return s.enter()
+	case "up":
+		s.text.scroll(1)
+	case "down":
+		s.text.scroll(-1)
+	case "pgup":
+		s.text.scroll(s.text.height)
+	case "pgdown":
+		s.text.scroll(-s.text.height)
+	default:
+		return s.edit(msg)
+	}
+	return nil
 }
 
 // edit changes the input.
@@ -250,6 +261,10 @@ func (s *screen) leaveDone() tea.Cmd {
 // receive adds events to the transcript. The user's own messages stop being pending.
 func (s *screen) receive(events []client.Event) {
 	for _, e := range events {
+		if e.StreamInfo() != nil {
+			s.receiveStream(e)
+			continue
+		}
 		s.text.add(eventBlock(e))
 		s.text.removePending(e.ID)
 	}
@@ -269,7 +284,7 @@ func (s *screen) paste(text string) tea.Cmd {
 func (s *screen) enter() tea.Cmd {
 	line := fromInput.Replace(s.input.Value())
 	says := parseInput(line)
-	word, _, _ := strings.Cut(line, " ")
+	word, arg, _ := strings.Cut(line, " ")
 	switch {
 	case strings.TrimSpace(line) == "":
 		return nil
@@ -282,6 +297,8 @@ func (s *screen) enter() tea.Cmd {
 		s.text.add(&block{text: chatHelp, style: styleOther})
 		s.text.back = 0
 		return nil
+	case word == "/stop" || word == "/approve" || word == "/deny":
+		return s.streamCommand(word, strings.TrimSpace(arg))
 	case strings.HasPrefix(line, "//"):
 		says.text = line[1:]
 	case says.unknown:
@@ -296,7 +313,7 @@ func (s *screen) enter() tea.Cmd {
 		s.note = fmt.Sprintf("not sent: %v", wire.TooLarge("message", uint64(n), wire.Content))
 		return nil
 	}
-	m := client.Message{Room: s.room, ID: fmt.Sprintf("%s-%d", s.session, s.said+1), Kind: says.kind, Content: says.text, Level: client.LevelAccepted}
+	m := client.Message{Room: s.room, ID: fmt.Sprintf("%s-%d", s.session, s.said+1), Kind: says.kind, Content: says.text, Detail: says.detail(), Level: client.LevelAccepted}
 	select {
 	case s.typed <- m:
 	default:

@@ -90,6 +90,7 @@ const chatRenewed = "The room was recovered or restored, so recent messages may 
 // forwardEvents passes events to the screen, and subscribes again when the room's epoch changes.
 func forwardEvents(ctx context.Context, p *tea.Program, follow *client.Follow, again func(from uint64) (*client.Follow, error)) {
 	defer func() { follow.Close() }()
+	growing := make(chan struct{}, maxGrowing)
 	for {
 		events, err := follow.NextBatch(ctx, printBatch)
 		changed := (*client.EpochChanged)(nil)
@@ -106,5 +107,6 @@ func forwardEvents(ctx context.Context, p *tea.Program, follow *client.Follow, a
 			return
 		}
 		p.Send(saidMsg(events))
+		forwardStreams(ctx, p.Send, follow, events, growing)
 	}
 }

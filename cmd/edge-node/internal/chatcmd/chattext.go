@@ -47,6 +47,8 @@ type block struct {
 	rows  []string
 	lost  bool // the send failed
 	kept  bool // queued on the node's disk
+
+	stream *client.Event // the current state, if it is a streamed message
 }
 
 // eventBlock returns the block for an event.
@@ -82,18 +84,25 @@ func newBlock(e client.Event, label string) *block {
 		}
 		content = strings.Clone(content[:at])
 	}
-	lines := strings.Split(content, "\n")
+	b.text = cli.DescribeEvent(e, printableLines(content))
+	return b
+}
+
+// printableLines is cli.Printable that keeps line breaks.
+func printableLines(text string) string {
+	lines := strings.Split(text, "\n")
 	for i, line := range lines {
 		lines[i] = cli.Printable(line)
 	}
-	b.text = cli.DescribeEvent(e, strings.Join(lines, "\n"))
-	return b
+	return strings.Join(lines, "\n")
 }
 
 // layout computes a block's rows for a width.
 func (b *block) layout(width int) {
 	rows := strings.Split(lipgloss.Wrap(b.text, max(1, width-chatIndent), ""), "\n")
-	if len(rows) > maxMessageRows {
+	if b.stream != nil && len(rows) > maxStreamRows { // the end is where it grows
+		rows = slices.Replace(rows, 1, len(rows)-maxStreamRows+2, "…")
+	} else if b.stream == nil && len(rows) > maxMessageRows {
 		rows = append(rows[:maxMessageRows-1:maxMessageRows-1], b.end)
 	}
 	b.rows = make([]string, len(rows))

@@ -50,6 +50,7 @@ type exportedDetail struct {
 	Sent     int64    `json:"sent_ms,omitempty"`
 
 	Conversation *ExportedConversation `json:"conversation,omitempty"`
+	Stream       *exportedStream       `json:"stream,omitempty"`
 }
 
 func exportDetail(d *client.Detail) *exportedDetail {
@@ -59,7 +60,7 @@ func exportDetail(d *client.Detail) *exportedDetail {
 	is := &exportedDetail{
 		Target: d.Target, Upto: d.Upto, ReplyTo: d.ReplyTo, Thread: d.Thread, Subject: d.Subject, Key: d.Key, Undo: d.Undo,
 		Mentions: d.Mentions, Here: d.Here, Silent: d.Silent, TTL: int64(d.TTL / time.Second),
-		Conversation: ExportConversation(d.Conversation),
+		Conversation: ExportConversation(d.Conversation), Stream: exportStream(d.Stream),
 	}
 	if d.Role != 0 {
 		is.Role = d.Role.String()
@@ -118,7 +119,7 @@ func RoomWriter(w io.Writer, access string) func(client.Event) error {
 	return func(e client.Event) error {
 		is := ExportedEvent{
 			Room: e.Room, Seq: e.Seq, User: e.User, Kind: e.Kind.String(), Type: e.Type, Text: e.Content,
-			TS: e.Time.UnixMilli(), ID: e.ID, Msg: e.MsgID, Gone: e.Removed, Detail: exportDetail(e.Detail), Fold: exportFold(e.Fold),
+			TS: e.Time.UnixMilli(), ID: e.ID, Msg: e.MsgID, Gone: e.Removed, Detail: exportDetail(e.Detail), Fold: exportFold(visibleFold(e)),
 		}
 		if e.Seq == 1 {
 			is.Access = access
@@ -138,7 +139,7 @@ func AccessOf(ctx context.Context, c *client.Client, room string) string {
 
 // EventLine formats an event as one line that is safe to print on a terminal.
 func EventLine(e client.Event) string {
-	return DescribeEvent(e, Printable(EventText(e))) + describeState(e.Fold)
+	return DescribeEvent(e, Printable(EventText(e))) + StreamNote(e) + describeState(visibleFold(e))
 }
 
 // EventText returns an event's text. For a file, that is its name, size and ID.
@@ -183,6 +184,9 @@ func describeAction(e client.Event, text string) string {
 	about, key := Printable(d.Subject), Printable(d.Key)
 	switch e.Kind {
 	case client.KindEdit:
+		if d.Stream != nil {
+			return describeStreamEdit(d, text)
+		}
 		return fmt.Sprintf("edited message %d: %s", d.Target, text)
 	case client.KindRecall:
 		if d.Subject != "" {

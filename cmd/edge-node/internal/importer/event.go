@@ -29,6 +29,7 @@ type event struct {
 	idPrefix    string   // from which the planner derives ID, if the line has no client_msg_id
 	skip        string   // why the event cannot be imported; empty if it can
 	unknownKeys []string // with a prefix if nested
+	stream      string   // the state of a streamed message, or of one of its edits
 
 	number    uint64 // in the model of its room; 0 if the event does not change the model
 	redundant bool   // the earlier lines already have its effect, like a join by the room's creator
@@ -105,6 +106,7 @@ func (e *event) parseDetail(f jsonl.Fields, zone *time.Location) {
 	} else if until > 0 {
 		e.Detail.Until = time.UnixMilli(until)
 	}
+	e.stream = f.Nested("stream").Text("state")
 	if e.Kind >= client.KindNews {
 		f.Take("conversation")
 	}
@@ -117,6 +119,8 @@ func (e *event) skipReason(gone bool) string {
 		return fmt.Sprintf("skipped: %v events cannot be imported", e.Kind)
 	case e.Kind == client.KindRecall && (e.Detail.Undo || e.Detail.Key != ""):
 		return "skipped: the recall erases reactions or settings, which the export no longer contains"
+	case e.Kind == client.KindEdit && e.stream == client.StreamOpen.String():
+		return "skipped: the edit only restarts a streamed message or updates its status"
 	case gone && e.Kind > client.KindCreate && e.Kind != client.KindSet:
 		return fmt.Sprintf("skipped: the content of the %v event is deleted", e.Kind)
 	}

@@ -141,6 +141,9 @@ func (p *planner) plan(r *plannedRoom, e *event) (events []*event, err error) {
 		p.warnings.add(e.position, e.skip)
 		return nil, nil
 	}
+	if e.stream != "" { // an open stream would time out if the import were interrupted
+		p.warnings.add(e.position, "a streamed message is imported as an ordinary message, and its end as an edit; its state, reasoning, sources and token counts are dropped")
+	}
 	if err := p.resolveReferences(r, e); err != nil {
 		return nil, err
 	}
