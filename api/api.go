@@ -60,6 +60,8 @@ func New(enter func(token string) (Caller, error)) http.Handler {
 	calls := http.NewServeMux()
 	calls.Handle(apiv1.NewRoomServiceHandler(s, options...))
 	calls.Handle(apiv1.NewMessageServiceHandler(s, options...))
+	calls.Handle(apiv1.NewStreamServiceHandler(s, options...))
+	calls.Handle(apiv1.StreamServiceReadStreamProcedure, readStreamHandler(options))
 	calls.Handle(apiv1.NewUserServiceHandler(s, options...))
 	calls.Handle(apiv1.NewHookServiceHandler(s, options...))
 	calls.Handle(apiv1.NewBotServiceHandler(s, options...))

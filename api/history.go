@@ -86,6 +86,7 @@ func messageOf(room string, e *wire.Event) *apiv1.Message {
 		m.ReplyTo, m.Thread, m.Silent, m.TtlS = d.ReplyTo, d.Thread, d.Silent, d.TtlS
 		m.Subject, m.Role, m.TargetSeq = d.Subject, apiv1.Role(d.Role), d.TargetSeq
 		m.Until, m.Undo, m.UptoSeq = timeOf(d.UntilMs), d.Undo, d.UptoSeq
+		m.Stream = streamInfoOf(d.Stream)
 		if m.Setting = d.Key; e.Kind == wire.Kind_KIND_REACT {
 			m.Setting, m.Reaction = "", d.Key
 		}
@@ -95,6 +96,9 @@ func messageOf(room string, e *wire.Event) *apiv1.Message {
 	}
 	if f := e.Fold; f != nil {
 		m.Edited, m.Pinned, m.Gone, m.Replies = timeOf(f.EditedMs), f.PinnedBy != 0, m.Gone || f.Gone, f.Replies
+		if m.Stream != nil { // its edits only wrote it
+			m.Edited = nil
+		}
 		for _, r := range f.Reactions {
 			m.Reactions = append(m.Reactions, &apiv1.Reaction{Reaction: r.Key, Count: r.Count})
 		}

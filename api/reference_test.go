@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -91,7 +92,8 @@ func (d *document) calls() string {
 			if is.Tags[0] != service.Name {
 				continue
 			}
-			asks, answers := is.RequestBody.Content["application/json"].Schema.name(), is.Responses["200"].Content["application/json"].Schema.name()
+			results := is.Responses["200"].Content
+			asks, answers := is.RequestBody.Content["application/json"].Schema.name(), cmp.Or(results["application/json"].Schema, results["text/event-stream"].Schema).name()
 			fmt.Fprintf(&b, "\n### %s\n\n%s Returns [`%s`](#%s).\n", is.OperationID, is.Description, answers, strings.ToLower(answers))
 			b.WriteString(d.Components.Schemas[asks].table())
 			delete(d.Components.Schemas, asks)

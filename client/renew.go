@@ -37,3 +37,10 @@ func (l *link) renew() error {
 	}
 	return nil
 }
+
+// User returns the user of the client's token.
+func (c *Client) User() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.welcome.GetUser()
+}

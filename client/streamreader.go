@@ -298,7 +298,8 @@ func (r *streamReader) failed(c *streamCall, e *wire.Error) {
 	case c.sub != r.f.sub: // the next subscription starts another
 	case e.Retryable:
 		r.retry(time.Duration(e.RetryAfterMs) * time.Millisecond)
-	case e.Code == wire.CodeNotFound: // perhaps no stream, or a subscription that the node has just ended
+	case e.Code == wire.CodeNotFound, e.Code == wire.CodeBadRequest:
+		// It is an ordinary message, or its writer has sent other text to a new leader.
 		r.lookup, r.due = true, time.Now()
 	default:
 		r.err = e

@@ -18,8 +18,6 @@ const (
 	// appendHeartbeat is how often an idle writer sends an empty Append. The response tells it of
 	// a cancel, and of a new leader that lacks the text.
 	appendHeartbeat = time.Second
-	// streamEndBytes limits the text, reasoning and data of an end together.
-	streamEndBytes = room.ContentBytes + room.StreamExtraBytes
 )
 
 // StreamWriter writes the text of a streamed message. Writes return at once and are sent in the
@@ -123,7 +121,7 @@ func (w *StreamWriter) edit(id, text string, s StreamInfo) Message {
 	s.Attempt = w.attempt
 	return Message{
 		Room: w.m.Room, ID: id, Kind: KindEdit, Content: text, ActAs: w.m.ActAs, Level: w.m.Level, Trace: w.m.Trace,
-		Detail: &Detail{Target: w.ack.Seq, Subject: w.m.Detail.Subject, Stream: &s},
+		Detail: &Detail{Target: w.ack.Seq, Stream: &s},
 	}
 }
 
@@ -158,6 +156,13 @@ func (w *StreamWriter) Text() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return string(w.text.text)
+}
+
+// Full reports whether the text has reached the content limit, so that a Write was cut.
+func (w *StreamWriter) Full() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.text.full
 }
 
 // Write adds to the text without waiting for the network. p may end inside a UTF-8 character, and
@@ -330,7 +335,7 @@ func (w *StreamWriter) final(end StreamEnd) (string, StreamInfo) {
 	if s.State == StreamDone && text.full {
 		s.State = StreamTooLong
 	}
-	s.Reasoning = string(w.reasoning.text[:runeBoundary(w.reasoning.text, streamEndBytes-len(text.text)-len(end.Data))])
+	s.Reasoning = string(w.reasoning.text[:runeBoundary(w.reasoning.text, room.StreamBytes-len(text.text)-len(end.Data))])
 	return string(text.text), s
 }
 

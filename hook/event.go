@@ -58,6 +58,17 @@ type detail struct {
 	Mentions *mentions `json:"mentions,omitempty"`
 	Silent   bool      `json:"silent,omitzero"`
 	TTL      uint64    `json:"ttl_s,omitzero"`
+	Stream   *stream   `json:"stream,omitempty"`
+}
+
+type stream struct {
+	State        string `json:"state"`
+	Attempt      uint32 `json:"attempt,omitzero"`
+	Restart      bool   `json:"restart,omitzero"`
+	Reasoning    string `json:"reasoning,omitzero"`
+	Data         string `json:"data,omitzero"`
+	InputTokens  uint32 `json:"input_tokens,omitzero"`
+	OutputTokens uint32 `json:"output_tokens,omitzero"`
 }
 
 type mentions struct {
@@ -116,6 +127,9 @@ func detailOf(d *room.Detail) *detail {
 	}
 	if len(d.Mentions) > 0 || d.Everyone != 0 {
 		is.Mentions = &mentions{Users: d.Mentions, Everyone: roleName(d.Everyone), Here: d.Here}
+	}
+	if s := d.Stream; s != nil {
+		is.Stream = &stream{s.State.String(), s.Attempt, s.Restart, s.Reasoning, s.Data, s.InputTokens, s.OutputTokens}
 	}
 	return is
 }

@@ -27,6 +27,8 @@ const (
 	RoomServiceName = "starling.api.v1.RoomService"
 	// MessageServiceName is the fully-qualified name of the MessageService service.
 	MessageServiceName = "starling.api.v1.MessageService"
+	// StreamServiceName is the fully-qualified name of the StreamService service.
+	StreamServiceName = "starling.api.v1.StreamService"
 	// UserServiceName is the fully-qualified name of the UserService service.
 	UserServiceName = "starling.api.v1.UserService"
 	// HookServiceName is the fully-qualified name of the HookService service.
@@ -133,6 +135,20 @@ const (
 	MessageServiceBeginUploadProcedure = "/starling.api.v1.MessageService/BeginUpload"
 	// MessageServiceGetFileProcedure is the fully-qualified name of the MessageService's GetFile RPC.
 	MessageServiceGetFileProcedure = "/starling.api.v1.MessageService/GetFile"
+	// StreamServiceOpenStreamProcedure is the fully-qualified name of the StreamService's OpenStream
+	// RPC.
+	StreamServiceOpenStreamProcedure = "/starling.api.v1.StreamService/OpenStream"
+	// StreamServiceAppendStreamProcedure is the fully-qualified name of the StreamService's
+	// AppendStream RPC.
+	StreamServiceAppendStreamProcedure = "/starling.api.v1.StreamService/AppendStream"
+	// StreamServiceEndStreamProcedure is the fully-qualified name of the StreamService's EndStream RPC.
+	StreamServiceEndStreamProcedure = "/starling.api.v1.StreamService/EndStream"
+	// StreamServiceCancelStreamProcedure is the fully-qualified name of the StreamService's
+	// CancelStream RPC.
+	StreamServiceCancelStreamProcedure = "/starling.api.v1.StreamService/CancelStream"
+	// StreamServiceReadStreamProcedure is the fully-qualified name of the StreamService's ReadStream
+	// RPC.
+	StreamServiceReadStreamProcedure = "/starling.api.v1.StreamService/ReadStream"
 	// UserServiceListConversationsProcedure is the fully-qualified name of the UserService's
 	// ListConversations RPC.
 	UserServiceListConversationsProcedure = "/starling.api.v1.UserService/ListConversations"
@@ -1390,6 +1406,220 @@ func (UnimplementedMessageServiceHandler) BeginUpload(context.Context, *BeginUpl
 
 func (UnimplementedMessageServiceHandler) GetFile(context.Context, *GetFileRequest) (*File, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.api.v1.MessageService.GetFile is not implemented"))
+}
+
+// StreamServiceClient is a client for the starling.api.v1.StreamService service.
+type StreamServiceClient interface {
+	// Opens a streamed message. It fails after 60 seconds without an append.
+	OpenStream(context.Context, *OpenStreamRequest) (*OpenStreamResponse, error)
+	// Shows more text to the readers of an open message. The text is not stored.
+	// Make one call at a time for each message. A call without text keeps the
+	// message open.
+	AppendStream(context.Context, *AppendStreamRequest) (*AppendStreamResponse, error)
+	// Ends a streamed message and stores its whole text. The first end wins, and
+	// a later one fails with conflict. If a filter rejects the text, the message
+	// ends as failed without text.
+	EndStream(context.Context, *EndStreamRequest) (*Ack, error)
+	// Ends a streamed message with the text so far. Its author, the user it
+	// answers, and moderators may cancel it.
+	CancelStream(context.Context, *CancelStreamRequest) (*CancelStreamResponse, error)
+	// Returns a message's text as it grows, and finally the stored message. A
+	// plain JSON request gets server-sent events: "delta" for each response but
+	// the last, then "end", or "error" with an Error.
+	ReadStream(context.Context, *ReadStreamRequest) (*connect.ServerStreamForClient[ReadStreamResponse], error)
+}
+
+// NewStreamServiceClient constructs a client for the starling.api.v1.StreamService service. By
+// default, it uses the Connect protocol with the binary Protobuf Codec, asks for gzipped responses,
+// and sends uncompressed requests. To use the gRPC or gRPC-Web protocols, supply the
+// connect.WithGRPC() or connect.WithGRPCWeb() options.
+//
+// The URL supplied here should be the base URL for the Connect or gRPC server (for example,
+// http://api.acme.com or https://acme.com/grpc).
+func NewStreamServiceClient(httpClient connect.HTTPClient, baseURL string, opts ...connect.ClientOption) StreamServiceClient {
+	baseURL = strings.TrimRight(baseURL, "/")
+	streamServiceMethods := File_api_proto.Services().ByName("StreamService").Methods()
+	return &streamServiceClient{
+		openStream: connect.NewClient[OpenStreamRequest, OpenStreamResponse](
+			httpClient,
+			baseURL+StreamServiceOpenStreamProcedure,
+			connect.WithSchema(streamServiceMethods.ByName("OpenStream")),
+			connect.WithClientOptions(opts...),
+		),
+		appendStream: connect.NewClient[AppendStreamRequest, AppendStreamResponse](
+			httpClient,
+			baseURL+StreamServiceAppendStreamProcedure,
+			connect.WithSchema(streamServiceMethods.ByName("AppendStream")),
+			connect.WithClientOptions(opts...),
+		),
+		endStream: connect.NewClient[EndStreamRequest, Ack](
+			httpClient,
+			baseURL+StreamServiceEndStreamProcedure,
+			connect.WithSchema(streamServiceMethods.ByName("EndStream")),
+			connect.WithClientOptions(opts...),
+		),
+		cancelStream: connect.NewClient[CancelStreamRequest, CancelStreamResponse](
+			httpClient,
+			baseURL+StreamServiceCancelStreamProcedure,
+			connect.WithSchema(streamServiceMethods.ByName("CancelStream")),
+			connect.WithClientOptions(opts...),
+		),
+		readStream: connect.NewClient[ReadStreamRequest, ReadStreamResponse](
+			httpClient,
+			baseURL+StreamServiceReadStreamProcedure,
+			connect.WithSchema(streamServiceMethods.ByName("ReadStream")),
+			connect.WithClientOptions(opts...),
+		),
+	}
+}
+
+// streamServiceClient implements StreamServiceClient.
+type streamServiceClient struct {
+	openStream   *connect.Client[OpenStreamRequest, OpenStreamResponse]
+	appendStream *connect.Client[AppendStreamRequest, AppendStreamResponse]
+	endStream    *connect.Client[EndStreamRequest, Ack]
+	cancelStream *connect.Client[CancelStreamRequest, CancelStreamResponse]
+	readStream   *connect.Client[ReadStreamRequest, ReadStreamResponse]
+}
+
+// OpenStream calls starling.api.v1.StreamService.OpenStream.
+func (c *streamServiceClient) OpenStream(ctx context.Context, req *OpenStreamRequest) (*OpenStreamResponse, error) {
+	response, err := c.openStream.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// AppendStream calls starling.api.v1.StreamService.AppendStream.
+func (c *streamServiceClient) AppendStream(ctx context.Context, req *AppendStreamRequest) (*AppendStreamResponse, error) {
+	response, err := c.appendStream.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// EndStream calls starling.api.v1.StreamService.EndStream.
+func (c *streamServiceClient) EndStream(ctx context.Context, req *EndStreamRequest) (*Ack, error) {
+	response, err := c.endStream.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// CancelStream calls starling.api.v1.StreamService.CancelStream.
+func (c *streamServiceClient) CancelStream(ctx context.Context, req *CancelStreamRequest) (*CancelStreamResponse, error) {
+	response, err := c.cancelStream.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// ReadStream calls starling.api.v1.StreamService.ReadStream.
+func (c *streamServiceClient) ReadStream(ctx context.Context, req *ReadStreamRequest) (*connect.ServerStreamForClient[ReadStreamResponse], error) {
+	return c.readStream.CallServerStream(ctx, connect.NewRequest(req))
+}
+
+// StreamServiceHandler is an implementation of the starling.api.v1.StreamService service.
+type StreamServiceHandler interface {
+	// Opens a streamed message. It fails after 60 seconds without an append.
+	OpenStream(context.Context, *OpenStreamRequest) (*OpenStreamResponse, error)
+	// Shows more text to the readers of an open message. The text is not stored.
+	// Make one call at a time for each message. A call without text keeps the
+	// message open.
+	AppendStream(context.Context, *AppendStreamRequest) (*AppendStreamResponse, error)
+	// Ends a streamed message and stores its whole text. The first end wins, and
+	// a later one fails with conflict. If a filter rejects the text, the message
+	// ends as failed without text.
+	EndStream(context.Context, *EndStreamRequest) (*Ack, error)
+	// Ends a streamed message with the text so far. Its author, the user it
+	// answers, and moderators may cancel it.
+	CancelStream(context.Context, *CancelStreamRequest) (*CancelStreamResponse, error)
+	// Returns a message's text as it grows, and finally the stored message. A
+	// plain JSON request gets server-sent events: "delta" for each response but
+	// the last, then "end", or "error" with an Error.
+	ReadStream(context.Context, *ReadStreamRequest, *connect.ServerStream[ReadStreamResponse]) error
+}
+
+// NewStreamServiceHandler builds an HTTP handler from the service implementation. It returns the
+// path on which to mount the handler and the handler itself.
+//
+// By default, handlers support the Connect, gRPC, and gRPC-Web protocols with the binary Protobuf
+// and JSON codecs. They also support gzip compression.
+func NewStreamServiceHandler(svc StreamServiceHandler, opts ...connect.HandlerOption) (string, http.Handler) {
+	streamServiceMethods := File_api_proto.Services().ByName("StreamService").Methods()
+	streamServiceOpenStreamHandler := connect.NewUnaryHandlerSimple(
+		StreamServiceOpenStreamProcedure,
+		svc.OpenStream,
+		connect.WithSchema(streamServiceMethods.ByName("OpenStream")),
+		connect.WithHandlerOptions(opts...),
+	)
+	streamServiceAppendStreamHandler := connect.NewUnaryHandlerSimple(
+		StreamServiceAppendStreamProcedure,
+		svc.AppendStream,
+		connect.WithSchema(streamServiceMethods.ByName("AppendStream")),
+		connect.WithHandlerOptions(opts...),
+	)
+	streamServiceEndStreamHandler := connect.NewUnaryHandlerSimple(
+		StreamServiceEndStreamProcedure,
+		svc.EndStream,
+		connect.WithSchema(streamServiceMethods.ByName("EndStream")),
+		connect.WithHandlerOptions(opts...),
+	)
+	streamServiceCancelStreamHandler := connect.NewUnaryHandlerSimple(
+		StreamServiceCancelStreamProcedure,
+		svc.CancelStream,
+		connect.WithSchema(streamServiceMethods.ByName("CancelStream")),
+		connect.WithHandlerOptions(opts...),
+	)
+	streamServiceReadStreamHandler := connect.NewServerStreamHandlerSimple(
+		StreamServiceReadStreamProcedure,
+		svc.ReadStream,
+		connect.WithSchema(streamServiceMethods.ByName("ReadStream")),
+		connect.WithHandlerOptions(opts...),
+	)
+	return "/starling.api.v1.StreamService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case StreamServiceOpenStreamProcedure:
+			streamServiceOpenStreamHandler.ServeHTTP(w, r)
+		case StreamServiceAppendStreamProcedure:
+			streamServiceAppendStreamHandler.ServeHTTP(w, r)
+		case StreamServiceEndStreamProcedure:
+			streamServiceEndStreamHandler.ServeHTTP(w, r)
+		case StreamServiceCancelStreamProcedure:
+			streamServiceCancelStreamHandler.ServeHTTP(w, r)
+		case StreamServiceReadStreamProcedure:
+			streamServiceReadStreamHandler.ServeHTTP(w, r)
+		default:
+			http.NotFound(w, r)
+		}
+	})
+}
+
+// UnimplementedStreamServiceHandler returns CodeUnimplemented from all methods.
+type UnimplementedStreamServiceHandler struct{}
+
+func (UnimplementedStreamServiceHandler) OpenStream(context.Context, *OpenStreamRequest) (*OpenStreamResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.api.v1.StreamService.OpenStream is not implemented"))
+}
+
+func (UnimplementedStreamServiceHandler) AppendStream(context.Context, *AppendStreamRequest) (*AppendStreamResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.api.v1.StreamService.AppendStream is not implemented"))
+}
+
+func (UnimplementedStreamServiceHandler) EndStream(context.Context, *EndStreamRequest) (*Ack, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.api.v1.StreamService.EndStream is not implemented"))
+}
+
+func (UnimplementedStreamServiceHandler) CancelStream(context.Context, *CancelStreamRequest) (*CancelStreamResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.api.v1.StreamService.CancelStream is not implemented"))
+}
+
+func (UnimplementedStreamServiceHandler) ReadStream(context.Context, *ReadStreamRequest, *connect.ServerStream[ReadStreamResponse]) error {
+	return connect.NewError(connect.CodeUnimplemented, errors.New("starling.api.v1.StreamService.ReadStream is not implemented"))
 }
 
 // UserServiceClient is a client for the starling.api.v1.UserService service.

@@ -272,6 +272,71 @@ func (Kind) EnumDescriptor() ([]byte, []int) {
 	return file_api_proto_rawDescGZIP(), []int{2}
 }
 
+// StreamState says whether a streamed message is still being written, and why
+// it ended.
+type StreamState int32
+
+const (
+	StreamState_STREAM_STATE_UNSPECIFIED StreamState = 0
+	// The message is being written.
+	StreamState_STREAM_STATE_OPEN StreamState = 1
+	// The text is complete.
+	StreamState_STREAM_STATE_DONE StreamState = 2
+	// A user stopped it.
+	StreamState_STREAM_STATE_CANCELLED StreamState = 3
+	// The writer failed or timed out.
+	StreamState_STREAM_STATE_FAILED StreamState = 4
+	// The text was cut at the size limit.
+	StreamState_STREAM_STATE_TOO_LONG StreamState = 5
+)
+
+// Enum value maps for StreamState.
+var (
+	StreamState_name = map[int32]string{
+		0: "STREAM_STATE_UNSPECIFIED",
+		1: "STREAM_STATE_OPEN",
+		2: "STREAM_STATE_DONE",
+		3: "STREAM_STATE_CANCELLED",
+		4: "STREAM_STATE_FAILED",
+		5: "STREAM_STATE_TOO_LONG",
+	}
+	StreamState_value = map[string]int32{
+		"STREAM_STATE_UNSPECIFIED": 0,
+		"STREAM_STATE_OPEN":        1,
+		"STREAM_STATE_DONE":        2,
+		"STREAM_STATE_CANCELLED":   3,
+		"STREAM_STATE_FAILED":      4,
+		"STREAM_STATE_TOO_LONG":    5,
+	}
+)
+
+func (x StreamState) Enum() *StreamState {
+	p := new(StreamState)
+	*p = x
+	return p
+}
+
+func (x StreamState) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (StreamState) Descriptor() protoreflect.EnumDescriptor {
+	return file_api_proto_enumTypes[3].Descriptor()
+}
+
+func (StreamState) Type() protoreflect.EnumType {
+	return &file_api_proto_enumTypes[3]
+}
+
+func (x StreamState) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use StreamState.Descriptor instead.
+func (StreamState) EnumDescriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{3}
+}
+
 // HookKind is the type of a hook.
 type HookKind int32
 
@@ -313,11 +378,11 @@ func (x HookKind) String() string {
 }
 
 func (HookKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_api_proto_enumTypes[3].Descriptor()
+	return file_api_proto_enumTypes[4].Descriptor()
 }
 
 func (HookKind) Type() protoreflect.EnumType {
-	return &file_api_proto_enumTypes[3]
+	return &file_api_proto_enumTypes[4]
 }
 
 func (x HookKind) Number() protoreflect.EnumNumber {
@@ -326,7 +391,7 @@ func (x HookKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use HookKind.Descriptor instead.
 func (HookKind) EnumDescriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{3}
+	return file_api_proto_rawDescGZIP(), []int{4}
 }
 
 // Ack confirms that an event is committed: a quorum of replicas has it on disk.
@@ -2625,7 +2690,10 @@ type Message struct {
 	// only.
 	UptoSeq uint64 `protobuf:"varint,26,opt,name=upto_seq,json=uptoSeq,proto3" json:"upto_seq,omitempty"`
 	// The user's reaction. Exports and imports only.
-	Reaction      string `protobuf:"bytes,27,opt,name=reaction,proto3" json:"reaction,omitempty"`
+	Reaction string `protobuf:"bytes,27,opt,name=reaction,proto3" json:"reaction,omitempty"`
+	// Set in a streamed message, and in the edits that restart or end it.
+	// Imports ignore it.
+	Stream        *StreamInfo `protobuf:"bytes,28,opt,name=stream,proto3" json:"stream,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2849,6 +2917,891 @@ func (x *Message) GetReaction() string {
 	return ""
 }
 
+func (x *Message) GetStream() *StreamInfo {
+	if x != nil {
+		return x.Stream
+	}
+	return nil
+}
+
+// StreamInfo is the stored state of a streamed message.
+type StreamInfo struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	State StreamState            `protobuf:"varint,1,opt,name=state,proto3,enum=starling.api.v1.StreamState" json:"state,omitempty"`
+	// Counts restarts from 0.
+	Attempt uint32 `protobuf:"varint,2,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	// A model's reasoning.
+	Reasoning string `protobuf:"bytes,3,opt,name=reasoning,proto3" json:"reasoning,omitempty"`
+	// A JSON object with a bot's sources, tool calls and error.
+	Data          string `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
+	InputTokens   uint32 `protobuf:"varint,5,opt,name=input_tokens,json=inputTokens,proto3" json:"input_tokens,omitempty"`
+	OutputTokens  uint32 `protobuf:"varint,6,opt,name=output_tokens,json=outputTokens,proto3" json:"output_tokens,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StreamInfo) Reset() {
+	*x = StreamInfo{}
+	mi := &file_api_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StreamInfo) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StreamInfo) ProtoMessage() {}
+
+func (x *StreamInfo) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StreamInfo.ProtoReflect.Descriptor instead.
+func (*StreamInfo) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *StreamInfo) GetState() StreamState {
+	if x != nil {
+		return x.State
+	}
+	return StreamState_STREAM_STATE_UNSPECIFIED
+}
+
+func (x *StreamInfo) GetAttempt() uint32 {
+	if x != nil {
+		return x.Attempt
+	}
+	return 0
+}
+
+func (x *StreamInfo) GetReasoning() string {
+	if x != nil {
+		return x.Reasoning
+	}
+	return ""
+}
+
+func (x *StreamInfo) GetData() string {
+	if x != nil {
+		return x.Data
+	}
+	return ""
+}
+
+func (x *StreamInfo) GetInputTokens() uint32 {
+	if x != nil {
+		return x.InputTokens
+	}
+	return 0
+}
+
+func (x *StreamInfo) GetOutputTokens() uint32 {
+	if x != nil {
+		return x.OutputTokens
+	}
+	return 0
+}
+
+// OpenStreamRequest is a message whose text follows later.
+type OpenStreamRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Room  string                 `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
+	// The sender, such as a bot. Defaults to the token's user. Requires act_as.
+	ActAs string `protobuf:"bytes,2,opt,name=act_as,json=actAs,proto3" json:"act_as,omitempty"`
+	// A content type that your app defines.
+	Type string `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
+	// The seq of the message that this one replies to.
+	ReplyTo uint64 `protobuf:"varint,4,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
+	// The seq of the thread's root message.
+	Thread   uint64    `protobuf:"varint,5,opt,name=thread,proto3" json:"thread,omitempty"`
+	Mentions *Mentions `protobuf:"bytes,6,opt,name=mentions,proto3" json:"mentions,omitempty"`
+	// Suppresses notifications.
+	Silent bool `protobuf:"varint,7,opt,name=silent,proto3" json:"silent,omitempty"`
+	// The text is deleted after this many seconds.
+	TtlS uint32 `protobuf:"varint,8,opt,name=ttl_s,json=ttlS,proto3" json:"ttl_s,omitempty"`
+	// Repeating the call returns the same message with its current state.
+	ClientMsgId string `protobuf:"bytes,9,opt,name=client_msg_id,json=clientMsgId,proto3" json:"client_msg_id,omitempty"`
+	// The user that the message answers, who may cancel it. Erasing that user
+	// erases the message. Requires act_as.
+	Subject string `protobuf:"bytes,10,opt,name=subject,proto3" json:"subject,omitempty"`
+	// If the message exists and is open, starts its next attempt. Readers
+	// discard the text so far, and the earlier writer is stopped.
+	Restart       bool `protobuf:"varint,11,opt,name=restart,proto3" json:"restart,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OpenStreamRequest) Reset() {
+	*x = OpenStreamRequest{}
+	mi := &file_api_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OpenStreamRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OpenStreamRequest) ProtoMessage() {}
+
+func (x *OpenStreamRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OpenStreamRequest.ProtoReflect.Descriptor instead.
+func (*OpenStreamRequest) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *OpenStreamRequest) GetRoom() string {
+	if x != nil {
+		return x.Room
+	}
+	return ""
+}
+
+func (x *OpenStreamRequest) GetActAs() string {
+	if x != nil {
+		return x.ActAs
+	}
+	return ""
+}
+
+func (x *OpenStreamRequest) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
+func (x *OpenStreamRequest) GetReplyTo() uint64 {
+	if x != nil {
+		return x.ReplyTo
+	}
+	return 0
+}
+
+func (x *OpenStreamRequest) GetThread() uint64 {
+	if x != nil {
+		return x.Thread
+	}
+	return 0
+}
+
+func (x *OpenStreamRequest) GetMentions() *Mentions {
+	if x != nil {
+		return x.Mentions
+	}
+	return nil
+}
+
+func (x *OpenStreamRequest) GetSilent() bool {
+	if x != nil {
+		return x.Silent
+	}
+	return false
+}
+
+func (x *OpenStreamRequest) GetTtlS() uint32 {
+	if x != nil {
+		return x.TtlS
+	}
+	return 0
+}
+
+func (x *OpenStreamRequest) GetClientMsgId() string {
+	if x != nil {
+		return x.ClientMsgId
+	}
+	return ""
+}
+
+func (x *OpenStreamRequest) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
+func (x *OpenStreamRequest) GetRestart() bool {
+	if x != nil {
+		return x.Restart
+	}
+	return false
+}
+
+// OpenStreamResponse identifies a streamed message.
+type OpenStreamResponse struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Seq       uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
+	MessageId string                 `protobuf:"bytes,2,opt,name=message_id,json=messageId,proto3" json:"message_id,omitempty"`
+	Time      *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=time,proto3" json:"time,omitempty"`
+	// Pass it to AppendStream and EndStream.
+	Attempt uint32 `protobuf:"varint,4,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	// Not open if the client_msg_id belongs to a message that has ended.
+	State         StreamState `protobuf:"varint,5,opt,name=state,proto3,enum=starling.api.v1.StreamState" json:"state,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OpenStreamResponse) Reset() {
+	*x = OpenStreamResponse{}
+	mi := &file_api_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OpenStreamResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OpenStreamResponse) ProtoMessage() {}
+
+func (x *OpenStreamResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OpenStreamResponse.ProtoReflect.Descriptor instead.
+func (*OpenStreamResponse) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *OpenStreamResponse) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *OpenStreamResponse) GetMessageId() string {
+	if x != nil {
+		return x.MessageId
+	}
+	return ""
+}
+
+func (x *OpenStreamResponse) GetTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Time
+	}
+	return nil
+}
+
+func (x *OpenStreamResponse) GetAttempt() uint32 {
+	if x != nil {
+		return x.Attempt
+	}
+	return 0
+}
+
+func (x *OpenStreamResponse) GetState() StreamState {
+	if x != nil {
+		return x.State
+	}
+	return StreamState_STREAM_STATE_UNSPECIFIED
+}
+
+// AppendStreamRequest is more text for an open message.
+type AppendStreamRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Room  string                 `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
+	Seq   uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	// The message's sender. Defaults to the token's user. Requires act_as.
+	ActAs   string `protobuf:"bytes,3,opt,name=act_as,json=actAs,proto3" json:"act_as,omitempty"`
+	Attempt uint32 `protobuf:"varint,4,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	// Up to 32 KiB in total.
+	Text string `protobuf:"bytes,5,opt,name=text,proto3" json:"text,omitempty"`
+	// Where text starts in the whole text, in bytes of UTF-8. With it, the call
+	// is safe to repeat. Defaults to the end of the text that the cluster holds.
+	Offset *uint32 `protobuf:"varint,6,opt,name=offset,proto3,oneof" json:"offset,omitempty"`
+	// A model's reasoning. Only the first 8 KiB are kept.
+	Reasoning string `protobuf:"bytes,7,opt,name=reasoning,proto3" json:"reasoning,omitempty"`
+	// Like offset, for the reasoning.
+	ReasoningOffset *uint32 `protobuf:"varint,8,opt,name=reasoning_offset,json=reasoningOffset,proto3,oneof" json:"reasoning_offset,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *AppendStreamRequest) Reset() {
+	*x = AppendStreamRequest{}
+	mi := &file_api_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AppendStreamRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AppendStreamRequest) ProtoMessage() {}
+
+func (x *AppendStreamRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AppendStreamRequest.ProtoReflect.Descriptor instead.
+func (*AppendStreamRequest) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *AppendStreamRequest) GetRoom() string {
+	if x != nil {
+		return x.Room
+	}
+	return ""
+}
+
+func (x *AppendStreamRequest) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *AppendStreamRequest) GetActAs() string {
+	if x != nil {
+		return x.ActAs
+	}
+	return ""
+}
+
+func (x *AppendStreamRequest) GetAttempt() uint32 {
+	if x != nil {
+		return x.Attempt
+	}
+	return 0
+}
+
+func (x *AppendStreamRequest) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *AppendStreamRequest) GetOffset() uint32 {
+	if x != nil && x.Offset != nil {
+		return *x.Offset
+	}
+	return 0
+}
+
+func (x *AppendStreamRequest) GetReasoning() string {
+	if x != nil {
+		return x.Reasoning
+	}
+	return ""
+}
+
+func (x *AppendStreamRequest) GetReasoningOffset() uint32 {
+	if x != nil && x.ReasoningOffset != nil {
+		return *x.ReasoningOffset
+	}
+	return 0
+}
+
+// AppendStreamResponse says how much text the cluster holds.
+type AppendStreamResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Continue at this offset. After a leader change it is less than you have
+	// sent: send the text again from here.
+	Offset          uint32 `protobuf:"varint,1,opt,name=offset,proto3" json:"offset,omitempty"`
+	ReasoningOffset uint32 `protobuf:"varint,2,opt,name=reasoning_offset,json=reasoningOffset,proto3" json:"reasoning_offset,omitempty"`
+	// If not open, the message has ended: stop writing.
+	State         StreamState `protobuf:"varint,3,opt,name=state,proto3,enum=starling.api.v1.StreamState" json:"state,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AppendStreamResponse) Reset() {
+	*x = AppendStreamResponse{}
+	mi := &file_api_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AppendStreamResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AppendStreamResponse) ProtoMessage() {}
+
+func (x *AppendStreamResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AppendStreamResponse.ProtoReflect.Descriptor instead.
+func (*AppendStreamResponse) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *AppendStreamResponse) GetOffset() uint32 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *AppendStreamResponse) GetReasoningOffset() uint32 {
+	if x != nil {
+		return x.ReasoningOffset
+	}
+	return 0
+}
+
+func (x *AppendStreamResponse) GetState() StreamState {
+	if x != nil {
+		return x.State
+	}
+	return StreamState_STREAM_STATE_UNSPECIFIED
+}
+
+// EndStreamRequest is the final version of a streamed message.
+type EndStreamRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Room  string                 `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
+	Seq   uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	// The message's sender. Defaults to the token's user. Requires act_as.
+	ActAs   string `protobuf:"bytes,3,opt,name=act_as,json=actAs,proto3" json:"act_as,omitempty"`
+	Attempt uint32 `protobuf:"varint,4,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	// The whole text, up to 32 KiB. Required if the state is done.
+	Content string `protobuf:"bytes,5,opt,name=content,proto3" json:"content,omitempty"`
+	// Defaults to STREAM_STATE_DONE.
+	State StreamState `protobuf:"varint,6,opt,name=state,proto3,enum=starling.api.v1.StreamState" json:"state,omitempty"`
+	// The whole reasoning, up to 8 KiB.
+	Reasoning string `protobuf:"bytes,7,opt,name=reasoning,proto3" json:"reasoning,omitempty"`
+	// A JSON object of up to 8 KiB. Requires act_as.
+	Data          string `protobuf:"bytes,8,opt,name=data,proto3" json:"data,omitempty"`
+	InputTokens   uint32 `protobuf:"varint,9,opt,name=input_tokens,json=inputTokens,proto3" json:"input_tokens,omitempty"`
+	OutputTokens  uint32 `protobuf:"varint,10,opt,name=output_tokens,json=outputTokens,proto3" json:"output_tokens,omitempty"`
+	ClientMsgId   string `protobuf:"bytes,11,opt,name=client_msg_id,json=clientMsgId,proto3" json:"client_msg_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EndStreamRequest) Reset() {
+	*x = EndStreamRequest{}
+	mi := &file_api_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EndStreamRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EndStreamRequest) ProtoMessage() {}
+
+func (x *EndStreamRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EndStreamRequest.ProtoReflect.Descriptor instead.
+func (*EndStreamRequest) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *EndStreamRequest) GetRoom() string {
+	if x != nil {
+		return x.Room
+	}
+	return ""
+}
+
+func (x *EndStreamRequest) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *EndStreamRequest) GetActAs() string {
+	if x != nil {
+		return x.ActAs
+	}
+	return ""
+}
+
+func (x *EndStreamRequest) GetAttempt() uint32 {
+	if x != nil {
+		return x.Attempt
+	}
+	return 0
+}
+
+func (x *EndStreamRequest) GetContent() string {
+	if x != nil {
+		return x.Content
+	}
+	return ""
+}
+
+func (x *EndStreamRequest) GetState() StreamState {
+	if x != nil {
+		return x.State
+	}
+	return StreamState_STREAM_STATE_UNSPECIFIED
+}
+
+func (x *EndStreamRequest) GetReasoning() string {
+	if x != nil {
+		return x.Reasoning
+	}
+	return ""
+}
+
+func (x *EndStreamRequest) GetData() string {
+	if x != nil {
+		return x.Data
+	}
+	return ""
+}
+
+func (x *EndStreamRequest) GetInputTokens() uint32 {
+	if x != nil {
+		return x.InputTokens
+	}
+	return 0
+}
+
+func (x *EndStreamRequest) GetOutputTokens() uint32 {
+	if x != nil {
+		return x.OutputTokens
+	}
+	return 0
+}
+
+func (x *EndStreamRequest) GetClientMsgId() string {
+	if x != nil {
+		return x.ClientMsgId
+	}
+	return ""
+}
+
+// CancelStreamRequest identifies a streamed message.
+type CancelStreamRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Room  string                 `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
+	Seq   uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	// The user who cancels. Defaults to the token's user. Requires act_as.
+	ActAs         string `protobuf:"bytes,3,opt,name=act_as,json=actAs,proto3" json:"act_as,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelStreamRequest) Reset() {
+	*x = CancelStreamRequest{}
+	mi := &file_api_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelStreamRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelStreamRequest) ProtoMessage() {}
+
+func (x *CancelStreamRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelStreamRequest.ProtoReflect.Descriptor instead.
+func (*CancelStreamRequest) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *CancelStreamRequest) GetRoom() string {
+	if x != nil {
+		return x.Room
+	}
+	return ""
+}
+
+func (x *CancelStreamRequest) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *CancelStreamRequest) GetActAs() string {
+	if x != nil {
+		return x.ActAs
+	}
+	return ""
+}
+
+// CancelStreamResponse has the message's final state.
+type CancelStreamResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Not cancelled if the message had already ended in another way.
+	State         StreamState `protobuf:"varint,1,opt,name=state,proto3,enum=starling.api.v1.StreamState" json:"state,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelStreamResponse) Reset() {
+	*x = CancelStreamResponse{}
+	mi := &file_api_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelStreamResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelStreamResponse) ProtoMessage() {}
+
+func (x *CancelStreamResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelStreamResponse.ProtoReflect.Descriptor instead.
+func (*CancelStreamResponse) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{42}
+}
+
+func (x *CancelStreamResponse) GetState() StreamState {
+	if x != nil {
+		return x.State
+	}
+	return StreamState_STREAM_STATE_UNSPECIFIED
+}
+
+// ReadStreamRequest identifies a message, and the text that the reader has.
+type ReadStreamRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Room  string                 `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
+	Seq   uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	// To resume, on any node: the attempt and the bytes of UTF-8 received.
+	Attempt         uint32 `protobuf:"varint,3,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	Offset          uint32 `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`
+	ReasoningOffset uint32 `protobuf:"varint,5,opt,name=reasoning_offset,json=reasoningOffset,proto3" json:"reasoning_offset,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *ReadStreamRequest) Reset() {
+	*x = ReadStreamRequest{}
+	mi := &file_api_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadStreamRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadStreamRequest) ProtoMessage() {}
+
+func (x *ReadStreamRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadStreamRequest.ProtoReflect.Descriptor instead.
+func (*ReadStreamRequest) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *ReadStreamRequest) GetRoom() string {
+	if x != nil {
+		return x.Room
+	}
+	return ""
+}
+
+func (x *ReadStreamRequest) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *ReadStreamRequest) GetAttempt() uint32 {
+	if x != nil {
+		return x.Attempt
+	}
+	return 0
+}
+
+func (x *ReadStreamRequest) GetOffset() uint32 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *ReadStreamRequest) GetReasoningOffset() uint32 {
+	if x != nil {
+		return x.ReasoningOffset
+	}
+	return 0
+}
+
+// ReadStreamResponse is more text, or the stored message.
+type ReadStreamResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// If it is higher than before, discard the text so far.
+	Attempt uint32 `protobuf:"varint,1,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	Text    string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	// Where text starts, in bytes of UTF-8.
+	Offset          uint32 `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"`
+	Reasoning       string `protobuf:"bytes,4,opt,name=reasoning,proto3" json:"reasoning,omitempty"`
+	ReasoningOffset uint32 `protobuf:"varint,5,opt,name=reasoning_offset,json=reasoningOffset,proto3" json:"reasoning_offset,omitempty"`
+	// Only in the last response. Its content replaces the text so far.
+	Message       *Message `protobuf:"bytes,6,opt,name=message,proto3" json:"message,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadStreamResponse) Reset() {
+	*x = ReadStreamResponse{}
+	mi := &file_api_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadStreamResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadStreamResponse) ProtoMessage() {}
+
+func (x *ReadStreamResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadStreamResponse.ProtoReflect.Descriptor instead.
+func (*ReadStreamResponse) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *ReadStreamResponse) GetAttempt() uint32 {
+	if x != nil {
+		return x.Attempt
+	}
+	return 0
+}
+
+func (x *ReadStreamResponse) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *ReadStreamResponse) GetOffset() uint32 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *ReadStreamResponse) GetReasoning() string {
+	if x != nil {
+		return x.Reasoning
+	}
+	return ""
+}
+
+func (x *ReadStreamResponse) GetReasoningOffset() uint32 {
+	if x != nil {
+		return x.ReasoningOffset
+	}
+	return 0
+}
+
+func (x *ReadStreamResponse) GetMessage() *Message {
+	if x != nil {
+		return x.Message
+	}
+	return nil
+}
+
 // Reaction is the number of users who added the same reaction.
 type Reaction struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2860,7 +3813,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_api_proto_msgTypes[35]
+	mi := &file_api_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2872,7 +3825,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[35]
+	mi := &file_api_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2885,7 +3838,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{35}
+	return file_api_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Reaction) GetReaction() string {
@@ -2913,7 +3866,7 @@ type GetMessageRequest struct {
 
 func (x *GetMessageRequest) Reset() {
 	*x = GetMessageRequest{}
-	mi := &file_api_proto_msgTypes[36]
+	mi := &file_api_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2925,7 +3878,7 @@ func (x *GetMessageRequest) String() string {
 func (*GetMessageRequest) ProtoMessage() {}
 
 func (x *GetMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[36]
+	mi := &file_api_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2938,7 +3891,7 @@ func (x *GetMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetMessageRequest.ProtoReflect.Descriptor instead.
 func (*GetMessageRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{36}
+	return file_api_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *GetMessageRequest) GetRoom() string {
@@ -2966,7 +3919,7 @@ type ListVersionsRequest struct {
 
 func (x *ListVersionsRequest) Reset() {
 	*x = ListVersionsRequest{}
-	mi := &file_api_proto_msgTypes[37]
+	mi := &file_api_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2978,7 +3931,7 @@ func (x *ListVersionsRequest) String() string {
 func (*ListVersionsRequest) ProtoMessage() {}
 
 func (x *ListVersionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[37]
+	mi := &file_api_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2991,7 +3944,7 @@ func (x *ListVersionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListVersionsRequest.ProtoReflect.Descriptor instead.
 func (*ListVersionsRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{37}
+	return file_api_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ListVersionsRequest) GetRoom() string {
@@ -3019,7 +3972,7 @@ type ListVersionsResponse struct {
 
 func (x *ListVersionsResponse) Reset() {
 	*x = ListVersionsResponse{}
-	mi := &file_api_proto_msgTypes[38]
+	mi := &file_api_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3031,7 +3984,7 @@ func (x *ListVersionsResponse) String() string {
 func (*ListVersionsResponse) ProtoMessage() {}
 
 func (x *ListVersionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[38]
+	mi := &file_api_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3044,7 +3997,7 @@ func (x *ListVersionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListVersionsResponse.ProtoReflect.Descriptor instead.
 func (*ListVersionsResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{38}
+	return file_api_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ListVersionsResponse) GetVersions() []*Message {
@@ -3066,7 +4019,7 @@ type ListReactionsRequest struct {
 
 func (x *ListReactionsRequest) Reset() {
 	*x = ListReactionsRequest{}
-	mi := &file_api_proto_msgTypes[39]
+	mi := &file_api_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3078,7 +4031,7 @@ func (x *ListReactionsRequest) String() string {
 func (*ListReactionsRequest) ProtoMessage() {}
 
 func (x *ListReactionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[39]
+	mi := &file_api_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3091,7 +4044,7 @@ func (x *ListReactionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReactionsRequest.ProtoReflect.Descriptor instead.
 func (*ListReactionsRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{39}
+	return file_api_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ListReactionsRequest) GetRoom() string {
@@ -3126,7 +4079,7 @@ type ListReactionsResponse struct {
 
 func (x *ListReactionsResponse) Reset() {
 	*x = ListReactionsResponse{}
-	mi := &file_api_proto_msgTypes[40]
+	mi := &file_api_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3138,7 +4091,7 @@ func (x *ListReactionsResponse) String() string {
 func (*ListReactionsResponse) ProtoMessage() {}
 
 func (x *ListReactionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[40]
+	mi := &file_api_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3151,7 +4104,7 @@ func (x *ListReactionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReactionsResponse.ProtoReflect.Descriptor instead.
 func (*ListReactionsResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{40}
+	return file_api_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ListReactionsResponse) GetReactions() []*UserReaction {
@@ -3180,7 +4133,7 @@ type UserReaction struct {
 
 func (x *UserReaction) Reset() {
 	*x = UserReaction{}
-	mi := &file_api_proto_msgTypes[41]
+	mi := &file_api_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3192,7 +4145,7 @@ func (x *UserReaction) String() string {
 func (*UserReaction) ProtoMessage() {}
 
 func (x *UserReaction) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[41]
+	mi := &file_api_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3205,7 +4158,7 @@ func (x *UserReaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserReaction.ProtoReflect.Descriptor instead.
 func (*UserReaction) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{41}
+	return file_api_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *UserReaction) GetUser() string {
@@ -3239,7 +4192,7 @@ type EditMessageRequest struct {
 
 func (x *EditMessageRequest) Reset() {
 	*x = EditMessageRequest{}
-	mi := &file_api_proto_msgTypes[42]
+	mi := &file_api_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3251,7 +4204,7 @@ func (x *EditMessageRequest) String() string {
 func (*EditMessageRequest) ProtoMessage() {}
 
 func (x *EditMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[42]
+	mi := &file_api_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3264,7 +4217,7 @@ func (x *EditMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EditMessageRequest.ProtoReflect.Descriptor instead.
 func (*EditMessageRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{42}
+	return file_api_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *EditMessageRequest) GetRoom() string {
@@ -3325,7 +4278,7 @@ type RecallMessageRequest struct {
 
 func (x *RecallMessageRequest) Reset() {
 	*x = RecallMessageRequest{}
-	mi := &file_api_proto_msgTypes[43]
+	mi := &file_api_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3337,7 +4290,7 @@ func (x *RecallMessageRequest) String() string {
 func (*RecallMessageRequest) ProtoMessage() {}
 
 func (x *RecallMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[43]
+	mi := &file_api_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3350,7 +4303,7 @@ func (x *RecallMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallMessageRequest.ProtoReflect.Descriptor instead.
 func (*RecallMessageRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{43}
+	return file_api_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *RecallMessageRequest) GetRoom() string {
@@ -3405,7 +4358,7 @@ type ReactToMessageRequest struct {
 
 func (x *ReactToMessageRequest) Reset() {
 	*x = ReactToMessageRequest{}
-	mi := &file_api_proto_msgTypes[44]
+	mi := &file_api_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3417,7 +4370,7 @@ func (x *ReactToMessageRequest) String() string {
 func (*ReactToMessageRequest) ProtoMessage() {}
 
 func (x *ReactToMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[44]
+	mi := &file_api_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3430,7 +4383,7 @@ func (x *ReactToMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReactToMessageRequest.ProtoReflect.Descriptor instead.
 func (*ReactToMessageRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{44}
+	return file_api_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ReactToMessageRequest) GetRoom() string {
@@ -3490,7 +4443,7 @@ type PinMessageRequest struct {
 
 func (x *PinMessageRequest) Reset() {
 	*x = PinMessageRequest{}
-	mi := &file_api_proto_msgTypes[45]
+	mi := &file_api_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3502,7 +4455,7 @@ func (x *PinMessageRequest) String() string {
 func (*PinMessageRequest) ProtoMessage() {}
 
 func (x *PinMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[45]
+	mi := &file_api_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3515,7 +4468,7 @@ func (x *PinMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinMessageRequest.ProtoReflect.Descriptor instead.
 func (*PinMessageRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{45}
+	return file_api_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *PinMessageRequest) GetRoom() string {
@@ -3566,7 +4519,7 @@ type ScheduleMessageRequest struct {
 
 func (x *ScheduleMessageRequest) Reset() {
 	*x = ScheduleMessageRequest{}
-	mi := &file_api_proto_msgTypes[46]
+	mi := &file_api_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3578,7 +4531,7 @@ func (x *ScheduleMessageRequest) String() string {
 func (*ScheduleMessageRequest) ProtoMessage() {}
 
 func (x *ScheduleMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[46]
+	mi := &file_api_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3591,7 +4544,7 @@ func (x *ScheduleMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleMessageRequest.ProtoReflect.Descriptor instead.
 func (*ScheduleMessageRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{46}
+	return file_api_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ScheduleMessageRequest) GetMessage() *SendMessageRequest {
@@ -3619,7 +4572,7 @@ type ListScheduledMessagesRequest struct {
 
 func (x *ListScheduledMessagesRequest) Reset() {
 	*x = ListScheduledMessagesRequest{}
-	mi := &file_api_proto_msgTypes[47]
+	mi := &file_api_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3631,7 +4584,7 @@ func (x *ListScheduledMessagesRequest) String() string {
 func (*ListScheduledMessagesRequest) ProtoMessage() {}
 
 func (x *ListScheduledMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[47]
+	mi := &file_api_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3644,7 +4597,7 @@ func (x *ListScheduledMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScheduledMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ListScheduledMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{47}
+	return file_api_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ListScheduledMessagesRequest) GetUser() string {
@@ -3673,7 +4626,7 @@ type ListScheduledMessagesResponse struct {
 
 func (x *ListScheduledMessagesResponse) Reset() {
 	*x = ListScheduledMessagesResponse{}
-	mi := &file_api_proto_msgTypes[48]
+	mi := &file_api_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3685,7 +4638,7 @@ func (x *ListScheduledMessagesResponse) String() string {
 func (*ListScheduledMessagesResponse) ProtoMessage() {}
 
 func (x *ListScheduledMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[48]
+	mi := &file_api_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3698,7 +4651,7 @@ func (x *ListScheduledMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScheduledMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ListScheduledMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{48}
+	return file_api_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ListScheduledMessagesResponse) GetMessages() []*ScheduledMessage {
@@ -3728,7 +4681,7 @@ type ScheduledMessage struct {
 
 func (x *ScheduledMessage) Reset() {
 	*x = ScheduledMessage{}
-	mi := &file_api_proto_msgTypes[49]
+	mi := &file_api_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3740,7 +4693,7 @@ func (x *ScheduledMessage) String() string {
 func (*ScheduledMessage) ProtoMessage() {}
 
 func (x *ScheduledMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[49]
+	mi := &file_api_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3753,7 +4706,7 @@ func (x *ScheduledMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledMessage.ProtoReflect.Descriptor instead.
 func (*ScheduledMessage) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{49}
+	return file_api_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ScheduledMessage) GetSeq() uint64 {
@@ -3789,7 +4742,7 @@ type CancelScheduledMessageRequest struct {
 
 func (x *CancelScheduledMessageRequest) Reset() {
 	*x = CancelScheduledMessageRequest{}
-	mi := &file_api_proto_msgTypes[50]
+	mi := &file_api_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3801,7 +4754,7 @@ func (x *CancelScheduledMessageRequest) String() string {
 func (*CancelScheduledMessageRequest) ProtoMessage() {}
 
 func (x *CancelScheduledMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[50]
+	mi := &file_api_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3814,7 +4767,7 @@ func (x *CancelScheduledMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelScheduledMessageRequest.ProtoReflect.Descriptor instead.
 func (*CancelScheduledMessageRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{50}
+	return file_api_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *CancelScheduledMessageRequest) GetUser() string {
@@ -3857,7 +4810,7 @@ type BeginUploadRequest struct {
 
 func (x *BeginUploadRequest) Reset() {
 	*x = BeginUploadRequest{}
-	mi := &file_api_proto_msgTypes[51]
+	mi := &file_api_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3869,7 +4822,7 @@ func (x *BeginUploadRequest) String() string {
 func (*BeginUploadRequest) ProtoMessage() {}
 
 func (x *BeginUploadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[51]
+	mi := &file_api_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3882,7 +4835,7 @@ func (x *BeginUploadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginUploadRequest.ProtoReflect.Descriptor instead.
 func (*BeginUploadRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{51}
+	return file_api_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *BeginUploadRequest) GetRoom() string {
@@ -3935,7 +4888,7 @@ type Upload struct {
 
 func (x *Upload) Reset() {
 	*x = Upload{}
-	mi := &file_api_proto_msgTypes[52]
+	mi := &file_api_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3947,7 +4900,7 @@ func (x *Upload) String() string {
 func (*Upload) ProtoMessage() {}
 
 func (x *Upload) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[52]
+	mi := &file_api_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3960,7 +4913,7 @@ func (x *Upload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Upload.ProtoReflect.Descriptor instead.
 func (*Upload) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{52}
+	return file_api_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Upload) GetFileId() string {
@@ -3995,7 +4948,7 @@ type GetFileRequest struct {
 
 func (x *GetFileRequest) Reset() {
 	*x = GetFileRequest{}
-	mi := &file_api_proto_msgTypes[53]
+	mi := &file_api_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4007,7 +4960,7 @@ func (x *GetFileRequest) String() string {
 func (*GetFileRequest) ProtoMessage() {}
 
 func (x *GetFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[53]
+	mi := &file_api_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4020,7 +4973,7 @@ func (x *GetFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetFileRequest.ProtoReflect.Descriptor instead.
 func (*GetFileRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{53}
+	return file_api_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *GetFileRequest) GetRoom() string {
@@ -4061,7 +5014,7 @@ type File struct {
 
 func (x *File) Reset() {
 	*x = File{}
-	mi := &file_api_proto_msgTypes[54]
+	mi := &file_api_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4073,7 +5026,7 @@ func (x *File) String() string {
 func (*File) ProtoMessage() {}
 
 func (x *File) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[54]
+	mi := &file_api_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4086,7 +5039,7 @@ func (x *File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use File.ProtoReflect.Descriptor instead.
 func (*File) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{54}
+	return file_api_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *File) GetFileId() string {
@@ -4169,7 +5122,7 @@ type ReportMessageRequest struct {
 
 func (x *ReportMessageRequest) Reset() {
 	*x = ReportMessageRequest{}
-	mi := &file_api_proto_msgTypes[55]
+	mi := &file_api_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4181,7 +5134,7 @@ func (x *ReportMessageRequest) String() string {
 func (*ReportMessageRequest) ProtoMessage() {}
 
 func (x *ReportMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[55]
+	mi := &file_api_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4194,7 +5147,7 @@ func (x *ReportMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessageRequest.ProtoReflect.Descriptor instead.
 func (*ReportMessageRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{55}
+	return file_api_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ReportMessageRequest) GetRoom() string {
@@ -4252,7 +5205,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_api_proto_msgTypes[56]
+	mi := &file_api_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4264,7 +5217,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[56]
+	mi := &file_api_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4277,7 +5230,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{56}
+	return file_api_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Report) GetReportId() uint64 {
@@ -4348,7 +5301,7 @@ type ListReportsRequest struct {
 
 func (x *ListReportsRequest) Reset() {
 	*x = ListReportsRequest{}
-	mi := &file_api_proto_msgTypes[57]
+	mi := &file_api_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4360,7 +5313,7 @@ func (x *ListReportsRequest) String() string {
 func (*ListReportsRequest) ProtoMessage() {}
 
 func (x *ListReportsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[57]
+	mi := &file_api_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4373,7 +5326,7 @@ func (x *ListReportsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReportsRequest.ProtoReflect.Descriptor instead.
 func (*ListReportsRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{57}
+	return file_api_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ListReportsRequest) GetPageToken() string {
@@ -4402,7 +5355,7 @@ type ListReportsResponse struct {
 
 func (x *ListReportsResponse) Reset() {
 	*x = ListReportsResponse{}
-	mi := &file_api_proto_msgTypes[58]
+	mi := &file_api_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4414,7 +5367,7 @@ func (x *ListReportsResponse) String() string {
 func (*ListReportsResponse) ProtoMessage() {}
 
 func (x *ListReportsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[58]
+	mi := &file_api_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4427,7 +5380,7 @@ func (x *ListReportsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReportsResponse.ProtoReflect.Descriptor instead.
 func (*ListReportsResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{58}
+	return file_api_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ListReportsResponse) GetReports() []*Report {
@@ -4458,7 +5411,7 @@ type CloseReportRequest struct {
 
 func (x *CloseReportRequest) Reset() {
 	*x = CloseReportRequest{}
-	mi := &file_api_proto_msgTypes[59]
+	mi := &file_api_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4470,7 +5423,7 @@ func (x *CloseReportRequest) String() string {
 func (*CloseReportRequest) ProtoMessage() {}
 
 func (x *CloseReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[59]
+	mi := &file_api_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4483,7 +5436,7 @@ func (x *CloseReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseReportRequest.ProtoReflect.Descriptor instead.
 func (*CloseReportRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{59}
+	return file_api_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *CloseReportRequest) GetReportId() uint64 {
@@ -4520,7 +5473,7 @@ type ListConversationsRequest struct {
 
 func (x *ListConversationsRequest) Reset() {
 	*x = ListConversationsRequest{}
-	mi := &file_api_proto_msgTypes[60]
+	mi := &file_api_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4532,7 +5485,7 @@ func (x *ListConversationsRequest) String() string {
 func (*ListConversationsRequest) ProtoMessage() {}
 
 func (x *ListConversationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[60]
+	mi := &file_api_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4545,7 +5498,7 @@ func (x *ListConversationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListConversationsRequest.ProtoReflect.Descriptor instead.
 func (*ListConversationsRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{60}
+	return file_api_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ListConversationsRequest) GetUser() string {
@@ -4585,7 +5538,7 @@ type ListConversationsResponse struct {
 
 func (x *ListConversationsResponse) Reset() {
 	*x = ListConversationsResponse{}
-	mi := &file_api_proto_msgTypes[61]
+	mi := &file_api_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4597,7 +5550,7 @@ func (x *ListConversationsResponse) String() string {
 func (*ListConversationsResponse) ProtoMessage() {}
 
 func (x *ListConversationsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[61]
+	mi := &file_api_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4610,7 +5563,7 @@ func (x *ListConversationsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListConversationsResponse.ProtoReflect.Descriptor instead.
 func (*ListConversationsResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{61}
+	return file_api_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ListConversationsResponse) GetConversations() []*Conversation {
@@ -4665,7 +5618,7 @@ type Conversation struct {
 
 func (x *Conversation) Reset() {
 	*x = Conversation{}
-	mi := &file_api_proto_msgTypes[62]
+	mi := &file_api_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4677,7 +5630,7 @@ func (x *Conversation) String() string {
 func (*Conversation) ProtoMessage() {}
 
 func (x *Conversation) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[62]
+	mi := &file_api_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4690,7 +5643,7 @@ func (x *Conversation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conversation.ProtoReflect.Descriptor instead.
 func (*Conversation) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{62}
+	return file_api_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Conversation) GetRoom() string {
@@ -4814,7 +5767,7 @@ type UpdateConversationRequest struct {
 
 func (x *UpdateConversationRequest) Reset() {
 	*x = UpdateConversationRequest{}
-	mi := &file_api_proto_msgTypes[63]
+	mi := &file_api_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4826,7 +5779,7 @@ func (x *UpdateConversationRequest) String() string {
 func (*UpdateConversationRequest) ProtoMessage() {}
 
 func (x *UpdateConversationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[63]
+	mi := &file_api_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4839,7 +5792,7 @@ func (x *UpdateConversationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateConversationRequest.ProtoReflect.Descriptor instead.
 func (*UpdateConversationRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{63}
+	return file_api_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *UpdateConversationRequest) GetUser() string {
@@ -4936,7 +5889,7 @@ type GetPresenceRequest struct {
 
 func (x *GetPresenceRequest) Reset() {
 	*x = GetPresenceRequest{}
-	mi := &file_api_proto_msgTypes[64]
+	mi := &file_api_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4948,7 +5901,7 @@ func (x *GetPresenceRequest) String() string {
 func (*GetPresenceRequest) ProtoMessage() {}
 
 func (x *GetPresenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[64]
+	mi := &file_api_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4961,7 +5914,7 @@ func (x *GetPresenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetPresenceRequest.ProtoReflect.Descriptor instead.
 func (*GetPresenceRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{64}
+	return file_api_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *GetPresenceRequest) GetUser() string {
@@ -4987,7 +5940,7 @@ type Presence struct {
 
 func (x *Presence) Reset() {
 	*x = Presence{}
-	mi := &file_api_proto_msgTypes[65]
+	mi := &file_api_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4999,7 +5952,7 @@ func (x *Presence) String() string {
 func (*Presence) ProtoMessage() {}
 
 func (x *Presence) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[65]
+	mi := &file_api_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5012,7 +5965,7 @@ func (x *Presence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Presence.ProtoReflect.Descriptor instead.
 func (*Presence) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{65}
+	return file_api_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Presence) GetConnections() uint32 {
@@ -5049,7 +6002,7 @@ type HidePresenceRequest struct {
 
 func (x *HidePresenceRequest) Reset() {
 	*x = HidePresenceRequest{}
-	mi := &file_api_proto_msgTypes[66]
+	mi := &file_api_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5061,7 +6014,7 @@ func (x *HidePresenceRequest) String() string {
 func (*HidePresenceRequest) ProtoMessage() {}
 
 func (x *HidePresenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[66]
+	mi := &file_api_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5074,7 +6027,7 @@ func (x *HidePresenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HidePresenceRequest.ProtoReflect.Descriptor instead.
 func (*HidePresenceRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{66}
+	return file_api_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *HidePresenceRequest) GetUser() string {
@@ -5108,7 +6061,7 @@ type DisconnectUserRequest struct {
 
 func (x *DisconnectUserRequest) Reset() {
 	*x = DisconnectUserRequest{}
-	mi := &file_api_proto_msgTypes[67]
+	mi := &file_api_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5120,7 +6073,7 @@ func (x *DisconnectUserRequest) String() string {
 func (*DisconnectUserRequest) ProtoMessage() {}
 
 func (x *DisconnectUserRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[67]
+	mi := &file_api_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5133,7 +6086,7 @@ func (x *DisconnectUserRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisconnectUserRequest.ProtoReflect.Descriptor instead.
 func (*DisconnectUserRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{67}
+	return file_api_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *DisconnectUserRequest) GetUser() string {
@@ -5159,7 +6112,7 @@ type DisconnectUserResponse struct {
 
 func (x *DisconnectUserResponse) Reset() {
 	*x = DisconnectUserResponse{}
-	mi := &file_api_proto_msgTypes[68]
+	mi := &file_api_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5171,7 +6124,7 @@ func (x *DisconnectUserResponse) String() string {
 func (*DisconnectUserResponse) ProtoMessage() {}
 
 func (x *DisconnectUserResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[68]
+	mi := &file_api_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5184,7 +6137,7 @@ func (x *DisconnectUserResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisconnectUserResponse.ProtoReflect.Descriptor instead.
 func (*DisconnectUserResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{68}
+	return file_api_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *DisconnectUserResponse) GetSessions() uint32 {
@@ -5211,7 +6164,7 @@ type EraseUserRequest struct {
 
 func (x *EraseUserRequest) Reset() {
 	*x = EraseUserRequest{}
-	mi := &file_api_proto_msgTypes[69]
+	mi := &file_api_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5223,7 +6176,7 @@ func (x *EraseUserRequest) String() string {
 func (*EraseUserRequest) ProtoMessage() {}
 
 func (x *EraseUserRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[69]
+	mi := &file_api_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5236,7 +6189,7 @@ func (x *EraseUserRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUserRequest.ProtoReflect.Descriptor instead.
 func (*EraseUserRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{69}
+	return file_api_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *EraseUserRequest) GetUser() string {
@@ -5260,7 +6213,7 @@ type EraseUserResponse struct {
 
 func (x *EraseUserResponse) Reset() {
 	*x = EraseUserResponse{}
-	mi := &file_api_proto_msgTypes[70]
+	mi := &file_api_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5272,7 +6225,7 @@ func (x *EraseUserResponse) String() string {
 func (*EraseUserResponse) ProtoMessage() {}
 
 func (x *EraseUserResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[70]
+	mi := &file_api_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5285,7 +6238,7 @@ func (x *EraseUserResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUserResponse.ProtoReflect.Descriptor instead.
 func (*EraseUserResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{70}
+	return file_api_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *EraseUserResponse) GetDone() bool {
@@ -5313,7 +6266,7 @@ type ExportUserRequest struct {
 
 func (x *ExportUserRequest) Reset() {
 	*x = ExportUserRequest{}
-	mi := &file_api_proto_msgTypes[71]
+	mi := &file_api_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5325,7 +6278,7 @@ func (x *ExportUserRequest) String() string {
 func (*ExportUserRequest) ProtoMessage() {}
 
 func (x *ExportUserRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[71]
+	mi := &file_api_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5338,7 +6291,7 @@ func (x *ExportUserRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportUserRequest.ProtoReflect.Descriptor instead.
 func (*ExportUserRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{71}
+	return file_api_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ExportUserRequest) GetUser() string {
@@ -5368,7 +6321,7 @@ type ExportUserResponse struct {
 
 func (x *ExportUserResponse) Reset() {
 	*x = ExportUserResponse{}
-	mi := &file_api_proto_msgTypes[72]
+	mi := &file_api_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5380,7 +6333,7 @@ func (x *ExportUserResponse) String() string {
 func (*ExportUserResponse) ProtoMessage() {}
 
 func (x *ExportUserResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[72]
+	mi := &file_api_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5393,7 +6346,7 @@ func (x *ExportUserResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportUserResponse.ProtoReflect.Descriptor instead.
 func (*ExportUserResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{72}
+	return file_api_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ExportUserResponse) GetMessages() []*Message {
@@ -5448,7 +6401,7 @@ type Hook struct {
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_api_proto_msgTypes[73]
+	mi := &file_api_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5460,7 +6413,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[73]
+	mi := &file_api_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5473,7 +6426,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{73}
+	return file_api_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Hook) GetName() string {
@@ -5613,7 +6566,7 @@ type Bot struct {
 
 func (x *Bot) Reset() {
 	*x = Bot{}
-	mi := &file_api_proto_msgTypes[74]
+	mi := &file_api_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5625,7 +6578,7 @@ func (x *Bot) String() string {
 func (*Bot) ProtoMessage() {}
 
 func (x *Bot) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[74]
+	mi := &file_api_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5638,7 +6591,7 @@ func (x *Bot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Bot.ProtoReflect.Descriptor instead.
 func (*Bot) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{74}
+	return file_api_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Bot) GetName() string {
@@ -5786,7 +6739,7 @@ type BotPreset struct {
 
 func (x *BotPreset) Reset() {
 	*x = BotPreset{}
-	mi := &file_api_proto_msgTypes[75]
+	mi := &file_api_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5798,7 +6751,7 @@ func (x *BotPreset) String() string {
 func (*BotPreset) ProtoMessage() {}
 
 func (x *BotPreset) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[75]
+	mi := &file_api_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5811,7 +6764,7 @@ func (x *BotPreset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotPreset.ProtoReflect.Descriptor instead.
 func (*BotPreset) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{75}
+	return file_api_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *BotPreset) GetModel() string {
@@ -5853,7 +6806,7 @@ type BotFallback struct {
 
 func (x *BotFallback) Reset() {
 	*x = BotFallback{}
-	mi := &file_api_proto_msgTypes[76]
+	mi := &file_api_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5865,7 +6818,7 @@ func (x *BotFallback) String() string {
 func (*BotFallback) ProtoMessage() {}
 
 func (x *BotFallback) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[76]
+	mi := &file_api_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5878,7 +6831,7 @@ func (x *BotFallback) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotFallback.ProtoReflect.Descriptor instead.
 func (*BotFallback) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{76}
+	return file_api_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *BotFallback) GetUrl() string {
@@ -5934,7 +6887,7 @@ type BotTool struct {
 
 func (x *BotTool) Reset() {
 	*x = BotTool{}
-	mi := &file_api_proto_msgTypes[77]
+	mi := &file_api_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5946,7 +6899,7 @@ func (x *BotTool) String() string {
 func (*BotTool) ProtoMessage() {}
 
 func (x *BotTool) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[77]
+	mi := &file_api_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5959,7 +6912,7 @@ func (x *BotTool) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotTool.ProtoReflect.Descriptor instead.
 func (*BotTool) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{77}
+	return file_api_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *BotTool) GetName() string {
@@ -6037,7 +6990,7 @@ type ListBotsRequest struct {
 
 func (x *ListBotsRequest) Reset() {
 	*x = ListBotsRequest{}
-	mi := &file_api_proto_msgTypes[78]
+	mi := &file_api_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6049,7 +7002,7 @@ func (x *ListBotsRequest) String() string {
 func (*ListBotsRequest) ProtoMessage() {}
 
 func (x *ListBotsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[78]
+	mi := &file_api_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6062,7 +7015,7 @@ func (x *ListBotsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBotsRequest.ProtoReflect.Descriptor instead.
 func (*ListBotsRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{78}
+	return file_api_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ListBotsRequest) GetApp() string {
@@ -6090,7 +7043,7 @@ type ListBotsResponse struct {
 
 func (x *ListBotsResponse) Reset() {
 	*x = ListBotsResponse{}
-	mi := &file_api_proto_msgTypes[79]
+	mi := &file_api_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6102,7 +7055,7 @@ func (x *ListBotsResponse) String() string {
 func (*ListBotsResponse) ProtoMessage() {}
 
 func (x *ListBotsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[79]
+	mi := &file_api_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6115,7 +7068,7 @@ func (x *ListBotsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBotsResponse.ProtoReflect.Descriptor instead.
 func (*ListBotsResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{79}
+	return file_api_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *ListBotsResponse) GetBots() []*Bot {
@@ -6143,7 +7096,7 @@ type GetBotRequest struct {
 
 func (x *GetBotRequest) Reset() {
 	*x = GetBotRequest{}
-	mi := &file_api_proto_msgTypes[80]
+	mi := &file_api_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6155,7 +7108,7 @@ func (x *GetBotRequest) String() string {
 func (*GetBotRequest) ProtoMessage() {}
 
 func (x *GetBotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[80]
+	mi := &file_api_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6168,7 +7121,7 @@ func (x *GetBotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBotRequest.ProtoReflect.Descriptor instead.
 func (*GetBotRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{80}
+	return file_api_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *GetBotRequest) GetApp() string {
@@ -6200,7 +7153,7 @@ type SetBotRequest struct {
 
 func (x *SetBotRequest) Reset() {
 	*x = SetBotRequest{}
-	mi := &file_api_proto_msgTypes[81]
+	mi := &file_api_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6212,7 +7165,7 @@ func (x *SetBotRequest) String() string {
 func (*SetBotRequest) ProtoMessage() {}
 
 func (x *SetBotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[81]
+	mi := &file_api_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6225,7 +7178,7 @@ func (x *SetBotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotRequest.ProtoReflect.Descriptor instead.
 func (*SetBotRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{81}
+	return file_api_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *SetBotRequest) GetApp() string {
@@ -6260,7 +7213,7 @@ type DeleteBotRequest struct {
 
 func (x *DeleteBotRequest) Reset() {
 	*x = DeleteBotRequest{}
-	mi := &file_api_proto_msgTypes[82]
+	mi := &file_api_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6272,7 +7225,7 @@ func (x *DeleteBotRequest) String() string {
 func (*DeleteBotRequest) ProtoMessage() {}
 
 func (x *DeleteBotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[82]
+	mi := &file_api_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6285,7 +7238,7 @@ func (x *DeleteBotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteBotRequest.ProtoReflect.Descriptor instead.
 func (*DeleteBotRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{82}
+	return file_api_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *DeleteBotRequest) GetApp() string {
@@ -6320,7 +7273,7 @@ type TestBotRequest struct {
 
 func (x *TestBotRequest) Reset() {
 	*x = TestBotRequest{}
-	mi := &file_api_proto_msgTypes[83]
+	mi := &file_api_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6332,7 +7285,7 @@ func (x *TestBotRequest) String() string {
 func (*TestBotRequest) ProtoMessage() {}
 
 func (x *TestBotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[83]
+	mi := &file_api_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6345,7 +7298,7 @@ func (x *TestBotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestBotRequest.ProtoReflect.Descriptor instead.
 func (*TestBotRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{83}
+	return file_api_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *TestBotRequest) GetApp() string {
@@ -6406,7 +7359,7 @@ type TestBotResponse struct {
 
 func (x *TestBotResponse) Reset() {
 	*x = TestBotResponse{}
-	mi := &file_api_proto_msgTypes[84]
+	mi := &file_api_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6418,7 +7371,7 @@ func (x *TestBotResponse) String() string {
 func (*TestBotResponse) ProtoMessage() {}
 
 func (x *TestBotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[84]
+	mi := &file_api_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6431,7 +7384,7 @@ func (x *TestBotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestBotResponse.ProtoReflect.Descriptor instead.
 func (*TestBotResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{84}
+	return file_api_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *TestBotResponse) GetTestId() string {
@@ -6515,7 +7468,7 @@ type ListHooksRequest struct {
 
 func (x *ListHooksRequest) Reset() {
 	*x = ListHooksRequest{}
-	mi := &file_api_proto_msgTypes[85]
+	mi := &file_api_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6527,7 +7480,7 @@ func (x *ListHooksRequest) String() string {
 func (*ListHooksRequest) ProtoMessage() {}
 
 func (x *ListHooksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[85]
+	mi := &file_api_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6540,7 +7493,7 @@ func (x *ListHooksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooksRequest.ProtoReflect.Descriptor instead.
 func (*ListHooksRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{85}
+	return file_api_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *ListHooksRequest) GetApp() string {
@@ -6560,7 +7513,7 @@ type ListHooksResponse struct {
 
 func (x *ListHooksResponse) Reset() {
 	*x = ListHooksResponse{}
-	mi := &file_api_proto_msgTypes[86]
+	mi := &file_api_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6572,7 +7525,7 @@ func (x *ListHooksResponse) String() string {
 func (*ListHooksResponse) ProtoMessage() {}
 
 func (x *ListHooksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[86]
+	mi := &file_api_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6585,7 +7538,7 @@ func (x *ListHooksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooksResponse.ProtoReflect.Descriptor instead.
 func (*ListHooksResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{86}
+	return file_api_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ListHooksResponse) GetHooks() []*Hook {
@@ -6606,7 +7559,7 @@ type SetHookRequest struct {
 
 func (x *SetHookRequest) Reset() {
 	*x = SetHookRequest{}
-	mi := &file_api_proto_msgTypes[87]
+	mi := &file_api_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6618,7 +7571,7 @@ func (x *SetHookRequest) String() string {
 func (*SetHookRequest) ProtoMessage() {}
 
 func (x *SetHookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[87]
+	mi := &file_api_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6631,7 +7584,7 @@ func (x *SetHookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetHookRequest.ProtoReflect.Descriptor instead.
 func (*SetHookRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{87}
+	return file_api_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *SetHookRequest) GetApp() string {
@@ -6659,7 +7612,7 @@ type DeleteHookRequest struct {
 
 func (x *DeleteHookRequest) Reset() {
 	*x = DeleteHookRequest{}
-	mi := &file_api_proto_msgTypes[88]
+	mi := &file_api_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6671,7 +7624,7 @@ func (x *DeleteHookRequest) String() string {
 func (*DeleteHookRequest) ProtoMessage() {}
 
 func (x *DeleteHookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[88]
+	mi := &file_api_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6684,7 +7637,7 @@ func (x *DeleteHookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteHookRequest.ProtoReflect.Descriptor instead.
 func (*DeleteHookRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{88}
+	return file_api_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *DeleteHookRequest) GetApp() string {
@@ -6718,7 +7671,7 @@ type RotateHookSecretRequest struct {
 
 func (x *RotateHookSecretRequest) Reset() {
 	*x = RotateHookSecretRequest{}
-	mi := &file_api_proto_msgTypes[89]
+	mi := &file_api_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6730,7 +7683,7 @@ func (x *RotateHookSecretRequest) String() string {
 func (*RotateHookSecretRequest) ProtoMessage() {}
 
 func (x *RotateHookSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[89]
+	mi := &file_api_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6743,7 +7696,7 @@ func (x *RotateHookSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateHookSecretRequest.ProtoReflect.Descriptor instead.
 func (*RotateHookSecretRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{89}
+	return file_api_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *RotateHookSecretRequest) GetApp() string {
@@ -6785,7 +7738,7 @@ type TestHookRequest struct {
 
 func (x *TestHookRequest) Reset() {
 	*x = TestHookRequest{}
-	mi := &file_api_proto_msgTypes[90]
+	mi := &file_api_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6797,7 +7750,7 @@ func (x *TestHookRequest) String() string {
 func (*TestHookRequest) ProtoMessage() {}
 
 func (x *TestHookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[90]
+	mi := &file_api_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6810,7 +7763,7 @@ func (x *TestHookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestHookRequest.ProtoReflect.Descriptor instead.
 func (*TestHookRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{90}
+	return file_api_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *TestHookRequest) GetApp() string {
@@ -6841,7 +7794,7 @@ type TestHookResponse struct {
 
 func (x *TestHookResponse) Reset() {
 	*x = TestHookResponse{}
-	mi := &file_api_proto_msgTypes[91]
+	mi := &file_api_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6853,7 +7806,7 @@ func (x *TestHookResponse) String() string {
 func (*TestHookResponse) ProtoMessage() {}
 
 func (x *TestHookResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[91]
+	mi := &file_api_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6866,7 +7819,7 @@ func (x *TestHookResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestHookResponse.ProtoReflect.Descriptor instead.
 func (*TestHookResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{91}
+	return file_api_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *TestHookResponse) GetNode() string {
@@ -6907,7 +7860,7 @@ type ReplayHookRequest struct {
 
 func (x *ReplayHookRequest) Reset() {
 	*x = ReplayHookRequest{}
-	mi := &file_api_proto_msgTypes[92]
+	mi := &file_api_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6919,7 +7872,7 @@ func (x *ReplayHookRequest) String() string {
 func (*ReplayHookRequest) ProtoMessage() {}
 
 func (x *ReplayHookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[92]
+	mi := &file_api_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6932,7 +7885,7 @@ func (x *ReplayHookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayHookRequest.ProtoReflect.Descriptor instead.
 func (*ReplayHookRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{92}
+	return file_api_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *ReplayHookRequest) GetApp() string {
@@ -6990,7 +7943,7 @@ type ReplayHookResponse struct {
 
 func (x *ReplayHookResponse) Reset() {
 	*x = ReplayHookResponse{}
-	mi := &file_api_proto_msgTypes[93]
+	mi := &file_api_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7002,7 +7955,7 @@ func (x *ReplayHookResponse) String() string {
 func (*ReplayHookResponse) ProtoMessage() {}
 
 func (x *ReplayHookResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[93]
+	mi := &file_api_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7015,7 +7968,7 @@ func (x *ReplayHookResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayHookResponse.ProtoReflect.Descriptor instead.
 func (*ReplayHookResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{93}
+	return file_api_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *ReplayHookResponse) GetRooms() uint32 {
@@ -7047,7 +8000,7 @@ type CreateAppRequest struct {
 
 func (x *CreateAppRequest) Reset() {
 	*x = CreateAppRequest{}
-	mi := &file_api_proto_msgTypes[94]
+	mi := &file_api_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7059,7 +8012,7 @@ func (x *CreateAppRequest) String() string {
 func (*CreateAppRequest) ProtoMessage() {}
 
 func (x *CreateAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[94]
+	mi := &file_api_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7072,7 +8025,7 @@ func (x *CreateAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAppRequest.ProtoReflect.Descriptor instead.
 func (*CreateAppRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{94}
+	return file_api_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *CreateAppRequest) GetApp() string {
@@ -7118,7 +8071,7 @@ type CreateAppResponse struct {
 
 func (x *CreateAppResponse) Reset() {
 	*x = CreateAppResponse{}
-	mi := &file_api_proto_msgTypes[95]
+	mi := &file_api_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7130,7 +8083,7 @@ func (x *CreateAppResponse) String() string {
 func (*CreateAppResponse) ProtoMessage() {}
 
 func (x *CreateAppResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[95]
+	mi := &file_api_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7143,7 +8096,7 @@ func (x *CreateAppResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAppResponse.ProtoReflect.Descriptor instead.
 func (*CreateAppResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{95}
+	return file_api_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *CreateAppResponse) GetApp() *App {
@@ -7184,7 +8137,7 @@ type App struct {
 
 func (x *App) Reset() {
 	*x = App{}
-	mi := &file_api_proto_msgTypes[96]
+	mi := &file_api_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7196,7 +8149,7 @@ func (x *App) String() string {
 func (*App) ProtoMessage() {}
 
 func (x *App) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[96]
+	mi := &file_api_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7209,7 +8162,7 @@ func (x *App) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use App.ProtoReflect.Descriptor instead.
 func (*App) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{96}
+	return file_api_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *App) GetApp() string {
@@ -7290,7 +8243,7 @@ type AppSettings struct {
 
 func (x *AppSettings) Reset() {
 	*x = AppSettings{}
-	mi := &file_api_proto_msgTypes[97]
+	mi := &file_api_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7302,7 +8255,7 @@ func (x *AppSettings) String() string {
 func (*AppSettings) ProtoMessage() {}
 
 func (x *AppSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[97]
+	mi := &file_api_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7315,7 +8268,7 @@ func (x *AppSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppSettings.ProtoReflect.Descriptor instead.
 func (*AppSettings) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{97}
+	return file_api_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *AppSettings) GetEditS() uint32 {
@@ -7416,7 +8369,7 @@ type Quota struct {
 
 func (x *Quota) Reset() {
 	*x = Quota{}
-	mi := &file_api_proto_msgTypes[98]
+	mi := &file_api_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7428,7 +8381,7 @@ func (x *Quota) String() string {
 func (*Quota) ProtoMessage() {}
 
 func (x *Quota) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[98]
+	mi := &file_api_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7441,7 +8394,7 @@ func (x *Quota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Quota.ProtoReflect.Descriptor instead.
 func (*Quota) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{98}
+	return file_api_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Quota) GetConnections() uint64 {
@@ -7504,7 +8457,7 @@ type GetAppRequest struct {
 
 func (x *GetAppRequest) Reset() {
 	*x = GetAppRequest{}
-	mi := &file_api_proto_msgTypes[99]
+	mi := &file_api_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7516,7 +8469,7 @@ func (x *GetAppRequest) String() string {
 func (*GetAppRequest) ProtoMessage() {}
 
 func (x *GetAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[99]
+	mi := &file_api_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7529,7 +8482,7 @@ func (x *GetAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAppRequest.ProtoReflect.Descriptor instead.
 func (*GetAppRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{99}
+	return file_api_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *GetAppRequest) GetApp() string {
@@ -7552,7 +8505,7 @@ type UpdateAppRequest struct {
 
 func (x *UpdateAppRequest) Reset() {
 	*x = UpdateAppRequest{}
-	mi := &file_api_proto_msgTypes[100]
+	mi := &file_api_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7564,7 +8517,7 @@ func (x *UpdateAppRequest) String() string {
 func (*UpdateAppRequest) ProtoMessage() {}
 
 func (x *UpdateAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[100]
+	mi := &file_api_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7577,7 +8530,7 @@ func (x *UpdateAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAppRequest.ProtoReflect.Descriptor instead.
 func (*UpdateAppRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{100}
+	return file_api_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *UpdateAppRequest) GetApp() string {
@@ -7614,7 +8567,7 @@ type GetUsageRequest struct {
 
 func (x *GetUsageRequest) Reset() {
 	*x = GetUsageRequest{}
-	mi := &file_api_proto_msgTypes[101]
+	mi := &file_api_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7626,7 +8579,7 @@ func (x *GetUsageRequest) String() string {
 func (*GetUsageRequest) ProtoMessage() {}
 
 func (x *GetUsageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[101]
+	mi := &file_api_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7639,7 +8592,7 @@ func (x *GetUsageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetUsageRequest.ProtoReflect.Descriptor instead.
 func (*GetUsageRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{101}
+	return file_api_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *GetUsageRequest) GetApp() string {
@@ -7683,7 +8636,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_api_proto_msgTypes[102]
+	mi := &file_api_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7695,7 +8648,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[102]
+	mi := &file_api_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7708,7 +8661,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{102}
+	return file_api_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Usage) GetMessages() uint64 {
@@ -7805,7 +8758,7 @@ type ListAppsRequest struct {
 
 func (x *ListAppsRequest) Reset() {
 	*x = ListAppsRequest{}
-	mi := &file_api_proto_msgTypes[103]
+	mi := &file_api_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7817,7 +8770,7 @@ func (x *ListAppsRequest) String() string {
 func (*ListAppsRequest) ProtoMessage() {}
 
 func (x *ListAppsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[103]
+	mi := &file_api_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7830,7 +8783,7 @@ func (x *ListAppsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAppsRequest.ProtoReflect.Descriptor instead.
 func (*ListAppsRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{103}
+	return file_api_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *ListAppsRequest) GetPageToken() string {
@@ -7851,7 +8804,7 @@ type ListAppsResponse struct {
 
 func (x *ListAppsResponse) Reset() {
 	*x = ListAppsResponse{}
-	mi := &file_api_proto_msgTypes[104]
+	mi := &file_api_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7863,7 +8816,7 @@ func (x *ListAppsResponse) String() string {
 func (*ListAppsResponse) ProtoMessage() {}
 
 func (x *ListAppsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[104]
+	mi := &file_api_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7876,7 +8829,7 @@ func (x *ListAppsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAppsResponse.ProtoReflect.Descriptor instead.
 func (*ListAppsResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{104}
+	return file_api_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *ListAppsResponse) GetApps() []*App {
@@ -7909,7 +8862,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_api_proto_msgTypes[105]
+	mi := &file_api_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7921,7 +8874,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[105]
+	mi := &file_api_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7934,7 +8887,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{105}
+	return file_api_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Key) GetKeyId() string {
@@ -7972,7 +8925,7 @@ type CreateKeyRequest struct {
 
 func (x *CreateKeyRequest) Reset() {
 	*x = CreateKeyRequest{}
-	mi := &file_api_proto_msgTypes[106]
+	mi := &file_api_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7984,7 +8937,7 @@ func (x *CreateKeyRequest) String() string {
 func (*CreateKeyRequest) ProtoMessage() {}
 
 func (x *CreateKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[106]
+	mi := &file_api_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7997,7 +8950,7 @@ func (x *CreateKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateKeyRequest.ProtoReflect.Descriptor instead.
 func (*CreateKeyRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{106}
+	return file_api_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *CreateKeyRequest) GetApp() string {
@@ -8031,7 +8984,7 @@ type ListKeysRequest struct {
 
 func (x *ListKeysRequest) Reset() {
 	*x = ListKeysRequest{}
-	mi := &file_api_proto_msgTypes[107]
+	mi := &file_api_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8043,7 +8996,7 @@ func (x *ListKeysRequest) String() string {
 func (*ListKeysRequest) ProtoMessage() {}
 
 func (x *ListKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[107]
+	mi := &file_api_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8056,7 +9009,7 @@ func (x *ListKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListKeysRequest.ProtoReflect.Descriptor instead.
 func (*ListKeysRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{107}
+	return file_api_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *ListKeysRequest) GetApp() string {
@@ -8076,7 +9029,7 @@ type ListKeysResponse struct {
 
 func (x *ListKeysResponse) Reset() {
 	*x = ListKeysResponse{}
-	mi := &file_api_proto_msgTypes[108]
+	mi := &file_api_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8088,7 +9041,7 @@ func (x *ListKeysResponse) String() string {
 func (*ListKeysResponse) ProtoMessage() {}
 
 func (x *ListKeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[108]
+	mi := &file_api_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8101,7 +9054,7 @@ func (x *ListKeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListKeysResponse.ProtoReflect.Descriptor instead.
 func (*ListKeysResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{108}
+	return file_api_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *ListKeysResponse) GetKeys() []*Key {
@@ -8122,7 +9075,7 @@ type DeleteKeyRequest struct {
 
 func (x *DeleteKeyRequest) Reset() {
 	*x = DeleteKeyRequest{}
-	mi := &file_api_proto_msgTypes[109]
+	mi := &file_api_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8134,7 +9087,7 @@ func (x *DeleteKeyRequest) String() string {
 func (*DeleteKeyRequest) ProtoMessage() {}
 
 func (x *DeleteKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[109]
+	mi := &file_api_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8147,7 +9100,7 @@ func (x *DeleteKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteKeyRequest.ProtoReflect.Descriptor instead.
 func (*DeleteKeyRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{109}
+	return file_api_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *DeleteKeyRequest) GetApp() string {
@@ -8174,7 +9127,7 @@ type DeleteAppRequest struct {
 
 func (x *DeleteAppRequest) Reset() {
 	*x = DeleteAppRequest{}
-	mi := &file_api_proto_msgTypes[110]
+	mi := &file_api_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8186,7 +9139,7 @@ func (x *DeleteAppRequest) String() string {
 func (*DeleteAppRequest) ProtoMessage() {}
 
 func (x *DeleteAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[110]
+	mi := &file_api_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8199,7 +9152,7 @@ func (x *DeleteAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAppRequest.ProtoReflect.Descriptor instead.
 func (*DeleteAppRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{110}
+	return file_api_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *DeleteAppRequest) GetApp() string {
@@ -8218,7 +9171,7 @@ type DeleteAppResponse struct {
 
 func (x *DeleteAppResponse) Reset() {
 	*x = DeleteAppResponse{}
-	mi := &file_api_proto_msgTypes[111]
+	mi := &file_api_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8230,7 +9183,7 @@ func (x *DeleteAppResponse) String() string {
 func (*DeleteAppResponse) ProtoMessage() {}
 
 func (x *DeleteAppResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[111]
+	mi := &file_api_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8243,7 +9196,7 @@ func (x *DeleteAppResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAppResponse.ProtoReflect.Descriptor instead.
 func (*DeleteAppResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{111}
+	return file_api_proto_rawDescGZIP(), []int{121}
 }
 
 // CreateAppTokenRequest identifies an app.
@@ -8256,7 +9209,7 @@ type CreateAppTokenRequest struct {
 
 func (x *CreateAppTokenRequest) Reset() {
 	*x = CreateAppTokenRequest{}
-	mi := &file_api_proto_msgTypes[112]
+	mi := &file_api_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8268,7 +9221,7 @@ func (x *CreateAppTokenRequest) String() string {
 func (*CreateAppTokenRequest) ProtoMessage() {}
 
 func (x *CreateAppTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[112]
+	mi := &file_api_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8281,7 +9234,7 @@ func (x *CreateAppTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAppTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateAppTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{112}
+	return file_api_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *CreateAppTokenRequest) GetApp() string {
@@ -8302,7 +9255,7 @@ type AppToken struct {
 
 func (x *AppToken) Reset() {
 	*x = AppToken{}
-	mi := &file_api_proto_msgTypes[113]
+	mi := &file_api_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8314,7 +9267,7 @@ func (x *AppToken) String() string {
 func (*AppToken) ProtoMessage() {}
 
 func (x *AppToken) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[113]
+	mi := &file_api_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8327,7 +9280,7 @@ func (x *AppToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppToken.ProtoReflect.Descriptor instead.
 func (*AppToken) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{113}
+	return file_api_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *AppToken) GetToken() string {
@@ -8367,7 +9320,7 @@ type Rule struct {
 
 func (x *Rule) Reset() {
 	*x = Rule{}
-	mi := &file_api_proto_msgTypes[114]
+	mi := &file_api_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8379,7 +9332,7 @@ func (x *Rule) String() string {
 func (*Rule) ProtoMessage() {}
 
 func (x *Rule) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[114]
+	mi := &file_api_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8392,7 +9345,7 @@ func (x *Rule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rule.ProtoReflect.Descriptor instead.
 func (*Rule) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{114}
+	return file_api_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Rule) GetPattern() string {
@@ -8447,7 +9400,7 @@ type ListRulesRequest struct {
 
 func (x *ListRulesRequest) Reset() {
 	*x = ListRulesRequest{}
-	mi := &file_api_proto_msgTypes[115]
+	mi := &file_api_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8459,7 +9412,7 @@ func (x *ListRulesRequest) String() string {
 func (*ListRulesRequest) ProtoMessage() {}
 
 func (x *ListRulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[115]
+	mi := &file_api_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8472,7 +9425,7 @@ func (x *ListRulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRulesRequest.ProtoReflect.Descriptor instead.
 func (*ListRulesRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{115}
+	return file_api_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *ListRulesRequest) GetApp() string {
@@ -8492,7 +9445,7 @@ type ListRulesResponse struct {
 
 func (x *ListRulesResponse) Reset() {
 	*x = ListRulesResponse{}
-	mi := &file_api_proto_msgTypes[116]
+	mi := &file_api_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8504,7 +9457,7 @@ func (x *ListRulesResponse) String() string {
 func (*ListRulesResponse) ProtoMessage() {}
 
 func (x *ListRulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[116]
+	mi := &file_api_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8517,7 +9470,7 @@ func (x *ListRulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRulesResponse.ProtoReflect.Descriptor instead.
 func (*ListRulesResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{116}
+	return file_api_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *ListRulesResponse) GetRules() []*Rule {
@@ -8540,7 +9493,7 @@ type SetRuleRequest struct {
 
 func (x *SetRuleRequest) Reset() {
 	*x = SetRuleRequest{}
-	mi := &file_api_proto_msgTypes[117]
+	mi := &file_api_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8552,7 +9505,7 @@ func (x *SetRuleRequest) String() string {
 func (*SetRuleRequest) ProtoMessage() {}
 
 func (x *SetRuleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[117]
+	mi := &file_api_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8565,7 +9518,7 @@ func (x *SetRuleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRuleRequest.ProtoReflect.Descriptor instead.
 func (*SetRuleRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{117}
+	return file_api_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *SetRuleRequest) GetApp() string {
@@ -8600,7 +9553,7 @@ type DeleteRuleRequest struct {
 
 func (x *DeleteRuleRequest) Reset() {
 	*x = DeleteRuleRequest{}
-	mi := &file_api_proto_msgTypes[118]
+	mi := &file_api_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8612,7 +9565,7 @@ func (x *DeleteRuleRequest) String() string {
 func (*DeleteRuleRequest) ProtoMessage() {}
 
 func (x *DeleteRuleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[118]
+	mi := &file_api_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8625,7 +9578,7 @@ func (x *DeleteRuleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRuleRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRuleRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{118}
+	return file_api_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *DeleteRuleRequest) GetApp() string {
@@ -8651,7 +9604,7 @@ type GetMeshRequest struct {
 
 func (x *GetMeshRequest) Reset() {
 	*x = GetMeshRequest{}
-	mi := &file_api_proto_msgTypes[119]
+	mi := &file_api_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8663,7 +9616,7 @@ func (x *GetMeshRequest) String() string {
 func (*GetMeshRequest) ProtoMessage() {}
 
 func (x *GetMeshRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[119]
+	mi := &file_api_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8676,7 +9629,7 @@ func (x *GetMeshRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetMeshRequest.ProtoReflect.Descriptor instead.
 func (*GetMeshRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{119}
+	return file_api_proto_rawDescGZIP(), []int{129}
 }
 
 // Mesh is one node's view of the cluster, including what other nodes report.
@@ -8694,7 +9647,7 @@ type Mesh struct {
 
 func (x *Mesh) Reset() {
 	*x = Mesh{}
-	mi := &file_api_proto_msgTypes[120]
+	mi := &file_api_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8706,7 +9659,7 @@ func (x *Mesh) String() string {
 func (*Mesh) ProtoMessage() {}
 
 func (x *Mesh) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[120]
+	mi := &file_api_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8719,7 +9672,7 @@ func (x *Mesh) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mesh.ProtoReflect.Descriptor instead.
 func (*Mesh) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{120}
+	return file_api_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Mesh) GetNodes() []*Node {
@@ -8769,7 +9722,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_api_proto_msgTypes[121]
+	mi := &file_api_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8781,7 +9734,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[121]
+	mi := &file_api_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8794,7 +9747,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{121}
+	return file_api_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Node) GetNode() string {
@@ -8852,7 +9805,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_api_proto_msgTypes[122]
+	mi := &file_api_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8864,7 +9817,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[122]
+	mi := &file_api_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8877,7 +9830,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{122}
+	return file_api_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Place) GetCity() string {
@@ -8917,7 +9870,7 @@ type Load struct {
 
 func (x *Load) Reset() {
 	*x = Load{}
-	mi := &file_api_proto_msgTypes[123]
+	mi := &file_api_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8929,7 +9882,7 @@ func (x *Load) String() string {
 func (*Load) ProtoMessage() {}
 
 func (x *Load) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[123]
+	mi := &file_api_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8942,7 +9895,7 @@ func (x *Load) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Load.ProtoReflect.Descriptor instead.
 func (*Load) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{123}
+	return file_api_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Load) GetStarted() *timestamppb.Timestamp {
@@ -8992,7 +9945,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_api_proto_msgTypes[124]
+	mi := &file_api_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9004,7 +9957,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[124]
+	mi := &file_api_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9017,7 +9970,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{124}
+	return file_api_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Group) GetGroup() uint32 {
@@ -9079,7 +10032,7 @@ type Link struct {
 
 func (x *Link) Reset() {
 	*x = Link{}
-	mi := &file_api_proto_msgTypes[125]
+	mi := &file_api_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9091,7 +10044,7 @@ func (x *Link) String() string {
 func (*Link) ProtoMessage() {}
 
 func (x *Link) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[125]
+	mi := &file_api_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9104,7 +10057,7 @@ func (x *Link) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Link.ProtoReflect.Descriptor instead.
 func (*Link) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{125}
+	return file_api_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Link) GetFrom() string {
@@ -9155,7 +10108,7 @@ type ListTracesRequest struct {
 
 func (x *ListTracesRequest) Reset() {
 	*x = ListTracesRequest{}
-	mi := &file_api_proto_msgTypes[126]
+	mi := &file_api_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9167,7 +10120,7 @@ func (x *ListTracesRequest) String() string {
 func (*ListTracesRequest) ProtoMessage() {}
 
 func (x *ListTracesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[126]
+	mi := &file_api_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9180,7 +10133,7 @@ func (x *ListTracesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTracesRequest.ProtoReflect.Descriptor instead.
 func (*ListTracesRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{126}
+	return file_api_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *ListTracesRequest) GetRoom() string {
@@ -9207,7 +10160,7 @@ type ListTracesResponse struct {
 
 func (x *ListTracesResponse) Reset() {
 	*x = ListTracesResponse{}
-	mi := &file_api_proto_msgTypes[127]
+	mi := &file_api_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9219,7 +10172,7 @@ func (x *ListTracesResponse) String() string {
 func (*ListTracesResponse) ProtoMessage() {}
 
 func (x *ListTracesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[127]
+	mi := &file_api_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9232,7 +10185,7 @@ func (x *ListTracesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTracesResponse.ProtoReflect.Descriptor instead.
 func (*ListTracesResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{127}
+	return file_api_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *ListTracesResponse) GetMessages() []*TracedMessage {
@@ -9262,7 +10215,7 @@ type TracedMessage struct {
 
 func (x *TracedMessage) Reset() {
 	*x = TracedMessage{}
-	mi := &file_api_proto_msgTypes[128]
+	mi := &file_api_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9274,7 +10227,7 @@ func (x *TracedMessage) String() string {
 func (*TracedMessage) ProtoMessage() {}
 
 func (x *TracedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[128]
+	mi := &file_api_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9287,7 +10240,7 @@ func (x *TracedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TracedMessage.ProtoReflect.Descriptor instead.
 func (*TracedMessage) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{128}
+	return file_api_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *TracedMessage) GetTrace() string {
@@ -9357,7 +10310,7 @@ type GetTraceRequest struct {
 
 func (x *GetTraceRequest) Reset() {
 	*x = GetTraceRequest{}
-	mi := &file_api_proto_msgTypes[129]
+	mi := &file_api_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9369,7 +10322,7 @@ func (x *GetTraceRequest) String() string {
 func (*GetTraceRequest) ProtoMessage() {}
 
 func (x *GetTraceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[129]
+	mi := &file_api_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9382,7 +10335,7 @@ func (x *GetTraceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTraceRequest.ProtoReflect.Descriptor instead.
 func (*GetTraceRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{129}
+	return file_api_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *GetTraceRequest) GetTrace() string {
@@ -9403,7 +10356,7 @@ type GetTraceResponse struct {
 
 func (x *GetTraceResponse) Reset() {
 	*x = GetTraceResponse{}
-	mi := &file_api_proto_msgTypes[130]
+	mi := &file_api_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9415,7 +10368,7 @@ func (x *GetTraceResponse) String() string {
 func (*GetTraceResponse) ProtoMessage() {}
 
 func (x *GetTraceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[130]
+	mi := &file_api_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9428,7 +10381,7 @@ func (x *GetTraceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTraceResponse.ProtoReflect.Descriptor instead.
 func (*GetTraceResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{130}
+	return file_api_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *GetTraceResponse) GetHops() []*Hop {
@@ -9465,7 +10418,7 @@ type Hop struct {
 
 func (x *Hop) Reset() {
 	*x = Hop{}
-	mi := &file_api_proto_msgTypes[131]
+	mi := &file_api_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9477,7 +10430,7 @@ func (x *Hop) String() string {
 func (*Hop) ProtoMessage() {}
 
 func (x *Hop) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[131]
+	mi := &file_api_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9490,7 +10443,7 @@ func (x *Hop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hop.ProtoReflect.Descriptor instead.
 func (*Hop) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{131}
+	return file_api_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Hop) GetNode() string {
@@ -9579,7 +10532,7 @@ type ListJoinTokensRequest struct {
 
 func (x *ListJoinTokensRequest) Reset() {
 	*x = ListJoinTokensRequest{}
-	mi := &file_api_proto_msgTypes[132]
+	mi := &file_api_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9591,7 +10544,7 @@ func (x *ListJoinTokensRequest) String() string {
 func (*ListJoinTokensRequest) ProtoMessage() {}
 
 func (x *ListJoinTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[132]
+	mi := &file_api_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9604,7 +10557,7 @@ func (x *ListJoinTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJoinTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListJoinTokensRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{132}
+	return file_api_proto_rawDescGZIP(), []int{142}
 }
 
 // ListJoinTokensResponse lists the join tokens.
@@ -9617,7 +10570,7 @@ type ListJoinTokensResponse struct {
 
 func (x *ListJoinTokensResponse) Reset() {
 	*x = ListJoinTokensResponse{}
-	mi := &file_api_proto_msgTypes[133]
+	mi := &file_api_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9629,7 +10582,7 @@ func (x *ListJoinTokensResponse) String() string {
 func (*ListJoinTokensResponse) ProtoMessage() {}
 
 func (x *ListJoinTokensResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[133]
+	mi := &file_api_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9642,7 +10595,7 @@ func (x *ListJoinTokensResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJoinTokensResponse.ProtoReflect.Descriptor instead.
 func (*ListJoinTokensResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{133}
+	return file_api_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *ListJoinTokensResponse) GetTokens() []*JoinToken {
@@ -9670,7 +10623,7 @@ type CreateJoinTokenRequest struct {
 
 func (x *CreateJoinTokenRequest) Reset() {
 	*x = CreateJoinTokenRequest{}
-	mi := &file_api_proto_msgTypes[134]
+	mi := &file_api_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9682,7 +10635,7 @@ func (x *CreateJoinTokenRequest) String() string {
 func (*CreateJoinTokenRequest) ProtoMessage() {}
 
 func (x *CreateJoinTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[134]
+	mi := &file_api_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9695,7 +10648,7 @@ func (x *CreateJoinTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateJoinTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateJoinTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{134}
+	return file_api_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *CreateJoinTokenRequest) GetRegion() string {
@@ -9745,7 +10698,7 @@ type JoinToken struct {
 
 func (x *JoinToken) Reset() {
 	*x = JoinToken{}
-	mi := &file_api_proto_msgTypes[135]
+	mi := &file_api_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9757,7 +10710,7 @@ func (x *JoinToken) String() string {
 func (*JoinToken) ProtoMessage() {}
 
 func (x *JoinToken) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[135]
+	mi := &file_api_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9770,7 +10723,7 @@ func (x *JoinToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinToken.ProtoReflect.Descriptor instead.
 func (*JoinToken) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{135}
+	return file_api_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *JoinToken) GetId() string {
@@ -9832,7 +10785,7 @@ type DeleteJoinTokenRequest struct {
 
 func (x *DeleteJoinTokenRequest) Reset() {
 	*x = DeleteJoinTokenRequest{}
-	mi := &file_api_proto_msgTypes[136]
+	mi := &file_api_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9844,7 +10797,7 @@ func (x *DeleteJoinTokenRequest) String() string {
 func (*DeleteJoinTokenRequest) ProtoMessage() {}
 
 func (x *DeleteJoinTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[136]
+	mi := &file_api_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9857,7 +10810,7 @@ func (x *DeleteJoinTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJoinTokenRequest.ProtoReflect.Descriptor instead.
 func (*DeleteJoinTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{136}
+	return file_api_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *DeleteJoinTokenRequest) GetId() string {
@@ -10037,7 +10990,7 @@ const file_api_proto_rawDesc = "" +
 	"\x14ListMessagesResponse\x124\n" +
 	"\bmessages\x18\x01 \x03(\v2\x18.starling.api.v1.MessageR\bmessages\x12(\n" +
 	"\x10older_page_token\x18\x02 \x01(\tR\x0eolderPageToken\x12(\n" +
-	"\x10newer_page_token\x18\x03 \x01(\tR\x0enewerPageToken\"\xd4\x06\n" +
+	"\x10newer_page_token\x18\x03 \x01(\tR\x0enewerPageToken\"\x89\a\n" +
 	"\aMessage\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x1d\n" +
@@ -10068,7 +11021,83 @@ const file_api_proto_rawDesc = "" +
 	"\x05until\x18\x18 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12\x12\n" +
 	"\x04undo\x18\x19 \x01(\bR\x04undo\x12\x19\n" +
 	"\bupto_seq\x18\x1a \x01(\x04R\auptoSeq\x12\x1a\n" +
-	"\breaction\x18\x1b \x01(\tR\breaction\"<\n" +
+	"\breaction\x18\x1b \x01(\tR\breaction\x123\n" +
+	"\x06stream\x18\x1c \x01(\v2\x1b.starling.api.v1.StreamInfoR\x06stream\"\xd4\x01\n" +
+	"\n" +
+	"StreamInfo\x122\n" +
+	"\x05state\x18\x01 \x01(\x0e2\x1c.starling.api.v1.StreamStateR\x05state\x12\x18\n" +
+	"\aattempt\x18\x02 \x01(\rR\aattempt\x12\x1c\n" +
+	"\treasoning\x18\x03 \x01(\tR\treasoning\x12\x12\n" +
+	"\x04data\x18\x04 \x01(\tR\x04data\x12!\n" +
+	"\finput_tokens\x18\x05 \x01(\rR\vinputTokens\x12#\n" +
+	"\routput_tokens\x18\x06 \x01(\rR\foutputTokens\"\xc1\x02\n" +
+	"\x11OpenStreamRequest\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\tR\x04room\x12\x15\n" +
+	"\x06act_as\x18\x02 \x01(\tR\x05actAs\x12\x12\n" +
+	"\x04type\x18\x03 \x01(\tR\x04type\x12\x19\n" +
+	"\breply_to\x18\x04 \x01(\x04R\areplyTo\x12\x16\n" +
+	"\x06thread\x18\x05 \x01(\x04R\x06thread\x125\n" +
+	"\bmentions\x18\x06 \x01(\v2\x19.starling.api.v1.MentionsR\bmentions\x12\x16\n" +
+	"\x06silent\x18\a \x01(\bR\x06silent\x12\x13\n" +
+	"\x05ttl_s\x18\b \x01(\rR\x04ttlS\x12\"\n" +
+	"\rclient_msg_id\x18\t \x01(\tR\vclientMsgId\x12\x18\n" +
+	"\asubject\x18\n" +
+	" \x01(\tR\asubject\x12\x18\n" +
+	"\arestart\x18\v \x01(\bR\arestart\"\xc3\x01\n" +
+	"\x12OpenStreamResponse\x12\x10\n" +
+	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x1d\n" +
+	"\n" +
+	"message_id\x18\x02 \x01(\tR\tmessageId\x12.\n" +
+	"\x04time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x18\n" +
+	"\aattempt\x18\x04 \x01(\rR\aattempt\x122\n" +
+	"\x05state\x18\x05 \x01(\x0e2\x1c.starling.api.v1.StreamStateR\x05state\"\x8b\x02\n" +
+	"\x13AppendStreamRequest\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\tR\x04room\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x15\n" +
+	"\x06act_as\x18\x03 \x01(\tR\x05actAs\x12\x18\n" +
+	"\aattempt\x18\x04 \x01(\rR\aattempt\x12\x12\n" +
+	"\x04text\x18\x05 \x01(\tR\x04text\x12\x1b\n" +
+	"\x06offset\x18\x06 \x01(\rH\x00R\x06offset\x88\x01\x01\x12\x1c\n" +
+	"\treasoning\x18\a \x01(\tR\treasoning\x12.\n" +
+	"\x10reasoning_offset\x18\b \x01(\rH\x01R\x0freasoningOffset\x88\x01\x01B\t\n" +
+	"\a_offsetB\x13\n" +
+	"\x11_reasoning_offset\"\x8d\x01\n" +
+	"\x14AppendStreamResponse\x12\x16\n" +
+	"\x06offset\x18\x01 \x01(\rR\x06offset\x12)\n" +
+	"\x10reasoning_offset\x18\x02 \x01(\rR\x0freasoningOffset\x122\n" +
+	"\x05state\x18\x03 \x01(\x0e2\x1c.starling.api.v1.StreamStateR\x05state\"\xd5\x02\n" +
+	"\x10EndStreamRequest\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\tR\x04room\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x15\n" +
+	"\x06act_as\x18\x03 \x01(\tR\x05actAs\x12\x18\n" +
+	"\aattempt\x18\x04 \x01(\rR\aattempt\x12\x18\n" +
+	"\acontent\x18\x05 \x01(\tR\acontent\x122\n" +
+	"\x05state\x18\x06 \x01(\x0e2\x1c.starling.api.v1.StreamStateR\x05state\x12\x1c\n" +
+	"\treasoning\x18\a \x01(\tR\treasoning\x12\x12\n" +
+	"\x04data\x18\b \x01(\tR\x04data\x12!\n" +
+	"\finput_tokens\x18\t \x01(\rR\vinputTokens\x12#\n" +
+	"\routput_tokens\x18\n" +
+	" \x01(\rR\foutputTokens\x12\"\n" +
+	"\rclient_msg_id\x18\v \x01(\tR\vclientMsgId\"R\n" +
+	"\x13CancelStreamRequest\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\tR\x04room\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x15\n" +
+	"\x06act_as\x18\x03 \x01(\tR\x05actAs\"J\n" +
+	"\x14CancelStreamResponse\x122\n" +
+	"\x05state\x18\x01 \x01(\x0e2\x1c.starling.api.v1.StreamStateR\x05state\"\x96\x01\n" +
+	"\x11ReadStreamRequest\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\tR\x04room\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x18\n" +
+	"\aattempt\x18\x03 \x01(\rR\aattempt\x12\x16\n" +
+	"\x06offset\x18\x04 \x01(\rR\x06offset\x12)\n" +
+	"\x10reasoning_offset\x18\x05 \x01(\rR\x0freasoningOffset\"\xd7\x01\n" +
+	"\x12ReadStreamResponse\x12\x18\n" +
+	"\aattempt\x18\x01 \x01(\rR\aattempt\x12\x12\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\x12\x16\n" +
+	"\x06offset\x18\x03 \x01(\rR\x06offset\x12\x1c\n" +
+	"\treasoning\x18\x04 \x01(\tR\treasoning\x12)\n" +
+	"\x10reasoning_offset\x18\x05 \x01(\rR\x0freasoningOffset\x122\n" +
+	"\amessage\x18\x06 \x01(\v2\x18.starling.api.v1.MessageR\amessage\"<\n" +
 	"\bReaction\x12\x1a\n" +
 	"\breaction\x18\x01 \x01(\tR\breaction\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\"9\n" +
@@ -10642,7 +11671,14 @@ const file_api_proto_rawDesc = "" +
 	"\bKIND_BAN\x10\f\x12\r\n" +
 	"\tKIND_MUTE\x10\r\x12\x10\n" +
 	"\fKIND_APPOINT\x10\x0e\x12\f\n" +
-	"\bKIND_SET\x10\x0f*m\n" +
+	"\bKIND_SET\x10\x0f*\xa9\x01\n" +
+	"\vStreamState\x12\x1c\n" +
+	"\x18STREAM_STATE_UNSPECIFIED\x10\x00\x12\x15\n" +
+	"\x11STREAM_STATE_OPEN\x10\x01\x12\x15\n" +
+	"\x11STREAM_STATE_DONE\x10\x02\x12\x1a\n" +
+	"\x16STREAM_STATE_CANCELLED\x10\x03\x12\x17\n" +
+	"\x13STREAM_STATE_FAILED\x10\x04\x12\x19\n" +
+	"\x15STREAM_STATE_TOO_LONG\x10\x05*m\n" +
 	"\bHookKind\x12\x19\n" +
 	"\x15HOOK_KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11HOOK_KIND_WEBHOOK\x10\x01\x12\x19\n" +
@@ -10689,7 +11725,15 @@ const file_api_proto_rawDesc = "" +
 	"\vListReports\x12#.starling.api.v1.ListReportsRequest\x1a$.starling.api.v1.ListReportsResponse\x12K\n" +
 	"\vCloseReport\x12#.starling.api.v1.CloseReportRequest\x1a\x17.starling.api.v1.Report\x12K\n" +
 	"\vBeginUpload\x12#.starling.api.v1.BeginUploadRequest\x1a\x17.starling.api.v1.Upload\x12A\n" +
-	"\aGetFile\x12\x1f.starling.api.v1.GetFileRequest\x1a\x15.starling.api.v1.File2\xfa\x04\n" +
+	"\aGetFile\x12\x1f.starling.api.v1.GetFileRequest\x1a\x15.starling.api.v1.File2\xbf\x03\n" +
+	"\rStreamService\x12U\n" +
+	"\n" +
+	"OpenStream\x12\".starling.api.v1.OpenStreamRequest\x1a#.starling.api.v1.OpenStreamResponse\x12[\n" +
+	"\fAppendStream\x12$.starling.api.v1.AppendStreamRequest\x1a%.starling.api.v1.AppendStreamResponse\x12D\n" +
+	"\tEndStream\x12!.starling.api.v1.EndStreamRequest\x1a\x14.starling.api.v1.Ack\x12[\n" +
+	"\fCancelStream\x12$.starling.api.v1.CancelStreamRequest\x1a%.starling.api.v1.CancelStreamResponse\x12W\n" +
+	"\n" +
+	"ReadStream\x12\".starling.api.v1.ReadStreamRequest\x1a#.starling.api.v1.ReadStreamResponse0\x012\xfa\x04\n" +
 	"\vUserService\x12j\n" +
 	"\x11ListConversations\x12).starling.api.v1.ListConversationsRequest\x1a*.starling.api.v1.ListConversationsResponse\x12V\n" +
 	"\x12UpdateConversation\x12*.starling.api.v1.UpdateConversationRequest\x1a\x14.starling.api.v1.Ack\x12M\n" +
@@ -10752,390 +11796,420 @@ func file_api_proto_rawDescGZIP() []byte {
 	return file_api_proto_rawDescData
 }
 
-var file_api_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_api_proto_msgTypes = make([]protoimpl.MessageInfo, 140)
+var file_api_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
+var file_api_proto_msgTypes = make([]protoimpl.MessageInfo, 150)
 var file_api_proto_goTypes = []any{
 	(Access)(0),                           // 0: starling.api.v1.Access
 	(Role)(0),                             // 1: starling.api.v1.Role
 	(Kind)(0),                             // 2: starling.api.v1.Kind
-	(HookKind)(0),                         // 3: starling.api.v1.HookKind
-	(*Ack)(nil),                           // 4: starling.api.v1.Ack
-	(*Error)(nil),                         // 5: starling.api.v1.Error
-	(*CreateRoomRequest)(nil),             // 6: starling.api.v1.CreateRoomRequest
-	(*GetRoomRequest)(nil),                // 7: starling.api.v1.GetRoomRequest
-	(*Room)(nil),                          // 8: starling.api.v1.Room
-	(*ListRoomsRequest)(nil),              // 9: starling.api.v1.ListRoomsRequest
-	(*ListRoomsResponse)(nil),             // 10: starling.api.v1.ListRoomsResponse
-	(*SetSettingRequest)(nil),             // 11: starling.api.v1.SetSettingRequest
-	(*DeleteRoomRequest)(nil),             // 12: starling.api.v1.DeleteRoomRequest
-	(*ListMembersRequest)(nil),            // 13: starling.api.v1.ListMembersRequest
-	(*ListMembersResponse)(nil),           // 14: starling.api.v1.ListMembersResponse
-	(*Member)(nil),                        // 15: starling.api.v1.Member
-	(*AddMemberRequest)(nil),              // 16: starling.api.v1.AddMemberRequest
-	(*AddMembersRequest)(nil),             // 17: starling.api.v1.AddMembersRequest
-	(*AddMembersResponse)(nil),            // 18: starling.api.v1.AddMembersResponse
-	(*MemberResult)(nil),                  // 19: starling.api.v1.MemberResult
-	(*InviteMemberRequest)(nil),           // 20: starling.api.v1.InviteMemberRequest
-	(*RemoveMemberRequest)(nil),           // 21: starling.api.v1.RemoveMemberRequest
-	(*SetRoleRequest)(nil),                // 22: starling.api.v1.SetRoleRequest
-	(*MuteMemberRequest)(nil),             // 23: starling.api.v1.MuteMemberRequest
-	(*BanMemberRequest)(nil),              // 24: starling.api.v1.BanMemberRequest
-	(*ListReadersRequest)(nil),            // 25: starling.api.v1.ListReadersRequest
-	(*ListReadersResponse)(nil),           // 26: starling.api.v1.ListReadersResponse
-	(*Reader)(nil),                        // 27: starling.api.v1.Reader
-	(*Mentions)(nil),                      // 28: starling.api.v1.Mentions
-	(*SendMessageRequest)(nil),            // 29: starling.api.v1.SendMessageRequest
-	(*BroadcastMessageRequest)(nil),       // 30: starling.api.v1.BroadcastMessageRequest
-	(*BroadcastMessageResponse)(nil),      // 31: starling.api.v1.BroadcastMessageResponse
-	(*BroadcastResult)(nil),               // 32: starling.api.v1.BroadcastResult
-	(*ImportMessagesRequest)(nil),         // 33: starling.api.v1.ImportMessagesRequest
-	(*ImportMessagesResponse)(nil),        // 34: starling.api.v1.ImportMessagesResponse
-	(*ImportResult)(nil),                  // 35: starling.api.v1.ImportResult
-	(*ListMessagesRequest)(nil),           // 36: starling.api.v1.ListMessagesRequest
-	(*ListMessagesResponse)(nil),          // 37: starling.api.v1.ListMessagesResponse
-	(*Message)(nil),                       // 38: starling.api.v1.Message
-	(*Reaction)(nil),                      // 39: starling.api.v1.Reaction
-	(*GetMessageRequest)(nil),             // 40: starling.api.v1.GetMessageRequest
-	(*ListVersionsRequest)(nil),           // 41: starling.api.v1.ListVersionsRequest
-	(*ListVersionsResponse)(nil),          // 42: starling.api.v1.ListVersionsResponse
-	(*ListReactionsRequest)(nil),          // 43: starling.api.v1.ListReactionsRequest
-	(*ListReactionsResponse)(nil),         // 44: starling.api.v1.ListReactionsResponse
-	(*UserReaction)(nil),                  // 45: starling.api.v1.UserReaction
-	(*EditMessageRequest)(nil),            // 46: starling.api.v1.EditMessageRequest
-	(*RecallMessageRequest)(nil),          // 47: starling.api.v1.RecallMessageRequest
-	(*ReactToMessageRequest)(nil),         // 48: starling.api.v1.ReactToMessageRequest
-	(*PinMessageRequest)(nil),             // 49: starling.api.v1.PinMessageRequest
-	(*ScheduleMessageRequest)(nil),        // 50: starling.api.v1.ScheduleMessageRequest
-	(*ListScheduledMessagesRequest)(nil),  // 51: starling.api.v1.ListScheduledMessagesRequest
-	(*ListScheduledMessagesResponse)(nil), // 52: starling.api.v1.ListScheduledMessagesResponse
-	(*ScheduledMessage)(nil),              // 53: starling.api.v1.ScheduledMessage
-	(*CancelScheduledMessageRequest)(nil), // 54: starling.api.v1.CancelScheduledMessageRequest
-	(*BeginUploadRequest)(nil),            // 55: starling.api.v1.BeginUploadRequest
-	(*Upload)(nil),                        // 56: starling.api.v1.Upload
-	(*GetFileRequest)(nil),                // 57: starling.api.v1.GetFileRequest
-	(*File)(nil),                          // 58: starling.api.v1.File
-	(*ReportMessageRequest)(nil),          // 59: starling.api.v1.ReportMessageRequest
-	(*Report)(nil),                        // 60: starling.api.v1.Report
-	(*ListReportsRequest)(nil),            // 61: starling.api.v1.ListReportsRequest
-	(*ListReportsResponse)(nil),           // 62: starling.api.v1.ListReportsResponse
-	(*CloseReportRequest)(nil),            // 63: starling.api.v1.CloseReportRequest
-	(*ListConversationsRequest)(nil),      // 64: starling.api.v1.ListConversationsRequest
-	(*ListConversationsResponse)(nil),     // 65: starling.api.v1.ListConversationsResponse
-	(*Conversation)(nil),                  // 66: starling.api.v1.Conversation
-	(*UpdateConversationRequest)(nil),     // 67: starling.api.v1.UpdateConversationRequest
-	(*GetPresenceRequest)(nil),            // 68: starling.api.v1.GetPresenceRequest
-	(*Presence)(nil),                      // 69: starling.api.v1.Presence
-	(*HidePresenceRequest)(nil),           // 70: starling.api.v1.HidePresenceRequest
-	(*DisconnectUserRequest)(nil),         // 71: starling.api.v1.DisconnectUserRequest
-	(*DisconnectUserResponse)(nil),        // 72: starling.api.v1.DisconnectUserResponse
-	(*EraseUserRequest)(nil),              // 73: starling.api.v1.EraseUserRequest
-	(*EraseUserResponse)(nil),             // 74: starling.api.v1.EraseUserResponse
-	(*ExportUserRequest)(nil),             // 75: starling.api.v1.ExportUserRequest
-	(*ExportUserResponse)(nil),            // 76: starling.api.v1.ExportUserResponse
-	(*Hook)(nil),                          // 77: starling.api.v1.Hook
-	(*Bot)(nil),                           // 78: starling.api.v1.Bot
-	(*BotPreset)(nil),                     // 79: starling.api.v1.BotPreset
-	(*BotFallback)(nil),                   // 80: starling.api.v1.BotFallback
-	(*BotTool)(nil),                       // 81: starling.api.v1.BotTool
-	(*ListBotsRequest)(nil),               // 82: starling.api.v1.ListBotsRequest
-	(*ListBotsResponse)(nil),              // 83: starling.api.v1.ListBotsResponse
-	(*GetBotRequest)(nil),                 // 84: starling.api.v1.GetBotRequest
-	(*SetBotRequest)(nil),                 // 85: starling.api.v1.SetBotRequest
-	(*DeleteBotRequest)(nil),              // 86: starling.api.v1.DeleteBotRequest
-	(*TestBotRequest)(nil),                // 87: starling.api.v1.TestBotRequest
-	(*TestBotResponse)(nil),               // 88: starling.api.v1.TestBotResponse
-	(*ListHooksRequest)(nil),              // 89: starling.api.v1.ListHooksRequest
-	(*ListHooksResponse)(nil),             // 90: starling.api.v1.ListHooksResponse
-	(*SetHookRequest)(nil),                // 91: starling.api.v1.SetHookRequest
-	(*DeleteHookRequest)(nil),             // 92: starling.api.v1.DeleteHookRequest
-	(*RotateHookSecretRequest)(nil),       // 93: starling.api.v1.RotateHookSecretRequest
-	(*TestHookRequest)(nil),               // 94: starling.api.v1.TestHookRequest
-	(*TestHookResponse)(nil),              // 95: starling.api.v1.TestHookResponse
-	(*ReplayHookRequest)(nil),             // 96: starling.api.v1.ReplayHookRequest
-	(*ReplayHookResponse)(nil),            // 97: starling.api.v1.ReplayHookResponse
-	(*CreateAppRequest)(nil),              // 98: starling.api.v1.CreateAppRequest
-	(*CreateAppResponse)(nil),             // 99: starling.api.v1.CreateAppResponse
-	(*App)(nil),                           // 100: starling.api.v1.App
-	(*AppSettings)(nil),                   // 101: starling.api.v1.AppSettings
-	(*Quota)(nil),                         // 102: starling.api.v1.Quota
-	(*GetAppRequest)(nil),                 // 103: starling.api.v1.GetAppRequest
-	(*UpdateAppRequest)(nil),              // 104: starling.api.v1.UpdateAppRequest
-	(*GetUsageRequest)(nil),               // 105: starling.api.v1.GetUsageRequest
-	(*Usage)(nil),                         // 106: starling.api.v1.Usage
-	(*ListAppsRequest)(nil),               // 107: starling.api.v1.ListAppsRequest
-	(*ListAppsResponse)(nil),              // 108: starling.api.v1.ListAppsResponse
-	(*Key)(nil),                           // 109: starling.api.v1.Key
-	(*CreateKeyRequest)(nil),              // 110: starling.api.v1.CreateKeyRequest
-	(*ListKeysRequest)(nil),               // 111: starling.api.v1.ListKeysRequest
-	(*ListKeysResponse)(nil),              // 112: starling.api.v1.ListKeysResponse
-	(*DeleteKeyRequest)(nil),              // 113: starling.api.v1.DeleteKeyRequest
-	(*DeleteAppRequest)(nil),              // 114: starling.api.v1.DeleteAppRequest
-	(*DeleteAppResponse)(nil),             // 115: starling.api.v1.DeleteAppResponse
-	(*CreateAppTokenRequest)(nil),         // 116: starling.api.v1.CreateAppTokenRequest
-	(*AppToken)(nil),                      // 117: starling.api.v1.AppToken
-	(*Rule)(nil),                          // 118: starling.api.v1.Rule
-	(*ListRulesRequest)(nil),              // 119: starling.api.v1.ListRulesRequest
-	(*ListRulesResponse)(nil),             // 120: starling.api.v1.ListRulesResponse
-	(*SetRuleRequest)(nil),                // 121: starling.api.v1.SetRuleRequest
-	(*DeleteRuleRequest)(nil),             // 122: starling.api.v1.DeleteRuleRequest
-	(*GetMeshRequest)(nil),                // 123: starling.api.v1.GetMeshRequest
-	(*Mesh)(nil),                          // 124: starling.api.v1.Mesh
-	(*Node)(nil),                          // 125: starling.api.v1.Node
-	(*Place)(nil),                         // 126: starling.api.v1.Place
-	(*Load)(nil),                          // 127: starling.api.v1.Load
-	(*Group)(nil),                         // 128: starling.api.v1.Group
-	(*Link)(nil),                          // 129: starling.api.v1.Link
-	(*ListTracesRequest)(nil),             // 130: starling.api.v1.ListTracesRequest
-	(*ListTracesResponse)(nil),            // 131: starling.api.v1.ListTracesResponse
-	(*TracedMessage)(nil),                 // 132: starling.api.v1.TracedMessage
-	(*GetTraceRequest)(nil),               // 133: starling.api.v1.GetTraceRequest
-	(*GetTraceResponse)(nil),              // 134: starling.api.v1.GetTraceResponse
-	(*Hop)(nil),                           // 135: starling.api.v1.Hop
-	(*ListJoinTokensRequest)(nil),         // 136: starling.api.v1.ListJoinTokensRequest
-	(*ListJoinTokensResponse)(nil),        // 137: starling.api.v1.ListJoinTokensResponse
-	(*CreateJoinTokenRequest)(nil),        // 138: starling.api.v1.CreateJoinTokenRequest
-	(*JoinToken)(nil),                     // 139: starling.api.v1.JoinToken
-	(*DeleteJoinTokenRequest)(nil),        // 140: starling.api.v1.DeleteJoinTokenRequest
-	nil,                                   // 141: starling.api.v1.CreateRoomRequest.SettingsEntry
-	nil,                                   // 142: starling.api.v1.Room.SettingsEntry
-	nil,                                   // 143: starling.api.v1.Bot.PresetsEntry
-	(*timestamppb.Timestamp)(nil),         // 144: google.protobuf.Timestamp
+	(StreamState)(0),                      // 3: starling.api.v1.StreamState
+	(HookKind)(0),                         // 4: starling.api.v1.HookKind
+	(*Ack)(nil),                           // 5: starling.api.v1.Ack
+	(*Error)(nil),                         // 6: starling.api.v1.Error
+	(*CreateRoomRequest)(nil),             // 7: starling.api.v1.CreateRoomRequest
+	(*GetRoomRequest)(nil),                // 8: starling.api.v1.GetRoomRequest
+	(*Room)(nil),                          // 9: starling.api.v1.Room
+	(*ListRoomsRequest)(nil),              // 10: starling.api.v1.ListRoomsRequest
+	(*ListRoomsResponse)(nil),             // 11: starling.api.v1.ListRoomsResponse
+	(*SetSettingRequest)(nil),             // 12: starling.api.v1.SetSettingRequest
+	(*DeleteRoomRequest)(nil),             // 13: starling.api.v1.DeleteRoomRequest
+	(*ListMembersRequest)(nil),            // 14: starling.api.v1.ListMembersRequest
+	(*ListMembersResponse)(nil),           // 15: starling.api.v1.ListMembersResponse
+	(*Member)(nil),                        // 16: starling.api.v1.Member
+	(*AddMemberRequest)(nil),              // 17: starling.api.v1.AddMemberRequest
+	(*AddMembersRequest)(nil),             // 18: starling.api.v1.AddMembersRequest
+	(*AddMembersResponse)(nil),            // 19: starling.api.v1.AddMembersResponse
+	(*MemberResult)(nil),                  // 20: starling.api.v1.MemberResult
+	(*InviteMemberRequest)(nil),           // 21: starling.api.v1.InviteMemberRequest
+	(*RemoveMemberRequest)(nil),           // 22: starling.api.v1.RemoveMemberRequest
+	(*SetRoleRequest)(nil),                // 23: starling.api.v1.SetRoleRequest
+	(*MuteMemberRequest)(nil),             // 24: starling.api.v1.MuteMemberRequest
+	(*BanMemberRequest)(nil),              // 25: starling.api.v1.BanMemberRequest
+	(*ListReadersRequest)(nil),            // 26: starling.api.v1.ListReadersRequest
+	(*ListReadersResponse)(nil),           // 27: starling.api.v1.ListReadersResponse
+	(*Reader)(nil),                        // 28: starling.api.v1.Reader
+	(*Mentions)(nil),                      // 29: starling.api.v1.Mentions
+	(*SendMessageRequest)(nil),            // 30: starling.api.v1.SendMessageRequest
+	(*BroadcastMessageRequest)(nil),       // 31: starling.api.v1.BroadcastMessageRequest
+	(*BroadcastMessageResponse)(nil),      // 32: starling.api.v1.BroadcastMessageResponse
+	(*BroadcastResult)(nil),               // 33: starling.api.v1.BroadcastResult
+	(*ImportMessagesRequest)(nil),         // 34: starling.api.v1.ImportMessagesRequest
+	(*ImportMessagesResponse)(nil),        // 35: starling.api.v1.ImportMessagesResponse
+	(*ImportResult)(nil),                  // 36: starling.api.v1.ImportResult
+	(*ListMessagesRequest)(nil),           // 37: starling.api.v1.ListMessagesRequest
+	(*ListMessagesResponse)(nil),          // 38: starling.api.v1.ListMessagesResponse
+	(*Message)(nil),                       // 39: starling.api.v1.Message
+	(*StreamInfo)(nil),                    // 40: starling.api.v1.StreamInfo
+	(*OpenStreamRequest)(nil),             // 41: starling.api.v1.OpenStreamRequest
+	(*OpenStreamResponse)(nil),            // 42: starling.api.v1.OpenStreamResponse
+	(*AppendStreamRequest)(nil),           // 43: starling.api.v1.AppendStreamRequest
+	(*AppendStreamResponse)(nil),          // 44: starling.api.v1.AppendStreamResponse
+	(*EndStreamRequest)(nil),              // 45: starling.api.v1.EndStreamRequest
+	(*CancelStreamRequest)(nil),           // 46: starling.api.v1.CancelStreamRequest
+	(*CancelStreamResponse)(nil),          // 47: starling.api.v1.CancelStreamResponse
+	(*ReadStreamRequest)(nil),             // 48: starling.api.v1.ReadStreamRequest
+	(*ReadStreamResponse)(nil),            // 49: starling.api.v1.ReadStreamResponse
+	(*Reaction)(nil),                      // 50: starling.api.v1.Reaction
+	(*GetMessageRequest)(nil),             // 51: starling.api.v1.GetMessageRequest
+	(*ListVersionsRequest)(nil),           // 52: starling.api.v1.ListVersionsRequest
+	(*ListVersionsResponse)(nil),          // 53: starling.api.v1.ListVersionsResponse
+	(*ListReactionsRequest)(nil),          // 54: starling.api.v1.ListReactionsRequest
+	(*ListReactionsResponse)(nil),         // 55: starling.api.v1.ListReactionsResponse
+	(*UserReaction)(nil),                  // 56: starling.api.v1.UserReaction
+	(*EditMessageRequest)(nil),            // 57: starling.api.v1.EditMessageRequest
+	(*RecallMessageRequest)(nil),          // 58: starling.api.v1.RecallMessageRequest
+	(*ReactToMessageRequest)(nil),         // 59: starling.api.v1.ReactToMessageRequest
+	(*PinMessageRequest)(nil),             // 60: starling.api.v1.PinMessageRequest
+	(*ScheduleMessageRequest)(nil),        // 61: starling.api.v1.ScheduleMessageRequest
+	(*ListScheduledMessagesRequest)(nil),  // 62: starling.api.v1.ListScheduledMessagesRequest
+	(*ListScheduledMessagesResponse)(nil), // 63: starling.api.v1.ListScheduledMessagesResponse
+	(*ScheduledMessage)(nil),              // 64: starling.api.v1.ScheduledMessage
+	(*CancelScheduledMessageRequest)(nil), // 65: starling.api.v1.CancelScheduledMessageRequest
+	(*BeginUploadRequest)(nil),            // 66: starling.api.v1.BeginUploadRequest
+	(*Upload)(nil),                        // 67: starling.api.v1.Upload
+	(*GetFileRequest)(nil),                // 68: starling.api.v1.GetFileRequest
+	(*File)(nil),                          // 69: starling.api.v1.File
+	(*ReportMessageRequest)(nil),          // 70: starling.api.v1.ReportMessageRequest
+	(*Report)(nil),                        // 71: starling.api.v1.Report
+	(*ListReportsRequest)(nil),            // 72: starling.api.v1.ListReportsRequest
+	(*ListReportsResponse)(nil),           // 73: starling.api.v1.ListReportsResponse
+	(*CloseReportRequest)(nil),            // 74: starling.api.v1.CloseReportRequest
+	(*ListConversationsRequest)(nil),      // 75: starling.api.v1.ListConversationsRequest
+	(*ListConversationsResponse)(nil),     // 76: starling.api.v1.ListConversationsResponse
+	(*Conversation)(nil),                  // 77: starling.api.v1.Conversation
+	(*UpdateConversationRequest)(nil),     // 78: starling.api.v1.UpdateConversationRequest
+	(*GetPresenceRequest)(nil),            // 79: starling.api.v1.GetPresenceRequest
+	(*Presence)(nil),                      // 80: starling.api.v1.Presence
+	(*HidePresenceRequest)(nil),           // 81: starling.api.v1.HidePresenceRequest
+	(*DisconnectUserRequest)(nil),         // 82: starling.api.v1.DisconnectUserRequest
+	(*DisconnectUserResponse)(nil),        // 83: starling.api.v1.DisconnectUserResponse
+	(*EraseUserRequest)(nil),              // 84: starling.api.v1.EraseUserRequest
+	(*EraseUserResponse)(nil),             // 85: starling.api.v1.EraseUserResponse
+	(*ExportUserRequest)(nil),             // 86: starling.api.v1.ExportUserRequest
+	(*ExportUserResponse)(nil),            // 87: starling.api.v1.ExportUserResponse
+	(*Hook)(nil),                          // 88: starling.api.v1.Hook
+	(*Bot)(nil),                           // 89: starling.api.v1.Bot
+	(*BotPreset)(nil),                     // 90: starling.api.v1.BotPreset
+	(*BotFallback)(nil),                   // 91: starling.api.v1.BotFallback
+	(*BotTool)(nil),                       // 92: starling.api.v1.BotTool
+	(*ListBotsRequest)(nil),               // 93: starling.api.v1.ListBotsRequest
+	(*ListBotsResponse)(nil),              // 94: starling.api.v1.ListBotsResponse
+	(*GetBotRequest)(nil),                 // 95: starling.api.v1.GetBotRequest
+	(*SetBotRequest)(nil),                 // 96: starling.api.v1.SetBotRequest
+	(*DeleteBotRequest)(nil),              // 97: starling.api.v1.DeleteBotRequest
+	(*TestBotRequest)(nil),                // 98: starling.api.v1.TestBotRequest
+	(*TestBotResponse)(nil),               // 99: starling.api.v1.TestBotResponse
+	(*ListHooksRequest)(nil),              // 100: starling.api.v1.ListHooksRequest
+	(*ListHooksResponse)(nil),             // 101: starling.api.v1.ListHooksResponse
+	(*SetHookRequest)(nil),                // 102: starling.api.v1.SetHookRequest
+	(*DeleteHookRequest)(nil),             // 103: starling.api.v1.DeleteHookRequest
+	(*RotateHookSecretRequest)(nil),       // 104: starling.api.v1.RotateHookSecretRequest
+	(*TestHookRequest)(nil),               // 105: starling.api.v1.TestHookRequest
+	(*TestHookResponse)(nil),              // 106: starling.api.v1.TestHookResponse
+	(*ReplayHookRequest)(nil),             // 107: starling.api.v1.ReplayHookRequest
+	(*ReplayHookResponse)(nil),            // 108: starling.api.v1.ReplayHookResponse
+	(*CreateAppRequest)(nil),              // 109: starling.api.v1.CreateAppRequest
+	(*CreateAppResponse)(nil),             // 110: starling.api.v1.CreateAppResponse
+	(*App)(nil),                           // 111: starling.api.v1.App
+	(*AppSettings)(nil),                   // 112: starling.api.v1.AppSettings
+	(*Quota)(nil),                         // 113: starling.api.v1.Quota
+	(*GetAppRequest)(nil),                 // 114: starling.api.v1.GetAppRequest
+	(*UpdateAppRequest)(nil),              // 115: starling.api.v1.UpdateAppRequest
+	(*GetUsageRequest)(nil),               // 116: starling.api.v1.GetUsageRequest
+	(*Usage)(nil),                         // 117: starling.api.v1.Usage
+	(*ListAppsRequest)(nil),               // 118: starling.api.v1.ListAppsRequest
+	(*ListAppsResponse)(nil),              // 119: starling.api.v1.ListAppsResponse
+	(*Key)(nil),                           // 120: starling.api.v1.Key
+	(*CreateKeyRequest)(nil),              // 121: starling.api.v1.CreateKeyRequest
+	(*ListKeysRequest)(nil),               // 122: starling.api.v1.ListKeysRequest
+	(*ListKeysResponse)(nil),              // 123: starling.api.v1.ListKeysResponse
+	(*DeleteKeyRequest)(nil),              // 124: starling.api.v1.DeleteKeyRequest
+	(*DeleteAppRequest)(nil),              // 125: starling.api.v1.DeleteAppRequest
+	(*DeleteAppResponse)(nil),             // 126: starling.api.v1.DeleteAppResponse
+	(*CreateAppTokenRequest)(nil),         // 127: starling.api.v1.CreateAppTokenRequest
+	(*AppToken)(nil),                      // 128: starling.api.v1.AppToken
+	(*Rule)(nil),                          // 129: starling.api.v1.Rule
+	(*ListRulesRequest)(nil),              // 130: starling.api.v1.ListRulesRequest
+	(*ListRulesResponse)(nil),             // 131: starling.api.v1.ListRulesResponse
+	(*SetRuleRequest)(nil),                // 132: starling.api.v1.SetRuleRequest
+	(*DeleteRuleRequest)(nil),             // 133: starling.api.v1.DeleteRuleRequest
+	(*GetMeshRequest)(nil),                // 134: starling.api.v1.GetMeshRequest
+	(*Mesh)(nil),                          // 135: starling.api.v1.Mesh
+	(*Node)(nil),                          // 136: starling.api.v1.Node
+	(*Place)(nil),                         // 137: starling.api.v1.Place
+	(*Load)(nil),                          // 138: starling.api.v1.Load
+	(*Group)(nil),                         // 139: starling.api.v1.Group
+	(*Link)(nil),                          // 140: starling.api.v1.Link
+	(*ListTracesRequest)(nil),             // 141: starling.api.v1.ListTracesRequest
+	(*ListTracesResponse)(nil),            // 142: starling.api.v1.ListTracesResponse
+	(*TracedMessage)(nil),                 // 143: starling.api.v1.TracedMessage
+	(*GetTraceRequest)(nil),               // 144: starling.api.v1.GetTraceRequest
+	(*GetTraceResponse)(nil),              // 145: starling.api.v1.GetTraceResponse
+	(*Hop)(nil),                           // 146: starling.api.v1.Hop
+	(*ListJoinTokensRequest)(nil),         // 147: starling.api.v1.ListJoinTokensRequest
+	(*ListJoinTokensResponse)(nil),        // 148: starling.api.v1.ListJoinTokensResponse
+	(*CreateJoinTokenRequest)(nil),        // 149: starling.api.v1.CreateJoinTokenRequest
+	(*JoinToken)(nil),                     // 150: starling.api.v1.JoinToken
+	(*DeleteJoinTokenRequest)(nil),        // 151: starling.api.v1.DeleteJoinTokenRequest
+	nil,                                   // 152: starling.api.v1.CreateRoomRequest.SettingsEntry
+	nil,                                   // 153: starling.api.v1.Room.SettingsEntry
+	nil,                                   // 154: starling.api.v1.Bot.PresetsEntry
+	(*timestamppb.Timestamp)(nil),         // 155: google.protobuf.Timestamp
 }
 var file_api_proto_depIdxs = []int32{
-	144, // 0: starling.api.v1.Ack.time:type_name -> google.protobuf.Timestamp
+	155, // 0: starling.api.v1.Ack.time:type_name -> google.protobuf.Timestamp
 	0,   // 1: starling.api.v1.CreateRoomRequest.access:type_name -> starling.api.v1.Access
-	144, // 2: starling.api.v1.CreateRoomRequest.time:type_name -> google.protobuf.Timestamp
-	141, // 3: starling.api.v1.CreateRoomRequest.settings:type_name -> starling.api.v1.CreateRoomRequest.SettingsEntry
+	155, // 2: starling.api.v1.CreateRoomRequest.time:type_name -> google.protobuf.Timestamp
+	152, // 3: starling.api.v1.CreateRoomRequest.settings:type_name -> starling.api.v1.CreateRoomRequest.SettingsEntry
 	0,   // 4: starling.api.v1.Room.access:type_name -> starling.api.v1.Access
-	142, // 5: starling.api.v1.Room.settings:type_name -> starling.api.v1.Room.SettingsEntry
-	8,   // 6: starling.api.v1.ListRoomsResponse.rooms:type_name -> starling.api.v1.Room
-	15,  // 7: starling.api.v1.ListMembersResponse.members:type_name -> starling.api.v1.Member
+	153, // 5: starling.api.v1.Room.settings:type_name -> starling.api.v1.Room.SettingsEntry
+	9,   // 6: starling.api.v1.ListRoomsResponse.rooms:type_name -> starling.api.v1.Room
+	16,  // 7: starling.api.v1.ListMembersResponse.members:type_name -> starling.api.v1.Member
 	1,   // 8: starling.api.v1.Member.role:type_name -> starling.api.v1.Role
-	144, // 9: starling.api.v1.Member.muted_until:type_name -> google.protobuf.Timestamp
-	19,  // 10: starling.api.v1.AddMembersResponse.results:type_name -> starling.api.v1.MemberResult
-	4,   // 11: starling.api.v1.MemberResult.ack:type_name -> starling.api.v1.Ack
-	5,   // 12: starling.api.v1.MemberResult.error:type_name -> starling.api.v1.Error
+	155, // 9: starling.api.v1.Member.muted_until:type_name -> google.protobuf.Timestamp
+	20,  // 10: starling.api.v1.AddMembersResponse.results:type_name -> starling.api.v1.MemberResult
+	5,   // 11: starling.api.v1.MemberResult.ack:type_name -> starling.api.v1.Ack
+	6,   // 12: starling.api.v1.MemberResult.error:type_name -> starling.api.v1.Error
 	1,   // 13: starling.api.v1.SetRoleRequest.role:type_name -> starling.api.v1.Role
-	144, // 14: starling.api.v1.MuteMemberRequest.until:type_name -> google.protobuf.Timestamp
-	27,  // 15: starling.api.v1.ListReadersResponse.readers:type_name -> starling.api.v1.Reader
+	155, // 14: starling.api.v1.MuteMemberRequest.until:type_name -> google.protobuf.Timestamp
+	28,  // 15: starling.api.v1.ListReadersResponse.readers:type_name -> starling.api.v1.Reader
 	1,   // 16: starling.api.v1.Mentions.everyone:type_name -> starling.api.v1.Role
-	28,  // 17: starling.api.v1.SendMessageRequest.mentions:type_name -> starling.api.v1.Mentions
+	29,  // 17: starling.api.v1.SendMessageRequest.mentions:type_name -> starling.api.v1.Mentions
 	2,   // 18: starling.api.v1.SendMessageRequest.kind:type_name -> starling.api.v1.Kind
-	29,  // 19: starling.api.v1.BroadcastMessageRequest.message:type_name -> starling.api.v1.SendMessageRequest
-	32,  // 20: starling.api.v1.BroadcastMessageResponse.results:type_name -> starling.api.v1.BroadcastResult
-	4,   // 21: starling.api.v1.BroadcastResult.ack:type_name -> starling.api.v1.Ack
-	5,   // 22: starling.api.v1.BroadcastResult.error:type_name -> starling.api.v1.Error
-	38,  // 23: starling.api.v1.ImportMessagesRequest.messages:type_name -> starling.api.v1.Message
-	35,  // 24: starling.api.v1.ImportMessagesResponse.results:type_name -> starling.api.v1.ImportResult
-	4,   // 25: starling.api.v1.ImportResult.ack:type_name -> starling.api.v1.Ack
-	5,   // 26: starling.api.v1.ImportResult.error:type_name -> starling.api.v1.Error
-	144, // 27: starling.api.v1.ListMessagesRequest.around_time:type_name -> google.protobuf.Timestamp
-	38,  // 28: starling.api.v1.ListMessagesResponse.messages:type_name -> starling.api.v1.Message
-	144, // 29: starling.api.v1.Message.time:type_name -> google.protobuf.Timestamp
+	30,  // 19: starling.api.v1.BroadcastMessageRequest.message:type_name -> starling.api.v1.SendMessageRequest
+	33,  // 20: starling.api.v1.BroadcastMessageResponse.results:type_name -> starling.api.v1.BroadcastResult
+	5,   // 21: starling.api.v1.BroadcastResult.ack:type_name -> starling.api.v1.Ack
+	6,   // 22: starling.api.v1.BroadcastResult.error:type_name -> starling.api.v1.Error
+	39,  // 23: starling.api.v1.ImportMessagesRequest.messages:type_name -> starling.api.v1.Message
+	36,  // 24: starling.api.v1.ImportMessagesResponse.results:type_name -> starling.api.v1.ImportResult
+	5,   // 25: starling.api.v1.ImportResult.ack:type_name -> starling.api.v1.Ack
+	6,   // 26: starling.api.v1.ImportResult.error:type_name -> starling.api.v1.Error
+	155, // 27: starling.api.v1.ListMessagesRequest.around_time:type_name -> google.protobuf.Timestamp
+	39,  // 28: starling.api.v1.ListMessagesResponse.messages:type_name -> starling.api.v1.Message
+	155, // 29: starling.api.v1.Message.time:type_name -> google.protobuf.Timestamp
 	2,   // 30: starling.api.v1.Message.kind:type_name -> starling.api.v1.Kind
-	28,  // 31: starling.api.v1.Message.mentions:type_name -> starling.api.v1.Mentions
+	29,  // 31: starling.api.v1.Message.mentions:type_name -> starling.api.v1.Mentions
 	1,   // 32: starling.api.v1.Message.role:type_name -> starling.api.v1.Role
-	144, // 33: starling.api.v1.Message.edited:type_name -> google.protobuf.Timestamp
-	39,  // 34: starling.api.v1.Message.reactions:type_name -> starling.api.v1.Reaction
-	144, // 35: starling.api.v1.Message.until:type_name -> google.protobuf.Timestamp
-	38,  // 36: starling.api.v1.ListVersionsResponse.versions:type_name -> starling.api.v1.Message
-	45,  // 37: starling.api.v1.ListReactionsResponse.reactions:type_name -> starling.api.v1.UserReaction
-	28,  // 38: starling.api.v1.EditMessageRequest.mentions:type_name -> starling.api.v1.Mentions
-	29,  // 39: starling.api.v1.ScheduleMessageRequest.message:type_name -> starling.api.v1.SendMessageRequest
-	144, // 40: starling.api.v1.ScheduleMessageRequest.time:type_name -> google.protobuf.Timestamp
-	53,  // 41: starling.api.v1.ListScheduledMessagesResponse.messages:type_name -> starling.api.v1.ScheduledMessage
-	144, // 42: starling.api.v1.ScheduledMessage.time:type_name -> google.protobuf.Timestamp
-	29,  // 43: starling.api.v1.ScheduledMessage.message:type_name -> starling.api.v1.SendMessageRequest
-	144, // 44: starling.api.v1.Upload.until:type_name -> google.protobuf.Timestamp
-	144, // 45: starling.api.v1.File.until:type_name -> google.protobuf.Timestamp
-	144, // 46: starling.api.v1.Report.time:type_name -> google.protobuf.Timestamp
-	38,  // 47: starling.api.v1.Report.message:type_name -> starling.api.v1.Message
-	60,  // 48: starling.api.v1.ListReportsResponse.reports:type_name -> starling.api.v1.Report
-	66,  // 49: starling.api.v1.ListConversationsResponse.conversations:type_name -> starling.api.v1.Conversation
-	1,   // 50: starling.api.v1.Conversation.role:type_name -> starling.api.v1.Role
-	38,  // 51: starling.api.v1.Conversation.last:type_name -> starling.api.v1.Message
-	144, // 52: starling.api.v1.Conversation.muted_until:type_name -> google.protobuf.Timestamp
-	0,   // 53: starling.api.v1.Conversation.access:type_name -> starling.api.v1.Access
-	144, // 54: starling.api.v1.UpdateConversationRequest.muted_until:type_name -> google.protobuf.Timestamp
-	144, // 55: starling.api.v1.Presence.last_seen:type_name -> google.protobuf.Timestamp
-	38,  // 56: starling.api.v1.ExportUserResponse.messages:type_name -> starling.api.v1.Message
-	3,   // 57: starling.api.v1.Hook.kind:type_name -> starling.api.v1.HookKind
-	143, // 58: starling.api.v1.Bot.presets:type_name -> starling.api.v1.Bot.PresetsEntry
-	80,  // 59: starling.api.v1.Bot.fallback:type_name -> starling.api.v1.BotFallback
-	81,  // 60: starling.api.v1.Bot.tools:type_name -> starling.api.v1.BotTool
-	78,  // 61: starling.api.v1.ListBotsResponse.bots:type_name -> starling.api.v1.Bot
-	78,  // 62: starling.api.v1.SetBotRequest.bot:type_name -> starling.api.v1.Bot
-	77,  // 63: starling.api.v1.ListHooksResponse.hooks:type_name -> starling.api.v1.Hook
-	77,  // 64: starling.api.v1.SetHookRequest.hook:type_name -> starling.api.v1.Hook
-	144, // 65: starling.api.v1.ReplayHookRequest.from_time:type_name -> google.protobuf.Timestamp
-	100, // 66: starling.api.v1.CreateAppResponse.app:type_name -> starling.api.v1.App
-	101, // 67: starling.api.v1.App.settings:type_name -> starling.api.v1.AppSettings
-	102, // 68: starling.api.v1.App.quota:type_name -> starling.api.v1.Quota
-	101, // 69: starling.api.v1.UpdateAppRequest.settings:type_name -> starling.api.v1.AppSettings
-	102, // 70: starling.api.v1.UpdateAppRequest.quota:type_name -> starling.api.v1.Quota
-	144, // 71: starling.api.v1.GetUsageRequest.since:type_name -> google.protobuf.Timestamp
-	100, // 72: starling.api.v1.ListAppsResponse.apps:type_name -> starling.api.v1.App
-	109, // 73: starling.api.v1.ListKeysResponse.keys:type_name -> starling.api.v1.Key
-	144, // 74: starling.api.v1.AppToken.expires:type_name -> google.protobuf.Timestamp
-	118, // 75: starling.api.v1.ListRulesResponse.rules:type_name -> starling.api.v1.Rule
-	118, // 76: starling.api.v1.SetRuleRequest.rule:type_name -> starling.api.v1.Rule
-	125, // 77: starling.api.v1.Mesh.nodes:type_name -> starling.api.v1.Node
-	128, // 78: starling.api.v1.Mesh.groups:type_name -> starling.api.v1.Group
-	129, // 79: starling.api.v1.Mesh.links:type_name -> starling.api.v1.Link
-	126, // 80: starling.api.v1.Node.place:type_name -> starling.api.v1.Place
-	127, // 81: starling.api.v1.Node.load:type_name -> starling.api.v1.Load
-	144, // 82: starling.api.v1.Load.started:type_name -> google.protobuf.Timestamp
-	132, // 83: starling.api.v1.ListTracesResponse.messages:type_name -> starling.api.v1.TracedMessage
-	144, // 84: starling.api.v1.TracedMessage.time:type_name -> google.protobuf.Timestamp
-	135, // 85: starling.api.v1.GetTraceResponse.hops:type_name -> starling.api.v1.Hop
-	139, // 86: starling.api.v1.ListJoinTokensResponse.tokens:type_name -> starling.api.v1.JoinToken
-	144, // 87: starling.api.v1.JoinToken.expires:type_name -> google.protobuf.Timestamp
-	79,  // 88: starling.api.v1.Bot.PresetsEntry.value:type_name -> starling.api.v1.BotPreset
-	6,   // 89: starling.api.v1.RoomService.CreateRoom:input_type -> starling.api.v1.CreateRoomRequest
-	7,   // 90: starling.api.v1.RoomService.GetRoom:input_type -> starling.api.v1.GetRoomRequest
-	9,   // 91: starling.api.v1.RoomService.ListRooms:input_type -> starling.api.v1.ListRoomsRequest
-	11,  // 92: starling.api.v1.RoomService.SetSetting:input_type -> starling.api.v1.SetSettingRequest
-	12,  // 93: starling.api.v1.RoomService.DeleteRoom:input_type -> starling.api.v1.DeleteRoomRequest
-	13,  // 94: starling.api.v1.RoomService.ListMembers:input_type -> starling.api.v1.ListMembersRequest
-	16,  // 95: starling.api.v1.RoomService.AddMember:input_type -> starling.api.v1.AddMemberRequest
-	17,  // 96: starling.api.v1.RoomService.AddMembers:input_type -> starling.api.v1.AddMembersRequest
-	20,  // 97: starling.api.v1.RoomService.InviteMember:input_type -> starling.api.v1.InviteMemberRequest
-	21,  // 98: starling.api.v1.RoomService.RemoveMember:input_type -> starling.api.v1.RemoveMemberRequest
-	22,  // 99: starling.api.v1.RoomService.SetRole:input_type -> starling.api.v1.SetRoleRequest
-	23,  // 100: starling.api.v1.RoomService.MuteMember:input_type -> starling.api.v1.MuteMemberRequest
-	24,  // 101: starling.api.v1.RoomService.BanMember:input_type -> starling.api.v1.BanMemberRequest
-	25,  // 102: starling.api.v1.RoomService.ListReaders:input_type -> starling.api.v1.ListReadersRequest
-	29,  // 103: starling.api.v1.MessageService.SendMessage:input_type -> starling.api.v1.SendMessageRequest
-	30,  // 104: starling.api.v1.MessageService.BroadcastMessage:input_type -> starling.api.v1.BroadcastMessageRequest
-	33,  // 105: starling.api.v1.MessageService.ImportMessages:input_type -> starling.api.v1.ImportMessagesRequest
-	36,  // 106: starling.api.v1.MessageService.ListMessages:input_type -> starling.api.v1.ListMessagesRequest
-	40,  // 107: starling.api.v1.MessageService.GetMessage:input_type -> starling.api.v1.GetMessageRequest
-	41,  // 108: starling.api.v1.MessageService.ListVersions:input_type -> starling.api.v1.ListVersionsRequest
-	43,  // 109: starling.api.v1.MessageService.ListReactions:input_type -> starling.api.v1.ListReactionsRequest
-	46,  // 110: starling.api.v1.MessageService.EditMessage:input_type -> starling.api.v1.EditMessageRequest
-	47,  // 111: starling.api.v1.MessageService.RecallMessage:input_type -> starling.api.v1.RecallMessageRequest
-	48,  // 112: starling.api.v1.MessageService.ReactToMessage:input_type -> starling.api.v1.ReactToMessageRequest
-	49,  // 113: starling.api.v1.MessageService.PinMessage:input_type -> starling.api.v1.PinMessageRequest
-	50,  // 114: starling.api.v1.MessageService.ScheduleMessage:input_type -> starling.api.v1.ScheduleMessageRequest
-	51,  // 115: starling.api.v1.MessageService.ListScheduledMessages:input_type -> starling.api.v1.ListScheduledMessagesRequest
-	54,  // 116: starling.api.v1.MessageService.CancelScheduledMessage:input_type -> starling.api.v1.CancelScheduledMessageRequest
-	59,  // 117: starling.api.v1.MessageService.ReportMessage:input_type -> starling.api.v1.ReportMessageRequest
-	61,  // 118: starling.api.v1.MessageService.ListReports:input_type -> starling.api.v1.ListReportsRequest
-	63,  // 119: starling.api.v1.MessageService.CloseReport:input_type -> starling.api.v1.CloseReportRequest
-	55,  // 120: starling.api.v1.MessageService.BeginUpload:input_type -> starling.api.v1.BeginUploadRequest
-	57,  // 121: starling.api.v1.MessageService.GetFile:input_type -> starling.api.v1.GetFileRequest
-	64,  // 122: starling.api.v1.UserService.ListConversations:input_type -> starling.api.v1.ListConversationsRequest
-	67,  // 123: starling.api.v1.UserService.UpdateConversation:input_type -> starling.api.v1.UpdateConversationRequest
-	68,  // 124: starling.api.v1.UserService.GetPresence:input_type -> starling.api.v1.GetPresenceRequest
-	70,  // 125: starling.api.v1.UserService.HidePresence:input_type -> starling.api.v1.HidePresenceRequest
-	71,  // 126: starling.api.v1.UserService.DisconnectUser:input_type -> starling.api.v1.DisconnectUserRequest
-	73,  // 127: starling.api.v1.UserService.EraseUser:input_type -> starling.api.v1.EraseUserRequest
-	75,  // 128: starling.api.v1.UserService.ExportUser:input_type -> starling.api.v1.ExportUserRequest
-	89,  // 129: starling.api.v1.HookService.ListHooks:input_type -> starling.api.v1.ListHooksRequest
-	91,  // 130: starling.api.v1.HookService.SetHook:input_type -> starling.api.v1.SetHookRequest
-	92,  // 131: starling.api.v1.HookService.DeleteHook:input_type -> starling.api.v1.DeleteHookRequest
-	93,  // 132: starling.api.v1.HookService.RotateHookSecret:input_type -> starling.api.v1.RotateHookSecretRequest
-	94,  // 133: starling.api.v1.HookService.TestHook:input_type -> starling.api.v1.TestHookRequest
-	96,  // 134: starling.api.v1.HookService.ReplayHook:input_type -> starling.api.v1.ReplayHookRequest
-	82,  // 135: starling.api.v1.BotService.ListBots:input_type -> starling.api.v1.ListBotsRequest
-	84,  // 136: starling.api.v1.BotService.GetBot:input_type -> starling.api.v1.GetBotRequest
-	85,  // 137: starling.api.v1.BotService.SetBot:input_type -> starling.api.v1.SetBotRequest
-	86,  // 138: starling.api.v1.BotService.DeleteBot:input_type -> starling.api.v1.DeleteBotRequest
-	87,  // 139: starling.api.v1.BotService.TestBot:input_type -> starling.api.v1.TestBotRequest
-	103, // 140: starling.api.v1.AppService.GetApp:input_type -> starling.api.v1.GetAppRequest
-	104, // 141: starling.api.v1.AppService.UpdateApp:input_type -> starling.api.v1.UpdateAppRequest
-	105, // 142: starling.api.v1.AppService.GetUsage:input_type -> starling.api.v1.GetUsageRequest
-	111, // 143: starling.api.v1.AppService.ListKeys:input_type -> starling.api.v1.ListKeysRequest
-	98,  // 144: starling.api.v1.AppService.CreateApp:input_type -> starling.api.v1.CreateAppRequest
-	107, // 145: starling.api.v1.AppService.ListApps:input_type -> starling.api.v1.ListAppsRequest
-	110, // 146: starling.api.v1.AppService.CreateKey:input_type -> starling.api.v1.CreateKeyRequest
-	113, // 147: starling.api.v1.AppService.DeleteKey:input_type -> starling.api.v1.DeleteKeyRequest
-	114, // 148: starling.api.v1.AppService.DeleteApp:input_type -> starling.api.v1.DeleteAppRequest
-	116, // 149: starling.api.v1.AppService.CreateAppToken:input_type -> starling.api.v1.CreateAppTokenRequest
-	119, // 150: starling.api.v1.AppService.ListRules:input_type -> starling.api.v1.ListRulesRequest
-	121, // 151: starling.api.v1.AppService.SetRule:input_type -> starling.api.v1.SetRuleRequest
-	122, // 152: starling.api.v1.AppService.DeleteRule:input_type -> starling.api.v1.DeleteRuleRequest
-	123, // 153: starling.api.v1.MeshService.GetMesh:input_type -> starling.api.v1.GetMeshRequest
-	130, // 154: starling.api.v1.MeshService.ListTraces:input_type -> starling.api.v1.ListTracesRequest
-	133, // 155: starling.api.v1.MeshService.GetTrace:input_type -> starling.api.v1.GetTraceRequest
-	136, // 156: starling.api.v1.MeshService.ListJoinTokens:input_type -> starling.api.v1.ListJoinTokensRequest
-	138, // 157: starling.api.v1.MeshService.CreateJoinToken:input_type -> starling.api.v1.CreateJoinTokenRequest
-	140, // 158: starling.api.v1.MeshService.DeleteJoinToken:input_type -> starling.api.v1.DeleteJoinTokenRequest
-	4,   // 159: starling.api.v1.RoomService.CreateRoom:output_type -> starling.api.v1.Ack
-	8,   // 160: starling.api.v1.RoomService.GetRoom:output_type -> starling.api.v1.Room
-	10,  // 161: starling.api.v1.RoomService.ListRooms:output_type -> starling.api.v1.ListRoomsResponse
-	4,   // 162: starling.api.v1.RoomService.SetSetting:output_type -> starling.api.v1.Ack
-	4,   // 163: starling.api.v1.RoomService.DeleteRoom:output_type -> starling.api.v1.Ack
-	14,  // 164: starling.api.v1.RoomService.ListMembers:output_type -> starling.api.v1.ListMembersResponse
-	4,   // 165: starling.api.v1.RoomService.AddMember:output_type -> starling.api.v1.Ack
-	18,  // 166: starling.api.v1.RoomService.AddMembers:output_type -> starling.api.v1.AddMembersResponse
-	4,   // 167: starling.api.v1.RoomService.InviteMember:output_type -> starling.api.v1.Ack
-	4,   // 168: starling.api.v1.RoomService.RemoveMember:output_type -> starling.api.v1.Ack
-	4,   // 169: starling.api.v1.RoomService.SetRole:output_type -> starling.api.v1.Ack
-	4,   // 170: starling.api.v1.RoomService.MuteMember:output_type -> starling.api.v1.Ack
-	4,   // 171: starling.api.v1.RoomService.BanMember:output_type -> starling.api.v1.Ack
-	26,  // 172: starling.api.v1.RoomService.ListReaders:output_type -> starling.api.v1.ListReadersResponse
-	4,   // 173: starling.api.v1.MessageService.SendMessage:output_type -> starling.api.v1.Ack
-	31,  // 174: starling.api.v1.MessageService.BroadcastMessage:output_type -> starling.api.v1.BroadcastMessageResponse
-	34,  // 175: starling.api.v1.MessageService.ImportMessages:output_type -> starling.api.v1.ImportMessagesResponse
-	37,  // 176: starling.api.v1.MessageService.ListMessages:output_type -> starling.api.v1.ListMessagesResponse
-	38,  // 177: starling.api.v1.MessageService.GetMessage:output_type -> starling.api.v1.Message
-	42,  // 178: starling.api.v1.MessageService.ListVersions:output_type -> starling.api.v1.ListVersionsResponse
-	44,  // 179: starling.api.v1.MessageService.ListReactions:output_type -> starling.api.v1.ListReactionsResponse
-	4,   // 180: starling.api.v1.MessageService.EditMessage:output_type -> starling.api.v1.Ack
-	4,   // 181: starling.api.v1.MessageService.RecallMessage:output_type -> starling.api.v1.Ack
-	4,   // 182: starling.api.v1.MessageService.ReactToMessage:output_type -> starling.api.v1.Ack
-	4,   // 183: starling.api.v1.MessageService.PinMessage:output_type -> starling.api.v1.Ack
-	4,   // 184: starling.api.v1.MessageService.ScheduleMessage:output_type -> starling.api.v1.Ack
-	52,  // 185: starling.api.v1.MessageService.ListScheduledMessages:output_type -> starling.api.v1.ListScheduledMessagesResponse
-	4,   // 186: starling.api.v1.MessageService.CancelScheduledMessage:output_type -> starling.api.v1.Ack
-	60,  // 187: starling.api.v1.MessageService.ReportMessage:output_type -> starling.api.v1.Report
-	62,  // 188: starling.api.v1.MessageService.ListReports:output_type -> starling.api.v1.ListReportsResponse
-	60,  // 189: starling.api.v1.MessageService.CloseReport:output_type -> starling.api.v1.Report
-	56,  // 190: starling.api.v1.MessageService.BeginUpload:output_type -> starling.api.v1.Upload
-	58,  // 191: starling.api.v1.MessageService.GetFile:output_type -> starling.api.v1.File
-	65,  // 192: starling.api.v1.UserService.ListConversations:output_type -> starling.api.v1.ListConversationsResponse
-	4,   // 193: starling.api.v1.UserService.UpdateConversation:output_type -> starling.api.v1.Ack
-	69,  // 194: starling.api.v1.UserService.GetPresence:output_type -> starling.api.v1.Presence
-	4,   // 195: starling.api.v1.UserService.HidePresence:output_type -> starling.api.v1.Ack
-	72,  // 196: starling.api.v1.UserService.DisconnectUser:output_type -> starling.api.v1.DisconnectUserResponse
-	74,  // 197: starling.api.v1.UserService.EraseUser:output_type -> starling.api.v1.EraseUserResponse
-	76,  // 198: starling.api.v1.UserService.ExportUser:output_type -> starling.api.v1.ExportUserResponse
-	90,  // 199: starling.api.v1.HookService.ListHooks:output_type -> starling.api.v1.ListHooksResponse
-	77,  // 200: starling.api.v1.HookService.SetHook:output_type -> starling.api.v1.Hook
-	90,  // 201: starling.api.v1.HookService.DeleteHook:output_type -> starling.api.v1.ListHooksResponse
-	77,  // 202: starling.api.v1.HookService.RotateHookSecret:output_type -> starling.api.v1.Hook
-	95,  // 203: starling.api.v1.HookService.TestHook:output_type -> starling.api.v1.TestHookResponse
-	97,  // 204: starling.api.v1.HookService.ReplayHook:output_type -> starling.api.v1.ReplayHookResponse
-	83,  // 205: starling.api.v1.BotService.ListBots:output_type -> starling.api.v1.ListBotsResponse
-	78,  // 206: starling.api.v1.BotService.GetBot:output_type -> starling.api.v1.Bot
-	78,  // 207: starling.api.v1.BotService.SetBot:output_type -> starling.api.v1.Bot
-	78,  // 208: starling.api.v1.BotService.DeleteBot:output_type -> starling.api.v1.Bot
-	88,  // 209: starling.api.v1.BotService.TestBot:output_type -> starling.api.v1.TestBotResponse
-	100, // 210: starling.api.v1.AppService.GetApp:output_type -> starling.api.v1.App
-	100, // 211: starling.api.v1.AppService.UpdateApp:output_type -> starling.api.v1.App
-	106, // 212: starling.api.v1.AppService.GetUsage:output_type -> starling.api.v1.Usage
-	112, // 213: starling.api.v1.AppService.ListKeys:output_type -> starling.api.v1.ListKeysResponse
-	99,  // 214: starling.api.v1.AppService.CreateApp:output_type -> starling.api.v1.CreateAppResponse
-	108, // 215: starling.api.v1.AppService.ListApps:output_type -> starling.api.v1.ListAppsResponse
-	109, // 216: starling.api.v1.AppService.CreateKey:output_type -> starling.api.v1.Key
-	112, // 217: starling.api.v1.AppService.DeleteKey:output_type -> starling.api.v1.ListKeysResponse
-	115, // 218: starling.api.v1.AppService.DeleteApp:output_type -> starling.api.v1.DeleteAppResponse
-	117, // 219: starling.api.v1.AppService.CreateAppToken:output_type -> starling.api.v1.AppToken
-	120, // 220: starling.api.v1.AppService.ListRules:output_type -> starling.api.v1.ListRulesResponse
-	120, // 221: starling.api.v1.AppService.SetRule:output_type -> starling.api.v1.ListRulesResponse
-	120, // 222: starling.api.v1.AppService.DeleteRule:output_type -> starling.api.v1.ListRulesResponse
-	124, // 223: starling.api.v1.MeshService.GetMesh:output_type -> starling.api.v1.Mesh
-	131, // 224: starling.api.v1.MeshService.ListTraces:output_type -> starling.api.v1.ListTracesResponse
-	134, // 225: starling.api.v1.MeshService.GetTrace:output_type -> starling.api.v1.GetTraceResponse
-	137, // 226: starling.api.v1.MeshService.ListJoinTokens:output_type -> starling.api.v1.ListJoinTokensResponse
-	139, // 227: starling.api.v1.MeshService.CreateJoinToken:output_type -> starling.api.v1.JoinToken
-	137, // 228: starling.api.v1.MeshService.DeleteJoinToken:output_type -> starling.api.v1.ListJoinTokensResponse
-	159, // [159:229] is the sub-list for method output_type
-	89,  // [89:159] is the sub-list for method input_type
-	89,  // [89:89] is the sub-list for extension type_name
-	89,  // [89:89] is the sub-list for extension extendee
-	0,   // [0:89] is the sub-list for field type_name
+	155, // 33: starling.api.v1.Message.edited:type_name -> google.protobuf.Timestamp
+	50,  // 34: starling.api.v1.Message.reactions:type_name -> starling.api.v1.Reaction
+	155, // 35: starling.api.v1.Message.until:type_name -> google.protobuf.Timestamp
+	40,  // 36: starling.api.v1.Message.stream:type_name -> starling.api.v1.StreamInfo
+	3,   // 37: starling.api.v1.StreamInfo.state:type_name -> starling.api.v1.StreamState
+	29,  // 38: starling.api.v1.OpenStreamRequest.mentions:type_name -> starling.api.v1.Mentions
+	155, // 39: starling.api.v1.OpenStreamResponse.time:type_name -> google.protobuf.Timestamp
+	3,   // 40: starling.api.v1.OpenStreamResponse.state:type_name -> starling.api.v1.StreamState
+	3,   // 41: starling.api.v1.AppendStreamResponse.state:type_name -> starling.api.v1.StreamState
+	3,   // 42: starling.api.v1.EndStreamRequest.state:type_name -> starling.api.v1.StreamState
+	3,   // 43: starling.api.v1.CancelStreamResponse.state:type_name -> starling.api.v1.StreamState
+	39,  // 44: starling.api.v1.ReadStreamResponse.message:type_name -> starling.api.v1.Message
+	39,  // 45: starling.api.v1.ListVersionsResponse.versions:type_name -> starling.api.v1.Message
+	56,  // 46: starling.api.v1.ListReactionsResponse.reactions:type_name -> starling.api.v1.UserReaction
+	29,  // 47: starling.api.v1.EditMessageRequest.mentions:type_name -> starling.api.v1.Mentions
+	30,  // 48: starling.api.v1.ScheduleMessageRequest.message:type_name -> starling.api.v1.SendMessageRequest
+	155, // 49: starling.api.v1.ScheduleMessageRequest.time:type_name -> google.protobuf.Timestamp
+	64,  // 50: starling.api.v1.ListScheduledMessagesResponse.messages:type_name -> starling.api.v1.ScheduledMessage
+	155, // 51: starling.api.v1.ScheduledMessage.time:type_name -> google.protobuf.Timestamp
+	30,  // 52: starling.api.v1.ScheduledMessage.message:type_name -> starling.api.v1.SendMessageRequest
+	155, // 53: starling.api.v1.Upload.until:type_name -> google.protobuf.Timestamp
+	155, // 54: starling.api.v1.File.until:type_name -> google.protobuf.Timestamp
+	155, // 55: starling.api.v1.Report.time:type_name -> google.protobuf.Timestamp
+	39,  // 56: starling.api.v1.Report.message:type_name -> starling.api.v1.Message
+	71,  // 57: starling.api.v1.ListReportsResponse.reports:type_name -> starling.api.v1.Report
+	77,  // 58: starling.api.v1.ListConversationsResponse.conversations:type_name -> starling.api.v1.Conversation
+	1,   // 59: starling.api.v1.Conversation.role:type_name -> starling.api.v1.Role
+	39,  // 60: starling.api.v1.Conversation.last:type_name -> starling.api.v1.Message
+	155, // 61: starling.api.v1.Conversation.muted_until:type_name -> google.protobuf.Timestamp
+	0,   // 62: starling.api.v1.Conversation.access:type_name -> starling.api.v1.Access
+	155, // 63: starling.api.v1.UpdateConversationRequest.muted_until:type_name -> google.protobuf.Timestamp
+	155, // 64: starling.api.v1.Presence.last_seen:type_name -> google.protobuf.Timestamp
+	39,  // 65: starling.api.v1.ExportUserResponse.messages:type_name -> starling.api.v1.Message
+	4,   // 66: starling.api.v1.Hook.kind:type_name -> starling.api.v1.HookKind
+	154, // 67: starling.api.v1.Bot.presets:type_name -> starling.api.v1.Bot.PresetsEntry
+	91,  // 68: starling.api.v1.Bot.fallback:type_name -> starling.api.v1.BotFallback
+	92,  // 69: starling.api.v1.Bot.tools:type_name -> starling.api.v1.BotTool
+	89,  // 70: starling.api.v1.ListBotsResponse.bots:type_name -> starling.api.v1.Bot
+	89,  // 71: starling.api.v1.SetBotRequest.bot:type_name -> starling.api.v1.Bot
+	88,  // 72: starling.api.v1.ListHooksResponse.hooks:type_name -> starling.api.v1.Hook
+	88,  // 73: starling.api.v1.SetHookRequest.hook:type_name -> starling.api.v1.Hook
+	155, // 74: starling.api.v1.ReplayHookRequest.from_time:type_name -> google.protobuf.Timestamp
+	111, // 75: starling.api.v1.CreateAppResponse.app:type_name -> starling.api.v1.App
+	112, // 76: starling.api.v1.App.settings:type_name -> starling.api.v1.AppSettings
+	113, // 77: starling.api.v1.App.quota:type_name -> starling.api.v1.Quota
+	112, // 78: starling.api.v1.UpdateAppRequest.settings:type_name -> starling.api.v1.AppSettings
+	113, // 79: starling.api.v1.UpdateAppRequest.quota:type_name -> starling.api.v1.Quota
+	155, // 80: starling.api.v1.GetUsageRequest.since:type_name -> google.protobuf.Timestamp
+	111, // 81: starling.api.v1.ListAppsResponse.apps:type_name -> starling.api.v1.App
+	120, // 82: starling.api.v1.ListKeysResponse.keys:type_name -> starling.api.v1.Key
+	155, // 83: starling.api.v1.AppToken.expires:type_name -> google.protobuf.Timestamp
+	129, // 84: starling.api.v1.ListRulesResponse.rules:type_name -> starling.api.v1.Rule
+	129, // 85: starling.api.v1.SetRuleRequest.rule:type_name -> starling.api.v1.Rule
+	136, // 86: starling.api.v1.Mesh.nodes:type_name -> starling.api.v1.Node
+	139, // 87: starling.api.v1.Mesh.groups:type_name -> starling.api.v1.Group
+	140, // 88: starling.api.v1.Mesh.links:type_name -> starling.api.v1.Link
+	137, // 89: starling.api.v1.Node.place:type_name -> starling.api.v1.Place
+	138, // 90: starling.api.v1.Node.load:type_name -> starling.api.v1.Load
+	155, // 91: starling.api.v1.Load.started:type_name -> google.protobuf.Timestamp
+	143, // 92: starling.api.v1.ListTracesResponse.messages:type_name -> starling.api.v1.TracedMessage
+	155, // 93: starling.api.v1.TracedMessage.time:type_name -> google.protobuf.Timestamp
+	146, // 94: starling.api.v1.GetTraceResponse.hops:type_name -> starling.api.v1.Hop
+	150, // 95: starling.api.v1.ListJoinTokensResponse.tokens:type_name -> starling.api.v1.JoinToken
+	155, // 96: starling.api.v1.JoinToken.expires:type_name -> google.protobuf.Timestamp
+	90,  // 97: starling.api.v1.Bot.PresetsEntry.value:type_name -> starling.api.v1.BotPreset
+	7,   // 98: starling.api.v1.RoomService.CreateRoom:input_type -> starling.api.v1.CreateRoomRequest
+	8,   // 99: starling.api.v1.RoomService.GetRoom:input_type -> starling.api.v1.GetRoomRequest
+	10,  // 100: starling.api.v1.RoomService.ListRooms:input_type -> starling.api.v1.ListRoomsRequest
+	12,  // 101: starling.api.v1.RoomService.SetSetting:input_type -> starling.api.v1.SetSettingRequest
+	13,  // 102: starling.api.v1.RoomService.DeleteRoom:input_type -> starling.api.v1.DeleteRoomRequest
+	14,  // 103: starling.api.v1.RoomService.ListMembers:input_type -> starling.api.v1.ListMembersRequest
+	17,  // 104: starling.api.v1.RoomService.AddMember:input_type -> starling.api.v1.AddMemberRequest
+	18,  // 105: starling.api.v1.RoomService.AddMembers:input_type -> starling.api.v1.AddMembersRequest
+	21,  // 106: starling.api.v1.RoomService.InviteMember:input_type -> starling.api.v1.InviteMemberRequest
+	22,  // 107: starling.api.v1.RoomService.RemoveMember:input_type -> starling.api.v1.RemoveMemberRequest
+	23,  // 108: starling.api.v1.RoomService.SetRole:input_type -> starling.api.v1.SetRoleRequest
+	24,  // 109: starling.api.v1.RoomService.MuteMember:input_type -> starling.api.v1.MuteMemberRequest
+	25,  // 110: starling.api.v1.RoomService.BanMember:input_type -> starling.api.v1.BanMemberRequest
+	26,  // 111: starling.api.v1.RoomService.ListReaders:input_type -> starling.api.v1.ListReadersRequest
+	30,  // 112: starling.api.v1.MessageService.SendMessage:input_type -> starling.api.v1.SendMessageRequest
+	31,  // 113: starling.api.v1.MessageService.BroadcastMessage:input_type -> starling.api.v1.BroadcastMessageRequest
+	34,  // 114: starling.api.v1.MessageService.ImportMessages:input_type -> starling.api.v1.ImportMessagesRequest
+	37,  // 115: starling.api.v1.MessageService.ListMessages:input_type -> starling.api.v1.ListMessagesRequest
+	51,  // 116: starling.api.v1.MessageService.GetMessage:input_type -> starling.api.v1.GetMessageRequest
+	52,  // 117: starling.api.v1.MessageService.ListVersions:input_type -> starling.api.v1.ListVersionsRequest
+	54,  // 118: starling.api.v1.MessageService.ListReactions:input_type -> starling.api.v1.ListReactionsRequest
+	57,  // 119: starling.api.v1.MessageService.EditMessage:input_type -> starling.api.v1.EditMessageRequest
+	58,  // 120: starling.api.v1.MessageService.RecallMessage:input_type -> starling.api.v1.RecallMessageRequest
+	59,  // 121: starling.api.v1.MessageService.ReactToMessage:input_type -> starling.api.v1.ReactToMessageRequest
+	60,  // 122: starling.api.v1.MessageService.PinMessage:input_type -> starling.api.v1.PinMessageRequest
+	61,  // 123: starling.api.v1.MessageService.ScheduleMessage:input_type -> starling.api.v1.ScheduleMessageRequest
+	62,  // 124: starling.api.v1.MessageService.ListScheduledMessages:input_type -> starling.api.v1.ListScheduledMessagesRequest
+	65,  // 125: starling.api.v1.MessageService.CancelScheduledMessage:input_type -> starling.api.v1.CancelScheduledMessageRequest
+	70,  // 126: starling.api.v1.MessageService.ReportMessage:input_type -> starling.api.v1.ReportMessageRequest
+	72,  // 127: starling.api.v1.MessageService.ListReports:input_type -> starling.api.v1.ListReportsRequest
+	74,  // 128: starling.api.v1.MessageService.CloseReport:input_type -> starling.api.v1.CloseReportRequest
+	66,  // 129: starling.api.v1.MessageService.BeginUpload:input_type -> starling.api.v1.BeginUploadRequest
+	68,  // 130: starling.api.v1.MessageService.GetFile:input_type -> starling.api.v1.GetFileRequest
+	41,  // 131: starling.api.v1.StreamService.OpenStream:input_type -> starling.api.v1.OpenStreamRequest
+	43,  // 132: starling.api.v1.StreamService.AppendStream:input_type -> starling.api.v1.AppendStreamRequest
+	45,  // 133: starling.api.v1.StreamService.EndStream:input_type -> starling.api.v1.EndStreamRequest
+	46,  // 134: starling.api.v1.StreamService.CancelStream:input_type -> starling.api.v1.CancelStreamRequest
+	48,  // 135: starling.api.v1.StreamService.ReadStream:input_type -> starling.api.v1.ReadStreamRequest
+	75,  // 136: starling.api.v1.UserService.ListConversations:input_type -> starling.api.v1.ListConversationsRequest
+	78,  // 137: starling.api.v1.UserService.UpdateConversation:input_type -> starling.api.v1.UpdateConversationRequest
+	79,  // 138: starling.api.v1.UserService.GetPresence:input_type -> starling.api.v1.GetPresenceRequest
+	81,  // 139: starling.api.v1.UserService.HidePresence:input_type -> starling.api.v1.HidePresenceRequest
+	82,  // 140: starling.api.v1.UserService.DisconnectUser:input_type -> starling.api.v1.DisconnectUserRequest
+	84,  // 141: starling.api.v1.UserService.EraseUser:input_type -> starling.api.v1.EraseUserRequest
+	86,  // 142: starling.api.v1.UserService.ExportUser:input_type -> starling.api.v1.ExportUserRequest
+	100, // 143: starling.api.v1.HookService.ListHooks:input_type -> starling.api.v1.ListHooksRequest
+	102, // 144: starling.api.v1.HookService.SetHook:input_type -> starling.api.v1.SetHookRequest
+	103, // 145: starling.api.v1.HookService.DeleteHook:input_type -> starling.api.v1.DeleteHookRequest
+	104, // 146: starling.api.v1.HookService.RotateHookSecret:input_type -> starling.api.v1.RotateHookSecretRequest
+	105, // 147: starling.api.v1.HookService.TestHook:input_type -> starling.api.v1.TestHookRequest
+	107, // 148: starling.api.v1.HookService.ReplayHook:input_type -> starling.api.v1.ReplayHookRequest
+	93,  // 149: starling.api.v1.BotService.ListBots:input_type -> starling.api.v1.ListBotsRequest
+	95,  // 150: starling.api.v1.BotService.GetBot:input_type -> starling.api.v1.GetBotRequest
+	96,  // 151: starling.api.v1.BotService.SetBot:input_type -> starling.api.v1.SetBotRequest
+	97,  // 152: starling.api.v1.BotService.DeleteBot:input_type -> starling.api.v1.DeleteBotRequest
+	98,  // 153: starling.api.v1.BotService.TestBot:input_type -> starling.api.v1.TestBotRequest
+	114, // 154: starling.api.v1.AppService.GetApp:input_type -> starling.api.v1.GetAppRequest
+	115, // 155: starling.api.v1.AppService.UpdateApp:input_type -> starling.api.v1.UpdateAppRequest
+	116, // 156: starling.api.v1.AppService.GetUsage:input_type -> starling.api.v1.GetUsageRequest
+	122, // 157: starling.api.v1.AppService.ListKeys:input_type -> starling.api.v1.ListKeysRequest
+	109, // 158: starling.api.v1.AppService.CreateApp:input_type -> starling.api.v1.CreateAppRequest
+	118, // 159: starling.api.v1.AppService.ListApps:input_type -> starling.api.v1.ListAppsRequest
+	121, // 160: starling.api.v1.AppService.CreateKey:input_type -> starling.api.v1.CreateKeyRequest
+	124, // 161: starling.api.v1.AppService.DeleteKey:input_type -> starling.api.v1.DeleteKeyRequest
+	125, // 162: starling.api.v1.AppService.DeleteApp:input_type -> starling.api.v1.DeleteAppRequest
+	127, // 163: starling.api.v1.AppService.CreateAppToken:input_type -> starling.api.v1.CreateAppTokenRequest
+	130, // 164: starling.api.v1.AppService.ListRules:input_type -> starling.api.v1.ListRulesRequest
+	132, // 165: starling.api.v1.AppService.SetRule:input_type -> starling.api.v1.SetRuleRequest
+	133, // 166: starling.api.v1.AppService.DeleteRule:input_type -> starling.api.v1.DeleteRuleRequest
+	134, // 167: starling.api.v1.MeshService.GetMesh:input_type -> starling.api.v1.GetMeshRequest
+	141, // 168: starling.api.v1.MeshService.ListTraces:input_type -> starling.api.v1.ListTracesRequest
+	144, // 169: starling.api.v1.MeshService.GetTrace:input_type -> starling.api.v1.GetTraceRequest
+	147, // 170: starling.api.v1.MeshService.ListJoinTokens:input_type -> starling.api.v1.ListJoinTokensRequest
+	149, // 171: starling.api.v1.MeshService.CreateJoinToken:input_type -> starling.api.v1.CreateJoinTokenRequest
+	151, // 172: starling.api.v1.MeshService.DeleteJoinToken:input_type -> starling.api.v1.DeleteJoinTokenRequest
+	5,   // 173: starling.api.v1.RoomService.CreateRoom:output_type -> starling.api.v1.Ack
+	9,   // 174: starling.api.v1.RoomService.GetRoom:output_type -> starling.api.v1.Room
+	11,  // 175: starling.api.v1.RoomService.ListRooms:output_type -> starling.api.v1.ListRoomsResponse
+	5,   // 176: starling.api.v1.RoomService.SetSetting:output_type -> starling.api.v1.Ack
+	5,   // 177: starling.api.v1.RoomService.DeleteRoom:output_type -> starling.api.v1.Ack
+	15,  // 178: starling.api.v1.RoomService.ListMembers:output_type -> starling.api.v1.ListMembersResponse
+	5,   // 179: starling.api.v1.RoomService.AddMember:output_type -> starling.api.v1.Ack
+	19,  // 180: starling.api.v1.RoomService.AddMembers:output_type -> starling.api.v1.AddMembersResponse
+	5,   // 181: starling.api.v1.RoomService.InviteMember:output_type -> starling.api.v1.Ack
+	5,   // 182: starling.api.v1.RoomService.RemoveMember:output_type -> starling.api.v1.Ack
+	5,   // 183: starling.api.v1.RoomService.SetRole:output_type -> starling.api.v1.Ack
+	5,   // 184: starling.api.v1.RoomService.MuteMember:output_type -> starling.api.v1.Ack
+	5,   // 185: starling.api.v1.RoomService.BanMember:output_type -> starling.api.v1.Ack
+	27,  // 186: starling.api.v1.RoomService.ListReaders:output_type -> starling.api.v1.ListReadersResponse
+	5,   // 187: starling.api.v1.MessageService.SendMessage:output_type -> starling.api.v1.Ack
+	32,  // 188: starling.api.v1.MessageService.BroadcastMessage:output_type -> starling.api.v1.BroadcastMessageResponse
+	35,  // 189: starling.api.v1.MessageService.ImportMessages:output_type -> starling.api.v1.ImportMessagesResponse
+	38,  // 190: starling.api.v1.MessageService.ListMessages:output_type -> starling.api.v1.ListMessagesResponse
+	39,  // 191: starling.api.v1.MessageService.GetMessage:output_type -> starling.api.v1.Message
+	53,  // 192: starling.api.v1.MessageService.ListVersions:output_type -> starling.api.v1.ListVersionsResponse
+	55,  // 193: starling.api.v1.MessageService.ListReactions:output_type -> starling.api.v1.ListReactionsResponse
+	5,   // 194: starling.api.v1.MessageService.EditMessage:output_type -> starling.api.v1.Ack
+	5,   // 195: starling.api.v1.MessageService.RecallMessage:output_type -> starling.api.v1.Ack
+	5,   // 196: starling.api.v1.MessageService.ReactToMessage:output_type -> starling.api.v1.Ack
+	5,   // 197: starling.api.v1.MessageService.PinMessage:output_type -> starling.api.v1.Ack
+	5,   // 198: starling.api.v1.MessageService.ScheduleMessage:output_type -> starling.api.v1.Ack
+	63,  // 199: starling.api.v1.MessageService.ListScheduledMessages:output_type -> starling.api.v1.ListScheduledMessagesResponse
+	5,   // 200: starling.api.v1.MessageService.CancelScheduledMessage:output_type -> starling.api.v1.Ack
+	71,  // 201: starling.api.v1.MessageService.ReportMessage:output_type -> starling.api.v1.Report
+	73,  // 202: starling.api.v1.MessageService.ListReports:output_type -> starling.api.v1.ListReportsResponse
+	71,  // 203: starling.api.v1.MessageService.CloseReport:output_type -> starling.api.v1.Report
+	67,  // 204: starling.api.v1.MessageService.BeginUpload:output_type -> starling.api.v1.Upload
+	69,  // 205: starling.api.v1.MessageService.GetFile:output_type -> starling.api.v1.File
+	42,  // 206: starling.api.v1.StreamService.OpenStream:output_type -> starling.api.v1.OpenStreamResponse
+	44,  // 207: starling.api.v1.StreamService.AppendStream:output_type -> starling.api.v1.AppendStreamResponse
+	5,   // 208: starling.api.v1.StreamService.EndStream:output_type -> starling.api.v1.Ack
+	47,  // 209: starling.api.v1.StreamService.CancelStream:output_type -> starling.api.v1.CancelStreamResponse
+	49,  // 210: starling.api.v1.StreamService.ReadStream:output_type -> starling.api.v1.ReadStreamResponse
+	76,  // 211: starling.api.v1.UserService.ListConversations:output_type -> starling.api.v1.ListConversationsResponse
+	5,   // 212: starling.api.v1.UserService.UpdateConversation:output_type -> starling.api.v1.Ack
+	80,  // 213: starling.api.v1.UserService.GetPresence:output_type -> starling.api.v1.Presence
+	5,   // 214: starling.api.v1.UserService.HidePresence:output_type -> starling.api.v1.Ack
+	83,  // 215: starling.api.v1.UserService.DisconnectUser:output_type -> starling.api.v1.DisconnectUserResponse
+	85,  // 216: starling.api.v1.UserService.EraseUser:output_type -> starling.api.v1.EraseUserResponse
+	87,  // 217: starling.api.v1.UserService.ExportUser:output_type -> starling.api.v1.ExportUserResponse
+	101, // 218: starling.api.v1.HookService.ListHooks:output_type -> starling.api.v1.ListHooksResponse
+	88,  // 219: starling.api.v1.HookService.SetHook:output_type -> starling.api.v1.Hook
+	101, // 220: starling.api.v1.HookService.DeleteHook:output_type -> starling.api.v1.ListHooksResponse
+	88,  // 221: starling.api.v1.HookService.RotateHookSecret:output_type -> starling.api.v1.Hook
+	106, // 222: starling.api.v1.HookService.TestHook:output_type -> starling.api.v1.TestHookResponse
+	108, // 223: starling.api.v1.HookService.ReplayHook:output_type -> starling.api.v1.ReplayHookResponse
+	94,  // 224: starling.api.v1.BotService.ListBots:output_type -> starling.api.v1.ListBotsResponse
+	89,  // 225: starling.api.v1.BotService.GetBot:output_type -> starling.api.v1.Bot
+	89,  // 226: starling.api.v1.BotService.SetBot:output_type -> starling.api.v1.Bot
+	89,  // 227: starling.api.v1.BotService.DeleteBot:output_type -> starling.api.v1.Bot
+	99,  // 228: starling.api.v1.BotService.TestBot:output_type -> starling.api.v1.TestBotResponse
+	111, // 229: starling.api.v1.AppService.GetApp:output_type -> starling.api.v1.App
+	111, // 230: starling.api.v1.AppService.UpdateApp:output_type -> starling.api.v1.App
+	117, // 231: starling.api.v1.AppService.GetUsage:output_type -> starling.api.v1.Usage
+	123, // 232: starling.api.v1.AppService.ListKeys:output_type -> starling.api.v1.ListKeysResponse
+	110, // 233: starling.api.v1.AppService.CreateApp:output_type -> starling.api.v1.CreateAppResponse
+	119, // 234: starling.api.v1.AppService.ListApps:output_type -> starling.api.v1.ListAppsResponse
+	120, // 235: starling.api.v1.AppService.CreateKey:output_type -> starling.api.v1.Key
+	123, // 236: starling.api.v1.AppService.DeleteKey:output_type -> starling.api.v1.ListKeysResponse
+	126, // 237: starling.api.v1.AppService.DeleteApp:output_type -> starling.api.v1.DeleteAppResponse
+	128, // 238: starling.api.v1.AppService.CreateAppToken:output_type -> starling.api.v1.AppToken
+	131, // 239: starling.api.v1.AppService.ListRules:output_type -> starling.api.v1.ListRulesResponse
+	131, // 240: starling.api.v1.AppService.SetRule:output_type -> starling.api.v1.ListRulesResponse
+	131, // 241: starling.api.v1.AppService.DeleteRule:output_type -> starling.api.v1.ListRulesResponse
+	135, // 242: starling.api.v1.MeshService.GetMesh:output_type -> starling.api.v1.Mesh
+	142, // 243: starling.api.v1.MeshService.ListTraces:output_type -> starling.api.v1.ListTracesResponse
+	145, // 244: starling.api.v1.MeshService.GetTrace:output_type -> starling.api.v1.GetTraceResponse
+	148, // 245: starling.api.v1.MeshService.ListJoinTokens:output_type -> starling.api.v1.ListJoinTokensResponse
+	150, // 246: starling.api.v1.MeshService.CreateJoinToken:output_type -> starling.api.v1.JoinToken
+	148, // 247: starling.api.v1.MeshService.DeleteJoinToken:output_type -> starling.api.v1.ListJoinTokensResponse
+	173, // [173:248] is the sub-list for method output_type
+	98,  // [98:173] is the sub-list for method input_type
+	98,  // [98:98] is the sub-list for extension type_name
+	98,  // [98:98] is the sub-list for extension extendee
+	0,   // [0:98] is the sub-list for field type_name
 }
 
 func init() { file_api_proto_init() }
@@ -11143,19 +12217,20 @@ func file_api_proto_init() {
 	if File_api_proto != nil {
 		return
 	}
-	file_api_proto_msgTypes[63].OneofWrappers = []any{}
-	file_api_proto_msgTypes[74].OneofWrappers = []any{}
-	file_api_proto_msgTypes[75].OneofWrappers = []any{}
-	file_api_proto_msgTypes[97].OneofWrappers = []any{}
+	file_api_proto_msgTypes[38].OneofWrappers = []any{}
+	file_api_proto_msgTypes[73].OneofWrappers = []any{}
+	file_api_proto_msgTypes[84].OneofWrappers = []any{}
+	file_api_proto_msgTypes[85].OneofWrappers = []any{}
+	file_api_proto_msgTypes[107].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_proto_rawDesc), len(file_api_proto_rawDesc)),
-			NumEnums:      4,
-			NumMessages:   140,
+			NumEnums:      5,
+			NumMessages:   150,
 			NumExtensions: 0,
-			NumServices:   7,
+			NumServices:   8,
 		},
 		GoTypes:           file_api_proto_goTypes,
 		DependencyIndexes: file_api_proto_depIdxs,

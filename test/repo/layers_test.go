@@ -68,6 +68,7 @@ var layers = map[string]int{
 	"relay":               layerComponent,
 	"edge":                layerComponent,
 	"client":              layerComponent,
+	"chatai":              layerFeature, // a public SDK on top of client
 	"pending":             layerComponent,
 	"keyset":              layerComponent,
 	"hook":                layerComponent,

@@ -70,6 +70,10 @@ func operation(s *protogen.Service, m *protogen.Method) object {
 			"default": answer("Error.", "ConnectError"),
 		},
 	}
+	if m.Desc.IsStreamingServer() {
+		events := object{"text/event-stream": object{"schema": ref(m.Output.GoIdent.GoName)}}
+		o["responses"].(object)["200"] = object{"description": "Server-sent events. The schema is that of each event's data.", "content": events}
+	}
 	for _, f := range m.Input.Fields {
 		if f.Desc.Name() == "client_msg_id" {
 			o["parameters"] = []object{{

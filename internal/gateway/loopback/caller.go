@@ -15,16 +15,17 @@ func (p *Pool) Authenticate(token string) (api.Caller, error) {
 	if err != nil {
 		return nil, err
 	}
-	return p.Caller(id), nil
+	return &caller{pool: p, id: id, token: token}, nil
 }
 
 // Caller returns a caller with an identity that is already verified.
-func (p *Pool) Caller(id edge.Identity) api.Caller { return &caller{p, id} }
+func (p *Pool) Caller(id edge.Identity) api.Caller { return &caller{pool: p, id: id} }
 
 // caller makes requests over the session of one identity.
 type caller struct {
-	pool *Pool
-	id   edge.Identity
+	pool  *Pool
+	id    edge.Identity
+	token string // empty if the identity was verified elsewhere
 }
 
 // Ask implements api.Caller.
