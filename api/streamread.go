@@ -42,10 +42,6 @@ func (r *streamRead) run(ctx context.Context, request *apiv1.ReadStreamRequest) 
 	if err := incomplete(request.ProtoReflect()); err != nil {
 		return err
 	}
-	reader, ok := ctx.Value(callKey{}).(*call).Caller.(StreamReader)
-	if !ok {
-		return wire.Errorf(wire.CodeUnsupported, "this server cannot read streamed messages")
-	}
 	r.room, r.at = request.Room, &wire.ReadStream{Seq: request.Seq, Attempt: request.Attempt, Offset: request.Offset, ReasoningOffset: request.ReasoningOffset}
 	for pause, started := againMin, false; ctx.Err() == nil; {
 		lookup, cancel := context.WithTimeout(ctx, Within)
@@ -56,7 +52,7 @@ func (r *streamRead) run(ctx context.Context, request *apiv1.ReadStreamRequest) 
 		}
 		if err == nil {
 			started = true
-			err = r.round(ctx, reader)
+			err = r.round(ctx)
 		}
 		switch {
 		case err == nil:
@@ -72,7 +68,11 @@ func (r *streamRead) run(ctx context.Context, request *apiv1.ReadStreamRequest) 
 }
 
 // round sends deltas until the message ends or readRound is over.
-func (r *streamRead) round(ctx context.Context, reader StreamReader) error {
+func (r *streamRead) round(ctx context.Context) error {
+	reader, ok := ctx.Value(callKey{}).(*call).Caller.(StreamReader)
+	if !ok {
+		return wire.Errorf(wire.CodeUnsupported, "this server cannot read streamed messages")
+	}
 	if err := r.alive(); err != nil {
 		return err
 	}

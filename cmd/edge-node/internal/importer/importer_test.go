@@ -99,6 +99,18 @@ func TestSourceIDsOfAnySizeAndType(t *testing.T) {
 	}
 }
 
+func TestStreamedMessageKeepsItsFinalText(t *testing.T) {
+	var f fakeCluster
+	f.importText(t, file(
+		`"text":"","seq":1,"detail":{"stream":{"state":"open"}}`,
+		`"text":"","seq":2,"kind":"edit","detail":{"target_seq":1,"stream":{"state":"open","attempt":1,"restart":true}}`,
+		`"text":"final","seq":3,"kind":"edit","detail":{"target_seq":1,"stream":{"state":"done","attempt":1}}`,
+	))
+	if got := f.references(); !slices.Equal(got, []string{"message 0 0 0 0", "edit 0 0 102 0"}) || f.stored[1].Content != "final" || f.stored[0].Detail.Stream != nil {
+		t.Errorf("got %q: %+v", got, f.stored)
+	}
+}
+
 func TestEqualLinesWithOneTimestamp(t *testing.T) {
 	var f fakeCluster
 	text := file(`"text":"ok"`, `"text":"ok"`, `"kind":"join"`, `"kind":"leave"`, `"kind":"join"`, `"text":"ok"`)
