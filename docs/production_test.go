@@ -125,6 +125,12 @@ func TestExamples(t *testing.T) {
 	run(ask+"\nuntil "+list+" | grep 'You said'; do sleep 0.2; done").wait(t, "You said: What is a starling?")
 	bot.interrupt(t)
 
+	bot = run(block("gobot"))
+	bot.wait(t, "listening as echo")
+	ask, list, _ = strings.Cut(block("ask-gobot"), "\n")
+	run(ask+"\nuntil "+list+" | grep 'You said'; do sleep 0.2; done").wait(t, "echo: You said: Is anybody there?")
+	bot.interrupt(t)
+
 	node.interrupt(t)
 	for _, installed := range []string{"examples/bot/node_modules", "examples/tokens/python/.venv", "examples/tokens/node/node_modules"} {
 		if err := os.RemoveAll(installed); err != nil {

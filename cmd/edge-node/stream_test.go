@@ -23,7 +23,7 @@ func lastMessage(t *testing.T, home, room string) string {
 func TestSendStream(t *testing.T) {
 	t.Parallel()
 	home := t.TempDir()
-	startMesh(t, home, t.TempDir(), "--regions", "fra", "--nodes", "1")
+	startMesh(t, home, t.TempDir(), "--regions", "fra")
 	send := func(ctx context.Context, in io.Reader) (string, int) {
 		var out strings.Builder
 		status := run(ctx, []string{"--home", home, "messages", "send", "notes", "--stream", "--as", "ann"}, in, &out, &out)
