@@ -25,6 +25,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/bot"
 	"github.com/starling-im/starling/internal/feature/botconfig"
 	"github.com/starling-im/starling/internal/feature/inbox"
+	"github.com/starling-im/starling/internal/feature/knowledge"
 	"github.com/starling-im/starling/internal/feature/retention"
 	"github.com/starling-im/starling/internal/feature/rooms"
 	"github.com/starling-im/starling/internal/feature/tenant"
@@ -93,6 +94,7 @@ type assembly struct {
 	inbox       *inbox.Service
 	attachments *attachment.Service
 	retention   *retention.Service
+	knowledge   *knowledge.Service
 
 	pki      *pki.Manager
 	recovery *recovery.Service
@@ -246,6 +248,10 @@ func (a *assembly) buildFeatures() (err error) {
 	a.webhooks = add(a, webhook.New(webhook.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
 		Store: a.store, Tasks: &a.tasks, Log: a.log, Networks: networks(cfg.HookNetworks), Proxy: cfg.hookProxy(), Transport: a.env.Transport, CountCall: a.usage.CountHookCall,
+	}))
+	a.knowledge = add(a, knowledge.New(knowledge.Config{
+		Cluster: a.cluster, Registry: a.registry, Router: a.router, Directory: a.directory, Tasks: &a.tasks, Log: a.log,
+		HTTP: a.outbound, AdmitTokens: a.usage.AdmitTokens, CountTokens: a.usage.CountTokens,
 	}))
 	a.botConfig = add(a, botconfig.New(botconfig.Config{
 		Cluster: a.cluster, Registry: a.registry, Store: a.store, Log: a.log, HTTP: a.outbound, AdmitTokens: a.usage.AdmitTokens, CountTokens: a.usage.CountTokens,

@@ -63,7 +63,7 @@ func (l *lane) take(p *wire.Part) error {
 		is.erased = room.Erased{}
 	}
 	until := l.r.until
-	if id.Room == room.StoreRoom { // it must match the app's settings, which have no history
+	if room.NodesOnly(id.Room) { // it must match the app's settings, which have no history
 		until = math.MaxInt64
 	}
 	after, news, err := follow(is.State, id, p, until)

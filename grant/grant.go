@@ -58,7 +58,7 @@ func Authorize(s Subject, a Action, on room.ID) error {
 		return r.refuse(a, is)
 	case r.needs&s.Lacks != 0:
 		return refuse(room.CodeForbidden, "%s requires the scope %s, which this token's key does not have", a, r.needs)
-	case s.away(on) > r.may[is], on.Room == room.StoreRoom && is != node:
+	case s.away(on) > r.may[is], room.NodesOnly(on.Room) && is != node:
 		return missing(on)
 	case !s.Grants(r.needs, on.Room):
 		return refuse(room.CodeForbidden, "the token is limited to specific rooms and does not grant %s in %q", r.needs, on.Room)

@@ -7,3 +7,13 @@ const StoreUser = "starling/store"
 // Its content is always encrypted, and only nodes may read it. Code that scans all
 // rooms of an app for content must skip it.
 var StoreRoom = DirectID(StoreUser, StoreUser)
+
+// KnowledgeUser is the system user that writes to KnowledgeRoom.
+const KnowledgeUser = "starling/knowledge"
+
+// KnowledgeRoom holds the documents of an app's knowledge bases. It is hidden and
+// encrypted like StoreRoom, but obeys the app's residency rules.
+var KnowledgeRoom = DirectID(KnowledgeUser, KnowledgeUser)
+
+// NodesOnly reports whether a room is StoreRoom or KnowledgeRoom.
+func NodesOnly(room string) bool { return room == StoreRoom || room == KnowledgeRoom }

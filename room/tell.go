@@ -28,7 +28,7 @@ func Tell(r Reader, decode func([]byte) (Event, error), id ID, what Telling) (ne
 	if !ok {
 		return nil, math.MaxUint64, ""
 	}
-	if id.Room == StoreRoom { // a preview would copy secrets to an inbox
+	if NodesOnly(id.Room) { // a preview would copy secrets to an inbox
 		return nil, t.state.Head, ""
 	}
 	t.since, t.after, t.old = what.After, what.After, what.Old

@@ -14,7 +14,7 @@ import (
 const clusterKeyID = "cluster secret"
 
 // WithClusterSecret returns a ring that also has a key derived from the secret
-// that all nodes share. That key encrypts room.StoreRoom while an app has no
+// that all nodes share. That key encrypts the room.NodesOnly rooms while an app has no
 // key of its own, and no other room.
 func (r *Ring) WithClusterSecret(secret []byte) *Ring {
 	derived, err := hkdf.Key(sha256.New, secret, nil, "starling app store", chacha20poly1305.KeySize)
@@ -42,7 +42,7 @@ func (r *Ring) ForStore(app string) *Ring {
 
 // forRoom returns the ring that applies to a room.
 func (r *Ring) forRoom(id room.ID) *Ring {
-	if id.Room == room.StoreRoom {
+	if room.NodesOnly(id.Room) {
 		return r.ForStore(id.App)
 	}
 	return r

@@ -16,6 +16,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/datacmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/devcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
+	"github.com/starling-im/starling/cmd/edge-node/internal/knowledgecmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/meshcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/roomcmd"
@@ -73,6 +74,7 @@ func (a *app) root() *cobra.Command {
 	root.AddCommand(roomcmd.Commands(a.App)...)
 	root.AddCommand(appcmd.Commands(a.App)...)
 	root.AddCommand(botcmd.Commands(a.App)...)
+	root.AddCommand(knowledgecmd.Commands(a.App)...)
 	root.AddCommand(meshcmd.Commands(a.App)...)
 	root.AddCommand(datacmd.Commands(a.App)...)
 	root.AddCommand(benchcmd.Commands(a.App)...)

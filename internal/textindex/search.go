@@ -8,7 +8,7 @@ import (
 const (
 	// vectorWeight is what one standard deviation of similarity adds to a score,
 	// relative to a term that occurs in a single passage.
-	vectorWeight = 0.4
+	vectorWeight = 0.3
 	// minDeviation keeps small differences between few or similar passages from being magnified.
 	minDeviation = 0.05
 )

@@ -43,6 +43,7 @@ var layers = map[string]int{
 	"geo":                 layerPure,
 	"directory":           layerPure,
 	"internal/invariants": layerPure,
+	"internal/textindex":  layerPure,
 	"wire":                layerFormat,
 	"grant":               layerContract,
 	"identity":            layerFormat,
@@ -55,6 +56,7 @@ var layers = map[string]int{
 	"internal/httpproxy":  layerContract,
 	"internal/atomicfile": layerFormat,
 	"internal/textfile":   layerFormat,
+	"internal/doctext":    layerContract,
 	"internal/tasks":      layerContract,
 	"internal/realip":     layerFormat,
 	"internal/connlimit":  layerContract,
@@ -183,17 +185,18 @@ var importers = map[string][]string{
 	"golang.org/x/term":                      {"cmd/edge-node"},
 	"github.com/skip2/go-qrcode":             {"cmd/edge-node"},
 	"github.com/coreos/go-systemd/v22":       {"cmd/edge-node"},
-	"golang.org/x/text":                      {"room", "internal/wordfilter", "internal/feature/tenant", "cmd/edge-node"}, // NFC names; accent folding; imported names
-	"github.com/modelcontextprotocol/go-sdk": {"internal/bottool", "internal/gateway/mcpserver"},                          // its client and its server
+	"github.com/modelcontextprotocol/go-sdk": {"internal/bottool", "internal/gateway/mcpserver"},                                                                    // its client and its server
+	"golang.org/x/text":                      {"room", "internal/wordfilter", "internal/feature/tenant", "cmd/edge-node", "internal/textindex", "internal/doctext"}, // NFC names; accent folding; imported names; search terms; character sets
 	"code.dny.dev/ssrf":                      {"hook"},
 	"golang.org/x/crypto":                    {"seal"},
 	"golang.org/x/crypto/x509roots/fallback": {"cmd/edge-node"},
 	"github.com/gabriel-vasile/mimetype":     {"files"},
+	"github.com/ledongthuc/pdf":              {"internal/doctext"},
 	"golang.org/x/image":                     {"files"},
 	"golang.org/x/sync":                      {"files", "blob"},
-	"golang.org/x/net":                       {"mesh", "internal/wordfilter", "hook", "internal/feature/tenant", "cmd/edge-node"}, // quic-go reads sockets through it; Punycode and top-level domains; validation of OTLP headers
-	"golang.org/x/time":                      {"relay", "edge", "internal/*/*"},                                                   // each has its own rate limits
-	"github.com/prometheus/client_golang":    {"internal/metric", "internal/ops/status"},                                          // the latter serves /metrics
+	"golang.org/x/net":                       {"mesh", "internal/wordfilter", "hook", "internal/feature/tenant", "cmd/edge-node", "internal/doctext"}, // quic-go reads sockets through it; Punycode and top-level domains; validation of OTLP headers; HTML parsing
+	"golang.org/x/time":                      {"relay", "edge", "internal/*/*"},                                                                       // each has its own rate limits
+	"github.com/prometheus/client_golang":    {"internal/metric", "internal/ops/status"},                                                              // the latter serves /metrics
 	"github.com/caddyserver/certmagic":       {"internal/ops/pki"},
 	"go.uber.org/zap":                        {"internal/ops/pki"}, // certmagic logs through it
 	"github.com/prometheus/client_model":     {"internal/metric"},

@@ -96,7 +96,7 @@ func (s *Service) expireGroup(ctx context.Context, group uint32, dueApps map[str
 func (s *Service) lastExpirable(r consensus.Reader, info room.Info, due bool) uint64 {
 	id, state := info.ID, info.State
 	app, ok := s.cfg.Cluster.State().App(id.App)
-	if !ok || id.App == directory.SystemApp || state.Access == room.Inbox || state.Deleted || id.Room == room.ErasedRoom || id.Room == room.StoreRoom {
+	if !ok || id.App == directory.SystemApp || state.Access == room.Inbox || state.Deleted || id.Room == room.ErasedRoom || room.NodesOnly(id.Room) {
 		return 0
 	}
 	seconds, messages := uint64(app.KeepS), uint64(app.KeepMessages)

@@ -38,8 +38,8 @@ func (s *Service) listLocal(_ context.Context, _ relay.Peer, a peerop.RoomsArgs)
 	for _, status := range s.cfg.Replicas.Host().Status() {
 		group, _ := s.cfg.Cluster.State().Group(status.ID)
 		_ = s.cfg.Replicas.Read(status.ID, func(r consensus.Reader) {
-			for _, info := range room.ListFor(r, a.App, a.Reader, a.After, maxRooms+1) { // one may be the directory or the store
-				if info.ID != cluster.DirectoryRoom && info.ID.Room != room.StoreRoom {
+			for _, info := range room.ListFor(r, a.App, a.Reader, a.After, maxRooms+2) { // two may be hidden
+				if info.ID != cluster.DirectoryRoom && !room.NodesOnly(info.ID.Room) {
 					infos = append(infos, admin.RoomInfo{Room: info.ID.Room, Seq: info.State.Head, Group: status.ID, Region: group.Region})
 				}
 			}

@@ -79,7 +79,7 @@ func isInbox(name string) bool { return strings.HasPrefix(name, room.InboxID("")
 
 // replayRoom asks the leader of a room's group to rewind a webhook.
 func (s *Service) replayRoom(ctx context.Context, a admin.ReplayHookArgs, name string) (admin.ReplayInfo, error) {
-	if name == room.StoreRoom {
+	if room.NodesOnly(name) {
 		return admin.ReplayInfo{}, wire.Errorf(wire.CodeNotFound, "room %q does not exist", name)
 	}
 	if isInbox(name) {

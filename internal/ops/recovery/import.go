@@ -35,7 +35,7 @@ func (s *Service) Adopt(ctx context.Context, req *wire.Parts) (*wire.Parts, erro
 // importPart imports a part of one room and records the progress in result.
 func (s *Service) importPart(ctx context.Context, p, result *wire.Part) error {
 	id := room.ID{App: p.App, Room: p.Room}
-	if id.Room == room.StoreRoom {
+	if room.NodesOnly(id.Room) {
 		if err := s.cfg.Store.Require(); err != nil {
 			return err
 		}
