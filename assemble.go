@@ -288,7 +288,7 @@ func (a *assembly) buildBots() {
 	bots := bot.New(bot.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers, Streams: a.streams,
 		Log: a.log, HTTP: a.outbound, Bots: a.botConfig.Bots, Created: a.botConfig.Created, Ready: a.botConfig.Ready, Current: a.store.Current,
-		AdmitTokens: a.usage.AdmitTokens, CountTokens: a.usage.CountTokens,
+		AdmitTokens: a.usage.AdmitTokens, CountTokens: a.usage.CountTokens, Search: a.knowledge.Search,
 	})
 	a.collectors = append(a.collectors, bots.Collect)
 }

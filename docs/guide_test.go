@@ -41,6 +41,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/rooms.md":           makeRooms,
 	"docs/guide/webhooks.md":        tellBackends,
 	"docs/guide/authentication.md":  makeAnApp,
+	"docs/guide/knowledge.md":       addKnowledge,
 	"docs/guide/mcp.md":             callMCP,
 	"docs/guide/migration.md":       changeOver,
 	"docs/guide/http-api.md":        speakJSON,

@@ -34,10 +34,16 @@ type glyph struct {
 // need not contain spaces or line ends, so it derives them from the positions.
 type layout struct {
 	done           []byte
-	line           []string // the glyphs and spaces of the current line
+	line           []placed // the current line
 	previous       glyph    // its size is 0 at the start of a page
 	wrapped        bool     // the current line continues a paragraph
 	known, unknown int
+}
+
+// placed is the text of a glyph, and its distance from the glyph before.
+type placed struct {
+	text string
+	gap  float64
 }
 
 func (l *layout) add(g glyph) {
@@ -53,6 +59,7 @@ func (l *layout) add(g glyph) {
 	size := max(g.size, p.size)
 	along := ((g.x-p.endX)*p.dirX + (g.y-p.endY)*p.dirY) / size
 	across := math.Abs((g.y-p.endY)*p.dirX-(g.x-p.endX)*p.dirY) / size
+	gap := 0.0
 	switch {
 	case p.size == 0:
 	case g.text == p.text && math.Hypot(g.x-p.x, g.y-p.y) < 0.08*size && math.Hypot(p.endX-p.x, p.endY-p.y) > 0.1*size:
@@ -60,26 +67,45 @@ func (l *layout) add(g glyph) {
 	case across > lineGap:
 		l.endLine(across < paragraphGap && min(g.size, p.size) > 0.85*size)
 	case bothUnspaced(p.text, g.text) && math.Abs(along) < 0.8:
-	case along > wordGap, along < -1.5, p.estimated && along < -2*wordGap:
-		l.addSpace()
+	case along < -1.5, p.estimated && along < -2*wordGap:
+		gap = 1
+	default:
+		gap = along
 	}
-	if l.previous = g; g.text != "" && strings.TrimSpace(g.text) == "" {
-		l.addSpace()
-	} else if g.text != "" {
-		l.line = append(l.line, plainLetters(g.text))
-	}
+	l.previous, l.line = g, append(l.line, placed{plainLetters(g.text), gap})
 }
 
-func (l *layout) addSpace() {
-	if n := len(l.line); n > 0 && l.line[n-1] != " " {
-		l.line = append(l.line, " ")
+// withSpaces returns the glyphs of a line with spaces at the gaps. If most gaps are wide, the line is letter-spaced.
+func withSpaces(line []placed) (glyphs []string) {
+	var gaps []float64
+	limit := 1.5 * maxTracking
+	for _, g := range line {
+		if gaps = append(gaps, g.gap); g.text == " " {
+			limit = 4 * maxTracking // the producer writes its spaces
+		}
 	}
+	slices.Sort(gaps)
+	tracking := 0.0
+	if n := len(gaps); n > 3 && gaps[n/2] < limit {
+		tracking = max(0, gaps[n/2])
+	}
+	for _, g := range line {
+		blank := strings.TrimSpace(g.text) == ""
+		if n := len(glyphs); n > 0 && glyphs[n-1] != " " && (g.gap > wordGap+tracking || blank && g.text != "") {
+			glyphs = append(glyphs, " ")
+		}
+		if !blank {
+			glyphs = append(glyphs, g.text)
+		}
+	}
+	return glyphs
 }
 
 // endLine joins the current line to the text. wrapped says whether the next line is of the same paragraph.
 func (l *layout) endLine(wrapped bool) {
-	toReadingOrder(l.line)
-	text := strings.TrimSpace(strings.Join(l.line, ""))
+	glyphs := withSpaces(l.line)
+	toReadingOrder(glyphs)
+	text := strings.TrimSpace(strings.Join(glyphs, ""))
 	if l.line = l.line[:0]; text == "" {
 		l.wrapped = l.wrapped && wrapped
 		return
