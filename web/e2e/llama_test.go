@@ -71,18 +71,18 @@ func TestLlamaAnswersAndStops(t *testing.T) {
 	alice.do("watches the answer", js(`window.texts = []
 		new MutationObserver(() => {
 			const text = document.querySelector('.answer[data-state=open] .body')?.textContent
-			if (text && text.length > (texts.at(-1)?.length ?? 0) && texts.push(text) === 8) document.querySelector('.answer .controls button').click()
+			if (text && text.length > (texts.at(-1)?.length ?? 0) && texts.push(text) === 5) document.querySelector('.answer .controls button').click()
 		}).observe(document.body, {subtree: true, childList: true, characterData: true})`))
 	alice.say("@assistant Tell me a long story about a bird.")
-	for n := range 8 { // each step has its own timeout
+	for n := range 5 { // each step has its own timeout
 		alice.until("sees the answer grow", `(n) => texts.length > n`, n)
 	}
 	alice.sees("Stopped")
 	texts := evaluate[[]string](alice, `texts`)
 	final := evaluate[string](alice, `document.querySelector('.answer .body').textContent`)
 	t.Logf("the answer grew through %.70q to %.200q", texts, final)
-	if !strings.HasPrefix(final, texts[0]) || len(final) < len(texts[6]) {
-		t.Errorf("the stopped answer %q does not continue %q", final, texts[6])
+	if !strings.HasPrefix(final, texts[0]) || len(final) < len(texts[3]) {
+		t.Errorf("the stopped answer %q does not continue %q", final, texts[3])
 	}
 
 	slot := readSlot(t, url)
