@@ -11,6 +11,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/internal/bottool"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
@@ -29,7 +30,7 @@ const (
 func (s *Service) checkURLs(ctx context.Context, b admin.Bot) (warnings []string, err error) {
 	var origins []string
 	for _, e := range endpoints(&b) {
-		if !slices.Contains(origins, origin(e.url)) {
+		if e.url != bottool.RoomURL && !slices.Contains(origins, origin(e.url)) {
 			origins = append(origins, origin(e.url))
 		}
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/internal/bottool"
 	"github.com/starling-im/starling/identity"
 	"github.com/starling-im/starling/wire"
 )
@@ -236,6 +237,9 @@ func checkTool(t admin.BotTool) error {
 		return errors.New("an MCP server describes its own parameters: remove them")
 	case json.Unmarshal(t.Parameters, &schema) != nil || schema.Type != "object":
 		return errors.New(`the parameters must be a JSON Schema with "type": "object"`)
+	}
+	if t.Type == admin.BotToolMCP && t.URL == bottool.RoomURL {
+		return nil
 	}
 	return checkURL(t.URL)
 }
