@@ -25,7 +25,7 @@ const (
 	// A list is reused for listLife, and a failure for failureLife.
 	listLife    = time.Minute
 	failureLife = 10 * time.Second
-	// maxCachedLists limits the cache. When it is full, further lists are not kept.
+	// maxCachedLists limits the cache. When it is full, a random list is dropped.
 	maxCachedLists = 256
 )
 
@@ -74,9 +74,8 @@ func (s *server) cachedList(ctx context.Context) listing {
 	listsMu.Lock()
 	defer listsMu.Unlock()
 	maps.DeleteFunc(lists, func(_ listKey, old listing) bool { return !now.Before(old.expires) })
-	if len(lists) < maxCachedLists {
-		lists[key] = l
-	}
+	maps.DeleteFunc(lists, func(listKey, listing) bool { return len(lists) >= maxCachedLists })
+	lists[key] = l
 	return l
 }
 
@@ -86,7 +85,7 @@ func (s *server) list(ctx context.Context) (l listing) {
 	size, cursor := 0, ""
 	for range maxListPages {
 		var page *mcp.ListToolsResult
-		l.err = s.request(ctx, new(exchange), func(ctx context.Context, session *mcp.ClientSession) (err error) {
+		l.err = s.request(ctx, &exchange{ctx: ctx}, func(ctx context.Context, session *mcp.ClientSession) (err error) {
 			page, err = session.ListTools(ctx, &mcp.ListToolsParams{Cursor: cursor})
 			return err
 		})

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	"github.com/modelcontextprotocol/go-sdk/mcp"
@@ -35,6 +36,9 @@ const (
 	metaKey   = "starling/idempotency-key"
 	// maxResponseBytes limits an HTTP response of an MCP server.
 	maxResponseBytes = 1 << 20
+	// cleanupTimeout limits a request that cancels a call or ends a session. The SDK waits for
+	// these, and would give a silent server five more seconds.
+	cleanupTimeout = time.Second
 )
 
 // server is an MCP server, and one answer's session with it.
@@ -53,6 +57,7 @@ func newServer(hc *http.Client, config admin.BotTool, asker Asker) *server {
 
 // exchange connects an MCP request with its HTTP requests, through their context.
 type exchange struct {
+	ctx        context.Context // of the MCP request
 	key        string
 	idempotent bool
 	status     atomic.Int32 // of the last response to a POST
@@ -62,7 +67,15 @@ type exchangeKey struct{}
 
 // RoundTrip adds the secret and the asker to a request of the SDK, and bounds the response.
 func (s *server) RoundTrip(r *http.Request) (*http.Response, error) {
-	r = r.Clone(r.Context())
+	ctx := r.Context()
+	x, _ := ctx.Value(exchangeKey{}).(*exchange)
+	if r.Method == http.MethodDelete || x != nil && x.ctx.Err() != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, cleanupTimeout)
+		defer cancel() // the response's body is not needed
+		x = nil
+	}
+	r = r.Clone(ctx)
 	r.Header.Set("User-Agent", "Starling")
 	r.Header.Set(HeaderApp, url.PathEscape(s.asker.App))
 	r.Header.Set(HeaderRoom, url.PathEscape(s.asker.Room))
@@ -70,7 +83,6 @@ func (s *server) RoundTrip(r *http.Request) (*http.Response, error) {
 	if s.config.Secret != "" {
 		r.Header.Set("Authorization", "Bearer "+s.config.Secret)
 	}
-	x, _ := r.Context().Value(exchangeKey{}).(*exchange)
 	if x != nil && x.key != "" {
 		setKey(r, x.key, x.idempotent)
 	}
@@ -92,7 +104,7 @@ func (s *server) connectLocked(ctx context.Context) error {
 	}
 	hc := &http.Client{Transport: s} // the SDK follows redirects only within the origin, so the secret stays there
 	client := mcp.NewClient(&mcp.Implementation{Name: "starling", Version: "1"}, &mcp.ClientOptions{Capabilities: &mcp.ClientCapabilities{}})
-	x := new(exchange)
+	x := &exchange{ctx: ctx}
 	session, err := client.Connect(context.WithValue(ctx, exchangeKey{}, x),
 		&mcp.StreamableClientTransport{Endpoint: s.config.URL, HTTPClient: hc, DisableStandaloneSSE: true}, nil)
 	if err != nil {
@@ -160,7 +172,7 @@ func (s *server) tool(remote remoteTool) tool {
 	t := tool{spec: remote.spec, info: Info{NeedsApproval: !readOnly, Idempotent: readOnly || s.config.Idempotent || remote.idempotent}}
 	t.call = func(ctx context.Context, arguments json.RawMessage, key string) (string, error) {
 		var result *mcp.CallToolResult
-		err := s.request(ctx, &exchange{key: key, idempotent: t.info.Idempotent}, func(ctx context.Context, session *mcp.ClientSession) (err error) {
+		err := s.request(ctx, &exchange{ctx: ctx, key: key, idempotent: t.info.Idempotent}, func(ctx context.Context, session *mcp.ClientSession) (err error) {
 			result, err = session.CallTool(ctx, &mcp.CallToolParams{
 				Name: remote.spec.Name, Arguments: arguments, Meta: mcp.Meta{metaAsker: s.asker, metaKey: key},
 			})

@@ -140,7 +140,7 @@ func TestSilentServerIsLeftOut(t *testing.T) {
 			if len(set.Specs()) != tools || len(set.Problems()) != 2-tools || strings.Contains(fmt.Sprint(set.Problems()), "hunter2") {
 				t.Errorf("got %d tools with the problems %v, want %d", len(set.Specs()), set.Problems(), tools)
 			}
-			if took, asked := time.Since(start), requests.Load() > before; took != wait || asked != asks {
+			if took, asked := time.Since(start), requests.Load() > before; took < wait || took > wait+wait/5 || asked != asks {
 				t.Errorf("took %v, asked %t; want %v, %t", took, asked, wait, asks)
 			}
 		}
