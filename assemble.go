@@ -32,6 +32,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/feature/webhook"
 	"github.com/starling-im/starling/internal/gateway/httpserver"
+	"github.com/starling-im/starling/internal/gateway/loopback"
 	"github.com/starling-im/starling/internal/metric"
 	"github.com/starling-im/starling/internal/ops/drain"
 	"github.com/starling-im/starling/internal/ops/migration"
@@ -101,6 +102,7 @@ type assembly struct {
 	drain    *drain.Drainer
 	status   *status.Reporter
 	http     *httpserver.Server
+	callers  *loopback.Pool
 }
 
 // assemble builds and connects all components. It starts nothing.
@@ -288,7 +290,7 @@ func (a *assembly) buildBots() {
 	bots := bot.New(bot.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers, Streams: a.streams,
 		Log: a.log, HTTP: a.outbound, Bots: a.botConfig.Bots, Created: a.botConfig.Created, Ready: a.botConfig.Ready, Current: a.store.Current,
-		AdmitTokens: a.usage.AdmitTokens, CountTokens: a.usage.CountTokens, Search: a.knowledge.Search,
+		AdmitTokens: a.usage.AdmitTokens, CountTokens: a.usage.CountTokens, Search: a.knowledge.Search, ToolHTTP: a.botToolClient(),
 	})
 	a.collectors = append(a.collectors, bots.Collect)
 }

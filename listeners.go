@@ -50,7 +50,7 @@ func (a *assembly) buildListeners() error {
 	}
 	a.collectors = append(a.collectors, func(out metric.Sink) { a.http.ConnectionMetrics(out) })
 	a.buildStatus()
-	callers := add(a, loopback.New(loopback.Config{
+	a.callers = add(a, loopback.New(loopback.Config{
 		Tasks: &a.tasks, Limits: cfg.sessionLimits(), Identify: a.door.Identify, NewSession: a.newSession, CountCall: a.usage.CountAPICall,
 	}))
 	a.http = add(a, httpserver.New(httpserver.Config{
@@ -58,14 +58,20 @@ func (a *assembly) buildListeners() error {
 		Listener: a.env.HTTP, AdminListener: a.env.Admin, ClusterName: cfg.Cluster, MetricsNetworks: networks(cfg.MetricsNetworks),
 		PlainListener: a.env.PlainHTTP, TrustedProxies: proxies, AdvertisesClients: len(cfg.AdvertiseClients) > 0,
 		MaxConnections: a.env.Files / 4, ConnectionsPerAddress: cfg.ConnectionsPerAddress,
-		API:   api.WithDiscovery(api.New(callers.Authenticate), func() bool { return a.status.Stats().Ready }),
-		MCP:   mcpserver.NewHandler(mcpserver.Config{Version: a.env.Version, Identify: a.door.Identify, Caller: callers.Caller}),
+		API:   api.WithDiscovery(api.New(a.callers.Authenticate), func() bool { return a.status.Stats().Ready }),
+		MCP:   mcpserver.NewHandler(mcpserver.Config{Version: a.env.Version, Identify: a.door.Identify, Caller: a.callers.Caller}),
 		Files: a.attachments, WriteError: a.attachments.Refuse,
 		Stats: a.status.Stats, Metrics: a.status.MetricsHandler(), ServeLog: a.logs.ServeHTTP, ServeDebug: a.status.ServeDebug,
 		ServeRegion: a.pki.ServeRegion, RootCertificate: a.pki.Root, WebCertificate: a.pki.WebCertificate, ACMEChallenge: a.pki.ACMEChallenge,
 		CertificateHashes: shortLived.Hashes, ClientAddrs: a.drain.ClientAddrs,
 	}))
 	return nil
+}
+
+// botToolClient returns the client for bots' tool calls, which also reaches this node's room tools.
+func (a *assembly) botToolClient() *http.Client {
+	caller := func(id edge.Identity) api.Caller { return a.callers.Caller(id) }
+	return &http.Client{Transport: mcpserver.ForBots(a.env.Version, caller, a.outbound.Transport)}
 }
 
 func (a *assembly) buildMesh(shortLived *identity.ShortLived) (err error) {

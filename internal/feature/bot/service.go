@@ -35,8 +35,8 @@ type Config struct {
 	Consumers *consumers.Set
 	Streams   *streams.Service
 	Log       *slog.Logger
-	// HTTP calls model servers and tools.
-	HTTP *http.Client
+	// HTTP calls model servers, and ToolHTTP tools.
+	HTTP, ToolHTTP *http.Client
 
 	// Bots returns this node's copy of an app's bots, and Created when one was added. Current reports
 	// whether the copy has every announced change. All must be fast. Ready waits until it has.

@@ -27,7 +27,7 @@ func (a *answer) converse(ctx context.Context) (llm.Result, error) {
 	if len(a.bot.Tools)+len(a.record.Tools) == 0 {
 		return a.ask(ctx)
 	}
-	set, err := bottool.Open(ctx, a.s.cfg.HTTP, a.bot.Tools, bottool.Asker{App: a.job.id.App, Room: a.job.id.Room, User: a.trigger.User})
+	set, err := bottool.Open(ctx, a.s.cfg.ToolHTTP, a.bot.Tools, bottool.Asker{App: a.job.id.App, Room: a.job.id.Room, User: a.trigger.User})
 	if err != nil {
 		return llm.Result{}, err
 	}

@@ -17,8 +17,8 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/hook"
-	"github.com/starling-im/starling/internal/bottool"
 	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/bottool"
 	"github.com/starling-im/starling/wire"
 )
 

@@ -45,6 +45,7 @@ type message struct {
 	Replies   uint32            `json:"replies,omitempty" jsonschema:"The number of replies in this message's thread."`
 	Mentions  []string          `json:"mentions,omitempty"`
 	Reactions map[string]uint32 `json:"reactions,omitempty"`
+	Stream    string            `json:"stream,omitempty" jsonschema:"Set in a streamed message. If open, the text is still being written: read it again later."`
 	Edited    bool              `json:"edited,omitempty"`
 	Deleted   bool              `json:"deleted,omitempty"`
 }
@@ -57,6 +58,9 @@ func messageOf(m *apiv1.Message) message {
 	}
 	if m.Kind > apiv1.Kind_KIND_MESSAGE {
 		out.Kind = enumName(m.Kind.String(), "KIND_")
+	}
+	if m.Stream != nil {
+		out.Stream = enumName(m.Stream.State.String(), "STREAM_STATE_")
 	}
 	for _, r := range m.Reactions {
 		out.Reactions[r.Reaction] = r.Count
