@@ -265,3 +265,26 @@ func expectBotCallsRefused(t *testing.T, c apiv1.BotServiceClient, app, codes st
 		}
 	}
 }
+
+// A private address outside hook_networks is refused for each endpoint of a bot.
+func TestBotConfigFollowsTheAddressRules(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra")
+		w.before = func(n *nodeSetup) { n.Config.HookNetworks = []string{"127.0.0.2/32"} }
+		w.startAll()
+		const allowed, forbidden = "http://127.0.0.2:8080/v1", "http://127.0.0.1:8080/v1"
+		for _, b := range []admin.Bot{
+			{URL: forbidden},
+			{URL: allowed, Fallback: &admin.BotFallback{URL: forbidden}},
+			{URL: allowed, Tools: []admin.BotTool{{Name: "t", URL: forbidden}}},
+		} {
+			b.Name, b.Model = "helper", "m"
+			_, err := admin.PutBot.Call(t.Context(), operating{w}, admin.PutBotArgs{App: "demo", Bot: b})
+			if wire.Code(err) != wire.CodeBadRequest || !strings.Contains(err.Error(), "127.0.0.1 is not allowed") || !strings.Contains(err.Error(), "hook_networks") {
+				t.Errorf("%+v: %v", b, err)
+			}
+		}
+		w.stopAll()
+	})
+}
