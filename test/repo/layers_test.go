@@ -185,8 +185,8 @@ var importers = map[string][]string{
 	"golang.org/x/term":                      {"cmd/edge-node"},
 	"github.com/skip2/go-qrcode":             {"cmd/edge-node"},
 	"github.com/coreos/go-systemd/v22":       {"cmd/edge-node"},
-	"github.com/modelcontextprotocol/go-sdk": {"internal/bottool", "internal/gateway/mcpserver"},                                                                    // its client and its server
-	"golang.org/x/text":                      {"room", "internal/wordfilter", "internal/feature/tenant", "cmd/edge-node", "internal/textindex", "internal/doctext"}, // NFC names; accent folding; imported names; search terms; character sets
+	"github.com/modelcontextprotocol/go-sdk": {"internal/bottool", "internal/gateway/mcpserver"},                                                                                                  // its client and its server
+	"golang.org/x/text":                      {"room", "internal/wordfilter", "internal/feature/tenant", "internal/feature/botconfig", "cmd/edge-node", "internal/textindex", "internal/doctext"}, // NFC names; accent folding; imported names; search terms; character sets
 	"code.dny.dev/ssrf":                      {"hook"},
 	"golang.org/x/crypto":                    {"seal"},
 	"golang.org/x/crypto/x509roots/fallback": {"cmd/edge-node"},
