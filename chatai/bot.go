@@ -34,7 +34,8 @@ type Handler func(ctx context.Context, t *Trigger) error
 
 // Options configure a bot. A zero field selects its default.
 type Options struct {
-	// Rooms are subscribed to, in addition to those that the bot's inbox reports.
+	// Rooms are subscribed to, in addition to direct rooms and those that the bot is a member of.
+	// Open rooms never notify an inbox, so they must be named here.
 	Rooms []string
 	// ContextMessages limits the messages of a context (default 50, at most 200).
 	ContextMessages int

@@ -59,6 +59,11 @@ func frames() []*Frame {
 		{Id: 13, Body: &Frame_Copy{&Copy{Group: 3, Copy: "fra-1/x", App: "demo", Room: "r", Parts: []*Part{{App: "demo", Room: "r", AfterSeq: 300}}, Gone: true, Over: true}}},
 		{Id: 13, Body: &Frame_Parts{&Parts{Copy: "fra-1/x", Parts: []*Part{{App: "demo", Room: "r", AfterSeq: 300, Events: [][]byte{EncodeEvent(event)}, State: []byte{1, 2}, Whole: true, Present: true, Error: Errorf(CodeExists, "it is there")}}}}},
 		{Id: 1, Body: &Frame_Compression{&Compression{Dictionaries: []uint32{32769}}}},
+		{Id: 20, Body: &Frame_Append{&Append{Room: "r", Seq: 7, Attempt: 1, Offset: 3, Text: "é", ReasoningOffset: 2, Reasoning: "hm", ActAs: "bob"}}},
+		{Id: 20, Body: &Frame_Appended{&Appended{Offset: 5, ReasoningOffset: 4, State: StreamState_STREAM_STATE_OPEN}}},
+		{Id: 21, Body: &Frame_ReadStream{&ReadStream{Follow: 5, Seq: 7, Attempt: 1, Offset: 3, ReasoningOffset: 2}}},
+		{Id: 21, Body: &Frame_Delta{&Delta{Attempt: 1, Offset: 3, Text: "é", ReasoningOffset: 2, Reasoning: "hm"}}},
+		{Id: 22, Body: &Frame_CancelStream{&CancelStream{Room: "r", Seq: 7, ActAs: "bob"}}},
 	}
 }
 

@@ -49,6 +49,18 @@ func TestGoldenJSON(t *testing.T) {
 	}
 }
 
+func TestStreamFramesAsJSON(t *testing.T) {
+	for _, text := range []string{
+		`{"id":1,"publish":{"room":"r","kind":"edit","detail":{"target_seq":2,"stream":{"state":"too_long","attempt":1}}}}`,
+		`{"id":2,"append":{"room":"r","seq":2,"offset":3,"text":"é"}}`, `{"id":2,"appended":{"offset":5,"state":"open"}}`,
+		`{"id":3,"read_stream":{"follow":1,"seq":2}}`, `{"id":3,"delta":{"offset":3,"text":"é"}}`, `{"id":4,"cancel_stream":{"room":"r","seq":2}}`,
+	} {
+		if f, err := DecodeJSON([]byte(text)); err != nil || string(appendJSON(nil, f)) != text {
+			t.Errorf("%s comes back as %s, %v", text, appendJSON(nil, f), err)
+		}
+	}
+}
+
 // fill sets all fields of a message, and of those in it.
 func fill(m protoreflect.Message) {
 	fields := m.Descriptor().Fields()

@@ -64,6 +64,11 @@ func TestChatAIAnswersOnce(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		say(t, bob, client.Message{Room: "lobby", Content: "not for bots"})
 		say(t, alice, client.Message{Room: "lobby", Content: "hi", Detail: &client.Detail{Mentions: []string{"bot"}}})
+		member := w.dial("bot", 0) // the inbox reports mentions in the rooms that the bot has joined
+		defer member.Close()
+		_, err := alice.Create(t.Context(), "yard", client.AccessMembers)
+		ok(t, err)
+		say(t, member, client.Message{Room: "yard", Kind: client.KindJoin})
 		say(t, alice, client.Message{Room: "yard", Content: "here too", Detail: &client.Detail{Mentions: []string{"bot"}}})
 		wantAnswers(t, alice, "lobby", 5*time.Second, "bot done: [{user bob: not for bots} {user alice: hi}]")
 		wantAnswers(t, alice, "yard", 0, "bot done: [{user alice: here too}]")

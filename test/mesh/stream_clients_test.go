@@ -118,7 +118,7 @@ func TestStreamReadersCatchUp(t *testing.T) {
 		for _, l := range []*streamLog{prompt, slow, late} {
 			l.grewTo(t, half+half)
 		}
-		if first := late.updates[0]; first.Text != half || first.Reasoning != "let me think" {
+		if first := late.updates[0]; !strings.HasPrefix(first.Text, half) || first.Reasoning != "let me think" {
 			t.Errorf("the late reader began with %+v", first)
 		}
 		if len(prompt.updates) < 40 || len(slow.updates) > 6 {

@@ -102,7 +102,7 @@ func (b *block) layout(width int) {
 	rows := strings.Split(lipgloss.Wrap(b.text, max(1, width-chatIndent), ""), "\n")
 	if b.stream != nil && len(rows) > maxStreamRows { // the end is where it grows
 		rows = slices.Replace(rows, 1, len(rows)-maxStreamRows+2, "…")
-	} else if b.stream == nil && len(rows) > maxMessageRows {
+	} else if b.stream == nil && b.end != "" && len(rows) > maxMessageRows {
 		rows = append(rows[:maxMessageRows-1:maxMessageRows-1], b.end)
 	}
 	b.rows = make([]string, len(rows))
