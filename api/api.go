@@ -65,6 +65,7 @@ func New(enter func(token string) (Caller, error)) http.Handler {
 	calls.Handle(apiv1.NewUserServiceHandler(s, options...))
 	calls.Handle(apiv1.NewHookServiceHandler(s, options...))
 	calls.Handle(apiv1.NewBotServiceHandler(s, options...))
+	calls.Handle(apiv1.NewKnowledgeServiceHandler(s, options...))
 	calls.Handle(apiv1.NewAppServiceHandler(s, options...))
 	calls.Handle(apiv1.NewMeshServiceHandler(s, options...))
 	admitted := admit(calls, enter, connect.NewErrorWriter(options...))

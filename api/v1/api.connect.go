@@ -35,6 +35,8 @@ const (
 	HookServiceName = "starling.api.v1.HookService"
 	// BotServiceName is the fully-qualified name of the BotService service.
 	BotServiceName = "starling.api.v1.BotService"
+	// KnowledgeServiceName is the fully-qualified name of the KnowledgeService service.
+	KnowledgeServiceName = "starling.api.v1.KnowledgeService"
 	// AppServiceName is the fully-qualified name of the AppService service.
 	AppServiceName = "starling.api.v1.AppService"
 	// MeshServiceName is the fully-qualified name of the MeshService service.
@@ -190,6 +192,30 @@ const (
 	BotServiceDeleteBotProcedure = "/starling.api.v1.BotService/DeleteBot"
 	// BotServiceTestBotProcedure is the fully-qualified name of the BotService's TestBot RPC.
 	BotServiceTestBotProcedure = "/starling.api.v1.BotService/TestBot"
+	// KnowledgeServiceAddDocumentsProcedure is the fully-qualified name of the KnowledgeService's
+	// AddDocuments RPC.
+	KnowledgeServiceAddDocumentsProcedure = "/starling.api.v1.KnowledgeService/AddDocuments"
+	// KnowledgeServiceListDocumentsProcedure is the fully-qualified name of the KnowledgeService's
+	// ListDocuments RPC.
+	KnowledgeServiceListDocumentsProcedure = "/starling.api.v1.KnowledgeService/ListDocuments"
+	// KnowledgeServiceRemoveDocumentsProcedure is the fully-qualified name of the KnowledgeService's
+	// RemoveDocuments RPC.
+	KnowledgeServiceRemoveDocumentsProcedure = "/starling.api.v1.KnowledgeService/RemoveDocuments"
+	// KnowledgeServiceListKnowledgeBasesProcedure is the fully-qualified name of the KnowledgeService's
+	// ListKnowledgeBases RPC.
+	KnowledgeServiceListKnowledgeBasesProcedure = "/starling.api.v1.KnowledgeService/ListKnowledgeBases"
+	// KnowledgeServiceDeleteKnowledgeBaseProcedure is the fully-qualified name of the
+	// KnowledgeService's DeleteKnowledgeBase RPC.
+	KnowledgeServiceDeleteKnowledgeBaseProcedure = "/starling.api.v1.KnowledgeService/DeleteKnowledgeBase"
+	// KnowledgeServiceSearchKnowledgeProcedure is the fully-qualified name of the KnowledgeService's
+	// SearchKnowledge RPC.
+	KnowledgeServiceSearchKnowledgeProcedure = "/starling.api.v1.KnowledgeService/SearchKnowledge"
+	// KnowledgeServiceGetEmbeddingModelProcedure is the fully-qualified name of the KnowledgeService's
+	// GetEmbeddingModel RPC.
+	KnowledgeServiceGetEmbeddingModelProcedure = "/starling.api.v1.KnowledgeService/GetEmbeddingModel"
+	// KnowledgeServiceSetEmbeddingModelProcedure is the fully-qualified name of the KnowledgeService's
+	// SetEmbeddingModel RPC.
+	KnowledgeServiceSetEmbeddingModelProcedure = "/starling.api.v1.KnowledgeService/SetEmbeddingModel"
 	// AppServiceGetAppProcedure is the fully-qualified name of the AppService's GetApp RPC.
 	AppServiceGetAppProcedure = "/starling.api.v1.AppService/GetApp"
 	// AppServiceUpdateAppProcedure is the fully-qualified name of the AppService's UpdateApp RPC.
@@ -2370,6 +2396,312 @@ func (UnimplementedBotServiceHandler) DeleteBot(context.Context, *DeleteBotReque
 
 func (UnimplementedBotServiceHandler) TestBot(context.Context, *TestBotRequest) (*TestBotResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.api.v1.BotService.TestBot is not implemented"))
+}
+
+// KnowledgeServiceClient is a client for the starling.api.v1.KnowledgeService service.
+type KnowledgeServiceClient interface {
+	// Adds documents to a knowledge base, and creates it if necessary. A document
+	// replaces the one with the same source, so repeating a call is safe. The next
+	// search finds the documents by their words; embedding follows.
+	AddDocuments(context.Context, *AddDocumentsRequest) (*AddDocumentsResponse, error)
+	// Lists the documents of a knowledge base, sorted by source.
+	ListDocuments(context.Context, *ListDocumentsRequest) (*ListDocumentsResponse, error)
+	// Removes documents.
+	RemoveDocuments(context.Context, *RemoveDocumentsRequest) (*RemoveDocumentsResponse, error)
+	// Lists the app's knowledge bases, sorted by name.
+	ListKnowledgeBases(context.Context, *ListKnowledgeBasesRequest) (*ListKnowledgeBasesResponse, error)
+	// Deletes a knowledge base with its documents.
+	DeleteKnowledgeBase(context.Context, *DeleteKnowledgeBaseRequest) (*RemoveDocumentsResponse, error)
+	// Returns the passages that match a query best.
+	SearchKnowledge(context.Context, *SearchKnowledgeRequest) (*SearchKnowledgeResponse, error)
+	// Returns the app's embedding model, and how many passages are embedded.
+	GetEmbeddingModel(context.Context, *GetEmbeddingModelRequest) (*EmbeddingModel, error)
+	// Tests an embedding model, and sets it for all knowledge bases of the app.
+	// Another URL or model embeds all documents again.
+	SetEmbeddingModel(context.Context, *SetEmbeddingModelRequest) (*EmbeddingModel, error)
+}
+
+// NewKnowledgeServiceClient constructs a client for the starling.api.v1.KnowledgeService service.
+// By default, it uses the Connect protocol with the binary Protobuf Codec, asks for gzipped
+// responses, and sends uncompressed requests. To use the gRPC or gRPC-Web protocols, supply the
+// connect.WithGRPC() or connect.WithGRPCWeb() options.
+//
+// The URL supplied here should be the base URL for the Connect or gRPC server (for example,
+// http://api.acme.com or https://acme.com/grpc).
+func NewKnowledgeServiceClient(httpClient connect.HTTPClient, baseURL string, opts ...connect.ClientOption) KnowledgeServiceClient {
+	baseURL = strings.TrimRight(baseURL, "/")
+	knowledgeServiceMethods := File_api_proto.Services().ByName("KnowledgeService").Methods()
+	return &knowledgeServiceClient{
+		addDocuments: connect.NewClient[AddDocumentsRequest, AddDocumentsResponse](
+			httpClient,
+			baseURL+KnowledgeServiceAddDocumentsProcedure,
+			connect.WithSchema(knowledgeServiceMethods.ByName("AddDocuments")),
+			connect.WithClientOptions(opts...),
+		),
+		listDocuments: connect.NewClient[ListDocumentsRequest, ListDocumentsResponse](
+			httpClient,
+			baseURL+KnowledgeServiceListDocumentsProcedure,
+			connect.WithSchema(knowledgeServiceMethods.ByName("ListDocuments")),
+			connect.WithClientOptions(opts...),
+		),
+		removeDocuments: connect.NewClient[RemoveDocumentsRequest, RemoveDocumentsResponse](
+			httpClient,
+			baseURL+KnowledgeServiceRemoveDocumentsProcedure,
+			connect.WithSchema(knowledgeServiceMethods.ByName("RemoveDocuments")),
+			connect.WithClientOptions(opts...),
+		),
+		listKnowledgeBases: connect.NewClient[ListKnowledgeBasesRequest, ListKnowledgeBasesResponse](
+			httpClient,
+			baseURL+KnowledgeServiceListKnowledgeBasesProcedure,
+			connect.WithSchema(knowledgeServiceMethods.ByName("ListKnowledgeBases")),
+			connect.WithClientOptions(opts...),
+		),
+		deleteKnowledgeBase: connect.NewClient[DeleteKnowledgeBaseRequest, RemoveDocumentsResponse](
+			httpClient,
+			baseURL+KnowledgeServiceDeleteKnowledgeBaseProcedure,
+			connect.WithSchema(knowledgeServiceMethods.ByName("DeleteKnowledgeBase")),
+			connect.WithClientOptions(opts...),
+		),
+		searchKnowledge: connect.NewClient[SearchKnowledgeRequest, SearchKnowledgeResponse](
+			httpClient,
+			baseURL+KnowledgeServiceSearchKnowledgeProcedure,
+			connect.WithSchema(knowledgeServiceMethods.ByName("SearchKnowledge")),
+			connect.WithClientOptions(opts...),
+		),
+		getEmbeddingModel: connect.NewClient[GetEmbeddingModelRequest, EmbeddingModel](
+			httpClient,
+			baseURL+KnowledgeServiceGetEmbeddingModelProcedure,
+			connect.WithSchema(knowledgeServiceMethods.ByName("GetEmbeddingModel")),
+			connect.WithClientOptions(opts...),
+		),
+		setEmbeddingModel: connect.NewClient[SetEmbeddingModelRequest, EmbeddingModel](
+			httpClient,
+			baseURL+KnowledgeServiceSetEmbeddingModelProcedure,
+			connect.WithSchema(knowledgeServiceMethods.ByName("SetEmbeddingModel")),
+			connect.WithClientOptions(opts...),
+		),
+	}
+}
+
+// knowledgeServiceClient implements KnowledgeServiceClient.
+type knowledgeServiceClient struct {
+	addDocuments        *connect.Client[AddDocumentsRequest, AddDocumentsResponse]
+	listDocuments       *connect.Client[ListDocumentsRequest, ListDocumentsResponse]
+	removeDocuments     *connect.Client[RemoveDocumentsRequest, RemoveDocumentsResponse]
+	listKnowledgeBases  *connect.Client[ListKnowledgeBasesRequest, ListKnowledgeBasesResponse]
+	deleteKnowledgeBase *connect.Client[DeleteKnowledgeBaseRequest, RemoveDocumentsResponse]
+	searchKnowledge     *connect.Client[SearchKnowledgeRequest, SearchKnowledgeResponse]
+	getEmbeddingModel   *connect.Client[GetEmbeddingModelRequest, EmbeddingModel]
+	setEmbeddingModel   *connect.Client[SetEmbeddingModelRequest, EmbeddingModel]
+}
+
+// AddDocuments calls starling.api.v1.KnowledgeService.AddDocuments.
+func (c *knowledgeServiceClient) AddDocuments(ctx context.Context, req *AddDocumentsRequest) (*AddDocumentsResponse, error) {
+	response, err := c.addDocuments.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// ListDocuments calls starling.api.v1.KnowledgeService.ListDocuments.
+func (c *knowledgeServiceClient) ListDocuments(ctx context.Context, req *ListDocumentsRequest) (*ListDocumentsResponse, error) {
+	response, err := c.listDocuments.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// RemoveDocuments calls starling.api.v1.KnowledgeService.RemoveDocuments.
+func (c *knowledgeServiceClient) RemoveDocuments(ctx context.Context, req *RemoveDocumentsRequest) (*RemoveDocumentsResponse, error) {
+	response, err := c.removeDocuments.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// ListKnowledgeBases calls starling.api.v1.KnowledgeService.ListKnowledgeBases.
+func (c *knowledgeServiceClient) ListKnowledgeBases(ctx context.Context, req *ListKnowledgeBasesRequest) (*ListKnowledgeBasesResponse, error) {
+	response, err := c.listKnowledgeBases.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// DeleteKnowledgeBase calls starling.api.v1.KnowledgeService.DeleteKnowledgeBase.
+func (c *knowledgeServiceClient) DeleteKnowledgeBase(ctx context.Context, req *DeleteKnowledgeBaseRequest) (*RemoveDocumentsResponse, error) {
+	response, err := c.deleteKnowledgeBase.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// SearchKnowledge calls starling.api.v1.KnowledgeService.SearchKnowledge.
+func (c *knowledgeServiceClient) SearchKnowledge(ctx context.Context, req *SearchKnowledgeRequest) (*SearchKnowledgeResponse, error) {
+	response, err := c.searchKnowledge.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// GetEmbeddingModel calls starling.api.v1.KnowledgeService.GetEmbeddingModel.
+func (c *knowledgeServiceClient) GetEmbeddingModel(ctx context.Context, req *GetEmbeddingModelRequest) (*EmbeddingModel, error) {
+	response, err := c.getEmbeddingModel.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// SetEmbeddingModel calls starling.api.v1.KnowledgeService.SetEmbeddingModel.
+func (c *knowledgeServiceClient) SetEmbeddingModel(ctx context.Context, req *SetEmbeddingModelRequest) (*EmbeddingModel, error) {
+	response, err := c.setEmbeddingModel.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// KnowledgeServiceHandler is an implementation of the starling.api.v1.KnowledgeService service.
+type KnowledgeServiceHandler interface {
+	// Adds documents to a knowledge base, and creates it if necessary. A document
+	// replaces the one with the same source, so repeating a call is safe. The next
+	// search finds the documents by their words; embedding follows.
+	AddDocuments(context.Context, *AddDocumentsRequest) (*AddDocumentsResponse, error)
+	// Lists the documents of a knowledge base, sorted by source.
+	ListDocuments(context.Context, *ListDocumentsRequest) (*ListDocumentsResponse, error)
+	// Removes documents.
+	RemoveDocuments(context.Context, *RemoveDocumentsRequest) (*RemoveDocumentsResponse, error)
+	// Lists the app's knowledge bases, sorted by name.
+	ListKnowledgeBases(context.Context, *ListKnowledgeBasesRequest) (*ListKnowledgeBasesResponse, error)
+	// Deletes a knowledge base with its documents.
+	DeleteKnowledgeBase(context.Context, *DeleteKnowledgeBaseRequest) (*RemoveDocumentsResponse, error)
+	// Returns the passages that match a query best.
+	SearchKnowledge(context.Context, *SearchKnowledgeRequest) (*SearchKnowledgeResponse, error)
+	// Returns the app's embedding model, and how many passages are embedded.
+	GetEmbeddingModel(context.Context, *GetEmbeddingModelRequest) (*EmbeddingModel, error)
+	// Tests an embedding model, and sets it for all knowledge bases of the app.
+	// Another URL or model embeds all documents again.
+	SetEmbeddingModel(context.Context, *SetEmbeddingModelRequest) (*EmbeddingModel, error)
+}
+
+// NewKnowledgeServiceHandler builds an HTTP handler from the service implementation. It returns the
+// path on which to mount the handler and the handler itself.
+//
+// By default, handlers support the Connect, gRPC, and gRPC-Web protocols with the binary Protobuf
+// and JSON codecs. They also support gzip compression.
+func NewKnowledgeServiceHandler(svc KnowledgeServiceHandler, opts ...connect.HandlerOption) (string, http.Handler) {
+	knowledgeServiceMethods := File_api_proto.Services().ByName("KnowledgeService").Methods()
+	knowledgeServiceAddDocumentsHandler := connect.NewUnaryHandlerSimple(
+		KnowledgeServiceAddDocumentsProcedure,
+		svc.AddDocuments,
+		connect.WithSchema(knowledgeServiceMethods.ByName("AddDocuments")),
+		connect.WithHandlerOptions(opts...),
+	)
+	knowledgeServiceListDocumentsHandler := connect.NewUnaryHandlerSimple(
+		KnowledgeServiceListDocumentsProcedure,
+		svc.ListDocuments,
+		connect.WithSchema(knowledgeServiceMethods.ByName("ListDocuments")),
+		connect.WithHandlerOptions(opts...),
+	)
+	knowledgeServiceRemoveDocumentsHandler := connect.NewUnaryHandlerSimple(
+		KnowledgeServiceRemoveDocumentsProcedure,
+		svc.RemoveDocuments,
+		connect.WithSchema(knowledgeServiceMethods.ByName("RemoveDocuments")),
+		connect.WithHandlerOptions(opts...),
+	)
+	knowledgeServiceListKnowledgeBasesHandler := connect.NewUnaryHandlerSimple(
+		KnowledgeServiceListKnowledgeBasesProcedure,
+		svc.ListKnowledgeBases,
+		connect.WithSchema(knowledgeServiceMethods.ByName("ListKnowledgeBases")),
+		connect.WithHandlerOptions(opts...),
+	)
+	knowledgeServiceDeleteKnowledgeBaseHandler := connect.NewUnaryHandlerSimple(
+		KnowledgeServiceDeleteKnowledgeBaseProcedure,
+		svc.DeleteKnowledgeBase,
+		connect.WithSchema(knowledgeServiceMethods.ByName("DeleteKnowledgeBase")),
+		connect.WithHandlerOptions(opts...),
+	)
+	knowledgeServiceSearchKnowledgeHandler := connect.NewUnaryHandlerSimple(
+		KnowledgeServiceSearchKnowledgeProcedure,
+		svc.SearchKnowledge,
+		connect.WithSchema(knowledgeServiceMethods.ByName("SearchKnowledge")),
+		connect.WithHandlerOptions(opts...),
+	)
+	knowledgeServiceGetEmbeddingModelHandler := connect.NewUnaryHandlerSimple(
+		KnowledgeServiceGetEmbeddingModelProcedure,
+		svc.GetEmbeddingModel,
+		connect.WithSchema(knowledgeServiceMethods.ByName("GetEmbeddingModel")),
+		connect.WithHandlerOptions(opts...),
+	)
+	knowledgeServiceSetEmbeddingModelHandler := connect.NewUnaryHandlerSimple(
+		KnowledgeServiceSetEmbeddingModelProcedure,
+		svc.SetEmbeddingModel,
+		connect.WithSchema(knowledgeServiceMethods.ByName("SetEmbeddingModel")),
+		connect.WithHandlerOptions(opts...),
+	)
+	return "/starling.api.v1.KnowledgeService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case KnowledgeServiceAddDocumentsProcedure:
+			knowledgeServiceAddDocumentsHandler.ServeHTTP(w, r)
+		case KnowledgeServiceListDocumentsProcedure:
+			knowledgeServiceListDocumentsHandler.ServeHTTP(w, r)
+		case KnowledgeServiceRemoveDocumentsProcedure:
+			knowledgeServiceRemoveDocumentsHandler.ServeHTTP(w, r)
+		case KnowledgeServiceListKnowledgeBasesProcedure:
+			knowledgeServiceListKnowledgeBasesHandler.ServeHTTP(w, r)
+		case KnowledgeServiceDeleteKnowledgeBaseProcedure:
+			knowledgeServiceDeleteKnowledgeBaseHandler.ServeHTTP(w, r)
+		case KnowledgeServiceSearchKnowledgeProcedure:
+			knowledgeServiceSearchKnowledgeHandler.ServeHTTP(w, r)
+		case KnowledgeServiceGetEmbeddingModelProcedure:
+			knowledgeServiceGetEmbeddingModelHandler.ServeHTTP(w, r)
+		case KnowledgeServiceSetEmbeddingModelProcedure:
+			knowledgeServiceSetEmbeddingModelHandler.ServeHTTP(w, r)
+		default:
+			http.NotFound(w, r)
+		}
+	})
+}
+
+// UnimplementedKnowledgeServiceHandler returns CodeUnimplemented from all methods.
+type UnimplementedKnowledgeServiceHandler struct{}
+
+func (UnimplementedKnowledgeServiceHandler) AddDocuments(context.Context, *AddDocumentsRequest) (*AddDocumentsResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.api.v1.KnowledgeService.AddDocuments is not implemented"))
+}
+
+func (UnimplementedKnowledgeServiceHandler) ListDocuments(context.Context, *ListDocumentsRequest) (*ListDocumentsResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.api.v1.KnowledgeService.ListDocuments is not implemented"))
+}
+
+func (UnimplementedKnowledgeServiceHandler) RemoveDocuments(context.Context, *RemoveDocumentsRequest) (*RemoveDocumentsResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.api.v1.KnowledgeService.RemoveDocuments is not implemented"))
+}
+
+func (UnimplementedKnowledgeServiceHandler) ListKnowledgeBases(context.Context, *ListKnowledgeBasesRequest) (*ListKnowledgeBasesResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.api.v1.KnowledgeService.ListKnowledgeBases is not implemented"))
+}
+
+func (UnimplementedKnowledgeServiceHandler) DeleteKnowledgeBase(context.Context, *DeleteKnowledgeBaseRequest) (*RemoveDocumentsResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.api.v1.KnowledgeService.DeleteKnowledgeBase is not implemented"))
+}
+
+func (UnimplementedKnowledgeServiceHandler) SearchKnowledge(context.Context, *SearchKnowledgeRequest) (*SearchKnowledgeResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.api.v1.KnowledgeService.SearchKnowledge is not implemented"))
+}
+
+func (UnimplementedKnowledgeServiceHandler) GetEmbeddingModel(context.Context, *GetEmbeddingModelRequest) (*EmbeddingModel, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.api.v1.KnowledgeService.GetEmbeddingModel is not implemented"))
+}
+
+func (UnimplementedKnowledgeServiceHandler) SetEmbeddingModel(context.Context, *SetEmbeddingModelRequest) (*EmbeddingModel, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("starling.api.v1.KnowledgeService.SetEmbeddingModel is not implemented"))
 }
 
 // AppServiceClient is a client for the starling.api.v1.AppService service.

@@ -7457,6 +7457,1059 @@ func (x *TestBotResponse) GetFailure() string {
 	return ""
 }
 
+// Document is a text in a knowledge base.
+type Document struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its name, which answers cite, such as a path or a URL. Up to 512 bytes.
+	Source string `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
+	// Input only. Markdown or plain text.
+	Text string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	// Output only. The size of the text.
+	Bytes uint32 `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	// Output only. The number of passages into which the text is divided.
+	Passages uint32 `protobuf:"varint,4,opt,name=passages,proto3" json:"passages,omitempty"`
+	// Output only. The SHA-256 of the text, in hex.
+	Sha256 string `protobuf:"bytes,5,opt,name=sha256,proto3" json:"sha256,omitempty"`
+	// Output only. When the text was added.
+	Time          *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=time,proto3" json:"time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Document) Reset() {
+	*x = Document{}
+	mi := &file_api_proto_msgTypes[95]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Document) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Document) ProtoMessage() {}
+
+func (x *Document) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[95]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Document.ProtoReflect.Descriptor instead.
+func (*Document) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{95}
+}
+
+func (x *Document) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *Document) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *Document) GetBytes() uint32 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *Document) GetPassages() uint32 {
+	if x != nil {
+		return x.Passages
+	}
+	return 0
+}
+
+func (x *Document) GetSha256() string {
+	if x != nil {
+		return x.Sha256
+	}
+	return ""
+}
+
+func (x *Document) GetTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Time
+	}
+	return nil
+}
+
+// AddDocumentsRequest adds or replaces documents.
+type AddDocumentsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Operators only. Defaults to the token's app, as in the other knowledge calls.
+	App           string `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	KnowledgeBase string `protobuf:"bytes,2,opt,name=knowledge_base,json=knowledgeBase,proto3" json:"knowledge_base,omitempty"`
+	// Up to 500, within the request limit of 256 KiB.
+	Documents     []*Document `protobuf:"bytes,3,rep,name=documents,proto3" json:"documents,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AddDocumentsRequest) Reset() {
+	*x = AddDocumentsRequest{}
+	mi := &file_api_proto_msgTypes[96]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AddDocumentsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AddDocumentsRequest) ProtoMessage() {}
+
+func (x *AddDocumentsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[96]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AddDocumentsRequest.ProtoReflect.Descriptor instead.
+func (*AddDocumentsRequest) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{96}
+}
+
+func (x *AddDocumentsRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *AddDocumentsRequest) GetKnowledgeBase() string {
+	if x != nil {
+		return x.KnowledgeBase
+	}
+	return ""
+}
+
+func (x *AddDocumentsRequest) GetDocuments() []*Document {
+	if x != nil {
+		return x.Documents
+	}
+	return nil
+}
+
+// AddDocumentsResponse counts the documents by outcome.
+type AddDocumentsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Added         uint32                 `protobuf:"varint,1,opt,name=added,proto3" json:"added,omitempty"`
+	Replaced      uint32                 `protobuf:"varint,2,opt,name=replaced,proto3" json:"replaced,omitempty"`
+	Unchanged     uint32                 `protobuf:"varint,3,opt,name=unchanged,proto3" json:"unchanged,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AddDocumentsResponse) Reset() {
+	*x = AddDocumentsResponse{}
+	mi := &file_api_proto_msgTypes[97]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AddDocumentsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AddDocumentsResponse) ProtoMessage() {}
+
+func (x *AddDocumentsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[97]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AddDocumentsResponse.ProtoReflect.Descriptor instead.
+func (*AddDocumentsResponse) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{97}
+}
+
+func (x *AddDocumentsResponse) GetAdded() uint32 {
+	if x != nil {
+		return x.Added
+	}
+	return 0
+}
+
+func (x *AddDocumentsResponse) GetReplaced() uint32 {
+	if x != nil {
+		return x.Replaced
+	}
+	return 0
+}
+
+func (x *AddDocumentsResponse) GetUnchanged() uint32 {
+	if x != nil {
+		return x.Unchanged
+	}
+	return 0
+}
+
+// ListDocumentsRequest asks for a page of documents.
+type ListDocumentsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	KnowledgeBase string                 `protobuf:"bytes,2,opt,name=knowledge_base,json=knowledgeBase,proto3" json:"knowledge_base,omitempty"`
+	// The next_page_token of the previous page. Empty for the first page.
+	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListDocumentsRequest) Reset() {
+	*x = ListDocumentsRequest{}
+	mi := &file_api_proto_msgTypes[98]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListDocumentsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListDocumentsRequest) ProtoMessage() {}
+
+func (x *ListDocumentsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[98]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListDocumentsRequest.ProtoReflect.Descriptor instead.
+func (*ListDocumentsRequest) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{98}
+}
+
+func (x *ListDocumentsRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *ListDocumentsRequest) GetKnowledgeBase() string {
+	if x != nil {
+		return x.KnowledgeBase
+	}
+	return ""
+}
+
+func (x *ListDocumentsRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+// ListDocumentsResponse is a page of documents.
+type ListDocumentsResponse struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Documents []*Document            `protobuf:"bytes,1,rep,name=documents,proto3" json:"documents,omitempty"`
+	// Empty on the last page.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListDocumentsResponse) Reset() {
+	*x = ListDocumentsResponse{}
+	mi := &file_api_proto_msgTypes[99]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListDocumentsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListDocumentsResponse) ProtoMessage() {}
+
+func (x *ListDocumentsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[99]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListDocumentsResponse.ProtoReflect.Descriptor instead.
+func (*ListDocumentsResponse) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{99}
+}
+
+func (x *ListDocumentsResponse) GetDocuments() []*Document {
+	if x != nil {
+		return x.Documents
+	}
+	return nil
+}
+
+func (x *ListDocumentsResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+// RemoveDocumentsRequest names the documents to remove.
+type RemoveDocumentsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	KnowledgeBase string                 `protobuf:"bytes,2,opt,name=knowledge_base,json=knowledgeBase,proto3" json:"knowledge_base,omitempty"`
+	// Up to 500. A source that names no document is a folder: docs removes all
+	// documents whose source starts with docs/.
+	Sources       []string `protobuf:"bytes,3,rep,name=sources,proto3" json:"sources,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemoveDocumentsRequest) Reset() {
+	*x = RemoveDocumentsRequest{}
+	mi := &file_api_proto_msgTypes[100]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemoveDocumentsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemoveDocumentsRequest) ProtoMessage() {}
+
+func (x *RemoveDocumentsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[100]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemoveDocumentsRequest.ProtoReflect.Descriptor instead.
+func (*RemoveDocumentsRequest) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{100}
+}
+
+func (x *RemoveDocumentsRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *RemoveDocumentsRequest) GetKnowledgeBase() string {
+	if x != nil {
+		return x.KnowledgeBase
+	}
+	return ""
+}
+
+func (x *RemoveDocumentsRequest) GetSources() []string {
+	if x != nil {
+		return x.Sources
+	}
+	return nil
+}
+
+// RemoveDocumentsResponse reports what was removed.
+type RemoveDocumentsResponse struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Removed uint32                 `protobuf:"varint,1,opt,name=removed,proto3" json:"removed,omitempty"`
+	// The sources that matched no document.
+	Missing       []string `protobuf:"bytes,2,rep,name=missing,proto3" json:"missing,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemoveDocumentsResponse) Reset() {
+	*x = RemoveDocumentsResponse{}
+	mi := &file_api_proto_msgTypes[101]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemoveDocumentsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemoveDocumentsResponse) ProtoMessage() {}
+
+func (x *RemoveDocumentsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[101]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemoveDocumentsResponse.ProtoReflect.Descriptor instead.
+func (*RemoveDocumentsResponse) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{101}
+}
+
+func (x *RemoveDocumentsResponse) GetRemoved() uint32 {
+	if x != nil {
+		return x.Removed
+	}
+	return 0
+}
+
+func (x *RemoveDocumentsResponse) GetMissing() []string {
+	if x != nil {
+		return x.Missing
+	}
+	return nil
+}
+
+// KnowledgeBase is a named set of documents.
+type KnowledgeBase struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Name      string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Documents uint32                 `protobuf:"varint,2,opt,name=documents,proto3" json:"documents,omitempty"`
+	// The size of their texts.
+	Bytes         uint32 `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KnowledgeBase) Reset() {
+	*x = KnowledgeBase{}
+	mi := &file_api_proto_msgTypes[102]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KnowledgeBase) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KnowledgeBase) ProtoMessage() {}
+
+func (x *KnowledgeBase) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[102]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KnowledgeBase.ProtoReflect.Descriptor instead.
+func (*KnowledgeBase) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{102}
+}
+
+func (x *KnowledgeBase) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *KnowledgeBase) GetDocuments() uint32 {
+	if x != nil {
+		return x.Documents
+	}
+	return 0
+}
+
+func (x *KnowledgeBase) GetBytes() uint32 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+// ListKnowledgeBasesRequest asks for an app's knowledge bases.
+type ListKnowledgeBasesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListKnowledgeBasesRequest) Reset() {
+	*x = ListKnowledgeBasesRequest{}
+	mi := &file_api_proto_msgTypes[103]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListKnowledgeBasesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListKnowledgeBasesRequest) ProtoMessage() {}
+
+func (x *ListKnowledgeBasesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[103]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListKnowledgeBasesRequest.ProtoReflect.Descriptor instead.
+func (*ListKnowledgeBasesRequest) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{103}
+}
+
+func (x *ListKnowledgeBasesRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+// ListKnowledgeBasesResponse lists an app's knowledge bases.
+type ListKnowledgeBasesResponse struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	KnowledgeBases []*KnowledgeBase       `protobuf:"bytes,1,rep,name=knowledge_bases,json=knowledgeBases,proto3" json:"knowledge_bases,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *ListKnowledgeBasesResponse) Reset() {
+	*x = ListKnowledgeBasesResponse{}
+	mi := &file_api_proto_msgTypes[104]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListKnowledgeBasesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListKnowledgeBasesResponse) ProtoMessage() {}
+
+func (x *ListKnowledgeBasesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[104]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListKnowledgeBasesResponse.ProtoReflect.Descriptor instead.
+func (*ListKnowledgeBasesResponse) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{104}
+}
+
+func (x *ListKnowledgeBasesResponse) GetKnowledgeBases() []*KnowledgeBase {
+	if x != nil {
+		return x.KnowledgeBases
+	}
+	return nil
+}
+
+// DeleteKnowledgeBaseRequest names the knowledge base to delete.
+type DeleteKnowledgeBaseRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	KnowledgeBase string                 `protobuf:"bytes,2,opt,name=knowledge_base,json=knowledgeBase,proto3" json:"knowledge_base,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteKnowledgeBaseRequest) Reset() {
+	*x = DeleteKnowledgeBaseRequest{}
+	mi := &file_api_proto_msgTypes[105]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteKnowledgeBaseRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteKnowledgeBaseRequest) ProtoMessage() {}
+
+func (x *DeleteKnowledgeBaseRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[105]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteKnowledgeBaseRequest.ProtoReflect.Descriptor instead.
+func (*DeleteKnowledgeBaseRequest) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{105}
+}
+
+func (x *DeleteKnowledgeBaseRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *DeleteKnowledgeBaseRequest) GetKnowledgeBase() string {
+	if x != nil {
+		return x.KnowledgeBase
+	}
+	return ""
+}
+
+// SearchKnowledgeRequest searches one knowledge base.
+type SearchKnowledgeRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	KnowledgeBase string                 `protobuf:"bytes,2,opt,name=knowledge_base,json=knowledgeBase,proto3" json:"knowledge_base,omitempty"`
+	// Only the first 2 KiB count.
+	Query string `protobuf:"bytes,3,opt,name=query,proto3" json:"query,omitempty"`
+	// Up to 100. Defaults to 10. Hits beyond 60 KiB are left out.
+	Limit         uint32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SearchKnowledgeRequest) Reset() {
+	*x = SearchKnowledgeRequest{}
+	mi := &file_api_proto_msgTypes[106]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SearchKnowledgeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SearchKnowledgeRequest) ProtoMessage() {}
+
+func (x *SearchKnowledgeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[106]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SearchKnowledgeRequest.ProtoReflect.Descriptor instead.
+func (*SearchKnowledgeRequest) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{106}
+}
+
+func (x *SearchKnowledgeRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *SearchKnowledgeRequest) GetKnowledgeBase() string {
+	if x != nil {
+		return x.KnowledgeBase
+	}
+	return ""
+}
+
+func (x *SearchKnowledgeRequest) GetQuery() string {
+	if x != nil {
+		return x.Query
+	}
+	return ""
+}
+
+func (x *SearchKnowledgeRequest) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+// KnowledgeHit is a passage that matches a query.
+type KnowledgeHit struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Source string                 `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
+	// Orders the hits of one search. Higher is better.
+	Score float64 `protobuf:"fixed64,2,opt,name=score,proto3" json:"score,omitempty"`
+	// The passage, preceded by its headings.
+	Text          string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KnowledgeHit) Reset() {
+	*x = KnowledgeHit{}
+	mi := &file_api_proto_msgTypes[107]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KnowledgeHit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KnowledgeHit) ProtoMessage() {}
+
+func (x *KnowledgeHit) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[107]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KnowledgeHit.ProtoReflect.Descriptor instead.
+func (*KnowledgeHit) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{107}
+}
+
+func (x *KnowledgeHit) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *KnowledgeHit) GetScore() float64 {
+	if x != nil {
+		return x.Score
+	}
+	return 0
+}
+
+func (x *KnowledgeHit) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+// SearchKnowledgeResponse has the hits, best first.
+type SearchKnowledgeResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Hits  []*KnowledgeHit        `protobuf:"bytes,1,rep,name=hits,proto3" json:"hits,omitempty"`
+	// Why the hits may be outdated, or were ranked without embeddings.
+	Warning       string `protobuf:"bytes,2,opt,name=warning,proto3" json:"warning,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SearchKnowledgeResponse) Reset() {
+	*x = SearchKnowledgeResponse{}
+	mi := &file_api_proto_msgTypes[108]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SearchKnowledgeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SearchKnowledgeResponse) ProtoMessage() {}
+
+func (x *SearchKnowledgeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[108]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SearchKnowledgeResponse.ProtoReflect.Descriptor instead.
+func (*SearchKnowledgeResponse) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{108}
+}
+
+func (x *SearchKnowledgeResponse) GetHits() []*KnowledgeHit {
+	if x != nil {
+		return x.Hits
+	}
+	return nil
+}
+
+func (x *SearchKnowledgeResponse) GetWarning() string {
+	if x != nil {
+		return x.Warning
+	}
+	return ""
+}
+
+// EmbeddingModel describes an app's embedding model. It is empty if there is none.
+type EmbeddingModel struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Url   string                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`
+	Model string                 `protobuf:"bytes,2,opt,name=model,proto3" json:"model,omitempty"`
+	// A key is stored. It is never returned.
+	HasKey           bool   `protobuf:"varint,3,opt,name=has_key,json=hasKey,proto3" json:"has_key,omitempty"`
+	Dimensions       uint32 `protobuf:"varint,4,opt,name=dimensions,proto3" json:"dimensions,omitempty"`
+	EmbeddedPassages uint32 `protobuf:"varint,5,opt,name=embedded_passages,json=embeddedPassages,proto3" json:"embedded_passages,omitempty"`
+	PendingPassages  uint32 `protobuf:"varint,6,opt,name=pending_passages,json=pendingPassages,proto3" json:"pending_passages,omitempty"`
+	// Why the last attempt of the responding node to embed them failed.
+	Failure       string `protobuf:"bytes,7,opt,name=failure,proto3" json:"failure,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EmbeddingModel) Reset() {
+	*x = EmbeddingModel{}
+	mi := &file_api_proto_msgTypes[109]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EmbeddingModel) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EmbeddingModel) ProtoMessage() {}
+
+func (x *EmbeddingModel) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[109]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EmbeddingModel.ProtoReflect.Descriptor instead.
+func (*EmbeddingModel) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{109}
+}
+
+func (x *EmbeddingModel) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+func (x *EmbeddingModel) GetModel() string {
+	if x != nil {
+		return x.Model
+	}
+	return ""
+}
+
+func (x *EmbeddingModel) GetHasKey() bool {
+	if x != nil {
+		return x.HasKey
+	}
+	return false
+}
+
+func (x *EmbeddingModel) GetDimensions() uint32 {
+	if x != nil {
+		return x.Dimensions
+	}
+	return 0
+}
+
+func (x *EmbeddingModel) GetEmbeddedPassages() uint32 {
+	if x != nil {
+		return x.EmbeddedPassages
+	}
+	return 0
+}
+
+func (x *EmbeddingModel) GetPendingPassages() uint32 {
+	if x != nil {
+		return x.PendingPassages
+	}
+	return 0
+}
+
+func (x *EmbeddingModel) GetFailure() string {
+	if x != nil {
+		return x.Failure
+	}
+	return ""
+}
+
+// GetEmbeddingModelRequest asks for an app's embedding model.
+type GetEmbeddingModelRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetEmbeddingModelRequest) Reset() {
+	*x = GetEmbeddingModelRequest{}
+	mi := &file_api_proto_msgTypes[110]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetEmbeddingModelRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetEmbeddingModelRequest) ProtoMessage() {}
+
+func (x *GetEmbeddingModelRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[110]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetEmbeddingModelRequest.ProtoReflect.Descriptor instead.
+func (*GetEmbeddingModelRequest) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{110}
+}
+
+func (x *GetEmbeddingModelRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+// SetEmbeddingModelRequest replaces the embedding model and its key. Without
+// url, model and key, it deletes them and the vectors.
+type SetEmbeddingModelRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	App   string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	// The base URL of an OpenAI-compatible API, such as https://api.openai.com/v1.
+	Url   string `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
+	Model string `protobuf:"bytes,3,opt,name=model,proto3" json:"model,omitempty"`
+	// The provider's API key.
+	Key           string `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetEmbeddingModelRequest) Reset() {
+	*x = SetEmbeddingModelRequest{}
+	mi := &file_api_proto_msgTypes[111]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetEmbeddingModelRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetEmbeddingModelRequest) ProtoMessage() {}
+
+func (x *SetEmbeddingModelRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[111]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetEmbeddingModelRequest.ProtoReflect.Descriptor instead.
+func (*SetEmbeddingModelRequest) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{111}
+}
+
+func (x *SetEmbeddingModelRequest) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *SetEmbeddingModelRequest) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+func (x *SetEmbeddingModelRequest) GetModel() string {
+	if x != nil {
+		return x.Model
+	}
+	return ""
+}
+
+func (x *SetEmbeddingModelRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
 // ListHooksRequest requests all hooks of an app.
 type ListHooksRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -7468,7 +8521,7 @@ type ListHooksRequest struct {
 
 func (x *ListHooksRequest) Reset() {
 	*x = ListHooksRequest{}
-	mi := &file_api_proto_msgTypes[95]
+	mi := &file_api_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7480,7 +8533,7 @@ func (x *ListHooksRequest) String() string {
 func (*ListHooksRequest) ProtoMessage() {}
 
 func (x *ListHooksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[95]
+	mi := &file_api_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7493,7 +8546,7 @@ func (x *ListHooksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooksRequest.ProtoReflect.Descriptor instead.
 func (*ListHooksRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{95}
+	return file_api_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ListHooksRequest) GetApp() string {
@@ -7513,7 +8566,7 @@ type ListHooksResponse struct {
 
 func (x *ListHooksResponse) Reset() {
 	*x = ListHooksResponse{}
-	mi := &file_api_proto_msgTypes[96]
+	mi := &file_api_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7525,7 +8578,7 @@ func (x *ListHooksResponse) String() string {
 func (*ListHooksResponse) ProtoMessage() {}
 
 func (x *ListHooksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[96]
+	mi := &file_api_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7538,7 +8591,7 @@ func (x *ListHooksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooksResponse.ProtoReflect.Descriptor instead.
 func (*ListHooksResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{96}
+	return file_api_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *ListHooksResponse) GetHooks() []*Hook {
@@ -7559,7 +8612,7 @@ type SetHookRequest struct {
 
 func (x *SetHookRequest) Reset() {
 	*x = SetHookRequest{}
-	mi := &file_api_proto_msgTypes[97]
+	mi := &file_api_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7571,7 +8624,7 @@ func (x *SetHookRequest) String() string {
 func (*SetHookRequest) ProtoMessage() {}
 
 func (x *SetHookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[97]
+	mi := &file_api_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7584,7 +8637,7 @@ func (x *SetHookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetHookRequest.ProtoReflect.Descriptor instead.
 func (*SetHookRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{97}
+	return file_api_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *SetHookRequest) GetApp() string {
@@ -7612,7 +8665,7 @@ type DeleteHookRequest struct {
 
 func (x *DeleteHookRequest) Reset() {
 	*x = DeleteHookRequest{}
-	mi := &file_api_proto_msgTypes[98]
+	mi := &file_api_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7624,7 +8677,7 @@ func (x *DeleteHookRequest) String() string {
 func (*DeleteHookRequest) ProtoMessage() {}
 
 func (x *DeleteHookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[98]
+	mi := &file_api_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7637,7 +8690,7 @@ func (x *DeleteHookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteHookRequest.ProtoReflect.Descriptor instead.
 func (*DeleteHookRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{98}
+	return file_api_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *DeleteHookRequest) GetApp() string {
@@ -7671,7 +8724,7 @@ type RotateHookSecretRequest struct {
 
 func (x *RotateHookSecretRequest) Reset() {
 	*x = RotateHookSecretRequest{}
-	mi := &file_api_proto_msgTypes[99]
+	mi := &file_api_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7683,7 +8736,7 @@ func (x *RotateHookSecretRequest) String() string {
 func (*RotateHookSecretRequest) ProtoMessage() {}
 
 func (x *RotateHookSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[99]
+	mi := &file_api_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7696,7 +8749,7 @@ func (x *RotateHookSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateHookSecretRequest.ProtoReflect.Descriptor instead.
 func (*RotateHookSecretRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{99}
+	return file_api_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *RotateHookSecretRequest) GetApp() string {
@@ -7738,7 +8791,7 @@ type TestHookRequest struct {
 
 func (x *TestHookRequest) Reset() {
 	*x = TestHookRequest{}
-	mi := &file_api_proto_msgTypes[100]
+	mi := &file_api_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7750,7 +8803,7 @@ func (x *TestHookRequest) String() string {
 func (*TestHookRequest) ProtoMessage() {}
 
 func (x *TestHookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[100]
+	mi := &file_api_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7763,7 +8816,7 @@ func (x *TestHookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestHookRequest.ProtoReflect.Descriptor instead.
 func (*TestHookRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{100}
+	return file_api_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *TestHookRequest) GetApp() string {
@@ -7794,7 +8847,7 @@ type TestHookResponse struct {
 
 func (x *TestHookResponse) Reset() {
 	*x = TestHookResponse{}
-	mi := &file_api_proto_msgTypes[101]
+	mi := &file_api_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7806,7 +8859,7 @@ func (x *TestHookResponse) String() string {
 func (*TestHookResponse) ProtoMessage() {}
 
 func (x *TestHookResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[101]
+	mi := &file_api_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7819,7 +8872,7 @@ func (x *TestHookResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestHookResponse.ProtoReflect.Descriptor instead.
 func (*TestHookResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{101}
+	return file_api_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *TestHookResponse) GetNode() string {
@@ -7860,7 +8913,7 @@ type ReplayHookRequest struct {
 
 func (x *ReplayHookRequest) Reset() {
 	*x = ReplayHookRequest{}
-	mi := &file_api_proto_msgTypes[102]
+	mi := &file_api_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7872,7 +8925,7 @@ func (x *ReplayHookRequest) String() string {
 func (*ReplayHookRequest) ProtoMessage() {}
 
 func (x *ReplayHookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[102]
+	mi := &file_api_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7885,7 +8938,7 @@ func (x *ReplayHookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayHookRequest.ProtoReflect.Descriptor instead.
 func (*ReplayHookRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{102}
+	return file_api_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *ReplayHookRequest) GetApp() string {
@@ -7943,7 +8996,7 @@ type ReplayHookResponse struct {
 
 func (x *ReplayHookResponse) Reset() {
 	*x = ReplayHookResponse{}
-	mi := &file_api_proto_msgTypes[103]
+	mi := &file_api_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7955,7 +9008,7 @@ func (x *ReplayHookResponse) String() string {
 func (*ReplayHookResponse) ProtoMessage() {}
 
 func (x *ReplayHookResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[103]
+	mi := &file_api_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7968,7 +9021,7 @@ func (x *ReplayHookResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayHookResponse.ProtoReflect.Descriptor instead.
 func (*ReplayHookResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{103}
+	return file_api_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *ReplayHookResponse) GetRooms() uint32 {
@@ -8000,7 +9053,7 @@ type CreateAppRequest struct {
 
 func (x *CreateAppRequest) Reset() {
 	*x = CreateAppRequest{}
-	mi := &file_api_proto_msgTypes[104]
+	mi := &file_api_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8012,7 +9065,7 @@ func (x *CreateAppRequest) String() string {
 func (*CreateAppRequest) ProtoMessage() {}
 
 func (x *CreateAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[104]
+	mi := &file_api_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8025,7 +9078,7 @@ func (x *CreateAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAppRequest.ProtoReflect.Descriptor instead.
 func (*CreateAppRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{104}
+	return file_api_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *CreateAppRequest) GetApp() string {
@@ -8071,7 +9124,7 @@ type CreateAppResponse struct {
 
 func (x *CreateAppResponse) Reset() {
 	*x = CreateAppResponse{}
-	mi := &file_api_proto_msgTypes[105]
+	mi := &file_api_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8083,7 +9136,7 @@ func (x *CreateAppResponse) String() string {
 func (*CreateAppResponse) ProtoMessage() {}
 
 func (x *CreateAppResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[105]
+	mi := &file_api_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8096,7 +9149,7 @@ func (x *CreateAppResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAppResponse.ProtoReflect.Descriptor instead.
 func (*CreateAppResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{105}
+	return file_api_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *CreateAppResponse) GetApp() *App {
@@ -8137,7 +9190,7 @@ type App struct {
 
 func (x *App) Reset() {
 	*x = App{}
-	mi := &file_api_proto_msgTypes[106]
+	mi := &file_api_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8149,7 +9202,7 @@ func (x *App) String() string {
 func (*App) ProtoMessage() {}
 
 func (x *App) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[106]
+	mi := &file_api_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8162,7 +9215,7 @@ func (x *App) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use App.ProtoReflect.Descriptor instead.
 func (*App) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{106}
+	return file_api_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *App) GetApp() string {
@@ -8243,7 +9296,7 @@ type AppSettings struct {
 
 func (x *AppSettings) Reset() {
 	*x = AppSettings{}
-	mi := &file_api_proto_msgTypes[107]
+	mi := &file_api_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8255,7 +9308,7 @@ func (x *AppSettings) String() string {
 func (*AppSettings) ProtoMessage() {}
 
 func (x *AppSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[107]
+	mi := &file_api_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8268,7 +9321,7 @@ func (x *AppSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppSettings.ProtoReflect.Descriptor instead.
 func (*AppSettings) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{107}
+	return file_api_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *AppSettings) GetEditS() uint32 {
@@ -8369,7 +9422,7 @@ type Quota struct {
 
 func (x *Quota) Reset() {
 	*x = Quota{}
-	mi := &file_api_proto_msgTypes[108]
+	mi := &file_api_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8381,7 +9434,7 @@ func (x *Quota) String() string {
 func (*Quota) ProtoMessage() {}
 
 func (x *Quota) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[108]
+	mi := &file_api_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8394,7 +9447,7 @@ func (x *Quota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Quota.ProtoReflect.Descriptor instead.
 func (*Quota) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{108}
+	return file_api_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Quota) GetConnections() uint64 {
@@ -8457,7 +9510,7 @@ type GetAppRequest struct {
 
 func (x *GetAppRequest) Reset() {
 	*x = GetAppRequest{}
-	mi := &file_api_proto_msgTypes[109]
+	mi := &file_api_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8469,7 +9522,7 @@ func (x *GetAppRequest) String() string {
 func (*GetAppRequest) ProtoMessage() {}
 
 func (x *GetAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[109]
+	mi := &file_api_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8482,7 +9535,7 @@ func (x *GetAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAppRequest.ProtoReflect.Descriptor instead.
 func (*GetAppRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{109}
+	return file_api_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *GetAppRequest) GetApp() string {
@@ -8505,7 +9558,7 @@ type UpdateAppRequest struct {
 
 func (x *UpdateAppRequest) Reset() {
 	*x = UpdateAppRequest{}
-	mi := &file_api_proto_msgTypes[110]
+	mi := &file_api_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8517,7 +9570,7 @@ func (x *UpdateAppRequest) String() string {
 func (*UpdateAppRequest) ProtoMessage() {}
 
 func (x *UpdateAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[110]
+	mi := &file_api_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8530,7 +9583,7 @@ func (x *UpdateAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAppRequest.ProtoReflect.Descriptor instead.
 func (*UpdateAppRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{110}
+	return file_api_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *UpdateAppRequest) GetApp() string {
@@ -8567,7 +9620,7 @@ type GetUsageRequest struct {
 
 func (x *GetUsageRequest) Reset() {
 	*x = GetUsageRequest{}
-	mi := &file_api_proto_msgTypes[111]
+	mi := &file_api_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8579,7 +9632,7 @@ func (x *GetUsageRequest) String() string {
 func (*GetUsageRequest) ProtoMessage() {}
 
 func (x *GetUsageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[111]
+	mi := &file_api_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8592,7 +9645,7 @@ func (x *GetUsageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetUsageRequest.ProtoReflect.Descriptor instead.
 func (*GetUsageRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{111}
+	return file_api_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *GetUsageRequest) GetApp() string {
@@ -8636,7 +9689,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_api_proto_msgTypes[112]
+	mi := &file_api_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8648,7 +9701,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[112]
+	mi := &file_api_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8661,7 +9714,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{112}
+	return file_api_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Usage) GetMessages() uint64 {
@@ -8758,7 +9811,7 @@ type ListAppsRequest struct {
 
 func (x *ListAppsRequest) Reset() {
 	*x = ListAppsRequest{}
-	mi := &file_api_proto_msgTypes[113]
+	mi := &file_api_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8770,7 +9823,7 @@ func (x *ListAppsRequest) String() string {
 func (*ListAppsRequest) ProtoMessage() {}
 
 func (x *ListAppsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[113]
+	mi := &file_api_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8783,7 +9836,7 @@ func (x *ListAppsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAppsRequest.ProtoReflect.Descriptor instead.
 func (*ListAppsRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{113}
+	return file_api_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *ListAppsRequest) GetPageToken() string {
@@ -8804,7 +9857,7 @@ type ListAppsResponse struct {
 
 func (x *ListAppsResponse) Reset() {
 	*x = ListAppsResponse{}
-	mi := &file_api_proto_msgTypes[114]
+	mi := &file_api_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8816,7 +9869,7 @@ func (x *ListAppsResponse) String() string {
 func (*ListAppsResponse) ProtoMessage() {}
 
 func (x *ListAppsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[114]
+	mi := &file_api_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8829,7 +9882,7 @@ func (x *ListAppsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAppsResponse.ProtoReflect.Descriptor instead.
 func (*ListAppsResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{114}
+	return file_api_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *ListAppsResponse) GetApps() []*App {
@@ -8862,7 +9915,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_api_proto_msgTypes[115]
+	mi := &file_api_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8874,7 +9927,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[115]
+	mi := &file_api_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8887,7 +9940,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{115}
+	return file_api_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Key) GetKeyId() string {
@@ -8925,7 +9978,7 @@ type CreateKeyRequest struct {
 
 func (x *CreateKeyRequest) Reset() {
 	*x = CreateKeyRequest{}
-	mi := &file_api_proto_msgTypes[116]
+	mi := &file_api_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8937,7 +9990,7 @@ func (x *CreateKeyRequest) String() string {
 func (*CreateKeyRequest) ProtoMessage() {}
 
 func (x *CreateKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[116]
+	mi := &file_api_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8950,7 +10003,7 @@ func (x *CreateKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateKeyRequest.ProtoReflect.Descriptor instead.
 func (*CreateKeyRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{116}
+	return file_api_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *CreateKeyRequest) GetApp() string {
@@ -8984,7 +10037,7 @@ type ListKeysRequest struct {
 
 func (x *ListKeysRequest) Reset() {
 	*x = ListKeysRequest{}
-	mi := &file_api_proto_msgTypes[117]
+	mi := &file_api_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8996,7 +10049,7 @@ func (x *ListKeysRequest) String() string {
 func (*ListKeysRequest) ProtoMessage() {}
 
 func (x *ListKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[117]
+	mi := &file_api_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9009,7 +10062,7 @@ func (x *ListKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListKeysRequest.ProtoReflect.Descriptor instead.
 func (*ListKeysRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{117}
+	return file_api_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *ListKeysRequest) GetApp() string {
@@ -9029,7 +10082,7 @@ type ListKeysResponse struct {
 
 func (x *ListKeysResponse) Reset() {
 	*x = ListKeysResponse{}
-	mi := &file_api_proto_msgTypes[118]
+	mi := &file_api_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9041,7 +10094,7 @@ func (x *ListKeysResponse) String() string {
 func (*ListKeysResponse) ProtoMessage() {}
 
 func (x *ListKeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[118]
+	mi := &file_api_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9054,7 +10107,7 @@ func (x *ListKeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListKeysResponse.ProtoReflect.Descriptor instead.
 func (*ListKeysResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{118}
+	return file_api_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *ListKeysResponse) GetKeys() []*Key {
@@ -9075,7 +10128,7 @@ type DeleteKeyRequest struct {
 
 func (x *DeleteKeyRequest) Reset() {
 	*x = DeleteKeyRequest{}
-	mi := &file_api_proto_msgTypes[119]
+	mi := &file_api_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9087,7 +10140,7 @@ func (x *DeleteKeyRequest) String() string {
 func (*DeleteKeyRequest) ProtoMessage() {}
 
 func (x *DeleteKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[119]
+	mi := &file_api_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9100,7 +10153,7 @@ func (x *DeleteKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteKeyRequest.ProtoReflect.Descriptor instead.
 func (*DeleteKeyRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{119}
+	return file_api_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *DeleteKeyRequest) GetApp() string {
@@ -9127,7 +10180,7 @@ type DeleteAppRequest struct {
 
 func (x *DeleteAppRequest) Reset() {
 	*x = DeleteAppRequest{}
-	mi := &file_api_proto_msgTypes[120]
+	mi := &file_api_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9139,7 +10192,7 @@ func (x *DeleteAppRequest) String() string {
 func (*DeleteAppRequest) ProtoMessage() {}
 
 func (x *DeleteAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[120]
+	mi := &file_api_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9152,7 +10205,7 @@ func (x *DeleteAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAppRequest.ProtoReflect.Descriptor instead.
 func (*DeleteAppRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{120}
+	return file_api_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *DeleteAppRequest) GetApp() string {
@@ -9171,7 +10224,7 @@ type DeleteAppResponse struct {
 
 func (x *DeleteAppResponse) Reset() {
 	*x = DeleteAppResponse{}
-	mi := &file_api_proto_msgTypes[121]
+	mi := &file_api_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9183,7 +10236,7 @@ func (x *DeleteAppResponse) String() string {
 func (*DeleteAppResponse) ProtoMessage() {}
 
 func (x *DeleteAppResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[121]
+	mi := &file_api_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9196,7 +10249,7 @@ func (x *DeleteAppResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAppResponse.ProtoReflect.Descriptor instead.
 func (*DeleteAppResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{121}
+	return file_api_proto_rawDescGZIP(), []int{138}
 }
 
 // CreateAppTokenRequest identifies an app.
@@ -9209,7 +10262,7 @@ type CreateAppTokenRequest struct {
 
 func (x *CreateAppTokenRequest) Reset() {
 	*x = CreateAppTokenRequest{}
-	mi := &file_api_proto_msgTypes[122]
+	mi := &file_api_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9221,7 +10274,7 @@ func (x *CreateAppTokenRequest) String() string {
 func (*CreateAppTokenRequest) ProtoMessage() {}
 
 func (x *CreateAppTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[122]
+	mi := &file_api_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9234,7 +10287,7 @@ func (x *CreateAppTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAppTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateAppTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{122}
+	return file_api_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *CreateAppTokenRequest) GetApp() string {
@@ -9255,7 +10308,7 @@ type AppToken struct {
 
 func (x *AppToken) Reset() {
 	*x = AppToken{}
-	mi := &file_api_proto_msgTypes[123]
+	mi := &file_api_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9267,7 +10320,7 @@ func (x *AppToken) String() string {
 func (*AppToken) ProtoMessage() {}
 
 func (x *AppToken) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[123]
+	mi := &file_api_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9280,7 +10333,7 @@ func (x *AppToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppToken.ProtoReflect.Descriptor instead.
 func (*AppToken) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{123}
+	return file_api_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *AppToken) GetToken() string {
@@ -9320,7 +10373,7 @@ type Rule struct {
 
 func (x *Rule) Reset() {
 	*x = Rule{}
-	mi := &file_api_proto_msgTypes[124]
+	mi := &file_api_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9332,7 +10385,7 @@ func (x *Rule) String() string {
 func (*Rule) ProtoMessage() {}
 
 func (x *Rule) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[124]
+	mi := &file_api_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9345,7 +10398,7 @@ func (x *Rule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rule.ProtoReflect.Descriptor instead.
 func (*Rule) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{124}
+	return file_api_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Rule) GetPattern() string {
@@ -9400,7 +10453,7 @@ type ListRulesRequest struct {
 
 func (x *ListRulesRequest) Reset() {
 	*x = ListRulesRequest{}
-	mi := &file_api_proto_msgTypes[125]
+	mi := &file_api_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9412,7 +10465,7 @@ func (x *ListRulesRequest) String() string {
 func (*ListRulesRequest) ProtoMessage() {}
 
 func (x *ListRulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[125]
+	mi := &file_api_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9425,7 +10478,7 @@ func (x *ListRulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRulesRequest.ProtoReflect.Descriptor instead.
 func (*ListRulesRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{125}
+	return file_api_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *ListRulesRequest) GetApp() string {
@@ -9445,7 +10498,7 @@ type ListRulesResponse struct {
 
 func (x *ListRulesResponse) Reset() {
 	*x = ListRulesResponse{}
-	mi := &file_api_proto_msgTypes[126]
+	mi := &file_api_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9457,7 +10510,7 @@ func (x *ListRulesResponse) String() string {
 func (*ListRulesResponse) ProtoMessage() {}
 
 func (x *ListRulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[126]
+	mi := &file_api_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9470,7 +10523,7 @@ func (x *ListRulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRulesResponse.ProtoReflect.Descriptor instead.
 func (*ListRulesResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{126}
+	return file_api_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *ListRulesResponse) GetRules() []*Rule {
@@ -9493,7 +10546,7 @@ type SetRuleRequest struct {
 
 func (x *SetRuleRequest) Reset() {
 	*x = SetRuleRequest{}
-	mi := &file_api_proto_msgTypes[127]
+	mi := &file_api_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9505,7 +10558,7 @@ func (x *SetRuleRequest) String() string {
 func (*SetRuleRequest) ProtoMessage() {}
 
 func (x *SetRuleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[127]
+	mi := &file_api_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9518,7 +10571,7 @@ func (x *SetRuleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRuleRequest.ProtoReflect.Descriptor instead.
 func (*SetRuleRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{127}
+	return file_api_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *SetRuleRequest) GetApp() string {
@@ -9553,7 +10606,7 @@ type DeleteRuleRequest struct {
 
 func (x *DeleteRuleRequest) Reset() {
 	*x = DeleteRuleRequest{}
-	mi := &file_api_proto_msgTypes[128]
+	mi := &file_api_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9565,7 +10618,7 @@ func (x *DeleteRuleRequest) String() string {
 func (*DeleteRuleRequest) ProtoMessage() {}
 
 func (x *DeleteRuleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[128]
+	mi := &file_api_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9578,7 +10631,7 @@ func (x *DeleteRuleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRuleRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRuleRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{128}
+	return file_api_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *DeleteRuleRequest) GetApp() string {
@@ -9604,7 +10657,7 @@ type GetMeshRequest struct {
 
 func (x *GetMeshRequest) Reset() {
 	*x = GetMeshRequest{}
-	mi := &file_api_proto_msgTypes[129]
+	mi := &file_api_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9616,7 +10669,7 @@ func (x *GetMeshRequest) String() string {
 func (*GetMeshRequest) ProtoMessage() {}
 
 func (x *GetMeshRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[129]
+	mi := &file_api_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9629,7 +10682,7 @@ func (x *GetMeshRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetMeshRequest.ProtoReflect.Descriptor instead.
 func (*GetMeshRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{129}
+	return file_api_proto_rawDescGZIP(), []int{146}
 }
 
 // Mesh is one node's view of the cluster, including what other nodes report.
@@ -9647,7 +10700,7 @@ type Mesh struct {
 
 func (x *Mesh) Reset() {
 	*x = Mesh{}
-	mi := &file_api_proto_msgTypes[130]
+	mi := &file_api_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9659,7 +10712,7 @@ func (x *Mesh) String() string {
 func (*Mesh) ProtoMessage() {}
 
 func (x *Mesh) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[130]
+	mi := &file_api_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9672,7 +10725,7 @@ func (x *Mesh) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mesh.ProtoReflect.Descriptor instead.
 func (*Mesh) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{130}
+	return file_api_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *Mesh) GetNodes() []*Node {
@@ -9722,7 +10775,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_api_proto_msgTypes[131]
+	mi := &file_api_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9734,7 +10787,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[131]
+	mi := &file_api_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9747,7 +10800,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{131}
+	return file_api_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *Node) GetNode() string {
@@ -9805,7 +10858,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_api_proto_msgTypes[132]
+	mi := &file_api_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9817,7 +10870,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[132]
+	mi := &file_api_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9830,7 +10883,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{132}
+	return file_api_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *Place) GetCity() string {
@@ -9870,7 +10923,7 @@ type Load struct {
 
 func (x *Load) Reset() {
 	*x = Load{}
-	mi := &file_api_proto_msgTypes[133]
+	mi := &file_api_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9882,7 +10935,7 @@ func (x *Load) String() string {
 func (*Load) ProtoMessage() {}
 
 func (x *Load) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[133]
+	mi := &file_api_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9895,7 +10948,7 @@ func (x *Load) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Load.ProtoReflect.Descriptor instead.
 func (*Load) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{133}
+	return file_api_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *Load) GetStarted() *timestamppb.Timestamp {
@@ -9945,7 +10998,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_api_proto_msgTypes[134]
+	mi := &file_api_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9957,7 +11010,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[134]
+	mi := &file_api_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9970,7 +11023,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{134}
+	return file_api_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *Group) GetGroup() uint32 {
@@ -10032,7 +11085,7 @@ type Link struct {
 
 func (x *Link) Reset() {
 	*x = Link{}
-	mi := &file_api_proto_msgTypes[135]
+	mi := &file_api_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10044,7 +11097,7 @@ func (x *Link) String() string {
 func (*Link) ProtoMessage() {}
 
 func (x *Link) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[135]
+	mi := &file_api_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10057,7 +11110,7 @@ func (x *Link) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Link.ProtoReflect.Descriptor instead.
 func (*Link) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{135}
+	return file_api_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *Link) GetFrom() string {
@@ -10108,7 +11161,7 @@ type ListTracesRequest struct {
 
 func (x *ListTracesRequest) Reset() {
 	*x = ListTracesRequest{}
-	mi := &file_api_proto_msgTypes[136]
+	mi := &file_api_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10120,7 +11173,7 @@ func (x *ListTracesRequest) String() string {
 func (*ListTracesRequest) ProtoMessage() {}
 
 func (x *ListTracesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[136]
+	mi := &file_api_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10133,7 +11186,7 @@ func (x *ListTracesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTracesRequest.ProtoReflect.Descriptor instead.
 func (*ListTracesRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{136}
+	return file_api_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *ListTracesRequest) GetRoom() string {
@@ -10160,7 +11213,7 @@ type ListTracesResponse struct {
 
 func (x *ListTracesResponse) Reset() {
 	*x = ListTracesResponse{}
-	mi := &file_api_proto_msgTypes[137]
+	mi := &file_api_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10172,7 +11225,7 @@ func (x *ListTracesResponse) String() string {
 func (*ListTracesResponse) ProtoMessage() {}
 
 func (x *ListTracesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[137]
+	mi := &file_api_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10185,7 +11238,7 @@ func (x *ListTracesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTracesResponse.ProtoReflect.Descriptor instead.
 func (*ListTracesResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{137}
+	return file_api_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *ListTracesResponse) GetMessages() []*TracedMessage {
@@ -10215,7 +11268,7 @@ type TracedMessage struct {
 
 func (x *TracedMessage) Reset() {
 	*x = TracedMessage{}
-	mi := &file_api_proto_msgTypes[138]
+	mi := &file_api_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10227,7 +11280,7 @@ func (x *TracedMessage) String() string {
 func (*TracedMessage) ProtoMessage() {}
 
 func (x *TracedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[138]
+	mi := &file_api_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10240,7 +11293,7 @@ func (x *TracedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TracedMessage.ProtoReflect.Descriptor instead.
 func (*TracedMessage) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{138}
+	return file_api_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *TracedMessage) GetTrace() string {
@@ -10310,7 +11363,7 @@ type GetTraceRequest struct {
 
 func (x *GetTraceRequest) Reset() {
 	*x = GetTraceRequest{}
-	mi := &file_api_proto_msgTypes[139]
+	mi := &file_api_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10322,7 +11375,7 @@ func (x *GetTraceRequest) String() string {
 func (*GetTraceRequest) ProtoMessage() {}
 
 func (x *GetTraceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[139]
+	mi := &file_api_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10335,7 +11388,7 @@ func (x *GetTraceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTraceRequest.ProtoReflect.Descriptor instead.
 func (*GetTraceRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{139}
+	return file_api_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *GetTraceRequest) GetTrace() string {
@@ -10356,7 +11409,7 @@ type GetTraceResponse struct {
 
 func (x *GetTraceResponse) Reset() {
 	*x = GetTraceResponse{}
-	mi := &file_api_proto_msgTypes[140]
+	mi := &file_api_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10368,7 +11421,7 @@ func (x *GetTraceResponse) String() string {
 func (*GetTraceResponse) ProtoMessage() {}
 
 func (x *GetTraceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[140]
+	mi := &file_api_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10381,7 +11434,7 @@ func (x *GetTraceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTraceResponse.ProtoReflect.Descriptor instead.
 func (*GetTraceResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{140}
+	return file_api_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *GetTraceResponse) GetHops() []*Hop {
@@ -10418,7 +11471,7 @@ type Hop struct {
 
 func (x *Hop) Reset() {
 	*x = Hop{}
-	mi := &file_api_proto_msgTypes[141]
+	mi := &file_api_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10430,7 +11483,7 @@ func (x *Hop) String() string {
 func (*Hop) ProtoMessage() {}
 
 func (x *Hop) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[141]
+	mi := &file_api_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10443,7 +11496,7 @@ func (x *Hop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hop.ProtoReflect.Descriptor instead.
 func (*Hop) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{141}
+	return file_api_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *Hop) GetNode() string {
@@ -10532,7 +11585,7 @@ type ListJoinTokensRequest struct {
 
 func (x *ListJoinTokensRequest) Reset() {
 	*x = ListJoinTokensRequest{}
-	mi := &file_api_proto_msgTypes[142]
+	mi := &file_api_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10544,7 +11597,7 @@ func (x *ListJoinTokensRequest) String() string {
 func (*ListJoinTokensRequest) ProtoMessage() {}
 
 func (x *ListJoinTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[142]
+	mi := &file_api_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10557,7 +11610,7 @@ func (x *ListJoinTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJoinTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListJoinTokensRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{142}
+	return file_api_proto_rawDescGZIP(), []int{159}
 }
 
 // ListJoinTokensResponse lists the join tokens.
@@ -10570,7 +11623,7 @@ type ListJoinTokensResponse struct {
 
 func (x *ListJoinTokensResponse) Reset() {
 	*x = ListJoinTokensResponse{}
-	mi := &file_api_proto_msgTypes[143]
+	mi := &file_api_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10582,7 +11635,7 @@ func (x *ListJoinTokensResponse) String() string {
 func (*ListJoinTokensResponse) ProtoMessage() {}
 
 func (x *ListJoinTokensResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[143]
+	mi := &file_api_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10595,7 +11648,7 @@ func (x *ListJoinTokensResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJoinTokensResponse.ProtoReflect.Descriptor instead.
 func (*ListJoinTokensResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{143}
+	return file_api_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *ListJoinTokensResponse) GetTokens() []*JoinToken {
@@ -10623,7 +11676,7 @@ type CreateJoinTokenRequest struct {
 
 func (x *CreateJoinTokenRequest) Reset() {
 	*x = CreateJoinTokenRequest{}
-	mi := &file_api_proto_msgTypes[144]
+	mi := &file_api_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10635,7 +11688,7 @@ func (x *CreateJoinTokenRequest) String() string {
 func (*CreateJoinTokenRequest) ProtoMessage() {}
 
 func (x *CreateJoinTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[144]
+	mi := &file_api_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10648,7 +11701,7 @@ func (x *CreateJoinTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateJoinTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateJoinTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{144}
+	return file_api_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *CreateJoinTokenRequest) GetRegion() string {
@@ -10698,7 +11751,7 @@ type JoinToken struct {
 
 func (x *JoinToken) Reset() {
 	*x = JoinToken{}
-	mi := &file_api_proto_msgTypes[145]
+	mi := &file_api_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10710,7 +11763,7 @@ func (x *JoinToken) String() string {
 func (*JoinToken) ProtoMessage() {}
 
 func (x *JoinToken) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[145]
+	mi := &file_api_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10723,7 +11776,7 @@ func (x *JoinToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinToken.ProtoReflect.Descriptor instead.
 func (*JoinToken) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{145}
+	return file_api_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *JoinToken) GetId() string {
@@ -10785,7 +11838,7 @@ type DeleteJoinTokenRequest struct {
 
 func (x *DeleteJoinTokenRequest) Reset() {
 	*x = DeleteJoinTokenRequest{}
-	mi := &file_api_proto_msgTypes[146]
+	mi := &file_api_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10797,7 +11850,7 @@ func (x *DeleteJoinTokenRequest) String() string {
 func (*DeleteJoinTokenRequest) ProtoMessage() {}
 
 func (x *DeleteJoinTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[146]
+	mi := &file_api_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10810,7 +11863,7 @@ func (x *DeleteJoinTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJoinTokenRequest.ProtoReflect.Descriptor instead.
 func (*DeleteJoinTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{146}
+	return file_api_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *DeleteJoinTokenRequest) GetId() string {
@@ -11384,7 +12437,77 @@ const file_api_proto_rawDesc = "" +
 	"\routput_tokens\x18\b \x01(\rR\foutputTokens\x12\x1c\n" +
 	"\testimated\x18\t \x01(\bR\testimated\x12\x18\n" +
 	"\afailure\x18\n" +
-	" \x01(\tR\afailure\"$\n" +
+	" \x01(\tR\afailure\"\xb0\x01\n" +
+	"\bDocument\x12\x16\n" +
+	"\x06source\x18\x01 \x01(\tR\x06source\x12\x12\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\x12\x14\n" +
+	"\x05bytes\x18\x03 \x01(\rR\x05bytes\x12\x1a\n" +
+	"\bpassages\x18\x04 \x01(\rR\bpassages\x12\x16\n" +
+	"\x06sha256\x18\x05 \x01(\tR\x06sha256\x12.\n" +
+	"\x04time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\"\x87\x01\n" +
+	"\x13AddDocumentsRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12%\n" +
+	"\x0eknowledge_base\x18\x02 \x01(\tR\rknowledgeBase\x127\n" +
+	"\tdocuments\x18\x03 \x03(\v2\x19.starling.api.v1.DocumentR\tdocuments\"f\n" +
+	"\x14AddDocumentsResponse\x12\x14\n" +
+	"\x05added\x18\x01 \x01(\rR\x05added\x12\x1a\n" +
+	"\breplaced\x18\x02 \x01(\rR\breplaced\x12\x1c\n" +
+	"\tunchanged\x18\x03 \x01(\rR\tunchanged\"n\n" +
+	"\x14ListDocumentsRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12%\n" +
+	"\x0eknowledge_base\x18\x02 \x01(\tR\rknowledgeBase\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\"x\n" +
+	"\x15ListDocumentsResponse\x127\n" +
+	"\tdocuments\x18\x01 \x03(\v2\x19.starling.api.v1.DocumentR\tdocuments\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"k\n" +
+	"\x16RemoveDocumentsRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12%\n" +
+	"\x0eknowledge_base\x18\x02 \x01(\tR\rknowledgeBase\x12\x18\n" +
+	"\asources\x18\x03 \x03(\tR\asources\"M\n" +
+	"\x17RemoveDocumentsResponse\x12\x18\n" +
+	"\aremoved\x18\x01 \x01(\rR\aremoved\x12\x18\n" +
+	"\amissing\x18\x02 \x03(\tR\amissing\"W\n" +
+	"\rKnowledgeBase\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
+	"\tdocuments\x18\x02 \x01(\rR\tdocuments\x12\x14\n" +
+	"\x05bytes\x18\x03 \x01(\rR\x05bytes\"-\n" +
+	"\x19ListKnowledgeBasesRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\"e\n" +
+	"\x1aListKnowledgeBasesResponse\x12G\n" +
+	"\x0fknowledge_bases\x18\x01 \x03(\v2\x1e.starling.api.v1.KnowledgeBaseR\x0eknowledgeBases\"U\n" +
+	"\x1aDeleteKnowledgeBaseRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12%\n" +
+	"\x0eknowledge_base\x18\x02 \x01(\tR\rknowledgeBase\"}\n" +
+	"\x16SearchKnowledgeRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12%\n" +
+	"\x0eknowledge_base\x18\x02 \x01(\tR\rknowledgeBase\x12\x14\n" +
+	"\x05query\x18\x03 \x01(\tR\x05query\x12\x14\n" +
+	"\x05limit\x18\x04 \x01(\rR\x05limit\"P\n" +
+	"\fKnowledgeHit\x12\x16\n" +
+	"\x06source\x18\x01 \x01(\tR\x06source\x12\x14\n" +
+	"\x05score\x18\x02 \x01(\x01R\x05score\x12\x12\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text\"f\n" +
+	"\x17SearchKnowledgeResponse\x121\n" +
+	"\x04hits\x18\x01 \x03(\v2\x1d.starling.api.v1.KnowledgeHitR\x04hits\x12\x18\n" +
+	"\awarning\x18\x02 \x01(\tR\awarning\"\xe3\x01\n" +
+	"\x0eEmbeddingModel\x12\x10\n" +
+	"\x03url\x18\x01 \x01(\tR\x03url\x12\x14\n" +
+	"\x05model\x18\x02 \x01(\tR\x05model\x12\x17\n" +
+	"\ahas_key\x18\x03 \x01(\bR\x06hasKey\x12\x1e\n" +
+	"\n" +
+	"dimensions\x18\x04 \x01(\rR\n" +
+	"dimensions\x12+\n" +
+	"\x11embedded_passages\x18\x05 \x01(\rR\x10embeddedPassages\x12)\n" +
+	"\x10pending_passages\x18\x06 \x01(\rR\x0fpendingPassages\x12\x18\n" +
+	"\afailure\x18\a \x01(\tR\afailure\",\n" +
+	"\x18GetEmbeddingModelRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\"f\n" +
+	"\x18SetEmbeddingModelRequest\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12\x10\n" +
+	"\x03url\x18\x02 \x01(\tR\x03url\x12\x14\n" +
+	"\x05model\x18\x03 \x01(\tR\x05model\x12\x10\n" +
+	"\x03key\x18\x04 \x01(\tR\x03key\"$\n" +
 	"\x10ListHooksRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\"@\n" +
 	"\x11ListHooksResponse\x12+\n" +
@@ -11758,7 +12881,16 @@ const file_api_proto_rawDesc = "" +
 	"\x06GetBot\x12\x1e.starling.api.v1.GetBotRequest\x1a\x14.starling.api.v1.Bot\x12>\n" +
 	"\x06SetBot\x12\x1e.starling.api.v1.SetBotRequest\x1a\x14.starling.api.v1.Bot\x12D\n" +
 	"\tDeleteBot\x12!.starling.api.v1.DeleteBotRequest\x1a\x14.starling.api.v1.Bot\x12L\n" +
-	"\aTestBot\x12\x1f.starling.api.v1.TestBotRequest\x1a .starling.api.v1.TestBotResponse2\x8a\b\n" +
+	"\aTestBot\x12\x1f.starling.api.v1.TestBotRequest\x1a .starling.api.v1.TestBotResponse2\xba\x06\n" +
+	"\x10KnowledgeService\x12[\n" +
+	"\fAddDocuments\x12$.starling.api.v1.AddDocumentsRequest\x1a%.starling.api.v1.AddDocumentsResponse\x12^\n" +
+	"\rListDocuments\x12%.starling.api.v1.ListDocumentsRequest\x1a&.starling.api.v1.ListDocumentsResponse\x12d\n" +
+	"\x0fRemoveDocuments\x12'.starling.api.v1.RemoveDocumentsRequest\x1a(.starling.api.v1.RemoveDocumentsResponse\x12m\n" +
+	"\x12ListKnowledgeBases\x12*.starling.api.v1.ListKnowledgeBasesRequest\x1a+.starling.api.v1.ListKnowledgeBasesResponse\x12l\n" +
+	"\x13DeleteKnowledgeBase\x12+.starling.api.v1.DeleteKnowledgeBaseRequest\x1a(.starling.api.v1.RemoveDocumentsResponse\x12d\n" +
+	"\x0fSearchKnowledge\x12'.starling.api.v1.SearchKnowledgeRequest\x1a(.starling.api.v1.SearchKnowledgeResponse\x12_\n" +
+	"\x11GetEmbeddingModel\x12).starling.api.v1.GetEmbeddingModelRequest\x1a\x1f.starling.api.v1.EmbeddingModel\x12_\n" +
+	"\x11SetEmbeddingModel\x12).starling.api.v1.SetEmbeddingModelRequest\x1a\x1f.starling.api.v1.EmbeddingModel2\x8a\b\n" +
 	"\n" +
 	"AppService\x12>\n" +
 	"\x06GetApp\x12\x1e.starling.api.v1.GetAppRequest\x1a\x14.starling.api.v1.App\x12D\n" +
@@ -11797,7 +12929,7 @@ func file_api_proto_rawDescGZIP() []byte {
 }
 
 var file_api_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_api_proto_msgTypes = make([]protoimpl.MessageInfo, 150)
+var file_api_proto_msgTypes = make([]protoimpl.MessageInfo, 167)
 var file_api_proto_goTypes = []any{
 	(Access)(0),                           // 0: starling.api.v1.Access
 	(Role)(0),                             // 1: starling.api.v1.Role
@@ -11899,79 +13031,96 @@ var file_api_proto_goTypes = []any{
 	(*DeleteBotRequest)(nil),              // 97: starling.api.v1.DeleteBotRequest
 	(*TestBotRequest)(nil),                // 98: starling.api.v1.TestBotRequest
 	(*TestBotResponse)(nil),               // 99: starling.api.v1.TestBotResponse
-	(*ListHooksRequest)(nil),              // 100: starling.api.v1.ListHooksRequest
-	(*ListHooksResponse)(nil),             // 101: starling.api.v1.ListHooksResponse
-	(*SetHookRequest)(nil),                // 102: starling.api.v1.SetHookRequest
-	(*DeleteHookRequest)(nil),             // 103: starling.api.v1.DeleteHookRequest
-	(*RotateHookSecretRequest)(nil),       // 104: starling.api.v1.RotateHookSecretRequest
-	(*TestHookRequest)(nil),               // 105: starling.api.v1.TestHookRequest
-	(*TestHookResponse)(nil),              // 106: starling.api.v1.TestHookResponse
-	(*ReplayHookRequest)(nil),             // 107: starling.api.v1.ReplayHookRequest
-	(*ReplayHookResponse)(nil),            // 108: starling.api.v1.ReplayHookResponse
-	(*CreateAppRequest)(nil),              // 109: starling.api.v1.CreateAppRequest
-	(*CreateAppResponse)(nil),             // 110: starling.api.v1.CreateAppResponse
-	(*App)(nil),                           // 111: starling.api.v1.App
-	(*AppSettings)(nil),                   // 112: starling.api.v1.AppSettings
-	(*Quota)(nil),                         // 113: starling.api.v1.Quota
-	(*GetAppRequest)(nil),                 // 114: starling.api.v1.GetAppRequest
-	(*UpdateAppRequest)(nil),              // 115: starling.api.v1.UpdateAppRequest
-	(*GetUsageRequest)(nil),               // 116: starling.api.v1.GetUsageRequest
-	(*Usage)(nil),                         // 117: starling.api.v1.Usage
-	(*ListAppsRequest)(nil),               // 118: starling.api.v1.ListAppsRequest
-	(*ListAppsResponse)(nil),              // 119: starling.api.v1.ListAppsResponse
-	(*Key)(nil),                           // 120: starling.api.v1.Key
-	(*CreateKeyRequest)(nil),              // 121: starling.api.v1.CreateKeyRequest
-	(*ListKeysRequest)(nil),               // 122: starling.api.v1.ListKeysRequest
-	(*ListKeysResponse)(nil),              // 123: starling.api.v1.ListKeysResponse
-	(*DeleteKeyRequest)(nil),              // 124: starling.api.v1.DeleteKeyRequest
-	(*DeleteAppRequest)(nil),              // 125: starling.api.v1.DeleteAppRequest
-	(*DeleteAppResponse)(nil),             // 126: starling.api.v1.DeleteAppResponse
-	(*CreateAppTokenRequest)(nil),         // 127: starling.api.v1.CreateAppTokenRequest
-	(*AppToken)(nil),                      // 128: starling.api.v1.AppToken
-	(*Rule)(nil),                          // 129: starling.api.v1.Rule
-	(*ListRulesRequest)(nil),              // 130: starling.api.v1.ListRulesRequest
-	(*ListRulesResponse)(nil),             // 131: starling.api.v1.ListRulesResponse
-	(*SetRuleRequest)(nil),                // 132: starling.api.v1.SetRuleRequest
-	(*DeleteRuleRequest)(nil),             // 133: starling.api.v1.DeleteRuleRequest
-	(*GetMeshRequest)(nil),                // 134: starling.api.v1.GetMeshRequest
-	(*Mesh)(nil),                          // 135: starling.api.v1.Mesh
-	(*Node)(nil),                          // 136: starling.api.v1.Node
-	(*Place)(nil),                         // 137: starling.api.v1.Place
-	(*Load)(nil),                          // 138: starling.api.v1.Load
-	(*Group)(nil),                         // 139: starling.api.v1.Group
-	(*Link)(nil),                          // 140: starling.api.v1.Link
-	(*ListTracesRequest)(nil),             // 141: starling.api.v1.ListTracesRequest
-	(*ListTracesResponse)(nil),            // 142: starling.api.v1.ListTracesResponse
-	(*TracedMessage)(nil),                 // 143: starling.api.v1.TracedMessage
-	(*GetTraceRequest)(nil),               // 144: starling.api.v1.GetTraceRequest
-	(*GetTraceResponse)(nil),              // 145: starling.api.v1.GetTraceResponse
-	(*Hop)(nil),                           // 146: starling.api.v1.Hop
-	(*ListJoinTokensRequest)(nil),         // 147: starling.api.v1.ListJoinTokensRequest
-	(*ListJoinTokensResponse)(nil),        // 148: starling.api.v1.ListJoinTokensResponse
-	(*CreateJoinTokenRequest)(nil),        // 149: starling.api.v1.CreateJoinTokenRequest
-	(*JoinToken)(nil),                     // 150: starling.api.v1.JoinToken
-	(*DeleteJoinTokenRequest)(nil),        // 151: starling.api.v1.DeleteJoinTokenRequest
-	nil,                                   // 152: starling.api.v1.CreateRoomRequest.SettingsEntry
-	nil,                                   // 153: starling.api.v1.Room.SettingsEntry
-	nil,                                   // 154: starling.api.v1.Bot.PresetsEntry
-	(*timestamppb.Timestamp)(nil),         // 155: google.protobuf.Timestamp
+	(*Document)(nil),                      // 100: starling.api.v1.Document
+	(*AddDocumentsRequest)(nil),           // 101: starling.api.v1.AddDocumentsRequest
+	(*AddDocumentsResponse)(nil),          // 102: starling.api.v1.AddDocumentsResponse
+	(*ListDocumentsRequest)(nil),          // 103: starling.api.v1.ListDocumentsRequest
+	(*ListDocumentsResponse)(nil),         // 104: starling.api.v1.ListDocumentsResponse
+	(*RemoveDocumentsRequest)(nil),        // 105: starling.api.v1.RemoveDocumentsRequest
+	(*RemoveDocumentsResponse)(nil),       // 106: starling.api.v1.RemoveDocumentsResponse
+	(*KnowledgeBase)(nil),                 // 107: starling.api.v1.KnowledgeBase
+	(*ListKnowledgeBasesRequest)(nil),     // 108: starling.api.v1.ListKnowledgeBasesRequest
+	(*ListKnowledgeBasesResponse)(nil),    // 109: starling.api.v1.ListKnowledgeBasesResponse
+	(*DeleteKnowledgeBaseRequest)(nil),    // 110: starling.api.v1.DeleteKnowledgeBaseRequest
+	(*SearchKnowledgeRequest)(nil),        // 111: starling.api.v1.SearchKnowledgeRequest
+	(*KnowledgeHit)(nil),                  // 112: starling.api.v1.KnowledgeHit
+	(*SearchKnowledgeResponse)(nil),       // 113: starling.api.v1.SearchKnowledgeResponse
+	(*EmbeddingModel)(nil),                // 114: starling.api.v1.EmbeddingModel
+	(*GetEmbeddingModelRequest)(nil),      // 115: starling.api.v1.GetEmbeddingModelRequest
+	(*SetEmbeddingModelRequest)(nil),      // 116: starling.api.v1.SetEmbeddingModelRequest
+	(*ListHooksRequest)(nil),              // 117: starling.api.v1.ListHooksRequest
+	(*ListHooksResponse)(nil),             // 118: starling.api.v1.ListHooksResponse
+	(*SetHookRequest)(nil),                // 119: starling.api.v1.SetHookRequest
+	(*DeleteHookRequest)(nil),             // 120: starling.api.v1.DeleteHookRequest
+	(*RotateHookSecretRequest)(nil),       // 121: starling.api.v1.RotateHookSecretRequest
+	(*TestHookRequest)(nil),               // 122: starling.api.v1.TestHookRequest
+	(*TestHookResponse)(nil),              // 123: starling.api.v1.TestHookResponse
+	(*ReplayHookRequest)(nil),             // 124: starling.api.v1.ReplayHookRequest
+	(*ReplayHookResponse)(nil),            // 125: starling.api.v1.ReplayHookResponse
+	(*CreateAppRequest)(nil),              // 126: starling.api.v1.CreateAppRequest
+	(*CreateAppResponse)(nil),             // 127: starling.api.v1.CreateAppResponse
+	(*App)(nil),                           // 128: starling.api.v1.App
+	(*AppSettings)(nil),                   // 129: starling.api.v1.AppSettings
+	(*Quota)(nil),                         // 130: starling.api.v1.Quota
+	(*GetAppRequest)(nil),                 // 131: starling.api.v1.GetAppRequest
+	(*UpdateAppRequest)(nil),              // 132: starling.api.v1.UpdateAppRequest
+	(*GetUsageRequest)(nil),               // 133: starling.api.v1.GetUsageRequest
+	(*Usage)(nil),                         // 134: starling.api.v1.Usage
+	(*ListAppsRequest)(nil),               // 135: starling.api.v1.ListAppsRequest
+	(*ListAppsResponse)(nil),              // 136: starling.api.v1.ListAppsResponse
+	(*Key)(nil),                           // 137: starling.api.v1.Key
+	(*CreateKeyRequest)(nil),              // 138: starling.api.v1.CreateKeyRequest
+	(*ListKeysRequest)(nil),               // 139: starling.api.v1.ListKeysRequest
+	(*ListKeysResponse)(nil),              // 140: starling.api.v1.ListKeysResponse
+	(*DeleteKeyRequest)(nil),              // 141: starling.api.v1.DeleteKeyRequest
+	(*DeleteAppRequest)(nil),              // 142: starling.api.v1.DeleteAppRequest
+	(*DeleteAppResponse)(nil),             // 143: starling.api.v1.DeleteAppResponse
+	(*CreateAppTokenRequest)(nil),         // 144: starling.api.v1.CreateAppTokenRequest
+	(*AppToken)(nil),                      // 145: starling.api.v1.AppToken
+	(*Rule)(nil),                          // 146: starling.api.v1.Rule
+	(*ListRulesRequest)(nil),              // 147: starling.api.v1.ListRulesRequest
+	(*ListRulesResponse)(nil),             // 148: starling.api.v1.ListRulesResponse
+	(*SetRuleRequest)(nil),                // 149: starling.api.v1.SetRuleRequest
+	(*DeleteRuleRequest)(nil),             // 150: starling.api.v1.DeleteRuleRequest
+	(*GetMeshRequest)(nil),                // 151: starling.api.v1.GetMeshRequest
+	(*Mesh)(nil),                          // 152: starling.api.v1.Mesh
+	(*Node)(nil),                          // 153: starling.api.v1.Node
+	(*Place)(nil),                         // 154: starling.api.v1.Place
+	(*Load)(nil),                          // 155: starling.api.v1.Load
+	(*Group)(nil),                         // 156: starling.api.v1.Group
+	(*Link)(nil),                          // 157: starling.api.v1.Link
+	(*ListTracesRequest)(nil),             // 158: starling.api.v1.ListTracesRequest
+	(*ListTracesResponse)(nil),            // 159: starling.api.v1.ListTracesResponse
+	(*TracedMessage)(nil),                 // 160: starling.api.v1.TracedMessage
+	(*GetTraceRequest)(nil),               // 161: starling.api.v1.GetTraceRequest
+	(*GetTraceResponse)(nil),              // 162: starling.api.v1.GetTraceResponse
+	(*Hop)(nil),                           // 163: starling.api.v1.Hop
+	(*ListJoinTokensRequest)(nil),         // 164: starling.api.v1.ListJoinTokensRequest
+	(*ListJoinTokensResponse)(nil),        // 165: starling.api.v1.ListJoinTokensResponse
+	(*CreateJoinTokenRequest)(nil),        // 166: starling.api.v1.CreateJoinTokenRequest
+	(*JoinToken)(nil),                     // 167: starling.api.v1.JoinToken
+	(*DeleteJoinTokenRequest)(nil),        // 168: starling.api.v1.DeleteJoinTokenRequest
+	nil,                                   // 169: starling.api.v1.CreateRoomRequest.SettingsEntry
+	nil,                                   // 170: starling.api.v1.Room.SettingsEntry
+	nil,                                   // 171: starling.api.v1.Bot.PresetsEntry
+	(*timestamppb.Timestamp)(nil),         // 172: google.protobuf.Timestamp
 }
 var file_api_proto_depIdxs = []int32{
-	155, // 0: starling.api.v1.Ack.time:type_name -> google.protobuf.Timestamp
+	172, // 0: starling.api.v1.Ack.time:type_name -> google.protobuf.Timestamp
 	0,   // 1: starling.api.v1.CreateRoomRequest.access:type_name -> starling.api.v1.Access
-	155, // 2: starling.api.v1.CreateRoomRequest.time:type_name -> google.protobuf.Timestamp
-	152, // 3: starling.api.v1.CreateRoomRequest.settings:type_name -> starling.api.v1.CreateRoomRequest.SettingsEntry
+	172, // 2: starling.api.v1.CreateRoomRequest.time:type_name -> google.protobuf.Timestamp
+	169, // 3: starling.api.v1.CreateRoomRequest.settings:type_name -> starling.api.v1.CreateRoomRequest.SettingsEntry
 	0,   // 4: starling.api.v1.Room.access:type_name -> starling.api.v1.Access
-	153, // 5: starling.api.v1.Room.settings:type_name -> starling.api.v1.Room.SettingsEntry
+	170, // 5: starling.api.v1.Room.settings:type_name -> starling.api.v1.Room.SettingsEntry
 	9,   // 6: starling.api.v1.ListRoomsResponse.rooms:type_name -> starling.api.v1.Room
 	16,  // 7: starling.api.v1.ListMembersResponse.members:type_name -> starling.api.v1.Member
 	1,   // 8: starling.api.v1.Member.role:type_name -> starling.api.v1.Role
-	155, // 9: starling.api.v1.Member.muted_until:type_name -> google.protobuf.Timestamp
+	172, // 9: starling.api.v1.Member.muted_until:type_name -> google.protobuf.Timestamp
 	20,  // 10: starling.api.v1.AddMembersResponse.results:type_name -> starling.api.v1.MemberResult
 	5,   // 11: starling.api.v1.MemberResult.ack:type_name -> starling.api.v1.Ack
 	6,   // 12: starling.api.v1.MemberResult.error:type_name -> starling.api.v1.Error
 	1,   // 13: starling.api.v1.SetRoleRequest.role:type_name -> starling.api.v1.Role
-	155, // 14: starling.api.v1.MuteMemberRequest.until:type_name -> google.protobuf.Timestamp
+	172, // 14: starling.api.v1.MuteMemberRequest.until:type_name -> google.protobuf.Timestamp
 	28,  // 15: starling.api.v1.ListReadersResponse.readers:type_name -> starling.api.v1.Reader
 	1,   // 16: starling.api.v1.Mentions.everyone:type_name -> starling.api.v1.Role
 	29,  // 17: starling.api.v1.SendMessageRequest.mentions:type_name -> starling.api.v1.Mentions
@@ -11984,19 +13133,19 @@ var file_api_proto_depIdxs = []int32{
 	36,  // 24: starling.api.v1.ImportMessagesResponse.results:type_name -> starling.api.v1.ImportResult
 	5,   // 25: starling.api.v1.ImportResult.ack:type_name -> starling.api.v1.Ack
 	6,   // 26: starling.api.v1.ImportResult.error:type_name -> starling.api.v1.Error
-	155, // 27: starling.api.v1.ListMessagesRequest.around_time:type_name -> google.protobuf.Timestamp
+	172, // 27: starling.api.v1.ListMessagesRequest.around_time:type_name -> google.protobuf.Timestamp
 	39,  // 28: starling.api.v1.ListMessagesResponse.messages:type_name -> starling.api.v1.Message
-	155, // 29: starling.api.v1.Message.time:type_name -> google.protobuf.Timestamp
+	172, // 29: starling.api.v1.Message.time:type_name -> google.protobuf.Timestamp
 	2,   // 30: starling.api.v1.Message.kind:type_name -> starling.api.v1.Kind
 	29,  // 31: starling.api.v1.Message.mentions:type_name -> starling.api.v1.Mentions
 	1,   // 32: starling.api.v1.Message.role:type_name -> starling.api.v1.Role
-	155, // 33: starling.api.v1.Message.edited:type_name -> google.protobuf.Timestamp
+	172, // 33: starling.api.v1.Message.edited:type_name -> google.protobuf.Timestamp
 	50,  // 34: starling.api.v1.Message.reactions:type_name -> starling.api.v1.Reaction
-	155, // 35: starling.api.v1.Message.until:type_name -> google.protobuf.Timestamp
+	172, // 35: starling.api.v1.Message.until:type_name -> google.protobuf.Timestamp
 	40,  // 36: starling.api.v1.Message.stream:type_name -> starling.api.v1.StreamInfo
 	3,   // 37: starling.api.v1.StreamInfo.state:type_name -> starling.api.v1.StreamState
 	29,  // 38: starling.api.v1.OpenStreamRequest.mentions:type_name -> starling.api.v1.Mentions
-	155, // 39: starling.api.v1.OpenStreamResponse.time:type_name -> google.protobuf.Timestamp
+	172, // 39: starling.api.v1.OpenStreamResponse.time:type_name -> google.protobuf.Timestamp
 	3,   // 40: starling.api.v1.OpenStreamResponse.state:type_name -> starling.api.v1.StreamState
 	3,   // 41: starling.api.v1.AppendStreamResponse.state:type_name -> starling.api.v1.StreamState
 	3,   // 42: starling.api.v1.EndStreamRequest.state:type_name -> starling.api.v1.StreamState
@@ -12006,210 +13155,231 @@ var file_api_proto_depIdxs = []int32{
 	56,  // 46: starling.api.v1.ListReactionsResponse.reactions:type_name -> starling.api.v1.UserReaction
 	29,  // 47: starling.api.v1.EditMessageRequest.mentions:type_name -> starling.api.v1.Mentions
 	30,  // 48: starling.api.v1.ScheduleMessageRequest.message:type_name -> starling.api.v1.SendMessageRequest
-	155, // 49: starling.api.v1.ScheduleMessageRequest.time:type_name -> google.protobuf.Timestamp
+	172, // 49: starling.api.v1.ScheduleMessageRequest.time:type_name -> google.protobuf.Timestamp
 	64,  // 50: starling.api.v1.ListScheduledMessagesResponse.messages:type_name -> starling.api.v1.ScheduledMessage
-	155, // 51: starling.api.v1.ScheduledMessage.time:type_name -> google.protobuf.Timestamp
+	172, // 51: starling.api.v1.ScheduledMessage.time:type_name -> google.protobuf.Timestamp
 	30,  // 52: starling.api.v1.ScheduledMessage.message:type_name -> starling.api.v1.SendMessageRequest
-	155, // 53: starling.api.v1.Upload.until:type_name -> google.protobuf.Timestamp
-	155, // 54: starling.api.v1.File.until:type_name -> google.protobuf.Timestamp
-	155, // 55: starling.api.v1.Report.time:type_name -> google.protobuf.Timestamp
+	172, // 53: starling.api.v1.Upload.until:type_name -> google.protobuf.Timestamp
+	172, // 54: starling.api.v1.File.until:type_name -> google.protobuf.Timestamp
+	172, // 55: starling.api.v1.Report.time:type_name -> google.protobuf.Timestamp
 	39,  // 56: starling.api.v1.Report.message:type_name -> starling.api.v1.Message
 	71,  // 57: starling.api.v1.ListReportsResponse.reports:type_name -> starling.api.v1.Report
 	77,  // 58: starling.api.v1.ListConversationsResponse.conversations:type_name -> starling.api.v1.Conversation
 	1,   // 59: starling.api.v1.Conversation.role:type_name -> starling.api.v1.Role
 	39,  // 60: starling.api.v1.Conversation.last:type_name -> starling.api.v1.Message
-	155, // 61: starling.api.v1.Conversation.muted_until:type_name -> google.protobuf.Timestamp
+	172, // 61: starling.api.v1.Conversation.muted_until:type_name -> google.protobuf.Timestamp
 	0,   // 62: starling.api.v1.Conversation.access:type_name -> starling.api.v1.Access
-	155, // 63: starling.api.v1.UpdateConversationRequest.muted_until:type_name -> google.protobuf.Timestamp
-	155, // 64: starling.api.v1.Presence.last_seen:type_name -> google.protobuf.Timestamp
+	172, // 63: starling.api.v1.UpdateConversationRequest.muted_until:type_name -> google.protobuf.Timestamp
+	172, // 64: starling.api.v1.Presence.last_seen:type_name -> google.protobuf.Timestamp
 	39,  // 65: starling.api.v1.ExportUserResponse.messages:type_name -> starling.api.v1.Message
 	4,   // 66: starling.api.v1.Hook.kind:type_name -> starling.api.v1.HookKind
-	154, // 67: starling.api.v1.Bot.presets:type_name -> starling.api.v1.Bot.PresetsEntry
+	171, // 67: starling.api.v1.Bot.presets:type_name -> starling.api.v1.Bot.PresetsEntry
 	91,  // 68: starling.api.v1.Bot.fallback:type_name -> starling.api.v1.BotFallback
 	92,  // 69: starling.api.v1.Bot.tools:type_name -> starling.api.v1.BotTool
 	89,  // 70: starling.api.v1.ListBotsResponse.bots:type_name -> starling.api.v1.Bot
 	89,  // 71: starling.api.v1.SetBotRequest.bot:type_name -> starling.api.v1.Bot
-	88,  // 72: starling.api.v1.ListHooksResponse.hooks:type_name -> starling.api.v1.Hook
-	88,  // 73: starling.api.v1.SetHookRequest.hook:type_name -> starling.api.v1.Hook
-	155, // 74: starling.api.v1.ReplayHookRequest.from_time:type_name -> google.protobuf.Timestamp
-	111, // 75: starling.api.v1.CreateAppResponse.app:type_name -> starling.api.v1.App
-	112, // 76: starling.api.v1.App.settings:type_name -> starling.api.v1.AppSettings
-	113, // 77: starling.api.v1.App.quota:type_name -> starling.api.v1.Quota
-	112, // 78: starling.api.v1.UpdateAppRequest.settings:type_name -> starling.api.v1.AppSettings
-	113, // 79: starling.api.v1.UpdateAppRequest.quota:type_name -> starling.api.v1.Quota
-	155, // 80: starling.api.v1.GetUsageRequest.since:type_name -> google.protobuf.Timestamp
-	111, // 81: starling.api.v1.ListAppsResponse.apps:type_name -> starling.api.v1.App
-	120, // 82: starling.api.v1.ListKeysResponse.keys:type_name -> starling.api.v1.Key
-	155, // 83: starling.api.v1.AppToken.expires:type_name -> google.protobuf.Timestamp
-	129, // 84: starling.api.v1.ListRulesResponse.rules:type_name -> starling.api.v1.Rule
-	129, // 85: starling.api.v1.SetRuleRequest.rule:type_name -> starling.api.v1.Rule
-	136, // 86: starling.api.v1.Mesh.nodes:type_name -> starling.api.v1.Node
-	139, // 87: starling.api.v1.Mesh.groups:type_name -> starling.api.v1.Group
-	140, // 88: starling.api.v1.Mesh.links:type_name -> starling.api.v1.Link
-	137, // 89: starling.api.v1.Node.place:type_name -> starling.api.v1.Place
-	138, // 90: starling.api.v1.Node.load:type_name -> starling.api.v1.Load
-	155, // 91: starling.api.v1.Load.started:type_name -> google.protobuf.Timestamp
-	143, // 92: starling.api.v1.ListTracesResponse.messages:type_name -> starling.api.v1.TracedMessage
-	155, // 93: starling.api.v1.TracedMessage.time:type_name -> google.protobuf.Timestamp
-	146, // 94: starling.api.v1.GetTraceResponse.hops:type_name -> starling.api.v1.Hop
-	150, // 95: starling.api.v1.ListJoinTokensResponse.tokens:type_name -> starling.api.v1.JoinToken
-	155, // 96: starling.api.v1.JoinToken.expires:type_name -> google.protobuf.Timestamp
-	90,  // 97: starling.api.v1.Bot.PresetsEntry.value:type_name -> starling.api.v1.BotPreset
-	7,   // 98: starling.api.v1.RoomService.CreateRoom:input_type -> starling.api.v1.CreateRoomRequest
-	8,   // 99: starling.api.v1.RoomService.GetRoom:input_type -> starling.api.v1.GetRoomRequest
-	10,  // 100: starling.api.v1.RoomService.ListRooms:input_type -> starling.api.v1.ListRoomsRequest
-	12,  // 101: starling.api.v1.RoomService.SetSetting:input_type -> starling.api.v1.SetSettingRequest
-	13,  // 102: starling.api.v1.RoomService.DeleteRoom:input_type -> starling.api.v1.DeleteRoomRequest
-	14,  // 103: starling.api.v1.RoomService.ListMembers:input_type -> starling.api.v1.ListMembersRequest
-	17,  // 104: starling.api.v1.RoomService.AddMember:input_type -> starling.api.v1.AddMemberRequest
-	18,  // 105: starling.api.v1.RoomService.AddMembers:input_type -> starling.api.v1.AddMembersRequest
-	21,  // 106: starling.api.v1.RoomService.InviteMember:input_type -> starling.api.v1.InviteMemberRequest
-	22,  // 107: starling.api.v1.RoomService.RemoveMember:input_type -> starling.api.v1.RemoveMemberRequest
-	23,  // 108: starling.api.v1.RoomService.SetRole:input_type -> starling.api.v1.SetRoleRequest
-	24,  // 109: starling.api.v1.RoomService.MuteMember:input_type -> starling.api.v1.MuteMemberRequest
-	25,  // 110: starling.api.v1.RoomService.BanMember:input_type -> starling.api.v1.BanMemberRequest
-	26,  // 111: starling.api.v1.RoomService.ListReaders:input_type -> starling.api.v1.ListReadersRequest
-	30,  // 112: starling.api.v1.MessageService.SendMessage:input_type -> starling.api.v1.SendMessageRequest
-	31,  // 113: starling.api.v1.MessageService.BroadcastMessage:input_type -> starling.api.v1.BroadcastMessageRequest
-	34,  // 114: starling.api.v1.MessageService.ImportMessages:input_type -> starling.api.v1.ImportMessagesRequest
-	37,  // 115: starling.api.v1.MessageService.ListMessages:input_type -> starling.api.v1.ListMessagesRequest
-	51,  // 116: starling.api.v1.MessageService.GetMessage:input_type -> starling.api.v1.GetMessageRequest
-	52,  // 117: starling.api.v1.MessageService.ListVersions:input_type -> starling.api.v1.ListVersionsRequest
-	54,  // 118: starling.api.v1.MessageService.ListReactions:input_type -> starling.api.v1.ListReactionsRequest
-	57,  // 119: starling.api.v1.MessageService.EditMessage:input_type -> starling.api.v1.EditMessageRequest
-	58,  // 120: starling.api.v1.MessageService.RecallMessage:input_type -> starling.api.v1.RecallMessageRequest
-	59,  // 121: starling.api.v1.MessageService.ReactToMessage:input_type -> starling.api.v1.ReactToMessageRequest
-	60,  // 122: starling.api.v1.MessageService.PinMessage:input_type -> starling.api.v1.PinMessageRequest
-	61,  // 123: starling.api.v1.MessageService.ScheduleMessage:input_type -> starling.api.v1.ScheduleMessageRequest
-	62,  // 124: starling.api.v1.MessageService.ListScheduledMessages:input_type -> starling.api.v1.ListScheduledMessagesRequest
-	65,  // 125: starling.api.v1.MessageService.CancelScheduledMessage:input_type -> starling.api.v1.CancelScheduledMessageRequest
-	70,  // 126: starling.api.v1.MessageService.ReportMessage:input_type -> starling.api.v1.ReportMessageRequest
-	72,  // 127: starling.api.v1.MessageService.ListReports:input_type -> starling.api.v1.ListReportsRequest
-	74,  // 128: starling.api.v1.MessageService.CloseReport:input_type -> starling.api.v1.CloseReportRequest
-	66,  // 129: starling.api.v1.MessageService.BeginUpload:input_type -> starling.api.v1.BeginUploadRequest
-	68,  // 130: starling.api.v1.MessageService.GetFile:input_type -> starling.api.v1.GetFileRequest
-	41,  // 131: starling.api.v1.StreamService.OpenStream:input_type -> starling.api.v1.OpenStreamRequest
-	43,  // 132: starling.api.v1.StreamService.AppendStream:input_type -> starling.api.v1.AppendStreamRequest
-	45,  // 133: starling.api.v1.StreamService.EndStream:input_type -> starling.api.v1.EndStreamRequest
-	46,  // 134: starling.api.v1.StreamService.CancelStream:input_type -> starling.api.v1.CancelStreamRequest
-	48,  // 135: starling.api.v1.StreamService.ReadStream:input_type -> starling.api.v1.ReadStreamRequest
-	75,  // 136: starling.api.v1.UserService.ListConversations:input_type -> starling.api.v1.ListConversationsRequest
-	78,  // 137: starling.api.v1.UserService.UpdateConversation:input_type -> starling.api.v1.UpdateConversationRequest
-	79,  // 138: starling.api.v1.UserService.GetPresence:input_type -> starling.api.v1.GetPresenceRequest
-	81,  // 139: starling.api.v1.UserService.HidePresence:input_type -> starling.api.v1.HidePresenceRequest
-	82,  // 140: starling.api.v1.UserService.DisconnectUser:input_type -> starling.api.v1.DisconnectUserRequest
-	84,  // 141: starling.api.v1.UserService.EraseUser:input_type -> starling.api.v1.EraseUserRequest
-	86,  // 142: starling.api.v1.UserService.ExportUser:input_type -> starling.api.v1.ExportUserRequest
-	100, // 143: starling.api.v1.HookService.ListHooks:input_type -> starling.api.v1.ListHooksRequest
-	102, // 144: starling.api.v1.HookService.SetHook:input_type -> starling.api.v1.SetHookRequest
-	103, // 145: starling.api.v1.HookService.DeleteHook:input_type -> starling.api.v1.DeleteHookRequest
-	104, // 146: starling.api.v1.HookService.RotateHookSecret:input_type -> starling.api.v1.RotateHookSecretRequest
-	105, // 147: starling.api.v1.HookService.TestHook:input_type -> starling.api.v1.TestHookRequest
-	107, // 148: starling.api.v1.HookService.ReplayHook:input_type -> starling.api.v1.ReplayHookRequest
-	93,  // 149: starling.api.v1.BotService.ListBots:input_type -> starling.api.v1.ListBotsRequest
-	95,  // 150: starling.api.v1.BotService.GetBot:input_type -> starling.api.v1.GetBotRequest
-	96,  // 151: starling.api.v1.BotService.SetBot:input_type -> starling.api.v1.SetBotRequest
-	97,  // 152: starling.api.v1.BotService.DeleteBot:input_type -> starling.api.v1.DeleteBotRequest
-	98,  // 153: starling.api.v1.BotService.TestBot:input_type -> starling.api.v1.TestBotRequest
-	114, // 154: starling.api.v1.AppService.GetApp:input_type -> starling.api.v1.GetAppRequest
-	115, // 155: starling.api.v1.AppService.UpdateApp:input_type -> starling.api.v1.UpdateAppRequest
-	116, // 156: starling.api.v1.AppService.GetUsage:input_type -> starling.api.v1.GetUsageRequest
-	122, // 157: starling.api.v1.AppService.ListKeys:input_type -> starling.api.v1.ListKeysRequest
-	109, // 158: starling.api.v1.AppService.CreateApp:input_type -> starling.api.v1.CreateAppRequest
-	118, // 159: starling.api.v1.AppService.ListApps:input_type -> starling.api.v1.ListAppsRequest
-	121, // 160: starling.api.v1.AppService.CreateKey:input_type -> starling.api.v1.CreateKeyRequest
-	124, // 161: starling.api.v1.AppService.DeleteKey:input_type -> starling.api.v1.DeleteKeyRequest
-	125, // 162: starling.api.v1.AppService.DeleteApp:input_type -> starling.api.v1.DeleteAppRequest
-	127, // 163: starling.api.v1.AppService.CreateAppToken:input_type -> starling.api.v1.CreateAppTokenRequest
-	130, // 164: starling.api.v1.AppService.ListRules:input_type -> starling.api.v1.ListRulesRequest
-	132, // 165: starling.api.v1.AppService.SetRule:input_type -> starling.api.v1.SetRuleRequest
-	133, // 166: starling.api.v1.AppService.DeleteRule:input_type -> starling.api.v1.DeleteRuleRequest
-	134, // 167: starling.api.v1.MeshService.GetMesh:input_type -> starling.api.v1.GetMeshRequest
-	141, // 168: starling.api.v1.MeshService.ListTraces:input_type -> starling.api.v1.ListTracesRequest
-	144, // 169: starling.api.v1.MeshService.GetTrace:input_type -> starling.api.v1.GetTraceRequest
-	147, // 170: starling.api.v1.MeshService.ListJoinTokens:input_type -> starling.api.v1.ListJoinTokensRequest
-	149, // 171: starling.api.v1.MeshService.CreateJoinToken:input_type -> starling.api.v1.CreateJoinTokenRequest
-	151, // 172: starling.api.v1.MeshService.DeleteJoinToken:input_type -> starling.api.v1.DeleteJoinTokenRequest
-	5,   // 173: starling.api.v1.RoomService.CreateRoom:output_type -> starling.api.v1.Ack
-	9,   // 174: starling.api.v1.RoomService.GetRoom:output_type -> starling.api.v1.Room
-	11,  // 175: starling.api.v1.RoomService.ListRooms:output_type -> starling.api.v1.ListRoomsResponse
-	5,   // 176: starling.api.v1.RoomService.SetSetting:output_type -> starling.api.v1.Ack
-	5,   // 177: starling.api.v1.RoomService.DeleteRoom:output_type -> starling.api.v1.Ack
-	15,  // 178: starling.api.v1.RoomService.ListMembers:output_type -> starling.api.v1.ListMembersResponse
-	5,   // 179: starling.api.v1.RoomService.AddMember:output_type -> starling.api.v1.Ack
-	19,  // 180: starling.api.v1.RoomService.AddMembers:output_type -> starling.api.v1.AddMembersResponse
-	5,   // 181: starling.api.v1.RoomService.InviteMember:output_type -> starling.api.v1.Ack
-	5,   // 182: starling.api.v1.RoomService.RemoveMember:output_type -> starling.api.v1.Ack
-	5,   // 183: starling.api.v1.RoomService.SetRole:output_type -> starling.api.v1.Ack
-	5,   // 184: starling.api.v1.RoomService.MuteMember:output_type -> starling.api.v1.Ack
-	5,   // 185: starling.api.v1.RoomService.BanMember:output_type -> starling.api.v1.Ack
-	27,  // 186: starling.api.v1.RoomService.ListReaders:output_type -> starling.api.v1.ListReadersResponse
-	5,   // 187: starling.api.v1.MessageService.SendMessage:output_type -> starling.api.v1.Ack
-	32,  // 188: starling.api.v1.MessageService.BroadcastMessage:output_type -> starling.api.v1.BroadcastMessageResponse
-	35,  // 189: starling.api.v1.MessageService.ImportMessages:output_type -> starling.api.v1.ImportMessagesResponse
-	38,  // 190: starling.api.v1.MessageService.ListMessages:output_type -> starling.api.v1.ListMessagesResponse
-	39,  // 191: starling.api.v1.MessageService.GetMessage:output_type -> starling.api.v1.Message
-	53,  // 192: starling.api.v1.MessageService.ListVersions:output_type -> starling.api.v1.ListVersionsResponse
-	55,  // 193: starling.api.v1.MessageService.ListReactions:output_type -> starling.api.v1.ListReactionsResponse
-	5,   // 194: starling.api.v1.MessageService.EditMessage:output_type -> starling.api.v1.Ack
-	5,   // 195: starling.api.v1.MessageService.RecallMessage:output_type -> starling.api.v1.Ack
-	5,   // 196: starling.api.v1.MessageService.ReactToMessage:output_type -> starling.api.v1.Ack
-	5,   // 197: starling.api.v1.MessageService.PinMessage:output_type -> starling.api.v1.Ack
-	5,   // 198: starling.api.v1.MessageService.ScheduleMessage:output_type -> starling.api.v1.Ack
-	63,  // 199: starling.api.v1.MessageService.ListScheduledMessages:output_type -> starling.api.v1.ListScheduledMessagesResponse
-	5,   // 200: starling.api.v1.MessageService.CancelScheduledMessage:output_type -> starling.api.v1.Ack
-	71,  // 201: starling.api.v1.MessageService.ReportMessage:output_type -> starling.api.v1.Report
-	73,  // 202: starling.api.v1.MessageService.ListReports:output_type -> starling.api.v1.ListReportsResponse
-	71,  // 203: starling.api.v1.MessageService.CloseReport:output_type -> starling.api.v1.Report
-	67,  // 204: starling.api.v1.MessageService.BeginUpload:output_type -> starling.api.v1.Upload
-	69,  // 205: starling.api.v1.MessageService.GetFile:output_type -> starling.api.v1.File
-	42,  // 206: starling.api.v1.StreamService.OpenStream:output_type -> starling.api.v1.OpenStreamResponse
-	44,  // 207: starling.api.v1.StreamService.AppendStream:output_type -> starling.api.v1.AppendStreamResponse
-	5,   // 208: starling.api.v1.StreamService.EndStream:output_type -> starling.api.v1.Ack
-	47,  // 209: starling.api.v1.StreamService.CancelStream:output_type -> starling.api.v1.CancelStreamResponse
-	49,  // 210: starling.api.v1.StreamService.ReadStream:output_type -> starling.api.v1.ReadStreamResponse
-	76,  // 211: starling.api.v1.UserService.ListConversations:output_type -> starling.api.v1.ListConversationsResponse
-	5,   // 212: starling.api.v1.UserService.UpdateConversation:output_type -> starling.api.v1.Ack
-	80,  // 213: starling.api.v1.UserService.GetPresence:output_type -> starling.api.v1.Presence
-	5,   // 214: starling.api.v1.UserService.HidePresence:output_type -> starling.api.v1.Ack
-	83,  // 215: starling.api.v1.UserService.DisconnectUser:output_type -> starling.api.v1.DisconnectUserResponse
-	85,  // 216: starling.api.v1.UserService.EraseUser:output_type -> starling.api.v1.EraseUserResponse
-	87,  // 217: starling.api.v1.UserService.ExportUser:output_type -> starling.api.v1.ExportUserResponse
-	101, // 218: starling.api.v1.HookService.ListHooks:output_type -> starling.api.v1.ListHooksResponse
-	88,  // 219: starling.api.v1.HookService.SetHook:output_type -> starling.api.v1.Hook
-	101, // 220: starling.api.v1.HookService.DeleteHook:output_type -> starling.api.v1.ListHooksResponse
-	88,  // 221: starling.api.v1.HookService.RotateHookSecret:output_type -> starling.api.v1.Hook
-	106, // 222: starling.api.v1.HookService.TestHook:output_type -> starling.api.v1.TestHookResponse
-	108, // 223: starling.api.v1.HookService.ReplayHook:output_type -> starling.api.v1.ReplayHookResponse
-	94,  // 224: starling.api.v1.BotService.ListBots:output_type -> starling.api.v1.ListBotsResponse
-	89,  // 225: starling.api.v1.BotService.GetBot:output_type -> starling.api.v1.Bot
-	89,  // 226: starling.api.v1.BotService.SetBot:output_type -> starling.api.v1.Bot
-	89,  // 227: starling.api.v1.BotService.DeleteBot:output_type -> starling.api.v1.Bot
-	99,  // 228: starling.api.v1.BotService.TestBot:output_type -> starling.api.v1.TestBotResponse
-	111, // 229: starling.api.v1.AppService.GetApp:output_type -> starling.api.v1.App
-	111, // 230: starling.api.v1.AppService.UpdateApp:output_type -> starling.api.v1.App
-	117, // 231: starling.api.v1.AppService.GetUsage:output_type -> starling.api.v1.Usage
-	123, // 232: starling.api.v1.AppService.ListKeys:output_type -> starling.api.v1.ListKeysResponse
-	110, // 233: starling.api.v1.AppService.CreateApp:output_type -> starling.api.v1.CreateAppResponse
-	119, // 234: starling.api.v1.AppService.ListApps:output_type -> starling.api.v1.ListAppsResponse
-	120, // 235: starling.api.v1.AppService.CreateKey:output_type -> starling.api.v1.Key
-	123, // 236: starling.api.v1.AppService.DeleteKey:output_type -> starling.api.v1.ListKeysResponse
-	126, // 237: starling.api.v1.AppService.DeleteApp:output_type -> starling.api.v1.DeleteAppResponse
-	128, // 238: starling.api.v1.AppService.CreateAppToken:output_type -> starling.api.v1.AppToken
-	131, // 239: starling.api.v1.AppService.ListRules:output_type -> starling.api.v1.ListRulesResponse
-	131, // 240: starling.api.v1.AppService.SetRule:output_type -> starling.api.v1.ListRulesResponse
-	131, // 241: starling.api.v1.AppService.DeleteRule:output_type -> starling.api.v1.ListRulesResponse
-	135, // 242: starling.api.v1.MeshService.GetMesh:output_type -> starling.api.v1.Mesh
-	142, // 243: starling.api.v1.MeshService.ListTraces:output_type -> starling.api.v1.ListTracesResponse
-	145, // 244: starling.api.v1.MeshService.GetTrace:output_type -> starling.api.v1.GetTraceResponse
-	148, // 245: starling.api.v1.MeshService.ListJoinTokens:output_type -> starling.api.v1.ListJoinTokensResponse
-	150, // 246: starling.api.v1.MeshService.CreateJoinToken:output_type -> starling.api.v1.JoinToken
-	148, // 247: starling.api.v1.MeshService.DeleteJoinToken:output_type -> starling.api.v1.ListJoinTokensResponse
-	173, // [173:248] is the sub-list for method output_type
-	98,  // [98:173] is the sub-list for method input_type
-	98,  // [98:98] is the sub-list for extension type_name
-	98,  // [98:98] is the sub-list for extension extendee
-	0,   // [0:98] is the sub-list for field type_name
+	172, // 72: starling.api.v1.Document.time:type_name -> google.protobuf.Timestamp
+	100, // 73: starling.api.v1.AddDocumentsRequest.documents:type_name -> starling.api.v1.Document
+	100, // 74: starling.api.v1.ListDocumentsResponse.documents:type_name -> starling.api.v1.Document
+	107, // 75: starling.api.v1.ListKnowledgeBasesResponse.knowledge_bases:type_name -> starling.api.v1.KnowledgeBase
+	112, // 76: starling.api.v1.SearchKnowledgeResponse.hits:type_name -> starling.api.v1.KnowledgeHit
+	88,  // 77: starling.api.v1.ListHooksResponse.hooks:type_name -> starling.api.v1.Hook
+	88,  // 78: starling.api.v1.SetHookRequest.hook:type_name -> starling.api.v1.Hook
+	172, // 79: starling.api.v1.ReplayHookRequest.from_time:type_name -> google.protobuf.Timestamp
+	128, // 80: starling.api.v1.CreateAppResponse.app:type_name -> starling.api.v1.App
+	129, // 81: starling.api.v1.App.settings:type_name -> starling.api.v1.AppSettings
+	130, // 82: starling.api.v1.App.quota:type_name -> starling.api.v1.Quota
+	129, // 83: starling.api.v1.UpdateAppRequest.settings:type_name -> starling.api.v1.AppSettings
+	130, // 84: starling.api.v1.UpdateAppRequest.quota:type_name -> starling.api.v1.Quota
+	172, // 85: starling.api.v1.GetUsageRequest.since:type_name -> google.protobuf.Timestamp
+	128, // 86: starling.api.v1.ListAppsResponse.apps:type_name -> starling.api.v1.App
+	137, // 87: starling.api.v1.ListKeysResponse.keys:type_name -> starling.api.v1.Key
+	172, // 88: starling.api.v1.AppToken.expires:type_name -> google.protobuf.Timestamp
+	146, // 89: starling.api.v1.ListRulesResponse.rules:type_name -> starling.api.v1.Rule
+	146, // 90: starling.api.v1.SetRuleRequest.rule:type_name -> starling.api.v1.Rule
+	153, // 91: starling.api.v1.Mesh.nodes:type_name -> starling.api.v1.Node
+	156, // 92: starling.api.v1.Mesh.groups:type_name -> starling.api.v1.Group
+	157, // 93: starling.api.v1.Mesh.links:type_name -> starling.api.v1.Link
+	154, // 94: starling.api.v1.Node.place:type_name -> starling.api.v1.Place
+	155, // 95: starling.api.v1.Node.load:type_name -> starling.api.v1.Load
+	172, // 96: starling.api.v1.Load.started:type_name -> google.protobuf.Timestamp
+	160, // 97: starling.api.v1.ListTracesResponse.messages:type_name -> starling.api.v1.TracedMessage
+	172, // 98: starling.api.v1.TracedMessage.time:type_name -> google.protobuf.Timestamp
+	163, // 99: starling.api.v1.GetTraceResponse.hops:type_name -> starling.api.v1.Hop
+	167, // 100: starling.api.v1.ListJoinTokensResponse.tokens:type_name -> starling.api.v1.JoinToken
+	172, // 101: starling.api.v1.JoinToken.expires:type_name -> google.protobuf.Timestamp
+	90,  // 102: starling.api.v1.Bot.PresetsEntry.value:type_name -> starling.api.v1.BotPreset
+	7,   // 103: starling.api.v1.RoomService.CreateRoom:input_type -> starling.api.v1.CreateRoomRequest
+	8,   // 104: starling.api.v1.RoomService.GetRoom:input_type -> starling.api.v1.GetRoomRequest
+	10,  // 105: starling.api.v1.RoomService.ListRooms:input_type -> starling.api.v1.ListRoomsRequest
+	12,  // 106: starling.api.v1.RoomService.SetSetting:input_type -> starling.api.v1.SetSettingRequest
+	13,  // 107: starling.api.v1.RoomService.DeleteRoom:input_type -> starling.api.v1.DeleteRoomRequest
+	14,  // 108: starling.api.v1.RoomService.ListMembers:input_type -> starling.api.v1.ListMembersRequest
+	17,  // 109: starling.api.v1.RoomService.AddMember:input_type -> starling.api.v1.AddMemberRequest
+	18,  // 110: starling.api.v1.RoomService.AddMembers:input_type -> starling.api.v1.AddMembersRequest
+	21,  // 111: starling.api.v1.RoomService.InviteMember:input_type -> starling.api.v1.InviteMemberRequest
+	22,  // 112: starling.api.v1.RoomService.RemoveMember:input_type -> starling.api.v1.RemoveMemberRequest
+	23,  // 113: starling.api.v1.RoomService.SetRole:input_type -> starling.api.v1.SetRoleRequest
+	24,  // 114: starling.api.v1.RoomService.MuteMember:input_type -> starling.api.v1.MuteMemberRequest
+	25,  // 115: starling.api.v1.RoomService.BanMember:input_type -> starling.api.v1.BanMemberRequest
+	26,  // 116: starling.api.v1.RoomService.ListReaders:input_type -> starling.api.v1.ListReadersRequest
+	30,  // 117: starling.api.v1.MessageService.SendMessage:input_type -> starling.api.v1.SendMessageRequest
+	31,  // 118: starling.api.v1.MessageService.BroadcastMessage:input_type -> starling.api.v1.BroadcastMessageRequest
+	34,  // 119: starling.api.v1.MessageService.ImportMessages:input_type -> starling.api.v1.ImportMessagesRequest
+	37,  // 120: starling.api.v1.MessageService.ListMessages:input_type -> starling.api.v1.ListMessagesRequest
+	51,  // 121: starling.api.v1.MessageService.GetMessage:input_type -> starling.api.v1.GetMessageRequest
+	52,  // 122: starling.api.v1.MessageService.ListVersions:input_type -> starling.api.v1.ListVersionsRequest
+	54,  // 123: starling.api.v1.MessageService.ListReactions:input_type -> starling.api.v1.ListReactionsRequest
+	57,  // 124: starling.api.v1.MessageService.EditMessage:input_type -> starling.api.v1.EditMessageRequest
+	58,  // 125: starling.api.v1.MessageService.RecallMessage:input_type -> starling.api.v1.RecallMessageRequest
+	59,  // 126: starling.api.v1.MessageService.ReactToMessage:input_type -> starling.api.v1.ReactToMessageRequest
+	60,  // 127: starling.api.v1.MessageService.PinMessage:input_type -> starling.api.v1.PinMessageRequest
+	61,  // 128: starling.api.v1.MessageService.ScheduleMessage:input_type -> starling.api.v1.ScheduleMessageRequest
+	62,  // 129: starling.api.v1.MessageService.ListScheduledMessages:input_type -> starling.api.v1.ListScheduledMessagesRequest
+	65,  // 130: starling.api.v1.MessageService.CancelScheduledMessage:input_type -> starling.api.v1.CancelScheduledMessageRequest
+	70,  // 131: starling.api.v1.MessageService.ReportMessage:input_type -> starling.api.v1.ReportMessageRequest
+	72,  // 132: starling.api.v1.MessageService.ListReports:input_type -> starling.api.v1.ListReportsRequest
+	74,  // 133: starling.api.v1.MessageService.CloseReport:input_type -> starling.api.v1.CloseReportRequest
+	66,  // 134: starling.api.v1.MessageService.BeginUpload:input_type -> starling.api.v1.BeginUploadRequest
+	68,  // 135: starling.api.v1.MessageService.GetFile:input_type -> starling.api.v1.GetFileRequest
+	41,  // 136: starling.api.v1.StreamService.OpenStream:input_type -> starling.api.v1.OpenStreamRequest
+	43,  // 137: starling.api.v1.StreamService.AppendStream:input_type -> starling.api.v1.AppendStreamRequest
+	45,  // 138: starling.api.v1.StreamService.EndStream:input_type -> starling.api.v1.EndStreamRequest
+	46,  // 139: starling.api.v1.StreamService.CancelStream:input_type -> starling.api.v1.CancelStreamRequest
+	48,  // 140: starling.api.v1.StreamService.ReadStream:input_type -> starling.api.v1.ReadStreamRequest
+	75,  // 141: starling.api.v1.UserService.ListConversations:input_type -> starling.api.v1.ListConversationsRequest
+	78,  // 142: starling.api.v1.UserService.UpdateConversation:input_type -> starling.api.v1.UpdateConversationRequest
+	79,  // 143: starling.api.v1.UserService.GetPresence:input_type -> starling.api.v1.GetPresenceRequest
+	81,  // 144: starling.api.v1.UserService.HidePresence:input_type -> starling.api.v1.HidePresenceRequest
+	82,  // 145: starling.api.v1.UserService.DisconnectUser:input_type -> starling.api.v1.DisconnectUserRequest
+	84,  // 146: starling.api.v1.UserService.EraseUser:input_type -> starling.api.v1.EraseUserRequest
+	86,  // 147: starling.api.v1.UserService.ExportUser:input_type -> starling.api.v1.ExportUserRequest
+	117, // 148: starling.api.v1.HookService.ListHooks:input_type -> starling.api.v1.ListHooksRequest
+	119, // 149: starling.api.v1.HookService.SetHook:input_type -> starling.api.v1.SetHookRequest
+	120, // 150: starling.api.v1.HookService.DeleteHook:input_type -> starling.api.v1.DeleteHookRequest
+	121, // 151: starling.api.v1.HookService.RotateHookSecret:input_type -> starling.api.v1.RotateHookSecretRequest
+	122, // 152: starling.api.v1.HookService.TestHook:input_type -> starling.api.v1.TestHookRequest
+	124, // 153: starling.api.v1.HookService.ReplayHook:input_type -> starling.api.v1.ReplayHookRequest
+	93,  // 154: starling.api.v1.BotService.ListBots:input_type -> starling.api.v1.ListBotsRequest
+	95,  // 155: starling.api.v1.BotService.GetBot:input_type -> starling.api.v1.GetBotRequest
+	96,  // 156: starling.api.v1.BotService.SetBot:input_type -> starling.api.v1.SetBotRequest
+	97,  // 157: starling.api.v1.BotService.DeleteBot:input_type -> starling.api.v1.DeleteBotRequest
+	98,  // 158: starling.api.v1.BotService.TestBot:input_type -> starling.api.v1.TestBotRequest
+	101, // 159: starling.api.v1.KnowledgeService.AddDocuments:input_type -> starling.api.v1.AddDocumentsRequest
+	103, // 160: starling.api.v1.KnowledgeService.ListDocuments:input_type -> starling.api.v1.ListDocumentsRequest
+	105, // 161: starling.api.v1.KnowledgeService.RemoveDocuments:input_type -> starling.api.v1.RemoveDocumentsRequest
+	108, // 162: starling.api.v1.KnowledgeService.ListKnowledgeBases:input_type -> starling.api.v1.ListKnowledgeBasesRequest
+	110, // 163: starling.api.v1.KnowledgeService.DeleteKnowledgeBase:input_type -> starling.api.v1.DeleteKnowledgeBaseRequest
+	111, // 164: starling.api.v1.KnowledgeService.SearchKnowledge:input_type -> starling.api.v1.SearchKnowledgeRequest
+	115, // 165: starling.api.v1.KnowledgeService.GetEmbeddingModel:input_type -> starling.api.v1.GetEmbeddingModelRequest
+	116, // 166: starling.api.v1.KnowledgeService.SetEmbeddingModel:input_type -> starling.api.v1.SetEmbeddingModelRequest
+	131, // 167: starling.api.v1.AppService.GetApp:input_type -> starling.api.v1.GetAppRequest
+	132, // 168: starling.api.v1.AppService.UpdateApp:input_type -> starling.api.v1.UpdateAppRequest
+	133, // 169: starling.api.v1.AppService.GetUsage:input_type -> starling.api.v1.GetUsageRequest
+	139, // 170: starling.api.v1.AppService.ListKeys:input_type -> starling.api.v1.ListKeysRequest
+	126, // 171: starling.api.v1.AppService.CreateApp:input_type -> starling.api.v1.CreateAppRequest
+	135, // 172: starling.api.v1.AppService.ListApps:input_type -> starling.api.v1.ListAppsRequest
+	138, // 173: starling.api.v1.AppService.CreateKey:input_type -> starling.api.v1.CreateKeyRequest
+	141, // 174: starling.api.v1.AppService.DeleteKey:input_type -> starling.api.v1.DeleteKeyRequest
+	142, // 175: starling.api.v1.AppService.DeleteApp:input_type -> starling.api.v1.DeleteAppRequest
+	144, // 176: starling.api.v1.AppService.CreateAppToken:input_type -> starling.api.v1.CreateAppTokenRequest
+	147, // 177: starling.api.v1.AppService.ListRules:input_type -> starling.api.v1.ListRulesRequest
+	149, // 178: starling.api.v1.AppService.SetRule:input_type -> starling.api.v1.SetRuleRequest
+	150, // 179: starling.api.v1.AppService.DeleteRule:input_type -> starling.api.v1.DeleteRuleRequest
+	151, // 180: starling.api.v1.MeshService.GetMesh:input_type -> starling.api.v1.GetMeshRequest
+	158, // 181: starling.api.v1.MeshService.ListTraces:input_type -> starling.api.v1.ListTracesRequest
+	161, // 182: starling.api.v1.MeshService.GetTrace:input_type -> starling.api.v1.GetTraceRequest
+	164, // 183: starling.api.v1.MeshService.ListJoinTokens:input_type -> starling.api.v1.ListJoinTokensRequest
+	166, // 184: starling.api.v1.MeshService.CreateJoinToken:input_type -> starling.api.v1.CreateJoinTokenRequest
+	168, // 185: starling.api.v1.MeshService.DeleteJoinToken:input_type -> starling.api.v1.DeleteJoinTokenRequest
+	5,   // 186: starling.api.v1.RoomService.CreateRoom:output_type -> starling.api.v1.Ack
+	9,   // 187: starling.api.v1.RoomService.GetRoom:output_type -> starling.api.v1.Room
+	11,  // 188: starling.api.v1.RoomService.ListRooms:output_type -> starling.api.v1.ListRoomsResponse
+	5,   // 189: starling.api.v1.RoomService.SetSetting:output_type -> starling.api.v1.Ack
+	5,   // 190: starling.api.v1.RoomService.DeleteRoom:output_type -> starling.api.v1.Ack
+	15,  // 191: starling.api.v1.RoomService.ListMembers:output_type -> starling.api.v1.ListMembersResponse
+	5,   // 192: starling.api.v1.RoomService.AddMember:output_type -> starling.api.v1.Ack
+	19,  // 193: starling.api.v1.RoomService.AddMembers:output_type -> starling.api.v1.AddMembersResponse
+	5,   // 194: starling.api.v1.RoomService.InviteMember:output_type -> starling.api.v1.Ack
+	5,   // 195: starling.api.v1.RoomService.RemoveMember:output_type -> starling.api.v1.Ack
+	5,   // 196: starling.api.v1.RoomService.SetRole:output_type -> starling.api.v1.Ack
+	5,   // 197: starling.api.v1.RoomService.MuteMember:output_type -> starling.api.v1.Ack
+	5,   // 198: starling.api.v1.RoomService.BanMember:output_type -> starling.api.v1.Ack
+	27,  // 199: starling.api.v1.RoomService.ListReaders:output_type -> starling.api.v1.ListReadersResponse
+	5,   // 200: starling.api.v1.MessageService.SendMessage:output_type -> starling.api.v1.Ack
+	32,  // 201: starling.api.v1.MessageService.BroadcastMessage:output_type -> starling.api.v1.BroadcastMessageResponse
+	35,  // 202: starling.api.v1.MessageService.ImportMessages:output_type -> starling.api.v1.ImportMessagesResponse
+	38,  // 203: starling.api.v1.MessageService.ListMessages:output_type -> starling.api.v1.ListMessagesResponse
+	39,  // 204: starling.api.v1.MessageService.GetMessage:output_type -> starling.api.v1.Message
+	53,  // 205: starling.api.v1.MessageService.ListVersions:output_type -> starling.api.v1.ListVersionsResponse
+	55,  // 206: starling.api.v1.MessageService.ListReactions:output_type -> starling.api.v1.ListReactionsResponse
+	5,   // 207: starling.api.v1.MessageService.EditMessage:output_type -> starling.api.v1.Ack
+	5,   // 208: starling.api.v1.MessageService.RecallMessage:output_type -> starling.api.v1.Ack
+	5,   // 209: starling.api.v1.MessageService.ReactToMessage:output_type -> starling.api.v1.Ack
+	5,   // 210: starling.api.v1.MessageService.PinMessage:output_type -> starling.api.v1.Ack
+	5,   // 211: starling.api.v1.MessageService.ScheduleMessage:output_type -> starling.api.v1.Ack
+	63,  // 212: starling.api.v1.MessageService.ListScheduledMessages:output_type -> starling.api.v1.ListScheduledMessagesResponse
+	5,   // 213: starling.api.v1.MessageService.CancelScheduledMessage:output_type -> starling.api.v1.Ack
+	71,  // 214: starling.api.v1.MessageService.ReportMessage:output_type -> starling.api.v1.Report
+	73,  // 215: starling.api.v1.MessageService.ListReports:output_type -> starling.api.v1.ListReportsResponse
+	71,  // 216: starling.api.v1.MessageService.CloseReport:output_type -> starling.api.v1.Report
+	67,  // 217: starling.api.v1.MessageService.BeginUpload:output_type -> starling.api.v1.Upload
+	69,  // 218: starling.api.v1.MessageService.GetFile:output_type -> starling.api.v1.File
+	42,  // 219: starling.api.v1.StreamService.OpenStream:output_type -> starling.api.v1.OpenStreamResponse
+	44,  // 220: starling.api.v1.StreamService.AppendStream:output_type -> starling.api.v1.AppendStreamResponse
+	5,   // 221: starling.api.v1.StreamService.EndStream:output_type -> starling.api.v1.Ack
+	47,  // 222: starling.api.v1.StreamService.CancelStream:output_type -> starling.api.v1.CancelStreamResponse
+	49,  // 223: starling.api.v1.StreamService.ReadStream:output_type -> starling.api.v1.ReadStreamResponse
+	76,  // 224: starling.api.v1.UserService.ListConversations:output_type -> starling.api.v1.ListConversationsResponse
+	5,   // 225: starling.api.v1.UserService.UpdateConversation:output_type -> starling.api.v1.Ack
+	80,  // 226: starling.api.v1.UserService.GetPresence:output_type -> starling.api.v1.Presence
+	5,   // 227: starling.api.v1.UserService.HidePresence:output_type -> starling.api.v1.Ack
+	83,  // 228: starling.api.v1.UserService.DisconnectUser:output_type -> starling.api.v1.DisconnectUserResponse
+	85,  // 229: starling.api.v1.UserService.EraseUser:output_type -> starling.api.v1.EraseUserResponse
+	87,  // 230: starling.api.v1.UserService.ExportUser:output_type -> starling.api.v1.ExportUserResponse
+	118, // 231: starling.api.v1.HookService.ListHooks:output_type -> starling.api.v1.ListHooksResponse
+	88,  // 232: starling.api.v1.HookService.SetHook:output_type -> starling.api.v1.Hook
+	118, // 233: starling.api.v1.HookService.DeleteHook:output_type -> starling.api.v1.ListHooksResponse
+	88,  // 234: starling.api.v1.HookService.RotateHookSecret:output_type -> starling.api.v1.Hook
+	123, // 235: starling.api.v1.HookService.TestHook:output_type -> starling.api.v1.TestHookResponse
+	125, // 236: starling.api.v1.HookService.ReplayHook:output_type -> starling.api.v1.ReplayHookResponse
+	94,  // 237: starling.api.v1.BotService.ListBots:output_type -> starling.api.v1.ListBotsResponse
+	89,  // 238: starling.api.v1.BotService.GetBot:output_type -> starling.api.v1.Bot
+	89,  // 239: starling.api.v1.BotService.SetBot:output_type -> starling.api.v1.Bot
+	89,  // 240: starling.api.v1.BotService.DeleteBot:output_type -> starling.api.v1.Bot
+	99,  // 241: starling.api.v1.BotService.TestBot:output_type -> starling.api.v1.TestBotResponse
+	102, // 242: starling.api.v1.KnowledgeService.AddDocuments:output_type -> starling.api.v1.AddDocumentsResponse
+	104, // 243: starling.api.v1.KnowledgeService.ListDocuments:output_type -> starling.api.v1.ListDocumentsResponse
+	106, // 244: starling.api.v1.KnowledgeService.RemoveDocuments:output_type -> starling.api.v1.RemoveDocumentsResponse
+	109, // 245: starling.api.v1.KnowledgeService.ListKnowledgeBases:output_type -> starling.api.v1.ListKnowledgeBasesResponse
+	106, // 246: starling.api.v1.KnowledgeService.DeleteKnowledgeBase:output_type -> starling.api.v1.RemoveDocumentsResponse
+	113, // 247: starling.api.v1.KnowledgeService.SearchKnowledge:output_type -> starling.api.v1.SearchKnowledgeResponse
+	114, // 248: starling.api.v1.KnowledgeService.GetEmbeddingModel:output_type -> starling.api.v1.EmbeddingModel
+	114, // 249: starling.api.v1.KnowledgeService.SetEmbeddingModel:output_type -> starling.api.v1.EmbeddingModel
+	128, // 250: starling.api.v1.AppService.GetApp:output_type -> starling.api.v1.App
+	128, // 251: starling.api.v1.AppService.UpdateApp:output_type -> starling.api.v1.App
+	134, // 252: starling.api.v1.AppService.GetUsage:output_type -> starling.api.v1.Usage
+	140, // 253: starling.api.v1.AppService.ListKeys:output_type -> starling.api.v1.ListKeysResponse
+	127, // 254: starling.api.v1.AppService.CreateApp:output_type -> starling.api.v1.CreateAppResponse
+	136, // 255: starling.api.v1.AppService.ListApps:output_type -> starling.api.v1.ListAppsResponse
+	137, // 256: starling.api.v1.AppService.CreateKey:output_type -> starling.api.v1.Key
+	140, // 257: starling.api.v1.AppService.DeleteKey:output_type -> starling.api.v1.ListKeysResponse
+	143, // 258: starling.api.v1.AppService.DeleteApp:output_type -> starling.api.v1.DeleteAppResponse
+	145, // 259: starling.api.v1.AppService.CreateAppToken:output_type -> starling.api.v1.AppToken
+	148, // 260: starling.api.v1.AppService.ListRules:output_type -> starling.api.v1.ListRulesResponse
+	148, // 261: starling.api.v1.AppService.SetRule:output_type -> starling.api.v1.ListRulesResponse
+	148, // 262: starling.api.v1.AppService.DeleteRule:output_type -> starling.api.v1.ListRulesResponse
+	152, // 263: starling.api.v1.MeshService.GetMesh:output_type -> starling.api.v1.Mesh
+	159, // 264: starling.api.v1.MeshService.ListTraces:output_type -> starling.api.v1.ListTracesResponse
+	162, // 265: starling.api.v1.MeshService.GetTrace:output_type -> starling.api.v1.GetTraceResponse
+	165, // 266: starling.api.v1.MeshService.ListJoinTokens:output_type -> starling.api.v1.ListJoinTokensResponse
+	167, // 267: starling.api.v1.MeshService.CreateJoinToken:output_type -> starling.api.v1.JoinToken
+	165, // 268: starling.api.v1.MeshService.DeleteJoinToken:output_type -> starling.api.v1.ListJoinTokensResponse
+	186, // [186:269] is the sub-list for method output_type
+	103, // [103:186] is the sub-list for method input_type
+	103, // [103:103] is the sub-list for extension type_name
+	103, // [103:103] is the sub-list for extension extendee
+	0,   // [0:103] is the sub-list for field type_name
 }
 
 func init() { file_api_proto_init() }
@@ -12221,16 +13391,16 @@ func file_api_proto_init() {
 	file_api_proto_msgTypes[73].OneofWrappers = []any{}
 	file_api_proto_msgTypes[84].OneofWrappers = []any{}
 	file_api_proto_msgTypes[85].OneofWrappers = []any{}
-	file_api_proto_msgTypes[107].OneofWrappers = []any{}
+	file_api_proto_msgTypes[124].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_proto_rawDesc), len(file_api_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   150,
+			NumMessages:   167,
 			NumExtensions: 0,
-			NumServices:   8,
+			NumServices:   9,
 		},
 		GoTypes:           file_api_proto_goTypes,
 		DependencyIndexes: file_api_proto_depIdxs,

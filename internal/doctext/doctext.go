@@ -104,8 +104,12 @@ func isBinary(head []byte) bool {
 	return bytes.IndexByte(head, 0) >= 0 && !slices.ContainsFunc([]string{"\xff\xfe", "\xfe\xff", "\x00\x00\xfe\xff", "\x1f\x8b"}, known)
 }
 
-// clean replaces control characters with spaces, and trims the text.
+// terminalEscape matches the codes for colors and cursor movement, as in saved program output.
+var terminalEscape = regexp.MustCompile("\x1b\\[[0-9;?]*[A-Za-z]")
+
+// clean removes terminal escapes, replaces other control characters with spaces, and trims the text.
 func clean(text string) string {
+	text = terminalEscape.ReplaceAllString(text, "")
 	return strings.TrimSpace(strings.Map(func(r rune) rune {
 		switch {
 		case r == '\f':

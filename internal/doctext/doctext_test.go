@@ -59,7 +59,7 @@ func pdfOf(content, font string) string {
 
 func TestExtract(t *testing.T) {
 	for _, c := range []struct{ name, data, want string }{
-		{"a.md", "\xef\xbb\xbf# Title\r\n\r\nred \x1b[31m\r\n", "# Title\n\nred  [31m"},
+		{"a.md", "\xef\xbb\xbf# Title\r\n\r\n\x1b[31mred\x07x\r\n", "# Title\n\nred x"},
 		{"a.TXT", "\xff\xfeh\x00\xe9\x00", "hé"},
 		{"a.html", `<title>T</title><script>bad()</script><style>p{}</style><nav>menu</nav><h2>A <i>b</i></h2><p>x&amp;<b>y</b><br>z<p hidden>no<ul><li>one<li><p>two</ul>`,
 			"T\n\n## A b\n\nx&y\nz\n\n- one\n\n- two"},

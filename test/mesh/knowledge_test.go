@@ -156,9 +156,9 @@ func TestKnowledgeWithEmbeddings(t *testing.T) {
 			t.Errorf("while the server is down: %+v, %v", status, err)
 		}
 		down.Store(false)
-		for range 2 { // the second search starts embedding again
-			sin.expectHits("returns parcel parcel", "b a", "some passages are not embedded")
-			time.Sleep(3 * time.Minute)
+		for _, wait := range []time.Duration{2 * time.Minute, 5 * time.Second} { // the second search starts embedding again
+			sin.expectHits("returns parcel", "a b", "some passages are not embedded")
+			time.Sleep(wait)
 		}
 		fra.expectHits("refund", "a", "")
 
