@@ -3,6 +3,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"flag"
 	"fmt"
@@ -165,7 +166,8 @@ func runAnswerRound(b *testing.B, current *atomic.Pointer[answerRound], ask func
 // BenchmarkConcurrentAnswers streams -answers answers of 30 deltas/s, in turn directly from the model
 // and through one node, each in its own room and to its own connection. It reports the delay of
 // the deltas, and how far the node's peak resident memory exceeds that of the node with idle
-// clients (added-MiB) and without clients (with-clients-MiB).
+// clients (added-MiB) and without clients (with-clients-MiB). The model and the readers run in this
+// process; their processor time and the node's show whether the machine was saturated.
 func BenchmarkConcurrentAnswers(b *testing.B) {
 	var round atomic.Pointer[answerRound]
 	m, modelClient := startAnswerBench(b, &llmtest.Server{Script: func(r llmtest.Request) llmtest.Reply { return round.Load().reply(r) }})
@@ -176,20 +178,39 @@ func BenchmarkConcurrentAnswers(b *testing.B) {
 	}
 	idle := statusMiB(b, m.Nodes[0].PID, "VmRSS")
 	var direct, relayed []time.Duration
+	var nodeCPU, ownCPU float64
 	for b.Loop() {
 		direct = append(direct, runAnswerRound(b, &round, func(ctx context.Context, i int, added func(string)) error {
 			_, err := modelClient.Chat(ctx, promptOf(fmt.Sprint("question ", i)), func(text, _ string) error { added(text); return nil })
 			return err
 		})...)
+		nodeCPU, ownCPU = nodeCPU-processCPU(b, m.Nodes[0].PID), ownCPU-processCPU(b, os.Getpid())
 		relayed = append(relayed, runAnswerRound(b, &round, func(ctx context.Context, i int, added func(string)) error {
 			return users[i].watchAnswer(ctx, fmt.Sprint("question ", i), added)
 		})...)
+		nodeCPU, ownCPU = nodeCPU+processCPU(b, m.Nodes[0].PID), ownCPU+processCPU(b, os.Getpid())
 	}
 	reportQuantile(b, "p50", 0.5, direct, relayed)
 	reportQuantile(b, "p99", 0.99, direct, relayed)
 	peak := statusMiB(b, m.Nodes[0].PID, "VmHWM")
 	b.ReportMetric(peak-idle, "added-MiB")
 	b.ReportMetric(peak-empty, "with-clients-MiB")
+	b.ReportMetric(nodeCPU*1e6/float64(len(relayed)), "node-cpu-µs/delta")
+	b.ReportMetric(ownCPU*1e6/float64(len(relayed)), "bench-cpu-µs/delta")
+}
+
+// processCPU returns the processor time that a process has used, in seconds.
+func processCPU(b *testing.B, pid int) float64 {
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	if err != nil {
+		b.Fatal(err)
+	}
+	var user, system float64 // in ticks of 10 ms
+	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
+	if _, err := fmt.Sscan(fields[11]+" "+fields[12], &user, &system); err != nil {
+		b.Fatal(err)
+	}
+	return (user + system) / 100
 }
 
 // statusMiB reads a memory figure of a process.

@@ -1,11 +1,13 @@
 package llm
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/rand"
 	"encoding/json"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // chunk is one event of a streamed completion, or a whole completion.
@@ -45,6 +47,10 @@ type toolCallDelta struct {
 type content string
 
 func (c *content) UnmarshalJSON(data []byte) error {
+	if data[0] == '"' && bytes.IndexByte(data, '\\') < 0 && utf8.Valid(data) { // most deltas: skip a second decoder
+		*c = content(data[1 : len(data)-1])
+		return nil
+	}
 	if data[0] != '[' {
 		return json.Unmarshal(data, (*string)(c))
 	}

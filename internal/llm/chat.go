@@ -113,11 +113,15 @@ func (s *stream) readEvents(r io.Reader) error {
 	lines.Buffer(make([]byte, readBuffer), maxEventBytes)
 	var partial []byte // an event that spans several lines
 	for lines.Scan() {
+		if len(lines.Bytes()) == 0 && partial == nil {
+			continue
+		}
 		field, value, _ := bytes.Cut(lines.Bytes(), []byte(":"))
 		value = bytes.TrimSpace(value)
 		var err error
+		var c chunk
 		switch {
-		case len(lines.Bytes()) == 0 && partial != nil:
+		case len(lines.Bytes()) == 0:
 			err, partial = s.handle(partial), nil
 		case string(field) == "error": // older versions of llama.cpp
 			return newError(0, value)
@@ -126,8 +130,8 @@ func (s *stream) readEvents(r io.Reader) error {
 			s.call.allow(closeWait)
 			_, _ = io.CopyN(io.Discard, r, maxEventBytes)
 			return nil
-		case partial == nil && json.Valid(value):
-			err = s.handle(value)
+		case partial == nil && json.Unmarshal(value, &c) == nil:
+			err = s.handleChunk(&c, value)
 		case len(partial)+len(value) > maxEventBytes:
 			return malformed("an event has more than %d bytes", maxEventBytes)
 		default:
@@ -143,17 +147,21 @@ func (s *stream) readEvents(r io.Reader) error {
 	return cmp.Or[error](lines.Err(), malformed("the response ended before the answer was complete"))
 }
 
-// handle processes one JSON chunk. Only new output restarts the timer.
 func (s *stream) handle(data []byte) error {
 	var c chunk
 	if err := json.Unmarshal(data, &c); err != nil {
 		return malformed("invalid JSON in the response: %v", err)
 	}
+	return s.handleChunk(&c, data)
+}
+
+// handleChunk processes the chunk that data encodes. Only new output restarts the timer.
+func (s *stream) handleChunk(c *chunk, data []byte) error {
 	if c.Error != nil || c.Object == "error" {
 		return newError(0, data)
 	}
 	size, finished := s.answer.size, s.answer.finish != ""
-	text, reasoning, err := s.answer.add(&c)
+	text, reasoning, err := s.answer.add(c)
 	if err != nil || s.answer.size == size && finished == (s.answer.finish != "") {
 		return err
 	}

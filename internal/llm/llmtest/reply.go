@@ -76,7 +76,7 @@ func (r Reply) write(ctx context.Context, w http.ResponseWriter) bool {
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
 	deltas := r.deltas()
-	if !send(w, event(object{"role": "assistant", "content": nil}, nil)) || !wait(ctx, r.Delay) {
+	if !send(w, event(`{"role":"assistant","content":null}`, "null")) || !wait(ctx, r.Delay) {
 		return false
 	}
 	start := time.Now()
@@ -93,18 +93,19 @@ func (r Reply) write(ctx context.Context, w http.ResponseWriter) bool {
 		if r.OnDelta != nil {
 			r.OnDelta(i)
 		}
-		if !send(w, event(d, nil)) {
+		if !send(w, event(d, "null")) {
 			return false
 		}
 	}
 	return r.hold(ctx) && r.end(ctx, w, len(deltas))
 }
 
-func (r Reply) deltas() (deltas []object) {
+// deltas returns the reply's deltas as JSON.
+func (r Reply) deltas() (deltas []string) {
 	add := func(field string, pieces []string) {
 		for _, piece := range pieces {
 			if piece != "" {
-				deltas = append(deltas, object{field: piece})
+				deltas = append(deltas, `{"`+field+`":`+encode(piece)+"}")
 			}
 		}
 	}
@@ -115,8 +116,8 @@ func (r Reply) deltas() (deltas []object) {
 		arguments := []rune(call.Arguments)
 		first, rest := string(arguments[:len(arguments)/2]), string(arguments[len(arguments)/2:])
 		deltas = append(deltas,
-			object{"tool_calls": []object{{"index": i, "id": call.ID, "type": "function", "function": object{"name": call.Name, "arguments": first}}}},
-			object{"tool_calls": []object{{"index": i, "function": object{"arguments": rest}}}})
+			encode(object{"tool_calls": []object{{"index": i, "id": call.ID, "type": "function", "function": object{"name": call.Name, "arguments": first}}}}),
+			encode(object{"tool_calls": []object{{"index": i, "function": object{"arguments": rest}}}}))
 	}
 	return deltas
 }
@@ -148,7 +149,7 @@ func (r Reply) end(ctx context.Context, w http.ResponseWriter, deltas int) bool 
 	if len(r.ToolCalls) > 0 {
 		reason = llm.FinishToolCalls
 	}
-	end := event(object{}, cmp.Or(r.FinishReason, reason))
+	end := event("{}", encode(cmp.Or(r.FinishReason, reason)))
 	if !r.NoUsage {
 		usage := object{"prompt_tokens": r.InputTokens, "completion_tokens": cmp.Or(r.OutputTokens, deltas)}
 		end += "data: " + encode(object{"choices": []object{}, "usage": usage}) + "\n\n"
@@ -156,8 +157,9 @@ func (r Reply) end(ctx context.Context, w http.ResponseWriter, deltas int) bool 
 	return send(w, end+"data: [DONE]\n\n")
 }
 
-func event(delta object, finishReason any) string {
-	return `data: {"object":"chat.completion.chunk","choices":[{"index":0,"delta":` + encode(delta) + `,"finish_reason":` + encode(finishReason) + "}]}\n\n"
+// event takes its arguments as JSON.
+func event(delta, finishReason string) string {
+	return `data: {"object":"chat.completion.chunk","choices":[{"index":0,"delta":` + delta + `,"finish_reason":` + finishReason + "}]}\n\n"
 }
 
 func send(w http.ResponseWriter, text string) bool {
