@@ -23,8 +23,9 @@ import (
 )
 
 var (
-	benchAnswers = flag.Int("answers", 500, "concurrent answers in BenchmarkConcurrentAnswers")
-	benchDeltas  = flag.Int("deltas", 300, "deltas per answer in BenchmarkConcurrentAnswers")
+	benchAnswers     = flag.Int("answers", 500, "concurrent answers in BenchmarkConcurrentAnswers")
+	benchConnections = flag.Int("connections", 0, "client connections in BenchmarkConcurrentAnswers; 0 = one per answer")
+	benchDeltas      = flag.Int("deltas", 300, "deltas per answer in BenchmarkConcurrentAnswers")
 )
 
 const (
@@ -164,7 +165,7 @@ func runAnswerRound(b *testing.B, current *atomic.Pointer[answerRound], ask func
 }
 
 // BenchmarkConcurrentAnswers streams -answers answers of 30 deltas/s, in turn directly from the model
-// and through one node, each in its own room and to its own connection. It reports the delay of
+// and through one node, each in its own room. It reports the delay of
 // the deltas, and how far the node's peak resident memory exceeds that of the node with idle
 // clients (added-MiB) and without clients (with-clients-MiB). The model and the readers run in this
 // process; their processor time and the node's show whether the machine was saturated.
@@ -174,7 +175,16 @@ func BenchmarkConcurrentAnswers(b *testing.B) {
 	empty := statusMiB(b, m.Nodes[0].PID, "VmRSS")
 	var users []chatUser
 	for i := range *benchAnswers {
-		users = append(users, m.enterRoom(b, 0, fmt.Sprint("user-", i), fmt.Sprint("room-", i)))
+		if *benchConnections <= 0 || i < *benchConnections {
+			users = append(users, m.enterRoom(b, 0, fmt.Sprint("user-", i), fmt.Sprint("room-", i)))
+			continue
+		}
+		shared := users[i%*benchConnections]
+		follow, err := shared.Follow(b.Context(), fmt.Sprint("room-", i), 0)
+		if err != nil {
+			b.Fatal(err)
+		}
+		users = append(users, chatUser{shared.Client, follow})
 	}
 	idle := statusMiB(b, m.Nodes[0].PID, "VmRSS")
 	var direct, relayed []time.Duration

@@ -242,11 +242,7 @@ func (a *app) announce(ctx context.Context, plan *Plan, c *home.Context, o Optio
 		}
 		return a.PrintJSON(line)
 	}
-	fmt.Fprintf(a.Stdout, "A cluster of %s is ready (limits: %s).\n\n", cli.Plural(len(c.Nodes), "node"), o.Limits)
-	for _, n := range c.Nodes {
-		place, _ := geo.Pops().Place(n.Region)
-		fmt.Fprintf(a.Stdout, "  %-8s %-12s quic %-21s pid %d\n", n.ID, place.City, n.Addr, r.pid(n.ID))
-	}
+	a.printNodes(c, o, r)
 	fmt.Fprintf(a.Stdout, "\nSaved context %q to %s. To chat, run these commands in other terminals:\n\n", c.Name, path)
 	flag := ""
 	if a.Context != "default" {
@@ -272,6 +268,14 @@ func (a *app) announce(ctx context.Context, plan *Plan, c *home.Context, o Optio
 	fmt.Fprintf(a.Stdout, "\nEach node serves metrics over HTTPS, for example at https://%s/metrics.\n", c.Nodes[0].Addr)
 	fmt.Fprintf(a.Stdout, "Press Ctrl-C to stop the cluster%s.\n", map[bool]string{true: " and delete its data", false: "; its data stays in " + plan.Dir}[o.Data == ""])
 	return nil
+}
+
+func (a *app) printNodes(c *home.Context, o Options, r runner) {
+	fmt.Fprintf(a.Stdout, "A cluster of %s is ready (limits: %s).\n\n", cli.Plural(len(c.Nodes), "node"), o.Limits)
+	for _, n := range c.Nodes {
+		place, _ := geo.Pops().Place(n.Region)
+		fmt.Fprintf(a.Stdout, "  %-8s %-12s quic %-21s pid %d\n", n.ID, place.City, n.Addr, r.pid(n.ID))
+	}
 }
 
 // ReadyNode is one node in ReadyInfo.
