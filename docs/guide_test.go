@@ -36,6 +36,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/sizing.md":          measureSize,
 	"docs/guide/backup.md":          backUp,
 	"docs/guide/web-chat.md":        func(*testing.T, *document) {}, // no commands; web/e2e tests the page
+	"docs/guide/bot-behavior.md":    func(*testing.T, *document) {}, // no commands
 	"docs/guide/browsers.md":        letBrowsersIn,
 	"docs/guide/messaging.md":       sendMessages,
 	"docs/guide/rooms.md":           makeRooms,

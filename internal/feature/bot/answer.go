@@ -111,9 +111,9 @@ func (a *answer) conclude(err error) (room.StreamState, error) {
 	if f.cause != nil {
 		a.s.warn("a bot could not answer", a.job, f.reason+": "+llm.Describe(f.cause))
 	}
-	sentence := "I could not answer: "
-	if a.hasText {
-		sentence = "I could not finish this answer: "
+	sentence := "I could not finish this answer: "
+	if !a.hasText {
+		sentence, a.record.Sources = "I could not answer: ", nil
 	}
 	a.record.Error = f.reason
 	a.paragraph(sentence + f.reason + ".")

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/llm"
+	"github.com/starling-im/starling/wire"
 )
 
 const (
@@ -35,16 +37,13 @@ func (a *answer) search(ctx context.Context, question string) (hits []admin.Know
 	if len(a.bot.Knowledge) == 0 {
 		return nil, nil
 	}
-	if a.s.cfg.Search == nil {
-		return nil, &failure{reason: "this node has no knowledge bases"}
-	}
 	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
 	query := strings.ToValidUTF8(question[:min(len(question), maxQueryBytes)], "")
 	lists := make([][]admin.KnowledgeHit, len(a.bot.Knowledge))
 	for i, kb := range a.bot.Knowledge {
-		if lists[i], err = a.s.cfg.Search(ctx, a.job.id.App, kb, query, maxPassages); err != nil {
-			return nil, &failure{fmt.Sprintf("the knowledge base %q cannot be searched", kb), err}
+		if lists[i], err = a.searchBase(ctx, kb, query); err != nil {
+			return nil, err
 		}
 	}
 	for rank := range maxPassages {
@@ -55,6 +54,22 @@ func (a *answer) search(ctx context.Context, question string) (hits []admin.Know
 		}
 	}
 	return hits, nil
+}
+
+// searchBase searches one knowledge base, and waits for one that is failing over or loading.
+func (a *answer) searchBase(ctx context.Context, kb, query string) ([]admin.KnowledgeHit, error) {
+	for {
+		hits, err := a.s.cfg.Search(ctx, a.job.id.App, kb, query, maxPassages)
+		switch {
+		case err == nil:
+			return hits, nil
+		case wire.Code(err) == wire.CodeNotFound:
+			return nil, &failure{fmt.Sprintf("my knowledge base %q does not exist", kb), err}
+		case ctx.Err() != nil || !wire.AsError(err).Retryable:
+			return nil, &failure{fmt.Sprintf("my knowledge base %q cannot be searched", kb), err}
+		}
+		backoff.Sleep(ctx, minRetryDelay)
+	}
 }
 
 // describeHits returns the best passages that fit a budget of tokens, as part of a system prompt.
