@@ -226,22 +226,7 @@ func (x *botTrial) run(users []*client.Client, fault botFault) {
 	}
 	leader, callsBefore := w.leaderOf(x.room), len(w.toolCalls())
 
-	switch node := w.nodes[leader].node; x.step.name {
-	case "before open": // the leader has the trigger, and has not committed it
-		x.step.after = 2*time.Millisecond + w.latency(netip.MustParseAddr(w.host("fra-1")), netip.MustParseAddr(w.host(leader)))
-	case "while opening": // the leader has just committed the trigger
-		x.running.Go(func() {
-			for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
-				if page, _ := node.parts.Router.Read(ctx, room.ID{App: "demo", Room: x.room}, &wire.History{}, wire.PageBytes); page.GetHeadSeq() > 1 {
-					x.reach(x.step.name)
-					return
-				}
-			}
-		})
-	}
-	if x.step.after > 0 {
-		x.running.Go(func() { time.Sleep(x.step.after); x.reach(x.step.name) })
-	}
+	x.watchOpening(ctx, leader)
 	asked := make(chan []uint64, 1)
 	x.running.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
@@ -287,6 +272,27 @@ func (x *botTrial) run(users []*client.Client, fault botFault) {
 		t.Errorf("%+v: the fault did not interrupt the answer", x.step)
 	}
 	x.checkTool(w.toolCalls()[callsBefore:], answer)
+}
+
+// watchOpening detects the steps that come before any request to the model.
+func (x *botTrial) watchOpening(ctx context.Context, leader string) {
+	w := x.w
+	switch node := w.nodes[leader].node; x.step.name {
+	case "before open": // the leader has the trigger, and has not committed it
+		x.step.after = 2*time.Millisecond + w.latency(netip.MustParseAddr(w.host("fra-1")), netip.MustParseAddr(w.host(leader)))
+	case "while opening": // the leader has just committed the trigger
+		x.running.Go(func() {
+			for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
+				if page, _ := node.parts.Router.Read(ctx, room.ID{App: "demo", Room: x.room}, &wire.History{}, wire.PageBytes); page.GetHeadSeq() > 1 {
+					x.reach(x.step.name)
+					return
+				}
+			}
+		})
+	}
+	if x.step.after > 0 {
+		x.running.Go(func() { time.Sleep(x.step.after); x.reach(x.step.name) })
+	}
 }
 
 // checkTool demands at most one effect: one call, or repetitions with the same key if the tool allows them.
