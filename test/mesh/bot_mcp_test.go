@@ -1,0 +1,76 @@
+package mesh_test
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/internal/bottool"
+	"github.com/starling-im/starling/internal/llm"
+	"github.com/starling-im/starling/internal/llm/llmtest"
+)
+
+// shopServer is an MCP server with the tool "order", which counts its calls.
+func shopServer(orders *atomic.Int32) http.Handler {
+	shop := mcp.NewServer(&mcp.Implementation{Name: "shop"}, nil)
+	mcp.AddTool(shop, &mcp.Tool{Name: "order"}, func(_ context.Context, r *mcp.CallToolRequest, in map[string]string) (*mcp.CallToolResult, any, error) {
+		orders.Add(1)
+		text := in["item"] + " for " + r.Extra.Header.Get(bottool.HeaderUser)
+		return &mcp.CallToolResult{Content: []mcp.Content{&mcp.TextContent{Text: text}}}, nil, nil
+	})
+	return mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return shop }, &mcp.StreamableHTTPOptions{Stateless: true})
+}
+
+func TestBotUsesMCPServers(t *testing.T) {
+	tools := []admin.BotTool{
+		{Name: "shop", Type: admin.BotToolMCP, URL: "https://tools.test/mcp"},
+		{Name: "down", Type: admin.BotToolMCP, URL: "https://tools.test/missing"},
+		{Name: "chat", Type: admin.BotToolMCP, URL: bottool.RoomURL},
+	}
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var orders atomic.Int32
+		w, servers := &botWorld{world: newWorld(t, "fra"), model: &llmtest.Server{}}, http.NewServeMux()
+		servers.Handle("/v1/", w.model)
+		servers.Handle("/mcp", shopServer(&orders))
+		w.before = func(n *nodeSetup) { n.Env.Transport = llmtest.Transport(servers) }
+		w.startAll()
+		defer w.close()
+		w.putBot(admin.Bot{Name: "helper", Tools: tools})
+		alice, dm := w.user("alice", 0), client.DirectRoom("alice", "helper")
+
+		w.model.Enqueue(callTool("shop_order"))
+		seq := w.post(alice, client.Message{Room: dm, Content: "my private order"})
+		asking := w.awaitReply(alice, dm, seq, awaitsApproval)
+		time.Sleep(time.Second)
+		if orders.Load() != 0 {
+			t.Error("the tool was called without approval")
+		}
+		ok(t, alice.ApproveToolCall(t.Context(), dm, asking.Seq, "c1", true))
+		if got := w.awaitReply(alice, dm, seq, hasEnded).Content; !strings.HasSuffix(got, "tea for alice") || orders.Load() != 1 {
+			t.Errorf("after %d orders, the answer is %q", orders.Load(), got)
+		}
+
+		w.post(w.user("bob", 0), client.Message{Room: "lobby", Content: "lunch is at noon"})
+		for arguments, reads := range map[string]bool{`{}`: true, `{"room":"` + dm + `"}`: false} {
+			w.model.Enqueue(llmtest.Reply{ToolCalls: []llm.ToolCall{{ID: "c1", Name: "chat_read_history", Arguments: arguments}}})
+			got := w.askBot(alice, "lobby", "@helper what did I miss?").StreamInfo().BotData().Tools[0]
+			if strings.Contains(got.Result, "lunch is at noon") != reads || (got.Status == "done") != reads || strings.Contains(got.Result, "private") {
+				t.Errorf("read_history %s is %s: %s", arguments, got.Status, got.Result)
+			}
+		}
+
+		w.model.Enqueue(llmtest.Reply{ToolCalls: []llm.ToolCall{{ID: "c1", Name: "chat_read_history"}}})
+		if got := w.askBot(alice, dm, "and here?").Content; !strings.Contains(got, "my private order") || !strings.Contains(got, `"stream":"open"`) {
+			t.Errorf("in the direct room, the answer is %q", got)
+		}
+	})
+}
