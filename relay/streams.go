@@ -14,7 +14,7 @@ import (
 // Streams holds the text of open streamed messages; the node supplies it. Its errors are
 // *wire.Error. If forwarded is set, the request comes from another node and must not be passed on.
 type Streams interface {
-	// Append adds text to a message of the user.
+	// Append adds text to a message of the user, whose rank is in a.
 	Append(ctx context.Context, id room.ID, user string, a *wire.Append, forwarded bool) (*wire.Appended, error)
 	// CancelStream ends a message. rank is the role that the user's token gives in all rooms.
 	CancelStream(ctx context.Context, id room.StreamID, user string, rank room.Role, forwarded bool) (room.StreamState, error)
@@ -82,6 +82,9 @@ func (s *Session) append(frameID uint64, a *wire.Append) {
 		defer cancel()
 		var held *wire.Appended
 		id, user, err := s.streamTarget(a.App, a.Room, a.ActAs)
+		if s.cfg.Peer.Node == "" {
+			a.Rank = wire.Role(s.rank(&wire.Publish{Kind: wire.Kind_KIND_EDIT, Room: a.Room}, user))
+		}
 		if err == nil {
 			held, err = s.cfg.Streams.Append(ctx, id, user, a, s.cfg.Peer.Node != "")
 		}

@@ -343,7 +343,7 @@ func (s *State) change(me *actor) *Refusal {
 		} else {
 			r = me.mine(&e)
 		}
-		if r == nil && fold.Versions >= EditsOfMessage {
+		if r == nil && fold.Versions >= EditsOfMessage && !me.replay { // a recalled end looks like any edit
 			r = refuse(CodeTooMany, "message %d was edited %d times, which is the limit", d.Target, EditsOfMessage)
 		} else if r == nil && len(fold.Edits) >= EditsKept-streamReserve(d) && s.holds(me) {
 			r = refuse(CodeTooMany, "message %d has the maximum number of earlier versions, and the room has a legal hold", d.Target)

@@ -98,6 +98,19 @@ func TestEditAndRecallEndStream(t *testing.T) {
 	}
 }
 
+// The end of a stream may exceed the limit of edits, and the room must still be able to move.
+func TestEndBeyondEditLimit(t *testing.T) {
+	r := newOptionsRoom(t)
+	seq := r.must("bea", opening(Detail{})).Seq
+	for range EditsOfMessage {
+		r.must("bea", streamEdit(seq, "", Stream{State: StreamOpen}))
+	}
+	r.refused(CodeTooMany, "bea", streamEdit(seq, "", Stream{State: StreamOpen}))
+	r.must("bea", streamEdit(seq, "end", Stream{State: StreamDone}))
+	r.must("bea", Command{Kind: Recall, Detail: &Detail{Target: seq}})
+	sameAnew(t, r.store, r.id)
+}
+
 func TestInvalidStreams(t *testing.T) {
 	long := strings.Repeat("x", StreamExtraBytes)
 	for name, c := range map[string]Command{

@@ -5067,8 +5067,10 @@ type Append struct {
 	Reasoning       string `protobuf:"bytes,7,opt,name=reasoning,proto3" json:"reasoning,omitempty"`
 	// Writes as this user. Requires the token's act_as grant.
 	ActAs string `protobuf:"bytes,8,opt,name=act_as,json=actAs,proto3" json:"act_as,omitempty"`
-	// Node links only: the room's app.
+	// Node links only: the room's app, and the role that the sender's token
+	// gives in all rooms.
 	App           string `protobuf:"bytes,9,opt,name=app,proto3" json:"app,omitempty"`
+	Rank          Role   `protobuf:"varint,10,opt,name=rank,proto3,enum=starling.v1.Role" json:"rank,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5164,6 +5166,13 @@ func (x *Append) GetApp() string {
 		return x.App
 	}
 	return ""
+}
+
+func (x *Append) GetRank() Role {
+	if x != nil {
+		return x.Rank
+	}
+	return Role_ROLE_UNSPECIFIED
 }
 
 // Appended is the response to Append.
@@ -5877,7 +5886,7 @@ const file_im_proto_rawDesc = "" +
 	"\x06typers\x18\x05 \x01(\rR\x06typers\x12\x1a\n" +
 	"\bsessions\x18\x06 \x01(\rR\bsessions\x12\x14\n" +
 	"\x05users\x18\a \x01(\rR\x05users\x12\x12\n" +
-	"\x04away\x18\b \x01(\rR\x04away\"\xe6\x01\n" +
+	"\x04away\x18\b \x01(\rR\x04away\"\x8d\x02\n" +
 	"\x06Append\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x18\n" +
@@ -5887,7 +5896,9 @@ const file_im_proto_rawDesc = "" +
 	"\x10reasoning_offset\x18\x06 \x01(\rR\x0freasoningOffset\x12\x1c\n" +
 	"\treasoning\x18\a \x01(\tR\treasoning\x12\x15\n" +
 	"\x06act_as\x18\b \x01(\tR\x05actAs\x12\x10\n" +
-	"\x03app\x18\t \x01(\tR\x03app\"}\n" +
+	"\x03app\x18\t \x01(\tR\x03app\x12%\n" +
+	"\x04rank\x18\n" +
+	" \x01(\x0e2\x11.starling.v1.RoleR\x04rank\"}\n" +
 	"\bAppended\x12\x16\n" +
 	"\x06offset\x18\x01 \x01(\rR\x06offset\x12)\n" +
 	"\x10reasoning_offset\x18\x02 \x01(\rR\x0freasoningOffset\x12.\n" +
@@ -6128,13 +6139,14 @@ var file_im_proto_depIdxs = []int32{
 	49, // 69: starling.v1.Aggregate.talks:type_name -> starling.v1.Talk
 	29, // 70: starling.v1.Aggregate.seen:type_name -> starling.v1.Seen
 	45, // 71: starling.v1.Talk.lines:type_name -> starling.v1.Line
-	2,  // 72: starling.v1.Appended.state:type_name -> starling.v1.StreamState
-	1,  // 73: starling.v1.CancelStream.rank:type_name -> starling.v1.Role
-	74, // [74:74] is the sub-list for method output_type
-	74, // [74:74] is the sub-list for method input_type
-	74, // [74:74] is the sub-list for extension type_name
-	74, // [74:74] is the sub-list for extension extendee
-	0,  // [0:74] is the sub-list for field type_name
+	1,  // 72: starling.v1.Append.rank:type_name -> starling.v1.Role
+	2,  // 73: starling.v1.Appended.state:type_name -> starling.v1.StreamState
+	1,  // 74: starling.v1.CancelStream.rank:type_name -> starling.v1.Role
+	75, // [75:75] is the sub-list for method output_type
+	75, // [75:75] is the sub-list for method input_type
+	75, // [75:75] is the sub-list for extension type_name
+	75, // [75:75] is the sub-list for extension extendee
+	0,  // [0:75] is the sub-list for field type_name
 }
 
 func init() { file_im_proto_init() }

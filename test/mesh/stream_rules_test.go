@@ -162,6 +162,14 @@ func TestStreamRights(t *testing.T) {
 		}
 		say(t, alice, client.Message{Room: "team", Kind: client.KindMute, Detail: &client.Detail{Subject: "bob", Until: time.Now().Add(time.Hour)}})
 		view.expect(t, "first secret", client.StreamCancelled, "first secret")
+
+		// The leader has not yet heard of this stream when its author is banned.
+		seq := rawOpen(eve, "lobby", "unnoticed")
+		say(t, server, client.Message{Room: "lobby", Kind: client.KindBan, Detail: &client.Detail{Subject: "eve"}})
+		if f := rawAppend(eve, "lobby", seq, 0, "still here"); f.GetError().GetCode() != wire.CodeForbidden && f.GetAppended().GetState() != wire.StreamState_STREAM_STATE_CANCELLED {
+			t.Errorf("a banned user appends: %v", f)
+		}
+		viewStream(t, alice, "lobby", seq).expect(t, "", client.StreamCancelled, "")
 	})
 }
 
@@ -209,7 +217,13 @@ func TestStreamFilters(t *testing.T) {
 		ok(t, err)
 		time.Sleep(30 * time.Second) // the writer's next heartbeat
 		view.expect(t, "unchecked ", client.StreamOpen, "")
-		ok(t, out.Close())
+
+		// A stream can be stopped while a hook that must approve its text is down.
+		hook.asked = time.Minute
+		w.putHook("5", directory.Hook{Name: "judge", Kind: directory.BeforeSend, URL: "https://example.com/ask", Secrets: [][]byte{hook.secret}, WithinMs: 2000, Closed: true})
+		_, err = alice.CancelStream(t.Context(), "lobby", out.Seq())
+		ok(t, err)
+		view.expect(t, "unchecked ", client.StreamCancelled, "")
 	})
 }
 

@@ -19,8 +19,14 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// commitTimeout bounds the retries of one command, and a request to the leader.
-const commitTimeout = 5 * time.Second
+const (
+	// commitTimeout bounds the retries of one command, which may wait for a pre-send hook.
+	commitTimeout = 12 * time.Second
+	// forwardTimeout bounds a request to the leader.
+	forwardTimeout = 5 * time.Second
+	// maxHookFailures is how often a command is tried while the app's pre-send hook does not respond.
+	maxHookFailures = 2
+)
 
 // End describes the end of a message.
 type End struct {
@@ -40,9 +46,12 @@ func (s *Service) commit(ctx context.Context, c room.Command, retry func() bool)
 	}
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
-	for {
+	for hookFailures := 0; ; {
 		ack, err := router.Await(ctx, func(done router.Done) { s.cfg.Router.Publish(c, s.cfg.Router.Generation(), done) })
-		if err == nil || !wire.AsError(err).Retryable || !retry() {
+		if wire.Code(err) == wire.CodeHookAway {
+			hookFailures++
+		}
+		if err == nil || !wire.AsError(err).Retryable || !retry() || hookFailures >= maxHookFailures {
 			return ack, err
 		}
 		if backoff.Sleep(ctx, cluster.RetryDelay); ctx.Err() != nil {
@@ -66,10 +75,14 @@ func (s *Service) edit(ctx context.Context, src *source, content string, stream 
 	return err
 }
 
-// end ends an attempt of a message. If the app rejects the text, the message ends without it.
+// end ends an attempt of a message. If the app rejects the text or cannot check it, the message
+// ends without it.
 func (s *Service) end(ctx context.Context, src *source, attempt uint32, e End) error {
 	src.mu.Lock()
 	state, cause, text, reasoning := src.state, src.cause, string(src.text.raw), string(src.reasoning.raw)
+	if src.writer != nil && e.Data == "" {
+		e.Data = src.writer.finalData
+	}
 	src.mu.Unlock()
 	switch {
 	case cause != nil:
@@ -84,7 +97,7 @@ func (s *Service) end(ctx context.Context, src *source, attempt uint32, e End) e
 	}
 	stream.Reasoning = truncate(reasoning, room.StreamBytes-len(text)-len(stream.Data))
 	err := s.edit(ctx, src, text, stream)
-	if wire.Code(err) != wire.CodeRejected {
+	if code := wire.Code(err); code != wire.CodeRejected && code != wire.CodeHookAway {
 		return err
 	}
 	if stream.State != room.StreamCancelled {

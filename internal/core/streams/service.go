@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/peer"
 	"github.com/starling-im/starling/internal/core/replica"
@@ -106,8 +107,30 @@ func (s *Service) Append(ctx context.Context, id room.ID, user string, a *wire.A
 		return nil, errNotFound(message)
 	case src == nil:
 		return &wire.Appended{State: wire.StreamState(state.State)}, nil
+	case a.Text+a.Reasoning != "" && room.Role(a.Rank) < room.Owner:
+		if err := s.checkAuthor(src); err != nil {
+			return nil, err
+		}
 	}
 	return src.append(a)
+}
+
+// checkAuthor cancels a message whose author may no longer write in its room.
+func (s *Service) checkAuthor(src *source) error {
+	here, allowed := false, false
+	err := s.cfg.Replicas.Read(src.group, func(store consensus.Reader) {
+		if allowed = room.MayConverse(store, src.id.ID, src.author, s.cfg.Cluster.Now().UnixMilli()); !allowed {
+			_, here = room.Load(store, src.id.ID)
+		}
+	})
+	switch {
+	case err != nil || allowed:
+		return err
+	case !here:
+		return errRetry("room %q is moving to another group", src.id.Room)
+	}
+	s.endInBackground(src, room.StreamCancelled)
+	return wire.Errorf(wire.CodeForbidden, "%s may no longer send messages to %s", src.author, src.id.Room)
 }
 
 // Cancel ends a message with its text so far, and returns its final state. rank is the role that
@@ -177,7 +200,7 @@ func (s *Service) route(ctx context.Context, id room.ID, forwarded bool) (destin
 
 // forward sends a request to the leader.
 func (s *Service) forward(ctx context.Context, id room.ID, to destination, f *wire.Frame) (*wire.Appended, error) {
-	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
 	defer cancel()
 	answer, err := s.cfg.Peers.Ask(ctx, to.node, f)
 	if err != nil {

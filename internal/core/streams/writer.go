@@ -17,6 +17,8 @@ type Writer struct {
 	data    string
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
+
+	finalData string // guarded by the source's lock
 }
 
 // Open opens the message c as a stream. If its client_msg_id was used before, Open restarts that
@@ -108,6 +110,13 @@ func (w *Writer) SetData(ctx context.Context, data string) error {
 		w.data = data
 	}
 	return err
+}
+
+// SetFinalData sets the data to store if something else ends the message, such as a cancel.
+func (w *Writer) SetFinalData(data string) {
+	w.source.mu.Lock()
+	defer w.source.mu.Unlock()
+	w.finalData = data
 }
 
 // End commits the end of the message. It returns ErrEnded if another end came first. If the app's

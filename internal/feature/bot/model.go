@@ -58,6 +58,7 @@ func (a *answer) ask(ctx context.Context) (llm.Result, error) {
 			return llm.Result{}, &failure{"the app has used up its quota of model tokens", err}
 		}
 		request, started := a.request(), false
+		a.prepareCancel()
 		result, err := a.providers[0].client.Chat(ctx, request, func(text, reasoning string) error {
 			if started = true; !a.hasDelta {
 				a.hasDelta = true

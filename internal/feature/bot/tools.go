@@ -36,6 +36,7 @@ func (a *answer) converse(ctx context.Context) (llm.Result, error) {
 		a.s.warn("a bot's tool is not available", a.job, problem.Error())
 	}
 	a.prompt.tools = set.Specs()
+	a.prepareCancel()
 	if err := a.resumeCalls(ctx, set); err != nil {
 		return llm.Result{}, err
 	}
@@ -172,7 +173,18 @@ func (a *answer) finishCall(ctx context.Context, c *callRecord, status, result s
 }
 
 // commit stores the record. It fails if a later attempt has begun.
-func (a *answer) commit(ctx context.Context) error { return a.w.SetData(ctx, a.record.encode()) }
+func (a *answer) commit(ctx context.Context) error {
+	a.prepareCancel()
+	return a.w.SetData(ctx, a.record.encode())
+}
+
+// prepareCancel hands the writer the record that a cancel would leave, with no call unfinished.
+func (a *answer) prepareCancel() {
+	final := a.record
+	final.Tools = slices.Clone(final.Tools)
+	final.settle()
+	a.w.SetFinalData(final.encode())
+}
 
 // idempotencyKey identifies the i-th call of the answer, on whichever node it is made.
 func (a *answer) idempotencyKey(i int) string {

@@ -63,20 +63,18 @@ func firstDifference(a, b string) int {
 }
 
 // isChecked reports whether filters and pre-send hooks apply to a command. The app's backend is
-// exempt, except in streams, whose text comes from a model. An edit of a stream that has no text
-// always passes, so that every stream can end.
+// exempt, except in streams, whose text comes from a model. An edit that only changes a stream's
+// state always passes, so that every stream can end.
 func isChecked(c *room.Command) bool {
 	if c.Detail == nil || c.Detail.Stream == nil {
 		return c.Rank != room.Owner && hasUserText(c)
 	}
-	if c.Kind == room.Message {
-		return c.Rank != room.Owner
-	}
-	return c.Content != ""
+	onlyState := c.Kind == room.Edit && c.Type == "" && c.Options&room.KeepMentions != 0
+	return c.Content != "" || c.Rank != room.Owner && !onlyState
 }
 
 // filterReasoning applies the filters to the reasoning of a streamed message. The reasoning is
-// dropped if a filter rejects it, or if a pre-send hook must approve the text: hooks do not see it.
+// dropped if a filter rejects it, or if the app has a pre-send hook, which would not see it.
 func (s *Service) filterReasoning(p *policy, c *room.Command) error {
 	if c.Detail == nil || c.Detail.Stream == nil || c.Detail.Stream.Reasoning == "" {
 		return nil
@@ -84,7 +82,7 @@ func (s *Service) filterReasoning(p *policy, c *room.Command) error {
 	detail, stream := *c.Detail, *c.Detail.Stream
 	clean, err := s.filterText(c.ID.App, p, stream.Reasoning)
 	switch {
-	case wire.Code(err) == wire.CodeRejected, s.withholdsStreams(c.ID.App, p):
+	case wire.Code(err) == wire.CodeRejected, len(p.preSend) > 0:
 		clean = ""
 	case err != nil:
 		return err
