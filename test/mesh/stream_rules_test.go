@@ -219,7 +219,9 @@ func TestStreamFilters(t *testing.T) {
 		view.expect(t, "unchecked ", client.StreamOpen, "")
 
 		// A stream can be stopped while a hook that must approve its text is down.
+		hook.mu.Lock()
 		hook.asked = time.Minute
+		hook.mu.Unlock()
 		w.putHook("5", directory.Hook{Name: "judge", Kind: directory.BeforeSend, URL: "https://example.com/ask", Secrets: [][]byte{hook.secret}, WithinMs: 2000, Closed: true})
 		_, err = alice.CancelStream(t.Context(), "lobby", out.Seq())
 		ok(t, err)

@@ -4,10 +4,10 @@ import (
 	"context"
 	"sync"
 
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/peerop"
-	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
