@@ -160,7 +160,7 @@ export class Client extends Emitter<ClientEvents> {
   }
 
   #add(id: string, room: string, body: Sendable, at: number): Outgoing {
-    const message = new Outgoing(id, room, this.user, body, at, (is) => this.room(room).emit('outgoing', is))
+    const message = new Outgoing(id, room, this.user, body, at, (is) => this.#rooms.get(room)?.emit('outgoing', is))
     this.#outbox.add(message)
     return message
   }

@@ -77,6 +77,8 @@ export interface RoomEvent extends Detail {
   uncounted: number
   /** The message's current state. Only {@link Room.messages} sets it. */
   fold?: Fold
+  /** The event was imported from another system. */
+  imported?: boolean
   /** For inbox events: the current state of the conversation. */
   conversation?: Conversation
 }
@@ -143,6 +145,7 @@ export function eventOf(room: string, e: WireEvent): RoomEvent {
   }
   if (e.detail?.conversation) is.conversation = conversationOf(e.detail.conversation)
   if (e.fold) is.fold = foldOf(is.stream ? { ...e.fold, versions: 0, editedMs: 0n } : e.fold)
+  if (e.detail?.sentMs) is.imported = true
   return is
 }
 

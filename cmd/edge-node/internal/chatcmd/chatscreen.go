@@ -28,10 +28,10 @@ const (
 // chatHelp is the text of /help. It appears among the messages, so it wraps at any width.
 const chatHelp = `/me waves   send an action: “* you waves”
 /join, /leave   join or leave the room, with an optional reason
-/stop   stop a bot's answer
+/stop, /regenerate   stop a bot's answer, or ask for another
 /approve, /deny   decide on a bot's tool call
 /quit   quit (also Ctrl-D); Ctrl-C and Esc quit immediately
-//text   send a message that starts with /
+//text   send a message that starts with /, such as a bot's preset
 ↑ ↓ PgUp PgDn   scroll`
 
 // The messages that the screen receives, besides keys and sizes.
@@ -299,6 +299,8 @@ func (s *screen) enter() tea.Cmd {
 		return nil
 	case word == "/stop" || word == "/approve" || word == "/deny":
 		return s.streamCommand(word, strings.TrimSpace(arg))
+	case word == "/regenerate":
+		says.text = line
 	case strings.HasPrefix(line, "//"):
 		says.text = line[1:]
 	case says.unknown:

@@ -114,8 +114,7 @@ func (a *App) EventWriter(w io.Writer) func(client.Event) error {
 
 // RoomWriter returns a function that writes events as JSON. A room's first event includes access.
 func RoomWriter(w io.Writer, access string) func(client.Event) error {
-	lines := json.NewEncoder(w)
-	lines.SetEscapeHTML(false)
+	lines := newJSONEncoder(w)
 	return func(e client.Event) error {
 		is := ExportedEvent{
 			Room: e.Room, Seq: e.Seq, User: e.User, Kind: e.Kind.String(), Type: e.Type, Text: e.Content,

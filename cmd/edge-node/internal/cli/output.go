@@ -52,9 +52,7 @@ func Terminal(stream any) (width int, is bool) {
 
 // PrintJSON writes one document on one line.
 func (a *App) PrintJSON(v any) error {
-	e := json.NewEncoder(a.Stdout)
-	e.SetEscapeHTML(false)
-	return e.Encode(v)
+	return newJSONEncoder(a.Stdout).Encode(v)
 }
 
 // Warn prints a warning on standard error.

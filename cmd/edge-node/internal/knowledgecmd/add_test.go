@@ -74,7 +74,7 @@ func TestAddSendsWhatItCanRead(t *testing.T) {
 
 func TestJSONHasNoTerminalControls(t *testing.T) {
 	var stdout strings.Builder
-	err := (&app{&cli.App{Stdout: &stdout}}).printJSON(admin.KnowledgeHit{Source: "a", Score: 1, Text: "<\x1b[2J\u009b\u202e\n字"})
+	err := (&app{&cli.App{Stdout: &stdout}}).PrintJSON(admin.KnowledgeHit{Source: "a", Score: 1, Text: "<\x1b[2J\u009b\u202e\n字"})
 	if want := `{"source":"a","score":1,"text":"<\u001b[2J\u009b\u202e\n字"}` + "\n"; err != nil || stdout.String() != want {
 		t.Errorf("got %q, %v", stdout.String(), err)
 	}

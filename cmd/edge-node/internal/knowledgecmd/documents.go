@@ -2,12 +2,10 @@ package knowledgecmd
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/spf13/cobra"
 
@@ -37,7 +35,7 @@ func (a *app) listCommand() *cobra.Command {
 				return err
 			}
 			if a.JSON {
-				return a.printJSON(bases)
+				return a.PrintJSON(bases)
 			}
 			return cli.PrintTable(a.App, bases, "NAME DOCUMENTS TEXT", func(b admin.KnowledgeBase) []any {
 				return []any{b.Name, b.Documents, cli.FormatBytes(int64(b.Bytes))}
@@ -59,7 +57,7 @@ func (a *app) listSources(ctx context.Context, c admin.Caller, args admin.Knowle
 		args.After = sources[len(sources)-1].Source
 	}
 	if a.JSON {
-		return a.printJSON(sources)
+		return a.PrintJSON(sources)
 	}
 	return cli.PrintTable(a.App, sources, "SOURCE TEXT PASSAGES ADDED", func(s admin.KnowledgeSource) []any {
 		return []any{cli.Printable(s.Source), cli.FormatBytes(int64(s.Bytes)), s.Passages, time.UnixMilli(s.AddedMs).Format(time.DateTime)}
@@ -133,7 +131,7 @@ hit is one line with source, score and text. Without a hit, the output is empty.
 			}
 			for i := 0; i < len(result.Hits) && err == nil; i++ {
 				if h := result.Hits[i]; a.JSON {
-					err = a.printJSON(h)
+					err = a.PrintJSON(h)
 				} else {
 					_, err = fmt.Fprintf(a.Stdout, "%d. %s (%.2f)\n   %s\n", i+1, cli.Printable(h.Source), h.Score, cli.Printable(strings.Join(strings.Fields(h.Text), " ")))
 				}
@@ -143,23 +141,4 @@ hit is one line with source, score and text. Without a hit, the output is empty.
 	}
 	cmd.Flags().IntVar(&limit, "limit", 10, "maximum number of hits, up to 100")
 	return cmd
-}
-
-// printJSON is cli.App.PrintJSON, but also escapes the control characters that JSON allows in strings.
-func (a *app) printJSON(v any) error {
-	var raw, safe strings.Builder
-	encoder := json.NewEncoder(&raw)
-	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(v); err != nil {
-		return err
-	}
-	for _, r := range raw.String() {
-		if r != '\n' && unicode.In(r, unicode.Cc, unicode.Bidi_Control) {
-			fmt.Fprintf(&safe, `\u%04x`, r)
-		} else {
-			safe.WriteRune(r)
-		}
-	}
-	_, err := fmt.Fprint(a.Stdout, safe.String())
-	return err
 }

@@ -23,6 +23,9 @@ backend, which can read every room of the app and send as any user.
 Nodes serve the same tools over HTTP at /mcp.`,
 		Example: "  edge-node mcp --as alice\n  edge-node mcp --context production --app shop --as support-agent",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if u.Token != "" && u.Name != "" {
+				return cli.Usagef("cannot use --as with --token: the agent would have the token's permissions")
+			}
 			c, err := a.DialActor(cmd, &u)
 			if err != nil {
 				return err

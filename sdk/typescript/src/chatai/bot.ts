@@ -15,6 +15,7 @@ export class Bot {
   readonly #cleanup: (() => void)[] = []
   /** The rooms that have work, and the named rooms. */
   readonly #workers = new Map<string, RoomWorker>()
+  readonly #releases = new Map<string, () => void>()
   readonly #waiting = new Set<string>()
   readonly #running = new Set<string>()
 
@@ -43,6 +44,7 @@ export class Bot {
   stop(): void {
     this.#stop.abort(new StarlingError('closed', 'the bot was stopped'))
     for (const undo of this.#cleanup.splice(0)) undo()
+    for (const name of this.#workers.keys()) this.#forget(name)
   }
 
   /** Subscribes to new events, and calls `catchUp` for the earlier ones. It does both again if the position is lost. */
@@ -82,7 +84,11 @@ export class Bot {
   #wake(name: string, read: number): void {
     if (this.#stop.signal.aborted) return
     let worker = this.#workers.get(name)
-    if (!worker) this.#workers.set(name, (worker = new RoomWorker(this.#client.room(name), read, this.#handler, this.#options, this.#stop.signal)))
+    if (!worker) {
+      const { room, release } = this.#client.privateRoom(name) // client.room would keep every conversation for ever
+      this.#releases.set(name, release)
+      this.#workers.set(name, (worker = new RoomWorker(room, read, this.#handler, this.#options, this.#stop.signal)))
+    }
     worker.wake()
     if (!this.#running.has(name)) this.#waiting.add(name)
     this.#dispatch()
@@ -109,8 +115,14 @@ export class Bot {
     }
     this.#running.delete(name)
     if (worker.dirty) this.#waiting.add(name)
-    else if (!this.#options.rooms.includes(name)) this.#workers.delete(name)
+    else if (!this.#options.rooms.includes(name)) this.#forget(name)
     this.#dispatch()
+  }
+
+  #forget(name: string): void {
+    this.#releases.get(name)?.()
+    this.#releases.delete(name)
+    this.#workers.delete(name)
   }
 
   #report(error: unknown): void {

@@ -7,7 +7,7 @@ import type { BotOptions, Handler } from './options.js'
 
 /** @internal Whether an event is a trigger, or completes a streamed message that may be one. */
 export function mayTrigger(event: RoomEvent, bot: string): boolean {
-  return event.kind === 'edit' ? event.user !== bot && event.stream?.state === 'done' : addresses(event, bot) && !event.stream
+  return event.kind === 'edit' ? event.user !== bot && event.stream?.state === 'done' : addresses(event, bot) && !event.stream && !event.imported
 }
 
 /** @internal Answers the triggers of one room in order. Its durable cursor is the bot's read position. */
