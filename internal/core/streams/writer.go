@@ -14,7 +14,6 @@ type Writer struct {
 	service *Service
 	source  *source
 	attempt uint32
-	data    string
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
 
@@ -61,7 +60,7 @@ func (s *Service) Open(ctx context.Context, c room.Command) (*Writer, error) {
 	return w, nil
 }
 
-// restart commits the next attempt. The barrier makes sure that the data it keeps is the latest.
+// restart commits the next attempt. The barrier confirms that this node still leads.
 func (w *Writer) restart(ctx context.Context) error {
 	s, src := w.service, w.source
 	if err := s.cfg.Replicas.Host().Barrier(ctx, src.group); err != nil {
@@ -72,10 +71,12 @@ func (w *Writer) restart(ctx context.Context) error {
 	if !state.IsOpen() {
 		return ErrEnded
 	}
-	if w.attempt, w.data = state.Attempt+1, decrypter.Text(state.Data); decrypter.Err() != nil {
+	data := decrypter.Text(state.Data)
+	if decrypter.Err() != nil {
 		return decrypter.Err()
 	}
-	return s.edit(ctx, src, "", room.Stream{State: room.StreamOpen, Attempt: w.attempt, Restart: true, Data: w.data})
+	w.attempt = state.Attempt + 1
+	return s.edit(ctx, src, "", room.Stream{State: room.StreamOpen, Attempt: w.attempt, Restart: true, Data: data})
 }
 
 // Seq returns the message's seq.
@@ -83,9 +84,6 @@ func (w *Writer) Seq() uint64 { return w.source.id.Seq }
 
 // Attempt returns the attempt that w writes, counted from 0.
 func (w *Writer) Attempt() uint32 { return w.attempt }
-
-// Data returns the message's data: that of an earlier attempt, or of the last SetData.
-func (w *Writer) Data() string { return w.data }
 
 // Context returns a context that is done once w can no longer write. Its cause is ErrEnded if the
 // message has ended.
@@ -105,11 +103,7 @@ func (w *Writer) Append(text, reasoning string) error {
 
 // SetData commits the message's data. It fails if the message has ended or was restarted.
 func (w *Writer) SetData(ctx context.Context, data string) error {
-	err := w.service.edit(ctx, w.source, "", room.Stream{State: room.StreamOpen, Attempt: w.attempt, Data: data})
-	if err == nil {
-		w.data = data
-	}
-	return err
+	return w.service.edit(ctx, w.source, "", room.Stream{State: room.StreamOpen, Attempt: w.attempt, Data: data})
 }
 
 // SetFinalData sets the data to store if something else ends the message, such as a cancel.

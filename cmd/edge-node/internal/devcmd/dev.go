@@ -243,13 +243,7 @@ func (a *app) announce(ctx context.Context, plan *Plan, c *home.Context, o Optio
 		return a.PrintJSON(line)
 	}
 	a.printNodes(c, o, r)
-	fmt.Fprintf(a.Stdout, "\nSaved context %q to %s. To chat, run these commands in other terminals:\n\n", c.Name, path)
-	flag := ""
-	if a.Context != "default" {
-		flag = " --context " + a.Context
-	}
-	fmt.Fprintf(a.Stdout, "  %s chat lobby --as alice%s\n", cli.ProgramName(), flag)
-	fmt.Fprintf(a.Stdout, "  %s chat lobby --as bob --region %s%s\n\n", cli.ProgramName(), plan.Regions[min(1, len(plan.Regions)-1)], flag)
+	a.printChatCommands(c, path, plan.Regions)
 	fmt.Fprintf(a.Stdout, "Or open each link in its own browser tab on this machine:\n\n")
 	for i, name := range demoUsers {
 		fmt.Fprintf(a.Stdout, "  %-6s %s\n", name, pages.link(loopback, i, c.Tokens[name]))
@@ -268,6 +262,16 @@ func (a *app) announce(ctx context.Context, plan *Plan, c *home.Context, o Optio
 	fmt.Fprintf(a.Stdout, "\nEach node serves metrics over HTTPS, for example at https://%s/metrics.\n", c.Nodes[0].Addr)
 	fmt.Fprintf(a.Stdout, "Press Ctrl-C to stop the cluster%s.\n", map[bool]string{true: " and delete its data", false: "; its data stays in " + plan.Dir}[o.Data == ""])
 	return nil
+}
+
+func (a *app) printChatCommands(c *home.Context, path string, regions []string) {
+	fmt.Fprintf(a.Stdout, "\nSaved context %q to %s. To chat, run these commands in other terminals:\n\n", c.Name, path)
+	flag := ""
+	if a.Context != "default" {
+		flag = " --context " + a.Context
+	}
+	fmt.Fprintf(a.Stdout, "  %s chat lobby --as alice%s\n", cli.ProgramName(), flag)
+	fmt.Fprintf(a.Stdout, "  %s chat lobby --as bob --region %s%s\n\n", cli.ProgramName(), regions[min(1, len(regions)-1)], flag)
 }
 
 func (a *app) printNodes(c *home.Context, o Options, r runner) {
