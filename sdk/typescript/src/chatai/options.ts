@@ -22,7 +22,7 @@ export type Handler = (trigger: Trigger) => ChunkSource | void | PromiseLike<Chu
 
 /** Options for {@link runBot}. */
 export interface BotOptions {
-  /** Rooms to subscribe to, in addition to those that the bot's inbox reports. */
+  /** Rooms to subscribe to, in addition to direct rooms and those that the bot is a member of. Open rooms must be named here. */
   rooms?: readonly string[]
   /** The most messages in a context, up to 200. Default: 50. */
   contextMessages?: number

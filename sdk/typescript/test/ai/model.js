@@ -4,11 +4,12 @@ import { createServer } from 'node:http'
 import { json } from 'node:stream/consumers'
 import { Queue } from '../streaming.js'
 
-/** Starts the server until the test t ends. `next` waits for a request. */
+/** Starts the server until the test t ends. `next` waits for a request. `URL/tool` is an HTTP tool that echoes its arguments. */
 export async function startModel(t) {
   const requests = new Queue()
   const server = createServer(async (request, response) => {
-    const { messages } = await json(request)
+    const { messages, arguments: input } = await json(request)
+    if (request.url === '/v1/tool') return void response.end(`tool got ${JSON.stringify(input)}`)
     const send = (chunk) => {
       if (!response.headersSent) response.writeHead(200, { 'Content-Type': 'text/event-stream' })
       response.write(`data: ${JSON.stringify(chunk)}\n\n`)
@@ -18,6 +19,7 @@ export async function startModel(t) {
       closed: once(response, 'close'),
       say: (content) => send({ choices: [{ index: 0, delta: { content } }] }),
       think: (text) => send({ choices: [{ index: 0, delta: { content: null, reasoning_content: text } }] }),
+      call: (name, input) => send({ choices: [{ index: 0, delta: { tool_calls: [{ index: 0, id: 'c1', type: 'function', function: { name, arguments: JSON.stringify(input) } }] } }] }),
       refuse: (status) => response.writeHead(status, { 'Content-Type': 'application/json' }).end('{"error":{"message":"refused"}}'),
       end(content = '') {
         send({ choices: [{ index: 0, delta: { content }, finish_reason: 'stop' }] })

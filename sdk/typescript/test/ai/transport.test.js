@@ -10,7 +10,7 @@ import OpenAI from 'openai'
 import { StarlingChatTransport } from '../../dist/ai-sdk.js'
 import { runBot } from '../../dist/chatai.js'
 import { directRoom } from '../../dist/starling.js'
-import { openStream } from '../../dist/streams.js'
+import { approveToolCall, openStream } from '../../dist/streams.js'
 import { app, fresh, join, servers, tokenOf } from '../mesh.js'
 import { Queue, replies, stored } from '../streaming.js'
 import { Wire } from '../wire.js'
@@ -51,11 +51,18 @@ async function page(t, bot, options = {}, transportOptions = {}) {
   return { client, room: client.room(directRoom('alice', bot)), chat: new Chat(transport, await transport.loadMessages('chat')) }
 }
 
+/** Adds a built-in bot. */
+function putBot(bot, url, settings = {}) {
+  const put = promisify(execFile)(process.env.STARLING_BIN, ['bots', 'put', app, bot, '--file', '-', '--context', process.env.STARLING_CONTEXT])
+  put.child.stdin.end(JSON.stringify({ url, model: 'scripted', ...settings }))
+  return put
+}
+
 const backends = {
-  'a built-in bot': (_t, bot, url) => promisify(execFile)(process.env.STARLING_BIN, ['bots', 'put', app, bot, '--url', url, '--model', 'scripted', '--context', process.env.STARLING_CONTEXT]),
+  'a built-in bot': (_t, bot, url) => putBot(bot, url),
   async 'runBot with the openai package'(t, bot, baseURL) {
     const openai = new OpenAI({ baseURL, apiKey: 'none', maxRetries: 0 })
-    await runBot(await join(t, bot), ({ messages, signal }) => openai.chat.completions.create({ model: 'scripted', messages, stream: true }, { signal }), { onError: () => {} })
+    await runBot(await join(t, bot), ({ messages, signal }) => openai.chat.completions.create({ model: 'scripted', messages, stream: true }, { signal }), { rooms: [`${bot}-chat`], onError: () => {} })
   },
 }
 
@@ -144,6 +151,18 @@ for (const [backend, install] of Object.entries(backends)) {
     }
   })
 
+  scenario('a chat in a shared room mentions the bot', async (t, bot, model) => {
+    const { chat } = await page(t, bot, {}, { room: (id) => `${bot}-${id}` })
+    for (const [act, text] of [[() => chat.sendMessage({ text: 'hi' }), 'first'], [() => chat.regenerate(), 'second']]) {
+      const finished = act()
+      const request = await model.next()
+      assert.match(request.dialogue.join('\n'), /^user: .*hi$/)
+      request.end(text)
+      await finished
+      assert.deepEqual(chat.texts, ['user: hi', `assistant: ${text}`])
+    }
+  })
+
   scenario('a failure of the provider is an error of the chat', async (t, bot, model) => {
     const { chat } = await page(t, bot)
     const sent = chat.sendMessage({ text: 'hi' });
@@ -153,6 +172,25 @@ for (const [backend, install] of Object.entries(backends)) {
     assert.match(chat.error.message, /\w+ \w+/)
   })
 }
+
+test('the asker approves a tool call of a built-in bot', { timeout }, async (t) => {
+  const [bot, model] = [fresh('bot'), await startModel(t)]
+  await putBot(bot, model.url, { tools: [{ name: 'refund', description: 'Refunds an order.', url: `${model.url}/tool`, parameters: { type: 'object' } }] })
+  const { chat, room } = await page(t, bot)
+  const sent = chat.sendMessage({ text: 'refund A-17' })
+  const request = await model.next()
+  request.call('refund', { order: 'A-17' })
+  request.end()
+  const call = () => chat.lastMessage.parts.find((part) => part.type === 'data-tool')
+  while (call()?.data.status !== 'awaiting_approval') await chat.changes.next()
+  await approveToolCall(room, chat.lastMessage.metadata.seq, call().id, true)
+  const next = await model.next()
+  assert.equal(next.dialogue.at(-1), 'tool: tool got {"order":"A-17"}')
+  next.end('Refunded.')
+  await sent
+  assert.match(chat.texts.at(-1), /Refunded\.$/)
+  assert.equal(call().data.status, 'done')
+})
 
 /** Sends a question that the test answers itself, with a backend's token. */
 async function manual(t) {
