@@ -127,7 +127,7 @@ func TestExamples(t *testing.T) {
 
 	bot = run(block("gobot"))
 	bot.wait(t, "listening as echo")
-	ask, list, _ = strings.Cut(block("ask-gobot"), "\n")
+	ask, list, _ = strings.Cut(block("askgo"), "\n")
 	run(ask+"\nuntil "+list+" | grep 'You said'; do sleep 0.2; done").wait(t, "echo: You said: Is anybody there?")
 	bot.interrupt(t)
 
