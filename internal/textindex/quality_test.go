@@ -1,10 +1,12 @@
 package textindex
 
 import (
+	"bytes"
 	"compress/gzip"
 	"encoding/json"
 	"math"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,7 +25,8 @@ type testSet struct {
 
 // TestRetrievalQuality measures nDCG@10 through the chunker and the index: with words alone, and
 // with random vectors, as from a model that does not know the language. STARLING_RETRIEVAL names
-// a folder with XQuAD and CMRC 2018; without it, a few sentences stand in.
+// a folder with XQuAD and CMRC 2018; without it, a few sentences stand in. With
+// STARLING_EMBEDDING_URL, the base URL of a model server, English is also measured with that model.
 func TestRetrievalQuality(t *testing.T) {
 	dir, targets := os.Getenv("STARLING_RETRIEVAL"), map[string]float64{
 		"xquad/xquad.en.json.gz": 0.96, "xquad/xquad.zh.json.gz": 0.96, "cmrc2018/cmrc2018_dev.json.gz": 0.98,
@@ -33,12 +36,49 @@ func TestRetrievalQuality(t *testing.T) {
 	}
 	for name, target := range targets {
 		set := readSet(t, dir, name)
-		words, noisy := ndcg(set, false), ndcg(set, true)
+		words, noisy := ndcg(set, func(string) Vector { return nil }), ndcg(set, randomVectors())
 		t.Logf("%s: nDCG@10 %.4f, with random vectors %.4f", name, words, noisy)
 		if words < target || noisy < words-0.01 {
 			t.Errorf("%s: want at least %.2f, and at most 0.01 less with vectors", name, target)
 		}
+		if url := os.Getenv("STARLING_EMBEDDING_URL"); url != "" && name == "xquad/xquad.en.json.gz" {
+			hybrid := ndcg(set, func(text string) Vector { return embed(t, url, text) })
+			if t.Logf("%s: nDCG@10 %.4f with the model", name, hybrid); hybrid < words-0.01 {
+				t.Errorf("%s: the model lowers the result by more than 0.01", name)
+			}
+		}
 	}
+}
+
+func randomVectors() func(string) Vector {
+	r := rand.New(rand.NewPCG(1, 2))
+	return func(string) Vector {
+		embedding := make([]float32, 64)
+		for i := range embedding {
+			embedding[i] = float32(r.NormFloat64())
+		}
+		return NewVector(embedding)
+	}
+}
+
+// embed shortens a text that the server rejects, as a node does.
+func embed(t *testing.T, url, text string) Vector {
+	request, _ := json.Marshal(map[string]string{"input": text})
+	response, err := http.Post(url+"/embeddings", "application/json", bytes.NewReader(request))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	var result struct {
+		Data []struct{ Embedding []float32 }
+	}
+	if err := json.NewDecoder(response.Body).Decode(&result); err == nil && len(result.Data) == 1 {
+		return NewVector(result.Data[0].Embedding)
+	}
+	if len(text) <= 200 {
+		t.Fatalf("embedding %q: %s", text, response.Status)
+	}
+	return embed(t, url, text[:len(text)*2/3])
 }
 
 const sampleSet = `{"data": [{"paragraphs": [
@@ -71,22 +111,11 @@ func readSet(t *testing.T, dir, name string) (set testSet) {
 }
 
 // ndcg ranks a document by its best passage among all passages. Ties count against it.
-func ndcg(set testSet, randomVectors bool) float64 {
+func ndcg(set testSet, vector func(string) Vector) float64 {
 	type passage struct {
 		document int
 		text     string
 		vector   Vector
-	}
-	r := rand.New(rand.NewPCG(1, 2))
-	vector := func() Vector {
-		if !randomVectors {
-			return nil
-		}
-		embedding := make([]float32, 64)
-		for i := range embedding {
-			embedding[i] = float32(r.NormFloat64())
-		}
-		return NewVector(embedding)
 	}
 	var passages, questions []passage
 	document := 0
@@ -94,10 +123,10 @@ func ndcg(set testSet, randomVectors bool) float64 {
 		for _, p := range article.Paragraphs {
 			document++
 			for _, c := range Split(p.Context) {
-				passages = append(passages, passage{document, c.Text(), vector()})
+				passages = append(passages, passage{document, c.Text(), vector(c.Text())})
 			}
 			for _, qa := range p.Qas {
-				questions = append(questions, passage{document, qa.Question, vector()})
+				questions = append(questions, passage{document, qa.Question, vector(qa.Question)})
 			}
 		}
 	}
