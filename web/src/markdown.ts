@@ -1,7 +1,8 @@
 import MarkdownIt, { type Token } from 'markdown-it'
 
-/** A text that needs more parser tokens or deeper nesting than this is shown as plain text. */
+/** A text that needs more parser tokens, looks at punctuation or levels of nesting is shown as plain text. */
 const maxTokens = 8000
+const maxSteps = 20_000
 const maxDepth = 16
 
 /** A parser token with the tokens that it encloses. */
@@ -22,6 +23,7 @@ parser.validateLink = (url) => /^(https?:\/\/|mailto:)[^\s/]/i.test(url)
 class TooComplex extends Error {}
 
 let tokensLeft = 0
+let stepsLeft = 0
 
 /** Stops the parser early: a table of 1 KiB can expand to 65,000 cells. */
 function countToken(level: number) {
@@ -65,6 +67,7 @@ parser.inline.State = class extends parser.inline.State {
 const verbatim = /(?<=https?):\/\/[^\s<>"`\]]*[^\s<>"`\]*_~]|@_[\p{L}\p{N}._-]*|(?<=¯)\\_|\\\\|\\(?![*_`~[\]#>|.+!-])/uy
 
 parser.inline.ruler.before('escape', 'verbatim', (state, silent) => {
+  if (--stepsLeft < 0) throw new TooComplex() // this rule sees all punctuation, also while the parser looks for a link's end
   verbatim.lastIndex = state.pos
   const text = verbatim.exec(state.src)?.[0].slice(0, state.posMax - state.pos)
   if (!text) return false
@@ -76,6 +79,7 @@ parser.inline.ruler.before('escape', 'verbatim', (state, silent) => {
 /** Parses a message. Returns undefined if it is too complex to format. */
 export function parse(text: string): Element[] | undefined {
   tokensLeft = Math.min(maxTokens, 50 + 4 * text.length)
+  stepsLeft = maxSteps
   const emoticon = !text.includes('\n') && (/^>\S/.test(text) || !letter.test(text)) // such as >_< or a lone dash
   try {
     return nest(emoticon ? parser.parseInline(text, {}) : parser.parse(text, {}), 0)
@@ -127,7 +131,7 @@ export function completeMarkup(text: string): string {
   else last = last.replace(/!?\[([^[\]`]*)\]\([^\s)`]*$/, '$1')
   last = last.replace(/[\s*]{1,8}$/, '')
   const bold = last.replace(/`[^`]*`/g, 'x').split('**')
-  if (bold.length % 2 === 0 && /^\S/.test(bold.at(-1)!) && !/[a-z\d)]$/i.test(bold.at(-2)!)) last += '**'
+  if (bold.length % 2 === 0 && /^\S/.test(bold.at(-1)!) && !/[a-z\d)]$/i.test(bold.at(-2)!)) last += /^\*[^*]+$/.test(bold.at(-1)!) ? '***' : '**'
   else if (/(^|\s)\*[^\s*][^*]*$/.test(last) && /\*\s*$/.test(text)) last += '*'
   return [...lines, last].join('\n')
 }
