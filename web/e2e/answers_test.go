@@ -196,7 +196,7 @@ func TestToolApprovalAndSources(t *testing.T) {
 		bob.until("sees the outcome and one source", `(status) => {
 			const answer = `+lastAnswer+`
 			return answer.dataset.state === 'done' && answer.querySelector('.tool').dataset.status === status &&
-				answer.querySelector('.sources').textContent.includes('rooms.md') && !answer.querySelector('.body').textContent.includes('rooms.md')
+				answer.querySelector('.sources').textContent.includes('rooms.md') && !/rooms.md|approve/.test(answer.querySelector('.body').textContent)
 		}`, c.status)
 	}
 	alice.until("sees the tool's result as text", `() => `+lastAnswer+`.querySelector('.tool').textContent.includes('<b>booked</b>')`)

@@ -49,8 +49,9 @@ function useSnapshot(room: Room, stream: Stream): Snapshot {
   return (open && live) || stream.stored
 }
 
-/** A built-in bot also lists the sources that it cited at the end of its text, for other clients. They are shown once. */
-function splitSources({ text, data }: Snapshot) {
+/** For other clients, a built-in bot also writes its approval requests and cited sources into its text. They are shown once. */
+function withoutNotices({ text, data }: Snapshot) {
+  if (data.tools?.length) text = text.replace(/^Approval needed: `.*`\. Send \/approve or \/deny\.$\n*/gm, '')
   const heading = '\n\nSources:\n'
   const at = data.sources?.length ? text.lastIndexOf(heading) : -1
   const cited =
@@ -78,7 +79,7 @@ interface Props {
 export function Answer({ line, stream, question, latest, me, room }: Props) {
   const snapshot = useSnapshot(room, stream)
   const { state, reasoning, data } = snapshot
-  const { text, sources } = splitSources(snapshot)
+  const { text, sources } = withoutNotices(snapshot)
   const { problem, run } = useDeed()
   const open = state === 'open'
   const asked = stream.event.subject === me || question?.user === me
