@@ -40,20 +40,20 @@ func (r *modelRoom) step(text string) string {
 		target = r.messages[n-1-r.random.IntN(min(n, 5))]
 	}
 	seq := fmt.Sprint(target.seq)
-	mention := [][]string{nil, {"--mention", ""}, {"--mention", "bob"}}[r.random.IntN(3)]
+	mention := [][]string{nil, nil, {"--mention", ""}, {"--mention", "bob"}, {"--mention", "bob"}, {"--mention", "bob"}}[r.random.IntN(6)]
 	mentionsBob := mention != nil && mention[1] == "bob"
 	var args []string
-	switch op := r.random.IntN(14); {
+	switch op := r.random.IntN(24); {
 	case op == 0:
 		args, r.read = words("inbox read team --as bob"), r.head
 		output(r.t, r.home, "", args...)
 	case op == 1 && target.seq > 0:
 		args, r.read = words("inbox read team "+seq+" --as bob"), max(r.read, target.seq)
 		output(r.t, r.home, "", args...)
-	case op <= 3 && !target.deleted:
+	case op <= 4 && !target.deleted:
 		args, target.deleted = words("messages recall team "+seq), true
 		r.publish(args...)
-	case op <= 6 && !target.deleted:
+	case op <= 12 && !target.deleted:
 		args = append([]string{"messages", "edit", "team", seq, text, "--as", target.author}, mention...)
 		if target.text = text; mention != nil {
 			target.mentionsBob = mentionsBob
@@ -62,7 +62,7 @@ func (r *modelRoom) step(text string) string {
 	default:
 		m := &modelMessage{author: []string{"alice", "alice", "bob"}[r.random.IntN(3)], text: text, mentionsBob: mentionsBob}
 		args = append([]string{"messages", "send", "team", text, "--as", m.author}, mention...)
-		if op <= 8 && !target.deleted && target.thread == 0 {
+		if op <= 15 && !target.deleted && target.thread == 0 {
 			args, m.thread = append(args, "--thread", seq), target.seq
 		}
 		r.publish(args...)
@@ -121,9 +121,9 @@ func TestInboxEqualsRecount(t *testing.T) {
 			t.Logf("the inbox has %s\nwant %s", got, want)
 		}
 	}()
-	for n := range 60 {
+	for n := range 100 {
 		t.Log(r.step(fmt.Sprint("text ", n)))
-		if n%5 == 4 {
+		if n%10 == 9 {
 			want = r.recount()
 			waitFor(t, "inbox that equals the recount", func() bool { got = r.inbox(); return got == want })
 		}

@@ -38,6 +38,8 @@ func TestAnswerGrows(t *testing.T) {
 	t.Parallel()
 	model := startModel(t)
 	m := startMesh(t, "--ai", model.url)
+	// The model is silent while pages load, which can take long on a busy machine.
+	m.run(t, "bots", "put", "demo", "assistant", "--url", model.url, "--model", "scripted", "--silence-timeout", "5m")
 	alice := m.open(t, "alice", 0, "lobby")
 	alice.say("@assistant hello")
 	request := model.next()
