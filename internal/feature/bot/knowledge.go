@@ -3,6 +3,7 @@ package bot
 import (
 	"context"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -49,7 +50,9 @@ func (a *answer) search(ctx context.Context, question string) (hits []admin.Know
 	for rank := range maxPassages {
 		for _, list := range lists {
 			if rank < len(list) && len(hits) < maxPassages {
-				hits = append(hits, list[rank])
+				hit := list[rank]
+				hit.Source = publicName(hit.Source)
+				hits = append(hits, hit)
 			}
 		}
 	}
@@ -70,6 +73,15 @@ func (a *answer) searchBase(ctx context.Context, kb, query string) ([]admin.Know
 		}
 		backoff.Sleep(ctx, minRetryDelay)
 	}
+}
+
+// publicName shortens an absolute path to its file name. Its folders describe the machine of
+// whoever added the document, which the room's readers need not see.
+func publicName(source string) string {
+	if slashed := strings.ReplaceAll(source, `\`, "/"); path.IsAbs(slashed) || strings.Index(slashed, ":/") == 1 {
+		return path.Base(slashed)
+	}
+	return source
 }
 
 // describeHits returns the best passages that fit a budget of tokens, as part of a system prompt.

@@ -189,7 +189,7 @@ async function generate(room, message, answer, handler, options, stop) {
 
 // src/chatai/worker.ts
 function mayTrigger(event, bot) {
-  return event.kind === "edit" ? event.user !== bot && event.stream?.state === "done" : addresses(event, bot) && !event.stream;
+  return event.kind === "edit" ? event.user !== bot && event.stream?.state === "done" : addresses(event, bot) && !event.stream && !event.imported;
 }
 var RoomWorker = class {
   constructor(room, cursor, handler, options, signal) {
@@ -273,6 +273,7 @@ var Bot = class _Bot {
   #cleanup = [];
   /** The rooms that have work, and the named rooms. */
   #workers = /* @__PURE__ */ new Map();
+  #releases = /* @__PURE__ */ new Map();
   #waiting = /* @__PURE__ */ new Set();
   #running = /* @__PURE__ */ new Set();
   constructor(client, handler, options) {
@@ -300,6 +301,7 @@ var Bot = class _Bot {
   stop() {
     this.#stop.abort(new StarlingError4("closed", "the bot was stopped"));
     for (const undo of this.#cleanup.splice(0)) undo();
+    for (const name of this.#workers.keys()) this.#forget(name);
   }
   /** Subscribes to new events, and calls `catchUp` for the earlier ones. It does both again if the position is lost. */
   async #subscribe(name, onEvent, catchUp) {
@@ -335,7 +337,11 @@ var Bot = class _Bot {
   #wake(name, read) {
     if (this.#stop.signal.aborted) return;
     let worker = this.#workers.get(name);
-    if (!worker) this.#workers.set(name, worker = new RoomWorker(this.#client.room(name), read, this.#handler, this.#options, this.#stop.signal));
+    if (!worker) {
+      const { room, release } = this.#client.privateRoom(name);
+      this.#releases.set(name, release);
+      this.#workers.set(name, worker = new RoomWorker(room, read, this.#handler, this.#options, this.#stop.signal));
+    }
     worker.wake();
     if (!this.#running.has(name)) this.#waiting.add(name);
     this.#dispatch();
@@ -361,8 +367,13 @@ var Bot = class _Bot {
     }
     this.#running.delete(name);
     if (worker.dirty) this.#waiting.add(name);
-    else if (!this.#options.rooms.includes(name)) this.#workers.delete(name);
+    else if (!this.#options.rooms.includes(name)) this.#forget(name);
     this.#dispatch();
+  }
+  #forget(name) {
+    this.#releases.get(name)?.();
+    this.#releases.delete(name);
+    this.#workers.delete(name);
   }
   #report(error) {
     if (!this.#stop.signal.aborted && !(error instanceof StarlingError4 && error.code === "closed")) this.#options.onError(error);

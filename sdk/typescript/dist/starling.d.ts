@@ -623,6 +623,8 @@ export interface RoomEvent extends Detail {
 	uncounted: number;
 	/** The message's current state. Only {@link Room.messages} sets it. */
 	fold?: Fold;
+	/** The event was imported from another system. */
+	imported?: boolean;
 	/** For inbox events: the current state of the conversation. */
 	conversation?: Conversation;
 }

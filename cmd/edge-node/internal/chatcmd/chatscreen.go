@@ -299,11 +299,9 @@ func (s *screen) enter() tea.Cmd {
 		return nil
 	case word == "/stop" || word == "/approve" || word == "/deny":
 		return s.streamCommand(word, strings.TrimSpace(arg))
-	case word == "/regenerate":
-		says.text = line
 	case strings.HasPrefix(line, "//"):
 		says.text = line[1:]
-	case says.unknown:
+	case says.unknown && word != "/regenerate": // which a bot handles
 		s.note = "unknown command " + cli.Printable(word) + "; type // to start a message with /"
 		return nil
 	}
