@@ -62,9 +62,9 @@ type Config struct {
 	// HookNetworks are for backends that are not on the public internet.
 	Files         string   `koanf:"files" help:"s3://bucket/prefix for the attachments of the whole cluster; default: each node stores its uploads in its data folder"`
 	FilesEndpoint string   `koanf:"files_endpoint" help:"URL of the S3-compatible service; default: AWS"`
-	HookNetworks  []string `koanf:"hook_networks" help:"private networks that webhooks and pre-send hooks may call, such as 10.0.0.0/8"`
+	HookNetworks  []string `koanf:"hook_networks" help:"private networks that webhooks, pre-send hooks and bots may call, such as 10.0.0.0/8"`
 	// HookProxy is for networks that allow outbound requests only through a proxy.
-	HookProxy string `koanf:"hook_proxy" help:"http://[user:password@]host:port of an HTTP proxy for webhooks and pre-send hooks; hook_networks still applies"`
+	HookProxy string `koanf:"hook_proxy" help:"http://[user:password@]host:port of an HTTP proxy for webhooks, pre-send hooks and bots; hook_networks still applies"`
 	// MetricsNetworks are for a Prometheus that comes over the internet.
 	MetricsNetworks []string `koanf:"metrics_networks" help:"networks that may read /metrics, such as 203.0.113.7/32; default: private networks; this machine is always allowed"`
 	// Reachability and Proxy are of links between nodes; clients reach a node as they may.

@@ -15,10 +15,11 @@ import (
 	"github.com/evanw/esbuild/pkg/api"
 )
 
-// sdk maps the SDK's entry points to its build in this repository.
-var sdk = map[string]string{
+// aliases maps imports to the SDK of this checkout, and to a replacement for a large package.
+var aliases = map[string]string{
 	"@starling-im/client":         "../sdk/typescript/dist/starling.js",
 	"@starling-im/client/streams": "../sdk/typescript/dist/streams.js",
+	"entities":                    "./src/entities.ts",
 }
 
 func main() {
@@ -31,7 +32,7 @@ func main() {
 	result := api.Build(api.BuildOptions{
 		EntryPointsAdvanced: []api.EntryPoint{{InputPath: "src/main.tsx", OutputPath: "app"}, {InputPath: "src/map/main.tsx", OutputPath: "mesh"}},
 		Outdir:              "dist", Write: true, Bundle: true, Metafile: true,
-		Alias: sdk, Format: api.FormatESModule, Target: api.ES2022, JSX: api.JSXAutomatic, JSXImportSource: "preact",
+		Alias: aliases, Format: api.FormatESModule, Target: api.ES2022, JSX: api.JSXAutomatic, JSXImportSource: "preact",
 		MinifyWhitespace: true, MinifyIdentifiers: true, MinifySyntax: true, LegalComments: api.LegalCommentsEndOfFile, LogLevel: api.LogLevelWarning,
 	})
 	err := errors.Join(copyFile("src/index.html", "dist/index.html"), copyFile("src/map/index.html", "dist/mesh.html"), licenses(result.Metafile))
