@@ -109,7 +109,7 @@ func (a *answer) conclude(err error) (room.StreamState, error) {
 		return 0, err
 	}
 	if f.cause != nil {
-		a.s.warn("a bot could not answer", a.job, f.reason+": "+llm.Describe(f.cause))
+		a.s.warn("a bot could not answer", a.job, f.reason+": "+strings.TrimPrefix(llm.Describe(f.cause), f.reason+": "))
 	}
 	sentence := "I could not finish this answer: "
 	if !a.hasText {

@@ -92,6 +92,13 @@ func (a *answer) awaitApproval(ctx context.Context, c *callRecord) (refusal stri
 	a.s.setAwaiting(a.job, a.w.Seq(), true)
 	defer a.s.setAwaiting(a.job, a.w.Seq(), false)
 	a.paragraph(fmt.Sprintf("%s`%s %s`. Send /approve or /deny.", approvalHeading, c.Name, inlineJSON(c.Arguments)))
+	defer func() {
+		decision := " Approved."
+		if refusal != "" || err != nil {
+			decision = " Not approved."
+		}
+		_ = a.w.Append(decision, "") // the record has the decision too
+	}()
 	timeout := time.NewTimer(approvalTimeout)
 	defer timeout.Stop()
 	for {

@@ -51,7 +51,7 @@ function useSnapshot(room: Room, stream: Stream): Snapshot {
 
 /** For other clients, a built-in bot also writes its approval requests and cited sources into its text. They are shown once. */
 function withoutNotices({ text, data }: Snapshot) {
-  if (data.tools?.length) text = text.replace(/^Approval needed: `.*`\. Send \/approve or \/deny\.$\n*/gm, '')
+  if (data.tools?.length) text = text.replace(/^Approval needed: `.*`\. Send \/approve or \/deny\.( Approved\.| Not approved\.)?$\n*/gm, '')
   const heading = '\n\nSources:\n'
   const at = data.sources?.length ? text.lastIndexOf(heading) : -1
   const cited =

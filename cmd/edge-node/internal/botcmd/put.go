@@ -3,6 +3,7 @@ package botcmd
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -68,11 +69,25 @@ func (a *app) putCommand() *cobra.Command {
 			for _, warning := range info.Warnings {
 				a.Warn(cli.Printable(warning))
 			}
+			a.warnOfMissingKnowledge(cmd.Context(), args[0], b.Knowledge)
 			return a.printBot(info)
 		},
 	}
 	p.define(cmd)
 	return cmd
+}
+
+// warnOfMissingKnowledge names the knowledge bases that do not exist. They may be added later.
+func (a *app) warnOfMissingKnowledge(ctx context.Context, app string, names []string) {
+	if len(names) == 0 {
+		return
+	}
+	bases, err := cli.CallOp(ctx, a.App, admin.KnowledgeBases, admin.AppArgs{App: app})
+	for _, name := range names {
+		if err == nil && !slices.ContainsFunc(bases, func(b admin.KnowledgeBase) bool { return b.Name == name }) {
+			a.Warn(fmt.Sprintf("knowledge base %q does not exist; the bot cannot answer until you run \"edge-node knowledge add\"", name))
+		}
+	}
 }
 
 func (p *putFlags) define(cmd *cobra.Command) {
