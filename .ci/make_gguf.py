@@ -134,7 +134,8 @@ def random(path: str) -> gguf.GGUFWriter:
     })
     out.add_layer_norm_rms_eps(1e-5)
 
-    words = ["\u2581" + w for w in "bird flock sky wing nest song cloud tree wind dawn \u9e1f caf\u00e9".split()]
+    plain = ["bird", "flock", "sky", "wing", "nest", "song", "cloud", "tree", "wind", "dawn", "鸟", "café"]
+    words = ["\u2581" + w for w in plain]
     tokens = ["<unk>", "<s>", "</s>"] + [f"<0x{b:02X}>" for b in range(256)] + words
     kind = gguf.TokenType
     out.add_tokenizer_model("llama")

@@ -178,5 +178,5 @@ var (
 	// Embeddings returns the state of an app's embeddings.
 	Embeddings = Define[AppArgs, EmbeddingStatus](Spec{Name: "knowledge.model", Permission: AppRead})
 	// EmbedKnowledge starts to embed the pending passages, and waits a few seconds for that to end.
-	EmbedKnowledge = Define[AppArgs, EmbeddingStatus](Spec{Name: "knowledge.embed", Permission: AppManage})
+	EmbedKnowledge = Define[AppArgs, EmbeddingStatus](Spec{Name: "knowledge.embed", Permission: AppManage, Audit: AuditFirstArg})
 )

@@ -61,7 +61,7 @@ func (s *assistant) check(isSet func(flag string) bool) error {
 		return nil
 	}
 	if u, err := url.Parse(s.url); err == nil && u.User != nil || strings.ContainsAny(s.url, "?#") {
-		return cli.Usagef("invalid --ai: the URL must not contain a user, password or query; pass a key with --ai-key-file")
+		return cli.Usagef("invalid --ai: the URL must not contain a user, password or query; use --ai-key-file")
 	}
 	if hook.ValidateURL(s.url) != nil {
 		return cli.Usagef("invalid --ai %.200q: must be the base URL of an OpenAI-compatible API, such as http://localhost:8080/v1", s.url)
