@@ -140,8 +140,8 @@ func (a *asker) ask(f *wire.Frame) *wire.Frame {
 
 // ofApp matches app-wide queries, and lateApp those in which the app is not the first argument.
 var (
-	ofApp   = regexp.MustCompile(`^Query:(rooms|rooms\.missing|users\.(disconnect|online|forget)|reports|reports\.close|apps\.(show|usage|keys|set)|hooks(\.(put|delete|secret|test|replay|entries))?)$`)
-	lateApp = regexp.MustCompile(`^(apps\.(usage|set)|hooks\.(put|delete|secret))$`)
+	ofApp   = regexp.MustCompile(`^Query:(rooms|rooms\.missing|users\.(disconnect|online|forget)|reports|reports\.close|apps\.(show|usage|keys|set)|hooks(\.(put|delete|secret|test|replay|entries))?|bots(\.(put|show|delete|test))?|knowledge(\.(add|remove|sources|search|embed|model|model\.set))?)$`)
+	lateApp = regexp.MustCompile(`^(apps\.(usage|set)|hooks\.(put|delete|secret)|bots\.test)$`)
 )
 
 // wants returns the best frame for an action that a client who knows the existing data could build.
@@ -160,6 +160,8 @@ func wants(t *testing.T, a grant.Action, app, name, id string) *wire.Frame {
 			args = []string{name, "a.txt", "5", strings.Repeat("0", 64)}
 		} else if what == "reports.add" {
 			args = []string{name, "1", "spam", ""}
+		} else if what == "bots.approve" {
+			args = []string{name, "1", "call", "true"}
 		} else if what == "rooms" {
 			args = nil
 		}
@@ -337,9 +339,9 @@ func TestSessionsGoByTheTable(t *testing.T) {
 					cells++
 					on := room.ID{App: "demo", Room: name}
 					switch {
-					case slices.Contains([]grant.Action{"Ping", "Unfollow", "Refresh", "Presence"}, action), ofApp.MatchString(string(action)):
+					case slices.Contains([]grant.Action{"Ping", "Unfollow", "ReadStream", "Refresh", "Presence"}, action), ofApp.MatchString(string(action)):
 						on.Room = ""
-					case slices.Contains([]grant.Action{"Copy", "Parts", "Propose", "Compression", "Aggregate"}, action), strings.HasPrefix(string(action), "Query:") && !slices.Contains([]grant.Action{"Query:rooms.show", "Query:rooms.readers", "Query:rooms.reactions", "Query:reports.add", "Query:files.show", "Query:upload.begin"}, action):
+					case slices.Contains([]grant.Action{"Copy", "Parts", "Propose", "Compression", "Aggregate"}, action), strings.HasPrefix(string(action), "Query:") && !slices.Contains([]grant.Action{"Query:rooms.show", "Query:rooms.readers", "Query:rooms.reactions", "Query:reports.add", "Query:files.show", "Query:upload.begin", "Query:bots.approve"}, action):
 						on = room.ID{}
 					}
 					want := grant.Authorize(s, action, on)
