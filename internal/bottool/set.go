@@ -129,7 +129,7 @@ func (s *Set) add(name string, t tool) {
 	s.tools[name], s.specs = t, append(s.specs, t.spec)
 }
 
-// Specs returns the tools as the model is told about them.
+// Specs returns the tool definitions for the model.
 func (s *Set) Specs() []llm.Tool { return s.specs }
 
 // Problems returns why configured tools are missing from Specs.
