@@ -107,8 +107,9 @@ func observe(t *testing.T, with setup) *observed {
 }
 
 // timingDependent matches optional keys whose presence differs between runs of one build:
-// a detached command reports whatever progress the node has made by then.
-var timingDependent = regexp.MustCompile(`^(leave|drain) .*: \.(leaving|replicas)$`)
+// a detached command reports whatever progress the node has made by then, and a revoked node has
+// a path and a round-trip time only until its link has closed.
+var timingDependent = regexp.MustCompile(`^((leave|drain) .*: \.(leaving|replicas)|node revoke .*: \.(path|rtt_ms))$`)
 
 // jsonKeys returns an entry for each path in the results, with its JSON type,
 // such as "members: [].id (string)".
