@@ -111,6 +111,16 @@ func TestEndBeyondEditLimit(t *testing.T) {
 	sameAnew(t, r.store, r.id)
 }
 
+func TestValidStreams(t *testing.T) {
+	full := streamEdit(1, strings.Repeat("x", ContentBytes), Stream{State: StreamDone, Reasoning: strings.Repeat("x", StreamExtraBytes)})
+	for _, c := range []Command{opening(Detail{}), streamEdit(1, "", Stream{State: StreamOpen, Attempt: 1, Restart: true}), full} {
+		c.ID, c.User, c.ClientMsgID = ID{"acme", "team"}, "ann", "m"
+		if err := c.Validate(); err != nil {
+			t.Errorf("%v with the state %v: %v", c.Kind, c.Detail.Stream.State, err)
+		}
+	}
+}
+
 func TestInvalidStreams(t *testing.T) {
 	long := strings.Repeat("x", StreamExtraBytes)
 	for name, c := range map[string]Command{

@@ -26,9 +26,13 @@ func TestMCPClient(t *testing.T) {
 	output(t, home, "", "messages", "send", "team", "secret plan", "--as", "alice")
 	output(t, home, "", "apps", "create", "other")
 
+	binary, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
 	cmd := exec.CommandContext(t.Context(), "node", "--test", "client.test.js")
 	cmd.Dir = dir
-	cmd.Env = append(program(t, home, "mcp").Env, "EDGE_NODE="+thisBinary(t), "NODE_URL=https://"+m.Nodes[0].QUIC, "PAGE_URL="+m.Nodes[1].Page,
+	cmd.Env = append(program(t, home, "mcp").Env, "EDGE_NODE="+binary, "NODE_URL=https://"+m.Nodes[0].QUIC, "PAGE_URL="+m.Nodes[1].Page,
 		"NODE_TLS_REJECT_UNAUTHORIZED=0", "NODE_NO_WARNINGS=1") // the certificate names the cluster, not the host
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
