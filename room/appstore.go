@@ -15,5 +15,8 @@ const KnowledgeUser = "starling/knowledge"
 // encrypted like StoreRoom, but obeys the app's residency rules.
 var KnowledgeRoom = DirectID(KnowledgeUser, KnowledgeUser)
 
-// NodesOnly reports whether a room is StoreRoom or KnowledgeRoom.
-func NodesOnly(room string) bool { return room == StoreRoom || room == KnowledgeRoom }
+// NodesOnly reports whether a room is StoreRoom, KnowledgeRoom or a Companion.
+func NodesOnly(room string) bool {
+	_, companion := CompanionOf(room)
+	return companion || room == StoreRoom || room == KnowledgeRoom
+}
