@@ -22,12 +22,10 @@ import (
 	"github.com/starling-im/starling/internal/core/tracing"
 	"github.com/starling-im/starling/internal/core/upstream"
 	"github.com/starling-im/starling/internal/feature/attachment"
-	"github.com/starling-im/starling/internal/feature/bot"
 	"github.com/starling-im/starling/internal/feature/botconfig"
 	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/feature/knowledge"
 	"github.com/starling-im/starling/internal/feature/retention"
-	"github.com/starling-im/starling/internal/feature/rooms"
 	"github.com/starling-im/starling/internal/feature/tenant"
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/feature/webhook"
@@ -232,67 +230,6 @@ func (a *assembly) buildPKI() {
 		WebCertFile: cfg.Web.Cert, WebKeyFile: cfg.Web.Key, ACMENames: cfg.ACME.Names, ACMEAuthority: cfg.ACME.Authority, ACMEEmail: cfg.ACME.Email,
 		Mesh: a.getMesh, Ready: a.ready, Stop: a.stop,
 	}))
-}
-
-func (a *assembly) buildFeatures() (err error) {
-	cfg := a.cfg
-	a.usage = add(a, usage.New(usage.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Log: a.log,
-		Connections: func() map[string]int { return a.door.Apps() },
-		FileBytes:   func() map[string]int64 { return a.attachments.StoredBytes() },
-	}))
-	a.tenants = add(a, tenant.New(tenant.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Directory: a.directory, Log: a.log,
-		TokenLife: cfg.tokenLife(), KeySetLife: cfg.keySetLife(), Transport: a.env.Transport,
-		Sessions:   func(app, user string) int { return a.door.SessionsOf(app, user) },
-		Disconnect: func(app string, match func(string) bool) int { return a.door.Disconnect(app, match) },
-	}))
-	a.webhooks = add(a, webhook.New(webhook.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
-		Store: a.store, Tasks: &a.tasks, Log: a.log, Networks: networks(cfg.HookNetworks), Proxy: cfg.hookProxy(), Transport: a.env.Transport, CountCall: a.usage.CountHookCall,
-	}))
-	a.knowledge = add(a, knowledge.New(knowledge.Config{
-		Cluster: a.cluster, Registry: a.registry, Router: a.router, Directory: a.directory, Tasks: &a.tasks, Log: a.log,
-		HTTP: a.outbound, AdmitTokens: a.usage.AdmitTokens, CountTokens: a.usage.CountTokens,
-	}))
-	a.botConfig = add(a, botconfig.New(botconfig.Config{
-		Cluster: a.cluster, Registry: a.registry, Store: a.store, Log: a.log, HTTP: a.outbound, AdmitTokens: a.usage.AdmitTokens, CountTokens: a.usage.CountTokens,
-		CheckAddress: hook.NewCaller(networks(cfg.HookNetworks), a.env.Transport, nil, nil).CheckAddress,
-	}))
-	details := rooms.New(rooms.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Admission: a.admission, Account: a.usage.Account,
-	})
-	a.inbox = add(a, inbox.New(inbox.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Hub: a.hub, Tasks: &a.tasks, Log: a.log,
-		ShowRoom: details.Show, RefreshPresence: func(about relay.Subject) { a.signals.Look(about) },
-	}))
-	fanout := add(a, inbox.NewFanout(inbox.FanoutConfig{Cluster: a.cluster, Replicas: a.replicas, Keys: a.keys, Router: a.router, Log: a.log}))
-	a.retention = add(a, retention.New(retention.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
-		Tasks: &a.tasks, Log: a.log, InboxDelivered: fanout.Delivered, ExpiryLimit: details.ExpiryLimit, ScanSpeedup: a.hooks.ScanSpeedup,
-	}))
-	a.attachments, err = attachment.New(attachment.Config{
-		Cluster: a.cluster, Registry: a.registry, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log,
-		DataDir: cfg.Data, Bucket: cfg.Files, BucketEndpoint: cfg.FilesEndpoint, Secret: a.secret,
-		AdmitUpload: a.usage.AdmitUpload, AdmitBytes: a.usage.AdmitFileBytes, Closed: func() error { return a.drain.Closed() },
-		OpenStream: func(ctx context.Context, node string) (*mesh.Stream, error) {
-			return a.mesh.Open(ctx, node, mesh.StreamFiles)
-		},
-	})
-	if err != nil {
-		return err
-	}
-	add(a, a.attachments)
-	return nil
-}
-
-func (a *assembly) buildBots() {
-	bots := bot.New(bot.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers, Streams: a.streams,
-		Log: a.log, HTTP: a.outbound, Bots: a.botConfig.Bots, Created: a.botConfig.Created, Ready: a.botConfig.Ready, Current: a.store.Current,
-		AdmitTokens: a.usage.AdmitTokens, CountTokens: a.usage.CountTokens, Search: a.knowledge.Search, ToolHTTP: a.botToolClient(),
-	})
-	a.collectors = append(a.collectors, bots.Collect)
 }
 
 func (a *assembly) buildOps() {

@@ -7,16 +7,20 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"connectrpc.com/connect"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
 
 	apiv1 "github.com/starling-im/starling/api/v1"
 	"github.com/starling-im/starling/internal/connlimit"
@@ -84,13 +88,23 @@ func New(enter func(token string) (Caller, error)) http.Handler {
 
 // paths are those of all calls.
 func paths() (all []string) {
-	services := apiv1.File_api_proto.Services()
-	for i := range services.Len() {
-		for m := range services.Get(i).Methods().Len() {
-			method := services.Get(i).Methods().Get(m)
-			all = append(all, "/"+string(method.Parent().FullName())+"/"+string(method.Name()))
+	for _, s := range services() {
+		for m := range s.Methods().Len() {
+			all = append(all, "/"+string(s.FullName())+"/"+string(s.Methods().Get(m).Name()))
 		}
 	}
+	return all
+}
+
+// services returns the services of all files of the schema, sorted by name.
+func services() (all []protoreflect.ServiceDescriptor) {
+	protoregistry.GlobalFiles.RangeFilesByPackage(apiv1.File_api_proto.Package(), func(f protoreflect.FileDescriptor) bool {
+		for i := range f.Services().Len() {
+			all = append(all, f.Services().Get(i))
+		}
+		return true
+	})
+	slices.SortFunc(all, func(a, b protoreflect.ServiceDescriptor) int { return cmp.Compare(a.Name(), b.Name()) })
 	return all
 }
 

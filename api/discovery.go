@@ -9,8 +9,6 @@ import (
 	"connectrpc.com/connect"
 	"connectrpc.com/grpchealth"
 	"connectrpc.com/grpcreflect"
-
-	apiv1 "github.com/starling-im/starling/api/v1"
 )
 
 // WithDiscovery adds gRPC server reflection and grpc.health.v1 to the handler of New.
@@ -18,9 +16,8 @@ import (
 // ready returns true.
 func WithDiscovery(calls http.Handler, ready func() bool) http.Handler {
 	names := []string{grpchealth.HealthV1ServiceName}
-	services := apiv1.File_api_proto.Services()
-	for i := range services.Len() {
-		names = append(names, string(services.Get(i).FullName()))
+	for _, s := range services() {
+		names = append(names, string(s.FullName()))
 	}
 	reflector, limit := grpcreflect.NewStaticReflector(names...), connect.WithReadMaxBytes(maxDiscoveryBytes)
 	mux := http.NewServeMux()

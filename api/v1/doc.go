@@ -1,4 +1,4 @@
-// Package apiv1 is the API for backends as its schema, api.proto, defines it: messages, clients
+// Package apiv1 is the API for backends as its .proto files define it: messages, clients
 // and handlers, which are generated. Package api carries it out.
 package apiv1
 

@@ -16,20 +16,21 @@ type object = map[string]any
 func main() {
 	protogen.Options{}.Run(func(p *protogen.Plugin) error {
 		p.SupportedFeatures = uint64(pluginpb.CodeGeneratorResponse_FEATURE_PROTO3_OPTIONAL)
+		var all protogen.File // the declarations of every file of the schema
 		for _, f := range p.Files {
-			if !f.Generate {
-				continue
-			}
-			text, err := json.MarshalIndent(document(f), "", "  ")
-			if err != nil {
-				return err
-			}
-			_, err = p.NewGeneratedFile("openapi.json", "").Write(append(text, '\n'))
-			if err != nil {
-				return err
+			if f.Generate {
+				all.Desc = f.Desc
+				all.Services = append(all.Services, f.Services...)
+				all.Messages = append(all.Messages, f.Messages...)
+				all.Enums = append(all.Enums, f.Enums...)
 			}
 		}
-		return nil
+		text, err := json.MarshalIndent(document(&all), "", "  ")
+		if err != nil {
+			return err
+		}
+		_, err = p.NewGeneratedFile("openapi.json", "").Write(append(text, '\n'))
+		return err
 	})
 }
 
