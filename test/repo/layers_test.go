@@ -53,6 +53,7 @@ var layers = map[string]int{
 	"internal/times":      layerFormat,
 	"internal/wordfilter": layerFormat,
 	"internal/backoff":    layerFormat,
+	"internal/cron":       layerFormat,
 	"internal/httpproxy":  layerContract,
 	"internal/atomicfile": layerFormat,
 	"internal/textfile":   layerFormat,
