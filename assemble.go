@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"path/filepath"
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
@@ -38,6 +39,7 @@ import (
 	"github.com/starling-im/starling/internal/ops/placement"
 	"github.com/starling-im/starling/internal/ops/recovery"
 	"github.com/starling-im/starling/internal/ops/status"
+	"github.com/starling-im/starling/internal/sandbox"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/internal/testhook"
 	"github.com/starling-im/starling/mesh"
@@ -72,6 +74,7 @@ type assembly struct {
 	signals   *relay.Signals
 	admission *relay.Admission
 	door      *edge.Door
+	sandbox   *sandbox.Pool
 
 	tracer    *tracing.Tracer
 	cluster   *cluster.Cluster
@@ -115,6 +118,7 @@ func assemble(cfg Config, env Env) (a *assembly, err error) {
 	}
 	a.outbound = hook.NewOutboundClient(networks(cfg.HookNetworks), cfg.hookProxy(), env.Transport)
 	a.buildCore()
+	a.buildSandbox()
 	a.buildPKI() // its directory watcher admits nodes, and must run first
 	if err := a.buildFeatures(); err != nil {
 		return nil, err
@@ -156,6 +160,14 @@ func add[C component](a *assembly, c C) C {
 func (a *assembly) stop(cause error) { a.cancel(cause) }
 
 func (a *assembly) getMesh() *mesh.Mesh { return a.mesh }
+
+func (a *assembly) buildSandbox() {
+	cfg := sandbox.Config{Command: a.env.FunctionWorker, Log: a.log}
+	if a.env.FS == nil {
+		cfg.CacheDir = filepath.Join(a.cfg.Data, "cache")
+	}
+	a.sandbox = add(a, sandbox.New(cfg))
+}
 
 func (a *assembly) buildCore() {
 	cfg := a.cfg

@@ -2,12 +2,14 @@ package starling
 
 import (
 	"context"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
 	"time"
 
 	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/sandbox"
 	"github.com/starling-im/starling/internal/testhook"
 )
 
@@ -38,6 +40,12 @@ type Env struct {
 	Broken func(error)
 	// Traces, if set, receives each hop of traced messages once.
 	Traces func(context.Context, []Traced) error
+	// FunctionWorker is the command line of the child process that runs apps'
+	// functions: a program that only calls ServeFunctions. It starts on first use.
+	// If nil, functions run in this process. They keep their limits, but run at the
+	// node's priority and beside its keys, and a fault in the engine ends the node.
+	// That suits tests and trusted code only.
+	FunctionWorker []string
 	// FS holds the data. If nil, the operating system's file system is used.
 	FS consensus.FS
 	// Now reads the wall clock, and defaults to time.Now. No timeout depends on it.
@@ -47,3 +55,8 @@ type Env struct {
 	// Hooks are for this module's tests. Programs leave them nil.
 	Hooks *testhook.Hooks
 }
+
+// ServeFunctions is the body of the process that Env.FunctionWorker starts. Pass it standard
+// input and output before reading any configuration, and exit when it returns. It lowers the
+// priority of the whole process and limits its memory.
+func ServeFunctions(in io.Reader, out io.Writer) error { return sandbox.ServeWorker(in, out) }

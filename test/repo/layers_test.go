@@ -82,6 +82,7 @@ var layers = map[string]int{
 	"web":                 layerComponent,
 	"internal/erase":      layerComponent,
 	"internal/bottool":    layerComponent,
+	"internal/sandbox":    layerComponent,
 	"internal/peerop":     layerPeerOp,
 	"internal/wanem":      layerComponent,
 	"internal/testhook":   layerHooks,
@@ -122,13 +123,13 @@ func layerOf(dir string) (int, bool) {
 }
 
 // owner returns the package that a folder is part of. A package's internal folder, and any
-// folder below a package in internal/core or folderLayers, shares that package's layer and rules.
+// folder below internal/sandbox or a package in internal/core or folderLayers, shares that package's layer and rules.
 func owner(dir string) string {
 	if i := strings.Index(dir, "/internal/"); i > 0 {
 		dir = dir[:i]
 	}
 	for d := dir; d != "."; d = path.Dir(d) {
-		if _, ok := folderLayers[path.Dir(d)]; ok || path.Dir(d) == "internal/core" {
+		if _, ok := folderLayers[path.Dir(d)]; ok || path.Dir(d) == "internal/core" || d == "internal/sandbox" {
 			return d
 		}
 	}
