@@ -29,19 +29,39 @@ func main() {
 			os.Exit(1)
 		}
 	}
+	err := errors.Join(
+		bundle("dist", page{"src", "app", "index.html"}, page{"src/map", "mesh", "mesh.html"}),
+		bundle("dist/console", page{"src/console", "console", "index.html"}),
+	)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+// page is a folder with main.tsx and index.html, which become NAME.js, NAME.css and the file html.
+type page struct{ source, name, html string }
+
+// bundle writes pages into the folder out, with the licenses of the packages that they use.
+func bundle(out string, pages ...page) error {
+	var entries []api.EntryPoint
+	for _, p := range pages {
+		entries = append(entries, api.EntryPoint{InputPath: p.source + "/main.tsx", OutputPath: p.name})
+	}
 	result := api.Build(api.BuildOptions{
-		EntryPointsAdvanced: []api.EntryPoint{{InputPath: "src/main.tsx", OutputPath: "app"}, {InputPath: "src/map/main.tsx", OutputPath: "mesh"}},
-		Outdir:              "dist", Write: true, Bundle: true, Metafile: true,
+		EntryPointsAdvanced: entries, Outdir: out, Write: true, Bundle: true, Metafile: true,
 		Alias: aliases, Format: api.FormatESModule, Target: api.ES2022, JSX: api.JSXAutomatic, JSXImportSource: "preact",
 		MinifyWhitespace: true, MinifyIdentifiers: true, MinifySyntax: true, LegalComments: api.LegalCommentsEndOfFile, LogLevel: api.LogLevelWarning,
 	})
-	err := errors.Join(copyFile("src/index.html", "dist/index.html"), copyFile("src/map/index.html", "dist/mesh.html"), licenses(result.Metafile))
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
+	if len(result.Errors) > 0 {
+		return fmt.Errorf("%s was not built", out) // esbuild has printed why
 	}
-	if err != nil || len(result.Errors) > 0 {
-		os.Exit(1)
+	for _, p := range pages {
+		if err := copyFile(p.source+"/index.html", filepath.Join(out, p.html)); err != nil {
+			return err
+		}
 	}
+	return licenses(out, result.Metafile)
 }
 
 func copyFile(from, to string) error {
@@ -55,7 +75,7 @@ func copyFile(from, to string) error {
 var packages = regexp.MustCompile(`"(node_modules/(?:@[^/"]+/)?[^/"]+)/[^"]*": \{\s*"bytes"`)
 
 // licenses writes those of the packages that the pages have parts of, as they ask for.
-func licenses(inputs string) error {
+func licenses(out, inputs string) error {
 	var folders []string
 	for _, m := range packages.FindAllStringSubmatch(inputs, -1) {
 		folders = append(folders, m[1])
@@ -73,5 +93,5 @@ func licenses(inputs string) error {
 		}
 		all = append(all, filepath.ToSlash(folder[len("node_modules/"):])+"\n\n"+string(text)+"\n\n"...)
 	}
-	return os.WriteFile("dist/licenses.txt", all, 0o644)
+	return os.WriteFile(filepath.Join(out, "licenses.txt"), all, 0o644)
 }
