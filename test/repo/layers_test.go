@@ -44,6 +44,7 @@ var layers = map[string]int{
 	"directory":           layerPure,
 	"internal/invariants": layerPure,
 	"internal/textindex":  layerPure,
+	"internal/forecast":   layerPure,
 	"wire":                layerFormat,
 	"grant":               layerContract,
 	"identity":            layerFormat,
