@@ -68,6 +68,7 @@ func New(enter func(token string) (Caller, error)) http.Handler {
 	calls.Handle(apiv1.StreamServiceReadStreamProcedure, readStreamHandler(options))
 	calls.Handle(apiv1.NewUserServiceHandler(s, options...))
 	calls.Handle(apiv1.NewHookServiceHandler(s, options...))
+	calls.Handle(apiv1.NewHealthServiceHandler(s, options...))
 	calls.Handle(apiv1.NewBotServiceHandler(s, options...))
 	calls.Handle(apiv1.NewKnowledgeServiceHandler(s, options...))
 	calls.Handle(apiv1.NewAppServiceHandler(s, options...))
