@@ -67,6 +67,9 @@ type Config struct {
 	HookProxy string `koanf:"hook_proxy" help:"http://[user:password@]host:port of an HTTP proxy for webhooks, pre-send hooks and bots; hook_networks still applies"`
 	// MetricsNetworks are for a Prometheus that comes over the internet.
 	MetricsNetworks []string `koanf:"metrics_networks" help:"networks that may read /metrics, such as 203.0.113.7/32; default: private networks; this machine is always allowed"`
+	// The settings of the admin console: see docs/guide/console.md. They are written only if set, because older releases refuse the keys.
+	NoConsole       bool     `koanf:"no_console,omitempty" help:"do not serve the admin console at /console/"`
+	ConsoleNetworks []string `koanf:"console_networks" help:"the only networks that may use the admin console, such as 10.0.0.0/8; default: all"`
 	// Reachability and Proxy are of links between nodes; clients reach a node as they may.
 	Reachability string `koanf:"reachability" help:"full or outbound; an outbound node, such as one behind NAT or a firewall, accepts no links and dials all other nodes"`
 	Proxy        string `koanf:"proxy" help:"http://host:port of an HTTP proxy for links to other nodes, over TCP"`

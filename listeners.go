@@ -8,6 +8,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/gateway/console"
 	"github.com/starling-im/starling/internal/gateway/httpserver"
 	"github.com/starling-im/starling/internal/gateway/loopback"
 	"github.com/starling-im/starling/internal/gateway/mcpserver"
@@ -17,6 +18,7 @@ import (
 	"github.com/starling-im/starling/internal/wanem"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/web"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -58,14 +60,21 @@ func (a *assembly) buildListeners() error {
 		Listener: a.env.HTTP, AdminListener: a.env.Admin, ClusterName: cfg.Cluster, MetricsNetworks: networks(cfg.MetricsNetworks),
 		PlainListener: a.env.PlainHTTP, TrustedProxies: proxies, AdvertisesClients: len(cfg.AdvertiseClients) > 0,
 		MaxConnections: a.env.Files / 4, ConnectionsPerAddress: cfg.ConnectionsPerAddress,
-		API:   api.WithDiscovery(api.New(a.callers.Authenticate), func() bool { return a.status.Stats().Ready }),
-		MCP:   mcpserver.NewHandler(mcpserver.Config{Version: a.env.Version, Identify: a.door.Identify, Caller: a.callers.Caller}),
-		Files: a.attachments, WriteError: a.attachments.Refuse,
+		API:     api.WithDiscovery(api.New(a.callers.Authenticate), func() bool { return a.status.Stats().Ready }),
+		MCP:     mcpserver.NewHandler(mcpserver.Config{Version: a.env.Version, Identify: a.door.Identify, Caller: a.callers.Caller}),
+		Console: a.buildConsole(), Files: a.attachments, WriteError: a.attachments.Refuse,
 		Stats: a.status.Stats, Metrics: a.status.MetricsHandler(), ServeLog: a.logs.ServeHTTP, ServeDebug: a.status.ServeDebug,
 		ServeRegion: a.pki.ServeRegion, RootCertificate: a.pki.Root, WebCertificate: a.pki.WebCertificate, ACMEChallenge: a.pki.ACMEChallenge,
 		CertificateHashes: shortLived.Hashes, ClientAddrs: a.drain.ClientAddrs,
 	}))
 	return nil
+}
+
+func (a *assembly) buildConsole() http.Handler {
+	return console.New(console.Config{
+		Cluster: a.cluster, Registry: a.registry, Secret: a.secret, Disabled: a.cfg.NoConsole, Networks: networks(a.cfg.ConsoleNetworks),
+		IdleTimeout: a.cfg.tokenLife(), Page: web.ConsoleHandler(), Caller: a.callers.Caller, Revoked: a.tenants.Expelled,
+	})
 }
 
 // botToolClient returns the client for bots' tool calls, which also reaches this node's room tools.

@@ -72,8 +72,11 @@ func New(enter func(token string) (Caller, error)) http.Handler {
 	calls.Handle(apiv1.NewBotServiceHandler(s, options...))
 	calls.Handle(apiv1.NewKnowledgeServiceHandler(s, options...))
 	calls.Handle(apiv1.NewAppServiceHandler(s, options...))
+	calls.Handle(apiv1.NewTenantServiceHandler(s, options...))
 	calls.Handle(apiv1.NewMeshServiceHandler(s, options...))
 	calls.Handle(apiv1.NewForecastServiceHandler(s, options...))
+	calls.Handle(apiv1.NewNodeServiceHandler(s, options...))
+	calls.Handle(apiv1.NewGroupServiceHandler(s, options...))
 	admitted := admit(calls, enter, connect.NewErrorWriter(options...))
 
 	mux := http.NewServeMux()

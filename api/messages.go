@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"encoding/hex"
 	"sync"
 
 	apiv1 "github.com/starling-im/starling/api/v1"
@@ -19,10 +20,17 @@ func (service) SendMessage(ctx context.Context, r *apiv1.SendMessageRequest) (*a
 	return send(ctx, r, r.Room)
 }
 
+// traceDigits is the length of a trace ID in hex.
+const traceDigits = 32
+
 func send(ctx context.Context, r *apiv1.SendMessageRequest, room string) (*apiv1.Ack, error) {
 	p := saying(r, room)
 	if r.Content == "" && r.Type == "" {
 		return nil, wire.Errorf(wire.CodeBadRequest, "content or type is required")
+	}
+	var err error
+	if p.Trace, err = hex.DecodeString(r.Trace); err != nil || r.Trace != "" && len(r.Trace) != traceDigits {
+		return nil, wire.Errorf(wire.CodeBadRequest, "invalid trace %.40q: must be %d hex digits", r.Trace, traceDigits)
 	}
 	switch r.Kind {
 	case apiv1.Kind_KIND_UNSPECIFIED, apiv1.Kind_KIND_MESSAGE:

@@ -11,7 +11,7 @@ import (
 
 // needed are the fields without which no request means anything that has them. Who may read a room is said
 // by who makes it, and by no default.
-var needed = []protoreflect.Name{"user", "seq", "role", "reaction", "access"}
+var needed = []protoreflect.Name{"user", "seq", "role", "reaction", "access", "group"}
 
 // incomplete says what a request lacks, nil if that is nothing.
 func incomplete(request protoreflect.Message) error {

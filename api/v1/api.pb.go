@@ -2047,7 +2047,10 @@ type SendMessageRequest struct {
 	TtlS        uint32 `protobuf:"varint,9,opt,name=ttl_s,json=ttlS,proto3" json:"ttl_s,omitempty"`
 	ClientMsgId string `protobuf:"bytes,10,opt,name=client_msg_id,json=clientMsgId,proto3" json:"client_msg_id,omitempty"`
 	// KIND_ACTION for an action message. Defaults to KIND_MESSAGE.
-	Kind          Kind `protobuf:"varint,11,opt,name=kind,proto3,enum=starling.api.v1.Kind" json:"kind,omitempty"`
+	Kind Kind `protobuf:"varint,11,opt,name=kind,proto3,enum=starling.api.v1.Kind" json:"kind,omitempty"`
+	// A trace ID of 32 hex digits. Nodes record the message's path under it, for
+	// GetTrace.
+	Trace         string `protobuf:"bytes,12,opt,name=trace,proto3" json:"trace,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2157,6 +2160,13 @@ func (x *SendMessageRequest) GetKind() Kind {
 		return x.Kind
 	}
 	return Kind_KIND_UNSPECIFIED
+}
+
+func (x *SendMessageRequest) GetTrace() string {
+	if x != nil {
+		return x.Trace
+	}
+	return ""
 }
 
 // BroadcastMessageRequest is a message to send to several rooms.
@@ -11997,7 +12007,7 @@ const file_api_proto_rawDesc = "" +
 	"\bMentions\x12\x14\n" +
 	"\x05users\x18\x01 \x03(\tR\x05users\x121\n" +
 	"\beveryone\x18\x02 \x01(\x0e2\x15.starling.api.v1.RoleR\beveryone\x12\x12\n" +
-	"\x04here\x18\x03 \x01(\bR\x04here\"\xd3\x02\n" +
+	"\x04here\x18\x03 \x01(\bR\x04here\"\xe9\x02\n" +
 	"\x12SendMessageRequest\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12\x15\n" +
 	"\x06act_as\x18\x02 \x01(\tR\x05actAs\x12\x18\n" +
@@ -12010,7 +12020,8 @@ const file_api_proto_rawDesc = "" +
 	"\x05ttl_s\x18\t \x01(\rR\x04ttlS\x12\"\n" +
 	"\rclient_msg_id\x18\n" +
 	" \x01(\tR\vclientMsgId\x12)\n" +
-	"\x04kind\x18\v \x01(\x0e2\x15.starling.api.v1.KindR\x04kind\"n\n" +
+	"\x04kind\x18\v \x01(\x0e2\x15.starling.api.v1.KindR\x04kind\x12\x14\n" +
+	"\x05trace\x18\f \x01(\tR\x05trace\"n\n" +
 	"\x17BroadcastMessageRequest\x12\x14\n" +
 	"\x05rooms\x18\x01 \x03(\tR\x05rooms\x12=\n" +
 	"\amessage\x18\x02 \x01(\v2#.starling.api.v1.SendMessageRequestR\amessage\"V\n" +

@@ -13,6 +13,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/botcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/chatcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/cmd/edge-node/internal/consolecmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/datacmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/devcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
@@ -76,6 +77,7 @@ func (a *app) root() *cobra.Command {
 	root.AddCommand(botcmd.Commands(a.App)...)
 	root.AddCommand(knowledgecmd.Commands(a.App)...)
 	root.AddCommand(meshcmd.Commands(a.App)...)
+	root.AddCommand(consolecmd.Commands(a.App)...)
 	root.AddCommand(datacmd.Commands(a.App)...)
 	root.AddCommand(benchcmd.Commands(a.App)...)
 	addSynonyms(root)

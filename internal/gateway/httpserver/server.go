@@ -31,7 +31,7 @@ const (
 	eventsPath       = "/sse"
 )
 
-const mcpPath = "/mcp"
+const mcpPath, consolePath = "/mcp", "/console/"
 
 const (
 	maxHeaderBytes = 16 << 10
@@ -71,6 +71,8 @@ type Config struct {
 	API http.Handler
 	// MCP serves the Model Context Protocol.
 	MCP http.Handler
+	// Console serves the admin console under /console/.
+	Console http.Handler
 	// Files serves attachments under files.Path.
 	Files http.Handler
 	// WriteError writes a *wire.Error as an HTTP response: files.Files.Refuse.
@@ -132,6 +134,7 @@ func (s *Server) Open() error {
 	mux.Handle("GET "+bootstrapPath, allowOrigins(knownOrigin, http.HandlerFunc(s.serveBootstrap)))
 	mux.Handle("OPTIONS "+bootstrapPath, allowOrigins(knownOrigin, http.HandlerFunc(servePreflight)))
 	mux.Handle(mcpPath, s.cfg.MCP)
+	mux.Handle(consolePath, s.cfg.Console)
 	mux.Handle(files.Path, s.cfg.Files)
 	mux.Handle("GET "+web.ChatPath+"{app}/{file...}", s.chatPage())
 	mux.Handle("/", s.cfg.API)

@@ -1,0 +1,191 @@
+package console
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/wire"
+)
+
+// session is the content of a signed cookie. Nodes store nothing about it.
+type session = peerop.ConsoleSession
+
+const (
+	cookieName = "__Secure-starling-console"
+	// sessionLifetime ends a session however often it is used.
+	sessionLifetime = 12 * time.Hour
+	// renewInterval is the age at which a request replaces the cookie.
+	renewInterval = time.Minute
+	// maxSignInBytes limits the body of a sign-in request.
+	maxSignInBytes = 4 << 10
+	// maxKeys limits the keys of an app to which a session is bound, so that the cookie stays small.
+	maxKeys = 64
+)
+
+var errNoSession = wire.Errorf(wire.CodeUnauthenticated, "not signed in, or the session has ended: get a sign-in link with edge-node console")
+
+// userOf is the user as whom a person appears in logs and rooms.
+func userOf(name string) string { return "console:" + name }
+
+// sessionUser is the user whose revocation ends a single session.
+func sessionUser(s session) string { return "console-session:" + s.ID }
+
+// sign returns a payload with its signature for one purpose.
+func (c *Console) sign(purpose string, payload []byte) string {
+	return base64.RawURLEncoding.EncodeToString(payload) + "." + base64.RawURLEncoding.EncodeToString(c.mac(purpose, payload)[:16])
+}
+
+func (c *Console) verify(purpose, signed string) (payload []byte, ok bool) {
+	encoded, _, _ := strings.Cut(signed, ".")
+	payload, err := base64.RawURLEncoding.DecodeString(encoded)
+	return payload, err == nil && hmac.Equal([]byte(c.sign(purpose, payload)), []byte(signed))
+}
+
+func (c *Console) mac(purpose string, payload []byte) []byte {
+	h := hmac.New(sha256.New, c.cfg.Secret)
+	fmt.Fprintf(h, "starling console %s\x00%s", purpose, payload)
+	return h.Sum(nil)
+}
+
+// keysOf returns fingerprints of an app's keys.
+func (c *Console) keysOf(name string) []uint32 {
+	app, _ := c.cfg.Cluster.State().App(name)
+	var fingerprints []uint32
+	for _, key := range app.Keys {
+		fingerprints = append(fingerprints, binary.BigEndian.Uint32(c.mac("key", key.Secret)))
+	}
+	return fingerprints
+}
+
+// valid reports whether a session has neither expired nor been revoked.
+func (c *Console) valid(s session) bool {
+	now, created := c.cfg.Cluster.Now(), time.UnixMilli(s.Created)
+	if now.Sub(created) > sessionLifetime || now.Sub(time.UnixMilli(s.Renewed)) > c.cfg.IdleTimeout {
+		return false
+	}
+	if !c.cfg.Revoked(directory.SystemApp, userOf(s.Name)).Before(created) || !c.cfg.Revoked(directory.SystemApp, sessionUser(s)).IsZero() {
+		return false
+	}
+	// Any operator key can have created the link, so the deletion of any ends the session.
+	operatorKeys := c.keysOf(directory.SystemApp)
+	if slices.ContainsFunc(s.OperatorKeys, func(key uint32) bool { return !slices.Contains(operatorKeys, key) }) {
+		return false
+	}
+	// A later app of the same name has none of the keys.
+	return s.App == "" || slices.ContainsFunc(c.keysOf(s.App), func(key uint32) bool { return slices.Contains(s.AppKeys, key) })
+}
+
+// decode returns the session of a cookie's value.
+func (c *Console) decode(cookie string) (s session, err error) {
+	payload, ok := c.verify("session", cookie)
+	switch {
+	case !ok || json.Unmarshal(payload, &s) != nil:
+		return session{}, errNoSession
+	case c.cfg.Cluster.State().Version() == 0:
+		return session{}, wire.Errorf(wire.CodeUnavailable, "this node is still starting")
+	case !c.valid(s):
+		return session{}, errNoSession
+	}
+	return s, nil
+}
+
+func (c *Console) encode(s session) string {
+	payload, _ := json.Marshal(s) // only strings and numbers
+	return c.sign("session", payload)
+}
+
+func setCookie(w http.ResponseWriter, value string, maxAge int) {
+	http.SetCookie(w, &http.Cookie{Name: cookieName, Value: value, MaxAge: maxAge, Path: Path, Secure: true, HttpOnly: true, SameSite: http.SameSiteStrictMode})
+}
+
+// authenticate returns the session of a request, and renews its cookie.
+func (c *Console) authenticate(w http.ResponseWriter, r *http.Request) (session, error) {
+	cookie, err := r.Cookie(cookieName)
+	if err != nil {
+		return session{}, errNoSession
+	}
+	s, err := c.decode(cookie.Value)
+	if now := c.cfg.Cluster.Now(); err == nil && now.Sub(time.UnixMilli(s.Renewed)) > renewInterval {
+		s.Renewed = now.UnixMilli()
+		setCookie(w, c.encode(s), 0)
+	}
+	return s, err
+}
+
+func (c *Console) signIn(w http.ResponseWriter, r *http.Request) error {
+	var request struct{ Code string }
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSignInBytes)).Decode(&request); err != nil {
+		return readError(err)
+	}
+	s, err := c.redeem(r.Context(), request.Code)
+	if err != nil {
+		return err
+	}
+	s.OperatorKeys, s.AppKeys = s.OperatorKeys[:min(len(s.OperatorKeys), maxKeys)], s.AppKeys[:min(len(s.AppKeys), maxKeys)]
+	if s.Renewed = c.cfg.Cluster.Now().UnixMilli(); !c.valid(s) {
+		return errInvalidLink
+	}
+	c.cfg.Registry.Audit(userOf(s.Name), "console sign-in", nil, r.RemoteAddr, s.App)
+	setCookie(w, c.encode(s), 0)
+	describe(w, s)
+	return nil
+}
+
+func (c *Console) showSession(w http.ResponseWriter, r *http.Request) error {
+	s, err := c.authenticate(w, r)
+	if err == nil {
+		describe(w, s)
+	}
+	return err
+}
+
+func describe(w http.ResponseWriter, s session) {
+	role := "app"
+	if s.App == "" {
+		role = "operator"
+	}
+	expires := time.UnixMilli(s.Created).Add(sessionLifetime).UTC().Format(time.RFC3339)
+	writeJSON(w, http.StatusOK, map[string]string{"name": s.Name, "role": role, "app": s.App, "expires": expires})
+}
+
+// signOut removes the cookie and revokes its session, so that a copy is useless too.
+func (c *Console) signOut(w http.ResponseWriter, r *http.Request) error {
+	s, err := c.authenticate(w, r)
+	w.Header().Del("Set-Cookie")
+	setCookie(w, "", -1)
+	if err == nil {
+		if err := c.revoke(r.Context(), userOf(s.Name), sessionUser(s)); err != nil {
+			return err
+		}
+	}
+	writeJSON(w, http.StatusOK, struct{}{})
+	return nil
+}
+
+// revokeName handles admin.ConsoleRevoke.
+func (c *Console) revokeName(ctx context.Context, p relay.Peer, a admin.ConsoleRevokeArgs) (struct{}, error) {
+	if err := checkName(a.Name); err != nil {
+		return struct{}{}, err
+	}
+	return struct{}{}, c.revoke(ctx, p.User, userOf(a.Name))
+}
+
+// revoke records a revocation in the system app, which tenants cannot change.
+func (c *Console) revoke(ctx context.Context, by, user string) error {
+	operator := c.cfg.Registry.As(relay.Peer{App: directory.SystemApp, User: by, Operator: true})
+	_, err := admin.DisconnectUser.Call(ctx, operator, admin.ConnectionsArgs{User: user})
+	return err
+}
