@@ -24,6 +24,7 @@ import (
 	"github.com/starling-im/starling/internal/core/upstream"
 	"github.com/starling-im/starling/internal/feature/attachment"
 	"github.com/starling-im/starling/internal/feature/botconfig"
+	"github.com/starling-im/starling/internal/feature/functionconfig"
 	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/feature/knowledge"
 	"github.com/starling-im/starling/internal/feature/retention"
@@ -89,14 +90,15 @@ type assembly struct {
 	store     *appstore.Store
 	streams   *streams.Service
 
-	usage       *usage.Meter
-	tenants     *tenant.Service
-	webhooks    *webhook.Service
-	botConfig   *botconfig.Service
-	inbox       *inbox.Service
-	attachments *attachment.Service
-	retention   *retention.Service
-	knowledge   *knowledge.Service
+	usage          *usage.Meter
+	tenants        *tenant.Service
+	webhooks       *webhook.Service
+	botConfig      *botconfig.Service
+	functionConfig *functionconfig.Service
+	inbox          *inbox.Service
+	attachments    *attachment.Service
+	retention      *retention.Service
+	knowledge      *knowledge.Service
 
 	pki      *pki.Manager
 	recovery *recovery.Service

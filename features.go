@@ -7,6 +7,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/attachment"
 	"github.com/starling-im/starling/internal/feature/bot"
 	"github.com/starling-im/starling/internal/feature/botconfig"
+	"github.com/starling-im/starling/internal/feature/functionconfig"
 	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/feature/knowledge"
 	"github.com/starling-im/starling/internal/feature/retention"
@@ -42,6 +43,9 @@ func (a *assembly) buildFeatures() (err error) {
 	a.botConfig = add(a, botconfig.New(botconfig.Config{
 		Cluster: a.cluster, Registry: a.registry, Store: a.store, Log: a.log, HTTP: a.outbound, AdmitTokens: a.usage.AdmitTokens, CountTokens: a.usage.CountTokens,
 		CheckAddress: hook.NewCaller(networks(cfg.HookNetworks), a.env.Transport, nil, nil).CheckAddress,
+	}))
+	a.functionConfig = add(a, functionconfig.New(functionconfig.Config{
+		Cluster: a.cluster, Registry: a.registry, Store: a.store, Sandbox: a.sandbox, Tasks: &a.tasks, Log: a.log,
 	}))
 	details := rooms.New(rooms.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Admission: a.admission, Account: a.usage.Account,

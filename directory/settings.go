@@ -50,6 +50,10 @@ type Quota struct {
 	Files       uint64 `json:"files,omitzero"`  // bytes of files
 	FileSize    uint64 `json:"file_size,omitzero"`
 	Tokens      uint64 `json:"tokens,omitzero"` // model tokens per UTC day; since format 7
+	// The use of functions per UTC day; since format 7.
+	FunctionCalls  uint64 `json:"function_calls,omitzero"`
+	FunctionSteps  uint64 `json:"function_steps,omitzero"`
+	FunctionMemory uint64 `json:"function_memory,omitzero"` // MiB-seconds
 }
 
 // What Devices may be.

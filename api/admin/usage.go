@@ -7,12 +7,14 @@ type UsageArgs struct {
 	Since string // the first UTC day to include, as in 2006-01-02
 	App   string `arg:"optional,app"` // "" = all apps
 	After string `arg:"optional"`     // the last app of the previous page
+	Until string `arg:"optional"`     // the last UTC day to include; "" = today
 }
 
 // UsageInfo is what one app has used on all nodes since a day.
 type UsageInfo struct {
 	App   string `json:"app"`
 	Since string `json:"since"` // a UTC day
+	Until string `json:"until"` // the last UTC day that is included
 	// Messages counts sends that a room accepted, Deliveries events written to
 	// clients, and BytesOut all bytes written to clients, before TLS.
 	Messages   uint64 `json:"messages"`
@@ -33,7 +35,19 @@ type UsageInfo struct {
 	// InputTokens and OutputTokens count the tokens sent to and received from models.
 	InputTokens  uint64 `json:"input_tokens"`
 	OutputTokens uint64 `json:"output_tokens"`
+	// FunctionCalls counts the runs of functions, FunctionSteps their computation, and
+	// FunctionMiBMs their memory multiplied by their duration, in MiB-milliseconds.
+	FunctionCalls uint64 `json:"function_calls"`
+	FunctionSteps uint64 `json:"function_steps"`
+	FunctionMiBMs uint64 `json:"function_mib_ms"`
 }
+
+// The names of the daily quotas of functions.
+const (
+	QuotaFunctionCalls  = "function_calls"
+	QuotaFunctionSteps  = "function_steps"
+	QuotaFunctionMemory = "function_memory" // MiB-seconds
+)
 
 // Usage returns one page of apps with their usage, ordered by name.
 var Usage = Define[UsageArgs, []UsageInfo](Spec{Name: "apps.usage", Permission: AppRead})
@@ -56,6 +70,12 @@ func QuotaField(q *directory.Quota, name string) *uint64 {
 		return &q.FileSize
 	case "tokens":
 		return &q.Tokens
+	case QuotaFunctionCalls:
+		return &q.FunctionCalls
+	case QuotaFunctionSteps:
+		return &q.FunctionSteps
+	case QuotaFunctionMemory:
+		return &q.FunctionMemory
 	}
 	return nil
 }

@@ -22,6 +22,9 @@ const (
 	UsagePeak        // concurrent connections to the whole cluster
 	UsageInputTokens
 	UsageOutputTokens
+	UsageFunctionCalls
+	UsageFunctionSteps
+	UsageFunctionMiBMs
 	usageCounters
 )
 
@@ -51,12 +54,12 @@ type Demand struct {
 	Egress  float64 `json:"egress,omitzero"` // bytes per second
 	Stored  uint64  `json:"stored,omitzero"` // events
 	Files   uint64  `json:"files,omitzero"`  // bytes
-	// Tokens is set for an app with a token quota.
-	Tokens *TokenUse `json:"tokens,omitempty"`
+	// Daily has an entry for each daily quota of the app, by the quota's name.
+	Daily map[string]DailyUse `json:"daily,omitempty"`
 }
 
-// TokenUse holds the model tokens that an app has used on one UTC day.
-type TokenUse struct {
+// DailyUse holds how much of one quota an app has used on one UTC day.
+type DailyUse struct {
 	Day    string            `json:"day"`
 	ByNode map[string]uint64 `json:"nodes,omitempty"`
 }

@@ -140,7 +140,7 @@ func (a *asker) ask(f *wire.Frame) *wire.Frame {
 
 // ofApp matches app-wide queries, and lateApp those in which the app is not the first argument.
 var (
-	ofApp   = regexp.MustCompile(`^Query:(rooms|rooms\.missing|users\.(disconnect|online|forget)|reports|reports\.close|apps\.(show|usage|keys|set)|hooks(\.(put|delete|secret|test|replay|entries))?|bots(\.(put|show|delete|test))?|knowledge(\.(add|remove|sources|search|embed|model|model\.set))?)$`)
+	ofApp   = regexp.MustCompile(`^Query:(rooms|rooms\.missing|users\.(disconnect|online|forget)|reports|reports\.close|apps\.(show|usage|keys|set)|hooks(\.(put|delete|secret|test|replay|entries))?|bots(\.(put|show|delete|test))?|functions(\.(show|upload|deploy|rollback|delete|secrets\.(put|delete)|logs|failures|replay))?|knowledge(\.(add|remove|sources|search|embed|model|model\.set))?)$`)
 	lateApp = regexp.MustCompile(`^(apps\.(usage|set)|hooks\.(put|delete|secret)|bots\.test)$`)
 )
 
@@ -162,6 +162,8 @@ func wants(t *testing.T, a grant.Action, app, name, id string) *wire.Frame {
 			args = []string{name, "1", "spam", ""}
 		} else if what == "bots.approve" {
 			args = []string{name, "1", "call", "true"}
+		} else if what == "functions.call" {
+			args = []string{name, "poll", id}
 		} else if what == "rooms" {
 			args = nil
 		}
@@ -341,7 +343,7 @@ func TestSessionsGoByTheTable(t *testing.T) {
 					switch {
 					case slices.Contains([]grant.Action{"Ping", "Unfollow", "ReadStream", "Refresh", "Presence"}, action), ofApp.MatchString(string(action)):
 						on.Room = ""
-					case slices.Contains([]grant.Action{"Copy", "Parts", "Propose", "Compression", "Aggregate"}, action), strings.HasPrefix(string(action), "Query:") && !slices.Contains([]grant.Action{"Query:rooms.show", "Query:rooms.readers", "Query:rooms.reactions", "Query:reports.add", "Query:files.show", "Query:upload.begin", "Query:bots.approve"}, action):
+					case slices.Contains([]grant.Action{"Copy", "Parts", "Propose", "Compression", "Aggregate"}, action), strings.HasPrefix(string(action), "Query:") && !slices.Contains([]grant.Action{"Query:rooms.show", "Query:rooms.readers", "Query:rooms.reactions", "Query:reports.add", "Query:files.show", "Query:upload.begin", "Query:bots.approve", "Query:functions.call"}, action):
 						on = room.ID{}
 					}
 					want := grant.Authorize(s, action, on)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/starling-im/starling/consensus"
@@ -74,7 +75,7 @@ func (d *days) unsaved() (notes []consensus.Note) {
 	for k, r := range d.records {
 		if !r.saved {
 			counters := r.counters[:]
-			if r.tokens() == 0 {
+			if slices.Max(counters[peerop.UsageInputTokens:]) == 0 {
 				counters = counters[:peerop.UsageInputTokens] // the format below feature level 2
 			}
 			value, _ := json.Marshal(counters) // an array of numbers cannot fail

@@ -50,6 +50,7 @@ type Meter struct {
 	quotas quotaState
 
 	inputTokens, outputTokens atomic.Uint64 // of all apps, since the node started
+	functions                 functionTotals
 
 	mu         sync.Mutex
 	accounts   map[string]*account
@@ -67,6 +68,8 @@ type account struct {
 	hookCalls atomic.Uint64
 	refused   atomic.Uint64 // connections refused by the quota
 	changes   *rate.Limiter // of the directory
+	// byteMillis is the memory-time of functions below one MiB-millisecond, which is not yet counted.
+	byteMillis uint64 // guarded by Meter.mu
 }
 
 // New returns a Meter and registers its operations.
@@ -174,7 +177,7 @@ func (m *Meter) sample(now time.Time) map[string]peerop.Demand {
 		d.Stored, d.Files = size.events, size.fileBytes
 		demand[app] = d
 	}
-	m.addTokenDemandLocked(demand)
+	m.addDailyDemandLocked(demand)
 	return demand
 }
 

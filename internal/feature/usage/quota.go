@@ -158,7 +158,7 @@ func (q *quotaState) aggregate(node string, apps map[string]peerop.Demand) map[s
 			sum.Egress += d.Egress
 			sum.Stored += d.Stored
 			sum.Files += d.Files
-			sum.Tokens = mergeTokens(sum.Tokens, apps[app].Tokens, d.Tokens)
+			sum.Daily = mergeDaily(sum.Daily, apps[app].Daily, d.Daily)
 			total[app] = sum
 		}
 	}

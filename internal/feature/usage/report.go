@@ -62,8 +62,14 @@ func (m *Meter) localUsage(_ context.Context, _ relay.Peer, a peerop.UsageArgs) 
 // clusterUsage handles admin.Usage. The counters of offline nodes come from their
 // replicas.
 func (m *Meter) clusterUsage(ctx context.Context, _ relay.Peer, a admin.UsageArgs) ([]admin.UsageInfo, error) {
-	if _, err := time.Parse(time.DateOnly, a.Since); err != nil {
-		return nil, wire.Errorf(wire.CodeBadRequest, "invalid day %q: must have the form 2006-01-02", a.Since)
+	today := m.today("").Day
+	for _, day := range []string{a.Since, cmp.Or(a.Until, today)} {
+		if _, err := time.Parse(time.DateOnly, day); err != nil {
+			return nil, wire.Errorf(wire.CodeBadRequest, "invalid day %q: must have the form 2006-01-02", day)
+		}
+	}
+	if a.Until != "" && a.Until < a.Since {
+		return nil, wire.Errorf(wire.CodeBadRequest, "the period ends on %s, before it starts on %s", a.Until, a.Since)
 	}
 	var (
 		wg       sync.WaitGroup
@@ -78,7 +84,9 @@ func (m *Meter) clusterUsage(ctx context.Context, _ relay.Peer, a admin.UsageArg
 			defer mu.Unlock()
 			firstErr = cmp.Or(firstErr, err)
 			for _, r := range records {
-				merged[r.UsageKey] = newest(merged[r.UsageKey], r.Counters)
+				if a.Until == "" || r.Day <= a.Until || r.Day == storedDay {
+					merged[r.UsageKey] = newest(merged[r.UsageKey], r.Counters)
+				}
 			}
 		})
 	}
@@ -86,7 +94,11 @@ func (m *Meter) clusterUsage(ctx context.Context, _ relay.Peer, a admin.UsageArg
 	if firstErr != nil {
 		return nil, firstErr
 	}
-	return query.Fit(sumByApp(merged, a.Since, a.After)), nil
+	infos := sumByApp(merged, a.Since, a.After)
+	for i := range infos {
+		infos[i].Until = min(cmp.Or(a.Until, today), today)
+	}
+	return query.Fit(infos), nil
 }
 
 // fetch returns all pages of a node's records. A node that does not answer at all
@@ -137,6 +149,9 @@ func sumByApp(records map[peerop.UsageKey]peerop.UsageCounters, since, after str
 		sum.HookCalls += c[peerop.UsageHookCalls]
 		sum.InputTokens += c[peerop.UsageInputTokens]
 		sum.OutputTokens += c[peerop.UsageOutputTokens]
+		sum.FunctionCalls += c[peerop.UsageFunctionCalls]
+		sum.FunctionSteps += c[peerop.UsageFunctionSteps]
+		sum.FunctionMiBMs += c[peerop.UsageFunctionMiBMs]
 		sum.ConnectionHours += time.Duration(c[peerop.UsageConnectedMs] * uint64(time.Millisecond)).Hours()
 		sum.PeakConnections = max(sum.PeakConnections, c[peerop.UsagePeak])
 	}
