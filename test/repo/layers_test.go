@@ -59,6 +59,7 @@ var layers = map[string]int{
 	"internal/atomicfile": layerFormat,
 	"internal/textfile":   layerFormat,
 	"internal/doctext":    layerContract,
+	"internal/jsbundle":   layerContract,
 	"internal/tasks":      layerContract,
 	"internal/realip":     layerFormat,
 	"internal/connlimit":  layerContract,
@@ -161,9 +162,9 @@ var importers = map[string][]string{
 	"github.com/hashicorp/memberlist":        {"mesh"},
 	"github.com/hashicorp/serf":              {"geo"}, // coordinates; pure but for its lock
 	"github.com/hashicorp/raft":              {"consensus"},
-	"github.com/hashicorp/go-hclog":          {"consensus"},                     // raft logs through it
-	"github.com/cockroachdb/pebble/v2":       {"consensus", "internal/simdisk"}, // simdisk implements its file system
-	"github.com/klauspost/compress":          {"wire", "consensus", "backup"},   // frames, snapshots, archives
+	"github.com/hashicorp/go-hclog":          {"consensus"},                                       // raft logs through it
+	"github.com/cockroachdb/pebble/v2":       {"consensus", "internal/simdisk"},                   // simdisk implements its file system
+	"github.com/klauspost/compress":          {"wire", "consensus", "backup", "internal/sandbox"}, // frames, snapshots, archives, the JavaScript engine
 	"filippo.io/age":                         {"backup"},
 	"github.com/minio/minio-go/v7":           {"blob"},
 	"google.golang.org/protobuf":             {"wire", "api/v1", "api", "cmd/edge-node"}, // the latter two use its timestamp types; OTLP encoding
@@ -194,6 +195,8 @@ var importers = map[string][]string{
 	"golang.org/x/crypto":                    {"seal"},
 	"golang.org/x/crypto/x509roots/fallback": {"cmd/edge-node"},
 	"github.com/gabriel-vasile/mimetype":     {"files"},
+	"github.com/tetratelabs/wazero":          {"internal/sandbox"},
+	"github.com/evanw/esbuild":               {"internal/jsbundle"},
 	"github.com/ledongthuc/pdf":              {"internal/doctext"},
 	"golang.org/x/image":                     {"files"},
 	"golang.org/x/sync":                      {"files", "blob"},
