@@ -8,8 +8,10 @@ package sandbox
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
+
+	"github.com/starling-im/starling/internal/sandbox/guest"
+	"github.com/starling-im/starling/internal/sandbox/meter"
 )
 
 // Kind is the format of a module.
@@ -24,13 +26,13 @@ const (
 // Limits that callers need to know.
 const (
 	// MaxModuleBytes bounds the source and the code of a function.
-	MaxModuleBytes = 8 << 20
+	MaxModuleBytes = meter.MaxBytes
 	// MaxMemoryBytes bounds the memory of an instance.
-	MaxMemoryBytes = 32 << 20
+	MaxMemoryBytes = guest.MaxMemoryBytes
 	// MaxInputBytes bounds the input of a call, and the result of a host call.
 	MaxInputBytes = 4 << 20
 	// MaxOutputBytes bounds the result of a call, and the arguments of a host call.
-	MaxOutputBytes = 1 << 20
+	MaxOutputBytes = guest.MaxOutputBytes
 	// BeforeSendSteps is the usual budget of a call that delays a send.
 	BeforeSendSteps = 2_000_000
 	// DefaultSteps is the budget of other calls.
@@ -71,44 +73,33 @@ type Result struct {
 	// Ran reports whether any of the guest's code ran.
 	Ran bool
 	// Steps counts function entries and loop iterations, plus charges for copying and host calls.
+	// It includes the steps of starting an instance beyond the first two million.
 	Steps uint64
 	// MemoryByteMillis is the instance's memory size multiplied by the duration of the call.
 	MemoryByteMillis uint64
 }
 
-// Info describes what a module exports.
-type Info struct {
-	// Exports lists the exported handlers, such as "onMessage".
-	Exports []string
-	// Schedule and Tool are the exported values with these names, or empty.
-	Schedule, Tool json.RawMessage
-}
+// Info describes what a module exports: its functions, and the values "schedule" and "tool".
+type Info = guest.Info
 
 // ErrorKind classifies an Error.
-type ErrorKind string
+type ErrorKind = guest.ErrorKind
 
 // The kinds of errors. Busy and Unavailable are not the guest's fault.
 const (
-	Invalid       ErrorKind = "invalid"   // the module or the call is malformed or too large
-	Exception     ErrorKind = "exception" // the guest threw, trapped or exited
-	OutOfSteps    ErrorKind = "out_of_steps"
-	OutOfMemory   ErrorKind = "out_of_memory"
-	StackOverflow ErrorKind = "stack_overflow"
-	TooMuchOutput ErrorKind = "too_much_output"
-	Timeout       ErrorKind = "timeout"     // the context ended while the guest ran
-	Busy          ErrorKind = "busy"        // too many calls are waiting, or the context ended before the guest ran
-	Unavailable   ErrorKind = "unavailable" // the worker is down, or the code could not be loaded
+	Invalid       = guest.Invalid   // the module or the call is malformed or too large
+	Exception     = guest.Exception // the guest threw, trapped or exited
+	OutOfSteps    = guest.OutOfSteps
+	OutOfMemory   = guest.OutOfMemory
+	StackOverflow = guest.StackOverflow
+	TooMuchOutput = guest.TooMuchOutput
+	Timeout       = guest.Timeout     // the context ended while the guest ran
+	Busy          = guest.Busy        // too many calls are waiting, or the context ended before the guest ran
+	Unavailable   = guest.Unavailable // the worker is down, or the code could not be loaded
 )
 
-// Error is the type of all errors from Build, Warm and Call.
-type Error struct {
-	Kind ErrorKind
-	// Message includes the source file and line where they are known. It may contain the guest's text.
-	Message string
-}
-
-// Error returns the message.
-func (e *Error) Error() string { return e.Message }
+// Error is the type of all errors from Build, Warm and Call. It has a Kind and a Message.
+type Error = guest.Error
 
 // KindOf returns the kind of an Error, or "" for any other error.
 func KindOf(err error) ErrorKind {

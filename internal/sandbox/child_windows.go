@@ -1,0 +1,17 @@
+package sandbox
+
+import (
+	"io"
+	"os/exec"
+	"syscall"
+)
+
+// isolate sets the priority. The worker ends with its standard input.
+func isolate(cmd *exec.Cmd) {
+	const belowNormalPriorityClass = 0x4000
+	cmd.SysProcAttr = &syscall.SysProcAttr{CreationFlags: belowNormalPriorityClass}
+}
+
+func lowerPriority() error { return nil }
+
+func pollable(in io.Reader) io.Reader { return in }

@@ -1,0 +1,125 @@
+package sandbox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"runtime"
+	"sync"
+
+	"github.com/starling-im/starling/internal/sandbox/guest"
+)
+
+// maxCompiles bounds the WASI modules that compile at once. Each app compiles one at a time.
+const maxCompiles = 2
+
+// worker runs guests for a pool.
+type worker struct {
+	conn     *conn
+	cacheDir string
+	cache    *cache
+	// cpu has a slot for each guest that computes. An app gets at most half of them, so a
+	// single app never makes another wait. When all are taken, guests take turns.
+	cpu      *scheduler
+	compiles *scheduler
+	tasks    sync.WaitGroup
+
+	mu   sync.Mutex
+	jobs map[uint64]*job
+}
+
+func cpuSlots() int { return max(2, runtime.GOMAXPROCS(0)) }
+
+func newWorker(in io.Reader, out io.Writer) *worker {
+	slots := cpuSlots()
+	return &worker{
+		conn: newConn(in, out), cache: newCache(), jobs: map[uint64]*job{},
+		cpu: newScheduler(slots, slots/2, 0), compiles: newScheduler(maxCompiles, 1, 0),
+	}
+}
+
+// serve answers requests until the input ends. It then cancels all jobs, but does not wait for them.
+// setup applies a limit of the heap, and returns warnings for the node's log.
+func (w *worker) serve(setup func(heapBytes uint64) []string) error {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	first, err := w.conn.receive()
+	if err != nil {
+		return err
+	}
+	if first.kind != frameSetup || first.number(0) != protocolVersion {
+		return errors.New("the node runs another release than its function worker; restart the node")
+	}
+	w.cacheDir = first.text(1)
+	warnings := setup(first.number(2))
+	if reason := guest.Interpreted(); reason != "" {
+		warnings = append(warnings, "functions are interpreted, which is up to 100 times slower: "+reason)
+	}
+	var fields [][]byte
+	for _, warning := range warnings {
+		fields = append(fields, []byte(warning))
+	}
+	w.conn.send(frameReady, 0, fields...)
+	w.tasks.Go(func() { _ = w.conn.writeLoop(ctx.Done()) }) // if it fails, the input ends too
+	for {
+		f, err := w.conn.receive()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err == nil {
+			err = w.dispatch(ctx, f)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (w *worker) dispatch(ctx context.Context, f *frame) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	j := w.jobs[f.id]
+	switch f.kind {
+	case frameCall, frameWarm, frameBuild:
+		j = &job{worker: w, id: f.id, app: f.text(0), answers: make(chan *frame, 1)}
+		j.ctx, j.cancel = context.WithCancel(ctx)
+		w.jobs[f.id] = j
+		w.tasks.Go(func() { w.run(j, f) })
+	case frameCancel:
+		if j != nil {
+			j.cancel()
+		}
+	case frameAnswer, frameRefuse:
+		if j != nil && len(j.answers) == 0 {
+			j.answers <- f
+		}
+	case framePing:
+		s := w.cache.stats()
+		w.conn.send(framePong, 0, number(s.instances), number(s.programs), number(s.bytes))
+	default:
+		return fmt.Errorf("%w of type %d", errBadFrame, f.kind)
+	}
+	return nil
+}
+
+func (w *worker) run(j *job, f *frame) {
+	var fields [][]byte
+	var err error
+	if f.kind == frameBuild {
+		fields, err = j.build(f.text(1), f.fields[2])
+	} else {
+		var output []byte
+		output, err = j.call(f)
+		fields = [][]byte{output, flag(j.usage.Ran), flag(j.started), number(j.usage.Steps), number(j.usage.MemoryByteMillis)}
+	}
+	var kind, message []byte
+	if err != nil {
+		kind, message = []byte(KindOf(err)), []byte(err.Error())
+	}
+	w.conn.send(frameDone, j.id, append([][]byte{kind, message}, fields...)...)
+	j.cancel()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	delete(w.jobs, j.id)
+}
