@@ -93,6 +93,7 @@ func inConsole(t *testing.T, regions []string, test func(*testing.T, *world, *wo
 		w.log = slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn})
 		w.other = edge.Key{ID: "other-1", App: "other", Secret: []byte(strings.Repeat("other", 8))}
 		w.before = func(s *nodeSetup) {
+			s.Config.Apps = append(s.Config.Apps, openApp(edge.Key{ID: "operator-1", App: directory.SystemApp, Secret: []byte(strings.Repeat("s", 32))}))
 			s.Config.Limits, s.Config.NoConsole = starling.Production, s.Config.Region == "sin"
 			s.Config.ConsoleNetworks = map[string][]string{"fra": {"10.0.0.0/24"}, "syd": {"192.0.2.0/24"}}[s.Config.Region]
 		}
