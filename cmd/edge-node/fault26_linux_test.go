@@ -28,8 +28,10 @@ const floodGrowth = 192 << 20 * underRace
 // packet ever comes, by datagrams that are no QUIC, by connections to its TCP port that say
 // nothing, or a byte now and then. Who is there is served all the while, by whatever door they
 // came, its memory stays bounded, and when it is over others come in.
+//
+// The test is not parallel. The flood is paced by the clock, so a node that shares its CPUs with
+// other tests drops nearly all packets, and the clients time out.
 func TestFault26Flood(t *testing.T) {
-	t.Parallel()
 	j := judgedMesh(t, "--regions", "fra")
 	node := j.Nodes[0]
 	guests := map[door]*raw{}
