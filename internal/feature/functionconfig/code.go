@@ -13,6 +13,14 @@ import (
 
 func hashOf(data []byte) string { return fmt.Sprintf("%x", sha256.Sum256(data)) }
 
+func compress(code []byte) []byte {
+	var packed bytes.Buffer
+	w, _ := flate.NewWriter(&packed, flate.DefaultCompression) // the level is valid
+	_, _ = w.Write(code)                                       // a Buffer cannot fail
+	_ = w.Close()
+	return packed.Bytes()
+}
+
 // decompress returns the code in a stored value. It never produces more than the declared size.
 func decompress(value []byte, want peerop.FunctionCode) ([]byte, error) {
 	if want.Bytes < 0 || want.Bytes > sandbox.MaxModuleBytes {

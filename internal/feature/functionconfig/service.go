@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/core/appstore"
@@ -39,6 +40,12 @@ type Service struct {
 	apps      sync.Map   // app name to *snapshot
 	loading   sync.Mutex // keeps an older snapshot from replacing a newer one
 	observers []func(app string)
+	running   atomic.Bool
+
+	writers appLocks
+	uploads uploads
+	jobs    jobs
+	warmups warmups
 }
 
 // snapshot is one version of an app's document. It is never modified.
@@ -51,7 +58,20 @@ type snapshot struct {
 // New returns a Service and registers its operations.
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg}
+	s.writers.held = map[string]chan struct{}{}
+	s.warmups.slots, s.warmups.running = make(chan struct{}, maxConcurrentWarmups), map[peerop.WarmFunctionArgs]chan struct{}{}
 	cfg.Store.OnChange(s.reload)
+	query.Handle(cfg.Registry, admin.Functions, s.list)
+	query.Handle(cfg.Registry, admin.ShowFunction, s.show)
+	query.Handle(cfg.Registry, admin.UploadFunction, s.upload)
+	query.Handle(cfg.Registry, admin.DeployFunction, s.deploy)
+	query.Handle(cfg.Registry, admin.RollbackFunction, s.rollback)
+	query.Handle(cfg.Registry, admin.DeleteFunction, s.delete)
+	query.Handle(cfg.Registry, admin.PutFunctionSecret, s.putSecret)
+	query.Handle(cfg.Registry, admin.DeleteFunctionSecret, s.deleteSecret)
+	query.Handle(cfg.Registry, peerop.UploadFunction, s.uploadHere)
+	query.Handle(cfg.Registry, peerop.DeployFunction, s.deployHere)
+	query.Handle(cfg.Registry, peerop.WarmFunction, s.warmHere)
 	query.Handle(cfg.Registry, peerop.FunctionsChanged, s.changed)
 	return s
 }
@@ -64,9 +84,12 @@ func (s *Service) Open() error {
 	return nil
 }
 
-// Run waits until ctx ends.
+// Run keeps functions warm across changes until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
+	s.running.Store(true)
+	s.warmAtStart()
 	<-ctx.Done()
+	s.uploads.clear()
 	return nil
 }
 
@@ -145,6 +168,9 @@ func (s *Service) refresh(app string) error {
 	}
 	previous, current, err := s.load(app)
 	if previous.hash != current.hash {
+		if s.running.Load() {
+			s.warmChanged(app, previous, current)
+		}
 		for _, fn := range s.observers {
 			fn(app)
 		}
