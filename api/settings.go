@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"fmt"
 	"strings"
-	"time"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
@@ -27,7 +26,8 @@ func appSet[A any](ctx context.Context, op admin.Op[A, []admin.AppInfo], args A)
 	}
 	i := infos[0]
 	return &apiv1.App{
-		App: i.App, Open: i.Open, Homes: i.Homes, Quota: &apiv1.Quota{Connections: i.Quota.Connections, Sends: i.Quota.Sends, Egress: i.Quota.Egress, Stored: i.Quota.Stored, Files: i.Quota.Files, FileSize: i.Quota.FileSize, Tokens: i.Quota.Tokens},
+		App: i.App, Open: i.Open, Homes: i.Homes, Quota: &apiv1.Quota{Connections: i.Quota.Connections, Sends: i.Quota.Sends, Egress: i.Quota.Egress, Stored: i.Quota.Stored, Files: i.Quota.Files, FileSize: i.Quota.FileSize, Tokens: i.Quota.Tokens,
+			FunctionCalls: i.Quota.FunctionCalls, FunctionSteps: i.Quota.FunctionSteps, FunctionMemory: i.Quota.FunctionMemory},
 		Settings: &apiv1.AppSettings{EditS: &i.EditS, RecallS: &i.RecallS, KeepS: &i.KeepS, KeepMessages: &i.KeepMessages, Guests: &i.Guests, Devices: &i.Devices, Sealed: &i.Sealed, Origins: &i.Origins, ReservedRooms: &i.ReservedRooms, ChatPage: &i.ChatPage, StreamUnchecked: &i.StreamUnchecked},
 	}, nil
 }
@@ -58,12 +58,7 @@ func (service) UpdateApp(ctx context.Context, r *apiv1.UpdateAppRequest) (*apiv1
 }
 
 func (service) GetUsage(ctx context.Context, r *apiv1.GetUsageRequest) (*apiv1.Usage, error) {
-	since := time.Now().UTC()
-	since = since.AddDate(0, 0, 1-since.Day())
-	if r.Since != nil {
-		since = r.Since.AsTime()
-	}
-	infos, err := query(ctx, admin.Usage, admin.UsageArgs{Since: since.Format(time.DateOnly), App: r.App})
+	infos, err := query(ctx, admin.Usage, usagePeriod(r.App, r.Since, r.Until))
 	if err != nil || len(infos) == 0 {
 		return new(apiv1.Usage), err
 	}
@@ -74,6 +69,6 @@ func (service) GetUsage(ctx context.Context, r *apiv1.GetUsageRequest) (*apiv1.U
 	return &apiv1.Usage{
 		Messages: i.Messages, Deliveries: i.Deliveries, BytesOut: i.BytesOut, PeakConnections: i.PeakConnections, ConnectionS: uint64(i.ConnectionHours * 3600),
 		ApiCalls: i.APICalls, HookCalls: i.HookCalls, StoredEvents: i.StoredEvents, StoredBytes: i.StoredBytes, FileBytes: i.FileBytes,
-		InputTokens: i.InputTokens, OutputTokens: i.OutputTokens,
+		InputTokens: i.InputTokens, OutputTokens: i.OutputTokens, FunctionCalls: i.FunctionCalls, FunctionSteps: i.FunctionSteps, FunctionMibMs: i.FunctionMiBMs,
 	}, nil
 }

@@ -9425,9 +9425,14 @@ type Quota struct {
 	Files    uint64 `protobuf:"varint,5,opt,name=files,proto3" json:"files,omitempty"`
 	FileSize uint64 `protobuf:"varint,6,opt,name=file_size,json=fileSize,proto3" json:"file_size,omitempty"`
 	// Model tokens per UTC day, input and output together.
-	Tokens        uint64 `protobuf:"varint,7,opt,name=tokens,proto3" json:"tokens,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Tokens uint64 `protobuf:"varint,7,opt,name=tokens,proto3" json:"tokens,omitempty"`
+	// Runs of functions per UTC day, and their computation steps.
+	FunctionCalls uint64 `protobuf:"varint,8,opt,name=function_calls,json=functionCalls,proto3" json:"function_calls,omitempty"`
+	FunctionSteps uint64 `protobuf:"varint,9,opt,name=function_steps,json=functionSteps,proto3" json:"function_steps,omitempty"`
+	// MiB-seconds of function memory per UTC day.
+	FunctionMemory uint64 `protobuf:"varint,10,opt,name=function_memory,json=functionMemory,proto3" json:"function_memory,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Quota) Reset() {
@@ -9505,6 +9510,27 @@ func (x *Quota) GetFileSize() uint64 {
 func (x *Quota) GetTokens() uint64 {
 	if x != nil {
 		return x.Tokens
+	}
+	return 0
+}
+
+func (x *Quota) GetFunctionCalls() uint64 {
+	if x != nil {
+		return x.FunctionCalls
+	}
+	return 0
+}
+
+func (x *Quota) GetFunctionSteps() uint64 {
+	if x != nil {
+		return x.FunctionSteps
+	}
+	return 0
+}
+
+func (x *Quota) GetFunctionMemory() uint64 {
+	if x != nil {
+		return x.FunctionMemory
 	}
 	return 0
 }
@@ -9623,7 +9649,9 @@ type GetUsageRequest struct {
 	App   string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
 	// The period starts on the UTC day of this time. Defaults to the first day of
 	// the month.
-	Since         *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=since,proto3" json:"since,omitempty"`
+	Since *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=since,proto3" json:"since,omitempty"`
+	// The period ends with the UTC day of this time. Defaults to today.
+	Until         *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=until,proto3" json:"until,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9672,6 +9700,13 @@ func (x *GetUsageRequest) GetSince() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *GetUsageRequest) GetUntil() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Until
+	}
+	return nil
+}
+
 // Usage is an app's resource use.
 type Usage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -9691,8 +9726,13 @@ type Usage struct {
 	// The total size of attachments.
 	FileBytes uint64 `protobuf:"varint,10,opt,name=file_bytes,json=fileBytes,proto3" json:"file_bytes,omitempty"`
 	// Tokens sent to models, and output_tokens those received from them.
-	InputTokens   uint64 `protobuf:"varint,11,opt,name=input_tokens,json=inputTokens,proto3" json:"input_tokens,omitempty"`
-	OutputTokens  uint64 `protobuf:"varint,12,opt,name=output_tokens,json=outputTokens,proto3" json:"output_tokens,omitempty"`
+	InputTokens  uint64 `protobuf:"varint,11,opt,name=input_tokens,json=inputTokens,proto3" json:"input_tokens,omitempty"`
+	OutputTokens uint64 `protobuf:"varint,12,opt,name=output_tokens,json=outputTokens,proto3" json:"output_tokens,omitempty"`
+	// Runs of functions, and their computation steps.
+	FunctionCalls uint64 `protobuf:"varint,13,opt,name=function_calls,json=functionCalls,proto3" json:"function_calls,omitempty"`
+	FunctionSteps uint64 `protobuf:"varint,14,opt,name=function_steps,json=functionSteps,proto3" json:"function_steps,omitempty"`
+	// The memory of functions multiplied by their duration, in MiB-milliseconds.
+	FunctionMibMs uint64 `protobuf:"varint,15,opt,name=function_mib_ms,json=functionMibMs,proto3" json:"function_mib_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9807,6 +9847,27 @@ func (x *Usage) GetInputTokens() uint64 {
 func (x *Usage) GetOutputTokens() uint64 {
 	if x != nil {
 		return x.OutputTokens
+	}
+	return 0
+}
+
+func (x *Usage) GetFunctionCalls() uint64 {
+	if x != nil {
+		return x.FunctionCalls
+	}
+	return 0
+}
+
+func (x *Usage) GetFunctionSteps() uint64 {
+	if x != nil {
+		return x.FunctionSteps
+	}
+	return 0
+}
+
+func (x *Usage) GetFunctionMibMs() uint64 {
+	if x != nil {
+		return x.FunctionMibMs
 	}
 	return 0
 }
@@ -12595,7 +12656,7 @@ const file_api_proto_rawDesc = "" +
 	"\x0f_reserved_roomsB\f\n" +
 	"\n" +
 	"_chat_pageB\x13\n" +
-	"\x11_stream_unchecked\"\xba\x01\n" +
+	"\x11_stream_unchecked\"\xb1\x02\n" +
 	"\x05Quota\x12 \n" +
 	"\vconnections\x18\x01 \x01(\x04R\vconnections\x12\x14\n" +
 	"\x05sends\x18\x02 \x01(\x04R\x05sends\x12\x16\n" +
@@ -12603,16 +12664,21 @@ const file_api_proto_rawDesc = "" +
 	"\x06stored\x18\x04 \x01(\x04R\x06stored\x12\x14\n" +
 	"\x05files\x18\x05 \x01(\x04R\x05files\x12\x1b\n" +
 	"\tfile_size\x18\x06 \x01(\x04R\bfileSize\x12\x16\n" +
-	"\x06tokens\x18\a \x01(\x04R\x06tokens\"!\n" +
+	"\x06tokens\x18\a \x01(\x04R\x06tokens\x12%\n" +
+	"\x0efunction_calls\x18\b \x01(\x04R\rfunctionCalls\x12%\n" +
+	"\x0efunction_steps\x18\t \x01(\x04R\rfunctionSteps\x12'\n" +
+	"\x0ffunction_memory\x18\n" +
+	" \x01(\x04R\x0efunctionMemory\"!\n" +
 	"\rGetAppRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\"\x8c\x01\n" +
 	"\x10UpdateAppRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x128\n" +
 	"\bsettings\x18\x02 \x01(\v2\x1c.starling.api.v1.AppSettingsR\bsettings\x12,\n" +
-	"\x05quota\x18\x03 \x01(\v2\x16.starling.api.v1.QuotaR\x05quota\"U\n" +
+	"\x05quota\x18\x03 \x01(\v2\x16.starling.api.v1.QuotaR\x05quota\"\x87\x01\n" +
 	"\x0fGetUsageRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x120\n" +
-	"\x05since\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\"\x99\x03\n" +
+	"\x05since\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x120\n" +
+	"\x05until\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\"\x8f\x04\n" +
 	"\x05Usage\x12\x1a\n" +
 	"\bmessages\x18\x01 \x01(\x04R\bmessages\x12\x1e\n" +
 	"\n" +
@@ -12630,7 +12696,10 @@ const file_api_proto_rawDesc = "" +
 	"file_bytes\x18\n" +
 	" \x01(\x04R\tfileBytes\x12!\n" +
 	"\finput_tokens\x18\v \x01(\x04R\vinputTokens\x12#\n" +
-	"\routput_tokens\x18\f \x01(\x04R\foutputTokens\"0\n" +
+	"\routput_tokens\x18\f \x01(\x04R\foutputTokens\x12%\n" +
+	"\x0efunction_calls\x18\r \x01(\x04R\rfunctionCalls\x12%\n" +
+	"\x0efunction_steps\x18\x0e \x01(\x04R\rfunctionSteps\x12&\n" +
+	"\x0ffunction_mib_ms\x18\x0f \x01(\x04R\rfunctionMibMs\"0\n" +
 	"\x0fListAppsRequest\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x01 \x01(\tR\tpageToken\"d\n" +
@@ -13203,194 +13272,195 @@ var file_api_proto_depIdxs = []int32{
 	129, // 83: starling.api.v1.UpdateAppRequest.settings:type_name -> starling.api.v1.AppSettings
 	130, // 84: starling.api.v1.UpdateAppRequest.quota:type_name -> starling.api.v1.Quota
 	172, // 85: starling.api.v1.GetUsageRequest.since:type_name -> google.protobuf.Timestamp
-	128, // 86: starling.api.v1.ListAppsResponse.apps:type_name -> starling.api.v1.App
-	137, // 87: starling.api.v1.ListKeysResponse.keys:type_name -> starling.api.v1.Key
-	172, // 88: starling.api.v1.AppToken.expires:type_name -> google.protobuf.Timestamp
-	146, // 89: starling.api.v1.ListRulesResponse.rules:type_name -> starling.api.v1.Rule
-	146, // 90: starling.api.v1.SetRuleRequest.rule:type_name -> starling.api.v1.Rule
-	153, // 91: starling.api.v1.Mesh.nodes:type_name -> starling.api.v1.Node
-	156, // 92: starling.api.v1.Mesh.groups:type_name -> starling.api.v1.Group
-	157, // 93: starling.api.v1.Mesh.links:type_name -> starling.api.v1.Link
-	154, // 94: starling.api.v1.Node.place:type_name -> starling.api.v1.Place
-	155, // 95: starling.api.v1.Node.load:type_name -> starling.api.v1.Load
-	172, // 96: starling.api.v1.Load.started:type_name -> google.protobuf.Timestamp
-	160, // 97: starling.api.v1.ListTracesResponse.messages:type_name -> starling.api.v1.TracedMessage
-	172, // 98: starling.api.v1.TracedMessage.time:type_name -> google.protobuf.Timestamp
-	163, // 99: starling.api.v1.GetTraceResponse.hops:type_name -> starling.api.v1.Hop
-	167, // 100: starling.api.v1.ListJoinTokensResponse.tokens:type_name -> starling.api.v1.JoinToken
-	172, // 101: starling.api.v1.JoinToken.expires:type_name -> google.protobuf.Timestamp
-	90,  // 102: starling.api.v1.Bot.PresetsEntry.value:type_name -> starling.api.v1.BotPreset
-	7,   // 103: starling.api.v1.RoomService.CreateRoom:input_type -> starling.api.v1.CreateRoomRequest
-	8,   // 104: starling.api.v1.RoomService.GetRoom:input_type -> starling.api.v1.GetRoomRequest
-	10,  // 105: starling.api.v1.RoomService.ListRooms:input_type -> starling.api.v1.ListRoomsRequest
-	12,  // 106: starling.api.v1.RoomService.SetSetting:input_type -> starling.api.v1.SetSettingRequest
-	13,  // 107: starling.api.v1.RoomService.DeleteRoom:input_type -> starling.api.v1.DeleteRoomRequest
-	14,  // 108: starling.api.v1.RoomService.ListMembers:input_type -> starling.api.v1.ListMembersRequest
-	17,  // 109: starling.api.v1.RoomService.AddMember:input_type -> starling.api.v1.AddMemberRequest
-	18,  // 110: starling.api.v1.RoomService.AddMembers:input_type -> starling.api.v1.AddMembersRequest
-	21,  // 111: starling.api.v1.RoomService.InviteMember:input_type -> starling.api.v1.InviteMemberRequest
-	22,  // 112: starling.api.v1.RoomService.RemoveMember:input_type -> starling.api.v1.RemoveMemberRequest
-	23,  // 113: starling.api.v1.RoomService.SetRole:input_type -> starling.api.v1.SetRoleRequest
-	24,  // 114: starling.api.v1.RoomService.MuteMember:input_type -> starling.api.v1.MuteMemberRequest
-	25,  // 115: starling.api.v1.RoomService.BanMember:input_type -> starling.api.v1.BanMemberRequest
-	26,  // 116: starling.api.v1.RoomService.ListReaders:input_type -> starling.api.v1.ListReadersRequest
-	30,  // 117: starling.api.v1.MessageService.SendMessage:input_type -> starling.api.v1.SendMessageRequest
-	31,  // 118: starling.api.v1.MessageService.BroadcastMessage:input_type -> starling.api.v1.BroadcastMessageRequest
-	34,  // 119: starling.api.v1.MessageService.ImportMessages:input_type -> starling.api.v1.ImportMessagesRequest
-	37,  // 120: starling.api.v1.MessageService.ListMessages:input_type -> starling.api.v1.ListMessagesRequest
-	51,  // 121: starling.api.v1.MessageService.GetMessage:input_type -> starling.api.v1.GetMessageRequest
-	52,  // 122: starling.api.v1.MessageService.ListVersions:input_type -> starling.api.v1.ListVersionsRequest
-	54,  // 123: starling.api.v1.MessageService.ListReactions:input_type -> starling.api.v1.ListReactionsRequest
-	57,  // 124: starling.api.v1.MessageService.EditMessage:input_type -> starling.api.v1.EditMessageRequest
-	58,  // 125: starling.api.v1.MessageService.RecallMessage:input_type -> starling.api.v1.RecallMessageRequest
-	59,  // 126: starling.api.v1.MessageService.ReactToMessage:input_type -> starling.api.v1.ReactToMessageRequest
-	60,  // 127: starling.api.v1.MessageService.PinMessage:input_type -> starling.api.v1.PinMessageRequest
-	61,  // 128: starling.api.v1.MessageService.ScheduleMessage:input_type -> starling.api.v1.ScheduleMessageRequest
-	62,  // 129: starling.api.v1.MessageService.ListScheduledMessages:input_type -> starling.api.v1.ListScheduledMessagesRequest
-	65,  // 130: starling.api.v1.MessageService.CancelScheduledMessage:input_type -> starling.api.v1.CancelScheduledMessageRequest
-	70,  // 131: starling.api.v1.MessageService.ReportMessage:input_type -> starling.api.v1.ReportMessageRequest
-	72,  // 132: starling.api.v1.MessageService.ListReports:input_type -> starling.api.v1.ListReportsRequest
-	74,  // 133: starling.api.v1.MessageService.CloseReport:input_type -> starling.api.v1.CloseReportRequest
-	66,  // 134: starling.api.v1.MessageService.BeginUpload:input_type -> starling.api.v1.BeginUploadRequest
-	68,  // 135: starling.api.v1.MessageService.GetFile:input_type -> starling.api.v1.GetFileRequest
-	41,  // 136: starling.api.v1.StreamService.OpenStream:input_type -> starling.api.v1.OpenStreamRequest
-	43,  // 137: starling.api.v1.StreamService.AppendStream:input_type -> starling.api.v1.AppendStreamRequest
-	45,  // 138: starling.api.v1.StreamService.EndStream:input_type -> starling.api.v1.EndStreamRequest
-	46,  // 139: starling.api.v1.StreamService.CancelStream:input_type -> starling.api.v1.CancelStreamRequest
-	48,  // 140: starling.api.v1.StreamService.ReadStream:input_type -> starling.api.v1.ReadStreamRequest
-	75,  // 141: starling.api.v1.UserService.ListConversations:input_type -> starling.api.v1.ListConversationsRequest
-	78,  // 142: starling.api.v1.UserService.UpdateConversation:input_type -> starling.api.v1.UpdateConversationRequest
-	79,  // 143: starling.api.v1.UserService.GetPresence:input_type -> starling.api.v1.GetPresenceRequest
-	81,  // 144: starling.api.v1.UserService.HidePresence:input_type -> starling.api.v1.HidePresenceRequest
-	82,  // 145: starling.api.v1.UserService.DisconnectUser:input_type -> starling.api.v1.DisconnectUserRequest
-	84,  // 146: starling.api.v1.UserService.EraseUser:input_type -> starling.api.v1.EraseUserRequest
-	86,  // 147: starling.api.v1.UserService.ExportUser:input_type -> starling.api.v1.ExportUserRequest
-	117, // 148: starling.api.v1.HookService.ListHooks:input_type -> starling.api.v1.ListHooksRequest
-	119, // 149: starling.api.v1.HookService.SetHook:input_type -> starling.api.v1.SetHookRequest
-	120, // 150: starling.api.v1.HookService.DeleteHook:input_type -> starling.api.v1.DeleteHookRequest
-	121, // 151: starling.api.v1.HookService.RotateHookSecret:input_type -> starling.api.v1.RotateHookSecretRequest
-	122, // 152: starling.api.v1.HookService.TestHook:input_type -> starling.api.v1.TestHookRequest
-	124, // 153: starling.api.v1.HookService.ReplayHook:input_type -> starling.api.v1.ReplayHookRequest
-	93,  // 154: starling.api.v1.BotService.ListBots:input_type -> starling.api.v1.ListBotsRequest
-	95,  // 155: starling.api.v1.BotService.GetBot:input_type -> starling.api.v1.GetBotRequest
-	96,  // 156: starling.api.v1.BotService.SetBot:input_type -> starling.api.v1.SetBotRequest
-	97,  // 157: starling.api.v1.BotService.DeleteBot:input_type -> starling.api.v1.DeleteBotRequest
-	98,  // 158: starling.api.v1.BotService.TestBot:input_type -> starling.api.v1.TestBotRequest
-	101, // 159: starling.api.v1.KnowledgeService.AddDocuments:input_type -> starling.api.v1.AddDocumentsRequest
-	103, // 160: starling.api.v1.KnowledgeService.ListDocuments:input_type -> starling.api.v1.ListDocumentsRequest
-	105, // 161: starling.api.v1.KnowledgeService.RemoveDocuments:input_type -> starling.api.v1.RemoveDocumentsRequest
-	108, // 162: starling.api.v1.KnowledgeService.ListKnowledgeBases:input_type -> starling.api.v1.ListKnowledgeBasesRequest
-	110, // 163: starling.api.v1.KnowledgeService.DeleteKnowledgeBase:input_type -> starling.api.v1.DeleteKnowledgeBaseRequest
-	111, // 164: starling.api.v1.KnowledgeService.SearchKnowledge:input_type -> starling.api.v1.SearchKnowledgeRequest
-	115, // 165: starling.api.v1.KnowledgeService.GetEmbeddingModel:input_type -> starling.api.v1.GetEmbeddingModelRequest
-	116, // 166: starling.api.v1.KnowledgeService.SetEmbeddingModel:input_type -> starling.api.v1.SetEmbeddingModelRequest
-	131, // 167: starling.api.v1.AppService.GetApp:input_type -> starling.api.v1.GetAppRequest
-	132, // 168: starling.api.v1.AppService.UpdateApp:input_type -> starling.api.v1.UpdateAppRequest
-	133, // 169: starling.api.v1.AppService.GetUsage:input_type -> starling.api.v1.GetUsageRequest
-	139, // 170: starling.api.v1.AppService.ListKeys:input_type -> starling.api.v1.ListKeysRequest
-	126, // 171: starling.api.v1.AppService.CreateApp:input_type -> starling.api.v1.CreateAppRequest
-	135, // 172: starling.api.v1.AppService.ListApps:input_type -> starling.api.v1.ListAppsRequest
-	138, // 173: starling.api.v1.AppService.CreateKey:input_type -> starling.api.v1.CreateKeyRequest
-	141, // 174: starling.api.v1.AppService.DeleteKey:input_type -> starling.api.v1.DeleteKeyRequest
-	142, // 175: starling.api.v1.AppService.DeleteApp:input_type -> starling.api.v1.DeleteAppRequest
-	144, // 176: starling.api.v1.AppService.CreateAppToken:input_type -> starling.api.v1.CreateAppTokenRequest
-	147, // 177: starling.api.v1.AppService.ListRules:input_type -> starling.api.v1.ListRulesRequest
-	149, // 178: starling.api.v1.AppService.SetRule:input_type -> starling.api.v1.SetRuleRequest
-	150, // 179: starling.api.v1.AppService.DeleteRule:input_type -> starling.api.v1.DeleteRuleRequest
-	151, // 180: starling.api.v1.MeshService.GetMesh:input_type -> starling.api.v1.GetMeshRequest
-	158, // 181: starling.api.v1.MeshService.ListTraces:input_type -> starling.api.v1.ListTracesRequest
-	161, // 182: starling.api.v1.MeshService.GetTrace:input_type -> starling.api.v1.GetTraceRequest
-	164, // 183: starling.api.v1.MeshService.ListJoinTokens:input_type -> starling.api.v1.ListJoinTokensRequest
-	166, // 184: starling.api.v1.MeshService.CreateJoinToken:input_type -> starling.api.v1.CreateJoinTokenRequest
-	168, // 185: starling.api.v1.MeshService.DeleteJoinToken:input_type -> starling.api.v1.DeleteJoinTokenRequest
-	5,   // 186: starling.api.v1.RoomService.CreateRoom:output_type -> starling.api.v1.Ack
-	9,   // 187: starling.api.v1.RoomService.GetRoom:output_type -> starling.api.v1.Room
-	11,  // 188: starling.api.v1.RoomService.ListRooms:output_type -> starling.api.v1.ListRoomsResponse
-	5,   // 189: starling.api.v1.RoomService.SetSetting:output_type -> starling.api.v1.Ack
-	5,   // 190: starling.api.v1.RoomService.DeleteRoom:output_type -> starling.api.v1.Ack
-	15,  // 191: starling.api.v1.RoomService.ListMembers:output_type -> starling.api.v1.ListMembersResponse
-	5,   // 192: starling.api.v1.RoomService.AddMember:output_type -> starling.api.v1.Ack
-	19,  // 193: starling.api.v1.RoomService.AddMembers:output_type -> starling.api.v1.AddMembersResponse
-	5,   // 194: starling.api.v1.RoomService.InviteMember:output_type -> starling.api.v1.Ack
-	5,   // 195: starling.api.v1.RoomService.RemoveMember:output_type -> starling.api.v1.Ack
-	5,   // 196: starling.api.v1.RoomService.SetRole:output_type -> starling.api.v1.Ack
-	5,   // 197: starling.api.v1.RoomService.MuteMember:output_type -> starling.api.v1.Ack
-	5,   // 198: starling.api.v1.RoomService.BanMember:output_type -> starling.api.v1.Ack
-	27,  // 199: starling.api.v1.RoomService.ListReaders:output_type -> starling.api.v1.ListReadersResponse
-	5,   // 200: starling.api.v1.MessageService.SendMessage:output_type -> starling.api.v1.Ack
-	32,  // 201: starling.api.v1.MessageService.BroadcastMessage:output_type -> starling.api.v1.BroadcastMessageResponse
-	35,  // 202: starling.api.v1.MessageService.ImportMessages:output_type -> starling.api.v1.ImportMessagesResponse
-	38,  // 203: starling.api.v1.MessageService.ListMessages:output_type -> starling.api.v1.ListMessagesResponse
-	39,  // 204: starling.api.v1.MessageService.GetMessage:output_type -> starling.api.v1.Message
-	53,  // 205: starling.api.v1.MessageService.ListVersions:output_type -> starling.api.v1.ListVersionsResponse
-	55,  // 206: starling.api.v1.MessageService.ListReactions:output_type -> starling.api.v1.ListReactionsResponse
-	5,   // 207: starling.api.v1.MessageService.EditMessage:output_type -> starling.api.v1.Ack
-	5,   // 208: starling.api.v1.MessageService.RecallMessage:output_type -> starling.api.v1.Ack
-	5,   // 209: starling.api.v1.MessageService.ReactToMessage:output_type -> starling.api.v1.Ack
-	5,   // 210: starling.api.v1.MessageService.PinMessage:output_type -> starling.api.v1.Ack
-	5,   // 211: starling.api.v1.MessageService.ScheduleMessage:output_type -> starling.api.v1.Ack
-	63,  // 212: starling.api.v1.MessageService.ListScheduledMessages:output_type -> starling.api.v1.ListScheduledMessagesResponse
-	5,   // 213: starling.api.v1.MessageService.CancelScheduledMessage:output_type -> starling.api.v1.Ack
-	71,  // 214: starling.api.v1.MessageService.ReportMessage:output_type -> starling.api.v1.Report
-	73,  // 215: starling.api.v1.MessageService.ListReports:output_type -> starling.api.v1.ListReportsResponse
-	71,  // 216: starling.api.v1.MessageService.CloseReport:output_type -> starling.api.v1.Report
-	67,  // 217: starling.api.v1.MessageService.BeginUpload:output_type -> starling.api.v1.Upload
-	69,  // 218: starling.api.v1.MessageService.GetFile:output_type -> starling.api.v1.File
-	42,  // 219: starling.api.v1.StreamService.OpenStream:output_type -> starling.api.v1.OpenStreamResponse
-	44,  // 220: starling.api.v1.StreamService.AppendStream:output_type -> starling.api.v1.AppendStreamResponse
-	5,   // 221: starling.api.v1.StreamService.EndStream:output_type -> starling.api.v1.Ack
-	47,  // 222: starling.api.v1.StreamService.CancelStream:output_type -> starling.api.v1.CancelStreamResponse
-	49,  // 223: starling.api.v1.StreamService.ReadStream:output_type -> starling.api.v1.ReadStreamResponse
-	76,  // 224: starling.api.v1.UserService.ListConversations:output_type -> starling.api.v1.ListConversationsResponse
-	5,   // 225: starling.api.v1.UserService.UpdateConversation:output_type -> starling.api.v1.Ack
-	80,  // 226: starling.api.v1.UserService.GetPresence:output_type -> starling.api.v1.Presence
-	5,   // 227: starling.api.v1.UserService.HidePresence:output_type -> starling.api.v1.Ack
-	83,  // 228: starling.api.v1.UserService.DisconnectUser:output_type -> starling.api.v1.DisconnectUserResponse
-	85,  // 229: starling.api.v1.UserService.EraseUser:output_type -> starling.api.v1.EraseUserResponse
-	87,  // 230: starling.api.v1.UserService.ExportUser:output_type -> starling.api.v1.ExportUserResponse
-	118, // 231: starling.api.v1.HookService.ListHooks:output_type -> starling.api.v1.ListHooksResponse
-	88,  // 232: starling.api.v1.HookService.SetHook:output_type -> starling.api.v1.Hook
-	118, // 233: starling.api.v1.HookService.DeleteHook:output_type -> starling.api.v1.ListHooksResponse
-	88,  // 234: starling.api.v1.HookService.RotateHookSecret:output_type -> starling.api.v1.Hook
-	123, // 235: starling.api.v1.HookService.TestHook:output_type -> starling.api.v1.TestHookResponse
-	125, // 236: starling.api.v1.HookService.ReplayHook:output_type -> starling.api.v1.ReplayHookResponse
-	94,  // 237: starling.api.v1.BotService.ListBots:output_type -> starling.api.v1.ListBotsResponse
-	89,  // 238: starling.api.v1.BotService.GetBot:output_type -> starling.api.v1.Bot
-	89,  // 239: starling.api.v1.BotService.SetBot:output_type -> starling.api.v1.Bot
-	89,  // 240: starling.api.v1.BotService.DeleteBot:output_type -> starling.api.v1.Bot
-	99,  // 241: starling.api.v1.BotService.TestBot:output_type -> starling.api.v1.TestBotResponse
-	102, // 242: starling.api.v1.KnowledgeService.AddDocuments:output_type -> starling.api.v1.AddDocumentsResponse
-	104, // 243: starling.api.v1.KnowledgeService.ListDocuments:output_type -> starling.api.v1.ListDocumentsResponse
-	106, // 244: starling.api.v1.KnowledgeService.RemoveDocuments:output_type -> starling.api.v1.RemoveDocumentsResponse
-	109, // 245: starling.api.v1.KnowledgeService.ListKnowledgeBases:output_type -> starling.api.v1.ListKnowledgeBasesResponse
-	106, // 246: starling.api.v1.KnowledgeService.DeleteKnowledgeBase:output_type -> starling.api.v1.RemoveDocumentsResponse
-	113, // 247: starling.api.v1.KnowledgeService.SearchKnowledge:output_type -> starling.api.v1.SearchKnowledgeResponse
-	114, // 248: starling.api.v1.KnowledgeService.GetEmbeddingModel:output_type -> starling.api.v1.EmbeddingModel
-	114, // 249: starling.api.v1.KnowledgeService.SetEmbeddingModel:output_type -> starling.api.v1.EmbeddingModel
-	128, // 250: starling.api.v1.AppService.GetApp:output_type -> starling.api.v1.App
-	128, // 251: starling.api.v1.AppService.UpdateApp:output_type -> starling.api.v1.App
-	134, // 252: starling.api.v1.AppService.GetUsage:output_type -> starling.api.v1.Usage
-	140, // 253: starling.api.v1.AppService.ListKeys:output_type -> starling.api.v1.ListKeysResponse
-	127, // 254: starling.api.v1.AppService.CreateApp:output_type -> starling.api.v1.CreateAppResponse
-	136, // 255: starling.api.v1.AppService.ListApps:output_type -> starling.api.v1.ListAppsResponse
-	137, // 256: starling.api.v1.AppService.CreateKey:output_type -> starling.api.v1.Key
-	140, // 257: starling.api.v1.AppService.DeleteKey:output_type -> starling.api.v1.ListKeysResponse
-	143, // 258: starling.api.v1.AppService.DeleteApp:output_type -> starling.api.v1.DeleteAppResponse
-	145, // 259: starling.api.v1.AppService.CreateAppToken:output_type -> starling.api.v1.AppToken
-	148, // 260: starling.api.v1.AppService.ListRules:output_type -> starling.api.v1.ListRulesResponse
-	148, // 261: starling.api.v1.AppService.SetRule:output_type -> starling.api.v1.ListRulesResponse
-	148, // 262: starling.api.v1.AppService.DeleteRule:output_type -> starling.api.v1.ListRulesResponse
-	152, // 263: starling.api.v1.MeshService.GetMesh:output_type -> starling.api.v1.Mesh
-	159, // 264: starling.api.v1.MeshService.ListTraces:output_type -> starling.api.v1.ListTracesResponse
-	162, // 265: starling.api.v1.MeshService.GetTrace:output_type -> starling.api.v1.GetTraceResponse
-	165, // 266: starling.api.v1.MeshService.ListJoinTokens:output_type -> starling.api.v1.ListJoinTokensResponse
-	167, // 267: starling.api.v1.MeshService.CreateJoinToken:output_type -> starling.api.v1.JoinToken
-	165, // 268: starling.api.v1.MeshService.DeleteJoinToken:output_type -> starling.api.v1.ListJoinTokensResponse
-	186, // [186:269] is the sub-list for method output_type
-	103, // [103:186] is the sub-list for method input_type
-	103, // [103:103] is the sub-list for extension type_name
-	103, // [103:103] is the sub-list for extension extendee
-	0,   // [0:103] is the sub-list for field type_name
+	172, // 86: starling.api.v1.GetUsageRequest.until:type_name -> google.protobuf.Timestamp
+	128, // 87: starling.api.v1.ListAppsResponse.apps:type_name -> starling.api.v1.App
+	137, // 88: starling.api.v1.ListKeysResponse.keys:type_name -> starling.api.v1.Key
+	172, // 89: starling.api.v1.AppToken.expires:type_name -> google.protobuf.Timestamp
+	146, // 90: starling.api.v1.ListRulesResponse.rules:type_name -> starling.api.v1.Rule
+	146, // 91: starling.api.v1.SetRuleRequest.rule:type_name -> starling.api.v1.Rule
+	153, // 92: starling.api.v1.Mesh.nodes:type_name -> starling.api.v1.Node
+	156, // 93: starling.api.v1.Mesh.groups:type_name -> starling.api.v1.Group
+	157, // 94: starling.api.v1.Mesh.links:type_name -> starling.api.v1.Link
+	154, // 95: starling.api.v1.Node.place:type_name -> starling.api.v1.Place
+	155, // 96: starling.api.v1.Node.load:type_name -> starling.api.v1.Load
+	172, // 97: starling.api.v1.Load.started:type_name -> google.protobuf.Timestamp
+	160, // 98: starling.api.v1.ListTracesResponse.messages:type_name -> starling.api.v1.TracedMessage
+	172, // 99: starling.api.v1.TracedMessage.time:type_name -> google.protobuf.Timestamp
+	163, // 100: starling.api.v1.GetTraceResponse.hops:type_name -> starling.api.v1.Hop
+	167, // 101: starling.api.v1.ListJoinTokensResponse.tokens:type_name -> starling.api.v1.JoinToken
+	172, // 102: starling.api.v1.JoinToken.expires:type_name -> google.protobuf.Timestamp
+	90,  // 103: starling.api.v1.Bot.PresetsEntry.value:type_name -> starling.api.v1.BotPreset
+	7,   // 104: starling.api.v1.RoomService.CreateRoom:input_type -> starling.api.v1.CreateRoomRequest
+	8,   // 105: starling.api.v1.RoomService.GetRoom:input_type -> starling.api.v1.GetRoomRequest
+	10,  // 106: starling.api.v1.RoomService.ListRooms:input_type -> starling.api.v1.ListRoomsRequest
+	12,  // 107: starling.api.v1.RoomService.SetSetting:input_type -> starling.api.v1.SetSettingRequest
+	13,  // 108: starling.api.v1.RoomService.DeleteRoom:input_type -> starling.api.v1.DeleteRoomRequest
+	14,  // 109: starling.api.v1.RoomService.ListMembers:input_type -> starling.api.v1.ListMembersRequest
+	17,  // 110: starling.api.v1.RoomService.AddMember:input_type -> starling.api.v1.AddMemberRequest
+	18,  // 111: starling.api.v1.RoomService.AddMembers:input_type -> starling.api.v1.AddMembersRequest
+	21,  // 112: starling.api.v1.RoomService.InviteMember:input_type -> starling.api.v1.InviteMemberRequest
+	22,  // 113: starling.api.v1.RoomService.RemoveMember:input_type -> starling.api.v1.RemoveMemberRequest
+	23,  // 114: starling.api.v1.RoomService.SetRole:input_type -> starling.api.v1.SetRoleRequest
+	24,  // 115: starling.api.v1.RoomService.MuteMember:input_type -> starling.api.v1.MuteMemberRequest
+	25,  // 116: starling.api.v1.RoomService.BanMember:input_type -> starling.api.v1.BanMemberRequest
+	26,  // 117: starling.api.v1.RoomService.ListReaders:input_type -> starling.api.v1.ListReadersRequest
+	30,  // 118: starling.api.v1.MessageService.SendMessage:input_type -> starling.api.v1.SendMessageRequest
+	31,  // 119: starling.api.v1.MessageService.BroadcastMessage:input_type -> starling.api.v1.BroadcastMessageRequest
+	34,  // 120: starling.api.v1.MessageService.ImportMessages:input_type -> starling.api.v1.ImportMessagesRequest
+	37,  // 121: starling.api.v1.MessageService.ListMessages:input_type -> starling.api.v1.ListMessagesRequest
+	51,  // 122: starling.api.v1.MessageService.GetMessage:input_type -> starling.api.v1.GetMessageRequest
+	52,  // 123: starling.api.v1.MessageService.ListVersions:input_type -> starling.api.v1.ListVersionsRequest
+	54,  // 124: starling.api.v1.MessageService.ListReactions:input_type -> starling.api.v1.ListReactionsRequest
+	57,  // 125: starling.api.v1.MessageService.EditMessage:input_type -> starling.api.v1.EditMessageRequest
+	58,  // 126: starling.api.v1.MessageService.RecallMessage:input_type -> starling.api.v1.RecallMessageRequest
+	59,  // 127: starling.api.v1.MessageService.ReactToMessage:input_type -> starling.api.v1.ReactToMessageRequest
+	60,  // 128: starling.api.v1.MessageService.PinMessage:input_type -> starling.api.v1.PinMessageRequest
+	61,  // 129: starling.api.v1.MessageService.ScheduleMessage:input_type -> starling.api.v1.ScheduleMessageRequest
+	62,  // 130: starling.api.v1.MessageService.ListScheduledMessages:input_type -> starling.api.v1.ListScheduledMessagesRequest
+	65,  // 131: starling.api.v1.MessageService.CancelScheduledMessage:input_type -> starling.api.v1.CancelScheduledMessageRequest
+	70,  // 132: starling.api.v1.MessageService.ReportMessage:input_type -> starling.api.v1.ReportMessageRequest
+	72,  // 133: starling.api.v1.MessageService.ListReports:input_type -> starling.api.v1.ListReportsRequest
+	74,  // 134: starling.api.v1.MessageService.CloseReport:input_type -> starling.api.v1.CloseReportRequest
+	66,  // 135: starling.api.v1.MessageService.BeginUpload:input_type -> starling.api.v1.BeginUploadRequest
+	68,  // 136: starling.api.v1.MessageService.GetFile:input_type -> starling.api.v1.GetFileRequest
+	41,  // 137: starling.api.v1.StreamService.OpenStream:input_type -> starling.api.v1.OpenStreamRequest
+	43,  // 138: starling.api.v1.StreamService.AppendStream:input_type -> starling.api.v1.AppendStreamRequest
+	45,  // 139: starling.api.v1.StreamService.EndStream:input_type -> starling.api.v1.EndStreamRequest
+	46,  // 140: starling.api.v1.StreamService.CancelStream:input_type -> starling.api.v1.CancelStreamRequest
+	48,  // 141: starling.api.v1.StreamService.ReadStream:input_type -> starling.api.v1.ReadStreamRequest
+	75,  // 142: starling.api.v1.UserService.ListConversations:input_type -> starling.api.v1.ListConversationsRequest
+	78,  // 143: starling.api.v1.UserService.UpdateConversation:input_type -> starling.api.v1.UpdateConversationRequest
+	79,  // 144: starling.api.v1.UserService.GetPresence:input_type -> starling.api.v1.GetPresenceRequest
+	81,  // 145: starling.api.v1.UserService.HidePresence:input_type -> starling.api.v1.HidePresenceRequest
+	82,  // 146: starling.api.v1.UserService.DisconnectUser:input_type -> starling.api.v1.DisconnectUserRequest
+	84,  // 147: starling.api.v1.UserService.EraseUser:input_type -> starling.api.v1.EraseUserRequest
+	86,  // 148: starling.api.v1.UserService.ExportUser:input_type -> starling.api.v1.ExportUserRequest
+	117, // 149: starling.api.v1.HookService.ListHooks:input_type -> starling.api.v1.ListHooksRequest
+	119, // 150: starling.api.v1.HookService.SetHook:input_type -> starling.api.v1.SetHookRequest
+	120, // 151: starling.api.v1.HookService.DeleteHook:input_type -> starling.api.v1.DeleteHookRequest
+	121, // 152: starling.api.v1.HookService.RotateHookSecret:input_type -> starling.api.v1.RotateHookSecretRequest
+	122, // 153: starling.api.v1.HookService.TestHook:input_type -> starling.api.v1.TestHookRequest
+	124, // 154: starling.api.v1.HookService.ReplayHook:input_type -> starling.api.v1.ReplayHookRequest
+	93,  // 155: starling.api.v1.BotService.ListBots:input_type -> starling.api.v1.ListBotsRequest
+	95,  // 156: starling.api.v1.BotService.GetBot:input_type -> starling.api.v1.GetBotRequest
+	96,  // 157: starling.api.v1.BotService.SetBot:input_type -> starling.api.v1.SetBotRequest
+	97,  // 158: starling.api.v1.BotService.DeleteBot:input_type -> starling.api.v1.DeleteBotRequest
+	98,  // 159: starling.api.v1.BotService.TestBot:input_type -> starling.api.v1.TestBotRequest
+	101, // 160: starling.api.v1.KnowledgeService.AddDocuments:input_type -> starling.api.v1.AddDocumentsRequest
+	103, // 161: starling.api.v1.KnowledgeService.ListDocuments:input_type -> starling.api.v1.ListDocumentsRequest
+	105, // 162: starling.api.v1.KnowledgeService.RemoveDocuments:input_type -> starling.api.v1.RemoveDocumentsRequest
+	108, // 163: starling.api.v1.KnowledgeService.ListKnowledgeBases:input_type -> starling.api.v1.ListKnowledgeBasesRequest
+	110, // 164: starling.api.v1.KnowledgeService.DeleteKnowledgeBase:input_type -> starling.api.v1.DeleteKnowledgeBaseRequest
+	111, // 165: starling.api.v1.KnowledgeService.SearchKnowledge:input_type -> starling.api.v1.SearchKnowledgeRequest
+	115, // 166: starling.api.v1.KnowledgeService.GetEmbeddingModel:input_type -> starling.api.v1.GetEmbeddingModelRequest
+	116, // 167: starling.api.v1.KnowledgeService.SetEmbeddingModel:input_type -> starling.api.v1.SetEmbeddingModelRequest
+	131, // 168: starling.api.v1.AppService.GetApp:input_type -> starling.api.v1.GetAppRequest
+	132, // 169: starling.api.v1.AppService.UpdateApp:input_type -> starling.api.v1.UpdateAppRequest
+	133, // 170: starling.api.v1.AppService.GetUsage:input_type -> starling.api.v1.GetUsageRequest
+	139, // 171: starling.api.v1.AppService.ListKeys:input_type -> starling.api.v1.ListKeysRequest
+	126, // 172: starling.api.v1.AppService.CreateApp:input_type -> starling.api.v1.CreateAppRequest
+	135, // 173: starling.api.v1.AppService.ListApps:input_type -> starling.api.v1.ListAppsRequest
+	138, // 174: starling.api.v1.AppService.CreateKey:input_type -> starling.api.v1.CreateKeyRequest
+	141, // 175: starling.api.v1.AppService.DeleteKey:input_type -> starling.api.v1.DeleteKeyRequest
+	142, // 176: starling.api.v1.AppService.DeleteApp:input_type -> starling.api.v1.DeleteAppRequest
+	144, // 177: starling.api.v1.AppService.CreateAppToken:input_type -> starling.api.v1.CreateAppTokenRequest
+	147, // 178: starling.api.v1.AppService.ListRules:input_type -> starling.api.v1.ListRulesRequest
+	149, // 179: starling.api.v1.AppService.SetRule:input_type -> starling.api.v1.SetRuleRequest
+	150, // 180: starling.api.v1.AppService.DeleteRule:input_type -> starling.api.v1.DeleteRuleRequest
+	151, // 181: starling.api.v1.MeshService.GetMesh:input_type -> starling.api.v1.GetMeshRequest
+	158, // 182: starling.api.v1.MeshService.ListTraces:input_type -> starling.api.v1.ListTracesRequest
+	161, // 183: starling.api.v1.MeshService.GetTrace:input_type -> starling.api.v1.GetTraceRequest
+	164, // 184: starling.api.v1.MeshService.ListJoinTokens:input_type -> starling.api.v1.ListJoinTokensRequest
+	166, // 185: starling.api.v1.MeshService.CreateJoinToken:input_type -> starling.api.v1.CreateJoinTokenRequest
+	168, // 186: starling.api.v1.MeshService.DeleteJoinToken:input_type -> starling.api.v1.DeleteJoinTokenRequest
+	5,   // 187: starling.api.v1.RoomService.CreateRoom:output_type -> starling.api.v1.Ack
+	9,   // 188: starling.api.v1.RoomService.GetRoom:output_type -> starling.api.v1.Room
+	11,  // 189: starling.api.v1.RoomService.ListRooms:output_type -> starling.api.v1.ListRoomsResponse
+	5,   // 190: starling.api.v1.RoomService.SetSetting:output_type -> starling.api.v1.Ack
+	5,   // 191: starling.api.v1.RoomService.DeleteRoom:output_type -> starling.api.v1.Ack
+	15,  // 192: starling.api.v1.RoomService.ListMembers:output_type -> starling.api.v1.ListMembersResponse
+	5,   // 193: starling.api.v1.RoomService.AddMember:output_type -> starling.api.v1.Ack
+	19,  // 194: starling.api.v1.RoomService.AddMembers:output_type -> starling.api.v1.AddMembersResponse
+	5,   // 195: starling.api.v1.RoomService.InviteMember:output_type -> starling.api.v1.Ack
+	5,   // 196: starling.api.v1.RoomService.RemoveMember:output_type -> starling.api.v1.Ack
+	5,   // 197: starling.api.v1.RoomService.SetRole:output_type -> starling.api.v1.Ack
+	5,   // 198: starling.api.v1.RoomService.MuteMember:output_type -> starling.api.v1.Ack
+	5,   // 199: starling.api.v1.RoomService.BanMember:output_type -> starling.api.v1.Ack
+	27,  // 200: starling.api.v1.RoomService.ListReaders:output_type -> starling.api.v1.ListReadersResponse
+	5,   // 201: starling.api.v1.MessageService.SendMessage:output_type -> starling.api.v1.Ack
+	32,  // 202: starling.api.v1.MessageService.BroadcastMessage:output_type -> starling.api.v1.BroadcastMessageResponse
+	35,  // 203: starling.api.v1.MessageService.ImportMessages:output_type -> starling.api.v1.ImportMessagesResponse
+	38,  // 204: starling.api.v1.MessageService.ListMessages:output_type -> starling.api.v1.ListMessagesResponse
+	39,  // 205: starling.api.v1.MessageService.GetMessage:output_type -> starling.api.v1.Message
+	53,  // 206: starling.api.v1.MessageService.ListVersions:output_type -> starling.api.v1.ListVersionsResponse
+	55,  // 207: starling.api.v1.MessageService.ListReactions:output_type -> starling.api.v1.ListReactionsResponse
+	5,   // 208: starling.api.v1.MessageService.EditMessage:output_type -> starling.api.v1.Ack
+	5,   // 209: starling.api.v1.MessageService.RecallMessage:output_type -> starling.api.v1.Ack
+	5,   // 210: starling.api.v1.MessageService.ReactToMessage:output_type -> starling.api.v1.Ack
+	5,   // 211: starling.api.v1.MessageService.PinMessage:output_type -> starling.api.v1.Ack
+	5,   // 212: starling.api.v1.MessageService.ScheduleMessage:output_type -> starling.api.v1.Ack
+	63,  // 213: starling.api.v1.MessageService.ListScheduledMessages:output_type -> starling.api.v1.ListScheduledMessagesResponse
+	5,   // 214: starling.api.v1.MessageService.CancelScheduledMessage:output_type -> starling.api.v1.Ack
+	71,  // 215: starling.api.v1.MessageService.ReportMessage:output_type -> starling.api.v1.Report
+	73,  // 216: starling.api.v1.MessageService.ListReports:output_type -> starling.api.v1.ListReportsResponse
+	71,  // 217: starling.api.v1.MessageService.CloseReport:output_type -> starling.api.v1.Report
+	67,  // 218: starling.api.v1.MessageService.BeginUpload:output_type -> starling.api.v1.Upload
+	69,  // 219: starling.api.v1.MessageService.GetFile:output_type -> starling.api.v1.File
+	42,  // 220: starling.api.v1.StreamService.OpenStream:output_type -> starling.api.v1.OpenStreamResponse
+	44,  // 221: starling.api.v1.StreamService.AppendStream:output_type -> starling.api.v1.AppendStreamResponse
+	5,   // 222: starling.api.v1.StreamService.EndStream:output_type -> starling.api.v1.Ack
+	47,  // 223: starling.api.v1.StreamService.CancelStream:output_type -> starling.api.v1.CancelStreamResponse
+	49,  // 224: starling.api.v1.StreamService.ReadStream:output_type -> starling.api.v1.ReadStreamResponse
+	76,  // 225: starling.api.v1.UserService.ListConversations:output_type -> starling.api.v1.ListConversationsResponse
+	5,   // 226: starling.api.v1.UserService.UpdateConversation:output_type -> starling.api.v1.Ack
+	80,  // 227: starling.api.v1.UserService.GetPresence:output_type -> starling.api.v1.Presence
+	5,   // 228: starling.api.v1.UserService.HidePresence:output_type -> starling.api.v1.Ack
+	83,  // 229: starling.api.v1.UserService.DisconnectUser:output_type -> starling.api.v1.DisconnectUserResponse
+	85,  // 230: starling.api.v1.UserService.EraseUser:output_type -> starling.api.v1.EraseUserResponse
+	87,  // 231: starling.api.v1.UserService.ExportUser:output_type -> starling.api.v1.ExportUserResponse
+	118, // 232: starling.api.v1.HookService.ListHooks:output_type -> starling.api.v1.ListHooksResponse
+	88,  // 233: starling.api.v1.HookService.SetHook:output_type -> starling.api.v1.Hook
+	118, // 234: starling.api.v1.HookService.DeleteHook:output_type -> starling.api.v1.ListHooksResponse
+	88,  // 235: starling.api.v1.HookService.RotateHookSecret:output_type -> starling.api.v1.Hook
+	123, // 236: starling.api.v1.HookService.TestHook:output_type -> starling.api.v1.TestHookResponse
+	125, // 237: starling.api.v1.HookService.ReplayHook:output_type -> starling.api.v1.ReplayHookResponse
+	94,  // 238: starling.api.v1.BotService.ListBots:output_type -> starling.api.v1.ListBotsResponse
+	89,  // 239: starling.api.v1.BotService.GetBot:output_type -> starling.api.v1.Bot
+	89,  // 240: starling.api.v1.BotService.SetBot:output_type -> starling.api.v1.Bot
+	89,  // 241: starling.api.v1.BotService.DeleteBot:output_type -> starling.api.v1.Bot
+	99,  // 242: starling.api.v1.BotService.TestBot:output_type -> starling.api.v1.TestBotResponse
+	102, // 243: starling.api.v1.KnowledgeService.AddDocuments:output_type -> starling.api.v1.AddDocumentsResponse
+	104, // 244: starling.api.v1.KnowledgeService.ListDocuments:output_type -> starling.api.v1.ListDocumentsResponse
+	106, // 245: starling.api.v1.KnowledgeService.RemoveDocuments:output_type -> starling.api.v1.RemoveDocumentsResponse
+	109, // 246: starling.api.v1.KnowledgeService.ListKnowledgeBases:output_type -> starling.api.v1.ListKnowledgeBasesResponse
+	106, // 247: starling.api.v1.KnowledgeService.DeleteKnowledgeBase:output_type -> starling.api.v1.RemoveDocumentsResponse
+	113, // 248: starling.api.v1.KnowledgeService.SearchKnowledge:output_type -> starling.api.v1.SearchKnowledgeResponse
+	114, // 249: starling.api.v1.KnowledgeService.GetEmbeddingModel:output_type -> starling.api.v1.EmbeddingModel
+	114, // 250: starling.api.v1.KnowledgeService.SetEmbeddingModel:output_type -> starling.api.v1.EmbeddingModel
+	128, // 251: starling.api.v1.AppService.GetApp:output_type -> starling.api.v1.App
+	128, // 252: starling.api.v1.AppService.UpdateApp:output_type -> starling.api.v1.App
+	134, // 253: starling.api.v1.AppService.GetUsage:output_type -> starling.api.v1.Usage
+	140, // 254: starling.api.v1.AppService.ListKeys:output_type -> starling.api.v1.ListKeysResponse
+	127, // 255: starling.api.v1.AppService.CreateApp:output_type -> starling.api.v1.CreateAppResponse
+	136, // 256: starling.api.v1.AppService.ListApps:output_type -> starling.api.v1.ListAppsResponse
+	137, // 257: starling.api.v1.AppService.CreateKey:output_type -> starling.api.v1.Key
+	140, // 258: starling.api.v1.AppService.DeleteKey:output_type -> starling.api.v1.ListKeysResponse
+	143, // 259: starling.api.v1.AppService.DeleteApp:output_type -> starling.api.v1.DeleteAppResponse
+	145, // 260: starling.api.v1.AppService.CreateAppToken:output_type -> starling.api.v1.AppToken
+	148, // 261: starling.api.v1.AppService.ListRules:output_type -> starling.api.v1.ListRulesResponse
+	148, // 262: starling.api.v1.AppService.SetRule:output_type -> starling.api.v1.ListRulesResponse
+	148, // 263: starling.api.v1.AppService.DeleteRule:output_type -> starling.api.v1.ListRulesResponse
+	152, // 264: starling.api.v1.MeshService.GetMesh:output_type -> starling.api.v1.Mesh
+	159, // 265: starling.api.v1.MeshService.ListTraces:output_type -> starling.api.v1.ListTracesResponse
+	162, // 266: starling.api.v1.MeshService.GetTrace:output_type -> starling.api.v1.GetTraceResponse
+	165, // 267: starling.api.v1.MeshService.ListJoinTokens:output_type -> starling.api.v1.ListJoinTokensResponse
+	167, // 268: starling.api.v1.MeshService.CreateJoinToken:output_type -> starling.api.v1.JoinToken
+	165, // 269: starling.api.v1.MeshService.DeleteJoinToken:output_type -> starling.api.v1.ListJoinTokensResponse
+	187, // [187:270] is the sub-list for method output_type
+	104, // [104:187] is the sub-list for method input_type
+	104, // [104:104] is the sub-list for extension type_name
+	104, // [104:104] is the sub-list for extension extendee
+	0,   // [0:104] is the sub-list for field type_name
 }
 
 func init() { file_api_proto_init() }

@@ -60,6 +60,7 @@ var layers = map[string]int{
 	"internal/textfile":   layerFormat,
 	"internal/doctext":    layerContract,
 	"internal/jsbundle":   layerContract,
+	"internal/pricing":    layerContract,
 	"internal/tasks":      layerContract,
 	"internal/realip":     layerFormat,
 	"internal/connlimit":  layerContract,
