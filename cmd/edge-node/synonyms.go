@@ -33,6 +33,7 @@ var aliases = map[string][]string{
 	"bots":             {"bot"},
 	"context":          {"contexts"},
 	"files":            {"file"},
+	"functions":        {"function"},
 	"groups":           {"group"},
 	"join-token":       {"join-tokens"},
 	"messages":         {"message"},

@@ -69,7 +69,7 @@ func Bundle(file string) (Result, error) {
 		return result, failure(built.Errors)
 	}
 	if len(built.OutputFiles) != 1 {
-		return result, fmt.Errorf("%s imports a file that is not code, JSON or text, such as a style sheet", file)
+		return result, fmt.Errorf("%s imports a file that is not code, JSON or text, such as a style sheet", filepath.Base(file))
 	}
 	result.Code = built.OutputFiles[0].Contents
 	return result, nil

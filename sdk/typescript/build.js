@@ -1,18 +1,21 @@
 // Builds one module per entry point, and the type declarations of all but the core: node build.js FOLDER
 // The modules import each other by relative path, so there is one copy of each class and no import map is needed.
-import { readFileSync } from 'node:fs'
+import { copyFileSync, readFileSync } from 'node:fs'
 import { basename, relative, resolve } from 'node:path'
 import { build } from 'esbuild'
 import ts from 'typescript'
 
 const outdir = process.argv[2]
-const entries = Object.values(JSON.parse(readFileSync('package.json', 'utf8')).exports).map((files) => basename(files.default, '.js'))
+const entries = Object.values(JSON.parse(readFileSync('package.json', 'utf8')).exports).flatMap((files) => (files.default ? basename(files.default, '.js') : []))
 
 const siblings = {
   name: 'siblings',
   setup: (bundler) => bundler.onResolve({ filter: new RegExp(`^\\.\\.?/(${entries.join('|')})\\.js$`) }, ({ path }) => ({ path: `./${basename(path)}`, external: true })),
 }
 await build({ entryPoints: entries.map((name) => `src/${name}.ts`), outdir, bundle: true, format: 'esm', target: 'es2022', logLevel: 'warning', plugins: [siblings] })
+
+// The types of functions have no code. Their source is the file that "edge-node functions init" writes.
+copyFileSync('../../examples/functions/starling-functions.d.ts', `${outdir}/functions.d.ts`)
 
 // An extension consists of src/NAME.ts and src/NAME/. Its declarations refer to the core's bundled starling.d.ts.
 const config = ts.parseJsonConfigFileContent(ts.readConfigFile('tsconfig.json', ts.sys.readFile).config, ts.sys, resolve('.'))

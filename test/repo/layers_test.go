@@ -37,7 +37,7 @@ var folderLayers = map[string]int{
 	"examples":         layerProgram,
 }
 
-// layers places all other packages.
+// layers places all other packages, and the exceptions to folderLayers.
 var layers = map[string]int{
 	"room":                layerPure,
 	"geo":                 layerPure,
@@ -58,6 +58,7 @@ var layers = map[string]int{
 	"internal/httpproxy":  layerContract,
 	"internal/atomicfile": layerFormat,
 	"internal/textfile":   layerFormat,
+	"examples/functions":  layerFormat, // the templates of "functions init"
 	"internal/doctext":    layerContract,
 	"internal/jsbundle":   layerContract,
 	"internal/pricing":    layerContract,
@@ -118,10 +119,10 @@ func layerOf(dir string) (int, bool) {
 		i := slices.Index(coreOrder[:], name)
 		return layerCore + i, i >= 0
 	}
-	if layer, ok := folderLayers[path.Dir(dir)]; ok {
+	if layer, ok := layers[dir]; ok {
 		return layer, true
 	}
-	layer, ok := layers[dir]
+	layer, ok := folderLayers[path.Dir(dir)]
 	return layer, ok
 }
 
