@@ -16,6 +16,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/consolecmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/datacmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/devcmd"
+	"github.com/starling-im/starling/cmd/edge-node/internal/forecastcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/functioncmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 	"github.com/starling-im/starling/cmd/edge-node/internal/knowledgecmd"
@@ -80,6 +81,7 @@ func (a *app) root() *cobra.Command {
 	root.AddCommand(functioncmd.Commands(a.App)...)
 	root.AddCommand(meshcmd.Commands(a.App)...)
 	root.AddCommand(consolecmd.Commands(a.App)...)
+	root.AddCommand(forecastcmd.Commands(a.App)...)
 	root.AddCommand(datacmd.Commands(a.App)...)
 	root.AddCommand(benchcmd.Commands(a.App)...)
 	addSynonyms(root)

@@ -41,7 +41,7 @@ func newPredictor(lead, perDay int64) *predictor {
 		winters: newRegression(len(in.wintersX), perDay),
 		profile: newRegression(len(in.profileX), perDay),
 		ridge:   newRegression(len(in.ridgeX), perDay),
-		errors:  newQuantiles(perDay),
+		errors:  newQuantiles(lead, perDay),
 	}
 }
 

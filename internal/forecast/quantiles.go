@@ -14,25 +14,31 @@ const (
 	// maxScaledError bounds an error that follows a stretch with almost no error.
 	maxScaledError = 100
 
-	// coverageGain is the gain of adaptive conformal inference (Gibbs and Candès, 2021), relative
-	// to the share of samples that should exceed a quantile.
-	coverageGain = 0.05
+	// The gains of adaptive conformal inference. That of the 99 % quantile is far lower, or a
+	// burst of ten samples would lift it to the largest error in the window.
+	bandGain = 0.01
+	topGain  = 0.0005
 )
 
 // A tail is the share of errors that a quantile leaves out. It shrinks when a sample exceeds the
 // quantile and grows otherwise, so that the observed share approaches the target.
 type tail struct {
-	target, share float64
+	target, share, step float64
+}
+
+// newTail limits the gain by the lead, because a correction shows its effect only that much
+// later. A loop that corrects more than half of an error within its delay oscillates.
+func newTail(target, gain float64, lead int64) tail {
+	return tail{target: target, share: target, step: min(gain, 0.5/float64(lead))}
 }
 
 func (t *tail) add(exceeded bool) {
-	step := coverageGain * t.target
-	t.share += step * t.target
+	t.share += t.step * t.target
 	if exceeded {
-		t.share -= step
+		t.share -= t.step
 	}
 	// A constant series never exceeds anything. The bounds let it recover soon.
-	t.share = min(max(t.share, -t.target), 3*t.target)
+	t.share = min(max(t.share, -3*t.target), 3*t.target)
 }
 
 // quantiles turns the past errors of a predictor into a band. Each error is divided by the mean
@@ -45,10 +51,10 @@ type quantiles struct {
 	low, high, top tail
 }
 
-func newQuantiles(perDay int64) quantiles {
+func newQuantiles(lead, perDay int64) quantiles {
 	return quantiles{
 		window: max(errorDays*int(perDay), minErrors),
-		low:    tail{0.1, 0.1}, high: tail{0.1, 0.1}, top: tail{0.01, 0.01},
+		low:    newTail(0.1, bandGain, lead), high: newTail(0.1, bandGain, lead), top: newTail(0.01, topGain, lead),
 	}
 }
 
@@ -63,8 +69,8 @@ func (q *quantiles) scale(fallback float64) float64 {
 
 // add records the error of a forecast that was made with the given scale and published as p.
 func (q *quantiles) add(miss, scale float64, p Point, value float64) {
-	q.recent.add(math.Abs(miss), 0.05)
 	q.steady.add(math.Abs(miss), 1/float64(q.window))
+	q.recent.add(min(math.Abs(miss), burstFrom*q.scale(q.steady.value)), slowGain)
 	q.low.add(value < p.Q10)
 	q.high.add(value > p.Q90)
 	q.top.add(value > p.Q99)

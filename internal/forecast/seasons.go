@@ -13,6 +13,9 @@ const (
 
 	fastGain = 0.2 // smoothed residuals
 	slowGain = 0.02
+
+	// burstFrom is the error, in recent mean errors, beyond which a sample teaches nothing more.
+	burstFrom = 3
 )
 
 // An average is an exponential moving average that starts as the plain mean, so that its first
@@ -99,6 +102,25 @@ func (s *seasons) limit(y float64) float64 {
 	return y
 }
 
+// lesson returns y, limited to the surroundings of the estimate that will learn from it. A burst
+// or a holiday then leaves little trace. What also happened a day or a week ago counts in full.
+func (s *seasons) lesson(slot int64, y, estimate float64) float64 {
+	low, high := estimate-burstFrom*s.spread.value, estimate+burstFrom*s.spread.value
+	for _, ago := range [...]int64{s.perDay, 7 * s.perDay} {
+		if o, ok := s.past(slot - ago); ok {
+			low, high = min(low, o.limited), max(high, o.limited)
+		}
+	}
+	return min(max(y, low), high)
+}
+
+func (s *seasons) lessonOf(profile average, slot int64, y float64) float64 {
+	if profile.count == 0 {
+		return y
+	}
+	return s.lesson(slot, y, profile.value)
+}
+
 // observe adds a sample, and returns it as the models should learn it.
 func (s *seasons) observe(slot int64, raw float64) float64 {
 	y := s.limit(raw)
@@ -109,13 +131,17 @@ func (s *seasons) observe(slot int64, raw float64) float64 {
 	d, w := wrap(slot, s.perDay), wrap(slot, 7*s.perDay)
 
 	s.wintersError = y - winters
+	lesson := s.lesson(slot, y, winters) - winters
 	if seen := s.daily[d].count; seen == 0 {
 		s.dayTerm[d] = y - s.level
 	} else {
-		s.level += levelGain * s.wintersError
-		s.dayTerm[d] += max(dayGain, 1/(seen+1)) * s.wintersError
-		s.weekTerm[w] += max(weekGain, 1/(s.weekly[w].count+2)) * s.wintersError
+		s.level += levelGain * lesson
+		s.dayTerm[d] += max(dayGain, 1/(seen+1)) * lesson
+		s.weekTerm[w] += max(weekGain, 1/(s.weekly[w].count+2)) * lesson
 	}
+
+	s.daily[d].add(s.lessonOf(s.daily[d], slot, y), dailyProfileGain)
+	s.weekly[w].add(s.lessonOf(s.weekly[w], slot, y), weeklyProfileGain)
 
 	r := y - weekly
 	if slot == s.slot+1 {
@@ -131,8 +157,6 @@ func (s *seasons) observe(slot int64, raw float64) float64 {
 	s.dailySlow.add(s.dailyResidual, slowGain)
 	s.mean.add(y, slowGain)
 
-	s.daily[d].add(y, dailyProfileGain)
-	s.weekly[w].add(y, weeklyProfileGain)
 	s.history[w] = observation{slot: slot, raw: raw, limited: y, valid: true}
 	s.slot, s.last = slot, y
 	return y
@@ -145,8 +169,8 @@ const ridgeFeatures = 14
 type inputs struct {
 	winters, weekly float64 // the estimates that the regressions correct
 	spread          float64
-	wintersX        [1]float64
-	profileX        [3]float64
+	wintersX        [2]float64
+	profileX        [4]float64
 	ridgeX          [ridgeFeatures]float64
 }
 
@@ -162,8 +186,9 @@ func (s *seasons) inputs(slot int64) inputs {
 	}
 	return inputs{
 		winters: winters, weekly: weekly, spread: s.spread.value,
-		wintersX: [...]float64{s.wintersError},
-		profileX: [...]float64{s.residuals[0], s.fast.value, s.slow.value},
+		// The last feature of these two lets a series without a weekly pattern ignore it.
+		wintersX: [...]float64{s.wintersError, s.weekTerm[wrap(slot, 7*s.perDay)]},
+		profileX: [...]float64{s.residuals[0], s.fast.value, s.slow.value, daily - weekly},
 		ridgeX: [...]float64{
 			daily - weekly, ago(s.perDay), ago(7 * s.perDay), s.last - weekly, s.mean.value - weekly,
 			s.residuals[0], s.residuals[1], s.residuals[2], s.fast.value, s.slow.value,
