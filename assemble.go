@@ -38,6 +38,7 @@ import (
 	"github.com/starling-im/starling/internal/ops/migration"
 	"github.com/starling-im/starling/internal/ops/pki"
 	"github.com/starling-im/starling/internal/ops/placement"
+	"github.com/starling-im/starling/internal/ops/predict"
 	"github.com/starling-im/starling/internal/ops/recovery"
 	"github.com/starling-im/starling/internal/ops/status"
 	"github.com/starling-im/starling/internal/sandbox"
@@ -101,6 +102,7 @@ type assembly struct {
 	knowledge      *knowledge.Service
 
 	pki      *pki.Manager
+	predict  *predict.Service
 	recovery *recovery.Service
 	drain    *drain.Drainer
 	status   *status.Reporter
@@ -267,8 +269,26 @@ func (a *assembly) buildOps() {
 		Clients:      func() int { return a.door.Sessions() },
 		PendingSends: func() int { return a.router.Pending().Stats().Sends },
 	}))
+	a.buildPredict()
 	status.ServeTraces(a.registry, a.tracer)
 	if a.env.Traces != nil {
 		a.runs = append(a.runs, func(ctx context.Context) error { return a.tracer.Export(ctx, a.env.Traces, a.log) })
 	}
+}
+
+func (a *assembly) buildPredict() {
+	a.predict = add(a, predict.New(predict.Config{
+		Cluster: a.cluster, Registry: a.registry, Log: a.log,
+		Settings: predict.Settings{SessionsPerNode: a.cfg.ScalingSessionsPerNode, MinNodes: a.cfg.ScalingMinNodes, Lead: a.cfg.scalingLead()},
+		Store:    func() predict.Store { return a.replicas.Host() },
+		Sessions: func() int { return a.door.Sessions() },
+		Measure: func() predict.Measurement {
+			disk := a.replicas.Host().Disk()
+			m := predict.Measurement{Messages: a.admission.Stats().Admitted, Deliveries: a.hub.Stats().Events, Disk: disk.Size - min(disk.Free, disk.Size)}
+			if a.env.Usage != nil {
+				m.CPU, m.Memory = a.env.Usage()
+			}
+			return m
+		},
+	}))
 }

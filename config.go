@@ -8,9 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/identity"
+	"github.com/starling-im/starling/internal/ops/predict"
 	"github.com/starling-im/starling/internal/textfile"
 	"github.com/starling-im/starling/keyset"
 	"github.com/starling-im/starling/relay"
@@ -54,6 +56,10 @@ type Config struct {
 	ReplaceAfter string `koanf:"replace_after" help:"how long a node may be down before its replicas are rebuilt on other nodes, such as 15m"`
 	// MovesPerHour lets rooms follow their people; see homing.
 	MovesPerHour int `koanf:"moves_per_hour" help:"maximum rooms per hour that this node moves to its own region, closer to their users; rooms stay within the app's home regions; 0 = none"`
+	// The settings of the gauge of wanted nodes: see docs/guide/scaling.md.
+	ScalingSessionsPerNode int    `koanf:"scaling_sessions_per_node" help:"sessions that one node should carry, for the gauge of wanted nodes; 0 = 5000"`
+	ScalingMinNodes        int    `koanf:"scaling_min_nodes" help:"fewest nodes that the region wants; 0 = 1"`
+	ScalingLead            string `koanf:"scaling_lead" help:"how long before the forecast load a node is wanted, from 5m to 6h in steps of 5m; default: 30m"`
 	// KeySetLife is for sites that are cut off from the identity providers of apps.
 	KeySetLife string `koanf:"key_set_life" help:"how long an issuer's key set (JWKS) stays valid after the last fetch, such as 168h"`
 	// ContentKeys are in a file, or from a program that asks whoever keeps them.
@@ -170,6 +176,15 @@ func (c Config) grace() time.Duration {
 // keySetLife is how long the keys of issuers are good, 0 if that is no time.
 func (c Config) keySetLife() time.Duration {
 	d, _ := time.ParseDuration(c.KeySetLife)
+	return d
+}
+
+// scalingLead returns the lead time of scaling, or 0 if it is unset or invalid.
+func (c Config) scalingLead() time.Duration {
+	d, _ := time.ParseDuration(c.ScalingLead)
+	if d < 0 || d > predict.MaxLead || d%admin.LoadStep != 0 {
+		return 0
+	}
 	return d
 }
 

@@ -22,7 +22,7 @@ const (
 	SeriesDeliveries = "deliveries"   // delivered events per second
 	SeriesCPU        = "cpu"          // busy cores
 	SeriesMemory     = "memory_bytes" // memory of the node processes
-	SeriesDisk       = "disk_bytes"   // size of the nodes' stores
+	SeriesDisk       = "disk_bytes"   // not available on the disks of the data folders
 )
 
 // LoadSeries returns the names of all series.

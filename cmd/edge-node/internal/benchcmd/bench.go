@@ -214,7 +214,7 @@ type cpuMeter struct {
 }
 
 func (m *cpuMeter) phase(p load.Phase) {
-	now, ok := processorTime()
+	now, ok := cli.ProcessorTime()
 	switch {
 	case p == load.Done:
 		m.used, m.known = now-m.from, ok

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
+
+	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 )
 
 const (
@@ -74,6 +76,14 @@ func liveBytes() uint64 {
 	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
 	metrics.Read(s)
 	return s[0].Value.Uint64() + s[1].Value.Uint64()
+}
+
+// processUsage returns the CPU time of this process, and the memory that the Go runtime holds.
+func processUsage() (cpu time.Duration, held uint64) {
+	s := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
+	metrics.Read(s)
+	cpu, _ = cli.ProcessorTime()
+	return cpu, s[0].Value.Uint64() - s[1].Value.Uint64()
 }
 
 // releaseIdleMemory returns memory to the system whenever the node becomes idle, such as after a

@@ -203,7 +203,7 @@ func RunNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.
 	exit := newForcedExit()
 	env := starling.Env{
 		Conn: bound.UDP, HTTP: bound.TCP, DialTCP: dial, Admin: admin, Log: log, Version: cli.BuildInfo().Version,
-		Files: openFileLimit(), Short: shortOfMemory(log),
+		Files: openFileLimit(), Short: shortOfMemory(log), Usage: processUsage,
 		Broken: exit.diskFailed,
 	}
 	if collector != nil {

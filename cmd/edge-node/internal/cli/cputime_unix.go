@@ -1,14 +1,14 @@
 //go:build unix
 
-package benchcmd
+package cli
 
 import (
 	"syscall"
 	"time"
 )
 
-// processorTime returns the CPU time that this process has used.
-func processorTime() (used time.Duration, known bool) {
+// ProcessorTime returns the CPU time that this process has used.
+func ProcessorTime() (used time.Duration, known bool) {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
 		return 0, false

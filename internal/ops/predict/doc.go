@@ -1,0 +1,13 @@
+// Package predict keeps five weeks of each region's load, forecasts it, and
+// computes how many nodes the region should have.
+//
+// Every five minutes each node asks the nodes of its region for their load. The
+// first of them by name records the totals, but only if they are complete: a
+// sample is either right or missing. It sends them to the region's other nodes and
+// to two nodes elsewhere. Copies merge in any order and are repaired by comparing
+// checksums, so there is no leader (docs/adr/0030-load-history.md).
+//
+// Models are not stored. Each node builds those of its region from the history.
+//
+// Below feature level 2 the package sends and stores nothing.
+package predict
