@@ -25,6 +25,18 @@ var boards = []board{
 			}},
 			{"Average durable write time", "s", []query{{"{{instance}}", `rate(starling_disk_write_seconds_sum{job="$job"}[$__rate_interval]) / rate(starling_disk_write_seconds_count{job="$job"}[$__rate_interval])`}}},
 		}},
+		{"Scaling", []panel{
+			{"Nodes per region", "none", []query{
+				{"{{region}}: needed", `max by (region) (starling_needed_nodes{job="$job"})`},
+				{"{{region}}: advised", `max by (region) (starling_advised_nodes{job="$job"})`},
+				{"{{region}}: wanted", `max by (region) (starling_wanted_nodes{job="$job"})`},
+			}},
+			{"Sessions, and their forecast one lead time ahead", "none", []query{
+				{"{{region}}", `max by (region) (starling_region_load{job="$job", series="sessions"})`},
+				{"{{region}}: {{estimate}}", `max by (region, estimate) (starling_load_forecast{job="$job", series="sessions", estimate=~"median|q99"})`},
+			}},
+			{"Error of the session forecast", "none", []query{{"{{region}}: {{method}}", `max by (region, method) (starling_load_forecast_error{job="$job", series="sessions"})`}}},
+		}},
 		{"Links", []panel{
 			{"Round-trip time", "s", []query{{"{{instance}} to {{peer}}", `starling_link_rtt_seconds{job="$job"}`}}},
 			{"Packet loss", "percentunit", []query{{"{{instance}} to {{peer}}", `rate(starling_link_packets_lost_total{job="$job"}[$__rate_interval]) / rate(starling_link_packets_total{job="$job"}[$__rate_interval])`}}},

@@ -84,7 +84,8 @@ func TestMetricsAreDocumented(t *testing.T) {
 		ok(t, err)
 		var apps []starling.AppInfo
 		ok(t, w.ask("fra-1", "apps.set", &apps, "quota", "demo", "connections=4"))
-		time.Sleep(3 * time.Second)
+		w.seedSessions("fra-1", 2, func(time.Time) int { return 1 })
+		time.Sleep(18 * time.Second) // the load is counted every 15 seconds
 		page := scrape(w.nodes["fra-1"].node)
 		got := exported(page)
 		slices.Sort(got)

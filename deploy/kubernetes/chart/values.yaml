@@ -98,13 +98,21 @@ monitoring:
   rules: true # enable in only one Helm release per Prometheus
   labels: {} # labels that your Prometheus selects, such as release: kube-prometheus-stack
 
-# KEDA scales by the number of sessions per pod, which it reads from Prometheus.
+# Scales by the number of sessions per pod. See docs/guide/scaling.md.
 autoscaling:
   enabled: false
+  # keda: a ScaledObject, which queries the Prometheus below.
+  # hpa: a HorizontalPodAutoscaler on external metrics, which your metrics adapter serves.
+  scaler: keda
   min: 3
   max: 9
   sessions: 5000
   prometheus: http://prometheus-operated.monitoring:9090
+  # Also follows the nodes' forecast, once that has 14 days of history and beats the naive rule.
+  # It only adds pods. Changing this, or min and sessions while it is on, restarts the pods.
+  predictive:
+    enabled: false
+    lead: 30m # how long before the load a pod is added: 5m to 360m in steps of 5m, or 1h to 6h
 
 # Excludes the nodes' port from the Istio service mesh, whose proxies do not carry UDP.
 istio:

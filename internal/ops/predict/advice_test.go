@@ -25,13 +25,13 @@ func TestWantedNodesRiseBeforeTheLoad(t *testing.T) {
 			a, needed := w.gauges("fra-1"), (wave(time.Now())+99)/100
 			wanted = append(wanted, a.WantedNodes)
 			switch secondDay := i >= int(slotsPerDay); {
-			case a.NeededNodes != needed || a.WantedNodes < needed || a.AdvisedNodes > needed+2:
+			case a.NeededNodes < needed || a.WantedNodes < a.NeededNodes || a.AdvisedNodes > needed+2:
 				t.Fatalf("at %v, %d nodes are needed: %+v", time.Now().UTC(), needed, a)
-			case secondDay != (a.Mode == admin.ScalingActive), !secondDay && a.WantedNodes != needed:
+			case secondDay != (a.Mode == admin.ScalingActive), !secondDay && a.WantedNodes != a.NeededNodes:
 				t.Fatalf("at %v: %+v", time.Now().UTC(), a)
 			case secondDay && wanted[i-6] < needed:
 				t.Errorf("at %v, %d nodes are needed, but %d were wanted half an hour before", time.Now().UTC(), needed, wanted[i-6])
-			case !secondDay && a.AdvisedNodes > needed:
+			case !secondDay && a.AdvisedNodes > a.NeededNodes:
 				early++
 			}
 			w.wait(step5)

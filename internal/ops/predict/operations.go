@@ -154,7 +154,7 @@ func (r *record) fill(samples admin.LoadRange, now time.Time) (kept int, err err
 	if samples.Start < 0 || samples.Start%slotSeconds != 0 {
 		return 0, wire.Errorf(wire.CodeBadRequest, "start is %d: must be in Unix seconds, and a multiple of %d", samples.Start, slotSeconds)
 	}
-	newest := slotOf(now.Add(maxClockError))
+	newest := slotOf(now.Add(admin.LoadStep/2 + maxClockError)) // times are rounded to the nearest slot
 	r.first, r.columns = newest, [][]float32{nil}
 	var values []float32
 	for i, value := range samples.Values {

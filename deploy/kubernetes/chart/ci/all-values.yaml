@@ -9,5 +9,5 @@ settings: {STARLING_LOG_LEVEL: debug}
 nodeSelector: {kubernetes.io/arch: arm64}
 tolerations: [{key: chat, operator: Exists}]
 monitoring: {enabled: true}
-autoscaling: {enabled: true}
+autoscaling: {enabled: true, predictive: {enabled: true}}
 istio: {enabled: true}

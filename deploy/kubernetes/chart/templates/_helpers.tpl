@@ -102,6 +102,16 @@ resources:
 {{- if and .Values.web.names (eq .Values.mode "cluster") (not (hasKey .Values.settings "STARLING_ADVERTISE_CLIENTS")) }}
 - {name: STARLING_ADVERTISE_CLIENTS, value: "{{ first .Values.web.names }}:{{ .Values.service.port }}"}
 {{- end }}
+{{- with .Values.autoscaling }}
+{{- if and .enabled (.predictive).enabled }}
+{{- $scaling := dict "STARLING_SCALING_SESSIONS_PER_NODE" (int .sessions) "STARLING_SCALING_MIN_NODES" (int .min) "STARLING_SCALING_LEAD" (.predictive.lead | default "30m") }}
+{{- range $name, $value := $scaling }}
+{{- if not (hasKey $.Values.settings $name) }}
+- {name: {{ $name }}, value: {{ $value | quote }}}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- range $name, $value := .Values.settings }}
 - name: {{ $name }}
   value: {{ $value | quote }}

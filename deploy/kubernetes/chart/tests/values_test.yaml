@@ -32,3 +32,7 @@ tests:
   - it: a mount without a path
     set: {extraVolumeMounts: [{name: keys}]}
     asserts: [{failedTemplate: {errorPattern: "missing property 'mountPath'"}}]
+
+  - it: a lead time that the nodes would refuse
+    set: {autoscaling.predictive.lead: 7m}
+    asserts: [{failedTemplate: {errorPattern: "at '/autoscaling/predictive/lead': '7m' does not match"}}]

@@ -1,0 +1,118 @@
+package mesh_test
+
+import (
+	"fmt"
+	"math"
+	"os"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/internal/simdisk"
+)
+
+// seedSessions imports the sessions of the last days into a node's region.
+func (w *world) seedSessions(node string, days int, load func(time.Time) int) (result admin.ImportedLoad) {
+	w.t.Helper()
+	now := time.Now().Truncate(admin.LoadStep)
+	first := now.AddDate(0, 0, -days).Add(admin.LoadStep)
+	args := admin.ImportLoadArgs{Series: admin.SeriesSessions, Samples: admin.LoadRange{Start: first.Unix()}}
+	for at := first; !at.After(now); at = at.Add(admin.LoadStep) {
+		args.Samples.Values = append(args.Samples.Values, float32(load(at)))
+	}
+	ok(w.t, w.ask(node, admin.ImportLoad.Name, &result, admin.ImportLoad.Query(args).Args...))
+	return result
+}
+
+// Every day, five more users come at 00:15. Real clients then play today's part.
+func TestWantedNodesRiseBeforeTheClientsCome(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		daily := func(at time.Time) int {
+			if since := at.Sub(at.Truncate(24 * time.Hour)); since >= 15*time.Minute && since < 8*time.Hour {
+				return 6
+			}
+			return 1
+		}
+		w := newWorld(t, "fra")
+		w.survive = geo.SurviveNone
+		w.before = func(s *nodeSetup) { s.Config.ScalingSessionsPerNode, s.Config.ScalingLead = 4, "10m" }
+		w.start("fra-1")
+		defer w.stopAll()
+		start := time.Now()
+		expect := func(at time.Duration, active, needed, wanted float64) {
+			t.Helper()
+			time.Sleep(at - time.Since(start))
+			page := scrape(w.nodes["fra-1"].node)
+			for name, want := range map[string]float64{"scaling_active": active, "needed_nodes": needed, "wanted_nodes": wanted} {
+				if got := value(t, page, "starling_"+name+`{region="fra"}`); got != want {
+					t.Errorf("after %v, %s is %v, want %v", at, name, got, want)
+				}
+			}
+		}
+		connect := func(users int) {
+			for i := range users {
+				c := w.dial(fmt.Sprint("user", w.next, i), 0)
+				t.Cleanup(func() { _ = c.Close() })
+			}
+		}
+		connect(1)
+		expect(time.Minute, 0, 1, 1)
+		w.seedSessions("fra-1", 15, daily)
+		expect(2*time.Minute, 1, 1, 1)
+		expect(6*time.Minute, 1, 1, 2)
+		expect(14*time.Minute, 1, 1, 2)
+		connect(5)
+		expect(16*time.Minute, 1, 2, 2)
+		connect(3) // more than any day before
+		expect(16*time.Minute+time.Second, 1, 3, 3)
+	})
+}
+
+func TestLoadHistoryOutlivesARegionsOnlyNode(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra", "iad", "sin")
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		defer w.stopAll()
+		c := w.dial("alice", 2)
+		for range 3 {
+			say(t, c, client.Message{Room: "lobby", Content: "hello"})
+		}
+		time.Sleep(admin.LoadStep + 10*time.Second)
+		ok(t, c.Close())
+		// The largest record: five weeks without a gap.
+		seeded := admin.ImportLoadArgs{Series: admin.SeriesCPU, Region: "sin", Samples: admin.LoadRange{
+			Start: time.Now().Truncate(admin.LoadStep).Add(admin.LoadStep - admin.LoadRetention).Unix(), Values: make([]float32, admin.LoadRetention/admin.LoadStep),
+		}}
+		var imported admin.ImportedLoad
+		ok(t, w.ask("fra-1", admin.ImportLoad.Name, &imported, admin.ImportLoad.Query(seeded).Args...))
+		if imported.Copies != 3 {
+			t.Errorf("imported %+v", imported)
+		}
+		check := func(node string) {
+			t.Helper()
+			for series, want := range map[string][2]float64{admin.SeriesSessions: {1, 1}, admin.SeriesMessages: {1, 0.01}, admin.SeriesCPU: {float64(imported.Samples), 0}} {
+				var h admin.LoadRange
+				ok(t, w.ask(node, admin.LoadHistory.Name, &h, series, "sin"))
+				if len(h.Values) != int(want[0]) || math.Abs(float64(h.Values[0])-want[1]) > 1e-4 {
+					t.Errorf("%s has %d samples of %s, starting with %v; want %v", node, len(h.Values), series, h.Values[:min(1, len(h.Values))], want)
+				}
+			}
+		}
+		w.stop("sin-1")
+		time.Sleep(5 * time.Second)
+		check("fra-1")
+
+		w.disks["sin-1"] = simdisk.New(9)
+		ok(t, os.RemoveAll(w.path("sin-1")))
+		w.start("sin-1")
+		time.Sleep(45 * time.Second)
+		check("sin-1")
+	})
+}
