@@ -6,6 +6,10 @@ import "math"
 // regressions. It is about Huber's usual 1.345 standard deviations.
 const outlierFrom = 1.7
 
+// firstWeekWeight is the weight of a sample that had no weekly profile yet. Its large error says
+// little about how far to trust the profile later.
+const firstWeekWeight = 0.05
+
 // A band is a forecast in square roots: the 10 %, 50 %, 90 % and 99 % quantiles.
 type band struct {
 	low, mid, high, top float64
@@ -79,6 +83,9 @@ func (p *predictor) learn(slot int64, y, value float64) {
 		weight = limit / math.Abs(miss)
 	}
 	in := &f.inputs
+	if in.firstWeek {
+		weight *= firstWeekWeight
+	}
 	p.winters.add(in.wintersX[:], y-in.winters, weight)
 	p.profile.add(in.profileX[:], y-in.weekly, weight)
 	p.ridge.add(in.ridgeX[:], y-in.weekly, weight)

@@ -100,6 +100,7 @@ func (q *quantiles) around(mid, scale float64) band {
 	low, high, top := -1.6, 1.6, 2.9 // of a normal distribution, in mean absolute errors
 	if len(q.sorted) >= fewErrors {
 		low, high, top = q.at(q.low.share), q.at(1-q.high.share), q.at(1-q.top.share)
+		high = min(high, top) // during a burst, high rises much faster
 	}
 	return band{low: mid + low*scale, mid: mid, high: mid + high*scale, top: mid + top*scale}
 }

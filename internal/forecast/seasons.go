@@ -169,6 +169,7 @@ const ridgeFeatures = 14
 type inputs struct {
 	winters, weekly float64 // the estimates that the regressions correct
 	spread          float64
+	firstWeek       bool // the weekly profile has no value for the slot
 	wintersX        [2]float64
 	profileX        [4]float64
 	ridgeX          [ridgeFeatures]float64
@@ -185,7 +186,7 @@ func (s *seasons) inputs(slot int64) inputs {
 		return 0
 	}
 	return inputs{
-		winters: winters, weekly: weekly, spread: s.spread.value,
+		winters: winters, weekly: weekly, spread: s.spread.value, firstWeek: s.weekly[wrap(slot, 7*s.perDay)].count == 0,
 		// The last feature of these two lets a series without a weekly pattern ignore it.
 		wintersX: [...]float64{s.wintersError, s.weekTerm[wrap(slot, 7*s.perDay)]},
 		profileX: [...]float64{s.residuals[0], s.fast.value, s.slow.value, daily - weekly},

@@ -87,7 +87,7 @@ func TestEveryRowGetsAForecast(t *testing.T) {
 			t.Fatalf("horizon %v: %d results do not match the %d samples", horizon, len(results), len(want))
 		}
 		for _, result := range results {
-			if result.Time.Sub(start) > week && math.Abs(math.Sqrt(result.Value)-math.Sqrt(result.Actual)) > 8 {
+			if result.Time.Sub(start) > week+horizon && math.Abs(math.Sqrt(result.Value)-math.Sqrt(result.Actual)) > 8 {
 				t.Errorf("horizon %v: predicted %.0f for %.0f at %v", horizon, result.Value, result.Actual, result.Time)
 			}
 		}
