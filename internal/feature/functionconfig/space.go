@@ -33,7 +33,8 @@ func (d *document) garbage(values []appstore.Info) (names []string) {
 	used := d.codeValues(false)
 	for _, v := range values {
 		_, suffix, _ := strings.Cut(v.Name, ".")
-		if generation, err := strconv.ParseUint(suffix, 10, 64); err == nil && generation < d.Generation && !used[v.Name] {
+		generation, err := strconv.ParseUint(suffix, 10, 64)
+		if err == nil && strings.HasPrefix(v.Name, codePrefix) && generation < d.Generation && !used[v.Name] {
 			names = append(names, v.Name)
 		}
 	}

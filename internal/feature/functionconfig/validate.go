@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -99,14 +98,15 @@ func checkSpec(app, name string, spec admin.FunctionSpec) (s settings, err error
 
 func validHost(entry string) bool {
 	host := entry
-	if h, port, err := net.SplitHostPort(entry); err == nil {
-		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || port[0] == '0' {
+	if i := strings.LastIndex(entry, ":"); i > strings.LastIndex(entry, "]") {
+		if _, err := strconv.ParseUint(entry[i+1:], 10, 16); err != nil || entry[i+1] == '0' {
 			return false
 		}
-		host = h
+		host = entry[:i]
 	}
-	if ip, err := netip.ParseAddr(host); err == nil {
-		return ip.Zone() == ""
+	if strings.HasPrefix(host, "[") && strings.HasSuffix(host, "]") {
+		ip, err := netip.ParseAddr(host[1 : len(host)-1])
+		return err == nil && ip.Is6() && ip.Zone() == ""
 	}
 	return len(entry) <= maxHostBytes && hostName.MatchString(host)
 }
