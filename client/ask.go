@@ -74,7 +74,7 @@ func (c *Client) ask(ctx context.Context, request *wire.Frame) (*wire.Frame, err
 			return nil, fmt.Errorf("%w; the last response was %w", context.Cause(ctx), last)
 		case ctx.Err() != nil:
 			return nil, context.Cause(ctx)
-		case wire.Code(err) == "" || !wire.AsError(err).Retryable || c.ctx.Err() != nil:
+		case wire.Code(err) == "" || !wire.AsError(err).Retryable || c.ctx.Err() != nil || overFunctionQuota(err):
 			return nil, err
 		}
 		last = wire.AsError(err)

@@ -30,7 +30,10 @@ func TestSDKs(t *testing.T) {
 	for _, transport := range []string{client.QUIC, client.WebSocket} {
 		t.Run(transport, func(t *testing.T) { playTranscripts(t, mesh, transport) })
 	}
-	t.Run("typescript", func(t *testing.T) { testTypeScript(t, m.Context) })
+	t.Run("typescript", func(t *testing.T) {
+		cli.Must(program(t, folder, "functions", "deploy", mesh.App, "tally", filepath.Join(typescript, "test", "tally.js")).Run())
+		testTypeScript(t, m.Context)
+	})
 }
 
 // TestSDKSurvivesKill runs the TypeScript SDK with the ws package, and kills its node.

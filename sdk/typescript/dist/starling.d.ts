@@ -908,6 +908,15 @@ export declare class Room extends Emitter<RoomEvents> {
 	}[]>;
 	/** Returns up to 200 reactions to a message. Pass the last one as `after` to get the next page. */
 	reactions(seq: number, after?: UserReaction, signal?: AbortSignal): Promise<UserReaction[]>;
+	/**
+	 * Calls a deployed function's `onCall` in this room, and returns its result. Input and result are JSON values.
+	 * Retries use the same `id`, so the effects happen once. Pass your own to repeat a call safely after an abort or a reload.
+	 */
+	call<T = unknown>(name: string, input?: unknown, options?: {
+		id?: string;
+		actAs?: string;
+		signal?: AbortSignal;
+	}): Promise<T>;
 	/** Uploads a file, and resumes after a lost connection. To attach the file, send the result: see {@link FileInfo}. */
 	upload(content: Blob, options?: UploadOptions): Promise<FileInfo>;
 	/** Returns a file's metadata, with download URLs that expire after a few minutes. */

@@ -4296,7 +4296,7 @@ var Keeper = class extends Emitter {
       } catch (e) {
         signal?.throwIfAborted();
         this.#closing.signal.throwIfAborted();
-        if (!asError(e).retryable) throw e;
+        if (!asError(e).retryable || asError(e).quota.startsWith("function_")) throw e;
         await pause(Math.max(asError(e).retryAfterMs, halfJitter(tries, ...retry)), signal);
       }
     }
@@ -5367,6 +5367,14 @@ var Room = class extends Emitter {
   /** Returns up to 200 reactions to a message. Pass the last one as `after` to get the next page. */
   reactions(seq, after = { user: "", reaction: "" }, signal) {
     return this.client.query("rooms.reactions", [this.name, String(seq), after.user, after.reaction], signal);
+  }
+  /**
+   * Calls a deployed function's `onCall` in this room, and returns its result. Input and result are JSON values.
+   * Retries use the same `id`, so the effects happen once. Pass your own to repeat a call safely after an abort or a reload.
+   */
+  async call(name, input = null, options = {}) {
+    const args = [this.name, name, options.id ?? newId(), JSON.stringify(input), options.actAs ?? ""];
+    return (await this.client.query("functions.call", args, options.signal)).output;
   }
   /** Uploads a file, and resumes after a lost connection. To attach the file, send the result: see {@link FileInfo}. */
   upload(content, options = {}) {

@@ -159,7 +159,7 @@ export class Keeper extends Emitter<KeeperEvents> {
       } catch (e) {
         signal?.throwIfAborted()
         this.#closing.signal.throwIfAborted()
-        if (!asError(e).retryable) throw e
+        if (!asError(e).retryable || asError(e).quota.startsWith('function_')) throw e // those quotas last until the next UTC day
         await pause(Math.max(asError(e).retryAfterMs, halfJitter(tries, ...retry)), signal)
       }
     }

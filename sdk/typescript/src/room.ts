@@ -231,6 +231,15 @@ export class Room extends Emitter<RoomEvents> {
     return this.client.query('rooms.reactions', [this.name, String(seq), after.user, after.reaction], signal)
   }
 
+  /**
+   * Calls a deployed function's `onCall` in this room, and returns its result. Input and result are JSON values.
+   * Retries use the same `id`, so the effects happen once. Pass your own to repeat a call safely after an abort or a reload.
+   */
+  async call<T = unknown>(name: string, input: unknown = null, options: { id?: string; actAs?: string; signal?: AbortSignal } = {}): Promise<T> {
+    const args = [this.name, name, options.id ?? newId(), JSON.stringify(input), options.actAs ?? '']
+    return (await this.client.query<{ output: T }>('functions.call', args, options.signal)).output
+  }
+
   /** Uploads a file, and resumes after a lost connection. To attach the file, send the result: see {@link FileInfo}. */
   upload(content: Blob, options: UploadOptions = {}): Promise<FileInfo> {
     return upload(this.client, this.name, content, options)
