@@ -3,9 +3,7 @@ package appcmd
 import (
 	"crypto/rand"
 	"fmt"
-	"math"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -15,7 +13,7 @@ import (
 )
 
 func (a *app) appsQuotaCommand() *cobra.Command {
-	var connections, sends, egress, stored, files, fileSize, tokens uint64
+	var connections, sends, egress, stored, files, fileSize, tokens, calls, steps, memory uint64
 	cmd := &cobra.Command{
 		Use: "quota [APP]", Short: "Show or set app quotas",
 		Long: `Show the cluster-wide quotas of one app or all apps. Use flags to set quotas. Quotas
@@ -28,7 +26,8 @@ An app that exceeds a quota does not affect other apps. Its clients get these er
   too_many       too many connections, or too much stored data
   too_large      the file exceeds the size limit
 
-When an app has used its tokens for the day, its bots answer with an error until 00:00 UTC.`,
+When an app has used its tokens for the day, its bots answer with an error until 00:00 UTC.
+When it has used a quota of functions, none of its functions runs until then.`,
 		Example: "  edge-node apps quota\n  edge-node apps quota shop --connections 10000 --sends 500\n  edge-node apps quota shop --egress 0",
 		Args:    cli.AtMostOne,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -36,7 +35,10 @@ When an app has used its tokens for the day, its bots answer with an error until
 			for _, f := range []struct {
 				name string
 				is   uint64
-			}{{"connections", connections}, {"sends", sends}, {"egress", egress}, {"stored", stored}, {"files", files}, {"file-size", fileSize}, {"tokens", tokens}} {
+			}{
+				{"connections", connections}, {"sends", sends}, {"egress", egress}, {"stored", stored}, {"files", files}, {"file-size", fileSize},
+				{"tokens", tokens}, {"function-calls", calls}, {"function-steps", steps}, {"function-memory", memory},
+			} {
 				if !cmd.Flags().Changed(f.name) {
 					continue
 				}
@@ -55,8 +57,9 @@ When an app has used its tokens for the day, its bots answer with an error until
 			if err != nil {
 				return err
 			}
-			return cli.ShowTable(a.App, answer, "APP CONNECTIONS SENDS/S EGRESS_B/S STORED FILES_B FILE_SIZE TOKENS/DAY", func(i starling.AppInfo) []any {
-				return []any{i.App, orAny(i.Quota.Connections), orAny(i.Quota.Sends), orAny(i.Quota.Egress), orAny(i.Quota.Stored), orAny(i.Quota.Files), orAny(i.Quota.FileSize), orAny(i.Quota.Tokens)}
+			return cli.ShowTable(a.App, answer, "APP CONNECTIONS SENDS/S EGRESS_B/S STORED FILES_B FILE_SIZE TOKENS/DAY FN_CALLS/DAY FN_STEPS/DAY FN_MIB_S/DAY", func(i starling.AppInfo) []any {
+				return []any{i.App, orAny(i.Quota.Connections), orAny(i.Quota.Sends), orAny(i.Quota.Egress), orAny(i.Quota.Stored), orAny(i.Quota.Files), orAny(i.Quota.FileSize), orAny(i.Quota.Tokens),
+					orAny(i.Quota.FunctionCalls), orAny(i.Quota.FunctionSteps), orAny(i.Quota.FunctionMemory)}
 			})
 		},
 	}
@@ -68,6 +71,9 @@ When an app has used its tokens for the day, its bots answer with an error until
 	f.Uint64Var(&files, "files", 0, "maximum total size of all files, in bytes")
 	f.Uint64Var(&fileSize, "file-size", 0, "maximum size of one file, in bytes")
 	f.Uint64Var(&tokens, "tokens", 0, "maximum model tokens per UTC day, input and output together")
+	f.Uint64Var(&calls, "function-calls", 0, "maximum runs of functions per UTC day")
+	f.Uint64Var(&steps, "function-steps", 0, "maximum computation steps of functions per UTC day")
+	f.Uint64Var(&memory, "function-memory", 0, "maximum memory-time of functions per UTC day, in MiB-seconds")
 	return cmd
 }
 
@@ -76,34 +82,4 @@ func orAny(quota uint64) any {
 		return "any"
 	}
 	return quota
-}
-
-func (a *app) appsUsageCommand() *cobra.Command {
-	var since string
-	cmd := &cobra.Command{
-		Use: "usage [APP]", Short: "Show app usage for billing",
-		Long: `Show the cluster-wide usage of one app or all apps since the first day of this month.
---since selects another day in the last three months. Days are in UTC.
-
-Nodes share their counters within a minute, so the totals include offline nodes. A node
-that crashes loses its last 5 seconds of usage data.`,
-		Example: "  edge-node apps usage\n  edge-node apps usage shop --since 2026-11-01 --json",
-		Args:    cli.AtMostOne,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if since == "" {
-				since = time.Now().UTC().Format("2006-01") + "-01"
-			}
-			answer, err := collectPages(cmd.Context(), a, admin.Usage, func(last admin.UsageInfo) admin.UsageArgs {
-				return admin.UsageArgs{Since: since, App: strings.Join(args, ""), After: last.App}
-			})
-			if err != nil {
-				return err
-			}
-			return cli.ShowTable(a.App, answer, "APP MESSAGES DELIVERIES BYTES_OUT PEAK CONNECTION_HOURS API_CALLS HOOK_CALLS STORED STORED_BYTES FILE_BYTES INPUT_TOKENS OUTPUT_TOKENS", func(u admin.UsageInfo) []any {
-				return []any{u.App, u.Messages, u.Deliveries, u.BytesOut, u.PeakConnections, math.Round(u.ConnectionHours*100) / 100, u.APICalls, u.HookCalls, u.StoredEvents, u.StoredBytes, u.FileBytes, u.InputTokens, u.OutputTokens}
-			})
-		},
-	}
-	cmd.Flags().StringVar(&since, "since", "", "first day to include, such as 2026-11-01 (default: the first day of this month)")
-	return cmd
 }
