@@ -15,6 +15,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
@@ -24,7 +25,7 @@ import (
 
 // mesh is `edge-node dev`.
 type mesh struct {
-	Nodes   []struct{ ID, QUIC string }
+	Nodes   []struct{ ID, Region, QUIC string }
 	data    string
 	archive string // of a backup, and what that tells Prometheus; commands run there
 	env     []string
@@ -104,6 +105,21 @@ func (m *mesh) run(t *testing.T, args ...string) []byte {
 	return out
 }
 
+// forecast gives the first node's region two hours of history, and makes the node forecast it.
+func (m *mesh) forecast(t *testing.T) {
+	t.Helper()
+	text, now := "series,t,value\n", time.Now().Unix()/300*300
+	for ago := range int64(24) {
+		text += fmt.Sprintf("sessions,%d,1\n", now-300*ago)
+	}
+	file := filepath.Join(t.TempDir(), "load.csv")
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	m.run(t, "forecast", "import", file, "--region", m.Nodes[0].Region)
+	m.run(t, "forecast", "--region", m.Nodes[0].Region)
+}
+
 // series are what a node exports, with the labels that Prometheus adds.
 type series []labels.Labels
 
@@ -112,6 +128,7 @@ type series []labels.Labels
 func (m *mesh) scrape(t *testing.T) series {
 	t.Helper()
 	m.run(t, "apps", "quota", "demo", "--connections", "100")
+	m.forecast(t)
 	quota := labels.MustNewMatcher(labels.MatchEqual, model.MetricNameLabel, "starling_quota_used_ratio")
 	for range 50 {
 		m.run(t, "messages", "send", "lobby", "hello")

@@ -75,6 +75,7 @@ func (a *app) export(ctx context.Context, c admin.Caller, region string) error {
 func (a *app) importCommand() *cobra.Command {
 	var flags fileFlags
 	var region, as string
+	var remove bool
 	cmd := &cobra.Command{
 		Use: "import FILE", Short: "Give a region an earlier load history",
 		Long: `Give a region the load history of another cluster or a monitoring system, so that it need not
@@ -85,10 +86,13 @@ The series are ` + strings.Join(admin.LoadSeries(), ", ") + `.
 They are totals of the region, at most five minutes apart. Only the last five weeks are kept.
 
 ` + fileHelp,
-		Example: "  edge-node forecast import fra.csv --region fra\n  edge-node forecast import grafana.csv --region fra --as sessions",
+		Example: "  edge-node forecast import fra.csv --region fra\n  edge-node forecast import grafana.csv --region fra --as sessions\n  edge-node forecast import --clear --region fra",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if as != "" && !slices.Contains(admin.LoadSeries(), as) {
 				return cli.Usagef("invalid --as %q: must be one of %s", as, strings.Join(admin.LoadSeries(), ", "))
+			}
+			if remove {
+				return a.connected(cmd.Context(), func(ctx context.Context, c admin.Caller) error { return a.clearImports(ctx, c, region, as) })
 			}
 			series, err := a.readSeries(cmd.Context(), args[0], &flags)
 			if err != nil {
@@ -102,7 +106,15 @@ They are totals of the region, at most five minutes apart. Only the last five we
 		},
 	}
 	flags.addTo(cmd)
+	withFile := cmd.Args
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if remove {
+			return cli.NoArgs(cmd, args)
+		}
+		return withFile(cmd, args)
+	}
 	regionFlag(cmd, &region)
+	cmd.Flags().BoolVar(&remove, "clear", false, "read no file, and remove the imported samples of all series, or of the one named by --as")
 	cmd.Flags().StringVar(&as, "as", "", "import the file's only series under this name, such as sessions")
 	cli.Must(cmd.RegisterFlagCompletionFunc("as", cobra.FixedCompletions(admin.LoadSeries(), cobra.ShellCompDirectiveNoFileComp)))
 	return cmd
@@ -158,6 +170,28 @@ func (a *app) importAll(ctx context.Context, c admin.Caller, imports []admin.Imp
 		default:
 			_, err = fmt.Fprintf(a.Stdout, "%s: imported %s into region %s, stored on %s\n",
 				args.Series, cli.Plural(done.Samples, "sample"), cli.Printable(done.Region), cli.Plural(done.Copies, "node"))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// clearImports replaces the imports of a region, or only that of one series, with empty ones.
+func (a *app) clearImports(ctx context.Context, c admin.Caller, region, only string) error {
+	for _, series := range admin.LoadSeries() {
+		if only != "" && series != only {
+			continue
+		}
+		done, err := call(ctx, c, admin.ImportLoad, admin.ImportLoadArgs{Series: series, Region: region})
+		switch {
+		case err != nil:
+			return fmt.Errorf("clear %s: %w", series, err)
+		case a.JSON:
+			err = a.PrintJSON(done)
+		default:
+			_, err = fmt.Fprintf(a.Stdout, "%s: region %s now has no imported samples\n", series, cli.Printable(done.Region))
 		}
 		if err != nil {
 			return err

@@ -187,3 +187,19 @@ func TestPlanImport(t *testing.T) {
 		}
 	}
 }
+
+func TestClearSendsEmptyImports(t *testing.T) {
+	var sent []string
+	node := fakeNode(func(args []string) (any, error) {
+		sent = append(sent, strings.Join(args, " "))
+		return admin.ImportedLoad{Region: "fra"}, nil
+	})
+	a := &app{&cli.App{}}
+	a.Stdout = new(strings.Builder)
+	if err := a.clearImports(t.Context(), node, "fra", admin.SeriesCPU); err != nil || len(sent) != 1 || sent[0] != `cpu fra {"start":0,"values":""}` {
+		t.Errorf("one series: sent %q, %v", sent, err)
+	}
+	if err := a.clearImports(t.Context(), node, "", ""); err != nil || len(sent) != 1+len(admin.LoadSeries()) {
+		t.Errorf("all series: sent %q, %v", sent, err)
+	}
+}
