@@ -24,6 +24,7 @@ import (
 	"github.com/starling-im/starling/internal/core/upstream"
 	"github.com/starling-im/starling/internal/feature/attachment"
 	"github.com/starling-im/starling/internal/feature/botconfig"
+	"github.com/starling-im/starling/internal/feature/function"
 	"github.com/starling-im/starling/internal/feature/functionconfig"
 	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/feature/knowledge"
@@ -96,6 +97,7 @@ type assembly struct {
 	webhooks       *webhook.Service
 	botConfig      *botconfig.Service
 	functionConfig *functionconfig.Service
+	functions      *function.Service
 	inbox          *inbox.Service
 	attachments    *attachment.Service
 	retention      *retention.Service
@@ -127,6 +129,7 @@ func assemble(cfg Config, env Env) (a *assembly, err error) {
 	if err := a.buildFeatures(); err != nil {
 		return nil, err
 	}
+	a.buildFunctions()
 	a.buildBots()
 	a.buildOps()
 	for _, load := range []func() error{func() error { return a.keys.Load(context.Background()) }, a.directory.Load, a.pki.Load, a.buildListeners} {

@@ -2,11 +2,13 @@ package starling
 
 import (
 	"context"
+	"time"
 
 	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/feature/attachment"
 	"github.com/starling-im/starling/internal/feature/bot"
 	"github.com/starling-im/starling/internal/feature/botconfig"
+	"github.com/starling-im/starling/internal/feature/function"
 	"github.com/starling-im/starling/internal/feature/functionconfig"
 	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/feature/knowledge"
@@ -17,6 +19,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/webhook"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
 )
 
 func (a *assembly) buildFeatures() (err error) {
@@ -35,6 +38,8 @@ func (a *assembly) buildFeatures() (err error) {
 	a.webhooks = add(a, webhook.New(webhook.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
 		Store: a.store, Tasks: &a.tasks, Log: a.log, Networks: networks(cfg.HookNetworks), Proxy: cfg.hookProxy(), Transport: a.env.Transport, CountCall: a.usage.CountHookCall,
+		FunctionsCheckSince: func(app string) time.Time { return a.functions.ChecksSince(app) },
+		CheckByFunctions:    func(ctx context.Context, c room.Command) (room.Command, error) { return a.functions.BeforeSend(ctx, c) },
 	}))
 	a.knowledge = add(a, knowledge.New(knowledge.Config{
 		Cluster: a.cluster, Registry: a.registry, Router: a.router, Directory: a.directory, Tasks: &a.tasks, Log: a.log,
@@ -74,11 +79,31 @@ func (a *assembly) buildFeatures() (err error) {
 	return nil
 }
 
+func (a *assembly) buildFunctions() {
+	a.functions = add(a, function.New(function.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers, Store: a.store,
+		Sandbox: a.sandbox, Log: a.log, HTTP: a.outbound, Ready: a.functionConfig.Ready, Admit: a.usage.AdmitFunction, Count: a.usage.CountFunction,
+		Functions: func(app string) []*function.Deployed {
+			deployed := a.functionConfig.Functions(app)
+			all := make([]*function.Deployed, len(deployed))
+			for i := range deployed {
+				all[i] = (*function.Deployed)(&deployed[i])
+			}
+			return all
+		},
+		AdmitSend: func(id room.ID, user string) (func(error), error) {
+			return a.admission.Admit(a.usage.Account(id.App), id, user)
+		},
+	}))
+	a.functionConfig.OnChange(a.functions.Changed)
+}
+
 func (a *assembly) buildBots() {
 	bots := bot.New(bot.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers, Streams: a.streams,
 		Log: a.log, HTTP: a.outbound, Bots: a.botConfig.Bots, Created: a.botConfig.Created, Ready: a.botConfig.Ready, Current: a.store.Current,
 		AdmitTokens: a.usage.AdmitTokens, CountTokens: a.usage.CountTokens, Search: a.knowledge.Search, ToolHTTP: a.botToolClient(),
+		FunctionTool: a.functions.Tool,
 	})
 	a.collectors = append(a.collectors, bots.Collect)
 }

@@ -81,6 +81,7 @@ func (r *restoration) leaveOut() {
 		for name, until := range users.Rooms() {
 			if id := (room.ID{App: app, Room: name}); r.have[id].state.TS <= until {
 				delete(r.have, id)
+				delete(r.have, room.ID{App: app, Room: room.Companion(name)})
 			}
 		}
 	}

@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"fmt"
-	"math"
 	"sync"
 	"time"
 
@@ -25,7 +24,8 @@ type lane struct {
 // half is a room of which a part was read, and who may be there though they were erased since.
 type half struct {
 	room.State
-	erased room.Erased
+	erased  room.Erased
+	expired bool // of a companion: its records since the last snapshot are incomplete
 }
 
 // adoptWithin is how long nothing of a question may be taken, such as while a group has no
@@ -62,10 +62,7 @@ func (l *lane) take(p *wire.Part) error {
 	if is.Access = have.Access; !ok {
 		is.erased = room.Erased{}
 	}
-	until := l.r.until
-	if room.NodesOnly(id.Room) { // it must match the app's settings, which have no history
-		until = math.MaxInt64
-	}
+	until := untilOf(id, p, &is, l.r.until)
 	after, news, err := follow(is.State, id, p, until)
 	if err == nil && after.Head == have.Head && after.Digest != have.Digest {
 		err = fmt.Errorf("the room's history in the backup does not match the recorded state")
@@ -79,7 +76,7 @@ func (l *lane) take(p *wire.Part) error {
 		return nil
 	}
 	whole := after.Head < p.AfterSeq+uint64(len(p.Events)) || after.Head == have.Head
-	if l.are[id] = (half{after, is.erased}); whole {
+	if l.are[id] = (half{after, is.erased, is.expired}); whole {
 		delete(l.are, id)
 	}
 	if after.Head == 0 {

@@ -63,6 +63,7 @@ func (s *State) locateAt(app, room string, placement uint64) (group uint32, from
 	}
 	was, since := s.appAt(a, placement)
 	from = max(from, since) // also of a room that names its region: a rule may name its class
+	room = placedAs(room)
 	homes, class := was.homes(room)
 	home, named := namedRegion(room)
 	if !named {
@@ -98,7 +99,7 @@ func (s *State) Home(app, room, region string) (group uint32, err error) {
 		return 0, refuse(CodeNotFound, "app %q not found", app)
 	}
 	_, class := a.homes(room)
-	group, _, r := s.groupIn(region, app+"\x00"+room, class, s.placement)
+	group, _, r := s.groupIn(region, app+"\x00"+placedAs(room), class, s.placement)
 	if r != nil {
 		return 0, r
 	}
@@ -156,8 +157,17 @@ func (s *State) Transits(app, room string) bool {
 	return r.Transit
 }
 
+// companionPrefix begins the ID of the room that holds the state of another room's functions
+// (room.Companion).
+const companionPrefix = "dm/10/starling/f/starling/f/"
+
+// placedAs returns the name that decides a room's placement. A companion has the rules, the region
+// and the group of its room. It does not share that room's exception, which says where a room is.
+func placedAs(room string) string { return strings.TrimPrefix(room, companionPrefix) }
+
 // rule returns the first rule that matches a room.
 func (a App) rule(room string) (Rule, bool) {
+	room = placedAs(room)
 	for _, r := range a.Rules {
 		if begin, ok := strings.CutSuffix(r.Pattern, "*"); room == r.Pattern || ok && strings.HasPrefix(room, begin) {
 			return r, true
@@ -168,7 +178,7 @@ func (a App) rule(room string) (Rule, bool) {
 
 // namedRegion returns REGION of a room ~REGION/….
 func namedRegion(room string) (string, bool) {
-	rest, ok := strings.CutPrefix(room, "~")
+	rest, ok := strings.CutPrefix(placedAs(room), "~")
 	if !ok {
 		return "", false
 	}

@@ -66,14 +66,16 @@ type BotFallback struct {
 const (
 	BotToolHTTP = "http" // one function behind a URL
 	BotToolMCP  = "mcp"  // all tools of an MCP server
+	// BotToolFunction is the onTool of the app's function that has the tool's name.
+	BotToolFunction = "function"
 )
 
-// BotTool is an HTTP endpoint or an MCP server that a bot's model may call.
+// BotTool is an HTTP endpoint, an MCP server or a function that a bot's model may call.
 type BotTool struct {
 	Name        string `json:"name"`
 	Description string `json:"description,omitempty"`
 	URL         string `json:"url"`
-	Type        string `json:"type,omitempty"` // BotToolHTTP (the default) or BotToolMCP
+	Type        string `json:"type,omitempty"` // BotToolHTTP (the default), BotToolMCP or BotToolFunction
 	// Parameters is the JSON Schema of an HTTP tool's arguments.
 	Parameters json.RawMessage `json:"parameters,omitempty"`
 	// Secret authenticates the calls. HasSecret reports that one is stored; PutBot ignores it.

@@ -1,4 +1,4 @@
-// Package bottool calls the tools of a bot: HTTP endpoints and MCP servers.
+// Package bottool calls the tools of a bot: HTTP endpoints, MCP servers and functions.
 //
 // Every call names the user who asked the bot, in a place that the model cannot write to.
 // Arguments, results and time are bounded. Errors contain no URL and no secret, so they may
@@ -80,9 +80,11 @@ type Set struct {
 func Open(ctx context.Context, hc *http.Client, tools []admin.BotTool, asker Asker) (*Set, error) {
 	s := &Set{tools: make(map[string]tool)}
 	for _, config := range tools {
-		if config.Type == admin.BotToolMCP {
+		switch config.Type {
+		case admin.BotToolMCP:
 			s.servers = append(s.servers, newServer(hc, config, asker))
-		} else {
+		case admin.BotToolFunction: // see AddFunctions
+		default:
 			s.add(config.Name, httpTool(hc, config, asker))
 		}
 	}

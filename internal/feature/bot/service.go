@@ -12,6 +12,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/bottool"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers"
 	"github.com/starling-im/starling/internal/core/query"
@@ -47,6 +48,8 @@ type Config struct {
 	// AdmitTokens is called before each call of a model, and CountTokens after it.
 	AdmitTokens func(app string) error
 	CountTokens func(app string, input, output int)
+	// FunctionTool returns the tool that one of the app's functions exports.
+	FunctionTool func(asker bottool.Asker, name string) (bottool.Function, error)
 	// Search returns the best passages of a knowledge base.
 	Search func(ctx context.Context, app, kb, query string, limit int) ([]admin.KnowledgeHit, error)
 }

@@ -27,11 +27,13 @@ func (a *answer) converse(ctx context.Context) (llm.Result, error) {
 	if len(a.bot.Tools)+len(a.record.Tools) == 0 {
 		return a.ask(ctx)
 	}
-	set, err := bottool.Open(ctx, a.s.cfg.ToolHTTP, a.bot.Tools, bottool.Asker{App: a.job.id.App, Room: a.job.id.Room, User: a.trigger.User})
+	asker := bottool.Asker{App: a.job.id.App, Room: a.job.id.Room, User: a.trigger.User}
+	set, err := bottool.Open(ctx, a.s.cfg.ToolHTTP, a.bot.Tools, asker)
 	if err != nil {
 		return llm.Result{}, err
 	}
 	defer set.Close()
+	set.AddFunctions(a.bot.Tools, asker, a.s.cfg.FunctionTool)
 	for _, problem := range set.Problems() {
 		a.s.warn("a bot's tool is not available", a.job, problem.Error())
 	}

@@ -30,8 +30,9 @@ func endpoints(b *admin.Bot) []endpoint {
 	}
 	b.Tools = slices.Clone(b.Tools)
 	for i := range b.Tools {
-		t := &b.Tools[i]
-		all = append(all, endpoint{fmt.Sprintf("tool %q", t.Name), t.URL, &t.Secret, &t.HasSecret})
+		if t := &b.Tools[i]; t.Type != admin.BotToolFunction {
+			all = append(all, endpoint{fmt.Sprintf("tool %q", t.Name), t.URL, &t.Secret, &t.HasSecret})
+		}
 	}
 	return all
 }

@@ -230,8 +230,13 @@ func checkTools(b admin.Bot) error {
 func checkTool(t admin.BotTool) error {
 	var schema struct{ Type string }
 	switch {
+	case t.Type == admin.BotToolFunction:
+		if t.URL != "" || t.Secret != "" || len(t.Parameters) > 0 || t.ReadOnly || t.Idempotent {
+			return errors.New("a function describes itself: set only name, type and description")
+		}
+		return nil
 	case t.Type != "" && t.Type != admin.BotToolHTTP && t.Type != admin.BotToolMCP:
-		return fmt.Errorf("invalid type %.40q: must be http or mcp", t.Type)
+		return fmt.Errorf("invalid type %.40q: must be http, mcp or function", t.Type)
 	case len(t.Parameters) == 0:
 	case t.Type == admin.BotToolMCP:
 		return errors.New("an MCP server describes its own parameters: remove them")

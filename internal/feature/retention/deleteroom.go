@@ -7,6 +7,7 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
 )
 
 // webhookGracePeriod is how long a deleted room is kept for webhooks that have not received its events.
@@ -38,11 +39,35 @@ func (s *Service) removeDeleted(ctx context.Context, group uint32, info room.Inf
 	if err != nil || !ready {
 		return false, err
 	}
+	if err := s.removeCompanion(ctx, info.ID); err != nil {
+		return false, err
+	}
 	s.cfg.Log.Info("audit: removing a deleted room", "app", info.ID.App, "room", info.ID.Room)
 	return true, s.removeRoom(ctx, group, info.ID)
 }
 
-// removeRoom removes an inbox or a deleted room from a group, in batches.
+// removeCompanion removes the state of a deleted room's functions.
+func (s *Service) removeCompanion(ctx context.Context, parent room.ID) error {
+	if app, _ := s.cfg.Cluster.State().App(parent.App); app.StoreVersion == "" { // it never had a function
+		return nil
+	}
+	id := room.ID{App: parent.App, Room: room.Companion(parent.Room)}
+	loc, err := s.cfg.Router.Find(ctx, id)
+	if err != nil {
+		return err
+	}
+	current, err := s.cfg.Router.Probe(ctx, loc.Group, id, true)
+	if err != nil {
+		return err
+	}
+	if current.Unconfirmed {
+		s.cfg.Router.Remember(id, current)
+		return wire.Errorf(wire.CodeUnavailable, "the state of the functions of room %q has moved to group %d", parent.Room, current.Group).After(cluster.RetryDelay)
+	}
+	return s.removeRoom(ctx, loc.Group, id) // also if it is not found: a partly removed room is not
+}
+
+// removeRoom removes an inbox, a companion or a deleted room from a group, in batches.
 func (s *Service) removeRoom(ctx context.Context, group uint32, id room.ID) error {
 	for {
 		ack, err := s.cfg.Router.ProposeWait(ctx, group, room.Command{ID: id, Kind: room.Remove})

@@ -38,7 +38,7 @@ func (s *Service) listLocal(_ context.Context, _ relay.Peer, a peerop.RoomsArgs)
 	for _, status := range s.cfg.Replicas.Host().Status() {
 		group, _ := s.cfg.Cluster.State().Group(status.ID)
 		_ = s.cfg.Replicas.Read(status.ID, func(r consensus.Reader) {
-			for _, info := range room.ListFor(r, a.App, a.Reader, a.After, maxRooms+2) { // two may be hidden
+			for _, info := range listPage(r, a) {
 				if info.ID != cluster.DirectoryRoom && !room.NodesOnly(info.ID.Room) {
 					infos = append(infos, admin.RoomInfo{Room: info.ID.Room, Seq: info.State.Head, Group: status.ID, Region: group.Region})
 				}
@@ -47,4 +47,15 @@ func (s *Service) listLocal(_ context.Context, _ relay.Peer, a peerop.RoomsArgs)
 	}
 	slices.SortFunc(infos, func(x, y admin.RoomInfo) int { return cmp.Compare(x.Room, y.Room) })
 	return infos[:min(len(infos), maxRooms)], nil
+}
+
+// listPage returns the next rooms of a replica without the companions, which sort next to each other.
+func listPage(r consensus.Reader, a peerop.RoomsArgs) []room.Info {
+	const limit = maxRooms + 2 // two others may be hidden
+	rooms := room.ListFor(r, a.App, a.Reader, a.After, limit)
+	first := slices.IndexFunc(rooms, func(info room.Info) bool { _, is := room.CompanionOf(info.ID.Room); return is })
+	if first < 0 {
+		return rooms
+	}
+	return append(rooms[:first], room.ListFor(r, a.App, a.Reader, room.Companion("\xff"), limit-first)...)
 }

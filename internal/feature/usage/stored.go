@@ -30,15 +30,15 @@ func (m *Meter) measureStorage(ctx context.Context) {
 	}
 }
 
-// measureGroup returns the size of each app in a group. Inboxes are internal, so
-// their disk space counts but their events do not.
+// measureGroup returns the size of each app in a group. Inboxes and companions are
+// internal, so their disk space counts but their events do not.
 func (m *Meter) measureGroup(ctx context.Context, group uint32) map[string]storedSize {
 	events := map[string]uint64{}
 	// The scan fails only if the replica is gone or the node stops.
 	_ = m.cfg.Replicas.ScanRooms(ctx, group, replica.Scan{}, func(page []room.Info) (bool, error) {
 		for _, r := range page {
 			n := r.State.Head - r.State.Cut
-			if r.State.Access == room.Inbox {
+			if _, companion := room.CompanionOf(r.ID.Room); companion || r.State.Access == room.Inbox {
 				n = 0
 			}
 			events[r.ID.App] += n

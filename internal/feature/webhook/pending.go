@@ -11,12 +11,12 @@ import (
 // reachable. It leaves out those that a filter rejects, and all of them if a pre-send hook has
 // the last word.
 func (s *Service) FilterPending(app string, p *wire.Pending) *wire.Pending {
-	hooks := s.hooks(app)
-	if len(hooks) == 0 {
+	hooks, functions := s.hooks(app), s.hasFunctions(app)
+	if len(hooks) == 0 && !functions {
 		return p
 	}
 	filtered := &wire.Pending{Follow: p.Follow, Ended: p.Ended}
-	if slices.ContainsFunc(hooks, func(h directory.Hook) bool { return h.Kind == directory.BeforeSend }) {
+	if functions || slices.ContainsFunc(hooks, func(h directory.Hook) bool { return h.Kind == directory.BeforeSend }) {
 		return filtered
 	}
 	for _, e := range p.Events {

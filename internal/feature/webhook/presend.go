@@ -18,12 +18,13 @@ import (
 // before the app's pre-send hooks changed.
 const policyGracePeriod = 15 * time.Second
 
-// intercept applies an app's filters and pre-send hooks to a client's command, and
-// marks the command if a webhook subscribes to it.
+// intercept applies an app's filters, beforeSend functions and pre-send hooks to a client's
+// command, and marks the command if a webhook subscribes to it.
 func (s *Service) intercept(c room.Command, generation uint64, next router.SendFunc, done router.Done) {
-	hooks := s.hooks(c.ID.App)
+	hooks, functionsSince := s.hooks(c.ID.App), s.cfg.FunctionsCheckSince(c.ID.App)
+	functions := !functionsSince.IsZero()
 	lane := hook.Lane{Room: c.ID, Sender: cmp.Or(c.Sender, c.User)}
-	if len(hooks) == 0 && !s.gate.Holds(lane) || c.ID.Room == room.InboxID(c.User) { // inboxes are internal
+	if len(hooks) == 0 && !functions && !s.gate.Holds(lane) || c.ID.Room == room.InboxID(c.User) { // inboxes are internal
 		next(c, generation, done)
 		return
 	}
@@ -46,22 +47,27 @@ func (s *Service) intercept(c room.Command, generation uint64, next router.SendF
 		}
 		done = v.report(done)
 	}
-	if len(policy.preSend) == 0 && !s.gate.Holds(lane) {
+	asks := functions || len(policy.preSend) > 0
+	if !asks && !s.gate.Holds(lane) {
 		next(c, generation, done)
 		return
 	}
 	var ask hook.Ask
-	if checked && len(policy.preSend) > 0 && v.rejection == nil {
+	if checked && asks && v.rejection == nil {
 		ask = func(c room.Command) (room.Command, error) {
 			after, err := s.callPreSend(policy.preSend, c)
 			return v.apply(c, after, err)
 		}
 	}
-	s.gate.Pass(lane, c, generation, time.Since(policy.created) < policyGracePeriod, ask, next, done)
+	young := len(hooks) > 0 && time.Since(policy.created) < policyGracePeriod || functions && time.Since(functionsSince) < policyGracePeriod
+	s.gate.Pass(lane, c, generation, young, ask, next, done)
 }
 
-// callPreSend passes a command through pre-send hooks in order.
+// callPreSend passes a command through the app's functions, and then through pre-send hooks in order.
 func (s *Service) callPreSend(hooks []directory.Hook, c room.Command) (_ room.Command, err error) {
+	if c, err = s.cfg.CheckByFunctions(s.cfg.Tasks.Context(), c); err != nil {
+		return c, err
+	}
 	for _, h := range hooks {
 		if c, err = s.asker.Ask(s.cfg.Tasks.Context(), h, c, s.cfg.Cluster.Now()); err != nil {
 			return c, err

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"net/url"
 	"sync"
+	"time"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
@@ -44,6 +45,10 @@ type Config struct {
 
 	// CountCall counts a request to a hook of an app (usage.Meter.CountHookCall).
 	CountCall func(app string)
+	// FunctionsCheckSince returns since when an app has a beforeSend function, or the zero time. It must
+	// be fast. CheckByFunctions runs those functions, with the errors of hook.Asker.Ask.
+	FunctionsCheckSince func(app string) time.Time
+	CheckByFunctions    func(ctx context.Context, c room.Command) (room.Command, error)
 }
 
 // Service delivers webhooks, runs pre-send checks and serves the hook operations.
@@ -107,6 +112,9 @@ func (s *Service) CheckDelivery() error { return s.dispatcher.Check() }
 
 // CheckPreSend verifies the invariants of the queue of pre-send checks.
 func (s *Service) CheckPreSend() error { return s.gate.Check() }
+
+// hasFunctions reports whether functions check an app's messages.
+func (s *Service) hasFunctions(app string) bool { return !s.cfg.FunctionsCheckSince(app).IsZero() }
 
 func (s *Service) hooks(app string) []directory.Hook { return source{&s.cfg}.Hooks(app) }
 

@@ -13,7 +13,7 @@ import (
 // see the whole text first.
 func (s *Service) StreamPolicy(app string) (preview func(text string) (masked string, blocked int), withhold bool) {
 	hooks := s.hooks(app)
-	if len(hooks) == 0 {
+	if len(hooks) == 0 && !s.hasFunctions(app) {
 		return nil, false
 	}
 	p := s.policies.get(app, hooks)
@@ -24,7 +24,7 @@ func (s *Service) StreamPolicy(app string) (preview func(text string) (masked st
 }
 
 func (s *Service) withholdsStreams(app string, p *policy) bool {
-	if len(p.preSend) == 0 {
+	if len(p.preSend) == 0 && !s.hasFunctions(app) {
 		return false
 	}
 	settings, _ := s.cfg.Cluster.State().App(app)
@@ -67,7 +67,7 @@ func firstDifference(a, b string) int {
 // state always passes, so that every stream can end.
 func isChecked(c *room.Command) bool {
 	if c.Detail == nil || c.Detail.Stream == nil {
-		return c.Rank != room.Owner && hasUserText(c)
+		return (c.Rank != room.Owner || room.OfMesh(c.User)) && hasUserText(c) // the latter is a function
 	}
 	onlyState := c.Kind == room.Edit && c.Type == "" && c.Options&room.KeepMentions != 0
 	return c.Content != "" || c.Rank != room.Owner && !onlyState
@@ -82,7 +82,7 @@ func (s *Service) filterReasoning(p *policy, c *room.Command) error {
 	detail, stream := *c.Detail, *c.Detail.Stream
 	clean, err := s.filterText(c.ID.App, p, stream.Reasoning)
 	switch {
-	case wire.Code(err) == wire.CodeRejected, len(p.preSend) > 0:
+	case wire.Code(err) == wire.CodeRejected, len(p.preSend) > 0, s.hasFunctions(c.ID.App):
 		clean = ""
 	case err != nil:
 		return err

@@ -145,6 +145,10 @@ func (a *app) printBot(b admin.BotInfo) error {
 		line("preset /"+name, presetText(b.Presets[name]))
 	}
 	for _, t := range b.Tools {
+		if t.Type == admin.BotToolFunction {
+			line("tool "+t.Name, t.Type)
+			continue
+		}
 		line("tool "+t.Name, fmt.Sprintf("%s at %s, secret %s, read_only %t, idempotent %t", t.Type, t.URL, keyState(t.HasSecret), t.ReadOnly, t.Idempotent))
 	}
 	return w.Flush()

@@ -1,0 +1,11 @@
+// Package function runs the functions of apps on their triggers, and answers their host calls.
+//
+// beforeSend runs on the sender's node and has no effects. All other triggers run on the leader of
+// a room's group. Such a run only collects its effects. One record in the room's companion (package
+// journal) then commits the state changes, the messages to send, and what marks the trigger as
+// handled. Messages are sent from that record, with IDs that come from their trigger. So code runs
+// at least once, and what it does in the cluster happens once.
+//
+// In a room, each function has a lane: it handles one trigger at a time, and waits for no other
+// function.
+package function

@@ -1,0 +1,127 @@
+package function
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/starling-im/starling/internal/feature/function/journal"
+	"github.com/starling-im/starling/room"
+)
+
+const (
+	// A step, whose effects share one record, ends after stepEvents events, stepBytes of them,
+	// stepSends messages or stepLength.
+	stepEvents, stepBytes, stepSends = 128, 256 << 10, 16
+	stepLength                       = 250 * time.Millisecond
+	// maxAttempts is the number of failed runs after which an event is set aside, or a tick is dropped.
+	maxAttempts = 3
+	// attemptDelay, multiplied by the number of failed runs, is the pause before the next.
+	attemptDelay = 500 * time.Millisecond
+	// maxErrorBytes limits the error that is stored with a failed event.
+	maxErrorBytes = 512
+)
+
+// step is the outcome of handling some events.
+type step struct {
+	done  uint64        // all events up to this seq are handled
+	pause time.Duration // before the next step
+	err   error
+}
+
+// step runs a function on the next events after a seq, and commits their effects.
+func (s *Service) step(ctx context.Context, r ledRoom, f *Deployed, after uint64) step {
+	var triggers []trigger
+	var epoch uint64
+	last := after
+	err := s.read(r, func(v view) {
+		epoch = room.Epoch(v.store, v.id)
+		for _, b := range room.Read(v.store, v.id, after, stepEvents, stepBytes) {
+			e, err := v.decode(b)
+			if err != nil {
+				return
+			}
+			if t, ok := v.triggerOf(f, e); ok {
+				triggers = append(triggers, t)
+			}
+			last = e.Seq
+		}
+	})
+	if err != nil || last == after {
+		return step{err: cmp.Or(err, errElsewhere(r))}
+	}
+	if len(triggers) == 0 {
+		return step{done: last}
+	}
+	l, err := s.openLane(ctx, r, f.key(), false)
+	if err != nil {
+		return step{err: err}
+	}
+	defer l.close()
+	if err := l.makeRoom(ctx); err != nil {
+		return step{err: err}
+	}
+	if l.epoch != epoch {
+		l.epoch, l.handled = epoch, journal.Cursor{}
+	}
+	result := l.runEvents(ctx, f, triggers, last)
+	handled := l.change.Cursor
+	if err := l.commit(ctx); err != nil {
+		return step{err: err}
+	}
+	if handled != (journal.Cursor{}) {
+		l.handled = handled
+	}
+	result.done = max(result.done, l.handled.Seq)
+	return result
+}
+
+// runEvents collects the effects of triggers, which are those of the events up to last.
+func (l *lane) runEvents(ctx context.Context, f *Deployed, triggers []trigger, last uint64) step {
+	start := time.Now()
+	for _, t := range triggers {
+		if l.state.Cursor.Covers(t.at) || l.handled.Covers(t.at) {
+			continue
+		}
+		if len(l.change.Send) >= stepSends || time.Since(start) > stepLength {
+			return step{done: t.at.Seq - 1}
+		}
+		err := l.runEvent(ctx, f, t)
+		failure, isGuests := errors.AsType[*guestError](err)
+		switch {
+		case err == nil:
+			l.setAside = false
+		case !isGuests:
+			return step{done: t.at.Seq - 1, err: err}
+		case l.countFailure(t) < maxAttempts && l.setAside: // pauses would only grow the backlog
+			return step{done: t.at.Seq - 1}
+		case l.attempts < maxAttempts:
+			return step{done: t.at.Seq - 1, pause: time.Duration(l.attempts) * attemptDelay}
+		default:
+			l.setAside = true
+			l.addFailure(f, t.at, failure, l.attempts)
+			l.s.stats.setAside.Add(1)
+			l.s.logs.add(l.room.id.App, logEntry(l.s, f.Name, f.Version, failure.export, l.room.id.Room, "error",
+				fmt.Sprintf("event %d is set aside after %d failed runs", t.at.Seq, l.attempts)))
+		}
+		l.change.Cursor = t.at
+	}
+	return step{done: last}
+}
+
+// countFailure returns how many runs on a trigger have failed, including this one.
+func (l *lane) countFailure(t trigger) int {
+	if l.failing != t.at {
+		l.failing, l.attempts = t.at, 0
+	}
+	l.attempts++
+	return l.attempts
+}
+
+func (l *lane) addFailure(f *Deployed, event journal.Cursor, err *guestError, attempts int) {
+	l.change.Fail = append(l.change.Fail, journal.Failure{
+		Event: event, Version: f.Version, Export: err.export, Attempts: attempts, Error: cut(err.message, maxErrorBytes), TS: l.s.cfg.Cluster.Now().UnixMilli(),
+	})
+}

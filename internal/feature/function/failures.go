@@ -1,0 +1,239 @@
+package function
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/feature/function/journal"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// maxListedFailures is more than one page can hold.
+	maxListedFailures = 500
+	// replayLength is the time after which a replay starts no further run. With one more run it stays
+	// below the time limit of a request.
+	replayLength = 2 * time.Second
+)
+
+func compareFailures(a, b admin.FunctionFailure) int {
+	return cmp.Or(cmp.Compare(a.Room, b.Room), cmp.Compare(a.Function, b.Function), cmp.Compare(a.Seq, b.Seq))
+}
+
+// listFailures handles admin.FunctionFailures.
+func (s *Service) listFailures(ctx context.Context, _ relay.Peer, a admin.FunctionFailuresArgs) (page admin.FunctionFailurePage, err error) {
+	args := peerop.FunctionFailuresArgs{App: a.App, Region: s.cfg.Cluster.Region, Name: a.Name, Room: a.Room}
+	if err := s.checkListing(ctx, a.App, a.Name, a.After, &args.After); err != nil {
+		return page, err
+	}
+	all := query.Gather(ctx, s.cfg.Registry, peerop.FunctionFailures, args)
+	slices.SortFunc(all, compareFailures)
+	all = slices.CompactFunc(all, func(a, b admin.FunctionFailure) bool { return compareFailures(a, b) == 0 })
+	left := pageBytes
+	page.Failures = append([]admin.FunctionFailure{}, query.FitWithin(all, &left)...)
+	if n := len(page.Failures); n > 0 && n < len(all) {
+		page.Cursor = encodeCursor(map[string]any{"room": all[n-1].Room, "function": all[n-1].Function, "seq": all[n-1].Seq})
+	}
+	return page, nil
+}
+
+// localFailures handles peerop.FunctionFailures.
+func (s *Service) localFailures(ctx context.Context, _ relay.Peer, a peerop.FunctionFailuresArgs) (rows []admin.FunctionFailure, err error) {
+	var names []string
+	for group := range s.cfg.Replicas.Led() {
+		s.eachCompanion(ctx, group, a.App, cmp.Or(a.Room, a.After.Room), func(parent string, summary journal.Summary) bool {
+			if summary.HasFailures && (a.Room == "" || parent == a.Room) {
+				names = append(names, parent)
+			}
+			return a.Room == ""
+		})
+	}
+	slices.Sort(names)
+	for _, name := range names {
+		more, err := s.failuresIn(ctx, room.ID{App: a.App, Room: name}, a)
+		if err != nil {
+			return nil, err
+		}
+		if rows = append(rows, more...); len(rows) >= maxListedFailures {
+			break
+		}
+	}
+	slices.SortFunc(rows, compareFailures)
+	return query.Fit(rows), nil
+}
+
+// eachCompanion visits an app's companions in a local replica, from that of the room first on, until visit returns false.
+func (s *Service) eachCompanion(ctx context.Context, group uint32, app, first string, visit func(parent string, summary journal.Summary) bool) {
+	type companion struct {
+		parent  string
+		summary journal.Summary
+	}
+	start := room.ID{App: app, Room: room.Companion(first)}
+	for after, more := start.Room, true; more && ctx.Err() == nil; {
+		var page []companion
+		more = false
+		_ = s.cfg.Replicas.Read(group, func(r consensus.Reader) { // a replica that has stopped has none
+			infos := room.List(r, app, after, replica.ScanPage)
+			if state, exists := room.Load(r, start); exists && after == start.Room {
+				infos = slices.Insert(infos, 0, room.Info{ID: start, State: state})
+			}
+			for _, info := range infos {
+				parent, ok := room.CompanionOf(info.ID.Room)
+				if !ok {
+					return
+				}
+				page, after = append(page, companion{parent, journal.Summarize(r, info)}), info.ID.Room
+			}
+			more = len(infos) >= replica.ScanPage
+		})
+		for _, c := range page {
+			if !visit(c.parent, c.summary) {
+				return
+			}
+		}
+	}
+}
+
+// failuresIn returns the failed events of one room that a listing asks for.
+func (s *Service) failuresIn(ctx context.Context, id room.ID, a peerop.FunctionFailuresArgs) (rows []admin.FunctionFailure, err error) {
+	cached, _ := s.rooms.acquire(s.cfg.Router, id)
+	defer s.rooms.release(cached)
+	if err := cached.journal.Sync(ctx, journal.Lease{}, false); err != nil {
+		return nil, err
+	}
+	for _, f := range s.cfg.Functions(id.App) {
+		for _, failure := range cached.journal.States()[f.key()].Failures {
+			row := admin.FunctionFailure{
+				Function: f.Name, Version: failure.Version, Trigger: failure.Export, Room: id.Room, Seq: failure.Event.Seq,
+				Attempts: failure.Attempts, Error: failure.Error, Time: time.UnixMilli(failure.TS).UTC(),
+			}
+			if !s.mayShow(id, a.Region) {
+				row.Error = withheld
+			}
+			if (a.Name == "" || a.Name == f.Name) && compareFailures(row, a.After) > 0 {
+				rows = append(rows, row)
+			}
+		}
+	}
+	return rows, nil
+}
+
+// replay handles admin.ReplayFunction. It starts with the rooms whose last attempt is oldest, so
+// that events that keep failing do not hold up the others.
+func (s *Service) replay(ctx context.Context, p relay.Peer, a admin.ReplayFunctionArgs) (total admin.FunctionReplay, err error) {
+	if a.Seq != 0 && a.Room == "" {
+		return total, wire.Errorf(wire.CodeBadRequest, "event %d needs its room", a.Seq)
+	}
+	if _, err := s.current(ctx, a.App, a.Name); err != nil {
+		return total, err
+	}
+	start, names, more := time.Now(), []string{a.Room}, false
+	if a.Room == "" {
+		if names, more, err = s.roomsWithFailures(ctx, p, a); err != nil {
+			return total, err
+		}
+	}
+	for i, name := range names {
+		if i > 0 && time.Since(start) > replayLength {
+			more = true
+			break
+		}
+		id := room.ID{App: a.App, Room: name}
+		if err := id.Validate(); err != nil {
+			return total, cluster.WireError(err)
+		}
+		result, err := atLeader(ctx, s, id, func(group uint32) (admin.FunctionReplay, error) {
+			args := peerop.ReplayFunctionArgs{App: a.App, Group: group, Name: a.Name, Room: name, Seq: a.Seq, Discard: a.Discard}
+			return query.CallLeader(ctx, s.cfg.Registry, group, peerop.ReplayFunction, args)
+		})
+		if err != nil {
+			return total, err
+		}
+		total.Replayed, total.Failed, total.Discarded = total.Replayed+result.Replayed, total.Failed+result.Failed, total.Discarded+result.Discarded
+		more = more || result.More
+	}
+	total.More = more && total.Replayed+total.Discarded > 0 // a caller that repeats must come to an end
+	return total, nil
+}
+
+// roomsWithFailures returns rooms in which a function has failed events, and whether there may be others.
+func (s *Service) roomsWithFailures(ctx context.Context, p relay.Peer, a admin.ReplayFunctionArgs) (names []string, more bool, err error) {
+	page, err := s.listFailures(ctx, p, admin.FunctionFailuresArgs{App: a.App, Name: a.Name})
+	slices.SortStableFunc(page.Failures, func(a, b admin.FunctionFailure) int { return a.Time.Compare(b.Time) })
+	for _, f := range page.Failures {
+		if !slices.Contains(names, f.Room) {
+			names = append(names, f.Room)
+		}
+	}
+	return names, page.Cursor != "", err
+}
+
+// replayAtLeader handles peerop.ReplayFunction. An event leaves the failures in the record that commits its effects.
+func (s *Service) replayAtLeader(ctx context.Context, _ relay.Peer, a peerop.ReplayFunctionArgs) (result admin.FunctionReplay, err error) {
+	f, err := s.current(ctx, a.App, a.Name)
+	if err != nil {
+		return result, err
+	}
+	r, err := s.lead(a.Group, room.ID{App: a.App, Room: a.Room})
+	if err != nil {
+		return result, err
+	}
+	l, err := s.openLane(ctx, r, f.key(), true)
+	if err != nil {
+		return result, err
+	}
+	defer l.close()
+	failures := slices.DeleteFunc(slices.Clone(l.state.Failures), func(x journal.Failure) bool { return a.Seq != 0 && x.Event.Seq != a.Seq })
+	if a.Seq != 0 && len(failures) == 0 {
+		return result, wire.Errorf(wire.CodeNotFound, "event %d of room %q is not set aside for function %q", a.Seq, a.Room, a.Name)
+	}
+	if err := l.makeRoom(ctx); err != nil && !a.Discard {
+		return result, err
+	}
+	start := time.Now()
+	for _, failure := range failures {
+		if result.More = len(l.change.Send) >= stepSends || time.Since(start) > replayLength; result.More {
+			break
+		}
+		if err := l.replay(ctx, f, failure, a.Discard, &result); err != nil {
+			return result, err
+		}
+	}
+	return result, l.commit(ctx)
+}
+
+// replay runs a function on one failed event. An event that no longer concerns it, for example
+// because its text is gone, is discarded.
+func (l *lane) replay(ctx context.Context, f *Deployed, failure journal.Failure, discard bool, result *admin.FunctionReplay) error {
+	var t trigger
+	var due bool
+	err := l.s.read(l.room, func(v view) { t, due = v.triggerOf(f, v.stored(failure.Event.Seq)) })
+	if err != nil {
+		return err
+	}
+	count := &result.Discarded
+	if due && t.at == failure.Event && !discard {
+		err, count = l.runEvent(ctx, f, t), &result.Replayed
+	}
+	if again, ok := errors.AsType[*guestError](err); ok {
+		l.addFailure(f, failure.Event, again, failure.Attempts+1)
+		result.Failed++
+		return nil
+	}
+	if err == nil {
+		l.change.Resolve = append(l.change.Resolve, failure.Event.Seq)
+		*count++
+	}
+	return err
+}

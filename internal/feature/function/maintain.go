@@ -1,0 +1,226 @@
+package function
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/function/journal"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// maintenanceInterval is how often a node looks for changes that need a scan of an app's rooms, and
+	// scanInterval how often it scans them anyway.
+	maintenanceInterval, scanInterval = 30 * time.Second, 30 * time.Minute
+	// recordLife is the age at which a companion's records are replaced by its current state.
+	recordLife = 24 * time.Hour
+	// maxQueuedArrivals limits the rooms that wait for a check of their companion's place. A scan finds the others.
+	maxQueuedArrivals = 1024
+)
+
+type scanKey struct {
+	group uint32
+	app   string
+}
+
+// scanned is what a complete scan of an app's rooms in a group was based on.
+type scanned struct {
+	functions string // a digest of their keys
+	placement uint64
+	at        time.Time
+}
+
+// runMaintenance keeps companions small and next to their rooms, until ctx ends. Exactly-once
+// effects do not depend on it.
+func (s *Service) runMaintenance(ctx context.Context) {
+	ticker := time.NewTicker(maintenanceInterval)
+	defer ticker.Stop()
+	for scans := map[scanKey]scanned{}; ; {
+		select {
+		case id := <-s.arrivals:
+			if r, leads := s.leadsRoom(id); leads {
+				s.note(id, s.placeCompanion(ctx, r.lease.Group, id, true))
+			}
+		case <-ticker.C:
+			s.rooms.trim()
+			s.logs.expire(s.cfg.Cluster.Now().Add(-logLife))
+			s.scanApps(ctx, scans)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// checkPlacementLater asks for a check of where a room's companion is. It does not block.
+func (s *Service) checkPlacementLater(id room.ID) {
+	if app, _ := s.cfg.Cluster.State().App(id.App); app.StoreVersion != "" && isPublic(id.Room) {
+		select {
+		case s.arrivals <- id:
+		default:
+		}
+	}
+}
+
+// note logs a failed step of maintenance, and reports whether there was none.
+func (s *Service) note(id room.ID, err error) bool {
+	if err != nil {
+		s.cfg.Log.Debug("cannot maintain the state of a room's functions", "app", id.App, "room", id.Room, "err", err)
+	}
+	return err == nil
+}
+
+// scanApps scans each app in each group that this node leads, if that is due.
+func (s *Service) scanApps(ctx context.Context, scans map[scanKey]scanned) {
+	dir, led := s.cfg.Cluster.State(), s.cfg.Replicas.LedAt(directory.LevelConsumers)
+	maps.DeleteFunc(scans, func(_ scanKey, last scanned) bool { return time.Since(last.at) > 2*scanInterval })
+	for _, app := range dir.Apps() {
+		if app.StoreVersion == "" {
+			continue
+		}
+		now := scanned{digest(s.keys(app.Name)), dir.Placement(), time.Now()}
+		for group := range led {
+			last := scans[scanKey{group, app.Name}]
+			if last.functions == now.functions && last.placement == now.placement && time.Since(last.at) < scanInterval {
+				continue
+			}
+			compacted := s.compactCompanions(ctx, group, app.Name, last.functions != now.functions)
+			if placed := s.placeCompanions(ctx, group, app.Name); compacted && placed {
+				scans[scanKey{group, app.Name}] = now
+			}
+		}
+	}
+}
+
+func (s *Service) keys(app string) (keys []string) {
+	for _, f := range s.cfg.Functions(app) {
+		keys = append(keys, f.key())
+	}
+	return keys
+}
+
+// compactCompanions removes old records and, if the app's functions have changed, the state of
+// deleted ones. It stops at the first failure.
+func (s *Service) compactCompanions(ctx context.Context, group uint32, app string, changed bool) (ok bool) {
+	ok = true
+	s.eachCompanion(ctx, group, app, "", func(parent string, summary journal.Summary) bool {
+		if old := !summary.Idle && s.cfg.Cluster.Now().Sub(time.UnixMilli(summary.Oldest)) > recordLife; old || changed {
+			id := room.ID{App: app, Room: parent}
+			ok = s.note(id, s.compact(ctx, id, old))
+		}
+		return ok
+	})
+	return ok
+}
+
+// compact compacts a companion if it is old, or has the state of a deleted function.
+func (s *Service) compact(ctx context.Context, id room.ID, old bool) error {
+	cached, _ := s.rooms.acquire(s.cfg.Router, id)
+	defer s.rooms.release(cached)
+	if err := cached.journal.Sync(ctx, journal.Lease{}, false); err != nil {
+		return err
+	}
+	stored := slices.Collect(maps.Keys(cached.journal.States()))
+	unknown := func() []string {
+		keys := s.keys(id.App)
+		return slices.DeleteFunc(slices.Clone(stored), func(key string) bool { return slices.Contains(keys, key) })
+	}
+	if len(unknown()) > 0 { // they were deployed before this read, so they are deleted unless this node lags
+		if err := s.confirmFunctions(ctx, id.App); err != nil {
+			return err
+		}
+	}
+	deleted := unknown()
+	if !old && len(deleted) == 0 {
+		return nil
+	}
+	_ = s.eachOutbox(ctx, id, func(l *lane) error { // what cannot be sent stays in the snapshot
+		return cmp.Or(l.flush(ctx), l.write(ctx))
+	})
+	return cached.journal.Compact(ctx, s.cfg.Cluster.Now(), func(key string) bool { return !slices.Contains(deleted, key) })
+}
+
+// confirmFunctions returns once this node's copy of an app's functions has every completed change.
+func (s *Service) confirmFunctions(ctx context.Context, app string) error {
+	if err := s.cfg.Store.Sync(ctx, app); err != nil {
+		return err
+	}
+	if len(s.cfg.Store.List(app, "")) == 0 { // a restore may bring companions before the store
+		return wire.Errorf(wire.CodeUnavailable, "the stored settings of app %q are missing", app)
+	}
+	return s.cfg.Ready(ctx, app)
+}
+
+// placeCompanions calls placeCompanion for an app's rooms in a group. It stops at the first failure.
+func (s *Service) placeCompanions(ctx context.Context, group uint32, app string) bool {
+	return s.note(room.ID{App: app}, s.cfg.Replicas.ScanRooms(ctx, group, replica.Scan{App: app}, func(rooms []room.Info) (bool, error) {
+		for _, info := range rooms {
+			if info.State.Deleted || !isPublic(info.ID.Room) {
+				continue
+			}
+			if err := s.placeCompanion(ctx, group, info.ID, info.State.Stay > 0); err != nil {
+				return false, err
+			}
+		}
+		return true, nil
+	}))
+}
+
+// placeCompanion prepares a room of a group that this node leads for a time without other regions.
+// It creates the companion now if that needs them. If follow is set, it also moves the companion here.
+func (s *Service) placeCompanion(ctx context.Context, group uint32, id room.ID, follow bool) error {
+	dir, companion := s.cfg.Cluster.State(), room.ID{App: id.App, Room: room.Companion(id.Room)}
+	here, _ := dir.Group(group)
+	// The second case is a room that was moved to get another policy.
+	elsewhere := func(group uint32) bool {
+		g, _ := dir.Group(group)
+		return g.Region != here.Region || !g.Class.Equal(here.Class) && here.Class.Equal(dir.Class(id.App, id.Room))
+	}
+	places, err := dir.Places(companion.App, companion.Room)
+	if err != nil || !slices.ContainsFunc(places, elsewhere) || elsewhere(places[0]) && !follow {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+	defer cancel()
+	page, err := s.cfg.Router.Read(ctx, companion, &wire.History{Limit: router.HeadOnly}, 0)
+	if err != nil {
+		return err
+	}
+	if page.HeadSeq == 0 {
+		if !slices.ContainsFunc(s.cfg.Functions(id.App), func(f *Deployed) bool { return f.mayHaveState(id.Room) }) {
+			return nil
+		}
+		if err := journal.New(s.cfg.Router, id, consumerName).Create(ctx); err != nil {
+			return err
+		}
+	}
+	loc, err := s.cfg.Router.Find(ctx, companion)
+	if err != nil || !follow || !elsewhere(loc.Group) {
+		return err
+	}
+	if by, _ := dir.Why(id.App, id.Room); dir.Paused() || dir.Crowded() && by != directory.ByException {
+		return nil // each move takes one of a limited number of exceptions
+	}
+	args := admin.MoveRoomArgs{App: id.App, Room: companion.Room, Region: here.Region, From: &loc.Group}
+	_, err = query.CallLeader(ctx, s.cfg.Registry, loc.Group, admin.MoveRoom, args) // the move goes on after the call
+	if err != nil && !wire.AsError(err).Retryable {                                 // the app's rules allow no such place
+		s.note(id, err)
+		return nil
+	}
+	return err
+}
+
+// mayHaveState reports whether the function has a trigger in a room that can have effects.
+func (f *Deployed) mayHaveState(name string) bool {
+	return f.covers(name) && (f.handlesEvents() || f.Has(admin.ExportOnCall) || f.Has(admin.ExportOnTool)) ||
+		slices.ContainsFunc(f.Schedules, func(s admin.FunctionSchedule) bool { return s.Room == name })
+}

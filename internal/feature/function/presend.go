@@ -1,0 +1,92 @@
+package function
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// maxReasonBytes limits the reason of a rejection that a sender receives.
+const maxReasonBytes = 256
+
+// ChecksSince returns since when this node knows that an app has a beforeSend, or the zero time if it has none.
+func (s *Service) ChecksSince(app string) time.Time {
+	for _, f := range s.cfg.Functions(app) {
+		if f.Has(admin.ExportBeforeSend) {
+			since, known := s.checking.Load(app)
+			if !known {
+				since, _ = s.checking.LoadOrStore(app, time.Now())
+			}
+			return since.(time.Time)
+		}
+	}
+	return time.Time{}
+}
+
+// BeforeSend passes a command through the app's beforeSend functions, in the order of their names.
+// Its errors are those of hook.Asker.Ask.
+func (s *Service) BeforeSend(ctx context.Context, c room.Command) (room.Command, error) {
+	for _, f := range s.cfg.Functions(c.ID.App) {
+		if !f.Has(admin.ExportBeforeSend) || !f.covers(c.ID.Room) || c.User == f.author() {
+			continue
+		}
+		content, err := s.check(ctx, f, c)
+		failure, isGuests := errors.AsType[*guestError](err)
+		switch code := wire.Code(err); {
+		case err == nil:
+			c.Content = content
+		case code == wire.CodeRejected:
+			return c, err
+		case ctx.Err() != nil:
+			return c, wire.Errorf(wire.CodeShuttingDown, "the node shut down while the app checked the message")
+		case code == wire.CodeOverloaded: // or a sender could get past the check by sending a lot
+			return c, err
+		case !f.FailClosed:
+		case isGuests && !failure.timeout: // a retry would fail too, and hold up the sender's later messages
+			return c, wire.Errorf(wire.CodeRejected, "the app's function %q failed to check this message", f.Name)
+		default:
+			return c, wire.Errorf(wire.CodeHookAway, "the app's function %q cannot check messages now; retry later", f.Name).After(busyDelay)
+		}
+	}
+	return c, nil
+}
+
+// check returns the content that one function lets a command have.
+func (s *Service) check(ctx context.Context, f *Deployed, c room.Command) (string, error) {
+	r := &run{s: s, fn: f, room: ledRoom{id: c.ID}, user: c.User, key: digest(c.ID.App, c.ID.Room, f.Name, c.User, c.ClientMsgID)}
+	e := room.Event{User: c.User, Kind: c.Kind, ClientMsgID: c.ClientMsgID, Type: c.Type, Content: c.Content, Detail: c.Detail, TS: s.cfg.Cluster.Now().UnixMilli()}
+	output, err := r.call(ctx, admin.ExportBeforeSend, messageOf(c.ID, 0, e).encode())
+	if err != nil || len(output) == 0 {
+		return c.Content, err
+	}
+	var verdict struct {
+		Action, Reason string
+		Content        *string
+	}
+	switch err := json.Unmarshal(output, &verdict); {
+	case err != nil:
+	case verdict.Action == "allow" || string(output) == "null":
+		return c.Content, nil
+	case verdict.Action == "reject":
+		return "", wire.Errorf(wire.CodeRejected, "%s", cmp.Or(cut(verdict.Reason, maxReasonBytes), "the app rejected this message"))
+	case verdict.Action == "rewrite" && verdict.Content != nil:
+		if c.Detail != nil && c.Detail.Stream.IsOpen() { // it has no text yet
+			return c.Content, nil
+		}
+		c.Content = *verdict.Content
+		if err := c.Validate(); err != nil {
+			r.log("error", "the rewritten message is invalid: "+err.Error())
+			return "", wire.Errorf(wire.CodeRejected, "the app rewrote this message, and the result is invalid")
+		}
+		return c.Content, nil
+	}
+	failure := r.fail("beforeSend returned %s: it must return nothing, or the action allow, reject, or rewrite with content", cut(r.redact(string(output)), 100))
+	r.log("error", failure.message)
+	return "", failure
+}

@@ -1,0 +1,157 @@
+package function
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/appstore"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/consumers"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/internal/sandbox"
+	"github.com/starling-im/starling/room"
+)
+
+const (
+	consumerName = "functions"
+	// maxRooms limits the rooms whose events a node handles at once, and maxRoomsPerApp those of one app.
+	maxRooms, maxRoomsPerApp = 2048, 256
+	// authorPrefix and a function's name make the author of its messages. No token can name such a user.
+	authorPrefix = "starling/function/"
+)
+
+// Deployed is the active version of a function.
+type Deployed struct {
+	admin.Function
+	Module  sandbox.Module
+	Secrets map[string]string
+}
+
+// key names the function in a journal. One that is deleted and deployed again gets another key.
+func (f *Deployed) key() string { return fmt.Sprint(f.Name, "@", f.Created.UnixNano()) }
+
+func (f *Deployed) author() string { return authorPrefix + f.Name }
+
+// covers reports whether a room triggers the function.
+func (f *Deployed) covers(name string) bool {
+	return len(f.Rooms) == 0 || slices.ContainsFunc(f.Rooms, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+}
+
+func (f *Deployed) handlesEvents() bool {
+	return f.Has(admin.ExportOnMessage) || f.Has(admin.ExportOnEvent)
+}
+
+// Config configures a Service.
+type Config struct {
+	Cluster   *cluster.Cluster
+	Registry  *query.Registry
+	Replicas  *replica.Replicas
+	Keys      *replica.Keys
+	Router    *router.Router
+	Consumers *consumers.Set
+	Store     *appstore.Store
+	Sandbox   *sandbox.Pool
+	Log       *slog.Logger
+	// HTTP serves fetch. It applies the address rules, and follows redirects only on the same host.
+	HTTP *http.Client
+
+	// Functions returns this node's copy of an app's functions, and must be fast. Ready waits until
+	// the copy has every change that the store has.
+	Functions func(app string) []*Deployed
+	Ready     func(ctx context.Context, app string) error
+	// Admit is called before each call of a function, and Count after each one that ran.
+	Admit func(app string) error
+	Count func(app string, steps, memoryByteMillis uint64)
+	// AdmitSend applies an app's limits to a message. settle receives the outcome.
+	AdmitSend func(id room.ID, user string) (settle func(error), err error)
+}
+
+// Service runs functions.
+type Service struct {
+	cfg      Config
+	rooms    roomCache
+	logs     logStore
+	calls    callSlots
+	stats    stats
+	checking sync.Map     // by app: since when it has a beforeSend, as a time.Time
+	arrivals chan room.ID // rooms whose companion may be in the wrong place
+}
+
+// New returns a Service, and registers its consumer and operations.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg, arrivals: make(chan room.ID, maxQueuedArrivals)}
+	cfg.Consumers.Add(consumers.Consumer{
+		Name: consumerName, Wants: s.wants, Handle: s.handle,
+		Timeout: consumers.NoTimeout, MaxConcurrent: maxRooms, MaxPerApp: maxRoomsPerApp,
+	})
+	cfg.Replicas.Observe(replica.Observer{Moved: func(_ uint32, id room.ID) { s.checkPlacementLater(id) }})
+	query.Handle(cfg.Registry, admin.CallFunction, s.call)
+	query.Handle(cfg.Registry, peerop.CallFunction, s.callAtLeader)
+	query.Handle(cfg.Registry, admin.FunctionLogs, s.listLogs)
+	query.Handle(cfg.Registry, peerop.FunctionLogs, s.localLogs)
+	query.Handle(cfg.Registry, admin.FunctionFailures, s.listFailures)
+	query.Handle(cfg.Registry, peerop.FunctionFailures, s.localFailures)
+	query.Handle(cfg.Registry, admin.ReplayFunction, s.replay)
+	query.Handle(cfg.Registry, peerop.ReplayFunction, s.replayAtLeader)
+	return s
+}
+
+// Run runs schedules and maintains companions until ctx ends. Events run in the consumer set.
+func (s *Service) Run(ctx context.Context) error {
+	var loops sync.WaitGroup
+	loops.Go(func() { s.runSchedules(ctx) })
+	loops.Go(func() { s.runMaintenance(ctx) })
+	loops.Wait()
+	return nil
+}
+
+// Changed must be called after an app's functions have changed on this node.
+func (s *Service) Changed(app string) {
+	if s.ChecksSince(app).IsZero() {
+		s.checking.Delete(app)
+	}
+	s.logs.keep(app, func(name string) bool { return s.find(app, name) != nil })
+}
+
+// find returns a function from this node's copy, or nil.
+func (s *Service) find(app, name string) *Deployed {
+	for _, f := range s.cfg.Functions(app) {
+		if f.Name == name {
+			return f
+		}
+	}
+	return nil
+}
+
+// isPublic reports whether functions may run in a room and send to it.
+func isPublic(name string) bool {
+	return !strings.HasPrefix(name, room.InboxID("")) && !slices.ContainsFunc(room.Parties(name), room.OfMesh)
+}
+
+// digest returns a short ID for a list of values.
+func digest(values ...any) string {
+	h := sha256.New()
+	for _, v := range values {
+		fmt.Fprint(h, v, "\x00")
+	}
+	return fmt.Sprintf("%.16x", h.Sum(nil))
+}
+
+// cut returns valid UTF-8 of at most limit bytes.
+func cut(text string, limit int) string {
+	const mark = "…"
+	if text = strings.ToValidUTF8(text, "\uFFFD"); len(text) <= limit {
+		return text
+	}
+	return strings.ToValidUTF8(text[:limit-len(mark)], "") + mark
+}
