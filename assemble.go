@@ -22,6 +22,7 @@ import (
 	"github.com/starling-im/starling/internal/core/streams"
 	"github.com/starling-im/starling/internal/core/tracing"
 	"github.com/starling-im/starling/internal/core/upstream"
+	"github.com/starling-im/starling/internal/failures"
 	"github.com/starling-im/starling/internal/feature/attachment"
 	"github.com/starling-im/starling/internal/feature/botconfig"
 	"github.com/starling-im/starling/internal/feature/function"
@@ -67,6 +68,8 @@ type assembly struct {
 	ready  chan struct{} // closed once the store and all components are open
 	cancel context.CancelCauseFunc
 	tasks  tasks.Group
+
+	failures failures.Tracker // of webhooks, bots and functions
 
 	opens      []func() error
 	runs       []func(context.Context) error
@@ -273,6 +276,7 @@ func (a *assembly) buildOps() {
 		PendingSends: func() int { return a.router.Pending().Stats().Sends },
 	}))
 	a.buildPredict()
+	a.buildHealth(reconciler)
 	status.ServeTraces(a.registry, a.tracer)
 	if a.env.Traces != nil {
 		a.runs = append(a.runs, func(ctx context.Context) error { return a.tracer.Export(ctx, a.env.Traces, a.log) })

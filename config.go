@@ -60,6 +60,8 @@ type Config struct {
 	ScalingSessionsPerNode int    `koanf:"scaling_sessions_per_node" help:"sessions that one node should carry, for the gauge of wanted nodes; 0 = 5000"`
 	ScalingMinNodes        int    `koanf:"scaling_min_nodes" help:"fewest nodes that the region wants; 0 = 1"`
 	ScalingLead            string `koanf:"scaling_lead" help:"how long before the forecast load a node is wanted, from 5m to 6h in steps of 5m; default: 30m"`
+	// ShiftLeaders is written only if set, because older releases refuse the key.
+	ShiftLeaders bool `koanf:"shift_leaders" help:"move leadership off a node whose disk or links degrade, one node at a time; must be set on all nodes"`
 	// KeySetLife is for sites that are cut off from the identity providers of apps.
 	KeySetLife string `koanf:"key_set_life" help:"how long an issuer's key set (JWKS) stays valid after the last fetch, such as 168h"`
 	// ContentKeys are in a file, or from a program that asks whoever keeps them.

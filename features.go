@@ -40,6 +40,7 @@ func (a *assembly) buildFeatures() (err error) {
 		Store: a.store, Tasks: &a.tasks, Log: a.log, Networks: networks(cfg.HookNetworks), Proxy: cfg.hookProxy(), Transport: a.env.Transport, CountCall: a.usage.CountHookCall,
 		FunctionsCheckSince: func(app string) time.Time { return a.functions.ChecksSince(app) },
 		CheckByFunctions:    func(ctx context.Context, c room.Command) (room.Command, error) { return a.functions.BeforeSend(ctx, c) },
+		Failures:            &a.failures,
 	}))
 	a.knowledge = add(a, knowledge.New(knowledge.Config{
 		Cluster: a.cluster, Registry: a.registry, Router: a.router, Directory: a.directory, Tasks: &a.tasks, Log: a.log,
@@ -104,6 +105,7 @@ func (a *assembly) buildBots() {
 		Log: a.log, HTTP: a.outbound, Bots: a.botConfig.Bots, Created: a.botConfig.Created, Ready: a.botConfig.Ready, Current: a.store.Current,
 		AdmitTokens: a.usage.AdmitTokens, CountTokens: a.usage.CountTokens, Search: a.knowledge.Search, ToolHTTP: a.botToolClient(),
 		FunctionTool: a.functions.Tool,
+		Failures:     &a.failures,
 	})
 	a.collectors = append(a.collectors, bots.Collect)
 }

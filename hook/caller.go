@@ -47,6 +47,7 @@ type Caller struct {
 	now              func() time.Time
 	answered, failed atomic.Uint64
 	called           func(app string)
+	observe          func(app, hook, failure string) // nil = none
 }
 
 // errAnswered is among the errors of calls to which the endpoint has said something.
@@ -90,6 +91,9 @@ func (c *Caller) Call(ctx context.Context, app string, h directory.Hook, id stri
 		c.failed.Add(1)
 	} else {
 		c.answered.Add(1)
+	}
+	if c.observe != nil && !errors.Is(ctx.Err(), context.Canceled) {
+		c.observe(app, h.Name, classify(err))
 	}
 	return answer, err
 }

@@ -1,9 +1,10 @@
 // Command edge-node is Starling's only binary. It runs a node, starts a development cluster, and
 // is the client for users, operators and tests.
 //
-// The exit status is 0 for success, 1 for failure, 2 for a usage error and 3 if a cluster
-// refuses to admit the node. Standard output has only the requested result. An error is one line
-// on standard error, with the next step if that is known.
+// The exit status is 0 for success, 1 for failure, 2 for a usage error, 3 if a cluster
+// refuses to admit the node and 4 if the doctor command finds a problem. Standard output has only
+// the requested result. An error is one line on standard error, with the next step if that is
+// known.
 package main
 
 import (
@@ -17,6 +18,7 @@ import (
 	"syscall"
 
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
+	"github.com/starling-im/starling/cmd/edge-node/internal/doctorcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
 )
 
@@ -27,6 +29,8 @@ const (
 	exitUsage  = 2
 	// exitRefused means that a cluster refused to admit this node.
 	exitRefused = 3
+	// exitProblems means that edge-node doctor found a problem.
+	exitProblems = 4
 )
 
 func main() {
@@ -62,6 +66,9 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	var refused *nodecmd.RefusedError
 	if errors.As(err, &refused) {
 		return exitRefused
+	}
+	if problems := new(doctorcmd.ProblemsError); errors.As(err, &problems) {
+		return exitProblems
 	}
 	return exitFailed
 }

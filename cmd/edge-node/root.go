@@ -16,6 +16,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/consolecmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/datacmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/devcmd"
+	"github.com/starling-im/starling/cmd/edge-node/internal/doctorcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/forecastcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/functioncmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
@@ -41,7 +42,8 @@ Commands find the cluster through a context, which is a file that "edge-node dev
 to $STARLING_HOME. To use a node on this machine instead, pass its data folder with
 --data.
 
-Exit status: 0 success, 1 failure, 2 usage error, 3 the cluster rejected the join.`
+Exit status: 0 success, 1 failure, 2 usage error, 3 the cluster rejected the join,
+4 "doctor" found a problem.`
 
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
@@ -79,6 +81,7 @@ func (a *app) root() *cobra.Command {
 	root.AddCommand(botcmd.Commands(a.App)...)
 	root.AddCommand(knowledgecmd.Commands(a.App)...)
 	root.AddCommand(functioncmd.Commands(a.App)...)
+	root.AddCommand(doctorcmd.Commands(a.App)...)
 	root.AddCommand(meshcmd.Commands(a.App)...)
 	root.AddCommand(consolecmd.Commands(a.App)...)
 	root.AddCommand(forecastcmd.Commands(a.App)...)
@@ -105,7 +108,7 @@ func (a *app) root() *cobra.Command {
 func (a *app) prepare(cmd *cobra.Command, _ []string) error {
 	a.Started = true
 	if cmd.Name() != cobra.ShellCompRequestCmd {
-		for _, warning := range cli.MisspelledVariables(os.Environ(), append(nodecmd.Variables(), "STARLING_HOME")) {
+		for _, warning := range cli.MisspelledVariables(os.Environ(), append(nodecmd.Variables(), "STARLING_HOME", doctorcmd.KeyVariable)) {
 			a.Warn(warning)
 		}
 	}

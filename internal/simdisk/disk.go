@@ -21,6 +21,8 @@ type Disk struct {
 	// last is the last write to each file, in the order of turn.
 	last map[string]written
 	turn int
+	// usage replaces the figures of mem while a Filling lasts.
+	usage func() vfs.DiskUsage
 }
 
 // written is where a write went.
@@ -81,7 +83,7 @@ func (d *Disk) Inflict(f Fault) error {
 func (d *Disk) Heal() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.faults = nil
+	d.faults, d.usage = nil, nil
 	close(d.healed)
 	d.healed = make(chan struct{})
 }

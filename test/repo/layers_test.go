@@ -69,6 +69,8 @@ var layers = map[string]int{
 	"internal/metric":     layerContract,
 	"api/admin":           layerAdmin,
 	"internal/consumer":   layerContract,
+	"internal/failures":   layerContract,
+	"internal/opstool":    layerContract,
 	"internal/llm":        layerContract,
 	"mesh":                layerComponent,
 	"consensus":           layerComponent,

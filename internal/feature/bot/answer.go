@@ -12,6 +12,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/core/streams"
+	"github.com/starling-im/starling/internal/failures"
 	"github.com/starling-im/starling/internal/llm"
 	"github.com/starling-im/starling/room"
 )
@@ -100,6 +101,7 @@ func (a *answer) conclude(err error) (room.StreamState, error) {
 	case a.w.Context().Err() != nil:
 		return 0, context.Cause(a.w.Context())
 	case err == nil:
+		a.s.cfg.Failures.Record(failures.Bot, a.job.id.App, a.job.bot, "")
 		return room.StreamDone, nil
 	case errors.Is(err, errStopped):
 		return room.StreamCancelled, nil
@@ -110,6 +112,9 @@ func (a *answer) conclude(err error) (room.StreamState, error) {
 	}
 	if f.cause != nil {
 		a.s.warn("a bot could not answer", a.job, f.reason+": "+strings.TrimPrefix(llm.Describe(f.cause), f.reason+": "))
+	}
+	if e, ok := errors.AsType[*llm.Error](f.cause); ok {
+		a.s.cfg.Failures.Record(failures.Bot, a.job.id.App, a.job.bot, e.Error())
 	}
 	sentence := "I could not finish this answer: "
 	if !a.hasText {

@@ -19,6 +19,7 @@ import (
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/core/streams"
+	"github.com/starling-im/starling/internal/failures"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
 )
@@ -38,6 +39,8 @@ type Config struct {
 	Log       *slog.Logger
 	// HTTP calls model servers, and ToolHTTP tools.
 	HTTP, ToolHTTP *http.Client
+	// Failures learns whether each answer succeeded or its model failed; may be nil.
+	Failures *failures.Tracker
 
 	// Bots returns this node's copy of an app's bots, and Created when one was added. Current reports
 	// whether the copy has every announced change. All must be fast. Ready waits until it has.

@@ -18,6 +18,7 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/failures"
 	"github.com/starling-im/starling/internal/metric"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
@@ -49,6 +50,8 @@ type Config struct {
 	// be fast. CheckByFunctions runs those functions, with the errors of hook.Asker.Ask.
 	FunctionsCheckSince func(app string) time.Time
 	CheckByFunctions    func(ctx context.Context, c room.Command) (room.Command, error)
+	// Failures learns the outcome of each request; may be nil.
+	Failures *failures.Tracker
 }
 
 // Service delivers webhooks, runs pre-send checks and serves the hook operations.
@@ -69,6 +72,7 @@ func New(cfg Config) *Service {
 	s := &Service{cfg: cfg}
 	s.caller = hook.NewCaller(cfg.Networks, cfg.Transport, cfg.Cluster.Now, cfg.CountCall)
 	s.caller.UseProxy(cfg.Proxy)
+	s.caller.OnOutcome(func(app, name, failure string) { cfg.Failures.Record(failures.Webhook, app, name, failure) })
 	s.dispatcher = hook.NewCourier(source{&s.cfg}, s.caller, cfg.Log)
 	s.dispatcher.OnGone(s.disable)
 	s.asker = hook.NewAsker(s.caller, cfg.Log)

@@ -67,7 +67,7 @@ func (t *botTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	defer cancel()
 	defer context.AfterFunc(r.Context(), cancel)()
 	w := &bufferedResponse{header: make(http.Header)}
-	t.tools.ServeHTTP(w, r.WithContext(context.WithValue(withAgent(ctx, Agent{t.caller(id), id.User}), roomKey{}, room)))
+	t.tools.ServeHTTP(w, r.WithContext(context.WithValue(withAgent(ctx, Agent{Caller: t.caller(id), User: id.User}), roomKey{}, room)))
 	return &http.Response{StatusCode: cmp.Or(w.status, http.StatusOK), Header: w.header, Body: io.NopCloser(&w.Buffer), Request: r}, nil
 }
 

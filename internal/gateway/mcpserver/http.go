@@ -37,6 +37,7 @@ type Config struct {
 // serve any request. Like the server API, it needs a bearer token and sends no CORS headers.
 func NewHandler(cfg Config) http.Handler {
 	tools := stateless(func() *mcp.Server { return newServer(cfg.Version) })
+	operatorTools := stateless(func() *mcp.Server { return newOperatorServer(cfg.Version) })
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 		if token = strings.TrimSpace(token); token == "" || !strings.EqualFold(scheme, "Bearer") {
@@ -53,9 +54,13 @@ func NewHandler(cfg Config) http.Handler {
 		if !readBody(w, r) {
 			return
 		}
-		ctx, cancel := context.WithTimeout(withAgent(r.Context(), Agent{cfg.Caller(id), id.User}), requestTimeout)
+		ctx, cancel := context.WithTimeout(withAgent(r.Context(), Agent{Caller: cfg.Caller(id), User: id.User}), requestTimeout)
 		defer cancel()
-		tools.ServeHTTP(w, r.WithContext(ctx))
+		if id.Operator {
+			operatorTools.ServeHTTP(w, r.WithContext(ctx))
+		} else {
+			tools.ServeHTTP(w, r.WithContext(ctx))
+		}
 	})
 }
 

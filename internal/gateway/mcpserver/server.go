@@ -2,7 +2,8 @@
 // node's HTTP port, over standard input and output, and to the node's own bots.
 //
 // Each tool calls the server API with the caller's token, so this package has no permission
-// rules. To add a tool, write its function and list it in newServer.
+// rules. To add a tool, write its function and list it in newServer. An operator's token gets
+// the read-only tools of package opstool instead.
 package mcpserver
 
 import (
@@ -23,6 +24,8 @@ type Agent struct {
 	Caller api.Caller
 	// User is the user of the agent's token.
 	User string
+	// Operator selects the tools for the cluster instead of those for rooms.
+	Operator bool
 }
 
 type agentKey struct{}
@@ -47,7 +50,9 @@ func newServer(version string) *mcp.Server {
 	return s
 }
 
-func newEmptyServer(version string) *mcp.Server {
+func newEmptyServer(version string) *mcp.Server { return newServerWith(version, instructions) }
+
+func newServerWith(version, instructions string) *mcp.Server {
 	return mcp.NewServer(&mcp.Implementation{Name: "starling", Title: "Starling", Version: cmp.Or(version, "unknown")}, &mcp.ServerOptions{
 		Instructions: instructions,
 		Capabilities: &mcp.ServerCapabilities{Tools: &mcp.ToolCapabilities{}}, // the list never changes
@@ -56,10 +61,11 @@ func newEmptyServer(version string) *mcp.Server {
 
 // addReader adds a tool that changes nothing.
 func addReader[In, Out any](s *mcp.Server, name, title, description string, run func(context.Context, Agent, In) (Out, error)) {
-	addTool(s, &mcp.Tool{
-		Name: name, Title: title, Description: description,
-		Annotations: &mcp.ToolAnnotations{ReadOnlyHint: true, IdempotentHint: true, OpenWorldHint: new(false)},
-	}, run)
+	addTool(s, &mcp.Tool{Name: name, Title: title, Description: description, Annotations: readOnly()}, run)
+}
+
+func readOnly() *mcp.ToolAnnotations {
+	return &mcp.ToolAnnotations{ReadOnlyHint: true, IdempotentHint: true, OpenWorldHint: new(false)}
 }
 
 // addTool adds a tool whose schemas are derived from In and Out. An error of run becomes a

@@ -17,7 +17,11 @@ import (
 // are in progress at the end of in are still answered.
 func ServeStdio(ctx context.Context, agent Agent, version string, in io.Reader, out io.Writer) error {
 	transport := &mcp.IOTransport{Reader: io.NopCloser(in), Writer: unclosed{out}, MaxLineLength: api.RequestBytes}
-	return newServer(version).Run(withAgent(ctx, agent), drainingTransport{transport})
+	build := newServer
+	if agent.Operator {
+		build = newOperatorServer
+	}
+	return build(version).Run(withAgent(ctx, agent), drainingTransport{transport})
 }
 
 type unclosed struct{ io.Writer }

@@ -64,7 +64,12 @@ func (r *Reconciler) plan(s consensus.Status, nodes []geo.NodeState) plan {
 	}
 	down := without(slices.Concat(now.Voters, now.Learners), now.Alive...)
 	want, replacing := r.replacements.apply(s.ID, now, r.Wanted(g, nodes, now))
+	avoided, delay := r.Avoided()
+	want.Voters = orderForAvoidance(avoided, delay, want.Voters, now, unresponsive, r.minRTT)
 	step, why := geo.NextStep(now, want)
+	if step.Do == geo.Lead && s.Leader == avoided {
+		why = fmt.Sprintf("%s takes over because %s is degrading", step.Node, avoided)
+	}
 	if step.Do == geo.Lead && slices.Contains(want.Voters, s.Leader) && !r.mayTransfer(s.ID, step.Node) {
 		step, why = geo.Step{}, fmt.Sprintf("%s will become the leader after it has been up for a while", step.Node)
 	}

@@ -49,6 +49,7 @@ type Reconciler struct {
 	mu           sync.Mutex
 	plans        map[uint32]plan      // of the groups led here, from the last pass
 	lastTransfer map[uint32]time.Time // when this node last transferred a group's leadership
+	avoid        avoidance
 }
 
 // New returns a Reconciler and registers its operations.

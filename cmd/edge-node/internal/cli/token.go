@@ -13,6 +13,7 @@ import (
 type bearer struct {
 	App     string  `json:"app"`
 	User    string  `json:"sub"`
+	Role    string  `json:"role"`
 	Expires float64 `json:"exp"` // Unix time in seconds; 0 = unknown
 }
 

@@ -1,0 +1,164 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/wire"
+)
+
+// reportTimeout is how long a node may take to answer. It allows for lossy links and busy machines.
+const reportTimeout = 4 * time.Second
+
+// A snapshot is everything that the rules know about a cluster.
+type snapshot struct {
+	self   string    // the node that collected it
+	now    time.Time // by that node's clock
+	nodes  []*node   // ordered by ID, without those that were removed
+	groups []group
+	apps   []app
+}
+
+type node struct {
+	admin.MemberInfo
+	report *peerop.HealthReport // nil if the node did not send one
+	older  bool                 // it answered that its release has no reports
+	// offset is the node's clock minus the collector's, give or take uncertainty.
+	offset, uncertainty time.Duration
+}
+
+func (n *node) responds() bool { return n.report != nil || n.older }
+
+// A group is a Raft group as the directory records it.
+type group struct {
+	id               uint32
+	survive          string
+	voters, learners []string
+}
+
+type app struct {
+	name          string
+	sealed        bool     // it requires encryption at rest
+	disabledHooks []string // those that answered 410 Gone
+}
+
+// examine collects the reports of all nodes, and adds this node's copy of the directory.
+func (s *Service) examine(ctx context.Context) *snapshot {
+	cluster := s.cfg.Cluster
+	c := &snapshot{self: cluster.Node, now: cluster.Now()}
+	for _, g := range cluster.AllGroups() {
+		replicas := g.Replicas()
+		c.groups = append(c.groups, group{g.ID, string(cluster.Policy(g).Survive), replicas.Voters, replicas.Learners})
+	}
+	for _, a := range cluster.State().Apps() {
+		entry := app{name: a.Name, sealed: a.Sealed}
+		for _, h := range a.Hooks {
+			if h.Disabled {
+				entry.disabledHooks = append(entry.disabledHooks, h.Name)
+			}
+		}
+		c.apps = append(c.apps, entry)
+	}
+	c.nodes = s.expectedNodes(c)
+
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	var calls sync.WaitGroup
+	for _, n := range c.nodes {
+		if cluster.Reachable(n.ID) {
+			calls.Go(func() { s.fetchReport(ctx, n) })
+		}
+	}
+	calls.Wait()
+	return c
+}
+
+// expectedNodes returns the nodes that should be running. One that was shut down counts
+// only while it has replicas.
+func (s *Service) expectedNodes(c *snapshot) (nodes []*node) {
+	state, members := s.cfg.Cluster.State(), s.cfg.Cluster.Members()
+	for _, d := range state.Nodes() {
+		if !slices.ContainsFunc(members, func(m admin.MemberInfo) bool { return m.ID == d.ID }) {
+			members = append(members, admin.MemberInfo{ID: d.ID, Region: d.Region, Addr: d.Addr, State: "unknown"})
+		}
+	}
+	for _, m := range members {
+		if !state.IsRevoked(m.ID) && (m.State != "left" || len(c.groupsOn(m.ID)) > 0) {
+			nodes = append(nodes, &node{MemberInfo: m})
+		}
+	}
+	slices.SortFunc(nodes, func(a, b *node) int { return cmp.Compare(a.ID, b.ID) })
+	return nodes
+}
+
+func (s *Service) fetchReport(ctx context.Context, n *node) {
+	sent, started := s.cfg.Cluster.Now(), time.Now()
+	report, err := query.Call(ctx, s.cfg.Registry, n.ID, peerop.Health, admin.NoArgs{})
+	if err != nil {
+		n.older = wire.Code(err) == wire.CodeNotFound
+		return
+	}
+	n.report = &report
+	if n.ID != s.cfg.Cluster.Node {
+		n.uncertainty = time.Since(started) / 2
+		n.offset = report.Clock.Sub(sent.Add(n.uncertainty))
+	}
+}
+
+// node returns a node, or nil if the cluster does not have it.
+func (c *snapshot) node(id string) *node {
+	if i, ok := slices.BinarySearchFunc(c.nodes, id, func(n *node, id string) int { return cmp.Compare(n.ID, id) }); ok {
+		return c.nodes[i]
+	}
+	return nil
+}
+
+// reporting returns the nodes that sent a report.
+func (c *snapshot) reporting() []*node {
+	return slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n.report == nil })
+}
+
+// groupsOn returns the groups that have a replica on a node.
+func (c *snapshot) groupsOn(id string) (groups []uint32) {
+	for _, g := range c.groups {
+		if slices.Contains(g.voters, id) || slices.Contains(g.learners, id) {
+			groups = append(groups, g.id)
+		}
+	}
+	return groups
+}
+
+// linkedTo returns the reporting nodes that have a link to a node.
+func (c *snapshot) linkedTo(id string) (nodes []string) {
+	for _, n := range c.reporting() {
+		if n.link(id) != nil {
+			nodes = append(nodes, n.ID)
+		}
+	}
+	return nodes
+}
+
+// link returns a reporting node's link to a peer, or nil.
+func (n *node) link(peer string) *peerop.LinkHealth {
+	if i := slices.IndexFunc(n.report.Links, func(l peerop.LinkHealth) bool { return l.Peer == peer }); i >= 0 {
+		return &n.report.Links[i]
+	}
+	return nil
+}
+
+// down reports whether a node is gone or silent. A node that the collector has no link to
+// is up if other nodes have one.
+func (c *snapshot) down(id string) bool {
+	n := c.node(id)
+	if n == nil || n.responds() {
+		return n == nil
+	}
+	linked := c.linkedTo(id)
+	return len(linked) == 0 || slices.Contains(linked, c.self)
+}

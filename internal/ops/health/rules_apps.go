@@ -1,0 +1,89 @@
+package health
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/failures"
+)
+
+// missingKeys finds nodes that lack a content key that their app requires, or that other nodes use.
+func missingKeys(c *snapshot) (findings []admin.Finding) {
+	reporting := c.reporting()
+	for _, a := range c.apps {
+		holders := map[string][]string{} // by key ID
+		for _, n := range reporting {
+			for _, id := range n.report.ContentKeys[a.name] {
+				holders[id] = append(holders[id], n.ID)
+			}
+		}
+		var nodes, evidence []string
+		for _, n := range reporting {
+			own, before := n.report.ContentKeys[a.name], len(evidence)
+			for _, id := range slices.Sorted(maps.Keys(holders)) {
+				if !slices.Contains(own, id) {
+					evidence = append(evidence, fmt.Sprintf("%s lacks the key %s, which is active on %s", n.ID, id, list(holders[id])))
+				}
+			}
+			if a.sealed && len(holders) == 0 {
+				evidence = append(evidence, fmt.Sprintf("the app requires encryption at rest, and %s has no active key for it", n.ID))
+			}
+			if len(evidence) > before {
+				nodes = append(nodes, n.ID)
+			}
+		}
+		if len(nodes) > 0 {
+			findings = append(findings, admin.Finding{
+				Code: "content_key_missing", Severity: admin.SeverityCritical, Subject: "app " + a.name, Evidence: evidence, Command: command("apps show", a.name),
+				Summary: fmt.Sprintf("A content key of app %s is missing on %s, where clients get key_missing.", a.name, list(nodes)),
+				Cause:   "The file of content_keys, or the output of content_keys_from, is incomplete there. Copy the key's line from another node or from your backup.",
+			})
+		}
+	}
+	return findings
+}
+
+// failureKinds holds the command and the cause for each kind of peerop.Failure.
+var failureKinds = map[string]struct{ command, cause string }{
+	failures.Webhook:  {"webhooks list", "The app's backend is down or refuses the requests, or nodes may not call it. Webhook events wait and are retried."},
+	failures.Bot:      {"bots show", "The model server is down or refuses the requests. edge-node bots test shows its answer."},
+	failures.Function: {"functions logs", "The function throws, or exceeds a limit. Fix it, or roll it back."},
+}
+
+// failingWork makes one finding for each failing webhook, bot and function.
+func failingWork(c *snapshot) (findings []admin.Finding) {
+	index := map[[3]string]int{}
+	add := func(kind, app, name, evidence string) {
+		about, known := failureKinds[kind]
+		if !known { // of a newer release
+			return
+		}
+		key := [3]string{kind, app, name}
+		if _, ok := index[key]; !ok {
+			index[key] = len(findings)
+			args := []string{app, name}
+			if kind == failures.Webhook {
+				args = args[:1] // the list shows each hook's last error
+			}
+			findings = append(findings, admin.Finding{
+				Code: kind + "_failing", Severity: admin.SeverityWarning, Subject: "app " + app, Cause: about.cause, Command: command(about.command, args...),
+				Summary: fmt.Sprintf("The %s %s of app %s is failing.", kind, name, app),
+			})
+		}
+		f := &findings[index[key]]
+		f.Evidence = append(f.Evidence, evidence)
+	}
+	for _, a := range c.apps {
+		for _, name := range a.disabledHooks {
+			add(failures.Webhook, a.name, name, "it answered with status 410 and is disabled until it is stored again")
+		}
+	}
+	for _, n := range c.reporting() {
+		for _, f := range n.report.Failures {
+			add(f.Kind, f.App, f.Name, fmt.Sprintf("%s: %d failures in a row; the last: %s", n.ID, f.Count, f.Reason))
+		}
+	}
+	return findings
+}

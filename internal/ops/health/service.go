@@ -1,0 +1,104 @@
+package health
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/failures"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/mesh"
+	"github.com/starling-im/starling/pending"
+	"github.com/starling-im/starling/relay"
+)
+
+// Config lists what a Service needs.
+type Config struct {
+	Cluster  *cluster.Cluster
+	Registry *query.Registry
+	Replicas *replica.Replicas
+	Keys     *replica.Keys
+	Failures *failures.Tracker
+	Log      *slog.Logger
+
+	// Settings are the node's settings that should be equal on all nodes, without secrets.
+	Settings map[string]string
+	// Proxied is set if the node's links use a proxy.
+	Proxied bool
+	// ShiftLeaders is the setting shift_leaders.
+	ShiftLeaders bool
+
+	// Mesh returns the node's mesh, and Pending its queue of pending sends.
+	Mesh    func() *mesh.Mesh
+	Pending func() *pending.Queue
+	// Certificates is pki.Manager.Certificates, and Signs is pki.Manager.Signs.
+	Certificates func() []peerop.CertificateHealth
+	Signs        func() []string
+	// Plan is placement.Reconciler.LastPlan, Avoid is its Avoid and Avoided its Avoided.
+	Plan    func(group uint32) admin.GroupPlan
+	Avoid   func(node string, delay, lease time.Duration)
+	Avoided func() (node string, delay time.Duration)
+	// LoadAnomalies returns the current anomalies of the region's load.
+	LoadAnomalies func() []peerop.Anomaly
+	// LowMemory reports whether the node refuses clients for lack of memory. It may be nil.
+	LowMemory func() bool
+	// ProcessUsage returns the process's CPU time and memory. It may be nil.
+	ProcessUsage func() (cpu time.Duration, memory uint64)
+}
+
+// Service records the node's signals and diagnoses the cluster.
+type Service struct {
+	cfg     Config
+	history *history
+}
+
+// New returns a Service and registers its operations.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg, history: newHistory()}
+	query.Handle(cfg.Registry, admin.Doctor, s.doctor)
+	query.Handle(cfg.Registry, peerop.Health, func(context.Context, relay.Peer, admin.NoArgs) (peerop.HealthReport, error) {
+		return s.report(), nil
+	})
+	query.Handle(cfg.Registry, peerop.AvoidLeader, func(_ context.Context, _ relay.Peer, a peerop.AvoidLeaderArgs) (struct{}, error) {
+		cfg.Avoid(a.Node, time.Duration(a.DelayMillis)*time.Millisecond, shiftLease)
+		return struct{}{}, nil
+	})
+	return s
+}
+
+// Run samples the node's signals until ctx ends.
+func (s *Service) Run(ctx context.Context) error {
+	if s.cfg.ShiftLeaders {
+		done := make(chan struct{})
+		go func() { defer close(done); s.runShifts(ctx) }()
+		defer func() { <-done }()
+	}
+	tick := time.NewTicker(sampleInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+			s.history.add(s.read())
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// doctor handles admin.Doctor.
+func (s *Service) doctor(ctx context.Context, _ relay.Peer, _ admin.NoArgs) (admin.Diagnosis, error) {
+	c := s.examine(ctx)
+	findings := diagnose(c)
+	d := admin.Diagnosis{Findings: query.Fit(findings), Node: c.self, Nodes: len(c.nodes)}
+	d.Omitted = len(findings) - len(d.Findings)
+	for _, n := range c.nodes {
+		if n.responds() {
+			d.Responding++
+		}
+	}
+	return d, nil
+}
