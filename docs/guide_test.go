@@ -30,6 +30,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/production.md":      runInProduction,
 	"docs/guide/region-failure.md":  loseARegion,
 	"docs/guide/dev-cluster.md":     showTheMesh,
+	"docs/guide/doctor.md":          askTheDoctor,
 	"docs/guide/monitoring.md":      watchAMesh,
 	"docs/guide/operate.md":         operate,
 	"docs/guide/run-a-node.md":      runANode,

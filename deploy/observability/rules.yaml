@@ -202,6 +202,53 @@ groups:
           description: "If the signer fails, nodes in this region cannot join or renew their certificates."
           runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingOneSigner.md
 
+  # The predictive findings of edge-node doctor.
+  - name: starling-predictions
+    rules:
+      - alert: StarlingDiskFilling
+        expr: starling_disk_full_in_seconds < 7 * 24 * 3600
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is filling up"
+          description: "At the present rate, the disk is full in {{ $value | humanizeDuration }}."
+          runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingDiskFilling.md
+      - alert: StarlingDiskDrifting
+        # The maximum keeps nodes that are idle for a moment from lowering the median.
+        expr: |
+          starling_disk_sync_recent_seconds >= 0.02
+          and starling_disk_sync_recent_seconds >= on (job) group_left ()
+            4 * quantile by (job) (0.5, max_over_time(starling_disk_sync_recent_seconds[30m]))
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is much slower than those of its peers"
+          description: "A durable write takes {{ $value | humanizeDuration }}."
+          runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingDiskDrifting.md
+      - alert: StarlingLinksDrifting
+        expr: |
+          avg by (job, instance) (
+            starling_link_rtt_recent_seconds - starling_link_rtt_usual_seconds >= bool clamp_min(starling_link_rtt_usual_seconds, 0.05)
+          ) > 0.5
+          and count by (job, instance) (starling_link_rtt_usual_seconds) > 1
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The links of {{ $labels.instance }} have become much slower"
+          description: "The round-trip time has doubled on {{ $value | humanizePercentage }} of its links."
+          runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingLinksDrifting.md
+      - alert: StarlingAnomaly
+        # All nodes of a region report its load, so that is one alert.
+        expr: |
+          starling_anomaly{scope="node"} == 1
+          or max by (job, scope, series) (starling_anomaly{scope="region"}) == 1
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The {{ $labels.series }} value of a {{ $labels.scope }} is unusual"
+          description: "It is far outside its range of the last 14 days. Run edge-node doctor for the figures."
+          runbook_url: https://github.com/starling-im/starling/blob/main/deploy/observability/runbooks/StarlingAnomaly.md
+
   - name: starling-waiting
     rules:
       - alert: StarlingPendingOld

@@ -159,3 +159,42 @@ tests:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 25m
         exp_samples: [{labels: 'ALERTS{alertname="StarlingSilent", alertstate="firing", severity="page"}', value: 1}]
+
+  - name: predictions name the one node that stands out
+    interval: 1m
+    input_series:
+      - {series: 'starling_info{job="ill"}', values: '1x60'}
+      - {series: 'starling_disk_full_in_seconds{job="ill", instance="a"}', values: '259200x60'}
+      - {series: 'starling_disk_full_in_seconds{job="ill", instance="b"}', values: 'Inf+0x60'}
+      - {series: 'starling_disk_full_in_seconds{job="well", instance="a"}', values: '900000x20 3000x5 900000x30'}
+      - {series: 'starling_disk_sync_recent_seconds{job="ill", instance="a"}', values: '0.002+0.002x60'}
+      - {series: 'starling_disk_sync_recent_seconds{job="ill", instance="b"}', values: '0.002x60'}
+      - {series: 'starling_disk_sync_recent_seconds{job="ill", instance="c"}', values: '0.003x60'}
+      - {series: 'starling_disk_sync_recent_seconds{job="well", instance="a"}', values: '0.04x60'}
+      - {series: 'starling_disk_sync_recent_seconds{job="well", instance="b"}', values: '0.03x20 0x10 0.03x30'}
+      - {series: 'starling_disk_sync_recent_seconds{job="well", instance="c"}', values: '0.03x20 0x10 0.03x30'}
+      - {series: 'starling_link_rtt_recent_seconds{job="ill", instance="a", peer="b"}', values: '0.2x60'}
+      - {series: 'starling_link_rtt_usual_seconds{job="ill", instance="a", peer="b"}', values: '0.08x60'}
+      - {series: 'starling_link_rtt_recent_seconds{job="ill", instance="a", peer="c"}', values: '0.2x60'}
+      - {series: 'starling_link_rtt_usual_seconds{job="ill", instance="a", peer="c"}', values: '0.08x60'}
+      - {series: 'starling_link_rtt_recent_seconds{job="ill", instance="b", peer="a"}', values: '0.2x60'}
+      - {series: 'starling_link_rtt_usual_seconds{job="ill", instance="b", peer="a"}', values: '0.08x60'}
+      - {series: 'starling_link_rtt_recent_seconds{job="ill", instance="b", peer="c"}', values: '0.09x60'}
+      - {series: 'starling_link_rtt_usual_seconds{job="ill", instance="b", peer="c"}', values: '0.08x60'}
+      - {series: 'starling_link_rtt_recent_seconds{job="well", instance="a", peer="b"}', values: '0.01x60'}
+      - {series: 'starling_link_rtt_usual_seconds{job="well", instance="a", peer="b"}', values: '0.001x60'}
+      - {series: 'starling_link_rtt_recent_seconds{job="well", instance="a", peer="c"}', values: '0.01x60'}
+      - {series: 'starling_link_rtt_usual_seconds{job="well", instance="a", peer="c"}', values: '0.001x60'}
+      - {series: 'starling_anomaly{job="ill", instance="a", scope="node", series="cpu"}', values: '1x60'}
+      - {series: 'starling_anomaly{job="ill", instance="b", scope="node", series="cpu"}', values: '0x60'}
+      - {series: 'starling_anomaly{job="ill", instance="a", scope="region", series="sessions"}', values: '1x60'}
+      - {series: 'starling_anomaly{job="ill", instance="b", scope="region", series="sessions"}', values: '1x60'}
+    promql_expr_test:
+      - expr: count by (alertname, job, instance) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="StarlingDiskFilling", job="ill", instance="a"}', value: 1}
+          - {labels: '{alertname="StarlingDiskDrifting", job="ill", instance="a"}', value: 1}
+          - {labels: '{alertname="StarlingLinksDrifting", job="ill", instance="a"}', value: 1}
+          - {labels: '{alertname="StarlingAnomaly", job="ill", instance="a"}', value: 1}
+          - {labels: '{alertname="StarlingAnomaly", job="ill"}', value: 1}
