@@ -1,6 +1,7 @@
 package starling
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -18,6 +19,7 @@ import (
 	"github.com/starling-im/starling/internal/metric"
 	"github.com/starling-im/starling/internal/ops/health"
 	"github.com/starling-im/starling/internal/ops/placement"
+	"github.com/starling-im/starling/internal/ops/predict"
 	"github.com/starling-im/starling/internal/ops/status"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/realip"
@@ -142,7 +144,13 @@ func (a *assembly) buildHealth(reconciler *placement.Reconciler) {
 		Settings: a.cfg.sharedSettings(), Proxied: a.cfg.Proxy != "", ShiftLeaders: a.cfg.ShiftLeaders,
 		Mesh: a.getMesh, Pending: a.router.Pending, Certificates: a.pki.Certificates, Signs: a.pki.Signs,
 		Plan: reconciler.LastPlan, Avoid: reconciler.Avoid, Avoided: reconciler.Avoided, LowMemory: a.env.Short,
-		LoadAnomalies: func() (list []peerop.Anomaly) { return nil },
+		ProcessUsage: a.env.Usage,
+		LoadAnomalies: func() (list []peerop.Anomaly) {
+			for _, x := range a.predict.Anomalies() {
+				list = append(list, peerop.Anomaly{Region: x.Region, Series: x.Series, Value: x.Value, Low: x.Low, High: x.High})
+			}
+			return list
+		},
 	}))
 }
 
@@ -151,8 +159,11 @@ func (c Config) sharedSettings() map[string]string {
 	return map[string]string{
 		"survive": c.Survive, "limits": c.Limits, "no_sync": fmt.Sprint(c.NoSync), "files": c.withoutSecrets().Files,
 		"replace_after": c.grace().String(), "cert_life": c.certLife().String(), "key_set_life": c.keySetLife().String(),
-		"hook_networks":     strings.Join(slices.Sorted(slices.Values(c.HookNetworks)), ","),
-		health.ShiftSetting: fmt.Sprint(c.ShiftLeaders),
+		"hook_networks":             strings.Join(slices.Sorted(slices.Values(c.HookNetworks)), ","),
+		"scaling_sessions_per_node": fmt.Sprint(cmp.Or(c.ScalingSessionsPerNode, predict.DefaultSessionsPerNode)),
+		"scaling_min_nodes":         fmt.Sprint(max(c.ScalingMinNodes, 1)),
+		"scaling_lead":              cmp.Or(c.scalingLead(), predict.DefaultLead).String(),
+		health.ShiftSetting:         fmt.Sprint(c.ShiftLeaders),
 	}
 }
 

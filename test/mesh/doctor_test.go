@@ -30,9 +30,16 @@ func inDoctorWorld(t *testing.T, test func(w *world)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newRegion(t, 3)
 		w.replaceAfter = 0
+		defer w.healAndStop()
 		test(w)
-		w.stopAll()
 	})
+}
+
+func (w *world) healAndStop() {
+	for _, disk := range w.disks {
+		disk.Heal()
+	}
+	w.stopAll()
 }
 
 // diagnose runs the doctor on a node.
@@ -66,7 +73,6 @@ func (w *world) awaitFindings(at string, limit time.Duration, want ...string) []
 			return !strings.Contains(strings.Join(want, "\n"), " "+f.Code+": ")
 		})
 		if unexpected || time.Now().After(deadline) {
-			w.stopAll()
 			w.t.Fatalf("%s finds %+v, want %q", at, d.Findings, want)
 		}
 	}
@@ -107,7 +113,8 @@ func (w *world) trickle() (stop func()) {
 	return func() { close(quit); <-done }
 }
 
-// slowDisk sets the time that a node's disk takes to sync.
+// slowDisk sets the time that a node's disk takes to sync. The store must not open or close
+// meanwhile: it then syncs under a mutex, which stops virtual time.
 func (w *world) slowDisk(id string, sync time.Duration) {
 	w.disks[id].Heal()
 	ok(w.t, w.disks[id].Inflict(simdisk.Slow{Sync: sync}))
@@ -120,12 +127,15 @@ func TestDoctorFindsNothingWhenHealthy(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, regions...)
+				defer w.healAndStop()
 				w.certify(time.Hour)
 				for _, p := range w.peers {
-					w.slowDisk(p.ID, 30*time.Millisecond) // as on one busy machine
 					w.start(p.ID)
 				}
 				time.Sleep(8 * time.Second)
+				for _, p := range w.peers {
+					w.slowDisk(p.ID, 30*time.Millisecond) // as on one busy machine
+				}
 				stop := w.trickle()
 				for i := range 14 {
 					at := w.peers[i%len(w.peers)].ID
@@ -136,11 +146,13 @@ func TestDoctorFindsNothingWhenHealthy(t *testing.T) {
 				}
 				stop()
 				last := w.peers[len(w.peers)-1].ID
+				for _, disk := range w.disks {
+					disk.Heal()
+				}
 				w.stop(last)
 				w.start(last)
 				time.Sleep(5 * time.Second)
 				w.awaitFindings("fra-1", 0)
-				w.stopAll()
 			})
 		})
 	}

@@ -132,7 +132,7 @@ func lowMemory(c *snapshot) (findings []admin.Finding) {
 }
 
 // regionalSettings may differ between regions, but not within one.
-var regionalSettings = []string{"hook_networks"}
+var regionalSettings = []string{"hook_networks", "scaling_sessions_per_node", "scaling_min_nodes", "scaling_lead"}
 
 func differentSettings(c *snapshot) (findings []admin.Finding) {
 	type scope struct{ setting, region string }
