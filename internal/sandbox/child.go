@@ -81,7 +81,7 @@ func (l *firstLine) String() string {
 // must exit when it returns.
 func ServeWorker(in io.Reader, out io.Writer) error {
 	signal.Ignore(os.Interrupt) // a terminal sends it to the node too, which then ends the worker
-	w := newWorker(pollable(in), out)
+	w := newWorker(pollable(in, out))
 	// Go cannot preempt a guest. These threads keep the protocol and the compilers running beside them.
 	runtime.GOMAXPROCS(cpuSlots() + maxCompiles + 1)
 	ended := make(chan error, 2)

@@ -8,9 +8,12 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
+
+	w "github.com/starling-im/starling/internal/sandbox/wasmtest"
 )
 
 func TestWorkerIsIsolated(t *testing.T) {
@@ -85,6 +88,22 @@ func TestFrozenWorkerDoesNotHoldCallers(t *testing.T) {
 	c.Input = make([]byte, MaxInputBytes) // more than a pipe holds
 	_, err := p.Call(ctx, c)
 	wantError(t, err, Unavailable, "did not answer in time")
+}
+
+// TestConcurrentLargeFrames mixes frames that a pipe takes whole, in part and not at all.
+func TestConcurrentLargeFrames(t *testing.T) {
+	p := start(t, New(childConfig(t)))
+	echo := wasm("", w.Const(8)+w.MemoryGrow+w.Drop+invoke(fnRead, 0)+w.Get(0)+w.Get(1)+w.Call(fnResult))
+	var calls sync.WaitGroup
+	for i := range 200 {
+		calls.Go(func() {
+			input := fmt.Appendf(nil, `[%d,"%s"]`, i, strings.Repeat("x", i*i*7%100_000))
+			if r, err := p.Call(t.Context(), Call{App: fmt.Sprint(i % 20), Module: echo, Input: input}); err != nil || string(r.Output) != string(input) {
+				t.Errorf("call %d returned %.20s and error %v", i, r.Output, err)
+			}
+		})
+	}
+	calls.Wait()
 }
 
 func TestWorkerThatCannotStart(t *testing.T) {

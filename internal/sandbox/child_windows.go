@@ -14,4 +14,6 @@ func isolate(cmd *exec.Cmd) {
 
 func lowerPriority() error { return nil }
 
-func pollable(in io.Reader) io.Reader { return in }
+func pollable(in io.Reader, out io.Writer) (io.Reader, io.Writer) { return in, out }
+
+func nonblockingWriter(io.Writer) func([]byte) int { return nil }

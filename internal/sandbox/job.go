@@ -23,6 +23,7 @@ var (
 // job is one request in the worker. It implements guest.Env.
 type job struct {
 	worker  *worker
+	request *frame
 	id      uint64
 	app     string
 	ctx     context.Context

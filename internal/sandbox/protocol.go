@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 )
 
@@ -69,18 +70,21 @@ func flag(set bool) []byte {
 }
 
 // conn carries the frames of concurrent requests. Sending never blocks, so a frozen peer cannot
-// hold a caller beyond its deadline. Frames that are queued together take one write.
+// hold a caller beyond its deadline. What the pipe does not take at once is queued for writeLoop.
 type conn struct {
-	in   *bufio.Reader
-	out  io.Writer
-	wake chan struct{}
+	in  *bufio.Reader
+	out io.Writer
+	// tryWrite, if set, writes what it can without blocking. That saves waking another thread.
+	tryWrite func([]byte) int
+	wake     chan struct{}
 
-	mu     sync.Mutex
-	queued []byte
+	mu      sync.Mutex
+	queued  []byte
+	writing bool // writeLoop has work, which later frames must not overtake
 }
 
 func newConn(in io.Reader, out io.Writer) *conn {
-	return &conn{in: bufio.NewReaderSize(in, bufferBytes), out: out, wake: make(chan struct{}, 1)}
+	return &conn{in: bufio.NewReaderSize(in, bufferBytes), out: out, tryWrite: nonblockingWriter(out), wake: make(chan struct{}, 1)}
 }
 
 func (c *conn) send(kind frameType, id uint64, fields ...[]byte) {
@@ -90,15 +94,21 @@ func (c *conn) send(kind frameType, id uint64, fields ...[]byte) {
 	}
 	le := binary.LittleEndian
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	c.queued = le.AppendUint64(append(le.AppendUint32(c.queued, uint32(size)), byte(kind)), id)
 	for _, field := range fields {
 		c.queued = append(le.AppendUint32(c.queued, uint32(len(field))), field...)
 	}
-	c.mu.Unlock()
-	select {
-	case c.wake <- struct{}{}:
-	default:
+	if c.writing {
+		return
 	}
+	if c.tryWrite != nil && len(c.queued) <= bufferBytes {
+		if c.queued = slices.Delete(c.queued, 0, c.tryWrite(c.queued)); len(c.queued) == 0 {
+			return
+		}
+	}
+	c.writing = true
+	c.wake <- struct{}{} // it is empty while writing is false
 }
 
 // backlog returns the bytes that wait to be written.
@@ -117,19 +127,24 @@ func (c *conn) writeLoop(done <-chan struct{}) error {
 		case <-done:
 			return nil
 		}
-		c.mu.Lock()
-		batch, c.queued = c.queued, batch[:0]
-		c.mu.Unlock()
-		if len(batch) == 0 {
-			continue
-		}
-		if _, err := c.out.Write(batch); err != nil {
-			return err
-		}
-		if cap(batch) > bufferBytes {
-			batch = nil
+		for c.nextBatch(&batch) {
+			if _, err := c.out.Write(batch); err != nil {
+				return err
+			}
 		}
 	}
+}
+
+// nextBatch exchanges a written buffer for the queued frames, and reports whether there are any.
+func (c *conn) nextBatch(batch *[]byte) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if cap(*batch) > bufferBytes {
+		*batch = nil
+	}
+	*batch, c.queued = c.queued, (*batch)[:0]
+	c.writing = len(*batch) > 0
+	return c.writing
 }
 
 // receive reads a frame. The pool does not trust its worker, so all sizes are checked.

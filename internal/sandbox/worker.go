@@ -7,12 +7,16 @@ import (
 	"io"
 	"runtime"
 	"sync"
+	"sync/atomic"
 
 	"github.com/starling-im/starling/internal/sandbox/guest"
 )
 
-// maxCompiles bounds the WASI modules that compile at once. Each app compiles one at a time.
-const maxCompiles = 2
+const (
+	// maxCompiles bounds the WASI modules that compile at once. Each app compiles one at a time.
+	maxCompiles        = 2
+	maxSpareGoroutines = 8
+)
 
 // worker runs guests for a pool.
 type worker struct {
@@ -24,6 +28,8 @@ type worker struct {
 	cpu      *scheduler
 	compiles *scheduler
 	tasks    sync.WaitGroup
+	next     chan *job // to a spare goroutine
+	spare    atomic.Int32
 
 	mu   sync.Mutex
 	jobs map[uint64]*job
@@ -34,7 +40,7 @@ func cpuSlots() int { return max(2, runtime.GOMAXPROCS(0)) }
 func newWorker(in io.Reader, out io.Writer) *worker {
 	slots := cpuSlots()
 	return &worker{
-		conn: newConn(in, out), cache: newCache(), jobs: map[uint64]*job{},
+		conn: newConn(in, out), cache: newCache(), jobs: map[uint64]*job{}, next: make(chan *job),
 		cpu: newScheduler(slots, slots/2, 0), compiles: newScheduler(maxCompiles, 1, 0),
 	}
 }
@@ -82,10 +88,14 @@ func (w *worker) dispatch(ctx context.Context, f *frame) error {
 	j := w.jobs[f.id]
 	switch f.kind {
 	case frameCall, frameWarm, frameBuild:
-		j = &job{worker: w, id: f.id, app: f.text(0), answers: make(chan *frame, 1)}
+		j = &job{worker: w, request: f, id: f.id, app: f.text(0), answers: make(chan *frame, 1)}
 		j.ctx, j.cancel = context.WithCancel(ctx)
 		w.jobs[f.id] = j
-		w.tasks.Go(func() { w.run(j, f) })
+		select {
+		case w.next <- j:
+		default:
+			w.tasks.Go(func() { w.runJobs(ctx, j) })
+		}
 	case frameCancel:
 		if j != nil {
 			j.cancel()
@@ -103,7 +113,26 @@ func (w *worker) dispatch(ctx context.Context, f *frame) error {
 	return nil
 }
 
-func (w *worker) run(j *job, f *frame) {
+// runJobs runs a job, and then waits for others. Growing the stack of a new goroutine would
+// take a tenth of a short call.
+func (w *worker) runJobs(ctx context.Context, j *job) {
+	for {
+		w.run(j)
+		if w.spare.Add(1) > maxSpareGoroutines {
+			w.spare.Add(-1)
+			return
+		}
+		select {
+		case j = <-w.next:
+			w.spare.Add(-1)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (w *worker) run(j *job) {
+	f := j.request
 	var fields [][]byte
 	var err error
 	if f.kind == frameBuild {

@@ -226,6 +226,9 @@ func (in *Instance) yield() {
 		if in.stackBytes >= MaxStackBytes {
 			in.stop(errStackOverflow)
 		}
+		if in.program.script { // its estimates are about a third of the real frames
+			in.take(4 * in.stackBytes)
+		}
 		in.take(2 * in.stackBytes) // wazero doubles its stack when that is full
 		in.stack.Set(in.stack.Get() + uint64(in.stackBytes))
 		in.stackBytes *= 2
