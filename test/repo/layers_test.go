@@ -89,6 +89,7 @@ var layers = map[string]int{
 	"internal/erase":      layerComponent,
 	"internal/bottool":    layerComponent,
 	"internal/sandbox":    layerComponent,
+	"function":            layerComponent, // a public package for guests
 	"internal/peerop":     layerPeerOp,
 	"internal/wanem":      layerComponent,
 	"internal/testhook":   layerHooks,
