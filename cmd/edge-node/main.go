@@ -17,6 +17,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/cmd/edge-node/internal/doctorcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
@@ -34,6 +35,14 @@ const (
 )
 
 func main() {
+	if nodecmd.IsFunctionWorker(os.Args) { // before anything reads the configuration or keys
+		if err := starling.ServeFunctions(os.Stdin, os.Stdout); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(exitFailed)
+		}
+		os.Exit(exitOK)
+	}
+	nodecmd.EnableFunctionWorker()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	os.Exit(run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))

@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/starling-im/starling/cmd/edge-node/internal/devcmd"
+	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
 )
 
 // asProgram makes the test binary be edge-node, so that tests can start it as
@@ -23,7 +24,7 @@ import (
 const asProgram = "EDGE_NODE_TEST_RUN"
 
 func TestMain(m *testing.M) {
-	if os.Getenv(asProgram) != "" {
+	if os.Getenv(asProgram) != "" || nodecmd.IsFunctionWorker(os.Args) {
 		main()
 	}
 	if addr := os.Getenv(asBackend); addr != "" {

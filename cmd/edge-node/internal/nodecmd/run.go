@@ -204,7 +204,8 @@ func RunNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.
 	env := starling.Env{
 		Conn: bound.UDP, HTTP: bound.TCP, DialTCP: dial, Admin: admin, Log: log, Version: cli.BuildInfo().Version,
 		Files: openFileLimit(), Short: shortOfMemory(log), Usage: processUsage,
-		Broken: exit.diskFailed,
+		Broken:         exit.diskFailed,
+		FunctionWorker: functionWorker,
 	}
 	if collector != nil {
 		env.Traces = collector.Take
