@@ -1,6 +1,8 @@
 // Checks each message before it is sent: rejects links to other sites, and masks some words.
+// Deploy it with --fail-closed, so that no message passes if the check fails.
 import type { BeforeSend } from './starling-functions'
 
+const maxLength = 4000 // also keeps the check within its budget of computation
 const allowedHosts = ['example.com']
 const maskedWords = /\b(?:darn|heck)\b/gi
 
@@ -8,8 +10,9 @@ const maskedWords = /\b(?:darn|heck)\b/gi
 const links = /https?:\/\/([^\s/\\?#]+)/gi
 
 export const beforeSend: BeforeSend = ({ content }) => {
+  if (content.length > maxLength) return { action: 'reject', reason: 'This message is too long.' }
   for (const [, authority] of content.matchAll(links)) {
-    const host = authority.toLowerCase().replace(/[.,!)]+$/, '')
+    const host = authority.toLowerCase().replace(/[.,!)]{1,3}$/, '')
     if (!allowedHosts.some((allowed) => host === allowed || host.endsWith('.' + allowed))) {
       return { action: 'reject', reason: 'Links to other sites are not allowed here.' }
     }
