@@ -11,7 +11,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 )
 
-const counterFunction = `export function beforeSend(message) {
+const guideFunction = `export function beforeSend(message) {
   return { action: 'rewrite', content: message.content.replaceAll('teh', 'the') }
 }
 
@@ -28,7 +28,7 @@ func TestFunctionCommands(t *testing.T) {
 	home, dir := t.TempDir(), t.TempDir()
 	m := startMesh(t, home, t.TempDir(), "--regions", "fra", "--no-sync")
 	for name, text := range map[string]string{
-		"count.js":       counterFunction,
+		"count.js":       guideFunction,
 		"syntax.ts":      "export function onMessage() {\n  const a: number = ;\n}\n",
 		"top.js":         "export function onMessage() {}\nmissing()\n",
 		"none.js":        "export function onMesage() {}\n",
