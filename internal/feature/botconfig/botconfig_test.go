@@ -77,7 +77,7 @@ func TestInvalidBotsAreRefusedWithoutQuotingKeys(t *testing.T) {
 		{"17 tools", func(b *admin.Bot) { b.Tools = make([]admin.BotTool, maxTools+1) }},
 		{"invalid tool name", func(b *admin.Bot) { b.Tools[0].Name = "a.b" }},
 		{"listed twice", func(b *admin.Bot) { b.Tools = append(b.Tools, b.Tools[0]) }},
-		{"http or mcp", func(b *admin.Bot) { b.Tools[0].Type = "stdio" }},
+		{"http, mcp or function", func(b *admin.Bot) { b.Tools[0].Type = "stdio" }},
 		{"its own parameters", func(b *admin.Bot) { b.Tools[0].Type = admin.BotToolMCP }},
 		{"JSON Schema", func(b *admin.Bot) { b.Tools[0].Parameters = json.RawMessage(`[]`) }},
 		{"key of the model must be one line", func(b *admin.Bot) { b.Key = "sk-a\r\nX-Other: b" }},

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"strings"
-	"sync"
 	"time"
 	"unicode/utf8"
 
@@ -26,36 +25,6 @@ import (
 // maxCalls limits the calls that a node has accepted and not answered, and maxCallsPerApp those of
 // one app. They share the links between nodes with other requests.
 const maxCalls, maxCallsPerApp = 256, 64
-
-// callSlots counts the calls in progress. The zero value is ready to use.
-type callSlots struct {
-	mu    sync.Mutex
-	total int
-	apps  map[string]int
-}
-
-func (c *callSlots) take(app string) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.total >= maxCalls || c.apps[app] >= maxCallsPerApp {
-		return wire.Errorf(wire.CodeOverloaded, "this node has %d function calls in progress, %d of them of this app", c.total, c.apps[app]).After(busyDelay)
-	}
-	if c.apps == nil {
-		c.apps = map[string]int{}
-	}
-	c.total++
-	c.apps[app]++
-	return nil
-}
-
-func (c *callSlots) free(app string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.total--
-	if c.apps[app]--; c.apps[app] == 0 {
-		delete(c.apps, app)
-	}
-}
 
 // call handles admin.CallFunction.
 func (s *Service) call(ctx context.Context, p relay.Peer, a admin.CallFunctionArgs) (result admin.FunctionResult, err error) {
@@ -83,10 +52,11 @@ func (s *Service) forward(ctx context.Context, app string, c peerop.FunctionCall
 	if _, err := s.callable(ctx, app, c); err != nil {
 		return result, err
 	}
-	if err := s.calls.take(app); err != nil {
-		return result, err
+	total, ofApp := s.calls.add(app, 1)
+	defer s.calls.add(app, -1)
+	if total > maxCalls || ofApp > maxCallsPerApp {
+		return result, wire.Errorf(wire.CodeOverloaded, "too many function calls are in progress on this node: the limit is %d, or %d for one app", maxCalls, maxCallsPerApp).After(busyDelay)
 	}
-	defer s.calls.free(app)
 	return atLeader(ctx, s, room.ID{App: app, Room: c.Room}, func(group uint32) (admin.FunctionResult, error) {
 		return query.CallLeader(ctx, s.cfg.Registry, group, peerop.CallFunction, peerop.CallFunctionArgs{App: app, Group: group, Call: c})
 	})

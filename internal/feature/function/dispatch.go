@@ -15,12 +15,14 @@ import (
 )
 
 const (
-	// turnLength is the time after which a busy room lets other rooms of its app run.
+	// turnLength is the time after which a busy room lets other rooms run, if they may be waiting.
 	turnLength = 30 * time.Second
 	// configWait bounds the wait for this node's copy of an app's functions.
 	configWait = 2 * time.Second
 	// maxRetryDelay bounds the pause of a function that cannot run while others in its room can.
 	maxRetryDelay = 5 * time.Second
+	// maxStepFailures is the number of errors in a row, for each function, after which a room gives up its turn.
+	maxStepFailures = 4
 )
 
 // dispatcher lets the functions of one room work through its events, each at its own pace. The
@@ -48,7 +50,8 @@ type worker struct {
 }
 
 type stepResult struct {
-	worker *worker
+	worker   *worker
+	function *Deployed
 	step
 }
 
@@ -66,6 +69,8 @@ func (s *Service) handle(ctx context.Context, b consumers.Batch) (uint64, error)
 		s: s, room: r, tail: b.Tail, cursor: b.Events[0].Seq - 1, read: b.Events[len(b.Events)-1].Seq,
 		workers: map[string]*worker{}, results: make(chan stepResult), deadline: time.Now().Add(turnLength),
 	}
+	s.turns.add(b.ID.App, 1)
+	defer s.turns.add(b.ID.App, -1)
 	defer d.running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -82,7 +87,10 @@ func (s *Service) handle(ctx context.Context, b consumers.Batch) (uint64, error)
 		case <-wake:
 		case <-resume:
 		case result := <-d.results:
-			result.worker.finish(result.step)
+			if result.worker.finish(result.step); result.worker.failures == maxStepFailures {
+				f := result.function
+				s.logs.add(b.ID.App, logEntry(s, f.Name, f.Version, "events", b.ID.Room, "warn", "the room's events are waiting: "+result.err.Error()))
+			}
 		case <-ctx.Done():
 			return d.cursor, ctx.Err()
 		}
@@ -147,9 +155,12 @@ func (s *Service) currentFunctions(ctx context.Context, app string) ([]*Deployed
 // is set, nothing runs and the handler must return err.
 func (d *dispatcher) startSteps(ctx context.Context, functions map[string]*Deployed) (resume <-chan time.Time, over bool, err error) {
 	now, workers := time.Now(), slices.Collect(maps.Values(d.workers))
+	if total, ofApp := d.s.turns.add(d.room.id.App, 0); total < maxRooms && ofApp < maxRoomsPerApp {
+		d.deadline = now.Add(turnLength)
+	}
 	// After the deadline, functions go on only while the room has to wait for an earlier step anyway.
 	inTurn := now.Before(d.deadline) || slices.ContainsFunc(workers, func(w *worker) bool { return !w.started.IsZero() && w.started.Before(d.deadline) })
-	stuck := !slices.ContainsFunc(workers, func(w *worker) bool { return w.failures < maxAttempts })
+	stuck := !slices.ContainsFunc(workers, func(w *worker) bool { return w.failures < maxStepFailures })
 	var next time.Time
 	over = true
 	for key, w := range d.workers {
@@ -166,7 +177,7 @@ func (d *dispatcher) startSteps(ctx context.Context, functions map[string]*Deplo
 			f, after := functions[key], w.done
 			d.running.Go(func() {
 				select {
-				case d.results <- stepResult{w, d.s.step(ctx, d.room, f, after)}:
+				case d.results <- stepResult{w, f, d.s.step(ctx, d.room, f, after)}:
 				case <-ctx.Done():
 				}
 			})
@@ -176,7 +187,7 @@ func (d *dispatcher) startSteps(ctx context.Context, functions map[string]*Deplo
 	if !next.IsZero() {
 		resume = time.After(next.Sub(now))
 	}
-	if over && !stuck { // the consumer's backoff would delay the functions that can run
+	if !stuck { // the consumer's backoff would delay the functions that can run
 		err = nil
 	}
 	return resume, over, err

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/feature/function/journal"
 	"github.com/starling-im/starling/internal/metric"
 )
@@ -14,7 +15,7 @@ import (
 const outcomeOK, outcomeFailed, outcomeDeferred = "ok", "failed", "deferred"
 
 var (
-	runsTotal     = metric.New("function_runs_total", "Runs of functions, by export and outcome.", "trigger", "outcome")
+	runsTotal     = metric.New("function_runs_total", "Runs of functions, by export and outcome. A deferred run could not start or end, for example because of a quota.", "trigger", "outcome")
 	commitsTotal  = metric.New("function_commits_total", "Attempts to commit the effects of functions, by outcome.", "outcome")
 	setAsideTotal = metric.New("function_events_set_aside_total", "Events that were set aside after repeated failures of a function.")
 	refusedTotal  = metric.New("function_messages_refused_total", "Messages of functions that a room or the app's checks refused.")
@@ -55,8 +56,10 @@ func (s *Service) Collect(sink metric.Sink) {
 	s.stats.mu.Lock()
 	runs := maps.Clone(s.stats.runs)
 	s.stats.mu.Unlock()
-	for labels, n := range runs {
-		sink.Counter(runsTotal, n, labels[0], labels[1])
+	for _, export := range []string{admin.ExportBeforeSend, admin.ExportOnMessage, admin.ExportOnEvent, admin.ExportOnSchedule, admin.ExportOnCall, admin.ExportOnTool} {
+		for _, outcome := range []string{outcomeOK, outcomeFailed, outcomeDeferred} {
+			sink.Counter(runsTotal, runs[[2]string{export, outcome}], export, outcome)
+		}
 	}
 	sink.CounterByLabel(commitsTotal, map[string]uint64{"ok": s.stats.commits.Load(), "conflict": s.stats.conflicts.Load(), "failed": s.stats.commitErrors.Load()})
 	sink.Counter(setAsideTotal, s.stats.setAside.Load())

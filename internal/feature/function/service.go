@@ -81,7 +81,8 @@ type Service struct {
 	cfg      Config
 	rooms    roomCache
 	logs     logStore
-	calls    callSlots
+	calls    appCounts // in progress
+	turns    appCounts // rooms whose events are being handled
 	stats    stats
 	checking sync.Map     // by app: since when it has a beforeSend, as a time.Time
 	arrivals chan room.ID // rooms whose companion may be in the wrong place
@@ -131,6 +132,27 @@ func (s *Service) find(app, name string) *Deployed {
 		}
 	}
 	return nil
+}
+
+// appCounts counts something in total and by app. The zero value is ready to use.
+type appCounts struct {
+	mu    sync.Mutex
+	total int
+	apps  map[string]int
+}
+
+// add changes an app's count, and returns the new counts.
+func (c *appCounts) add(app string, n int) (total, ofApp int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.apps == nil {
+		c.apps = map[string]int{}
+	}
+	c.total += n
+	if c.apps[app] += n; c.apps[app] == 0 {
+		delete(c.apps, app)
+	}
+	return c.total, c.apps[app]
 }
 
 // isPublic reports whether functions may run in a room and send to it.
