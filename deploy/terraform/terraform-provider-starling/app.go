@@ -3,7 +3,9 @@ package main
 import (
 	"context"
 	"maps"
+	"regexp"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -57,7 +59,7 @@ func newApp() resource.Resource {
 				"stream_unchecked": yes("Shows streamed messages as they grow, before a pre-send hook has checked them."),
 				"quota": schema.MapAttribute{
 					Optional: true, ElementType: types.Int64Type,
-					MarkdownDescription: "The app's resource limits: `connections`, `sends` per second, `egress` in bytes per second, `stored` events, `files` in bytes, `file_size`, model `tokens` per day. Omitted resources are unlimited.",
+					MarkdownDescription: "The app's resource limits: `connections`, `sends` per second, `egress` in bytes per second, `stored` events, `files` in bytes, `file_size`, and per day model `tokens`, `function_calls`, `function_steps` and `function_memory` in MiB-seconds. Omitted resources are unlimited.",
 				},
 			},
 		},
@@ -88,6 +90,9 @@ func updateApp(ctx context.Context, m *mesh, is *app) error {
 	}}, &struct{}{})
 }
 
+// capital matches the start of a word in a JSON name such as fileSize.
+var capital = regexp.MustCompile(`[A-Z]`)
+
 func readApp(ctx context.Context, m *mesh, is *app) error {
 	var shown struct {
 		Homes    []string
@@ -109,9 +114,7 @@ func readApp(ctx context.Context, m *mesh, is *app) error {
 	is.ReservedRooms, is.ChatPage, is.StreamUnchecked = &s.ReservedRooms, &s.ChatPage, &s.StreamUnchecked
 	quota := map[string]int64{}
 	for name, text := range shown.Quota {
-		if name == "fileSize" {
-			name = "file_size"
-		}
+		name = strings.ToLower(capital.ReplaceAllString(name, "_$0"))
 		quota[name], _ = strconv.ParseInt(text, 10, 64) // a number of protobuf
 	}
 	unbounded := maps.Clone(is.Quota)

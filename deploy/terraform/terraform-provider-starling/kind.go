@@ -27,6 +27,8 @@ type kind[T any] struct {
 	read   func(context.Context, *mesh, *T) error // one for which gone is true says that it is not
 	update func(ctx context.Context, m *mesh, is, was *T) error
 	remove func(context.Context, *mesh, *T) error
+	// replan, if set, adjusts the planned attributes of an existing resource.
+	replan func(plan, was map[string]tftypes.Value) error
 
 	mesh *mesh
 }
@@ -67,6 +69,12 @@ func (r *kind[T]) ModifyPlan(_ context.Context, req resource.ModifyPlanRequest, 
 			resp.RequiresReplace.Append(path.Root(name))
 		case plan[name].IsFullyKnown():
 			resp.Diagnostics.AddAttributeError(path.Root(name), fmt.Sprintf("%s of a starling_%s cannot be changed", name, r.name), why)
+		}
+	}
+	if r.replan != nil {
+		if err := r.replan(plan, was); err != nil {
+			resp.Diagnostics.AddError("Cannot plan starling_"+r.name, err.Error())
+			return
 		}
 	}
 	resp.Plan.Raw = tftypes.NewValue(req.Plan.Raw.Type(), plan)
