@@ -27,6 +27,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/attachments.md":     sendFiles,
 	"docs/guide/cluster.md":         firstCluster,
 	"docs/guide/functions.md":       deployFunctions,
+	"docs/guide/forecasting.md":     tryForecasts,
 	"docs/guide/hardening.md":       harden,
 	"docs/guide/production.md":      runInProduction,
 	"docs/guide/region-failure.md":  loseARegion,

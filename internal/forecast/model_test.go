@@ -214,8 +214,9 @@ func TestFollowsANewLevel(t *testing.T) {
 func TestLearnsAPeakOnlyIfItRepeats(t *testing.T) {
 	for _, c := range []struct {
 		days      int
+		ahead     time.Duration
 		low, high float64
-	}{{1, 850, 1000}, {21, 2000, 3200}} {
+	}{{1, 0, 850, 1000}, {1, 6 * day, 820, 1020}, {21, 0, 2000, 3200}} {
 		r := testseed.Rand(t)
 		m, now := trained(r, 28)
 		for range 24 * c.days {
@@ -226,7 +227,7 @@ func TestLearnsAPeakOnlyIfItRepeats(t *testing.T) {
 			m.Observe(now, v)
 			now = now.Add(time.Hour)
 		}
-		if p, _ := m.At(now.Add(12 * time.Hour)); p.Value < c.low || p.Value > c.high {
+		if p, _ := m.At(now.Add(c.ahead + 12*time.Hour)); p.Value < c.low || p.Value > c.high {
 			t.Errorf("after a peak of 2900 instead of 900 on %d days: %+v", c.days, p)
 		}
 	}
