@@ -66,7 +66,7 @@ func (p *Pool) buildInWorker(parent context.Context, app, filename string, sourc
 	case parent.Err() != nil:
 		return nil, guest.Errorf(Timeout, "the time ran out while the function was being built")
 	case ctx.Err() != nil:
-		return nil, guest.Errorf(Invalid, "the function is too complex: building it takes more than %v", buildTimeout)
+		return nil, guest.Errorf(Invalid, "building the function took more than %v: it is too complex, or the node is overloaded", buildTimeout)
 	case done == nil:
 		return nil, guest.Errorf(Invalid, "the function is too complex: its build failed, perhaps at the limit of %d MiB of memory (%v)", buildHeapBytes>>20, s.cause())
 	}

@@ -26,7 +26,7 @@ func buildGo(t testing.TB, pkg string) []byte {
 }
 
 func TestGoExample(t *testing.T) {
-	p := start(t, New(childConfig(t)))
+	p := localPool(t) // beside other tests, a worker's low priority could make its build time out
 	kind, code, info, err := p.Build(t.Context(), "a", "counter.wasm", buildGo(t, "../../examples/gofunction"))
 	if err != nil || kind != Wasm || !slices.Equal(info.Exports, []string{"beforeSend", "onMessage"}) {
 		t.Fatalf("got %q, %+v, %v", kind, info, err)
