@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/starling-im/starling/api/admin"
 )
@@ -60,6 +61,8 @@ func TestFunctionCommands(t *testing.T) {
 	})
 	count("count 2")
 
+	followed, stopFollowing := background(t, home, "functions", "logs", "demo", "--follow")
+	defer time.AfterFunc(patience, stopFollowing).Stop()
 	expectOutputs(t, home, [][2]string{
 		{deploy + "throws.ts --allow-host API.example.com", "deployed f version 2 (onCall; rooms: all; hosts: api.example.com)"},
 		{`functions invoke demo f "\u001b[2J" --room lobby`, "!Error: bad \ufffd[2J"},
@@ -69,6 +72,10 @@ func TestFunctionCommands(t *testing.T) {
 		{"functions rollback demo f", "version 1 of f is active"},
 		{"functions list demo", "beforeSend,onMessage"},
 	})
+	if line, err := followed.ReadString('\n'); !strings.Contains(line, "f v2 onCall lobby: check.ts:3:") {
+		t.Errorf("logs --follow printed %q: %v", line, err)
+	}
+	stopFollowing()
 	count("count 3")
 
 	output(t, home, "hunter2\n", "functions", "secrets", "set", "demo", "f", "KEY")

@@ -114,7 +114,7 @@ func TestGuestsTextStaysText(t *testing.T) {
 	if want := "0001-01-01T00:00:00Z info  n f v1 onCall r\ufffd: a\ufffd\ufffd[2J\n  b\n"; out.String() != want {
 		t.Errorf("got %q, want %q", out.String(), want)
 	}
-	if got, want := printableJSON([]byte("\"é\u009b\u202e\"")), `"é\u009b\u202e"`; got != want {
+	if got, want := printableJSON([]byte("\"é\u009b\u202e"+`\u003c\\u003c"`)), `"é\u009b\u202e<\\u003c"`; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -24,10 +24,13 @@ func indented(text string) string {
 	return strings.Join(lines, "\n  ")
 }
 
+// unescapeHTML undoes the escapes that encoding/json adds for HTML. The first pair skips escaped backslashes.
+var unescapeHTML = strings.NewReplacer(`\\`, `\\`, `\u003c`, "<", `\u003e`, ">", `\u0026`, "&")
+
 // printableJSON escapes the characters that JSON allows in strings, but that control a terminal.
 func printableJSON(compact []byte) string {
 	var b strings.Builder
-	for _, r := range string(compact) {
+	for _, r := range unescapeHTML.Replace(string(compact)) {
 		if unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {
 			fmt.Fprintf(&b, `\u%04x`, r)
 		} else {
