@@ -1,6 +1,6 @@
 //go:build ignore
 
-// Command compress writes its standard input as a Zstandard frame. .ci/engine runs it.
+// Command engine compresses its standard input with Zstandard. .ci/engine runs it.
 package main
 
 import (
