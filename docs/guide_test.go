@@ -23,6 +23,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/bots.md":            configureBots,
 	"docs/guide/calls.md":           makeCalls,
 	"docs/guide/chatai.md":          func(*testing.T, *document) {}, // no commands; TestExamples runs the bot
+	"docs/guide/console.md":         func(*testing.T, *document) {}, // no commands; web/e2e tests the console
 	"docs/guide/encryption.md":      encrypt,
 	"docs/guide/attachments.md":     sendFiles,
 	"docs/guide/cluster.md":         firstCluster,

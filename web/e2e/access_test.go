@@ -14,25 +14,37 @@ import (
 // who hear a page, see little of it, or have no mouse.
 func (p *tab) openToAll(what string) {
 	p.t.Helper()
+	p.loadAxe()
+	for _, width := range []int64{1200, 390} {
+		for _, theme := range []string{"light", "dark"} {
+			p.audit(what, width, theme)
+		}
+	}
+}
+
+func (p *tab) loadAxe() {
+	p.t.Helper()
 	axe, err := os.ReadFile("../node_modules/axe-core/axe.min.js")
 	if err != nil {
 		p.t.Fatalf("run npm ci in web: %v", err)
 	}
 	p.do("has axe-core", js(string(axe)))
-	for _, width := range []int64{1200, 390} {
-		for _, theme := range []string{"light", "dark"} {
-			p.do("is looked at", chromedp.EmulateViewport(width, 800), js(`document.documentElement.style.colorScheme = `+quote(theme)))
-			found, err := chromedp.Run(p.ctx, chromedp.Evaluate[[]string](`axe.run().then(({violations, passes}) => {
-				if (passes.length < 10) throw new Error('it has looked at little')
-				const grave = violations.filter((v) => v.impact === 'serious' || v.impact === 'critical')
-				return grave.flatMap((v) => v.nodes.map((n) => v.id + ': ' + n.target + ' ' + n.failureSummary.replace(/\s+/g, ' ')))
-			})`, chromedp.EvalAwaitPromise))
-			if err != nil || len(found) > 0 {
-				p.t.Errorf("%s, %d pixels wide, %s: %v\n%s", what, width, theme, err, strings.Join(found, "\n"))
-			}
-			p.shoot(fmt.Sprintf("%s-%d-%s.png", what, width, theme), width, 800)
-		}
+}
+
+// audit reports axe-core's serious and critical findings in one width and theme, and takes a screenshot.
+func (p *tab) audit(what string, width int64, theme string) {
+	p.t.Helper()
+	p.do("is looked at", chromedp.EmulateViewport(width, 800), js(`document.documentElement.style.colorScheme = `+quote(theme)),
+		chromedp.Evaluate[chromedp.Void](`new Promise((laidOut) => requestAnimationFrame(() => requestAnimationFrame(() => laidOut())))`, chromedp.EvalAwaitPromise))
+	found, err := chromedp.Run(p.ctx, chromedp.Evaluate[[]string](`axe.run({preload: false, resultTypes: ['violations']}).then(({violations, passes}) => {
+		if (passes.length < 10) throw new Error('it has looked at little')
+		const grave = violations.filter((v) => v.impact === 'serious' || v.impact === 'critical')
+		return grave.flatMap((v) => v.nodes.map((n) => v.id + ': ' + n.target + ' ' + n.failureSummary.replace(/\s+/g, ' ')))
+	})`, chromedp.EvalAwaitPromise))
+	if err != nil || len(found) > 0 {
+		p.t.Errorf("%s, %d pixels wide, %s: %v\n%s", what, width, theme, err, strings.Join(found, "\n"))
 	}
+	p.capture(fmt.Sprintf("%s-%d-%s.png", what, width, theme))
 }
 
 // Nothing on the page keeps people out.

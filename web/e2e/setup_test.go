@@ -22,19 +22,14 @@ type productionNode struct {
 	trusting chromedp.ExecAllocatorOption
 }
 
-func setUp(t *testing.T) *productionNode {
+func setUp(t *testing.T, runFlags ...string) *productionNode {
 	t.Helper()
 	if _, err := exec.LookPath("certutil"); err != nil {
 		t.Skip("needs Debian's packages chromium and libnss3-tools")
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = l.Close()
 	home := t.TempDir()
 	n := &productionNode{mesh: mesh{env: os.Environ()}, data: filepath.Join(home, "node"), trusting: chromedp.Env("HOME=" + home)}
-	steps := string(n.run(t, "setup", "--domain", "localhost", "--app", "myapp", "--chat", "--data", n.data, "--listen", l.Addr().String()))
+	steps := string(n.run(t, "setup", "--domain", "localhost", "--app", "myapp", "--chat", "--region", "fra", "--data", n.data, "--listen", freeAddress(t)))
 
 	// Trust the CA with the command that setup printed.
 	_, command, _ := strings.Cut(steps, "Linux, Chrome")
@@ -45,8 +40,18 @@ func setUp(t *testing.T) *productionNode {
 		t.Fatalf("%s: %v: %s", command, err, out)
 	}
 	file, _ := program() // built by run
-	serve(t, exec.Command(file, "run", "--data", n.data), "feature_level=")
+	serve(t, exec.Command(file, append([]string{"run", "--data", n.data}, runFlags...)...), "feature_level=")
 	return n
+}
+
+func freeAddress(t *testing.T) string {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	return l.Addr().String()
 }
 
 // serve runs a server until the test ends, and returns its first line that contains ready.

@@ -97,11 +97,19 @@ func (p *tab) reload() { p.t.Helper(); p.do("reloads", chromedp.Reload()) }
 // shoot keeps a picture for people to look at, in the folder PICTURES, if that is set.
 func (p *tab) shoot(name string, width, height int64) {
 	p.t.Helper()
+	if os.Getenv("PICTURES") != "" {
+		p.do("is shot", chromedp.EmulateViewport(width, height), chromedp.Sleep(300*time.Millisecond))
+		p.capture(name)
+	}
+}
+
+// capture is shoot for the page as it is now.
+func (p *tab) capture(name string) {
+	p.t.Helper()
 	folder := os.Getenv("PICTURES")
 	if folder == "" {
 		return
 	}
-	p.do("is shot", chromedp.EmulateViewport(width, height), chromedp.Sleep(300*time.Millisecond))
 	picture, err := chromedp.Run(p.ctx, chromedp.CaptureScreenshot())
 	if err == nil {
 		err = os.WriteFile(filepath.Join(folder, name), picture, 0o644)

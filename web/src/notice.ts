@@ -1,5 +1,5 @@
 import type { RoomEvent } from '@starling-im/client'
-import { language } from './words'
+import { language } from './language'
 
 const english: Partial<Record<string, (e: RoomEvent) => string>> = {
   create: (e) => `${e.user} created the room`,

@@ -1,3 +1,5 @@
+import { language, speaker } from './language'
+
 /** What the page says, in each language that it speaks. English is also the key. */
 const chinese: Record<string, string> = {
   'Search or start a conversation': '搜索或发起会话',
@@ -104,16 +106,6 @@ const chinese: Record<string, string> = {
   light: '浅色',
   dark: '深色',
 }
-
-export const language = navigator.language.startsWith('zh') ? 'zh' : 'en'
-
-/** Makes what says a text in the language of the page; a {} in it is for what differs. */
-export const speaker =
-  (chinese: Record<string, string>) =>
-  (text: string, ...with_: (string | number)[]): string => {
-    const said = language === 'zh' ? (chinese[text] ?? text) : text
-    return with_.reduce<string>((s, w) => s.replace('{}', () => String(w)), said)
-  }
 
 export const say = speaker(chinese)
 

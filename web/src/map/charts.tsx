@@ -1,6 +1,7 @@
 import { useEffect, useRef } from 'preact/hooks'
 import uPlot from 'uplot'
 import 'uplot/dist/uPlot.min.css'
+import './charts.css'
 import { colourOf } from './geography'
 import { type Figure, type History, figures } from './mesh'
 import { compact, say } from './words'

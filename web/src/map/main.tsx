@@ -1,12 +1,13 @@
 import { render } from 'preact'
-import { useCallback, useEffect, useMemo, useState } from 'preact/hooks'
+import { useCallback, useMemo } from 'preact/hooks'
 import { sessionStore } from '../storage'
 import '../style.css'
 import { Charts } from './charts'
-import { Api, type Hop, Refusal, type Traced, Watch } from './mesh'
+import { Api, Refusal, Watch, withToken } from './mesh'
+import { useRepeated, useTraces } from './polling'
 import './style.css'
 import { Tables } from './tables'
-import { type Wanted, Ways } from './ways'
+import { Ways } from './ways'
 import { count, say } from './words'
 import { WorldMap } from './worldmap'
 
@@ -23,40 +24,13 @@ function tokenOf(l: Location): string | null {
   return sessionStore.getItem('operator')
 }
 
-/** Does something now and again and again, each time after the last one is over. */
-function useRepeated(what: () => Promise<unknown>) {
-  useEffect(() => {
-    let timer = 0
-    let over = false
-    const go = () =>
-      what()
-        .catch(() => {}) // the watch says what is wrong
-        .then(() => over || (timer = setTimeout(go, pause)))
-    void go()
-    return () => {
-      over = true
-      clearTimeout(timer)
-    }
-  }, [what])
-}
-
 function Page({ token }: { token: string }) {
-  const watch = useMemo(() => new Watch(new Api(token)), [token])
-  const [messages, hear] = useState<Traced[]>([])
-  const [wanted, find] = useState<Wanted>({ room: '', seq: 0 })
-  const [chosen, choose] = useState<Traced>()
-  const [hops, follow] = useState<Hop[]>([])
-  useRepeated(useCallback(() => watch.look(), [watch]))
-  const news = useCallback(async () => chosen || hear(await watch.api.traces(wanted.room, wanted.seq)), [watch, wanted, chosen])
-  useRepeated(news) // the list stands still while somebody reads
-  useRepeated(useCallback(async () => follow(chosen ? await watch.api.hops(chosen) : []), [watch, chosen]))
-
-  const search = async (w: Wanted) => {
-    find(w)
-    const found = await watch.api.traces(w.room, w.seq).catch(() => [])
-    hear(found)
-    choose(w.seq ? found[0] : undefined)
-  }
+  const watch = useMemo(() => new Watch(new Api(withToken(token))), [token])
+  useRepeated(
+    useCallback(() => watch.look(), [watch]),
+    pause,
+  )
+  const traces = useTraces(watch.api, pause)
 
   const [mesh, problem] = [watch.mesh.value, watch.problem.value]
   if (problem instanceof Refusal && ['unauthenticated', 'permission_denied'].includes(problem.code)) return <main class="empty">{problem.message}</main>
@@ -75,8 +49,8 @@ function Page({ token }: { token: string }) {
           {say(problem ? 'No response, retrying' : 'live')}
         </p>
       </header>
-      <WorldMap mesh={mesh} traffic={watch.traffic.value} hops={hops} />
-      <Ways {...{ messages, wanted, hops, regions, find: search }} {...(chosen && { chosen })} choose={(t) => (follow([]), choose(t))} />
+      <WorldMap mesh={mesh} traffic={watch.traffic.value} hops={traces.hops} />
+      <Ways {...traces} regions={regions} />
       <Charts history={watch.history.value} regions={regions} />
       <Tables mesh={mesh} traffic={watch.traffic.value} />
     </main>

@@ -82,12 +82,14 @@ const tracedOf = whole<Traced>({ trace: '', app: '', room: '', seq: 0, user: '',
 const hopOf = whole<Hop>({ node: '', region: '', what: '', clientMsgId: '', seq: 0, from: '', to: '', user: '', arrivedUs: 0, leftUs: 0, queuedUs: 0 })
 const list = (of: unknown) => (of ?? []) as Json[]
 
-/** The calls that the page makes, with an operator's token. */
+type MeshCall = (method: 'GetMesh' | 'ListTraces' | 'GetTrace', request: Json) => Promise<Json>
+
+/** The calls that the page makes. */
 export class Api {
-  constructor(private readonly token: string) {}
+  constructor(private readonly call: MeshCall) {}
 
   async mesh(): Promise<Mesh> {
-    const is = await this.call('GetMesh')
+    const is = await this.call('GetMesh', {})
     const nodes = list(is.nodes).map((n): Node => ({ ...nodeOf(n), ...(n.load ? { load: loadOf(n.load) } : {}) }))
     return { nodes, groups: list(is.groups).map(groupOf), links: list(is.links).map(linkOf), cut: !!is.cut }
   }
@@ -102,11 +104,15 @@ export class Api {
       .map(hopOf)
       .filter((h) => h.clientMsgId === of.clientMsgId)
   }
+}
 
-  private async call(name: string, request: Json = {}): Promise<Json> {
+/** Calls MeshService with an operator's token. */
+export const withToken =
+  (token: string): MeshCall =>
+  async (name, request) => {
     const answer = await fetch(`/starling.api.v1.MeshService/${name}`, {
       method: 'POST',
-      headers: { authorization: `Bearer ${this.token}`, 'content-type': 'application/json' },
+      headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
       body: JSON.stringify(request),
       signal: AbortSignal.timeout(8000),
     })
@@ -114,7 +120,6 @@ export class Api {
     if (!answer.ok) throw new Refusal(String(is.code ?? answer.status), String(is.message ?? answer.statusText))
     return is
   }
-}
 
 /** What the regions did over time: a number for each time, null where it is not known. */
 export interface History {

@@ -2,6 +2,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { colourOf } from './geography'
 import type { Hop, Traced } from './mesh'
 import { movesOf } from './moves'
+import './ways.css'
 import { say, timeOf } from './words'
 
 export interface Wanted {
@@ -21,10 +22,16 @@ export function Ways(props: {
   choose(t?: Traced): void
   find(w: Wanted): void
   wanted: Wanted
+  /** Names each sender's app. */
+  withApps?: boolean
 }) {
   const { messages, chosen, hops, regions, choose, find, wanted } = props
   const [room, setRoom] = useState(wanted.room)
   const [seq, setSeq] = useState('')
+  useLayoutEffect(() => {
+    setRoom(wanted.room)
+    setSeq(wanted.seq ? String(wanted.seq) : '')
+  }, [wanted])
   return (
     <section class="ways card" aria-labelledby="ways">
       <h2 id="ways">{say('Message traces')}</h2>
@@ -60,7 +67,7 @@ export function Ways(props: {
               <button class="traced" aria-expanded={open} onClick={() => choose(open ? undefined : m)}>
                 <b>{m.room}</b>
                 <span>{seq ? `#${seq}` : say(Date.now() - Date.parse(m.time) < expected ? 'in transit' : 'not committed')}</span>
-                <span class="who">{m.user}</span>
+                <span class="who">{props.withApps ? `${m.app} · ${m.user}` : m.user}</span>
                 <time>{timeOf(m.time)}</time>
               </button>
               {open && hops.length > 0 && <Way trace={m.trace} hops={hops} regions={regions} />}

@@ -1,4 +1,4 @@
-import { language, speaker } from '../words'
+import { language, speaker } from '../language'
 
 /** What the page of the mesh says. English is also the key; a {} is for what differs. */
 const chinese: Record<string, string> = {

@@ -3,6 +3,7 @@ import { type Site, colourOf, layOut, way, written } from './geography'
 import { type Hop, type Mesh, linkName } from './mesh'
 import { movesOf } from './moves'
 import { count, millis, say } from './words'
+import './worldmap.css'
 
 /** The mesh on a map of the world, and the way of a message if one is chosen. */
 export function WorldMap({ mesh, traffic, hops }: { mesh: Mesh; traffic: Map<string, number>; hops: Hop[] }) {
