@@ -231,6 +231,8 @@ func TestConsoleAuditsChanges(t *testing.T) {
 		ana.header.Set("Starling-App", "demo")
 		ana.call(200, "MessageService/SendMessage", `{"room":"lobby","content":"private words"}`)
 		ana.call(200, "RoomService/BanMember", `{"room":"lobby","user":"troll"}`)
+		ana.call(200, "RoomService/BanMember", `{"room":"lobby","user":"troll","undo":true}`)
+		ana.call(404, "RoomService/DeleteRoom", `{"room":"nowhere"}`)
 		ana.call(404, "RoomService/DeleteRoom", `{"room":"nowhere"}`)
 		ana.call(200, "RoomService/ListRooms", "{}")
 		text := log.String()
@@ -238,13 +240,14 @@ func TestConsoleAuditsChanges(t *testing.T) {
 			`msg="audit: console sign-in" node=fra-1 by=console:ana`,
 			`msg="audit: console CreateKey" node=fra-1 by=console:ana on="app=demo keyId=second" result=done`,
 			`msg="audit: console BanMember" node=fra-1 by=demo/console:ana on="room=lobby user=troll" result=done`,
+			`on="room=lobby user=troll undo=true" result=done`,
 			`msg="audit: console DeleteRoom" node=fra-1 by=demo/console:ana on="room=nowhere" result=not_found`,
 		} {
 			if !strings.Contains(text, want) {
 				t.Errorf("the log lacks %s", want)
 			}
 		}
-		if strings.Contains(text, "private words") || strings.Contains(text, "ListRooms") || t.Failed() {
+		if strings.Contains(text, "private words") || strings.Contains(text, "ListRooms") || strings.Count(text, "room=nowhere") != 2 || t.Failed() {
 			t.Errorf("the log is:\n%s", text)
 		}
 	})

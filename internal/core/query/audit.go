@@ -44,6 +44,11 @@ func (r *Registry) Audit(by, what string, err error, on ...string) {
 	r.record(by, what, auditedArgs(admin.AuditLeadingArgs, on), err)
 }
 
+// AuditEach is like Audit, but also logs an action that equals the previous one.
+func (r *Registry) AuditEach(by, what string, err error, on ...string) {
+	r.write(newAuditRecord(by, what, auditedArgs(admin.AuditLeadingArgs, on), err))
+}
+
 // Refused logs that a client was denied an action. It is rate-limited, because a client can try often.
 func (r *Registry) Refused(p relay.Peer, action grant.Action, err error) {
 	if p.Node == "" {
@@ -53,14 +58,23 @@ func (r *Registry) Refused(p relay.Peer, action grant.Action, err error) {
 	}
 }
 
-func (r *Registry) record(by, what, on string, err error) {
-	now := &auditRecord{by, what, on, "done", time.Now()}
+func newAuditRecord(by, what, on string, err error) *auditRecord {
+	record := &auditRecord{by, what, on, "done", time.Now()}
 	if err != nil {
-		now.result = wire.AsError(err).Code
+		record.result = wire.AsError(err).Code
 	}
+	return record
+}
+
+func (r *Registry) write(a *auditRecord) {
+	r.cfg.Log.Warn("audit: "+a.what, "by", a.by, "on", a.on, "result", a.result)
+}
+
+func (r *Registry) record(by, what, on string, err error) {
+	now := newAuditRecord(by, what, on, err)
 	last := r.lastAudit.Swap(now)
 	if last == nil || (auditRecord{last.by, last.what, last.on, last.result, now.at}) != *now || now.at.Sub(last.at) >= repeatWindow {
-		r.cfg.Log.Warn("audit: "+what, "by", by, "on", on, "result", now.result)
+		r.write(now)
 	}
 }
 

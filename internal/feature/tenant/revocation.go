@@ -84,6 +84,9 @@ func (s *Service) disconnect(ctx context.Context, p relay.Peer, a admin.Connecti
 	}
 	now := s.cfg.Cluster.Now()
 	life := s.cfg.TokenLife
+	if p.App == directory.SystemApp {
+		life = max(life, systemRevocationLife)
+	}
 	if app, _ := s.cfg.Cluster.State().App(p.App); len(app.Issuers) > 0 && s.LongIssuerTokens() {
 		life = max(life, edge.IssuerTokenLife)
 	}
@@ -105,6 +108,10 @@ func (s *Service) disconnect(ctx context.Context, p relay.Peer, a admin.Connecti
 		backoff.Sleep(ctx, cluster.RetryDelay)
 	}
 }
+
+// systemRevocationLife is how long a revocation of the system app is kept. It covers the longest
+// session of the admin console.
+const systemRevocationLife = 12 * time.Hour
 
 // disconnectLocal handles peerop.DisconnectUser.
 func (s *Service) disconnectLocal(_ context.Context, _ relay.Peer, a peerop.DisconnectUserArgs) ([]int, error) {

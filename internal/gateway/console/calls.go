@@ -19,7 +19,7 @@ import (
 )
 
 // auditedFields are the fields of a request that say what it changes. None holds a secret or message text.
-var auditedFields = []string{"app", "room", "user", "node", "group", "region", "name", "seq", "role", "keyId", "reportId", "outcome", "id"}
+var auditedFields = strings.Fields("app room rooms user users actAs node group region name seq uptoSeq role undo until keyId reportId outcome id")
 
 // maxAuditedBytes limits each value in the audit log, and the error response that is read for its code.
 const maxAuditedBytes = 300
@@ -83,7 +83,11 @@ func (c *Console) call(w http.ResponseWriter, r *http.Request) error {
 	if app, _ = url.PathUnescape(app); cmp.Or(s.App, app) != "" {
 		by = fmt.Sprintf("%.*s/%s", maxAuditedBytes, cmp.Or(s.App, app), by)
 	}
-	c.cfg.Registry.Audit(by, fmt.Sprintf("console %.64s", method), result.err(), subjectOf(body))
+	audit := c.cfg.Registry.AuditEach
+	if method == "MoveRoom" { // it is repeated until it is done
+		audit = c.cfg.Registry.Audit
+	}
+	audit(by, fmt.Sprintf("console %.64s", method), result.err(), subjectOf(body))
 	return nil
 }
 
@@ -99,7 +103,7 @@ func subjectOf(body []byte) string {
 	var subject []string
 	for _, audited := range auditedFields {
 		for name, value := range fields {
-			if strings.EqualFold(strings.ReplaceAll(name, "_", ""), audited) && value[0] != '{' && value[0] != '[' {
+			if strings.EqualFold(strings.ReplaceAll(name, "_", ""), audited) && value[0] != '{' {
 				subject = append(subject, fmt.Sprintf("%s=%.*s", audited, maxAuditedBytes, strings.Trim(string(value), `"`)))
 			}
 		}

@@ -40,7 +40,7 @@ type Config struct {
 	// Disabled turns the console off on this node. Networks, if any, are the only ones that may use it.
 	Disabled bool
 	Networks []netip.Prefix
-	// IdleTimeout ends an unused session. Revocations must be kept for at least this long.
+	// IdleTimeout ends an unused session.
 	IdleTimeout time.Duration
 	// Page serves the static files.
 	Page http.Handler

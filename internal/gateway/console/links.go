@@ -101,11 +101,10 @@ func (c *Console) checkApp(app string) error {
 
 // redeem consumes a link. Its signature keeps strangers from causing requests between nodes.
 func (c *Console) redeem(ctx context.Context, code string) (session, error) {
-	payload, ok := c.verify("link", code)
-	if !ok {
+	if !c.verify("link", code) {
 		return session{}, errInvalidLink
 	}
-	secret, node, _ := strings.Cut(string(payload), " ")
+	secret, node, _ := strings.Cut(string(payloadOf(code)), " ")
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
 	s, err := query.Call(ctx, c.cfg.Registry, node, peerop.RedeemConsoleLink, peerop.RedeemConsoleLinkArgs{Secret: secret})

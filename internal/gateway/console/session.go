@@ -25,7 +25,7 @@ type session = peerop.ConsoleSession
 
 const (
 	cookieName = "__Secure-starling-console"
-	// sessionLifetime ends a session however often it is used.
+	// sessionLifetime ends a session however often it is used. Package tenant keeps revocations as long.
 	sessionLifetime = 12 * time.Hour
 	// renewInterval is the age at which a request replaces the cookie.
 	renewInterval = time.Minute
@@ -43,21 +43,49 @@ func userOf(name string) string { return "console:" + name }
 // sessionUser is the user whose revocation ends a single session.
 func sessionUser(s session) string { return "console-session:" + s.ID }
 
-// sign returns a payload with its signature for one purpose.
-func (c *Console) sign(purpose string, payload []byte) string {
-	return base64.RawURLEncoding.EncodeToString(payload) + "." + base64.RawURLEncoding.EncodeToString(c.mac(purpose, payload)[:16])
+// sign returns a payload with its signature. key is mixed into the cluster's secret.
+func (c *Console) sign(key string, payload []byte) string {
+	return base64.RawURLEncoding.EncodeToString(payload) + "." + base64.RawURLEncoding.EncodeToString(c.mac(key, payload)[:16])
 }
 
-func (c *Console) verify(purpose, signed string) (payload []byte, ok bool) {
+func (c *Console) verify(key, signed string) bool {
+	return hmac.Equal([]byte(c.sign(key, payloadOf(signed))), []byte(signed))
+}
+
+// payloadOf returns the unverified payload of a signed value.
+func payloadOf(signed string) []byte {
 	encoded, _, _ := strings.Cut(signed, ".")
-	payload, err := base64.RawURLEncoding.DecodeString(encoded)
-	return payload, err == nil && hmac.Equal([]byte(c.sign(purpose, payload)), []byte(signed))
+	payload, _ := base64.RawURLEncoding.DecodeString(encoded) // the signature reveals damage
+	return payload
 }
 
-func (c *Console) mac(purpose string, payload []byte) []byte {
+func (c *Console) mac(key string, payload []byte) []byte {
 	h := hmac.New(sha256.New, c.cfg.Secret)
-	fmt.Fprintf(h, "starling console %s\x00%s", purpose, payload)
+	fmt.Fprintf(h, "starling console %q %s", key, payload)
 	return h.Sum(nil)
+}
+
+func (c *Console) fingerprint(key directory.Key) uint32 {
+	return binary.BigEndian.Uint32(c.mac("key", key.Secret))
+}
+
+// keyOf returns the key that signs a session: the secrets of its operator keys. So the cluster's
+// secret, which cannot be replaced, is not enough to forge one. Any operator key can have created
+// the link, so ok is false once any of them is deleted.
+func (c *Console) keyOf(s session) (key string, ok bool) {
+	system, _ := c.cfg.Cluster.State().App(directory.SystemApp)
+	secrets := map[uint32][]byte{}
+	for _, k := range system.Keys {
+		secrets[c.fingerprint(k)] = k.Secret
+	}
+	key = "session"
+	for _, fingerprint := range s.OperatorKeys {
+		if secrets[fingerprint] == nil {
+			return "", false
+		}
+		key += string(secrets[fingerprint])
+	}
+	return key, len(s.OperatorKeys) > 0
 }
 
 // keysOf returns fingerprints of an app's keys.
@@ -65,7 +93,7 @@ func (c *Console) keysOf(name string) []uint32 {
 	app, _ := c.cfg.Cluster.State().App(name)
 	var fingerprints []uint32
 	for _, key := range app.Keys {
-		fingerprints = append(fingerprints, binary.BigEndian.Uint32(c.mac("key", key.Secret)))
+		fingerprints = append(fingerprints, c.fingerprint(key))
 	}
 	return fingerprints
 }
@@ -79,9 +107,7 @@ func (c *Console) valid(s session) bool {
 	if !c.cfg.Revoked(directory.SystemApp, userOf(s.Name)).Before(created) || !c.cfg.Revoked(directory.SystemApp, sessionUser(s)).IsZero() {
 		return false
 	}
-	// Any operator key can have created the link, so the deletion of any ends the session.
-	operatorKeys := c.keysOf(directory.SystemApp)
-	if slices.ContainsFunc(s.OperatorKeys, func(key uint32) bool { return !slices.Contains(operatorKeys, key) }) {
+	if _, ok := c.keyOf(s); !ok {
 		return false
 	}
 	// A later app of the same name has none of the keys.
@@ -90,13 +116,13 @@ func (c *Console) valid(s session) bool {
 
 // decode returns the session of a cookie's value.
 func (c *Console) decode(cookie string) (s session, err error) {
-	payload, ok := c.verify("session", cookie)
-	switch {
-	case !ok || json.Unmarshal(payload, &s) != nil:
+	if c.cfg.Cluster.State().Version() == 0 {
+		return s, wire.Errorf(wire.CodeUnavailable, "this node is still starting")
+	}
+	if json.Unmarshal(payloadOf(cookie), &s) != nil || len(s.OperatorKeys) > maxKeys {
 		return session{}, errNoSession
-	case c.cfg.Cluster.State().Version() == 0:
-		return session{}, wire.Errorf(wire.CodeUnavailable, "this node is still starting")
-	case !c.valid(s):
+	}
+	if key, ok := c.keyOf(s); !ok || !c.verify(key, cookie) || !c.valid(s) {
 		return session{}, errNoSession
 	}
 	return s, nil
@@ -104,7 +130,8 @@ func (c *Console) decode(cookie string) (s session, err error) {
 
 func (c *Console) encode(s session) string {
 	payload, _ := json.Marshal(s) // only strings and numbers
-	return c.sign("session", payload)
+	key, _ := c.keyOf(s)          // decode refuses a session whose keys are gone
+	return c.sign(key, payload)
 }
 
 func setCookie(w http.ResponseWriter, value string, maxAge int) {

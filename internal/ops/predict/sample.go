@@ -45,6 +45,7 @@ type absence struct {
 type present struct {
 	counted     bool
 	own, others int
+	byNode      map[string]int
 }
 
 // sample polls the region at the start of a slot, and when this node's sessions have grown.
@@ -101,18 +102,19 @@ func (s *Service) poll(ctx context.Context) reports {
 		})
 	}
 	calls.Wait()
-	now := present{counted: true}
-	for node, load := range got {
-		if node == s.cluster.Node {
-			now.own = int(load.Values[sessions])
-		} else {
-			now.others += int(load.Values[sessions])
-		}
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(got) < len(nodes) { // a node that is too busy to answer still has its clients
-		now.others = max(now.others, s.present.others)
+	now := present{counted: true, byNode: map[string]int{}}
+	for _, node := range nodes {
+		n := s.present.byNode[node] // a node that is too busy to answer still has its clients
+		if load, answered := got[node]; answered {
+			n = int(load.Values[sessions])
+		}
+		if now.byNode[node] = n; node == s.cluster.Node {
+			now.own = n
+		} else {
+			now.others += n
+		}
 	}
 	s.present = now
 	return got
