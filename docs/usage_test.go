@@ -16,12 +16,13 @@ func priceUsage(t *testing.T, page *document) {
 	usage := run("usage")
 	usage.end(t)
 	usage.wait(t, "FUNCTION_CALLS")
+	const oneMessage = ",USD,0.000001,"
 	prices := run("prices")
 	prices.end(t)
-	for until := time.Now().Add(patience); !strings.Contains(prices.text(), "million") && time.Now().Before(until); prices.end(t) {
+	for until := time.Now().Add(patience); !strings.Contains(prices.text(), oneMessage) && time.Now().Before(until); prices.end(t) {
 		prices = run("prices") // usage is counted once a second
 	}
-	prices.wait(t, ",USD,0.000001,")
+	prices.wait(t, oneMessage)
 	quota := run("quota")
 	quota.end(t)
 	quota.wait(t, "1000000")
