@@ -84,6 +84,7 @@ func (a *assembly) buildFunctions() {
 	a.functions = add(a, function.New(function.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers, Store: a.store,
 		Sandbox: a.sandbox, Log: a.log, HTTP: a.outbound, Ready: a.functionConfig.Ready, Admit: a.usage.AdmitFunction, Count: a.usage.CountFunction,
+		Failures: &a.failures,
 		Functions: func(app string) []*function.Deployed {
 			deployed := a.functionConfig.Functions(app)
 			all := make([]*function.Deployed, len(deployed))

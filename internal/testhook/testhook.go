@@ -42,6 +42,8 @@ type Hooks struct {
 
 	// ScanSpeedup divides the intervals of the retention and purge scans. 0 means 1.
 	ScanSpeedup int
+	// QuickShiftRelease returns leadership to a degraded node after two healthy minutes instead of ten.
+	QuickShiftRelease bool
 
 	// SnapshotEvery is the number of Raft entries between snapshots. Half as many are kept
 	// after a snapshot, so that a replica that was away needs one. 0 means the default.

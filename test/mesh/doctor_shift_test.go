@@ -25,7 +25,7 @@ func TestLeadershipLeavesADegradingNode(t *testing.T) {
 	inDoctorWorld(t, func(w *world) {
 		log := new(words)
 		w.log = slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn})
-		w.before = func(n *nodeSetup) { n.Config.ShiftLeaders = true }
+		w.before = func(n *nodeSetup) { n.Config.ShiftLeaders, n.QuickShiftRelease = true, true }
 		w.startAll()
 		for _, p := range w.peers {
 			w.slowDisk(p.ID, 2*time.Millisecond)
@@ -39,7 +39,6 @@ func TestLeadershipLeavesADegradingNode(t *testing.T) {
 			return (leaders[0] == sick) == want && (leaders[1] == sick) == want
 		}
 		stop := w.trickle()
-		defer stop()
 
 		w.slowDisk(sick, 40*time.Millisecond)
 		if time.Sleep(time.Minute); !leadsAll(true) {
@@ -57,9 +56,11 @@ func TestLeadershipLeavesADegradingNode(t *testing.T) {
 		w.slowDisk(sick, 14*time.Millisecond)
 		time.Sleep(time.Minute)
 		w.slowDisk(sick, 2*time.Millisecond)
-		time.Sleep(9*time.Minute + 30*time.Second)
+		time.Sleep(30 * time.Second)
+		stop()
+		time.Sleep(time.Minute)
 		if _, now := w.leadersAndTerms(); now != terms {
-			w.t.Errorf("there were %d elections before the disk had been healthy for ten minutes", now-terms)
+			w.t.Errorf("there were %d elections before the disk had been healthy for long enough", now-terms)
 		}
 		if time.Sleep(90 * time.Second); !leadsAll(true) {
 			w.t.Errorf("leadership did not return to %s", sick)

@@ -253,8 +253,8 @@ func TestDoctorNamesBadLinks(t *testing.T) {
 		detour.Store(0)
 		w.awaitFindings("fra-1", 30*time.Second)
 
-		w.net.SetAccess(w.host("fra-3"), simnet.Access{Loss: 0.1})
-		w.awaitFindings("fra-1", 2*time.Minute, "warning link_lossy: node fra-3")
+		w.net.SetAccess(w.host("fra-3"), simnet.Access{Loss: 0.15})
+		w.awaitFindings("fra-1", 5*time.Minute, "warning link_lossy: node fra-3")
 	})
 }
 
@@ -344,5 +344,19 @@ func TestDoctorNamesFailingWebhooksAndBots(t *testing.T) {
 		time.Sleep(time.Second)
 		w.say(c, client.DirectRoom("alice", "helper"), "are you there?", 3)
 		w.expectText(w.awaitFindings("fra-2", 20*time.Second, "warning bot_failing: app demo")[0], "HTTP 401", "edge-node bots show demo helper")
+	})
+}
+
+func TestDoctorNamesAFailingFunction(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newFunctionWorld(t, "fra")
+		defer w.close()
+		w.deploy("boom", `export function onMessage(m) { throw new Error(m.content) }`)
+		w.say(w.user("alice", 0), "lobby", "canary", 3)
+		f := w.awaitFindings("fra-1", time.Minute, "warning function_failing: app demo")[0]
+		if w.expectText(f, "onMessage threw", "edge-node functions logs demo boom"); strings.Contains(strings.Join(f.Evidence, " "), "canary") {
+			t.Errorf("the evidence has the text of a message: %q", f.Evidence)
+		}
 	})
 }

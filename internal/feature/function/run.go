@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/failures"
 	"github.com/starling-im/starling/internal/feature/function/journal"
 	"github.com/starling-im/starling/internal/sandbox"
 	"github.com/starling-im/starling/room"
@@ -93,10 +94,14 @@ func (r *run) call(ctx context.Context, export string, input []byte) ([]byte, er
 	switch err = r.classify(ctx, context.Cause(running), err, timeout); {
 	case err == nil:
 		r.s.stats.countCall(export, outcomeOK)
+		cfg.Failures.Record(failures.Function, app, r.fn.Name, "")
 		return result.Output, nil
 	case isGuestError(err):
 		r.s.stats.countCall(export, outcomeFailed)
 		r.log("error", err.Error())
+		if export != admin.ExportOnCall { // a caller's bad input is not the operator's problem
+			cfg.Failures.Record(failures.Function, app, r.fn.Name, export+" threw or exceeded a limit")
+		}
 	default:
 		r.s.stats.countCall(export, outcomeDeferred)
 	}

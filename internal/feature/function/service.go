@@ -17,6 +17,7 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/failures"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/sandbox"
 	"github.com/starling-im/starling/room"
@@ -72,6 +73,8 @@ type Config struct {
 	// Admit is called before each call of a function, and Count after each one that ran.
 	Admit func(app string) error
 	Count func(app string, steps, memoryByteMillis uint64)
+	// Failures learns whether each run succeeded; may be nil.
+	Failures *failures.Tracker
 	// AdmitSend applies an app's limits to a message. settle receives the outcome.
 	AdmitSend func(id room.ID, user string) (settle func(error), err error)
 }

@@ -103,6 +103,14 @@ var diagnoses = []struct {
 		c.links("b", losing)
 	}},
 	{"one lossy link", "warning link_lossy: link a - c", func(c *snapshot) { losing(c.node("c").link("a")) }},
+	{"a node with one busy link", "warning link_lossy: node c", func(c *snapshot) {
+		c.links("c", func(l *peerop.LinkHealth) { l.Sent, l.Lost = 2000, 4 })
+		losing(c.node("c").link("a"))
+	}},
+	{"the usual loss of long or saturated links", "", func(c *snapshot) {
+		c.links("c", func(l *peerop.LinkHealth) { l.Sent, l.Lost, l.UsualRTT = 2000, 20, 90*time.Millisecond })
+		c.links("d", func(l *peerop.LinkHealth) { l.Sent, l.Lost = 500_000, 5000 })
+	}},
 	{"an older node", "info mixed_versions: cluster", func(c *snapshot) { c.node("b").report, c.node("b").older = nil, true }},
 	{"a partition", "warning link_down: links a - b, a - c", func(c *snapshot) {
 		c.unlink("a", "b")
@@ -229,7 +237,7 @@ func TestShifter(t *testing.T) {
 		}
 		for range d / shiftInterval {
 			now = now.Add(shiftInterval)
-			s.step(c, now)
+			s.step(c, now, releaseAfter)
 		}
 		if s.avoided.node != want {
 			t.Fatalf("%s: it avoids %q, want %q", when, s.avoided.node, want)

@@ -10,8 +10,6 @@ import (
 )
 
 const (
-	// Loss is measured over the last minute, or as much longer as it takes to see lossPackets.
-	lossPackets = 500
 	// minLossySamples is the number of samples that must show loss. A short outage affects fewer.
 	minLossySamples = 4
 	// maxRTTHours is the length of a link's long-term history.
@@ -72,12 +70,13 @@ func (l *linkHistory) add(at time.Time, now linkReading) {
 	}
 }
 
-// sustainedLoss returns the recent packets without the worst sample, or zeros if few samples had loss.
+// sustainedLoss returns the recent packets without the worst sample, or zeros if few samples had
+// loss. It looks back a minute, or as much longer as it takes to see minLost.
 func (l *linkHistory) sustainedLoss() (sent, lost uint64) {
 	var worst linkReading
 	lossy := 0
 	for i, s := range slices.Backward(l.recent) {
-		if len(l.recent)-i > minuteSamples && sent >= lossPackets {
+		if len(l.recent)-i > minuteSamples && (lost-worst.lost >= minLost || lossy < 2) {
 			break
 		}
 		sent, lost = sent+s.sent, lost+s.lost

@@ -13,6 +13,9 @@ import (
 const (
 	// A link is lossy from lossyShare, as in the alert, and minLost packets.
 	lossyShare, minLost = 0.03, 10
+	// QUIC does not count a lost acknowledgement, nor a packet that a probe has already replaced.
+	// On a short link with few packets that hides most of the loss, so the threshold is lower.
+	shortRTT, fewPackets, quietLossyShare = 10 * time.Millisecond, 20_000, 0.003
 	// A link drifts if its round trip has doubled, and has grown by driftingRTT.
 	driftingRTT = 50 * time.Millisecond
 	// settledAfter is when a link has its final path. One that began over TCP tries UDP after 30 s.
@@ -108,10 +111,14 @@ func (p linkProblem) finding(code string) admin.Finding {
 // lossy returns a test for packet loss. A slack of 2 halves the threshold.
 func lossy(slack uint64) linkTest {
 	return func(from, to *node, l peerop.LinkHealth) string {
-		if l.Lost*slack < minLost || float64(l.Lost*slack) < lossyShare*float64(l.Sent) {
+		share := lossyShare
+		if l.UsualRTT < shortRTT && l.Sent < fewPackets {
+			share = quietLossyShare
+		}
+		if l.Lost*slack < minLost || float64(l.Lost*slack) < share*float64(l.Sent) {
 			return ""
 		}
-		return fmt.Sprintf("%s to %s: %d of %d recent packets were lost (%.0f%%)", from.ID, to.ID, l.Lost, l.Sent, 100*float64(l.Lost)/float64(max(l.Sent, l.Lost)))
+		return fmt.Sprintf("%s to %s: at least %d of %d recent packets were lost (%.1f%%)", from.ID, to.ID, l.Lost, l.Sent, 100*float64(l.Lost)/float64(max(l.Sent, l.Lost)))
 	}
 }
 
@@ -125,8 +132,23 @@ func drifting(slack time.Duration) linkTest {
 	}
 }
 
+// findLossyLinks also blames a node if only some of its links reach the threshold, and the
+// others come near it: links with less traffic show less of the same loss.
+func (c *snapshot) findLossyLinks(slack uint64) []linkProblem {
+	problems := c.findBadLinks(lossy(slack))
+	if last := len(problems) - 1; last >= 0 && problems[last].node == nil {
+		for _, p := range c.findBadLinks(lossy(3 * slack)) {
+			if !slices.ContainsFunc(problems[last].links, func(l pair) bool { return !l.has(p.node) }) {
+				problems[last] = p
+				break
+			}
+		}
+	}
+	return problems
+}
+
 func lossyLinks(c *snapshot) (findings []admin.Finding) {
-	for _, p := range c.findBadLinks(lossy(1)) {
+	for _, p := range c.findLossyLinks(1) {
 		f := p.finding("link_lossy")
 		f.Summary = "Packets are being lost on " + f.Subject + "."
 		f.Cause = "The network between the nodes is congested or faulty, which delays messages."

@@ -31,6 +31,8 @@ type Config struct {
 	Proxied bool
 	// ShiftLeaders is the setting shift_leaders.
 	ShiftLeaders bool
+	// QuickRelease is testhook.Hooks.QuickShiftRelease.
+	QuickRelease bool
 
 	// Mesh returns the node's mesh, and Pending its queue of pending sends.
 	Mesh    func() *mesh.Mesh

@@ -19,7 +19,7 @@ const (
 	// shiftAfter is how long a node must be degraded before it loses its leaderships.
 	shiftAfter = time.Minute
 	// releaseAfter is how long it must then be below half the thresholds to get them back.
-	releaseAfter = 10 * time.Minute
+	releaseAfter, quickRelease = 10 * time.Minute, 2 * time.Minute
 	// shiftLease is how long nodes follow a decision that is not repeated. It outlasts an
 	// election in the directory's group.
 	shiftLease = 3 * time.Minute
@@ -46,7 +46,7 @@ func (c *snapshot) degraded(slack int) (all []degradation) {
 			add(n, "disk_drifting", n.report.Disk.Sync-c.peerSync(n))
 		}
 	}
-	for _, p := range c.findBadLinks(lossy(uint64(slack))) {
+	for _, p := range c.findLossyLinks(uint64(slack)) {
 		add(p.node, "link_lossy", lossDelay)
 	}
 	for _, p := range c.findBadLinks(drifting(time.Duration(slack))) {
@@ -77,13 +77,13 @@ type shifter struct {
 	since time.Time
 }
 
-// step updates the decision from a snapshot.
-func (s *shifter) step(c *snapshot, now time.Time) {
+// step updates the decision from a snapshot. It releases a node that was healthy for release.
+func (s *shifter) step(c *snapshot, now time.Time, release time.Duration) {
 	if s.avoided.node != "" {
 		still := c.degraded(2)
 		if i := slices.IndexFunc(still, func(d degradation) bool { return d.node == s.avoided.node }); i >= 0 {
 			s.avoided, s.since = still[i], now
-		} else if now.Sub(s.since) >= releaseAfter || c.node(s.avoided.node) == nil {
+		} else if now.Sub(s.since) >= release || c.node(s.avoided.node) == nil {
 			*s = shifter{}
 		}
 		return
@@ -104,6 +104,10 @@ func (s *shifter) step(c *snapshot, now time.Time) {
 func (s *Service) runShifts(ctx context.Context) {
 	tick := time.NewTicker(shiftInterval)
 	defer tick.Stop()
+	release := releaseAfter
+	if s.cfg.QuickRelease {
+		release = quickRelease
+	}
 	var state *shifter // nil unless this node leads
 	for {
 		select {
@@ -123,7 +127,7 @@ func (s *Service) runShifts(ctx context.Context) {
 			state = s.inheritShift(c)
 		}
 		before := state.avoided.node
-		state.step(c, time.Now())
+		state.step(c, time.Now(), release)
 		switch now := state.avoided; {
 		case now.node != "" && before == "":
 			s.cfg.Registry.Audit(ShiftSetting, "leaders.avoid", nil, now.node, now.code)
