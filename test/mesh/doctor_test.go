@@ -170,7 +170,12 @@ func TestDoctorNamesDeadNodesAndLostQuorum(t *testing.T) {
 		found = w.awaitFindings("fra-1", 0, "critical node_down: nodes fra-2, fra-3", "critical no_quorum: groups 0, 1")
 		w.expectText(found[1], "fra-2, fra-3", "1 of 3 voters")
 
+		w.disks["fra-2"] = simdisk.New(7) // it returns with an empty disk, so it cannot restore the quorum
 		w.start("fra-2")
+		time.Sleep(30 * time.Second)
+		if got := headlines(w.diagnose("fra-1")); len(got) != 3 || got[1] != "critical replica_recovering: node fra-2" {
+			w.t.Errorf("with an emptied disk: %q", got)
+		}
 		w.start("fra-3")
 		w.awaitFindings("fra-1", time.Minute)
 	})

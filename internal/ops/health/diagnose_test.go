@@ -126,6 +126,7 @@ var diagnoses = []struct {
 		c.kill("b")
 		c.node("c").report.Replicas[1].Recovering = true
 	}},
+	{"a new learner", "", func(c *snapshot) { c.node("d").report.Replicas = []peerop.ReplicaHealth{{Group: 1, Recovering: true}} }},
 	{"old pending sends, little memory", "warning memory_low: node a; warning sends_pending: node a", func(c *snapshot) {
 		c.node("a").report.PendingFor, c.node("a").report.LowMemory = time.Hour, true
 	}},

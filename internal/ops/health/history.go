@@ -49,6 +49,7 @@ type reading struct {
 	links      []linkReading
 	members    []string // all known nodes, linked or not
 	leaderless []uint32 // groups whose local replica knows no leader
+	recovering []uint32 // groups whose local replica may lack data
 	cpu        time.Duration
 	memory     uint64 // 0 if the use of the process is unknown
 }
@@ -76,6 +77,7 @@ type history struct {
 	periods     []diskSample
 	links       map[string]*linkHistory
 	leaderless  map[uint32]time.Time // since when
+	recovering  map[uint32]time.Time
 	detectors   map[string]*forecast.Detector
 	anomalies   map[string]recentAnomaly
 }
@@ -100,15 +102,19 @@ func (h *history) add(r reading) {
 	sample.writes, sample.sync = writesBetween(h.last.writes, r.writes)
 	h.recent = push(h.recent, sample, recentSamples)
 	h.addLinks(r)
-
-	leaderless := map[uint32]time.Time{}
-	for _, group := range r.leaderless {
-		leaderless[group] = cmp.Or(h.leaderless[group], r.at)
-	}
-	h.last, h.leaderless = r, leaderless
+	h.last, h.leaderless, h.recovering = r, firstSeen(h.leaderless, r.leaderless, r.at), firstSeen(h.recovering, r.recovering, r.at)
 	if h.samples++; h.samples%recentSamples == 0 {
 		h.endPeriod(r)
 	}
+}
+
+// firstSeen returns since when each of groups has been listed, given the previous result.
+func firstSeen(before map[uint32]time.Time, groups []uint32, now time.Time) map[uint32]time.Time {
+	since := map[uint32]time.Time{}
+	for _, group := range groups {
+		since[group] = cmp.Or(before[group], now)
+	}
+	return since
 }
 
 // endPeriod adds a summary to the long-term history, and checks it for anomalies.
@@ -146,14 +152,12 @@ func (h *history) currentAnomalies() (list []peerop.Anomaly) {
 	return list
 }
 
-// leaderlessFor returns for how long the samples have shown a group without a leader.
-func (h *history) leaderlessFor(group uint32) time.Duration {
+// replica returns for how long the samples have shown a replica without a leader, and recovering.
+func (h *history) replica(group uint32) (leaderless, recovering time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if since, ok := h.leaderless[group]; ok {
-		return h.last.at.Sub(since)
-	}
-	return 0
+	now := h.last.at
+	return now.Sub(cmp.Or(h.leaderless[group], now)), now.Sub(cmp.Or(h.recovering[group], now))
 }
 
 // disk summarizes the disk's history.

@@ -11,6 +11,9 @@ import (
 	"github.com/starling-im/starling/mesh"
 )
 
+// longRecovery is when a recovering replica is reported. Every new replica recovers for a moment.
+const longRecovery = 10 * time.Second
+
 // read reads the node's counters. It writes nothing to the disk or the network.
 func (s *Service) read() reading {
 	host := s.cfg.Replicas.Host()
@@ -19,6 +22,9 @@ func (s *Service) read() reading {
 	for _, replica := range host.Status() {
 		if replica.Leader == "" {
 			r.leaderless = append(r.leaderless, replica.ID)
+		}
+		if replica.Doubt != "" {
+			r.recovering = append(r.recovering, replica.ID)
 		}
 	}
 	packets := map[string]mesh.LinkStats{}
@@ -78,9 +84,10 @@ func (s *Service) anomalies() []peerop.Anomaly {
 }
 
 func (s *Service) describeReplica(status consensus.Status) peerop.ReplicaHealth {
-	r := peerop.ReplicaHealth{Group: status.ID, Leads: status.State == "leader", Recovering: status.Doubt != ""}
+	leaderless, recovering := s.history.replica(status.ID)
+	r := peerop.ReplicaHealth{Group: status.ID, Leads: status.State == "leader", Recovering: status.Doubt != "" && recovering >= longRecovery}
 	if status.Leader == "" {
-		r.LeaderlessFor = s.history.leaderlessFor(status.ID)
+		r.LeaderlessFor = leaderless
 	}
 	if r.Leads {
 		plan := s.cfg.Plan(status.ID)

@@ -164,12 +164,14 @@ func impact(groups []uint32) string {
 	return rooms + ", and " + settings
 }
 
+// recoveringReplicas ignores learners: a new one is in the same state until it has a full copy.
 func recoveringReplicas(c *snapshot) (findings []admin.Finding) {
+	states := c.groupStates()
 	for _, n := range c.reporting() {
 		var groups []uint32
-		for _, r := range n.report.Replicas {
-			if r.Recovering {
-				groups = append(groups, r.Group)
+		for _, g := range states {
+			if g.replicas[n.ID].Recovering && slices.Contains(g.voters, n.ID) {
+				groups = append(groups, g.id)
 			}
 		}
 		if len(groups) > 0 {
