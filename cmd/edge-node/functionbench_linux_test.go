@@ -32,9 +32,6 @@ func startFunctionBench(b *testing.B, apps []string, args ...string) (*client.Cl
 		}
 	}
 	m := startMesh(b, b.TempDir(), b.TempDir(), args...)
-	for _, name := range apps {
-		check(program(b, m.home, "apps", "create", name, "--open").Run())
-	}
 	tool := &cli.App{Home: m.home, Context: "default", LogLevel: "error", Stderr: io.Discard}
 	mesh, err := tool.LoadContext()
 	check(err)
@@ -43,8 +40,14 @@ func startFunctionBench(b *testing.B, apps []string, args ...string) (*client.Cl
 	b.Cleanup(func() { _ = operator.Close() })
 	users := map[string]*client.Client{}
 	for _, name := range apps {
-		token, err := cli.TokenSource(mesh, name, edge.Claims{User: "alice"})
+		check(program(b, m.home, "apps", "create", name, "--open").Run())
+		out, err := program(b, m.home, "apps", "keys", "create", name, name, "--json").Output()
 		check(err)
+		var keys []admin.KeyInfo
+		check(json.Unmarshal(out, &keys))
+		token := func(context.Context) (string, error) {
+			return edge.Mint(edge.Key{ID: name, App: name, Secret: []byte(keys[0].Secret)}, edge.Claims{User: "alice", Expires: time.Now().Add(time.Hour)})
+		}
 		c, err := tool.Dial(b.Context(), mesh, cli.DialOptions{Addrs: []string{m.Nodes[0].QUIC}, Token: token, Timeout: patience})
 		check(err)
 		b.Cleanup(func() { _ = c.Close() })
@@ -80,7 +83,7 @@ func BenchmarkBeforeSend(b *testing.B) {
 		_ = json.NewEncoder(w).Encode(map[string]string{"action": "rewrite", "content": strings.ReplaceAll(event.Data.Content, "teh", "the")})
 	}))
 	defer server.Close()
-	hook := directory.Hook{Name: "check", Kind: directory.BeforeSend, URL: server.URL, WithinMs: 2000}
+	hook := directory.Hook{Name: "check", Kind: directory.BeforeSend, URL: server.URL, WithinMs: 2000, Secrets: [][]byte{make([]byte, 32)}}
 	if _, err := admin.PutHook.Call(b.Context(), operator, admin.PutHookArgs{ID: "bench", App: "webhook", Hook: hook}); err != nil {
 		b.Fatal(err)
 	}

@@ -49,6 +49,17 @@ func (j *judged) groupOfRoom(name string) (group admin.GroupInfo) {
 	return group
 }
 
+// disturbRoom kills the leader of a room, or moves the room to another region.
+func (j *judged) disturbRoom(name, fault string) {
+	group := j.groupOfRoom(name)
+	if fault == "kill" {
+		j.strike(j.t, os.Kill, group.Leader)
+		j.back(j.t)
+		return
+	}
+	output(j.t, j.home, "", "rooms", "move", name, "--to", map[string]string{"fra": "iad", "iad": "sin", "sin": "fra"}[group.Region])
+}
+
 // Each answer of a counting function equals the number of messages up to its question, while the
 // room's leaders are killed and the room is moved.
 func TestFunctionCountsThroughKillsAndAMove(t *testing.T) {
@@ -107,12 +118,7 @@ func TestFunctionCountsThroughKillsAndAMove(t *testing.T) {
 	}
 	for _, fault := range []string{"kill", "move", "kill"} {
 		moreAnswers()
-		if group := j.groupOfRoom("lobby"); fault == "kill" {
-			j.strike(t, os.Kill, group.Leader)
-			j.back(t)
-		} else {
-			output(t, j.home, "", "rooms", "move", "lobby", "--to", map[string]string{"fra": "iad", "iad": "sin", "sin": "fra"}[group.Region])
-		}
+		j.disturbRoom("lobby", fault)
 	}
 	moreAnswers()
 	stop()

@@ -344,7 +344,7 @@ func TestFunctionWaitsForQuotaAndHooks(t *testing.T) {
 		setQuota(0)
 		w.expectFunctionMessages(alice, "lobby", "a", "b")
 
-		w.putHook("1", directory.Hook{Name: "check", Kind: directory.BeforeSend, URL: "https://web.test/hook", WithinMs: 500, Closed: true})
+		w.putHook("1", directory.Hook{Name: "check", Kind: directory.BeforeSend, URL: "https://web.test/hook", WithinMs: 500, Closed: true, Secrets: [][]byte{w.key.Secret}})
 		away.Store(true)
 		w.callFunction(alice, "lobby", "echo", "1", "c")
 		w.kill("fra-1", 0)

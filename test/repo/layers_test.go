@@ -86,6 +86,7 @@ var layers = map[string]int{
 	"files":               layerComponent,
 	"api":                 layerComponent,
 	"web":                 layerComponent,
+	"internal/journal":    layerComponent,
 	"internal/erase":      layerComponent,
 	"internal/bottool":    layerComponent,
 	"internal/sandbox":    layerComponent,

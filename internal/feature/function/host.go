@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/starling-im/starling/api/admin"
-	"github.com/starling-im/starling/internal/feature/function/journal"
+	"github.com/starling-im/starling/internal/journal"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )

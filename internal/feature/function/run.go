@@ -9,7 +9,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/failures"
-	"github.com/starling-im/starling/internal/feature/function/journal"
+	"github.com/starling-im/starling/internal/journal"
 	"github.com/starling-im/starling/internal/sandbox"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"

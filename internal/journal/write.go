@@ -13,7 +13,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/starling-im/starling/internal/backoff"
-	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -182,7 +181,7 @@ func typeOf(r *record, states map[string]State) string {
 
 // expire removes the text of the events up to a seq. After a failure the next snapshot does that.
 func (j *Journal) expire(ctx context.Context, upto uint64) {
-	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	for j.cut < upto {
 		last := min(upto, j.cut+room.RangeEvents)
@@ -204,14 +203,14 @@ func (j *Journal) message(id, messageType, content string) room.Command {
 
 // send repeats a command while it fails with a retryable error.
 func (j *Journal) send(ctx context.Context, c room.Command) (*wire.Ack, error) {
-	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	for attempt := 0; ; attempt++ {
 		ack, err := j.rooms.SendWait(ctx, c)
 		if err == nil || !wire.AsError(err).Retryable {
 			return ack, err
 		}
-		if backoff.Sleep(ctx, backoff.Exponential(cluster.RetryDelay, time.Second, attempt)); ctx.Err() != nil {
+		if backoff.Sleep(ctx, backoff.Exponential(retryDelay, time.Second, attempt)); ctx.Err() != nil {
 			return nil, err
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"maps"
 	"strings"
 	"sync/atomic"
+	"time"
 
-	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -16,6 +16,8 @@ import (
 const (
 	// format is the version of a record.
 	format = 1
+	// requestTimeout limits one read or write with its retries, the first of which follows after retryDelay.
+	requestTimeout, retryDelay = 10 * time.Second, 50 * time.Millisecond
 	// pageBytes limits one read of events.
 	pageBytes = 512 << 10
 	// minRecordWeight is what a small record counts towards the next snapshot.
@@ -141,7 +143,7 @@ func (j *Journal) Sync(ctx context.Context, lease Lease, linearizable bool) erro
 // catchUp reads up to the companion's head. It publishes the states only at the end, so that
 // running functions never see an older state than before.
 func (j *Journal) catchUp(ctx context.Context, linearizable bool) error {
-	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	start, states := j.head, j.States()
 	if start == 0 {
