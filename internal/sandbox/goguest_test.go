@@ -4,6 +4,7 @@ package sandbox
 
 import (
 	"context"
+	"encoding/json"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,9 +12,16 @@ import (
 	"testing"
 )
 
-func buildGo(t testing.TB, pkg string) []byte {
-	file := filepath.Join(t.TempDir(), "guest.wasm")
-	cmd := exec.Command("go", "build", "-buildmode=c-shared", "-buildvcs=false", "-o", file, pkg)
+// buildGo builds the Go example with the handler of testdata/probe.go added.
+// One module serves all tests, because building and compiling it take most of their time.
+func buildGo(t testing.TB) Module {
+	const pkg = "../../examples/gofunction"
+	dir := t.TempDir()
+	file, overlay := filepath.Join(dir, "guest.wasm"), filepath.Join(dir, "overlay.json")
+	if err := os.WriteFile(overlay, []byte(`{"Replace":{"`+pkg+`/probe.go":"testdata/probe.go"}}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.Command("go", "build", "-buildmode=c-shared", "-buildvcs=false", "-overlay", overlay, "-o", file, pkg)
 	cmd.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "GOFLAGS=", "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -22,17 +30,24 @@ func buildGo(t testing.TB, pkg string) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return code
+	return module(Wasm, code)
 }
 
-func TestGoExample(t *testing.T) {
-	p := localPool(t) // beside other tests, a worker's low priority could make its build time out
-	kind, code, info, err := p.Build(t.Context(), "a", "counter.wasm", buildGo(t, "../../examples/gofunction"))
-	if err != nil || kind != Wasm || !slices.Equal(info.Exports, []string{"beforeSend", "onMessage"}) {
-		t.Fatalf("got %q, %+v, %v", kind, info, err)
+func TestGoGuest(t *testing.T) {
+	p, m := localPool(t), buildGo(t) // this process has files and an environment
+	t.Run("example", func(t *testing.T) { testGoExample(t, p, m) })
+	t.Run("standard library", func(t *testing.T) { testGoStandardLibrary(t, p, m) })
+}
+
+func testGoExample(t *testing.T, p *Pool, m Module) {
+	var info Info
+	r, err := p.Call(t.Context(), Call{App: "a", Module: m, Export: "describe"}) // Build would compile it again
+	if err != nil || json.Unmarshal(r.Output, &info) != nil ||
+		!slices.Equal(slices.Sorted(slices.Values(info.Exports)), []string{"beforeSend", "onCall", "onMessage"}) {
+		t.Fatalf("got %s, %v", r.Output, err)
 	}
 	c := rewriteCall(0)
-	c.Module = module(kind, code)
+	c.Module = m
 	mustCall(t, p, c, rewritten)
 
 	var calls []string
@@ -50,9 +65,8 @@ func TestGoExample(t *testing.T) {
 	wantError(t, err, Exception, "state.get is not available here")
 }
 
-func TestGoStandardLibrary(t *testing.T) {
-	p := localPool(t) // this process has files and an environment
-	c := callOf(module(Wasm, buildGo(t, "./testdata/probe")))
+func testGoStandardLibrary(t *testing.T, p *Pool, m Module) {
+	c := callOf(m)
 	c.Steps = 10_000_000
 	for what, want := range map[string]string{"environment": "0", "library": "true", "garbage": "5000"} {
 		c.Input = []byte(`"` + what + `"`)
@@ -74,7 +88,7 @@ func TestGoStandardLibrary(t *testing.T) {
 func BenchmarkWarmGoCall(b *testing.B) {
 	p := start(b, New(childConfig(b)))
 	c := rewriteCall(0)
-	c.Module = module(Wasm, buildGo(b, "../../examples/gofunction"))
+	c.Module = buildGo(b)
 	mustCall(b, p, c, rewritten)
 	measure(b, p, func() Call { return c })
 }

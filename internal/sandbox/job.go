@@ -31,7 +31,7 @@ type job struct {
 	answers chan *frame
 
 	computing bool          // it holds a slot of worker.cpu
-	queued    time.Duration // spent waiting for one
+	queued    time.Duration // spent waiting for one, or for the program
 	started   bool          // it started an instance
 	usage     Result
 }
@@ -39,7 +39,9 @@ type job struct {
 // call serves frameCall and frameWarm.
 func (j *job) call(f *frame) (output []byte, err error) {
 	cache := j.worker.cache
+	arrived := time.Now()
 	p, err := j.program(programKey{j.app, Kind(f.text(2)), f.text(3)})
+	j.queued = time.Since(arrived)
 	if err != nil {
 		return nil, err
 	}
@@ -65,10 +67,9 @@ func (j *job) call(f *frame) (output []byte, err error) {
 	if f.kind == frameWarm {
 		return nil, nil
 	}
-	begin := time.Now()
-	j.queued = 0
+	begin, queuedBefore := time.Now(), j.queued
 	output, err = in.Call(j.ctx, j, f.text(4), f.fields[5], f.fields[6], f.number(7))
-	micros := max(1, (time.Since(begin) - j.queued).Microseconds())
+	micros := max(1, (time.Since(begin) - (j.queued - queuedBefore)).Microseconds())
 	j.usage.Ran = true
 	j.usage.Steps += in.Steps()
 	j.usage.MemoryByteMillis = uint64(in.MemoryBytes()) * uint64(micros) / 1000

@@ -2,6 +2,7 @@ package sandbox
 
 import (
 	"context"
+	"encoding/base64"
 	"fmt"
 	"strings"
 	"testing"
@@ -111,4 +112,23 @@ func TestGuestsHaveNoFilesOrEnvironment(t *testing.T) {
 	}
 	mustCall(t, p, callOf(wasm(vector, digit(invoke(fnWrite, 3, 0, 1, 8)))), "8")
 	mustCall(t, p, callOf(wasm("\x05\x00\x00\x00", digit(invoke(fnEnvironSizes, 0, 4)+w.Const(0)+w.Load+w.Add))), "0")
+}
+
+func TestSourceMapsAreMetered(t *testing.T) {
+	sourceMap := base64.StdEncoding.EncodeToString([]byte(`{"sources":["f.ts"],"mappings":"AAAA"` + strings.Repeat(" ", 600_000) + `}`))
+	cost := uint64(len(sourceMap) / 8)
+	c := callOf(module(JavaScript, []byte(`export function onCall(logs) { while (logs--) console.log(new Error('x')); throw new Error('no') }`+
+		"\n//# sourceMappingURL=data:application/json;base64,"+sourceMap)))
+	p := localPool(t)
+	for logs := range uint64(3) {
+		c.Input = fmt.Append(nil, logs)
+		r, err := p.Call(t.Context(), c)
+		if wantError(t, err, Exception, "f.ts:1:1"); r.Steps < (logs+1)*cost {
+			t.Errorf("%d errors took %d steps, want at least %d each", logs+1, r.Steps, cost)
+		}
+	}
+	// A call that cannot pay for positions goes without them, and keeps its own outcome.
+	c.Steps = cost
+	_, err := p.Call(t.Context(), c)
+	wantError(t, err, Exception, "function.js:1:")
 }

@@ -37,7 +37,7 @@ func (p *Pool) Collect(sink metric.Sink) {
 	sink.Counter(stepsMetric, p.counters.steps.Load())
 	sink.Counter(startsMetric, p.counters.starts.Load())
 	sink.Counter(failuresMetric, p.counters.failures.Load())
-	sink.Gauge(waitingMetric, float64(p.calls.waiting()))
+	sink.Gauge(waitingMetric, float64(p.calls.waiting()+p.checks.waiting()))
 	s := p.current()
 	var stats cacheStats
 	if s != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/starling-im/starling/internal/sandbox/guest"
 )
 
-// The limits of a pool.
+// The limits of a pool. Those on calls apply separately to beforeSend and to all other exports.
 const (
 	maxCalls        = 1024 // in the worker at once
 	maxAppCalls     = 32
@@ -44,6 +44,7 @@ type Pool struct {
 	cfg          Config
 	pingInterval time.Duration
 	calls        *scheduler
+	checks       *scheduler // for beforeSend, so that sends do not wait for handlers that hang in a host call
 	builds       *scheduler
 	wanted       chan struct{} // a call waits for the worker
 	counters     counters
@@ -61,7 +62,8 @@ func New(cfg Config) *Pool {
 	}
 	return &Pool{
 		cfg: cfg, pingInterval: time.Second, wanted: make(chan struct{}, 1), changed: make(chan struct{}),
-		calls: newScheduler(maxCalls, maxAppCalls, maxWaitingCalls), builds: newScheduler(maxBuilds, 1, maxWaitingBuilds),
+		calls: newScheduler(maxCalls, maxAppCalls, maxWaitingCalls), checks: newScheduler(maxCalls, maxAppCalls, maxWaitingCalls),
+		builds: newScheduler(maxBuilds, 1, maxWaitingBuilds),
 	}
 }
 
@@ -168,16 +170,23 @@ func (p *Pool) run(ctx context.Context, kind frameType, c *Call) (Result, error)
 	if ctx.Err() != nil {
 		return Result{}, errNoTurn
 	}
-	if err := p.calls.acquire(ctx, c.App); err == errQueueFull {
+	slots := p.calls
+	if c.Export == "beforeSend" {
+		slots = p.checks
+	}
+	begin := time.Now()
+	if err := slots.acquire(ctx, c.App); err == errQueueFull {
 		return Result{}, guest.Errorf(Busy, "the app has %d calls running and %d waiting on this node, which is the limit", maxAppCalls, maxWaitingCalls)
 	} else if err != nil {
 		return Result{}, errNoTurn
 	}
-	defer p.calls.release(c.App)
+	defer slots.release(c.App)
+	waited := time.Since(begin)
 	s, err := p.connect(ctx)
 	if err != nil {
-		return Result{}, err
+		return Result{}, busyIfStarved(ctx, err, begin, waited)
 	}
+	waited = time.Since(begin)
 	steps := c.Steps
 	if steps == 0 {
 		steps = DefaultSteps
@@ -192,8 +201,21 @@ func (p *Pool) run(ctx context.Context, kind frameType, c *Call) (Result, error)
 	if done != nil {
 		result = Result{Output: done.fields[2], Ran: done.number(3) != 0, Steps: done.number(5), MemoryByteMillis: done.number(6)}
 		p.counters.starts.Add(done.number(4))
+		waited += time.Duration(done.number(7))
 	}
-	return result, err
+	return result, busyIfStarved(ctx, err, begin, waited)
+}
+
+// busyIfStarved turns a missed deadline into Busy if the call spent most of its time waiting.
+// Otherwise load alone would make healthy functions fail, and let messages past their checks.
+func busyIfStarved(ctx context.Context, err error, begin time.Time, waited time.Duration) error {
+	if kind := KindOf(err); kind != Timeout && kind != Unavailable || ctx.Err() != context.DeadlineExceeded {
+		return err
+	}
+	if deadline, _ := ctx.Deadline(); waited > deadline.Sub(begin)/2 {
+		return guest.Errorf(Busy, "the time ran out after the function waited %v for its turn", waited.Round(time.Millisecond))
+	}
+	return err
 }
 
 func (c *Call) check() error {

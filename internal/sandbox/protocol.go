@@ -30,7 +30,7 @@ const (
 	// From the worker.
 	frameHost  // op, arguments
 	frameLoad  //
-	frameDone  // error kind, message, output, ran, started, steps, memory; for a build: error kind, message, code, kind, info
+	frameDone  // error kind, message, output, ran, started, steps, memory, nanoseconds queued; for a build: error kind, message, code, kind, info
 	frameReady // warnings: answers frameSetup
 	framePong  // instances, programs, bytes
 )

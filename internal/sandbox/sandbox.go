@@ -94,7 +94,7 @@ const (
 	StackOverflow = guest.StackOverflow
 	TooMuchOutput = guest.TooMuchOutput
 	Timeout       = guest.Timeout     // the context ended while the guest ran
-	Busy          = guest.Busy        // too many calls are waiting, or the context ended before the guest ran
+	Busy          = guest.Busy        // too many calls are waiting, or the time ran out and most of it was spent waiting
 	Unavailable   = guest.Unavailable // the worker is down, or the code could not be loaded
 )
 

@@ -140,7 +140,7 @@ func (w *worker) run(j *job) {
 	} else {
 		var output []byte
 		output, err = j.call(f)
-		fields = [][]byte{output, flag(j.usage.Ran), flag(j.started), number(j.usage.Steps), number(j.usage.MemoryByteMillis)}
+		fields = [][]byte{output, flag(j.usage.Ran), flag(j.started), number(j.usage.Steps), number(j.usage.MemoryByteMillis), number(uint64(j.queued))}
 	}
 	var kind, message []byte
 	if err != nil {

@@ -15,6 +15,7 @@ type script struct {
 
 func (s *script) start(ctx context.Context) (err error) {
 	if s.vm, err = quickjs.New(ctx, s.instance.module, MaxMemoryBytes); err == nil {
+		s.vm.Meter = s.meter
 		err = s.vm.Load(ctx, s.instance.program.source, s.host)
 	}
 	return scriptError(err)
@@ -34,6 +35,17 @@ func (s *script) usable() bool { return s.vm != nil && s.vm.Usable() }
 
 func (s *script) host(_ context.Context, op string, args []byte) ([]byte, error) {
 	return s.instance.host(op, args)
+}
+
+// meter charges for decoding the source map. It declines if that takes more than half of the
+// remaining steps, so that a large map does not make a call fail that only logs an error.
+func (s *script) meter(bytes int) bool {
+	in, steps := s.instance, bytes/hostBytesPerStep
+	if int64(steps) > (in.budget-in.used())/2 {
+		return false
+	}
+	in.charge(steps)
+	return true
 }
 
 func scriptError(err error) error {

@@ -6,6 +6,7 @@ type body struct {
 	code         reader
 	locals       int
 	instructions int
+	values       int // passed by its calls, blocks and branches
 	calls        bool
 }
 
@@ -28,14 +29,22 @@ func (m *module) parseBody(r reader) (b body) {
 	}
 	b.declarations, b.code = r.since(start), r
 	var in instruction
-	for depth := 1; depth > 0 && r.ok(); b.instructions++ {
-		switch m.decode(&r, depth, &in); in.op {
+	// open has the number of values of each open block.
+	for open := []int{0}; len(open) > 0; b.instructions++ {
+		if m.decode(&r, len(open), &in); !r.ok() {
+			break
+		}
+		b.values += in.values
+		for _, depth := range in.labels {
+			b.values += open[len(open)-1-int(depth)]
+		}
+		switch in.op {
 		case opBlock, opLoop, opIf:
-			if depth++; depth > maxNesting {
+			if open = append(open, in.values); len(open) > maxNesting {
 				r.failf("more than %d nested blocks", maxNesting)
 			}
 		case opEnd:
-			depth--
+			open = open[:len(open)-1]
 		case opCall, opCallIndirect:
 			b.calls = true
 		}
@@ -45,15 +54,16 @@ func (m *module) parseBody(r reader) (b body) {
 }
 
 // frameBytes estimates the native stack that a function needs. wazero gives each value that it
-// spills a slot of its own, and it takes two instructions to make and use a value. A function
-// that calls nothing is free, since only one of them is on the stack.
+// spills a slot of its own, and it takes two instructions to make and use a value. Calls, blocks
+// and branches make or use many at once, so their values count separately. A function that calls
+// nothing is free, since only one of them is on the stack.
 func (b *body) frameBytes(params int, trusted bool) uint32 {
 	if !b.calls {
 		return 0
 	}
 	size := 256 + 8*(params+b.locals)
 	if !trusted {
-		size += 4 * b.instructions
+		size += 4*b.instructions + 8*b.values
 	}
 	return uint32(size)
 }

@@ -64,6 +64,7 @@ type instruction struct {
 	op     byte
 	callee uint32   // of opCall, as its new index
 	labels []uint32 // of a branch
+	values int      // the parameters and results of a call or block
 	shift  byte     // if not 0, the last operand is a length, and length>>shift is charged
 }
 
@@ -84,7 +85,7 @@ func (m *module) decode(r *reader, depth int, in *instruction) {
 	case op == opGlobalGet, op == opGlobalSet:
 		r.index("global", m.globals)
 	case op == opBlock, op == opLoop, op == opIf:
-		m.skipBlockType(r)
+		in.values = m.blockValues(r)
 	case op == opBr, op == opBrIf:
 		in.labels = append(in.labels, r.index("label", depth))
 	case op == opBrTable:
@@ -92,9 +93,11 @@ func (m *module) decode(r *reader, depth int, in *instruction) {
 			in.labels = append(in.labels, r.index("label", depth))
 		}
 	case op == opCall:
-		in.callee = m.function(r)
+		if in.callee = m.function(r); r.ok() {
+			in.values = m.typeOf(in.callee).values()
+		}
 	case op == opCallIndirect:
-		r.index("type", len(m.types))
+		in.values = m.typeValues(r)
 		r.u32()
 	case op == opSelectTyped:
 		if r.byte() != 1 {
@@ -168,15 +171,35 @@ func skipMemoryIndex(r *reader) {
 	}
 }
 
-func (m *module) skipBlockType(r *reader) {
+// blockValues reads the type of a block, and returns the number of its parameters and results.
+func (m *module) blockValues(r *reader) int {
 	switch {
 	case r.more() && r.data[r.pos] == typeEmpty:
 		r.byte()
+		return 0
 	case r.more() && r.data[r.pos]&0xc0 == 0x40: // a negative number of one byte
 		r.valueType()
-	default:
-		if r.index("type", len(m.types)); r.data[r.pos-1]&0x40 != 0 {
-			r.failf("unsupported block type")
-		}
+		return 1
 	}
+	n := m.typeValues(r)
+	if r.data[r.pos-1]&0x40 != 0 {
+		r.failf("unsupported block type")
+	}
+	return n
+}
+
+// typeValues reads a type index, and returns the number of the type's parameters and results.
+func (m *module) typeValues(r *reader) int {
+	if i := r.index("type", len(m.types)); r.ok() {
+		return m.types[i].values()
+	}
+	return 0
+}
+
+// typeOf returns the type of a function, given its new index.
+func (m *module) typeOf(function uint32) signature {
+	if int(function) < m.imports {
+		return m.types[m.imported[function]]
+	}
+	return m.types[m.functions[int(function)-m.imports-1]]
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -140,6 +141,41 @@ func TestEveryExitReleasesTheFrame(t *testing.T) {
 		o := metered(t, w.Module{Funcs: []w.Func{{}, {Name: "f", Results: w.I32 + w.I32, Code: w.Call(0) + exit}}}, 100)
 		if o.err != nil || o.stack != testStack || len(o.results) != 2 || uint32(o.results[1]) != 2 {
 			t.Errorf("%s: results %v, stack %d, error %v", name, o.results, o.stack, o.err)
+		}
+	}
+}
+
+// TestWideFramesAreCharged measures the real stack, which wazero allocates on Go's heap.
+func TestWideFramesAreCharged(t *testing.T) {
+	const produce, consume, pass, self = 0, 1, 2, 3
+	wide, zeros := strings.Repeat(w.I64, maxResults), strings.Repeat("\x42\x00", maxResults)
+	// across keeps 32 sets of values alive during the recursive call.
+	across := func(values string) string {
+		return strings.Repeat(values, 32) + w.Call(self) + strings.Repeat(w.Call(consume), 32*maxResults/maxParams)
+	}
+	branch := w.Get(0) + "\x04" + w.U(pass) + w.Call(pass) + w.End // an if with parameters and results
+	for name, code := range map[string]string{
+		"calls":          across(w.Call(produce)),
+		"indirect calls": across(w.Const(0) + "\x11" + w.U(produce) + "\x00"),
+		"blocks":         w.Call(produce) + strings.Repeat(branch, 32) + w.Call(self) + strings.Repeat(w.Drop, maxResults),
+	} {
+		m := w.Module{Funcs: []w.Func{
+			{Results: wide, Code: zeros}, {Params: strings.Repeat(w.I64, maxParams)}, {Params: wide, Results: wide, Code: zeros},
+			{Name: "f", Params: w.I32, Code: strings.ReplaceAll(code, w.Call(self), w.Get(0)+w.Call(self))},
+		}}
+		m.Sections = map[byte]string{4: w.List("\x70\x00\x01"), 9: w.List("\x00" + w.Const(0) + w.End + w.List(w.U(produce)))}
+		allocated := func(fuel uint64, want error) int64 {
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			if o := metered(t, m, fuel); !errors.Is(o.err, want) {
+				t.Fatalf("%s: got %v, want %v", name, o.err, want)
+			}
+			runtime.ReadMemStats(&after)
+			return int64(after.TotalAlloc - before.TotalAlloc)
+		}
+		// A stack that doubles allocates up to four times its size in all.
+		if stack := -allocated(1, errFuel) + allocated(1<<20, errStack); stack > 4*testStack {
+			t.Errorf("%s: %d bytes were allocated for a stack of %d", name, stack, testStack)
 		}
 	}
 }

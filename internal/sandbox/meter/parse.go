@@ -58,6 +58,8 @@ func (l *list) encode() []byte { return append(appendU32(nil, uint32(l.n)), l.it
 
 type signature struct{ params, results []byte }
 
+func (s signature) values() int { return len(s.params) + len(s.results) }
+
 // module is a parsed module. Its lists are those of the rewritten module, before the additions:
 // they have new function indexes and capped tables.
 type module struct {
@@ -67,6 +69,7 @@ type module struct {
 
 	types     []signature
 	imports   int      // all of them are functions
+	imported  []uint32 // their types
 	functions []uint32 // the type of each function, after the imports
 	bodies    []body
 	start     *uint32
@@ -190,7 +193,7 @@ func (m *module) parseImport(r *reader) []byte {
 	if r.byte() != externFunction {
 		r.failf("the import %q is not a function", from+"."+name)
 	}
-	r.index("type", len(m.types))
+	m.imported = append(m.imported, r.index("type", len(m.types)))
 	m.imports++
 	return nil
 }

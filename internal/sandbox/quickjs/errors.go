@@ -117,6 +117,9 @@ func (v *VM) frames(stack string) []frame {
 		f.column, _ = strconv.Atoi(m[3])
 		frames = append(frames, f)
 	}
+	if len(frames) == 0 || v.Meter != nil && !v.Meter(len(v.sourceMap)) {
+		return frames
+	}
 	return v.sourceMap.translate(frames)
 }
 

@@ -24,7 +24,7 @@ const (
 	// maxRandomBytes is the limit of crypto.getRandomValues in the Web Cryptography API.
 	maxRandomBytes = 65536
 	// maxLocated bounds the logged errors per call that get a position, because
-	// the search in the source map is not metered.
+	// each one decodes the source map.
 	maxLocated = 8
 )
 

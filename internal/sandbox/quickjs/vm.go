@@ -37,6 +37,10 @@ type Description struct {
 
 // VM is one JavaScript module in one instance of the engine. It is not safe for concurrent use.
 type VM struct {
+	// Meter, if set, is called with the size of the source map before each search in it.
+	// If it returns false, the error keeps its positions in the generated code.
+	Meter func(bytes int) bool
+
 	module    api.Module
 	exports   map[string]export
 	heapBytes uint32

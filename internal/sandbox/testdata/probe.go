@@ -1,4 +1,5 @@
-// Command probe is a guest that reports what Go's standard library can do in the sandbox.
+// The tests add this file to examples/gofunction. It reports what Go's standard library can do in the sandbox.
+
 package main
 
 import (
@@ -47,5 +48,3 @@ func init() {
 		panic("unknown probe")
 	})
 }
-
-func main() {}
