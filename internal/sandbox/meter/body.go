@@ -1,5 +1,7 @@
 package meter
 
+import "sort"
+
 // body is the code of a function.
 type body struct {
 	declarations []byte // of its locals
@@ -7,6 +9,7 @@ type body struct {
 	locals       int
 	instructions int
 	values       int // passed by its calls, blocks and branches
+	merges       int // pairs of a block and a local that is set inside it
 	calls        bool
 }
 
@@ -29,24 +32,29 @@ func (m *module) parseBody(r reader) (b body) {
 	}
 	b.declarations, b.code = r.since(start), r
 	var in instruction
-	// open has the number of values of each open block.
-	for open := []int{0}; len(open) > 0; b.instructions++ {
+	type block struct{ start, values int }
+	lastSet := map[uint32]int{} // the position of each local's last assignment
+	for open := []block{{}}; len(open) > 0; b.instructions++ {
 		if m.decode(&r, len(open), &in); !r.ok() {
 			break
 		}
 		b.values += in.values
 		for _, depth := range in.labels {
-			b.values += open[len(open)-1-int(depth)]
+			b.values += open[len(open)-1-int(depth)].values
 		}
 		switch in.op {
 		case opBlock, opLoop, opIf:
-			if open = append(open, in.values); len(open) > maxNesting {
+			if open = append(open, block{r.pos, in.values}); len(open) > maxNesting {
 				r.failf("more than %d nested blocks", maxNesting)
 			}
 		case opEnd:
 			open = open[:len(open)-1]
 		case opCall, opCallIndirect:
 			b.calls = true
+		case opLocalSet, opLocalTee:
+			last := lastSet[in.local]
+			b.merges += len(open) - sort.Search(len(open), func(i int) bool { return open[i].start >= last && i > 0 })
+			lastSet[in.local] = r.pos
 		}
 	}
 	r.finish()
@@ -55,15 +63,16 @@ func (m *module) parseBody(r reader) (b body) {
 
 // frameBytes estimates the native stack that a function needs. wazero gives each value that it
 // spills a slot of its own, and it takes two instructions to make and use a value. Calls, blocks
-// and branches make or use many at once, so their values count separately. A function that calls
-// nothing is free, since only one of them is on the stack.
+// and branches make or use many at once, so their values count separately. Each block may also
+// make a new value for every local that is set inside it; only deep nesting makes those outnumber
+// the instructions. A function that calls nothing is free, since only one of them is on the stack.
 func (b *body) frameBytes(params int, trusted bool) uint32 {
 	if !b.calls {
 		return 0
 	}
 	size := 256 + 8*(params+b.locals)
 	if !trusted {
-		size += 4*b.instructions + 8*b.values
+		size += 4*max(b.instructions, b.merges) + 8*b.values
 	}
 	return uint32(size)
 }

@@ -18,6 +18,7 @@ const (
 	opSelect       = 0x1b
 	opSelectTyped  = 0x1c
 	opLocalGet     = 0x20
+	opLocalSet     = 0x21
 	opLocalTee     = 0x22
 	opGlobalGet    = 0x23
 	opGlobalSet    = 0x24
@@ -63,6 +64,7 @@ const (
 type instruction struct {
 	op     byte
 	callee uint32   // of opCall, as its new index
+	local  uint32   // of opLocalGet, opLocalSet and opLocalTee
 	labels []uint32 // of a branch
 	values int      // the parameters and results of a call or block
 	shift  byte     // if not 0, the last operand is a length, and length>>shift is charged
@@ -75,7 +77,9 @@ func (m *module) decode(r *reader, depth int, in *instruction) {
 	*in = instruction{op: op, labels: in.labels[:0]}
 	switch {
 	case op >= opFirstNumeric && op <= opLastNumeric:
-	case op >= opLocalGet && op <= opLocalTee, op == opTableGet, op == opTableSet:
+	case op >= opLocalGet && op <= opLocalTee:
+		in.local = r.u32()
+	case op == opTableGet, op == opTableSet:
 		r.u32()
 	case op >= opI32Const && op <= opF64Const, op == opRefNull:
 		skipConstant(op, r)

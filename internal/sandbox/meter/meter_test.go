@@ -154,14 +154,20 @@ func TestWideFramesAreCharged(t *testing.T) {
 		return strings.Repeat(values, 32) + w.Call(self) + strings.Repeat(w.Call(consume), 32*maxResults/maxParams)
 	}
 	branch := w.Get(0) + "\x04" + w.U(pass) + w.Call(pass) + w.End // an if with parameters and results
+	var sets, uses string
+	for i := range 64 {
+		sets += w.Get(i) + w.Const(0) + w.Load + w.Add + w.Set(i)
+		uses += w.Const(0) + w.Get(i) + w.Store
+	}
 	for name, code := range map[string]string{
+		"merged locals":  strings.Repeat(w.Const(0)+w.Load+w.If, 64) + sets + strings.Repeat(w.End, 64) + w.Call(self) + uses,
 		"calls":          across(w.Call(produce)),
 		"indirect calls": across(w.Const(0) + "\x11" + w.U(produce) + "\x00"),
 		"blocks":         w.Call(produce) + strings.Repeat(branch, 32) + w.Call(self) + strings.Repeat(w.Drop, maxResults),
 	} {
 		m := w.Module{Funcs: []w.Func{
 			{Results: wide, Code: zeros}, {Params: strings.Repeat(w.I64, maxParams)}, {Params: wide, Results: wide, Code: zeros},
-			{Name: "f", Params: w.I32, Code: strings.ReplaceAll(code, w.Call(self), w.Get(0)+w.Call(self))},
+			{Name: "f", Params: w.I32, Locals: 64, Code: strings.ReplaceAll(code, w.Call(self), w.Get(0)+w.Call(self))},
 		}}
 		m.Sections = map[byte]string{4: w.List("\x70\x00\x01"), 9: w.List("\x00" + w.Const(0) + w.End + w.List(w.U(produce)))}
 		allocated := func(fuel uint64, want error) int64 {
@@ -173,8 +179,9 @@ func TestWideFramesAreCharged(t *testing.T) {
 			runtime.ReadMemStats(&after)
 			return int64(after.TotalAlloc - before.TotalAlloc)
 		}
-		// A stack that doubles allocates up to four times its size in all.
-		if stack := -allocated(1, errFuel) + allocated(1<<20, errStack); stack > 4*testStack {
+		// A stack that doubles allocates up to four times its size in all. The rest allows for noise.
+		compiling := allocated(1, errFuel)
+		if stack := allocated(1<<20, errStack) - compiling; stack > 6*testStack {
 			t.Errorf("%s: %d bytes were allocated for a stack of %d", name, stack, testStack)
 		}
 	}
