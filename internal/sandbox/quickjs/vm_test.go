@@ -192,12 +192,15 @@ func TestWebAPIs(t *testing.T) {
 		`new Headers([['A', 1], ['a', 2]]).get('A')`:                                             `1, 2`,
 		`/^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f-]{16}$/.test(crypto.randomUUID())`: `true`,
 		`crypto.randomUUID() === crypto.randomUUID()`:                                            `false`,
-		`globalThis.Headers = 5; Headers`:                                                        `5`,
 		`new Date(0).getHours()`:                                                                 `0`,
 	} {
 		if got, err := v.Call(t.Context(), "f", []byte(`"`+code+`"`), nil, nil); string(got) != `"`+want+`"` {
 			t.Errorf("%s: got %s, %v; want %s", code, got, err, want)
 		}
+	}
+	// This comes last, because it removes an API.
+	if got, err := v.Call(t.Context(), "f", []byte(`"globalThis.Headers = 5; Headers"`), nil, nil); string(got) != `"5"` {
+		t.Errorf("replacing a global: got %s, %v", got, err)
 	}
 }
 
