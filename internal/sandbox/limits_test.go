@@ -15,6 +15,7 @@ import (
 const vector = "\x00\x00\x00\x00\xe8\x03\x00\x00"
 
 func TestRunawayGuestsAreStopped(t *testing.T) {
+	const budget = 2_000_000
 	// It has no loop and a bounded depth, so wazero's own deadline never fires.
 	tree := reactor("", invoke(fnHelper, 60), w.Get(0)+w.If+strings.Repeat(w.Get(0)+w.Const(1)+w.Sub+w.Call(fnHelper), 2)+w.End)
 	p := localPool(t)
@@ -46,10 +47,10 @@ func TestRunawayGuestsAreStopped(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			call := callOf(c.module)
-			call.Steps = BeforeSendSteps
+			call.Steps = budget
 			r, err := p.Call(t.Context(), call)
 			wantError(t, err, c.kind, c.text)
-			if !r.Ran || r.Steps == 0 || r.Steps > BeforeSendSteps || c.kind == OutOfSteps && r.Steps != BeforeSendSteps {
+			if !r.Ran || r.Steps == 0 || r.Steps > budget || c.kind == OutOfSteps && r.Steps != budget {
 				t.Errorf("the usage is %+v", r)
 			}
 			if s := p.current().cacheStats(); s.instances != 0 {
@@ -131,4 +132,10 @@ func TestSourceMapsAreMetered(t *testing.T) {
 	c.Steps = cost
 	_, err := p.Call(t.Context(), c)
 	wantError(t, err, Exception, "function.js:1:")
+}
+
+func TestBeforeSendCanFilterALongMessage(t *testing.T) {
+	c := callOf(script(`return [/\b(casino|lottery)\b/i, /https?:\/\/\S+/i, /\w+@\w+/, /\b(scam|spam)\b/i].some(rule => rule.test(input))`))
+	c.Input, c.Steps = []byte(`"`+strings.Repeat("a b ", 8<<10)+`spam"`), BeforeSendSteps
+	mustCall(t, localPool(t), c, "true")
 }

@@ -34,7 +34,7 @@ const (
 	// MaxOutputBytes bounds the result of a call, and the arguments of a host call.
 	MaxOutputBytes = guest.MaxOutputBytes
 	// BeforeSendSteps is the usual budget of a call that delays a send.
-	BeforeSendSteps = 2_000_000
+	BeforeSendSteps = 20_000_000
 	// DefaultSteps is the budget of other calls.
 	DefaultSteps = 200_000_000
 )
