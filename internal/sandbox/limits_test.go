@@ -135,7 +135,7 @@ func TestSourceMapsAreMetered(t *testing.T) {
 }
 
 func TestBeforeSendCanFilterALongMessage(t *testing.T) {
-	c := callOf(script(`return [/\b(casino|lottery)\b/i, /https?:\/\/\S+/i, /\w+@\w+/, /\b(scam|spam)\b/i].some(rule => rule.test(input))`))
+	c := callOf(script(`return ['casino', 'lottery', 'prize', 'scam', 'loan', 'pills', 'fraud', 'spam'].some(word => new RegExp('\\b' + word + 's?\\b', 'i').test(input))`))
 	c.Input, c.Steps = []byte(`"`+strings.Repeat("a b ", 8<<10)+`spam"`), BeforeSendSteps
 	mustCall(t, localPool(t), c, "true")
 }
