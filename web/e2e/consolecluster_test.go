@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -74,11 +75,13 @@ func (c console) tracesMessage() {
 }
 
 func (c console) showsForecast() {
-	csv, now := "series,t,value\n", time.Now().Unix()/300*300
+	csv, now := []byte("series,t,value\n"), time.Now().Unix()/300*300
+	random, noise := rand.New(rand.NewPCG(1, 2)), 0.0
 	for t := now - 16*86400; t <= now; t += 300 {
-		csv += fmt.Sprintf("sessions,%d,%.0f\n", t, 3000+2000*math.Sin(2*math.Pi*float64(t)/86400)+300*math.Sin(float64(t%9973)))
+		noise = 0.97*noise + 0.02*random.NormFloat64()
+		csv = fmt.Appendf(csv, "sessions,%d,%.0f\n", t, (3000+2000*math.Sin(2*math.Pi*float64(t)/86400))*(1+noise))
 	}
-	c.cli("forecast", "import", writeFile(c.t, "load.csv", csv))
+	c.cli("forecast", "import", writeFile(c.t, "load.csv", string(csv)))
 	c.await("", "ForecastService/GetForecast", object{}, `r.series?.find((s) => s.name === 'sessions').curve`)
 	c.visit("forecasts", "Expected peak")
 	c.until("sees a translucent blue band", `() => {

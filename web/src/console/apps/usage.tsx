@@ -60,7 +60,7 @@ function Totals({ of }: { of: UsageInfo }) {
         ]}
       />
       <div class="columns">
-        <Card title="Calls">
+        <Card title="Activity">
           <Facts
             of={[
               ['Connection hours', number(num(of.connectionS) / 3600)],
