@@ -120,6 +120,13 @@ func (c console) managesWebhooks() {
 	c.push("Replay")
 	c.sees("Rooms queued for replay: 1")
 	c.submit("Close")
+	c.push("Add pre-send hook")
+	c.fill("Name", "check", "URL", c.backend+"/hook")
+	c.push("Save")
+	c.secret()
+	c.submit("Close")
+	c.push("Delete: check")
+	c.submit("Delete")
 	c.sees("Failing")
 	c.inspect("webhooks")
 }

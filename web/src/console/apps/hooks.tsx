@@ -88,7 +88,7 @@ function fieldsOf(h: Hook): Fields {
     case 'HOOK_KIND_BEFORE_SEND':
       return {
         url,
-        withinMs: integer('Timeout in milliseconds', { value: h.withinMs, max: 5000, placeholder: t('Default') }),
+        withinMs: integer('Timeout in milliseconds', { required: true, value: h.withinMs ?? 500, max: 5000 }),
         closed: checkbox('Reject messages if it does not respond', { value: h.closed }),
       }
     case 'HOOK_KIND_FILTER':

@@ -8,7 +8,7 @@ import type { RoomMove } from '../schema'
 import { ask } from '../ui/dialog'
 import { text } from '../ui/fields'
 import { Form } from '../ui/form'
-import { Badge, Card, Facts, Loaded, Page } from '../ui/page'
+import { Badge, Button, Card, Facts, Loaded, Page } from '../ui/page'
 import { Table, TwoLines } from '../ui/table'
 import { t } from '../words'
 import { GroupLink } from './groups'
@@ -38,7 +38,7 @@ function Placement({ app, room }: { app: string; room: string }) {
     <Loaded query={placement}>
       {({ group, reason }) => (
         <>
-          <Card title="Current location">
+          <Card title="Current location" actions={<Button label="Move" onClick={() => move(app, room, moveTo)} />}>
             <Facts
               of={[
                 ['Home region', <TwoLines below={reason}>{group?.region}</TwoLines>],
@@ -68,7 +68,7 @@ function Placement({ app, room }: { app: string; room: string }) {
                   'prose',
                 ],
               ]}
-              actions={(h) => [h.region !== region && !h.refused && ['Move here', () => move(app, room, h.region!)]]}
+              actions={(h) => [h.region !== region && !h.refused && ['Move here', () => move(app, room, h.region)]]}
             />
           </Card>
         </>
@@ -77,17 +77,19 @@ function Placement({ app, room }: { app: string; room: string }) {
   )
 }
 
-function move(app: string, room: string, region: string) {
+function move(app: string, room: string, suggested?: string) {
   const progress = signal<RoomMove | undefined>(undefined)
   const Progress = () => (
     <p role="status">{progress.value && t('Events copied: {0} of {1}', number(progress.value.eventsCopied), number(progress.value.events))}</p>
   )
   ask({
-    title: t('Move room {0} to {1}?', room, region),
+    title: t('Move room {0}?', room),
     about: 'The room’s history is copied first. Senders then wait briefly while the room switches over.',
     detail: <Progress />,
+    fields: { region: text('Region', { required: true, value: suggested }) },
     submit: 'Move',
-    async run() {
+    async run({ region }) {
+      progress.value = undefined
       // Each call waits on the node for a few seconds.
       do {
         const last = progress.peek()

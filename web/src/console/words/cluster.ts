@@ -102,7 +102,7 @@ export const cluster = {
   Recommended: '推荐',
   'Move here': '迁移到此',
   'Events copied: {0} of {1}': '已复制事件：{0} / {1}',
-  'Move room {0} to {1}?': '将房间 {0} 迁移到 {1}？',
+  'Move room {0}?': '迁移房间 {0}？',
   'The room’s history is copied first. Senders then wait briefly while the room switches over.': '先复制房间的历史记录，随后在切换期间发送者会短暂等待。',
   Alive: '正常',
   Draining: '排空中',
