@@ -129,9 +129,9 @@ func TestFunctionSchedule(t *testing.T) {
 		defer w.close()
 		w.web.HandleFunc("/ran", func(http.ResponseWriter, *http.Request) { time.Sleep(time.Second) })
 		w.deploy("clock", `
-			export const schedule = { cron: '* * * * *', timezone: 'Asia/Kolkata', room: 'news' }
+			export const schedule = ['news', 'other'].map(room => ({ cron: '* * * * *', timezone: 'Asia/Kolkata', room }))
 			export async function onSchedule(tick, ctx) {
-				await ctx.fetch('https://web.test/ran')
+				if (tick.room === 'news') await ctx.fetch('https://web.test/ran')
 				await ctx.send(tick.time.slice(11))
 			}`, "web.test")
 		start := time.Now().Truncate(time.Minute) // 05:30 there

@@ -118,6 +118,14 @@ func TestWhatTriggersFunctions(t *testing.T) {
 		w.post(alice, client.Message{Room: "events", Kind: client.KindReact, Detail: &client.Detail{Target: seq, Key: "+1"}})
 		w.expectFunctionMessages(alice, "events", "message,", "react,+1,hi")
 
+		_, err := w.hook("apps.set", "reserve", "demo", "reserved_rooms=orders/*")
+		ok(t, err)
+		deploy("creator", `export const onCall = (_, ctx) => ctx.send('x', { room: 'orders/1' })`)
+		w.callFunction(alice, "one", "creator", "1", nil)
+		if groups := w.groupsOf("orders/1"); len(groups) > 0 {
+			t.Error("a function has created a reserved room")
+		}
+
 		// A streamed answer triggers once, at its end, and the bot does not answer the function.
 		w.putBot(admin.Bot{Name: "helper"})
 		dm := room.DirectID("alice", "helper")
@@ -136,7 +144,7 @@ func TestFunctionLimitsAndIsolation(t *testing.T) {
 		w.web.Handle("/away", http.RedirectHandler("https://unlisted.test/ok", http.StatusFound))
 		spec := admin.FunctionSpec{
 			Filename: "f.js", Source: []byte(`export const onCall = (code, ctx) => new (async () => {}).constructor('ctx', code)(ctx)`),
-			Hosts: []string{"web.test", "*.sub.test"}, Secrets: map[string]string{"KEY": "open sesame"},
+			Hosts: []string{"web.test", "*.sub.test"}, Secrets: map[string]string{"KEY": "open sesame", "QUOTED": `say "sesame" twice`},
 		}
 		w.deploySpec("demo", "f", spec)
 		w.deploySpec("demo", "g", spec)
@@ -166,6 +174,8 @@ func TestFunctionLimitsAndIsolation(t *testing.T) {
 			`await ctx.fetch('https://web.test/away')`:                                       "is not followed",
 			`await ctx.fetch('https://a.sub.test/big')`:                                      "exceeds the limit",
 			`await ctx.fetch('https://web.test/ok', { headers: { Host: 'unlisted.test' } })`: "cannot set the header",
+			`throw new Error(JSON.stringify(ctx.secret('QUOTED')))`:                          `"[secret]"`,
+			`throw new Error(ctx.secret('QUOTED').slice(0, 13) + '…')`:                       "[secret]…",
 			`throw new Error(ctx.secret('KEY'))`:                                             "[secret]",
 		} {
 			_, err := call("demo", "f", code)
@@ -281,6 +291,8 @@ func TestFunctionCalls(t *testing.T) {
 			{alice, admin.CallFunctionArgs{ID: "x", Name: "missing"}, wire.CodeNotFound, "no function"},
 			{alice, admin.CallFunctionArgs{ID: "x", User: "bob"}, wire.CodeForbidden, "backend"},
 			{alice, admin.CallFunctionArgs{ID: "x", Room: room.InboxID("alice")}, wire.CodeForbidden, "does not run"},
+			{alice, admin.CallFunctionArgs{ID: "x", Room: "made-up"}, wire.CodeNotFound, "does not exist"},
+			{alice, admin.CallFunctionArgs{ID: "x", Input: `null`}, wire.CodeRejected, "its log has the error"},
 			{bob, admin.CallFunctionArgs{ID: "x"}, wire.CodeNotFound, "does not exist"},
 			{bob, admin.CallFunctionArgs{ID: "x", Room: "members"}, wire.CodeForbidden, "may not send"},
 		} {

@@ -15,6 +15,7 @@ import (
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/function/logbuffer"
 	"github.com/starling-im/starling/internal/journal"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
@@ -110,15 +111,16 @@ func (s *Service) callAtLeader(ctx context.Context, _ relay.Peer, a peerop.CallF
 	}
 	result, err = l.runCall(ctx, f, a.Call)
 	if failure, ok := errors.AsType[*guestError](err); ok {
-		if !a.Call.Trusted { // the stack is for the app's developers
-			failure.message, _, _ = strings.Cut(failure.message, "\n")
+		if !a.Call.Trusted { // the error is for the app's developers
+			failure.message = "its log has the error"
 		}
-		err = wire.Errorf(wire.CodeRejected, "function %q failed: %s", f.Name, cut(failure.message, maxLineBytes))
+		err = wire.Errorf(wire.CodeRejected, "function %q failed: %s", f.Name, cut(failure.message, logbuffer.MaxLineBytes))
 	}
 	return result, err
 }
 
-// authorize refuses a call in a deleted room, or by a user who could not send to the room.
+// authorize refuses a call in a deleted room, or by a user who could not send to the room. Only a
+// trusted caller may use a room that does not exist yet.
 func (s *Service) authorize(ctx context.Context, r ledRoom, c peerop.FunctionCall) error {
 	var state room.State
 	var reads, sends bool
@@ -130,9 +132,6 @@ func (s *Service) authorize(ctx context.Context, r ledRoom, c peerop.FunctionCal
 		if page, err = s.cfg.Router.Read(ctx, r.id, &wire.History{Limit: router.HeadOnly, Linearizable: true}, 0); page.GetHeadSeq() > 0 {
 			err = errElsewhere(r)
 		}
-		app, _ := s.cfg.Cluster.State().App(r.id.App)
-		private, party := room.Private(r.id.Room, c.User)
-		sends = party || !private && app.Open && !s.cfg.Cluster.Reserved(r.id) // a message would create the room
 	}
 	switch {
 	case err != nil:
@@ -151,7 +150,7 @@ func (s *Service) authorize(ctx context.Context, r ledRoom, c peerop.FunctionCal
 func (l *lane) runCall(ctx context.Context, f *Deployed, c peerop.FunctionCall) (result admin.FunctionResult, err error) {
 	r := l.newRun(f, c.User, c.Export, c.User, c.ID)
 	reused := wire.Errorf(wire.CodeConflict, "the ID %q was already used for a call with another input", c.ID)
-	call := journal.Call{ID: r.key, Input: digest(c.Input), TS: l.s.cfg.Cluster.Now().UnixMilli()}
+	call := journal.Call{ID: r.Key, Input: digest(c.Input), TS: l.s.cfg.Cluster.Now().UnixMilli()}
 	for _, earlier := range l.state.Calls {
 		if earlier.ID == call.ID && earlier.Input != call.Input {
 			return result, reused
@@ -159,9 +158,7 @@ func (l *lane) runCall(ctx context.Context, f *Deployed, c peerop.FunctionCall) 
 			return admin.FunctionResult{Output: earlier.Output, Duplicate: true}, nil
 		}
 	}
-	if c.Export == admin.ExportOnTool && f.Tool != nil && f.Tool.ReadOnly {
-		r.readOnly = "a read-only tool, which runs without approval"
-	}
+	r.ReadOnly = c.Export == admin.ExportOnTool && f.Tool != nil && f.Tool.ReadOnly
 	output, err := r.call(ctx, c.Export, []byte(c.Input))
 	if err != nil {
 		return result, err
@@ -177,6 +174,11 @@ func (l *lane) runCall(ctx context.Context, f *Deployed, c peerop.FunctionCall) 
 	if l.accept(r); !l.hasEffects() {
 		return admin.FunctionResult{Output: call.Output}, nil
 	}
+	settle, err := l.s.cfg.AdmitSend(l.room.id, c.User) // it stores something, as a send does
+	if err != nil {
+		return result, err
+	}
+	defer func() { settle(err) }()
 	// The state holds only recent calls. The marker keeps an older one from taking effect again.
 	var repeated bool
 	switch call.Marker, repeated, err = l.cached.journal.MarkCall(ctx, call.ID, call.Input); {

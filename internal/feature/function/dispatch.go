@@ -89,7 +89,7 @@ func (s *Service) handle(ctx context.Context, b consumers.Batch) (uint64, error)
 		case result := <-d.results:
 			if result.worker.finish(result.step); result.worker.failures == maxStepFailures {
 				f := result.function
-				s.logs.add(b.ID.App, logEntry(s, f.Name, f.Version, "events", b.ID.Room, "warn", "the room's events are waiting: "+result.err.Error()))
+				s.logs.Add(b.ID.App, logEntry(s, f.Name, f.Version, "events", b.ID.Room, "warn", "the room's events are waiting: "+result.err.Error()))
 			}
 		case <-ctx.Done():
 			return d.cursor, ctx.Err()

@@ -33,7 +33,7 @@ type step struct {
 
 // step runs a function on the next events after a seq, and commits their effects.
 func (s *Service) step(ctx context.Context, r ledRoom, f *Deployed, after uint64) step {
-	var triggers []trigger
+	var triggers []journal.Cursor // not their text, since many steps may be waiting
 	var epoch uint64
 	last := after
 	err := s.read(r, func(v view) {
@@ -44,7 +44,7 @@ func (s *Service) step(ctx context.Context, r ledRoom, f *Deployed, after uint64
 				return
 			}
 			if t, ok := v.triggerOf(f, e); ok {
-				triggers = append(triggers, t)
+				triggers = append(triggers, t.at)
 			}
 			last = e.Seq
 		}
@@ -79,42 +79,45 @@ func (s *Service) step(ctx context.Context, r ledRoom, f *Deployed, after uint64
 }
 
 // runEvents collects the effects of triggers, which are those of the events up to last.
-func (l *lane) runEvents(ctx context.Context, f *Deployed, triggers []trigger, last uint64) step {
+func (l *lane) runEvents(ctx context.Context, f *Deployed, triggers []journal.Cursor, last uint64) step {
 	start := time.Now()
-	for _, t := range triggers {
-		if l.state.Cursor.Covers(t.at) || l.handled.Covers(t.at) {
+	for _, at := range triggers {
+		if l.state.Cursor.Covers(at) || l.handled.Covers(at) {
 			continue
 		}
 		if len(l.change.Send) >= stepSends || time.Since(start) > stepLength {
-			return step{done: t.at.Seq - 1}
+			return step{done: at.Seq - 1}
 		}
-		err := l.runEvent(ctx, f, t)
+		t, due, err := l.triggerAt(f, at)
+		if err == nil && due {
+			err = l.runEvent(ctx, f, t)
+		}
 		failure, isGuests := errors.AsType[*guestError](err)
 		switch {
 		case err == nil:
 			l.setAside = false
 		case !isGuests:
-			return step{done: t.at.Seq - 1, err: err}
-		case l.countFailure(t) < maxAttempts && l.setAside: // pauses would only grow the backlog
-			return step{done: t.at.Seq - 1}
+			return step{done: at.Seq - 1, err: err}
+		case l.countFailure(at) < maxAttempts && l.setAside: // pauses would only grow the backlog
+			return step{done: at.Seq - 1}
 		case l.attempts < maxAttempts:
-			return step{done: t.at.Seq - 1, pause: time.Duration(l.attempts) * attemptDelay}
+			return step{done: at.Seq - 1, pause: time.Duration(l.attempts) * attemptDelay}
 		default:
 			l.setAside = true
-			l.addFailure(f, t.at, failure, l.attempts)
+			l.addFailure(f, at, failure, l.attempts)
 			l.s.stats.setAside.Add(1)
-			l.s.logs.add(l.room.id.App, logEntry(l.s, f.Name, f.Version, failure.export, l.room.id.Room, "error",
-				fmt.Sprintf("event %d is set aside after %d failed runs", t.at.Seq, l.attempts)))
+			l.s.logs.Add(l.room.id.App, logEntry(l.s, f.Name, f.Version, failure.export, l.room.id.Room, "error",
+				fmt.Sprintf("event %d is set aside after %d failed runs", at.Seq, l.attempts)))
 		}
-		l.change.Cursor = t.at
+		l.change.Cursor = at
 	}
 	return step{done: last}
 }
 
 // countFailure returns how many runs on a trigger have failed, including this one.
-func (l *lane) countFailure(t trigger) int {
-	if l.failing != t.at {
-		l.failing, l.attempts = t.at, 0
+func (l *lane) countFailure(at journal.Cursor) int {
+	if l.failing != at {
+		l.failing, l.attempts = at, 0
 	}
 	l.attempts++
 	return l.attempts

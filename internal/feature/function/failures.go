@@ -216,14 +216,12 @@ func (s *Service) replayAtLeader(ctx context.Context, _ relay.Peer, a peerop.Rep
 // replay runs a function on one failed event. An event that no longer concerns it, for example
 // because its text is gone, is discarded.
 func (l *lane) replay(ctx context.Context, f *Deployed, failure journal.Failure, discard bool, result *admin.FunctionReplay) error {
-	var t trigger
-	var due bool
-	err := l.s.read(l.room, func(v view) { t, due = v.triggerOf(f, v.stored(failure.Event.Seq)) })
+	t, due, err := l.triggerAt(f, failure.Event)
 	if err != nil {
 		return err
 	}
 	count := &result.Discarded
-	if due && t.at == failure.Event && !discard {
+	if due && !discard {
 		err, count = l.runEvent(ctx, f, t), &result.Replayed
 	}
 	if again, ok := errors.AsType[*guestError](err); ok {

@@ -85,10 +85,10 @@ func (l *lane) currentValues() map[string]json.RawMessage {
 
 // accept adds the effects of a successful run.
 func (l *lane) accept(r *run) {
-	if r.ownsValues {
-		l.values = r.values
+	if r.Changed {
+		l.values = r.Values
 	}
-	l.change.Send = append(l.change.Send, r.sends...)
+	l.change.Send = append(l.change.Send, r.Sends...)
 }
 
 // hasEffects reports whether there is something to commit.

@@ -9,10 +9,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/internal/core/cluster"
-	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
-	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/journal"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -49,11 +46,11 @@ func (s *Service) runMaintenance(ctx context.Context) {
 		select {
 		case id := <-s.arrivals:
 			if r, leads := s.leadsRoom(id); leads {
-				s.note(id, s.placeCompanion(ctx, r.lease.Group, id, true))
+				s.note(id, s.placer.Place(ctx, r.lease.Group, id, true))
 			}
 		case <-ticker.C:
 			s.rooms.trim()
-			s.logs.expire(s.cfg.Cluster.Now().Add(-logLife))
+			s.logs.Expire(s.cfg.Cluster.Now())
 			s.scanApps(ctx, scans)
 		case <-ctx.Done():
 			return
@@ -63,7 +60,7 @@ func (s *Service) runMaintenance(ctx context.Context) {
 
 // checkPlacementLater asks for a check of where a room's companion is. It does not block.
 func (s *Service) checkPlacementLater(id room.ID) {
-	if app, _ := s.cfg.Cluster.State().App(id.App); app.StoreVersion != "" && isPublic(id.Room) {
+	if len(s.cfg.Functions(id.App)) > 0 && isPublic(id.Room) {
 		select {
 		case s.arrivals <- id:
 		default:
@@ -160,14 +157,14 @@ func (s *Service) confirmFunctions(ctx context.Context, app string) error {
 	return s.cfg.Ready(ctx, app)
 }
 
-// placeCompanions calls placeCompanion for an app's rooms in a group. It stops at the first failure.
+// placeCompanions places the companions of an app's rooms in a group. It stops at the first failure.
 func (s *Service) placeCompanions(ctx context.Context, group uint32, app string) bool {
-	return s.note(room.ID{App: app}, s.cfg.Replicas.ScanRooms(ctx, group, replica.Scan{App: app}, func(rooms []room.Info) (bool, error) {
+	return len(s.cfg.Functions(app)) == 0 || s.note(room.ID{App: app}, s.cfg.Replicas.ScanRooms(ctx, group, replica.Scan{App: app}, func(rooms []room.Info) (bool, error) {
 		for _, info := range rooms {
 			if info.State.Deleted || !isPublic(info.ID.Room) {
 				continue
 			}
-			if err := s.placeCompanion(ctx, group, info.ID, info.State.Stay > 0); err != nil {
+			if err := s.placer.Place(ctx, group, info.ID, info.State.Stay > 0); err != nil {
 				return false, err
 			}
 		}
@@ -175,52 +172,10 @@ func (s *Service) placeCompanions(ctx context.Context, group uint32, app string)
 	}))
 }
 
-// placeCompanion prepares a room of a group that this node leads for a time without other regions.
-// It creates the companion now if that needs them. If follow is set, it also moves the companion here.
-func (s *Service) placeCompanion(ctx context.Context, group uint32, id room.ID, follow bool) error {
-	dir, companion := s.cfg.Cluster.State(), room.ID{App: id.App, Room: room.Companion(id.Room)}
-	here, _ := dir.Group(group)
-	// The second case is a room that was moved to get another policy.
-	elsewhere := func(group uint32) bool {
-		g, _ := dir.Group(group)
-		return g.Region != here.Region || !g.Class.Equal(here.Class) && here.Class.Equal(dir.Class(id.App, id.Room))
-	}
-	places, err := dir.Places(companion.App, companion.Room)
-	if err != nil || !slices.ContainsFunc(places, elsewhere) || elsewhere(places[0]) && !follow {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
-	defer cancel()
-	page, err := s.cfg.Router.Read(ctx, companion, &wire.History{Limit: router.HeadOnly}, 0)
-	if err != nil {
-		return err
-	}
-	if page.HeadSeq == 0 {
-		if !slices.ContainsFunc(s.cfg.Functions(id.App), func(f *Deployed) bool { return f.mayHaveState(id.Room) }) {
-			return nil
-		}
-		if err := journal.New(s.cfg.Router, id, consumerName).Create(ctx); err != nil {
-			return err
-		}
-	}
-	loc, err := s.cfg.Router.Find(ctx, companion)
-	if err != nil || !follow || !elsewhere(loc.Group) {
-		return err
-	}
-	if by, _ := dir.Why(id.App, id.Room); dir.Paused() || dir.Crowded() && by != directory.ByException {
-		return nil // each move takes one of a limited number of exceptions
-	}
-	args := admin.MoveRoomArgs{App: id.App, Room: companion.Room, Region: here.Region, From: &loc.Group}
-	_, err = query.CallLeader(ctx, s.cfg.Registry, loc.Group, admin.MoveRoom, args) // the move goes on after the call
-	if err != nil && !wire.AsError(err).Retryable {                                 // the app's rules allow no such place
-		s.note(id, err)
-		return nil
-	}
-	return err
-}
-
-// mayHaveState reports whether the function has a trigger in a room that can have effects.
-func (f *Deployed) mayHaveState(name string) bool {
-	return f.covers(name) && (f.handlesEvents() || f.Has(admin.ExportOnCall) || f.Has(admin.ExportOnTool)) ||
-		slices.ContainsFunc(f.Schedules, func(s admin.FunctionSchedule) bool { return s.Room == name })
+// mayHaveState reports whether some function has a trigger in a room that can have effects.
+func (s *Service) mayHaveState(id room.ID) bool {
+	return slices.ContainsFunc(s.cfg.Functions(id.App), func(f *Deployed) bool {
+		return f.covers(id.Room) && (f.handlesEvents() || f.Has(admin.ExportOnCall) || f.Has(admin.ExportOnTool)) ||
+			slices.ContainsFunc(f.Schedules, func(spec admin.FunctionSchedule) bool { return spec.Room == id.Room })
+	})
 }

@@ -62,7 +62,7 @@ func (l *lane) flush(ctx context.Context) (err error) {
 		case !isTemporary(failure):
 			l.delivery[m.ID], mustRecord = finished, true // or a later leader might get it through
 			l.s.stats.refused.Add(1)
-			l.s.logs.add(l.room.id.App, logEntry(l.s, l.name(), 0, "send", l.room.id.Room, "error", fmt.Sprintf("room %q refused a message: %v", m.Room, failure)))
+			l.s.logs.Add(l.room.id.App, logEntry(l.s, l.name(), 0, "send", l.room.id.Room, "error", fmt.Sprintf("room %q refused a message: %v", m.Room, failure)))
 		case own:
 			err, ownRoomFailed = failure, true
 		default:
@@ -114,6 +114,9 @@ func (l *lane) send(ctx context.Context, m journal.Message, maybeSent bool) erro
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
 	cfg, c := &l.s.cfg, commandOf(l.room.id.App, authorPrefix+l.name(), m)
+	if cfg.Cluster.Reserved(c.ID) { // only the app's backend creates such a room
+		c.Access = room.Members
+	}
 	if maybeSent {
 		probe := room.Command{ID: c.ID, User: c.User, ClientMsgID: c.ClientMsgID, Kind: room.Message, Options: room.RetryOnly}
 		if _, err := cfg.Router.SendWait(ctx, probe); wire.Code(err) != wire.CodeNotFound {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/feature/function/host"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -59,7 +60,7 @@ func (s *Service) BeforeSend(ctx context.Context, c room.Command) (room.Command,
 
 // check returns the content that one function lets a command have.
 func (s *Service) check(ctx context.Context, f *Deployed, c room.Command) (string, error) {
-	r := &run{s: s, fn: f, room: ledRoom{id: c.ID}, user: c.User, key: digest(c.ID.App, c.ID.Room, f.Name, c.User, c.ClientMsgID)}
+	r := s.newRun(f, ledRoom{id: c.ID}, c.User, digest(c.ID.App, c.ID.Room, f.Name, c.User, c.ClientMsgID))
 	e := room.Event{User: c.User, Kind: c.Kind, ClientMsgID: c.ClientMsgID, Type: c.Type, Content: c.Content, Detail: c.Detail, TS: s.cfg.Cluster.Now().UnixMilli()}
 	output, err := r.call(ctx, admin.ExportBeforeSend, messageOf(c.ID, 0, e).encode())
 	if err != nil || len(output) == 0 {
@@ -86,7 +87,7 @@ func (s *Service) check(ctx context.Context, f *Deployed, c room.Command) (strin
 		}
 		return c.Content, nil
 	}
-	failure := r.fail("beforeSend returned %s: it must return nothing, or the action allow, reject, or rewrite with content", cut(r.redact(string(output)), 100))
+	failure := r.fail("beforeSend returned %s: it must return nothing, or the action allow, reject, or rewrite with content", cut(host.Redact(string(output), f.Secrets), 100))
 	r.log("error", failure.message)
 	return "", failure
 }

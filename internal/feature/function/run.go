@@ -1,14 +1,17 @@
 package function
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/failures"
+	"github.com/starling-im/starling/internal/feature/function/host"
 	"github.com/starling-im/starling/internal/journal"
 	"github.com/starling-im/starling/internal/sandbox"
 	"github.com/starling-im/starling/room"
@@ -18,6 +21,9 @@ import (
 const (
 	// runTimeout limits a run, including its host calls, and beforeSendTimeout a run of beforeSend.
 	runTimeout, beforeSendTimeout = 10 * time.Second, 2 * time.Second
+	// maxHistoryBytes limits the stored size of the messages that a run reads at once, and maxHistoryPages
+	// the reads for them in a room that has few messages among its events.
+	maxHistoryBytes, maxHistoryPages = 256 << 10, 8
 	// busyDelay is the retry hint after a run that the node could not make.
 	busyDelay = 200 * time.Millisecond
 )
@@ -28,21 +34,12 @@ type run struct {
 	fn   *Deployed
 	room ledRoom // beforeSend has only the ID
 	user string
-	// key identifies the trigger in every attempt, on every node.
-	key string
 	// hops is the number of functions that led to the trigger, and subject the user who began it.
 	hops    int
 	subject string
-	// readOnly, if not empty, names what may neither change state nor send.
-	readOnly string
+	export  string // that is running
 
-	export     string
-	stop       context.CancelCauseFunc
-	values     map[string]json.RawMessage
-	ownsValues bool // values is the run's own copy
-	stateBytes int  // of values, once the run owns them
-	sends      []journal.Message
-	used       struct{ logLines, logBytes, fetches, histories int }
+	host.Run
 }
 
 // guestError is a failure that is the function's own: an exception, or a limit that it exceeded.
@@ -53,9 +50,16 @@ type guestError struct {
 
 func (e *guestError) Error() string { return e.message }
 
+func (s *Service) newRun(fn *Deployed, in ledRoom, user, key string) *run {
+	r := &run{s: s, fn: fn, room: in, user: user}
+	r.Run = host.Run{Function: fn.Name, Hosts: fn.Hosts, Secrets: fn.Secrets, HTTP: s.cfg.HTTP, Key: key, Log: r.log, History: r.history, Prepare: r.prepare}
+	return r
+}
+
 // newRun returns a run on the state after the lane's earlier runs. trigger identifies the trigger.
 func (l *lane) newRun(fn *Deployed, user string, trigger ...any) *run {
-	r := &run{s: l.s, fn: fn, room: l.room, user: user, key: digest(l.room.id.App, l.room.id.Room, l.key, digest(trigger...)), values: l.currentValues()}
+	r := l.s.newRun(fn, l.room, user, digest(l.room.id.App, l.room.id.Room, l.key, digest(trigger...)))
+	r.Values = l.currentValues()
 	if !room.OfMesh(user) {
 		r.subject = user
 	}
@@ -77,16 +81,16 @@ func (r *run) call(ctx context.Context, export string, input []byte) ([]byte, er
 	defer stop(nil)
 	timed, cancel := context.WithTimeout(running, timeout)
 	defer cancel()
-	r.export, r.stop = export, stop
+	r.export, r.Stop, r.BeforeSend = export, stop, export == admin.ExportBeforeSend
 	fields, _ := json.Marshal(struct { // only strings
 		App      string `json:"app"`
 		Function string `json:"function"`
 		Room     string `json:"room"`
 		User     string `json:"user"`
 		Key      string `json:"idempotencyKey"`
-	}{app, r.fn.Name, r.room.id.Room, r.user, r.key})
+	}{app, r.fn.Name, r.room.id.Room, r.user, r.Key})
 	result, err := cfg.Sandbox.Call(timed, sandbox.Call{
-		App: app, Function: r.fn.Name, Module: r.fn.Module, Export: export, Input: input, Context: fields, Steps: steps, Host: r.host,
+		App: app, Function: r.fn.Name, Module: r.fn.Module, Export: export, Input: input, Context: fields, Steps: steps, Host: r.Call,
 	})
 	if result.Ran {
 		cfg.Count(app, result.Steps, result.MemoryByteMillis)
@@ -110,11 +114,14 @@ func (r *run) call(ctx context.Context, export string, input []byte) ([]byte, er
 
 // classify returns the error of a call. stopped is why a host call stopped it, if one did.
 func (r *run) classify(ctx context.Context, stopped, err error, timeout time.Duration) error {
+	limit, exceeded := errors.AsType[host.LimitError](stopped)
 	switch kind := sandbox.KindOf(err); {
 	case ctx.Err() != nil:
 		return wire.Errorf(wire.CodeUnavailable, "function %q was interrupted", r.fn.Name).After(busyDelay)
+	case exceeded:
+		return r.fail("%s", limit)
 	case stopped != nil:
-		return stopped
+		return wire.AsError(stopped)
 	case err == nil:
 		return nil
 	case kind == sandbox.Busy:
@@ -124,20 +131,46 @@ func (r *run) classify(ctx context.Context, stopped, err error, timeout time.Dur
 	case kind == sandbox.Timeout:
 		return &guestError{r.export, fmt.Sprintf("the function ran longer than the limit of %v", timeout), true}
 	}
-	return r.fail("%s", r.redact(err.Error()))
+	return r.fail("%s", host.Redact(err.Error(), r.Secrets))
 }
 
 func (r *run) fail(format string, args ...any) *guestError {
 	return &guestError{export: r.export, message: fmt.Sprintf(format, args...)}
 }
 
-// abort ends the run with an error that the guest cannot catch, and returns that error.
-func (r *run) abort(err error) error {
-	r.stop(err)
-	return err
-}
-
 func isGuestError(err error) bool {
 	_, is := errors.AsType[*guestError](err)
 	return is
+}
+
+func (r *run) log(level, text string) {
+	r.s.logs.Add(r.room.id.App, logEntry(r.s, r.fn.Name, r.fn.Version, r.export, r.room.id.Room, level, text))
+}
+
+// prepare is host.Run.Prepare.
+func (r *run) prepare(m *journal.Message, index int) error {
+	m.ID, m.Room, m.Subject = messageID(r.hops+1, r.Key, index), cmp.Or(m.Room, r.room.id.Room), r.subject
+	if err := commandOf(r.room.id.App, r.fn.author(), *m).Validate(); err != nil || isPublic(m.Room) {
+		return err
+	}
+	return fmt.Errorf("functions cannot send to room %q", m.Room)
+}
+
+// history is host.Run.History.
+func (r *run) history(limit int, before uint64) (any, error) {
+	messages := []message{}
+	err := r.s.read(r.room, func(v view) {
+		epoch, size := room.Epoch(v.store, v.id), 0
+		for page := 0; page < maxHistoryPages && len(messages) < limit && size < maxHistoryBytes/2; page++ {
+			events, first := v.messages(room.Range{Before: before, Newest: true, Limit: limit - len(messages)})
+			for _, e := range slices.Backward(events) {
+				messages, size = append(messages, messageOf(v.id, epoch, e)), size+len(e.Content)
+			}
+			if before = first; first <= v.state.Cut+1 {
+				break
+			}
+		}
+	})
+	slices.Reverse(messages)
+	return messages, err
 }

@@ -171,7 +171,7 @@ func (s *Service) runTick(ctx context.Context, r ledRoom, f *Deployed, spec admi
 	// Also a tick without effects is recorded, or each new leader would repeat its requests.
 	l.change.Ticks = map[string]int64{scheduleKey(spec): due.UnixMilli()}
 	for _, other := range f.Schedules {
-		if last, ok := l.state.Ticks[scheduleKey(other)]; ok && other != spec {
+		if last, ok := l.state.Ticks[scheduleKey(other)]; ok && scheduleKey(other) != scheduleKey(spec) {
 			l.change.Ticks[scheduleKey(other)] = last
 		}
 	}

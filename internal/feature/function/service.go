@@ -18,6 +18,8 @@ import (
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/failures"
+	"github.com/starling-im/starling/internal/feature/function/colocate"
+	"github.com/starling-im/starling/internal/feature/function/logbuffer"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/sandbox"
 	"github.com/starling-im/starling/room"
@@ -83,9 +85,10 @@ type Config struct {
 type Service struct {
 	cfg      Config
 	rooms    roomCache
-	logs     logStore
+	logs     logbuffer.Buffer
 	calls    appCounts // in progress
 	turns    appCounts // rooms whose events are being handled
+	placer   colocate.Placer
 	stats    stats
 	checking sync.Map     // by app: since when it has a beforeSend, as a time.Time
 	arrivals chan room.ID // rooms whose companion may be in the wrong place
@@ -94,6 +97,7 @@ type Service struct {
 // New returns a Service, and registers its consumer and operations.
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, arrivals: make(chan room.ID, maxQueuedArrivals)}
+	s.placer = colocate.Placer{Cluster: cfg.Cluster, Registry: cfg.Registry, Router: cfg.Router, Log: cfg.Log, MayHaveState: s.mayHaveState}
 	cfg.Consumers.Add(consumers.Consumer{
 		Name: consumerName, Wants: s.wants, Handle: s.handle,
 		Timeout: consumers.NoTimeout, MaxConcurrent: maxRooms, MaxPerApp: maxRoomsPerApp,
@@ -124,7 +128,7 @@ func (s *Service) Changed(app string) {
 	if s.ChecksSince(app).IsZero() {
 		s.checking.Delete(app)
 	}
-	s.logs.keep(app, func(name string) bool { return s.find(app, name) != nil })
+	s.logs.Keep(app, func(name string) bool { return s.find(app, name) != nil })
 }
 
 // find returns a function from this node's copy, or nil.

@@ -107,7 +107,7 @@ type trigger struct {
 	user, subject string
 	hops          int
 	// event and message are the inputs of onEvent and onMessage, if they run.
-	event, message []byte
+	event, message *message
 }
 
 // triggerOf returns what an event means to a function, or false if it does not concern it.
@@ -133,7 +133,7 @@ func (v view) triggerOf(f *Deployed, e room.Event) (trigger, bool) {
 		}
 	}
 	if f.Has(admin.ExportOnEvent) {
-		t.event = messageOf(v.id, epoch, e).encode()
+		t.event = new(messageOf(v.id, epoch, e))
 	}
 	if f.Has(admin.ExportOnMessage) && isMessage(e.Kind, e.Detail) && e.Removed == "" {
 		messages := []room.Event{e}
@@ -141,10 +141,23 @@ func (v view) triggerOf(f *Deployed, e room.Event) (trigger, bool) {
 			messages, _ = v.messages(room.Range{After: d.Target - 1, Before: d.Target + 1, Thread: detailOf(&said).Thread, Limit: 1})
 		}
 		for _, m := range messages {
-			t.message = messageOf(v.id, epoch, m).encode()
+			t.message = new(messageOf(v.id, epoch, m))
 		}
 	}
 	return t, t.hops < maxHops && (t.event != nil || t.message != nil)
+}
+
+// triggerAt reads an event again. due is false if it no longer concerns the function.
+func (l *lane) triggerAt(f *Deployed, at journal.Cursor) (t trigger, due bool, err error) {
+	var found bool
+	err = l.s.read(l.room, func(v view) {
+		found = v.state.Head > 0
+		t, due = v.triggerOf(f, v.stored(at.Seq))
+	})
+	if err == nil && !found {
+		err = errElsewhere(l.room)
+	}
+	return t, due && t.at == at, err
 }
 
 // runEvent runs a function on an event, and adds the effects to the lane if all its exports succeed.
@@ -152,12 +165,12 @@ func (l *lane) runEvent(ctx context.Context, f *Deployed, t trigger) error {
 	r := l.newRun(f, t.user, "event", t.msgID)
 	r.hops, r.subject = t.hops, t.subject
 	if t.event != nil {
-		if _, err := r.call(ctx, admin.ExportOnEvent, t.event); err != nil {
+		if _, err := r.call(ctx, admin.ExportOnEvent, t.event.encode()); err != nil {
 			return err
 		}
 	}
 	if t.message != nil {
-		if _, err := r.call(ctx, admin.ExportOnMessage, t.message); err != nil {
+		if _, err := r.call(ctx, admin.ExportOnMessage, t.message.encode()); err != nil {
 			return err
 		}
 	}

@@ -1,4 +1,4 @@
-package function
+package host
 
 import (
 	"cmp"
@@ -35,15 +35,15 @@ type fetchResult struct {
 	Body    string            `json:"body"`
 }
 
-func (r *run) fetch(ctx context.Context, a fetchArgs) (result fetchResult, err error) {
+func (r *Run) fetch(ctx context.Context, a fetchArgs) (result fetchResult, err error) {
 	if r.used.fetches++; r.used.fetches > maxFetches {
-		return result, r.abort(r.fail("the function made more than the limit of %d requests in one run", maxFetches))
+		return result, r.exceeded("the function made more than the limit of %d requests in one run", maxFetches)
 	}
 	request, err := r.request(ctx, a)
 	if err != nil {
 		return result, err
 	}
-	response, err := r.s.cfg.HTTP.Do(request)
+	response, err := r.HTTP.Do(request)
 	if err != nil {
 		if failure, ok := errors.AsType[*url.Error](err); ok { // the URL may hold a secret
 			err = failure.Err
@@ -65,14 +65,14 @@ func (r *run) fetch(ctx context.Context, a fetchArgs) (result fetchResult, err e
 	return result, nil
 }
 
-func (r *run) request(ctx context.Context, a fetchArgs) (*http.Request, error) {
+func (r *Run) request(ctx context.Context, a fetchArgs) (*http.Request, error) {
 	u, err := url.Parse(a.URL)
 	method := strings.ToUpper(cmp.Or(a.Method, http.MethodGet))
 	switch {
 	case err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" || u.User != nil:
 		return nil, errors.New("the URL must begin with https:// or http://, and have a host but no user")
-	case !isListed(r.fn.Hosts, u):
-		return nil, fmt.Errorf("%.100q is not among the hosts of function %q: add it to the deployment", u.Host, r.fn.Name)
+	case !isListed(r.Hosts, u):
+		return nil, fmt.Errorf("%.100q is not among the hosts of function %q: add it to the deployment", u.Host, r.Function)
 	case !slices.Contains(fetchMethods, method):
 		return nil, fmt.Errorf("the method %.20q must be one of %s", a.Method, strings.Join(fetchMethods, ", "))
 	case len(a.Headers) > maxRequestHeaders:
@@ -83,7 +83,7 @@ func (r *run) request(ctx context.Context, a fetchArgs) (*http.Request, error) {
 		return nil, errors.New("the URL is invalid")
 	}
 	request.Header.Set("User-Agent", "Starling")
-	request.Header.Set("Idempotency-Key", fmt.Sprint(r.key, "-", r.used.fetches))
+	request.Header.Set("Idempotency-Key", fmt.Sprint(r.Key, "-", r.used.fetches))
 	for name, value := range a.Headers {
 		if slices.Contains(connectionHeaders, http.CanonicalHeaderKey(name)) {
 			return nil, fmt.Errorf("a function cannot set the header %q", name)
