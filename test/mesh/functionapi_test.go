@@ -156,6 +156,8 @@ func TestFunctionUsageQuotaAndCost(t *testing.T) {
 		_, err := w.hook("apps.set", "1", "demo", "function_calls=3")
 		ok(t, err)
 		alice := w.dial("alice", 0)
+		_, err = alice.Create(t.Context(), "lobby", client.AccessOpen)
+		ok(t, err)
 		call := func(id string) error {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 			defer cancel()
