@@ -6,7 +6,7 @@ import { Wire } from './wire.js'
 test('a function call takes effect once, also if its answer is lost', { timeout: 30_000 }, async (t) => {
   const wire = new Wire()
   const room = (await join(t, 'alice', { transports: [wire] })).room(fresh('tally'))
-  await room.send('a user can call only in a room that exists')
+  await room.send('a user can call only in a room that exists').committed
   for (let i = 0; i < 2; i++) assert.deepEqual(await room.call('tally', { add: 1 }, { id: 'first' }), { sum: 1, user: 'alice' })
 
   wire.loses = (chunk) => {
