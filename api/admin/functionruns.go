@@ -10,7 +10,7 @@ type CallFunctionArgs struct {
 	// Room holds the state of the call and receives its messages. The caller must be allowed to send to it.
 	Room string `arg:"room"`
 	Name string
-	// ID is the caller's client_msg_id. A repeated call returns the first result and has no further effects.
+	// ID is the caller's client_msg_id. Repeating a call that had effects returns its result without running it.
 	ID string
 	// Input is JSON of at most MaxFunctionInput bytes; "" = null.
 	Input string `arg:"optional"`

@@ -6872,14 +6872,14 @@ func (x *BotFallback) GetHasKey() bool {
 	return false
 }
 
-// BotTool is an HTTP endpoint or an MCP server that a bot's model may call.
+// BotTool is an HTTP endpoint, MCP server or function that a bot's model may call.
 type BotTool struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Tells the model what the tool does.
 	Description string `protobuf:"bytes,2,opt,name=description,proto3" json:"description,omitempty"`
 	Url         string `protobuf:"bytes,3,opt,name=url,proto3" json:"url,omitempty"`
-	// http (the default) or mcp.
+	// http (the default), mcp or function.
 	Type string `protobuf:"bytes,4,opt,name=type,proto3" json:"type,omitempty"`
 	// The JSON Schema of an HTTP tool's arguments, as JSON text.
 	Parameters string `protobuf:"bytes,5,opt,name=parameters,proto3" json:"parameters,omitempty"`

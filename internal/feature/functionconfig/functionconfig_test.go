@@ -70,6 +70,7 @@ func TestExports(t *testing.T) {
 	}
 	for want, info := range map[string]sandbox.Info{
 		"no trigger is exported":           {Exports: []string{"onmessage"}},
+		"name it onMessage":                {Exports: []string{"onCall", "onmessage"}},
 		"needs the export schedule":        schedule("null"),
 		"needs the export tool":            tool(""),
 		"but the function onTool is not":   {Exports: []string{"onCall"}, Tool: []byte(`{}`)},

@@ -141,6 +141,11 @@ func (p *program) inspect(app string, info sandbox.Info) (err error) {
 	if len(p.Exports) == 0 {
 		return fmt.Errorf("no trigger is exported: export at least one of the functions %s", strings.Join(triggers, ", "))
 	}
+	for _, trigger := range triggers {
+		if i := slices.IndexFunc(info.Exports, func(name string) bool { return strings.EqualFold(name, trigger) }); i >= 0 && !slices.Contains(p.Exports, trigger) {
+			return fmt.Errorf("the export %s would never run: name it %s", info.Exports[i], trigger)
+		}
+	}
 	for _, pair := range []struct {
 		handler, name, example string
 		value                  json.RawMessage
