@@ -10,13 +10,17 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
 	"time"
 )
 
 const (
-	// workerNice is the worker's scheduling priority. Under contention it gets about a tenth of
-	// what the node gets, which is still enough for the checks that sends wait for.
-	workerNice = 10
+	// workerNice is the scheduling priority of a worker that runs guests. Under contention it gets
+	// about a third of what the node gets, which is still enough for the checks that sends wait for.
+	workerNice = 5
+	// compilerNice is the priority of builds, and of a worker until its first program is compiled.
+	// These take seconds of processor time, and at a lower priority would time out on a busy machine.
+	compilerNice = 1
 	// heapInterval is how often a worker checks its memory.
 	heapInterval = 100 * time.Millisecond
 	// maxReportBytes bounds what is kept of a worker's standard error.
@@ -82,13 +86,14 @@ func (l *firstLine) String() string {
 func ServeWorker(in io.Reader, out io.Writer) error {
 	signal.Ignore(os.Interrupt) // a terminal sends it to the node too, which then ends the worker
 	w := newWorker(pollable(in, out))
+	w.beforeGuests = sync.OnceFunc(func() { _ = lowerPriority(workerNice) }) // the setup has warned of a failure
 	// Go cannot preempt a guest. These threads keep the protocol and the compilers running beside them.
 	runtime.GOMAXPROCS(cpuSlots() + maxCompiles + 1)
 	ended := make(chan error, 2)
 	go func() {
 		ended <- w.serve(func(heapBytes uint64) (warnings []string) {
 			go func() { ended <- limitHeap(heapBytes) }()
-			if err := lowerPriority(); err != nil {
+			if err := lowerPriority(compilerNice); err != nil {
 				warnings = append(warnings, "functions run at the node's own priority: "+err.Error())
 			}
 			return warnings

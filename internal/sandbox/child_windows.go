@@ -12,7 +12,7 @@ func isolate(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{CreationFlags: belowNormalPriorityClass}
 }
 
-func lowerPriority() error { return nil }
+func lowerPriority(int) error { return nil }
 
 func pollable(in io.Reader, out io.Writer) (io.Reader, io.Writer) { return in, out }
 

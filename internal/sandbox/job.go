@@ -124,6 +124,7 @@ func (j *job) load(p *program) {
 		w.tasks.Go(func() {
 			defer w.cache.unpin(p)
 			compiled, err := w.compile(j.app, p.key.kind, code)
+			w.beforeGuests()
 			w.cache.loaded(p, compiled, err)
 		})
 	}

@@ -22,7 +22,10 @@ const (
 type worker struct {
 	conn     *conn
 	cacheDir string
-	cache    *cache
+	// beforeGuests is called after a program is compiled, and before it runs.
+	beforeGuests func()
+
+	cache *cache
 	// cpu has a slot for each guest that computes. An app gets at most half of them, so a
 	// single app never makes another wait. When all are taken, guests take turns.
 	cpu      *scheduler
@@ -40,7 +43,7 @@ func cpuSlots() int { return max(2, runtime.GOMAXPROCS(0)) }
 func newWorker(in io.Reader, out io.Writer) *worker {
 	slots := cpuSlots()
 	return &worker{
-		conn: newConn(in, out), cache: newCache(), jobs: map[uint64]*job{}, next: make(chan *job),
+		beforeGuests: func() {}, conn: newConn(in, out), cache: newCache(), jobs: map[uint64]*job{}, next: make(chan *job),
 		cpu: newScheduler(slots, slots/2, 0), compiles: newScheduler(maxCompiles, 1, 0),
 	}
 }
