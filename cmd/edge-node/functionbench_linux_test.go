@@ -128,6 +128,7 @@ func BenchmarkHostileGuests(b *testing.B) {
 	for name, source := range hostileGuests {
 		deploySource(b, operator, "hostile", name, source)
 	}
+	timeSend(b, users["hostile"], "hello") // users can call functions only in rooms that exist
 	terms := func() (sum uint64) {
 		groups, err := cli.ListGroups(b.Context(), operator)
 		if err != nil {
