@@ -1,11 +1,15 @@
 package starling
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
@@ -37,12 +41,14 @@ import (
 	"github.com/starling-im/starling/internal/gateway/loopback"
 	"github.com/starling-im/starling/internal/metric"
 	"github.com/starling-im/starling/internal/ops/drain"
+	"github.com/starling-im/starling/internal/ops/health"
 	"github.com/starling-im/starling/internal/ops/migration"
 	"github.com/starling-im/starling/internal/ops/pki"
 	"github.com/starling-im/starling/internal/ops/placement"
 	"github.com/starling-im/starling/internal/ops/predict"
 	"github.com/starling-im/starling/internal/ops/recovery"
 	"github.com/starling-im/starling/internal/ops/status"
+	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/sandbox"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/internal/testhook"
@@ -298,4 +304,33 @@ func (a *assembly) buildPredict() {
 			return m
 		},
 	}))
+}
+
+func (a *assembly) buildHealth(reconciler *placement.Reconciler) {
+	add(a, health.New(health.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Failures: &a.failures, Log: a.log,
+		Settings: a.cfg.sharedSettings(), Proxied: a.cfg.Proxy != "", ShiftLeaders: a.cfg.ShiftLeaders,
+		Mesh: a.getMesh, Pending: a.router.Pending, Certificates: a.pki.Certificates, Signs: a.pki.Signs,
+		Plan: reconciler.LastPlan, Avoid: reconciler.Avoid, Avoided: reconciler.Avoided, LowMemory: a.env.Short,
+		ProcessUsage: a.env.Usage, QuickRelease: a.hooks.QuickShiftRelease,
+		LoadAnomalies: func() (list []peerop.Anomaly) {
+			for _, x := range a.predict.Anomalies() {
+				list = append(list, peerop.Anomaly{Region: x.Region, Series: x.Series, Value: x.Value, Low: x.Low, High: x.High})
+			}
+			return list
+		},
+	}))
+}
+
+// sharedSettings returns the settings that should be equal on all nodes, in a normal form and without secrets.
+func (c Config) sharedSettings() map[string]string {
+	return map[string]string{
+		"survive": c.Survive, "limits": c.Limits, "no_sync": fmt.Sprint(c.NoSync), "files": c.withoutSecrets().Files,
+		"replace_after": c.grace().String(), "cert_life": c.certLife().String(), "key_set_life": c.keySetLife().String(),
+		"hook_networks":             strings.Join(slices.Sorted(slices.Values(c.HookNetworks)), ","),
+		"scaling_sessions_per_node": fmt.Sprint(cmp.Or(c.ScalingSessionsPerNode, predict.DefaultSessionsPerNode)),
+		"scaling_min_nodes":         fmt.Sprint(max(c.ScalingMinNodes, 1)),
+		"scaling_lead":              cmp.Or(c.scalingLead(), predict.DefaultLead).String(),
+		health.ShiftSetting:         fmt.Sprint(c.ShiftLeaders),
+	}
 }

@@ -1,12 +1,8 @@
 package starling
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"net/http"
-	"slices"
-	"strings"
 
 	"github.com/starling-im/starling/api"
 	"github.com/starling-im/starling/directory"
@@ -17,11 +13,7 @@ import (
 	"github.com/starling-im/starling/internal/gateway/loopback"
 	"github.com/starling-im/starling/internal/gateway/mcpserver"
 	"github.com/starling-im/starling/internal/metric"
-	"github.com/starling-im/starling/internal/ops/health"
-	"github.com/starling-im/starling/internal/ops/placement"
-	"github.com/starling-im/starling/internal/ops/predict"
 	"github.com/starling-im/starling/internal/ops/status"
-	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/realip"
 	"github.com/starling-im/starling/internal/wanem"
 	"github.com/starling-im/starling/mesh"
@@ -136,35 +128,6 @@ func (a *assembly) buildStatus() {
 			{Name: "before_send", Run: a.webhooks.CheckPreSend},
 		},
 	})
-}
-
-func (a *assembly) buildHealth(reconciler *placement.Reconciler) {
-	add(a, health.New(health.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Failures: &a.failures, Log: a.log,
-		Settings: a.cfg.sharedSettings(), Proxied: a.cfg.Proxy != "", ShiftLeaders: a.cfg.ShiftLeaders,
-		Mesh: a.getMesh, Pending: a.router.Pending, Certificates: a.pki.Certificates, Signs: a.pki.Signs,
-		Plan: reconciler.LastPlan, Avoid: reconciler.Avoid, Avoided: reconciler.Avoided, LowMemory: a.env.Short,
-		ProcessUsage: a.env.Usage, QuickRelease: a.hooks.QuickShiftRelease,
-		LoadAnomalies: func() (list []peerop.Anomaly) {
-			for _, x := range a.predict.Anomalies() {
-				list = append(list, peerop.Anomaly{Region: x.Region, Series: x.Series, Value: x.Value, Low: x.Low, High: x.High})
-			}
-			return list
-		},
-	}))
-}
-
-// sharedSettings returns the settings that should be equal on all nodes, in a normal form and without secrets.
-func (c Config) sharedSettings() map[string]string {
-	return map[string]string{
-		"survive": c.Survive, "limits": c.Limits, "no_sync": fmt.Sprint(c.NoSync), "files": c.withoutSecrets().Files,
-		"replace_after": c.grace().String(), "cert_life": c.certLife().String(), "key_set_life": c.keySetLife().String(),
-		"hook_networks":             strings.Join(slices.Sorted(slices.Values(c.HookNetworks)), ","),
-		"scaling_sessions_per_node": fmt.Sprint(cmp.Or(c.ScalingSessionsPerNode, predict.DefaultSessionsPerNode)),
-		"scaling_min_nodes":         fmt.Sprint(max(c.ScalingMinNodes, 1)),
-		"scaling_lead":              cmp.Or(c.scalingLead(), predict.DefaultLead).String(),
-		health.ShiftSetting:         fmt.Sprint(c.ShiftLeaders),
-	}
 }
 
 // serveClient returns the function that serves an authenticated client.
