@@ -24,12 +24,12 @@ read    rooms  own   app     app       all   Follow History
 read    -      own   app     app       -     Presence
 send    rooms  own   app     app       -     Signal Publish:message Publish:action Publish:edit Publish:recall Publish:react
 send    rooms  own   app     app       all   Append CancelStream
-send    -      own   app     app       -     Publish:join Publish:leave Publish:mark Publish:seen Publish:later
+send    -      own   app     app       -     Publish:join Publish:leave Publish:mark Publish:seen Publish:later Publish:describe
 manage  -      own   app     app       -     Create Publish:pin Publish:invite Publish:kick Publish:ban Publish:mute Publish:appoint Publish:set Publish:delete
 manage  -      -     -       all       all   Copy Parts
 manage  -      -     -       all       -     Admin:local Admin:log Admin:debug Admin:region
 -       -      -     -       -         all   Propose Compression Aggregate
--       -      -     -       -         -     Publish:create Publish:news Publish:enter Publish:expire
+-       -      -     -       -         -     Publish:create Publish:news Publish:enter Publish:expire Publish:record
 `
 
 // reach is how far a subject gets; each goes further than the one before.

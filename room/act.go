@@ -11,7 +11,7 @@ import "strings"
 // none if User is empty.
 func (s *State) act(c *Command, ts int64, f Facts) (Person, *Refusal) {
 	if s.Access == 0 {
-		if person, r := s.begin(c); r != nil || c.Kind != Later {
+		if person, r := s.begin(c); r != nil || c.Kind != Later && c.Kind != Ban {
 			return person, r
 		}
 	}
@@ -42,6 +42,8 @@ func (s *State) act(c *Command, ts int64, f Facts) (Person, *Refusal) {
 		return Person{}, s.schedule(&me)
 	case c.Kind == Recall, c.Kind == Expire:
 		return Person{}, s.recall(&me)
+	case c.Kind == Describe:
+		return Person{}, s.describe(&me)
 	case c.Kind == Delete:
 		return Person{}, s.end(&me)
 	case c.Kind != Edit && c.Detail.Subject != "":
@@ -98,7 +100,7 @@ func (s *State) begin(c *Command) (Person, *Refusal) {
 	reserved := c.Access == Direct || c.Access == Inbox || strings.HasPrefix(c.ID.Room, directPrefix) || strings.HasPrefix(c.ID.Room, inboxPrefix)
 	access, a, b := private(c.ID.Room)
 	switch {
-	case access != 0 && (c.User != a && c.User != b || !access.beginsWith(c.Kind) || c.sighting()): // who was erased meanwhile stays so
+	case access != 0 && (c.User != a && c.User != b || !access.beginsWith(c) || c.sighting()): // who was erased meanwhile stays so
 		return Person{}, missing(c.ID)
 	case access == 0 && reserved:
 		return Person{}, refuse(CodeBadRequest, "room ID %s does not match the users of the direct conversation", c.ID.Room)
@@ -118,9 +120,9 @@ func (s *State) begin(c *Command) (Person, *Refusal) {
 	return Person{}, nil
 }
 
-// beginsWith reports whether a private room comes to be by a command of that kind.
-func (a Access) beginsWith(k Kind) bool {
-	return a == Inbox && (k.notes() || k == Later) || a == Direct && k.speaks()
+// beginsWith reports whether a private room comes to be by a command.
+func (a Access) beginsWith(c *Command) bool {
+	return a == Inbox && (c.Kind.notes() || c.Kind == Later) || a == Direct && (c.Kind.speaks() || c.blocks())
 }
 
 func (s *State) join(me *actor) (Person, *Refusal) {
@@ -335,6 +337,8 @@ func (s *State) change(me *actor) *Refusal {
 	e, fold, r := me.said(d.Target)
 	switch {
 	case r != nil:
+	case me.Kind == Edit && e.Detail.origin() != "":
+		r = refuse(CodeForbidden, "message %d was forwarded and cannot be edited", d.Target)
 	case d.Stream.IsEnd(): // neither the edit window nor the limit of edits may keep a stream open
 		r = me.continuesStream(&e)
 	case me.Kind == Edit:

@@ -45,7 +45,7 @@ func TestCatalogue(t *testing.T) {
 var fieldNames = [...]string{
 	fieldTarget: "target_seq", fieldUpto: "upto_seq", fieldReplyTo: "reply_to", fieldThread: "thread", fieldRole: "role", fieldUntil: "until_ms",
 	fieldUndo: "undo", fieldSilent: "silent", fieldTTL: "ttl_s", fieldSubject: "subject", fieldKey: "key", fieldMention: "mentions", fieldConversation: "conversation",
-	fieldStream: "stream",
+	fieldStream: "stream", fieldMetadata: "metadata", fieldAttachments: "attachments", fieldForward: "forward",
 }
 
 func catalogue(t *testing.T, schema string) string {
@@ -88,7 +88,7 @@ func catalogue(t *testing.T, schema string) string {
 
 // limits are those of each kind besides what all have.
 var limits = map[Kind]string{
-	Message: fmt.Sprintf("%d mentioned users; TTL of up to %d years", MentionedUsers, LongestTTL/365/24/3600),
+	Message: fmt.Sprintf("%d mentioned users; TTL of up to %d years; %d KiB of metadata; %d attachments", MentionedUsers, LongestTTL/365/24/3600, MetadataBytes>>10, MaxAttachments),
 	Edit:    fmt.Sprintf("%s per message, of which the last %d are retained; %d mentioned users", thousands(EditsOfMessage), EditsKept, MentionedUsers),
 	Recall:  fmt.Sprintf("%s events", thousands(RangeEvents)),
 	React:   fmt.Sprintf("%d distinct reactions per message, each up to %d bytes", ReactionsOfMessage, KeyBytes),
@@ -97,6 +97,9 @@ var limits = map[Kind]string{
 	Mark:    fmt.Sprintf("%d hidden ranges per conversation", HiddenRanges),
 	Later:   fmt.Sprintf("%d per inbox, %d days ahead; otherwise as for a message", LaterKept, laterMost/24/3600),
 	Expire:  fmt.Sprintf("%s events", thousands(RangeEvents)),
+
+	Record:   fmt.Sprintf("%s blocked users and %d devices per inbox", thousands(MaxBlocks), MaxDevices),
+	Describe: fmt.Sprintf("%d KiB", MetadataBytes>>10),
 }
 
 func thousands(n int) string { return fmt.Sprintf("%d,%03d", n/1000, n%1000) }

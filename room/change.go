@@ -25,6 +25,8 @@ func (m *Machine) change(s Store, id ID, e *Event) {
 	switch {
 	case e.Kind == Set:
 		m.setting(s, id, e)
+	case e.Kind == Describe:
+		m.replace(s, id, appendMemberMetadataKey(id, d.Subject), e)
 	case e.Kind == Later:
 		s.Set(appendSeqKey(nil, tableNewest, id, e.Seq), nil)
 	case e.Kind == Recall, e.Kind == Expire:

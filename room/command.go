@@ -1,6 +1,7 @@
 package room
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"math"
@@ -62,6 +63,9 @@ const (
 	Delete  Kind = 21 // the room is over for all, and goes
 	Seen    Kind = 22 // to an inbox: who sees how its user is, and when they were last seen
 
+	Record   Kind = 23 // to an inbox: stores or deletes a record; see PutRecord
+	Describe Kind = 24 // sets the metadata of a member
+
 	// These are between nodes only and make no event; see Machine.
 	Claim     Kind = 128
 	Elsewhere Kind = 129
@@ -80,6 +84,7 @@ var kindNames = [...]string{
 	Message: "message", Action: "action", Join: "join", Leave: "leave", Create: "create",
 	Edit: "edit", Recall: "recall", React: "react", Pin: "pin",
 	Invite: "invite", Kick: "kick", Ban: "ban", Mute: "mute", Appoint: "appoint", Set: "set", News: "news", Mark: "mark", Later: "later", Enter: "enter", Expire: "expire", Delete: "delete", Seen: "seen",
+	Record: "record", Describe: "describe",
 	Claim: "claim", Elsewhere: "elsewhere", Renew: "renew", Adopt: "adopt", Arrive: "arrive", Depart: "depart", Forget: "forget", Remove: "remove", Scrub: "scrub", Deliver: "deliver", Reseal: "reseal",
 }
 
@@ -96,11 +101,13 @@ func (k Kind) speaks() bool { return k == Message || k == Action }
 
 // texts reports whether k has a text, which is its Type and Content. What somebody has said is looked
 // for nowhere else when it has to go.
-func (k Kind) texts() bool { return k <= Leave || k == Edit || k == Set || k == Later }
+func (k Kind) texts() bool {
+	return k <= Leave || k == Edit || k == Set || k == Later || k == Record || k == Describe
+}
 
 // notes reports whether k is for inboxes. What they are told twice changes nothing, so that they
 // keep no receipts.
-func (k Kind) notes() bool { return k == News || k == Mark || k == Enter || k == Seen }
+func (k Kind) notes() bool { return k == News || k == Mark || k == Enter || k == Seen || k == Record }
 
 // parseKind returns what one needs a role for, by its name.
 func parseKind(name string) (k Kind, ok bool) {
@@ -183,7 +190,7 @@ type Command struct {
 // or too_large, or nil. Names are 1 to NameBytes bytes of UTF-8 in NFC without
 // control characters; only the type may be empty.
 func (c Command) Validate() error {
-	if c.Kind >= kinds || c.Kind == News || c.Kind == Enter || c.sighting() {
+	if c.Kind >= kinds || c.Kind == News || c.Kind == Enter || c.Kind == Record || c.sighting() {
 		return refuse(CodeBadRequest, "clients cannot send %v", c.Kind)
 	}
 	if c.erases() {
@@ -195,7 +202,7 @@ func (c Command) Validate() error {
 	if c.marked() { // only nodes seal
 		return refuse(CodeBadRequest, "content is not valid UTF-8")
 	}
-	if r := c.validateStream(); r != nil {
+	if r := cmp.Or(c.validateStream(), c.validateExtras()); r != nil {
 		return r
 	}
 	if err := c.ID.Validate(); err != nil {

@@ -33,6 +33,13 @@ type Conversation struct {
 	// Mentions are the seqs of messages after Read that are for the user, at most
 	// MentionsKept. Unmentions are those that were and are not any more; only in commands.
 	Mentions, Unmentions []uint64
+	// Alerts are the seqs of the last MaxAlerts unread messages that have alerted the user.
+	// AlertsChanged is the inbox event that last added one, or removed the newest.
+	Alerts        []uint64
+	AlertsChanged uint64
+	// Only in updates: deleted messages that had mentions, and the authors of Mentions and Alerts.
+	Withdrawn []uint64
+	Senders   []Sender
 
 	// What the user has said of it.
 	Unread           bool // is to be shown as unread
@@ -45,6 +52,8 @@ type Conversation struct {
 type Glimpse struct {
 	Seq, TS          uint64
 	User, Type, Text string // the text has at most GlimpseBytes
+	Preview          string // see PreviewOf; empty if it equals Text
+	Origin           string // the original author of a forwarded message
 }
 
 // The bounds of a Conversation.
@@ -177,7 +186,7 @@ func (c *Conversation) wellFormed() *Refusal {
 		return refuse(CodeTooLarge, "a title can have at most %d bytes, and a picture at most %d", GlimpseBytes, PictureBytes)
 	case c.Muted > maxTS || l.TS > maxTS:
 		return refuse(CodeBadRequest, "time %d is out of range", max(c.Muted, l.TS))
-	case exceeds(l.Text, GlimpseBytes), len(l.User) > NameBytes, len(l.Type) > NameBytes:
+	case exceeds(l.Text, GlimpseBytes), exceeds(l.Preview, GlimpseBytes), len(l.Origin) > NameBytes, len(l.User) > NameBytes, len(l.Type) > NameBytes:
 		return refuse(CodeTooLarge, "the message preview has %d bytes, the limit is %d", len(l.Text), GlimpseBytes)
 	}
 	return c.Hidden.wellFormed()
@@ -206,7 +215,7 @@ func (c *Conversation) append(dst []byte) []byte {
 			dst = binary.AppendUvarint(dst, seq)
 		}
 	}
-	return dst
+	return c.appendExtension(dst)
 }
 
 // decodeConversation decodes what append made. Anything else it makes something of which the
@@ -229,6 +238,9 @@ func decodeConversation(b string) *Conversation {
 			*list = append(*list, s.number())
 		}
 	}
+	if len(s.rest) > 0 {
+		c.decodeExtension(&s)
+	}
 	return c
 }
 
@@ -247,7 +259,9 @@ func (c *Conversation) texts() []*string {
 }
 
 // said are those that people have written.
-func (c *Conversation) said() []*string { return []*string{&c.Last.Text, &c.Title, &c.Picture} }
+func (c *Conversation) said() []*string {
+	return []*string{&c.Last.Text, &c.Title, &c.Picture, &c.Last.Preview}
+}
 
 func (c *Conversation) lists() []*[]uint64 {
 	return []*[]uint64{&c.Own, &c.Mentions, &c.Unmentions, (*[]uint64)(&c.Hidden)}

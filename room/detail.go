@@ -32,6 +32,10 @@ type Detail struct {
 	Sent uint64
 
 	Stream *Stream // of a streamed message, and of the edits that restart or end it
+
+	Metadata    string   // the app's own data: a JSON object. An Edit without it keeps the message's.
+	Attachments string   // a JSON array of Attachment
+	Forward     *Forward // where a forwarded message comes from
 }
 
 // The bounds of a Detail.
@@ -71,6 +75,9 @@ const (
 	fieldConversation
 	fieldSent // a number all the same, as those came before
 	fieldStream
+	fieldMetadata
+	fieldAttachments
+	fieldForward
 )
 
 // numbers are the fields that are not strings.
@@ -124,6 +131,15 @@ func (d *Detail) append(dst []byte) []byte {
 	if d.Stream != nil {
 		dst = appendString(append(dst, byte(fieldStream)), string(d.Stream.append(nil)))
 	}
+	if d.Metadata != "" {
+		dst = appendString(append(dst, byte(fieldMetadata)), d.Metadata)
+	}
+	if d.Attachments != "" {
+		dst = appendString(append(dst, byte(fieldAttachments)), d.Attachments)
+	}
+	if d.Forward != nil {
+		dst = appendString(append(dst, byte(fieldForward)), string(d.Forward.append(nil)))
+	}
 	return dst
 }
 
@@ -150,6 +166,12 @@ func decodeDetail(b string) (d *Detail, ok bool) {
 			texts.Conversation = decodeConversation(s.text())
 		case f == fieldStream:
 			texts.Stream = decodeStream(s.text())
+		case f == fieldMetadata:
+			texts.Metadata = s.text()
+		case f == fieldAttachments:
+			texts.Attachments = s.text()
+		case f == fieldForward:
+			texts.Forward = decodeForward(s.text())
 		default:
 			sent := scanner{rest: []byte(s.text())}
 			texts.Sent = sent.number()
@@ -157,7 +179,7 @@ func decodeDetail(b string) (d *Detail, ok bool) {
 	}
 	d = n.detail()
 	d.Subject, d.Key, d.Mentions, d.Conversation, d.Sent = texts.Subject, texts.Key, texts.Mentions, texts.Conversation, texts.Sent
-	d.Stream = texts.Stream
+	d.Stream, d.Metadata, d.Attachments, d.Forward = texts.Stream, texts.Metadata, texts.Attachments, texts.Forward
 	return d, string(d.append(nil)) == b // there is one form
 }
 
@@ -188,14 +210,14 @@ func bits(all ...field) (set uint32) {
 
 // sayings has all kinds that make events.
 var sayings = [...]saying{
-	Message: {may: words | bits(fieldSubject, fieldStream)}, Action: {may: words}, Join: {}, Leave: {may: bits(fieldSubject)}, Create: {},
-	Edit:    {must: bits(fieldTarget), may: bits(fieldEveryone, fieldHere, fieldMention, fieldSubject, fieldStream)},
+	Message: {may: words | bits(fieldSubject, fieldStream, fieldForward)}, Action: {may: words | bits(fieldForward)}, Join: {}, Leave: {may: bits(fieldSubject)}, Create: {},
+	Edit:    {must: bits(fieldTarget), may: bits(fieldEveryone, fieldHere, fieldMention, fieldSubject, fieldStream, fieldMetadata)},
 	Recall:  {must: bits(fieldTarget), may: bits(fieldUpto, fieldSubject, fieldUndo, fieldKey)},
 	React:   {must: bits(fieldTarget, fieldKey), may: bits(fieldUndo)},
 	Pin:     {must: bits(fieldTarget), may: bits(fieldUndo)},
 	Invite:  {must: bits(fieldSubject)},
 	Kick:    {must: bits(fieldSubject)},
-	Ban:     {must: bits(fieldSubject), may: bits(fieldUndo)},
+	Ban:     {must: bits(fieldSubject), may: bits(fieldUndo, fieldSilent)},
 	Mute:    {must: bits(fieldSubject), may: bits(fieldUntil)},
 	Appoint: {must: bits(fieldSubject, fieldRole)},
 	Set:     {must: bits(fieldKey)},
@@ -206,10 +228,13 @@ var sayings = [...]saying{
 	Expire:  {must: bits(fieldTarget, fieldUpto)},
 	Delete:  {},
 	Seen:    {must: bits(fieldKey), may: bits(fieldUntil)},
+
+	Record:   {must: bits(fieldKey, fieldSubject), may: bits(fieldTarget)},
+	Describe: {must: bits(fieldSubject)},
 }
 
 // words are the fields of what is said to a room.
-var words = bits(fieldReplyTo, fieldThread, fieldEveryone, fieldHere, fieldSilent, fieldTTL, fieldMention)
+var words = bits(fieldReplyTo, fieldThread, fieldEveryone, fieldHere, fieldSilent, fieldTTL, fieldMention, fieldMetadata, fieldAttachments)
 
 // detailed checks the Detail of a command of one of these kinds.
 func (c *Command) detailed() *Refusal {
@@ -231,7 +256,7 @@ func (c *Command) detailed() *Refusal {
 	case c.removed != "" && c.Kind == Set && has&^bits(fieldSent) == bits(fieldKey, fieldUndo):
 	case has&s.must != s.must:
 		return refuse(CodeBadRequest, "%v is missing a required field, such as its target or subject", c.Kind)
-	case has&^(s.may|s.must) != 0 && (has&^(s.may|s.must) != bits(fieldSent) || c.Kind > Set):
+	case has&^(s.may|s.must) != 0 && (has&^(s.may|s.must) != bits(fieldSent) || c.Kind > Set && c.Kind != Describe):
 		return refuse(CodeBadRequest, "the %v event has a field that its kind does not allow", c.Kind)
 	case !c.Kind.texts() && (c.Type != "" || c.Content != ""):
 		return refuse(CodeBadRequest, "%v must not have content", c.Kind)
@@ -295,5 +320,5 @@ func (d *Detail) wellFormed() *Refusal {
 		}
 		seen[user] = true
 	}
-	return nil
+	return d.wellFormedExtras()
 }

@@ -21,6 +21,12 @@ func (e *Event) strip(id ID) {
 		if e.Kind.speaks() { // or who applies it again would not know why it is gone
 			e.Detail.Subject = d.Subject
 		}
+		if e.Kind == Describe {
+			e.Detail.Subject = d.Subject
+		}
+		if origin := d.origin(); origin != "" {
+			e.Detail.Forward = &Forward{User: origin}
+		}
 		if e.Kind == Set { // with Undo 0.1.0 refuses it, and does not take it for the end of the setting
 			e.Detail.Key, e.Detail.Undo = d.Key, true
 		}
@@ -35,7 +41,7 @@ func (e *Event) hide(id ID) {
 	c := e.command(id)
 	payload := c.payload()
 	shown, detail := *e.Detail.Conversation, *e.Detail
-	shown.Last.Text, shown.Title, shown.Picture = "", "", "" // nothing of it is sealed anew
+	shown.Last.Text, shown.Last.Preview, shown.Title, shown.Picture = "", "", "", "" // nothing of it is sealed anew
 	detail.Conversation, e.Detail, e.Removed = &shown, &detail, string(payload[:])
 }
 
@@ -121,13 +127,18 @@ func (x Erased) Forget(id ID, e *Event) bool {
 		return true
 	}
 	if c := d.Conversation; c != nil {
-		shows := e.Shows(c.Last.User) && gone(c.Last.User, int64(c.Last.TS)) || c.Title+c.Picture != "" && gone(titleOf(c.Room), e.TS)
+		ts := int64(c.Last.TS)
+		shows := e.Shows(c.Last.User) && (gone(c.Last.User, ts) || gone(c.Last.Origin, ts)) || c.Title+c.Picture != "" && gone(titleOf(c.Room), e.TS)
 		if shows {
 			e.hide(id)
 		}
 		return shows
 	}
-	for _, user := range [...]string{e.User, d.Subject} {
+	if e.Kind == Describe && e.Content != "" && gone(d.Subject, e.TS) {
+		e.strip(id)
+		return true
+	}
+	for _, user := range [...]string{e.User, d.Subject, d.origin()} {
 		if _, some := e.goesBy(user); gone(user, e.TS) && (some || e.Kind == Edit && e.Removed == "") {
 			e.strip(id)
 			return true

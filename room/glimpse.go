@@ -22,7 +22,7 @@ func (t *telling) glimpse() Glimpse {
 		}
 		for i := len(said) - 1; i >= 0; i-- {
 			if e := &said[i]; e.Kind.speaks() && !e.Gone {
-				return Glimpse{e.Seq, uint64(e.TS), e.User, e.Type, e.shown()}
+				return t.glimpseOf(&e.Event)
 			}
 		}
 		before, seen = said[0].Seq, seen+len(said)

@@ -2,6 +2,7 @@ package room
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"slices"
 )
@@ -64,6 +65,22 @@ func History(r Reader, decode func([]byte) (Event, error), id ID, in Range) (sai
 	return h.said, h.first, h.last
 }
 
+// Folded returns one message, also of a thread, as History would. It uses the fields Reader, Now and
+// Hidden of in. ok is false if the event is no message, has expired, or is not shown to the reader.
+// The caller checks MayRead.
+func Folded(r Reader, decode func([]byte) (Event, error), id ID, seq uint64, in Range) (message Said, ok bool) {
+	s, _ := Load(r, id)
+	if seq <= max(s.Cut, s.Anew(r, id, in.Reader)) || in.Hidden.Covers(seq) {
+		return Said{}, false
+	}
+	if message.Event, _ = loadEvent(r, decode, id, seq); !message.Kind.speaks() {
+		return Said{}, false
+	}
+	h := history{Reader: r, decode: decode, id: id, in: in}
+	h.fold(&message)
+	return message, true
+}
+
 type history struct {
 	Reader
 	decode      func([]byte) (Event, error)
@@ -78,7 +95,7 @@ type history struct {
 // takes adds an event, if it stands there, and returns false if there is no place for it.
 func (h *history) takes(e Event, size int) bool {
 	inThread := e.Detail != nil && e.Detail.Thread != 0
-	if e.Kind >= Edit && e.Kind <= Pin || e.Kind == Expire || h.in.Thread == 0 && inThread && !h.in.Pinned {
+	if e.Kind >= Edit && e.Kind <= Pin || e.Kind == Expire || e.Kind == Describe || h.in.Thread == 0 && inThread && !h.in.Pinned {
 		return true
 	}
 	if n := len(h.said); n >= h.in.Limit || n > 0 && h.size+size > h.in.Bytes {
@@ -183,6 +200,7 @@ func (h *history) fold(s *Said) {
 		}
 		s.Detail = s.Detail.mentioning(e.Detail)
 		s.Detail.Stream = e.Detail.stream()
+		s.Detail.Metadata = cmp.Or(e.Detail, s.Detail).Metadata
 	}
 	if len(s.Reactions) > 0 && h.in.Reader != "" {
 		s.Mine = reactionsOf(h, h.id, s.Seq, h.in.Reader)
@@ -192,7 +210,7 @@ func (h *history) fold(s *Said) {
 	}
 	if s.Gone = s.Gone || s.Removed != ""; s.Gone && s.Detail != nil {
 		s.Detail = s.Detail.mentioning(nil)
-		s.Detail.Stream = nil
+		s.Detail.Stream, s.Detail.Metadata, s.Detail.Attachments, s.Detail.Forward = nil, "", "", nil
 	}
 }
 

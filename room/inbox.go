@@ -16,9 +16,31 @@ const (
 	tablePlace        = 'y' // a device: the seq by which a session took its place; nothing: that of the last Seen
 )
 
+// inboxCommand returns the command that an inbox stores for c, or nil and the outcome if it stores none.
+func (s *State) inboxCommand(c *Command, now int64, f Facts) (*Command, Outcome) {
+	if s.Access == 0 && c.Kind == News && c.Detail.Conversation.Over() { // who was erased has no inbox to hear that in
+		return nil, Outcome{Ack: Ack{Duplicate: true}}
+	}
+	var needless bool
+	var known uint64
+	var refusal *Refusal
+	if c.Kind == Record {
+		needless, refusal = c.checkRecord(f)
+	} else {
+		c, known, refusal = c.noted(f, now, s.Head+1)
+	}
+	switch {
+	case refusal != nil:
+		return nil, Outcome{Refusal: refusal}
+	case needless || known > 0:
+		return nil, Outcome{Ack: Ack{Seq: known, Epoch: s.Epoch, TS: s.TS, Duplicate: true}}
+	}
+	return c, Outcome{}
+}
+
 // noted returns the command that c becomes: one that has all that the inbox knows then. known
-// is the last event about the room, if c says nothing new.
-func (c *Command) noted(f Facts) (told *Command, known uint64, r *Refusal) {
+// is the last event about the room, if c says nothing new. ts is the log's time, and next the inbox's next seq.
+func (c *Command) noted(f Facts, ts int64, next uint64) (told *Command, known uint64, r *Refusal) {
 	if c.Kind == Seen {
 		return c.seen(f)
 	}
@@ -31,13 +53,15 @@ func (c *Command) noted(f Facts) (told *Command, known uint64, r *Refusal) {
 		}
 		return c, 0, nil
 	}
-	n := c.Detail.Conversation
+	n := withoutBlocked(c.Detail.Conversation, f)
 	was, seq := f.Conversation(n.Room)
 	was.Room = n.Room
 	is := was.hear(n)
 	if c.Kind == Mark {
 		is, r = was.mark(c.Detail.Key, n)
+		n = new(Conversation) // the other fields of a client's Mark do not count
 	}
+	raised := is.updateAlerts(&was, n, ts, next)
 	if is.Epoch == was.Epoch && is.Head == was.Head {
 		is.Last, is.Title, is.Picture = was.Last, was.Title, was.Picture // which may be sealed anew, or was taken from here
 	}
@@ -52,8 +76,11 @@ func (c *Command) noted(f Facts) (told *Command, known uint64, r *Refusal) {
 	}
 	now, detail := *c, *c.Detail
 	detail.Conversation, now.Detail = &is, &detail
-	if c.Kind == News && is.Epoch == was.Epoch && is.Last.Seq <= was.Head && len(after(is.Mentions, was.Head)) == 0 {
+	if c.Kind == News && is.Epoch == was.Epoch && is.Last.Seq <= was.Head && len(after(is.Mentions, was.Head)) == 0 && !raised {
 		detail.Silent = true // who was alerted by what is known is not again
+	}
+	if c.Kind == News && len(n.Alerts) == 0 && len(c.Detail.Conversation.Alerts) > 0 {
+		detail.Silent = true // all senders are blocked
 	}
 	return &now, 0, nil
 }

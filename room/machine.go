@@ -224,6 +224,10 @@ func (m *Machine) store(s Store, room *cached, out *Outcome) {
 	m.value = append(append(m.value[:0], eventVersion), m.data...)
 	s.Set(m.key, m.value)
 
+	if out.Event.Kind == Record {
+		m.storeRecord(s, id, &out.Event)
+		return
+	}
 	if out.Event.Kind.notes() {
 		m.converse(s, id, &out.Event)
 		return
@@ -235,6 +239,7 @@ func (m *Machine) store(s Store, room *cached, out *Outcome) {
 
 	if out.Person.User != "" {
 		m.know(s, id, out.Person)
+		m.dropMemberMetadata(s, room, out.Event.Kind, out.Person.User)
 	}
 	if out.Event.Detail != nil {
 		m.change(s, id, &out.Event)

@@ -36,6 +36,8 @@ func (s *State) tells(e *Event) bool {
 		return true
 	case e.Kind.speaks():
 		return s.kept() || e.Detail != nil && e.Detail.callsAny()
+	case e.Kind == Describe:
+		return false
 	case e.Kind == Set:
 		return s.kept() && inInboxes(e.Detail.Key)
 	case e.Kind == Create, e.Kind == Delete, e.Kind == Join, e.Kind == Leave, e.Detail != nil && e.Detail.Subject != "" && e.Kind != Mute:

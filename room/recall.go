@@ -74,12 +74,16 @@ func (d *Detail) takes(by Kind, e *Event, f *Fold) bool {
 	if d.Subject == "" {
 		return is
 	}
-	return e.Shows(d.Subject) || is && (e.User == d.Subject || e.Detail != nil && e.Detail.Subject == d.Subject)
+	return e.Shows(d.Subject) || is && (e.User == d.Subject || e.Detail != nil && e.Detail.Subject == d.Subject || e.Detail.origin() == d.Subject)
 }
 
 // Shows reports whether an event of an inbox has something that a user has said elsewhere.
 func (e *Event) Shows(user string) bool {
-	return e.Detail != nil && e.Detail.Conversation != nil && e.Detail.Conversation.Last.User == user && e.Detail.Conversation.Last.Text != ""
+	if e.Detail == nil || e.Detail.Conversation == nil {
+		return false
+	}
+	last := &e.Detail.Conversation.Last
+	return (last.User == user || last.Origin == user && user != "") && (last.Text != "" || last.Preview != "")
 }
 
 // Before returns the last event of a room that is not later than a time, Unix milliseconds.

@@ -10,7 +10,8 @@ import (
 // tablesOfRooms are those of which a room may have many keys, its events last: as long as there
 // are any it is known that something is left.
 var tablesOfRooms = []byte{
-	tableMember, tableReceipt, tableFold, tableReaction, tableThread, tablePin, tableSetting, tableConversation, tablePlace, tableNewest, tableUntold, tableOwed, tableBacklog, tableStream, tableEvent,
+	tableMember, tableReceipt, tableFold, tableReaction, tableThread, tablePin, tableSetting, tableConversation, tablePlace, tableNewest, tableUntold, tableOwed, tableBacklog, tableStream,
+	tableRecord, tableMemberMetadata, tableEvent,
 }
 
 // wholeApp in Group has a Remove be for all rooms of an app, not for the one that it names.

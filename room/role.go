@@ -82,7 +82,7 @@ const (
 // needed is the least role for what one does in a room, by its access; neededElse has the
 // rest. Recall is of what others have said: for one's own, and for edits, Message counts.
 var (
-	needed = [...][kinds]Role{
+	needed = [...][ruledKinds]Role{
 		Open:    {Reading: Outsider, Message: Outsider, React: Outsider, Join: Outsider, Invite: nobody},
 		Members: {Reading: Outsider, Message: Member, React: Member, Join: Outsider, Invite: Member},
 		Group:   {Reading: Member, Message: Member, React: Member, Join: Invited, Invite: Member, Calling: Member},
@@ -97,7 +97,7 @@ var (
 			Join: nobody, Leave: nobody, Invite: nobody, Kick: nobody, Ban: nobody, Mute: nobody, Appoint: nobody, Delete: nobody,
 		},
 	}
-	neededElse = [kinds]Role{
+	neededElse = [ruledKinds]Role{
 		Calling: Moderator, // where anyone may come in
 		Leave:   Outsider, Pin: Moderator, Recall: Moderator, Kick: Moderator, Ban: Moderator, Mute: Moderator, Set: Admin, Appoint: Admin,
 		News: nobody, Mark: nobody, Later: nobody, Enter: nobody, Seen: nobody, Expire: Owner, Delete: Owner,
@@ -105,7 +105,10 @@ var (
 )
 
 // kinds is how many kinds there are that make events, and Reading.
-const kinds = Seen + 1
+const kinds = Describe + 1
+
+// ruledKinds is how many of them have a role in Rules.Least, whose length is part of the API.
+const ruledKinds = Seen + 1
 
 // Needs returns the least role for something that one does in the room.
 func (s *State) Needs(k Kind) Role {
@@ -114,6 +117,14 @@ func (s *State) Needs(k Kind) Role {
 	}
 	if k == Action || k == Edit {
 		k = Message
+	}
+	switch {
+	case k == Record:
+		k = News
+	case k == Describe && (s.Access == Live || s.Access == Inbox):
+		return nobody
+	case k == Describe: // for the member's own metadata
+		return max(Member, s.Needs(Reading))
 	}
 	if r := s.Least[k]; r != 0 {
 		return r

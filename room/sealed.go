@@ -137,7 +137,7 @@ func (e *Event) Keep(id ID) {
 }
 
 func (d *Detail) reword(fn func(text string) string) *Detail {
-	if d.stream() != nil {
+	if d = d.rewordExtras(fn); d.stream() != nil {
 		return d.rewordStream(fn)
 	}
 	if d == nil || d.Conversation == nil {

@@ -7,6 +7,7 @@ package room
 const (
 	SeenByEveryone = "everyone" // of the app; so it is where nothing was said
 	SeenByNobody   = "nobody"
+	SeenByRooms    = "rooms" // users who share a room; it needs feature level 2
 )
 
 // sighting reports whether c says when somebody was seen, as only nodes do.
@@ -14,13 +15,27 @@ func (c *Command) sighting() bool { return c.Kind == Seen && c.Detail != nil && 
 
 // seen is noted of a Seen.
 func (c *Command) seen(f Facts) (told *Command, known uint64, r *Refusal) {
-	switch is, seq := f.Place(""); {
-	case c.Detail.Key != SeenByEveryone && c.Detail.Key != SeenByNobody:
-		return nil, 0, refuse(CodeBadRequest, "presence visibility must be %s or %s, got %q", SeenByEveryone, SeenByNobody, c.Detail.Key)
+	is, seq := f.Place("")
+	switch key := c.Detail.Key; {
+	case is.Key == SeenByRooms && c.sighting():
+		c = c.withSeen(SeenByRooms, c.Detail.Until)
+	case key == SeenByRooms || key == SeenByEveryone && is.Key == SeenByRooms:
+		c = c.withSeen(key, is.Until)
+	}
+	switch {
+	case c.Detail.Key != SeenByEveryone && c.Detail.Key != SeenByNobody && c.Detail.Key != SeenByRooms:
+		return nil, 0, refuse(CodeBadRequest, "presence visibility must be %s, %s or %s, got %q", SeenByEveryone, SeenByRooms, SeenByNobody, c.Detail.Key)
 	case seq > 0 && (is.Key == c.Detail.Key && is.Until >= c.Detail.Until || is.Key == SeenByNobody && c.sighting()):
 		return nil, seq, nil
 	}
 	return c, 0, nil
+}
+
+// withSeen returns a copy of a Seen with the given visibility and last-seen time.
+func (c *Command) withSeen(visibility string, last uint64) *Command {
+	seen := *c
+	seen.Detail = &Detail{Key: visibility, Until: last}
+	return &seen
 }
 
 // SeenOf returns who sees how the user of an inbox is, and when they were last seen, Unix

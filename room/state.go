@@ -85,14 +85,14 @@ type State struct {
 
 // Rules are what most rooms do without.
 type Rules struct {
-	Uncounted uint64      // as in the last Event
-	Slow      uint32      // seconds between two messages of a user
-	Marked    bool        // somebody is or was banned or muted
-	Deleted   bool        // it is over for all; see delete.go
-	Pins      uint8       // messages that are pinned; in an inbox those that wait for their time
-	Settings  uint8       // how many there are
-	Cut       uint64      // what was said up to this seq is not kept any more
-	Least     [kinds]Role // the least role for something, if it is not that of the access; see Needs
+	Uncounted uint64           // as in the last Event
+	Slow      uint32           // seconds between two messages of a user
+	Marked    bool             // somebody is or was banned or muted
+	Deleted   bool             // it is over for all; see delete.go
+	Pins      uint8            // messages that are pinned; in an inbox those that wait for their time
+	Settings  uint8            // how many there are
+	Cut       uint64           // what was said up to this seq is not kept any more
+	Least     [ruledKinds]Role // the least role for something, if it is not that of the access; see Needs
 }
 
 // Outcome is what became of a command.
@@ -126,20 +126,14 @@ func (s State) Apply(c Command, now int64, f Facts) (State, Outcome) {
 // apply is Apply of a well-formed command.
 func (s State) apply(c *Command, now int64, f Facts) (State, Outcome) {
 	if c.Kind.notes() && !c.replay {
-		if s.Access == 0 && c.Kind == News && c.Detail.Conversation.Over() { // who was erased has no inbox to hear that in
-			return s, Outcome{Ack: Ack{Duplicate: true}}
+		var unchanged Outcome
+		if c, unchanged = s.inboxCommand(c, now, f); c == nil {
+			return s, unchanged
 		}
-		told, known, refusal := c.noted(f)
-		if refusal != nil {
-			return s, Outcome{Refusal: refusal}
-		}
-		if known > 0 {
-			return s, Outcome{Ack: Ack{Seq: known, Epoch: s.Epoch, TS: s.TS, Duplicate: true}}
-		}
-		c = told
 	}
 	if s.Access != 0 {
 		c.resolve(f)
+		c.keepMetadata(f)
 	}
 	payload := c.payload()
 	if s.Access != 0 && !c.Kind.notes() {
@@ -306,7 +300,7 @@ func decodeRules(s *scanner) (r Rules) {
 	r.Marked, r.Deleted = is&isMarked != 0, is&isDeleted != 0
 	r.Pins, r.Settings = uint8(s.number()), uint8(s.number())
 	for len(s.rest) > 0 {
-		if k, role := s.number(), s.number(); k < uint64(kinds) {
+		if k, role := s.number(), s.number(); k < uint64(ruledKinds) {
 			r.Least[k] = Role(role)
 		}
 	}

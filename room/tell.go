@@ -19,6 +19,8 @@ type Telling struct {
 	Late map[string]uint64
 	// Old is when something was said that alerts nobody any more, Unix milliseconds.
 	Old int64
+	// Extended adds previews and alerts, which need feature level 2.
+	Extended bool
 }
 
 // Tell returns what inboxes are to hear of a room, and up to which event that is all. Each command
@@ -31,7 +33,10 @@ func Tell(r Reader, decode func([]byte) (Event, error), id ID, what Telling) (ne
 	if NodesOnly(id.Room) { // a preview would copy secrets to an inbox
 		return nil, t.state.Head, ""
 	}
-	t.since, t.after, t.old = what.After, what.After, what.Old
+	if s := &t.state; s.Access == Direct && s.Marked && s.Head == s.Uncounted && t.silent(0) { // Block created it
+		return nil, s.Head, ""
+	}
+	t.since, t.after, t.old, t.extended = what.After, what.After, what.Old, what.Extended
 	t.meet()
 	if what.Late == nil {
 		next = t.page(what.From)
@@ -55,7 +60,7 @@ func Look(r Reader, decode func([]byte) (Event, error), id ID, user string, c Co
 	if !ok {
 		return c
 	}
-	t.head = t.state.Head
+	t.head, t.after, t.extended = t.state.Head, t.state.Head, true
 	t.since = max(min(c.Read, t.head), t.head-min(t.head, toldEvents))
 	if from := min(t.head, max(c.Read, t.state.Cut)); c.OwnMore > 0 && t.head-from <= maxRecount {
 		t.since, c.Own, c.OwnMore, c.OwnUpto = from, nil, 0, 0 // the inbox lists only some of them
@@ -85,6 +90,9 @@ type telling struct {
 	deleted            []uint64        // counted messages that were deleted
 	to                 map[string]*listener
 	hidden             Hidden // from the one who asks
+
+	extended bool              // as in Telling
+	authors  map[uint64]string // of the messages that mention or alert somebody
 }
 
 // listener is somebody who is told.
@@ -94,7 +102,7 @@ type listener struct {
 }
 
 func tellingOf(r Reader, decode func([]byte) (Event, error), id ID) (t telling, ok bool) {
-	t = telling{Reader: r, decode: decode, id: id, names: map[string]bool{}, to: map[string]*listener{}}
+	t = telling{Reader: r, decode: decode, id: id, names: map[string]bool{}, to: map[string]*listener{}, authors: map[uint64]string{}}
 	t.state, ok = Load(r, id)
 	return t, ok
 }
@@ -173,6 +181,9 @@ func (t *telling) news() (news []Command) {
 	for user, c := range t.to {
 		c.Mentions = slices.DeleteFunc(c.Mentions, t.isGone)
 		c.Unmentions = append(c.Unmentions, t.gone...)
+		if t.extended {
+			t.addSenders(&c.Conversation)
+		}
 		detail := &Detail{Conversation: &c.Conversation, Silent: !c.alerted}
 		news = append(news, Command{ID: ID{t.id.App, InboxID(user)}, User: user, Kind: News, Rank: Owner, Detail: detail})
 	}
@@ -195,7 +206,7 @@ func (t *telling) discreet() {
 	last, _ := loadEvent(t, t.decode, t.id, t.last.Seq)
 	for user, c := range t.to {
 		if last.Detail == nil || !last.Detail.calls(user, c.Role) {
-			c.Last.Text = ""
+			c.Last.Text, c.Last.Preview = "", ""
 		}
 	}
 }
@@ -304,6 +315,9 @@ func (t *telling) hear(e *Event) {
 		first := cmp.Or(opened.Detail, &Detail{})
 		silent, thread = first.Silent || d.Stream.State == StreamCancelled, first.Thread
 	}
+	if d.callsAny() {
+		t.authors[cmp.Or(d.Target, e.Seq)] = e.User
+	}
 	fresh := there && !silent && e.Seq > t.after && e.TS >= t.old
 	for user, c := range t.to {
 		own, calls := user == e.User, there && d.calls(user, c.Role)
@@ -312,7 +326,9 @@ func (t *telling) hear(e *Event) {
 		case e.Kind == Edit:
 			if !own {
 				c.called(d.Target, calls)
-				c.alerted = c.alerted || fresh && d.Stream.IsEnd() && (calls || c.Kept && thread == 0)
+			}
+			if !own && fresh && d.Stream.IsEnd() && (calls || c.Kept && thread == 0) {
+				t.alert(c, d.Target, e.User)
 			}
 		case own:
 			if d.Thread == 0 {
@@ -322,7 +338,9 @@ func (t *telling) hear(e *Event) {
 			if calls {
 				c.Mentions = append(c.Mentions, e.Seq)
 			}
-			c.alerted = c.alerted || fresh && (calls || c.Kept && d.Thread == 0)
+			if fresh && (calls || c.Kept && d.Thread == 0) {
+				t.alert(c, e.Seq, e.User)
+			}
 		}
 	}
 }

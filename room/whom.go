@@ -55,7 +55,7 @@ func (t *telling) callAll(seq uint64) (some bool) {
 func (t *telling) takeBack(by *Event) {
 	for seq := by.Detail.Target; seq <= min(by.Seq, max(by.Detail.Target, by.Detail.Upto)); seq++ {
 		e, _ := loadEvent(t, t.decode, t.id, seq)
-		if !e.Kind.speaks() || by.Detail.Subject != "" && by.Detail.Subject != e.User {
+		if !e.Kind.speaks() || by.Detail.Subject != "" && by.Detail.Subject != e.User && by.Detail.Subject != e.Detail.origin() {
 			continue
 		}
 		if t.callAll(seq) && by.Kind == Recall {

@@ -80,9 +80,16 @@ const (
 	Kind_KIND_EXPIRE Kind = 20
 	// Deletes the room and all its messages. This is the room's last event.
 	Kind_KIND_DELETE Kind = 21
-	// Sets who can see the user's presence: key is everyone or nobody. Nodes
-	// record the last-seen time in until_ms.
+	// Sets who can see the user's presence: key is everyone, rooms (users who
+	// share a room) or nobody. Nodes record the last-seen time in until_ms.
 	Kind_KIND_SEEN Kind = 22
+	// Stores a record in an inbox: key is the collection (profile, blocks or
+	// devices), subject the name and content the value. An empty value deletes
+	// the record. Written by nodes.
+	Kind_KIND_RECORD Kind = 23
+	// Sets the metadata of the subject, who must be a member. content is a JSON
+	// object, or empty to remove it.
+	Kind_KIND_DESCRIBE Kind = 24
 )
 
 // Enum value maps for Kind.
@@ -111,6 +118,8 @@ var (
 		20: "KIND_EXPIRE",
 		21: "KIND_DELETE",
 		22: "KIND_SEEN",
+		23: "KIND_RECORD",
+		24: "KIND_DESCRIBE",
 	}
 	Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED": 0,
@@ -136,6 +145,8 @@ var (
 		"KIND_EXPIRE":      20,
 		"KIND_DELETE":      21,
 		"KIND_SEEN":        22,
+		"KIND_RECORD":      23,
+		"KIND_DESCRIBE":    24,
 	}
 )
 
@@ -1509,7 +1520,13 @@ type Detail struct {
 	// notifications. Backends only.
 	SentMs int64 `protobuf:"varint,14,opt,name=sent_ms,json=sentMs,proto3" json:"sent_ms,omitempty"`
 	// Set in a streamed message and in the edits that restart or end it.
-	Stream        *StreamInfo `protobuf:"bytes,15,opt,name=stream,proto3" json:"stream,omitempty"`
+	Stream *StreamInfo `protobuf:"bytes,15,opt,name=stream,proto3" json:"stream,omitempty"`
+	// The app's own data: a JSON object of at most 4 KiB. An edit without it
+	// keeps the message's metadata, and its event repeats that.
+	Metadata string `protobuf:"bytes,16,opt,name=metadata,proto3" json:"metadata,omitempty"`
+	// A JSON array of at most 10 files, each like the content of a file message.
+	Attachments   string   `protobuf:"bytes,17,opt,name=attachments,proto3" json:"attachments,omitempty"`
+	Forward       *Forward `protobuf:"bytes,18,opt,name=forward,proto3" json:"forward,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1649,6 +1666,99 @@ func (x *Detail) GetStream() *StreamInfo {
 	return nil
 }
 
+func (x *Detail) GetMetadata() string {
+	if x != nil {
+		return x.Metadata
+	}
+	return ""
+}
+
+func (x *Detail) GetAttachments() string {
+	if x != nil {
+		return x.Attachments
+	}
+	return ""
+}
+
+func (x *Detail) GetForward() *Forward {
+	if x != nil {
+		return x.Forward
+	}
+	return nil
+}
+
+// Forward attributes a forwarded message. A client sends room and seq without
+// content, and the server copies the message. In the event, room and seq are
+// omitted unless every user may read that room.
+type Forward struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Room  string                 `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
+	Seq   uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	// The original author and time. Only backends can set them.
+	User          string `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`
+	TsMs          int64  `protobuf:"varint,4,opt,name=ts_ms,json=tsMs,proto3" json:"ts_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Forward) Reset() {
+	*x = Forward{}
+	mi := &file_im_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Forward) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Forward) ProtoMessage() {}
+
+func (x *Forward) ProtoReflect() protoreflect.Message {
+	mi := &file_im_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Forward.ProtoReflect.Descriptor instead.
+func (*Forward) Descriptor() ([]byte, []int) {
+	return file_im_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *Forward) GetRoom() string {
+	if x != nil {
+		return x.Room
+	}
+	return ""
+}
+
+func (x *Forward) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *Forward) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *Forward) GetTsMs() int64 {
+	if x != nil {
+		return x.TsMs
+	}
+	return 0
+}
+
 // StreamInfo is the stored state of a streamed message. A message with the
 // state open and no content starts the stream. An edit with another state ends
 // it and has the whole text. In folded history, the message has the StreamInfo
@@ -1675,7 +1785,7 @@ type StreamInfo struct {
 
 func (x *StreamInfo) Reset() {
 	*x = StreamInfo{}
-	mi := &file_im_proto_msgTypes[6]
+	mi := &file_im_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1687,7 +1797,7 @@ func (x *StreamInfo) String() string {
 func (*StreamInfo) ProtoMessage() {}
 
 func (x *StreamInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[6]
+	mi := &file_im_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1700,7 +1810,7 @@ func (x *StreamInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamInfo.ProtoReflect.Descriptor instead.
 func (*StreamInfo) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{6}
+	return file_im_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *StreamInfo) GetState() StreamState {
@@ -1795,16 +1905,20 @@ type Conversation struct {
 	Hidden []uint64 `protobuf:"varint,21,rep,packed,name=hidden,proto3" json:"hidden,omitempty"`
 	// The room type, and the room's settings title and picture. title is
 	// truncated to 200 bytes. A picture longer than 500 bytes is omitted.
-	Access        Access `protobuf:"varint,22,opt,name=access,proto3,enum=starling.v1.Access" json:"access,omitempty"`
-	Title         string `protobuf:"bytes,23,opt,name=title,proto3" json:"title,omitempty"`
-	Picture       string `protobuf:"bytes,24,opt,name=picture,proto3" json:"picture,omitempty"`
+	Access  Access `protobuf:"varint,22,opt,name=access,proto3,enum=starling.v1.Access" json:"access,omitempty"`
+	Title   string `protobuf:"bytes,23,opt,name=title,proto3" json:"title,omitempty"`
+	Picture string `protobuf:"bytes,24,opt,name=picture,proto3" json:"picture,omitempty"`
+	// The last unread messages that have alerted the user, at most 8.
+	// alerts_changed is the inbox event that last added one or removed the newest.
+	Alerts        []uint64 `protobuf:"varint,25,rep,packed,name=alerts,proto3" json:"alerts,omitempty"`
+	AlertsChanged uint64   `protobuf:"varint,26,opt,name=alerts_changed,json=alertsChanged,proto3" json:"alerts_changed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Conversation) Reset() {
 	*x = Conversation{}
-	mi := &file_im_proto_msgTypes[7]
+	mi := &file_im_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1816,7 +1930,7 @@ func (x *Conversation) String() string {
 func (*Conversation) ProtoMessage() {}
 
 func (x *Conversation) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[7]
+	mi := &file_im_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1829,7 +1943,7 @@ func (x *Conversation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conversation.ProtoReflect.Descriptor instead.
 func (*Conversation) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{7}
+	return file_im_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Conversation) GetRoom() string {
@@ -2000,22 +2114,41 @@ func (x *Conversation) GetPicture() string {
 	return ""
 }
 
+func (x *Conversation) GetAlerts() []uint64 {
+	if x != nil {
+		return x.Alerts
+	}
+	return nil
+}
+
+func (x *Conversation) GetAlertsChanged() uint64 {
+	if x != nil {
+		return x.AlertsChanged
+	}
+	return 0
+}
+
 // Glimpse is a message preview for conversation lists, with at most 200 bytes
 // of text.
 type Glimpse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Seq           uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
-	User          string                 `protobuf:"bytes,2,opt,name=user,proto3" json:"user,omitempty"`
-	Type          string                 `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
-	Text          string                 `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`
-	TsMs          int64                  `protobuf:"varint,5,opt,name=ts_ms,json=tsMs,proto3" json:"ts_ms,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Seq   uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
+	User  string                 `protobuf:"bytes,2,opt,name=user,proto3" json:"user,omitempty"`
+	Type  string                 `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
+	Text  string                 `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`
+	TsMs  int64                  `protobuf:"varint,5,opt,name=ts_ms,json=tsMs,proto3" json:"ts_ms,omitempty"`
+	// Readable text that is never raw JSON, such as a file's name. Events omit it
+	// if it equals text; folded pages always have it.
+	Preview string `protobuf:"bytes,6,opt,name=preview,proto3" json:"preview,omitempty"`
+	// The original author of a forwarded message.
+	Origin        string `protobuf:"bytes,7,opt,name=origin,proto3" json:"origin,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Glimpse) Reset() {
 	*x = Glimpse{}
-	mi := &file_im_proto_msgTypes[8]
+	mi := &file_im_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2027,7 +2160,7 @@ func (x *Glimpse) String() string {
 func (*Glimpse) ProtoMessage() {}
 
 func (x *Glimpse) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[8]
+	mi := &file_im_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2040,7 +2173,7 @@ func (x *Glimpse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Glimpse.ProtoReflect.Descriptor instead.
 func (*Glimpse) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{8}
+	return file_im_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Glimpse) GetSeq() uint64 {
@@ -2078,6 +2211,20 @@ func (x *Glimpse) GetTsMs() int64 {
 	return 0
 }
 
+func (x *Glimpse) GetPreview() string {
+	if x != nil {
+		return x.Preview
+	}
+	return ""
+}
+
+func (x *Glimpse) GetOrigin() string {
+	if x != nil {
+		return x.Origin
+	}
+	return ""
+}
+
 // Mentions lists the users that a message mentions. The server never parses
 // mentions from the text.
 type Mentions struct {
@@ -2096,7 +2243,7 @@ type Mentions struct {
 
 func (x *Mentions) Reset() {
 	*x = Mentions{}
-	mi := &file_im_proto_msgTypes[9]
+	mi := &file_im_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2108,7 +2255,7 @@ func (x *Mentions) String() string {
 func (*Mentions) ProtoMessage() {}
 
 func (x *Mentions) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[9]
+	mi := &file_im_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2121,7 +2268,7 @@ func (x *Mentions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mentions.ProtoReflect.Descriptor instead.
 func (*Mentions) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{9}
+	return file_im_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Mentions) GetUsers() []string {
@@ -2172,7 +2319,7 @@ type Publish struct {
 
 func (x *Publish) Reset() {
 	*x = Publish{}
-	mi := &file_im_proto_msgTypes[10]
+	mi := &file_im_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2184,7 +2331,7 @@ func (x *Publish) String() string {
 func (*Publish) ProtoMessage() {}
 
 func (x *Publish) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[10]
+	mi := &file_im_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2197,7 +2344,7 @@ func (x *Publish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Publish.ProtoReflect.Descriptor instead.
 func (*Publish) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{10}
+	return file_im_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Publish) GetRoom() string {
@@ -2287,7 +2434,7 @@ type Create struct {
 
 func (x *Create) Reset() {
 	*x = Create{}
-	mi := &file_im_proto_msgTypes[11]
+	mi := &file_im_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2299,7 +2446,7 @@ func (x *Create) String() string {
 func (*Create) ProtoMessage() {}
 
 func (x *Create) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[11]
+	mi := &file_im_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2312,7 +2459,7 @@ func (x *Create) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Create.ProtoReflect.Descriptor instead.
 func (*Create) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{11}
+	return file_im_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Create) GetRoom() string {
@@ -2375,7 +2522,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_im_proto_msgTypes[12]
+	mi := &file_im_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2387,7 +2534,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[12]
+	mi := &file_im_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2400,7 +2547,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{12}
+	return file_im_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Ack) GetClientMsgId() string {
@@ -2479,7 +2626,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_im_proto_msgTypes[13]
+	mi := &file_im_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2491,7 +2638,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[13]
+	mi := &file_im_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2504,7 +2651,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{13}
+	return file_im_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Event) GetSeq() uint64 {
@@ -2624,7 +2771,7 @@ type Fold struct {
 
 func (x *Fold) Reset() {
 	*x = Fold{}
-	mi := &file_im_proto_msgTypes[14]
+	mi := &file_im_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2636,7 +2783,7 @@ func (x *Fold) String() string {
 func (*Fold) ProtoMessage() {}
 
 func (x *Fold) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[14]
+	mi := &file_im_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2649,7 +2796,7 @@ func (x *Fold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fold.ProtoReflect.Descriptor instead.
 func (*Fold) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{14}
+	return file_im_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Fold) GetVersions() uint32 {
@@ -2735,7 +2882,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_im_proto_msgTypes[15]
+	mi := &file_im_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2747,7 +2894,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[15]
+	mi := &file_im_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2760,7 +2907,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{15}
+	return file_im_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Reaction) GetKey() string {
@@ -2810,7 +2957,7 @@ type Follow struct {
 
 func (x *Follow) Reset() {
 	*x = Follow{}
-	mi := &file_im_proto_msgTypes[16]
+	mi := &file_im_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2822,7 +2969,7 @@ func (x *Follow) String() string {
 func (*Follow) ProtoMessage() {}
 
 func (x *Follow) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[16]
+	mi := &file_im_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2835,7 +2982,7 @@ func (x *Follow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follow.ProtoReflect.Descriptor instead.
 func (*Follow) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{16}
+	return file_im_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Follow) GetRoom() string {
@@ -2916,7 +3063,7 @@ type Followed struct {
 
 func (x *Followed) Reset() {
 	*x = Followed{}
-	mi := &file_im_proto_msgTypes[17]
+	mi := &file_im_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2928,7 +3075,7 @@ func (x *Followed) String() string {
 func (*Followed) ProtoMessage() {}
 
 func (x *Followed) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[17]
+	mi := &file_im_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2941,7 +3088,7 @@ func (x *Followed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Followed.ProtoReflect.Descriptor instead.
 func (*Followed) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{17}
+	return file_im_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Followed) GetRecovered() bool {
@@ -2982,7 +3129,7 @@ type Unfollow struct {
 
 func (x *Unfollow) Reset() {
 	*x = Unfollow{}
-	mi := &file_im_proto_msgTypes[18]
+	mi := &file_im_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2994,7 +3141,7 @@ func (x *Unfollow) String() string {
 func (*Unfollow) ProtoMessage() {}
 
 func (x *Unfollow) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[18]
+	mi := &file_im_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3007,7 +3154,7 @@ func (x *Unfollow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unfollow.ProtoReflect.Descriptor instead.
 func (*Unfollow) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{18}
+	return file_im_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Unfollow) GetFollow() uint64 {
@@ -3028,7 +3175,7 @@ type Events struct {
 
 func (x *Events) Reset() {
 	*x = Events{}
-	mi := &file_im_proto_msgTypes[19]
+	mi := &file_im_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3040,7 +3187,7 @@ func (x *Events) String() string {
 func (*Events) ProtoMessage() {}
 
 func (x *Events) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[19]
+	mi := &file_im_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3053,7 +3200,7 @@ func (x *Events) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Events.ProtoReflect.Descriptor instead.
 func (*Events) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{19}
+	return file_im_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Events) GetFollow() uint64 {
@@ -3088,7 +3235,7 @@ type Pending struct {
 
 func (x *Pending) Reset() {
 	*x = Pending{}
-	mi := &file_im_proto_msgTypes[20]
+	mi := &file_im_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3100,7 +3247,7 @@ func (x *Pending) String() string {
 func (*Pending) ProtoMessage() {}
 
 func (x *Pending) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[20]
+	mi := &file_im_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3113,7 +3260,7 @@ func (x *Pending) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pending.ProtoReflect.Descriptor instead.
 func (*Pending) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{20}
+	return file_im_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Pending) GetFollow() uint64 {
@@ -3174,14 +3321,16 @@ type History struct {
 	Hidden []uint64 `protobuf:"varint,15,rep,packed,name=hidden,proto3" json:"hidden,omitempty"`
 	// With folded: returns only pinned messages, or pinned conversations in an
 	// inbox.
-	Pinned        bool `protobuf:"varint,16,opt,name=pinned,proto3" json:"pinned,omitempty"`
+	Pinned bool `protobuf:"varint,16,opt,name=pinned,proto3" json:"pinned,omitempty"`
+	// Returns records of an inbox instead of its history.
+	Records       *Records `protobuf:"bytes,17,opt,name=records,proto3" json:"records,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *History) Reset() {
 	*x = History{}
-	mi := &file_im_proto_msgTypes[21]
+	mi := &file_im_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3193,7 +3342,7 @@ func (x *History) String() string {
 func (*History) ProtoMessage() {}
 
 func (x *History) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[21]
+	mi := &file_im_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3206,7 +3355,7 @@ func (x *History) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use History.ProtoReflect.Descriptor instead.
 func (*History) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{21}
+	return file_im_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *History) GetRoom() string {
@@ -3321,6 +3470,75 @@ func (x *History) GetPinned() bool {
 	return false
 }
 
+func (x *History) GetRecords() *Records {
+	if x != nil {
+		return x.Records
+	}
+	return nil
+}
+
+// Records selects records of an inbox.
+type Records struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Collection string                 `protobuf:"bytes,1,opt,name=collection,proto3" json:"collection,omitempty"`
+	// One record. If empty, the records whose names sort after `after`.
+	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	After         string `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Records) Reset() {
+	*x = Records{}
+	mi := &file_im_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Records) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Records) ProtoMessage() {}
+
+func (x *Records) ProtoReflect() protoreflect.Message {
+	mi := &file_im_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Records.ProtoReflect.Descriptor instead.
+func (*Records) Descriptor() ([]byte, []int) {
+	return file_im_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *Records) GetCollection() string {
+	if x != nil {
+		return x.Collection
+	}
+	return ""
+}
+
+func (x *Records) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Records) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
 // Page is the response to History.
 type Page struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -3369,7 +3587,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_im_proto_msgTypes[22]
+	mi := &file_im_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3381,7 +3599,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[22]
+	mi := &file_im_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3394,7 +3612,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{22}
+	return file_im_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Page) GetEvents() []*Event {
@@ -3529,14 +3747,19 @@ type Seen struct {
 	// Presence is hidden, and the last-seen time is not recorded.
 	Hidden bool `protobuf:"varint,1,opt,name=hidden,proto3" json:"hidden,omitempty"`
 	// The last-seen time in Unix milliseconds. 0 means never.
-	LastMs        int64 `protobuf:"varint,2,opt,name=last_ms,json=lastMs,proto3" json:"last_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	LastMs int64 `protobuf:"varint,2,opt,name=last_ms,json=lastMs,proto3" json:"last_ms,omitempty"`
+	// Only users who share a room see the presence.
+	RoomsOnly bool `protobuf:"varint,3,opt,name=rooms_only,json=roomsOnly,proto3" json:"rooms_only,omitempty"`
+	// The inbox events that last changed the block list and the profile, or 0.
+	BlocksVersion  uint64 `protobuf:"varint,4,opt,name=blocks_version,json=blocksVersion,proto3" json:"blocks_version,omitempty"`
+	ProfileVersion uint64 `protobuf:"varint,5,opt,name=profile_version,json=profileVersion,proto3" json:"profile_version,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Seen) Reset() {
 	*x = Seen{}
-	mi := &file_im_proto_msgTypes[23]
+	mi := &file_im_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3548,7 +3771,7 @@ func (x *Seen) String() string {
 func (*Seen) ProtoMessage() {}
 
 func (x *Seen) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[23]
+	mi := &file_im_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3561,7 +3784,7 @@ func (x *Seen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seen.ProtoReflect.Descriptor instead.
 func (*Seen) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{23}
+	return file_im_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Seen) GetHidden() bool {
@@ -3574,6 +3797,27 @@ func (x *Seen) GetHidden() bool {
 func (x *Seen) GetLastMs() int64 {
 	if x != nil {
 		return x.LastMs
+	}
+	return 0
+}
+
+func (x *Seen) GetRoomsOnly() bool {
+	if x != nil {
+		return x.RoomsOnly
+	}
+	return false
+}
+
+func (x *Seen) GetBlocksVersion() uint64 {
+	if x != nil {
+		return x.BlocksVersion
+	}
+	return 0
+}
+
+func (x *Seen) GetProfileVersion() uint64 {
+	if x != nil {
+		return x.ProfileVersion
 	}
 	return 0
 }
@@ -3594,7 +3838,7 @@ type Query struct {
 
 func (x *Query) Reset() {
 	*x = Query{}
-	mi := &file_im_proto_msgTypes[24]
+	mi := &file_im_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3606,7 +3850,7 @@ func (x *Query) String() string {
 func (*Query) ProtoMessage() {}
 
 func (x *Query) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[24]
+	mi := &file_im_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3619,7 +3863,7 @@ func (x *Query) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Query.ProtoReflect.Descriptor instead.
 func (*Query) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{24}
+	return file_im_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Query) GetWhat() string {
@@ -3653,7 +3897,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_im_proto_msgTypes[25]
+	mi := &file_im_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3665,7 +3909,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[25]
+	mi := &file_im_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3678,7 +3922,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{25}
+	return file_im_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Answer) GetJson() []byte {
@@ -3711,7 +3955,7 @@ type Copy struct {
 
 func (x *Copy) Reset() {
 	*x = Copy{}
-	mi := &file_im_proto_msgTypes[26]
+	mi := &file_im_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3723,7 +3967,7 @@ func (x *Copy) String() string {
 func (*Copy) ProtoMessage() {}
 
 func (x *Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[26]
+	mi := &file_im_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3736,7 +3980,7 @@ func (x *Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Copy.ProtoReflect.Descriptor instead.
 func (*Copy) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{26}
+	return file_im_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Copy) GetGroup() uint32 {
@@ -3815,7 +4059,7 @@ type Part struct {
 
 func (x *Part) Reset() {
 	*x = Part{}
-	mi := &file_im_proto_msgTypes[27]
+	mi := &file_im_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3827,7 +4071,7 @@ func (x *Part) String() string {
 func (*Part) ProtoMessage() {}
 
 func (x *Part) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[27]
+	mi := &file_im_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3840,7 +4084,7 @@ func (x *Part) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Part.ProtoReflect.Descriptor instead.
 func (*Part) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{27}
+	return file_im_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Part) GetApp() string {
@@ -3919,7 +4163,7 @@ type Parts struct {
 
 func (x *Parts) Reset() {
 	*x = Parts{}
-	mi := &file_im_proto_msgTypes[28]
+	mi := &file_im_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3931,7 +4175,7 @@ func (x *Parts) String() string {
 func (*Parts) ProtoMessage() {}
 
 func (x *Parts) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[28]
+	mi := &file_im_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3944,7 +4188,7 @@ func (x *Parts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parts.ProtoReflect.Descriptor instead.
 func (*Parts) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{28}
+	return file_im_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Parts) GetCopy() string {
@@ -3972,7 +4216,7 @@ type Ping struct {
 
 func (x *Ping) Reset() {
 	*x = Ping{}
-	mi := &file_im_proto_msgTypes[29]
+	mi := &file_im_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3984,7 +4228,7 @@ func (x *Ping) String() string {
 func (*Ping) ProtoMessage() {}
 
 func (x *Ping) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[29]
+	mi := &file_im_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3997,7 +4241,7 @@ func (x *Ping) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ping.ProtoReflect.Descriptor instead.
 func (*Ping) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{29}
+	return file_im_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Ping) GetPadding() []byte {
@@ -4016,7 +4260,7 @@ type Pong struct {
 
 func (x *Pong) Reset() {
 	*x = Pong{}
-	mi := &file_im_proto_msgTypes[30]
+	mi := &file_im_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4028,7 +4272,7 @@ func (x *Pong) String() string {
 func (*Pong) ProtoMessage() {}
 
 func (x *Pong) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[30]
+	mi := &file_im_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4041,7 +4285,7 @@ func (x *Pong) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pong.ProtoReflect.Descriptor instead.
 func (*Pong) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{30}
+	return file_im_proto_rawDescGZIP(), []int{32}
 }
 
 // Goaway tells a client to reconnect to another node within a time window.
@@ -4056,7 +4300,7 @@ type Goaway struct {
 
 func (x *Goaway) Reset() {
 	*x = Goaway{}
-	mi := &file_im_proto_msgTypes[31]
+	mi := &file_im_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4068,7 +4312,7 @@ func (x *Goaway) String() string {
 func (*Goaway) ProtoMessage() {}
 
 func (x *Goaway) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[31]
+	mi := &file_im_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4081,7 +4325,7 @@ func (x *Goaway) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Goaway.ProtoReflect.Descriptor instead.
 func (*Goaway) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{31}
+	return file_im_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Goaway) GetAlternates() []string {
@@ -4115,7 +4359,7 @@ type Refresh struct {
 
 func (x *Refresh) Reset() {
 	*x = Refresh{}
-	mi := &file_im_proto_msgTypes[32]
+	mi := &file_im_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4127,7 +4371,7 @@ func (x *Refresh) String() string {
 func (*Refresh) ProtoMessage() {}
 
 func (x *Refresh) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[32]
+	mi := &file_im_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4140,7 +4384,7 @@ func (x *Refresh) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refresh.ProtoReflect.Descriptor instead.
 func (*Refresh) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{32}
+	return file_im_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Refresh) GetToken() string {
@@ -4161,7 +4405,7 @@ type Refreshed struct {
 
 func (x *Refreshed) Reset() {
 	*x = Refreshed{}
-	mi := &file_im_proto_msgTypes[33]
+	mi := &file_im_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4173,7 +4417,7 @@ func (x *Refreshed) String() string {
 func (*Refreshed) ProtoMessage() {}
 
 func (x *Refreshed) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[33]
+	mi := &file_im_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4186,7 +4430,7 @@ func (x *Refreshed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refreshed.ProtoReflect.Descriptor instead.
 func (*Refreshed) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{33}
+	return file_im_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Refreshed) GetResumeToken() string {
@@ -4206,7 +4450,7 @@ type Expiring struct {
 
 func (x *Expiring) Reset() {
 	*x = Expiring{}
-	mi := &file_im_proto_msgTypes[34]
+	mi := &file_im_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4218,7 +4462,7 @@ func (x *Expiring) String() string {
 func (*Expiring) ProtoMessage() {}
 
 func (x *Expiring) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[34]
+	mi := &file_im_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4231,7 +4475,7 @@ func (x *Expiring) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expiring.ProtoReflect.Descriptor instead.
 func (*Expiring) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{34}
+	return file_im_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Expiring) GetInMs() uint32 {
@@ -4258,7 +4502,7 @@ type Propose struct {
 
 func (x *Propose) Reset() {
 	*x = Propose{}
-	mi := &file_im_proto_msgTypes[35]
+	mi := &file_im_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4270,7 +4514,7 @@ func (x *Propose) String() string {
 func (*Propose) ProtoMessage() {}
 
 func (x *Propose) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[35]
+	mi := &file_im_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4283,7 +4527,7 @@ func (x *Propose) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Propose.ProtoReflect.Descriptor instead.
 func (*Propose) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{35}
+	return file_im_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Propose) GetGroup() uint32 {
@@ -4320,7 +4564,7 @@ type Compression struct {
 
 func (x *Compression) Reset() {
 	*x = Compression{}
-	mi := &file_im_proto_msgTypes[36]
+	mi := &file_im_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4332,7 +4576,7 @@ func (x *Compression) String() string {
 func (*Compression) ProtoMessage() {}
 
 func (x *Compression) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[36]
+	mi := &file_im_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4345,7 +4589,7 @@ func (x *Compression) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Compression.ProtoReflect.Descriptor instead.
 func (*Compression) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{36}
+	return file_im_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Compression) GetDictionaries() []uint32 {
@@ -4376,7 +4620,7 @@ type Signal struct {
 
 func (x *Signal) Reset() {
 	*x = Signal{}
-	mi := &file_im_proto_msgTypes[37]
+	mi := &file_im_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4388,7 +4632,7 @@ func (x *Signal) String() string {
 func (*Signal) ProtoMessage() {}
 
 func (x *Signal) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[37]
+	mi := &file_im_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4401,7 +4645,7 @@ func (x *Signal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signal.ProtoReflect.Descriptor instead.
 func (*Signal) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{37}
+	return file_im_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Signal) GetRoom() string {
@@ -4470,7 +4714,7 @@ type Signals struct {
 
 func (x *Signals) Reset() {
 	*x = Signals{}
-	mi := &file_im_proto_msgTypes[38]
+	mi := &file_im_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4482,7 +4726,7 @@ func (x *Signals) String() string {
 func (*Signals) ProtoMessage() {}
 
 func (x *Signals) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[38]
+	mi := &file_im_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4495,7 +4739,7 @@ func (x *Signals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signals.ProtoReflect.Descriptor instead.
 func (*Signals) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{38}
+	return file_im_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Signals) GetFollow() uint64 {
@@ -4576,7 +4820,7 @@ type Line struct {
 
 func (x *Line) Reset() {
 	*x = Line{}
-	mi := &file_im_proto_msgTypes[39]
+	mi := &file_im_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4588,7 +4832,7 @@ func (x *Line) String() string {
 func (*Line) ProtoMessage() {}
 
 func (x *Line) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[39]
+	mi := &file_im_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4601,7 +4845,7 @@ func (x *Line) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Line.ProtoReflect.Descriptor instead.
 func (*Line) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{39}
+	return file_im_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Line) GetUser() string {
@@ -4639,14 +4883,16 @@ type UserState struct {
 	State State                  `protobuf:"varint,2,opt,name=state,proto3,enum=starling.v1.State" json:"state,omitempty"`
 	// For offline users: the last-seen time in Unix milliseconds. 0 if hidden or
 	// never seen.
-	LastSeenMs    int64 `protobuf:"varint,3,opt,name=last_seen_ms,json=lastSeenMs,proto3" json:"last_seen_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	LastSeenMs int64 `protobuf:"varint,3,opt,name=last_seen_ms,json=lastSeenMs,proto3" json:"last_seen_ms,omitempty"`
+	// Changes when the user's profile does. Also sent if presence is hidden.
+	ProfileVersion uint64 `protobuf:"varint,4,opt,name=profile_version,json=profileVersion,proto3" json:"profile_version,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *UserState) Reset() {
 	*x = UserState{}
-	mi := &file_im_proto_msgTypes[40]
+	mi := &file_im_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4658,7 +4904,7 @@ func (x *UserState) String() string {
 func (*UserState) ProtoMessage() {}
 
 func (x *UserState) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[40]
+	mi := &file_im_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4671,7 +4917,7 @@ func (x *UserState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserState.ProtoReflect.Descriptor instead.
 func (*UserState) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{40}
+	return file_im_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *UserState) GetUser() string {
@@ -4695,6 +4941,13 @@ func (x *UserState) GetLastSeenMs() int64 {
 	return 0
 }
 
+func (x *UserState) GetProfileVersion() uint64 {
+	if x != nil {
+		return x.ProfileVersion
+	}
+	return 0
+}
+
 // Presence sets the user's state for this session, and the users to watch. It
 // replaces the previous Presence. The response is an empty Answer.
 type Presence struct {
@@ -4709,7 +4962,7 @@ type Presence struct {
 
 func (x *Presence) Reset() {
 	*x = Presence{}
-	mi := &file_im_proto_msgTypes[41]
+	mi := &file_im_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4721,7 +4974,7 @@ func (x *Presence) String() string {
 func (*Presence) ProtoMessage() {}
 
 func (x *Presence) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[41]
+	mi := &file_im_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4734,7 +4987,7 @@ func (x *Presence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Presence.ProtoReflect.Descriptor instead.
 func (*Presence) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{41}
+	return file_im_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Presence) GetOwn() State {
@@ -4775,7 +5028,7 @@ type Aggregate struct {
 
 func (x *Aggregate) Reset() {
 	*x = Aggregate{}
-	mi := &file_im_proto_msgTypes[42]
+	mi := &file_im_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4787,7 +5040,7 @@ func (x *Aggregate) String() string {
 func (*Aggregate) ProtoMessage() {}
 
 func (x *Aggregate) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[42]
+	mi := &file_im_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4800,7 +5053,7 @@ func (x *Aggregate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Aggregate.ProtoReflect.Descriptor instead.
 func (*Aggregate) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{42}
+	return file_im_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Aggregate) GetApp() string {
@@ -4872,7 +5125,7 @@ type Talk struct {
 
 func (x *Talk) Reset() {
 	*x = Talk{}
-	mi := &file_im_proto_msgTypes[43]
+	mi := &file_im_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4884,7 +5137,7 @@ func (x *Talk) String() string {
 func (*Talk) ProtoMessage() {}
 
 func (x *Talk) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[43]
+	mi := &file_im_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4897,7 +5150,7 @@ func (x *Talk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Talk.ProtoReflect.Descriptor instead.
 func (*Talk) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{43}
+	return file_im_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Talk) GetNode() string {
@@ -4966,7 +5219,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_im_proto_msgTypes[44]
+	mi := &file_im_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4978,7 +5231,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[44]
+	mi := &file_im_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4991,7 +5244,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{44}
+	return file_im_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Share) GetNode() string {
@@ -5077,7 +5330,7 @@ type Append struct {
 
 func (x *Append) Reset() {
 	*x = Append{}
-	mi := &file_im_proto_msgTypes[45]
+	mi := &file_im_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5089,7 +5342,7 @@ func (x *Append) String() string {
 func (*Append) ProtoMessage() {}
 
 func (x *Append) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[45]
+	mi := &file_im_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5102,7 +5355,7 @@ func (x *Append) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Append.ProtoReflect.Descriptor instead.
 func (*Append) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{45}
+	return file_im_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Append) GetRoom() string {
@@ -5190,7 +5443,7 @@ type Appended struct {
 
 func (x *Appended) Reset() {
 	*x = Appended{}
-	mi := &file_im_proto_msgTypes[46]
+	mi := &file_im_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5202,7 +5455,7 @@ func (x *Appended) String() string {
 func (*Appended) ProtoMessage() {}
 
 func (x *Appended) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[46]
+	mi := &file_im_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5215,7 +5468,7 @@ func (x *Appended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Appended.ProtoReflect.Descriptor instead.
 func (*Appended) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{46}
+	return file_im_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Appended) GetOffset() uint32 {
@@ -5260,7 +5513,7 @@ type ReadStream struct {
 
 func (x *ReadStream) Reset() {
 	*x = ReadStream{}
-	mi := &file_im_proto_msgTypes[47]
+	mi := &file_im_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5272,7 +5525,7 @@ func (x *ReadStream) String() string {
 func (*ReadStream) ProtoMessage() {}
 
 func (x *ReadStream) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[47]
+	mi := &file_im_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5285,7 +5538,7 @@ func (x *ReadStream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadStream.ProtoReflect.Descriptor instead.
 func (*ReadStream) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{47}
+	return file_im_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ReadStream) GetFollow() uint64 {
@@ -5356,7 +5609,7 @@ type Delta struct {
 
 func (x *Delta) Reset() {
 	*x = Delta{}
-	mi := &file_im_proto_msgTypes[48]
+	mi := &file_im_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5368,7 +5621,7 @@ func (x *Delta) String() string {
 func (*Delta) ProtoMessage() {}
 
 func (x *Delta) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[48]
+	mi := &file_im_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5381,7 +5634,7 @@ func (x *Delta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delta.ProtoReflect.Descriptor instead.
 func (*Delta) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{48}
+	return file_im_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Delta) GetAttempt() uint32 {
@@ -5445,7 +5698,7 @@ type CancelStream struct {
 
 func (x *CancelStream) Reset() {
 	*x = CancelStream{}
-	mi := &file_im_proto_msgTypes[49]
+	mi := &file_im_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5457,7 +5710,7 @@ func (x *CancelStream) String() string {
 func (*CancelStream) ProtoMessage() {}
 
 func (x *CancelStream) ProtoReflect() protoreflect.Message {
-	mi := &file_im_proto_msgTypes[49]
+	mi := &file_im_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5470,7 +5723,7 @@ func (x *CancelStream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelStream.ProtoReflect.Descriptor instead.
 func (*CancelStream) Descriptor() ([]byte, []int) {
-	return file_im_proto_rawDescGZIP(), []int{49}
+	return file_im_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *CancelStream) GetRoom() string {
@@ -5586,7 +5839,7 @@ const file_im_proto_rawDesc = "" +
 	"\x04stay\x18\t \x01(\rR\x04stay\x12\x18\n" +
 	"\aregions\x18\n" +
 	" \x03(\tR\aregions\x12\x14\n" +
-	"\x05quota\x18\v \x01(\tR\x05quota\"\xe0\x03\n" +
+	"\x05quota\x18\v \x01(\tR\x05quota\"\xce\x04\n" +
 	"\x06Detail\x12\x1d\n" +
 	"\n" +
 	"target_seq\x18\x01 \x01(\x04R\ttargetSeq\x12\x19\n" +
@@ -5604,7 +5857,15 @@ const file_im_proto_rawDesc = "" +
 	"\x05ttl_s\x18\f \x01(\rR\x04ttlS\x12=\n" +
 	"\fconversation\x18\r \x01(\v2\x19.starling.v1.ConversationR\fconversation\x12\x17\n" +
 	"\asent_ms\x18\x0e \x01(\x03R\x06sentMs\x12/\n" +
-	"\x06stream\x18\x0f \x01(\v2\x17.starling.v1.StreamInfoR\x06stream\"\xea\x01\n" +
+	"\x06stream\x18\x0f \x01(\v2\x17.starling.v1.StreamInfoR\x06stream\x12\x1a\n" +
+	"\bmetadata\x18\x10 \x01(\tR\bmetadata\x12 \n" +
+	"\vattachments\x18\x11 \x01(\tR\vattachments\x12.\n" +
+	"\aforward\x18\x12 \x01(\v2\x14.starling.v1.ForwardR\aforward\"X\n" +
+	"\aForward\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\tR\x04room\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
+	"\x04user\x18\x03 \x01(\tR\x04user\x12\x13\n" +
+	"\x05ts_ms\x18\x04 \x01(\x03R\x04tsMs\"\xea\x01\n" +
 	"\n" +
 	"StreamInfo\x12.\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x18.starling.v1.StreamStateR\x05state\x12\x18\n" +
@@ -5613,7 +5874,7 @@ const file_im_proto_rawDesc = "" +
 	"\treasoning\x18\x04 \x01(\tR\treasoning\x12\x12\n" +
 	"\x04data\x18\x05 \x01(\tR\x04data\x12!\n" +
 	"\finput_tokens\x18\x06 \x01(\rR\vinputTokens\x12#\n" +
-	"\routput_tokens\x18\a \x01(\rR\foutputTokens\"\xc7\x05\n" +
+	"\routput_tokens\x18\a \x01(\rR\foutputTokens\"\x86\x06\n" +
 	"\fConversation\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12%\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x11.starling.v1.RoleR\x04role\x12\x14\n" +
@@ -5639,13 +5900,17 @@ const file_im_proto_rawDesc = "" +
 	"\x06hidden\x18\x15 \x03(\x04R\x06hidden\x12+\n" +
 	"\x06access\x18\x16 \x01(\x0e2\x13.starling.v1.AccessR\x06access\x12\x14\n" +
 	"\x05title\x18\x17 \x01(\tR\x05title\x12\x18\n" +
-	"\apicture\x18\x18 \x01(\tR\apicture\"l\n" +
+	"\apicture\x18\x18 \x01(\tR\apicture\x12\x16\n" +
+	"\x06alerts\x18\x19 \x03(\x04R\x06alerts\x12%\n" +
+	"\x0ealerts_changed\x18\x1a \x01(\x04R\ralertsChanged\"\x9e\x01\n" +
 	"\aGlimpse\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x12\n" +
 	"\x04type\x18\x03 \x01(\tR\x04type\x12\x12\n" +
 	"\x04text\x18\x04 \x01(\tR\x04text\x12\x13\n" +
-	"\x05ts_ms\x18\x05 \x01(\x03R\x04tsMs\"c\n" +
+	"\x05ts_ms\x18\x05 \x01(\x03R\x04tsMs\x12\x18\n" +
+	"\apreview\x18\x06 \x01(\tR\apreview\x12\x16\n" +
+	"\x06origin\x18\a \x01(\tR\x06origin\"c\n" +
 	"\bMentions\x12\x14\n" +
 	"\x05users\x18\x01 \x03(\tR\x05users\x12-\n" +
 	"\beveryone\x18\x02 \x01(\x0e2\x11.starling.v1.RoleR\beveryone\x12\x12\n" +
@@ -5735,7 +6000,7 @@ const file_im_proto_rawDesc = "" +
 	"\aPending\x12\x16\n" +
 	"\x06follow\x18\x01 \x01(\x04R\x06follow\x12*\n" +
 	"\x06events\x18\x02 \x03(\v2\x12.starling.v1.EventR\x06events\x12(\n" +
-	"\x05ended\x18\x03 \x03(\v2\x12.starling.v1.EventR\x05ended\"\xcb\x03\n" +
+	"\x05ended\x18\x03 \x03(\v2\x12.starling.v1.EventR\x05ended\"\xfb\x03\n" +
 	"\aHistory\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12\x1b\n" +
 	"\tafter_seq\x18\x02 \x01(\x04R\bafterSeq\x12\x14\n" +
@@ -5754,8 +6019,15 @@ const file_im_proto_rawDesc = "" +
 	"\fconversation\x18\r \x01(\v2\x19.starling.v1.ConversationR\fconversation\x12\x17\n" +
 	"\afrom_ms\x18\x0e \x01(\x03R\x06fromMs\x12\x16\n" +
 	"\x06hidden\x18\x0f \x03(\x04R\x06hidden\x12\x16\n" +
-	"\x06pinned\x18\x10 \x01(\bR\x06pinnedB\b\n" +
-	"\x06_group\"\xba\x04\n" +
+	"\x06pinned\x18\x10 \x01(\bR\x06pinned\x12.\n" +
+	"\arecords\x18\x11 \x01(\v2\x14.starling.v1.RecordsR\arecordsB\b\n" +
+	"\x06_group\"S\n" +
+	"\aRecords\x12\x1e\n" +
+	"\n" +
+	"collection\x18\x01 \x01(\tR\n" +
+	"collection\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\"\xba\x04\n" +
 	"\x04Page\x12*\n" +
 	"\x06events\x18\x01 \x03(\v2\x12.starling.v1.EventR\x06events\x12\x19\n" +
 	"\bhead_seq\x18\x02 \x01(\x04R\aheadSeq\x12\x14\n" +
@@ -5777,10 +6049,14 @@ const file_im_proto_rawDesc = "" +
 	"\adeleted\x18\x10 \x01(\bR\adeleted\x12'\n" +
 	"\x0funread_messages\x18\x11 \x01(\x04R\x0eunreadMessages\x12%\n" +
 	"\x04seen\x18\x12 \x01(\v2\x11.starling.v1.SeenR\x04seenB\t\n" +
-	"\a_age_ms\"7\n" +
+	"\a_age_ms\"\xa6\x01\n" +
 	"\x04Seen\x12\x16\n" +
 	"\x06hidden\x18\x01 \x01(\bR\x06hidden\x12\x17\n" +
-	"\alast_ms\x18\x02 \x01(\x03R\x06lastMs\"A\n" +
+	"\alast_ms\x18\x02 \x01(\x03R\x06lastMs\x12\x1d\n" +
+	"\n" +
+	"rooms_only\x18\x03 \x01(\bR\troomsOnly\x12%\n" +
+	"\x0eblocks_version\x18\x04 \x01(\x04R\rblocksVersion\x12'\n" +
+	"\x0fprofile_version\x18\x05 \x01(\x04R\x0eprofileVersion\"A\n" +
 	"\x05Query\x12\x12\n" +
 	"\x04what\x18\x01 \x01(\tR\x04what\x12\x10\n" +
 	"\x03app\x18\x02 \x01(\tR\x03app\x12\x12\n" +
@@ -5854,12 +6130,13 @@ const file_im_proto_rawDesc = "" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x18\n" +
 	"\acontent\x18\x02 \x01(\tR\acontent\x12\x13\n" +
 	"\x05ts_ms\x18\x03 \x01(\x03R\x04tsMs\x12\x19\n" +
-	"\bread_seq\x18\x04 \x01(\x04R\areadSeq\"k\n" +
+	"\bread_seq\x18\x04 \x01(\x04R\areadSeq\"\x94\x01\n" +
 	"\tUserState\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12(\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x12.starling.v1.StateR\x05state\x12 \n" +
 	"\flast_seen_ms\x18\x03 \x01(\x03R\n" +
-	"lastSeenMs\"F\n" +
+	"lastSeenMs\x12'\n" +
+	"\x0fprofile_version\x18\x04 \x01(\x04R\x0eprofileVersion\"F\n" +
 	"\bPresence\x12$\n" +
 	"\x03own\x18\x01 \x01(\x0e2\x12.starling.v1.StateR\x03own\x12\x14\n" +
 	"\x05watch\x18\x02 \x03(\tR\x05watch\"\xd5\x01\n" +
@@ -5924,7 +6201,7 @@ const file_im_proto_rawDesc = "" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x15\n" +
 	"\x06act_as\x18\x03 \x01(\tR\x05actAs\x12\x10\n" +
 	"\x03app\x18\x04 \x01(\tR\x03app\x12%\n" +
-	"\x04rank\x18\x05 \x01(\x0e2\x11.starling.v1.RoleR\x04rank*\xf9\x02\n" +
+	"\x04rank\x18\x05 \x01(\x0e2\x11.starling.v1.RoleR\x04rank*\x9d\x03\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fKIND_MESSAGE\x10\x01\x12\x0f\n" +
@@ -5953,7 +6230,9 @@ const file_im_proto_rawDesc = "" +
 	"KIND_ENTER\x10\x13\x12\x0f\n" +
 	"\vKIND_EXPIRE\x10\x14\x12\x0f\n" +
 	"\vKIND_DELETE\x10\x15\x12\r\n" +
-	"\tKIND_SEEN\x10\x16*\x97\x01\n" +
+	"\tKIND_SEEN\x10\x16\x12\x0f\n" +
+	"\vKIND_RECORD\x10\x17\x12\x11\n" +
+	"\rKIND_DESCRIBE\x10\x18*\x97\x01\n" +
 	"\x04Role\x12\x14\n" +
 	"\x10ROLE_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vROLE_BANNED\x10\x01\x12\x11\n" +
@@ -6006,7 +6285,7 @@ func file_im_proto_rawDescGZIP() []byte {
 }
 
 var file_im_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_im_proto_msgTypes = make([]protoimpl.MessageInfo, 51)
+var file_im_proto_msgTypes = make([]protoimpl.MessageInfo, 53)
 var file_im_proto_goTypes = []any{
 	(Kind)(0),            // 0: starling.v1.Kind
 	(Role)(0),            // 1: starling.v1.Role
@@ -6020,133 +6299,137 @@ var file_im_proto_goTypes = []any{
 	(*Limits)(nil),       // 9: starling.v1.Limits
 	(*Error)(nil),        // 10: starling.v1.Error
 	(*Detail)(nil),       // 11: starling.v1.Detail
-	(*StreamInfo)(nil),   // 12: starling.v1.StreamInfo
-	(*Conversation)(nil), // 13: starling.v1.Conversation
-	(*Glimpse)(nil),      // 14: starling.v1.Glimpse
-	(*Mentions)(nil),     // 15: starling.v1.Mentions
-	(*Publish)(nil),      // 16: starling.v1.Publish
-	(*Create)(nil),       // 17: starling.v1.Create
-	(*Ack)(nil),          // 18: starling.v1.Ack
-	(*Event)(nil),        // 19: starling.v1.Event
-	(*Fold)(nil),         // 20: starling.v1.Fold
-	(*Reaction)(nil),     // 21: starling.v1.Reaction
-	(*Follow)(nil),       // 22: starling.v1.Follow
-	(*Followed)(nil),     // 23: starling.v1.Followed
-	(*Unfollow)(nil),     // 24: starling.v1.Unfollow
-	(*Events)(nil),       // 25: starling.v1.Events
-	(*Pending)(nil),      // 26: starling.v1.Pending
-	(*History)(nil),      // 27: starling.v1.History
-	(*Page)(nil),         // 28: starling.v1.Page
-	(*Seen)(nil),         // 29: starling.v1.Seen
-	(*Query)(nil),        // 30: starling.v1.Query
-	(*Answer)(nil),       // 31: starling.v1.Answer
-	(*Copy)(nil),         // 32: starling.v1.Copy
-	(*Part)(nil),         // 33: starling.v1.Part
-	(*Parts)(nil),        // 34: starling.v1.Parts
-	(*Ping)(nil),         // 35: starling.v1.Ping
-	(*Pong)(nil),         // 36: starling.v1.Pong
-	(*Goaway)(nil),       // 37: starling.v1.Goaway
-	(*Refresh)(nil),      // 38: starling.v1.Refresh
-	(*Refreshed)(nil),    // 39: starling.v1.Refreshed
-	(*Expiring)(nil),     // 40: starling.v1.Expiring
-	(*Propose)(nil),      // 41: starling.v1.Propose
-	(*Compression)(nil),  // 42: starling.v1.Compression
-	(*Signal)(nil),       // 43: starling.v1.Signal
-	(*Signals)(nil),      // 44: starling.v1.Signals
-	(*Line)(nil),         // 45: starling.v1.Line
-	(*UserState)(nil),    // 46: starling.v1.UserState
-	(*Presence)(nil),     // 47: starling.v1.Presence
-	(*Aggregate)(nil),    // 48: starling.v1.Aggregate
-	(*Talk)(nil),         // 49: starling.v1.Talk
-	(*Share)(nil),        // 50: starling.v1.Share
-	(*Append)(nil),       // 51: starling.v1.Append
-	(*Appended)(nil),     // 52: starling.v1.Appended
-	(*ReadStream)(nil),   // 53: starling.v1.ReadStream
-	(*Delta)(nil),        // 54: starling.v1.Delta
-	(*CancelStream)(nil), // 55: starling.v1.CancelStream
-	nil,                  // 56: starling.v1.Part.ErasedEntry
+	(*Forward)(nil),      // 12: starling.v1.Forward
+	(*StreamInfo)(nil),   // 13: starling.v1.StreamInfo
+	(*Conversation)(nil), // 14: starling.v1.Conversation
+	(*Glimpse)(nil),      // 15: starling.v1.Glimpse
+	(*Mentions)(nil),     // 16: starling.v1.Mentions
+	(*Publish)(nil),      // 17: starling.v1.Publish
+	(*Create)(nil),       // 18: starling.v1.Create
+	(*Ack)(nil),          // 19: starling.v1.Ack
+	(*Event)(nil),        // 20: starling.v1.Event
+	(*Fold)(nil),         // 21: starling.v1.Fold
+	(*Reaction)(nil),     // 22: starling.v1.Reaction
+	(*Follow)(nil),       // 23: starling.v1.Follow
+	(*Followed)(nil),     // 24: starling.v1.Followed
+	(*Unfollow)(nil),     // 25: starling.v1.Unfollow
+	(*Events)(nil),       // 26: starling.v1.Events
+	(*Pending)(nil),      // 27: starling.v1.Pending
+	(*History)(nil),      // 28: starling.v1.History
+	(*Records)(nil),      // 29: starling.v1.Records
+	(*Page)(nil),         // 30: starling.v1.Page
+	(*Seen)(nil),         // 31: starling.v1.Seen
+	(*Query)(nil),        // 32: starling.v1.Query
+	(*Answer)(nil),       // 33: starling.v1.Answer
+	(*Copy)(nil),         // 34: starling.v1.Copy
+	(*Part)(nil),         // 35: starling.v1.Part
+	(*Parts)(nil),        // 36: starling.v1.Parts
+	(*Ping)(nil),         // 37: starling.v1.Ping
+	(*Pong)(nil),         // 38: starling.v1.Pong
+	(*Goaway)(nil),       // 39: starling.v1.Goaway
+	(*Refresh)(nil),      // 40: starling.v1.Refresh
+	(*Refreshed)(nil),    // 41: starling.v1.Refreshed
+	(*Expiring)(nil),     // 42: starling.v1.Expiring
+	(*Propose)(nil),      // 43: starling.v1.Propose
+	(*Compression)(nil),  // 44: starling.v1.Compression
+	(*Signal)(nil),       // 45: starling.v1.Signal
+	(*Signals)(nil),      // 46: starling.v1.Signals
+	(*Line)(nil),         // 47: starling.v1.Line
+	(*UserState)(nil),    // 48: starling.v1.UserState
+	(*Presence)(nil),     // 49: starling.v1.Presence
+	(*Aggregate)(nil),    // 50: starling.v1.Aggregate
+	(*Talk)(nil),         // 51: starling.v1.Talk
+	(*Share)(nil),        // 52: starling.v1.Share
+	(*Append)(nil),       // 53: starling.v1.Append
+	(*Appended)(nil),     // 54: starling.v1.Appended
+	(*ReadStream)(nil),   // 55: starling.v1.ReadStream
+	(*Delta)(nil),        // 56: starling.v1.Delta
+	(*CancelStream)(nil), // 57: starling.v1.CancelStream
+	nil,                  // 58: starling.v1.Part.ErasedEntry
 }
 var file_im_proto_depIdxs = []int32{
 	7,  // 0: starling.v1.Frame.hello:type_name -> starling.v1.Hello
 	8,  // 1: starling.v1.Frame.welcome:type_name -> starling.v1.Welcome
 	10, // 2: starling.v1.Frame.error:type_name -> starling.v1.Error
-	16, // 3: starling.v1.Frame.publish:type_name -> starling.v1.Publish
-	18, // 4: starling.v1.Frame.ack:type_name -> starling.v1.Ack
-	17, // 5: starling.v1.Frame.create:type_name -> starling.v1.Create
-	22, // 6: starling.v1.Frame.follow:type_name -> starling.v1.Follow
-	23, // 7: starling.v1.Frame.followed:type_name -> starling.v1.Followed
-	24, // 8: starling.v1.Frame.unfollow:type_name -> starling.v1.Unfollow
-	25, // 9: starling.v1.Frame.events:type_name -> starling.v1.Events
-	27, // 10: starling.v1.Frame.history:type_name -> starling.v1.History
-	28, // 11: starling.v1.Frame.page:type_name -> starling.v1.Page
-	30, // 12: starling.v1.Frame.query:type_name -> starling.v1.Query
-	31, // 13: starling.v1.Frame.answer:type_name -> starling.v1.Answer
-	37, // 14: starling.v1.Frame.goaway:type_name -> starling.v1.Goaway
-	38, // 15: starling.v1.Frame.refresh:type_name -> starling.v1.Refresh
-	43, // 16: starling.v1.Frame.signal:type_name -> starling.v1.Signal
-	44, // 17: starling.v1.Frame.signals:type_name -> starling.v1.Signals
-	47, // 18: starling.v1.Frame.presence:type_name -> starling.v1.Presence
-	35, // 19: starling.v1.Frame.ping:type_name -> starling.v1.Ping
-	36, // 20: starling.v1.Frame.pong:type_name -> starling.v1.Pong
-	32, // 21: starling.v1.Frame.copy:type_name -> starling.v1.Copy
-	34, // 22: starling.v1.Frame.parts:type_name -> starling.v1.Parts
-	26, // 23: starling.v1.Frame.pending:type_name -> starling.v1.Pending
-	40, // 24: starling.v1.Frame.expiring:type_name -> starling.v1.Expiring
-	39, // 25: starling.v1.Frame.refreshed:type_name -> starling.v1.Refreshed
-	41, // 26: starling.v1.Frame.propose:type_name -> starling.v1.Propose
-	42, // 27: starling.v1.Frame.compression:type_name -> starling.v1.Compression
-	48, // 28: starling.v1.Frame.aggregate:type_name -> starling.v1.Aggregate
-	51, // 29: starling.v1.Frame.append:type_name -> starling.v1.Append
-	52, // 30: starling.v1.Frame.appended:type_name -> starling.v1.Appended
-	53, // 31: starling.v1.Frame.read_stream:type_name -> starling.v1.ReadStream
-	54, // 32: starling.v1.Frame.delta:type_name -> starling.v1.Delta
-	55, // 33: starling.v1.Frame.cancel_stream:type_name -> starling.v1.CancelStream
+	17, // 3: starling.v1.Frame.publish:type_name -> starling.v1.Publish
+	19, // 4: starling.v1.Frame.ack:type_name -> starling.v1.Ack
+	18, // 5: starling.v1.Frame.create:type_name -> starling.v1.Create
+	23, // 6: starling.v1.Frame.follow:type_name -> starling.v1.Follow
+	24, // 7: starling.v1.Frame.followed:type_name -> starling.v1.Followed
+	25, // 8: starling.v1.Frame.unfollow:type_name -> starling.v1.Unfollow
+	26, // 9: starling.v1.Frame.events:type_name -> starling.v1.Events
+	28, // 10: starling.v1.Frame.history:type_name -> starling.v1.History
+	30, // 11: starling.v1.Frame.page:type_name -> starling.v1.Page
+	32, // 12: starling.v1.Frame.query:type_name -> starling.v1.Query
+	33, // 13: starling.v1.Frame.answer:type_name -> starling.v1.Answer
+	39, // 14: starling.v1.Frame.goaway:type_name -> starling.v1.Goaway
+	40, // 15: starling.v1.Frame.refresh:type_name -> starling.v1.Refresh
+	45, // 16: starling.v1.Frame.signal:type_name -> starling.v1.Signal
+	46, // 17: starling.v1.Frame.signals:type_name -> starling.v1.Signals
+	49, // 18: starling.v1.Frame.presence:type_name -> starling.v1.Presence
+	37, // 19: starling.v1.Frame.ping:type_name -> starling.v1.Ping
+	38, // 20: starling.v1.Frame.pong:type_name -> starling.v1.Pong
+	34, // 21: starling.v1.Frame.copy:type_name -> starling.v1.Copy
+	36, // 22: starling.v1.Frame.parts:type_name -> starling.v1.Parts
+	27, // 23: starling.v1.Frame.pending:type_name -> starling.v1.Pending
+	42, // 24: starling.v1.Frame.expiring:type_name -> starling.v1.Expiring
+	41, // 25: starling.v1.Frame.refreshed:type_name -> starling.v1.Refreshed
+	43, // 26: starling.v1.Frame.propose:type_name -> starling.v1.Propose
+	44, // 27: starling.v1.Frame.compression:type_name -> starling.v1.Compression
+	50, // 28: starling.v1.Frame.aggregate:type_name -> starling.v1.Aggregate
+	53, // 29: starling.v1.Frame.append:type_name -> starling.v1.Append
+	54, // 30: starling.v1.Frame.appended:type_name -> starling.v1.Appended
+	55, // 31: starling.v1.Frame.read_stream:type_name -> starling.v1.ReadStream
+	56, // 32: starling.v1.Frame.delta:type_name -> starling.v1.Delta
+	57, // 33: starling.v1.Frame.cancel_stream:type_name -> starling.v1.CancelStream
 	9,  // 34: starling.v1.Welcome.limits:type_name -> starling.v1.Limits
 	1,  // 35: starling.v1.Detail.role:type_name -> starling.v1.Role
-	15, // 36: starling.v1.Detail.mentions:type_name -> starling.v1.Mentions
-	13, // 37: starling.v1.Detail.conversation:type_name -> starling.v1.Conversation
-	12, // 38: starling.v1.Detail.stream:type_name -> starling.v1.StreamInfo
-	2,  // 39: starling.v1.StreamInfo.state:type_name -> starling.v1.StreamState
-	1,  // 40: starling.v1.Conversation.role:type_name -> starling.v1.Role
-	14, // 41: starling.v1.Conversation.last:type_name -> starling.v1.Glimpse
-	4,  // 42: starling.v1.Conversation.access:type_name -> starling.v1.Access
-	1,  // 43: starling.v1.Mentions.everyone:type_name -> starling.v1.Role
-	0,  // 44: starling.v1.Publish.kind:type_name -> starling.v1.Kind
-	3,  // 45: starling.v1.Publish.ack:type_name -> starling.v1.AckLevel
-	11, // 46: starling.v1.Publish.detail:type_name -> starling.v1.Detail
-	4,  // 47: starling.v1.Create.access:type_name -> starling.v1.Access
-	3,  // 48: starling.v1.Ack.level:type_name -> starling.v1.AckLevel
-	0,  // 49: starling.v1.Event.kind:type_name -> starling.v1.Kind
-	11, // 50: starling.v1.Event.detail:type_name -> starling.v1.Detail
-	20, // 51: starling.v1.Event.fold:type_name -> starling.v1.Fold
-	21, // 52: starling.v1.Fold.reactions:type_name -> starling.v1.Reaction
-	19, // 53: starling.v1.Events.events:type_name -> starling.v1.Event
-	19, // 54: starling.v1.Pending.events:type_name -> starling.v1.Event
-	19, // 55: starling.v1.Pending.ended:type_name -> starling.v1.Event
-	13, // 56: starling.v1.History.conversation:type_name -> starling.v1.Conversation
-	19, // 57: starling.v1.Page.events:type_name -> starling.v1.Event
-	13, // 58: starling.v1.Page.conversation:type_name -> starling.v1.Conversation
-	29, // 59: starling.v1.Page.seen:type_name -> starling.v1.Seen
-	33, // 60: starling.v1.Copy.parts:type_name -> starling.v1.Part
-	56, // 61: starling.v1.Part.erased:type_name -> starling.v1.Part.ErasedEntry
-	10, // 62: starling.v1.Part.error:type_name -> starling.v1.Error
-	33, // 63: starling.v1.Parts.parts:type_name -> starling.v1.Part
-	46, // 64: starling.v1.Signals.states:type_name -> starling.v1.UserState
-	45, // 65: starling.v1.Signals.live:type_name -> starling.v1.Line
-	5,  // 66: starling.v1.UserState.state:type_name -> starling.v1.State
-	5,  // 67: starling.v1.Presence.own:type_name -> starling.v1.State
-	50, // 68: starling.v1.Aggregate.shares:type_name -> starling.v1.Share
-	49, // 69: starling.v1.Aggregate.talks:type_name -> starling.v1.Talk
-	29, // 70: starling.v1.Aggregate.seen:type_name -> starling.v1.Seen
-	45, // 71: starling.v1.Talk.lines:type_name -> starling.v1.Line
-	1,  // 72: starling.v1.Append.rank:type_name -> starling.v1.Role
-	2,  // 73: starling.v1.Appended.state:type_name -> starling.v1.StreamState
-	1,  // 74: starling.v1.CancelStream.rank:type_name -> starling.v1.Role
-	75, // [75:75] is the sub-list for method output_type
-	75, // [75:75] is the sub-list for method input_type
-	75, // [75:75] is the sub-list for extension type_name
-	75, // [75:75] is the sub-list for extension extendee
-	0,  // [0:75] is the sub-list for field type_name
+	16, // 36: starling.v1.Detail.mentions:type_name -> starling.v1.Mentions
+	14, // 37: starling.v1.Detail.conversation:type_name -> starling.v1.Conversation
+	13, // 38: starling.v1.Detail.stream:type_name -> starling.v1.StreamInfo
+	12, // 39: starling.v1.Detail.forward:type_name -> starling.v1.Forward
+	2,  // 40: starling.v1.StreamInfo.state:type_name -> starling.v1.StreamState
+	1,  // 41: starling.v1.Conversation.role:type_name -> starling.v1.Role
+	15, // 42: starling.v1.Conversation.last:type_name -> starling.v1.Glimpse
+	4,  // 43: starling.v1.Conversation.access:type_name -> starling.v1.Access
+	1,  // 44: starling.v1.Mentions.everyone:type_name -> starling.v1.Role
+	0,  // 45: starling.v1.Publish.kind:type_name -> starling.v1.Kind
+	3,  // 46: starling.v1.Publish.ack:type_name -> starling.v1.AckLevel
+	11, // 47: starling.v1.Publish.detail:type_name -> starling.v1.Detail
+	4,  // 48: starling.v1.Create.access:type_name -> starling.v1.Access
+	3,  // 49: starling.v1.Ack.level:type_name -> starling.v1.AckLevel
+	0,  // 50: starling.v1.Event.kind:type_name -> starling.v1.Kind
+	11, // 51: starling.v1.Event.detail:type_name -> starling.v1.Detail
+	21, // 52: starling.v1.Event.fold:type_name -> starling.v1.Fold
+	22, // 53: starling.v1.Fold.reactions:type_name -> starling.v1.Reaction
+	20, // 54: starling.v1.Events.events:type_name -> starling.v1.Event
+	20, // 55: starling.v1.Pending.events:type_name -> starling.v1.Event
+	20, // 56: starling.v1.Pending.ended:type_name -> starling.v1.Event
+	14, // 57: starling.v1.History.conversation:type_name -> starling.v1.Conversation
+	29, // 58: starling.v1.History.records:type_name -> starling.v1.Records
+	20, // 59: starling.v1.Page.events:type_name -> starling.v1.Event
+	14, // 60: starling.v1.Page.conversation:type_name -> starling.v1.Conversation
+	31, // 61: starling.v1.Page.seen:type_name -> starling.v1.Seen
+	35, // 62: starling.v1.Copy.parts:type_name -> starling.v1.Part
+	58, // 63: starling.v1.Part.erased:type_name -> starling.v1.Part.ErasedEntry
+	10, // 64: starling.v1.Part.error:type_name -> starling.v1.Error
+	35, // 65: starling.v1.Parts.parts:type_name -> starling.v1.Part
+	48, // 66: starling.v1.Signals.states:type_name -> starling.v1.UserState
+	47, // 67: starling.v1.Signals.live:type_name -> starling.v1.Line
+	5,  // 68: starling.v1.UserState.state:type_name -> starling.v1.State
+	5,  // 69: starling.v1.Presence.own:type_name -> starling.v1.State
+	52, // 70: starling.v1.Aggregate.shares:type_name -> starling.v1.Share
+	51, // 71: starling.v1.Aggregate.talks:type_name -> starling.v1.Talk
+	31, // 72: starling.v1.Aggregate.seen:type_name -> starling.v1.Seen
+	47, // 73: starling.v1.Talk.lines:type_name -> starling.v1.Line
+	1,  // 74: starling.v1.Append.rank:type_name -> starling.v1.Role
+	2,  // 75: starling.v1.Appended.state:type_name -> starling.v1.StreamState
+	1,  // 76: starling.v1.CancelStream.rank:type_name -> starling.v1.Role
+	77, // [77:77] is the sub-list for method output_type
+	77, // [77:77] is the sub-list for method input_type
+	77, // [77:77] is the sub-list for extension type_name
+	77, // [77:77] is the sub-list for extension extendee
+	0,  // [0:77] is the sub-list for field type_name
 }
 
 func init() { file_im_proto_init() }
@@ -6190,15 +6473,15 @@ func file_im_proto_init() {
 		(*Frame_Delta)(nil),
 		(*Frame_CancelStream)(nil),
 	}
-	file_im_proto_msgTypes[21].OneofWrappers = []any{}
 	file_im_proto_msgTypes[22].OneofWrappers = []any{}
+	file_im_proto_msgTypes[24].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_im_proto_rawDesc), len(file_im_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   51,
+			NumMessages:   53,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

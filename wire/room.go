@@ -38,6 +38,10 @@ func detailOf(d *room.Detail) *Detail {
 	is := &Detail{
 		TargetSeq: d.Target, UptoSeq: d.Upto, ReplyTo: d.ReplyTo, Thread: d.Thread, Subject: d.Subject, Role: Role(d.Role),
 		UntilMs: int64(d.Until), Key: d.Key, Undo: d.Undo, Silent: d.Silent, TtlS: uint32(d.TTL), SentMs: int64(d.Sent),
+		Metadata: d.Metadata, Attachments: d.Attachments,
+	}
+	if f := d.Forward; f != nil {
+		is.Forward = &Forward{Room: f.Room, Seq: f.Seq, User: f.User, TsMs: int64(f.TS)}
 	}
 	if len(d.Mentions) > 0 || d.Everyone != 0 {
 		is.Mentions = &Mentions{Users: d.Mentions, Everyone: Role(d.Everyone), Here: d.Here}
@@ -57,8 +61,21 @@ func (d *Detail) Room() *room.Detail {
 		Target: d.TargetSeq, Upto: d.UptoSeq, ReplyTo: d.ReplyTo, Thread: d.Thread, Subject: d.Subject, Role: role(d.Role),
 		Until: uint64(d.UntilMs), Key: d.Key, Undo: d.Undo, Silent: d.Silent, TTL: uint64(d.TtlS),
 		Mentions: m.GetUsers(), Everyone: role(m.GetEveryone()), Here: m.GetHere(), Conversation: d.Conversation.Known(), Sent: uint64(d.SentMs),
-		Stream: d.Stream.Room(),
+		Stream: d.Stream.Room(), Metadata: d.Metadata, Attachments: d.Attachments, Forward: d.Forward.source(),
 	}
+}
+
+// source returns f as package room has it. f may be nil.
+func (f *Forward) source() *room.Forward {
+	if f == nil {
+		return nil
+	}
+	return &room.Forward{Room: f.Room, Seq: f.Seq, User: f.User, TS: uint64(f.TsMs)}
+}
+
+// PreviewText returns readable text for g that is never raw JSON. g may be nil.
+func (g *Glimpse) PreviewText() string {
+	return room.Glimpse{Type: g.GetType(), Text: g.GetText(), Preview: g.GetPreview()}.PreviewText()
 }
 
 // ConversationOf returns what is sent of a conversation, nil of nil.
@@ -70,9 +87,10 @@ func ConversationOf(c *room.Conversation) *Conversation {
 		Room: c.Room, Role: Role(c.Role), Epoch: c.Epoch, HeadSeq: c.Head, Messages: c.Count, Kept: c.Kept, ReadSeq: c.Read, ReadMessages: c.ReadCount,
 		DeliveredSeq: c.Delivered, UnreadMessages: c.Unreads(), Mentions: c.Mentions, Own: c.Own, OwnMore: c.OwnMore, OwnUpto: c.OwnUpto,
 		Unread: c.Unread, Pinned: c.Pinned, Archived: c.Archived, MutedUntilMs: int64(c.Muted), Hidden: c.Hidden, Deleted: c.Deleted, Access: Access(c.Access), Title: c.Title, Picture: c.Picture,
+		Alerts: c.Alerts, AlertsChanged: c.AlertsChanged,
 	}
 	if l := c.Last; l.Seq != 0 {
-		is.Last = &Glimpse{Seq: l.Seq, User: l.User, Type: l.Type, Text: l.Text, TsMs: int64(l.TS)}
+		is.Last = &Glimpse{Seq: l.Seq, User: l.User, Type: l.Type, Text: l.Text, TsMs: int64(l.TS), Preview: l.Preview, Origin: l.Origin}
 	}
 	return is
 }
@@ -87,8 +105,8 @@ func (c *Conversation) Known() *room.Conversation {
 		Room: c.Room, Role: room.Role(min(uint32(c.Role), 255)), Epoch: c.Epoch, Head: c.HeadSeq, Count: c.Messages, Kept: c.Kept,
 		Read: c.ReadSeq, ReadCount: c.ReadMessages, Delivered: c.DeliveredSeq, Mentions: c.Mentions, Own: c.Own, OwnMore: c.OwnMore, OwnUpto: c.OwnUpto,
 		Unread: c.Unread, Pinned: c.Pinned, Archived: c.Archived, Muted: uint64(c.MutedUntilMs), Hidden: c.Hidden, Deleted: c.Deleted,
-		Access: room.Access(min(uint32(c.Access), 255)), Title: c.Title, Picture: c.Picture,
-		Last: room.Glimpse{Seq: l.GetSeq(), User: l.GetUser(), Type: l.GetType(), Text: l.GetText(), TS: uint64(l.GetTsMs())},
+		Access: room.Access(min(uint32(c.Access), 255)), Title: c.Title, Picture: c.Picture, Alerts: c.Alerts, AlertsChanged: c.AlertsChanged,
+		Last: room.Glimpse{Seq: l.GetSeq(), User: l.GetUser(), Type: l.GetType(), Text: l.GetText(), TS: uint64(l.GetTsMs()), Preview: l.GetPreview(), Origin: l.GetOrigin()},
 	}
 }
 

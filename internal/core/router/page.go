@@ -48,6 +48,10 @@ func (rt *Router) readLocal(id room.ID, group uint32, h *wire.History, maxBytes 
 		if limit == 0 || limit > wire.PageEvents {
 			limit = wire.PageEvents
 		}
+		if h.Records != nil {
+			readRecords(page, r, dec.Decode, id, h.Records, limit, maxBytes)
+			return
+		}
 		if h.FromMs > 0 {
 			h.AfterSeq = room.Before(r, replica.DecodeEvent, id, h.FromMs-1)
 		}
@@ -89,8 +93,11 @@ func withEvents(page *wire.Page, encoded [][]byte) (*wire.Page, error) {
 		if err != nil {
 			return nil, err
 		}
-		if e.Seq < page.FirstSeq && e.Kind != wire.Kind_KIND_SET && e.Type+e.Content+string(e.Removed) != "" {
+		if e.Seq < page.FirstSeq && e.Kind != wire.Kind_KIND_SET && (e.Type+e.Content+string(e.Removed) != "" || e.Detail.GetMetadata()+e.Detail.GetAttachments() != "") {
 			e.Type, e.Content, e.Removed = "", "", make([]byte, room.PrintBytes)
+			if d := e.Detail; d != nil {
+				d.Metadata, d.Attachments, d.Forward, d.Stream = "", "", nil, nil
+			}
 		}
 		page.Events, page.HasMore = append(page.Events, e), e.Seq < page.HeadSeq
 	}
@@ -107,16 +114,28 @@ func readConversation(r consensus.Reader, decode replica.Decoder, id room.ID, us
 	}
 	entry := wire.ConversationOf(&c)
 	entry.Own = nil // large, and only the inbox needs it
+	fillPreview(entry)
 	return entry
+}
+
+// fillPreview sets the preview that an inbox does not store because it equals the text. c may be nil.
+func fillPreview(c *wire.Conversation) {
+	if last := c.GetLast(); last != nil {
+		last.Preview = last.PreviewText()
+	}
 }
 
 // readLastSeen returns what an inbox records of its user's presence, or nil.
 func readLastSeen(r consensus.Reader, decode replica.Decoder, inbox room.ID) *wire.Seen {
 	visibility, last := room.SeenOf(r, decode, inbox)
-	if visibility == "" {
+	seen := &wire.Seen{
+		Hidden: visibility == room.SeenByNobody, RoomsOnly: visibility == room.SeenByRooms, LastMs: int64(last),
+		BlocksVersion: room.RecordsVersion(r, inbox, room.RecordBlocks), ProfileVersion: room.RecordsVersion(r, inbox, room.RecordProfile),
+	}
+	if visibility == "" && seen.SizeVT() == 0 {
 		return nil
 	}
-	return &wire.Seen{Hidden: visibility == room.SeenByNobody, LastMs: int64(last)}
+	return seen
 }
 
 // readFolded fills a page with the current state of the messages in a room or thread.
@@ -131,6 +150,7 @@ func readFolded(page *wire.Page, r consensus.Reader, decode replica.Decoder, id 
 	}
 	for i := range messages {
 		page.Events = append(page.Events, wire.SaidOf(&messages[i]))
+		fillPreview(page.Events[i].Detail.GetConversation())
 	}
 	page.HasMore = page.LastSeq < page.HeadSeq
 	FitPage(page, h.Newest, maxBytes) // edits and reactions add to the size

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -33,7 +34,11 @@ type outstanding struct {
 // Send sends a command to the group of its room, bypassing the interceptors.
 // Sends that arrive during a lookup of the room are queued and keep their order.
 func (rt *Router) Send(c room.Command, generation uint64, done Done) {
-	if err := rt.cfg.Keys.Require(&c); err != nil {
+	err := rt.cfg.Keys.Require(&c)
+	if err == nil && c.Extended() {
+		err = rt.cfg.Cluster.Require(directory.LevelConsumers, "using metadata, attachments, forwarding, profiles, blocking or push devices")
+	}
+	if err != nil {
 		done(nil, err)
 		return
 	}

@@ -93,10 +93,11 @@ func (f *Fanout) Delivered(group uint32, id room.ID, seq uint64) bool {
 func (f *Fanout) handle(ctx context.Context, events consumer.Range, p *fanoutProgress) (consumer.Result, error) {
 	p.skipTo(events.After)
 	var round fanoutRound
-	decode, old := f.cfg.Keys.Decrypter(events.ID).Decode, f.cfg.Cluster.Now().Add(-hook.OfflineFor).UnixMilli()
+	decode := f.cfg.Keys.Decrypter(events.ID).Decode
+	how := room.Telling{Old: f.cfg.Cluster.Now().Add(-hook.OfflineFor).UnixMilli(), Extended: f.cfg.Cluster.Supports(directory.LevelConsumers)}
 	err := f.cfg.Replicas.Read(events.Group, func(r consensus.Reader) {
 		if state, ok := room.Load(r, events.ID); ok {
-			round = p.nextRound(r, decode, events.ID, state.Head, old)
+			round = p.nextRound(r, decode, events.ID, state.Head, how)
 		}
 	})
 	if err != nil {

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"github.com/starling-im/starling/directory"
@@ -48,8 +49,8 @@ func (s *Service) importPart(ctx context.Context, p, result *wire.Part) error {
 	if err != nil {
 		return err
 	}
-	if room.UsesStreams(events) {
-		if err := s.cfg.Cluster.Require(directory.LevelConsumers, "restoring streamed messages"); err != nil {
+	if room.UsesStreams(events) || slices.ContainsFunc(events, func(e room.Event) bool { return e.Extended() }) {
+		if err := s.cfg.Cluster.Require(directory.LevelConsumers, "restoring streamed messages or other data of that level"); err != nil {
 			return err
 		}
 	}

@@ -1,0 +1,84 @@
+package room
+
+import (
+	"encoding/json"
+	"strings"
+)
+
+// MetadataBytes limits the metadata of a message or a member.
+const MetadataBytes = 4 << 10
+
+// tableMemberMetadata maps a member to the seq of the Describe that has their metadata.
+const tableMemberMetadata = 'd'
+
+// validateMetadata checks plain metadata, before it is encrypted.
+func validateMetadata(text string) *Refusal {
+	switch {
+	case text == "":
+	case len(text) > MetadataBytes:
+		return refuse(CodeTooLarge, "metadata has %d bytes, the limit is %d", len(text), MetadataBytes)
+	case !strings.HasPrefix(strings.TrimSpace(text), "{") || !json.Valid([]byte(text)):
+		return refuse(CodeBadRequest, `metadata must be a JSON object, such as {"order":42}`)
+	}
+	return nil
+}
+
+// keepMetadata gives an Edit without metadata that of its message. A retry takes it from its first
+// event, so that it has the same payload whatever has happened since.
+func (c *Command) keepMetadata(f Facts) {
+	if c.Kind != Edit || c.replay || c.Detail.Metadata != "" {
+		return
+	}
+	var source Event
+	if receipt, ok := f.Receipt(c.User, c.ClientMsgID); ok {
+		source, _ = f.Said(receipt.Seq)
+	} else {
+		source = currentVersion(f, c.Detail.Target)
+	}
+	if source.Detail != nil && source.Detail.Metadata != "" {
+		detail := *c.Detail
+		detail.Metadata, c.Detail = source.Detail.Metadata, &detail
+	}
+}
+
+// describe checks a Describe: members set their own metadata, and admins that of any member.
+func (s *State) describe(me *actor) *Refusal {
+	subject := me.Detail.Subject
+	r := s.needs(me, Describe)
+	if r == nil {
+		r = s.silenced(me)
+	}
+	switch {
+	case r != nil:
+		return r
+	case subject != me.User && me.may < Admin:
+		return refuse(CodeForbidden, "setting another member's metadata requires the role %v in %s, but %s has the role %v", Admin, me.ID.Room, me.User, me.may)
+	case s.standing(me.ID, subject, me.facts.Standing).Role < Member:
+		return refuse(CodeNotMember, "%s is not a member of %s", subject, me.ID.Room)
+	case exceeds(me.Content, MetadataBytes):
+		return refuse(CodeTooLarge, "metadata has %d bytes, the limit is %d", len(me.Content), MetadataBytes)
+	}
+	return nil
+}
+
+// dropMemberMetadata deletes the metadata of a user whom an event has removed from a room. In a
+// direct room only an erasure does that.
+func (m *Machine) dropMemberMetadata(s Store, room *cached, kind Kind, user string) {
+	if kind == Leave || kind == Kick || kind == Ban && room.state.Access != Direct {
+		m.replace(s, room.id, appendMemberMetadataKey(room.id, user), &Event{})
+	}
+}
+
+func appendMemberMetadataKey(id ID, user string) []byte {
+	return append(appendKey(nil, tableMemberMetadata, id), user...)
+}
+
+// MemberMetadata returns a member's metadata as JSON, or "" if there is none.
+func MemberMetadata(r Reader, decode func([]byte) (Event, error), id ID, user string) string {
+	seq := indexedSeq(r, appendMemberMetadataKey(id, user))
+	if seq == 0 {
+		return ""
+	}
+	e, _ := loadEvent(r, decode, id, seq)
+	return e.Content
+}

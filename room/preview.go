@@ -1,0 +1,92 @@
+package room
+
+import (
+	"cmp"
+	"encoding/json"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+)
+
+const (
+	// fileType is the type of messages whose content is one Attachment.
+	fileType = "file"
+	// fileMark precedes file names in a preview. It needs no translation.
+	fileMark = "📎 "
+)
+
+// PreviewOf returns at most GlimpseBytes of readable text for a decrypted message: its text, the
+// field text of JSON content, the names of its files, or its type in brackets. It is never raw JSON.
+func PreviewOf(e *Event) string {
+	text, structured := e.Content, isStructured(e.Type, e.Content) && json.Valid([]byte(e.Content))
+	var fields struct{ Text, Name string }
+	if structured {
+		_ = json.Unmarshal([]byte(e.Content), &fields) // a field of another type stays empty
+		if text = fields.Text; isStructured("", text) {
+			text = ""
+		}
+	}
+	var names []string
+	if e.Detail != nil {
+		attachments, _ := parseAttachments(e.Detail.Attachments)
+		for _, a := range attachments {
+			names = append(names, cmp.Or(a.Name, fileType))
+		}
+	}
+	switch {
+	case e.Type == fileType && fields.Name != "":
+		text = fileMark + fields.Name
+	case text == "" && len(names) > 0:
+		text = fileMark + strings.Join(names, ", ")
+	case text == "" && structured:
+		text = placeholder(e.Type)
+	}
+	return shortened(text)
+}
+
+var structuredStart = regexp.MustCompile(`^\s*(\{\s*["}]|\[\s*["{\[])`)
+
+// isStructured reports whether content starts like JSON. A user's own "[1]" is text.
+func isStructured(messageType, content string) bool {
+	content = strings.TrimLeft(content, " \t\r\n")
+	if content == "" || content[0] != '{' && content[0] != '[' {
+		return false
+	}
+	return messageType != "" && messageType != "text" || structuredStart.MatchString(content)
+}
+
+func placeholder(messageType string) string { return "[" + cmp.Or(messageType, "message") + "]" }
+
+var fileName = regexp.MustCompile(`"name"\s*:\s*("(?:[^"\\]|\\.)*")`)
+
+// PreviewText returns the readable text of g. Older releases stored no preview, so it also copes
+// with JSON that was cut off.
+func (g Glimpse) PreviewText() string {
+	truncated := len(g.Text) > GlimpseBytes-utf8.UTFMax
+	switch {
+	case g.Preview != "":
+		return g.Preview
+	case !truncated || !structuredStart.MatchString(g.Text):
+		return PreviewOf(&Event{Type: g.Type, Content: g.Text})
+	}
+	var name string
+	if match := fileName.FindStringSubmatch(g.Text); g.Type == fileType && match != nil && json.Unmarshal([]byte(match[1]), &name) == nil {
+		return fileMark + name
+	}
+	return placeholder(g.Type)
+}
+
+// glimpseOf returns what inboxes show of a message.
+func (t *telling) glimpseOf(e *Event) Glimpse {
+	g := Glimpse{Seq: e.Seq, TS: uint64(e.TS), User: e.User, Type: e.Type, Text: e.shown()}
+	switch origin := e.Detail.origin(); {
+	case e.Detail != nil && e.Detail.Subject != "":
+	case t.extended:
+		if g.Origin, g.Preview = origin, PreviewOf(e); g.Preview == g.Text {
+			g.Preview = ""
+		}
+	case origin != "": // without Origin, erasing that user would miss the text
+		g.Text = ""
+	}
+	return g
+}

@@ -1,0 +1,176 @@
+package room
+
+import (
+	"encoding/binary"
+	"slices"
+)
+
+// A record is a named value in a user's inbox: a profile, a blocked user or a push device. Its
+// event has the collection as Detail.Key, the name as Detail.Subject and the value as Content. A
+// later event for the same name strips the earlier one, and an empty value deletes the record.
+
+// tableRecord maps collection 0x00 name to the seq of the record's event. The key without a name
+// has the seq of the collection's last change.
+const tableRecord = 'a'
+
+// The collections of records.
+const (
+	RecordProfile = "profile"
+	RecordBlocks  = "blocks" // the name is the blocked user
+	RecordDevices = "devices"
+)
+
+// Limits of one user's collections. Every replica checks them, so raising one needs a feature level.
+const (
+	MaxBlocks         = 1000
+	MaxDevices        = 25
+	maxProfileRecords = 8
+)
+
+var recordLimits = map[string]int{RecordProfile: maxProfileRecords, RecordBlocks: MaxBlocks, RecordDevices: MaxDevices}
+
+// PutRecord returns the command that stores a record, or deletes it if value is empty. Only nodes
+// can send it.
+func PutRecord(app, user, collection, name, value string) Command {
+	return Command{ID: ID{app, InboxID(user)}, User: user, Kind: Record, Content: value, Rank: Owner, Detail: &Detail{Key: collection, Subject: name}}
+}
+
+// IfVersion returns c, a command of PutRecord, on the condition that the record's event still has
+// the given seq; 0 means that there is no record. Otherwise it is refused with CodeConflict.
+func (c Command) IfVersion(seq uint64) Command {
+	detail := *c.Detail
+	detail.Target, c.Detail = seq+1, &detail
+	return c
+}
+
+// recordFacts is the part of a store that the rules for records need. Facts cannot gain methods.
+type recordFacts interface {
+	recordSeq(collection, name string) uint64
+	recordCount(collection string) int
+}
+
+// checkRecord checks a Record against the inbox. needless is true if there is nothing to delete.
+func (c *Command) checkRecord(f Facts) (needless bool, r *Refusal) {
+	d := c.Detail
+	limit, known := recordLimits[d.Key]
+	records, ok := f.(recordFacts)
+	if !known || !ok {
+		return false, refuse(CodeBadRequest, "unknown record collection %q", d.Key)
+	}
+	switch seq := records.recordSeq(d.Key, d.Subject); {
+	case d.Target != 0 && d.Target != seq+1:
+		return false, refuse(CodeConflict, "the record %q in the %s of %s has version %d, not %d", d.Subject, d.Key, c.User, seq, d.Target-1)
+	case seq == 0 && c.Content == "":
+		return true, nil
+	case seq == 0 && records.recordCount(d.Key) >= limit:
+		return false, refuse(CodeTooMany, "%s has %d %s, which is the limit: remove one first", c.User, limit, d.Key)
+	}
+	return false, nil
+}
+
+// storeRecord indexes a Record event and strips the one that it replaces.
+func (m *Machine) storeRecord(s Store, id ID, e *Event) {
+	if e.Detail == nil { // a replayed event that a later one replaces
+		return
+	}
+	m.replace(s, id, appendRecordKey(id, e.Detail.Key, e.Detail.Subject), e)
+	s.Set(appendRecordKey(id, e.Detail.Key, ""), binary.BigEndian.AppendUint64(nil, e.Seq))
+}
+
+// replace strips the event that an index key points to, and points the key to e. It deletes the
+// key if e has no content.
+func (m *Machine) replace(s Store, id ID, key []byte, e *Event) {
+	old := indexedSeq(s, key)
+	if old > 0 {
+		m.strip(s, id, old)
+	}
+	if e.Content != "" {
+		s.Set(key, binary.BigEndian.AppendUint64(nil, e.Seq))
+	} else if old > 0 {
+		s.Delete(key)
+	}
+}
+
+// indexedSeq returns the seq that an index key points to, or 0.
+func indexedSeq(r Reader, key []byte) uint64 {
+	if v, ok := r.Get(key); ok {
+		return binary.BigEndian.Uint64(v)
+	}
+	return 0
+}
+
+func appendRecordKey(inbox ID, collection, name string) []byte {
+	return append(append(append(appendKey(nil, tableRecord, inbox), collection...), 0), name...)
+}
+
+// RecordsVersion returns the seq of the last change to a collection, or 0 if it never had a record.
+func RecordsVersion(r Reader, inbox ID, collection string) uint64 {
+	return indexedSeq(r, appendRecordKey(inbox, collection, ""))
+}
+
+// RecordOf returns the event of one record.
+func RecordOf(r Reader, decode func([]byte) (Event, error), inbox ID, collection, name string) (Event, bool) {
+	if name == "" {
+		return Event{}, false
+	}
+	return loadEvent(r, decode, inbox, indexedSeq(r, appendRecordKey(inbox, collection, name)))
+}
+
+// Records returns the events of up to limit records whose names sort after the given one.
+func Records(r Reader, decode func([]byte) (Event, error), inbox ID, collection, after string, limit int) (records []Event) {
+	for _, seq := range recordSeqs(r, inbox, collection, after, limit) {
+		e, _ := loadEvent(r, decode, inbox, seq)
+		records = append(records, e)
+	}
+	return records
+}
+
+func recordSeqs(r Reader, inbox ID, collection, after string, limit int) (seqs []uint64) {
+	from, to := append(appendRecordKey(inbox, collection, after), 0), prefixEnd(appendRecordKey(inbox, collection, ""))
+	r.Scan(from, to, func(_, value []byte) bool {
+		if len(seqs) >= limit {
+			return false
+		}
+		seqs = append(seqs, binary.BigEndian.Uint64(value))
+		return true
+	})
+	return seqs
+}
+
+func (f *facts) recordSeq(collection, name string) uint64 {
+	return indexedSeq(f.s, appendRecordKey(f.room.id, collection, name))
+}
+
+func (f *facts) recordCount(collection string) int {
+	return len(recordSeqs(f.s, f.room.id, collection, "", recordLimits[collection]))
+}
+
+// Block returns the command by which user bans other from their direct room, or lifts the ban. It
+// creates the room if necessary, and no inbox lists the room until it has a message.
+func Block(app, user, other, clientMsgID string, undo bool) Command {
+	return Command{
+		ID: ID{app, DirectID(user, other)}, User: user, ClientMsgID: clientMsgID, Kind: Ban,
+		Detail: &Detail{Subject: other, Silent: true, Undo: undo},
+	}
+}
+
+// blocks reports whether c is a command of Block.
+func (c *Command) blocks() bool { return c.Kind == Ban && c.Detail != nil && c.Detail.Silent }
+
+// withoutBlocked returns an inbox update without the mentions and alerts of users whom the inbox's
+// owner has blocked.
+func withoutBlocked(update *Conversation, f Facts) *Conversation {
+	records, ok := f.(recordFacts)
+	if !ok || len(update.Senders) == 0 || records.recordSeq(RecordBlocks, "") == 0 {
+		return update
+	}
+	blocked := map[uint64]bool{}
+	for _, sender := range update.Senders {
+		blocked[sender.Seq] = records.recordSeq(RecordBlocks, sender.User) > 0
+	}
+	isBlocked := func(seq uint64) bool { return blocked[seq] }
+	filtered := *update
+	filtered.Mentions = slices.DeleteFunc(slices.Clone(update.Mentions), isBlocked)
+	filtered.Alerts = slices.DeleteFunc(slices.Clone(update.Alerts), isBlocked)
+	return &filtered
+}
