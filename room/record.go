@@ -70,7 +70,7 @@ func (c *Command) checkRecord(f Facts) (needless bool, r *Refusal) {
 
 // storeRecord indexes a Record event and strips the one that it replaces.
 func (m *Machine) storeRecord(s Store, id ID, e *Event) {
-	if e.Detail == nil { // a replayed event that a later one replaces
+	if e.Removed != "" { // a replayed event that a later one replaces
 		return
 	}
 	m.replace(s, id, appendRecordKey(id, e.Detail.Key, e.Detail.Subject), e)
