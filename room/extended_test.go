@@ -39,6 +39,21 @@ func TestEditsKeepMetadata(t *testing.T) {
 	}
 }
 
+func TestAmended(t *testing.T) {
+	r := newOptionsRoom(t)
+	var seqs []uint64
+	for range 4 {
+		seqs = append(seqs, r.must("ann", Command{Kind: Message, Content: "a"}).Seq)
+	}
+	r.must("ann", Command{Kind: Edit, Content: "b", Detail: &Detail{Target: seqs[0]}})
+	r.must("ann", Command{Kind: React, Detail: &Detail{Target: seqs[1], Key: "+1"}})
+	r.must("ann", Command{Kind: Pin, Detail: &Detail{Target: seqs[2]}})
+	r.must("ann", Command{Kind: Pin, Detail: &Detail{Target: seqs[3]}})
+	if got, want := fmt.Sprint(Amended(r.store, r.id, seqs[0], seqs[2])), fmt.Sprint([]uint64{seqs[0], seqs[2]}); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestFoldedHidesWhatHistoryHides(t *testing.T) {
 	r := newOptionsRoom(t)
 	seq := r.must("bea", Command{Kind: Message, Content: "a", Detail: &Detail{TTL: 1, Metadata: "{}", Attachments: attachmentList("a")}}).Seq
@@ -120,6 +135,9 @@ func TestMemberMetadata(t *testing.T) {
 
 func TestExtrasAreValidated(t *testing.T) {
 	object := func(n int) string { return `{"a":"` + strings.Repeat("x", n-8) + `"}` }
+	nested := func(n int) string {
+		return `{"b":[],"a":` + strings.Repeat("[", n-1) + `"[["` + strings.Repeat("]", n-1) + "}"
+	}
 	full, source := strings.Repeat("x", ContentBytes), &Forward{Room: "a", Seq: 1}
 	for i, test := range []struct {
 		code string
@@ -137,6 +155,9 @@ func TestExtrasAreValidated(t *testing.T) {
 		{CodeTooMany, Command{Kind: Message, Detail: &Detail{Attachments: attachmentList(make([]string, MaxAttachments+1)...)}}},
 		{CodeBadRequest, Command{Kind: Message, Detail: &Detail{Metadata: "[1]"}}},
 		{CodeBadRequest, Command{Kind: Message, Detail: &Detail{Metadata: "{"}}},
+		{CodeBadRequest, Command{Kind: Message, Detail: &Detail{Metadata: "null"}}},
+		{"", Command{Kind: Message, Detail: &Detail{Metadata: nested(MetadataDepth)}}},
+		{CodeTooLarge, Command{Kind: Message, Detail: &Detail{Metadata: nested(MetadataDepth + 1)}}},
 		{CodeBadRequest, Command{Kind: Message, Detail: &Detail{Metadata: "{\"a\":\"\xc3\"}"}}},
 		{CodeBadRequest, Command{Kind: Message, Detail: &Detail{Metadata: Marked(SealedMark, strings.Repeat("p", PrintBytes), "x")}}},
 		{CodeBadRequest, Command{Kind: Describe, Content: "text", Detail: &Detail{Subject: "ann"}}},

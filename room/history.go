@@ -81,6 +81,18 @@ func Folded(r Reader, decode func([]byte) (Event, error), id ID, seq uint64, in 
 	return message, true
 }
 
+// Amended returns the seqs, from first to last, of the messages that are edited or pinned. For a
+// scan, that is cheaper than folding every message.
+func Amended(r Reader, id ID, first, last uint64) (seqs []uint64) {
+	r.Scan(appendSeqKey(nil, tableFold, id, first), appendSeqKey(nil, tableFold, id, last+1), func(key, value []byte) bool {
+		if f := must(decodeFold(value)); len(f.Edits) > 0 || f.Pinned != 0 {
+			seqs = append(seqs, seqOfKey(key))
+		}
+		return true
+	})
+	return seqs
+}
+
 type history struct {
 	Reader
 	decode      func([]byte) (Event, error)

@@ -5,22 +5,47 @@ import (
 	"strings"
 )
 
-// MetadataBytes limits the metadata of a message or a member.
-const MetadataBytes = 4 << 10
+// Limits of the metadata of a message or a member.
+const (
+	MetadataBytes = 4 << 10
+	// MetadataDepth limits the nesting, because protobuf and JSON parsers have recursion limits.
+	MetadataDepth = 16
+)
 
 // tableMemberMetadata maps a member to the seq of the Describe that has their metadata.
 const tableMemberMetadata = 'd'
 
 // validateMetadata checks plain metadata, before it is encrypted.
 func validateMetadata(text string) *Refusal {
+	var object map[string]any
 	switch {
 	case text == "":
 	case len(text) > MetadataBytes:
 		return refuse(CodeTooLarge, "metadata has %d bytes, the limit is %d", len(text), MetadataBytes)
-	case !strings.HasPrefix(strings.TrimSpace(text), "{") || !json.Valid([]byte(text)):
+	case json.Unmarshal([]byte(text), &object) != nil || object == nil:
 		return refuse(CodeBadRequest, `metadata must be a JSON object, such as {"order":42}`)
+	case nesting(text) > MetadataDepth:
+		return refuse(CodeTooLarge, "metadata is nested %d levels deep, the limit is %d", nesting(text), MetadataDepth)
 	}
 	return nil
+}
+
+// nesting returns the depth of the objects and arrays in valid JSON.
+func nesting(text string) (deepest int) {
+	depth := 0
+	for tokens := json.NewDecoder(strings.NewReader(text)); ; {
+		token, err := tokens.Token()
+		if err != nil {
+			return deepest
+		}
+		switch token {
+		case json.Delim('{'), json.Delim('['):
+			depth++
+			deepest = max(deepest, depth)
+		case json.Delim('}'), json.Delim(']'):
+			depth--
+		}
+	}
 }
 
 // keepMetadata gives an Edit without metadata that of its message. A retry takes it from its first
