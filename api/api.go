@@ -63,6 +63,7 @@ func New(enter func(token string) (Caller, error)) http.Handler {
 	options := []connect.HandlerOption{connect.WithCodec(strictJSON("json")), connect.WithCodec(strictJSON("json; charset=utf-8")), connect.WithReadMaxBytes(RequestBytes), connect.WithInterceptors(connect.UnaryInterceptorFunc(bounded))}
 	calls := http.NewServeMux()
 	calls.Handle(apiv1.NewRoomServiceHandler(s, options...))
+	calls.Handle(apiv1.NewMemberServiceHandler(s, options...))
 	calls.Handle(apiv1.NewMessageServiceHandler(s, options...))
 	calls.Handle(apiv1.NewStreamServiceHandler(s, options...))
 	calls.Handle(apiv1.StreamServiceReadStreamProcedure, readStreamHandler(options))

@@ -71,6 +71,7 @@ func conversationOf(c *wire.Conversation) *apiv1.Conversation {
 	}
 	if l := c.Last; l != nil {
 		is.Last = &apiv1.Message{Seq: l.Seq, User: l.User, Type: l.Type, Content: l.Text, Time: timeOf(l.TsMs)}
+		is.Preview = room.Glimpse{Type: l.Type, Text: l.Text, Preview: l.Preview}.PreviewText()
 	}
 	return is
 }

@@ -87,6 +87,7 @@ func messageOf(room string, e *wire.Event) *apiv1.Message {
 		m.Subject, m.Role, m.TargetSeq = d.Subject, apiv1.Role(d.Role), d.TargetSeq
 		m.Until, m.Undo, m.UptoSeq = timeOf(d.UntilMs), d.Undo, d.UptoSeq
 		m.Stream = streamInfoOf(d.Stream)
+		m.Metadata, m.Attachments, m.Forward = metadataOf(d.Metadata), attachmentsOf(d.Attachments), forwardOf(d.Forward)
 		if m.Setting = d.Key; e.Kind == wire.Kind_KIND_REACT {
 			m.Setting, m.Reaction = "", d.Key
 		}

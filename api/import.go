@@ -50,6 +50,7 @@ func pastOf(room string, m *apiv1.Message) *wire.Publish {
 	d := &wire.Detail{
 		ReplyTo: m.ReplyTo, Thread: m.Thread, Mentions: mentionsOf(m.Mentions), Silent: m.Silent, TtlS: m.TtlS, TargetSeq: m.TargetSeq, UptoSeq: m.UptoSeq,
 		Subject: m.Subject, Role: wire.Role(m.Role), Key: cmp.Or(m.Reaction, m.Setting), UntilMs: millis(m.Until), Undo: m.Undo, SentMs: millis(m.Time),
+		Metadata: encodeMetadata(m.Metadata), Attachments: encodeAttachments(m.Attachments), Forward: encodeForward(m.Forward),
 	}
 	p := &wire.Publish{Room: room, Kind: wire.Kind(m.Kind), ActAs: m.User, ClientMsgId: m.ClientMsgId, Type: m.Type, Content: m.Content, Detail: d}
 	if p.Kind == 0 {

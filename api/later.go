@@ -22,6 +22,8 @@ func (service) ScheduleMessage(ctx context.Context, r *apiv1.ScheduleMessageRequ
 		return nil, wire.Errorf(wire.CodeBadRequest, "invalid time %v: must be in the future", r.Time.AsTime().Format(time.RFC3339))
 	case m.Kind > apiv1.Kind_KIND_MESSAGE:
 		return nil, wire.Errorf(wire.CodeBadRequest, "invalid kind %v: only messages can be scheduled", m.Kind)
+	case m.Forward != nil:
+		return nil, wire.Errorf(wire.CodeBadRequest, "a forward cannot be scheduled")
 	}
 	p := saying(m, room.InboxID(m.ActAs))
 	p.Kind, p.Detail.UntilMs, p.Detail.Conversation = wire.Kind_KIND_LATER, millis(r.Time), &wire.Conversation{Room: m.Room}
@@ -37,7 +39,7 @@ func (service) ListScheduledMessages(ctx context.Context, r *apiv1.ListScheduled
 		is := messageOf(e.GetDetail().GetConversation().GetRoom(), e)
 		list.Messages = append(list.Messages, &apiv1.ScheduledMessage{Seq: is.Seq, Time: is.Until, Message: &apiv1.SendMessageRequest{
 			Room: is.Room, ActAs: is.User, Content: is.Content, Type: is.Type, ReplyTo: is.ReplyTo, Thread: is.Thread, Mentions: is.Mentions, Silent: is.Silent, TtlS: is.TtlS,
-			ClientMsgId: is.ClientMsgId,
+			ClientMsgId: is.ClientMsgId, Metadata: is.Metadata, Attachments: is.Attachments,
 		}})
 		return true
 	})

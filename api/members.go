@@ -21,9 +21,10 @@ func (service) ListMembers(ctx context.Context, r *apiv1.ListMembersRequest) (*a
 	for _, p := range is.People {
 		page.Members = append(page.Members, &apiv1.Member{
 			User: p.User, Role: apiv1.Role(apiv1.Role_value["ROLE_"+strings.ToUpper(p.Role)]), MutedUntil: timeOf(p.Muted),
+			Metadata: metadataOf(string(p.Metadata)),
 		})
 	}
-	if n := len(is.People); more(n, peopleOfPage, size) {
+	if n := len(is.People); is.More || more(n, peopleOfPage, size) {
 		page.NextPageToken = is.People[n-1].User
 	}
 	return page, nil

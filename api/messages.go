@@ -25,8 +25,8 @@ const traceDigits = 32
 
 func send(ctx context.Context, r *apiv1.SendMessageRequest, room string) (*apiv1.Ack, error) {
 	p := saying(r, room)
-	if r.Content == "" && r.Type == "" {
-		return nil, wire.Errorf(wire.CodeBadRequest, "content or type is required")
+	if r.Content == "" && r.Type == "" && len(r.Attachments) == 0 && r.Forward == nil {
+		return nil, wire.Errorf(wire.CodeBadRequest, "content, type, attachments or forward is required")
 	}
 	var err error
 	if p.Trace, err = hex.DecodeString(r.Trace); err != nil || r.Trace != "" && len(r.Trace) != traceDigits {
@@ -46,7 +46,10 @@ func send(ctx context.Context, r *apiv1.SendMessageRequest, room string) (*apiv1
 func saying(r *apiv1.SendMessageRequest, room string) *wire.Publish {
 	return &wire.Publish{
 		Room: room, Kind: wire.Kind_KIND_MESSAGE, ActAs: r.ActAs, ClientMsgId: r.ClientMsgId, Type: r.Type, Content: r.Content,
-		Detail: &wire.Detail{ReplyTo: r.ReplyTo, Thread: r.Thread, Mentions: mentionsOf(r.Mentions), Silent: r.Silent, TtlS: r.TtlS},
+		Detail: &wire.Detail{
+			ReplyTo: r.ReplyTo, Thread: r.Thread, Mentions: mentionsOf(r.Mentions), Silent: r.Silent, TtlS: r.TtlS,
+			Metadata: encodeMetadata(r.Metadata), Attachments: encodeAttachments(r.Attachments), Forward: encodeForward(r.Forward),
+		},
 	}
 }
 
@@ -86,7 +89,7 @@ func (service) BroadcastMessage(ctx context.Context, r *apiv1.BroadcastMessageRe
 func (service) EditMessage(ctx context.Context, r *apiv1.EditMessageRequest) (*apiv1.Ack, error) {
 	return change(ctx, &wire.Publish{
 		Room: r.Room, Kind: wire.Kind_KIND_EDIT, ActAs: r.ActAs, ClientMsgId: r.ClientMsgId, Content: r.Content,
-		Detail: &wire.Detail{TargetSeq: r.Seq, Mentions: mentionsOf(r.Mentions)},
+		Detail: &wire.Detail{TargetSeq: r.Seq, Mentions: mentionsOf(r.Mentions), Metadata: encodeMetadata(r.Metadata)},
 	})
 }
 

@@ -11,10 +11,17 @@ import (
 )
 
 func reportOf(r admin.ReportInfo) *apiv1.Report {
-	return &apiv1.Report{
+	report := &apiv1.Report{
 		ReportId: r.ID, Time: timeOf(r.TS), User: r.By, Reason: r.Reason, Note: r.Note, Outcome: r.Outcome, ClosedBy: r.ClosedBy,
-		Message: &apiv1.Message{Room: r.Room, Seq: r.Seq, User: r.User, Type: r.Type, Content: r.Text, Time: timeOf(r.Said)},
+		Message: &apiv1.Message{
+			Room: r.Room, Seq: r.Seq, User: r.User, Type: r.Type, Content: r.Text, Time: timeOf(r.Said),
+			Metadata: metadataOf(string(r.Metadata)), Attachments: attachmentsOf(string(r.Attachments)),
+		},
 	}
+	if r.ForwardedFrom != "" {
+		report.Message.Forward = &apiv1.Forward{User: r.ForwardedFrom}
+	}
+	return report
 }
 
 func (service) ReportMessage(ctx context.Context, r *apiv1.ReportMessageRequest) (*apiv1.Report, error) {

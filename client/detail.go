@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"time"
 
 	"github.com/starling-im/starling/room"
@@ -37,6 +38,14 @@ type Detail struct {
 	// Stream is set in a streamed message and in the edits that restart or end it. To write one, use
 	// Client.OpenStream.
 	Stream *StreamInfo
+
+	// Metadata is the app's own data: a JSON object of at most 4 KiB. In an edit, nil keeps the
+	// message's metadata and {} clears it.
+	Metadata json.RawMessage
+	// Attachments are up to 10 files that Client.Upload has returned for the room. Edits do not change them.
+	Attachments []File
+	// Forward is set in a forwarded message. To send one, use Forwarding.
+	Forward *Forward
 }
 
 // Fold is what has become of a message. Its text is the one that it has now.
@@ -92,7 +101,7 @@ func (d *Detail) wire() *wire.Detail {
 	is := &wire.Detail{
 		TargetSeq: d.Target, UptoSeq: d.Upto, ReplyTo: d.ReplyTo, Thread: d.Thread, Subject: d.Subject, Role: wire.Role(d.Role),
 		Key: d.Key, Undo: d.Undo, Silent: d.Silent, TtlS: uint32(d.TTL / time.Second), Conversation: d.Conversation.wire(),
-		Stream: d.Stream.wire(),
+		Stream: d.Stream.wire(), Metadata: string(d.Metadata), Attachments: encodeAttachments(d.Attachments), Forward: d.Forward.wire(),
 	}
 	if !d.Until.IsZero() {
 		is.UntilMs = d.Until.UnixMilli()
@@ -118,7 +127,10 @@ func detailOf(d *wire.Detail) *Detail {
 		Target: d.TargetSeq, Upto: d.UptoSeq, ReplyTo: d.ReplyTo, Thread: d.Thread, Subject: d.Subject, Role: Role(d.Role),
 		Key: d.Key, Undo: d.Undo, Silent: d.Silent, TTL: time.Duration(d.TtlS) * time.Second,
 		Mentions: m.GetUsers(), Everyone: Role(m.GetEveryone()), Here: m.GetHere(), Conversation: conversationOf(d.Conversation),
-		Stream: streamInfoOf(d.Stream),
+		Stream: streamInfoOf(d.Stream), Attachments: decodeAttachments(d.Attachments), Forward: forwardOf(d.Forward),
+	}
+	if d.Metadata != "" {
+		is.Metadata = json.RawMessage(d.Metadata)
 	}
 	if d.UntilMs != 0 {
 		is.Until = time.UnixMilli(d.UntilMs)

@@ -46,6 +46,8 @@ type Glimpse struct {
 	User, Type string
 	Text       string
 	Time       time.Time
+	// Preview is the text to display. Unlike Text it is never raw JSON: it names files, for example.
+	Preview string
 }
 
 // What a message of KindMark says of a conversation, as the Key of its Detail: the field of
@@ -174,10 +176,18 @@ func conversationOf(c *wire.Conversation) *Conversation {
 		Access: Access(c.Access), Title: c.Title, Picture: c.Picture,
 	}
 	if l := c.Last; l != nil {
-		is.Last = &Glimpse{l.Seq, l.User, l.Type, l.Text, time.UnixMilli(l.TsMs)}
+		is.Last = &Glimpse{
+			Seq: l.Seq, User: l.User, Type: l.Type, Text: l.Text, Time: time.UnixMilli(l.TsMs),
+			Preview: room.Glimpse{Type: l.Type, Text: l.Text, Preview: l.Preview}.PreviewText(),
+		}
 	}
 	if c.MutedUntilMs != 0 {
 		is.MutedUntil = time.UnixMilli(c.MutedUntilMs)
 	}
 	return is
+}
+
+// Preview returns a short readable text for a message, as Glimpse.Preview has it.
+func (e Event) Preview() string {
+	return room.PreviewOf(&room.Event{Type: e.Type, Content: e.Content, Detail: e.Detail.wire().Room()})
 }

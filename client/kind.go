@@ -34,6 +34,9 @@ const (
 	KindDelete  Kind = Kind(wire.Kind_KIND_DELETE)  // the room is over for all
 	KindSeen    Kind = Kind(wire.Kind_KIND_SEEN)    // in an inbox: who sees its user, see SeenBy
 	KindLater   Kind = Kind(wire.Kind_KIND_LATER)   // in an inbox: a message that waits for its time
+
+	KindRecord   Kind = Kind(wire.Kind_KIND_RECORD)   // in an inbox: a node has stored a profile, a block or a device
+	KindDescribe Kind = Kind(wire.Kind_KIND_DESCRIBE) // sets the metadata of a member; see Describing
 )
 
 // String returns the kind's name in lower case.

@@ -35,6 +35,11 @@ type ReportInfo struct {
 	Type string `json:"type,omitempty"`
 	Text string `json:"text"`
 	Said int64  `json:"said"` // when it was sent, Unix ms
+	// Metadata is a JSON object and Attachments a JSON array. Either is omitted if it is too large to store.
+	Metadata    RawJSON `json:"metadata,omitempty"`
+	Attachments RawJSON `json:"attachments,omitempty"`
+	// ForwardedFrom is the original author if User forwarded the message.
+	ForwardedFrom string `json:"forwarded_from,omitempty"`
 	// Outcome is the action taken; "" while the report is open.
 	Outcome  string `json:"outcome,omitempty"`
 	ClosedBy string `json:"closed_by,omitempty"`

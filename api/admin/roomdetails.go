@@ -18,6 +18,8 @@ type RoomShown struct {
 	// People is one page of the members and of the other users that the room has a
 	// record of, ordered by name.
 	People []PersonInfo `json:"people,omitempty"`
+	// More is set if further users follow the last one of People.
+	More bool `json:"more,omitempty"`
 }
 
 // SettingInfo is a setting of a room. A truncated value ends with "…".
@@ -32,6 +34,8 @@ type PersonInfo struct {
 	Role   string `json:"role"`
 	Joined uint64 `json:"joined_seq,omitempty"`
 	Muted  int64  `json:"muted_until_ms,omitempty"`
+	// Metadata is the app's own data about a member: a JSON object.
+	Metadata RawJSON `json:"metadata,omitempty"`
 }
 
 // ReadersArgs are the arguments of Readers.

@@ -12,6 +12,7 @@ package apiv1
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	structpb "google.golang.org/protobuf/types/known/structpb"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
@@ -203,6 +204,9 @@ const (
 	Kind_KIND_APPOINT Kind = 14
 	// A room setting changed.
 	Kind_KIND_SET Kind = 15
+	// The subject's member metadata changed. content holds it as JSON. Exports
+	// and imports only.
+	Kind_KIND_DESCRIBE Kind = 24
 )
 
 // Enum value maps for Kind.
@@ -224,6 +228,7 @@ var (
 		13: "KIND_MUTE",
 		14: "KIND_APPOINT",
 		15: "KIND_SET",
+		24: "KIND_DESCRIBE",
 	}
 	Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED": 0,
@@ -242,6 +247,7 @@ var (
 		"KIND_MUTE":        13,
 		"KIND_APPOINT":     14,
 		"KIND_SET":         15,
+		"KIND_DESCRIBE":    24,
 	}
 )
 
@@ -1143,10 +1149,12 @@ func (x *ListMembersResponse) GetNextPageToken() string {
 
 // Member is a room member, or an invited, banned or muted user.
 type Member struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	User          string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
-	Role          Role                   `protobuf:"varint,2,opt,name=role,proto3,enum=starling.api.v1.Role" json:"role,omitempty"`
-	MutedUntil    *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=muted_until,json=mutedUntil,proto3" json:"muted_until,omitempty"`
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	User       string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	Role       Role                   `protobuf:"varint,2,opt,name=role,proto3,enum=starling.api.v1.Role" json:"role,omitempty"`
+	MutedUntil *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=muted_until,json=mutedUntil,proto3" json:"muted_until,omitempty"`
+	// Your own data about the member. SetMemberMetadata sets it.
+	Metadata      *structpb.Struct `protobuf:"bytes,4,opt,name=metadata,proto3" json:"metadata,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1198,6 +1206,13 @@ func (x *Member) GetRole() Role {
 func (x *Member) GetMutedUntil() *timestamppb.Timestamp {
 	if x != nil {
 		return x.MutedUntil
+	}
+	return nil
+}
+
+func (x *Member) GetMetadata() *structpb.Struct {
+	if x != nil {
+		return x.Metadata
 	}
 	return nil
 }
@@ -2050,7 +2065,16 @@ type SendMessageRequest struct {
 	Kind Kind `protobuf:"varint,11,opt,name=kind,proto3,enum=starling.api.v1.Kind" json:"kind,omitempty"`
 	// A trace ID of 32 hex digits. Nodes record the message's path under it, for
 	// GetTrace.
-	Trace         string `protobuf:"bytes,12,opt,name=trace,proto3" json:"trace,omitempty"`
+	Trace string `protobuf:"bytes,12,opt,name=trace,proto3" json:"trace,omitempty"`
+	// Your own data, up to 4 KiB as JSON. Numbers are 64-bit floats, so write
+	// large IDs as strings.
+	Metadata *structpb.Struct `protobuf:"bytes,13,opt,name=metadata,proto3" json:"metadata,omitempty"`
+	// Up to 10 files that were uploaded to the room, or that the sender can
+	// download from another room.
+	Attachments []*Attachment `protobuf:"bytes,14,rep,name=attachments,proto3" json:"attachments,omitempty"`
+	// Forwards the message with this room and seq. Leave content, type and
+	// attachments empty: they are copied.
+	Forward       *Forward `protobuf:"bytes,15,opt,name=forward,proto3" json:"forward,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2169,6 +2193,190 @@ func (x *SendMessageRequest) GetTrace() string {
 	return ""
 }
 
+func (x *SendMessageRequest) GetMetadata() *structpb.Struct {
+	if x != nil {
+		return x.Metadata
+	}
+	return nil
+}
+
+func (x *SendMessageRequest) GetAttachments() []*Attachment {
+	if x != nil {
+		return x.Attachments
+	}
+	return nil
+}
+
+func (x *SendMessageRequest) GetForward() *Forward {
+	if x != nil {
+		return x.Forward
+	}
+	return nil
+}
+
+// Attachment is a file in a message.
+type Attachment struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The SHA-256 of the file, in hex.
+	FileId string `protobuf:"bytes,1,opt,name=file_id,json=fileId,proto3" json:"file_id,omitempty"`
+	Name   string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// In bytes.
+	Size uint64 `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`
+	// The media type.
+	Mime string `protobuf:"bytes,4,opt,name=mime,proto3" json:"mime,omitempty"`
+	// The width of an image, in pixels.
+	W uint32 `protobuf:"varint,5,opt,name=w,proto3" json:"w,omitempty"`
+	// The height of an image, in pixels.
+	H             uint32 `protobuf:"varint,6,opt,name=h,proto3" json:"h,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Attachment) Reset() {
+	*x = Attachment{}
+	mi := &file_api_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Attachment) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Attachment) ProtoMessage() {}
+
+func (x *Attachment) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Attachment.ProtoReflect.Descriptor instead.
+func (*Attachment) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *Attachment) GetFileId() string {
+	if x != nil {
+		return x.FileId
+	}
+	return ""
+}
+
+func (x *Attachment) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Attachment) GetSize() uint64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *Attachment) GetMime() string {
+	if x != nil {
+		return x.Mime
+	}
+	return ""
+}
+
+func (x *Attachment) GetW() uint32 {
+	if x != nil {
+		return x.W
+	}
+	return 0
+}
+
+func (x *Attachment) GetH() uint32 {
+	if x != nil {
+		return x.H
+	}
+	return 0
+}
+
+// Forward is the source of a forwarded message.
+type Forward struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Results omit room and seq unless every user may read that room.
+	Room string `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
+	Seq  uint64 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	// The original author. The server sets user and time. A backend that sets
+	// them, as in an import, also supplies the content.
+	User string `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`
+	// When the original was sent.
+	Time          *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=time,proto3" json:"time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Forward) Reset() {
+	*x = Forward{}
+	mi := &file_api_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Forward) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Forward) ProtoMessage() {}
+
+func (x *Forward) ProtoReflect() protoreflect.Message {
+	mi := &file_api_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Forward.ProtoReflect.Descriptor instead.
+func (*Forward) Descriptor() ([]byte, []int) {
+	return file_api_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *Forward) GetRoom() string {
+	if x != nil {
+		return x.Room
+	}
+	return ""
+}
+
+func (x *Forward) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *Forward) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *Forward) GetTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Time
+	}
+	return nil
+}
+
 // BroadcastMessageRequest is a message to send to several rooms.
 type BroadcastMessageRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2182,7 +2390,7 @@ type BroadcastMessageRequest struct {
 
 func (x *BroadcastMessageRequest) Reset() {
 	*x = BroadcastMessageRequest{}
-	mi := &file_api_proto_msgTypes[26]
+	mi := &file_api_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2194,7 +2402,7 @@ func (x *BroadcastMessageRequest) String() string {
 func (*BroadcastMessageRequest) ProtoMessage() {}
 
 func (x *BroadcastMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[26]
+	mi := &file_api_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2207,7 +2415,7 @@ func (x *BroadcastMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BroadcastMessageRequest.ProtoReflect.Descriptor instead.
 func (*BroadcastMessageRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{26}
+	return file_api_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *BroadcastMessageRequest) GetRooms() []string {
@@ -2234,7 +2442,7 @@ type BroadcastMessageResponse struct {
 
 func (x *BroadcastMessageResponse) Reset() {
 	*x = BroadcastMessageResponse{}
-	mi := &file_api_proto_msgTypes[27]
+	mi := &file_api_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2246,7 +2454,7 @@ func (x *BroadcastMessageResponse) String() string {
 func (*BroadcastMessageResponse) ProtoMessage() {}
 
 func (x *BroadcastMessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[27]
+	mi := &file_api_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2259,7 +2467,7 @@ func (x *BroadcastMessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BroadcastMessageResponse.ProtoReflect.Descriptor instead.
 func (*BroadcastMessageResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{27}
+	return file_api_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *BroadcastMessageResponse) GetResults() []*BroadcastResult {
@@ -2282,7 +2490,7 @@ type BroadcastResult struct {
 
 func (x *BroadcastResult) Reset() {
 	*x = BroadcastResult{}
-	mi := &file_api_proto_msgTypes[28]
+	mi := &file_api_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2294,7 +2502,7 @@ func (x *BroadcastResult) String() string {
 func (*BroadcastResult) ProtoMessage() {}
 
 func (x *BroadcastResult) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[28]
+	mi := &file_api_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2307,7 +2515,7 @@ func (x *BroadcastResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BroadcastResult.ProtoReflect.Descriptor instead.
 func (*BroadcastResult) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{28}
+	return file_api_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *BroadcastResult) GetRoom() string {
@@ -2345,7 +2553,7 @@ type ImportMessagesRequest struct {
 
 func (x *ImportMessagesRequest) Reset() {
 	*x = ImportMessagesRequest{}
-	mi := &file_api_proto_msgTypes[29]
+	mi := &file_api_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2357,7 +2565,7 @@ func (x *ImportMessagesRequest) String() string {
 func (*ImportMessagesRequest) ProtoMessage() {}
 
 func (x *ImportMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[29]
+	mi := &file_api_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2370,7 +2578,7 @@ func (x *ImportMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ImportMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{29}
+	return file_api_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ImportMessagesRequest) GetRoom() string {
@@ -2397,7 +2605,7 @@ type ImportMessagesResponse struct {
 
 func (x *ImportMessagesResponse) Reset() {
 	*x = ImportMessagesResponse{}
-	mi := &file_api_proto_msgTypes[30]
+	mi := &file_api_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2409,7 +2617,7 @@ func (x *ImportMessagesResponse) String() string {
 func (*ImportMessagesResponse) ProtoMessage() {}
 
 func (x *ImportMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[30]
+	mi := &file_api_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2422,7 +2630,7 @@ func (x *ImportMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ImportMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{30}
+	return file_api_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ImportMessagesResponse) GetResults() []*ImportResult {
@@ -2444,7 +2652,7 @@ type ImportResult struct {
 
 func (x *ImportResult) Reset() {
 	*x = ImportResult{}
-	mi := &file_api_proto_msgTypes[31]
+	mi := &file_api_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2456,7 +2664,7 @@ func (x *ImportResult) String() string {
 func (*ImportResult) ProtoMessage() {}
 
 func (x *ImportResult) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[31]
+	mi := &file_api_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2469,7 +2677,7 @@ func (x *ImportResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportResult.ProtoReflect.Descriptor instead.
 func (*ImportResult) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{31}
+	return file_api_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ImportResult) GetAck() *Ack {
@@ -2512,7 +2720,7 @@ type ListMessagesRequest struct {
 
 func (x *ListMessagesRequest) Reset() {
 	*x = ListMessagesRequest{}
-	mi := &file_api_proto_msgTypes[32]
+	mi := &file_api_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2524,7 +2732,7 @@ func (x *ListMessagesRequest) String() string {
 func (*ListMessagesRequest) ProtoMessage() {}
 
 func (x *ListMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[32]
+	mi := &file_api_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2537,7 +2745,7 @@ func (x *ListMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ListMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{32}
+	return file_api_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ListMessagesRequest) GetRoom() string {
@@ -2610,7 +2818,7 @@ type ListMessagesResponse struct {
 
 func (x *ListMessagesResponse) Reset() {
 	*x = ListMessagesResponse{}
-	mi := &file_api_proto_msgTypes[33]
+	mi := &file_api_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2622,7 +2830,7 @@ func (x *ListMessagesResponse) String() string {
 func (*ListMessagesResponse) ProtoMessage() {}
 
 func (x *ListMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[33]
+	mi := &file_api_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2635,7 +2843,7 @@ func (x *ListMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ListMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{33}
+	return file_api_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ListMessagesResponse) GetMessages() []*Message {
@@ -2703,14 +2911,19 @@ type Message struct {
 	Reaction string `protobuf:"bytes,27,opt,name=reaction,proto3" json:"reaction,omitempty"`
 	// Set in a streamed message, and in the edits that restart or end it.
 	// Imports ignore it.
-	Stream        *StreamInfo `protobuf:"bytes,28,opt,name=stream,proto3" json:"stream,omitempty"`
+	Stream *StreamInfo `protobuf:"bytes,28,opt,name=stream,proto3" json:"stream,omitempty"`
+	// The sender's own data.
+	Metadata    *structpb.Struct `protobuf:"bytes,29,opt,name=metadata,proto3" json:"metadata,omitempty"`
+	Attachments []*Attachment    `protobuf:"bytes,30,rep,name=attachments,proto3" json:"attachments,omitempty"`
+	// Set in a forwarded message.
+	Forward       *Forward `protobuf:"bytes,31,opt,name=forward,proto3" json:"forward,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_api_proto_msgTypes[34]
+	mi := &file_api_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2722,7 +2935,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[34]
+	mi := &file_api_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2735,7 +2948,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{34}
+	return file_api_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Message) GetRoom() string {
@@ -2934,6 +3147,27 @@ func (x *Message) GetStream() *StreamInfo {
 	return nil
 }
 
+func (x *Message) GetMetadata() *structpb.Struct {
+	if x != nil {
+		return x.Metadata
+	}
+	return nil
+}
+
+func (x *Message) GetAttachments() []*Attachment {
+	if x != nil {
+		return x.Attachments
+	}
+	return nil
+}
+
+func (x *Message) GetForward() *Forward {
+	if x != nil {
+		return x.Forward
+	}
+	return nil
+}
+
 // StreamInfo is the stored state of a streamed message.
 type StreamInfo struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2952,7 +3186,7 @@ type StreamInfo struct {
 
 func (x *StreamInfo) Reset() {
 	*x = StreamInfo{}
-	mi := &file_api_proto_msgTypes[35]
+	mi := &file_api_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2964,7 +3198,7 @@ func (x *StreamInfo) String() string {
 func (*StreamInfo) ProtoMessage() {}
 
 func (x *StreamInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[35]
+	mi := &file_api_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2977,7 +3211,7 @@ func (x *StreamInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamInfo.ProtoReflect.Descriptor instead.
 func (*StreamInfo) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{35}
+	return file_api_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *StreamInfo) GetState() StreamState {
@@ -3046,14 +3280,16 @@ type OpenStreamRequest struct {
 	Subject string `protobuf:"bytes,10,opt,name=subject,proto3" json:"subject,omitempty"`
 	// If the message exists and is open, starts its next attempt. Readers
 	// discard the text so far, and the earlier writer is stopped.
-	Restart       bool `protobuf:"varint,11,opt,name=restart,proto3" json:"restart,omitempty"`
+	Restart bool `protobuf:"varint,11,opt,name=restart,proto3" json:"restart,omitempty"`
+	// Your own data, up to 4 KiB as JSON.
+	Metadata      *structpb.Struct `protobuf:"bytes,12,opt,name=metadata,proto3" json:"metadata,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *OpenStreamRequest) Reset() {
 	*x = OpenStreamRequest{}
-	mi := &file_api_proto_msgTypes[36]
+	mi := &file_api_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3065,7 +3301,7 @@ func (x *OpenStreamRequest) String() string {
 func (*OpenStreamRequest) ProtoMessage() {}
 
 func (x *OpenStreamRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[36]
+	mi := &file_api_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3078,7 +3314,7 @@ func (x *OpenStreamRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenStreamRequest.ProtoReflect.Descriptor instead.
 func (*OpenStreamRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{36}
+	return file_api_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *OpenStreamRequest) GetRoom() string {
@@ -3158,6 +3394,13 @@ func (x *OpenStreamRequest) GetRestart() bool {
 	return false
 }
 
+func (x *OpenStreamRequest) GetMetadata() *structpb.Struct {
+	if x != nil {
+		return x.Metadata
+	}
+	return nil
+}
+
 // OpenStreamResponse identifies a streamed message.
 type OpenStreamResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -3174,7 +3417,7 @@ type OpenStreamResponse struct {
 
 func (x *OpenStreamResponse) Reset() {
 	*x = OpenStreamResponse{}
-	mi := &file_api_proto_msgTypes[37]
+	mi := &file_api_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3186,7 +3429,7 @@ func (x *OpenStreamResponse) String() string {
 func (*OpenStreamResponse) ProtoMessage() {}
 
 func (x *OpenStreamResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[37]
+	mi := &file_api_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3199,7 +3442,7 @@ func (x *OpenStreamResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenStreamResponse.ProtoReflect.Descriptor instead.
 func (*OpenStreamResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{37}
+	return file_api_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *OpenStreamResponse) GetSeq() uint64 {
@@ -3260,7 +3503,7 @@ type AppendStreamRequest struct {
 
 func (x *AppendStreamRequest) Reset() {
 	*x = AppendStreamRequest{}
-	mi := &file_api_proto_msgTypes[38]
+	mi := &file_api_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3272,7 +3515,7 @@ func (x *AppendStreamRequest) String() string {
 func (*AppendStreamRequest) ProtoMessage() {}
 
 func (x *AppendStreamRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[38]
+	mi := &file_api_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3285,7 +3528,7 @@ func (x *AppendStreamRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendStreamRequest.ProtoReflect.Descriptor instead.
 func (*AppendStreamRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{38}
+	return file_api_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *AppendStreamRequest) GetRoom() string {
@@ -3359,7 +3602,7 @@ type AppendStreamResponse struct {
 
 func (x *AppendStreamResponse) Reset() {
 	*x = AppendStreamResponse{}
-	mi := &file_api_proto_msgTypes[39]
+	mi := &file_api_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3371,7 +3614,7 @@ func (x *AppendStreamResponse) String() string {
 func (*AppendStreamResponse) ProtoMessage() {}
 
 func (x *AppendStreamResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[39]
+	mi := &file_api_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3384,7 +3627,7 @@ func (x *AppendStreamResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendStreamResponse.ProtoReflect.Descriptor instead.
 func (*AppendStreamResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{39}
+	return file_api_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *AppendStreamResponse) GetOffset() uint32 {
@@ -3433,7 +3676,7 @@ type EndStreamRequest struct {
 
 func (x *EndStreamRequest) Reset() {
 	*x = EndStreamRequest{}
-	mi := &file_api_proto_msgTypes[40]
+	mi := &file_api_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3445,7 +3688,7 @@ func (x *EndStreamRequest) String() string {
 func (*EndStreamRequest) ProtoMessage() {}
 
 func (x *EndStreamRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[40]
+	mi := &file_api_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3458,7 +3701,7 @@ func (x *EndStreamRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndStreamRequest.ProtoReflect.Descriptor instead.
 func (*EndStreamRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{40}
+	return file_api_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *EndStreamRequest) GetRoom() string {
@@ -3551,7 +3794,7 @@ type CancelStreamRequest struct {
 
 func (x *CancelStreamRequest) Reset() {
 	*x = CancelStreamRequest{}
-	mi := &file_api_proto_msgTypes[41]
+	mi := &file_api_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3563,7 +3806,7 @@ func (x *CancelStreamRequest) String() string {
 func (*CancelStreamRequest) ProtoMessage() {}
 
 func (x *CancelStreamRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[41]
+	mi := &file_api_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3576,7 +3819,7 @@ func (x *CancelStreamRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelStreamRequest.ProtoReflect.Descriptor instead.
 func (*CancelStreamRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{41}
+	return file_api_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *CancelStreamRequest) GetRoom() string {
@@ -3611,7 +3854,7 @@ type CancelStreamResponse struct {
 
 func (x *CancelStreamResponse) Reset() {
 	*x = CancelStreamResponse{}
-	mi := &file_api_proto_msgTypes[42]
+	mi := &file_api_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3623,7 +3866,7 @@ func (x *CancelStreamResponse) String() string {
 func (*CancelStreamResponse) ProtoMessage() {}
 
 func (x *CancelStreamResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[42]
+	mi := &file_api_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3636,7 +3879,7 @@ func (x *CancelStreamResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelStreamResponse.ProtoReflect.Descriptor instead.
 func (*CancelStreamResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{42}
+	return file_api_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *CancelStreamResponse) GetState() StreamState {
@@ -3661,7 +3904,7 @@ type ReadStreamRequest struct {
 
 func (x *ReadStreamRequest) Reset() {
 	*x = ReadStreamRequest{}
-	mi := &file_api_proto_msgTypes[43]
+	mi := &file_api_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3673,7 +3916,7 @@ func (x *ReadStreamRequest) String() string {
 func (*ReadStreamRequest) ProtoMessage() {}
 
 func (x *ReadStreamRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[43]
+	mi := &file_api_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3686,7 +3929,7 @@ func (x *ReadStreamRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadStreamRequest.ProtoReflect.Descriptor instead.
 func (*ReadStreamRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{43}
+	return file_api_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ReadStreamRequest) GetRoom() string {
@@ -3742,7 +3985,7 @@ type ReadStreamResponse struct {
 
 func (x *ReadStreamResponse) Reset() {
 	*x = ReadStreamResponse{}
-	mi := &file_api_proto_msgTypes[44]
+	mi := &file_api_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3754,7 +3997,7 @@ func (x *ReadStreamResponse) String() string {
 func (*ReadStreamResponse) ProtoMessage() {}
 
 func (x *ReadStreamResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[44]
+	mi := &file_api_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3767,7 +4010,7 @@ func (x *ReadStreamResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadStreamResponse.ProtoReflect.Descriptor instead.
 func (*ReadStreamResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{44}
+	return file_api_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ReadStreamResponse) GetAttempt() uint32 {
@@ -3823,7 +4066,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_api_proto_msgTypes[45]
+	mi := &file_api_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3835,7 +4078,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[45]
+	mi := &file_api_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3848,7 +4091,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{45}
+	return file_api_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Reaction) GetReaction() string {
@@ -3876,7 +4119,7 @@ type GetMessageRequest struct {
 
 func (x *GetMessageRequest) Reset() {
 	*x = GetMessageRequest{}
-	mi := &file_api_proto_msgTypes[46]
+	mi := &file_api_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3888,7 +4131,7 @@ func (x *GetMessageRequest) String() string {
 func (*GetMessageRequest) ProtoMessage() {}
 
 func (x *GetMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[46]
+	mi := &file_api_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3901,7 +4144,7 @@ func (x *GetMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetMessageRequest.ProtoReflect.Descriptor instead.
 func (*GetMessageRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{46}
+	return file_api_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *GetMessageRequest) GetRoom() string {
@@ -3929,7 +4172,7 @@ type ListVersionsRequest struct {
 
 func (x *ListVersionsRequest) Reset() {
 	*x = ListVersionsRequest{}
-	mi := &file_api_proto_msgTypes[47]
+	mi := &file_api_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3941,7 +4184,7 @@ func (x *ListVersionsRequest) String() string {
 func (*ListVersionsRequest) ProtoMessage() {}
 
 func (x *ListVersionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[47]
+	mi := &file_api_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3954,7 +4197,7 @@ func (x *ListVersionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListVersionsRequest.ProtoReflect.Descriptor instead.
 func (*ListVersionsRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{47}
+	return file_api_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ListVersionsRequest) GetRoom() string {
@@ -3982,7 +4225,7 @@ type ListVersionsResponse struct {
 
 func (x *ListVersionsResponse) Reset() {
 	*x = ListVersionsResponse{}
-	mi := &file_api_proto_msgTypes[48]
+	mi := &file_api_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3994,7 +4237,7 @@ func (x *ListVersionsResponse) String() string {
 func (*ListVersionsResponse) ProtoMessage() {}
 
 func (x *ListVersionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[48]
+	mi := &file_api_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4007,7 +4250,7 @@ func (x *ListVersionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListVersionsResponse.ProtoReflect.Descriptor instead.
 func (*ListVersionsResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{48}
+	return file_api_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ListVersionsResponse) GetVersions() []*Message {
@@ -4029,7 +4272,7 @@ type ListReactionsRequest struct {
 
 func (x *ListReactionsRequest) Reset() {
 	*x = ListReactionsRequest{}
-	mi := &file_api_proto_msgTypes[49]
+	mi := &file_api_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4041,7 +4284,7 @@ func (x *ListReactionsRequest) String() string {
 func (*ListReactionsRequest) ProtoMessage() {}
 
 func (x *ListReactionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[49]
+	mi := &file_api_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4054,7 +4297,7 @@ func (x *ListReactionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReactionsRequest.ProtoReflect.Descriptor instead.
 func (*ListReactionsRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{49}
+	return file_api_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ListReactionsRequest) GetRoom() string {
@@ -4089,7 +4332,7 @@ type ListReactionsResponse struct {
 
 func (x *ListReactionsResponse) Reset() {
 	*x = ListReactionsResponse{}
-	mi := &file_api_proto_msgTypes[50]
+	mi := &file_api_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4101,7 +4344,7 @@ func (x *ListReactionsResponse) String() string {
 func (*ListReactionsResponse) ProtoMessage() {}
 
 func (x *ListReactionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[50]
+	mi := &file_api_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4114,7 +4357,7 @@ func (x *ListReactionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReactionsResponse.ProtoReflect.Descriptor instead.
 func (*ListReactionsResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{50}
+	return file_api_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ListReactionsResponse) GetReactions() []*UserReaction {
@@ -4143,7 +4386,7 @@ type UserReaction struct {
 
 func (x *UserReaction) Reset() {
 	*x = UserReaction{}
-	mi := &file_api_proto_msgTypes[51]
+	mi := &file_api_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4155,7 +4398,7 @@ func (x *UserReaction) String() string {
 func (*UserReaction) ProtoMessage() {}
 
 func (x *UserReaction) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[51]
+	mi := &file_api_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4168,7 +4411,7 @@ func (x *UserReaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserReaction.ProtoReflect.Descriptor instead.
 func (*UserReaction) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{51}
+	return file_api_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *UserReaction) GetUser() string {
@@ -4193,16 +4436,18 @@ type EditMessageRequest struct {
 	Seq     uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
 	Content string                 `protobuf:"bytes,3,opt,name=content,proto3" json:"content,omitempty"`
 	// Replaces the message's mentions. If omitted, they are kept; {} clears them.
-	Mentions      *Mentions `protobuf:"bytes,4,opt,name=mentions,proto3" json:"mentions,omitempty"`
-	ActAs         string    `protobuf:"bytes,5,opt,name=act_as,json=actAs,proto3" json:"act_as,omitempty"`
-	ClientMsgId   string    `protobuf:"bytes,6,opt,name=client_msg_id,json=clientMsgId,proto3" json:"client_msg_id,omitempty"`
+	Mentions    *Mentions `protobuf:"bytes,4,opt,name=mentions,proto3" json:"mentions,omitempty"`
+	ActAs       string    `protobuf:"bytes,5,opt,name=act_as,json=actAs,proto3" json:"act_as,omitempty"`
+	ClientMsgId string    `protobuf:"bytes,6,opt,name=client_msg_id,json=clientMsgId,proto3" json:"client_msg_id,omitempty"`
+	// Replaces the message's metadata. If omitted, it is kept; {} clears it.
+	Metadata      *structpb.Struct `protobuf:"bytes,7,opt,name=metadata,proto3" json:"metadata,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *EditMessageRequest) Reset() {
 	*x = EditMessageRequest{}
-	mi := &file_api_proto_msgTypes[52]
+	mi := &file_api_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4214,7 +4459,7 @@ func (x *EditMessageRequest) String() string {
 func (*EditMessageRequest) ProtoMessage() {}
 
 func (x *EditMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[52]
+	mi := &file_api_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4227,7 +4472,7 @@ func (x *EditMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EditMessageRequest.ProtoReflect.Descriptor instead.
 func (*EditMessageRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{52}
+	return file_api_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *EditMessageRequest) GetRoom() string {
@@ -4272,6 +4517,13 @@ func (x *EditMessageRequest) GetClientMsgId() string {
 	return ""
 }
 
+func (x *EditMessageRequest) GetMetadata() *structpb.Struct {
+	if x != nil {
+		return x.Metadata
+	}
+	return nil
+}
+
 // RecallMessageRequest identifies the messages to delete.
 type RecallMessageRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4288,7 +4540,7 @@ type RecallMessageRequest struct {
 
 func (x *RecallMessageRequest) Reset() {
 	*x = RecallMessageRequest{}
-	mi := &file_api_proto_msgTypes[53]
+	mi := &file_api_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4300,7 +4552,7 @@ func (x *RecallMessageRequest) String() string {
 func (*RecallMessageRequest) ProtoMessage() {}
 
 func (x *RecallMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[53]
+	mi := &file_api_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4313,7 +4565,7 @@ func (x *RecallMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallMessageRequest.ProtoReflect.Descriptor instead.
 func (*RecallMessageRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{53}
+	return file_api_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *RecallMessageRequest) GetRoom() string {
@@ -4368,7 +4620,7 @@ type ReactToMessageRequest struct {
 
 func (x *ReactToMessageRequest) Reset() {
 	*x = ReactToMessageRequest{}
-	mi := &file_api_proto_msgTypes[54]
+	mi := &file_api_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4380,7 +4632,7 @@ func (x *ReactToMessageRequest) String() string {
 func (*ReactToMessageRequest) ProtoMessage() {}
 
 func (x *ReactToMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[54]
+	mi := &file_api_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4393,7 +4645,7 @@ func (x *ReactToMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReactToMessageRequest.ProtoReflect.Descriptor instead.
 func (*ReactToMessageRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{54}
+	return file_api_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ReactToMessageRequest) GetRoom() string {
@@ -4453,7 +4705,7 @@ type PinMessageRequest struct {
 
 func (x *PinMessageRequest) Reset() {
 	*x = PinMessageRequest{}
-	mi := &file_api_proto_msgTypes[55]
+	mi := &file_api_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4465,7 +4717,7 @@ func (x *PinMessageRequest) String() string {
 func (*PinMessageRequest) ProtoMessage() {}
 
 func (x *PinMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[55]
+	mi := &file_api_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4478,7 +4730,7 @@ func (x *PinMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinMessageRequest.ProtoReflect.Descriptor instead.
 func (*PinMessageRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{55}
+	return file_api_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *PinMessageRequest) GetRoom() string {
@@ -4529,7 +4781,7 @@ type ScheduleMessageRequest struct {
 
 func (x *ScheduleMessageRequest) Reset() {
 	*x = ScheduleMessageRequest{}
-	mi := &file_api_proto_msgTypes[56]
+	mi := &file_api_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4541,7 +4793,7 @@ func (x *ScheduleMessageRequest) String() string {
 func (*ScheduleMessageRequest) ProtoMessage() {}
 
 func (x *ScheduleMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[56]
+	mi := &file_api_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4554,7 +4806,7 @@ func (x *ScheduleMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleMessageRequest.ProtoReflect.Descriptor instead.
 func (*ScheduleMessageRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{56}
+	return file_api_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ScheduleMessageRequest) GetMessage() *SendMessageRequest {
@@ -4582,7 +4834,7 @@ type ListScheduledMessagesRequest struct {
 
 func (x *ListScheduledMessagesRequest) Reset() {
 	*x = ListScheduledMessagesRequest{}
-	mi := &file_api_proto_msgTypes[57]
+	mi := &file_api_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4594,7 +4846,7 @@ func (x *ListScheduledMessagesRequest) String() string {
 func (*ListScheduledMessagesRequest) ProtoMessage() {}
 
 func (x *ListScheduledMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[57]
+	mi := &file_api_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4607,7 +4859,7 @@ func (x *ListScheduledMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScheduledMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ListScheduledMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{57}
+	return file_api_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ListScheduledMessagesRequest) GetUser() string {
@@ -4636,7 +4888,7 @@ type ListScheduledMessagesResponse struct {
 
 func (x *ListScheduledMessagesResponse) Reset() {
 	*x = ListScheduledMessagesResponse{}
-	mi := &file_api_proto_msgTypes[58]
+	mi := &file_api_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4648,7 +4900,7 @@ func (x *ListScheduledMessagesResponse) String() string {
 func (*ListScheduledMessagesResponse) ProtoMessage() {}
 
 func (x *ListScheduledMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[58]
+	mi := &file_api_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4661,7 +4913,7 @@ func (x *ListScheduledMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScheduledMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ListScheduledMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{58}
+	return file_api_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ListScheduledMessagesResponse) GetMessages() []*ScheduledMessage {
@@ -4691,7 +4943,7 @@ type ScheduledMessage struct {
 
 func (x *ScheduledMessage) Reset() {
 	*x = ScheduledMessage{}
-	mi := &file_api_proto_msgTypes[59]
+	mi := &file_api_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4703,7 +4955,7 @@ func (x *ScheduledMessage) String() string {
 func (*ScheduledMessage) ProtoMessage() {}
 
 func (x *ScheduledMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[59]
+	mi := &file_api_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4716,7 +4968,7 @@ func (x *ScheduledMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledMessage.ProtoReflect.Descriptor instead.
 func (*ScheduledMessage) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{59}
+	return file_api_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ScheduledMessage) GetSeq() uint64 {
@@ -4752,7 +5004,7 @@ type CancelScheduledMessageRequest struct {
 
 func (x *CancelScheduledMessageRequest) Reset() {
 	*x = CancelScheduledMessageRequest{}
-	mi := &file_api_proto_msgTypes[60]
+	mi := &file_api_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4764,7 +5016,7 @@ func (x *CancelScheduledMessageRequest) String() string {
 func (*CancelScheduledMessageRequest) ProtoMessage() {}
 
 func (x *CancelScheduledMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[60]
+	mi := &file_api_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4777,7 +5029,7 @@ func (x *CancelScheduledMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelScheduledMessageRequest.ProtoReflect.Descriptor instead.
 func (*CancelScheduledMessageRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{60}
+	return file_api_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *CancelScheduledMessageRequest) GetUser() string {
@@ -4820,7 +5072,7 @@ type BeginUploadRequest struct {
 
 func (x *BeginUploadRequest) Reset() {
 	*x = BeginUploadRequest{}
-	mi := &file_api_proto_msgTypes[61]
+	mi := &file_api_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4832,7 +5084,7 @@ func (x *BeginUploadRequest) String() string {
 func (*BeginUploadRequest) ProtoMessage() {}
 
 func (x *BeginUploadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[61]
+	mi := &file_api_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4845,7 +5097,7 @@ func (x *BeginUploadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginUploadRequest.ProtoReflect.Descriptor instead.
 func (*BeginUploadRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{61}
+	return file_api_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *BeginUploadRequest) GetRoom() string {
@@ -4898,7 +5150,7 @@ type Upload struct {
 
 func (x *Upload) Reset() {
 	*x = Upload{}
-	mi := &file_api_proto_msgTypes[62]
+	mi := &file_api_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4910,7 +5162,7 @@ func (x *Upload) String() string {
 func (*Upload) ProtoMessage() {}
 
 func (x *Upload) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[62]
+	mi := &file_api_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4923,7 +5175,7 @@ func (x *Upload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Upload.ProtoReflect.Descriptor instead.
 func (*Upload) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{62}
+	return file_api_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Upload) GetFileId() string {
@@ -4958,7 +5210,7 @@ type GetFileRequest struct {
 
 func (x *GetFileRequest) Reset() {
 	*x = GetFileRequest{}
-	mi := &file_api_proto_msgTypes[63]
+	mi := &file_api_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4970,7 +5222,7 @@ func (x *GetFileRequest) String() string {
 func (*GetFileRequest) ProtoMessage() {}
 
 func (x *GetFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[63]
+	mi := &file_api_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4983,7 +5235,7 @@ func (x *GetFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetFileRequest.ProtoReflect.Descriptor instead.
 func (*GetFileRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{63}
+	return file_api_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *GetFileRequest) GetRoom() string {
@@ -5024,7 +5276,7 @@ type File struct {
 
 func (x *File) Reset() {
 	*x = File{}
-	mi := &file_api_proto_msgTypes[64]
+	mi := &file_api_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5036,7 +5288,7 @@ func (x *File) String() string {
 func (*File) ProtoMessage() {}
 
 func (x *File) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[64]
+	mi := &file_api_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5049,7 +5301,7 @@ func (x *File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use File.ProtoReflect.Descriptor instead.
 func (*File) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{64}
+	return file_api_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *File) GetFileId() string {
@@ -5132,7 +5384,7 @@ type ReportMessageRequest struct {
 
 func (x *ReportMessageRequest) Reset() {
 	*x = ReportMessageRequest{}
-	mi := &file_api_proto_msgTypes[65]
+	mi := &file_api_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5144,7 +5396,7 @@ func (x *ReportMessageRequest) String() string {
 func (*ReportMessageRequest) ProtoMessage() {}
 
 func (x *ReportMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[65]
+	mi := &file_api_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5157,7 +5409,7 @@ func (x *ReportMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessageRequest.ProtoReflect.Descriptor instead.
 func (*ReportMessageRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{65}
+	return file_api_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ReportMessageRequest) GetRoom() string {
@@ -5215,7 +5467,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_api_proto_msgTypes[66]
+	mi := &file_api_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5227,7 +5479,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[66]
+	mi := &file_api_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5240,7 +5492,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{66}
+	return file_api_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Report) GetReportId() uint64 {
@@ -5311,7 +5563,7 @@ type ListReportsRequest struct {
 
 func (x *ListReportsRequest) Reset() {
 	*x = ListReportsRequest{}
-	mi := &file_api_proto_msgTypes[67]
+	mi := &file_api_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5323,7 +5575,7 @@ func (x *ListReportsRequest) String() string {
 func (*ListReportsRequest) ProtoMessage() {}
 
 func (x *ListReportsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[67]
+	mi := &file_api_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5336,7 +5588,7 @@ func (x *ListReportsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReportsRequest.ProtoReflect.Descriptor instead.
 func (*ListReportsRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{67}
+	return file_api_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ListReportsRequest) GetPageToken() string {
@@ -5365,7 +5617,7 @@ type ListReportsResponse struct {
 
 func (x *ListReportsResponse) Reset() {
 	*x = ListReportsResponse{}
-	mi := &file_api_proto_msgTypes[68]
+	mi := &file_api_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5377,7 +5629,7 @@ func (x *ListReportsResponse) String() string {
 func (*ListReportsResponse) ProtoMessage() {}
 
 func (x *ListReportsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[68]
+	mi := &file_api_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5390,7 +5642,7 @@ func (x *ListReportsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReportsResponse.ProtoReflect.Descriptor instead.
 func (*ListReportsResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{68}
+	return file_api_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ListReportsResponse) GetReports() []*Report {
@@ -5421,7 +5673,7 @@ type CloseReportRequest struct {
 
 func (x *CloseReportRequest) Reset() {
 	*x = CloseReportRequest{}
-	mi := &file_api_proto_msgTypes[69]
+	mi := &file_api_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5433,7 +5685,7 @@ func (x *CloseReportRequest) String() string {
 func (*CloseReportRequest) ProtoMessage() {}
 
 func (x *CloseReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[69]
+	mi := &file_api_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5446,7 +5698,7 @@ func (x *CloseReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseReportRequest.ProtoReflect.Descriptor instead.
 func (*CloseReportRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{69}
+	return file_api_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *CloseReportRequest) GetReportId() uint64 {
@@ -5483,7 +5735,7 @@ type ListConversationsRequest struct {
 
 func (x *ListConversationsRequest) Reset() {
 	*x = ListConversationsRequest{}
-	mi := &file_api_proto_msgTypes[70]
+	mi := &file_api_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5495,7 +5747,7 @@ func (x *ListConversationsRequest) String() string {
 func (*ListConversationsRequest) ProtoMessage() {}
 
 func (x *ListConversationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[70]
+	mi := &file_api_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5508,7 +5760,7 @@ func (x *ListConversationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListConversationsRequest.ProtoReflect.Descriptor instead.
 func (*ListConversationsRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{70}
+	return file_api_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ListConversationsRequest) GetUser() string {
@@ -5548,7 +5800,7 @@ type ListConversationsResponse struct {
 
 func (x *ListConversationsResponse) Reset() {
 	*x = ListConversationsResponse{}
-	mi := &file_api_proto_msgTypes[71]
+	mi := &file_api_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5560,7 +5812,7 @@ func (x *ListConversationsResponse) String() string {
 func (*ListConversationsResponse) ProtoMessage() {}
 
 func (x *ListConversationsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[71]
+	mi := &file_api_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5573,7 +5825,7 @@ func (x *ListConversationsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListConversationsResponse.ProtoReflect.Descriptor instead.
 func (*ListConversationsResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{71}
+	return file_api_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ListConversationsResponse) GetConversations() []*Conversation {
@@ -5619,16 +5871,19 @@ type Conversation struct {
 	// The user marked the conversation as unread, regardless of read_seq.
 	MarkedUnread bool `protobuf:"varint,10,opt,name=marked_unread,json=markedUnread,proto3" json:"marked_unread,omitempty"`
 	// The room type. title and picture are the room's settings.
-	Access        Access `protobuf:"varint,11,opt,name=access,proto3,enum=starling.api.v1.Access" json:"access,omitempty"`
-	Title         string `protobuf:"bytes,12,opt,name=title,proto3" json:"title,omitempty"`
-	Picture       string `protobuf:"bytes,13,opt,name=picture,proto3" json:"picture,omitempty"`
+	Access  Access `protobuf:"varint,11,opt,name=access,proto3,enum=starling.api.v1.Access" json:"access,omitempty"`
+	Title   string `protobuf:"bytes,12,opt,name=title,proto3" json:"title,omitempty"`
+	Picture string `protobuf:"bytes,13,opt,name=picture,proto3" json:"picture,omitempty"`
+	// Readable text for the last message. Unlike last.content it is never raw
+	// JSON: it names files, for example.
+	Preview       string `protobuf:"bytes,14,opt,name=preview,proto3" json:"preview,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Conversation) Reset() {
 	*x = Conversation{}
-	mi := &file_api_proto_msgTypes[72]
+	mi := &file_api_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5640,7 +5895,7 @@ func (x *Conversation) String() string {
 func (*Conversation) ProtoMessage() {}
 
 func (x *Conversation) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[72]
+	mi := &file_api_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5653,7 +5908,7 @@ func (x *Conversation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conversation.ProtoReflect.Descriptor instead.
 func (*Conversation) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{72}
+	return file_api_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Conversation) GetRoom() string {
@@ -5747,6 +6002,13 @@ func (x *Conversation) GetPicture() string {
 	return ""
 }
 
+func (x *Conversation) GetPreview() string {
+	if x != nil {
+		return x.Preview
+	}
+	return ""
+}
+
 // UpdateConversationRequest changes a user's view of a room. Omitted fields are
 // unchanged.
 type UpdateConversationRequest struct {
@@ -5777,7 +6039,7 @@ type UpdateConversationRequest struct {
 
 func (x *UpdateConversationRequest) Reset() {
 	*x = UpdateConversationRequest{}
-	mi := &file_api_proto_msgTypes[73]
+	mi := &file_api_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5789,7 +6051,7 @@ func (x *UpdateConversationRequest) String() string {
 func (*UpdateConversationRequest) ProtoMessage() {}
 
 func (x *UpdateConversationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[73]
+	mi := &file_api_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5802,7 +6064,7 @@ func (x *UpdateConversationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateConversationRequest.ProtoReflect.Descriptor instead.
 func (*UpdateConversationRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{73}
+	return file_api_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *UpdateConversationRequest) GetUser() string {
@@ -5899,7 +6161,7 @@ type GetPresenceRequest struct {
 
 func (x *GetPresenceRequest) Reset() {
 	*x = GetPresenceRequest{}
-	mi := &file_api_proto_msgTypes[74]
+	mi := &file_api_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5911,7 +6173,7 @@ func (x *GetPresenceRequest) String() string {
 func (*GetPresenceRequest) ProtoMessage() {}
 
 func (x *GetPresenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[74]
+	mi := &file_api_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5924,7 +6186,7 @@ func (x *GetPresenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetPresenceRequest.ProtoReflect.Descriptor instead.
 func (*GetPresenceRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{74}
+	return file_api_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *GetPresenceRequest) GetUser() string {
@@ -5950,7 +6212,7 @@ type Presence struct {
 
 func (x *Presence) Reset() {
 	*x = Presence{}
-	mi := &file_api_proto_msgTypes[75]
+	mi := &file_api_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5962,7 +6224,7 @@ func (x *Presence) String() string {
 func (*Presence) ProtoMessage() {}
 
 func (x *Presence) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[75]
+	mi := &file_api_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5975,7 +6237,7 @@ func (x *Presence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Presence.ProtoReflect.Descriptor instead.
 func (*Presence) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{75}
+	return file_api_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Presence) GetConnections() uint32 {
@@ -6012,7 +6274,7 @@ type HidePresenceRequest struct {
 
 func (x *HidePresenceRequest) Reset() {
 	*x = HidePresenceRequest{}
-	mi := &file_api_proto_msgTypes[76]
+	mi := &file_api_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6024,7 +6286,7 @@ func (x *HidePresenceRequest) String() string {
 func (*HidePresenceRequest) ProtoMessage() {}
 
 func (x *HidePresenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[76]
+	mi := &file_api_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6037,7 +6299,7 @@ func (x *HidePresenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HidePresenceRequest.ProtoReflect.Descriptor instead.
 func (*HidePresenceRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{76}
+	return file_api_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *HidePresenceRequest) GetUser() string {
@@ -6071,7 +6333,7 @@ type DisconnectUserRequest struct {
 
 func (x *DisconnectUserRequest) Reset() {
 	*x = DisconnectUserRequest{}
-	mi := &file_api_proto_msgTypes[77]
+	mi := &file_api_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6083,7 +6345,7 @@ func (x *DisconnectUserRequest) String() string {
 func (*DisconnectUserRequest) ProtoMessage() {}
 
 func (x *DisconnectUserRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[77]
+	mi := &file_api_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6096,7 +6358,7 @@ func (x *DisconnectUserRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisconnectUserRequest.ProtoReflect.Descriptor instead.
 func (*DisconnectUserRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{77}
+	return file_api_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *DisconnectUserRequest) GetUser() string {
@@ -6122,7 +6384,7 @@ type DisconnectUserResponse struct {
 
 func (x *DisconnectUserResponse) Reset() {
 	*x = DisconnectUserResponse{}
-	mi := &file_api_proto_msgTypes[78]
+	mi := &file_api_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6134,7 +6396,7 @@ func (x *DisconnectUserResponse) String() string {
 func (*DisconnectUserResponse) ProtoMessage() {}
 
 func (x *DisconnectUserResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[78]
+	mi := &file_api_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6147,7 +6409,7 @@ func (x *DisconnectUserResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisconnectUserResponse.ProtoReflect.Descriptor instead.
 func (*DisconnectUserResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{78}
+	return file_api_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *DisconnectUserResponse) GetSessions() uint32 {
@@ -6174,7 +6436,7 @@ type EraseUserRequest struct {
 
 func (x *EraseUserRequest) Reset() {
 	*x = EraseUserRequest{}
-	mi := &file_api_proto_msgTypes[79]
+	mi := &file_api_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6186,7 +6448,7 @@ func (x *EraseUserRequest) String() string {
 func (*EraseUserRequest) ProtoMessage() {}
 
 func (x *EraseUserRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[79]
+	mi := &file_api_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6199,7 +6461,7 @@ func (x *EraseUserRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUserRequest.ProtoReflect.Descriptor instead.
 func (*EraseUserRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{79}
+	return file_api_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *EraseUserRequest) GetUser() string {
@@ -6223,7 +6485,7 @@ type EraseUserResponse struct {
 
 func (x *EraseUserResponse) Reset() {
 	*x = EraseUserResponse{}
-	mi := &file_api_proto_msgTypes[80]
+	mi := &file_api_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6235,7 +6497,7 @@ func (x *EraseUserResponse) String() string {
 func (*EraseUserResponse) ProtoMessage() {}
 
 func (x *EraseUserResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[80]
+	mi := &file_api_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6248,7 +6510,7 @@ func (x *EraseUserResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUserResponse.ProtoReflect.Descriptor instead.
 func (*EraseUserResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{80}
+	return file_api_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *EraseUserResponse) GetDone() bool {
@@ -6276,7 +6538,7 @@ type ExportUserRequest struct {
 
 func (x *ExportUserRequest) Reset() {
 	*x = ExportUserRequest{}
-	mi := &file_api_proto_msgTypes[81]
+	mi := &file_api_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6288,7 +6550,7 @@ func (x *ExportUserRequest) String() string {
 func (*ExportUserRequest) ProtoMessage() {}
 
 func (x *ExportUserRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[81]
+	mi := &file_api_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6301,7 +6563,7 @@ func (x *ExportUserRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportUserRequest.ProtoReflect.Descriptor instead.
 func (*ExportUserRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{81}
+	return file_api_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ExportUserRequest) GetUser() string {
@@ -6331,7 +6593,7 @@ type ExportUserResponse struct {
 
 func (x *ExportUserResponse) Reset() {
 	*x = ExportUserResponse{}
-	mi := &file_api_proto_msgTypes[82]
+	mi := &file_api_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6343,7 +6605,7 @@ func (x *ExportUserResponse) String() string {
 func (*ExportUserResponse) ProtoMessage() {}
 
 func (x *ExportUserResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[82]
+	mi := &file_api_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6356,7 +6618,7 @@ func (x *ExportUserResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportUserResponse.ProtoReflect.Descriptor instead.
 func (*ExportUserResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{82}
+	return file_api_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ExportUserResponse) GetMessages() []*Message {
@@ -6411,7 +6673,7 @@ type Hook struct {
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_api_proto_msgTypes[83]
+	mi := &file_api_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6423,7 +6685,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[83]
+	mi := &file_api_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6436,7 +6698,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{83}
+	return file_api_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Hook) GetName() string {
@@ -6576,7 +6838,7 @@ type Bot struct {
 
 func (x *Bot) Reset() {
 	*x = Bot{}
-	mi := &file_api_proto_msgTypes[84]
+	mi := &file_api_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6588,7 +6850,7 @@ func (x *Bot) String() string {
 func (*Bot) ProtoMessage() {}
 
 func (x *Bot) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[84]
+	mi := &file_api_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6601,7 +6863,7 @@ func (x *Bot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Bot.ProtoReflect.Descriptor instead.
 func (*Bot) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{84}
+	return file_api_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Bot) GetName() string {
@@ -6749,7 +7011,7 @@ type BotPreset struct {
 
 func (x *BotPreset) Reset() {
 	*x = BotPreset{}
-	mi := &file_api_proto_msgTypes[85]
+	mi := &file_api_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6761,7 +7023,7 @@ func (x *BotPreset) String() string {
 func (*BotPreset) ProtoMessage() {}
 
 func (x *BotPreset) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[85]
+	mi := &file_api_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6774,7 +7036,7 @@ func (x *BotPreset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotPreset.ProtoReflect.Descriptor instead.
 func (*BotPreset) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{85}
+	return file_api_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *BotPreset) GetModel() string {
@@ -6816,7 +7078,7 @@ type BotFallback struct {
 
 func (x *BotFallback) Reset() {
 	*x = BotFallback{}
-	mi := &file_api_proto_msgTypes[86]
+	mi := &file_api_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6828,7 +7090,7 @@ func (x *BotFallback) String() string {
 func (*BotFallback) ProtoMessage() {}
 
 func (x *BotFallback) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[86]
+	mi := &file_api_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6841,7 +7103,7 @@ func (x *BotFallback) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotFallback.ProtoReflect.Descriptor instead.
 func (*BotFallback) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{86}
+	return file_api_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *BotFallback) GetUrl() string {
@@ -6897,7 +7159,7 @@ type BotTool struct {
 
 func (x *BotTool) Reset() {
 	*x = BotTool{}
-	mi := &file_api_proto_msgTypes[87]
+	mi := &file_api_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6909,7 +7171,7 @@ func (x *BotTool) String() string {
 func (*BotTool) ProtoMessage() {}
 
 func (x *BotTool) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[87]
+	mi := &file_api_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6922,7 +7184,7 @@ func (x *BotTool) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotTool.ProtoReflect.Descriptor instead.
 func (*BotTool) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{87}
+	return file_api_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *BotTool) GetName() string {
@@ -7000,7 +7262,7 @@ type ListBotsRequest struct {
 
 func (x *ListBotsRequest) Reset() {
 	*x = ListBotsRequest{}
-	mi := &file_api_proto_msgTypes[88]
+	mi := &file_api_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7012,7 +7274,7 @@ func (x *ListBotsRequest) String() string {
 func (*ListBotsRequest) ProtoMessage() {}
 
 func (x *ListBotsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[88]
+	mi := &file_api_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7025,7 +7287,7 @@ func (x *ListBotsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBotsRequest.ProtoReflect.Descriptor instead.
 func (*ListBotsRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{88}
+	return file_api_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *ListBotsRequest) GetApp() string {
@@ -7053,7 +7315,7 @@ type ListBotsResponse struct {
 
 func (x *ListBotsResponse) Reset() {
 	*x = ListBotsResponse{}
-	mi := &file_api_proto_msgTypes[89]
+	mi := &file_api_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7065,7 +7327,7 @@ func (x *ListBotsResponse) String() string {
 func (*ListBotsResponse) ProtoMessage() {}
 
 func (x *ListBotsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[89]
+	mi := &file_api_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7078,7 +7340,7 @@ func (x *ListBotsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBotsResponse.ProtoReflect.Descriptor instead.
 func (*ListBotsResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{89}
+	return file_api_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *ListBotsResponse) GetBots() []*Bot {
@@ -7106,7 +7368,7 @@ type GetBotRequest struct {
 
 func (x *GetBotRequest) Reset() {
 	*x = GetBotRequest{}
-	mi := &file_api_proto_msgTypes[90]
+	mi := &file_api_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7118,7 +7380,7 @@ func (x *GetBotRequest) String() string {
 func (*GetBotRequest) ProtoMessage() {}
 
 func (x *GetBotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[90]
+	mi := &file_api_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7131,7 +7393,7 @@ func (x *GetBotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBotRequest.ProtoReflect.Descriptor instead.
 func (*GetBotRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{90}
+	return file_api_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *GetBotRequest) GetApp() string {
@@ -7163,7 +7425,7 @@ type SetBotRequest struct {
 
 func (x *SetBotRequest) Reset() {
 	*x = SetBotRequest{}
-	mi := &file_api_proto_msgTypes[91]
+	mi := &file_api_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7175,7 +7437,7 @@ func (x *SetBotRequest) String() string {
 func (*SetBotRequest) ProtoMessage() {}
 
 func (x *SetBotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[91]
+	mi := &file_api_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7188,7 +7450,7 @@ func (x *SetBotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotRequest.ProtoReflect.Descriptor instead.
 func (*SetBotRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{91}
+	return file_api_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *SetBotRequest) GetApp() string {
@@ -7223,7 +7485,7 @@ type DeleteBotRequest struct {
 
 func (x *DeleteBotRequest) Reset() {
 	*x = DeleteBotRequest{}
-	mi := &file_api_proto_msgTypes[92]
+	mi := &file_api_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7235,7 +7497,7 @@ func (x *DeleteBotRequest) String() string {
 func (*DeleteBotRequest) ProtoMessage() {}
 
 func (x *DeleteBotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[92]
+	mi := &file_api_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7248,7 +7510,7 @@ func (x *DeleteBotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteBotRequest.ProtoReflect.Descriptor instead.
 func (*DeleteBotRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{92}
+	return file_api_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *DeleteBotRequest) GetApp() string {
@@ -7283,7 +7545,7 @@ type TestBotRequest struct {
 
 func (x *TestBotRequest) Reset() {
 	*x = TestBotRequest{}
-	mi := &file_api_proto_msgTypes[93]
+	mi := &file_api_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7295,7 +7557,7 @@ func (x *TestBotRequest) String() string {
 func (*TestBotRequest) ProtoMessage() {}
 
 func (x *TestBotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[93]
+	mi := &file_api_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7308,7 +7570,7 @@ func (x *TestBotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestBotRequest.ProtoReflect.Descriptor instead.
 func (*TestBotRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{93}
+	return file_api_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *TestBotRequest) GetApp() string {
@@ -7369,7 +7631,7 @@ type TestBotResponse struct {
 
 func (x *TestBotResponse) Reset() {
 	*x = TestBotResponse{}
-	mi := &file_api_proto_msgTypes[94]
+	mi := &file_api_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7381,7 +7643,7 @@ func (x *TestBotResponse) String() string {
 func (*TestBotResponse) ProtoMessage() {}
 
 func (x *TestBotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[94]
+	mi := &file_api_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7394,7 +7656,7 @@ func (x *TestBotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestBotResponse.ProtoReflect.Descriptor instead.
 func (*TestBotResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{94}
+	return file_api_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *TestBotResponse) GetTestId() string {
@@ -7488,7 +7750,7 @@ type Document struct {
 
 func (x *Document) Reset() {
 	*x = Document{}
-	mi := &file_api_proto_msgTypes[95]
+	mi := &file_api_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7500,7 +7762,7 @@ func (x *Document) String() string {
 func (*Document) ProtoMessage() {}
 
 func (x *Document) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[95]
+	mi := &file_api_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7513,7 +7775,7 @@ func (x *Document) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Document.ProtoReflect.Descriptor instead.
 func (*Document) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{95}
+	return file_api_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Document) GetSource() string {
@@ -7572,7 +7834,7 @@ type AddDocumentsRequest struct {
 
 func (x *AddDocumentsRequest) Reset() {
 	*x = AddDocumentsRequest{}
-	mi := &file_api_proto_msgTypes[96]
+	mi := &file_api_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7584,7 +7846,7 @@ func (x *AddDocumentsRequest) String() string {
 func (*AddDocumentsRequest) ProtoMessage() {}
 
 func (x *AddDocumentsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[96]
+	mi := &file_api_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7597,7 +7859,7 @@ func (x *AddDocumentsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddDocumentsRequest.ProtoReflect.Descriptor instead.
 func (*AddDocumentsRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{96}
+	return file_api_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *AddDocumentsRequest) GetApp() string {
@@ -7633,7 +7895,7 @@ type AddDocumentsResponse struct {
 
 func (x *AddDocumentsResponse) Reset() {
 	*x = AddDocumentsResponse{}
-	mi := &file_api_proto_msgTypes[97]
+	mi := &file_api_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7645,7 +7907,7 @@ func (x *AddDocumentsResponse) String() string {
 func (*AddDocumentsResponse) ProtoMessage() {}
 
 func (x *AddDocumentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[97]
+	mi := &file_api_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7658,7 +7920,7 @@ func (x *AddDocumentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddDocumentsResponse.ProtoReflect.Descriptor instead.
 func (*AddDocumentsResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{97}
+	return file_api_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *AddDocumentsResponse) GetAdded() uint32 {
@@ -7695,7 +7957,7 @@ type ListDocumentsRequest struct {
 
 func (x *ListDocumentsRequest) Reset() {
 	*x = ListDocumentsRequest{}
-	mi := &file_api_proto_msgTypes[98]
+	mi := &file_api_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7707,7 +7969,7 @@ func (x *ListDocumentsRequest) String() string {
 func (*ListDocumentsRequest) ProtoMessage() {}
 
 func (x *ListDocumentsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[98]
+	mi := &file_api_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7720,7 +7982,7 @@ func (x *ListDocumentsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDocumentsRequest.ProtoReflect.Descriptor instead.
 func (*ListDocumentsRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{98}
+	return file_api_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *ListDocumentsRequest) GetApp() string {
@@ -7756,7 +8018,7 @@ type ListDocumentsResponse struct {
 
 func (x *ListDocumentsResponse) Reset() {
 	*x = ListDocumentsResponse{}
-	mi := &file_api_proto_msgTypes[99]
+	mi := &file_api_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7768,7 +8030,7 @@ func (x *ListDocumentsResponse) String() string {
 func (*ListDocumentsResponse) ProtoMessage() {}
 
 func (x *ListDocumentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[99]
+	mi := &file_api_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7781,7 +8043,7 @@ func (x *ListDocumentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDocumentsResponse.ProtoReflect.Descriptor instead.
 func (*ListDocumentsResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{99}
+	return file_api_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *ListDocumentsResponse) GetDocuments() []*Document {
@@ -7812,7 +8074,7 @@ type RemoveDocumentsRequest struct {
 
 func (x *RemoveDocumentsRequest) Reset() {
 	*x = RemoveDocumentsRequest{}
-	mi := &file_api_proto_msgTypes[100]
+	mi := &file_api_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7824,7 +8086,7 @@ func (x *RemoveDocumentsRequest) String() string {
 func (*RemoveDocumentsRequest) ProtoMessage() {}
 
 func (x *RemoveDocumentsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[100]
+	mi := &file_api_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7837,7 +8099,7 @@ func (x *RemoveDocumentsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveDocumentsRequest.ProtoReflect.Descriptor instead.
 func (*RemoveDocumentsRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{100}
+	return file_api_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *RemoveDocumentsRequest) GetApp() string {
@@ -7873,7 +8135,7 @@ type RemoveDocumentsResponse struct {
 
 func (x *RemoveDocumentsResponse) Reset() {
 	*x = RemoveDocumentsResponse{}
-	mi := &file_api_proto_msgTypes[101]
+	mi := &file_api_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7885,7 +8147,7 @@ func (x *RemoveDocumentsResponse) String() string {
 func (*RemoveDocumentsResponse) ProtoMessage() {}
 
 func (x *RemoveDocumentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[101]
+	mi := &file_api_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7898,7 +8160,7 @@ func (x *RemoveDocumentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveDocumentsResponse.ProtoReflect.Descriptor instead.
 func (*RemoveDocumentsResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{101}
+	return file_api_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *RemoveDocumentsResponse) GetRemoved() uint32 {
@@ -7928,7 +8190,7 @@ type KnowledgeBase struct {
 
 func (x *KnowledgeBase) Reset() {
 	*x = KnowledgeBase{}
-	mi := &file_api_proto_msgTypes[102]
+	mi := &file_api_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7940,7 +8202,7 @@ func (x *KnowledgeBase) String() string {
 func (*KnowledgeBase) ProtoMessage() {}
 
 func (x *KnowledgeBase) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[102]
+	mi := &file_api_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7953,7 +8215,7 @@ func (x *KnowledgeBase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnowledgeBase.ProtoReflect.Descriptor instead.
 func (*KnowledgeBase) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{102}
+	return file_api_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *KnowledgeBase) GetName() string {
@@ -7987,7 +8249,7 @@ type ListKnowledgeBasesRequest struct {
 
 func (x *ListKnowledgeBasesRequest) Reset() {
 	*x = ListKnowledgeBasesRequest{}
-	mi := &file_api_proto_msgTypes[103]
+	mi := &file_api_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7999,7 +8261,7 @@ func (x *ListKnowledgeBasesRequest) String() string {
 func (*ListKnowledgeBasesRequest) ProtoMessage() {}
 
 func (x *ListKnowledgeBasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[103]
+	mi := &file_api_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8012,7 +8274,7 @@ func (x *ListKnowledgeBasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListKnowledgeBasesRequest.ProtoReflect.Descriptor instead.
 func (*ListKnowledgeBasesRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{103}
+	return file_api_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *ListKnowledgeBasesRequest) GetApp() string {
@@ -8032,7 +8294,7 @@ type ListKnowledgeBasesResponse struct {
 
 func (x *ListKnowledgeBasesResponse) Reset() {
 	*x = ListKnowledgeBasesResponse{}
-	mi := &file_api_proto_msgTypes[104]
+	mi := &file_api_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8044,7 +8306,7 @@ func (x *ListKnowledgeBasesResponse) String() string {
 func (*ListKnowledgeBasesResponse) ProtoMessage() {}
 
 func (x *ListKnowledgeBasesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[104]
+	mi := &file_api_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8057,7 +8319,7 @@ func (x *ListKnowledgeBasesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListKnowledgeBasesResponse.ProtoReflect.Descriptor instead.
 func (*ListKnowledgeBasesResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{104}
+	return file_api_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *ListKnowledgeBasesResponse) GetKnowledgeBases() []*KnowledgeBase {
@@ -8078,7 +8340,7 @@ type DeleteKnowledgeBaseRequest struct {
 
 func (x *DeleteKnowledgeBaseRequest) Reset() {
 	*x = DeleteKnowledgeBaseRequest{}
-	mi := &file_api_proto_msgTypes[105]
+	mi := &file_api_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8090,7 +8352,7 @@ func (x *DeleteKnowledgeBaseRequest) String() string {
 func (*DeleteKnowledgeBaseRequest) ProtoMessage() {}
 
 func (x *DeleteKnowledgeBaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[105]
+	mi := &file_api_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8103,7 +8365,7 @@ func (x *DeleteKnowledgeBaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteKnowledgeBaseRequest.ProtoReflect.Descriptor instead.
 func (*DeleteKnowledgeBaseRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{105}
+	return file_api_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *DeleteKnowledgeBaseRequest) GetApp() string {
@@ -8135,7 +8397,7 @@ type SearchKnowledgeRequest struct {
 
 func (x *SearchKnowledgeRequest) Reset() {
 	*x = SearchKnowledgeRequest{}
-	mi := &file_api_proto_msgTypes[106]
+	mi := &file_api_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8147,7 +8409,7 @@ func (x *SearchKnowledgeRequest) String() string {
 func (*SearchKnowledgeRequest) ProtoMessage() {}
 
 func (x *SearchKnowledgeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[106]
+	mi := &file_api_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8160,7 +8422,7 @@ func (x *SearchKnowledgeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchKnowledgeRequest.ProtoReflect.Descriptor instead.
 func (*SearchKnowledgeRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{106}
+	return file_api_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *SearchKnowledgeRequest) GetApp() string {
@@ -8205,7 +8467,7 @@ type KnowledgeHit struct {
 
 func (x *KnowledgeHit) Reset() {
 	*x = KnowledgeHit{}
-	mi := &file_api_proto_msgTypes[107]
+	mi := &file_api_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8217,7 +8479,7 @@ func (x *KnowledgeHit) String() string {
 func (*KnowledgeHit) ProtoMessage() {}
 
 func (x *KnowledgeHit) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[107]
+	mi := &file_api_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8230,7 +8492,7 @@ func (x *KnowledgeHit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnowledgeHit.ProtoReflect.Descriptor instead.
 func (*KnowledgeHit) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{107}
+	return file_api_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *KnowledgeHit) GetSource() string {
@@ -8266,7 +8528,7 @@ type SearchKnowledgeResponse struct {
 
 func (x *SearchKnowledgeResponse) Reset() {
 	*x = SearchKnowledgeResponse{}
-	mi := &file_api_proto_msgTypes[108]
+	mi := &file_api_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8278,7 +8540,7 @@ func (x *SearchKnowledgeResponse) String() string {
 func (*SearchKnowledgeResponse) ProtoMessage() {}
 
 func (x *SearchKnowledgeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[108]
+	mi := &file_api_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8291,7 +8553,7 @@ func (x *SearchKnowledgeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchKnowledgeResponse.ProtoReflect.Descriptor instead.
 func (*SearchKnowledgeResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{108}
+	return file_api_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *SearchKnowledgeResponse) GetHits() []*KnowledgeHit {
@@ -8326,7 +8588,7 @@ type EmbeddingModel struct {
 
 func (x *EmbeddingModel) Reset() {
 	*x = EmbeddingModel{}
-	mi := &file_api_proto_msgTypes[109]
+	mi := &file_api_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8338,7 +8600,7 @@ func (x *EmbeddingModel) String() string {
 func (*EmbeddingModel) ProtoMessage() {}
 
 func (x *EmbeddingModel) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[109]
+	mi := &file_api_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8351,7 +8613,7 @@ func (x *EmbeddingModel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EmbeddingModel.ProtoReflect.Descriptor instead.
 func (*EmbeddingModel) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{109}
+	return file_api_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *EmbeddingModel) GetUrl() string {
@@ -8413,7 +8675,7 @@ type GetEmbeddingModelRequest struct {
 
 func (x *GetEmbeddingModelRequest) Reset() {
 	*x = GetEmbeddingModelRequest{}
-	mi := &file_api_proto_msgTypes[110]
+	mi := &file_api_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8425,7 +8687,7 @@ func (x *GetEmbeddingModelRequest) String() string {
 func (*GetEmbeddingModelRequest) ProtoMessage() {}
 
 func (x *GetEmbeddingModelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[110]
+	mi := &file_api_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8438,7 +8700,7 @@ func (x *GetEmbeddingModelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEmbeddingModelRequest.ProtoReflect.Descriptor instead.
 func (*GetEmbeddingModelRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{110}
+	return file_api_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *GetEmbeddingModelRequest) GetApp() string {
@@ -8464,7 +8726,7 @@ type SetEmbeddingModelRequest struct {
 
 func (x *SetEmbeddingModelRequest) Reset() {
 	*x = SetEmbeddingModelRequest{}
-	mi := &file_api_proto_msgTypes[111]
+	mi := &file_api_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8476,7 +8738,7 @@ func (x *SetEmbeddingModelRequest) String() string {
 func (*SetEmbeddingModelRequest) ProtoMessage() {}
 
 func (x *SetEmbeddingModelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[111]
+	mi := &file_api_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8489,7 +8751,7 @@ func (x *SetEmbeddingModelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEmbeddingModelRequest.ProtoReflect.Descriptor instead.
 func (*SetEmbeddingModelRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{111}
+	return file_api_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *SetEmbeddingModelRequest) GetApp() string {
@@ -8531,7 +8793,7 @@ type ListHooksRequest struct {
 
 func (x *ListHooksRequest) Reset() {
 	*x = ListHooksRequest{}
-	mi := &file_api_proto_msgTypes[112]
+	mi := &file_api_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8543,7 +8805,7 @@ func (x *ListHooksRequest) String() string {
 func (*ListHooksRequest) ProtoMessage() {}
 
 func (x *ListHooksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[112]
+	mi := &file_api_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8556,7 +8818,7 @@ func (x *ListHooksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooksRequest.ProtoReflect.Descriptor instead.
 func (*ListHooksRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{112}
+	return file_api_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *ListHooksRequest) GetApp() string {
@@ -8576,7 +8838,7 @@ type ListHooksResponse struct {
 
 func (x *ListHooksResponse) Reset() {
 	*x = ListHooksResponse{}
-	mi := &file_api_proto_msgTypes[113]
+	mi := &file_api_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8588,7 +8850,7 @@ func (x *ListHooksResponse) String() string {
 func (*ListHooksResponse) ProtoMessage() {}
 
 func (x *ListHooksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[113]
+	mi := &file_api_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8601,7 +8863,7 @@ func (x *ListHooksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooksResponse.ProtoReflect.Descriptor instead.
 func (*ListHooksResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{113}
+	return file_api_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *ListHooksResponse) GetHooks() []*Hook {
@@ -8622,7 +8884,7 @@ type SetHookRequest struct {
 
 func (x *SetHookRequest) Reset() {
 	*x = SetHookRequest{}
-	mi := &file_api_proto_msgTypes[114]
+	mi := &file_api_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8634,7 +8896,7 @@ func (x *SetHookRequest) String() string {
 func (*SetHookRequest) ProtoMessage() {}
 
 func (x *SetHookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[114]
+	mi := &file_api_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8647,7 +8909,7 @@ func (x *SetHookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetHookRequest.ProtoReflect.Descriptor instead.
 func (*SetHookRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{114}
+	return file_api_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *SetHookRequest) GetApp() string {
@@ -8675,7 +8937,7 @@ type DeleteHookRequest struct {
 
 func (x *DeleteHookRequest) Reset() {
 	*x = DeleteHookRequest{}
-	mi := &file_api_proto_msgTypes[115]
+	mi := &file_api_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8687,7 +8949,7 @@ func (x *DeleteHookRequest) String() string {
 func (*DeleteHookRequest) ProtoMessage() {}
 
 func (x *DeleteHookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[115]
+	mi := &file_api_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8700,7 +8962,7 @@ func (x *DeleteHookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteHookRequest.ProtoReflect.Descriptor instead.
 func (*DeleteHookRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{115}
+	return file_api_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *DeleteHookRequest) GetApp() string {
@@ -8734,7 +8996,7 @@ type RotateHookSecretRequest struct {
 
 func (x *RotateHookSecretRequest) Reset() {
 	*x = RotateHookSecretRequest{}
-	mi := &file_api_proto_msgTypes[116]
+	mi := &file_api_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8746,7 +9008,7 @@ func (x *RotateHookSecretRequest) String() string {
 func (*RotateHookSecretRequest) ProtoMessage() {}
 
 func (x *RotateHookSecretRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[116]
+	mi := &file_api_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8759,7 +9021,7 @@ func (x *RotateHookSecretRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateHookSecretRequest.ProtoReflect.Descriptor instead.
 func (*RotateHookSecretRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{116}
+	return file_api_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *RotateHookSecretRequest) GetApp() string {
@@ -8801,7 +9063,7 @@ type TestHookRequest struct {
 
 func (x *TestHookRequest) Reset() {
 	*x = TestHookRequest{}
-	mi := &file_api_proto_msgTypes[117]
+	mi := &file_api_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8813,7 +9075,7 @@ func (x *TestHookRequest) String() string {
 func (*TestHookRequest) ProtoMessage() {}
 
 func (x *TestHookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[117]
+	mi := &file_api_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8826,7 +9088,7 @@ func (x *TestHookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestHookRequest.ProtoReflect.Descriptor instead.
 func (*TestHookRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{117}
+	return file_api_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *TestHookRequest) GetApp() string {
@@ -8857,7 +9119,7 @@ type TestHookResponse struct {
 
 func (x *TestHookResponse) Reset() {
 	*x = TestHookResponse{}
-	mi := &file_api_proto_msgTypes[118]
+	mi := &file_api_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8869,7 +9131,7 @@ func (x *TestHookResponse) String() string {
 func (*TestHookResponse) ProtoMessage() {}
 
 func (x *TestHookResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[118]
+	mi := &file_api_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8882,7 +9144,7 @@ func (x *TestHookResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestHookResponse.ProtoReflect.Descriptor instead.
 func (*TestHookResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{118}
+	return file_api_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *TestHookResponse) GetNode() string {
@@ -8923,7 +9185,7 @@ type ReplayHookRequest struct {
 
 func (x *ReplayHookRequest) Reset() {
 	*x = ReplayHookRequest{}
-	mi := &file_api_proto_msgTypes[119]
+	mi := &file_api_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8935,7 +9197,7 @@ func (x *ReplayHookRequest) String() string {
 func (*ReplayHookRequest) ProtoMessage() {}
 
 func (x *ReplayHookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[119]
+	mi := &file_api_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8948,7 +9210,7 @@ func (x *ReplayHookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayHookRequest.ProtoReflect.Descriptor instead.
 func (*ReplayHookRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{119}
+	return file_api_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *ReplayHookRequest) GetApp() string {
@@ -9006,7 +9268,7 @@ type ReplayHookResponse struct {
 
 func (x *ReplayHookResponse) Reset() {
 	*x = ReplayHookResponse{}
-	mi := &file_api_proto_msgTypes[120]
+	mi := &file_api_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9018,7 +9280,7 @@ func (x *ReplayHookResponse) String() string {
 func (*ReplayHookResponse) ProtoMessage() {}
 
 func (x *ReplayHookResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[120]
+	mi := &file_api_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9031,7 +9293,7 @@ func (x *ReplayHookResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayHookResponse.ProtoReflect.Descriptor instead.
 func (*ReplayHookResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{120}
+	return file_api_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *ReplayHookResponse) GetRooms() uint32 {
@@ -9063,7 +9325,7 @@ type CreateAppRequest struct {
 
 func (x *CreateAppRequest) Reset() {
 	*x = CreateAppRequest{}
-	mi := &file_api_proto_msgTypes[121]
+	mi := &file_api_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9075,7 +9337,7 @@ func (x *CreateAppRequest) String() string {
 func (*CreateAppRequest) ProtoMessage() {}
 
 func (x *CreateAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[121]
+	mi := &file_api_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9088,7 +9350,7 @@ func (x *CreateAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAppRequest.ProtoReflect.Descriptor instead.
 func (*CreateAppRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{121}
+	return file_api_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *CreateAppRequest) GetApp() string {
@@ -9134,7 +9396,7 @@ type CreateAppResponse struct {
 
 func (x *CreateAppResponse) Reset() {
 	*x = CreateAppResponse{}
-	mi := &file_api_proto_msgTypes[122]
+	mi := &file_api_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9146,7 +9408,7 @@ func (x *CreateAppResponse) String() string {
 func (*CreateAppResponse) ProtoMessage() {}
 
 func (x *CreateAppResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[122]
+	mi := &file_api_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9159,7 +9421,7 @@ func (x *CreateAppResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAppResponse.ProtoReflect.Descriptor instead.
 func (*CreateAppResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{122}
+	return file_api_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *CreateAppResponse) GetApp() *App {
@@ -9200,7 +9462,7 @@ type App struct {
 
 func (x *App) Reset() {
 	*x = App{}
-	mi := &file_api_proto_msgTypes[123]
+	mi := &file_api_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9212,7 +9474,7 @@ func (x *App) String() string {
 func (*App) ProtoMessage() {}
 
 func (x *App) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[123]
+	mi := &file_api_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9225,7 +9487,7 @@ func (x *App) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use App.ProtoReflect.Descriptor instead.
 func (*App) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{123}
+	return file_api_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *App) GetApp() string {
@@ -9306,7 +9568,7 @@ type AppSettings struct {
 
 func (x *AppSettings) Reset() {
 	*x = AppSettings{}
-	mi := &file_api_proto_msgTypes[124]
+	mi := &file_api_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9318,7 +9580,7 @@ func (x *AppSettings) String() string {
 func (*AppSettings) ProtoMessage() {}
 
 func (x *AppSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[124]
+	mi := &file_api_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9331,7 +9593,7 @@ func (x *AppSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppSettings.ProtoReflect.Descriptor instead.
 func (*AppSettings) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{124}
+	return file_api_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *AppSettings) GetEditS() uint32 {
@@ -9437,7 +9699,7 @@ type Quota struct {
 
 func (x *Quota) Reset() {
 	*x = Quota{}
-	mi := &file_api_proto_msgTypes[125]
+	mi := &file_api_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9449,7 +9711,7 @@ func (x *Quota) String() string {
 func (*Quota) ProtoMessage() {}
 
 func (x *Quota) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[125]
+	mi := &file_api_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9462,7 +9724,7 @@ func (x *Quota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Quota.ProtoReflect.Descriptor instead.
 func (*Quota) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{125}
+	return file_api_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Quota) GetConnections() uint64 {
@@ -9546,7 +9808,7 @@ type GetAppRequest struct {
 
 func (x *GetAppRequest) Reset() {
 	*x = GetAppRequest{}
-	mi := &file_api_proto_msgTypes[126]
+	mi := &file_api_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9558,7 +9820,7 @@ func (x *GetAppRequest) String() string {
 func (*GetAppRequest) ProtoMessage() {}
 
 func (x *GetAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[126]
+	mi := &file_api_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9571,7 +9833,7 @@ func (x *GetAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAppRequest.ProtoReflect.Descriptor instead.
 func (*GetAppRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{126}
+	return file_api_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *GetAppRequest) GetApp() string {
@@ -9594,7 +9856,7 @@ type UpdateAppRequest struct {
 
 func (x *UpdateAppRequest) Reset() {
 	*x = UpdateAppRequest{}
-	mi := &file_api_proto_msgTypes[127]
+	mi := &file_api_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9606,7 +9868,7 @@ func (x *UpdateAppRequest) String() string {
 func (*UpdateAppRequest) ProtoMessage() {}
 
 func (x *UpdateAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[127]
+	mi := &file_api_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9619,7 +9881,7 @@ func (x *UpdateAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAppRequest.ProtoReflect.Descriptor instead.
 func (*UpdateAppRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{127}
+	return file_api_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *UpdateAppRequest) GetApp() string {
@@ -9658,7 +9920,7 @@ type GetUsageRequest struct {
 
 func (x *GetUsageRequest) Reset() {
 	*x = GetUsageRequest{}
-	mi := &file_api_proto_msgTypes[128]
+	mi := &file_api_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9670,7 +9932,7 @@ func (x *GetUsageRequest) String() string {
 func (*GetUsageRequest) ProtoMessage() {}
 
 func (x *GetUsageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[128]
+	mi := &file_api_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9683,7 +9945,7 @@ func (x *GetUsageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetUsageRequest.ProtoReflect.Descriptor instead.
 func (*GetUsageRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{128}
+	return file_api_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *GetUsageRequest) GetApp() string {
@@ -9739,7 +10001,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_api_proto_msgTypes[129]
+	mi := &file_api_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9751,7 +10013,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[129]
+	mi := &file_api_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9764,7 +10026,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{129}
+	return file_api_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Usage) GetMessages() uint64 {
@@ -9882,7 +10144,7 @@ type ListAppsRequest struct {
 
 func (x *ListAppsRequest) Reset() {
 	*x = ListAppsRequest{}
-	mi := &file_api_proto_msgTypes[130]
+	mi := &file_api_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9894,7 +10156,7 @@ func (x *ListAppsRequest) String() string {
 func (*ListAppsRequest) ProtoMessage() {}
 
 func (x *ListAppsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[130]
+	mi := &file_api_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9907,7 +10169,7 @@ func (x *ListAppsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAppsRequest.ProtoReflect.Descriptor instead.
 func (*ListAppsRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{130}
+	return file_api_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *ListAppsRequest) GetPageToken() string {
@@ -9928,7 +10190,7 @@ type ListAppsResponse struct {
 
 func (x *ListAppsResponse) Reset() {
 	*x = ListAppsResponse{}
-	mi := &file_api_proto_msgTypes[131]
+	mi := &file_api_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9940,7 +10202,7 @@ func (x *ListAppsResponse) String() string {
 func (*ListAppsResponse) ProtoMessage() {}
 
 func (x *ListAppsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[131]
+	mi := &file_api_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9953,7 +10215,7 @@ func (x *ListAppsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAppsResponse.ProtoReflect.Descriptor instead.
 func (*ListAppsResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{131}
+	return file_api_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *ListAppsResponse) GetApps() []*App {
@@ -9986,7 +10248,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_api_proto_msgTypes[132]
+	mi := &file_api_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9998,7 +10260,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[132]
+	mi := &file_api_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10011,7 +10273,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{132}
+	return file_api_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Key) GetKeyId() string {
@@ -10049,7 +10311,7 @@ type CreateKeyRequest struct {
 
 func (x *CreateKeyRequest) Reset() {
 	*x = CreateKeyRequest{}
-	mi := &file_api_proto_msgTypes[133]
+	mi := &file_api_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10061,7 +10323,7 @@ func (x *CreateKeyRequest) String() string {
 func (*CreateKeyRequest) ProtoMessage() {}
 
 func (x *CreateKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[133]
+	mi := &file_api_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10074,7 +10336,7 @@ func (x *CreateKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateKeyRequest.ProtoReflect.Descriptor instead.
 func (*CreateKeyRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{133}
+	return file_api_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *CreateKeyRequest) GetApp() string {
@@ -10108,7 +10370,7 @@ type ListKeysRequest struct {
 
 func (x *ListKeysRequest) Reset() {
 	*x = ListKeysRequest{}
-	mi := &file_api_proto_msgTypes[134]
+	mi := &file_api_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10120,7 +10382,7 @@ func (x *ListKeysRequest) String() string {
 func (*ListKeysRequest) ProtoMessage() {}
 
 func (x *ListKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[134]
+	mi := &file_api_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10133,7 +10395,7 @@ func (x *ListKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListKeysRequest.ProtoReflect.Descriptor instead.
 func (*ListKeysRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{134}
+	return file_api_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *ListKeysRequest) GetApp() string {
@@ -10153,7 +10415,7 @@ type ListKeysResponse struct {
 
 func (x *ListKeysResponse) Reset() {
 	*x = ListKeysResponse{}
-	mi := &file_api_proto_msgTypes[135]
+	mi := &file_api_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10165,7 +10427,7 @@ func (x *ListKeysResponse) String() string {
 func (*ListKeysResponse) ProtoMessage() {}
 
 func (x *ListKeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[135]
+	mi := &file_api_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10178,7 +10440,7 @@ func (x *ListKeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListKeysResponse.ProtoReflect.Descriptor instead.
 func (*ListKeysResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{135}
+	return file_api_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *ListKeysResponse) GetKeys() []*Key {
@@ -10199,7 +10461,7 @@ type DeleteKeyRequest struct {
 
 func (x *DeleteKeyRequest) Reset() {
 	*x = DeleteKeyRequest{}
-	mi := &file_api_proto_msgTypes[136]
+	mi := &file_api_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10211,7 +10473,7 @@ func (x *DeleteKeyRequest) String() string {
 func (*DeleteKeyRequest) ProtoMessage() {}
 
 func (x *DeleteKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[136]
+	mi := &file_api_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10224,7 +10486,7 @@ func (x *DeleteKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteKeyRequest.ProtoReflect.Descriptor instead.
 func (*DeleteKeyRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{136}
+	return file_api_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *DeleteKeyRequest) GetApp() string {
@@ -10251,7 +10513,7 @@ type DeleteAppRequest struct {
 
 func (x *DeleteAppRequest) Reset() {
 	*x = DeleteAppRequest{}
-	mi := &file_api_proto_msgTypes[137]
+	mi := &file_api_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10263,7 +10525,7 @@ func (x *DeleteAppRequest) String() string {
 func (*DeleteAppRequest) ProtoMessage() {}
 
 func (x *DeleteAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[137]
+	mi := &file_api_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10276,7 +10538,7 @@ func (x *DeleteAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAppRequest.ProtoReflect.Descriptor instead.
 func (*DeleteAppRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{137}
+	return file_api_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *DeleteAppRequest) GetApp() string {
@@ -10295,7 +10557,7 @@ type DeleteAppResponse struct {
 
 func (x *DeleteAppResponse) Reset() {
 	*x = DeleteAppResponse{}
-	mi := &file_api_proto_msgTypes[138]
+	mi := &file_api_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10307,7 +10569,7 @@ func (x *DeleteAppResponse) String() string {
 func (*DeleteAppResponse) ProtoMessage() {}
 
 func (x *DeleteAppResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[138]
+	mi := &file_api_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10320,7 +10582,7 @@ func (x *DeleteAppResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAppResponse.ProtoReflect.Descriptor instead.
 func (*DeleteAppResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{138}
+	return file_api_proto_rawDescGZIP(), []int{140}
 }
 
 // CreateAppTokenRequest identifies an app.
@@ -10333,7 +10595,7 @@ type CreateAppTokenRequest struct {
 
 func (x *CreateAppTokenRequest) Reset() {
 	*x = CreateAppTokenRequest{}
-	mi := &file_api_proto_msgTypes[139]
+	mi := &file_api_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10345,7 +10607,7 @@ func (x *CreateAppTokenRequest) String() string {
 func (*CreateAppTokenRequest) ProtoMessage() {}
 
 func (x *CreateAppTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[139]
+	mi := &file_api_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10358,7 +10620,7 @@ func (x *CreateAppTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAppTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateAppTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{139}
+	return file_api_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *CreateAppTokenRequest) GetApp() string {
@@ -10379,7 +10641,7 @@ type AppToken struct {
 
 func (x *AppToken) Reset() {
 	*x = AppToken{}
-	mi := &file_api_proto_msgTypes[140]
+	mi := &file_api_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10391,7 +10653,7 @@ func (x *AppToken) String() string {
 func (*AppToken) ProtoMessage() {}
 
 func (x *AppToken) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[140]
+	mi := &file_api_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10404,7 +10666,7 @@ func (x *AppToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppToken.ProtoReflect.Descriptor instead.
 func (*AppToken) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{140}
+	return file_api_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *AppToken) GetToken() string {
@@ -10444,7 +10706,7 @@ type Rule struct {
 
 func (x *Rule) Reset() {
 	*x = Rule{}
-	mi := &file_api_proto_msgTypes[141]
+	mi := &file_api_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10456,7 +10718,7 @@ func (x *Rule) String() string {
 func (*Rule) ProtoMessage() {}
 
 func (x *Rule) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[141]
+	mi := &file_api_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10469,7 +10731,7 @@ func (x *Rule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rule.ProtoReflect.Descriptor instead.
 func (*Rule) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{141}
+	return file_api_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Rule) GetPattern() string {
@@ -10524,7 +10786,7 @@ type ListRulesRequest struct {
 
 func (x *ListRulesRequest) Reset() {
 	*x = ListRulesRequest{}
-	mi := &file_api_proto_msgTypes[142]
+	mi := &file_api_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10536,7 +10798,7 @@ func (x *ListRulesRequest) String() string {
 func (*ListRulesRequest) ProtoMessage() {}
 
 func (x *ListRulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[142]
+	mi := &file_api_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10549,7 +10811,7 @@ func (x *ListRulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRulesRequest.ProtoReflect.Descriptor instead.
 func (*ListRulesRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{142}
+	return file_api_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *ListRulesRequest) GetApp() string {
@@ -10569,7 +10831,7 @@ type ListRulesResponse struct {
 
 func (x *ListRulesResponse) Reset() {
 	*x = ListRulesResponse{}
-	mi := &file_api_proto_msgTypes[143]
+	mi := &file_api_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10581,7 +10843,7 @@ func (x *ListRulesResponse) String() string {
 func (*ListRulesResponse) ProtoMessage() {}
 
 func (x *ListRulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[143]
+	mi := &file_api_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10594,7 +10856,7 @@ func (x *ListRulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRulesResponse.ProtoReflect.Descriptor instead.
 func (*ListRulesResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{143}
+	return file_api_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *ListRulesResponse) GetRules() []*Rule {
@@ -10617,7 +10879,7 @@ type SetRuleRequest struct {
 
 func (x *SetRuleRequest) Reset() {
 	*x = SetRuleRequest{}
-	mi := &file_api_proto_msgTypes[144]
+	mi := &file_api_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10629,7 +10891,7 @@ func (x *SetRuleRequest) String() string {
 func (*SetRuleRequest) ProtoMessage() {}
 
 func (x *SetRuleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[144]
+	mi := &file_api_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10642,7 +10904,7 @@ func (x *SetRuleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRuleRequest.ProtoReflect.Descriptor instead.
 func (*SetRuleRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{144}
+	return file_api_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *SetRuleRequest) GetApp() string {
@@ -10677,7 +10939,7 @@ type DeleteRuleRequest struct {
 
 func (x *DeleteRuleRequest) Reset() {
 	*x = DeleteRuleRequest{}
-	mi := &file_api_proto_msgTypes[145]
+	mi := &file_api_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10689,7 +10951,7 @@ func (x *DeleteRuleRequest) String() string {
 func (*DeleteRuleRequest) ProtoMessage() {}
 
 func (x *DeleteRuleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[145]
+	mi := &file_api_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10702,7 +10964,7 @@ func (x *DeleteRuleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRuleRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRuleRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{145}
+	return file_api_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *DeleteRuleRequest) GetApp() string {
@@ -10728,7 +10990,7 @@ type GetMeshRequest struct {
 
 func (x *GetMeshRequest) Reset() {
 	*x = GetMeshRequest{}
-	mi := &file_api_proto_msgTypes[146]
+	mi := &file_api_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10740,7 +11002,7 @@ func (x *GetMeshRequest) String() string {
 func (*GetMeshRequest) ProtoMessage() {}
 
 func (x *GetMeshRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[146]
+	mi := &file_api_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10753,7 +11015,7 @@ func (x *GetMeshRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetMeshRequest.ProtoReflect.Descriptor instead.
 func (*GetMeshRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{146}
+	return file_api_proto_rawDescGZIP(), []int{148}
 }
 
 // Mesh is one node's view of the cluster, including what other nodes report.
@@ -10771,7 +11033,7 @@ type Mesh struct {
 
 func (x *Mesh) Reset() {
 	*x = Mesh{}
-	mi := &file_api_proto_msgTypes[147]
+	mi := &file_api_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10783,7 +11045,7 @@ func (x *Mesh) String() string {
 func (*Mesh) ProtoMessage() {}
 
 func (x *Mesh) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[147]
+	mi := &file_api_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10796,7 +11058,7 @@ func (x *Mesh) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mesh.ProtoReflect.Descriptor instead.
 func (*Mesh) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{147}
+	return file_api_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *Mesh) GetNodes() []*Node {
@@ -10846,7 +11108,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_api_proto_msgTypes[148]
+	mi := &file_api_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10858,7 +11120,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[148]
+	mi := &file_api_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10871,7 +11133,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{148}
+	return file_api_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *Node) GetNode() string {
@@ -10929,7 +11191,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_api_proto_msgTypes[149]
+	mi := &file_api_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10941,7 +11203,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[149]
+	mi := &file_api_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10954,7 +11216,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{149}
+	return file_api_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *Place) GetCity() string {
@@ -10994,7 +11256,7 @@ type Load struct {
 
 func (x *Load) Reset() {
 	*x = Load{}
-	mi := &file_api_proto_msgTypes[150]
+	mi := &file_api_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11006,7 +11268,7 @@ func (x *Load) String() string {
 func (*Load) ProtoMessage() {}
 
 func (x *Load) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[150]
+	mi := &file_api_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11019,7 +11281,7 @@ func (x *Load) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Load.ProtoReflect.Descriptor instead.
 func (*Load) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{150}
+	return file_api_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *Load) GetStarted() *timestamppb.Timestamp {
@@ -11069,7 +11331,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_api_proto_msgTypes[151]
+	mi := &file_api_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11081,7 +11343,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[151]
+	mi := &file_api_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11094,7 +11356,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{151}
+	return file_api_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *Group) GetGroup() uint32 {
@@ -11156,7 +11418,7 @@ type Link struct {
 
 func (x *Link) Reset() {
 	*x = Link{}
-	mi := &file_api_proto_msgTypes[152]
+	mi := &file_api_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11168,7 +11430,7 @@ func (x *Link) String() string {
 func (*Link) ProtoMessage() {}
 
 func (x *Link) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[152]
+	mi := &file_api_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11181,7 +11443,7 @@ func (x *Link) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Link.ProtoReflect.Descriptor instead.
 func (*Link) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{152}
+	return file_api_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *Link) GetFrom() string {
@@ -11232,7 +11494,7 @@ type ListTracesRequest struct {
 
 func (x *ListTracesRequest) Reset() {
 	*x = ListTracesRequest{}
-	mi := &file_api_proto_msgTypes[153]
+	mi := &file_api_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11244,7 +11506,7 @@ func (x *ListTracesRequest) String() string {
 func (*ListTracesRequest) ProtoMessage() {}
 
 func (x *ListTracesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[153]
+	mi := &file_api_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11257,7 +11519,7 @@ func (x *ListTracesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTracesRequest.ProtoReflect.Descriptor instead.
 func (*ListTracesRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{153}
+	return file_api_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *ListTracesRequest) GetRoom() string {
@@ -11284,7 +11546,7 @@ type ListTracesResponse struct {
 
 func (x *ListTracesResponse) Reset() {
 	*x = ListTracesResponse{}
-	mi := &file_api_proto_msgTypes[154]
+	mi := &file_api_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11296,7 +11558,7 @@ func (x *ListTracesResponse) String() string {
 func (*ListTracesResponse) ProtoMessage() {}
 
 func (x *ListTracesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[154]
+	mi := &file_api_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11309,7 +11571,7 @@ func (x *ListTracesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTracesResponse.ProtoReflect.Descriptor instead.
 func (*ListTracesResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{154}
+	return file_api_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *ListTracesResponse) GetMessages() []*TracedMessage {
@@ -11339,7 +11601,7 @@ type TracedMessage struct {
 
 func (x *TracedMessage) Reset() {
 	*x = TracedMessage{}
-	mi := &file_api_proto_msgTypes[155]
+	mi := &file_api_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11351,7 +11613,7 @@ func (x *TracedMessage) String() string {
 func (*TracedMessage) ProtoMessage() {}
 
 func (x *TracedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[155]
+	mi := &file_api_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11364,7 +11626,7 @@ func (x *TracedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TracedMessage.ProtoReflect.Descriptor instead.
 func (*TracedMessage) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{155}
+	return file_api_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *TracedMessage) GetTrace() string {
@@ -11434,7 +11696,7 @@ type GetTraceRequest struct {
 
 func (x *GetTraceRequest) Reset() {
 	*x = GetTraceRequest{}
-	mi := &file_api_proto_msgTypes[156]
+	mi := &file_api_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11446,7 +11708,7 @@ func (x *GetTraceRequest) String() string {
 func (*GetTraceRequest) ProtoMessage() {}
 
 func (x *GetTraceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[156]
+	mi := &file_api_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11459,7 +11721,7 @@ func (x *GetTraceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTraceRequest.ProtoReflect.Descriptor instead.
 func (*GetTraceRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{156}
+	return file_api_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *GetTraceRequest) GetTrace() string {
@@ -11480,7 +11742,7 @@ type GetTraceResponse struct {
 
 func (x *GetTraceResponse) Reset() {
 	*x = GetTraceResponse{}
-	mi := &file_api_proto_msgTypes[157]
+	mi := &file_api_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11492,7 +11754,7 @@ func (x *GetTraceResponse) String() string {
 func (*GetTraceResponse) ProtoMessage() {}
 
 func (x *GetTraceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[157]
+	mi := &file_api_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11505,7 +11767,7 @@ func (x *GetTraceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTraceResponse.ProtoReflect.Descriptor instead.
 func (*GetTraceResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{157}
+	return file_api_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *GetTraceResponse) GetHops() []*Hop {
@@ -11542,7 +11804,7 @@ type Hop struct {
 
 func (x *Hop) Reset() {
 	*x = Hop{}
-	mi := &file_api_proto_msgTypes[158]
+	mi := &file_api_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11554,7 +11816,7 @@ func (x *Hop) String() string {
 func (*Hop) ProtoMessage() {}
 
 func (x *Hop) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[158]
+	mi := &file_api_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11567,7 +11829,7 @@ func (x *Hop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hop.ProtoReflect.Descriptor instead.
 func (*Hop) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{158}
+	return file_api_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *Hop) GetNode() string {
@@ -11656,7 +11918,7 @@ type ListJoinTokensRequest struct {
 
 func (x *ListJoinTokensRequest) Reset() {
 	*x = ListJoinTokensRequest{}
-	mi := &file_api_proto_msgTypes[159]
+	mi := &file_api_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11668,7 +11930,7 @@ func (x *ListJoinTokensRequest) String() string {
 func (*ListJoinTokensRequest) ProtoMessage() {}
 
 func (x *ListJoinTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[159]
+	mi := &file_api_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11681,7 +11943,7 @@ func (x *ListJoinTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJoinTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListJoinTokensRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{159}
+	return file_api_proto_rawDescGZIP(), []int{161}
 }
 
 // ListJoinTokensResponse lists the join tokens.
@@ -11694,7 +11956,7 @@ type ListJoinTokensResponse struct {
 
 func (x *ListJoinTokensResponse) Reset() {
 	*x = ListJoinTokensResponse{}
-	mi := &file_api_proto_msgTypes[160]
+	mi := &file_api_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11706,7 +11968,7 @@ func (x *ListJoinTokensResponse) String() string {
 func (*ListJoinTokensResponse) ProtoMessage() {}
 
 func (x *ListJoinTokensResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[160]
+	mi := &file_api_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11719,7 +11981,7 @@ func (x *ListJoinTokensResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJoinTokensResponse.ProtoReflect.Descriptor instead.
 func (*ListJoinTokensResponse) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{160}
+	return file_api_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *ListJoinTokensResponse) GetTokens() []*JoinToken {
@@ -11747,7 +12009,7 @@ type CreateJoinTokenRequest struct {
 
 func (x *CreateJoinTokenRequest) Reset() {
 	*x = CreateJoinTokenRequest{}
-	mi := &file_api_proto_msgTypes[161]
+	mi := &file_api_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11759,7 +12021,7 @@ func (x *CreateJoinTokenRequest) String() string {
 func (*CreateJoinTokenRequest) ProtoMessage() {}
 
 func (x *CreateJoinTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[161]
+	mi := &file_api_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11772,7 +12034,7 @@ func (x *CreateJoinTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateJoinTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateJoinTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{161}
+	return file_api_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *CreateJoinTokenRequest) GetRegion() string {
@@ -11822,7 +12084,7 @@ type JoinToken struct {
 
 func (x *JoinToken) Reset() {
 	*x = JoinToken{}
-	mi := &file_api_proto_msgTypes[162]
+	mi := &file_api_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11834,7 +12096,7 @@ func (x *JoinToken) String() string {
 func (*JoinToken) ProtoMessage() {}
 
 func (x *JoinToken) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[162]
+	mi := &file_api_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11847,7 +12109,7 @@ func (x *JoinToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinToken.ProtoReflect.Descriptor instead.
 func (*JoinToken) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{162}
+	return file_api_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *JoinToken) GetId() string {
@@ -11909,7 +12171,7 @@ type DeleteJoinTokenRequest struct {
 
 func (x *DeleteJoinTokenRequest) Reset() {
 	*x = DeleteJoinTokenRequest{}
-	mi := &file_api_proto_msgTypes[163]
+	mi := &file_api_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11921,7 +12183,7 @@ func (x *DeleteJoinTokenRequest) String() string {
 func (*DeleteJoinTokenRequest) ProtoMessage() {}
 
 func (x *DeleteJoinTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_proto_msgTypes[163]
+	mi := &file_api_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11934,7 +12196,7 @@ func (x *DeleteJoinTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJoinTokenRequest.ProtoReflect.Descriptor instead.
 func (*DeleteJoinTokenRequest) Descriptor() ([]byte, []int) {
-	return file_api_proto_rawDescGZIP(), []int{163}
+	return file_api_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *DeleteJoinTokenRequest) GetId() string {
@@ -11948,7 +12210,7 @@ var File_api_proto protoreflect.FileDescriptor
 
 const file_api_proto_rawDesc = "" +
 	"\n" +
-	"\tapi.proto\x12\x0fstarling.api.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"f\n" +
+	"\tapi.proto\x12\x0fstarling.api.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"f\n" +
 	"\x03Ack\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x1d\n" +
 	"\n" +
@@ -12009,12 +12271,13 @@ const file_api_proto_rawDesc = "" +
 	"page_token\x18\x02 \x01(\tR\tpageToken\"p\n" +
 	"\x13ListMembersResponse\x121\n" +
 	"\amembers\x18\x01 \x03(\v2\x17.starling.api.v1.MemberR\amembers\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x84\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xb9\x01\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12)\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x15.starling.api.v1.RoleR\x04role\x12;\n" +
 	"\vmuted_until\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
-	"mutedUntil\"^\n" +
+	"mutedUntil\x123\n" +
+	"\bmetadata\x18\x04 \x01(\v2\x17.google.protobuf.StructR\bmetadata\"^\n" +
 	"\x10AddMemberRequest\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\"\n" +
@@ -12068,7 +12331,7 @@ const file_api_proto_rawDesc = "" +
 	"\bMentions\x12\x14\n" +
 	"\x05users\x18\x01 \x03(\tR\x05users\x121\n" +
 	"\beveryone\x18\x02 \x01(\x0e2\x15.starling.api.v1.RoleR\beveryone\x12\x12\n" +
-	"\x04here\x18\x03 \x01(\bR\x04here\"\xe9\x02\n" +
+	"\x04here\x18\x03 \x01(\bR\x04here\"\x91\x04\n" +
 	"\x12SendMessageRequest\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12\x15\n" +
 	"\x06act_as\x18\x02 \x01(\tR\x05actAs\x12\x18\n" +
@@ -12082,7 +12345,23 @@ const file_api_proto_rawDesc = "" +
 	"\rclient_msg_id\x18\n" +
 	" \x01(\tR\vclientMsgId\x12)\n" +
 	"\x04kind\x18\v \x01(\x0e2\x15.starling.api.v1.KindR\x04kind\x12\x14\n" +
-	"\x05trace\x18\f \x01(\tR\x05trace\"n\n" +
+	"\x05trace\x18\f \x01(\tR\x05trace\x123\n" +
+	"\bmetadata\x18\r \x01(\v2\x17.google.protobuf.StructR\bmetadata\x12=\n" +
+	"\vattachments\x18\x0e \x03(\v2\x1b.starling.api.v1.AttachmentR\vattachments\x122\n" +
+	"\aforward\x18\x0f \x01(\v2\x18.starling.api.v1.ForwardR\aforward\"}\n" +
+	"\n" +
+	"Attachment\x12\x17\n" +
+	"\afile_id\x18\x01 \x01(\tR\x06fileId\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
+	"\x04size\x18\x03 \x01(\x04R\x04size\x12\x12\n" +
+	"\x04mime\x18\x04 \x01(\tR\x04mime\x12\f\n" +
+	"\x01w\x18\x05 \x01(\rR\x01w\x12\f\n" +
+	"\x01h\x18\x06 \x01(\rR\x01h\"s\n" +
+	"\aForward\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\tR\x04room\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
+	"\x04user\x18\x03 \x01(\tR\x04user\x12.\n" +
+	"\x04time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\"n\n" +
 	"\x17BroadcastMessageRequest\x12\x14\n" +
 	"\x05rooms\x18\x01 \x03(\tR\x05rooms\x12=\n" +
 	"\amessage\x18\x02 \x01(\v2#.starling.api.v1.SendMessageRequestR\amessage\"V\n" +
@@ -12115,7 +12394,7 @@ const file_api_proto_rawDesc = "" +
 	"\x14ListMessagesResponse\x124\n" +
 	"\bmessages\x18\x01 \x03(\v2\x18.starling.api.v1.MessageR\bmessages\x12(\n" +
 	"\x10older_page_token\x18\x02 \x01(\tR\x0eolderPageToken\x12(\n" +
-	"\x10newer_page_token\x18\x03 \x01(\tR\x0enewerPageToken\"\x89\a\n" +
+	"\x10newer_page_token\x18\x03 \x01(\tR\x0enewerPageToken\"\xb1\b\n" +
 	"\aMessage\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x1d\n" +
@@ -12147,7 +12426,10 @@ const file_api_proto_rawDesc = "" +
 	"\x04undo\x18\x19 \x01(\bR\x04undo\x12\x19\n" +
 	"\bupto_seq\x18\x1a \x01(\x04R\auptoSeq\x12\x1a\n" +
 	"\breaction\x18\x1b \x01(\tR\breaction\x123\n" +
-	"\x06stream\x18\x1c \x01(\v2\x1b.starling.api.v1.StreamInfoR\x06stream\"\xd4\x01\n" +
+	"\x06stream\x18\x1c \x01(\v2\x1b.starling.api.v1.StreamInfoR\x06stream\x123\n" +
+	"\bmetadata\x18\x1d \x01(\v2\x17.google.protobuf.StructR\bmetadata\x12=\n" +
+	"\vattachments\x18\x1e \x03(\v2\x1b.starling.api.v1.AttachmentR\vattachments\x122\n" +
+	"\aforward\x18\x1f \x01(\v2\x18.starling.api.v1.ForwardR\aforward\"\xd4\x01\n" +
 	"\n" +
 	"StreamInfo\x122\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1c.starling.api.v1.StreamStateR\x05state\x12\x18\n" +
@@ -12155,7 +12437,7 @@ const file_api_proto_rawDesc = "" +
 	"\treasoning\x18\x03 \x01(\tR\treasoning\x12\x12\n" +
 	"\x04data\x18\x04 \x01(\tR\x04data\x12!\n" +
 	"\finput_tokens\x18\x05 \x01(\rR\vinputTokens\x12#\n" +
-	"\routput_tokens\x18\x06 \x01(\rR\foutputTokens\"\xc1\x02\n" +
+	"\routput_tokens\x18\x06 \x01(\rR\foutputTokens\"\xf6\x02\n" +
 	"\x11OpenStreamRequest\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12\x15\n" +
 	"\x06act_as\x18\x02 \x01(\tR\x05actAs\x12\x12\n" +
@@ -12168,7 +12450,8 @@ const file_api_proto_rawDesc = "" +
 	"\rclient_msg_id\x18\t \x01(\tR\vclientMsgId\x12\x18\n" +
 	"\asubject\x18\n" +
 	" \x01(\tR\asubject\x12\x18\n" +
-	"\arestart\x18\v \x01(\bR\arestart\"\xc3\x01\n" +
+	"\arestart\x18\v \x01(\bR\arestart\x123\n" +
+	"\bmetadata\x18\f \x01(\v2\x17.google.protobuf.StructR\bmetadata\"\xc3\x01\n" +
 	"\x12OpenStreamResponse\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x1d\n" +
 	"\n" +
@@ -12244,14 +12527,15 @@ const file_api_proto_rawDesc = "" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\">\n" +
 	"\fUserReaction\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x1a\n" +
-	"\breaction\x18\x02 \x01(\tR\breaction\"\xc6\x01\n" +
+	"\breaction\x18\x02 \x01(\tR\breaction\"\xfb\x01\n" +
 	"\x12EditMessageRequest\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x18\n" +
 	"\acontent\x18\x03 \x01(\tR\acontent\x125\n" +
 	"\bmentions\x18\x04 \x01(\v2\x19.starling.api.v1.MentionsR\bmentions\x12\x15\n" +
 	"\x06act_as\x18\x05 \x01(\tR\x05actAs\x12\"\n" +
-	"\rclient_msg_id\x18\x06 \x01(\tR\vclientMsgId\"\x92\x01\n" +
+	"\rclient_msg_id\x18\x06 \x01(\tR\vclientMsgId\x123\n" +
+	"\bmetadata\x18\a \x01(\v2\x17.google.protobuf.StructR\bmetadata\"\x92\x01\n" +
 	"\x14RecallMessageRequest\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x19\n" +
@@ -12346,7 +12630,7 @@ const file_api_proto_rawDesc = "" +
 	"\x19ListConversationsResponse\x12C\n" +
 	"\rconversations\x18\x01 \x03(\v2\x1d.starling.api.v1.ConversationR\rconversations\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x16\n" +
-	"\x06unread\x18\x03 \x01(\x04R\x06unread\"\xc1\x03\n" +
+	"\x06unread\x18\x03 \x01(\x04R\x06unread\"\xdb\x03\n" +
 	"\fConversation\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12)\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x15.starling.api.v1.RoleR\x04role\x12\x16\n" +
@@ -12362,7 +12646,8 @@ const file_api_proto_rawDesc = "" +
 	" \x01(\bR\fmarkedUnread\x12/\n" +
 	"\x06access\x18\v \x01(\x0e2\x17.starling.api.v1.AccessR\x06access\x12\x14\n" +
 	"\x05title\x18\f \x01(\tR\x05title\x12\x18\n" +
-	"\apicture\x18\r \x01(\tR\apicture\"\xd0\x03\n" +
+	"\apicture\x18\r \x01(\tR\apicture\x12\x18\n" +
+	"\apreview\x18\x0e \x01(\tR\apreview\"\xd0\x03\n" +
 	"\x19UpdateConversationRequest\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x12\n" +
 	"\x04room\x18\x02 \x01(\tR\x04room\x12\x19\n" +
@@ -12854,7 +13139,7 @@ const file_api_proto_rawDesc = "" +
 	"\n" +
 	"ROLE_ADMIN\x10\x06\x12\x0e\n" +
 	"\n" +
-	"ROLE_OWNER\x10\a*\x8a\x02\n" +
+	"ROLE_OWNER\x10\a*\x9d\x02\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fKIND_MESSAGE\x10\x01\x12\x0f\n" +
@@ -12874,7 +13159,8 @@ const file_api_proto_rawDesc = "" +
 	"\bKIND_BAN\x10\f\x12\r\n" +
 	"\tKIND_MUTE\x10\r\x12\x10\n" +
 	"\fKIND_APPOINT\x10\x0e\x12\f\n" +
-	"\bKIND_SET\x10\x0f*\xa9\x01\n" +
+	"\bKIND_SET\x10\x0f\x12\x11\n" +
+	"\rKIND_DESCRIBE\x10\x18*\xa9\x01\n" +
 	"\vStreamState\x12\x1c\n" +
 	"\x18STREAM_STATE_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11STREAM_STATE_OPEN\x10\x01\x12\x15\n" +
@@ -13009,7 +13295,7 @@ func file_api_proto_rawDescGZIP() []byte {
 }
 
 var file_api_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_api_proto_msgTypes = make([]protoimpl.MessageInfo, 167)
+var file_api_proto_msgTypes = make([]protoimpl.MessageInfo, 169)
 var file_api_proto_goTypes = []any{
 	(Access)(0),                           // 0: starling.api.v1.Access
 	(Role)(0),                             // 1: starling.api.v1.Role
@@ -13042,425 +13328,438 @@ var file_api_proto_goTypes = []any{
 	(*Reader)(nil),                        // 28: starling.api.v1.Reader
 	(*Mentions)(nil),                      // 29: starling.api.v1.Mentions
 	(*SendMessageRequest)(nil),            // 30: starling.api.v1.SendMessageRequest
-	(*BroadcastMessageRequest)(nil),       // 31: starling.api.v1.BroadcastMessageRequest
-	(*BroadcastMessageResponse)(nil),      // 32: starling.api.v1.BroadcastMessageResponse
-	(*BroadcastResult)(nil),               // 33: starling.api.v1.BroadcastResult
-	(*ImportMessagesRequest)(nil),         // 34: starling.api.v1.ImportMessagesRequest
-	(*ImportMessagesResponse)(nil),        // 35: starling.api.v1.ImportMessagesResponse
-	(*ImportResult)(nil),                  // 36: starling.api.v1.ImportResult
-	(*ListMessagesRequest)(nil),           // 37: starling.api.v1.ListMessagesRequest
-	(*ListMessagesResponse)(nil),          // 38: starling.api.v1.ListMessagesResponse
-	(*Message)(nil),                       // 39: starling.api.v1.Message
-	(*StreamInfo)(nil),                    // 40: starling.api.v1.StreamInfo
-	(*OpenStreamRequest)(nil),             // 41: starling.api.v1.OpenStreamRequest
-	(*OpenStreamResponse)(nil),            // 42: starling.api.v1.OpenStreamResponse
-	(*AppendStreamRequest)(nil),           // 43: starling.api.v1.AppendStreamRequest
-	(*AppendStreamResponse)(nil),          // 44: starling.api.v1.AppendStreamResponse
-	(*EndStreamRequest)(nil),              // 45: starling.api.v1.EndStreamRequest
-	(*CancelStreamRequest)(nil),           // 46: starling.api.v1.CancelStreamRequest
-	(*CancelStreamResponse)(nil),          // 47: starling.api.v1.CancelStreamResponse
-	(*ReadStreamRequest)(nil),             // 48: starling.api.v1.ReadStreamRequest
-	(*ReadStreamResponse)(nil),            // 49: starling.api.v1.ReadStreamResponse
-	(*Reaction)(nil),                      // 50: starling.api.v1.Reaction
-	(*GetMessageRequest)(nil),             // 51: starling.api.v1.GetMessageRequest
-	(*ListVersionsRequest)(nil),           // 52: starling.api.v1.ListVersionsRequest
-	(*ListVersionsResponse)(nil),          // 53: starling.api.v1.ListVersionsResponse
-	(*ListReactionsRequest)(nil),          // 54: starling.api.v1.ListReactionsRequest
-	(*ListReactionsResponse)(nil),         // 55: starling.api.v1.ListReactionsResponse
-	(*UserReaction)(nil),                  // 56: starling.api.v1.UserReaction
-	(*EditMessageRequest)(nil),            // 57: starling.api.v1.EditMessageRequest
-	(*RecallMessageRequest)(nil),          // 58: starling.api.v1.RecallMessageRequest
-	(*ReactToMessageRequest)(nil),         // 59: starling.api.v1.ReactToMessageRequest
-	(*PinMessageRequest)(nil),             // 60: starling.api.v1.PinMessageRequest
-	(*ScheduleMessageRequest)(nil),        // 61: starling.api.v1.ScheduleMessageRequest
-	(*ListScheduledMessagesRequest)(nil),  // 62: starling.api.v1.ListScheduledMessagesRequest
-	(*ListScheduledMessagesResponse)(nil), // 63: starling.api.v1.ListScheduledMessagesResponse
-	(*ScheduledMessage)(nil),              // 64: starling.api.v1.ScheduledMessage
-	(*CancelScheduledMessageRequest)(nil), // 65: starling.api.v1.CancelScheduledMessageRequest
-	(*BeginUploadRequest)(nil),            // 66: starling.api.v1.BeginUploadRequest
-	(*Upload)(nil),                        // 67: starling.api.v1.Upload
-	(*GetFileRequest)(nil),                // 68: starling.api.v1.GetFileRequest
-	(*File)(nil),                          // 69: starling.api.v1.File
-	(*ReportMessageRequest)(nil),          // 70: starling.api.v1.ReportMessageRequest
-	(*Report)(nil),                        // 71: starling.api.v1.Report
-	(*ListReportsRequest)(nil),            // 72: starling.api.v1.ListReportsRequest
-	(*ListReportsResponse)(nil),           // 73: starling.api.v1.ListReportsResponse
-	(*CloseReportRequest)(nil),            // 74: starling.api.v1.CloseReportRequest
-	(*ListConversationsRequest)(nil),      // 75: starling.api.v1.ListConversationsRequest
-	(*ListConversationsResponse)(nil),     // 76: starling.api.v1.ListConversationsResponse
-	(*Conversation)(nil),                  // 77: starling.api.v1.Conversation
-	(*UpdateConversationRequest)(nil),     // 78: starling.api.v1.UpdateConversationRequest
-	(*GetPresenceRequest)(nil),            // 79: starling.api.v1.GetPresenceRequest
-	(*Presence)(nil),                      // 80: starling.api.v1.Presence
-	(*HidePresenceRequest)(nil),           // 81: starling.api.v1.HidePresenceRequest
-	(*DisconnectUserRequest)(nil),         // 82: starling.api.v1.DisconnectUserRequest
-	(*DisconnectUserResponse)(nil),        // 83: starling.api.v1.DisconnectUserResponse
-	(*EraseUserRequest)(nil),              // 84: starling.api.v1.EraseUserRequest
-	(*EraseUserResponse)(nil),             // 85: starling.api.v1.EraseUserResponse
-	(*ExportUserRequest)(nil),             // 86: starling.api.v1.ExportUserRequest
-	(*ExportUserResponse)(nil),            // 87: starling.api.v1.ExportUserResponse
-	(*Hook)(nil),                          // 88: starling.api.v1.Hook
-	(*Bot)(nil),                           // 89: starling.api.v1.Bot
-	(*BotPreset)(nil),                     // 90: starling.api.v1.BotPreset
-	(*BotFallback)(nil),                   // 91: starling.api.v1.BotFallback
-	(*BotTool)(nil),                       // 92: starling.api.v1.BotTool
-	(*ListBotsRequest)(nil),               // 93: starling.api.v1.ListBotsRequest
-	(*ListBotsResponse)(nil),              // 94: starling.api.v1.ListBotsResponse
-	(*GetBotRequest)(nil),                 // 95: starling.api.v1.GetBotRequest
-	(*SetBotRequest)(nil),                 // 96: starling.api.v1.SetBotRequest
-	(*DeleteBotRequest)(nil),              // 97: starling.api.v1.DeleteBotRequest
-	(*TestBotRequest)(nil),                // 98: starling.api.v1.TestBotRequest
-	(*TestBotResponse)(nil),               // 99: starling.api.v1.TestBotResponse
-	(*Document)(nil),                      // 100: starling.api.v1.Document
-	(*AddDocumentsRequest)(nil),           // 101: starling.api.v1.AddDocumentsRequest
-	(*AddDocumentsResponse)(nil),          // 102: starling.api.v1.AddDocumentsResponse
-	(*ListDocumentsRequest)(nil),          // 103: starling.api.v1.ListDocumentsRequest
-	(*ListDocumentsResponse)(nil),         // 104: starling.api.v1.ListDocumentsResponse
-	(*RemoveDocumentsRequest)(nil),        // 105: starling.api.v1.RemoveDocumentsRequest
-	(*RemoveDocumentsResponse)(nil),       // 106: starling.api.v1.RemoveDocumentsResponse
-	(*KnowledgeBase)(nil),                 // 107: starling.api.v1.KnowledgeBase
-	(*ListKnowledgeBasesRequest)(nil),     // 108: starling.api.v1.ListKnowledgeBasesRequest
-	(*ListKnowledgeBasesResponse)(nil),    // 109: starling.api.v1.ListKnowledgeBasesResponse
-	(*DeleteKnowledgeBaseRequest)(nil),    // 110: starling.api.v1.DeleteKnowledgeBaseRequest
-	(*SearchKnowledgeRequest)(nil),        // 111: starling.api.v1.SearchKnowledgeRequest
-	(*KnowledgeHit)(nil),                  // 112: starling.api.v1.KnowledgeHit
-	(*SearchKnowledgeResponse)(nil),       // 113: starling.api.v1.SearchKnowledgeResponse
-	(*EmbeddingModel)(nil),                // 114: starling.api.v1.EmbeddingModel
-	(*GetEmbeddingModelRequest)(nil),      // 115: starling.api.v1.GetEmbeddingModelRequest
-	(*SetEmbeddingModelRequest)(nil),      // 116: starling.api.v1.SetEmbeddingModelRequest
-	(*ListHooksRequest)(nil),              // 117: starling.api.v1.ListHooksRequest
-	(*ListHooksResponse)(nil),             // 118: starling.api.v1.ListHooksResponse
-	(*SetHookRequest)(nil),                // 119: starling.api.v1.SetHookRequest
-	(*DeleteHookRequest)(nil),             // 120: starling.api.v1.DeleteHookRequest
-	(*RotateHookSecretRequest)(nil),       // 121: starling.api.v1.RotateHookSecretRequest
-	(*TestHookRequest)(nil),               // 122: starling.api.v1.TestHookRequest
-	(*TestHookResponse)(nil),              // 123: starling.api.v1.TestHookResponse
-	(*ReplayHookRequest)(nil),             // 124: starling.api.v1.ReplayHookRequest
-	(*ReplayHookResponse)(nil),            // 125: starling.api.v1.ReplayHookResponse
-	(*CreateAppRequest)(nil),              // 126: starling.api.v1.CreateAppRequest
-	(*CreateAppResponse)(nil),             // 127: starling.api.v1.CreateAppResponse
-	(*App)(nil),                           // 128: starling.api.v1.App
-	(*AppSettings)(nil),                   // 129: starling.api.v1.AppSettings
-	(*Quota)(nil),                         // 130: starling.api.v1.Quota
-	(*GetAppRequest)(nil),                 // 131: starling.api.v1.GetAppRequest
-	(*UpdateAppRequest)(nil),              // 132: starling.api.v1.UpdateAppRequest
-	(*GetUsageRequest)(nil),               // 133: starling.api.v1.GetUsageRequest
-	(*Usage)(nil),                         // 134: starling.api.v1.Usage
-	(*ListAppsRequest)(nil),               // 135: starling.api.v1.ListAppsRequest
-	(*ListAppsResponse)(nil),              // 136: starling.api.v1.ListAppsResponse
-	(*Key)(nil),                           // 137: starling.api.v1.Key
-	(*CreateKeyRequest)(nil),              // 138: starling.api.v1.CreateKeyRequest
-	(*ListKeysRequest)(nil),               // 139: starling.api.v1.ListKeysRequest
-	(*ListKeysResponse)(nil),              // 140: starling.api.v1.ListKeysResponse
-	(*DeleteKeyRequest)(nil),              // 141: starling.api.v1.DeleteKeyRequest
-	(*DeleteAppRequest)(nil),              // 142: starling.api.v1.DeleteAppRequest
-	(*DeleteAppResponse)(nil),             // 143: starling.api.v1.DeleteAppResponse
-	(*CreateAppTokenRequest)(nil),         // 144: starling.api.v1.CreateAppTokenRequest
-	(*AppToken)(nil),                      // 145: starling.api.v1.AppToken
-	(*Rule)(nil),                          // 146: starling.api.v1.Rule
-	(*ListRulesRequest)(nil),              // 147: starling.api.v1.ListRulesRequest
-	(*ListRulesResponse)(nil),             // 148: starling.api.v1.ListRulesResponse
-	(*SetRuleRequest)(nil),                // 149: starling.api.v1.SetRuleRequest
-	(*DeleteRuleRequest)(nil),             // 150: starling.api.v1.DeleteRuleRequest
-	(*GetMeshRequest)(nil),                // 151: starling.api.v1.GetMeshRequest
-	(*Mesh)(nil),                          // 152: starling.api.v1.Mesh
-	(*Node)(nil),                          // 153: starling.api.v1.Node
-	(*Place)(nil),                         // 154: starling.api.v1.Place
-	(*Load)(nil),                          // 155: starling.api.v1.Load
-	(*Group)(nil),                         // 156: starling.api.v1.Group
-	(*Link)(nil),                          // 157: starling.api.v1.Link
-	(*ListTracesRequest)(nil),             // 158: starling.api.v1.ListTracesRequest
-	(*ListTracesResponse)(nil),            // 159: starling.api.v1.ListTracesResponse
-	(*TracedMessage)(nil),                 // 160: starling.api.v1.TracedMessage
-	(*GetTraceRequest)(nil),               // 161: starling.api.v1.GetTraceRequest
-	(*GetTraceResponse)(nil),              // 162: starling.api.v1.GetTraceResponse
-	(*Hop)(nil),                           // 163: starling.api.v1.Hop
-	(*ListJoinTokensRequest)(nil),         // 164: starling.api.v1.ListJoinTokensRequest
-	(*ListJoinTokensResponse)(nil),        // 165: starling.api.v1.ListJoinTokensResponse
-	(*CreateJoinTokenRequest)(nil),        // 166: starling.api.v1.CreateJoinTokenRequest
-	(*JoinToken)(nil),                     // 167: starling.api.v1.JoinToken
-	(*DeleteJoinTokenRequest)(nil),        // 168: starling.api.v1.DeleteJoinTokenRequest
-	nil,                                   // 169: starling.api.v1.CreateRoomRequest.SettingsEntry
-	nil,                                   // 170: starling.api.v1.Room.SettingsEntry
-	nil,                                   // 171: starling.api.v1.Bot.PresetsEntry
-	(*timestamppb.Timestamp)(nil),         // 172: google.protobuf.Timestamp
+	(*Attachment)(nil),                    // 31: starling.api.v1.Attachment
+	(*Forward)(nil),                       // 32: starling.api.v1.Forward
+	(*BroadcastMessageRequest)(nil),       // 33: starling.api.v1.BroadcastMessageRequest
+	(*BroadcastMessageResponse)(nil),      // 34: starling.api.v1.BroadcastMessageResponse
+	(*BroadcastResult)(nil),               // 35: starling.api.v1.BroadcastResult
+	(*ImportMessagesRequest)(nil),         // 36: starling.api.v1.ImportMessagesRequest
+	(*ImportMessagesResponse)(nil),        // 37: starling.api.v1.ImportMessagesResponse
+	(*ImportResult)(nil),                  // 38: starling.api.v1.ImportResult
+	(*ListMessagesRequest)(nil),           // 39: starling.api.v1.ListMessagesRequest
+	(*ListMessagesResponse)(nil),          // 40: starling.api.v1.ListMessagesResponse
+	(*Message)(nil),                       // 41: starling.api.v1.Message
+	(*StreamInfo)(nil),                    // 42: starling.api.v1.StreamInfo
+	(*OpenStreamRequest)(nil),             // 43: starling.api.v1.OpenStreamRequest
+	(*OpenStreamResponse)(nil),            // 44: starling.api.v1.OpenStreamResponse
+	(*AppendStreamRequest)(nil),           // 45: starling.api.v1.AppendStreamRequest
+	(*AppendStreamResponse)(nil),          // 46: starling.api.v1.AppendStreamResponse
+	(*EndStreamRequest)(nil),              // 47: starling.api.v1.EndStreamRequest
+	(*CancelStreamRequest)(nil),           // 48: starling.api.v1.CancelStreamRequest
+	(*CancelStreamResponse)(nil),          // 49: starling.api.v1.CancelStreamResponse
+	(*ReadStreamRequest)(nil),             // 50: starling.api.v1.ReadStreamRequest
+	(*ReadStreamResponse)(nil),            // 51: starling.api.v1.ReadStreamResponse
+	(*Reaction)(nil),                      // 52: starling.api.v1.Reaction
+	(*GetMessageRequest)(nil),             // 53: starling.api.v1.GetMessageRequest
+	(*ListVersionsRequest)(nil),           // 54: starling.api.v1.ListVersionsRequest
+	(*ListVersionsResponse)(nil),          // 55: starling.api.v1.ListVersionsResponse
+	(*ListReactionsRequest)(nil),          // 56: starling.api.v1.ListReactionsRequest
+	(*ListReactionsResponse)(nil),         // 57: starling.api.v1.ListReactionsResponse
+	(*UserReaction)(nil),                  // 58: starling.api.v1.UserReaction
+	(*EditMessageRequest)(nil),            // 59: starling.api.v1.EditMessageRequest
+	(*RecallMessageRequest)(nil),          // 60: starling.api.v1.RecallMessageRequest
+	(*ReactToMessageRequest)(nil),         // 61: starling.api.v1.ReactToMessageRequest
+	(*PinMessageRequest)(nil),             // 62: starling.api.v1.PinMessageRequest
+	(*ScheduleMessageRequest)(nil),        // 63: starling.api.v1.ScheduleMessageRequest
+	(*ListScheduledMessagesRequest)(nil),  // 64: starling.api.v1.ListScheduledMessagesRequest
+	(*ListScheduledMessagesResponse)(nil), // 65: starling.api.v1.ListScheduledMessagesResponse
+	(*ScheduledMessage)(nil),              // 66: starling.api.v1.ScheduledMessage
+	(*CancelScheduledMessageRequest)(nil), // 67: starling.api.v1.CancelScheduledMessageRequest
+	(*BeginUploadRequest)(nil),            // 68: starling.api.v1.BeginUploadRequest
+	(*Upload)(nil),                        // 69: starling.api.v1.Upload
+	(*GetFileRequest)(nil),                // 70: starling.api.v1.GetFileRequest
+	(*File)(nil),                          // 71: starling.api.v1.File
+	(*ReportMessageRequest)(nil),          // 72: starling.api.v1.ReportMessageRequest
+	(*Report)(nil),                        // 73: starling.api.v1.Report
+	(*ListReportsRequest)(nil),            // 74: starling.api.v1.ListReportsRequest
+	(*ListReportsResponse)(nil),           // 75: starling.api.v1.ListReportsResponse
+	(*CloseReportRequest)(nil),            // 76: starling.api.v1.CloseReportRequest
+	(*ListConversationsRequest)(nil),      // 77: starling.api.v1.ListConversationsRequest
+	(*ListConversationsResponse)(nil),     // 78: starling.api.v1.ListConversationsResponse
+	(*Conversation)(nil),                  // 79: starling.api.v1.Conversation
+	(*UpdateConversationRequest)(nil),     // 80: starling.api.v1.UpdateConversationRequest
+	(*GetPresenceRequest)(nil),            // 81: starling.api.v1.GetPresenceRequest
+	(*Presence)(nil),                      // 82: starling.api.v1.Presence
+	(*HidePresenceRequest)(nil),           // 83: starling.api.v1.HidePresenceRequest
+	(*DisconnectUserRequest)(nil),         // 84: starling.api.v1.DisconnectUserRequest
+	(*DisconnectUserResponse)(nil),        // 85: starling.api.v1.DisconnectUserResponse
+	(*EraseUserRequest)(nil),              // 86: starling.api.v1.EraseUserRequest
+	(*EraseUserResponse)(nil),             // 87: starling.api.v1.EraseUserResponse
+	(*ExportUserRequest)(nil),             // 88: starling.api.v1.ExportUserRequest
+	(*ExportUserResponse)(nil),            // 89: starling.api.v1.ExportUserResponse
+	(*Hook)(nil),                          // 90: starling.api.v1.Hook
+	(*Bot)(nil),                           // 91: starling.api.v1.Bot
+	(*BotPreset)(nil),                     // 92: starling.api.v1.BotPreset
+	(*BotFallback)(nil),                   // 93: starling.api.v1.BotFallback
+	(*BotTool)(nil),                       // 94: starling.api.v1.BotTool
+	(*ListBotsRequest)(nil),               // 95: starling.api.v1.ListBotsRequest
+	(*ListBotsResponse)(nil),              // 96: starling.api.v1.ListBotsResponse
+	(*GetBotRequest)(nil),                 // 97: starling.api.v1.GetBotRequest
+	(*SetBotRequest)(nil),                 // 98: starling.api.v1.SetBotRequest
+	(*DeleteBotRequest)(nil),              // 99: starling.api.v1.DeleteBotRequest
+	(*TestBotRequest)(nil),                // 100: starling.api.v1.TestBotRequest
+	(*TestBotResponse)(nil),               // 101: starling.api.v1.TestBotResponse
+	(*Document)(nil),                      // 102: starling.api.v1.Document
+	(*AddDocumentsRequest)(nil),           // 103: starling.api.v1.AddDocumentsRequest
+	(*AddDocumentsResponse)(nil),          // 104: starling.api.v1.AddDocumentsResponse
+	(*ListDocumentsRequest)(nil),          // 105: starling.api.v1.ListDocumentsRequest
+	(*ListDocumentsResponse)(nil),         // 106: starling.api.v1.ListDocumentsResponse
+	(*RemoveDocumentsRequest)(nil),        // 107: starling.api.v1.RemoveDocumentsRequest
+	(*RemoveDocumentsResponse)(nil),       // 108: starling.api.v1.RemoveDocumentsResponse
+	(*KnowledgeBase)(nil),                 // 109: starling.api.v1.KnowledgeBase
+	(*ListKnowledgeBasesRequest)(nil),     // 110: starling.api.v1.ListKnowledgeBasesRequest
+	(*ListKnowledgeBasesResponse)(nil),    // 111: starling.api.v1.ListKnowledgeBasesResponse
+	(*DeleteKnowledgeBaseRequest)(nil),    // 112: starling.api.v1.DeleteKnowledgeBaseRequest
+	(*SearchKnowledgeRequest)(nil),        // 113: starling.api.v1.SearchKnowledgeRequest
+	(*KnowledgeHit)(nil),                  // 114: starling.api.v1.KnowledgeHit
+	(*SearchKnowledgeResponse)(nil),       // 115: starling.api.v1.SearchKnowledgeResponse
+	(*EmbeddingModel)(nil),                // 116: starling.api.v1.EmbeddingModel
+	(*GetEmbeddingModelRequest)(nil),      // 117: starling.api.v1.GetEmbeddingModelRequest
+	(*SetEmbeddingModelRequest)(nil),      // 118: starling.api.v1.SetEmbeddingModelRequest
+	(*ListHooksRequest)(nil),              // 119: starling.api.v1.ListHooksRequest
+	(*ListHooksResponse)(nil),             // 120: starling.api.v1.ListHooksResponse
+	(*SetHookRequest)(nil),                // 121: starling.api.v1.SetHookRequest
+	(*DeleteHookRequest)(nil),             // 122: starling.api.v1.DeleteHookRequest
+	(*RotateHookSecretRequest)(nil),       // 123: starling.api.v1.RotateHookSecretRequest
+	(*TestHookRequest)(nil),               // 124: starling.api.v1.TestHookRequest
+	(*TestHookResponse)(nil),              // 125: starling.api.v1.TestHookResponse
+	(*ReplayHookRequest)(nil),             // 126: starling.api.v1.ReplayHookRequest
+	(*ReplayHookResponse)(nil),            // 127: starling.api.v1.ReplayHookResponse
+	(*CreateAppRequest)(nil),              // 128: starling.api.v1.CreateAppRequest
+	(*CreateAppResponse)(nil),             // 129: starling.api.v1.CreateAppResponse
+	(*App)(nil),                           // 130: starling.api.v1.App
+	(*AppSettings)(nil),                   // 131: starling.api.v1.AppSettings
+	(*Quota)(nil),                         // 132: starling.api.v1.Quota
+	(*GetAppRequest)(nil),                 // 133: starling.api.v1.GetAppRequest
+	(*UpdateAppRequest)(nil),              // 134: starling.api.v1.UpdateAppRequest
+	(*GetUsageRequest)(nil),               // 135: starling.api.v1.GetUsageRequest
+	(*Usage)(nil),                         // 136: starling.api.v1.Usage
+	(*ListAppsRequest)(nil),               // 137: starling.api.v1.ListAppsRequest
+	(*ListAppsResponse)(nil),              // 138: starling.api.v1.ListAppsResponse
+	(*Key)(nil),                           // 139: starling.api.v1.Key
+	(*CreateKeyRequest)(nil),              // 140: starling.api.v1.CreateKeyRequest
+	(*ListKeysRequest)(nil),               // 141: starling.api.v1.ListKeysRequest
+	(*ListKeysResponse)(nil),              // 142: starling.api.v1.ListKeysResponse
+	(*DeleteKeyRequest)(nil),              // 143: starling.api.v1.DeleteKeyRequest
+	(*DeleteAppRequest)(nil),              // 144: starling.api.v1.DeleteAppRequest
+	(*DeleteAppResponse)(nil),             // 145: starling.api.v1.DeleteAppResponse
+	(*CreateAppTokenRequest)(nil),         // 146: starling.api.v1.CreateAppTokenRequest
+	(*AppToken)(nil),                      // 147: starling.api.v1.AppToken
+	(*Rule)(nil),                          // 148: starling.api.v1.Rule
+	(*ListRulesRequest)(nil),              // 149: starling.api.v1.ListRulesRequest
+	(*ListRulesResponse)(nil),             // 150: starling.api.v1.ListRulesResponse
+	(*SetRuleRequest)(nil),                // 151: starling.api.v1.SetRuleRequest
+	(*DeleteRuleRequest)(nil),             // 152: starling.api.v1.DeleteRuleRequest
+	(*GetMeshRequest)(nil),                // 153: starling.api.v1.GetMeshRequest
+	(*Mesh)(nil),                          // 154: starling.api.v1.Mesh
+	(*Node)(nil),                          // 155: starling.api.v1.Node
+	(*Place)(nil),                         // 156: starling.api.v1.Place
+	(*Load)(nil),                          // 157: starling.api.v1.Load
+	(*Group)(nil),                         // 158: starling.api.v1.Group
+	(*Link)(nil),                          // 159: starling.api.v1.Link
+	(*ListTracesRequest)(nil),             // 160: starling.api.v1.ListTracesRequest
+	(*ListTracesResponse)(nil),            // 161: starling.api.v1.ListTracesResponse
+	(*TracedMessage)(nil),                 // 162: starling.api.v1.TracedMessage
+	(*GetTraceRequest)(nil),               // 163: starling.api.v1.GetTraceRequest
+	(*GetTraceResponse)(nil),              // 164: starling.api.v1.GetTraceResponse
+	(*Hop)(nil),                           // 165: starling.api.v1.Hop
+	(*ListJoinTokensRequest)(nil),         // 166: starling.api.v1.ListJoinTokensRequest
+	(*ListJoinTokensResponse)(nil),        // 167: starling.api.v1.ListJoinTokensResponse
+	(*CreateJoinTokenRequest)(nil),        // 168: starling.api.v1.CreateJoinTokenRequest
+	(*JoinToken)(nil),                     // 169: starling.api.v1.JoinToken
+	(*DeleteJoinTokenRequest)(nil),        // 170: starling.api.v1.DeleteJoinTokenRequest
+	nil,                                   // 171: starling.api.v1.CreateRoomRequest.SettingsEntry
+	nil,                                   // 172: starling.api.v1.Room.SettingsEntry
+	nil,                                   // 173: starling.api.v1.Bot.PresetsEntry
+	(*timestamppb.Timestamp)(nil),         // 174: google.protobuf.Timestamp
+	(*structpb.Struct)(nil),               // 175: google.protobuf.Struct
 }
 var file_api_proto_depIdxs = []int32{
-	172, // 0: starling.api.v1.Ack.time:type_name -> google.protobuf.Timestamp
+	174, // 0: starling.api.v1.Ack.time:type_name -> google.protobuf.Timestamp
 	0,   // 1: starling.api.v1.CreateRoomRequest.access:type_name -> starling.api.v1.Access
-	172, // 2: starling.api.v1.CreateRoomRequest.time:type_name -> google.protobuf.Timestamp
-	169, // 3: starling.api.v1.CreateRoomRequest.settings:type_name -> starling.api.v1.CreateRoomRequest.SettingsEntry
+	174, // 2: starling.api.v1.CreateRoomRequest.time:type_name -> google.protobuf.Timestamp
+	171, // 3: starling.api.v1.CreateRoomRequest.settings:type_name -> starling.api.v1.CreateRoomRequest.SettingsEntry
 	0,   // 4: starling.api.v1.Room.access:type_name -> starling.api.v1.Access
-	170, // 5: starling.api.v1.Room.settings:type_name -> starling.api.v1.Room.SettingsEntry
+	172, // 5: starling.api.v1.Room.settings:type_name -> starling.api.v1.Room.SettingsEntry
 	9,   // 6: starling.api.v1.ListRoomsResponse.rooms:type_name -> starling.api.v1.Room
 	16,  // 7: starling.api.v1.ListMembersResponse.members:type_name -> starling.api.v1.Member
 	1,   // 8: starling.api.v1.Member.role:type_name -> starling.api.v1.Role
-	172, // 9: starling.api.v1.Member.muted_until:type_name -> google.protobuf.Timestamp
-	20,  // 10: starling.api.v1.AddMembersResponse.results:type_name -> starling.api.v1.MemberResult
-	5,   // 11: starling.api.v1.MemberResult.ack:type_name -> starling.api.v1.Ack
-	6,   // 12: starling.api.v1.MemberResult.error:type_name -> starling.api.v1.Error
-	1,   // 13: starling.api.v1.SetRoleRequest.role:type_name -> starling.api.v1.Role
-	172, // 14: starling.api.v1.MuteMemberRequest.until:type_name -> google.protobuf.Timestamp
-	28,  // 15: starling.api.v1.ListReadersResponse.readers:type_name -> starling.api.v1.Reader
-	1,   // 16: starling.api.v1.Mentions.everyone:type_name -> starling.api.v1.Role
-	29,  // 17: starling.api.v1.SendMessageRequest.mentions:type_name -> starling.api.v1.Mentions
-	2,   // 18: starling.api.v1.SendMessageRequest.kind:type_name -> starling.api.v1.Kind
-	30,  // 19: starling.api.v1.BroadcastMessageRequest.message:type_name -> starling.api.v1.SendMessageRequest
-	33,  // 20: starling.api.v1.BroadcastMessageResponse.results:type_name -> starling.api.v1.BroadcastResult
-	5,   // 21: starling.api.v1.BroadcastResult.ack:type_name -> starling.api.v1.Ack
-	6,   // 22: starling.api.v1.BroadcastResult.error:type_name -> starling.api.v1.Error
-	39,  // 23: starling.api.v1.ImportMessagesRequest.messages:type_name -> starling.api.v1.Message
-	36,  // 24: starling.api.v1.ImportMessagesResponse.results:type_name -> starling.api.v1.ImportResult
-	5,   // 25: starling.api.v1.ImportResult.ack:type_name -> starling.api.v1.Ack
-	6,   // 26: starling.api.v1.ImportResult.error:type_name -> starling.api.v1.Error
-	172, // 27: starling.api.v1.ListMessagesRequest.around_time:type_name -> google.protobuf.Timestamp
-	39,  // 28: starling.api.v1.ListMessagesResponse.messages:type_name -> starling.api.v1.Message
-	172, // 29: starling.api.v1.Message.time:type_name -> google.protobuf.Timestamp
-	2,   // 30: starling.api.v1.Message.kind:type_name -> starling.api.v1.Kind
-	29,  // 31: starling.api.v1.Message.mentions:type_name -> starling.api.v1.Mentions
-	1,   // 32: starling.api.v1.Message.role:type_name -> starling.api.v1.Role
-	172, // 33: starling.api.v1.Message.edited:type_name -> google.protobuf.Timestamp
-	50,  // 34: starling.api.v1.Message.reactions:type_name -> starling.api.v1.Reaction
-	172, // 35: starling.api.v1.Message.until:type_name -> google.protobuf.Timestamp
-	40,  // 36: starling.api.v1.Message.stream:type_name -> starling.api.v1.StreamInfo
-	3,   // 37: starling.api.v1.StreamInfo.state:type_name -> starling.api.v1.StreamState
-	29,  // 38: starling.api.v1.OpenStreamRequest.mentions:type_name -> starling.api.v1.Mentions
-	172, // 39: starling.api.v1.OpenStreamResponse.time:type_name -> google.protobuf.Timestamp
-	3,   // 40: starling.api.v1.OpenStreamResponse.state:type_name -> starling.api.v1.StreamState
-	3,   // 41: starling.api.v1.AppendStreamResponse.state:type_name -> starling.api.v1.StreamState
-	3,   // 42: starling.api.v1.EndStreamRequest.state:type_name -> starling.api.v1.StreamState
-	3,   // 43: starling.api.v1.CancelStreamResponse.state:type_name -> starling.api.v1.StreamState
-	39,  // 44: starling.api.v1.ReadStreamResponse.message:type_name -> starling.api.v1.Message
-	39,  // 45: starling.api.v1.ListVersionsResponse.versions:type_name -> starling.api.v1.Message
-	56,  // 46: starling.api.v1.ListReactionsResponse.reactions:type_name -> starling.api.v1.UserReaction
-	29,  // 47: starling.api.v1.EditMessageRequest.mentions:type_name -> starling.api.v1.Mentions
-	30,  // 48: starling.api.v1.ScheduleMessageRequest.message:type_name -> starling.api.v1.SendMessageRequest
-	172, // 49: starling.api.v1.ScheduleMessageRequest.time:type_name -> google.protobuf.Timestamp
-	64,  // 50: starling.api.v1.ListScheduledMessagesResponse.messages:type_name -> starling.api.v1.ScheduledMessage
-	172, // 51: starling.api.v1.ScheduledMessage.time:type_name -> google.protobuf.Timestamp
-	30,  // 52: starling.api.v1.ScheduledMessage.message:type_name -> starling.api.v1.SendMessageRequest
-	172, // 53: starling.api.v1.Upload.until:type_name -> google.protobuf.Timestamp
-	172, // 54: starling.api.v1.File.until:type_name -> google.protobuf.Timestamp
-	172, // 55: starling.api.v1.Report.time:type_name -> google.protobuf.Timestamp
-	39,  // 56: starling.api.v1.Report.message:type_name -> starling.api.v1.Message
-	71,  // 57: starling.api.v1.ListReportsResponse.reports:type_name -> starling.api.v1.Report
-	77,  // 58: starling.api.v1.ListConversationsResponse.conversations:type_name -> starling.api.v1.Conversation
-	1,   // 59: starling.api.v1.Conversation.role:type_name -> starling.api.v1.Role
-	39,  // 60: starling.api.v1.Conversation.last:type_name -> starling.api.v1.Message
-	172, // 61: starling.api.v1.Conversation.muted_until:type_name -> google.protobuf.Timestamp
-	0,   // 62: starling.api.v1.Conversation.access:type_name -> starling.api.v1.Access
-	172, // 63: starling.api.v1.UpdateConversationRequest.muted_until:type_name -> google.protobuf.Timestamp
-	172, // 64: starling.api.v1.Presence.last_seen:type_name -> google.protobuf.Timestamp
-	39,  // 65: starling.api.v1.ExportUserResponse.messages:type_name -> starling.api.v1.Message
-	4,   // 66: starling.api.v1.Hook.kind:type_name -> starling.api.v1.HookKind
-	171, // 67: starling.api.v1.Bot.presets:type_name -> starling.api.v1.Bot.PresetsEntry
-	91,  // 68: starling.api.v1.Bot.fallback:type_name -> starling.api.v1.BotFallback
-	92,  // 69: starling.api.v1.Bot.tools:type_name -> starling.api.v1.BotTool
-	89,  // 70: starling.api.v1.ListBotsResponse.bots:type_name -> starling.api.v1.Bot
-	89,  // 71: starling.api.v1.SetBotRequest.bot:type_name -> starling.api.v1.Bot
-	172, // 72: starling.api.v1.Document.time:type_name -> google.protobuf.Timestamp
-	100, // 73: starling.api.v1.AddDocumentsRequest.documents:type_name -> starling.api.v1.Document
-	100, // 74: starling.api.v1.ListDocumentsResponse.documents:type_name -> starling.api.v1.Document
-	107, // 75: starling.api.v1.ListKnowledgeBasesResponse.knowledge_bases:type_name -> starling.api.v1.KnowledgeBase
-	112, // 76: starling.api.v1.SearchKnowledgeResponse.hits:type_name -> starling.api.v1.KnowledgeHit
-	88,  // 77: starling.api.v1.ListHooksResponse.hooks:type_name -> starling.api.v1.Hook
-	88,  // 78: starling.api.v1.SetHookRequest.hook:type_name -> starling.api.v1.Hook
-	172, // 79: starling.api.v1.ReplayHookRequest.from_time:type_name -> google.protobuf.Timestamp
-	128, // 80: starling.api.v1.CreateAppResponse.app:type_name -> starling.api.v1.App
-	129, // 81: starling.api.v1.App.settings:type_name -> starling.api.v1.AppSettings
-	130, // 82: starling.api.v1.App.quota:type_name -> starling.api.v1.Quota
-	129, // 83: starling.api.v1.UpdateAppRequest.settings:type_name -> starling.api.v1.AppSettings
-	130, // 84: starling.api.v1.UpdateAppRequest.quota:type_name -> starling.api.v1.Quota
-	172, // 85: starling.api.v1.GetUsageRequest.since:type_name -> google.protobuf.Timestamp
-	172, // 86: starling.api.v1.GetUsageRequest.until:type_name -> google.protobuf.Timestamp
-	128, // 87: starling.api.v1.ListAppsResponse.apps:type_name -> starling.api.v1.App
-	137, // 88: starling.api.v1.ListKeysResponse.keys:type_name -> starling.api.v1.Key
-	172, // 89: starling.api.v1.AppToken.expires:type_name -> google.protobuf.Timestamp
-	146, // 90: starling.api.v1.ListRulesResponse.rules:type_name -> starling.api.v1.Rule
-	146, // 91: starling.api.v1.SetRuleRequest.rule:type_name -> starling.api.v1.Rule
-	153, // 92: starling.api.v1.Mesh.nodes:type_name -> starling.api.v1.Node
-	156, // 93: starling.api.v1.Mesh.groups:type_name -> starling.api.v1.Group
-	157, // 94: starling.api.v1.Mesh.links:type_name -> starling.api.v1.Link
-	154, // 95: starling.api.v1.Node.place:type_name -> starling.api.v1.Place
-	155, // 96: starling.api.v1.Node.load:type_name -> starling.api.v1.Load
-	172, // 97: starling.api.v1.Load.started:type_name -> google.protobuf.Timestamp
-	160, // 98: starling.api.v1.ListTracesResponse.messages:type_name -> starling.api.v1.TracedMessage
-	172, // 99: starling.api.v1.TracedMessage.time:type_name -> google.protobuf.Timestamp
-	163, // 100: starling.api.v1.GetTraceResponse.hops:type_name -> starling.api.v1.Hop
-	167, // 101: starling.api.v1.ListJoinTokensResponse.tokens:type_name -> starling.api.v1.JoinToken
-	172, // 102: starling.api.v1.JoinToken.expires:type_name -> google.protobuf.Timestamp
-	90,  // 103: starling.api.v1.Bot.PresetsEntry.value:type_name -> starling.api.v1.BotPreset
-	7,   // 104: starling.api.v1.RoomService.CreateRoom:input_type -> starling.api.v1.CreateRoomRequest
-	8,   // 105: starling.api.v1.RoomService.GetRoom:input_type -> starling.api.v1.GetRoomRequest
-	10,  // 106: starling.api.v1.RoomService.ListRooms:input_type -> starling.api.v1.ListRoomsRequest
-	12,  // 107: starling.api.v1.RoomService.SetSetting:input_type -> starling.api.v1.SetSettingRequest
-	13,  // 108: starling.api.v1.RoomService.DeleteRoom:input_type -> starling.api.v1.DeleteRoomRequest
-	14,  // 109: starling.api.v1.RoomService.ListMembers:input_type -> starling.api.v1.ListMembersRequest
-	17,  // 110: starling.api.v1.RoomService.AddMember:input_type -> starling.api.v1.AddMemberRequest
-	18,  // 111: starling.api.v1.RoomService.AddMembers:input_type -> starling.api.v1.AddMembersRequest
-	21,  // 112: starling.api.v1.RoomService.InviteMember:input_type -> starling.api.v1.InviteMemberRequest
-	22,  // 113: starling.api.v1.RoomService.RemoveMember:input_type -> starling.api.v1.RemoveMemberRequest
-	23,  // 114: starling.api.v1.RoomService.SetRole:input_type -> starling.api.v1.SetRoleRequest
-	24,  // 115: starling.api.v1.RoomService.MuteMember:input_type -> starling.api.v1.MuteMemberRequest
-	25,  // 116: starling.api.v1.RoomService.BanMember:input_type -> starling.api.v1.BanMemberRequest
-	26,  // 117: starling.api.v1.RoomService.ListReaders:input_type -> starling.api.v1.ListReadersRequest
-	30,  // 118: starling.api.v1.MessageService.SendMessage:input_type -> starling.api.v1.SendMessageRequest
-	31,  // 119: starling.api.v1.MessageService.BroadcastMessage:input_type -> starling.api.v1.BroadcastMessageRequest
-	34,  // 120: starling.api.v1.MessageService.ImportMessages:input_type -> starling.api.v1.ImportMessagesRequest
-	37,  // 121: starling.api.v1.MessageService.ListMessages:input_type -> starling.api.v1.ListMessagesRequest
-	51,  // 122: starling.api.v1.MessageService.GetMessage:input_type -> starling.api.v1.GetMessageRequest
-	52,  // 123: starling.api.v1.MessageService.ListVersions:input_type -> starling.api.v1.ListVersionsRequest
-	54,  // 124: starling.api.v1.MessageService.ListReactions:input_type -> starling.api.v1.ListReactionsRequest
-	57,  // 125: starling.api.v1.MessageService.EditMessage:input_type -> starling.api.v1.EditMessageRequest
-	58,  // 126: starling.api.v1.MessageService.RecallMessage:input_type -> starling.api.v1.RecallMessageRequest
-	59,  // 127: starling.api.v1.MessageService.ReactToMessage:input_type -> starling.api.v1.ReactToMessageRequest
-	60,  // 128: starling.api.v1.MessageService.PinMessage:input_type -> starling.api.v1.PinMessageRequest
-	61,  // 129: starling.api.v1.MessageService.ScheduleMessage:input_type -> starling.api.v1.ScheduleMessageRequest
-	62,  // 130: starling.api.v1.MessageService.ListScheduledMessages:input_type -> starling.api.v1.ListScheduledMessagesRequest
-	65,  // 131: starling.api.v1.MessageService.CancelScheduledMessage:input_type -> starling.api.v1.CancelScheduledMessageRequest
-	70,  // 132: starling.api.v1.MessageService.ReportMessage:input_type -> starling.api.v1.ReportMessageRequest
-	72,  // 133: starling.api.v1.MessageService.ListReports:input_type -> starling.api.v1.ListReportsRequest
-	74,  // 134: starling.api.v1.MessageService.CloseReport:input_type -> starling.api.v1.CloseReportRequest
-	66,  // 135: starling.api.v1.MessageService.BeginUpload:input_type -> starling.api.v1.BeginUploadRequest
-	68,  // 136: starling.api.v1.MessageService.GetFile:input_type -> starling.api.v1.GetFileRequest
-	41,  // 137: starling.api.v1.StreamService.OpenStream:input_type -> starling.api.v1.OpenStreamRequest
-	43,  // 138: starling.api.v1.StreamService.AppendStream:input_type -> starling.api.v1.AppendStreamRequest
-	45,  // 139: starling.api.v1.StreamService.EndStream:input_type -> starling.api.v1.EndStreamRequest
-	46,  // 140: starling.api.v1.StreamService.CancelStream:input_type -> starling.api.v1.CancelStreamRequest
-	48,  // 141: starling.api.v1.StreamService.ReadStream:input_type -> starling.api.v1.ReadStreamRequest
-	75,  // 142: starling.api.v1.UserService.ListConversations:input_type -> starling.api.v1.ListConversationsRequest
-	78,  // 143: starling.api.v1.UserService.UpdateConversation:input_type -> starling.api.v1.UpdateConversationRequest
-	79,  // 144: starling.api.v1.UserService.GetPresence:input_type -> starling.api.v1.GetPresenceRequest
-	81,  // 145: starling.api.v1.UserService.HidePresence:input_type -> starling.api.v1.HidePresenceRequest
-	82,  // 146: starling.api.v1.UserService.DisconnectUser:input_type -> starling.api.v1.DisconnectUserRequest
-	84,  // 147: starling.api.v1.UserService.EraseUser:input_type -> starling.api.v1.EraseUserRequest
-	86,  // 148: starling.api.v1.UserService.ExportUser:input_type -> starling.api.v1.ExportUserRequest
-	117, // 149: starling.api.v1.HookService.ListHooks:input_type -> starling.api.v1.ListHooksRequest
-	119, // 150: starling.api.v1.HookService.SetHook:input_type -> starling.api.v1.SetHookRequest
-	120, // 151: starling.api.v1.HookService.DeleteHook:input_type -> starling.api.v1.DeleteHookRequest
-	121, // 152: starling.api.v1.HookService.RotateHookSecret:input_type -> starling.api.v1.RotateHookSecretRequest
-	122, // 153: starling.api.v1.HookService.TestHook:input_type -> starling.api.v1.TestHookRequest
-	124, // 154: starling.api.v1.HookService.ReplayHook:input_type -> starling.api.v1.ReplayHookRequest
-	93,  // 155: starling.api.v1.BotService.ListBots:input_type -> starling.api.v1.ListBotsRequest
-	95,  // 156: starling.api.v1.BotService.GetBot:input_type -> starling.api.v1.GetBotRequest
-	96,  // 157: starling.api.v1.BotService.SetBot:input_type -> starling.api.v1.SetBotRequest
-	97,  // 158: starling.api.v1.BotService.DeleteBot:input_type -> starling.api.v1.DeleteBotRequest
-	98,  // 159: starling.api.v1.BotService.TestBot:input_type -> starling.api.v1.TestBotRequest
-	101, // 160: starling.api.v1.KnowledgeService.AddDocuments:input_type -> starling.api.v1.AddDocumentsRequest
-	103, // 161: starling.api.v1.KnowledgeService.ListDocuments:input_type -> starling.api.v1.ListDocumentsRequest
-	105, // 162: starling.api.v1.KnowledgeService.RemoveDocuments:input_type -> starling.api.v1.RemoveDocumentsRequest
-	108, // 163: starling.api.v1.KnowledgeService.ListKnowledgeBases:input_type -> starling.api.v1.ListKnowledgeBasesRequest
-	110, // 164: starling.api.v1.KnowledgeService.DeleteKnowledgeBase:input_type -> starling.api.v1.DeleteKnowledgeBaseRequest
-	111, // 165: starling.api.v1.KnowledgeService.SearchKnowledge:input_type -> starling.api.v1.SearchKnowledgeRequest
-	115, // 166: starling.api.v1.KnowledgeService.GetEmbeddingModel:input_type -> starling.api.v1.GetEmbeddingModelRequest
-	116, // 167: starling.api.v1.KnowledgeService.SetEmbeddingModel:input_type -> starling.api.v1.SetEmbeddingModelRequest
-	131, // 168: starling.api.v1.AppService.GetApp:input_type -> starling.api.v1.GetAppRequest
-	132, // 169: starling.api.v1.AppService.UpdateApp:input_type -> starling.api.v1.UpdateAppRequest
-	133, // 170: starling.api.v1.AppService.GetUsage:input_type -> starling.api.v1.GetUsageRequest
-	139, // 171: starling.api.v1.AppService.ListKeys:input_type -> starling.api.v1.ListKeysRequest
-	126, // 172: starling.api.v1.AppService.CreateApp:input_type -> starling.api.v1.CreateAppRequest
-	135, // 173: starling.api.v1.AppService.ListApps:input_type -> starling.api.v1.ListAppsRequest
-	138, // 174: starling.api.v1.AppService.CreateKey:input_type -> starling.api.v1.CreateKeyRequest
-	141, // 175: starling.api.v1.AppService.DeleteKey:input_type -> starling.api.v1.DeleteKeyRequest
-	142, // 176: starling.api.v1.AppService.DeleteApp:input_type -> starling.api.v1.DeleteAppRequest
-	144, // 177: starling.api.v1.AppService.CreateAppToken:input_type -> starling.api.v1.CreateAppTokenRequest
-	147, // 178: starling.api.v1.AppService.ListRules:input_type -> starling.api.v1.ListRulesRequest
-	149, // 179: starling.api.v1.AppService.SetRule:input_type -> starling.api.v1.SetRuleRequest
-	150, // 180: starling.api.v1.AppService.DeleteRule:input_type -> starling.api.v1.DeleteRuleRequest
-	151, // 181: starling.api.v1.MeshService.GetMesh:input_type -> starling.api.v1.GetMeshRequest
-	158, // 182: starling.api.v1.MeshService.ListTraces:input_type -> starling.api.v1.ListTracesRequest
-	161, // 183: starling.api.v1.MeshService.GetTrace:input_type -> starling.api.v1.GetTraceRequest
-	164, // 184: starling.api.v1.MeshService.ListJoinTokens:input_type -> starling.api.v1.ListJoinTokensRequest
-	166, // 185: starling.api.v1.MeshService.CreateJoinToken:input_type -> starling.api.v1.CreateJoinTokenRequest
-	168, // 186: starling.api.v1.MeshService.DeleteJoinToken:input_type -> starling.api.v1.DeleteJoinTokenRequest
-	5,   // 187: starling.api.v1.RoomService.CreateRoom:output_type -> starling.api.v1.Ack
-	9,   // 188: starling.api.v1.RoomService.GetRoom:output_type -> starling.api.v1.Room
-	11,  // 189: starling.api.v1.RoomService.ListRooms:output_type -> starling.api.v1.ListRoomsResponse
-	5,   // 190: starling.api.v1.RoomService.SetSetting:output_type -> starling.api.v1.Ack
-	5,   // 191: starling.api.v1.RoomService.DeleteRoom:output_type -> starling.api.v1.Ack
-	15,  // 192: starling.api.v1.RoomService.ListMembers:output_type -> starling.api.v1.ListMembersResponse
-	5,   // 193: starling.api.v1.RoomService.AddMember:output_type -> starling.api.v1.Ack
-	19,  // 194: starling.api.v1.RoomService.AddMembers:output_type -> starling.api.v1.AddMembersResponse
-	5,   // 195: starling.api.v1.RoomService.InviteMember:output_type -> starling.api.v1.Ack
-	5,   // 196: starling.api.v1.RoomService.RemoveMember:output_type -> starling.api.v1.Ack
-	5,   // 197: starling.api.v1.RoomService.SetRole:output_type -> starling.api.v1.Ack
-	5,   // 198: starling.api.v1.RoomService.MuteMember:output_type -> starling.api.v1.Ack
-	5,   // 199: starling.api.v1.RoomService.BanMember:output_type -> starling.api.v1.Ack
-	27,  // 200: starling.api.v1.RoomService.ListReaders:output_type -> starling.api.v1.ListReadersResponse
-	5,   // 201: starling.api.v1.MessageService.SendMessage:output_type -> starling.api.v1.Ack
-	32,  // 202: starling.api.v1.MessageService.BroadcastMessage:output_type -> starling.api.v1.BroadcastMessageResponse
-	35,  // 203: starling.api.v1.MessageService.ImportMessages:output_type -> starling.api.v1.ImportMessagesResponse
-	38,  // 204: starling.api.v1.MessageService.ListMessages:output_type -> starling.api.v1.ListMessagesResponse
-	39,  // 205: starling.api.v1.MessageService.GetMessage:output_type -> starling.api.v1.Message
-	53,  // 206: starling.api.v1.MessageService.ListVersions:output_type -> starling.api.v1.ListVersionsResponse
-	55,  // 207: starling.api.v1.MessageService.ListReactions:output_type -> starling.api.v1.ListReactionsResponse
-	5,   // 208: starling.api.v1.MessageService.EditMessage:output_type -> starling.api.v1.Ack
-	5,   // 209: starling.api.v1.MessageService.RecallMessage:output_type -> starling.api.v1.Ack
-	5,   // 210: starling.api.v1.MessageService.ReactToMessage:output_type -> starling.api.v1.Ack
-	5,   // 211: starling.api.v1.MessageService.PinMessage:output_type -> starling.api.v1.Ack
-	5,   // 212: starling.api.v1.MessageService.ScheduleMessage:output_type -> starling.api.v1.Ack
-	63,  // 213: starling.api.v1.MessageService.ListScheduledMessages:output_type -> starling.api.v1.ListScheduledMessagesResponse
-	5,   // 214: starling.api.v1.MessageService.CancelScheduledMessage:output_type -> starling.api.v1.Ack
-	71,  // 215: starling.api.v1.MessageService.ReportMessage:output_type -> starling.api.v1.Report
-	73,  // 216: starling.api.v1.MessageService.ListReports:output_type -> starling.api.v1.ListReportsResponse
-	71,  // 217: starling.api.v1.MessageService.CloseReport:output_type -> starling.api.v1.Report
-	67,  // 218: starling.api.v1.MessageService.BeginUpload:output_type -> starling.api.v1.Upload
-	69,  // 219: starling.api.v1.MessageService.GetFile:output_type -> starling.api.v1.File
-	42,  // 220: starling.api.v1.StreamService.OpenStream:output_type -> starling.api.v1.OpenStreamResponse
-	44,  // 221: starling.api.v1.StreamService.AppendStream:output_type -> starling.api.v1.AppendStreamResponse
-	5,   // 222: starling.api.v1.StreamService.EndStream:output_type -> starling.api.v1.Ack
-	47,  // 223: starling.api.v1.StreamService.CancelStream:output_type -> starling.api.v1.CancelStreamResponse
-	49,  // 224: starling.api.v1.StreamService.ReadStream:output_type -> starling.api.v1.ReadStreamResponse
-	76,  // 225: starling.api.v1.UserService.ListConversations:output_type -> starling.api.v1.ListConversationsResponse
-	5,   // 226: starling.api.v1.UserService.UpdateConversation:output_type -> starling.api.v1.Ack
-	80,  // 227: starling.api.v1.UserService.GetPresence:output_type -> starling.api.v1.Presence
-	5,   // 228: starling.api.v1.UserService.HidePresence:output_type -> starling.api.v1.Ack
-	83,  // 229: starling.api.v1.UserService.DisconnectUser:output_type -> starling.api.v1.DisconnectUserResponse
-	85,  // 230: starling.api.v1.UserService.EraseUser:output_type -> starling.api.v1.EraseUserResponse
-	87,  // 231: starling.api.v1.UserService.ExportUser:output_type -> starling.api.v1.ExportUserResponse
-	118, // 232: starling.api.v1.HookService.ListHooks:output_type -> starling.api.v1.ListHooksResponse
-	88,  // 233: starling.api.v1.HookService.SetHook:output_type -> starling.api.v1.Hook
-	118, // 234: starling.api.v1.HookService.DeleteHook:output_type -> starling.api.v1.ListHooksResponse
-	88,  // 235: starling.api.v1.HookService.RotateHookSecret:output_type -> starling.api.v1.Hook
-	123, // 236: starling.api.v1.HookService.TestHook:output_type -> starling.api.v1.TestHookResponse
-	125, // 237: starling.api.v1.HookService.ReplayHook:output_type -> starling.api.v1.ReplayHookResponse
-	94,  // 238: starling.api.v1.BotService.ListBots:output_type -> starling.api.v1.ListBotsResponse
-	89,  // 239: starling.api.v1.BotService.GetBot:output_type -> starling.api.v1.Bot
-	89,  // 240: starling.api.v1.BotService.SetBot:output_type -> starling.api.v1.Bot
-	89,  // 241: starling.api.v1.BotService.DeleteBot:output_type -> starling.api.v1.Bot
-	99,  // 242: starling.api.v1.BotService.TestBot:output_type -> starling.api.v1.TestBotResponse
-	102, // 243: starling.api.v1.KnowledgeService.AddDocuments:output_type -> starling.api.v1.AddDocumentsResponse
-	104, // 244: starling.api.v1.KnowledgeService.ListDocuments:output_type -> starling.api.v1.ListDocumentsResponse
-	106, // 245: starling.api.v1.KnowledgeService.RemoveDocuments:output_type -> starling.api.v1.RemoveDocumentsResponse
-	109, // 246: starling.api.v1.KnowledgeService.ListKnowledgeBases:output_type -> starling.api.v1.ListKnowledgeBasesResponse
-	106, // 247: starling.api.v1.KnowledgeService.DeleteKnowledgeBase:output_type -> starling.api.v1.RemoveDocumentsResponse
-	113, // 248: starling.api.v1.KnowledgeService.SearchKnowledge:output_type -> starling.api.v1.SearchKnowledgeResponse
-	114, // 249: starling.api.v1.KnowledgeService.GetEmbeddingModel:output_type -> starling.api.v1.EmbeddingModel
-	114, // 250: starling.api.v1.KnowledgeService.SetEmbeddingModel:output_type -> starling.api.v1.EmbeddingModel
-	128, // 251: starling.api.v1.AppService.GetApp:output_type -> starling.api.v1.App
-	128, // 252: starling.api.v1.AppService.UpdateApp:output_type -> starling.api.v1.App
-	134, // 253: starling.api.v1.AppService.GetUsage:output_type -> starling.api.v1.Usage
-	140, // 254: starling.api.v1.AppService.ListKeys:output_type -> starling.api.v1.ListKeysResponse
-	127, // 255: starling.api.v1.AppService.CreateApp:output_type -> starling.api.v1.CreateAppResponse
-	136, // 256: starling.api.v1.AppService.ListApps:output_type -> starling.api.v1.ListAppsResponse
-	137, // 257: starling.api.v1.AppService.CreateKey:output_type -> starling.api.v1.Key
-	140, // 258: starling.api.v1.AppService.DeleteKey:output_type -> starling.api.v1.ListKeysResponse
-	143, // 259: starling.api.v1.AppService.DeleteApp:output_type -> starling.api.v1.DeleteAppResponse
-	145, // 260: starling.api.v1.AppService.CreateAppToken:output_type -> starling.api.v1.AppToken
-	148, // 261: starling.api.v1.AppService.ListRules:output_type -> starling.api.v1.ListRulesResponse
-	148, // 262: starling.api.v1.AppService.SetRule:output_type -> starling.api.v1.ListRulesResponse
-	148, // 263: starling.api.v1.AppService.DeleteRule:output_type -> starling.api.v1.ListRulesResponse
-	152, // 264: starling.api.v1.MeshService.GetMesh:output_type -> starling.api.v1.Mesh
-	159, // 265: starling.api.v1.MeshService.ListTraces:output_type -> starling.api.v1.ListTracesResponse
-	162, // 266: starling.api.v1.MeshService.GetTrace:output_type -> starling.api.v1.GetTraceResponse
-	165, // 267: starling.api.v1.MeshService.ListJoinTokens:output_type -> starling.api.v1.ListJoinTokensResponse
-	167, // 268: starling.api.v1.MeshService.CreateJoinToken:output_type -> starling.api.v1.JoinToken
-	165, // 269: starling.api.v1.MeshService.DeleteJoinToken:output_type -> starling.api.v1.ListJoinTokensResponse
-	187, // [187:270] is the sub-list for method output_type
-	104, // [104:187] is the sub-list for method input_type
-	104, // [104:104] is the sub-list for extension type_name
-	104, // [104:104] is the sub-list for extension extendee
-	0,   // [0:104] is the sub-list for field type_name
+	174, // 9: starling.api.v1.Member.muted_until:type_name -> google.protobuf.Timestamp
+	175, // 10: starling.api.v1.Member.metadata:type_name -> google.protobuf.Struct
+	20,  // 11: starling.api.v1.AddMembersResponse.results:type_name -> starling.api.v1.MemberResult
+	5,   // 12: starling.api.v1.MemberResult.ack:type_name -> starling.api.v1.Ack
+	6,   // 13: starling.api.v1.MemberResult.error:type_name -> starling.api.v1.Error
+	1,   // 14: starling.api.v1.SetRoleRequest.role:type_name -> starling.api.v1.Role
+	174, // 15: starling.api.v1.MuteMemberRequest.until:type_name -> google.protobuf.Timestamp
+	28,  // 16: starling.api.v1.ListReadersResponse.readers:type_name -> starling.api.v1.Reader
+	1,   // 17: starling.api.v1.Mentions.everyone:type_name -> starling.api.v1.Role
+	29,  // 18: starling.api.v1.SendMessageRequest.mentions:type_name -> starling.api.v1.Mentions
+	2,   // 19: starling.api.v1.SendMessageRequest.kind:type_name -> starling.api.v1.Kind
+	175, // 20: starling.api.v1.SendMessageRequest.metadata:type_name -> google.protobuf.Struct
+	31,  // 21: starling.api.v1.SendMessageRequest.attachments:type_name -> starling.api.v1.Attachment
+	32,  // 22: starling.api.v1.SendMessageRequest.forward:type_name -> starling.api.v1.Forward
+	174, // 23: starling.api.v1.Forward.time:type_name -> google.protobuf.Timestamp
+	30,  // 24: starling.api.v1.BroadcastMessageRequest.message:type_name -> starling.api.v1.SendMessageRequest
+	35,  // 25: starling.api.v1.BroadcastMessageResponse.results:type_name -> starling.api.v1.BroadcastResult
+	5,   // 26: starling.api.v1.BroadcastResult.ack:type_name -> starling.api.v1.Ack
+	6,   // 27: starling.api.v1.BroadcastResult.error:type_name -> starling.api.v1.Error
+	41,  // 28: starling.api.v1.ImportMessagesRequest.messages:type_name -> starling.api.v1.Message
+	38,  // 29: starling.api.v1.ImportMessagesResponse.results:type_name -> starling.api.v1.ImportResult
+	5,   // 30: starling.api.v1.ImportResult.ack:type_name -> starling.api.v1.Ack
+	6,   // 31: starling.api.v1.ImportResult.error:type_name -> starling.api.v1.Error
+	174, // 32: starling.api.v1.ListMessagesRequest.around_time:type_name -> google.protobuf.Timestamp
+	41,  // 33: starling.api.v1.ListMessagesResponse.messages:type_name -> starling.api.v1.Message
+	174, // 34: starling.api.v1.Message.time:type_name -> google.protobuf.Timestamp
+	2,   // 35: starling.api.v1.Message.kind:type_name -> starling.api.v1.Kind
+	29,  // 36: starling.api.v1.Message.mentions:type_name -> starling.api.v1.Mentions
+	1,   // 37: starling.api.v1.Message.role:type_name -> starling.api.v1.Role
+	174, // 38: starling.api.v1.Message.edited:type_name -> google.protobuf.Timestamp
+	52,  // 39: starling.api.v1.Message.reactions:type_name -> starling.api.v1.Reaction
+	174, // 40: starling.api.v1.Message.until:type_name -> google.protobuf.Timestamp
+	42,  // 41: starling.api.v1.Message.stream:type_name -> starling.api.v1.StreamInfo
+	175, // 42: starling.api.v1.Message.metadata:type_name -> google.protobuf.Struct
+	31,  // 43: starling.api.v1.Message.attachments:type_name -> starling.api.v1.Attachment
+	32,  // 44: starling.api.v1.Message.forward:type_name -> starling.api.v1.Forward
+	3,   // 45: starling.api.v1.StreamInfo.state:type_name -> starling.api.v1.StreamState
+	29,  // 46: starling.api.v1.OpenStreamRequest.mentions:type_name -> starling.api.v1.Mentions
+	175, // 47: starling.api.v1.OpenStreamRequest.metadata:type_name -> google.protobuf.Struct
+	174, // 48: starling.api.v1.OpenStreamResponse.time:type_name -> google.protobuf.Timestamp
+	3,   // 49: starling.api.v1.OpenStreamResponse.state:type_name -> starling.api.v1.StreamState
+	3,   // 50: starling.api.v1.AppendStreamResponse.state:type_name -> starling.api.v1.StreamState
+	3,   // 51: starling.api.v1.EndStreamRequest.state:type_name -> starling.api.v1.StreamState
+	3,   // 52: starling.api.v1.CancelStreamResponse.state:type_name -> starling.api.v1.StreamState
+	41,  // 53: starling.api.v1.ReadStreamResponse.message:type_name -> starling.api.v1.Message
+	41,  // 54: starling.api.v1.ListVersionsResponse.versions:type_name -> starling.api.v1.Message
+	58,  // 55: starling.api.v1.ListReactionsResponse.reactions:type_name -> starling.api.v1.UserReaction
+	29,  // 56: starling.api.v1.EditMessageRequest.mentions:type_name -> starling.api.v1.Mentions
+	175, // 57: starling.api.v1.EditMessageRequest.metadata:type_name -> google.protobuf.Struct
+	30,  // 58: starling.api.v1.ScheduleMessageRequest.message:type_name -> starling.api.v1.SendMessageRequest
+	174, // 59: starling.api.v1.ScheduleMessageRequest.time:type_name -> google.protobuf.Timestamp
+	66,  // 60: starling.api.v1.ListScheduledMessagesResponse.messages:type_name -> starling.api.v1.ScheduledMessage
+	174, // 61: starling.api.v1.ScheduledMessage.time:type_name -> google.protobuf.Timestamp
+	30,  // 62: starling.api.v1.ScheduledMessage.message:type_name -> starling.api.v1.SendMessageRequest
+	174, // 63: starling.api.v1.Upload.until:type_name -> google.protobuf.Timestamp
+	174, // 64: starling.api.v1.File.until:type_name -> google.protobuf.Timestamp
+	174, // 65: starling.api.v1.Report.time:type_name -> google.protobuf.Timestamp
+	41,  // 66: starling.api.v1.Report.message:type_name -> starling.api.v1.Message
+	73,  // 67: starling.api.v1.ListReportsResponse.reports:type_name -> starling.api.v1.Report
+	79,  // 68: starling.api.v1.ListConversationsResponse.conversations:type_name -> starling.api.v1.Conversation
+	1,   // 69: starling.api.v1.Conversation.role:type_name -> starling.api.v1.Role
+	41,  // 70: starling.api.v1.Conversation.last:type_name -> starling.api.v1.Message
+	174, // 71: starling.api.v1.Conversation.muted_until:type_name -> google.protobuf.Timestamp
+	0,   // 72: starling.api.v1.Conversation.access:type_name -> starling.api.v1.Access
+	174, // 73: starling.api.v1.UpdateConversationRequest.muted_until:type_name -> google.protobuf.Timestamp
+	174, // 74: starling.api.v1.Presence.last_seen:type_name -> google.protobuf.Timestamp
+	41,  // 75: starling.api.v1.ExportUserResponse.messages:type_name -> starling.api.v1.Message
+	4,   // 76: starling.api.v1.Hook.kind:type_name -> starling.api.v1.HookKind
+	173, // 77: starling.api.v1.Bot.presets:type_name -> starling.api.v1.Bot.PresetsEntry
+	93,  // 78: starling.api.v1.Bot.fallback:type_name -> starling.api.v1.BotFallback
+	94,  // 79: starling.api.v1.Bot.tools:type_name -> starling.api.v1.BotTool
+	91,  // 80: starling.api.v1.ListBotsResponse.bots:type_name -> starling.api.v1.Bot
+	91,  // 81: starling.api.v1.SetBotRequest.bot:type_name -> starling.api.v1.Bot
+	174, // 82: starling.api.v1.Document.time:type_name -> google.protobuf.Timestamp
+	102, // 83: starling.api.v1.AddDocumentsRequest.documents:type_name -> starling.api.v1.Document
+	102, // 84: starling.api.v1.ListDocumentsResponse.documents:type_name -> starling.api.v1.Document
+	109, // 85: starling.api.v1.ListKnowledgeBasesResponse.knowledge_bases:type_name -> starling.api.v1.KnowledgeBase
+	114, // 86: starling.api.v1.SearchKnowledgeResponse.hits:type_name -> starling.api.v1.KnowledgeHit
+	90,  // 87: starling.api.v1.ListHooksResponse.hooks:type_name -> starling.api.v1.Hook
+	90,  // 88: starling.api.v1.SetHookRequest.hook:type_name -> starling.api.v1.Hook
+	174, // 89: starling.api.v1.ReplayHookRequest.from_time:type_name -> google.protobuf.Timestamp
+	130, // 90: starling.api.v1.CreateAppResponse.app:type_name -> starling.api.v1.App
+	131, // 91: starling.api.v1.App.settings:type_name -> starling.api.v1.AppSettings
+	132, // 92: starling.api.v1.App.quota:type_name -> starling.api.v1.Quota
+	131, // 93: starling.api.v1.UpdateAppRequest.settings:type_name -> starling.api.v1.AppSettings
+	132, // 94: starling.api.v1.UpdateAppRequest.quota:type_name -> starling.api.v1.Quota
+	174, // 95: starling.api.v1.GetUsageRequest.since:type_name -> google.protobuf.Timestamp
+	174, // 96: starling.api.v1.GetUsageRequest.until:type_name -> google.protobuf.Timestamp
+	130, // 97: starling.api.v1.ListAppsResponse.apps:type_name -> starling.api.v1.App
+	139, // 98: starling.api.v1.ListKeysResponse.keys:type_name -> starling.api.v1.Key
+	174, // 99: starling.api.v1.AppToken.expires:type_name -> google.protobuf.Timestamp
+	148, // 100: starling.api.v1.ListRulesResponse.rules:type_name -> starling.api.v1.Rule
+	148, // 101: starling.api.v1.SetRuleRequest.rule:type_name -> starling.api.v1.Rule
+	155, // 102: starling.api.v1.Mesh.nodes:type_name -> starling.api.v1.Node
+	158, // 103: starling.api.v1.Mesh.groups:type_name -> starling.api.v1.Group
+	159, // 104: starling.api.v1.Mesh.links:type_name -> starling.api.v1.Link
+	156, // 105: starling.api.v1.Node.place:type_name -> starling.api.v1.Place
+	157, // 106: starling.api.v1.Node.load:type_name -> starling.api.v1.Load
+	174, // 107: starling.api.v1.Load.started:type_name -> google.protobuf.Timestamp
+	162, // 108: starling.api.v1.ListTracesResponse.messages:type_name -> starling.api.v1.TracedMessage
+	174, // 109: starling.api.v1.TracedMessage.time:type_name -> google.protobuf.Timestamp
+	165, // 110: starling.api.v1.GetTraceResponse.hops:type_name -> starling.api.v1.Hop
+	169, // 111: starling.api.v1.ListJoinTokensResponse.tokens:type_name -> starling.api.v1.JoinToken
+	174, // 112: starling.api.v1.JoinToken.expires:type_name -> google.protobuf.Timestamp
+	92,  // 113: starling.api.v1.Bot.PresetsEntry.value:type_name -> starling.api.v1.BotPreset
+	7,   // 114: starling.api.v1.RoomService.CreateRoom:input_type -> starling.api.v1.CreateRoomRequest
+	8,   // 115: starling.api.v1.RoomService.GetRoom:input_type -> starling.api.v1.GetRoomRequest
+	10,  // 116: starling.api.v1.RoomService.ListRooms:input_type -> starling.api.v1.ListRoomsRequest
+	12,  // 117: starling.api.v1.RoomService.SetSetting:input_type -> starling.api.v1.SetSettingRequest
+	13,  // 118: starling.api.v1.RoomService.DeleteRoom:input_type -> starling.api.v1.DeleteRoomRequest
+	14,  // 119: starling.api.v1.RoomService.ListMembers:input_type -> starling.api.v1.ListMembersRequest
+	17,  // 120: starling.api.v1.RoomService.AddMember:input_type -> starling.api.v1.AddMemberRequest
+	18,  // 121: starling.api.v1.RoomService.AddMembers:input_type -> starling.api.v1.AddMembersRequest
+	21,  // 122: starling.api.v1.RoomService.InviteMember:input_type -> starling.api.v1.InviteMemberRequest
+	22,  // 123: starling.api.v1.RoomService.RemoveMember:input_type -> starling.api.v1.RemoveMemberRequest
+	23,  // 124: starling.api.v1.RoomService.SetRole:input_type -> starling.api.v1.SetRoleRequest
+	24,  // 125: starling.api.v1.RoomService.MuteMember:input_type -> starling.api.v1.MuteMemberRequest
+	25,  // 126: starling.api.v1.RoomService.BanMember:input_type -> starling.api.v1.BanMemberRequest
+	26,  // 127: starling.api.v1.RoomService.ListReaders:input_type -> starling.api.v1.ListReadersRequest
+	30,  // 128: starling.api.v1.MessageService.SendMessage:input_type -> starling.api.v1.SendMessageRequest
+	33,  // 129: starling.api.v1.MessageService.BroadcastMessage:input_type -> starling.api.v1.BroadcastMessageRequest
+	36,  // 130: starling.api.v1.MessageService.ImportMessages:input_type -> starling.api.v1.ImportMessagesRequest
+	39,  // 131: starling.api.v1.MessageService.ListMessages:input_type -> starling.api.v1.ListMessagesRequest
+	53,  // 132: starling.api.v1.MessageService.GetMessage:input_type -> starling.api.v1.GetMessageRequest
+	54,  // 133: starling.api.v1.MessageService.ListVersions:input_type -> starling.api.v1.ListVersionsRequest
+	56,  // 134: starling.api.v1.MessageService.ListReactions:input_type -> starling.api.v1.ListReactionsRequest
+	59,  // 135: starling.api.v1.MessageService.EditMessage:input_type -> starling.api.v1.EditMessageRequest
+	60,  // 136: starling.api.v1.MessageService.RecallMessage:input_type -> starling.api.v1.RecallMessageRequest
+	61,  // 137: starling.api.v1.MessageService.ReactToMessage:input_type -> starling.api.v1.ReactToMessageRequest
+	62,  // 138: starling.api.v1.MessageService.PinMessage:input_type -> starling.api.v1.PinMessageRequest
+	63,  // 139: starling.api.v1.MessageService.ScheduleMessage:input_type -> starling.api.v1.ScheduleMessageRequest
+	64,  // 140: starling.api.v1.MessageService.ListScheduledMessages:input_type -> starling.api.v1.ListScheduledMessagesRequest
+	67,  // 141: starling.api.v1.MessageService.CancelScheduledMessage:input_type -> starling.api.v1.CancelScheduledMessageRequest
+	72,  // 142: starling.api.v1.MessageService.ReportMessage:input_type -> starling.api.v1.ReportMessageRequest
+	74,  // 143: starling.api.v1.MessageService.ListReports:input_type -> starling.api.v1.ListReportsRequest
+	76,  // 144: starling.api.v1.MessageService.CloseReport:input_type -> starling.api.v1.CloseReportRequest
+	68,  // 145: starling.api.v1.MessageService.BeginUpload:input_type -> starling.api.v1.BeginUploadRequest
+	70,  // 146: starling.api.v1.MessageService.GetFile:input_type -> starling.api.v1.GetFileRequest
+	43,  // 147: starling.api.v1.StreamService.OpenStream:input_type -> starling.api.v1.OpenStreamRequest
+	45,  // 148: starling.api.v1.StreamService.AppendStream:input_type -> starling.api.v1.AppendStreamRequest
+	47,  // 149: starling.api.v1.StreamService.EndStream:input_type -> starling.api.v1.EndStreamRequest
+	48,  // 150: starling.api.v1.StreamService.CancelStream:input_type -> starling.api.v1.CancelStreamRequest
+	50,  // 151: starling.api.v1.StreamService.ReadStream:input_type -> starling.api.v1.ReadStreamRequest
+	77,  // 152: starling.api.v1.UserService.ListConversations:input_type -> starling.api.v1.ListConversationsRequest
+	80,  // 153: starling.api.v1.UserService.UpdateConversation:input_type -> starling.api.v1.UpdateConversationRequest
+	81,  // 154: starling.api.v1.UserService.GetPresence:input_type -> starling.api.v1.GetPresenceRequest
+	83,  // 155: starling.api.v1.UserService.HidePresence:input_type -> starling.api.v1.HidePresenceRequest
+	84,  // 156: starling.api.v1.UserService.DisconnectUser:input_type -> starling.api.v1.DisconnectUserRequest
+	86,  // 157: starling.api.v1.UserService.EraseUser:input_type -> starling.api.v1.EraseUserRequest
+	88,  // 158: starling.api.v1.UserService.ExportUser:input_type -> starling.api.v1.ExportUserRequest
+	119, // 159: starling.api.v1.HookService.ListHooks:input_type -> starling.api.v1.ListHooksRequest
+	121, // 160: starling.api.v1.HookService.SetHook:input_type -> starling.api.v1.SetHookRequest
+	122, // 161: starling.api.v1.HookService.DeleteHook:input_type -> starling.api.v1.DeleteHookRequest
+	123, // 162: starling.api.v1.HookService.RotateHookSecret:input_type -> starling.api.v1.RotateHookSecretRequest
+	124, // 163: starling.api.v1.HookService.TestHook:input_type -> starling.api.v1.TestHookRequest
+	126, // 164: starling.api.v1.HookService.ReplayHook:input_type -> starling.api.v1.ReplayHookRequest
+	95,  // 165: starling.api.v1.BotService.ListBots:input_type -> starling.api.v1.ListBotsRequest
+	97,  // 166: starling.api.v1.BotService.GetBot:input_type -> starling.api.v1.GetBotRequest
+	98,  // 167: starling.api.v1.BotService.SetBot:input_type -> starling.api.v1.SetBotRequest
+	99,  // 168: starling.api.v1.BotService.DeleteBot:input_type -> starling.api.v1.DeleteBotRequest
+	100, // 169: starling.api.v1.BotService.TestBot:input_type -> starling.api.v1.TestBotRequest
+	103, // 170: starling.api.v1.KnowledgeService.AddDocuments:input_type -> starling.api.v1.AddDocumentsRequest
+	105, // 171: starling.api.v1.KnowledgeService.ListDocuments:input_type -> starling.api.v1.ListDocumentsRequest
+	107, // 172: starling.api.v1.KnowledgeService.RemoveDocuments:input_type -> starling.api.v1.RemoveDocumentsRequest
+	110, // 173: starling.api.v1.KnowledgeService.ListKnowledgeBases:input_type -> starling.api.v1.ListKnowledgeBasesRequest
+	112, // 174: starling.api.v1.KnowledgeService.DeleteKnowledgeBase:input_type -> starling.api.v1.DeleteKnowledgeBaseRequest
+	113, // 175: starling.api.v1.KnowledgeService.SearchKnowledge:input_type -> starling.api.v1.SearchKnowledgeRequest
+	117, // 176: starling.api.v1.KnowledgeService.GetEmbeddingModel:input_type -> starling.api.v1.GetEmbeddingModelRequest
+	118, // 177: starling.api.v1.KnowledgeService.SetEmbeddingModel:input_type -> starling.api.v1.SetEmbeddingModelRequest
+	133, // 178: starling.api.v1.AppService.GetApp:input_type -> starling.api.v1.GetAppRequest
+	134, // 179: starling.api.v1.AppService.UpdateApp:input_type -> starling.api.v1.UpdateAppRequest
+	135, // 180: starling.api.v1.AppService.GetUsage:input_type -> starling.api.v1.GetUsageRequest
+	141, // 181: starling.api.v1.AppService.ListKeys:input_type -> starling.api.v1.ListKeysRequest
+	128, // 182: starling.api.v1.AppService.CreateApp:input_type -> starling.api.v1.CreateAppRequest
+	137, // 183: starling.api.v1.AppService.ListApps:input_type -> starling.api.v1.ListAppsRequest
+	140, // 184: starling.api.v1.AppService.CreateKey:input_type -> starling.api.v1.CreateKeyRequest
+	143, // 185: starling.api.v1.AppService.DeleteKey:input_type -> starling.api.v1.DeleteKeyRequest
+	144, // 186: starling.api.v1.AppService.DeleteApp:input_type -> starling.api.v1.DeleteAppRequest
+	146, // 187: starling.api.v1.AppService.CreateAppToken:input_type -> starling.api.v1.CreateAppTokenRequest
+	149, // 188: starling.api.v1.AppService.ListRules:input_type -> starling.api.v1.ListRulesRequest
+	151, // 189: starling.api.v1.AppService.SetRule:input_type -> starling.api.v1.SetRuleRequest
+	152, // 190: starling.api.v1.AppService.DeleteRule:input_type -> starling.api.v1.DeleteRuleRequest
+	153, // 191: starling.api.v1.MeshService.GetMesh:input_type -> starling.api.v1.GetMeshRequest
+	160, // 192: starling.api.v1.MeshService.ListTraces:input_type -> starling.api.v1.ListTracesRequest
+	163, // 193: starling.api.v1.MeshService.GetTrace:input_type -> starling.api.v1.GetTraceRequest
+	166, // 194: starling.api.v1.MeshService.ListJoinTokens:input_type -> starling.api.v1.ListJoinTokensRequest
+	168, // 195: starling.api.v1.MeshService.CreateJoinToken:input_type -> starling.api.v1.CreateJoinTokenRequest
+	170, // 196: starling.api.v1.MeshService.DeleteJoinToken:input_type -> starling.api.v1.DeleteJoinTokenRequest
+	5,   // 197: starling.api.v1.RoomService.CreateRoom:output_type -> starling.api.v1.Ack
+	9,   // 198: starling.api.v1.RoomService.GetRoom:output_type -> starling.api.v1.Room
+	11,  // 199: starling.api.v1.RoomService.ListRooms:output_type -> starling.api.v1.ListRoomsResponse
+	5,   // 200: starling.api.v1.RoomService.SetSetting:output_type -> starling.api.v1.Ack
+	5,   // 201: starling.api.v1.RoomService.DeleteRoom:output_type -> starling.api.v1.Ack
+	15,  // 202: starling.api.v1.RoomService.ListMembers:output_type -> starling.api.v1.ListMembersResponse
+	5,   // 203: starling.api.v1.RoomService.AddMember:output_type -> starling.api.v1.Ack
+	19,  // 204: starling.api.v1.RoomService.AddMembers:output_type -> starling.api.v1.AddMembersResponse
+	5,   // 205: starling.api.v1.RoomService.InviteMember:output_type -> starling.api.v1.Ack
+	5,   // 206: starling.api.v1.RoomService.RemoveMember:output_type -> starling.api.v1.Ack
+	5,   // 207: starling.api.v1.RoomService.SetRole:output_type -> starling.api.v1.Ack
+	5,   // 208: starling.api.v1.RoomService.MuteMember:output_type -> starling.api.v1.Ack
+	5,   // 209: starling.api.v1.RoomService.BanMember:output_type -> starling.api.v1.Ack
+	27,  // 210: starling.api.v1.RoomService.ListReaders:output_type -> starling.api.v1.ListReadersResponse
+	5,   // 211: starling.api.v1.MessageService.SendMessage:output_type -> starling.api.v1.Ack
+	34,  // 212: starling.api.v1.MessageService.BroadcastMessage:output_type -> starling.api.v1.BroadcastMessageResponse
+	37,  // 213: starling.api.v1.MessageService.ImportMessages:output_type -> starling.api.v1.ImportMessagesResponse
+	40,  // 214: starling.api.v1.MessageService.ListMessages:output_type -> starling.api.v1.ListMessagesResponse
+	41,  // 215: starling.api.v1.MessageService.GetMessage:output_type -> starling.api.v1.Message
+	55,  // 216: starling.api.v1.MessageService.ListVersions:output_type -> starling.api.v1.ListVersionsResponse
+	57,  // 217: starling.api.v1.MessageService.ListReactions:output_type -> starling.api.v1.ListReactionsResponse
+	5,   // 218: starling.api.v1.MessageService.EditMessage:output_type -> starling.api.v1.Ack
+	5,   // 219: starling.api.v1.MessageService.RecallMessage:output_type -> starling.api.v1.Ack
+	5,   // 220: starling.api.v1.MessageService.ReactToMessage:output_type -> starling.api.v1.Ack
+	5,   // 221: starling.api.v1.MessageService.PinMessage:output_type -> starling.api.v1.Ack
+	5,   // 222: starling.api.v1.MessageService.ScheduleMessage:output_type -> starling.api.v1.Ack
+	65,  // 223: starling.api.v1.MessageService.ListScheduledMessages:output_type -> starling.api.v1.ListScheduledMessagesResponse
+	5,   // 224: starling.api.v1.MessageService.CancelScheduledMessage:output_type -> starling.api.v1.Ack
+	73,  // 225: starling.api.v1.MessageService.ReportMessage:output_type -> starling.api.v1.Report
+	75,  // 226: starling.api.v1.MessageService.ListReports:output_type -> starling.api.v1.ListReportsResponse
+	73,  // 227: starling.api.v1.MessageService.CloseReport:output_type -> starling.api.v1.Report
+	69,  // 228: starling.api.v1.MessageService.BeginUpload:output_type -> starling.api.v1.Upload
+	71,  // 229: starling.api.v1.MessageService.GetFile:output_type -> starling.api.v1.File
+	44,  // 230: starling.api.v1.StreamService.OpenStream:output_type -> starling.api.v1.OpenStreamResponse
+	46,  // 231: starling.api.v1.StreamService.AppendStream:output_type -> starling.api.v1.AppendStreamResponse
+	5,   // 232: starling.api.v1.StreamService.EndStream:output_type -> starling.api.v1.Ack
+	49,  // 233: starling.api.v1.StreamService.CancelStream:output_type -> starling.api.v1.CancelStreamResponse
+	51,  // 234: starling.api.v1.StreamService.ReadStream:output_type -> starling.api.v1.ReadStreamResponse
+	78,  // 235: starling.api.v1.UserService.ListConversations:output_type -> starling.api.v1.ListConversationsResponse
+	5,   // 236: starling.api.v1.UserService.UpdateConversation:output_type -> starling.api.v1.Ack
+	82,  // 237: starling.api.v1.UserService.GetPresence:output_type -> starling.api.v1.Presence
+	5,   // 238: starling.api.v1.UserService.HidePresence:output_type -> starling.api.v1.Ack
+	85,  // 239: starling.api.v1.UserService.DisconnectUser:output_type -> starling.api.v1.DisconnectUserResponse
+	87,  // 240: starling.api.v1.UserService.EraseUser:output_type -> starling.api.v1.EraseUserResponse
+	89,  // 241: starling.api.v1.UserService.ExportUser:output_type -> starling.api.v1.ExportUserResponse
+	120, // 242: starling.api.v1.HookService.ListHooks:output_type -> starling.api.v1.ListHooksResponse
+	90,  // 243: starling.api.v1.HookService.SetHook:output_type -> starling.api.v1.Hook
+	120, // 244: starling.api.v1.HookService.DeleteHook:output_type -> starling.api.v1.ListHooksResponse
+	90,  // 245: starling.api.v1.HookService.RotateHookSecret:output_type -> starling.api.v1.Hook
+	125, // 246: starling.api.v1.HookService.TestHook:output_type -> starling.api.v1.TestHookResponse
+	127, // 247: starling.api.v1.HookService.ReplayHook:output_type -> starling.api.v1.ReplayHookResponse
+	96,  // 248: starling.api.v1.BotService.ListBots:output_type -> starling.api.v1.ListBotsResponse
+	91,  // 249: starling.api.v1.BotService.GetBot:output_type -> starling.api.v1.Bot
+	91,  // 250: starling.api.v1.BotService.SetBot:output_type -> starling.api.v1.Bot
+	91,  // 251: starling.api.v1.BotService.DeleteBot:output_type -> starling.api.v1.Bot
+	101, // 252: starling.api.v1.BotService.TestBot:output_type -> starling.api.v1.TestBotResponse
+	104, // 253: starling.api.v1.KnowledgeService.AddDocuments:output_type -> starling.api.v1.AddDocumentsResponse
+	106, // 254: starling.api.v1.KnowledgeService.ListDocuments:output_type -> starling.api.v1.ListDocumentsResponse
+	108, // 255: starling.api.v1.KnowledgeService.RemoveDocuments:output_type -> starling.api.v1.RemoveDocumentsResponse
+	111, // 256: starling.api.v1.KnowledgeService.ListKnowledgeBases:output_type -> starling.api.v1.ListKnowledgeBasesResponse
+	108, // 257: starling.api.v1.KnowledgeService.DeleteKnowledgeBase:output_type -> starling.api.v1.RemoveDocumentsResponse
+	115, // 258: starling.api.v1.KnowledgeService.SearchKnowledge:output_type -> starling.api.v1.SearchKnowledgeResponse
+	116, // 259: starling.api.v1.KnowledgeService.GetEmbeddingModel:output_type -> starling.api.v1.EmbeddingModel
+	116, // 260: starling.api.v1.KnowledgeService.SetEmbeddingModel:output_type -> starling.api.v1.EmbeddingModel
+	130, // 261: starling.api.v1.AppService.GetApp:output_type -> starling.api.v1.App
+	130, // 262: starling.api.v1.AppService.UpdateApp:output_type -> starling.api.v1.App
+	136, // 263: starling.api.v1.AppService.GetUsage:output_type -> starling.api.v1.Usage
+	142, // 264: starling.api.v1.AppService.ListKeys:output_type -> starling.api.v1.ListKeysResponse
+	129, // 265: starling.api.v1.AppService.CreateApp:output_type -> starling.api.v1.CreateAppResponse
+	138, // 266: starling.api.v1.AppService.ListApps:output_type -> starling.api.v1.ListAppsResponse
+	139, // 267: starling.api.v1.AppService.CreateKey:output_type -> starling.api.v1.Key
+	142, // 268: starling.api.v1.AppService.DeleteKey:output_type -> starling.api.v1.ListKeysResponse
+	145, // 269: starling.api.v1.AppService.DeleteApp:output_type -> starling.api.v1.DeleteAppResponse
+	147, // 270: starling.api.v1.AppService.CreateAppToken:output_type -> starling.api.v1.AppToken
+	150, // 271: starling.api.v1.AppService.ListRules:output_type -> starling.api.v1.ListRulesResponse
+	150, // 272: starling.api.v1.AppService.SetRule:output_type -> starling.api.v1.ListRulesResponse
+	150, // 273: starling.api.v1.AppService.DeleteRule:output_type -> starling.api.v1.ListRulesResponse
+	154, // 274: starling.api.v1.MeshService.GetMesh:output_type -> starling.api.v1.Mesh
+	161, // 275: starling.api.v1.MeshService.ListTraces:output_type -> starling.api.v1.ListTracesResponse
+	164, // 276: starling.api.v1.MeshService.GetTrace:output_type -> starling.api.v1.GetTraceResponse
+	167, // 277: starling.api.v1.MeshService.ListJoinTokens:output_type -> starling.api.v1.ListJoinTokensResponse
+	169, // 278: starling.api.v1.MeshService.CreateJoinToken:output_type -> starling.api.v1.JoinToken
+	167, // 279: starling.api.v1.MeshService.DeleteJoinToken:output_type -> starling.api.v1.ListJoinTokensResponse
+	197, // [197:280] is the sub-list for method output_type
+	114, // [114:197] is the sub-list for method input_type
+	114, // [114:114] is the sub-list for extension type_name
+	114, // [114:114] is the sub-list for extension extendee
+	0,   // [0:114] is the sub-list for field type_name
 }
 
 func init() { file_api_proto_init() }
@@ -13468,18 +13767,18 @@ func file_api_proto_init() {
 	if File_api_proto != nil {
 		return
 	}
-	file_api_proto_msgTypes[38].OneofWrappers = []any{}
-	file_api_proto_msgTypes[73].OneofWrappers = []any{}
-	file_api_proto_msgTypes[84].OneofWrappers = []any{}
-	file_api_proto_msgTypes[85].OneofWrappers = []any{}
-	file_api_proto_msgTypes[124].OneofWrappers = []any{}
+	file_api_proto_msgTypes[40].OneofWrappers = []any{}
+	file_api_proto_msgTypes[75].OneofWrappers = []any{}
+	file_api_proto_msgTypes[86].OneofWrappers = []any{}
+	file_api_proto_msgTypes[87].OneofWrappers = []any{}
+	file_api_proto_msgTypes[126].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_proto_rawDesc), len(file_api_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   167,
+			NumMessages:   169,
 			NumExtensions: 0,
 			NumServices:   9,
 		},

@@ -115,6 +115,9 @@ func single(f *protogen.Field) object {
 		if f.Message.Desc.FullName() == "google.protobuf.Timestamp" {
 			return object{"type": "string", "format": "date-time"}
 		}
+		if f.Message.Desc.FullName() == "google.protobuf.Struct" {
+			return object{"type": "object"}
+		}
 		return ref(f.Message.GoIdent.GoName)
 	case protoreflect.EnumKind:
 		return ref(f.Enum.GoIdent.GoName)

@@ -31,7 +31,7 @@ type ExportedEvent struct {
 	Fold   *exportedFold   `json:"fold,omitempty"`
 }
 
-// exportedDetail is the JSON form of an event's metadata, with the protocol's field names.
+// exportedDetail is the JSON form of an event's detail, with the protocol's field names.
 type exportedDetail struct {
 	Target   uint64   `json:"target_seq,omitempty"`
 	Upto     uint64   `json:"upto_seq,omitempty"`
@@ -51,6 +51,26 @@ type exportedDetail struct {
 
 	Conversation *ExportedConversation `json:"conversation,omitempty"`
 	Stream       *exportedStream       `json:"stream,omitempty"`
+
+	Metadata    json.RawMessage  `json:"metadata,omitempty"`
+	Attachments []client.File    `json:"attachments,omitempty"`
+	Forward     *exportedForward `json:"forward,omitempty"`
+}
+
+// exportedForward is the JSON form of a forwarded message's source.
+type exportedForward struct {
+	Room string `json:"room,omitempty"`
+	Seq  uint64 `json:"seq,omitempty"`
+	User string `json:"user"`
+	TS   int64  `json:"ts_ms,omitempty"`
+}
+
+// ExportEvent converts an event to its JSON form.
+func ExportEvent(e client.Event) ExportedEvent {
+	return ExportedEvent{
+		Room: e.Room, Seq: e.Seq, User: e.User, Kind: e.Kind.String(), Type: e.Type, Text: e.Content,
+		TS: e.Time.UnixMilli(), ID: e.ID, Msg: e.MsgID, Gone: e.Removed, Detail: exportDetail(e.Detail), Fold: exportFold(visibleFold(e)),
+	}
 }
 
 func exportDetail(d *client.Detail) *exportedDetail {
@@ -61,6 +81,13 @@ func exportDetail(d *client.Detail) *exportedDetail {
 		Target: d.Target, Upto: d.Upto, ReplyTo: d.ReplyTo, Thread: d.Thread, Subject: d.Subject, Key: d.Key, Undo: d.Undo,
 		Mentions: d.Mentions, Here: d.Here, Silent: d.Silent, TTL: int64(d.TTL / time.Second),
 		Conversation: ExportConversation(d.Conversation), Stream: exportStream(d.Stream),
+		Metadata: d.Metadata, Attachments: d.Attachments,
+	}
+	if f := d.Forward; f != nil {
+		is.Forward = &exportedForward{Room: f.Room, Seq: f.Seq, User: f.User}
+		if !f.Time.IsZero() {
+			is.Forward.TS = f.Time.UnixMilli()
+		}
 	}
 	if d.Role != 0 {
 		is.Role = d.Role.String()
@@ -116,10 +143,7 @@ func (a *App) EventWriter(w io.Writer) func(client.Event) error {
 func RoomWriter(w io.Writer, access string) func(client.Event) error {
 	lines := newJSONEncoder(w)
 	return func(e client.Event) error {
-		is := ExportedEvent{
-			Room: e.Room, Seq: e.Seq, User: e.User, Kind: e.Kind.String(), Type: e.Type, Text: e.Content,
-			TS: e.Time.UnixMilli(), ID: e.ID, Msg: e.MsgID, Gone: e.Removed, Detail: exportDetail(e.Detail), Fold: exportFold(visibleFold(e)),
-		}
+		is := ExportEvent(e)
 		if e.Seq == 1 {
 			is.Access = access
 		}
@@ -141,18 +165,28 @@ func EventLine(e client.Event) string {
 	return DescribeEvent(e, Printable(EventText(e))) + StreamNote(e) + describeState(visibleFold(e))
 }
 
-// EventText returns an event's text. For a file, that is its name, size and ID.
+// EventText returns an event's text. For each file, it has the name, size and ID.
 func EventText(e client.Event) string {
-	var f client.File
-	if e.Type != client.TypeFile || json.Unmarshal([]byte(e.Content), &f) != nil {
-		return e.Content
+	var parts []string
+	files, attachments := e.Files(), 0
+	if e.Detail != nil {
+		attachments = len(e.Detail.Attachments)
 	}
-	return fmt.Sprintf("[file %s, %s, %s]", f.Name, FormatSize(int(f.Size)), f.ID)
+	if contentIsFile := len(files) > attachments; e.Content != "" && !contentIsFile {
+		parts = append(parts, e.Content)
+	}
+	for _, f := range files {
+		parts = append(parts, fmt.Sprintf("[file %s, %s, %s]", f.Name, FormatSize(int(f.Size)), f.ID))
+	}
+	return strings.Join(parts, " ")
 }
 
 // DescribeEvent describes an event, with text as its content.
 func DescribeEvent(e client.Event, text string) string {
 	who := Printable(e.User)
+	if d := e.Detail; d != nil && d.Forward != nil { // before the colon, where no text can imitate it
+		who += " (forwarded from " + Printable(d.Forward.User) + ")"
+	}
 	switch e.Kind {
 	case client.KindMessage:
 		return who + ": " + text
@@ -214,6 +248,11 @@ func describeAction(e client.Event, text string) string {
 		return "made " + about + " " + d.Role.String()
 	case client.KindSet:
 		return "set " + key + " to " + text
+	case client.KindDescribe:
+		if text == "" && !e.Removed {
+			return "removed the metadata of " + about
+		}
+		return "set the metadata of " + about + inBrackets(text)
 	case client.KindNews:
 		return "received an update for " + Printable(d.Conversation.Room)
 	case client.KindMark:
@@ -243,6 +282,7 @@ type ExportedConversation struct {
 	Delivered uint64   `json:"delivered_seq,omitempty"`
 	User      string   `json:"last_user,omitempty"`
 	Text      string   `json:"last_text,omitempty"`
+	Preview   string   `json:"preview,omitempty"` // readable, and never raw JSON
 	TS        int64    `json:"last_ts,omitempty"`
 	Marked    bool     `json:"unread,omitempty"`
 	Pinned    bool     `json:"pinned,omitempty"`
@@ -269,7 +309,7 @@ func ExportConversation(c *client.Conversation) *ExportedConversation {
 		is.Role = c.Role.String()
 	}
 	if l := c.Last; l != nil {
-		is.User, is.Text, is.TS = l.User, l.Text, l.Time.UnixMilli()
+		is.User, is.Text, is.Preview, is.TS = l.User, l.Text, l.Preview, l.Time.UnixMilli()
 	}
 	if !c.MutedUntil.IsZero() {
 		is.Muted = c.MutedUntil.UnixMilli()
