@@ -17,6 +17,7 @@ func (x *Signals) flush(g *gathering, now time.Time) {
 	g.gone = g.over && g.idle()
 	x.tellParent(g, now)
 	x.look(g, now)
+	x.scheduleChecks(g, now)
 	for node, c := range g.children {
 		shares, upto, counts := g.crowd.news(node, false, c.told, now)
 		talks := g.crowd.talk.tell(node, false)
@@ -144,7 +145,7 @@ func (g *gathering) next(now time.Time) time.Time {
 
 // idle: nobody says or wants anything here.
 func (g *gathering) idle() bool {
-	return g.crowd.idle() && len(g.children) == 0 && len(g.audience) == 0 && !g.looking
+	return g.crowd.idle() && len(g.children) == 0 && len(g.audience) == 0 && !g.looking && !g.checking
 }
 
 // proper holds what nodes say to its bounds.

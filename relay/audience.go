@@ -16,9 +16,10 @@ type ear struct {
 
 // listener is an ear that is told.
 type listener struct {
-	began uint64 // what had been said live when it came
-	since uint64 // the last telling that is not for it
-	index int    // in the audience
+	began   uint64   // what had been said live when it came
+	since   uint64   // the last telling that is not for it
+	index   int      // in the audience
+	watcher *watcher // nil if it needs no check
 
 	mu              sync.Mutex
 	to              ear    // without a session: it listens no more
@@ -51,6 +52,11 @@ type telling struct {
 	sessions, users int
 	class           class // counts that are new to a listener apart
 	bytes           int   // of what is said live, for which it holds places
+
+	// For a user whom only some watchers may see: the gathering's policy, else 0, and
+	// what the other watchers are sent, nil if nothing yet.
+	policy uint64
+	denied *telling
 
 	rest int // of the audience, the first ones: no worker has taken them
 	open int // parts that workers have
@@ -172,7 +178,19 @@ func (l *listener) tell(n *telling, out []byte, got *outcome) []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := l.to.session
-	if s == nil || l.told == n.edition || l.since >= n.number {
+	if s == nil || l.since >= n.number {
+		return out
+	}
+	if n.policy != 0 && l.watcher != nil {
+		allowed, checked := l.watcher.access(n.policy)
+		if !allowed {
+			n = n.denied
+		}
+		if !checked || n == nil {
+			return out
+		}
+	}
+	if l.told == n.edition {
 		return out
 	}
 	out = wire.AppendSignals(out[:0], l.to.follow, n.said-l.began, n.encoded)
@@ -214,7 +232,8 @@ func (x *Signals) tellListeners(g *gathering, now time.Time) {
 		g.edition++
 		g.untold = true
 	}
-	if g.about.User != "" && v.sessions == 0 && now.Sub(g.since) < userSettles {
+	settling := g.about.User != "" && now.Sub(g.since) < userSettles
+	if settling && v.sessions == 0 {
 		g.lagging = true
 		return
 	}
@@ -223,10 +242,28 @@ func (x *Signals) tellListeners(g *gathering, now time.Time) {
 	}
 	g.untold = false
 	g.tellings++
-	x.tell(&telling{
-		of: g, number: g.tellings, edition: g.edition, said: talk.said, encoded: wire.EncodeSignals(g.signals(v)),
+	n := g.newTelling(v)
+	if g.restricted() {
+		n.policy = g.policy
+		if settling { // an early "offline" would reveal that the user is online
+			g.untold, g.lagging = true, true
+		} else {
+			n.denied = g.newTelling(view{profile: v.profile})
+		}
+	}
+	x.tell(n)
+}
+
+// newTelling prepares a view for the whole audience.
+func (g *gathering) newTelling(v view) *telling {
+	talk, edition := &g.crowd.talk, g.edition
+	if g.about.User != "" && v.sessions == 0 && v.seen == 0 {
+		edition = blankEdition | v.profile
+	}
+	return &telling{
+		of: g, number: g.tellings, edition: edition, said: talk.said, encoded: wire.EncodeSignals(g.signals(v)),
 		sessions: v.sessions, users: v.users, class: g.class(len(talk.lines) > 0, false), rest: len(g.audience),
-	})
+	}
 }
 
 // userSettles is how long a user is not said to be offline after it was first asked for:
@@ -236,7 +273,7 @@ const userSettles = 2 * time.Second
 // signals says to clients a view, and what was said live.
 func (g *gathering) signals(v view) *wire.Signals {
 	if g.about.User != "" {
-		return &wire.Signals{States: []*wire.UserState{{User: g.about.User, State: v.state(), LastSeenMs: v.seen}}}
+		return &wire.Signals{States: []*wire.UserState{{User: g.about.User, State: v.state(), LastSeenMs: v.seen, ProfileVersion: v.profile}}}
 	}
 	return &wire.Signals{
 		Typing: v.typing, Others: uint32(v.others), Sessions: uint32(v.sessions), Users: uint32(v.users), Edition: g.edition,

@@ -194,11 +194,13 @@ type view struct {
 	others          int
 	sessions, users int
 	away            int
-	seen            int64 // when a user was who is offline, Unix ms; 0 = nobody is to know
+	seen            int64  // when a user was who is offline, Unix ms; 0 = nobody is to know
+	profile         uint64 // the version of a user's profile
 }
 
 func (v view) same(o view) bool {
-	return v.others == o.others && v.sessions == o.sessions && v.users == o.users && v.away == o.away && v.seen == o.seen && slices.Equal(v.typing, o.typing)
+	return v.others == o.others && v.sessions == o.sessions && v.users == o.users && v.away == o.away && v.seen == o.seen && v.profile == o.profile &&
+		slices.Equal(v.typing, o.typing)
 }
 
 // view adds all shares up.

@@ -14,18 +14,19 @@ type position struct {
 // session's ready or behind, or its fetching; a timer after a failure.
 type cursor struct {
 	position
-	session *Session
-	follow  uint64 // the frame id that named the follow
-	first   uint64 // as in Entry; guarded by the session's lock
-	topic   *topic // nil until the follow has begun; then it does not change
-	ended   bool   // unfollowed; guarded by the session's lock
-	signals bool   // wants signals; likewise
-	entered bool   // the user may be in the room; likewise
-	guarded bool   // not everyone may read the room
-	early   bool   // the room did not exist yet when the follow began
-	barred  bool   // nor may this user: nothing is sent until that changes
-	unwatch func() // ends the frames of what is pending; likewise, nil = there are none
-	gone    bool   // waits for nothing any more; guarded by the topic's lock
+	session  *Session
+	follow   uint64 // the frame id that named the follow
+	first    uint64 // as in Entry; guarded by the session's lock
+	topic    *topic // nil until the follow has begun; then it does not change
+	ended    bool   // unfollowed; guarded by the session's lock
+	signals  bool   // wants signals; likewise
+	entered  bool   // the user may be in the room; likewise
+	silenced bool   // see Entry.Silenced; likewise
+	guarded  bool   // not everyone may read the room
+	early    bool   // the room did not exist yet when the follow began
+	barred   bool   // nor may this user: nothing is sent until that changes
+	unwatch  func() // ends the frames of what is pending; likewise, nil = there are none
+	gone     bool   // waits for nothing any more; guarded by the topic's lock
 }
 
 // advance returns the events to send now, at most chunkBytes of frame or one, from a block

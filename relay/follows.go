@@ -3,6 +3,7 @@ package relay
 import (
 	"context"
 
+	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -62,9 +63,12 @@ func (s *Session) start(ctx context.Context, c *cursor, f *wire.Follow) error {
 		c.after, head.Seq = entry.Upto, 0
 	}
 	s.mu.Lock()
-	c.entered, c.first = !c.barred, entry.First
+	c.entered, c.first, c.silenced = !c.barred, entry.First, entry.Silenced
+	if c.silenced {
+		s.inside = room.ID{} // it may have been admitted before the block
+	}
 	s.mu.Unlock()
-	unheard := s.listen(c, f.Signals && !c.barred)
+	unheard := s.listen(c, f.Signals && !c.barred && !entry.Silenced)
 	s.reply(&wire.Frame{Id: c.follow, Body: &wire.Frame_Followed{Followed: &wire.Followed{
 		Recovered: f.FromHead || f.Epoch == 0 || f.Epoch == head.Epoch, HeadSeq: head.Seq, Epoch: head.Epoch, NoSignals: unheard,
 	}}})

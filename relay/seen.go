@@ -86,7 +86,10 @@ func (x *Signals) ask() {
 // learn takes what the inbox of a user says; x is locked.
 func (x *Signals) learn(g *gathering, is *wire.Seen) {
 	was := g.seen
-	if was != nil && was.Hidden == is.Hidden && was.LastMs == is.LastMs {
+	if was == nil || was.Hidden != is.Hidden || was.RoomsOnly != is.RoomsOnly || was.BlocksVersion != is.BlocksVersion {
+		g.policy++
+		g.untold = true
+	} else if was.LastMs == is.LastMs && was.ProfileVersion == is.ProfileVersion {
 		return
 	}
 	if was != nil && (was.Hidden || is.LastMs < was.LastMs) { // what was seen meanwhile is for nobody
@@ -117,9 +120,10 @@ func (g *gathering) shown() view {
 	switch {
 	case g.about.User == "":
 	case g.seen == nil, g.seen.Hidden:
-		return view{}
+		v = view{}
 	case v.sessions == 0:
 		v.seen = max(g.seen.LastMs, int64(g.crowd.seen))
 	}
+	v.profile = g.seen.GetProfileVersion()
 	return v
 }

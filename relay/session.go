@@ -60,6 +60,7 @@ type Entry struct {
 	Upto     uint64 // the last event by which that is known
 	First    uint64 // what was said before this event is not for the peer; 0 = all is
 	Receipts bool   // others are told who has read what
+	Silenced bool   // the peer is blocked in this direct room, so it neither sends nor receives signals
 }
 
 // Stream is one direction or both of a connection.

@@ -55,7 +55,7 @@ func (s *Session) signal(id uint64, b *wire.Signal) {
 		return
 	}
 	s.ask(id, func(ctx context.Context) (*wire.Frame, error) { // a signal has no answer
-		if is, err := s.cfg.Backend.Admit(ctx, s.cfg.Peer, where); err == nil && !is.Barred {
+		if is, err := s.cfg.Backend.Admit(ctx, s.cfg.Peer, where); err == nil && !is.Barred && !is.Silenced {
 			s.mu.Lock()
 			s.inside, s.insideSince, s.receipts = where, time.Now(), is.Receipts
 			s.mu.Unlock()
@@ -82,7 +82,7 @@ func (s *Session) entered(where room.ID, reads bool) (receipts, ok bool) {
 		return false, true
 	}
 	for _, c := range s.follows {
-		if c.entered && c.topic.id == where {
+		if c.entered && !c.silenced && c.topic.id == where {
 			return false, true
 		}
 	}

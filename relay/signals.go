@@ -42,27 +42,6 @@ func (s Subject) class() class {
 	return ofOccupancy
 }
 
-// SignalsConfig says where a node's signals go.
-type SignalsConfig struct {
-	// Self is the node.
-	Self string
-	// Parent returns the node to which this one tells signals, "" if others tell this
-	// one. It must not block.
-	Parent func(Subject) string
-	// Send sends a frame to a node unless more than below bytes wait for it, and
-	// reports whether it did.
-	Send func(node string, f *wire.Frame, below int) bool
-	// Clean returns what a client of an app says live as it may be told, or why it may not; nil = as
-	// it is.
-	Clean func(app, line string) (string, error)
-	// Seen returns what the inbox of a user says of their presence, once it has noted that they
-	// were last seen at a time, if that is not 0; they are still there or not. It may take a
-	// while; nil = everyone sees everyone, and nothing is noted.
-	Seen func(about Subject, there bool, at int64) (*wire.Seen, error)
-	// Sent is called for each aggregate that goes to a node; may be nil.
-	Sent func(node string, about Subject)
-}
-
 // Signals gathers what clients say that nobody keeps, and tells those who want to
 // know: for each room or user at most one Aggregate per node and one Signals per follow in
 // wire.AggregateEvery. It is safe for concurrent use.
@@ -79,6 +58,7 @@ type Signals struct {
 	talking apps // bytes of what is said live
 	tellers tellers
 	looks   looks
+	checks  checks
 	stats   SignalStats
 }
 
@@ -112,6 +92,8 @@ type gathering struct {
 	seen      *wire.Seen // what the inbox of a user says; nil = nobody knows here
 	looked    time.Time  // when that was asked last, if others tell this node
 	looking   bool       // it is being asked
+	policy    uint64     // counts the changes to who may see the user
+	checking  bool       // the user's watchers are queued for a check, or in one
 	over      bool       // nobody says or wants anything here, and the parent knows
 	gone      bool       // that was so for a while
 	lagging   bool       // somebody was not told the newest
@@ -291,7 +273,7 @@ func (x *Signals) listen(about Subject, to ear) bool {
 	if g == nil || g.listeners[to] != nil {
 		return g != nil
 	}
-	l := &listener{to: to, began: g.crowd.talk.told, since: g.tellings}
+	l := &listener{to: to, began: g.crowd.talk.told, since: g.tellings, watcher: newWatcher(about, to.session)}
 	g.listeners[to] = l
 	g.audience.add(l)
 	g.untold = true
