@@ -28,6 +28,7 @@ import (
 	"github.com/starling-im/starling/internal/core/upstream"
 	"github.com/starling-im/starling/internal/failures"
 	"github.com/starling-im/starling/internal/feature/attachment"
+	"github.com/starling-im/starling/internal/feature/block"
 	"github.com/starling-im/starling/internal/feature/botconfig"
 	"github.com/starling-im/starling/internal/feature/function"
 	"github.com/starling-im/starling/internal/feature/functionconfig"
@@ -110,6 +111,7 @@ type assembly struct {
 	inbox          *inbox.Service
 	attachments    *attachment.Service
 	retention      *retention.Service
+	blocks         *block.Service
 	knowledge      *knowledge.Service
 
 	pki      *pki.Manager
@@ -138,6 +140,7 @@ func assemble(cfg Config, env Env) (a *assembly, err error) {
 	if err := a.buildFeatures(); err != nil {
 		return nil, err
 	}
+	a.buildBlocks()
 	a.buildFunctions()
 	a.buildBots()
 	a.buildOps()

@@ -73,7 +73,7 @@ func (b *backend) Admit(ctx context.Context, p relay.Peer, id room.ID) (relay.En
 	if err != nil {
 		return relay.Entry{}, err
 	}
-	return relay.Entry{Barred: page.Barred, First: page.FirstSeq, Upto: page.HeadSeq, Receipts: !page.NoReceipts}, nil
+	return relay.Entry{Barred: page.Barred, First: page.FirstSeq, Upto: page.HeadSeq, Receipts: !page.NoReceipts, Silenced: page.Silenced}, nil
 }
 
 func (b *backend) Query(ctx context.Context, p relay.Peer, q *wire.Query) ([]byte, error) {

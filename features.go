@@ -6,6 +6,7 @@ import (
 
 	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/feature/attachment"
+	"github.com/starling-im/starling/internal/feature/block"
 	"github.com/starling-im/starling/internal/feature/bot"
 	"github.com/starling-im/starling/internal/feature/botconfig"
 	"github.com/starling-im/starling/internal/feature/function"
@@ -78,6 +79,13 @@ func (a *assembly) buildFeatures() (err error) {
 	}
 	add(a, a.attachments)
 	return nil
+}
+
+func (a *assembly) buildBlocks() {
+	a.blocks = block.New(block.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Tasks: &a.tasks, Log: a.log,
+		Admission: a.admission, Account: a.usage.Account,
+	})
 }
 
 func (a *assembly) buildFunctions() {

@@ -26,7 +26,7 @@ import (
 func (a *assembly) buildListeners() error {
 	cfg := a.cfg
 	a.signals = relay.NewSignals(relay.SignalsConfig{
-		Self: cfg.Node, Parent: a.upstream.SignalParent, Clean: a.webhooks.Filter, Seen: a.inbox.LastSeen, Sent: a.hooks.OnAggregate,
+		Self: cfg.Node, Parent: a.upstream.SignalParent, Clean: a.webhooks.Filter, Seen: a.inbox.LastSeen, MaySee: a.blocks.MaySee, Sent: a.hooks.OnAggregate,
 		Send: func(node string, f *wire.Frame, below int) bool {
 			link := a.peers.Link(node)
 			return link != nil && link.Offer(f, below)

@@ -35,13 +35,19 @@ func (service) GetPresence(ctx context.Context, r *apiv1.GetPresenceRequest) (*a
 		return is, nil
 	}
 	is.LastSeen, is.Hidden = timeOf(inbox.GetSeen().GetLastMs()), inbox.GetSeen().GetHidden()
+	is.RoomsOnly = inbox.GetSeen().GetRoomsOnly()
 	return is, err
 }
 
 func (service) HidePresence(ctx context.Context, r *apiv1.HidePresenceRequest) (*apiv1.Ack, error) {
 	by := room.SeenByNobody
-	if r.Undo {
+	switch {
+	case r.Undo && r.RoomsOnly:
+		return nil, wire.Errorf(wire.CodeBadRequest, "HidePresence takes either undo or rooms_only, not both")
+	case r.Undo:
 		by = room.SeenByEveryone
+	case r.RoomsOnly:
+		by = room.SeenByRooms
 	}
 	return change(ctx, &wire.Publish{
 		Room: room.InboxID(r.User), Kind: wire.Kind_KIND_SEEN, ActAs: r.User, ClientMsgId: r.ClientMsgId, Detail: &wire.Detail{Key: by},

@@ -120,6 +120,8 @@ func pageOf(room string, p *wire.Page) Page {
 		page.SeenBy, page.LastSeen = SeenByEveryone, timeOf(p.Seen.LastMs)
 		if p.Seen.Hidden {
 			page.SeenBy = SeenByNobody
+		} else if p.Seen.RoomsOnly {
+			page.SeenBy = SeenByRooms
 		}
 	}
 	if p.AgeMs != nil {

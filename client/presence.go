@@ -43,6 +43,7 @@ type Presence struct {
 const (
 	SeenByEveryone = room.SeenByEveryone // of the app; so it is where nothing was said
 	SeenByNobody   = room.SeenByNobody
+	SeenByRooms    = room.SeenByRooms // users who share a room
 )
 
 // SeenBy returns the message that says who sees a user. Who was seen by nobody, and is seen again, was

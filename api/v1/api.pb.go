@@ -6205,7 +6205,9 @@ type Presence struct {
 	// an hour while the user is online. Not set if hidden or never seen.
 	LastSeen *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=last_seen,json=lastSeen,proto3" json:"last_seen,omitempty"`
 	// Presence is hidden from other users, and last_seen is not recorded.
-	Hidden        bool `protobuf:"varint,3,opt,name=hidden,proto3" json:"hidden,omitempty"`
+	Hidden bool `protobuf:"varint,3,opt,name=hidden,proto3" json:"hidden,omitempty"`
+	// Only users who share a room with the user see the presence.
+	RoomsOnly     bool `protobuf:"varint,4,opt,name=rooms_only,json=roomsOnly,proto3" json:"rooms_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6261,13 +6263,23 @@ func (x *Presence) GetHidden() bool {
 	return false
 }
 
+func (x *Presence) GetRoomsOnly() bool {
+	if x != nil {
+		return x.RoomsOnly
+	}
+	return false
+}
+
 // HidePresenceRequest identifies a user.
 type HidePresenceRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	User  string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
 	// Shows presence again and resumes recording the last-seen time.
-	Undo          bool   `protobuf:"varint,2,opt,name=undo,proto3" json:"undo,omitempty"`
-	ClientMsgId   string `protobuf:"bytes,3,opt,name=client_msg_id,json=clientMsgId,proto3" json:"client_msg_id,omitempty"`
+	Undo        bool   `protobuf:"varint,2,opt,name=undo,proto3" json:"undo,omitempty"`
+	ClientMsgId string `protobuf:"bytes,3,opt,name=client_msg_id,json=clientMsgId,proto3" json:"client_msg_id,omitempty"`
+	// Hides presence only from users who share no room with the user. It cannot
+	// be combined with undo.
+	RoomsOnly     bool `protobuf:"varint,4,opt,name=rooms_only,json=roomsOnly,proto3" json:"rooms_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6321,6 +6333,13 @@ func (x *HidePresenceRequest) GetClientMsgId() string {
 		return x.ClientMsgId
 	}
 	return ""
+}
+
+func (x *HidePresenceRequest) GetRoomsOnly() bool {
+	if x != nil {
+		return x.RoomsOnly
+	}
+	return false
 }
 
 // DisconnectUserRequest identifies a user.
@@ -12667,15 +12686,19 @@ const file_api_proto_rawDesc = "" +
 	"\a_pinnedB\v\n" +
 	"\t_archived\"(\n" +
 	"\x12GetPresenceRequest\x12\x12\n" +
-	"\x04user\x18\x01 \x01(\tR\x04user\"}\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\"\x9c\x01\n" +
 	"\bPresence\x12 \n" +
 	"\vconnections\x18\x01 \x01(\rR\vconnections\x127\n" +
 	"\tlast_seen\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\blastSeen\x12\x16\n" +
-	"\x06hidden\x18\x03 \x01(\bR\x06hidden\"a\n" +
+	"\x06hidden\x18\x03 \x01(\bR\x06hidden\x12\x1d\n" +
+	"\n" +
+	"rooms_only\x18\x04 \x01(\bR\troomsOnly\"\x80\x01\n" +
 	"\x13HidePresenceRequest\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x12\n" +
 	"\x04undo\x18\x02 \x01(\bR\x04undo\x12\"\n" +
-	"\rclient_msg_id\x18\x03 \x01(\tR\vclientMsgId\"+\n" +
+	"\rclient_msg_id\x18\x03 \x01(\tR\vclientMsgId\x12\x1d\n" +
+	"\n" +
+	"rooms_only\x18\x04 \x01(\bR\troomsOnly\"+\n" +
 	"\x15DisconnectUserRequest\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\"H\n" +
 	"\x16DisconnectUserResponse\x12\x1a\n" +

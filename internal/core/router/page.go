@@ -3,6 +3,7 @@ package router
 import (
 	"cmp"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/starling-im/starling/consensus"
@@ -32,6 +33,7 @@ func (rt *Router) readLocal(id room.ID, group uint32, h *wire.History, maxBytes 
 		}
 		page.HeadSeq, page.Stay, page.Guarded, page.CutSeq, page.Deleted = s.Head, s.Stay, s.Guarded(), s.Cut, s.Deleted
 		page.Barred = page.Guarded && h.User != "" && !room.MayRead(r, id, h.User)
+		page.Silenced = s.Access == room.Direct && s.Marked && isBanned(r, id, h.User)
 		page.NoReceipts = room.Has(r, id, room.SettingReceipts)
 		if c := h.Conversation.Known(); c != nil && !page.Barred {
 			page.Conversation = readConversation(r, dec.Decode, id, h.User, *c)
@@ -77,6 +79,11 @@ func (rt *Router) readLocal(id room.ID, group uint32, h *wire.History, maxBytes 
 		setAge(page, time.Since(fresh))
 	}
 	return withEvents(page, encoded)
+}
+
+// isBanned reports whether one of the two users of a direct room is banned there.
+func isBanned(r consensus.Reader, direct room.ID, user string) bool {
+	return slices.ContainsFunc(room.People(r, direct, "", 2), func(p room.Person) bool { return p.User == user && p.Role == room.Banned })
 }
 
 // setAge sets the age of a page, rounded up to milliseconds.

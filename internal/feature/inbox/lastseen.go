@@ -57,9 +57,10 @@ func (s *Service) recordSeen(ctx context.Context, inbox room.ID, user string, at
 	return err
 }
 
-// observeSeen refreshes a user's presence when a commit may have changed who can see it.
+// observeSeen refreshes a user's presence when a commit may have changed who can see it, or
+// the user's profile.
 func (s *Service) observeSeen(_ uint32, e room.Published) {
-	if wire.EventKind(e.Data) == wire.Kind_KIND_SEEN {
+	if kind := wire.EventKind(e.Data); kind == wire.Kind_KIND_SEEN || kind == wire.Kind_KIND_RECORD {
 		go s.cfg.RefreshPresence(relay.Subject{App: e.ID.App, User: room.Parties(e.ID.Room)[0]}) // an observer must not block
 	}
 }

@@ -21,6 +21,7 @@ func (a *app) usersCommand() *cobra.Command {
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
+	cmd.AddCommand(a.blockCommands()...)
 	cmd.AddCommand(a.usersListCommand(), a.usersShowCommand(), a.exportUserCommand(), a.eraser(eraser{
 		use: "erase USER", arg: "USER", short: "Erase a user and the user's messages",
 		long: `Erase a user from all rooms of an app and purge the data from all disks. Another member

@@ -16,11 +16,11 @@ func (a *app) seenCommand() *cobra.Command {
 	var u cli.UserFlags
 	cmd := &cobra.Command{
 		Use: "seen [BY]", Short: "Show or set who can see a user's presence",
-		Long: `Set who can see a user's presence and last-seen time. BY is "everyone" or "nobody". With
-"nobody", the user appears to have never been online. Without BY, the command shows the
-current setting.`,
+		Long: `Set who can see a user's presence and last-seen time. BY is "everyone", "rooms" (users
+who share a room with the user) or "nobody". To all others, and to blocked users, the user
+appears to have never been online. Without BY, the command shows the current setting.`,
 		Example: "  edge-node inbox seen --as bob\n  edge-node inbox seen nobody --as bob",
-		Args:    cli.AtMostOne, ValidArgs: []string{client.SeenByEveryone, client.SeenByNobody},
+		Args:    cli.AtMostOne, ValidArgs: []string{client.SeenByEveryone, client.SeenByRooms, client.SeenByNobody},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				return a.publish(cmd, &u, client.SeenBy(u.Name, args[0]))
@@ -55,6 +55,9 @@ func (a *app) showSeen(cmd *cobra.Command, u *cli.UserFlags) error {
 	when := "never"
 	if last > 0 {
 		when = page.LastSeen.Local().Format("2006-01-02 15:04:05")
+	}
+	if by == client.SeenByRooms {
+		by = "users who share a room"
 	}
 	fmt.Fprintf(a.Stdout, "visible to %s, last seen: %s\n", by, when)
 	return nil

@@ -1,0 +1,65 @@
+package block
+
+import (
+	"context"
+	"log/slog"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/internal/tasks"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+)
+
+// Config configures a Service.
+type Config struct {
+	Cluster  *cluster.Cluster
+	Registry *query.Registry
+	Replicas *replica.Replicas
+	Router   *router.Router
+	Tasks    *tasks.Group
+	Log      *slog.Logger
+	// Admission limits the sends of all clients. A change to a block list counts as a send.
+	Admission *relay.Admission
+
+	// Account returns the account that an app's sends are charged to (usage.Meter.Account).
+	Account func(app string) *relay.Account
+}
+
+// Service serves and enforces block lists.
+type Service struct {
+	cfg   Config
+	gate  *hook.Gate
+	rooms roomsCache
+}
+
+// New returns a Service, and registers its operations and its interceptor.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg, gate: hook.NewGate(cfg.Router.GenerationCounter(), cfg.Tasks.Go)}
+	query.Handle(cfg.Registry, admin.Block, s.block)
+	query.Handle(cfg.Registry, admin.Unblock, s.unblock)
+	query.Handle(cfg.Registry, admin.Blocks, s.list)
+	query.Handle(cfg.Registry, peerop.Blocked, s.blockedHere)
+	query.Handle(cfg.Registry, peerop.MemberRooms, s.memberRoomsHere)
+	cfg.Router.Intercept(s.intercept)
+	return s
+}
+
+func inboxOf(app, user string) room.ID { return room.ID{App: app, Room: room.InboxID(user)} }
+
+// atInbox runs an operation on a replica of an inbox: this node if it has one, else the leader.
+func atInbox[A, R any](ctx context.Context, s *Service, inbox room.ID, op admin.Op[A, R], args A) (none R, _ error) {
+	loc, err := s.cfg.Router.Find(ctx, inbox)
+	if err != nil {
+		return none, err
+	}
+	if s.cfg.Replicas.Has(loc.Group) {
+		return query.Call(ctx, s.cfg.Registry, s.cfg.Cluster.Node, op, args)
+	}
+	return query.CallLeader(ctx, s.cfg.Registry, loc.Group, op, args)
+}
