@@ -34,6 +34,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/functionconfig"
 	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/feature/knowledge"
+	"github.com/starling-im/starling/internal/feature/pushconfig"
 	"github.com/starling-im/starling/internal/feature/retention"
 	"github.com/starling-im/starling/internal/feature/tenant"
 	"github.com/starling-im/starling/internal/feature/usage"
@@ -50,6 +51,7 @@ import (
 	"github.com/starling-im/starling/internal/ops/recovery"
 	"github.com/starling-im/starling/internal/ops/status"
 	"github.com/starling-im/starling/internal/peerop"
+	provider "github.com/starling-im/starling/internal/push"
 	"github.com/starling-im/starling/internal/sandbox"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/internal/testhook"
@@ -113,6 +115,8 @@ type assembly struct {
 	retention      *retention.Service
 	blocks         *block.Service
 	knowledge      *knowledge.Service
+	pushConfig     *pushconfig.Service
+	pushSender     *provider.Sender
 
 	pki      *pki.Manager
 	predict  *predict.Service
@@ -143,6 +147,7 @@ func assemble(cfg Config, env Env) (a *assembly, err error) {
 	a.buildBlocks()
 	a.buildFunctions()
 	a.buildBots()
+	a.buildPushProviders()
 	a.buildOps()
 	for _, load := range []func() error{func() error { return a.keys.Load(context.Background()) }, a.directory.Load, a.pki.Load, a.buildListeners} {
 		if err := load(); err != nil {

@@ -2,6 +2,7 @@ package starling
 
 import (
 	"context"
+	"net/http"
 	"time"
 
 	"github.com/starling-im/starling/hook"
@@ -13,11 +14,13 @@ import (
 	"github.com/starling-im/starling/internal/feature/functionconfig"
 	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/feature/knowledge"
+	"github.com/starling-im/starling/internal/feature/pushconfig"
 	"github.com/starling-im/starling/internal/feature/retention"
 	"github.com/starling-im/starling/internal/feature/rooms"
 	"github.com/starling-im/starling/internal/feature/tenant"
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/feature/webhook"
+	provider "github.com/starling-im/starling/internal/push"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -106,6 +109,20 @@ func (a *assembly) buildFunctions() {
 		},
 	}))
 	a.functionConfig.OnChange(a.functions.Changed)
+}
+
+func (a *assembly) buildPushProviders() {
+	allowed := networks(a.cfg.HookNetworks)
+	a.pushConfig = pushconfig.New(pushconfig.Config{
+		Cluster: a.cluster, Registry: a.registry, Store: a.store, Log: a.log, CheckAddress: hook.NewCaller(allowed, a.env.Transport, nil, nil).CheckAddress,
+	})
+	a.opens = append(a.opens, a.pushConfig.Open)
+	a.pushSender = provider.NewSender(provider.Config{
+		Transport: a.outbound.Transport, NotAllowed: hook.ErrNotAllowed, Now: a.cluster.Now,
+		NewTransport: func() http.RoundTripper {
+			return hook.NewOutboundClient(allowed, a.cfg.hookProxy(), a.env.Transport).Transport
+		},
+	})
 }
 
 func (a *assembly) buildBots() {

@@ -41,6 +41,7 @@ func (n *Node) Run(ctx context.Context) error {
 	defer a.stop(nil)
 	defer a.conn.Close()
 	defer a.outbound.CloseIdleConnections()
+	defer a.pushSender.Close()
 	if a.env.PlainHTTP != nil {
 		defer a.env.PlainHTTP.Close()
 	}

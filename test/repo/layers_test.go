@@ -89,6 +89,7 @@ var layers = map[string]int{
 	"internal/journal":    layerComponent,
 	"internal/erase":      layerComponent,
 	"internal/bottool":    layerComponent,
+	"internal/push":       layerComponent,
 	"internal/sandbox":    layerComponent,
 	"function":            layerComponent, // a public package for guests
 	"internal/peerop":     layerPeerOp,
@@ -109,11 +110,12 @@ var onlyImports = map[string][]string{
 
 // testOnly are the simulators, the history checker and the source of seeds. Only tests import them.
 var testOnly = map[string]bool{
-	"internal/llm/llmtest": true,
-	"internal/oracle":      true,
-	"internal/simdisk":     true,
-	"internal/simnet":      true,
-	"internal/testseed":    true,
+	"internal/llm/llmtest":   true,
+	"internal/oracle":        true,
+	"internal/push/pushtest": true,
+	"internal/simdisk":       true,
+	"internal/simnet":        true,
+	"internal/testseed":      true,
 }
 
 // layerOf returns the layer of the package in a folder, and whether it has one.
@@ -179,7 +181,7 @@ var importers = map[string][]string{
 	"connectrpc.com/grpcreflect":             {"api"},
 	"github.com/pires/go-proxyproto":         {"internal/realip"},
 	"github.com/planetscale/vtprotobuf":      {"wire"},
-	"github.com/golang-jwt/jwt/v5":           {"edge", "examples/tokens"}, // the example mints tokens as an app would
+	"github.com/golang-jwt/jwt/v5":           {"edge", "internal/push", "examples/tokens"}, // users' tokens; providers' tokens; the example mints tokens as an app would
 	"github.com/MicahParks/jwkset":           {"keyset"},
 	"github.com/google/uuid":                 {"client"},
 	"github.com/spf13/cobra":                 {"cmd/edge-node"},

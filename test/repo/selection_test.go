@@ -31,8 +31,8 @@ var (
 // optionalTags are the build tags that a command has to name. All others count as set.
 var optionalTags = []string{"e2e", "compat"}
 
-// placeholders name no test on purpose. The last two are messages of the HTTP API.
-var placeholders = []string{"TestName", "^$", "xxx", "TestHookResponse", "TestBotResponse"}
+// placeholders name no test on purpose. The later ones are names in the HTTP API.
+var placeholders = []string{"TestName", "^$", "xxx", "TestHookResponse", "TestBotResponse", "TestPush", "TestPushResponse"}
 
 func TestSelectionsMatch(t *testing.T) { report(t, checkSelections(os.DirFS("."))) }
 

@@ -1,0 +1,42 @@
+package client
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/starling-im/starling/api/admin"
+)
+
+type (
+	// PushRegistration says how to reach a device through Web Push, UnifiedPush, APNs or FCM.
+	PushRegistration = admin.PushRegistration
+	// PushDevice describes a registered device.
+	PushDevice = admin.PushDevice
+	// PushKey has the app's public VAPID key, and the providers that it has set up.
+	PushKey = admin.PushKeyInfo
+)
+
+// PushKey returns what a device needs to subscribe with its push service.
+func (c *Client) PushKey(ctx context.Context) (PushKey, error) {
+	return admin.PushKey.Call(ctx, c, admin.NoArgs{})
+}
+
+// RegisterPush makes nodes send the user's notifications to a device. device is its name, and
+// defaults to Config.Device. Registering the name again replaces the address, so call it
+// at each start of the app. A backend registers for a user with admin.RegisterPush.
+func (c *Client) RegisterPush(ctx context.Context, device string, r PushRegistration) (PushDevice, error) {
+	return admin.RegisterPush.Call(ctx, c, admin.RegisterPushArgs{Device: cmp.Or(device, c.cfg.Device), Registration: r})
+}
+
+// UnregisterPush stops notifications to a device, by default Config.Device, and reports whether
+// it was registered. Call it before the user signs out.
+func (c *Client) UnregisterPush(ctx context.Context, device string) (bool, error) {
+	result, err := admin.UnregisterPush.Call(ctx, c, admin.UnregisterPushArgs{Device: cmp.Or(device, c.cfg.Device)})
+	return result.Removed, err
+}
+
+// PushDevices returns the user's registered devices, sorted by name.
+func (c *Client) PushDevices(ctx context.Context) ([]PushDevice, error) {
+	list, err := admin.PushDevices.Call(ctx, c, admin.PushDevicesArgs{})
+	return list.Devices, err
+}
