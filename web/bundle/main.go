@@ -17,9 +17,14 @@ import (
 
 // aliases maps imports to the SDK of this checkout, and to a replacement for a large package.
 var aliases = map[string]string{
-	"@starling-im/client":         "../sdk/typescript/dist/starling.js",
-	"@starling-im/client/streams": "../sdk/typescript/dist/streams.js",
-	"entities":                    "./src/entities.ts",
+	"@starling-im/client":                "../sdk/typescript/dist/starling.js",
+	"@starling-im/client/streams":        "../sdk/typescript/dist/streams.js",
+	"@starling-im/client/profiles":       "../sdk/typescript/dist/profiles.js",
+	"@starling-im/client/blocks":         "../sdk/typescript/dist/blocks.js",
+	"@starling-im/client/search":         "../sdk/typescript/dist/search.js",
+	"@starling-im/client/push":           "../sdk/typescript/dist/push.js",
+	"@starling-im/client/service-worker": "../sdk/typescript/dist/service-worker.js",
+	"entities":                           "./src/entities.ts",
 }
 
 func main() {
@@ -32,6 +37,7 @@ func main() {
 	err := errors.Join(
 		bundle("dist", page{"src", "app", "index.html"}, page{"src/map", "mesh", "mesh.html"}),
 		bundle("dist/console", page{"src/console", "console", "index.html"}),
+		serviceWorker("dist"),
 	)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

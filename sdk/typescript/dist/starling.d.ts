@@ -146,12 +146,27 @@ declare enum Kind {
 	 */
 	DELETE = 21,
 	/**
-	 * Sets who can see the user's presence: key is everyone or nobody. Nodes
-	 * record the last-seen time in until_ms.
+	 * Sets who can see the user's presence: key is everyone, rooms (users who
+	 * share a room) or nobody. Nodes record the last-seen time in until_ms.
 	 *
 	 * @generated from enum value: KIND_SEEN = 22;
 	 */
-	SEEN = 22
+	SEEN = 22,
+	/**
+	 * Stores a record in an inbox: key is the collection (profile, blocks or
+	 * devices), subject the name and content the value. An empty value deletes
+	 * the record. Written by nodes.
+	 *
+	 * @generated from enum value: KIND_RECORD = 23;
+	 */
+	RECORD = 23,
+	/**
+	 * Sets the metadata of the subject, who must be a member. content is a JSON
+	 * object, or empty to remove it.
+	 *
+	 * @generated from enum value: KIND_DESCRIBE = 24;
+	 */
+	DESCRIBE = 24
 }
 declare enum Role {
 	/**
@@ -391,6 +406,8 @@ type State$1 = Name<typeof State>;
 export type Level = Name<typeof AckLevel>;
 /** Whether a streamed message is still being written, and why it ended. */
 type StreamState$1 = Name<typeof StreamState>;
+/** Who can see a user's presence: all users of the app, those who share a room with the user, or nobody. */
+export type Visibility = "everyone" | "rooms" | "nobody";
 type Name<Values> = Exclude<Lowercase<keyof Values & string>, "unspecified">;
 /** An unsent message in a {@link Store}. */
 export interface Stored {
@@ -511,13 +528,14 @@ export interface Conversation {
 	head: number;
 	/**
 	 * A preview of the latest message, with at most 200 bytes of text. For an invitation, the text is empty and `user` is
-	 * the inviter.
+	 * the inviter. Display `preview`: for a file or a custom type, `text` can be raw JSON.
 	 */
 	last?: {
 		seq: number;
 		user: string;
 		type: string;
 		text: string;
+		preview: string;
 		time: Date;
 	};
 	/** The number of unread messages from other users. */
@@ -551,6 +569,36 @@ export type Mark = {
 } | {
 	muted: Date | undefined;
 };
+/** An uploaded file. To attach it, list it in a message's `attachments`, or send it as JSON in a message of type `file`. */
+export interface FileInfo {
+	/** The SHA-256 of the content, in hexadecimal. */
+	file_id: string;
+	name: string;
+	/** The size in bytes. */
+	size: number;
+	mime: string;
+	/** The width of an image, in pixels. */
+	w?: number;
+	/** The height of an image, in pixels. */
+	h?: number;
+}
+/** A file with temporary download URLs. */
+export interface FileLinks extends FileInfo {
+	url: string;
+	/** The URL of an image's thumbnail. */
+	thumbnail?: string;
+	/** When the URLs expire, in Unix milliseconds. */
+	until_ms: number;
+}
+/** Options for {@link Room.upload}. */
+export interface UploadOptions {
+	/** The file name. Default: the name of the `File`. */
+	name?: string;
+	/** Called with the number of bytes that the node has received. */
+	progress?: (bytes: number) => void;
+	/** Cancels the upload. */
+	signal?: AbortSignal;
+}
 /** The fields of an event other than its text. docs/reference/protocol.md lists the fields of each kind. */
 export interface Detail {
 	/** The `seq` of the message that the event changes. */
@@ -583,6 +631,24 @@ export interface Detail {
 	undo?: boolean;
 	/** Set in a streamed message, and in the edits that restart or end it. See `@starling-im/client/streams`. */
 	stream?: StreamInfo;
+	/** The application's own data. An edit without it keeps the message's metadata, and `{}` clears it. */
+	metadata?: Metadata;
+	/** Up to 10 results of {@link Room.upload} in the same room. An edit cannot change them. */
+	attachments?: readonly FileInfo[];
+	/** The original of a forwarded message. See {@link Room.forward}. */
+	forward?: Forward;
+}
+/** A JSON object of at most 4 KiB. Other users write it, so check its values before you use them. */
+export type Metadata = Record<string, unknown>;
+/** The message that another one was forwarded from. */
+export interface Forward {
+	/** The original's position. In a received message, they are `''` and 0 unless all users may read that room. */
+	room: string;
+	seq: number;
+	/** The original's author. The node sets it and `time`, so an {@link Outgoing} message has neither. */
+	user?: string;
+	/** When the original was sent. */
+	time?: Date;
 }
 /** The stored state of a streamed message. */
 export interface StreamInfo {
@@ -670,6 +736,8 @@ export interface Page {
 	cut: number;
 	/** For an inbox: the number of unread messages in all conversations that are not muted or archived. */
 	unread: number;
+	/** For an inbox: who can see the user's presence. See {@link Client.setVisibility}. */
+	visibility?: Visibility;
 }
 /** The acknowledgement of a message: its position in the room and its durability level. */
 export interface Ack {
@@ -717,36 +785,6 @@ export declare class Outgoing {
 	readonly committed: Promise<Ack>;
 	/** The message as a room event. Its `seq` is 0 until the message is committed. */
 	readonly event: RoomEvent;
-}
-/** An uploaded file. To attach it, send it as JSON in a message of type `file`. */
-export interface FileInfo {
-	/** The SHA-256 of the content, in hexadecimal. */
-	file_id: string;
-	name: string;
-	/** The size in bytes. */
-	size: number;
-	mime: string;
-	/** The width of an image, in pixels. */
-	w?: number;
-	/** The height of an image, in pixels. */
-	h?: number;
-}
-/** A file with temporary download URLs. */
-export interface FileLinks extends FileInfo {
-	url: string;
-	/** The URL of an image's thumbnail. */
-	thumbnail?: string;
-	/** When the URLs expire, in Unix milliseconds. */
-	until_ms: number;
-}
-/** Options for {@link Room.upload}. */
-export interface UploadOptions {
-	/** The file name. Default: the name of the `File`. */
-	name?: string;
-	/** Called with the number of bytes that the node has received. */
-	progress?: (bytes: number) => void;
-	/** Cancels the upload. */
-	signal?: AbortSignal;
 }
 /** The position at which a subscription starts. */
 export interface From {
@@ -831,7 +869,10 @@ export interface RoomInfo {
 		role: Role$1;
 		joined_seq?: number;
 		muted_until_ms?: number;
+		metadata?: Metadata;
 	}[];
+	/** Another page of members follows. Members with metadata can make a page shorter. */
+	more?: boolean;
 }
 /** One reaction of one user. A user can add several reactions to a message. */
 export interface UserReaction {
@@ -839,7 +880,7 @@ export interface UserReaction {
 	reaction: string;
 }
 /** Options for {@link Room.send}. */
-export type SendOptions = Pick<Draft, "type" | "id" | "level" | "actAs" | "replyTo" | "thread" | "mentions" | "everyone" | "here" | "silent" | "ttl">;
+export type SendOptions = Pick<Draft, "type" | "id" | "level" | "actAs" | "replyTo" | "thread" | "mentions" | "everyone" | "here" | "silent" | "ttl" | "metadata" | "attachments">;
 /** A room, as the client's user sees it. Get one with {@link Client.room}. */
 export declare class Room extends Emitter<RoomEvents> {
 	#private;
@@ -852,6 +893,11 @@ export declare class Room extends Emitter<RoomEvents> {
 	get cursor(): Required<From> | undefined;
 	/** Sends a message and returns immediately. The client retries across reconnects, without duplicates and in order. */
 	send(content: string, options?: SendOptions): Outgoing;
+	/**
+	 * Copies the message `seq` of the room `from` into this room, with its attachments and the name of its author. Like
+	 * {@link Room.send}, it takes effect once. The node fills in the text, so the {@link Outgoing} message has none.
+	 */
+	forward(from: string, seq: number, options?: Pick<Draft, "id" | "level" | "actAs" | "thread" | "silent">): Outgoing;
 	/** Sends an event of any kind. Most other methods are shortcuts for this one. */
 	publish(draft: Draft): Outgoing;
 	/** Creates the room, with the user as its owner. In an open app, the first message creates the room. */
@@ -860,9 +906,9 @@ export declare class Room extends Emitter<RoomEvents> {
 	later(content: string, at: Date, options?: SendOptions): Outgoing;
 	/**
 	 * Replaces the text of the user's message whose `seq` is `target`. Without `mentions`, the message keeps its
-	 * mentions; an empty list clears them.
+	 * mentions; an empty list clears them. The same holds for `metadata` and `{}`.
 	 */
-	edit(target: number, content: string, options?: Pick<Detail, "mentions" | "everyone" | "here">): Outgoing;
+	edit(target: number, content: string, options?: Pick<Detail, "mentions" | "everyone" | "here" | "metadata">): Outgoing;
 	/** Deletes a message for everyone, or all messages from `target` to `upto`. */
 	recall(target: number, upto?: number): Outgoing;
 	/** Adds a reaction to a message. Each user can add each reaction once. */
@@ -891,6 +937,11 @@ export declare class Room extends Emitter<RoomEvents> {
 	appoint(subject: string, role: Role$1): Outgoing;
 	/** Changes a room setting, such as `title`. An empty value removes the setting. */
 	set(key: string, value?: string): Outgoing;
+	/**
+	 * Replaces a member's metadata, or removes it if it is undefined. Only admins may name another user.
+	 * {@link Room.info} returns it, and subscribers get a `describe` event with the JSON text as its content.
+	 */
+	setMemberMetadata(metadata: Metadata | undefined, subject?: string): Outgoing;
 	/**
 	 * Returns messages in their current state, with edits and reactions applied, and membership changes. By default it
 	 * returns the newest page. To continue, pass the page's `first` as `before`, or its `last` as `after`.
@@ -984,6 +1035,8 @@ export declare class Client extends Emitter<ClientEvents> {
 	 * states. Each call replaces the previous one.
 	 */
 	present(own: State$1 | undefined, watch?: readonly string[]): void;
+	/** Sets who can see the user's presence, for all devices. A page of the inbox has the current value. */
+	setVisibility(visibility: Visibility): Outgoing;
 	/**
 	 * Returns the round-trip time to the node in milliseconds. If the node does not answer within 3 seconds, the promise
 	 * rejects and the client reconnects.

@@ -1,128 +1,3 @@
-// src/errors.ts
-var codes = [
-  "bad_request",
-  "too_large",
-  "too_many",
-  "unauthenticated",
-  "token_expired",
-  "issuer_away",
-  "forbidden",
-  "not_found",
-  "deleted",
-  "not_member",
-  "rejected",
-  "hook_away",
-  "region",
-  "already_member",
-  "exists",
-  "muted",
-  "too_late",
-  "too_old",
-  "conflict",
-  "rate_limited",
-  "overloaded",
-  "out_of_order",
-  "not_leader",
-  "moved",
-  "stale",
-  "unavailable",
-  "too_far",
-  "epoch_changed",
-  "replaced",
-  "slow_reader",
-  "protocol_error",
-  "unsupported",
-  "internal",
-  "shutting_down",
-  "key_missing",
-  "pending_full",
-  "newer_format",
-  "join_forged",
-  "join_used",
-  "join_expired",
-  "join_region",
-  "revoked",
-  "closed"
-];
-var StarlingError = class extends Error {
-  constructor(code, message, more = {}) {
-    super(message);
-    this.code = code;
-    this.retryable = more.retryable ?? false;
-    this.retryAfterMs = more.retryAfterMs ?? 0;
-    this.limit = more.limit ?? 0;
-    this.headSeq = more.headSeq ?? 0;
-    this.regions = more.regions ?? [];
-    this.quota = more.quota ?? "";
-  }
-  code;
-  name = "StarlingError";
-  /** The same request may succeed later. */
-  retryable;
-  /** The time to wait before a retry, in milliseconds, or 0 if the node gave none. */
-  retryAfterMs;
-  /** The limit that was exceeded, or 0. */
-  limit;
-  /** For `too_far` and `epoch_changed`: the `seq` of the room's latest event. */
-  headSeq;
-  /** For `region`: the regions whose nodes accept the request. */
-  regions;
-  /** For `rate_limited` and `too_many`: the name of the app's exhausted quota. */
-  quota;
-  /** Whether the outcome is unknown: the send may have succeeded. It is safe to send again with the same `id`. */
-  get unknown() {
-    return this.code === "unavailable" || this.code === "shutting_down" || this.code === "internal";
-  }
-};
-function errorOf(e) {
-  return new StarlingError(e.code, e.message, {
-    retryable: e.retryable,
-    retryAfterMs: e.retryAfterMs,
-    limit: Number(e.limit),
-    headSeq: Number(e.headSeq),
-    regions: e.regions,
-    quota: e.quota
-  });
-}
-function lost(why) {
-  return new StarlingError("unavailable", `connection failed: ${why}`, { retryable: true });
-}
-function asError(e) {
-  if (e instanceof StarlingError) return e;
-  return Object.assign(new StarlingError("unavailable", e instanceof Error ? e.message : String(e), { retryable: true }), { cause: e });
-}
-
-// src/cause.ts
-var certificateCode = /CERT|^UNABLE_TO_VERIFY_/;
-var DialError = class extends StarlingError {
-  /** `untrusted` means that certificate verification is the only known cause. */
-  constructor(message, untrusted, failures) {
-    super("unavailable", message, { retryable: true });
-    this.untrusted = untrusted;
-    this.cause = new AggregateError(failures);
-  }
-  untrusted;
-};
-function nodeFailure(origin, failures, timedOut) {
-  const causes = failures.map(rootCause);
-  const known = causes.filter((cause) => cause.code);
-  const untrusted = !timedOut && known.length > 0 && known.every((cause) => certificateCode.test(cause.code));
-  const texts = new Set((known.length > 0 && !timedOut ? known : causes).map((cause) => cause.text));
-  const hint = untrusted ? "; give the node a trusted web certificate, or set NODE_EXTRA_CA_CERTS" : "";
-  return new DialError(`cannot connect to ${origin}: ${[...texts].join(", ")}${hint}`, untrusted, failures);
-}
-function clusterFailure(failures) {
-  if (failures.length === 1) return failures[0];
-  return new DialError(failures.map((e) => e.message).join("\n"), failures.every((e) => e.untrusted), failures);
-}
-function rootCause(error) {
-  let e = error;
-  for (let depth = 0; e?.cause instanceof Error && depth < 8; depth++) e = e.cause;
-  const code = typeof e?.code === "string" && !(e instanceof StarlingError) ? e.code : "";
-  const text = (e?.message ?? String(e)).replace(/^connection failed: /, "");
-  return { text: text.includes(code) ? text : `${text} (${code})`.trim(), code };
-}
-
 // node_modules/@bufbuild/protobuf/dist/esm/is-message.js
 function isMessage(arg, schema) {
   const isMessage2 = arg !== null && typeof arg == "object" && "$typeName" in arg && typeof arg.$typeName == "string";
@@ -3588,10 +3463,135 @@ function writeTypeOfScalar(type) {
   }
 }
 
+// src/errors.ts
+var codes = [
+  "bad_request",
+  "too_large",
+  "too_many",
+  "unauthenticated",
+  "token_expired",
+  "issuer_away",
+  "forbidden",
+  "not_found",
+  "deleted",
+  "not_member",
+  "rejected",
+  "hook_away",
+  "region",
+  "already_member",
+  "exists",
+  "muted",
+  "too_late",
+  "too_old",
+  "conflict",
+  "rate_limited",
+  "overloaded",
+  "out_of_order",
+  "not_leader",
+  "moved",
+  "stale",
+  "unavailable",
+  "too_far",
+  "epoch_changed",
+  "replaced",
+  "slow_reader",
+  "protocol_error",
+  "unsupported",
+  "internal",
+  "shutting_down",
+  "key_missing",
+  "pending_full",
+  "newer_format",
+  "join_forged",
+  "join_used",
+  "join_expired",
+  "join_region",
+  "revoked",
+  "closed"
+];
+var StarlingError = class extends Error {
+  constructor(code, message, more = {}) {
+    super(message);
+    this.code = code;
+    this.retryable = more.retryable ?? false;
+    this.retryAfterMs = more.retryAfterMs ?? 0;
+    this.limit = more.limit ?? 0;
+    this.headSeq = more.headSeq ?? 0;
+    this.regions = more.regions ?? [];
+    this.quota = more.quota ?? "";
+  }
+  code;
+  name = "StarlingError";
+  /** The same request may succeed later. */
+  retryable;
+  /** The time to wait before a retry, in milliseconds, or 0 if the node gave none. */
+  retryAfterMs;
+  /** The limit that was exceeded, or 0. */
+  limit;
+  /** For `too_far` and `epoch_changed`: the `seq` of the room's latest event. */
+  headSeq;
+  /** For `region`: the regions whose nodes accept the request. */
+  regions;
+  /** For `rate_limited` and `too_many`: the name of the app's exhausted quota. */
+  quota;
+  /** Whether the outcome is unknown: the send may have succeeded. It is safe to send again with the same `id`. */
+  get unknown() {
+    return this.code === "unavailable" || this.code === "shutting_down" || this.code === "internal";
+  }
+};
+function errorOf(e) {
+  return new StarlingError(e.code, e.message, {
+    retryable: e.retryable,
+    retryAfterMs: e.retryAfterMs,
+    limit: Number(e.limit),
+    headSeq: Number(e.headSeq),
+    regions: e.regions,
+    quota: e.quota
+  });
+}
+function lost(why) {
+  return new StarlingError("unavailable", `connection failed: ${why}`, { retryable: true });
+}
+function asError(e) {
+  if (e instanceof StarlingError) return e;
+  return Object.assign(new StarlingError("unavailable", e instanceof Error ? e.message : String(e), { retryable: true }), { cause: e });
+}
+
+// src/cause.ts
+var certificateCode = /CERT|^UNABLE_TO_VERIFY_/;
+var DialError = class extends StarlingError {
+  /** `untrusted` means that certificate verification is the only known cause. */
+  constructor(message, untrusted, failures) {
+    super("unavailable", message, { retryable: true });
+    this.untrusted = untrusted;
+    this.cause = new AggregateError(failures);
+  }
+  untrusted;
+};
+function nodeFailure(origin, failures, timedOut) {
+  const causes = failures.map(rootCause);
+  const known = causes.filter((cause) => cause.code);
+  const untrusted = !timedOut && known.length > 0 && known.every((cause) => certificateCode.test(cause.code));
+  const texts = new Set((known.length > 0 && !timedOut ? known : causes).map((cause) => cause.text));
+  const hint = untrusted ? "; give the node a trusted web certificate, or set NODE_EXTRA_CA_CERTS" : "";
+  return new DialError(`cannot connect to ${origin}: ${[...texts].join(", ")}${hint}`, untrusted, failures);
+}
+function clusterFailure(failures) {
+  if (failures.length === 1) return failures[0];
+  return new DialError(failures.map((e) => e.message).join("\n"), failures.every((e) => e.untrusted), failures);
+}
+function rootCause(error) {
+  let e = error;
+  for (let depth = 0; e?.cause instanceof Error && depth < 8; depth++) e = e.cause;
+  const code = typeof e?.code === "string" && !(e instanceof StarlingError) ? e.code : "";
+  const text = (e?.message ?? String(e)).replace(/^connection failed: /, "");
+  return { text: text.includes(code) ? text : `${text} (${code})`.trim(), code };
+}
+
 // src/gen/im_pb.ts
-var file_im = /* @__PURE__ */ fileDesc("CghpbS5wcm90bxILc3RhcmxpbmcudjEi9woKBUZyYW1lEgoKAmlkGAEgASgEEiMKBWhlbGxvGAIgASgLMhIuc3RhcmxpbmcudjEuSGVsbG9IABInCgd3ZWxjb21lGAMgASgLMhQuc3RhcmxpbmcudjEuV2VsY29tZUgAEiMKBWVycm9yGAQgASgLMhIuc3RhcmxpbmcudjEuRXJyb3JIABInCgdwdWJsaXNoGAUgASgLMhQuc3RhcmxpbmcudjEuUHVibGlzaEgAEh8KA2FjaxgGIAEoCzIQLnN0YXJsaW5nLnYxLkFja0gAEiUKBmNyZWF0ZRgHIAEoCzITLnN0YXJsaW5nLnYxLkNyZWF0ZUgAEiUKBmZvbGxvdxgIIAEoCzITLnN0YXJsaW5nLnYxLkZvbGxvd0gAEikKCGZvbGxvd2VkGAkgASgLMhUuc3RhcmxpbmcudjEuRm9sbG93ZWRIABIpCgh1bmZvbGxvdxgKIAEoCzIVLnN0YXJsaW5nLnYxLlVuZm9sbG93SAASJQoGZXZlbnRzGAsgASgLMhMuc3RhcmxpbmcudjEuRXZlbnRzSAASJwoHaGlzdG9yeRgMIAEoCzIULnN0YXJsaW5nLnYxLkhpc3RvcnlIABIhCgRwYWdlGA0gASgLMhEuc3RhcmxpbmcudjEuUGFnZUgAEiMKBXF1ZXJ5GA4gASgLMhIuc3RhcmxpbmcudjEuUXVlcnlIABIlCgZhbnN3ZXIYDyABKAsyEy5zdGFybGluZy52MS5BbnN3ZXJIABIlCgZnb2F3YXkYECABKAsyEy5zdGFybGluZy52MS5Hb2F3YXlIABInCgdyZWZyZXNoGBEgASgLMhQuc3RhcmxpbmcudjEuUmVmcmVzaEgAEiUKBnNpZ25hbBgSIAEoCzITLnN0YXJsaW5nLnYxLlNpZ25hbEgAEicKB3NpZ25hbHMYEyABKAsyFC5zdGFybGluZy52MS5TaWduYWxzSAASKQoIcHJlc2VuY2UYFCABKAsyFS5zdGFybGluZy52MS5QcmVzZW5jZUgAEiEKBHBpbmcYFSABKAsyES5zdGFybGluZy52MS5QaW5nSAASIQoEcG9uZxgWIAEoCzIRLnN0YXJsaW5nLnYxLlBvbmdIABIhCgRjb3B5GBcgASgLMhEuc3RhcmxpbmcudjEuQ29weUgAEiMKBXBhcnRzGBggASgLMhIuc3RhcmxpbmcudjEuUGFydHNIABInCgdwZW5kaW5nGBkgASgLMhQuc3RhcmxpbmcudjEuUGVuZGluZ0gAEikKCGV4cGlyaW5nGBogASgLMhUuc3RhcmxpbmcudjEuRXhwaXJpbmdIABIrCglyZWZyZXNoZWQYGyABKAsyFi5zdGFybGluZy52MS5SZWZyZXNoZWRIABInCgdwcm9wb3NlGB4gASgLMhQuc3RhcmxpbmcudjEuUHJvcG9zZUgAEi8KC2NvbXByZXNzaW9uGB8gASgLMhguc3RhcmxpbmcudjEuQ29tcHJlc3Npb25IABIrCglhZ2dyZWdhdGUYICABKAsyFi5zdGFybGluZy52MS5BZ2dyZWdhdGVIABIlCgZhcHBlbmQYISABKAsyEy5zdGFybGluZy52MS5BcHBlbmRIABIpCghhcHBlbmRlZBgiIAEoCzIVLnN0YXJsaW5nLnYxLkFwcGVuZGVkSAASLgoLcmVhZF9zdHJlYW0YIyABKAsyFy5zdGFybGluZy52MS5SZWFkU3RyZWFtSAASIwoFZGVsdGEYJCABKAsyEi5zdGFybGluZy52MS5EZWx0YUgAEjIKDWNhbmNlbF9zdHJlYW0YJSABKAsyGS5zdGFybGluZy52MS5DYW5jZWxTdHJlYW1IAEIGCgRib2R5IlIKBUhlbGxvEg0KBXRva2VuGAEgASgJEg4KBmRldmljZRgCIAEoCRINCgVhZ2VudBgDIAEoCRIOCgZyZXN1bWUYBCABKAkSCwoDYXBwGAUgASgJIrwBCgdXZWxjb21lEg8KB3Nlc3Npb24YASABKAkSDAoEbm9kZRgCIAEoCRIOCgZyZWdpb24YAyABKAkSCwoDYXBwGAQgASgJEgwKBHVzZXIYBSABKAkSFgoOc2VydmVyX3RpbWVfbXMYBiABKAMSFAoMaGVhcnRiZWF0X21zGAcgASgNEiMKBmxpbWl0cxgIIAEoCzITLnN0YXJsaW5nLnYxLkxpbWl0cxIUCgxyZXN1bWVfdG9rZW4YCSABKAkiWAoGTGltaXRzEhMKC2ZyYW1lX2J5dGVzGAEgASgNEhUKDWNvbnRlbnRfYnl0ZXMYAiABKA0SDwoHZm9sbG93cxgDIAEoDRIRCglpbl9mbGlnaHQYBCABKA0ivQEKBUVycm9yEgwKBGNvZGUYASABKAkSDwoHbWVzc2FnZRgCIAEoCRIRCglyZXRyeWFibGUYAyABKAgSFgoOcmV0cnlfYWZ0ZXJfbXMYBCABKA0SDQoFbGltaXQYBSABKAQSEAoIaGVhZF9zZXEYBiABKAQSDAoEbm9kZRgHIAEoCRINCgVncm91cBgIIAEoDRIMCgRzdGF5GAkgASgNEg8KB3JlZ2lvbnMYCiADKAkSDQoFcXVvdGEYCyABKAki4gIKBkRldGFpbBISCgp0YXJnZXRfc2VxGAEgASgEEhAKCHVwdG9fc2VxGAIgASgEEhAKCHJlcGx5X3RvGAMgASgEEg4KBnRocmVhZBgEIAEoBBIPCgdzdWJqZWN0GAUgASgJEh8KBHJvbGUYBiABKA4yES5zdGFybGluZy52MS5Sb2xlEhAKCHVudGlsX21zGAcgASgDEgsKA2tleRgIIAEoCRIMCgR1bmRvGAkgASgIEicKCG1lbnRpb25zGAogASgLMhUuc3RhcmxpbmcudjEuTWVudGlvbnMSDgoGc2lsZW50GAsgASgIEg0KBXR0bF9zGAwgASgNEi8KDGNvbnZlcnNhdGlvbhgNIAEoCzIZLnN0YXJsaW5nLnYxLkNvbnZlcnNhdGlvbhIPCgdzZW50X21zGA4gASgDEicKBnN0cmVhbRgPIAEoCzIXLnN0YXJsaW5nLnYxLlN0cmVhbUluZm8ipQEKClN0cmVhbUluZm8SJwoFc3RhdGUYASABKA4yGC5zdGFybGluZy52MS5TdHJlYW1TdGF0ZRIPCgdhdHRlbXB0GAIgASgNEg8KB3Jlc3RhcnQYAyABKAgSEQoJcmVhc29uaW5nGAQgASgJEgwKBGRhdGEYBSABKAkSFAoMaW5wdXRfdG9rZW5zGAYgASgNEhUKDW91dHB1dF90b2tlbnMYByABKA0i7gMKDENvbnZlcnNhdGlvbhIMCgRyb29tGAEgASgJEh8KBHJvbGUYAiABKA4yES5zdGFybGluZy52MS5Sb2xlEg0KBWVwb2NoGAMgASgEEhAKCGhlYWRfc2VxGAQgASgEEhAKCG1lc3NhZ2VzGAUgASgEEiIKBGxhc3QYBiABKAsyFC5zdGFybGluZy52MS5HbGltcHNlEgwKBGtlcHQYByABKAgSEAoIcmVhZF9zZXEYCCABKAQSFQoNcmVhZF9tZXNzYWdlcxgJIAEoBBIVCg1kZWxpdmVyZWRfc2VxGAogASgEEhcKD3VucmVhZF9tZXNzYWdlcxgLIAEoBBIQCghtZW50aW9ucxgMIAMoBBILCgNvd24YDSADKAQSEAoIb3duX21vcmUYDiABKAQSEAoIb3duX3VwdG8YDyABKAQSDgoGdW5yZWFkGBAgASgIEg4KBnBpbm5lZBgRIAEoCBIQCghhcmNoaXZlZBgSIAEoCBIWCg5tdXRlZF91bnRpbF9tcxgTIAEoAxIPCgdkZWxldGVkGBQgASgIEg4KBmhpZGRlbhgVIAMoBBIjCgZhY2Nlc3MYFiABKA4yEy5zdGFybGluZy52MS5BY2Nlc3MSDQoFdGl0bGUYFyABKAkSDwoHcGljdHVyZRgYIAEoCSJPCgdHbGltcHNlEgsKA3NlcRgBIAEoBBIMCgR1c2VyGAIgASgJEgwKBHR5cGUYAyABKAkSDAoEdGV4dBgEIAEoCRINCgV0c19tcxgFIAEoAyJMCghNZW50aW9ucxINCgV1c2VycxgBIAMoCRIjCghldmVyeW9uZRgCIAEoDjIRLnN0YXJsaW5nLnYxLlJvbGUSDAoEaGVyZRgDIAEoCCLnAQoHUHVibGlzaBIMCgRyb29tGAEgASgJEhUKDWNsaWVudF9tc2dfaWQYAiABKAkSHwoEa2luZBgDIAEoDjIRLnN0YXJsaW5nLnYxLktpbmQSDAoEdHlwZRgEIAEoCRIPCgdjb250ZW50GAUgASgJEg4KBmFjdF9hcxgGIAEoCRIPCgdhdHRlbXB0GAcgASgNEg0KBXRyYWNlGAggASgMEiIKA2FjaxgJIAEoDjIVLnN0YXJsaW5nLnYxLkFja0xldmVsEiMKBmRldGFpbBgKIAEoCzITLnN0YXJsaW5nLnYxLkRldGFpbCKEAQoGQ3JlYXRlEgwKBHJvb20YASABKAkSFQoNY2xpZW50X21zZ19pZBgCIAEoCRIjCgZhY2Nlc3MYAyABKA4yEy5zdGFybGluZy52MS5BY2Nlc3MSDgoGYWN0X2FzGAQgASgJEg8KB2F0dGVtcHQYBSABKA0SDwoHc2VudF9tcxgGIAEoAyKQAQoDQWNrEhUKDWNsaWVudF9tc2dfaWQYASABKAkSDgoGbXNnX2lkGAIgASgJEgsKA3NlcRgDIAEoBBINCgVlcG9jaBgEIAEoBBINCgV0c19tcxgFIAEoAxIRCglkdXBsaWNhdGUYBiABKAgSJAoFbGV2ZWwYByABKA4yFS5zdGFybGluZy52MS5BY2tMZXZlbCKRAgoFRXZlbnQSCwoDc2VxGAEgASgEEgwKBHVzZXIYAiABKAkSHwoEa2luZBgDIAEoDjIRLnN0YXJsaW5nLnYxLktpbmQSDAoEdHlwZRgEIAEoCRIPCgdjb250ZW50GAUgASgJEg0KBXRzX21zGAYgASgDEhUKDWNsaWVudF9tc2dfaWQYByABKAkSDgoGbXNnX2lkGAggASgJEg0KBXRyYWNlGAkgASgMEiMKBmRldGFpbBgKIAEoCzITLnN0YXJsaW5nLnYxLkRldGFpbBIRCgl1bmNvdW50ZWQYCyABKAQSDwoHcmVtb3ZlZBgMIAEoDBIfCgRmb2xkGA0gASgLMhEuc3RhcmxpbmcudjEuRm9sZCLRAQoERm9sZBIQCgh2ZXJzaW9ucxgBIAEoDRIRCgllZGl0ZWRfbXMYAiABKAMSEwoLcmVjYWxsZWRfYnkYAyABKAQSEQoJcGlubmVkX2J5GAQgASgEEigKCXJlYWN0aW9ucxgFIAMoCzIVLnN0YXJsaW5nLnYxLlJlYWN0aW9uEg8KB3JlcGxpZXMYBiABKA0SEgoKbGFzdF9yZXBseRgHIAEoBBIQCghyZXBsaWVycxgIIAMoCRIMCgRnb25lGAkgASgIEg0KBWVkaXRzGAogAygEIjQKCFJlYWN0aW9uEgsKA2tleRgBIAEoCRINCgVjb3VudBgCIAEoDRIMCgRtaW5lGAMgASgIIqABCgZGb2xsb3cSDAoEcm9vbRgBIAEoCRIRCglhZnRlcl9zZXEYAiABKAQSDQoFZXBvY2gYAyABKAQSEQoJZnJvbV9oZWFkGAQgASgIEgsKA2FwcBgFIAEoCRIQCghhc19yZWxheRgGIAEoCBISCgp0b19yZXBsaWNhGAcgASgIEg8KB3NpZ25hbHMYCCABKAgSDwoHcGVuZGluZxgJIAEoCCJSCghGb2xsb3dlZBIRCglyZWNvdmVyZWQYASABKAgSEAoIaGVhZF9zZXEYAiABKAQSDQoFZXBvY2gYAyABKAQSEgoKbm9fc2lnbmFscxgEIAEoCCIaCghVbmZvbGxvdxIOCgZmb2xsb3cYASABKAQiPAoGRXZlbnRzEg4KBmZvbGxvdxgBIAEoBBIiCgZldmVudHMYAiADKAsyEi5zdGFybGluZy52MS5FdmVudCJgCgdQZW5kaW5nEg4KBmZvbGxvdxgBIAEoBBIiCgZldmVudHMYAiADKAsyEi5zdGFybGluZy52MS5FdmVudBIhCgVlbmRlZBgDIAMoCzISLnN0YXJsaW5nLnYxLkV2ZW50IsECCgdIaXN0b3J5EgwKBHJvb20YASABKAkSEQoJYWZ0ZXJfc2VxGAIgASgEEg0KBWxpbWl0GAMgASgNEhQKDGxpbmVhcml6YWJsZRgEIAEoCBILCgNhcHAYBSABKAkSEQoJbWF4X2J5dGVzGAYgASgNEhIKBWdyb3VwGAcgASgNSACIAQESDgoGZm9sZGVkGAggASgIEhIKCmJlZm9yZV9zZXEYCSABKAQSDgoGbmV3ZXN0GAogASgIEg4KBnRocmVhZBgLIAEoBBIMCgR1c2VyGAwgASgJEi8KDGNvbnZlcnNhdGlvbhgNIAEoCzIZLnN0YXJsaW5nLnYxLkNvbnZlcnNhdGlvbhIPCgdmcm9tX21zGA4gASgDEg4KBmhpZGRlbhgPIAMoBBIOCgZwaW5uZWQYECABKAhCCAoGX2dyb3VwIpUDCgRQYWdlEiIKBmV2ZW50cxgBIAMoCzISLnN0YXJsaW5nLnYxLkV2ZW50EhAKCGhlYWRfc2VxGAIgASgEEg0KBWVwb2NoGAMgASgEEhAKCGhhc19tb3JlGAQgASgIEg0KBW1vdmVkGAUgASgNEhEKCXBsYWNlbWVudBgGIAEoBBITCgZhZ2VfbXMYByABKA1IAIgBARIMCgRzdGF5GAggASgNEhEKCWZpcnN0X3NlcRgJIAEoBBIQCghsYXN0X3NlcRgKIAEoBBIPCgdndWFyZGVkGAsgASgIEg4KBmJhcnJlZBgMIAEoCBIvCgxjb252ZXJzYXRpb24YDSABKAsyGS5zdGFybGluZy52MS5Db252ZXJzYXRpb24SDwoHY3V0X3NlcRgOIAEoBBITCgtub19yZWNlaXB0cxgPIAEoCBIPCgdkZWxldGVkGBAgASgIEhcKD3VucmVhZF9tZXNzYWdlcxgRIAEoBBIfCgRzZWVuGBIgASgLMhEuc3RhcmxpbmcudjEuU2VlbkIJCgdfYWdlX21zIicKBFNlZW4SDgoGaGlkZGVuGAEgASgIEg8KB2xhc3RfbXMYAiABKAMiMAoFUXVlcnkSDAoEd2hhdBgBIAEoCRILCgNhcHAYAiABKAkSDAoEYXJncxgDIAMoCSIWCgZBbnN3ZXISDAoEanNvbhgBIAEoDCJ8CgRDb3B5Eg0KBWdyb3VwGAEgASgNEgwKBGNvcHkYAiABKAkSCwoDYXBwGAMgASgJEgwKBHJvb20YBCABKAkSIAoFcGFydHMYBSADKAsyES5zdGFybGluZy52MS5QYXJ0EgwKBGdvbmUYBiABKAgSDAoEb3ZlchgHIAEoCCL0AQoEUGFydBILCgNhcHAYASABKAkSDAoEcm9vbRgCIAEoCRIRCglhZnRlcl9zZXEYAyABKAQSDgoGZXZlbnRzGAQgAygMEg0KBXN0YXRlGAUgASgMEg0KBXdob2xlGAYgASgIEi0KBmVyYXNlZBgJIAMoCzIdLnN0YXJsaW5nLnYxLlBhcnQuRXJhc2VkRW50cnkSIQoFZXJyb3IYByABKAsyEi5zdGFybGluZy52MS5FcnJvchIPCgdwcmVzZW50GAggASgIGi0KC0VyYXNlZEVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoAzoCOAEiNwoFUGFydHMSDAoEY29weRgBIAEoCRIgCgVwYXJ0cxgCIAMoCzIRLnN0YXJsaW5nLnYxLlBhcnQiFwoEUGluZxIPCgdwYWRkaW5nGAEgASgMIgYKBFBvbmciSAoGR29hd2F5EhIKCmFsdGVybmF0ZXMYASADKAkSFAoMYWZ0ZXJfbWluX21zGAIgASgNEhQKDGFmdGVyX21heF9tcxgDIAEoDSIYCgdSZWZyZXNoEg0KBXRva2VuGAEgASgJIiEKCVJlZnJlc2hlZBIUCgxyZXN1bWVfdG9rZW4YASABKAkiGQoIRXhwaXJpbmcSDQoFaW5fbXMYASABKA0iOgoHUHJvcG9zZRINCgVncm91cBgBIAEoDRIPCgdjb21tYW5kGAIgASgMEg8KB2F0dGVtcHQYAyABKAQiIwoLQ29tcHJlc3Npb24SFAoMZGljdGlvbmFyaWVzGAEgAygNIlYKBlNpZ25hbBIMCgRyb29tGAEgASgJEg4KBnR5cGluZxgCIAEoCBIOCgZhY3RfYXMYAyABKAkSDAoEbGl2ZRgEIAEoCRIQCghyZWFkX3NlcRgFIAEoBCLCAQoHU2lnbmFscxIOCgZmb2xsb3cYASABKAQSDgoGdHlwaW5nGAIgAygJEg4KBm90aGVycxgDIAEoDRIQCghzZXNzaW9ucxgEIAEoDRINCgV1c2VycxgFIAEoDRImCgZzdGF0ZXMYBiADKAsyFi5zdGFybGluZy52MS5Vc2VyU3RhdGUSDwoHZWRpdGlvbhgHIAEoBBIfCgRsaXZlGAggAygLMhEuc3RhcmxpbmcudjEuTGluZRIMCgRzYWlkGAkgASgEIkYKBExpbmUSDAoEdXNlchgBIAEoCRIPCgdjb250ZW50GAIgASgJEg0KBXRzX21zGAMgASgDEhAKCHJlYWRfc2VxGAQgASgEIlIKCVVzZXJTdGF0ZRIMCgR1c2VyGAEgASgJEiEKBXN0YXRlGAIgASgOMhIuc3RhcmxpbmcudjEuU3RhdGUSFAoMbGFzdF9zZWVuX21zGAMgASgDIjoKCFByZXNlbmNlEh8KA293bhgBIAEoDjISLnN0YXJsaW5nLnYxLlN0YXRlEg0KBXdhdGNoGAIgAygJIqkBCglBZ2dyZWdhdGUSCwoDYXBwGAEgASgJEgwKBHJvb20YAiABKAkSIgoGc2hhcmVzGAMgAygLMhIuc3RhcmxpbmcudjEuU2hhcmUSDAoEb3ZlchgEIAEoCBIMCgR1c2VyGAUgASgJEiAKBXRhbGtzGAYgAygLMhEuc3RhcmxpbmcudjEuVGFsaxIfCgRzZWVuGAcgASgLMhEuc3RhcmxpbmcudjEuU2VlbiJ3CgRUYWxrEgwKBG5vZGUYASABKAkSEAoIYmVnYW5fbXMYAiABKAMSDQoFYWZ0ZXIYAyABKAQSDAoEdXB0bxgEIAEoBBIgCgVsaW5lcxgFIAMoCzIRLnN0YXJsaW5nLnYxLkxpbmUSEAoIcmVjZWlwdHMYBiABKAQigwEKBVNoYXJlEgwKBG5vZGUYASABKAkSDQoFc3RhbXAYAiABKAQSDgoGYWdlX21zGAMgASgNEg4KBnR5cGluZxgEIAMoCRIOCgZ0eXBlcnMYBSABKA0SEAoIc2Vzc2lvbnMYBiABKA0SDQoFdXNlcnMYByABKA0SDAoEYXdheRgIIAEoDSK9AQoGQXBwZW5kEgwKBHJvb20YASABKAkSCwoDc2VxGAIgASgEEg8KB2F0dGVtcHQYAyABKA0SDgoGb2Zmc2V0GAQgASgNEgwKBHRleHQYBSABKAkSGAoQcmVhc29uaW5nX29mZnNldBgGIAEoDRIRCglyZWFzb25pbmcYByABKAkSDgoGYWN0X2FzGAggASgJEgsKA2FwcBgJIAEoCRIfCgRyYW5rGAogASgOMhEuc3RhcmxpbmcudjEuUm9sZSJdCghBcHBlbmRlZBIOCgZvZmZzZXQYASABKA0SGAoQcmVhc29uaW5nX29mZnNldBgCIAEoDRInCgVzdGF0ZRgDIAEoDjIYLnN0YXJsaW5nLnYxLlN0cmVhbVN0YXRlIn8KClJlYWRTdHJlYW0SDgoGZm9sbG93GAEgASgEEgsKA3NlcRgCIAEoBBIPCgdhdHRlbXB0GAMgASgNEg4KBm9mZnNldBgEIAEoDRIYChByZWFzb25pbmdfb2Zmc2V0GAUgASgNEgsKA2FwcBgGIAEoCRIMCgRyb29tGAcgASgJInEKBURlbHRhEg8KB2F0dGVtcHQYASABKA0SDgoGb2Zmc2V0GAIgASgNEgwKBHRleHQYAyABKAkSGAoQcmVhc29uaW5nX29mZnNldBgEIAEoDRIRCglyZWFzb25pbmcYBSABKAkSDAoEbGFzdBgGIAEoCCJnCgxDYW5jZWxTdHJlYW0SDAoEcm9vbRgBIAEoCRILCgNzZXEYAiABKAQSDgoGYWN0X2FzGAMgASgJEgsKA2FwcBgEIAEoCRIfCgRyYW5rGAUgASgOMhEuc3RhcmxpbmcudjEuUm9sZSr5AgoES2luZBIUChBLSU5EX1VOU1BFQ0lGSUVEEAASEAoMS0lORF9NRVNTQUdFEAESDwoLS0lORF9BQ1RJT04QAhINCglLSU5EX0pPSU4QAxIOCgpLSU5EX0xFQVZFEAQSDwoLS0lORF9DUkVBVEUQBRINCglLSU5EX0VESVQQBhIPCgtLSU5EX1JFQ0FMTBAHEg4KCktJTkRfUkVBQ1QQCBIMCghLSU5EX1BJThAJEg8KC0tJTkRfSU5WSVRFEAoSDQoJS0lORF9LSUNLEAsSDAoIS0lORF9CQU4QDBINCglLSU5EX01VVEUQDRIQCgxLSU5EX0FQUE9JTlQQDhIMCghLSU5EX1NFVBAPEg0KCUtJTkRfTkVXUxAQEg0KCUtJTkRfTUFSSxAREg4KCktJTkRfTEFURVIQEhIOCgpLSU5EX0VOVEVSEBMSDwoLS0lORF9FWFBJUkUQFBIPCgtLSU5EX0RFTEVURRAVEg0KCUtJTkRfU0VFThAWKpcBCgRSb2xlEhQKEFJPTEVfVU5TUEVDSUZJRUQQABIPCgtST0xFX0JBTk5FRBABEhEKDVJPTEVfT1VUU0lERVIQAhIQCgxST0xFX0lOVklURUQQAxIPCgtST0xFX01FTUJFUhAEEhIKDlJPTEVfTU9ERVJBVE9SEAUSDgoKUk9MRV9BRE1JThAGEg4KClJPTEVfT1dORVIQByqpAQoLU3RyZWFtU3RhdGUSHAoYU1RSRUFNX1NUQVRFX1VOU1BFQ0lGSUVEEAASFQoRU1RSRUFNX1NUQVRFX09QRU4QARIVChFTVFJFQU1fU1RBVEVfRE9ORRACEhoKFlNUUkVBTV9TVEFURV9DQU5DRUxMRUQQAxIXChNTVFJFQU1fU1RBVEVfRkFJTEVEEAQSGQoVU1RSRUFNX1NUQVRFX1RPT19MT05HEAUqaQoIQWNrTGV2ZWwSGQoVQUNLX0xFVkVMX1VOU1BFQ0lGSUVEEAASFgoSQUNLX0xFVkVMX0FDQ0VQVEVEEAESFwoTQUNLX0xFVkVMX0NPTU1JVFRFRBACEhEKDUFDS19MRVZFTF9HRU8QAyqhAQoGQWNjZXNzEhYKEkFDQ0VTU19VTlNQRUNJRklFRBAAEg8KC0FDQ0VTU19PUEVOEAESEgoOQUNDRVNTX01FTUJFUlMQAhIQCgxBQ0NFU1NfR1JPVVAQAxIRCg1BQ0NFU1NfRElSRUNUEAQSEgoOQUNDRVNTX0NIQU5ORUwQBRIPCgtBQ0NFU1NfTElWRRAGEhAKDEFDQ0VTU19JTkJPWBAHKlMKBVN0YXRlEhUKEVNUQVRFX1VOU1BFQ0lGSUVEEAASEQoNU1RBVEVfT0ZGTElORRABEg4KClNUQVRFX0FXQVkQAhIQCgxTVEFURV9PTkxJTkUQA0IrWilnaXRodWIuY29tL3N0YXJsaW5nLWltL3N0YXJsaW5nL3dpcmU7d2lyZWIGcHJvdG8z");
+var file_im = /* @__PURE__ */ fileDesc("CghpbS5wcm90bxILc3RhcmxpbmcudjEi9woKBUZyYW1lEgoKAmlkGAEgASgEEiMKBWhlbGxvGAIgASgLMhIuc3RhcmxpbmcudjEuSGVsbG9IABInCgd3ZWxjb21lGAMgASgLMhQuc3RhcmxpbmcudjEuV2VsY29tZUgAEiMKBWVycm9yGAQgASgLMhIuc3RhcmxpbmcudjEuRXJyb3JIABInCgdwdWJsaXNoGAUgASgLMhQuc3RhcmxpbmcudjEuUHVibGlzaEgAEh8KA2FjaxgGIAEoCzIQLnN0YXJsaW5nLnYxLkFja0gAEiUKBmNyZWF0ZRgHIAEoCzITLnN0YXJsaW5nLnYxLkNyZWF0ZUgAEiUKBmZvbGxvdxgIIAEoCzITLnN0YXJsaW5nLnYxLkZvbGxvd0gAEikKCGZvbGxvd2VkGAkgASgLMhUuc3RhcmxpbmcudjEuRm9sbG93ZWRIABIpCgh1bmZvbGxvdxgKIAEoCzIVLnN0YXJsaW5nLnYxLlVuZm9sbG93SAASJQoGZXZlbnRzGAsgASgLMhMuc3RhcmxpbmcudjEuRXZlbnRzSAASJwoHaGlzdG9yeRgMIAEoCzIULnN0YXJsaW5nLnYxLkhpc3RvcnlIABIhCgRwYWdlGA0gASgLMhEuc3RhcmxpbmcudjEuUGFnZUgAEiMKBXF1ZXJ5GA4gASgLMhIuc3RhcmxpbmcudjEuUXVlcnlIABIlCgZhbnN3ZXIYDyABKAsyEy5zdGFybGluZy52MS5BbnN3ZXJIABIlCgZnb2F3YXkYECABKAsyEy5zdGFybGluZy52MS5Hb2F3YXlIABInCgdyZWZyZXNoGBEgASgLMhQuc3RhcmxpbmcudjEuUmVmcmVzaEgAEiUKBnNpZ25hbBgSIAEoCzITLnN0YXJsaW5nLnYxLlNpZ25hbEgAEicKB3NpZ25hbHMYEyABKAsyFC5zdGFybGluZy52MS5TaWduYWxzSAASKQoIcHJlc2VuY2UYFCABKAsyFS5zdGFybGluZy52MS5QcmVzZW5jZUgAEiEKBHBpbmcYFSABKAsyES5zdGFybGluZy52MS5QaW5nSAASIQoEcG9uZxgWIAEoCzIRLnN0YXJsaW5nLnYxLlBvbmdIABIhCgRjb3B5GBcgASgLMhEuc3RhcmxpbmcudjEuQ29weUgAEiMKBXBhcnRzGBggASgLMhIuc3RhcmxpbmcudjEuUGFydHNIABInCgdwZW5kaW5nGBkgASgLMhQuc3RhcmxpbmcudjEuUGVuZGluZ0gAEikKCGV4cGlyaW5nGBogASgLMhUuc3RhcmxpbmcudjEuRXhwaXJpbmdIABIrCglyZWZyZXNoZWQYGyABKAsyFi5zdGFybGluZy52MS5SZWZyZXNoZWRIABInCgdwcm9wb3NlGB4gASgLMhQuc3RhcmxpbmcudjEuUHJvcG9zZUgAEi8KC2NvbXByZXNzaW9uGB8gASgLMhguc3RhcmxpbmcudjEuQ29tcHJlc3Npb25IABIrCglhZ2dyZWdhdGUYICABKAsyFi5zdGFybGluZy52MS5BZ2dyZWdhdGVIABIlCgZhcHBlbmQYISABKAsyEy5zdGFybGluZy52MS5BcHBlbmRIABIpCghhcHBlbmRlZBgiIAEoCzIVLnN0YXJsaW5nLnYxLkFwcGVuZGVkSAASLgoLcmVhZF9zdHJlYW0YIyABKAsyFy5zdGFybGluZy52MS5SZWFkU3RyZWFtSAASIwoFZGVsdGEYJCABKAsyEi5zdGFybGluZy52MS5EZWx0YUgAEjIKDWNhbmNlbF9zdHJlYW0YJSABKAsyGS5zdGFybGluZy52MS5DYW5jZWxTdHJlYW1IAEIGCgRib2R5IlIKBUhlbGxvEg0KBXRva2VuGAEgASgJEg4KBmRldmljZRgCIAEoCRINCgVhZ2VudBgDIAEoCRIOCgZyZXN1bWUYBCABKAkSCwoDYXBwGAUgASgJIrwBCgdXZWxjb21lEg8KB3Nlc3Npb24YASABKAkSDAoEbm9kZRgCIAEoCRIOCgZyZWdpb24YAyABKAkSCwoDYXBwGAQgASgJEgwKBHVzZXIYBSABKAkSFgoOc2VydmVyX3RpbWVfbXMYBiABKAMSFAoMaGVhcnRiZWF0X21zGAcgASgNEiMKBmxpbWl0cxgIIAEoCzITLnN0YXJsaW5nLnYxLkxpbWl0cxIUCgxyZXN1bWVfdG9rZW4YCSABKAkiWAoGTGltaXRzEhMKC2ZyYW1lX2J5dGVzGAEgASgNEhUKDWNvbnRlbnRfYnl0ZXMYAiABKA0SDwoHZm9sbG93cxgDIAEoDRIRCglpbl9mbGlnaHQYBCABKA0ivQEKBUVycm9yEgwKBGNvZGUYASABKAkSDwoHbWVzc2FnZRgCIAEoCRIRCglyZXRyeWFibGUYAyABKAgSFgoOcmV0cnlfYWZ0ZXJfbXMYBCABKA0SDQoFbGltaXQYBSABKAQSEAoIaGVhZF9zZXEYBiABKAQSDAoEbm9kZRgHIAEoCRINCgVncm91cBgIIAEoDRIMCgRzdGF5GAkgASgNEg8KB3JlZ2lvbnMYCiADKAkSDQoFcXVvdGEYCyABKAkisAMKBkRldGFpbBISCgp0YXJnZXRfc2VxGAEgASgEEhAKCHVwdG9fc2VxGAIgASgEEhAKCHJlcGx5X3RvGAMgASgEEg4KBnRocmVhZBgEIAEoBBIPCgdzdWJqZWN0GAUgASgJEh8KBHJvbGUYBiABKA4yES5zdGFybGluZy52MS5Sb2xlEhAKCHVudGlsX21zGAcgASgDEgsKA2tleRgIIAEoCRIMCgR1bmRvGAkgASgIEicKCG1lbnRpb25zGAogASgLMhUuc3RhcmxpbmcudjEuTWVudGlvbnMSDgoGc2lsZW50GAsgASgIEg0KBXR0bF9zGAwgASgNEi8KDGNvbnZlcnNhdGlvbhgNIAEoCzIZLnN0YXJsaW5nLnYxLkNvbnZlcnNhdGlvbhIPCgdzZW50X21zGA4gASgDEicKBnN0cmVhbRgPIAEoCzIXLnN0YXJsaW5nLnYxLlN0cmVhbUluZm8SEAoIbWV0YWRhdGEYECABKAkSEwoLYXR0YWNobWVudHMYESABKAkSJQoHZm9yd2FyZBgSIAEoCzIULnN0YXJsaW5nLnYxLkZvcndhcmQiQQoHRm9yd2FyZBIMCgRyb29tGAEgASgJEgsKA3NlcRgCIAEoBBIMCgR1c2VyGAMgASgJEg0KBXRzX21zGAQgASgDIqUBCgpTdHJlYW1JbmZvEicKBXN0YXRlGAEgASgOMhguc3RhcmxpbmcudjEuU3RyZWFtU3RhdGUSDwoHYXR0ZW1wdBgCIAEoDRIPCgdyZXN0YXJ0GAMgASgIEhEKCXJlYXNvbmluZxgEIAEoCRIMCgRkYXRhGAUgASgJEhQKDGlucHV0X3Rva2VucxgGIAEoDRIVCg1vdXRwdXRfdG9rZW5zGAcgASgNIpYECgxDb252ZXJzYXRpb24SDAoEcm9vbRgBIAEoCRIfCgRyb2xlGAIgASgOMhEuc3RhcmxpbmcudjEuUm9sZRINCgVlcG9jaBgDIAEoBBIQCghoZWFkX3NlcRgEIAEoBBIQCghtZXNzYWdlcxgFIAEoBBIiCgRsYXN0GAYgASgLMhQuc3RhcmxpbmcudjEuR2xpbXBzZRIMCgRrZXB0GAcgASgIEhAKCHJlYWRfc2VxGAggASgEEhUKDXJlYWRfbWVzc2FnZXMYCSABKAQSFQoNZGVsaXZlcmVkX3NlcRgKIAEoBBIXCg91bnJlYWRfbWVzc2FnZXMYCyABKAQSEAoIbWVudGlvbnMYDCADKAQSCwoDb3duGA0gAygEEhAKCG93bl9tb3JlGA4gASgEEhAKCG93bl91cHRvGA8gASgEEg4KBnVucmVhZBgQIAEoCBIOCgZwaW5uZWQYESABKAgSEAoIYXJjaGl2ZWQYEiABKAgSFgoObXV0ZWRfdW50aWxfbXMYEyABKAMSDwoHZGVsZXRlZBgUIAEoCBIOCgZoaWRkZW4YFSADKAQSIwoGYWNjZXNzGBYgASgOMhMuc3RhcmxpbmcudjEuQWNjZXNzEg0KBXRpdGxlGBcgASgJEg8KB3BpY3R1cmUYGCABKAkSDgoGYWxlcnRzGBkgAygEEhYKDmFsZXJ0c19jaGFuZ2VkGBogASgEInAKB0dsaW1wc2USCwoDc2VxGAEgASgEEgwKBHVzZXIYAiABKAkSDAoEdHlwZRgDIAEoCRIMCgR0ZXh0GAQgASgJEg0KBXRzX21zGAUgASgDEg8KB3ByZXZpZXcYBiABKAkSDgoGb3JpZ2luGAcgASgJIkwKCE1lbnRpb25zEg0KBXVzZXJzGAEgAygJEiMKCGV2ZXJ5b25lGAIgASgOMhEuc3RhcmxpbmcudjEuUm9sZRIMCgRoZXJlGAMgASgIIucBCgdQdWJsaXNoEgwKBHJvb20YASABKAkSFQoNY2xpZW50X21zZ19pZBgCIAEoCRIfCgRraW5kGAMgASgOMhEuc3RhcmxpbmcudjEuS2luZBIMCgR0eXBlGAQgASgJEg8KB2NvbnRlbnQYBSABKAkSDgoGYWN0X2FzGAYgASgJEg8KB2F0dGVtcHQYByABKA0SDQoFdHJhY2UYCCABKAwSIgoDYWNrGAkgASgOMhUuc3RhcmxpbmcudjEuQWNrTGV2ZWwSIwoGZGV0YWlsGAogASgLMhMuc3RhcmxpbmcudjEuRGV0YWlsIoQBCgZDcmVhdGUSDAoEcm9vbRgBIAEoCRIVCg1jbGllbnRfbXNnX2lkGAIgASgJEiMKBmFjY2VzcxgDIAEoDjITLnN0YXJsaW5nLnYxLkFjY2VzcxIOCgZhY3RfYXMYBCABKAkSDwoHYXR0ZW1wdBgFIAEoDRIPCgdzZW50X21zGAYgASgDIpABCgNBY2sSFQoNY2xpZW50X21zZ19pZBgBIAEoCRIOCgZtc2dfaWQYAiABKAkSCwoDc2VxGAMgASgEEg0KBWVwb2NoGAQgASgEEg0KBXRzX21zGAUgASgDEhEKCWR1cGxpY2F0ZRgGIAEoCBIkCgVsZXZlbBgHIAEoDjIVLnN0YXJsaW5nLnYxLkFja0xldmVsIpECCgVFdmVudBILCgNzZXEYASABKAQSDAoEdXNlchgCIAEoCRIfCgRraW5kGAMgASgOMhEuc3RhcmxpbmcudjEuS2luZBIMCgR0eXBlGAQgASgJEg8KB2NvbnRlbnQYBSABKAkSDQoFdHNfbXMYBiABKAMSFQoNY2xpZW50X21zZ19pZBgHIAEoCRIOCgZtc2dfaWQYCCABKAkSDQoFdHJhY2UYCSABKAwSIwoGZGV0YWlsGAogASgLMhMuc3RhcmxpbmcudjEuRGV0YWlsEhEKCXVuY291bnRlZBgLIAEoBBIPCgdyZW1vdmVkGAwgASgMEh8KBGZvbGQYDSABKAsyES5zdGFybGluZy52MS5Gb2xkItEBCgRGb2xkEhAKCHZlcnNpb25zGAEgASgNEhEKCWVkaXRlZF9tcxgCIAEoAxITCgtyZWNhbGxlZF9ieRgDIAEoBBIRCglwaW5uZWRfYnkYBCABKAQSKAoJcmVhY3Rpb25zGAUgAygLMhUuc3RhcmxpbmcudjEuUmVhY3Rpb24SDwoHcmVwbGllcxgGIAEoDRISCgpsYXN0X3JlcGx5GAcgASgEEhAKCHJlcGxpZXJzGAggAygJEgwKBGdvbmUYCSABKAgSDQoFZWRpdHMYCiADKAQiNAoIUmVhY3Rpb24SCwoDa2V5GAEgASgJEg0KBWNvdW50GAIgASgNEgwKBG1pbmUYAyABKAgioAEKBkZvbGxvdxIMCgRyb29tGAEgASgJEhEKCWFmdGVyX3NlcRgCIAEoBBINCgVlcG9jaBgDIAEoBBIRCglmcm9tX2hlYWQYBCABKAgSCwoDYXBwGAUgASgJEhAKCGFzX3JlbGF5GAYgASgIEhIKCnRvX3JlcGxpY2EYByABKAgSDwoHc2lnbmFscxgIIAEoCBIPCgdwZW5kaW5nGAkgASgIIlIKCEZvbGxvd2VkEhEKCXJlY292ZXJlZBgBIAEoCBIQCghoZWFkX3NlcRgCIAEoBBINCgVlcG9jaBgDIAEoBBISCgpub19zaWduYWxzGAQgASgIIhoKCFVuZm9sbG93Eg4KBmZvbGxvdxgBIAEoBCI8CgZFdmVudHMSDgoGZm9sbG93GAEgASgEEiIKBmV2ZW50cxgCIAMoCzISLnN0YXJsaW5nLnYxLkV2ZW50ImAKB1BlbmRpbmcSDgoGZm9sbG93GAEgASgEEiIKBmV2ZW50cxgCIAMoCzISLnN0YXJsaW5nLnYxLkV2ZW50EiEKBWVuZGVkGAMgAygLMhIuc3RhcmxpbmcudjEuRXZlbnQi6AIKB0hpc3RvcnkSDAoEcm9vbRgBIAEoCRIRCglhZnRlcl9zZXEYAiABKAQSDQoFbGltaXQYAyABKA0SFAoMbGluZWFyaXphYmxlGAQgASgIEgsKA2FwcBgFIAEoCRIRCgltYXhfYnl0ZXMYBiABKA0SEgoFZ3JvdXAYByABKA1IAIgBARIOCgZmb2xkZWQYCCABKAgSEgoKYmVmb3JlX3NlcRgJIAEoBBIOCgZuZXdlc3QYCiABKAgSDgoGdGhyZWFkGAsgASgEEgwKBHVzZXIYDCABKAkSLwoMY29udmVyc2F0aW9uGA0gASgLMhkuc3RhcmxpbmcudjEuQ29udmVyc2F0aW9uEg8KB2Zyb21fbXMYDiABKAMSDgoGaGlkZGVuGA8gAygEEg4KBnBpbm5lZBgQIAEoCBIlCgdyZWNvcmRzGBEgASgLMhQuc3RhcmxpbmcudjEuUmVjb3Jkc0IICgZfZ3JvdXAiOgoHUmVjb3JkcxISCgpjb2xsZWN0aW9uGAEgASgJEgwKBG5hbWUYAiABKAkSDQoFYWZ0ZXIYAyABKAkipwMKBFBhZ2USIgoGZXZlbnRzGAEgAygLMhIuc3RhcmxpbmcudjEuRXZlbnQSEAoIaGVhZF9zZXEYAiABKAQSDQoFZXBvY2gYAyABKAQSEAoIaGFzX21vcmUYBCABKAgSDQoFbW92ZWQYBSABKA0SEQoJcGxhY2VtZW50GAYgASgEEhMKBmFnZV9tcxgHIAEoDUgAiAEBEgwKBHN0YXkYCCABKA0SEQoJZmlyc3Rfc2VxGAkgASgEEhAKCGxhc3Rfc2VxGAogASgEEg8KB2d1YXJkZWQYCyABKAgSDgoGYmFycmVkGAwgASgIEi8KDGNvbnZlcnNhdGlvbhgNIAEoCzIZLnN0YXJsaW5nLnYxLkNvbnZlcnNhdGlvbhIPCgdjdXRfc2VxGA4gASgEEhMKC25vX3JlY2VpcHRzGA8gASgIEg8KB2RlbGV0ZWQYECABKAgSFwoPdW5yZWFkX21lc3NhZ2VzGBEgASgEEh8KBHNlZW4YEiABKAsyES5zdGFybGluZy52MS5TZWVuEhAKCHNpbGVuY2VkGBMgASgIQgkKB19hZ2VfbXMibAoEU2VlbhIOCgZoaWRkZW4YASABKAgSDwoHbGFzdF9tcxgCIAEoAxISCgpyb29tc19vbmx5GAMgASgIEhYKDmJsb2Nrc192ZXJzaW9uGAQgASgEEhcKD3Byb2ZpbGVfdmVyc2lvbhgFIAEoBCIwCgVRdWVyeRIMCgR3aGF0GAEgASgJEgsKA2FwcBgCIAEoCRIMCgRhcmdzGAMgAygJIhYKBkFuc3dlchIMCgRqc29uGAEgASgMInwKBENvcHkSDQoFZ3JvdXAYASABKA0SDAoEY29weRgCIAEoCRILCgNhcHAYAyABKAkSDAoEcm9vbRgEIAEoCRIgCgVwYXJ0cxgFIAMoCzIRLnN0YXJsaW5nLnYxLlBhcnQSDAoEZ29uZRgGIAEoCBIMCgRvdmVyGAcgASgIIvQBCgRQYXJ0EgsKA2FwcBgBIAEoCRIMCgRyb29tGAIgASgJEhEKCWFmdGVyX3NlcRgDIAEoBBIOCgZldmVudHMYBCADKAwSDQoFc3RhdGUYBSABKAwSDQoFd2hvbGUYBiABKAgSLQoGZXJhc2VkGAkgAygLMh0uc3RhcmxpbmcudjEuUGFydC5FcmFzZWRFbnRyeRIhCgVlcnJvchgHIAEoCzISLnN0YXJsaW5nLnYxLkVycm9yEg8KB3ByZXNlbnQYCCABKAgaLQoLRXJhc2VkRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgDOgI4ASI3CgVQYXJ0cxIMCgRjb3B5GAEgASgJEiAKBXBhcnRzGAIgAygLMhEuc3RhcmxpbmcudjEuUGFydCIXCgRQaW5nEg8KB3BhZGRpbmcYASABKAwiBgoEUG9uZyJICgZHb2F3YXkSEgoKYWx0ZXJuYXRlcxgBIAMoCRIUCgxhZnRlcl9taW5fbXMYAiABKA0SFAoMYWZ0ZXJfbWF4X21zGAMgASgNIhgKB1JlZnJlc2gSDQoFdG9rZW4YASABKAkiIQoJUmVmcmVzaGVkEhQKDHJlc3VtZV90b2tlbhgBIAEoCSIZCghFeHBpcmluZxINCgVpbl9tcxgBIAEoDSI6CgdQcm9wb3NlEg0KBWdyb3VwGAEgASgNEg8KB2NvbW1hbmQYAiABKAwSDwoHYXR0ZW1wdBgDIAEoBCIjCgtDb21wcmVzc2lvbhIUCgxkaWN0aW9uYXJpZXMYASADKA0iVgoGU2lnbmFsEgwKBHJvb20YASABKAkSDgoGdHlwaW5nGAIgASgIEg4KBmFjdF9hcxgDIAEoCRIMCgRsaXZlGAQgASgJEhAKCHJlYWRfc2VxGAUgASgEIsIBCgdTaWduYWxzEg4KBmZvbGxvdxgBIAEoBBIOCgZ0eXBpbmcYAiADKAkSDgoGb3RoZXJzGAMgASgNEhAKCHNlc3Npb25zGAQgASgNEg0KBXVzZXJzGAUgASgNEiYKBnN0YXRlcxgGIAMoCzIWLnN0YXJsaW5nLnYxLlVzZXJTdGF0ZRIPCgdlZGl0aW9uGAcgASgEEh8KBGxpdmUYCCADKAsyES5zdGFybGluZy52MS5MaW5lEgwKBHNhaWQYCSABKAQiRgoETGluZRIMCgR1c2VyGAEgASgJEg8KB2NvbnRlbnQYAiABKAkSDQoFdHNfbXMYAyABKAMSEAoIcmVhZF9zZXEYBCABKAQiawoJVXNlclN0YXRlEgwKBHVzZXIYASABKAkSIQoFc3RhdGUYAiABKA4yEi5zdGFybGluZy52MS5TdGF0ZRIUCgxsYXN0X3NlZW5fbXMYAyABKAMSFwoPcHJvZmlsZV92ZXJzaW9uGAQgASgEIjoKCFByZXNlbmNlEh8KA293bhgBIAEoDjISLnN0YXJsaW5nLnYxLlN0YXRlEg0KBXdhdGNoGAIgAygJIqkBCglBZ2dyZWdhdGUSCwoDYXBwGAEgASgJEgwKBHJvb20YAiABKAkSIgoGc2hhcmVzGAMgAygLMhIuc3RhcmxpbmcudjEuU2hhcmUSDAoEb3ZlchgEIAEoCBIMCgR1c2VyGAUgASgJEiAKBXRhbGtzGAYgAygLMhEuc3RhcmxpbmcudjEuVGFsaxIfCgRzZWVuGAcgASgLMhEuc3RhcmxpbmcudjEuU2VlbiJ3CgRUYWxrEgwKBG5vZGUYASABKAkSEAoIYmVnYW5fbXMYAiABKAMSDQoFYWZ0ZXIYAyABKAQSDAoEdXB0bxgEIAEoBBIgCgVsaW5lcxgFIAMoCzIRLnN0YXJsaW5nLnYxLkxpbmUSEAoIcmVjZWlwdHMYBiABKAQigwEKBVNoYXJlEgwKBG5vZGUYASABKAkSDQoFc3RhbXAYAiABKAQSDgoGYWdlX21zGAMgASgNEg4KBnR5cGluZxgEIAMoCRIOCgZ0eXBlcnMYBSABKA0SEAoIc2Vzc2lvbnMYBiABKA0SDQoFdXNlcnMYByABKA0SDAoEYXdheRgIIAEoDSK9AQoGQXBwZW5kEgwKBHJvb20YASABKAkSCwoDc2VxGAIgASgEEg8KB2F0dGVtcHQYAyABKA0SDgoGb2Zmc2V0GAQgASgNEgwKBHRleHQYBSABKAkSGAoQcmVhc29uaW5nX29mZnNldBgGIAEoDRIRCglyZWFzb25pbmcYByABKAkSDgoGYWN0X2FzGAggASgJEgsKA2FwcBgJIAEoCRIfCgRyYW5rGAogASgOMhEuc3RhcmxpbmcudjEuUm9sZSJdCghBcHBlbmRlZBIOCgZvZmZzZXQYASABKA0SGAoQcmVhc29uaW5nX29mZnNldBgCIAEoDRInCgVzdGF0ZRgDIAEoDjIYLnN0YXJsaW5nLnYxLlN0cmVhbVN0YXRlIn8KClJlYWRTdHJlYW0SDgoGZm9sbG93GAEgASgEEgsKA3NlcRgCIAEoBBIPCgdhdHRlbXB0GAMgASgNEg4KBm9mZnNldBgEIAEoDRIYChByZWFzb25pbmdfb2Zmc2V0GAUgASgNEgsKA2FwcBgGIAEoCRIMCgRyb29tGAcgASgJInEKBURlbHRhEg8KB2F0dGVtcHQYASABKA0SDgoGb2Zmc2V0GAIgASgNEgwKBHRleHQYAyABKAkSGAoQcmVhc29uaW5nX29mZnNldBgEIAEoDRIRCglyZWFzb25pbmcYBSABKAkSDAoEbGFzdBgGIAEoCCJnCgxDYW5jZWxTdHJlYW0SDAoEcm9vbRgBIAEoCRILCgNzZXEYAiABKAQSDgoGYWN0X2FzGAMgASgJEgsKA2FwcBgEIAEoCRIfCgRyYW5rGAUgASgOMhEuc3RhcmxpbmcudjEuUm9sZSqdAwoES2luZBIUChBLSU5EX1VOU1BFQ0lGSUVEEAASEAoMS0lORF9NRVNTQUdFEAESDwoLS0lORF9BQ1RJT04QAhINCglLSU5EX0pPSU4QAxIOCgpLSU5EX0xFQVZFEAQSDwoLS0lORF9DUkVBVEUQBRINCglLSU5EX0VESVQQBhIPCgtLSU5EX1JFQ0FMTBAHEg4KCktJTkRfUkVBQ1QQCBIMCghLSU5EX1BJThAJEg8KC0tJTkRfSU5WSVRFEAoSDQoJS0lORF9LSUNLEAsSDAoIS0lORF9CQU4QDBINCglLSU5EX01VVEUQDRIQCgxLSU5EX0FQUE9JTlQQDhIMCghLSU5EX1NFVBAPEg0KCUtJTkRfTkVXUxAQEg0KCUtJTkRfTUFSSxAREg4KCktJTkRfTEFURVIQEhIOCgpLSU5EX0VOVEVSEBMSDwoLS0lORF9FWFBJUkUQFBIPCgtLSU5EX0RFTEVURRAVEg0KCUtJTkRfU0VFThAWEg8KC0tJTkRfUkVDT1JEEBcSEQoNS0lORF9ERVNDUklCRRAYKpcBCgRSb2xlEhQKEFJPTEVfVU5TUEVDSUZJRUQQABIPCgtST0xFX0JBTk5FRBABEhEKDVJPTEVfT1VUU0lERVIQAhIQCgxST0xFX0lOVklURUQQAxIPCgtST0xFX01FTUJFUhAEEhIKDlJPTEVfTU9ERVJBVE9SEAUSDgoKUk9MRV9BRE1JThAGEg4KClJPTEVfT1dORVIQByqpAQoLU3RyZWFtU3RhdGUSHAoYU1RSRUFNX1NUQVRFX1VOU1BFQ0lGSUVEEAASFQoRU1RSRUFNX1NUQVRFX09QRU4QARIVChFTVFJFQU1fU1RBVEVfRE9ORRACEhoKFlNUUkVBTV9TVEFURV9DQU5DRUxMRUQQAxIXChNTVFJFQU1fU1RBVEVfRkFJTEVEEAQSGQoVU1RSRUFNX1NUQVRFX1RPT19MT05HEAUqaQoIQWNrTGV2ZWwSGQoVQUNLX0xFVkVMX1VOU1BFQ0lGSUVEEAASFgoSQUNLX0xFVkVMX0FDQ0VQVEVEEAESFwoTQUNLX0xFVkVMX0NPTU1JVFRFRBACEhEKDUFDS19MRVZFTF9HRU8QAyqhAQoGQWNjZXNzEhYKEkFDQ0VTU19VTlNQRUNJRklFRBAAEg8KC0FDQ0VTU19PUEVOEAESEgoOQUNDRVNTX01FTUJFUlMQAhIQCgxBQ0NFU1NfR1JPVVAQAxIRCg1BQ0NFU1NfRElSRUNUEAQSEgoOQUNDRVNTX0NIQU5ORUwQBRIPCgtBQ0NFU1NfTElWRRAGEhAKDEFDQ0VTU19JTkJPWBAHKlMKBVN0YXRlEhUKEVNUQVRFX1VOU1BFQ0lGSUVEEAASEQoNU1RBVEVfT0ZGTElORRABEg4KClNUQVRFX0FXQVkQAhIQCgxTVEFURV9PTkxJTkUQA0IrWilnaXRodWIuY29tL3N0YXJsaW5nLWltL3N0YXJsaW5nL3dpcmU7d2lyZWIGcHJvdG8z");
 var FrameSchema = /* @__PURE__ */ messageDesc(file_im, 0);
-var EventSchema = /* @__PURE__ */ messageDesc(file_im, 13);
+var EventSchema = /* @__PURE__ */ messageDesc(file_im, 14);
 var Kind = /* @__PURE__ */ ((Kind2) => {
   Kind2[Kind2["UNSPECIFIED"] = 0] = "UNSPECIFIED";
   Kind2[Kind2["MESSAGE"] = 1] = "MESSAGE";
@@ -3616,6 +3616,8 @@ var Kind = /* @__PURE__ */ ((Kind2) => {
   Kind2[Kind2["EXPIRE"] = 20] = "EXPIRE";
   Kind2[Kind2["DELETE"] = 21] = "DELETE";
   Kind2[Kind2["SEEN"] = 22] = "SEEN";
+  Kind2[Kind2["RECORD"] = 23] = "RECORD";
+  Kind2[Kind2["DESCRIBE"] = 24] = "DESCRIBE";
   return Kind2;
 })(Kind || {});
 var Role = /* @__PURE__ */ ((Role2) => {
@@ -4064,6 +4066,164 @@ var Entrance = class {
   }
 };
 
+// src/names.ts
+function names(values) {
+  const of = /* @__PURE__ */ new Map();
+  const value = /* @__PURE__ */ new Map();
+  for (const [key, n] of Object.entries(values)) {
+    if (typeof n !== "number" || n === 0) continue;
+    of.set(n, key.toLowerCase());
+    value.set(key.toLowerCase(), n);
+  }
+  return {
+    /** The name; undefined for none, and for those of later releases. */
+    of: (n) => of.get(n),
+    /** The value; 0 for none. */
+    value: (name) => value.get(name ?? "") ?? 0
+  };
+}
+var kinds = names(Kind);
+var roles = names(Role);
+var accesses = names(Access);
+var states = names(State);
+var levels = names(AckLevel);
+var streamStates = names(StreamState);
+
+// src/conversation.ts
+function conversationOf(c) {
+  const is = {
+    room: c.room,
+    role: roles.of(c.role),
+    access: accesses.of(c.access),
+    title: c.title,
+    picture: c.picture,
+    head: Number(c.headSeq),
+    unread: Number(c.unreadMessages),
+    mentions: c.mentions.map(Number),
+    read: Number(c.readSeq),
+    delivered: Number(c.deliveredSeq),
+    markedUnread: c.unread,
+    pinned: c.pinned,
+    archived: c.archived,
+    deleted: c.deleted,
+    hidden: c.hidden.flatMap((first, i) => i % 2 === 0 ? [[Number(first), Number(c.hidden[i + 1])]] : [])
+  };
+  if (c.last) is.last = { seq: Number(c.last.seq), user: c.last.user, type: c.last.type, text: c.last.text, preview: c.last.preview || c.last.text, time: new Date(Number(c.last.tsMs)) };
+  if (c.mutedUntilMs !== 0n) is.mutedUntil = new Date(Number(c.mutedUntilMs));
+  return is;
+}
+function markOf(mark) {
+  if ("muted" in mark) return ["muted", { mutedUntilMs: BigInt(mark.muted?.getTime() ?? 0) }];
+  return [Object.keys(mark)[0] ?? "", mark];
+}
+
+// src/event.ts
+var set = (value, is) => is ? value : void 0;
+function eventOf(room, e) {
+  const is = {
+    room,
+    seq: Number(e.seq),
+    user: e.user,
+    kind: kinds.of(e.kind),
+    type: e.type,
+    content: e.content,
+    time: new Date(Number(e.tsMs)),
+    id: e.clientMsgId,
+    msgId: e.msgId,
+    removed: e.removed.length > 0,
+    uncounted: Number(e.uncounted),
+    ...e.detail && detailOf(e.detail)
+  };
+  if (e.detail?.conversation) is.conversation = conversationOf(e.detail.conversation);
+  if (e.fold) is.fold = foldOf(is.stream ? { ...e.fold, versions: 0, editedMs: 0n } : e.fold);
+  if (e.detail?.sentMs) is.imported = true;
+  return is;
+}
+function detailOf(d) {
+  const all = {
+    target: Number(d.targetSeq),
+    upto: Number(d.uptoSeq),
+    replyTo: Number(d.replyTo),
+    thread: Number(d.thread),
+    mentions: set(d.mentions?.users, !!d.mentions?.users.length),
+    everyone: roles.of(d.mentions?.everyone ?? 0),
+    here: d.mentions?.here,
+    silent: d.silent,
+    ttl: d.ttlS,
+    subject: d.subject,
+    role: roles.of(d.role),
+    until: set(new Date(Number(d.untilMs)), d.untilMs !== 0n),
+    key: d.key,
+    undo: d.undo,
+    stream: d.stream && streamOf(d.stream),
+    metadata: parse(d.metadata),
+    attachments: parse(d.attachments),
+    forward: d.forward && { room: d.forward.room, seq: Number(d.forward.seq), ...d.forward.user && { user: d.forward.user, time: new Date(Number(d.forward.tsMs)) } }
+  };
+  return Object.fromEntries(Object.entries(all).filter(([, value]) => value));
+}
+function parse(json) {
+  try {
+    return json ? JSON.parse(json) : void 0;
+  } catch {
+    return void 0;
+  }
+}
+function streamOf({ state, attempt, restart, reasoning, data, inputTokens, outputTokens }) {
+  return { state: streamStates.of(state) ?? "failed", attempt, restart, reasoning, data, inputTokens, outputTokens };
+}
+function detailInit(d, conversation) {
+  const mentions = d.mentions?.length || d.everyone || d.mentions && d.target ? { users: [...d.mentions ?? []], everyone: roles.value(d.everyone), here: d.here ?? false } : void 0;
+  return {
+    targetSeq: BigInt(d.target ?? 0),
+    uptoSeq: BigInt(d.upto ?? 0),
+    replyTo: BigInt(d.replyTo ?? 0),
+    thread: BigInt(d.thread ?? 0),
+    mentions,
+    silent: d.silent,
+    ttlS: d.ttl,
+    subject: d.subject,
+    role: roles.value(d.role),
+    untilMs: BigInt(d.until?.getTime() ?? 0),
+    key: d.key,
+    undo: d.undo,
+    conversation,
+    stream: d.stream && { ...d.stream, state: streamStates.value(d.stream.state) },
+    metadata: JSON.stringify(d.metadata),
+    attachments: set(JSON.stringify(d.attachments), !!d.attachments?.length),
+    forward: d.forward && { room: d.forward.room, seq: BigInt(d.forward.seq), user: d.forward.user, tsMs: BigInt(d.forward.time?.getTime() ?? 0) }
+  };
+}
+function foldOf(f) {
+  return {
+    versions: f.versions,
+    edited: set(new Date(Number(f.editedMs)), f.editedMs !== 0n),
+    recalledBy: Number(f.recalledBy),
+    pinnedBy: Number(f.pinnedBy),
+    gone: f.gone,
+    reactions: f.reactions.map(({ key, count, mine }) => ({ key, count, mine })),
+    replies: f.replies,
+    lastReply: Number(f.lastReply),
+    repliers: f.repliers
+  };
+}
+function pageOf(room, p) {
+  return {
+    events: p.events.map((e) => eventOf(room, e)),
+    head: Number(p.headSeq),
+    epoch: Number(p.epoch),
+    more: p.hasMore,
+    first: Number(p.firstSeq),
+    last: Number(p.lastSeq),
+    cut: Number(p.cutSeq),
+    unread: Number(p.unreadMessages),
+    ...p.seen && { visibility: p.seen.hidden ? "nobody" : p.seen.roomsOnly ? "rooms" : "everyone" }
+  };
+}
+function ackOf(a) {
+  return { level: levels.of(a.level) ?? "committed", msgId: a.msgId, seq: Number(a.seq), epoch: Number(a.epoch), time: new Date(Number(a.tsMs)), duplicate: a.duplicate };
+}
+
 // src/events.ts
 var post = 90 << 10;
 function serverSentEvents() {
@@ -4307,29 +4467,6 @@ var Keeper = class extends Emitter {
   }
 };
 
-// src/names.ts
-function names(values) {
-  const of = /* @__PURE__ */ new Map();
-  const value = /* @__PURE__ */ new Map();
-  for (const [key, n] of Object.entries(values)) {
-    if (typeof n !== "number" || n === 0) continue;
-    of.set(n, key.toLowerCase());
-    value.set(key.toLowerCase(), n);
-  }
-  return {
-    /** The name; undefined for none, and for those of later releases. */
-    of: (n) => of.get(n),
-    /** The value; 0 for none. */
-    value: (name) => value.get(name ?? "") ?? 0
-  };
-}
-var kinds = names(Kind);
-var roles = names(Role);
-var accesses = names(Access);
-var states = names(State);
-var levels = names(AckLevel);
-var streamStates = names(StreamState);
-
 // src/options.ts
 function origins({ servers, getToken, guestOf }) {
   if (!getToken && !guestOf) throw new StarlingError("bad_request", "connect requires getToken or guestOf");
@@ -4342,127 +4479,6 @@ function origins({ servers, getToken, guestOf }) {
       throw new StarlingError("bad_request", `invalid server ${JSON.stringify(server)}: must be host:port or a URL`);
     }
   });
-}
-
-// src/conversation.ts
-function conversationOf(c) {
-  const is = {
-    room: c.room,
-    role: roles.of(c.role),
-    access: accesses.of(c.access),
-    title: c.title,
-    picture: c.picture,
-    head: Number(c.headSeq),
-    unread: Number(c.unreadMessages),
-    mentions: c.mentions.map(Number),
-    read: Number(c.readSeq),
-    delivered: Number(c.deliveredSeq),
-    markedUnread: c.unread,
-    pinned: c.pinned,
-    archived: c.archived,
-    deleted: c.deleted,
-    hidden: c.hidden.flatMap((first, i) => i % 2 === 0 ? [[Number(first), Number(c.hidden[i + 1])]] : [])
-  };
-  if (c.last) is.last = { seq: Number(c.last.seq), user: c.last.user, type: c.last.type, text: c.last.text, time: new Date(Number(c.last.tsMs)) };
-  if (c.mutedUntilMs !== 0n) is.mutedUntil = new Date(Number(c.mutedUntilMs));
-  return is;
-}
-function markOf(mark) {
-  if ("muted" in mark) return ["muted", { mutedUntilMs: BigInt(mark.muted?.getTime() ?? 0) }];
-  return [Object.keys(mark)[0] ?? "", mark];
-}
-
-// src/event.ts
-var set = (value, is) => is ? value : void 0;
-function eventOf(room, e) {
-  const is = {
-    room,
-    seq: Number(e.seq),
-    user: e.user,
-    kind: kinds.of(e.kind),
-    type: e.type,
-    content: e.content,
-    time: new Date(Number(e.tsMs)),
-    id: e.clientMsgId,
-    msgId: e.msgId,
-    removed: e.removed.length > 0,
-    uncounted: Number(e.uncounted),
-    ...e.detail && detailOf(e.detail)
-  };
-  if (e.detail?.conversation) is.conversation = conversationOf(e.detail.conversation);
-  if (e.fold) is.fold = foldOf(is.stream ? { ...e.fold, versions: 0, editedMs: 0n } : e.fold);
-  if (e.detail?.sentMs) is.imported = true;
-  return is;
-}
-function detailOf(d) {
-  const all = {
-    target: Number(d.targetSeq),
-    upto: Number(d.uptoSeq),
-    replyTo: Number(d.replyTo),
-    thread: Number(d.thread),
-    mentions: set(d.mentions?.users, !!d.mentions?.users.length),
-    everyone: roles.of(d.mentions?.everyone ?? 0),
-    here: d.mentions?.here,
-    silent: d.silent,
-    ttl: d.ttlS,
-    subject: d.subject,
-    role: roles.of(d.role),
-    until: set(new Date(Number(d.untilMs)), d.untilMs !== 0n),
-    key: d.key,
-    undo: d.undo,
-    stream: d.stream && streamOf(d.stream)
-  };
-  return Object.fromEntries(Object.entries(all).filter(([, value]) => value));
-}
-function streamOf({ state, attempt, restart, reasoning, data, inputTokens, outputTokens }) {
-  return { state: streamStates.of(state) ?? "failed", attempt, restart, reasoning, data, inputTokens, outputTokens };
-}
-function detailInit(d, conversation) {
-  const mentions = d.mentions?.length || d.everyone || d.mentions && d.target ? { users: [...d.mentions ?? []], everyone: roles.value(d.everyone), here: d.here ?? false } : void 0;
-  return {
-    targetSeq: BigInt(d.target ?? 0),
-    uptoSeq: BigInt(d.upto ?? 0),
-    replyTo: BigInt(d.replyTo ?? 0),
-    thread: BigInt(d.thread ?? 0),
-    mentions,
-    silent: d.silent,
-    ttlS: d.ttl,
-    subject: d.subject,
-    role: roles.value(d.role),
-    untilMs: BigInt(d.until?.getTime() ?? 0),
-    key: d.key,
-    undo: d.undo,
-    conversation,
-    stream: d.stream && { ...d.stream, state: streamStates.value(d.stream.state) }
-  };
-}
-function foldOf(f) {
-  return {
-    versions: f.versions,
-    edited: set(new Date(Number(f.editedMs)), f.editedMs !== 0n),
-    recalledBy: Number(f.recalledBy),
-    pinnedBy: Number(f.pinnedBy),
-    gone: f.gone,
-    reactions: f.reactions.map(({ key, count, mine }) => ({ key, count, mine })),
-    replies: f.replies,
-    lastReply: Number(f.lastReply),
-    repliers: f.repliers
-  };
-}
-function pageOf(room, p) {
-  return {
-    events: p.events.map((e) => eventOf(room, e)),
-    head: Number(p.headSeq),
-    epoch: Number(p.epoch),
-    more: p.hasMore,
-    first: Number(p.firstSeq),
-    last: Number(p.lastSeq),
-    cut: Number(p.cutSeq),
-    unread: Number(p.unreadMessages)
-  };
-}
-function ackOf(a) {
-  return { level: levels.of(a.level) ?? "committed", msgId: a.msgId, seq: Number(a.seq), epoch: Number(a.epoch), time: new Date(Number(a.tsMs)), duplicate: a.duplicate };
 }
 
 // src/outbox.ts
@@ -5253,6 +5269,13 @@ var Room = class extends Emitter {
   send(content, options = {}) {
     return this.publish({ ...options, content });
   }
+  /**
+   * Copies the message `seq` of the room `from` into this room, with its attachments and the name of its author. Like
+   * {@link Room.send}, it takes effect once. The node fills in the text, so the {@link Outgoing} message has none.
+   */
+  forward(from, seq, options = {}) {
+    return this.publish({ ...options, forward: { room: from, seq } });
+  }
   /** Sends an event of any kind. Most other methods are shortcuts for this one. */
   publish(draft) {
     const id = draft.id ?? newId();
@@ -5269,7 +5292,7 @@ var Room = class extends Emitter {
   }
   /**
    * Replaces the text of the user's message whose `seq` is `target`. Without `mentions`, the message keeps its
-   * mentions; an empty list clears them.
+   * mentions; an empty list clears them. The same holds for `metadata` and `{}`.
    */
   edit(target, content, options = {}) {
     return this.publish({ ...options, kind: "edit", target, content });
@@ -5329,6 +5352,13 @@ var Room = class extends Emitter {
   /** Changes a room setting, such as `title`. An empty value removes the setting. */
   set(key, value = "") {
     return this.publish({ kind: "set", key, content: value });
+  }
+  /**
+   * Replaces a member's metadata, or removes it if it is undefined. Only admins may name another user.
+   * {@link Room.info} returns it, and subscribers get a `describe` event with the JSON text as its content.
+   */
+  setMemberMetadata(metadata, subject = this.client.user) {
+    return this.publish({ kind: "describe", subject, content: JSON.stringify(metadata) });
   }
   /**
    * Returns messages in their current state, with edits and reactions applied, and membership changes. By default it
@@ -5588,7 +5618,12 @@ var Client = class _Client extends Emitter {
   #outbox = new Outbox((message) => this.#store?.delete(this.#key(message.room, message.id)).catch(() => {
   }));
   #place = 0;
+  /** The last Presence request: the application's list, and then as many users of `#alsoWatched` as fit. */
   #presence;
+  #watched = [];
+  #alsoWatched = [];
+  /** The known states of watched users. A node does not repeat them when a user moves from one list to the other. */
+  #states = /* @__PURE__ */ new Map();
   constructor(options) {
     super();
     const transports = options.transports ?? [webTransport(options.certificateHashes), webSocket(options.WebSocket ?? globalThis.WebSocket), serverSentEvents()];
@@ -5640,8 +5675,18 @@ var Client = class _Client extends Emitter {
    */
   present(own, watch = []) {
     if (watch.length > watches) throw new StarlingError("too_many", `cannot watch ${watch.length} users: the limit is ${watches}`, { limit: watches });
-    this.#presence = { own: states.value(own), watch: [...watch] };
-    if (this.#keeper.link) void this.#present(this.#keeper.link.session);
+    for (const user of watch) if (!this.#watched.includes(user)) queueMicrotask(() => this.#report(user));
+    this.#watched = [...watch];
+    this.#watch(states.value(own));
+  }
+  /** Sets who can see the user's presence, for all devices. A page of the inbox has the current value. */
+  setVisibility(visibility) {
+    return this.room(inboxOf(this.user)).publish({ kind: "seen", key: visibility });
+  }
+  /** @internal Watches more users, for the `profile` event. The application's own list comes first and does not change. */
+  alsoWatch(users) {
+    this.#alsoWatched = users;
+    this.#watch(this.#presence?.own ?? 0);
   }
   /**
    * Returns the round-trip time to the node in milliseconds. If the node does not answer within 3 seconds, the promise
@@ -5680,6 +5725,10 @@ var Client = class _Client extends Emitter {
     const { value } = await this.ask({ case: "query", value: { what, args } }, "answer", signal);
     return JSON.parse(new TextDecoder().decode(value.json));
   }
+  /** @internal Decodes an event for an extension, which has no copy of the schema. */
+  decodeEvent(room, bytes) {
+    return eventOf(room, fromBinary(EventSchema, bytes));
+  }
   /** @internal A path at the node, as soon as there is one. */
   async at(path2, signal) {
     return (await this.#keeper.reach(signal)).origin + path2;
@@ -5712,6 +5761,7 @@ var Client = class _Client extends Emitter {
     Object.assign(this, { user: welcome.user, app: welcome.app, node: { id: welcome.node, region: welcome.region, transport: session.transport } });
     this.#outbox.use(session, welcome.limits?.inFlight);
     for (const room of this.#rooms.values()) room.attach(session);
+    this.#states.clear();
     void this.#present(session);
     this.#become("connected");
     this.emit("node", this.node);
@@ -5733,7 +5783,23 @@ var Client = class _Client extends Emitter {
   }
   #hear(body) {
     if (body.case !== "signals") return;
-    for (const { user, state } of body.value.states) this.emit("presence", { user, state: states.of(state) ?? "offline" });
+    for (const { user, state, profileVersion } of body.value.states) {
+      if (!this.#presence?.watch.includes(user)) continue;
+      const [before, now] = [this.#states.get(user), states.of(state) ?? "offline"];
+      this.#states.set(user, now);
+      if (now !== before) this.#report(user);
+      this.emit("profile", { user, version: Number(profileVersion) });
+    }
+  }
+  #report(user) {
+    const state = this.#states.get(user);
+    if (state && this.#watched.includes(user)) this.emit("presence", { user, state });
+  }
+  #watch(own) {
+    const watch = [.../* @__PURE__ */ new Set([...this.#watched, ...this.#alsoWatched])].slice(0, watches);
+    for (const user of this.#states.keys()) if (!watch.includes(user)) this.#states.delete(user);
+    this.#presence = { own, watch };
+    if (this.session) void this.#present(this.session);
   }
   /** Says the presence, again until the node has a place for it. */
   async #present(session) {

@@ -1,15 +1,18 @@
+import { fromBinary } from '@bufbuild/protobuf'
 import { Memory, networkType } from './dial.js'
 import { Emitter } from './emitter.js'
 import { Entrance, type Link } from './entrance.js'
 import { StarlingError } from './errors.js'
+import { type RoomEvent, eventOf } from './event.js'
 import { serverSentEvents } from './events.js'
 import type { Body, BodyOf, Case, Request } from './frames.js'
+import { EventSchema } from './gen/im_pb.js'
 import { Keeper } from './keeper.js'
-import { type State, states } from './names.js'
+import { type State, type Visibility, states } from './names.js'
 import { type Options, origins } from './options.js'
 import { Outbox } from './outbox.js'
 import { Outgoing, type Sendable, freeze, thaw } from './outgoing.js'
-import { Room } from './room.js'
+import { Room, inboxOf } from './room.js'
 import type { Session } from './session.js'
 import { type Store, defaultStore } from './store.js'
 import { pause } from './wait.js'
@@ -26,6 +29,8 @@ export interface ClientEvents {
   presence: { user: string; state: State }
   /** The client stopped because of an error that reconnecting cannot fix. `close()` does not cause this event. */
   end: StarlingError
+  /** @internal The profile version of a watched user. */
+  profile: { user: string; version: number }
 }
 
 /** The connection state of a {@link Client}. `closed` is final. */
@@ -51,7 +56,12 @@ export class Client extends Emitter<ClientEvents> {
   readonly #store: Store | undefined
   readonly #outbox = new Outbox((message) => this.#store?.delete(this.#key(message.room, message.id)).catch(() => {}))
   #place = 0
+  /** The last Presence request: the application's list, and then as many users of `#alsoWatched` as fit. */
   #presence: { own: number; watch: string[] } | undefined
+  #watched: string[] = []
+  #alsoWatched: string[] = []
+  /** The known states of watched users. A node does not repeat them when a user moves from one list to the other. */
+  readonly #states = new Map<string, State>()
 
   private constructor(options: Options) {
     super()
@@ -106,8 +116,20 @@ export class Client extends Emitter<ClientEvents> {
    */
   present(own: State | undefined, watch: readonly string[] = []): void {
     if (watch.length > watches) throw new StarlingError('too_many', `cannot watch ${watch.length} users: the limit is ${watches}`, { limit: watches })
-    this.#presence = { own: states.value(own), watch: [...watch] }
-    if (this.#keeper.link) void this.#present(this.#keeper.link.session)
+    for (const user of watch) if (!this.#watched.includes(user)) queueMicrotask(() => this.#report(user))
+    this.#watched = [...watch]
+    this.#watch(states.value(own))
+  }
+
+  /** Sets who can see the user's presence, for all devices. A page of the inbox has the current value. */
+  setVisibility(visibility: Visibility): Outgoing {
+    return this.room(inboxOf(this.user)).publish({ kind: 'seen', key: visibility })
+  }
+
+  /** @internal Watches more users, for the `profile` event. The application's own list comes first and does not change. */
+  alsoWatch(users: string[]): void {
+    this.#alsoWatched = users
+    this.#watch(this.#presence?.own ?? 0)
   }
 
   /**
@@ -149,6 +171,11 @@ export class Client extends Emitter<ClientEvents> {
     return JSON.parse(new TextDecoder().decode(value.json)) as T
   }
 
+  /** @internal Decodes an event for an extension, which has no copy of the schema. */
+  decodeEvent(room: string, bytes: Uint8Array): RoomEvent {
+    return eventOf(room, fromBinary(EventSchema, bytes))
+  }
+
   /** @internal A path at the node, as soon as there is one. */
   async at(path: string, signal?: AbortSignal): Promise<string> {
     return (await this.#keeper.reach(signal)).origin + path
@@ -187,6 +214,7 @@ export class Client extends Emitter<ClientEvents> {
     Object.assign(this, { user: welcome.user, app: welcome.app, node: { id: welcome.node, region: welcome.region, transport: session.transport } })
     this.#outbox.use(session, welcome.limits?.inFlight)
     for (const room of this.#rooms.values()) room.attach(session)
+    this.#states.clear()
     void this.#present(session)
     this.#become('connected')
     this.emit('node', this.node)
@@ -212,7 +240,25 @@ export class Client extends Emitter<ClientEvents> {
 
   #hear(body: Body): void {
     if (body.case !== 'signals') return
-    for (const { user, state } of body.value.states) this.emit('presence', { user, state: states.of(state) ?? 'offline' })
+    for (const { user, state, profileVersion } of body.value.states) {
+      if (!this.#presence?.watch.includes(user)) continue
+      const [before, now] = [this.#states.get(user), states.of(state) ?? 'offline']
+      this.#states.set(user, now)
+      if (now !== before) this.#report(user)
+      this.emit('profile', { user, version: Number(profileVersion) })
+    }
+  }
+
+  #report(user: string): void {
+    const state = this.#states.get(user)
+    if (state && this.#watched.includes(user)) this.emit('presence', { user, state })
+  }
+
+  #watch(own: number): void {
+    const watch = [...new Set([...this.#watched, ...this.#alsoWatched])].slice(0, watches)
+    for (const user of this.#states.keys()) if (!watch.includes(user)) this.#states.delete(user)
+    this.#presence = { own, watch }
+    if (this.session) void this.#present(this.session)
   }
 
   /** Says the presence, again until the node has a place for it. */

@@ -14,9 +14,9 @@ export interface Conversation {
   head: number
   /**
    * A preview of the latest message, with at most 200 bytes of text. For an invitation, the text is empty and `user` is
-   * the inviter.
+   * the inviter. Display `preview`: for a file or a custom type, `text` can be raw JSON.
    */
-  last?: { seq: number; user: string; type: string; text: string; time: Date }
+  last?: { seq: number; user: string; type: string; text: string; preview: string; time: Date }
   /** The number of unread messages from other users. */
   unread: number
   /** The `seq` of each unread message that mentions the user. */
@@ -46,7 +46,7 @@ export function conversationOf(c: WireConversation): Conversation {
     markedUnread: c.unread, pinned: c.pinned, archived: c.archived, deleted: c.deleted,
     hidden: c.hidden.flatMap((first, i) => (i % 2 === 0 ? [[Number(first), Number(c.hidden[i + 1])] as const] : [])),
   }
-  if (c.last) is.last = { seq: Number(c.last.seq), user: c.last.user, type: c.last.type, text: c.last.text, time: new Date(Number(c.last.tsMs)) }
+  if (c.last) is.last = { seq: Number(c.last.seq), user: c.last.user, type: c.last.type, text: c.last.text, preview: c.last.preview || c.last.text, time: new Date(Number(c.last.tsMs)) }
   if (c.mutedUntilMs !== 0n) is.mutedUntil = new Date(Number(c.mutedUntilMs))
   return is
 }

@@ -1,7 +1,8 @@
 import { type MessageInitShape } from '@bufbuild/protobuf'
 import { type Conversation, conversationOf } from './conversation.js'
+import type { FileInfo } from './file.js'
 import type { ConversationSchema, Ack as WireAck, Detail as WireDetail, DetailSchema, Event as WireEvent, Fold as WireFold, Page as WirePage, StreamInfo as WireStreamInfo } from './gen/im_pb.js'
-import { type Kind, type Level, type Role, type StreamState, kinds, levels, roles, streamStates } from './names.js'
+import { type Kind, type Level, type Role, type StreamState, type Visibility, kinds, levels, roles, streamStates } from './names.js'
 
 /** The fields of an event other than its text. docs/reference/protocol.md lists the fields of each kind. */
 export interface Detail {
@@ -35,6 +36,26 @@ export interface Detail {
   undo?: boolean
   /** Set in a streamed message, and in the edits that restart or end it. See `@starling-im/client/streams`. */
   stream?: StreamInfo
+  /** The application's own data. An edit without it keeps the message's metadata, and `{}` clears it. */
+  metadata?: Metadata
+  /** Up to 10 results of {@link Room.upload} in the same room. An edit cannot change them. */
+  attachments?: readonly FileInfo[]
+  /** The original of a forwarded message. See {@link Room.forward}. */
+  forward?: Forward
+}
+
+/** A JSON object of at most 4 KiB. Other users write it, so check its values before you use them. */
+export type Metadata = Record<string, unknown>
+
+/** The message that another one was forwarded from. */
+export interface Forward {
+  /** The original's position. In a received message, they are `''` and 0 unless all users may read that room. */
+  room: string
+  seq: number
+  /** The original's author. The node sets it and `time`, so an {@link Outgoing} message has neither. */
+  user?: string
+  /** When the original was sent. */
+  time?: Date
 }
 
 /** The stored state of a streamed message. */
@@ -122,6 +143,8 @@ export interface Page {
   cut: number
   /** For an inbox: the number of unread messages in all conversations that are not muted or archived. */
   unread: number
+  /** For an inbox: who can see the user's presence. See {@link Client.setVisibility}. */
+  visibility?: Visibility
 }
 
 /** The acknowledgement of a message: its position in the room and its durability level. */
@@ -155,9 +178,19 @@ function detailOf(d: WireDetail): Detail {
     target: Number(d.targetSeq), upto: Number(d.uptoSeq), replyTo: Number(d.replyTo), thread: Number(d.thread),
     mentions: set(d.mentions?.users, !!d.mentions?.users.length), everyone: roles.of(d.mentions?.everyone ?? 0), here: d.mentions?.here,
     silent: d.silent, ttl: d.ttlS, subject: d.subject, role: roles.of(d.role), until: set(new Date(Number(d.untilMs)), d.untilMs !== 0n),
-    key: d.key, undo: d.undo, stream: d.stream && streamOf(d.stream),
+    key: d.key, undo: d.undo, stream: d.stream && streamOf(d.stream), metadata: parse(d.metadata), attachments: parse(d.attachments),
+    forward: d.forward && { room: d.forward.room, seq: Number(d.forward.seq), ...(d.forward.user && { user: d.forward.user, time: new Date(Number(d.forward.tsMs)) }) },
   }
   return Object.fromEntries(Object.entries(all).filter(([, value]) => value))
+}
+
+/** Nodes validate this JSON, but one bad event must not end a subscription. */
+function parse<T>(json: string): T | undefined {
+  try {
+    return json ? JSON.parse(json) as T : undefined
+  } catch {
+    return undefined
+  }
 }
 
 function streamOf({ state, attempt, restart, reasoning, data, inputTokens, outputTokens }: WireStreamInfo): StreamInfo {
@@ -172,6 +205,8 @@ export function detailInit(d: Detail, conversation?: MessageInitShape<typeof Con
     targetSeq: BigInt(d.target ?? 0), uptoSeq: BigInt(d.upto ?? 0), replyTo: BigInt(d.replyTo ?? 0), thread: BigInt(d.thread ?? 0), mentions,
     silent: d.silent, ttlS: d.ttl, subject: d.subject, role: roles.value(d.role), untilMs: BigInt(d.until?.getTime() ?? 0), key: d.key, undo: d.undo, conversation,
     stream: d.stream && { ...d.stream, state: streamStates.value(d.stream.state) },
+    metadata: JSON.stringify(d.metadata), attachments: set(JSON.stringify(d.attachments), !!d.attachments?.length),
+    forward: d.forward && { room: d.forward.room, seq: BigInt(d.forward.seq), user: d.forward.user, tsMs: BigInt(d.forward.time?.getTime() ?? 0) },
   }
 }
 
@@ -187,6 +222,7 @@ export function pageOf(room: string, p: WirePage): Page {
   return {
     events: p.events.map((e) => eventOf(room, e)), head: Number(p.headSeq), epoch: Number(p.epoch), more: p.hasMore,
     first: Number(p.firstSeq), last: Number(p.lastSeq), cut: Number(p.cutSeq), unread: Number(p.unreadMessages),
+    ...(p.seen && { visibility: p.seen.hidden ? 'nobody' : p.seen.roomsOnly ? 'rooms' : 'everyone' }),
   }
 }
 

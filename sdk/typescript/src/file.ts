@@ -3,7 +3,7 @@ import type { Client } from './client.js'
 import { type ErrorCode, StarlingError, asError } from './errors.js'
 import { halfJitter, pause, retry } from './wait.js'
 
-/** An uploaded file. To attach it, send it as JSON in a message of type `file`. */
+/** An uploaded file. To attach it, list it in a message's `attachments`, or send it as JSON in a message of type `file`. */
 export interface FileInfo {
   /** The SHA-256 of the content, in hexadecimal. */
   file_id: string

@@ -12,6 +12,8 @@ export type State = Name<typeof WireState>
 export type Level = Name<typeof AckLevel>
 /** Whether a streamed message is still being written, and why it ended. */
 export type StreamState = Name<typeof WireStreamState>
+/** Who can see a user's presence: all users of the app, those who share a room with the user, or nobody. */
+export type Visibility = 'everyone' | 'rooms' | 'nobody'
 
 type Name<Values> = Exclude<Lowercase<keyof Values & string>, 'unspecified'>
 

@@ -2,7 +2,7 @@ import type { Client } from './client.js'
 import { type Mark, markOf } from './conversation.js'
 import { Emitter } from './emitter.js'
 import { type StarlingError } from './errors.js'
-import { type Detail, type Page, type RoomEvent, pageOf } from './event.js'
+import { type Detail, type Metadata, type Page, type RoomEvent, pageOf } from './event.js'
 import { type FileInfo, type FileLinks, type UploadOptions, upload } from './file.js'
 import { Follow, type From } from './follow.js'
 import type { Signals as WireSignals } from './gen/im_pb.js'
@@ -64,7 +64,9 @@ export interface RoomInfo {
   /** The `seq` of each pinned message. */
   pinned?: number[]
   /** Up to 200 members, sorted by user ID. Pass the last ID to {@link Room.info} to get the next page. */
-  people?: { user: string; role: Role; joined_seq?: number; muted_until_ms?: number }[]
+  people?: { user: string; role: Role; joined_seq?: number; muted_until_ms?: number; metadata?: Metadata }[]
+  /** Another page of members follows. Members with metadata can make a page shorter. */
+  more?: boolean
 }
 
 /** One reaction of one user. A user can add several reactions to a message. */
@@ -74,7 +76,7 @@ export interface UserReaction {
 }
 
 /** Options for {@link Room.send}. */
-export type SendOptions = Pick<Draft, 'type' | 'id' | 'level' | 'actAs' | 'replyTo' | 'thread' | 'mentions' | 'everyone' | 'here' | 'silent' | 'ttl'>
+export type SendOptions = Pick<Draft, 'type' | 'id' | 'level' | 'actAs' | 'replyTo' | 'thread' | 'mentions' | 'everyone' | 'here' | 'silent' | 'ttl' | 'metadata' | 'attachments'>
 
 /** A room, as the client's user sees it. Get one with {@link Client.room}. */
 export class Room extends Emitter<RoomEvents> {
@@ -139,6 +141,14 @@ export class Room extends Emitter<RoomEvents> {
     return this.publish({ ...options, content })
   }
 
+  /**
+   * Copies the message `seq` of the room `from` into this room, with its attachments and the name of its author. Like
+   * {@link Room.send}, it takes effect once. The node fills in the text, so the {@link Outgoing} message has none.
+   */
+  forward(from: string, seq: number, options: Pick<Draft, 'id' | 'level' | 'actAs' | 'thread' | 'silent'> = {}): Outgoing {
+    return this.publish({ ...options, forward: { room: from, seq } })
+  }
+
   /** Sends an event of any kind. Most other methods are shortcuts for this one. */
   publish(draft: Draft): Outgoing {
     const id = draft.id ?? newId()
@@ -158,9 +168,9 @@ export class Room extends Emitter<RoomEvents> {
 
   /**
    * Replaces the text of the user's message whose `seq` is `target`. Without `mentions`, the message keeps its
-   * mentions; an empty list clears them.
+   * mentions; an empty list clears them. The same holds for `metadata` and `{}`.
    */
-  edit(target: number, content: string, options: Pick<Detail, 'mentions' | 'everyone' | 'here'> = {}): Outgoing {
+  edit(target: number, content: string, options: Pick<Detail, 'mentions' | 'everyone' | 'here' | 'metadata'> = {}): Outgoing {
     return this.publish({ ...options, kind: 'edit', target, content })
   }
 
@@ -195,6 +205,14 @@ export class Room extends Emitter<RoomEvents> {
   appoint(subject: string, role: Role): Outgoing { return this.publish({ kind: 'appoint', subject, role }) }
   /** Changes a room setting, such as `title`. An empty value removes the setting. */
   set(key: string, value = ''): Outgoing { return this.publish({ kind: 'set', key, content: value }) }
+
+  /**
+   * Replaces a member's metadata, or removes it if it is undefined. Only admins may name another user.
+   * {@link Room.info} returns it, and subscribers get a `describe` event with the JSON text as its content.
+   */
+  setMemberMetadata(metadata: Metadata | undefined, subject = this.client.user): Outgoing {
+    return this.publish({ kind: 'describe', subject, content: JSON.stringify(metadata) })
+  }
 
   /**
    * Returns messages in their current state, with edits and reactions applied, and membership changes. By default it

@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file im.proto.
  */
 export const file_im: GenFile = /*@__PURE__*/
-  fileDesc("CghpbS5wcm90bxILc3RhcmxpbmcudjEi9woKBUZyYW1lEgoKAmlkGAEgASgEEiMKBWhlbGxvGAIgASgLMhIuc3RhcmxpbmcudjEuSGVsbG9IABInCgd3ZWxjb21lGAMgASgLMhQuc3RhcmxpbmcudjEuV2VsY29tZUgAEiMKBWVycm9yGAQgASgLMhIuc3RhcmxpbmcudjEuRXJyb3JIABInCgdwdWJsaXNoGAUgASgLMhQuc3RhcmxpbmcudjEuUHVibGlzaEgAEh8KA2FjaxgGIAEoCzIQLnN0YXJsaW5nLnYxLkFja0gAEiUKBmNyZWF0ZRgHIAEoCzITLnN0YXJsaW5nLnYxLkNyZWF0ZUgAEiUKBmZvbGxvdxgIIAEoCzITLnN0YXJsaW5nLnYxLkZvbGxvd0gAEikKCGZvbGxvd2VkGAkgASgLMhUuc3RhcmxpbmcudjEuRm9sbG93ZWRIABIpCgh1bmZvbGxvdxgKIAEoCzIVLnN0YXJsaW5nLnYxLlVuZm9sbG93SAASJQoGZXZlbnRzGAsgASgLMhMuc3RhcmxpbmcudjEuRXZlbnRzSAASJwoHaGlzdG9yeRgMIAEoCzIULnN0YXJsaW5nLnYxLkhpc3RvcnlIABIhCgRwYWdlGA0gASgLMhEuc3RhcmxpbmcudjEuUGFnZUgAEiMKBXF1ZXJ5GA4gASgLMhIuc3RhcmxpbmcudjEuUXVlcnlIABIlCgZhbnN3ZXIYDyABKAsyEy5zdGFybGluZy52MS5BbnN3ZXJIABIlCgZnb2F3YXkYECABKAsyEy5zdGFybGluZy52MS5Hb2F3YXlIABInCgdyZWZyZXNoGBEgASgLMhQuc3RhcmxpbmcudjEuUmVmcmVzaEgAEiUKBnNpZ25hbBgSIAEoCzITLnN0YXJsaW5nLnYxLlNpZ25hbEgAEicKB3NpZ25hbHMYEyABKAsyFC5zdGFybGluZy52MS5TaWduYWxzSAASKQoIcHJlc2VuY2UYFCABKAsyFS5zdGFybGluZy52MS5QcmVzZW5jZUgAEiEKBHBpbmcYFSABKAsyES5zdGFybGluZy52MS5QaW5nSAASIQoEcG9uZxgWIAEoCzIRLnN0YXJsaW5nLnYxLlBvbmdIABIhCgRjb3B5GBcgASgLMhEuc3RhcmxpbmcudjEuQ29weUgAEiMKBXBhcnRzGBggASgLMhIuc3RhcmxpbmcudjEuUGFydHNIABInCgdwZW5kaW5nGBkgASgLMhQuc3RhcmxpbmcudjEuUGVuZGluZ0gAEikKCGV4cGlyaW5nGBogASgLMhUuc3RhcmxpbmcudjEuRXhwaXJpbmdIABIrCglyZWZyZXNoZWQYGyABKAsyFi5zdGFybGluZy52MS5SZWZyZXNoZWRIABInCgdwcm9wb3NlGB4gASgLMhQuc3RhcmxpbmcudjEuUHJvcG9zZUgAEi8KC2NvbXByZXNzaW9uGB8gASgLMhguc3RhcmxpbmcudjEuQ29tcHJlc3Npb25IABIrCglhZ2dyZWdhdGUYICABKAsyFi5zdGFybGluZy52MS5BZ2dyZWdhdGVIABIlCgZhcHBlbmQYISABKAsyEy5zdGFybGluZy52MS5BcHBlbmRIABIpCghhcHBlbmRlZBgiIAEoCzIVLnN0YXJsaW5nLnYxLkFwcGVuZGVkSAASLgoLcmVhZF9zdHJlYW0YIyABKAsyFy5zdGFybGluZy52MS5SZWFkU3RyZWFtSAASIwoFZGVsdGEYJCABKAsyEi5zdGFybGluZy52MS5EZWx0YUgAEjIKDWNhbmNlbF9zdHJlYW0YJSABKAsyGS5zdGFybGluZy52MS5DYW5jZWxTdHJlYW1IAEIGCgRib2R5IlIKBUhlbGxvEg0KBXRva2VuGAEgASgJEg4KBmRldmljZRgCIAEoCRINCgVhZ2VudBgDIAEoCRIOCgZyZXN1bWUYBCABKAkSCwoDYXBwGAUgASgJIrwBCgdXZWxjb21lEg8KB3Nlc3Npb24YASABKAkSDAoEbm9kZRgCIAEoCRIOCgZyZWdpb24YAyABKAkSCwoDYXBwGAQgASgJEgwKBHVzZXIYBSABKAkSFgoOc2VydmVyX3RpbWVfbXMYBiABKAMSFAoMaGVhcnRiZWF0X21zGAcgASgNEiMKBmxpbWl0cxgIIAEoCzITLnN0YXJsaW5nLnYxLkxpbWl0cxIUCgxyZXN1bWVfdG9rZW4YCSABKAkiWAoGTGltaXRzEhMKC2ZyYW1lX2J5dGVzGAEgASgNEhUKDWNvbnRlbnRfYnl0ZXMYAiABKA0SDwoHZm9sbG93cxgDIAEoDRIRCglpbl9mbGlnaHQYBCABKA0ivQEKBUVycm9yEgwKBGNvZGUYASABKAkSDwoHbWVzc2FnZRgCIAEoCRIRCglyZXRyeWFibGUYAyABKAgSFgoOcmV0cnlfYWZ0ZXJfbXMYBCABKA0SDQoFbGltaXQYBSABKAQSEAoIaGVhZF9zZXEYBiABKAQSDAoEbm9kZRgHIAEoCRINCgVncm91cBgIIAEoDRIMCgRzdGF5GAkgASgNEg8KB3JlZ2lvbnMYCiADKAkSDQoFcXVvdGEYCyABKAki4gIKBkRldGFpbBISCgp0YXJnZXRfc2VxGAEgASgEEhAKCHVwdG9fc2VxGAIgASgEEhAKCHJlcGx5X3RvGAMgASgEEg4KBnRocmVhZBgEIAEoBBIPCgdzdWJqZWN0GAUgASgJEh8KBHJvbGUYBiABKA4yES5zdGFybGluZy52MS5Sb2xlEhAKCHVudGlsX21zGAcgASgDEgsKA2tleRgIIAEoCRIMCgR1bmRvGAkgASgIEicKCG1lbnRpb25zGAogASgLMhUuc3RhcmxpbmcudjEuTWVudGlvbnMSDgoGc2lsZW50GAsgASgIEg0KBXR0bF9zGAwgASgNEi8KDGNvbnZlcnNhdGlvbhgNIAEoCzIZLnN0YXJsaW5nLnYxLkNvbnZlcnNhdGlvbhIPCgdzZW50X21zGA4gASgDEicKBnN0cmVhbRgPIAEoCzIXLnN0YXJsaW5nLnYxLlN0cmVhbUluZm8ipQEKClN0cmVhbUluZm8SJwoFc3RhdGUYASABKA4yGC5zdGFybGluZy52MS5TdHJlYW1TdGF0ZRIPCgdhdHRlbXB0GAIgASgNEg8KB3Jlc3RhcnQYAyABKAgSEQoJcmVhc29uaW5nGAQgASgJEgwKBGRhdGEYBSABKAkSFAoMaW5wdXRfdG9rZW5zGAYgASgNEhUKDW91dHB1dF90b2tlbnMYByABKA0i7gMKDENvbnZlcnNhdGlvbhIMCgRyb29tGAEgASgJEh8KBHJvbGUYAiABKA4yES5zdGFybGluZy52MS5Sb2xlEg0KBWVwb2NoGAMgASgEEhAKCGhlYWRfc2VxGAQgASgEEhAKCG1lc3NhZ2VzGAUgASgEEiIKBGxhc3QYBiABKAsyFC5zdGFybGluZy52MS5HbGltcHNlEgwKBGtlcHQYByABKAgSEAoIcmVhZF9zZXEYCCABKAQSFQoNcmVhZF9tZXNzYWdlcxgJIAEoBBIVCg1kZWxpdmVyZWRfc2VxGAogASgEEhcKD3VucmVhZF9tZXNzYWdlcxgLIAEoBBIQCghtZW50aW9ucxgMIAMoBBILCgNvd24YDSADKAQSEAoIb3duX21vcmUYDiABKAQSEAoIb3duX3VwdG8YDyABKAQSDgoGdW5yZWFkGBAgASgIEg4KBnBpbm5lZBgRIAEoCBIQCghhcmNoaXZlZBgSIAEoCBIWCg5tdXRlZF91bnRpbF9tcxgTIAEoAxIPCgdkZWxldGVkGBQgASgIEg4KBmhpZGRlbhgVIAMoBBIjCgZhY2Nlc3MYFiABKA4yEy5zdGFybGluZy52MS5BY2Nlc3MSDQoFdGl0bGUYFyABKAkSDwoHcGljdHVyZRgYIAEoCSJPCgdHbGltcHNlEgsKA3NlcRgBIAEoBBIMCgR1c2VyGAIgASgJEgwKBHR5cGUYAyABKAkSDAoEdGV4dBgEIAEoCRINCgV0c19tcxgFIAEoAyJMCghNZW50aW9ucxINCgV1c2VycxgBIAMoCRIjCghldmVyeW9uZRgCIAEoDjIRLnN0YXJsaW5nLnYxLlJvbGUSDAoEaGVyZRgDIAEoCCLnAQoHUHVibGlzaBIMCgRyb29tGAEgASgJEhUKDWNsaWVudF9tc2dfaWQYAiABKAkSHwoEa2luZBgDIAEoDjIRLnN0YXJsaW5nLnYxLktpbmQSDAoEdHlwZRgEIAEoCRIPCgdjb250ZW50GAUgASgJEg4KBmFjdF9hcxgGIAEoCRIPCgdhdHRlbXB0GAcgASgNEg0KBXRyYWNlGAggASgMEiIKA2FjaxgJIAEoDjIVLnN0YXJsaW5nLnYxLkFja0xldmVsEiMKBmRldGFpbBgKIAEoCzITLnN0YXJsaW5nLnYxLkRldGFpbCKEAQoGQ3JlYXRlEgwKBHJvb20YASABKAkSFQoNY2xpZW50X21zZ19pZBgCIAEoCRIjCgZhY2Nlc3MYAyABKA4yEy5zdGFybGluZy52MS5BY2Nlc3MSDgoGYWN0X2FzGAQgASgJEg8KB2F0dGVtcHQYBSABKA0SDwoHc2VudF9tcxgGIAEoAyKQAQoDQWNrEhUKDWNsaWVudF9tc2dfaWQYASABKAkSDgoGbXNnX2lkGAIgASgJEgsKA3NlcRgDIAEoBBINCgVlcG9jaBgEIAEoBBINCgV0c19tcxgFIAEoAxIRCglkdXBsaWNhdGUYBiABKAgSJAoFbGV2ZWwYByABKA4yFS5zdGFybGluZy52MS5BY2tMZXZlbCKRAgoFRXZlbnQSCwoDc2VxGAEgASgEEgwKBHVzZXIYAiABKAkSHwoEa2luZBgDIAEoDjIRLnN0YXJsaW5nLnYxLktpbmQSDAoEdHlwZRgEIAEoCRIPCgdjb250ZW50GAUgASgJEg0KBXRzX21zGAYgASgDEhUKDWNsaWVudF9tc2dfaWQYByABKAkSDgoGbXNnX2lkGAggASgJEg0KBXRyYWNlGAkgASgMEiMKBmRldGFpbBgKIAEoCzITLnN0YXJsaW5nLnYxLkRldGFpbBIRCgl1bmNvdW50ZWQYCyABKAQSDwoHcmVtb3ZlZBgMIAEoDBIfCgRmb2xkGA0gASgLMhEuc3RhcmxpbmcudjEuRm9sZCLRAQoERm9sZBIQCgh2ZXJzaW9ucxgBIAEoDRIRCgllZGl0ZWRfbXMYAiABKAMSEwoLcmVjYWxsZWRfYnkYAyABKAQSEQoJcGlubmVkX2J5GAQgASgEEigKCXJlYWN0aW9ucxgFIAMoCzIVLnN0YXJsaW5nLnYxLlJlYWN0aW9uEg8KB3JlcGxpZXMYBiABKA0SEgoKbGFzdF9yZXBseRgHIAEoBBIQCghyZXBsaWVycxgIIAMoCRIMCgRnb25lGAkgASgIEg0KBWVkaXRzGAogAygEIjQKCFJlYWN0aW9uEgsKA2tleRgBIAEoCRINCgVjb3VudBgCIAEoDRIMCgRtaW5lGAMgASgIIqABCgZGb2xsb3cSDAoEcm9vbRgBIAEoCRIRCglhZnRlcl9zZXEYAiABKAQSDQoFZXBvY2gYAyABKAQSEQoJZnJvbV9oZWFkGAQgASgIEgsKA2FwcBgFIAEoCRIQCghhc19yZWxheRgGIAEoCBISCgp0b19yZXBsaWNhGAcgASgIEg8KB3NpZ25hbHMYCCABKAgSDwoHcGVuZGluZxgJIAEoCCJSCghGb2xsb3dlZBIRCglyZWNvdmVyZWQYASABKAgSEAoIaGVhZF9zZXEYAiABKAQSDQoFZXBvY2gYAyABKAQSEgoKbm9fc2lnbmFscxgEIAEoCCIaCghVbmZvbGxvdxIOCgZmb2xsb3cYASABKAQiPAoGRXZlbnRzEg4KBmZvbGxvdxgBIAEoBBIiCgZldmVudHMYAiADKAsyEi5zdGFybGluZy52MS5FdmVudCJgCgdQZW5kaW5nEg4KBmZvbGxvdxgBIAEoBBIiCgZldmVudHMYAiADKAsyEi5zdGFybGluZy52MS5FdmVudBIhCgVlbmRlZBgDIAMoCzISLnN0YXJsaW5nLnYxLkV2ZW50IsECCgdIaXN0b3J5EgwKBHJvb20YASABKAkSEQoJYWZ0ZXJfc2VxGAIgASgEEg0KBWxpbWl0GAMgASgNEhQKDGxpbmVhcml6YWJsZRgEIAEoCBILCgNhcHAYBSABKAkSEQoJbWF4X2J5dGVzGAYgASgNEhIKBWdyb3VwGAcgASgNSACIAQESDgoGZm9sZGVkGAggASgIEhIKCmJlZm9yZV9zZXEYCSABKAQSDgoGbmV3ZXN0GAogASgIEg4KBnRocmVhZBgLIAEoBBIMCgR1c2VyGAwgASgJEi8KDGNvbnZlcnNhdGlvbhgNIAEoCzIZLnN0YXJsaW5nLnYxLkNvbnZlcnNhdGlvbhIPCgdmcm9tX21zGA4gASgDEg4KBmhpZGRlbhgPIAMoBBIOCgZwaW5uZWQYECABKAhCCAoGX2dyb3VwIpUDCgRQYWdlEiIKBmV2ZW50cxgBIAMoCzISLnN0YXJsaW5nLnYxLkV2ZW50EhAKCGhlYWRfc2VxGAIgASgEEg0KBWVwb2NoGAMgASgEEhAKCGhhc19tb3JlGAQgASgIEg0KBW1vdmVkGAUgASgNEhEKCXBsYWNlbWVudBgGIAEoBBITCgZhZ2VfbXMYByABKA1IAIgBARIMCgRzdGF5GAggASgNEhEKCWZpcnN0X3NlcRgJIAEoBBIQCghsYXN0X3NlcRgKIAEoBBIPCgdndWFyZGVkGAsgASgIEg4KBmJhcnJlZBgMIAEoCBIvCgxjb252ZXJzYXRpb24YDSABKAsyGS5zdGFybGluZy52MS5Db252ZXJzYXRpb24SDwoHY3V0X3NlcRgOIAEoBBITCgtub19yZWNlaXB0cxgPIAEoCBIPCgdkZWxldGVkGBAgASgIEhcKD3VucmVhZF9tZXNzYWdlcxgRIAEoBBIfCgRzZWVuGBIgASgLMhEuc3RhcmxpbmcudjEuU2VlbkIJCgdfYWdlX21zIicKBFNlZW4SDgoGaGlkZGVuGAEgASgIEg8KB2xhc3RfbXMYAiABKAMiMAoFUXVlcnkSDAoEd2hhdBgBIAEoCRILCgNhcHAYAiABKAkSDAoEYXJncxgDIAMoCSIWCgZBbnN3ZXISDAoEanNvbhgBIAEoDCJ8CgRDb3B5Eg0KBWdyb3VwGAEgASgNEgwKBGNvcHkYAiABKAkSCwoDYXBwGAMgASgJEgwKBHJvb20YBCABKAkSIAoFcGFydHMYBSADKAsyES5zdGFybGluZy52MS5QYXJ0EgwKBGdvbmUYBiABKAgSDAoEb3ZlchgHIAEoCCL0AQoEUGFydBILCgNhcHAYASABKAkSDAoEcm9vbRgCIAEoCRIRCglhZnRlcl9zZXEYAyABKAQSDgoGZXZlbnRzGAQgAygMEg0KBXN0YXRlGAUgASgMEg0KBXdob2xlGAYgASgIEi0KBmVyYXNlZBgJIAMoCzIdLnN0YXJsaW5nLnYxLlBhcnQuRXJhc2VkRW50cnkSIQoFZXJyb3IYByABKAsyEi5zdGFybGluZy52MS5FcnJvchIPCgdwcmVzZW50GAggASgIGi0KC0VyYXNlZEVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoAzoCOAEiNwoFUGFydHMSDAoEY29weRgBIAEoCRIgCgVwYXJ0cxgCIAMoCzIRLnN0YXJsaW5nLnYxLlBhcnQiFwoEUGluZxIPCgdwYWRkaW5nGAEgASgMIgYKBFBvbmciSAoGR29hd2F5EhIKCmFsdGVybmF0ZXMYASADKAkSFAoMYWZ0ZXJfbWluX21zGAIgASgNEhQKDGFmdGVyX21heF9tcxgDIAEoDSIYCgdSZWZyZXNoEg0KBXRva2VuGAEgASgJIiEKCVJlZnJlc2hlZBIUCgxyZXN1bWVfdG9rZW4YASABKAkiGQoIRXhwaXJpbmcSDQoFaW5fbXMYASABKA0iOgoHUHJvcG9zZRINCgVncm91cBgBIAEoDRIPCgdjb21tYW5kGAIgASgMEg8KB2F0dGVtcHQYAyABKAQiIwoLQ29tcHJlc3Npb24SFAoMZGljdGlvbmFyaWVzGAEgAygNIlYKBlNpZ25hbBIMCgRyb29tGAEgASgJEg4KBnR5cGluZxgCIAEoCBIOCgZhY3RfYXMYAyABKAkSDAoEbGl2ZRgEIAEoCRIQCghyZWFkX3NlcRgFIAEoBCLCAQoHU2lnbmFscxIOCgZmb2xsb3cYASABKAQSDgoGdHlwaW5nGAIgAygJEg4KBm90aGVycxgDIAEoDRIQCghzZXNzaW9ucxgEIAEoDRINCgV1c2VycxgFIAEoDRImCgZzdGF0ZXMYBiADKAsyFi5zdGFybGluZy52MS5Vc2VyU3RhdGUSDwoHZWRpdGlvbhgHIAEoBBIfCgRsaXZlGAggAygLMhEuc3RhcmxpbmcudjEuTGluZRIMCgRzYWlkGAkgASgEIkYKBExpbmUSDAoEdXNlchgBIAEoCRIPCgdjb250ZW50GAIgASgJEg0KBXRzX21zGAMgASgDEhAKCHJlYWRfc2VxGAQgASgEIlIKCVVzZXJTdGF0ZRIMCgR1c2VyGAEgASgJEiEKBXN0YXRlGAIgASgOMhIuc3RhcmxpbmcudjEuU3RhdGUSFAoMbGFzdF9zZWVuX21zGAMgASgDIjoKCFByZXNlbmNlEh8KA293bhgBIAEoDjISLnN0YXJsaW5nLnYxLlN0YXRlEg0KBXdhdGNoGAIgAygJIqkBCglBZ2dyZWdhdGUSCwoDYXBwGAEgASgJEgwKBHJvb20YAiABKAkSIgoGc2hhcmVzGAMgAygLMhIuc3RhcmxpbmcudjEuU2hhcmUSDAoEb3ZlchgEIAEoCBIMCgR1c2VyGAUgASgJEiAKBXRhbGtzGAYgAygLMhEuc3RhcmxpbmcudjEuVGFsaxIfCgRzZWVuGAcgASgLMhEuc3RhcmxpbmcudjEuU2VlbiJ3CgRUYWxrEgwKBG5vZGUYASABKAkSEAoIYmVnYW5fbXMYAiABKAMSDQoFYWZ0ZXIYAyABKAQSDAoEdXB0bxgEIAEoBBIgCgVsaW5lcxgFIAMoCzIRLnN0YXJsaW5nLnYxLkxpbmUSEAoIcmVjZWlwdHMYBiABKAQigwEKBVNoYXJlEgwKBG5vZGUYASABKAkSDQoFc3RhbXAYAiABKAQSDgoGYWdlX21zGAMgASgNEg4KBnR5cGluZxgEIAMoCRIOCgZ0eXBlcnMYBSABKA0SEAoIc2Vzc2lvbnMYBiABKA0SDQoFdXNlcnMYByABKA0SDAoEYXdheRgIIAEoDSK9AQoGQXBwZW5kEgwKBHJvb20YASABKAkSCwoDc2VxGAIgASgEEg8KB2F0dGVtcHQYAyABKA0SDgoGb2Zmc2V0GAQgASgNEgwKBHRleHQYBSABKAkSGAoQcmVhc29uaW5nX29mZnNldBgGIAEoDRIRCglyZWFzb25pbmcYByABKAkSDgoGYWN0X2FzGAggASgJEgsKA2FwcBgJIAEoCRIfCgRyYW5rGAogASgOMhEuc3RhcmxpbmcudjEuUm9sZSJdCghBcHBlbmRlZBIOCgZvZmZzZXQYASABKA0SGAoQcmVhc29uaW5nX29mZnNldBgCIAEoDRInCgVzdGF0ZRgDIAEoDjIYLnN0YXJsaW5nLnYxLlN0cmVhbVN0YXRlIn8KClJlYWRTdHJlYW0SDgoGZm9sbG93GAEgASgEEgsKA3NlcRgCIAEoBBIPCgdhdHRlbXB0GAMgASgNEg4KBm9mZnNldBgEIAEoDRIYChByZWFzb25pbmdfb2Zmc2V0GAUgASgNEgsKA2FwcBgGIAEoCRIMCgRyb29tGAcgASgJInEKBURlbHRhEg8KB2F0dGVtcHQYASABKA0SDgoGb2Zmc2V0GAIgASgNEgwKBHRleHQYAyABKAkSGAoQcmVhc29uaW5nX29mZnNldBgEIAEoDRIRCglyZWFzb25pbmcYBSABKAkSDAoEbGFzdBgGIAEoCCJnCgxDYW5jZWxTdHJlYW0SDAoEcm9vbRgBIAEoCRILCgNzZXEYAiABKAQSDgoGYWN0X2FzGAMgASgJEgsKA2FwcBgEIAEoCRIfCgRyYW5rGAUgASgOMhEuc3RhcmxpbmcudjEuUm9sZSr5AgoES2luZBIUChBLSU5EX1VOU1BFQ0lGSUVEEAASEAoMS0lORF9NRVNTQUdFEAESDwoLS0lORF9BQ1RJT04QAhINCglLSU5EX0pPSU4QAxIOCgpLSU5EX0xFQVZFEAQSDwoLS0lORF9DUkVBVEUQBRINCglLSU5EX0VESVQQBhIPCgtLSU5EX1JFQ0FMTBAHEg4KCktJTkRfUkVBQ1QQCBIMCghLSU5EX1BJThAJEg8KC0tJTkRfSU5WSVRFEAoSDQoJS0lORF9LSUNLEAsSDAoIS0lORF9CQU4QDBINCglLSU5EX01VVEUQDRIQCgxLSU5EX0FQUE9JTlQQDhIMCghLSU5EX1NFVBAPEg0KCUtJTkRfTkVXUxAQEg0KCUtJTkRfTUFSSxAREg4KCktJTkRfTEFURVIQEhIOCgpLSU5EX0VOVEVSEBMSDwoLS0lORF9FWFBJUkUQFBIPCgtLSU5EX0RFTEVURRAVEg0KCUtJTkRfU0VFThAWKpcBCgRSb2xlEhQKEFJPTEVfVU5TUEVDSUZJRUQQABIPCgtST0xFX0JBTk5FRBABEhEKDVJPTEVfT1VUU0lERVIQAhIQCgxST0xFX0lOVklURUQQAxIPCgtST0xFX01FTUJFUhAEEhIKDlJPTEVfTU9ERVJBVE9SEAUSDgoKUk9MRV9BRE1JThAGEg4KClJPTEVfT1dORVIQByqpAQoLU3RyZWFtU3RhdGUSHAoYU1RSRUFNX1NUQVRFX1VOU1BFQ0lGSUVEEAASFQoRU1RSRUFNX1NUQVRFX09QRU4QARIVChFTVFJFQU1fU1RBVEVfRE9ORRACEhoKFlNUUkVBTV9TVEFURV9DQU5DRUxMRUQQAxIXChNTVFJFQU1fU1RBVEVfRkFJTEVEEAQSGQoVU1RSRUFNX1NUQVRFX1RPT19MT05HEAUqaQoIQWNrTGV2ZWwSGQoVQUNLX0xFVkVMX1VOU1BFQ0lGSUVEEAASFgoSQUNLX0xFVkVMX0FDQ0VQVEVEEAESFwoTQUNLX0xFVkVMX0NPTU1JVFRFRBACEhEKDUFDS19MRVZFTF9HRU8QAyqhAQoGQWNjZXNzEhYKEkFDQ0VTU19VTlNQRUNJRklFRBAAEg8KC0FDQ0VTU19PUEVOEAESEgoOQUNDRVNTX01FTUJFUlMQAhIQCgxBQ0NFU1NfR1JPVVAQAxIRCg1BQ0NFU1NfRElSRUNUEAQSEgoOQUNDRVNTX0NIQU5ORUwQBRIPCgtBQ0NFU1NfTElWRRAGEhAKDEFDQ0VTU19JTkJPWBAHKlMKBVN0YXRlEhUKEVNUQVRFX1VOU1BFQ0lGSUVEEAASEQoNU1RBVEVfT0ZGTElORRABEg4KClNUQVRFX0FXQVkQAhIQCgxTVEFURV9PTkxJTkUQA0IrWilnaXRodWIuY29tL3N0YXJsaW5nLWltL3N0YXJsaW5nL3dpcmU7d2lyZWIGcHJvdG8z");
+  fileDesc("CghpbS5wcm90bxILc3RhcmxpbmcudjEi9woKBUZyYW1lEgoKAmlkGAEgASgEEiMKBWhlbGxvGAIgASgLMhIuc3RhcmxpbmcudjEuSGVsbG9IABInCgd3ZWxjb21lGAMgASgLMhQuc3RhcmxpbmcudjEuV2VsY29tZUgAEiMKBWVycm9yGAQgASgLMhIuc3RhcmxpbmcudjEuRXJyb3JIABInCgdwdWJsaXNoGAUgASgLMhQuc3RhcmxpbmcudjEuUHVibGlzaEgAEh8KA2FjaxgGIAEoCzIQLnN0YXJsaW5nLnYxLkFja0gAEiUKBmNyZWF0ZRgHIAEoCzITLnN0YXJsaW5nLnYxLkNyZWF0ZUgAEiUKBmZvbGxvdxgIIAEoCzITLnN0YXJsaW5nLnYxLkZvbGxvd0gAEikKCGZvbGxvd2VkGAkgASgLMhUuc3RhcmxpbmcudjEuRm9sbG93ZWRIABIpCgh1bmZvbGxvdxgKIAEoCzIVLnN0YXJsaW5nLnYxLlVuZm9sbG93SAASJQoGZXZlbnRzGAsgASgLMhMuc3RhcmxpbmcudjEuRXZlbnRzSAASJwoHaGlzdG9yeRgMIAEoCzIULnN0YXJsaW5nLnYxLkhpc3RvcnlIABIhCgRwYWdlGA0gASgLMhEuc3RhcmxpbmcudjEuUGFnZUgAEiMKBXF1ZXJ5GA4gASgLMhIuc3RhcmxpbmcudjEuUXVlcnlIABIlCgZhbnN3ZXIYDyABKAsyEy5zdGFybGluZy52MS5BbnN3ZXJIABIlCgZnb2F3YXkYECABKAsyEy5zdGFybGluZy52MS5Hb2F3YXlIABInCgdyZWZyZXNoGBEgASgLMhQuc3RhcmxpbmcudjEuUmVmcmVzaEgAEiUKBnNpZ25hbBgSIAEoCzITLnN0YXJsaW5nLnYxLlNpZ25hbEgAEicKB3NpZ25hbHMYEyABKAsyFC5zdGFybGluZy52MS5TaWduYWxzSAASKQoIcHJlc2VuY2UYFCABKAsyFS5zdGFybGluZy52MS5QcmVzZW5jZUgAEiEKBHBpbmcYFSABKAsyES5zdGFybGluZy52MS5QaW5nSAASIQoEcG9uZxgWIAEoCzIRLnN0YXJsaW5nLnYxLlBvbmdIABIhCgRjb3B5GBcgASgLMhEuc3RhcmxpbmcudjEuQ29weUgAEiMKBXBhcnRzGBggASgLMhIuc3RhcmxpbmcudjEuUGFydHNIABInCgdwZW5kaW5nGBkgASgLMhQuc3RhcmxpbmcudjEuUGVuZGluZ0gAEikKCGV4cGlyaW5nGBogASgLMhUuc3RhcmxpbmcudjEuRXhwaXJpbmdIABIrCglyZWZyZXNoZWQYGyABKAsyFi5zdGFybGluZy52MS5SZWZyZXNoZWRIABInCgdwcm9wb3NlGB4gASgLMhQuc3RhcmxpbmcudjEuUHJvcG9zZUgAEi8KC2NvbXByZXNzaW9uGB8gASgLMhguc3RhcmxpbmcudjEuQ29tcHJlc3Npb25IABIrCglhZ2dyZWdhdGUYICABKAsyFi5zdGFybGluZy52MS5BZ2dyZWdhdGVIABIlCgZhcHBlbmQYISABKAsyEy5zdGFybGluZy52MS5BcHBlbmRIABIpCghhcHBlbmRlZBgiIAEoCzIVLnN0YXJsaW5nLnYxLkFwcGVuZGVkSAASLgoLcmVhZF9zdHJlYW0YIyABKAsyFy5zdGFybGluZy52MS5SZWFkU3RyZWFtSAASIwoFZGVsdGEYJCABKAsyEi5zdGFybGluZy52MS5EZWx0YUgAEjIKDWNhbmNlbF9zdHJlYW0YJSABKAsyGS5zdGFybGluZy52MS5DYW5jZWxTdHJlYW1IAEIGCgRib2R5IlIKBUhlbGxvEg0KBXRva2VuGAEgASgJEg4KBmRldmljZRgCIAEoCRINCgVhZ2VudBgDIAEoCRIOCgZyZXN1bWUYBCABKAkSCwoDYXBwGAUgASgJIrwBCgdXZWxjb21lEg8KB3Nlc3Npb24YASABKAkSDAoEbm9kZRgCIAEoCRIOCgZyZWdpb24YAyABKAkSCwoDYXBwGAQgASgJEgwKBHVzZXIYBSABKAkSFgoOc2VydmVyX3RpbWVfbXMYBiABKAMSFAoMaGVhcnRiZWF0X21zGAcgASgNEiMKBmxpbWl0cxgIIAEoCzITLnN0YXJsaW5nLnYxLkxpbWl0cxIUCgxyZXN1bWVfdG9rZW4YCSABKAkiWAoGTGltaXRzEhMKC2ZyYW1lX2J5dGVzGAEgASgNEhUKDWNvbnRlbnRfYnl0ZXMYAiABKA0SDwoHZm9sbG93cxgDIAEoDRIRCglpbl9mbGlnaHQYBCABKA0ivQEKBUVycm9yEgwKBGNvZGUYASABKAkSDwoHbWVzc2FnZRgCIAEoCRIRCglyZXRyeWFibGUYAyABKAgSFgoOcmV0cnlfYWZ0ZXJfbXMYBCABKA0SDQoFbGltaXQYBSABKAQSEAoIaGVhZF9zZXEYBiABKAQSDAoEbm9kZRgHIAEoCRINCgVncm91cBgIIAEoDRIMCgRzdGF5GAkgASgNEg8KB3JlZ2lvbnMYCiADKAkSDQoFcXVvdGEYCyABKAkisAMKBkRldGFpbBISCgp0YXJnZXRfc2VxGAEgASgEEhAKCHVwdG9fc2VxGAIgASgEEhAKCHJlcGx5X3RvGAMgASgEEg4KBnRocmVhZBgEIAEoBBIPCgdzdWJqZWN0GAUgASgJEh8KBHJvbGUYBiABKA4yES5zdGFybGluZy52MS5Sb2xlEhAKCHVudGlsX21zGAcgASgDEgsKA2tleRgIIAEoCRIMCgR1bmRvGAkgASgIEicKCG1lbnRpb25zGAogASgLMhUuc3RhcmxpbmcudjEuTWVudGlvbnMSDgoGc2lsZW50GAsgASgIEg0KBXR0bF9zGAwgASgNEi8KDGNvbnZlcnNhdGlvbhgNIAEoCzIZLnN0YXJsaW5nLnYxLkNvbnZlcnNhdGlvbhIPCgdzZW50X21zGA4gASgDEicKBnN0cmVhbRgPIAEoCzIXLnN0YXJsaW5nLnYxLlN0cmVhbUluZm8SEAoIbWV0YWRhdGEYECABKAkSEwoLYXR0YWNobWVudHMYESABKAkSJQoHZm9yd2FyZBgSIAEoCzIULnN0YXJsaW5nLnYxLkZvcndhcmQiQQoHRm9yd2FyZBIMCgRyb29tGAEgASgJEgsKA3NlcRgCIAEoBBIMCgR1c2VyGAMgASgJEg0KBXRzX21zGAQgASgDIqUBCgpTdHJlYW1JbmZvEicKBXN0YXRlGAEgASgOMhguc3RhcmxpbmcudjEuU3RyZWFtU3RhdGUSDwoHYXR0ZW1wdBgCIAEoDRIPCgdyZXN0YXJ0GAMgASgIEhEKCXJlYXNvbmluZxgEIAEoCRIMCgRkYXRhGAUgASgJEhQKDGlucHV0X3Rva2VucxgGIAEoDRIVCg1vdXRwdXRfdG9rZW5zGAcgASgNIpYECgxDb252ZXJzYXRpb24SDAoEcm9vbRgBIAEoCRIfCgRyb2xlGAIgASgOMhEuc3RhcmxpbmcudjEuUm9sZRINCgVlcG9jaBgDIAEoBBIQCghoZWFkX3NlcRgEIAEoBBIQCghtZXNzYWdlcxgFIAEoBBIiCgRsYXN0GAYgASgLMhQuc3RhcmxpbmcudjEuR2xpbXBzZRIMCgRrZXB0GAcgASgIEhAKCHJlYWRfc2VxGAggASgEEhUKDXJlYWRfbWVzc2FnZXMYCSABKAQSFQoNZGVsaXZlcmVkX3NlcRgKIAEoBBIXCg91bnJlYWRfbWVzc2FnZXMYCyABKAQSEAoIbWVudGlvbnMYDCADKAQSCwoDb3duGA0gAygEEhAKCG93bl9tb3JlGA4gASgEEhAKCG93bl91cHRvGA8gASgEEg4KBnVucmVhZBgQIAEoCBIOCgZwaW5uZWQYESABKAgSEAoIYXJjaGl2ZWQYEiABKAgSFgoObXV0ZWRfdW50aWxfbXMYEyABKAMSDwoHZGVsZXRlZBgUIAEoCBIOCgZoaWRkZW4YFSADKAQSIwoGYWNjZXNzGBYgASgOMhMuc3RhcmxpbmcudjEuQWNjZXNzEg0KBXRpdGxlGBcgASgJEg8KB3BpY3R1cmUYGCABKAkSDgoGYWxlcnRzGBkgAygEEhYKDmFsZXJ0c19jaGFuZ2VkGBogASgEInAKB0dsaW1wc2USCwoDc2VxGAEgASgEEgwKBHVzZXIYAiABKAkSDAoEdHlwZRgDIAEoCRIMCgR0ZXh0GAQgASgJEg0KBXRzX21zGAUgASgDEg8KB3ByZXZpZXcYBiABKAkSDgoGb3JpZ2luGAcgASgJIkwKCE1lbnRpb25zEg0KBXVzZXJzGAEgAygJEiMKCGV2ZXJ5b25lGAIgASgOMhEuc3RhcmxpbmcudjEuUm9sZRIMCgRoZXJlGAMgASgIIucBCgdQdWJsaXNoEgwKBHJvb20YASABKAkSFQoNY2xpZW50X21zZ19pZBgCIAEoCRIfCgRraW5kGAMgASgOMhEuc3RhcmxpbmcudjEuS2luZBIMCgR0eXBlGAQgASgJEg8KB2NvbnRlbnQYBSABKAkSDgoGYWN0X2FzGAYgASgJEg8KB2F0dGVtcHQYByABKA0SDQoFdHJhY2UYCCABKAwSIgoDYWNrGAkgASgOMhUuc3RhcmxpbmcudjEuQWNrTGV2ZWwSIwoGZGV0YWlsGAogASgLMhMuc3RhcmxpbmcudjEuRGV0YWlsIoQBCgZDcmVhdGUSDAoEcm9vbRgBIAEoCRIVCg1jbGllbnRfbXNnX2lkGAIgASgJEiMKBmFjY2VzcxgDIAEoDjITLnN0YXJsaW5nLnYxLkFjY2VzcxIOCgZhY3RfYXMYBCABKAkSDwoHYXR0ZW1wdBgFIAEoDRIPCgdzZW50X21zGAYgASgDIpABCgNBY2sSFQoNY2xpZW50X21zZ19pZBgBIAEoCRIOCgZtc2dfaWQYAiABKAkSCwoDc2VxGAMgASgEEg0KBWVwb2NoGAQgASgEEg0KBXRzX21zGAUgASgDEhEKCWR1cGxpY2F0ZRgGIAEoCBIkCgVsZXZlbBgHIAEoDjIVLnN0YXJsaW5nLnYxLkFja0xldmVsIpECCgVFdmVudBILCgNzZXEYASABKAQSDAoEdXNlchgCIAEoCRIfCgRraW5kGAMgASgOMhEuc3RhcmxpbmcudjEuS2luZBIMCgR0eXBlGAQgASgJEg8KB2NvbnRlbnQYBSABKAkSDQoFdHNfbXMYBiABKAMSFQoNY2xpZW50X21zZ19pZBgHIAEoCRIOCgZtc2dfaWQYCCABKAkSDQoFdHJhY2UYCSABKAwSIwoGZGV0YWlsGAogASgLMhMuc3RhcmxpbmcudjEuRGV0YWlsEhEKCXVuY291bnRlZBgLIAEoBBIPCgdyZW1vdmVkGAwgASgMEh8KBGZvbGQYDSABKAsyES5zdGFybGluZy52MS5Gb2xkItEBCgRGb2xkEhAKCHZlcnNpb25zGAEgASgNEhEKCWVkaXRlZF9tcxgCIAEoAxITCgtyZWNhbGxlZF9ieRgDIAEoBBIRCglwaW5uZWRfYnkYBCABKAQSKAoJcmVhY3Rpb25zGAUgAygLMhUuc3RhcmxpbmcudjEuUmVhY3Rpb24SDwoHcmVwbGllcxgGIAEoDRISCgpsYXN0X3JlcGx5GAcgASgEEhAKCHJlcGxpZXJzGAggAygJEgwKBGdvbmUYCSABKAgSDQoFZWRpdHMYCiADKAQiNAoIUmVhY3Rpb24SCwoDa2V5GAEgASgJEg0KBWNvdW50GAIgASgNEgwKBG1pbmUYAyABKAgioAEKBkZvbGxvdxIMCgRyb29tGAEgASgJEhEKCWFmdGVyX3NlcRgCIAEoBBINCgVlcG9jaBgDIAEoBBIRCglmcm9tX2hlYWQYBCABKAgSCwoDYXBwGAUgASgJEhAKCGFzX3JlbGF5GAYgASgIEhIKCnRvX3JlcGxpY2EYByABKAgSDwoHc2lnbmFscxgIIAEoCBIPCgdwZW5kaW5nGAkgASgIIlIKCEZvbGxvd2VkEhEKCXJlY292ZXJlZBgBIAEoCBIQCghoZWFkX3NlcRgCIAEoBBINCgVlcG9jaBgDIAEoBBISCgpub19zaWduYWxzGAQgASgIIhoKCFVuZm9sbG93Eg4KBmZvbGxvdxgBIAEoBCI8CgZFdmVudHMSDgoGZm9sbG93GAEgASgEEiIKBmV2ZW50cxgCIAMoCzISLnN0YXJsaW5nLnYxLkV2ZW50ImAKB1BlbmRpbmcSDgoGZm9sbG93GAEgASgEEiIKBmV2ZW50cxgCIAMoCzISLnN0YXJsaW5nLnYxLkV2ZW50EiEKBWVuZGVkGAMgAygLMhIuc3RhcmxpbmcudjEuRXZlbnQi6AIKB0hpc3RvcnkSDAoEcm9vbRgBIAEoCRIRCglhZnRlcl9zZXEYAiABKAQSDQoFbGltaXQYAyABKA0SFAoMbGluZWFyaXphYmxlGAQgASgIEgsKA2FwcBgFIAEoCRIRCgltYXhfYnl0ZXMYBiABKA0SEgoFZ3JvdXAYByABKA1IAIgBARIOCgZmb2xkZWQYCCABKAgSEgoKYmVmb3JlX3NlcRgJIAEoBBIOCgZuZXdlc3QYCiABKAgSDgoGdGhyZWFkGAsgASgEEgwKBHVzZXIYDCABKAkSLwoMY29udmVyc2F0aW9uGA0gASgLMhkuc3RhcmxpbmcudjEuQ29udmVyc2F0aW9uEg8KB2Zyb21fbXMYDiABKAMSDgoGaGlkZGVuGA8gAygEEg4KBnBpbm5lZBgQIAEoCBIlCgdyZWNvcmRzGBEgASgLMhQuc3RhcmxpbmcudjEuUmVjb3Jkc0IICgZfZ3JvdXAiOgoHUmVjb3JkcxISCgpjb2xsZWN0aW9uGAEgASgJEgwKBG5hbWUYAiABKAkSDQoFYWZ0ZXIYAyABKAkipwMKBFBhZ2USIgoGZXZlbnRzGAEgAygLMhIuc3RhcmxpbmcudjEuRXZlbnQSEAoIaGVhZF9zZXEYAiABKAQSDQoFZXBvY2gYAyABKAQSEAoIaGFzX21vcmUYBCABKAgSDQoFbW92ZWQYBSABKA0SEQoJcGxhY2VtZW50GAYgASgEEhMKBmFnZV9tcxgHIAEoDUgAiAEBEgwKBHN0YXkYCCABKA0SEQoJZmlyc3Rfc2VxGAkgASgEEhAKCGxhc3Rfc2VxGAogASgEEg8KB2d1YXJkZWQYCyABKAgSDgoGYmFycmVkGAwgASgIEi8KDGNvbnZlcnNhdGlvbhgNIAEoCzIZLnN0YXJsaW5nLnYxLkNvbnZlcnNhdGlvbhIPCgdjdXRfc2VxGA4gASgEEhMKC25vX3JlY2VpcHRzGA8gASgIEg8KB2RlbGV0ZWQYECABKAgSFwoPdW5yZWFkX21lc3NhZ2VzGBEgASgEEh8KBHNlZW4YEiABKAsyES5zdGFybGluZy52MS5TZWVuEhAKCHNpbGVuY2VkGBMgASgIQgkKB19hZ2VfbXMibAoEU2VlbhIOCgZoaWRkZW4YASABKAgSDwoHbGFzdF9tcxgCIAEoAxISCgpyb29tc19vbmx5GAMgASgIEhYKDmJsb2Nrc192ZXJzaW9uGAQgASgEEhcKD3Byb2ZpbGVfdmVyc2lvbhgFIAEoBCIwCgVRdWVyeRIMCgR3aGF0GAEgASgJEgsKA2FwcBgCIAEoCRIMCgRhcmdzGAMgAygJIhYKBkFuc3dlchIMCgRqc29uGAEgASgMInwKBENvcHkSDQoFZ3JvdXAYASABKA0SDAoEY29weRgCIAEoCRILCgNhcHAYAyABKAkSDAoEcm9vbRgEIAEoCRIgCgVwYXJ0cxgFIAMoCzIRLnN0YXJsaW5nLnYxLlBhcnQSDAoEZ29uZRgGIAEoCBIMCgRvdmVyGAcgASgIIvQBCgRQYXJ0EgsKA2FwcBgBIAEoCRIMCgRyb29tGAIgASgJEhEKCWFmdGVyX3NlcRgDIAEoBBIOCgZldmVudHMYBCADKAwSDQoFc3RhdGUYBSABKAwSDQoFd2hvbGUYBiABKAgSLQoGZXJhc2VkGAkgAygLMh0uc3RhcmxpbmcudjEuUGFydC5FcmFzZWRFbnRyeRIhCgVlcnJvchgHIAEoCzISLnN0YXJsaW5nLnYxLkVycm9yEg8KB3ByZXNlbnQYCCABKAgaLQoLRXJhc2VkRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgDOgI4ASI3CgVQYXJ0cxIMCgRjb3B5GAEgASgJEiAKBXBhcnRzGAIgAygLMhEuc3RhcmxpbmcudjEuUGFydCIXCgRQaW5nEg8KB3BhZGRpbmcYASABKAwiBgoEUG9uZyJICgZHb2F3YXkSEgoKYWx0ZXJuYXRlcxgBIAMoCRIUCgxhZnRlcl9taW5fbXMYAiABKA0SFAoMYWZ0ZXJfbWF4X21zGAMgASgNIhgKB1JlZnJlc2gSDQoFdG9rZW4YASABKAkiIQoJUmVmcmVzaGVkEhQKDHJlc3VtZV90b2tlbhgBIAEoCSIZCghFeHBpcmluZxINCgVpbl9tcxgBIAEoDSI6CgdQcm9wb3NlEg0KBWdyb3VwGAEgASgNEg8KB2NvbW1hbmQYAiABKAwSDwoHYXR0ZW1wdBgDIAEoBCIjCgtDb21wcmVzc2lvbhIUCgxkaWN0aW9uYXJpZXMYASADKA0iVgoGU2lnbmFsEgwKBHJvb20YASABKAkSDgoGdHlwaW5nGAIgASgIEg4KBmFjdF9hcxgDIAEoCRIMCgRsaXZlGAQgASgJEhAKCHJlYWRfc2VxGAUgASgEIsIBCgdTaWduYWxzEg4KBmZvbGxvdxgBIAEoBBIOCgZ0eXBpbmcYAiADKAkSDgoGb3RoZXJzGAMgASgNEhAKCHNlc3Npb25zGAQgASgNEg0KBXVzZXJzGAUgASgNEiYKBnN0YXRlcxgGIAMoCzIWLnN0YXJsaW5nLnYxLlVzZXJTdGF0ZRIPCgdlZGl0aW9uGAcgASgEEh8KBGxpdmUYCCADKAsyES5zdGFybGluZy52MS5MaW5lEgwKBHNhaWQYCSABKAQiRgoETGluZRIMCgR1c2VyGAEgASgJEg8KB2NvbnRlbnQYAiABKAkSDQoFdHNfbXMYAyABKAMSEAoIcmVhZF9zZXEYBCABKAQiawoJVXNlclN0YXRlEgwKBHVzZXIYASABKAkSIQoFc3RhdGUYAiABKA4yEi5zdGFybGluZy52MS5TdGF0ZRIUCgxsYXN0X3NlZW5fbXMYAyABKAMSFwoPcHJvZmlsZV92ZXJzaW9uGAQgASgEIjoKCFByZXNlbmNlEh8KA293bhgBIAEoDjISLnN0YXJsaW5nLnYxLlN0YXRlEg0KBXdhdGNoGAIgAygJIqkBCglBZ2dyZWdhdGUSCwoDYXBwGAEgASgJEgwKBHJvb20YAiABKAkSIgoGc2hhcmVzGAMgAygLMhIuc3RhcmxpbmcudjEuU2hhcmUSDAoEb3ZlchgEIAEoCBIMCgR1c2VyGAUgASgJEiAKBXRhbGtzGAYgAygLMhEuc3RhcmxpbmcudjEuVGFsaxIfCgRzZWVuGAcgASgLMhEuc3RhcmxpbmcudjEuU2VlbiJ3CgRUYWxrEgwKBG5vZGUYASABKAkSEAoIYmVnYW5fbXMYAiABKAMSDQoFYWZ0ZXIYAyABKAQSDAoEdXB0bxgEIAEoBBIgCgVsaW5lcxgFIAMoCzIRLnN0YXJsaW5nLnYxLkxpbmUSEAoIcmVjZWlwdHMYBiABKAQigwEKBVNoYXJlEgwKBG5vZGUYASABKAkSDQoFc3RhbXAYAiABKAQSDgoGYWdlX21zGAMgASgNEg4KBnR5cGluZxgEIAMoCRIOCgZ0eXBlcnMYBSABKA0SEAoIc2Vzc2lvbnMYBiABKA0SDQoFdXNlcnMYByABKA0SDAoEYXdheRgIIAEoDSK9AQoGQXBwZW5kEgwKBHJvb20YASABKAkSCwoDc2VxGAIgASgEEg8KB2F0dGVtcHQYAyABKA0SDgoGb2Zmc2V0GAQgASgNEgwKBHRleHQYBSABKAkSGAoQcmVhc29uaW5nX29mZnNldBgGIAEoDRIRCglyZWFzb25pbmcYByABKAkSDgoGYWN0X2FzGAggASgJEgsKA2FwcBgJIAEoCRIfCgRyYW5rGAogASgOMhEuc3RhcmxpbmcudjEuUm9sZSJdCghBcHBlbmRlZBIOCgZvZmZzZXQYASABKA0SGAoQcmVhc29uaW5nX29mZnNldBgCIAEoDRInCgVzdGF0ZRgDIAEoDjIYLnN0YXJsaW5nLnYxLlN0cmVhbVN0YXRlIn8KClJlYWRTdHJlYW0SDgoGZm9sbG93GAEgASgEEgsKA3NlcRgCIAEoBBIPCgdhdHRlbXB0GAMgASgNEg4KBm9mZnNldBgEIAEoDRIYChByZWFzb25pbmdfb2Zmc2V0GAUgASgNEgsKA2FwcBgGIAEoCRIMCgRyb29tGAcgASgJInEKBURlbHRhEg8KB2F0dGVtcHQYASABKA0SDgoGb2Zmc2V0GAIgASgNEgwKBHRleHQYAyABKAkSGAoQcmVhc29uaW5nX29mZnNldBgEIAEoDRIRCglyZWFzb25pbmcYBSABKAkSDAoEbGFzdBgGIAEoCCJnCgxDYW5jZWxTdHJlYW0SDAoEcm9vbRgBIAEoCRILCgNzZXEYAiABKAQSDgoGYWN0X2FzGAMgASgJEgsKA2FwcBgEIAEoCRIfCgRyYW5rGAUgASgOMhEuc3RhcmxpbmcudjEuUm9sZSqdAwoES2luZBIUChBLSU5EX1VOU1BFQ0lGSUVEEAASEAoMS0lORF9NRVNTQUdFEAESDwoLS0lORF9BQ1RJT04QAhINCglLSU5EX0pPSU4QAxIOCgpLSU5EX0xFQVZFEAQSDwoLS0lORF9DUkVBVEUQBRINCglLSU5EX0VESVQQBhIPCgtLSU5EX1JFQ0FMTBAHEg4KCktJTkRfUkVBQ1QQCBIMCghLSU5EX1BJThAJEg8KC0tJTkRfSU5WSVRFEAoSDQoJS0lORF9LSUNLEAsSDAoIS0lORF9CQU4QDBINCglLSU5EX01VVEUQDRIQCgxLSU5EX0FQUE9JTlQQDhIMCghLSU5EX1NFVBAPEg0KCUtJTkRfTkVXUxAQEg0KCUtJTkRfTUFSSxAREg4KCktJTkRfTEFURVIQEhIOCgpLSU5EX0VOVEVSEBMSDwoLS0lORF9FWFBJUkUQFBIPCgtLSU5EX0RFTEVURRAVEg0KCUtJTkRfU0VFThAWEg8KC0tJTkRfUkVDT1JEEBcSEQoNS0lORF9ERVNDUklCRRAYKpcBCgRSb2xlEhQKEFJPTEVfVU5TUEVDSUZJRUQQABIPCgtST0xFX0JBTk5FRBABEhEKDVJPTEVfT1VUU0lERVIQAhIQCgxST0xFX0lOVklURUQQAxIPCgtST0xFX01FTUJFUhAEEhIKDlJPTEVfTU9ERVJBVE9SEAUSDgoKUk9MRV9BRE1JThAGEg4KClJPTEVfT1dORVIQByqpAQoLU3RyZWFtU3RhdGUSHAoYU1RSRUFNX1NUQVRFX1VOU1BFQ0lGSUVEEAASFQoRU1RSRUFNX1NUQVRFX09QRU4QARIVChFTVFJFQU1fU1RBVEVfRE9ORRACEhoKFlNUUkVBTV9TVEFURV9DQU5DRUxMRUQQAxIXChNTVFJFQU1fU1RBVEVfRkFJTEVEEAQSGQoVU1RSRUFNX1NUQVRFX1RPT19MT05HEAUqaQoIQWNrTGV2ZWwSGQoVQUNLX0xFVkVMX1VOU1BFQ0lGSUVEEAASFgoSQUNLX0xFVkVMX0FDQ0VQVEVEEAESFwoTQUNLX0xFVkVMX0NPTU1JVFRFRBACEhEKDUFDS19MRVZFTF9HRU8QAyqhAQoGQWNjZXNzEhYKEkFDQ0VTU19VTlNQRUNJRklFRBAAEg8KC0FDQ0VTU19PUEVOEAESEgoOQUNDRVNTX01FTUJFUlMQAhIQCgxBQ0NFU1NfR1JPVVAQAxIRCg1BQ0NFU1NfRElSRUNUEAQSEgoOQUNDRVNTX0NIQU5ORUwQBRIPCgtBQ0NFU1NfTElWRRAGEhAKDEFDQ0VTU19JTkJPWBAHKlMKBVN0YXRlEhUKEVNUQVRFX1VOU1BFQ0lGSUVEEAASEQoNU1RBVEVfT0ZGTElORRABEg4KClNUQVRFX0FXQVkQAhIQCgxTVEFURV9PTkxJTkUQA0IrWilnaXRodWIuY29tL3N0YXJsaW5nLWltL3N0YXJsaW5nL3dpcmU7d2lyZWIGcHJvdG8z");
 
 /**
  * Frame is the unit of every command and event stream.
@@ -579,6 +579,26 @@ export type Detail = Message<"starling.v1.Detail"> & {
    * @generated from field: starling.v1.StreamInfo stream = 15;
    */
   stream?: StreamInfo | undefined;
+
+  /**
+   * The app's own data: a JSON object of at most 4 KiB. An edit without it
+   * keeps the message's metadata, and its event repeats that.
+   *
+   * @generated from field: string metadata = 16;
+   */
+  metadata: string;
+
+  /**
+   * A JSON array of at most 10 files, each like the content of a file message.
+   *
+   * @generated from field: string attachments = 17;
+   */
+  attachments: string;
+
+  /**
+   * @generated from field: starling.v1.Forward forward = 18;
+   */
+  forward?: Forward | undefined;
 };
 
 /**
@@ -587,6 +607,44 @@ export type Detail = Message<"starling.v1.Detail"> & {
  */
 export const DetailSchema: GenMessage<Detail> = /*@__PURE__*/
   messageDesc(file_im, 5);
+
+/**
+ * Forward attributes a forwarded message. A client sends room and seq without
+ * content, and the server copies the message. In the event, room and seq are
+ * omitted unless every user may read that room.
+ *
+ * @generated from message starling.v1.Forward
+ */
+export type Forward = Message<"starling.v1.Forward"> & {
+  /**
+   * @generated from field: string room = 1;
+   */
+  room: string;
+
+  /**
+   * @generated from field: uint64 seq = 2;
+   */
+  seq: bigint;
+
+  /**
+   * The original author and time. Only backends can set them.
+   *
+   * @generated from field: string user = 3;
+   */
+  user: string;
+
+  /**
+   * @generated from field: int64 ts_ms = 4;
+   */
+  tsMs: bigint;
+};
+
+/**
+ * Describes the message starling.v1.Forward.
+ * Use `create(ForwardSchema)` to create a new message.
+ */
+export const ForwardSchema: GenMessage<Forward> = /*@__PURE__*/
+  messageDesc(file_im, 6);
 
 /**
  * StreamInfo is the stored state of a streamed message. A message with the
@@ -650,7 +708,7 @@ export type StreamInfo = Message<"starling.v1.StreamInfo"> & {
  * Use `create(StreamInfoSchema)` to create a new message.
  */
 export const StreamInfoSchema: GenMessage<StreamInfo> = /*@__PURE__*/
-  messageDesc(file_im, 6);
+  messageDesc(file_im, 7);
 
 /**
  * Conversation is a user's view of a room. The latest inbox event about a room
@@ -808,6 +866,19 @@ export type Conversation = Message<"starling.v1.Conversation"> & {
    * @generated from field: string picture = 24;
    */
   picture: string;
+
+  /**
+   * The last unread messages that have alerted the user, at most 8.
+   * alerts_changed is the inbox event that last added one or removed the newest.
+   *
+   * @generated from field: repeated uint64 alerts = 25;
+   */
+  alerts: bigint[];
+
+  /**
+   * @generated from field: uint64 alerts_changed = 26;
+   */
+  alertsChanged: bigint;
 };
 
 /**
@@ -815,7 +886,7 @@ export type Conversation = Message<"starling.v1.Conversation"> & {
  * Use `create(ConversationSchema)` to create a new message.
  */
 export const ConversationSchema: GenMessage<Conversation> = /*@__PURE__*/
-  messageDesc(file_im, 7);
+  messageDesc(file_im, 8);
 
 /**
  * Glimpse is a message preview for conversation lists, with at most 200 bytes
@@ -848,6 +919,21 @@ export type Glimpse = Message<"starling.v1.Glimpse"> & {
    * @generated from field: int64 ts_ms = 5;
    */
   tsMs: bigint;
+
+  /**
+   * Readable text that is never raw JSON, such as a file's name. Events omit it
+   * if it equals text; folded pages always have it.
+   *
+   * @generated from field: string preview = 6;
+   */
+  preview: string;
+
+  /**
+   * The original author of a forwarded message.
+   *
+   * @generated from field: string origin = 7;
+   */
+  origin: string;
 };
 
 /**
@@ -855,7 +941,7 @@ export type Glimpse = Message<"starling.v1.Glimpse"> & {
  * Use `create(GlimpseSchema)` to create a new message.
  */
 export const GlimpseSchema: GenMessage<Glimpse> = /*@__PURE__*/
-  messageDesc(file_im, 8);
+  messageDesc(file_im, 9);
 
 /**
  * Mentions lists the users that a message mentions. The server never parses
@@ -892,7 +978,7 @@ export type Mentions = Message<"starling.v1.Mentions"> & {
  * Use `create(MentionsSchema)` to create a new message.
  */
 export const MentionsSchema: GenMessage<Mentions> = /*@__PURE__*/
-  messageDesc(file_im, 9);
+  messageDesc(file_im, 10);
 
 /**
  * Publish sends one event to a room.
@@ -968,7 +1054,7 @@ export type Publish = Message<"starling.v1.Publish"> & {
  * Use `create(PublishSchema)` to create a new message.
  */
 export const PublishSchema: GenMessage<Publish> = /*@__PURE__*/
-  messageDesc(file_im, 10);
+  messageDesc(file_im, 11);
 
 /**
  * Create creates a room of a given type. Open apps create rooms automatically.
@@ -1016,7 +1102,7 @@ export type Create = Message<"starling.v1.Create"> & {
  * Use `create(CreateSchema)` to create a new message.
  */
 export const CreateSchema: GenMessage<Create> = /*@__PURE__*/
-  messageDesc(file_im, 11);
+  messageDesc(file_im, 12);
 
 /**
  * Ack is the response to Publish and Create once the event has reached level.
@@ -1068,7 +1154,7 @@ export type Ack = Message<"starling.v1.Ack"> & {
  * Use `create(AckSchema)` to create a new message.
  */
 export const AckSchema: GenMessage<Ack> = /*@__PURE__*/
-  messageDesc(file_im, 12);
+  messageDesc(file_im, 13);
 
 /**
  * Event is one numbered entry of a room's history.
@@ -1156,7 +1242,7 @@ export type Event = Message<"starling.v1.Event"> & {
  * Use `create(EventSchema)` to create a new message.
  */
 export const EventSchema: GenMessage<Event> = /*@__PURE__*/
-  messageDesc(file_im, 13);
+  messageDesc(file_im, 14);
 
 /**
  * Fold is the state of a message after later events. The message carries its
@@ -1232,7 +1318,7 @@ export type Fold = Message<"starling.v1.Fold"> & {
  * Use `create(FoldSchema)` to create a new message.
  */
 export const FoldSchema: GenMessage<Fold> = /*@__PURE__*/
-  messageDesc(file_im, 14);
+  messageDesc(file_im, 15);
 
 /**
  * Reaction is the number of users who added the same reaction.
@@ -1263,7 +1349,7 @@ export type Reaction = Message<"starling.v1.Reaction"> & {
  * Use `create(ReactionSchema)` to create a new message.
  */
 export const ReactionSchema: GenMessage<Reaction> = /*@__PURE__*/
-  messageDesc(file_im, 15);
+  messageDesc(file_im, 16);
 
 /**
  * Follow subscribes to a room's events after a position, until the session
@@ -1334,7 +1420,7 @@ export type Follow = Message<"starling.v1.Follow"> & {
  * Use `create(FollowSchema)` to create a new message.
  */
 export const FollowSchema: GenMessage<Follow> = /*@__PURE__*/
-  messageDesc(file_im, 16);
+  messageDesc(file_im, 17);
 
 /**
  * Followed is the response to Follow.
@@ -1372,7 +1458,7 @@ export type Followed = Message<"starling.v1.Followed"> & {
  * Use `create(FollowedSchema)` to create a new message.
  */
 export const FollowedSchema: GenMessage<Followed> = /*@__PURE__*/
-  messageDesc(file_im, 17);
+  messageDesc(file_im, 18);
 
 /**
  * Unfollow ends the subscription or the ReadStream with this frame id.
@@ -1391,7 +1477,7 @@ export type Unfollow = Message<"starling.v1.Unfollow"> & {
  * Use `create(UnfollowSchema)` to create a new message.
  */
 export const UnfollowSchema: GenMessage<Unfollow> = /*@__PURE__*/
-  messageDesc(file_im, 18);
+  messageDesc(file_im, 19);
 
 /**
  * Events delivers consecutive events to the subscription with this frame id.
@@ -1415,7 +1501,7 @@ export type Events = Message<"starling.v1.Events"> & {
  * Use `create(EventsSchema)` to create a new message.
  */
 export const EventsSchema: GenMessage<Events> = /*@__PURE__*/
-  messageDesc(file_im, 19);
+  messageDesc(file_im, 20);
 
 /**
  * Pending lists the sends to a room that the node has accepted but not yet
@@ -1453,7 +1539,7 @@ export type Pending = Message<"starling.v1.Pending"> & {
  * Use `create(PendingSchema)` to create a new message.
  */
 export const PendingSchema: GenMessage<Pending> = /*@__PURE__*/
-  messageDesc(file_im, 20);
+  messageDesc(file_im, 21);
 
 /**
  * History requests a page of a room's events in seq order.
@@ -1571,6 +1657,13 @@ export type History = Message<"starling.v1.History"> & {
    * @generated from field: bool pinned = 16;
    */
   pinned: boolean;
+
+  /**
+   * Returns records of an inbox instead of its history.
+   *
+   * @generated from field: starling.v1.Records records = 17;
+   */
+  records?: Records | undefined;
 };
 
 /**
@@ -1578,7 +1671,38 @@ export type History = Message<"starling.v1.History"> & {
  * Use `create(HistorySchema)` to create a new message.
  */
 export const HistorySchema: GenMessage<History> = /*@__PURE__*/
-  messageDesc(file_im, 21);
+  messageDesc(file_im, 22);
+
+/**
+ * Records selects records of an inbox.
+ *
+ * @generated from message starling.v1.Records
+ */
+export type Records = Message<"starling.v1.Records"> & {
+  /**
+   * @generated from field: string collection = 1;
+   */
+  collection: string;
+
+  /**
+   * One record. If empty, the records whose names sort after `after`.
+   *
+   * @generated from field: string name = 2;
+   */
+  name: string;
+
+  /**
+   * @generated from field: string after = 3;
+   */
+  after: string;
+};
+
+/**
+ * Describes the message starling.v1.Records.
+ * Use `create(RecordsSchema)` to create a new message.
+ */
+export const RecordsSchema: GenMessage<Records> = /*@__PURE__*/
+  messageDesc(file_im, 23);
 
 /**
  * Page is the response to History.
@@ -1708,6 +1832,13 @@ export type Page = Message<"starling.v1.Page"> & {
    * @generated from field: starling.v1.Seen seen = 18;
    */
   seen?: Seen | undefined;
+
+  /**
+   * Node links only: the other user of this direct room has blocked the user.
+   *
+   * @generated from field: bool silenced = 19;
+   */
+  silenced: boolean;
 };
 
 /**
@@ -1715,7 +1846,7 @@ export type Page = Message<"starling.v1.Page"> & {
  * Use `create(PageSchema)` to create a new message.
  */
 export const PageSchema: GenMessage<Page> = /*@__PURE__*/
-  messageDesc(file_im, 22);
+  messageDesc(file_im, 24);
 
 /**
  * Seen is the presence data stored in a user's inbox.
@@ -1736,6 +1867,25 @@ export type Seen = Message<"starling.v1.Seen"> & {
    * @generated from field: int64 last_ms = 2;
    */
   lastMs: bigint;
+
+  /**
+   * Only users who share a room see the presence.
+   *
+   * @generated from field: bool rooms_only = 3;
+   */
+  roomsOnly: boolean;
+
+  /**
+   * The inbox events that last changed the block list and the profile, or 0.
+   *
+   * @generated from field: uint64 blocks_version = 4;
+   */
+  blocksVersion: bigint;
+
+  /**
+   * @generated from field: uint64 profile_version = 5;
+   */
+  profileVersion: bigint;
 };
 
 /**
@@ -1743,7 +1893,7 @@ export type Seen = Message<"starling.v1.Seen"> & {
  * Use `create(SeenSchema)` to create a new message.
  */
 export const SeenSchema: GenMessage<Seen> = /*@__PURE__*/
-  messageDesc(file_im, 23);
+  messageDesc(file_im, 25);
 
 /**
  * Query requests information about a node or the cluster, or an idempotent
@@ -1778,7 +1928,7 @@ export type Query = Message<"starling.v1.Query"> & {
  * Use `create(QuerySchema)` to create a new message.
  */
 export const QuerySchema: GenMessage<Query> = /*@__PURE__*/
-  messageDesc(file_im, 24);
+  messageDesc(file_im, 26);
 
 /**
  * Answer is the JSON response to a Query.
@@ -1797,7 +1947,7 @@ export type Answer = Message<"starling.v1.Answer"> & {
  * Use `create(AnswerSchema)` to create a new message.
  */
 export const AnswerSchema: GenMessage<Answer> = /*@__PURE__*/
-  messageDesc(file_im, 25);
+  messageDesc(file_im, 27);
 
 /**
  * Copy reads a snapshot of a group's rooms, for backups. The response is Parts.
@@ -1858,7 +2008,7 @@ export type Copy = Message<"starling.v1.Copy"> & {
  * Use `create(CopySchema)` to create a new message.
  */
 export const CopySchema: GenMessage<Copy> = /*@__PURE__*/
-  messageDesc(file_im, 26);
+  messageDesc(file_im, 28);
 
 /**
  * Part is a segment of a room's history.
@@ -1932,7 +2082,7 @@ export type Part = Message<"starling.v1.Part"> & {
  * Use `create(PartSchema)` to create a new message.
  */
 export const PartSchema: GenMessage<Part> = /*@__PURE__*/
-  messageDesc(file_im, 27);
+  messageDesc(file_im, 29);
 
 /**
  * Parts is the response to Copy. An operator sends Parts to restore rooms. The
@@ -1959,7 +2109,7 @@ export type Parts = Message<"starling.v1.Parts"> & {
  * Use `create(PartsSchema)` to create a new message.
  */
 export const PartsSchema: GenMessage<Parts> = /*@__PURE__*/
-  messageDesc(file_im, 28);
+  messageDesc(file_im, 30);
 
 /**
  * Ping checks that a node is reachable. The node responds immediately.
@@ -1980,7 +2130,7 @@ export type Ping = Message<"starling.v1.Ping"> & {
  * Use `create(PingSchema)` to create a new message.
  */
 export const PingSchema: GenMessage<Ping> = /*@__PURE__*/
-  messageDesc(file_im, 29);
+  messageDesc(file_im, 31);
 
 /**
  * Pong is the response to Ping.
@@ -1995,7 +2145,7 @@ export type Pong = Message<"starling.v1.Pong"> & {
  * Use `create(PongSchema)` to create a new message.
  */
 export const PongSchema: GenMessage<Pong> = /*@__PURE__*/
-  messageDesc(file_im, 30);
+  messageDesc(file_im, 32);
 
 /**
  * Goaway tells a client to reconnect to another node within a time window.
@@ -2024,7 +2174,7 @@ export type Goaway = Message<"starling.v1.Goaway"> & {
  * Use `create(GoawaySchema)` to create a new message.
  */
 export const GoawaySchema: GenMessage<Goaway> = /*@__PURE__*/
-  messageDesc(file_im, 31);
+  messageDesc(file_im, 33);
 
 /**
  * Refresh replaces a session's token with a new token for the same user.
@@ -2043,7 +2193,7 @@ export type Refresh = Message<"starling.v1.Refresh"> & {
  * Use `create(RefreshSchema)` to create a new message.
  */
 export const RefreshSchema: GenMessage<Refresh> = /*@__PURE__*/
-  messageDesc(file_im, 32);
+  messageDesc(file_im, 34);
 
 /**
  * Refreshed is the response to Refresh.
@@ -2064,7 +2214,7 @@ export type Refreshed = Message<"starling.v1.Refreshed"> & {
  * Use `create(RefreshedSchema)` to create a new message.
  */
 export const RefreshedSchema: GenMessage<Refreshed> = /*@__PURE__*/
-  messageDesc(file_im, 33);
+  messageDesc(file_im, 35);
 
 /**
  * Expiring warns that the session will end unless the client sends Refresh.
@@ -2083,7 +2233,7 @@ export type Expiring = Message<"starling.v1.Expiring"> & {
  * Use `create(ExpiringSchema)` to create a new message.
  */
 export const ExpiringSchema: GenMessage<Expiring> = /*@__PURE__*/
-  messageDesc(file_im, 34);
+  messageDesc(file_im, 36);
 
 /**
  * Propose forwards a command to the leader of a group.
@@ -2119,7 +2269,7 @@ export type Propose = Message<"starling.v1.Propose"> & {
  * Use `create(ProposeSchema)` to create a new message.
  */
 export const ProposeSchema: GenMessage<Propose> = /*@__PURE__*/
-  messageDesc(file_im, 35);
+  messageDesc(file_im, 37);
 
 /**
  * Compression is the first frame of a link's session, and its response. Each
@@ -2142,7 +2292,7 @@ export type Compression = Message<"starling.v1.Compression"> & {
  * Use `create(CompressionSchema)` to create a new message.
  */
 export const CompressionSchema: GenMessage<Compression> = /*@__PURE__*/
-  messageDesc(file_im, 36);
+  messageDesc(file_im, 38);
 
 /**
  * Signal reports a user's current activity in a room. It has no response, is
@@ -2192,7 +2342,7 @@ export type Signal = Message<"starling.v1.Signal"> & {
  * Use `create(SignalSchema)` to create a new message.
  */
 export const SignalSchema: GenMessage<Signal> = /*@__PURE__*/
-  messageDesc(file_im, 37);
+  messageDesc(file_im, 39);
 
 /**
  * Signals delivers a room's typing state, presence counts and ephemeral
@@ -2271,7 +2421,7 @@ export type Signals = Message<"starling.v1.Signals"> & {
  * Use `create(SignalsSchema)` to create a new message.
  */
 export const SignalsSchema: GenMessage<Signals> = /*@__PURE__*/
-  messageDesc(file_im, 38);
+  messageDesc(file_im, 40);
 
 /**
  * Line is an ephemeral message.
@@ -2309,7 +2459,7 @@ export type Line = Message<"starling.v1.Line"> & {
  * Use `create(LineSchema)` to create a new message.
  */
 export const LineSchema: GenMessage<Line> = /*@__PURE__*/
-  messageDesc(file_im, 39);
+  messageDesc(file_im, 41);
 
 /**
  * UserState is a user's presence as visible to other users.
@@ -2334,6 +2484,13 @@ export type UserState = Message<"starling.v1.UserState"> & {
    * @generated from field: int64 last_seen_ms = 3;
    */
   lastSeenMs: bigint;
+
+  /**
+   * Changes when the user's profile does. Also sent if presence is hidden.
+   *
+   * @generated from field: uint64 profile_version = 4;
+   */
+  profileVersion: bigint;
 };
 
 /**
@@ -2341,7 +2498,7 @@ export type UserState = Message<"starling.v1.UserState"> & {
  * Use `create(UserStateSchema)` to create a new message.
  */
 export const UserStateSchema: GenMessage<UserState> = /*@__PURE__*/
-  messageDesc(file_im, 40);
+  messageDesc(file_im, 42);
 
 /**
  * Presence sets the user's state for this session, and the users to watch. It
@@ -2369,7 +2526,7 @@ export type Presence = Message<"starling.v1.Presence"> & {
  * Use `create(PresenceSchema)` to create a new message.
  */
 export const PresenceSchema: GenMessage<Presence> = /*@__PURE__*/
-  messageDesc(file_im, 41);
+  messageDesc(file_im, 43);
 
 /**
  * Aggregate carries a room's signals between nodes along the subscription path,
@@ -2431,7 +2588,7 @@ export type Aggregate = Message<"starling.v1.Aggregate"> & {
  * Use `create(AggregateSchema)` to create a new message.
  */
 export const AggregateSchema: GenMessage<Aggregate> = /*@__PURE__*/
-  messageDesc(file_im, 42);
+  messageDesc(file_im, 44);
 
 /**
  * Talk is a batch of ephemeral messages from one node. The node numbers each
@@ -2482,7 +2639,7 @@ export type Talk = Message<"starling.v1.Talk"> & {
  * Use `create(TalkSchema)` to create a new message.
  */
 export const TalkSchema: GenMessage<Talk> = /*@__PURE__*/
-  messageDesc(file_im, 43);
+  messageDesc(file_im, 45);
 
 /**
  * Share is one node's presence and typing state. A newer share replaces it.
@@ -2548,7 +2705,7 @@ export type Share = Message<"starling.v1.Share"> & {
  * Use `create(ShareSchema)` to create a new message.
  */
 export const ShareSchema: GenMessage<Share> = /*@__PURE__*/
-  messageDesc(file_im, 44);
+  messageDesc(file_im, 46);
 
 /**
  * Append adds text to an open streamed message of the sender. The text is held
@@ -2624,7 +2781,7 @@ export type Append = Message<"starling.v1.Append"> & {
  * Use `create(AppendSchema)` to create a new message.
  */
 export const AppendSchema: GenMessage<Append> = /*@__PURE__*/
-  messageDesc(file_im, 45);
+  messageDesc(file_im, 47);
 
 /**
  * Appended is the response to Append.
@@ -2658,7 +2815,7 @@ export type Appended = Message<"starling.v1.Appended"> & {
  * Use `create(AppendedSchema)` to create a new message.
  */
 export const AppendedSchema: GenMessage<Appended> = /*@__PURE__*/
-  messageDesc(file_im, 46);
+  messageDesc(file_im, 48);
 
 /**
  * ReadStream subscribes to the text of an open streamed message. Delta frames
@@ -2715,7 +2872,7 @@ export type ReadStream = Message<"starling.v1.ReadStream"> & {
  * Use `create(ReadStreamSchema)` to create a new message.
  */
 export const ReadStreamSchema: GenMessage<ReadStream> = /*@__PURE__*/
-  messageDesc(file_im, 47);
+  messageDesc(file_im, 49);
 
 /**
  * Delta continues the text of a streamed message without a gap. If attempt is
@@ -2766,7 +2923,7 @@ export type Delta = Message<"starling.v1.Delta"> & {
  * Use `create(DeltaSchema)` to create a new message.
  */
 export const DeltaSchema: GenMessage<Delta> = /*@__PURE__*/
-  messageDesc(file_im, 48);
+  messageDesc(file_im, 50);
 
 /**
  * CancelStream ends an open streamed message with the text so far. Its author,
@@ -2812,7 +2969,7 @@ export type CancelStream = Message<"starling.v1.CancelStream"> & {
  * Use `create(CancelStreamSchema)` to create a new message.
  */
 export const CancelStreamSchema: GenMessage<CancelStream> = /*@__PURE__*/
-  messageDesc(file_im, 49);
+  messageDesc(file_im, 51);
 
 /**
  * Kind is the type of a room event.
@@ -2982,12 +3139,29 @@ export enum Kind {
   DELETE = 21,
 
   /**
-   * Sets who can see the user's presence: key is everyone or nobody. Nodes
-   * record the last-seen time in until_ms.
+   * Sets who can see the user's presence: key is everyone, rooms (users who
+   * share a room) or nobody. Nodes record the last-seen time in until_ms.
    *
    * @generated from enum value: KIND_SEEN = 22;
    */
   SEEN = 22,
+
+  /**
+   * Stores a record in an inbox: key is the collection (profile, blocks or
+   * devices), subject the name and content the value. An empty value deletes
+   * the record. Written by nodes.
+   *
+   * @generated from enum value: KIND_RECORD = 23;
+   */
+  RECORD = 23,
+
+  /**
+   * Sets the metadata of the subject, who must be a member. content is a JSON
+   * object, or empty to remove it.
+   *
+   * @generated from enum value: KIND_DESCRIBE = 24;
+   */
+  DESCRIBE = 24,
 }
 
 /**

@@ -1,0 +1,37 @@
+import type { Client } from '../starling.js';
+/** How nodes reach a device. For `other`, they only store the address, and your backend sends. */
+export type Provider = 'webpush' | 'unifiedpush' | 'apns' | 'fcm' | 'other';
+/** A device that receives the user's pushes. */
+export interface Device {
+    /** A name that you choose and keep, usually the `device` of `connect`. Registering it again replaces the device. */
+    device: string;
+    provider: Provider;
+    /** The endpoint URL (`webpush`, `unifiedpush`), the token in hexadecimal (`apns`), or the token or installation ID (`fcm`). */
+    address: string;
+    /** The keys of a `webpush` or `unifiedpush` subscription, in base64url. */
+    p256dh?: string;
+    auth?: string;
+    /** For `apns`. Default: `production`. */
+    environment?: 'production' | 'sandbox';
+    /** For `fcm`: the address is a Firebase installation ID. */
+    fid?: boolean;
+}
+/** A registered device. Nodes reveal the address only for the provider `other`. */
+export interface DeviceInfo {
+    device: string;
+    provider: Provider;
+    /** The push server of a `webpush` or `unifiedpush` device. */
+    host?: string;
+    environment?: string;
+    address?: string;
+    /** When it was last registered, in Unix milliseconds. */
+    registered_ms: number;
+}
+/** Adds or replaces one of the user's devices. Call it at each start of your app, because addresses change. */
+export declare function registerDevice(client: Client, { device, ...registration }: Device, signal?: AbortSignal): Promise<DeviceInfo>;
+/** Removes a device, if it is registered. Call it at logout, before `client.close()`. */
+export declare function unregisterDevice(client: Client, device: string, signal?: AbortSignal): Promise<void>;
+/** Returns the user's devices, sorted by name. */
+export declare function listDevices(client: Client, signal?: AbortSignal): Promise<DeviceInfo[]>;
+/** Returns the app's public VAPID key in base64url, or `''` if the app has not turned on Web Push. */
+export declare function vapidKey(client: Client, signal?: AbortSignal): Promise<string>;

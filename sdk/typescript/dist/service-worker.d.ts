@@ -1,0 +1,37 @@
+/** The content of a push. The app's privacy level decides how much `title`, `body` and `sender` reveal. */
+export interface PushPayload {
+    app: string;
+    user: string;
+    /** The room and position of the message. A test push has neither. */
+    room: string;
+    seq: number;
+    title: string;
+    body: string;
+    sender: string;
+    /** The number of the user's unread messages. */
+    badge: number;
+    /** The same for all pushes about one room, so that a new notification replaces the previous one. */
+    tag: string;
+    /** Removes the notification with this tag. */
+    clear: boolean;
+}
+/** Options for {@link handlePush}. */
+export interface PushHandlerOptions {
+    /** Returns the URL to open on a click if no page is open. Default: the worker's scope with `?room=ROOM`. */
+    url?: (payload: PushPayload) => string;
+    /** Overrides parts of a notification, for example to add an icon or to translate the text. */
+    notification?: (payload: PushPayload) => {
+        title?: string;
+        body?: string;
+        icon?: string;
+        badge?: string;
+        image?: string;
+    };
+    /** Decides whether a push is for the signed-in user. Default: it is for the user who called `subscribeBrowser`. */
+    accept?: (payload: PushPayload) => boolean | Promise<boolean>;
+}
+/**
+ * Shows pushes as notifications, one per room, and sets the app's badge. A click focuses an open page and tells its
+ * `onNotificationClick`, or opens a new page. Call it once, at the top level of a service worker.
+ */
+export declare function handlePush(options?: PushHandlerOptions): void;

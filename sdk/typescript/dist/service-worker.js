@@ -1,0 +1,64 @@
+// src/push/owner.ts
+var clickMessage = "starling-notification-click";
+var cacheName = "starling-push";
+var keyOf = (scope) => new URL("starling-push-owner", scope).href;
+async function readOwner(scope) {
+  return (await caches.match(keyOf(scope), { cacheName }))?.json();
+}
+
+// src/service-worker.ts
+var worker = globalThis;
+function handlePush(options = {}) {
+  let last = Promise.resolve();
+  worker.addEventListener("push", (event) => {
+    const payload = parse(event);
+    if (!payload) return;
+    const work = last.then(() => show(payload, options));
+    last = work.catch(() => {
+    });
+    event.waitUntil(work);
+  });
+  worker.addEventListener("notificationclick", (event) => {
+    const payload = event.notification.data?.starling;
+    if (!payload) return;
+    event.notification.close();
+    event.waitUntil(open(payload, options));
+  });
+}
+function parse(event) {
+  try {
+    const sent = event.data?.json();
+    const { app, user, room = "", seq = 0, title = "", body = "", sender = "", badge = 0, tag = "", clear = false } = sent;
+    return app && user ? { app, user, room, seq, title, body, sender, badge, tag, clear } : void 0;
+  } catch {
+    return void 0;
+  }
+}
+async function isForOwner({ app, user }) {
+  const owner = await readOwner(worker.registration.scope);
+  return owner?.app === app && owner.user === user;
+}
+async function show(pushed, { accept = isForOwner, notification }) {
+  if (!await accept(pushed)) return;
+  const { registration } = worker;
+  const shown = (await registration.getNotifications()).find((n) => n.tag === pushed.tag && n.data?.starling?.user === pushed.user);
+  const before = shown?.data.starling;
+  const payload = before && before.seq > pushed.seq ? before : pushed;
+  if (payload === pushed && pushed.room) void navigator.setAppBadge?.(pushed.badge).catch(() => {
+  });
+  if (payload.clear) return shown?.close();
+  const { title = payload.title || "New message", ...custom } = notification?.(payload) ?? {};
+  const renotify = !!payload.tag && (!before || payload.seq > before.seq);
+  await registration.showNotification(title, { body: payload.body, ...custom, tag: payload.tag, renotify, data: { starling: payload } });
+}
+async function open(payload, { url }) {
+  const { room, seq } = payload;
+  const { scope } = worker.registration;
+  const page = (await worker.clients.matchAll({ type: "window", includeUncontrolled: true })).find((client) => client.url.startsWith(scope));
+  if (!page) return worker.clients.openWindow(url?.(payload) ?? (room ? `${scope}?room=${encodeURIComponent(room)}` : scope));
+  if (room) page.postMessage({ type: clickMessage, room, seq });
+  return page.focus();
+}
+export {
+  handlePush
+};

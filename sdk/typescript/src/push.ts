@@ -1,0 +1,2 @@
+export { type Registration, closeNotifications, onNotificationClick, pushSupported, resumeBrowser, subscribeBrowser, unsubscribeBrowser } from './push/browser.js'
+export { type Device, type DeviceInfo, type Provider, listDevices, registerDevice, unregisterDevice, vapidKey } from './push/devices.js'

@@ -1,0 +1,2 @@
+export { type Highlight, type Highlighted, type TextPart, splitHighlights } from './search/highlights.js'
+export { type Hit, type SearchOptions, type SearchPage, searchMessages, searchPage } from './search/query.js'

@@ -1,0 +1,109 @@
+import { clickMessage, readOwner } from './push/owner.js'
+
+/** The content of a push. The app's privacy level decides how much `title`, `body` and `sender` reveal. */
+export interface PushPayload {
+  app: string
+  user: string
+  /** The room and position of the message. A test push has neither. */
+  room: string
+  seq: number
+  title: string
+  body: string
+  sender: string
+  /** The number of the user's unread messages. */
+  badge: number
+  /** The same for all pushes about one room, so that a new notification replaces the previous one. */
+  tag: string
+  /** Removes the notification with this tag. */
+  clear: boolean
+}
+
+/** Options for {@link handlePush}. */
+export interface PushHandlerOptions {
+  /** Returns the URL to open on a click if no page is open. Default: the worker's scope with `?room=ROOM`. */
+  url?: (payload: PushPayload) => string
+  /** Overrides parts of a notification, for example to add an icon or to translate the text. */
+  notification?: (payload: PushPayload) => { title?: string; body?: string; icon?: string; badge?: string; image?: string }
+  /** Decides whether a push is for the signed-in user. Default: it is for the user who called `subscribeBrowser`. */
+  accept?: (payload: PushPayload) => boolean | Promise<boolean>
+}
+
+/** The parts of a service worker's global scope that are used here. The DOM library does not declare them. */
+interface WorkerScope {
+  registration: ServiceWorkerRegistration
+  clients: {
+    matchAll(options: object): Promise<{ url: string; focus(): Promise<unknown>; postMessage(message: unknown): void }[]>
+    openWindow(url: string): Promise<unknown>
+  }
+  addEventListener(type: string, listener: (event: WorkerEvent) => void): void
+}
+
+interface WorkerEvent {
+  data?: { json(): unknown } | null
+  notification: Notification
+  waitUntil(work: Promise<unknown>): void
+}
+
+const worker = globalThis as unknown as WorkerScope
+
+/**
+ * Shows pushes as notifications, one per room, and sets the app's badge. A click focuses an open page and tells its
+ * `onNotificationClick`, or opens a new page. Call it once, at the top level of a service worker.
+ */
+export function handlePush(options: PushHandlerOptions = {}): void {
+  // One push at a time, since each is compared with the notification of the one before.
+  let last: Promise<unknown> = Promise.resolve()
+  worker.addEventListener('push', (event) => {
+    const payload = parse(event)
+    if (!payload) return
+    const work = last.then(() => show(payload, options))
+    last = work.catch(() => {})
+    event.waitUntil(work)
+  })
+  worker.addEventListener('notificationclick', (event) => {
+    const payload: PushPayload | undefined = event.notification.data?.starling
+    if (!payload) return
+    event.notification.close()
+    event.waitUntil(open(payload, options))
+  })
+}
+
+/** Returns undefined for a push that is not from a node: the worker may have other listeners for it. */
+function parse(event: WorkerEvent): PushPayload | undefined {
+  try {
+    const sent = event.data?.json() as Partial<PushPayload>
+    const { app, user, room = '', seq = 0, title = '', body = '', sender = '', badge = 0, tag = '', clear = false } = sent
+    return app && user ? { app, user, room, seq, title, body, sender, badge, tag, clear } : undefined
+  } catch {
+    return undefined
+  }
+}
+
+async function isForOwner({ app, user }: PushPayload): Promise<boolean> {
+  const owner = await readOwner(worker.registration.scope)
+  return owner?.app === app && owner.user === user
+}
+
+async function show(pushed: PushPayload, { accept = isForOwner, notification }: PushHandlerOptions): Promise<void> {
+  if (!await accept(pushed)) return
+  const { registration } = worker
+  const shown = (await registration.getNotifications()).find((n) => n.tag === pushed.tag && n.data?.starling?.user === pushed.user)
+  const before: PushPayload | undefined = shown?.data.starling
+  // Browsers penalize a push that shows nothing, so a late one shows the newer notification again, without an alert.
+  const payload = before && before.seq > pushed.seq ? before : pushed
+  if (payload === pushed && pushed.room) void navigator.setAppBadge?.(pushed.badge).catch(() => {})
+  if (payload.clear) return shown?.close()
+  const { title = payload.title || 'New message', ...custom } = notification?.(payload) ?? {}
+  const renotify = !!payload.tag && (!before || payload.seq > before.seq)
+  await registration.showNotification(title, { body: payload.body, ...custom, tag: payload.tag, renotify, data: { starling: payload } } as NotificationOptions)
+}
+
+async function open(payload: PushPayload, { url }: PushHandlerOptions): Promise<unknown> {
+  const { room, seq } = payload
+  const { scope } = worker.registration
+  // The most recently focused page comes first.
+  const page = (await worker.clients.matchAll({ type: 'window', includeUncontrolled: true })).find((client) => client.url.startsWith(scope))
+  if (!page) return worker.clients.openWindow(url?.(payload) ?? (room ? `${scope}?room=${encodeURIComponent(room)}` : scope))
+  if (room) page.postMessage({ type: clickMessage, room, seq })
+  return page.focus()
+}
