@@ -10,6 +10,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/block"
 	"github.com/starling-im/starling/internal/feature/bot"
 	"github.com/starling-im/starling/internal/feature/botconfig"
+	"github.com/starling-im/starling/internal/feature/forward"
 	"github.com/starling-im/starling/internal/feature/function"
 	"github.com/starling-im/starling/internal/feature/functionconfig"
 	"github.com/starling-im/starling/internal/feature/inbox"
@@ -24,6 +25,7 @@ import (
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
 )
 
 func (a *assembly) buildFeatures() (err error) {
@@ -39,6 +41,7 @@ func (a *assembly) buildFeatures() (err error) {
 		Sessions:   func(app, user string) int { return a.door.SessionsOf(app, user) },
 		Disconnect: func(app string, match func(string) bool) int { return a.door.Disconnect(app, match) },
 	}))
+	a.buildForwarding() // filters and file linking must see the copies
 	a.webhooks = add(a, webhook.New(webhook.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
 		Store: a.store, Tasks: &a.tasks, Log: a.log, Networks: networks(cfg.HookNetworks), Proxy: cfg.hookProxy(), Transport: a.env.Transport, CountCall: a.usage.CountHookCall,
@@ -88,6 +91,15 @@ func (a *assembly) buildBlocks() {
 	a.blocks = block.New(block.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Tasks: &a.tasks, Log: a.log,
 		Admission: a.admission, Account: a.usage.Account,
+	})
+}
+
+func (a *assembly) buildForwarding() {
+	forward.New(forward.Config{
+		Cluster: a.cluster, Router: a.router, Tasks: &a.tasks,
+		History: func(ctx context.Context, p relay.Peer, id room.ID, h *wire.History, maxBytes int) (*wire.Page, error) {
+			return a.inbox.History(ctx, p, id, h, maxBytes)
+		},
 	})
 }
 

@@ -41,6 +41,14 @@ func replyTo(e client.Event) uint64 {
 	return e.Detail.ReplyTo
 }
 
+// forwardedFrom returns the original author of a forwarded message, or "".
+func forwardedFrom(e client.Event) string {
+	if e.Detail == nil || e.Detail.Forward == nil {
+		return ""
+	}
+	return e.Detail.Forward.User
+}
+
 // addresses reports whether e is another user's direct message to the bot, or mentions it.
 // Imported messages do not count.
 func addresses(e client.Event, bot string) bool {
@@ -62,7 +70,7 @@ func mayTrigger(e client.Event, bot string) bool {
 // commandOf returns the command that a message gives the bot, or "". A leading @bot is ignored.
 func commandOf(e client.Event, bot string) string {
 	text := strings.TrimSpace(strings.TrimPrefix(strings.TrimSpace(e.Content), "@"+bot))
-	if (text == commandStop || text == commandRegenerate) && addresses(e, bot) {
+	if (text == commandStop || text == commandRegenerate) && addresses(e, bot) && forwardedFrom(e) == "" {
 		return text
 	}
 	return ""
@@ -139,6 +147,9 @@ func fit(turns []client.Event, bot string, maxMessages, maxBytes int) (messages 
 		}
 		if maxBytes -= len(e.Content); len(messages) >= maxMessages || len(messages) > 0 && maxBytes < 0 {
 			break
+		}
+		if author := forwardedFrom(e); author != "" {
+			e.Content = "[forwarded from " + author + "] " + e.Content
 		}
 		m := Message{RoleUser, e.Content}
 		if e.User == bot {

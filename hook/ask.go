@@ -152,6 +152,7 @@ func (a *Asker) read(h directory.Hook, c *room.Command, b []byte) (said answer, 
 			return said, errors.New("the response has the action rewrite but no content")
 		}
 		is := *c
+		is.Rank = room.Owner // only the content is new, and a forward has its author by now
 		if c.Detail == nil || !c.Detail.Stream.IsOpen() {
 			is.Content = *said.Content
 		}

@@ -290,7 +290,8 @@ func Wants(h directory.Hook, k room.Kind) bool {
 	if k == room.News {
 		return slices.Contains(h.Events, Offline)
 	}
-	return len(h.Events) == 0 || slices.Contains(h.Events, k.String())
+	// Records hold users' profiles, blocks and devices.
+	return k != room.Record && (len(h.Events) == 0 || slices.Contains(h.Events, k.String()))
 }
 
 // Stats say how a webhook fares at this node.

@@ -39,9 +39,10 @@ type data struct {
 	ClientMsgID string  `json:"client_msg_id,omitzero"`
 	Type        string  `json:"type,omitzero"`
 	Content     string  `json:"content,omitzero"`
-	Gone        bool    `json:"gone,omitzero"`  // the text was taken back, or its ttl is over
-	To          string  `json:"to,omitzero"`    // whom an offline event is to alert
-	Badge       uint64  `json:"badge,omitzero"` // how many messages they have yet to read
+	Preview     string  `json:"preview,omitzero"` // in an offline event: readable text, never raw JSON
+	Gone        bool    `json:"gone,omitzero"`    // the text was taken back, or its ttl is over
+	To          string  `json:"to,omitzero"`      // whom an offline event is to alert
+	Badge       uint64  `json:"badge,omitzero"`   // how many messages they have yet to read
 	Detail      *detail `json:"detail,omitempty"`
 }
 
@@ -59,6 +60,17 @@ type detail struct {
 	Silent   bool      `json:"silent,omitzero"`
 	TTL      uint64    `json:"ttl_s,omitzero"`
 	Stream   *stream   `json:"stream,omitempty"`
+
+	Metadata    json.RawMessage   `json:"metadata,omitempty"`
+	Attachments []room.Attachment `json:"attachments,omitempty"`
+	Forward     *forward          `json:"forward,omitempty"`
+}
+
+type forward struct {
+	Room string `json:"room,omitzero"`
+	Seq  uint64 `json:"seq,omitzero"`
+	User string `json:"user"`
+	TSMs uint64 `json:"ts_ms,omitzero"`
 }
 
 type stream struct {
@@ -98,7 +110,7 @@ func encodeData(kind, id string, at int64, is data) []byte {
 		Data:   is,
 	})
 	if err != nil {
-		panic("hook: " + err.Error()) // strings and numbers
+		panic("hook: " + err.Error()) // strings, numbers and valid JSON
 	}
 	return b
 }
@@ -111,7 +123,7 @@ func kinds() (names []string) {
 			names = append(names, k.String())
 		}
 	}
-	return names
+	return append(names, room.Describe.String())
 }
 
 // Kinds returns the names of all kinds of events that a webhook may ask for.
@@ -130,6 +142,13 @@ func detailOf(d *room.Detail) *detail {
 	}
 	if s := d.Stream; s != nil {
 		is.Stream = &stream{s.State.String(), s.Attempt, s.Restart, s.Reasoning, s.Data, s.InputTokens, s.OutputTokens}
+	}
+	if d.Metadata != "" && json.Valid([]byte(d.Metadata)) { // replicas do not check the syntax
+		is.Metadata = json.RawMessage(d.Metadata)
+	}
+	is.Attachments, _ = room.ParseAttachments(d.Attachments) // an invalid list is left out too
+	if f := d.Forward; f != nil {
+		is.Forward = &forward{f.Room, f.Seq, f.User, f.TS}
 	}
 	return is
 }

@@ -290,7 +290,15 @@ func (q *Queue) load() error {
 
 // commandSize is about what a command takes on disk, in bytes.
 func commandSize(c *room.Command) int {
-	return len(c.ID.App) + len(c.ID.Room) + len(c.User) + len(c.ClientMsgID) + len(c.Type) + len(c.Content) + recordMargin
+	return len(c.ID.App) + len(c.ID.Room) + len(c.User) + len(c.ClientMsgID) + len(c.Type) + contentSize(c) + recordMargin
+}
+
+// contentSize is the size of a command's text, metadata and attachments.
+func contentSize(c *room.Command) int {
+	if c.Detail == nil {
+		return len(c.Content)
+	}
+	return len(c.Content) + len(c.Detail.Metadata) + len(c.Detail.Attachments)
 }
 
 // recordMargin is what a record has besides the words of its command.

@@ -207,5 +207,9 @@ func (q *Queue) payload(c *room.Command) uint64 {
 	_, _ = h.WriteString(c.Type)
 	_ = h.WriteByte(0) // which no type has
 	_, _ = h.WriteString(c.Content)
+	if d := c.Detail; d != nil { // both are JSON, which shows where each ends
+		_, _ = h.WriteString(d.Metadata)
+		_, _ = h.WriteString(d.Attachments)
+	}
 	return h.Sum64()
 }

@@ -89,7 +89,7 @@ func (b *bulletin) add(id room.ID, news, end *wire.Event) {
 	}
 	if news != nil {
 		b.news.Events = append(b.news.Events, news)
-		b.size += len(news.Content)
+		b.size += len(news.Content) + news.Detail.SizeVT()
 	} else {
 		b.news.Ended = append(b.news.Ended, end)
 	}
@@ -133,7 +133,7 @@ func (q *Queue) begin(w *watcher) {
 		if err != nil {
 			continue // it has just been committed
 		}
-		if size += len(c.Content) + 2*room.NameBytes; size > newsBytes {
+		if size += contentSize(&c) + 2*room.NameBytes; size > newsBytes {
 			w.tell(news)
 			news, size = &wire.Pending{}, 0
 		}
@@ -145,7 +145,11 @@ func (q *Queue) begin(w *watcher) {
 }
 
 func event(c room.Command, since time.Time) *wire.Event {
-	return &wire.Event{
+	e := &wire.Event{
 		User: c.User, Kind: wire.Kind(c.Kind), Type: c.Type, Content: c.Content, ClientMsgId: c.ClientMsgID, TsMs: since.UnixMilli(),
 	}
+	if d := c.Detail; d != nil && (d.Metadata != "" || d.Attachments != "") {
+		e.Detail = &wire.Detail{Metadata: d.Metadata, Attachments: d.Attachments}
+	}
+	return e
 }

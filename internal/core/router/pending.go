@@ -64,7 +64,8 @@ func (rt *Router) Accept(c room.Command, generation uint64, done Done, later fun
 		done(nil, err)
 		return
 	}
-	if c.ID == cluster.DirectoryRoom || !rt.mayStore(c.ID) {
+	// A forward reads its source with the session's rights, which a stored command does not have.
+	if c.ID == cluster.DirectoryRoom || !rt.mayStore(c.ID) || c.Detail != nil && c.Detail.Forward != nil {
 		rt.Submit(c, generation, done)
 		return
 	}

@@ -36,15 +36,15 @@ const (
 // sent. The sender's later messages wait, so that their order stays the same.
 func (s *Service) intercept(c room.Command, generation uint64, next router.SendFunc, done router.Done) {
 	var link hook.Ask
-	if p, ok := c.Caller.(*relay.Peer); ok && c.ID.Room != room.InboxID(c.User) {
-		refs := references(c.Type, c.Content)
-		if p.Reader() == "" && c.User == p.User {
+	if sender := senderOf(&c); sender.Peer != nil && c.ID.Room != room.InboxID(c.User) {
+		refs := references(c.Type, c.Content, c.Detail)
+		if p := sender.Peer; p.Reader() == "" && c.User == p.User && sender.Source == "" {
 			// A backend reads every room, and may be quoting a user's text. Only a file
-			// message shows that it means to share the file.
-			refs = slices.DeleteFunc(refs, func(r reference) bool { return !describes(c.Type, c.Content, r.ID) })
+			// message or an attachment shows that it means to share the file.
+			refs = slices.DeleteFunc(refs, func(r reference) bool { return !r.explicit })
 		}
 		if len(refs) > 0 {
-			link = func(c room.Command) (room.Command, error) { return c, s.linkAll(*p, c, refs) }
+			link = func(c room.Command) (room.Command, error) { return c, s.linkAll(sender, c, refs) }
 		}
 	}
 	lane := hook.Lane{Room: c.ID, Sender: cmp.Or(c.Sender, c.User)}
@@ -58,13 +58,22 @@ func (s *Service) intercept(c room.Command, generation uint64, next router.SendF
 	s.gate.Pass(lane, c, generation, false, link, send, done)
 }
 
+// senderOf returns the session that sent a command, if any, and the source if it is a forward.
+func senderOf(c *room.Command) router.Forwarder {
+	if p, ok := c.Caller.(*relay.Peer); ok {
+		return router.Forwarder{Peer: p}
+	}
+	forwarder, _ := c.Caller.(router.Forwarder)
+	return forwarder
+}
+
 // linkAll returns only errors after which the sender retries. A message with a file
 // that the sender cannot read is sent like any other text, and grants no access.
-func (s *Service) linkAll(p relay.Peer, c room.Command, refs []reference) error {
+func (s *Service) linkAll(sender router.Forwarder, c room.Command, refs []reference) error {
 	ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), forwardTimeout)
 	defer cancel()
 	for _, ref := range refs {
-		if err := s.link(ctx, p, c, ref); isTransient(err) {
+		if err := s.link(ctx, *sender.Peer, sender.Source, c, ref); isTransient(err) {
 			return wire.Errorf(wire.CodeUnavailable, "cannot forward file %s now: %v", ref.ID, err).After(time.Second)
 		}
 	}
@@ -76,14 +85,15 @@ func isTransient(err error) bool {
 }
 
 // link makes sure that the room of a message has a file, as an upload of the message's author.
-func (s *Service) link(ctx context.Context, p relay.Peer, c room.Command, ref reference) error {
-	args := peerop.LinkFileArgs{App: c.ID.App, Room: c.ID.Room, FileID: ref.ID, User: c.User, Name: ref.Name, Type: ref.Type}
+// from is the source of a forwarded message, or "".
+func (s *Service) link(ctx context.Context, p relay.Peer, from string, c room.Command, ref reference) error {
+	args := peerop.LinkFileArgs{App: c.ID.App, Room: c.ID.Room, FileID: ref.ID, User: authorOf(c.User, c.Detail), Name: ref.Name, Type: ref.Type}
 	var r files.Record
 	if loc := s.locate(ctx, c.ID, ref.ID); json.Unmarshal(loc.Record, &r) == nil {
-		if !s.tracksUploads() || r.HasUpload(c.User, ref.Name) {
+		if !s.tracksUploads() || r.HasUpload(args.User, ref.Name) {
 			return nil
 		}
-		if args.Source = c.ID.Room; p.User != c.User {
+		if args.Source = c.ID.Room; p.User != args.User && from == "" {
 			args.Replaces = p.User
 		}
 		_ = s.linkAt(ctx, p, loc.Node, args) // the file opens without it
@@ -91,6 +101,14 @@ func (s *Service) link(ctx context.Context, p relay.Peer, c room.Command, ref re
 	}
 	if c.User != p.User { // a backend sends for a user, with that user's access
 		p.User, p.ActAs, p.Operator = c.User, false, false
+	}
+	if from != "" {
+		// The author chose the file's ID, so it must not reach a file that only the forwarder can read.
+		loc := s.locate(ctx, room.ID{App: c.ID.App, Room: from}, ref.ID)
+		if args.Source = from; loc.Record == nil {
+			return nil
+		}
+		return s.linkAt(ctx, p, loc.Node, args)
 	}
 	source, err := s.findSource(ctx, p, ref.ID)
 	if source.Room == "" {

@@ -18,7 +18,7 @@ const (
 	fileMessage = "file"
 	// fileKey precedes the ID of a file in a message.
 	fileKey = "file_id"
-	// maxForwardedFiles limits the files that one message can forward.
+	// maxForwardedFiles limits the files that one message can forward beside its attachments.
 	maxForwardedFiles = 10
 )
 
@@ -30,34 +30,73 @@ type reference struct {
 	ID   string `json:"file_id"`
 	Name string `json:"name"`
 	Type string `json:"mime"`
+	// explicit is set for an attachment and for the file of a file message. Only these
+	// have a name and a type.
+	explicit bool
 }
 
-// references returns the files that a message mentions. Only a file message gives a
-// name and a type.
-func references(messageType, content string) (all []reference) {
-	if !strings.Contains(content, fileKey) {
-		return nil
+// references returns a message's attachments, and up to maxForwardedFiles other files that
+// its content or metadata mentions. d may be nil.
+func references(messageType, content string, d *room.Detail) (all []reference) {
+	texts := [2]string{content}
+	if d != nil {
+		all, texts[1] = attachmentsOf(d), d.Metadata
 	}
-	for _, match := range fileID.FindAllStringSubmatch(content, -1) {
-		if ref := referenceTo(match[1], messageType, content); len(all) < maxForwardedFiles && !slices.Contains(all, ref) {
-			all = append(all, ref)
+	limit := len(all) + maxForwardedFiles
+	for _, text := range texts {
+		if !strings.Contains(text, fileKey) {
+			continue
+		}
+		for _, match := range fileID.FindAllStringSubmatch(text, -1) {
+			if len(all) < limit && !slices.ContainsFunc(all, func(r reference) bool { return r.ID == match[1] }) {
+				all = append(all, referenceTo(match[1], messageType, content))
+			}
 		}
 	}
 	return all
 }
 
-// referenceTo returns what a message says about a file that it mentions.
+func attachmentsOf(d *room.Detail) (all []reference) {
+	attachments, _ := room.ParseAttachments(d.Attachments) // the sender's node has validated it
+	for _, a := range attachments {
+		all = append(all, reference{ID: a.ID, Name: a.Name, Type: a.Type, explicit: true})
+	}
+	return all
+}
+
+// referenceTo returns what a message's content says about a file that it mentions.
 func referenceTo(id, messageType, content string) (ref reference) {
 	if messageType != fileMessage || json.Unmarshal([]byte(content), &ref) != nil || ref.ID != id {
 		return reference{ID: id}
 	}
+	ref.explicit = true
 	return ref
 }
 
-// describes reports whether a message is a file message for the file.
-func describes(messageType, content, id string) bool {
-	var ref reference
-	return messageType == fileMessage && json.Unmarshal([]byte(content), &ref) == nil && ref.ID == id
+// namesOf returns the names that a message gives a file, with "" for a mention without a name.
+func namesOf(e *room.Event, id string) (names []string) {
+	mentioned := strings.Contains(e.Content, id)
+	if d := e.Detail; d != nil {
+		mentioned = mentioned || strings.Contains(d.Metadata, id)
+		for _, ref := range attachmentsOf(d) {
+			if ref.ID == id {
+				names = append(names, ref.Name)
+			}
+		}
+	}
+	if mentioned {
+		names = append(names, referenceTo(id, e.Type, e.Content).Name)
+	}
+	return names
+}
+
+// authorOf returns the user to whom a message's files belong. Those of a forwarded message belong to
+// its original author, so that erasing that user deletes them at once.
+func authorOf(sender string, d *room.Detail) string {
+	if d != nil && d.Forward != nil {
+		return d.Forward.User
+	}
+	return sender
 }
 
 // findReference searches a room for a message that refers to a file. It is files.Config.Find.
@@ -82,13 +121,16 @@ func (s *Service) search(ctx context.Context, r files.Record, u files.Upload, ma
 		if err != nil {
 			return found, err
 		}
-		for _, e := range page.Events {
-			found.Upto = e.Seq
-			if len(e.Removed) > 0 {
-				found.Gone = found.Gone || e.User == u.User && e.Seq > u.Head
-			} else if strings.Contains(e.Content, r.File) {
-				if name := referenceTo(r.File, e.Type, e.Content).Name; match(e.User, name) {
-					found.Seq, found.User, found.Name = e.Seq, e.User, name
+		for _, stored := range page.Events {
+			e := stored.Room()
+			author := authorOf(e.User, e.Detail)
+			if found.Upto = e.Seq; e.Removed != "" {
+				found.Gone = found.Gone || author == u.User && e.Seq > u.Head
+				continue
+			}
+			for _, name := range namesOf(&e, r.File) {
+				if match(author, name) {
+					found.Seq, found.User, found.Name = e.Seq, author, name
 					return found, nil
 				}
 			}

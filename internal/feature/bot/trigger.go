@@ -1,6 +1,7 @@
 package bot
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"unicode"
@@ -45,14 +46,26 @@ func completesStream(e *room.Event) bool {
 }
 
 // textOf returns what a model may read of a message. It is empty for an app's own message types.
-func textOf(e *room.Event) string {
+// Metadata is the app's data, and never reaches a model.
+func textOf(e *room.Event) (text string) {
 	switch {
 	case e.Type == "" || e.Type == "text" || e.Type == "markdown" || strings.HasPrefix(e.Type, "text/"):
-		return strings.TrimSpace(e.Content)
+		text = strings.TrimSpace(e.Content)
 	case e.Type == "file" && e.Content != "":
-		return "[a file that you cannot open]"
+		text = "[a file that you cannot open]"
+	default:
+		return ""
 	}
-	return ""
+	if e.Detail == nil {
+		return text
+	}
+	if attachments, _ := room.ParseAttachments(e.Detail.Attachments); len(attachments) > 0 {
+		text = strings.TrimSpace(fmt.Sprintf("%s\n[attached files that you cannot open: %d]", text, len(attachments)))
+	}
+	if e.Detail.Forward != nil && text != "" { // after this prefix, the text is no command
+		text = "[forwarded from " + e.Detail.Forward.User + "] " + text
+	}
+	return text
 }
 
 // mayConcernBot reports whether an event could concern a bot of any name.
@@ -77,7 +90,8 @@ func addressed(bots []admin.Bot, roomID string, e *room.Event) (found []*admin.B
 		if bot.Name == e.User || private && !party {
 			continue
 		}
-		if party || slices.Contains(detailOf(e).Mentions, bot.Name) || mentions(text, bot.Name) {
+		// A name in a forwarded text is not the sender's mention.
+		if d := detailOf(e); party || slices.Contains(d.Mentions, bot.Name) || d.Forward == nil && mentions(text, bot.Name) {
 			if found = append(found, bot); len(found) == maxBotsPerMessage {
 				break
 			}

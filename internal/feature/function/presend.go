@@ -80,7 +80,7 @@ func (s *Service) check(ctx context.Context, f *Deployed, c room.Command) (strin
 		if c.Detail != nil && c.Detail.Stream.IsOpen() { // it has no text yet
 			return c.Content, nil
 		}
-		c.Content = *verdict.Content
+		c.Content, c.Rank = *verdict.Content, room.Owner // only the content is new, and a forward has its author by now
 		if err := c.Validate(); err != nil {
 			r.log("error", "the rewritten message is invalid: "+err.Error())
 			return "", wire.Errorf(wire.CodeRejected, "the app rewrote this message, and the result is invalid")

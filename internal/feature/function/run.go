@@ -164,7 +164,8 @@ func (r *run) history(limit int, before uint64) (any, error) {
 		for page := 0; page < maxHistoryPages && len(messages) < limit && size < maxHistoryBytes/2; page++ {
 			events, first := v.messages(room.Range{Before: before, Newest: true, Limit: limit - len(messages)})
 			for _, e := range slices.Backward(events) {
-				messages, size = append(messages, messageOf(v.id, epoch, e)), size+len(e.Content)
+				m := messageOf(v.id, epoch, e)
+				messages, size = append(messages, m), size+len(m.Content)+len(m.Detail)
 			}
 			if before = first; first <= v.state.Cut+1 {
 				break

@@ -117,7 +117,8 @@ func (v view) triggerOf(f *Deployed, e room.Event) (trigger, bool) {
 		return trigger{}, false
 	}
 	if d.TTL > 0 && e.TS+int64(d.TTL)*1000 <= v.now {
-		e.Type, e.Content, e.Removed = "", "", "expired"
+		d.Metadata, d.Attachments = "", ""
+		e.Type, e.Content, e.Removed, e.Detail = "", "", "expired", &d
 	}
 	t := trigger{at: journal.Cursor{Seq: e.Seq, TS: e.TS}, msgID: e.MsgID, user: e.User, subject: e.User, hops: hopsOf(&e)}
 	said := e

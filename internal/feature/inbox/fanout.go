@@ -119,7 +119,7 @@ func (f *Fanout) annotate(key consumer.Key, updates []room.Command) {
 		updates[i].Owed = alerts && !c.Detail.Silent
 		if len(group.Allow)+len(group.Forbid) > 0 {
 			conv := c.Detail.Conversation
-			conv.Last.Text, conv.Title, conv.Picture = "", "", ""
+			conv.Last.Text, conv.Last.Preview, conv.Title, conv.Picture = "", "", "", ""
 		}
 	}
 }

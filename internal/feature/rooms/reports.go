@@ -24,7 +24,8 @@ import (
 // The reports of an app are messages in a room that only its server can read: the
 // direct conversation of reportsUser with itself. The author of a report is the
 // reporting user and its subject the reported one, so erasing either erases the
-// report. Closing a report edits it.
+// report. The subject of a forwarded message's report is the original author, whose
+// text it quotes. Closing a report edits it.
 
 const (
 	// reportsUser is a user that no token should name.
@@ -81,6 +82,10 @@ func (s *Service) addReport(ctx context.Context, p relay.Peer, a admin.AddReport
 		return none, err
 	}
 	report.User, report.Type, report.Text, report.Said = e.User, e.Type, e.Content, e.TsMs
+	report.Attachments, report.ForwardedFrom = rawJSON(e.Detail.GetAttachments()), e.Detail.GetForward().GetUser()
+	if report.ForwardedFrom == "" { // erasing the forwarder would not find their metadata here
+		report.Metadata = rawJSON(e.Detail.GetMetadata())
+	}
 	truncateReport(&report)
 
 	c := room.Command{ClientMsgID: reportMessageID(report), Kind: room.Message, Type: reportType, Detail: &room.Detail{Silent: true}}
@@ -109,10 +114,18 @@ func reportMessageID(r admin.ReportInfo) string {
 }
 
 // truncateReport shortens the quoted text until the report and an outcome fit into
-// one message.
+// one message. Metadata and attachments cannot be shortened, so they are dropped once they
+// are longer than the text.
 func truncateReport(r *admin.ReportInfo) {
 	for jsonSize(r) > room.ContentBytes-outcomeReserve {
-		r.Text = strings.ToValidUTF8(r.Text[:len(r.Text)/2], "")
+		switch {
+		case len(r.Metadata) > len(r.Text):
+			r.Metadata = ""
+		case len(r.Attachments) > len(r.Text):
+			r.Attachments = ""
+		default:
+			r.Text = strings.ToValidUTF8(r.Text[:len(r.Text)/2], "")
+		}
 	}
 }
 
@@ -121,6 +134,7 @@ func truncateReport(r *admin.ReportInfo) {
 func redactFor(p relay.Peer, r admin.ReportInfo) admin.ReportInfo {
 	if !p.Grants(grant.Read, r.Room) {
 		r.User, r.Type, r.Text, r.Said = "", "", "", 0
+		r.Metadata, r.Attachments, r.ForwardedFrom = "", "", ""
 	}
 	return r
 }
@@ -151,7 +165,7 @@ func (s *Service) publishReport(ctx context.Context, p relay.Peer, c room.Comman
 	}
 	c.ID, c.User, c.Sender, c.Rank, c.Content = room.ID{App: p.App, Room: ReportsRoom}, report.By, p.User, room.Owner, string(content)
 	detail := *c.Detail
-	detail.Subject, c.Detail = report.User, &detail
+	detail.Subject, c.Detail = cmp.Or(report.ForwardedFrom, report.User), &detail
 	release, err := s.cfg.Admission.Admit(s.cfg.Account(p.App), c.ID, p.User)
 	if err != nil {
 		return nil, err

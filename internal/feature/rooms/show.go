@@ -58,8 +58,14 @@ func (s *Service) describe(r consensus.Reader, id room.ID, after, reader string)
 			shown.Settings = append(shown.Settings, admin.SettingInfo{Name: e.Detail.Key, Value: e.Content})
 		}
 	}
-	for _, p := range room.People(r, id, after, usersPageSize) {
-		shown.People = append(shown.People, admin.PersonInfo{User: p.User, Role: p.Role.String(), Joined: p.Joined, Muted: p.Muted})
+	people, size := room.People(r, id, after, usersPageSize+1), 0
+	for _, p := range people {
+		if shown.More = len(shown.People) == usersPageSize || size > query.MaxListBytes; shown.More {
+			break
+		}
+		metadata := room.MemberMetadata(r, dec.Decode, id, p.User)
+		size += len(metadata)
+		shown.People = append(shown.People, admin.PersonInfo{User: p.User, Role: p.Role.String(), Joined: p.Joined, Muted: p.Muted, Metadata: rawJSON(metadata)})
 	}
 	return shown, dec.Err()
 }
@@ -74,12 +80,24 @@ func fitResponse(shown *admin.RoomShown) {
 			}
 		}
 	}
-	for jsonSize(shown) > query.MaxListBytes && len(shown.People) > 1 {
-		shown.People = shown.People[:len(shown.People)/2]
+	for excess := jsonSize(shown) - query.MaxListBytes; excess > 0 && len(shown.People) > 1; {
+		last := len(shown.People) - 1
+		if excess -= jsonSize(shown.People[last]); !shown.More {
+			excess += len(`,"more":true`)
+		}
+		shown.People, shown.More = shown.People[:last], true
 	}
 }
 
+// rawJSON returns stored JSON for a response, or nothing if it is invalid: replicas do not check the syntax.
+func rawJSON(text string) admin.RawJSON {
+	if text == "" || !json.Valid([]byte(text)) {
+		return ""
+	}
+	return admin.RawJSON(text)
+}
+
 func jsonSize(v any) int {
-	encoded, _ := json.Marshal(v) // the result types contain only strings and numbers
+	encoded, _ := json.Marshal(v) // the result types contain only strings, numbers and valid JSON
 	return len(encoded)
 }

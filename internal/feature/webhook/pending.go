@@ -24,9 +24,16 @@ func (s *Service) FilterPending(app string, p *wire.Pending) *wire.Pending {
 		if err != nil {
 			continue
 		}
-		if text != e.Content {
+		before := e.Detail.Room()
+		detail, err := s.filterExtras(app, s.policies.get(app, hooks), before)
+		if err != nil {
+			continue
+		}
+		if text != e.Content || detail != before {
 			e = &wire.Event{User: e.User, Kind: e.Kind, Type: e.Type, TsMs: e.TsMs, ClientMsgId: e.ClientMsgId, Detail: e.Detail} // other subscribers share it
-			e.Content = text
+			if e.Content = text; detail != before {
+				e.Detail = &wire.Detail{Metadata: detail.Metadata, Attachments: detail.Attachments}
+			}
 		}
 		filtered.Events = append(filtered.Events, e)
 	}

@@ -40,7 +40,9 @@ func (s *Service) intercept(c room.Command, generation uint64, next router.SendF
 	if checked {
 		filtered := c
 		var err error
-		filtered.Content, err = s.filterContent(policy, &c)
+		if filtered.Content, err = s.filterContent(policy, &c); err == nil {
+			filtered.Detail, err = s.filterExtras(c.ID.App, policy, c.Detail)
+		}
 		if c, err = v.apply(c, filtered, err); err != nil {
 			done(nil, err)
 			return
@@ -126,6 +128,8 @@ func (s *Service) filterContent(p *policy, c *room.Command) (string, error) {
 	app, messageType := c.ID.App, c.Type
 	if c.Kind == room.Set && c.Detail.Key != "title" { // other settings may hold JSON
 		messageType = "setting"
+	} else if c.Kind == room.Describe {
+		messageType = jsonType
 	}
 	return wordfilter.MapText(messageType, c.Content, func(text string) (string, error) { return s.filterText(app, p, text) })
 }

@@ -20,9 +20,9 @@ func (v *verdict) apply(before, after room.Command, err error) (room.Command, er
 	case !v.enabled:
 	case err != nil && wire.Code(err) == wire.CodeRejected:
 		v.rejection = err
-		before.Options, before.Content = room.RetryOnly, ""
+		before.Options, before.Content, before.Detail = room.RetryOnly, "", withoutExtras(&before)
 		return before, nil
-	case err == nil && (after.Content != before.Content || after.Type != before.Type):
+	case err == nil && (after.Content != before.Content || after.Type != before.Type || after.Detail != before.Detail):
 		after.Options |= room.Rewritten
 	}
 	return after, err

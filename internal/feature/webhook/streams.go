@@ -66,10 +66,13 @@ func firstDifference(a, b string) int {
 // exempt, except in streams, whose text comes from a model. An edit that only changes a stream's
 // state always passes, so that every stream can end.
 func isChecked(c *room.Command) bool {
+	if c.Options&room.RetryOnly != 0 { // it only looks up an ack
+		return false
+	}
 	if c.Detail == nil || c.Detail.Stream == nil {
 		return (c.Rank != room.Owner || room.OfMesh(c.User)) && hasUserText(c) // the latter is a function
 	}
-	onlyState := c.Kind == room.Edit && c.Type == "" && c.Options&room.KeepMentions != 0
+	onlyState := c.Kind == room.Edit && c.Type == "" && c.Detail.Metadata == "" && c.Options&room.KeepMentions != 0
 	return c.Content != "" || c.Rank != room.Owner && !onlyState
 }
 

@@ -48,13 +48,27 @@ type message struct {
 	Stream    string            `json:"stream,omitempty" jsonschema:"Set in a streamed message. If open, the text is still being written: read it again later."`
 	Edited    bool              `json:"edited,omitempty"`
 	Deleted   bool              `json:"deleted,omitempty"`
+
+	Metadata      map[string]any `json:"metadata,omitempty" jsonschema:"The sender's own data, as the app defines it."`
+	Attachments   []attachment   `json:"attachments,omitempty"`
+	ForwardedFrom string         `json:"forwarded_from,omitempty" jsonschema:"The original author, if the user only forwarded this message."`
+}
+
+type attachment struct {
+	FileID string `json:"file_id"`
+	Name   string `json:"name"`
+	Size   uint64 `json:"size" jsonschema:"In bytes."`
+	Mime   string `json:"mime"`
 }
 
 func messageOf(m *apiv1.Message) message {
 	out := message{
 		Seq: m.Seq, Time: m.Time.AsTime().Format(time.RFC3339), User: m.User, Content: m.Content, Subject: m.Subject, Type: m.Type,
 		ReplyTo: m.ReplyTo, Thread: m.Thread, Replies: m.Replies, Mentions: m.Mentions.GetUsers(), Edited: m.Edited != nil, Deleted: m.Gone,
-		Reactions: make(map[string]uint32),
+		Reactions: make(map[string]uint32), Metadata: m.Metadata.AsMap(), ForwardedFrom: m.Forward.GetUser(),
+	}
+	for _, a := range m.Attachments {
+		out.Attachments = append(out.Attachments, attachment{a.FileId, a.Name, a.Size, a.Mime})
 	}
 	if m.Kind > apiv1.Kind_KIND_MESSAGE {
 		out.Kind = enumName(m.Kind.String(), "KIND_")

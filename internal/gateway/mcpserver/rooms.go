@@ -50,6 +50,7 @@ type conversation struct {
 	Mentions uint32   `json:"mentions,omitempty" jsonschema:"The number of unread messages that mention the user."`
 	ReadSeq  uint64   `json:"read_seq" jsonschema:"The seq up to which the user has read."`
 	Last     *message `json:"last,omitempty" jsonschema:"The start of the last message."`
+	Preview  string   `json:"preview,omitempty" jsonschema:"The last message as readable text, which is never raw JSON."`
 }
 
 func listConversations(ctx context.Context, a Agent, in listConversationsInput) (listConversationsOutput, error) {
@@ -57,7 +58,7 @@ func listConversations(ctx context.Context, a Agent, in listConversationsInput) 
 		&apiv1.ListConversationsRequest{User: cmp.Or(in.User, a.User), PageToken: in.PageToken})
 	out := listConversationsOutput{Conversations: []conversation{}, NextPageToken: page.GetNextPageToken()}
 	for _, c := range page.GetConversations() {
-		entry := conversation{Room: c.Room, Title: c.Title, Unread: c.Unread, Mentions: c.Mentions, ReadSeq: c.ReadSeq}
+		entry := conversation{Room: c.Room, Title: c.Title, Unread: c.Unread, Mentions: c.Mentions, ReadSeq: c.ReadSeq, Preview: c.Preview}
 		if c.Last != nil {
 			entry.Last = new(messageOf(c.Last))
 		}

@@ -33,17 +33,36 @@ type Recovered struct {
 	TS          int64  `json:"ts_ms"`
 	ClientMsgID string `json:"client_msg_id"`
 	MsgID       string `json:"msg_id"`
+	// Metadata and Attachments are the text of their JSON. If that is encrypted, the Sealed fields replace them.
+	Metadata          string `json:"metadata,omitempty"`
+	Attachments       string `json:"attachments,omitempty"`
+	SealedMetadata    []byte `json:"sealed_metadata,omitempty"`
+	SealedAttachments []byte `json:"sealed_attachments,omitempty"`
+	ForwardedFrom     string `json:"forwarded_from,omitempty"` // the original author
 }
 
 func newRecovered(id room.ID, e room.Event) Recovered {
 	r := Recovered{
 		App: id.App, Room: id.Room, Seq: e.Seq, User: e.User, Kind: e.Kind.String(), Type: e.Type,
-		Content: e.Content, TS: e.TS, ClientMsgID: e.ClientMsgID, MsgID: e.MsgID,
+		TS: e.TS, ClientMsgID: e.ClientMsgID, MsgID: e.MsgID,
 	}
-	if room.Sealed(e.Content) { // it stays encrypted on the disk
-		r.Sealed, r.Content = []byte(e.Content), ""
+	r.Content, r.Sealed = plainOrSealed(e.Content)
+	if d := e.Detail; d != nil {
+		r.Metadata, r.SealedMetadata = plainOrSealed(d.Metadata)
+		r.Attachments, r.SealedAttachments = plainOrSealed(d.Attachments)
+		if d.Forward != nil {
+			r.ForwardedFrom = d.Forward.User
+		}
 	}
 	return r
+}
+
+// plainOrSealed returns an encrypted text as bytes. It stays encrypted on the disk.
+func plainOrSealed(text string) (plain string, sealed []byte) {
+	if room.Sealed(text) {
+		return "", []byte(text)
+	}
+	return text, nil
 }
 
 func writeRecovered(dataDir string, group uint32, epoch uint64, events []Recovered) error {

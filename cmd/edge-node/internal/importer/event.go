@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -42,7 +43,7 @@ func parseEvent(object jsonl.Object, opts Options) (*event, error) {
 	e := &event{sourceID: f.ID("seq")}
 	e.Room, e.ID, e.Type = f.ID("room"), f.ID("client_msg_id"), f.Text("type")
 	e.ActAs = cmp.Or(f.ID("user"), f.ID("from"))
-	hasText := f.Has("text")
+	hasText := f.Has("text") || detail.Has("attachments")
 	e.Content = f.Text("text")
 	kindName := f.Text("kind")
 	e.Kind = cmp.Or(parseName(f, "kind", kindName, client.ParseKind, kindNames), client.KindMessage)
@@ -54,7 +55,7 @@ func parseEvent(object jsonl.Object, opts Options) (*event, error) {
 	millis := cmp.Or(detail.Time("sent_ms", format), f.Time("ts", format), f.Time("t", format))
 	e.parseDetail(detail, opts.Zone)
 	e.Detail.Sent = time.UnixMilli(millis)
-	e.unknownKeys = append(f.Unused(), detail.Unused()...)
+	e.unknownKeys = slices.Concat(f.Unused(), detail.Unused(), e.unknownKeys)
 	e.skip = e.skipReason(gone)
 	if room.OfMesh(e.ActAs) { // only nodes can use their own user names
 		e.ActAs = directory.SystemApp
@@ -75,7 +76,7 @@ func parseEvent(object jsonl.Object, opts Options) (*event, error) {
 }
 
 const (
-	kindNames = "message, action, join, leave, create, edit, recall, react, pin, invite, kick, ban, mute, appoint or set"
+	kindNames = "message, action, join, leave, create, edit, recall, react, pin, invite, kick, ban, mute, appoint, set or describe"
 	roleNames = "owner, admin, moderator, member, invited or outsider"
 )
 
@@ -106,6 +107,7 @@ func (e *event) parseDetail(f jsonl.Fields, zone *time.Location) {
 	} else if until > 0 {
 		e.Detail.Until = time.UnixMilli(until)
 	}
+	e.parseExtras(f, zone)
 	e.stream = f.Nested("stream").Text("state")
 	if e.Kind >= client.KindNews {
 		f.Take("conversation")
@@ -115,7 +117,7 @@ func (e *event) parseDetail(f jsonl.Fields, zone *time.Location) {
 // skipReason recognizes the events of an export that have meaning only in their own cluster.
 func (e *event) skipReason(gone bool) string {
 	switch {
-	case e.Kind >= client.KindNews:
+	case e.Kind >= client.KindNews && e.Kind != client.KindDescribe:
 		return fmt.Sprintf("skipped: %v events cannot be imported", e.Kind)
 	case e.Kind == client.KindRecall && (e.Detail.Undo || e.Detail.Key != ""):
 		return "skipped: the recall erases reactions or settings, which the export no longer contains"
@@ -148,7 +150,7 @@ func (e *event) missingKey(hasText bool, millis int64) string {
 		return "access"
 	case is(client.KindEdit, client.KindPin) && e.target == "":
 		return "detail.target_seq"
-	case is(client.KindInvite, client.KindAppoint) && e.Detail.Subject == "":
+	case (is(client.KindInvite, client.KindAppoint) || e.Kind == client.KindDescribe) && e.Detail.Subject == "":
 		return "detail.subject"
 	case e.Kind == client.KindAppoint && e.Detail.Role == 0:
 		return "detail.role"

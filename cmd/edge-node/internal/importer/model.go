@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"slices"
 	"unique"
 
@@ -24,6 +25,7 @@ type summary struct {
 	user               unique.Handle[string]
 	kind               room.Kind
 	inThread, recalled bool
+	forwarded          bool
 }
 
 type reaction struct {
@@ -41,6 +43,9 @@ func command(app string, m *client.Message) room.Command {
 			Target: d.Target, Upto: d.Upto, ReplyTo: d.ReplyTo, Thread: d.Thread, Subject: d.Subject, Role: room.Role(d.Role),
 			Key: d.Key, Undo: d.Undo, Sent: uint64(d.Sent.UnixMilli()),
 		},
+	}
+	if d.Forward != nil {
+		c.Detail.Forward = &room.Forward{User: d.Forward.User}
 	}
 	if c.Kind == room.Create {
 		c.Access = room.Access(m.Access)
@@ -70,7 +75,7 @@ func (m *model) apply(c room.Command) (uint64, *room.Refusal) {
 	case room.Edit, room.Pin, room.React:
 		m.amend(c)
 	}
-	m.events = append(m.events, summary{user: unique.Make(c.User), kind: c.Kind, inThread: c.Detail.Thread != 0})
+	m.events = append(m.events, summary{user: unique.Make(c.User), kind: c.Kind, inThread: c.Detail.Thread != 0, forwarded: c.Detail.Forward != nil})
 	return next.Head, nil
 }
 
@@ -118,6 +123,10 @@ func (m *model) Said(seq uint64) (room.Event, room.Fold) {
 	e := room.Event{Seq: seq, User: s.user.Value(), Kind: s.kind}
 	if s.inThread {
 		e.Detail = &room.Detail{Thread: 1}
+	}
+	if s.forwarded {
+		e.Detail = cmp.Or(e.Detail, &room.Detail{})
+		e.Detail.Forward = &room.Forward{User: e.User} // any author refuses an edit
 	}
 	if s.recalled {
 		return e, room.Fold{Recalled: m.state.Head}

@@ -198,7 +198,9 @@ func (p *planner) assignID(e *event) (duplicate bool, err error) {
 	d.Sent = time.Time{} // rooms ignore the time when they compare
 	detail := ""
 	if !reflect.ValueOf(&d).Elem().IsZero() { // most lines have none, and formatting is slow
-		detail = fmt.Sprint(d)
+		forward := d.Forward
+		d.Forward = nil // a nested pointer prints as its address
+		detail = fmt.Sprint(d, forward)
 	}
 	sum := digestOf(e.Kind.String(), e.Type, e.Content, detail)
 	content := [8]byte(sum[:8])

@@ -86,6 +86,8 @@ func (e *event) referenceError(r *plannedRoom, refusal *room.Refusal) error {
 		cause = "that message is in a thread itself; refer to the first message of the thread"
 	case e.Kind == client.KindEdit && target.User != e.ActAs:
 		cause = fmt.Sprintf("only its author %q can edit that message", target.User)
+	case e.Kind == client.KindEdit && d.Target <= uint64(len(r.events)) && r.events[d.Target-1].forwarded:
+		cause = "a forwarded message cannot be edited"
 	case e.Kind == client.KindEdit:
 		cause = fmt.Sprintf("a message can be edited %d times", room.EditsOfMessage)
 	case e.Kind == client.KindReact && d.Undo:

@@ -150,6 +150,7 @@ to or above your own.`,
 			},
 		}),
 		a.setRoomCommand(),
+		a.setMemberCommand(),
 		a.deleteRoomCommand(),
 	}
 }

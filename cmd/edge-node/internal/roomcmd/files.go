@@ -1,6 +1,7 @@
 package roomcmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"mime"
@@ -36,7 +37,7 @@ func (a *app) putFileCommand() *cobra.Command {
 run the same command again.`,
 		Example: "  edge-node files put lobby photo.jpg --as alice",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			content, err := os.Open(args[1])
+			content, err := openUpload(args[1])
 			if err != nil {
 				return err
 			}
@@ -46,9 +47,7 @@ run the same command again.`,
 				return err
 			}
 			defer c.Close()
-			progress, stop := a.transferProgress("sent")
-			f, err := c.Upload(cmd.Context(), args[0], filepath.Base(args[1]), mime.TypeByExtension(filepath.Ext(args[1])), content, progress)
-			stop()
+			f, err := a.upload(cmd.Context(), c, args[0], content)
 			if err != nil {
 				return err
 			}
@@ -69,6 +68,21 @@ run the same command again.`,
 	}
 	u.AddActorFlags(a.App, cmd)
 	return cmd
+}
+
+// openUpload opens a file that is to be uploaded.
+func openUpload(path string) (*os.File, error) {
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		return nil, fmt.Errorf("cannot upload %s: it is a folder", path)
+	}
+	return os.Open(path)
+}
+
+// upload uploads a file to a room, and shows the progress.
+func (a *app) upload(ctx context.Context, c *client.Client, room string, content *os.File) (client.File, error) {
+	progress, stop := a.transferProgress("sent")
+	defer stop()
+	return c.Upload(ctx, room, filepath.Base(content.Name()), mime.TypeByExtension(filepath.Ext(content.Name())), content, progress)
 }
 
 func (a *app) getFileCommand() *cobra.Command {

@@ -76,7 +76,7 @@ func (a *app) printInbox(events []client.Event) error {
 		if a.JSON {
 			is := cli.ExportConversation(c)
 			if e.Kind == client.KindLater {
-				is.User, is.Text, is.Later = e.User, e.Content, e.Detail.Until.UnixMilli()
+				is.User, is.Text, is.Preview, is.Later = e.User, e.Content, e.Preview(), e.Detail.Until.UnixMilli()
 			}
 			if err := json.NewEncoder(a.Stdout).Encode(is); err != nil {
 				return err
@@ -84,15 +84,12 @@ func (a *app) printInbox(events []client.Event) error {
 			continue
 		}
 		if e.Kind == client.KindLater {
-			fmt.Fprintf(w, "%s\t\t\t%s: %s\tscheduled for %s, seq %d\n", cli.Printable(c.Room), cli.Printable(e.User), cli.Printable(e.Content), e.Detail.Until.Local().Format("2006-01-02 15:04:05"), e.Seq)
+			fmt.Fprintf(w, "%s\t\t\t%s: %s\tscheduled for %s, seq %d\n", cli.Printable(c.Room), cli.Printable(e.User), cli.Printable(e.Preview()), e.Detail.Until.Local().Format("2006-01-02 15:04:05"), e.Seq)
 			continue
 		}
 		last := ""
 		if c.Last != nil && c.Role != client.RoleInvited {
-			last = c.Last.User + ": " + c.Last.Text
-			if c.Last.Type == client.TypeFile {
-				last = c.Last.User + ": [file]"
-			}
+			last = c.Last.User + ": " + c.Last.Preview
 		}
 		fmt.Fprintf(w, "%s\t%d\t%d\t%s\t%s\n", cli.Printable(c.Room), c.Unread, len(c.Mentions), cli.Printable(last), conversationFlags(c))
 	}

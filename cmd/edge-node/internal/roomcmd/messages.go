@@ -25,7 +25,7 @@ change is a room event, which "edge-node export" shows.`,
 	}
 	cmd.AddCommand(
 		a.listMessagesCommand(), a.showMessageCommand(), a.sendMessageCommand(),
-		a.editCommand(), a.cancelCommand(),
+		a.editCommand(), a.forwardCommand(), a.cancelCommand(),
 		a.recallCommand(), a.hideCommand(),
 		a.actionCommand(action{
 			use: "react ROOM SEQ REACTION", short: "React to a message", kind: client.KindReact, args: []string{"SEQ", "REACTION"}, undo: "remove the reaction",
@@ -79,69 +79,6 @@ messages. Other users still see the messages. To delete a message for everyone, 
 	}
 	u.AddOwnerFlags(a.App, cmd)
 	cmd.Flags().Uint64Var(&upto, "upto", 0, "sequence number of the last message in the range")
-	return cmd
-}
-
-func (a *app) sendMessageCommand() *cobra.Command {
-	var u cli.UserFlags
-	var d client.Detail
-	var everyone string
-	kind, in, stream := "", time.Duration(0), false
-	cmd := &cobra.Command{
-		Use: "send ROOM TEXT", Short: "Send a message", ValidArgsFunction: a.CompleteRoom,
-		Long: `Send one message. For an interactive chat, use "edge-node chat".
-
-With --stream, omit TEXT. The text comes from standard input, and readers see it grow.
-The message is complete at the end of the input. Ctrl-C, more than 32 KiB of input, or
-invalid UTF-8 ends it early with the text so far, and the exit status is 1.`,
-		Args: func(cmd *cobra.Command, args []string) error {
-			switch {
-			case !stream:
-				return cli.RequireArgs("ROOM", "TEXT")(cmd, args)
-			case len(args) > 1:
-				return cli.Usagef("unexpected argument %q: with --stream, the text comes from standard input", args[1])
-			case in > 0:
-				return cli.Usagef("cannot use --in with --stream")
-			}
-			return cli.RequireArgs("ROOM")(cmd, args)
-		},
-		Example: "  edge-node messages send lobby 'hello' --as alice\n  edge-node messages send lobby 'look' --mention bob,carol --reply-to 12\n  edge-node messages send lobby 'lunch?' --in 2h --as alice\n  make 2>&1 | edge-node messages send lobby --stream --as ci",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if everyone != "" {
-				role, err := client.ParseRole(everyone)
-				if err != nil {
-					return cli.Usagef("invalid --everyone %q: must be outsider, member, moderator, admin or owner", everyone)
-				}
-				d.Everyone = role
-			}
-			if d.TTL%time.Second != 0 || d.TTL < 0 {
-				return cli.Usagef("invalid --ttl %v: must be a positive whole number of seconds", d.TTL)
-			}
-			m := client.Message{Room: args[0], Type: kind, Detail: &d}
-			if stream {
-				return a.sendStream(cmd, &u, m)
-			}
-			m.Content = args[1]
-			if in > 0 {
-				if u.Name == "" {
-					return cli.Usagef("--in requires --as: a scheduled message is stored in its sender's inbox")
-				}
-				m = client.Later(u.Name, m, time.Now().Add(in))
-			}
-			return a.publish(cmd, &u, m)
-		},
-	}
-	u.AddActorFlags(a.App, cmd)
-	f := cmd.Flags()
-	f.StringVar(&kind, "type", "", "application-defined message type")
-	f.Uint64Var(&d.ReplyTo, "reply-to", 0, "sequence number of the message to reply to")
-	f.Uint64Var(&d.Thread, "thread", 0, "sequence number of the thread's parent message")
-	f.StringSliceVar(&d.Mentions, "mention", nil, "users to mention")
-	f.StringVar(&everyone, "everyone", "", "mention all users with this role or a higher role")
-	f.BoolVar(&stream, "stream", false, "read the text from standard input, and show it to readers as it arrives")
-	f.BoolVar(&d.Silent, "silent", false, "send without notifications")
-	f.DurationVar(&d.TTL, "ttl", 0, "delete the message text after this time")
-	f.DurationVar(&in, "in", 0, "schedule the message to be sent after this delay; the cluster stores it in the user's inbox until then")
 	return cmd
 }
 

@@ -1,6 +1,7 @@
 package roomcmd
 
 import (
+	"encoding/json"
 	"fmt"
 	"strconv"
 	"text/tabwriter"
@@ -9,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/wire"
 )
@@ -132,7 +134,17 @@ func (a *app) printReports(all []admin.ReportInfo) error {
 		if r.Note != "" {
 			reason += ": " + r.Note
 		}
-		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s %d, %s: %s\t%s\n", r.ID, time.UnixMilli(r.TS).Format("2006-01-02 15:04"), cli.Printable(r.By), cli.Printable(reason), cli.Printable(r.Room), r.Seq, cli.Printable(r.User), cli.Printable(r.Text), cli.Printable(r.Outcome))
+		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s %d, %s: %s\t%s\n", r.ID, time.UnixMilli(r.TS).Format("2006-01-02 15:04"), cli.Printable(r.By), cli.Printable(reason), cli.Printable(r.Room), r.Seq, cli.Printable(r.User), cli.Printable(reportedText(r)), cli.Printable(r.Outcome))
 	}
 	return w.Flush()
+}
+
+// reportedText returns the text of a reported message, with its attachments and original author.
+func reportedText(r admin.ReportInfo) string {
+	e := client.Event{Content: r.Text, Detail: &client.Detail{}}
+	_ = json.Unmarshal([]byte(r.Attachments), &e.Detail.Attachments) // it fails if there are none
+	if r.ForwardedFrom != "" {
+		return "(forwarded from " + r.ForwardedFrom + ") " + cli.EventText(e)
+	}
+	return cli.EventText(e)
 }

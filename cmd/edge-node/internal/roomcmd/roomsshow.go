@@ -3,6 +3,7 @@ package roomcmd
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -17,8 +18,8 @@ func (a *app) showRoomCommand() *cobra.Command {
 	u, after := cli.UserFlags{}, ""
 	cmd := &cobra.Command{
 		Use: "show ROOM", Short: "Show a room's members, settings and pinned messages", Args: cli.RequireArgs("ROOM"), ValidArgsFunction: a.CompleteRoom,
-		Long: `Show a room's members and their roles, its settings and its pinned messages. The command
-lists up to 200 users; use --after for the next page.`,
+		Long: `Show a room's members with their roles and metadata, its settings and its pinned messages.
+The command lists up to 200 users; use --after for the next page.`,
 		Example: "  edge-node rooms show team\n  edge-node rooms show team --after mia --json",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.DialActor(cmd, &u)
@@ -31,8 +32,7 @@ lists up to 200 users; use --after for the next page.`,
 				return err
 			}
 			if a.JSON {
-				_, err := fmt.Fprintf(a.Stdout, "%s\n", answer)
-				return err
+				return a.PrintJSON(json.RawMessage(answer))
 			}
 			r, err := admin.ShowRoom.Decode(answer)
 			if err != nil {
@@ -91,13 +91,25 @@ func (a *app) printRoom(r *admin.RoomShown) error {
 		return nil
 	}
 	w := tabwriter.NewWriter(a.Stdout, 0, 0, 3, ' ', 0)
-	fmt.Fprintln(w, "USER\tROLE\tMUTED UNTIL")
+	header := "USER\tROLE\tMUTED UNTIL"
+	hasMetadata := slices.ContainsFunc(r.People, func(p admin.PersonInfo) bool { return p.Metadata != "" })
+	if hasMetadata {
+		header += "\tMETADATA"
+	}
+	fmt.Fprintln(w, header)
 	for _, p := range r.People {
 		muted := ""
 		if until := time.UnixMilli(p.Muted); time.Now().Before(until) {
 			muted = until.Local().Format("2006-01-02 15:04")
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\n", cli.Printable(p.User), p.Role, muted)
+		fmt.Fprintf(w, "%s\t%s\t%s", cli.Printable(p.User), p.Role, muted)
+		if hasMetadata {
+			fmt.Fprint(w, "\t", cli.Printable(string(p.Metadata)))
+		}
+		fmt.Fprintln(w)
+	}
+	if r.More {
+		fmt.Fprintf(a.Stderr, "edge-node: more results are available: use --after %q\n", r.People[len(r.People)-1].User)
 	}
 	return w.Flush()
 }

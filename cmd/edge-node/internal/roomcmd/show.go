@@ -2,7 +2,6 @@ package roomcmd
 
 import (
 	"context"
-	"encoding/json"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -128,14 +127,16 @@ history of the room. To delete a file, delete its messages: edge-node messages d
 	return cmd
 }
 
-// printIfFile prints an event if it is a message with a file.
+// printIfFile prints an event if it is a message with files. JSON has one line for each file.
 func (a *app) printIfFile(e client.Event) error {
-	var f client.File
-	if e.Type != client.TypeFile || e.Removed || json.Unmarshal([]byte(e.Content), &f) != nil {
-		return nil
+	files := e.Files()
+	if len(files) > 0 && !a.JSON {
+		return a.EventWriter(a.Stdout)(e)
 	}
-	if a.JSON {
-		return a.printFile(f, e.Seq, "")
+	for _, f := range files {
+		if err := a.printFile(f, e.Seq, ""); err != nil {
+			return err
+		}
 	}
-	return a.EventWriter(a.Stdout)(e)
+	return nil
 }
