@@ -6,9 +6,11 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/room"
 )
 
@@ -63,4 +65,10 @@ func samples(t *testing.T) string {
 	}
 	fmt.Fprintf(&b, "Only webhooks that request it receive the [offline notification](#offline-notifications), `%s`:\n\n```json\n%s\n```\n\n", Offline, text.String())
 	return b.String()
+}
+
+func TestRecordsAreNoEvents(t *testing.T) {
+	if all := (directory.Hook{}); Wants(all, room.Record) || !Wants(all, room.Describe) || slices.Contains(Kinds(), room.Record.String()) {
+		t.Errorf("a webhook for all events gets records or no member metadata; the kinds are %q", Kinds())
+	}
 }

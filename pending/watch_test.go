@@ -52,3 +52,21 @@ func TestRefusedWhileSentAgain(t *testing.T) {
 		w.expect("eve 1 not_member")
 	})
 }
+
+func TestPendingSendHasItsMetadataAndAttachments(t *testing.T) {
+	bubble(t, func(w *world) {
+		w.set(true)
+		var shown *wire.Detail
+		w.q.Watch(lobby, func(p *wire.Pending) { shown = p.Events[0].Detail })
+		var codes []string
+		for _, metadata := range []string{`{"a":1}`, `{"a":1}`, `{"a":2}`} {
+			c := room.Command{ID: lobby, User: "ann", ClientMsgID: "1", Kind: room.Message, Detail: &room.Detail{Metadata: metadata, Attachments: "[]"}}
+			w.q.Accept(c, func(_ *wire.Ack, err error) { codes = append(codes, wire.Code(err)) }, func(*wire.Ack, error) bool { return true })
+			time.Sleep(2 * Patience)
+			synctest.Wait()
+		}
+		if shown.GetMetadata() != `{"a":1}` || shown.GetAttachments() != "[]" || !slices.Equal(codes, []string{"", "", wire.CodeConflict}) {
+			t.Errorf("subscribers see %v, and the sends ended with %q", shown, codes)
+		}
+	})
+}

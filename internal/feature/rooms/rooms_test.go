@@ -72,3 +72,10 @@ func TestLongReportLeavesRoomForItsOutcome(t *testing.T) {
 		t.Errorf("the closed report has %d bytes, %d of them text", size, len(report.Text))
 	}
 }
+
+func TestReportDropsMetadataThatCannotFit(t *testing.T) {
+	report := admin.ReportInfo{Text: "text", Attachments: "[]", Metadata: admin.RawJSON(`{"a":"` + strings.Repeat("<", 4000) + `"}`)}
+	if truncateReport(&report); report != (admin.ReportInfo{Text: "text", Attachments: "[]"}) {
+		t.Errorf("got %.200v", report)
+	}
+}

@@ -1,0 +1,81 @@
+package forward
+
+import (
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+func TestTargetMustBeAsRestrictedAsSource(t *testing.T) {
+	of := func(allow, forbid string, transit bool) policy {
+		return policy{directory.Class{Allow: strings.Fields(allow), Forbid: strings.Fields(forbid)}, transit}
+	}
+	for _, c := range []struct {
+		source, target policy
+		want           bool
+	}{
+		{of("", "", false), of("", "", true), true},
+		{of("", "iad", false), of("", "", false), false},
+		{of("", "iad", false), of("", "iad sin", false), true},
+		{of("", "iad sin", false), of("", "iad", false), false},
+		{of("", "iad", false), of("fra", "", false), true},
+		{of("", "iad", false), of("fra iad", "", false), false},
+		{of("", "iad", false), of("fra iad", "iad", false), true},
+		{of("fra", "", false), of("", "iad sin", false), false}, // a new region would be allowed
+		{of("fra lhr", "", false), of("fra", "", false), true},
+		{of("fra", "", false), of("fra", "", true), false},
+		{of("fra", "", true), of("fra", "", false), true},
+	} {
+		if got := c.target.within(c.source); got != c.want {
+			t.Errorf("from %+v to %+v: got %v", c.source, c.target, got)
+		}
+	}
+}
+
+func TestCopyExpiresNoLaterThanSource(t *testing.T) {
+	src := source{Event: room.Event{User: "alice", TS: 100_000, Detail: &room.Detail{TTL: 60}}}
+	for _, c := range []struct {
+		now       int64
+		own, want uint64 // 0 = refused
+	}{{130_500, 0, 29}, {130_500, 10, 10}, {130_500, 3600, 29}, {50_000, 0, 60}, {159_500, 0, 0}} {
+		got, err := src.copyInto(room.Command{Detail: &room.Detail{TTL: c.own}}, c.now)
+		if (wire.Code(err) == wire.CodeNotFound) != (c.want == 0) || got.Detail.TTL != c.want {
+			t.Errorf("%+v: got TTL %d, %v", c, got.Detail.TTL, err)
+		}
+	}
+}
+
+func TestCopyFitsIntoOneMessage(t *testing.T) {
+	src := source{Event: room.Event{Content: strings.Repeat("x", room.ContentBytes), Detail: &room.Detail{Attachments: "[]"}}}
+	_, err := src.copyInto(room.Command{Detail: &room.Detail{Metadata: strings.Repeat("x", room.MetadataBytes)}}, 0)
+	if wire.Code(err) != wire.CodeTooLarge {
+		t.Errorf("got %v, want too_large", err)
+	}
+}
+
+// plainSend returns a function that passes an ordinary message through the interceptor.
+func plainSend(passed *int) func() {
+	s := &Service{gate: hook.NewGate(new(atomic.Uint64), nil)}
+	c := room.Command{ID: room.ID{App: "demo", Room: "lobby"}, User: "alice", Kind: room.Message, Content: "hello"}
+	next, done := func(room.Command, uint64, router.Done) { *passed++ }, func(*wire.Ack, error) {}
+	return func() { s.intercept(c, 0, next, done) }
+}
+
+func TestPlainSendDoesNotAllocate(t *testing.T) {
+	passed := 0
+	if allocations := testing.AllocsPerRun(10, plainSend(&passed)); allocations != 0 || passed != 11 {
+		t.Errorf("%v allocations, and %d of 11 sends passed", allocations, passed)
+	}
+}
+
+func BenchmarkPlainSend(b *testing.B) {
+	for send := plainSend(new(int)); b.Loop(); {
+		send()
+	}
+}
