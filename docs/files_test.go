@@ -12,5 +12,9 @@ func sendFiles(t *testing.T, page *document) {
 	send := run("send")
 	send.end(t)
 	send.wait(t, "leave at dawn")
+	attach := run("attach")
+	attach.end(t)
+	attach.wait(t, "alice: read these first [file plan.txt, 14 B, ")
+	attach.wait(t, "[file route.txt, 17 B, ")
 	mesh.interrupt(t)
 }

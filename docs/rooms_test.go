@@ -51,6 +51,13 @@ func sendMessages(t *testing.T, page *document) {
 	if strings.Contains(history.text(), "alice: a secret") {
 		t.Errorf("the history shows a deleted message:\n%s", history.text())
 	}
+	metadata := run("metadata")
+	metadata.end(t)
+	metadata.wait(t, `"detail":{"metadata":{"order":42}}`)
+	metadata.wait(t, `{"nickname":"Ally"}`)
+	forward := run("forward")
+	forward.end(t)
+	forward.wait(t, "bob (forwarded from alice): hello all")
 	bob.say(t, "subscribed") // the subscription is active once bob receives his own message
 	bob.wait(t, "subscribed")
 	run("send").end(t)

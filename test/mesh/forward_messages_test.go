@@ -86,7 +86,7 @@ func TestForwardCopiesTheCurrentMessage(t *testing.T) {
 		dm := client.DirectRoom("alice", "bob")
 		root := say(t, alice, client.Message{Room: dm, Content: "root"})
 		reply := say(t, alice, client.Message{Room: dm, Content: "reply", Detail: &client.Detail{Thread: root, TTL: time.Minute}})
-		time.Sleep(20 * time.Second)
+		time.Sleep(20*time.Second + 500*time.Millisecond)
 		e := sentAs(t, bob, client.Forwarding(dm, reply, "team"))
 		if d := e.Detail; e.Content != "reply" || d.Thread != 0 || d.Forward.Room != "" || d.Forward.Seq != 0 || d.Forward.User != "alice" || d.TTL != 39*time.Second {
 			t.Errorf("the copy of a private reply with a TTL has %q, %+v, %+v", e.Content, d, d.Forward)
