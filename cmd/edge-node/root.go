@@ -23,6 +23,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/knowledgecmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/meshcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
+	"github.com/starling-im/starling/cmd/edge-node/internal/pushcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/roomcmd"
 )
 
@@ -78,6 +79,7 @@ func (a *app) root() *cobra.Command {
 	root.AddCommand(chatcmd.Commands(a.App)...)
 	root.AddCommand(roomcmd.Commands(a.App)...)
 	root.AddCommand(appcmd.Commands(a.App)...)
+	root.AddCommand(pushcmd.Commands(a.App)...)
 	root.AddCommand(botcmd.Commands(a.App)...)
 	root.AddCommand(knowledgecmd.Commands(a.App)...)
 	root.AddCommand(functioncmd.Commands(a.App)...)

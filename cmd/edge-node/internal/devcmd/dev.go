@@ -221,7 +221,7 @@ func (a *app) announce(ctx context.Context, plan *Plan, c *home.Context, o Optio
 	if err != nil {
 		return fmt.Errorf("cannot write the context: %w", err)
 	}
-	pages, err := servePages(c, o.lan, o.pagePort)
+	pages, err := servePages(c, o.lan, o.pagePort, a.webPushOnce(ctx, c))
 	if err != nil {
 		return err
 	}

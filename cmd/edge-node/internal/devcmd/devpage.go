@@ -40,7 +40,8 @@ type Endpoint struct {
 const ServersPath = "/servers.json"
 
 // servePages starts the HTTP servers on loopback, or on all interfaces if lan is set.
-func servePages(c *home.Context, lan bool, firstPort int) (*devPages, error) {
+// It calls prepare each time a page is about to connect.
+func servePages(c *home.Context, lan bool, firstPort int, prepare func()) (*devPages, error) {
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM([]byte(c.CA)) {
 		return nil, fmt.Errorf("the context has no CA certificate")
@@ -49,6 +50,7 @@ func servePages(c *home.Context, lan bool, firstPort int) (*devPages, error) {
 	mux := http.NewServeMux()
 	mux.Handle("/", web.Handler())
 	mux.HandleFunc(ServersPath, func(w http.ResponseWriter, r *http.Request) {
+		prepare()
 		endpoints := make([]Endpoint, len(p.ports))
 		for i, addr := range p.addrs((&url.URL{Host: r.Host}).Hostname()) {
 			endpoints[i] = Endpoint{"http://" + addr, "https://" + c.Nodes[i].Addr}
