@@ -65,6 +65,7 @@ func New(enter func(token string) (Caller, error)) http.Handler {
 	calls.Handle(apiv1.NewRoomServiceHandler(s, options...))
 	calls.Handle(apiv1.NewMemberServiceHandler(s, options...))
 	calls.Handle(apiv1.NewMessageServiceHandler(s, options...))
+	calls.Handle(apiv1.NewSearchServiceHandler(s, options...))
 	calls.Handle(apiv1.NewStreamServiceHandler(s, options...))
 	calls.Handle(apiv1.StreamServiceReadStreamProcedure, readStreamHandler(options))
 	calls.Handle(apiv1.NewUserServiceHandler(s, options...))

@@ -60,6 +60,7 @@ func Authorize(s Subject, a Action, on room.ID) error {
 		return refuse(room.CodeForbidden, "%s requires the scope %s, which this token's key does not have", a, r.needs)
 	case s.away(on) > r.may[is], room.NodesOnly(on.Room) && is != node:
 		return missing(on)
+	case on.Room == "" && r.filtersRooms:
 	case !s.Grants(r.needs, on.Room):
 		return refuse(room.CodeForbidden, "the token is limited to specific rooms and does not grant %s in %q", r.needs, on.Room)
 	}

@@ -20,7 +20,7 @@ func withOperations(rules map[Action]rule, order []Action) (map[Action]rule, []A
 		}
 		rules[action] = rule{needs, [kinds]reach{
 			guest: reachOf[p.Guest], user: reachOf[p.User], server: reachOf[p.Server], operator: reachOf[p.Operator], node: reachOf[p.Node],
-		}}
+		}, spec.FiltersRooms}
 		order = append(order, action)
 	}
 	return rules, order

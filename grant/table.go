@@ -63,6 +63,8 @@ var kindNames = [kinds]string{guest: "guest", user: "user", server: "server", op
 type rule struct {
 	needs Scope // at most one
 	may   [kinds]reach
+
+	filtersRooms bool // see admin.Spec
 }
 
 // rules has the table, and order its actions as they stand there.

@@ -19,6 +19,9 @@ type Spec struct {
 	// Throttled operations count against the limit on how often an app's
 	// servers may change the directory.
 	Throttled bool
+	// FiltersRooms lets a token that is limited to specific rooms call the operation
+	// without a room. The handler then leaves out the rooms that the token does not grant.
+	FiltersRooms bool
 }
 
 // Audit says whether calls by clients are logged, and with which arguments.

@@ -53,6 +53,7 @@ var layers = map[string]int{
 	"internal/sendq":      layerFormat,
 	"internal/times":      layerFormat,
 	"internal/wordfilter": layerFormat,
+	"internal/search":     layerFormat,
 	"internal/backoff":    layerFormat,
 	"internal/cron":       layerFormat,
 	"internal/httpproxy":  layerContract,

@@ -1,0 +1,74 @@
+package peerop
+
+import "github.com/starling-im/starling/api/admin"
+
+// SearchPosition is a place in the order of search results: by time, then room, then seq.
+type SearchPosition struct {
+	TS   int64  `json:"ts"`
+	Room string `json:"room,omitempty"`
+	Seq  uint64 `json:"seq,omitzero"`
+}
+
+// SearchRoom is a room to search, with the ranges that the reader has hidden.
+type SearchRoom struct {
+	Room   string   `json:"room"`
+	Hidden []uint64 `json:"hidden,omitempty"`
+}
+
+// The values of SearchRequest.List.
+const (
+	SearchOpenRooms = "open"
+	SearchAllRooms  = "all"
+)
+
+// SearchRequest asks a replica for the newest hits in its group.
+type SearchRequest struct {
+	App          string `json:"app"`
+	Group        uint32 `json:"group"`
+	Linearizable bool   `json:"linearizable,omitzero"`
+	// Region is that of the asking node, which the hits must be allowed to enter.
+	Region string `json:"region"`
+
+	// Reader is "" for a backend. Grants is the grant.Rooms of the caller's token.
+	Reader string `json:"reader,omitempty"`
+	Guest  bool   `json:"guest,omitzero"`
+	Grants string `json:"grants,omitempty"`
+
+	// Query is the query's text. Since and Before replace its dates.
+	Query string `json:"query"`
+	// Hits are not older than Since, in Unix milliseconds, and are before the position Before.
+	Since  int64          `json:"since,omitzero"`
+	Before SearchPosition `json:"before"`
+	Limit  int            `json:"limit"`
+
+	Rooms []SearchRoom `json:"rooms,omitempty"`
+	// List adds the group's open rooms, or all of its rooms, to Rooms.
+	List string `json:"list,omitempty"`
+	// A list of all rooms starts after the room After. If Started is set, it ends with the
+	// room Upto, or with the last room if that is "". Otherwise the replica chooses the end.
+	After   string `json:"after,omitempty"`
+	Upto    string `json:"upto,omitempty"`
+	Started bool   `json:"started,omitzero"`
+}
+
+// SearchGroupArgs are the arguments of SearchGroup.
+type SearchGroupArgs struct {
+	Request SearchRequest `arg:"json"`
+}
+
+// SearchResult is the result of SearchGroup.
+type SearchResult struct {
+	// Hits are ordered newest first.
+	Hits []admin.SearchHit `json:"hits,omitempty"`
+	// Reached is set if the search is not finished. Hits has all hits from that position on.
+	Reached *SearchPosition `json:"reached,omitempty"`
+	// ListedUpto is the last room that the list covered, if the group has more.
+	ListedUpto string `json:"listed_upto,omitempty"`
+	// Elsewhere are rooms that the replica does not have or that are moving.
+	Elsewhere []string `json:"elsewhere,omitempty"`
+	// Restricted are rooms whose content must not enter the asking node's region.
+	Restricted []string `json:"restricted,omitempty"`
+}
+
+// SearchGroup searches the receiving node's replica of a group.
+var SearchGroup = define[SearchGroupArgs, SearchResult]("messages.search.here")
