@@ -145,6 +145,7 @@ func assemble(cfg Config, env Env) (a *assembly, err error) {
 		return nil, err
 	}
 	a.buildBlocks()
+	a.buildSearch()
 	a.buildFunctions()
 	a.buildBots()
 	a.buildPushProviders()

@@ -62,6 +62,8 @@ type Config struct {
 	ScalingLead            string `koanf:"scaling_lead" help:"how long before the forecast load a node is wanted, from 5m to 6h in steps of 5m; default: 30m"`
 	// ShiftLeaders is written only if set, because older releases refuse the key.
 	ShiftLeaders bool `koanf:"shift_leaders" help:"move leadership off a node whose disk or links degrade, one node at a time; must be set on all nodes"`
+	// SearchCacheMB is written only if set, because older releases refuse the key.
+	SearchCacheMB int `koanf:"search_cache_mb" help:"memory for the filters that speed up message search, in MiB; 0 = 64"`
 	// KeySetLife is for sites that are cut off from the identity providers of apps.
 	KeySetLife string `koanf:"key_set_life" help:"how long an issuer's key set (JWKS) stays valid after the last fetch, such as 168h"`
 	// ContentKeys are in a file, or from a program that asks whoever keeps them.

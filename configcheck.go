@@ -50,6 +50,7 @@ func (c Config) Check() error {
 		{c.certLife() < minCertLife, "cert_life", fmt.Sprintf("is %q: must be a duration of at least %v, such as 720h", c.CertLife, minCertLife)},
 		{c.grace() <= 0, "replace_after", fmt.Sprintf("is %q: must be a positive duration, such as 15m", c.ReplaceAfter)},
 		{c.MovesPerHour < 0, "moves_per_hour", fmt.Sprintf("is %d: must be 0 or more", c.MovesPerHour)},
+		{c.SearchCacheMB < 0 || c.SearchCacheMB > 1<<20, "search_cache_mb", fmt.Sprintf("is %d: must be from 1 to 1048576, or 0 for the default", c.SearchCacheMB)},
 		{c.ScalingSessionsPerNode < 0, "scaling_sessions_per_node", fmt.Sprintf("is %d: must be 1 or more, or 0 for the default", c.ScalingSessionsPerNode)},
 		{c.ScalingMinNodes < 0, "scaling_min_nodes", fmt.Sprintf("is %d: must be 1 or more, or 0 for the default", c.ScalingMinNodes)},
 		{c.ScalingLead != "" && c.scalingLead() == 0, "scaling_lead", fmt.Sprintf("is %q: must be a multiple of 5m from 5m to 6h, such as 30m", c.ScalingLead)},

@@ -15,6 +15,8 @@ import (
 	"github.com/starling-im/starling/internal/feature/functionconfig"
 	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/feature/knowledge"
+	"github.com/starling-im/starling/internal/feature/messagesearch"
+	"github.com/starling-im/starling/internal/feature/messagesearch/scan"
 	"github.com/starling-im/starling/internal/feature/pushconfig"
 	"github.com/starling-im/starling/internal/feature/retention"
 	"github.com/starling-im/starling/internal/feature/rooms"
@@ -101,6 +103,13 @@ func (a *assembly) buildForwarding() {
 			return a.inbox.History(ctx, p, id, h, maxBytes)
 		},
 	})
+}
+
+func (a *assembly) buildSearch() {
+	add(a, messagesearch.New(messagesearch.Config{
+		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Nearest: a.upstream.Nearest,
+		Scan: scan.Config{CacheBytes: int64(a.cfg.SearchCacheMB) << 20, PageBlocks: a.hooks.SearchBlocks}, NoRateLimits: a.cfg.Limits == Bench,
+	}))
 }
 
 func (a *assembly) buildFunctions() {

@@ -52,7 +52,7 @@ func main() {
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	app := &app{&cli.App{Stdin: stdin, Stdout: stdout, Stderr: stderr, StopProfile: func() {}}}
 	root := app.root()
-	root.SetArgs(args)
+	root.SetArgs(cli.ProtectDashArgs(root, args))
 	root.SetIn(stdin)
 	root.SetOut(stdout)
 	root.SetErr(stderr)

@@ -1,12 +1,24 @@
 package peerop
 
-import "github.com/starling-im/starling/api/admin"
+import (
+	"cmp"
+
+	"github.com/starling-im/starling/api/admin"
+)
 
 // SearchPosition is a place in the order of search results: by time, then room, then seq.
 type SearchPosition struct {
 	TS   int64  `json:"ts"`
 	Room string `json:"room,omitempty"`
 	Seq  uint64 `json:"seq,omitzero"`
+}
+
+// Compare returns a negative number if p is older than q, and a positive one if it is newer.
+func (p SearchPosition) Compare(q SearchPosition) int {
+	if p.TS != q.TS {
+		return cmp.Compare(p.TS, q.TS)
+	}
+	return cmp.Or(cmp.Compare(p.Room, q.Room), cmp.Compare(p.Seq, q.Seq))
 }
 
 // SearchRoom is a room to search, with the ranges that the reader has hidden.
@@ -70,5 +82,25 @@ type SearchResult struct {
 	Restricted []string `json:"restricted,omitempty"`
 }
 
-// SearchGroup searches the receiving node's replica of a group.
-var SearchGroup = define[SearchGroupArgs, SearchResult]("messages.search.here")
+// SearchInboxArgs are the arguments of SearchInbox.
+type SearchInboxArgs struct {
+	App, User    string
+	Group        uint32
+	Linearizable bool `arg:"flag=linearizable"`
+}
+
+// SearchInboxResult is the result of SearchInbox.
+type SearchInboxResult struct {
+	// Found is false if the replica does not have the inbox.
+	Found bool         `json:"found,omitzero"`
+	Rooms []SearchRoom `json:"rooms,omitempty"`
+	// Limited means that the least recent conversations were left out.
+	Limited bool `json:"limited,omitzero"`
+}
+
+var (
+	// SearchGroup searches the receiving node's replica of a group.
+	SearchGroup = define[SearchGroupArgs, SearchResult]("messages.search.here")
+	// SearchInbox lists a user's conversations from the receiving node's replica of a group.
+	SearchInbox = define[SearchInboxArgs, SearchInboxResult]("messages.search.inbox")
+)

@@ -42,6 +42,8 @@ type Hooks struct {
 
 	// ScanSpeedup divides the intervals of the retention and purge scans. 0 means 1.
 	ScanSpeedup int
+	// SearchBlocks is how many blocks one page of a message search reads in a group. 0 means the default.
+	SearchBlocks int
 	// QuickShiftRelease returns leadership to a degraded node after two healthy minutes instead of ten.
 	QuickShiftRelease bool
 

@@ -43,6 +43,7 @@ func newServer(version string) *mcp.Server {
 	addReader(s, "get_room", "Describe a room", "Returns a room's type, size, settings (such as its title) and pinned messages.", getRoom)
 	addReader(s, "read_history", "Read messages",
 		"Returns a page of a room's messages with their current text, oldest first. Without page_token or around_seq, it is the newest page.", readHistory)
+	addReader(s, "search_messages", "Search messages", "Finds messages in your rooms by their words, sender or date, newest first.", searchMessages)
 	addTool(s, &mcp.Tool{
 		Name: "send_message", Title: "Send a message", Description: "Sends a message to a room, and returns once it is stored.",
 		Annotations: &mcp.ToolAnnotations{DestructiveHint: new(false), OpenWorldHint: new(true)},

@@ -16,6 +16,9 @@ func newJSONEncoder(w io.Writer) *json.Encoder {
 	return e
 }
 
+// WriteJSONLine writes a value as one line of JSON.
+func WriteJSONLine(w io.Writer, value any) error { return newJSONEncoder(w).Encode(value) }
+
 // controlEscaper escapes the control characters that JSON allows in strings. Each write must be
 // whole JSON values, as those of a json.Encoder are.
 type controlEscaper struct{ w io.Writer }

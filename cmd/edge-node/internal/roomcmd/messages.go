@@ -24,7 +24,7 @@ change is a room event, which "edge-node export" shows.`,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(
-		a.listMessagesCommand(), a.showMessageCommand(), a.sendMessageCommand(),
+		a.listMessagesCommand(), a.showMessageCommand(), a.searchCommand(), a.sendMessageCommand(),
 		a.editCommand(), a.forwardCommand(), a.cancelCommand(),
 		a.recallCommand(), a.hideCommand(),
 		a.actionCommand(action{
