@@ -162,6 +162,8 @@ func wants(t *testing.T, a grant.Action, app, name, id string) *wire.Frame {
 			args = []string{name, "1", "spam", ""}
 		} else if what == "bots.approve" {
 			args = []string{name, "1", "call", "true"}
+		} else if what == "messages.search" {
+			args = []string{"only", name}
 		} else if what == "functions.call" {
 			args = []string{name, "poll", id}
 		} else if what == "users.block" || what == "users.unblock" {
@@ -345,7 +347,7 @@ func TestSessionsGoByTheTable(t *testing.T) {
 					switch {
 					case slices.Contains([]grant.Action{"Ping", "Unfollow", "ReadStream", "Refresh", "Presence"}, action), ofApp.MatchString(string(action)):
 						on.Room = ""
-					case slices.Contains([]grant.Action{"Copy", "Parts", "Propose", "Compression", "Aggregate"}, action), strings.HasPrefix(string(action), "Query:") && !slices.Contains([]grant.Action{"Query:rooms.show", "Query:rooms.readers", "Query:rooms.reactions", "Query:reports.add", "Query:files.show", "Query:upload.begin", "Query:bots.approve", "Query:functions.call"}, action):
+					case slices.Contains([]grant.Action{"Copy", "Parts", "Propose", "Compression", "Aggregate"}, action), strings.HasPrefix(string(action), "Query:") && !slices.Contains([]grant.Action{"Query:messages.search", "Query:rooms.show", "Query:rooms.readers", "Query:rooms.reactions", "Query:reports.add", "Query:files.show", "Query:upload.begin", "Query:bots.approve", "Query:functions.call"}, action):
 						on = room.ID{}
 					}
 					want := grant.Authorize(s, action, on)

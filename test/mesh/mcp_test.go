@@ -96,6 +96,7 @@ func (a agent) useTools() {
 	a.expect("read_history", `{"room":"lobby","page_token":"after:4"}`, `"messages":[]`)
 	a.expect("read_history", `{"room":"lobby","around_seq":2,"limit":1}`, `"once"`, "!last")
 
+	a.expect("search_messages", `{"query":"below"}`, `"room":"lobby"`, `"content":"below"`, `"thread":1`, "!welcome")
 	a.expect("read_history", `{}`, "error ", "room")
 	a.expect("read_history", `{"room":"lobby","limit":-1}`, "error ", "limit")
 	a.expect("read_history", `{"room":"lobby","page_token":"x"}`, `error bad_request: invalid page_token "x"`)
@@ -135,6 +136,7 @@ func checkAgentRights(w *world) {
 			outsider.expect("read_history", fmt.Sprintf(`{"room":%q}`, hidden), "error ", "!secret")
 			outsider.expect("read_history", fmt.Sprintf(`{"room":%q,"act_as":"alice"}`, hidden), "error ", "!secret")
 		}
+		outsider.expect("search_messages", `{"query":"secret"}`, "!secret")
 		outsider.expect("list_conversations", `{"user":"alice"}`, "!secret", "!team")
 	}
 	for _, outsider := range outsiders {
