@@ -175,7 +175,7 @@ func (m *searchModel) compare(user, query string) {
 }
 
 func newSearchModel(t *testing.T) *searchModel {
-	w := newWorld(t, "fra", "fra", "fra", "sin")
+	w := newWorld(t, "fra", "iad", "sin", "gru")
 	w.before = func(s *nodeSetup) { s.SearchBlocks, s.SnapshotEvery = 2, 64 }
 	for _, p := range w.peers {
 		w.start(p.ID)
@@ -200,12 +200,20 @@ func newSearchModel(t *testing.T) *searchModel {
 	return m
 }
 
+func (m *searchModel) close() {
+	for _, c := range m.clients {
+		_ = c.Close()
+	}
+	m.stopAll()
+}
+
 // Searches return exactly what a plain list of the messages predicts, while messages are edited,
 // recalled, pinned and hidden, users are kicked, rooms move and nodes restart.
 func TestSearchEqualsModel(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m := newSearchModel(t)
+		defer m.close()
 		for round := range 8 {
 			for range 50 {
 				m.send()
@@ -213,7 +221,7 @@ func TestSearchEqualsModel(t *testing.T) {
 			m.toggleMember(pickOne(m.rng, m.rooms[:2]), pickOne(m.rng, modelUsers[1:]))
 			var down string
 			if round%4 == 3 {
-				down = m.peers[m.rng.IntN(3)].ID
+				down = pickOne(m.rng, m.peers).ID
 				m.kill(down, 100)
 				time.Sleep(5 * time.Second)
 			}
@@ -224,7 +232,7 @@ func TestSearchEqualsModel(t *testing.T) {
 			if down != "" {
 				m.start(down)
 			} else if round%2 == 1 {
-				_, err := (&story{world: m.world}).moveTo(pickOne(m.rng, m.rooms), pickOne(m.rng, []string{"fra", "sin"}))
+				_, err := (&story{world: m.world}).moveTo(pickOne(m.rng, m.rooms), pickOne(m.rng, m.peers).Region)
 				ok(t, err)
 			}
 			time.Sleep(5 * time.Second) // inboxes and followers catch up, and TTLs end
@@ -239,9 +247,5 @@ func TestSearchEqualsModel(t *testing.T) {
 		if t.Logf("%d hits, %v blocks skipped", m.hits, skipped); m.hits < 100 || skipped < 100 {
 			t.Error("the searches found too little, or used no filters")
 		}
-		for _, c := range m.clients {
-			_ = c.Close()
-		}
-		m.stopAll()
 	})
 }
