@@ -34,6 +34,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/functionconfig"
 	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/feature/knowledge"
+	"github.com/starling-im/starling/internal/feature/profile"
 	"github.com/starling-im/starling/internal/feature/pushconfig"
 	"github.com/starling-im/starling/internal/feature/retention"
 	"github.com/starling-im/starling/internal/feature/tenant"
@@ -117,6 +118,7 @@ type assembly struct {
 	knowledge      *knowledge.Service
 	pushConfig     *pushconfig.Service
 	pushSender     *provider.Sender
+	profiles       *profile.Service
 
 	pki      *pki.Manager
 	predict  *predict.Service
@@ -146,6 +148,7 @@ func assemble(cfg Config, env Env) (a *assembly, err error) {
 	}
 	a.buildBlocks()
 	a.buildSearch()
+	a.buildProfiles()
 	a.buildFunctions()
 	a.buildBots()
 	a.buildPushProviders()

@@ -3,8 +3,10 @@ package starling
 import (
 	"context"
 	"net/http"
+	"slices"
 	"time"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/feature/attachment"
 	"github.com/starling-im/starling/internal/feature/block"
@@ -17,6 +19,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/knowledge"
 	"github.com/starling-im/starling/internal/feature/messagesearch"
 	"github.com/starling-im/starling/internal/feature/messagesearch/scan"
+	"github.com/starling-im/starling/internal/feature/profile"
 	"github.com/starling-im/starling/internal/feature/pushconfig"
 	"github.com/starling-im/starling/internal/feature/retention"
 	"github.com/starling-im/starling/internal/feature/rooms"
@@ -110,6 +113,19 @@ func (a *assembly) buildSearch() {
 		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Nearest: a.upstream.Nearest,
 		Scan: scan.Config{CacheBytes: int64(a.cfg.SearchCacheMB) << 20, PageBlocks: a.hooks.SearchBlocks}, NoRateLimits: a.cfg.Limits == Bench,
 	}))
+}
+
+func (a *assembly) buildProfiles() {
+	a.profiles = profile.New(profile.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log,
+		Secret: a.secret, Nearest: a.upstream.Nearest, Filter: a.webhooks.Filter, WriteError: a.attachments.Refuse, NoRateLimits: a.cfg.Limits == Bench,
+		AdmitSend: func(id room.ID, user string) (func(error), error) {
+			return a.admission.Admit(a.usage.Account(id.App), id, user)
+		},
+		IsBot: func(app, user string) bool {
+			return slices.ContainsFunc(a.botConfig.Bots(app), func(b admin.Bot) bool { return b.Name == user })
+		},
+	})
 }
 
 func (a *assembly) buildFunctions() {

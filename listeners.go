@@ -40,7 +40,8 @@ func (a *assembly) buildListeners() error {
 		Key: a.tenants.Key, KeyOf: a.tenants.KeyOf, IssuerByClaims: a.tenants.IssuerByClaims,
 		Guests: a.tenants.Guests, Takes: a.tenants.Takes, Expelled: a.tenants.Expelled,
 		LongIssuerTokens: a.tenants.LongIssuerTokens, Serve: a.serveClient, Closed: a.drain.Closed, Quota: a.usage.AdmitConnection,
-		HTTP: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { a.http.ServeHTTP(w, r) }),
+		OnProfileClaims: a.profiles.TakeClaims,
+		HTTP:            http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { a.http.ServeHTTP(w, r) }),
 	})
 	shortLived := &identity.ShortLived{Secret: a.secret, Now: a.env.Now}
 	if err := a.buildMesh(shortLived); err != nil {
@@ -62,7 +63,7 @@ func (a *assembly) buildListeners() error {
 		MaxConnections: a.env.Files / 4, ConnectionsPerAddress: cfg.ConnectionsPerAddress,
 		API:     api.WithDiscovery(api.New(a.callers.Authenticate), func() bool { return a.status.Stats().Ready }),
 		MCP:     mcpserver.NewHandler(mcpserver.Config{Version: a.env.Version, Identify: a.door.Identify, Caller: a.callers.Caller}),
-		Console: a.buildConsole(), Files: a.attachments, WriteError: a.attachments.Refuse,
+		Console: a.buildConsole(), Files: a.attachments, WriteError: a.attachments.Refuse, Avatars: a.profiles,
 		Stats: a.status.Stats, Metrics: a.status.MetricsHandler(), ServeLog: a.logs.ServeHTTP, ServeDebug: a.status.ServeDebug,
 		ServeRegion: a.pki.ServeRegion, RootCertificate: a.pki.Root, WebCertificate: a.pki.WebCertificate, ACMEChallenge: a.pki.ACMEChallenge,
 		CertificateHashes: shortLived.Hashes, ClientAddrs: a.drain.ClientAddrs,

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -25,10 +26,12 @@ func appSet[A any](ctx context.Context, op admin.Op[A, []admin.AppInfo], args A)
 		return nil, errWhichApp
 	}
 	i := infos[0]
+	userSearch := cmp.Or(i.UserSearch, admin.UserSearchAuto)
 	return &apiv1.App{
 		App: i.App, Open: i.Open, Homes: i.Homes, Quota: &apiv1.Quota{Connections: i.Quota.Connections, Sends: i.Quota.Sends, Egress: i.Quota.Egress, Stored: i.Quota.Stored, Files: i.Quota.Files, FileSize: i.Quota.FileSize, Tokens: i.Quota.Tokens,
 			FunctionCalls: i.Quota.FunctionCalls, FunctionSteps: i.Quota.FunctionSteps, FunctionMemory: i.Quota.FunctionMemory},
-		Settings: &apiv1.AppSettings{EditS: &i.EditS, RecallS: &i.RecallS, KeepS: &i.KeepS, KeepMessages: &i.KeepMessages, Guests: &i.Guests, Devices: &i.Devices, Sealed: &i.Sealed, Origins: &i.Origins, ReservedRooms: &i.ReservedRooms, ChatPage: &i.ChatPage, StreamUnchecked: &i.StreamUnchecked},
+		Settings: &apiv1.AppSettings{EditS: &i.EditS, RecallS: &i.RecallS, KeepS: &i.KeepS, KeepMessages: &i.KeepMessages, Guests: &i.Guests, Devices: &i.Devices, Sealed: &i.Sealed, Origins: &i.Origins, ReservedRooms: &i.ReservedRooms, ChatPage: &i.ChatPage, StreamUnchecked: &i.StreamUnchecked,
+			UserSearch: &userSearch, LockProfiles: &i.LockProfiles, IgnoreProfileClaims: &i.IgnoreProfileClaims},
 	}, nil
 }
 

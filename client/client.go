@@ -27,6 +27,7 @@ type Client struct {
 	typing  typing
 	// presence is said again over each link.
 	presence presence
+	profiles ProfileCache
 
 	mu        sync.Mutex
 	link      *link         // nil while there is none

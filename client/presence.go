@@ -1,6 +1,7 @@
 package client
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -59,6 +60,10 @@ type presence struct {
 	said int // how often
 	is   Presence
 	told sync.Mutex // held while Each runs
+	// sent is the last watch list, which includes the users of the profile cache, and last has
+	// their latest states.
+	sent []string
+	last map[string]*wire.UserState
 }
 
 // Present replaces what was said and watched before. It is said again after a change of
@@ -70,8 +75,15 @@ func (c *Client) Present(p Presence) error {
 	}
 	p.Watch = slices.Clone(p.Watch)
 	c.presence.mu.Lock()
+	// The node does not repeat the state of a user whom the profile cache already watches.
+	known := slices.DeleteFunc(slices.Clone(p.Watch), func(user string) bool {
+		return c.presence.last[user] == nil || slices.Contains(c.presence.is.Watch, user)
+	})
 	c.presence.set, c.presence.is = true, p
 	c.presence.mu.Unlock()
+	if len(known) > 0 {
+		go c.presence.repeat(known) // Each may be the caller
+	}
 	if l := c.current(); l != nil {
 		l.present()
 	}
@@ -88,7 +100,9 @@ func (l *link) present() {
 	}
 	p.said++
 	said := p.said
-	l.session.Call(&wire.Frame{Body: &wire.Frame_Presence{Presence: &wire.Presence{Own: wire.State(p.is.Own), Watch: p.is.Watch}}}, func(_ *wire.Frame, err error) {
+	p.sent = l.c.ProfileCache().watchList(p.is.Watch)
+	maps.DeleteFunc(p.last, func(user string, _ *wire.UserState) bool { return !slices.Contains(p.sent, user) })
+	l.session.Call(&wire.Frame{Body: &wire.Frame_Presence{Presence: &wire.Presence{Own: wire.State(p.is.Own), Watch: p.sent}}}, func(_ *wire.Frame, err error) {
 		if err == nil || !wire.AsError(err).Retryable {
 			return
 		}
@@ -106,11 +120,46 @@ func (l *link) present() {
 
 // states tells of those who are watched.
 func (p *presence) states(all []*wire.UserState) {
-	p.mu.Lock()
-	is := p.is
-	p.mu.Unlock()
 	p.told.Lock()
 	defer p.told.Unlock()
+	p.mu.Lock()
+	is := p.is
+	for _, u := range all {
+		if p.last == nil {
+			p.last = map[string]*wire.UserState{}
+		}
+		if slices.Contains(p.sent, u.User) {
+			p.last[u.User] = u
+		}
+	}
+	p.mu.Unlock()
+	is.notify(all)
+}
+
+// repeat passes the latest states of users to Each.
+func (p *presence) repeat(users []string) {
+	p.told.Lock()
+	defer p.told.Unlock()
+	p.mu.Lock()
+	is := p.is
+	var all []*wire.UserState
+	for _, user := range users {
+		if u := p.last[user]; u != nil {
+			all = append(all, u)
+		}
+	}
+	p.mu.Unlock()
+	is.notify(all)
+}
+
+// latest returns the latest states of all watched users.
+func (p *presence) latest() []*wire.UserState {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Collect(maps.Values(p.last))
+}
+
+func (is Presence) notify(all []*wire.UserState) {
 	for _, u := range all {
 		if is.Each != nil && slices.Contains(is.Watch, u.User) {
 			is.Each(u.User, State(u.State), timeOf(u.LastSeenMs))

@@ -113,7 +113,10 @@ func (l *link) signals(f *wire.Frame) {
 	if is == nil {
 		return
 	}
-	l.c.presence.states(is.States)
+	if len(is.States) > 0 {
+		l.c.presence.states(is.States)
+		l.c.ProfileCache().announce(is.States)
+	}
 	if s := l.sub(is.Follow); s != nil && s.f.signals.wanted() {
 		s.hear(is, l.welcome.GetUser())
 	}

@@ -44,6 +44,7 @@ func (c Change) Level() Level {
 func (a App) needsFormat7() bool {
 	return a.ChatPage || a.ReservedRooms != "" || a.StoreVersion != "" || slices.ContainsFunc(a.Hooks, func(h Hook) bool { return h.Stored }) ||
 		a.hasAppOrigin() || a.hasAudienceClaim() || a.hasDisabledHook() || a.StreamUnchecked || a.Quota.Tokens > 0 ||
+		a.UserSearch != "" || a.LockProfiles || a.IgnoreProfileClaims ||
 		a.Quota.FunctionCalls > 0 || a.Quota.FunctionSteps > 0 || a.Quota.FunctionMemory > 0
 }
 

@@ -39,6 +39,13 @@ type Settings struct {
 	// StreamUnchecked lets readers see a streamed message grow although the app has a
 	// before_send hook, which checks only the final text. Since format 7.
 	StreamUnchecked bool `json:"stream_unchecked,omitzero"`
+	// UserSearch says who may list and search the app's users: SearchByUsers, SearchByBackend,
+	// or "" for the former in an open app and the latter in any other. Since format 7.
+	UserSearch string `json:"user_search,omitzero"`
+	// LockProfiles keeps users from changing their own profiles. Since format 7.
+	LockProfiles bool `json:"lock_profiles,omitzero"`
+	// IgnoreProfileClaims keeps the name and picture claims of tokens out of profiles. Since format 7.
+	IgnoreProfileClaims bool `json:"ignore_profile_claims,omitzero"`
 }
 
 // Quota bounds what an app uses of the whole mesh; 0 = nothing does.
@@ -61,6 +68,17 @@ const (
 	OneOfAKind = "kind" // one phone, one browser …
 	OneDevice  = "one"
 )
+
+// The values of Settings.UserSearch.
+const (
+	SearchByUsers   = "users"
+	SearchByBackend = "backend"
+)
+
+// UsersMaySearch reports whether the app's users may list and search each other.
+func (a App) UsersMaySearch() bool {
+	return a.UserSearch == SearchByUsers || a.UserSearch == "" && a.Open
+}
 
 // AppSettings are those of one app, as somebody wants them who knows them as Was. What is the same
 // there stays as it is: others may have changed that since.
@@ -177,6 +195,9 @@ func (s *State) replaceApp(a App) {
 func checkSettings(a App) *Refusal {
 	if !slices.Contains([]string{"", OneOfAKind, OneDevice}, a.Devices) {
 		return refuse(CodeBadRequest, "app %q has the invalid devices value %q: must be any, kind or one", a.Name, a.Devices)
+	}
+	if !slices.Contains([]string{"", SearchByUsers, SearchByBackend}, a.UserSearch) {
+		return refuse(CodeBadRequest, "app %q has the invalid user_search value %q: must be auto, users or backend", a.Name, a.UserSearch)
 	}
 	if a.Name == SystemApp && a.Quota != (Quota{}) {
 		return refuse(CodeBadRequest, "the system app %q cannot have a quota: its users are the cluster's operators", a.Name)

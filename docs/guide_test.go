@@ -30,6 +30,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/functions.md":       deployFunctions,
 	"docs/guide/forecasting.md":     tryForecasts,
 	"docs/guide/hardening.md":       harden,
+	"docs/guide/profiles.md":        setProfiles,
 	"docs/guide/production.md":      runInProduction,
 	"docs/guide/region-failure.md":  loseARegion,
 	"docs/guide/dev-cluster.md":     showTheMesh,

@@ -20,6 +20,7 @@ type appClaims struct {
 // issuerClaims are the claims that are read from an issuer's token.
 type issuerClaims struct {
 	jwt.RegisteredClaims
+	profileClaims
 	Sub userID `json:"sub"` // replaces Subject
 }
 

@@ -80,6 +80,9 @@ type Config struct {
 	TokenLife time.Duration
 	// LongIssuerTokens reports whether an issuer's token may live up to IssuerTokenLife; nil = it may.
 	LongIssuerTokens func() bool
+	// OnProfileClaims is called when a session begins or is refreshed with a token that has a name
+	// or picture claim. It must not block, and may be nil.
+	OnProfileClaims func(Identity, ProfileClaims)
 	// Now tells the time by which tokens end; nil = time.Now.
 	Now func() time.Time
 	Log *slog.Logger
@@ -294,6 +297,7 @@ func (d *Door) letIn(p *place, l line, h *wire.Hello) (*caller, error) {
 	if l.signedIn != nil {
 		l.signedIn.Store(!c.Guest)
 	}
+	d.reportProfile(c)
 	d.stats.opened.Add(1)
 	if h.Resume != "" {
 		d.stats.resumed.Add(1)

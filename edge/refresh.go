@@ -20,6 +20,7 @@ func (d *Door) refresher(c *caller) func(token string) (Identity, time.Time, str
 			return Identity{}, time.Time{}, "", wire.Errorf(wire.CodeForbidden, "the new token must be for the session's user %q and app %q, with the same role", c.User, c.App)
 		}
 		fresh.device, fresh.session = c.device, c.session
+		d.reportProfile(fresh)
 		return fresh.Identity, d.until(fresh), d.resumeToken(fresh), nil
 	}
 }

@@ -151,6 +151,7 @@ func (d *Door) callerOf(c jwtClaims, k Key) (*caller, error) {
 		return nil, wire.Errorf(wire.CodeUnauthenticated, "%v", err)
 	}
 	claims := Claims{User: c.Subject, ActAs: c.ActAs, Role: c.Role, Rooms: c.Rooms, Expires: c.ExpiresAt.Time, issued: c.IssuedAt, issuer: c.Issuer, audience: c.Audience, audienceClaim: c.audienceClaim}
+	claims.Name, claims.Picture = string(c.Name), string(c.Picture)
 	return &caller{Identity: d.identity(claims, rooms, k, c.App), claims: claims, key: k}, nil
 }
 

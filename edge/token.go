@@ -29,6 +29,8 @@ type Claims struct {
 	// Rooms are the scopes that the bearer has in rooms, by their ids or, with a * at the end,
 	// how these begin; nil = those of the key in all rooms.
 	Rooms map[string][]string
+	// Name and Picture, an https URL, are copied into the user's profile if they are not empty.
+	Name, Picture string
 
 	issued        *jwt.NumericDate // nil = it does not say
 	issuer        string           // whose token it was, "" if a key of the app has signed it
@@ -49,6 +51,7 @@ type jwtClaims struct {
 	Role  string              `json:"role,omitempty"`
 	Rooms map[string][]string `json:"rooms,omitzero"`
 	jwt.RegisteredClaims
+	profileClaims
 
 	audienceClaim string // where Audience is from; "" = aud
 }
@@ -62,7 +65,7 @@ func Mint(k Key, c Claims) (string, error) {
 		return "", wire.Errorf(wire.CodeBadRequest, "a token requires a user")
 	}
 	t := jwt.NewWithClaims(jwt.SigningMethodHS256, jwtClaims{
-		App: k.App, ActAs: c.ActAs, Role: c.Role, Rooms: c.Rooms,
+		App: k.App, ActAs: c.ActAs, Role: c.Role, Rooms: c.Rooms, profileClaims: profileClaims{optionalText(c.Name), optionalText(c.Picture)},
 		RegisteredClaims: jwt.RegisteredClaims{Subject: c.User, IssuedAt: jwt.NewNumericDate(time.Now()), ExpiresAt: jwt.NewNumericDate(c.Expires)},
 	})
 	t.Header["kid"] = k.ID

@@ -113,7 +113,7 @@ func (d *Door) ofApp(token string) (c jwtClaims, key Key, err error) {
 }
 
 // ofIssuer proves a token of an identity provider, whose keys are public. An issuer says who somebody is.
-// Nothing else that it says is read: it grants nothing.
+// Apart from the name and picture, nothing else that it says is read: it grants nothing.
 func (d *Door) ofIssuer(token, alg string) (c jwtClaims, err error) {
 	var i Issuer
 	var parsed issuerClaims
@@ -131,7 +131,7 @@ func (d *Door) ofIssuer(token, alg string) (c jwtClaims, err error) {
 	if err == errUnsigned {
 		err = wire.Errorf(wire.CodeUnauthenticated, "invalid signature for key %.40q of the token's issuer", kid)
 	}
-	c = jwtClaims{App: i.App, RegisteredClaims: parsed.RegisteredClaims}
+	c = jwtClaims{App: i.App, RegisteredClaims: parsed.RegisteredClaims, profileClaims: parsed.profileClaims}
 	c.Subject = string(parsed.Sub)
 	if err == nil && i.AudienceClaim != "" {
 		c.Audience, c.audienceClaim = claim(i.AudienceClaim), i.AudienceClaim

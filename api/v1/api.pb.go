@@ -9581,8 +9581,15 @@ type AppSettings struct {
 	// Readers see a streamed message grow although the app has a pre-send hook,
 	// which checks only the final text.
 	StreamUnchecked *bool `protobuf:"varint,11,opt,name=stream_unchecked,json=streamUnchecked,proto3,oneof" json:"stream_unchecked,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Who may list and search users: users, backend, or auto, which means users
+	// in an open app and backend in any other.
+	UserSearch *string `protobuf:"bytes,12,opt,name=user_search,json=userSearch,proto3,oneof" json:"user_search,omitempty"`
+	// Users cannot change their own profiles.
+	LockProfiles *bool `protobuf:"varint,13,opt,name=lock_profiles,json=lockProfiles,proto3,oneof" json:"lock_profiles,omitempty"`
+	// The name and picture claims of tokens are not copied into profiles.
+	IgnoreProfileClaims *bool `protobuf:"varint,14,opt,name=ignore_profile_claims,json=ignoreProfileClaims,proto3,oneof" json:"ignore_profile_claims,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *AppSettings) Reset() {
@@ -9688,6 +9695,27 @@ func (x *AppSettings) GetChatPage() bool {
 func (x *AppSettings) GetStreamUnchecked() bool {
 	if x != nil && x.StreamUnchecked != nil {
 		return *x.StreamUnchecked
+	}
+	return false
+}
+
+func (x *AppSettings) GetUserSearch() string {
+	if x != nil && x.UserSearch != nil {
+		return *x.UserSearch
+	}
+	return ""
+}
+
+func (x *AppSettings) GetLockProfiles() bool {
+	if x != nil && x.LockProfiles != nil {
+		return *x.LockProfiles
+	}
+	return false
+}
+
+func (x *AppSettings) GetIgnoreProfileClaims() bool {
+	if x != nil && x.IgnoreProfileClaims != nil {
+		return *x.IgnoreProfileClaims
 	}
 	return false
 }
@@ -12936,7 +12964,7 @@ const file_api_proto_rawDesc = "" +
 	"\x04open\x18\x03 \x01(\bR\x04open\x12\x17\n" +
 	"\akey_ids\x18\x04 \x03(\tR\x06keyIds\x128\n" +
 	"\bsettings\x18\x05 \x01(\v2\x1c.starling.api.v1.AppSettingsR\bsettings\x12,\n" +
-	"\x05quota\x18\x06 \x01(\v2\x16.starling.api.v1.QuotaR\x05quota\"\x9e\x04\n" +
+	"\x05quota\x18\x06 \x01(\v2\x16.starling.api.v1.QuotaR\x05quota\"\xe3\x05\n" +
 	"\vAppSettings\x12\x1a\n" +
 	"\x06edit_s\x18\x01 \x01(\rH\x00R\x05editS\x88\x01\x01\x12\x1e\n" +
 	"\brecall_s\x18\x02 \x01(\rH\x01R\arecallS\x88\x01\x01\x12\x1a\n" +
@@ -12950,7 +12978,11 @@ const file_api_proto_rawDesc = "" +
 	"\tchat_page\x18\n" +
 	" \x01(\bH\tR\bchatPage\x88\x01\x01\x12.\n" +
 	"\x10stream_unchecked\x18\v \x01(\bH\n" +
-	"R\x0fstreamUnchecked\x88\x01\x01B\t\n" +
+	"R\x0fstreamUnchecked\x88\x01\x01\x12$\n" +
+	"\vuser_search\x18\f \x01(\tH\vR\n" +
+	"userSearch\x88\x01\x01\x12(\n" +
+	"\rlock_profiles\x18\r \x01(\bH\fR\flockProfiles\x88\x01\x01\x127\n" +
+	"\x15ignore_profile_claims\x18\x0e \x01(\bH\rR\x13ignoreProfileClaims\x88\x01\x01B\t\n" +
 	"\a_edit_sB\v\n" +
 	"\t_recall_sB\t\n" +
 	"\a_keep_sB\x10\n" +
@@ -12964,7 +12996,10 @@ const file_api_proto_rawDesc = "" +
 	"\x0f_reserved_roomsB\f\n" +
 	"\n" +
 	"_chat_pageB\x13\n" +
-	"\x11_stream_unchecked\"\xb1\x02\n" +
+	"\x11_stream_uncheckedB\x0e\n" +
+	"\f_user_searchB\x10\n" +
+	"\x0e_lock_profilesB\x18\n" +
+	"\x16_ignore_profile_claims\"\xb1\x02\n" +
 	"\x05Quota\x12 \n" +
 	"\vconnections\x18\x01 \x01(\x04R\vconnections\x12\x14\n" +
 	"\x05sends\x18\x02 \x01(\x04R\x05sends\x12\x16\n" +

@@ -98,6 +98,7 @@ func TestStandardVerbs(t *testing.T) {
 	messageVerbs(t, home)
 	fileVerbs(t, home)
 	backupVerbs(t, home)
+	profileVerbs(t, home)
 	expectOutputs(t, home, [][2]string{{"context delete default", ""}, {"context list --json", "[]"}})
 }
 

@@ -59,6 +59,7 @@ var layers = map[string]int{
 	"internal/httpproxy":  layerContract,
 	"internal/atomicfile": layerFormat,
 	"internal/textfile":   layerFormat,
+	"internal/picture":    layerFormat,
 	"examples/functions":  layerFormat, // the templates of "functions init"
 	"internal/doctext":    layerContract,
 	"internal/jsbundle":   layerContract,
@@ -207,7 +208,7 @@ var importers = map[string][]string{
 	"github.com/tetratelabs/wazero":          {"internal/sandbox"},
 	"github.com/evanw/esbuild":               {"internal/jsbundle"},
 	"github.com/ledongthuc/pdf":              {"internal/doctext"},
-	"golang.org/x/image":                     {"files"},
+	"golang.org/x/image":                     {"files", "internal/picture"}, // thumbnails; avatars, also in the SDK
 	"golang.org/x/sync":                      {"files", "blob"},
 	"golang.org/x/net":                       {"mesh", "internal/wordfilter", "hook", "internal/feature/tenant", "cmd/edge-node", "internal/doctext"}, // quic-go reads sockets through it; Punycode and top-level domains; validation of OTLP headers; HTML parsing
 	"golang.org/x/time":                      {"relay", "edge", "internal/*/*"},                                                                       // each has its own rate limits

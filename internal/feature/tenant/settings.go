@@ -40,6 +40,7 @@ func appInfo(a directory.App) admin.AppInfo {
 		App: a.Name, Open: a.Open, Homes: a.Homes, EditS: cluster.Window(a, room.Edit), RecallS: cluster.Window(a, room.Recall),
 		Guests: a.Guests, KeepS: a.KeepS, KeepMessages: a.KeepMessages, Devices: cmp.Or(a.Devices, anyDevices),
 		Sealed: a.Sealed, Origins: a.Origins, ChatPage: a.ChatPage, ReservedRooms: a.ReservedRooms, StreamUnchecked: a.StreamUnchecked, Quota: a.Quota,
+		UserSearch: a.UserSearch, LockProfiles: a.LockProfiles, IgnoreProfileClaims: a.IgnoreProfileClaims,
 	}
 }
 
@@ -107,6 +108,14 @@ func applySetting(s *directory.Settings, setting string) error {
 		s.ChatPage = value == "yes"
 	case name == "stream_unchecked" && isBool:
 		s.StreamUnchecked = value == "yes"
+	case name == "lock_profiles" && isBool:
+		s.LockProfiles = value == "yes"
+	case name == "ignore_profile_claims" && isBool:
+		s.IgnoreProfileClaims = value == "yes"
+	case name == "user_search" && value == admin.UserSearchAuto:
+		s.UserSearch = ""
+	case name == "user_search":
+		s.UserSearch = value
 	case name == "devices" && value == anyDevices:
 		s.Devices = ""
 	case name == "devices":
@@ -120,7 +129,7 @@ func applySetting(s *directory.Settings, setting string) error {
 		}
 		s.Origins = origins
 	default:
-		return wire.Errorf(wire.CodeBadRequest, "invalid setting %q: must be edit=SECONDS, recall=SECONDS, keep=SECONDS, keep_messages=NUMBER, guests=yes|no, sealed=yes|no, chat_page=yes|no, stream_unchecked=yes|no, reserved_rooms=PATTERN,…, origins=ORIGIN,… or devices=any|kind|one", setting)
+		return wire.Errorf(wire.CodeBadRequest, "invalid setting %q: must be edit=SECONDS, recall=SECONDS, keep=SECONDS, keep_messages=NUMBER, guests=yes|no, sealed=yes|no, chat_page=yes|no, stream_unchecked=yes|no, lock_profiles=yes|no, ignore_profile_claims=yes|no, user_search=auto|users|backend, reserved_rooms=PATTERN,…, origins=ORIGIN,… or devices=any|kind|one", setting)
 	}
 	return nil
 }

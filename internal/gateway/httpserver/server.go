@@ -17,6 +17,7 @@ import (
 	"github.com/starling-im/starling/internal/connlimit"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/feature/profile"
 	"github.com/starling-im/starling/internal/ops/status"
 	"github.com/starling-im/starling/internal/realip"
 	"github.com/starling-im/starling/internal/tasks"
@@ -75,6 +76,8 @@ type Config struct {
 	Console http.Handler
 	// Files serves attachments under files.Path.
 	Files http.Handler
+	// Avatars serves uploaded avatars under profile.AvatarPath.
+	Avatars http.Handler
 	// WriteError writes a *wire.Error as an HTTP response: files.Files.Refuse.
 	WriteError func(http.ResponseWriter, error)
 
@@ -136,6 +139,7 @@ func (s *Server) Open() error {
 	mux.Handle(mcpPath, s.cfg.MCP)
 	mux.Handle(consolePath, s.cfg.Console)
 	mux.Handle(files.Path, s.cfg.Files)
+	mux.Handle("GET "+profile.AvatarPath, s.cfg.Avatars)
 	mux.Handle("GET "+web.ChatPath+"{app}/{file...}", s.chatPage())
 	mux.Handle("/", s.cfg.API)
 	s.routes = withSecurityHeaders(s.resolveClient(mux))

@@ -15,21 +15,21 @@ import (
 
 func (a *app) usersCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "users", Short: "Export or erase a user's data", GroupID: cli.GroupMesh,
-		Long:    "Export a user's data, or erase the user and the user's messages from an app.",
-		Example: "  edge-node users export bob --app demo --json\n  edge-node users erase bob --app demo --yes",
+		Use: "users", Short: "Manage users' profiles and data", GroupID: cli.GroupMesh,
+		Long:    "Set and find users' profiles, export a user's data, or erase a user from an app.",
+		Example: "  edge-node users set bob --name 'Bob Smith'\n  edge-node users export bob --app demo --json\n  edge-node users erase bob --app demo --yes",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(a.blockCommands()...)
-	cmd.AddCommand(a.usersListCommand(), a.usersShowCommand(), a.exportUserCommand(), a.eraser(eraser{
+	cmd.AddCommand(a.usersListCommand(), a.usersShowCommand(), a.usersSetCommand(), a.usersImportCommand(), a.exportUserCommand(), a.eraser(eraser{
 		use: "erase USER", arg: "USER", short: "Erase a user and the user's messages",
 		long: `Erase a user from all rooms of an app and purge the data from all disks. Another member
 becomes the owner of each room that the user owns. End the user's sessions first, or the
 user's devices may reconnect.
 
-Erased: the user's messages, edits, reactions and inbox; titles and other descriptive
-settings that the user set; previews in other inboxes; bots' and functions' answers to
+Erased: the user's messages, edits, reactions, profile and inbox; titles and other
+descriptive settings that the user set; previews in other inboxes; bots' and functions' answers to
 the user; and reports by or about the user. The user's files are deleted too.
 Caches keep them for up to an hour.
 

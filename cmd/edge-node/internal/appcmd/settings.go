@@ -1,6 +1,7 @@
 package appcmd
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -61,12 +62,15 @@ capacitor://localhost.
 text of a streamed message. By default, readers see nothing until then. With this flag
 they see the text as it grows, even if the hook rejects it in the end.
 
+--user-search says who can list and search the app's users: "users", only the "backend",
+or "auto", which means users in an open app and the backend in any other.
+
 --sealed requires encryption at rest. A node without a content key for the app rejects
 the app's messages; see "edge-node apps content-key".`
 
 func (a *app) appsSetCommand() *cobra.Command {
-	var edit, recall, keep, devices, origins, reserved string
-	var guests, sealed, chatPage, streamUnchecked bool
+	var edit, recall, keep, devices, origins, reserved, userSearch string
+	var guests, sealed, chatPage, streamUnchecked, lockProfiles, ignoreClaims bool
 	var messages uint32
 	cmd := &cobra.Command{
 		Use: "set APP", Short: "Change app settings",
@@ -89,14 +93,15 @@ func (a *app) appsSetCommand() *cobra.Command {
 				{"keep-messages", fmt.Sprintf("keep_messages=%d", messages)}, {"guests", "guests=" + yesNo(guests)},
 				{"sealed", "sealed=" + yesNo(sealed)}, {"devices", "devices=" + devices}, {"origins", "origins=" + origins},
 				{"chat-page", "chat_page=" + yesNo(chatPage)}, {"reserved-rooms", "reserved_rooms=" + reserved},
-				{"stream-unchecked", "stream_unchecked=" + yesNo(streamUnchecked)},
+				{"stream-unchecked", "stream_unchecked=" + yesNo(streamUnchecked)}, {"user-search", "user_search=" + userSearch},
+				{"lock-profiles", "lock_profiles=" + yesNo(lockProfiles)}, {"ignore-profile-claims", "ignore_profile_claims=" + yesNo(ignoreClaims)},
 			} {
 				if cmd.Flags().Changed(f.name) {
 					settings = append(settings, f.arg)
 				}
 			}
 			if len(settings) == 0 {
-				return cli.Usagef("no setting given: pass --edit, --recall, --keep, --keep-messages, --devices, --guests, --origins, --reserved-rooms, --chat-page, --stream-unchecked or --sealed")
+				return cli.Usagef("no setting given: pass --edit, --recall, --keep, --keep-messages, --devices, --guests, --origins, --reserved-rooms, --chat-page, --stream-unchecked, --user-search, --lock-profiles, --ignore-profile-claims or --sealed")
 			}
 			answer, err := a.Query(cmd.Context(), admin.SetApp.Query(admin.SetAppArgs{ID: rand.Text(), App: args[0], Settings: settings}))
 			if err != nil {
@@ -115,6 +120,10 @@ func (a *app) appsSetCommand() *cobra.Command {
 	cmd.Flags().StringVar(&reserved, "reserved-rooms", "", "rooms that only the app's backend can create and delete, such as 'order-*,support'; '*' reserves all but direct rooms")
 	cmd.Flags().BoolVar(&chatPage, "chat-page", false, "serve the chat page for this app at /chat/APP/ on every node")
 	cmd.Flags().BoolVar(&streamUnchecked, "stream-unchecked", false, "show streamed messages as they grow, before the app's before_send hook has checked them")
+	cmd.Flags().StringVar(&userSearch, "user-search", admin.UserSearchAuto, "who can list and search users: auto, users or backend")
+	cli.Must(cmd.RegisterFlagCompletionFunc("user-search", cobra.FixedCompletions([]string{"auto", "users", "backend"}, cobra.ShellCompDirectiveNoFileComp)))
+	cmd.Flags().BoolVar(&lockProfiles, "lock-profiles", false, "forbid users to change their own profiles")
+	cmd.Flags().BoolVar(&ignoreClaims, "ignore-profile-claims", false, "do not copy the name and picture claims of tokens into profiles")
 	cmd.Flags().BoolVar(&sealed, "sealed", false, "reject messages on nodes that have no content key for the app")
 	cmd.Flags().BoolVar(&guests, "guests", false, "allow users without a token, with the permissions of non-members")
 	return cmd
@@ -190,8 +199,9 @@ func (a *app) showSettings(answer []byte) error {
 		}
 		return (time.Duration(seconds) * time.Second).String()
 	}
-	return cli.ShowTable(a.App, answer, "APP OPEN EDIT RECALL GUESTS KEEP MESSAGES DEVICES CHAT-PAGE STREAM-UNCHECKED RESERVED", func(i starling.AppInfo) []any {
-		return []any{i.App, yesNo(i.Open), long(i.EditS), long(i.RecallS), yesNo(i.Guests), long(i.KeepS), orAll(i.KeepMessages), i.Devices, yesNo(i.ChatPage), yesNo(i.StreamUnchecked), cli.Printable(i.ReservedRooms)}
+	return cli.ShowTable(a.App, answer, "APP OPEN EDIT RECALL GUESTS KEEP MESSAGES DEVICES CHAT-PAGE STREAM-UNCHECKED USER-SEARCH LOCK-PROFILES PROFILE-CLAIMS RESERVED", func(i starling.AppInfo) []any {
+		return []any{i.App, yesNo(i.Open), long(i.EditS), long(i.RecallS), yesNo(i.Guests), long(i.KeepS), orAll(i.KeepMessages), i.Devices, yesNo(i.ChatPage), yesNo(i.StreamUnchecked),
+			cmp.Or(i.UserSearch, admin.UserSearchAuto), yesNo(i.LockProfiles), yesNo(!i.IgnoreProfileClaims), cli.Printable(i.ReservedRooms)}
 	})
 }
 

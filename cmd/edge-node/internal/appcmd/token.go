@@ -20,7 +20,7 @@ import (
 const maxTokenLife = 24 * time.Hour
 
 func (a *app) tokenCommand() *cobra.Command {
-	var as, app string
+	var as, app, name, picture string
 	var rooms map[string]string
 	var expires time.Duration
 	var actAs, isOperator bool
@@ -40,22 +40,17 @@ matches all rooms with that prefix.`,
   edge-node chat lobby --as carol --token "$(edge-node token carol)"`,
 		Args: cli.AtMostOne,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			switch {
-			case len(args) == 1 && as != "" && as != args[0]:
-				return cli.Usagef("conflicting users %q and %q: pass either USER or --as", args[0], as)
-			case len(args) == 1:
-				as = args[0]
-			case as == "":
-				return cli.Usagef("missing USER; usage: edge-node token USER")
+			as, err := tokenUser(args, as)
+			if err != nil {
+				return err
 			}
 			if expires <= 0 || expires > maxTokenLife {
 				return cli.Usagef("invalid --expires %v: must be greater than 0 and at most %v", expires, maxTokenLife)
 			}
-			claims := edge.Claims{User: as, Expires: time.Now().Add(expires)}
+			claims := edge.Claims{User: as, Name: name, Picture: picture, Expires: time.Now().Add(expires)}
 			if isOperator {
 				claims.Role, app = edge.Operator, directory.SystemApp
 			}
-			var err error
 			if claims.Rooms, err = roomGrants(rooms); err != nil {
 				return err
 			}
@@ -84,9 +79,24 @@ matches all rooms with that prefix.`,
 	f.DurationVar(&expires, "expires", wire.TokenLife, "token lifetime, at most 24h; nodes with production limits accept at most 1h")
 	cli.Must(cmd.RegisterFlagCompletionFunc("app", a.CompleteFromContext(cli.AppsOf)))
 	f.StringToStringVar(&rooms, "room", nil, "room or prefix, with the allowed scopes, such as 'team/*=read+send' (repeatable)")
+	f.StringVar(&name, "name", "", "name claim, which becomes the user's display name")
+	f.StringVar(&picture, "picture", "", "picture claim: the https URL of the user's avatar")
 	f.BoolVar(&actAs, "act-as-any", false, "let the token act as any user of the app")
 	f.BoolVar(&isOperator, "operator", false, "create an operator token (app "+directory.SystemApp+")")
 	return cmd
+}
+
+// tokenUser returns the user that the argument or --as names.
+func tokenUser(args []string, as string) (string, error) {
+	switch {
+	case len(args) == 1 && as != "" && as != args[0]:
+		return "", cli.Usagef("conflicting users %q and %q: pass either USER or --as", args[0], as)
+	case len(args) == 1:
+		return args[0], nil
+	case as == "":
+		return "", cli.Usagef("missing USER; usage: edge-node token USER")
+	}
+	return as, nil
 }
 
 func (a *app) showToken(token, app string, claims edge.Claims) error {

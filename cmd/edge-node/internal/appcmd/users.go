@@ -4,75 +4,105 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
+	"maps"
+	"slices"
+	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
-	"github.com/starling-im/starling/room"
 )
 
 func (a *app) usersListCommand() *cobra.Command {
 	var u cli.UserFlags
+	var limit int
 	cmd := &cobra.Command{
-		Use: "list", Short: "List the users of an app who have an inbox",
-		Long: `List the users of an app who have an inbox, one on each line, sorted by name.
+		Use: "list [QUERY]", Short: "List or search the users of an app",
+		Long: `List the users of an app who have a profile or an inbox, sorted by ID. Each line has a
+user ID and, after a tab, the display name if there is one. With --json, each line is a
+profile.
+
+Each word of QUERY must begin a word of the user's ID or name, whatever its case and
+accents. In Chinese, Japanese, Korean and Thai it may be anywhere. Users whose ID begins
+with QUERY come first.
 
 Starling has no user accounts: your backend defines users by signing their tokens. A user
 gets an inbox with their first conversation.`,
-		Example: "  edge-node users list\n  edge-node users list --app demo --json",
-		Args:    cli.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		Example: "  edge-node users list\n  edge-node users list 'ann sm' --as bob\n  edge-node users list --app demo --json",
+		Args:    cli.AtMostOne,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if limit < 0 {
+				return cli.Usagef("invalid --limit %d: must not be negative", limit)
+			}
 			c, err := a.DialActor(cmd, &u)
 			if err != nil {
 				return err
 			}
 			defer c.Close()
-			return errors.Join(a.listUsers(cmd.Context(), c), a.MissingRooms(cmd.Context()))
+			return a.listUsers(cmd.Context(), c, append(args, "")[0], limit)
 		},
 	}
-	u.AddFlags(a.App, cmd)
+	u.AddActorFlags(a.App, cmd)
+	cmd.Flags().IntVar(&limit, "limit", 0, "maximum number of users (0 lists all)")
 	return cmd
 }
 
-// listUsers prints the owners of all inboxes. Inboxes are rooms whose names share a prefix.
-func (a *app) listUsers(ctx context.Context, c *client.Client) error {
-	prefix := client.InboxRoom("")
-	for after := prefix; ; {
-		page, err := cli.RoomsPage(ctx, c, after)
-		if err != nil || len(page) == 0 {
+func (a *app) listUsers(ctx context.Context, c *client.Client, text string, limit int) (incomplete error) {
+	q := client.UserQuery{Text: text, Limit: admin.MaxUserPage}
+	for printed := 0; ; {
+		if limit > 0 {
+			q.Limit = min(limit-printed, admin.MaxUserPage)
+		}
+		pageCtx, cancel := context.WithTimeout(ctx, cli.QueryTimeout)
+		page, err := c.ListUsers(pageCtx, q)
+		cancel()
+		if err != nil {
 			return err
 		}
-		for _, r := range page {
-			user, isInbox := strings.CutPrefix(r.Room, prefix)
-			if !isInbox {
-				return nil
-			}
-			after = r.Room
-			if room.OfMesh(user) { // the cluster keeps its own records in such inboxes
-				continue
-			}
-			if a.JSON {
-				err = a.PrintJSON(map[string]string{"user": user})
-			} else {
-				_, err = fmt.Fprintln(a.Stdout, cli.Printable(user))
-			}
-			if err != nil {
+		if page.Incomplete {
+			incomplete = errors.New("the list is incomplete: some groups did not respond; see edge-node groups")
+		}
+		for _, p := range page.Users {
+			if err := a.printUserLine(p); err != nil {
 				return err
 			}
 		}
+		if q.Cursor, printed = page.Cursor, printed+len(page.Users); q.Cursor == "" || limit > 0 && printed >= limit {
+			return incomplete
+		}
 	}
+}
+
+func (a *app) printUserLine(p client.Profile) error {
+	if a.JSON {
+		return a.PrintJSON(p)
+	}
+	line := cli.Printable(p.User)
+	if p.Name != "" {
+		line += "\t" + cli.Printable(p.Name)
+	}
+	_, err := fmt.Fprintln(a.Stdout, line)
+	return err
+}
+
+// shownUser is the output of "users show" and "users set".
+type shownUser struct {
+	User     string `json:"user"`
+	Sessions *int   `json:"sessions,omitempty"` // only the backend may count them
+	Known    bool   `json:"known"`
+	client.Profile
 }
 
 func (a *app) usersShowCommand() *cobra.Command {
 	var u cli.UserFlags
 	cmd := &cobra.Command{
-		Use: "show USER", Short: "Show how many sessions a user has",
-		Long: `Show how many sessions a user has open in the whole cluster. For the user's
-conversations, run edge-node inbox list --as USER.`,
-		Example: "  edge-node users show bob --app demo",
+		Use: "show USER", Short: "Show a user's profile and number of sessions",
+		Long: `Show a user's profile, and how many sessions the user has open in the whole cluster.
+"known" is false if the user has neither a profile nor an inbox. With --as, the sessions
+are not shown. For the user's conversations, run edge-node inbox list --as USER.`,
+		Example: "  edge-node users show bob --app demo\n  edge-node users show bob --as alice --json",
 		Args:    cli.RequireArgs("USER"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.DialActor(cmd, &u)
@@ -82,16 +112,49 @@ conversations, run edge-node inbox list --as USER.`,
 			defer c.Close()
 			ctx, cancel := context.WithTimeout(cmd.Context(), cli.QueryTimeout)
 			defer cancel()
-			sessions, err := admin.UserOnline.Call(ctx, c, admin.ConnectionsArgs{User: args[0]})
-			if err != nil {
+			shown := shownUser{User: args[0]}
+			shown.Profile, err = c.Profile(ctx, args[0])
+			if shown.Known = err == nil; err != nil && !errors.Is(err, client.ErrNotFound) {
 				return err
 			}
-			return a.PrintRecord(struct {
-				User     string `json:"user"`
-				Sessions int    `json:"sessions"`
-			}{args[0], sessions})
+			if u.Name == "" {
+				sessions, err := admin.UserOnline.Call(ctx, c, admin.ConnectionsArgs{User: args[0]})
+				if err != nil && !errors.Is(err, client.ErrForbidden) { // --token may be a user's
+					return err
+				}
+				if err == nil {
+					shown.Sessions = &sessions
+				}
+			}
+			return a.printUser(shown)
 		},
 	}
-	u.AddFlags(a.App, cmd)
+	u.AddActorFlags(a.App, cmd)
 	return cmd
+}
+
+func (a *app) printUser(u shownUser) error {
+	if a.JSON {
+		return a.PrintJSON(u)
+	}
+	w := tabwriter.NewWriter(a.Stdout, 0, 0, 2, ' ', 0)
+	row := func(key, value string) {
+		if value != "" {
+			fmt.Fprintf(w, "%s\t%s\n", cli.Printable(key), cli.Printable(value))
+		}
+	}
+	row("user", u.User)
+	row("known", yesNo(u.Known))
+	row("name", u.Name)
+	row("avatar", u.Avatar)
+	for _, key := range slices.Sorted(maps.Keys(u.Fields)) {
+		row("field "+key, u.Fields[key])
+	}
+	if u.Restricted {
+		row("restricted", "a residency rule keeps the profile out of this node's region")
+	}
+	if u.Sessions != nil {
+		row("sessions", fmt.Sprint(*u.Sessions))
+	}
+	return w.Flush()
 }

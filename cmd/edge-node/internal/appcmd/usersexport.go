@@ -23,8 +23,8 @@ func (a *app) exportUserCommand() *cobra.Command {
 uses the same format as "edge-node export".
 
 The export contains the user's messages, edits, deletions, reactions, membership and
-role changes, and reports. It also contains the user's inbox, with read positions and
-scheduled messages.
+role changes, and reports. It also contains the user's inbox, with the profile, read
+positions and scheduled messages.
 
 The command reads all rooms of the app. If some rooms are unavailable, it reports that
 at the end and exits with status 1.`,

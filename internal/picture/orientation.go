@@ -1,4 +1,4 @@
-package files
+package picture
 
 import (
 	"bytes"
@@ -6,12 +6,11 @@ import (
 	"image"
 )
 
-// exifBytes are enough of a photograph to have what its camera says of it.
-const exifBytes = 64 << 10
+// HeaderBytes is how much of a file Orientation needs.
+const HeaderBytes = 64 << 10
 
-// orientationOf returns how a camera was held, by the tag Orientation of Exif: 1 to 8, and 1 is
-// upright.
-func orientationOf(begin []byte) int {
+// Orientation returns the Exif orientation of a JPEG file: 1 to 8, where 1 is upright.
+func Orientation(begin []byte) int {
 	_, tiff, ok := bytes.Cut(begin, []byte("Exif\x00\x00"))
 	if !ok || !bytes.HasPrefix(begin, []byte{0xff, 0xd8}) || len(tiff) < 8 {
 		return 1
@@ -21,7 +20,7 @@ func orientationOf(begin []byte) int {
 		order = binary.BigEndian
 	}
 	at := int(order.Uint32(tiff[4:]))
-	if at > len(tiff)-2 {
+	if at < 0 || at > len(tiff)-2 {
 		return 1
 	}
 	const tag, entryBytes = 0x0112, 12
@@ -38,14 +37,14 @@ func orientationOf(begin []byte) int {
 	return 1
 }
 
-// lies reports whether width and height change places in an orientation.
-func lies(orientation int) bool { return orientation >= 5 }
+// Transposed reports whether an orientation swaps width and height.
+func Transposed(orientation int) bool { return orientation >= 5 }
 
-// upright turns an image as its orientation says.
-func upright(from *image.RGBA, orientation int) *image.RGBA {
+// Upright rotates and mirrors an image as its orientation says.
+func Upright(from *image.RGBA, orientation int) *image.RGBA {
 	w, h := from.Rect.Dx(), from.Rect.Dy()
 	size := image.Rect(0, 0, w, h)
-	if lies(orientation) {
+	if Transposed(orientation) {
 		size = image.Rect(0, 0, h, w)
 	}
 	to := image.NewRGBA(size)

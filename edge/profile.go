@@ -1,0 +1,46 @@
+package edge
+
+import (
+	"encoding/json"
+	"time"
+
+	"github.com/starling-im/starling/wire"
+)
+
+// ProfileClaims are the name and picture claims of a verified token. At least one is not empty.
+type ProfileClaims struct {
+	Name, Picture string
+	// Issued is the token's iat or, without one, the earliest time at which it can have been issued.
+	Issued time.Time
+}
+
+// profileClaims are the standard claims of OpenID Connect that describe a user. They grant
+// nothing, and resume tokens do not repeat them.
+type profileClaims struct {
+	Name    optionalText `json:"name,omitempty"`
+	Picture optionalText `json:"picture,omitempty"`
+}
+
+// optionalText is a claim that is ignored unless it is a string.
+type optionalText string
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (t *optionalText) UnmarshalJSON(text []byte) error {
+	_ = json.Unmarshal(text, (*string)(t)) // an app may use the claim for something else
+	return nil
+}
+
+// reportProfile passes the profile claims of a caller's token to Config.OnProfileClaims.
+func (d *Door) reportProfile(c *caller) {
+	p := ProfileClaims{Name: c.claims.Name, Picture: c.claims.Picture}
+	if p.Name+p.Picture == "" || d.cfg.OnProfileClaims == nil {
+		return
+	}
+	// An iat in the future, such as one in milliseconds, would outrank all later tokens.
+	if iat := c.claims.issued; iat != nil && !iat.After(d.cfg.Now().Add(wire.ClockSkew)) {
+		p.Issued = iat.Time
+	} else {
+		p.Issued = c.claims.Expires.Add(-d.cfg.TokenLife - wire.ClockSkew)
+	}
+	d.cfg.OnProfileClaims(c.Identity, p)
+}

@@ -1,0 +1,185 @@
+package profile
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+func TestMatching(t *testing.T) {
+	for _, c := range []struct {
+		query, user, name string
+		want              bool
+	}{
+		{"smi an", "u1", "Ann Smith", true},
+		{"nn", "u1", "Ann Smith", false},
+		{"ann x", "u1", "Ann Smith", false},
+		{"na", "u1", "Anna Nadal", true},
+		{"JOSE", "u1", "José", true},
+		{"ａｎｎ", "u1", "Ann", true},
+		{"luc", "u1", "Jean-Luc", true},
+		{"8f3a", "u_8f3a2c91", "", true},
+		{"42", "user42", "", true},
+		{"2", "user42", "", false},
+		{"example", "ann@example.org", "", true},
+		{"小明", "u1", "王小明", true},
+		{"tom", "u1", "王Tom", true},
+		{"タロウ", "u1", "ヤマダタロウ", true},
+		{"민수", "u1", "김민수", true},
+		{"ชาย", "u1", "สมชาย", true},
+		{"احمد", "u1", "أَحمد علي", true},
+	} {
+		if got := newMatcher(c.query).matches(c.user, c.name); got != c.want {
+			t.Errorf("%q in %q %q: got %v", c.query, c.user, c.name, got)
+		}
+	}
+}
+
+// memoryStore is a room.Store.
+type memoryStore struct {
+	keys   []string // sorted
+	values map[string][]byte
+}
+
+func (m *memoryStore) Get(key []byte) ([]byte, bool) { v, ok := m.values[string(key)]; return v, ok }
+
+func (m *memoryStore) Set(key, value []byte) {
+	if i, ok := slices.BinarySearch(m.keys, string(key)); !ok {
+		m.keys = slices.Insert(m.keys, i, string(key))
+	}
+	m.values[string(key)] = slices.Clone(value)
+}
+
+func (m *memoryStore) Delete(key []byte) {
+	m.keys = slices.DeleteFunc(m.keys, func(k string) bool { return k == string(key) })
+	delete(m.values, string(key))
+}
+
+func (m *memoryStore) Scan(from, to []byte, fn func(key, value []byte) bool) {
+	for i, _ := slices.BinarySearch(m.keys, string(from)); i < len(m.keys) && m.keys[i] < string(to) && fn([]byte(m.keys[i]), m.values[m.keys[i]]); i++ {
+	}
+}
+
+func (m *memoryStore) Last(from, to []byte) (last []byte, ok bool) {
+	m.Scan(from, to, func(key, _ []byte) bool { last, ok = key, true; return true })
+	return last, ok
+}
+
+// fakeGroups has the inboxes of users in three groups.
+type fakeGroups struct {
+	names  map[string]string
+	stores map[uint32]*memoryStore
+	down   uint32
+	reads  atomic.Int64
+}
+
+func newFakeGroups(t *testing.T, random *rand.Rand) *fakeGroups {
+	g := &fakeGroups{names: map[string]string{}, stores: map[uint32]*memoryStore{}}
+	machines := map[uint32]*room.Machine{}
+	for group := uint32(1); group <= 3; group++ {
+		g.stores[group] = &memoryStore{values: map[string][]byte{}}
+		machines[group] = room.NewMachine(room.Config{Group: group, Encode: replica.EncodeEvent, Decode: replica.DecodeEvent})
+	}
+	add := func(app, user string) {
+		group := uint32(1 + random.IntN(3))
+		machines[group].Apply(g.stores[group], 1, [][]byte{room.PutRecord(app, user, room.RecordProfile, profileRecord, "{}").Append(nil)})
+		if _, ok := room.Load(g.stores[group], inboxOf(app, user)); !ok {
+			t.Fatalf("%s has no inbox", user)
+		}
+	}
+	words := []string{"an", "ann", "anna", "bob", "小明", "王小明", "zoe"}
+	for len(g.names) < 150 {
+		user := words[random.IntN(len(words))] + strings.TrimPrefix(fmt.Sprint(random.IntN(30)), "0")
+		if _, ok := g.names[user]; !ok {
+			g.names[user] = words[random.IntN(len(words))] + " " + words[random.IntN(len(words))]
+			add("demo", user)
+		}
+	}
+	add("demo", "starling/anna")
+	add("demo", "guest-"+strings.Repeat("an", 13))
+	add("demo2", "anna-of-another-app")
+	return g
+}
+
+func (g *fakeGroups) ask(group uint32, scan peerop.UserScan) (peerop.ScannedUsers, error) {
+	if group == g.down {
+		return peerop.ScannedUsers{}, errors.New("down")
+	}
+	x := newScanner("demo", scan, func(_ consensus.Reader, user string, wanted func(string) bool) (admin.Profile, bool, error) {
+		g.reads.Add(1)
+		// Some profiles are so large that a response holds only a few.
+		return admin.Profile{User: user, Name: strings.Repeat("x", 4000*strings.Count(user, "1"))}, wanted(g.names[user]), nil
+	})
+	for x.step(g.stores[group]) {
+	}
+	return x.found, nil
+}
+
+// model is the whole list for a query.
+func (g *fakeGroups) model(query string) []string {
+	var first, others []string
+	for _, user := range slices.Sorted(maps.Keys(g.names)) {
+		if g.down != 0 {
+			if _, lost := room.Load(g.stores[g.down], inboxOf("demo", user)); lost {
+				continue
+			}
+		}
+		if strings.HasPrefix(user, query) {
+			first = append(first, user)
+		} else if newMatcher(query).matches(user, g.names[user]) {
+			others = append(others, user)
+		}
+	}
+	return append(first, others...)
+}
+
+// For any limit and budget, the pages add up to the model's list, and no page exceeds its budget.
+func TestPagesEqualTheModel(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	g := newFakeGroups(t, random)
+	queries := []string{"", "an", "ann", "anna", "ann1", "AN", "bob zo", "小", "明", "nobody", "starling", "guest"}
+	for i := range 5 * len(queries) {
+		scan := peerop.UserScan{Query: queries[i%len(queries)], Limit: 1 + random.IntN(1+i*2), Budget: 1 + random.IntN(70)}
+		g.down = uint32(random.IntN(2) * 2)
+		var got []string
+		for text, pages := "", 0; pages == 0 || text != ""; pages++ {
+			at, err := parseCursor(text)
+			if err != nil || pages > 500 {
+				t.Fatalf("%+v: page %d: %v", scan, pages, err)
+			}
+			g.reads.Store(0)
+			p, err := page([]uint32{1, 2, 3}, scan, at, g.ask)
+			if reads := int(g.reads.Load()); err != nil || len(p.Users) > scan.Limit || reads > 2*3*scan.Budget || p.Incomplete != (g.down != 0) {
+				t.Fatalf("%+v: %d users after %d reads, incomplete %v, %v", scan, len(p.Users), reads, p.Incomplete, err)
+			}
+			for _, u := range p.Users {
+				got = append(got, u.User)
+			}
+			text = p.Cursor
+		}
+		if want := g.model(scan.Query); !slices.Equal(got, want) {
+			t.Fatalf("%+v:\n got %q\nwant %q", scan, got, want)
+		}
+	}
+}
+
+func TestListFailsWithoutAnyGroup(t *testing.T) {
+	down := func(uint32, peerop.UserScan) (peerop.ScannedUsers, error) {
+		return peerop.ScannedUsers{}, errors.New("down")
+	}
+	if _, err := page([]uint32{1, 2}, peerop.UserScan{Limit: 1}, cursor{}, down); wire.Code(err) != wire.CodeUnavailable {
+		t.Errorf("got %v", err)
+	}
+}

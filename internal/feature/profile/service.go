@@ -1,0 +1,101 @@
+package profile
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/internal/tasks"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// Config configures a Service.
+type Config struct {
+	Cluster  *cluster.Cluster
+	Registry *query.Registry
+	Replicas *replica.Replicas
+	Keys     *replica.Keys
+	Router   *router.Router
+	Tasks    *tasks.Group
+	Log      *slog.Logger
+	// Secret is shared by all nodes. It signs the URLs of avatars.
+	Secret []byte
+	// NoRateLimits lifts the limits on how often a user may edit and search.
+	NoRateLimits bool
+
+	// Nearest is upstream.Upstream.Nearest.
+	Nearest func(id room.ID, group uint32) (node string, err error)
+	// AdmitSend applies the limits and quotas of sends to a change of a profile.
+	AdmitSend func(id room.ID, user string) (release func(error), err error)
+	// Filter is webhook.Service.Filter. It checks the text that users set themselves.
+	Filter func(app, text string) (string, error)
+	// IsBot reports whether a user is one of the app's bots, which exist without an inbox.
+	IsBot func(app, user string) bool
+	// WriteError writes a *wire.Error as an HTTP response.
+	WriteError func(http.ResponseWriter, error)
+}
+
+// Service serves the profile operations and uploaded avatars.
+type Service struct {
+	cfg    Config
+	urlKey []byte
+
+	edits, searches userLimiter
+	decoding, scans slots
+	claims          claimQueues
+}
+
+// New returns a Service and registers its operations.
+func New(cfg Config) *Service {
+	key := hmac.New(sha256.New, cfg.Secret)
+	key.Write([]byte("starling avatar urls"))
+	s := &Service{
+		cfg: cfg, urlKey: key.Sum(nil), decoding: newSlots(maxDecodings), scans: newSlots(maxScans),
+		edits:    userLimiter{what: "profile changes", limit: maxEdits, window: editWindow, off: cfg.NoRateLimits},
+		searches: userLimiter{what: "user searches", limit: maxSearches, window: searchWindow, off: cfg.NoRateLimits},
+	}
+	query.Handle(cfg.Registry, admin.Profiles, s.profiles)
+	query.Handle(cfg.Registry, peerop.Profiles, s.profilesHere)
+	query.Handle(cfg.Registry, admin.SetProfile, s.set)
+	query.Handle(cfg.Registry, admin.SetAvatar, s.setAvatar)
+	query.Handle(cfg.Registry, admin.ListUsers, s.list)
+	query.Handle(cfg.Registry, peerop.ScanUsers, s.scanHere)
+	return s
+}
+
+// Name returns a user's display name. It is "" if the user has none or it cannot be read now.
+func (s *Service) Name(ctx context.Context, app, user string) string {
+	if found := s.lookup(ctx, app, []string{user}, false)[0]; found.Profile != nil {
+		return found.Profile.Name
+	}
+	return ""
+}
+
+// Known reports whether a user has a profile or an inbox, or is a bot. The error is retryable.
+func (s *Service) Known(ctx context.Context, app, user string) (bool, error) {
+	found := s.lookup(ctx, app, []string{user}, false)[0]
+	if found.Unavailable {
+		return false, wire.Errorf(wire.CodeUnavailable, "the group that stores the profile of %q is not responding", user).After(time.Second)
+	}
+	return found.Profile != nil, nil
+}
+
+func inboxOf(app, user string) room.ID { return room.ID{App: app, Room: room.InboxID(user)} }
+
+// checkUser refuses what cannot be a user ID. Users are named as rooms are.
+func checkUser(user string) error {
+	if (room.ID{App: user, Room: user}).Validate() != nil {
+		return wire.Errorf(wire.CodeBadRequest, "invalid user ID %.40q: must have 1 to %d bytes and no control characters", user, room.NameBytes)
+	}
+	return nil
+}
