@@ -148,6 +148,7 @@ func TestProfileCacheFollowsChanges(t *testing.T) {
 		w := newSealed(t, seal.NewKey("demo", time.Now()))
 		defer w.stopAll()
 		w.awaitProfiles()
+		time.Sleep(5 * time.Second) // until every replica has heard from its leader
 		alice, bob := w.dial("alice", 0), w.dial("bob", 2)
 		defer alice.Close()
 		defer bob.Close()
