@@ -20,6 +20,7 @@ import (
 // guides are the tests that run the commands of the pages in docs/guide.
 var guides = map[string]func(*testing.T, *document){
 	"docs/guide/ai.md":              tryAI,
+	"docs/guide/blocking.md":        blockUsers,
 	"docs/guide/bots.md":            configureBots,
 	"docs/guide/calls.md":           makeCalls,
 	"docs/guide/chatai.md":          func(*testing.T, *document) {}, // no commands; TestExamples runs the bot

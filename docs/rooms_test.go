@@ -23,10 +23,6 @@ func makeRooms(t *testing.T, page *document) {
 	out := run("out")
 	out.end(t)
 	out.wait(t, "1 member")
-	run("block").end(t)
-	blocked := run("blocked")
-	<-blocked.ended
-	blocked.wait(t, "forbidden")
 	over := run("over")
 	over.end(t)
 	if strings.Contains(over.text(), "team") {

@@ -167,7 +167,7 @@ func wants(t *testing.T, a grant.Action, app, name, id string) *wire.Frame {
 		} else if what == "functions.call" {
 			args = []string{name, "poll", id}
 		} else if what == "users.block" || what == "users.unblock" {
-			args = []string{"target-" + id}
+			args = []string{"target-" + app + id}
 		} else if what == "users.profiles" {
 			args = []string{`["bob"]`}
 		} else if what == "users.list" {

@@ -84,7 +84,8 @@ func (s *Service) refuseIfBlocked(user, other string, refusal error) hook.Ask {
 			return c, nil
 		case err != nil:
 			s.cfg.Log.Debug("cannot read a block list", "app", c.ID.App, "user", user, "err", err)
-			return c, wire.Errorf(wire.CodeUnavailable, "the block list of %s is unavailable", user).After(cluster.RetryDelay)
+			// Not CodeUnavailable, which would tell the sender that the command may have been committed.
+			return c, wire.Errorf(wire.CodeStale, "cannot read the latest block list of %s", user).After(cluster.RetryDelay)
 		case blocked[0]:
 			return c, refusal
 		}
