@@ -2,6 +2,7 @@ package mesh_test
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -167,7 +168,7 @@ func wants(t *testing.T, a grant.Action, app, name, id string) *wire.Frame {
 		} else if what == "functions.call" {
 			args = []string{name, "poll", id}
 		} else if what == "users.block" || what == "users.unblock" {
-			args = []string{"target-" + app + id}
+			args = []string{rand.Text()}
 		} else if what == "users.profiles" {
 			args = []string{`["bob"]`}
 		} else if what == "users.list" {

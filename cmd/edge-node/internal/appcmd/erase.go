@@ -15,8 +15,8 @@ import (
 
 func (a *app) usersCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "users", Short: "Manage users' profiles and data", GroupID: cli.GroupMesh,
-		Long:    "Set and find users' profiles, export a user's data, or erase a user from an app.",
+		Use: "users", Short: "Manage users' profiles, block lists and data", GroupID: cli.GroupMesh,
+		Long:    "Set and find users' profiles, block users, export a user's data, or erase a user from an app.",
 		Example: "  edge-node users set bob --name 'Bob Smith'\n  edge-node users export bob --app demo --json\n  edge-node users erase bob --app demo --yes",
 		Args:    cli.NoSubcommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },

@@ -41,7 +41,7 @@ func command(app string, m *client.Message) room.Command {
 		Access: room.Open, Rank: room.Owner,
 		Detail: &room.Detail{
 			Target: d.Target, Upto: d.Upto, ReplyTo: d.ReplyTo, Thread: d.Thread, Subject: d.Subject, Role: room.Role(d.Role),
-			Key: d.Key, Undo: d.Undo, Sent: uint64(d.Sent.UnixMilli()),
+			Key: d.Key, Undo: d.Undo, Silent: d.Silent, Sent: uint64(d.Sent.UnixMilli()),
 		},
 	}
 	if d.Forward != nil {
