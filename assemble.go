@@ -35,6 +35,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/feature/knowledge"
 	"github.com/starling-im/starling/internal/feature/profile"
+	"github.com/starling-im/starling/internal/feature/push"
 	"github.com/starling-im/starling/internal/feature/pushconfig"
 	"github.com/starling-im/starling/internal/feature/retention"
 	"github.com/starling-im/starling/internal/feature/tenant"
@@ -117,6 +118,7 @@ type assembly struct {
 	blocks         *block.Service
 	knowledge      *knowledge.Service
 	pushConfig     *pushconfig.Service
+	push           *push.Service
 	pushSender     *provider.Sender
 	profiles       *profile.Service
 
@@ -152,6 +154,7 @@ func assemble(cfg Config, env Env) (a *assembly, err error) {
 	a.buildFunctions()
 	a.buildBots()
 	a.buildPushProviders()
+	a.buildPush()
 	a.buildOps()
 	for _, load := range []func() error{func() error { return a.keys.Load(context.Background()) }, a.directory.Load, a.pki.Load, a.buildListeners} {
 		if err := load(); err != nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/messagesearch"
 	"github.com/starling-im/starling/internal/feature/messagesearch/scan"
 	"github.com/starling-im/starling/internal/feature/profile"
+	"github.com/starling-im/starling/internal/feature/push"
 	"github.com/starling-im/starling/internal/feature/pushconfig"
 	"github.com/starling-im/starling/internal/feature/retention"
 	"github.com/starling-im/starling/internal/feature/rooms"
@@ -45,6 +46,8 @@ func (a *assembly) buildFeatures() (err error) {
 		TokenLife: cfg.tokenLife(), KeySetLife: cfg.keySetLife(), Transport: a.env.Transport,
 		Sessions:   func(app, user string) int { return a.door.SessionsOf(app, user) },
 		Disconnect: func(app string, match func(string) bool) int { return a.door.Disconnect(app, match) },
+
+		RemoveDevices: func(ctx context.Context, app, user string) error { return a.push.RemoveDevices(ctx, app, user) },
 	}))
 	a.buildForwarding() // filters and file linking must see the copies
 	a.webhooks = add(a, webhook.New(webhook.Config{
@@ -52,6 +55,7 @@ func (a *assembly) buildFeatures() (err error) {
 		Store: a.store, Tasks: &a.tasks, Log: a.log, Networks: networks(cfg.HookNetworks), Proxy: cfg.hookProxy(), Transport: a.env.Transport, CountCall: a.usage.CountHookCall,
 		FunctionsCheckSince: func(app string) time.Time { return a.functions.ChecksSince(app) },
 		CheckByFunctions:    func(ctx context.Context, c room.Command) (room.Command, error) { return a.functions.BeforeSend(ctx, c) },
+		Devices:             func(group uint32, inbox room.ID) ([]hook.Device, error) { return a.push.OtherDevices(group, inbox) },
 		Failures:            &a.failures,
 	}))
 	a.knowledge = add(a, knowledge.New(knowledge.Config{
@@ -72,7 +76,10 @@ func (a *assembly) buildFeatures() (err error) {
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Hub: a.hub, Tasks: &a.tasks, Log: a.log,
 		ShowRoom: details.Show, RefreshPresence: func(about relay.Subject) { a.signals.Look(about) },
 	}))
-	fanout := add(a, inbox.NewFanout(inbox.FanoutConfig{Cluster: a.cluster, Replicas: a.replicas, Keys: a.keys, Router: a.router, Log: a.log}))
+	fanout := add(a, inbox.NewFanout(inbox.FanoutConfig{
+		Cluster: a.cluster, Replicas: a.replicas, Keys: a.keys, Router: a.router, Log: a.log,
+		Consumers: func(app string) string { return a.push.Consumers(app) },
+	}))
 	a.retention = add(a, retention.New(retention.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
 		Tasks: &a.tasks, Log: a.log, InboxDelivered: fanout.Delivered, ExpiryLimit: details.ExpiryLimit, ScanSpeedup: a.hooks.ScanSpeedup,
@@ -126,6 +133,23 @@ func (a *assembly) buildProfiles() {
 			return slices.ContainsFunc(a.botConfig.Bots(app), func(b admin.Bot) bool { return b.Name == user })
 		},
 	})
+}
+
+func (a *assembly) buildPush() {
+	a.push = push.New(push.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers,
+		Sender: a.pushSender, Tasks: &a.tasks, Failures: &a.failures, Log: a.log, Current: a.store.Current, Ready: a.pushConfig.Ready,
+		CheckAddress: hook.NewCaller(networks(a.cfg.HookNetworks), a.env.Transport, nil, nil).CheckAddress,
+		Name:         a.profiles.Name,
+		Settings: func(app string) (push.Settings, bool) {
+			settings, enabled := a.pushConfig.Settings(app)
+			return push.Settings(settings), enabled
+		},
+		AdmitSend: func(id room.ID, user string) (func(error), error) {
+			return a.admission.Admit(a.usage.Account(id.App), id, user)
+		},
+	})
+	a.collectors = append(a.collectors, a.push.Collect)
 }
 
 func (a *assembly) buildFunctions() {

@@ -50,6 +50,7 @@ type Courier struct {
 	caller  *Caller
 	log     *slog.Logger
 	disable DisableFunc
+	devices DevicesFunc // may be nil
 
 	mu        sync.Mutex
 	table     *consumer.Table[*ledger]

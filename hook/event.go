@@ -44,6 +44,8 @@ type data struct {
 	To          string  `json:"to,omitzero"`      // whom an offline event is to alert
 	Badge       uint64  `json:"badge,omitzero"`   // how many messages they have yet to read
 	Detail      *detail `json:"detail,omitempty"`
+
+	Devices []Device `json:"devices,omitempty"` // of the user in To
 }
 
 type detail struct {

@@ -22,6 +22,18 @@ const (
 	OfflineFor = time.Hour
 )
 
+// Device is a device that the app's backend notifies itself, through a vendor that nodes do not call.
+type Device struct {
+	ID      string `json:"device"`
+	Address string `json:"address"`
+}
+
+// DevicesFunc returns the devices to list in the offline events of an inbox.
+type DevicesFunc func(group uint32, inbox room.ID) ([]Device, error)
+
+// ListDevices makes offline events list the user's devices. Call it before Run.
+func (c *Courier) ListDevices(devices DevicesFunc) { c.devices = devices }
+
 func isInbox(id room.ID) bool { return strings.HasPrefix(id.Room, room.InboxID("")) }
 
 const (
@@ -91,7 +103,7 @@ func (c *Courier) learn(ctx context.Context, app string, some []*ledger) {
 
 // alerts returns what encodes the events of an inbox whose user is away, nil for those that alert
 // nobody.
-func alerts(inbox room.ID, badge uint64) func(*room.Event) []byte {
+func alerts(inbox room.ID, badge uint64, devices []Device) func(*room.Event) []byte {
 	now := time.Now().UnixMilli()
 	return func(e *room.Event) []byte {
 		d := e.Detail
@@ -102,7 +114,7 @@ func alerts(inbox room.ID, badge uint64) func(*room.Event) []byte {
 		if last.Seq == 0 {
 			return nil
 		}
-		return encodeOffline(inbox, badge, e, last)
+		return encodeOffline(inbox, badge, devices, e, last)
 	}
 }
 
@@ -119,10 +131,10 @@ func alertAbout(c *room.Conversation, recipient string) room.Glimpse {
 }
 
 // encodeOffline encodes what alerts the user of an inbox.
-func encodeOffline(inbox room.ID, badge uint64, e *room.Event, last room.Glimpse) []byte {
+func encodeOffline(inbox room.ID, badge uint64, devices []Device, e *room.Event, last room.Glimpse) []byte {
 	c := e.Detail.Conversation
 	return encodeData(TypePrefix+Offline, e.MsgID, e.TS, data{
 		App: inbox.App, Room: c.Room, Seq: last.Seq, Epoch: c.Epoch, TSMs: cmp.Or(int64(last.TS), e.TS), User: last.User,
-		Type: last.Type, Content: last.Text, Preview: last.PreviewText(), To: e.User, Badge: badge,
+		Type: last.Type, Content: last.Text, Preview: last.PreviewText(), To: e.User, Badge: badge, Devices: devices,
 	})
 }

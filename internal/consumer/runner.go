@@ -36,6 +36,9 @@ type Result struct {
 	Pause time.Duration
 	// RetryAt, if not zero, asks for a call at that time to retry part of the range.
 	RetryAt time.Time
+	// Keep holds a room with a RetryAt in memory although the table is crowded, because the handler's
+	// state records work that must not be repeated. The handler must limit the number of such rooms.
+	Keep bool
 }
 
 // Handler delivers some or all of a range, which is never empty. Calls for one room do not overlap.
@@ -190,7 +193,7 @@ func (r *Runner[S]) turn(ctx context.Context, j *job[S], after uint64) {
 	finished := !ok || record.After >= head
 	// Rooms that only wait for a retry must not take all the space that scans may use, or
 	// the rooms behind them would never be loaded. A later scan finds them again.
-	crowded := !j.retryAt.IsZero() && r.table.Len() >= r.cfg.MaxRooms/2
+	crowded := !j.retryAt.IsZero() && !result.Keep && r.table.Len() >= r.cfg.MaxRooms/2
 	if (finished || crowded) && !j.pending() {
 		r.table.Evict(j)
 	}

@@ -1,5 +1,5 @@
-// Package failures tracks the webhooks, bots and functions that keep failing on a node, so
-// that the health check can name them.
+// Package failures tracks the webhooks, bots, functions and push providers that keep failing on a
+// node, so that the health check can name them.
 package failures
 
 import (
@@ -18,6 +18,7 @@ const (
 	Webhook  = "webhook"
 	Bot      = "bot"
 	Function = "function"
+	Push     = "push" // named by the provider
 )
 
 const (

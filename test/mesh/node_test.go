@@ -226,6 +226,19 @@ func (n *testNode) Holds(app, name string) map[uint32]string {
 	return leaders
 }
 
+// appsWithBacklog returns the apps in which a named consumer has a backlog record on this node.
+func (n *testNode) appsWithBacklog(consumer string) map[string]bool {
+	apps := map[string]bool{}
+	for _, s := range n.parts.Replicas.Host().Status() {
+		_ = n.parts.Replicas.Read(s.ID, func(r consensus.Reader) {
+			for _, backlog := range room.BacklogsAfter(r, consumer, room.ID{}, 1000) {
+				apps[backlog.ID.App] = true
+			}
+		})
+	}
+	return apps
+}
+
 // GroupOf returns the group of a room according to the node's directory.
 func (n *testNode) GroupOf(app, name string) (uint32, error) {
 	return n.parts.Router.Home(room.ID{App: app, Room: name})

@@ -26,7 +26,7 @@ const (
 	maxBatchEvents, maxBatchBytes = 64, 256 << 10
 	// maxConcurrentBatches and handleTimeout are the defaults of Consumer.MaxConcurrent and Timeout.
 	maxConcurrentBatches, handleTimeout = 64, 30 * time.Second
-	// maxConsumerRooms limits the rooms in memory. A scan finds the others.
+	// maxConsumerRooms is the default of Consumer.MaxRooms.
 	maxConsumerRooms = 8192
 )
 
@@ -49,12 +49,18 @@ type Consumer struct {
 	// none. It is called again for the rest, with exponential backoff after an error. Calls for one
 	// room do not overlap on a node. ctx ends when the node loses the leadership or the room moves.
 	Handle func(ctx context.Context, b Batch) (seq uint64, err error)
-	// Timeout limits one call of Handle, and MaxConcurrent the calls that run at once on a node.
-	// Zero selects the defaults, 30 s and 64.
+	// Visit replaces Handle for a consumer that reads the room's present state in place of its
+	// events, or that must wait. To wait, it returns a RetryAt, and so holds none of the
+	// MaxConcurrent slots meanwhile. Its state is nil at first, and is lost with the leadership.
+	Visit consumer.Handler[any]
+	// Timeout limits one call of Handle or Visit, and MaxConcurrent the calls that run at once on a
+	// node. Zero selects the defaults, 30 s and 64.
 	Timeout       time.Duration
 	MaxConcurrent int
 	// MaxPerApp, if not zero, limits the calls for one app that run at once on a node.
 	MaxPerApp int
+	// MaxRooms limits the rooms in memory; a scan finds the others. Zero selects 8,192.
+	MaxRooms int
 }
 
 // Batch is one or more decrypted events of a room, in order. A backlog is a range of the room's
@@ -85,7 +91,7 @@ type Set struct {
 
 type named struct {
 	Consumer
-	runner *consumer.Runner[struct{}]
+	runner *consumer.Runner[any]
 }
 
 // New returns an empty Set, which costs nothing when commands are sent or applied.
@@ -105,17 +111,17 @@ func (s *Set) Add(c Consumer) {
 		s.cfg.Router.MarkWith(s.mark)
 		s.cfg.Replicas.Observe(replica.Observer{Event: s.committed, Moved: s.moved})
 	}
-	n := &named{Consumer: c}
+	n, maxRooms := &named{Consumer: c}, cmp.Or(c.MaxRooms, maxConsumerRooms)
 	s.all = append(s.all, n)
-	n.runner = consumer.NewRunner(consumer.RunnerConfig[struct{}]{
+	n.runner = consumer.NewRunner(consumer.RunnerConfig[any]{
 		Limits: consumer.Limits{
 			PollInterval: 500 * time.Millisecond, RescanInterval: time.Minute, CheckpointInterval: 10 * time.Second,
-			MaxQueued: maxConsumerRooms, MaxRooms: maxConsumerRooms,
+			MaxQueued: maxRooms, MaxRooms: maxRooms,
 		},
 		MaxConcurrent: cmp.Or(c.MaxConcurrent, maxConcurrentBatches), MaxPerApp: c.MaxPerApp, CancelDropped: true,
 		Store: Store{Replicas: s.cfg.Replicas, Router: s.cfg.Router, Log: s.cfg.Log, Name: c.Name},
-		Handle: func(ctx context.Context, r consumer.Range, _ *struct{}) (consumer.Result, error) {
-			result, err := s.deliver(ctx, n, r)
+		Handle: func(ctx context.Context, r consumer.Range, state *any) (consumer.Result, error) {
+			result, err := s.deliver(ctx, n, r, state)
 			if err != nil {
 				s.cfg.Log.Debug("a consumer failed", "consumer", c.Name, "app", r.ID.App, "room", r.ID.Room, "err", err)
 			}
@@ -182,16 +188,19 @@ func (s *Set) moved(group uint32, id room.ID) {
 	}
 }
 
-// deliver passes the first batch of a range to a consumer.
-func (s *Set) deliver(ctx context.Context, n *named, r consumer.Range) (consumer.Result, error) {
-	batch, err := s.read(r)
-	if len(batch.Events) == 0 { // events before an unreadable one are still delivered
-		return consumer.Result{}, err
-	}
+// deliver passes the first batch of a range to a consumer, or the range itself if it has a Visit.
+func (s *Set) deliver(ctx context.Context, n *named, r consumer.Range, state *any) (consumer.Result, error) {
 	if n.Timeout != NoTimeout {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, cmp.Or(n.Timeout, handleTimeout))
 		defer cancel()
+	}
+	if n.Visit != nil {
+		return n.Visit(ctx, r, state)
+	}
+	batch, err := s.read(r)
+	if len(batch.Events) == 0 { // events before an unreadable one are still delivered
+		return consumer.Result{}, err
 	}
 	tail := &Tail{set: s, runner: n.runner, key: r.Key, last: batch.Events[len(batch.Events)-1].Seq}
 	batch.Tail = tail

@@ -42,6 +42,9 @@ type FanoutConfig struct {
 	Keys     *replica.Keys
 	Router   *router.Router
 	Log      *slog.Logger
+
+	// Consumers returns the named consumers of an app's inbox updates, as in room.Command.Consumers.
+	Consumers func(app string) string
 }
 
 // Fanout delivers room updates to the inboxes of members. It runs on the leader of the room's
@@ -108,15 +111,16 @@ func (f *Fanout) handle(ctx context.Context, events consumer.Range, p *fanoutPro
 	return p.finishRound(round, f.send(ctx, updates)), nil
 }
 
-// annotate applies what the room itself does not know: whether webhooks must receive the updates,
-// and whether residency rules keep the room's text out of the regions of inboxes.
+// annotate applies what the room itself does not know: whether webhooks and consumers must receive
+// the updates, and whether residency rules keep the room's text out of the regions of inboxes.
 func (f *Fanout) annotate(key consumer.Key, updates []room.Command) {
 	state := f.cfg.Cluster.State()
 	app, _ := state.App(key.ID.App)
 	alerts := slices.ContainsFunc(app.Hooks, func(h directory.Hook) bool { return h.Kind == directory.Webhook && hook.Wants(h, room.News) })
 	group, _ := state.Group(key.Group)
+	named := f.cfg.Consumers(key.ID.App) // silent updates too: they may withdraw an alert
 	for i, c := range updates {
-		updates[i].Owed = alerts && !c.Detail.Silent
+		updates[i].Owed, updates[i].Consumers = alerts && !c.Detail.Silent, named
 		if len(group.Allow)+len(group.Forbid) > 0 {
 			conv := c.Detail.Conversation
 			conv.Last.Text, conv.Last.Preview, conv.Title, conv.Picture = "", "", "", ""

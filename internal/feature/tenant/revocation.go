@@ -28,7 +28,7 @@ const (
 	maxPendingRevocations = 10_000
 	// revocationRetryInterval is how often a node tries to store them.
 	revocationRetryInterval = 5 * time.Second
-	// revocationTimeout is how long admin.DisconnectUser waits for the directory.
+	// revocationTimeout is how long admin.DisconnectUser waits for the directory and the inbox.
 	revocationTimeout = 4 * time.Second
 )
 
@@ -77,7 +77,7 @@ func (p *pendingRevocations) latest(app, user string, now int64) (at int64) {
 }
 
 // disconnect handles admin.DisconnectUser. It closes the user's sessions on all
-// reachable nodes; the directory informs the others.
+// reachable nodes; the directory informs the others. It also removes the user's push devices.
 func (s *Service) disconnect(ctx context.Context, p relay.Peer, a admin.ConnectionsArgs) (info admin.DisconnectedInfo, _ error) {
 	if err := (room.ID{App: a.User, Room: a.User}).Validate(); err != nil { // user names follow the rules of room names
 		return info, cluster.WireError(err)
@@ -97,13 +97,24 @@ func (s *Service) disconnect(ctx context.Context, p relay.Peer, a admin.Connecti
 	}
 	ctx, cancel := context.WithTimeout(ctx, revocationTimeout)
 	defer cancel()
+	var removal sync.WaitGroup
+	var removed bool
+	removal.Go(func() { removed, _ = retry(ctx, func() error { return s.cfg.RemoveDevices(ctx, p.App, a.User) }) })
+	stored, err := retry(ctx, func() error { return s.storeRevocation(ctx, r) })
+	removal.Wait()
+	info.Done = stored && removed
+	return info, err
+}
+
+// retry calls attempt until it succeeds, fails for good, or ctx ends. The last is not an error.
+func retry(ctx context.Context, attempt func() error) (done bool, _ error) {
 	for {
-		err := s.storeRevocation(ctx, r)
-		if info.Done = err == nil; info.Done || !wire.AsError(err).Retryable {
-			return info, err
+		err := attempt()
+		if err == nil || !wire.AsError(err).Retryable {
+			return err == nil, err
 		}
 		if ctx.Err() != nil {
-			return info, nil
+			return false, nil
 		}
 		backoff.Sleep(ctx, cluster.RetryDelay)
 	}

@@ -38,6 +38,8 @@ type Config struct {
 	// Disconnect closes the sessions of matching users on this node and returns
 	// their number (edge.Door.Disconnect).
 	Disconnect func(app string, match func(user string) bool) int
+	// RemoveDevices removes a user's push devices (push.Service.RemoveDevices).
+	RemoveDevices func(ctx context.Context, app, user string) error
 }
 
 // Service serves the operations on apps and authenticates their clients.

@@ -50,6 +50,8 @@ type Config struct {
 	// be fast. CheckByFunctions runs those functions, with the errors of hook.Asker.Ask.
 	FunctionsCheckSince func(app string) time.Time
 	CheckByFunctions    func(ctx context.Context, c room.Command) (room.Command, error)
+	// Devices returns the devices that offline events list (push.Service.OtherDevices); may be nil.
+	Devices hook.DevicesFunc
 	// Failures learns the outcome of each request; may be nil.
 	Failures *failures.Tracker
 }
@@ -75,6 +77,7 @@ func New(cfg Config) *Service {
 	s.caller.OnOutcome(func(app, name, failure string) { cfg.Failures.Record(failures.Webhook, app, name, failure) })
 	s.dispatcher = hook.NewCourier(source{&s.cfg}, s.caller, cfg.Log)
 	s.dispatcher.OnGone(s.disable)
+	s.dispatcher.ListDevices(cfg.Devices)
 	s.asker = hook.NewAsker(s.caller, cfg.Log)
 	s.gate = hook.NewGate(cfg.Router.GenerationCounter(), cfg.Tasks.Go)
 

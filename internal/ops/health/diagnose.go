@@ -50,6 +50,7 @@ var catalog = []kind{
 	{"webhook_failing", runbooks + "StarlingHooksFail.md", false},
 	{"function_failing", guide + "failing-bots-and-functions", false},
 	{"bot_failing", guide + "failing-bots-and-functions", false},
+	{"push_failing", guide + "failing-push-providers", false},
 	{"leadership_shifted", guide + "move-leadership-off-a-degrading-node", false},
 	{"mixed_versions", guide + "different-settings-or-versions", false},
 	{"load_anomaly", runbooks + "StarlingAnomaly.md", false},

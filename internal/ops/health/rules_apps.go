@@ -50,9 +50,10 @@ var failureKinds = map[string]struct{ command, cause string }{
 	failures.Webhook:  {"webhooks list", "The app's backend is down or refuses the requests, or nodes may not call it. Webhook events wait and are retried."},
 	failures.Bot:      {"bots show", "The model server is down or refuses the requests. edge-node bots test shows its answer."},
 	failures.Function: {"functions logs", "The function throws, or exceeds a limit. Fix it, or roll it back."},
+	failures.Push:     {"push show --app", "The provider is down, or refuses the app's key or its devices. edge-node push test USER shows its answer."},
 }
 
-// failingWork makes one finding for each failing webhook, bot and function.
+// failingWork makes one finding for each failing webhook, bot, function and push provider.
 func failingWork(c *snapshot) (findings []admin.Finding) {
 	index := map[[3]string]int{}
 	add := func(kind, app, name, evidence string) {
@@ -63,13 +64,16 @@ func failingWork(c *snapshot) (findings []admin.Finding) {
 		key := [3]string{kind, app, name}
 		if _, ok := index[key]; !ok {
 			index[key] = len(findings)
-			args := []string{app, name}
-			if kind == failures.Webhook {
+			args, noun := []string{app, name}, kind
+			switch kind {
+			case failures.Webhook:
 				args = args[:1] // the list shows each hook's last error
+			case failures.Push:
+				args, noun = args[:1], "push provider"
 			}
 			findings = append(findings, admin.Finding{
 				Code: kind + "_failing", Severity: admin.SeverityWarning, Subject: "app " + app, Cause: about.cause, Command: command(about.command, args...),
-				Summary: fmt.Sprintf("The %s %s of app %s is failing.", kind, name, app),
+				Summary: fmt.Sprintf("The %s %s of app %s is failing.", noun, name, app),
 			})
 		}
 		f := &findings[index[key]]

@@ -1,0 +1,153 @@
+package push
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/room"
+)
+
+const (
+	// onlineDelay is how long a user with a session has to read a message before it is pushed.
+	onlineDelay = 30 * time.Second
+	// pace is the shortest time between two deliveries to a device, and between two questions about a
+	// user's sessions.
+	pace = hook.OfflineEvery
+	// maxAge is how long a notification is worth sending.
+	maxAge = hook.OfflineFor
+	// freshFor is the age up to which a change is known not to have been pushed by a previous leader.
+	freshFor = time.Second
+	// rememberFor is how long a finished alert stays in the memory of a busy inbox.
+	rememberFor = time.Minute
+)
+
+// change is a conversation whose alerts have changed.
+type change struct {
+	room.AlertChange
+	// removal reports that the change only removed the newest alert. It is false if that is unknown.
+	removal bool
+}
+
+// alert is the delivery state of the latest change to one conversation's alerts.
+type alert struct {
+	room.AlertChange
+	changed time.Time // TS on the monotonic clock
+	open    bool      // the consumer's cursor has not passed it
+	done    map[string]bool
+
+	// The wait of a user who has a session. Further messages do not extend it.
+	waitsFor uint64 // the message that started it; 0 = none
+	deadline time.Time
+	asked    bool // sessions were looked up after the change
+
+	// shown reports that devices may show the conversation or count it in their badge. Otherwise
+	// there is nothing to clear.
+	shown bool
+	// clear removes the notification, and replace quietly puts an earlier message in place of a deleted one.
+	clear, replace bool
+}
+
+// alerts holds the alerts of an inbox by room.
+type alerts map[string]*alert
+
+// update applies the changes after the consumer's cursor. wall is now on the clock of their TS.
+func (all alerts) update(changes []change, now, wall time.Time) {
+	for _, a := range all {
+		a.open = false
+	}
+	for _, c := range changes {
+		age := max(0, wall.Sub(time.UnixMilli(c.TS)))
+		a := all[c.Room]
+		if a == nil { // what was sent for earlier changes is unknown
+			a = &alert{shown: len(c.Alerts) != 1 || age > freshFor || c.removal}
+			all[c.Room] = a
+		}
+		if a.AlertsChanged != c.AlertsChanged {
+			a.restart(c, now.Add(-age))
+		}
+		a.AlertChange, a.open = c.AlertChange, true
+		if a.clear = len(c.Alerts) == 0 || c.Quiet(wall.UnixMilli()); a.clear {
+			a.waitsFor, a.deadline = 0, time.Time{}
+		}
+	}
+	maps.DeleteFunc(all, func(_ string, a *alert) bool { return !a.open && now.Sub(a.changed) > rememberFor })
+}
+
+// restart begins the delivery of a new change.
+func (a *alert) restart(c change, at time.Time) {
+	unsent := c.Read < a.waitsFor && a.waitsFor <= c.LastAlert()
+	a.changed, a.done, a.asked = at, map[string]bool{}, false
+	a.replace = !unsent && (c.removal || c.LastAlert() < a.LastAlert())
+	switch {
+	case a.replace:
+		a.waitsFor, a.deadline = 0, time.Time{}
+	case !unsent:
+		a.waitsFor, a.deadline = c.LastAlert(), at.Add(onlineDelay)
+	}
+}
+
+// waiting reports whether the user still has time to read the message.
+func (a *alert) waiting(now time.Time) bool { return a.open && now.Before(a.deadline) }
+
+// owed reports whether a device has yet to receive the change.
+func (a *alert) owed(d device, now time.Time) bool {
+	if a.clear && !(a.shown && d.AcceptsClear()) {
+		return false
+	}
+	return a.open && !a.done[d.name] && now.Sub(a.changed) < maxAge
+}
+
+// needPresence reports whether an alert waits although the user may have no session.
+func (all alerts) needPresence(now time.Time) bool {
+	for _, a := range all {
+		if a.waiting(now) && !a.asked {
+			return true
+		}
+	}
+	return false
+}
+
+// setPresence ends all waits if the user has no session.
+func (all alerts) setPresence(online bool) {
+	for _, a := range all {
+		if a.asked = true; !online {
+			a.deadline = time.Time{}
+		}
+	}
+}
+
+// due returns what a device should receive now, oldest first.
+func (all alerts) due(d device, now time.Time) (due []*alert) {
+	for _, a := range all {
+		if a.owed(d, now) && !a.waiting(now) {
+			due = append(due, a)
+		}
+	}
+	slices.SortFunc(due, func(a, b *alert) int { return cmp.Compare(a.AlertsChanged, b.AlertsChanged) })
+	return due
+}
+
+// sending records that a device is about to receive alerts. Their badge counts every unread conversation.
+func (all alerts) sending(due []*alert) {
+	for _, a := range due {
+		a.waitsFor = 0
+	}
+	for _, a := range all {
+		a.shown = a.shown || a.open && !a.clear
+	}
+}
+
+// finished returns the seq up to which all devices have all changes, at most head.
+func (all alerts) finished(devices []device, head uint64, now time.Time) uint64 {
+	for _, a := range all {
+		if slices.ContainsFunc(devices, func(d device) bool { return a.owed(d, now) }) {
+			head = min(head, a.AlertsChanged-1)
+		} else if a.open && len(a.Alerts) == 0 {
+			a.shown = false
+		}
+	}
+	return head
+}

@@ -1,0 +1,131 @@
+package push
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/consumer"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/failures"
+	provider "github.com/starling-im/starling/internal/push"
+	"github.com/starling-im/starling/room"
+)
+
+// maxQueueTime limits a delivery's wait for its origin. It then starts again, with current texts.
+const maxQueueTime = 10 * time.Second
+
+// delivery is a series of messages to one device.
+type delivery struct {
+	inbox       consumer.Key
+	credentials provider.Credentials
+	device      device
+	ticket      *ticket
+	messages    []*message
+}
+
+// report is the result of a delivery. Messages that are not done are tried again if they are still due.
+type report struct {
+	done       []*message
+	failed     bool // the device must back off
+	retryAfter time.Duration
+	ended      time.Time
+}
+
+// deliver sends messages in order until one has to be retried.
+func (s *Service) deliver(job delivery) (r report) {
+	defer s.origins.release(job.ticket)
+	ctx := s.cfg.Tasks.Context()
+	for _, m := range job.messages {
+		<-m.ready
+		if m.empty {
+			r.done = append(r.done, m)
+			continue
+		}
+		result, attempted := s.attempt(ctx, job, m)
+		switch {
+		case !attempted:
+			return r
+		case result.Outcome == provider.Retry, result.Outcome == provider.Gone: // the latter in case its removal failed
+			r.failed, r.retryAfter, r.ended = true, result.RetryAfter, time.Now()
+			return r
+		}
+		r.done = append(r.done, m)
+	}
+	return r
+}
+
+// attempt makes one request, unless the origin is overloaded or paused, or the message is outdated.
+func (s *Service) attempt(ctx context.Context, job delivery, m *message) (result provider.Result, attempted bool) {
+	select {
+	case job.ticket.requests <- struct{}{}:
+		defer func() { <-job.ticket.requests }()
+	case <-time.After(maxQueueTime):
+		return result, false
+	case <-ctx.Done():
+		return result, false
+	}
+	n, current := s.finalCheck(job, m)
+	if !current || s.origins.paused(job.ticket) {
+		return result, false
+	}
+	d := job.device
+	result = s.send(ctx, job.credentials, d, n)
+	s.origins.record(job.ticket, result.Outcome == provider.Retry, time.Now())
+	switch {
+	case result.Outcome == provider.Rejected:
+		s.cfg.Failures.Record(failures.Push, n.App, d.Provider, "the provider rejected a notification")
+	case result.Outcome == provider.Retry && !(job.ticket.failing && d.HasURL()): // one user's dead server counts once
+		s.cfg.Failures.Record(failures.Push, n.App, d.Provider, "the provider is unreachable or overloaded")
+	}
+	return result, true
+}
+
+// finalCheck returns the notification of a message with the present badge. It returns false if
+// this node has lost the leadership, the device has changed, or the message was read, muted or
+// deleted while it waited.
+func (s *Service) finalCheck(job delivery, m *message) (n provider.Notification, current bool) {
+	group, inbox, now := job.inbox.Group, job.inbox.ID, s.cfg.Cluster.Now().UnixMilli()
+	if s.cfg.Replicas.Host().Leader(group) != s.cfg.Cluster.Node || m.expires != 0 && m.expires <= now {
+		return n, false
+	}
+	n = m.notification
+	_ = s.cfg.Replicas.Read(group, func(r consensus.Reader) { // a group that cannot be read has nothing current
+		if _, here := room.Load(r, inbox); !here {
+			return
+		}
+		record, _ := room.RecordOf(r, replica.DecodeEvent, inbox, room.RecordDevices, job.device.name)
+		c, _ := room.ConversationOf(r, replica.DecodeEvent, inbox, m.Room)
+		if n.Clear {
+			current = c.AlertsChanged == m.AlertsChanged
+		} else {
+			current = m.seq > c.Read && m.seq <= c.LastAlert() && !slices.Contains(c.Own, m.seq) && !c.Quiet(now)
+		}
+		current = current && record.Seq == job.device.version
+		n.Badge = int(room.Badge(r, inbox, now))
+	})
+	return n, current
+}
+
+// send makes one request and counts it. It removes a device that is gone.
+func (s *Service) send(ctx context.Context, credentials provider.Credentials, d device, n provider.Notification) provider.Result {
+	result := s.cfg.Sender.Send(ctx, credentials, d.Device, n)
+	if count := s.requests[[2]string{d.Provider, string(result.Outcome)}]; count != nil {
+		count.Add(1)
+	}
+	switch result.Outcome {
+	case provider.Sent:
+		s.cfg.Failures.Record(failures.Push, n.App, d.Provider, "")
+		return result
+	case provider.Gone:
+		ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+		defer cancel()
+		if err := s.remove(ctx, n.App, n.User, d); err != nil {
+			s.cfg.Log.Debug("cannot remove a push device that is gone", "app", n.App, "err", err)
+		}
+	}
+	s.cfg.Log.Debug("a push notification was not accepted", "app", n.App, "provider", d.Provider, "outcome", result.Outcome, "reason", result.Reason)
+	return result
+}

@@ -1,0 +1,10 @@
+// Package push registers users' devices and notifies them of unread messages.
+//
+// A device is an encrypted record in its user's inbox. A durable consumer of inboxes runs on their
+// leaders and decides from the present state of each conversation, so an alert that has been read,
+// muted or recalled in the meantime is not sent. Delivery is at least once: a new leader repeats
+// what was sent after the last checkpoint, and the repeat replaces the notification on the device.
+//
+// Requests to providers run outside the consumer, one at a time for each device. Devices and
+// origins back off separately, so a failing one delays no other.
+package push

@@ -1,0 +1,155 @@
+package push
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/consumer"
+	"github.com/starling-im/starling/internal/core/replica"
+	provider "github.com/starling-im/starling/internal/push"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// composeTimeout limits the reads for one notification. If the room does not answer, the
+// notification has no text.
+const composeTimeout = 3 * time.Second
+
+// message is the notification of one change, for all devices that are due for it.
+type message struct {
+	room.Conversation
+
+	ready        chan struct{} // closed when the fields below are set
+	notification provider.Notification
+	seq          uint64 // of the room's message that it shows
+	expires      int64  // when that text expires, in Unix milliseconds; 0 = never
+	empty        bool   // there is nothing to show
+}
+
+// startMessage composes the notification of an alert in the background.
+func (s *Service) startMessage(inbox consumer.Key, settings Settings, a *alert) *message {
+	user := ownerOf(inbox.ID)
+	m := &message{Conversation: a.Conversation, ready: make(chan struct{}), notification: provider.Notification{
+		App: inbox.ID.App, User: user, Room: a.Room, Seq: a.Head, Tag: deviceKey(settings.DeviceKey).tag(user, a.Room), Clear: a.clear, Quiet: a.replace && !a.clear,
+	}}
+	if a.clear {
+		close(m.ready)
+		return m
+	}
+	s.cfg.Tasks.Go(func() {
+		defer close(m.ready)
+		ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), composeTimeout)
+		defer cancel()
+		s.compose(ctx, inbox, s.privacy(ctx, settings, inbox, m.Room), m)
+	})
+	return m
+}
+
+// compose fills in the newest alerting message that is still there, as far as privacy allows.
+func (s *Service) compose(ctx context.Context, inbox consumer.Key, privacy string, m *message) {
+	n := &m.notification
+	for _, seq := range slices.Backward(m.Alerts) {
+		var e room.Event
+		if m.Last.Seq == seq {
+			e.User = m.Last.User
+		}
+		// The inbox's own preview can be behind a deletion, so texts come from the room.
+		if privacy == admin.PushPrivacyText || privacy == admin.PushPrivacySender && e.User == "" {
+			stored, exists, err := s.readMessage(ctx, room.ID{App: n.App, Room: m.Room}, n.User, seq, m.Head)
+			if err == nil && !exists {
+				continue
+			}
+			if err == nil {
+				e = stored
+			}
+		}
+		if s.isBlocked(inbox, e.User) {
+			continue
+		}
+		if m.seq, n.Seq = seq, seq; n.Quiet && len(m.Own) > 0 { // devices ignore a lower seq than the one they show
+			n.Seq = max(seq, m.Own[len(m.Own)-1])
+		}
+		if privacy == admin.PushPrivacyNone {
+			return
+		}
+		if n.Title, n.Sender = m.Title, e.User; n.Title == "" && e.User != "" {
+			n.Title = cmp.Or(s.cfg.Name(ctx, n.App, e.User), e.User)
+		}
+		if privacy == admin.PushPrivacyText && e.Seq != 0 {
+			n.Body, m.expires = room.PreviewOf(&e), expiry(&e)
+		}
+		return
+	}
+	m.empty = true
+}
+
+// expiry returns when a message's text expires, in Unix milliseconds, or 0.
+func expiry(e *room.Event) int64 {
+	if e.Detail == nil || e.Detail.TTL == 0 {
+		return 0
+	}
+	return e.TS + int64(e.Detail.TTL)*1000
+}
+
+// privacy returns the privacy level of a conversation.
+func (s *Service) privacy(ctx context.Context, settings Settings, inbox consumer.Key, name string) string {
+	if settings.Privacy != "" {
+		return settings.Privacy
+	}
+	state := s.cfg.Cluster.State()
+	if s.cfg.Keys.Ring().Has(inbox.ID.App, s.cfg.Cluster.Now()) {
+		return admin.PushPrivacyNone
+	}
+	if !slices.ContainsFunc(state.Groups(), isRegionBound) {
+		return admin.PushPrivacyText
+	}
+	location, err := s.cfg.Router.Find(ctx, room.ID{App: inbox.ID.App, Room: name})
+	if group, known := state.Group(location.Group); err != nil || !known || isRegionBound(group) {
+		return admin.PushPrivacyNone
+	}
+	return admin.PushPrivacyText
+}
+
+func isRegionBound(g directory.Group) bool { return len(g.Allow)+len(g.Forbid) > 0 }
+
+// isBlocked reports whether the owner of an inbox has blocked a user, perhaps after the message came.
+func (s *Service) isBlocked(inbox consumer.Key, user string) (blocked bool) {
+	_ = s.cfg.Replicas.Read(inbox.Group, func(r consensus.Reader) { // finalCheck notices an unreadable group
+		_, blocked = room.RecordOf(r, replica.DecodeEvent, inbox.ID, room.RecordBlocks, user)
+	})
+	return blocked
+}
+
+// readMessage returns a message as a reader now sees it, from a replica that has reached head.
+// exists is false if the message is deleted or expired, or the reader may not see it.
+func (s *Service) readMessage(ctx context.Context, id room.ID, reader string, seq, head uint64) (e room.Event, exists bool, _ error) {
+	read := func(folded bool, thread uint64) (*wire.Page, error) {
+		h := &wire.History{User: reader, AfterSeq: seq - 1, Limit: 1, Folded: folded, Thread: thread}
+		if folded {
+			h.BeforeSeq = seq + 1
+		}
+		page, err := s.cfg.Router.Read(ctx, id, h, wire.PageBytes)
+		if err == nil && page.HeadSeq < head {
+			h.Linearizable = true
+			return s.cfg.Router.Read(ctx, id, h, wire.PageBytes)
+		}
+		return page, err
+	}
+	page, err := read(true, 0)
+	if err == nil && len(page.Events) == 0 { // a reply is folded only with its thread
+		if page, err = read(false, 0); err == nil && len(page.Events) > 0 {
+			page, err = read(true, page.Events[0].GetDetail().GetThread())
+		}
+	}
+	if err != nil || len(page.Events) == 0 || page.Events[0].Seq != seq || page.Events[0].GetFold().GetGone() {
+		return e, false, err
+	}
+	e = page.Events[0].Room()
+	end := expiry(&e)
+	return e, end == 0 || end > s.cfg.Cluster.Now().UnixMilli(), nil
+}

@@ -1,0 +1,221 @@
+package push
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/grant"
+	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/internal/core/cluster"
+	provider "github.com/starling-im/starling/internal/push"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// lookupTimeout limits the check of an endpoint's address at registration.
+const lookupTimeout = 2 * time.Second
+
+// owner returns the user whose devices a request names.
+func owner(p relay.Peer, named string) (string, error) {
+	user := cmp.Or(named, p.User)
+	if user != p.User && !p.ActAs && !p.Operator {
+		return "", wire.Errorf(wire.CodeForbidden, "the token does not allow acting as %.200q", named)
+	}
+	if room.OfMesh(user) {
+		return "", wire.Errorf(wire.CodeForbidden, "the user ID %.200q is reserved for the system", user)
+	}
+	return user, checkName("user ID", user)
+}
+
+// checkName applies the rules of room names.
+func checkName(what, name string) error {
+	if (room.ID{App: name, Room: name}).Validate() != nil {
+		return wire.Errorf(wire.CodeBadRequest, "invalid %s %.40q: must be 1 to %d bytes of text without control characters", what, name, room.NameBytes)
+	}
+	return nil
+}
+
+// enabledSettings is like settings, but refuses an app without push.
+func (s *Service) enabledSettings(ctx context.Context, app string) (Settings, error) {
+	settings, enabled, err := s.settings(ctx, app)
+	if err == nil && !enabled {
+		err = wire.Errorf(wire.CodeConflict, "app %q has not enabled push notifications: set them up with edge-node push", app)
+	}
+	return settings, err
+}
+
+// devices reads all of a user's devices from the leader of the inbox.
+func (s *Service) devices(ctx context.Context, app, user string, key deviceKey) ([]device, error) {
+	records, err := s.cfg.Router.Records(ctx, app, user, room.RecordDevices, "", true)
+	return key.decode(user, records), err
+}
+
+// register handles admin.RegisterPush.
+func (s *Service) register(ctx context.Context, p relay.Peer, a admin.RegisterPushArgs) (none admin.PushDevice, _ error) {
+	user, err := owner(p, a.User)
+	if err = cmp.Or(err, checkName("device name", a.Device)); err != nil {
+		return none, err
+	}
+	// A device receives what the inbox shows, so a token for some rooms is not enough.
+	if err := grant.Authorize(p, grant.Query(admin.PushDevices.Name), inboxOf(p.App, user)); err != nil {
+		return none, wire.Errorf(wire.CodeForbidden, "registering a device requires a token that can read the user's inbox")
+	}
+	d := device{name: a.Device}
+	if d.Device, err = provider.NewDevice(a.Registration, s.cfg.Cluster.Now().UTC()); err != nil {
+		return none, wire.Errorf(wire.CodeBadRequest, "cannot register device %q: %v", a.Device, err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+	defer cancel()
+	settings, err := s.enabledSettings(ctx, p.App)
+	if err != nil {
+		return none, err
+	}
+	if !settings.Credentials.Has(d.Provider) {
+		return none, wire.Errorf(wire.CodeConflict, "app %q has not set up the push provider %s", p.App, d.Provider)
+	}
+	devices, err := s.devices(ctx, p.App, user, settings.DeviceKey)
+	if err != nil {
+		return none, err
+	}
+	for _, old := range usable(devices) { // clients register at every start
+		same := d
+		if same.Registered, same.version = old.Registered, old.version; same == old {
+			return old.Describe(old.name), nil
+		}
+	}
+	if err := s.store(ctx, p, user, settings.DeviceKey, d, displaced(devices, d)); err != nil {
+		return none, err
+	}
+	return d.Describe(d.name), nil
+}
+
+// store writes a device after removing others.
+func (s *Service) store(ctx context.Context, p relay.Peer, user string, key deviceKey, d device, remove []device) (err error) {
+	done, err := s.cfg.AdmitSend(inboxOf(p.App, user), user)
+	if err != nil {
+		return err
+	}
+	defer func() { done(err) }()
+	if err := s.checkEndpoint(ctx, d); err != nil {
+		return err
+	}
+	value, err := key.encode(user, d)
+	if err != nil {
+		return err
+	}
+	if err := s.remove(ctx, p.App, user, remove...); err != nil {
+		return err
+	}
+	_, err = s.cfg.Router.SendWait(ctx, room.PutRecord(p.App, user, room.RecordDevices, d.name, value))
+	return err
+}
+
+// checkEndpoint refuses a URL that nodes may not call. It accepts a name that does not resolve now,
+// and its error does not say what a name resolves to.
+func (s *Service) checkEndpoint(ctx context.Context, d device) error {
+	if !d.HasURL() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	if errors.Is(s.cfg.CheckAddress(ctx, d.Address), hook.ErrNotAllowed) {
+		return wire.Errorf(wire.CodeBadRequest, "cannot register device %q: nodes may not call %s; use a public HTTPS server, or one within hook_networks", d.name, d.Origin())
+	}
+	return nil
+}
+
+// remove deletes devices, except those that were registered again since they were read.
+func (s *Service) remove(ctx context.Context, app, user string, devices ...device) error {
+	errs := make([]error, len(devices))
+	var sends sync.WaitGroup
+	for i, d := range devices {
+		sends.Go(func() {
+			_, err := s.cfg.Router.SendWait(ctx, room.PutRecord(app, user, room.RecordDevices, d.name, "").IfVersion(d.version))
+			if wire.Code(err) != wire.CodeConflict {
+				errs[i] = err
+			}
+		})
+	}
+	sends.Wait()
+	return cmp.Or(errs...)
+}
+
+// unregister handles admin.UnregisterPush.
+func (s *Service) unregister(ctx context.Context, p relay.Peer, a admin.UnregisterPushArgs) (none admin.PushRemoved, _ error) {
+	user, err := owner(p, a.User)
+	if err = cmp.Or(err, checkName("device name", a.Device)); err != nil {
+		return none, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+	defer cancel()
+	records, err := s.cfg.Router.Records(ctx, p.App, user, room.RecordDevices, a.Device, true)
+	if err != nil || len(records) == 0 {
+		return none, err
+	}
+	ack, err := s.cfg.Router.SendWait(ctx, room.PutRecord(p.App, user, room.RecordDevices, a.Device, ""))
+	return admin.PushRemoved{Removed: err == nil && !ack.Duplicate}, err
+}
+
+// list handles admin.PushDevices.
+func (s *Service) list(ctx context.Context, p relay.Peer, a admin.PushDevicesArgs) (admin.PushDeviceList, error) {
+	list := admin.PushDeviceList{Devices: []admin.PushDevice{}}
+	user, err := owner(p, a.User)
+	if err != nil {
+		return list, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+	defer cancel()
+	settings, enabled, err := s.settings(ctx, p.App)
+	if !enabled {
+		return list, err
+	}
+	devices, err := s.devices(ctx, p.App, user, settings.DeviceKey)
+	for _, d := range usable(devices) {
+		list.Devices = append(list.Devices, d.Describe(d.name))
+	}
+	return list, err
+}
+
+// RemoveDevices removes all devices of a user whose sessions are revoked.
+func (s *Service) RemoveDevices(ctx context.Context, app, user string) error {
+	settings, enabled, err := s.settings(ctx, app)
+	if !enabled {
+		return err
+	}
+	devices, err := s.devices(ctx, app, user, settings.DeviceKey)
+	if err != nil {
+		return err
+	}
+	return s.remove(ctx, app, user, devices...)
+}
+
+// OtherDevices returns the devices of the provider other in a local inbox. It is a hook.DevicesFunc.
+func (s *Service) OtherDevices(group uint32, inbox room.ID) (others []hook.Device, _ error) {
+	settings, enabled := s.cfg.Settings(inbox.App)
+	if !enabled {
+		return nil, nil
+	}
+	var devices []device
+	decrypter := s.cfg.Keys.Decrypter(inbox)
+	err := s.cfg.Replicas.Read(group, func(r consensus.Reader) { devices = localDevices(r, decrypter.Decode, inbox, settings.DeviceKey) })
+	for _, d := range slices.DeleteFunc(devices, func(d device) bool { return d.Provider != provider.Other }) {
+		others = append(others, hook.Device{ID: d.name, Address: d.Address})
+	}
+	return others, cmp.Or(err, decrypter.Err())
+}
+
+// localDevices returns the usable devices in a local inbox.
+func localDevices(r room.Reader, decode func([]byte) (room.Event, error), inbox room.ID, key deviceKey) []device {
+	records := room.Records(r, decode, inbox, room.RecordDevices, "", room.MaxDevices)
+	if len(records) == 0 {
+		return nil
+	}
+	return usable(key.decode(ownerOf(inbox), records))
+}

@@ -1,0 +1,142 @@
+package push
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/consumers"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/failures"
+	"github.com/starling-im/starling/internal/metric"
+	"github.com/starling-im/starling/internal/peerop"
+	provider "github.com/starling-im/starling/internal/push"
+	"github.com/starling-im/starling/internal/tasks"
+	"github.com/starling-im/starling/room"
+)
+
+const (
+	// consumerName is stored in backlog records and must never change.
+	consumerName = "push"
+	// maxInboxes limits the inboxes in a node's memory. Half of them may be waiting; a scan finds the
+	// others within a minute.
+	maxInboxes = 128 << 10
+	// maxConcurrentInboxes limits those that are examined at once. Only the question about a user's
+	// sessions takes time there.
+	maxConcurrentInboxes = 4096
+)
+
+// Settings are an app's push settings (pushconfig.Settings).
+type Settings struct {
+	Credentials provider.Credentials
+	Privacy     string
+	DeviceKey   []byte
+}
+
+// Config configures a Service.
+type Config struct {
+	Cluster   *cluster.Cluster
+	Registry  *query.Registry
+	Replicas  *replica.Replicas
+	Keys      *replica.Keys
+	Router    *router.Router
+	Consumers *consumers.Set
+	Sender    *provider.Sender
+	Tasks     *tasks.Group
+	Failures  *failures.Tracker
+	Log       *slog.Logger
+
+	// Settings returns an app's settings, and whether it has enabled push. It must be fast.
+	Settings func(app string) (Settings, bool)
+	// Current reports whether this node's copy of an app's store is up to date, and Ready waits until
+	// Settings is.
+	Current func(app string) bool
+	Ready   func(ctx context.Context, app string) error
+	// CheckAddress returns why this node cannot call a URL (hook.Caller.CheckAddress).
+	CheckAddress func(ctx context.Context, url string) error
+	// AdmitSend applies the rate limits of a send. done must be called with the outcome.
+	AdmitSend func(id room.ID, user string) (done func(error), err error)
+	// Name returns a user's display name, or "" (profile.Service.Name).
+	Name func(ctx context.Context, app, user string) string
+}
+
+// Service serves the operations on devices and sends notifications.
+type Service struct {
+	cfg      Config
+	presence presence
+	origins  origins
+	requests map[[2]string]*atomic.Uint64 // by provider and outcome; New creates all entries
+}
+
+// New returns a Service, and registers its operations and its consumer.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg, requests: map[[2]string]*atomic.Uint64{}}
+	for _, name := range []string{provider.WebPush, provider.UnifiedPush, provider.APNs, provider.FCM} {
+		for _, outcome := range []provider.Outcome{provider.Sent, provider.Gone, provider.Rejected, provider.Retry} {
+			s.requests[[2]string{name, string(outcome)}] = new(atomic.Uint64)
+		}
+	}
+	s.presence.queues, s.presence.spawn = map[string][]presenceQuery{}, cfg.Tasks.Go
+	s.presence.connected = func(app string, users []string) []string {
+		return query.Gather(cfg.Tasks.Context(), cfg.Registry, peerop.ConnectedUsers, peerop.ConnectedUsersArgs{App: app, Users: users})
+	}
+	query.Handle(cfg.Registry, admin.RegisterPush, s.register)
+	query.Handle(cfg.Registry, admin.UnregisterPush, s.unregister)
+	query.Handle(cfg.Registry, admin.PushDevices, s.list)
+	query.Handle(cfg.Registry, admin.TestPush, s.test)
+	cfg.Consumers.Add(consumers.Consumer{Name: consumerName, Wants: s.wants, Visit: s.visit, MaxConcurrent: maxConcurrentInboxes, MaxRooms: maxInboxes})
+	return s
+}
+
+// wants selects the marks that can end an alert. Inbox updates do not pass here: see Consumers.
+func (s *Service) wants(app directory.App, c *room.Command) bool {
+	return c.Kind == room.Mark && c.Detail != nil && (c.Detail.Key == room.MarkRead || c.Detail.Key == room.MarkHidden) && s.mayBeEnabled(app)
+}
+
+// Consumers returns the consumers of an app's inbox updates. It is inbox.FanoutConfig.Consumers.
+func (s *Service) Consumers(name string) string {
+	if app, _ := s.cfg.Cluster.State().App(name); s.mayBeEnabled(app) {
+		return consumerName
+	}
+	return ""
+}
+
+// mayBeEnabled is also true while this node is downloading the app's store, since an event that is
+// not marked would never be pushed.
+func (s *Service) mayBeEnabled(app directory.App) bool {
+	if app.StoreVersion == "" || !s.cfg.Cluster.Supports(directory.LevelConsumers) {
+		return false
+	}
+	_, enabled := s.cfg.Settings(app.Name)
+	return enabled || !s.cfg.Current(app.Name)
+}
+
+// settings returns an app's current settings, and whether it has enabled push.
+func (s *Service) settings(ctx context.Context, app string) (Settings, bool, error) {
+	if settings, enabled := s.cfg.Settings(app); enabled && s.cfg.Current(app) {
+		return settings, true, nil
+	}
+	if err := s.cfg.Ready(ctx, app); err != nil {
+		return Settings{}, false, err
+	}
+	settings, enabled := s.cfg.Settings(app)
+	return settings, enabled, nil
+}
+
+var pushRequests = metric.New("push_requests_total", "Attempts to send a push notification, by provider and outcome.", "outcome", "provider")
+
+// Collect reports the requests to providers.
+func (s *Service) Collect(sink metric.Sink) {
+	for labels, count := range s.requests {
+		sink.Counter(pushRequests, count.Load(), labels[1], labels[0])
+	}
+}
+
+func inboxOf(app, user string) room.ID { return room.ID{App: app, Room: room.InboxID(user)} }
+
+func ownerOf(inbox room.ID) string { return room.Parties(inbox.Room)[0] }

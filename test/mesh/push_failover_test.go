@@ -1,0 +1,107 @@
+package mesh_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/internal/push"
+	"github.com/starling-im/starling/internal/push/pushtest"
+	"github.com/starling-im/starling/internal/testseed"
+)
+
+var threePushRegions = []string{"fra", "iad", "sin"}
+
+// inboxLeader returns the node that leads a user's inbox, or "".
+func (w *pushWorld) inboxLeader(user string) string {
+	for _, leader := range w.first().Holds("demo", client.InboxRoom(user)) {
+		return leader
+	}
+	return ""
+}
+
+// Nodes lose power right after messages have reached the inboxes that they lead. Each message has
+// a conversation of its own, so that no later alert can stand in for a lost one.
+func TestPushOutlivesLeaders(t *testing.T) {
+	inPushWorld(t, threePushRegions, nil, func(t *testing.T, w *pushWorld) {
+		type sent struct {
+			user, room string
+			mutedAt    time.Time
+		}
+		random, devices := testseed.Rand(t), map[string]push.Device{}
+		var users []string
+		for i, region := range threePushRegions {
+			away := w.keptIn(region)
+			users = append(users, away, fmt.Sprint("online", i))
+			w.connect(fmt.Sprint("online", i))
+		}
+		for i, user := range users {
+			devices[user] = w.device(user, []string{push.APNs, push.FCM, push.WebPush}[i%3])
+		}
+		var all []sent
+		for range 5 {
+			for range 12 {
+				sender, user := fmt.Sprint("sender", len(all)), users[random.IntN(len(users))]
+				m, when := sent{user: user, room: client.DirectRoom(sender, user)}, random.IntN(5)
+				if when == 0 {
+					w.mute(user, m.room)
+					m.mutedAt = time.Now()
+				}
+				if random.IntN(3) == 0 {
+					w.providers.Fail(devices[user], pushtest.Failure{Status: 429, RetryAfter: "5", Times: 1})
+				}
+				if w.tell(sender, user, "hello"); when == 1 {
+					time.Sleep(500 * time.Millisecond)
+					w.mute(user, m.room)
+					m.mutedAt = time.Now()
+				}
+				all = append(all, m)
+			}
+			time.Sleep(time.Duration(random.IntN(600)) * time.Millisecond)
+			victim := w.inboxLeader(all[len(all)-1].user)
+			if w.nodes[victim] == nil {
+				victim = w.peers[random.IntN(len(w.peers))].ID
+			}
+			w.kill(victim, random.IntN(100))
+			time.Sleep(time.Duration(2+random.IntN(10)) * time.Second)
+			w.start(victim)
+			time.Sleep(3 * time.Second)
+		}
+		time.Sleep(100 * time.Second)
+		repeats := 0
+		for _, m := range all {
+			alerts := slices.DeleteFunc(w.providers.Received(devices[m.user]), func(p pushtest.Push) bool { return p.Room != m.room || p.Clear })
+			repeats += max(0, len(alerts)-1)
+			if m.mutedAt.IsZero() && len(alerts) == 0 {
+				t.Errorf("the alert for %s is lost", m.room)
+			}
+			if !m.mutedAt.IsZero() && len(alerts) > 0 && alerts[len(alerts)-1].At.After(m.mutedAt) {
+				t.Errorf("%s alerted %v after it was muted", m.room, alerts[len(alerts)-1].At.Sub(m.mutedAt))
+			}
+		}
+		t.Logf("%d messages, %d repeated alerts", len(all), repeats)
+	})
+}
+
+// An inbox takes its devices and its waiting alerts to another region.
+func TestPushFollowsAMovedInbox(t *testing.T) {
+	inPushWorld(t, threePushRegions, nil, func(t *testing.T, w *pushWorld) {
+		user := w.keptIn("fra")
+		phone := w.device(user, push.FCM)
+		w.connect(user)
+		w.tell("alice", user, "before")
+		time.Sleep(pushSettles)
+		if move, err := (&story{world: w.world}).moveTo(client.InboxRoom(user), "sin"); err != nil || !move.Moved {
+			t.Fatalf("the move: %+v, %v", move, err)
+		}
+		w.expect("the wait goes on", 10*time.Second, phone)
+		w.expect("after the move", 20*time.Second, phone, "alice: before (1)")
+		w.read(user, client.DirectRoom("alice", user))
+		w.expect("read", pushSettles, phone, "clear (0)")
+		if leader := w.inboxLeader(user); leader != "sin-1" {
+			t.Errorf("%s leads the inbox", leader)
+		}
+	})
+}
