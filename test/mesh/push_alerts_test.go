@@ -35,7 +35,7 @@ func TestPushAlertsBadgesAndClearing(t *testing.T) {
 		w.as("alice", client.Message{Room: dm, Content: "psst", Detail: &client.Detail{Silent: true}})
 		w.expect("a silent message", pushSettles, phone)
 		name := "Carol C."
-		_, err := pushCall(w, pushBackend, admin.SetProfile, admin.SetProfileArgs{User: "carol", Change: admin.ProfileChange{Name: &name}})
+		_, err := pushCall(w, pushBackend, admin.SetProfile, admin.SetProfileArgs{User: "carol", Update: admin.ProfileUpdate{Name: &name}})
 		ok(t, err)
 		w.as("carol", client.Message{Room: client.DirectRoom("bob", "carol"), Type: "poll", Content: `{"options":["a","b"]}`})
 		w.expect("JSON", 30*time.Second, phone, "Carol C.: [poll] (8)") // by now the inbox has left the consumer's memory
