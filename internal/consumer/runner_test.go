@@ -215,6 +215,34 @@ func TestLimitsHoldAndEveryRoomIsDelivered(t *testing.T) {
 	})
 }
 
+// Waiting rooms hold no slot, and those with Keep stay in a crowded table.
+func TestKeptRoomsWaitWithoutASlot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, due := newGroup(t), time.Now().Add(5*time.Second)
+		var h recorder
+		r := g.start("n1", "push", func(ctx context.Context, r Range) (Result, error) {
+			if r.ID != lobby && time.Now().Before(due) {
+				return Result{RetryAt: due, Keep: true}, nil
+			}
+			return h.handle(ctx, r)
+		})
+		waiting := testLimits.MaxRooms - 1
+		for i := range waiting {
+			g.send(numbered(i), "push")
+			synctest.Wait()
+		}
+		g.send(lobby, "push")
+		synctest.Wait()
+		if h.want(t, lobby, 1); rooms(r) != waiting+1 {
+			t.Errorf("%d rooms are in memory, want %d", rooms(r), waiting+1)
+		}
+		time.Sleep(time.Until(due) + 2*testLimits.PollInterval)
+		for i := range waiting {
+			h.want(t, numbered(i), 1)
+		}
+	})
+}
+
 func rooms(r *Runner[struct{}]) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()

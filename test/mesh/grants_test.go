@@ -175,6 +175,8 @@ func wants(t *testing.T, a grant.Action, app, name, id string) *wire.Frame {
 			args = []string{"bob"}
 		} else if what == "users.set" || what == "users.avatar.set" {
 			args = []string{"", `{"name":"x"}`}
+		} else if what == "push.register" {
+			args = []string{"phone", `{"provider":"other","address":"x"}`}
 		} else if what == "users.blocks" || what == "rooms" {
 			args = nil
 		}

@@ -1,0 +1,40 @@
+package push
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling/hook"
+)
+
+func TestPresenceAsksForManyUsersAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var work sync.WaitGroup
+		var requests atomic.Int32
+		p := presence{queues: map[string][]presenceQuery{}, spawn: work.Go, connected: func(_ string, users []string) []string {
+			if requests.Add(1); len(users) > hook.UsersAsked {
+				t.Errorf("%d users in one request", len(users))
+			}
+			time.Sleep(time.Second)
+			return slices.DeleteFunc(users, func(user string) bool { return !strings.HasSuffix(user, "7") })
+		}}
+		start := time.Now()
+		for i := range 1000 {
+			work.Go(func() {
+				if online, err := p.online(t.Context(), "demo", fmt.Sprint(i)); err != nil || online != (i%10 == 7) {
+					t.Errorf("user %d: online = %v, %v", i, online, err)
+				}
+			})
+		}
+		work.Wait()
+		if took := time.Since(start); took > 2*time.Second || requests.Load() > 5 || len(p.queues) > 0 {
+			t.Errorf("%d requests in %v, and %d queues are left", requests.Load(), took, len(p.queues))
+		}
+	})
+}
