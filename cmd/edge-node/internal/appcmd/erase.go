@@ -140,6 +140,7 @@ func (a *app) printErased(r *erase.Report, app, what string) error {
 	switch {
 	case app != "" && r.Ranges+r.Rooms+len(r.Held)+len(r.Leaving)+len(r.Unreached) == 0:
 		fmt.Fprintf(a.Stdout, "no messages from %s found in app %s; check --app\n", cli.Printable(what), cli.Printable(app))
+		fmt.Fprintln(a.Stdout, "if the user had a profile or an inbox, they are deleted")
 	case len(r.Held)+len(r.Waiting)+len(r.Unreached)+len(r.Shown) == 0:
 		fmt.Fprintln(a.Stdout, "deleted and purged from all disks")
 	case len(r.Waiting)+len(r.Unreached)+len(r.Shown) == 0:
