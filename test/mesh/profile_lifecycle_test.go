@@ -263,3 +263,23 @@ func TestProfilesInAnotherRegion(t *testing.T) {
 		}
 	})
 }
+
+func TestProfileOutlivesMessageRetention(t *testing.T) {
+	withProfiles(t, func(t *testing.T, w *world, _ *provider) {
+		alice := w.dial("alice", 0)
+		defer alice.Close()
+		w.setProfileSetting("keep=60")
+		setDisplayName(t, alice, "Alice")
+		avatar := setAvatarFile(t, alice, 1).Avatar
+		say(t, alice, client.Message{Room: "lobby", Content: "hello"})
+		time.Sleep(15 * time.Minute)
+		page, err := alice.History(t.Context(), "lobby", 0, 0)
+		if err != nil || strings.Contains(fmt.Sprint(page.Events), "hello") {
+			t.Fatalf("the message has not expired: %+v, %v", page, err)
+		}
+		if got := listedUsers(t, alice, ""); got != "alice=Alice" {
+			t.Errorf("the users are %q", got)
+		}
+		w.storedAvatar(avatar)
+	})
+}

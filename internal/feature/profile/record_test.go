@@ -20,7 +20,7 @@ func TestUpdatesAreChecked(t *testing.T) {
 		update admin.ProfileUpdate
 		code   string
 	}{
-		{admin.ProfileUpdate{Name: new("👩‍👩‍👧 <b>علي‏</b>"), Avatar: new("https://example.org/a.png?s=1&t=2")}, ""},
+		{admin.ProfileUpdate{Name: new("👩\u200d👩\u200d👧 <b>علي\u200f</b>"), Avatar: new("https://example.org/a.png?s=1&t=2")}, ""},
 		{admin.ProfileUpdate{Name: new(strings.Repeat("x", admin.MaxProfileNameBytes))}, ""},
 		{admin.ProfileUpdate{Name: new(strings.Repeat("x", admin.MaxProfileNameBytes+1))}, wire.CodeTooLarge},
 		{admin.ProfileUpdate{Name: new("a\nb")}, wire.CodeBadRequest},
