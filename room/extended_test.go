@@ -54,6 +54,15 @@ func TestAmended(t *testing.T) {
 	}
 }
 
+func TestVisit(t *testing.T) {
+	r := newOptionsRoom(t)
+	var users []string
+	Visit(r.store, r.id, 1, 1, func(b []byte) { users = append(users, decodeJSON(t, b).User) })
+	if fmt.Sprint(users) != "[bea]" {
+		t.Errorf("visited the events of %v, want only bea's", users)
+	}
+}
+
 func TestFoldedHidesWhatHistoryHides(t *testing.T) {
 	r := newOptionsRoom(t)
 	seq := r.must("bea", Command{Kind: Message, Content: "a", Detail: &Detail{TTL: 1, Metadata: "{}", Attachments: attachmentList("a")}}).Seq

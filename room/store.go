@@ -130,6 +130,18 @@ func Read(r Reader, id ID, after uint64, limit, maxBytes int) (events [][]byte) 
 	return events
 }
 
+// Visit calls fn with the encodings of at most limit events after a seq, in order. Unlike Read it
+// copies nothing: each is valid only during the call, and fn must not use r.
+func Visit(r Reader, id ID, after uint64, limit int, fn func(event []byte)) {
+	r.Scan(appendEventKey(nil, id, after+1), appendEventKey(nil, id, after+1+uint64(limit)), func(_, value []byte) bool {
+		if err := checkFormat("event", value, eventVersion, 0); err != nil {
+			panic(err)
+		}
+		fn(value[1:])
+		return true
+	})
+}
+
 // Info is a room in a listing.
 type Info struct {
 	ID    ID
