@@ -47,7 +47,7 @@ func TestInvalidExtrasAreReported(t *testing.T) {
 		file(`"detail":{"attachments":[{"name":"a.png"}]}`):         "attachment 1 has an invalid file_id",
 		file(`"text":"","detail":{"forward":{"room":"r","seq":1}}`): `"detail.forward.user" is missing`,
 		file(`"kind":"describe","text":"{}"`):                       "detail.subject is missing",
-		file(`"seq":1,"text":"a","detail":{"forward":{"user":"bob"}}`, `"kind":"edit","text":"b","detail":{"target_seq":1}`): "a forwarded message cannot be edited",
+		file(`"seq":1,"user":"ann","text":"a","detail":{"forward":{"user":"bob"}}`, `"kind":"edit","text":"b","detail":{"target_seq":1}`): "a forwarded message cannot be edited",
 	} {
 		if _, err := Validate(t.Context(), open(t, text), testOptions); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", text, err, want)
