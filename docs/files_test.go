@@ -14,7 +14,7 @@ func sendFiles(t *testing.T, page *document) {
 	send.wait(t, "leave at dawn")
 	attach := run("attach")
 	attach.end(t)
-	attach.wait(t, "alice: read these first [file plan.txt, 14 B, ")
-	attach.wait(t, "[file route.txt, 17 B, ")
+	attach.wait(t, "alice: read these first [file plan.txt, 14 bytes, ")
+	attach.wait(t, "[file route.txt, 17 bytes, ")
 	mesh.interrupt(t)
 }

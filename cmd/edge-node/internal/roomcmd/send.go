@@ -3,6 +3,7 @@ package roomcmd
 import (
 	"encoding/json"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -65,8 +66,8 @@ func (o *sendFlags) checkArgs(cmd *cobra.Command, args []string) error {
 		return cli.Usagef("--attach names %d files: the limit is %d", len(o.attach), room.MaxAttachments)
 	case len(o.attach) > 0 && o.stream:
 		return cli.Usagef("cannot use --attach with --stream")
-	case len(o.attach) > 0 && len(args) > 2:
-		return cli.Usagef("unexpected argument %q: write --attach before each file", args[2])
+	case len(o.attach) > 0 && len(args) > 2, len(o.attach) > 0 && len(args) == 2 && o.isOtherFile(args[1]):
+		return cli.Usagef("unexpected argument %q: write --attach before each file", args[len(args)-1])
 	case len(o.attach) > 0 && len(args) < 2:
 	case !o.stream:
 		return cli.RequireArgs("ROOM", "TEXT")(cmd, args)
@@ -76,6 +77,12 @@ func (o *sendFlags) checkArgs(cmd *cobra.Command, args []string) error {
 		return cli.Usagef("cannot use --in with --stream")
 	}
 	return cli.RequireArgs("ROOM")(cmd, args)
+}
+
+// isOtherFile reports whether the text is probably a file to attach, as in "--attach *.png".
+func (o *sendFlags) isOtherFile(text string) bool {
+	info, err := os.Stat(text)
+	return err == nil && info.Mode().IsRegular() && !slices.Contains(o.attach, text)
 }
 
 func (a *app) sendMessage(cmd *cobra.Command, o *sendFlags, args []string) (err error) {

@@ -2,6 +2,7 @@ package roomcmd
 
 import (
 	"context"
+	"encoding/json"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -78,11 +79,26 @@ func (a *app) showReportCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if !a.JSON {
+				for i := range page.Reports {
+					r := &page.Reports[i]
+					r.Metadata, r.Attachments = asString(r.Metadata), asString(r.Attachments)
+				}
+			}
 			return cli.PrintMatch(a.App, page.Reports, "report", args[0], func(r admin.ReportInfo) bool { return r.ID == id })
 		},
 	}
 	u.AddFlags(a.App, cmd)
 	return cmd
+}
+
+// asString wraps a JSON value in a string, so that a record prints it as JSON.
+func asString(value admin.RawJSON) admin.RawJSON {
+	if value == "" {
+		return ""
+	}
+	quoted, _ := json.Marshal(string(value)) // a string cannot fail
+	return admin.RawJSON(quoted)
 }
 
 func (a *app) showFileCommand() *cobra.Command {
