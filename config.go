@@ -72,9 +72,9 @@ type Config struct {
 	// HookNetworks are for backends that are not on the public internet.
 	Files         string   `koanf:"files" help:"s3://bucket/prefix for the attachments of the whole cluster; default: each node stores its uploads in its data folder"`
 	FilesEndpoint string   `koanf:"files_endpoint" help:"URL of the S3-compatible service; default: AWS"`
-	HookNetworks  []string `koanf:"hook_networks" help:"private networks that webhooks, pre-send hooks and bots may call, such as 10.0.0.0/8"`
+	HookNetworks  []string `koanf:"hook_networks" help:"private networks that webhooks, pre-send hooks, bots and push notifications may call, such as 10.0.0.0/8"`
 	// HookProxy is for networks that allow outbound requests only through a proxy.
-	HookProxy string `koanf:"hook_proxy" help:"http://[user:password@]host:port of an HTTP proxy for webhooks, pre-send hooks and bots; hook_networks still applies"`
+	HookProxy string `koanf:"hook_proxy" help:"http://[user:password@]host:port of an HTTP proxy for webhooks, pre-send hooks, bots and push notifications; hook_networks still applies"`
 	// MetricsNetworks are for a Prometheus that comes over the internet.
 	MetricsNetworks []string `koanf:"metrics_networks" help:"networks that may read /metrics, such as 203.0.113.7/32; default: private networks; this machine is always allowed"`
 	// The settings of the admin console: see docs/guide/console.md. They are written only if set, because older releases refuse the keys.

@@ -30,6 +30,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/hardening.md":       harden,
 	"docs/guide/profiles.md":        setProfiles,
 	"docs/guide/production.md":      runInProduction,
+	"docs/guide/push.md":            setUpPush,
 	"docs/guide/region-failure.md":  loseARegion,
 	"docs/guide/dev-cluster.md":     showTheMesh,
 	"docs/guide/doctor.md":          askTheDoctor,

@@ -48,7 +48,7 @@ type Device struct {
 	Auth        string `json:"auth,omitempty"`
 	Environment string `json:"environment,omitempty"`
 	FID         bool   `json:"fid,omitzero"`
-	// Registered is when the client last gave this address.
+	// Registered is when this registration was stored.
 	Registered time.Time `json:"registered"`
 }
 

@@ -164,10 +164,16 @@ APNs and FCM. LEVEL is one of:
 
 func (a *app) showCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "show", Short: "Show an app's push settings", Args: cli.NoArgs,
+		Use: "show [APP]", Short: "Show an app's push settings", Args: cli.AtMostOne,
 		Long:    "Show an app's push providers, its public VAPID key and its privacy level. Private keys are never shown.",
-		Example: "  edge-node push show\n  edge-node push show --app shop --json",
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		Example: "  edge-node push show\n  edge-node push show shop --json",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				if a.user.App != "" && a.user.App != args[0] {
+					return cli.Usagef("APP is %q, but --app is %q", args[0], a.user.App)
+				}
+				a.user.App = args[0]
+			}
 			info, err := call(cmd, a, admin.PushConfig, admin.PushConfigArgs{})
 			if err != nil {
 				return err
