@@ -20,14 +20,17 @@ const (
 type Sender struct {
 	Seq  uint64
 	User string
+	// AlertedBy is the event that raised the alert: the message, or the end of its stream. It is 0
+	// for a mention without an alert.
+	AlertedBy uint64
 }
 
 // alert records that a message alerts the recipient.
-func (t *telling) alert(c *listener, seq uint64, author string) {
+func (t *telling) alert(c *listener, seq uint64, by *Event) {
 	c.alerted = true
 	if t.extended {
 		c.Alerts = append(c.Alerts, seq)
-		t.authors[seq] = author
+		t.senders[seq] = Sender{seq, by.User, by.Seq}
 	}
 }
 
@@ -35,7 +38,7 @@ func (t *telling) alert(c *listener, seq uint64, author string) {
 func (t *telling) addSenders(c *Conversation) {
 	c.Mentions, c.Alerts = newest(c.Mentions, MentionsKept), newest(c.Alerts, maxUpdateAlerts)
 	for _, seq := range newest(slices.Concat(c.Mentions, c.Alerts), math.MaxInt) {
-		c.Senders = append(c.Senders, Sender{seq, t.authors[seq]})
+		c.Senders = append(c.Senders, t.senders[seq])
 	}
 	c.Withdrawn = t.gone
 }
@@ -50,13 +53,16 @@ func newest(seqs []uint64, n int) []uint64 {
 // updateAlerts sets the alerts of c, the state that follows was. update is empty for a Mark, and
 // seq is the inbox event that will hold c. It reports whether there is a new alert.
 func (c *Conversation) updateAlerts(was, update *Conversation, now int64, seq uint64) (raised bool) {
-	known := was.Alerts
+	known, head := was.Alerts, was.Head
 	if c.Epoch != was.Epoch {
-		known = nil
+		known, head = nil, 0
 	}
 	alerts := slices.Clone(known)
-	if (update.Head > was.Head || c.Epoch != was.Epoch) && !c.Quiet(now) {
-		alerts = append(alerts, update.Alerts...)
+	for _, sender := range update.Senders {
+		// Updates can overlap, and a message that was muted the first time must not alert later.
+		if sender.AlertedBy > head && !c.Quiet(now) && slices.Contains(update.Alerts, sender.Seq) {
+			alerts = append(alerts, sender.Seq)
+		}
 	}
 	alerts = slices.DeleteFunc(alerts, func(alert uint64) bool {
 		return c.Over() || slices.Contains(update.Own, alert) || slices.Contains(update.Withdrawn, alert)
@@ -124,7 +130,7 @@ func (c *Conversation) appendExtension(dst []byte) []byte {
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(c.Senders)))
 	for _, sender := range c.Senders {
-		dst = appendString(binary.AppendUvarint(dst, sender.Seq), sender.User)
+		dst = binary.AppendUvarint(appendString(binary.AppendUvarint(dst, sender.Seq), sender.User), sender.AlertedBy)
 	}
 	return dst
 }
@@ -138,6 +144,6 @@ func (c *Conversation) decodeExtension(s *scanner) {
 		}
 	}
 	for n := s.number(); n > 0 && !s.bad; n-- {
-		c.Senders = append(c.Senders, Sender{s.number(), s.text()})
+		c.Senders = append(c.Senders, Sender{s.number(), s.text(), s.number()})
 	}
 }

@@ -99,6 +99,7 @@ func TestMutedAndStreamedAlerts(t *testing.T) {
 	r.changes()
 	r.mark(MarkMuted, Conversation{})
 	answer := r.must("bea", opening(Detail{})).Seq
+	r.told = 0 // a new leader repeats earlier updates
 	r.changes()
 	r.must("bea", streamEdit(answer, "done", Stream{State: StreamDone}))
 	r.changes([]uint64{answer})

@@ -25,10 +25,10 @@ func (d *Detail) wellFormedExtras() *Refusal {
 		return refuse(CodeTooLarge, "the list of attachments has %d bytes, the limit is %d", len(d.Attachments), AttachmentsBytes)
 	case !readable(d.Metadata), !readable(d.Attachments):
 		return refuse(CodeBadRequest, "metadata and attachments must be valid UTF-8")
+	case d.Stream != nil && (d.Forward != nil || d.Attachments != ""): // with its final text, it might not fit into a frame
+		return refuse(CodeBadRequest, "a streamed message cannot have attachments or be a forward")
 	case d.Forward == nil:
 		return nil
-	case d.Stream != nil:
-		return refuse(CodeBadRequest, "a forwarded message cannot be streamed")
 	}
 	return d.Forward.wellFormed()
 }

@@ -179,6 +179,7 @@ func TestExtrasAreValidated(t *testing.T) {
 		{CodeBadRequest, Command{Kind: Message, Detail: &Detail{Forward: &Forward{Room: "a\x00", Seq: 1}}}},
 		{CodeBadRequest, Command{Kind: Message, Detail: &Detail{Forward: &Forward{Room: "a", Seq: lastSeq}}}},
 		{CodeBadRequest, opening(Detail{Forward: source})},
+		{CodeBadRequest, opening(Detail{Attachments: attachmentList("a")})},
 		{CodeForbidden, Command{Kind: Message, Detail: &Detail{Forward: &Forward{User: "eve"}}}},
 		{CodeForbidden, Command{Kind: Message, Detail: &Detail{Forward: &Forward{Room: "a", Seq: 1, TS: 1}}}},
 	} {
@@ -205,6 +206,23 @@ func TestExtrasAreEncrypted(t *testing.T) {
 	if c.Reword(strings.ToUpper); c.Detail.Conversation.Last.Preview != "P" {
 		t.Error("the preview is not encrypted")
 	}
+}
+
+// During a key rotation, a retry can list the prints of its keys in another order.
+func TestRetryWithoutContentUnderAnotherKey(t *testing.T) {
+	r := newOptionsRoom(t)
+	send := func(keys string) Command {
+		prints := ""
+		for _, key := range keys {
+			prints += strings.Repeat(string(key), PrintBytes)
+		}
+		return Command{ID: ID{"acme", DirectID("ann", "bea")}, User: "ann", ClientMsgID: "1", Kind: Message, Detail: &Detail{Attachments: Marked(SealedMark, prints, "x")}}
+	}
+	r.expect("", send("ab"))
+	if !r.expect("", send("ba")).Duplicate || !r.expect("", send("bca")).Duplicate {
+		t.Error("the retry is not a duplicate")
+	}
+	r.expect(CodeConflict, send("xy"))
 }
 
 func TestPreviews(t *testing.T) {

@@ -96,6 +96,19 @@ func (c *Command) repeats(payload, receipt [16]byte) bool {
 			return true
 		}
 	}
+	// Without content, the payload is made of the first prints of the other texts.
+	for i := 1; i < PrintsMost && c.Content == "" && c.marked(); i++ {
+		other := *c
+		other.Detail = c.Detail.reword(func(text string) string {
+			if mark, prints, rest := Unmarked(text); len(prints) > i*PrintBytes {
+				return Marked(mark, prints[i*PrintBytes:], rest)
+			}
+			return text
+		})
+		if other.payload() == receipt {
+			return true
+		}
+	}
 	return false
 }
 

@@ -92,7 +92,7 @@ type telling struct {
 	hidden             Hidden // from the one who asks
 
 	extended bool              // as in Telling
-	authors  map[uint64]string // of the messages that mention or alert somebody
+	senders  map[uint64]Sender // of the messages that mention or alert somebody
 }
 
 // listener is somebody who is told.
@@ -102,7 +102,7 @@ type listener struct {
 }
 
 func tellingOf(r Reader, decode func([]byte) (Event, error), id ID) (t telling, ok bool) {
-	t = telling{Reader: r, decode: decode, id: id, names: map[string]bool{}, to: map[string]*listener{}, authors: map[uint64]string{}}
+	t = telling{Reader: r, decode: decode, id: id, names: map[string]bool{}, to: map[string]*listener{}, senders: map[uint64]Sender{}}
 	t.state, ok = Load(r, id)
 	return t, ok
 }
@@ -315,8 +315,8 @@ func (t *telling) hear(e *Event) {
 		first := cmp.Or(opened.Detail, &Detail{})
 		silent, thread = first.Silent || d.Stream.State == StreamCancelled, first.Thread
 	}
-	if d.callsAny() {
-		t.authors[cmp.Or(d.Target, e.Seq)] = e.User
+	if seq := cmp.Or(d.Target, e.Seq); d.callsAny() && t.senders[seq].Seq == 0 {
+		t.senders[seq] = Sender{Seq: seq, User: e.User}
 	}
 	fresh := there && !silent && e.Seq > t.after && e.TS >= t.old
 	for user, c := range t.to {
@@ -328,7 +328,7 @@ func (t *telling) hear(e *Event) {
 				c.called(d.Target, calls)
 			}
 			if !own && fresh && d.Stream.IsEnd() && (calls || c.Kept && thread == 0) {
-				t.alert(c, d.Target, e.User)
+				t.alert(c, d.Target, e)
 			}
 		case own:
 			if d.Thread == 0 {
@@ -339,7 +339,7 @@ func (t *telling) hear(e *Event) {
 				c.Mentions = append(c.Mentions, e.Seq)
 			}
 			if fresh && (calls || c.Kept && d.Thread == 0) {
-				t.alert(c, e.Seq, e.User)
+				t.alert(c, e.Seq, e)
 			}
 		}
 	}

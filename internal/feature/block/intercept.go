@@ -55,7 +55,7 @@ func (s *Service) stepFor(c *room.Command) hook.Ask {
 			return s.refuseIfBlocked(other, c.User, wire.Errorf(wire.CodeForbidden, "%s is banned from %s", c.User, c.ID.Room))
 		}
 	case room.Ban:
-		if other != "" && d.Undo && !d.Silent {
+		if other != "" && d.Undo && (!d.Silent || c.Caller != nil) { // only unblock itself is exempt
 			return s.refuseIfBlocked(c.User, other, wire.Errorf(wire.CodeConflict, "%s is on the block list of %s: unblock the user instead", other, c.User))
 		}
 	}
