@@ -63,15 +63,20 @@ func (q *Query) addTerm(p part) error {
 		}
 	}
 	// In a script without spaces, a user cannot be expected to cut a text at the ends of embedded words.
-	if n > 1 {
-		touch := func(word, char unit) bool {
-			return !word.char && char.char && (word.end == char.start || char.end == word.start)
-		}
-		t.suffix = touch(t.units[0], t.units[1])
-		t.prefix = t.prefix || touch(t.units[n-1], t.units[n-2])
+	if n > 0 {
+		first, last := t.units[0], t.units[n-1]
+		after, _ := utf8.DecodeRuneInString(p.value[first.end:])
+		before, _ := utf8.DecodeLastRuneInString(p.value[:last.start])
+		t.suffix = !first.char && first.start == 0 && needsNoSpace(after)
+		t.prefix = t.prefix || !last.char && last.end == len(p.value) && needsNoSpace(before)
 	}
 	q.terms = append(q.terms, t)
 	return nil
+}
+
+// needsNoSpace reports whether r is a letter of a script without spaces, or CJK punctuation.
+func needsNoSpace(r rune) bool {
+	return textindex.Unspaced(r) || r > 0x3000 && r <= 0x30FF || r >= 0xFF00 && r <= 0xFF65
 }
 
 // matchesAt reports whether the term starts at the first of the units, of which there are enough.

@@ -112,12 +112,13 @@ var onlyImports = map[string][]string{
 
 // testOnly are the simulators, the history checker and the source of seeds. Only tests import them.
 var testOnly = map[string]bool{
-	"internal/llm/llmtest":   true,
-	"internal/oracle":        true,
-	"internal/push/pushtest": true,
-	"internal/simdisk":       true,
-	"internal/simnet":        true,
-	"internal/testseed":      true,
+	"internal/llm/llmtest":       true,
+	"internal/oracle":            true,
+	"internal/push/pushtest":     true,
+	"internal/simdisk":           true,
+	"internal/search/searchtest": true,
+	"internal/simnet":            true,
+	"internal/testseed":          true,
 }
 
 // layerOf returns the layer of the package in a folder, and whether it has one.
@@ -235,7 +236,8 @@ var testImports = map[string][]string{
 	"hook":             {standardWebhooks},
 	"internal/bottool": {standardWebhooks},
 	// An in-memory file system for a real store.
-	"internal/core/consumers": {"github.com/cockroachdb/pebble/v2"},
+	"internal/core/consumers":        {"github.com/cockroachdb/pebble/v2"},
+	"internal/feature/messagesearch": {"github.com/cockroachdb/pebble/v2"},
 	// An S3 server.
 	"backup": {"github.com/johannesboyne/gofakes3"},
 	"blob":   {"github.com/johannesboyne/gofakes3"},
