@@ -38,6 +38,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/operate.md":         operate,
 	"docs/guide/run-a-node.md":      runANode,
 	"docs/guide/sizing.md":          measureSize,
+	"docs/guide/search.md":          searchMessages,
 	"docs/guide/scaling.md":         func(*testing.T, *document) {}, // no commands; make e2e-k8s tests the chart
 	"docs/guide/backup.md":          backUp,
 	"docs/guide/web-chat.md":        func(*testing.T, *document) {}, // no commands; web/e2e tests the page

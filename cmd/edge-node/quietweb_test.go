@@ -58,7 +58,7 @@ func TestQuietWebTransportIsBounded(t *testing.T) {
 }
 
 // figure asks a node for one of its metrics.
-func figure(t *testing.T, addr, name string) float64 {
+func figure(t testing.TB, addr, name string) float64 {
 	t.Helper()
 	wires := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
 	defer wires.CloseIdleConnections()

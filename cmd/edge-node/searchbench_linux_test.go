@@ -20,15 +20,16 @@ import (
 	"github.com/starling-im/starling/internal/search/searchtest"
 )
 
-// searchBench is one node process without fsync that holds recorded chat.
+// searchBench is one node process that holds recorded chat.
 type searchBench struct {
 	*testing.B
+	addr    string
 	dial    func(edge.Claims) *client.Client
 	queries []searchtest.Query
 }
 
 // startSearchBench loads the records that STARLING_CHAT names, and makes alice a member of all rooms.
-// If rooms is not 0, it spreads the records over that many.
+// If rooms is not 0, it spreads the messages over that many.
 func startSearchBench(b *testing.B, rooms int) *searchBench {
 	check := func(err error) {
 		if err != nil {
@@ -36,12 +37,12 @@ func startSearchBench(b *testing.B, rooms int) *searchBench {
 			b.Fatal(err)
 		}
 	}
-	m := startMesh(b, b.TempDir(), b.TempDir(), "--regions", "fra", "--no-sync")
+	m := startMesh(b, b.TempDir(), b.TempDir(), "--regions", "fra")
 	tool := &cli.App{Home: m.home, Context: "default", LogLevel: "error", Stderr: io.Discard}
 	mesh, err := tool.LoadContext()
 	check(err)
 	records := searchtest.Records(b, cmp.Or(os.Getenv("STARLING_CHAT"), "../../room/testdata/ubuntu.jsonl"))
-	s := &searchBench{B: b, queries: searchtest.Queries(records, 40), dial: func(claims edge.Claims) *client.Client {
+	s := &searchBench{B: b, addr: m.Nodes[0].QUIC, queries: searchtest.Queries(records, 40), dial: func(claims edge.Claims) *client.Client {
 		token, err := cli.TokenSource(mesh, cli.DevApp, claims)
 		check(err)
 		c, err := tool.Dial(b.Context(), mesh, cli.DialOptions{Addrs: []string{m.Nodes[0].QUIC}, Token: token, InFlight: 2048, Timeout: patience})
@@ -64,10 +65,13 @@ func startSearchBench(b *testing.B, rooms int) *searchBench {
 	kinds := map[string]client.Kind{"action": client.KindAction, "join": client.KindJoin, "leave": client.KindLeave}
 	past := time.Now().Add(-time.Duration(len(records)) * time.Second)
 	for i, r := range records {
-		if rooms > 0 { // in runs of 10, so that the rooms' histories overlap in time
-			r.Room = fmt.Sprint("room-", i/10%rooms)
+		if rooms > 0 {
+			if r.Kind == "join" || r.Kind == "leave" {
+				continue
+			}
+			r.Room = fmt.Sprint("room-", i/10%rooms) // so that all histories overlap in time
 		}
-		names[r.Room] = true // as imported history, which notifies no inbox
+		names[r.Room] = true
 		send(client.Message{Room: r.Room, ActAs: r.From, Kind: kinds[r.Kind], Content: r.Text, Detail: &client.Detail{Sent: past.Add(time.Duration(i) * time.Second)}})
 	}
 	for name := range names {
@@ -76,8 +80,23 @@ func startSearchBench(b *testing.B, rooms int) *searchBench {
 	if sends.Wait(); failed.Load() > 0 {
 		b.Fatalf("%d of %d sends failed", failed.Load(), len(records))
 	}
-	passes(b.Context(), 3*time.Second) // the inbox and the store's compactions catch up
+	s.awaitInbox(backend, len(names))
+	passes(b.Context(), 3*time.Second) // compactions end
 	return s
+}
+
+// awaitInbox waits until alice's inbox lists all rooms. She joined last, so the other inboxes are done too.
+func (s *searchBench) awaitInbox(c *client.Client, rooms int) {
+	listed := map[string]bool{}
+	for after, start := uint64(0), time.Now(); len(listed) < rooms; passes(s.Context(), 50*time.Millisecond) {
+		page, err := c.Messages(s.Context(), "inbox/alice", client.Range{After: after})
+		if err != nil || time.Since(start) > 2*time.Minute {
+			s.Fatalf("the inbox lists %d of %d rooms: %v", len(listed), rooms, err)
+		}
+		for _, e := range page.Events {
+			listed[e.Detail.Conversation.Room], after = true, e.Seq
+		}
+	}
 }
 
 func (s *searchBench) search(ctx context.Context, c *client.Client, query string) (hits int, took time.Duration) {
@@ -102,6 +121,7 @@ func (s *searchBench) latency(alice *client.Client) {
 	}
 	s.ReportMetric(0, "ns/op")
 	s.ReportMetric(cold.Seconds(), "cold-s")
+	s.ReportMetric(figure(s.B, s.addr, "starling_search_cache_bytes")/(1<<20), "cache-MiB")
 	s.ReportMetric(quantileMicros(took["warm"], 0.5)/1e3, "warm-p50-ms")
 	for kind, times := range took {
 		s.ReportMetric(quantileMicros(times, 0.95)/1e3, kind+"-p95-ms")
@@ -147,7 +167,7 @@ func BenchmarkSearch(b *testing.B) {
 	s.sends(alice)
 }
 
-// BenchmarkSearchThousandRooms measures the same searches with the records spread over 1,000 rooms. Use -benchtime 1x.
+// BenchmarkSearchThousandRooms measures the same searches with the messages spread over 1,000 rooms. Use -benchtime 1x.
 func BenchmarkSearchThousandRooms(b *testing.B) {
 	s := startSearchBench(b, 1000)
 	s.latency(s.dial(edge.Claims{User: "alice"}))

@@ -150,6 +150,24 @@ func TestDatesAndSmallBudgets(t *testing.T) {
 	}
 }
 
+func TestListOfManyRoomsEnds(t *testing.T) {
+	g, e := newGroup(t, ""), New(Config{})
+	var commands []room.Command
+	for i := range MaxRooms + 1 {
+		commands = append(commands, message(fmt.Sprintf("r%05d", i), "hello"))
+	}
+	g.apply(commands...)
+	req := request("hello")
+	first, err := e.Search(t.Context(), g.replica(), req)
+	if check(t, err); first.ListedUpto != "r04999" || first.Hits[0].Room != "r04999" {
+		t.Fatalf("the list ends with %q", first.ListedUpto)
+	}
+	req.After = first.ListedUpto
+	if hits := g.search(e, req, 2); len(hits) != 1 || hits[0].Room != "r05000" {
+		t.Errorf("the next batch has %d hits", len(hits))
+	}
+}
+
 // A history that does not fit keeps its newest filters, and another app still gets its share.
 func TestCacheLimit(t *testing.T) {
 	const limit = maxGrowth + 24<<10

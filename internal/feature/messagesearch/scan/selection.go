@@ -127,7 +127,8 @@ func (j *job) skippedUpto(name string) string {
 
 // lists reports whether the request's list includes a room that was not named.
 func (j *job) lists(info room.Info) bool {
-	return (j.req.List == peerop.SearchAllRooms || info.State.Access == room.Open) && !j.seen[info.ID.Room] && Searchable(j.req, j.query, info.ID.Room)
+	open := info.State.Access == room.Open || info.State.Access == room.Live
+	return (open || j.req.List == peerop.SearchAllRooms) && !j.seen[info.ID.Room] && Searchable(j.req, j.query, info.ID.Room)
 }
 
 // noteTransits records the rooms that a list would miss because they are between two groups.
