@@ -28,8 +28,8 @@ type searchBench struct {
 	queries []searchtest.Query
 }
 
-// startSearchBench loads the records that STARLING_CHAT names, and makes alice a member of all rooms.
-// If rooms is not 0, it spreads the messages over that many.
+// startSearchBench loads the records that STARLING_CHAT names into open rooms.
+// If rooms is not 0, alice sends the messages to that many group rooms, which her inbox lists.
 func startSearchBench(b *testing.B, rooms int) *searchBench {
 	check := func(err error) {
 		if err != nil {
@@ -50,7 +50,7 @@ func startSearchBench(b *testing.B, rooms int) *searchBench {
 		b.Cleanup(func() { _ = c.Close() })
 		return c
 	}}
-	backend, names := s.dial(edge.Claims{User: cli.ServerUser, ActAs: "*"}), map[string]bool{}
+	backend := s.dial(edge.Claims{User: cli.ServerUser, ActAs: "*"})
 	var sends sync.WaitGroup
 	var failed atomic.Int64
 	send := func(m client.Message) {
@@ -63,34 +63,33 @@ func startSearchBench(b *testing.B, rooms int) *searchBench {
 		})
 	}
 	kinds := map[string]client.Kind{"action": client.KindAction, "join": client.KindJoin, "leave": client.KindLeave}
-	past := time.Now().Add(-time.Duration(len(records)) * time.Second)
+	for i := range rooms {
+		send(client.Message{Room: fmt.Sprint("room-", i), ActAs: "alice", Kind: client.KindCreate, Access: client.AccessGroup})
+	}
+	sends.Wait()
 	for i, r := range records {
 		if rooms > 0 {
 			if r.Kind == "join" || r.Kind == "leave" {
 				continue
 			}
-			r.Room = fmt.Sprint("room-", i/10%rooms) // so that all histories overlap in time
+			r.From, r.Room = "alice", fmt.Sprint("room-", i/10%rooms) // so that all histories overlap in time
 		}
-		names[r.Room] = true
-		send(client.Message{Room: r.Room, ActAs: r.From, Kind: kinds[r.Kind], Content: r.Text, Detail: &client.Detail{Sent: past.Add(time.Duration(i) * time.Second)}})
-	}
-	for name := range names {
-		send(client.Message{Room: name, ActAs: "alice", Kind: client.KindJoin})
+		send(client.Message{Room: r.Room, ActAs: r.From, Kind: kinds[r.Kind], Content: r.Text})
 	}
 	if sends.Wait(); failed.Load() > 0 {
 		b.Fatalf("%d of %d sends failed", failed.Load(), len(records))
 	}
-	s.awaitInbox(backend, len(names))
-	passes(b.Context(), 3*time.Second) // compactions end
+	s.awaitInbox(backend, rooms)
+	passes(b.Context(), 3*time.Second) // compactions and inbox updates end
 	return s
 }
 
-// awaitInbox waits until alice's inbox lists all rooms. She joined last, so the other inboxes are done too.
+// awaitInbox waits until alice's inbox lists all rooms.
 func (s *searchBench) awaitInbox(c *client.Client, rooms int) {
 	listed := map[string]bool{}
 	for after, start := uint64(0), time.Now(); len(listed) < rooms; passes(s.Context(), 50*time.Millisecond) {
 		page, err := c.Messages(s.Context(), "inbox/alice", client.Range{After: after})
-		if err != nil || time.Since(start) > 2*time.Minute {
+		if err != nil || time.Since(start) > 30*time.Second {
 			s.Fatalf("the inbox lists %d of %d rooms: %v", len(listed), rooms, err)
 		}
 		for _, e := range page.Events {

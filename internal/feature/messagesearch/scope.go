@@ -13,7 +13,7 @@ import (
 
 // scope returns the rooms to search by name, and which further rooms each group is to list.
 func (pg *page) scope(ctx context.Context) (rooms []string, list string, err error) {
-	app, exists := pg.s.cfg.Cluster.State().App(pg.request.App)
+	_, exists := pg.s.cfg.Cluster.State().App(pg.request.App)
 	switch {
 	case !exists:
 		return nil, "", wire.Errorf(wire.CodeNotFound, "app %s does not exist", pg.request.App)
@@ -22,9 +22,8 @@ func (pg *page) scope(ctx context.Context) (rooms []string, list string, err err
 		return rooms, "", pg.lookUpHidden(ctx, rooms)
 	case pg.request.Reader == "":
 		return nil, peerop.SearchAllRooms, nil
-	case app.Open: // its users write to rooms without joining them, so no inbox lists these
-		list = peerop.SearchOpenRooms
 	}
+	list = peerop.SearchOpenRooms // no inbox lists these, even if the user has joined them
 	if pg.request.Guest {
 		return nil, list, nil
 	}

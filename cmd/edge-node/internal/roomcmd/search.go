@@ -26,7 +26,7 @@ func (a *app) searchCommand() *cobra.Command {
 		Use: "search QUERY...", Short: "Search messages", Annotations: map[string]string{cli.DashArgs: ""},
 		Long: `Search the text and the file names of messages, newest first.
 
-With --as, the command searches that user's rooms, and in an open app also the open rooms.
+With --as, the command searches that user's rooms and the app's open and live rooms.
 Without it, the command searches the whole app. A message must match all parts of QUERY:
 
   word  "a phrase"  prefix*  -excluded

@@ -67,6 +67,7 @@ type Engine struct {
 	// Only the holder of the pacer's turn may use these.
 	cache   *cache
 	builder search.Builder
+	buffer  blockBuffer
 
 	blocksRead, blocksSkipped atomic.Uint64
 }

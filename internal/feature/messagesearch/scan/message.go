@@ -21,6 +21,22 @@ const (
 	typeFile = "file"
 )
 
+// blockBuffer holds the encoded events of one block. It is reused, because garbage collections would delay sends.
+type blockBuffer struct {
+	data   []byte
+	events [][]byte
+}
+
+// read returns the block that starts at a seq. It is valid until the next call.
+func (b *blockBuffer) read(r room.Reader, id room.ID, first uint64) [][]byte {
+	b.data, b.events = b.data[:0], b.events[:0]
+	room.Visit(r, id, first-1, blockEvents, func(event []byte) {
+		b.data = append(b.data, event...) // if this moves the data, earlier events stay valid where they were
+		b.events = append(b.events, b.data[len(b.data)-len(event):])
+	})
+	return b.events
+}
+
 // blockReader gives the current state of the messages in one block.
 type blockReader struct {
 	r         room.Reader

@@ -1,7 +1,6 @@
 package scan
 
 import (
-	"math"
 	"sort"
 	"time"
 
@@ -96,7 +95,7 @@ func (j *job) searchBlock(r room.Reader, s *roomScan, n uint64) (firstTS int64, 
 	j.blocksRead++
 	j.engine.blocksRead.Add(1)
 	in := blockReader{r: r, id: s.id, decrypter: j.replica.Decrypter(s.id), first: firstSeq(n)}
-	if in.events = room.Read(r, s.id, in.first-1, blockEvents, math.MaxInt); len(in.events) == 0 {
+	if in.events = j.engine.buffer.read(r, s.id, in.first); len(in.events) == 0 {
 		return 0, wire.Errorf(wire.CodeInternal, "event %d of room %q is missing", in.first, s.id.Room)
 	}
 	firstTS = wire.EventTime(in.events[0])
