@@ -208,8 +208,8 @@ func TestThumbnailIsUpright(t *testing.T) {
 	little, err := jpeg.Decode(h.ask(1, "GET", thumbnail, nil, 0).Body)
 	h.ok(err)
 	above, _, _, _ := little.At(80, 10).RGBA()
-	below, _, _, _ := little.At(80, 310).RGBA()
-	if size := little.Bounds().Size(); r.Width != 800 || r.Height != 1600 || size != image.Pt(160, 320) || above > 1<<12 || below < 15<<12 {
+	below, _, _, _ := little.At(80, 950).RGBA()
+	if size := little.Bounds().Size(); r.Width != 800 || r.Height != 1600 || size != image.Pt(480, 960) || above > 1<<12 || below < 15<<12 {
 		t.Errorf("of %d by %d the thumbnail is %v, %d above and %d below", r.Width, r.Height, size, above, below)
 	}
 }

@@ -20,8 +20,8 @@ import (
 const (
 	// small is the name of the small image beside the parts of one.
 	small = "small"
-	// smallSide is the most that it has on a side.
-	smallSide = 320
+	// smallSide is the most that it has on a side: 320 CSS pixels on a screen of triple density.
+	smallSide = 960
 	// mostImage bounds the images of which there is a small one, and mostDecoded what they need in
 	// memory: they are decoded there, one at a time.
 	mostImage   = 32 << 20
@@ -73,8 +73,7 @@ func shrunk(whole image.Image, orientation int) ([]byte, error) {
 	size := whole.Bounds().Size()
 	side := max(size.X, size.Y)
 	to := image.Rect(0, 0, max(1, size.X*min(side, smallSide)/side), max(1, size.Y*min(side, smallSide)/side))
-	little := image.NewRGBA(to)
-	draw.ApproxBiLinear.Scale(little, to, whole, whole.Bounds(), draw.Src, nil)
+	little := scaled(whole, to)
 	data := new(bytes.Buffer)
 	little = picture.Upright(little, orientation)
 	if little.Opaque() {
@@ -83,4 +82,20 @@ func shrunk(whole image.Image, orientation int) ([]byte, error) {
 	}
 	err := png.Encode(data, little)
 	return data.Bytes(), err
+}
+
+// scaled reduces an image. One bilinear step reads only 2 x 2 pixels for each result, which breaks up
+// thin lines and text, so a large image takes two steps. The better kernels of package draw would
+// need more memory than the decoded image.
+func scaled(from image.Image, to image.Rectangle) *image.RGBA {
+	if double := (image.Rectangle{Max: to.Max.Mul(2)}); from.Bounds().Dx() > double.Dx() || from.Bounds().Dy() > double.Dy() {
+		from = scaledOnce(from, double)
+	}
+	return scaledOnce(from, to)
+}
+
+func scaledOnce(from image.Image, to image.Rectangle) *image.RGBA {
+	result := image.NewRGBA(to)
+	draw.ApproxBiLinear.Scale(result, to, from, from.Bounds(), draw.Src, nil)
+	return result
 }

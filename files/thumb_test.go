@@ -68,3 +68,25 @@ func TestImagesThatNeedMuchMemory(t *testing.T) {
 		}
 	}
 }
+
+// Every source pixel counts in a reduction to a quarter, so that thin lines do not vanish.
+func TestThumbnailKeepsThinLines(t *testing.T) {
+	lined := image.NewGray(image.Rect(0, 0, 4*smallSide, 16))
+	for i := range lined.Pix {
+		if i%4 != 0 {
+			lined.Pix[i] = 255
+		}
+	}
+	data, err := shrunk(lined, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	thumbnail, err := jpeg.Decode(bytes.NewReader(data))
+	if err != nil {
+		t.Fatal(err)
+	}
+	red, _, _, _ := thumbnail.At(100, 2).RGBA()
+	if size := thumbnail.Bounds().Size(); size != image.Pt(960, 4) || red>>8 < 180 || red>>8 > 200 {
+		t.Errorf("the thumbnail has the size %v and the brightness %d, want 960 x 4 and about 191", size, red>>8)
+	}
+}

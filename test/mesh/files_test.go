@@ -176,7 +176,7 @@ func TestLinksToFiles(t *testing.T) {
 			if x.name == "a.png" {
 				_, text := w.over(1, "GET", is.Thumbnail, nil)
 				little, err := png.DecodeConfig(strings.NewReader(text))
-				if err != nil || little.Width != 320 || little.Height != 160 || is.Width != 1000 || is.Height != 500 {
+				if err != nil || little.Width != 960 || little.Height != 480 || is.Width != 1000 || is.Height != 500 {
 					t.Errorf("the thumbnail has %v, %v, of %+v", little, err, is)
 				}
 			}
