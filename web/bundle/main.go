@@ -35,9 +35,10 @@ func main() {
 		}
 	}
 	err := errors.Join(
-		bundle("dist", page{"src", "app", "index.html"}, page{"src/map", "mesh", "mesh.html"}),
-		bundle("dist/console", page{"src/console", "console", "index.html"}),
+		bundle("dist", []string{emojiPackage}, page{"src", "app", "index.html"}, page{"src/map", "mesh", "mesh.html"}),
+		bundle("dist/console", nil, page{"src/console", "console", "index.html"}),
 		serviceWorker("dist"),
+		writeEmoji("dist", "en"), writeEmoji("dist", "zh"),
 	)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -49,7 +50,8 @@ func main() {
 type page struct{ source, name, html string }
 
 // bundle writes pages into the folder out, with the licenses of the packages that they use.
-func bundle(out string, pages ...page) error {
+// data lists the packages whose data they load at run time.
+func bundle(out string, data []string, pages ...page) error {
 	var entries []api.EntryPoint
 	for _, p := range pages {
 		entries = append(entries, api.EntryPoint{InputPath: p.source + "/main.tsx", OutputPath: p.name})
@@ -67,7 +69,7 @@ func bundle(out string, pages ...page) error {
 			return err
 		}
 	}
-	return licenses(out, result.Metafile)
+	return licenses(out, result.Metafile, data)
 }
 
 func copyFile(from, to string) error {
@@ -81,8 +83,7 @@ func copyFile(from, to string) error {
 var packages = regexp.MustCompile(`"(node_modules/(?:@[^/"]+/)?[^/"]+)/[^"]*": \{\s*"bytes"`)
 
 // licenses writes those of the packages that the pages have parts of, as they ask for.
-func licenses(out, inputs string) error {
-	var folders []string
+func licenses(out, inputs string, folders []string) error {
 	for _, m := range packages.FindAllStringSubmatch(inputs, -1) {
 		folders = append(folders, m[1])
 	}

@@ -32,6 +32,12 @@ func picture(t *testing.T) string {
 	return name
 }
 
+// attach adds a file to the draft.
+func (p *tab) attach(file string) {
+	p.t.Helper()
+	p.do("attaches a file", chromedp.SetUploadFiles(".conversation > .composer input[type=file]", []string{file}), chromedp.WaitVisible(".uploads"))
+}
+
 // bring has the user drop a file on a part of the page, or paste it there.
 func (p *tab) bring(how, on, name, text string) {
 	p.t.Helper()
@@ -50,13 +56,25 @@ func TestFiles(t *testing.T) {
 	t.Parallel()
 	m := startMesh(t)
 	alice, bob := m.open(t, "alice", 0, "lobby"), m.open(t, "bob", 1, "lobby")
-	alice.do("sends a picture", chromedp.SetUploadFiles(".conversation > .composer input[type=file]", []string{picture(t)}))
-	for _, who := range []*tab{alice, bob} {
-		who.until("sees the picture", `() => document.querySelector('.picture img[alt="sunset.png"]')?.naturalWidth > 0`)
-	}
-	bob.bring("drop", ".conversation", "plan.txt", "leave at dawn")
-	alice.sees("plan.txt")
+	bob.do("has a dense screen", chromedp.EmulateViewport(1360, 850, chromedp.EmulateScale(2)))
+	alice.attach(picture(t))
+	alice.bring("drop", ".conversation", "plan.txt", "leave at dawn")
+	alice.bring("paste", ".conversation > .composer textarea", "draft.txt", "not meant for bob")
+	alice.click("Remove draft.txt")
+	alice.say("for tomorrow") // waits for the uploads
+	bob.until("sees one message with the text and both files", `() => {
+		const all = document.querySelectorAll('.message')
+		return all.length === 1 && all[0].innerText.includes('for tomorrow') && all[0].querySelectorAll('.files > a').length === 2
+	}`)
+	alice.attach(picture(t))
+	alice.press("Enter")
+	bob.until("sees sharp pictures", `() => {
+		const all = [...document.querySelectorAll('.picture img[alt="sunset.png"]')]
+		return all.length === 2 && all[1].width === 320 && all.every((img) => img.naturalWidth >= img.width * devicePixelRatio)
+	}`)
 	alice.bring("paste", ".conversation > .composer textarea", "answer.txt", "not before noon")
+	alice.sees("answer.txt")
+	alice.press("Enter")
 	bob.sees("answer.txt")
 	bob.do("opens it", js(`document.querySelector('.file[aria-label^="answer.txt"]').click()`))
 	bob.until("gets it", `async () => (await (await fetch(document.querySelector('.file[aria-label^="answer.txt"]').href)).text()) === 'not before noon'`)
@@ -67,7 +85,7 @@ func TestFiles(t *testing.T) {
 	if err := os.WriteFile(big, make([]byte, 5000), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	alice.do("sends too much", chromedp.SetUploadFiles(".conversation > .composer input[type=file]", []string{big}))
+	alice.attach(big)
 	alice.sees("The file is too large: 5 kB, at most 1 kB")
 	alice.shoot("too-large.png", 390, 800)
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 )
 
 // writes sends a text by a field that has this name.
@@ -25,7 +26,8 @@ func TestGroup(t *testing.T) {
 	m := startMesh(t)
 	alice, bob := m.open(t, "alice", 0, "lobby"), m.open(t, "bob", 1, "lobby")
 	alice.click("New room")
-	alice.do("makes a group", chromedp.SendKeys("dialog input", "picnic"), chromedp.SendKeys("dialog textarea", "bob"))
+	alice.do("makes a group", chromedp.SendKeys("dialog input", "picnic"))
+	alice.addPerson("bob")
 	alice.click("Create")
 	bob.sees("invited by alice")
 	bob.click("picnic")
@@ -53,16 +55,22 @@ func TestGroup(t *testing.T) {
 	bob.click("picnic")
 	bob.click("2 online")
 	bob.sees("Leave room")
-	bob.until("may not look after it", `() => document.querySelector('.side [aria-label="Invite a user"]') && !document.querySelector('.side [aria-label^="Remove"], .side [aria-label="Room name"]')`)
+	bob.until("may not look after it", `() => document.querySelector('.side [aria-label="Invite a user"]') && !document.querySelector('.side [aria-label="Room name"]')`)
+	bob.click("Actions for alice")
+	bob.until("may not remove her", `() => { const menu = document.querySelector('[role=menu]'); return menu && !menu.innerText.includes('Remove') }`)
+	bob.keys(kb.Escape)
 	bob.openToAll("members")
+	bob.click("Close") // at phone width the panel covers the conversation
 	alice.click("picnic")
 	alice.click("2 online")
 	alice.shoot("members.png", 1200, 800)
 	alice.writes("Room name", "picnic at noon")
 	bob.sees("picnic at noon")
+	m.run(t, "users", "set", "carol", "--name", "Carol")
 	alice.writes("Invite a user", "carol")
-	alice.sees("alice invited carol")
-	alice.click("Remove bob")
+	alice.sees("alice invited Carol")
+	alice.click("Actions for bob")
+	alice.click("Remove from room")
 	alice.sees("alice removed bob")
 	bob.sees("You are no longer in this room")
 	bob.rooms("alice", "lobby")

@@ -61,7 +61,10 @@ func TestLAN(t *testing.T) {
 	alice.sees("hello from the sofa")
 	alice.say("hello, sofa")
 	bob.sees("hello, sofa")
-	bob.do("sends a picture", chromedp.SetUploadFiles(".conversation > .composer input[type=file]", []string{picture(t)}))
+	bob.action("hello, sofa", "Copy text")
+	bob.until("copies without the clipboard API", `() => document.querySelector('.toast').innerText === 'Copied'`)
+	bob.attach(picture(t))
+	bob.press("Enter")
 	for _, who := range []*tab{alice, bob} {
 		who.until("sees the picture", `() => document.querySelector('.picture img[alt="sunset.png"]')?.naturalWidth > 0`)
 	}
@@ -69,7 +72,8 @@ func TestLAN(t *testing.T) {
 	m.signal(t, m.Nodes[0].PID, syscall.SIGKILL) // that of both
 	bob.say("still here")
 	alice.sees("still here")
-	bob.do("makes a group", js(`document.querySelector('[aria-label="New room"]').click()`), chromedp.SendKeys("dialog input", "sofa party"), chromedp.SendKeys("dialog textarea", "alice"))
+	bob.do("makes a group", js(`document.querySelector('[aria-label="New room"]').click()`), chromedp.SendKeys("dialog input", "sofa party"))
+	bob.addPerson("alice")
 	bob.click("Create")
 	bob.sees("sofa party")
 	alice.sees("sofa party")

@@ -86,10 +86,45 @@ func (p *tab) deed(text, name string) {
 func (p *tab) click(label string) {
 	p.t.Helper()
 	p.until("clicks "+label, `(label) => {
-		const button = [...document.querySelectorAll('button')].find((b) => [b.ariaLabel, (b.querySelector('.title') ?? b).textContent.trim()].includes(label))
+		const button = [...(document.querySelector('dialog[open]') ?? document).querySelectorAll('button')].find((b) => [b.ariaLabel, (b.querySelector('.title') ?? b).textContent.trim()].includes(label))
 		button?.click()
 		return !!button
 	}`, label)
+}
+
+// action chooses an item from a message's menu.
+func (p *tab) action(text, item string) {
+	p.t.Helper()
+	p.deed(text, "More actions")
+	p.do("opens the menu", chromedp.WaitVisible("[role=menu]"))
+	p.click(item)
+}
+
+// keys types into the element that has the focus.
+func (p *tab) keys(keys string) { p.t.Helper(); p.do("types "+keys, chromedp.KeyEvent(keys)) }
+
+// focuses waits until the element with this label has the focus.
+func (p *tab) focuses(label string) {
+	p.t.Helper()
+	p.until("has the focus on "+label, `(label) => (document.activeElement.ariaLabel ?? document.activeElement.textContent) === label`, label)
+}
+
+// shows waits until an element that matches a selector contains a text.
+func (p *tab) shows(selector, text string) {
+	p.t.Helper()
+	p.until("waits for "+text+" in "+selector, `(selector, text) => [...document.querySelectorAll(selector)].some((e) => e.innerText.includes(text))`, selector, text)
+}
+
+// fill replaces the text of the field with this label.
+func (p *tab) fill(label, text string) {
+	p.t.Helper()
+	p.until("fills in "+label, `(label, text) => {
+		const field = [...document.querySelectorAll('input, textarea')].find((f) => f.ariaLabel === label || f.labels[0]?.innerText.trim() === label)
+		if (!field) return false
+		field.focus()
+		field.value = text
+		return field.dispatchEvent(new Event('input'))
+	}`, label, text)
 }
 
 func (p *tab) reload() { p.t.Helper(); p.do("reloads", chromedp.Reload()) }

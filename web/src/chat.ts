@@ -1,5 +1,5 @@
 import type { ReadonlySignal } from '@preact/signals'
-import type { Role, RoomEvent } from '@starling-im/client'
+import type { Role, RoomEvent, Visibility } from '@starling-im/client'
 import type { Snapshot } from '@starling-im/client/streams'
 
 /** What the page shows of a mesh, and does there. `mesh.ts` makes it of the SDK. */
@@ -8,11 +8,79 @@ export interface Chat {
   readonly link: ReadonlySignal<Link>
   /** The newest first; pinned ones before all others. */
   readonly conversations: ReadonlySignal<Conversation[]>
+  readonly users: Users
   open(room: string): Room
+  /** Returns how a room is shown in a list, also if it is not among the conversations. */
+  describe(room: string): Conversation
+  /** Returns the ID of the direct conversation with a user. */
+  directRoom(user: string): string
+  /** Returns a new, empty message search. */
+  search(): Search
+  forward(from: string, line: Line, to: string): Promise<void>
   mark(room: string, mark: keyof Marks, is: boolean): void
-  /** Whom and which room a text may name, the person first. */
-  find(text: string): Found[]
   create(room: NewRoom): Promise<string>
+}
+
+export interface User {
+  id: string
+  /** The display name, or the ID if there is none. */
+  name: string
+  /** An image URL, or ''. */
+  avatar: string
+}
+
+export interface UserMatches {
+  users: User[]
+  /** The app forbids listing users, so a stranger is found only by their exact ID. */
+  exactOnly: boolean
+}
+
+/** The app's users, and the signed-in user's own settings. */
+export interface Users {
+  /** Returns what is known now. Like reading a signal, it subscribes the caller to changes. */
+  get(id: string): User
+  /** Finds other users who exist. An exact ID comes first. */
+  find(text: string, signal?: AbortSignal): Promise<UserMatches>
+  setName(name: string): Promise<void>
+  /** Uploads an avatar, or removes it. */
+  setAvatar(image: Blob | undefined): Promise<void>
+  readonly blocked: ReadonlySignal<ReadonlySet<string>>
+  setBlocked(id: string, blocked: boolean): Promise<void>
+  visibility(): Promise<Visibility>
+  setVisibility(visibility: Visibility): Promise<void>
+}
+
+/** The position of a message in its room. */
+export interface Position {
+  seq: number
+  /** The root of its thread, if it is in one. */
+  thread?: number
+}
+
+export interface Hit extends Position {
+  room: string
+  user: string
+  at: number
+  /** An excerpt, split into matching and other parts. */
+  parts: { text: string; match: boolean }[]
+}
+
+export interface SearchState {
+  /** Newest first. */
+  hits: Hit[]
+  status: 'idle' | 'searching' | 'done'
+  /** Older messages have not been searched yet. */
+  more: boolean
+  /** Some rooms could not be searched. */
+  incomplete: boolean
+  problem?: string
+}
+
+export interface Search {
+  readonly state: ReadonlySignal<SearchState>
+  /** Searches one room or all. An empty query ends the search. */
+  start(query: string, room?: string): Promise<void>
+  more(): Promise<void>
 }
 
 /** How the page is connected just now. */
@@ -40,6 +108,8 @@ export interface Marks {
 export interface Conversation extends Marks {
   room: string
   title: string
+  /** The other user of a direct conversation. */
+  other?: string
   last?: { user: string; text: string; at: number }
   unread: number
   mentions: number
@@ -47,15 +117,8 @@ export interface Conversation extends Marks {
   read: number
   /** What the user is there, where one has to be anything. */
   role?: Role
-  /** Who has invited the user, who is no member yet. */
+  /** The name of the inviter, while the user is not a member yet. */
   inviter?: string
-}
-
-export interface Found {
-  room: string
-  name: string
-  /** What it is to go there. */
-  deed: string
 }
 
 export interface NewRoom {
@@ -66,6 +129,8 @@ export interface NewRoom {
 
 export interface Room {
   readonly id: string
+  /** The other user of a direct conversation. */
+  readonly other: string | undefined
   readonly title: ReadonlySignal<string>
   /** In the order of the room; what is on its way last. */
   readonly lines: ReadonlySignal<Line[]>
@@ -85,13 +150,22 @@ export interface Room {
   earlier(): Promise<void>
   later(): Promise<void>
   around(seq: number): Promise<void>
-  thread(root: number): Promise<Line[]>
+  /** Grows when a message is edited, deleted, pinned, reacted to or answered in a thread. */
+  readonly revision: ReadonlySignal<number>
+  /** Returns a thread's root and its newest replies, back to the reply `including` if that is older. */
+  thread(root: number, including?: number): Promise<Line[]>
+  /** Returns the pinned messages, newest first. */
+  pins(): Promise<Line[]>
+  pin(line: Line, pinned: boolean): Promise<void>
+  report(line: Line, reason: string, note: string): Promise<void>
   /** The users whom a text mentions. */
   mentionsIn(text: string): string[]
+  /** Sends a text together with the uploaded files of the draft. */
   send(text: string, more?: { replyTo?: number; thread?: number; mentions?: string[] }): void
-  /** Files that are uploaded now, before there is a line of them. */
-  readonly uploads: ReadonlySignal<Upload[]>
-  sendFiles(files: Iterable<File>, thread?: number): void
+  /** Returns the files of the draft in the room or in a thread. It subscribes the caller to changes. */
+  uploads(thread?: number): Upload[]
+  /** Starts to upload files for the next message. */
+  attach(files: Iterable<File>, thread?: number): void
   /** Where a file is. */
   file(id: string): Promise<FileLinks>
   retry(line: Line): void
@@ -122,6 +196,7 @@ export interface Rights {
   leave: boolean
   invite: boolean
   rename: boolean
+  pin: boolean
   /** May stop other users' streamed messages. */
   moderate: boolean
   remove(person: Person): boolean
@@ -138,6 +213,7 @@ export interface Upload {
   name: string
   size: number
   sent: number
+  done: boolean
   /** Why it came to nothing. */
   problem?: string
   /** Gives it up, or forgets it. */
@@ -173,13 +249,19 @@ export interface Line {
   state: 'pending' | 'accepted' | 'sent' | 'failed'
   problem?: string
   edited: boolean
+  /** Its author can change its text. */
+  editable: boolean
+  pinned: boolean
   gone: boolean
   reactions: { key: string; count: number; mine: boolean }[]
   replyTo?: number
+  /** The root of its thread, if it is in one. */
+  thread?: number
+  /** The author and time of the original. */
+  forwarded?: { user: string; at: number }
   replies: number
   mentions: string[]
-  /** What it carries; its name is the text then. */
-  file?: Attachment
+  files: Attachment[]
   /** What happened in the room, if it is no message. */
   notice?: string
   stream?: Stream

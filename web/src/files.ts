@@ -1,46 +1,62 @@
 import { signal } from '@preact/signals'
-import { type FileInfo, type Outgoing, type Room, StarlingError } from '@starling-im/client'
+import { type FileInfo, type Room, type RoomEvent, StarlingError } from '@starling-im/client'
 import type { Attachment, Upload } from './chat'
+import { printable } from './markdown'
 import { say, sizeOf } from './words'
 
-/** A file on its way to a room, by whose name it is found again when the user comes back there. */
-interface Sending extends Upload {
+/** A room rejects a message with more files. */
+const maxAttachments = 10
+
+interface DraftFile extends Upload {
   room: string
+  thread: number | undefined
+  info?: FileInfo
 }
 
-/** All files on their way: they go on while the user looks at another room. */
-export const sending = signal<Sending[]>([])
+/** The files of all drafts. Uploads continue while the user looks at another room. */
+const draftFiles = signal<DraftFile[]>([])
 
-/** Uploads a file, and then says so in the room. */
-export async function sendFile(room: Room, file: File, thread?: number): Promise<Outgoing | undefined> {
+export const uploadsOf = (room: string, thread?: number) => draftFiles.value.filter((u) => u.room === room && u.thread === thread)
+
+/** Adds a file to a draft, and uploads it. A failure is shown in the draft. */
+export async function attachFile(room: Room, file: File, thread?: number): Promise<void> {
   const stop = new AbortController()
   const id = crypto.getRandomValues(new Uint32Array(2)).join()
-  const change = (to: Partial<Upload>) => (sending.value = sending.peek().map((u) => (u.id === id ? { ...u, ...to } : u)))
+  const change = (to: Partial<DraftFile>) => void (draftFiles.value = draftFiles.peek().map((u) => (u.id === id ? { ...u, ...to } : u)))
   const end = () => {
     stop.abort()
-    sending.value = sending.peek().filter((u) => u.id !== id)
+    draftFiles.value = draftFiles.peek().filter((u) => u.id !== id)
   }
-  sending.value = [...sending.peek(), { id, room: room.name, name: file.name, size: file.size, sent: 0, end }]
+  const full = uploadsOf(room.name, thread).filter((u) => !u.problem).length >= maxAttachments
+  draftFiles.value = [...draftFiles.peek(), { id, room: room.name, thread, name: file.name, size: file.size, sent: 0, done: false, end }]
+  if (full) return change({ problem: say('A message can have at most {} files', maxAttachments) })
   try {
-    const is = await room.upload(file, { progress: (sent) => change({ sent }), signal: stop.signal })
-    end()
-    return room.send(JSON.stringify(is), { type: 'file', ...(thread && { thread }) })
+    change({ info: await room.upload(file, { progress: (sent) => change({ sent }), signal: stop.signal }), done: true })
   } catch (e) {
     if (!stop.signal.aborted) change({ problem: problemOf(e, file) })
-    return undefined
   }
 }
 
-/** The file of a message, which anybody may have written. */
-export function attachmentOf(type: string, text: string): Attachment | undefined {
-  if (type !== 'file') return undefined
+/** Removes the uploaded files from a draft, and returns them. */
+export function takeUploaded(room: string, thread?: number): FileInfo[] {
+  const uploaded = uploadsOf(room, thread).filter((u) => u.info)
+  for (const u of uploaded) u.end()
+  return uploaded.map((u) => u.info!)
+}
+
+/** Returns the files of a message: the content of the type `file`, and the attachments. Anybody may have written them. */
+export function attachmentsOf(e: RoomEvent): Attachment[] {
+  const all: (Partial<FileInfo> | null)[] = [...(e.attachments ?? [])]
   try {
-    const { file_id: id, name, size, mime, w, h } = JSON.parse(text) as Partial<FileInfo>
-    if (typeof id !== 'string' || typeof name !== 'string' || typeof size !== 'number') return undefined
-    return { id, name, size, mime: String(mime), ...(Number(w) > 0 && Number(h) > 0 && { w: Number(w), h: Number(h) }) }
+    if (e.type === 'file') all.unshift(JSON.parse(e.content) as Partial<FileInfo> | null)
   } catch {
-    return undefined
+    // the content is shown as text
   }
+  return all.flatMap((file) => {
+    const { file_id: id, name, size, mime, w, h } = file ?? {}
+    if (typeof id !== 'string' || typeof name !== 'string') return []
+    return [{ id, name: printable(name), size: Number(size) || 0, mime: String(mime), ...(Number(w) > 0 && Number(h) > 0 && { w: Number(w), h: Number(h) }) }]
+  })
 }
 
 function problemOf(e: unknown, file: File): string {

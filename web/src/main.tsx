@@ -1,7 +1,10 @@
 import { render } from 'preact'
 import { enter } from './mesh'
+import { rememberedToken } from './notifications'
 import { sessionStore } from './storage'
 import './style.css'
+import './panels.css'
+import './dialogs.css'
 import './text.css'
 import './answer.css'
 import { App } from './view/app'
@@ -14,7 +17,9 @@ function tokenOf(l: Location): string | null {
     sessionStore.setItem('token', token)
     history.replaceState(null, '', l.pathname + l.search)
   }
-  return sessionStore.getItem('token')
+  const known = sessionStore.getItem('token') ?? rememberedToken()
+  if (known) sessionStore.setItem('token', known)
+  return known
 }
 
 const page = document.getElementById('page')!

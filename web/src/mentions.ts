@@ -1,7 +1,7 @@
 import { mentionPattern } from './markdown'
 
 /** A room rejects a message with more mentions, or with a name of more bytes. */
-const maxMentions = 50
+export const maxMentions = 50
 const maxNameBytes = 128
 
 const codeOrMention = new RegExp(`\`[^\`]+\`|${mentionPattern.source}`, 'gu')
@@ -19,4 +19,49 @@ export function mentionsIn(text: string, known: Set<string>, isOpen: boolean): s
     if (known.has(name) || (isOpen && startsWord && new TextEncoder().encode(name).length <= maxNameBytes)) names.add(name)
   }
   return [...names].slice(0, maxMentions)
+}
+
+const escaped = (text: string) => text.replace(/[\\^$.*+?()[\]{}|/]/g, '\\$&')
+
+/** Returns the source of a pattern for `@` and one of the names, which need not be single words. */
+export function mentionOf(names: Iterable<string>): string {
+  const longestFirst = [...names].sort((a, b) => b.length - a.length).map(escaped)
+  return longestFirst.length ? `@(?:${longestFirst.join('|')})(?![A-Za-z0-9_-])` : '(?!)'
+}
+
+/** Replaces each `@NAME` outside code whose name is in `names`. */
+function replaceMentions(text: string, names: Iterable<string>, replace: (name: string) => string): string {
+  return text.replace(new RegExp(`\`[^\`]+\`|(?<![\\w/])${mentionOf(names)}`, 'gu'), (match) => (match[0] === '@' ? `@${replace(match.slice(1))}` : match))
+}
+
+/** Replaces the IDs of mentioned users with their display names. */
+export const namedMentions = (text: string, ids: string[], nameOf: (id: string) => string) => (ids.length ? replaceMentions(text, ids, nameOf) : text)
+
+/** Returns every word of a text that could be a mentioned ID. An inbox preview has no list of mentions. */
+export const possibleMentions = (text: string) => mentionsIn(text, new Set(), true)
+
+/** The mentions of one draft. The writer sees display names, and the message stores IDs, so that it follows later renames. */
+export class DraftMentions {
+  readonly #ids = new Map<string, string>()
+
+  /** Returns what to write after the `@`: the name, or the ID if the draft already uses that name for someone else. */
+  add(id: string, name: string): string {
+    const label = (this.#ids.get(name) ?? id) === id && !name.includes('`') ? name : id
+    this.#ids.set(label, id)
+    return label
+  }
+
+  /** Returns the text to store, and the added users whom it still mentions. */
+  resolve(draft: string): { text: string; ids: string[] } {
+    const ids = new Set<string>()
+    const text = replaceMentions(draft, this.#ids.keys(), (label) => {
+      ids.add(this.#ids.get(label)!)
+      return this.#ids.get(label)!
+    })
+    return { text, ids: [...ids] }
+  }
+
+  clear() {
+    this.#ids.clear()
+  }
 }

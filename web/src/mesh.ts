@@ -1,14 +1,22 @@
 import { type Client, type Conversation as Known, type RoomEvent, connect, directRoom, inboxOf } from '@starling-im/client'
-import { computed, signal } from '@preact/signals'
-import type { Chat, Conversation, Line, Link } from './chat'
+import { type ReadonlySignal, computed, signal } from '@preact/signals'
+import type { Chat, Conversation, Line, Link, Users } from './chat'
+import { plainText } from './lines'
+import { namedMentions, possibleMentions } from './mentions'
+import { startNotifications } from './notifications'
 import { hearPresence } from './presence'
 import { MeshRoom } from './room'
+import { MeshSearch } from './search'
 import { localStore } from './storage'
+import { MeshUsers } from './users'
 import { ways } from './ways'
 import { say } from './words'
 
 /** conversationsFirst is how many conversations are fetched at once; those before them come when they have news. */
 const conversationsFirst = 200
+
+/** The most characters of a preview. */
+const previewLength = 200
 
 /** How long a room is muted that is muted for good, in milliseconds. */
 const forGood = 100 * 365 * 86_400_000
@@ -19,29 +27,36 @@ const measured = 5000
 /** How long it takes to find another node, in milliseconds; then it is told that there is none. */
 const away = 2000
 
+/** How long a user's first sign-in waits for their inbox, in milliseconds. */
+const firstWrite = 3000
+
 /** Signs in, and returns what the page shows of the mesh. */
 export async function enter(token: string): Promise<Chat> {
   const client = await connect({ ...(await ways(token)), getToken: () => token, agent: 'starling-web' })
   hearPresence(client)
-  const conversations = await follow(client)
+  const users: Users = new MeshUsers(client, () => conversations.peek().flatMap((c) => c.other ?? c.last?.user ?? []))
+  const conversations: ReadonlySignal<Conversation[]> = await follow(client, users)
+  void startNotifications(client, conversations)
   return {
     me: client.user,
     link: linkOf(client),
     conversations,
+    users,
     open(id) {
       visit(id)
-      const tell = ({ user, text, at }: Line) => (said.value = new Map(said.peek()).set(id, { user, text, at }))
-      return new MeshRoom(client, id, () => conversations.value.find((c) => c.room === id), tell)
+      const tell = (line: Line) =>
+        (said.value = new Map(said.peek()).set(id, { user: line.user, text: plainText(line, String).slice(0, previewLength), at: line.at }))
+      return new MeshRoom(client, users, id, () => conversations.value.find((c) => c.room === id), tell)
+    },
+    describe: (room) => conversations.value.find((c) => c.room === room) ?? shown(client.user, users, { room }),
+    directRoom: (user) => directRoom(client.user, user),
+    search: () => new MeshSearch(client),
+    async forward(from, line, to) {
+      await client.room(to).forward(from, line.seq).committed
     },
     mark(room, mark, is) {
       const marks = { pinned: { pinned: is }, archived: { archived: is }, muted: { muted: is ? new Date(Date.now() + forGood) : undefined } }
       client.room(room).mark(marks[mark])
-    },
-    find(text) {
-      const name = text.replace(/^[@#]/, '')
-      const person = { room: directRoom(client.user, name), name, deed: say('Send a direct message to {}', name) }
-      const room = { room: name, name, deed: say('Open public room {}', name) }
-      return [...(name === client.user || text.startsWith('#') ? [] : [person]), ...(text.startsWith('@') ? [] : [room])]
     },
     async create({ title, members }) {
       const id = members.length ? newId() : title
@@ -71,7 +86,7 @@ function visit(room: string) {
 const said = signal(new Map<string, Conversation['last']>())
 
 /** Keeps the user's conversations. */
-async function follow(client: Client) {
+async function follow(client: Client, users: Users) {
   const known = signal(new Map<string, Known>())
   const inbox = client.room(inboxOf(client.user))
   const hear = (events: RoomEvent[]) => {
@@ -81,24 +96,33 @@ async function follow(client: Client) {
   }
   const page = await inbox.messages({ limit: conversationsFirst })
   hear(page.events)
+  if (page.head === 0) await Promise.race([createInbox(client).catch(() => {}), new Promise((done) => setTimeout(done, firstWrite))])
   inbox.on('event', (event) => hear([event]))
   void inbox.follow({ after: page.head, epoch: page.epoch }).catch(() => {}) // an inbox comes to be with its first conversation
   return computed(() => {
     const inInbox = [...known.value.values()].filter((c) => !c.deleted && c.role !== 'outsider')
     const others = visited.value.filter((room) => !known.value.has(room)).map((room) => ({ room }))
     return [...inInbox, ...others]
-      .map((c) => shown(client.user, c))
+      .map((c) => shown(client.user, users, c))
       .sort((a, b) => Number(b.pinned) - Number(a.pinned) || (b.last?.at ?? 0) - (a.last?.at ?? 0))
   })
 }
 
-function shown(me: string, c: Pick<Known, 'room'> & Partial<Known>): Conversation {
-  const told = c.last && { user: c.last.user, text: c.last.type === 'file' ? say('File') : c.last.text, at: c.last.time.getTime() }
+/** Others can find only a user who has an inbox or a profile. Storing the default visibility creates the inbox. */
+async function createInbox(client: Client) {
+  const { head } = await client.room(inboxOf(client.user)).messages({ limit: 1, linearizable: true })
+  if (head === 0) await client.setVisibility('everyone').committed
+}
+
+function shown(me: string, users: Users, c: Pick<Known, 'room'> & Partial<Known>): Conversation {
+  const told = c.last && { user: c.last.user, text: c.last.preview, at: c.last.time.getTime() }
   const here = said.value.get(c.room)
   const last = told && here ? (told.at > here.at ? told : here) : (told ?? here)
+  const nameOf = (id: string) => users.get(id).name
+  const other = otherOf(me, c.room)
   return {
     room: c.room,
-    title: c.title || titleOf(me, c.room),
+    title: c.title || (other ? nameOf(other) : c.room),
     unread: c.unread || Number(c.markedUnread ?? false),
     mentions: c.mentions?.length ?? 0,
     read: c.read ?? 0,
@@ -106,13 +130,11 @@ function shown(me: string, c: Pick<Known, 'room'> & Partial<Known>): Conversatio
     muted: !!c.mutedUntil && c.mutedUntil.getTime() > Date.now(),
     archived: c.archived ?? false,
     ...(c.role && { role: c.role }),
-    ...(c.role === 'invited' && { inviter: c.last?.user ?? say('Somebody') }),
-    ...(last && { last }),
+    ...(c.role === 'invited' && { inviter: c.last ? nameOf(c.last.user) : say('Somebody') }),
+    ...(other && { other }),
+    ...(last && { last: { ...last, text: namedMentions(last.text, possibleMentions(last.text), nameOf) } }),
   }
 }
-
-/** What a room is called that has no title: of two users the other one, else its id. */
-export const titleOf = (me: string, room: string) => otherOf(me, room) ?? room
 
 /** With whom the user is in a room for two. */
 export function otherOf(me: string, room: string): string | undefined {

@@ -26,6 +26,7 @@ const chinese: typeof english = {
 }
 
 /** What happened in a room, in words; undefined for messages. */
-export function noticeOf(e: RoomEvent): string | undefined {
-  return e.kind && (language === 'zh' ? chinese : english)[e.kind]?.(e)
+export function noticeOf(e: RoomEvent, nameOf: (id: string) => string): string | undefined {
+  const describe = e.kind && (language === 'zh' ? chinese : english)[e.kind]
+  return describe?.({ ...e, user: nameOf(e.user), subject: e.subject && nameOf(e.subject) })
 }

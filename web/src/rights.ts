@@ -16,7 +16,9 @@ export function rightsOf(info: RoomInfo | undefined, role: Role | undefined): Ri
     return own >= rank(set ?? needed[deed])
   }
   const moderator = info?.settings?.find((s) => s.name === 'needs.recall')?.value as Role | undefined
+  const pinner = info?.settings?.find((s) => s.name === 'needs.pin')?.value as Role | undefined
   return {
+    pin: info?.access === 'direct' || rank(role ?? 'outsider') >= rank(pinner ?? 'moderator'),
     moderate: rank(role) >= rank(moderator ?? 'moderator'),
     leave: own >= rank('member'),
     invite: may('invite'),

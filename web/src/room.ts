@@ -1,11 +1,12 @@
 import { type Signal, computed, effect, signal, untracked } from '@preact/signals'
 import type { Client, Outgoing, Page, Room as MeshRoomOf, RoomEvent, RoomInfo } from '@starling-im/client'
-import { type Snapshot, approveToolCall, cancelStream, readStream, snapshotOf } from '@starling-im/client/streams'
-import type { Conversation, Line, Person, Room, Stream } from './chat'
-import { attachmentOf, sendFile, sending } from './files'
+import { reportMessage } from '@starling-im/client/blocks'
+import { type Snapshot, approveToolCall, cancelStream, readStream } from '@starling-im/client/streams'
+import type { Conversation, Line, Person, Room, Stream, Users } from './chat'
+import { attachFile, takeUploaded, uploadsOf } from './files'
+import { lineOf } from './lines'
 import { mentionsIn } from './mentions'
-import { otherOf, titleOf } from './mesh'
-import { noticeOf } from './notice'
+import { otherOf } from './mesh'
 import { online } from './presence'
 import { rightsOf } from './rights'
 import { sessionStore } from './storage'
@@ -13,12 +14,21 @@ import { sessionStore } from './storage'
 /** pageSize is how many messages are fetched at a time, and linesKept how many the page shows at most. */
 const pageSize = 60
 const linesKept = 600
+/** The same for the replies in a thread. */
+const threadPage = 200
+const repliesKept = 2000
+/** A room has at most this many pinned messages. */
+const maxPins = 100
 
 /** One room as the page shows it: a part of its history without holes, and what the user has on the way. */
 export class MeshRoom implements Room {
-  readonly title = signal('')
+  readonly other: string | undefined
+  readonly #title = signal('')
+  readonly title = computed(() => this.#title.value || (this.other ? this.users.get(this.other).name : this.id))
+  readonly revision = signal(0)
   readonly more = signal({ before: false, after: false })
-  readonly typing = signal<string[]>([])
+  readonly #typing = signal<string[]>([])
+  readonly typing = computed(() => this.#typing.value.filter((user) => !this.users.blocked.value.has(user)))
   readonly out = signal(false)
   readonly #people = signal<Omit<Person, 'online'>[]>([])
   readonly people = computed(() => this.#people.value.map((p): Person => ({ ...p, online: online.value.has(p.id) })))
@@ -40,34 +50,42 @@ export class MeshRoom implements Room {
   #to = 0
   #head = 0
   #read = 0
+  /** Settles when the newest page is shown. */
+  #loaded: Promise<unknown> = Promise.resolve()
+  /** Counts the calls of `around`, so that only the latest one takes effect. */
+  #jumps = 0
   readonly lines = computed(() => {
     const there = new Set(this.#events.value.map((e) => e.id))
-    const waiting = this.#outgoing.value.filter((o) => !o.event.thread && !there.has(o.id) && !(o.state === 'committed' && this.more.value.after))
-    return [...this.#events.value.map((e) => lineOf(e)), ...waiting.map((o) => lineOf(o.event, o))]
+    const waiting = this.#outgoing.value.filter(
+      (o) => !o.event.thread && !o.event.forward && !there.has(o.id) && !(o.state === 'committed' && this.more.value.after),
+    )
+    return [...this.#events.value.map((e) => this.#lineOf(e)), ...waiting.map((o) => this.#lineOf(o.event, o))]
   })
 
   constructor(
     private readonly client: Client,
+    private readonly users: Users,
     readonly id: string,
     private readonly conversation: () => Conversation | undefined,
     tellLast: (line: Line) => void,
   ) {
     this.#room = client.room(id)
     const known = conversation()
-    this.title.value = known?.title ?? titleOf(client.user, id)
+    this.other = otherOf(client.user, id)
+    if (!this.other) this.#title.value = known?.title ?? ''
     this.unreadAfter.value = known?.unread ? known.read : 0
     this.#read = known?.read ?? 0
     this.readByOthers = signal(Number(sessionStore.getItem(`read ${id}`)))
     this.#ends.push(
       this.#room.on('event', (event) => this.#hear(event)),
       effect(() => {
-        const last = this.lines.value.findLast((l) => l.seq > 0 && !l.notice && !l.gone && l.text)
+        const last = this.lines.value.findLast((l) => l.seq > 0 && !l.notice && !l.gone && (l.text || l.files.length))
         if (last && !this.more.value.after) untracked(() => tellLast(last))
       }),
       this.#room.on('end', ({ code }) => (code === 'too_far' || code === 'epoch_changed') && void this.#begin().catch(() => {})),
       this.#room.on('outgoing', (is) => this.#keep(is)),
       this.#room.on('signals', ({ typing, users }) => {
-        this.typing.value = [...typing]
+        this.#typing.value = [...typing]
         this.#following.value = users
       }),
       this.#room.on('read', ({ user, seq }) => user !== client.user && this.#readTo(seq)),
@@ -77,8 +95,12 @@ export class MeshRoom implements Room {
   }
 
   async #begin() {
-    const page = await this.#room.messages({ limit: pageSize })
-    this.#show(page.events, page.first, page.head, page)
+    const loading = this.#room.messages({ limit: pageSize }).then((page) => {
+      this.#show(page.events, page.first, page.head, page)
+      return page
+    })
+    this.#loaded = loading.catch(() => {})
+    const page = await loading
     await this.#room.follow({ after: page.head, epoch: page.epoch })
     await this.#meet()
   }
@@ -87,8 +109,8 @@ export class MeshRoom implements Room {
   async #meet() {
     const info = (this.#info.value = await this.#room.info())
     const title = info.settings?.find((s) => s.name === 'title')?.value
-    if (title) this.title.value = title
-    const [me, other] = [this.client.user, otherOf(this.client.user, this.id)]
+    if (title) this.#title.value = title
+    const [me, other] = [this.client.user, this.other]
     const members = info.people?.filter((p) => p.role !== 'outsider' && p.role !== 'banned').map((p) => ({ id: p.user, role: p.role })) ?? []
     const speakers = this.#events.peek().filter((e) => e.kind === 'message')
     const others = new Set(other ? [me, other] : speakers.map((e) => e.user))
@@ -116,8 +138,13 @@ export class MeshRoom implements Room {
     this.#head = Math.max(this.#head, page?.head ?? to)
     if (page) this.#first = page.cut + 1
     ;[this.#from, this.#to] = [from, to]
-    this.#events.value = events.filter((e) => !e.thread)
+    this.#events.value = events.filter((e) => !e.thread && e.kind !== 'describe' && !this.#isBlock(e))
     this.more.value = { before: from > this.#first, after: to < this.#head }
+  }
+
+  /** A block is stored as a ban in the direct room. It is not announced. */
+  #isBlock(e: RoomEvent) {
+    return e.kind === 'ban' && !!this.other
   }
 
   /** Shows a message of the user's own until it comes as an event, or for good if it has failed. */
@@ -132,10 +159,12 @@ export class MeshRoom implements Room {
     this.#outgoing.value = this.#outgoing.peek().filter((o) => o.id !== event.id)
     const changes = event.target ?? event.thread
     if (changes && !this.more.peek().after) this.#to = event.seq
+    if (changes) this.revision.value++
     if (changes) return this.#renew(changes, event.upto)
-    if (event.kind === 'set' && event.key === 'title') this.title.value = event.content
-    if ((event.kind === 'kick' || event.kind === 'ban') && event.subject === this.client.user) this.out.value = !event.undo
-    if (event.kind !== 'message') void this.#meet().catch(() => {}) // who is in the room may have changed, and what they may do
+    if (event.kind === 'set' && event.key === 'title') this.#title.value = event.content
+    if ((event.kind === 'kick' || event.kind === 'ban') && event.subject === this.client.user && !this.#isBlock(event)) this.out.value = !event.undo
+    // Who is in the room may have changed, and what they may do. A first message creates the room.
+    if (event.kind !== 'message' || event.seq === 1) void this.#meet().catch(() => {})
     if (this.more.peek().after) return // the newest lines are not in sight
     this.#add([event], event.seq)
     if (event.kind === 'message' && !this.#people.peek().some((p) => p.id === event.user)) this.#know([...this.#people.peek(), { id: event.user }])
@@ -156,14 +185,17 @@ export class MeshRoom implements Room {
   }
 
   async earlier() {
-    const page = await this.#room.messages({ before: this.#from, limit: pageSize })
+    const before = this.#from
+    const page = await this.#room.messages({ before, limit: pageSize })
+    if (before !== this.#from) return // the user has jumped elsewhere
     const all = [...page.events, ...this.#events.peek()]
     this.#show(all.slice(0, linesKept), page.first, all[linesKept] ? all[linesKept].seq - 1 : this.#to, page)
   }
 
   async later() {
-    const page = await this.#room.messages({ after: this.#to, oldest: true, limit: pageSize })
-    this.#add(page.events, page.last, page)
+    const after = this.#to
+    const page = await this.#room.messages({ after, oldest: true, limit: pageSize })
+    if (after === this.#to) this.#add(page.events, page.last, page)
   }
 
   /** Shows what comes behind all that is shown. */
@@ -174,38 +206,70 @@ export class MeshRoom implements Room {
   }
 
   async around(seq: number) {
+    const jump = ++this.#jumps
+    await this.#loaded
     if (this.#events.peek().some((e) => e.seq === seq)) return
     const after = Math.min(seq, this.#head + 1)
     const before = await this.#room.messages({ before: after, limit: pageSize })
     const behind = await this.#room.messages({ after: after - 1, oldest: true, limit: pageSize })
-    this.#show([...before.events, ...behind.events], before.first, behind.last, behind)
+    if (jump === this.#jumps) this.#show([...before.events, ...behind.events], before.first, behind.last, behind)
   }
 
-  async thread(root: number) {
-    const page = await this.#room.messages({ thread: root })
-    return page.events.map((e) => lineOf(e))
+  async thread(root: number, including = Infinity) {
+    const [first, newest] = await Promise.all([
+      this.#room.messages({ after: root - 1, before: root + 1 }),
+      this.#room.messages({ thread: root, limit: threadPage }),
+    ])
+    const replies = newest.events
+    for (let page = newest; page.more && page.first > including && replies.length < repliesKept; ) {
+      page = await this.#room.messages({ thread: root, before: page.first, limit: threadPage })
+      replies.unshift(...page.events)
+    }
+    return [...first.events, ...replies].map((e) => this.#lineOf(e))
+  }
+
+  async pins() {
+    const page = await this.#room.messages({ pinned: true, limit: maxPins })
+    return page.events.map((e) => this.#lineOf(e)).sort((a, b) => b.seq - a.seq)
+  }
+
+  pin(line: Line, pinned: boolean) {
+    return this.#done(pinned ? this.#room.pin(line.seq) : this.#room.unpin(line.seq))
+  }
+
+  async report(line: Line, reason: string, note: string) {
+    await reportMessage(this.client, this.id, line.seq, reason, note)
+  }
+
+  #lineOf(e: RoomEvent, o?: Outgoing) {
+    return lineOf(e, (id) => this.users.get(id).name, o)
   }
 
   mentionsIn(text: string) {
-    const isOpen = (this.#info.peek()?.access ?? 'open') === 'open' && !otherOf(this.client.user, this.id) // a first message creates an open room
+    const isOpen = (this.#info.peek()?.access ?? 'open') === 'open' && !this.other // a first message creates an open room
     return mentionsIn(text, new Set(this.#people.peek().map((p) => p.id)), isOpen)
   }
 
   send(text: string, { replyTo, thread, mentions }: { replyTo?: number; thread?: number; mentions?: string[] } = {}) {
     this.#room.stopTyping()
-    this.#say(this.#room.send(text, { replyTo, thread, mentions }))
+    const attachments = takeUploaded(this.id, thread)
+    // Clients that know nothing of attachments can show a message of the type `file`.
+    if (!text && attachments.length === 1) this.#say(this.#room.send(JSON.stringify(attachments[0]), { type: 'file', replyTo, thread }))
+    else this.#say(this.#room.send(text, { replyTo, thread, mentions, attachments }))
   }
 
   #say(is: Outgoing) {
     this.#keep(is)
     this.unreadAfter.value = 0
-    if (this.more.peek().after) void this.around(Number.MAX_SAFE_INTEGER)
+    if (this.more.peek().after && !is.event.thread) void this.around(Number.MAX_SAFE_INTEGER)
   }
 
-  readonly uploads = computed(() => sending.value.filter((u) => u.room === this.id))
+  uploads(thread?: number) {
+    return uploadsOf(this.id, thread)
+  }
 
-  sendFiles(files: Iterable<File>, thread?: number) {
-    for (const file of files) void sendFile(this.#room, file, thread).then((is) => is && this.#say(is))
+  attach(files: Iterable<File>, thread?: number) {
+    for (const file of files) void attachFile(this.#room, file, thread)
   }
 
   async file(id: string) {
@@ -247,7 +311,7 @@ export class MeshRoom implements Room {
   }
 
   regenerate(line: Line) {
-    this.send('/regenerate', { replyTo: line.seq, thread: line.stream?.event.thread, mentions: [line.user] })
+    this.#say(this.#room.send('/regenerate', { replyTo: line.seq, thread: line.thread, mentions: [line.user] }))
   }
 
   async #done(is: Outgoing) {
@@ -289,31 +353,4 @@ export class MeshRoom implements Room {
     for (const end of this.#ends) end()
     this.#room.unfollow()
   }
-}
-
-function lineOf(e: RoomEvent, o?: Outgoing): Line {
-  const notice = noticeOf(e)
-  const file = attachmentOf(e.type, e.content)
-  return {
-    id: e.id || String(e.seq),
-    seq: e.seq,
-    user: e.user,
-    text: file?.name ?? e.content,
-    at: e.time.getTime(),
-    state: stateOf(o),
-    edited: (e.fold?.versions ?? 0) > 0,
-    gone: e.removed || (e.fold?.gone ?? false),
-    reactions: e.fold?.reactions ?? [],
-    replies: e.fold?.replies ?? 0,
-    mentions: [...(e.mentions ?? [])],
-    ...(e.replyTo && { replyTo: e.replyTo }),
-    ...(o?.error && { problem: o.error.message }),
-    ...(file && { file }),
-    ...(notice && { notice }),
-    ...(e.stream && e.seq > 0 && { stream: { stored: snapshotOf(e), event: e } }),
-  }
-}
-
-function stateOf(o: Outgoing | undefined): Line['state'] {
-  return !o || o.state === 'committed' ? 'sent' : o.state
 }

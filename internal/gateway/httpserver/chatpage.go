@@ -10,7 +10,7 @@ import (
 
 // chatFiles are the files of the chat page; "" is the page itself. The cluster map,
 // which is embedded beside them, is not served here.
-var chatFiles = []string{"", "app.js", "app.css", "sw.js", "licenses.txt"}
+var chatFiles = []string{"", "app.js", "app.css", "sw.js", "emoji-en.json", "emoji-zh.json", "licenses.txt"}
 
 // chatPage serves the chat page for the apps that have it turned on. The page holds
 // no data: a user signs in to it with a token.

@@ -1,23 +1,55 @@
 import { useSignal } from '@preact/signals'
-import { useEffect, useMemo, useRef } from 'preact/hooks'
-import type { Chat } from '../chat'
+import { type ComponentChild, Fragment } from 'preact'
+import { useEffect, useMemo } from 'preact/hooks'
+import type { Chat, Position } from '../chat'
 import { say } from '../words'
 import { Conversation } from './conversation'
+import { type Page, PageContext } from './page'
+import { SearchPanel } from './search'
 import { Sidebar } from './sidebar'
+
+/** How long a status message is shown, in milliseconds. */
+const toastTime = 4000
 
 /** The whole page. The room that is open stands in the address, so that going back and links work. */
 export function App({ chat }: { chat: Chat }) {
   const at = useSignal(roomOf(location))
-  const creating = useSignal(false)
+  const target = useSignal<Position | undefined>(undefined)
+  const dialog = useSignal<{ key: number; content: ComponentChild }>({ key: 0, content: undefined })
+  const toast = useSignal({ text: '' })
+  const search = useSignal<{ query: string; room?: string } | undefined>(undefined)
+  /** Where the search and the room do not both fit, the search is the visible one. */
+  const searchInFront = useSignal(false)
+  const page = useMemo((): Page => {
+    const go = (room: string, to?: Position) => {
+      if (room !== at.peek()) history.pushState(null, '', room ? `?room=${encodeURIComponent(room)}` : location.pathname)
+      at.value = room
+      target.value = to && { seq: to.seq, thread: to.thread }
+      searchInFront.value = false
+    }
+    return {
+      chat,
+      go,
+      show: (content) => (dialog.value = { key: dialog.peek().key + 1, content }),
+      toast: (text) => (toast.value = { text }),
+      search(query, room) {
+        search.value = { query, room }
+        searchInFront.value = true
+      },
+    }
+  }, [chat])
   useEffect(() => {
-    const moved = () => (at.value = roomOf(location))
+    const moved = () => {
+      at.value = roomOf(location)
+      target.value = undefined
+    }
     addEventListener('popstate', moved)
     return () => removeEventListener('popstate', moved)
   }, [])
-  const go = (room: string) => {
-    history.pushState(null, '', room ? `?room=${encodeURIComponent(room)}` : location.pathname)
-    at.value = room
-  }
+  useEffect(() => {
+    const timer = toast.value.text ? setTimeout(() => page.toast(''), toastTime) : undefined
+    return () => clearTimeout(timer)
+  }, [toast.value])
   const invited = chat.conversations.value.some((c) => c.room === at.value && c.inviter)
   const room = useMemo(() => (at.value ? chat.open(at.value) : undefined), [at.value, invited]) // who joins sees it from then on
   const unread = chat.conversations.value.reduce((n, c) => n + (c.muted ? 0 : c.unread), 0)
@@ -25,52 +57,17 @@ export function App({ chat }: { chat: Chat }) {
     document.title = `${unread ? `(${unread}) ` : ''}${room?.title.value ?? 'Starling'}`
   }, [unread, room?.title.value])
   return (
-    <div class={`app ${at.value ? 'reading' : ''}`}>
-      <Sidebar chat={chat} at={at.value} go={go} create={() => (creating.value = true)} />
-      {room ? <Conversation key={room.id} chat={chat} room={room} back={() => go('')} /> : <main class="empty">{say('Choose a conversation')}</main>}
-      {creating.value && <NewRoom chat={chat} go={go} close={() => (creating.value = false)} />}
-    </div>
+    <PageContext.Provider value={page}>
+      <div class={`app ${at.value && !(search.value && searchInFront.value) ? 'reading' : ''}`}>
+        {search.value ? <SearchPanel request={search.value} at={at.value} close={() => (search.value = undefined)} /> : <Sidebar at={at.value} />}
+        {room ? <Conversation key={room.id} room={room} target={target.value} /> : <main class="empty">{say('Choose a conversation')}</main>}
+      </div>
+      <Fragment key={dialog.value.key}>{dialog.value.content}</Fragment>
+      <p class="toast" role="status">
+        {toast.value.text}
+      </p>
+    </PageContext.Provider>
   )
 }
 
 const roomOf = (l: Location) => new URLSearchParams(l.search).get('room') ?? ''
-
-function NewRoom({ chat, go, close }: { chat: Chat; go: (room: string) => void; close: () => void }) {
-  const dialog = useRef<HTMLDialogElement>(null)
-  const title = useSignal('')
-  const members = useSignal('')
-  const problem = useSignal('')
-  useEffect(() => dialog.current?.showModal(), [])
-  const create = async (e: Event) => {
-    e.preventDefault()
-    try {
-      const names = members.value.split('\n').map((name) => name.trim())
-      go(await chat.create({ title: title.value.trim(), members: names.filter(Boolean) }))
-      close()
-    } catch (err) {
-      problem.value = String((err as Error).message)
-    }
-  }
-  return (
-    <dialog ref={dialog} onClose={close} aria-label={say('New room')}>
-      <form onSubmit={create}>
-        <h2>{say('New room')}</h2>
-        <label>
-          {say('Room name')}
-          <input required autofocus maxLength={100} value={title} onInput={(e) => (title.value = e.currentTarget.value)} />
-        </label>
-        <label>
-          {say('Members, one per line. Leave empty to allow everyone.')}
-          <textarea rows={4} value={members} onInput={(e) => (members.value = e.currentTarget.value)} />
-        </label>
-        {problem.value && <p role="alert">{problem}</p>}
-        <footer>
-          <button type="button" onClick={close}>
-            {say('Cancel')}
-          </button>
-          <button class="send">{say('Create')}</button>
-        </footer>
-      </form>
-    </dialog>
-  )
-}

@@ -1,17 +1,21 @@
 import { useSignal } from '@preact/signals'
-import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
-import type { Chat, Line, Room } from '../chat'
+import { useEffect, useLayoutEffect, useMemo, useRef } from 'preact/hooks'
+import type { Line, Position, Room } from '../chat'
 import { dayOf, say } from '../words'
 import { latestAnswerTo } from './answer'
 import { Away } from './badge'
 import { Composer, type Draft } from './composer'
+import { useDrop } from './file'
+import { Icon, IconButton } from './icon'
 import { Invitation } from './invitation'
 import { MarksMenu } from './marks'
 import { Message } from './message'
+import { useNames, useOutcome, usePage } from './page'
 import { People } from './people'
-import { useScrollPin } from './scroll'
+import { Pins } from './pins'
+import { useReveal, useScrollPin } from './scroll'
+import { coversConversation } from './side'
 import { Thread } from './thread'
-import { Icon } from './icon'
 
 /** Lines of one user within this time stand under one name. */
 const together = 5 * 60_000
@@ -19,53 +23,75 @@ const together = 5 * 60_000
 /** nearEnd is how close to an end of the list, in pixels, more is fetched or the newest line is kept in sight. */
 const nearEnd = 1000
 
-/** One room: what was said, and what the user says. */
-export function Conversation({ chat, room, back }: { chat: Chat; room: Room; back: () => void }) {
+/** One room: what was said, and what the user says. `target` is a message to jump to. */
+export function Conversation({ room, target }: { room: Room; target?: Position }) {
+  const { chat, go, search } = usePage()
+  const [nameOf, outcome] = [useNames(), useOutcome()]
   const draft = useSignal<Draft>({})
-  const side = useSignal<{ thread: Line } | 'people' | undefined>(undefined)
-  useEffect(() => {
+  /** The open panel. A number is the root of a thread. */
+  const side = useSignal<number | 'people' | 'pins' | undefined>(undefined)
+  const close = () => (side.value = undefined)
+  const toggle = (panel: 'people' | 'pins') => (side.value = side.value === panel ? undefined : panel)
+  const back = () => go('')
+  useLayoutEffect(() => {
     draft.value = {}
-    side.value = undefined
+    close()
     return () => room.close()
   }, [room])
-  const over = useSignal(false)
-  const drag = (e: DragEvent) => {
-    if (!e.dataTransfer?.types.includes('Files')) return
-    e.preventDefault()
-    over.value = e.type === 'dragover'
-    if (e.type === 'drop') room.sendFiles([...e.dataTransfer.files])
-  }
-  const inviter = chat.conversations.value.find((c) => c.room === room.id)?.inviter
+  useLayoutEffect(() => {
+    if (target && (target.thread || coversConversation())) side.value = target.thread
+  }, [target])
+  const inRoom = useMemo(() => (target?.thread ? { seq: target.thread } : target), [target])
+  const drop = useDrop((files) => room.attach(files))
+  const { inviter } = chat.describe(room.id)
+  const blocked = room.other && chat.users.blocked.value.has(room.other) ? room.other : undefined
   return (
-    <main class="conversation" onDragOver={drag} onDragLeave={drag} onDrop={drag}>
-      <header>
-        <button class="icon back" aria-label={say('Back')} onClick={back}>
-          <Icon of="back" />
-        </button>
-        <h1>{room.title}</h1>
-        {!inviter && (
-          <button class="people" onClick={() => (side.value = side.value === 'people' ? undefined : 'people')}>
-            {room.online} {say('online')}
+    <>
+      <main class="conversation" {...drop.handlers}>
+        <header>
+          <button class="icon back" aria-label={say('Back')} onClick={back}>
+            <Icon of="back" />
           </button>
+          <h1 dir="auto">{room.title}</h1>
+          {!inviter && (
+            <>
+              <button class="people" onClick={() => toggle('people')}>
+                {room.online} {say('online')}
+              </button>
+              <IconButton of="search" label={say('Search this conversation')} onClick={() => search('', room.id)} />
+              <IconButton of="pin" label={say('Pinned messages')} onClick={() => toggle('pins')} />
+            </>
+          )}
+          <MarksMenu room={room} />
+        </header>
+        <Away link={chat.link} />
+        {inviter ? (
+          <Invitation room={room} inviter={inviter} back={back} />
+        ) : (
+          <>
+            <Lines room={room} target={inRoom} draft={(d) => (draft.value = d)} thread={(line) => (side.value = line.seq)} />
+            <p class="typing" aria-live="polite">
+              {typingText(room.typing.value.map(nameOf))}
+            </p>
+            {blocked ? (
+              <p class="out">
+                {say('You have blocked {}.', nameOf(blocked))} <button onClick={() => outcome(chat.users.setBlocked(blocked, false))}>{say('Unblock')}</button>
+              </p>
+            ) : room.out.value ? (
+              <p class="out">{say('You are no longer in this room')}</p>
+            ) : (
+              <Composer room={room} draft={draft} />
+            )}
+          </>
         )}
-        <MarksMenu chat={chat} room={room.id} />
-      </header>
-      <Away link={chat.link} />
-      {inviter ? (
-        <Invitation room={room} inviter={inviter} back={back} />
-      ) : (
-        <>
-          <Lines room={room} me={chat.me} draft={(d) => (draft.value = d)} thread={(line) => (side.value = { thread: line })} />
-          <p class="typing" aria-live="polite">
-            {typingText(room.typing.value)}
-          </p>
-          {room.out.value ? <p class="out">{say('You are no longer in this room')}</p> : <Composer room={room} draft={draft} me={chat.me} />}
-        </>
+        {drop.hint}
+      </main>
+      {side.value === 'people' && <People room={room} close={close} left={back} />}
+      {side.value === 'pins' && <Pins room={room} close={close} />}
+      {typeof side.value === 'number' && (
+        <Thread key={side.value} room={room} root={side.value} target={target?.thread === side.value ? target : undefined} close={close} />
       )}
-      {over.value && <p class="drop">{say('Drop files to send them')}</p>}
-      {side.value === 'people' && <People room={room} me={chat.me} close={() => (side.value = undefined)} left={back} />}
-      {typeof side.value === 'object' && <Thread room={room} root={side.value.thread} me={chat.me} close={() => (side.value = undefined)} />}
-    </main>
+    </>
   )
 }
 
@@ -75,8 +101,11 @@ function typingText(who: string[]): string {
   return `${names} ${say(who.length > 1 ? 'are typing' : 'is typing')}…`
 }
 
-function Lines({ room, me, draft, thread }: { room: Room; me: string; draft: (d: Draft) => void; thread: (line: Line) => void }) {
-  const { list, content, atEnd, onScroll, restore } = useScrollPin(() => room.more.peek().after)
+function Lines({ room, target, draft, thread }: { room: Room; target?: Position; draft: (d: Draft) => void; thread: (line: Line) => void }) {
+  const { me } = usePage().chat
+  const outcome = useOutcome()
+  const pin = useScrollPin(() => room.more.peek().after)
+  const { list, content, atEnd, onScroll, restore, walk } = pin
   const fetching = useRef(false)
   const lines = room.lines.value
   const more = room.more.value
@@ -88,6 +117,8 @@ function Lines({ room, me, draft, thread }: { room: Room; me: string; draft: (d:
     if (sent) atEnd.value = true
   }, [sent])
   useLayoutEffect(restore, [lines])
+  useReveal(pin, target, lines)
+  useEffect(() => target && outcome(room.around(target.seq)), [room, target])
   const look = async () => {
     const el = list.current!
     const below = el.scrollHeight - el.scrollTop - el.clientHeight
@@ -109,16 +140,6 @@ function Lines({ room, me, draft, thread }: { room: Room; me: string; draft: (d:
     addEventListener('focus', again)
     return () => removeEventListener('focus', again)
   }, [lines])
-  // By the arrow keys from message to message, whose deeds the Tab key reaches then.
-  const walk = (e: KeyboardEvent) => {
-    if (e.key !== 'ArrowUp' && e.key !== 'ArrowDown') return
-    const all = [...list.current!.querySelectorAll('article')]
-    const at = all.indexOf((e.target as Element).closest('article')!)
-    const next = at < 0 ? all.at(-1) : all[e.key === 'ArrowUp' ? at - 1 : at + 1]
-    if (!next) return
-    e.preventDefault()
-    next.focus()
-  }
   const newest = async () => {
     if (more.after) await room.around(Number.MAX_SAFE_INTEGER)
     atEnd.value = true
@@ -137,14 +158,13 @@ function Lines({ room, me, draft, thread }: { room: Room; me: string; draft: (d:
           const day = !last || dayOf(last.at) !== dayOf(line.at)
           const fresh = room.unreadAfter.value > 0 && line.seq > room.unreadAfter.value && (!last || last.seq <= room.unreadAfter.value)
           return (
-            <div class="line" key={line.id} data-seq={line.seq}>
+            <div class={`line ${line.seq === target?.seq ? 'target' : ''}`} key={line.id} data-seq={line.seq}>
               {day && <h2 class="day">{dayOf(line.at)}</h2>}
               {fresh && line.user !== me && <h2 class="fresh">{say('New messages')}</h2>}
               <Message
                 line={line}
-                me={me}
                 room={room}
-                follows={!day && !fresh && !line.notice && !last?.notice && last?.user === line.user && line.at - last.at < together}
+                follows={!day && !fresh && !line.notice && !last?.notice && !line.forwarded && last?.user === line.user && line.at - last.at < together}
                 answers={line.replyTo ? lines.find((l) => l.seq === line.replyTo) : undefined}
                 latestAnswer={line === latestAnswer}
                 draft={draft}

@@ -1,11 +1,40 @@
-/** Somebody's first letter on a colour of their own. */
-export function Face({ name, online }: { name: string; online?: boolean }) {
+import { useState } from 'preact/hooks'
+import type { Conversation } from '../chat'
+import { usePage } from './page'
+
+/** An image, or the first letter of a name on a colour that depends on `id`. */
+export function Face({ id, name, image = '', online }: { id: string; name: string; image?: string; online?: boolean }) {
+  const [broken, setBroken] = useState('')
   let hue = 7
-  for (const sign of name) hue = (hue * 31 + sign.codePointAt(0)!) % 360
+  for (const sign of id) hue = (hue * 31 + sign.codePointAt(0)!) % 360
   return (
     <span class="face" style={{ '--hue': hue }} aria-hidden="true">
-      {[...name.replace(/^[@#]/, '')][0]?.toUpperCase() ?? '?'}
+      {image && image !== broken ? (
+        <img src={image} alt="" loading="lazy" onError={() => setBroken(image)} />
+      ) : (
+        ([...name.replace(/^[@#]/, '')][0]?.toUpperCase() ?? '?')
+      )}
       {online && <i class="online" />}
+    </span>
+  )
+}
+
+export function Avatar({ user, online }: { user: string; online?: boolean }) {
+  const { name, avatar } = usePage().chat.users.get(user)
+  return <Face id={user} name={name} image={avatar} online={online} />
+}
+
+export function RoomFace({ of }: { of: Conversation }) {
+  return of.other ? <Avatar user={of.other} /> : <Face id={of.room} name={of.title} />
+}
+
+/** A user's name, and the ID if it differs: display names are not unique. */
+export function Identity({ user }: { user: string }) {
+  const { name } = usePage().chat.users.get(user)
+  return (
+    <span class="identity">
+      <bdi class="title">{name}</bdi>
+      {name !== user && <small>@{user}</small>}
     </span>
   )
 }

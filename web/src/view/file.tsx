@@ -2,13 +2,25 @@ import { useSignal } from '@preact/signals'
 import { useEffect, useRef } from 'preact/hooks'
 import type { Attachment, FileLinks, Room, Upload } from '../chat'
 import { say, sizeOf } from '../words'
-import { Icon } from './icon'
+import { Icon, IconButton } from './icon'
 
-/** The longest side of an image in a conversation, in pixels. */
-const side = 320
+/** The longest side of an image, alone and among several files, in CSS pixels. A thumbnail has three times `fullSide`. */
+const fullSide = 320
+const sharedSide = 200
+
+/** The files of a message. */
+export function Files({ files, room }: { files: Attachment[]; room: Room }) {
+  return (
+    <div class="files">
+      {files.map((file, i) => (
+        <File key={`${i} ${file.id}`} file={file} room={room} side={files.length > 1 ? sharedSide : fullSide} />
+      ))}
+    </div>
+  )
+}
 
 /** A file that somebody has sent: an image as it is, all else by its name. */
-export function File({ file, room }: { file: Attachment; room: Room }) {
+function File({ file, room, side }: { file: Attachment; room: Room; side: number }) {
   const links = useSignal<FileLinks | undefined>(undefined)
   const missing = useSignal(false)
   const at = useRef<HTMLAnchorElement>(null)
@@ -20,7 +32,8 @@ export function File({ file, room }: { file: Attachment; room: Room }) {
       missing.value = true
     }
   }
-  const image = file.w && file.h ? { w: file.w, h: file.h } : undefined
+  const tooLarge = links.value && !links.value.thumbnail
+  const image = file.w && file.h && !tooLarge ? { w: file.w, h: file.h } : undefined
   useEffect(() => {
     if (!image) return
     const near = new IntersectionObserver(([e]) => e?.isIntersecting && (near.disconnect(), void find()), { rootMargin: '400px' })
@@ -57,33 +70,45 @@ export function File({ file, room }: { file: Attachment; room: Room }) {
   )
 }
 
-/** Files on their way, and why some came to nothing. */
+/** The files of a draft, with their progress or their error. */
 export function Uploads({ all }: { all: Upload[] }) {
   if (!all.length) return null
   return (
     <ul class="uploads">
       {all.map((u) => (
-        <li key={u.id}>
+        <li key={u.id} class={u.done ? 'done' : ''}>
           <Icon of="file" />
           <span class="name">{u.name}</span>
           {u.problem ? (
             <span role="alert">{u.problem}</span>
+          ) : u.done ? (
+            <small>{sizeOf(u.size)}</small>
           ) : (
             <progress max={u.size || 1} value={u.sent} aria-label={u.name}>
               {sizeOf(u.sent)}
             </progress>
           )}
-          <button type="button" class="icon" aria-label={say(u.problem ? 'Close' : 'Cancel')} onClick={u.end}>
-            <Icon of="close" />
-          </button>
+          <IconButton of="close" label={say('Remove {}', u.name)} onClick={u.end} />
         </li>
       ))}
     </ul>
   )
 }
 
+/** Lets an element take dropped files. Returns its event handlers, and the hint to show inside it. */
+export function useDrop(take?: (files: globalThis.File[]) => void) {
+  const over = useSignal(false)
+  const drag = (e: DragEvent) => {
+    if (!take || !e.dataTransfer?.types.includes('Files')) return
+    e.preventDefault()
+    over.value = e.type === 'dragover'
+    if (e.type === 'drop') take([...e.dataTransfer.files])
+  }
+  return { handlers: { onDragOver: drag, onDragLeave: drag, onDrop: drag }, hint: over.value && <p class="drop">{say('Drop files to attach them')}</p> }
+}
+
 /** Chooses files to send. */
-export function Attach({ send }: { send: (files: Iterable<globalThis.File>) => void }) {
+export function Attach({ add }: { add: (files: Iterable<globalThis.File>) => void }) {
   const input = useRef<HTMLInputElement>(null)
   return (
     <>
@@ -93,13 +118,11 @@ export function Attach({ send }: { send: (files: Iterable<globalThis.File>) => v
         multiple
         hidden
         onChange={(e) => {
-          send([...(e.currentTarget.files ?? [])])
+          add([...(e.currentTarget.files ?? [])])
           e.currentTarget.value = '' // so that the same one can be chosen again
         }}
       />
-      <button type="button" class="icon" title={say('Send files')} aria-label={say('Send files')} onClick={() => input.current!.click()}>
-        <Icon of="attach" />
-      </button>
+      <IconButton of="attach" label={say('Attach files')} onClick={() => input.current!.click()} />
     </>
   )
 }

@@ -1,36 +1,26 @@
-import { useRef } from 'preact/hooks'
-import type { Chat, Marks } from '../chat'
+import type { Marks, Room } from '../chat'
 import { say } from '../words'
-import { Icon } from './icon'
+import { Menu, type MenuItem, anchorOf } from './dialog'
+import { IconButton, type IconName } from './icon'
+import { usePage } from './page'
+import { blockItem } from './safety'
 
-const deeds: [mark: keyof Marks, set: string, unset: string][] = [
-  ['pinned', 'Pin to top', 'Unpin'],
-  ['muted', 'Mute', 'Unmute'],
-  ['archived', 'Archive', 'Unarchive'],
+const marks: [mark: keyof Marks, icon: IconName, set: string, unset: string][] = [
+  ['pinned', 'up', 'Pin to top', 'Unpin'],
+  ['muted', 'bell', 'Mute', 'Unmute'],
+  ['archived', 'archive', 'Archive', 'Unarchive'],
 ]
 
 /** How the user wants to see a conversation. */
-export function MarksMenu({ chat, room }: { chat: Chat; room: string }) {
-  const menu = useRef<HTMLDivElement>(null)
-  const is = chat.conversations.value.find((c) => c.room === room)
-  return (
-    <>
-      <button class="icon" popovertarget="marks" title={say('More')} aria-label={say('More')}>
-        <Icon of="more" />
-      </button>
-      <div ref={menu} id="marks" class="menu" popover="auto">
-        {deeds.map(([mark, set, unset]) => (
-          <button
-            key={mark}
-            onClick={() => {
-              chat.mark(room, mark, !is?.[mark])
-              menu.current!.hidePopover()
-            }}
-          >
-            {say(is?.[mark] ? unset : set)}
-          </button>
-        ))}
-      </div>
-    </>
-  )
+export function MarksMenu({ room }: { room: Room }) {
+  const page = usePage()
+  const open = (e: Event) => {
+    const is = page.chat.describe(room.id)
+    const items = marks.map(
+      ([mark, icon, set, unset]): MenuItem => ({ icon, label: say(is[mark] ? unset : set), run: () => page.chat.mark(room.id, mark, !is[mark]) }),
+    )
+    if (room.other) items.push(blockItem(page, room.other))
+    page.show(<Menu anchor={anchorOf(e)} items={items} />)
+  }
+  return <IconButton of="more" label={say('More')} onClick={open} />
 }

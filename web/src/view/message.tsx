@@ -1,18 +1,19 @@
-import { useSignal } from '@preact/signals'
+import { useState } from 'preact/hooks'
 import type { Line, Room } from '../chat'
-import { say, timeOf } from '../words'
+import { namedIn, plainText } from '../lines'
+import { printable } from '../markdown'
+import { say, timeOf, whenOf } from '../words'
+import { Actions } from './actions'
 import { Answer } from './answer'
 import type { Draft } from './composer'
-import { Face } from './face'
-import { File } from './file'
-import { Text } from './text'
+import { Avatar } from './face'
+import { Files } from './file'
 import { Icon } from './icon'
-
-const reactions = ['👍', '❤️', '😂', '🎉', '😮', '😢']
+import { useNames, useOutcome, usePage } from './page'
+import { Text } from './text'
 
 interface Props {
   line: Line
-  me: string
   room: Room
   /** It stands under the name of the one before. */
   follows: boolean
@@ -23,37 +24,59 @@ interface Props {
   thread?: (line: Line) => void
 }
 
-export function Message({ line, me, room, follows, answers, latestAnswer = false, draft, thread }: Props) {
+export function Message({ line, room, follows, answers, latestAnswer = false, draft, thread }: Props) {
+  const { chat, go } = usePage()
+  const [nameOf, outcome] = [useNames(), useOutcome()]
+  const [revealed, setRevealed] = useState(false)
   if (line.notice) return <p class="notice">{line.notice}</p>
+  const { me } = chat
+  const isBlocked = (user: string) => !room.other && chat.users.blocked.value.has(user)
+  if (isBlocked(line.user) && !revealed) {
+    return (
+      <p class="notice">
+        {say('Message from a blocked user')} <button onClick={() => setRevealed(true)}>{say('Show')}</button>
+      </p>
+    )
+  }
   const mine = line.user === me
   const stream = line.gone ? undefined : line.stream
   const underQuestion = stream && line.replyTo === line.seq - 1
+  const continues = follows && !isBlocked(line.user)
+  const quote = (of: Line) => (isBlocked(of.user) ? say('Message from a blocked user') : `${nameOf(of.user)}: ${printable(plainText(of, nameOf))}`)
   return (
     <article
       tabIndex={-1}
-      class={`message ${follows ? 'follows' : ''} ${mine ? 'mine' : ''} ${line.mentions.includes(me) ? 'mentioned' : ''}`}
-      aria-label={`${line.user}, ${timeOf(line.at)}`}
+      class={`message ${continues ? 'follows' : ''} ${mine ? 'mine' : ''} ${line.mentions.includes(me) ? 'mentioned' : ''}`}
+      aria-label={`${nameOf(line.user)}, ${timeOf(line.at)}`}
     >
-      {!follows && <Face name={line.user} />}
-      {!follows && (
+      {!continues && <Avatar user={line.user} />}
+      {!continues && (
         <header>
-          <strong>{line.user}</strong> <time dateTime={new Date(line.at).toISOString()}>{timeOf(line.at)}</time>
+          <strong dir="auto" title={`@${line.user}`}>
+            {nameOf(line.user)}
+          </strong>{' '}
+          <time dateTime={new Date(line.at).toISOString()}>{timeOf(line.at)}</time>
         </header>
       )}
+      {line.pinned && !line.gone && (
+        <small class="pinned">
+          <Icon of="pin" /> {say('Pinned')}
+        </small>
+      )}
+      {line.forwarded && !line.gone && (
+        <small class="forwarded" title={`@${line.forwarded.user}`}>
+          <Icon of="forward" /> {say('Forwarded from {}', nameOf(line.forwarded.user))} · {whenOf(line.forwarded.at)}
+        </small>
+      )}
       {line.replyTo && !underQuestion && (
-        <button class="answers" onClick={() => room.around(line.replyTo!)}>
-          {answers ? `${answers.user}: ${answers.gone ? say('Message deleted') : answers.text}` : `#${line.replyTo}`}
+        <button class="answers" onClick={() => go(room.id, answers ?? { seq: line.replyTo! })}>
+          {answers ? quote(answers) : `#${line.replyTo}`}
         </button>
       )}
       {stream && <Answer line={line} stream={stream} question={answers} latest={latestAnswer} me={me} room={room} />}
+      {!line.gone && line.files.length > 0 && <Files files={line.files} room={room} />}
       <div class="said">
-        {line.gone ? (
-          <p class="gone">{say('Message deleted')}</p>
-        ) : stream ? null : line.file ? (
-          <File file={line.file} room={room} />
-        ) : (
-          <Text text={line.text} me={me} />
-        )}
+        {line.gone ? <p class="gone">{say('Message deleted')}</p> : !stream && line.text && <Text text={line.text} me={me} mentions={namedIn(line)} />}
         {line.edited && !line.gone && <small>{say('edited')}</small>}
         {mine && <Mark line={line} read={line.seq > 0 && line.seq <= room.readByOthers.value} />}
         {line.state === 'accepted' && <small>{say('Saved on the node, waiting for delivery')}</small>}
@@ -68,7 +91,7 @@ export function Message({ line, me, room, follows, answers, latestAnswer = false
         <ul class="reactions">
           {line.reactions.map((r) => (
             <li key={r.key}>
-              <button class={r.mine ? 'mine' : ''} aria-pressed={r.mine} onClick={() => room.react(line, r.key)}>
+              <button class={r.mine ? 'mine' : ''} aria-pressed={r.mine} onClick={() => outcome(room.react(line, r.key))}>
                 {r.key} {r.count}
               </button>
             </li>
@@ -80,7 +103,7 @@ export function Message({ line, me, room, follows, answers, latestAnswer = false
           {line.replies} {say(line.replies === 1 ? 'reply' : 'replies')}
         </button>
       )}
-      {line.seq > 0 && !line.gone && <Deeds line={line} mine={mine} room={room} draft={draft} thread={thread} />}
+      {line.seq > 0 && !line.gone && <Actions line={line} room={room} draft={draft} thread={thread} />}
     </article>
   )
 }
@@ -89,7 +112,7 @@ export function Message({ line, me, room, follows, answers, latestAnswer = false
 function Mark({ line, read }: { line: Line; read: boolean }) {
   const [icon, text] =
     line.state === 'failed'
-      ? (['close', line.problem ?? say('not sent')] as const)
+      ? (['alert', line.problem ?? say('not sent')] as const)
       : line.state === 'pending'
         ? (['clock', say('sending')] as const)
         : line.state === 'accepted'
@@ -100,59 +123,6 @@ function Mark({ line, read }: { line: Line; read: boolean }) {
   return (
     <span class={`mark ${line.state} ${read ? 'read' : ''}`} title={text} role="img" aria-label={text}>
       <Icon of={icon} />
-    </span>
-  )
-}
-
-/** What can be done with a message; shown when it is pointed at or has the focus. */
-function Deeds({ line, mine, room, draft, thread }: Pick<Props, 'line' | 'room' | 'draft' | 'thread'> & { mine: boolean }) {
-  const choosing = useSignal(false)
-  const choose = (e: Event) => {
-    ;(e.currentTarget as Element).closest('article')!.focus() // deeds are there as long as something in the message has the focus
-    choosing.value = !choosing.value
-  }
-  return (
-    <span class="deeds" role="group" aria-label={line.text.slice(0, 40)}>
-      {choosing.value ? (
-        reactions.map((key, i) => (
-          <button
-            key={key}
-            ref={(button) => void (i === 0 && button?.focus())}
-            onClick={(e) => {
-              choose(e)
-              void room.react(line, key)
-            }}
-          >
-            {key}
-          </button>
-        ))
-      ) : (
-        <>
-          <button title={say('React')} aria-label={say('React')} onClick={choose}>
-            <Icon of="react" />
-          </button>
-          {draft && (
-            <button title={say('Reply')} aria-label={say('Reply')} onClick={() => draft({ replyTo: line })}>
-              <Icon of="reply" />
-            </button>
-          )}
-          {thread && (
-            <button title={say('Reply in thread')} aria-label={say('Reply in thread')} onClick={() => thread(line)}>
-              <Icon of="thread" />
-            </button>
-          )}
-          {mine && draft && !line.file && (
-            <button title={say('Edit')} aria-label={say('Edit')} onClick={() => draft({ edits: line })}>
-              <Icon of="edit" />
-            </button>
-          )}
-          {mine && (
-            <button title={say('Delete')} aria-label={say('Delete')} onClick={() => room.recall(line)}>
-              <Icon of="close" />
-            </button>
-          )}
-        </>
-      )}
     </span>
   )
 }

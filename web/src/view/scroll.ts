@@ -1,5 +1,6 @@
 import { useSignal } from '@preact/signals'
-import { useEffect, useRef } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
+import type { Line, Position } from '../chat'
 
 /** Within this many pixels of the end, a reader who scrolls down is at the end. */
 const slack = 40
@@ -41,5 +42,33 @@ export function useScrollPin(hasMoreAfter = () => false) {
     observer.observe(content.current!)
     return () => observer.disconnect()
   }, [])
-  return { list, content, atEnd, onScroll, restore }
+  /** Scrolls a message to the middle and keeps it there. Returns false if it is not in the list. */
+  const reveal = (seq: number) => {
+    const el = list.current!
+    const line = el.querySelector<HTMLElement>(`.line[data-seq="${seq}"]`)
+    if (!line) return false
+    atEnd.value = false
+    el.scrollTop = line.offsetTop - Math.max(0, el.clientHeight - line.offsetHeight) / 2
+    onScroll()
+    return true
+  }
+  /** Moves the focus from message to message with the arrow keys. Tab then reaches a message's buttons. */
+  const walk = (e: KeyboardEvent) => {
+    if (e.key !== 'ArrowUp' && e.key !== 'ArrowDown') return
+    const all = [...list.current!.querySelectorAll('article')]
+    const at = all.indexOf((e.target as Element).closest('article')!)
+    const next = at < 0 ? all.at(-1) : all[e.key === 'ArrowUp' ? at - 1 : at + 1]
+    if (!next) return
+    e.preventDefault()
+    next.focus()
+  }
+  return { list, content, atEnd, onScroll, restore, reveal, walk }
+}
+
+/** Scrolls to each new target once, as soon as it is among the lines. */
+export function useReveal(pin: { reveal(seq: number): boolean }, target: Position | undefined, lines: Line[]) {
+  const revealed = useRef<Position | undefined>(undefined)
+  useLayoutEffect(() => {
+    if (target && target !== revealed.current && pin.reveal(target.seq)) revealed.current = target
+  }, [target, lines])
 }

@@ -1,27 +1,37 @@
 import { type ComponentChildren, h } from 'preact'
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { type Element, completeMarkup, mentionPattern, parse, printable, urlPattern } from '../markdown'
+import { mentionOf } from '../mentions'
 import { say } from '../words'
+import { copyText } from './clipboard'
+import { useNames } from './page'
 
-const parts = new RegExp(`(${urlPattern.source})|(${mentionPattern.source})`, 'gu')
+/** Finds a link, one of the mentioned users, or any other `@word`. */
+const partsOf = (mentions: string[]) => new RegExp(`(${urlPattern.source})|(${mentionOf(mentions)})|(${mentionPattern.source})`, 'gu')
+const plainParts = partsOf([])
+
+interface Context {
+  me: string
+  parts: RegExp
+}
 
 /** The elements that Markdown can produce as they are. None takes an attribute from the text. */
 const plainTags = new Set(['p', 'blockquote', 'ul', 'li', 'strong', 'em', 's', 'thead', 'tbody', 'tr', 'hr', 'br'])
 
 /** A message's Markdown, links and mentions, built as elements: no text is ever parsed as HTML. */
-export function Text({ text, me, growing = false }: { text: string; me: string; growing?: boolean }) {
+export function Text({ text, me, mentions = [], growing = false }: { text: string; me: string; mentions?: string[]; growing?: boolean }) {
   return useMemo(() => {
     const clean = printable(text)
     const tree = parse(growing ? completeMarkup(clean) : clean)
-    return <div class="text">{tree ? render(tree, me, false) : <p>{clean}</p>}</div>
-  }, [text, me, growing])
+    return <div class="text">{tree ? render(tree, { me, parts: mentions.length ? partsOf(mentions) : plainParts }, false) : <p>{clean}</p>}</div>
+  }, [text, me, mentions.join('\n'), growing])
 }
 
-function render(elements: Element[], me: string, inLink: boolean): ComponentChildren[] {
+function render(elements: Element[], context: Context, inLink: boolean): ComponentChildren[] {
   return elements.map(({ token, children }) => {
     const isLink = token.type === 'link_open' || token.type === 'image'
-    const inner = render(children, me, inLink || isLink)
-    if (token.type === 'text' || token.type === 'text_special') return inLink ? token.content : linkify(token.content, me)
+    const inner = render(children, context, inLink || isLink)
+    if (token.type === 'text' || token.type === 'text_special') return inLink ? token.content : linkify(token.content, context)
     if (token.hidden) return inner
     if (plainTags.has(token.tag)) return h(token.tag, null, ...inner)
     switch (token.type) {
@@ -55,14 +65,20 @@ function render(elements: Element[], me: string, inLink: boolean): ComponentChil
   })
 }
 
-function linkify(text: string, me: string): ComponentChildren[] {
+function linkify(text: string, { me, parts }: Context): ComponentChildren[] {
   const out: ComponentChildren[] = []
   let at = 0
   for (const m of text.matchAll(parts)) {
-    out.push(text.slice(at, m.index), m[1] ? <Link href={m[1]}>{m[1]}</Link> : <b class={m[2] === `@${me}` ? 'me' : ''}>{m[2]}</b>)
+    const [whole, url, mentioned] = m
+    const mention = <b class={whole === `@${me}` ? 'me' : ''}>{mentioned ? <Mention user={mentioned.slice(1)} /> : whole}</b>
+    out.push(text.slice(at, m.index), url ? <Link href={url}>{url}</Link> : mention)
     at = m.index + m[0].length
   }
   return [...out, text.slice(at)]
+}
+
+function Mention({ user }: { user: string }) {
+  return <bdi title={`@${user}`}>@{useNames()(user)}</bdi>
 }
 
 function Link({ href, children }: { href: string; children: ComponentChildren }) {
@@ -79,16 +95,7 @@ function CodeBlock({ language, code }: { language: string; code: string }) {
     const timer = result ? setTimeout(() => setResult(''), 2000) : undefined
     return () => clearTimeout(timer)
   }, [result])
-  const copy = async (e: Event) => {
-    const pre = (e.currentTarget as HTMLElement).closest('.code')!.querySelector('pre')!
-    try {
-      await navigator.clipboard.writeText(code)
-      setResult('Copied')
-    } catch {
-      getSelection()?.selectAllChildren(pre) // a page served over plain HTTP has no clipboard API
-      setResult(document.execCommand('copy') ? 'Copied' : 'Not copied')
-    }
-  }
+  const copy = async () => setResult((await copyText(code)) ? 'Copied' : 'Not copied')
   return (
     <div class="code">
       <div>

@@ -1,0 +1,14 @@
+import type { Line } from '../chat'
+import { plainText } from '../lines'
+import { printable } from '../markdown'
+import { useNames } from './page'
+
+/** The message that a dialog is about. */
+export function Quote({ line }: { line: Line }) {
+  const nameOf = useNames()
+  return (
+    <p class="answers">
+      <bdi>{nameOf(line.user)}</bdi>: {printable(plainText(line, nameOf))}
+    </p>
+  )
+}
