@@ -138,7 +138,7 @@ func (a *assembly) buildProfiles() {
 func (a *assembly) buildPush() {
 	a.push = push.New(push.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers,
-		Sender: a.pushSender, Tasks: &a.tasks, Failures: &a.failures, Log: a.log, Current: a.store.Current, Ready: a.pushConfig.Ready,
+		Sender: a.pushSender, Tasks: &a.tasks, Failures: &a.failures, Log: a.log, Current: a.pushConfig.Current, Ready: a.pushConfig.Ready,
 		CheckAddress: hook.NewCaller(networks(a.cfg.HookNetworks), a.env.Transport, nil, nil).CheckAddress,
 		Name:         a.profiles.Name,
 		Settings: func(app string) (push.Settings, bool) {

@@ -45,6 +45,9 @@ func TestPushAlertsBadgesAndClearing(t *testing.T) {
 		w.expect("a browser is never cleared", 0, browser, "alice: 4 (6)", "Carol C.: [poll] (8)")
 		w.expect("the sender", 0, own)
 		got := w.providers.Received(android)
+		if len(got) != 4 {
+			t.Fatalf("the FCM device received %d notifications, want 4", len(got))
+		}
 		if first, other, cleared := got[0], got[2], got[3]; first.Room != dm || first.Sender != "alice" || first.User != "bob" ||
 			len(first.Tag) != 32 || cleared.Tag != first.Tag || other.Tag == first.Tag || cleared.Seq < got[1].Seq {
 			t.Errorf("the notifications are %+v, %+v and %+v", first.Notification, other.Notification, cleared.Notification)

@@ -53,8 +53,7 @@ type Config struct {
 
 	// Settings returns an app's settings, and whether it has enabled push. It must be fast.
 	Settings func(app string) (Settings, bool)
-	// Current reports whether this node's copy of an app's store is up to date, and Ready waits until
-	// Settings is.
+	// Current reports whether Settings is up to date, and Ready waits until it is.
 	Current func(app string) bool
 	Ready   func(ctx context.Context, app string) error
 	// CheckAddress returns why this node cannot call a URL (hook.Caller.CheckAddress).
@@ -112,17 +111,17 @@ func (s *Service) mayBeEnabled(app directory.App) bool {
 	if app.StoreVersion == "" || !s.cfg.Cluster.Supports(directory.LevelConsumers) {
 		return false
 	}
+	current := s.cfg.Current(app.Name) // first, or the settings could arrive in between
 	_, enabled := s.cfg.Settings(app.Name)
-	return enabled || !s.cfg.Current(app.Name)
+	return enabled || !current
 }
 
 // settings returns an app's current settings, and whether it has enabled push.
 func (s *Service) settings(ctx context.Context, app string) (Settings, bool, error) {
-	if settings, enabled := s.cfg.Settings(app); enabled && s.cfg.Current(app) {
-		return settings, true, nil
-	}
-	if err := s.cfg.Ready(ctx, app); err != nil {
-		return Settings{}, false, err
+	if !s.cfg.Current(app) {
+		if err := s.cfg.Ready(ctx, app); err != nil {
+			return Settings{}, false, err
+		}
 	}
 	settings, enabled := s.cfg.Settings(app)
 	return settings, enabled, nil

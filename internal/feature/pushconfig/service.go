@@ -68,6 +68,18 @@ func (s *Service) Settings(app string) (Settings, bool) {
 	return Settings{}, false
 }
 
+// Current reports whether Settings reflects every change that this node's directory announces.
+func (s *Service) Current(app string) bool {
+	if !s.cfg.Store.Current(app) {
+		return false
+	}
+	info, _ := s.cfg.Store.Stat(app, valueName) // a current copy fails only if it has no such value
+	if current, ok := s.apps.Load(app); ok {
+		return current.(*snapshot).hash == info.SHA256
+	}
+	return info.SHA256 == ""
+}
+
 // Ready waits until Settings reflects every change that this node's directory announces.
 // It makes no request if that is already so.
 func (s *Service) Ready(ctx context.Context, app string) error {
