@@ -16,6 +16,8 @@ export interface PushPayload {
   tag: string
   /** Removes the notification with this tag. */
   clear: boolean
+  /** Replaces the notification without an alert, for example because its message was deleted. */
+  quiet: boolean
 }
 
 /** Options for {@link handlePush}. */
@@ -72,8 +74,8 @@ export function handlePush(options: PushHandlerOptions = {}): void {
 function parse(event: WorkerEvent): PushPayload | undefined {
   try {
     const sent = event.data?.json() as Partial<PushPayload>
-    const { app, user, room = '', seq = 0, title = '', body = '', sender = '', badge = 0, tag = '', clear = false } = sent
-    return app && user ? { app, user, room, seq, title, body, sender, badge, tag, clear } : undefined
+    const { app, user, room = '', seq = 0, title = '', body = '', sender = '', badge = 0, tag = '', clear = false, quiet = false } = sent
+    return app && user ? { app, user, room, seq, title, body, sender, badge, tag, clear, quiet } : undefined
   } catch {
     return undefined
   }
@@ -90,12 +92,12 @@ async function show(pushed: PushPayload, { accept = isForOwner, notification }: 
   const shown = (await registration.getNotifications()).find((n) => n.tag === pushed.tag && n.data?.starling?.user === pushed.user)
   const before: PushPayload | undefined = shown?.data.starling
   // Browsers penalize a push that shows nothing, so a late one shows the newer notification again, without an alert.
-  const payload = before && before.seq > pushed.seq ? before : pushed
-  if (payload === pushed && pushed.room) void navigator.setAppBadge?.(pushed.badge).catch(() => {})
+  const payload = before && before.seq > pushed.seq && !pushed.quiet && !pushed.clear ? before : pushed
+  if (payload === pushed) void navigator.setAppBadge?.(pushed.badge).catch(() => {})
   if (payload.clear) return shown?.close()
   const { title = payload.title || 'New message', ...custom } = notification?.(payload) ?? {}
-  const renotify = !!payload.tag && (!before || payload.seq > before.seq)
-  await registration.showNotification(title, { body: payload.body, ...custom, tag: payload.tag, renotify, data: { starling: payload } } as NotificationOptions)
+  const renotify = !!payload.tag && !payload.quiet && (!before || payload.seq > before.seq || !payload.room)
+  await registration.showNotification(title, { body: payload.body, ...custom, tag: payload.tag, renotify, silent: payload.quiet || null, data: { starling: payload } } as NotificationOptions)
 }
 
 async function open(payload: PushPayload, { url }: PushHandlerOptions): Promise<unknown> {

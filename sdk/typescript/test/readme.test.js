@@ -2,6 +2,10 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import test from 'node:test'
+import * as blocks from '../dist/blocks.js'
+import * as profiles from '../dist/profiles.js'
+import * as push from '../dist/push.js'
+import * as search from '../dist/search.js'
 import * as sdk from '../dist/starling.js'
 import * as streams from '../dist/streams.js'
 import { join, servers, tokenOf } from './mesh.js'
@@ -14,11 +18,11 @@ test('the README has examples', () => assert.equal(examples.length, page.match(/
 
 for (const [, name, code] of examples) {
   test(name, { timeout: 20_000 }, async (t) => {
-    const here = { ...sdk, ...streams, connect: (options) => join(t, 'alice', { ...options, servers }) }
+    const here = { ...sdk, ...streams, ...profiles, ...blocks, ...search, ...push, connect: (options) => join(t, 'alice', { ...options, servers }) }
     const client = await here.connect({})
     client.room('lobby').send('here I am')
     const fetch = async () => new Response(tokenOf('alice'))
-    const body = code.replace(/import (.*) from '@starling-im\/client(?:\/streams)?'/, 'const $1 = sdk').replace('const client =', 'client =')
+    const body = code.replace(/import (.*) from '@starling-im\/client(?:\/\w+)?'/, 'const $1 = sdk').replace('const client =', 'client =')
     let said
     const spoken = new Promise((resolve) => { said = resolve })
     await new AsyncFunction('sdk', 'client', 'fetch', 'console', body)(here, client, fetch, { log: said })

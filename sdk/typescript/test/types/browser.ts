@@ -1,5 +1,10 @@
 // A browser program must compile under --strict, without Node's types.
 import { IndexedDBStore, connect, webSocket, webTransport } from '@starling-im/client'
+import { subscribeBrowser } from '@starling-im/client/push'
+import { handlePush } from '@starling-im/client/service-worker'
 
-await connect({ servers: 'chat.example.org:7400', guestOf: 'demo', WebSocket, store: new IndexedDBStore() })
+const client = await connect({ servers: 'chat.example.org:7400', guestOf: 'demo', WebSocket, store: new IndexedDBStore() })
 await connect({ servers: 'chat.example.org:7400', guestOf: 'demo', transports: [webTransport(), webSocket(WebSocket)] })
+
+await subscribeBrowser(client, await navigator.serviceWorker.ready)
+handlePush({ notification: ({ sender }) => ({ title: sender, icon: '/icon.png' }) })

@@ -1,6 +1,10 @@
 // A Node program must compile under --strict, with or without the DOM library.
 import { type Options, StarlingError, connect, webSocket } from '@starling-im/client'
+import { watchBlocks } from '@starling-im/client/blocks'
 import { runBot } from '@starling-im/client/chatai'
+import { profilesOf } from '@starling-im/client/profiles'
+import { registerDevice } from '@starling-im/client/push'
+import { searchMessages, splitHighlights } from '@starling-im/client/search'
 import { openStream, readStream } from '@starling-im/client/streams'
 import WebSocket, { WebSocket as Named } from 'ws'
 
@@ -11,7 +15,13 @@ await connect({ ...options, transports: [webSocket(Named)], signal: AbortSignal.
 
 const room = client.room('lobby')
 room.on('event', (event) => console.log(event.seq.toFixed(), event.content.length))
-await room.upload(new Blob(['text']))
+room.send('text', { attachments: [await room.upload(new Blob(['text']))], metadata: { order: 7 } })
+
+const blocks = await watchBlocks(client)
+for await (const hit of searchMessages(client, 'text')) {
+  if (!blocks.has(hit.event.user)) console.log((await profilesOf(client).get(hit.event.user)).name.length, splitHighlights(hit)[0]?.match)
+}
+await registerDevice(client, { device: 'phone', provider: 'apns', address: '00', environment: 'sandbox' })
 
 // @ts-expect-error: Date is not a WebSocket class
 await connect({ ...options, WebSocket: Date })

@@ -1,0 +1,57 @@
+// Tests what a headless browser cannot show: alerts, badges and clicks. web/e2e runs the worker in Chromium.
+import assert from 'node:assert/strict'
+import test from 'node:test'
+
+const scope = 'https://chat.example.org/app/'
+const [listeners, shown, calls, pages] = [{}, new Map(), [], []]
+const record = (name) => async (...args) => void calls.push([name, ...args])
+
+Object.defineProperty(globalThis, 'navigator', { value: { setAppBadge: record('badge') } })
+Object.assign(globalThis, {
+  addEventListener: (type, listener) => { listeners[type] = listener },
+  clients: { matchAll: async () => pages, openWindow: record('open') },
+  registration: {
+    scope,
+    getNotifications: async () => [...shown.values()],
+    async showNotification(title, options) {
+      shown.set(options.tag, { ...options, close: () => shown.delete(options.tag) })
+      calls.push([options.renotify ? 'alert' : 'show', title, options.body])
+    },
+  },
+})
+const { handlePush } = await import('../dist/service-worker.js')
+handlePush({ accept: ({ user }) => user === 'alice' })
+
+/** Dispatches events at once, and returns what the worker does. */
+async function dispatch(type, ...events) {
+  const work = []
+  for (const event of events) listeners[type]({ ...event, waitUntil: (promise) => work.push(promise) })
+  await Promise.all(work)
+  return calls.splice(0)
+}
+
+const push = (...all) => dispatch('push', ...all.map((fields) => ({
+  data: { json: () => ({ app: 'demo', user: 'alice', room: 'a&b', title: 'Bob', body: `message ${fields.seq}`, tag: 'tag', badge: fields.seq, ...fields }) },
+})))
+
+test('only a newer message alerts, and a late push keeps the newer text and badge', async () => {
+  assert.deepEqual(await push({ seq: 5 }, { seq: 4 }), [['badge', 5], ['alert', 'Bob', 'message 5'], ['show', 'Bob', 'message 5']])
+  assert.deepEqual(await push({ seq: 5 }), [['badge', 5], ['show', 'Bob', 'message 5']])
+  assert.deepEqual(await push({ seq: 6, title: '', body: '' }), [['badge', 6], ['alert', 'New message', '']])
+  assert.deepEqual(await push({ seq: 5, quiet: true }), [['badge', 5], ['show', 'Bob', 'message 5']])
+  assert.deepEqual([await push({ seq: 0, clear: true }), shown.size], [[['badge', 0]], 0])
+})
+
+test("another user's push and a foreign one do nothing", async () => {
+  assert.deepEqual(await push({ seq: 9, user: 'bob' }), [])
+  assert.deepEqual(await dispatch('push', { data: null }, { data: { json: () => JSON.parse('text') } }), [])
+})
+
+test('a click opens the room, in a page within the scope if there is one', async () => {
+  await push({ seq: 7 })
+  const click = { notification: shown.get('tag') }
+  pages.push({ url: 'https://chat.example.org/other/', focus: record('wrong page') })
+  assert.deepEqual([await dispatch('notificationclick', click), shown.size], [[['open', `${scope}?room=a%26b`]], 0])
+  pages.push({ url: `${scope}?room=lobby`, focus: record('focus'), postMessage: record('message') })
+  assert.deepEqual(await dispatch('notificationclick', click), [['message', { type: 'starling-notification-click', room: 'a&b', seq: 7 }], ['focus']])
+})
