@@ -14,6 +14,8 @@ export interface PushPayload {
     tag: string;
     /** Removes the notification with this tag. */
     clear: boolean;
+    /** Replaces the notification without an alert, for example because its message was deleted. */
+    quiet: boolean;
 }
 /** Options for {@link handlePush}. */
 export interface PushHandlerOptions {

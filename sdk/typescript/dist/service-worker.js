@@ -28,8 +28,8 @@ function handlePush(options = {}) {
 function parse(event) {
   try {
     const sent = event.data?.json();
-    const { app, user, room = "", seq = 0, title = "", body = "", sender = "", badge = 0, tag = "", clear = false } = sent;
-    return app && user ? { app, user, room, seq, title, body, sender, badge, tag, clear } : void 0;
+    const { app, user, room = "", seq = 0, title = "", body = "", sender = "", badge = 0, tag = "", clear = false, quiet = false } = sent;
+    return app && user ? { app, user, room, seq, title, body, sender, badge, tag, clear, quiet } : void 0;
   } catch {
     return void 0;
   }
@@ -43,13 +43,13 @@ async function show(pushed, { accept = isForOwner, notification }) {
   const { registration } = worker;
   const shown = (await registration.getNotifications()).find((n) => n.tag === pushed.tag && n.data?.starling?.user === pushed.user);
   const before = shown?.data.starling;
-  const payload = before && before.seq > pushed.seq ? before : pushed;
-  if (payload === pushed && pushed.room) void navigator.setAppBadge?.(pushed.badge).catch(() => {
+  const payload = before && before.seq > pushed.seq && !pushed.quiet && !pushed.clear ? before : pushed;
+  if (payload === pushed) void navigator.setAppBadge?.(pushed.badge).catch(() => {
   });
   if (payload.clear) return shown?.close();
   const { title = payload.title || "New message", ...custom } = notification?.(payload) ?? {};
-  const renotify = !!payload.tag && (!before || payload.seq > before.seq);
-  await registration.showNotification(title, { body: payload.body, ...custom, tag: payload.tag, renotify, data: { starling: payload } });
+  const renotify = !!payload.tag && !payload.quiet && (!before || payload.seq > before.seq || !payload.room);
+  await registration.showNotification(title, { body: payload.body, ...custom, tag: payload.tag, renotify, silent: payload.quiet || null, data: { starling: payload } });
 }
 async function open(payload, { url }) {
   const { room, seq } = payload;

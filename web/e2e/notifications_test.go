@@ -1,0 +1,171 @@
+package e2e
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/cdproto/browser"
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/cdproto/serviceworker"
+	"github.com/chromedp/chromedp"
+)
+
+// A user turns notifications on and leaves. The node's pushes reach a local push service, and the
+// chat's service worker shows them.
+func TestNotifications(t *testing.T) {
+	t.Parallel()
+	n := setUp(t, "--hook-networks", "127.0.0.0/8")
+	run := func(args ...string) []byte { return n.run(t, append(args, "--data", n.data)...) }
+	run("push", "setup", "webpush", "--subject", "mailto:ops@example.com", "--app", "myapp")
+	links := strings.Fields(string(run("apps", "chat-link", "myapp", "alice", "dave")))
+	chat, _, _ := strings.Cut(links[0], "?")
+	service := startPushService(t)
+	p := openWithPush(t, n, service, links[0])
+
+	p.toggleNotifications(true)
+	vapidKey := p.valueOf(`'[' + localStorage.vapidKey + ']'`)
+	p.do("leaves the chat", chromedp.Navigate(chat+"licenses.txt"))
+	deliver := p.pushDeliverer(chat)
+	send := func(room, from, text string) string {
+		run("messages", "send", room, text, "--as", from, "--app", "myapp")
+		got := service.next(text)
+		key, _ := base64.RawURLEncoding.DecodeString(got.vapidKey)
+		if signed := strings.ReplaceAll(fmt.Sprint(key), " ", ","); signed != vapidKey {
+			t.Errorf("the browser subscribed with the key %s, and the node signed with %s", vapidKey, signed)
+		}
+		deliver(got.payload)
+		return got.payload
+	}
+	const withBob, withCarol = "dm/5/alice/bob", "dm/5/alice/carol"
+	first := send(withBob, "bob", "first of bob")
+	p.showsNotifications("bob: first of bob")
+	fromCarol := send(withCarol, "carol", "<b>first</b> of carol")
+	send(withBob, "bob", "second of bob")
+	p.showsNotifications("bob: second of bob", "carol: <b>first</b> of carol")
+
+	// The worker handles pushes in order, so the last one shows that it has seen the others.
+	deliver(first)
+	deliver(withFields(t, first, map[string]any{"user": "dave", "tag": "another"}))
+	deliver(withFields(t, fromCarol, map[string]any{"body": "repeated"}))
+	p.showsNotifications("bob: second of bob", "carol: repeated")
+
+	// A click opens such a link in a new tab, which has no token of its own.
+	p.do("opens the room", js(`sessionStorage.clear()`), chromedp.Navigate(chat+"?room="+url.QueryEscape(withBob)))
+	p.sees("second of bob")
+	p.showsNotifications("carol: repeated")
+
+	p.toggleNotifications(false)
+	p.showsNotifications()
+	if devices := run("push", "devices", "alice", "--json", "--app", "myapp"); strings.Contains(string(devices), "webpush") {
+		t.Errorf("the browser is still registered: %s", devices)
+	}
+
+	p.toggleNotifications(true)
+	deliver(first)
+	p.showsNotifications("bob: first of bob")
+	p.do("signs in as another user", chromedp.Navigate("about:blank"), chromedp.Navigate(links[1]))
+	p.showsNotifications()
+	p.until("forgets alice", `() => !localStorage.vapidKey && !localStorage['token:' + location.pathname]`)
+}
+
+// openWithPush signs in with permission to show notifications. It uses the default profile of a
+// new browser, because a separate context is an incognito window, which has no push.
+func openWithPush(t *testing.T, n *productionNode, service *pushService, link string) *tab {
+	t.Helper()
+	ctx, err := startChromium(t.Context(), n.trusting, chromedp.Flag("disable-features", "BackForwardCache,NativeNotifications,SystemNotifications"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := &tab{t, "alice", ctx}
+	p.do("signs in", chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		_, err := chromedp.CallBrowser(ctx, browser.SetPermission, browser.SetPermissionParams{
+			Permission: &browser.PermissionDescriptor{Name: "notifications"}, Setting: browser.PermissionSettingGranted,
+		})
+		if err == nil {
+			_, err = chromedp.Call(ctx, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: service.pushManager()})
+		}
+		return err
+	}), chromedp.Navigate(link))
+	return p
+}
+
+// toggleNotifications opens the settings, clicks the checkbox, and waits for the new state.
+func (p *tab) toggleNotifications(on bool) {
+	p.t.Helper()
+	const box = `document.querySelector('.notification-toggle input')`
+	const hasState = `(on) => ` + box + `?.checked === on && !` + box + `.indeterminate && !!localStorage['token:' + location.pathname] === on`
+	p.until("opens the settings", `() => !!document.querySelector('dialog[open]') || document.querySelector('button[title="Profile and settings"]')?.click()`)
+	p.until("sees the setting", hasState, !on)
+	p.do("changes the setting", js(box+`.click()`))
+	p.until("sees the new setting", hasState, on)
+}
+
+// pushDeliverer returns a function that hands a payload to the service worker with this scope.
+func (p *tab) pushDeliverer(scope string) func(payload string) {
+	p.t.Helper()
+	var id serviceworker.RegistrationID
+	p.do("finds the service worker", chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		updates := chromedp.Events(ctx, serviceworker.WorkerRegistrationUpdated)
+		if _, err := chromedp.Call(ctx, serviceworker.Enable, cdp.Empty{}); err != nil {
+			return err
+		}
+		for update, err := range updates {
+			if err != nil {
+				return err
+			}
+			for _, r := range update.Registrations {
+				if r.ScopeURL == scope {
+					id = r.RegistrationID
+					return nil
+				}
+			}
+		}
+		return ctx.Err()
+	}))
+	origin := p.valueOf(`location.origin`)
+	return func(payload string) {
+		p.t.Helper()
+		p.do("receives "+payload, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+			_, err := chromedp.Call(ctx, serviceworker.DeliverPushMessage, serviceworker.DeliverPushMessageParams{Origin: origin, RegistrationID: id, Data: payload})
+			return err
+		}))
+	}
+}
+
+// showsNotifications waits until the browser shows exactly these, as sorted "title: body".
+func (p *tab) showsNotifications(want ...string) {
+	p.t.Helper()
+	p.until(fmt.Sprintf("shows the notifications %q", want), `async (want) => {
+		const shown = await (await navigator.serviceWorker.getRegistration()).getNotifications()
+		return shown.map((n) => n.title + ': ' + n.body).sort().join('\n') === want
+	}`, strings.Join(want, "\n"))
+}
+
+// valueOf returns the value of a script's expression.
+func (p *tab) valueOf(expression string) string {
+	p.t.Helper()
+	value, err := chromedp.Run(p.ctx, chromedp.Evaluate[string](expression, chromedp.EvalAwaitPromise))
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	return value
+}
+
+// withFields returns a JSON object with some fields replaced.
+func withFields(t *testing.T, object string, fields map[string]any) string {
+	t.Helper()
+	all := map[string]any{}
+	if err := json.Unmarshal([]byte(object), &all); err != nil {
+		t.Fatal(err)
+	}
+	maps.Copy(all, fields)
+	changed, _ := json.Marshal(all) // it came from JSON
+	return string(changed)
+}
