@@ -32,6 +32,7 @@ func TestSDKs(t *testing.T) {
 	}
 	t.Run("typescript", func(t *testing.T) {
 		cli.Must(program(t, folder, "functions", "deploy", mesh.App, "tally", filepath.Join(typescript, "test", "tally.js")).Run())
+		cli.Must(program(t, folder, "push", "setup", "webpush", "--subject", "mailto:ops@example.com").Run())
 		testTypeScript(t, m.Context)
 	})
 }
