@@ -20,7 +20,7 @@ test('a message has metadata and attachments; an edit keeps, replaces or clears 
   assert.deepEqual([sent.event.attachments, sent.event.metadata], [attachments, metadata])
   const { seq } = await sent.committed
 
-  for (const [options, wanted] of [[{}, metadata], [{ metadata: { order: 8 } }, { order: 8 }], [{ metadata: {} }, undefined]]) {
+  for (const [options, wanted] of [[{}, metadata], [{ metadata: { order: 8 } }, { order: 8 }], [{ metadata: {} }, {}]]) {
     await room.edit(seq, 'edited', options).committed
     const message = await newest(room)
     assert.deepEqual([message.attachments, message.metadata], [attachments, wanted])
