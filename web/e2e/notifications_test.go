@@ -10,8 +10,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/cdproto/backgroundservice"
 	"github.com/chromedp/cdproto/browser"
 	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/serviceworker"
 	"github.com/chromedp/chromedp"
@@ -40,7 +42,7 @@ func TestNotifications(t *testing.T) {
 		if signed := strings.ReplaceAll(fmt.Sprint(key), " ", ","); signed != vapidKey {
 			t.Errorf("the browser subscribed with the key %s, and the node signed with %s", vapidKey, signed)
 		}
-		deliver(got.payload)
+		deliver(got.payload, true)
 		return got.payload
 	}
 	const withBob, withCarol = "dm/5/alice/bob", "dm/5/alice/carol"
@@ -51,9 +53,9 @@ func TestNotifications(t *testing.T) {
 	p.showsNotifications("bob: second of bob", "carol: <b>first</b> of carol")
 
 	// The worker handles pushes in order, so the last one shows that it has seen the others.
-	deliver(first)
-	deliver(withFields(t, first, map[string]any{"user": "dave", "tag": "another"}))
-	deliver(withFields(t, fromCarol, map[string]any{"body": "repeated"}))
+	deliver(first, true)
+	deliver(withFields(t, first, map[string]any{"user": "dave", "tag": "another"}), false)
+	deliver(withFields(t, fromCarol, map[string]any{"body": "repeated"}), true)
 	p.showsNotifications("bob: second of bob", "carol: repeated")
 
 	// A click opens such a link in a new tab, which has no token of its own.
@@ -68,9 +70,10 @@ func TestNotifications(t *testing.T) {
 	}
 
 	p.toggleNotifications(true)
-	deliver(first)
-	p.showsNotifications("bob: first of bob")
-	p.do("signs in as another user", chromedp.Navigate("about:blank"), chromedp.Navigate(links[1]))
+	p.do("leaves the chat again", chromedp.Navigate(chat+"licenses.txt"))
+	deliver(fromCarol, true)
+	p.showsNotifications("carol: <b>first</b> of carol")
+	p.do("signs in as another user", chromedp.Navigate(links[1]))
 	p.showsNotifications()
 	p.until("forgets alice", `() => !localStorage.vapidKey && !localStorage['token:' + location.pathname]`)
 }
@@ -91,6 +94,9 @@ func openWithPush(t *testing.T, n *productionNode, service *pushService, link st
 		if err == nil {
 			_, err = chromedp.Call(ctx, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: service.pushManager()})
 		}
+		if err == nil { // the chat marks messages as read only while it has the focus
+			_, err = chromedp.Call(ctx, emulation.SetFocusEmulationEnabled, emulation.SetFocusEmulationEnabledParams{Enabled: true})
+		}
 		return err
 	}), chromedp.Navigate(link))
 	return p
@@ -108,10 +114,19 @@ func (p *tab) toggleNotifications(on bool) {
 }
 
 // pushDeliverer returns a function that hands a payload to the service worker with this scope.
-func (p *tab) pushDeliverer(scope string) func(payload string) {
+// If displays is set, it waits for the browser's log of that: Chromium can lose a notification
+// that a page lists while it is being displayed.
+func (p *tab) pushDeliverer(scope string) func(payload string, displays bool) {
 	p.t.Helper()
 	var id serviceworker.RegistrationID
 	p.do("finds the service worker", chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		const log = backgroundservice.ServiceNameNotifications
+		if _, err := chromedp.Call(ctx, backgroundservice.SetRecording, backgroundservice.SetRecordingParams{ShouldRecord: true, Service: log}); err != nil {
+			return err
+		}
+		if _, err := chromedp.Call(ctx, backgroundservice.StartObserving, backgroundservice.StartObservingParams{Service: log}); err != nil {
+			return err
+		}
 		updates := chromedp.Events(ctx, serviceworker.WorkerRegistrationUpdated)
 		if _, err := chromedp.Call(ctx, serviceworker.Enable, cdp.Empty{}); err != nil {
 			return err
@@ -130,11 +145,20 @@ func (p *tab) pushDeliverer(scope string) func(payload string) {
 		return ctx.Err()
 	}))
 	origin := p.valueOf(`location.origin`)
-	return func(payload string) {
+	return func(payload string, displays bool) {
 		p.t.Helper()
 		p.do("receives "+payload, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+			logged := chromedp.Events(ctx, backgroundservice.BackgroundServiceEventReceived)
 			_, err := chromedp.Call(ctx, serviceworker.DeliverPushMessage, serviceworker.DeliverPushMessageParams{Origin: origin, RegistrationID: id, Data: payload})
-			return err
+			if err != nil || !displays {
+				return err
+			}
+			for entry, err := range logged {
+				if err != nil || entry.BackgroundServiceEvent.EventName == "Notification displayed" {
+					return err
+				}
+			}
+			return ctx.Err()
 		}))
 	}
 }
