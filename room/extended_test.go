@@ -178,6 +178,9 @@ func TestExtrasAreValidated(t *testing.T) {
 		{CodeBadRequest, Command{Kind: Message, Detail: &Detail{Forward: &Forward{Room: "a"}}}},
 		{CodeBadRequest, Command{Kind: Message, Detail: &Detail{Forward: &Forward{Room: "a\x00", Seq: 1}}}},
 		{CodeBadRequest, Command{Kind: Message, Detail: &Detail{Forward: &Forward{Room: "a", Seq: lastSeq}}}},
+		{CodeBadRequest, Command{Kind: Message, Rank: Owner, Detail: &Detail{Forward: &Forward{User: "e\x00"}}}},
+		{CodeBadRequest, Command{Kind: Message, Detail: &Detail{Metadata: `{"a":1e999}`}}},
+		{CodeBadRequest, Command{Kind: Message, Content: Marked(SealedMark, strings.Repeat("p", PrintBytes), "x"), Detail: &Detail{Metadata: "{}"}}},
 		{CodeBadRequest, opening(Detail{Forward: source})},
 		{CodeBadRequest, opening(Detail{Attachments: attachmentList("a")})},
 		{CodeForbidden, Command{Kind: Message, Detail: &Detail{Forward: &Forward{User: "eve"}}}},
@@ -191,6 +194,30 @@ func TestExtrasAreValidated(t *testing.T) {
 		}
 		if code != test.code || !c.Extended() {
 			t.Errorf("case %d: got %v, want %q; extended: %v", i, err, test.code, c.Extended())
+		}
+	}
+}
+
+// Replicas check sizes themselves, because a pre-send hook can change a command after Validate.
+func TestReplicasLimitExtras(t *testing.T) {
+	r := newOptionsRoom(t)
+	long := func(n int) string { return strings.Repeat("x", n+1) }
+	for _, d := range []*Detail{{Metadata: long(MetadataBytes)}, {Attachments: long(AttachmentsBytes)}} {
+		r.expect(CodeTooLarge, Command{ID: r.id, User: "ann", ClientMsgID: "1", Kind: Message, Detail: d})
+	}
+}
+
+func TestEventsThatNeedLevel2(t *testing.T) {
+	plain, streamed := Event{Kind: Message, Detail: &Detail{Silent: true}}, Event{Kind: Message, Detail: opening(Detail{}).Detail}
+	if UsesStreams([]Event{plain}) || !UsesStreams([]Event{plain, streamed}) || plain.Extended() {
+		t.Error("plain and streamed messages are not told apart")
+	}
+	for _, e := range []Event{
+		{Kind: Record}, {Kind: Ban, Detail: &Detail{Silent: true}}, {Kind: Seen, Detail: &Detail{Key: SeenByRooms}},
+		{Kind: Mark, Detail: &Detail{Conversation: &Conversation{AlertsChanged: 1}}}, {Kind: News, Detail: &Detail{Conversation: &Conversation{Last: Glimpse{Origin: "a"}}}},
+	} {
+		if !e.Extended() {
+			t.Errorf("%v %+v does not need level 2", e.Kind, e.Detail)
 		}
 	}
 }

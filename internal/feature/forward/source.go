@@ -42,7 +42,7 @@ func (s *Service) resolve(ctx context.Context, session *relay.Peer, c room.Comma
 
 // errNotFound is the same for a message that is missing, deleted or unreadable, so it reveals nothing.
 func errNotFound(roomID string, seq uint64) error {
-	return wire.Errorf(wire.CodeNotFound, "cannot forward message %d of room %q: it does not exist, is deleted or is still being written", seq, roomID)
+	return wire.Errorf(wire.CodeNotFound, "cannot forward message %d of room %q: it does not exist, is deleted, is still being written, or you may not read it", seq, roomID)
 }
 
 // read returns a message as p would see it in the history.

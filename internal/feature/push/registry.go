@@ -46,7 +46,7 @@ func checkName(what, name string) error {
 func (s *Service) enabledSettings(ctx context.Context, app string) (Settings, error) {
 	settings, enabled, err := s.settings(ctx, app)
 	if err == nil && !enabled {
-		err = wire.Errorf(wire.CodeConflict, "app %q has not enabled push notifications: set them up with edge-node push", app)
+		err = wire.Errorf(wire.CodeConflict, "app %q has not enabled push notifications: set them up with edge-node push setup", app)
 	}
 	return settings, err
 }

@@ -28,15 +28,16 @@ func (a *app) usersCommand() *cobra.Command {
 becomes the owner of each room that the user owns. End the user's sessions first, or the
 user's devices may reconnect.
 
-Erased: the user's messages, edits, reactions, profile and inbox; titles and other
+Erased: the user's messages and forwarded copies of them; edits, reactions and member
+metadata; the profile, block list, push devices and inbox; titles and other
 descriptive settings that the user set; previews in other inboxes; bots' and functions' answers to
 the user; and reports by or about the user. The user's files are deleted too.
 Caches keep them for up to an hour.
 
 Kept: a placeholder for each message, with the user ID, client_msg_id, mentions and a
 hash of the text; the names of rooms and settings; the outcomes of other users' reports
-that the user closed; quotes or files that other users forwarded; and the state of
-functions.
+that the user closed; bans by or of the user; text or files that other users pasted into
+their own messages; and the state of functions.
 
 The app records the erasure, so restoring an older backup does not restore the user's
 messages. Importing an older export does restore them.`,

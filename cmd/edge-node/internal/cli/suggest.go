@@ -14,6 +14,9 @@ import (
 // maxSuggestions limits the alternatives in one message.
 const maxSuggestions = 3
 
+// maxQuotedValue is the length in bytes above which an error does not repeat a flag's value.
+const maxQuotedValue = 200
+
 // UnknownCommand returns the usage error for a word that is not a subcommand of cmd.
 func UnknownCommand(cmd *cobra.Command, word string) error {
 	similar := similarCommands(cmd, word)
@@ -53,6 +56,9 @@ func similarCommands(cmd *cobra.Command, word string) []string {
 
 // FlagError adds a suggestion to the error for an unknown flag. It is a cobra flag error function.
 func FlagError(cmd *cobra.Command, err error) error {
+	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok && len(invalid.GetValue()) > maxQuotedValue {
+		return Usagef("invalid argument for --%s: %v", invalid.GetFlag().Name, invalid.Unwrap())
+	}
 	var unknown *pflag.NotExistError
 	if !errors.As(err, &unknown) {
 		return err
