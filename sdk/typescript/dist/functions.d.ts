@@ -94,6 +94,11 @@ export interface Detail {
   silent?: boolean
   ttl_s?: number
   stream?: { state: string; reasoning?: string; data?: string; input_tokens?: number; output_tokens?: number }
+  /** The sender's own data. It is not validated. */
+  metadata?: Record<string, unknown>
+  attachments?: { file_id: string; name: string; size: number; mime: string; w?: number; h?: number }[]
+  /** The source of a forwarded message. It has room and seq only if every user may read that room. */
+  forward?: { user: string; ts_ms?: number; room?: string; seq?: number }
 }
 
 /** The ctx of beforeSend, which has no effects in Starling. */
