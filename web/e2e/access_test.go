@@ -70,7 +70,7 @@ func TestOpenToAll(t *testing.T) {
 	alice.openToAll("conversation")
 	alice.deed("@alice hello", "Reply in thread")
 	alice.sayIn(".side", "under it")
-	alice.sees("1 reply")
+	alice.shows(".side .lines", "under it")
 	alice.openToAll("thread")
 	alice.click("Close")
 	alice.click("Back")
