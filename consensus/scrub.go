@@ -69,10 +69,7 @@ func (s *store) scrub(ctx context.Context, group uint32) error {
 		{key(tableLog, group, ""), tableEnd(tableLog, group)}, {key(tableData, group, ""), tableEnd(tableData, group)},
 		{{tableNote}, {tableNote + 1}},
 	}
-	if err := s.span(spans); err != nil {
-		return err
-	}
-	before, err := s.renew(ctx)
+	before, err := s.renew(ctx, spans)
 	if err != nil {
 		return err
 	}
@@ -105,8 +102,13 @@ func (s *store) span(spans [][2][]byte) error {
 }
 
 // renew flushes the store and overwrites its logs of before. It returns which files there were.
-func (s *store) renew(ctx context.Context) (before []string, err error) {
+// Both flushes cover the spans. A table that overlaps no other would be moved to the bottom level
+// unchanged, with the keys of its tombstones.
+func (s *store) renew(ctx context.Context, spans [][2][]byte) (before []string, err error) {
 	for range 2 { // the log that the first flush begins may be a file that was used before
+		if err := s.span(spans); err != nil {
+			return nil, err
+		}
 		if before, err = s.disk.List(s.dir); err != nil {
 			return nil, err
 		}
