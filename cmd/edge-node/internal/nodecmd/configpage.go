@@ -47,9 +47,9 @@ func elementRows(b *strings.Builder, t reflect.Type, prefix string) {
 		if f.Type.Kind() != reflect.Slice || f.Type.Elem().Kind() != reflect.Struct {
 			continue
 		}
-		key := prefix + f.Tag.Get("koanf") + "[]"
+		key := prefix + keyOf(f) + "[]"
 		for e := range fields(f.Type.Elem()) {
-			fmt.Fprintf(b, "| `%s.%s` | %s | %s |\n", key, e.Tag.Get("koanf"), kindName(e.Type.Kind()), e.Tag.Get("help"))
+			fmt.Fprintf(b, "| `%s.%s` | %s | %s |\n", key, keyOf(e), kindName(e.Type.Kind()), e.Tag.Get("help"))
 		}
 		elementRows(b, f.Type.Elem(), key+".")
 	}
@@ -59,7 +59,7 @@ func elementRows(b *strings.Builder, t reflect.Type, prefix string) {
 func valueOf(v reflect.Value, key string) reflect.Value {
 	for name := range strings.SplitSeq(key, ".") {
 		for f := range fields(v.Type()) {
-			if f.Tag.Get("koanf") == name {
+			if keyOf(f) == name {
 				v = v.FieldByIndex(f.Index)
 				break
 			}

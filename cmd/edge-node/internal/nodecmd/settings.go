@@ -67,7 +67,7 @@ func settings() []setting { return settingsOf(reflect.TypeFor[starling.Config]()
 // settingsOf lists the keys of a struct below prefix. Keys without a help text inherit help.
 func settingsOf(t reflect.Type, prefix, help string) (all []setting) {
 	for f := range fields(t) {
-		key := prefix + f.Tag.Get("koanf")
+		key := prefix + keyOf(f)
 		if f.Type.Kind() == reflect.Struct {
 			all = append(all, settingsOf(f.Type, key+".", f.Tag.Get("help"))...)
 			continue
@@ -77,11 +77,17 @@ func settingsOf(t reflect.Type, prefix, help string) (all []setting) {
 	return all
 }
 
+// keyOf returns the configuration key of a field, without options such as omitempty.
+func keyOf(f reflect.StructField) string {
+	key, _, _ := strings.Cut(f.Tag.Get("koanf"), ",")
+	return key
+}
+
 // fields yields the struct fields that are configuration keys.
 func fields(t reflect.Type) func(func(reflect.StructField) bool) {
 	return func(yield func(reflect.StructField) bool) {
 		for i := range t.NumField() {
-			if f := t.Field(i); f.Tag.Get("koanf") != "" && !yield(f) {
+			if f := t.Field(i); keyOf(f) != "" && !yield(f) {
 				return
 			}
 		}

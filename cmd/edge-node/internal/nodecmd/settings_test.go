@@ -67,6 +67,17 @@ func TestConfigComesBackAsWritten(t *testing.T) {
 	}
 }
 
+func TestConsoleIsTurnedOffByFlagOrVariable(t *testing.T) {
+	byFlag, err := loadConfig("", nil, flagsOf(t, "--no-console"))
+	if err != nil || !byFlag.Config.NoConsole {
+		t.Errorf("--no-console has no effect: %v", err)
+	}
+	byVariable, err := loadConfig("", []string{"STARLING_NO_CONSOLE=true"}, flagsOf(t))
+	if err != nil || !byVariable.Config.NoConsole {
+		t.Errorf("STARLING_NO_CONSOLE has no effect: %v", err)
+	}
+}
+
 func TestConfigPrecedence(t *testing.T) {
 	path := writeFile(t, "node: file\nregion: file\ncluster: file\ntls:\n  cert: file\n")
 	environ := []string{"STARLING_REGION=env", "STARLING_CLUSTER=env", "STARLING_TLS_KEY=env", "STARLING_GROUPS_PER_REGION=7", "STARLING_WAN=true", "STARLING_SEEDS=a:1, b:2", "STARLING_REGIONS=", "STARLING_HOME=/x", "NODE=no"}
