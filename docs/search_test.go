@@ -21,6 +21,6 @@ func searchMessages(t *testing.T, page *document) {
 	filters := run("filters")
 	filters.end(t)
 	filters.wait(t, "bob: Deploy on Friday")
-	filters.wait(t, `"highlights":[{"field":"content","start":9,"end":15}]`)
+	filters.wait(t, `"highlights":[{"field":"text","start":9,"end":15}]`)
 	mesh.interrupt(t)
 }

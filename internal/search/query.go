@@ -22,6 +22,9 @@ const (
 	MaxQueryBytes = 1024
 	// MaxTerms limits the words, phrases and filters together.
 	MaxTerms = 32
+	// MaxWords limits the words of all terms together, because matching may compare each with every
+	// word of a message. In a script without spaces, each character counts as a word.
+	MaxWords = 64
 	// MinPrefix is the fewest letters before a *.
 	MinPrefix = 3
 )
@@ -35,6 +38,7 @@ type Query struct {
 	Since, Until int64
 
 	terms                 []term
+	words                 int
 	notIn                 []string
 	from, notFrom         []string
 	mentions, notMentions []string

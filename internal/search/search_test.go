@@ -129,6 +129,7 @@ func TestMalformedQueries(t *testing.T) {
 		" ": "is empty", `a "b c`: `"b c" is not closed`, `""`: "empty phrase", "de*": `"de*" is too short`, "*": "too short", "from: bob": "from: has no value",
 		"has:wings": `"has:wings"`, "on:2025-02-30": `"2025-02-30"`, "-on:2025-01-01": "cannot be negated", "\xff": "UTF-8",
 		strings.Repeat("a ", MaxTerms+1): "more than 32", strings.Repeat("a", MaxQueryBytes+1): "limit is 1024",
+		Quote(strings.Repeat("a ", MaxWords+1)): "more than 64 words", strings.Repeat(strings.Repeat("a-", MaxWords/2)+"b ", 2): "more than 64 words",
 	} {
 		if _, err := Parse(query, time.UTC); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.40q: %v, want %s", query, err, want)

@@ -50,6 +50,9 @@ type term struct {
 func (q *Query) addTerm(p part) error {
 	t := term{units: appendUnits(nil, p.value), negated: p.negated}
 	n := len(t.units)
+	if q.words += n; q.words > MaxWords {
+		return fmt.Errorf("the query has more than %d words, or characters of a script without spaces: shorten %.40q", MaxWords, p.value)
+	}
 	if !p.quoted && strings.HasSuffix(p.value, "*") && !strings.HasPrefix(p.value[:len(p.value)-1], "*") {
 		if n == 0 || !t.units[n-1].char && utf8.RuneCountInString(t.units[n-1].text) < MinPrefix {
 			return fmt.Errorf("the prefix %.40q is too short: give at least %d letters before the *", p.value, MinPrefix)

@@ -97,8 +97,30 @@ func localZone() string {
 // exportedHit is the JSON form of a hit.
 type exportedHit struct {
 	cli.ExportedEvent
-	Highlights []client.Highlight `json:"highlights,omitempty"`
-	Truncated  bool               `json:"truncated,omitempty"`
+	Highlights []exportedHighlight `json:"highlights,omitempty"`
+	Truncated  bool                `json:"truncated,omitempty"`
+}
+
+// exportedHighlight is the JSON form of a highlight. Only that of an attachment has an index.
+type exportedHighlight struct {
+	Field string `json:"field"`
+	Index *int   `json:"index,omitempty"`
+	Start int    `json:"start"`
+	End   int    `json:"end"`
+}
+
+func exportHighlights(highlights []client.Highlight) (exported []exportedHighlight) {
+	for _, h := range highlights {
+		e := exportedHighlight{Field: h.Field, Start: h.Start, End: h.End}
+		switch h.Field {
+		case "content":
+			e.Field = "text" // its key in cli.ExportedEvent
+		case "attachment":
+			e.Index = &h.Index
+		}
+		exported = append(exported, e)
+	}
+	return exported
 }
 
 func (a *app) printHits(hits []client.SearchHit) error {
@@ -113,7 +135,7 @@ func (a *app) printHits(hits []client.SearchHit) error {
 
 func (a *app) printHit(w io.Writer, hit client.SearchHit) error {
 	if a.JSON {
-		return cli.WriteJSONLine(w, exportedHit{cli.ExportEvent(hit.Event), hit.Highlights, hit.Truncated})
+		return cli.WriteJSONLine(w, exportedHit{cli.ExportEvent(hit.Event), exportHighlights(hit.Highlights), hit.Truncated})
 	}
 	_, err := fmt.Fprintf(w, "%s  %s %d  %s\n", hit.Time.Local().Format("2006-01-02 15:04"), cli.Printable(hit.Room), hit.Seq, cli.EventLine(hit.Event))
 	return err

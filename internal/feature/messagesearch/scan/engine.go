@@ -80,11 +80,7 @@ func New(cfg Config) *Engine {
 
 // Applied notes that the node has applied an event, which makes searches leave more
 // processor time to others. It does not block.
-func (e *Engine) Applied() {
-	if !e.pacer.applied.Load() {
-		e.pacer.applied.Store(true)
-	}
-}
+func (e *Engine) Applied() { e.pacer.applied() }
 
 // Stats are an Engine's counters.
 type Stats struct {

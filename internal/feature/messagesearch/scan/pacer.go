@@ -19,13 +19,16 @@ const (
 	// A busy node gives searches 1/busyShare of its cores, and never more than one core.
 	busyShare = 8
 	// maxCredit is how long searches run without a pause on a busy node that has had none for a while.
-	maxCredit = 25 * time.Millisecond
+	// It is short because a core that runs slices back to back does not poll the network.
+	maxCredit = 2 * time.Millisecond
 )
 
 // pacer lets one search run at a time, and pauses searches while the node applies events.
 // Apps take turns, and so do the searches of one app.
 type pacer struct {
-	applied atomic.Bool
+	created time.Time
+	// busyUntil is the time.Duration after created at which the node stops counting as busy.
+	busyUntil atomic.Int64
 
 	mu       sync.Mutex
 	requests int
@@ -33,8 +36,8 @@ type pacer struct {
 
 	turn chan struct{}
 	// Only the holder of the turn may use these.
-	credit             time.Duration
-	updated, busyUntil time.Time
+	credit  time.Duration
+	updated time.Time
 }
 
 type appTurn struct {
@@ -43,8 +46,11 @@ type appTurn struct {
 }
 
 func newPacer() *pacer {
-	return &pacer{apps: map[string]*appTurn{}, turn: make(chan struct{}, 1)}
+	return &pacer{created: time.Now(), apps: map[string]*appTurn{}, turn: make(chan struct{}, 1)}
 }
+
+// applied makes the node count as busy for busyTime.
+func (p *pacer) applied() { p.busyUntil.Store(int64(time.Since(p.created) + busyTime)) }
 
 // admit registers a request unless there are too many. The caller must then call leave.
 func (p *pacer) admit(app string) bool {
@@ -102,13 +108,10 @@ func (p *pacer) slice(ctx context.Context, app string, work func(end time.Time) 
 // pause waits until searches are within their share of the processor, and reports whether the node is busy.
 func (p *pacer) pause(ctx context.Context) (busy bool) {
 	now := time.Now()
-	if p.applied.Swap(false) {
-		p.busyUntil = now.Add(busyTime)
-	}
 	cores := time.Duration(min(runtime.GOMAXPROCS(0), busyShare))
 	p.credit = min(maxCredit, p.credit+min(now.Sub(p.updated), time.Minute)*cores/busyShare)
 	p.updated = now
-	if busy = now.Before(p.busyUntil); busy && p.credit < 0 {
+	if busy = now.Sub(p.created) < time.Duration(p.busyUntil.Load()); busy && p.credit < 0 {
 		backoff.Sleep(ctx, min(-p.credit*busyShare/cores, busyTime))
 	} else {
 		runtime.Gosched()

@@ -8,8 +8,12 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// maxSkips limits the blocks that one step skips.
-const maxSkips = 512
+const (
+	// maxSkips limits the blocks that one step skips.
+	maxSkips = 512
+	// matchBytes is how much text one step matches before it stops within a block.
+	matchBytes = 16 << 10
+)
 
 // roomScan is a job's progress in one room.
 type roomScan struct {
@@ -44,7 +48,8 @@ func (j *job) advance(r room.Reader, s *roomScan) (more bool, err error) {
 		}
 		s.view = j.view
 	}
-	if s.seek {
+	sought := s.seek && s.next > s.floor
+	if sought {
 		s.seekTo(r, s.bound)
 	}
 	if s.next <= s.floor {
@@ -62,8 +67,12 @@ func (j *job) advance(r room.Reader, s *roomScan) (more bool, err error) {
 		j.engine.blocksSkipped.Add(uint64(skipped))
 		return more, nil
 	}
-	firstTS, err := j.searchBlock(r, s, blockOf(s.next))
-	return err == nil && j.pass(s, firstTS), err
+	if sought { // every room must get past the cursor before a page can end, so this must be cheap
+		s.seekInBlock(r)
+		return s.next > s.floor && s.bound.TS >= j.req.Since, nil
+	}
+	firstTS, finished, err := j.searchBlock(r, s, blockOf(s.next))
+	return err == nil && (!finished || j.pass(s, firstTS)), err
 }
 
 // pass moves a scan to before its current block, and reports whether anything remains.
@@ -76,11 +85,12 @@ func (j *job) pass(s *roomScan, firstTS int64) bool {
 	return s.next > s.floor && firstTS >= j.req.Since
 }
 
-// seekTo moves next to the end of the last block that starts before a position.
+// seekTo moves next to the end of the last block that starts before a position, or of the first block.
 func (s *roomScan) seekTo(r room.Reader, p position) {
-	blocks := sort.Search(int(blockOf(s.next))+1, func(n int) bool {
-		start := position{Room: s.id.Room, Seq: firstSeq(uint64(n))}
-		if b := s.entry.block(uint64(n)); b != nil {
+	blocks := 1 + sort.Search(int(blockOf(s.next)), func(i int) bool {
+		n := uint64(i + 1)
+		start := position{Room: s.id.Room, Seq: firstSeq(n)}
+		if b := s.entry.block(n); b != nil {
 			start.TS = b.firstTS
 		} else if events := room.Read(r, s.id, start.Seq-1, 1, 0); len(events) > 0 {
 			start.TS = wire.EventTime(events[0])
@@ -90,13 +100,26 @@ func (s *roomScan) seekTo(r room.Reader, p position) {
 	s.next, s.seek = min(s.next, uint64(blocks)*blockEvents), false
 }
 
-// searchBlock reads a block, caches its filter and adds its hits. It returns the time of its first event.
-func (j *job) searchBlock(r room.Reader, s *roomScan, n uint64) (firstTS int64, err error) {
+// seekInBlock moves next to the last event of its block that is before bound, and bound to just
+// after that event. It looks only at the events' times.
+func (s *roomScan) seekInBlock(r room.Reader) {
+	before, last := s.bound, s.next
+	s.next = firstSeq(blockOf(last)) - 1
+	room.Visit(r, s.id, s.next, int(last-s.next), func(event []byte) {
+		if p := (position{TS: wire.EventTime(event), Room: s.id.Room, Seq: s.next + 1}); p.Compare(before) < 0 {
+			s.next, s.bound = p.Seq, position{TS: p.TS, Room: p.Room, Seq: p.Seq + 1}
+		}
+	})
+}
+
+// searchBlock reads a block, caches its filter and adds its hits. It returns the time of its
+// first event, and whether it has finished the block.
+func (j *job) searchBlock(r room.Reader, s *roomScan, n uint64) (firstTS int64, finished bool, err error) {
 	j.blocksRead++
 	j.engine.blocksRead.Add(1)
 	in := blockReader{r: r, id: s.id, decrypter: j.replica.Decrypter(s.id), first: firstSeq(n)}
 	if in.events = j.engine.buffer.read(r, s.id, in.first); len(in.events) == 0 {
-		return 0, wire.Errorf(wire.CodeInternal, "event %d of room %q is missing", in.first, s.id.Room)
+		return 0, false, wire.Errorf(wire.CodeInternal, "event %d of room %q is missing", in.first, s.id.Room)
 	}
 	firstTS = wire.EventTime(in.events[0])
 	if b := s.entry.block(n); b != nil {
@@ -108,28 +131,40 @@ func (j *job) searchBlock(r room.Reader, s *roomScan, n uint64) (firstTS int64, 
 		if j.engine.cache.reserve(s.entry, n) {
 			filter := in.filter(&j.engine.builder, &j.message)
 			if err := in.err(); err != nil {
-				return 0, err
+				return 0, false, err
 			}
 			j.engine.cache.put(s.entry, n, block{filter: filter, firstTS: firstTS, amended: in.amended, built: true})
 			if !j.query.MayMatch(filter) {
-				return firstTS, nil
+				return firstTS, true, nil
 			}
 		}
 	}
-	j.matchBlock(s, &in)
-	return firstTS, in.err()
+	finished = j.matchBlock(s, &in)
+	return firstTS, finished, in.err()
 }
 
-func (j *job) matchBlock(s *roomScan, in *blockReader) {
+// matchBlock adds the hits of a block. After matchBytes of text it notes where to continue and returns false.
+func (j *job) matchBlock(s *roomScan, in *blockReader) (finished bool) {
+	matched := 0
 	for i := len(in.events) - 1; i >= 0; i-- {
 		p := position{Room: s.id.Room, Seq: in.first + uint64(i)}
 		if p.Seq > s.next || p.Seq <= s.floor || s.hidden.Covers(p.Seq) || in.excluded(i, j.matcher) {
 			continue
 		}
 		if p.TS = wire.EventTime(in.events[i]); p.TS < j.req.Since || !j.wants(p) {
-			return
+			return true
 		}
-		if p.Compare(j.req.Before) >= 0 || !in.load(i, &j.message) || !j.matcher.Match(&j.message) {
+		if matched >= matchBytes {
+			s.next, s.bound = p.Seq, position{TS: p.TS, Room: p.Room, Seq: p.Seq + 1}
+			return false
+		}
+		if p.Compare(j.req.Before) >= 0 || !in.load(i, &j.message) {
+			continue
+		}
+		for _, text := range j.message.Texts {
+			matched += len(text)
+		}
+		if !j.matcher.Match(&j.message) {
 			continue
 		}
 		// The code of folded pages has the last word on what the reader sees.
@@ -138,4 +173,5 @@ func (j *job) matchBlock(s *roomScan, in *blockReader) {
 			j.addHit(j.hitOf(s.id.Room, &said))
 		}
 	}
+	return true
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/internal/search"
 	"github.com/starling-im/starling/internal/search/searchtest"
 	"github.com/starling-im/starling/internal/testseed"
@@ -150,6 +151,29 @@ func TestDatesAndSmallBudgets(t *testing.T) {
 	}
 }
 
+func TestAStepStopsAfterALongMessage(t *testing.T) {
+	g, e := newGroup(t, ""), New(Config{PageBlocks: 1})
+	for range 3 {
+		g.apply(message("lobby", "b"+strings.Repeat(" a", matchBytes/2)))
+	}
+	if result, err := e.Search(t.Context(), g.replica(), request("b")); err != nil || len(result.Hits) != 1 || result.Reached == nil {
+		t.Errorf("one step finds %d hits, and reaches %v; %v", len(result.Hits), result.Reached, err)
+	}
+	g.expect(e, "b", "[3 2 1]")
+}
+
+func TestALaterPageDoesNotSearchEveryRoom(t *testing.T) {
+	g, e := newGroup(t, ""), New(Config{})
+	for i := range 100 {
+		g.apply(message(fmt.Sprint("r", i%50), "hello"))
+	}
+	req := request("hello")
+	req.Before = position{TS: 51}
+	if hits := g.search(e, req, 1); len(hits) != 1 || hits[0].TS != 50 || e.Stats().BlocksRead != 1 {
+		t.Errorf("the page reads %d blocks for %v", e.Stats().BlocksRead, hits)
+	}
+}
+
 func TestListOfManyRoomsEnds(t *testing.T) {
 	g, e := newGroup(t, ""), New(Config{})
 	var commands []room.Command
@@ -161,6 +185,13 @@ func TestListOfManyRoomsEnds(t *testing.T) {
 	first, err := e.Search(t.Context(), g.replica(), req)
 	if check(t, err); first.ListedUpto != "r04999" || first.Hits[0].Room != "r04999" {
 		t.Fatalf("the list ends with %q", first.ListedUpto)
+	}
+	limited := request("hello")
+	rooms, err := grant.RoomsOf(map[string][]string{"r00001": {"read"}, "r05000": {"read"}})
+	check(t, err)
+	limited.Grants = string(rooms)
+	if got, err := e.Search(t.Context(), g.replica(), limited); err != nil || got.ListedUpto != "" || len(got.Hits) != 2 {
+		t.Errorf("a token for two rooms gets %d hits, and its list ends with %q; %v", len(got.Hits), got.ListedUpto, err)
 	}
 	req.After = first.ListedUpto
 	if hits := g.search(e, req, 2); len(hits) != 1 || hits[0].Room != "r05000" {
@@ -219,9 +250,14 @@ func TestPacer(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
 	synctest.Test(t, func(t *testing.T) {
 		for busy, want := range map[bool]time.Duration{false: time.Second, true: 4 * time.Second} {
-			p, start := newPacer(), time.Now()
+			p := newPacer()
+			p.applied() // too long ago to count
+			<-time.After(time.Second)
+			start := time.Now()
 			for range 1000 {
-				p.applied.Store(busy)
+				if busy {
+					p.applied()
+				}
 				check(t, p.slice(context.Background(), "", func(time.Time) error { <-time.After(time.Millisecond); return nil }))
 			}
 			if took := time.Since(start); took > want || took < want*9/10 {

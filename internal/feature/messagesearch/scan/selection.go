@@ -28,6 +28,11 @@ func Searchable(req *peerop.SearchRequest, q *search.Query, name string) bool {
 	if len(parties) > 0 && name == room.InboxID(parties[0]) || slices.ContainsFunc(parties, room.OfMesh) || !q.AllowsRoom(name, len(parties) > 0) {
 		return false
 	}
+	return granted(req, name)
+}
+
+// granted reports whether the caller's token allows searching a room.
+func granted(req *peerop.SearchRequest, name string) bool {
 	caller := grant.Subject{App: req.App, User: req.Reader, ActAs: req.Reader == "", Guest: req.Guest, Rooms: grant.Rooms(req.Grants)}
 	return grant.Authorize(caller, searchAction, room.ID{App: req.App, Room: name}) == nil
 }
@@ -95,7 +100,11 @@ func (j *job) listRooms(r room.Reader) error {
 			j.listing = false
 			break
 		}
-		if j.after, j.last, j.listed = name, name, j.listed+1; j.listed > 4*MaxRooms {
+		// The last room that counts goes into a backend's cursor, which must not name a forbidden room.
+		if j.after = name; j.req.Reader == "" && !granted(j.req, name) {
+			continue
+		}
+		if j.last, j.listed = name, j.listed+1; j.listed > 4*MaxRooms {
 			return wire.Errorf(wire.CodeBadRequest, "the cursor is out of date: start the search again")
 		}
 		if j.lists(page[i]) {
