@@ -57,7 +57,7 @@ func TestMarkdown(t *testing.T) {
 		{"**注意：**这是**重点**。", "p{strong{注意：}这是strong{重点}。}"},
 		{"# Title\n- a\n  - b\n\n3. c\n\n> d", "h3{Title}ul{li{aul{li{b}}}}ol=3{li{c}}blockquote{p{d}}"},
 		{"|a|b|\n|-|-:|\n|1|2|", "table{thead{tr{th{a}th{b}}}tbody{tr{td{1}td{2}}}}"},
-		{"@bob see https://example.org/_a_/*b*/c.", "p{b{@bob} see a=https://example.org/_a_/*b*/c{https://example.org/_a_/*b*/c}.}"},
+		{"@bob see https://example.org/_a_/*b*/c.", "p{b{bdi{@bob}} see a=https://example.org/_a_/*b*/c{https://example.org/_a_/*b*/c}.}"},
 		{"**https://example.org** [mail](mailto:a@example.org)", "p{strong{a=https://example.org{https://example.org}} a=mailto:a@example.org{mail}}"},
 		{"[https://a.example](https://b.example)", "p{a=https://b.example{https://a.example}}"},
 		{"![cat](https://example.org/cat.png)", "p{a=https://example.org/cat.png{cat}}"},
