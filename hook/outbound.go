@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"time"
 
 	"code.dny.dev/ssrf"
 )
@@ -15,6 +16,10 @@ const (
 	// Each streamed answer of an HTTP/1 model server occupies one connection.
 	outboundIdleConns = 512
 	maxRedirects      = 3
+	// An HTTP/2 connection that is silent for outboundPingAfter gets a ping, and is closed if
+	// no answer comes within outboundPingTimeout. Otherwise all requests to its server would
+	// fail until TCP gives up.
+	outboundPingAfter, outboundPingTimeout = 30 * time.Second, 15 * time.Second
 )
 
 // NewOutboundClient returns a client for long calls to URLs that apps configure, such as model
@@ -38,6 +43,7 @@ func (r *addressRules) outbound(guard *ssrf.Guardian, proxy *url.URL) *http.Tran
 		t = r.proxied(guard, proxy)
 	}
 	t.TLSHandshakeTimeout = CallWithin
+	t.HTTP2 = &http.HTTP2Config{SendPingTimeout: outboundPingAfter, PingTimeout: outboundPingTimeout}
 	t.MaxIdleConns, t.MaxIdleConnsPerHost = outboundIdleConns, outboundIdleConns
 	return t
 }

@@ -38,6 +38,9 @@ type Result struct {
 	Reason string
 	// RetryAfter is the least delay before a Retry. If it is 0, use backoff with jitter.
 	RetryAfter time.Duration
+	// ServerDown reports a Retry that concerns all devices of the server: no answer, or the
+	// status 500, 502, 503 or 504. Others, such as 429 and 507, can concern a single device.
+	ServerDown bool
 }
 
 func rejected(format string, args ...any) Result {
@@ -62,6 +65,7 @@ func (a answer) result(now time.Time, details ...string) Result {
 		details = []string{"redirects are not followed"}
 	case a.status == http.StatusRequestTimeout, a.status == http.StatusTooManyRequests, a.status/100 == 5:
 		r.Outcome, r.RetryAfter = Retry, a.retryAfter(now)
+		r.ServerDown = a.status == http.StatusInternalServerError || a.status >= http.StatusBadGateway && a.status <= http.StatusGatewayTimeout
 	}
 	for _, detail := range details {
 		if detail != "" {

@@ -175,7 +175,7 @@ func (s *Sender) unanswered(err error) Result {
 	case s.cfg.NotAllowed != nil && errors.Is(err, s.cfg.NotAllowed):
 		return rejected("%v", err)
 	case errors.Is(err, context.DeadlineExceeded):
-		return Result{Outcome: Retry, Reason: "the server did not answer in time"}
+		return Result{Outcome: Retry, Reason: "the server did not answer in time", ServerDown: true}
 	}
-	return Result{Outcome: Retry, Reason: err.Error()}
+	return Result{Outcome: Retry, Reason: err.Error(), ServerDown: true}
 }

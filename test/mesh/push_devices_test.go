@@ -198,7 +198,10 @@ func TestPushDevicesAreRestoredAndErased(t *testing.T) {
 		if done, err := archive.Restore(t.Context(), operated{w.first()}, manifest, backup.RestoreOptions{}); err != nil || done.Failures > 0 {
 			t.Fatalf("restore: %+v, %v", done, err)
 		}
-		time.Sleep(time.Second) // the directory announces the restored settings
+		// The query returns once the node has loaded the restored settings.
+		if config, err := pushCall(w, pushBackend, admin.PushConfig, admin.PushConfigArgs{App: "demo"}); err != nil || !config.Enabled {
+			t.Fatalf("the restored settings are %+v, %v", config, err)
+		}
 		w.tell("alice", "bob", "hello")
 		w.expect("after a restore", 10*time.Second, phone, "alice: hello (1)")
 

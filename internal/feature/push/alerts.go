@@ -46,8 +46,12 @@ type alert struct {
 	// shown reports that devices may show the conversation or count it in their badge. Otherwise
 	// there is nothing to clear.
 	shown bool
-	// clear removes the notification, and replace quietly puts an earlier message in place of a deleted one.
+	// clear removes the notification, and replace puts an earlier message in place of a deleted one.
 	clear, replace bool
+	// pushed holds, by device, the message that it last received. assumed stands in for all devices
+	// if the first known change was a removal.
+	pushed  map[string]uint64
+	assumed uint64
 }
 
 // alerts holds the alerts of an inbox by room.
@@ -62,7 +66,10 @@ func (all alerts) update(changes []change, now, wall time.Time) {
 		age := max(0, wall.Sub(time.UnixMilli(c.TS)))
 		a := all[c.Room]
 		if a == nil { // what was sent for earlier changes is unknown
-			a = &alert{shown: len(c.Alerts) != 1 || age > freshFor || c.removal}
+			a = &alert{shown: len(c.Alerts) != 1 || age > freshFor || c.removal, pushed: map[string]uint64{}}
+			if c.removal {
+				a.assumed = c.LastAlert()
+			}
 			all[c.Room] = a
 		}
 		if a.AlertsChanged != c.AlertsChanged {
@@ -80,13 +87,24 @@ func (all alerts) update(changes []change, now, wall time.Time) {
 func (a *alert) restart(c change, at time.Time) {
 	unsent := c.Read < a.waitsFor && a.waitsFor <= c.LastAlert()
 	a.changed, a.done, a.asked = at, map[string]bool{}, false
-	a.replace = !unsent && (c.removal || c.LastAlert() < a.LastAlert())
+	a.replace = c.removal || c.LastAlert() < a.LastAlert()
+	announced := a.assumed
+	for _, seq := range a.pushed {
+		announced = max(announced, seq)
+	}
 	switch {
-	case a.replace:
+	case a.replace && c.LastAlert() <= announced:
 		a.waitsFor, a.deadline = 0, time.Time{}
+	case a.replace: // the wait goes on for the earlier message
+		a.waitsFor = min(a.waitsFor, c.LastAlert())
 	case !unsent:
 		a.waitsFor, a.deadline = c.LastAlert(), at.Add(onlineDelay)
 	}
+}
+
+// quiet reports whether the change only brings back a message of which a device was already notified.
+func (a *alert) quiet(d device) bool {
+	return a.replace && !a.clear && a.LastAlert() <= max(a.assumed, a.pushed[d.name])
 }
 
 // waiting reports whether the user still has time to read the message.

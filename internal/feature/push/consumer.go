@@ -80,7 +80,11 @@ func (s *Service) visit(ctx context.Context, r consumer.Range, state *any) (cons
 		st.asked, now = now, time.Now()
 	}
 	s.startDeliveries(r.Key, settings, st, inbox.devices, now)
-	return st.result(inbox, now), nil
+	result := st.result(inbox, now)
+	if !result.Keep && !result.RetryAt.IsZero() && st.hasProgress() {
+		result.Keep = s.kept.keep(r.Key, result.RetryAt, now)
+	}
+	return result, nil
 }
 
 func (s *Service) readInbox(r consumer.Range, settings Settings) (inbox snapshot, _ error) {
@@ -135,7 +139,14 @@ func (st *inboxState) collect(devices []device) {
 
 func (st *inboxState) apply(d device, ds *deviceState, r report) {
 	for _, m := range r.done {
-		if a := st.alerts[m.Room]; a != nil && a.AlertsChanged == m.AlertsChanged {
+		a := st.alerts[m.Room]
+		if a == nil {
+			continue
+		}
+		if !m.empty {
+			a.pushed[d.name] = m.seq
+		}
+		if a.AlertsChanged == m.AlertsChanged {
 			a.done[d.name] = true
 		}
 	}
@@ -150,7 +161,11 @@ func (st *inboxState) apply(d device, ds *deviceState, r report) {
 
 // startDeliveries starts one delivery for each device that has something due and is not pausing.
 func (s *Service) startDeliveries(key consumer.Key, settings Settings, st *inboxState, devices []device, now time.Time) {
-	messages := map[*alert]*message{} // shared by the devices
+	type variant struct {
+		alert *alert
+		quiet bool
+	}
+	messages := map[variant]*message{} // shared by the devices
 	for _, d := range devices {
 		ds := st.devices[d.name]
 		if ds.running != nil || now.Before(ds.notBefore) {
@@ -168,10 +183,11 @@ func (s *Service) startDeliveries(key consumer.Key, settings Settings, st *inbox
 		job := delivery{inbox: key, credentials: settings.Credentials, device: d, ticket: t}
 		due = due[:min(len(due), maxDeliveryAlerts)]
 		for _, a := range due {
-			if messages[a] == nil {
-				messages[a] = s.startMessage(key, settings, a)
+			v := variant{a, a.quiet(d)}
+			if messages[v] == nil {
+				messages[v] = s.startMessage(key, settings, a, v.quiet)
 			}
-			job.messages = append(job.messages, messages[a])
+			job.messages = append(job.messages, messages[v])
 		}
 		st.alerts.sending(due)
 		running := make(chan report, 1)
@@ -212,6 +228,21 @@ func (st *inboxState) result(inbox snapshot, now time.Time) consumer.Result {
 		result.Delivered = min(result.Delivered, inbox.head-1)
 	}
 	return result
+}
+
+// hasProgress reports whether losing the state would repeat a notification or end a device's backoff.
+func (st *inboxState) hasProgress() bool {
+	for _, a := range st.alerts {
+		if a.open && len(a.done) > 0 {
+			return true
+		}
+	}
+	for _, ds := range st.devices {
+		if ds.failures > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 func latest(a, b time.Time) time.Time {

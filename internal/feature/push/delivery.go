@@ -73,7 +73,7 @@ func (s *Service) attempt(ctx context.Context, job delivery, m *message) (result
 	}
 	d := job.device
 	result = s.send(ctx, job.credentials, d, n)
-	s.origins.record(job.ticket, result.Outcome == provider.Retry, time.Now())
+	s.origins.record(job.ticket, result.ServerDown, time.Now())
 	switch {
 	case result.Outcome == provider.Rejected:
 		s.cfg.Failures.Record(failures.Push, n.App, d.Provider, "the provider rejected a notification")

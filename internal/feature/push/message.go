@@ -23,6 +23,7 @@ const composeTimeout = 3 * time.Second
 // message is the notification of one change, for all devices that are due for it.
 type message struct {
 	room.Conversation
+	replace bool // it follows the deletion of a later message
 
 	ready        chan struct{} // closed when the fields below are set
 	notification provider.Notification
@@ -32,10 +33,10 @@ type message struct {
 }
 
 // startMessage composes the notification of an alert in the background.
-func (s *Service) startMessage(inbox consumer.Key, settings Settings, a *alert) *message {
+func (s *Service) startMessage(inbox consumer.Key, settings Settings, a *alert, quiet bool) *message {
 	user := ownerOf(inbox.ID)
-	m := &message{Conversation: a.Conversation, ready: make(chan struct{}), notification: provider.Notification{
-		App: inbox.ID.App, User: user, Room: a.Room, Seq: a.Head, Tag: deviceKey(settings.DeviceKey).tag(user, a.Room), Clear: a.clear, Quiet: a.replace && !a.clear,
+	m := &message{Conversation: a.Conversation, replace: a.replace, ready: make(chan struct{}), notification: provider.Notification{
+		App: inbox.ID.App, User: user, Room: a.Room, Seq: a.Head, Tag: deviceKey(settings.DeviceKey).tag(user, a.Room), Clear: a.clear, Quiet: quiet,
 	}}
 	if a.clear {
 		close(m.ready)
@@ -71,7 +72,7 @@ func (s *Service) compose(ctx context.Context, inbox consumer.Key, privacy strin
 		if s.isBlocked(inbox, e.User) {
 			continue
 		}
-		if m.seq, n.Seq = seq, seq; n.Quiet && len(m.Own) > 0 { // devices ignore a lower seq than the one they show
+		if m.seq, n.Seq = seq, seq; m.replace && len(m.Own) > 0 { // devices ignore a lower seq than the one they show
 			n.Seq = max(seq, m.Own[len(m.Own)-1])
 		}
 		if privacy == admin.PushPrivacyNone {

@@ -103,7 +103,7 @@ func (o *origins) paused(t *ticket) bool {
 	return t.pauses > 0 && !t.probe
 }
 
-// record notes whether a request has to be retried. Each device counts once, since its failures may
+// record notes whether a request found the server down. Each device counts once, since its failures may
 // be its own.
 func (o *origins) record(t *ticket, failed bool, now time.Time) {
 	o.mu.Lock()

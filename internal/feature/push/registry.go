@@ -19,8 +19,13 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// lookupTimeout limits the check of an endpoint's address at registration.
-const lookupTimeout = 2 * time.Second
+const (
+	// lookupTimeout limits the check of an endpoint's address at registration.
+	lookupTimeout = 2 * time.Second
+	// renewAfter is the age from which an equal registration is stored again. Its time protects a
+	// device in use from the device limit and from an outdated answer of APNs.
+	renewAfter = 24 * time.Hour
+)
 
 // owner returns the user whose devices a request names.
 func owner(p relay.Peer, named string) (string, error) {
@@ -85,8 +90,7 @@ func (s *Service) register(ctx context.Context, p relay.Peer, a admin.RegisterPu
 		return none, err
 	}
 	for _, old := range usable(devices) { // clients register at every start
-		same := d
-		if same.Registered, same.version = old.Registered, old.version; same == old {
+		if d.repeats(old) {
 			return old.Describe(old.name), nil
 		}
 	}
@@ -94,6 +98,13 @@ func (s *Service) register(ctx context.Context, p relay.Peer, a admin.RegisterPu
 		return none, err
 	}
 	return d.Describe(d.name), nil
+}
+
+// repeats reports whether a registration equals a recent one, and so need not be stored.
+func (d device) repeats(old device) bool {
+	age := d.Registered.Sub(old.Registered)
+	d.Registered, d.version = old.Registered, old.version
+	return d == old && age < renewAfter
 }
 
 // store writes a device after removing others.

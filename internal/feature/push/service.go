@@ -69,6 +69,7 @@ type Service struct {
 	cfg      Config
 	presence presence
 	origins  origins
+	kept     keptInboxes
 	requests map[[2]string]*atomic.Uint64 // by provider and outcome; New creates all entries
 }
 

@@ -1,0 +1,45 @@
+package push
+
+import (
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/starling-im/starling/hook"
+	provider "github.com/starling-im/starling/internal/push"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// The endpoints are IP addresses, so their check uses no network.
+func TestAPrivateEndpointNeedsHookNetworks(t *testing.T) {
+	caller := hook.NewCaller([]netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}, nil, nil, nil)
+	s := &Service{cfg: Config{
+		CheckAddress: caller.CheckAddress,
+		AdmitSend:    func(room.ID, string) (func(error), error) { return func(error) {}, nil },
+	}}
+	at := func(url string) device {
+		return device{Device: provider.Device{Provider: provider.UnifiedPush, Address: url}, name: "phone"}
+	}
+	for _, url := range []string{"https://127.0.0.2/up", "http://127.0.0.2/up", "https://[::1]/up"} {
+		err := s.store(t.Context(), relay.Peer{App: "demo"}, "bob", nil, at(url), nil) // without a router, it could write nothing
+		if wire.Code(err) != wire.CodeBadRequest || !strings.Contains(err.Error(), "hook_networks") {
+			t.Errorf("registering %s returns %v", url, err)
+		}
+	}
+	if err := s.checkEndpoint(t.Context(), at("https://127.0.0.1/up")); err != nil {
+		t.Errorf("an endpoint within hook_networks is refused: %v", err)
+	}
+}
+
+func TestAnEqualRegistrationIsRenewedDaily(t *testing.T) {
+	old := device{Device: provider.Device{Provider: provider.FCM, Address: "token", Registered: time.Now()}, name: "phone", version: 7}
+	for age, want := range map[time.Duration]bool{0: true, 23 * time.Hour: true, 25 * time.Hour: false} {
+		d := old
+		if d.Registered, d.version = old.Registered.Add(age), 0; d.repeats(old) != want {
+			t.Errorf("after %v, repeats returns %v", age, !want)
+		}
+	}
+}
