@@ -1663,10 +1663,10 @@ type UserServiceClient interface {
 	// Hides a user's presence and last-seen time from other users, or shows them
 	// again.
 	HidePresence(context.Context, *HidePresenceRequest) (*Ack, error)
-	// Ends a user's sessions immediately on all reachable nodes. To reconnect,
-	// the user needs a token with a later iat. The limit is 60 calls per minute
-	// per app and node, shared with changes to settings and hooks. Requires the
-	// scope manage.
+	// Ends a user's sessions immediately on all reachable nodes, and removes the
+	// user's push devices. To reconnect, the user needs a token with a later iat.
+	// The limit is 60 calls per minute per app and node, shared with changes to
+	// settings and hooks. Requires the scope manage.
 	DisconnectUser(context.Context, *DisconnectUserRequest) (*DisconnectUserResponse, error)
 	// Erases a user permanently: removes the user from all rooms and deletes
 	// their inbox, messages, reactions and the room settings they set (such as a
@@ -1826,10 +1826,10 @@ type UserServiceHandler interface {
 	// Hides a user's presence and last-seen time from other users, or shows them
 	// again.
 	HidePresence(context.Context, *HidePresenceRequest) (*Ack, error)
-	// Ends a user's sessions immediately on all reachable nodes. To reconnect,
-	// the user needs a token with a later iat. The limit is 60 calls per minute
-	// per app and node, shared with changes to settings and hooks. Requires the
-	// scope manage.
+	// Ends a user's sessions immediately on all reachable nodes, and removes the
+	// user's push devices. To reconnect, the user needs a token with a later iat.
+	// The limit is 60 calls per minute per app and node, shared with changes to
+	// settings and hooks. Requires the scope manage.
 	DisconnectUser(context.Context, *DisconnectUserRequest) (*DisconnectUserResponse, error)
 	// Erases a user permanently: removes the user from all rooms and deletes
 	// their inbox, messages, reactions and the room settings they set (such as a
