@@ -32,7 +32,7 @@ func useNewApp(t *testing.T, home, name string) {
 	if first, again := output(t, home, "", hook...), output(t, home, "", hook...); !strings.HasPrefix(first, "whsec_") || again != first {
 		t.Errorf("the secret of a webhook is %q, and when it is put again %q", first, again)
 	}
-	refused(`bad_request: invalid event kind "mesage": must be one of message, action, join, leave, create, edit, recall, react, pin, invite, kick, ban, mute, appoint, set, expire, delete, offline`, append(hook, "--events", "mesage")...)
+	refused(`bad_request: invalid event kind "mesage": must be one of message, action, join, leave, create, edit, recall, react, pin, invite, kick, ban, mute, appoint, set, expire, delete, describe, offline`, append(hook, "--events", "mesage")...)
 	output(t, home, "", "apps", "keys", "delete", name, cli.KeyName(name))
 	refused(`app "`+name+`" has no signing key; create one with: edge-node apps keys create `+name+" "+cli.KeyName(name), in("rooms")...)
 	output(t, home, "", "apps", "keys", "create", name, cli.KeyName(name))
