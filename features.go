@@ -118,7 +118,8 @@ func (a *assembly) buildForwarding() {
 func (a *assembly) buildSearch() {
 	add(a, messagesearch.New(messagesearch.Config{
 		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Nearest: a.upstream.Nearest,
-		Scan: scan.Config{CacheBytes: int64(a.cfg.SearchCacheMB) << 20, PageBlocks: a.hooks.SearchBlocks}, NoRateLimits: a.cfg.Limits == Bench,
+		Scan:         scan.Config{CacheBytes: int64(a.cfg.SearchCacheMB) << 20, PageBlocks: a.hooks.SearchBlocks, Sending: a.router.Sending},
+		NoRateLimits: a.cfg.Limits == Bench,
 	}))
 }
 

@@ -184,6 +184,13 @@ func (rt *Router) sendTo(found Location, c room.Command, generation uint64, done
 	return nil
 }
 
+// Sending reports whether any send of this node is unanswered.
+func (rt *Router) Sending() bool {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	return len(rt.outstanding) > 0
+}
+
 // beginSend counts a send and returns the location to use, which is that of the
 // room's other unanswered sends. It returns false if those went to another group.
 func (rt *Router) beginSend(id room.ID, loc Location) (Location, bool) {

@@ -41,6 +41,8 @@ type Config struct {
 	CacheBytes int64
 	// PageBlocks is how many blocks one request reads.
 	PageBlocks int
+	// Sending reports whether sends of this node wait for their acks. It may be nil.
+	Sending func() bool
 }
 
 // Replica is the data of one group.
@@ -75,7 +77,9 @@ type Engine struct {
 // New returns an Engine with an empty cache.
 func New(cfg Config) *Engine {
 	cfg.PageBlocks = cmp.Or(cfg.PageBlocks, pageBlocks)
-	return &Engine{cfg: cfg, pacer: newPacer(), cache: newCache(cmp.Or(cfg.CacheBytes, DefaultCacheBytes))}
+	p := newPacer()
+	p.sending = cfg.Sending
+	return &Engine{cfg: cfg, pacer: p, cache: newCache(cmp.Or(cfg.CacheBytes, DefaultCacheBytes))}
 }
 
 // Applied notes that the node has applied an event, which makes searches leave more

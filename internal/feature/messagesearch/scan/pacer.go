@@ -21,11 +21,15 @@ const (
 	// maxCredit is how long searches run without a pause on a busy node that has had none for a while.
 	// It is short because a core that runs slices back to back does not poll the network.
 	maxCredit = 2 * time.Millisecond
+	// A slice waits up to maxSendWait for the node's sends to be answered, and looks every sendPoll.
+	maxSendWait, sendPoll = 3 * time.Millisecond, 500 * time.Microsecond
 )
 
 // pacer lets one search run at a time, and pauses searches while the node applies events.
 // Apps take turns, and so do the searches of one app.
 type pacer struct {
+	sending func() bool // Config.Sending
+
 	created time.Time
 	// busyUntil is the time.Duration after created at which the node stops counting as busy.
 	busyUntil atomic.Int64
@@ -115,6 +119,10 @@ func (p *pacer) pause(ctx context.Context) (busy bool) {
 		backoff.Sleep(ctx, min(-p.credit*busyShare/cores, busyTime))
 	} else {
 		runtime.Gosched()
+	}
+	// Run in the gaps between sends. If there are none, the credit grows and searches still get their share.
+	for busy && p.sending != nil && p.credit < maxCredit/2 && time.Since(now) < maxSendWait && p.sending() && ctx.Err() == nil {
+		backoff.Sleep(ctx, sendPoll)
 	}
 	return busy
 }

@@ -267,6 +267,30 @@ func TestPacer(t *testing.T) {
 	})
 }
 
+func TestPacerRunsBetweenSends(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
+	synctest.Test(t, func(t *testing.T) {
+		const period = 4 * time.Millisecond
+		for _, sendTime := range []time.Duration{period / 2, period} { // the second leaves no gaps
+			p, start, overlaps := newPacer(), time.Now(), 0
+			p.sending = func() bool { return time.Since(start)%period < sendTime }
+			for range 1000 {
+				p.applied()
+				check(t, p.slice(context.Background(), "", func(time.Time) error {
+					if p.sending() {
+						overlaps++
+					}
+					<-time.After(sliceTime)
+					return nil
+				}))
+			}
+			if took := time.Since(start); took > 4*1000*sliceTime*11/10 || sendTime < period && overlaps > 50 {
+				t.Errorf("with sends of %v: 1,000 slices took %v, and %d began during a send", sendTime, took, overlaps)
+			}
+		}
+	})
+}
+
 // Every two characters of a Chinese or Japanese message find it. STARLING_LANGUAGES names a
 // file of JSON lines with lang and text, of which the test takes 3,000 random pieces.
 func TestPiecesOfChineseAndJapanese(t *testing.T) {
