@@ -99,5 +99,7 @@ func TestNothingButHTTP(t *testing.T) {
 		alice.sees(fmt.Sprintf("answer %d.", i))
 	}
 	bob.bring("drop", ".conversation", "plan.txt", "leave at dawn")
+	bob.sees("plan.txt")
+	bob.press("Enter")
 	alice.sees("plan.txt")
 }
