@@ -94,8 +94,9 @@ func TestKeyboard(t *testing.T) {
 		chromedp.KeyEvent(kb.ArrowUp+kb.ArrowUp))
 	alice.do("reacts", chromedp.KeyEvent(kb.Tab+kb.Enter+kb.Enter))
 	bob.sees("👍 1")
+	alice.sees("👍 1")
 
-	alice.do("opens the emoji picker", chromedp.KeyEvent(kb.Tab+kb.Enter))
+	alice.do("opens the emoji picker", chromedp.KeyEvent(kb.Tab+kb.Tab+kb.Enter)) // past the reaction
 	alice.focuses("👍")
 	alice.keys(strings.Repeat(kb.Tab, 6) + kb.Enter)
 	alice.focuses("Search emoji")
