@@ -100,7 +100,7 @@ func (s *State) begin(c *Command) (Person, *Refusal) {
 	reserved := c.Access == Direct || c.Access == Inbox || strings.HasPrefix(c.ID.Room, directPrefix) || strings.HasPrefix(c.ID.Room, inboxPrefix)
 	access, a, b := private(c.ID.Room)
 	switch {
-	case access != 0 && (c.User != a && c.User != b || !access.beginsWith(c) || c.sighting()): // who was erased meanwhile stays so
+	case access != 0 && (c.User != a && c.User != b || !access.beginsWith(c) || c.sighting()): // a last-seen update must not recreate an erased inbox
 		return Person{}, missing(c.ID)
 	case access == 0 && reserved:
 		return Person{}, refuse(CodeBadRequest, "room ID %s does not match the users of the direct conversation", c.ID.Room)

@@ -18,7 +18,7 @@ const (
 
 // inboxCommand returns the command that an inbox stores for c, or nil and the outcome if it stores none.
 func (s *State) inboxCommand(c *Command, now int64, f Facts) (*Command, Outcome) {
-	if s.Access == 0 && c.Kind == News && c.Detail.Conversation.Over() { // who was erased has no inbox to hear that in
+	if s.Access == 0 && c.Kind == News && c.Detail.Conversation.Over() { // a departure must not recreate an erased inbox
 		return nil, Outcome{Ack: Ack{Duplicate: true}}
 	}
 	var needless bool

@@ -91,7 +91,7 @@ type Rules struct {
 	Deleted   bool             // it is over for all; see delete.go
 	Pins      uint8            // messages that are pinned; in an inbox those that wait for their time
 	Settings  uint8            // how many there are
-	Cut       uint64           // what was said up to this seq is not kept any more
+	Cut       uint64           // retention has removed the messages up to this seq
 	Least     [ruledKinds]Role // the least role for something, if it is not that of the access; see Needs
 }
 

@@ -11,7 +11,7 @@ import (
 func TestSDKDownscalesAvatars(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("chromium"); err != nil {
-		t.Skip("needs Debian's package chromium")
+		t.Fatal("needs Debian's package chromium")
 	}
 	sdk := api.Build(api.BuildOptions{EntryPoints: []string{"../../sdk/typescript/dist/profiles.js"}, Bundle: true, Format: api.FormatIIFE, GlobalName: "profiles"})
 	if len(sdk.Errors) > 0 {

@@ -163,7 +163,7 @@ export class MeshRoom implements Room {
     if (changes) return this.#renew(changes, event.upto)
     if (event.kind === 'set' && event.key === 'title') this.#title.value = event.content
     if ((event.kind === 'kick' || event.kind === 'ban') && event.subject === this.client.user && !this.#isBlock(event)) this.out.value = !event.undo
-    // Who is in the room may have changed, and what they may do. A first message creates the room.
+    // Members or permissions may have changed. A first message creates the room.
     if (event.kind !== 'message' || event.seq === 1) void this.#meet().catch(() => {})
     if (this.more.peek().after) return // the newest lines are not in sight
     this.#add([event], event.seq)

@@ -23,7 +23,7 @@ const together = 5 * 60_000
 /** nearEnd is how close to an end of the list, in pixels, more is fetched or the newest line is kept in sight. */
 const nearEnd = 1000
 
-/** One room: what was said, and what the user says. `target` is a message to jump to. */
+/** One room: its messages and the composer. `target` is a message to jump to. */
 export function Conversation({ room, target }: { room: Room; target?: Position }) {
   const { chat, go, search } = usePage()
   const [nameOf, outcome] = [useNames(), useOutcome()]

@@ -9,7 +9,7 @@ import { useOutcome, usePage } from './page'
 import { useReveal, useScrollPin } from './scroll'
 import { Side } from './side'
 
-/** A message and what was said under it. `target` is a reply to scroll to. */
+/** A message and its thread. `target` is a reply to scroll to. */
 export function Thread({ room, root, target, close }: { room: Room; root: number; target?: Position; close: () => void }) {
   const { me } = usePage().chat
   const outcome = useOutcome()
