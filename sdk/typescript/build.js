@@ -12,7 +12,21 @@ const siblings = {
   name: 'siblings',
   setup: (bundler) => bundler.onResolve({ filter: new RegExp(`^\\.\\.?/(${entries.join('|')})\\.js$`) }, ({ path }) => ({ path: `./${basename(path)}`, external: true })),
 }
-await build({ entryPoints: entries.map((name) => `src/${name}.ts`), outdir, bundle: true, format: 'esm', target: 'es2022', logLevel: 'warning', plugins: [siblings] })
+// The protobuf runtime gets the SDK's UTF-8 functions, which need no TextDecoder.
+const utf8 = {
+  name: 'utf8',
+  setup: (bundler) => bundler.onResolve({ filter: /\/text-encoding\.js$/ }, () => ({ path: resolve('src/utf8.ts') })),
+}
+
+// The generated code has the schema in base64, which hides its repetitions from gzip. This spells the bytes out.
+const schema = {
+  name: 'schema',
+  setup: (bundler) => bundler.onLoad({ filter: /_pb\.ts$/ }, ({ path }) => ({
+    contents: readFileSync(path, 'utf8').replace(/fileDesc\("([^"]+)"/, (_, base64) => `fileDesc(/*@__PURE__*/ btoa(${JSON.stringify(atob(base64))})`),
+    loader: 'ts',
+  })),
+}
+await build({ entryPoints: entries.map((name) => `src/${name}.ts`), outdir, bundle: true, format: 'esm', target: 'es2022', logLevel: 'warning', plugins: [siblings, utf8, schema] })
 
 // The types of functions have no code. Their source is the file that "edge-node functions init" writes.
 copyFileSync('../../examples/functions/starling-functions.d.ts', `${outdir}/functions.d.ts`)

@@ -1,3 +1,11 @@
+// src/abort.ts
+function reasonOf(signal) {
+  return signal?.reason ?? Object.assign(new Error("the operation was aborted"), { name: "AbortError" });
+}
+function throwIfAborted(signal) {
+  if (signal?.aborted) throw reasonOf(signal);
+}
+
 // src/emitter.ts
 var Emitter = class {
   #listeners = /* @__PURE__ */ new Map();
@@ -10,14 +18,14 @@ var Emitter = class {
   /** Waits for the next event with this name. If the signal aborts first, it rejects with the signal's reason. */
   once(name, signal) {
     return new Promise((resolve, reject) => {
-      signal?.throwIfAborted();
+      throwIfAborted(signal);
       const end = () => {
         off();
         signal?.removeEventListener("abort", abort);
       };
       const abort = () => {
         end();
-        reject(signal?.reason);
+        reject(reasonOf(signal));
       };
       const off = this.on(name, (value) => {
         end();

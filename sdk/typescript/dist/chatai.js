@@ -1,17 +1,25 @@
 // src/chatai/bot.ts
 import { StarlingError as StarlingError4, inboxOf } from "./starling.js";
 
+// src/abort.ts
+function reasonOf(signal) {
+  return signal?.reason ?? Object.assign(new Error("the operation was aborted"), { name: "AbortError" });
+}
+function throwIfAborted(signal) {
+  if (signal?.aborted) throw reasonOf(signal);
+}
+
 // src/wait.ts
 function pause(ms, signal) {
   return new Promise((resolve, reject) => {
-    signal?.throwIfAborted();
+    throwIfAborted(signal);
     const end = () => {
       clearTimeout(timer);
       signal?.removeEventListener("abort", abort);
     };
     const abort = () => {
       end();
-      reject(signal?.reason);
+      reject(reasonOf(signal));
     };
     const timer = setTimeout(() => {
       end();

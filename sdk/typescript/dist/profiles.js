@@ -1,11 +1,25 @@
+// src/bytes.ts
+async function bytesOf(blob) {
+  const buffer = await (blob.arrayBuffer?.() ?? new Promise((resolve, reject) => {
+    const reader = new FileReader();
+    reader.onload = () => resolve(reader.result);
+    reader.onerror = () => reject(reader.error);
+    reader.readAsArrayBuffer(blob);
+  }));
+  return new Uint8Array(buffer);
+}
+function toBase64(bytes) {
+  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
+}
+
 // src/profiles/avatar.ts
 import { StarlingError } from "./starling.js";
 var avatarSide = 256;
 var avatarBytes = 45 << 10;
 async function downscaleImage(image) {
   if (typeof OffscreenCanvas === "undefined") return image;
-  const bitmap = await createImageBitmap(image).catch(() => {
-    throw new StarlingError("bad_request", `cannot read the avatar (${image.type || "unknown type"}, ${image.size} bytes): choose a JPEG, PNG, GIF or WebP image`);
+  const bitmap = await createImageBitmap(image).catch((cause) => {
+    throw new StarlingError("bad_request", `cannot read the avatar (${image.type || "unknown type"}, ${image.size} bytes): choose a JPEG, PNG, GIF or WebP image`, { cause });
   });
   const crop = Math.min(bitmap.width, bitmap.height);
   const side = Math.min(crop, avatarSide);
@@ -28,7 +42,15 @@ async function encodeAvatar(image) {
   if (small.size > avatarBytes) {
     throw new StarlingError("too_large", `an avatar of ${small.size} bytes exceeds the limit of ${avatarBytes} bytes: shrink it to ${avatarSide} pixels`, { limit: avatarBytes });
   }
-  return btoa(Array.from(new Uint8Array(await small.arrayBuffer()), (byte) => String.fromCharCode(byte)).join(""));
+  return toBase64(await bytesOf(small));
+}
+
+// src/abort.ts
+function reasonOf(signal) {
+  return signal?.reason ?? Object.assign(new Error("the operation was aborted"), { name: "AbortError" });
+}
+function throwIfAborted(signal) {
+  if (signal?.aborted) throw reasonOf(signal);
 }
 
 // src/emitter.ts
@@ -43,14 +65,14 @@ var Emitter = class {
   /** Waits for the next event with this name. If the signal aborts first, it rejects with the signal's reason. */
   once(name, signal) {
     return new Promise((resolve, reject) => {
-      signal?.throwIfAborted();
+      throwIfAborted(signal);
       const end = () => {
         off();
         signal?.removeEventListener("abort", abort);
       };
       const abort = () => {
         end();
-        reject(signal?.reason);
+        reject(reasonOf(signal));
       };
       const off = this.on(name, (value) => {
         end();

@@ -1,10 +1,3 @@
-declare class Emitter<Events extends object> {
-	#private;
-	/** Adds a listener and returns a function that removes it. */
-	on<Name extends keyof Events>(name: Name, listener: (value: Events[Name]) => void): () => void;
-	/** Waits for the next event with this name. If the signal aborts first, it rejects with the signal's reason. */
-	once<Name extends keyof Events>(name: Name, signal?: AbortSignal): Promise<Events[Name]>;
-}
 declare enum Kind {
 	/**
 	 * @generated from enum value: KIND_UNSPECIFIED = 0;
@@ -326,74 +319,6 @@ declare enum State {
 	 */
 	ONLINE = 3
 }
-/** All error codes: see docs/reference/errors.md. Only the SDK uses `closed`, after the client or a subscription is closed. */
-export declare const codes: readonly [
-	"bad_request",
-	"too_large",
-	"too_many",
-	"unauthenticated",
-	"token_expired",
-	"issuer_away",
-	"forbidden",
-	"not_found",
-	"deleted",
-	"not_member",
-	"rejected",
-	"hook_away",
-	"region",
-	"already_member",
-	"exists",
-	"muted",
-	"too_late",
-	"too_old",
-	"conflict",
-	"rate_limited",
-	"overloaded",
-	"out_of_order",
-	"not_leader",
-	"moved",
-	"stale",
-	"unavailable",
-	"too_far",
-	"epoch_changed",
-	"replaced",
-	"slow_reader",
-	"protocol_error",
-	"unsupported",
-	"internal",
-	"shutting_down",
-	"key_missing",
-	"pending_full",
-	"newer_format",
-	"join_forged",
-	"join_used",
-	"join_expired",
-	"join_region",
-	"revoked",
-	"closed"
-];
-/** The code of a {@link StarlingError}. A code never changes its meaning. Newer nodes may send other codes. */
-export type ErrorCode = (typeof codes)[number];
-/** An error from a node or from the SDK. Compare `code` in programs: `message` is for people and may change. */
-export declare class StarlingError extends Error {
-	readonly code: ErrorCode;
-	readonly name = "StarlingError";
-	/** The same request may succeed later. */
-	readonly retryable: boolean;
-	/** The time to wait before a retry, in milliseconds, or 0 if the node gave none. */
-	readonly retryAfterMs: number;
-	/** The limit that was exceeded, or 0. */
-	readonly limit: number;
-	/** For `too_far` and `epoch_changed`: the `seq` of the room's latest event. */
-	readonly headSeq: number;
-	/** For `region`: the regions whose nodes accept the request. */
-	readonly regions: readonly string[];
-	/** For `rate_limited` and `too_many`: the name of the app's exhausted quota. */
-	readonly quota: string;
-	constructor(code: ErrorCode, message: string, more?: Partial<Pick<StarlingError, "retryable" | "retryAfterMs" | "limit" | "headSeq" | "regions" | "quota">>);
-	/** Whether the outcome is unknown: the send may have succeeded. It is safe to send again with the same `id`. */
-	get unknown(): boolean;
-}
 /** The kind of an event. See docs/reference/protocol.md. */
 type Kind$1 = Name<typeof Kind>;
 /** A user's role in a room. A higher role has all permissions of the lower ones. */
@@ -409,113 +334,6 @@ type StreamState$1 = Name<typeof StreamState>;
 /** Who can see a user's presence: all users of the app, those who share a room with the user, or nobody. */
 export type Visibility = "everyone" | "rooms" | "nobody";
 type Name<Values> = Exclude<Lowercase<keyof Values & string>, "unspecified">;
-/** An unsent message in a {@link Store}. */
-export interface Stored {
-	/** The unique key. */
-	key: string;
-	/** Identifies the app and the user. */
-	owner: string;
-	/** Sorts the messages in send order. */
-	place: number;
-	/** The encoded message. */
-	frame: Uint8Array;
-}
-/** Stores unsent messages, so that they survive a page reload or a restart. */
-export interface Store {
-	/** Returns all messages of an owner, in any order. */
-	all(owner: string): Promise<Stored[]>;
-	/** Adds a message, or replaces the one with the same key. */
-	put(message: Stored): Promise<void>;
-	/** Removes a message. */
-	delete(key: string): Promise<void>;
-}
-/** A {@link Store} that uses IndexedDB. It is the default in browsers. */
-export declare class IndexedDBStore implements Store {
-	#private;
-	constructor(name?: string);
-	all(owner: string): Promise<Stored[]>;
-	put(message: Stored): Promise<void>;
-	delete(key: string): Promise<void>;
-}
-/** A protocol for connecting to a node, such as WebSocket. */
-export interface Transport {
-	/** The name under which the client reports and remembers the transport. */
-	readonly name: string;
-	/** Whether this runtime supports the transport. */
-	readonly available: boolean;
-	/** The head start of the previous transport, in milliseconds. It ends early if that transport fails. Default: 300. */
-	readonly waits?: number;
-	/** Connects to a node's origin, such as `https://host:port`. The signal cancels the attempt, but not an open connection. */
-	dial(origin: string, listener: Listener, signal: AbortSignal): Promise<Connection>;
-}
-/** Receives the data of a {@link Connection}. */
-export interface Listener {
-	/** Returns a function that takes the bytes of one stream of frames, in order. */
-	stream(): (chunk: Uint8Array) => void;
-	/**
-	 * Reports that the connection has ended. `code` is the node's close code (see docs/reference/protocol.md), or 0 if it
-	 * sent none.
-	 */
-	closed(code: number, reason: string): void;
-}
-/** An open connection to a node. */
-export interface Connection {
-	/** Queues a frame without blocking. */
-	send(frame: Uint8Array<ArrayBuffer>): void;
-	/** The number of queued bytes. */
-	readonly unsent: number;
-	close(): void;
-}
-/** The part of a WebSocket that the SDK uses. The standard class and the `ws` package both provide it. */
-export interface WebSocketLike {
-	binaryType: string;
-	readonly bufferedAmount: number;
-	onopen: ((event: any) => void) | null;
-	onmessage: ((event: any) => void) | null;
-	onerror: ((event: any) => void) | null;
-	onclose: ((event: any) => void) | null;
-	send(data: Uint8Array<ArrayBuffer>): void;
-	close(code?: number): void;
-}
-/** A WebSocket constructor, such as the global `WebSocket` or the default export of `ws`. */
-export type WebSocketClass = new (url: string, protocol: string) => WebSocketLike;
-/** Returns the WebSocket transport. Browsers and Node 22 have a global `WebSocket`; in Node 20, use the `ws` package. */
-export declare function webSocket(Socket: WebSocketClass | undefined): Transport;
-/** Options for {@link connect}. */
-export interface Options {
-	/** Node addresses as `host:port` or URLs, in order of preference. An `http:` URL connects without TLS, for local development. */
-	servers: string | readonly string[];
-	/** Returns a new token for the user. The client calls it to connect, and again before the token expires. */
-	getToken?: () => string | Promise<string>;
-	/** The app to join as a guest, if `getToken` is not set. */
-	guestOf?: string;
-	/** Identifies this device among the user's devices. */
-	device?: string;
-	/** The name and version of your program. */
-	agent?: string;
-	/** Cancels the first connection: {@link connect} rejects with the signal's reason. */
-	signal?: AbortSignal;
-	/**
-	 * Called each time an attempt to connect or reconnect fails and will be retried. The error names the cause if the
-	 * runtime reveals it; browsers do not. Default: a console warning if the first attempt fails.
-	 */
-	onConnectError?: (error: StarlingError) => void;
-	/** Stores unsent messages. Default: IndexedDB, where it is available. */
-	store?: Store;
-	/** The WebSocket class, for runtimes that have none. In Node 20, pass the class from the `ws` package. */
-	WebSocket?: WebSocketClass;
-	/**
-	 * SHA-256 hashes of node certificates, in base64. WebTransport accepts these certificates even if the browser does
-	 * not trust them.
-	 */
-	certificateHashes?: readonly string[];
-	/** The transports to try, in order of preference. Default: WebTransport, WebSocket, server-sent events. */
-	transports?: readonly Transport[];
-	/** Returns a name for the device's current network. The client remembers which transport worked on each network. */
-	network?: () => string;
-	/** The idle time after which the client pings its node, in milliseconds. Default: 10,000. */
-	heartbeatMs?: number;
-}
 /** One room in a user's inbox. */
 export interface Conversation {
 	room: string;
@@ -569,6 +387,86 @@ export type Mark = {
 } | {
 	muted: Date | undefined;
 };
+declare class Emitter<Events extends object> {
+	#private;
+	/** Adds a listener and returns a function that removes it. */
+	on<Name extends keyof Events>(name: Name, listener: (value: Events[Name]) => void): () => void;
+	/** Waits for the next event with this name. If the signal aborts first, it rejects with the signal's reason. */
+	once<Name extends keyof Events>(name: Name, signal?: AbortSignal): Promise<Events[Name]>;
+}
+/** All error codes: see docs/reference/errors.md. Only the SDK uses `closed`, after the client or a subscription is closed. */
+export declare const codes: readonly [
+	"bad_request",
+	"too_large",
+	"too_many",
+	"unauthenticated",
+	"token_expired",
+	"issuer_away",
+	"forbidden",
+	"not_found",
+	"deleted",
+	"not_member",
+	"rejected",
+	"hook_away",
+	"region",
+	"already_member",
+	"exists",
+	"muted",
+	"too_late",
+	"too_old",
+	"conflict",
+	"rate_limited",
+	"overloaded",
+	"out_of_order",
+	"not_leader",
+	"moved",
+	"stale",
+	"unavailable",
+	"too_far",
+	"epoch_changed",
+	"replaced",
+	"slow_reader",
+	"protocol_error",
+	"unsupported",
+	"internal",
+	"shutting_down",
+	"key_missing",
+	"pending_full",
+	"newer_format",
+	"join_forged",
+	"join_used",
+	"join_expired",
+	"join_region",
+	"revoked",
+	"closed"
+];
+/** The code of a {@link StarlingError}. A code never changes its meaning. Newer nodes may send other codes. */
+export type ErrorCode = (typeof codes)[number];
+/**
+ * An error from a node or from the SDK. Compare `code` in programs: `message` is for people and may change. If another
+ * error led to this one, such as a failure of `getToken` or of the network, it is the `cause`.
+ */
+export declare class StarlingError extends Error {
+	readonly code: ErrorCode;
+	readonly name = "StarlingError";
+	/** The same request may succeed later. */
+	readonly retryable: boolean;
+	/** The time to wait before a retry, in milliseconds, or 0 if the node gave none. */
+	readonly retryAfterMs: number;
+	/** The limit that was exceeded, or 0. */
+	readonly limit: number;
+	/** For `too_far` and `epoch_changed`: the `seq` of the room's latest event. */
+	readonly headSeq: number;
+	/** For `region`: the regions whose nodes accept the request. */
+	readonly regions: readonly string[];
+	/** For `rate_limited` and `too_many`: the name of the app's exhausted quota. */
+	readonly quota: string;
+	constructor(code: ErrorCode, message: string, more?: Partial<Pick<StarlingError, "retryable" | "retryAfterMs" | "limit" | "headSeq" | "regions" | "quota">> & {
+		cause?: unknown;
+	});
+	/** Whether the outcome is unknown: the send may have succeeded. It is safe to send again with the same `id`. */
+	get unknown(): boolean;
+}
 /** An uploaded file. To attach it, list it in a message's `attachments`, or send it as JSON in a message of type `file`. */
 export interface FileInfo {
 	/** The SHA-256 of the content, in hexadecimal. */
@@ -694,6 +592,8 @@ export interface RoomEvent extends Detail {
 	/** For inbox events: the current state of the conversation. */
 	conversation?: Conversation;
 }
+/** A message: a {@link RoomEvent} whose `kind` is `message`. */
+export type Message = RoomEvent;
 /** The current state of a message: its edits, reactions, pin and thread. */
 export interface Fold {
 	/** The number of edits. The edits that write a streamed message do not count as long as it has no other edit. */
@@ -749,6 +649,129 @@ export interface Ack {
 	/** An earlier send with the same ID created the event. It may have been a retry by this client. */
 	duplicate?: boolean;
 }
+/** An unsent message in a {@link Store}. */
+export interface Stored {
+	/** The unique key. */
+	key: string;
+	/** Identifies the app and the user. */
+	owner: string;
+	/** Sorts the messages in send order. */
+	place: number;
+	/** The encoded message. */
+	frame: Uint8Array;
+}
+/** Stores unsent messages, so that they survive a page reload or a restart. */
+export interface Store {
+	/** Returns all messages of an owner, in any order. */
+	all(owner: string): Promise<Stored[]>;
+	/** Adds a message, or replaces the one with the same key. */
+	put(message: Stored): Promise<void>;
+	/** Removes a message. */
+	delete(key: string): Promise<void>;
+}
+/** A {@link Store} that uses IndexedDB. It is the default in browsers. */
+export declare class IndexedDBStore implements Store {
+	#private;
+	constructor(name?: string);
+	all(owner: string): Promise<Stored[]>;
+	put(message: Stored): Promise<void>;
+	delete(key: string): Promise<void>;
+}
+/**
+ * A key-value store for unsent messages, such as React Native's `AsyncStorage`. Each method may return a promise. The
+ * SDK uses one key per message, and only keys that start with `starling.outbox.`.
+ */
+interface Storage$1 {
+	getAllKeys(): readonly string[] | Promise<readonly string[]>;
+	getItem(key: string): string | null | undefined | Promise<string | null | undefined>;
+	setItem(key: string, value: string): unknown;
+	removeItem(key: string): unknown;
+}
+/** A protocol for connecting to a node, such as WebSocket. */
+export interface Transport {
+	/** The name under which the client reports and remembers the transport. */
+	readonly name: string;
+	/** Whether this runtime supports the transport. */
+	readonly available: boolean;
+	/** The head start of the previous transport, in milliseconds. It ends early if that transport fails. Default: 300. */
+	readonly waits?: number;
+	/** Connects to a node's origin, such as `https://host:port`. The signal cancels the attempt, but not an open connection. */
+	dial(origin: string, listener: Listener, signal: AbortSignal): Promise<Connection>;
+}
+/** Receives the data of a {@link Connection}. */
+export interface Listener {
+	/** Returns a function that takes the bytes of one stream of frames, in order. */
+	stream(): (chunk: Uint8Array) => void;
+	/**
+	 * Reports that the connection has ended. `code` is the node's close code (see docs/reference/protocol.md), or 0 if it
+	 * sent none.
+	 */
+	closed(code: number, reason: string): void;
+}
+/** An open connection to a node. */
+export interface Connection {
+	/** Queues a frame without blocking. */
+	send(frame: Uint8Array<ArrayBuffer>): void;
+	/** The number of queued bytes. */
+	readonly unsent: number;
+	close(): void;
+}
+/** The part of a WebSocket that the SDK uses. The standard class and the `ws` package both provide it. */
+export interface WebSocketLike {
+	binaryType: string;
+	readonly bufferedAmount: number;
+	onopen: ((event: any) => void) | null;
+	onmessage: ((event: any) => void) | null;
+	onerror: ((event: any) => void) | null;
+	onclose: ((event: any) => void) | null;
+	send(data: Uint8Array<ArrayBuffer>): void;
+	close(code?: number): void;
+}
+/** A WebSocket constructor, such as the global `WebSocket` or the default export of `ws`. */
+export type WebSocketClass = new (url: string, protocol: string) => WebSocketLike;
+/** Returns the WebSocket transport. Browsers and Node 22 have a global `WebSocket`; in Node 20, use the `ws` package. */
+export declare function webSocket(Socket: WebSocketClass | undefined): Transport;
+/** Options for {@link connect}. */
+export interface Options {
+	/** Node addresses as `host:port` or URLs, in order of preference. An `http:` URL connects without TLS, for local development. */
+	servers: string | readonly string[];
+	/** Returns a new token for the user. The client calls it to connect, and again before the token expires. */
+	getToken?: () => string | Promise<string>;
+	/** The app to join as a guest, if `getToken` is not set. */
+	guestOf?: string;
+	/** Identifies this device among the user's devices. */
+	device?: string;
+	/** The name and version of your program. */
+	agent?: string;
+	/** Cancels the first connection: {@link connect} rejects with the signal's reason. */
+	signal?: AbortSignal;
+	/**
+	 * Called each time an attempt to connect or reconnect fails and will be retried. The error names the cause if the
+	 * runtime reveals it; browsers do not. Default: a console warning if the first attempt fails.
+	 */
+	onConnectError?: (error: StarlingError) => void;
+	/** Stores unsent messages. Default: IndexedDB, where it is available. */
+	store?: Store;
+	/** Stores unsent messages in a key-value store, such as React Native's `AsyncStorage`. Use it instead of `store`. */
+	storage?: Storage$1;
+	/** Called when `store` or `storage` fails, with its error as the `cause`. The client sends the message anyway. */
+	onStorageError?: (error: StarlingError) => void;
+	/** The most unfinished messages. Further sends fail with `too_many`. Default: 100,000. */
+	maxOutbox?: number;
+	/** The WebSocket class, for runtimes that have none. In Node 20, pass the class from the `ws` package. */
+	WebSocket?: WebSocketClass;
+	/**
+	 * SHA-256 hashes of node certificates, in base64. WebTransport accepts these certificates even if the browser does
+	 * not trust them.
+	 */
+	certificateHashes?: readonly string[];
+	/** The transports to try, in order of preference. Default: WebTransport, WebSocket, server-sent events. */
+	transports?: readonly Transport[];
+	/** Returns a name for the device's current network. The client remembers which transport worked on each network. */
+	network?: () => string;
+	/** The idle time after which the client pings its node, in milliseconds. Default: 10,000. */
+	heartbeatMs?: number;
+}
 /** An event to publish. Set only the fields that its kind uses. */
 export interface Draft extends Detail {
 	/** Default: `message`. */
@@ -783,6 +806,11 @@ export declare class Outgoing {
 	ack?: Ack;
 	/** Resolves when the message is committed, or rejects with a {@link StarlingError}. Awaiting it is optional. */
 	readonly committed: Promise<Ack>;
+	/**
+	 * Resolves with true once the message is in the client's storage, from where it is sent even after a crash. It
+	 * resolves with false if the client has no storage, or if that failed.
+	 */
+	readonly stored: Promise<boolean>;
 	/** The message as a room event. Its `seq` is 0 until the message is committed. */
 	readonly event: RoomEvent;
 }
@@ -810,9 +838,16 @@ export interface Line {
 	content: string;
 	time: Date;
 }
+/** A confirmed subscription to a room. Its events arrive at the room's listeners. See {@link Room.subscribe}. */
+export interface Subscription {
+	/** The position of the last delivered event. Save it and pass it to {@link Room.subscribe} to resume later. */
+	readonly cursor: Required<From>;
+	/** Ends this subscription. It does nothing if the subscription has ended, or if a later one has replaced it. */
+	unsubscribe(): void;
+}
 /** The events of a {@link Room}. */
 export interface RoomEvents {
-	/** An event in the room, after {@link Room.follow}. Each event arrives once, in `seq` order. */
+	/** An event in the room, after {@link Room.subscribe}. Each event arrives once, in `seq` order. */
 	event: RoomEvent;
 	/** The state of an {@link Outgoing} message changed. */
 	outgoing: Outgoing;
@@ -885,11 +920,18 @@ export type SendOptions = Pick<Draft, "type" | "id" | "level" | "actAs" | "reply
 export declare class Room extends Emitter<RoomEvents> {
 	#private;
 	readonly name: string;
-	/** Subscribes to the room, and resolves when a node confirms. Events arrive as `event`. The subscription survives reconnects. */
+	/**
+	 * Subscribes to the room, and resolves when a node confirms. Events arrive as `event`. The subscription survives
+	 * reconnects, and replaces the room's previous one. The signal cancels only the wait for the confirmation.
+	 */
+	subscribe(from?: From, signal?: AbortSignal): Promise<Subscription>;
+	/** Ends the room's subscription. */
+	unsubscribe(): void;
+	/** The same as {@link Room.subscribe}, without a result. */
 	follow(from?: From, signal?: AbortSignal): Promise<void>;
-	/** Ends the subscription. */
+	/** The same as {@link Room.unsubscribe}. */
 	unfollow(): void;
-	/** The position of the subscription. Save it and pass it to {@link Room.follow} to resume later. */
+	/** The position of the subscription. Save it and pass it to {@link Room.subscribe} to resume later. */
 	get cursor(): Required<From> | undefined;
 	/** Sends a message and returns immediately. The client retries across reconnects, without duplicates and in order. */
 	send(content: string, options?: SendOptions): Outgoing;
@@ -910,6 +952,8 @@ export declare class Room extends Emitter<RoomEvents> {
 	 */
 	edit(target: number, content: string, options?: Pick<Detail, "mentions" | "everyone" | "here" | "metadata">): Outgoing;
 	/** Deletes a message for everyone, or all messages from `target` to `upto`. */
+	delete(target: number, upto?: number): Outgoing;
+	/** The same as {@link Room.delete}. */
 	recall(target: number, upto?: number): Outgoing;
 	/** Adds a reaction to a message. Each user can add each reaction once. */
 	react(target: number, key: string): Outgoing;
@@ -934,6 +978,8 @@ export declare class Room extends Emitter<RoomEvents> {
 	/** Stops a user from sending until the given time. */
 	mute(subject: string, until: Date): Outgoing;
 	/** Assigns a role to a member. */
+	setRole(subject: string, role: Role$1): Outgoing;
+	/** The same as {@link Room.setRole}. */
 	appoint(subject: string, role: Role$1): Outgoing;
 	/** Changes a room setting, such as `title`. An empty value removes the setting. */
 	set(key: string, value?: string): Outgoing;
@@ -972,13 +1018,17 @@ export declare class Room extends Emitter<RoomEvents> {
 	upload(content: Blob, options?: UploadOptions): Promise<FileInfo>;
 	/** Returns a file's metadata, with download URLs that expire after a few minutes. */
 	file(id: string, signal?: AbortSignal): Promise<FileLinks>;
-	/** Reports that the user is typing. Call it on each keystroke: the SDK limits the rate. */
+	/** Reports whether the user is typing. Call it with true on each keystroke: the SDK limits the rate. */
+	setTyping(typing: boolean): void;
+	/** The same as `setTyping(true)`. */
 	typing(): void;
-	/** Reports that the user has stopped typing. */
+	/** The same as `setTyping(false)`. */
 	stopTyping(): void;
 	/** Sends an ephemeral message of at most 512 bytes to the current subscribers. It is not stored and may be lost. */
 	say(live: string): void;
 	/** Marks the room as read up to an event, on all of the user's devices, and notifies the current subscribers. */
+	markRead(upto: RoomEvent): Outgoing;
+	/** The same as {@link Room.markRead}. */
 	read(upto: RoomEvent): Outgoing;
 	/** Reports that this device has received the messages up to an event. */
 	delivered(upto: RoomEvent): Outgoing;
@@ -1005,8 +1055,13 @@ export interface ClientEvents {
 	/** The client stopped because of an error that reconnecting cannot fix. `close()` does not cause this event. */
 	end: StarlingError;
 }
-/** The connection state of a {@link Client}. `closed` is final. */
+/** The connection state of a {@link Client}. A suspended client is `connecting`. `closed` is final. */
 export type ClientState = "connecting" | "connected" | "closed";
+/** One page of a user's inbox. */
+export interface Inbox extends Page {
+	/** The conversations among the page's `events`, with the latest change first. */
+	conversations: Conversation[];
+}
 /** A connection to a cluster that reconnects automatically. Create one with {@link connect}. */
 export declare class Client extends Emitter<ClientEvents> {
 	#private;
@@ -1031,6 +1086,15 @@ export declare class Client extends Emitter<ClientEvents> {
 	 */
 	outgoing(room?: string): Outgoing[];
 	/**
+	 * Returns a page of the user's conversations. For live updates, subscribe to the room {@link inboxOf} after the
+	 * page's `head`.
+	 */
+	conversations(range?: Pick<Range$1, "before" | "limit" | "linearizable" | "signal">): Promise<Inbox>;
+	/** Sets the user's presence for this client. */
+	setPresence(state: State$1): void;
+	/** Replaces the users to watch (at most 256). The `presence` event reports their states. */
+	watchPresence(users: readonly string[]): void;
+	/**
 	 * Sets the user's presence for this client, and the users to watch (at most 256). The `presence` event reports their
 	 * states. Each call replaces the previous one.
 	 */
@@ -1042,6 +1106,15 @@ export declare class Client extends Emitter<ClientEvents> {
 	 * rejects and the client reconnects.
 	 */
 	ping(): Promise<number>;
+	/**
+	 * Closes the connection and opens none until {@link Client.resume}, for an app in the background. Subscriptions and
+	 * unsent messages remain, and new sends and requests wait. It resolves when all writes to the storage have ended.
+	 */
+	suspend(): Promise<void>;
+	/** Reconnects a suspended client at once. Subscriptions then deliver the events that they missed. */
+	resume(): void;
+	/** Whether the client is suspended. */
+	get suspended(): boolean;
 	/** Closes the client. Unsent messages stay in the {@link Store} and are sent when the user connects again. */
 	close(): void;
 }
@@ -1062,6 +1135,7 @@ export {
 	Range$1 as Range,
 	Role$1 as Role,
 	State$1 as State,
+	Storage$1 as Storage,
 	StreamState$1 as StreamState,
 };
 

@@ -682,37 +682,32 @@ var FieldError = class extends Error {
   }
 };
 
-// node_modules/@bufbuild/protobuf/dist/esm/wire/text-encoding.js
-var symbol = /* @__PURE__ */ Symbol.for("@bufbuild/protobuf/text-encoding");
-function getTextEncoding() {
-  if (globalThis[symbol] == void 0) {
-    const te = new globalThis.TextEncoder();
-    const td = new globalThis.TextDecoder();
-    let tdStrict;
-    globalThis[symbol] = {
-      encodeUtf8(text) {
-        return te.encode(text);
-      },
-      decodeUtf8(bytes, strict) {
-        if (strict) {
-          if (tdStrict === void 0) {
-            tdStrict = new globalThis.TextDecoder("utf-8", { fatal: true });
-          }
-          return tdStrict.decode(bytes);
-        }
-        return td.decode(bytes);
-      },
-      checkUtf8(text) {
-        try {
-          encodeURIComponent(text);
-          return true;
-        } catch (_) {
-          return false;
-        }
-      }
-    };
+// src/utf8.ts
+var encoder;
+var decoder;
+function encodeUtf8(text) {
+  encoder ??= new TextEncoder();
+  return encoder.encode(text);
+}
+function decodeUtf8(bytes) {
+  if (typeof TextDecoder === "undefined") {
+    let escaped = "";
+    for (const byte of bytes) escaped += `${byte < 16 ? "%0" : "%"}${byte.toString(16)}`;
+    return decodeURIComponent(escaped);
   }
-  return globalThis[symbol];
+  decoder ??= new TextDecoder("utf-8", { ignoreBOM: true });
+  return decoder.decode(bytes);
+}
+function checkUtf8(text) {
+  try {
+    encodeURIComponent(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+function getTextEncoding() {
+  return { encodeUtf8, decodeUtf8, checkUtf8 };
 }
 
 // node_modules/@bufbuild/protobuf/dist/esm/wire/binary-encoding.js
@@ -731,8 +726,8 @@ var UINT32_MAX = 4294967295;
 var INT32_MAX = 2147483647;
 var INT32_MIN = -2147483648;
 var BinaryWriter = class {
-  constructor(encodeUtf8 = getTextEncoding().encodeUtf8) {
-    this.encodeUtf8 = encodeUtf8;
+  constructor(encodeUtf82 = getTextEncoding().encodeUtf8) {
+    this.encodeUtf8 = encodeUtf82;
     this.stack = [];
     this.chunks = [];
     this.buf = [];
@@ -934,8 +929,8 @@ var BinaryWriter = class {
   }
 };
 var BinaryReader = class {
-  constructor(buf, decodeUtf8 = getTextEncoding().decodeUtf8) {
-    this.decodeUtf8 = decodeUtf8;
+  constructor(buf, decodeUtf82 = getTextEncoding().decodeUtf8) {
+    this.decodeUtf8 = decodeUtf82;
     this.varint64 = varint64read;
     this.uint32 = varint32read;
     this.buf = buf;
@@ -2723,12 +2718,12 @@ function findFileDependencies(proto, reg) {
   });
 }
 function findEnumSharedPrefix(enumName, values) {
-  const prefix = camelToSnakeCase(enumName) + "_";
+  const prefix2 = camelToSnakeCase(enumName) + "_";
   for (const value of values) {
-    if (!value.name.toLowerCase().startsWith(prefix)) {
+    if (!value.name.toLowerCase().startsWith(prefix2)) {
       return void 0;
     }
-    const shortName = value.name.substring(prefix.length);
+    const shortName = value.name.substring(prefix2.length);
     if (shortName.length == 0) {
       return void 0;
     }
@@ -2736,7 +2731,7 @@ function findEnumSharedPrefix(enumName, values) {
       return void 0;
     }
   }
-  return prefix;
+  return prefix2;
 }
 function camelToSnakeCase(camel) {
   return (camel.substring(0, 1) + camel.substring(1).replace(/[A-Z]/g, (c) => "_" + c)).toLowerCase();
@@ -3463,6 +3458,25 @@ function writeTypeOfScalar(type) {
   }
 }
 
+// src/abort.ts
+function reasonOf(signal) {
+  return signal?.reason ?? Object.assign(new Error("the operation was aborted"), { name: "AbortError" });
+}
+function throwIfAborted(signal) {
+  if (signal?.aborted) throw reasonOf(signal);
+}
+function abortController() {
+  const controller = new AbortController();
+  const signal = controller.signal;
+  if ("reason" in signal) return controller;
+  const abort = controller.abort.bind(controller);
+  controller.abort = (reason) => {
+    if (!signal.aborted) signal.reason = reason;
+    abort();
+  };
+  return controller;
+}
+
 // src/errors.ts
 var codes = [
   "bad_request",
@@ -3511,7 +3525,7 @@ var codes = [
 ];
 var StarlingError = class extends Error {
   constructor(code, message, more = {}) {
-    super(message);
+    super(message, more);
     this.code = code;
     this.retryable = more.retryable ?? false;
     this.retryAfterMs = more.retryAfterMs ?? 0;
@@ -3549,12 +3563,12 @@ function errorOf(e) {
     quota: e.quota
   });
 }
-function lost(why) {
-  return new StarlingError("unavailable", `connection failed: ${why}`, { retryable: true });
+function lost(why, cause) {
+  return new StarlingError("unavailable", `connection failed: ${why}`, { retryable: true, ...cause !== void 0 && { cause } });
 }
 function asError(e) {
   if (e instanceof StarlingError) return e;
-  return Object.assign(new StarlingError("unavailable", e instanceof Error ? e.message : String(e), { retryable: true }), { cause: e });
+  return new StarlingError("unavailable", e instanceof Error ? e.message : String(e), { retryable: true, cause: e });
 }
 
 // src/cause.ts
@@ -3589,7 +3603,507 @@ function rootCause(error) {
 }
 
 // src/gen/im_pb.ts
-var file_im = /* @__PURE__ */ fileDesc("CghpbS5wcm90bxILc3RhcmxpbmcudjEi9woKBUZyYW1lEgoKAmlkGAEgASgEEiMKBWhlbGxvGAIgASgLMhIuc3RhcmxpbmcudjEuSGVsbG9IABInCgd3ZWxjb21lGAMgASgLMhQuc3RhcmxpbmcudjEuV2VsY29tZUgAEiMKBWVycm9yGAQgASgLMhIuc3RhcmxpbmcudjEuRXJyb3JIABInCgdwdWJsaXNoGAUgASgLMhQuc3RhcmxpbmcudjEuUHVibGlzaEgAEh8KA2FjaxgGIAEoCzIQLnN0YXJsaW5nLnYxLkFja0gAEiUKBmNyZWF0ZRgHIAEoCzITLnN0YXJsaW5nLnYxLkNyZWF0ZUgAEiUKBmZvbGxvdxgIIAEoCzITLnN0YXJsaW5nLnYxLkZvbGxvd0gAEikKCGZvbGxvd2VkGAkgASgLMhUuc3RhcmxpbmcudjEuRm9sbG93ZWRIABIpCgh1bmZvbGxvdxgKIAEoCzIVLnN0YXJsaW5nLnYxLlVuZm9sbG93SAASJQoGZXZlbnRzGAsgASgLMhMuc3RhcmxpbmcudjEuRXZlbnRzSAASJwoHaGlzdG9yeRgMIAEoCzIULnN0YXJsaW5nLnYxLkhpc3RvcnlIABIhCgRwYWdlGA0gASgLMhEuc3RhcmxpbmcudjEuUGFnZUgAEiMKBXF1ZXJ5GA4gASgLMhIuc3RhcmxpbmcudjEuUXVlcnlIABIlCgZhbnN3ZXIYDyABKAsyEy5zdGFybGluZy52MS5BbnN3ZXJIABIlCgZnb2F3YXkYECABKAsyEy5zdGFybGluZy52MS5Hb2F3YXlIABInCgdyZWZyZXNoGBEgASgLMhQuc3RhcmxpbmcudjEuUmVmcmVzaEgAEiUKBnNpZ25hbBgSIAEoCzITLnN0YXJsaW5nLnYxLlNpZ25hbEgAEicKB3NpZ25hbHMYEyABKAsyFC5zdGFybGluZy52MS5TaWduYWxzSAASKQoIcHJlc2VuY2UYFCABKAsyFS5zdGFybGluZy52MS5QcmVzZW5jZUgAEiEKBHBpbmcYFSABKAsyES5zdGFybGluZy52MS5QaW5nSAASIQoEcG9uZxgWIAEoCzIRLnN0YXJsaW5nLnYxLlBvbmdIABIhCgRjb3B5GBcgASgLMhEuc3RhcmxpbmcudjEuQ29weUgAEiMKBXBhcnRzGBggASgLMhIuc3RhcmxpbmcudjEuUGFydHNIABInCgdwZW5kaW5nGBkgASgLMhQuc3RhcmxpbmcudjEuUGVuZGluZ0gAEikKCGV4cGlyaW5nGBogASgLMhUuc3RhcmxpbmcudjEuRXhwaXJpbmdIABIrCglyZWZyZXNoZWQYGyABKAsyFi5zdGFybGluZy52MS5SZWZyZXNoZWRIABInCgdwcm9wb3NlGB4gASgLMhQuc3RhcmxpbmcudjEuUHJvcG9zZUgAEi8KC2NvbXByZXNzaW9uGB8gASgLMhguc3RhcmxpbmcudjEuQ29tcHJlc3Npb25IABIrCglhZ2dyZWdhdGUYICABKAsyFi5zdGFybGluZy52MS5BZ2dyZWdhdGVIABIlCgZhcHBlbmQYISABKAsyEy5zdGFybGluZy52MS5BcHBlbmRIABIpCghhcHBlbmRlZBgiIAEoCzIVLnN0YXJsaW5nLnYxLkFwcGVuZGVkSAASLgoLcmVhZF9zdHJlYW0YIyABKAsyFy5zdGFybGluZy52MS5SZWFkU3RyZWFtSAASIwoFZGVsdGEYJCABKAsyEi5zdGFybGluZy52MS5EZWx0YUgAEjIKDWNhbmNlbF9zdHJlYW0YJSABKAsyGS5zdGFybGluZy52MS5DYW5jZWxTdHJlYW1IAEIGCgRib2R5IlIKBUhlbGxvEg0KBXRva2VuGAEgASgJEg4KBmRldmljZRgCIAEoCRINCgVhZ2VudBgDIAEoCRIOCgZyZXN1bWUYBCABKAkSCwoDYXBwGAUgASgJIrwBCgdXZWxjb21lEg8KB3Nlc3Npb24YASABKAkSDAoEbm9kZRgCIAEoCRIOCgZyZWdpb24YAyABKAkSCwoDYXBwGAQgASgJEgwKBHVzZXIYBSABKAkSFgoOc2VydmVyX3RpbWVfbXMYBiABKAMSFAoMaGVhcnRiZWF0X21zGAcgASgNEiMKBmxpbWl0cxgIIAEoCzITLnN0YXJsaW5nLnYxLkxpbWl0cxIUCgxyZXN1bWVfdG9rZW4YCSABKAkiWAoGTGltaXRzEhMKC2ZyYW1lX2J5dGVzGAEgASgNEhUKDWNvbnRlbnRfYnl0ZXMYAiABKA0SDwoHZm9sbG93cxgDIAEoDRIRCglpbl9mbGlnaHQYBCABKA0ivQEKBUVycm9yEgwKBGNvZGUYASABKAkSDwoHbWVzc2FnZRgCIAEoCRIRCglyZXRyeWFibGUYAyABKAgSFgoOcmV0cnlfYWZ0ZXJfbXMYBCABKA0SDQoFbGltaXQYBSABKAQSEAoIaGVhZF9zZXEYBiABKAQSDAoEbm9kZRgHIAEoCRINCgVncm91cBgIIAEoDRIMCgRzdGF5GAkgASgNEg8KB3JlZ2lvbnMYCiADKAkSDQoFcXVvdGEYCyABKAkisAMKBkRldGFpbBISCgp0YXJnZXRfc2VxGAEgASgEEhAKCHVwdG9fc2VxGAIgASgEEhAKCHJlcGx5X3RvGAMgASgEEg4KBnRocmVhZBgEIAEoBBIPCgdzdWJqZWN0GAUgASgJEh8KBHJvbGUYBiABKA4yES5zdGFybGluZy52MS5Sb2xlEhAKCHVudGlsX21zGAcgASgDEgsKA2tleRgIIAEoCRIMCgR1bmRvGAkgASgIEicKCG1lbnRpb25zGAogASgLMhUuc3RhcmxpbmcudjEuTWVudGlvbnMSDgoGc2lsZW50GAsgASgIEg0KBXR0bF9zGAwgASgNEi8KDGNvbnZlcnNhdGlvbhgNIAEoCzIZLnN0YXJsaW5nLnYxLkNvbnZlcnNhdGlvbhIPCgdzZW50X21zGA4gASgDEicKBnN0cmVhbRgPIAEoCzIXLnN0YXJsaW5nLnYxLlN0cmVhbUluZm8SEAoIbWV0YWRhdGEYECABKAkSEwoLYXR0YWNobWVudHMYESABKAkSJQoHZm9yd2FyZBgSIAEoCzIULnN0YXJsaW5nLnYxLkZvcndhcmQiQQoHRm9yd2FyZBIMCgRyb29tGAEgASgJEgsKA3NlcRgCIAEoBBIMCgR1c2VyGAMgASgJEg0KBXRzX21zGAQgASgDIqUBCgpTdHJlYW1JbmZvEicKBXN0YXRlGAEgASgOMhguc3RhcmxpbmcudjEuU3RyZWFtU3RhdGUSDwoHYXR0ZW1wdBgCIAEoDRIPCgdyZXN0YXJ0GAMgASgIEhEKCXJlYXNvbmluZxgEIAEoCRIMCgRkYXRhGAUgASgJEhQKDGlucHV0X3Rva2VucxgGIAEoDRIVCg1vdXRwdXRfdG9rZW5zGAcgASgNIpYECgxDb252ZXJzYXRpb24SDAoEcm9vbRgBIAEoCRIfCgRyb2xlGAIgASgOMhEuc3RhcmxpbmcudjEuUm9sZRINCgVlcG9jaBgDIAEoBBIQCghoZWFkX3NlcRgEIAEoBBIQCghtZXNzYWdlcxgFIAEoBBIiCgRsYXN0GAYgASgLMhQuc3RhcmxpbmcudjEuR2xpbXBzZRIMCgRrZXB0GAcgASgIEhAKCHJlYWRfc2VxGAggASgEEhUKDXJlYWRfbWVzc2FnZXMYCSABKAQSFQoNZGVsaXZlcmVkX3NlcRgKIAEoBBIXCg91bnJlYWRfbWVzc2FnZXMYCyABKAQSEAoIbWVudGlvbnMYDCADKAQSCwoDb3duGA0gAygEEhAKCG93bl9tb3JlGA4gASgEEhAKCG93bl91cHRvGA8gASgEEg4KBnVucmVhZBgQIAEoCBIOCgZwaW5uZWQYESABKAgSEAoIYXJjaGl2ZWQYEiABKAgSFgoObXV0ZWRfdW50aWxfbXMYEyABKAMSDwoHZGVsZXRlZBgUIAEoCBIOCgZoaWRkZW4YFSADKAQSIwoGYWNjZXNzGBYgASgOMhMuc3RhcmxpbmcudjEuQWNjZXNzEg0KBXRpdGxlGBcgASgJEg8KB3BpY3R1cmUYGCABKAkSDgoGYWxlcnRzGBkgAygEEhYKDmFsZXJ0c19jaGFuZ2VkGBogASgEInAKB0dsaW1wc2USCwoDc2VxGAEgASgEEgwKBHVzZXIYAiABKAkSDAoEdHlwZRgDIAEoCRIMCgR0ZXh0GAQgASgJEg0KBXRzX21zGAUgASgDEg8KB3ByZXZpZXcYBiABKAkSDgoGb3JpZ2luGAcgASgJIkwKCE1lbnRpb25zEg0KBXVzZXJzGAEgAygJEiMKCGV2ZXJ5b25lGAIgASgOMhEuc3RhcmxpbmcudjEuUm9sZRIMCgRoZXJlGAMgASgIIucBCgdQdWJsaXNoEgwKBHJvb20YASABKAkSFQoNY2xpZW50X21zZ19pZBgCIAEoCRIfCgRraW5kGAMgASgOMhEuc3RhcmxpbmcudjEuS2luZBIMCgR0eXBlGAQgASgJEg8KB2NvbnRlbnQYBSABKAkSDgoGYWN0X2FzGAYgASgJEg8KB2F0dGVtcHQYByABKA0SDQoFdHJhY2UYCCABKAwSIgoDYWNrGAkgASgOMhUuc3RhcmxpbmcudjEuQWNrTGV2ZWwSIwoGZGV0YWlsGAogASgLMhMuc3RhcmxpbmcudjEuRGV0YWlsIoQBCgZDcmVhdGUSDAoEcm9vbRgBIAEoCRIVCg1jbGllbnRfbXNnX2lkGAIgASgJEiMKBmFjY2VzcxgDIAEoDjITLnN0YXJsaW5nLnYxLkFjY2VzcxIOCgZhY3RfYXMYBCABKAkSDwoHYXR0ZW1wdBgFIAEoDRIPCgdzZW50X21zGAYgASgDIpABCgNBY2sSFQoNY2xpZW50X21zZ19pZBgBIAEoCRIOCgZtc2dfaWQYAiABKAkSCwoDc2VxGAMgASgEEg0KBWVwb2NoGAQgASgEEg0KBXRzX21zGAUgASgDEhEKCWR1cGxpY2F0ZRgGIAEoCBIkCgVsZXZlbBgHIAEoDjIVLnN0YXJsaW5nLnYxLkFja0xldmVsIpECCgVFdmVudBILCgNzZXEYASABKAQSDAoEdXNlchgCIAEoCRIfCgRraW5kGAMgASgOMhEuc3RhcmxpbmcudjEuS2luZBIMCgR0eXBlGAQgASgJEg8KB2NvbnRlbnQYBSABKAkSDQoFdHNfbXMYBiABKAMSFQoNY2xpZW50X21zZ19pZBgHIAEoCRIOCgZtc2dfaWQYCCABKAkSDQoFdHJhY2UYCSABKAwSIwoGZGV0YWlsGAogASgLMhMuc3RhcmxpbmcudjEuRGV0YWlsEhEKCXVuY291bnRlZBgLIAEoBBIPCgdyZW1vdmVkGAwgASgMEh8KBGZvbGQYDSABKAsyES5zdGFybGluZy52MS5Gb2xkItEBCgRGb2xkEhAKCHZlcnNpb25zGAEgASgNEhEKCWVkaXRlZF9tcxgCIAEoAxITCgtyZWNhbGxlZF9ieRgDIAEoBBIRCglwaW5uZWRfYnkYBCABKAQSKAoJcmVhY3Rpb25zGAUgAygLMhUuc3RhcmxpbmcudjEuUmVhY3Rpb24SDwoHcmVwbGllcxgGIAEoDRISCgpsYXN0X3JlcGx5GAcgASgEEhAKCHJlcGxpZXJzGAggAygJEgwKBGdvbmUYCSABKAgSDQoFZWRpdHMYCiADKAQiNAoIUmVhY3Rpb24SCwoDa2V5GAEgASgJEg0KBWNvdW50GAIgASgNEgwKBG1pbmUYAyABKAgioAEKBkZvbGxvdxIMCgRyb29tGAEgASgJEhEKCWFmdGVyX3NlcRgCIAEoBBINCgVlcG9jaBgDIAEoBBIRCglmcm9tX2hlYWQYBCABKAgSCwoDYXBwGAUgASgJEhAKCGFzX3JlbGF5GAYgASgIEhIKCnRvX3JlcGxpY2EYByABKAgSDwoHc2lnbmFscxgIIAEoCBIPCgdwZW5kaW5nGAkgASgIIlIKCEZvbGxvd2VkEhEKCXJlY292ZXJlZBgBIAEoCBIQCghoZWFkX3NlcRgCIAEoBBINCgVlcG9jaBgDIAEoBBISCgpub19zaWduYWxzGAQgASgIIhoKCFVuZm9sbG93Eg4KBmZvbGxvdxgBIAEoBCI8CgZFdmVudHMSDgoGZm9sbG93GAEgASgEEiIKBmV2ZW50cxgCIAMoCzISLnN0YXJsaW5nLnYxLkV2ZW50ImAKB1BlbmRpbmcSDgoGZm9sbG93GAEgASgEEiIKBmV2ZW50cxgCIAMoCzISLnN0YXJsaW5nLnYxLkV2ZW50EiEKBWVuZGVkGAMgAygLMhIuc3RhcmxpbmcudjEuRXZlbnQi6AIKB0hpc3RvcnkSDAoEcm9vbRgBIAEoCRIRCglhZnRlcl9zZXEYAiABKAQSDQoFbGltaXQYAyABKA0SFAoMbGluZWFyaXphYmxlGAQgASgIEgsKA2FwcBgFIAEoCRIRCgltYXhfYnl0ZXMYBiABKA0SEgoFZ3JvdXAYByABKA1IAIgBARIOCgZmb2xkZWQYCCABKAgSEgoKYmVmb3JlX3NlcRgJIAEoBBIOCgZuZXdlc3QYCiABKAgSDgoGdGhyZWFkGAsgASgEEgwKBHVzZXIYDCABKAkSLwoMY29udmVyc2F0aW9uGA0gASgLMhkuc3RhcmxpbmcudjEuQ29udmVyc2F0aW9uEg8KB2Zyb21fbXMYDiABKAMSDgoGaGlkZGVuGA8gAygEEg4KBnBpbm5lZBgQIAEoCBIlCgdyZWNvcmRzGBEgASgLMhQuc3RhcmxpbmcudjEuUmVjb3Jkc0IICgZfZ3JvdXAiOgoHUmVjb3JkcxISCgpjb2xsZWN0aW9uGAEgASgJEgwKBG5hbWUYAiABKAkSDQoFYWZ0ZXIYAyABKAkipwMKBFBhZ2USIgoGZXZlbnRzGAEgAygLMhIuc3RhcmxpbmcudjEuRXZlbnQSEAoIaGVhZF9zZXEYAiABKAQSDQoFZXBvY2gYAyABKAQSEAoIaGFzX21vcmUYBCABKAgSDQoFbW92ZWQYBSABKA0SEQoJcGxhY2VtZW50GAYgASgEEhMKBmFnZV9tcxgHIAEoDUgAiAEBEgwKBHN0YXkYCCABKA0SEQoJZmlyc3Rfc2VxGAkgASgEEhAKCGxhc3Rfc2VxGAogASgEEg8KB2d1YXJkZWQYCyABKAgSDgoGYmFycmVkGAwgASgIEi8KDGNvbnZlcnNhdGlvbhgNIAEoCzIZLnN0YXJsaW5nLnYxLkNvbnZlcnNhdGlvbhIPCgdjdXRfc2VxGA4gASgEEhMKC25vX3JlY2VpcHRzGA8gASgIEg8KB2RlbGV0ZWQYECABKAgSFwoPdW5yZWFkX21lc3NhZ2VzGBEgASgEEh8KBHNlZW4YEiABKAsyES5zdGFybGluZy52MS5TZWVuEhAKCHNpbGVuY2VkGBMgASgIQgkKB19hZ2VfbXMibAoEU2VlbhIOCgZoaWRkZW4YASABKAgSDwoHbGFzdF9tcxgCIAEoAxISCgpyb29tc19vbmx5GAMgASgIEhYKDmJsb2Nrc192ZXJzaW9uGAQgASgEEhcKD3Byb2ZpbGVfdmVyc2lvbhgFIAEoBCIwCgVRdWVyeRIMCgR3aGF0GAEgASgJEgsKA2FwcBgCIAEoCRIMCgRhcmdzGAMgAygJIhYKBkFuc3dlchIMCgRqc29uGAEgASgMInwKBENvcHkSDQoFZ3JvdXAYASABKA0SDAoEY29weRgCIAEoCRILCgNhcHAYAyABKAkSDAoEcm9vbRgEIAEoCRIgCgVwYXJ0cxgFIAMoCzIRLnN0YXJsaW5nLnYxLlBhcnQSDAoEZ29uZRgGIAEoCBIMCgRvdmVyGAcgASgIIvQBCgRQYXJ0EgsKA2FwcBgBIAEoCRIMCgRyb29tGAIgASgJEhEKCWFmdGVyX3NlcRgDIAEoBBIOCgZldmVudHMYBCADKAwSDQoFc3RhdGUYBSABKAwSDQoFd2hvbGUYBiABKAgSLQoGZXJhc2VkGAkgAygLMh0uc3RhcmxpbmcudjEuUGFydC5FcmFzZWRFbnRyeRIhCgVlcnJvchgHIAEoCzISLnN0YXJsaW5nLnYxLkVycm9yEg8KB3ByZXNlbnQYCCABKAgaLQoLRXJhc2VkRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgDOgI4ASI3CgVQYXJ0cxIMCgRjb3B5GAEgASgJEiAKBXBhcnRzGAIgAygLMhEuc3RhcmxpbmcudjEuUGFydCIXCgRQaW5nEg8KB3BhZGRpbmcYASABKAwiBgoEUG9uZyJICgZHb2F3YXkSEgoKYWx0ZXJuYXRlcxgBIAMoCRIUCgxhZnRlcl9taW5fbXMYAiABKA0SFAoMYWZ0ZXJfbWF4X21zGAMgASgNIhgKB1JlZnJlc2gSDQoFdG9rZW4YASABKAkiIQoJUmVmcmVzaGVkEhQKDHJlc3VtZV90b2tlbhgBIAEoCSIZCghFeHBpcmluZxINCgVpbl9tcxgBIAEoDSI6CgdQcm9wb3NlEg0KBWdyb3VwGAEgASgNEg8KB2NvbW1hbmQYAiABKAwSDwoHYXR0ZW1wdBgDIAEoBCIjCgtDb21wcmVzc2lvbhIUCgxkaWN0aW9uYXJpZXMYASADKA0iVgoGU2lnbmFsEgwKBHJvb20YASABKAkSDgoGdHlwaW5nGAIgASgIEg4KBmFjdF9hcxgDIAEoCRIMCgRsaXZlGAQgASgJEhAKCHJlYWRfc2VxGAUgASgEIsIBCgdTaWduYWxzEg4KBmZvbGxvdxgBIAEoBBIOCgZ0eXBpbmcYAiADKAkSDgoGb3RoZXJzGAMgASgNEhAKCHNlc3Npb25zGAQgASgNEg0KBXVzZXJzGAUgASgNEiYKBnN0YXRlcxgGIAMoCzIWLnN0YXJsaW5nLnYxLlVzZXJTdGF0ZRIPCgdlZGl0aW9uGAcgASgEEh8KBGxpdmUYCCADKAsyES5zdGFybGluZy52MS5MaW5lEgwKBHNhaWQYCSABKAQiRgoETGluZRIMCgR1c2VyGAEgASgJEg8KB2NvbnRlbnQYAiABKAkSDQoFdHNfbXMYAyABKAMSEAoIcmVhZF9zZXEYBCABKAQiawoJVXNlclN0YXRlEgwKBHVzZXIYASABKAkSIQoFc3RhdGUYAiABKA4yEi5zdGFybGluZy52MS5TdGF0ZRIUCgxsYXN0X3NlZW5fbXMYAyABKAMSFwoPcHJvZmlsZV92ZXJzaW9uGAQgASgEIjoKCFByZXNlbmNlEh8KA293bhgBIAEoDjISLnN0YXJsaW5nLnYxLlN0YXRlEg0KBXdhdGNoGAIgAygJIqkBCglBZ2dyZWdhdGUSCwoDYXBwGAEgASgJEgwKBHJvb20YAiABKAkSIgoGc2hhcmVzGAMgAygLMhIuc3RhcmxpbmcudjEuU2hhcmUSDAoEb3ZlchgEIAEoCBIMCgR1c2VyGAUgASgJEiAKBXRhbGtzGAYgAygLMhEuc3RhcmxpbmcudjEuVGFsaxIfCgRzZWVuGAcgASgLMhEuc3RhcmxpbmcudjEuU2VlbiJ3CgRUYWxrEgwKBG5vZGUYASABKAkSEAoIYmVnYW5fbXMYAiABKAMSDQoFYWZ0ZXIYAyABKAQSDAoEdXB0bxgEIAEoBBIgCgVsaW5lcxgFIAMoCzIRLnN0YXJsaW5nLnYxLkxpbmUSEAoIcmVjZWlwdHMYBiABKAQigwEKBVNoYXJlEgwKBG5vZGUYASABKAkSDQoFc3RhbXAYAiABKAQSDgoGYWdlX21zGAMgASgNEg4KBnR5cGluZxgEIAMoCRIOCgZ0eXBlcnMYBSABKA0SEAoIc2Vzc2lvbnMYBiABKA0SDQoFdXNlcnMYByABKA0SDAoEYXdheRgIIAEoDSK9AQoGQXBwZW5kEgwKBHJvb20YASABKAkSCwoDc2VxGAIgASgEEg8KB2F0dGVtcHQYAyABKA0SDgoGb2Zmc2V0GAQgASgNEgwKBHRleHQYBSABKAkSGAoQcmVhc29uaW5nX29mZnNldBgGIAEoDRIRCglyZWFzb25pbmcYByABKAkSDgoGYWN0X2FzGAggASgJEgsKA2FwcBgJIAEoCRIfCgRyYW5rGAogASgOMhEuc3RhcmxpbmcudjEuUm9sZSJdCghBcHBlbmRlZBIOCgZvZmZzZXQYASABKA0SGAoQcmVhc29uaW5nX29mZnNldBgCIAEoDRInCgVzdGF0ZRgDIAEoDjIYLnN0YXJsaW5nLnYxLlN0cmVhbVN0YXRlIn8KClJlYWRTdHJlYW0SDgoGZm9sbG93GAEgASgEEgsKA3NlcRgCIAEoBBIPCgdhdHRlbXB0GAMgASgNEg4KBm9mZnNldBgEIAEoDRIYChByZWFzb25pbmdfb2Zmc2V0GAUgASgNEgsKA2FwcBgGIAEoCRIMCgRyb29tGAcgASgJInEKBURlbHRhEg8KB2F0dGVtcHQYASABKA0SDgoGb2Zmc2V0GAIgASgNEgwKBHRleHQYAyABKAkSGAoQcmVhc29uaW5nX29mZnNldBgEIAEoDRIRCglyZWFzb25pbmcYBSABKAkSDAoEbGFzdBgGIAEoCCJnCgxDYW5jZWxTdHJlYW0SDAoEcm9vbRgBIAEoCRILCgNzZXEYAiABKAQSDgoGYWN0X2FzGAMgASgJEgsKA2FwcBgEIAEoCRIfCgRyYW5rGAUgASgOMhEuc3RhcmxpbmcudjEuUm9sZSqdAwoES2luZBIUChBLSU5EX1VOU1BFQ0lGSUVEEAASEAoMS0lORF9NRVNTQUdFEAESDwoLS0lORF9BQ1RJT04QAhINCglLSU5EX0pPSU4QAxIOCgpLSU5EX0xFQVZFEAQSDwoLS0lORF9DUkVBVEUQBRINCglLSU5EX0VESVQQBhIPCgtLSU5EX1JFQ0FMTBAHEg4KCktJTkRfUkVBQ1QQCBIMCghLSU5EX1BJThAJEg8KC0tJTkRfSU5WSVRFEAoSDQoJS0lORF9LSUNLEAsSDAoIS0lORF9CQU4QDBINCglLSU5EX01VVEUQDRIQCgxLSU5EX0FQUE9JTlQQDhIMCghLSU5EX1NFVBAPEg0KCUtJTkRfTkVXUxAQEg0KCUtJTkRfTUFSSxAREg4KCktJTkRfTEFURVIQEhIOCgpLSU5EX0VOVEVSEBMSDwoLS0lORF9FWFBJUkUQFBIPCgtLSU5EX0RFTEVURRAVEg0KCUtJTkRfU0VFThAWEg8KC0tJTkRfUkVDT1JEEBcSEQoNS0lORF9ERVNDUklCRRAYKpcBCgRSb2xlEhQKEFJPTEVfVU5TUEVDSUZJRUQQABIPCgtST0xFX0JBTk5FRBABEhEKDVJPTEVfT1VUU0lERVIQAhIQCgxST0xFX0lOVklURUQQAxIPCgtST0xFX01FTUJFUhAEEhIKDlJPTEVfTU9ERVJBVE9SEAUSDgoKUk9MRV9BRE1JThAGEg4KClJPTEVfT1dORVIQByqpAQoLU3RyZWFtU3RhdGUSHAoYU1RSRUFNX1NUQVRFX1VOU1BFQ0lGSUVEEAASFQoRU1RSRUFNX1NUQVRFX09QRU4QARIVChFTVFJFQU1fU1RBVEVfRE9ORRACEhoKFlNUUkVBTV9TVEFURV9DQU5DRUxMRUQQAxIXChNTVFJFQU1fU1RBVEVfRkFJTEVEEAQSGQoVU1RSRUFNX1NUQVRFX1RPT19MT05HEAUqaQoIQWNrTGV2ZWwSGQoVQUNLX0xFVkVMX1VOU1BFQ0lGSUVEEAASFgoSQUNLX0xFVkVMX0FDQ0VQVEVEEAESFwoTQUNLX0xFVkVMX0NPTU1JVFRFRBACEhEKDUFDS19MRVZFTF9HRU8QAyqhAQoGQWNjZXNzEhYKEkFDQ0VTU19VTlNQRUNJRklFRBAAEg8KC0FDQ0VTU19PUEVOEAESEgoOQUNDRVNTX01FTUJFUlMQAhIQCgxBQ0NFU1NfR1JPVVAQAxIRCg1BQ0NFU1NfRElSRUNUEAQSEgoOQUNDRVNTX0NIQU5ORUwQBRIPCgtBQ0NFU1NfTElWRRAGEhAKDEFDQ0VTU19JTkJPWBAHKlMKBVN0YXRlEhUKEVNUQVRFX1VOU1BFQ0lGSUVEEAASEQoNU1RBVEVfT0ZGTElORRABEg4KClNUQVRFX0FXQVkQAhIQCgxTVEFURV9PTkxJTkUQA0IrWilnaXRodWIuY29tL3N0YXJsaW5nLWltL3N0YXJsaW5nL3dpcmU7d2lyZWIGcHJvdG8z");
+var file_im = /* @__PURE__ */ fileDesc(/* @__PURE__ */ btoa(`
+\bim.proto\vstarling.v1"\xF7
+
+Frame
+
+id (#
+hello (\v2.starling.v1.HelloH\0'
+\x07welcome (\v2.starling.v1.WelcomeH\0#
+error (\v2.starling.v1.ErrorH\0'
+\x07publish (\v2.starling.v1.PublishH\0
+ack (\v2.starling.v1.AckH\0%
+create\x07 (\v2.starling.v1.CreateH\0%
+follow\b (\v2.starling.v1.FollowH\0)
+\bfollowed	 (\v2.starling.v1.FollowedH\0)
+\bunfollow
+ (\v2.starling.v1.UnfollowH\0%
+events\v (\v2.starling.v1.EventsH\0'
+\x07history\f (\v2.starling.v1.HistoryH\0!
+page\r (\v2.starling.v1.PageH\0#
+query (\v2.starling.v1.QueryH\0%
+answer (\v2.starling.v1.AnswerH\0%
+goaway (\v2.starling.v1.GoawayH\0'
+\x07refresh (\v2.starling.v1.RefreshH\0%
+signal (\v2.starling.v1.SignalH\0'
+\x07signals (\v2.starling.v1.SignalsH\0)
+\bpresence (\v2.starling.v1.PresenceH\0!
+ping (\v2.starling.v1.PingH\0!
+pong (\v2.starling.v1.PongH\0!
+copy (\v2.starling.v1.CopyH\0#
+parts (\v2.starling.v1.PartsH\0'
+\x07pending (\v2.starling.v1.PendingH\0)
+\bexpiring (\v2.starling.v1.ExpiringH\0+
+	refreshed\x1B (\v2.starling.v1.RefreshedH\0'
+\x07propose (\v2.starling.v1.ProposeH\0/
+\vcompression (\v2.starling.v1.CompressionH\0+
+	aggregate  (\v2.starling.v1.AggregateH\0%
+append! (\v2.starling.v1.AppendH\0)
+\bappended" (\v2.starling.v1.AppendedH\0.
+\vread_stream# (\v2.starling.v1.ReadStreamH\0#
+delta$ (\v2.starling.v1.DeltaH\02
+\rcancel_stream% (\v2.starling.v1.CancelStreamH\0B
+body"R
+Hello\r
+token (	
+device (	\r
+agent (	
+resume (	\v
+app (	"\xBC
+\x07Welcome
+\x07session (	\f
+node (	
+region (	\v
+app (	\f
+user (	
+server_time_ms (
+\fheartbeat_ms\x07 (\r#
+limits\b (\v2.starling.v1.Limits
+\fresume_token	 (	"X
+Limits
+\vframe_bytes (\r
+\rcontent_bytes (\r
+\x07follows (\r
+	in_flight (\r"\xBD
+Error\f
+code (	
+\x07message (	
+	retryable (\b
+retry_after_ms (\r\r
+limit (
+\bhead_seq (\f
+node\x07 (	\r
+group\b (\r\f
+stay	 (\r
+\x07regions
+ (	\r
+quota\v (	"\xB0
+Detail
+
+target_seq (
+\bupto_seq (
+\breply_to (
+thread (
+\x07subject (	
+role (2.starling.v1.Role
+\buntil_ms\x07 (\v
+key\b (	\f
+undo	 (\b'
+\bmentions
+ (\v2.starling.v1.Mentions
+silent\v (\b\r
+ttl_s\f (\r/
+\fconversation\r (\v2.starling.v1.Conversation
+\x07sent_ms ('
+stream (\v2.starling.v1.StreamInfo
+\bmetadata (	
+\vattachments (	%
+\x07forward (\v2.starling.v1.Forward"A
+\x07Forward\f
+room (	\v
+seq (\f
+user (	\r
+ts_ms ("\xA5
+
+StreamInfo'
+state (2.starling.v1.StreamState
+\x07attempt (\r
+\x07restart (\b
+	reasoning (	\f
+data (	
+\finput_tokens (\r
+\routput_tokens\x07 (\r"\x96
+\fConversation\f
+room (	
+role (2.starling.v1.Role\r
+epoch (
+\bhead_seq (
+\bmessages ("
+last (\v2.starling.v1.Glimpse\f
+kept\x07 (\b
+\bread_seq\b (
+\rread_messages	 (
+\rdelivered_seq
+ (
+unread_messages\v (
+\bmentions\f (\v
+own\r (
+\bown_more (
+\bown_upto (
+unread (\b
+pinned (\b
+\barchived (\b
+muted_until_ms (
+\x07deleted (\b
+hidden (#
+access (2.starling.v1.Access\r
+title (	
+\x07picture (	
+alerts (
+alerts_changed ("p
+\x07Glimpse\v
+seq (\f
+user (	\f
+type (	\f
+text (	\r
+ts_ms (
+\x07preview (	
+origin\x07 (	"L
+\bMentions\r
+users (	#
+\beveryone (2.starling.v1.Role\f
+here (\b"\xE7
+\x07Publish\f
+room (	
+\rclient_msg_id (	
+kind (2.starling.v1.Kind\f
+type (	
+\x07content (	
+act_as (	
+\x07attempt\x07 (\r\r
+trace\b (\f"
+ack	 (2.starling.v1.AckLevel#
+detail
+ (\v2.starling.v1.Detail"\x84
+Create\f
+room (	
+\rclient_msg_id (	#
+access (2.starling.v1.Access
+act_as (	
+\x07attempt (\r
+\x07sent_ms ("\x90
+Ack
+\rclient_msg_id (	
+msg_id (	\v
+seq (\r
+epoch (\r
+ts_ms (
+	duplicate (\b$
+level\x07 (2.starling.v1.AckLevel"\x91
+Event\v
+seq (\f
+user (	
+kind (2.starling.v1.Kind\f
+type (	
+\x07content (	\r
+ts_ms (
+\rclient_msg_id\x07 (	
+msg_id\b (	\r
+trace	 (\f#
+detail
+ (\v2.starling.v1.Detail
+	uncounted\v (
+\x07removed\f (\f
+fold\r (\v2.starling.v1.Fold"\xD1
+Fold
+\bversions (\r
+	edited_ms (
+\vrecalled_by (
+	pinned_by ((
+	reactions (\v2.starling.v1.Reaction
+\x07replies (\r
+
+last_reply\x07 (
+\brepliers\b (	\f
+gone	 (\b\r
+edits
+ ("4
+\bReaction\v
+key (	\r
+count (\r\f
+mine (\b"\xA0
+Follow\f
+room (	
+	after_seq (\r
+epoch (
+	from_head (\b\v
+app (	
+\bas_relay (\b
+
+to_replica\x07 (\b
+\x07signals\b (\b
+\x07pending	 (\b"R
+\bFollowed
+	recovered (\b
+\bhead_seq (\r
+epoch (
+
+no_signals (\b"
+\bUnfollow
+follow ("<
+Events
+follow ("
+events (\v2.starling.v1.Event"\`
+\x07Pending
+follow ("
+events (\v2.starling.v1.Event!
+ended (\v2.starling.v1.Event"\xE8
+\x07History\f
+room (	
+	after_seq (\r
+limit (\r
+\flinearizable (\b\v
+app (	
+	max_bytes (\r
+group\x07 (\rH\0\x88
+folded\b (\b
+
+before_seq	 (
+newest
+ (\b
+thread\v (\f
+user\f (	/
+\fconversation\r (\v2.starling.v1.Conversation
+\x07from_ms (
+hidden (
+pinned (\b%
+\x07records (\v2.starling.v1.RecordsB\b
+_group":
+\x07Records
+
+collection (	\f
+name (	\r
+after (	"\xA7
+Page"
+events (\v2.starling.v1.Event
+\bhead_seq (\r
+epoch (
+\bhas_more (\b\r
+moved (\r
+	placement (
+age_ms\x07 (\rH\0\x88\f
+stay\b (\r
+	first_seq	 (
+\blast_seq
+ (
+\x07guarded\v (\b
+barred\f (\b/
+\fconversation\r (\v2.starling.v1.Conversation
+\x07cut_seq (
+\vno_receipts (\b
+\x07deleted (\b
+unread_messages (
+seen (\v2.starling.v1.Seen
+\bsilenced (\bB	
+\x07_age_ms"l
+Seen
+hidden (\b
+\x07last_ms (
+
+rooms_only (\b
+blocks_version (
+profile_version ("0
+Query\f
+what (	\v
+app (	\f
+args (	"
+Answer\f
+json (\f"|
+Copy\r
+group (\r\f
+copy (	\v
+app (	\f
+room (	 
+parts (\v2.starling.v1.Part\f
+gone (\b\f
+over\x07 (\b"\xF4
+Part\v
+app (	\f
+room (	
+	after_seq (
+events (\f\r
+state (\f\r
+whole (\b-
+erased	 (\v2.starling.v1.Part.ErasedEntry!
+error\x07 (\v2.starling.v1.Error
+\x07present\b (\b-
+\vErasedEntry\v
+key (	\r
+value (:8"7
+Parts\f
+copy (	 
+parts (\v2.starling.v1.Part"
+Ping
+\x07padding (\f"
+Pong"H
+Goaway
+
+alternates (	
+\fafter_min_ms (\r
+\fafter_max_ms (\r"
+\x07Refresh\r
+token (	"!
+	Refreshed
+\fresume_token (	"
+\bExpiring\r
+in_ms (\r":
+\x07Propose\r
+group (\r
+\x07command (\f
+\x07attempt ("#
+\vCompression
+\fdictionaries (\r"V
+Signal\f
+room (	
+typing (\b
+act_as (	\f
+live (	
+\bread_seq ("\xC2
+\x07Signals
+follow (
+typing (	
+others (\r
+\bsessions (\r\r
+users (\r&
+states (\v2.starling.v1.UserState
+\x07edition\x07 (
+live\b (\v2.starling.v1.Line\f
+said	 ("F
+Line\f
+user (	
+\x07content (	\r
+ts_ms (
+\bread_seq ("k
+	UserState\f
+user (	!
+state (2.starling.v1.State
+\flast_seen_ms (
+profile_version (":
+\bPresence
+own (2.starling.v1.State\r
+watch (	"\xA9
+	Aggregate\v
+app (	\f
+room (	"
+shares (\v2.starling.v1.Share\f
+over (\b\f
+user (	 
+talks (\v2.starling.v1.Talk
+seen\x07 (\v2.starling.v1.Seen"w
+Talk\f
+node (	
+\bbegan_ms (\r
+after (\f
+upto ( 
+lines (\v2.starling.v1.Line
+\breceipts ("\x83
+Share\f
+node (	\r
+stamp (
+age_ms (\r
+typing (	
+typers (\r
+\bsessions (\r\r
+users\x07 (\r\f
+away\b (\r"\xBD
+Append\f
+room (	\v
+seq (
+\x07attempt (\r
+offset (\r\f
+text (	
+reasoning_offset (\r
+	reasoning\x07 (	
+act_as\b (	\v
+app	 (	
+rank
+ (2.starling.v1.Role"]
+\bAppended
+offset (\r
+reasoning_offset (\r'
+state (2.starling.v1.StreamState"\x7F
+
+ReadStream
+follow (\v
+seq (
+\x07attempt (\r
+offset (\r
+reasoning_offset (\r\v
+app (	\f
+room\x07 (	"q
+Delta
+\x07attempt (\r
+offset (\r\f
+text (	
+reasoning_offset (\r
+	reasoning (	\f
+last (\b"g
+\fCancelStream\f
+room (	\v
+seq (
+act_as (	\v
+app (	
+rank (2.starling.v1.Role*\x9D
+Kind
+KIND_UNSPECIFIED\0
+\fKIND_MESSAGE
+\vKIND_ACTION\r
+	KIND_JOIN
+
+KIND_LEAVE
+\vKIND_CREATE\r
+	KIND_EDIT
+\vKIND_RECALL\x07
+
+KIND_REACT\b\f
+\bKIND_PIN	
+\vKIND_INVITE
+\r
+	KIND_KICK\v\f
+\bKIND_BAN\f\r
+	KIND_MUTE\r
+\fKIND_APPOINT\f
+\bKIND_SET\r
+	KIND_NEWS\r
+	KIND_MARK
+
+KIND_LATER
+
+KIND_ENTER
+\vKIND_EXPIRE
+\vKIND_DELETE\r
+	KIND_SEEN
+\vKIND_RECORD
+\rKIND_DESCRIBE*\x97
+Role
+ROLE_UNSPECIFIED\0
+\vROLE_BANNED
+\rROLE_OUTSIDER
+\fROLE_INVITED
+\vROLE_MEMBER
+ROLE_MODERATOR
+
+ROLE_ADMIN
+
+ROLE_OWNER\x07*\xA9
+\vStreamState
+STREAM_STATE_UNSPECIFIED\0
+STREAM_STATE_OPEN
+STREAM_STATE_DONE
+STREAM_STATE_CANCELLED
+STREAM_STATE_FAILED
+STREAM_STATE_TOO_LONG*i
+\bAckLevel
+ACK_LEVEL_UNSPECIFIED\0
+ACK_LEVEL_ACCEPTED
+ACK_LEVEL_COMMITTED
+\rACK_LEVEL_GEO*\xA1
+Access
+ACCESS_UNSPECIFIED\0
+\vACCESS_OPEN
+ACCESS_MEMBERS
+\fACCESS_GROUP
+\rACCESS_DIRECT
+ACCESS_CHANNEL
+\vACCESS_LIVE
+\fACCESS_INBOX\x07*S
+State
+STATE_UNSPECIFIED\0
+\rSTATE_OFFLINE
+
+STATE_AWAY
+\fSTATE_ONLINEB+Z)github.com/starling-im/starling/wire;wirebproto3`));
 var FrameSchema = /* @__PURE__ */ messageDesc(file_im, 0);
 var EventSchema = /* @__PURE__ */ messageDesc(file_im, 14);
 var Kind = /* @__PURE__ */ ((Kind2) => {
@@ -3775,8 +4289,8 @@ var Session = class {
   /** Is {@link call} that waits for an answer of a kind. */
   ask(body, kind, signal) {
     return new Promise((resolve, reject) => {
-      signal?.throwIfAborted();
-      const abort = () => reject(signal?.reason);
+      throwIfAborted(signal);
+      const abort = () => reject(reasonOf(signal));
       signal?.addEventListener("abort", abort);
       this.call(body, (error, answer) => {
         signal?.removeEventListener("abort", abort);
@@ -3787,13 +4301,13 @@ var Session = class {
     });
   }
   stream() {
-    const decoder = new Decoder();
+    const decoder2 = new Decoder();
     return (chunk) => {
       this.heard = Date.now();
       try {
-        for (const frame2 of decoder.push(chunk)) this.#take(frame2);
+        for (const frame2 of decoder2.push(chunk)) this.#take(frame2);
       } catch (e) {
-        this.close(e instanceof StarlingError ? e : new StarlingError("protocol_error", `cannot decode frame: ${asError(e).message}`));
+        this.close(e instanceof StarlingError ? e : new StarlingError("protocol_error", `cannot decode frame: ${asError(e).message}`, { cause: e }));
       }
     };
   }
@@ -3817,7 +4331,7 @@ var Session = class {
   /** Ends the session, and with it all calls. */
   close(why) {
     if (this.#over) return;
-    this.#over = lost(why.message);
+    this.#over = lost(why.message, why);
     this.#connection?.close();
     this.#end(why);
     const open = [...this.#open.values()];
@@ -3836,14 +4350,14 @@ function final(e) {
 // src/wait.ts
 function pause(ms, signal) {
   return new Promise((resolve, reject) => {
-    signal?.throwIfAborted();
+    throwIfAborted(signal);
     const end = () => {
       clearTimeout(timer);
       signal?.removeEventListener("abort", abort);
     };
     const abort = () => {
       end();
-      reject(signal?.reason);
+      reject(reasonOf(signal));
     };
     const timer = setTimeout(() => {
       end();
@@ -3853,12 +4367,10 @@ function pause(ms, signal) {
   });
 }
 async function until(signals, ms, work) {
-  const any = new AbortController();
-  const abort = (event) => any.abort(event.target.reason);
-  for (const signal of signals) {
-    signal?.throwIfAborted();
-    signal?.addEventListener("abort", abort);
-  }
+  const any = abortController();
+  const abort = (event) => any.abort(reasonOf(event.target));
+  for (const signal of signals) throwIfAborted(signal);
+  for (const signal of signals) signal?.addEventListener("abort", abort);
   const timer = ms < Infinity ? setTimeout(() => any.abort(lost(`no response within ${ms} ms`)), ms) : void 0;
   try {
     return await work(any.signal);
@@ -3917,7 +4429,7 @@ function dialAny(origins2, transports, memory, push, signal) {
   return race(origins2, (_, i) => i === 1 ? nodeHeadStart : i * dialWithin / 2, async (origin, stop) => {
     return { session: await until([stop], dialWithin, (signal2) => dial(origin, transports, memory, push, signal2)), origin };
   }, signal, (failures) => {
-    if (signal.aborted) return signal.reason;
+    if (signal.aborted) return reasonOf(signal);
     return failures.every((e) => e instanceof DialError) ? clusterFailure(failures) : failures.at(-1);
   });
 }
@@ -3935,8 +4447,8 @@ async function dial(origin, transports, memory, push, signal) {
   });
 }
 async function race(ways, waits, go, signal, combine) {
-  const racers = ways.map((way, index) => ({ way, index, stop: new AbortController() }));
-  const abort = () => racers.forEach(({ stop }) => stop.abort(signal.reason));
+  const racers = ways.map((way, index) => ({ way, index, stop: abortController() }));
+  const abort = () => racers.forEach(({ stop }) => stop.abort(reasonOf(signal)));
   signal.addEventListener("abort", abort);
   let before;
   try {
@@ -3966,14 +4478,14 @@ var Emitter = class {
   /** Waits for the next event with this name. If the signal aborts first, it rejects with the signal's reason. */
   once(name, signal) {
     return new Promise((resolve, reject) => {
-      signal?.throwIfAborted();
+      throwIfAborted(signal);
       const end = () => {
         off();
         signal?.removeEventListener("abort", abort);
       };
       const abort = () => {
         end();
-        reject(signal?.reason);
+        reject(reasonOf(signal));
       };
       const off = this.on(name, (value) => {
         end();
@@ -4027,20 +4539,21 @@ var Entrance = class {
   async enter(origins2, push, closing) {
     let last2;
     for (let left = origins2; left.length > 0; ) {
-      closing.throwIfAborted();
+      throwIfAborted(closing);
       const resume = this.#resume;
       const who = resume ? { resume } : this.options.getToken ? { token: await this.#token() } : { app: this.options.guestOf };
+      throwIfAborted(closing);
       const { session, origin } = await dialAny(left, this.transports, this.memory, push, closing);
       try {
         return { session, origin, welcome: await this.#hello(session, who, closing) };
       } catch (e) {
         const why = session.isOver ? await session.ended : asError(e);
         session.close(why);
-        closing.throwIfAborted();
+        throwIfAborted(closing);
         last2 = why;
         const refused = why.code === "unauthenticated" || why.code === "token_expired";
         if (refused && resume) this.#resume = "";
-        else if (why.code === "token_expired") throw new StarlingError("unauthenticated", "getToken returned a token that has expired");
+        else if (why.code === "token_expired") throw new StarlingError("unauthenticated", "getToken returned a token that has expired", { cause: why });
         else if (final(why)) break;
         else left = left.filter((other) => other !== origin);
       }
@@ -4061,7 +4574,7 @@ var Entrance = class {
       return token;
     } catch (e) {
       const message = `getToken failed: ${asError(e).message}`;
-      throw this.#known ? new StarlingError("unavailable", message, { retryable: true }) : new StarlingError("unauthenticated", message);
+      throw new StarlingError(this.#known ? "unavailable" : "unauthenticated", message, { retryable: this.#known, cause: e });
     }
   }
 };
@@ -4224,18 +4737,36 @@ function ackOf(a) {
   return { level: levels.of(a.level) ?? "committed", msgId: a.msgId, seq: Number(a.seq), epoch: Number(a.epoch), time: new Date(Number(a.tsMs)), duplicate: a.duplicate };
 }
 
+// src/bytes.ts
+async function bytesOf(blob) {
+  const buffer = await (blob.arrayBuffer?.() ?? new Promise((resolve, reject) => {
+    const reader = new FileReader();
+    reader.onload = () => resolve(reader.result);
+    reader.onerror = () => reject(reader.error);
+    reader.readAsArrayBuffer(blob);
+  }));
+  return new Uint8Array(buffer);
+}
+function toBase64(bytes) {
+  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
+}
+function fromBase64(text) {
+  return Uint8Array.from(atob(text), (c) => c.charCodeAt(0));
+}
+
 // src/events.ts
 var post = 90 << 10;
 function serverSentEvents() {
   return {
     name: "sse",
-    available: typeof fetch !== "undefined",
+    available: typeof Response !== "undefined" && "body" in Response.prototype,
+    // React Native's fetch cannot stream
     waits: 3e3,
     // it would often win: browsers have a connection for it already
     async dial(origin, listener, signal) {
-      const end = new AbortController();
-      const abort = () => end.abort(signal.reason);
-      signal.throwIfAborted();
+      const end = abortController();
+      const abort = () => end.abort(reasonOf(signal));
+      throwIfAborted(signal);
       signal.addEventListener("abort", abort);
       try {
         const answer = await fetch(`${origin}/sse`, { signal: end.signal, cache: "no-store" });
@@ -4281,7 +4812,7 @@ var Posts = class {
     let last2 = { code: 0, reason: "" };
     try {
       for await (const { kind, data } of events) {
-        if (kind === "") take(Uint8Array.from(atob(data), (c) => c.charCodeAt(0)));
+        if (kind === "") take(fromBase64(data));
         if (kind === "ping") this.send(new Uint8Array());
         if (kind === "close") last2 = JSON.parse(data);
       }
@@ -4335,58 +4866,87 @@ var Keeper = class extends Emitter {
   heartbeat;
   /** The session in service. */
   link;
-  #closing = new AbortController();
+  #closing = abortController();
+  /** Aborts at a suspension or at the end. `resume` replaces it. */
+  #active = abortController();
   /** Connected to already, to go on with when the link ends. */
   #next;
   #moving;
   /** Runs until there is no hope, or it is closed. */
   async run() {
-    const wake = () => this.ping().catch(() => {
+    const wake = () => this.link && this.ping().catch(() => {
     });
     globalThis.addEventListener?.("online", wake);
-    let why = new StarlingError("closed", "the client was closed");
+    let why;
     let known = false;
     for (let tries = 0; !this.#closing.signal.aborted; tries++) {
+      const active = this.#active.signal;
       try {
+        throwIfAborted(active);
         const link = this.#next ?? await this.#enter(this.origins);
         known = true;
         const since = Date.now();
         this.#next = void 0;
-        const end = await this.#serve(link);
-        if (final(end)) throw end;
+        if (active.aborted) link.session.close(asError(reasonOf(active)));
+        const end = await (active.aborted ? link.session.ended : this.#serve(link));
+        if (active.aborted || final(end)) throw end;
         if (Date.now() - since > reconnect[1]) tries = 0;
         if (!this.#next) await this.#pause(tries, end);
       } catch (e) {
+        if (active.aborted) {
+          if (this.suspended) await this.once("resume", this.#closing.signal).catch(() => {
+          });
+          tries = -1;
+          continue;
+        }
         why = asError(e);
-        if (this.#closing.signal.aborted || final(why)) break;
+        if (final(why)) break;
         if (!known && why instanceof DialError && why.untrusted) break;
         this.emit("retry", { error: why, first: !known && tries === 0 });
         await this.#pause(tries, why);
       }
     }
     globalThis.removeEventListener?.("online", wake);
-    this.emit("end", why);
+    this.#closing.abort(why);
+    this.emit("end", asError(reasonOf(this.#closing.signal)));
   }
   close() {
     const why = new StarlingError("closed", "the client was closed");
     this.#closing.abort(why);
+    this.#disconnect(why);
+  }
+  get suspended() {
+    return this.#active.signal.aborted && !this.#closing.signal.aborted;
+  }
+  /** Closes the connection, and opens none until `resume`. */
+  suspend() {
+    this.#disconnect(new StarlingError("unavailable", "the client is suspended", { retryable: true }));
+  }
+  resume() {
+    if (!this.suspended) return;
+    this.#active = abortController();
+    this.emit("resume", void 0);
+  }
+  #disconnect(why) {
+    this.#active.abort(why);
     this.link?.session.close(why);
     this.#next?.session.close(why);
+    this.#next = void 0;
   }
   #enter(origins2) {
     return this.entrance.enter(origins2, (body, session) => {
       if (body.case === "goaway") void this.#move(session, body.value);
       else if (body.case === "expiring") void this.#renew(session);
       else this.emit("push", body);
-    }, this.#closing.signal);
+    }, this.#active.signal);
   }
   /** Waits before the next try; not when the device has a network again. */
   async #pause(tries, why) {
-    const wake = new AbortController();
+    const wake = abortController();
     const online = () => wake.abort();
     globalThis.addEventListener?.("online", online);
     const ms = why.retryAfterMs + fullJitter(tries, ...reconnect);
-    await until([wake.signal, this.#closing.signal], Infinity, (signal) => pause(ms, signal)).catch(() => {
+    await until([wake.signal, this.#active.signal], Infinity, (signal) => pause(ms, signal)).catch(() => {
     });
     globalThis.removeEventListener?.("online", online);
   }
@@ -4407,7 +4967,7 @@ var Keeper = class extends Emitter {
     this.#moving = session;
     const from = this.link?.origin;
     const others = [...alternates.map((node) => `https://${node}`), ...this.origins].filter((origin) => origin !== from);
-    await pause(afterMinMs + Math.random() * Math.max(0, afterMaxMs - afterMinMs), this.#closing.signal).catch(() => {
+    await pause(afterMinMs + Math.random() * Math.max(0, afterMaxMs - afterMinMs), this.#active.signal).catch(() => {
     });
     for (let tries = 0; !session.isOver; tries++) {
       try {
@@ -4454,8 +5014,8 @@ var Keeper = class extends Emitter {
       try {
         return await link.session.ask(request, kind, signal);
       } catch (e) {
-        signal?.throwIfAborted();
-        this.#closing.signal.throwIfAborted();
+        throwIfAborted(signal);
+        throwIfAborted(this.#closing.signal);
         if (!asError(e).retryable || asError(e).quota.startsWith("function_")) throw e;
         await pause(Math.max(asError(e).retryAfterMs, halfJitter(tries, ...retry)), signal);
       }
@@ -4475,8 +5035,8 @@ function origins({ servers, getToken, guestOf }) {
   return all.map((server) => {
     try {
       return new URL(server.includes("://") ? server.replace(/^ws/, "http") : `https://${server}`).origin;
-    } catch {
-      throw new StarlingError("bad_request", `invalid server ${JSON.stringify(server)}: must be host:port or a URL`);
+    } catch (cause) {
+      throw new StarlingError("bad_request", `invalid server ${JSON.stringify(server)}: must be host:port or a URL`, { cause });
     }
   });
 }
@@ -4493,6 +5053,8 @@ var Outbox = class {
   #attempt = 0;
   #place = 0;
   #most = 1;
+  /** The number of unfinished messages. */
+  size = 0;
   /** The messages without an end, of one room or of all, in the order in which they were sent. */
   messages(room) {
     return [...this.#lanes].filter(([name]) => room === void 0 || name === room).flatMap(([, l]) => [...l.accepted, ...l.open]).sort((a, b) => a.place - b.place).map((s) => s.message);
@@ -4503,6 +5065,7 @@ var Outbox = class {
       lane = { attempt: this.#attempt, open: [], next: 0, accepted: /* @__PURE__ */ new Set(), calls: 0, held: false, delay: 0, failures: 0 };
       this.#lanes.set(message.room, lane);
     }
+    this.size++;
     lane.open.push({ place: ++this.#place, message, calling: false, maybe: false });
     this.#pump(lane);
   }
@@ -4556,7 +5119,7 @@ var Outbox = class {
   #failed(lane, send, error) {
     send.maybe ||= error.unknown;
     if (!error.retryable) {
-      const end = send.maybe && !error.unknown && !certain.has(error.code) ? new StarlingError("unavailable", `outcome unknown: an earlier attempt may have succeeded, and the retry failed: ${error.message}`) : error;
+      const end = send.maybe && !error.unknown && !certain.has(error.code) ? new StarlingError("unavailable", `outcome unknown: an earlier attempt may have succeeded, and the retry failed: ${error.message}`, { cause: error }) : error;
       return this.#settle(lane, send, () => send.message.failed(end));
     }
     if (!lane.held) {
@@ -4581,6 +5144,7 @@ var Outbox = class {
     this.#shut(lane, send);
     lane.accepted.delete(send);
     if (lane.open.length + lane.accepted.size === 0 && lane.calls === 0) this.#lanes.delete(send.message.room);
+    this.size--;
     this.settled(send.message);
     tell();
   }
@@ -4597,11 +5161,12 @@ var certain = /* @__PURE__ */ new Set(["bad_request", "too_large", "conflict", "
 // src/outgoing.ts
 var Outgoing = class {
   /** @internal */
-  constructor(id, room, user, body, at, tell) {
+  constructor(id, room, user, body, at, stored, tell) {
     this.id = id;
     this.room = room;
     this.body = body;
     this.tell = tell;
+    this.stored = stored;
     const says = body.case === "publish" ? body.value : create(EventSchema, { kind: kinds.value("create") });
     this.event = eventOf(room, create(EventSchema, { user, kind: says.kind, type: says.type, content: says.content, detail: says.detail, clientMsgId: id, tsMs: BigInt(at) }));
     this.committed = new Promise((resolve, reject) => {
@@ -4622,6 +5187,11 @@ var Outgoing = class {
   ack;
   /** Resolves when the message is committed, or rejects with a {@link StarlingError}. Awaiting it is optional. */
   committed;
+  /**
+   * Resolves with true once the message is in the client's storage, from where it is sent even after a crash. It
+   * resolves with false if the client has no storage, or if that failed.
+   */
+  stored;
   /** The message as a room event. Its `seq` is 0 until the message is committed. */
   event;
   #resolve;
@@ -4659,7 +5229,139 @@ function frame(body) {
   return create(FrameSchema, { body }).body;
 }
 var freeze = (body) => toBinary(FrameSchema, create(FrameSchema, { body }));
-var thaw = (bytes) => fromBinary(FrameSchema, bytes).body;
+function thaw(bytes) {
+  const { body } = fromBinary(FrameSchema, bytes);
+  if (body.case !== "publish" && body.case !== "create") throw new Error("it is damaged");
+  return body;
+}
+
+// src/storage.ts
+var prefix = "starling.outbox.";
+var KeyValueStore = class {
+  #storage;
+  #last = Promise.resolve();
+  constructor(storage) {
+    this.#storage = storage;
+  }
+  all(owner) {
+    return this.#enqueue(async () => {
+      const keys = (await this.#storage.getAllKeys()).filter((key) => key.startsWith(`${prefix}${owner.slice(0, -1)},`));
+      const values = await Promise.all(keys.map((key) => this.#storage.getItem(key)));
+      return keys.flatMap((key, i) => values[i] == null ? [] : { key: key.slice(prefix.length), owner, ...parse2(values[i]) });
+    });
+  }
+  async put({ key, place, frame: frame2 }) {
+    await this.#enqueue(() => this.#storage.setItem(prefix + key, JSON.stringify({ place, frame: toBase64(frame2) })));
+  }
+  async delete(key) {
+    await this.#enqueue(() => this.#storage.removeItem(prefix + key));
+  }
+  #enqueue(operation) {
+    const result2 = this.#last.then(operation);
+    this.#last = result2.catch(() => {
+    });
+    return result2;
+  }
+};
+function parse2(value) {
+  try {
+    const { place, frame: frame2 } = JSON.parse(value);
+    return { place, frame: fromBase64(frame2) };
+  } catch {
+    return { place: 0, frame: new Uint8Array() };
+  }
+}
+
+// src/store.ts
+function defaultStore() {
+  try {
+    return new IndexedDBStore();
+  } catch {
+    return void 0;
+  }
+}
+var IndexedDBStore = class {
+  #db;
+  constructor(name = "starling") {
+    const opening = indexedDB.open(name, 1);
+    opening.onupgradeneeded = () => opening.result.createObjectStore("outbox", { keyPath: "key" }).createIndex("owner", "owner");
+    this.#db = result(opening);
+    this.#db.catch(() => {
+    });
+  }
+  async all(owner) {
+    return result((await this.#outbox("readonly")).index("owner").getAll(owner));
+  }
+  async put(message) {
+    await result((await this.#outbox("readwrite")).put(message));
+  }
+  async delete(key) {
+    await result((await this.#outbox("readwrite")).delete(key));
+  }
+  async #outbox(mode) {
+    return (await this.#db).transaction("outbox", mode).objectStore("outbox");
+  }
+};
+function result(request) {
+  return new Promise((resolve, reject) => {
+    request.onsuccess = () => resolve(request.result);
+    request.onerror = () => reject(request.error);
+  });
+}
+
+// src/persistence.ts
+var Persistence = class {
+  #owner;
+  #store;
+  #onError;
+  #running = /* @__PURE__ */ new Set();
+  constructor(owner, { store, storage, onStorageError }) {
+    if (store && storage) throw new StarlingError("bad_request", "connect takes store or storage, but not both");
+    this.#owner = owner;
+    this.#store = store ?? (storage ? new KeyValueStore(storage) : defaultStore());
+    this.#onError = onStorageError;
+  }
+  /** Resolves with whether the store has the message. */
+  async save(body, place) {
+    const message = { key: this.#key(body.value.room, body.value.clientMsgId), owner: this.#key(), place };
+    return await this.#run("store a message", (store) => store.put({ ...message, frame: freeze(body) }).then(() => true)) ?? false;
+  }
+  remove(room, id) {
+    this.#delete(this.#key(room, id));
+  }
+  /** Returns the stored messages in send order, and removes those that are damaged. */
+  async load() {
+    const stored = await this.#run("read the stored messages", (store) => store.all(this.#key())) ?? [];
+    return stored.sort((a, b) => a.place - b.place).flatMap(({ key, frame: frame2, place }) => {
+      try {
+        return { body: thaw(frame2), place };
+      } catch (cause) {
+        this.#report(`read the stored message ${key}`, cause);
+        this.#delete(key);
+        return [];
+      }
+    });
+  }
+  /** Resolves when all operations so far have ended. */
+  async flush() {
+    await Promise.all(this.#running);
+  }
+  #delete(key) {
+    void this.#run("remove a stored message", (store) => store.delete(key));
+  }
+  #key(...message) {
+    return JSON.stringify([this.#owner.app, this.#owner.user, ...message]);
+  }
+  #run(action, operation) {
+    const result2 = new Promise((resolve) => resolve(this.#store && operation(this.#store))).catch((cause) => void this.#report(action, cause)).finally(() => this.#running.delete(result2));
+    this.#running.add(result2);
+    return result2;
+  }
+  #report(action, cause) {
+    const error = new StarlingError("internal", `cannot ${action}: ${asError(cause).message}`, { cause });
+    queueMicrotask(() => this.#onError?.(error));
+  }
+};
 
 // node_modules/@noble/hashes/utils.js
 function isBytes(a) {
@@ -4670,10 +5372,10 @@ function abytes(value, length, title = "") {
   const len = value?.length;
   const needsLen = length !== void 0;
   if (!bytes || needsLen && len !== length) {
-    const prefix = title && `"${title}" `;
+    const prefix2 = title && `"${title}" `;
     const ofLen = needsLen ? ` of length ${length}` : "";
     const got = bytes ? `length=${len}` : `type=${typeof value}`;
-    const message = prefix + "expected Uint8Array" + ofLen + ", got " + got;
+    const message = prefix2 + "expected Uint8Array" + ofLen + ", got " + got;
     if (!bytes)
       throw new TypeError(message);
     throw new RangeError(message);
@@ -4970,6 +5672,7 @@ var _SHA256 = class extends SHA2_32B {
 var part = [128 << 10, 8 << 20];
 var quick = 500;
 var away = 10;
+var partType = "application/offset+octet-stream";
 async function upload(client, room, content, { name, progress, signal }) {
   const id = await sha256(content, signal);
   const is = [room, name ?? content.name ?? "", String(content.size), id, content.type];
@@ -4978,12 +5681,12 @@ async function upload(client, room, content, { name, progress, signal }) {
   for (let [at, bytes, tries] = [-1, part[0], 0]; at < content.size; ) {
     const began = Date.now();
     try {
-      at = await tus(await client.at(to.url, signal), at, at < 0 ? void 0 : content.slice(at, at + bytes), signal);
+      at = await tus(await client.at(to.url, signal), at, at < 0 ? void 0 : content.slice(at, at + bytes, partType), signal);
       if (Date.now() - began < quick) bytes = Math.min(bytes * 2, part[1]);
       tries = 0;
       progress?.(at);
     } catch (e) {
-      signal?.throwIfAborted();
+      throwIfAborted(signal);
       const why = asError(e);
       if (!why.retryable && why.code !== "conflict") throw why;
       at = -1;
@@ -4997,13 +5700,13 @@ async function upload(client, room, content, { name, progress, signal }) {
 async function sha256(content, signal) {
   const hash = new _SHA256();
   for (let at = 0; at < content.size; at += part[1]) {
-    signal?.throwIfAborted();
-    hash.update(new Uint8Array(await content.slice(at, at + part[1]).arrayBuffer()));
+    throwIfAborted(signal);
+    hash.update(await bytesOf(content.slice(at, at + part[1])));
   }
   return Array.from(hash.digest(), (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 async function tus(url, at, next, signal) {
-  const headers = { "Tus-Resumable": "1.0.0", ...next && { "Upload-Offset": String(at), "Content-Type": "application/offset+octet-stream" } };
+  const headers = { "Tus-Resumable": "1.0.0", ...next && { "Upload-Offset": String(at), "Content-Type": partType } };
   const answer = await fetch(url, { method: next ? "PATCH" : "HEAD", headers, body: next ?? null, signal: signal ?? null });
   if (answer.ok) return Number(answer.headers.get("Upload-Offset"));
   const why = await answer.json().catch(() => ({}));
@@ -5147,7 +5850,7 @@ var Follow = class {
 var last = 0;
 function newId() {
   last = Math.max(last + 1, Date.now());
-  const bytes = crypto.getRandomValues(new Uint8Array(16));
+  const bytes = globalThis.crypto?.getRandomValues?.(new Uint8Array(16)) ?? Uint8Array.from({ length: 16 }, () => Math.random() * 256);
   new DataView(bytes.buffer).setUint16(0, Math.floor(last / 2 ** 32));
   new DataView(bytes.buffer).setUint32(2, last >>> 0);
   bytes[6] = 112 | bytes[6] & 15;
@@ -5224,9 +5927,14 @@ var Room = class extends Emitter {
   #signals;
   /** @internal */
   client;
-  /** Subscribes to the room, and resolves when a node confirms. Events arrive as `event`. The subscription survives reconnects. */
-  async follow(from = {}, signal) {
-    this.unfollow();
+  /**
+   * Subscribes to the room, and resolves when a node confirms. Events arrive as `event`. The subscription survives
+   * reconnects, and replaces the room's previous one. The signal cancels only the wait for the confirmation.
+   */
+  async subscribe(from = {}, signal) {
+    throwIfAborted(signal);
+    if (this.client.state === "closed") throw new StarlingError("closed", "the client was closed");
+    this.unsubscribe();
     this.#signals.begin();
     const follow = this.#follow = new Follow(this.name, from, {
       event: (event) => this.emit("event", event),
@@ -5238,16 +5946,29 @@ var Room = class extends Emitter {
       confirmed: () => this.emit("confirmed", void 0)
     });
     if (this.client.session) follow.attach(this.client.session);
-    const abort = () => follow.end();
-    signal?.addEventListener("abort", abort);
-    await follow.begun.finally(() => signal?.removeEventListener("abort", abort));
+    const unsubscribe = () => {
+      if (this.#follow === follow) this.unsubscribe();
+    };
+    signal?.addEventListener("abort", unsubscribe);
+    await follow.begun.finally(() => signal?.removeEventListener("abort", unsubscribe));
+    return { get cursor() {
+      return { after: follow.last, epoch: follow.epoch };
+    }, unsubscribe };
   }
-  /** Ends the subscription. */
-  unfollow() {
+  /** Ends the room's subscription. */
+  unsubscribe() {
     this.#follow?.end();
     this.#follow = void 0;
   }
-  /** The position of the subscription. Save it and pass it to {@link Room.follow} to resume later. */
+  /** The same as {@link Room.subscribe}, without a result. */
+  async follow(from = {}, signal) {
+    await this.subscribe(from, signal);
+  }
+  /** The same as {@link Room.unsubscribe}. */
+  unfollow() {
+    this.unsubscribe();
+  }
+  /** The position of the subscription. Save it and pass it to {@link Room.subscribe} to resume later. */
   get cursor() {
     return this.#follow && { after: this.#follow.last, epoch: this.#follow.epoch };
   }
@@ -5298,8 +6019,12 @@ var Room = class extends Emitter {
     return this.publish({ ...options, kind: "edit", target, content });
   }
   /** Deletes a message for everyone, or all messages from `target` to `upto`. */
-  recall(target, upto) {
+  delete(target, upto) {
     return this.publish({ kind: "recall", target, upto });
+  }
+  /** The same as {@link Room.delete}. */
+  recall(target, upto) {
+    return this.delete(target, upto);
   }
   /** Adds a reaction to a message. Each user can add each reaction once. */
   react(target, key) {
@@ -5346,8 +6071,12 @@ var Room = class extends Emitter {
     return this.publish({ kind: "mute", subject, until: until2 });
   }
   /** Assigns a role to a member. */
-  appoint(subject, role) {
+  setRole(subject, role) {
     return this.publish({ kind: "appoint", subject, role });
+  }
+  /** The same as {@link Room.setRole}. */
+  appoint(subject, role) {
+    return this.setRole(subject, role);
   }
   /** Changes a room setting, such as `title`. An empty value removes the setting. */
   set(key, value = "") {
@@ -5416,11 +6145,16 @@ var Room = class extends Emitter {
     for (const link of ["url", "thumbnail"]) if (is[link]) is[link] = await this.client.at(is[link], signal);
     return is;
   }
-  /** Reports that the user is typing. Call it on each keystroke: the SDK limits the rate. */
+  /** Reports whether the user is typing. Call it with true on each keystroke: the SDK limits the rate. */
+  setTyping(typing) {
+    if (typing) this.#signals.type();
+    else this.#signals.stop();
+  }
+  /** The same as `setTyping(true)`. */
   typing() {
     this.#signals.type();
   }
-  /** Reports that the user has stopped typing. */
+  /** The same as `setTyping(false)`. */
   stopTyping() {
     this.#signals.stop();
   }
@@ -5429,9 +6163,13 @@ var Room = class extends Emitter {
     this.#signals.say({ live });
   }
   /** Marks the room as read up to an event, on all of the user's devices, and notifies the current subscribers. */
-  read(upto) {
+  markRead(upto) {
     this.#signals.say({ readSeq: BigInt(upto.seq) });
     return this.#mark("read", readUpto(upto));
+  }
+  /** The same as {@link Room.markRead}. */
+  read(upto) {
+    return this.markRead(upto);
   }
   /** Reports that this device has received the messages up to an event. */
   delivered(upto) {
@@ -5457,50 +6195,12 @@ var Room = class extends Emitter {
 var readUpto = (e) => ({ readSeq: BigInt(e.seq), readMessages: BigInt(e.seq - e.uncounted) });
 var inboxOf = (user) => `inbox/${user}`;
 function directRoom(a, b) {
-  const [low, high] = [a, b].map((name) => new TextEncoder().encode(name)).sort(compare);
-  const text = (bytes) => new TextDecoder().decode(bytes);
-  return `dm/${low.length}/${text(low)}/${text(high)}`;
+  const [low, high] = [a, b].map(encodeUtf8).sort(compare);
+  return `dm/${low.length}/${decodeUtf8(low)}/${decodeUtf8(high)}`;
 }
 function compare(a, b) {
   const i = a.findIndex((byte, at) => byte !== b[at]);
   return i < 0 ? a.length - b.length : a[i] - (b[i] ?? -1);
-}
-
-// src/store.ts
-function defaultStore() {
-  try {
-    return new IndexedDBStore();
-  } catch {
-    return void 0;
-  }
-}
-var IndexedDBStore = class {
-  #db;
-  constructor(name = "starling") {
-    const opening = indexedDB.open(name, 1);
-    opening.onupgradeneeded = () => opening.result.createObjectStore("outbox", { keyPath: "key" }).createIndex("owner", "owner");
-    this.#db = result(opening);
-    this.#db.catch(() => {
-    });
-  }
-  async all(owner) {
-    return result((await this.#outbox("readonly")).index("owner").getAll(owner));
-  }
-  async put(message) {
-    await result((await this.#outbox("readwrite")).put(message));
-  }
-  async delete(key) {
-    await result((await this.#outbox("readwrite")).delete(key));
-  }
-  async #outbox(mode) {
-    return (await this.#db).transaction("outbox", mode).objectStore("outbox");
-  }
-};
-function result(request) {
-  return new Promise((resolve, reject) => {
-    request.onsuccess = () => resolve(request.result);
-    request.onerror = () => reject(request.error);
-  });
 }
 
 // src/websocket.ts
@@ -5511,12 +6211,12 @@ function webSocket(Socket) {
     name: "websocket",
     available: Socket !== void 0,
     dial: (origin, listener, signal) => new Promise((resolve, reject) => {
-      signal.throwIfAborted();
+      throwIfAborted(signal);
       if (!Socket) throw new StarlingError("unsupported", "this runtime has no WebSocket: pass an implementation to connect");
       const socket = new Socket(`${origin.replace("http", "ws")}/ws`, subprotocol);
       socket.binaryType = "arraybuffer";
       const abort = () => {
-        reject(signal.reason);
+        reject(reasonOf(signal));
         socket.close();
       };
       signal.addEventListener("abort", abort);
@@ -5528,7 +6228,7 @@ function webSocket(Socket) {
       socket.onmessage = (m) => take(new Uint8Array(m.data));
       socket.onerror = (e) => {
         signal.removeEventListener("abort", abort);
-        reject(Object.assign(lost(handshakeFailed), { cause: e.error }));
+        reject(lost(handshakeFailed, e.error));
       };
       socket.onclose = (e) => {
         signal.removeEventListener("abort", abort);
@@ -5551,14 +6251,14 @@ function over(socket) {
 // src/webtransport.ts
 var path = "/wt";
 function webTransport(certificateHashes = []) {
-  const hashes = certificateHashes.map((hash) => ({ algorithm: "sha-256", value: Uint8Array.from(atob(hash), (c) => c.charCodeAt(0)) }));
+  const hashes = certificateHashes.map((hash) => ({ algorithm: "sha-256", value: fromBase64(hash) }));
   return {
     name: "webtransport",
     available: typeof WebTransport !== "undefined",
     // The client opens one bidirectional stream for requests and responses, and the node opens one stream for
     // events. Each datagram carries one frame of signals.
     async dial(origin, listener, signal) {
-      signal.throwIfAborted();
+      throwIfAborted(signal);
       const transport = new WebTransport(`${origin}${path}`, hashes.length > 0 ? { serverCertificateHashes: hashes } : {});
       const abort = () => transport.close();
       signal.addEventListener("abort", abort);
@@ -5571,8 +6271,8 @@ function webTransport(certificateHashes = []) {
         forEach(transport.datagrams.readable, (signal2) => listener.stream()(signal2));
         return over2(transport, commands.writable.getWriter());
       } catch (e) {
-        signal.throwIfAborted();
-        throw lost(`cannot open a WebTransport session to ${origin}: ${String(e)}`);
+        throwIfAborted(signal);
+        throw lost(`cannot open a WebTransport session to ${origin}: ${String(e)}`, e);
       } finally {
         signal.removeEventListener("abort", abort);
       }
@@ -5602,6 +6302,7 @@ function over2(transport, commands) {
 
 // src/client.ts
 var heartbeat = 1e4;
+var maxOutbox = 1e5;
 var watches = 256;
 var Client = class _Client extends Emitter {
   /** The ID of the signed-in user. */
@@ -5614,9 +6315,9 @@ var Client = class _Client extends Emitter {
   state = "connecting";
   #keeper;
   #rooms = /* @__PURE__ */ new Map();
-  #store;
-  #outbox = new Outbox((message) => this.#store?.delete(this.#key(message.room, message.id)).catch(() => {
-  }));
+  #persistence;
+  #maxOutbox;
+  #outbox = new Outbox((message) => this.#persistence.remove(message.room, message.id));
   #place = 0;
   /** The last Presence request: the application's list, and then as many users of `#alsoWatched` as fit. */
   #presence;
@@ -5628,7 +6329,9 @@ var Client = class _Client extends Emitter {
     super();
     const transports = options.transports ?? [webTransport(options.certificateHashes), webSocket(options.WebSocket ?? globalThis.WebSocket), serverSentEvents()];
     const entrance = new Entrance(options, transports, new Memory(options.network ?? networkType));
-    this.#store = options.store ?? defaultStore();
+    this.#persistence = new Persistence(this, options);
+    this.#maxOutbox = options.maxOutbox ?? maxOutbox;
+    if (!(this.#maxOutbox >= 1)) throw new StarlingError("bad_request", `invalid maxOutbox ${options.maxOutbox}: must be at least 1`);
     this.#keeper = new Keeper(origins(options), entrance, options.heartbeatMs ?? heartbeat);
     this.#keeper.on("up", (link) => this.#up(link));
     this.#keeper.on("down", ({ briefly }) => this.#down(briefly));
@@ -5641,7 +6344,7 @@ var Client = class _Client extends Emitter {
   }
   /** @internal */
   static async connect(options) {
-    options.signal?.throwIfAborted();
+    throwIfAborted(options.signal);
     const client = new _Client(options);
     const begun = Promise.race([client.#keeper.once("up", options.signal), client.#keeper.once("end").then((why) => {
       throw why;
@@ -5670,6 +6373,22 @@ var Client = class _Client extends Emitter {
     return this.#outbox.messages(room);
   }
   /**
+   * Returns a page of the user's conversations. For live updates, subscribe to the room {@link inboxOf} after the
+   * page's `head`.
+   */
+  async conversations(range = {}) {
+    const page = await this.room(inboxOf(this.user)).messages(range);
+    return { ...page, conversations: page.events.flatMap(({ kind, conversation }) => kind !== "later" && conversation || []).reverse() };
+  }
+  /** Sets the user's presence for this client. */
+  setPresence(state) {
+    this.#watch(states.value(state));
+  }
+  /** Replaces the users to watch (at most 256). The `presence` event reports their states. */
+  watchPresence(users) {
+    this.present(states.of(this.#presence?.own ?? 0), users);
+  }
+  /**
    * Sets the user's presence for this client, and the users to watch (at most 256). The `presence` event reports their
    * states. Each call replaces the previous one.
    */
@@ -5695,6 +6414,22 @@ var Client = class _Client extends Emitter {
   ping() {
     return this.#keeper.ping();
   }
+  /**
+   * Closes the connection and opens none until {@link Client.resume}, for an app in the background. Subscriptions and
+   * unsent messages remain, and new sends and requests wait. It resolves when all writes to the storage have ended.
+   */
+  suspend() {
+    this.#keeper.suspend();
+    return this.#persistence.flush();
+  }
+  /** Reconnects a suspended client at once. Subscriptions then deliver the events that they missed. */
+  resume() {
+    this.#keeper.resume();
+  }
+  /** Whether the client is suspended. */
+  get suspended() {
+    return this.#keeper.suspended;
+  }
   /** Closes the client. Unsent messages stay in the {@link Store} and are sent when the user connects again. */
   close() {
     this.#keeper.close();
@@ -5712,9 +6447,11 @@ var Client = class _Client extends Emitter {
   /** @internal Sends a message, as often as it takes. */
   send(id, room, body) {
     this.#place = Math.max(this.#place + 1, Date.now());
-    this.#store?.put({ key: this.#key(room, id), owner: this.#owner, place: this.#place, frame: freeze(body) }).catch(() => {
-    });
-    return this.#add(id, room, body, this.#place);
+    const refusal = this.#refusal();
+    const message = this.#outgoing(id, room, body, this.#place, refusal ? Promise.resolve(false) : this.#persistence.save(body, this.#place));
+    if (refusal) queueMicrotask(() => message.failed(refusal));
+    else this.#outbox.add(message);
+    return message;
   }
   /** @internal Asks nodes until one answers. */
   ask(request, kind, signal) {
@@ -5723,7 +6460,7 @@ var Client = class _Client extends Emitter {
   /** @internal Asks nodes what they answer in JSON. */
   async query(what, args, signal) {
     const { value } = await this.ask({ case: "query", value: { what, args } }, "answer", signal);
-    return JSON.parse(new TextDecoder().decode(value.json));
+    return JSON.parse(decodeUtf8(value.json));
   }
   /** @internal Decodes an event for an extension, which has no copy of the schema. */
   decodeEvent(room, bytes) {
@@ -5737,25 +6474,21 @@ var Client = class _Client extends Emitter {
   get session() {
     return this.#keeper.link?.session;
   }
-  #add(id, room, body, at) {
-    const message = new Outgoing(id, room, this.user, body, at, (is) => this.#rooms.get(room)?.emit("outgoing", is));
-    this.#outbox.add(message);
-    return message;
+  /** Returns why the outbox takes no further message. */
+  #refusal() {
+    if (this.state === "closed") return new StarlingError("closed", "the client was closed");
+    const limit = this.#maxOutbox;
+    return this.#outbox.size < limit ? void 0 : new StarlingError("too_many", `the outbox is full: maxOutbox is ${limit}`, { limit });
+  }
+  #outgoing(id, room, body, at, stored) {
+    return new Outgoing(id, room, this.user, body, at, stored, (is) => this.#rooms.get(room)?.emit("outgoing", is));
   }
   /** Sends what an earlier page or process has left, before anything else. */
   async #restore() {
-    const left = await this.#store?.all(this.#owner).catch(() => []) ?? [];
-    for (const { frame: frame2, place } of left.sort((a, b) => a.place - b.place)) {
-      const body = thaw(frame2);
+    for (const { body, place } of await this.#persistence.load()) {
       this.#place = Math.max(this.#place, place);
-      this.#add(body.value.clientMsgId, body.value.room, body, place);
+      this.#outbox.add(this.#outgoing(body.value.clientMsgId, body.value.room, body, place, Promise.resolve(true)));
     }
-  }
-  get #owner() {
-    return JSON.stringify([this.app, this.user]);
-  }
-  #key(room, id) {
-    return JSON.stringify([this.app, this.user, room, id]);
   }
   #up({ session, welcome }) {
     Object.assign(this, { user: welcome.user, app: welcome.app, node: { id: welcome.node, region: welcome.region, transport: session.transport } });
@@ -5771,9 +6504,10 @@ var Client = class _Client extends Emitter {
     if (!briefly) this.#become("connecting");
   }
   #ended(why) {
+    this.state = "closed";
     this.#outbox.close();
     for (const room of this.#rooms.values()) room.end(why);
-    this.#become("closed");
+    this.emit("state", this.state);
     if (why.code !== "closed") this.emit("end", why);
   }
   #become(state) {

@@ -47,20 +47,56 @@ async function approveToolCall(room, seq, callId, approved, signal) {
 // src/streams/open.ts
 import { StarlingError as StarlingError3 } from "./starling.js";
 
+// src/abort.ts
+function reasonOf(signal) {
+  return signal?.reason ?? Object.assign(new Error("the operation was aborted"), { name: "AbortError" });
+}
+function throwIfAborted(signal) {
+  if (signal?.aborted) throw reasonOf(signal);
+}
+function abortController() {
+  const controller = new AbortController();
+  const signal = controller.signal;
+  if ("reason" in signal) return controller;
+  const abort = controller.abort.bind(controller);
+  controller.abort = (reason) => {
+    if (!signal.aborted) signal.reason = reason;
+    abort();
+  };
+  return controller;
+}
+
 // src/streams/writer.ts
 import { StarlingError as StarlingError2 } from "./starling.js";
+
+// src/utf8.ts
+var encoder;
+var decoder;
+function encodeUtf8(text) {
+  encoder ??= new TextEncoder();
+  return encoder.encode(text);
+}
+function decodeUtf8(bytes) {
+  if (typeof TextDecoder === "undefined") {
+    let escaped = "";
+    for (const byte of bytes) escaped += `${byte < 16 ? "%0" : "%"}${byte.toString(16)}`;
+    return decodeURIComponent(escaped);
+  }
+  decoder ??= new TextDecoder("utf-8", { ignoreBOM: true });
+  return decoder.decode(bytes);
+}
 
 // src/wait.ts
 function pause(ms, signal) {
   return new Promise((resolve, reject) => {
-    signal?.throwIfAborted();
+    throwIfAborted(signal);
     const end = () => {
       clearTimeout(timer);
       signal?.removeEventListener("abort", abort);
     };
     const abort = () => {
       end();
-      reject(signal?.reason);
+      reject(reasonOf(signal));
     };
     const timer = setTimeout(() => {
       end();
@@ -79,7 +115,7 @@ var retry = [20, 1e3];
 import { StarlingError } from "./starling.js";
 async function consume(source, signal, take) {
   const chunks = iterate(typeof source === "string" ? [source] : source);
-  const utf8 = new TextDecoder();
+  let utf8;
   let interrupt = () => {
   };
   const abort = () => interrupt();
@@ -90,8 +126,13 @@ async function consume(source, signal, take) {
         interrupt = () => resolve({ done: true });
         Promise.resolve(chunks.next()).then(resolve, reject);
       });
-      if (next.done) return take({ text: utf8.decode() });
-      take(next.value instanceof Uint8Array ? { text: utf8.decode(next.value, { stream: true }) } : pieceOf(next.value));
+      if (next.done) return take({ text: utf8?.decode() });
+      if (next.value instanceof Uint8Array) {
+        utf8 ??= new TextDecoder();
+        take({ text: utf8.decode(next.value, { stream: true }) });
+      } else {
+        take(pieceOf(next.value));
+      }
     }
   } finally {
     signal.removeEventListener("abort", abort);
@@ -131,10 +172,6 @@ function pieceOf(chunk) {
 }
 
 // src/streams/text.ts
-var encoder = new TextEncoder();
-var decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-var encode = (text) => encoder.encode(text);
-var decode = (bytes) => decoder.decode(bytes);
 function truncate(bytes, limit) {
   let end = Math.max(0, Math.min(limit, bytes.length));
   while (end > 0 && end < bytes.length && (bytes[end] & 192) === 128) end--;
@@ -156,7 +193,7 @@ var TextBuffer = class {
     if (this.#full) return false;
     text = this.#half + text;
     this.#half = /[\ud800-\udbff]$/.test(text) ? text.slice(-1) : "";
-    const all = encode(this.#half ? text.slice(0, -1) : text);
+    const all = encodeUtf8(this.#half ? text.slice(0, -1) : text);
     const part = truncate(all, this.limit - this.length);
     if (this.length + part.length > this.#bytes.length) {
       const larger = new Uint8Array(Math.min(this.limit, 2 * (this.length + part.length)));
@@ -170,7 +207,7 @@ var TextBuffer = class {
   }
   /** Returns the text from a byte offset on. */
   from(offset) {
-    return decode(this.#bytes.subarray(offset, this.length));
+    return decodeUtf8(this.#bytes.subarray(offset, this.length));
   }
 };
 
@@ -190,7 +227,7 @@ var StreamWriter = class {
   #room;
   #message;
   #actAs;
-  #stop = new AbortController();
+  #stop = abortController();
   #text = new TextBuffer(maxText);
   #reasoning = new TextBuffer(maxExtra);
   #data;
@@ -283,14 +320,14 @@ var StreamWriter = class {
   }
   #finish(state, options) {
     const data = options.data ? checkData(options.data) : this.#data;
-    const whole = encode(options.text ?? this.text);
+    const whole = encodeUtf8(options.text ?? this.text);
     const text = truncate(whole, maxText);
     if (state === "done" && text.length < whole.length) state = "too_long";
-    const reasoning = decode(truncate(encode(this.#reasoning.from(0)), maxTotal - text.length - encode(data).length));
+    const reasoning = decodeUtf8(truncate(encodeUtf8(this.#reasoning.from(0)), maxTotal - text.length - encodeUtf8(data).length));
     const { inputTokens, outputTokens } = { ...this.#usage, ...options };
     return this.#settle(async () => {
       try {
-        await this.#edit(decode(text), { state, reasoning, data, inputTokens, outputTokens });
+        await this.#edit(decodeUtf8(text), { state, reasoning, data, inputTokens, outputTokens });
         return state;
       } catch (error) {
         return this.#refused(error);
@@ -357,7 +394,7 @@ function checkText(text) {
 }
 function checkData(data) {
   const json = JSON.stringify(data);
-  const bytes = encode(json).length;
+  const bytes = encodeUtf8(json).length;
   if (bytes > maxExtra) throw new StarlingError2("too_large", `stream data of ${bytes} bytes exceeds the limit of ${maxExtra} bytes`, { limit: maxExtra });
   return json;
 }
@@ -396,7 +433,7 @@ var StreamReader = class {
   done;
   #room;
   #message;
-  #stop = new AbortController();
+  #stop = abortController();
   #cleanup = [];
   #listeners = /* @__PURE__ */ new Set();
   #resolve;
@@ -415,13 +452,13 @@ var StreamReader = class {
     [this.#room, this.#message, this.#applied, this.current] = [room, message, message.seq, snapshotOf(message)];
     this.done = new Promise((resolve, reject) => {
       this.#resolve = resolve;
-      this.#stop.signal.addEventListener("abort", () => reject(this.#stop.signal.reason));
+      this.#stop.signal.addEventListener("abort", () => reject(reasonOf(this.#stop.signal)));
     });
     this.done.catch(() => {
     });
     if (onUpdate) this.#listeners.add(onUpdate);
     if (signal?.aborted) {
-      this.#close(signal.reason);
+      this.#close(reasonOf(signal));
     } else if (this.current.state !== "open") {
       queueMicrotask(() => this.#update({}));
     } else {
@@ -431,7 +468,7 @@ var StreamReader = class {
         this.#cleanup.push(own.release);
         own.room.follow().catch((error) => this.#close(error));
       }
-      const abort = () => this.#close(signal?.reason);
+      const abort = () => this.#close(reasonOf(signal));
       signal?.addEventListener("abort", abort);
       this.#cleanup.push(
         () => signal?.removeEventListener("abort", abort),
@@ -455,7 +492,7 @@ var StreamReader = class {
     try {
       for (let seen; !seen || seen.state === "open"; ) {
         if (seen !== this.current) yield seen = this.current;
-        else if (this.#stop.signal.aborted) throw this.#stop.signal.reason;
+        else if (this.#stop.signal.aborted) throw reasonOf(this.#stop.signal);
         else await new Promise((resolve) => {
           wake = resolve;
         });
@@ -508,11 +545,11 @@ var StreamReader = class {
   }
   /** Returns a part's text with a delta added, without the bytes that it already has. */
   #extend(part, offset, text) {
-    const bytes = encode(text);
+    const bytes = encodeUtf8(text);
     const known = Math.max(0, this.#offsets[part] - offset);
     if (known >= bytes.length) return this.current[part];
     this.#offsets[part] = offset + bytes.length;
-    return this.current[part] + decode(bytes.subarray(known));
+    return this.current[part] + decodeUtf8(bytes.subarray(known));
   }
   #restart(attempt) {
     this.#offsets = { text: 0, reasoning: 0 };

@@ -1,9 +1,11 @@
 import { fromBinary } from '@bufbuild/protobuf'
+import { throwIfAborted } from './abort.js'
+import type { Conversation } from './conversation.js'
 import { Memory, networkType } from './dial.js'
 import { Emitter } from './emitter.js'
 import { Entrance, type Link } from './entrance.js'
 import { StarlingError } from './errors.js'
-import { type RoomEvent, eventOf } from './event.js'
+import { type Page, type RoomEvent, eventOf } from './event.js'
 import { serverSentEvents } from './events.js'
 import type { Body, BodyOf, Case, Request } from './frames.js'
 import { EventSchema } from './gen/im_pb.js'
@@ -11,10 +13,11 @@ import { Keeper } from './keeper.js'
 import { type State, type Visibility, states } from './names.js'
 import { type Options, origins } from './options.js'
 import { Outbox } from './outbox.js'
-import { Outgoing, type Sendable, freeze, thaw } from './outgoing.js'
-import { Room, inboxOf } from './room.js'
+import { Outgoing, type Sendable } from './outgoing.js'
+import { Persistence } from './persistence.js'
+import { type Range, Room, inboxOf } from './room.js'
 import type { Session } from './session.js'
-import { type Store, defaultStore } from './store.js'
+import { decodeUtf8 } from './utf8.js'
 import { pause } from './wait.js'
 import { webSocket } from './websocket.js'
 import { webTransport } from './webtransport.js'
@@ -33,10 +36,17 @@ export interface ClientEvents {
   profile: { user: string; version: number }
 }
 
-/** The connection state of a {@link Client}. `closed` is final. */
+/** The connection state of a {@link Client}. A suspended client is `connecting`. `closed` is final. */
 export type ClientState = 'connecting' | 'connected' | 'closed'
 
+/** One page of a user's inbox. */
+export interface Inbox extends Page {
+  /** The conversations among the page's `events`, with the latest change first. */
+  conversations: Conversation[]
+}
+
 const heartbeat = 10_000
+const maxOutbox = 100_000
 /** The most users whom one session watches. */
 const watches = 256
 
@@ -53,8 +63,9 @@ export class Client extends Emitter<ClientEvents> {
 
   readonly #keeper: Keeper
   readonly #rooms = new Map<string | symbol, Room>()
-  readonly #store: Store | undefined
-  readonly #outbox = new Outbox((message) => this.#store?.delete(this.#key(message.room, message.id)).catch(() => {}))
+  readonly #persistence: Persistence
+  readonly #maxOutbox: number
+  readonly #outbox = new Outbox((message) => this.#persistence.remove(message.room, message.id))
   #place = 0
   /** The last Presence request: the application's list, and then as many users of `#alsoWatched` as fit. */
   #presence: { own: number; watch: string[] } | undefined
@@ -67,7 +78,9 @@ export class Client extends Emitter<ClientEvents> {
     super()
     const transports = options.transports ?? [webTransport(options.certificateHashes), webSocket(options.WebSocket ?? globalThis.WebSocket), serverSentEvents()]
     const entrance = new Entrance(options, transports, new Memory(options.network ?? networkType))
-    this.#store = options.store ?? defaultStore()
+    this.#persistence = new Persistence(this, options)
+    this.#maxOutbox = options.maxOutbox ?? maxOutbox
+    if (!(this.#maxOutbox >= 1)) throw new StarlingError('bad_request', `invalid maxOutbox ${options.maxOutbox}: must be at least 1`)
     this.#keeper = new Keeper(origins(options), entrance, options.heartbeatMs ?? heartbeat)
     this.#keeper.on('up', (link) => this.#up(link))
     this.#keeper.on('down', ({ briefly }) => this.#down(briefly))
@@ -81,7 +94,7 @@ export class Client extends Emitter<ClientEvents> {
 
   /** @internal */
   static async connect(options: Options): Promise<Client> {
-    options.signal?.throwIfAborted()
+    throwIfAborted(options.signal)
     const client = new Client(options)
     const begun = Promise.race([client.#keeper.once('up', options.signal), client.#keeper.once('end').then((why) => { throw why })])
     void client.#keeper.run()
@@ -108,6 +121,25 @@ export class Client extends Emitter<ClientEvents> {
    */
   outgoing(room?: string): Outgoing[] {
     return this.#outbox.messages(room)
+  }
+
+  /**
+   * Returns a page of the user's conversations. For live updates, subscribe to the room {@link inboxOf} after the
+   * page's `head`.
+   */
+  async conversations(range: Pick<Range, 'before' | 'limit' | 'linearizable' | 'signal'> = {}): Promise<Inbox> {
+    const page = await this.room(inboxOf(this.user)).messages(range)
+    return { ...page, conversations: page.events.flatMap(({ kind, conversation }) => (kind !== 'later' && conversation) || []).reverse() }
+  }
+
+  /** Sets the user's presence for this client. */
+  setPresence(state: State): void {
+    this.#watch(states.value(state))
+  }
+
+  /** Replaces the users to watch (at most 256). The `presence` event reports their states. */
+  watchPresence(users: readonly string[]): void {
+    this.present(states.of(this.#presence?.own ?? 0), users)
   }
 
   /**
@@ -140,6 +172,25 @@ export class Client extends Emitter<ClientEvents> {
     return this.#keeper.ping()
   }
 
+  /**
+   * Closes the connection and opens none until {@link Client.resume}, for an app in the background. Subscriptions and
+   * unsent messages remain, and new sends and requests wait. It resolves when all writes to the storage have ended.
+   */
+  suspend(): Promise<void> {
+    this.#keeper.suspend()
+    return this.#persistence.flush()
+  }
+
+  /** Reconnects a suspended client at once. Subscriptions then deliver the events that they missed. */
+  resume(): void {
+    this.#keeper.resume()
+  }
+
+  /** Whether the client is suspended. */
+  get suspended(): boolean {
+    return this.#keeper.suspended
+  }
+
   /** Closes the client. Unsent messages stay in the {@link Store} and are sent when the user connects again. */
   close(): void {
     this.#keeper.close()
@@ -156,8 +207,11 @@ export class Client extends Emitter<ClientEvents> {
   /** @internal Sends a message, as often as it takes. */
   send(id: string, room: string, body: Sendable): Outgoing {
     this.#place = Math.max(this.#place + 1, Date.now())
-    this.#store?.put({ key: this.#key(room, id), owner: this.#owner, place: this.#place, frame: freeze(body) }).catch(() => {}) // it goes all the same
-    return this.#add(id, room, body, this.#place)
+    const refusal = this.#refusal()
+    const message = this.#outgoing(id, room, body, this.#place, refusal ? Promise.resolve(false) : this.#persistence.save(body, this.#place))
+    if (refusal) queueMicrotask(() => message.failed(refusal))
+    else this.#outbox.add(message)
+    return message
   }
 
   /** @internal Asks nodes until one answers. */
@@ -168,7 +222,7 @@ export class Client extends Emitter<ClientEvents> {
   /** @internal Asks nodes what they answer in JSON. */
   async query<T>(what: string, args: string[], signal?: AbortSignal): Promise<T> {
     const { value } = await this.ask({ case: 'query', value: { what, args } }, 'answer', signal)
-    return JSON.parse(new TextDecoder().decode(value.json)) as T
+    return JSON.parse(decodeUtf8(value.json)) as T
   }
 
   /** @internal Decodes an event for an extension, which has no copy of the schema. */
@@ -186,28 +240,23 @@ export class Client extends Emitter<ClientEvents> {
     return this.#keeper.link?.session
   }
 
-  #add(id: string, room: string, body: Sendable, at: number): Outgoing {
-    const message = new Outgoing(id, room, this.user, body, at, (is) => this.#rooms.get(room)?.emit('outgoing', is))
-    this.#outbox.add(message)
-    return message
+  /** Returns why the outbox takes no further message. */
+  #refusal(): StarlingError | undefined {
+    if (this.state === 'closed') return new StarlingError('closed', 'the client was closed')
+    const limit = this.#maxOutbox
+    return this.#outbox.size < limit ? undefined : new StarlingError('too_many', `the outbox is full: maxOutbox is ${limit}`, { limit })
+  }
+
+  #outgoing(id: string, room: string, body: Sendable, at: number, stored: Promise<boolean>): Outgoing {
+    return new Outgoing(id, room, this.user, body, at, stored, (is) => this.#rooms.get(room)?.emit('outgoing', is))
   }
 
   /** Sends what an earlier page or process has left, before anything else. */
   async #restore(): Promise<void> {
-    const left = await this.#store?.all(this.#owner).catch(() => []) ?? []
-    for (const { frame, place } of left.sort((a, b) => a.place - b.place)) {
-      const body = thaw(frame)
+    for (const { body, place } of await this.#persistence.load()) {
       this.#place = Math.max(this.#place, place)
-      this.#add(body.value.clientMsgId, body.value.room, body, place)
+      this.#outbox.add(this.#outgoing(body.value.clientMsgId, body.value.room, body, place, Promise.resolve(true)))
     }
-  }
-
-  get #owner(): string {
-    return JSON.stringify([this.app, this.user])
-  }
-
-  #key(room: string, id: string): string {
-    return JSON.stringify([this.app, this.user, room, id])
   }
 
   #up({ session, welcome }: Link): void {
@@ -226,9 +275,10 @@ export class Client extends Emitter<ClientEvents> {
   }
 
   #ended(why: StarlingError): void {
+    this.state = 'closed' // first, so that the listeners below cannot send or subscribe
     this.#outbox.close()
     for (const room of this.#rooms.values()) room.end(why)
-    this.#become('closed')
+    this.emit('state', this.state)
     if (why.code !== 'closed') this.emit('end', why)
   }
 

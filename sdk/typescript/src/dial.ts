@@ -1,3 +1,4 @@
+import { abortController, reasonOf } from './abort.js'
 import { DialError, clusterFailure, nodeFailure } from './cause.js'
 import { StarlingError, lost } from './errors.js'
 import { type Hears, Session } from './session.js'
@@ -63,7 +64,7 @@ export function dialAny(origins: readonly string[], transports: readonly Transpo
   return race(origins, (_, i) => i === 1 ? nodeHeadStart : i * dialWithin / 2, async (origin, stop) => {
     return { session: await until([stop], dialWithin, (signal) => dial(origin, transports, memory, push, signal)), origin }
   }, signal, (failures) => {
-    if (signal.aborted) return signal.reason
+    if (signal.aborted) return reasonOf(signal)
     return failures.every((e) => e instanceof DialError) ? clusterFailure(failures) : failures.at(-1)
   })
 }
@@ -89,8 +90,8 @@ async function dial(origin: string, transports: readonly Transport[], memory: Me
  * If all fail, it throws what `combine` makes of their errors.
  */
 async function race<Way, Got>(ways: readonly Way[], waits: (way: Way, index: number) => number, go: (way: Way, stop: AbortSignal) => Promise<Got>, signal: AbortSignal, combine: (failures: unknown[]) => unknown): Promise<Got> {
-  const racers = ways.map((way, index) => ({ way, index, stop: new AbortController() }))
-  const abort = () => racers.forEach(({ stop }) => stop.abort(signal.reason))
+  const racers = ways.map((way, index) => ({ way, index, stop: abortController() }))
+  const abort = () => racers.forEach(({ stop }) => stop.abort(reasonOf(signal)))
   signal.addEventListener('abort', abort)
   let before: Promise<Got> | undefined
   try {

@@ -1,3 +1,5 @@
+import { reasonOf, throwIfAborted } from './abort.js'
+
 /** A typed event emitter. `Events` maps each event name to the type of its value. */
 export class Emitter<Events extends object> {
   readonly #listeners = new Map<keyof Events, Set<(value: never) => void>>()
@@ -12,12 +14,12 @@ export class Emitter<Events extends object> {
   /** Waits for the next event with this name. If the signal aborts first, it rejects with the signal's reason. */
   once<Name extends keyof Events>(name: Name, signal?: AbortSignal): Promise<Events[Name]> {
     return new Promise((resolve, reject) => {
-      signal?.throwIfAborted()
+      throwIfAborted(signal)
       const end = () => {
         off()
         signal?.removeEventListener('abort', abort)
       }
-      const abort = () => { end(); reject(signal?.reason) }
+      const abort = () => { end(); reject(reasonOf(signal)) }
       const off = this.on(name, (value) => { end(); resolve(value) })
       signal?.addEventListener('abort', abort)
     })

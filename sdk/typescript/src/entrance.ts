@@ -1,3 +1,4 @@
+import { throwIfAborted } from './abort.js'
 import { type Memory, dialAny } from './dial.js'
 import { StarlingError, asError } from './errors.js'
 import type { Welcome } from './gen/im_pb.js'
@@ -40,20 +41,21 @@ export class Entrance {
   async enter(origins: readonly string[], push: Hears, closing: AbortSignal): Promise<Link> {
     let last: unknown
     for (let left = origins; left.length > 0;) {
-      closing.throwIfAborted()
+      throwIfAborted(closing)
       const resume = this.#resume
       const who = resume ? { resume } : this.options.getToken ? { token: await this.#token() } : { app: this.options.guestOf }
+      throwIfAborted(closing) // getToken may have taken long
       const { session, origin } = await dialAny(left, this.transports, this.memory, push, closing)
       try {
         return { session, origin, welcome: await this.#hello(session, who, closing) }
       } catch (e) {
         const why = session.isOver ? await session.ended : asError(e)
         session.close(why)
-        closing.throwIfAborted()
+        throwIfAborted(closing)
         last = why
         const refused = why.code === 'unauthenticated' || why.code === 'token_expired'
         if (refused && resume) this.#resume = '' // the same node takes a new token
-        else if (why.code === 'token_expired') throw new StarlingError('unauthenticated', 'getToken returned a token that has expired')
+        else if (why.code === 'token_expired') throw new StarlingError('unauthenticated', 'getToken returned a token that has expired', { cause: why })
         else if (final(why)) break
         else left = left.filter((other) => other !== origin)
       }
@@ -76,7 +78,7 @@ export class Entrance {
       return token
     } catch (e) {
       const message = `getToken failed: ${asError(e).message}`
-      throw this.#known ? new StarlingError('unavailable', message, { retryable: true }) : new StarlingError('unauthenticated', message)
+      throw new StarlingError(this.#known ? 'unavailable' : 'unauthenticated', message, { retryable: this.#known, cause: e })
     }
   }
 }

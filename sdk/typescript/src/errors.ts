@@ -12,7 +12,10 @@ export const codes = [
 /** The code of a {@link StarlingError}. A code never changes its meaning. Newer nodes may send other codes. */
 export type ErrorCode = (typeof codes)[number]
 
-/** An error from a node or from the SDK. Compare `code` in programs: `message` is for people and may change. */
+/**
+ * An error from a node or from the SDK. Compare `code` in programs: `message` is for people and may change. If another
+ * error led to this one, such as a failure of `getToken` or of the network, it is the `cause`.
+ */
 export class StarlingError extends Error {
   override readonly name = 'StarlingError'
   /** The same request may succeed later. */
@@ -28,8 +31,8 @@ export class StarlingError extends Error {
   /** For `rate_limited` and `too_many`: the name of the app's exhausted quota. */
   readonly quota: string
 
-  constructor(readonly code: ErrorCode, message: string, more: Partial<Pick<StarlingError, 'retryable' | 'retryAfterMs' | 'limit' | 'headSeq' | 'regions' | 'quota'>> = {}) {
-    super(message)
+  constructor(readonly code: ErrorCode, message: string, more: Partial<Pick<StarlingError, 'retryable' | 'retryAfterMs' | 'limit' | 'headSeq' | 'regions' | 'quota'>> & { cause?: unknown } = {}) {
+    super(message, more)
     this.retryable = more.retryable ?? false
     this.retryAfterMs = more.retryAfterMs ?? 0
     this.limit = more.limit ?? 0
@@ -52,12 +55,12 @@ export function errorOf(e: WireError): StarlingError {
 }
 
 /** The connection went, and with it the answers. */
-export function lost(why: string): StarlingError {
-  return new StarlingError('unavailable', `connection failed: ${why}`, { retryable: true })
+export function lost(why: string, cause?: unknown): StarlingError {
+  return new StarlingError('unavailable', `connection failed: ${why}`, { retryable: true, ...(cause !== undefined && { cause }) })
 }
 
 /** Anything that was thrown, as an error that has a code. */
 export function asError(e: unknown): StarlingError {
   if (e instanceof StarlingError) return e
-  return Object.assign(new StarlingError('unavailable', e instanceof Error ? e.message : String(e), { retryable: true }), { cause: e })
+  return new StarlingError('unavailable', e instanceof Error ? e.message : String(e), { retryable: true, cause: e })
 }

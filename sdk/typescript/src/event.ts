@@ -104,6 +104,9 @@ export interface RoomEvent extends Detail {
   conversation?: Conversation
 }
 
+/** A message: a {@link RoomEvent} whose `kind` is `message`. */
+export type Message = RoomEvent
+
 /** The current state of a message: its edits, reactions, pin and thread. */
 export interface Fold {
   /** The number of edits. The edits that write a streamed message do not count as long as it has no other edit. */

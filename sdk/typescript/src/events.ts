@@ -1,3 +1,5 @@
+import { abortController, reasonOf, throwIfAborted } from './abort.js'
+import { fromBase64 } from './bytes.js'
 import { lost } from './errors.js'
 import { type Connection, type Listener, type Transport } from './transport.js'
 
@@ -8,12 +10,12 @@ const post = 90 << 10
 export function serverSentEvents(): Transport {
   return {
     name: 'sse',
-    available: typeof fetch !== 'undefined',
+    available: typeof Response !== 'undefined' && 'body' in Response.prototype, // React Native's fetch cannot stream
     waits: 3000, // it would often win: browsers have a connection for it already
     async dial(origin, listener, signal) {
-      const end = new AbortController()
-      const abort = () => end.abort(signal.reason)
-      signal.throwIfAborted()
+      const end = abortController()
+      const abort = () => end.abort(reasonOf(signal))
+      throwIfAborted(signal)
       signal.addEventListener('abort', abort)
       try {
         const answer = await fetch(`${origin}/sse`, { signal: end.signal, cache: 'no-store' })
@@ -55,7 +57,7 @@ class Posts implements Connection {
     let last = { code: 0, reason: '' }
     try {
       for await (const { kind, data } of events) {
-        if (kind === '') take(Uint8Array.from(atob(data), (c) => c.charCodeAt(0)))
+        if (kind === '') take(fromBase64(data))
         if (kind === 'ping') this.send(new Uint8Array()) // a hidden tab's timers are too slow to keep the session
         if (kind === 'close') last = JSON.parse(data) as typeof last
       }

@@ -1,4 +1,6 @@
 import { _SHA256 as SHA256 } from '@noble/hashes/sha2.js'
+import { throwIfAborted } from './abort.js'
+import { bytesOf } from './bytes.js'
 import type { Client } from './client.js'
 import { type ErrorCode, StarlingError, asError } from './errors.js'
 import { halfJitter, pause, retry } from './wait.js'
@@ -41,6 +43,8 @@ const part = [128 << 10, 8 << 20] as const
 const quick = 500
 /** After so many tries in vain the upload begins anew, for the node that has its beginning may not come back. */
 const away = 10
+/** The content type of a part. Its blob has it too, because React Native can prefer that to the header. */
+const partType = 'application/offset+octet-stream'
 
 /** Brings a file to a room, over whatever connections and nodes that takes, and returns what it has there. */
 export async function upload(client: Client, room: string, content: Blob, { name, progress, signal }: UploadOptions): Promise<FileInfo> {
@@ -51,12 +55,12 @@ export async function upload(client: Client, room: string, content: Blob, { name
   for (let [at, bytes, tries] = [-1, part[0] as number, 0]; at < content.size;) { // -1 = it is not known
     const began = Date.now()
     try {
-      at = await tus(await client.at(to.url, signal), at, at < 0 ? undefined : content.slice(at, at + bytes), signal)
+      at = await tus(await client.at(to.url, signal), at, at < 0 ? undefined : content.slice(at, at + bytes, partType), signal)
       if (Date.now() - began < quick) bytes = Math.min(bytes * 2, part[1])
       tries = 0
       progress?.(at)
     } catch (e) {
-      signal?.throwIfAborted()
+      throwIfAborted(signal)
       const why = asError(e)
       if (!why.retryable && why.code !== 'conflict') throw why // the node knows where to go on after a conflict
       at = -1
@@ -71,15 +75,15 @@ export async function upload(client: Client, room: string, content: Blob, { name
 async function sha256(content: Blob, signal?: AbortSignal): Promise<string> {
   const hash = new SHA256() // WebCrypto would want the whole file in memory, and is not there on pages without TLS
   for (let at = 0; at < content.size; at += part[1]) {
-    signal?.throwIfAborted()
-    hash.update(new Uint8Array(await content.slice(at, at + part[1]).arrayBuffer()))
+    throwIfAborted(signal)
+    hash.update(await bytesOf(content.slice(at, at + part[1])))
   }
   return Array.from(hash.digest(), (byte) => byte.toString(16).padStart(2, '0')).join('')
 }
 
 /** Asks how far an upload is, or sends what comes next, and returns how far it is then: https://tus.io/protocols/resumable-upload. */
 async function tus(url: string, at: number, next: Blob | undefined, signal?: AbortSignal): Promise<number> {
-  const headers = { 'Tus-Resumable': '1.0.0', ...(next && { 'Upload-Offset': String(at), 'Content-Type': 'application/offset+octet-stream' }) }
+  const headers = { 'Tus-Resumable': '1.0.0', ...(next && { 'Upload-Offset': String(at), 'Content-Type': partType }) }
   const answer = await fetch(url, { method: next ? 'PATCH' : 'HEAD', headers, body: next ?? null, signal: signal ?? null })
   if (answer.ok) return Number(answer.headers.get('Upload-Offset'))
   const why = await answer.json().catch(() => ({})) as { code?: ErrorCode; message?: string; retryable?: boolean; retry_after_ms?: number; limit?: number }

@@ -3,7 +3,8 @@ let last = 0
 /** Makes a UUIDv7: random, and sortable by the time in milliseconds; those of one process rise. */
 export function newId(): string {
   last = Math.max(last + 1, Date.now())
-  const bytes = crypto.getRandomValues(new Uint8Array(16))
+  // React Native has no crypto. An ID must be unique among one user's messages, but it is no secret.
+  const bytes = globalThis.crypto?.getRandomValues?.(new Uint8Array(16)) ?? Uint8Array.from({ length: 16 }, () => Math.random() * 256)
   new DataView(bytes.buffer).setUint16(0, Math.floor(last / 2 ** 32))
   new DataView(bytes.buffer).setUint32(2, last >>> 0)
   bytes[6] = 0x70 | (bytes[6]! & 0x0f)

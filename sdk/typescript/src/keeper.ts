@@ -1,3 +1,4 @@
+import { abortController, reasonOf, throwIfAborted } from './abort.js'
 import { DialError } from './cause.js'
 import { Emitter } from './emitter.js'
 import type { Entrance, Link } from './entrance.js'
@@ -21,13 +22,16 @@ export interface KeeperEvents {
   retry: { error: StarlingError; first: boolean }
   end: StarlingError
   push: Body
+  resume: undefined
 }
 
 /** Keeps a session with one of several nodes alive. */
 export class Keeper extends Emitter<KeeperEvents> {
   /** The session in service. */
   link: Link | undefined
-  readonly #closing = new AbortController()
+  readonly #closing = abortController()
+  /** Aborts at a suspension or at the end. `resume` replaces it. */
+  #active = abortController()
   /** Connected to already, to go on with when the link ends. */
   #next: Link | undefined
   #moving: Session | undefined
@@ -38,23 +42,31 @@ export class Keeper extends Emitter<KeeperEvents> {
 
   /** Runs until there is no hope, or it is closed. */
   async run(): Promise<void> {
-    const wake = () => this.ping().catch(() => {})
+    const wake = () => this.link && this.ping().catch(() => {})
     globalThis.addEventListener?.('online', wake)
-    let why = new StarlingError('closed', 'the client was closed')
+    let why: StarlingError | undefined
     let known = false
     for (let tries = 0; !this.#closing.signal.aborted; tries++) {
+      const active = this.#active.signal
       try {
+        throwIfAborted(active)
         const link = this.#next ?? await this.#enter(this.origins)
         known = true
         const since = Date.now()
         this.#next = undefined
-        const end = await this.#serve(link)
-        if (final(end)) throw end
+        if (active.aborted) link.session.close(asError(reasonOf(active)))
+        const end = await (active.aborted ? link.session.ended : this.#serve(link))
+        if (active.aborted || final(end)) throw end
         if (Date.now() - since > reconnect[1]) tries = 0
         if (!this.#next) await this.#pause(tries, end)
       } catch (e) {
+        if (active.aborted) {
+          if (this.suspended) await this.once('resume', this.#closing.signal).catch(() => {})
+          tries = -1
+          continue
+        }
         why = asError(e)
-        if (this.#closing.signal.aborted || final(why)) break
+        if (final(why)) break
         // An untrusted certificate is a configuration error at the start. Later, the operator may be replacing it.
         if (!known && why instanceof DialError && why.untrusted) break
         this.emit('retry', { error: why, first: !known && tries === 0 })
@@ -62,14 +74,36 @@ export class Keeper extends Emitter<KeeperEvents> {
       }
     }
     globalThis.removeEventListener?.('online', wake)
-    this.emit('end', why)
+    this.#closing.abort(why)
+    this.emit('end', asError(reasonOf(this.#closing.signal)))
   }
 
   close(): void {
     const why = new StarlingError('closed', 'the client was closed')
     this.#closing.abort(why)
+    this.#disconnect(why)
+  }
+
+  get suspended(): boolean {
+    return this.#active.signal.aborted && !this.#closing.signal.aborted
+  }
+
+  /** Closes the connection, and opens none until `resume`. */
+  suspend(): void {
+    this.#disconnect(new StarlingError('unavailable', 'the client is suspended', { retryable: true }))
+  }
+
+  resume(): void {
+    if (!this.suspended) return
+    this.#active = abortController()
+    this.emit('resume', undefined)
+  }
+
+  #disconnect(why: StarlingError): void {
+    this.#active.abort(why)
     this.link?.session.close(why)
     this.#next?.session.close(why)
+    this.#next = undefined
   }
 
   #enter(origins: readonly string[]): Promise<Link> {
@@ -77,16 +111,16 @@ export class Keeper extends Emitter<KeeperEvents> {
       if (body.case === 'goaway') void this.#move(session, body.value)
       else if (body.case === 'expiring') void this.#renew(session)
       else this.emit('push', body)
-    }, this.#closing.signal)
+    }, this.#active.signal)
   }
 
   /** Waits before the next try; not when the device has a network again. */
   async #pause(tries: number, why: StarlingError): Promise<void> {
-    const wake = new AbortController()
+    const wake = abortController()
     const online = () => wake.abort()
     globalThis.addEventListener?.('online', online)
     const ms = why.retryAfterMs + fullJitter(tries, ...reconnect)
-    await until([wake.signal, this.#closing.signal], Infinity, (signal) => pause(ms, signal)).catch(() => {})
+    await until([wake.signal, this.#active.signal], Infinity, (signal) => pause(ms, signal)).catch(() => {})
     globalThis.removeEventListener?.('online', online)
   }
 
@@ -108,7 +142,7 @@ export class Keeper extends Emitter<KeeperEvents> {
     this.#moving = session
     const from = this.link?.origin
     const others = [...alternates.map((node) => `https://${node}`), ...this.origins].filter((origin) => origin !== from)
-    await pause(afterMinMs + Math.random() * Math.max(0, afterMaxMs - afterMinMs), this.#closing.signal).catch(() => {})
+    await pause(afterMinMs + Math.random() * Math.max(0, afterMaxMs - afterMinMs), this.#active.signal).catch(() => {})
     for (let tries = 0; !session.isOver; tries++) {
       try {
         const next = await this.#enter(others.length > 0 ? others : this.origins)
@@ -157,8 +191,8 @@ export class Keeper extends Emitter<KeeperEvents> {
       try {
         return await link.session.ask(request, kind, signal)
       } catch (e) {
-        signal?.throwIfAborted()
-        this.#closing.signal.throwIfAborted()
+        throwIfAborted(signal)
+        throwIfAborted(this.#closing.signal)
         if (!asError(e).retryable || asError(e).quota.startsWith('function_')) throw e // those quotas last until the next UTC day
         await pause(Math.max(asError(e).retryAfterMs, halfJitter(tries, ...retry)), signal)
       }

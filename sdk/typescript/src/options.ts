@@ -1,4 +1,5 @@
 import { StarlingError } from './errors.js'
+import type { Storage } from './storage.js'
 import type { Store } from './store.js'
 import type { Transport } from './transport.js'
 import type { WebSocketClass } from './websocket.js'
@@ -24,6 +25,12 @@ export interface Options {
   onConnectError?: (error: StarlingError) => void
   /** Stores unsent messages. Default: IndexedDB, where it is available. */
   store?: Store
+  /** Stores unsent messages in a key-value store, such as React Native's `AsyncStorage`. Use it instead of `store`. */
+  storage?: Storage
+  /** Called when `store` or `storage` fails, with its error as the `cause`. The client sends the message anyway. */
+  onStorageError?: (error: StarlingError) => void
+  /** The most unfinished messages. Further sends fail with `too_many`. Default: 100,000. */
+  maxOutbox?: number
   /** The WebSocket class, for runtimes that have none. In Node 20, pass the class from the `ws` package. */
   WebSocket?: WebSocketClass
   /**
@@ -47,8 +54,8 @@ export function origins({ servers, getToken, guestOf }: Options): string[] {
   return all.map((server) => {
     try {
       return new URL(server.includes('://') ? server.replace(/^ws/, 'http') : `https://${server}`).origin
-    } catch {
-      throw new StarlingError('bad_request', `invalid server ${JSON.stringify(server)}: must be host:port or a URL`)
+    } catch (cause) {
+      throw new StarlingError('bad_request', `invalid server ${JSON.stringify(server)}: must be host:port or a URL`, { cause })
     }
   })
 }

@@ -43,6 +43,8 @@ export class Outbox {
   #attempt = 0
   #place = 0
   #most = 1
+  /** The number of unfinished messages. */
+  size = 0
 
   /** `settled` is told of each message that has its end. */
   constructor(private readonly settled: (message: Outgoing) => void) {}
@@ -59,6 +61,7 @@ export class Outbox {
       lane = { attempt: this.#attempt, open: [], next: 0, accepted: new Set(), calls: 0, held: false, delay: 0, failures: 0 }
       this.#lanes.set(message.room, lane)
     }
+    this.size++
     lane.open.push({ place: ++this.#place, message, calling: false, maybe: false })
     this.#pump(lane)
   }
@@ -117,7 +120,7 @@ export class Outbox {
   #failed(lane: Lane, send: Send, error: StarlingError): void {
     send.maybe ||= error.unknown
     if (!error.retryable) {
-      const end = send.maybe && !error.unknown && !certain.has(error.code) ? new StarlingError('unavailable', `outcome unknown: an earlier attempt may have succeeded, and the retry failed: ${error.message}`) : error
+      const end = send.maybe && !error.unknown && !certain.has(error.code) ? new StarlingError('unavailable', `outcome unknown: an earlier attempt may have succeeded, and the retry failed: ${error.message}`, { cause: error }) : error
       return this.#settle(lane, send, () => send.message.failed(end))
     }
     if (!lane.held) {
@@ -145,6 +148,7 @@ export class Outbox {
     this.#shut(lane, send)
     lane.accepted.delete(send)
     if (lane.open.length + lane.accepted.size === 0 && lane.calls === 0) this.#lanes.delete(send.message.room)
+    this.size--
     this.settled(send.message)
     tell()
   }

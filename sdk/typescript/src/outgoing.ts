@@ -36,6 +36,11 @@ export class Outgoing {
   ack?: Ack
   /** Resolves when the message is committed, or rejects with a {@link StarlingError}. Awaiting it is optional. */
   readonly committed: Promise<Ack>
+  /**
+   * Resolves with true once the message is in the client's storage, from where it is sent even after a crash. It
+   * resolves with false if the client has no storage, or if that failed.
+   */
+  readonly stored: Promise<boolean>
   /** The message as a room event. Its `seq` is 0 until the message is committed. */
   readonly event: RoomEvent
 
@@ -43,7 +48,8 @@ export class Outgoing {
   #reject!: (error: StarlingError) => void
 
   /** @internal */
-  constructor(readonly id: string, readonly room: string, user: string, private readonly body: Sendable, at: number, private readonly tell: (is: Outgoing) => void) {
+  constructor(readonly id: string, readonly room: string, user: string, private readonly body: Sendable, at: number, stored: Promise<boolean>, private readonly tell: (is: Outgoing) => void) {
+    this.stored = stored
     const says = body.case === 'publish' ? body.value : create(EventSchema, { kind: kinds.value('create') })
     this.event = eventOf(room, create(EventSchema, { user, kind: says.kind, type: says.type, content: says.content, detail: says.detail, clientMsgId: id, tsMs: BigInt(at) }))
     this.committed = new Promise((resolve, reject) => { [this.#resolve, this.#reject] = [resolve, reject] })
@@ -97,4 +103,8 @@ function frame(body: MessageInitShape<typeof FrameSchema>['body']): Sendable {
 export const freeze = (body: Sendable): Uint8Array => toBinary(FrameSchema, create(FrameSchema, { body }))
 
 /** Is the opposite of {@link freeze}. */
-export const thaw = (bytes: Uint8Array): Sendable => fromBinary(FrameSchema, bytes).body as Sendable
+export function thaw(bytes: Uint8Array): Sendable {
+  const { body } = fromBinary(FrameSchema, bytes)
+  if (body.case !== 'publish' && body.case !== 'create') throw new Error('it is damaged')
+  return body
+}

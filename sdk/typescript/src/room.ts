@@ -1,7 +1,8 @@
+import { throwIfAborted } from './abort.js'
 import type { Client } from './client.js'
 import { type Mark, markOf } from './conversation.js'
 import { Emitter } from './emitter.js'
-import { type StarlingError } from './errors.js'
+import { StarlingError } from './errors.js'
 import { type Detail, type Metadata, type Page, type RoomEvent, pageOf } from './event.js'
 import { type FileInfo, type FileLinks, type UploadOptions, upload } from './file.js'
 import { Follow, type From } from './follow.js'
@@ -11,10 +12,12 @@ import type { Access, Role } from './names.js'
 import { type Draft, type Outgoing, creation, sendable } from './outgoing.js'
 import type { Session } from './session.js'
 import { type Line, Signaller, type Signals } from './signals.js'
+import type { Subscription } from './subscription.js'
+import { decodeUtf8, encodeUtf8 } from './utf8.js'
 
 /** The events of a {@link Room}. */
 export interface RoomEvents {
-  /** An event in the room, after {@link Room.follow}. Each event arrives once, in `seq` order. */
+  /** An event in the room, after {@link Room.subscribe}. Each event arrives once, in `seq` order. */
   event: RoomEvent
   /** The state of an {@link Outgoing} message changed. */
   outgoing: Outgoing
@@ -92,9 +95,14 @@ export class Room extends Emitter<RoomEvents> {
     this.#signals = new Signaller(this, client)
   }
 
-  /** Subscribes to the room, and resolves when a node confirms. Events arrive as `event`. The subscription survives reconnects. */
-  async follow(from: From = {}, signal?: AbortSignal): Promise<void> {
-    this.unfollow()
+  /**
+   * Subscribes to the room, and resolves when a node confirms. Events arrive as `event`. The subscription survives
+   * reconnects, and replaces the room's previous one. The signal cancels only the wait for the confirmation.
+   */
+  async subscribe(from: From = {}, signal?: AbortSignal): Promise<Subscription> {
+    throwIfAborted(signal)
+    if (this.client.state === 'closed') throw new StarlingError('closed', 'the client was closed')
+    this.unsubscribe()
     this.#signals.begin()
     const follow = (this.#follow = new Follow(this.name, from, {
       event: (event) => this.emit('event', event),
@@ -103,18 +111,24 @@ export class Room extends Emitter<RoomEvents> {
       confirmed: () => this.emit('confirmed', undefined),
     }))
     if (this.client.session) follow.attach(this.client.session)
-    const abort = () => follow.end()
-    signal?.addEventListener('abort', abort)
-    await follow.begun.finally(() => signal?.removeEventListener('abort', abort))
+    const unsubscribe = () => { if (this.#follow === follow) this.unsubscribe() }
+    signal?.addEventListener('abort', unsubscribe)
+    await follow.begun.finally(() => signal?.removeEventListener('abort', unsubscribe))
+    return { get cursor() { return { after: follow.last, epoch: follow.epoch } }, unsubscribe }
   }
 
-  /** Ends the subscription. */
-  unfollow(): void {
+  /** Ends the room's subscription. */
+  unsubscribe(): void {
     this.#follow?.end()
     this.#follow = undefined
   }
 
-  /** The position of the subscription. Save it and pass it to {@link Room.follow} to resume later. */
+  /** The same as {@link Room.subscribe}, without a result. */
+  async follow(from: From = {}, signal?: AbortSignal): Promise<void> { await this.subscribe(from, signal) }
+  /** The same as {@link Room.unsubscribe}. */
+  unfollow(): void { this.unsubscribe() }
+
+  /** The position of the subscription. Save it and pass it to {@link Room.subscribe} to resume later. */
   get cursor(): Required<From> | undefined {
     return this.#follow && { after: this.#follow.last, epoch: this.#follow.epoch }
   }
@@ -175,7 +189,9 @@ export class Room extends Emitter<RoomEvents> {
   }
 
   /** Deletes a message for everyone, or all messages from `target` to `upto`. */
-  recall(target: number, upto?: number): Outgoing { return this.publish({ kind: 'recall', target, upto }) }
+  delete(target: number, upto?: number): Outgoing { return this.publish({ kind: 'recall', target, upto }) }
+  /** The same as {@link Room.delete}. */
+  recall(target: number, upto?: number): Outgoing { return this.delete(target, upto) }
 
   /** Adds a reaction to a message. Each user can add each reaction once. */
   react(target: number, key: string): Outgoing { return this.publish({ kind: 'react', target, key }) }
@@ -202,7 +218,9 @@ export class Room extends Emitter<RoomEvents> {
   /** Stops a user from sending until the given time. */
   mute(subject: string, until: Date): Outgoing { return this.publish({ kind: 'mute', subject, until }) }
   /** Assigns a role to a member. */
-  appoint(subject: string, role: Role): Outgoing { return this.publish({ kind: 'appoint', subject, role }) }
+  setRole(subject: string, role: Role): Outgoing { return this.publish({ kind: 'appoint', subject, role }) }
+  /** The same as {@link Room.setRole}. */
+  appoint(subject: string, role: Role): Outgoing { return this.setRole(subject, role) }
   /** Changes a room setting, such as `title`. An empty value removes the setting. */
   set(key: string, value = ''): Outgoing { return this.publish({ kind: 'set', key, content: value }) }
 
@@ -270,20 +288,28 @@ export class Room extends Emitter<RoomEvents> {
     return is
   }
 
-  /** Reports that the user is typing. Call it on each keystroke: the SDK limits the rate. */
-  typing(): void { this.#signals.type() }
+  /** Reports whether the user is typing. Call it with true on each keystroke: the SDK limits the rate. */
+  setTyping(typing: boolean): void {
+    if (typing) this.#signals.type()
+    else this.#signals.stop()
+  }
 
-  /** Reports that the user has stopped typing. */
+  /** The same as `setTyping(true)`. */
+  typing(): void { this.#signals.type() }
+  /** The same as `setTyping(false)`. */
   stopTyping(): void { this.#signals.stop() }
 
   /** Sends an ephemeral message of at most 512 bytes to the current subscribers. It is not stored and may be lost. */
   say(live: string): void { this.#signals.say({ live }) }
 
   /** Marks the room as read up to an event, on all of the user's devices, and notifies the current subscribers. */
-  read(upto: RoomEvent): Outgoing {
+  markRead(upto: RoomEvent): Outgoing {
     this.#signals.say({ readSeq: BigInt(upto.seq) })
     return this.#mark('read', readUpto(upto))
   }
+
+  /** The same as {@link Room.markRead}. */
+  read(upto: RoomEvent): Outgoing { return this.markRead(upto) }
 
   /** Reports that this device has received the messages up to an event. */
   delivered(upto: RoomEvent): Outgoing { return this.#mark('delivered', { deliveredSeq: BigInt(upto.seq) }) }
@@ -315,9 +341,8 @@ export const inboxOf = (user: string): string => `inbox/${user}`
 
 /** Returns the room ID of the direct conversation between two users, in either order. The first message creates the room. */
 export function directRoom(a: string, b: string): string {
-  const [low, high] = [a, b].map((name) => new TextEncoder().encode(name)).sort(compare) as [Uint8Array, Uint8Array]
-  const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes)
-  return `dm/${low.length}/${text(low)}/${text(high)}`
+  const [low, high] = [a, b].map<Uint8Array>(encodeUtf8).sort(compare) as [Uint8Array, Uint8Array]
+  return `dm/${low.length}/${decodeUtf8(low)}/${decodeUtf8(high)}`
 }
 
 /** Compares by bytes, as nodes do; strings would be compared by UTF-16. */

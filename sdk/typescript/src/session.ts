@@ -1,3 +1,4 @@
+import { reasonOf, throwIfAborted } from './abort.js'
 import { type ErrorCode, StarlingError, asError, errorOf, lost } from './errors.js'
 import { type Body, type BodyOf, type Case, Decoder, type Request, encode } from './frames.js'
 import { AckLevel, type Frame } from './gen/im_pb.js'
@@ -86,8 +87,8 @@ export class Session implements Listener {
   /** Is {@link call} that waits for an answer of a kind. */
   ask<Name extends Case>(body: Request, kind: Name, signal?: AbortSignal): Promise<BodyOf<Name>> {
     return new Promise((resolve, reject) => {
-      signal?.throwIfAborted()
-      const abort = () => reject(signal?.reason)
+      throwIfAborted(signal)
+      const abort = () => reject(reasonOf(signal))
       signal?.addEventListener('abort', abort)
       this.call(body, (error, answer) => {
         signal?.removeEventListener('abort', abort)
@@ -105,7 +106,7 @@ export class Session implements Listener {
       try {
         for (const frame of decoder.push(chunk)) this.#take(frame)
       } catch (e) {
-        this.close(e instanceof StarlingError ? e : new StarlingError('protocol_error', `cannot decode frame: ${asError(e).message}`))
+        this.close(e instanceof StarlingError ? e : new StarlingError('protocol_error', `cannot decode frame: ${asError(e).message}`, { cause: e }))
       }
     }
   }
@@ -132,7 +133,7 @@ export class Session implements Listener {
   /** Ends the session, and with it all calls. */
   close(why: StarlingError): void {
     if (this.#over) return
-    this.#over = lost(why.message)
+    this.#over = lost(why.message, why)
     this.#connection?.close()
     this.#end(why)
     const open = [...this.#open.values()]

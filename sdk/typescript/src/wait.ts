@@ -1,14 +1,15 @@
+import { abortController, reasonOf, throwIfAborted } from './abort.js'
 import { lost } from './errors.js'
 
 /** Waits so many milliseconds, or until the signal, which it rejects with. */
 export function pause(ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
-    signal?.throwIfAborted()
+    throwIfAborted(signal)
     const end = () => {
       clearTimeout(timer)
       signal?.removeEventListener('abort', abort)
     }
-    const abort = () => { end(); reject(signal?.reason) }
+    const abort = () => { end(); reject(reasonOf(signal)) }
     const timer = setTimeout(() => { end(); resolve() }, ms)
     signal?.addEventListener('abort', abort)
   })
@@ -19,12 +20,10 @@ export function pause(ms: number, signal?: AbortSignal): Promise<void> {
  * It is no AbortSignal.any, which in Node 20 forgets a signal that nobody else holds.
  */
 export async function until<T>(signals: readonly (AbortSignal | undefined)[], ms: number, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
-  const any = new AbortController()
-  const abort = (event: Event) => any.abort((event.target as AbortSignal).reason)
-  for (const signal of signals) {
-    signal?.throwIfAborted()
-    signal?.addEventListener('abort', abort)
-  }
+  const any = abortController()
+  const abort = (event: Event) => any.abort(reasonOf(event.target as AbortSignal))
+  for (const signal of signals) throwIfAborted(signal)
+  for (const signal of signals) signal?.addEventListener('abort', abort)
   const timer = ms < Infinity ? setTimeout(() => any.abort(lost(`no response within ${ms} ms`)), ms) : undefined
   try {
     return await work(any.signal)

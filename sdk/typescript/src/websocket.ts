@@ -1,3 +1,4 @@
+import { reasonOf, throwIfAborted } from './abort.js'
 import { StarlingError, lost } from './errors.js'
 import { type Connection, type Transport, closeNormal } from './transport.js'
 
@@ -26,11 +27,11 @@ export function webSocket(Socket: WebSocketClass | undefined): Transport {
     name: 'websocket',
     available: Socket !== undefined,
     dial: (origin, listener, signal) => new Promise((resolve, reject) => {
-      signal.throwIfAborted()
+      throwIfAborted(signal)
       if (!Socket) throw new StarlingError('unsupported', 'this runtime has no WebSocket: pass an implementation to connect')
       const socket = new Socket(`${origin.replace('http', 'ws')}/ws`, subprotocol)
       socket.binaryType = 'arraybuffer'
-      const abort = () => { reject(signal.reason); socket.close() }
+      const abort = () => { reject(reasonOf(signal)); socket.close() }
       signal.addEventListener('abort', abort)
       socket.onopen = () => {
         signal.removeEventListener('abort', abort)
@@ -41,7 +42,7 @@ export function webSocket(Socket: WebSocketClass | undefined): Transport {
       // Without this handler, `ws` ends the process. After a failed handshake, Node's own class sends no close event.
       socket.onerror = (e: { error?: unknown }) => {
         signal.removeEventListener('abort', abort)
-        reject(Object.assign(lost(handshakeFailed), { cause: e.error }))
+        reject(lost(handshakeFailed, e.error))
       }
       socket.onclose = (e: { code: number; reason: string }) => {
         signal.removeEventListener('abort', abort)

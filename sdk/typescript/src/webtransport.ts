@@ -1,3 +1,5 @@
+import { throwIfAborted } from './abort.js'
+import { fromBase64 } from './bytes.js'
 import { lost } from './errors.js'
 import { type Connection, type Transport, closeNormal } from './transport.js'
 
@@ -6,14 +8,14 @@ const path = '/wt'
 
 /** Returns the WebTransport transport, for browsers that support it. See {@link Options.certificateHashes} for the argument. */
 export function webTransport(certificateHashes: readonly string[] = []): Transport {
-  const hashes = certificateHashes.map((hash) => ({ algorithm: 'sha-256', value: Uint8Array.from(atob(hash), (c) => c.charCodeAt(0)) }))
+  const hashes = certificateHashes.map((hash) => ({ algorithm: 'sha-256', value: fromBase64(hash) }))
   return {
     name: 'webtransport',
     available: typeof WebTransport !== 'undefined',
     // The client opens one bidirectional stream for requests and responses, and the node opens one stream for
     // events. Each datagram carries one frame of signals.
     async dial(origin, listener, signal) {
-      signal.throwIfAborted()
+      throwIfAborted(signal)
       const transport = new WebTransport(`${origin}${path}`, hashes.length > 0 ? { serverCertificateHashes: hashes } : {})
       const abort = () => transport.close()
       signal.addEventListener('abort', abort)
@@ -26,8 +28,8 @@ export function webTransport(certificateHashes: readonly string[] = []): Transpo
         forEach(transport.datagrams.readable, (signal: Uint8Array) => listener.stream()(signal))
         return over(transport, commands.writable.getWriter())
       } catch (e) {
-        signal.throwIfAborted()
-        throw lost(`cannot open a WebTransport session to ${origin}: ${String(e)}`)
+        throwIfAborted(signal)
+        throw lost(`cannot open a WebTransport session to ${origin}: ${String(e)}`, e)
       } finally {
         signal.removeEventListener('abort', abort)
       }

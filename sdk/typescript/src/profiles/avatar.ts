@@ -1,3 +1,4 @@
+import { bytesOf, toBase64 } from '../bytes.js'
 import { StarlingError } from '../starling.js'
 
 /** The side of an avatar, in pixels. */
@@ -11,8 +12,8 @@ const avatarBytes = 45 << 10
  */
 export async function downscaleImage(image: Blob): Promise<Blob> {
   if (typeof OffscreenCanvas === 'undefined') return image
-  const bitmap = await createImageBitmap(image).catch(() => {
-    throw new StarlingError('bad_request', `cannot read the avatar (${image.type || 'unknown type'}, ${image.size} bytes): choose a JPEG, PNG, GIF or WebP image`)
+  const bitmap = await createImageBitmap(image).catch((cause) => {
+    throw new StarlingError('bad_request', `cannot read the avatar (${image.type || 'unknown type'}, ${image.size} bytes): choose a JPEG, PNG, GIF or WebP image`, { cause })
   })
   const crop = Math.min(bitmap.width, bitmap.height)
   const side = Math.min(crop, avatarSide)
@@ -39,5 +40,5 @@ export async function encodeAvatar(image: Blob): Promise<string> {
   if (small.size > avatarBytes) {
     throw new StarlingError('too_large', `an avatar of ${small.size} bytes exceeds the limit of ${avatarBytes} bytes: shrink it to ${avatarSide} pixels`, { limit: avatarBytes })
   }
-  return btoa(Array.from(new Uint8Array(await small.arrayBuffer()), (byte) => String.fromCharCode(byte)).join(''))
+  return toBase64(await bytesOf(small))
 }

@@ -31,7 +31,7 @@ export interface Piece {
 /** @internal Calls `take` for each chunk. When the signal aborts, it closes the source and returns without waiting for it. */
 export async function consume(source: ChunkSource, signal: AbortSignal, take: (piece: Piece) => void): Promise<void> {
   const chunks = iterate(typeof source === 'string' ? [source] : source)
-  const utf8 = new TextDecoder()
+  let utf8: TextDecoder | undefined // only for sources of bytes, because React Native may have none
   let interrupt = () => {}
   const abort = () => interrupt()
   signal.addEventListener('abort', abort)
@@ -41,8 +41,13 @@ export async function consume(source: ChunkSource, signal: AbortSignal, take: (p
         interrupt = () => resolve({ done: true })
         Promise.resolve(chunks.next()).then(resolve, reject)
       })
-      if (next.done) return take({ text: utf8.decode() })
-      take(next.value instanceof Uint8Array ? { text: utf8.decode(next.value, { stream: true }) } : pieceOf(next.value))
+      if (next.done) return take({ text: utf8?.decode() })
+      if (next.value instanceof Uint8Array) {
+        utf8 ??= new TextDecoder()
+        take({ text: utf8.decode(next.value, { stream: true }) })
+      } else {
+        take(pieceOf(next.value))
+      }
     }
   } finally {
     signal.removeEventListener('abort', abort)

@@ -1,8 +1,9 @@
+import { abortController, reasonOf } from '../abort.js'
 import type { Delta } from '../gen/im_pb.js'
 import { type Room, type RoomEvent, StarlingError } from '../starling.js'
+import { decodeUtf8 as decode, encodeUtf8 as encode } from '../utf8.js'
 import { halfJitter, retry } from '../wait.js'
 import { type Snapshot, fetchMessage, snapshotOf } from './message.js'
-import { decode, encode } from './text.js'
 
 /** Options for {@link readStream}. */
 export interface ReadOptions {
@@ -24,7 +25,7 @@ export class StreamReader implements AsyncIterable<Snapshot> {
 
   readonly #room: Room
   readonly #message: RoomEvent
-  readonly #stop = new AbortController()
+  readonly #stop = abortController()
   readonly #cleanup: (() => void)[] = []
   readonly #listeners = new Set<(snapshot: Snapshot) => void>()
   #resolve!: (snapshot: Snapshot) => void
@@ -44,12 +45,12 @@ export class StreamReader implements AsyncIterable<Snapshot> {
     [this.#room, this.#message, this.#applied, this.current] = [room, message, message.seq, snapshotOf(message)]
     this.done = new Promise((resolve, reject) => {
       this.#resolve = resolve
-      this.#stop.signal.addEventListener('abort', () => reject(this.#stop.signal.reason))
+      this.#stop.signal.addEventListener('abort', () => reject(reasonOf(this.#stop.signal)))
     })
     this.done.catch(() => {})
     if (onUpdate) this.#listeners.add(onUpdate)
     if (signal?.aborted) {
-      this.#close(signal.reason)
+      this.#close(reasonOf(signal))
     } else if (this.current.state !== 'open') {
       queueMicrotask(() => this.#update({}))
     } else {
@@ -59,7 +60,7 @@ export class StreamReader implements AsyncIterable<Snapshot> {
         this.#cleanup.push(own.release)
         own.room.follow().catch((error) => this.#close(error))
       }
-      const abort = () => this.#close(signal?.reason)
+      const abort = () => this.#close(reasonOf(signal))
       signal?.addEventListener('abort', abort)
       this.#cleanup.push(
         () => signal?.removeEventListener('abort', abort),
@@ -84,7 +85,7 @@ export class StreamReader implements AsyncIterable<Snapshot> {
     try {
       for (let seen: Snapshot | undefined; !seen || seen.state === 'open';) {
         if (seen !== this.current) yield (seen = this.current)
-        else if (this.#stop.signal.aborted) throw this.#stop.signal.reason
+        else if (this.#stop.signal.aborted) throw reasonOf(this.#stop.signal)
         else await new Promise<void>((resolve) => { wake = resolve })
       }
     } finally {

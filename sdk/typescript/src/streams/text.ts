@@ -1,10 +1,4 @@
-const encoder = new TextEncoder()
-const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
-
-/** @internal */
-export const encode = (text: string): Uint8Array => encoder.encode(text)
-/** @internal */
-export const decode = (bytes: Uint8Array): string => decoder.decode(bytes)
+import { decodeUtf8 as decode, encodeUtf8 as encode } from '../utf8.js'
 
 /** @internal Returns the longest prefix of whole characters that has at most `limit` bytes. */
 export function truncate(bytes: Uint8Array, limit: number): Uint8Array {

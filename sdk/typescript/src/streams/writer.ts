@@ -1,8 +1,10 @@
+import { abortController } from '../abort.js'
 import { type Room, type RoomEvent, StarlingError, type StreamInfo, type StreamState } from '../starling.js'
+import { decodeUtf8 as decode, encodeUtf8 as encode } from '../utf8.js'
 import { pause } from '../wait.js'
 import { type ChunkSource, consume } from './chunks.js'
 import { type BotData, fetchMessage, snapshotOf, stateName } from './message.js'
-import { TextBuffer, decode, encode, truncate } from './text.js'
+import { TextBuffer, truncate } from './text.js'
 
 /** The limits of a streamed message in bytes: the text, reasoning and data each, and all three together. */
 const maxText = 32 << 10
@@ -38,7 +40,7 @@ export class StreamWriter {
   readonly #room: Room
   readonly #message: RoomEvent
   readonly #actAs: string | undefined
-  readonly #stop = new AbortController()
+  readonly #stop = abortController()
   readonly #text = new TextBuffer(maxText)
   readonly #reasoning = new TextBuffer(maxExtra)
   #data: string
