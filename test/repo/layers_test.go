@@ -35,6 +35,7 @@ var folderLayers = map[string]int{
 	"internal/gateway": layerGateway,
 	"test":             layerProgram,
 	"examples":         layerProgram,
+	"sdk/conformance":  layerProgram,
 }
 
 // layers places all other packages, and the exceptions to folderLayers.
@@ -168,7 +169,7 @@ var importers = map[string][]string{
 	// Client listeners, node links and the client all use QUIC; each owns its side
 	// of a connection.
 	"github.com/quic-go/quic-go":             {"mesh", "edge", "client"},
-	"github.com/gobwas/ws":                   {"edge", "client"}, // the same, over TCP
+	"github.com/gobwas/ws":                   {"edge", "client", "sdk/conformance/driver"}, // the same, over TCP; the proxy that injects faults
 	"github.com/quic-go/webtransport-go":     {"edge"},
 	"github.com/hashicorp/memberlist":        {"mesh"},
 	"github.com/hashicorp/serf":              {"geo"}, // coordinates; pure but for its lock

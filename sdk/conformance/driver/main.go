@@ -1,0 +1,150 @@
+// Command driver runs the conformance transcripts through an SDK's adapter, against a cluster of
+// real node processes. See ../README.md.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+)
+
+// parallelTranscripts limits the transcripts that run at the same time.
+const parallelTranscripts = 8
+
+type options struct {
+	folder    string
+	run, skip string
+	verbose   bool
+	exec      bool
+	command   []string
+}
+
+func main() {
+	var o options
+	flag.StringVar(&o.folder, "transcripts", "sdk/conformance", "folder with the transcripts")
+	flag.StringVar(&o.run, "run", "", "run only the transcripts whose names match this regular expression")
+	flag.StringVar(&o.skip, "skip", "", "leave out the transcripts whose names match this regular expression")
+	flag.BoolVar(&o.verbose, "v", false, "log every request, response and frame")
+	flag.BoolVar(&o.exec, "exec", false, "run the command beside a fresh cluster instead of using it as an adapter")
+	flag.Parse()
+	if o.command = flag.Args(); len(o.command) == 0 || os.Getenv("STARLING_BIN") == "" {
+		fmt.Fprintln(os.Stderr, "usage: STARLING_BIN=edge-node driver [flags] COMMAND...")
+		flag.PrintDefaults()
+		os.Exit(2)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	err := run(ctx, o)
+	stop()
+	if err == nil {
+		return
+	}
+	fmt.Fprintln(os.Stderr, "conformance:", err)
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && o.exec {
+		os.Exit(max(1, exit.ExitCode()))
+	}
+	os.Exit(1)
+}
+
+func run(ctx context.Context, o options) error {
+	transcripts, err := o.selected()
+	if err != nil {
+		return err
+	}
+	work, err := os.MkdirTemp("", "conformance-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(work)
+	c, err := startCluster(ctx, os.Getenv("STARLING_BIN"), work)
+	if err != nil {
+		return err
+	}
+	defer c.stop()
+	if o.exec {
+		return runBeside(ctx, c, o.command)
+	}
+	if err := c.cli(ctx, nil, "push", "setup", "other"); err != nil {
+		return err
+	}
+	s := &suite{options: o, cluster: c, work: work, ca: filepath.Join(work, "ca.pem")}
+	if s.tls, err = newCertificate(s.ca); err != nil {
+		return err
+	}
+	return s.run(ctx, transcripts)
+}
+
+// selected loads the transcripts that the flags choose.
+func (o options) selected() ([]*transcript, error) {
+	if o.exec {
+		return nil, nil
+	}
+	run, err := regexp.Compile(o.run)
+	if err != nil {
+		return nil, fmt.Errorf("invalid -run: %w", err)
+	}
+	skip, err := regexp.Compile(o.skip)
+	if err != nil {
+		return nil, fmt.Errorf("invalid -skip: %w", err)
+	}
+	return loadTranscripts(o.folder, func(name string) bool {
+		return run.MatchString(name) && (o.skip == "" || !skip.MatchString(name))
+	})
+}
+
+// runBeside runs a command that uses the cluster directly.
+func runBeside(ctx context.Context, c *cluster, command []string) error {
+	var pages []string
+	for _, n := range c.nodes {
+		pages = append(pages, n.Page)
+	}
+	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
+	cmd.Env = append(os.Environ(), "STARLING_CONTEXT="+c.contextFile, "STARLING_HOME="+c.home,
+		"STARLING_BIN="+c.binary, "STARLING_HTTP="+strings.Join(pages, ","))
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	return cmd.Run()
+}
+
+// run plays the transcripts that leave the nodes alone concurrently, and then the others one by one.
+func (s *suite) run(ctx context.Context, transcripts []*transcript) (err error) {
+	if s.shared, err = startAdapter(s.command, s.ca); err != nil {
+		return err
+	}
+	defer s.shared.stop()
+	start := time.Now()
+	var failed atomic.Int32
+	var running sync.WaitGroup
+	slots := make(chan struct{}, parallelTranscripts)
+	for i, t := range transcripts {
+		if t.damage() != harmless {
+			running.Wait()
+			if err := s.cluster.repair(ctx); err != nil {
+				return fmt.Errorf("before %s: %w", t.name, err)
+			}
+		}
+		slots <- struct{}{}
+		running.Go(func() {
+			defer func() { <-slots }()
+			if !s.play(ctx, t, i) {
+				failed.Add(1)
+			}
+		})
+	}
+	running.Wait()
+	n := int(failed.Load())
+	fmt.Printf("%d transcripts passed, %d failed in %.0f s\n", len(transcripts)-n, n, time.Since(start).Seconds())
+	if n > 0 {
+		return errors.New("the SDK does not conform")
+	}
+	return nil
+}
