@@ -24,6 +24,7 @@ type Client struct {
 	ready   chan struct{} // closed at the first welcome
 	gone    chan struct{} // closed when the client has ended
 	out     outbox
+	stored  storedOutbox
 	typing  typing
 	// presence is said again over each link.
 	presence presence
@@ -41,6 +42,11 @@ type Client struct {
 	lastErr   error // why there is no link
 	end       error // why the client has ended
 	ends      Ends
+
+	suspension *suspension // nil unless the client is suspended
+	// active is ctx until the next Suspend. Only run replaces it, so run reads it without the lock.
+	active     context.Context
+	deactivate context.CancelCauseFunc
 }
 
 // Dial connects to the first of the nodes that lets the client in, and tries
@@ -66,9 +72,14 @@ func dial(ctx context.Context, cfg Config, connect func(context.Context, string)
 	}
 	c.out.silent = c.probe
 	c.ctx, c.stop = context.WithCancelCause(context.WithoutCancel(ctx))
+	c.active, c.deactivate = context.WithCancelCause(c.ctx)
 	go c.run()
 	select {
 	case <-c.ready:
+		if err := c.restore(); err != nil {
+			_ = c.Close()
+			return nil, err
+		}
 		return c, nil
 	case <-c.gone:
 		return nil, c.end
@@ -93,37 +104,10 @@ func (c *Client) Node() (id, region string) {
 	return c.welcome.GetNode(), c.welcome.GetRegion()
 }
 
-// Ends counts the sessions of a client that have ended.
-type Ends struct {
-	// Moved were asked by their node to go, Lost are all others but the one that
-	// Close ends.
-	Moved int `json:"moved"`
-	Lost  int `json:"lost"`
-}
-
-// Ends returns how the sessions so far have ended.
-func (c *Client) Ends() Ends {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.ends
-}
-
-func (c *Client) count(asked bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	switch {
-	case c.ctx.Err() != nil:
-	case asked:
-		c.ends.Moved++
-	default:
-		c.ends.Lost++
-	}
-}
-
 // run keeps a link alive until the client is closed or there is no hope.
 func (c *Client) run() {
 	tries, kept := 0, 0 // in a row: that failed, and of these the last that found no place
-	for {
+	for c.awaitResume() {
 		l, err := c.openAny(tries)
 		atOnce := false
 		if err == nil {
@@ -137,14 +121,16 @@ func (c *Client) run() {
 			}
 		}
 		if c.ctx.Err() != nil {
-			err = context.Cause(c.ctx)
-			c.finish(err)
-			return
+			break
 		}
 		var hopeless *hopelessError
 		if final(err) || errors.As(err, &hopeless) {
 			c.finish(err)
 			return
+		}
+		if c.active.Err() != nil {
+			tries, kept = 0, 0
+			continue
 		}
 		var full *fullError
 		noPlace := errors.As(err, &full)
@@ -169,9 +155,10 @@ func (c *Client) run() {
 		if e := said(err); e != nil {
 			wait += time.Duration(e.RetryAfterMs) * time.Millisecond
 		}
-		pause(c.ctx, wait)
+		pause(c.active, wait)
 		tries++
 	}
+	c.finish(context.Cause(c.ctx))
 }
 
 // said returns the peer's own words in err, nil if there are none.
@@ -239,7 +226,7 @@ func (c *Client) openAny(tries int) (*link, error) {
 		if e := said(err); e.GetCode() == wire.CodeTokenExpired {
 			expired++
 		}
-		if final(err) || c.ctx.Err() != nil {
+		if final(err) || c.active.Err() != nil {
 			return nil, err
 		}
 	}
@@ -327,7 +314,7 @@ func (c *Client) down(l *link, err error) {
 	case wire.CodeTokenExpired, wire.CodeConflict: // another has the session by now
 		c.resume = ""
 	}
-	if !stands(err) {
+	if !stands(err) && c.active.Err() == nil {
 		c.avoid, c.avoided = l.addr, time.Now().Add(avoidFor)
 	}
 	c.mu.Unlock()

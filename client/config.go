@@ -53,6 +53,13 @@ type Config struct {
 	FailFast bool
 	// Log hears of connections lost and made; nil = nobody.
 	Log *slog.Logger
+	// Storage keeps unacknowledged sends across restarts; nil keeps them only in memory. Dial queues
+	// the user's stored sends before any new one, and each still takes effect once. A send stays stored
+	// if the client is closed or ends, and then reports *Unknown. It is removed if its own context ends.
+	Storage Storage
+	// OnRestored is called with the outcome of each send that Dial found in Storage, possibly before
+	// Dial returns. It must not block, and may be nil.
+	OnRestored func(room string, ack Ack, err error)
 
 	// What nodes gave to make the next connection cheaper, to any of them: TLS
 	// resumes its session, and the address need not be proved again.
@@ -84,6 +91,8 @@ func (c Config) check() error {
 		return &ConfigError{"Token", "must be set"}
 	case c.Transport != "" && c.Transport != QUIC && c.Transport != WebSocket:
 		return &ConfigError{"Transport", "must be quic or websocket, not " + c.Transport}
+	case c.Storage != nil && c.Token == nil:
+		return &ConfigError{"Storage", "needs Token: a guest gets a new name after a restart"}
 	case c.InFlight < 0:
 		return &ConfigError{"InFlight", "must not be negative"}
 	}

@@ -13,6 +13,10 @@
 //   - Whoever stops reading a Follow costs nobody else anything.
 //   - A session outlives its token: the client asks for the next one in time.
 //
+// [Client.Room] has the everyday operations under their standard names, such as [Room.Subscribe]
+// and [Room.Send]. [Config.Storage] keeps unacknowledged sends across restarts, and
+// [Client.Suspend] closes the connection while an app is in the background.
+//
 // [Client.OpenStream] writes a message whose text grows while others read it with
 // [Follow.ReadStream].
 //

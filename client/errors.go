@@ -31,6 +31,27 @@ var (
 	ErrUnavailable     error = &wire.Error{Code: wire.CodeUnavailable}
 )
 
+// Error is an error that a node has reported. Use errors.As to read its fields.
+type Error = wire.Error
+
+// ErrorCode returns the code of any error of this package, as listed in docs/reference/errors.md. The
+// code of ErrClosed is "closed". It returns "" for other errors, such as those of a context.
+func ErrorCode(err error) string {
+	if _, ok := errors.AsType[*EpochChanged](err); ok {
+		return wire.CodeEpochChanged
+	}
+	if _, ok := errors.AsType[*TooFar](err); ok {
+		return wire.CodeTooFar
+	}
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Code
+	}
+	if errors.Is(err, ErrClosed) {
+		return "closed"
+	}
+	return ""
+}
+
 // Rejected says that a send did not take effect and never will.
 type Rejected struct {
 	ID  string // of the message

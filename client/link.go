@@ -46,14 +46,14 @@ const maxUnsent = 1 << 20
 
 // open connects to a node and says Hello. A *farewell is the node's refusal.
 func (c *Client) open(addr string, within time.Duration, hello *wire.Hello) (*link, error) {
-	ctx, cancel := context.WithTimeout(c.ctx, within)
+	ctx, cancel := context.WithTimeout(c.active, within)
 	defer cancel()
 	conn, err := c.connect(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
 	l := &link{c: c, addr: addr, datagrams: conn.datagrams, ended: make(chan error, 1), subs: make(map[uint64]*subscription)}
-	l.ctx, l.end = context.WithCancelCause(c.ctx)
+	l.ctx, l.end = context.WithCancelCause(c.active)
 	l.session = NewSession(SessionConfig{
 		Commands: conn.commands, Events: conn.events, MaxFrame: l.c.cfg.MaxFrame, MaxUnsent: max(maxUnsent, 16*l.c.cfg.MaxFrame),
 		OnEvents: l.events, OnError: l.fails, OnGoaway: l.goaway, OnExpiring: l.expiring, OnSignals: l.signals,

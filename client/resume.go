@@ -31,7 +31,7 @@ func (c *Client) enter(addr string, within time.Duration) (*link, error) {
 	if c.cfg.Token == nil {
 		return c.open(addr, within, &wire.Hello{App: c.cfg.GuestOf})
 	}
-	token, err := c.cfg.Token(c.ctx)
+	token, err := c.cfg.Token(c.active)
 	if err != nil {
 		return nil, &noToken{err}
 	}

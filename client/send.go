@@ -34,7 +34,8 @@ func waitFor(send func(done func(Ack, error))) (Ack, error) {
 
 // Send is Publish that does not wait: done is called once with the outcome,
 // which must not block; perhaps before Send returns. Sends to one room keep
-// their order. Send blocks only while as many sends are open as may be.
+// their order. Send blocks only while as many sends are open as may be, and
+// while Config.Storage stores the message.
 func (c *Client) Send(ctx context.Context, m Message, done func(Ack, error)) {
 	if m.ID == "" {
 		m.ID = newID()
@@ -103,6 +104,10 @@ func (c *Client) send(ctx context.Context, room string, s *send, frame func(uint
 	s.done = func(a Ack, err error) {
 		<-c.slots
 		done(a, err)
+	}
+	if err := c.store(s); err != nil {
+		s.done(Ack{}, err)
+		return
 	}
 	c.out.add(ctx, room, s)
 }
