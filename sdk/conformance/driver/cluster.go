@@ -19,9 +19,9 @@ import (
 	"time"
 )
 
-// clusterTimeout limits the start and the repair of the cluster, and stopTimeout a clean exit.
+// clusterTimeout limits the start, repair and recovery of the cluster, and stopTimeout a clean exit.
 const (
-	clusterTimeout = 120 * time.Second
+	clusterTimeout = 180 * time.Second
 	stopTimeout    = 10 * time.Second
 )
 

@@ -83,21 +83,20 @@ func restore(ctx context.Context, u *user, _ step) (any, error) {
 
 // awaitOffline waits until the client has closed its connections, and checks that it opens no other.
 func awaitOffline(ctx context.Context, u *user, _ step) (any, error) {
-	var before int
 	err := until(ctx, "the client is still connected", func() bool {
-		attempts, open, _ := u.proxy.totals()
-		before = attempts
+		open, _ := u.proxy.totals()
 		return open == 0
 	})
 	if err != nil {
 		return nil, err
 	}
+	before := u.proxy.count("hello", nil) // not connections: one that lost a race between nodes may arrive late
 	select {
 	case <-time.After(quietPeriod):
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
-	if after, _, _ := u.proxy.totals(); after > before {
+	if u.proxy.count("hello", nil) > before {
 		return nil, errors.New("the client has connected again")
 	}
 	return nil, nil
@@ -126,7 +125,7 @@ func outlive(ctx context.Context, u *user, _ step) (any, error) {
 		issued, _ := u.tokens.counts()
 		return issued >= 4
 	})
-	_, _, lost := u.proxy.totals()
+	_, lost := u.proxy.totals()
 	return object{"lost": float64(lost)}, err
 }
 

@@ -10,17 +10,10 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"syscall"
-	"time"
 )
-
-// parallelTranscripts limits the transcripts that run at the same time.
-const parallelTranscripts = 8
 
 type options struct {
 	folder    string
@@ -74,14 +67,7 @@ func run(ctx context.Context, o options) error {
 	if o.exec {
 		return runBeside(ctx, c, o.command)
 	}
-	if err := c.cli(ctx, nil, "push", "setup", "other"); err != nil {
-		return err
-	}
-	s := &suite{options: o, cluster: c, work: work, ca: filepath.Join(work, "ca.pem")}
-	if s.tls, err = newCertificate(s.ca); err != nil {
-		return err
-	}
-	return s.run(ctx, transcripts)
+	return runSuite(ctx, o, c, work, transcripts)
 }
 
 // selected loads the transcripts that the flags choose.
@@ -113,38 +99,4 @@ func runBeside(ctx context.Context, c *cluster, command []string) error {
 		"STARLING_BIN="+c.binary, "STARLING_HTTP="+strings.Join(pages, ","))
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	return cmd.Run()
-}
-
-// run plays the transcripts that leave the nodes alone concurrently, and then the others one by one.
-func (s *suite) run(ctx context.Context, transcripts []*transcript) (err error) {
-	if s.shared, err = startAdapter(s.command, s.ca); err != nil {
-		return err
-	}
-	defer s.shared.stop()
-	start := time.Now()
-	var failed atomic.Int32
-	var running sync.WaitGroup
-	slots := make(chan struct{}, parallelTranscripts)
-	for i, t := range transcripts {
-		if t.damage() != harmless {
-			running.Wait()
-			if err := s.cluster.repair(ctx); err != nil {
-				return fmt.Errorf("before %s: %w", t.name, err)
-			}
-		}
-		slots <- struct{}{}
-		running.Go(func() {
-			defer func() { <-slots }()
-			if !s.play(ctx, t, i) {
-				failed.Add(1)
-			}
-		})
-	}
-	running.Wait()
-	n := int(failed.Load())
-	fmt.Printf("%d transcripts passed, %d failed in %.0f s\n", len(transcripts)-n, n, time.Since(start).Seconds())
-	if n > 0 {
-		return errors.New("the SDK does not conform")
-	}
-	return nil
 }

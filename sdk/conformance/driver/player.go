@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"maps"
@@ -22,19 +21,12 @@ const (
 	logWidth = 300
 )
 
-// A suite is what all transcripts of a run share.
-type suite struct {
-	options
-	cluster  *cluster
-	work, ca string
-	tls      *tls.Config
-	shared   *adapter
-}
-
 // A player runs one transcript. Its users and rooms get a suffix that no other transcript has.
 type player struct {
 	*suite
-	name, suffix  string
+	*transcript
+	cluster       *cluster
+	suffix        string
 	adapter       *adapter
 	users         map[string]*user
 	calls         map[string]*call // by the step's "start"
@@ -52,40 +44,32 @@ type user struct {
 	connected bool
 }
 
-// play runs a transcript, prints its verdict and reports whether it passed.
-func (s *suite) play(ctx context.Context, t *transcript, index int) bool {
-	p := &player{
-		suite: s, name: t.name, suffix: fmt.Sprintf("_t%02d", index), adapter: s.shared,
+func (s *suite) newPlayer(c *cluster, t *transcript) *player {
+	return &player{
+		suite: s, transcript: t, cluster: c, suffix: fmt.Sprintf("_t%02d", s.started.Add(1)), adapter: s.shared,
 		users: map[string]*user{}, calls: map[string]*call{}, subscriptions: map[string]*call{},
 	}
-	start := time.Now()
-	err := p.run(ctx, t)
-	if err == nil {
-		fmt.Printf("ok    %-28s %5.1f s\n", t.name, time.Since(start).Seconds())
-		return true
-	}
-	fmt.Printf("FAIL  %s%v\n", t.name, err)
-	return false
 }
 
-func (p *player) run(ctx context.Context, t *transcript) (err error) {
-	if t.uses("crash") {
+func (p *player) run(ctx context.Context) (err error) {
+	if p.uses("crash") {
 		if p.adapter, err = startAdapter(p.command, p.ca); err != nil {
-			return fmt.Errorf(": %w", err)
+			return fmt.Errorf("%s: %w", p.name, err)
 		}
 		defer func() { p.adapter.stop() }()
 	}
 	defer p.close(ctx)
-	for _, s := range t.steps {
+	for _, s := range p.steps {
 		if err := p.step(ctx, s); err != nil {
 			p.mu.Lock()
 			defer p.mu.Unlock()
-			return fmt.Errorf(".jsonl:%d: %s\n      %.2000s\n      the last lines and frames:\n        %s", s.line, s.text, err.Error(), strings.Join(p.log, "\n        "))
+			return fmt.Errorf("%s.jsonl:%d: %s\n      %.2000s\n      the last lines and frames:\n        %s",
+				p.name, s.line, s.text, err.Error(), strings.Join(p.log, "\n        "))
 		}
 	}
 	for key, c := range p.subscriptions {
 		if err := c.checkOrder(); err != nil {
-			return fmt.Errorf(": the subscription of %s: %w", key, err)
+			return fmt.Errorf("%s: the subscription of %s: %w", p.name, key, err)
 		}
 	}
 	return nil
@@ -116,7 +100,11 @@ func (p *player) logf(format string, args ...any) {
 
 // step runs a step and checks its outcome.
 func (p *player) step(ctx context.Context, s step) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, stepTimeout, fmt.Errorf("timed out after %v", stepTimeout))
+	timeout := stepTimeout
+	if s.Do == "recover" {
+		timeout = clusterTimeout
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %v", timeout))
 	defer cancel()
 	if s.Do != "crash" {
 		var fail context.CancelCauseFunc

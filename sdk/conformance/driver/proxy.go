@@ -35,7 +35,6 @@ type proxy struct {
 
 	mu              sync.Mutex
 	sessions        []*session // all so far
-	attempts        int        // requests for a WebSocket, including the refused ones
 	refused         map[*node]bool
 	refusedAttempts int
 	rules           map[string]*rule // by frame type
@@ -95,9 +94,6 @@ func (p *proxy) close() {
 }
 
 func (p *proxy) serve(w http.ResponseWriter, r *http.Request, n *node) {
-	p.mu.Lock()
-	p.attempts++
-	p.mu.Unlock()
 	server, err := p.cluster.dial(r.Context(), n)
 	if err != nil {
 		panic(http.ErrAbortHandler) // as if the node itself had closed the connection
@@ -255,8 +251,8 @@ func (p *proxy) closedBy(s *session) string {
 	return s.closedBy
 }
 
-// totals counts connection attempts, open connections, and accepted sessions that have ended.
-func (p *proxy) totals() (attempts, open, lost int) {
+// totals counts the open connections, and the accepted sessions that have ended.
+func (p *proxy) totals() (open, lost int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, s := range p.sessions {
@@ -266,7 +262,7 @@ func (p *proxy) totals() (attempts, open, lost int) {
 			lost++
 		}
 	}
-	return p.attempts, open, lost
+	return open, lost
 }
 
 // cut ends all connections and removes the rules. Afterwards the proxy refuses connections to the

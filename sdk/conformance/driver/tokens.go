@@ -15,7 +15,7 @@ import (
 const (
 	// briefUser is the user whose tokens expire after briefLife, unless a step changes that.
 	briefUser = "brief"
-	briefLife = 8 * time.Second
+	briefLife = 10 * time.Second
 )
 
 // tokenModes are the behaviors of a tokenServer.

@@ -42,13 +42,13 @@ type step struct {
 	fields object // the whole line
 }
 
-// damage is what a transcript does to the cluster. Transcripts run in this order.
+// damage is what a transcript does to the cluster. Transcripts start in this order.
 type damage int
 
 const (
-	harmless damage = iota
+	losesQuorum damage = iota
+	harmless
 	stopsNode
-	losesQuorum
 )
 
 func (t *transcript) uses(action string) bool {
