@@ -66,6 +66,9 @@ func (r *Runner[S]) admit(j *job[S]) bool {
 		return true
 	case len(app.waiting) < limit:
 		app.waiting = append(app.waiting, j)
+	case j.delivered > j.Stored.After: // eviction would repeat the events that no checkpoint covers
+		j.scheduled = false
+		r.checkpoint(j, time.Now())
 	default: // the table must keep space for other apps
 		r.table.Evict(j)
 		r.table.groups[j.Group].missed = true

@@ -41,6 +41,7 @@ func TestGroup(t *testing.T) {
 	bob.read("I bring cake")
 
 	bob.writes("Search or start a conversation", "alice")
+	bob.shows(".conversation h1", "alice") // the page looks the user up first
 	bob.say("just between us")
 	alice.click("bob")
 	alice.say("yes?")
