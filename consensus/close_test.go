@@ -141,7 +141,7 @@ func TestGuardLeavesBugs(t *testing.T) {
 	c := newCluster(t, nil, "a")
 	c.startAll(alone)
 	defer c.stopAll()
-	v := newView(c.host("a").s, nil, 1)
+	v := newView(c.host("a").s, nil, 1, nil)
 	var none []int
 	for name, bug := range map[string]func(){
 		"index":  func() { none[0]++ },

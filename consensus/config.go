@@ -81,7 +81,7 @@ type Machine interface {
 	// not go on, because of a command or a value of a later release, panics
 	// with an error: the Host ends with it.
 	Apply(tx Tx, now int64, commands [][]byte) []any
-	// Committed is called when what was applied has been written.
+	// Committed is called when readers can see what was applied.
 	Committed()
 	// Restored is called when a snapshot has replaced the state.
 	Restored()
@@ -169,6 +169,9 @@ type Config struct {
 	SnapshotBytes, TrailingBytes uint64
 	// SnapshotInterval is how often the entries are looked at; default 30 s.
 	SnapshotInterval time.Duration
+	// BufferBytes is how much applied data all groups together keep in memory before they flush it
+	// to the store. The default is 32 MiB, or a 32nd of Go's memory limit if that is less.
+	BufferBytes int
 	// Now tells the time that entries are stamped with; nil = time.Now.
 	Now func() time.Time
 }

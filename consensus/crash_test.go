@@ -18,6 +18,7 @@ import (
 
 func quickSnapshots(cfg *Config) {
 	cfg.SnapshotEvery, cfg.TrailingLogs, cfg.SnapshotInterval = 20, 10, 50*time.Millisecond
+	cfg.BufferBytes = 64 << 10 // some flushes are batches, and some are tables
 }
 
 // TestCrashes lets all disks forget what was not synced, at 50 moments, or 500

@@ -27,6 +27,9 @@ const (
 
 // export writes the group's data of this moment to a file.
 func (t *snapshotStore) export(name string) (err error) {
+	if err := t.flush(); err != nil {
+		return err
+	}
 	t.s.long.Add(1)
 	defer t.s.long.Add(-1)
 	snap := t.s.db.NewSnapshot()

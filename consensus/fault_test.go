@@ -133,7 +133,7 @@ func TestReadFails(t *testing.T) {
 	defer c.stopAll()
 	c.leader(1)
 	c.mustPropose("a", 1, 100, "m")
-	if err := c.host("a").s.db.Flush(); err != nil {
+	if err := errors.Join(c.host("a").group(1).fsm.flush(), c.host("a").s.db.Flush()); err != nil {
 		t.Fatal(err)
 	}
 	broken.Store(true)

@@ -1,20 +1,23 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
 	"io"
 	"sync"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/google/btree"
 	"github.com/hashicorp/raft"
 
 	"github.com/starling-im/starling/internal/invariants"
 )
 
-// position is the last entry whose effects are in the data, written with them
-// in one batch. It makes applying idempotent, so that applies need no sync.
+// position is the last entry whose effects are in the data. A flush stores it atomically with
+// them, which makes applying idempotent, so that neither needs a sync.
 type position struct {
 	index, term   uint64
 	epoch, number uint64 // of the last entry of commands that was not void
@@ -58,6 +61,14 @@ type fsm struct {
 	group uint32
 	m     Machine
 	snaps *snapshotStore
+	logs  *logStore
+
+	flushing slowLock // held from the start to the end of a flush; taken before state
+	state    slowLock // guards the next four fields; held while entries are applied
+	buffer   *buffer
+	buffered position              // of buffer
+	newer    *buffer               // during a flush, the writes that it does not cover
+	clone    *btree.BTreeG[record] // of buffer, shared by readers until the next write
 
 	mu  sync.Mutex
 	pos position
@@ -90,14 +101,11 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	if logs[len(logs)-1].Index <= pos.index {
 		return answers // applied before a restart
 	}
-	size := 0
-	for _, l := range logs {
-		size += len(l.Data)
+	if f.logs.awaitSync(logs[len(logs)-1].Index) != nil {
+		return answers
 	}
-	b := f.s.db.NewIndexedBatchWithSize(3*size + 4096)
-	t := &tx{newView(f.s, b, f.group), b}
 	applied := false
-	err := t.guard(func() {
+	err := f.write(&pos, func(t *tx) {
 		for i, l := range logs {
 			if l.Index <= pos.index {
 				continue
@@ -109,11 +117,9 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 				answers[i] = o
 			}
 		}
-		t.release()
-		_ = b.Set(key(tableMeta, f.group, positionKey), pos.encode(), nil)
 	})
 	if err == nil {
-		err = f.s.commit(b, pebble.NoSync)
+		err = f.markCommitted(pos.index)
 	}
 	if err != nil {
 		return make([]any, len(logs))
@@ -125,7 +131,29 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 		invariants.Hold(checkOrder(f.position(), logs, pos))
 	}
 	f.moved(pos)
+	f.flushIfDue(true)
 	return answers
+}
+
+// write calls apply, which writes to the buffer and advances pos. Readers and flushes see all of
+// that or nothing.
+func (f *fsm) write(pos *position, apply func(*tx)) error {
+	f.state.Lock()
+	defer f.state.Unlock()
+	t, before := newTx(f.s, f.s.db, f.group, f.buffer), f.buffer.bytes
+	t.newer, f.clone = f.newer, nil
+	err := t.guard(func() {
+		apply(t)
+		t.release()
+	})
+	for _, b := range []*buffer{f.buffer, f.newer} {
+		if b != nil && b.since.IsZero() {
+			b.since = time.Now()
+		}
+	}
+	f.buffered = *pos
+	f.s.buffered.Add(int64(f.buffer.bytes - before))
+	return err
 }
 
 func (f *fsm) apply(t *tx, l *raft.Log, pos *position) *outcome {
@@ -201,11 +229,11 @@ func (f *fsm) wait(ctx context.Context, index uint64) error {
 func (f *fsm) read(fn func(Reader)) error {
 	f.view.RLock()
 	defer f.view.RUnlock()
-	snap, err := f.snapshot()
+	snap, buffered, err := f.snapshot()
 	if err != nil {
 		return err
 	}
-	return f.look(snap, fn)
+	return f.look(snap, buffered, fn)
 }
 
 // hold is read that holds nobody up but the end of the store.
@@ -213,7 +241,7 @@ func (f *fsm) hold(fn func(Reader)) error {
 	f.s.long.Add(1)
 	defer f.s.long.Add(-1)
 	f.view.RLock()
-	snap, err := f.snapshot()
+	snap, buffered, err := f.snapshot()
 	if err == nil {
 		f.s.held.Add(1)
 	}
@@ -222,23 +250,28 @@ func (f *fsm) hold(fn func(Reader)) error {
 		return err
 	}
 	defer f.s.held.Done()
-	return f.look(snap, fn)
+	return f.look(snap, buffered, fn)
 }
 
 // snapshot is taken with view held.
-func (f *fsm) snapshot() (*pebble.Snapshot, error) {
-	if err := f.s.err(); err != nil {
-		return nil, err
-	}
+func (f *fsm) snapshot() (*pebble.Snapshot, *btree.BTreeG[record], error) {
 	if f.closed {
-		return nil, errClosed
+		return nil, nil, cmp.Or(f.s.err(), errClosed)
 	}
-	return f.s.db.NewSnapshot(), nil
+	f.state.Lock()
+	defer f.state.Unlock()
+	if err := f.s.err(); err != nil { // the buffer may hold half of an entry
+		return nil, nil, err
+	}
+	if f.clone == nil {
+		f.clone = f.buffer.indexed().Clone()
+	}
+	return f.s.db.NewSnapshot(), f.clone, nil
 }
 
-func (f *fsm) look(snap *pebble.Snapshot, fn func(Reader)) error {
+func (f *fsm) look(snap *pebble.Snapshot, buffered *btree.BTreeG[record], fn func(Reader)) error {
 	defer snap.Close()
-	v := newView(f.s, snap, f.group)
+	v := newView(f.s, snap, f.group, buffered)
 	return v.guard(func() {
 		fn(v)
 		v.release()
@@ -247,19 +280,24 @@ func (f *fsm) look(snap *pebble.Snapshot, fn func(Reader)) error {
 
 // close waits for the reads under way and refuses later ones: Pebble panics
 // when a closed store is read, and does not close one with open snapshots.
+// It also flushes, so that the next start need not replay the log. Raft must have stopped.
 func (f *fsm) close() {
+	_ = f.flush() // an error has broken the store
 	f.view.Lock()
 	defer f.view.Unlock()
 	f.closed = true
 }
 
-// Snapshot takes nothing: the data is in the store already, and the record of
-// the snapshot follows it in the same write-ahead log.
-func (f *fsm) Snapshot() (raft.FSMSnapshot, error) { return snapshotRecord{}, f.s.err() }
+// Snapshot copies nothing. Persist flushes the buffer, and the record of the snapshot follows the
+// flush in the same write-ahead log. Only then may Raft cut the log.
+func (f *fsm) Snapshot() (raft.FSMSnapshot, error) { return snapshotRecord{f}, f.s.err() }
 
-type snapshotRecord struct{}
+type snapshotRecord struct{ f *fsm }
 
-func (snapshotRecord) Persist(s raft.SnapshotSink) error {
+func (r snapshotRecord) Persist(s raft.SnapshotSink) error {
+	if err := r.f.flush(); err != nil {
+		return err
+	}
 	s.(*sink).local = true
 	return s.Close()
 }
@@ -268,6 +306,9 @@ func (snapshotRecord) Release() {}
 // Restore replaces the data by the snapshot that was received last. The reader
 // is not used: a restore that was interrupted starts again from the file.
 func (f *fsm) Restore(io.ReadCloser) error {
+	if err := f.flush(); err != nil { // buffered writes would hide the snapshot's data
+		return err
+	}
 	pos, err := f.snaps.install(&f.view)
 	if err != nil {
 		return err

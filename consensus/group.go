@@ -84,6 +84,7 @@ func (h *Host) open(cfg Group) (*group, error) {
 	g.ctx, g.cancel = context.WithCancel(h.ctx)
 	g.inbox.g, g.lanes.g, g.reads.g = g, g, g
 	g.lanes.begin()
+	logs.leading = func() bool { r := g.instance(); return r != nil && r.State() == raft.Leader }
 	if err := g.snaps.load(); err != nil {
 		return nil, err
 	}
@@ -91,22 +92,21 @@ func (h *Host) open(cfg Group) (*group, error) {
 		g.cancel()
 		return nil, cmp.Or(err, errOutlived)
 	}
-	g.trans = newTransport(h, cfg, g.epoch)
+	g.trans = newTransport(h, logs, g.epoch)
 	if err := g.examine(); err != nil {
 		return nil, err
 	}
 	if err := g.snaps.resume(); err != nil {
 		return nil, err
 	}
-	g.fsm = &fsm{s: h.s, group: cfg.ID, snaps: g.snaps, conf: g.snaps.configuration()}
-	if value, ok, err := h.s.get(key(tableMeta, cfg.ID, positionKey)); err != nil {
+	if g.fsm, err = openFSM(h.s, logs); err != nil {
 		return nil, err
-	} else if ok {
-		if g.fsm.pos, err = decodePosition(value); err != nil {
-			return nil, err
-		}
-		g.fsm.brought = g.fsm.pos.index
 	}
+	g.fsm.snaps, g.fsm.conf, g.snaps.flush = g.snaps, g.snaps.configuration(), g.fsm.flush
+	if err := g.fsm.replay(h.cfg.Machine); err != nil {
+		return nil, err
+	}
+	g.fsm.brought = g.fsm.pos.index
 	if err := g.bootstrap(); err != nil {
 		return nil, err
 	}

@@ -43,6 +43,15 @@ type slowLock chan struct{}
 func (l slowLock) Lock()   { l <- struct{}{} }
 func (l slowLock) Unlock() { <-l }
 
+func (l slowLock) TryLock() bool {
+	select {
+	case l <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
 // Open opens the folder. Its errors include ErrLocked, ErrDamaged and a *wire.Error with
 // wire.CodeNewerFormat.
 func Open(cfg Config) (*Host, error) {

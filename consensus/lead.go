@@ -114,6 +114,7 @@ func (h *Host) tend() {
 		}
 		for _, g := range h.all() {
 			g.cutLog()
+			g.fsm.flushIfDue(false)
 			g.tendPlace()
 		}
 		for _, p := range h.known() {

@@ -3,6 +3,7 @@ package consensus
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -30,6 +31,9 @@ type logStore struct {
 	floor raft.Log
 
 	ahead ahead
+
+	leading  func() bool // reports whether this replica is the leader; may be nil
+	unsynced atomic.Pointer[unsynced]
 }
 
 var _ raft.MonotonicLogStore = (*logStore)(nil)
@@ -150,14 +154,20 @@ func (l *logStore) setFloor(m raft.SnapshotMeta) {
 
 func (l *logStore) StoreLog(e *raft.Log) error { return l.StoreLogs([]*raft.Log{e}) }
 
-// StoreLogs appends entries with one synced write.
+// StoreLogs appends entries with one synced write. A leader does not wait for the sync of commands.
 func (l *logStore) StoreLogs(entries []*raft.Log) error {
+	if err := l.awaitSync(math.MaxUint64); err != nil {
+		return err
+	}
 	size := 0
 	for _, e := range entries {
 		size += logSize(e) + 32
 	}
 	b := l.s.db.NewBatchWithSize(size)
 	l.put(b, entries)
+	if l.mayOverlap(entries) {
+		return l.appendUnsynced(b, entries)
+	}
 	return l.append(b, entries)
 }
 

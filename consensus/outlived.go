@@ -1,8 +1,6 @@
 package consensus
 
 import (
-	"github.com/hashicorp/raft"
-
 	"github.com/starling-im/starling/wire"
 )
 
@@ -18,27 +16,14 @@ func (h *Host) ReadOutlived(id uint32, fn func(Reader)) error {
 	if err != nil {
 		return err
 	}
-	b := h.s.db.NewIndexedBatch()
-	defer b.Close()
-	t := &tx{newView(h.s, b, id), b}
-	f := &fsm{s: h.s, group: id, m: h.cfg.Machine(id)}
-	if value, ok, err := h.s.get(key(tableMeta, id, positionKey)); err != nil {
+	f, err := openFSM(h.s, logs)
+	if err != nil {
 		return err
-	} else if ok {
-		if f.pos, err = decodePosition(value); err != nil {
-			return err
-		}
 	}
+	f.m, f.pos.index = h.cfg.Machine(id), max(f.pos.index+1, logs.first)-1
+	t := newTx(h.s, h.s.db, id, f.buffer)
 	err = t.guard(func() {
-		for i := max(f.pos.index+1, logs.first); i <= logs.last && logs.first > 0; i++ {
-			var l raft.Log
-			if err := logs.GetLog(i, &l); err != nil {
-				t.stop(err)
-			}
-			if l.Type == raft.LogCommand {
-				f.apply(t, &l, &f.pos)
-			}
-		}
+		f.applyStored(t, logs.last)
 		fn(t)
 		t.release()
 	})

@@ -264,7 +264,8 @@ func TestNewerEntryStops(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := &fsm{s: h.s, group: 1, m: &counter{}}
+	f, _ := openFSM(h.s, &logStore{s: h.s, group: 1})
+	f.m = &counter{}
 	e := entry{commands: [][]byte{[]byte("x")}}.encode()
 	e[0]++
 	if r := f.ApplyBatch([]*raft.Log{{Index: 1, Term: 1, Type: raft.LogCommand, Data: e}}); r[0] != nil {
@@ -289,7 +290,8 @@ func TestChain(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer h.Close()
-	f := &fsm{s: h.s, group: 1, m: &counter{}}
+	f, _ := openFSM(h.s, &logStore{s: h.s, group: 1})
+	f.m = &counter{}
 	for i, e := range []struct {
 		epoch, number uint64
 		void          bool

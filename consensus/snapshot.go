@@ -17,8 +17,8 @@ import (
 
 // snapshotStore keeps the one snapshot of a group.
 //
-// The data lives in the store, so a snapshot that this node takes is a record
-// of what Raft needs to know; once the record is durable, so is all that was
+// The data lives in the store, so a snapshot that this node takes is a flush and a
+// record of what Raft needs to know; once the record is durable, so is all that was
 // applied before it, and the log may be cut. A file exists only while a
 // snapshot travels: its sender exports the data of that moment, which may be
 // newer than the record says, and its receiver skips entries it then has.
@@ -27,6 +27,7 @@ type snapshotStore struct {
 	s     *store
 	group uint32
 	logs  *logStore
+	flush func() error // of the group's buffer
 
 	mu       sync.Mutex
 	meta     raft.SnapshotMeta // ID "" = none

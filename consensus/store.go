@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -35,6 +36,10 @@ type store struct {
 	held   sync.WaitGroup // reads that may take long
 	long   atomic.Int32   // reads that may take long: a scrub waits for them
 
+	opts        *pebble.Options
+	bufferBytes int          // see Config.BufferBytes
+	buffered    atomic.Int64 // the bytes in all groups' buffers
+
 	failed  chan struct{}  // closed once the store is broken and fatal was called
 	writing sync.WaitGroup // calls of try that are inside Pebble
 }
@@ -43,7 +48,7 @@ const (
 	tableFormat = 'f' // the version of everything else, and whether it is guarded
 	tableLog    = 'l' // index, big-endian → entry
 	tableStable = 's' // term and vote
-	tableMeta   = 'm' // applied, snapshot, restoring, writes, epoch
+	tableMeta   = 'm' // applied, committed, snapshot, restoring, writes, epoch
 	tableData   = 'd' // the machine's keys
 	tablePeer   = 'p' // of no group: node → its highest life seen
 	tableEpoch  = 'e' // nothing else: the highest epoch heard of
@@ -86,7 +91,10 @@ func openStore(cfg Config, fatal func(error)) (*store, error) {
 	if cfg.NoSync {
 		s.write = pebble.NoSync
 	}
-	if err := s.open(s.options(cfg, lock), broke); err != nil {
+	s.opts = s.options(cfg, lock)
+	s.opts.EnsureDefaults()
+	s.bufferBytes = cmp.Or(cfg.BufferBytes, int(s.opts.MemTableSize/2))
+	if err := s.open(s.opts, broke); err != nil {
 		if strings.Contains(err.Error(), "unknown format major version") {
 			return nil, wire.Errorf(wire.CodeNewerFormat, "data folder %s: %v", cfg.Dir, err)
 		}
@@ -335,6 +343,7 @@ func (s *store) err() error {
 func (s *store) close() error {
 	if s.err() == nil {
 		s.held.Wait()
+		s.writing.Wait() // a leader's last sync
 		return errors.Join(s.db.Close(), s.closeGuard(), s.lock.Close())
 	}
 	// A broken Pebble may hang or panic here, and the process is to end anyway.

@@ -22,21 +22,25 @@ func (s *store) sync(b *pebble.Batch, group uint32, move func(*tip)) error {
 		return s.commit(b, s.write)
 	}
 	defer s.stall.begin()()
-	return s.try(func() error {
-		t := s.guard.tip(group)
-		n, err := s.claim(b, t, group, move)
-		if err != nil {
-			return err
-		}
-		if err := b.SyncWait(); err != nil {
-			return err
-		}
-		if err := b.Close(); err != nil || s.err() != nil {
-			return err
-		}
-		s.guard.durable(t, n)
-		return nil
-	})
+	return s.try(func() error { return s.writeSynced(b, group, move, func() {}) })
+}
+
+// writeSynced does the work of sync. It calls queued once b has its place in the write-ahead log.
+func (s *store) writeSynced(b *pebble.Batch, group uint32, move func(*tip), queued func()) error {
+	t := s.guard.tip(group)
+	n, err := s.claim(b, t, group, move)
+	if err != nil {
+		return err
+	}
+	queued()
+	if err := b.SyncWait(); err != nil {
+		return err
+	}
+	if err := b.Close(); err != nil || s.err() != nil {
+		return err
+	}
+	s.guard.durable(t, n)
+	return nil
 }
 
 // claim gives b its number and its place in the log. The guard has the number

@@ -17,6 +17,7 @@ import (
 // of the Host with all groups.
 type transport struct {
 	h     *Host
+	logs  *logStore
 	group uint32
 	epoch uint64
 	rpc   chan raft.RPC
@@ -33,8 +34,8 @@ type transport struct {
 	opened   map[string]uint64 // the term in which each peer was sent a first request
 }
 
-func newTransport(h *Host, cfg Group, epoch uint64) *transport {
-	t := &transport{h: h, group: cfg.ID, epoch: epoch, rpc: make(chan raft.RPC), opened: map[string]uint64{}}
+func newTransport(h *Host, logs *logStore, epoch uint64) *transport {
+	t := &transport{h: h, logs: logs, group: logs.group, epoch: epoch, rpc: make(chan raft.RPC), opened: map[string]uint64{}}
 	t.hints.t = t
 	return t
 }
@@ -62,6 +63,11 @@ func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, r *raf
 
 // append sends a request and calls done when to holds the answer.
 func (t *transport) append(p *peer, r *raft.AppendEntriesRequest, to *raft.AppendEntriesResponse, done func(error)) {
+	if err := t.h.s.err(); err != nil { // Raft has not seen the error if a leader's own sync failed
+		done(err)
+		return
+	}
+	r = t.logs.limitCommit(r)
 	if t.h.s.stall.stalled() {
 		done(errStalled)
 		return

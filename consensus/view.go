@@ -1,31 +1,34 @@
 package consensus
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"runtime"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/google/btree"
 )
 
-// view is a Reader over a Pebble snapshot or an indexed batch.
+// view is a Reader of buffered writes and of the stored data beneath them.
 type view struct {
-	s      *store
-	r      pebble.Reader
-	group  uint32
-	prefix []byte    // of the group's data
-	buf    []byte    // the key at hand
-	closer io.Closer // of the value that Get returned last
+	s        *store
+	r        pebble.Reader
+	buffered *btree.BTreeG[record]
+	group    uint32
+	prefix   []byte    // of the group's data
+	buf      []byte    // the key at hand
+	closer   io.Closer // of the value that Get returned last
 }
 
 // stopped is what a view panics with when the storage fails: its users have
 // no way to handle that, so the panic leads to the guard around them.
 type stopped struct{ err error }
 
-func newView(s *store, r pebble.Reader, group uint32) *view {
+func newView(s *store, r pebble.Reader, group uint32, buffered *btree.BTreeG[record]) *view {
 	p := key(tableData, group, "")
-	return &view{s: s, r: r, group: group, prefix: p, buf: append(make([]byte, 0, 128), p...)}
+	return &view{s: s, r: r, buffered: buffered, group: group, prefix: p, buf: append(make([]byte, 0, 128), p...)}
 }
 
 func (v *view) stop(err error) { panic(stopped{v.s.fail(err)}) }
@@ -69,6 +72,9 @@ func (v *view) release() {
 
 func (v *view) Get(k []byte) ([]byte, bool) {
 	v.release()
+	if r, ok := v.buffered.Get(pivot(k)); ok {
+		return r.value(), !r.deleted
+	}
 	value, closer, err := v.r.Get(v.key(k))
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil, false
@@ -82,31 +88,80 @@ func (v *view) Get(k []byte) ([]byte, bool) {
 
 func (v *view) Scan(from, to []byte, fn func(key, value []byte) bool) {
 	it := v.iter(from, to)
-	for ok := it.First(); ok; ok = it.Next() {
-		value, err := it.ValueAndErr()
-		if err != nil {
-			_ = it.Close()
-			v.stop(err)
-		}
-		if !fn(it.Key()[len(v.prefix):], value) {
-			break
+	defer v.closeIter(it)
+	stored, more := it.First(), true
+	// storedBefore passes fn the stored keys before a record, which hides an equal one; nil is last.
+	storedBefore := func(r *record) {
+		for ; stored && more; stored = it.Next() {
+			k := it.Key()[len(v.prefix):]
+			if r != nil {
+				if c := bytes.Compare(k, r.key()); c > 0 {
+					return
+				} else if c == 0 {
+					continue
+				}
+			}
+			value, err := it.ValueAndErr()
+			if err != nil {
+				v.stop(err)
+			}
+			if more = fn(k, value); !more {
+				return
+			}
 		}
 	}
-	if err := it.Close(); err != nil {
-		v.stop(err)
+	each := func(r record) bool {
+		if storedBefore(&r); more && !r.deleted {
+			more = fn(r.key(), r.value())
+		}
+		return more
 	}
+	// fn may change the memory of from and to.
+	if lower := pivot(bytes.Clone(from)); to == nil {
+		v.buffered.AscendGreaterOrEqual(lower, each)
+	} else {
+		v.buffered.AscendRange(lower, pivot(bytes.Clone(to)), each)
+	}
+	storedBefore(nil)
 }
 
-func (v *view) Last(from, to []byte) ([]byte, bool) {
+func (v *view) Last(from, to []byte) (last []byte, ok bool) {
 	it := v.iter(from, to)
-	ok := it.Last()
-	if ok {
-		v.buf = append(v.buf[:len(v.prefix)], it.Key()[len(v.prefix):]...)
+	defer v.closeIter(it)
+	stored := it.Last()
+	each := func(r record) bool {
+		if to != nil && bytes.Equal(r.key(), to) {
+			return true
+		}
+		c := 1
+		if stored {
+			c = bytes.Compare(r.key(), it.Key()[len(v.prefix):])
+		}
+		switch {
+		case c < 0 || bytes.Compare(r.key(), from) < 0:
+			return false
+		case !r.deleted:
+			last, ok = r.key(), true
+		case c == 0:
+			stored = it.Prev()
+		}
+		return !ok
 	}
+	if to == nil {
+		v.buffered.Descend(each)
+	} else {
+		v.buffered.DescendLessOrEqual(pivot(to), each)
+	}
+	if !ok && stored {
+		return v.key(it.Key()[len(v.prefix):])[len(v.prefix):], true
+	}
+	return last, ok
+}
+
+func (v *view) closeIter(it *pebble.Iterator) {
 	if err := it.Close(); err != nil {
 		v.stop(err)
 	}
-	return v.buf[len(v.prefix):], ok
 }
 
 // iter returns an iterator over the group's keys from ≤ key < to.
@@ -125,20 +180,55 @@ func (v *view) iter(from, to []byte) *pebble.Iterator {
 	return it
 }
 
-// tx is a view of a batch, and the only writer of it.
+// tx is a view that writes to a buffer.
 type tx struct {
 	*view
-	b *pebble.Batch
+	buffer *buffer
+	newer  *buffer // if not nil, it gets the writes too
+	scans  int     // calls of Scan that have not returned
 }
 
-func (t *tx) Set(k, value []byte) {
-	if err := t.b.Set(t.key(k), value, nil); err != nil {
-		t.stop(err)
+// newTx returns a tx that writes to b, over the data in r.
+func newTx(s *store, r pebble.Reader, group uint32, b *buffer) *tx {
+	return &tx{view: newView(s, r, group, b.tree), buffer: b}
+}
+
+// index makes the writes so far visible.
+func (t *tx) index() {
+	if t.scans > 0 && len(t.buffer.tail) > 0 {
+		t.buffer.tree.Clone() // the tree must copy the nodes that the scans walk before it changes them
 	}
+	t.buffer.indexed()
 }
 
-func (t *tx) Delete(k []byte) {
-	if err := t.b.Delete(t.key(k), nil); err != nil {
-		t.stop(err)
+func (t *tx) Get(k []byte) ([]byte, bool) {
+	t.index()
+	return t.view.Get(k)
+}
+
+func (t *tx) Last(from, to []byte) ([]byte, bool) {
+	t.index()
+	return t.view.Last(from, to)
+}
+
+// Scan does not see the writes of fn.
+func (t *tx) Scan(from, to []byte, fn func(key, value []byte) bool) {
+	t.index()
+	t.scans++
+	t.view.Scan(from, to, fn)
+	t.scans--
+}
+
+func (t *tx) Set(k, value []byte) { t.put(k, value, false) }
+func (t *tx) Delete(k []byte)     { t.put(k, nil, true) }
+
+func (t *tx) put(k, value []byte, deleted bool) {
+	if t.buffer.put(k, value, deleted); len(t.buffer.tail) >= maxTail {
+		t.index()
+	}
+	if t.newer != nil {
+		if t.newer.put(k, value, deleted); len(t.newer.tail) >= maxTail {
+			t.newer.indexed()
+		}
 	}
 }

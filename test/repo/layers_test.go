@@ -173,6 +173,7 @@ var importers = map[string][]string{
 	"github.com/quic-go/webtransport-go":     {"edge"},
 	"github.com/hashicorp/memberlist":        {"mesh"},
 	"github.com/hashicorp/serf":              {"geo"}, // coordinates; pure but for its lock
+	"github.com/google/btree":                {"consensus"},
 	"github.com/hashicorp/raft":              {"consensus"},
 	"github.com/hashicorp/go-hclog":          {"consensus"},                                       // raft logs through it
 	"github.com/cockroachdb/pebble/v2":       {"consensus", "internal/simdisk"},                   // simdisk implements its file system

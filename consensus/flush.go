@@ -1,0 +1,155 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
+	"github.com/cockroachdb/pebble/v2/sstable"
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/google/btree"
+)
+
+const (
+	// bufferShare divides Config.BufferBytes into the size at which one group flushes.
+	bufferShare = 4
+	// ingestShare divides it into the smallest flush that becomes a table. Each table overlaps the
+	// previous ones, so many small ones would cost more compaction than the memtable does.
+	ingestShare = 16
+	// smallestShare divides it into the smallest flush that is worth making space for other groups.
+	smallestShare = 1024
+	// maxBufferAge is how long a group keeps a buffer that does not fill.
+	maxBufferAge = 30 * time.Second
+)
+
+// flushIfDue starts a flush in the background if the buffer is full or old, or if all
+// groups together hold too much. If the buffer has filled again during the previous flush, wait
+// makes the caller wait for that.
+func (f *fsm) flushIfDue(wait bool) {
+	if wait {
+		f.state.Lock()
+	} else if !f.state.TryLock() {
+		return
+	}
+	b, budget := f.buffer, f.s.bufferBytes
+	if f.newer != nil {
+		b = f.newer
+	}
+	full := b.bytes >= budget/bufferShare
+	crowded := f.s.buffered.Load() >= int64(budget) && b.bytes >= budget/smallestShare
+	old := !b.since.IsZero() && time.Since(b.since) >= maxBufferAge
+	f.state.Unlock()
+	if full && wait {
+		f.flushing.Lock()
+	} else if due := full || crowded || old; !due || !f.flushing.TryLock() {
+		return
+	}
+	write := f.beginFlush()
+	go func() { // close waits for flushing
+		defer f.flushing.Unlock()
+		_ = write() // an error has broken the store
+	}()
+}
+
+// flush writes all that was applied to the store. The next synced write makes it durable.
+func (f *fsm) flush() error {
+	f.flushing.Lock()
+	defer f.flushing.Unlock()
+	return f.beginFlush()()
+}
+
+// beginFlush fixes the content of a flush, and returns the function that writes it. The caller
+// holds flushing until that has returned.
+func (f *fsm) beginFlush() func() error {
+	f.state.Lock()
+	defer f.state.Unlock()
+	if f.buffer.since.IsZero() {
+		return f.s.err
+	}
+	records, size, pos := f.buffer.indexed().Clone(), f.buffer.bytes, f.buffered
+	f.newer = newBuffer()
+	return func() error {
+		write := f.writeBatch
+		if size >= f.s.bufferBytes/ingestShare {
+			write = f.ingest
+		}
+		if err := write(records, pos); err != nil {
+			return err
+		}
+		f.state.Lock()
+		defer f.state.Unlock()
+		f.s.buffered.Add(int64(f.newer.bytes - f.buffer.bytes))
+		f.buffer, f.newer, f.clone = f.newer, nil, nil
+		return nil
+	}
+}
+
+// writeBatch writes records and their position through the memtable.
+func (f *fsm) writeBatch(records *btree.BTreeG[record], pos position) error {
+	if err := f.s.err(); err != nil {
+		return err
+	}
+	b, prefix := f.s.db.NewBatch(), key(tableData, f.group, "")
+	k := prefix
+	records.Ascend(func(r record) bool {
+		if k = append(k[:len(prefix)], r.key()...); r.deleted {
+			_ = b.Delete(k, nil) // only an indexed batch can fail
+		} else {
+			_ = b.Set(k, r.value(), nil)
+		}
+		return true
+	})
+	_ = b.Set(key(tableMeta, f.group, positionKey), pos.encode(), nil)
+	return f.s.commit(b, pebble.NoSync)
+}
+
+// ingest writes records and their position as tables, which bypass the write-ahead log and the
+// memtable. Pebble adds both tables or neither. The position has its own table, because one that
+// spanned both would overlap the Raft log in the memtable and force it to be flushed.
+func (f *fsm) ingest(records *btree.BTreeG[record], pos position) error {
+	return f.s.try(func() error {
+		data, meta := f.snaps.path(fmt.Sprintf("%d.data", f.group)), f.snaps.path(fmt.Sprintf("%d.position", f.group))
+		err := f.s.writeTable(data, func(w *sstable.Writer) (err error) {
+			prefix := key(tableData, f.group, "")
+			k := prefix
+			records.Ascend(func(r record) bool {
+				if k = append(k[:len(prefix)], r.key()...); r.deleted {
+					err = w.Delete(k)
+				} else {
+					err = w.Set(k, r.value())
+				}
+				return err == nil
+			})
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		err = f.s.writeTable(meta, func(w *sstable.Writer) error {
+			return w.Set(key(tableMeta, f.group, positionKey), pos.encode())
+		})
+		if err != nil {
+			return err
+		}
+		if err := f.s.db.Ingest(context.Background(), []string{data, meta}); err != nil {
+			return err
+		}
+		// Pebble has removed the files. They must stay removed: a scrub does not look for them.
+		return syncDir(f.s.disk.FS, f.snaps.h.snapshotDir())
+	})
+}
+
+// writeTable creates a durable table file.
+func (s *store) writeTable(name string, fill func(*sstable.Writer) error) error {
+	file, err := s.disk.FS.Create(name, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return err
+	}
+	// Syncing along the way keeps one long sync from delaying those of the log.
+	file = vfs.NewSyncingFile(file, vfs.SyncingFileOptions{BytesPerSync: s.opts.BytesPerSync})
+	w := sstable.NewWriter(objstorageprovider.NewFileWritable(file), s.opts.MakeWriterOptions(0, s.db.TableFormat()))
+	return errors.Join(fill(w), w.Close())
+}

@@ -1,0 +1,73 @@
+package consensus
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/hashicorp/raft"
+)
+
+// committedKey records the last entry that a replica has applied, including those whose writes
+// are only in its buffer. Older releases ignore it, and apply those entries once a leader has
+// confirmed them.
+const (
+	committedVersion = 1
+	committedKey     = "committed"
+)
+
+// markCommitted records that the log is committed up to index. It needs no sync.
+func (f *fsm) markCommitted(index uint64) error {
+	b := f.s.db.NewBatch()
+	_ = b.Set(key(tableMeta, f.group, committedKey), binary.BigEndian.AppendUint64([]byte{committedVersion}, index), nil)
+	return f.s.commit(b, pebble.NoSync)
+}
+
+// openFSM returns a group's fsm at the position of the stored data, without a machine.
+func openFSM(s *store, logs *logStore) (*fsm, error) {
+	f := &fsm{s: s, group: logs.group, logs: logs, state: make(slowLock, 1), flushing: make(slowLock, 1), buffer: newBuffer()}
+	value, ok, err := s.get(key(tableMeta, f.group, positionKey))
+	if err == nil && ok {
+		f.pos, err = decodePosition(value)
+	}
+	return f, err
+}
+
+// replay applies the entries whose writes a crash took from the buffer, so that a replica without
+// a leader serves what it served before. Their events were published then, so replay uses a
+// machine of its own and never calls Committed.
+func (f *fsm) replay(machine func(group uint32) Machine) error {
+	value, ok, err := f.s.get(key(tableMeta, f.group, committedKey))
+	if err != nil || !ok {
+		return err
+	}
+	if err := checkVersion("committed index", value, committedVersion); err != nil {
+		return err
+	}
+	if len(value) != 9 {
+		return fmt.Errorf("committed index has an invalid length of %d bytes", len(value))
+	}
+	last := min(binary.BigEndian.Uint64(value[1:]), f.logs.last)
+	if last <= f.pos.index {
+		return nil
+	}
+	f.m = machine(f.group)
+	if err := f.write(&f.pos, func(t *tx) { f.applyStored(t, last) }); err != nil {
+		return err
+	}
+	return f.flush()
+}
+
+// applyStored applies the log's entries after f.pos, up to last. Raft must not be running.
+func (f *fsm) applyStored(t *tx, last uint64) {
+	for f.pos.index < last {
+		var l raft.Log
+		if err := f.logs.GetLog(f.pos.index+1, &l); err != nil {
+			t.stop(fmt.Errorf("entry %d of group %d: %w", f.pos.index+1, f.group, err))
+		}
+		f.pos.index, f.pos.term = f.pos.index+1, l.Term
+		if l.Type == raft.LogCommand {
+			f.apply(t, &l, &f.pos)
+		}
+	}
+}
