@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -204,6 +205,14 @@ func TestReplicaWithoutQuorumReplaysItsLog(t *testing.T) {
 		c.startAll(one)
 		defer c.stopAll()
 		c.leads("a")
+		c.mustPropose("a", 1, 1, "first")
+		g := c.host("a").group(1)
+		// The snapshot then ends after the applied position.
+		err := errors.Join(g.instance().Barrier(0).Error(), g.instance().Barrier(0).Error())
+		time.Sleep(time.Second) // no follower needs the snapshot, whose export would flush
+		if err = errors.Join(err, g.cutAll()); err != nil {
+			t.Fatal(err)
+		}
 		c.mustPropose("a", 1, 100, "m")
 		want := history(t, c.host("a"), 1)
 		c.isolate("a", true)
@@ -221,6 +230,9 @@ func TestReplicaWithoutQuorumReplaysItsLog(t *testing.T) {
 		}
 		if seen := c.nodes["a"].machines[1].pending; len(seen) > 0 {
 			t.Errorf("the machine would publish %d commands again", len(seen))
+		}
+		if c.host("a").Scrub(t.Context(), 1) == nil {
+			t.Error("a scrub succeeds although Raft cannot cut the log yet")
 		}
 	})
 }

@@ -100,7 +100,7 @@ type Reader interface {
 	Last(from, to []byte) (key []byte, ok bool)
 }
 
-// Tx is a Reader that sees its own writes.
+// Tx is a Reader that sees its own writes. A key must not be empty or start with 64 bytes of 0xff.
 type Tx interface {
 	Reader
 	Set(key, value []byte)

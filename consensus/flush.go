@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -73,7 +74,8 @@ func (f *fsm) beginFlush() func() error {
 	f.newer = newBuffer()
 	return func() error {
 		write := f.writeBatch
-		if size >= f.s.bufferBytes/ingestShare {
+		// Without syncs, a table could become durable before the log entries that it came from.
+		if size >= f.s.bufferBytes/ingestShare && f.s.guard != nil {
 			write = f.ingest
 		}
 		if err := write(records, pos); err != nil {
@@ -112,19 +114,7 @@ func (f *fsm) writeBatch(records *btree.BTreeG[record], pos position) error {
 func (f *fsm) ingest(records *btree.BTreeG[record], pos position) error {
 	return f.s.try(func() error {
 		data, meta := f.snaps.path(fmt.Sprintf("%d.data", f.group)), f.snaps.path(fmt.Sprintf("%d.position", f.group))
-		err := f.s.writeTable(data, func(w *sstable.Writer) (err error) {
-			prefix := key(tableData, f.group, "")
-			k := prefix
-			records.Ascend(func(r record) bool {
-				if k = append(k[:len(prefix)], r.key()...); r.deleted {
-					err = w.Delete(k)
-				} else {
-					err = w.Set(k, r.value())
-				}
-				return err == nil
-			})
-			return err
-		})
+		err := f.s.writeTable(data, func(w *sstable.Writer) error { return addRecords(w, f.group, records) })
 		if err != nil {
 			return err
 		}
@@ -140,6 +130,28 @@ func (f *fsm) ingest(records *btree.BTreeG[record], pos position) error {
 		// Pebble has removed the files. They must stay removed: a scrub does not look for them.
 		return syncDir(f.s.disk.FS, f.snaps.h.snapshotDir())
 	})
+}
+
+// addRecords fills a table. Pebble keeps a table's first and last key in its manifest, which a
+// scrub does not rewrite, so both are tombstones for keys that no machine uses.
+func addRecords(w *sstable.Writer, group uint32, records *btree.BTreeG[record]) error {
+	prefix := key(tableData, group, "")
+	k, err := prefix, w.Delete(prefix)
+	records.Ascend(func(r record) bool {
+		if err != nil {
+			return false
+		}
+		if k = append(k[:len(prefix)], r.key()...); r.deleted {
+			err = w.Delete(k)
+		} else {
+			err = w.Set(k, r.value())
+		}
+		return true
+	})
+	if err != nil {
+		return err
+	}
+	return w.Delete(key(tableData, group, strings.Repeat("\xff", 64)))
 }
 
 // writeTable creates a durable table file.

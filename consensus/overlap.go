@@ -62,13 +62,10 @@ func (l *logStore) awaitSync(index uint64) error {
 	return l.s.err()
 }
 
-// limitCommit returns a request that announces no unsynced entry as committed.
-func (l *logStore) limitCommit(r *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
-	w := l.unsynced.Load()
-	if w == nil || r.LeaderCommitIndex < w.first {
-		return r
+// limitCommit lowers a request's commit index to the synced entries. It must not copy the request:
+// Raft reads from its own request which entries were sent.
+func (l *logStore) limitCommit(r *raft.AppendEntriesRequest) {
+	if w := l.unsynced.Load(); w != nil && r.LeaderCommitIndex >= w.first {
+		r.LeaderCommitIndex = w.first - 1
 	}
-	limited := *r
-	limited.LeaderCommitIndex = w.first - 1
-	return &limited
 }

@@ -48,10 +48,11 @@ func (f *fsm) replay(machine func(group uint32) Machine) error {
 		return fmt.Errorf("committed index has an invalid length of %d bytes", len(value))
 	}
 	last := min(binary.BigEndian.Uint64(value[1:]), f.logs.last)
-	if last <= f.pos.index {
+	if last <= max(f.pos.index, f.logs.floor.Index) {
 		return nil
 	}
-	f.m = machine(f.group)
+	// The position does not count barriers, so a snapshot may end after it.
+	f.m, f.pos.index = machine(f.group), max(f.pos.index, f.logs.floor.Index)
 	if err := f.write(&f.pos, func(t *tx) { f.applyStored(t, last) }); err != nil {
 		return err
 	}

@@ -34,11 +34,16 @@ func (h *Host) Scrub(ctx context.Context, id uint32) error {
 
 // cutAll cuts off all of the log that was applied.
 func (g *group) cutAll() error {
+	last, _ := g.logs.LastIndex()
+	applied := min(last, g.fsm.position().index)
 	if err := g.instance().Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return err
 	}
 	g.snaps.mu.Lock()
 	defer g.snaps.mu.Unlock()
+	if g.snaps.meta.Index < applied { // the log and the buffer may still hold removed data
+		return errors.New("the replica has restarted and has not caught up with its own log")
+	}
 	return g.logs.trim(g.snaps.meta.Index, 0)
 }
 

@@ -67,7 +67,7 @@ func (t *transport) append(p *peer, r *raft.AppendEntriesRequest, to *raft.Appen
 		done(err)
 		return
 	}
-	r = t.logs.limitCommit(r)
+	t.logs.limitCommit(r)
 	if t.h.s.stall.stalled() {
 		done(errStalled)
 		return
