@@ -42,7 +42,7 @@ func writeCertificate(dir string) (ca string, err error) {
 	leaf := &x509.Certificate{
 		SerialNumber: big.NewInt(2), Subject: pkix.Name{CommonName: serverName}, NotBefore: root.NotBefore, NotAfter: root.NotAfter,
 		DNSNames: []string{serverName}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, KeyUsage: x509.KeyUsageDigitalSignature,
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
 	rootDER, err1 := x509.CreateCertificate(rand.Reader, root, root, caKey.Public(), caKey)
 	leafDER, err2 := x509.CreateCertificate(rand.Reader, leaf, root, key.Public(), caKey)
@@ -65,4 +65,20 @@ func serverTLS(dir string) (*tls.Config, error) {
 		return nil, err
 	}
 	return &tls.Config{Certificates: []tls.Certificate{cert}, MinVersion: tls.VersionTLS13}, nil
+}
+
+// mutualTLS is the configuration of both ends of a link between servers.
+func mutualTLS(dir string) (*tls.Config, error) {
+	config, err := serverTLS(dir)
+	if err != nil {
+		return nil, err
+	}
+	ca, err := os.ReadFile(filepath.Join(dir, caFile))
+	if err != nil {
+		return nil, err
+	}
+	config.RootCAs = x509.NewCertPool()
+	config.RootCAs.AppendCertsFromPEM(ca)
+	config.ClientCAs, config.ClientAuth = config.RootCAs, tls.RequireAndVerifyClientCert
+	return config, nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,11 +16,11 @@ import (
 
 const durableLong = `Measure messages that are acknowledged once a quorum of three processes has
 synced them to disk: 128 bytes each, to 200 rooms in turn, with exactly so many
-in flight as the workload's name says, over three connections.
+in flight as the workload's name says, over three connections or --connections.
 
   starling            three nodes of one region, survive node, limits bench
   jetstream           NATS JetStream, one stream with three replicas for all
-                      rooms, sync_interval: always
+                      rooms, sync_interval: always, TLS, a Nats-Msg-Id each
   jetstream-per-room  the same with a stream for each room
   raft-bare           hashicorp/raft over TCP with a store in Pebble, and nothing
                       else: what ordering and syncing alone cost
@@ -28,7 +29,8 @@ Systems take turns. Each turn starts three processes in an empty folder, makes
 all rooms, sends for --warm-up, and then counts for --seconds. Processor time is
 that of the three processes and of the one that sends, while it counts.
 
-Without --sweep the one workload is durable-256. With it there follow, one round
+Without --sweep the one workload is durable-256, or that of --window and
+--connections. With it there follow, one round
 each: 1, 16 and 4,096 in flight; 1, 8, 64 and 256 groups (starling and
 raft-bare); and disks that take 1 and 5 ms longer to sync, by strace.
 
@@ -37,14 +39,15 @@ error. Nothing else should run meanwhile.`
 
 // durableOptions are the flags of durable.
 type durableOptions struct {
-	rounds   int
-	peers    []string
-	json     bool
-	sweep    bool
-	seconds  float64
-	warmUp   time.Duration
-	dir      string
-	edgeNode string
+	rounds              int
+	window, connections int // 0 = as in base
+	peers               []string
+	json                bool
+	sweep               bool
+	seconds             float64
+	warmUp              time.Duration
+	dir                 string
+	edgeNode            string
 }
 
 // The rounds of the first workload, and the turns that a run may have.
@@ -53,6 +56,9 @@ const (
 	maxRounds     = 100
 )
 
+// maxConnections limits --connections.
+const maxConnections = 256
+
 func durableCommand() *cobra.Command {
 	var o durableOptions
 	cmd := &cobra.Command{
@@ -60,6 +66,7 @@ func durableCommand() *cobra.Command {
 		Long: durableLong,
 		Example: `  go run . durable
   go run . durable --rounds 3 --peers starling,jetstream
+  go run . durable --connections 32
   go run . durable --rounds 1 --sweep --json > rows.jsonl
   go run . durable --peers starling --edge-node ../bin/edge-node`,
 		Args: cobra.NoArgs,
@@ -72,6 +79,8 @@ func durableCommand() *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.IntVar(&o.rounds, "rounds", defaultRounds, "turns of each system with durable-256")
+	f.IntVar(&o.window, "window", base().Window, "messages in flight")
+	f.IntVar(&o.connections, "connections", base().Sessions, "client connections")
 	f.StringSliceVar(&o.peers, "peers", systemNames(), "systems to measure")
 	f.BoolVar(&o.json, "json", false, "write a JSON object per turn instead of a table")
 	f.BoolVar(&o.sweep, "sweep", false, "measure the other workloads too, one round each")
@@ -104,6 +113,10 @@ func (o *durableOptions) check() error {
 		return fmt.Errorf("--rounds is %d, not 1 to %d", o.rounds, maxRounds)
 	case !(o.seconds >= 0.1 && o.seconds <= 3600):
 		return fmt.Errorf("--seconds is %v, not 0.1 to 3600", o.seconds)
+	case o.window < 1 || o.window > maxWindow:
+		return fmt.Errorf("--window is %d, not 1 to %d", o.window, maxWindow)
+	case o.connections < 1 || o.connections > maxConnections:
+		return fmt.Errorf("--connections is %d, not 1 to %d", o.connections, maxConnections)
 	case o.warmUp < 0:
 		return fmt.Errorf("--warm-up is %v", o.warmUp)
 	}
@@ -154,9 +167,11 @@ type turn struct {
 // turns are the turns of a run in their order: in each round another system
 // begins.
 func turns(o durableOptions) (all []turn) {
+	first := base()
+	first.Window, first.Sessions = cmp.Or(o.window, first.Window), cmp.Or(o.connections, first.Sessions)
 	for round := range o.rounds {
 		for i := range o.peers {
-			all = append(all, turn{o.peers[(round+i)%len(o.peers)], base(), round + 1})
+			all = append(all, turn{o.peers[(round+i)%len(o.peers)], first, round + 1})
 		}
 	}
 	if !o.sweep {

@@ -2,12 +2,15 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
 	"net/url"
+	"path/filepath"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -32,9 +35,16 @@ func serveJetStream(ctx context.Context, s serverSpec, ready func() error) error
 		ServerName: fmt.Sprintf("nats-%d", s.Number), NoSigs: true, NoLog: true,
 		JetStream: true, StoreDir: s.Dir,
 		SyncAlways: true, // sync_interval: always
-		Cluster:    server.ClusterOpts{Name: "bench"},
+		TLSTimeout: startWithin.Seconds(),
+		Cluster:    server.ClusterOpts{Name: "bench", TLSTimeout: startWithin.Seconds()},
 	}
 	var err error
+	if o.TLSConfig, err = serverTLS(s.Certificates); err != nil {
+		return err
+	}
+	if o.Cluster.TLSConfig, err = mutualTLS(s.Certificates); err != nil {
+		return err
+	}
 	if o.Host, o.Port, err = hostPort(s.Addrs[s.Number]); err != nil {
 		return err
 	}
@@ -76,7 +86,7 @@ func hostPort(addr string) (host string, port int, err error) {
 func sendToJetStream(ctx context.Context, s senderSpec) (measured, error) {
 	var all []send
 	for i := range min(s.Work.Sessions, s.Work.Window) {
-		c, err := nats.Connect("nats://" + s.Addrs[i%len(s.Addrs)])
+		c, err := nats.Connect("tls://"+s.Addrs[i%len(s.Addrs)], nats.RootCAs(filepath.Join(s.Certificates, caFile)))
 		if err != nil {
 			return measured{}, err
 		}
@@ -161,7 +171,13 @@ func natsSender(c *nats.Conn, w workload) (send, error) {
 	}
 	js, err := jetstream.New(c,
 		jetstream.WithPublishAsyncMaxPending(w.Window+1), // the window is kept elsewhere
-		jetstream.WithPublishAsyncAckHandler(func(_ jetstream.JetStream, m *nats.Msg, _ *jetstream.PubAck) { ended(m, nil) }),
+		jetstream.WithPublishAsyncAckHandler(func(_ jetstream.JetStream, m *nats.Msg, ack *jetstream.PubAck) {
+			if ack.Duplicate {
+				ended(m, errors.New("JetStream took a new message for a duplicate"))
+				return
+			}
+			ended(m, nil)
+		}),
 		jetstream.WithPublishAsyncErrHandler(func(_ jetstream.JetStream, m *nats.Msg, err error) { ended(m, err) }),
 	)
 	if err != nil {
@@ -172,8 +188,11 @@ func natsSender(c *nats.Conn, w workload) (send, error) {
 		subjects[i] = subject(i)
 	}
 	content := make([]byte, w.Size)
+	idPrefix := rand.Text()[:12]
+	var sent atomic.Uint64
 	return func(room int, done func(error)) {
-		m := &nats.Msg{Subject: subjects[room], Data: content}
+		id := idPrefix + strconv.FormatUint(sent.Add(1), 10) // for deduplication, like a client_msg_id
+		m := &nats.Msg{Subject: subjects[room], Data: content, Header: nats.Header{jetstream.MsgIDHeader: {id}}}
 		mu.Lock()
 		open[m] = done
 		mu.Unlock()

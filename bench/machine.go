@@ -96,12 +96,13 @@ func (m *machine) turn(ctx context.Context, name string, t turn) (row, error) {
 	}
 	defer c.stop()
 	var servers, client stopwatch
-	got, err := c.measure(ctx, t.work, &servers, &client)
+	disk := diskMeter{pids: c.pids}
+	got, err := c.measure(ctx, t.work, &servers, &client, &disk)
 	if err != nil {
 		return r, err
 	}
 	r.PerS, r.P50, r.P99, r.Messages, r.Seconds = got.PerS, got.P50, got.P99, got.Messages, got.Seconds
-	r.Groups, r.Limits = c.groups, c.limits
+	r.Groups, r.Limits, r.DiskBytes = c.groups, c.limits, disk.perMessage(got.Messages)
 	r.ServerCPU, r.ClientCPU = servers.per100k(got.Messages), client.per100k(got.Messages)
 	if r.ServerCPU != nil && r.ClientCPU != nil {
 		sum := *r.ServerCPU + *r.ClientCPU
@@ -137,12 +138,13 @@ func (w *stopwatch) per100k(messages int) *float64 {
 }
 
 // measure runs the sender, with a watch on the servers and one on itself.
-func (c *cluster) measure(ctx context.Context, w workload, servers, client *stopwatch) (got measured, err error) {
+func (c *cluster) measure(ctx context.Context, w workload, servers, client *stopwatch, disk *diskMeter) (got measured, err error) {
 	servers.pids = c.pids
 	err = c.sender.run(ctx, w.WarmUp+time.Duration(w.Seconds*float64(time.Second)), &got, func(begins bool) {
 		client.pids = []int{c.sender.cmd.Process.Pid}
 		servers.take(begins)
 		client.take(begins)
+		disk.take(begins)
 	})
 	if err == nil && got.Messages == 0 {
 		err = errors.New("nothing was acknowledged while it counted")
@@ -203,9 +205,12 @@ func startOwn(ctx context.Context, m *machine, dir, server, name string, w workl
 	if err != nil {
 		return nil, err
 	}
+	if _, err := writeCertificate(dir); err != nil {
+		return nil, err
+	}
 	var specs []serverSpec
 	for i := range 3 {
-		s := serverSpec{Number: i, Dir: filepath.Join(dir, strconv.Itoa(i)), Addrs: addrs[:3], Links: addrs[3:], Groups: groups}
+		s := serverSpec{Number: i, Dir: filepath.Join(dir, strconv.Itoa(i)), Addrs: addrs[:3], Links: addrs[3:], Groups: groups, Certificates: dir}
 		if err := os.Mkdir(s.Dir, 0o700); err != nil {
 			return nil, err
 		}
@@ -225,7 +230,7 @@ func startOwn(ctx context.Context, m *machine, dir, server, name string, w workl
 		return nil, err
 	}
 	w.Groups = groups
-	c.sender = &sender{cmd: exec.Command(self, sendPart, name), spec: senderSpec{name, addrs[:3], w}}
+	c.sender = &sender{cmd: exec.Command(self, sendPart, name), spec: senderSpec{name, addrs[:3], w, dir}}
 	c.sender.cmd.Env = partEnv()
 	return c, nil
 }

@@ -49,13 +49,15 @@ type serverSpec struct {
 	Dir          string
 	Addrs, Links []string
 	Groups       int
+	Certificates string // the folder of writeCertificate, for a cluster
 }
 
 // A senderSpec tells the sender where to send what.
 type senderSpec struct {
-	System string
-	Addrs  []string
-	Work   workload
+	System       string
+	Addrs        []string
+	Work         workload
+	Certificates string // the folder of writeCertificate
 }
 
 // partCommands are the commands of the parts, which nobody types.

@@ -97,16 +97,20 @@ func relayCommand(kind, short, long string) *cobra.Command {
 	f.IntVar(&o.rounds, "rounds", defaultRounds, "turns of each system")
 	f.StringSliceVar(&o.peers, "peers", peerNames(), "systems to measure")
 	f.BoolVar(&o.json, "json", false, "write a JSON object per row instead of a table")
-	f.IntVar(&o.clients, "clients", 1000, "how many clients follow")
+	clients, window := 1000, 256
+	if kind == kindSmallRooms {
+		clients, window = smallRoomClients, maxWindow
+	}
+	f.IntVar(&o.clients, "clients", clients, "how many clients follow")
 	f.StringVar(&o.dir, "dir", "", "folder for what servers keep (default: the system's temporary folder)")
 	f.StringVar(&o.edgeNode, "edge-node", "", "measure this program (default: build the one in the folder above)")
 	switch kind {
 	case kindIdle:
 		f.Float64Var(&o.seconds, "seconds", 30, "how long to be quiet")
-	case kindFanout, kindRooms:
+	case kindFanout, kindRooms, kindSmallRooms:
 		f.Float64Var(&o.seconds, "seconds", 8, "how long to count in each workload")
 		f.DurationVar(&o.warmUp, "warm-up", 3*time.Second, "how long to send before that")
-		f.IntVar(&o.window, "window", 256, "messages that are on their way")
+		f.IntVar(&o.window, "window", window, "messages that are on their way")
 	}
 	if kind == kindFanout {
 		f.IntVar(&o.size, "size", 128, "bytes of a message")
@@ -127,7 +131,7 @@ func (o *relayOptions) check() error {
 		return fmt.Errorf("--seconds is %v, not 0.1 to 3600", o.seconds)
 	case o.warmUp < 0:
 		return fmt.Errorf("--warm-up is %v", o.warmUp)
-	case (o.kind == kindFanout || o.kind == kindRooms) && (o.window < 1 || o.window > maxWindow):
+	case (o.kind == kindFanout || o.kind == kindRooms || o.kind == kindSmallRooms) && (o.window < 1 || o.window > maxWindow):
 		return fmt.Errorf("--window is %d, not 1 to %d", o.window, maxWindow)
 	case o.kind == kindFanout && (o.size < stampBytes || o.size > maxSize):
 		return fmt.Errorf("--size is %d, not %d to %d", o.size, stampBytes, maxSize)
@@ -144,7 +148,7 @@ func (o *relayOptions) work() relayWork {
 	switch o.kind {
 	case kindFanout:
 		w.Publishers = 1
-	case kindRooms:
+	case kindRooms, kindSmallRooms:
 		w.Publishers = publishersOfRooms
 	}
 	return w

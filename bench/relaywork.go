@@ -34,6 +34,9 @@ const (
 // members are the clients that follow each room: every system gets the same.
 func (w relayWork) members() [][]int {
 	dice := rand.New(rand.NewPCG(1, 2))
+	if w.Kind == kindSmallRooms {
+		return smallRooms(dice.Perm(w.Clients))
+	}
 	if w.Kind != kindRooms {
 		return [][]int{dice.Perm(w.Clients)}
 	}
@@ -66,6 +69,9 @@ type step struct {
 
 func (w relayWork) phases() []step {
 	most := func(float64) float64 { return 0 }
+	if w.Kind == kindSmallRooms {
+		return smallRoomSteps()
+	}
 	if w.Kind == kindRooms {
 		return []step{{kindRooms, most}}
 	}

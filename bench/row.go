@@ -15,6 +15,8 @@ type row struct {
 	CPU       *float64 `json:"cpu_s_per_100k,omitempty"`
 	ServerCPU *float64 `json:"server_cpu_s_per_100k,omitempty"`
 	ClientCPU *float64 `json:"client_cpu_s_per_100k,omitempty"`
+	// DiskBytes is what one server wrote to storage per message.
+	DiskBytes *float64 `json:"disk_bytes_per_message,omitempty"`
 	Messages  int      `json:"messages,omitempty"`
 	Seconds   float64  `json:"seconds,omitempty"`
 	// Limits are those within which it was measured; of durable the profile of

@@ -28,6 +28,7 @@ var (
 		{"CPU S/100,000", "%.2f", func(r row) *float64 { return r.CPU }},
 		{"SERVERS", "%.2f", func(r row) *float64 { return r.ServerCPU }},
 		{"CLIENT", "%.2f", func(r row) *float64 { return r.ClientCPU }},
+		{"DISK B/MESSAGE", "%.0f", func(r row) *float64 { return r.DiskBytes }},
 	}
 	deliveryColumns = []column{
 		{"DELIVERIES/S", "%.0f", known(func(r row) float64 { return r.DeliveriesPerS })},
@@ -43,8 +44,9 @@ var (
 			{"HEAP", "%.1f", func(r row) *float64 { return r.HeapKiBPerConn }},
 			{"GOROUTINES", "%.1f", func(r row) *float64 { return r.RoutinesPerConn }},
 		},
-		kindFanout: deliveryColumns,
-		kindRooms:  deliveryColumns,
+		kindFanout:     deliveryColumns,
+		kindRooms:      deliveryColumns,
+		kindSmallRooms: deliveryColumns,
 		kindReconnect: {
 			{"BACK S", "%.2f", func(r row) *float64 { return r.BackS }},
 			{"LOST", "%.0f", lostOf},

@@ -23,6 +23,9 @@ func base() workload { return workload{Window: 256, Rooms: 200, Size: 128, Sessi
 // Name is the name of a workload in rows and tables.
 func (w workload) Name() string {
 	name := fmt.Sprintf("durable-%d", w.Window)
+	if w.Sessions != base().Sessions {
+		name += fmt.Sprintf("-connections-%d", w.Sessions)
+	}
 	if w.Groups > 0 {
 		name += fmt.Sprintf("-groups-%d", w.Groups)
 	}
