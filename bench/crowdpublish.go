@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"runtime"
 	"time"
 
 	"github.com/starling-im/starling/bench/internal/load"
@@ -35,6 +36,9 @@ const drainWithin = 20 * time.Second
 func (c *crowd) phase(ctx context.Context, name string, rate float64) (phase, error) {
 	lost := c.lost.Load()
 	_ = c.times() // those before
+	// Real clients do not share a heap. A collection of this one delays them all, so it is
+	// put before the phase.
+	runtime.GC()
 	stop := make(chan struct{})
 	ended := make(chan error, 1)
 	go func() {

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -17,8 +18,8 @@ import (
 const (
 	quicKeepAlive = 5 * time.Second
 	quicIdle      = 10 * time.Second
-	// quicHeartbeat is how often it asks something, so that a node that was killed and
-	// started again tells at once that it does not know the connection.
+	// quicHeartbeat is the silence after which it asks something, so that a node that was
+	// killed and started again tells at once that it does not know the connection.
 	quicHeartbeat = 2 * time.Second
 )
 
@@ -49,20 +50,22 @@ func (d *Dialer) quic(ctx context.Context, config *tls.Config, at Place) (Conn, 
 		closeAll()
 		return nil, err
 	}
-	s := d.overQUIC(q, commands)
+	heard := new(atomic.Bool)
+	s := d.overQUIC(q, commands, heard)
 	s.close = func() { _ = q.CloseWithError(3000, ""); closeAll() }
 	_ = commands.SetReadDeadline(time.Now().Add(dialWithin))
 	if err := s.hello(d.target.Token); err != nil {
 		s.close()
 		return nil, err
 	}
-	go heartbeat(q, commands)
+	go heartbeat(q, commands, heard)
 	return s, commands.SetReadDeadline(time.Time{})
 }
 
 // heartbeat asks whether the node is there, in a packet that is long enough for an answer
 // by one that has forgotten the connection (RFC 9000, section 10.3), until the connection ends.
-func heartbeat(q *quic.Conn, commands *quic.Stream) {
+// Like Starling's own client, it skips the question if it heard an event since the last tick.
+func heartbeat(q *quic.Conn, commands *quic.Stream, heard *atomic.Bool) {
 	ping := protowire.AppendBytes(protowire.AppendTag(nil, pingPadding, protowire.BytesType), make([]byte, 24))
 	frame := appendFrame(nil, heartbeatFrame, framePing, ping)
 	tick := time.NewTicker(quicHeartbeat)
@@ -70,7 +73,9 @@ func heartbeat(q *quic.Conn, commands *quic.Stream) {
 	for {
 		select {
 		case <-tick.C:
-			_, _ = commands.Write(frame)
+			if !heard.Swap(false) {
+				_, _ = commands.Write(frame)
+			}
 		case <-q.Context().Done():
 			return
 		}
@@ -85,7 +90,7 @@ func (at Place) udp() *net.Dialer {
 	return &net.Dialer{LocalAddr: &net.UDPAddr{IP: at.From}}
 }
 
-func (d *Dialer) overQUIC(q *quic.Conn, commands *quic.Stream) *starlingConn {
+func (d *Dialer) overQUIC(q *quic.Conn, commands *quic.Stream, heard *atomic.Bool) *starlingConn {
 	s := d.newStarling()
 	var out []byte
 	s.put = func(add func([]byte) []byte) error { out = add(out); return nil }
@@ -99,7 +104,7 @@ func (d *Dialer) overQUIC(q *quic.Conn, commands *quic.Stream) *starlingConn {
 		return err
 	}
 	answers := bufio.NewReaderSize(commands, 512)
-	var asked, heard scratch
+	var asked, event scratch
 	s.answer = func() ([]byte, error) { return nextFrame(answers, &asked) }
 	var events *bufio.Reader
 	s.events = func() ([]byte, error) {
@@ -110,7 +115,9 @@ func (d *Dialer) overQUIC(q *quic.Conn, commands *quic.Stream) *starlingConn {
 			}
 			events = bufio.NewReaderSize(stream, readBuffer)
 		}
-		return nextFrame(events, &heard)
+		frame, err := nextFrame(events, &event)
+		heard.Store(true)
+		return frame, err
 	}
 	return s
 }
