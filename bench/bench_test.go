@@ -134,11 +134,30 @@ func TestTurnsAlternate(t *testing.T) {
 	}
 }
 
+func TestWindowAndConnectionsNameTheWorkload(t *testing.T) {
+	w := turns(durableOptions{rounds: 1, peers: []string{"a"}, window: 16, connections: 32})[0].work
+	if w.Window != 16 || w.Sessions != 32 || w.Name() != "durable-16-connections-32" {
+		t.Errorf("%s: %+v", w.Name(), w)
+	}
+}
+
+func TestDiskBytesArePerMessageAndServer(t *testing.T) {
+	m := diskMeter{pids: []int{1, 2, 3}, from: 1000, to: 7000}
+	if got := m.perMessage(10); got == nil || *got != 200 {
+		t.Errorf("got %v, want 200", got)
+	}
+	m = diskMeter{pids: []int{-1}}
+	m.take(true)
+	if got := m.perMessage(10); got != nil {
+		t.Errorf("%v bytes of a process that does not exist", *got)
+	}
+}
+
 func TestTable(t *testing.T) {
 	var rows []row
 	for i, rate := range []float64{300, 100, 200} {
-		cpu, fsync := float64(i), 0.0
-		rows = append(rows, row{System: "a", Workload: "w", PerS: rate, P50: rate / 100, P99: 5, CPU: &cpu, FsyncMs: &fsync, Groups: 4})
+		cpu, fsync, disk := float64(i), 0.0, 700.0
+		rows = append(rows, row{System: "a", Workload: "w", PerS: rate, P50: rate / 100, P99: 5, CPU: &cpu, FsyncMs: &fsync, DiskBytes: &disk, Groups: 4})
 	}
 	rows = append(rows, row{System: "b", Workload: "w", Missing: "no strace"})
 	rows = append(rows, row{System: "b", Workload: "w", PerS: 50})
@@ -147,14 +166,14 @@ func TestTable(t *testing.T) {
 		t.Fatal(err)
 	}
 	lines := strings.Split(out.String(), "\n")
-	if got := strings.Fields(lines[1]); !slices.Equal(got, []string{"w", "a", "200", "100..300", "2.00", "5.00", "1.00", "-", "-", "3"}) {
+	if got := strings.Fields(lines[1]); !slices.Equal(got, []string{"w", "a", "200", "100..300", "2.00", "5.00", "1.00", "-", "-", "700", "3"}) {
 		t.Errorf("line %q", got)
 	}
 	if !strings.HasSuffix(lines[2], "1") || !strings.Contains(lines[3], "missing: no strace") || len(lines) != 5 {
 		t.Errorf("table %q", out.String())
 	}
 	b, err := json.Marshal(rows[0])
-	for _, key := range []string{"system", "workload", "round", "per_s", "p50_ms", "p99_ms", "cpu_s_per_100k", "fsync_delay_ms", "groups"} {
+	for _, key := range []string{"system", "workload", "round", "per_s", "p50_ms", "p99_ms", "cpu_s_per_100k", "fsync_delay_ms", "groups", "disk_bytes_per_message"} {
 		if err != nil || !strings.Contains(string(b), `"`+key+`":`) {
 			t.Errorf("%s has no %s", b, key)
 		}
@@ -172,6 +191,8 @@ func TestRefuses(t *testing.T) {
 		"durable --rounds 0":      "--rounds is 0",
 		"durable --seconds NaN":   "--seconds is NaN",
 		"durable --warm-up -1s":   "--warm-up is -1s",
+		"durable --window 0":      "--window is 0",
+		"durable --connections 0": "--connections is 0",
 		"durable extra":           "extra",
 		"serve jetstream":         "not to be called",
 		"durable --dir /dev/null": "/dev/null",

@@ -25,9 +25,12 @@ func TestEachPeer(t *testing.T) {
 		t.Run(system, func(t *testing.T) {
 			t.Parallel() // most of the time they wait
 			m := &machine{dir: t.TempDir(), edgeNode: edgeNode, log: io.Discard}
-			for _, kind := range []string{kindIdle, kindFanout, kindRooms, kindReconnect} {
+			for _, kind := range []string{kindIdle, kindFanout, kindRooms, kindSmallRooms, kindReconnect} {
 				if system == starlingQUICName && kind == kindReconnect {
 					continue // a quiet client over QUIC may need 15 s to notice
+				}
+				if kind == kindSmallRooms && system != starlingQUICName && system != centrifugeName {
+					continue // it differs from rooms only in members and rates
 				}
 				t.Run(kind, func(t *testing.T) { peerTurn(t, m, system, kind) })
 			}
@@ -170,6 +173,19 @@ func TestWork(t *testing.T) {
 	o = relayOptions{kind: kindFanout, clients: 7, window: 1, size: 128}
 	if w = o.work(); len(w.members()) != 1 || w.meanMembers() != 7 || w.size(dice) != 128 {
 		t.Errorf("%+v", w)
+	}
+}
+
+func TestSmallRooms(t *testing.T) {
+	o := relayOptions{kind: kindSmallRooms, clients: smallRoomClients, window: 1}
+	w := o.work()
+	members, phases := w.members(), w.phases()
+	clients := slices.Compact(slices.Sorted(slices.Values(slices.Concat(members...))))
+	if len(members) != 500 || w.meanMembers() != 4 || len(clients) != smallRoomClients {
+		t.Errorf("%d rooms of %d, with %d different clients", len(members), w.meanMembers(), len(clients))
+	}
+	if len(phases) != 2 || phases[0].name != "small-rooms-500" || phases[0].rate(0) != 500 || phases[1].rate(500) != 2000 {
+		t.Errorf("phases %+v", phases)
 	}
 }
 
