@@ -1,7 +1,6 @@
 package edge
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"net"
@@ -113,14 +112,20 @@ func (s *quicEvents) bound() error {
 	return s.SendStream.SetWriteDeadline(time.Now().Add(wire.WriteStall))
 }
 
-// lentMost bounds what is queued for a client without waiting: quic-go itself would take
-// all that the client's window allows, which a hostile one makes huge.
-const lentMost = 32 << 10
+const (
+	// lentMost bounds what is queued for a client without waiting: quic-go itself would take
+	// all that the client's window allows, which a hostile one makes huge.
+	lentMost = 8 << 10
+	// maxQueuedWrite is the size of quic-go's pooled STREAM frames. TryWriteAll allocates for a
+	// larger write, and again for the remainder after each packet: 45 KB for a write of 10 KB.
+	// A blocking Write copies straight into pooled frames.
+	maxQueuedWrite = 1452
+)
 
 // Send implements the Sender of package relay.
 func (s *quicEvents) Send(buf []byte, sent func(error)) (done bool, err error) {
 	p := buf[wire.Headroom:]
-	if s.lent+len(p) <= lentMost {
+	if len(p) <= maxQueuedWrite && s.lent+len(p) <= lentMost {
 		err := s.TryWriteAll(p)
 		if !errors.Is(err, quic.ErrWouldBlock) {
 			s.lent += len(p)
@@ -128,12 +133,13 @@ func (s *quicEvents) Send(buf []byte, sent func(error)) (done bool, err error) {
 		}
 	}
 	s.lent = 0
-	p = bytes.Clone(p)
+	held := copyToPooled(p)
 	go func() {
 		err := s.bound()
 		if err == nil {
-			_, err = s.Write(p)
+			_, err = s.Write(*held)
 		}
+		releasePooled(held)
 		sent(err)
 	}()
 	return false, nil

@@ -1,11 +1,13 @@
 package edge
 
 import (
+	"bytes"
 	"context"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"io"
 	"math/big"
 	"net"
 	"sync/atomic"
@@ -44,9 +46,9 @@ func udp(t *testing.T) net.PacketConn {
 	return c
 }
 
-// A peer lends a window of 1 GiB and acknowledges nothing. What a stream of events takes
-// for it without waiting is bounded all the same.
-func TestGiantWindowIsNotFilled(t *testing.T) {
+// eventsToPeer connects a peer with a window of 1 GiB, and opens a stream of events to it.
+func eventsToPeer(t *testing.T) (events *quicEvents, conn, peerConn *quic.Conn, ears *deaf) {
+	t.Helper()
 	_, secret, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
 		t.Fatal(err)
@@ -57,29 +59,27 @@ func TestGiantWindowIsNotFilled(t *testing.T) {
 		t.Fatal(err)
 	}
 	node := &quic.Transport{Conn: udp(t)}
-	defer node.Conn.Close()
-	defer node.Close()
+	t.Cleanup(func() { _ = node.Close(); _ = node.Conn.Close() })
 	l, err := node.Listen(&tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{cert}, PrivateKey: secret}}, NextProtos: []string{"im/1"}}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	ears := &deaf{PacketConn: udp(t), closed: make(chan struct{})}
+	ears = &deaf{PacketConn: udp(t), closed: make(chan struct{})}
 	peer := &quic.Transport{Conn: ears}
-	defer peer.Close()
-	defer ears.Close()
-	defer close(ears.closed)
+	t.Cleanup(func() { close(ears.closed); _ = ears.Close(); _ = peer.Close() })
 	const window = 1 << 30
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	dialled := make(chan error, 1)
 	go func() {
-		_, err := peer.Dial(ctx, node.Conn.LocalAddr(), &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"im/1"}}, &quic.Config{
+		var err error
+		peerConn, err = peer.Dial(ctx, node.Conn.LocalAddr(), &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"im/1"}}, &quic.Config{
 			InitialStreamReceiveWindow: window, MaxStreamReceiveWindow: window,
 			InitialConnectionReceiveWindow: window, MaxConnectionReceiveWindow: window,
 		})
 		dialled <- err
 	}()
-	conn, err := l.Accept(ctx)
+	conn, err = l.Accept(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,10 +90,17 @@ func TestGiantWindowIsNotFilled(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return s.(*quicEvents), conn, peerConn, ears
+}
+
+// A peer lends a window of 1 GiB and acknowledges nothing. What a stream of events takes
+// for it without waiting is bounded all the same.
+func TestGiantWindowIsNotFilled(t *testing.T) {
+	s, conn, _, ears := eventsToPeer(t)
 	ears.now.Store(true)
 	took, sent := 0, make(chan error, 1)
 	for frame := make([]byte, wire.Headroom+1000); ; took += 1000 {
-		done, err := s.(*quicEvents).Send(frame, func(err error) { sent <- err })
+		done, err := s.Send(frame, func(err error) { sent <- err })
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -109,4 +116,51 @@ func TestGiantWindowIsNotFilled(t *testing.T) {
 	}
 	_ = conn.CloseWithError(0, "")
 	<-sent
+}
+
+// Writes above the size of a pooled frame must not go through TryWriteAll, and the caller may
+// overwrite its buffer at once.
+func TestLargeWritesBypassTheQueueInOrder(t *testing.T) {
+	s, _, peer, _ := eventsToPeer(t)
+	sizes := []int{1, maxQueuedWrite, maxQueuedWrite + 1, 100, 4096, 4097, 64 << 10, 7}
+	var want []byte
+	for i, size := range sizes {
+		want = append(want, bytes.Repeat([]byte{byte(i + 1)}, size)...)
+	}
+	got, read := make([]byte, len(want)), make(chan error, 1)
+	go func() {
+		stream, err := peer.AcceptUniStream(t.Context())
+		if err == nil {
+			_, err = io.ReadFull(stream, got)
+		}
+		read <- err
+	}()
+	sent := make(chan error, 1)
+	for i, size := range sizes {
+		buf := bytes.Repeat([]byte{byte(i + 1)}, wire.Headroom+size)
+		done, err := s.Send(buf, func(err error) { sent <- err })
+		clear(buf)
+		if done != (size <= maxQueuedWrite) {
+			t.Errorf("a write of %d bytes: done is %v", size, done)
+		}
+		if !done {
+			err = <-sent
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := <-read; err != nil || !bytes.Equal(got, want) {
+		t.Errorf("the peer read other bytes than were sent: %v", err)
+	}
+}
+
+func TestPooledCopiesWasteLessThanHalf(t *testing.T) {
+	for _, size := range []int{64 << 10, 1, 2, 3, 2048, 2049, 2048} {
+		b := copyToPooled(make([]byte, size))
+		if len(*b) != size || cap(*b) >= 2*size {
+			t.Errorf("%d bytes: length %d, capacity %d", size, len(*b), cap(*b))
+		}
+		releasePooled(b)
+	}
 }
