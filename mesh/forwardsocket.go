@@ -19,7 +19,7 @@ func (f *forwarder) socket() net.PacketConn {
 	f.raw = func(p []byte, to netip.AddrPort) { _, _ = s.WriteTo(p, net.UDPAddrFromAddrPort(to)) }
 	f.aside = f.raw
 	if udp, ok := s.(*net.UDPConn); ok {
-		return &forwardingUDP{UDPConn: udp, batches: ipv4.NewPacketConn(udp), f: f}
+		return &forwardingUDP{UDPConn: udp, batches: ipv4.NewPacketConn(udp), writer: newPacketWriter(udp), f: f}
 	}
 	return &forwarding{s, f}
 }
@@ -78,6 +78,7 @@ func (f *forwarder) read(s net.PacketConn, p []byte) (int, net.Addr, error) {
 type forwardingUDP struct {
 	*net.UDPConn
 	batches *ipv4.PacketConn
+	writer  *packetWriter
 	f       *forwarder
 }
 
@@ -136,7 +137,7 @@ func (s *forwardingUDP) WriteTo(p []byte, to net.Addr) (int, error) {
 func (s *forwardingUDP) WriteMsgUDP(p, oob []byte, to *net.UDPAddr) (int, int, error) {
 	client := addrPort(to)
 	if !s.f.ways.some.Load() {
-		return s.UDPConn.WriteMsgUDP(p, oob, to)
+		return s.writer.write(p, oob, client)
 	}
 	size := segment(oob)
 	for rest := p; len(rest) > 0; {
@@ -145,7 +146,7 @@ func (s *forwardingUDP) WriteMsgUDP(p, oob []byte, to *net.UDPAddr) (int, int, e
 			n = min(n, size)
 		}
 		if !s.f.give(rest[:n], client) {
-			sent, _, err := s.UDPConn.WriteMsgUDP(rest, oob, to)
+			sent, _, err := s.writer.write(rest, oob, client)
 			return len(p) - len(rest) + sent, len(oob), err
 		}
 		rest = rest[n:]
