@@ -102,6 +102,8 @@ type Stats struct {
 	MaxUnsentBytes int64 `json:"max_unsent_bytes"`
 	// TailBytes is the memory that the recent events of subscribed rooms take.
 	TailBytes int64 `json:"tail_bytes"`
+	// Deliveries counts the events sent to subscribers since the node started.
+	Deliveries uint64 `json:"-"`
 }
 
 // Stats returns the node's current state.
@@ -109,7 +111,7 @@ func (r *Reporter) Stats() Stats {
 	draining := r.cfg.Draining()
 	return Stats{
 		Ready: r.cluster.State().Version() > 0 && !draining, Draining: draining, Sessions: r.cfg.Door.Sessions(),
-		MaxUnsentBytes: r.maxUnsent.Load(), TailBytes: r.cfg.Hub.Bytes(),
+		MaxUnsentBytes: r.maxUnsent.Load(), TailBytes: r.cfg.Hub.Bytes(), Deliveries: r.cfg.Hub.Stats().Events,
 	}
 }
 

@@ -87,8 +87,9 @@ func processUsage() (cpu time.Duration, held uint64) {
 }
 
 // releaseIdleMemory returns memory to the system whenever the node becomes idle, such as after a
-// reconnect storm. The runtime alone keeps twice the live heap for minutes.
-func releaseIdleMemory(ctx context.Context) {
+// reconnect storm. The runtime alone keeps twice the live heap for minutes. It forces a collection,
+// so it waits while the node is busy with deliveries.
+func releaseIdleMemory(ctx context.Context, busy func() bool) {
 	tick := time.NewTicker(memoryInterval)
 	defer tick.Stop()
 	var left uint64 // memory held after the last release; some cannot be released
@@ -99,7 +100,7 @@ func releaseIdleMemory(ctx context.Context) {
 			return
 		}
 		now := readMemory()
-		if now.slack(before) && now.held > left+minSlack/2 {
+		if !busy() && now.slack(before) && now.held > left+minSlack/2 {
 			debug.FreeOSMemory()
 			now = readMemory()
 			left = now.held

@@ -225,7 +225,9 @@ func RunNode(ctx context.Context, cfg starling.Config, bound Sockets, log *slog.
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	go releaseIdleMemory(ctx)
+	pacer := new(gcPacer)
+	go pacer.run(ctx, n.Stats)
+	go releaseIdleMemory(ctx, pacer.busy.Load)
 	go notify(ctx, n, log)
 	return exit.wait(func() error { return n.Run(ctx) })
 }
