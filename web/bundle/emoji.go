@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	_ "embed"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -12,6 +13,11 @@ import (
 
 // emojiPackage has the emoji of Unicode, with their names and keywords from CLDR.
 const emojiPackage = "node_modules/emojibase-data"
+
+// unicodeLicense covers that data. The package has only the license of its own code.
+//
+//go:embed unicode-license.txt
+var unicodeLicense string
 
 // emoji is an entry of the package's data.json.
 type emoji struct {

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/evanw/esbuild/pkg/api"
 )
@@ -99,6 +100,16 @@ func licenses(out, inputs string, folders []string) error {
 			return err
 		}
 		all = append(all, filepath.ToSlash(folder[len("node_modules/"):])+"\n\n"+string(text)+"\n\n"...)
+		if folder == emojiPackage {
+			all = append(all, "Unicode emoji data and CLDR\n\n"+unicodeLicense+"\n\n"...)
+		}
+	}
+	if sdk := aliases["@starling-im/client"]; strings.Contains(inputs, sdk) { // it bundles packages itself
+		text, err := os.ReadFile(filepath.Join(filepath.Dir(sdk), "licenses.txt"))
+		if err != nil {
+			return err
+		}
+		all = append(all, text...)
 	}
 	return os.WriteFile(filepath.Join(out, "licenses.txt"), all, 0o644)
 }
