@@ -1,6 +1,6 @@
 // Builds one module per entry point, and the type declarations of all but the core: node build.js FOLDER
 // The modules import each other by relative path, so there is one copy of each class and no import map is needed.
-import { copyFileSync, readFileSync } from 'node:fs'
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, relative, resolve } from 'node:path'
 import { build } from 'esbuild'
 import ts from 'typescript'
@@ -27,6 +27,11 @@ const schema = {
   })),
 }
 await build({ entryPoints: entries.map((name) => `src/${name}.ts`), outdir, bundle: true, format: 'esm', target: 'es2022', logLevel: 'warning', plugins: [siblings, utf8, schema] })
+
+// The core bundles two packages. The protobuf runtime has its notices only in the comments at the top of its files.
+const header = (file) => /^(\/\/.*\n)+/.exec(readFileSync(`node_modules/@bufbuild/protobuf/dist/esm/${file}`, 'utf8'))[0].replace(/^\/\/ ?/gm, '')
+const notices = ['@bufbuild/protobuf\n', header('create.js'), header('wire/varint.js'), '@noble/hashes\n', readFileSync('node_modules/@noble/hashes/LICENSE', 'utf8')]
+writeFileSync(`${outdir}/licenses.txt`, notices.join('\n'))
 
 // The types of functions have no code. Their source is the file that "edge-node functions init" writes.
 copyFileSync('../../examples/functions/starling-functions.d.ts', `${outdir}/functions.d.ts`)

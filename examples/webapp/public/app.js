@@ -35,7 +35,7 @@ async function enter(user, name) {
     item.textContent = `${event.user}: ${event.content}`
     document.getElementById('messages').append(item)
   })
-  await room.follow({ after: 0 }) // subscribe, starting with the room's history
+  await room.subscribe({ after: 0 }) // starts with the room's history
 
   send.onsubmit = (event) => {
     event.preventDefault()

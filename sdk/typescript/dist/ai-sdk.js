@@ -235,8 +235,8 @@ var StarlingChatTransport = class {
   }
   #cancelOnAbort(exchange, signal, skip) {
     const cancel = () => void exchange.cancel(skip).catch(this.#options.onCancelError ?? console.error);
-    if (signal?.aborted) return cancel();
-    signal?.addEventListener("abort", cancel);
+    if (signal?.aborted) cancel();
+    else signal?.addEventListener("abort", cancel);
     exchange.signal.addEventListener("abort", () => signal?.removeEventListener("abort", cancel));
   }
   #room(chatId) {

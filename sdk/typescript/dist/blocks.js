@@ -59,7 +59,10 @@ async function watchBlocks(client, signal) {
   const events = new Emitter();
   let users = /* @__PURE__ */ new Set();
   let closed = false;
-  const replace = (next) => events.emit("change", users = next);
+  const replace = (next) => {
+    users = next;
+    events.emit("change", users);
+  };
   const start = async (signal2) => {
     const { blocked, after, epoch } = await snapshot(client, signal2);
     if (closed) return;

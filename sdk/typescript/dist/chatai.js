@@ -348,7 +348,8 @@ var Bot = class _Bot {
     if (!worker) {
       const { room, release } = this.#client.privateRoom(name);
       this.#releases.set(name, release);
-      this.#workers.set(name, worker = new RoomWorker(room, read, this.#handler, this.#options, this.#stop.signal));
+      worker = new RoomWorker(room, read, this.#handler, this.#options, this.#stop.signal);
+      this.#workers.set(name, worker);
     }
     worker.wake();
     if (!this.#running.has(name)) this.#waiting.add(name);

@@ -123,6 +123,7 @@ var Profiles = class {
   constructor(client) {
     this.#client = client;
     client.on("profile", ({ user, version }) => this.#announced(user, version));
+    client.on("node", ({ id }) => this.#moved(id));
     client.on("state", (state) => state === "closed" && clearTimeout(this.#watchTimer));
   }
   /** Returns a user's profile. A user without one has an empty `name`. */
@@ -173,18 +174,18 @@ var Profiles = class {
   #load(user, entry) {
     if (entry.loading) return entry.loading;
     const announced = entry.announced;
-    const loading = entry.loading = new Promise((resolve, reject) => {
+    entry.loading = new Promise((resolve, reject) => {
       const fresh = announced !== void 0 && announced !== entry.profile?.version;
       if (this.#queue.push({ user, fresh, resolve, reject }) === 1) queueMicrotask(() => this.#flush());
     });
-    loading.then((profile) => {
+    entry.loading.then((profile) => {
       entry.loading = void 0;
       if (entry.announced !== announced && entry.announced !== profile.version) void this.#load(user, entry);
     }, () => {
       entry.loading = void 0;
       entry.expires = Date.now() + retryAfter;
     });
-    return loading;
+    return entry.loading;
   }
   #flush() {
     while (this.#queue.length > 0) void this.#fetch(this.#queue.splice(0, batchUsers));
@@ -215,11 +216,17 @@ var Profiles = class {
     const entry = this.#use(profile.user);
     const before = entry.profile;
     entry.expires = Date.now() + freshFor;
-    if (before && (!fresh && profile.version < before.version || JSON.stringify(profile) === JSON.stringify(before))) return before;
+    if (before && !fresh && profile.version < before.version) return before;
+    entry.avatarNode = answered.avatar?.startsWith("/") ? this.#client.node.id : void 0;
+    if (before && JSON.stringify(profile) === JSON.stringify(before)) return before;
     entry.profile = profile;
     this.#scheduleWatch();
     this.#events.emit("change", profile);
     return profile;
+  }
+  /** The previous node may be gone, so avatar URLs that point to it are replaced at their next use. */
+  #moved(node) {
+    for (const entry of this.#entries.values()) if (entry.avatarNode && entry.avatarNode !== node) entry.expires = 0;
   }
   #announced(user, version) {
     const entry = this.#entries.get(user);

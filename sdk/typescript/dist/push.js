@@ -33,25 +33,27 @@ function pushSupported() {
   return "PushManager" in globalThis && "Notification" in globalThis && "serviceWorker" in navigator;
 }
 async function subscribeBrowser(client, registration, signal) {
+  if (!registration.pushManager) throw new StarlingError("unsupported", "this browser has no Web Push: check pushSupported() first");
   if (await Notification.requestPermission() !== "granted") {
     throw new StarlingError("forbidden", "notifications are blocked for this site: allow them in the browser's settings");
   }
-  await subscribe(client, dom(registration), signal);
+  await inTurn(() => subscribe(client, dom(registration), signal));
 }
 async function resumeBrowser(client, registration, signal) {
   const owner = await readOwner(registration.scope);
   if (!owner) return false;
   const keep = owns(client, owner) && Notification.permission === "granted";
-  await (keep ? subscribe(client, dom(registration), signal) : unsubscribeBrowser(client, registration, signal));
+  await (keep ? inTurn(() => subscribe(client, dom(registration), signal)) : unsubscribeBrowser(client, registration, signal));
   return keep;
 }
 async function unsubscribeBrowser(client, registration, signal) {
+  if (!registration.pushManager) return;
   const owner = await readOwner(registration.scope);
   await forget(dom(registration));
   if (owns(client, owner)) await unregisterDevice(client, owner.device, signal);
 }
 async function closeNotifications(registration, isRead) {
-  for (const notification of await dom(registration).getNotifications()) {
+  for (const notification of await dom(registration).getNotifications?.() ?? []) {
     const message = notification.data?.starling;
     if (message && isRead(message)) notification.close();
   }
@@ -62,6 +64,13 @@ function onNotificationClick(listener) {
   return () => navigator.serviceWorker.removeEventListener("message", receive);
 }
 var owns = (client, owner) => owner?.app === client.app && owner.user === client.user;
+var lastSubscribe = Promise.resolve();
+function inTurn(work) {
+  const result = lastSubscribe.then(work);
+  lastSubscribe = result.catch(() => {
+  });
+  return result;
+}
 async function subscribe(client, registration, signal) {
   const { pushManager, scope } = registration;
   const encoded = await vapidKey(client, signal);

@@ -3,7 +3,9 @@ function splitHighlights({ text, highlights }) {
   const parts = [];
   let at = 0;
   const add = (end, match) => {
-    if (end > at) parts.push({ text: text.slice(at, at = end), match });
+    if (end <= at) return;
+    parts.push({ text: text.slice(at, end), match });
+    at = end;
   };
   for (const { start, end } of highlights) {
     add(start, false);
@@ -21,11 +23,20 @@ function toIndexes(text, ranges) {
   return ranges.map(({ start, end }) => ({ start: indexes[start] ?? text.length, end: indexes[end] ?? text.length }));
 }
 
+// src/bytes.ts
+function fromBase64(text) {
+  return Uint8Array.from(atob(text), (c) => c.charCodeAt(0));
+}
+
 // src/search/query.ts
 async function searchPage(client, query, options = {}) {
-  const { room = "", limit = 0, cursor = "", timeZone = Intl.DateTimeFormat().resolvedOptions().timeZone ?? "", user = "", linearizable, signal } = options;
-  const args = [query, room, String(limit), cursor, timeZone, user, ...linearizable ? ["linearizable"] : []];
-  const { hits, cursor: next = "", unreachable = [], rooms_limited = false } = await client.query("messages.search", args, signal);
+  const { room = "", limit = 0, cursor = "", timeZone, user = "", linearizable, signal } = options;
+  const search = (zone) => client.query("messages.search", [query, room, String(limit), cursor, zone, user, ...linearizable ? ["linearizable"] : []], signal);
+  const answer = search(timeZone ?? Intl.DateTimeFormat().resolvedOptions().timeZone ?? deviceOffset()).catch((error) => {
+    if (timeZone === void 0 && error?.code === "bad_request") return search(deviceOffset());
+    throw error;
+  });
+  const { hits, cursor: next = "", unreachable = [], rooms_limited = false } = await answer;
   return {
     hits: (hits ?? []).map((hit) => hitOf(client, hit)),
     cursor: next,
@@ -42,8 +53,12 @@ async function* searchMessages(client, query, options = {}) {
     cursor = page.cursor;
   } while (cursor);
 }
+function deviceOffset() {
+  const minutes = -(/* @__PURE__ */ new Date()).getTimezoneOffset();
+  return (minutes < 0 ? "-" : "+") + new Date(Math.abs(minutes) * 6e4).toISOString().slice(11, 16);
+}
 function hitOf(client, { room, event: encoded, highlights = [], truncated = false }) {
-  const event = client.decodeEvent(room, Uint8Array.from(atob(encoded), (c) => c.charCodeAt(0)));
+  const event = client.decodeEvent(room, fromBase64(encoded));
   const marked = (text, field, index = 0) => ({
     text,
     highlights: toIndexes(text, highlights.filter((range) => range.field === field && (range.index ?? 0) === index))

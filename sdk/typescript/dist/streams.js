@@ -491,8 +491,10 @@ var StreamReader = class {
     this.done.catch(listener);
     try {
       for (let seen; !seen || seen.state === "open"; ) {
-        if (seen !== this.current) yield seen = this.current;
-        else if (this.#stop.signal.aborted) throw reasonOf(this.#stop.signal);
+        if (seen !== this.current) {
+          seen = this.current;
+          yield seen;
+        } else if (this.#stop.signal.aborted) throw reasonOf(this.#stop.signal);
         else await new Promise((resolve) => {
           wake = resolve;
         });
@@ -583,7 +585,8 @@ var StreamReader = class {
   }
   #update(change) {
     if (this.#stop.signal.aborted) return;
-    const snapshot = this.current = { ...this.current, ...change };
+    const snapshot = { ...this.current, ...change };
+    this.current = snapshot;
     if (snapshot.state !== "open") {
       this.#resolve(snapshot);
       this.close();

@@ -19,7 +19,7 @@ export class Queue {
   }
 
   async *[Symbol.asyncIterator]() {
-    for (let item; (item = await this.next()) !== undefined;) yield item
+    for (let item = await this.next(); item !== undefined; item = await this.next()) yield item
   }
 }
 

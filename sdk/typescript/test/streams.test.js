@@ -91,7 +91,7 @@ test('characters that are split across chunks arrive whole', { timeout }, async 
   await until('a😀')
   const bytes = new TextEncoder().encode('é你')
   assert.equal(await writer.pipe(new Blob([bytes]).stream().pipeThrough(new TransformStream({
-    transform: (chunk, out) => chunk.forEach((byte) => out.enqueue(Uint8Array.of(byte))),
+    transform: (chunk, out) => { for (const byte of chunk) out.enqueue(Uint8Array.of(byte)) },
   }))), 'done')
   assert.equal((await done).text, 'a😀é你')
 })

@@ -98,8 +98,8 @@ export class StarlingChatTransport implements ChatTransport<UIMessage> {
 
   #cancelOnAbort(exchange: Exchange, signal: AbortSignal | undefined, skip: () => boolean): void {
     const cancel = () => void exchange.cancel(skip).catch(this.#options.onCancelError ?? console.error)
-    if (signal?.aborted) return cancel()
-    signal?.addEventListener('abort', cancel)
+    if (signal?.aborted) cancel()
+    else signal?.addEventListener('abort', cancel)
     exchange.signal.addEventListener('abort', () => signal?.removeEventListener('abort', cancel))
   }
 

@@ -22,7 +22,10 @@ export async function watchBlocks(client: Client, signal?: AbortSignal): Promise
   const events = new Emitter<{ change: ReadonlySet<string> }>()
   let users = new Set<string>()
   let closed = false
-  const replace = (next: Set<string>) => events.emit('change', (users = next))
+  const replace = (next: Set<string>) => {
+    users = next
+    events.emit('change', users)
+  }
   const start = async (signal?: AbortSignal) => {
     const { blocked, after, epoch } = await snapshot(client, signal)
     if (closed) return

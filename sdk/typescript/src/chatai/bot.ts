@@ -87,7 +87,8 @@ export class Bot {
     if (!worker) {
       const { room, release } = this.#client.privateRoom(name) // client.room would keep every conversation for ever
       this.#releases.set(name, release)
-      this.#workers.set(name, (worker = new RoomWorker(room, read, this.#handler, this.#options, this.#stop.signal)))
+      worker = new RoomWorker(room, read, this.#handler, this.#options, this.#stop.signal)
+      this.#workers.set(name, worker)
     }
     worker.wake()
     if (!this.#running.has(name)) this.#waiting.add(name)

@@ -17,8 +17,10 @@ export interface Trigger {
   answer: StreamWriter
 }
 
+// biome-ignore-start lint/suspicious/noConfusingVoidType: a handler that only appends returns void, not undefined
 /** Produces an answer. If it throws, or produces no text, the room sees a failed answer. */
 export type Handler = (trigger: Trigger) => ChunkSource | void | PromiseLike<ChunkSource | void>
+// biome-ignore-end lint/suspicious/noConfusingVoidType: see above
 
 /** Options for {@link runBot}. */
 export interface BotOptions {

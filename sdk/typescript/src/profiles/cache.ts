@@ -33,6 +33,8 @@ interface Entry {
   expires: number
   /** The version that a node announced last. */
   announced?: number
+  /** The node in the avatar's URL, if the cluster serves the avatar. */
+  avatarNode?: string
 }
 
 /** A lookup that waits for its batch. */
@@ -69,6 +71,7 @@ export class Profiles {
   constructor(client: Client) {
     this.#client = client
     client.on('profile', ({ user, version }) => this.#announced(user, version))
+    client.on('node', ({ id }) => this.#moved(id))
     client.on('state', (state) => state === 'closed' && clearTimeout(this.#watchTimer))
   }
 
@@ -128,18 +131,18 @@ export class Profiles {
   #load(user: string, entry: Entry): Promise<Profile> {
     if (entry.loading) return entry.loading
     const announced = entry.announced
-    const loading = (entry.loading = new Promise<Profile>((resolve, reject) => {
+    entry.loading = new Promise<Profile>((resolve, reject) => {
       const fresh = announced !== undefined && announced !== entry.profile?.version
       if (this.#queue.push({ user, fresh, resolve, reject }) === 1) queueMicrotask(() => this.#flush())
-    }))
-    loading.then((profile) => {
+    })
+    entry.loading.then((profile) => {
       entry.loading = undefined
       if (entry.announced !== announced && entry.announced !== profile.version) void this.#load(user, entry) // it changed during the request
     }, () => {
       entry.loading = undefined
       entry.expires = Date.now() + retryAfter
     })
-    return loading
+    return entry.loading
   }
 
   #flush(): void {
@@ -176,11 +179,18 @@ export class Profiles {
     const before = entry.profile
     entry.expires = Date.now() + freshFor
     // Erasing a user can lower the version.
-    if (before && ((!fresh && profile.version < before.version) || JSON.stringify(profile) === JSON.stringify(before))) return before
+    if (before && !fresh && profile.version < before.version) return before
+    entry.avatarNode = answered.avatar?.startsWith('/') ? this.#client.node.id : undefined
+    if (before && JSON.stringify(profile) === JSON.stringify(before)) return before
     entry.profile = profile
     this.#scheduleWatch()
     this.#events.emit('change', profile)
     return profile
+  }
+
+  /** The previous node may be gone, so avatar URLs that point to it are replaced at their next use. */
+  #moved(node: string): void {
+    for (const entry of this.#entries.values()) if (entry.avatarNode && entry.avatarNode !== node) entry.expires = 0
   }
 
   #announced(user: string, version: number): void {

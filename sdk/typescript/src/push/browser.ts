@@ -20,11 +20,12 @@ export function pushSupported(): boolean {
  * of the user's devices. Call it from a click. It rejects with `forbidden` if the user denies the permission.
  */
 export async function subscribeBrowser(client: Client, registration: Registration, signal?: AbortSignal): Promise<void> {
+  if (!registration.pushManager) throw new StarlingError('unsupported', 'this browser has no Web Push: check pushSupported() first')
   // This comes first, because browsers ask only during a user gesture.
   if (await Notification.requestPermission() !== 'granted') {
     throw new StarlingError('forbidden', "notifications are blocked for this site: allow them in the browser's settings")
   }
-  await subscribe(client, dom(registration), signal)
+  await inTurn(() => subscribe(client, dom(registration), signal))
 }
 
 /**
@@ -35,7 +36,7 @@ export async function resumeBrowser(client: Client, registration: Registration, 
   const owner = await readOwner(registration.scope)
   if (!owner) return false
   const keep = owns(client, owner) && Notification.permission === 'granted'
-  await (keep ? subscribe(client, dom(registration), signal) : unsubscribeBrowser(client, registration, signal))
+  await (keep ? inTurn(() => subscribe(client, dom(registration), signal)) : unsubscribeBrowser(client, registration, signal))
   return keep
 }
 
@@ -44,6 +45,7 @@ export async function resumeBrowser(client: Client, registration: Registration, 
  * `client.close()`. The browser stops showing notifications even if no node is reachable and `signal` aborts.
  */
 export async function unsubscribeBrowser(client: Client, registration: Registration, signal?: AbortSignal): Promise<void> {
+  if (!registration.pushManager) return // as in a tab of Safari on iOS
   const owner = await readOwner(registration.scope)
   await forget(dom(registration))
   // Another user's device cannot be unregistered from here. Nodes remove it when the push service reports it gone.
@@ -55,7 +57,7 @@ export async function unsubscribeBrowser(client: Client, registration: Registrat
  * call it when the inbox changes.
  */
 export async function closeNotifications(registration: Registration, isRead: (message: { room: string; seq: number }) => boolean): Promise<void> {
-  for (const notification of await dom(registration).getNotifications()) {
+  for (const notification of await dom(registration).getNotifications?.() ?? []) {
     const message = notification.data?.starling
     if (message && isRead(message)) notification.close()
   }
@@ -72,6 +74,15 @@ export function onNotificationClick(listener: (message: { room: string; seq: num
 }
 
 const owns = (client: Client, owner: Owner | undefined): owner is Owner => owner?.app === client.app && owner.user === client.user
+
+let lastSubscribe: Promise<unknown> = Promise.resolve()
+
+/** Runs one subscription at a time. After a double click, two would each register a new device. */
+function inTurn(work: () => Promise<void>): Promise<void> {
+  const result = lastSubscribe.then(work)
+  lastSubscribe = result.catch(() => {})
+  return result
+}
 
 async function subscribe(client: Client, registration: ServiceWorkerRegistration, signal?: AbortSignal): Promise<void> {
   const { pushManager, scope } = registration

@@ -21,7 +21,9 @@ export function splitHighlights({ text, highlights }: Highlighted): TextPart[] {
   const parts: TextPart[] = []
   let at = 0
   const add = (end: number, match: boolean) => {
-    if (end > at) parts.push({ text: text.slice(at, (at = end)), match })
+    if (end <= at) return
+    parts.push({ text: text.slice(at, end), match })
+    at = end
   }
   for (const { start, end } of highlights) {
     add(start, false)

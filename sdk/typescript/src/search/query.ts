@@ -1,3 +1,4 @@
+import { fromBase64 } from '../bytes.js'
 import type { Client, RoomEvent } from '../starling.js'
 import { type Highlight, type Highlighted, toIndexes } from './highlights.js'
 
@@ -57,9 +58,14 @@ interface AnsweredHit {
 
 /** Returns one page of the messages that match a query. It rejects with `bad_request` if the query is malformed. */
 export async function searchPage(client: Client, query: string, options: SearchOptions = {}): Promise<SearchPage> {
-  const { room = '', limit = 0, cursor = '', timeZone = Intl.DateTimeFormat().resolvedOptions().timeZone ?? '', user = '', linearizable, signal } = options
-  const args = [query, room, String(limit), cursor, timeZone, user, ...(linearizable ? ['linearizable'] : [])]
-  const { hits, cursor: next = '', unreachable = [], rooms_limited = false } = await client.query<Answer>('messages.search', args, signal)
+  const { room = '', limit = 0, cursor = '', timeZone, user = '', linearizable, signal } = options
+  const search = (zone: string) => client.query<Answer>('messages.search', [query, room, String(limit), cursor, zone, user, ...(linearizable ? ['linearizable'] : [])], signal)
+  const answer = search(timeZone ?? Intl.DateTimeFormat().resolvedOptions().timeZone ?? deviceOffset()).catch((error) => {
+    // The node may not know the device's zone, such as Etc/Unknown.
+    if (timeZone === undefined && error?.code === 'bad_request') return search(deviceOffset())
+    throw error
+  })
+  const { hits, cursor: next = '', unreachable = [], rooms_limited = false } = await answer
   return {
     hits: (hits ?? []).map((hit) => hitOf(client, hit)), cursor: next,
     incomplete: unreachable.length > 0 || rooms_limited, unreachable: unreachable.flatMap((gap) => gap.room || []),
@@ -80,8 +86,14 @@ export async function* searchMessages(client: Client, query: string, options: Se
   } while (cursor)
 }
 
+/** Returns the device's current offset from UTC, such as `+05:30`. */
+function deviceOffset(): string {
+  const minutes = -new Date().getTimezoneOffset()
+  return (minutes < 0 ? '-' : '+') + new Date(Math.abs(minutes) * 60_000).toISOString().slice(11, 16)
+}
+
 function hitOf(client: Client, { room, event: encoded, highlights = [], truncated = false }: AnsweredHit): Hit {
-  const event = client.decodeEvent(room, Uint8Array.from(atob(encoded), (c) => c.charCodeAt(0)))
+  const event = client.decodeEvent(room, fromBase64(encoded))
   const marked = (text: string, field: string, index = 0): Highlighted => ({
     text, highlights: toIndexes(text, highlights.filter((range) => range.field === field && (range.index ?? 0) === index)),
   })

@@ -84,8 +84,10 @@ export class StreamReader implements AsyncIterable<Snapshot> {
     this.done.catch(listener)
     try {
       for (let seen: Snapshot | undefined; !seen || seen.state === 'open';) {
-        if (seen !== this.current) yield (seen = this.current)
-        else if (this.#stop.signal.aborted) throw reasonOf(this.#stop.signal)
+        if (seen !== this.current) {
+          seen = this.current
+          yield seen
+        } else if (this.#stop.signal.aborted) throw reasonOf(this.#stop.signal)
         else await new Promise<void>((resolve) => { wake = resolve })
       }
     } finally {
@@ -186,7 +188,8 @@ export class StreamReader implements AsyncIterable<Snapshot> {
 
   #update(change: Partial<Snapshot>): void {
     if (this.#stop.signal.aborted) return
-    const snapshot = (this.current = { ...this.current, ...change })
+    const snapshot = { ...this.current, ...change }
+    this.current = snapshot
     if (snapshot.state !== 'open') {
       this.#resolve(snapshot)
       this.close()

@@ -1,5 +1,5 @@
 // A Node program must compile under --strict, with or without the DOM library.
-import { type Options, StarlingError, connect, webSocket } from '@starling-im/client'
+import { type Message, type Options, type StarlingError, type Storage, type Subscription, connect, webSocket } from '@starling-im/client'
 import { watchBlocks } from '@starling-im/client/blocks'
 import { runBot } from '@starling-im/client/chatai'
 import { profilesOf } from '@starling-im/client/profiles'
@@ -16,6 +16,21 @@ await connect({ ...options, transports: [webSocket(Named)], signal: AbortSignal.
 const room = client.room('lobby')
 room.on('event', (event) => console.log(event.seq.toFixed(), event.content.length))
 room.send('text', { attachments: [await room.upload(new Blob(['text']))], metadata: { order: 7 } })
+
+const subscription: Subscription = await room.subscribe({ after: 0 })
+const message: Message = await room.once('event')
+console.log(subscription.cursor.after, await room.markRead(message).stored, (await client.conversations()).conversations[0]?.unread)
+
+// The signatures of React Native's AsyncStorage, and a synchronous storage.
+declare const asyncStorage: {
+  getAllKeys(callback?: (error?: Error | null) => void): Promise<readonly string[]>
+  getItem(key: string, callback?: (error?: Error | null) => void): Promise<string | null>
+  setItem(key: string, value: string, callback?: (error?: Error | null) => void): Promise<void>
+  removeItem(key: string, callback?: (error?: Error | null) => void): Promise<void>
+}
+const map = new Map<string, string>()
+const inMemory: Storage = { getAllKeys: () => [...map.keys()], getItem: (key) => map.get(key), setItem: (key, value) => map.set(key, value), removeItem: (key) => map.delete(key) }
+for (const storage of [asyncStorage, inMemory]) await connect({ ...options, storage, onStorageError: (error) => console.log(error.cause) })
 
 const blocks = await watchBlocks(client)
 for await (const hit of searchMessages(client, 'text')) {

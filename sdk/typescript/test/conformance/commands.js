@@ -1,0 +1,121 @@
+// One function for each request of the adapter protocol. It takes the request, and a function that writes an item.
+import WebSocket from 'ws'
+import { profilesOf } from '../../dist/profiles.js'
+import { registerDevice, unregisterDevice } from '../../dist/push.js'
+import { searchPage } from '../../dist/search.js'
+import { connect } from '../../dist/starling.js'
+import { openStream, readStream } from '../../dist/streams.js'
+import { folderStorage } from './folder.js'
+
+const clients = new Map()
+const devices = new Map()
+const writers = new Map()
+/** For each room, the functions that remove the listeners of its subscription. */
+const listeners = new Map()
+
+const clientOf = (request) => clients.get(request.as)
+const roomOf = (request) => clientOf(request).room(request.in)
+const writerKey = (request, seq = request.seq) => JSON.stringify([request.as, request.in, seq])
+const committed = async (message) => ({ seq: (await message.committed).seq })
+const eventAt = async (room, seq) => (await room.history(seq - 1, { limit: 1, linearizable: true })).events[0]
+
+export const errorOf = ({ code, message, retryAfterMs }) => ({ code, message, retryAfterMs })
+
+const conversationOf = ({ room, unread, read, last }) => ({ room, unread, read, text: last?.text })
+
+function eventOf({ fold, conversation, stream, attachments, ...event }) {
+  return {
+    ...event, ...fold, stream: stream?.state, conversation: conversation && conversationOf(conversation),
+    reactions: fold && Object.fromEntries(fold.reactions.map(({ key, count }) => [key, count])),
+    attachments: attachments?.map((file) => ({ ...file, id: file.file_id })),
+  }
+}
+
+async function fetchToken(url) {
+  const response = await fetch(url)
+  if (response.status !== 200) throw new Error(`the token endpoint returned HTTP ${response.status}`)
+  return response.text()
+}
+
+function removeListeners(room) {
+  for (const remove of listeners.get(room) ?? []) remove()
+}
+
+export const commands = {
+  async connect({ as, servers, tokenUrl, device, storage }) {
+    devices.set(as, device)
+    clients.set(as, await connect({ servers, device, WebSocket, getToken: () => fetchToken(tokenUrl), storage: storage ? folderStorage(storage) : undefined }))
+  },
+  suspend: (r) => clientOf(r).suspend(),
+  resume: (r) => clientOf(r).resume(),
+  close: (r) => clientOf(r).close(),
+
+  create: (r) => committed(roomOf(r).create(r.access)),
+  send: (r) => committed(roomOf(r).send(r.content, { replyTo: r.replyTo, thread: r.thread, mentions: r.mentions })),
+  edit: (r) => committed(roomOf(r).edit(r.target, r.content)),
+  delete: (r) => committed(roomOf(r).delete(r.target)),
+  react: (r) => committed(roomOf(r).react(r.target, r.key)),
+  unreact: (r) => committed(roomOf(r).unreact(r.target, r.key)),
+  join: (r) => committed(roomOf(r).join()),
+  leave: (r) => committed(roomOf(r).leave()),
+  invite: (r) => committed(roomOf(r).invite(r.subject)),
+  kick: (r) => committed(roomOf(r).kick(r.subject)),
+  ban: (r) => committed(roomOf(r).ban(r.subject)),
+  setRole: (r) => committed(roomOf(r).setRole(r.subject, r.role)),
+  publish: (r) => committed(roomOf(r).publish({ kind: r.kind, content: r.content, target: r.target, key: r.key, subject: r.subject, undo: r.undo })),
+  async upload(r) {
+    const file = await roomOf(r).upload(new Blob([r.data], { type: r.mime }), { name: r.name })
+    return committed(roomOf(r).send(r.content, { attachments: [file] }))
+  },
+  async sendAll(r, item) {
+    const messages = r.contents.map((content) => roomOf(r).send(content))
+    await Promise.all(messages.map((message) => message.stored))
+    item({ queued: true })
+    return Promise.all(messages.map(committed))
+  },
+
+  async subscribe(r, item) {
+    const room = roomOf(r)
+    removeListeners(room)
+    const added = [room.on('event', (event) => item({ event: eventOf(event) })), room.on('signals', ({ typing }) => item({ typing }))]
+    listeners.set(room, added)
+    await room.subscribe({ after: r.after })
+    added.push(room.on('end', (error) => item({ ended: errorOf(error) })))
+  },
+  unsubscribe: (r) => roomOf(r).unsubscribe(),
+  async messages(r) {
+    const { after, before, oldest, thread, pinned, limit } = r
+    return (await roomOf(r).messages({ after, before, oldest, thread, pinned, limit, linearizable: true })).events.map(eventOf)
+  },
+  events: async (r) => (await roomOf(r).history(r.after, { limit: r.limit, linearizable: true })).events.map(eventOf),
+  conversations: async (r) => (await clientOf(r).conversations({ linearizable: true })).conversations.map(conversationOf),
+  async markRead(r) {
+    await roomOf(r).markRead(await eventAt(roomOf(r), r.seq)).committed
+  },
+  search: async (r) => (await searchPage(clientOf(r), r.query, { room: r.in, linearizable: true })).hits.map((hit) => eventOf(hit.event)),
+
+  setTyping: (r) => roomOf(r).setTyping(r.typing),
+  setPresence: (r) => clientOf(r).setPresence(r.state),
+  watchPresence(r, item) {
+    clientOf(r).on('presence', item)
+    clientOf(r).watchPresence(r.users)
+  },
+  setProfile: (r) => profilesOf(clientOf(r)).set({ name: r.name }),
+  getProfile: (r) => profilesOf(clientOf(r)).get(r.user),
+  registerPush: (r) => registerDevice(clientOf(r), { device: devices.get(r.as), provider: r.provider, address: r.address }),
+  unregisterPush: (r) => unregisterDevice(clientOf(r), devices.get(r.as)),
+
+  async readStream(r, item) {
+    const { text, state } = await readStream(roomOf(r), await eventAt(roomOf(r), r.seq), { onUpdate: (snapshot) => item({ text: snapshot.text }) }).done
+    return { text, state }
+  },
+  async openStream(r) {
+    const writer = await openStream(roomOf(r))
+    writers.set(writerKey(r, writer.seq), writer)
+    return { seq: writer.seq }
+  },
+  appendStream: (r) => writers.get(writerKey(r)).append(r.text),
+  async endStream(r) {
+    await writers.get(writerKey(r)).end()
+  },
+}
