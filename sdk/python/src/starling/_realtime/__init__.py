@@ -1,0 +1,1 @@
+"""The asyncio realtime client. The package `starling` exports its public names."""
