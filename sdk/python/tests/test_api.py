@@ -3,15 +3,17 @@ import ssl
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from conftest import ROOT, unique
 
+from conftest import ROOT, unique
 from starling import AsyncServerAPI, ServerAPI, StarlingError, api
 
 
 def test_every_method_of_the_schema_exists(backend, async_backend):
     schema = "".join(path.read_text() for path in (ROOT / "api/v1").glob("*.proto"))
     services = re.findall(r"^service (\w+) \{(.*?)^\}", schema, re.M | re.S)
-    expected = {(service, name.lower()) for service, body in services for name in re.findall(r"^  rpc (\w+)", body, re.M)}
+    expected = {
+        (service, name.lower()) for service, body in services for name in re.findall(r"^  rpc (\w+)", body, re.M)
+    }
     assert len(expected) > 100
     for client in (backend, async_backend):
         found = {
@@ -24,7 +26,9 @@ def test_every_method_of_the_schema_exists(backend, async_backend):
 
 def test_values_round_trip(backend, room):
     mentions = api.Mentions(users=["bob"])
-    ack = backend.messages.send_message(room=room, act_as="alice", content="héllo", metadata={"a": [1]}, mentions=mentions)
+    ack = backend.messages.send_message(
+        room=room, act_as="alice", content="héllo", metadata={"a": [1]}, mentions=mentions
+    )
     message = backend.messages.get_message(room=room, seq=ack.seq)
     assert (message.user, message.content, message.mentions) == ("alice", "héllo", mentions)
     assert message.metadata.to_python() == {"a": [1]}

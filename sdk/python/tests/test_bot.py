@@ -6,8 +6,8 @@ import sys
 from contextlib import asynccontextmanager
 
 import pytest
-from conftest import ROOT, find, unique
 
+from conftest import ROOT, find, unique
 from starling import Access, Kind, StreamState, run_bot
 from starling.chatai import BotOptions
 
@@ -166,7 +166,19 @@ def test_example_is_short():
 async def test_example_answers_from_llama_server(app, connect):
     server = shutil.which("llama-server") or ROOT / "bin/tools/llama-server"
     model = os.environ.get("STARLING_CHAT_MODEL") or ROOT / "bin/tools/models/random.gguf"
-    flags = ["--host", "127.0.0.1", "--port", "0", "--threads", "1", "--parallel", "1", "--predict", "24", "--ignore-eos"]
+    flags = [
+        "--host",
+        "127.0.0.1",
+        "--port",
+        "0",
+        "--threads",
+        "1",
+        "--parallel",
+        "1",
+        "--predict",
+        "24",
+        "--ignore-eos",
+    ]
     pipes = {"stdout": asyncio.subprocess.PIPE, "stderr": asyncio.subprocess.STDOUT}
     async with process(server, "--model", model, "--alias", "llama", "--ctx-size", "2048", *flags, **pipes) as llama:
         listening = re.compile(rb"listening on (http://\S+)")

@@ -8,8 +8,8 @@ import ssl
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from conftest import find, unique
 
+from conftest import find, unique
 from starling import Access, Client, Ephemeral, Kind, ReadReceipt, SQLiteStorage, StarlingError, State, direct_room
 from starling._realtime import convert, files, follower, frames, outbox, session
 
@@ -220,7 +220,9 @@ def test_distant_times_are_clamped():
     assert convert.time_of(2**63 - 1).year == 9999
 
 
-@pytest.mark.parametrize("data", [b"\1\0", b"\2\0\0\0\0\0", b"\1\1\0\0\0\0", b"\1\0\xff\xff\xff\xff", b"\1\0\0\0\0\1\xff"])
+@pytest.mark.parametrize(
+    "data", [b"\1\0", b"\2\0\0\0\0\0", b"\1\1\0\0\0\0", b"\1\0\xff\xff\xff\xff", b"\1\0\0\0\0\1\xff"]
+)
 def test_malformed_frames(data):
     with pytest.raises(StarlingError, match=r"^protocol_error"):
         list(frames.decode(data))

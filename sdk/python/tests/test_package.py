@@ -12,6 +12,7 @@ import zipfile
 from pathlib import Path
 
 import pytest
+
 from conftest import ROOT
 
 SDK = ROOT / "sdk/python"
@@ -51,7 +52,15 @@ def test_readme_example_runs_from_an_installation(source, new_app, tmp_path):
     package = built("*.whl") if source == "wheel" else git_url(tmp_path / "repository")
     venv.create(tmp_path / "venv", symlinks=True)
     python = tmp_path / "venv/bin/python"
-    install = ["install", "-q", "--disable-pip-version-check", "--no-compile", "-c", SDK / "requirements-dev.txt", package]
+    install = [
+        "install",
+        "-q",
+        "--disable-pip-version-check",
+        "--no-compile",
+        "-c",
+        SDK / "requirements-dev.txt",
+        package,
+    ]
     subprocess.run([sys.executable, "-m", "pip", "--python", python, *install], check=True, cwd=tmp_path, env=env)
     assert not list((tmp_path / "venv").glob("lib/*/site-packages/openai"))
     (tmp_path / "example.py").write_text(re.search(r"```python\n(.*?)```", (SDK / "README.md").read_text(), re.S)[1])

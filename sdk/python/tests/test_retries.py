@@ -40,7 +40,9 @@ async def collect(items, into):
 
 def refusal(code, **fields):
     detail = base64.b64encode(api.Error(code=code, message="refused", **fields).to_binary()).decode().rstrip("=")
-    return 503, json.dumps({"code": "unavailable", "details": [{"type": "starling.api.v1.Error", "value": detail}]}).encode()
+    return 503, json.dumps(
+        {"code": "unavailable", "details": [{"type": "starling.api.v1.Error", "value": detail}]}
+    ).encode()
 
 
 @pytest.fixture
@@ -65,14 +67,18 @@ async def test_lost_response_does_not_duplicate_a_message(app, backend, room, se
     def forward_and_drop_the_first(request, body):
         headers = {name: request.headers[name] for name in ("Authorization", "Content-Type", "Idempotency-Key")}
         trust = ssl.create_default_context(cafile=app.ca)
-        response = httpx2.post(f"https://{app.servers[0]}{request.path}", content=body, headers=headers, verify=trust, timeout=60)
+        response = httpx2.post(
+            f"https://{app.servers[0]}{request.path}", content=body, headers=headers, verify=trust, timeout=60
+        )
         statuses.append(response.status_code)
         return (response.status_code, response.content) if len(statuses) > 1 else None
 
     client = client_of(serve(forward_and_drop_the_first), app.key.backend_token)
     ack = await result(client.messages.send_message(room=room, act_as="alice", content="once"))
     assert len(statuses) >= 2
-    assert [message.seq for message in backend.messages.iter_messages(room=room) if message.content == "once"] == [ack.seq]
+    assert [message.seq for message in backend.messages.iter_messages(room=room) if message.content == "once"] == [
+        ack.seq
+    ]
 
 
 async def test_unsafe_call_is_repeated_only_if_it_had_no_effect(script, client_of):

@@ -2,9 +2,9 @@ import asyncio
 import json
 
 import pytest
-from conftest import find
 from openai import AsyncOpenAI
 
+from conftest import find
 from starling import StarlingError, StreamExistsError, StreamState
 
 

@@ -37,7 +37,12 @@ def test_missing_environment(monkeypatch):
 
 def test_reprs_hide_secrets():
     nested = api.SetHookRequest(hook=api.Hook(name="crm", secret="hunter2"))
-    for holder in (AppKey("shop", "backend", "hunter2"), api.Key(secret="hunter2"), api.AppToken(token="hunter2"), nested):
+    for holder in (
+        AppKey("shop", "backend", "hunter2"),
+        api.Key(secret="hunter2"),
+        api.AppToken(token="hunter2"),
+        nested,
+    ):
         assert "hunter2" not in f"{holder} {holder!r}"
     assert "crm" in repr(nested)
 

@@ -63,7 +63,9 @@ def test_event(app, backend, room, register, batch):
 
 def test_altered_and_old_requests_are_refused(backend, room, register, monkeypatch):
     deliveries = register(api.HookKind.WEBHOOK)
-    body, received = delivery_with(deliveries, lambda: backend.messages.send_message(room=room, content="pay 10"), "pay 10")
+    body, received = delivery_with(
+        deliveries, lambda: backend.messages.send_message(room=room, content="pay 10"), "pay 10"
+    )
     headers = {name.lower(): value for name, value in received.items()}
     rotating = headers | {"webhook-signature": "v1,AAAA " + headers["webhook-signature"]}
     assert webhooks.verify(body, rotating, SECRET + "\n")[0].content == "pay 10"
