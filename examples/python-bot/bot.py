@@ -2,7 +2,6 @@ import asyncio
 import os
 
 from openai import AsyncOpenAI
-
 from starling import AppKey, Client, run_bot
 
 key, openai, model = AppKey.from_env(), AsyncOpenAI(), os.environ["MODEL"]

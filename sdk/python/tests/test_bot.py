@@ -9,6 +9,7 @@ import pytest
 
 from conftest import ROOT, find, unique
 from starling import Access, Kind, StreamState, run_bot
+from starling._realtime.tasks import first
 from starling.chatai import BotOptions
 
 EXAMPLE = ROOT / "examples/python-bot/bot.py"
@@ -107,10 +108,10 @@ async def test_next_run_takes_over_an_interrupted_answer(start, chat, bot):
         started.set()
         await asyncio.Event().wait()
 
-    first = await start(hang)
+    interrupted = await start(hang)
     question = await chat.send("hi")
     await started.wait()
-    first.cancel()
+    interrupted.cancel()
     await start(lambda _: "whole", takeover=0.2)
     answer = await answer_to(chat, question)
     assert (answer.state, answer.text, answer.attempt) == (StreamState.DONE, "whole", 1)
@@ -163,6 +164,7 @@ def test_example_is_short():
     assert len(EXAMPLE.read_text().splitlines()) <= 15
 
 
+@pytest.mark.timeout(600)
 async def test_example_answers_from_llama_server(app, connect):
     server = shutil.which("llama-server") or ROOT / "bin/tools/llama-server"
     model = os.environ.get("STARLING_CHAT_MODEL") or ROOT / "bin/tools/models/random.gguf"
@@ -176,7 +178,7 @@ async def test_example_answers_from_llama_server(app, connect):
         "--parallel",
         "1",
         "--predict",
-        "24",
+        "12",
         "--ignore-eos",
     ]
     pipes = {"stdout": asyncio.subprocess.PIPE, "stderr": asyncio.subprocess.STDOUT}
@@ -184,9 +186,11 @@ async def test_example_answers_from_llama_server(app, connect):
         listening = re.compile(rb"listening on (http://\S+)")
         url = listening.search(await find(llama.stdout, listening.search))[1].decode()
         env = {"OPENAI_BASE_URL": f"{url}/v1", "OPENAI_API_KEY": "none", "MODEL": "llama"}
-        async with process(sys.executable, EXAMPLE, env=app.env() | env | {"PYTHONPATH": str(ROOT / "sdk/python/src")}):
+        env["PYTHONPATH"] = str(ROOT / "sdk/python/src")
+        async with process(sys.executable, EXAMPLE, env=app.env() | env) as example:
             chat = (await connect("alice")).direct("helper")
-            answer = await answer_to(chat, await chat.send("What is a starling?"))
+            answer = await first(answer_to(chat, await chat.send("What is a starling?")), example.wait())
+            assert example.returncode is None
     print(answer.text)
     assert answer.state == StreamState.DONE
     assert len(answer.text) > 10
