@@ -1,6 +1,9 @@
 import type { ReadonlySignal } from '@preact/signals'
 import type { Role, RoomEvent, Visibility } from '@starling-im/client'
 import type { Snapshot } from '@starling-im/client/streams'
+import type { Attachment } from './core'
+
+export type { Attachment }
 
 /** What the page shows of a mesh, and does there. `mesh.ts` makes it of the SDK. */
 export interface Chat {
@@ -220,17 +223,6 @@ export interface Upload {
   end(): void
 }
 
-/** What a message says of the file that it carries. */
-export interface Attachment {
-  id: string
-  name: string
-  size: number
-  mime: string
-  /** Of an image, in pixels. */
-  w?: number
-  h?: number
-}
-
 /** Where a file is, until a time. */
 export interface FileLinks {
   url: string
@@ -240,6 +232,7 @@ export interface FileLinks {
 
 /** A message as it is now. */
 export interface Line {
+  /** Unique in the room. */
   id: string
   /** 0 while it is on its way. */
   seq: number

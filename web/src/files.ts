@@ -1,7 +1,6 @@
 import { signal } from '@preact/signals'
-import { type FileInfo, type Room, type RoomEvent, StarlingError } from '@starling-im/client'
-import type { Attachment, Upload } from './chat'
-import { printable } from './markdown'
+import { type FileInfo, type Room, StarlingError } from '@starling-im/client'
+import type { Upload } from './chat'
 import { say, sizeOf } from './words'
 
 /** A room rejects a message with more files. */
@@ -42,21 +41,6 @@ export function takeUploaded(room: string, thread?: number): FileInfo[] {
   const uploaded = uploadsOf(room, thread).filter((u) => u.info)
   for (const u of uploaded) u.end()
   return uploaded.map((u) => u.info!)
-}
-
-/** Returns the files of a message: the content of the type `file`, and the attachments. Anybody may have written them. */
-export function attachmentsOf(e: RoomEvent): Attachment[] {
-  const all: (Partial<FileInfo> | null)[] = [...(e.attachments ?? [])]
-  try {
-    if (e.type === 'file') all.unshift(JSON.parse(e.content) as Partial<FileInfo> | null)
-  } catch {
-    // the content is shown as text
-  }
-  return all.flatMap((file) => {
-    const { file_id: id, name, size, mime, w, h } = file ?? {}
-    if (typeof id !== 'string' || typeof name !== 'string') return []
-    return [{ id, name: printable(name), size: Number(size) || 0, mime: String(mime), ...(Number(w) > 0 && Number(h) > 0 && { w: Number(w), h: Number(h) }) }]
-  })
 }
 
 function problemOf(e: unknown, file: File): string {

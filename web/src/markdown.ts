@@ -11,9 +11,8 @@ export interface Element {
   children: Element[]
 }
 
-/** Links and mentions in running text. */
+/** A link in running text. */
 export const urlPattern = /https?:\/\/[^\s<>"]+[^\s<>".,;:!?)\]}']/u
-export const mentionPattern = /@[\p{L}\p{N}._-]*[\p{L}\p{N}_-]/u
 
 // The disabled rules would change or hide ordinary chat: indented lines, a line of dashes under a text, `[a]: b` and `&lt;`.
 // Without `newline`, line breaks and indentation stay in the text.
@@ -104,10 +103,6 @@ function nest(tokens: Token[], depth: number): Element[] {
   }
   return open[0]!
 }
-
-/** Replaces control characters and direction overrides with visible symbols. */
-export const printable = (text: string) =>
-  text.replace(/[\0-\x08\v\f\x0e-\x1f\x7f-\x9f\u202d\u202e]/g, (c) => (c < ' ' ? String.fromCharCode(0x2400 + c.charCodeAt(0)) : '\ufffd'))
 
 /** Closes or holds back the unfinished markup at the end of a growing text, so that it does not show first as punctuation. */
 export function completeMarkup(text: string): string {

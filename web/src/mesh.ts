@@ -1,8 +1,8 @@
-import { type Client, type Conversation as Known, type RoomEvent, connect, directRoom, inboxOf } from '@starling-im/client'
+import { type Client, type Conversation as Known, connect, directRoom, inboxOf } from '@starling-im/client'
 import { type ReadonlySignal, computed, signal } from '@preact/signals'
 import type { Chat, Conversation, Line, Link, Users } from './chat'
+import { Inbox, isListed, namedMentions, otherUser, possibleMentions } from './core'
 import { plainText } from './lines'
-import { namedMentions, possibleMentions } from './mentions'
 import { startNotifications } from './notifications'
 import { hearPresence } from './presence'
 import { MeshRoom } from './room'
@@ -11,9 +11,6 @@ import { localStore } from './storage'
 import { MeshUsers } from './users'
 import { ways } from './ways'
 import { say } from './words'
-
-/** conversationsFirst is how many conversations are fetched at once; those before them come when they have news. */
-const conversationsFirst = 200
 
 /** The most characters of a preview. */
 const previewLength = 200
@@ -87,20 +84,14 @@ const said = signal(new Map<string, Conversation['last']>())
 
 /** Keeps the user's conversations. */
 async function follow(client: Client, users: Users) {
-  const known = signal(new Map<string, Known>())
-  const inbox = client.room(inboxOf(client.user))
-  const hear = (events: RoomEvent[]) => {
-    const next = new Map(known.peek())
-    for (const { conversation: c } of events) if (c) next.set(c.room, c)
-    known.value = next
-  }
-  const page = await inbox.messages({ limit: conversationsFirst })
-  hear(page.events)
+  const inbox = new Inbox(client)
+  const known = signal(inbox.state.byRoom)
+  inbox.subscribe(() => (known.value = inbox.state.byRoom))
+  const page = await inbox.start()
+  if (!page) throw inbox.state.error
   if (page.head === 0) await Promise.race([createInbox(client).catch(() => {}), new Promise((done) => setTimeout(done, firstWrite))])
-  inbox.on('event', (event) => hear([event]))
-  void inbox.follow({ after: page.head, epoch: page.epoch }).catch(() => {}) // an inbox comes to be with its first conversation
   return computed(() => {
-    const inInbox = [...known.value.values()].filter((c) => !c.deleted && c.role !== 'outsider')
+    const inInbox = [...known.value.values()].filter(isListed)
     const others = visited.value.filter((room) => !known.value.has(room)).map((room) => ({ room }))
     return [...inInbox, ...others]
       .map((c) => shown(client.user, users, c))
@@ -119,7 +110,7 @@ function shown(me: string, users: Users, c: Pick<Known, 'room'> & Partial<Known>
   const here = said.value.get(c.room)
   const last = told && here ? (told.at > here.at ? told : here) : (told ?? here)
   const nameOf = (id: string) => users.get(id).name
-  const other = otherOf(me, c.room)
+  const other = otherUser(me, c.room)
   return {
     room: c.room,
     title: c.title || (other ? nameOf(other) : c.room),
@@ -134,15 +125,6 @@ function shown(me: string, users: Users, c: Pick<Known, 'room'> & Partial<Known>
     ...(other && { other }),
     ...(last && { last: { ...last, text: namedMentions(last.text, possibleMentions(last.text), nameOf) } }),
   }
-}
-
-/** With whom the user is in a room for two. */
-export function otherOf(me: string, room: string): string | undefined {
-  const [, length, names] = /^dm\/(\d+)\/(.*)$/s.exec(room) ?? []
-  if (!names) return undefined
-  const bytes = new TextEncoder().encode(names)
-  const [first, second] = [bytes.slice(0, Number(length)), bytes.slice(Number(length) + 1)].map((b) => new TextDecoder().decode(b)) as [string, string]
-  return first === me ? second : first
 }
 
 /** Says how the page is connected, and how long that takes: at once, and every so often while somebody looks. */

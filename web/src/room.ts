@@ -1,20 +1,16 @@
 import { type Signal, computed, effect, signal, untracked } from '@preact/signals'
-import type { Client, Outgoing, Page, Room as MeshRoomOf, RoomEvent, RoomInfo } from '@starling-im/client'
+import type { Client, Outgoing, Room as MeshRoomOf, RoomEvent, RoomInfo } from '@starling-im/client'
 import { reportMessage } from '@starling-im/client/blocks'
-import { type Snapshot, approveToolCall, cancelStream, readStream } from '@starling-im/client/streams'
+import { type Snapshot, approveToolCall, cancelStream } from '@starling-im/client/streams'
 import type { Conversation, Line, Person, Room, Stream, Users } from './chat'
+import { Timeline, emptyTimeline, hasReacted, mentionsIn, otherUser, toMessage, unsentOf, watchStream } from './core'
 import { attachFile, takeUploaded, uploadsOf } from './files'
 import { lineOf } from './lines'
-import { mentionsIn } from './mentions'
-import { otherOf } from './mesh'
 import { online } from './presence'
 import { rightsOf } from './rights'
 import { sessionStore } from './storage'
 
-/** pageSize is how many messages are fetched at a time, and linesKept how many the page shows at most. */
-const pageSize = 60
-const linesKept = 600
-/** The same for the replies in a thread. */
+/** How many replies of a thread are loaded at a time, and at most. */
 const threadPage = 200
 const repliesKept = 2000
 /** A room has at most this many pinned messages. */
@@ -26,7 +22,8 @@ export class MeshRoom implements Room {
   readonly #title = signal('')
   readonly title = computed(() => this.#title.value || (this.other ? this.users.get(this.other).name : this.id))
   readonly revision = signal(0)
-  readonly more = signal({ before: false, after: false })
+  readonly #state = signal(emptyTimeline)
+  readonly more = computed(() => ({ before: this.#state.value.hasOlder, after: this.#state.value.hasNewer }))
   readonly #typing = signal<string[]>([])
   readonly typing = computed(() => this.#typing.value.filter((user) => !this.users.blocked.value.has(user)))
   readonly out = signal(false)
@@ -40,27 +37,12 @@ export class MeshRoom implements Room {
   readonly readByOthers: Signal<number>
   readonly unreadAfter = signal(0)
   readonly #room: MeshRoomOf
-  readonly #events = signal<RoomEvent[]>([])
-  readonly #outgoing = signal<Outgoing[]>([])
+  readonly #timeline: Timeline
   readonly #ends: (() => void)[] = []
-  readonly #stale = new Set<number>()
-  /** The first event that the room has, the first and the last that are shown, and the last that there is. */
-  #first = 1
-  #from = 0
-  #to = 0
-  #head = 0
-  #read = 0
-  /** Settles when the newest page is shown. */
-  #loaded: Promise<unknown> = Promise.resolve()
-  /** Counts the calls of `around`, so that only the latest one takes effect. */
-  #jumps = 0
-  readonly lines = computed(() => {
-    const there = new Set(this.#events.value.map((e) => e.id))
-    const waiting = this.#outgoing.value.filter(
-      (o) => !o.event.thread && !o.event.forward && !there.has(o.id) && !(o.state === 'committed' && this.more.value.after),
-    )
-    return [...this.#events.value.map((e) => this.#lineOf(e)), ...waiting.map((o) => this.#lineOf(o.event, o))]
-  })
+  /** Up to where the user had read when the room was opened. */
+  readonly #read: number
+  readonly lines = computed(() => this.#state.value.messages.filter((m) => !this.#isBlock(m.event)).map((m) => lineOf(m, this.#nameOf)))
+  readonly #nameOf = (id: string) => this.users.get(id).name
 
   constructor(
     private readonly client: Client,
@@ -71,38 +53,27 @@ export class MeshRoom implements Room {
   ) {
     this.#room = client.room(id)
     const known = conversation()
-    this.other = otherOf(client.user, id)
+    this.other = otherUser(client.user, id)
     if (!this.other) this.#title.value = known?.title ?? ''
     this.unreadAfter.value = known?.unread ? known.read : 0
     this.#read = known?.read ?? 0
     this.readByOthers = signal(Number(sessionStore.getItem(`read ${id}`)))
+    this.#timeline = new Timeline(client, id, { onSubscribed: () => void this.#meet().catch(() => {}) })
+    this.#timeline.start()
+    this.#state.value = this.#timeline.state
     this.#ends.push(
+      this.#timeline.subscribe(() => (this.#state.value = this.#timeline.state)),
       this.#room.on('event', (event) => this.#hear(event)),
       effect(() => {
         const last = this.lines.value.findLast((l) => l.seq > 0 && !l.notice && !l.gone && (l.text || l.files.length))
         if (last && !this.more.value.after) untracked(() => tellLast(last))
       }),
-      this.#room.on('end', ({ code }) => (code === 'too_far' || code === 'epoch_changed') && void this.#begin().catch(() => {})),
-      this.#room.on('outgoing', (is) => this.#keep(is)),
       this.#room.on('signals', ({ typing, users }) => {
         this.#typing.value = [...typing]
         this.#following.value = users
       }),
       this.#room.on('read', ({ user, seq }) => user !== client.user && this.#readTo(seq)),
     )
-    client.outgoing(id).forEach((is) => this.#keep(is))
-    void this.#begin().catch(() => {}) // a room that is not there yet begins with the first message
-  }
-
-  async #begin() {
-    const loading = this.#room.messages({ limit: pageSize }).then((page) => {
-      this.#show(page.events, page.first, page.head, page)
-      return page
-    })
-    this.#loaded = loading.catch(() => {})
-    const page = await loading
-    await this.#room.follow({ after: page.head, epoch: page.epoch })
-    await this.#meet()
   }
 
   /** Learns who is in the room, how they are, and what they have read. */
@@ -112,7 +83,7 @@ export class MeshRoom implements Room {
     if (title) this.#title.value = title
     const [me, other] = [this.client.user, this.other]
     const members = info.people?.filter((p) => p.role !== 'outsider' && p.role !== 'banned').map((p) => ({ id: p.user, role: p.role })) ?? []
-    const speakers = this.#events.peek().filter((e) => e.kind === 'message')
+    const speakers = this.#state.peek().messages.filter((m) => m.seq > 0 && m.event.kind === 'message')
     const others = new Set(other ? [me, other] : speakers.map((e) => e.user))
     this.#know(members.length ? members : [...others].map((id) => ({ id })))
     for (const r of await this.#room.readers().catch(() => [])) if (r.user !== me) this.#readTo(r.read_seq) // of open rooms nobody knows
@@ -133,86 +104,32 @@ export class MeshRoom implements Room {
     sessionStore.setItem(`read ${this.id}`, String(this.readByOthers.peek()))
   }
 
-  /** Shows events, which are all that there is from one `seq` to another. */
-  #show(events: RoomEvent[], from: number, to: number, page?: Page) {
-    this.#head = Math.max(this.#head, page?.head ?? to)
-    if (page) this.#first = page.cut + 1
-    ;[this.#from, this.#to] = [from, to]
-    this.#events.value = events.filter((e) => !e.thread && e.kind !== 'describe' && !this.#isBlock(e))
-    this.more.value = { before: from > this.#first, after: to < this.#head }
-  }
-
   /** A block is stored as a ban in the direct room. It is not announced. */
   #isBlock(e: RoomEvent) {
     return e.kind === 'ban' && !!this.other
   }
 
-  /** Shows a message of the user's own until it comes as an event, or for good if it has failed. */
-  #keep(is: Outgoing) {
-    const others = this.#outgoing.peek().filter((o) => o !== is)
-    if (is.event.kind === 'message') this.#outgoing.value = [...others, is].sort((a, b) => a.event.time.getTime() - b.event.time.getTime())
-  }
-
-  /** What is new stands at the end; what changes a message has it fetched again. */
+  /** Applies an event to the title and the members. The timeline applies it to the messages. */
   #hear(event: RoomEvent) {
-    this.#head = event.seq
-    this.#outgoing.value = this.#outgoing.peek().filter((o) => o.id !== event.id)
-    const changes = event.target ?? event.thread
-    if (changes && !this.more.peek().after) this.#to = event.seq
-    if (changes) this.revision.value++
-    if (changes) return this.#renew(changes, event.upto)
+    if (event.target ?? event.thread) return void this.revision.value++
     if (event.kind === 'set' && event.key === 'title') this.#title.value = event.content
     if ((event.kind === 'kick' || event.kind === 'ban') && event.subject === this.client.user && !this.#isBlock(event)) this.out.value = !event.undo
     // Members or permissions may have changed. A first message creates the room.
     if (event.kind !== 'message' || event.seq === 1) void this.#meet().catch(() => {})
     if (this.more.peek().after) return // the newest lines are not in sight
-    this.#add([event], event.seq)
     if (event.kind === 'message' && !this.#people.peek().some((p) => p.id === event.user)) this.#know([...this.#people.peek(), { id: event.user }])
   }
 
-  /** Fetches messages as they are now; many changes at one time are one question each. */
-  #renew(target: number, upto = target) {
-    for (const e of this.#events.peek()) {
-      if (e.seq < target || e.seq > upto || this.#stale.has(e.seq)) continue
-      this.#stale.add(e.seq)
-      setTimeout(async () => {
-        this.#stale.delete(e.seq)
-        const page = await this.#room.messages({ after: e.seq - 1, before: e.seq + 1 }).catch(() => undefined)
-        const now = page?.events[0]
-        if (now) this.#events.value = this.#events.peek().map((old) => (old.seq === now.seq ? now : old))
-      }, 50)
-    }
+  earlier() {
+    return this.#timeline.loadOlder()
   }
 
-  async earlier() {
-    const before = this.#from
-    const page = await this.#room.messages({ before, limit: pageSize })
-    if (before !== this.#from) return // the user has jumped elsewhere
-    const all = [...page.events, ...this.#events.peek()]
-    this.#show(all.slice(0, linesKept), page.first, all[linesKept] ? all[linesKept].seq - 1 : this.#to, page)
+  later() {
+    return this.#timeline.loadNewer()
   }
 
-  async later() {
-    const after = this.#to
-    const page = await this.#room.messages({ after, oldest: true, limit: pageSize })
-    if (after === this.#to) this.#add(page.events, page.last, page)
-  }
-
-  /** Shows what comes behind all that is shown. */
-  #add(events: RoomEvent[], to: number, page?: Page) {
-    const all = [...this.#events.peek(), ...events]
-    const dropped = all.at(-linesKept - 1)
-    this.#show(all.slice(-linesKept), dropped ? dropped.seq + 1 : this.#from, to, page)
-  }
-
-  async around(seq: number) {
-    const jump = ++this.#jumps
-    await this.#loaded
-    if (this.#events.peek().some((e) => e.seq === seq)) return
-    const after = Math.min(seq, this.#head + 1)
-    const before = await this.#room.messages({ before: after, limit: pageSize })
-    const behind = await this.#room.messages({ after: after - 1, oldest: true, limit: pageSize })
-    if (jump === this.#jumps) this.#show([...before.events, ...behind.events], before.first, behind.last, behind)
+  around(seq: number) {
+    return this.#timeline.jumpTo(seq)
   }
 
   async thread(root: number, including = Infinity) {
@@ -241,8 +158,8 @@ export class MeshRoom implements Room {
     await reportMessage(this.client, this.id, line.seq, reason, note)
   }
 
-  #lineOf(e: RoomEvent, o?: Outgoing) {
-    return lineOf(e, (id) => this.users.get(id).name, o)
+  #lineOf(e: RoomEvent) {
+    return lineOf(toMessage(e), this.#nameOf)
   }
 
   mentionsIn(text: string) {
@@ -259,9 +176,8 @@ export class MeshRoom implements Room {
   }
 
   #say(is: Outgoing) {
-    this.#keep(is)
+    unsentOf(this.client).add(is)
     this.unreadAfter.value = 0
-    if (this.more.peek().after && !is.event.thread) void this.around(Number.MAX_SAFE_INTEGER)
   }
 
   uploads(thread?: number) {
@@ -278,10 +194,8 @@ export class MeshRoom implements Room {
   }
 
   retry(line: Line) {
-    const failed = this.#outgoing.peek().find((o) => o.id === line.id)
-    if (!failed) return
-    this.#outgoing.value = this.#outgoing.peek().filter((o) => o !== failed)
-    this.#say(this.#room.publish(failed.event))
+    unsentOf(this.client).retry({ room: this.id, key: line.id })
+    this.unreadAfter.value = 0
   }
 
   edit(line: Line, text: string, mentions: string[]) {
@@ -293,13 +207,12 @@ export class MeshRoom implements Room {
   }
 
   react(line: Line, key: string) {
-    const plain = (text: string) => text.replace(/[\ufe0e\ufe0f]/g, '') // rooms merge these spellings of an emoji
-    const mine = line.reactions.some((r) => plain(r.key) === plain(key) && r.mine)
+    const mine = hasReacted(line.reactions, key)
     return this.#done(mine ? this.#room.unreact(line.seq, key) : this.#room.react(line.seq, key))
   }
 
   readStream(stream: Stream, onUpdate: (now: Snapshot) => void, signal: AbortSignal) {
-    return readStream(this.#room, stream.event, { onUpdate, signal }).done
+    return watchStream(this.#room, stream.event, onUpdate, signal)
   }
 
   async cancelStream(line: Line) {
@@ -319,10 +232,7 @@ export class MeshRoom implements Room {
   }
 
   seen(seq: number) {
-    const event = this.#events.peek().find((e) => e.seq === seq)
-    if (!event || seq <= this.#read) return
-    this.#read = seq
-    this.#room.read(event)
+    if (seq > this.#read) this.#timeline.markRead(seq)
   }
 
   type() {
@@ -351,6 +261,6 @@ export class MeshRoom implements Room {
 
   close() {
     for (const end of this.#ends) end()
-    this.#room.unfollow()
+    this.#timeline.stop()
   }
 }

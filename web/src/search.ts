@@ -2,7 +2,7 @@ import { signal } from '@preact/signals'
 import type { Client } from '@starling-im/client'
 import { type Hit as FoundMessage, type TextPart, searchPage, splitHighlights } from '@starling-im/client/search'
 import type { Hit, Search, SearchState } from './chat'
-import { printable } from './markdown'
+import { printable } from './core'
 
 const pageHits = 20
 /** A request can end without hits. After this many of them, the user decides whether to search further. */

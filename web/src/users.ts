@@ -3,7 +3,7 @@ import { type Client, StarlingError, type Visibility, inboxOf } from '@starling-
 import { blockUser, unblockUser, watchBlocks } from '@starling-im/client/blocks'
 import { type Profile, type Profiles, profilesOf } from '@starling-im/client/profiles'
 import type { User, UserMatches, Users } from './chat'
-import { printable } from './markdown'
+import { printable } from './core'
 
 /** The most users that a picker offers. */
 const maxMatches = 20

@@ -1,13 +1,10 @@
 import type { Snapshot, ToolCall } from '@starling-im/client/streams'
 import { useEffect, useState } from 'preact/hooks'
 import type { Line, Room, Stream } from '../chat'
-import { printable } from '../markdown'
+import { printable } from '../core'
 import { say } from '../words'
 import { useDeed } from './deed'
 import { Text } from './text'
-
-/** A growing text is parsed and drawn at most this often, in milliseconds. */
-const drawInterval = 30
 
 const endings = { open: '', done: '', cancelled: 'Stopped', failed: 'Failed', too_long: 'Cut off: too long' }
 
@@ -30,21 +27,8 @@ function useSnapshot(room: Room, stream: Stream): Snapshot {
   useEffect(() => {
     if (!open) return
     const stop = new AbortController()
-    let latest: Snapshot
-    let timer: number | undefined
-    const draw = () => {
-      timer = undefined
-      setLive(latest)
-    }
-    const update = (now: Snapshot) => {
-      latest = now
-      timer ??= setTimeout(draw, drawInterval)
-    }
-    room.readStream(stream, update, stop.signal).catch(() => stop.signal.aborted || setInterrupted(true))
-    return () => {
-      stop.abort()
-      clearTimeout(timer)
-    }
+    room.readStream(stream, setLive, stop.signal).catch(() => stop.signal.aborted || setInterrupted(true))
+    return () => stop.abort()
   }, [room, open, interrupted && stream.event]) // after an interruption, try again whenever the message is loaded anew
   return (open && live) || stream.stored
 }

@@ -1,8 +1,9 @@
 import { type Signal, useSignal } from '@preact/signals'
 import { useEffect, useId, useLayoutEffect, useMemo, useRef } from 'preact/hooks'
 import type { Line, Room, User } from '../chat'
+import { isComposing, maxMentions, namedMentions } from '../core'
 import { plainText } from '../lines'
-import { DraftMentions, maxMentions, namedMentions } from '../mentions'
+import { DraftMentions } from '../mentions'
 import { matchesUser } from '../users'
 import { say } from '../words'
 import { anchorOf } from './dialog'
@@ -75,7 +76,7 @@ export function Composer({ room, draft, thread }: { room: Room; draft: Signal<Dr
   const complete = (user: User) => insert(`${mentions.add(user.id, user.name)} `, begun!.length)
 
   const onKeyDown = (e: KeyboardEvent) => {
-    if (e.isComposing) return // the word is not written yet
+    if (isComposing(e)) return // the word is not written yet
     const enter = e.key === 'Enter' && !e.shiftKey
     if (suggested && ((e.key === 'Tab' && !e.shiftKey) || (enter && suggested.id !== begun))) complete(suggested)
     else if (suggested && (e.key === 'ArrowDown' || e.key === 'ArrowUp')) selected.value += e.key === 'ArrowDown' ? 1 : suggestions.length - 1

@@ -1,19 +1,14 @@
 import { useState } from 'preact/hooks'
 import type { Conversation } from '../chat'
+import { hueOf, initialOf } from '../core'
 import { usePage } from './page'
 
 /** An image, or the first letter of a name on a colour that depends on `id`. */
 export function Face({ id, name, image = '', online }: { id: string; name: string; image?: string; online?: boolean }) {
   const [broken, setBroken] = useState('')
-  let hue = 7
-  for (const sign of id) hue = (hue * 31 + sign.codePointAt(0)!) % 360
   return (
-    <span class="face" style={{ '--hue': hue }} aria-hidden="true">
-      {image && image !== broken ? (
-        <img src={image} alt="" loading="lazy" onError={() => setBroken(image)} />
-      ) : (
-        ([...name.replace(/^[@#]/, '')][0]?.toUpperCase() ?? '?')
-      )}
+    <span class="face" style={{ '--hue': hueOf(id) }} aria-hidden="true">
+      {image && image !== broken ? <img src={image} alt="" loading="lazy" onError={() => setBroken(image)} /> : initialOf(name)}
       {online && <i class="online" />}
     </span>
   )

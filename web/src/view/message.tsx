@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import type { Line, Room } from '../chat'
+import { printable } from '../core'
 import { namedIn, plainText } from '../lines'
-import { printable } from '../markdown'
 import { say, timeOf, whenOf } from '../words'
 import { Actions } from './actions'
 import { Answer } from './answer'

@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { Line, Room } from '../chat'
+import { printable } from '../core'
 import { plainText } from '../lines'
-import { printable } from '../markdown'
 import { say, whenOf } from '../words'
 import { Avatar } from './face'
 import { IconButton } from './icon'

@@ -1,6 +1,6 @@
 import type { Line } from '../chat'
+import { printable } from '../core'
 import { plainText } from '../lines'
-import { printable } from '../markdown'
 import { useNames } from './page'
 
 /** The message that a dialog is about. */

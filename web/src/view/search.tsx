@@ -1,6 +1,6 @@
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Hit, SearchState } from '../chat'
-import { namedMentions, possibleMentions } from '../mentions'
+import { namedMentions, possibleMentions } from '../core'
 import { say, whenOf } from '../words'
 import { moveFocus } from './dialog'
 import { Avatar } from './face'

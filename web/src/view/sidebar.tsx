@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals'
 import { useEffect, useRef } from 'preact/hooks'
 import type { Conversation } from '../chat'
-import { printable } from '../markdown'
+import { printable } from '../core'
 import { nextTheme, theme } from '../theme'
 import { say, whenOf } from '../words'
 import { Badge } from './badge'

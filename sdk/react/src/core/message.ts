@@ -1,0 +1,91 @@
+import type { FileInfo, Fold, Outgoing, RoomEvent, StarlingError } from '@starling-im/client'
+import { printable } from './text.js'
+
+/** A file of a message. `room.file(id)` returns its URL. */
+export interface Attachment {
+  id: string
+  name: string
+  size: number
+  mime: string
+  /** The size of an image, in pixels. */
+  w?: number
+  h?: number
+}
+
+/** A message in its current state, or another entry of a room's history, such as a join. It never changes: an update is a new object. */
+export interface ChatMessage {
+  /** Unique in the room, and the same before and after the message is committed. */
+  key: string
+  room: string
+  /** The position in the room, or 0 until the message is committed. */
+  seq: number
+  user: string
+  /** Users write this text, so never treat it as HTML. */
+  text: string
+  time: Date
+  /** `accepted`: the node has stored the message, but cannot reach the room yet. */
+  status: 'pending' | 'accepted' | 'sent' | 'failed'
+  /** Why sending failed. */
+  error?: StarlingError
+  edited: boolean
+  /** The message was deleted or has expired. */
+  deleted: boolean
+  reactions: Fold['reactions']
+  /** The number of replies in its thread. */
+  replies: number
+  attachments: Attachment[]
+  /** All other fields, such as `kind`, `mentions`, `metadata` and `stream`. */
+  event: RoomEvent
+}
+
+/** Identifies an event across its states. Two users can choose the same ID. */
+export const keyOf = (event: RoomEvent): string => (event.id ? JSON.stringify([event.user, event.id]) : String(event.seq))
+
+/** Converts a committed event, or the event of an outgoing message. */
+export function toMessage(event: RoomEvent, outgoing?: Outgoing): ChatMessage {
+  const attachments = attachmentsOf(event)
+  return {
+    key: keyOf(event),
+    room: event.room,
+    seq: event.seq,
+    user: event.user,
+    text: event.type === 'file' && attachments.length > 0 ? '' : event.content,
+    time: event.time,
+    status: !outgoing || outgoing.state === 'committed' ? 'sent' : outgoing.state,
+    ...(outgoing?.error && { error: outgoing.error }),
+    edited: (event.fold?.versions ?? 0) > 0,
+    deleted: event.removed || (event.fold?.gone ?? false),
+    reactions: event.fold?.reactions ?? [],
+    replies: event.fold?.replies ?? 0,
+    attachments,
+    event,
+  }
+}
+
+/** Returns the files of a message: the content of the type `file`, and the attachments. Anybody may have written them. */
+function attachmentsOf(event: RoomEvent): Attachment[] {
+  const all: (Partial<FileInfo> | null)[] = [...(event.attachments ?? [])]
+  try {
+    if (event.type === 'file') all.unshift(JSON.parse(event.content) as Partial<FileInfo> | null)
+  } catch {
+    // the content is shown as text
+  }
+  return all.flatMap((file) => {
+    const { file_id: id, name, size, mime, w, h } = file ?? {}
+    if (typeof id !== 'string' || typeof name !== 'string') return []
+    const dimensions = Number(w) > 0 && Number(h) > 0 && { w: Number(w), h: Number(h) }
+    return [{ id, name: printable(name), size: Number(size) || 0, mime: String(mime), ...dimensions }]
+  })
+}
+
+/** Whether the user has added a reaction. Rooms merge the spellings of an emoji that differ only in variation selectors. */
+export function hasReacted(reactions: Fold['reactions'], key: string): boolean {
+  const plain = (text: string) => text.replace(/\ufe0e|\ufe0f/g, '')
+  return reactions.some((reaction) => reaction.mine && plain(reaction.key) === plain(key))
+}
+
+/** Whether an event edits, deletes, pins or reacts to the message `seq`, or replies in its thread. */
+export function affects(event: RoomEvent, seq: number): boolean {
+  const target = event.target ?? event.thread
+  return target !== undefined && target <= seq && seq <= (event.upto ?? target)
+}

@@ -1,0 +1,300 @@
+import type { Client, Outgoing, Page, Range, Room, RoomEvent } from '@starling-im/client'
+import { affects, type ChatMessage, keyOf, toMessage } from './message.js'
+import { needsReload, Store } from './store.js'
+import { type Unsent, unsentOf } from './unsent.js'
+
+/** How many messages are loaded at a time. */
+const pageSize = 60
+/** The most messages in a timeline. Loading more drops those at the other end. */
+const maxMessages = 600
+/** The most events that are kept, to apply them again to a page that was read before them. */
+const maxRecentEvents = 500
+/** How long changes are collected before their messages are loaded again, in milliseconds. */
+const refreshDelay = 50
+
+export interface TimelineState {
+  /** In the order of the room, followed by the user's unsent messages. */
+  messages: readonly ChatMessage[]
+  hasOlder: boolean
+  /** The messages do not reach the newest one. */
+  hasNewer: boolean
+  /** The first page has not arrived yet. */
+  loading: boolean
+  /** Why the messages are no longer updated. */
+  error?: Error
+}
+
+export const emptyTimeline: TimelineState = { messages: [], hasOlder: false, hasNewer: false, loading: true }
+
+export interface TimelineOptions {
+  /** Shows the replies to `root`. The room's own timeline, `parent`, must be running, because it has the subscription. */
+  thread?: { root: number; parent: Timeline }
+  /** Called each time the room has been loaded and subscribed to. */
+  onSubscribed?: () => void
+}
+
+/** A window without gaps on the history of a room or a thread, kept current, with the user's unsent messages. */
+export class Timeline extends Store<TimelineState> {
+  readonly #room: Room
+  readonly #unsent: Unsent
+  readonly #options: TimelineOptions
+  /** The thread's root, or 0. */
+  readonly #root: number
+  readonly #stop = new AbortController()
+  readonly #cleanup: (() => void)[] = []
+  /** All committed messages from the seq `#from` to the seq `#to`. */
+  #window: ChatMessage[] = []
+  #from = 0
+  #to = 0
+  /** The first seq that can be read, and the last that is known to exist. */
+  #floor = 1
+  #head = 0
+  #recent: RoomEvent[] = []
+  readonly #outgoing = new Map<string, { source: Outgoing; message: ChatMessage }>()
+  /** The messages that have changed since they were loaded. */
+  readonly #stale = new Set<number>()
+  #refreshTimer: ReturnType<typeof setTimeout> | undefined
+  #loaded: Promise<unknown> = Promise.resolve()
+  /** Counts the calls of `jumpTo`, so that only the latest one takes effect. */
+  #jumps = 0
+  #readUpTo = 0
+
+  constructor(client: Client, room: string, options: TimelineOptions = {}) {
+    super(emptyTimeline)
+    this.#room = client.room(room)
+    this.#unsent = unsentOf(client)
+    this.#options = options
+    this.#root = options.thread?.root ?? 0
+  }
+
+  /** Resolves when the newest page is shown, or has failed to load. */
+  get loaded(): Promise<unknown> {
+    return this.#loaded
+  }
+
+  /** Loads the newest messages and subscribes. Call it once. */
+  start(): void {
+    this.#cleanup.push(
+      this.#room.on('event', (event) => this.#onEvent(event)),
+      this.#room.on('end', (error) => (needsReload(error) ? this.#load() : this.#fail(error))),
+      this.#room.on('outgoing', (message) => this.#onOutgoing(message)),
+      this.#unsent.subscribe((message, added) => this.#onUnsent(message, added)),
+    )
+    for (const message of this.#unsent.in(this.#room.name)) this.#onOutgoing(message)
+    this.#load()
+  }
+
+  /** Ends the subscription and all requests. */
+  stop(): void {
+    if (this.#stop.signal.aborted) return
+    this.#stop.abort()
+    clearTimeout(this.#refreshTimer)
+    for (const undo of this.#cleanup.splice(0)) undo()
+    if (!this.#root) this.#room.unsubscribe()
+  }
+
+  async loadOlder(): Promise<void> {
+    const before = this.#from
+    if (!this.state.hasOlder) return
+    const page = await this.#read({ before })
+    if (!page || before !== this.#from) return
+    const all = [...this.#messagesOf(page), ...this.#window]
+    const dropped = all[maxMessages]
+    if (page.first >= before) this.#floor = before // the user may not read further back
+    this.#show(all.slice(0, maxMessages), Math.min(page.first, before), dropped ? dropped.seq - 1 : this.#to, page)
+  }
+
+  async loadNewer(): Promise<void> {
+    const after = this.#to
+    if (!this.state.hasNewer) return
+    const page = await this.#read({ after, oldest: true })
+    if (page && after === this.#to) this.#show([...this.#window, ...this.#messagesOf(page)], this.#from, page.last, page)
+  }
+
+  /** Moves the window to the message `seq`, or by default to the newest one. */
+  async jumpTo(seq = Number.POSITIVE_INFINITY): Promise<void> {
+    const jump = ++this.#jumps
+    await this.#loaded
+    if (this.#window.some((message) => message.seq === seq) || (seq > this.#head && !this.state.hasNewer)) return
+    const middle = Math.min(seq, this.#head + 1)
+    const older = await this.#read({ before: middle })
+    const newer = await this.#read({ after: middle - 1, oldest: true })
+    if (!older || !newer || jump !== this.#jumps) return
+    this.#show([...this.#messagesOf(older), ...this.#messagesOf(newer)], older.first, newer.last, older)
+  }
+
+  /** Marks the room as read up to the message `seq`, or by default up to the last one in the window. */
+  markRead(seq?: number): void {
+    const message = this.#window.findLast((m) => seq === undefined || m.seq === seq)
+    if (!message || message.seq <= this.#readUpTo || this.#root) return
+    this.#readUpTo = message.seq
+    this.#room.markRead(message.event)
+  }
+
+  #load(): void {
+    // After a change of epoch, the known positions mean nothing.
+    this.#recent = []
+    this.#head = this.#readUpTo = 0
+    this.#floor = this.#root + 1
+    const loading = this.#loadNewest()
+    this.#loaded = loading.catch(() => {})
+    loading.then((page) => page && this.#subscribe(page)).catch((error: Error) => this.#fail(error))
+  }
+
+  async #loadNewest(): Promise<Page | undefined> {
+    const parent = this.#options.thread?.parent
+    if (parent) {
+      await parent.#loaded // the page must not be older than the start of the subscription
+      this.#head = Math.max(this.#head, parent.#head)
+    }
+    const page = await this.#read({})
+    if (page) this.#show(this.#messagesOf(page), page.first, page.head, page, { loading: false, error: undefined })
+    return page
+  }
+
+  async #subscribe({ head, epoch }: Page): Promise<void> {
+    if (this.#root || this.#stop.signal.aborted) return
+    try {
+      await this.#room.subscribe({ after: head, epoch })
+    } catch {
+      return // the room's `end` event has the reason
+    }
+    if (!this.#stop.signal.aborted) this.#options.onSubscribed?.()
+  }
+
+  #fail(error: Error): void {
+    if (!this.#stop.signal.aborted) this.update({ loading: false, error })
+  }
+
+  /** Reads a page that reflects all events known at the time of the call. Returns undefined once the timeline is stopped. */
+  async #read(range: Range): Promise<Page | undefined> {
+    const { signal } = this.#stop
+    const known = this.#head
+    const request = { after: this.#root, thread: this.#root, limit: pageSize, signal, ...range }
+    try {
+      let page = await this.#room.messages(request)
+      if (page.head < known) page = await this.#room.messages({ ...request, linearizable: true }) // the replica lags
+      return signal.aborted ? undefined : page
+    } catch (error) {
+      if (!signal.aborted) throw error
+    }
+  }
+
+  #messagesOf(page: Page): ChatMessage[] {
+    return page.events.filter((event) => this.#belongs(event)).map((event) => toMessage(event))
+  }
+
+  #belongs(event: RoomEvent): boolean {
+    return (event.thread ?? 0) === this.#root && !event.target && event.kind !== 'describe'
+  }
+
+  /** Replaces the window, and applies the events that have arrived since `page` was read. */
+  #show(messages: ChatMessage[], from: number, to: number, page: Page, change?: Partial<TimelineState>): void {
+    this.#window = messages
+    this.#from = from
+    this.#to = to
+    this.#floor = Math.max(this.#floor, page.cut + 1)
+    this.#head = Math.max(this.#head, page.head, to)
+    for (const event of this.#recent) if (event.seq > page.head) this.#apply(event)
+    this.#publish(change)
+  }
+
+  #onEvent(event: RoomEvent): void {
+    this.#head = Math.max(this.#head, event.seq)
+    if (this.#recent.push(event) > maxRecentEvents) this.#recent.shift()
+    this.#settle(keyOf(event))
+    if (this.state.loading) return
+    this.#apply(event)
+    this.#publish()
+  }
+
+  /** Appends an event if the window ends right before it, and notes which messages it changes. Repeating it does no harm. */
+  #apply(event: RoomEvent): void {
+    if (event.target || event.thread) {
+      for (const { seq, event: shown } of this.#window) {
+        const losesReply = event.kind === 'recall' && seq < (event.target ?? 0) && (event.target ?? 0) <= (shown.fold?.lastReply ?? 0)
+        if (affects(event, seq) || losesReply) this.#stale.add(seq)
+      }
+      this.#scheduleRefresh()
+    }
+    if (event.seq !== this.#to + 1) return
+    this.#to = event.seq
+    if (this.#belongs(event)) this.#window.push(toMessage(event))
+  }
+
+  #scheduleRefresh(): void {
+    if (this.#refreshTimer !== undefined || this.#stale.size === 0 || this.#stop.signal.aborted) return
+    this.#refreshTimer = setTimeout(async () => {
+      await Promise.all(this.#takeStaleRanges().map((range) => this.#refresh(range))).catch((error: Error) => this.#fail(error))
+      this.#refreshTimer = undefined // only now, so that an older answer cannot overwrite a newer one
+      this.#scheduleRefresh()
+    }, refreshDelay)
+  }
+
+  /** Returns the first and last seq of each run of changed messages. */
+  #takeStaleRanges(): [number, number][] {
+    const ranges: [number, number][] = []
+    let run: [number, number] | undefined
+    for (const { seq } of this.#window) {
+      if (!this.#stale.has(seq)) run = undefined
+      else if (run) run[1] = seq
+      else {
+        run = [seq, seq]
+        ranges.push(run)
+      }
+    }
+    this.#stale.clear()
+    return ranges
+  }
+
+  /** Loads a range again. Messages that it no longer contains have expired. */
+  async #refresh([first, last]: [number, number]): Promise<void> {
+    for (let after = first - 1; after < last; ) {
+      const page = await this.#read({ after, before: last + 1, oldest: true })
+      if (!page || page.last <= after) return
+      const current = new Map(this.#messagesOf(page).map((message) => [message.seq, message]))
+      this.#window = this.#window.flatMap((old) => (old.seq > after && old.seq <= page.last ? (current.get(old.seq) ?? []) : old))
+      this.#publish()
+      after = page.last
+    }
+  }
+
+  #onOutgoing(source: Outgoing): void {
+    const { event } = source
+    if (event.kind !== 'message' || event.forward || !this.#belongs(event)) return
+    this.#unsent.keep(source) // the application may have sent it through the client itself
+    this.#outgoing.set(keyOf(event), { source, message: toMessage(event, source) })
+    this.#publish()
+  }
+
+  #onUnsent(message: Outgoing, added: boolean): void {
+    if (message.room !== this.#room.name || !this.#belongs(message.event)) return
+    if (added) {
+      this.#onOutgoing(message)
+      if (this.state.hasNewer) this.jumpTo().catch((error: Error) => this.#fail(error))
+    } else if (this.#outgoing.delete(keyOf(message.event))) {
+      this.#publish()
+    }
+  }
+
+  /** Forgets an outgoing message that the room has. Even a failed one can get there, if its outcome was unknown. */
+  #settle(key: string): void {
+    const source = this.#outgoing.get(key)?.source
+    this.#outgoing.delete(key)
+    if (source?.state === 'failed') this.#unsent.discard({ room: source.room, key })
+  }
+
+  #publish(change?: Partial<TimelineState>): void {
+    const dropped = this.#window.splice(0, this.#window.length - maxMessages).at(-1)
+    if (dropped) this.#from = dropped.seq + 1
+    const hasNewer = this.#to < this.#head && !(change?.loading ?? this.state.loading)
+    if (this.#outgoing.size > 0) for (const { key } of this.#window) this.#settle(key)
+    for (const [key, { message }] of this.#outgoing) {
+      if (message.status === 'sent' && (hasNewer || message.seq <= this.#to)) this.#outgoing.delete(key)
+    }
+    const messages = [...this.#window, ...Array.from(this.#outgoing.values(), ({ message }) => message)]
+    const old = this.state.messages
+    const same = messages.length === old.length && messages.every((message, i) => message === old[i])
+    this.update({ messages: same ? old : messages, hasOlder: this.#from > this.#floor, hasNewer, ...change })
+  }
+}

@@ -1,0 +1,90 @@
+import type { Outgoing, SendOptions } from '@starling-im/client'
+import { useMemo } from 'react'
+import { type ChatMessage, hasReacted } from '../core/message.js'
+import type { TimelineState } from '../core/timeline.js'
+import { unsentOf } from '../core/unsent.js'
+import { connected, useClient } from './provider.js'
+import { checkRoom, checkSeq, useSharedStore } from './shared.js'
+import { roots, timelines } from './timelines.js'
+
+/** What a user can do in a room. The promises reject with a `StarlingError`. */
+export interface MessageActions {
+  /** Sends a message, which appears at once as `pending`. It throws until the client has connected for the first time. */
+  send(text: string, options?: SendOptions): Outgoing
+  /** Sends a failed message again. It cannot be stored twice. */
+  retry(message: ChatMessage): void
+  /** Removes a failed message from the list. */
+  discard(message: ChatMessage): void
+  edit(message: ChatMessage, text: string): Promise<void>
+  /** Deletes a message for everyone. */
+  delete(message: ChatMessage): Promise<void>
+  /** Adds the user's reaction, or removes it if it is there. */
+  toggleReaction(message: ChatMessage, key: string): Promise<void>
+}
+
+export interface Messages extends TimelineState, MessageActions {
+  loadOlder(): Promise<void>
+  loadNewer(): Promise<void>
+  /** Loads the messages around a seq, or by default the newest ones. */
+  jumpTo(seq?: number): Promise<void>
+  /** Marks the room as read up to the last of `messages`. It does nothing in a thread. */
+  markRead(): void
+}
+
+export interface ThreadMessages extends Messages {
+  /** The message that the thread is about, once it has loaded. `messages` has only the replies. */
+  root?: ChatMessage
+}
+
+/** Returns the actions for a room or one of its threads, without loading any messages. */
+export function useMessageActions(room: string, thread?: number): MessageActions {
+  checkRoom(room)
+  if (thread !== undefined) checkSeq(thread)
+  const client = useClient()
+  return useMemo(() => {
+    const roomOf = (message: ChatMessage) => connected(client).room(message.room)
+    return {
+      send(text, options) {
+        const target = connected(client).room(room)
+        const message = unsentOf(connected(client)).add(target.send(text, { thread, ...options }))
+        target.setTyping(false)
+        return message
+      },
+      retry: (message) => unsentOf(connected(client)).retry(message),
+      discard: (message) => unsentOf(connected(client)).discard(message),
+      async edit(message, text) {
+        await roomOf(message).edit(checkSeq(message.seq), text).committed
+      },
+      async delete(message) {
+        await roomOf(message).delete(checkSeq(message.seq)).committed
+      },
+      async toggleReaction(message, key) {
+        await roomOf(message)[hasReacted(message.reactions, key) ? 'unreact' : 'react'](checkSeq(message.seq), key).committed
+      },
+    }
+  }, [client, room, thread])
+}
+
+/** Returns the messages of a room, or with `thread` the replies to that seq, and keeps them current. */
+export function useMessages(room: string, thread?: number): Messages {
+  const client = useClient()
+  const actions = useMessageActions(room, thread)
+  const state = useSharedStore(timelines, client, room, thread ?? 0)
+  const paging = useMemo(() => {
+    const timeline = () => timelines.peek(client, room, thread ?? 0)
+    return {
+      loadOlder: async () => timeline()?.loadOlder(),
+      loadNewer: async () => timeline()?.loadNewer(),
+      jumpTo: async (seq?: number) => timeline()?.jumpTo(seq === undefined ? seq : checkSeq(seq)),
+      markRead: () => timeline()?.markRead(),
+    }
+  }, [client, room, thread])
+  return useMemo(() => ({ ...state, ...actions, ...paging }), [state, actions, paging])
+}
+
+/** Returns the message `root` of a room and the replies in its thread. `send` replies in the thread. */
+export function useThread(room: string, root: number): ThreadMessages {
+  const replies = useMessages(room, checkSeq(root))
+  const { message } = useSharedStore(roots, useClient(), room, root)
+  return useMemo(() => ({ ...replies, root: message }), [replies, message])
+}

@@ -1,0 +1,45 @@
+import { type Profile, profilesOf } from '@starling-im/client/profiles'
+import { useMemo, useSyncExternalStore } from 'react'
+import { printable } from '../core/text.js'
+import { useClient } from './provider.js'
+
+export interface UserProfile {
+  user: string
+  /** The display name, or the ID if there is none or it has not loaded yet. */
+  name: string
+  /** An image URL, or `''`. */
+  avatar: string
+  /** The whole profile, once it has loaded. */
+  profile?: Profile
+}
+
+function userProfile(user: string, profile?: Profile): UserProfile {
+  return { user, name: printable(profile?.name || user), avatar: profile?.avatar ?? '', profile }
+}
+
+/** Returns the profiles of users in the same order, and keeps them current. The lookups of one commit share a request. */
+export function useProfiles(users: readonly string[]): readonly UserProfile[] {
+  const client = useClient()
+  const id = JSON.stringify(users)
+  const { subscribe, read, initial } = useMemo(() => {
+    const list = JSON.parse(id) as string[]
+    const cache = client && list.some(Boolean) ? profilesOf(client) : undefined
+    const initial = list.map((user) => userProfile(user))
+    let current = initial
+    return {
+      subscribe: (notify: () => void) => cache?.onChange(({ user }) => list.includes(user) && notify()) ?? (() => {}),
+      read() {
+        const profiles = list.map((user) => (user ? cache?.peek(user) : undefined)) // it loads what is missing
+        if (profiles.some((profile, i) => profile !== current[i]?.profile)) current = list.map((user, i) => userProfile(user, profiles[i]))
+        return current
+      },
+      initial: () => initial,
+    }
+  }, [client, id])
+  return useSyncExternalStore(subscribe, read, initial)
+}
+
+/** Returns the profile of a user, and keeps it current. */
+export function useProfile(user: string): UserProfile {
+  return useProfiles([user])[0] ?? userProfile(user)
+}

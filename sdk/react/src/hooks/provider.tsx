@@ -1,0 +1,147 @@
+import { type Client, type ClientState, connect, type Options, StarlingError } from '@starling-im/client'
+import { createContext, type ReactNode, useContext, useEffect, useMemo, useRef, useState, useSyncExternalStore } from 'react'
+
+/** The provider's own connection. It takes the options of `connect`. */
+interface ConnectProps extends Omit<Options, 'signal'> {
+  /** The user whom `getToken` signs in. When it changes, the provider closes the client and connects again. */
+  user?: string
+  client?: never
+}
+
+interface ClientProps {
+  /** A client that you connect and close yourself, or undefined while there is none. */
+  client: Client | undefined
+}
+
+export type StarlingProviderProps = (ConnectProps | ClientProps) & {
+  /** The presence that others see. Default: `online`. With `null`, the provider reports none. */
+  presence?: 'online' | 'away' | 'offline' | null
+  children?: ReactNode
+}
+
+interface Session {
+  /** Differs between users. Components use it to reset their state. */
+  identity: string
+  client?: Client
+  /** Why the last attempt to connect failed, or why the client has closed. */
+  error?: Error
+  /** There will be no further attempt. */
+  failed?: boolean
+}
+
+const SessionContext = createContext<Session | undefined>(undefined)
+
+/** Connects to Starling, and gives the client to the hooks and components below it. It connects only after mounting, never on a server. */
+export function StarlingProvider({ children, presence = 'online', ...props }: StarlingProviderProps): ReactNode {
+  const own = useOwnSession('client' in props ? undefined : props)
+  const given = useGivenSession(props.client)
+  const session = own ?? given
+  const { client } = session
+  useEffect(() => {
+    if (presence) client?.setPresence(presence)
+  }, [client, presence])
+  return <SessionContext value={session}>{children}</SessionContext>
+}
+
+function useGivenSession(client: Client | undefined): Session {
+  const [ended, setEnded] = useState<{ client: Client; error: Error }>()
+  useEffect(() => client?.on('end', (error) => setEnded({ client, error })), [client])
+  const error = ended?.client === client ? ended?.error : undefined
+  return useMemo(() => ({ identity: JSON.stringify([client?.app, client?.user]), client, error }), [client, error])
+}
+
+function useOwnSession(props: ConnectProps | undefined): Session | undefined {
+  if (props?.getToken && !props.user) {
+    throw new StarlingError(
+      'bad_request',
+      `invalid user ${JSON.stringify(props.user)}: StarlingProvider needs the user whom getToken signs in`,
+    )
+  }
+  const identity = props && JSON.stringify([[props.servers].flat(), props.user, props.guestOf, props.device, !props.getToken])
+  const [session, setSession] = useState<Session>()
+  const connecting = useMemo(() => (identity ? { identity } : undefined), [identity])
+  const latest = useRef(props)
+  useEffect(() => {
+    latest.current = props
+  })
+  useEffect(() => {
+    if (!identity || !latest.current) return
+    let options = latest.current
+    let open = true
+    // After a change of user, `latest` has the next user's callbacks, which this client must not call.
+    const current = () => {
+      if (open && latest.current) options = latest.current
+      return options
+    }
+    const close = openSession(current, (change) => setSession((old) => ({ ...old, ...change, identity })))
+    return () => {
+      open = false
+      close()
+      setSession(undefined)
+    }
+  }, [identity])
+  return session?.identity === identity ? session : connecting
+}
+
+/** Connects, and reports each change until the returned function is called. */
+function openSession(props: () => ConnectProps, onChange: (change: Partial<Session>) => void): () => void {
+  const stop = new AbortController()
+  const report = (change: Partial<Session>) => stop.signal.aborted || onChange(change)
+  const { user, getToken, ...options } = props()
+  const connecting = connect({
+    ...options,
+    signal: stop.signal,
+    getToken: getToken && (() => (props().getToken ?? getToken)()),
+    onConnectError(error) {
+      report({ error })
+      props().onConnectError?.(error)
+    },
+  })
+  connecting
+    .then((client) => {
+      if (getToken && client.user !== user) {
+        client.close()
+        throw new StarlingError('bad_request', `getToken signed in ${JSON.stringify(client.user)}, but the user is ${JSON.stringify(user)}`)
+      }
+      client.on('state', (state) => state === 'connected' && report({ error: undefined }))
+      client.on('end', (error) => report({ error }))
+      report({ client, error: undefined })
+    })
+    .catch((error: Error) => report({ error, failed: true }))
+  return () => {
+    stop.abort()
+    connecting.then((client) => client.close()).catch(() => {})
+  }
+}
+
+export function useSession(): Session {
+  const session = useContext(SessionContext)
+  if (!session) throw new Error('Starling hooks and components must be inside a StarlingProvider')
+  return session
+}
+
+/** Returns the client, or undefined until it has connected for the first time. */
+export function useClient(): Client | undefined {
+  return useSession().client
+}
+
+/** Returns the client for an action, which cannot wait for the first connection. */
+export function connected(client: Client | undefined): Client {
+  if (!client) throw new StarlingError('unavailable', 'not connected yet: wait until useClient returns a client', { retryable: true })
+  return client
+}
+
+export interface Connection {
+  /** While it is `connecting`, the client retries by itself. `closed` is final. */
+  state: ClientState
+  /** Why the last attempt to connect failed, or why the client has closed. */
+  error?: Error
+}
+
+/** Returns the state of the connection. */
+export function useConnection(): Connection {
+  const { client, error, failed } = useSession()
+  const subscribe = useMemo(() => (notify: () => void) => client?.on('state', notify) ?? (() => {}), [client])
+  const read = () => client?.state ?? (failed ? 'closed' : 'connecting')
+  return { state: useSyncExternalStore(subscribe, read, read), error }
+}
