@@ -1,0 +1,42 @@
+package im.starling
+
+import im.starling.internal.errorOf
+import im.starling.internal.parseOrigin
+import okhttp3.HttpUrl
+import okhttp3.OkHttpClient
+import kotlin.time.Duration
+import kotlin.time.Duration.Companion.seconds
+
+/**
+ * The settings of a [StarlingClient]. The constructor throws [StarlingError.InvalidRequest] if they are invalid.
+ *
+ * @property servers Node addresses as `host:port` or URLs, in order of preference. An `http:` URL connects without TLS.
+ * @property httpClient Supplies the TLS settings, proxy, DNS and interceptors. See [trustCertificates].
+ * @property storage Stores unsent messages, so that they survive a restart. By default they are only in memory.
+ * @property device Identifies this device among the user's devices. Keep it the same across restarts.
+ * @property agent The name and version of your program.
+ * @property guestOf The app to join as a guest, instead of [token].
+ * @property heartbeat The time between pings, which detect a dead connection.
+ * @property token Returns a new token for the user, usually from your backend. The client calls it on `Dispatchers.IO`
+ *   to connect, and again before the token expires.
+ */
+public class ClientOptions(
+    public val servers: List<String>,
+    public val httpClient: OkHttpClient? = null,
+    public val storage: Storage? = null,
+    public val device: String = "",
+    public val agent: String = "starling-kotlin",
+    public val guestOf: String? = null,
+    public val heartbeat: Duration = 10.seconds,
+    public val token: (suspend () -> String)? = null,
+) {
+    internal val origins: List<HttpUrl> = servers.map { server ->
+        parseOrigin(server) ?: throw errorOf("bad_request", "invalid server \"$server\": must be host:port, or a URL without a path")
+    }.distinct()
+
+    init {
+        if (servers.isEmpty()) throw errorOf("bad_request", "servers is empty: list at least one address")
+        if ((token == null) == guestOf.isNullOrEmpty()) throw errorOf("bad_request", "set either token or guestOf")
+        if (heartbeat < 1.seconds) throw errorOf("bad_request", "invalid heartbeat $heartbeat: must be at least 1s")
+    }
+}

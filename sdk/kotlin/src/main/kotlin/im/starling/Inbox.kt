@@ -1,0 +1,106 @@
+package im.starling
+
+import im.starling.internal.MAX_OBSERVED_CONVERSATIONS
+import im.starling.internal.checkNotNegative
+import im.starling.internal.toMessage
+import kotlinx.coroutines.flow.Flow
+import kotlinx.coroutines.flow.conflate
+import kotlinx.coroutines.flow.distinctUntilChanged
+import kotlinx.coroutines.flow.flow
+import kotlinx.coroutines.flow.retry
+import starling.v1.Frame
+import starling.v1.History
+
+/** One room in a user's inbox. */
+public data class Conversation(
+    val room: String,
+    /** The user's role. It is [Role.OUTSIDER] if the user has left, and null if the room needs no membership. */
+    val role: Role? = null,
+    val access: Access = Access.UNKNOWN,
+    val title: String = "",
+    val picture: String = "",
+    /** The `seq` of the latest event that the inbox knows. */
+    val headSeq: Long = 0,
+    /** The latest message. For an invitation, the text is empty and the user is the inviter. */
+    val last: MessagePreview? = null,
+    /** The number of unread messages from other users. */
+    val unread: Long = 0,
+    /** The `seq` of each unread message that mentions the user. */
+    val mentions: List<Long> = emptyList(),
+    val readSeq: Long = 0,
+    val deliveredSeq: Long = 0,
+    val markedUnread: Boolean = false,
+    val pinned: Boolean = false,
+    val archived: Boolean = false,
+    val mutedUntilMs: Long = 0,
+    /** The ranges that the user has hidden. [Room.history] omits them, but subscriptions do not. */
+    val hidden: List<LongRange> = emptyList(),
+    /** The room was deleted. */
+    val deleted: Boolean = false,
+)
+
+/** At most 200 bytes of a message. For a file or a custom type, [text] is a readable description, never raw JSON. */
+public data class MessagePreview(val seq: Long, val user: String, val type: String, val text: String, val timeMs: Long)
+
+/** One page of the conversation list, newest message first. */
+public data class ConversationPage(
+    val conversations: List<Conversation>,
+    /** In the first page: the unread messages of all conversations that are not muted or archived. */
+    val unread: Long,
+    /** Pass it as `before` to get the next page. It is null on the last page. */
+    val next: Long?,
+    /** The inbox's latest event. */
+    val head: Cursor,
+)
+
+/** The user's conversation list. */
+public class Inbox internal constructor(private val client: StarlingClient) {
+    /** The inbox as a room. In its events, [Message.conversation] has each update. */
+    public val room: Room get() = client.room("inbox/${client.user}")
+
+    /** Returns the most recently changed conversations, at most 200. */
+    public suspend fun conversations(before: Long = 0, limit: Int = 0, pinned: Boolean = false, linearizable: Boolean = false): ConversationPage {
+        checkNotNegative("before", before)
+        checkNotNegative("limit", limit.toLong())
+        val id = room.id
+        val request = History(id, limit = limit, linearizable = linearizable, folded = true, before_seq = before, newest = true, pinned = pinned)
+        val page = client.connection.request(Frame(history = request)) { it.page }
+        val conversations = page.events.map { it.toMessage(id) }.filter(::isUpdate).mapNotNull { it.conversation }
+        return ConversationPage(newestFirst(conversations), page.unread_messages, page.first_seq.takeIf { page.has_more }, Cursor(page.head_seq, page.epoch))
+    }
+
+    /**
+     * Emits the 200 most recent conversations, newest message first, and again after each change. It omits rooms that
+     * were deleted or that the user has left.
+     */
+    public fun observe(): Flow<List<Conversation>> = flow {
+        val first = conversations(limit = MAX_OBSERVED_CONVERSATIONS)
+        val all = first.conversations.toMutableList()
+        var next = first.next
+        while (next != null && all.size < MAX_OBSERVED_CONVERSATIONS) { // A page also ends when its frame is full.
+            val page = conversations(before = next, limit = MAX_OBSERVED_CONVERSATIONS)
+            all += page.conversations
+            next = page.next
+        }
+        var current = visible(all)
+        emit(current)
+        Subscription(client.connection, room.id, first.head, withSignals = false).start().use { subscription ->
+            subscription.events.collect { event ->
+                val changed = event.conversation?.takeIf { isUpdate(event) } ?: return@collect
+                current = visible(listOf(changed) + current)
+                emit(current)
+            }
+        }
+    }.retry { it is StarlingError.CursorInvalid }.distinctUntilChanged().conflate()
+
+    /** A scheduled message also names a conversation, but does not have its state. */
+    private fun isUpdate(event: Message) = event.kind == Kind.NEWS || event.kind == Kind.MARK
+
+    private fun newestFirst(list: List<Conversation>) = list.sortedByDescending { it.last?.timeMs ?: 0 }
+
+    /** Of several states of one room, the first counts. */
+    private fun visible(list: List<Conversation>): List<Conversation> {
+        val current = list.distinctBy { it.room }.filter { it.room.isNotEmpty() && !it.deleted && (it.role == null || it.role >= Role.INVITED) }
+        return newestFirst(current).take(MAX_OBSERVED_CONVERSATIONS)
+    }
+}
