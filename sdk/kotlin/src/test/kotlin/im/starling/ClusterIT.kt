@@ -95,6 +95,7 @@ class ClusterIT {
         }
         val room = connect(lossy.build()).room(unique("files"))
         room.create(Access.GROUP).await()
+        poll({ room.info() }) { it.members.isNotEmpty() }
         val content = Random(1).nextBytes(1 shl 20)
         val progress = ArrayList<Long>()
         val file = room.upload("data.bin", onProgress = { sent, _ -> progress += sent }) { content.inputStream() }
@@ -193,8 +194,12 @@ class ClusterIT {
     /** Repeats a read that a lagging replica may answer. The pause keeps it within the node's rate limits. */
     private suspend fun <T> poll(read: suspend () -> T, accept: (T) -> Boolean): T {
         while (true) {
-            val value = read()
-            if (accept(value)) return value
+            try {
+                val value = read()
+                if (accept(value)) return value
+            } catch (_: StarlingError.NotFound) {
+                // The replica does not have the room yet.
+            }
             delay(100)
         }
     }
