@@ -39,7 +39,7 @@ full:
   timeout: 5h
   parallel:
     matrix:
-      - STEP: [format modules vet lint patches scan, schema sdk python react kotlin web engine rules chart terraform pipelines, packages cross release upgrade compat, test e2e nested, race race-mesh, fuzz, long worlds, mutants]
+      - STEP: [format modules vet lint patches scan, schema sdk conformance python react kotlin web engine rules chart terraform pipelines, packages cross release upgrade compat, test e2e nested, race race-mesh, fuzz, long worlds, mutants]
   script: .ci/run $MODE $STEP
   artifacts:
     when: on_failure

@@ -39,6 +39,7 @@ var guides = map[string]func(*testing.T, *document){
 	"docs/guide/run-a-node.md":      runANode,
 	"docs/guide/sizing.md":          measureSize,
 	"docs/guide/search.md":          searchMessages,
+	"docs/guide/sdks.md":            func(*testing.T, *document) {}, // no commands; the CI step of each SDK installs its package
 	"docs/guide/scaling.md":         func(*testing.T, *document) {}, // no commands; make e2e-k8s tests the chart
 	"docs/guide/backup.md":          backUp,
 	"docs/guide/web-chat.md":        func(*testing.T, *document) {}, // no commands; web/e2e tests the page

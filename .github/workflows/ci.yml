@@ -42,7 +42,7 @@ jobs:
       matrix:
         steps:
           - format modules vet lint patches scan
-          - schema sdk python react kotlin web engine rules chart terraform pipelines
+          - schema sdk conformance python react kotlin web engine rules chart terraform pipelines
           - packages cross release upgrade compat
           - test e2e nested
           - race race-mesh
