@@ -4525,6 +4525,8 @@ var Entrance = class {
   #resume = "";
   /** Whether there has ever been a token. */
   #known = false;
+  /** The app and user of the first session. */
+  #identity;
   /** Has the next session begin with a new token. */
   forget() {
     this.#resume = "";
@@ -4563,6 +4565,11 @@ var Entrance = class {
   async #hello(session, who, closing) {
     const value = { ...who, device: this.options.device, agent: this.options.agent ?? "starling-js" };
     const answer = await until([closing], helloWithin, (signal) => session.ask({ case: "hello", value }, "welcome", signal));
+    const identity = JSON.stringify([answer.value.app, answer.value.user]);
+    this.#identity ??= identity;
+    if (this.options.getToken && identity !== this.#identity) {
+      throw new StarlingError("forbidden", `getToken returned a token for ${identity} instead of ${this.#identity}: connect a new client for each user`);
+    }
     this.#resume = answer.value.resumeToken;
     return answer.value;
   }

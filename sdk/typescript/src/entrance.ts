@@ -22,6 +22,8 @@ export class Entrance {
   #resume = ''
   /** Whether there has ever been a token. */
   #known = false
+  /** The app and user of the first session. */
+  #identity: string | undefined
 
   constructor(private readonly options: Options, private readonly transports: readonly Transport[], private readonly memory: Memory) {}
 
@@ -66,6 +68,12 @@ export class Entrance {
   async #hello(session: Session, who: { resume: string } | { token: string } | { app: string | undefined }, closing: AbortSignal): Promise<Welcome> {
     const value = { ...who, device: this.options.device, agent: this.options.agent ?? 'starling-js' }
     const answer = await until([closing], helloWithin, (signal) => session.ask({ case: 'hello', value }, 'welcome', signal))
+    const identity = JSON.stringify([answer.value.app, answer.value.user])
+    this.#identity ??= identity
+    // Otherwise the outbox would be sent in another user's name. Guests can get a new name at any time.
+    if (this.options.getToken && identity !== this.#identity) {
+      throw new StarlingError('forbidden', `getToken returned a token for ${identity} instead of ${this.#identity}: connect a new client for each user`)
+    }
     this.#resume = answer.value.resumeToken
     return answer.value
   }

@@ -97,6 +97,19 @@ test('a client that has stopped refuses further calls', { timeout }, async (t) =
   assert.deepEqual([await late.stored, storage.values.size], [false, 0])
 })
 
+test("a token for another user ends the client, and does not send the first user's messages", { timeout }, async (t) => {
+  const [wire, name] = [new Wire(), fresh('switch')]
+  let user = 'alice'
+  const alice = await join(t, user, { transports: [wire], getToken: () => tokenOf(user) })
+  await alice.room(name).send('as alice').committed
+  user = 'bob'
+  wire.say([0x22, 15, 0x0a, 13, ...Buffer.from('token_expired')])
+  const [message, ended] = [alice.room(name).send('not as bob'), alice.once('end')]
+  await assert.rejects(message.committed, { code: 'closed' })
+  assert.equal((await ended).code, 'forbidden')
+  assert.deepEqual(await contents((await join(t, 'bob')).room(name)), ['as alice'])
+})
+
 test('the outbox survives a restart in a key-value storage, for its user only', { timeout }, async (t) => {
   const [storage, name, errors] = [new SlowStorage(), fresh('restart'), []]
   storage.values.set('theme', 'dark')

@@ -68,7 +68,8 @@ export const commands = {
     return committed(roomOf(r).send(r.content, { attachments: [file] }))
   },
   async sendAll(r, item) {
-    const messages = r.contents.map((content) => roomOf(r).send(content))
+    // At the default level, a node may take over the retries that the transcripts expect of the SDK.
+    const messages = r.contents.map((content) => roomOf(r).send(content, { level: 'committed' }))
     await Promise.all(messages.map((message) => message.stored))
     item({ queued: true })
     return Promise.all(messages.map(committed))

@@ -1,9 +1,12 @@
 // Runs the SDK against a cluster with only the globals that React Native has, and without polyfills.
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import test from 'node:test'
 import { fresh, servers, tokenOf } from '../mesh.js'
 import { SlowStorage } from '../storage.js'
 import { loadNative } from './runtime.js'
+
+execFileSync(process.env.STARLING_BIN, ['push', 'setup', 'webpush', '--subject', 'mailto:ops@example.com'])
 
 const timeout = 60_000
 const start = () => loadNative('starling', 'streams', 'profiles', 'blocks', 'search', 'push')
