@@ -69,6 +69,7 @@ async def connect(request: Request) -> None:
         lambda: asyncio.to_thread(fetch_token),
         ca=request["ca"],
         device=request["device"],
+        connect_timeout=None,
         storage=starling.SQLiteStorage(Path(folder, "outbox.db")) if folder else None,
     ).connect()
 

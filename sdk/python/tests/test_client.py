@@ -60,6 +60,40 @@ async def test_close_ends_everything(app, room):
         await asyncio.wait(remaining)
 
 
+async def test_close_does_not_wait_for_a_stalled_link(connect, room):
+    alice = await connect("alice")
+    stalled = alice._connection.session._socket
+    stalled.pause_writing()  # what asyncio calls when the write buffer is full
+    outgoing = await alice.room(room).enqueue("in flight")
+    await alice.close()
+    with pytest.raises(StarlingError, match=r"^closed") as error:
+        await outgoing
+    assert (error.value.outcome_unknown, stalled.transport.is_closing()) == (True, True)
+
+
+async def test_outbox_is_not_sent_as_another_user(app, room):
+    users = ["alice", "bob"]
+    async with Client(app.servers, lambda: app.key.token(users[0]), ca=app.ca) as client:
+        await client.suspend()
+        outgoing = await client.room(room).enqueue("from alice")
+        users.reverse()
+        client._connection.dialer.forget_session()
+        client.resume()
+        with pytest.raises(StarlingError, match=r"^closed.*bob") as error:
+            await outgoing
+    assert (error.value.outcome_unknown, error.value.__cause__.code) == (False, "forbidden")
+
+
+async def test_rooms_share_the_window_of_sends(connect, room):
+    alice = await connect("alice")
+    rooms = [alice.room(room), alice.direct(unique("user"))]
+    alice._connection.session.welcome.limits.in_flight = 3
+    queued = [await target.enqueue(str(n)) for target in rooms for n in range(5)]
+    assert len(alice._connection.session._handlers) == 3
+    seqs = [(await outgoing).seq for outgoing in queued]
+    assert (seqs[:5], seqs[5:]) == (sorted(seqs[:5]), sorted(seqs[5:]))
+
+
 async def test_logs_have_no_tokens_or_signed_urls(app, room, caplog):
     caplog.set_level(logging.DEBUG)
     async with Client(app.servers, app.key.token("bob"), ca=app.ca) as bob:

@@ -19,6 +19,7 @@ class StarlingError(Exception):
         head_seq: For `too_far` and `epoch_changed`: the room's latest `seq`.
         regions: For `region`: the regions whose nodes accept the request.
         quota: For `rate_limited` and `too_many`: the app's exhausted quota.
+        outcome_unknown: The request may have taken effect, or may still do so from the storage.
         client_msg_id: The idempotency key of a failed change. Pass it to repeat the change safely.
     """
 
@@ -43,15 +44,11 @@ class StarlingError(Exception):
         self.head_seq = head_seq
         self.regions = tuple(regions)
         self.quota = quota
+        self.outcome_unknown = code in _UNKNOWN_OUTCOME
         self.client_msg_id = ""
 
     def __str__(self) -> str:
         return f"{self.code}: {self.message}"
-
-    @property
-    def outcome_unknown(self) -> bool:
-        """Whether the request may have taken effect."""
-        return self.code in _UNKNOWN_OUTCOME
 
 
 def caused_by(error: StarlingError, cause: BaseException | None) -> StarlingError:

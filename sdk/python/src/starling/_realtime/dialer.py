@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import time
 from collections.abc import Callable, Sequence
 from typing import Any
 
@@ -19,7 +20,8 @@ from .tasks import cancel
 
 DIAL_TIMEOUT = 10.0
 HELLO_TIMEOUT = 10.0
-CLOSE_TIMEOUT = 1.0
+FRESH_TOKEN_AGE = 1.0
+"""A token that is refused as expired within this many seconds was already expired when it was supplied."""
 HEAD_START = 1.0
 """The seconds for which a node is tried alone before the next one is tried too."""
 
@@ -41,8 +43,12 @@ class Dialer:
         self._guest_of = guest_of
         self._device = device
         self._resume_token = ""
-        self._has_connected = False
+        self._identity: tuple[str, str] | None = None
         self._sessions: set[asyncio.Task[None]] = set()
+
+    @property
+    def _has_connected(self) -> bool:
+        return self._identity is not None
 
     def forget_session(self) -> None:
         """Makes the next session start with a new token."""
@@ -57,6 +63,7 @@ class Dialer:
         """Returns a session with the first node that connects and accepts the client."""
         remaining = list(origins)
         while True:
+            started = time.monotonic()
             hello = await self._hello()
             origin, socket = await self._race(remaining)
             try:
@@ -66,6 +73,8 @@ class Dialer:
                     self.forget_session()
                     continue
                 if error.code == "token_expired":
+                    if callable(self._token) and time.monotonic() - started > FRESH_TOKEN_AGE:
+                        raise  # it may have expired while connecting
                     raise StarlingError("unauthenticated", "the token has expired: supply a new one") from error
                 remaining.remove(origin)
                 if error.code in FINAL_CODES or not remaining:
@@ -111,7 +120,12 @@ class Dialer:
             raise
         if session.error:
             raise session.error
-        self._resume_token, self._has_connected = session.welcome.resume_token, True
+        identity = (session.welcome.app, session.welcome.user)
+        if self._token is not None and self._identity not in (None, identity):  # the outbox belongs to the first user
+            refusal = StarlingError("forbidden", f"the token is for {identity}, not {self._identity}: use a new client")
+            session.close(refusal)
+            raise refusal
+        self._resume_token, self._identity = session.welcome.resume_token, identity
         return session
 
     async def _race(self, origins: Sequence[str]) -> tuple[str, ClientConnection]:
@@ -160,7 +174,6 @@ class Dialer:
                 compression=None,
                 user_agent_header=AGENT,
                 open_timeout=DIAL_TIMEOUT,
-                close_timeout=CLOSE_TIMEOUT,
                 ping_interval=None,
                 max_size=MAX_RESPONSE_BYTES,
                 logger=_socket_log,

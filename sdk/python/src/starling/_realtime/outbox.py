@@ -63,7 +63,7 @@ class _Send:
     maybe_committed: bool = False
 
 
-@dataclass
+@dataclass(eq=False)
 class _Queue:
     """The unfinished sends to one room.
 
@@ -87,6 +87,9 @@ class Outbox:
         self._owner = ""
         self._queues: dict[str, _Queue] = {}
         self._sends: dict[_Send, None] = {}
+        self._turns: dict[_Queue, None] = {}
+        """The queues that may have something to send, in the order of their turns."""
+        self._in_flight = 0
         self._bytes = 0
         self._attempt = 0
         self._writes: deque[tuple[_Send, bytes | None]] = deque()
@@ -173,20 +176,29 @@ class Outbox:
             if data is not None:
                 self._mark_ready(send)
 
-    def _pump(self, queue: _Queue) -> None:
+    def _pump(self, changed: _Queue) -> None:
+        """Fills the session's window of sends in flight, for which the rooms take turns."""
+        self._turns[changed] = None
         session = self._connection.session
         if session is None or session.error:
             return
         limit = max(1, session.welcome.limits.in_flight if session.welcome.limits else 1)
-        while queue.waiting and queue.pause is None and queue.in_flight < limit and queue.waiting[0].ready.is_set():
+        while self._turns and self._in_flight < limit:
+            queue = next(iter(self._turns))
+            del self._turns[queue]
+            if queue.pause is not None or not queue.waiting or not queue.waiting[0].ready.is_set():
+                continue
+            self._turns[queue] = None
             send = queue.waiting.popleft()
             if send in queue.sends:
                 send.request.attempt = queue.attempt
                 queue.in_flight += 1
+                self._in_flight += 1
                 session.call(send.request, partial(self._on_response, queue, send))
 
     def _on_response(self, queue: _Queue, send: _Send, response: object) -> None:
         queue.in_flight -= 1
+        self._in_flight -= 1
         if isinstance(response, wire.Ack):
             queue.backoff.reset()
             self._settle(queue, send, ack_of(response))
@@ -197,9 +209,8 @@ class Outbox:
             queue.pause = max(queue.backoff.delay() if queue.pause is None else queue.pause, response.retry_after)
         else:
             self._settle(queue, send, after_unknown_attempt(response) if send.maybe_committed else response)
-        if queue.pause is None:
-            self._pump(queue)
-        elif queue.in_flight == 0:
+        self._pump(queue)
+        if queue.pause is not None and queue.in_flight == 0:
             queue.timer = asyncio.get_running_loop().call_later(queue.pause, self._restart, queue)
 
     def _restart(self, queue: _Queue) -> None:
@@ -211,6 +222,7 @@ class Outbox:
         self._pump(queue)
 
     def _restart_all(self, _: Session) -> None:
+        self._turns.clear()
         for queue in self._queues.values():
             self._restart(queue)
 
@@ -230,5 +242,6 @@ class Outbox:
                 queue.timer.cancel()
         for send in self._sends:
             error = StarlingError("closed", f"the client ended before the message was acknowledged: {reason.message}")
+            error.outcome_unknown = send.maybe_committed or send.stored or not send.ready.is_set()
             send.outgoing._settle(caused_by(error, reason))
         self._queues, self._sends, self._bytes = {}, {}, 0

@@ -5,6 +5,7 @@ import re
 import time
 from collections import deque
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any, Self, TypeAlias, TypeVar
 
 from protobuf import Message
@@ -26,6 +27,9 @@ MAX_CHANNEL_ITEMS = 1000
 """The events or deltas that a channel buffers before it stops the node from sending more."""
 MAX_SIGNAL_BACKLOG_BYTES = 16 << 10
 """Signals are dropped while more than this waits to be sent."""
+CLOSE_TIMEOUT = 1.0
+READ_BURST_BYTES = 16 << 10
+"""After reading this much, the session lets other tasks run."""
 
 _CLOSE_NORMAL = 3000
 _CLOSE_FINAL = 3500
@@ -122,7 +126,13 @@ class Session:
             self.close(unavailable("the connection failed", error))
         finally:
             self.close(unavailable("the connection was interrupted"))
-            await self._socket.close(_CLOSE_NORMAL)
+            try:
+                # The library's own timeout starts only after the write buffer has drained.
+                with suppress(TimeoutError):
+                    async with asyncio.timeout(CLOSE_TIMEOUT):
+                        await self._socket.close(_CLOSE_NORMAL)
+            finally:
+                self._socket.transport.abort()
 
     async def _wait_until_ended(self) -> None:
         await self.ended.wait()
@@ -141,12 +151,15 @@ class Session:
                 self._unsent_bytes -= len(data)
 
     async def _read(self) -> None:
+        burst = 0
         while True:
             data = await self._socket.recv(decode=False)
             self.last_received = time.monotonic()
             for frame_id, body in frames.decode(data):
                 self._dispatch(frame_id, body)
-            await asyncio.sleep(0)  # recv does not yield while it has messages
+            if (burst := burst + len(data)) >= READ_BURST_BYTES:
+                burst = 0
+                await asyncio.sleep(0)  # recv does not yield while it has messages
 
     def _dispatch(self, frame_id: int, body: object) -> None:
         if self.error:
