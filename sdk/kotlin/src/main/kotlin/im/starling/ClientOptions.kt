@@ -31,7 +31,9 @@ public class ClientOptions(
     public val token: (suspend () -> String)? = null,
 ) {
     internal val origins: List<HttpUrl> = servers.map { server ->
-        parseOrigin(server) ?: throw errorOf("bad_request", "invalid server \"$server\": must be host:port, or a URL without a path")
+        // Credentials and queries can contain secrets.
+        val name = if ('@' in server || '?' in server) "at index ${servers.indexOf(server)}" else "\"$server\""
+        parseOrigin(server) ?: throw errorOf("bad_request", "invalid server $name: must be host:port, or a URL without credentials, a path or a query")
     }.distinct()
 
     init {

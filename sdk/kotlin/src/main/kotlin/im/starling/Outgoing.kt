@@ -47,7 +47,10 @@ public sealed interface SendState {
     /** The event is in the room. */
     public data class Committed(val ack: Ack) : SendState
 
-    /** The client has given up. After [StarlingError.Closed], the [Storage] still has the send for the next client. */
+    /**
+     * The client has given up. A send that is unfinished when the client closes, for any reason, fails with
+     * [StarlingError.Closed]. The [Storage] still has that send for the next client.
+     */
     public data class Failed(val error: StarlingError) : SendState
 }
 

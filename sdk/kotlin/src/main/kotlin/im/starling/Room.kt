@@ -212,7 +212,7 @@ public class Room internal constructor(internal val client: StarlingClient, publ
         return FileLinks(connection.resolve(links.url).toString(), links.thumbnail?.let { connection.resolve(it).toString() }, links.expiresMs)
     }
 
-    /** Opens a streamed message, whose text readers see while it is written. */
+    /** Opens a streamed message, whose text readers see while it is written. Cancelling the call ends the message as cancelled. */
     public suspend fun openStream(replyTo: Long = 0, thread: Long = 0): StreamWriter = StreamWriter.open(this, replyTo, thread)
 
     /**

@@ -20,7 +20,7 @@ public sealed class StarlingError(internal val details: WireError, cause: Throwa
     public val retryAfterMs: Long get() = details.retry_after_ms.toLong() and 0xffffffffL
 
     /** A send may have taken effect despite this error. Sending it again with the same ID is safe. */
-    public val outcomeUnknown: Boolean get() = code == "unavailable" || code == "shutting_down" || code == "internal"
+    public val outcomeUnknown: Boolean get() = code == "unavailable" || code == "shutting_down" || code == "internal" || (this is Closed && maybeApplied)
 
     /** `bad_request`: an argument is invalid. */
     public class InvalidRequest internal constructor(details: WireError, cause: Throwable?) : StarlingError(details, cause)
@@ -64,8 +64,8 @@ public sealed class StarlingError(internal val details: WireError, cause: Throwa
     /** `unavailable` and the other temporary failures of the network or the cluster. */
     public class Unavailable internal constructor(details: WireError, cause: Throwable?) : StarlingError(details, cause)
 
-    /** `closed`: the application closed the client or the subscription. `replaced`: another device took this one's place. */
-    public class Closed internal constructor(details: WireError, cause: Throwable?) : StarlingError(details, cause)
+    /** `closed`: the client or the subscription was closed. `replaced`: another device took this one's place. */
+    public class Closed internal constructor(details: WireError, cause: Throwable?, internal val maybeApplied: Boolean = false) : StarlingError(details, cause)
 
     /** Any other code, such as `internal`, `protocol_error` or `storage`. */
     public class Other internal constructor(details: WireError, cause: Throwable?) : StarlingError(details, cause)

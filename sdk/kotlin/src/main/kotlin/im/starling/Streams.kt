@@ -175,7 +175,16 @@ public class StreamWriter private constructor(private val room: Room, public val
         suspend fun open(room: Room, replyTo: Long, thread: Long): StreamWriter {
             val draft = Draft(replyTo = replyTo, thread = thread)
             val stream = WireStreamInfo(state = WireStreamState.STREAM_STATE_OPEN)
-            val ack = room.client.sends.enqueue(Frame(publish = draft.toPublish(room.id, stream = stream))).await()
+            // It is not stored, because the next process would have no writer for the message.
+            val opening = room.client.sends.enqueue(Frame(publish = draft.toPublish(room.id, stream = stream)), durable = false)
+            val ack = try {
+                opening.await()
+            } catch (e: CancellationException) {
+                room.client.connection.loop.scope.launch {
+                    catching { StreamWriter(room, opening.await().seq, thread).finish(StreamState.CANCELLED) }
+                }
+                throw e
+            }
             return StreamWriter(room, ack.seq, thread).apply { tasks.launch { sendAppends() } }
         }
     }

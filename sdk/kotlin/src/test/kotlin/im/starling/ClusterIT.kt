@@ -106,6 +106,23 @@ class ClusterIT {
     }
 
     @Test
+    fun `an upload link that expires while offline is renewed`() = test {
+        val requests = AtomicInteger()
+        val flaky = http.newBuilder().addInterceptor { chain ->
+            when (if (chain.request().method == "HEAD") requests.incrementAndGet() else 0) {
+                1 -> throw IOException("offline")
+                2 -> chain.proceed(chain.request()).newBuilder().code(403).build()
+                else -> chain.proceed(chain.request())
+            }
+        }
+        val room = connect(flaky.build()).room(unique("files"))
+        room.create(Access.GROUP).await()
+        poll({ room.info() }) { it.members.isNotEmpty() }
+        assertEquals(3L, room.upload("data.bin") { "abc".byteInputStream() }.size)
+        assertTrue(requests.get() > 2)
+    }
+
+    @Test
     fun `room queries, metadata and search highlights`() = test {
         val alice = connect()
         val room = alice.room(unique("team"))

@@ -1,5 +1,6 @@
 package im.starling
 
+import im.starling.internal.MAX_UNSENT_BYTES
 import kotlinx.coroutines.async
 import kotlinx.coroutines.flow.filterIsInstance
 import kotlinx.coroutines.flow.first
@@ -10,6 +11,7 @@ import java.io.IOException
 import kotlin.test.Test
 import kotlin.test.assertEquals
 import kotlin.test.assertFailsWith
+import kotlin.test.assertFalse
 import kotlin.test.assertIs
 import kotlin.test.assertNull
 import kotlin.test.assertSame
@@ -45,9 +47,11 @@ class ConnectionTest {
     }
 
     @Test
-    fun `a failing token provider ends the first connection, with its cause`() = clusterTest {
-        val cause = IOException("backend down")
-        assertSame(cause, assertFailsWith<StarlingError.Unauthenticated> { start { throw cause } }.cause)
+    fun `a failing token provider ends the first connection, with its cause but not its text`() = clusterTest {
+        val cause = IOException("cannot parse the secret")
+        val error = assertFailsWith<StarlingError.Unauthenticated> { start { throw cause } }
+        assertSame(cause, error.cause)
+        assertEquals("the token provider failed: java.io.IOException", error.reason)
     }
 
     @Test
@@ -66,7 +70,8 @@ class ConnectionTest {
     @Test
     fun `nothing is sent in the name of another user`() = clusterTest {
         val client = start(user = "bob")
-        assertFailsWith<StarlingError.Forbidden> { client.room("r").send("from bob").await() }
+        val error = assertFailsWith<StarlingError.Closed> { client.room("r").send("from bob").await() }
+        assertIs<StarlingError.Forbidden>(error.cause)
         assertNull(sockets.receive().requests.tryReceive().getOrNull())
     }
 
@@ -112,5 +117,14 @@ class ConnectionTest {
         }
         val socket = sockets.receive()
         assertEquals(2, generateSequence { socket.requests.tryReceive().getOrNull() }.count { it.signal?.typing == true })
+    }
+
+    @Test
+    fun `a full send buffer does not end a session that answers pings`() = clusterTest {
+        start()
+        val socket = sockets.receive()
+        socket.unsentBytes = MAX_UNSENT_BYTES + 1L
+        elapse(60_000)
+        assertFalse(socket.closed)
     }
 }

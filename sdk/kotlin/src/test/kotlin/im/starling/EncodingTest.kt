@@ -101,6 +101,10 @@ class EncodingTest {
         for (server in listOf("", "host:port", "ftp://host", "https://host/chat")) {
             assertContains(assertFailsWith<StarlingError.InvalidRequest> { ClientOptions(listOf(server), guestOf = "shop") }.reason, "\"$server\"")
         }
+        for (server in listOf("https://user:secret@host", "https://host?token=secret")) {
+            val error = assertFailsWith<StarlingError.InvalidRequest> { ClientOptions(listOf(server), guestOf = "shop") }
+            assertEquals("invalid server at index 0: must be host:port, or a URL without credentials, a path or a query", error.reason)
+        }
         assertFailsWith<StarlingError.InvalidRequest> { ClientOptions(listOf("host:1")) }
         assertFailsWith<StarlingError.InvalidRequest> { ClientOptions(emptyList(), guestOf = "shop") }
         for (pem in listOf("", "ca.crt")) assertFailsWith<StarlingError.InvalidRequest> { OkHttpClient.Builder().trustCertificates(pem) }

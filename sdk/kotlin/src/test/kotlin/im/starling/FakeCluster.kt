@@ -26,7 +26,7 @@ import kotlin.time.Duration.Companion.milliseconds
 /** One connection of a [FakeCluster]. It answers Hello and Ping, and leaves the other frames to the test. */
 internal class FakeSocket(val host: String, private val cluster: FakeCluster) : Socket {
     override val incoming = Channel<ByteString>(Channel.UNLIMITED)
-    override val unsentBytes = 0L
+    override var unsentBytes = 0L
     val requests = Channel<Frame>(Channel.UNLIMITED)
     var hello: Hello? = null
     var closed = false

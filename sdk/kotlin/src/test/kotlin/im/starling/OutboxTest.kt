@@ -1,8 +1,10 @@
 package im.starling
 
 import im.starling.internal.MAX_OUTBOX_SENDS
+import kotlinx.coroutines.launch
 import org.junit.jupiter.api.io.TempDir
 import starling.v1.Ack
+import starling.v1.Error
 import starling.v1.Frame
 import java.io.File
 import java.io.IOException
@@ -13,6 +15,7 @@ import kotlin.test.assertIs
 import kotlin.test.assertNull
 import kotlin.test.assertTrue
 import starling.v1.AckLevel as WireAckLevel
+import starling.v1.StreamState as WireStreamState
 
 class OutboxTest {
     @TempDir
@@ -121,5 +124,41 @@ class OutboxTest {
         sockets.receive().apply { ack(next(), 1) }
         assertEquals(1, send.await().seq)
         client.flush()
+    }
+
+    @Test
+    fun `a fatal error fails sends as closed, with an unknown outcome for those in flight`() = clusterTest {
+        val room = start(FileStorage(folder)).room("r")
+        val sends = List(5) { room.send("$it") }
+        val node = sockets.receive()
+        repeat(4) { node.next() }
+        node.push(Frame(error = Error("forbidden", "no")))
+        val errors = sends.map { send -> assertFailsWith<StarlingError.Closed> { send.await() } }
+        assertEquals(listOf(true, true, true, true, false), errors.map { it.outcomeUnknown })
+        assertIs<StarlingError.Forbidden>(errors[0].cause)
+        room.client.flush()
+
+        val restored = start(FileStorage(folder)).outbox.value
+        assertEquals(sends.map { it.id }, restored.map { it.id })
+        sockets.receive().apply { reject(next(), "forbidden") }
+        assertTrue(assertFailsWith<StarlingError.Unavailable> { restored[0].await() }.outcomeUnknown)
+    }
+
+    @Test
+    fun `the opening of a stream is not stored, and cancelling it ends the message`() = clusterTest {
+        val client = start(FileStorage(folder))
+        val opening = test.launch { client.room("r").openStream() }
+        val node = sockets.receive()
+        val request = node.next()
+        client.flush()
+        assertEquals(emptyList(), storedFiles())
+        opening.cancel()
+        elapse()
+        node.ack(request, 7)
+        elapse()
+        val end = node.requests.tryReceive().getOrThrow()
+        assertEquals(WireStreamState.STREAM_STATE_CANCELLED, end.publish?.detail?.stream?.state)
+        node.ack(end, 8)
+        elapse()
     }
 }

@@ -117,4 +117,13 @@ class SubscriptionTest {
         elapse(1000)
         assertEquals(emptyList(), room.subscription.activity.value.typing)
     }
+
+    @Test
+    fun `a cursor is invalid in a room that a restore has removed`() = clusterTest {
+        val room = start().room("r")
+        val result = test.async { runCatching { room.subscribe(Cursor(100, 1)) } }
+        val node = sockets.receive()
+        node.push(Frame(node.next().id, followed = Followed(recovered = false)))
+        assertEquals("too_far", assertIs<StarlingError.CursorInvalid>(result.await().exceptionOrNull()).code)
+    }
 }

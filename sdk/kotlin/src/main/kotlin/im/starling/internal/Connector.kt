@@ -101,7 +101,8 @@ internal class Connector(private val options: ClientOptions, private val loop: E
         }
         result?.onSuccess { return it }
         val cause = result?.exceptionOrNull()
-        val message = "the token provider failed: ${cause ?: "no token within $TOKEN_TIMEOUT_MS ms"}"
+        // The text of the exception can quote a response that contains the token.
+        val message = "the token provider failed: ${cause?.javaClass?.name ?: "no token within $TOKEN_TIMEOUT_MS ms"}"
         throw if (failFast) errorOf("unauthenticated", message, cause) else unavailable(message, cause)
     }
 

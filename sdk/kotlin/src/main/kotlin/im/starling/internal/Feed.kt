@@ -97,11 +97,9 @@ internal class Feed(private val connection: Connection, val room: String, from: 
 
     private fun onFollowed(request: Attachment, followed: Followed) {
         // With epoch 0, the node has not seen the room yet.
-        if (followed.epoch != 0L) {
-            if (epochDiffers(followed.epoch)) return endEpochChanged(followed.head_seq)
-            if (!followed.recovered) return endTooFar(head ?: 0, followed.head_seq)
-            epoch = followed.epoch
-        }
+        if (followed.epoch != 0L && epochDiffers(followed.epoch)) return endEpochChanged(followed.head_seq)
+        if (!followed.recovered) return endTooFar(head ?: 0, followed.head_seq)
+        if (followed.epoch != 0L) epoch = followed.epoch
         val start = head ?: followed.head_seq
         head = maxOf(start, unconfirmedHead)
         failures = 0

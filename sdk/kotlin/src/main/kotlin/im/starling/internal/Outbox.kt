@@ -14,6 +14,7 @@ import kotlinx.coroutines.withContext
 import starling.v1.Event
 import starling.v1.Frame
 import starling.v1.Kind
+import starling.v1.Error as WireError
 
 private const val ORDER_DIGITS = 16
 
@@ -28,6 +29,7 @@ internal class Outbox(private val connection: Connection, private val storage: S
     private var bytes = 0
     private var lastOrder = 0L
     private var closedWith: StarlingError? = null
+    private val unfinished = LinkedHashSet<Send>()
 
     private var owner = ""
     private val writes = Channel<suspend () -> Unit>(Channel.UNLIMITED)
@@ -58,13 +60,14 @@ internal class Outbox(private val connection: Connection, private val storage: S
             synchronized(lock) {
                 closedWith?.let { throw it }
                 lastOrder = maxOf(lastOrder, order)
-                admit(Send(key, frame, outgoingOf(frame, order)))
+                // The earlier process may have sent it.
+                admit(Send(key, frame, outgoingOf(frame, order)).apply { maybeApplied = true })
             }
         }
     }
 
-    /** Queues a Publish or Create frame. Call it from any thread. */
-    fun enqueue(frame: Frame): Outgoing = synchronized(lock) {
+    /** Queues a Publish or Create frame, and stores it if [durable]. Call it from any thread. */
+    fun enqueue(frame: Frame, durable: Boolean = true): Outgoing = synchronized(lock) {
         val now = System.currentTimeMillis()
         lastOrder = maxOf(lastOrder + 1, now)
         // The suffix separates clients that share a storage.
@@ -73,7 +76,7 @@ internal class Outbox(private val connection: Connection, private val storage: S
         if (refusal != null) {
             send.outgoing.mutableState.value = SendState.Failed(refusal)
         } else {
-            if (storage != null) writes.trySend { store(storage, send) }
+            if (durable && storage != null) writes.trySend { store(storage, send) }
             admit(send)
         }
         send.outgoing
@@ -92,9 +95,14 @@ internal class Outbox(private val connection: Connection, private val storage: S
     override fun onSession(session: Session) = sender.use(session)
 
     override fun onClosed(error: StarlingError) {
-        synchronized(lock) { closedWith = error }
+        val sends = synchronized(lock) {
+            closedWith = error
+            unfinished.toList().also { unfinished.clear() }
+        }
         writes.close()
-        for (outgoing in pending.value) outgoing.mutableState.value = SendState.Failed(error)
+        // The connection's own error would look like a rejection of the send.
+        val details = WireError("closed", "the client closed before the send finished: ${error.reason}")
+        for (send in sends) send.outgoing.mutableState.value = SendState.Failed(StarlingError.Closed(details, error, send.maybeApplied))
         pending.value = emptyList()
     }
 
@@ -105,6 +113,7 @@ internal class Outbox(private val connection: Connection, private val storage: S
     }
 
     private fun admit(send: Send) {
+        unfinished += send
         count++
         bytes += send.bytes
         loop.post { sender.add(send) }
@@ -127,7 +136,10 @@ internal class Outbox(private val connection: Connection, private val storage: S
                 release(send)
             }
         }
-        synchronized(lock) { pending.update { it - send.outgoing } }
+        synchronized(lock) {
+            unfinished -= send
+            pending.update { it - send.outgoing }
+        }
         send.outgoing.mutableState.value = state
     }
 

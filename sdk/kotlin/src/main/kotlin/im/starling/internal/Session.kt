@@ -69,7 +69,9 @@ internal class Session(scope: CoroutineScope, val origin: HttpUrl, private val s
     suspend fun <T : Any> request(request: Frame, select: (Frame) -> T?): T {
         oversized(request)?.let { throw it }
         if (!isOpen) throw lost(ended.await())
-        if (unsentBytes > MAX_UNSENT_BYTES) throw unavailable("the send buffer is full ($unsentBytes bytes)")
+        // Pings and new tokens keep the session open, so a backlog must not block them.
+        val essential = request.ping != null || request.refresh != null
+        if (!essential && unsentBytes > MAX_UNSENT_BYTES) throw unavailable("the send buffer is full ($unsentBytes bytes)")
         val response = CompletableDeferred<Frame>()
         val id = call(request, { response.completeExceptionally(it) }, { response.complete(it) })
         try {

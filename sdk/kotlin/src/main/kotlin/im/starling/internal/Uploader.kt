@@ -61,6 +61,7 @@ internal class Uploader(
         var offset: Long? = null
         var partBytes = FIRST_PART_BYTES
         var failures = 0
+        var renewed = false
         while (offset == null || offset < size) {
             val part = offset?.let { from -> read { readPart(it, from, minOf(partBytes, size - from)) } }
             val started = System.nanoTime()
@@ -68,15 +69,19 @@ internal class Uploader(
                 offset = transfer(link, offset, part)
             } catch (e: StarlingError) {
                 // After a conflict, the node knows where to continue. A link can expire while the client is offline.
-                val expired = e.code == "forbidden" && failures == 0
+                val expired = e.code == "forbidden" && !renewed
                 if (!e.retryable && e.code != "conflict" && !expired) throw e
+                renewed = renewed || expired
                 offset = null
                 partBytes = FIRST_PART_BYTES
                 delay(retryDelay(failures++, e))
                 if (expired || failures % FAILURES_PER_LINK == 0) link = begin()
                 continue
             }
-            if (part != null) failures = 0
+            if (part != null) {
+                failures = 0
+                renewed = false
+            }
             if (part != null && System.nanoTime() - started < QUICK_PART_NANOS) partBytes = minOf(partBytes * 2, MAX_PART_BYTES)
             onProgress(offset, size)
         }
