@@ -125,6 +125,17 @@ test('a failed message outlasts a change of room, and can be retried or discarde
   assert.deepEqual([texts(result), result.messages.at(-1).key], [['one'], one.key])
 })
 
+test('a message that arrives without an ack replaces its unsent copy', async (t) => {
+  const room = await createRoom(await cluster.connect(t, 'bob'), 'members')
+  const view = renderHooks(t, cluster, { user: 'alice', room: room.name }, useRoom)
+  const { id } = (await view.until((v) => !v.loading)).send('once')
+  await view.until((v) => v.messages.at(-1).status === 'failed')
+  const otherDevice = (await cluster.connect(t, 'alice')).room(room.name)
+  await otherDevice.join().committed
+  const { seq } = await otherDevice.send('once', { id }).committed
+  assert.deepEqual(texts(await view.until((v) => v.messages.some((message) => message.seq === seq))), ['once'])
+})
+
 test('paging keeps at most 600 messages, without gaps', async (t) => {
   const room = await createRoom(await cluster.connect(t, 'bob'))
   await sendMany(room, 'm', 700)
