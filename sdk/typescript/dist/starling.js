@@ -4540,6 +4540,7 @@ var Entrance = class {
   /** Returns a link to the first node that connects and lets the client in. */
   async enter(origins2, push, closing) {
     let last2;
+    let expired = false;
     for (let left = origins2; left.length > 0; ) {
       throwIfAborted(closing);
       const resume = this.#resume;
@@ -4555,6 +4556,7 @@ var Entrance = class {
         last2 = why;
         const refused = why.code === "unauthenticated" || why.code === "token_expired";
         if (refused && resume) this.#resume = "";
+        else if (why.code === "token_expired" && !expired) expired = true;
         else if (why.code === "token_expired") throw new StarlingError("unauthenticated", "getToken returned a token that has expired", { cause: why });
         else if (final(why)) break;
         else left = left.filter((other) => other !== origin);
@@ -5066,14 +5068,15 @@ var Outbox = class {
   messages(room) {
     return [...this.#lanes].filter(([name]) => room === void 0 || name === room).flatMap(([, l]) => [...l.accepted, ...l.open]).sort((a, b) => a.place - b.place).map((s) => s.message);
   }
-  add(message) {
+  /** `maybe`: an earlier client may have sent it. */
+  add(message, maybe = false) {
     let lane = this.#lanes.get(message.room);
     if (!lane) {
       lane = { attempt: this.#attempt, open: [], next: 0, accepted: /* @__PURE__ */ new Set(), calls: 0, held: false, delay: 0, failures: 0 };
       this.#lanes.set(message.room, lane);
     }
     this.size++;
-    lane.open.push({ place: ++this.#place, message, calling: false, maybe: false });
+    lane.open.push({ place: ++this.#place, message, calling: false, maybe });
     this.#pump(lane);
   }
   /** Gives it a session, of whose calls so many may be open, or takes it away once it is over. */
@@ -6353,17 +6356,20 @@ var Client = class _Client extends Emitter {
   static async connect(options) {
     throwIfAborted(options.signal);
     const client = new _Client(options);
-    const begun = Promise.race([client.#keeper.once("up", options.signal), client.#keeper.once("end").then((why) => {
+    const waiting = abortController();
+    const stopped = until([options.signal, waiting.signal], Infinity, (signal) => client.#keeper.once("end", signal)).then((why) => {
       throw why;
-    })]);
+    });
+    const stored = client.#keeper.once("up").then(() => client.#persistence.load());
     void client.#keeper.run();
     try {
-      await begun;
-      await client.#restore();
+      client.#restore(await Promise.race([stopped, stored]));
       return client;
     } catch (e) {
       client.close();
       throw e;
+    } finally {
+      waiting.abort();
     }
   }
   /** Returns the room with this ID, always as the same object. It makes no request. */
@@ -6491,10 +6497,10 @@ var Client = class _Client extends Emitter {
     return new Outgoing(id, room, this.user, body, at, stored, (is) => this.#rooms.get(room)?.emit("outgoing", is));
   }
   /** Sends what an earlier page or process has left, before anything else. */
-  async #restore() {
-    for (const { body, place } of await this.#persistence.load()) {
+  #restore(stored) {
+    for (const { body, place } of stored) {
       this.#place = Math.max(this.#place, place);
-      this.#outbox.add(this.#outgoing(body.value.clientMsgId, body.value.room, body, place, Promise.resolve(true)));
+      this.#outbox.add(this.#outgoing(body.value.clientMsgId, body.value.room, body, place, Promise.resolve(true)), true);
     }
   }
   #up({ session, welcome }) {

@@ -1,5 +1,5 @@
 import { fromBinary } from '@bufbuild/protobuf'
-import { throwIfAborted } from './abort.js'
+import { abortController, throwIfAborted } from './abort.js'
 import type { Conversation } from './conversation.js'
 import { Memory, networkType } from './dial.js'
 import { Emitter } from './emitter.js'
@@ -18,7 +18,7 @@ import { Persistence } from './persistence.js'
 import { type Range, Room, inboxOf } from './room.js'
 import type { Session } from './session.js'
 import { decodeUtf8 } from './utf8.js'
-import { pause } from './wait.js'
+import { pause, until } from './wait.js'
 import { webSocket } from './websocket.js'
 import { webTransport } from './webtransport.js'
 
@@ -96,15 +96,18 @@ export class Client extends Emitter<ClientEvents> {
   static async connect(options: Options): Promise<Client> {
     throwIfAborted(options.signal)
     const client = new Client(options)
-    const begun = Promise.race([client.#keeper.once('up', options.signal), client.#keeper.once('end').then((why) => { throw why })])
+    const waiting = abortController()
+    const stopped = until([options.signal, waiting.signal], Infinity, (signal) => client.#keeper.once('end', signal)).then((why) => { throw why })
+    const stored = client.#keeper.once('up').then(() => client.#persistence.load())
     void client.#keeper.run()
     try {
-      await begun
-      await client.#restore()
+      client.#restore(await Promise.race([stopped, stored]))
       return client
     } catch (e) {
       client.close()
       throw e
+    } finally {
+      waiting.abort()
     }
   }
 
@@ -252,10 +255,10 @@ export class Client extends Emitter<ClientEvents> {
   }
 
   /** Sends what an earlier page or process has left, before anything else. */
-  async #restore(): Promise<void> {
-    for (const { body, place } of await this.#persistence.load()) {
+  #restore(stored: readonly { body: Sendable; place: number }[]): void {
+    for (const { body, place } of stored) {
       this.#place = Math.max(this.#place, place)
-      this.#outbox.add(this.#outgoing(body.value.clientMsgId, body.value.room, body, place, Promise.resolve(true)))
+      this.#outbox.add(this.#outgoing(body.value.clientMsgId, body.value.room, body, place, Promise.resolve(true)), true)
     }
   }
 

@@ -42,6 +42,7 @@ export class Entrance {
   /** Returns a link to the first node that connects and lets the client in. */
   async enter(origins: readonly string[], push: Hears, closing: AbortSignal): Promise<Link> {
     let last: unknown
+    let expired = false
     for (let left = origins; left.length > 0;) {
       throwIfAborted(closing)
       const resume = this.#resume
@@ -57,6 +58,7 @@ export class Entrance {
         last = why
         const refused = why.code === 'unauthenticated' || why.code === 'token_expired'
         if (refused && resume) this.#resume = '' // the same node takes a new token
+        else if (why.code === 'token_expired' && !expired) expired = true // it may have expired during a slow dial
         else if (why.code === 'token_expired') throw new StarlingError('unauthenticated', 'getToken returned a token that has expired', { cause: why })
         else if (final(why)) break
         else left = left.filter((other) => other !== origin)

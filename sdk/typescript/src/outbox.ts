@@ -55,14 +55,15 @@ export class Outbox {
       .flatMap(([, l]) => [...l.accepted, ...l.open]).sort((a, b) => a.place - b.place).map((s) => s.message)
   }
 
-  add(message: Outgoing): void {
+  /** `maybe`: an earlier client may have sent it. */
+  add(message: Outgoing, maybe = false): void {
     let lane = this.#lanes.get(message.room)
     if (!lane) {
       lane = { attempt: this.#attempt, open: [], next: 0, accepted: new Set(), calls: 0, held: false, delay: 0, failures: 0 }
       this.#lanes.set(message.room, lane)
     }
     this.size++
-    lane.open.push({ place: ++this.#place, message, calling: false, maybe: false })
+    lane.open.push({ place: ++this.#place, message, calling: false, maybe })
     this.#pump(lane)
   }
 

@@ -130,6 +130,28 @@ test('the outbox survives a restart in a key-value storage, for its user only', 
   assert.deepEqual([[...storage.values.keys()], errors.length], [['theme'], 1])
 })
 
+test('a restored message that is refused has an unknown outcome', { timeout }, async (t) => {
+  const [storage, name] = [new SlowStorage(), fresh('channel')]
+  await (await join(t, 'bob')).room(name).create('channel').committed
+  const before = await join(t, 'alice', { storage })
+  await before.suspend()
+  await before.room(name).send('not allowed').stored
+  before.close()
+  const [restored] = (await join(t, 'alice', { storage })).outgoing()
+  await assert.rejects(restored.committed, (error) => error.unknown && !error.cause.unknown)
+})
+
+test('connect can be aborted while the storage stalls', { timeout }, async () => {
+  const stop = new AbortController()
+  const storage = { getAllKeys: () => new Promise(() => stop.abort()) }
+  await assert.rejects(connect({ servers, getToken: () => tokenOf('alice'), storage, signal: stop.signal }), { name: 'AbortError' })
+})
+
+test('a token that has expired on its way is replaced once', { timeout }, async (t) => {
+  const lives = [-100, 600]
+  assert.equal((await join(t, 'alice', { getToken: () => tokenOf('alice', lives.shift()) })).state, 'connected')
+})
+
 test('a message that is committed before it is stored does not stay in the storage', { timeout }, async (t) => {
   const storage = new SlowStorage()
   const alice = await join(t, 'alice', { storage })
