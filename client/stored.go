@@ -95,6 +95,17 @@ func (c *Client) store(s *send) error {
 	if frame.GetPublish().GetDetail().GetStream().GetState() == wire.StreamState_STREAM_STATE_OPEN {
 		return nil // after a restart, nobody would write its text
 	}
+	// Close waits for the write. Afterwards the next client may use the same keys.
+	c.mu.Lock()
+	ended := cmp.Or(c.end, context.Cause(c.ctx))
+	if ended == nil {
+		c.work.Add(1)
+		defer c.work.Done()
+	}
+	c.mu.Unlock()
+	if ended != nil {
+		return s.givenUp(ended)
+	}
 	key := fmt.Sprintf("%s%020d", c.stored.prefix, c.stored.last.Add(1))
 	value, err := frame.MarshalVT()
 	if err == nil {

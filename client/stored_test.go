@@ -100,6 +100,21 @@ func TestStoredSendsSurviveClose(t *testing.T) {
 	})
 }
 
+func TestSendAfterCloseIsNotStored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		storage := newFaultyStorage(t)
+		c := newWorld(t).dialStored(Config{Storage: storage})
+		c.Close()
+		for range 30 { // each takes one of two paths at random
+			_, err := c.Room("r").Send(t.Context(), "late")
+			if _, ok := errors.AsType[*Rejected](err); !ok {
+				t.Fatalf("the send ended with %v", err)
+			}
+		}
+		storage.expect(t, 0)
+	})
+}
+
 func TestStorageFailures(t *testing.T) {
 	full := errors.New("the disk is full")
 	for _, test := range []struct {
