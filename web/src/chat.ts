@@ -172,6 +172,8 @@ export interface Room {
   /** Where a file is. */
   file(id: string): Promise<FileLinks>
   retry(line: Line): void
+  /** Removes a failed message. */
+  discard(line: Line): void
   edit(line: Line, text: string, mentions: string[]): Promise<void>
   recall(line: Line): Promise<void>
   react(line: Line, key: string): Promise<void>

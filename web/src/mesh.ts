@@ -1,7 +1,7 @@
 import { type Client, type Conversation as Known, connect, directRoom, inboxOf } from '@starling-im/client'
 import { type ReadonlySignal, computed, signal } from '@preact/signals'
 import type { Chat, Conversation, Line, Link, Users } from './chat'
-import { Inbox, isListed, namedMentions, otherUser, possibleMentions } from './core'
+import { Inbox, isListed, namedMentions, otherUser, possibleMentions, unsentOf } from './core'
 import { plainText } from './lines'
 import { startNotifications } from './notifications'
 import { hearPresence } from './presence'
@@ -30,6 +30,7 @@ const firstWrite = 3000
 /** Signs in, and returns what the page shows of the mesh. */
 export async function enter(token: string): Promise<Chat> {
   const client = await connect({ ...(await ways(token)), getToken: () => token, agent: 'starling-web' })
+  unsentOf(client) // keeps restored messages that fail before their room is opened
   hearPresence(client)
   const users: Users = new MeshUsers(client, () => conversations.peek().flatMap((c) => c.other ?? c.last?.user ?? []))
   const conversations: ReadonlySignal<Conversation[]> = await follow(client, users)

@@ -198,6 +198,10 @@ export class MeshRoom implements Room {
     this.unreadAfter.value = 0
   }
 
+  discard(line: Line) {
+    unsentOf(this.client).discard({ room: this.id, key: line.id })
+  }
+
   edit(line: Line, text: string, mentions: string[]) {
     return this.#done(this.#room.edit(line.seq, text, { mentions }))
   }

@@ -26,6 +26,7 @@ const chinese: Record<string, string> = {
   read: '已读',
   'not sent': '未发送',
   'Try again': '重试',
+  Discard: '丢弃',
   'New messages': '新消息',
   'Jump to latest': '回到最新',
   'Show earlier messages': '加载更早的消息',

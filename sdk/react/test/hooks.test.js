@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { directRoom } from '@starling-im/client'
+import { connect, directRoom } from '@starling-im/client'
 import { profilesOf } from '@starling-im/client/profiles'
 import { openStream } from '@starling-im/client/streams'
 import * as hooks from '@starling-im/react/hooks'
 import { useEffect } from 'react'
+import WebSocket from 'ws'
 import { createRoom, fresh, numbered, sendMany, startCluster, startProxy } from './cluster.js'
 import { renderHooks, texts } from './render.js'
 
@@ -125,6 +126,31 @@ test('a failed message outlasts a change of room, and can be retried or discarde
   assert.deepEqual([texts(result), result.messages.at(-1).key], [['one'], one.key])
 })
 
+test('a restored message that fails while another room is shown is kept', async (t) => {
+  const bob = await cluster.connect(t, 'bob')
+  const [room, other] = [await createRoom(bob, 'members'), await createRoom(bob)]
+  const items = new Map()
+  const storage = {
+    getAllKeys: () => [...items.keys()],
+    getItem: (key) => items.get(key) ?? null,
+    setItem: (key, value) => void items.set(key, value),
+    removeItem: (key) => void items.delete(key),
+  }
+  const earlier = await connect({ servers: cluster.url, getToken: () => cluster.token('alice'), WebSocket, storage })
+  await earlier.suspend()
+  const closed = assert.rejects(earlier.room(room.name).send('offline').committed, { code: 'closed' })
+  await earlier.suspend() // waits for the storage
+  earlier.close()
+  await closed
+
+  const view = renderHooks(t, cluster, { user: 'alice', room: other.name, provider: { storage } }, useRoom)
+  const { client } = await view.until((v) => !v.loading)
+  await Promise.allSettled(client.outgoing().map(({ committed }) => committed))
+  view.update({ room: room.name })
+  const last = (await view.until((v) => !v.loading)).messages.at(-1)
+  assert.deepEqual([last?.text, last?.status], ['offline', 'failed'])
+})
+
 test('a message that arrives without an ack replaces its unsent copy', async (t) => {
   const room = await createRoom(await cluster.connect(t, 'bob'), 'members')
   const view = renderHooks(t, cluster, { user: 'alice', room: room.name }, useRoom)
@@ -221,6 +247,28 @@ test('conversations, typing, presence and profiles follow the other user', async
   await view.until((v) => v.presence.get(other) === 'away' && v.own.get(me) === 'online')
   await profilesOf(bob).set({ name: 'Bob B.' })
   await view.until((v) => v.profile.name === 'Bob B.')
+})
+
+test('a change of presence to null shows the user as offline', async (t) => {
+  const user = fresh('alice')
+  const watcher = renderHooks(t, cluster, { user: 'bob' }, () => hooks.usePresence([user]))
+  const view = renderHooks(t, cluster, { user }, hooks.useClient)
+  await watcher.until((states) => states.get(user) === 'online')
+  view.update({ provider: { presence: null } })
+  await watcher.until((states) => states.get(user) === 'offline')
+})
+
+test('a timed mute ends without a change in the inbox', async (t) => {
+  const user = fresh('alice')
+  const name = directRoom(user, 'bob')
+  await (await cluster.connect(t, 'bob')).room(name).send('hello').committed
+  const view = renderHooks(t, cluster, { user }, () => ({ ...hooks.useConversations(), client: hooks.useClient() }))
+  const { client } = await view.until((v) => v.unread === 1)
+  const muteFor = (ms) => client.room(name).mark({ muted: new Date(Date.now() + ms) }).committed
+  await muteFor(365 * 86_400_000)
+  await view.until((v) => v.unread === 0 && v.conversations[0].muted)
+  await muteFor(1000)
+  await view.until((v) => v.unread === 1 && !v.conversations[0].muted)
 })
 
 test('a streamed message grows, resumes after a lost connection, and can be cancelled', async (t) => {

@@ -84,6 +84,7 @@ export function Message({ line, room, follows, answers, latestAnswer = false, dr
           <>
             <small>{line.problem}</small>
             <button onClick={() => room.retry(line)}>{say('Try again')}</button>
+            <button onClick={() => room.discard(line)}>{say('Discard')}</button>
           </>
         )}
       </div>

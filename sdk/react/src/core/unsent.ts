@@ -13,6 +13,7 @@ export class Unsent {
 
   constructor(client: Client) {
     this.#client = client
+    for (const message of client.outgoing()) this.keep(message)
   }
 
   /** Returns the failed and pending messages of a room. */
@@ -72,7 +73,10 @@ export class Unsent {
 
 const instances = new WeakMap<Client, Unsent>()
 
-/** Returns the unsent messages of a client, always as the same object. */
+/**
+ * Returns the unsent messages of a client, always as the same object. Call it right after connecting, because a message
+ * that the client restored from its storage can fail before its room is shown.
+ */
 export function unsentOf(client: Client): Unsent {
   const unsent = instances.get(client) ?? new Unsent(client)
   instances.set(client, unsent)

@@ -1,5 +1,5 @@
 import type { Conversation } from '@starling-im/client'
-import { useMemo } from 'react'
+import { useEffect, useMemo, useState } from 'react'
 import { emptyInbox, Inbox, isListed, otherUser } from '../core/inbox.js'
 import { useClient } from './provider.js'
 import { SharedStores, useSharedStore } from './shared.js'
@@ -29,18 +29,38 @@ const inboxes = new SharedStores<Inbox, []>(emptyInbox, (client) => {
 })
 
 const timeOf = (conversation: Conversation) => conversation.last?.time.getTime() ?? 0
+const muteEndOf = (conversation: Conversation) => conversation.mutedUntil?.getTime() ?? 0
+
+/** The longest delay of `setTimeout`, in milliseconds. */
+const maxDelay = 2 ** 31 - 1
+
+/** Renders again whenever a mute ends. Returns a time up to which all mutes have ended. */
+function useMuteTimer(byRoom: ReadonlyMap<string, Conversation>): number {
+  const [passed, setPassed] = useState(0)
+  useEffect(() => {
+    const ends = [...byRoom.values()].map(muteEndOf).filter((end) => end > passed)
+    if (ends.length === 0) return
+    const now = Date.now()
+    const next = ends.reduce((a, b) => Math.min(a, b), now + maxDelay)
+    const timer = setTimeout(() => setPassed(Math.max(next, Date.now())), Math.max(0, next - now))
+    return () => clearTimeout(timer)
+  }, [byRoom, passed])
+  return passed
+}
 
 /** Returns the user's conversations, and keeps them current. */
 export function useConversations(): Conversations {
   const client = useClient()
   const { byRoom, loading, error, hasMore } = useSharedStore(inboxes, client)
   const loadMore = useMemo(() => async () => inboxes.peek(client)?.loadMore(), [client])
+  const passed = useMuteTimer(byRoom)
   return useMemo(() => {
+    const now = Math.max(passed, Date.now())
     const conversations = [...byRoom.values()]
       .filter(isListed)
-      .map((c) => ({ ...c, otherUser: otherUser(client?.user ?? '', c.room), muted: (c.mutedUntil?.getTime() ?? 0) > Date.now() }))
+      .map((c) => ({ ...c, otherUser: otherUser(client?.user ?? '', c.room), muted: muteEndOf(c) > now }))
       .sort((a, b) => Number(b.pinned) - Number(a.pinned) || timeOf(b) - timeOf(a))
     const unread = conversations.reduce((sum, c) => sum + (c.muted || c.archived ? 0 : c.unread), 0)
     return { conversations, unread, loading, error, hasMore, loadMore }
-  }, [client, byRoom, loading, error, hasMore, loadMore])
+  }, [client, byRoom, passed, loading, error, hasMore, loadMore])
 }

@@ -1,5 +1,6 @@
 import { type Client, type ClientState, connect, type Options, StarlingError } from '@starling-im/client'
 import { createContext, type ReactNode, useContext, useEffect, useMemo, useRef, useState, useSyncExternalStore } from 'react'
+import { unsentOf } from '../core/unsent.js'
 
 /** The provider's own connection. It takes the options of `connect`. */
 interface ConnectProps extends Omit<Options, 'signal'> {
@@ -14,7 +15,7 @@ interface ClientProps {
 }
 
 export type StarlingProviderProps = (ConnectProps | ClientProps) & {
-  /** The presence that others see. Default: `online`. With `null`, the provider reports none. */
+  /** The presence that others see. Default: `online`. With `null`, the provider reports none, and replaces its earlier report with `offline`. */
   presence?: 'online' | 'away' | 'offline' | null
   children?: ReactNode
 }
@@ -37,15 +38,21 @@ export function StarlingProvider({ children, presence = 'online', ...props }: St
   const given = useGivenSession(props.client)
   const session = own ?? given
   const { client } = session
+  const reportedTo = useRef<Client>(undefined)
   useEffect(() => {
-    if (presence) client?.setPresence(presence)
+    if (presence || client === reportedTo.current) client?.setPresence(presence ?? 'offline')
+    reportedTo.current = presence ? client : undefined
   }, [client, presence])
   return <SessionContext value={session}>{children}</SessionContext>
 }
 
 function useGivenSession(client: Client | undefined): Session {
   const [ended, setEnded] = useState<{ client: Client; error: Error }>()
-  useEffect(() => client?.on('end', (error) => setEnded({ client, error })), [client])
+  useEffect(() => {
+    if (!client) return
+    unsentOf(client)
+    return client.on('end', (error) => setEnded({ client, error }))
+  }, [client])
   const error = ended?.client === client ? ended?.error : undefined
   return useMemo(() => ({ identity: JSON.stringify([client?.app, client?.user]), client, error }), [client, error])
 }
@@ -103,6 +110,7 @@ function openSession(props: () => ConnectProps, onChange: (change: Partial<Sessi
         client.close()
         throw new StarlingError('bad_request', `getToken signed in ${JSON.stringify(client.user)}, but the user is ${JSON.stringify(user)}`)
       }
+      unsentOf(client)
       client.on('state', (state) => state === 'connected' && report({ error: undefined }))
       client.on('end', (error) => report({ error }))
       report({ client, error: undefined })
