@@ -63,7 +63,7 @@ func (j *judged) disturbRoom(name, fault string) {
 // Each answer of a counting function equals the number of messages up to its question, while the
 // room's leaders are killed and the room is moved.
 func TestFunctionCountsThroughKillsAndAMove(t *testing.T) {
-	t.Parallel()
+	// Not parallel: the function worker has a low priority, and other tests' nodes would starve it.
 	j := judgedMesh(t)
 	deploySource(t, j.admin, cli.DevApp, "counter", countingFunction)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
