@@ -18,7 +18,12 @@ import (
 
 func quickSnapshots(cfg *Config) {
 	cfg.SnapshotEvery, cfg.TrailingLogs, cfg.SnapshotInterval = 20, 10, 50*time.Millisecond
-	cfg.BufferBytes = 64 << 10 // some flushes are batches, and some are tables
+}
+
+// quickFlushes is quickSnapshots with buffers so small that some flushes are tables.
+func quickFlushes(cfg *Config) {
+	quickSnapshots(cfg)
+	cfg.BufferBytes = 64 << 10
 }
 
 // TestCrashes lets all disks forget what was not synced, at 50 moments, or 500
@@ -29,7 +34,7 @@ func TestCrashes(t *testing.T) {
 		worlds = 10
 	}
 	for seed := range worlds {
-		if lost := crashes(t, seed, quickSnapshots, func(*cluster) {}); len(lost) > 0 {
+		if lost := crashes(t, seed, quickFlushes, func(*cluster) {}); len(lost) > 0 {
 			t.Errorf("seed %d: %s", seed, some(lost))
 		}
 	}
