@@ -85,8 +85,7 @@ func (n *Node) openStore() (*consensus.Host, error) {
 	return consensus.Open(consensus.Config{
 		Node: a.cfg.Node, Dir: a.cfg.Data, FS: a.env.FS, NoSync: a.cfg.NoSync, Files: min(a.env.Files/8, 1000),
 		SnapshotEvery: a.hooks.SnapshotEvery, TrailingLogs: a.hooks.SnapshotEvery / 2,
-		BufferBytes: int(a.hooks.SnapshotEvery) << 11,
-		Machine:     a.replicas.NewMachine, Left: a.replicas.Left, Dial: a.peers.DialRaft, Nodes: a.cluster.NodeNames,
+		Machine: a.replicas.NewMachine, Left: a.replicas.Left, Dial: a.peers.DialRaft, Nodes: a.cluster.NodeNames,
 		RTT: a.mesh.LeastRTT, Now: a.env.Now, Log: a.log,
 		Join: func(group uint32) (consensus.Group, bool) {
 			_, known := a.cluster.State().Group(group)

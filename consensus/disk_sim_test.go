@@ -20,7 +20,7 @@ import (
 func TestFault02PowerGoesAtAnyWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rng := rand.New(rand.NewPCG(3, 4))
-		c := newCluster(t, quickFlushes, "a", "b", "c")
+		c := newCluster(t, quickSnapshots, "a", "b", "c")
 		disks := map[string]*simdisk.Disk{}
 		for i, name := range c.names {
 			disks[name] = simdisk.New(uint64(i))

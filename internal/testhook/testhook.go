@@ -48,8 +48,7 @@ type Hooks struct {
 	QuickShiftRelease bool
 
 	// SnapshotEvery is the number of Raft entries between snapshots. Half as many are kept
-	// after a snapshot, so that a replica that was away needs one. The write buffers shrink with it.
-	// 0 means the default.
+	// after a snapshot, so that a replica that was away needs one. 0 means the default.
 	SnapshotEvery uint64
 
 	// OnEventsReceived is called for each frame of events from an upstream node.
