@@ -18,7 +18,7 @@ type buffer struct {
 	tail  []record  // newer than tree, in order of writing
 	chunk []byte    // its spare capacity is for the next records
 	bytes int       // an estimate of the memory, including that of overwritten records
-	since time.Time // of the first write
+	since time.Time // when the first write came; zero if there is none
 }
 
 // record is a write. It is immutable.

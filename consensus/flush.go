@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	// bufferShare divides Config.BufferBytes into the size at which one group flushes.
+	// A group flushes when it holds Config.BufferBytes/bufferShare bytes.
 	bufferShare = 4
-	// ingestShare divides it into the smallest flush that becomes a table. Each table overlaps the
+	// A flush of at least BufferBytes/ingestShare bytes becomes a table. Each table overlaps the
 	// previous ones, so many small ones would cost more compaction than the memtable does.
 	ingestShare = 16
-	// smallestShare divides it into the smallest flush that is worth making space for other groups.
+	// When all groups together hold BufferBytes, those with BufferBytes/smallestShare bytes flush.
 	smallestShare = 1024
 	// maxBufferAge is how long a group keeps a buffer that does not fill.
 	maxBufferAge = 30 * time.Second
@@ -49,7 +49,7 @@ func (f *fsm) flushIfDue(wait bool) {
 		return
 	}
 	write := f.beginFlush()
-	go func() { // close waits for flushing
+	go func() { // fsm.close waits for this goroutine by taking f.flushing
 		defer f.flushing.Unlock()
 		_ = write() // an error has broken the store
 	}()
@@ -62,8 +62,8 @@ func (f *fsm) flush() error {
 	return f.beginFlush()()
 }
 
-// beginFlush fixes the content of a flush, and returns the function that writes it. The caller
-// holds flushing until that has returned.
+// beginFlush freezes the content of a flush, and returns the function that writes it. The caller
+// holds f.flushing until that has returned.
 func (f *fsm) beginFlush() func() error {
 	f.state.Lock()
 	defer f.state.Unlock()

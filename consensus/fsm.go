@@ -66,9 +66,9 @@ type fsm struct {
 	flushing slowLock // held from the start to the end of a flush; taken before state
 	state    slowLock // guards the next four fields; held while entries are applied
 	buffer   *buffer
-	buffered position              // of buffer
+	buffered position              // the last entry whose writes are in buffer
 	newer    *buffer               // during a flush, the writes that it does not cover
-	clone    *btree.BTreeG[record] // of buffer, shared by readers until the next write
+	clone    *btree.BTreeG[record] // a copy of buffer that readers share until the next write
 
 	mu  sync.Mutex
 	pos position

@@ -41,7 +41,7 @@ test("search works if nodes do not know the device's time zone", { timeout }, as
   await assert.rejects(searchPage(alice, 'starling', { room, timeZone: 'Etc/Unknown' }), { code: 'bad_request' })
 })
 
-test('a browser without Web Push can log out, and is told why it cannot subscribe', { timeout }, async (t) => {
+test('a browser without Web Push can log out, and gets an error with the reason when it subscribes', { timeout }, async (t) => {
   const [alice, registration] = [await join(t, fresh('alice')), { scope: 'https://chat.example.org/' }]
   await assert.rejects(subscribeBrowser(alice, registration), { code: 'unsupported' })
   await closeNotifications(registration, () => true)
