@@ -1,5 +1,7 @@
 package relay
 
+import "github.com/starling-im/starling/wire"
+
 // A position is how far somebody has read a topic.
 type position struct {
 	after uint64
@@ -27,6 +29,9 @@ type cursor struct {
 	barred   bool   // nor may this user: nothing is sent until that changes
 	unwatch  func() // ends the frames of what is pending; likewise, nil = there are none
 	gone     bool   // waits for nothing any more; guarded by the topic's lock
+
+	// final is set in a cursor that only carries the error of an ended subscription: see farewell.
+	final *wire.Error
 }
 
 // advance returns the events to send now, at most chunkBytes of frame or one, from a block

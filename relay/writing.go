@@ -127,6 +127,10 @@ func (s *Session) write(buf *[]byte) {
 		if c == nil {
 			break
 		}
+		if c.final != nil {
+			out = wire.AppendMessage(out, errorFrame(c.follow, c.final))
+			continue
+		}
 		got, more, err := c.advance(history)
 		// Of the first event of a room only who followed it before needs to be told.
 		judges := err == nil && s.judges(c, got.rights) && (c.after > 1 || c.early)
@@ -156,7 +160,7 @@ func (s *Session) write(buf *[]byte) {
 		*buf = out[:0]
 	}
 	s.mu.Lock()
-	if events == 0 {
+	if len(out) == wire.Headroom {
 		s.rest()
 		again := s.turn(queued)
 		s.mu.Unlock()
@@ -274,12 +278,13 @@ func (s *Session) fail(c *cursor, err error) {
 	}
 }
 
-// farewell ends a follow with the event that is being written, and says so when that has most likely
-// arrived: answers have a stream of their own, and would overtake it. On the stream of events the
-// error could come before the answer to the Follow, and be taken for that.
+// farewell ends a subscription with the event that is being written. The error takes the path of
+// events, because a response could overtake that event. It is delayed, because a client would take
+// an error that overtakes Followed for the response to its Follow.
 func (s *Session) farewell(c *cursor, err error) {
 	if s.finish(c) {
-		time.AfterFunc(readAgain, func() { s.replyError(c.follow, err) })
+		last := &cursor{session: s, follow: c.follow, topic: c.topic, final: wire.AsError(err)}
+		time.AfterFunc(readAgain, func() { s.enqueue(last) })
 	}
 }
 

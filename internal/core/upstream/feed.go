@@ -44,12 +44,25 @@ func (f feed) Run(ctx context.Context, id room.ID, duty relay.Duty, last func() 
 			f.cfg.Cluster.DirectoryLost()
 		}
 		if wire.Code(err) == wire.CodeDeleted { // deletion is permanent
-			f.cfg.Hub.End(id)
+			f.endDeleted(ctx, id)
 			<-ctx.Done()
 			return
 		}
 		backoff.Sleep(ctx, max(subscribeRetryDelay, time.Duration(wire.AsError(err).RetryAfterMs)*time.Millisecond))
 	}
+}
+
+// endDeleted ends the subscriptions of a room that was deleted before this node had subscribed to it.
+// If a replica confirms the deletion, subscribers first read the events up to it as history.
+func (u *Upstream) endDeleted(ctx context.Context, id room.ID) {
+	ctx, cancel := context.WithTimeout(ctx, subscribeTimeout)
+	defer cancel()
+	page, err := u.cfg.Router.Read(ctx, id, &wire.History{Limit: router.HeadOnly, Linearizable: true}, 0)
+	if err != nil || !page.Deleted {
+		u.cfg.Hub.End(id)
+		return
+	}
+	u.cfg.Hub.Begin(id, page.HeadSeq, page.Epoch)
 }
 
 // watchFunc blocks while a source of events should stay in use. The source is
