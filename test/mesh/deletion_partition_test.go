@@ -1,0 +1,54 @@
+package mesh_test
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/client"
+)
+
+// A subscriber receives a room's deletion even if its node has no replica and was partitioned then.
+func TestDeletionReachesPartitionedNode(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra", "iad", "sin", "gru")
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		time.Sleep(5 * time.Second) // wait for node discovery
+		const room = "~fra/news"
+		alice := w.dial("alice", 0)
+		created, err := alice.Create(t.Context(), room, client.AccessOpen)
+		ok(t, err)
+		time.Sleep(time.Second) // all replicas apply it
+		far := slices.IndexFunc(w.peers, func(p starling.Peer) bool { return len(w.nodes[p.ID].node.Holds("demo", room)) == 0 })
+		if far < 0 {
+			t.Fatal("every node has a replica")
+		}
+		bob := w.dial("bob", far)
+		subscription, err := bob.Follow(t.Context(), room, created.Seq)
+		ok(t, err)
+
+		var others []string
+		for _, p := range slices.Delete(slices.Clone(w.peers), far, far+1) {
+			others = append(others, w.host(p.ID))
+		}
+		w.net.Cut([]string{w.host(w.peers[far].ID)}, others)
+		time.Sleep(15 * time.Second) // the links time out
+		end := say(t, alice, client.Message{Room: room, Kind: client.KindDelete})
+		w.net.Heal()
+
+		if e, err := subscription.Next(t.Context()); err != nil || e.Seq != end {
+			t.Errorf("got %+v, %v; want the deletion", e, err)
+		}
+		if _, err := subscription.Next(t.Context()); !errors.Is(err, client.ErrDeleted) {
+			t.Errorf("the subscription ended with %v", err)
+		}
+		_, _ = alice.Close(), bob.Close()
+		w.stopAll()
+	})
+}
