@@ -71,6 +71,9 @@ const (
 	// bloomBits per key answer 99 % of the lookups of new idempotency keys
 	// without reading a block.
 	bloomBits = 10
+	// maxSublevels is the compaction backlog at which Pebble stops all writes, which costs a node its
+	// leaderships. Each ingested table can add a sublevel, so a busy node reaches the default of 12.
+	maxSublevels = 64
 )
 
 func openStore(cfg Config, fatal func(error)) (*store, error) {
@@ -170,6 +173,7 @@ func (s *store) options(cfg Config, lock *pebble.Lock) *pebble.Options {
 		MemTableSize:       uint64(memTable),
 		// A third memtable lets writes go on while one is flushed.
 		MemTableStopWritesThreshold: 3,
+		L0StopWritesThreshold:       maxSublevels,
 		// Pebble takes the memtables off this, of which there are two while one is flushed.
 		CacheSize:    blockCache + 2*memTable,
 		MaxOpenFiles: cfg.Files,
@@ -178,6 +182,9 @@ func (s *store) options(cfg Config, lock *pebble.Lock) *pebble.Options {
 		Logger:                     pebbleLogger{cfg.Log, s.fail},
 		// Pebble would try again at once, and for ever.
 		EventListener: &pebble.EventListener{BackgroundError: func(err error) { _ = s.fail(fmt.Errorf("pebble: %w", err)) }},
+	}
+	o.EventListener.WriteStallBegin = func(info pebble.WriteStallBeginInfo) {
+		cfg.Log.Warn("writes wait for a flush or compaction: the disk or the CPU is overloaded", "reason", info.Reason)
 	}
 	for i := range o.Levels {
 		o.Levels[i].FilterPolicy = bloom.FilterPolicy(bloomBits)
