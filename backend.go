@@ -2,6 +2,7 @@ package starling
 
 import (
 	"context"
+	"time"
 
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
@@ -68,10 +69,20 @@ func (b *backend) Readable(p relay.Peer, id room.ID) error {
 	return b.cluster.CheckTransit(id, b.router.LikelyGroup(id))
 }
 
+// confirmRefusalWithin limits the wait for the leader when a replica denies access.
+const confirmRefusalWithin = time.Second
+
 func (b *backend) Admit(ctx context.Context, p relay.Peer, id room.ID) (relay.Entry, error) {
 	page, err := b.router.Read(ctx, id, &wire.History{Limit: router.HeadOnly, User: p.Reader()}, 0)
 	if err != nil {
 		return relay.Entry{}, err
+	}
+	if page.Barred { // the replica may not have applied the user's join yet
+		ctx, cancel := context.WithTimeout(ctx, confirmRefusalWithin)
+		defer cancel()
+		if latest, err := b.router.Read(ctx, id, &wire.History{Limit: router.HeadOnly, User: p.Reader(), Linearizable: true}, 0); err == nil {
+			page = latest
+		}
 	}
 	return relay.Entry{Barred: page.Barred, First: page.FirstSeq, Upto: page.HeadSeq, Receipts: !page.NoReceipts, Silenced: page.Silenced}, nil
 }

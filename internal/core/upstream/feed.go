@@ -43,8 +43,7 @@ func (f feed) Run(ctx context.Context, id room.ID, duty relay.Duty, last func() 
 		if id == cluster.DirectoryRoom {
 			f.cfg.Cluster.DirectoryLost()
 		}
-		if wire.Code(err) == wire.CodeDeleted { // deletion is permanent
-			f.endDeleted(ctx, id)
+		if wire.Code(err) == wire.CodeDeleted && f.endDeleted(ctx, id) { // deletion is permanent
 			<-ctx.Done()
 			return
 		}
@@ -53,16 +52,22 @@ func (f feed) Run(ctx context.Context, id room.ID, duty relay.Duty, last func() 
 }
 
 // endDeleted ends the subscriptions of a room that was deleted before this node had subscribed to it.
-// If a replica confirms the deletion, subscribers first read the events up to it as history.
-func (u *Upstream) endDeleted(ctx context.Context, id room.ID) {
-	ctx, cancel := context.WithTimeout(ctx, subscribeTimeout)
+// Subscribers first read the events up to the deletion as history. It returns false if a retry may
+// succeed.
+func (u *Upstream) endDeleted(ctx context.Context, id room.ID) bool {
+	readCtx, cancel := context.WithTimeout(ctx, subscribeTimeout)
 	defer cancel()
-	page, err := u.cfg.Router.Read(ctx, id, &wire.History{Limit: router.HeadOnly, Linearizable: true}, 0)
-	if err != nil || !page.Deleted {
+	page, err := u.cfg.Router.Read(readCtx, id, &wire.History{Limit: router.HeadOnly}, 0)
+	switch {
+	case ctx.Err() != nil: // another feed may serve the room by now
+	case err == nil && page.Deleted:
+		u.cfg.Hub.Begin(id, page.HeadSeq, page.Epoch)
+	case err == nil, wire.AsError(err).Retryable: // the replica lags or is unreachable
+		return false
+	default:
 		u.cfg.Hub.End(id)
-		return
 	}
-	u.cfg.Hub.Begin(id, page.HeadSeq, page.Epoch)
+	return true
 }
 
 // watchFunc blocks while a source of events should stay in use. The source is

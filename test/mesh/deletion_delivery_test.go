@@ -52,3 +52,31 @@ func TestDeletionReachesPartitionedNode(t *testing.T) {
 		w.stopAll()
 	})
 }
+
+// A subscriber receives a room's deletion even if its node had not yet applied the end of a ban.
+func TestDeletionReachesLaggingReplica(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra", "iad", "sin")
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		time.Sleep(5 * time.Second) // wait for node discovery
+		const room = "~fra/news"
+		alice, bob := w.dial("alice", 0), w.dial("bob", 2)
+		_, err := alice.Create(t.Context(), room, client.AccessChannel)
+		ok(t, err)
+		say(t, alice, client.Message{Room: room, Kind: client.KindBan, Detail: &client.Detail{Subject: "bob"}})
+		time.Sleep(time.Second) // all replicas apply it
+		unbanned := say(t, alice, client.Message{Room: room, Kind: client.KindBan, Detail: &client.Detail{Subject: "bob", Undo: true}})
+		subscription, err := bob.Follow(t.Context(), room, unbanned)
+		ok(t, err)
+		end := say(t, alice, client.Message{Room: room, Kind: client.KindDelete})
+
+		if e, err := subscription.Next(t.Context()); err != nil || e.Seq != end {
+			t.Errorf("got %+v, %v; want the deletion", e, err)
+		}
+		_, _ = alice.Close(), bob.Close()
+		w.stopAll()
+	})
+}
