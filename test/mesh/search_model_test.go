@@ -156,7 +156,8 @@ func (m *searchModel) compare(user, query string) {
 	for _, e := range visible {
 		want = append(want, fmt.Sprint(e.room, " ", e.seq, " ", e.text))
 	}
-	ctx, cancel := context.WithTimeout(m.t.Context(), time.Minute)
+	// With two blocks per page, a search can take a hundred pages of several round trips each.
+	ctx, cancel := context.WithTimeout(m.t.Context(), 10*time.Minute)
 	defer cancel()
 	s := client.Search{Query: query, Limit: 3 + m.rng.IntN(60), Linearizable: m.rng.IntN(2) == 0}
 	for more := true; more; more = s.Cursor != "" {
