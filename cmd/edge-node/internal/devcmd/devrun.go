@@ -94,7 +94,8 @@ func (p *Processes) markReady() { p.Settle() }
 
 func (p *Processes) pid(node string) int { return p.PID(node) }
 
-// WaitReady returns when every group has a leader and has acked a publish.
+// WaitReady returns when every group has a leader and has acked a publish, and the feature level
+// has risen if it can.
 func WaitReady(ctx context.Context, shared *cli.App, c *home.Context) error {
 	a := &app{shared}
 	token, err := cli.TokenSource(c, directory.SystemApp, cli.OperatorClaims)
@@ -122,6 +123,7 @@ func (a *app) regionReady(ctx context.Context, mesh *home.Context, region string
 	if err := waitForLeaders(ctx, c); err != nil {
 		return fmt.Errorf("region %s is not ready: %w", region, err)
 	}
+	waitForLevel(ctx, c)
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	for i := 0; i < probes; i += probesAtOnce {
@@ -183,6 +185,29 @@ func waitForLeaders(ctx context.Context, c *client.Client) error {
 		case <-poll.C:
 		case <-ctx.Done():
 			return context.Cause(ctx)
+		}
+	}
+}
+
+// levelTimeout limits the wait for the feature level, which an offline node keeps from rising.
+const levelTimeout = 5 * time.Second
+
+// waitForLevel waits until the cluster has the highest feature level, unless a node holds it.
+// Before that, newer features are refused and rooms apply older rules.
+func waitForLevel(ctx context.Context, c *client.Client) {
+	ctx, cancel := context.WithTimeout(ctx, levelTimeout)
+	defer cancel()
+	poll := time.NewTicker(cli.ReadyPoll)
+	defer poll.Stop()
+	for {
+		info, err := admin.FeatureLevel.Call(ctx, c, admin.NoArgs{})
+		if err != nil || info.Level >= info.Supported || slices.ContainsFunc(info.Nodes, func(n admin.NodeLevel) bool { return n.Held }) {
+			return
+		}
+		select {
+		case <-poll.C:
+		case <-ctx.Done():
+			return
 		}
 	}
 }
