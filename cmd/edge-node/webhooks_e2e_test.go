@@ -97,7 +97,15 @@ func TestWebhooks(t *testing.T) {
 	secret := strings.TrimSpace(output(t, home, "", "webhooks", "put", cli.DevApp, "crm", fmt.Sprintf("http://%s/in", b.addr)))
 
 	replayWithKill(t, m)
-	waitFor(t, "the backend to hear all", func() bool { return len(b.told(secret, "#ubuntu")) >= 300 })
+	// Each restart of the backend lengthens the node's backoff, and takes seconds on a busy
+	// machine. The deadline therefore applies to progress, not to all deliveries together.
+	waitForAll := func(what string, count func() int) {
+		t.Helper()
+		for want := 50; want <= 300; want += 50 {
+			waitFor(t, fmt.Sprintf("%s of %d events", what, want), func() bool { return count() >= want })
+		}
+	}
+	waitForAll("delivery", func() int { return len(b.told(secret, "#ubuntu")) })
 
 	before := b.told(secret, "#ubuntu")
 	if said := output(t, home, "", "webhooks", "replay", cli.DevApp, "crm", "--room", "#ubuntu", "--from", "1"); said != "rooms scheduled for redelivery: 1\n" {
@@ -116,6 +124,6 @@ func TestWebhooks(t *testing.T) {
 		}
 		return n
 	}
-	waitFor(t, "the backend to hear all again", func() bool { return again() >= 300 })
+	waitForAll("redelivery", again)
 	m.stop(t)
 }
