@@ -40,6 +40,8 @@ type judged struct {
 	clients []*client.Client          // in the order of the nodes
 	readers map[string]*client.Client // by app, who read all that there is
 
+	transferTime time.Duration // extra time for replicas to catch up, if a large snapshot is due
+
 	rooms   []string
 	rec     *oracle.Recorder
 	lanes   []*lane
@@ -346,7 +348,7 @@ func (j *judged) equalReplicas() {
 			j.t.Logf("groups: %+v", groups)
 		}
 	}()
-	waitFor(j.t, "equal replicas of each group", func() bool {
+	waitWithin(j.t, patience+j.transferTime, "equal replicas of each group", func() bool {
 		var err error
 		if groups, err = cli.ListGroups(j.t.Context(), j.admin); err != nil {
 			j.t.Fatal(err)

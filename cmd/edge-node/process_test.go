@@ -187,12 +187,18 @@ var patience = func() time.Duration {
 // must not keep the processors from those they wait for.
 func waitFor(t *testing.T, what string, ok func() bool) {
 	t.Helper()
+	waitWithin(t, patience, what, ok)
+}
+
+// waitWithin is waitFor with a deadline of its own.
+func waitWithin(t *testing.T, limit time.Duration, what string, ok func() bool) {
+	t.Helper()
 	for began := time.Now(); ; {
 		looked := time.Now()
 		if ok() {
 			return
 		}
-		if time.Since(began) > patience {
+		if time.Since(began) > limit {
 			t.Fatal("no " + what)
 		}
 		time.Sleep(min(max(10*time.Millisecond, 4*time.Since(looked)), time.Second))
