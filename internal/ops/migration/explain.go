@@ -34,7 +34,11 @@ func (s *Service) findRoom(ctx context.Context, id room.ID) (g directory.Group, 
 	if id == cluster.DirectoryRoom {
 		return g, nil, wire.Errorf(wire.CodeBadRequest, "the directory is always in group 0: run edge-node groups explain 0")
 	}
-	if head, err = s.cfg.Router.Read(ctx, id, &wire.History{Limit: router.HeadOnly}, 0); err != nil {
+	head, err = s.cfg.Router.Read(ctx, id, &wire.History{Limit: router.HeadOnly}, 0)
+	if err == nil && head.HeadSeq == 0 { // a lagging replica may not have a new room yet
+		head, err = s.cfg.Router.Read(ctx, id, &wire.History{Limit: router.HeadOnly, Linearizable: true}, 0)
+	}
+	if err != nil {
 		return g, nil, err
 	}
 	if head.HeadSeq == 0 {

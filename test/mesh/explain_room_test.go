@@ -1,0 +1,37 @@
+package mesh_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/client"
+)
+
+// A room can be explained as soon as its creation is acknowledged, even on a node whose replica
+// has not applied the creation yet.
+func TestExplainNewRoomOnLaggingReplica(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra", "iad", "sin")
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		defer w.stopAll()
+		time.Sleep(10 * time.Second) // wait until fra-1 leads its region's group
+		const room = "~fra/news"
+		alice := w.dial("alice", 0)
+		defer alice.Close()
+		_, err := alice.Create(t.Context(), room, client.AccessOpen)
+		ok(t, err)
+		if len(w.nodes["sin-1"].node.Holds("demo", room)) > 0 {
+			t.Fatal("the replica in sin does not lag")
+		}
+		var plan admin.RoomPlan
+		ok(t, w.ask("sin-1", admin.ExplainRoom.Name, &plan, "demo", room))
+		if plan.Seq != 1 {
+			t.Errorf("seq is %d, want 1", plan.Seq)
+		}
+	})
+}
