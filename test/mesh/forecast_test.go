@@ -84,6 +84,11 @@ func TestLoadHistoryOutlivesARegionsOnlyNode(t *testing.T) {
 		for range 3 {
 			say(t, c, client.Message{Room: "lobby", Content: "hello"})
 		}
+		// Retries during the first elections count as sends too.
+		sends := value(t, scrape(w.nodes["sin-1"].node), "starling_sends_admitted_total")
+		if sends < 3 {
+			t.Fatalf("sin-1 admitted %v sends, want at least 3", sends)
+		}
 		time.Sleep(admin.LoadStep + 10*time.Second)
 		ok(t, c.Close())
 		// The largest record: five weeks without a gap.
@@ -97,7 +102,7 @@ func TestLoadHistoryOutlivesARegionsOnlyNode(t *testing.T) {
 		}
 		check := func(node string) {
 			t.Helper()
-			for series, want := range map[string][2]float64{admin.SeriesSessions: {1, 1}, admin.SeriesMessages: {1, 0.01}, admin.SeriesCPU: {float64(imported.Samples), 0}} {
+			for series, want := range map[string][2]float64{admin.SeriesSessions: {1, 1}, admin.SeriesMessages: {1, sends / admin.LoadStep.Seconds()}, admin.SeriesCPU: {float64(imported.Samples), 0}} {
 				var h admin.LoadRange
 				ok(t, w.ask(node, admin.LoadHistory.Name, &h, series, "sin"))
 				if len(h.Values) != int(want[0]) || math.Abs(float64(h.Values[0])-want[1]) > 1e-4 {
