@@ -96,7 +96,7 @@ func TestFault20EndsDuringSnapshot(t *testing.T) {
 	const messages, size = 1150, 30 << 10 // a log above SnapshotBytes
 	j := judgedMesh(t, "--regions", "fra", "--nodes", "3")
 	j.pause = 200 * time.Millisecond // the snapshot is what matters
-	// A busy machine looks like a congested link, on which bulk traffic gets 256 KiB/s.
+	// On a busy machine, the snapshot may be sent at the minimum bulk rate of 256 KiB/s.
 	j.transferTime = messages * size / (256 << 10) * time.Second
 	j.enter("lobby", "kitchen")
 	j.talk()

@@ -40,7 +40,7 @@ type judged struct {
 	clients []*client.Client          // in the order of the nodes
 	readers map[string]*client.Client // by app, who read all that there is
 
-	transferTime time.Duration // extra time for replicas to catch up, if a large snapshot is due
+	transferTime time.Duration // added to the timeout for replicas to catch up, for large snapshots
 
 	rooms   []string
 	rec     *oracle.Recorder

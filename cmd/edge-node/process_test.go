@@ -190,7 +190,7 @@ func waitFor(t *testing.T, what string, ok func() bool) {
 	waitWithin(t, patience, what, ok)
 }
 
-// waitWithin is waitFor with a deadline of its own.
+// waitWithin is like waitFor, but fails after limit instead of the default timeout.
 func waitWithin(t *testing.T, limit time.Duration, what string, ok func() bool) {
 	t.Helper()
 	for began := time.Now(); ; {

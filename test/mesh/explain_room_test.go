@@ -3,7 +3,6 @@ package mesh_test
 import (
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
@@ -15,11 +14,8 @@ func TestExplainNewRoomOnLaggingReplica(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "fra", "iad", "sin")
-		for _, p := range w.peers {
-			w.start(p.ID)
-		}
+		w.startAll()
 		defer w.stopAll()
-		time.Sleep(10 * time.Second) // wait until fra-1 leads its region's group
 		const room = "~fra/news"
 		alice := w.dial("alice", 0)
 		defer alice.Close()
