@@ -258,6 +258,14 @@ func TestDoctorNamesBadLinks(t *testing.T) {
 		detour.Store(0)
 		w.awaitFindings("fra-1", 30*time.Second)
 
+		// QUIC counts almost no loss on a link that carries only gossip. With a leader at its
+		// other end, each link of fra-3 carries Raft heartbeats too.
+		other := "fra-1"
+		if leaders, _ := w.leadersAndTerms(); leaders[0] == other {
+			other = "fra-2"
+		}
+		_, err := w.operate("groups.move-leader", other)
+		ok(w.t, err)
 		w.net.SetAccess(w.host("fra-3"), simnet.Access{Loss: 0.15})
 		w.awaitFindings("fra-1", 5*time.Minute, "warning link_lossy: node fra-3")
 	})
