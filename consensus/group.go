@@ -52,6 +52,7 @@ type group struct {
 // instance is one life of a group's Raft.
 type instance struct {
 	*raft.Raft
+	log     *fencedLog
 	stopped chan struct{} // closed when it answers no more
 	once    sync.Once
 	handing chan struct{} // full while it hands over
@@ -64,9 +65,16 @@ func (i *instance) stop() (wait func()) {
 	case <-time.After(handsOverAfter):
 	case <-i.stopped:
 	}
-	f := i.Shutdown()
-	i.once.Do(func() { close(i.stopped) })
-	return func() { _ = f.Error() }
+	wait = func() {} // Raft lets only the first caller of Shutdown wait
+	i.once.Do(func() {
+		f := i.Shutdown()
+		close(i.stopped)
+		wait = func() {
+			_ = f.Error()
+			i.log.close()
+		}
+	})
+	return wait
 }
 
 func (h *Host) open(cfg Group) (*group, error) {
@@ -168,13 +176,13 @@ func (g *group) runOn(logs raft.LogStore) error {
 	c.SnapshotInterval = g.h.cfg.SnapshotInterval
 	c.NoLegacyTelemetry = true
 	c.Logger = newRaftLogger(g.h.cfg.Log, g.cfg.ID)
-	runs := new(atomic.Bool)
-	r, err := raft.NewRaft(c, g.fsm, quietLogs{logs, g.h.s, runs}, g.stable, g.snaps, g.trans)
+	runs, fenced := new(atomic.Bool), &fencedLog{LogStore: logs}
+	r, err := raft.NewRaft(c, g.fsm, quietLogs{fenced, g.h.s, runs}, g.stable, g.snaps, g.trans)
 	if err != nil {
 		return err
 	}
 	runs.Store(true)
-	g.raft.Store(&instance{Raft: r, stopped: make(chan struct{}), handing: make(chan struct{}, 1)})
+	g.raft.Store(&instance{Raft: r, log: fenced, stopped: make(chan struct{}), handing: make(chan struct{}, 1)})
 	return nil
 }
 
@@ -207,13 +215,10 @@ func (g *group) restart(why string) {
 func (g *group) restartWith(why string, between func() error) bool {
 	g.restarting.Lock()
 	defer g.restarting.Unlock()
-	if g.h.down() != nil {
+	if g.h.down() != nil || g.ctx.Err() != nil {
 		return false
 	}
 	if why != "" {
-		if g.ctx.Err() != nil {
-			return false
-		}
 		level := slog.LevelWarn
 		if g.instance().LastIndex() == 0 {
 			level = slog.LevelInfo // as each new replica is
