@@ -79,6 +79,38 @@ func TestDraw(t *testing.T) {
 	}
 }
 
+// A replica that also subscribes upstream delivers the copy that arrives first.
+func TestWritesFollowTheFirstArrival(t *testing.T) {
+	from := func(node string) func(*starling.TraceHop) { return func(h *starling.TraceHop) { h.From = node } }
+	for name, change := range map[string]func(m *Message){
+		"relay after Raft": func(m *Message) {
+			m.with(hop("iad-1", starling.HopRelay, 1_150_000, 1_150_000), from("fra-1"))
+		},
+		"relay before Raft": func(m *Message) {
+			m.with(hop("sin-9", starling.HopApply, 190_000, 190_100), nil)
+			m.with(hop("sin-3", starling.HopApply, 181_000, 181_100), nil)
+			m.with(hop("sin-9", starling.HopRelay, 182_000, 182_000), from("sin-3"))
+			m.Clients[3].Got = start + 183_000
+		},
+		"relay to the leader": func(m *Message) {
+			m.with(hop("fra-2", starling.HopApply, 99_000, 99_100), nil)
+			m.with(hop("fra-1", starling.HopRelay, 99_500, 99_500), from("fra-2"))
+			m.Clients[0].Got = start + 99_900
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := far()
+			change(m)
+			checkSums(t, m)
+			for steps := []*Step{m.Tree()}; len(steps) > 0; steps = append(steps[1:], steps[0].Then...) {
+				if s := steps[0]; s.Took < 0 {
+					t.Errorf("%v takes %.3f ms", s, s.Took)
+				}
+			}
+		})
+	}
+}
+
 // Whatever hops are missing, the steps to a client sum to the time that it took.
 func TestStepsAddUp(t *testing.T) {
 	for missing := range far().Hops {
