@@ -26,6 +26,7 @@ type half struct {
 	room.State
 	erased  room.Erased
 	expired bool // of a companion: its records since the last snapshot are incomplete
+	sends   bool // of an inbox: it may have scheduled messages
 }
 
 // adoptWithin is how long nothing of a question may be taken, such as while a group has no
@@ -75,8 +76,9 @@ func (l *lane) take(p *wire.Part) error {
 		l.r.failed(id, err.Error())
 		return nil
 	}
+	is.sends = is.sends || schedules(news)
 	whole := after.Head < p.AfterSeq+uint64(len(p.Events)) || after.Head == have.Head
-	if l.are[id] = (half{after, is.erased, is.expired}); whole {
+	if l.are[id] = (half{after, is.erased, is.expired, is.sends}); whole {
 		delete(l.are, id)
 	}
 	if after.Head == 0 {
@@ -89,6 +91,9 @@ func (l *lane) take(p *wire.Part) error {
 	next := &wire.Part{App: p.App, Room: p.Room, AfterSeq: is.Head, Events: news, State: after.Append(nil), Whole: whole}
 	if whole {
 		next.Erased = is.erased
+	}
+	if whole && is.sends {
+		next = l.r.holdBack(next)
 	}
 	return l.add(next)
 }

@@ -73,6 +73,7 @@ type restoration struct {
 
 	mu   sync.Mutex
 	done Restored
+	held map[room.ID]*wire.Part // last parts that wait for the end: see runInOrder
 }
 
 // Restore puts rooms of a backup into a mesh, where they go on in another epoch, which tells
@@ -82,7 +83,7 @@ type restoration struct {
 func (a *Archive) Restore(ctx context.Context, mesh Mesh, m *Manifest, o RestoreOptions) (*Restored, error) {
 	now := time.Now().UnixMilli()
 	r := &restoration{waiting: newBudget(waitingBytes), mesh: mesh, RestoreOptions: o, until: math.MaxInt64, lost: map[room.ID]bool{}, users: map[string]room.Erased{}, epoch: uint64(now)}
-	r.done.Apps, r.done.Failed = []string{}, []Failure{}
+	r.done.Apps, r.done.Failed, r.held = []string{}, []Failure{}, map[room.ID]*wire.Part{}
 	if !o.Until.IsZero() {
 		r.until = o.Until.UnixMilli()
 	}
@@ -98,13 +99,7 @@ func (a *Archive) Restore(ctx context.Context, mesh Mesh, m *Manifest, o Restore
 	}
 	r.have = have
 	r.leaveOut()
-	wanted := func(int, int) bool { return true }
-	if o.App != "" {
-		if wanted, err = a.objectsOf(ctx, m, func(id room.ID) bool { return id.App == o.App }); err != nil {
-			return &r.done, err
-		}
-	}
-	return &r.done, r.run(ctx, a, m, wanted)
+	return &r.done, r.runInOrder(ctx, a, m)
 }
 
 // apps brings those into the mesh that it lacks.
@@ -208,8 +203,12 @@ func (a *Archive) objectsOf(ctx context.Context, m *Manifest, some func(room.ID)
 	return func(layer, number int) bool { return of[object{layer, number}] }, nil
 }
 
-// run reads the archive, and gives each part to the lane of its room.
-func (r *restoration) run(ctx context.Context, a *Archive, m *Manifest, wanted func(layer, number int) bool) error {
+// run reads the included rooms from the archive, and gives each part to the lane of its room.
+func (r *restoration) run(ctx context.Context, a *Archive, m *Manifest, include func(room.ID) bool) error {
+	wanted, err := a.objectsOf(ctx, m, include)
+	if err != nil {
+		return err
+	}
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	seed := maphash.MakeSeed()
@@ -224,7 +223,7 @@ func (r *restoration) run(ctx context.Context, a *Archive, m *Manifest, wanted f
 			}
 		})
 	}
-	err := a.scan(ctx, m, wanted, func(p piece) error {
+	err = a.scan(ctx, m, wanted, func(p piece) error {
 		if damaged := (*Damaged)(nil); errors.As(p.err, &damaged) {
 			return r.lose(ctx, a, m, p)
 		} else if p.err != nil {
@@ -232,7 +231,7 @@ func (r *restoration) run(ctx context.Context, a *Archive, m *Manifest, wanted f
 		}
 		for _, part := range p.parts {
 			id := room.ID{App: part.App, Room: part.Room}
-			if r.App != "" && part.App != r.App || !r.have[id].in(p.layer) || r.lost[id] {
+			if !include(id) || !r.have[id].in(p.layer) || r.lost[id] {
 				continue
 			}
 			r.waiting.take(part.SizeVT())
@@ -253,6 +252,7 @@ func (r *restoration) run(ctx context.Context, a *Archive, m *Manifest, wanted f
 func (r *restoration) failed(id room.ID, why string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	delete(r.held, id)
 	r.done.Failures++
 	if len(r.done.Failed) < failuresKept {
 		r.done.Failed = append(r.done.Failed, Failure{id.App, id.Room, why})

@@ -1,0 +1,51 @@
+package backup
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// runInOrder restores the inboxes, then the other rooms, and then opens the inboxes that have
+// scheduled messages.
+//
+// A restored room is live at once. An expiry or the removal of an erased member updates its
+// members' inboxes, and an inbox sends its overdue messages. Either creates the target if it is
+// missing, and the restore would then have to skip it. A room that lacks its last part refuses
+// such writes, and they are retried.
+func (r *restoration) runInOrder(ctx context.Context, a *Archive, m *Manifest) error {
+	for _, inboxes := range []bool{true, false} {
+		include := func(id room.ID) bool {
+			return (r.App == "" || id.App == r.App) && strings.HasPrefix(id.Room, room.InboxID("")) == inboxes
+		}
+		if err := r.run(ctx, a, m, include); err != nil {
+			return err
+		}
+	}
+	l := &lane{r: r, ctx: ctx}
+	for _, p := range r.held {
+		if err := l.add(p); err != nil {
+			return err
+		}
+	}
+	return l.ask()
+}
+
+// schedules reports whether any of the encoded events is a scheduled message.
+func schedules(events [][]byte) bool {
+	return slices.ContainsFunc(events, func(e []byte) bool { return wire.EventKind(e) == wire.Kind_KIND_LATER })
+}
+
+// holdBack splits the last part of a room. It returns a part with the events, and keeps the part
+// that opens the room for the end of the restore.
+func (r *restoration) holdBack(p *wire.Part) *wire.Part {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.held[room.ID{App: p.App, Room: p.Room}] = &wire.Part{
+		App: p.App, Room: p.Room, AfterSeq: p.AfterSeq + uint64(len(p.Events)), State: p.State, Whole: true, Erased: p.Erased,
+	}
+	return &wire.Part{App: p.App, Room: p.Room, AfterSeq: p.AfterSeq, Events: p.Events, State: p.State}
+}

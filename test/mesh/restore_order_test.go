@@ -1,0 +1,99 @@
+package mesh_test
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling/backup"
+	"github.com/starling-im/starling/blob"
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/internal/erase"
+	"github.com/starling-im/starling/wire"
+)
+
+// delaying is a mesh that receives the parts of one room a minute late.
+type delaying struct {
+	operated
+	room string
+}
+
+func (m delaying) Adopt(ctx context.Context, p *wire.Parts) (*wire.Parts, error) {
+	answers, errs := make([]*wire.Part, len(p.Parts)), make([]error, len(p.Parts))
+	var all sync.WaitGroup
+	for i, part := range p.Parts {
+		all.Go(func() {
+			if part.Room == m.room {
+				time.Sleep(time.Minute)
+			}
+			var answer *wire.Parts
+			if answer, errs[i] = m.operated.Adopt(ctx, &wire.Parts{Parts: []*wire.Part{part}}); errs[i] == nil {
+				answers[i] = answer.Parts[0]
+			}
+		})
+	}
+	all.Wait()
+	return &wire.Parts{Parts: answers}, errors.Join(errs...)
+}
+
+// Restored rooms write to other rooms: the removal of an erased member updates inboxes, and an inbox
+// sends its overdue messages. Neither may create a room that the restore has yet to bring.
+func TestRestoredRoomsCreateNoConflicts(t *testing.T) {
+	for _, late := range []string{client.InboxRoom("alice"), client.InboxRoom("carol"), "team"} {
+		t.Run(late, func(t *testing.T) {
+			t.Parallel()
+			archive := backup.Open(blob.Folder(t.TempDir()), nil)
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, "iad")
+				w.survive, w.sync = geo.SurviveNone, true
+				w.startAll()
+				defer w.stopAll()
+				manifest := w.backupWithPendingWrites(archive)
+				w.replace()
+				time.Sleep(15 * time.Second)
+
+				first, err := archive.Restore(t.Context(), delaying{operated{w.first()}, late}, manifest, backup.RestoreOptions{})
+				if err != nil || first.Failures > 0 {
+					t.Fatalf("restored %+v, %v", first, err)
+				}
+				time.Sleep(2 * time.Minute)
+				alice, bob := w.dial("alice", 0), w.dial("bob", 0)
+				defer closeAll(alice, bob)
+				expectCode(t, bob, "a send of the erased member", client.Message{Room: "team", Content: "back"}, wire.CodeNotMember)
+				if last := lastOf(t, alice, "alice", "team"); last.Preview != "scheduled" {
+					t.Errorf("the inbox shows %+v, want the scheduled message", last)
+				}
+				again, err := archive.Restore(t.Context(), operated{w.first()}, manifest, backup.RestoreOptions{})
+				if err != nil || again.Failures > 0 || again.Rooms > 0 || again.Present != int(first.Rooms) {
+					t.Errorf("restored again %+v, %v; the first time %+v", again, err, first)
+				}
+			})
+		})
+	}
+}
+
+// backupWithPendingWrites backs up the room "team" of alice, bob and carol. On return, bob is
+// erased, and a message that carol had scheduled is overdue.
+func (w *world) backupWithPendingWrites(archive *backup.Archive) *backup.Manifest {
+	t := w.t
+	alice, bob, carol := w.dial("alice", 0), w.dial("bob", 0), w.dial("carol", 0)
+	_, err := alice.Create(t.Context(), "team", client.AccessMembers)
+	ok(t, err)
+	say(t, bob, client.Message{Room: "team", Kind: client.KindJoin})
+	say(t, carol, client.Message{Room: "team", Kind: client.KindJoin})
+	say(t, carol, client.Later("carol", client.Message{Room: "team", Content: "scheduled"}, time.Now().Add(2*time.Minute)))
+	closeAll(alice, bob, carol)
+	time.Sleep(time.Minute)
+	manifest, err := archive.Create(t.Context(), operated{w.first()}, backup.CreateOptions{})
+	ok(t, err)
+	_, err = erase.User(t.Context(), operating{w}, "demo", "bob")
+	ok(t, err)
+	_, err = archive.Create(t.Context(), operated{w.first()}, backup.CreateOptions{})
+	ok(t, err)
+	time.Sleep(time.Minute)
+	return manifest
+}
