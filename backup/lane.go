@@ -19,6 +19,8 @@ type lane struct {
 	are   map[room.ID]half
 	next  []*wire.Part
 	bytes int
+
+	opening bool // it sends the parts that holdBack kept
 }
 
 // half is a room of which a part was read, and who may be there though they were erased since.
@@ -160,12 +162,15 @@ func (l *lane) settle(p, a *wire.Part) bool {
 		return false
 	case a.Error != nil:
 		delete(l.are, id)
+		l.r.dropHeld(id)
 		l.r.failed(id, a.Error.Message)
 		return true
 	}
 	l.r.mu.Lock()
 	defer l.r.mu.Unlock()
 	switch {
+	case !a.Present && l.opening:
+		l.r.done.Rooms++ // its events were counted before
 	case !a.Present:
 		l.r.done.add(p)
 	case p.Whole:

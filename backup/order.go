@@ -25,7 +25,7 @@ func (r *restoration) runInOrder(ctx context.Context, a *Archive, m *Manifest) e
 			return err
 		}
 	}
-	l := &lane{r: r, ctx: ctx}
+	l := &lane{r: r, ctx: ctx, opening: true}
 	for _, p := range r.held {
 		if err := l.add(p); err != nil {
 			return err
@@ -40,12 +40,25 @@ func schedules(events [][]byte) bool {
 }
 
 // holdBack splits the last part of a room. It returns a part with the events, and keeps the part
-// that opens the room for the end of the restore.
+// that opens the room for the end of the restore. That part repeats the last event, so that the
+// cluster notices if an unfinished restore of another backup has left a longer history.
 func (r *restoration) holdBack(p *wire.Part) *wire.Part {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	skip := max(0, len(p.Events)-1)
+	last := slices.Clone(p.Events[skip:])
+	for i := range last {
+		last[i] = slices.Clone(last[i]) // or it would keep the whole object in memory
+	}
 	r.held[room.ID{App: p.App, Room: p.Room}] = &wire.Part{
-		App: p.App, Room: p.Room, AfterSeq: p.AfterSeq + uint64(len(p.Events)), State: p.State, Whole: true, Erased: p.Erased,
+		App: p.App, Room: p.Room, AfterSeq: p.AfterSeq + uint64(skip), Events: last, State: p.State, Whole: true, Erased: p.Erased,
 	}
 	return &wire.Part{App: p.App, Room: p.Room, AfterSeq: p.AfterSeq, Events: p.Events, State: p.State}
+}
+
+// dropHeld forgets the last part of a room that the cluster has refused.
+func (r *restoration) dropHeld(id room.ID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.held, id)
 }

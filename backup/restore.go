@@ -161,11 +161,11 @@ func sameBounds(of, is directory.App) error {
 	return nil
 }
 
-// lose leaves out the rooms of an object that is damaged.
-func (r *restoration) lose(ctx context.Context, a *Archive, m *Manifest, p piece) error {
+// lose leaves out the included rooms of an object that is damaged.
+func (r *restoration) lose(ctx context.Context, a *Archive, m *Manifest, p piece, include func(room.ID) bool) error {
 	return a.index(ctx, m.Layers[p.layer], func(number int, part *wire.Part) error {
 		id := room.ID{App: part.App, Room: part.Room}
-		if number == p.number && r.have[id].in(p.layer) && !r.lost[id] && (r.App == "" || r.App == id.App) {
+		if number == p.number && r.have[id].in(p.layer) && !r.lost[id] && include(id) {
 			r.lost[id] = true
 			r.failed(id, p.err.Error())
 		}
@@ -225,7 +225,7 @@ func (r *restoration) run(ctx context.Context, a *Archive, m *Manifest, include 
 	}
 	err = a.scan(ctx, m, wanted, func(p piece) error {
 		if damaged := (*Damaged)(nil); errors.As(p.err, &damaged) {
-			return r.lose(ctx, a, m, p)
+			return r.lose(ctx, a, m, p, include)
 		} else if p.err != nil {
 			return p.err
 		}
@@ -252,7 +252,6 @@ func (r *restoration) run(ctx context.Context, a *Archive, m *Manifest, include 
 func (r *restoration) failed(id room.ID, why string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	delete(r.held, id)
 	r.done.Failures++
 	if len(r.done.Failed) < failuresKept {
 		r.done.Failed = append(r.done.Failed, Failure{id.App, id.Room, why})

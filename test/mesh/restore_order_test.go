@@ -3,6 +3,8 @@ package mesh_test
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -96,4 +98,56 @@ func (w *world) backupWithPendingWrites(archive *backup.Archive) *backup.Manifes
 	ok(t, err)
 	time.Sleep(time.Minute)
 	return manifest
+}
+
+// interrupting is a mesh whose connection fails at the first part of one room.
+type interrupting struct {
+	operated
+	room string
+}
+
+func (m interrupting) Adopt(ctx context.Context, p *wire.Parts) (*wire.Parts, error) {
+	if slices.ContainsFunc(p.Parts, func(part *wire.Part) bool { return part.Room == m.room }) {
+		return nil, errors.New("interrupted")
+	}
+	return m.operated.Adopt(ctx, p)
+}
+
+// An interrupted restore leaves an inbox with scheduled messages unopened. A restore to an earlier
+// time must replace it.
+func TestRestoreReplacesUnopenedInbox(t *testing.T) {
+	t.Parallel()
+	archive := backup.Open(blob.Folder(t.TempDir()), nil)
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "iad")
+		w.survive = geo.SurviveNone
+		w.startAll()
+		defer w.stopAll()
+		alice := w.dial("alice", 0)
+		say(t, alice, client.Message{Room: "lobby", Content: "hello"})
+		schedule := func() {
+			say(t, alice, client.Later("alice", client.Message{Room: "lobby", Content: "later"}, time.Now().Add(time.Hour)))
+			time.Sleep(time.Second)
+		}
+		schedule()
+		earlier := backup.RestoreOptions{Until: time.Now().Add(-time.Millisecond)}
+		schedule()
+		closeAll(alice)
+		manifest, err := archive.Create(t.Context(), operated{w.first()}, backup.CreateOptions{})
+		ok(t, err)
+		w.replace()
+		time.Sleep(15 * time.Second)
+
+		if _, err := archive.Restore(t.Context(), interrupting{operated{w.first()}, "lobby"}, manifest, backup.RestoreOptions{}); err == nil {
+			t.Fatal("the restore was not interrupted")
+		}
+		done, err := archive.Restore(t.Context(), operated{w.first()}, manifest, earlier)
+		if err != nil || done.Failures != 1 || !strings.Contains(done.Failed[0].Why, "restore it again") {
+			t.Fatalf("restored %+v, %v; want the unopened inbox removed", done, err)
+		}
+		done, err = archive.Restore(t.Context(), operated{w.first()}, manifest, earlier)
+		if err != nil || done.Failures > 0 || done.Rooms != 1 {
+			t.Errorf("restored %+v, %v; want the inbox", done, err)
+		}
+	})
 }
