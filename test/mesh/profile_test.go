@@ -18,6 +18,7 @@ import (
 	"github.com/starling-im/starling"
 	apiv1 "github.com/starling-im/starling/api/v1"
 	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/geo"
@@ -40,12 +41,17 @@ func withProfiles(t *testing.T, test func(t *testing.T, w *world, idp *provider)
 	})
 }
 
+// awaitProfiles waits for the feature level, which can rise before the room groups have leaders, and for those leaders.
 func (w *world) awaitProfiles() {
 	w.t.Helper()
 	for id, n := range w.nodes {
-		for deadline := time.Now().Add(time.Minute); !n.node.parts.Cluster.Supports(directory.LevelConsumers); time.Sleep(100 * time.Millisecond) {
+		ready := func() bool {
+			return n.node.parts.Cluster.Supports(directory.LevelConsumers) &&
+				!slices.ContainsFunc(n.node.parts.Replicas.Host().Status(), func(s consensus.Status) bool { return s.Leader == "" })
+		}
+		for deadline := time.Now().Add(time.Minute); !ready(); time.Sleep(100 * time.Millisecond) {
 			if time.Now().After(deadline) {
-				w.t.Fatalf("%s does not reach the feature level", id)
+				w.t.Fatalf("%s lacks the feature level or a leader", id)
 			}
 		}
 	}
