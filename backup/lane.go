@@ -20,15 +20,15 @@ type lane struct {
 	next  []*wire.Part
 	bytes int
 
-	opening bool // it sends the parts that holdBack kept
+	opening bool // the lane sends the parts that holdBack kept
 }
 
 // half is a room of which a part was read, and who may be there though they were erased since.
 type half struct {
 	room.State
-	erased  room.Erased
-	expired bool // of a companion: its records since the last snapshot are incomplete
-	sends   bool // of an inbox: it may have scheduled messages
+	erased    room.Erased
+	expired   bool // of a companion: its records since the last snapshot are incomplete
+	scheduled bool // the room is an inbox whose history has a scheduled message
 }
 
 // adoptWithin is how long nothing of a question may be taken, such as while a group has no
@@ -78,9 +78,9 @@ func (l *lane) take(p *wire.Part) error {
 		l.r.failed(id, err.Error())
 		return nil
 	}
-	is.sends = is.sends || schedules(news)
+	is.scheduled = is.scheduled || hasScheduled(news)
 	whole := after.Head < p.AfterSeq+uint64(len(p.Events)) || after.Head == have.Head
-	if l.are[id] = (half{after, is.erased, is.expired, is.sends}); whole {
+	if l.are[id] = (half{after, is.erased, is.expired, is.scheduled}); whole {
 		delete(l.are, id)
 	}
 	if after.Head == 0 {
@@ -94,7 +94,7 @@ func (l *lane) take(p *wire.Part) error {
 	if whole {
 		next.Erased = is.erased
 	}
-	if whole && is.sends {
+	if whole && is.scheduled {
 		next = l.r.holdBack(next)
 	}
 	return l.add(next)

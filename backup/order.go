@@ -34,8 +34,8 @@ func (r *restoration) runInOrder(ctx context.Context, a *Archive, m *Manifest) e
 	return l.ask()
 }
 
-// schedules reports whether any of the encoded events is a scheduled message.
-func schedules(events [][]byte) bool {
+// hasScheduled reports whether any of the encoded events is a scheduled message.
+func hasScheduled(events [][]byte) bool {
 	return slices.ContainsFunc(events, func(e []byte) bool { return wire.EventKind(e) == wire.Kind_KIND_LATER })
 }
 
@@ -48,7 +48,7 @@ func (r *restoration) holdBack(p *wire.Part) *wire.Part {
 	skip := max(0, len(p.Events)-1)
 	last := slices.Clone(p.Events[skip:])
 	for i := range last {
-		last[i] = slices.Clone(last[i]) // or it would keep the whole object in memory
+		last[i] = slices.Clone(last[i]) // a copy lets the archive object be freed
 	}
 	r.held[room.ID{App: p.App, Room: p.Room}] = &wire.Part{
 		App: p.App, Room: p.Room, AfterSeq: p.AfterSeq + uint64(skip), Events: last, State: p.State, Whole: true, Erased: p.Erased,

@@ -73,7 +73,7 @@ type restoration struct {
 
 	mu   sync.Mutex
 	done Restored
-	held map[room.ID]*wire.Part // last parts that wait for the end: see runInOrder
+	held map[room.ID]*wire.Part // the last parts of inboxes that open at the end: see runInOrder
 }
 
 // Restore puts rooms of a backup into a mesh, where they go on in another epoch, which tells

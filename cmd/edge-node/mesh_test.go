@@ -98,7 +98,7 @@ func (h *heard) String() string {
 // printed. A process of its own would take longer to start than most commands take.
 func output(t *testing.T, home, stdin string, args ...string) string {
 	t.Helper()
-	out := heard{also: io.Discard} // the printers of chat can outlive the command
+	out := heard{also: io.Discard} // locked, because chat can still print after run returns
 	if status := run(t.Context(), append([]string{"--home", home}, args...), strings.NewReader(stdin), &out, testLog{t, args[0]}); status != exitOK {
 		t.Fatalf("%q: status %d", args, status)
 	}

@@ -41,7 +41,7 @@ func withProfiles(t *testing.T, test func(t *testing.T, w *world, idp *provider)
 	})
 }
 
-// awaitProfiles waits for the feature level, which can rise before the room groups have leaders, and for those leaders.
+// awaitProfiles waits until the feature level has risen and all groups have leaders. Either can come first.
 func (w *world) awaitProfiles() {
 	w.t.Helper()
 	for id, n := range w.nodes {

@@ -175,9 +175,9 @@ func (b *builder) last(fits func(starling.TraceHop) bool) (found starling.TraceH
 	return found
 }
 
-// first reports whether h is the earliest arrival of the message at its node, which is the one that
-// the node delivers. A replica that also subscribes upstream gets it both by Raft and by relay.
-func (b *builder) first(h starling.TraceHop) bool {
+// isFirstArrival reports whether h is the earliest arrival of the message at its node. The node
+// delivers that copy. A replica that also subscribes upstream gets it both by Raft and by relay.
+func (b *builder) isFirstArrival(h starling.TraceHop) bool {
 	return !slices.ContainsFunc(b.hops, func(other starling.TraceHop) bool {
 		return other.Node == h.Node && other.Left < h.Left && (other.What == starling.HopApply || other.What == starling.HopRelay)
 	})
@@ -211,12 +211,12 @@ func (b *builder) build() {
 		committed = b.add(queued, home.Arrived, Step{What: Quorum, Node: led.Node, Region: led.Region})
 		at = b.add(committed, home.Left, Step{What: starling.HopApply, Node: led.Node, Region: led.Region})
 		b.ack(at, led.Node, edge)
-		if b.first(home) {
+		if b.isFirstArrival(home) {
 			b.from(at, home)
 		}
 	}
 	for _, h := range b.hops {
-		if h.What == starling.HopApply && !b.done[h.Node] && b.first(h) {
+		if h.What == starling.HopApply && !b.done[h.Node] && b.isFirstArrival(h) {
 			// The leader tells of a commit at once, and is not always the first to apply it.
 			at := committed
 			if h.Arrived < at.end {
@@ -227,7 +227,7 @@ func (b *builder) build() {
 		}
 	}
 	for _, h := range b.hops { // by relays that nobody has a hop of
-		if h.What == starling.HopRelay && !b.done[h.Node] && b.first(h) {
+		if h.What == starling.HopRelay && !b.done[h.Node] && b.isFirstArrival(h) {
 			b.relay(committed, h)
 		}
 	}
@@ -263,7 +263,7 @@ func (b *builder) from(at *Step, has starling.TraceHop) {
 		}
 	}
 	for _, h := range b.hops {
-		if h.What == starling.HopRelay && h.From == has.Node && !b.done[h.Node] && b.first(h) {
+		if h.What == starling.HopRelay && h.From == has.Node && !b.done[h.Node] && b.isFirstArrival(h) {
 			b.relay(b.write(at, has.Node, h.Node, h.Arrived), h)
 		}
 	}
