@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/consensus"
-	"github.com/starling-im/starling/internal/sandbox"
-	"github.com/starling-im/starling/internal/testhook"
+	"github.com/starling-im/starling/internal/feature/function/sandbox"
+	"github.com/starling-im/starling/internal/testkit/testhook"
 )
 
 // Env is what a node gets from the process that it runs in.

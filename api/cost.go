@@ -8,7 +8,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	apiv1 "github.com/starling-im/starling/api/v1"
-	"github.com/starling-im/starling/internal/pricing"
+	"github.com/starling-im/starling/internal/feature/usage/pricing"
 	"github.com/starling-im/starling/wire"
 )
 

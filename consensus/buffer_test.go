@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/starling-im/starling/internal/simdisk"
+	"github.com/starling-im/starling/internal/testkit/simdisk"
 )
 
 // model is what a group's data should be.

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/starling-im/starling/internal/simdisk"
+	"github.com/starling-im/starling/internal/testkit/simdisk"
 )
 
 // clusterOnDisks returns three replicas that a leads, and their disks.

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/starling-im/starling/internal/simdisk"
+	"github.com/starling-im/starling/internal/testkit/simdisk"
 )
 
 // TestBrokenLeaderWithSlowFollower breaks the store of a leader that has yet to read from it

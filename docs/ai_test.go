@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/starling-im/starling/internal/llm/llmtest"
+	"github.com/starling-im/starling/internal/feature/bot/llm/llmtest"
 )
 
 // tryAI follows the guide with a scripted model server in place of llama.cpp.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/internal/consumer"
+	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/room"
 )
 

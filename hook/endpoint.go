@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/internal/consumer"
+	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/room"
 )
 

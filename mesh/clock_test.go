@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/identity"
-	"github.com/starling-im/starling/internal/simnet"
+	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
 // TestOtherClock has nodes that all go by a clock of their own: certificates are judged by it

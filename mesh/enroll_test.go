@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 
 	"github.com/starling-im/starling/identity"
-	"github.com/starling-im/starling/internal/simnet"
+	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
 // TestEnrollSizes asks to become a node of a cluster whose directory is large, and asks

@@ -22,7 +22,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"github.com/starling-im/starling/identity"
-	"github.com/starling-im/starling/internal/simnet"
+	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
 // handmade is signed by the authority. Without a URI it is a client's: it names no

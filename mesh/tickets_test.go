@@ -13,7 +13,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"github.com/starling-im/starling/identity"
-	"github.com/starling-im/starling/internal/simnet"
+	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
 // handshake makes a TLS connection over a pipe, and reports whether it goes on with

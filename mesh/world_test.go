@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/identity"
-	"github.com/starling-im/starling/internal/simnet"
+	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
 const cluster = "test"

@@ -21,7 +21,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/devcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 	"github.com/starling-im/starling/edge"
-	"github.com/starling-im/starling/internal/llm/llmtest"
+	"github.com/starling-im/starling/internal/feature/bot/llm/llmtest"
 )
 
 // serveModel serves a scripted model on a loopback port and returns its URL.

@@ -21,8 +21,8 @@ import (
 
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
-	"github.com/starling-im/starling/internal/oracle"
-	"github.com/starling-im/starling/internal/testseed"
+	"github.com/starling-im/starling/internal/testkit/oracle"
+	"github.com/starling-im/starling/internal/testkit/testseed"
 )
 
 // chaos is a mesh to which everything happens at once, at random, while many chat.

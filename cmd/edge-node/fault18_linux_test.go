@@ -11,7 +11,7 @@ import (
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
-	"github.com/starling-im/starling/internal/testseed"
+	"github.com/starling-im/starling/internal/testkit/testseed"
 )
 
 // holdLevel keeps the feature level where the earlier release can still read all that is written.

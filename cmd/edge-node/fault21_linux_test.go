@@ -12,7 +12,7 @@ import (
 
 	"github.com/quic-go/quic-go"
 
-	"github.com/starling-im/starling/internal/testseed"
+	"github.com/starling-im/starling/internal/testkit/testseed"
 	"github.com/starling-im/starling/wire"
 )
 

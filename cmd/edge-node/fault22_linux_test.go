@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/client"
-	"github.com/starling-im/starling/internal/testseed"
+	"github.com/starling-im/starling/internal/testkit/testseed"
 	"github.com/starling-im/starling/wire"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/edge"
-	"github.com/starling-im/starling/internal/oracle"
+	"github.com/starling-im/starling/internal/testkit/oracle"
 )
 
 // A guest comes to a mesh, talks, reads what others say, goes, and comes again: each time

@@ -21,8 +21,8 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/devcmd"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 	"github.com/starling-im/starling/edge"
-	"github.com/starling-im/starling/internal/oracle"
-	"github.com/starling-im/starling/internal/testseed"
+	"github.com/starling-im/starling/internal/testkit/oracle"
+	"github.com/starling-im/starling/internal/testkit/testseed"
 )
 
 // judged is a mesh of processes in which people chat, and what they saw of it

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/starling-im/starling/internal/oracle"
+	"github.com/starling-im/starling/internal/testkit/oracle"
 )
 
 // kills is how often processes are killed, and how long people stay in the

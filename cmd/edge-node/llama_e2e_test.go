@@ -18,7 +18,7 @@ import (
 
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
-	"github.com/starling-im/starling/internal/llm"
+	"github.com/starling-im/starling/internal/feature/bot/llm"
 )
 
 // startLlama starts llama.cpp's server and returns its URL. The model is the GGUF file that

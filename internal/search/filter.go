@@ -5,7 +5,7 @@ import (
 	"slices"
 	"unicode"
 
-	"github.com/starling-im/starling/internal/textindex"
+	"github.com/starling-im/starling/internal/feature/knowledge/textindex"
 )
 
 const (

@@ -20,7 +20,7 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/appstore"
-	"github.com/starling-im/starling/internal/erase"
+	"github.com/starling-im/starling/internal/feature/retention/erase"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/seal"

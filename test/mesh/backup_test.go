@@ -16,7 +16,7 @@ import (
 	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/internal/simdisk"
+	"github.com/starling-im/starling/internal/testkit/simdisk"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )

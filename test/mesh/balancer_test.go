@@ -13,7 +13,7 @@ import (
 
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/client"
-	"github.com/starling-im/starling/internal/simnet"
+	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
 // balanced is the socket of a client that knows only a load balancer's address. The balancer

@@ -11,8 +11,8 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/internal/erase"
-	"github.com/starling-im/starling/internal/llm/llmtest"
+	"github.com/starling-im/starling/internal/feature/bot/llm/llmtest"
+	"github.com/starling-im/starling/internal/feature/retention/erase"
 )
 
 // withBot runs a test on one node that has a bot named helper. dm is alice's direct room with it.

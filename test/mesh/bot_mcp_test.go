@@ -13,9 +13,9 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
-	"github.com/starling-im/starling/internal/bottool"
-	"github.com/starling-im/starling/internal/llm"
-	"github.com/starling-im/starling/internal/llm/llmtest"
+	"github.com/starling-im/starling/internal/feature/bot/bottool"
+	"github.com/starling-im/starling/internal/feature/bot/llm"
+	"github.com/starling-im/starling/internal/feature/bot/llm/llmtest"
 )
 
 // shopServer is an MCP server with the tool "order", which counts its calls.

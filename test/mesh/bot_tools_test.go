@@ -7,8 +7,8 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
-	"github.com/starling-im/starling/internal/llm"
-	"github.com/starling-im/starling/internal/llm/llmtest"
+	"github.com/starling-im/starling/internal/feature/bot/llm"
+	"github.com/starling-im/starling/internal/feature/bot/llm/llmtest"
 	"github.com/starling-im/starling/wire"
 )
 

@@ -24,9 +24,9 @@ import (
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/identity"
-	"github.com/starling-im/starling/internal/simdisk"
-	"github.com/starling-im/starling/internal/simnet"
-	"github.com/starling-im/starling/internal/testhook"
+	"github.com/starling-im/starling/internal/testkit/simdisk"
+	"github.com/starling-im/starling/internal/testkit/simnet"
+	"github.com/starling-im/starling/internal/testkit/testhook"
 )
 
 // world is a simulated cluster in one synctest bubble: real nodes, usually one per region,

@@ -9,7 +9,7 @@ import (
 
 	apiv1 "github.com/starling-im/starling/api/v1"
 	"github.com/starling-im/starling/edge"
-	"github.com/starling-im/starling/internal/testseed"
+	"github.com/starling-im/starling/internal/testkit/testseed"
 )
 
 // countedMessage is a message in a naive model of a room.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/starling-im/starling/internal/oracle"
+	"github.com/starling-im/starling/internal/testkit/oracle"
 )
 
 // rounds is the iteration count of a randomized test: higher if STARLING_LONG is set, lower under

@@ -13,7 +13,7 @@ import (
 
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/internal/testseed"
+	"github.com/starling-im/starling/internal/testkit/testseed"
 )
 
 // In an app that allows one phone per user, two phones connect to two nodes at once, and soon only

@@ -11,7 +11,7 @@ import (
 
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/geo"
-	"github.com/starling-im/starling/internal/simdisk"
+	"github.com/starling-im/starling/internal/testkit/simdisk"
 )
 
 // The directory group has voters in three regions and a replica in every other region. When one of

@@ -18,9 +18,9 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/identity"
-	"github.com/starling-im/starling/internal/llm/llmtest"
-	"github.com/starling-im/starling/internal/simdisk"
-	"github.com/starling-im/starling/internal/simnet"
+	"github.com/starling-im/starling/internal/feature/bot/llm/llmtest"
+	"github.com/starling-im/starling/internal/testkit/simdisk"
+	"github.com/starling-im/starling/internal/testkit/simnet"
 	"github.com/starling-im/starling/seal"
 )
 

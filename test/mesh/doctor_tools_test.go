@@ -14,7 +14,7 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
-	"github.com/starling-im/starling/internal/opstool"
+	"github.com/starling-im/starling/internal/ops/opstool"
 	"github.com/starling-im/starling/seal"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/geo"
-	"github.com/starling-im/starling/internal/simnet"
+	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
 // No election happens while all nodes are up, despite 1% packet loss. Three voters carry a light

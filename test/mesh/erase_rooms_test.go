@@ -12,7 +12,7 @@ import (
 
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/client"
-	"github.com/starling-im/starling/internal/erase"
+	"github.com/starling-im/starling/internal/feature/retention/erase"
 )
 
 // fatal queries as an operator and kills a node after the first rooms were scanned.

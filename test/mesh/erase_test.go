@@ -15,7 +15,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/geo"
-	"github.com/starling-im/starling/internal/erase"
+	"github.com/starling-im/starling/internal/feature/retention/erase"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/client"
-	"github.com/starling-im/starling/internal/simnet"
+	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
 // access gives all clients the same last-mile link.

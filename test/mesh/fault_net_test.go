@@ -9,8 +9,8 @@ import (
 
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/client"
-	"github.com/starling-im/starling/internal/oracle"
-	"github.com/starling-im/starling/internal/simnet"
+	"github.com/starling-im/starling/internal/testkit/oracle"
+	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
 // A bad network costs throughput, not correctness.

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/starling-im/starling/internal/oracle"
-	"github.com/starling-im/starling/internal/simdisk"
+	"github.com/starling-im/starling/internal/testkit/oracle"
+	"github.com/starling-im/starling/internal/testkit/simdisk"
 )
 
 // The TestFault tests cover the rows of the fault matrix, by number, as far as they can run in

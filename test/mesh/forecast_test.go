@@ -11,7 +11,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/geo"
-	"github.com/starling-im/starling/internal/simdisk"
+	"github.com/starling-im/starling/internal/testkit/simdisk"
 )
 
 // seedSessions imports the sessions of the last days into a node's region.

@@ -9,7 +9,7 @@ import (
 	apiv1 "github.com/starling-im/starling/api/v1"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/edge"
-	"github.com/starling-im/starling/internal/erase"
+	"github.com/starling-im/starling/internal/feature/retention/erase"
 	"github.com/starling-im/starling/wire"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	examples "github.com/starling-im/starling/examples/functions"
-	"github.com/starling-im/starling/internal/llm"
-	"github.com/starling-im/starling/internal/llm/llmtest"
+	"github.com/starling-im/starling/internal/feature/bot/llm"
+	"github.com/starling-im/starling/internal/feature/bot/llm/llmtest"
 	"github.com/starling-im/starling/wire"
 )
 

@@ -15,8 +15,8 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
-	"github.com/starling-im/starling/internal/llm"
-	"github.com/starling-im/starling/internal/llm/llmtest"
+	"github.com/starling-im/starling/internal/feature/bot/llm"
+	"github.com/starling-im/starling/internal/feature/bot/llm/llmtest"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )

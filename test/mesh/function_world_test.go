@@ -12,7 +12,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
-	"github.com/starling-im/starling/internal/llm/llmtest"
+	"github.com/starling-im/starling/internal/feature/bot/llm/llmtest"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
 )

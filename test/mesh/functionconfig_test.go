@@ -21,8 +21,8 @@ import (
 	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/internal/erase"
-	"github.com/starling-im/starling/internal/sandbox/wasmtest"
+	"github.com/starling-im/starling/internal/feature/function/sandbox/wasmtest"
+	"github.com/starling-im/starling/internal/feature/retention/erase"
 	"github.com/starling-im/starling/wire"
 )
 

@@ -22,7 +22,7 @@ import (
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/geo"
-	"github.com/starling-im/starling/internal/simnet"
+	"github.com/starling-im/starling/internal/testkit/simnet"
 	"github.com/starling-im/starling/wire"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/client"
-	"github.com/starling-im/starling/internal/erase"
+	"github.com/starling-im/starling/internal/feature/retention/erase"
 )
 
 // gazer watches the presence of users and records every update for each.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling"
-	"github.com/starling-im/starling/internal/simnet"
+	"github.com/starling-im/starling/internal/testkit/simnet"
 	"github.com/starling-im/starling/wire"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/geo"
-	"github.com/starling-im/starling/internal/simdisk"
+	"github.com/starling-im/starling/internal/testkit/simdisk"
 )
 
 // site is a three-region mesh in which gru can be partitioned. Its users send to a remote room,

@@ -12,7 +12,7 @@ import (
 
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/client"
-	"github.com/starling-im/starling/internal/simdisk"
+	"github.com/starling-im/starling/internal/testkit/simdisk"
 	"github.com/starling-im/starling/wire"
 )
 

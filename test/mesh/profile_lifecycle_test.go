@@ -14,7 +14,7 @@ import (
 	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/edge"
-	"github.com/starling-im/starling/internal/erase"
+	"github.com/starling-im/starling/internal/feature/retention/erase"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/seal"
 	"github.com/starling-im/starling/wire"

@@ -15,7 +15,7 @@ import (
 	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/grant"
-	"github.com/starling-im/starling/internal/erase"
+	"github.com/starling-im/starling/internal/feature/retention/erase"
 	"github.com/starling-im/starling/internal/push"
 	"github.com/starling-im/starling/internal/push/pushtest"
 	"github.com/starling-im/starling/relay"

@@ -9,7 +9,7 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/internal/push"
 	"github.com/starling-im/starling/internal/push/pushtest"
-	"github.com/starling-im/starling/internal/testseed"
+	"github.com/starling-im/starling/internal/testkit/testseed"
 )
 
 var threePushRegions = []string{"fra", "iad", "sin"}

@@ -18,7 +18,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/grant"
-	"github.com/starling-im/starling/internal/erase"
+	"github.com/starling-im/starling/internal/feature/retention/erase"
 	"github.com/starling-im/starling/internal/push"
 	"github.com/starling-im/starling/internal/push/pushtest"
 	"github.com/starling-im/starling/relay"

@@ -12,7 +12,7 @@ import (
 	"github.com/starling-im/starling/backup"
 	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/client"
-	"github.com/starling-im/starling/internal/erase"
+	"github.com/starling-im/starling/internal/feature/retention/erase"
 	"github.com/starling-im/starling/seal"
 )
 

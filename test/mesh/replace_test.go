@@ -15,8 +15,8 @@ import (
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/geo"
-	"github.com/starling-im/starling/internal/simdisk"
-	"github.com/starling-im/starling/internal/testseed"
+	"github.com/starling-im/starling/internal/testkit/simdisk"
+	"github.com/starling-im/starling/internal/testkit/testseed"
 	"github.com/starling-im/starling/wire"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/starling-im/starling/internal/simdisk"
-	"github.com/starling-im/starling/internal/simnet"
+	"github.com/starling-im/starling/internal/testkit/simdisk"
+	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
 // who selects nodes at the time a step runs.

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/client"
-	"github.com/starling-im/starling/internal/oracle"
-	"github.com/starling-im/starling/internal/simdisk"
+	"github.com/starling-im/starling/internal/testkit/oracle"
+	"github.com/starling-im/starling/internal/testkit/simdisk"
 )
 
 // scenario describes a chat in a mesh and the faults injected during it. In each region a user

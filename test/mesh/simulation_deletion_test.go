@@ -9,8 +9,8 @@ import (
 
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/internal/erase"
-	"github.com/starling-im/starling/internal/oracle"
+	"github.com/starling-im/starling/internal/feature/retention/erase"
+	"github.com/starling-im/starling/internal/testkit/oracle"
 )
 
 // Deletion steps: rooms are deleted, users are erased, and old messages expire unless on hold.

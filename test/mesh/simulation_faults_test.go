@@ -12,9 +12,9 @@ import (
 
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/consensus"
-	"github.com/starling-im/starling/internal/oracle"
-	"github.com/starling-im/starling/internal/simdisk"
-	"github.com/starling-im/starling/internal/simnet"
+	"github.com/starling-im/starling/internal/testkit/oracle"
+	"github.com/starling-im/starling/internal/testkit/simdisk"
+	"github.com/starling-im/starling/internal/testkit/simnet"
 	"github.com/starling-im/starling/wire"
 )
 

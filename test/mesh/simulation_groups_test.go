@@ -10,7 +10,7 @@ import (
 
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/edge"
-	"github.com/starling-im/starling/internal/oracle"
+	"github.com/starling-im/starling/internal/testkit/oracle"
 )
 
 // steward is an app's server. It has all permissions and can act on behalf of users.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/geo"
-	"github.com/starling-im/starling/internal/simnet"
+	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
 // earliest is when users have connected and the first action may run.

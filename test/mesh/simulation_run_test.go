@@ -18,8 +18,8 @@ import (
 
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/edge"
-	"github.com/starling-im/starling/internal/oracle"
-	"github.com/starling-im/starling/internal/simnet"
+	"github.com/starling-im/starling/internal/testkit/oracle"
+	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
 // life simulates hours of chat in a mesh under a plan: users who send, subscribe, sleep and roam,

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/starling-im/starling/internal/oracle"
-	"github.com/starling-im/starling/internal/testseed"
+	"github.com/starling-im/starling/internal/testkit/oracle"
+	"github.com/starling-im/starling/internal/testkit/testseed"
 )
 
 var (

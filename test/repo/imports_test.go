@@ -44,7 +44,7 @@ func TestFloorRulesBite(t *testing.T) {
 		{"root", checkLayers, listed{ImportPath: in("edge"), Imports: []string{module}}, fmt.Sprintf("edge (layer 5) imports . (layer %d)", layerRoot)},
 		{"no layer", checkLayers, listed{ImportPath: in("util")}, "util has no layer"},
 		{"impure", checkLayers, listed{ImportPath: in("room"), Imports: []string{"os"}}, "room (layer 0) imports os"},
-		{"simulator", checkLayers, listed{ImportPath: in("mesh"), Imports: []string{in("internal/simnet")}}, "mesh imports internal/simnet, which is for tests"},
+		{"simulator", checkLayers, listed{ImportPath: in("mesh"), Imports: []string{in("internal/testkit/simnet")}}, "mesh imports internal/testkit/simnet, which is for tests"},
 		{"internal up", checkLayers, listed{ImportPath: in("mesh/internal/x"), Imports: []string{in("relay")}}, "mesh/internal/x (layer 5) imports relay (layer 5)"},
 		{"test sibling", checkLayers, listed{ImportPath: in("relay"), TestImports: []string{in("mesh")}}, "tests of relay (layer 5) import mesh (layer 5)"},
 		{"core order", checkLayers, imports("internal/core/peer", "internal/core/router"), "internal/core/peer (layer 8) imports internal/core/router (layer 11)"},
@@ -57,8 +57,8 @@ func TestFloorRulesBite(t *testing.T) {
 		{"feature sibling", checkLayers, imports("internal/feature/a", "internal/feature/b/sub"), fmt.Sprintf("internal/feature/a (layer %d) imports internal/feature/b/sub (layer %d)", layerFeature, layerFeature)},
 		{"ops sibling", checkLayers, imports("internal/ops/a", "internal/ops/b"), fmt.Sprintf("internal/ops/a (layer %d) imports internal/ops/b (layer %d)", layerOps, layerOps)},
 		{"gateway sibling", checkLayers, imports("internal/gateway/a", "internal/gateway/b"), fmt.Sprintf("internal/gateway/a (layer %d) imports internal/gateway/b (layer %d)", layerGateway, layerGateway)},
-		{"simulator to root", checkLayers, imports("internal/simnet", "."), "internal/simnet imports the root package"},
-		{"consumer", checkLayers, imports("internal/consumer", "wire"), "internal/consumer imports wire: see onlyImports"},
+		{"simulator to root", checkLayers, imports("internal/testkit/simnet", "."), "internal/testkit/simnet imports the root package"},
+		{"consumer", checkLayers, imports("internal/core/consumers/consumer", "wire"), "internal/core/consumers/consumer imports wire: see onlyImports"},
 		{"admin", checkLayers, imports("api/admin", "identity"), "api/admin imports identity: see onlyImports"},
 		{"stale core", checkStale, imports("wire"), "internal/core/router: no such package"},
 		{"second importer", checkImporters, listed{ImportPath: in("edge"), Imports: []string{"github.com/cockroachdb/pebble/v2/vfs"}}, "edge imports github.com/cockroachdb/pebble/v2"},
@@ -71,7 +71,7 @@ func TestFloorRulesBite(t *testing.T) {
 			expect(t, c.check([]listed{c.pkg}), c.want)
 		})
 	}
-	fine := []listed{{ImportPath: module, Imports: []string{in("mesh"), "sync"}}, {ImportPath: in("mesh"), Imports: []string{in("mesh/internal/x")}, TestImports: []string{in("internal/simnet")}}, {ImportPath: in("client"), Imports: []string{in("wire"), "github.com/quic-go/quic-go"}}}
+	fine := []listed{{ImportPath: module, Imports: []string{in("mesh"), "sync"}}, {ImportPath: in("mesh"), Imports: []string{in("mesh/internal/x")}, TestImports: []string{in("internal/testkit/simnet")}}, {ImportPath: in("client"), Imports: []string{in("wire"), "github.com/quic-go/quic-go"}}}
 	fine = append(fine, imports("internal/ops/new", "internal/ops/new/sub", "internal/feature/new", "internal/core/router", "api/admin"), imports("internal/core/router", "internal/core/peer"))
 	if found := append(checkLayers(fine), checkImporters(fine)...); len(found) > 0 {
 		t.Errorf("sound imports are refused: %q", found)

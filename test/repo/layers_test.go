@@ -40,110 +40,114 @@ var folderLayers = map[string]int{
 
 // layers places all other packages, and the exceptions to folderLayers.
 var layers = map[string]int{
-	"room":                layerPure,
-	"geo":                 layerPure,
-	"directory":           layerPure,
-	"internal/invariants": layerPure,
-	"internal/textindex":  layerPure,
-	"internal/forecast":   layerPure,
-	"wire":                layerFormat,
-	"grant":               layerContract,
-	"identity":            layerFormat,
-	"blob":                layerFormat,
-	"api/v1":              layerFormat,
-	"internal/sendq":      layerFormat,
-	"internal/times":      layerFormat,
-	"internal/wordfilter": layerFormat,
-	"internal/search":     layerFormat,
-	"internal/backoff":    layerFormat,
-	"internal/cron":       layerFormat,
-	"internal/httpproxy":  layerContract,
-	"internal/atomicfile": layerFormat,
-	"internal/textfile":   layerFormat,
-	"internal/picture":    layerFormat,
-	"examples/functions":  layerFormat, // the templates of "functions init"
-	"internal/doctext":    layerContract,
-	"internal/jsbundle":   layerContract,
-	"internal/pricing":    layerContract,
-	"internal/tasks":      layerContract,
-	"internal/realip":     layerFormat,
-	"internal/connlimit":  layerContract,
-	"internal/configerr":  layerFormat,
-	"internal/metric":     layerContract,
-	"api/admin":           layerAdmin,
-	"internal/consumer":   layerContract,
-	"internal/failures":   layerContract,
-	"internal/opstool":    layerContract,
-	"internal/llm":        layerContract,
-	"mesh":                layerComponent,
-	"consensus":           layerComponent,
-	"relay":               layerComponent,
-	"edge":                layerComponent,
-	"client":              layerComponent,
-	"chatai":              layerFeature, // a public SDK on top of client
-	"pending":             layerComponent,
-	"keyset":              layerComponent,
-	"hook":                layerComponent,
-	"seal":                layerComponent,
-	"backup":              layerComponent,
-	"files":               layerComponent,
-	"api":                 layerComponent,
-	"web":                 layerComponent,
-	"internal/journal":    layerComponent,
-	"internal/erase":      layerComponent,
-	"internal/bottool":    layerComponent,
-	"internal/push":       layerComponent,
-	"internal/sandbox":    layerComponent,
-	"function":            layerComponent, // a public package for guests
-	"internal/peerop":     layerPeerOp,
-	"internal/wanem":      layerComponent,
-	"internal/testhook":   layerHooks,
-	".":                   layerRoot,
-	"cmd/edge-node":       layerProgram,
-	"docs":                layerProgram,
-	"internal/mutants":    layerProgram,
-	"deploy/canary":       layerProgram,
+	"room":                                 layerPure,
+	"geo":                                  layerPure,
+	"directory":                            layerPure,
+	"internal/invariants":                  layerPure,
+	"internal/feature/knowledge/textindex": layerPure,
+	"internal/ops/predict/forecast":        layerPure,
+	"wire":                                 layerFormat,
+	"grant":                                layerContract,
+	"identity":                             layerFormat,
+	"blob":                                 layerFormat,
+	"api/v1":                               layerFormat,
+	"internal/sendq":                       layerFormat,
+	"internal/times":                       layerFormat,
+	"internal/feature/webhook/wordfilter":  layerFormat,
+	"internal/search":                      layerFormat,
+	"internal/backoff":                     layerFormat,
+	"internal/feature/function/cron":       layerFormat,
+	"internal/httpproxy":                   layerContract,
+	"internal/atomicfile":                  layerFormat,
+	"internal/textfile":                    layerFormat,
+	"internal/picture":                     layerFormat,
+	"examples/functions":                   layerFormat, // the templates of "functions init"
+	"internal/feature/knowledge/doctext":   layerContract,
+	"internal/feature/function/jsbundle":   layerContract,
+	"internal/feature/usage/pricing":       layerContract,
+	"internal/tasks":                       layerContract,
+	"internal/realip":                      layerFormat,
+	"internal/connlimit":                   layerContract,
+	"internal/configerr":                   layerFormat,
+	"internal/metric":                      layerContract,
+	"api/admin":                            layerAdmin,
+	"internal/core/consumers/consumer":     layerContract,
+	"internal/failures":                    layerContract,
+	"internal/ops/opstool":                 layerContract,
+	"internal/feature/bot/llm":             layerContract,
+	"mesh":                                 layerComponent,
+	"consensus":                            layerComponent,
+	"relay":                                layerComponent,
+	"edge":                                 layerComponent,
+	"client":                               layerComponent,
+	"chatai":                               layerFeature, // a public SDK on top of client
+	"pending":                              layerComponent,
+	"keyset":                               layerComponent,
+	"hook":                                 layerComponent,
+	"seal":                                 layerComponent,
+	"backup":                               layerComponent,
+	"files":                                layerComponent,
+	"api":                                  layerComponent,
+	"web":                                  layerComponent,
+	"internal/feature/function/journal":    layerComponent,
+	"internal/feature/retention/erase":     layerComponent,
+	"internal/feature/bot/bottool":         layerComponent,
+	"internal/push":                        layerComponent,
+	"internal/feature/function/sandbox":    layerComponent,
+	"function":                             layerComponent, // a public package for guests
+	"internal/peerop":                      layerPeerOp,
+	"internal/wanem":                       layerComponent,
+	"internal/testkit/testhook":            layerHooks,
+	".":                                    layerRoot,
+	"cmd/edge-node":                        layerProgram,
+	"docs":                                 layerProgram,
+	"internal/testkit/mutants":             layerProgram,
+	"deploy/canary":                        layerProgram,
 }
 
 // onlyImports restricts a package to these packages of the module, whatever else is below it.
 var onlyImports = map[string][]string{
-	"internal/consumer": {"room", "internal/backoff", "internal/invariants", "internal/times"},
-	"api/admin":         {"wire", "room", "geo", "directory"},
+	"internal/core/consumers/consumer": {"room", "internal/backoff", "internal/invariants", "internal/times"},
+	"api/admin":                        {"wire", "room", "geo", "directory"},
 }
 
 // testOnly are the simulators, the history checker and the source of seeds. Only tests import them.
 var testOnly = map[string]bool{
-	"internal/llm/llmtest":       true,
-	"internal/oracle":            true,
-	"internal/push/pushtest":     true,
-	"internal/simdisk":           true,
-	"internal/search/searchtest": true,
-	"internal/simnet":            true,
-	"internal/testseed":          true,
+	"internal/feature/bot/llm/llmtest": true,
+	"internal/testkit/oracle":          true,
+	"internal/push/pushtest":           true,
+	"internal/testkit/simdisk":         true,
+	"internal/search/searchtest":       true,
+	"internal/testkit/simnet":          true,
+	"internal/testkit/testseed":        true,
 }
 
 // layerOf returns the layer of the package in a folder, and whether it has one.
 func layerOf(dir string) (int, bool) {
 	dir = owner(dir)
+	if layer, ok := layers[dir]; ok {
+		return layer, true
+	}
 	if name, ok := strings.CutPrefix(dir, "internal/core/"); ok {
 		i := slices.Index(coreOrder[:], name)
 		return layerCore + i, i >= 0
-	}
-	if layer, ok := layers[dir]; ok {
-		return layer, true
 	}
 	layer, ok := folderLayers[path.Dir(dir)]
 	return layer, ok
 }
 
 // owner returns the package that a folder is part of. A package's internal folder, and any
-// folder below internal/sandbox or a package in internal/core or folderLayers, shares that package's layer and rules.
+// folder below a package of coreOrder or folderLayers, shares that package's layer and rules.
+// The exception is a folder in internal that has its own row in layers or testOnly.
 func owner(dir string) string {
 	if i := strings.Index(dir, "/internal/"); i > 0 {
 		dir = dir[:i]
 	}
 	for d := dir; d != "."; d = path.Dir(d) {
-		if _, ok := folderLayers[path.Dir(d)]; ok || path.Dir(d) == "internal/core" || d == "internal/sandbox" {
+		if _, ok := layers[d]; (ok || testOnly[d]) && strings.HasPrefix(d, "internal/") {
+			return d
+		}
+		if _, ok := folderLayers[path.Dir(d)]; ok || path.Dir(d) == "internal/core" {
 			return d
 		}
 	}
@@ -175,9 +179,9 @@ var importers = map[string][]string{
 	"github.com/hashicorp/serf":              {"geo"}, // coordinates; pure but for its lock
 	"github.com/google/btree":                {"consensus"},
 	"github.com/hashicorp/raft":              {"consensus"},
-	"github.com/hashicorp/go-hclog":          {"consensus"},                                       // raft logs through it
-	"github.com/cockroachdb/pebble/v2":       {"consensus", "internal/simdisk"},                   // simdisk implements its file system
-	"github.com/klauspost/compress":          {"wire", "consensus", "backup", "internal/sandbox"}, // frames, snapshots, archives, the JavaScript engine
+	"github.com/hashicorp/go-hclog":          {"consensus"},                                                        // raft logs through it
+	"github.com/cockroachdb/pebble/v2":       {"consensus", "internal/testkit/simdisk"},                            // simdisk implements its file system
+	"github.com/klauspost/compress":          {"wire", "consensus", "backup", "internal/feature/function/sandbox"}, // frames, snapshots, archives, the JavaScript engine
 	"filippo.io/age":                         {"backup"},
 	"github.com/minio/minio-go/v7":           {"blob"},
 	"google.golang.org/protobuf":             {"wire", "api/v1", "api", "cmd/edge-node"}, // the latter two use its timestamp types; OTLP encoding
@@ -202,24 +206,24 @@ var importers = map[string][]string{
 	"golang.org/x/term":                      {"cmd/edge-node"},
 	"github.com/skip2/go-qrcode":             {"cmd/edge-node"},
 	"github.com/coreos/go-systemd/v22":       {"cmd/edge-node"},
-	"github.com/modelcontextprotocol/go-sdk": {"internal/bottool", "internal/gateway/mcpserver"},                                                                                                  // its client and its server
-	"golang.org/x/text":                      {"room", "internal/wordfilter", "internal/feature/tenant", "internal/feature/botconfig", "cmd/edge-node", "internal/textindex", "internal/doctext"}, // NFC names; accent folding; imported names; search terms; character sets
+	"github.com/modelcontextprotocol/go-sdk": {"internal/feature/bot/bottool", "internal/gateway/mcpserver"},                                                                                                                                          // its client and its server
+	"golang.org/x/text":                      {"room", "internal/feature/webhook/wordfilter", "internal/feature/tenant", "internal/feature/botconfig", "cmd/edge-node", "internal/feature/knowledge/textindex", "internal/feature/knowledge/doctext"}, // NFC names; accent folding; imported names; search terms; character sets
 	"code.dny.dev/ssrf":                      {"hook"},
 	"golang.org/x/crypto":                    {"seal"},
 	"golang.org/x/crypto/x509roots/fallback": {"cmd/edge-node"},
 	"github.com/gabriel-vasile/mimetype":     {"files"},
-	"github.com/tetratelabs/wazero":          {"internal/sandbox"},
-	"github.com/evanw/esbuild":               {"internal/jsbundle"},
-	"github.com/ledongthuc/pdf":              {"internal/doctext"},
+	"github.com/tetratelabs/wazero":          {"internal/feature/function/sandbox"},
+	"github.com/evanw/esbuild":               {"internal/feature/function/jsbundle"},
+	"github.com/ledongthuc/pdf":              {"internal/feature/knowledge/doctext"},
 	"golang.org/x/image":                     {"files", "internal/picture"}, // thumbnails; avatars, also in the SDK
 	"golang.org/x/sync":                      {"files", "blob"},
-	"golang.org/x/net":                       {"mesh", "internal/wordfilter", "hook", "internal/feature/tenant", "cmd/edge-node", "internal/doctext"}, // quic-go reads sockets through it; Punycode and top-level domains; validation of OTLP headers; HTML parsing
-	"golang.org/x/time":                      {"relay", "edge", "internal/*/*"},                                                                       // each has its own rate limits
-	"github.com/prometheus/client_golang":    {"internal/metric", "internal/ops/status"},                                                              // the latter serves /metrics
+	"golang.org/x/net":                       {"mesh", "internal/feature/webhook/wordfilter", "hook", "internal/feature/tenant", "cmd/edge-node", "internal/feature/knowledge/doctext"}, // quic-go reads sockets through it; Punycode and top-level domains; validation of OTLP headers; HTML parsing
+	"golang.org/x/time":                      {"relay", "edge", "internal/*/*"},                                                                                                         // each has its own rate limits
+	"github.com/prometheus/client_golang":    {"internal/metric", "internal/ops/status"},                                                                                                // the latter serves /metrics
 	"github.com/caddyserver/certmagic":       {"internal/ops/pki"},
 	"go.uber.org/zap":                        {"internal/ops/pki"}, // certmagic logs through it
 	"github.com/prometheus/client_model":     {"internal/metric"},
-	"golang.org/x/tools":                     {"internal/mutants"},
+	"golang.org/x/tools":                     {"internal/testkit/mutants"},
 }
 
 // standardWebhooks verifies webhook signatures as receivers do.
@@ -234,9 +238,9 @@ var testImports = map[string][]string{
 	// The tests dial nodes, read their metrics, call the API and verify webhooks.
 	"test/mesh": {"github.com/prometheus/client_model", "github.com/quic-go/quic-go", "github.com/quic-go/webtransport-go", "google.golang.org/protobuf", "connectrpc.com/connect", standardWebhooks, "github.com/modelcontextprotocol/go-sdk"},
 	// Two thousand clients over a few sockets, web pages, and an ACME server with its own DNS.
-	"cmd/edge-node":    {"github.com/quic-go/quic-go", "github.com/quic-go/webtransport-go", "github.com/letsencrypt/pebble/v2", "github.com/letsencrypt/challtestsrv", standardWebhooks, "github.com/johannesboyne/gofakes3", "github.com/minio/minio-go/v7", "github.com/makiuchi-d/gozxing"},
-	"hook":             {standardWebhooks},
-	"internal/bottool": {standardWebhooks},
+	"cmd/edge-node":                {"github.com/quic-go/quic-go", "github.com/quic-go/webtransport-go", "github.com/letsencrypt/pebble/v2", "github.com/letsencrypt/challtestsrv", standardWebhooks, "github.com/johannesboyne/gofakes3", "github.com/minio/minio-go/v7", "github.com/makiuchi-d/gozxing"},
+	"hook":                         {standardWebhooks},
+	"internal/feature/bot/bottool": {standardWebhooks},
 	// An in-memory file system for a real store.
 	"internal/core/consumers":        {"github.com/cockroachdb/pebble/v2"},
 	"internal/feature/messagesearch": {"github.com/cockroachdb/pebble/v2"},
@@ -244,7 +248,7 @@ var testImports = map[string][]string{
 	"backup": {"github.com/johannesboyne/gofakes3"},
 	"blob":   {"github.com/johannesboyne/gofakes3"},
 	// An independent linearizability checker.
-	"internal/oracle": {"github.com/anishathalye/porcupine"},
+	"internal/testkit/oracle": {"github.com/anishathalye/porcupine"},
 	// The conformance tests for net.Conn, and the QUIC stack whose timers AdvanceClock protects.
-	"internal/simnet": {"golang.org/x/net/nettest", "github.com/quic-go/quic-go"},
+	"internal/testkit/simnet": {"golang.org/x/net/nettest", "github.com/quic-go/quic-go"},
 }

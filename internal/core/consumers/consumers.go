@@ -13,8 +13,8 @@ import (
 
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/internal/consumer"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/room"

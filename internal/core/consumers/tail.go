@@ -1,7 +1,7 @@
 package consumers
 
 import (
-	"github.com/starling-im/starling/internal/consumer"
+	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/room"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/core/streams"
 	"github.com/starling-im/starling/internal/failures"
-	"github.com/starling-im/starling/internal/llm"
+	"github.com/starling-im/starling/internal/feature/bot/llm"
 	"github.com/starling-im/starling/room"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/starling-im/starling/api/admin"
-	"github.com/starling-im/starling/internal/llm"
+	"github.com/starling-im/starling/internal/feature/bot/llm"
 	"github.com/starling-im/starling/room"
 )
 

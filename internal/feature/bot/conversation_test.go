@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/starling-im/starling/api/admin"
-	"github.com/starling-im/starling/internal/llm"
+	"github.com/starling-im/starling/internal/feature/bot/llm"
 	"github.com/starling-im/starling/room"
 )
 

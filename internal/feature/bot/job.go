@@ -9,8 +9,8 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/backoff"
-	"github.com/starling-im/starling/internal/consumer"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/core/streams"
 	"github.com/starling-im/starling/room"

@@ -12,7 +12,6 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/internal/bottool"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers"
 	"github.com/starling-im/starling/internal/core/query"
@@ -20,6 +19,7 @@ import (
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/core/streams"
 	"github.com/starling-im/starling/internal/failures"
+	"github.com/starling-im/starling/internal/feature/bot/bottool"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
 )

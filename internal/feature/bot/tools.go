@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/starling-im/starling/internal/bottool"
-	"github.com/starling-im/starling/internal/llm"
+	"github.com/starling-im/starling/internal/feature/bot/bottool"
+	"github.com/starling-im/starling/internal/feature/bot/llm"
 	"github.com/starling-im/starling/room"
 )
 

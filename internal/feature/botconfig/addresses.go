@@ -11,8 +11,8 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/hook"
-	"github.com/starling-im/starling/internal/bottool"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/feature/bot/bottool"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
-	"github.com/starling-im/starling/internal/llm"
+	"github.com/starling-im/starling/internal/feature/bot/llm"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
 )

@@ -18,7 +18,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/identity"
-	"github.com/starling-im/starling/internal/bottool"
+	"github.com/starling-im/starling/internal/feature/bot/bottool"
 	"github.com/starling-im/starling/wire"
 )
 

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/starling-im/starling/internal/consumer"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers"
+	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/room"
 )
 

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/starling-im/starling/internal/journal"
+	"github.com/starling-im/starling/internal/feature/function/journal"
 	"github.com/starling-im/starling/room"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/internal/core/cluster"
-	"github.com/starling-im/starling/internal/journal"
+	"github.com/starling-im/starling/internal/feature/function/journal"
 	"github.com/starling-im/starling/wire"
 )
 

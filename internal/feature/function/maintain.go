@@ -10,7 +10,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/replica"
-	"github.com/starling-im/starling/internal/journal"
+	"github.com/starling-im/starling/internal/feature/function/journal"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )

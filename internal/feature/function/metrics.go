@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/starling-im/starling/api/admin"
-	"github.com/starling-im/starling/internal/journal"
+	"github.com/starling-im/starling/internal/feature/function/journal"
 	"github.com/starling-im/starling/internal/metric"
 )
 

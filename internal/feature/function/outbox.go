@@ -13,7 +13,7 @@ import (
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers"
 	"github.com/starling-im/starling/internal/core/router"
-	"github.com/starling-im/starling/internal/journal"
+	"github.com/starling-im/starling/internal/feature/function/journal"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )

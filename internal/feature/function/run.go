@@ -12,8 +12,8 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/failures"
 	"github.com/starling-im/starling/internal/feature/function/host"
-	"github.com/starling-im/starling/internal/journal"
-	"github.com/starling-im/starling/internal/sandbox"
+	"github.com/starling-im/starling/internal/feature/function/journal"
+	"github.com/starling-im/starling/internal/feature/function/sandbox"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )

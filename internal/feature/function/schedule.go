@@ -11,7 +11,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/backoff"
-	"github.com/starling-im/starling/internal/cron"
+	"github.com/starling-im/starling/internal/feature/function/cron"
 	"github.com/starling-im/starling/room"
 )
 

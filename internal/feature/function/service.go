@@ -20,8 +20,8 @@ import (
 	"github.com/starling-im/starling/internal/failures"
 	"github.com/starling-im/starling/internal/feature/function/colocate"
 	"github.com/starling-im/starling/internal/feature/function/logbuffer"
+	"github.com/starling-im/starling/internal/feature/function/sandbox"
 	"github.com/starling-im/starling/internal/peerop"
-	"github.com/starling-im/starling/internal/sandbox"
 	"github.com/starling-im/starling/room"
 )
 

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/starling-im/starling/internal/feature/function/sandbox"
 	"github.com/starling-im/starling/internal/peerop"
-	"github.com/starling-im/starling/internal/sandbox"
 )
 
 func hashOf(data []byte) string { return fmt.Sprintf("%x", sha256.Sum256(data)) }

@@ -12,8 +12,8 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/core/appstore"
+	"github.com/starling-im/starling/internal/feature/function/sandbox"
 	"github.com/starling-im/starling/internal/peerop"
-	"github.com/starling-im/starling/internal/sandbox"
 	"github.com/starling-im/starling/wire"
 )
 

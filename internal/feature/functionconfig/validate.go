@@ -16,8 +16,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/starling-im/starling/api/admin"
-	"github.com/starling-im/starling/internal/cron"
-	"github.com/starling-im/starling/internal/sandbox"
+	"github.com/starling-im/starling/internal/feature/function/cron"
+	"github.com/starling-im/starling/internal/feature/function/sandbox"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )

@@ -11,8 +11,8 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/backoff"
-	"github.com/starling-im/starling/internal/llm"
-	"github.com/starling-im/starling/internal/textindex"
+	"github.com/starling-im/starling/internal/feature/bot/llm"
+	"github.com/starling-im/starling/internal/feature/knowledge/textindex"
 	"github.com/starling-im/starling/relay"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
-	"github.com/starling-im/starling/internal/llm"
-	"github.com/starling-im/starling/internal/textindex"
+	"github.com/starling-im/starling/internal/feature/bot/llm"
+	"github.com/starling-im/starling/internal/feature/knowledge/textindex"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
 )

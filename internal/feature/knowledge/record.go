@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/starling-im/starling/api/admin"
-	"github.com/starling-im/starling/internal/textindex"
+	"github.com/starling-im/starling/internal/feature/knowledge/textindex"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/starling-im/starling/api/admin"
-	"github.com/starling-im/starling/internal/textindex"
+	"github.com/starling-im/starling/internal/feature/knowledge/textindex"
 	"github.com/starling-im/starling/wire"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
-	"github.com/starling-im/starling/internal/textindex"
+	"github.com/starling-im/starling/internal/feature/knowledge/textindex"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )

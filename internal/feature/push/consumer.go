@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/consensus"
-	"github.com/starling-im/starling/internal/consumer"
+	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	provider "github.com/starling-im/starling/internal/push"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/consensus"
-	"github.com/starling-im/starling/internal/consumer"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/failures"
 	provider "github.com/starling-im/starling/internal/push"

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/starling-im/starling/internal/consumer"
+	"github.com/starling-im/starling/internal/core/consumers/consumer"
 )
 
 const (

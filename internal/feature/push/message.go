@@ -9,7 +9,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/internal/consumer"
+	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/replica"
 	provider "github.com/starling-im/starling/internal/push"
 	"github.com/starling-im/starling/room"

@@ -3,7 +3,7 @@ package webhook
 import (
 	"cmp"
 
-	"github.com/starling-im/starling/internal/wordfilter"
+	"github.com/starling-im/starling/internal/feature/webhook/wordfilter"
 	"github.com/starling-im/starling/room"
 )
 

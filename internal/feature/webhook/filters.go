@@ -9,7 +9,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
-	"github.com/starling-im/starling/internal/wordfilter"
+	"github.com/starling-im/starling/internal/feature/webhook/wordfilter"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
 )

@@ -3,7 +3,7 @@ package webhook
 import (
 	"sync"
 
-	"github.com/starling-im/starling/internal/wordfilter"
+	"github.com/starling-im/starling/internal/feature/webhook/wordfilter"
 )
 
 // listCache holds the compiled lists of stored filters. The zero value is ready to use.

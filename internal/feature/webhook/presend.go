@@ -9,7 +9,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/core/router"
-	"github.com/starling-im/starling/internal/wordfilter"
+	"github.com/starling-im/starling/internal/feature/webhook/wordfilter"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )

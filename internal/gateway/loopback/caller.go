@@ -5,7 +5,7 @@ import (
 
 	"github.com/starling-im/starling/api"
 	"github.com/starling-im/starling/edge"
-	"github.com/starling-im/starling/internal/erase"
+	"github.com/starling-im/starling/internal/feature/retention/erase"
 	"github.com/starling-im/starling/wire"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/starling-im/starling/api"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/grant"
-	"github.com/starling-im/starling/internal/bottool"
+	"github.com/starling-im/starling/internal/feature/bot/bottool"
 )
 
 // botPage is the default page size for bots, whose models may have a small context.

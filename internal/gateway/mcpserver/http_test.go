@@ -12,8 +12,8 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/grant"
-	"github.com/starling-im/starling/internal/bottool"
-	"github.com/starling-im/starling/internal/llm"
+	"github.com/starling-im/starling/internal/feature/bot/bottool"
+	"github.com/starling-im/starling/internal/feature/bot/llm"
 	"github.com/starling-im/starling/wire"
 )
 

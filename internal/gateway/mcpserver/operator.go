@@ -6,7 +6,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/starling-im/starling/api"
-	"github.com/starling-im/starling/internal/opstool"
+	"github.com/starling-im/starling/internal/ops/opstool"
 	"github.com/starling-im/starling/wire"
 )
 

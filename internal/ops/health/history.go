@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/starling-im/starling/internal/forecast"
+	"github.com/starling-im/starling/internal/ops/predict/forecast"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/times"
 )

@@ -3,7 +3,7 @@ package health
 import (
 	"time"
 
-	"github.com/starling-im/starling/internal/forecast"
+	"github.com/starling-im/starling/internal/ops/predict/forecast"
 )
 
 // A trend is extrapolated to at most a multiple of the time for which it was observed:

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
-	"github.com/starling-im/starling/internal/forecast"
+	"github.com/starling-im/starling/internal/ops/predict/forecast"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
-	"github.com/starling-im/starling/internal/pricing"
+	"github.com/starling-im/starling/internal/feature/usage/pricing"
 	"github.com/starling-im/starling/internal/textfile"
 )
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/cmd/edge-node/internal/seriescsv"
-	"github.com/starling-im/starling/internal/forecast"
+	"github.com/starling-im/starling/internal/ops/predict/forecast"
 )
 
 // The quality tests measure the figures of docs/performance.md on the files in the folder that

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/starling-im/starling/internal/forecast"
+	"github.com/starling-im/starling/internal/ops/predict/forecast"
 )
 
 // stepSamples is the number of recent samples from which the step is inferred.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/starling-im/starling/internal/forecast"
-	"github.com/starling-im/starling/internal/testseed"
+	"github.com/starling-im/starling/internal/ops/predict/forecast"
+	"github.com/starling-im/starling/internal/testkit/testseed"
 )
 
 var start = time.Date(2026, 1, 5, 0, 0, 0, 0, time.UTC)

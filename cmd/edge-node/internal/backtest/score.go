@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/starling-im/starling/internal/forecast"
+	"github.com/starling-im/starling/internal/ops/predict/forecast"
 )
 
 const (

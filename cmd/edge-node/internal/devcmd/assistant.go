@@ -20,7 +20,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/hook"
-	"github.com/starling-im/starling/internal/llm"
+	"github.com/starling-im/starling/internal/feature/bot/llm"
 	"github.com/starling-im/starling/internal/textfile"
 	"github.com/starling-im/starling/wire"
 )

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/starling-im/starling/internal/llm/llmtest"
+	"github.com/starling-im/starling/internal/feature/bot/llm/llmtest"
 )
 
 func TestAssistantFlags(t *testing.T) {

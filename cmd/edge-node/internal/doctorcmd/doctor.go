@@ -13,7 +13,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
-	"github.com/starling-im/starling/internal/llm"
+	"github.com/starling-im/starling/internal/feature/bot/llm"
 	"github.com/starling-im/starling/wire"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
-	"github.com/starling-im/starling/internal/llm"
-	"github.com/starling-im/starling/internal/llm/llmtest"
-	"github.com/starling-im/starling/internal/opstool"
+	"github.com/starling-im/starling/internal/feature/bot/llm"
+	"github.com/starling-im/starling/internal/feature/bot/llm/llmtest"
+	"github.com/starling-im/starling/internal/ops/opstool"
 )
 
 // fakeCluster answers the doctor with findings, and other operations with an empty result.

@@ -16,7 +16,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/backtest"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/cmd/edge-node/internal/seriescsv"
-	"github.com/starling-im/starling/internal/forecast"
+	"github.com/starling-im/starling/internal/ops/predict/forecast"
 )
 
 const stepSeconds = int64(admin.LoadStep / time.Second)

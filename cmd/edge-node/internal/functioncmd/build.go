@@ -12,7 +12,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
-	"github.com/starling-im/starling/internal/jsbundle"
+	"github.com/starling-im/starling/internal/feature/function/jsbundle"
 	"github.com/starling-im/starling/internal/textfile"
 )
 

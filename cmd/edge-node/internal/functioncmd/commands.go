@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
-	"github.com/starling-im/starling/internal/sandbox/quickjs"
+	"github.com/starling-im/starling/internal/feature/function/sandbox/quickjs"
 )
 
 // app adds the commands of this package to the shared state.

@@ -15,7 +15,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
-	"github.com/starling-im/starling/internal/doctext"
+	"github.com/starling-im/starling/internal/feature/knowledge/doctext"
 	"github.com/starling-im/starling/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/starling-im/starling/internal/forecast"
+	"github.com/starling-im/starling/internal/ops/predict/forecast"
 )
 
 // isMissing reports whether a cell is one of the ways in which programs write "no value".

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/starling-im/starling/internal/forecast"
+	"github.com/starling-im/starling/internal/ops/predict/forecast"
 	"github.com/starling-im/starling/internal/textfile"
 )
 

@@ -15,8 +15,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/starling-im/starling/internal/feature/function/journal"
 	"github.com/starling-im/starling/internal/feature/function/logbuffer"
-	"github.com/starling-im/starling/internal/journal"
 )
 
 // Limits of one function's state in one room. A host call beyond them throws.

@@ -18,7 +18,7 @@ import (
 	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/internal/search"
 	"github.com/starling-im/starling/internal/search/searchtest"
-	"github.com/starling-im/starling/internal/testseed"
+	"github.com/starling-im/starling/internal/testkit/testseed"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
