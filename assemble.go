@@ -29,15 +29,16 @@ import (
 	"github.com/starling-im/starling/internal/failures"
 	"github.com/starling-im/starling/internal/feature/attachment"
 	"github.com/starling-im/starling/internal/feature/block"
-	"github.com/starling-im/starling/internal/feature/botconfig"
+	"github.com/starling-im/starling/internal/feature/bot/catalog"
 	"github.com/starling-im/starling/internal/feature/function"
+	"github.com/starling-im/starling/internal/feature/function/deploy"
 	"github.com/starling-im/starling/internal/feature/function/sandbox"
-	"github.com/starling-im/starling/internal/feature/functionconfig"
 	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/feature/knowledge"
 	"github.com/starling-im/starling/internal/feature/profile"
 	"github.com/starling-im/starling/internal/feature/push"
-	"github.com/starling-im/starling/internal/feature/pushconfig"
+	push "github.com/starling-im/starling/internal/feature/push/provider"
+	"github.com/starling-im/starling/internal/feature/push/setup"
 	"github.com/starling-im/starling/internal/feature/retention"
 	"github.com/starling-im/starling/internal/feature/tenant"
 	"github.com/starling-im/starling/internal/feature/usage"
@@ -54,7 +55,6 @@ import (
 	"github.com/starling-im/starling/internal/ops/recovery"
 	"github.com/starling-im/starling/internal/ops/status"
 	"github.com/starling-im/starling/internal/peerop"
-	provider "github.com/starling-im/starling/internal/push"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/internal/testkit/testhook"
 	"github.com/starling-im/starling/mesh"
@@ -109,15 +109,15 @@ type assembly struct {
 	usage          *usage.Meter
 	tenants        *tenant.Service
 	webhooks       *webhook.Service
-	botConfig      *botconfig.Service
-	functionConfig *functionconfig.Service
+	botConfig      *catalog.Service
+	functionConfig *deploy.Service
 	functions      *function.Service
 	inbox          *inbox.Service
 	attachments    *attachment.Service
 	retention      *retention.Service
 	blocks         *block.Service
 	knowledge      *knowledge.Service
-	pushConfig     *pushconfig.Service
+	pushConfig     *setup.Service
 	push           *push.Service
 	pushSender     *provider.Sender
 	profiles       *profile.Service

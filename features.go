@@ -11,23 +11,23 @@ import (
 	"github.com/starling-im/starling/internal/feature/attachment"
 	"github.com/starling-im/starling/internal/feature/block"
 	"github.com/starling-im/starling/internal/feature/bot"
-	"github.com/starling-im/starling/internal/feature/botconfig"
+	"github.com/starling-im/starling/internal/feature/bot/catalog"
 	"github.com/starling-im/starling/internal/feature/forward"
 	"github.com/starling-im/starling/internal/feature/function"
-	"github.com/starling-im/starling/internal/feature/functionconfig"
+	"github.com/starling-im/starling/internal/feature/function/deploy"
 	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/feature/knowledge"
-	"github.com/starling-im/starling/internal/feature/messagesearch"
-	"github.com/starling-im/starling/internal/feature/messagesearch/scan"
 	"github.com/starling-im/starling/internal/feature/profile"
 	"github.com/starling-im/starling/internal/feature/push"
-	"github.com/starling-im/starling/internal/feature/pushconfig"
+	push "github.com/starling-im/starling/internal/feature/push/provider"
+	"github.com/starling-im/starling/internal/feature/push/setup"
 	"github.com/starling-im/starling/internal/feature/retention"
 	"github.com/starling-im/starling/internal/feature/rooms"
+	"github.com/starling-im/starling/internal/feature/search"
+	"github.com/starling-im/starling/internal/feature/search/scan"
 	"github.com/starling-im/starling/internal/feature/tenant"
 	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/feature/webhook"
-	provider "github.com/starling-im/starling/internal/push"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -62,11 +62,11 @@ func (a *assembly) buildFeatures() (err error) {
 		Cluster: a.cluster, Registry: a.registry, Router: a.router, Directory: a.directory, Tasks: &a.tasks, Log: a.log,
 		HTTP: a.outbound, AdmitTokens: a.usage.AdmitTokens, CountTokens: a.usage.CountTokens,
 	}))
-	a.botConfig = add(a, botconfig.New(botconfig.Config{
+	a.botConfig = add(a, catalog.New(catalog.Config{
 		Cluster: a.cluster, Registry: a.registry, Store: a.store, Log: a.log, HTTP: a.outbound, AdmitTokens: a.usage.AdmitTokens, CountTokens: a.usage.CountTokens,
 		CheckAddress: hook.NewCaller(networks(cfg.HookNetworks), a.env.Transport, nil, nil).CheckAddress,
 	}))
-	a.functionConfig = add(a, functionconfig.New(functionconfig.Config{
+	a.functionConfig = add(a, deploy.New(deploy.Config{
 		Cluster: a.cluster, Registry: a.registry, Store: a.store, Sandbox: a.sandbox, Tasks: &a.tasks, Log: a.log,
 	}))
 	details := rooms.New(rooms.Config{
@@ -116,7 +116,7 @@ func (a *assembly) buildForwarding() {
 }
 
 func (a *assembly) buildSearch() {
-	add(a, messagesearch.New(messagesearch.Config{
+	add(a, search.New(search.Config{
 		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Nearest: a.upstream.Nearest,
 		Scan:         scan.Config{CacheBytes: int64(a.cfg.SearchCacheMB) << 20, PageBlocks: a.hooks.SearchBlocks, Sending: a.router.Sending},
 		NoRateLimits: a.cfg.Limits == Bench,
@@ -175,7 +175,7 @@ func (a *assembly) buildFunctions() {
 
 func (a *assembly) buildPushProviders() {
 	allowed := networks(a.cfg.HookNetworks)
-	a.pushConfig = pushconfig.New(pushconfig.Config{
+	a.pushConfig = setup.New(setup.Config{
 		Cluster: a.cluster, Registry: a.registry, Store: a.store, Log: a.log, CheckAddress: hook.NewCaller(allowed, a.env.Transport, nil, nil).CheckAddress,
 	})
 	a.opens = append(a.opens, a.pushConfig.Open)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	apiv1 "github.com/starling-im/starling/api/v1"
-	"github.com/starling-im/starling/internal/search"
+	"github.com/starling-im/starling/internal/feature/search/fulltext"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -41,7 +41,7 @@ func searchQuery(r *apiv1.SearchMessagesRequest) string {
 	var b strings.Builder
 	add := func(filter string, values ...string) {
 		for _, value := range values {
-			b.WriteString(filter + search.Quote(value) + " ")
+			b.WriteString(filter + fulltext.Quote(value) + " ")
 		}
 	}
 	add("from:", r.Senders...)

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/starling-im/starling/internal/push"
-	"github.com/starling-im/starling/internal/push/pushtest"
+	"github.com/starling-im/starling/internal/feature/push/provider"
+	"github.com/starling-im/starling/internal/feature/push/pushtest"
 )
 
 // setUpPush runs the page on push. Its only device is at a mock on loopback.
@@ -19,7 +19,7 @@ func setUpPush(t *testing.T, page *document) {
 	mocks := pushtest.New()
 	server := httptest.NewUnstartedServer(mocks)
 	mocks.URL = "http://" + server.Listener.Addr().String()
-	laptop, setup := mocks.NewDevice(push.WebPush), mocks.Setup()
+	laptop, setup := mocks.NewDevice(provider.WebPush), mocks.Setup()
 	server.Start()
 	defer server.Close()
 	subscription, err := json.Marshal(map[string]any{"endpoint": laptop.Address, "keys": map[string]string{"p256dh": laptop.P256dh, "auth": laptop.Auth}})

@@ -16,7 +16,7 @@ import (
 
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/cmd/edge-node/internal/devcmd"
-	"github.com/starling-im/starling/internal/push"
+	push "github.com/starling-im/starling/internal/feature/push/provider"
 )
 
 // ciTools is where .ci/tools installs programs.

@@ -17,7 +17,7 @@ import (
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/edge"
-	"github.com/starling-im/starling/internal/search/searchtest"
+	"github.com/starling-im/starling/internal/feature/search/searchtest"
 )
 
 // searchBench is one node process that holds recorded chat.

@@ -13,9 +13,9 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/client"
-	"github.com/starling-im/starling/internal/feature/bot/bottool"
 	"github.com/starling-im/starling/internal/feature/bot/llm"
 	"github.com/starling-im/starling/internal/feature/bot/llm/llmtest"
+	"github.com/starling-im/starling/internal/feature/bot/toolset"
 )
 
 // shopServer is an MCP server with the tool "order", which counts its calls.
@@ -23,7 +23,7 @@ func shopServer(orders *atomic.Int32) http.Handler {
 	shop := mcp.NewServer(&mcp.Implementation{Name: "shop"}, nil)
 	mcp.AddTool(shop, &mcp.Tool{Name: "order"}, func(_ context.Context, r *mcp.CallToolRequest, in map[string]string) (*mcp.CallToolResult, any, error) {
 		orders.Add(1)
-		text := in["item"] + " for " + r.Extra.Header.Get(bottool.HeaderUser)
+		text := in["item"] + " for " + r.Extra.Header.Get(toolset.HeaderUser)
 		return &mcp.CallToolResult{Content: []mcp.Content{&mcp.TextContent{Text: text}}}, nil, nil
 	})
 	return mcp.NewStreamableHTTPHandler(func(*http.Request) *mcp.Server { return shop }, &mcp.StreamableHTTPOptions{Stateless: true})
@@ -33,7 +33,7 @@ func TestBotUsesMCPServers(t *testing.T) {
 	tools := []admin.BotTool{
 		{Name: "shop", Type: admin.BotToolMCP, URL: "https://tools.test/mcp"},
 		{Name: "down", Type: admin.BotToolMCP, URL: "https://tools.test/missing"},
-		{Name: "chat", Type: admin.BotToolMCP, URL: bottool.RoomURL},
+		{Name: "chat", Type: admin.BotToolMCP, URL: toolset.RoomURL},
 	}
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/client"
-	"github.com/starling-im/starling/internal/push"
-	"github.com/starling-im/starling/internal/push/pushtest"
+	push "github.com/starling-im/starling/internal/feature/push/provider"
+	"github.com/starling-im/starling/internal/feature/push/pushtest"
 	"github.com/starling-im/starling/internal/testkit/testseed"
 )
 

@@ -18,9 +18,9 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/grant"
+	push "github.com/starling-im/starling/internal/feature/push/provider"
+	"github.com/starling-im/starling/internal/feature/push/pushtest"
 	"github.com/starling-im/starling/internal/feature/retention/erase"
-	"github.com/starling-im/starling/internal/push"
-	"github.com/starling-im/starling/internal/push/pushtest"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
 )

@@ -54,7 +54,7 @@ var layers = map[string]int{
 	"internal/sendq":                       layerFormat,
 	"internal/times":                       layerFormat,
 	"internal/feature/webhook/wordfilter":  layerFormat,
-	"internal/search":                      layerFormat,
+	"internal/feature/search/fulltext":     layerFormat,
 	"internal/backoff":                     layerFormat,
 	"internal/feature/function/cron":       layerFormat,
 	"internal/httpproxy":                   layerContract,
@@ -91,8 +91,8 @@ var layers = map[string]int{
 	"web":                                  layerComponent,
 	"internal/feature/function/journal":    layerComponent,
 	"internal/feature/retention/erase":     layerComponent,
-	"internal/feature/bot/bottool":         layerComponent,
-	"internal/push":                        layerComponent,
+	"internal/feature/bot/toolset":         layerComponent,
+	"internal/feature/push/provider":       layerComponent,
 	"internal/feature/function/sandbox":    layerComponent,
 	"function":                             layerComponent, // a public package for guests
 	"internal/peerop":                      layerPeerOp,
@@ -113,13 +113,13 @@ var onlyImports = map[string][]string{
 
 // testOnly are the simulators, the history checker and the source of seeds. Only tests import them.
 var testOnly = map[string]bool{
-	"internal/feature/bot/llm/llmtest": true,
-	"internal/testkit/oracle":          true,
-	"internal/push/pushtest":           true,
-	"internal/testkit/simdisk":         true,
-	"internal/search/searchtest":       true,
-	"internal/testkit/simnet":          true,
-	"internal/testkit/testseed":        true,
+	"internal/feature/bot/llm/llmtest":   true,
+	"internal/testkit/oracle":            true,
+	"internal/feature/push/pushtest":     true,
+	"internal/testkit/simdisk":           true,
+	"internal/feature/search/searchtest": true,
+	"internal/testkit/simnet":            true,
+	"internal/testkit/testseed":          true,
 }
 
 // layerOf returns the layer of the package in a folder, and whether it has one.
@@ -190,7 +190,7 @@ var importers = map[string][]string{
 	"connectrpc.com/grpcreflect":             {"api"},
 	"github.com/pires/go-proxyproto":         {"internal/realip"},
 	"github.com/planetscale/vtprotobuf":      {"wire"},
-	"github.com/golang-jwt/jwt/v5":           {"edge", "internal/push", "examples/tokens"}, // users' tokens; providers' tokens; the example mints tokens as an app would
+	"github.com/golang-jwt/jwt/v5":           {"edge", "internal/feature/push/provider", "examples/tokens"}, // users' tokens; providers' tokens; the example mints tokens as an app would
 	"github.com/MicahParks/jwkset":           {"keyset"},
 	"github.com/google/uuid":                 {"client"},
 	"github.com/spf13/cobra":                 {"cmd/edge-node"},
@@ -206,8 +206,8 @@ var importers = map[string][]string{
 	"golang.org/x/term":                      {"cmd/edge-node"},
 	"github.com/skip2/go-qrcode":             {"cmd/edge-node"},
 	"github.com/coreos/go-systemd/v22":       {"cmd/edge-node"},
-	"github.com/modelcontextprotocol/go-sdk": {"internal/feature/bot/bottool", "internal/gateway/mcpserver"},                                                                                                                                          // its client and its server
-	"golang.org/x/text":                      {"room", "internal/feature/webhook/wordfilter", "internal/feature/tenant", "internal/feature/botconfig", "cmd/edge-node", "internal/feature/knowledge/textindex", "internal/feature/knowledge/doctext"}, // NFC names; accent folding; imported names; search terms; character sets
+	"github.com/modelcontextprotocol/go-sdk": {"internal/feature/bot/toolset", "internal/gateway/mcpserver"},                                                                                                                                            // its client and its server
+	"golang.org/x/text":                      {"room", "internal/feature/webhook/wordfilter", "internal/feature/tenant", "internal/feature/bot/catalog", "cmd/edge-node", "internal/feature/knowledge/textindex", "internal/feature/knowledge/doctext"}, // NFC names; accent folding; imported names; search terms; character sets
 	"code.dny.dev/ssrf":                      {"hook"},
 	"golang.org/x/crypto":                    {"seal"},
 	"golang.org/x/crypto/x509roots/fallback": {"cmd/edge-node"},
@@ -240,10 +240,10 @@ var testImports = map[string][]string{
 	// Two thousand clients over a few sockets, web pages, and an ACME server with its own DNS.
 	"cmd/edge-node":                {"github.com/quic-go/quic-go", "github.com/quic-go/webtransport-go", "github.com/letsencrypt/pebble/v2", "github.com/letsencrypt/challtestsrv", standardWebhooks, "github.com/johannesboyne/gofakes3", "github.com/minio/minio-go/v7", "github.com/makiuchi-d/gozxing"},
 	"hook":                         {standardWebhooks},
-	"internal/feature/bot/bottool": {standardWebhooks},
+	"internal/feature/bot/toolset": {standardWebhooks},
 	// An in-memory file system for a real store.
-	"internal/core/consumers":        {"github.com/cockroachdb/pebble/v2"},
-	"internal/feature/messagesearch": {"github.com/cockroachdb/pebble/v2"},
+	"internal/core/consumers": {"github.com/cockroachdb/pebble/v2"},
+	"internal/feature/search": {"github.com/cockroachdb/pebble/v2"},
 	// An S3 server.
 	"backup": {"github.com/johannesboyne/gofakes3"},
 	"blob":   {"github.com/johannesboyne/gofakes3"},

@@ -19,7 +19,7 @@ import (
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/core/streams"
 	"github.com/starling-im/starling/internal/failures"
-	"github.com/starling-im/starling/internal/feature/bot/bottool"
+	"github.com/starling-im/starling/internal/feature/bot/toolset"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
 )
@@ -52,7 +52,7 @@ type Config struct {
 	AdmitTokens func(app string) error
 	CountTokens func(app string, input, output int)
 	// FunctionTool returns the tool that one of the app's functions exports.
-	FunctionTool func(asker bottool.Asker, name string) (bottool.Function, error)
+	FunctionTool func(asker toolset.Asker, name string) (toolset.Function, error)
 	// Search returns the best passages of a knowledge base.
 	Search func(ctx context.Context, app, kb, query string, limit int) ([]admin.KnowledgeHit, error)
 }

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/starling-im/starling/internal/feature/bot/bottool"
 	"github.com/starling-im/starling/internal/feature/bot/llm"
+	"github.com/starling-im/starling/internal/feature/bot/toolset"
 	"github.com/starling-im/starling/room"
 )
 
@@ -27,8 +27,8 @@ func (a *answer) converse(ctx context.Context) (llm.Result, error) {
 	if len(a.bot.Tools)+len(a.record.Tools) == 0 {
 		return a.ask(ctx)
 	}
-	asker := bottool.Asker{App: a.job.id.App, Room: a.job.id.Room, User: a.trigger.User}
-	set, err := bottool.Open(ctx, a.s.cfg.ToolHTTP, a.bot.Tools, asker)
+	asker := toolset.Asker{App: a.job.id.App, Room: a.job.id.Room, User: a.trigger.User}
+	set, err := toolset.Open(ctx, a.s.cfg.ToolHTTP, a.bot.Tools, asker)
 	if err != nil {
 		return llm.Result{}, err
 	}
@@ -76,7 +76,7 @@ func (a *answer) addExchange(text, reasoning string, calls []callRecord) {
 }
 
 // resumeCalls continues from the calls that earlier attempts have committed.
-func (a *answer) resumeCalls(ctx context.Context, set *bottool.Set) error {
+func (a *answer) resumeCalls(ctx context.Context, set *toolset.Set) error {
 	for i := range a.record.Tools {
 		c := &a.record.Tools[i]
 		info, known := set.Lookup(c.Name)
@@ -105,7 +105,7 @@ func (a *answer) resumeCalls(ctx context.Context, set *bottool.Set) error {
 }
 
 // startCall commits a model's new call, and then makes it.
-func (a *answer) startCall(ctx context.Context, set *bottool.Set, call llm.ToolCall, reasoned bool) error {
+func (a *answer) startCall(ctx context.Context, set *toolset.Set, call llm.ToolCall, reasoned bool) error {
 	i := len(a.record.Tools)
 	// IDs name a call in approvals, and some servers use the same ones in every round.
 	for n := i + 1; call.ID == "" || len(call.ID) > maxCallNameBytes || slices.ContainsFunc(a.record.Tools, func(c callRecord) bool { return c.ID == call.ID }); n++ {
@@ -128,7 +128,7 @@ func (a *answer) startCall(ctx context.Context, set *bottool.Set, call llm.ToolC
 		return a.finishCall(ctx, c, statusFailed, "There is no such tool.")
 	case repeated:
 		return a.finishCall(ctx, c, statusFailed, "An earlier call of this tool may have taken effect, so it is not called again. Tell the user.")
-	case len(c.Arguments) > bottool.MaxArgumentBytes || len(a.record.encode()) > room.StreamExtraBytes:
+	case len(c.Arguments) > toolset.MaxArgumentBytes || len(a.record.encode()) > room.StreamExtraBytes:
 		return a.finishCall(ctx, c, statusFailed, "The arguments are too long.")
 	case info.NeedsApproval && findBot(a.bots, a.trigger.User) != nil:
 		return a.finishCall(ctx, c, statusDenied, "This tool needs a person's approval, but a bot asked the question.")
@@ -140,7 +140,7 @@ func (a *answer) startCall(ctx context.Context, set *bottool.Set, call llm.ToolC
 }
 
 // makeCall gets the approval for a committed call if it needs one, calls the tool and commits the result.
-func (a *answer) makeCall(ctx context.Context, set *bottool.Set, i int) error {
+func (a *answer) makeCall(ctx context.Context, set *toolset.Set, i int) error {
 	c := &a.record.Tools[i]
 	if c.Status == statusAwaiting {
 		refusal, err := a.awaitApproval(ctx, c)
@@ -161,7 +161,7 @@ func (a *answer) makeCall(ctx context.Context, set *bottool.Set, i int) error {
 		return a.finishCall(ctx, c, statusDone, result)
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case errors.Is(err, bottool.ErrOutcomeUnknown):
+	case errors.Is(err, toolset.ErrOutcomeUnknown):
 		return a.finishCall(ctx, c, statusUnknown, resultUnknown)
 	}
 	return a.finishCall(ctx, c, statusFailed, err.Error())

@@ -14,7 +14,7 @@ import (
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/router"
-	"github.com/starling-im/starling/internal/feature/bot/bottool"
+	"github.com/starling-im/starling/internal/feature/bot/toolset"
 	"github.com/starling-im/starling/internal/feature/function/journal"
 	"github.com/starling-im/starling/internal/feature/function/logbuffer"
 	"github.com/starling-im/starling/internal/peerop"
@@ -194,10 +194,10 @@ func (l *lane) runCall(ctx context.Context, f *Deployed, c peerop.FunctionCall) 
 }
 
 // Tool returns the onTool of a function, for a bot that answers a user.
-func (s *Service) Tool(asker bottool.Asker, name string) (bottool.Function, error) {
+func (s *Service) Tool(asker toolset.Asker, name string) (toolset.Function, error) {
 	f := s.find(asker.App, name)
 	if f == nil || f.Tool == nil || !f.covers(asker.Room) {
-		return bottool.Function{}, errors.New("the app has no such function that exports onTool and runs in this room")
+		return toolset.Function{}, errors.New("the app has no such function that exports onTool and runs in this room")
 	}
 	call := func(ctx context.Context, arguments json.RawMessage, key string) (string, error) {
 		c := peerop.FunctionCall{Room: asker.Room, Function: name, Export: admin.ExportOnTool, User: asker.User, Trusted: true, ID: key, Input: string(arguments)}
@@ -213,9 +213,9 @@ func (s *Service) Tool(asker bottool.Asker, name string) (bottool.Function, erro
 				return "", errors.New(line)
 			}
 			if backoff.Sleep(ctx, backoff.Exponential(busyDelay, 2*time.Second, attempt)); ctx.Err() != nil {
-				return "", bottool.NoResult(errors.New("the function did not answer in time"))
+				return "", toolset.NoResult(errors.New("the function did not answer in time"))
 			}
 		}
 	}
-	return bottool.Function{FunctionTool: *f.Tool, Call: call}, nil
+	return toolset.Function{FunctionTool: *f.Tool, Call: call}, nil
 }

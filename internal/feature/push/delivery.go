@@ -10,7 +10,7 @@ import (
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/failures"
-	provider "github.com/starling-im/starling/internal/push"
+	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/room"
 )
 

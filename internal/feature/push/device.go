@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	provider "github.com/starling-im/starling/internal/push"
+	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/room"
 )
 

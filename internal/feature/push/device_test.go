@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	provider "github.com/starling-im/starling/internal/push"
+	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/room"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/replica"
-	provider "github.com/starling-im/starling/internal/push"
+	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )

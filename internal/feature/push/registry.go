@@ -13,7 +13,7 @@ import (
 	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/core/cluster"
-	provider "github.com/starling-im/starling/internal/push"
+	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"

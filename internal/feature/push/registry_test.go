@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/hook"
-	provider "github.com/starling-im/starling/internal/push"
+	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"

@@ -13,9 +13,9 @@ import (
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/failures"
+	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/metric"
 	"github.com/starling-im/starling/internal/peerop"
-	provider "github.com/starling-im/starling/internal/push"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/room"
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/starling-im/starling/api"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/grant"
-	"github.com/starling-im/starling/internal/feature/bot/bottool"
+	"github.com/starling-im/starling/internal/feature/bot/toolset"
 )
 
 // botPage is the default page size for bots, whose models may have a small context.
@@ -22,12 +22,12 @@ const botPage = 20
 
 type roomKey struct{}
 
-// ForBots returns a transport for the tool calls of a node's bots. It serves bottool.RoomURL
+// ForBots returns a transport for the tool calls of a node's bots. It serves toolset.RoomURL
 // in process and passes all other requests to next.
 //
 // That server reads with the asker's rights, and only in the room where the bot was asked:
 // everyone there sees the answer, but may lack access to the asker's other rooms. It trusts
-// the headers that name the asker, so only package bottool may make requests with it.
+// the headers that name the asker, so only package toolset may make requests with it.
 func ForBots(version string, caller func(edge.Identity) api.Caller, next http.RoundTripper) http.RoundTripper {
 	return &botTransport{caller: caller, next: next, tools: stateless(func() *mcp.Server {
 		s := newEmptyServer(version)
@@ -50,15 +50,15 @@ type botTransport struct {
 
 // RoundTrip implements http.RoundTripper.
 func (t *botTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	if r.URL.String() != bottool.RoomURL {
+	if r.URL.String() != toolset.RoomURL {
 		return t.next.RoundTrip(r)
 	}
 	header := func(name string) string {
 		value, _ := url.PathUnescape(r.Header.Get(name))
 		return value
 	}
-	id := edge.Identity{App: header(bottool.HeaderApp), User: header(bottool.HeaderUser), Lacks: grant.Every &^ grant.Read}
-	room := header(bottool.HeaderRoom)
+	id := edge.Identity{App: header(toolset.HeaderApp), User: header(toolset.HeaderUser), Lacks: grant.Every &^ grant.Read}
+	room := header(toolset.HeaderRoom)
 	if id.App == "" || id.User == "" || room == "" {
 		return nil, errors.New("the request names no asker")
 	}

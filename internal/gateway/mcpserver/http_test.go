@@ -12,8 +12,8 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/edge"
 	"github.com/starling-im/starling/grant"
-	"github.com/starling-im/starling/internal/feature/bot/bottool"
 	"github.com/starling-im/starling/internal/feature/bot/llm"
+	"github.com/starling-im/starling/internal/feature/bot/toolset"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -81,7 +81,7 @@ func TestBotsReadOnlyTheirRoom(t *testing.T) {
 		}
 		return echoCaller{}
 	}, nil)}
-	set, err := bottool.Open(t.Context(), hc, []admin.BotTool{{Name: "chat", Type: admin.BotToolMCP, URL: bottool.RoomURL}}, bottool.Asker{App: "demo", Room: "team/東京", User: "al ice"})
+	set, err := toolset.Open(t.Context(), hc, []admin.BotTool{{Name: "chat", Type: admin.BotToolMCP, URL: toolset.RoomURL}}, toolset.Asker{App: "demo", Room: "team/東京", User: "al ice"})
 	if err != nil {
 		t.Fatal(err)
 	}

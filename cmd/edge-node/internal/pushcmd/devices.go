@@ -10,7 +10,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
-	"github.com/starling-im/starling/internal/push"
+	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/textfile"
 	"github.com/starling-im/starling/wire"
 )
@@ -80,7 +80,7 @@ themselves, through an SDK.`,
 		cmd.MarkFlagsMutuallyExclusive("subscription", name)
 	}
 	cli.Must(cmd.MarkFlagFilename("subscription", "json"))
-	providers := []string{push.WebPush, push.UnifiedPush, push.APNs, push.FCM, push.Other}
+	providers := []string{provider.WebPush, provider.UnifiedPush, provider.APNs, provider.FCM, provider.Other}
 	cli.Must(cmd.RegisterFlagCompletionFunc("provider", cobra.FixedCompletions(providers, cobra.ShellCompDirectiveNoFileComp)))
 	return cmd
 }
@@ -98,7 +98,7 @@ func readSubscription(path string, r *admin.PushRegistration) error {
 	if json.Unmarshal(text, &s) != nil || s.Endpoint == "" {
 		return fmt.Errorf(`%s is not a push subscription: expected {"endpoint": URL, "keys": {"p256dh": KEY, "auth": SECRET}}`, path)
 	}
-	r.Provider, r.Address, r.P256dh, r.Auth = cmp.Or(r.Provider, push.WebPush), s.Endpoint, s.Keys.P256dh, s.Keys.Auth
+	r.Provider, r.Address, r.P256dh, r.Auth = cmp.Or(r.Provider, provider.WebPush), s.Endpoint, s.Keys.P256dh, s.Keys.Auth
 	return nil
 }
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
-	"github.com/starling-im/starling/internal/push/pushtest"
+	"github.com/starling-im/starling/internal/feature/push/pushtest"
 )
 
 func TestSetupRefusesMistakesBeforeConnecting(t *testing.T) {

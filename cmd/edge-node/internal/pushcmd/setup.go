@@ -14,7 +14,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
-	"github.com/starling-im/starling/internal/push"
+	push "github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/textfile"
 )
 

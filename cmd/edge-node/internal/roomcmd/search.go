@@ -13,7 +13,7 @@ import (
 
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
-	"github.com/starling-im/starling/internal/search"
+	"github.com/starling-im/starling/internal/feature/search/fulltext"
 )
 
 // maxGapsShown limits the unreachable rooms that an error names.
@@ -45,7 +45,7 @@ reached, the command prints the other hits, names those rooms and exits with sta
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s.Query, s.TimeZone, s.Linearizable = strings.Join(args, " "), cmp.Or(s.TimeZone, localZone()), !nearest
-			if _, err := search.Parse(s.Query, time.UTC); err != nil {
+			if _, err := fulltext.Parse(s.Query, time.UTC); err != nil {
 				return cli.Usagef("invalid QUERY: %v", err)
 			}
 			if s.Limit < 1 {

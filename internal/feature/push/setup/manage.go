@@ -1,0 +1,132 @@
+package setup
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/grant"
+	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// maxUpdateAttempts limits how often an update starts again because another one came first.
+	maxUpdateAttempts = 16
+	// lookupTimeout limits the DNS lookups for one change.
+	lookupTimeout = time.Second
+)
+
+var errConcurrentUpdate error = wire.Errorf(wire.CodeUnavailable, "too many concurrent changes to the app's push settings").After(cluster.RetryDelay)
+
+func badRequest(err error) error { return wire.Errorf(wire.CodeBadRequest, "%v", err) }
+
+// current returns the settings of an app, which are zero if it has not enabled push.
+func (s *Service) current(ctx context.Context, app string) (Settings, error) {
+	if _, ok := s.cfg.Cluster.State().App(app); !ok {
+		return Settings{}, cluster.NoApp(app)
+	}
+	err := s.Ready(ctx, app)
+	settings, _ := s.Settings(app)
+	return settings, err
+}
+
+// show handles admin.PushConfig.
+func (s *Service) show(ctx context.Context, _ relay.Peer, a admin.PushConfigArgs) (admin.PushConfigInfo, error) {
+	settings, err := s.current(ctx, a.App)
+	return settings.describe(a.App), err
+}
+
+// key handles admin.PushKey.
+func (s *Service) key(ctx context.Context, p relay.Peer, _ admin.NoArgs) (admin.PushKeyInfo, error) {
+	settings, err := s.current(ctx, p.App)
+	return settings.forClients(), err
+}
+
+// configure handles admin.ConfigurePush.
+func (s *Service) configure(ctx context.Context, p relay.Peer, a admin.ConfigurePushArgs) (admin.PushConfigInfo, error) {
+	if err := s.check(ctx, p, a); err != nil {
+		return admin.PushConfigInfo{}, err
+	}
+	for attempt := range maxUpdateAttempts {
+		settings, err := s.tryUpdate(ctx, a.App, a.Change)
+		if err == nil {
+			query.Gather(ctx, s.cfg.Registry, peerop.PushConfigured, peerop.PushConfiguredArgs{App: a.App})
+		}
+		if err != errConcurrentUpdate {
+			return settings.describe(a.App), err
+		}
+		backoff.Sleep(ctx, backoff.Jitter(cluster.RetryDelay<<min(attempt, 3)))
+	}
+	return admin.PushConfigInfo{}, errConcurrentUpdate
+}
+
+// check refuses a change that is wrong whatever the present settings are.
+func (s *Service) check(ctx context.Context, p relay.Peer, a admin.ConfigurePushArgs) error {
+	if _, ok := s.cfg.Cluster.State().App(a.App); !ok {
+		return cluster.NoApp(a.App)
+	}
+	if a.App == directory.SystemApp {
+		return wire.Errorf(wire.CodeBadRequest, "the system app %q cannot send push notifications", a.App)
+	}
+	if !p.Grants(grant.Read, "") {
+		return wire.Errorf(wire.CodeForbidden, "setting up push also requires the read scope, because notifications contain messages")
+	}
+	if err := s.cfg.Cluster.Require(directory.LevelConsumers, "push"); err != nil {
+		return err
+	}
+	d, err := document{}.apply(a.Change)
+	if err != nil {
+		return badRequest(err)
+	}
+	settings, err := d.settings()
+	if err != nil {
+		return badRequest(err)
+	}
+	// This only reports a mistake early. Each request is checked again when it connects.
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	for _, url := range settings.Credentials.CustomURLs() {
+		if err := s.cfg.CheckAddress(ctx, url); errors.Is(err, hook.ErrNotAllowed) {
+			return wire.Errorf(wire.CodeBadRequest, "nodes cannot call %s: %v", url, err)
+		}
+	}
+	return nil
+}
+
+// tryUpdate applies a change to the newest document, unless another change comes first.
+func (s *Service) tryUpdate(ctx context.Context, app string, change admin.PushChange) (Settings, error) {
+	if err := s.cfg.Store.Sync(ctx, app); err != nil {
+		return Settings{}, err
+	}
+	d, info, err := s.read(app)
+	if err == nil {
+		d, err = d.apply(change)
+	}
+	if err != nil {
+		return Settings{}, err
+	}
+	value, err := json.Marshal(d)
+	if err != nil {
+		return Settings{}, err
+	}
+	if _, err = s.cfg.Store.PutIf(ctx, app, valueName, value, info.Revision); wire.Code(err) != wire.CodeConflict {
+		settings, _ := d.settings() // the change was checked, and refresh reports older keys
+		return settings, err
+	}
+	// If the app's first value was committed but never announced, Sync cannot find it.
+	if info.Revision == 0 {
+		if err := s.cfg.Store.Announce(ctx, app); err != nil {
+			return Settings{}, err
+		}
+	}
+	return Settings{}, errConcurrentUpdate
+}

@@ -1,0 +1,174 @@
+package fulltext
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+// MaxHighlights limits the ranges of one hit.
+const MaxHighlights = 32
+
+// Message is what a query can ask about.
+type Message struct {
+	// Texts are searched separately: a phrase does not continue from one into the next.
+	Texts    []string
+	Sender   string
+	Mentions []string
+
+	HasFile, Pinned, InThread bool
+}
+
+// properties returns those of the asked properties that the message has.
+func (m *Message) properties(asked property) (has property) {
+	if asked&hasLink != 0 && slices.ContainsFunc(m.Texts, containsLink) {
+		has |= hasLink
+	}
+	if m.HasFile {
+		has |= hasFile
+	}
+	if m.Pinned {
+		has |= isPinned
+	}
+	if m.InThread {
+		has |= isThread
+	}
+	return has & asked
+}
+
+// containsLink reports whether a text has an http or https URL.
+func containsLink(text string) bool {
+	for {
+		before, after, found := strings.Cut(text, "://")
+		if !found {
+			return false
+		}
+		scheme := strings.ToLower(before[max(0, len(before)-len("https")):])
+		if (scheme == "https" || strings.HasSuffix(scheme, "http")) && after != "" && after[0] > ' ' {
+			return true
+		}
+		text = after
+	}
+}
+
+// Range is a byte range in Message.Texts[Text].
+type Range struct{ Text, Start, End int }
+
+// A Matcher applies a query to messages. It reuses its buffers, so only one goroutine may use it.
+type Matcher struct {
+	q *Query
+	// required are strings that an ASCII text must contain in lower case, longest first.
+	required [][]byte
+	lower    []byte
+	units    [][]unit
+}
+
+// NewMatcher returns a Matcher for a query.
+func NewMatcher(q *Query) *Matcher {
+	m := &Matcher{q: q}
+	for _, t := range q.terms {
+		for _, u := range t.units {
+			if !t.negated {
+				m.required = append(m.required, []byte(cmp.Or(u.bare, u.text)))
+			}
+		}
+	}
+	slices.SortFunc(m.required, func(a, b []byte) int { return len(b) - len(a) })
+	return m
+}
+
+// Excludes is a quick test for a message whose only text is content, or a name in content's JSON.
+// If it returns true, the message does not match. It allocates nothing.
+func (m *Matcher) Excludes(content []byte) bool { return excludes(m, content) }
+
+func excludes[T string | []byte](m *Matcher, text T) bool {
+	if len(m.required) == 0 {
+		return false
+	}
+	lower := slices.Grow(m.lower[:0], len(text))[:len(text)]
+	m.lower = lower
+	for i := range lower {
+		c := text[i]
+		if c >= utf8.RuneSelf || c == '\\' { // normalization or a JSON escape could produce any letter
+			return false
+		}
+		if c-'A' < 26 {
+			c += 'a' - 'A'
+		}
+		lower[i] = c
+	}
+	for _, word := range m.required {
+		if !bytes.Contains(lower, word) {
+			return true
+		}
+	}
+	return false
+}
+
+// Match reports whether a message matches, apart from its room and time.
+func (m *Matcher) Match(msg *Message) bool {
+	q := m.q
+	mentioned := func(user string) bool { return slices.Contains(msg.Mentions, user) }
+	switch {
+	case len(q.from) > 0 && !slices.Contains(q.from, msg.Sender), slices.Contains(q.notFrom, msg.Sender):
+		return false
+	case slices.ContainsFunc(q.notMentions, mentioned), slices.ContainsFunc(q.mentions, func(user string) bool { return !mentioned(user) }):
+		return false
+	case msg.properties(q.with) != q.with&^isDirect, msg.properties(q.without) != 0:
+		return false
+	case len(q.terms) == 0:
+		return true
+	case len(msg.Texts) == 1 && excludes(m, msg.Texts[0]):
+		return false
+	}
+	m.split(msg)
+	for i := range q.terms {
+		found := false
+		for n, text := range msg.Texts {
+			q.terms[i].find(text, m.units[n], func(int, int) bool { found = true; return false })
+		}
+		if found == q.terms[i].negated {
+			return false
+		}
+	}
+	return true
+}
+
+// split fills m.units with the units of each text.
+func (m *Matcher) split(msg *Message) {
+	for len(m.units) < len(msg.Texts) {
+		m.units = append(m.units, nil)
+	}
+	for n, text := range msg.Texts {
+		m.units[n] = appendUnits(m.units[n][:0], text)
+	}
+}
+
+// Highlights returns where the query's words and phrases occur in a message, in order and without overlaps.
+func (m *Matcher) Highlights(msg *Message) []Range {
+	m.split(msg)
+	var all []Range
+	for n, text := range msg.Texts {
+		for _, t := range m.q.terms {
+			if left := MaxHighlights; !t.negated {
+				t.find(text, m.units[n], func(start, end int) bool {
+					all = append(all, Range{n, start, end})
+					left--
+					return left > 0
+				})
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b Range) int { return cmp.Or(a.Text-b.Text, a.Start-b.Start) })
+	merged := all[:0]
+	for _, r := range all {
+		if last := len(merged) - 1; last >= 0 && merged[last].Text == r.Text && r.Start <= merged[last].End {
+			merged[last].End = max(merged[last].End, r.End)
+		} else {
+			merged = append(merged, r)
+		}
+	}
+	return merged[:min(len(merged), MaxHighlights)]
+}

@@ -1,0 +1,97 @@
+package search
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+// scope returns the rooms to search by name, and which further rooms each group is to list.
+func (pg *page) scope(ctx context.Context) (rooms []string, list string, err error) {
+	_, exists := pg.s.cfg.Cluster.State().App(pg.request.App)
+	switch {
+	case !exists:
+		return nil, "", wire.Errorf(wire.CodeNotFound, "app %s does not exist", pg.request.App)
+	case len(pg.named) > 0:
+		rooms = pg.searchable(pg.named)
+		return rooms, "", pg.lookUpHidden(ctx, rooms)
+	case pg.request.Reader == "":
+		return nil, peerop.SearchAllRooms, nil
+	}
+	list = peerop.SearchOpenRooms // no inbox lists these, even if the user has joined them
+	if pg.request.Guest {
+		return nil, list, nil
+	}
+	inbox, err := pg.conversations(ctx)
+	for _, c := range inbox.Rooms {
+		rooms, pg.hidden[c.Room] = append(rooms, c.Room), c.Hidden
+	}
+	pg.roomsLimited = inbox.Limited
+	return pg.searchable(rooms), list, err
+}
+
+// conversations lists the reader's inbox.
+func (pg *page) conversations(ctx context.Context) (result peerop.SearchInboxResult, err error) {
+	id := pg.id(room.InboxID(pg.request.Reader))
+	ask := func(group uint32) (peerop.SearchInboxResult, error) {
+		if err := pg.s.cfg.Cluster.CheckTransit(id, group); err != nil {
+			return peerop.SearchInboxResult{}, err
+		}
+		args := peerop.SearchInboxArgs{App: id.App, User: pg.request.Reader, Group: group, Linearizable: pg.request.Linearizable}
+		return askReplica(ctx, pg.s, target{id.App, group, args.Linearizable}, peerop.SearchInbox, pg.s.listInbox, args)
+	}
+	location, err := pg.s.cfg.Router.Find(ctx, id)
+	if err != nil {
+		return result, err
+	}
+	if result, err = ask(location.Group); err != nil || result.Found {
+		return result, err
+	}
+	group, exists, err := pg.locate(ctx, id)
+	if err != nil || !exists {
+		return result, err
+	}
+	if result, err = ask(group); err == nil && !result.Found {
+		err = wire.Errorf(wire.CodeUnavailable, "the inbox of %q is moving to another group", pg.request.Reader)
+	}
+	return result, err
+}
+
+// locate finds a room's current group. A room that the reader may not read does not exist.
+func (pg *page) locate(ctx context.Context, id room.ID) (group uint32, exists bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	head, err := pg.s.cfg.Router.Read(ctx, id, &wire.History{Limit: router.HeadOnly, User: pg.request.Reader, Linearizable: pg.request.Linearizable}, 0)
+	if err != nil || head.HeadSeq == 0 || head.Barred || head.Deleted {
+		return 0, false, err
+	}
+	location, err := pg.s.cfg.Router.Find(ctx, id)
+	return location.Group, true, err
+}
+
+// lookUpHidden reads what the reader has hidden in rooms that pg.hidden does not have yet.
+// An inbox keeps the hidden ranges of a room that its user has left, but does not list that room.
+func (pg *page) lookUpHidden(ctx context.Context, rooms []string) (err error) {
+	user := pg.request.Reader
+	if user == "" || pg.request.Guest {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	forEach(slices.DeleteFunc(distinct(rooms), func(name string) bool { _, known := pg.hidden[name]; return known }), func(name string) {
+		h := &wire.History{Limit: router.HeadOnly, User: user, Linearizable: pg.request.Linearizable, Conversation: &wire.Conversation{Room: name}}
+		entry, readErr := pg.s.cfg.Router.Read(ctx, pg.id(room.InboxID(user)), h, 0)
+		pg.mu.Lock()
+		defer pg.mu.Unlock()
+		pg.hidden[name], err = entry.GetConversation().GetHidden(), cmp.Or(err, readErr)
+	})
+	return err
+}
+
+// distinct returns a sorted copy without duplicates.
+func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }

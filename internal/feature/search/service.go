@@ -1,0 +1,144 @@
+// Package search serves full-text search of messages.
+//
+// The node that receives a search chooses the rooms, asks one replica of each of their
+// groups for its newest hits (package scan), and merges these by time. A cursor is one
+// position in that order, so it stays valid on every node and when rooms move.
+//
+// A page never hides a failure: it names the rooms that could not be searched. Queries
+// are not logged, traced or stored.
+package search
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/core/peer"
+	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/search/scan"
+	"github.com/starling-im/starling/internal/metric"
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
+	"github.com/starling-im/starling/wire"
+)
+
+const (
+	// filterLife is how long the filters of a room stay in memory after its last search.
+	filterLife = 24 * time.Hour
+	// sweepInterval is how often unused filters and rate limits are dropped.
+	sweepInterval = 5 * time.Minute
+)
+
+// Config configures a Service.
+type Config struct {
+	Cluster  *cluster.Cluster
+	Peers    *peer.Peers
+	Registry *query.Registry
+	Replicas *replica.Replicas
+	Keys     *replica.Keys
+	Router   *router.Router
+	// Nearest returns the nearest node with a replica of a room's group.
+	Nearest func(id room.ID, group uint32) (string, error)
+
+	Scan scan.Config
+	// NoRateLimits turns off the limits on pages per second.
+	NoRateLimits bool
+}
+
+// Service serves searches.
+type Service struct {
+	cfg    Config
+	engine *scan.Engine
+	limits limits
+	links  sync.Map // node → chan struct{} with a slot for each request in flight
+
+	pages, incomplete atomic.Uint64
+}
+
+// New returns a Service and registers its operations.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg, engine: scan.New(cfg.Scan), limits: limits{unlimitedRate: cfg.NoRateLimits, callers: map[callerKey]*caller{}}}
+	cfg.Replicas.Observe(replica.Observer{Event: func(uint32, room.Published) { s.engine.Applied() }})
+	query.Handle(cfg.Registry, admin.SearchMessages, s.search)
+	query.Handle(cfg.Registry, peerop.SearchGroup, s.searchGroup)
+	query.Handle(cfg.Registry, peerop.SearchInbox, s.listInbox)
+	return s
+}
+
+// Run frees unused memory until ctx ends.
+func (s *Service) Run(ctx context.Context) error {
+	tick := time.NewTicker(sweepInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case now := <-tick.C:
+			s.limits.sweep(now)
+			s.engine.DropUnused(ctx, now.Add(-filterLife))
+		}
+	}
+}
+
+var (
+	pagesMetric  = metric.New("search_pages_total", "Pages of message searches that this node answered, by whether all rooms were reached.", "result")
+	blocksMetric = metric.New("search_blocks_total", "Blocks of events that message searches read, or skipped by their filters.", "result")
+	cacheMetric  = metric.New("search_cache_bytes", "Memory used by the filters of message search.")
+)
+
+// Collect reports the metrics.
+func (s *Service) Collect(m metric.Sink) {
+	stats := s.engine.Stats()
+	m.Counter(pagesMetric, s.pages.Load(), "complete")
+	m.Counter(pagesMetric, s.incomplete.Load(), "incomplete")
+	m.Counter(blocksMetric, stats.BlocksRead, "read")
+	m.Counter(blocksMetric, stats.BlocksSkipped, "skipped")
+	m.Gauge(cacheMetric, float64(stats.CacheBytes))
+}
+
+// searchGroup handles peerop.SearchGroup.
+func (s *Service) searchGroup(ctx context.Context, _ relay.Peer, a peerop.SearchGroupArgs) (peerop.SearchResult, error) {
+	req := &a.Request
+	local, err := s.localReplica(ctx, req.Group, req.Linearizable)
+	if err != nil {
+		return peerop.SearchResult{}, err
+	}
+	local.MayLeave = func(id room.ID) bool { return s.cfg.Cluster.AllowsTransit(id, req.Group, req.Region) }
+	return s.engine.Search(ctx, local, req)
+}
+
+// listInbox handles peerop.SearchInbox.
+func (s *Service) listInbox(ctx context.Context, _ relay.Peer, a peerop.SearchInboxArgs) (peerop.SearchInboxResult, error) {
+	local, err := s.localReplica(ctx, a.Group, a.Linearizable)
+	if err != nil {
+		return peerop.SearchInboxResult{}, err
+	}
+	return s.engine.Conversations(ctx, local, a.App, a.User)
+}
+
+// localReplica returns this node's replica of a group. If linearizable is set, it has all acknowledged events.
+func (s *Service) localReplica(ctx context.Context, group uint32, linearizable bool) (scan.Replica, error) {
+	if !s.cfg.Replicas.Has(group) {
+		return scan.Replica{}, wire.Errorf(wire.CodeNotLeader, "group %d has no replica on %q", group, s.cfg.Cluster.Node)
+	}
+	if linearizable {
+		ctx, cancel := context.WithTimeout(ctx, barrierTimeout)
+		defer cancel()
+		if err := s.cfg.Replicas.Host().Barrier(ctx, group); err != nil {
+			return scan.Replica{}, err
+		}
+	}
+	return scan.Replica{
+		Read: func(read func(room.Reader)) error {
+			return s.cfg.Replicas.Read(group, func(r consensus.Reader) { read(r) })
+		},
+		Decrypter: func(id room.ID) scan.Decrypter { return s.cfg.Keys.Decrypter(id) },
+	}, nil
+}
