@@ -14,15 +14,26 @@ build:
   stage: check
   script: make build
 
+scan:
+  stage: check
+  script: .ci/run scan
+
 check:
   stage: check
   rules: [if: $CI_PIPELINE_SOURCE != "schedule" && $CI_COMMIT_TAG == null]
   timeout: 90m
-  script:
-    - .ci/run scan
-    - .ci/run
+  parallel:
+    matrix:
+      - JOB: [static, test, e2e, race, nested, sdks, deploy]
+  variables: # GitLab caches only paths inside the project
+    STARLING_CACHE: $CI_PROJECT_DIR/bin/cache
+    GOCACHE: $CI_PROJECT_DIR/bin/cache/go-build
+  cache: # not the tools: some need system packages that a new container lacks
+    key: $JOB
+    paths: [bin/cache/go-build, bin/cache/passed, bin/cache/releases]
+  script: .ci/run --job $JOB
   artifacts:
-    when: on_failure
+    when: always
     paths: [bin/ci]
 
 # All steps: before a release, and nightly with the long forms. GitLab keeps schedules in the
@@ -39,10 +50,10 @@ full:
   timeout: 5h
   parallel:
     matrix:
-      - STEP: [format modules vet lint patches scan, schema sdk conformance python react kotlin web engine rules chart terraform pipelines, packages cross release upgrade compat, test e2e nested, race race-mesh, fuzz, long worlds, mutants]
-  script: .ci/run $MODE $STEP
+      - JOB: [static, test, e2e, race, nested, sdks, deploy, race-mesh, release, fuzz, worlds, mutants]
+  script: .ci/run $MODE --job $JOB
   artifacts:
-    when: on_failure
+    when: always
     paths: [bin/ci]
 
 release:

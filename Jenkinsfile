@@ -1,12 +1,7 @@
 // The work is in .ci/run, .ci/release, .ci/publish and deploy/canary, which do the same by hand;
 // deploy/canary/README.md says what the variables are.
 pipeline {
-    agent {
-        docker {
-            image 'golang:1.26-trixie'
-            args '--user root --privileged' // tests make networks of their own
-        }
-    }
+    agent none
     options {
         disableConcurrentBuilds()
         timeout(time: 10, unit: 'HOURS') // the nightly run takes hours
@@ -15,22 +10,57 @@ pipeline {
         cron(env.BRANCH_NAME == 'main' ? 'H 2 * * *' : '')
     }
     stages {
+        stage('Scan') {
+            agent { docker { image 'golang:1.26-trixie'; args '--user root' } }
+            steps { sh '.ci/run scan' }
+        }
         stage('Check') {
             when { not { anyOf { buildingTag(); triggeredBy 'TimerTrigger' } } }
-            steps {
-                sh '.ci/run scan'
-                sh '.ci/run'
+            matrix {
+                axes {
+                    axis {
+                        name 'JOB'
+                        values 'static', 'test', 'e2e', 'race', 'nested', 'sdks', 'deploy'
+                    }
+                }
+                agent {
+                    docker {
+                        image 'golang:1.26-trixie'
+                        args '--user root --privileged' // tests create network namespaces
+                    }
+                }
+                stages {
+                    stage('Run') {
+                        steps { sh '.ci/run --job "$JOB"' }
+                    }
+                }
             }
         }
         stage('Full') { // before a release, and nightly with the long forms
             when { anyOf { buildingTag(); triggeredBy 'TimerTrigger' } }
-            steps {
-                sh '.ci/run scan'
-                sh ".ci/run ${env.TAG_NAME ? '--full' : '--long'}"
+            matrix {
+                axes {
+                    axis {
+                        name 'JOB'
+                        values 'static', 'test', 'e2e', 'race', 'nested', 'sdks', 'deploy', 'race-mesh', 'release', 'fuzz', 'worlds', 'mutants'
+                    }
+                }
+                agent {
+                    docker {
+                        image 'golang:1.26-trixie'
+                        args '--user root --privileged' // tests create network namespaces
+                    }
+                }
+                stages {
+                    stage('Run') {
+                        steps { sh ".ci/run ${env.TAG_NAME ? '--full' : '--long'} --job ${env.JOB}" }
+                    }
+                }
             }
         }
         stage('Release') {
-            when { buildingTag() }
+            when { beforeAgent true; buildingTag() }
+            agent { docker { image 'golang:1.26-trixie'; args '--user root' } }
             environment {
                 SIGNING_KEY = credentials('signing-key')
                 REGISTRY = credentials('registry')
@@ -39,11 +69,14 @@ pipeline {
                 sh 'BUILDER="$BUILD_URL" make release VERSION="$TAG_NAME"'
                 sh 'REGISTRY_USER="$REGISTRY_USR" REGISTRY_PASSWORD="$REGISTRY_PSW" .ci/publish "$TAG_NAME" "$IMAGE"'
                 archiveArtifacts 'dist/*'
+                stash name: 'dist', includes: 'dist/*'
             }
         }
         stage('Deploy') {
-            when { expression { env.TAG_NAME && env.REGIONS } }
+            when { beforeAgent true; expression { env.TAG_NAME && env.REGIONS } }
+            agent { docker { image 'golang:1.26-trixie'; args '--user root' } }
             steps {
+                unstash 'dist'
                 lock('production') { // other tags are other jobs
                     sh 'VERSION="$TAG_NAME" go run ./deploy/canary $REGIONS'
                 }

@@ -49,7 +49,7 @@ fuzz: ## run each fuzz target for two minutes (over 1 h; resumable)
 	.ci/fuzz $(SECONDS)
 
 lint: ## check formatting, vet, staticcheck and schemas
-	.ci/run format vet lint schema
+	.ci/run format vet lint scripts schema
 
 generate: ## regenerate schema code, references, the SDK and web pages (Node)
 	.ci/generate
@@ -57,7 +57,7 @@ generate: ## regenerate schema code, references, the SDK and web pages (Node)
 ci: ## run the checks that CI runs for each change
 	.ci/run
 
-ci-full: ## run all checks with a fresh seed (up to 70 min)
+ci-full: ## run all checks with a fresh seed
 	.ci/run --full
 
 measure-answers: ## delay and memory that a node adds to bots' answers (idle machine; 2 min)

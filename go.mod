@@ -2,6 +2,12 @@ module github.com/starling-im/starling
 
 go 1.26.0
 
+// Tools change these folders while the go command looks for packages.
+ignore (
+	./bin
+	node_modules
+)
+
 require (
 	charm.land/bubbles/v2 v2.2.1
 	charm.land/bubbletea/v2 v2.1.1

@@ -12,8 +12,11 @@ import (
 	"sync"
 )
 
-// buildEdgeNode builds the program of the folder above.
+// buildEdgeNode builds the program of the folder above, unless STARLING_BIN names one.
 func buildEdgeNode(ctx context.Context, dir string) (path string, err error) {
+	if built := os.Getenv("STARLING_BIN"); built != "" {
+		return built, nil
+	}
 	path = filepath.Join(dir, "edge-node")
 	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-o", path, "./cmd/edge-node")
 	cmd.Dir = ".."

@@ -12,22 +12,44 @@ permissions:
   contents: read
 
 jobs:
+  scan:
+    runs-on: ubuntu-latest
+    container: golang:1.26-trixie
+    steps:
+      - uses: actions/checkout@v5
+      - run: git config --global --add safe.directory "$PWD"
+      - run: .ci/run scan
+
   check:
     if: github.event_name != 'schedule' && github.ref_type != 'tag'
     runs-on: ubuntu-latest
     container:
       image: golang:1.26-trixie
       options: --privileged # tests make networks of their own
+    strategy:
+      fail-fast: false
+      matrix:
+        job: [static, test, e2e, race, nested, sdks, deploy]
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # steps compare the tree with earlier commits
-      - run: .ci/run scan
-      - run: .ci/run
-      - uses: actions/upload-artifact@v4
-        if: failure()
+      - run: git config --global --add safe.directory "$PWD"
+      - uses: actions/cache@v4
         with:
-          name: logs
+          # Not the tools: some need system packages that a new container lacks.
+          path: |
+            ~/.cache/go-build
+            ~/.cache/staticcheck
+            ~/.cache/starling-ci/passed
+            ~/.cache/starling-ci/releases
+          key: ${{ matrix.job }}-${{ github.sha }}
+          restore-keys: ${{ matrix.job }}-
+      - run: .ci/run --job ${{ matrix.job }}
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: logs of ${{ matrix.job }}
           path: bin/ci
 
   # All steps: before a release, and nightly with the long forms.
@@ -40,28 +62,21 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        steps:
-          - format modules vet lint patches scan
-          - schema sdk conformance python react kotlin web engine rules chart terraform pipelines
-          - packages cross release upgrade compat
-          - test e2e nested
-          - race race-mesh
-          - fuzz
-          - long worlds
-          - mutants
+        job: [static, test, e2e, race, nested, sdks, deploy, race-mesh, release, fuzz, worlds, mutants]
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # steps compare the tree with earlier commits
-      - run: .ci/run ${{ github.event_name == 'schedule' && '--long' || '--full' }} ${{ matrix.steps }}
+      - run: git config --global --add safe.directory "$PWD"
+      - run: .ci/run ${{ github.event_name == 'schedule' && '--long' || '--full' }} --job ${{ matrix.job }}
       - uses: actions/upload-artifact@v4
-        if: failure()
+        if: always()
         with:
-          name: logs of ${{ matrix.steps }}
+          name: logs of ${{ matrix.job }}
           path: bin/ci
 
   release:
-    needs: full
+    needs: [scan, full]
     if: github.ref_type == 'tag'
     runs-on: ubuntu-latest
     permissions:

@@ -34,9 +34,12 @@ type mesh struct {
 // bin is where the program is built.
 var bin string
 
-// program builds edge-node once.
+// program builds edge-node once, unless STARLING_BIN names one that is already built.
 var program = sync.OnceValues(func() (string, error) {
 	file := filepath.Join(bin, "edge-node")
+	if built := os.Getenv("STARLING_BIN"); built != "" {
+		return file, os.Symlink(built, file)
+	}
 	build := exec.Command("go", "build", "-trimpath", "-o", file, "./cmd/edge-node")
 	build.Dir = "../.."
 	if out, err := build.CombinedOutput(); err != nil {

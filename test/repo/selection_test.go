@@ -21,7 +21,7 @@ import (
 var (
 	testDecl    = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz|Benchmark|Example)\w*)\(`)
 	buildLine   = regexp.MustCompile(`(?m)^//go:build .*`)
-	testCommand = regexp.MustCompile("(?:\\bgo test| -test\\.run) [^`]*(?:` in ([\\w/-]+/[\\w/-]+))?")
+	testCommand = regexp.MustCompile("(?:\\bgo test|\\brun_tests| -test\\.run) [^`]*(?:` in ([\\w/-]+/[\\w/-]+))?")
 	shellWord   = regexp.MustCompile(`(?:'[^']*'|"[^"]*"|[^\s'"])+`)
 	changeDir   = regexp.MustCompile(`\bcd ([\w/-]+)`)
 	variable    = regexp.MustCompile(`\$[\w{(]`)
@@ -50,6 +50,7 @@ func TestSelectionRulesBite(t *testing.T) {
 		{".ci/x", "go test -run Gone ./a", `.ci/x:1: -run "Gone" matches no test`},
 		{".ci/x", "go test -run 'One|Gone' ./a", `.ci/x:1: -run "Gone" matches no test`},
 		{".ci/x", "go test -run '^Test(One|Three)$' ./a", `.ci/x:1: -run "(?-m:\\ATestThree$)" matches no test`},
+		{".ci/x", "run_tests name -run Other ./a", `.ci/x:1: -run "Other" matches no test`},
 		{".ci/x", "go test -run=Slow ./a", `.ci/x:1: -run "Slow" matches no test`},
 		{".ci/x", "go test -run One ./a ./b", `.ci/x:1: -run "One" matches no test in b`},
 		{".ci/x", "go test -run '^$' -fuzz One ./a", `.ci/x:1: -fuzz "One" matches no test`},
@@ -156,7 +157,7 @@ var unescape = strings.NewReplacer(`'`, "", `"`, "", `\$`, "$", "$$", "$", `\|`,
 func parseSelection(command, dir string) selection {
 	s := selection{dir: dir, patterns: map[string]string{}}
 	words := shellWord.FindAllString(command, -1)
-	if words[0] != "go" { // a test binary, of an unknown package
+	if words[0] == "-test.run" { // a test binary, of an unknown package
 		s.dir, s.packages, s.tags = ".", []string{"./..."}, optionalTags
 	}
 	for i, word := range words {

@@ -31,14 +31,14 @@ type mesh struct {
 	browser []chromedp.ExecAllocatorOption
 }
 
-// program builds edge-node once, unless STARLING_BINARY names one that is already built.
+// program builds edge-node once, unless STARLING_BIN names one that is already built.
 var program = sync.OnceValues(func() (string, error) {
 	dir, err := os.MkdirTemp("", "starling-e2e-")
 	if err != nil {
 		return "", err
 	}
 	file := filepath.Join(dir, "edge-node")
-	if built := os.Getenv("STARLING_BINARY"); built != "" {
+	if built := os.Getenv("STARLING_BIN"); built != "" {
 		return file, os.Symlink(built, file)
 	}
 	build := exec.Command("go", "build", "-trimpath", "-o", file, "./cmd/edge-node")

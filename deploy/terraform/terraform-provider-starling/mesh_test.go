@@ -24,7 +24,9 @@ func startMesh(t *testing.T) *started {
 	m := &started{t: t, program: filepath.Join(t.TempDir(), "edge-node"), env: append(os.Environ(), "STARLING_HOME="+t.TempDir())}
 	build := exec.Command("go", "build", "-trimpath", "-o", m.program, "./cmd/edge-node")
 	build.Dir = "../../.."
-	if out, err := build.CombinedOutput(); err != nil {
+	if built := os.Getenv("STARLING_BIN"); built != "" {
+		m.program = built
+	} else if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	cmd := exec.Command(m.program, "dev", "--json")
