@@ -17,7 +17,7 @@ import (
 	"github.com/starling-im/starling/internal/ops/predict/forecast"
 )
 
-// The quality tests measure the figures of docs/performance.md on the files in the folder that
+// The quality tests measure the figures of docs/guide/forecasting.md on the files in the folder that
 // STARLING_LOAD names. Without it, synthetic series stand in.
 
 func readSeries(t *testing.T, name string) []seriescsv.Series {
