@@ -208,7 +208,7 @@ func (c *Courier) send(ctx context.Context, e *endpoint, l *ledger, next task, e
 
 // encodeFor encodes an event for a webhook, nil if that is not to hear of it.
 func encodeFor(h directory.Hook, id room.ID, epoch uint64, e *room.Event) []byte {
-	if past := e.Detail != nil && e.Detail.Sent != 0; past || !Wants(h, e.Kind) {
+	if e.Detail.Imported() || !Wants(h, e.Kind) {
 		return nil
 	}
 	return Encode(id, epoch, *e)

@@ -173,7 +173,7 @@ func (s *Session) refuse(id uint64, err error) {
 // spends nothing of what all share. It returns the level that the send may have.
 func (s *Session) admit(c room.Command, attempt uint32, level wire.AckLevel, now time.Time) (wire.AckLevel, error) {
 	s.mu.Lock()
-	level, err := s.sends.admit(c.ID.Room, attempt, level, c.Detail != nil && c.Detail.Sent != 0, now)
+	level, err := s.sends.admit(c.ID.Room, attempt, level, c.Detail.Imported(), now)
 	s.mu.Unlock()
 	if err != nil {
 		return level, err

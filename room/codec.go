@@ -38,7 +38,7 @@ func (c *Command) format() byte {
 	switch {
 	case c.Kind >= Adopt:
 		return movingVersion
-	case c.marked() || c.Detail.past():
+	case c.marked() || c.Detail.Imported():
 		return sealedVersion
 	case c.Detail != nil || c.Rank != 0 || c.Within != 0 || c.Owed:
 		return detailVersion

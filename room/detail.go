@@ -185,7 +185,7 @@ func decodeDetail(b string) (d *Detail, ok bool) {
 
 // words returns what d says besides when that was, nil if it is nothing.
 func (d *Detail) words() *Detail {
-	if d == nil || d.Sent == 0 {
+	if !d.Imported() {
 		return d
 	}
 	words := *d
@@ -195,8 +195,8 @@ func (d *Detail) words() *Detail {
 	return &words
 }
 
-// past reports whether it is history from another system.
-func (d *Detail) past() bool { return d != nil && d.Sent != 0 }
+// Imported reports whether d belongs to history imported from another system. d may be nil.
+func (d *Detail) Imported() bool { return d != nil && d.Sent != 0 }
 
 // saying is what the commands of a kind say: bits for the fields that they may have, and must.
 type saying struct{ may, must uint32 }

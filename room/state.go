@@ -148,7 +148,7 @@ func (s State) apply(c *Command, now int64, f Facts) (State, Outcome) {
 		return s, Outcome{Refusal: refuse(CodeNotFound, "no earlier command has the client_msg_id %s", c.ClientMsgID)}
 	}
 	before := s
-	if c.Detail.past() && !c.replay {
+	if c.Detail.Imported() && !c.replay {
 		sent := int64(c.Detail.Sent)
 		if s.TS-sent > pastWithin {
 			return s, Outcome{Refusal: refuse(CodeTooOld, "room %s has newer events: import history only into a new room or after the room's last event, or send the message without a time", c.ID.Room)}
@@ -189,7 +189,7 @@ func (s State) apply(c *Command, now int64, f Facts) (State, Outcome) {
 // counts reports whether c is something that readers of the room have to read. What is in a
 // thread is for those who read that, and history was read elsewhere.
 func (c *Command) counts() bool {
-	return c.Kind.speaks() && (c.Detail == nil || c.Detail.Thread == 0 && c.Detail.Sent == 0)
+	return c.Kind.speaks() && (c.Detail == nil || c.Detail.Thread == 0 && !c.Detail.Imported())
 }
 
 // genesis is the digest of a room without events. It holds the room's id, so

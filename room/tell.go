@@ -305,7 +305,7 @@ func (t *telling) hear(e *Event) {
 	if is := t.to[d.Subject]; e.Kind == Invite && is != nil && is.Role == Invited { // who is invited reads nothing but by whom
 		is.Last = Glimpse{Seq: e.Seq, TS: uint64(e.TS), User: e.User}
 	}
-	if d.past() || !e.Kind.speaks() && e.Kind != Edit {
+	if d.Imported() || !e.Kind.speaks() && e.Kind != Edit {
 		return
 	}
 	there := e.Removed == ""

@@ -43,7 +43,7 @@ func (k *crowd) hear(e Event) {
 			k.count[e.Seq]++
 			k.own[e.User] = append(k.own[e.User], e.Seq)
 		}
-		if !e.Detail.past() {
+		if !e.Detail.Imported() {
 			k.call(e.Seq, e.Detail)
 		}
 	case Expire:

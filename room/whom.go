@@ -9,7 +9,7 @@ func (t *telling) about(e *Event) {
 	d := cmp.Or(e.Detail, &Detail{})
 	switch {
 	case e.Kind.speaks():
-		if !d.past() { // else it was heard elsewhere
+		if !d.Imported() { // else it was heard elsewhere
 			t.call(d)
 		}
 		return // what is said about somebody is not said to them

@@ -158,7 +158,7 @@ func (s *Set) Run(ctx context.Context) error {
 // mark names the consumers that want a command's event. Below their feature level some replica
 // could not apply such a command.
 func (s *Set) mark(c *room.Command) {
-	imported := c.Detail != nil && c.Detail.Sent != 0
+	imported := c.Detail.Imported()
 	if imported || c.Kind >= room.Claim || !s.cfg.Cluster.Supports(directory.LevelConsumers) {
 		return
 	}

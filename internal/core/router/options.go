@@ -17,7 +17,7 @@ func (rt *Router) setOptions(c *room.Command) {
 	case room.Leave, room.Kick, room.Ban, room.Appoint:
 		c.Options |= room.AppointSuccessor
 	}
-	if c.Options != 0 && (c.Detail != nil && c.Detail.Sent != 0 || !rt.SupportsOptions()) {
+	if c.Options != 0 && (c.Detail.Imported() || !rt.SupportsOptions()) {
 		c.Options = 0
 	}
 }

@@ -50,7 +50,7 @@ func (rt *Router) Publish(c room.Command, generation uint64, done Done) {
 			c.Access = room.Open
 		}
 	}
-	imported := c.Detail != nil && c.Detail.Sent != 0
+	imported := c.Detail.Imported()
 	if imported || c.Kind == room.Seen {
 		if err := rt.cfg.Cluster.Require(directory.LevelChat, "importing history or setting presence visibility"); err != nil {
 			done(nil, err)

@@ -37,7 +37,7 @@ func (s *Service) intercept(c room.Command, generation uint64, next router.SendF
 // stepFor returns what must succeed before a command is sent, or nil.
 func (s *Service) stepFor(c *room.Command) hook.Ask {
 	d, other := c.Detail, otherParty(c)
-	if d.Sent != 0 { // imported history has already happened
+	if d.Imported() { // imported history has already happened
 		if c.Kind == room.Ban && d.Silent && other != "" && d.Subject == other {
 			return s.importBlock(c.ID.App, c.User, other, d.Undo)
 		}

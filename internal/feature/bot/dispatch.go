@@ -138,7 +138,7 @@ func (s *Service) age(ts int64) time.Duration { return s.cfg.Cluster.Now().Sub(t
 func (d *dispatcher) receive(bots []admin.Bot, e *room.Event) (err error) {
 	message := *e
 	switch detail := detailOf(e); {
-	case len(bots) == 0 || detail.Sent != 0 || e.Removed != "" || room.OfMesh(e.User):
+	case len(bots) == 0 || detail.Imported() || e.Removed != "" || room.OfMesh(e.User):
 		return nil
 	case e.Kind == room.Invite:
 		if bot := findBot(bots, detail.Subject); bot != nil {

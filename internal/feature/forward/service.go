@@ -99,7 +99,7 @@ func (s *Service) check(c *room.Command) (*relay.Peer, error) {
 	switch d := c.Detail; {
 	case !ok:
 		return nil, wire.Errorf(wire.CodeForbidden, "only a client's session can forward a message")
-	case d.Sent != 0 || d.Forward.TS != 0:
+	case d.Imported() || d.Forward.TS != 0:
 		return nil, wire.Errorf(wire.CodeBadRequest, "a forward with a time must also have its original author (forward.user) and its content")
 	case c.Kind != room.Message:
 		return nil, wire.Errorf(wire.CodeBadRequest, "invalid kind %v: a forward must be a message", c.Kind)

@@ -113,7 +113,7 @@ type trigger struct {
 // triggerOf returns what an event means to a function, or false if it does not concern it.
 func (v view) triggerOf(f *Deployed, e room.Event) (trigger, bool) {
 	d, epoch := detailOf(&e), room.Epoch(v.store, v.id)
-	if e.User == f.author() || d.Sent != 0 || time.UnixMilli(e.TS).Add(clockSkew).Before(f.Created) {
+	if e.User == f.author() || d.Imported() || time.UnixMilli(e.TS).Add(clockSkew).Before(f.Created) {
 		return trigger{}, false
 	}
 	if d.TTL > 0 && e.TS+int64(d.TTL)*1000 <= v.now {

@@ -29,7 +29,7 @@ func (s *Service) intercept(c room.Command, generation uint64, next router.SendF
 		return
 	}
 	policy := s.policies.get(c.ID.App, hooks)
-	imported := c.Detail != nil && c.Detail.Sent != 0 // history does not trigger webhooks
+	imported := c.Detail.Imported() // history does not trigger webhooks
 	c.Owed = !imported && (subscribed(hooks, c.Kind) || c.Options&room.AppointSuccessor != 0 && subscribed(hooks, room.Appoint))
 	if err := s.filterReasoning(policy, &c); err != nil {
 		done(nil, err)
