@@ -6,59 +6,60 @@ import (
 	"slices"
 )
 
-// The bounds of who may come in.
+// Limits of node enrollment.
 const (
 	maxTokens  = 1024
 	maxRevoked = 4096
-	// maxGossipKeys bounds the keys of gossip that are in use at once: that of
-	// now and, while it is replaced, the next.
+	// maxGossipKeys limits the gossip keys in use at once. A rotation needs more than one.
 	maxGossipKeys  = 3
 	gossipKeyBytes = 32
-	// tokenKept is for how long after its end a token is remembered, in ms, so that
-	// whoever comes with it learns why it is of no use.
-	tokenKept = 24 * 60 * 60 * 1000
+	// tokenRetention is how long an expired token is kept, in milliseconds, so that a node that
+	// presents it gets a specific error.
+	tokenRetention = 24 * 60 * 60 * 1000
 )
 
-// Token lets one new node in. The directory keeps the hash of its secret only.
+// Token is a join token, which enrolls a new node. The directory stores only the hash of its
+// secret.
 type Token struct {
 	ID     string `json:"id"`
 	Region string `json:"region"`
 	Hash   []byte `json:"hash"`
-	// Signer: the node gets the key of its region's authority too.
+	// Signer also gives the new node the key of its region's certificate authority.
 	Signer bool `json:"signer,omitzero"`
-	// Many: it lets in any number of nodes until it expires. Since format 6.
+	// Many makes the token reusable: it enrolls any number of nodes until it expires. Since format
+	// 6.
 	Many bool `json:"many,omitzero"`
-	// Made and Expires are Unix ms.
+	// Made and Expires are the creation and expiry times, in Unix milliseconds.
 	Made    int64 `json:"made"`
 	Expires int64 `json:"expires"`
-	// Node is who came in with it last, "" as long as nobody has; set by the State.
+	// Node is the last node that joined with the token, or "" if it is unused. State.Apply sets it.
 	Node string `json:"node,omitempty"`
 }
 
-// Join lets a node in by a token.
+// Join is the change that enrolls a node, using the join token with the ID Token.
 type Join struct {
 	Token string `json:"token"`
-	At    int64  `json:"at"` // Unix ms, by the clock of the node that proved the secret
+	At    int64  `json:"at"` // Unix milliseconds, by the clock of the node that verified the secret
 	Node  Node   `json:"node"`
 }
 
-// GossipKeys are the keys that nodes know, in base64: gossip is sent with the
-// first, and understood with each. Version goes up by one with every change.
+// GossipKeys are the keys that encrypt gossip, in base64. Nodes encrypt with the first and decrypt
+// with any. Each change must increase Version by one.
 type GossipKeys struct {
 	Version uint64   `json:"version"`
 	Keys    []string `json:"keys"`
 }
 
-// admitted reports whether n says what formats before 4 have no words for.
-func (n Node) admitted() bool { return n.Key != "" || n.Signer || n.Leaving }
+// needsFormat4 reports whether n has a field that older formats lack.
+func (n Node) needsFormat4() bool { return n.Key != "" || n.Signer || n.Leaving }
 
-// Token returns a token by its id.
+// Token returns the join token with the given ID.
 func (s *State) Token(id string) (Token, bool) {
 	t, ok := s.tokens[id]
 	return t, ok
 }
 
-// Tokens returns all tokens by id, also those that are spent or too old.
+// Tokens returns all stored join tokens, including used and expired ones, sorted by ID.
 func (s *State) Tokens() []Token { return sortedValues(s.tokens) }
 
 // Node returns a node by its id.
@@ -67,15 +68,14 @@ func (s *State) Node(id string) (Node, bool) {
 	return n, ok
 }
 
-// Revoked returns the ids of the nodes whose certificates are good for nothing any
-// more, in order.
+// Revoked returns the sorted IDs of the nodes whose certificates are revoked.
 func (s *State) Revoked() []string { return slices.Sorted(maps.Keys(s.revoked)) }
 
 // IsRevoked reports whether a node was revoked.
 func (s *State) IsRevoked(id string) bool { return s.revoked[id] }
 
-// GossipKeys returns the keys of gossip, none as long as those of the nodes' own
-// configuration hold.
+// GossipKeys returns the cluster's gossip keys. If there are none, nodes use the keys in their own
+// configuration.
 func (s *State) GossipKeys() GossipKeys { return s.gossip }
 
 func (s *State) putToken(t Token) *Refusal {
@@ -86,7 +86,7 @@ func (s *State) putToken(t Token) *Refusal {
 		return refuse(CodeBadRequest, "new join token %q must not be marked as used", t.ID)
 	}
 	s.tokens = maps.Clone(s.tokens)
-	maps.DeleteFunc(s.tokens, func(_ string, old Token) bool { return old.Expires+tokenKept < t.Made })
+	maps.DeleteFunc(s.tokens, func(_ string, old Token) bool { return old.Expires+tokenRetention < t.Made })
 	s.tokens[t.ID] = t
 	return nil
 }
@@ -100,11 +100,10 @@ func (s *State) deleteToken(id string) *Refusal {
 	return nil
 }
 
-// join lets a node in. A node that asks again with its token, since the answer was
-// lost, is the same node if it has the same key.
+// join enrolls a node. A request with the same token, ID and key is a retry, and succeeds.
 func (s *State) join(j Join) *Refusal {
 	t, ok := s.tokens[j.Token]
-	is, taken := s.nodes[j.Node.ID]
+	existing, taken := s.nodes[j.Node.ID]
 	switch {
 	case !ok:
 		return refuse(CodeNotFound, "join token %q not found", j.Token)
@@ -112,8 +111,8 @@ func (s *State) join(j Join) *Refusal {
 		return refuse(CodeConflict, "node %q was revoked: use a different ID for the new node", j.Node.ID)
 	case j.Node.Key == "":
 		return refuse(CodeBadRequest, "node %q has no key", j.Node.ID)
-	case (t.Node == j.Node.ID || t.Many && is.Region == t.Region) && is.Key == j.Node.Key:
-		// again
+	case (t.Node == j.Node.ID || t.Many && existing.Region == t.Region) && existing.Key == j.Node.Key:
+		// A retry.
 	case t.Node != "" && !t.Many:
 		return refuse(CodeJoinUsed, "the join token was already used by node %q", t.Node)
 	case j.At >= t.Expires:
@@ -139,8 +138,8 @@ func (s *State) revoke(id string) *Refusal {
 	return nil
 }
 
-// leave says that a node is to go for good, or that it is not.
-func (s *State) leave(id string, leaving bool) *Refusal {
+// setLeaving starts or cancels the decommissioning of a node.
+func (s *State) setLeaving(id string, leaving bool) *Refusal {
 	n, ok := s.nodes[id]
 	if !ok {
 		return refuse(CodeNotFound, "node %q not found", id)
@@ -169,8 +168,8 @@ func checkKey(n Node) *Refusal {
 	return nil
 }
 
-// checkAdmission checks who may come in.
-func (s *State) checkAdmission() *Refusal {
+// checkEnrollment validates the join tokens, revoked nodes and gossip keys.
+func (s *State) checkEnrollment() *Refusal {
 	for _, t := range sortedValues(s.tokens) {
 		if r := first(checkName("token", t.ID, nameBytes), checkRegion(t.Region)); r != nil {
 			return r

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// The codes of Refusal. They are those of the protocol's errors.
+// The values of Refusal.Code. They match the error codes of the wire protocol.
 const (
 	CodeBadRequest  = "bad_request"
 	CodeTooMany     = "too_many"
@@ -17,7 +17,7 @@ const (
 	CodeJoinRegion  = "join_region"
 )
 
-// Refusal says why a change had no effect, or why a room is nowhere.
+// Refusal is the error for a rejected change or document, or for a room that cannot be placed.
 type Refusal struct{ Code, Message string }
 
 // Error returns "code: message".
@@ -36,77 +36,77 @@ func refuse(code, format string, args ...any) *Refusal {
 // App is a tenant.
 type App struct {
 	Name string `json:"name"`
-	// Open: a room comes to be at its first use.
+	// Open allows rooms to be created implicitly, by first use.
 	Open bool `json:"open,omitzero"`
-	// Homes are the regions that the app's rooms spread over.
+	// Homes are the home regions over which the app's rooms are distributed.
 	Homes []string `json:"homes"`
-	// Rules are exceptions from Homes; the first one that matches counts.
+	// Rules override Homes for some rooms. The first matching rule applies.
 	Rules []Rule `json:"rules,omitempty"`
 	// Keys sign the app's tokens.
 	Keys []Key `json:"keys,omitempty"`
-	// Issuers sign in the app's users by tokens of their own. Since format 5.
+	// Issuers are external identity providers whose tokens the app accepts. Since format 5.
 	Issuers []Issuer `json:"issuers,omitempty"`
 	Settings
-	// Hooks tell the app's own backend what happens. Since format 6.
+	// Hooks are the app's webhooks, pre-send hooks and filters. Since format 6.
 	Hooks []Hook `json:"hooks,omitempty"`
 }
 
-// Rule gives homes to the rooms whose id matches.
+// Rule is a placement rule: it sets the home regions and the Class of the rooms that match Pattern.
 type Rule struct {
-	// Pattern is a room's whole id or, with a * at its end, how the id begins.
+	// Pattern is a room ID, or an ID prefix followed by *.
 	Pattern string   `json:"pattern"`
 	Homes   []string `json:"homes"`
 	Class            // since format 3
-	// Transit: the content may also pass through the memory of nodes whose disks must not
-	// hold it, so that people connect to these. Since format 5.
+	// Transit lets nodes in regions that must not store the rooms still relay their content in
+	// memory, so that clients can connect there. Since format 5.
 	Transit bool `json:"transit,omitzero"`
 }
 
-// Key is a secret by which an app signs tokens. Its ID is unique in the app, and below
-// LevelConsumers in the cluster.
+// Key is a secret with which an app signs tokens. Its ID is unique in the app. Below feature level
+// LevelConsumers, it must also be unique in the cluster.
 type Key struct {
 	ID     string `json:"id"`
-	App    string `json:"-"` // whose it is; set by State.Key only
+	App    string `json:"-"` // the key's app; set only by State.Key and State.KeyOf
 	Secret []byte `json:"secret,omitempty"`
-	// Scopes are what its tokens may do at most, in the words of package grant; none = all.
-	// Since format 6.
+	// Scopes limit what tokens signed with the key may do; see package grant. An empty list allows
+	// everything. Since format 6.
 	Scopes []string `json:"scopes,omitempty"`
 }
 
-// Node is a member of the mesh.
+// Node is a server in the cluster.
 type Node struct {
 	ID     string `json:"id"`
 	Region string `json:"region"`
 	Addr   string `json:"addr"`
 	// Key is the node's public key: base64 of its PKIX form. Since format 4.
 	Key string `json:"key,omitempty"`
-	// Signer: the node signs the certificates of its region. Since format 4.
+	// Signer is true if the node issues the certificates of its region. Since format 4.
 	Signer bool `json:"signer,omitzero"`
-	// Leaving: its replicas are moved elsewhere, and then it goes for good. Since format 4.
+	// Leaving is true while the node is being decommissioned: its replicas move to other nodes, and
+	// then it is removed. Since format 4.
 	Leaving bool `json:"leaving,omitzero"`
 }
 
-// Group holds rooms. Group 0, which holds the directory, is not listed.
+// Group is a Raft group that holds rooms. Group 0, which holds the directory, has no entry.
 type Group struct {
 	ID     uint32   `json:"id"`
-	Region string   `json:"region"` // the home of its rooms
-	Voters []string `json:"voters"` // node ids of its first configuration
+	Region string   `json:"region"` // the home region of its rooms
+	Voters []string `json:"voters"` // the node IDs of its initial voters
 	Class           // since format 3; it never changes
-	// Since is the placement with which it came; set by the State.
+	// Since is the placement version that added the group. State.Apply sets it.
 	Since uint64 `json:"since,omitzero"`
-	// Now are its replicas if they are others than the first ones; see Replicas.
+	// Now holds the current replicas, or is zero if they have never changed; see [Group.Replicas].
 	Now Replicas `json:"now,omitzero"`
 }
 
-// Replicas are the nodes that hold a group, by the last word of whoever changed
-// them. They are advice for those who look for the group: Raft's configuration
-// decides.
+// Replicas lists the nodes that hold a group, as last reported to the directory. It is a routing
+// hint; the Raft configuration is authoritative.
 type Replicas struct {
 	Voters   []string `json:"voters"`
 	Learners []string `json:"learners,omitempty"`
 }
 
-// Replicas returns the replicas of g as last heard of.
+// Replicas returns the last reported replicas of g, or its initial voters if none were reported.
 func (g Group) Replicas() Replicas {
 	if len(g.Now.Voters) > 0 {
 		return g.Now
@@ -120,16 +120,16 @@ type GroupReplicas struct {
 	Replicas
 }
 
-// AppRule is a rule of one app, known by its pattern.
+// AppRule is a placement rule of one app. The rule's pattern identifies it.
 type AppRule struct {
 	App  string `json:"app"`
-	Rule Rule   `json:"rule"` // without homes to delete
+	Rule Rule   `json:"rule"` // for DeleteRule, set only Pattern
 	// First puts a new rule before all others, not after them.
 	First bool `json:"first,omitzero"`
 }
 
-// Check says what a new rule must not be, nil if nothing. It is for who brings one
-// in: State.Apply takes it nevertheless, as all releases must fold a log alike.
+// Check validates a new rule; call it before proposing the change. State.Apply does not enforce
+// these stricter checks, because all releases must apply the log identically.
 func (r AppRule) Check() error {
 	if r := first(checkName("app", r.App, nameBytes), checkName("pattern", r.Rule.Pattern, patternBytes)); r != nil {
 		return r
@@ -142,11 +142,11 @@ func (r AppRule) Check() error {
 	return nil
 }
 
-// Exception places one room, whatever the rules say.
+// Exception assigns one room to a group, overriding the placement rules.
 type Exception struct {
 	App   string `json:"app"`
 	Room  string `json:"room"`
-	Group uint32 `json:"group,omitzero"` // not used to delete
-	// From is the placement with which it came; set by the State.
+	Group uint32 `json:"group,omitzero"` // ignored by DeleteException
+	// From is the placement version that added the exception. State.Apply sets it.
 	From uint64 `json:"from,omitzero"`
 }

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// The bounds of a directory.
+// Limits of a directory.
 const (
 	maxApps       = 4096
 	maxNodes      = 1024
@@ -32,10 +32,10 @@ const (
 	urlBytes = 512
 )
 
-// Crowded reports whether more than half of the rooms that can be elsewhere than rules say are.
+// Crowded reports whether the table of per-room placement exceptions is more than half full.
 func (s *State) Crowded() bool { return len(s.exceptions) > maxExceptions/2 }
 
-// Check says what is wrong with s, nil if nothing is.
+// Check returns an error if s is inconsistent or exceeds a limit.
 func (s *State) Check() error {
 	if r := s.check(); r != nil {
 		return r
@@ -43,8 +43,8 @@ func (s *State) Check() error {
 	return nil
 }
 
-// check returns the first thing wrong by the order of names, so that all nodes
-// refuse a change in the same words.
+// check returns the first violation in name order, so that all nodes refuse a change with the same
+// message.
 func (s *State) check() *Refusal {
 	if r := s.checkCounts(); r != nil {
 		return r
@@ -54,8 +54,8 @@ func (s *State) check() *Refusal {
 			return r
 		}
 	}
-	if len(s.root.Voters)+len(s.root.Learners) > 0 {
-		if r := s.checkReplicas(0, s.root.Voters, s.root.Learners); r != nil {
+	if len(s.directoryReplicas.Voters)+len(s.directoryReplicas.Learners) > 0 {
+		if r := s.checkReplicas(0, s.directoryReplicas.Voters, s.directoryReplicas.Learners); r != nil {
 			return r
 		}
 	}
@@ -70,7 +70,7 @@ func (s *State) check() *Refusal {
 			return r
 		}
 	}
-	return first(s.checkExceptions(), s.checkEarlier(), s.checkAdmission(), s.checkIssuers())
+	return first(s.checkExceptions(), s.checkEarlier(), s.checkEnrollment(), s.checkIssuers())
 }
 
 func (s *State) checkCounts() *Refusal {
@@ -105,7 +105,7 @@ func (s *State) checkGroup(g Group) *Refusal {
 	if len(g.Now.Voters) == 0 {
 		return s.checkReplicas(g.ID, g.Voters, g.Now.Learners)
 	}
-	// Of the first voters some may have left the mesh.
+	// Initial voters may have left the cluster since.
 	return first(checkVoters(g.ID, g.Voters), s.checkReplicas(g.ID, g.Now.Voters, g.Now.Learners))
 }
 
@@ -140,7 +140,7 @@ func (s *State) checkReplicas(group uint32, voters, learners []string) *Refusal 
 	return nil
 }
 
-// checkEarlier checks what is kept of earlier placements.
+// checkEarlier validates the placement history.
 func (s *State) checkEarlier() *Refusal {
 	for _, list := range sortedValues(s.earlier) {
 		if len(list) > maxEarlier {
@@ -221,10 +221,10 @@ func (s *State) checkHomes(app string, homes []string) *Refusal {
 }
 
 func (s *State) checkExceptions() *Refusal {
-	var worst *Refusal // the first by text: the order of a map is by chance
-	for at, turns := range s.exceptions {
-		r := s.checkTurns(at)
-		for _, t := range turns {
+	var worst *Refusal // the lowest by message, because map order is random
+	for at, versions := range s.exceptions {
+		r := s.checkExceptionHistory(at)
+		for _, t := range versions {
 			if r == nil && t.group != 0 {
 				r = s.checkException(at, t.group)
 			}
@@ -236,20 +236,20 @@ func (s *State) checkExceptions() *Refusal {
 	return worst
 }
 
-func (s *State) checkTurns(at place) *Refusal {
-	turns := s.exceptions[at]
-	if len(turns) > maxEarlier+1 {
-		return refuse(CodeTooMany, "room %q of app %q has had %d placement exceptions, the limit is %d: run edge-node groups settle first", at.room, at.app, len(turns)-1, maxEarlier)
+func (s *State) checkExceptionHistory(at roomKey) *Refusal {
+	versions := s.exceptions[at]
+	if len(versions) > maxEarlier+1 {
+		return refuse(CodeTooMany, "room %q of app %q has had %d placement exceptions, the limit is %d: run edge-node groups settle first", at.room, at.app, len(versions)-1, maxEarlier)
 	}
-	for i, t := range turns {
-		if t.from > s.placement || i > 0 && t.from <= turns[i-1].from {
+	for i, t := range versions {
+		if t.from > s.placement || i > 0 && t.from <= versions[i-1].from {
 			return refuse(CodeBadRequest, "the placement exceptions of room %q of app %q are not in order", at.room, at.app)
 		}
 	}
 	return nil
 }
 
-func (s *State) checkException(at place, group uint32) *Refusal {
+func (s *State) checkException(at roomKey, group uint32) *Refusal {
 	if r := first(checkName("app", at.app, nameBytes), checkName("room", at.room, roomBytes)); r != nil {
 		return r
 	}
@@ -259,7 +259,7 @@ func (s *State) checkException(at place, group uint32) *Refusal {
 	return nil
 }
 
-// checkRegion: a region's code is part of room ids, between ~ and /.
+// checkRegion refuses slashes, because room IDs contain region codes between ~ and /.
 func checkRegion(code string) *Refusal {
 	if strings.Contains(code, "/") {
 		return refuse(CodeBadRequest, "invalid region %q: must not contain a slash", code)

@@ -6,25 +6,24 @@ import (
 	"strings"
 )
 
-// Class is what an operator wants of the replicas of a group, and which groups a
-// rule wants rooms in: those of just this class. The zero Class is that of the
-// mesh, which its configuration says.
+// Class is a replication policy: the failures that a group must survive, and the regions that may
+// store its data. A Rule places rooms only in groups of exactly its class. The zero Class is the
+// cluster's configured default.
 type Class struct {
-	// Survive is what the rooms outlive: node, region or none; "" = what the mesh
-	// does.
+	// Survive is the failure to tolerate: "node", "region" or "none"; "" = the cluster's default.
 	Survive string `json:"survive,omitempty"`
-	// Allow are the regions whose disks may hold the rooms, none = all; Forbid are
-	// those that must not. Both are sorted.
+	// Allow lists the regions that may store the rooms; empty = all. Forbid lists those that must
+	// not. Both are sorted.
 	Allow  []string `json:"allow,omitempty"`
 	Forbid []string `json:"forbid,omitempty"`
 }
 
-// survives are the values of Class.Survive.
-var survives = []string{"", "node", "region", "none"}
+// surviveValues are the values of Class.Survive.
+var surviveValues = []string{"", "node", "region", "none"}
 
 func (c Class) isZero() bool { return c.Survive == "" && len(c.Allow) == 0 && len(c.Forbid) == 0 }
 
-// Allows reports whether the disks of a region may hold the rooms.
+// Allows reports whether a region may store rooms of this class.
 func (c Class) Allows(region string) bool {
 	return (len(c.Allow) == 0 || slices.Contains(c.Allow, region)) && !slices.Contains(c.Forbid, region)
 }
@@ -32,12 +31,12 @@ func (c Class) Allows(region string) bool {
 // Equal reports whether two classes are the same.
 func (c Class) Equal(d Class) bool { return c.key() == d.key() }
 
-// key tells classes apart. Regions have no control characters.
+// key returns a unique string for c. Region codes have no control characters.
 func (c Class) key() string {
 	return c.Survive + "\x00" + strings.Join(c.Allow, "\x01") + "\x00" + strings.Join(c.Forbid, "\x01")
 }
 
-// Flags are those of edge-node that say c, each with a space before it.
+// Flags formats c as edge-node command-line flags, each preceded by a space.
 func (c Class) Flags() (text string) {
 	for _, f := range []struct{ name, value string }{{"survive", c.Survive}, {"allow", strings.Join(c.Allow, ",")}, {"forbid", strings.Join(c.Forbid, ",")}} {
 		if f.value != "" {
@@ -47,8 +46,8 @@ func (c Class) Flags() (text string) {
 	return text
 }
 
-// bare makes empty lists nil, as they are after a snapshot.
-func (c Class) bare() Class {
+// normalized makes empty lists nil, as they are after a snapshot.
+func (c Class) normalized() Class {
 	if len(c.Allow) == 0 {
 		c.Allow = nil
 	}
@@ -58,9 +57,9 @@ func (c Class) bare() Class {
 	return c
 }
 
-// checkClass checks the class of something that has homes.
+// checkClass validates the class of a group or rule against its home regions.
 func checkClass(what string, c Class, homes ...string) *Refusal {
-	if !slices.Contains(survives, c.Survive) {
+	if !slices.Contains(surviveValues, c.Survive) {
 		return refuse(CodeBadRequest, "%s has the invalid survive value %q: must be node, region or none", what, c.Survive)
 	}
 	for _, list := range [][]string{c.Allow, c.Forbid} {
@@ -87,7 +86,7 @@ func checkClass(what string, c Class, homes ...string) *Refusal {
 // pool names the groups among which a room's group is chosen.
 type pool struct{ region, class string }
 
-// noGroups says that a pool has none.
+// noGroups returns the refusal for a region without groups of a class.
 func noGroups(region string, c Class) *Refusal {
 	if !c.Allows(region) {
 		return refuse(CodeConflict, "region %q must not store rooms with this policy:%s", region, c.Flags())
@@ -99,14 +98,14 @@ func noGroups(region string, c Class) *Refusal {
 	return refuse(CodeNotFound, "region %q has no groups%s: run edge-node groups add --region %s%s", region, of, region, c.Flags())
 }
 
-// classed reports whether groups or rules need the format that knows classes.
-func classed(groups []Group, rules ...[]Rule) bool {
+// usesClasses reports whether any group or rule has a class, which needs format 3.
+func usesClasses(groups []Group, rules ...[]Rule) bool {
 	return slices.ContainsFunc(groups, func(g Group) bool { return !g.isZero() }) ||
 		slices.ContainsFunc(rules, func(list []Rule) bool { return slices.ContainsFunc(list, func(r Rule) bool { return !r.isZero() }) })
 }
 
-// inTransit reports whether rules need the format that knows what may pass elsewhere.
-func inTransit(rules ...[]Rule) bool {
+// usesTransit reports whether any rule sets Transit, which needs format 5.
+func usesTransit(rules ...[]Rule) bool {
 	return slices.ContainsFunc(rules, func(list []Rule) bool { return slices.ContainsFunc(list, func(r Rule) bool { return r.Transit }) })
 }
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// Init is the first directory of a mesh.
+// Init is the initial content of a new cluster's directory.
 type Init struct {
 	Apps       []App       `json:"apps,omitempty"`
 	Nodes      []Node      `json:"nodes,omitempty"`
@@ -23,42 +23,42 @@ type Change struct {
 	PutException    Exception // replaces that of the same room
 	DeleteException Exception // by app and room
 	PutNode         Node      // replaces the node of that id
-	DeleteNode      string    // by id; not one that holds a group
+	DeleteNode      string    // by ID; refused if the node still has a replica
 	PutRule         AppRule   // replaces the app's rule of that pattern, in its place
 	DeleteRule      AppRule   // by app and pattern
 	AddGroups       []Group   // with new ids
-	// PutGroup says who holds a group now, since format 3 also group 0. Where rooms
-	// live stays the same.
+	// PutGroup records a group's current replicas; since format 3, also those of group 0. It does
+	// not affect room placement.
 	PutGroup GroupReplicas
-	// Settle forgets where rooms lived before this placement: all groups know
-	// of each room that is not where it belongs.
+	// Settle discards the placement history before this placement version. Propose it only once
+	// every room is in the group that Locate returns, or has a redirect there.
 	Settle uint64
-	// Reconcile says whether replicas are moved to where policies want them:
-	// Pause or Resume.
+	// Reconcile is Pause or Resume. It stops or restarts automatic replica placement.
 	Reconcile string
 
 	// Since format 4.
 	PutToken    Token
 	DeleteToken string // by id
 	Join        Join
-	RevokeNode  string // by id; it stays a node until it is deleted
+	RevokeNode  string // by ID; revokes its certificate, but the node stays listed until DeleteNode
 	PutGossip   GossipKeys
-	LeaveNode   string // by id
-	StayNode    string // takes LeaveNode back
+	LeaveNode   string // by ID; starts decommissioning
+	StayNode    string // by ID; cancels LeaveNode
 
-	// Since format 5. The room is in that group now, whatever rules say.
+	// Since format 5. MoveRoom records that a room has moved to a group, overriding the rules.
 	MoveRoom     Exception
 	PutIssuer    AppIssuer // replaces the app's issuer of that URL
 	DeleteIssuer AppIssuer // by app and URL
 
 	// Since format 6.
-	SetApp    AppSettings // those that have changed
+	SetApp    AppSettings // updates only the settings that differ from Was
 	PutKey    AppKey
 	DeleteKey AppKey // by app and id
-	// PutHook replaces the app's hook of that name, which keeps its secrets if there are none. One
-	// without a kind gives it another secret, or if there is none deletes it; see also DisableHook.
+	// PutHook adds or replaces the app's hook of that name, keeping the old secrets if it has none.
+	// With an empty Kind, it rotates the hook's secret or, if it has no secret, deletes the hook.
+	// See also DisableHook.
 	PutHook AppHook
-	Expel   Expelled
+	Expel   Expelled // revokes a user's sessions
 
 	// Since format 7.
 	RaiseLevel LevelRaise
@@ -113,7 +113,7 @@ const (
 	opLevelRaise = "level.raise"
 )
 
-// op returns what c does, "" if its fields say nothing or several things.
+// op returns the operation of c, or "" unless exactly one field is set.
 func (c Change) op() string {
 	op, set := "", 0
 	for _, f := range []struct {
@@ -141,9 +141,8 @@ func (c Change) op() string {
 	return op
 }
 
-// documentVersion is the newest format of documents that this release reads, of
-// changes and of snapshots. It writes the oldest that can say what there is to
-// say, so that the release before reads it too.
+// documentVersion is the newest format of changes and snapshots that this release reads. It writes
+// the oldest format that can hold the data, so that older releases can read it too.
 const documentVersion = 7
 
 // document is the JSON form of a Change: the op and the one field it needs.
@@ -175,8 +174,8 @@ type document struct {
 	Level LevelRaise `json:"level,omitzero"`
 }
 
-// Encode returns the document of a change. That of a change which is not
-// exactly one thing is refused by Decode.
+// Encode returns c as a JSON document. Decode refuses the result unless c has exactly one field
+// set.
 func Encode(c Change) []byte {
 	b, err := json.Marshal(documentOf(c))
 	if err != nil {
@@ -221,7 +220,7 @@ func documentOf(c Change) document {
 	case opTokenPut, opTokenDelete, opJoin, opNodeRevoke, opNodeLeave, opNodeStay, opGossipPut:
 		d.V = 4
 		d.Token, d.Join, d.Gossip = c.PutToken, c.Join, c.PutGossip
-		d.Node = Node{ID: c.RevokeNode + c.LeaveNode + c.StayNode} // of which one is set
+		d.Node = Node{ID: c.RevokeNode + c.LeaveNode + c.StayNode} // at most one is set
 		if d.Op == opTokenDelete {
 			d.Token = Token{ID: c.DeleteToken}
 		}
@@ -244,17 +243,17 @@ func documentOf(c Change) document {
 // raiseFormat raises the format of d to the oldest that can hold the values in c.
 func (d *document) raiseFormat(c Change) {
 	rules := append(rulesOf(append(c.Init.Apps, c.PutApp)), []Rule{c.PutRule.Rule, c.DeleteRule.Rule})
-	if classed(slices.Concat(c.Init.Groups, c.AddGroups), rules...) ||
+	if usesClasses(slices.Concat(c.Init.Groups, c.AddGroups), rules...) ||
 		d.Op == opGroupPut && c.PutGroup.ID == 0 {
 		d.V = 3
 	}
-	if slices.ContainsFunc(append(c.Init.Nodes, c.PutNode), Node.admitted) {
+	if slices.ContainsFunc(append(c.Init.Nodes, c.PutNode), Node.needsFormat4) {
 		d.V = 4
 	}
-	if inTransit(rules...) || slices.ContainsFunc(append(c.Init.Apps, c.PutApp), App.issued) {
+	if usesTransit(rules...) || slices.ContainsFunc(append(c.Init.Apps, c.PutApp), App.needsFormat5) {
 		d.V = 5
 	}
-	if slices.ContainsFunc(append(c.Init.Apps, c.PutApp), App.settled) {
+	if slices.ContainsFunc(append(c.Init.Apps, c.PutApp), App.needsFormat6) {
 		d.V = 6
 	}
 	if slices.ContainsFunc(append(c.Init.Apps, c.PutApp, App{Settings: c.SetApp.Settings}, App{Settings: c.SetApp.Was}), App.needsFormat7) {
@@ -265,26 +264,26 @@ func (d *document) raiseFormat(c Change) {
 	}
 }
 
-// brief leaves out lists that are there and empty, as Encode does.
-func (d document) brief() (short document) {
+// normalized returns d without the empty lists that Encode omits.
+func (d document) normalized() (short document) {
 	b, err := json.Marshal(d)
 	if err == nil {
 		err = json.Unmarshal(b, &short)
 	}
 	if err != nil {
-		panic(err) // strings and numbers, which have just been decoded
+		panic(err) // unreachable: d has just been decoded from JSON
 	}
 	return short
 }
 
-// Decode decodes a document. The error is a *Refusal: newer_format for one of
-// a later release, bad_request for all else that cannot be understood whole.
+// Decode is the inverse of [Encode]. The error is a *Refusal: newer_format for a document of a
+// later release, and bad_request for any other invalid document, including one with unknown fields.
 func Decode(b []byte) (Change, error) {
 	var d document
 	if r := decode(b, &d); r != nil {
 		return Change{}, r
 	}
-	d = d.brief()
+	d = d.normalized()
 	var c Change
 	switch d.Op {
 	case opInit:
@@ -333,24 +332,24 @@ func Decode(b []byte) (Change, error) {
 	case opRoomMove:
 		c.MoveRoom = d.Exception
 	case opIssuerPut, opIssuerDelete, opAppSet, opKeyPut, opKeyDelete, opHookPut, opUserExpel:
-		c = d.ofPeople()
+		c = d.appChange()
 	case opLevelRaise:
 		c.RaiseLevel = d.Level
 	default:
 		return Change{}, refuse(CodeBadRequest, "unknown op %q", d.Op)
 	}
-	// Also what an older format cannot say: releases that know only that one
-	// refuse it, and all must do the same.
+	// This also refuses fields that are newer than the declared format. Older releases refuse them,
+	// and all releases must agree.
 	if !reflect.DeepEqual(documentOf(c), d) {
 		return Change{}, refuse(CodeBadRequest, "%s in format %d must set its own field and no other", d.Op, d.V)
 	}
 	return c, nil
 }
 
-// decode decodes a versioned document, refusing what it does not know: a field
-// that one release skips and another obeys would set two nodes apart.
+// decode decodes a versioned document. It refuses unknown fields, because nodes would diverge if
+// one release ignored a field that another applies.
 func decode(b []byte, to any) *Refusal {
-	var head struct{ V int } // and nothing may follow it
+	var head struct{ V int } // Unmarshal also refuses trailing data
 	if err := json.Unmarshal(b, &head); err != nil {
 		return refuse(CodeBadRequest, "invalid JSON document: %v", err)
 	}

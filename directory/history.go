@@ -6,50 +6,52 @@ import (
 	"slices"
 )
 
-// Where rooms may live changes: rules and homes of an app, groups of a region,
-// exceptions. Each such change is a new placement, and the earlier ones are kept:
-// a room that was made by one of them is still there.
+// Each change to an app's rules or home regions, to a region's groups or to an exception starts a
+// new placement version. Earlier versions are kept, because rooms stay where they were created.
 
 // maxEarlier bounds the earlier placements of one app, of one region and of one
 // room. Beyond it a change is refused until the earlier ones are settled.
 const maxEarlier = 8
 
-// Earlier is how an app's rooms were placed until a placement.
+// Earlier holds an app's superseded home regions and placement rules. It is kept to find the rooms
+// that were created under them.
 type Earlier struct {
 	App   string   `json:"app"`
-	Until uint64   `json:"until"` // the first placement for which it does not hold
+	Until uint64   `json:"until"` // the first placement version in which they no longer apply
 	Homes []string `json:"homes"`
 	Rules []Rule   `json:"rules,omitempty"`
 }
 
-func (e Earlier) like(a App) bool {
+func (e Earlier) samePlacement(a App) bool {
 	return slices.Equal(e.Homes, a.Homes) && reflect.DeepEqual(e.Rules, a.Rules)
 }
 
-// turn is where an exception puts a room from a placement on; group 0 means that
-// there is none any more.
-type turn struct {
+// exceptionVersion is a room's exception from one placement version on. Group 0 means that the
+// exception was deleted.
+type exceptionVersion struct {
 	from  uint64
 	group uint32
 }
 
-// Placement counts the changes that may have moved the place of a room.
+// Placement returns the placement version: a counter of the changes to rules, home regions, groups
+// and exceptions that may map rooms to other groups.
 func (s *State) Placement() uint64 { return s.placement }
 
-// retire notes how an app's rooms were placed until now, if that has changed.
-func (s *State) retire(was App, is App) {
-	if slices.Equal(was.Homes, is.Homes) && reflect.DeepEqual(was.Rules, is.Rules) {
+// recordEarlier starts a placement version and keeps the app's previous rules, if they have
+// changed.
+func (s *State) recordEarlier(previous App, current App) {
+	if slices.Equal(previous.Homes, current.Homes) && reflect.DeepEqual(previous.Rules, current.Rules) {
 		return
 	}
 	s.placement++
-	list := slices.Clone(s.earlier[was.Name])
-	if n := len(list); n > 0 && list[n-1].like(was) {
-		list[n-1].Until = s.placement // it was deleted in between
+	list := slices.Clone(s.earlier[previous.Name])
+	if n := len(list); n > 0 && list[n-1].samePlacement(previous) {
+		list[n-1].Until = s.placement // the app was deleted and recreated in between
 	} else {
-		list = append(list, Earlier{was.Name, s.placement, was.Homes, was.Rules})
+		list = append(list, Earlier{previous.Name, s.placement, previous.Homes, previous.Rules})
 	}
 	s.earlier = maps.Clone(s.earlier)
-	s.earlier[was.Name] = list
+	s.earlier[previous.Name] = list
 }
 
 func (s *State) putRule(p AppRule) *Refusal {
@@ -93,7 +95,7 @@ func (s *State) putRules(a App, rules []Rule) {
 	a.Rules = rules
 	s.apps = maps.Clone(s.apps)
 	s.putApp(a)
-	s.retire(was, s.apps[a.Name])
+	s.recordEarlier(was, s.apps[a.Name])
 }
 
 func (s *State) addGroups(groups []Group) *Refusal {
@@ -106,7 +108,7 @@ func (s *State) addGroups(groups []Group) *Refusal {
 		if g.Since != 0 || !reflect.ValueOf(g.Now).IsZero() {
 			return refuse(CodeBadRequest, "new group %d must not have a placement history", g.ID)
 		}
-		g.Since, g.Class = s.placement, g.bare()
+		g.Since, g.Class = s.placement, g.normalized()
 		s.groups[g.ID] = g
 	}
 	return nil
@@ -124,7 +126,7 @@ func (s *State) putGroup(p GroupReplicas) *Refusal {
 		p.Learners = nil
 	}
 	if p.ID == 0 {
-		s.root = p.Replicas
+		s.directoryReplicas = p.Replicas
 		return nil
 	}
 	g.Now = p.Replicas
@@ -133,7 +135,7 @@ func (s *State) putGroup(p GroupReplicas) *Refusal {
 	return nil
 }
 
-// settle drops what is before a placement.
+// settle discards the history before a placement version.
 func (s *State) settle(before uint64) *Refusal {
 	if before > s.placement {
 		return refuse(CodeBadRequest, "cannot settle placement %d: the newest placement is %d", before, s.placement)
@@ -153,19 +155,19 @@ func (s *State) settle(before uint64) *Refusal {
 			s.groups[id] = g
 		}
 	}
-	exceptions := map[place][]turn{}
-	for at, turns := range s.exceptions {
-		first := 0 // the last that holds at the placement
-		for i, t := range turns {
+	exceptions := map[roomKey][]exceptionVersion{}
+	for at, versions := range s.exceptions {
+		first := 0 // the version in effect at that placement
+		for i, t := range versions {
 			if t.from <= before {
 				first = i
 			}
 		}
-		kept := slices.Clone(turns[first:])
+		kept := slices.Clone(versions[first:])
 		if kept[0].from <= before {
 			kept[0].from = 0
 		}
-		if kept[0].group == 0 { // the end of what is settled
+		if kept[0].group == 0 { // a deletion whose exception has been discarded
 			kept = kept[1:]
 		}
 		if len(kept) > 0 {
@@ -176,21 +178,22 @@ func (s *State) settle(before uint64) *Refusal {
 	return nil
 }
 
-// Exceptions come and go more often than all else: only they are looked at.
+// Exceptions change most often, so their operations validate only the exception, not the whole
+// state.
 
 func (s *State) putException(e Exception) *Refusal {
-	if r := s.checkNew(e); r != nil {
+	if r := s.checkNewException(e); r != nil {
 		return r
 	}
-	return s.turn(place{e.App, e.Room}, e.Group)
+	return s.setException(roomKey{e.App, e.Room}, e.Group)
 }
 
-// checkNew says why there cannot be a new exception, nil if there can.
-func (s *State) checkNew(e Exception) *Refusal {
+// checkNewException validates an exception that is about to be added.
+func (s *State) checkNewException(e Exception) *Refusal {
 	if _, ok := s.apps[e.App]; !ok {
 		return refuse(CodeNotFound, "app %q not found", e.App)
 	}
-	if r := s.checkException(place{e.App, e.Room}, e.Group); r != nil {
+	if r := s.checkException(roomKey{e.App, e.Room}, e.Group); r != nil {
 		return r
 	}
 	if e.From != 0 {
@@ -199,51 +202,51 @@ func (s *State) checkNew(e Exception) *Refusal {
 	return nil
 }
 
-// moveRoom notes in which group a room is. That is certain, so that nobody need look for
-// it where it could have been before.
+// moveRoom records a room's group. The location is certain, so the exception applies to all
+// placement versions, and no earlier group is searched.
 func (s *State) moveRoom(e Exception) *Refusal {
-	if r := s.checkNew(e); r != nil {
+	if r := s.checkNewException(e); r != nil {
 		return r
 	}
-	at := place{e.App, e.Room}
+	at := roomKey{e.App, e.Room}
 	s.exceptions = maps.Clone(s.exceptions)
 	delete(s.exceptions, at)
 	if group, from, _ := s.locateAt(e.App, e.Room, s.placement); group != e.Group || from > 0 {
-		s.exceptions[at] = []turn{{0, e.Group}}
+		s.exceptions[at] = []exceptionVersion{{0, e.Group}}
 	}
 	return s.checkCounts()
 }
 
 func (s *State) deleteException(e Exception) *Refusal {
-	at := place{e.App, e.Room}
+	at := roomKey{e.App, e.Room}
 	if s.exception(at) == 0 || e.From != 0 {
 		return refuse(CodeNotFound, "room %q of app %q has no placement exception", e.Room, e.App)
 	}
-	return s.turn(at, 0)
+	return s.setException(at, 0)
 }
 
-// turn gives a room another exception, or none.
-func (s *State) turn(at place, group uint32) *Refusal {
+// setException changes a room's exception, or deletes it if group is 0.
+func (s *State) setException(at roomKey, group uint32) *Refusal {
 	if s.exception(at) == group {
 		return nil
 	}
 	s.placement++
 	s.exceptions = maps.Clone(s.exceptions)
-	s.exceptions[at] = append(slices.Clone(s.exceptions[at]), turn{s.placement, group})
-	return first(s.checkCounts(), s.checkTurns(at))
+	s.exceptions[at] = append(slices.Clone(s.exceptions[at]), exceptionVersion{s.placement, group})
+	return first(s.checkCounts(), s.checkExceptionHistory(at))
 }
 
 // exception returns the group of the room's exception, 0 if it has none.
-func (s *State) exception(at place) uint32 {
-	turns := s.exceptions[at]
-	if len(turns) == 0 {
+func (s *State) exception(at roomKey) uint32 {
+	versions := s.exceptions[at]
+	if len(versions) == 0 {
 		return 0
 	}
-	return turns[len(turns)-1].group
+	return versions[len(versions)-1].group
 }
 
-// exceptionAt returns that of a placement, and since when it holds.
-func (s *State) exceptionAt(at place, placement uint64) (group uint32, from uint64) {
+// exceptionAt returns a room's exception at a placement version, and the version that set it.
+func (s *State) exceptionAt(at roomKey, placement uint64) (group uint32, from uint64) {
 	for _, t := range s.exceptions[at] {
 		if t.from <= placement {
 			group, from = t.group, t.from
@@ -252,7 +255,7 @@ func (s *State) exceptionAt(at place, placement uint64) (group uint32, from uint
 	return group, from
 }
 
-// appAt returns an app as it placed rooms at a placement, and since when.
+// appAt returns a with its rules at a placement version, and the version that introduced them.
 func (s *State) appAt(a App, placement uint64) (App, uint64) {
 	var from uint64
 	for _, e := range s.earlier[a.Name] {

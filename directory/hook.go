@@ -6,19 +6,19 @@ import (
 	"slices"
 )
 
-// Hook is a way in which an app's own backend hears of what happens in its rooms, or has
-// a say. Since format 6.
+// Hook configures one of an app's webhooks, pre-send hooks or content filters. Since format 6.
 type Hook struct {
 	Name string `json:"name"` // unique in the app
 	Kind string `json:"kind"` // Webhook, BeforeSend or Filter
 
-	// Of Webhook and BeforeSend.
+	// URL is the endpoint of a Webhook or BeforeSend hook.
 	URL string `json:"url,omitempty"`
-	// Secrets sign the requests, the newest first: two while one is replaced.
+	// Secrets sign the requests, newest first. There are two during a rotation.
 	Secrets [][]byte `json:"secrets,omitempty"`
 
-	// Of Webhook. Events are the kinds that it wants; none = all. Since is when it came, Unix ms.
-	// Batch is how many events a request may have; 0 = one, which is not in a list then.
+	// For a Webhook: Events lists the event kinds to deliver; empty = all. Since is when the hook
+	// was added, in Unix milliseconds. Batch is the maximum number of events in a request; 0 sends
+	// single events, not wrapped in a list.
 	Events []string `json:"events,omitempty"`
 	Since  int64    `json:"since,omitzero"`
 	Batch  int      `json:"batch,omitzero"`
@@ -26,12 +26,13 @@ type Hook struct {
 	// Since format 7.
 	Disabled bool `json:"disabled,omitzero"`
 
-	// Of BeforeSend. WithinMs is how long it has for its answer; Closed refuses messages
-	// without one.
+	// For BeforeSend: WithinMs is the response timeout. Closed makes the hook fail closed: a
+	// message is refused if the hook does not answer.
 	WithinMs int  `json:"within_ms,omitzero"`
 	Closed   bool `json:"closed,omitzero"`
 
-	// Of Filter. Words and Domains are what messages must not have; Mask covers it instead.
+	// For a Filter: a message that contains any of Words or Domains is refused. With Mask, the
+	// matches are masked instead.
 	Words   []string `json:"words,omitempty"`
 	Domains []string `json:"domains,omitempty"`
 	Mask    bool     `json:"mask,omitzero"`
@@ -42,21 +43,22 @@ type Hook struct {
 
 // The kinds of Hook.
 const (
-	Webhook    = "webhook"     // is told of events
-	BeforeSend = "before_send" // is asked before a message is committed
-	Filter     = "filter"      // is a list of what no message may have
+	Webhook    = "webhook"     // receives committed events
+	BeforeSend = "before_send" // is called to approve a message before it is committed
+	Filter     = "filter"      // blocks or masks listed words and domains
 )
 
-// AppHook is a hook of one app, known by its name.
+// AppHook is a hook of one app. The hook's name identifies it.
 type AppHook struct {
 	App  string `json:"app"`
 	Hook Hook   `json:"hook"`
 }
 
-// The bounds of hooks.
+// Limits of hooks.
 const (
 	maxHooks = 16
-	// hooksBytes bounds what all hooks of an app say, in bytes: the app has to fit into a message.
+	// hooksBytes limits the total size of an app's hooks, because the app must fit into one
+	// message.
 	hooksBytes  = 12 << 10
 	maxWithinMs = 5000
 	maxSecrets  = 2
@@ -90,38 +92,38 @@ func (s *State) putHook(p AppHook) *Refusal {
 	if !ok {
 		return refuse(CodeNotFound, "app %q not found", p.App)
 	}
-	i, is := a.hook(p.Hook.Name), p.Hook
+	i, hook := a.hook(p.Hook.Name), p.Hook
 	a.Hooks = slices.Clone(a.Hooks)
 	switch {
-	case is.Kind == "" && is.Disabled && i >= 0:
-		if a.Hooks[i].URL != is.URL {
-			return refuse(CodeConflict, "the URL of hook %q was changed concurrently", is.Name)
+	case hook.Kind == "" && hook.Disabled && i >= 0:
+		if a.Hooks[i].URL != hook.URL {
+			return refuse(CodeConflict, "the URL of hook %q was changed concurrently", hook.Name)
 		}
 		a.Hooks[i].Disabled = true
-	case is.Kind == "" && (i < 0 || !sameHook(is, Hook{Secrets: is.Secrets})):
-		return refuse(CodeNotFound, "hook %q not found in app %q", is.Name, p.App)
-	case is.Kind == "" && len(is.Secrets) == 0:
+	case hook.Kind == "" && (i < 0 || !sameHook(hook, Hook{Secrets: hook.Secrets})):
+		return refuse(CodeNotFound, "hook %q not found in app %q", hook.Name, p.App)
+	case hook.Kind == "" && len(hook.Secrets) == 0:
 		a.Hooks = slices.Delete(a.Hooks, i, i+1)
-	case is.Kind == "":
+	case hook.Kind == "":
 		was := a.Hooks[i].Secrets
-		switch at := slices.IndexFunc(was, func(s []byte) bool { return bytes.Equal(s, is.Secrets[0]) }); {
+		switch at := slices.IndexFunc(was, func(s []byte) bool { return bytes.Equal(s, hook.Secrets[0]) }); {
 		case at > 0:
-			return refuse(CodeConflict, "the secret of hook %q was changed concurrently", is.Name)
-		case at == 0 && len(is.Secrets) > 1: // the answer was lost, and it is given again
-			is.Secrets = was
-		case at < 0 && len(was) > 0: // the one before holds until the new one is given alone
-			is.Secrets = [][]byte{is.Secrets[0], was[0]}
+			return refuse(CodeConflict, "the secret of hook %q was changed concurrently", hook.Name)
+		case at == 0 && len(hook.Secrets) > 1: // a retry after a lost response
+			hook.Secrets = was
+		case at < 0 && len(was) > 0: // keep the previous secret until the new one is put again on its own
+			hook.Secrets = [][]byte{hook.Secrets[0], was[0]}
 		}
-		a.Hooks[i].Secrets = is.Secrets
+		a.Hooks[i].Secrets = hook.Secrets
 	case i < 0:
-		a.Hooks = append(a.Hooks, is)
-	case (a.Hooks[i].Kind == Filter) != (is.Kind == Filter):
-		return refuse(CodeConflict, "app %q already has a %s named %q: delete it, or use a different name", p.App, a.Hooks[i].Kind, is.Name)
+		a.Hooks = append(a.Hooks, hook)
+	case (a.Hooks[i].Kind == Filter) != (hook.Kind == Filter):
+		return refuse(CodeConflict, "app %q already has a %s named %q: delete it, or use a different name", p.App, a.Hooks[i].Kind, hook.Name)
 	default:
-		if len(is.Secrets) == 0 {
-			is.Secrets = a.Hooks[i].Secrets
+		if len(hook.Secrets) == 0 {
+			hook.Secrets = a.Hooks[i].Secrets
 		}
-		a.Hooks[i] = is
+		a.Hooks[i] = hook
 	}
 	s.replaceApp(a)
 	return nil
@@ -153,32 +155,32 @@ func checkHooks(a App) *Refusal {
 }
 
 func checkHook(h Hook) *Refusal {
-	is := Hook{Name: h.Name, Kind: h.Kind}
+	allowed := Hook{Name: h.Name, Kind: h.Kind}
 	switch h.Kind {
 	case Webhook:
-		is.Events, is.Since, is.Batch, is.Disabled = h.Events, h.Since, h.Batch, h.Disabled
+		allowed.Events, allowed.Since, allowed.Batch, allowed.Disabled = h.Events, h.Since, h.Batch, h.Disabled
 		if h.Batch < 0 || h.Batch > maxBatch {
 			return refuse(CodeBadRequest, "hook %q has the invalid batch size %d: must be between 1 and %d", h.Name, h.Batch, maxBatch)
 		}
 	case BeforeSend:
-		is.WithinMs, is.Closed = h.WithinMs, h.Closed
+		allowed.WithinMs, allowed.Closed = h.WithinMs, h.Closed
 		if h.WithinMs < 1 || h.WithinMs > maxWithinMs {
 			return refuse(CodeBadRequest, "hook %q has the invalid timeout %d ms: must be between 1 and %d", h.Name, h.WithinMs, maxWithinMs)
 		}
 	case Filter:
-		is.Mask, is.Stored = h.Mask, h.Stored
+		allowed.Mask, allowed.Stored = h.Mask, h.Stored
 		if h.Stored {
 			break
 		}
-		if is.Words, is.Domains = h.Words, h.Domains; len(h.Words)+len(h.Domains) == 0 {
+		if allowed.Words, allowed.Domains = h.Words, h.Domains; len(h.Words)+len(h.Domains) == 0 {
 			return refuse(CodeBadRequest, "filter %q requires at least one word or domain", h.Name)
 		}
 	default:
 		return refuse(CodeBadRequest, "hook %q has the unknown kind %q", h.Name, h.Kind)
 	}
 	if h.Kind != Filter {
-		is.URL, is.Secrets = h.URL, h.Secrets
-		if len(h.URL) > urlBytes || !callable.MatchString(h.URL) {
+		allowed.URL, allowed.Secrets = h.URL, h.Secrets
+		if len(h.URL) > urlBytes || !hookURL.MatchString(h.URL) {
 			return refuse(CodeBadRequest, "hook %q requires an http or https URL of at most %d bytes, got %q", h.Name, urlBytes, h.URL)
 		}
 		if len(h.Secrets) == 0 || len(h.Secrets) > maxSecrets {
@@ -190,7 +192,7 @@ func checkHook(h Hook) *Refusal {
 			}
 		}
 	}
-	if !sameHook(h, is) {
+	if !sameHook(h, allowed) {
 		return refuse(CodeBadRequest, "hook %q sets fields that are not allowed for a %s", h.Name, h.Kind)
 	}
 	for _, list := range [][]string{h.Events, h.Words, h.Domains} {
@@ -203,8 +205,8 @@ func checkHook(h Hook) *Refusal {
 	return nil
 }
 
-// callable are the URLs of hooks. A pattern, since all releases must refuse the same ones.
-var callable = regexp.MustCompile(`^https?://[^/?#@[:space:][:cntrl:]]+(/[^#[:space:][:cntrl:]]*)?$`)
+// hookURL matches valid hook URLs. It is a pattern because all releases must refuse the same URLs.
+var hookURL = regexp.MustCompile(`^https?://[^/?#@[:space:][:cntrl:]]+(/[^#[:space:][:cntrl:]]*)?$`)
 
 func sameHook(a, b Hook) bool {
 	return a.URL == b.URL && len(a.Secrets) == len(b.Secrets) && len(a.Events) == len(b.Events) && a.Since == b.Since && a.Batch == b.Batch && a.Disabled == b.Disabled &&

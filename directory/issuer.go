@@ -6,35 +6,34 @@ import (
 	"slices"
 )
 
-// Issuer is an identity provider that signs in users of an app: who shows a token of
-// it is the user whom that names.
+// Issuer is an external identity provider whose tokens authenticate the users of an app.
 type Issuer struct {
-	App string `json:"-"` // whose users it signs in; set by State.Issuer only
-	// URL is the iss of its tokens, to the letter.
+	App string `json:"-"` // the issuer's app; set only by State.Issuer and State.IssuerByClaims
+	// URL must equal the iss claim of a token exactly.
 	URL string `json:"issuer"`
 	// KeySet is the URL of its public keys, in the form of RFC 7517.
 	KeySet string `json:"jwks_uri,omitempty"`
-	// Audiences are those of which a token must name one; none = its aud is no matter.
+	// Audiences lists the accepted audiences; a token must have one. If empty, any is accepted.
 	Audiences []string `json:"audiences,omitempty"`
 	// AudienceClaim is the claim that holds a token's audiences; "" = aud. Since format 7.
 	AudienceClaim string `json:"audience_claim,omitzero"`
 }
 
-// AppIssuer is an issuer of one app, known by its URL.
+// AppIssuer is an identity provider of one app. The issuer's URL identifies it.
 type AppIssuer struct {
 	App    string `json:"app"`
-	Issuer Issuer `json:"issuer"` // with its URL only to delete
+	Issuer Issuer `json:"issuer"` // for DeleteIssuer, set only URL
 }
 
-// issued reports whether a says what formats before 5 have no words for.
-func (a App) issued() bool { return len(a.Issuers) > 0 }
+// needsFormat5 reports whether a has a field that older formats lack.
+func (a App) needsFormat5() bool { return len(a.Issuers) > 0 }
 
 func (a App) hasAudienceClaim() bool {
 	return slices.ContainsFunc(a.Issuers, func(i Issuer) bool { return i.AudienceClaim != "" })
 }
 
-// Issuer returns the issuer with the URL iss for a token that names these audiences.
-// There is none if several apps could be meant.
+// Issuer returns the identity provider for a token with the given iss and aud claims. ok is false
+// if none matches, or if the issuers of several apps do.
 func (s *State) Issuer(iss string, audiences []string) (found Issuer, ok bool) {
 	return s.IssuerByClaims(iss, func(name string) []string {
 		if name != "aud" {
@@ -59,7 +58,7 @@ func (s *State) IssuerByClaims(iss string, claim func(name string) []string) (fo
 	return found, ok
 }
 
-// KeySets returns the URLs of the key sets of all issuers, in order and once each.
+// KeySets returns the JWKS URLs of all issuers, sorted and without duplicates.
 func (s *State) KeySets() (urls []string) {
 	for _, list := range s.issuers {
 		for _, i := range list {
@@ -111,7 +110,7 @@ func (s *State) indexIssuers() {
 	}
 }
 
-// checkIssuers also makes sure that a token can be of one app only.
+// checkIssuers validates the issuers, and ensures that no two apps share an issuer and audience.
 func (s *State) checkIssuers() *Refusal {
 	type audience struct{ iss, aud string }
 	apps := map[audience]string{}
@@ -147,7 +146,7 @@ func checkIssuer(i Issuer) *Refusal {
 	if r := first(checkName("issuer", i.URL, urlBytes), checkName("the key set URL", i.KeySet, urlBytes)); r != nil {
 		return r
 	}
-	if !secure.MatchString(i.KeySet) {
+	if !secureURL.MatchString(i.KeySet) {
 		return refuse(CodeBadRequest, "invalid key set URL %q of issuer %q: must use https, or http with a loopback address", i.KeySet, i.URL)
 	}
 	if len(i.Audiences) > maxAudiences {
@@ -167,9 +166,9 @@ func checkIssuer(i Issuer) *Refusal {
 	return checkName("the audience claim", i.AudienceClaim, nameBytes)
 }
 
-// secure are the URLs whose answers nobody on the way can change. A pattern, since all
-// releases must refuse the same ones.
-var secure = regexp.MustCompile(`^(https://[^/?#@]+|http://(localhost|127\.0\.0\.1|\[::1\])(:[0-9]+)?)(/|$)`)
+// secureURL matches HTTPS and loopback URLs, whose responses cannot be altered in transit. It is a
+// pattern because all releases must refuse the same URLs.
+var secureURL = regexp.MustCompile(`^(https://[^/?#@]+|http://(localhost|127\.0\.0\.1|\[::1\])(:[0-9]+)?)(/|$)`)
 
 func overlap(a, b []string) bool {
 	return slices.ContainsFunc(a, func(s string) bool { return slices.Contains(b, s) })

@@ -7,21 +7,25 @@ import (
 	"strings"
 )
 
-// SystemApp is the app of the mesh itself, whose tokens operators carry. Its
-// room SystemRoom is the directory's log; that lives in group 0, which holds no
-// other.
+// SystemApp is the cluster's built-in app, whose tokens authenticate operators. Its room SystemRoom
+// is the directory's log, and the only room in group 0.
 const (
 	SystemApp  = "starling"
 	SystemRoom = "directory"
 )
 
-// Locate returns the group in which a room is made, if it does not exist: what
-// an exception says; else a group of the region that the id itself names, as in
-// ~fra/standup; else of the homes that the app's first matching rule names; else
-// of the app's homes. Where a rule matches it is a group of just its class, else
-// one of the mesh's class; so it is where an id names a region without groups of
-// the rule's class. The error is a *Refusal with code not_found: no such app,
-// no such region, no group in the region.
+// Locate returns the group in which a room would be created now. An exception for the room takes
+// precedence. Otherwise the group's region is the first of these that applies:
+//
+//   - the region in the room ID, as in ~fra/standup
+//   - a home region of the app's first matching rule
+//   - a home region of the app
+//
+// The group has the class of the matching rule. It has the default class if no rule matches, or if
+// the ID names a region without groups of the rule's class.
+//
+// The error is a *Refusal with code not_found if the app or the region is unknown, or the region
+// has no group.
 func (s *State) Locate(app, room string) (group uint32, err error) {
 	group, _, r := s.locateAt(app, room, s.placement)
 	if r != nil {
@@ -30,10 +34,9 @@ func (s *State) Locate(app, room string) (group uint32, err error) {
 	return group, nil
 }
 
-// Places returns the groups in which a room may live, each once: the first one
-// is that of Locate, the others are those of earlier placements, the newest
-// first. A room that exists is in the first one, or in one of the others, or
-// the first one knows where it is. The error is that of Locate.
+// Places returns the distinct groups to search for a room: the result of [State.Locate], then the
+// results under earlier placement versions, newest first. An existing room is in one of them, or
+// the first has a redirect to it. Places fails if Locate does.
 func (s *State) Places(app, room string) ([]uint32, error) {
 	group, from, r := s.locateAt(app, room, s.placement)
 	if r != nil {
@@ -48,7 +51,7 @@ func (s *State) Places(app, room string) ([]uint32, error) {
 	return places, nil
 }
 
-// locateAt is Locate by the rules of a placement. They said the same since from.
+// locateAt is Locate at a placement version. The result has been the same since version from.
 func (s *State) locateAt(app, room string, placement uint64) (group uint32, from uint64, r *Refusal) {
 	if app == SystemApp && room == SystemRoom {
 		return 0, 0, nil
@@ -57,12 +60,12 @@ func (s *State) locateAt(app, room string, placement uint64) (group uint32, from
 	if !ok {
 		return 0, 0, refuse(CodeNotFound, "app %q not found", app)
 	}
-	group, from = s.exceptionAt(place{app, room}, placement)
+	group, from = s.exceptionAt(roomKey{app, room}, placement)
 	if group != 0 {
 		return group, from, nil
 	}
 	was, since := s.appAt(a, placement)
-	from = max(from, since) // also of a room that names its region: a rule may name its class
+	from = max(from, since) // even if the ID names the region, a rule may set the class
 	room = placedAs(room)
 	homes, class := was.homes(room)
 	home, named := namedRegion(room)
@@ -71,14 +74,15 @@ func (s *State) locateAt(app, room string, placement uint64) (group uint32, from
 	}
 	group, since, r = s.groupIn(home, app+"\x00"+room, class, placement)
 	from = max(from, since)
-	if r != nil && named { // a rule cannot take the region's rooms away
+	if r != nil && named { // a rule must not make a room with a named region unplaceable
 		group, since, r = s.groupIn(home, app+"\x00"+room, Class{}, placement)
 		from = max(from, since)
 	}
 	return group, from, r
 }
 
-// groupIn returns the group of a region and class for a key. They were the same since from.
+// groupIn picks a group of a region and class. The candidates have been the same since version
+// from.
 func (s *State) groupIn(region, key string, class Class, placement uint64) (group uint32, from uint64, r *Refusal) {
 	if _, ok := s.regions[region]; !ok {
 		return 0, 0, refuse(CodeNotFound, "region %q not found", region)
@@ -91,8 +95,9 @@ func (s *State) groupIn(region, key string, class Class, placement uint64) (grou
 	return in.groups[s.rank(key, names)[0]].ID, from, nil
 }
 
-// Home returns the group that a room would live in if its home were a region: one of the
-// class that its app's rules want. The error is a *Refusal with code not_found.
+// Home returns the group that would hold a room if the given region were its home. The group has
+// the class that the app's rules require. The error is a *Refusal: not_found if there is no such
+// app, region or group, and conflict if the class forbids the region.
 func (s *State) Home(app, room, region string) (group uint32, err error) {
 	a, ok := s.apps[app]
 	if !ok {
@@ -106,14 +111,13 @@ func (s *State) Home(app, room, region string) (group uint32, err error) {
 	return group, nil
 }
 
-// region is what a region has, or what of it is of one class.
+// region holds the groups of a region, or only those of one class.
 type region struct {
-	names  []string // by which its groups are ranked
+	names  []string // the keys of groups, as passed to Rank
 	groups map[string]Group
 }
 
-// at returns the names of the groups of a placement, and since when those were
-// all.
+// at returns the names of the groups at a placement version, and the version that added the newest.
 func (r region) at(placement uint64) (names []string, from uint64) {
 	names = r.names
 	for i, name := range r.names {
@@ -140,8 +144,8 @@ func (a App) homes(room string) ([]string, Class) {
 	return a.Homes, Class{}
 }
 
-// Homes returns the regions that the rules of an app let a room live in: one alone if its id
-// names it.
+// Homes returns the possible home regions of a room under its app's rules. If the room ID names a
+// region, that is the only result.
 func (s *State) Homes(app, room string) []string {
 	if region, named := namedRegion(room); named {
 		return []string{region}
@@ -150,8 +154,8 @@ func (s *State) Homes(app, room string) []string {
 	return homes
 }
 
-// Transits reports whether a rule lets a room's content pass through the memory of nodes
-// whose disks must not hold it.
+// Transits reports whether a room's rule lets nodes that must not store its content still relay it
+// in memory; see Rule.Transit.
 func (s *State) Transits(app, room string) bool {
 	r, _ := s.apps[app].rule(room)
 	return r.Transit
@@ -186,7 +190,7 @@ func namedRegion(room string) (string, bool) {
 	return region, ok
 }
 
-// groupName is what groups are ranked by: it never changes.
+// groupName returns the name by which a group is ranked. It must never change.
 func groupName(id uint32) string { return strconv.FormatUint(uint64(id), 10) }
 
 func sortedValues[V any](m map[string]V) []V {

@@ -10,11 +10,12 @@ import (
 // maxOrigins bounds the origins of an app.
 const maxOrigins = 16
 
-// Takes reports whether web pages of an origin may come in as those of the app.
-func (a App) Takes(origin string) bool { return a.Origins == "" || a.names(origin) }
+// Takes reports whether the app accepts browser clients from a web origin. An app without Origins
+// accepts all.
+func (a App) Takes(origin string) bool { return a.Origins == "" || a.listsOrigin(origin) }
 
-// names reports whether the app names an origin among those of its pages.
-func (a App) names(origin string) bool {
+// listsOrigin reports whether origin matches an entry of a.Origins.
+func (a App) listsOrigin(origin string) bool {
 	origin = strings.ToLower(origin) // Safari writes the hosts of extensions in upper case
 	for o := range strings.SplitSeq(a.Origins, ",") {
 		if o == origin && o != "" || matchesWildcard(o, origin) {
@@ -52,17 +53,18 @@ func (a App) hasAppOrigin() bool {
 	return slices.ContainsFunc(strings.Split(a.Origins, ","), isAppOrigin)
 }
 
-// HasPages reports whether an app names an origin among those of its pages.
+// HasPages reports whether a web origin matches an entry in the Origins of any app.
 func (s *State) HasPages(origin string) bool {
 	for _, a := range s.apps {
-		if a.names(origin) {
+		if a.listsOrigin(origin) {
 			return true
 		}
 	}
 	return false
 }
 
-// checkOrigins takes origins as browsers write them (RFC 6454), for they are compared as text.
+// checkOrigins requires the form that browsers send (RFC 6454), because origins are compared as
+// text.
 func checkOrigins(a App) *Refusal {
 	if a.Origins == "" {
 		return nil

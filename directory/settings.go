@@ -6,27 +6,28 @@ import (
 	"slices"
 )
 
-// Settings are what an app wants of its people. Since format 6.
+// Settings are the options and limits of an app. Since format 6.
 type Settings struct {
-	// EditS and RecallS are for how many seconds people may edit and take back what they have
-	// said. 0 = for ever, and as long as everywhere.
+	// EditS and RecallS are how many seconds users have to edit and to delete their own messages.
+	// An EditS of 0 means no limit. A RecallS of 0 means the server's default, and math.MaxUint32
+	// no limit.
 	EditS   uint32 `json:"edit_s,omitzero"`
 	RecallS uint32 `json:"recall_s,omitzero"`
-	// Guests: who has no token may come in, with the rights of an outsider.
+	// Guests lets clients connect without a token, with the permissions of a non-member.
 	Guests bool `json:"guests,omitzero"`
-	// KeepS is for how many seconds what is said is kept, unless its room says otherwise; 0 =
-	// for ever.
+	// KeepS is the retention time of messages in seconds, unless a room overrides it; 0 = forever.
 	KeepS uint32 `json:"keep_s,omitzero"`
-	// KeepMessages is how many of the last messages of a room are kept, unless that says otherwise;
-	// 0 = all.
+	// KeepMessages is how many of its newest messages a room keeps, unless it overrides this; 0 =
+	// all.
 	KeepMessages uint32 `json:"keep_messages,omitzero"`
-	// Devices says how many devices of a user may be connected: "" = any, or one of those below.
+	// Devices limits a user's concurrent devices: OneOfAKind, OneDevice, or "" for no limit.
 	Devices string `json:"devices,omitzero"`
-	// Sealed: nodes without a content key of the app take nothing that is said in it.
+	// Sealed requires encryption at rest: a node without a content key for the app refuses its
+	// messages.
 	Sealed bool `json:"sealed,omitzero"`
-	// Origins are the web pages that may come in as the app's, with commas between them; "" = all.
+	// Origins lists the web origins from which browsers may connect, separated by commas; "" = all.
 	Origins string `json:"origins,omitzero"`
-	// Quota is what the operators of the mesh let it use.
+	// Quota holds the resource limits that the cluster's operators have set for the app.
 	Quota Quota `json:"quota,omitzero"`
 	// ChatPage makes every node serve the chat page for the app. Since format 7.
 	ChatPage bool `json:"chat_page,omitzero"`
@@ -48,7 +49,7 @@ type Settings struct {
 	IgnoreProfileClaims bool `json:"ignore_profile_claims,omitzero"`
 }
 
-// Quota bounds what an app uses of the whole mesh; 0 = nothing does.
+// Quota limits an app's use of resources across the cluster. A zero field means no limit.
 type Quota struct {
 	Connections uint64 `json:"connections,omitzero"`
 	Sends       uint64 `json:"sends,omitzero"`  // per second
@@ -63,9 +64,9 @@ type Quota struct {
 	FunctionMemory uint64 `json:"function_memory,omitzero"` // MiB-seconds
 }
 
-// What Devices may be.
+// The values of Settings.Devices.
 const (
-	OneOfAKind = "kind" // one phone, one browser …
+	OneOfAKind = "kind" // one device of each kind, such as one phone and one browser
 	OneDevice  = "one"
 )
 
@@ -80,8 +81,9 @@ func (a App) UsersMaySearch() bool {
 	return a.UserSearch == SearchByUsers || a.UserSearch == "" && a.Open
 }
 
-// AppSettings are those of one app, as somebody wants them who knows them as Was. What is the same
-// there stays as it is: others may have changed that since.
+// AppSettings is an update to an app's settings. Was holds the settings that the caller last read.
+// Only the fields in which Settings differs from Was are written, so concurrent changes to other
+// fields are preserved.
 type AppSettings struct {
 	App string `json:"app"`
 	Settings
@@ -91,20 +93,20 @@ type AppSettings struct {
 // AppKey is a key of one app.
 type AppKey struct {
 	App string `json:"app"`
-	Key Key    `json:"key"` // with its id only to delete
+	Key Key    `json:"key"` // for DeleteKey, set only ID
 }
 
 // maxScopes bounds the scopes of a key.
 const maxScopes = 16
 
-// settled reports whether a says what formats before 6 have no words for.
-func (a App) settled() bool {
+// needsFormat6 reports whether a has a field that older formats lack.
+func (a App) needsFormat6() bool {
 	return a.Settings != Settings{} || len(a.Hooks) > 0 || slices.ContainsFunc(a.Keys, func(k Key) bool { return len(k.Scopes) > 0 })
 }
 
-// ofPeople returns the change that a document says, if it is one of who an app's people are, and
-// what they may do.
-func (d *document) ofPeople() (c Change) {
+// appChange returns the Change of a document about an app's issuers, settings, keys, hooks or
+// revocations.
+func (d *document) appChange() (c Change) {
 	switch d.Op {
 	case opIssuerPut:
 		c.PutIssuer = d.Issuer
@@ -124,7 +126,7 @@ func (d *document) ofPeople() (c Change) {
 	return c
 }
 
-func (s *State) changePeople(c Change) *Refusal {
+func (s *State) changeApp(c Change) *Refusal {
 	switch c.op() {
 	case opIssuerPut:
 		return s.putIssuer(c.PutIssuer)
@@ -150,7 +152,7 @@ func (s *State) setApp(p AppSettings) *Refusal {
 	return nil
 }
 
-// merge gives a struct the fields in which another one differs from what it was.
+// merge copies into the struct to the fields in which next differs from was.
 func merge(to, next, was reflect.Value) {
 	for i := range to.NumField() {
 		if to.Field(i).Kind() == reflect.Struct {
@@ -186,7 +188,7 @@ func (s *State) deleteKey(p AppKey) *Refusal {
 	return nil
 }
 
-// replaceApp changes nothing about where rooms are, so it makes no placement.
+// replaceApp stores an app whose placement rules are unchanged, so it starts no placement version.
 func (s *State) replaceApp(a App) {
 	s.apps = maps.Clone(s.apps)
 	s.putApp(a)

@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// snapshot is the JSON form of a State. Init holds what is now; the rest is
-// since format 2.
+// snapshot is the JSON form of a State. Init holds the current entries. The fields after it need
+// format 2 or later.
 type snapshot struct {
 	V       int    `json:"v"`
 	Version uint64 `json:"version"`
@@ -17,7 +17,7 @@ type snapshot struct {
 	Paused    bool      `json:"paused,omitzero"`
 	Earlier   []Earlier `json:"earlier,omitempty"`
 	Root      Replicas  `json:"root,omitzero"` // since format 3
-	// Turns are the exceptions that are over; group 0 is the end of one.
+	// Turns are the superseded exceptions. Group 0 marks a deletion.
 	Turns []Exception `json:"turns,omitempty"`
 
 	// Since format 4.
@@ -33,7 +33,7 @@ type snapshot struct {
 // Snapshot returns s as a versioned JSON document for Restore. Equal states
 // have equal snapshots. It holds the secrets of keys.
 func (s *State) Snapshot() ([]byte, error) {
-	d := snapshot{V: s.format(), Version: s.version, Init: Init{Groups: s.Groups()}, Placement: s.placement, Paused: s.paused, Root: s.root, Tokens: s.Tokens(), Revoked: s.Revoked(), Gossip: s.gossip, Level: s.level}
+	d := snapshot{V: s.format(), Version: s.version, Init: Init{Groups: s.Groups()}, Placement: s.placement, Paused: s.paused, Root: s.directoryReplicas, Tokens: s.Tokens(), Revoked: s.Revoked(), Gossip: s.gossip, Level: s.level}
 	for _, name := range slices.Sorted(maps.Keys(s.apps)) {
 		d.Apps = append(d.Apps, s.apps[name])
 	}
@@ -43,13 +43,13 @@ func (s *State) Snapshot() ([]byte, error) {
 	for _, app := range slices.Sorted(maps.Keys(s.earlier)) {
 		d.Earlier = append(d.Earlier, s.earlier[app]...)
 	}
-	for _, app := range slices.Sorted(maps.Keys(s.expelled)) {
-		d.Expelled = append(d.Expelled, s.expelled[app]...)
+	for _, app := range slices.Sorted(maps.Keys(s.revocations)) {
+		d.Expelled = append(d.Expelled, s.revocations[app]...)
 	}
-	for at, turns := range s.exceptions {
-		for i, t := range turns {
+	for at, versions := range s.exceptions {
+		for i, t := range versions {
 			e := Exception{at.app, at.room, t.group, t.from}
-			if i == len(turns)-1 && t.group != 0 {
+			if i == len(versions)-1 && t.group != 0 {
 				d.Exceptions = append(d.Exceptions, e)
 			} else {
 				d.Turns = append(d.Turns, e)
@@ -69,7 +69,7 @@ func (s *State) format() int {
 	if s.level > 0 || slices.ContainsFunc(s.Apps(), App.needsFormat7) {
 		return 7
 	}
-	if slices.ContainsFunc(s.Apps(), App.settled) || len(s.expelled) > 0 || slices.ContainsFunc(s.Tokens(), func(t Token) bool { return t.Many }) {
+	if slices.ContainsFunc(s.Apps(), App.needsFormat6) || len(s.revocations) > 0 || slices.ContainsFunc(s.Tokens(), func(t Token) bool { return t.Many }) {
 		return 6
 	}
 	rules := rulesOf(sortedValues(s.apps))
@@ -78,13 +78,13 @@ func (s *State) format() int {
 			rules = append(rules, e.Rules)
 		}
 	}
-	if slices.ContainsFunc(sortedValues(s.apps), App.issued) || inTransit(rules...) {
+	if slices.ContainsFunc(sortedValues(s.apps), App.needsFormat5) || usesTransit(rules...) {
 		return 5
 	}
-	if len(s.tokens)+len(s.revoked) > 0 || s.gossip.Version > 0 || slices.ContainsFunc(s.Nodes(), Node.admitted) {
+	if len(s.tokens)+len(s.revoked) > 0 || s.gossip.Version > 0 || slices.ContainsFunc(s.Nodes(), Node.needsFormat4) {
 		return 4
 	}
-	if classed(s.Groups(), rules...) || len(s.root.Voters) > 0 {
+	if usesClasses(s.Groups(), rules...) || len(s.directoryReplicas.Voters) > 0 {
 		return 3
 	}
 	if s.placement > 0 || s.paused {
@@ -109,7 +109,7 @@ func Restore(b []byte, rank Rank) (*State, error) {
 	if r := s.fill(d.Init); r != nil {
 		return nil, r
 	}
-	s.version, s.placement, s.paused, s.root = d.Version, d.Placement, d.Paused, d.Root
+	s.version, s.placement, s.paused, s.directoryReplicas = d.Version, d.Placement, d.Paused, d.Root
 	s.gossip, s.level = d.Gossip, d.Level
 	if s.level > MaxLevel {
 		return nil, newerLevel(s.level)
@@ -124,12 +124,12 @@ func Restore(b []byte, rank Rank) (*State, error) {
 		s.earlier[e.App] = append(s.earlier[e.App], e)
 	}
 	for _, e := range d.Expelled {
-		s.expelled[e.App] = append(s.expelled[e.App], e)
+		s.revocations[e.App] = append(s.revocations[e.App], e)
 	}
 	for _, e := range d.Turns {
-		at := place{e.App, e.Room}
-		s.exceptions[at] = append(s.exceptions[at], turn{e.From, e.Group})
-		slices.SortFunc(s.exceptions[at], func(a, b turn) int { return cmp.Compare(a.from, b.from) })
+		at := roomKey{e.App, e.Room}
+		s.exceptions[at] = append(s.exceptions[at], exceptionVersion{e.From, e.Group})
+		slices.SortFunc(s.exceptions[at], func(a, b exceptionVersion) int { return cmp.Compare(a.from, b.from) })
 	}
 	s.index()
 	if r := s.check(); r != nil {

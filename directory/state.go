@@ -6,44 +6,45 @@ import (
 	"slices"
 )
 
-// Rank orders choices for a key. It must be the same in every release.
+// Rank returns choices in order of preference for a key. The directory uses it to pick a room's
+// region and group, so it must give the same result on every node and in every release.
 type Rank func(key string, choices []string) []string
 
-// State is a directory. It never changes: share it freely, and do not write
-// to what its methods return.
+// State is one immutable version of the directory. It is safe for concurrent use. Callers must not
+// modify the values that its methods return.
 type State struct {
-	rank       Rank
-	version    uint64
-	apps       map[string]App
-	nodes      map[string]Node
-	groups     map[uint32]Group
-	exceptions map[place][]turn     // the last one holds
-	placement  uint64               // see Placement
-	paused     bool                 // see Paused
-	root       Replicas             // see Root
-	earlier    map[string][]Earlier // of apps, also of those that are gone; the last one is the newest
-	tokens     map[string]Token     // by which nodes come in
-	revoked    map[string]bool      // nodes
-	gossip     GossipKeys
-	expelled   map[string][]Expelled // by app
-	level      Level                 // see Level
+	rank              Rank
+	version           uint64
+	apps              map[string]App
+	nodes             map[string]Node
+	groups            map[uint32]Group
+	exceptions        map[roomKey][]exceptionVersion // the last element is current
+	placement         uint64                         // see Placement
+	paused            bool                           // see Paused
+	directoryReplicas Replicas                       // see Root
+	earlier           map[string][]Earlier           // by app, including deleted apps; oldest first
+	tokens            map[string]Token               // join tokens
+	revoked           map[string]bool                // nodes
+	gossip            GossipKeys
+	revocations       map[string][]Expelled // by app
+	level             Level                 // see Level
 
-	// Of the above, for lookups.
+	// Indexes derived from the fields above.
 	keys    map[string]Key
 	issuers map[string][]Issuer // by URL
 	regions map[string]region
 	pools   map[pool]region
 }
 
-// place is a room as exceptions name it.
-type place struct{ app, room string }
+// roomKey identifies the room of an exception.
+type roomKey struct{ app, room string }
 
-// New returns the directory of a mesh that is not founded yet.
+// New returns an empty directory, for a cluster that has not been initialized.
 func New(rank Rank) *State {
 	return &State{
 		rank: rank, apps: map[string]App{}, nodes: map[string]Node{}, groups: map[uint32]Group{},
-		exceptions: map[place][]turn{}, earlier: map[string][]Earlier{},
-		tokens: map[string]Token{}, revoked: map[string]bool{}, expelled: map[string][]Expelled{},
+		exceptions: map[roomKey][]exceptionVersion{}, earlier: map[string][]Earlier{},
+		tokens: map[string]Token{}, revoked: map[string]bool{}, revocations: map[string][]Expelled{},
 	}
 }
 
@@ -56,7 +57,7 @@ func (s *State) App(name string) (App, bool) {
 	return a, ok
 }
 
-// Apps returns all apps by name.
+// Apps returns all apps, sorted by name.
 func (s *State) Apps() []App { return sortedValues(s.apps) }
 
 // Key returns a key by its ID, with its app. If several apps use the ID, it is the key of
@@ -83,23 +84,23 @@ func (s *State) Group(id uint32) (Group, bool) {
 	return g, ok
 }
 
-// Groups returns all groups by id.
+// Groups returns all groups except group 0, sorted by ID.
 func (s *State) Groups() []Group {
 	return slices.SortedFunc(maps.Values(s.groups), func(a, b Group) int { return int(a.ID) - int(b.ID) })
 }
 
-// Nodes returns all nodes by id.
+// Nodes returns all nodes, sorted by ID.
 func (s *State) Nodes() []Node { return sortedValues(s.nodes) }
 
-// Root returns the replicas of group 0, which holds the directory itself, as last
-// heard of; none as long as they are the first ones.
-func (s *State) Root() Replicas { return s.root }
+// Root returns the last reported replicas of group 0, which holds the directory itself. The result
+// is empty while the group has its initial replicas.
+func (s *State) Root() Replicas { return s.directoryReplicas }
 
-// Paused says that replicas stay where they are, whatever policies want.
+// Paused reports whether automatic replica placement is paused; see Change.Reconcile.
 func (s *State) Paused() bool { return s.paused }
 
-// Apply returns the directory after a change: s itself if the change changes
-// nothing, s and a *Refusal if it is not allowed. c belongs to the State then.
+// Apply returns the directory after a change. It returns s itself if c has no effect, and s and a
+// *Refusal if c is invalid. The result may retain c's slices, so the caller must not modify them.
 func (s *State) Apply(c Change) (*State, error) {
 	next := *s
 	if r := next.apply(c); r != nil {
@@ -112,7 +113,7 @@ func (s *State) Apply(c Change) (*State, error) {
 	return &next, nil
 }
 
-// apply carries c out on a copy, whose maps are still shared.
+// apply applies c to a shallow copy of a State. Maps must be cloned before they are written.
 func (s *State) apply(c Change) *Refusal {
 	var r *Refusal
 	switch c.op() {
@@ -121,13 +122,13 @@ func (s *State) apply(c Change) *Refusal {
 			return nil
 		}
 		*s = *New(s.rank)
-		r = s.found(c.Init)
+		r = s.bootstrap(c.Init)
 	case opAppPut:
 		was, ok := s.apps[c.PutApp.Name]
 		s.apps = maps.Clone(s.apps)
 		s.putApp(c.PutApp)
 		if ok {
-			s.retire(was, s.apps[c.PutApp.Name])
+			s.recordEarlier(was, s.apps[c.PutApp.Name])
 		}
 	case opAppDelete:
 		r = s.deleteApp(c.DeleteApp)
@@ -143,9 +144,9 @@ func (s *State) apply(c Change) *Refusal {
 	case opRoomMove:
 		return s.moveRoom(c.MoveRoom)
 	case opUserExpel:
-		return s.expel(c.Expel)
+		return s.revokeSessions(c.Expel)
 	case opIssuerPut, opIssuerDelete, opAppSet, opKeyPut, opKeyDelete, opHookPut:
-		r = s.changePeople(c)
+		r = s.changeApp(c)
 	case opRulePut:
 		r = s.putRule(c.PutRule)
 	case opRuleDelete:
@@ -167,9 +168,9 @@ func (s *State) apply(c Change) *Refusal {
 	case opNodeRevoke:
 		r = s.revoke(c.RevokeNode)
 	case opNodeLeave:
-		r = s.leave(c.LeaveNode, true)
+		r = s.setLeaving(c.LeaveNode, true)
 	case opNodeStay:
-		r = s.leave(c.StayNode, false)
+		r = s.setLeaving(c.StayNode, false)
 	case opLevelRaise:
 		r = s.raiseLevel(c.RaiseLevel)
 	case opGossipPut:
@@ -199,9 +200,9 @@ func (s *State) deleteApp(name string) *Refusal {
 	}
 	s.apps = maps.Clone(s.apps)
 	delete(s.apps, name)
-	s.expelled = maps.Clone(s.expelled)
-	delete(s.expelled, name)
-	s.retire(was, App{})
+	s.revocations = maps.Clone(s.revocations)
+	delete(s.revocations, name)
+	s.recordEarlier(was, App{})
 	return nil
 }
 
@@ -214,7 +215,7 @@ func (s *State) deleteNode(id string) *Refusal {
 			return refuse(CodeConflict, "node %q still has a replica of group %d", id, g.ID)
 		}
 	}
-	if slices.Contains(s.root.Voters, id) || slices.Contains(s.root.Learners, id) {
+	if slices.Contains(s.directoryReplicas.Voters, id) || slices.Contains(s.directoryReplicas.Learners, id) {
 		return refuse(CodeConflict, "node %q still has a replica of group 0", id)
 	}
 	s.nodes = maps.Clone(s.nodes)
@@ -223,36 +224,36 @@ func (s *State) deleteNode(id string) *Refusal {
 }
 
 func (s *State) same(t *State) bool {
-	return s.level == t.level && s.placement == t.placement && s.paused == t.paused && reflect.DeepEqual(s.apps, t.apps) && maps.Equal(s.nodes, t.nodes) && reflect.DeepEqual(s.root, t.root) &&
+	return s.level == t.level && s.placement == t.placement && s.paused == t.paused && reflect.DeepEqual(s.apps, t.apps) && maps.Equal(s.nodes, t.nodes) && reflect.DeepEqual(s.directoryReplicas, t.directoryReplicas) &&
 		reflect.DeepEqual(s.groups, t.groups) && reflect.DeepEqual(s.exceptions, t.exceptions) && reflect.DeepEqual(s.earlier, t.earlier) &&
-		reflect.DeepEqual(s.tokens, t.tokens) && maps.Equal(s.revoked, t.revoked) && reflect.DeepEqual(s.gossip, t.gossip) && reflect.DeepEqual(s.expelled, t.expelled)
+		reflect.DeepEqual(s.tokens, t.tokens) && maps.Equal(s.revoked, t.revoked) && reflect.DeepEqual(s.gossip, t.gossip) && reflect.DeepEqual(s.revocations, t.revocations)
 }
 
-// putApp makes empty lists nil, as they are after a snapshot.
+// putApp stores a copy of a. Empty lists become nil, as they are after a snapshot.
 func (s *State) putApp(a App) {
-	a.Rules, a.Keys, a.Issuers = own(a.Rules), own(a.Keys), own(a.Issuers)
+	a.Rules, a.Keys, a.Issuers = cloneOrNil(a.Rules), cloneOrNil(a.Keys), cloneOrNil(a.Issuers)
 	for i, r := range a.Rules {
-		a.Rules[i].Class = r.bare()
+		a.Rules[i].Class = r.normalized()
 	}
 	for i, k := range a.Keys {
-		a.Keys[i].Scopes = own(k.Scopes)
+		a.Keys[i].Scopes = cloneOrNil(k.Scopes)
 	}
 	for i, is := range a.Issuers {
-		a.Issuers[i].Audiences = own(is.Audiences)
+		a.Issuers[i].Audiences = cloneOrNil(is.Audiences)
 	}
-	a.Hooks = own(a.Hooks)
+	a.Hooks = cloneOrNil(a.Hooks)
 	for i, h := range a.Hooks {
-		h.Secrets, h.Events, h.Words, h.Domains = own(h.Secrets), own(h.Events), own(h.Words), own(h.Domains)
+		h.Secrets, h.Events, h.Words, h.Domains = cloneOrNil(h.Secrets), cloneOrNil(h.Events), cloneOrNil(h.Words), cloneOrNil(h.Domains)
 		a.Hooks[i] = h
 	}
 	s.apps[a.Name] = a
 }
 
-// own copies a list, which earlier states may share and others read just now; an empty one is nil.
-func own[T any](list []T) []T { return append([]T(nil), list...) }
+// cloneOrNil copies a list that earlier states may share. An empty list becomes nil.
+func cloneOrNil[T any](list []T) []T { return append([]T(nil), list...) }
 
-// found makes the first directory, which has no past.
-func (s *State) found(i Init) *Refusal {
+// bootstrap applies an Init, which must have no placement history.
+func (s *State) bootstrap(i Init) *Refusal {
 	for _, g := range i.Groups {
 		if g.Since != 0 || !reflect.ValueOf(g.Now).IsZero() {
 			return refuse(CodeBadRequest, "new group %d must not have a placement history", g.ID)
@@ -266,7 +267,7 @@ func (s *State) found(i Init) *Refusal {
 	return s.fill(i)
 }
 
-// fill puts all of a first directory, or of a snapshot, into an empty state.
+// fill loads the entries of an Init or a snapshot into an empty state.
 func (s *State) fill(i Init) *Refusal {
 	for _, a := range i.Apps {
 		s.putApp(a)
@@ -275,11 +276,11 @@ func (s *State) fill(i Init) *Refusal {
 		s.nodes[n.ID] = n
 	}
 	for _, g := range i.Groups {
-		g.Class = g.bare()
+		g.Class = g.normalized()
 		s.groups[g.ID] = g
 	}
 	for _, e := range i.Exceptions {
-		s.exceptions[place{e.App, e.Room}] = []turn{{e.From, e.Group}}
+		s.exceptions[roomKey{e.App, e.Room}] = []exceptionVersion{{e.From, e.Group}}
 	}
 	if len(s.apps) != len(i.Apps) || len(s.nodes) != len(i.Nodes) || len(s.groups) != len(i.Groups) || len(s.exceptions) != len(i.Exceptions) {
 		return refuse(CodeConflict, "duplicate app, node, group or placement exception")
@@ -287,7 +288,7 @@ func (s *State) fill(i Init) *Refusal {
 	return nil
 }
 
-// index makes the tables for lookups anew.
+// index rebuilds the lookup indexes.
 func (s *State) index() {
 	s.keys, s.regions, s.pools = map[string]Key{}, map[string]region{}, map[pool]region{}
 	for _, a := range s.apps {
@@ -308,7 +309,7 @@ func (s *State) index() {
 	}
 }
 
-// with returns r with another group.
+// with returns r with g added.
 func (r region) with(g Group) region {
 	if r.groups == nil {
 		r.groups = map[string]Group{}

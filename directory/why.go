@@ -1,19 +1,20 @@
 package directory
 
-// Reason is what decides where a room is made; see State.Locate.
+// Reason identifies what determines a room's placement; see [State.Locate].
 type Reason string
 
-// The reasons, in the order in which they count.
+// The reasons, in order of precedence.
 const (
 	ByException Reason = "exception"
-	ByName      Reason = "name" // ~REGION/…
+	ByName      Reason = "name" // the room ID starts with ~REGION/
 	ByRule      Reason = "rule"
-	ByHomes     Reason = "homes" // the app's
+	ByHomes     Reason = "homes" // the app's home regions
 )
 
-// Why returns what decides where Locate has a room, and the pattern if that is a rule.
+// Why returns what determines the result of [State.Locate] for a room. For ByRule, it also returns
+// the rule's pattern.
 func (s *State) Why(app, room string) (by Reason, pattern string) {
-	if s.exception(place{app, room}) != 0 {
+	if s.exception(roomKey{app, room}) != 0 {
 		return ByException, ""
 	}
 	if _, ok := namedRegion(room); ok {
@@ -25,7 +26,7 @@ func (s *State) Why(app, room string) (by Reason, pattern string) {
 	return ByHomes, ""
 }
 
-// Class returns that which the groups of a room are to have, by its app's rules.
+// Class returns the replication policy that an app's rules require for a room.
 func (s *State) Class(app, room string) Class {
 	_, class := s.apps[app].homes(room)
 	return class

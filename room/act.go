@@ -2,42 +2,41 @@ package room
 
 import "strings"
 
-// What a command does never depends on more than its event and the events before: the room
-// must be the same where it is made anew of them. Who sends it, with which rights and how
-// late, only decides whether there is an event.
+// The effect of a command depends only on its event and on earlier events, so that replaying the
+// events rebuilds the same room. The sender's rights and the time limits only decide whether there
+// is an event.
 
-// act does to s what c does, other than to its messages, or says why it may not. ts is
-// the time that the event will have. The person is one of whom the room knows something new;
-// none if User is empty.
-func (s *State) act(c *Command, ts int64, f Facts) (Person, *Refusal) {
+// applyRules checks c and applies it to s. ts is the time that the event will have. The result is
+// the user whose membership state has changed; its User is empty if there is none.
+func (s *State) applyRules(c *Command, ts int64, f Facts) (Person, *Refusal) {
 	if s.Access == 0 {
-		if person, r := s.begin(c); r != nil || c.Kind != Later && c.Kind != Ban {
+		if person, r := s.create(c); r != nil || c.Kind != Later && c.Kind != Ban {
 			return person, r
 		}
 	}
 	if s.Deleted {
-		return Person{}, deleted(c.ID)
+		return Person{}, refuseDeleted(c.ID)
 	}
 	if c.Kind == Create {
 		return Person{}, refuse(CodeExists, "room %s already exists", c.ID.Room)
 	}
-	if c.Kind.speaks() && c.Detail == nil && !s.Marked && s.Slow == 0 && s.Needs(Message) <= Outsider {
+	if c.Kind.isMessage() && c.Detail == nil && !s.Marked && s.Slow == 0 && s.Needs(Message) <= Outsider {
 		return Person{}, nil // nothing needs to be looked up
 	}
-	command := *c // so that c itself need not go to the heap, for the many that end above
+	command := *c // a copy, so that c does not escape to the heap on the fast path above
 	me := actor{Standing: s.standing(c.ID, c.User, f.Standing), Command: &command, ts: ts, facts: f}
-	me.may = max(me.Role, c.Rank)
+	me.effectiveRole = max(me.Role, c.Rank)
 	switch {
 	case c.Kind == Join:
 		return s.join(&me)
 	case c.Kind == Leave:
 		return s.leave(&me)
-	case c.Kind.speaks():
-		return s.speak(&me)
+	case c.Kind.isMessage():
+		return s.send(&me)
 	case c.Kind == Set:
 		return Person{}, s.set(&me)
-	case c.Kind.notes():
-		return Person{}, s.needs(&me, c.Kind)
+	case c.Kind.isInboxState():
+		return Person{}, s.checkRole(&me, c.Kind)
 	case c.Kind == Later:
 		return Person{}, s.schedule(&me)
 	case c.Kind == Recall, c.Kind == Expire:
@@ -45,23 +44,23 @@ func (s *State) act(c *Command, ts int64, f Facts) (Person, *Refusal) {
 	case c.Kind == Describe:
 		return Person{}, s.describe(&me)
 	case c.Kind == Delete:
-		return Person{}, s.end(&me)
+		return Person{}, s.deleteRoom(&me)
 	case c.Kind != Edit && c.Detail.Subject != "":
-		return s.judge(&me)
+		return s.moderate(&me)
 	}
-	return Person{}, s.change(&me)
+	return Person{}, s.changeMessage(&me)
 }
 
-// actor is who sends a command, and what counts for it.
+// actor is the sender of a command, with everything needed to authorize it.
 type actor struct {
 	Standing
 	*Command
-	may   Role // the highest of what the room and the sender's token say
-	ts    int64
-	facts Facts
+	effectiveRole Role // the higher of the role in the room and the token's rank
+	ts            int64
+	facts         Facts
 }
 
-// standing returns that of a user; whom the id of a private room names is its member.
+// standing returns a user's membership state. A private room's ID determines its members.
 func (s *State) standing(id ID, user string, known func(string) Standing) Standing {
 	if s.Access != Direct && s.Access != Inbox {
 		return known(user)
@@ -72,43 +71,43 @@ func (s *State) standing(id ID, user string, known func(string) Standing) Standi
 	return Standing{Role: Outsider}
 }
 
-// needs refuses who has not the role for a kind of command.
-func (s *State) needs(me *actor, k Kind) *Refusal {
+// checkRole refuses a sender who lacks the role for a kind of command.
+func (s *State) checkRole(me *actor, k Kind) *Refusal {
 	need := s.Needs(k)
 	switch {
-	case me.may >= need:
+	case me.effectiveRole >= need:
 		return nil
-	case me.may == Banned:
+	case me.effectiveRole == Banned:
 		return refuse(CodeForbidden, "%s is banned from %s", me.User, me.ID.Room)
-	case me.may < s.Needs(Reading):
-		return missing(me.ID)
+	case me.effectiveRole < s.Needs(Reading):
+		return refuseMissing(me.ID)
 	case need == nobody:
 		return refuse(CodeForbidden, "%v is not allowed in %v rooms", k, s.Access)
 	case need == Member:
 		return refuse(CodeNotMember, "%s is not a member of %s", me.User, me.ID.Room)
 	}
-	return refuse(CodeForbidden, "%v requires the role %v in %s, but %s has the role %v", k, need, me.ID.Room, me.User, me.may)
+	return refuse(CodeForbidden, "%v requires the role %v in %s, but %s has the role %v", k, need, me.ID.Room, me.User, me.effectiveRole)
 }
 
-// missing is the refusal of a room that does not exist, or is not for who asks: it says
-// the same of both.
-func missing(id ID) *Refusal { return refuse(CodeNotFound, "room %s does not exist", id.Room) }
+// refuseMissing is the refusal both for a room that does not exist and for one that the sender may
+// not read, so that the sender cannot distinguish them.
+func refuseMissing(id ID) *Refusal { return refuse(CodeNotFound, "room %s does not exist", id.Room) }
 
-// begin brings a room into being.
-func (s *State) begin(c *Command) (Person, *Refusal) {
+// create initializes a room from its first command.
+func (s *State) create(c *Command) (Person, *Refusal) {
 	refers := c.Detail != nil && c.Kind != Later && (c.Detail.Thread != 0 || c.Detail.ReplyTo != 0)
 	reserved := c.Access == Direct || c.Access == Inbox || strings.HasPrefix(c.ID.Room, directPrefix) || strings.HasPrefix(c.ID.Room, inboxPrefix)
 	access, a, b := private(c.ID.Room)
 	switch {
-	case access != 0 && (c.User != a && c.User != b || !access.beginsWith(c) || c.sighting()): // a last-seen update must not recreate an erased inbox
-		return Person{}, missing(c.ID)
+	case access != 0 && (c.User != a && c.User != b || !access.createdBy(c) || c.updatesLastSeen()): // a last-seen update must not recreate an erased inbox
+		return Person{}, refuseMissing(c.ID)
 	case access == 0 && reserved:
 		return Person{}, refuse(CodeBadRequest, "room ID %s does not match the users of the direct conversation", c.ID.Room)
 	case c.Kind == Create:
 		s.Access, s.Members = c.Access, 1
 		return Person{c.User, Standing{Role: Owner, Joined: 1}}, nil
 	case access == 0 && (c.Access != Open || c.Kind > Create):
-		return Person{}, missing(c.ID)
+		return Person{}, refuseMissing(c.ID)
 	case refers:
 		return Person{}, refuse(CodeNotFound, "room %s has no messages yet", c.ID.Room)
 	}
@@ -120,9 +119,9 @@ func (s *State) begin(c *Command) (Person, *Refusal) {
 	return Person{}, nil
 }
 
-// beginsWith reports whether a private room comes to be by a command.
-func (a Access) beginsWith(c *Command) bool {
-	return a == Inbox && (c.Kind.notes() || c.Kind == Later) || a == Direct && (c.Kind.speaks() || c.blocks())
+// createdBy reports whether c implicitly creates a private room of this type.
+func (a Access) createdBy(c *Command) bool {
+	return a == Inbox && (c.Kind.isInboxState() || c.Kind == Later) || a == Direct && (c.Kind.isMessage() || c.blocks())
 }
 
 func (s *State) join(me *actor) (Person, *Refusal) {
@@ -132,10 +131,10 @@ func (s *State) join(me *actor) (Person, *Refusal) {
 		}
 		return Person{}, refuse(CodeAlreadyMember, "%s is already a member of %s", me.User, me.ID.Room)
 	}
-	if r := s.needs(me, Join); r != nil {
+	if r := s.checkRole(me, Join); r != nil {
 		return Person{}, r
 	}
-	return s.place(me.User, me.Standing, Member), nil
+	return s.setRole(me.User, me.Standing, Member), nil
 }
 
 func (s *State) leave(me *actor) (Person, *Refusal) {
@@ -143,22 +142,22 @@ func (s *State) leave(me *actor) (Person, *Refusal) {
 		return s.erase(me)
 	}
 	if s.Access == Direct || s.Access == Inbox {
-		return Person{}, s.needs(me, Leave)
+		return Person{}, s.checkRole(me, Leave)
 	}
-	if me.Role >= Invited { // who is invited declines so
-		return s.place(me.User, me.Standing, Outsider), nil
+	if me.Role >= Invited { // an invited user declines by leaving
+		return s.setRole(me.User, me.Standing, Outsider), nil
 	}
 	if s.Access == Open {
 		return Person{}, nil
 	}
-	if r := s.needs(me, Reading); r != nil {
+	if r := s.checkRole(me, Reading); r != nil {
 		return Person{}, r
 	}
 	return Person{}, refuse(CodeNotMember, "%s is not a member of %s", me.User, me.ID.Room)
 }
 
-// place gives a user a role.
-func (s *State) place(user string, is Standing, role Role) Person {
+// setRole gives a user a role and updates the member count.
+func (s *State) setRole(user string, is Standing, role Role) Person {
 	was := is.Role >= Member
 	is.Role = role
 	switch {
@@ -173,11 +172,11 @@ func (s *State) place(user string, is Standing, role Role) Person {
 	return Person{user, is}
 }
 
-// silenced refuses who may not say anything now.
-func (s *State) silenced(me *actor) *Refusal {
+// checkMuted refuses a sender who is muted, or banned from a direct conversation.
+func (s *State) checkMuted(me *actor) *Refusal {
 	wait := me.Muted - me.ts
 	switch {
-	case me.may >= Moderator:
+	case me.effectiveRole >= Moderator:
 		return nil
 	case s.Access == Direct && s.Marked && me.facts.Standing(me.User).Role == Banned:
 		return refuse(CodeForbidden, "%s is banned from %s", me.User, me.ID.Room)
@@ -189,21 +188,21 @@ func (s *State) silenced(me *actor) *Refusal {
 	return r
 }
 
-func (s *State) speak(me *actor) (Person, *Refusal) {
-	r := s.needs(me, Message)
+func (s *State) send(me *actor) (Person, *Refusal) {
+	r := s.checkRole(me, Message)
 	if r == nil {
-		r = s.silenced(me)
+		r = s.checkMuted(me)
 	}
 	if r == nil {
-		r = s.calls(me)
+		r = s.checkMentionAll(me)
 	}
 	if r == nil {
-		r = s.refers(me)
+		r = s.checkReferences(me)
 	}
 	if r != nil || s.Slow == 0 {
 		return Person{}, r
 	}
-	if wait := me.Spoke + int64(s.Slow)*1000 - me.ts; wait > 0 && me.Spoke > 0 && me.may < Moderator {
+	if wait := me.Spoke + int64(s.Slow)*1000 - me.ts; wait > 0 && me.Spoke > 0 && me.effectiveRole < Moderator {
 		r := refuse(CodeRateLimited, "%s is in slow mode: each user can send one message every %d s", me.ID.Room, s.Slow)
 		r.After = wait
 		return Person{}, r
@@ -212,18 +211,18 @@ func (s *State) speak(me *actor) (Person, *Refusal) {
 	return Person{me.User, me.Standing}, nil
 }
 
-// calls refuses who may not mention everyone. Those who look after a room may be called by all who
-// speak there.
-func (s *State) calls(me *actor) *Refusal {
+// checkMentionAll refuses a sender who may not mention everyone. Any sender may mention all
+// moderators, admins or owners.
+func (s *State) checkMentionAll(me *actor) *Refusal {
 	need := s.Needs(Calling)
-	if me.Detail == nil || me.Detail.Everyone == 0 || me.Detail.Everyone > Member || me.may >= need || me.Kind == Edit && me.Options&KeepMentions != 0 {
+	if me.Detail == nil || me.Detail.Everyone == 0 || me.Detail.Everyone > Member || me.effectiveRole >= need || me.Kind == Edit && me.Options&KeepMentions != 0 {
 		return nil
 	}
-	return refuse(CodeForbidden, "%severyone requires the role %v in %s, but %s has the role %v: mention users by name instead", settingNeeds, need, me.ID.Room, me.User, me.may)
+	return refuse(CodeForbidden, "%severyone requires the role %v in %s, but %s has the role %v: mention users by name instead", settingNeeds, need, me.ID.Room, me.User, me.effectiveRole)
 }
 
-// refers checks what a message refers to.
-func (s *State) refers(me *actor) *Refusal {
+// checkReferences checks a message's ReplyTo and Thread.
+func (s *State) checkReferences(me *actor) *Refusal {
 	if me.Detail == nil {
 		return nil
 	}
@@ -233,25 +232,25 @@ func (s *State) refers(me *actor) *Refusal {
 	if me.Detail.Thread == 0 {
 		return nil
 	}
-	root, _, r := me.said(me.Detail.Thread)
+	root, _, r := me.message(me.Detail.Thread)
 	if r == nil && root.Detail != nil && root.Detail.Thread != 0 {
 		r = refuse(CodeBadRequest, "message %d is a reply and cannot start a thread", root.Seq)
 	}
 	return r
 }
 
-// said returns an earlier message that is still there.
-func (me *actor) said(seq uint64) (Event, Fold, *Refusal) {
+// message returns an earlier message, or a refusal if it is missing or deleted.
+func (me *actor) message(seq uint64) (Event, Fold, *Refusal) {
 	e, fold := me.facts.Said(seq)
-	if !there(&e, &fold) {
+	if !isLiveMessage(&e, &fold) {
 		return e, fold, refuse(CodeNotFound, "message %d not found in %s", seq, me.ID.Room)
 	}
 	return e, fold, nil
 }
 
-// judge is for what is done to others.
-func (s *State) judge(me *actor) (Person, *Refusal) {
-	if r := s.needs(me, me.Kind); r != nil {
+// moderate applies a command that targets a user: Invite, Kick, Ban, Mute or Appoint.
+func (s *State) moderate(me *actor) (Person, *Refusal) {
+	if r := s.checkRole(me, me.Kind); r != nil {
 		return Person{}, r
 	}
 	if s.Access == Direct {
@@ -259,8 +258,8 @@ func (s *State) judge(me *actor) (Person, *Refusal) {
 	}
 	d := me.Detail
 	is := s.standing(me.ID, d.Subject, me.facts.Standing)
-	if me.Kind != Invite && is.Role >= me.may && me.may < Owner {
-		return Person{}, refuse(CodeForbidden, "insufficient role: %s has the role %v in %s, and %s has the role %v", d.Subject, is.Role, me.ID.Room, me.User, me.may)
+	if me.Kind != Invite && is.Role >= me.effectiveRole && me.effectiveRole < Owner {
+		return Person{}, refuse(CodeForbidden, "insufficient role: %s has the role %v in %s, and %s has the role %v", d.Subject, is.Role, me.ID.Room, me.User, me.effectiveRole)
 	}
 	no := func(format string, args ...any) (Person, *Refusal) {
 		return Person{}, refuse(CodeConflict, format, args...)
@@ -270,20 +269,20 @@ func (s *State) judge(me *actor) (Person, *Refusal) {
 		if is.Role != Outsider {
 			return no("%s already has the role %v", d.Subject, is.Role)
 		}
-		return s.place(d.Subject, is, Invited), nil
+		return s.setRole(d.Subject, is, Invited), nil
 	case Kick:
 		if is.Role < Invited {
 			return no("%s has the role %v", d.Subject, is.Role)
 		}
-		return s.place(d.Subject, is, Outsider), nil
+		return s.setRole(d.Subject, is, Outsider), nil
 	case Ban:
 		if d.Undo != (is.Role == Banned) {
 			return no("%s has the role %v", d.Subject, is.Role)
 		}
 		if d.Undo {
-			return s.place(d.Subject, is, Outsider), nil
+			return s.setRole(d.Subject, is, Outsider), nil
 		}
-		return s.place(d.Subject, is, Banned), nil
+		return s.setRole(d.Subject, is, Banned), nil
 	case Mute:
 		is.Muted = int64(d.Until)
 		s.Marked = true
@@ -294,14 +293,14 @@ func (s *State) judge(me *actor) (Person, *Refusal) {
 		return no("%s has the role %v and is not a member", d.Subject, is.Role)
 	case d.Role < Member:
 		return Person{}, refuse(CodeBadRequest, "the role %v cannot be assigned", d.Role)
-	case d.Role > me.may:
-		return Person{}, refuse(CodeForbidden, "%s has the role %v and cannot assign the role %v", me.User, me.may, d.Role)
+	case d.Role > me.effectiveRole:
+		return Person{}, refuse(CodeForbidden, "%s has the role %v and cannot assign the role %v", me.User, me.effectiveRole, d.Role)
 	}
-	return s.place(d.Subject, is, d.Role), nil
+	return s.setRole(d.Subject, is, d.Role), nil
 }
 
-// banOther is a ban in a room for two, who are equals and stay there: whom the other one has banned
-// reads on, and says nothing.
+// banOther applies a Ban in a direct conversation. Both users remain members: the banned user can
+// still read, but cannot send.
 func (s *State) banOther(me *actor) (Person, *Refusal) {
 	d := me.Detail
 	_, in := Private(me.ID.Room, d.Subject)
@@ -321,20 +320,20 @@ func (s *State) banOther(me *actor) (Person, *Refusal) {
 	return Person{d.Subject, is}, nil
 }
 
-// change is for what is done to messages.
-func (s *State) change(me *actor) *Refusal {
+// changeMessage checks an Edit, React or Pin, and counts the pins.
+func (s *State) changeMessage(me *actor) *Refusal {
 	d := me.Detail
-	r := s.needs(me, me.Kind)
+	r := s.checkRole(me, me.Kind)
 	if r == nil {
-		r = s.silenced(me)
+		r = s.checkMuted(me)
 	}
 	if r == nil {
-		r = s.calls(me)
+		r = s.checkMentionAll(me)
 	}
 	if r != nil {
 		return r
 	}
-	e, fold, r := me.said(d.Target)
+	e, fold, r := me.message(d.Target)
 	switch {
 	case r != nil:
 	case me.Kind == Edit && e.Detail.origin() != "":
@@ -345,15 +344,15 @@ func (s *State) change(me *actor) *Refusal {
 		if d.Stream != nil {
 			r = me.continuesStream(&e)
 		} else {
-			r = me.mine(&e)
+			r = me.checkAuthor(&e)
 		}
 		if r == nil && fold.Versions >= EditsOfMessage && !me.replay { // a recalled end looks like any edit
 			r = refuse(CodeTooMany, "message %d was edited %d times, which is the limit", d.Target, EditsOfMessage)
-		} else if r == nil && len(fold.Edits) >= EditsKept-streamReserve(d) && s.holds(me) {
+		} else if r == nil && len(fold.Edits) >= EditsKept-streamReserve(d) && s.hasLegalHold(me) {
 			r = refuse(CodeTooMany, "message %d has the maximum number of earlier versions, and the room has a legal hold", d.Target)
 		}
 	case me.Kind == React:
-		r = me.reacts(&fold)
+		r = me.checkReaction(&fold)
 	case d.Undo && fold.Pinned == 0:
 		r = refuse(CodeConflict, "message %d is not pinned", d.Target)
 	case !d.Undo && fold.Pinned != 0:
@@ -368,8 +367,8 @@ func (s *State) change(me *actor) *Refusal {
 	return r
 }
 
-// mine refuses what only the author may do, and not for ever.
-func (me *actor) mine(e *Event) *Refusal {
+// checkAuthor refuses a change to e unless the sender wrote it and the time limit has not passed.
+func (me *actor) checkAuthor(e *Event) *Refusal {
 	switch late := me.ts - e.TS; {
 	case me.replay:
 		return nil
@@ -381,11 +380,11 @@ func (me *actor) mine(e *Event) *Refusal {
 	return nil
 }
 
-func (me *actor) reacts(fold *Fold) *Refusal {
+func (me *actor) checkReaction(fold *Fold) *Refusal {
 	d := me.Detail
 	did := me.facts.Reacted(d.Target, me.User, d.Key)
 	switch {
-	case me.replay: // what came before may have been erased
+	case me.replay: // earlier reactions may have been erased
 	case d.Undo && !did:
 		return refuse(CodeNotFound, "%s has not added this reaction to message %d", me.User, d.Target)
 	case !d.Undo && did:

@@ -26,7 +26,7 @@ type Sender struct {
 }
 
 // alert records that a message alerts the recipient.
-func (t *telling) alert(c *listener, seq uint64, by *Event) {
+func (t *fanout) alert(c *recipient, seq uint64, by *Event) {
 	c.alerted = true
 	if t.extended {
 		c.Alerts = append(c.Alerts, seq)
@@ -35,12 +35,12 @@ func (t *telling) alert(c *listener, seq uint64, by *Event) {
 }
 
 // addSenders limits the mentions and alerts of an update, and names their authors.
-func (t *telling) addSenders(c *Conversation) {
+func (t *fanout) addSenders(c *Conversation) {
 	c.Mentions, c.Alerts = newest(c.Mentions, MentionsKept), newest(c.Alerts, maxUpdateAlerts)
 	for _, seq := range newest(slices.Concat(c.Mentions, c.Alerts), math.MaxInt) {
 		c.Senders = append(c.Senders, t.senders[seq])
 	}
-	c.Withdrawn = t.gone
+	c.Withdrawn = t.withdrawn
 }
 
 // newest sorts seqs in place, and returns the n highest distinct ones.

@@ -6,12 +6,12 @@ import (
 	"fmt"
 )
 
-// Check audits a room against all that the store holds of it: events dense up
-// to the head, exactly one receipt for each event of a room that is no inbox, the count of members. It
-// reads the room's whole history. A room that does not exist must have nothing.
+// Check verifies a room's stored data: events have no gaps up to the last seq, each has exactly one
+// receipt (except in inboxes), and the member count is right. A room that does not exist must have
+// no such data. Check reads the room's whole history.
 func Check(r Reader, id ID) error {
 	s, _ := Load(r, id)
-	if s.Deleted { // its events may be going
+	if s.Deleted { // its events may be partly removed
 		return nil
 	}
 	if group, ok := Moved(r, id); ok && s.Access != 0 {
@@ -65,7 +65,7 @@ func checkEvents(r Reader, id ID, head uint64) (err error) {
 
 func checkReceipts(r Reader, id ID, s State) (err error) {
 	prefix := appendKey(nil, tableReceipt, id)
-	// checkEvents has counted to the head, so that this is as large as the room.
+	// checkEvents has verified s.Head, so a damaged state cannot cause a huge allocation.
 	seen := make([]bool, s.Head)
 	count := uint64(0)
 	r.Scan(prefix, prefixEnd(prefix), func(_, value []byte) bool {
@@ -97,7 +97,7 @@ func checkReceipts(r Reader, id ID, s State) (err error) {
 func Hash(r Reader) [32]byte {
 	h := sha256.New()
 	var length []byte
-	for _, table := range []byte{tableRenewed, tableMoved, tablePlacement, tableState, tableTransit} {
+	for _, table := range []byte{tableGroupEpoch, tableMoved, tablePlacement, tableState, tableTransit} {
 		r.Scan([]byte{table}, []byte{table + 1}, func(key, value []byte) bool {
 			length = binary.AppendUvarint(length[:0], uint64(len(key)))
 			h.Write(length)

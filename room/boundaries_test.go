@@ -88,8 +88,8 @@ func TestBacklogsComeInPages(t *testing.T) {
 func TestNewEpochResetsAConversationsOwnMessages(t *testing.T) {
 	old := Conversation{Room: "r", Epoch: 1, Head: 9, Count: 9, Read: 8, ReadCount: 8, OwnMore: 4, OwnUpto: 7, Own: []uint64{9}, Mentions: []uint64{9}}
 	next := Conversation{Room: "r", Epoch: 2, Head: 3, Count: 3}
-	want := Conversation{Room: "r", Epoch: 2, Read: 3, ReadCount: 3}.hear(&next)
-	if got := old.hear(&next); !reflect.DeepEqual(got, want) {
+	want := Conversation{Room: "r", Epoch: 2, Read: 3, ReadCount: 3}.merge(&next)
+	if got := old.merge(&next); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
@@ -106,7 +106,7 @@ func TestMarkedTextMayBeEmpty(t *testing.T) {
 }
 
 func TestStoredBacklogMustDecode(t *testing.T) {
-	for _, value := range [][]byte{{owedVersion}, {owedVersion, 1, 0xff}} {
+	for _, value := range [][]byte{{backlogVersion}, {backlogVersion, 1, 0xff}} {
 		func() {
 			defer func() {
 				if r, _ := recover().(*Refusal); codeOf(r) != CodeInternal {

@@ -69,9 +69,9 @@ func catalogue(t *testing.T, schema string) string {
 		var fields []string
 		for f, name := range fieldNames {
 			switch bit := uint32(1) << f; {
-			case name != "" && sayings[k].must&bit != 0:
+			case name != "" && fieldRules[k].required&bit != 0:
 				fields = append(fields, "**`"+name+"`**")
-			case name != "" && sayings[k].may&bit != 0:
+			case name != "" && fieldRules[k].optional&bit != 0:
 				fields = append(fields, "`"+name+"`")
 			}
 		}
@@ -95,7 +95,7 @@ var limits = map[Kind]string{
 	Pin:     fmt.Sprintf("%d per room", PinsOfRoom),
 	Set:     fmt.Sprintf("%d per room; a name of %d bytes, a value of %d KiB", SettingsOfRoom, KeyBytes, SettingBytes>>10),
 	Mark:    fmt.Sprintf("%d hidden ranges per conversation", HiddenRanges),
-	Later:   fmt.Sprintf("%d per inbox, %d days ahead; otherwise as for a message", LaterKept, laterMost/24/3600),
+	Later:   fmt.Sprintf("%d per inbox, %d days ahead; otherwise as for a message", LaterKept, maxScheduleSeconds/24/3600),
 	Expire:  fmt.Sprintf("%s events", thousands(RangeEvents)),
 
 	Record:   fmt.Sprintf("%s blocked users and %d devices per inbox", thousands(MaxBlocks), MaxDevices),
@@ -134,7 +134,7 @@ func bounds(t *testing.T) string {
 func (s *scene) refused(r *Refusal) {
 	c, _ := DecodeCommand(s.last)
 	common := []string{CodeBadRequest, CodeTooLarge, CodeForbidden, CodeNotMember, CodeTooOld, CodeMoved, CodeStale, CodeDeleted}
-	if c.Kind >= kinds || slices.Contains(common, r.Code) || r.Message == missing(c.ID).Message || strings.HasPrefix(r.Message, "client_msg_id") {
+	if c.Kind >= kinds || slices.Contains(common, r.Code) || r.Message == refuseMissing(c.ID).Message || strings.HasPrefix(r.Message, "client_msg_id") {
 		return
 	}
 	kind := c.Kind

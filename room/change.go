@@ -2,29 +2,31 @@ package room
 
 import "encoding/binary"
 
-// The tables for what becomes of messages, added to those of a store. A key goes on after the
-// room with the seq of the message, big-endian, unless it says otherwise.
+// The tables derived from events. After the room, a key has the message's big-endian seq and the
+// suffix given here.
 const (
-	tableFold     = 'f' // nothing else
+	tableFold     = 'f' // no suffix; the value is a Fold
 	tableReaction = 'k' // user 0x00 reaction; no value
-	tableThread   = 'h' // the seq of a message in its thread; no value
+	tableThread   = 'h' // the seq of a reply in the thread; no value
 	tablePin      = 'i' // no value
-	tableSetting  = 'o' // instead of a seq the name: the seq by which it came
+	tableSetting  = 'o' // a name in place of the seq; the value is the seq of its Set event
 )
 
-// there reports whether an event is a message that was not taken back.
-func there(e *Event, f *Fold) bool { return (e.Kind.speaks() || e.Kind == Later) && f.Recalled == 0 }
+// isLiveMessage reports whether e is a message or scheduled message that has not been deleted.
+func isLiveMessage(e *Event, f *Fold) bool {
+	return (e.Kind.isMessage() || e.Kind == Later) && f.Recalled == 0
+}
 
-// change has the messages that an event is about follow it. The event may come: see State.act.
-func (m *Machine) change(s Store, id ID, e *Event) {
+// updateIndexes updates the folds and indexes that e affects. State.applyRules has accepted e.
+func (m *Machine) updateIndexes(s Store, id ID, e *Event) {
 	d := e.Detail
 	if due := e.due(); due > 0 {
-		s.Set(appendLaterKey(due, id, e.Seq), nil)
+		s.Set(appendDueKey(due, id, e.Seq), nil)
 	}
 	indexStream(s, id, e)
 	switch {
 	case e.Kind == Set:
-		m.setting(s, id, e)
+		m.indexSetting(s, id, e)
 	case e.Kind == Describe:
 		m.replace(s, id, appendMemberMetadataKey(id, d.Subject), e)
 	case e.Kind == Later:
@@ -33,25 +35,25 @@ func (m *Machine) change(s Store, id ID, e *Event) {
 		for seq := d.Target; seq <= max(d.Target, min(d.Upto, e.Seq-1)); seq++ {
 			m.recall(s, id, seq, e)
 		}
-		if d.Subject != "" { // somebody is erased
-			m.litter(s)
+		if d.Subject != "" { // a user erasure
+			m.markForPurge(s)
 		}
 	case d.Thread != 0:
 		s.Set(binary.BigEndian.AppendUint64(appendSeqKey(nil, tableThread, id, d.Thread), e.Seq), nil)
-		m.refold(s, id, d.Thread, func(f *Fold) { f.reply(e) })
+		m.updateFold(s, id, d.Thread, func(f *Fold) { f.reply(e) })
 	case d.Target != 0:
-		m.refold(s, id, d.Target, func(f *Fold) { m.amend(s, id, e, f) })
+		m.updateFold(s, id, d.Target, func(f *Fold) { m.amend(s, id, e, f) })
 	}
 }
 
-// refold changes the fold of a message.
-func (m *Machine) refold(s Store, id ID, seq uint64, change func(*Fold)) {
+// updateFold loads, changes and stores the fold of a message.
+func (m *Machine) updateFold(s Store, id ID, seq uint64, change func(*Fold)) {
 	f := loadFold(s, id, seq)
 	change(&f)
 	s.Set(appendSeqKey(nil, tableFold, id, seq), f.append(nil))
 }
 
-// amend does to a fold what an event says that is no recall.
+// amend applies an Edit, React or Pin to a fold.
 func (m *Machine) amend(s Store, id ID, e *Event, f *Fold) {
 	d := e.Detail
 	switch e.Kind {
@@ -64,7 +66,7 @@ func (m *Machine) amend(s Store, id ID, e *Event, f *Fold) {
 	case React:
 		key := appendReactionKey(id, d.Target, e.User, d.Key)
 		if _, did := s.Get(key); e.Removed != "" || did != d.Undo {
-			return // where the room is made anew: this one was erased, or one before it
+			return // during replay: this reaction or an earlier one was erased
 		}
 		f.react(d.Key, d.Undo)
 		if d.Undo {
@@ -83,23 +85,23 @@ func (m *Machine) amend(s Store, id ID, e *Event, f *Fold) {
 	}
 }
 
-// recall takes a message back, if there is one: its texts go, those of its edits too. What
-// stands in its thread stays.
+// recall deletes the text of event seq and of its edits, if the Recall or Expire event by covers
+// it. Replies in its thread remain.
 func (m *Machine) recall(s Store, id ID, seq uint64, by *Event) {
 	e, ok := m.read(s, id, seq)
 	f := loadFold(s, id, seq)
-	if !ok || !by.Detail.takes(by.Kind, &e, &f) {
+	if !ok || !by.Detail.deletes(by.Kind, &e, &f) {
 		return
 	}
 	if by.Detail.Subject != "" && e.Shows(by.Detail.Subject) {
-		e.hide(id)
+		e.stripPreview(id)
 		m.write(s, id, &e)
 		return
 	}
 	if e.Kind == React {
 		m.unreact(s, id, &e)
 	}
-	if !there(&e, &f) { // who said it when they came, say
+	if !isLiveMessage(&e, &f) { // not a message; for example, a Join with text
 		m.strip(s, id, seq)
 		return
 	}
@@ -111,7 +113,7 @@ func (m *Machine) recall(s Store, id ID, seq uint64, by *Event) {
 		unindexStream(s, id, seq)
 	}
 	if due := e.due(); due > 0 {
-		s.Delete(appendLaterKey(due, id, seq))
+		s.Delete(appendDueKey(due, id, seq))
 	}
 	if e.Kind == Later {
 		s.Delete(appendSeqKey(nil, tableNewest, id, seq))
@@ -122,11 +124,11 @@ func (m *Machine) recall(s Store, id ID, seq uint64, by *Event) {
 	f = Fold{Recalled: by.Seq, Edits: f.Edits, Versions: f.Versions, Replies: f.Replies, LastReply: f.LastReply, Repliers: f.Repliers}
 	s.Set(appendSeqKey(nil, tableFold, id, seq), f.append(nil))
 	if e.Kind != Later && e.Detail != nil && e.Detail.Thread != 0 {
-		m.refold(s, id, e.Detail.Thread, func(f *Fold) { f.Replies-- })
+		m.updateFold(s, id, e.Detail.Thread, func(f *Fold) { f.Replies-- })
 	}
 }
 
-// strip removes from a stored event what its user has said.
+// strip removes the user's content from a stored event.
 func (m *Machine) strip(s Store, id ID, seq uint64) {
 	if e, ok := m.read(s, id, seq); ok {
 		e.strip(id)
@@ -134,7 +136,7 @@ func (m *Machine) strip(s Store, id ID, seq uint64) {
 	}
 }
 
-func (m *Machine) setting(s Store, id ID, e *Event) {
+func (m *Machine) indexSetting(s Store, id ID, e *Event) {
 	key := append(appendKey(nil, tableSetting, id), e.Detail.Key...)
 	if e.Content+e.Removed == "" {
 		s.Delete(key)
@@ -148,7 +150,7 @@ func (m *Machine) read(r Reader, id ID, seq uint64) (Event, bool) {
 	return loadEvent(r, m.cfg.Decode, id, seq)
 }
 
-// write puts an event of which something was removed in the place of what it was.
+// write overwrites a stored event after content was removed from it.
 func (m *Machine) write(s Store, id ID, e *Event) {
 	s.Set(appendEventKey(nil, id, e.Seq), append([]byte{eventVersion}, m.cfg.Encode(e)...))
 }

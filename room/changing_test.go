@@ -50,15 +50,15 @@ func (s *scene) changing(verb string, w []string) Command {
 	return c
 }
 
-// words are what is said of a user who is not just a member.
-func (s Standing) words() (words string) {
+// rest are what is said of a user who is not just a member.
+func (s Standing) words() (rest string) {
 	if s.Role != Member {
-		words = " " + s.Role.String()
+		rest = " " + s.Role.String()
 	}
 	if s.Muted != 0 {
-		words += fmt.Sprintf(", muted until %d", s.Muted)
+		rest += fmt.Sprintf(", muted until %d", s.Muted)
 	}
-	return words
+	return rest
 }
 
 // history is what stands in the room, or under a message.

@@ -2,17 +2,22 @@ package room
 
 import "encoding/binary"
 
-// The formats of commands. The first is version, kind, access, then app, room,
-// user, client_msg_id, type and content, each a uvarint length and bytes. In the
-// second placement and group, big-endian, come after the access; it is
-// written only where there is something to say, so that the release before reads
-// the rest. In the third the trace comes after these two. The fourth is the second for
-// commands that move rooms, which may be larger. The fifth is the third, with or without a
-// trace, then rank, within, big-endian, and owed, and after the content the detail. The sixth is
-// the fifth for commands with something that is sealed, or was, or with a detail that has Sent. The seventh
-// is its number and then one of the others, for commands that the release before would take otherwise: see Erases.
-// The eighth is its number, Command.Consumers as a uvarint length and bytes, and then one of the first seven.
-// The ninth is its number, Command.Options as one byte, and then one of the first eight.
+// The formats of encoded commands. A command uses the oldest format that can hold it, so that older
+// releases can read as much as possible. Fixed-size numbers are big-endian, and a string is a
+// uvarint length and bytes.
+//
+//   - 1: version, kind and access, then the strings app, room, user, client_msg_id, type and
+//     content.
+//   - 2: format 1 with placement and group after the access.
+//   - 3: format 2 with the trace ID after the group.
+//   - 4: format 2 with a higher size limit, for Adopt and later kinds.
+//   - 5: format 3, whose trace ID may be zero, with Rank, Within and Owed after the trace ID, and
+//     the detail after the content.
+//   - 6: format 5, for commands with a marked text (see Marked) or with Detail.Sent.
+//   - 7: the version, then one of formats 1 to 6. It wraps commands that release 0.1.0 would apply
+//     differently; see Erases.
+//   - 8: the version, Command.Consumers as a string, then one of formats 1 to 7.
+//   - 9: the version, Command.Options as one byte, then one of formats 1 to 8.
 const (
 	plainVersion  = 1
 	placedVersion = 2
@@ -23,7 +28,7 @@ const (
 	erasesVersion = 7
 	placedBytes   = 8 + 4
 	rankBytes     = 1 + 4 + 1
-	// tracedFrom is where the trace is in a command that has one.
+	// tracedFrom is the offset of the trace ID in a command that has one.
 	tracedFrom = 3 + placedBytes
 	// commandVersion is the newest of these.
 	commandVersion = optionsVersion
@@ -33,7 +38,7 @@ const (
 	optionsVersion = 9
 )
 
-// format is the first format that can hold c.
+// format returns the oldest format that can hold c.
 func (c *Command) format() byte {
 	switch {
 	case c.Kind >= Adopt:
@@ -50,8 +55,7 @@ func (c *Command) format() byte {
 	return plainVersion
 }
 
-// Trace returns the trace id of an encoded command, which aliases b; nil if it is not
-// traced.
+// Trace returns the trace ID of the encoded command b, or nil if it has none. The result aliases b.
 func Trace(b []byte) []byte {
 	_, b = cutConsumers(b)
 	if len(b) < tracedFrom+TraceBytes || b[0] != tracedVersion && b[0] < detailVersion || Erases(b) {
@@ -63,7 +67,7 @@ func Trace(b []byte) []byte {
 	return nil
 }
 
-// noTrace stands where a trace could be, if there is none.
+// noTrace fills the trace ID field of a command that is not traced.
 const noTrace = "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"
 
 // Append appends the encoding of c to dst.
@@ -84,7 +88,7 @@ func (c Command) Append(dst []byte) []byte {
 		dst = binary.BigEndian.AppendUint32(dst, c.Group)
 	}
 	if format == tracedVersion || format >= detailVersion {
-		var trace [TraceBytes]byte // whatever c has: it may not be valid
+		var trace [TraceBytes]byte // fixed size, because c.Trace has not been validated
 		copy(trace[:], c.Trace)
 		dst = append(dst, trace[:]...)
 	}
@@ -108,10 +112,9 @@ func (c Command) Append(dst []byte) []byte {
 	return dst
 }
 
-// DecodeCommand decodes what Append made. The error is a *Refusal: bad_request
-// for what is cut short, has bytes left over or is not in the one canonical
-// form, too_large for what no valid command needs, newer_format for a format
-// of a later release. The fields are not validated.
+// DecodeCommand decodes the output of [Command.Append], without validating the fields. The error is
+// a *Refusal: bad_request if b is truncated, has trailing bytes or is not canonical, too_large if b
+// is longer than any valid command, and newer_format if a later release encoded it.
 func DecodeCommand(b []byte) (Command, error) {
 	c, r := decodeCommand(b)
 	if r != nil {
@@ -129,8 +132,8 @@ func decodeCommand(b []byte) (c Command, r *Refusal) {
 	}
 	c, r = decodeFields(b)
 	c.Consumers, c.Options = string(consumers), options
-	c.bringsErased = erases && c.Kind == Adopt
-	if r == nil && c.newer() == nil && c.erases() != erases {
+	c.containsErasure = erases && c.Kind == Adopt
+	if r == nil && c.checkSupported() == nil && c.erases() != erases {
 		r = refuse(CodeBadRequest, "%v has the wrong command format", c.Kind)
 	}
 	return c, r
@@ -140,7 +143,7 @@ func decodeFields(b []byte) (c Command, r *Refusal) {
 	switch {
 	case len(b) == 0 || b[0] == 0 || b[0] == erasesVersion || b[0] == consumersVersion || b[0] == optionsVersion:
 		return c, refuse(CodeBadRequest, "command has no version")
-	case b[0] > commandVersion: // first of all: the rules below are those of this version
+	case b[0] > commandVersion: // checked first: the limits below may not apply to a newer format
 		return c, refuse(CodeNewerFormat, "command has format %d; this release supports format %d", b[0], commandVersion)
 	case len(b) > commandBytes && b[0] != movingVersion, len(b) > movingBytes:
 		return c, refuse(CodeTooLarge, "command has %d bytes, the limit is %d", len(b), commandBytes)
@@ -196,16 +199,15 @@ func decodeFields(b []byte) (c Command, r *Refusal) {
 	if rest != "" {
 		return c, refuse(CodeBadRequest, "command has %d trailing bytes", len(rest))
 	}
-	if c.newer() == nil && c.format() != b[0] {
+	if c.checkSupported() == nil && c.format() != b[0] {
 		return c, refuse(CodeBadRequest, "%v is not allowed in command format %d", c.Kind, b[0])
 	}
 	return c, nil
 }
 
-// newer says why a later release may do with c what this one cannot, nil if it
-// may not. A door refuses such a command; in the log it is of a release whose
-// replicas have applied it.
-func (c *Command) newer() *Refusal {
+// checkSupported refuses a kind, option or room type that only a later release knows. Clients
+// cannot submit such a command, so one in the log has been applied by newer replicas.
+func (c *Command) checkSupported() *Refusal {
 	switch {
 	case c.Kind >= kinds && c.Kind < Claim || c.Kind > Reseal:
 		return refuse(CodeNewerFormat, "command has the kind %v, which this release does not support", c.Kind)
@@ -217,10 +219,10 @@ func (c *Command) newer() *Refusal {
 	return nil
 }
 
-// scanner reads what binary.AppendUvarint and appendString have written, one after the other.
+// scanner reads a sequence of values written by binary.AppendUvarint and appendString.
 type scanner struct {
 	rest []byte
-	bad  bool // something was no number, or too short; all later is 0 and empty
+	bad  bool // the input was invalid or truncated; all further reads return zero values
 }
 
 func (s *scanner) number() uint64 {
@@ -249,8 +251,7 @@ func appendString(dst []byte, s string) []byte {
 	return append(dst, s...)
 }
 
-// uvarint is binary.Uvarint for strings, of values below 2^28; size 0 means
-// that there is none.
+// uvarint is binary.Uvarint for strings and values below 2^28. size is 0 for invalid input.
 func uvarint(s string) (n uint64, size int) {
 	for i := 0; i < len(s) && i < 4; i++ {
 		n |= uint64(s[i]&0x7f) << (7 * i)

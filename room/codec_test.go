@@ -269,12 +269,12 @@ func FuzzDecodeCommand(f *testing.F) {
 			if !errors.As(err, new(*Refusal)) {
 				t.Fatalf("untyped error %v", err)
 			}
-		} else if again := c.Append(nil); c.newer() == nil && !bytes.Equal(again, b) {
+		} else if again := c.Append(nil); c.checkSupported() == nil && !bytes.Equal(again, b) {
 			t.Fatalf("%x decodes to %+v, which encodes to %x", b, c, again)
 		}
 		s, m := newMemory(), NewMachine(Config{Encode: encodeJSON, Decode: parseJSON})
 		results, stop := applyOrStop(m, s, 1, b, b)
-		if newer := errors.Is(err, &Refusal{Code: CodeNewerFormat}) || err == nil && c.newer() != nil; newer != (stop != nil) {
+		if newer := errors.Is(err, &Refusal{Code: CodeNewerFormat}) || err == nil && c.checkSupported() != nil; newer != (stop != nil) {
 			t.Fatalf("stopped by %v, newer: %v", stop, newer)
 		}
 		if stop != nil {
@@ -334,7 +334,7 @@ func FuzzStored(f *testing.F) {
 			}
 		}
 		decodeConversation(string(b))
-		decodeFurther(string(b))
+		decodeCursors(string(b))
 	})
 }
 

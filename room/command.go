@@ -11,73 +11,74 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// The bounds of a command, in bytes.
+// Size limits of a command, in bytes.
 const (
-	// NameBytes bounds the id of an app, room, user or message, and the type.
+	// NameBytes limits the ID of an app, room, user or message, and a message's type.
 	NameBytes = 128
 	// ContentBytes bounds the content of a message.
 	ContentBytes = 32 << 10
-	// longRoomBytes is what the log accepts as a room's id: room for the ids of
-	// direct conversations, which hold two users.
+	// longRoomBytes limits a room ID in the log. It is higher because the ID of a direct
+	// conversation contains two user IDs.
 	longRoomBytes = 300
 	// TraceBytes is the size of a trace id.
 	TraceBytes = 16
-	// commandBytes bounds an encoded command: all of the above fits.
+	// commandBytes limits an encoded command. It has space for all fields at their limits.
 	commandBytes = 44 << 10
-	// partBytes bounds the events that one Adopt takes over, and movingBytes the command.
+	// partBytes limits the events in one Adopt, and movingBytes the whole command.
 	partBytes   = 128 << 10
 	movingBytes = partBytes + commandBytes
 )
 
-// ID names a room within the whole mesh.
+// ID identifies a room in the cluster.
 type ID struct{ App, Room string }
 
 // String returns app/room, for logs.
 func (id ID) String() string { return id.App + "/" + id.Room }
 
-// Kind says what a command or event does. The numbers are those of the protocol.
+// Kind is the type of a command or event. The values match the wire protocol.
 type Kind uint8
 
-// The kinds of commands and events.
+// The kinds of commands and events. Message is a chat message, and Action an emote such as "/me
+// waves". Join and Leave change the sender's membership, and Create creates a room.
 const (
 	Message Kind = 1
 	Action  Kind = 2
 	Join    Kind = 3
 	Leave   Kind = 4
 	Create  Kind = 5
-	Edit    Kind = 6  // another text for a message of one's own
-	Recall  Kind = 7  // messages are taken back: their texts are gone
-	React   Kind = 8  // to a message
-	Pin     Kind = 9  // a message
-	Invite  Kind = 10 // a user, who may join then
-	Kick    Kind = 11 // a user is out, and may come again as anyone
-	Ban     Kind = 12 // a user is out, and may not come again
-	Mute    Kind = 13 // a user may not say anything for a while
-	Appoint Kind = 14 // a member gets a role
-	Set     Kind = 15 // a setting of the room
-	News    Kind = 16 // to an inbox: what is new in a conversation
-	Mark    Kind = 17 // to an inbox: what its user does with a conversation
-	Later   Kind = 18 // to an inbox: a message that is to be said at a time
-	Enter   Kind = 19 // to an inbox: a device of the user takes the place of another one
-	Expire  Kind = 20 // what was said first is not kept any more
-	Delete  Kind = 21 // the room is over for all, and goes
-	Seen    Kind = 22 // to an inbox: who sees how its user is, and when they were last seen
+	Edit    Kind = 6  // replaces the text of the sender's own message
+	Recall  Kind = 7  // deletes messages for everyone
+	React   Kind = 8  // adds or removes a reaction to a message
+	Pin     Kind = 9  // pins or unpins a message
+	Invite  Kind = 10 // invites a user, who may then join
+	Kick    Kind = 11 // removes a user without banning them
+	Ban     Kind = 12 // removes a user and prevents their return
+	Mute    Kind = 13 // prevents a user from sending until a given time
+	Appoint Kind = 14 // assigns a role to a member
+	Set     Kind = 15 // changes a setting of the room
+	News    Kind = 16 // to an inbox: updates a conversation after activity in its room
+	Mark    Kind = 17 // to an inbox: marks a conversation as read, pinned, muted and so on
+	Later   Kind = 18 // to an inbox: schedules a message
+	Enter   Kind = 19 // to an inbox: a session takes a device slot, replacing the previous session
+	Expire  Kind = 20 // deletes the oldest messages, to enforce retention
+	Delete  Kind = 21 // deletes the room permanently
+	Seen    Kind = 22 // to an inbox: sets the user's presence visibility or last-seen time
 
 	Record   Kind = 23 // to an inbox: stores or deletes a record; see PutRecord
 	Describe Kind = 24 // sets the metadata of a member
 
-	// These are between nodes only and make no event; see Machine.
-	Claim     Kind = 128
-	Elsewhere Kind = 129
-	Renew     Kind = 130
-	Adopt     Kind = 131
-	Arrive    Kind = 132
-	Depart    Kind = 133
-	Forget    Kind = 134
-	Remove    Kind = 135
-	Scrub     Kind = 136
-	Deliver   Kind = 137
-	Reseal    Kind = 138
+	// Only nodes send the following kinds, which create no event.
+	Claim     Kind = 128 // checks for a room, and blocks creation under older placement rules
+	Elsewhere Kind = 129 // stores a redirect to the room's group
+	Renew     Kind = 130 // starts a new epoch of the group
+	Adopt     Kind = 131 // imports events; see Part
+	Arrive    Kind = 132 // activates an imported room; see Arrival
+	Depart    Kind = 133 // stops writes to a room that is moving out
+	Forget    Kind = 134 // deletes the data of a room that has moved out, or of an unfinished import
+	Remove    Kind = 135 // deletes the data of a room or an app
+	Scrub     Kind = 136 // makes all replicas purge deleted data from disk
+	Deliver   Kind = 137 // advances a backlog record; see Owed
+	Reseal    Kind = 138 // stores re-encrypted texts; see Resealed
 )
 
 var kindNames = [...]string{
@@ -96,20 +97,22 @@ func (k Kind) String() string {
 	return fmt.Sprintf("kind(%d)", uint8(k))
 }
 
-// speaks reports whether k is something to be read.
-func (k Kind) speaks() bool { return k == Message || k == Action }
+// isMessage reports whether k is Message or Action.
+func (k Kind) isMessage() bool { return k == Message || k == Action }
 
-// texts reports whether k has a text, which is its Type and Content. What somebody has said is looked
-// for nowhere else when it has to go.
-func (k Kind) texts() bool {
+// hasText reports whether k may have a Type and Content. Deletion does not look for text in other
+// kinds.
+func (k Kind) hasText() bool {
 	return k <= Leave || k == Edit || k == Set || k == Later || k == Record || k == Describe
 }
 
-// notes reports whether k is for inboxes. What they are told twice changes nothing, so that they
-// keep no receipts.
-func (k Kind) notes() bool { return k == News || k == Mark || k == Enter || k == Seen || k == Record }
+// isInboxState reports whether k updates an inbox's state. These kinds are idempotent, and so have
+// no receipts.
+func (k Kind) isInboxState() bool {
+	return k == News || k == Mark || k == Enter || k == Seen || k == Record
+}
 
-// parseKind returns what one needs a role for, by its name.
+// parseKind parses the permission name in a "needs." setting.
 func parseKind(name string) (k Kind, ok bool) {
 	switch name {
 	case "read":
@@ -125,20 +128,21 @@ func parseKind(name string) (k Kind, ok bool) {
 	return 0, false
 }
 
-// Exists is the Placement of a command whose sender knows that the room is in
-// this group, by whatever placement that was made; see Staying.
+// Exists is the value of Command.Placement by which a sender asserts that the room already exists
+// in this group, whichever placement version created it. For a room that has moved, use [Staying].
 const Exists = math.MaxUint64
 
-// Staying is Exists for a room in a later stay than its first one. Of two commands in a
-// row for one that moves to and fro the first could else be refused and the second taken.
+// Staying is like [Exists] for a room whose placement generation (State.Stay) is stay. The group
+// refuses the command in any other generation. Otherwise, if a room moved away and back, a command
+// could be accepted after an earlier one was refused, and so overtake it.
 func Staying(stay uint32) uint64 { return Exists - uint64(stay) }
 
-// staying returns the stay that the sender knows of, if it knows of any.
-func (c *Command) staying() (stay uint32, ok bool) {
+// generation returns the argument of Staying, or false if c.Placement is a placement version.
+func (c *Command) generation() (stay uint32, ok bool) {
 	return uint32(Exists - c.Placement), Exists-c.Placement <= math.MaxUint32
 }
 
-// Command asks a room for one event.
+// Command is a request to append an event to a room or, for node-only kinds, to maintain its data.
 type Command struct {
 	ID          ID
 	User        string
@@ -146,24 +150,25 @@ type Command struct {
 	Kind        Kind
 	Type        string
 	Content     string
-	Detail      *Detail // what else it says; nil = nothing
-	// Access of the room that Create makes. In any other command: Open lets the
-	// command bring an open room into being; otherwise the room must exist.
+	Detail      *Detail // optional fields; may be nil
+	// Access is the room type in a Create. In other commands, Open allows the command to create a
+	// missing room as an open room.
 	Access Access
-	// Placement is that of the directory by which the room belongs in this group,
-	// or Exists; in Renew it is the epoch of the group, in Adopt the seq before the first event.
+	// Placement is the directory's placement version with which the command was routed, or [Exists]
+	// or [Staying]. In Renew it is the group's new epoch, in Adopt the seq before the first event,
+	// and in Deliver Owed.After.
 	Placement uint64
-	// Group is where the room is, in Elsewhere, or goes, in Depart; in Deliver it is the Listener.
+	// Group is the room's group in Elsewhere, the target group in Depart, and the Listener in
+	// Deliver.
 	Group uint32
-	// Trace is an id of TraceBytes bytes under which nodes note what they do with the
-	// command and its event; "" = not traced. The room itself does not know of it.
+	// Trace is the ID, of TraceBytes bytes, under which nodes trace the command and its event; "" =
+	// not traced. It does not affect the room's state.
 	Trace string
 	// Rank is a role that the sender's token gives, in all rooms; 0 = none.
 	Rank Role
-	// Within is for how many seconds messages may be edited and taken back by who said them;
-	// 0 = for ever.
+	// Within is how many seconds authors have to edit or delete a message; 0 = no limit.
 	Within uint32
-	// Owed: the app's webhooks are to hear of the event; see Owed.
+	// Owed is true if the event must be delivered to the app's webhooks; see [Owed].
 	Owed bool
 	// Consumers lists the named consumers that must receive the event, separated by commas. In
 	// Deliver it is the one consumer whose record is replaced.
@@ -171,26 +176,26 @@ type Command struct {
 	// Options select rules that older releases do not have.
 	Options Options
 
-	// Sender is who is signed in, if User is somebody for whom they speak. It is for the node
-	// that has the session, and no part of the encoding.
+	// Sender is the authenticated user, when that user acts on behalf of User. Only the session's
+	// node uses it, and it is not encoded.
 	Sender string
 	// Caller is the identity of the session that sent the command, for checks on that session's
 	// node. It is opaque to this package, and no part of the encoding.
 	Caller any
 
-	// removed is the payload of an event whose text is gone, and replay that the command is
-	// made of an event: it was allowed.
+	// removed is the payload hash of an event whose text was deleted. replay is true if the command
+	// was reconstructed from an event, and so has already been authorized.
 	removed string
 	replay  bool
-	// bringsErased: an Adopt has events that Erases is about.
-	bringsErased bool
+	// containsErasure is true for an Adopt with events affected by an erasure; see Erases.
+	containsErasure bool
 }
 
-// Validate says whether a door may let c in: a *Refusal with code bad_request
-// or too_large, or nil. Names are 1 to NameBytes bytes of UTF-8 in NFC without
-// control characters; only the type may be empty.
+// Validate checks a client's command without looking at the room. It returns nil or a *Refusal,
+// usually with code bad_request or too_large. Names must be 1 to NameBytes bytes of UTF-8 in NFC
+// without control characters; only Type may be empty.
 func (c Command) Validate() error {
-	if c.Kind >= kinds || c.Kind == News || c.Kind == Enter || c.Kind == Record || c.sighting() {
+	if c.Kind >= kinds || c.Kind == News || c.Kind == Enter || c.Kind == Record || c.updatesLastSeen() {
 		return refuse(CodeBadRequest, "clients cannot send %v", c.Kind)
 	}
 	if c.erases() {
@@ -199,7 +204,7 @@ func (c Command) Validate() error {
 	if r := c.wellFormed(); r != nil {
 		return r
 	}
-	if c.marked() { // only nodes seal
+	if c.marked() { // only nodes encrypt
 		return refuse(CodeBadRequest, "content is not valid UTF-8")
 	}
 	if r := cmp.Or(c.validateStream(), c.validateExtras()); r != nil {
@@ -228,10 +233,10 @@ func (c Command) Validate() error {
 	return nil
 }
 
-// Validate says whether a door may let the id in: a *Refusal, or nil.
+// Validate checks a room ID received from a client, and returns nil or a *Refusal.
 //
-// What is NFC changes with the version of Unicode. Replicas of different
-// releases must agree, so the log accepts what the door would not.
+// It requires Unicode NFC. Replicas skip that check when they apply the log, because NFC depends on
+// the Unicode version, and all releases must agree.
 func (id ID) Validate() error {
 	most := NameBytes
 	if access, _, _ := private(id.Room); access != 0 {
@@ -248,16 +253,16 @@ func (id ID) Validate() error {
 	return nil
 }
 
-// wellFormed holds the rules that every replica checks, of every release.
+// wellFormed holds the checks that replicas run. They must be the same in every release.
 func (c *Command) wellFormed() *Refusal {
 	if r := c.checkConsumers(); r != nil {
 		return r
 	}
 	switch {
 	case c.Kind >= Adopt && c.Kind <= Reseal:
-		return c.wellMoving()
+		return c.wellFormedInternal()
 	case c.Kind >= Claim && c.Kind <= Renew:
-		return c.wellPlaced()
+		return c.wellFormedPlacement()
 	}
 	if c.Group != 0 {
 		return refuse(CodeBadRequest, "%v must not name a group", c.Kind)
@@ -277,7 +282,7 @@ func (c *Command) wellFormed() *Refusal {
 	if r := checkName("user", c.User, NameBytes); r != nil {
 		return r
 	}
-	if r := checkName("client_msg_id", c.ClientMsgID, NameBytes); r != nil && (c.ClientMsgID != "" || !c.Kind.notes()) {
+	if r := checkName("client_msg_id", c.ClientMsgID, NameBytes); r != nil && (c.ClientMsgID != "" || !c.Kind.isInboxState()) {
 		return r
 	}
 	if c.Type != "" {
@@ -294,7 +299,7 @@ func (c *Command) wellFormed() *Refusal {
 	if len(c.Trace) != 0 && len(c.Trace) != TraceBytes {
 		return refuse(CodeBadRequest, "trace has %d bytes: must have %d", len(c.Trace), TraceBytes)
 	}
-	return c.detailed()
+	return c.checkDetail()
 }
 
 func checkName(what, name string, max int) *Refusal {
@@ -305,7 +310,7 @@ func checkName(what, name string, max int) *Refusal {
 		return refuse(CodeBadRequest, "%s has %d bytes, the limit is %d", what, len(name), max)
 	}
 	for i, r := range name {
-		// The controls of Unicode are these for ever.
+		// Unicode guarantees that the set of control characters never changes.
 		if r < 0x20 || r >= 0x7f && r < 0xa0 {
 			return refuse(CodeBadRequest, "%s contains the control character %U", what, r)
 		}
@@ -318,13 +323,12 @@ func checkName(what, name string, max int) *Refusal {
 	return nil
 }
 
-// detailed stands in a payload where else the access is: a detail follows.
-const detailed = 255
+// detailMarker replaces the access byte in the payload hash's input when a detail follows.
+const detailMarker = 255
 
-// payload returns the hash that tells a retry from another command under the
-// same client_msg_id. The access that a send carries is the app's rule of that
-// moment, the trace is for who looks on, and history may say again what is there; none of
-// these are the sender's words.
+// payload implements Payload. It excludes fields that can differ between retries: the Access of a
+// send, which reflects the app's current settings; the trace ID; and Detail.Sent, because an import
+// may repeat a message that the room already has.
 func (c *Command) payload() (hash [16]byte) {
 	if c.removed != "" {
 		copy(hash[:], c.removed)
@@ -340,9 +344,9 @@ func (c *Command) payload() (hash [16]byte) {
 		b[1] = byte(c.Access)
 	}
 	b = appendString(b, c.Type)
-	if words := c.Detail.words(); words != nil {
-		b[1] = detailed
-		b = appendString(b, string(words.reword(said).append(nil)))
+	if detail := c.Detail.withoutSent(); detail != nil {
+		b[1] = detailMarker
+		b = appendString(b, string(detail.mapTexts(hashInput).append(nil)))
 	}
 	b = append(b, c.Content...)
 	sum := sha256.Sum256(b)

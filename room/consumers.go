@@ -9,7 +9,7 @@ import (
 // other. Command.Consumers creates the record in the same batch as the event. A Deliver that
 // names the consumer advances the record, and deletes it when nothing is left.
 const (
-	// tableBacklog is keyed by room and consumer name. Values have the format of tableOwed,
+	// tableBacklog is keyed by room and consumer name. Values have the format of tableWebhookBacklog,
 	// without cursors.
 	tableBacklog = 'n'
 	// MaxConsumers limits the consumers that one command marks.
@@ -74,7 +74,7 @@ func (m *Machine) markConsumers(s Store, room *cached, consumers string) {
 	for name := range strings.SplitSeq(consumers, ",") {
 		key := backlogKey(room.id, name)
 		if _, ok := s.Get(key); !ok {
-			s.Set(key, binary.AppendUvarint([]byte{owedVersion}, room.state.Head-1))
+			s.Set(key, binary.AppendUvarint([]byte{backlogVersion}, room.state.Head-1))
 		}
 	}
 }
@@ -86,7 +86,7 @@ func advanceConsumer(s Store, c *Command, room *cached) {
 		s.Delete(key)
 		return
 	}
-	s.Set(key, binary.AppendUvarint([]byte{owedVersion}, c.Placement))
+	s.Set(key, binary.AppendUvarint([]byte{backlogVersion}, c.Placement))
 }
 
 // Backlog returns a named consumer's record for a room, or false if it has no backlog there.

@@ -5,33 +5,35 @@ import (
 	"slices"
 )
 
-// Conversation is a user's view of a room, as their inbox has it. The last event of the inbox
-// that is about a room has all of it.
+// Conversation is one entry of a user's conversation list: the state of a room as recorded in the
+// user's inbox. The latest inbox event about the room holds the complete value.
 type Conversation struct {
 	Room string
-	Role Role // of the user there; 0 = unknown, below Invited: it is over
-	// Deleted: it is over for all.
+	Role Role // the user's role in the room; 0 = unknown, below Invited = no longer in the room
+	// Deleted is true if the room was deleted.
 	Deleted bool
-	Epoch   uint64 // of the room
-	Head    uint64 // its last event that the inbox has heard of
-	Count   uint64 // how many messages there are up to Head
-	// Kept: the inbox hears all that happens there; else who wants to know has to ask the room.
+	Epoch   uint64 // the room's epoch
+	Head    uint64 // the seq of the room's last event known to the inbox
+	Count   uint64 // the number of messages up to Head
+	// Kept is true if the room updates the inbox after every message. Otherwise the entry may be
+	// stale, and must be refreshed with [Look].
 	Kept bool
 	Last Glimpse // the last message
-	// What lists show of the room itself.
+	// Access is the room's type.
 	Access         Access
-	Title, Picture string // its settings of that name
+	Title, Picture string // the room's settings "title" and "picture"
 
-	Read      uint64 // up to where the user has read
-	ReadCount uint64 // how many messages there are up to Read
-	Delivered uint64 // up to where a device of the user has the messages
-	// Own are the seqs of the user's own messages and of deleted ones after Read, at most OwnKept. Of those before
-	// them OwnMore are not listed, of which OwnUpto is the last: who reads up to one of these has
-	// more to read than is counted, until they read on.
+	Read      uint64 // the seq up to which the user has read
+	ReadCount uint64 // the number of messages up to Read
+	Delivered uint64 // the seq up to which a device of the user has received messages
+	// Own lists the seqs after Read that do not count as unread: the user's own messages and
+	// deleted ones. It holds the newest OwnKept. OwnMore counts the older ones that were dropped,
+	// and OwnUpto is the highest dropped seq. While Read is among the dropped seqs, the unread
+	// count is too low.
 	Own              []uint64
 	OwnMore, OwnUpto uint64
-	// Mentions are the seqs of messages after Read that are for the user, at most
-	// MentionsKept. Unmentions are those that were and are not any more; only in commands.
+	// Mentions lists the seqs of up to MentionsKept unread messages that mention the user.
+	// Unmentions, set only in updates, lists messages that no longer mention the user.
 	Mentions, Unmentions []uint64
 	// Alerts are the seqs of the last MaxAlerts unread messages that have alerted the user.
 	// AlertsChanged is the inbox event that last added one, or removed the newest.
@@ -41,38 +43,39 @@ type Conversation struct {
 	Withdrawn []uint64
 	Senders   []Sender
 
-	// What the user has said of it.
-	Unread           bool // is to be shown as unread
+	// The remaining fields are set by the user, with a Mark command.
+	Unread           bool // manually marked as unread
 	Pinned, Archived bool
-	Muted            uint64 // until when nothing alerts the user, Unix milliseconds
-	Hidden           Hidden // on all devices of the user; others see it
+	Muted            uint64 // alerts are suppressed until this time, in Unix milliseconds
+	Hidden           Hidden // events hidden on all of this user's devices; other users still see them
 }
 
-// Glimpse is what a list of conversations shows of a message.
+// Glimpse is the preview of a room's last message in a conversation list.
 type Glimpse struct {
 	Seq, TS          uint64
-	User, Type, Text string // the text has at most GlimpseBytes
+	User, Type, Text string // Text is the content, truncated to GlimpseBytes
 	Preview          string // see PreviewOf; empty if it equals Text
 	Origin           string // the original author of a forwarded message
 }
 
-// The bounds of a Conversation.
+// Limits of a Conversation.
 const (
-	GlimpseBytes = 200 // a title, too
-	PictureBytes = 500 // a longer one is not in inboxes
-	OwnKept      = 200
-	MentionsKept = 100
+	GlimpseBytes = 200 // the size of a preview text or a title
+	PictureBytes = 500 // the size of the picture setting; inboxes omit a longer one
+	OwnKept      = 200 // the length of Conversation.Own
+	MentionsKept = 100 // the length of Conversation.Mentions
 )
 
-// What a Mark says of a conversation, as the key of its Detail: the field of that name counts.
+// The values of Detail.Key in a Mark command. Each selects the field of Detail.Conversation that
+// the command sets.
 const (
-	MarkRead      = "read" // which ends that it is shown as unread
+	MarkRead      = "read" // also clears Unread
 	MarkDelivered = "delivered"
 	MarkUnread    = "unread"
 	MarkPinned    = "pinned"
 	MarkArchived  = "archived"
 	MarkMuted     = "muted"
-	MarkHidden    = "hidden" // one range more, up to which the user has read
+	MarkHidden    = "hidden" // hides one more range, which must end at or before Read
 )
 
 // Unreads returns how many messages the user has yet to read: those after Read that others
@@ -85,16 +88,17 @@ func (c *Conversation) Unreads() uint64 {
 	return c.Count - c.ReadCount - own
 }
 
-// Quiet reports whether nothing there is to alert the user at a time, in Unix milliseconds.
+// Quiet reports whether the conversation is archived, or muted at now (Unix milliseconds).
 func (c *Conversation) Quiet(now int64) bool { return c.Archived || int64(c.Muted) > now }
 
-// Over reports whether the user is not there any more.
+// Over reports whether the user is no longer in the room: they left or were removed, or the room
+// was deleted.
 func (c *Conversation) Over() bool { return c.Role != 0 && c.Role < Invited }
 
-// hear returns what the inbox knows after news of a room. News may come twice, and late.
-func (c Conversation) hear(n *Conversation) Conversation {
+// merge returns c with the update n applied. Updates may be duplicated or arrive out of order.
+func (c Conversation) merge(n *Conversation) Conversation {
 	switch {
-	case n.Epoch != c.Epoch && c.Head > 0: // what was read may not be there any more
+	case n.Epoch != c.Epoch && c.Head > 0: // events that the user has read may have been lost
 		c.Read, c.ReadCount, c.Delivered = min(c.Read, n.Head), min(c.ReadCount, n.Count), min(c.Delivered, n.Head)
 		c.Hidden = c.Hidden.upto(n.Head)
 		c.Head, c.Own, c.OwnMore, c.OwnUpto, c.Mentions = 0, nil, 0, 0, nil
@@ -122,7 +126,7 @@ func (c Conversation) hear(n *Conversation) Conversation {
 	return c.read(n.Read, n.ReadCount)
 }
 
-// read returns c when the user has read up to a seq.
+// read returns c with its read position advanced to upto.
 func (c Conversation) read(upto, count uint64) Conversation {
 	if upto > c.Read {
 		c.Read, c.ReadCount = upto, count
@@ -134,7 +138,7 @@ func (c Conversation) read(upto, count uint64) Conversation {
 	return c
 }
 
-// after returns those of rising seqs that are after one; nil if none is.
+// after returns the elements of the sorted list seqs that are greater than seq, or nil.
 func after(seqs []uint64, seq uint64) []uint64 {
 	i, _ := slices.BinarySearch(seqs, seq+1)
 	if i == len(seqs) {
@@ -143,7 +147,7 @@ func after(seqs []uint64, seq uint64) []uint64 {
 	return seqs[i:]
 }
 
-// mark returns c after what its user says of it.
+// mark returns c with a Mark command applied.
 func (c Conversation) mark(key string, n *Conversation) (Conversation, *Refusal) {
 	switch key {
 	case MarkRead:
@@ -192,8 +196,8 @@ func (c *Conversation) wellFormed() *Refusal {
 	return c.Hidden.wellFormed()
 }
 
-// The encoding of a Conversation: the bits of what is yes or no, all numbers and then all texts
-// that are not of a list, and the lists, each after its length. All numbers are uvarints.
+// append appends the encoding of c: a bit set of the booleans, the numbers, the strings, and the
+// lists, each preceded by its length. All numbers are uvarints.
 func (c *Conversation) append(dst []byte) []byte {
 	yes := uint64(0)
 	for i, b := range c.bits() {
@@ -218,8 +222,8 @@ func (c *Conversation) append(dst []byte) []byte {
 	return c.appendExtension(dst)
 }
 
-// decodeConversation decodes what append made. Anything else it makes something of which the
-// encoding is another one.
+// decodeConversation decodes what append made. decodeDetail detects damage by encoding the result
+// again.
 func decodeConversation(b string) *Conversation {
 	c, s := new(Conversation), scanner{rest: []byte(b)}
 	yes := s.number()
@@ -258,8 +262,8 @@ func (c *Conversation) texts() []*string {
 	return []*string{&c.Room, &c.Last.User, &c.Last.Type, &c.Last.Text, &c.Title, &c.Picture}
 }
 
-// said are those that people have written.
-func (c *Conversation) said() []*string {
+// userTexts returns the fields that hold user content.
+func (c *Conversation) userTexts() []*string {
 	return []*string{&c.Last.Text, &c.Title, &c.Picture, &c.Last.Preview}
 }
 

@@ -2,22 +2,22 @@ package room
 
 import "encoding/binary"
 
-// A room is deleted by its last event. From then on nobody reads it or says something there, and its
-// inboxes and webhooks hear that it is over. After that Remove takes away all that the group has of
-// it but its State, so that its name is never given again: clients may still follow it by a seq, and
-// have messages for it that they send once more. Any of these would else come to another room.
+// Delete is a room's last event. Afterwards the room refuses reads and writes, and inboxes and
+// webhooks are notified. Remove then deletes all its data except the State, a tombstone that
+// prevents reuse of the ID. Otherwise old subscriptions and resent messages could reach a different
+// room.
 
-// deleted is the refusal of a room that was deleted.
-func deleted(id ID) *Refusal {
+// refuseDeleted returns the refusal for a deleted room.
+func refuseDeleted(id ID) *Refusal {
 	return refuse(CodeDeleted, "room %s was deleted, and its name cannot be reused", id.Room)
 }
 
-// end deletes a room.
-func (s *State) end(me *actor) *Refusal {
-	if r := s.needs(me, Delete); r != nil {
+// deleteRoom applies a Delete.
+func (s *State) deleteRoom(me *actor) *Refusal {
+	if r := s.checkRole(me, Delete); r != nil {
 		return r
 	}
-	if s.holds(me) {
+	if s.hasLegalHold(me) {
 		return refuse(CodeForbidden, "the messages of room %s cannot be deleted: the room has a legal hold", me.ID.Room)
 	}
 	s.Deleted = true
@@ -27,51 +27,52 @@ func (s *State) end(me *actor) *Refusal {
 // Removed reports whether nothing is left of a deleted room but its State.
 func (s *State) Removed() bool { return s.Deleted && s.Cut == s.Head }
 
-// empty removes a part of what a deleted room has, and acks with its last event as long as something
-// is left.
-func (m *Machine) empty(s Store, room *cached) Result {
+// removeDeleted deletes one batch of a deleted room's keys. The ack has the room's last seq while
+// keys may remain, and 0 afterwards.
+func (m *Machine) removeDeleted(s Store, room *cached) Result {
 	is := &room.state
 	if is.Removed() {
 		return Result{}
 	}
-	left := forgetKeys
-	for _, table := range tablesOfRooms {
+	left := deleteBatchSize
+	for _, table := range roomTables {
 		m.deleteSome(s, appendKey(nil, table, room.id), &left)
 	}
 	m.members.forget(room.id)
 	m.recent -= len(room.recent.keys)
-	room.recent, room.owed = recent{floor: lastReceipt(s, room.id)}, [listeners]owing{}
+	room.recent, room.backlog = recent{floor: lastReceipt(s, room.id)}, [listeners]backlogStatus{}
 	if left == 0 {
 		return Result{Ack: Ack{Seq: is.Head}}
 	}
 	is.Members, is.Rules = 0, Rules{Uncounted: is.Uncounted, Deleted: true, Cut: is.Head}
 	m.touch(room)
-	m.litter(s)
+	m.markForPurge(s)
 	return Result{}
 }
 
-// keyLitter says since when, by the log, something waits to be scrubbed that nobody has ordered yet.
-var keyLitter = []byte{tableScrub, tableState}
+// keyPurgePending holds the log time of the first deletion that no Scrub has covered yet.
+var keyPurgePending = []byte{tableScrub, tableState}
 
-// litter notes that what was just removed is to go from the disks, too.
-func (m *Machine) litter(s Store) {
-	if _, some := s.Get(keyLitter); !some {
-		s.Set(keyLitter, binary.BigEndian.AppendUint64(nil, uint64(m.now)))
+// markForPurge records that data just deleted must also be purged from disk.
+func (m *Machine) markForPurge(s Store) {
+	if _, some := s.Get(keyPurgePending); !some {
+		s.Set(keyPurgePending, binary.BigEndian.AppendUint64(nil, uint64(m.now)))
 	}
 }
 
-// Litter returns since when something that was removed waits to go from the disks, Unix milliseconds;
-// 0 = nothing does.
+// Litter returns the time, in Unix milliseconds, since which deleted data in the group has been
+// waiting for a Scrub command to purge it from disk. It returns 0 if no data is waiting.
 func Litter(r Reader) int64 {
-	v, ok := r.Get(keyLitter)
+	v, ok := r.Get(keyPurgePending)
 	if !ok {
 		return 0
 	}
 	return int64(binary.BigEndian.Uint64(v))
 }
 
-// Removable reports whether Remove may take away what is left of a deleted room: all inboxes have
-// heard that it is over, and webhooks and named consumers, too, unless that was before a time, in Unix milliseconds.
+// Removable reports whether a Remove command may delete the remaining data of a deleted room. The
+// room must have no backlog for inboxes. It must have none for webhooks and named consumers either,
+// unless it was deleted earlier than before (Unix milliseconds).
 func Removable(r Reader, i Info, before int64) bool {
 	_, tells := OwedOf(r, Inboxes, i.ID)
 	_, owes := OwedOf(r, Webhooks, i.ID)

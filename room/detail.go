@@ -5,30 +5,30 @@ import (
 	"reflect"
 )
 
-// Detail is what a command says besides its text. Which fields a kind takes is in sayings;
-// the others are zero.
+// Detail holds the optional fields of a command or event. Each Kind allows only some of them; the
+// others must be zero.
 type Detail struct {
 	Target  uint64 // the seq of the message that is changed
-	Upto    uint64 // the seq of the last one, if it is a range; 0 = only Target
-	ReplyTo uint64 // the seq of the message that is answered
-	Thread  uint64 // the seq of the message under which this one stands
+	Upto    uint64 // the last seq of a range that starts at Target; 0 = only Target
+	ReplyTo uint64 // the seq of the message that this one replies to
+	Thread  uint64 // the seq of the root message of this message's thread
 
-	Subject string // the user whom it is about; of a message, its edit or a Leave only servers say so
-	Role    Role   // that Subject gets
-	Until   uint64 // when it ends, Unix milliseconds; 0 = it ends now
+	Subject string // the user concerned; on a Message, Edit or Leave it needs Command.Rank Owner
+	Role    Role   // the role that Appoint gives to Subject
+	Until   uint64 // Unix milliseconds: end of a Mute (0 = unmute), send time of a Later, time of a Seen
 	Key     string // a reaction, or the name of a setting
-	Undo    bool   // the opposite: a reaction taken back, a pin or a ban lifted
+	Undo    bool   // reverses the command: removes a reaction, a pin or a ban
 
-	Mentions []string // users, each once
-	Everyone Role     // mentions also all who have this role or a higher one
-	Here     bool     // Everyone means those who are there now; it counts for all, as nobody here knows who is
-	Silent   bool     // nobody is to be alerted
-	TTL      uint64   // seconds after which the text is gone
+	Mentions []string // the mentioned users, without duplicates
+	Everyone Role     // also mentions all users with at least this role
+	Here     bool     // Everyone is meant for online users; rooms do not track presence, so all are mentioned
+	Silent   bool     // the message triggers no alerts
+	TTL      uint64   // seconds after which the message is deleted
 
-	Conversation *Conversation // what an inbox knows of one
+	Conversation *Conversation // in an inbox: the conversation that the event is about
 
-	// Sent is when it was said in another system, Unix milliseconds: it is history from there, of
-	// which nobody is told. It is no part of what was said.
+	// Sent is the original time, in Unix milliseconds, of an event imported from another system.
+	// Imported events trigger no notifications. Sent is not part of the payload hash.
 	Sent uint64
 
 	Stream *Stream // of a streamed message, and of the edits that restart or end it
@@ -38,23 +38,22 @@ type Detail struct {
 	Forward     *Forward // where a forwarded message comes from
 }
 
-// The bounds of a Detail.
+// Limits of a Detail.
 const (
 	// MentionedUsers bounds the users that one message mentions.
 	MentionedUsers = 50
 	// KeyBytes bounds a reaction, and the name of a setting.
 	KeyBytes = 64
-	// RangeEvents bounds the events in the range that one Recall takes back, or that expire.
+	// RangeEvents limits the number of events that one Recall or Expire covers.
 	RangeEvents = 1000
-	// LongestTTL is ten years, in seconds.
+	// LongestTTL is the maximum of Detail.TTL: ten years, in seconds.
 	LongestTTL = 10 * 365 * 24 * 3600
 	// lastSeq is above all seqs: JSON carries no greater number exactly.
 	lastSeq = 1 << 53
 )
 
-// field is one of Detail. The numbers are those of the encoding, where only those fields are
-// that say something, in this order: a byte, then a uvarint, or its length and a string. Each
-// mention is a field of its own.
+// field is the tag of a Detail field. The encoding has only the non-zero fields, in tag order: a
+// tag byte, then a uvarint or a length-prefixed string. Each mention is a separate field.
 type field byte
 
 const (
@@ -69,11 +68,11 @@ const (
 	fieldHere
 	fieldSilent
 	fieldTTL
-	fieldSubject // the first one that is a string
+	fieldSubject // this and all later fields are encoded as strings
 	fieldKey
 	fieldMention
 	fieldConversation
-	fieldSent // a number all the same, as those came before
+	fieldSent // a number wrapped in a string
 	fieldStream
 	fieldMetadata
 	fieldAttachments
@@ -143,7 +142,7 @@ func (d *Detail) append(dst []byte) []byte {
 	return dst
 }
 
-// decodeDetail decodes what append made, false for anything else.
+// decodeDetail decodes what append made. ok is false for any other input.
 func decodeDetail(b string) (d *Detail, ok bool) {
 	if b == "" {
 		return nil, true
@@ -180,26 +179,26 @@ func decodeDetail(b string) (d *Detail, ok bool) {
 	d = n.detail()
 	d.Subject, d.Key, d.Mentions, d.Conversation, d.Sent = texts.Subject, texts.Key, texts.Mentions, texts.Conversation, texts.Sent
 	d.Stream, d.Metadata, d.Attachments, d.Forward = texts.Stream, texts.Metadata, texts.Attachments, texts.Forward
-	return d, string(d.append(nil)) == b // there is one form
+	return d, string(d.append(nil)) == b // accept only the canonical encoding
 }
 
-// words returns what d says besides when that was, nil if it is nothing.
-func (d *Detail) words() *Detail {
+// withoutSent returns d with Sent cleared, or nil if it has no other field.
+func (d *Detail) withoutSent() *Detail {
 	if !d.Imported() {
 		return d
 	}
-	words := *d
-	if words.Sent = 0; len(words.append(nil)) == 0 {
+	rest := *d
+	if rest.Sent = 0; len(rest.append(nil)) == 0 {
 		return nil
 	}
-	return &words
+	return &rest
 }
 
 // Imported reports whether d belongs to history imported from another system. d may be nil.
 func (d *Detail) Imported() bool { return d != nil && d.Sent != 0 }
 
-// saying is what the commands of a kind say: bits for the fields that they may have, and must.
-type saying struct{ may, must uint32 }
+// fieldRule holds the Detail fields that a kind allows and requires, as bit sets.
+type fieldRule struct{ optional, required uint32 }
 
 func bits(all ...field) (set uint32) {
 	for _, f := range all {
@@ -208,36 +207,36 @@ func bits(all ...field) (set uint32) {
 	return set
 }
 
-// sayings has all kinds that make events.
-var sayings = [...]saying{
-	Message: {may: words | bits(fieldSubject, fieldStream, fieldForward)}, Action: {may: words | bits(fieldForward)}, Join: {}, Leave: {may: bits(fieldSubject)}, Create: {},
-	Edit:    {must: bits(fieldTarget), may: bits(fieldEveryone, fieldHere, fieldMention, fieldSubject, fieldStream, fieldMetadata)},
-	Recall:  {must: bits(fieldTarget), may: bits(fieldUpto, fieldSubject, fieldUndo, fieldKey)},
-	React:   {must: bits(fieldTarget, fieldKey), may: bits(fieldUndo)},
-	Pin:     {must: bits(fieldTarget), may: bits(fieldUndo)},
-	Invite:  {must: bits(fieldSubject)},
-	Kick:    {must: bits(fieldSubject)},
-	Ban:     {must: bits(fieldSubject), may: bits(fieldUndo, fieldSilent)},
-	Mute:    {must: bits(fieldSubject), may: bits(fieldUntil)},
-	Appoint: {must: bits(fieldSubject, fieldRole)},
-	Set:     {must: bits(fieldKey)},
-	News:    {must: bits(fieldConversation), may: bits(fieldSilent)},
-	Mark:    {must: bits(fieldConversation, fieldKey)},
-	Later:   {must: bits(fieldConversation, fieldUntil), may: words},
-	Enter:   {must: bits(fieldKey, fieldSubject), may: bits(fieldUndo)},
-	Expire:  {must: bits(fieldTarget, fieldUpto)},
+// fieldRules has an entry for each kind that creates an event.
+var fieldRules = [...]fieldRule{
+	Message: {optional: messageFields | bits(fieldSubject, fieldStream, fieldForward)}, Action: {optional: messageFields | bits(fieldForward)}, Join: {}, Leave: {optional: bits(fieldSubject)}, Create: {},
+	Edit:    {required: bits(fieldTarget), optional: bits(fieldEveryone, fieldHere, fieldMention, fieldSubject, fieldStream, fieldMetadata)},
+	Recall:  {required: bits(fieldTarget), optional: bits(fieldUpto, fieldSubject, fieldUndo, fieldKey)},
+	React:   {required: bits(fieldTarget, fieldKey), optional: bits(fieldUndo)},
+	Pin:     {required: bits(fieldTarget), optional: bits(fieldUndo)},
+	Invite:  {required: bits(fieldSubject)},
+	Kick:    {required: bits(fieldSubject)},
+	Ban:     {required: bits(fieldSubject), optional: bits(fieldUndo, fieldSilent)},
+	Mute:    {required: bits(fieldSubject), optional: bits(fieldUntil)},
+	Appoint: {required: bits(fieldSubject, fieldRole)},
+	Set:     {required: bits(fieldKey)},
+	News:    {required: bits(fieldConversation), optional: bits(fieldSilent)},
+	Mark:    {required: bits(fieldConversation, fieldKey)},
+	Later:   {required: bits(fieldConversation, fieldUntil), optional: messageFields},
+	Enter:   {required: bits(fieldKey, fieldSubject), optional: bits(fieldUndo)},
+	Expire:  {required: bits(fieldTarget, fieldUpto)},
 	Delete:  {},
-	Seen:    {must: bits(fieldKey), may: bits(fieldUntil)},
+	Seen:    {required: bits(fieldKey), optional: bits(fieldUntil)},
 
-	Record:   {must: bits(fieldKey, fieldSubject), may: bits(fieldTarget)},
-	Describe: {must: bits(fieldSubject)},
+	Record:   {required: bits(fieldKey, fieldSubject), optional: bits(fieldTarget)},
+	Describe: {required: bits(fieldSubject)},
 }
 
-// words are the fields of what is said to a room.
-var words = bits(fieldReplyTo, fieldThread, fieldEveryone, fieldHere, fieldSilent, fieldTTL, fieldMention, fieldMetadata, fieldAttachments)
+// messageFields are the optional fields of a message.
+var messageFields = bits(fieldReplyTo, fieldThread, fieldEveryone, fieldHere, fieldSilent, fieldTTL, fieldMention, fieldMetadata, fieldAttachments)
 
-// detailed checks the Detail of a command of one of these kinds.
-func (c *Command) detailed() *Refusal {
+// checkDetail validates c.Detail against the rule for c.Kind.
+func (c *Command) checkDetail() *Refusal {
 	has := uint32(0)
 	for b := c.Detail.append(nil); len(b) > 0; {
 		has |= 1 << b[0]
@@ -247,29 +246,29 @@ func (c *Command) detailed() *Refusal {
 		}
 		b = b[1+size:]
 	}
-	switch s := sayings[c.Kind]; {
+	switch s := fieldRules[c.Kind]; {
 	case c.Detail != nil && has == 0:
 		return refuse(CodeBadRequest, "%v has an empty detail", c.Kind)
-	case c.removed != "" && (c.Kind.notes() || c.Kind == Later):
+	case c.removed != "" && (c.Kind.isInboxState() || c.Kind == Later):
 		return nil
 	case c.removed != "" && c.Kind == React && has&^bits(fieldSent) == bits(fieldTarget):
 	case c.removed != "" && c.Kind == Set && has&^bits(fieldSent) == bits(fieldKey, fieldUndo):
-	case has&s.must != s.must:
+	case has&s.required != s.required:
 		return refuse(CodeBadRequest, "%v is missing a required field, such as its target or subject", c.Kind)
-	case has&^(s.may|s.must) != 0 && (has&^(s.may|s.must) != bits(fieldSent) || c.Kind > Set && c.Kind != Describe):
+	case has&^(s.optional|s.required) != 0 && (has&^(s.optional|s.required) != bits(fieldSent) || c.Kind > Set && c.Kind != Describe):
 		return refuse(CodeBadRequest, "the %v event has a field that its kind does not allow", c.Kind)
-	case !c.Kind.texts() && (c.Type != "" || c.Content != ""):
+	case !c.Kind.hasText() && (c.Type != "" || c.Content != ""):
 		return refuse(CodeBadRequest, "%v must not have content", c.Kind)
 	case has == 0:
 		return nil
 	case c.Kind == Later && !reflect.DeepEqual(c.Detail.Conversation, &Conversation{Room: c.Detail.Conversation.Room}):
 		return refuse(CodeBadRequest, "%v must set only the room of its conversation", c.Kind)
-	case c.Kind <= Edit && c.Detail.Subject != "" && c.Rank < Owner: // which no role in the room gives
+	case c.Kind <= Edit && c.Detail.Subject != "" && c.Rank < Owner: // a role in the room is not enough
 		return refuse(CodeForbidden, "only a backend token can set the subject (a user) of a message")
 	case c.Kind == Leave && c.Detail.Subject != "" && c.Detail.Subject+c.Type+c.Content != c.User:
 		return refuse(CodeBadRequest, "invalid leave event for a user erasure: the subject must be the erased user, and the type and content must be empty")
 	case c.erases():
-		return c.Detail.wellErasing()
+		return c.Detail.wellFormedErasure()
 	case c.Detail.Stream != nil:
 		if r := c.wellFormedStream(); r != nil {
 			return r

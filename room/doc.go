@@ -1,32 +1,73 @@
-// Package room holds the rules of a room: a command goes in, a numbered event
-// comes out, and every replica that applies the same commands has the same
-// room.
+// Package room implements the replicated state machine of a chat room. It turns commands into
+// numbered events, and replicas that apply the same commands have the same room.
 //
-// State is the pure heart: a small value that never grows. What grows with a
-// room's history, its events, receipts and members, is in a Store that the
-// host of a group gives to Machine, which keeps any number of rooms in it.
+// [State] is a small value of fixed size, and [State.Apply] is a pure function. Data that grows,
+// such as events, receipts and members, is in a [Store]. A [Machine] applies the log of one Raft
+// group to all rooms in that group's store. Functions that take a [Reader] query such a store;
+// their decode parameter is [Config.Decode].
 //
-// The package promises:
+// # Guarantees
 //
-//   - The seq of a room's events is 1, 2, 3 … without a hole, and their time
-//     never runs backwards.
-//   - A client_msg_id takes effect once: the same payload again returns the
-//     first ack, another payload is a conflict, for as long as the room lives.
-//     What inboxes are told needs none: told twice it changes nothing.
-//   - The result of a command depends on the commands before it and on the
-//     times they were given, and on nothing else; not on how they were batched.
-//   - A malformed command is a *Refusal, the same on every replica of every
-//     release.
+//   - A room's events have the sequence numbers (seqs) 1, 2, 3 and so on without gaps, and their
+//     times never decrease.
+//   - A user's client_msg_id takes effect once for the life of the room. A retry returns the first
+//     ack, and a different payload is a conflict. Inbox updates are idempotent and need no ID.
+//   - A command's result depends only on the earlier commands and their log times, not on batching.
+//   - A malformed command gets the same [Refusal] on every replica of every release.
 //
-// Where a room lives is not its own affair, but that one id never gets two
-// histories is: a group that was asked by a Claim makes no room any more for
-// who goes by older rules, and one that was told Elsewhere says where a room is.
+// # Edits and access
 //
-// The one panic is for what this release cannot read: a stored value, or a
-// command that a later release has put in the log, by its format, its kind or
-// its access. The host must end: replicas of the later release have applied the
-// command, and one that refused it and went on would be another room. The value
-// of the panic is a *Refusal with code newer_format, or internal if a stored
-// value is damaged. So a door must let in only what DecodeCommand and Validate
-// accept; they never panic.
+// Edits, reactions and invitations are events with their own seq and a [Detail]. [State.Needs]
+// gives the role that a command requires, and [Standing] holds the user's role. The Machine updates
+// the message's [Fold], which [History] returns with the current text. Deleting a message removes
+// its text from the stored event and leaves a hash. [Erasing] and [Leaving] compute the commands
+// that erase a user. A streamed message is an empty message and a final edit; see [Stream].
+//
+// # Inboxes and consumers
+//
+// A user's conversation list is itself a room, the inbox. [Tell] computes each member's update, and
+// the inbox merges updates in any order into one [Conversation] per room. Large rooms do not update
+// every member, and are polled with [Look]. An inbox also holds scheduled messages, device slots,
+// the last-seen time, alerts ([AlertChanges]) and records such as profiles and blocks
+// ([PutRecord]).
+//
+// An event that inboxes, webhooks or a named consumer must receive creates a backlog record
+// ([Owed]) in the same write, so a new leader scans only rooms with a backlog.
+//
+// # Placement and moves
+//
+// Package directory decides which group holds a room; this package ensures that one ID never gets
+// two histories. After a Claim, a group refuses to create rooms under older placement rules. After
+// an Elsewhere, it redirects requests to the room's group. A room moves by replaying its events
+// into the target group; see [Part] and [Arrival].
+//
+// # Panics
+//
+// The package panics on a stored value or logged command that this release cannot read. The process
+// must then exit: newer replicas have applied the command, and skipping it would make this one
+// diverge. The panic value is a *Refusal with code newer_format, or internal for damaged data.
+// Propose a client's command only if [DecodeCommand] and [Command.Validate] accept it; they never
+// panic.
+//
+// # Terms
+//
+// Some exported names differ from the standard terms:
+//
+//	Access            room type
+//	Adopt             import events
+//	Fold              materialized state of a message
+//	Glimpse           last-message preview
+//	Later             scheduled message
+//	Listener          consumer class
+//	Litter            deleted data awaiting purge
+//	News, Tell        inbox update; compute inbox updates
+//	Owed              backlog, consumer offset
+//	Print             content digest
+//	Recall            delete for everyone
+//	Receipt           deduplication record
+//	Said              event with its current state
+//	Scrub             purge from disk
+//	Sealed, Opened    encrypted at rest; decrypted
+//	Standing          membership state
+//	Stay              placement generation: the number of moves
 package room

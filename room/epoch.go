@@ -1,61 +1,62 @@
 package room
 
-// A group that was recovered with loss is in another epoch: its rooms may lack
-// events that somebody has seen, and have others with their seqs. So all of its
-// rooms, those to come included, get another epoch, by one value in the store.
+// A group that is recovered with data loss starts a new epoch, because its rooms may reuse seqs
+// that clients have already seen. One stored value changes the epoch of all its rooms, including
+// future ones.
 
-// tableRenewed is added to the tables of a store: nothing else, the epoch.
+// tableGroupEpoch has a single key, whose value is the group's epoch.
 const (
-	tableRenewed   = 'g'
-	renewedVersion = 1
+	tableGroupEpoch   = 'g'
+	groupEpochVersion = 1
 )
 
 // groupEpoch is the epoch of a group in memory.
 type groupEpoch struct {
-	value uint64
-	known bool // is read from the store
-	news  bool // for who asks with Renewed
+	value   uint64
+	known   bool // value has been loaded from the store
+	changed bool // since the last call of Renewed
 }
 
-// renew begins an epoch of the group. Its command is the first one in it.
+// renew applies a Renew, the first command of a new group epoch.
 func (m *Machine) renew(s Store, c *Command) Result {
-	if c.Placement > m.renewed(s) {
-		m.epoch.value, m.epoch.news = c.Placement, true
-		m.value = appendNumber(m.value[:0], renewedVersion, c.Placement)
-		s.Set([]byte{tableRenewed}, m.value)
+	if c.Placement > m.currentEpoch(s) {
+		m.epoch.value, m.epoch.changed = c.Placement, true
+		m.value = appendNumber(m.value[:0], groupEpochVersion, c.Placement)
+		s.Set([]byte{tableGroupEpoch}, m.value)
 	}
 	return Result{Ack: Ack{Epoch: m.epoch.value}}
 }
 
-func (m *Machine) renewed(r Reader) uint64 {
+func (m *Machine) currentEpoch(r Reader) uint64 {
 	if !m.epoch.known {
-		m.epoch = groupEpoch{value: readRenewed(r), known: true}
+		m.epoch = groupEpoch{value: readGroupEpoch(r), known: true}
 	}
 	return m.epoch.value
 }
 
-// Renewed reports whether the group has begun an epoch since the last call. As
-// Take it is for when the writes of Apply are committed.
+// Renewed reports whether the group has started a new epoch since the last call. Call it after the
+// writes of Apply are committed.
 func (m *Machine) Renewed() bool {
-	news := m.epoch.news
-	m.epoch.news = false
+	news := m.epoch.changed
+	m.epoch.changed = false
 	return news
 }
 
-func readRenewed(r Reader) uint64 {
-	v, ok := r.Get([]byte{tableRenewed})
+func readGroupEpoch(r Reader) uint64 {
+	v, ok := r.Get([]byte{tableGroupEpoch})
 	if !ok {
 		return 0
 	}
-	return must(decodeNumber("group epoch", v, renewedVersion))
+	return must(decodeNumber("group epoch", v, groupEpochVersion))
 }
 
-// Epoch returns the epoch of a room of the group: of one that does not exist, the
-// one that it would be made in. It never falls.
+// Epoch returns a room's epoch, which increases when the room may have lost events, as after
+// recovery from quorum loss. It never decreases. For a room that does not exist, Epoch returns the
+// epoch in which the room would be created.
 func Epoch(r Reader, id ID) uint64 {
 	s, ok := Load(r, id)
 	if !ok {
 		s.Epoch = 1
 	}
-	return s.Epoch + readRenewed(r)
+	return s.Epoch + readGroupEpoch(r)
 }

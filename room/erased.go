@@ -7,18 +7,18 @@ import (
 	"strings"
 )
 
-// Texts go from events, and the events stay: with a hash of what it was, so that the room can be
-// followed from its beginning (docs/adr/0016-deleting-message-text.md).
+// Deletion removes an event's text but keeps the event with its payload hash, so that the room can
+// still be replayed from the start (docs/adr/0016-deleting-message-text.md).
 
-// strip removes from an event what its user has said, and leaves where it stands.
+// strip removes the user's content from e, and keeps its position and references.
 func (e *Event) strip(id ID) {
 	c := e.command(id)
 	payload := c.payload()
 	e.Removed, e.Type, e.Content = string(payload[:]), "", ""
 	if d := e.Detail; d != nil {
-		// Those who were called have to hear that they are not any more.
+		// Keep the mentions: the mentioned users' inboxes must learn of the deletion.
 		e.Detail = &Detail{Target: d.Target, ReplyTo: d.ReplyTo, Thread: d.Thread, Mentions: d.Mentions, Everyone: d.Everyone, Here: d.Here, Sent: d.Sent}
-		if e.Kind.speaks() { // or who applies it again would not know why it is gone
+		if e.Kind.isMessage() { // a replayed erasure must match this event again
 			e.Detail.Subject = d.Subject
 		}
 		if e.Kind == Describe {
@@ -27,7 +27,7 @@ func (e *Event) strip(id ID) {
 		if origin := d.origin(); origin != "" {
 			e.Detail.Forward = &Forward{User: origin}
 		}
-		if e.Kind == Set { // with Undo 0.1.0 refuses it, and does not take it for the end of the setting
+		if e.Kind == Set { // Undo makes 0.1.0 refuse the event instead of clearing the setting
 			e.Detail.Key, e.Detail.Undo = d.Key, true
 		}
 		if len(e.Detail.append(nil)) == 0 {
@@ -36,57 +36,59 @@ func (e *Event) strip(id ID) {
 	}
 }
 
-// hide removes from an event of an inbox what it shows of a message elsewhere.
-func (e *Event) hide(id ID) {
+// stripPreview removes the preview text, title and picture from an inbox event.
+func (e *Event) stripPreview(id ID) {
 	c := e.command(id)
 	payload := c.payload()
 	shown, detail := *e.Detail.Conversation, *e.Detail
-	shown.Last.Text, shown.Last.Preview, shown.Title, shown.Picture = "", "", "", "" // nothing of it is sealed anew
+	shown.Last.Text, shown.Last.Preview, shown.Title, shown.Picture = "", "", "", "" // stripped events are never re-encrypted
 	detail.Conversation, e.Detail, e.Removed = &shown, &detail, string(payload[:])
 }
 
-// Who was erased in an app is remembered in a room that only its server reads, by a message for each
-// time, and so are rooms that were deleted, by an action. Backups have it like any other room, and who restores one goes by it.
+// eraser is the system user that writes to ErasedRoom.
 const eraser = "starling/erased"
 
-// ErasedRoom is the id of that room.
+// ErasedRoom is the ID of the room that logs an app's erasures: a Message for each erased user, and
+// an Action for each deleted room. Only the app's backend can read it. Backups include it, and a
+// restore uses it to omit erased data.
 var ErasedRoom = DirectID(eraser, eraser)
 
-// Erase returns the command that notes that all goes that a user has said until now. Who it is
-// stands in the type, since that is not sealed: a restore has no keys.
+// Erase returns the command that records in ErasedRoom that a user's content up to now is erased.
+// The user ID is stored in Type, which is not encrypted, because a restore has no keys.
 func Erase(app, user, clientMsgID string) Command {
 	return Command{
 		ID: ID{app, ErasedRoom}, User: eraser, ClientMsgID: clientMsgID, Kind: Message, Type: user, Rank: Owner, Detail: &Detail{Silent: true},
 	}
 }
 
-// EraseRoom returns the command that notes that a room was deleted.
+// EraseRoom returns the command that records in ErasedRoom that a room was deleted.
 func EraseRoom(i Info) Command {
 	c := Erase(i.ID.App, i.ID.Room, i.State.MsgID())
 	c.Kind = Action
 	return c
 }
 
-// EraseTitle returns the command that notes that no inbox shows any more what a Recall has taken from
-// the title or picture of a room. Inboxes do not know whose these are.
+// EraseTitle returns the command that records in ErasedRoom that a room's title or picture was
+// erased, so that a restore removes the copies in inboxes. This needs its own record because
+// inboxes do not store who set a title or picture.
 func EraseTitle(id ID, msgID string) Command { return Erase(id.App, titleOf(id.Room), msgID) }
 
-// titleOf stands for the title and picture of a room where else an erased user does. The id of a room
-// may be too long for that.
+// titleOf returns the pseudo user under which EraseTitle records a room. It is a hash, because a
+// room ID can be longer than a user ID.
 func titleOf(room string) string { return fmt.Sprintf("%s/%x", eraser, sha256.Sum256([]byte(room))) }
 
-// Erased are users of an app, and until when all is gone that they had said, Unix milliseconds; and
-// rooms that were deleted, behind deletedRoom.
+// Erased maps an app's erased users to the time, in Unix milliseconds, up to which their content is
+// deleted. It also holds deleted rooms, under keys that cannot be user IDs.
 type Erased map[string]int64
 
-// deletedRoom is in no name of a user.
+// deletedRoom prefixes the keys of rooms in Erased. No user ID contains it.
 const deletedRoom = "\x00"
 
-// NoteRoom adds a room that was deleted.
+// NoteRoom records that a room was deleted at ts, in Unix milliseconds.
 func (x Erased) NoteRoom(room string, ts int64) { x[deletedRoom+room] = max(x[deletedRoom+room], ts) }
 
-// Rooms yields the rooms that are gone with all that was in them until then: those that were deleted,
-// and the inboxes of users.
+// Rooms yields the deleted rooms and the inboxes of erased users, each with the time up to which
+// all of its content is deleted.
 func (x Erased) Rooms() iter.Seq2[string, int64] {
 	return func(yield func(string, int64) bool) {
 		for who, until := range x {
@@ -101,7 +103,7 @@ func (x Erased) Rooms() iter.Seq2[string, int64] {
 	}
 }
 
-// Note adds what an event of ErasedRoom says.
+// Note adds to x the erased user or deleted room that e, an event of ErasedRoom, records.
 func (x Erased) Note(e *Event) {
 	if e.Kind == Message && e.Type != "" {
 		x[e.Type] = max(x[e.Type], e.TS)
@@ -111,8 +113,9 @@ func (x Erased) Note(e *Event) {
 	}
 }
 
-// Forget removes from an event what these users had said, as a Recall of all that is of one does, or what
-// an inbox knows of a deleted room, and reports whether there was something. For who applies the events again it is the same room.
+// Forget removes from e the content of the erased users in x and, if e is an inbox event, any data
+// about a deleted room. It reports whether it removed anything. The event keeps its payload hash,
+// so a replay gives the same room digest.
 func (x Erased) Forget(id ID, e *Event) bool {
 	gone := func(user string, ts int64) bool {
 		until, erased := x[user]
@@ -122,7 +125,7 @@ func (x Erased) Forget(id ID, e *Event) bool {
 	if d == nil {
 		d = new(Detail)
 	}
-	if c := d.Conversation; c != nil && e.Kind.notes() && gone(deletedRoom+c.Room, e.TS) {
+	if c := d.Conversation; c != nil && e.Kind.isInboxState() && gone(deletedRoom+c.Room, e.TS) {
 		e.strip(id)
 		return true
 	}
@@ -130,7 +133,7 @@ func (x Erased) Forget(id ID, e *Event) bool {
 		ts := int64(c.Last.TS)
 		shows := e.Shows(c.Last.User) && (gone(c.Last.User, ts) || gone(c.Last.Origin, ts)) || c.Title+c.Picture != "" && gone(titleOf(c.Room), e.TS)
 		if shows {
-			e.hide(id)
+			e.stripPreview(id)
 		}
 		return shows
 	}
@@ -139,7 +142,7 @@ func (x Erased) Forget(id ID, e *Event) bool {
 		return true
 	}
 	for _, user := range [...]string{e.User, d.Subject, d.origin()} {
-		if _, some := e.goesBy(user); gone(user, e.TS) && (some || e.Kind == Edit && e.Removed == "") {
+		if _, some := e.erasureFor(user); gone(user, e.TS) && (some || e.Kind == Edit && e.Removed == "") {
 			e.strip(id)
 			return true
 		}
@@ -147,20 +150,21 @@ func (x Erased) Forget(id ID, e *Event) bool {
 	return false
 }
 
-// Follow keeps in who those of x of whom a room may know something after an event, save since they left it
-// as who is erased does.
-func (x Erased) Follow(id ID, e *Event, who Erased) {
+// Follow tracks which erased users may still have membership state in room id. Call it for each
+// event in order. It adds to present the users of x whom e involved before their erasure, and
+// removes a user when e is the Leave event of their erasure.
+func (x Erased) Follow(id ID, e *Event, present Erased) {
 	subject := ""
 	if e.Detail != nil {
 		subject = e.Detail.Subject
 	}
 	if e.Kind == Leave && subject != "" {
-		delete(who, subject)
+		delete(present, subject)
 		return
 	}
 	for _, user := range append(Parties(id.Room), e.User, subject) {
 		if until, erased := x[user]; erased && e.TS <= until {
-			who[user] = until
+			present[user] = until
 		}
 	}
 }

@@ -134,10 +134,10 @@ func TestErasedIsNotAdoptedFromBefore(t *testing.T) {
 		p.Events = append(p.Events, decodeJSON(t, b))
 	}
 	c, _ := p.Command()
-	for _, c.bringsErased = range []bool{false, true} {
+	for _, c.containsErasure = range []bool{false, true} {
 		r := NewMachine(Config{Encode: encodeJSON, Decode: parseJSON}).Apply(newMemory(), 1, [][]byte{c.Append(nil)})[0].(Result)
-		if (r.Refusal == nil) != c.bringsErased {
-			t.Errorf("of the new format: %v, and refused with %v", c.bringsErased, r.Refusal)
+		if (r.Refusal == nil) != c.containsErasure {
+			t.Errorf("of the new format: %v, and refused with %v", c.containsErasure, r.Refusal)
 		}
 	}
 }

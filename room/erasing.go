@@ -5,31 +5,33 @@ import (
 	"slices"
 )
 
-// All that one user has said goes by Recalls of which they are the subject: a plain one takes their
-// messages, one with Undo their reactions, and one with a Key what they have set that setting to. The
-// last two are for nodes alone (docs/adr/0023-erasing-reactions-and-settings.md).
+// A user's content is erased by Recalls with that user as Subject. A plain one deletes their
+// messages, one with Undo their reactions, and one with a Key the values that they gave that
+// setting. Only nodes may send the last two (docs/adr/0023-erasing-reactions-and-settings.md).
 
-// Erasure is one of these Recalls.
+// Erasure describes one Recall command that erases a user's messages, reactions or setting values
+// from a range of events.
 type Erasure struct {
 	Detail
-	// Shown is the msg_id of a title or picture that it is of, which inboxes show until they have heard
-	// of the Recall; else "". Such a one is found each time, gone or not, since they may not have.
+	// Shown is the msg_id of the erased event if that set the room's title or picture, and ""
+	// otherwise. Erasing returns such an Erasure even if the value is already deleted, because
+	// inboxes may still have copies.
 	Shown string
 }
 
-// erasingBytes bounds what is in memory of the events that are looked at.
+// erasingBytes limits the size of the events that one call of Erasing reads.
 const erasingBytes = 1 << 20
 
-// Erasing returns by what all goes that a user has said in the events of a room after one, and up to which
-// event that is: no further than one Recall reaches.
+// Erasing returns the Recalls needed to erase a user's content from the events in (after, upto]. It
+// examines at most RangeEvents events; to continue, call it again with upto as after.
 func Erasing(r Reader, decode func([]byte) (Event, error), id ID, user string, after uint64) (all []Erasure, upto uint64) {
 	upto = after
 	for _, b := range Read(r, id, after, RangeEvents, erasingBytes) {
 		e := must(decode(b))
-		by, some := e.goesBy(user)
+		by, some := e.erasureFor(user)
 		by.Target, by.Upto, upto = e.Seq, e.Seq, e.Seq
 		switch i := slices.IndexFunc(all, func(x Erasure) bool { return x.Undo == by.Undo && x.Key == by.Key }); {
-		case inInboxes(by.Key) && by.takes(Recall, &e, &Fold{}):
+		case inInboxes(by.Key) && by.deletes(Recall, &e, &Fold{}):
 			all = append(all, Erasure{by, e.MsgID})
 		case some && i < 0:
 			all = append(all, Erasure{Detail: by})
@@ -40,49 +42,49 @@ func Erasing(r Reader, decode func([]byte) (Event, error), id ID, user string, a
 	return all, upto
 }
 
-// goesBy returns, but for its range, the Recall that takes from an event what a user has said, or what was
-// said about them; some is false if it has nothing of that. Rules that they gave a room stay.
-func (e *Event) goesBy(user string) (d Detail, some bool) {
+// erasureFor returns the Detail, without a range, of the Recall that removes from e the content by
+// or about a user. some is false if e has none. Room rules that the user has set remain.
+func (e *Event) erasureFor(user string) (d Detail, some bool) {
 	d = Detail{Subject: user, Undo: e.Kind == React}
 	if e.Kind == Set && !IsRule(e.Detail.Key) {
 		d.Key = e.Detail.Key
 	}
-	return d, e.Shows(user) || e.Removed == "" && d.takes(Recall, e, &Fold{})
+	return d, e.Shows(user) || e.Removed == "" && d.deletes(Recall, e, &Fold{})
 }
 
-// erases reports whether a Recall that says d is of reactions or of a setting.
+// erases reports whether a Recall with d erases reactions or a setting.
 func (d *Detail) erases() bool { return d != nil && (d.Undo || d.Key != "") }
 
-// wellErasing is wellFormed of such a one.
-func (d *Detail) wellErasing() *Refusal {
+// wellFormedErasure validates the Detail of a Recall that erases reactions or a setting.
+func (d *Detail) wellFormedErasure() *Refusal {
 	if d.Subject == "" || d.Undo && d.Key != "" || IsRule(d.Key) {
 		return refuse(CodeBadRequest, "an erasure must name one user's reactions, or a setting that is not a room rule")
 	}
 	return d.wellFormed()
 }
 
-// Erases reports whether an encoded command is such a Recall, or brings a room in which one has taken
-// something. Replicas of release 0.1.0 cannot apply it, and end.
+// Erases reports whether an encoded command erases a user's reactions or setting values, or imports
+// events affected by such an erasure. A replica of release 0.1.0 exits on such a command.
 func Erases(command []byte) bool {
 	_, command = cutConsumers(command)
 	return len(command) > 0 && command[0] == erasesVersion
 }
 
-func (c *Command) erases() bool { return c.Kind == Recall && c.Detail.erases() || c.bringsErased }
+func (c *Command) erases() bool { return c.Kind == Recall && c.Detail.erases() || c.containsErasure }
 
-// erased reports whether an event is such a Recall, or what one has left.
-func erased(k Kind, d *Detail, removed string) bool {
+// involvesErasure reports whether an event erases reactions or a setting, or was erased that way.
+func involvesErasure(k Kind, d *Detail, removed string) bool {
 	return k == Recall && d.erases() || removed != "" && (k == React || k == Set)
 }
 
-// unreact has the user of a reaction not have reacted to its message in any way. Where the room is made
-// anew the event says no more how that was, nor who was first: so the others are put in order.
+// unreact removes all reactions of e's user from e's target. It sorts the remaining reactions,
+// because a replay cannot recover their original order from the stripped events.
 func (m *Machine) unreact(s Store, id ID, e *Event) {
 	seq := e.Detail.Target
-	m.refold(s, id, seq, func(f *Fold) {
+	m.updateFold(s, id, seq, func(f *Fold) {
 		for _, reaction := range reactionsOf(s, id, seq, e.User) {
 			s.Delete(appendReactionKey(id, seq, e.User, reaction))
-			if f.reaction(reaction) >= 0 { // else the message was taken back
+			if f.reaction(reaction) >= 0 { // false if the message was deleted
 				f.react(reaction, true)
 			}
 		}

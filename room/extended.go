@@ -33,7 +33,7 @@ func (d *Detail) wellFormedExtras() *Refusal {
 	return d.Forward.wellFormed()
 }
 
-// validateExtras holds the rules for them that apply only to a client's plain command.
+// validateExtras holds the rules for those fields that apply only before encryption.
 func (c *Command) validateExtras() *Refusal {
 	d := c.Detail
 	switch {
@@ -57,8 +57,8 @@ func (c *Command) validateExtras() *Refusal {
 	return validateMetadata(d.Metadata)
 }
 
-// rewordExtras is reword for metadata and attachments.
-func (d *Detail) rewordExtras(fn func(text string) string) *Detail {
+// mapExtraTexts is mapTexts for metadata and attachments.
+func (d *Detail) mapExtraTexts(fn func(text string) string) *Detail {
 	if d == nil || d.Metadata == "" && d.Attachments == "" {
 		return d
 	}

@@ -5,44 +5,44 @@ import (
 	"slices"
 )
 
-// Fold is what later events have made of a message. It follows from them; it is kept so that
-// nobody has to read them to know.
+// Fold is the materialized state of a message: the combined effect of later edits, reactions, pins,
+// replies and deletion. It is stored so that readers need not scan those events.
 type Fold struct {
-	Edits    []uint64 // the seqs of the last EditsKept edits, whose texts are kept until it is taken back
-	Versions uint64   // how often it was edited
-	Recalled uint64   // the seq by which it was taken back; its text is gone
-	Pinned   uint64   // the seq by which it was pinned
+	Edits    []uint64 // the seqs of the last EditsKept edits, whose texts are kept until the message is deleted
+	Versions uint64   // the total number of edits
+	Recalled uint64   // the seq of the event that deleted the message, or 0
+	Pinned   uint64   // the seq of the event that pinned the message, or 0
 
-	Reactions []Reaction // in the order in which they came up
+	Reactions []Reaction // in order of first use
 
-	// Of the thread under it: how many messages are there, the last one, and some of those who
-	// wrote them.
+	// Replies counts the messages in this message's thread, and LastReply is the seq of the newest.
+	// Repliers lists the first RepliersNamed distinct authors.
 	Replies, LastReply uint64
 	Repliers           []string
 }
 
-// Reaction is how many users have reacted in one way.
+// Reaction is one reaction to a message, such as an emoji, and the number of users who added it.
 type Reaction struct {
 	Key   string
 	Count uint64
 }
 
-// The bounds of what is kept of messages and rooms.
+// Limits of messages and rooms.
 const (
-	EditsOfMessage     = 1000
-	EditsKept          = 50
-	ReactionsOfMessage = 64 // different ones; each by any number of users
-	RepliersNamed      = 5
-	PinsOfRoom         = 100
-	SettingsOfRoom     = 64
-	SettingBytes       = 4 << 10
+	EditsOfMessage     = 1000    // edits of one message
+	EditsKept          = 50      // edits of one message whose texts are kept
+	ReactionsOfMessage = 64      // distinct reactions to one message, each by any number of users
+	RepliersNamed      = 5       // the length of Fold.Repliers
+	PinsOfRoom         = 100     // pinned messages in one room
+	SettingsOfRoom     = 64      // settings of one room
+	SettingBytes       = 4 << 10 // the size of a setting's value
 )
 
 func (f *Fold) reaction(key string) int {
 	return slices.IndexFunc(f.Reactions, func(r Reaction) bool { return r.Key == key })
 }
 
-// react counts one more who has reacted in a way, or one less.
+// react increments the count of a reaction, or decrements it if undo is set.
 func (f *Fold) react(key string, undo bool) {
 	i := f.reaction(key)
 	switch {
@@ -57,7 +57,7 @@ func (f *Fold) react(key string, undo bool) {
 	}
 }
 
-// reply notes a message in the thread.
+// reply records a reply in the thread.
 func (f *Fold) reply(e *Event) {
 	f.Replies++
 	f.LastReply = e.Seq

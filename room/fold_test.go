@@ -243,7 +243,7 @@ func sameAnew(t *testing.T, s *memory, id ID) {
 func keysOfRoom(s *memory, id ID) map[string]string {
 	all := map[string]string{}
 	for k, v := range s.data {
-		if k[0] != tableUntold && k[0] != tableOwed && strings.HasPrefix(named(k), string(appendKey(nil, 0, id)[1:])) {
+		if k[0] != tableInboxBacklog && k[0] != tableWebhookBacklog && strings.HasPrefix(named(k), string(appendKey(nil, 0, id)[1:])) {
 			all[k] = string(v)
 		}
 	}

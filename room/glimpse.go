@@ -5,41 +5,41 @@ import (
 	"unicode/utf8"
 )
 
-// glimpsed bounds the events among which the last message is looked for: people may come and go,
-// and one Recall can delete RangeEvents messages.
-const glimpsed = 200 + RangeEvents
+// maxPreviewScan limits the events searched for the last message. It allows for joins and leaves,
+// and for one Recall of RangeEvents messages.
+const maxPreviewScan = 200 + RangeEvents
 
-// glimpsePage bounds the events that are read at once for that.
-const glimpsePage = 64
+// previewPageSize limits the events that the search reads at once.
+const previewPageSize = 64
 
-// glimpse returns the last message of the room up to the head that was not deleted.
-func (t *telling) glimpse() Glimpse {
-	// Mostly the first event is the one, so pages start small and double.
-	for before, limit, seen := t.head+1, 1, 0; seen < glimpsed; limit = min(2*limit, glimpsePage) {
-		said, _, _ := History(t, t.decode, t.id, Range{Before: before, Newest: true, Limit: limit, Bytes: math.MaxInt, Now: t.state.TS, Hidden: t.hidden})
-		if len(said) == 0 {
+// lastMessage returns the preview of the last undeleted message up to t.head.
+func (t *fanout) lastMessage() Glimpse {
+	// The newest event usually matches, so pages start small and double.
+	for before, limit, seen := t.head+1, 1, 0; seen < maxPreviewScan; limit = min(2*limit, previewPageSize) {
+		events, _, _ := History(t, t.decode, t.id, Range{Before: before, Newest: true, Limit: limit, Bytes: math.MaxInt, Now: t.state.TS, Hidden: t.hidden})
+		if len(events) == 0 {
 			break
 		}
-		for i := len(said) - 1; i >= 0; i-- {
-			if e := &said[i]; e.Kind.speaks() && !e.Gone {
-				return t.glimpseOf(&e.Event)
+		for i := len(events) - 1; i >= 0; i-- {
+			if e := &events[i]; e.Kind.isMessage() && !e.Gone {
+				return t.previewOf(&e.Event)
 			}
 		}
-		before, seen = said[0].Seq, seen+len(said)
+		before, seen = events[0].Seq, seen+len(events)
 	}
 	return Glimpse{}
 }
 
-// shown returns what lists show of a message: no text if it is about a user, since that would not be
-// found there when all of that user has to go.
-func (e *Event) shown() string {
+// previewContent returns the start of e's content. It returns "" for a message with a Subject,
+// because erasing that user would not find the copies in inboxes.
+func (e *Event) previewContent() string {
 	if e.Detail != nil && e.Detail.Subject != "" {
 		return ""
 	}
 	return shortened(e.Content)
 }
 
-// shortened returns the beginning of a text, whole characters of it.
+// shortened truncates text to GlimpseBytes, at a character boundary.
 func shortened(text string) string {
 	if len(text) <= GlimpseBytes {
 		return text

@@ -2,11 +2,11 @@ package room
 
 import "slices"
 
-// HiddenRanges is how many ranges of a room may be hidden from one user. Ranges that touch are one.
+// HiddenRanges limits the ranges of events that a user can hide in one room. Adjacent ranges merge.
 const HiddenRanges = 200
 
-// Hidden is what a user wants to see no more of a room, as ranges of events: the seqs of the first
-// and the last one of each, in order. Their inbox knows it, and nobody else.
+// Hidden lists the events of a room that one user has hidden from their own view. It holds
+// ascending pairs of seqs: the first and last of each range. Only the user's inbox stores it.
 type Hidden []uint64
 
 // cover returns the range that an event is in.
@@ -37,7 +37,7 @@ func (h Hidden) with(first, last uint64) Hidden {
 	return slices.Concat(h[:from], Hidden{first, last}, h[to:])
 }
 
-// upto returns what of h is not after an event.
+// upto returns h truncated after seq.
 func (h Hidden) upto(seq uint64) Hidden {
 	var is Hidden
 	for i := 0; i < len(h) && h[i] <= seq; i += 2 {

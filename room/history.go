@@ -7,35 +7,37 @@ import (
 	"slices"
 )
 
-// Said is an event as later ones have left it. A message has the text that it has now.
+// Said is an event with all later changes applied. An edited message has its current text.
 type Said struct {
 	Event
 	Fold
-	Edited int64    // when it got its text, Unix milliseconds; 0 = it is the first one
-	Mine   []string // how the reader has reacted
-	Gone   bool     // the text is not there any more: it was taken back, or its time is over
+	Edited int64    // the time of the last edit, in Unix milliseconds; 0 = never edited
+	Mine   []string // the reactions that Range.Reader has added
+	Gone   bool     // the text is absent, because the message was deleted or its TTL has passed
 }
 
-// Range is a part of what stands in a room, or in one of its threads: messages, and who came,
-// went and was given which role. What changes a message is not there by itself.
+// Range selects a page of the history of a room or thread; see [History].
 type Range struct {
-	After, Before uint64 // what has a seq between the two; Before = 0 is up to the last
-	Newest        bool   // take those next to Before, if there are too many, not those next to After
-	Thread        uint64 // the seq of its first message; 0 = the room itself
-	Pinned        bool   // only what is pinned: messages, also those in threads, or conversations
-	Reader        string // for Said.Mine; "" = nobody
-	Now           int64  // what has a ttl is gone at its end, Unix milliseconds
-	Limit, Bytes  int    // of what is returned; one event comes whatever its size
-	Hidden        Hidden // what the reader does not want to see
+	After, Before uint64 // exclusive bounds on seq; Before = 0 means no upper bound
+	Newest        bool   // if not all events fit, return the newest instead of the oldest
+	Thread        uint64 // the seq of the thread's root message; 0 = the room's main timeline
+	Pinned        bool   // only pinned messages, including those in threads; in an inbox, pinned conversations
+	Reader        string // the reading user, for Said.Mine; may be empty
+	Now           int64  // the time against which TTLs are checked, in Unix milliseconds
+	Limit, Bytes  int    // the maximum count and total size; the first event may exceed Bytes
+	Hidden        Hidden // events to omit
 }
 
-// lookedAt bounds the events that are read for one page: there may be many that only change
-// others.
-const lookedAt = 4000
+// maxHistoryScan limits the events read for one page, since many may be omitted from it.
+const maxHistoryScan = 4000
 
-// History returns what stands in a range, in order of seq, and up to where that is all: nothing
-// else is from seq first to seq last. Who wants more asks for what is before or after.
-func History(r Reader, decode func([]byte) (Event, error), id ID, in Range) (said []Said, first, last uint64) {
+// History returns a page of a room's events in seq order. Edits, deletions, reactions and pins are
+// applied to their messages instead of being listed. For an inbox, it returns the latest event of
+// each conversation, and the scheduled messages.
+//
+// The page is complete for the seqs from first to last. To continue, request the events before
+// first or after last.
+func History(r Reader, decode func([]byte) (Event, error), id ID, in Range) (events []Said, first, last uint64) {
 	head := uint64(0)
 	if s, ok := Load(r, id); ok {
 		head, in.After = s.Head, max(in.After, s.Cut, s.Anew(r, id, in.Reader))
@@ -59,10 +61,10 @@ func History(r Reader, decode func([]byte) (Event, error), id ID, in Range) (sai
 	} else {
 		h.forward()
 	}
-	for i := range h.said {
-		h.fold(&h.said[i])
+	for i := range h.events {
+		h.fold(&h.events[i])
 	}
-	return h.said, h.first, h.last
+	return h.events, h.first, h.last
 }
 
 // Folded returns one message, also of a thread, as History would. It uses the fields Reader, Now and
@@ -73,7 +75,7 @@ func Folded(r Reader, decode func([]byte) (Event, error), id ID, seq uint64, in 
 	if seq <= max(s.Cut, s.Anew(r, id, in.Reader)) || in.Hidden.Covers(seq) {
 		return Said{}, false
 	}
-	if message.Event, _ = loadEvent(r, decode, id, seq); !message.Kind.speaks() {
+	if message.Event, _ = loadEvent(r, decode, id, seq); !message.Kind.isMessage() {
 		return Said{}, false
 	}
 	h := history{Reader: r, decode: decode, id: id, in: in}
@@ -98,23 +100,23 @@ type history struct {
 	decode      func([]byte) (Event, error)
 	id          ID
 	in          Range
-	index       []byte // before the seqs of what stands there, if that is not all; else nil
-	said        []Said
+	index       []byte // the key prefix of the index to iterate; nil = all events
+	events      []Said
 	size        int
 	first, last uint64
 }
 
-// takes adds an event, if it stands there, and returns false if there is no place for it.
-func (h *history) takes(e Event, size int) bool {
+// add appends e to the page if it belongs there. It returns false if the page is full.
+func (h *history) add(e Event, size int) bool {
 	inThread := e.Detail != nil && e.Detail.Thread != 0
 	if e.Kind >= Edit && e.Kind <= Pin || e.Kind == Expire || e.Kind == Describe || h.in.Thread == 0 && inThread && !h.in.Pinned {
 		return true
 	}
-	if n := len(h.said); n >= h.in.Limit || n > 0 && h.size+size > h.in.Bytes {
+	if n := len(h.events); n >= h.in.Limit || n > 0 && h.size+size > h.in.Bytes {
 		return false
 	}
 	h.size += size
-	h.said = append(h.said, Said{Event: e})
+	h.events = append(h.events, Said{Event: e})
 	return true
 }
 
@@ -129,7 +131,7 @@ func (h *history) forward() {
 			continue
 		}
 		e, size := h.load(seq)
-		if n >= lookedAt || !h.takes(e, size) {
+		if n >= maxHistoryScan || !h.add(e, size) {
 			h.last = seq - 1
 			return
 		}
@@ -148,13 +150,13 @@ func (h *history) backward() {
 			continue
 		}
 		e, size := h.load(seq)
-		if n >= lookedAt || !h.takes(e, size) {
+		if n >= maxHistoryScan || !h.add(e, size) {
 			h.first = seq + 1
 			break
 		}
 		at = seq
 	}
-	slices.Reverse(h.said)
+	slices.Reverse(h.events)
 }
 
 // next returns the seq of the event after one, in the room or the thread.
@@ -196,13 +198,13 @@ func (h *history) load(seq uint64) (e Event, size int) {
 	return must(h.decode(v[1:])), len(v)
 }
 
-// fold has a message say what it says now.
+// fold applies later changes to a message.
 func (h *history) fold(s *Said) {
-	if !s.Kind.speaks() {
+	if !s.Kind.isMessage() {
 		return
 	}
 	if s.Fold = loadFold(h, h.id, s.Seq); s.Recalled != 0 {
-		s.Edits = nil // they only say whom the message was for
+		s.Edits = nil // they now hold only mentions
 	}
 	if n := len(s.Edits); n > 0 {
 		e, _ := h.load(s.Edits[n-1])
@@ -210,7 +212,7 @@ func (h *history) fold(s *Said) {
 		if e.Type != "" {
 			s.Type = e.Type
 		}
-		s.Detail = s.Detail.mentioning(e.Detail)
+		s.Detail = s.Detail.withMentionsOf(e.Detail)
 		s.Detail.Stream = e.Detail.stream()
 		s.Detail.Metadata = cmp.Or(e.Detail, s.Detail).Metadata
 	}
@@ -221,13 +223,13 @@ func (h *history) fold(s *Said) {
 		s.Type, s.Content, s.Gone = "", "", true
 	}
 	if s.Gone = s.Gone || s.Removed != ""; s.Gone && s.Detail != nil {
-		s.Detail = s.Detail.mentioning(nil)
+		s.Detail = s.Detail.withMentionsOf(nil)
 		s.Detail.Stream, s.Detail.Metadata, s.Detail.Attachments, s.Detail.Forward = nil, "", "", nil
 	}
 }
 
-// mentioning returns d with the mentions of an edit instead of its own.
-func (d *Detail) mentioning(edit *Detail) *Detail {
+// withMentionsOf returns a copy of d with the mentions of edit.
+func (d *Detail) withMentionsOf(edit *Detail) *Detail {
 	var is Detail
 	if d != nil {
 		is = *d

@@ -5,15 +5,15 @@ import (
 	"reflect"
 )
 
-// An inbox is a room that holds what its user knows of others. Each event about one has all of
-// it and replaces the one before, of which nothing is left but its place; so that an inbox is
-// followed as any other room, and its history is the list of conversations.
+// An inbox is a room that holds a user's conversation list. Each event about a conversation has its
+// complete state, and the previous one is stripped. Clients therefore subscribe to an inbox like
+// any other room, and its history is the list.
 
 // The tables of inboxes.
 const (
-	tableConversation = 'v' // the room that it is of: the seq of the last event about it
-	tableNewest       = 'w' // that seq, big-endian, unless the conversation is over, and those of messages for later: see unread
-	tablePlace        = 'y' // a device: the seq by which a session took its place; nothing: that of the last Seen
+	tableConversation = 'v' // room ID: the seq of the latest event about that room
+	tableNewest       = 'w' // big-endian seq of an active conversation or a scheduled message; see Conversation.unread
+	tableDeviceSlot   = 'y' // device slot: the seq of its last Enter; empty name: the seq of the last Seen
 )
 
 // inboxCommand returns the command that an inbox stores for c, or nil and the outcome if it stores none.
@@ -27,7 +27,7 @@ func (s *State) inboxCommand(c *Command, now int64, f Facts) (*Command, Outcome)
 	if c.Kind == Record {
 		needless, refusal = c.checkRecord(f)
 	} else {
-		c, known, refusal = c.noted(f, now, s.Head+1)
+		c, known, refusal = c.mergeInboxState(f, now, s.Head+1)
 	}
 	switch {
 	case refusal != nil:
@@ -38,11 +38,11 @@ func (s *State) inboxCommand(c *Command, now int64, f Facts) (*Command, Outcome)
 	return c, Outcome{}
 }
 
-// noted returns the command that c becomes: one that has all that the inbox knows then. known
-// is the last event about the room, if c says nothing new. ts is the log's time, and next the inbox's next seq.
-func (c *Command) noted(f Facts, ts int64, next uint64) (told *Command, known uint64, r *Refusal) {
+// mergeInboxState returns c merged with the inbox's current state. If c changes nothing, known is
+// the seq of the event with that state. ts is the log's time, and next the inbox's next seq.
+func (c *Command) mergeInboxState(f Facts, ts int64, next uint64) (merged *Command, known uint64, r *Refusal) {
 	if c.Kind == Seen {
-		return c.seen(f)
+		return c.mergeSeen(f)
 	}
 	if c.Kind == Enter {
 		switch is, seq := f.Place(c.Detail.Key); {
@@ -56,14 +56,14 @@ func (c *Command) noted(f Facts, ts int64, next uint64) (told *Command, known ui
 	n := withoutBlocked(c.Detail.Conversation, f)
 	was, seq := f.Conversation(n.Room)
 	was.Room = n.Room
-	is := was.hear(n)
+	is := was.merge(n)
 	if c.Kind == Mark {
 		is, r = was.mark(c.Detail.Key, n)
 		n = new(Conversation) // the other fields of a client's Mark do not count
 	}
 	raised := is.updateAlerts(&was, n, ts, next)
 	if is.Epoch == was.Epoch && is.Head == was.Head {
-		is.Last, is.Title, is.Picture = was.Last, was.Title, was.Picture // which may be sealed anew, or was taken from here
+		is.Last, is.Title, is.Picture = was.Last, was.Title, was.Picture // they may have been re-encrypted or erased
 	}
 	if is.Hidden.Covers(is.Last.Seq) {
 		is.Last = Glimpse{}
@@ -77,7 +77,7 @@ func (c *Command) noted(f Facts, ts int64, next uint64) (told *Command, known ui
 	now, detail := *c, *c.Detail
 	detail.Conversation, now.Detail = &is, &detail
 	if c.Kind == News && is.Epoch == was.Epoch && is.Last.Seq <= was.Head && len(after(is.Mentions, was.Head)) == 0 && !raised {
-		detail.Silent = true // who was alerted by what is known is not again
+		detail.Silent = true // do not alert twice for the same messages
 	}
 	if c.Kind == News && len(n.Alerts) == 0 && len(c.Detail.Conversation.Alerts) > 0 {
 		detail.Silent = true // all senders are blocked
@@ -85,17 +85,17 @@ func (c *Command) noted(f Facts, ts int64, next uint64) (told *Command, known ui
 	return &now, 0, nil
 }
 
-// converse has an inbox know what an event says of a conversation.
-func (m *Machine) converse(s Store, id ID, e *Event) {
-	if e.Detail == nil { // a later one says it
+// indexInboxState indexes an inbox event and strips the one that it replaces.
+func (m *Machine) indexInboxState(s Store, id ID, e *Event) {
+	if e.Detail == nil { // a replayed event that a later one replaces
 		return
 	}
 	c := e.Detail.Conversation
-	key := append(appendKey(nil, tablePlace, id), e.Detail.Key...)
+	key := append(appendKey(nil, tableDeviceSlot, id), e.Detail.Key...)
 	if c != nil {
 		key = append(appendKey(nil, tableConversation, id), c.Room...)
 	} else if e.Kind == Seen {
-		key = appendKey(nil, tablePlace, id)
+		key = appendKey(nil, tableDeviceSlot, id)
 	}
 	if v, ok := s.Get(key); ok {
 		last := binary.BigEndian.Uint64(v)
@@ -105,7 +105,7 @@ func (m *Machine) converse(s Store, id ID, e *Event) {
 	}
 	s.Set(key, binary.BigEndian.AppendUint64(nil, e.Seq))
 	if c != nil && c.Deleted {
-		m.litter(s)
+		m.markForPurge(s)
 	}
 	if c != nil && !c.Over() {
 		s.Set(appendSeqKey(nil, tableNewest, id, e.Seq), c.unread())
@@ -115,8 +115,7 @@ func (m *Machine) converse(s Store, id ID, e *Event) {
 	}
 }
 
-// unread returns what Badge has to know of a conversation: how much there is to be read, and until
-// when it is muted; nothing if it does not count.
+// unread encodes the unread count and the mute time for Badge, or returns nil if c does not count.
 func (c *Conversation) unread() []byte {
 	if c.Archived || c.Unreads() == 0 {
 		return nil
@@ -124,7 +123,8 @@ func (c *Conversation) unread() []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(nil, c.Unreads()), c.Muted)
 }
 
-// ConversationOf returns what an inbox knows of a room, and by which event; 0 = nothing.
+// ConversationOf returns an inbox's entry for a room, and the seq of the inbox event that holds it.
+// The seq is 0 if there is no entry.
 func ConversationOf(r Reader, decode func([]byte) (Event, error), inbox ID, room string) (Conversation, uint64) {
 	v, ok := r.Get(append(appendKey(nil, tableConversation, inbox), room...))
 	if !ok {
@@ -138,8 +138,8 @@ func ConversationOf(r Reader, decode func([]byte) (Event, error), inbox ID, room
 	return *e.Detail.Conversation, seq
 }
 
-// Badge returns how many messages the user of an inbox has yet to read in all conversations, save
-// those that are quiet.
+// Badge returns the total number of unread messages in an inbox's conversations, except those that
+// are archived, or muted at now (Unix milliseconds).
 func Badge(r Reader, inbox ID, now int64) (unread uint64) {
 	prefix := appendKey(nil, tableNewest, inbox)
 	r.Scan(prefix, prefixEnd(prefix), func(_, value []byte) bool {
@@ -161,11 +161,11 @@ func (f *facts) Conversation(room string) (Conversation, uint64) {
 
 // Place implements Facts.
 func (f *facts) Place(device string) (Detail, uint64) {
-	return placeOf(f.s, f.m.cfg.Decode, f.room.id, device)
+	return loadDeviceSlot(f.s, f.m.cfg.Decode, f.room.id, device)
 }
 
-func placeOf(r Reader, decode func([]byte) (Event, error), inbox ID, device string) (Detail, uint64) {
-	v, ok := r.Get(append(appendKey(nil, tablePlace, inbox), device...))
+func loadDeviceSlot(r Reader, decode func([]byte) (Event, error), inbox ID, device string) (Detail, uint64) {
+	v, ok := r.Get(append(appendKey(nil, tableDeviceSlot, inbox), device...))
 	if !ok {
 		return Detail{}, 0
 	}

@@ -5,22 +5,22 @@ import (
 	"encoding/binary"
 )
 
-// tableLater has the messages that have a time: those in inboxes are said then, and those with a
-// ttl go. The key is that time, Unix milliseconds, app 0x00 room 0x00 and seq.
-const tableLater = 'l'
+// tableDue indexes scheduled messages and messages with a TTL. The key is the due time in Unix
+// milliseconds, then app 0x00 room 0x00 and the seq.
+const tableDue = 'l'
 
 const (
-	// LaterKept bounds the messages that wait in one inbox, and laterMost how long, in seconds.
-	LaterKept = 100
-	laterMost = 366 * 24 * 3600
+	// LaterKept limits the scheduled messages in one inbox.
+	LaterKept          = 100
+	maxScheduleSeconds = 366 * 24 * 3600 // how far ahead a message can be scheduled
 )
 
-func appendLaterKey(due int64, id ID, seq uint64) []byte {
-	key := binary.BigEndian.AppendUint64([]byte{tableLater}, uint64(due))
+func appendDueKey(due int64, id ID, seq uint64) []byte {
+	key := binary.BigEndian.AppendUint64([]byte{tableDue}, uint64(due))
 	return binary.BigEndian.AppendUint64(append(key, appendKey(nil, 0, id)[1:]...), seq)
 }
 
-// due returns when an event is to be said or to go, Unix milliseconds; 0 = never.
+// due returns when e must be sent or deleted, in Unix milliseconds, or 0 for never.
 func (e *Event) due() int64 {
 	switch {
 	case e.Detail == nil || e.Removed != "":
@@ -33,19 +33,19 @@ func (e *Event) due() int64 {
 	return 0
 }
 
-// schedule takes a message that is to be said later.
+// schedule checks and counts a scheduled message.
 func (s *State) schedule(me *actor) *Refusal {
 	if me.replay {
 		s.Pins++
 		return nil
 	}
-	r := s.needs(me, Later)
+	r := s.checkRole(me, Later)
 	switch until := int64(me.Detail.Until); {
 	case r != nil:
 	case s.Pins >= LaterKept:
 		return refuse(CodeTooMany, "%d messages of %s are scheduled, which is the limit", s.Pins, me.User)
-	case until-me.ts > laterMost*1000:
-		return refuse(CodeBadRequest, "a message can be scheduled at most %d days ahead", laterMost/24/3600)
+	case until-me.ts > maxScheduleSeconds*1000:
+		return refuse(CodeBadRequest, "a message can be scheduled at most %d days ahead", maxScheduleSeconds/24/3600)
 	case me.Detail.Conversation.Room == me.ID.Room:
 		return refuse(CodeBadRequest, "messages cannot be sent to inboxes")
 	default:
@@ -54,24 +54,25 @@ func (s *State) schedule(me *actor) *Refusal {
 	return r
 }
 
-// Due is a message whose time has come: to be said, if it is of the kind Later, else to go.
+// Due is a scheduled message (kind Later) that is ready to be sent, or a message whose TTL has
+// passed and that must be deleted.
 type Due struct {
 	ID    ID
 	Event Event
 }
 
-// ListDue returns up to limit messages whose time has come at now, Unix milliseconds, the earliest
-// first, without those that are to be left out. It goes on after where an earlier call has ended,
-// nil = begins with the first; and returns where it ended itself, nil = there are no more.
-func ListDue(r Reader, decode func([]byte) (Event, error), after []byte, now int64, limit int, without func(id ID, seq uint64) bool) (due []Due, end []byte) {
+// ListDue returns up to limit messages that are due at now (Unix milliseconds), earliest first,
+// omitting those for which skip returns true. For the first page after is nil; for the next, it is
+// the previous call's end. end is nil if there are no more messages.
+func ListDue(r Reader, decode func([]byte) (Event, error), after []byte, now int64, limit int, skip func(id ID, seq uint64) bool) (due []Due, end []byte) {
 	var keys [][]byte
-	from, to := []byte{tableLater}, binary.BigEndian.AppendUint64([]byte{tableLater}, uint64(now)+1)
+	from, to := []byte{tableDue}, binary.BigEndian.AppendUint64([]byte{tableDue}, uint64(now)+1)
 	if after != nil {
 		from = append(bytes.Clone(after), 0)
 	}
 	r.Scan(from, to, func(key, _ []byte) bool {
 		keys = append(keys, bytes.Clone(key))
-		return len(keys) < dueLooked
+		return len(keys) < maxDueScan
 	})
 	lets := map[ID]bool{}
 	for _, key := range keys {
@@ -79,10 +80,10 @@ func ListDue(r Reader, decode func([]byte) (Event, error), after []byte, now int
 		id, seq := stateKeyID(key[8:n]), binary.BigEndian.Uint64(key[n:])
 		let, known := lets[id]
 		if !known {
-			let = letsGo(r, id)
+			let = mayProcessDue(r, id)
 			lets[id] = let
 		}
-		if !let || without(id, seq) {
+		if !let || skip(id, seq) {
 			continue
 		}
 		if e, ok := loadEvent(r, decode, id, seq); ok && e.due() > 0 {
@@ -91,25 +92,24 @@ func ListDue(r Reader, decode func([]byte) (Event, error), after []byte, now int
 			}
 		}
 	}
-	if len(keys) == dueLooked {
-		end = keys[dueLooked-1]
+	if len(keys) == maxDueScan {
+		end = keys[maxDueScan-1]
 	}
 	return due, end
 }
 
-// letsGo reports whether what is due in a room may go. It may not while the room is on its way to
-// another group, or from one, nor while it keeps everything; and what is left of a deleted one goes
-// with all of it.
-func letsGo(r Reader, id ID) bool {
+// mayProcessDue reports whether a room's due messages may be processed. They wait during a move or
+// a legal hold, and those of a deleted room are removed with the room.
+func mayProcessDue(r Reader, id ID) bool {
 	s, here := Load(r, id)
 	return here && !s.Deleted && !Holds(r, id)
 }
 
-// dueLooked bounds the messages that one ListDue looks at.
-const dueLooked = 10_000
+// maxDueScan limits the messages that one ListDue examines.
+const maxDueScan = 10_000
 
-// Command returns what is to be said. Under its client_msg_id it is said once, however often
-// it is tried.
+// Command returns the command that sends the scheduled message d to its room. Its client_msg_id is
+// deterministic, so retries send the message only once.
 func (d *Due) Command() Command {
 	detail := *d.Event.Detail
 	room := detail.Conversation.Room
@@ -121,7 +121,8 @@ func (d *Due) Command() Command {
 	return c
 }
 
-// Done returns the command that removes it.
+// Done returns the command that deletes d's event: the expired message, or the inbox entry of the
+// scheduled message.
 func (d *Due) Done() Command {
 	return Command{ID: d.ID, User: d.Event.User, ClientMsgID: "done-" + d.Event.MsgID, Kind: Recall, Rank: Owner, Detail: &Detail{Target: d.Event.Seq}}
 }

@@ -62,7 +62,7 @@ func TestWhenMessagesAreDue(t *testing.T) {
 // found, and they are once the room lets them go.
 func TestDueBehindWhatStays(t *testing.T) {
 	s := newScene()
-	for n := range dueLooked + 10 {
+	for n := range maxDueScan + 10 {
 		s.machine.Apply(s.store, 1, [][]byte{Command{ID: s.id, User: "alice", ClientMsgID: fmt.Sprint(n), Kind: Message, Access: Open, Detail: &Detail{TTL: 1}}.Append(nil)})
 	}
 	hold := Command{ID: s.id, User: "alice", ClientMsgID: "hold", Kind: Set, Rank: Owner, Content: "yes", Detail: &Detail{Key: SettingHold}}
@@ -124,7 +124,7 @@ func TestPlacesOfDevices(t *testing.T) {
 func TestOwnMessagesAreBounded(t *testing.T) {
 	c := Conversation{Room: "r"}
 	for head := uint64(1); head <= 3*OwnKept; head++ {
-		c = c.hear(&Conversation{Room: "r", Role: Member, Epoch: 1, Head: head, Count: head, Own: []uint64{head}})
+		c = c.merge(&Conversation{Room: "r", Role: Member, Epoch: 1, Head: head, Count: head, Own: []uint64{head}})
 		if len(c.Own) > OwnKept || c.Unreads() != 0 || c.OwnMore != head-uint64(len(c.Own)) {
 			t.Fatalf("after %d: %d are listed, %d not, and %d are to be read", head, len(c.Own), c.OwnMore, c.Unreads())
 		}

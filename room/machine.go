@@ -2,33 +2,33 @@ package room
 
 import "strings"
 
-// Config says how a Machine works. Encode and Decode are required.
+// Config configures a Machine. Encode and Decode are required.
 type Config struct {
 	// Encode returns the encoding of an event that is stored and published. It
 	// must be the same on every replica, and must not keep the event.
 	Encode func(*Event) []byte
-	// Decode reads what Encode made.
+	// Decode is the inverse of Encode.
 	Decode func([]byte) (Event, error)
-	// Group is the group's own number.
+	// Group is the ID of the Raft group whose log the Machine applies.
 	Group uint32
 	// CacheRooms bounds the rooms whose state is kept in memory, about 250
 	// bytes each; 0 means 65,536.
 	CacheRooms int
 }
 
-// Result is what became of one command.
+// Result is the outcome of one command: an ack or a refusal.
 type Result struct {
 	Ack     Ack
 	Refusal *Refusal // if set, Ack is empty
 }
 
-// Published is an event to be sent to those who follow its room.
+// Published is a new event to be delivered to its room's subscribers.
 type Published struct {
 	ID   ID
 	Seq  uint64
 	Data []byte // as made by Config.Encode
-	Told bool   // inboxes are to hear of it
-	Owed bool   // webhooks are, or of one before it
+	Told bool   // the event requires inbox updates
+	Owed bool   // the room is known to have a webhook backlog, from this event or an earlier one
 	// Consumers is Command.Consumers of the event.
 	Consumers string
 }
@@ -38,18 +38,17 @@ type Published struct {
 type Machine struct {
 	cfg Config
 
-	// Two generations of a cache: what is used moves to young; when that is
-	// full, it becomes old and the old one is forgotten.
+	// A two-generation cache. A used entry moves to young. When young is full, it replaces old.
 	young, old map[ID]*cached
-	recent     int // the keys that the rooms' recent hold
-	members    members
+	recent     int // the total number of keys in all cached.recent
+	members    memberCache
 	dirty      []*cached // to be written at the end of the batch
 	published  []Published
-	turned     []ID // see Turned
+	relocated  []ID // see Turned
 	removed    removedApps
 	moving     moving
 
-	rooms      uint64 // how many there are
+	rooms      uint64 // the number of rooms in the group
 	roomsKnown bool
 	roomsDirty bool
 	place      placement
@@ -64,12 +63,12 @@ type Machine struct {
 
 // cached is a room in memory. A room that does not exist has the zero State.
 type cached struct {
-	id     ID
-	state  State
-	phase  phase
-	recent recent
-	dirty  bool
-	owed   [listeners]owing
+	id      ID
+	state   State
+	phase   phase
+	recent  recent
+	dirty   bool
+	backlog [listeners]backlogStatus
 }
 
 // NewMachine returns a Machine for one group.
@@ -82,16 +81,15 @@ func NewMachine(cfg Config) *Machine {
 	return m
 }
 
-// Reset forgets all that is in memory, because the store was replaced, and the
-// events that were not taken.
+// Reset discards all cached state, and the events not yet returned by Take. Call it after the store
+// was replaced, for example by a snapshot.
 func (m *Machine) Reset() {
 	*m = Machine{cfg: m.cfg, young: make(map[ID]*cached), key: m.key, value: m.value}
 }
 
-// Apply applies encoded commands in order; now is the time that the log gave
-// them, in Unix milliseconds. The results, one per command, are of type
-// Result. All that was written is in s when it returns. It panics with a
-// *Refusal for what a later release has written, in the log as in the store.
+// Apply applies encoded commands in order and returns one [Result] for each. now is their log time
+// in Unix milliseconds. All writes are in s when it returns. It panics with a *Refusal if a command
+// or stored value has the format of a later release.
 func (m *Machine) Apply(s Store, now int64, commands [][]byte) []any {
 	m.now = now
 	results := make([]any, len(commands))
@@ -103,8 +101,8 @@ func (m *Machine) Apply(s Store, now int64, commands [][]byte) []any {
 	return results
 }
 
-// Take returns the events since the last Take, in order. To be called when the
-// writes of Apply are committed: followers then find in the store what they hear of.
+// Take returns the events created since the last Take, in order. Call it after the writes of Apply
+// are committed, so that subscribers can read from the store every event that they receive.
 func (m *Machine) Take() []Published {
 	p := m.published
 	m.published = nil
@@ -114,15 +112,15 @@ func (m *Machine) Take() []Published {
 func (m *Machine) apply(s Store, b []byte) Result {
 	c, refusal := decodeCommand(b)
 	if refusal == nil {
-		refusal = c.newer()
+		refusal = c.checkSupported()
 	}
 	if refusal != nil && refusal.Code == CodeNewerFormat {
-		// Replicas of the release that wrote it apply it. This one would refuse
-		// it, go on, and be another room from then on.
+		// Newer replicas apply this command. Refusing it and continuing would make this one
+		// diverge.
 		panic(refusal)
 	}
 	if refusal == nil {
-		// Before any key is made of a name that may have a 0x00 in it.
+		// Validate before building keys, because a name might contain 0x00.
 		refusal = c.wellFormed()
 	}
 	if refusal != nil {
@@ -137,7 +135,7 @@ func (m *Machine) apply(s Store, b []byte) Result {
 	case c.Kind == Renew:
 		return m.renew(s, &c)
 	case c.Kind >= Adopt:
-		return m.move(s, &c, room)
+		return m.applyInternal(s, &c, room)
 	}
 	if m.removing(s, c.ID.App) {
 		return Result{Refusal: refuse(CodeNotFound, "app %s is being deleted", c.ID.App)}
@@ -154,7 +152,7 @@ func (m *Machine) commit(s Store, room *cached, c *Command) Result {
 	created := room.state.Access == 0
 	state, out := room.state.apply(c, m.now, &m.facts)
 	if out.Refusal == nil {
-		out.Ack.Epoch += m.renewed(s)
+		out.Ack.Epoch += m.currentEpoch(s)
 	}
 	if out.Event.Seq == 0 { // refused, or a duplicate
 		return Result{Ack: out.Ack, Refusal: out.Refusal}
@@ -167,17 +165,17 @@ func (m *Machine) commit(s Store, room *cached, c *Command) Result {
 	who := out.Person
 	demoted := c.Options&AppointSuccessor != 0 && who.User != "" && who.Role < Owner && m.facts.Standing(who.User).Role == Owner
 	m.store(s, room, &out)
-	told := room.state.tells(&out.Event)
-	m.owes(s, room, Inboxes, told)
+	updatesInboxes := room.state.updatesInboxes(&out.Event)
+	m.markBacklog(s, room, Inboxes, updatesInboxes)
 	m.markConsumers(s, room, c.Consumers)
-	m.published = append(m.published, Published{ID: room.id, Seq: out.Event.Seq, Data: m.data, Told: told, Owed: m.owes(s, room, Webhooks, c.Owed), Consumers: c.Consumers})
+	m.published = append(m.published, Published{ID: room.id, Seq: out.Event.Seq, Data: m.data, Told: updatesInboxes, Owed: m.markBacklog(s, room, Webhooks, c.Owed), Consumers: c.Consumers})
 	if demoted {
 		m.appointSuccessor(s, room, c, who.User)
 	}
 	return Result{Ack: out.Ack}
 }
 
-// touch has the state of a room be written at the end of the batch.
+// touch schedules a room's state to be written at the end of the batch.
 func (m *Machine) touch(room *cached) {
 	if !room.dirty {
 		room.dirty = true
@@ -185,8 +183,8 @@ func (m *Machine) touch(room *cached) {
 	}
 }
 
-// here reports whether the room exists in this group.
-func (r *cached) here() bool { return r.phase == present && r.state.Access != 0 }
+// active reports whether the room exists in this group and is not moving.
+func (r *cached) active() bool { return r.phase == present && r.state.Access != 0 }
 
 // room returns a room's state from memory or from the store.
 func (m *Machine) room(s Store, id ID) *cached {
@@ -195,14 +193,14 @@ func (m *Machine) room(s Store, id ID) *cached {
 	}
 	r, ok := m.old[id]
 	if !ok {
-		// The id is part of a whole command, which must not stay with it.
+		// Clone the ID, which would otherwise keep the whole command in memory.
 		r = &cached{id: ID{App: strings.Clone(id.App), Room: strings.Clone(id.Room)}}
 		if m.load(s, r) {
 			r.recent.floor = lastReceipt(s, id)
 		}
 	}
 	if len(m.young) >= max(1, m.cfg.CacheRooms/2) {
-		m.flush(s) // else a room could be forgotten before it is written
+		m.flush(s) // write dirty rooms before they can be evicted
 		m.old, m.young = m.young, make(map[ID]*cached)
 		m.recent = 0
 		for _, r := range m.old {
@@ -228,26 +226,26 @@ func (m *Machine) store(s Store, room *cached, out *Outcome) {
 		m.storeRecord(s, id, &out.Event)
 		return
 	}
-	if out.Event.Kind.notes() {
-		m.converse(s, id, &out.Event)
+	if out.Event.Kind.isInboxState() {
+		m.indexInboxState(s, id, &out.Event)
 		return
 	}
 	m.key = appendReceiptKey(m.key[:0], id, out.Event.User, out.Event.ClientMsgID)
 	m.value = out.Receipt.append(m.value[:0])
 	s.Set(m.key, m.value)
-	m.recent += room.recent.add(recentKey(out.Event.User, out.Event.ClientMsgID), m.recent < recentAll)
+	m.recent += room.recent.add(recentKey(out.Event.User, out.Event.ClientMsgID), m.recent < maxRecentTotal)
 
 	if out.Person.User != "" {
-		m.know(s, id, out.Person)
+		m.storeMember(s, id, out.Person)
 		m.dropMemberMetadata(s, room, out.Event.Kind, out.Person.User)
 	}
 	if out.Event.Detail != nil {
-		m.change(s, id, &out.Event)
+		m.updateIndexes(s, id, &out.Event)
 	}
 }
 
-// know stores what the room knows of a user.
-func (m *Machine) know(s Store, id ID, is Person) {
+// storeMember stores a user's membership state.
+func (m *Machine) storeMember(s Store, id ID, is Person) {
 	m.key = appendMemberKey(m.key[:0], id, is.User)
 	if is.Standing == (Standing{Role: Outsider}) {
 		s.Delete(m.key)
@@ -258,7 +256,7 @@ func (m *Machine) know(s Store, id ID, is Person) {
 	m.members.put(id, is.User, is.Standing)
 }
 
-// countRooms counts rooms that have come, or are gone.
+// countRooms adjusts the group's room count.
 func (m *Machine) countRooms(s Store, more int) {
 	if !m.roomsKnown {
 		m.rooms, m.roomsKnown = uint64(CountRooms(s)), true
@@ -283,7 +281,7 @@ func (m *Machine) flush(s Store) {
 	m.flushPlacement(s)
 }
 
-// facts looks up what State asks about the room of the command being applied.
+// facts implements Facts for the room of the command being applied.
 type facts struct {
 	m    *Machine
 	s    Store

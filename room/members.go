@@ -2,13 +2,12 @@ package room
 
 import "strings"
 
-// membersKept bounds the standings that a Machine remembers, of some 180 bytes
-// each, in each of two generations.
-const membersKept = 8192
+// memberCacheSize limits each generation of a memberCache. An entry takes about 180 bytes.
+const memberCacheSize = 8192
 
-// members remembers the standings of users, of those too who have none. What is used
-// moves to the young generation; when that is full, the old one is forgotten.
-type members struct {
+// memberCache caches membership state, including that of outsiders. A used entry moves to young.
+// When young is full, it replaces old.
+type memberCache struct {
 	young, old map[membership]Standing
 }
 
@@ -17,8 +16,8 @@ type membership struct {
 	user string
 }
 
-// get returns what is known of a user.
-func (m *members) get(id ID, user string) (is Standing, known bool) {
+// get returns a user's cached state.
+func (m *memberCache) get(id ID, user string) (is Standing, known bool) {
 	k := membership{id, user}
 	if is, known = m.young[k]; known {
 		return is, true
@@ -29,20 +28,20 @@ func (m *members) get(id ID, user string) (is Standing, known bool) {
 	return is, known
 }
 
-// put notes a standing. It keeps the id, and a copy of the user.
-func (m *members) put(id ID, user string, is Standing) {
-	if len(m.young) >= membersKept {
+// put caches a user's state. It retains id.
+func (m *memberCache) put(id ID, user string, is Standing) {
+	if len(m.young) >= memberCacheSize {
 		m.young, m.old = nil, m.young
 	}
 	if m.young == nil {
 		m.young = make(map[membership]Standing)
 	}
-	// The user is part of a whole command, which must not stay with it.
+	// Clone the user, which would otherwise keep the whole command in memory.
 	m.young[membership{id, strings.Clone(user)}] = is
 }
 
-// forget forgets the members of a room.
-func (m *members) forget(id ID) {
+// forget evicts all entries of a room.
+func (m *memberCache) forget(id ID) {
 	for _, all := range []map[membership]Standing{m.young, m.old} {
 		for k := range all {
 			if k.id == id {

@@ -28,8 +28,8 @@ func TestMemoryIsBounded(t *testing.T) {
 			m.Apply(nowhere{s}, 1, [][]byte{say(ID{"a", fmt.Sprint("r", r)}, "u", fmt.Sprintf("%04d", n), "x").Append(nil)})
 		}
 	}
-	if m.recent != recentAll {
-		t.Errorf("%d keys of receipts are remembered, want %d", m.recent, recentAll)
+	if m.recent != maxRecentTotal {
+		t.Errorf("%d keys of receipts are remembered, want %d", m.recent, maxRecentTotal)
 	}
 	for r := range 3 * most {
 		id := ID{"a", fmt.Sprint("s", r)}
@@ -45,24 +45,24 @@ func TestMemoryIsBounded(t *testing.T) {
 
 // A membership that is asked for stays known, while thousands of others come and go.
 func TestMembersAreRemembered(t *testing.T) {
-	var m members
+	var m memberCache
 	id := ID{"a", "r"}
 	m.put(id, "alice", Standing{Role: Member})
-	for i := range 5 * membersKept {
+	for i := range 5 * memberCacheSize {
 		m.put(id, fmt.Sprint("user", i), Standing{Role: Outsider})
 		if is, known := m.get(id, "alice"); is.Role != Member || !known {
 			t.Fatalf("alice is forgotten after %d others", i)
 		}
-		if len(m.young) > membersKept || len(m.old) > membersKept {
+		if len(m.young) > memberCacheSize || len(m.old) > memberCacheSize {
 			t.Fatalf("%d and %d are remembered", len(m.young), len(m.old))
 		}
 	}
 	if _, known := m.get(id, "user0"); known {
 		t.Error("who was not asked for is remembered for ever")
 	}
-	for i := 4 * membersKept; i < 5*membersKept; i++ {
+	for i := 4 * memberCacheSize; i < 5*memberCacheSize; i++ {
 		if is, known := m.get(id, fmt.Sprint("user", i)); is.Role == Member || !known {
-			t.Fatalf("that user%d is no member is forgotten after %d others", i, 5*membersKept-i)
+			t.Fatalf("that user%d is no member is forgotten after %d others", i, 5*memberCacheSize-i)
 		}
 	}
 }

@@ -69,15 +69,15 @@ func (c *Command) keepMetadata(f Facts) {
 // describe checks a Describe: members set their own metadata, and admins that of any member.
 func (s *State) describe(me *actor) *Refusal {
 	subject := me.Detail.Subject
-	r := s.needs(me, Describe)
+	r := s.checkRole(me, Describe)
 	if r == nil {
-		r = s.silenced(me)
+		r = s.checkMuted(me)
 	}
 	switch {
 	case r != nil:
 		return r
-	case subject != me.User && me.may < Admin:
-		return refuse(CodeForbidden, "setting another member's metadata requires the role %v in %s, but %s has the role %v", Admin, me.ID.Room, me.User, me.may)
+	case subject != me.User && me.effectiveRole < Admin:
+		return refuse(CodeForbidden, "setting another member's metadata requires the role %v in %s, but %s has the role %v", Admin, me.ID.Room, me.User, me.effectiveRole)
 	case s.standing(me.ID, subject, me.facts.Standing).Role < Member:
 		return refuse(CodeNotMember, "%s is not a member of %s", subject, me.ID.Room)
 	case exceeds(me.Content, MetadataBytes):

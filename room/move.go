@@ -4,49 +4,49 @@ import (
 	"encoding/binary"
 )
 
-// A room moves to another group with its history, seqs, ids and digest unbroken, in
-// steps that may each be repeated, in this order:
+// A room moves to another group with its history, seqs, IDs and digest intact. Each step is
+// idempotent, and the order is:
 //
-//	Adopt   in its next group, any number of times: that takes over events
-//	Depart  in its group: no more events, and who asks is told where it is
-//	Adopt   in its next group, of what was said until then
-//	Arrive  in its next group: the room goes on there, if it is whole
-//	Forget  in the group that it has left, until nothing is left of it
+//	Adopt   in the target, repeatedly: imports events
+//	Depart  in the source: stops writes and redirects requests
+//	Adopt   in the target: imports the remaining events
+//	Arrive  in the target: activates the room if it is complete
+//	Forget  in the source, repeatedly: deletes the old data
 //
-// So it takes events in one group at most, whatever is interrupted; and as its next group
-// applies the same commands by the same rules, it has the same receipts and members.
+// At most one group accepts events, wherever a move is interrupted. The target replays the same
+// commands under the same rules, so it derives the same receipts and members.
 
-// tableTransit is added to the tables of a store: the state of a room that is not in its
-// group yet, or no longer. The format is version, phase and state.
+// tableTransit holds the state of rooms that are moving in or have moved out. A value is the
+// version, the phase and the state.
 const (
 	tableTransit   = 't'
 	transitVersion = 1
 )
 
-// phase says whether a room takes events in its group.
+// phase is a room's stage in a move. Only a present room accepts commands.
 type phase byte
 
 const (
 	present phase = iota
 	arriving
 	departed
-	spoiled // it was arriving, and a part of what had come is forgotten
+	abandoned // was arriving, and some of its imported data has been deleted
 )
 
-// forgetKeys bounds what one Forget removes.
-const forgetKeys = 2000
+// deleteBatchSize limits the keys that one Forget or Remove deletes.
+const deleteBatchSize = 2000
 
-// A Part is a piece of a room's history on its way to another group.
+// A Part is a run of consecutive events to be imported into a group, for a room move or a restore.
 type Part struct {
 	ID     ID
 	Access Access
-	Stay   uint32 // the State's in the group that the room leaves
+	Stay   uint32 // State.Stay in the source group
 	After  uint64 // the seq before the first event
 	Events []Event
 }
 
-// Command returns the Adopt that takes over the first events of p, as many as fit, and
-// how many those are.
+// Command returns an Adopt command that imports as many of p's first events as fit, and their
+// number.
 func (p Part) Command() (c Command, events int) {
 	var b []byte
 	some := false
@@ -62,9 +62,9 @@ func (p Part) Command() (c Command, events int) {
 			break
 		}
 		events++
-		some = some || erased(e.Kind, e.Detail, e.Removed)
+		some = some || involvesErasure(e.Kind, e.Detail, e.Removed)
 	}
-	return Command{ID: p.ID, Kind: Adopt, Access: p.Access, Placement: p.After, Group: p.Stay, Content: string(b), bringsErased: some}, events
+	return Command{ID: p.ID, Kind: Adopt, Access: p.Access, Placement: p.After, Group: p.Stay, Content: string(b), containsErasure: some}, events
 }
 
 // nextEvent reads one event of a Part, as the command that made it.
@@ -91,14 +91,15 @@ func nextEvent(id ID, access Access, rest string) (c Command, ts int64, after st
 	return c, int64(t), rest, c.Kind < kinds && c.wellFormed() == nil
 }
 
-// Arrival returns the Arrive of a room that has left its group in this state, see Left. A
-// later epoch than that tells those who follow the room that it is not what it was.
+// Arrival returns the Arrive command that activates a moved room in its target group. left is the
+// room's final state in the source group; see [Left]. Raising left.Epoch signals to subscribers
+// that the history has changed.
 func Arrival(id ID, left State) Command {
 	return Command{ID: id, Kind: Arrive, Content: string(left.Append(nil))}
 }
 
-// wellMoving is wellFormed of the commands above.
-func (c *Command) wellMoving() *Refusal {
+// wellFormedInternal validates the node-only commands from Adopt to Reseal.
+func (c *Command) wellFormedInternal() *Refusal {
 	if r := checkName("app", c.ID.App, NameBytes); r != nil {
 		return r
 	}
@@ -108,7 +109,7 @@ func (c *Command) wellMoving() *Refusal {
 	bare := Command{ID: c.ID, Kind: c.Kind}
 	switch c.Kind {
 	case Adopt:
-		bare.Access, bare.Placement, bare.Group, bare.Content, bare.bringsErased = c.Access, c.Placement, c.Group, c.Content, c.bringsErased
+		bare.Access, bare.Placement, bare.Group, bare.Content, bare.containsErasure = c.Access, c.Placement, c.Group, c.Content, c.containsErasure
 		if c.Access == 0 {
 			return refuse(CodeBadRequest, "unknown kind: %v", c.Access)
 		}
@@ -133,8 +134,8 @@ func (c *Command) wellMoving() *Refusal {
 	return nil
 }
 
-// move carries out the commands above, and others between nodes.
-func (m *Machine) move(s Store, c *Command, room *cached) Result {
+// applyInternal applies the node-only commands from Adopt to Reseal.
+func (m *Machine) applyInternal(s Store, c *Command, room *cached) Result {
 	switch c.Kind {
 	case Adopt:
 		return m.adopt(s, c, room)
@@ -154,33 +155,32 @@ func (m *Machine) move(s Store, c *Command, room *cached) Result {
 	return m.forget(s, room)
 }
 
-// adopt takes over the events that come next, and acks with the last one that it has:
-// who sends them goes on from there.
+// adopt imports events. The ack has the last seq in this group, from which the sender continues.
 func (m *Machine) adopt(s Store, c *Command, room *cached) Result {
 	switch {
 	case m.removing(s, c.ID.App):
 		return Result{Refusal: refuse(CodeNotFound, "app %s is being deleted", c.ID.App)}
 	case room.phase == departed:
 		return Result{Refusal: refuse(CodeStale, "room %s has just moved away, and its old data is not removed yet", c.ID.Room)}
-	case room.phase == spoiled:
+	case room.phase == abandoned:
 		return Result{Refusal: refuse(CodeConflict, "the data of room %s in this group is partly removed", c.ID.Room)}
 	case room.state.Stay > c.Group:
 		return Result{Refusal: refuse(CodeExists, "room %s already exists in this group", c.ID.Room)}
-	case room.here():
-		return Result{Refusal: another(c.ID)}
-	case m.hasBeen(s, c.ID, c.Group+1):
+	case room.active():
+		return Result{Refusal: refuseOtherHistory(c.ID)}
+	case m.alreadyDeparted(s, c.ID, c.Group+1):
 		return Result{Refusal: refuse(CodeExists, "room %s has already moved out of this group", c.ID.Room)}
 	}
 	if c.Placement != room.state.Head {
 		return Result{Ack: Ack{Seq: room.state.Head}}
 	}
 	for rest := c.Content; rest != ""; {
-		said, ts, after, ok := nextEvent(c.ID, c.Access, rest)
-		if !ok || erased(said.Kind, said.Detail, said.removed) && !c.bringsErased { // as replicas of 0.1.0 say, whose leader has sent it
+		replayed, ts, after, ok := nextEvent(c.ID, c.Access, rest)
+		if !ok || involvesErasure(replayed.Kind, replayed.Detail, replayed.removed) && !c.containsErasure { // replicas of 0.1.0 also refuse this, and a 0.1.0 leader sent it
 			return Result{Refusal: refuse(CodeBadRequest, "the record after event %d of room %s is not a valid event", room.state.Head, c.ID.Room)}
 		}
 		m.facts = facts{m, s, room}
-		state, out := room.state.apply(&said, ts, &m.facts)
+		state, out := room.state.apply(&replayed, ts, &m.facts)
 		if out.Event.Seq == 0 || out.Event.TS != ts {
 			return Result{Refusal: refuse(CodeConflict, "the event after event %d of room %s does not match the room's history", room.state.Head, c.ID.Room)}
 		}
@@ -192,22 +192,22 @@ func (m *Machine) adopt(s Store, c *Command, room *cached) Result {
 	return Result{Ack: Ack{Seq: room.state.Head}}
 }
 
-// another refuses a room whose id another one has here: that has not come from where this is.
-func another(id ID) *Refusal {
+// refuseOtherHistory refuses to import a room whose ID an unrelated room in this group has.
+func refuseOtherHistory(id ID) *Refusal {
 	return refuse(CodeConflict, "a room %s with a different history already exists in this group", id.Room)
 }
 
-// hasBeen reports whether a stay of a room here, or a later one, is over: whoever brings it
-// did not hear that it had arrived, and it must not come twice.
-func (m *Machine) hasBeen(s Store, id ID, stay uint32) bool {
-	if m.placed(s).elsewhere == 0 {
+// alreadyDeparted reports whether the room has left this group in the given generation or a later
+// one. A sender that missed the ack of its Arrive must not import the room a second time.
+func (m *Machine) alreadyDeparted(s Store, id ID, stay uint32) bool {
+	if m.loadPlacement(s).elsewhere == 0 {
 		return false
 	}
 	_, next, _ := moved(s, id)
 	return stay < next
 }
 
-// arrive has a room go on here that was adopted whole.
+// arrive activates a room whose events have all been imported.
 func (m *Machine) arrive(s Store, c *Command, room *cached) Result {
 	left, err := DecodeState([]byte(c.Content))
 	if err != nil {
@@ -215,23 +215,23 @@ func (m *Machine) arrive(s Store, c *Command, room *cached) Result {
 	}
 	is := room.state
 	switch {
-	case is.Stay > left.Stay: // it has arrived before
-		return Result{Ack: Ack{Seq: is.Head, Epoch: is.Epoch + m.renewed(s), TS: is.TS}}
-	case room.here():
-		return Result{Refusal: another(c.ID)}
-	case m.hasBeen(s, c.ID, left.Stay+1):
+	case is.Stay > left.Stay: // a retry
+		return Result{Ack: Ack{Seq: is.Head, Epoch: is.Epoch + m.currentEpoch(s), TS: is.TS}}
+	case room.active():
+		return Result{Refusal: refuseOtherHistory(c.ID)}
+	case m.alreadyDeparted(s, c.ID, left.Stay+1):
 		return Result{Ack: Ack{Seq: left.Head, Epoch: left.Epoch, TS: left.TS}}
 	case room.phase != arriving || is.Head != left.Head:
 		return Result{Refusal: refuse(CodeStale, "room %s has %d events in this group, expected %d", c.ID.Room, is.Head, left.Head)}
 	case is.Digest != left.Digest:
 		return Result{Refusal: refuse(CodeConflict, "the history of room %s in this group differs from its source", c.ID.Room)}
 	}
-	// What counts is the sum of both epochs: it may wrap around, see Epoch.
-	room.state.Epoch, room.state.Stay = left.Epoch-m.renewed(s), left.Stay+1
-	m.turn(s, room, present)
+	// Only the sum of the room's and the group's epoch matters, so this may wrap around; see Epoch.
+	room.state.Epoch, room.state.Stay = left.Epoch-m.currentEpoch(s), left.Stay+1
+	m.setPhase(s, room, present)
 	if _, was := Moved(s, c.ID); was {
 		s.Delete(appendKey(nil, tableMoved, c.ID))
-		p := m.placed(s)
+		p := m.loadPlacement(s)
 		p.elsewhere--
 		p.dirty = true
 	}
@@ -239,7 +239,7 @@ func (m *Machine) arrive(s Store, c *Command, room *cached) Result {
 	return Result{Ack: Ack{Seq: is.Head, Epoch: left.Epoch, TS: is.TS}}
 }
 
-// depart ends a room here, and acks with its last event.
+// depart stops writes to a room in this group. The ack has the room's last seq.
 func (m *Machine) depart(s Store, c *Command, room *cached) Result {
 	switch {
 	case c.Group == m.cfg.Group:
@@ -255,21 +255,21 @@ func (m *Machine) depart(s Store, c *Command, room *cached) Result {
 		return Result{Refusal: refusal}
 	case room.phase != present:
 		return Result{Refusal: refuse(CodeStale, "room %s has not arrived in this group yet", c.ID.Room)}
-	case room.state.Deleted: // and its events may be going
-		return Result{Refusal: deleted(c.ID)}
+	case room.state.Deleted: // its events may be partly removed
+		return Result{Refusal: refuseDeleted(c.ID)}
 	}
-	m.turn(s, room, departed)
+	m.setPhase(s, room, departed)
 	to := binary.BigEndian.AppendUint32([]byte{leftVersion}, c.Group)
 	s.Set(appendKey(nil, tableMoved, c.ID), binary.BigEndian.AppendUint32(to, room.state.Stay))
-	p := m.placed(s)
+	p := m.loadPlacement(s)
 	p.elsewhere++
 	p.dirty = true
 	m.countRooms(s, -1)
-	return Result{Ack: Ack{Seq: room.state.Head, Epoch: room.state.Epoch + m.renewed(s), TS: room.state.TS}}
+	return Result{Ack: Ack{Seq: room.state.Head, Epoch: room.state.Epoch + m.currentEpoch(s), TS: room.state.TS}}
 }
 
-// forget removes a part of a room that is not here, and acks with the last event that is
-// left, 0 if none is.
+// forget deletes one batch of an inactive room's keys. The ack has the room's last seq while keys
+// may remain, and 0 afterwards.
 func (m *Machine) forget(s Store, room *cached) Result {
 	if room.phase == present {
 		if room.state.Access != 0 {
@@ -277,13 +277,13 @@ func (m *Machine) forget(s Store, room *cached) Result {
 		}
 		return Result{}
 	}
-	left := forgetKeys
-	for _, table := range tablesOfRooms {
+	left := deleteBatchSize
+	for _, table := range roomTables {
 		m.deleteSome(s, appendKey(nil, table, room.id), &left)
 	}
 	if left == 0 {
-		if room.phase == arriving { // what is left of it is no beginning
-			room.phase = spoiled
+		if room.phase == arriving { // the import cannot be resumed from the remaining data
+			room.phase = abandoned
 			m.touch(room)
 		}
 		return Result{Ack: Ack{Seq: room.state.Head}}
@@ -291,23 +291,23 @@ func (m *Machine) forget(s Store, room *cached) Result {
 	s.Delete(appendKey(nil, tableTransit, room.id))
 	m.members.forget(room.id)
 	m.recent -= len(room.recent.keys)
-	room.state, room.phase, room.recent, room.owed = State{}, present, recent{}, [listeners]owing{}
+	room.state, room.phase, room.recent, room.backlog = State{}, present, recent{}, [listeners]backlogStatus{}
 	return Result{}
 }
 
-// turn gives a room another phase.
-func (m *Machine) turn(s Store, room *cached, to phase) {
+// setPhase changes a room's phase and records the change for Turned.
+func (m *Machine) setPhase(s Store, room *cached, to phase) {
 	s.Delete(room.key())
 	room.phase = to
 	m.touch(room)
-	m.turned = append(m.turned, room.id)
+	m.relocated = append(m.relocated, room.id)
 }
 
-// Turned returns the rooms that have come or gone since the last call. As Take it is for
-// when the writes of Apply are committed.
+// Turned returns the rooms that have entered or left this group, by a move or a Remove, since the
+// last call. Call it after the writes of Apply are committed.
 func (m *Machine) Turned() []ID {
-	t := m.turned
-	m.turned = nil
+	t := m.relocated
+	m.relocated = nil
 	return t
 }
 
@@ -319,7 +319,7 @@ func (r *cached) key() []byte {
 	return appendKey(nil, tableTransit, r.id)
 }
 
-// writeState stores the state of a room; what is gone was deleted already.
+// writeState stores a room's state, unless the room has been removed.
 func (m *Machine) writeState(s Store, r *cached) {
 	if r.state.Access == 0 {
 		return
@@ -333,10 +333,10 @@ func (m *Machine) writeState(s Store, r *cached) {
 	s.Set(r.key(), m.value)
 }
 
-// moving says whether any room of the group is in transit: else nobody looks for it.
+// moving caches whether any room of the group is in transit, to save lookups in tableTransit.
 type moving struct{ some, known bool }
 
-// load reads a room's state, wherever it is.
+// load reads a room's state, even if the room is in transit.
 func (m *Machine) load(s Reader, r *cached) (ok bool) {
 	if r.state, ok = Load(s, r.id); ok {
 		return true
@@ -351,7 +351,7 @@ func (m *Machine) load(s Reader, r *cached) (ok bool) {
 	return ok
 }
 
-// find is Load of a room that may be in transit.
+// find is like Load, but also finds a room in transit.
 func find(r Reader, id ID) (s State, is phase, ok bool) {
 	if s, ok = Load(r, id); ok {
 		return s, present, true
@@ -363,18 +363,20 @@ func find(r Reader, id ID) (s State, is phase, ok bool) {
 	return s, is, ok
 }
 
-// Left returns the state in which a room has left a group, until it is forgotten there; its
-// epoch is that which followers know.
+// Left returns the final state of a room that has moved out of the group. It returns false for any
+// other room, and once Forget has deleted the data. The state's Epoch is the one that subscribers
+// see; see [Epoch].
 func Left(r Reader, id ID) (State, bool) {
 	s, is, _ := find(r, id)
-	s.Epoch += readRenewed(r)
+	s.Epoch += readGroupEpoch(r)
 	return s, is == departed
 }
 
-// Arriving reports whether a room is on its way into a group, or was until just now.
+// Arriving reports whether the group holds an unfinished import of a room, either in progress or
+// being discarded.
 func Arriving(r Reader, id ID) bool {
 	_, is, _ := find(r, id)
-	return is == arriving || is == spoiled
+	return is == arriving || is == abandoned
 }
 
 func decodeTransit(v []byte) (State, phase) {

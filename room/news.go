@@ -1,45 +1,47 @@
 package room
 
-// Inboxes hear of what happens in rooms from the leaders of the rooms' groups, which know by what
-// is owed to them of which rooms: see Owed.
+// The leader of a room's group updates the members' inboxes. It finds the rooms with pending
+// updates by their backlog records; see Owed.
 
 const (
-	// KeptMembers is how many members a room may have whose messages all their inboxes are told
-	// of. For others who wants to know has to ask the room.
+	// KeptMembers is the largest member count at which every message updates all members' inboxes.
+	// Larger rooms must be polled; see [Look].
 	KeptMembers = 100
-	// CalledMembers is how many a room may have in which a message that is for everyone is told
-	// to all inboxes, and so reaches phones: it makes as many commands as there are members.
+	// CalledMembers is the largest member count at which mentioning everyone updates all inboxes,
+	// and so triggers push notifications. Each member costs one command.
 	CalledMembers = 10_000
-	// toldEvents bounds the events of one room that are told together, and peopleTold how many
-	// of its people hear of them at once.
-	toldEvents, peopleTold = 1000, 500
-	// ownEvery is after how many events of a room that does not tell all its people hear what they
-	// have said themselves. It is less than toldEvents, so that who asks the room misses none.
-	ownEvery = 500
+	// fanoutEvents limits the events that one update covers, and fanoutPageSize the members in one
+	// page of recipients.
+	fanoutEvents, fanoutPageSize = 1000, 500
+	// ownMessagesInterval is how often, in events, a large room updates the inboxes of recent
+	// authors with their own messages. It is less than fanoutEvents, so that Look misses none.
+	ownMessagesInterval = 500
 )
 
-// kept reports whether the inboxes of all members hear of each message.
-func (s *State) kept() bool {
-	return s.Access == Direct || s.listed() && s.Members <= KeptMembers
+// notifiesAll reports whether every message updates all members' inboxes.
+func (s *State) notifiesAll() bool {
+	return s.Access == Direct || s.listedInInboxes() && s.Members <= KeptMembers
 }
 
-// listed reports whether the inboxes of members hear at all that they are that. Those who come
-// to open rooms and go may be many, and are nobody there.
-func (s *State) listed() bool { return s.Access == Members || s.Access == Group || s.Access == Channel }
+// listedInInboxes reports whether joining the room adds it to the user's inbox. Open rooms are
+// excluded, because they can have many transient users.
+func (s *State) listedInInboxes() bool {
+	return s.Access == Members || s.Access == Group || s.Access == Channel
+}
 
-// tells reports whether inboxes are to hear of an event.
-func (s *State) tells(e *Event) bool {
+// updatesInboxes reports whether e requires inbox updates.
+func (s *State) updatesInboxes(e *Event) bool {
 	switch {
-	case !s.kept() && !s.listed():
+	case !s.notifiesAll() && !s.listedInInboxes():
 		return false
-	case !s.kept() && e.Seq%ownEvery == 0:
+	case !s.notifiesAll() && e.Seq%ownMessagesInterval == 0:
 		return true
-	case e.Kind.speaks():
-		return s.kept() || e.Detail != nil && e.Detail.callsAny()
+	case e.Kind.isMessage():
+		return s.notifiesAll() || e.Detail != nil && e.Detail.hasMentions()
 	case e.Kind == Describe:
 		return false
 	case e.Kind == Set:
-		return s.kept() && inInboxes(e.Detail.Key)
+		return s.notifiesAll() && inInboxes(e.Detail.Key)
 	case e.Kind == Create, e.Kind == Delete, e.Kind == Join, e.Kind == Leave, e.Detail != nil && e.Detail.Subject != "" && e.Kind != Mute:
 		return true
 	}

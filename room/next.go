@@ -1,9 +1,9 @@
 package room
 
-// Next returns s after e, for who holds a history against what is known of its room. It
-// begins with a State that has nothing but Access, and knows nothing of Members and Rules. The error
-// is a *Refusal with code conflict if e cannot come there: the msg_id of an event comes of
-// all that was said until then.
+// Next verifies that e is the room's next event, and returns s advanced past it. To verify a whole
+// history, start from a State with only Access set. Members and Rules are not updated. The error is
+// a *Refusal with code conflict if e's seq, time or msg_id does not fit; a msg_id depends on all
+// earlier events.
 func (s State) Next(id ID, e *Event) (State, error) {
 	if e.Seq != s.Head+1 || e.TS < s.TS || e.TS > maxTS {
 		return s, refuse(CodeConflict, "event %d of room %s with time %d cannot follow event %d with time %d", e.Seq, id.Room, e.TS, s.Head, s.TS)
@@ -22,6 +22,6 @@ func (s State) Next(id ID, e *Event) (State, error) {
 	return after, nil
 }
 
-// MsgID returns that of the last event. Rooms of one id in which it is the same have one
-// history until there.
+// MsgID returns the msg_id of the room's last event. Two copies of a room with the same MsgID have
+// the same history.
 func (s State) MsgID() string { return newMsgID(s.TS, s.Digest).String() }

@@ -60,7 +60,7 @@ func (c *Command) resolve(f Facts) {
 		if first.Seq == 0 {
 			first = currentVersion(f, c.Detail.Target)
 		}
-		c.Detail = c.Detail.mentioning(first.Detail)
+		c.Detail = c.Detail.withMentionsOf(first.Detail)
 	case c.Kind == React && c.Options&MergeReaction != 0:
 		detail := *c.Detail
 		if first.Seq == 0 {
@@ -118,8 +118,8 @@ var anyPayload [16]byte
 // appointSuccessor appoints a new owner after cause has taken that role from a user, unless
 // another owner is left or no member qualifies.
 func (m *Machine) appointSuccessor(s Store, room *cached, cause *Command, former string) {
-	t := telling{Reader: s, id: room.id, state: room.state}
-	if successor := t.heir(former); successor != "" {
+	t := fanout{Reader: s, id: room.id, state: room.state}
+	if successor := t.successor(former); successor != "" {
 		m.commit(s, room, &Command{
 			ID: room.id, User: systemUser, ClientMsgID: "successor-" + room.state.MsgID(), Kind: Appoint, Rank: Owner,
 			Detail: &Detail{Subject: successor, Role: Owner}, Owed: cause.Owed, Consumers: cause.Consumers,

@@ -84,7 +84,7 @@ func TestEditKeepsMentions(t *testing.T) {
 	}
 	keep.ClientMsgID = ""
 	r.must("bea", keep)
-	if d := r.message(seq).Detail; d.callsAny() {
+	if d := r.message(seq).Detail; d.hasMentions() {
 		t.Errorf("an edit brought back the cleared mentions %+v", d)
 	}
 }
@@ -184,7 +184,7 @@ func TestOptionsEncoding(t *testing.T) {
 			t.Errorf("%x: %v, want bad_request", bad, r)
 		}
 	}
-	if c.Options = allOptions + 1; codeOf(c.newer()) != CodeNewerFormat {
+	if c.Options = allOptions + 1; codeOf(c.checkSupported()) != CodeNewerFormat {
 		t.Error("an unknown option is not reported as a newer format")
 	}
 }

@@ -2,54 +2,54 @@ package room
 
 import "encoding/binary"
 
-// Webhooks and inboxes hear of what happens in rooms from the leaders of the rooms' groups, each at
-// its own pace. A room of which something is owed to them has a record that says up to where they
-// have it: the first event that is owed makes one, in the same write, and those behind it cost
-// nothing. Deliver moves it on, seldom, since events may be told twice, and removes it when all is
-// told. So whoever leads the group next finds what is owed without a look at other rooms.
+// The leader of a room's group delivers events to webhooks and inboxes, each at its own pace. The
+// first undelivered event creates a backlog record in the same write, and later events cost
+// nothing. Deliver advances the record, or deletes it once everything is delivered. It can be
+// infrequent, because delivery is at least once. A new leader scans only the rooms with a record.
 
-// Listener says who is to hear of rooms. Each has records of its own: what a webhook that is away
-// has yet to hear holds up no inbox.
+// Listener is a built-in class of event consumers. Each class has its own backlog records, so an
+// unreachable webhook does not delay inboxes.
 type Listener uint32
 
-// The listeners.
+// The consumer classes.
 const (
 	Webhooks Listener = iota
 	Inboxes
 	listeners
 )
 
-// tableOwed and tableUntold are added to the tables of a store, for webhooks and for inboxes. The
-// format is version, then uvarints: the seq up to which all have the room, and for each webhook that
-// is further its name and seq.
+// The backlog tables of webhooks and inboxes. A value is the version, Owed.After as a uvarint, and
+// the name and seq of each cursor in Owed.Further.
 const (
-	tableOwed   = 'b'
-	tableUntold = 'u'
-	owedVersion = 1
-	// owedCursors bounds the webhooks that are further, owedBytes their record.
-	owedCursors = 64
-	owedBytes   = 16 << 10
+	tableWebhookBacklog = 'b'
+	tableInboxBacklog   = 'u'
+	backlogVersion      = 1
+	// maxCursors limits the length of Owed.Further, and maxCursorBytes its encoding.
+	maxCursors     = 64
+	maxCursorBytes = 16 << 10
 )
 
-func (l Listener) table() byte { return [...]byte{tableOwed, tableUntold}[l] }
+func (l Listener) table() byte { return [...]byte{tableWebhookBacklog, tableInboxBacklog}[l] }
 
-// Owed says up to where webhooks, or inboxes, have the events of a room.
+// Owed is a backlog record: it marks a room as having undelivered events for webhooks, inboxes or a
+// named consumer, and stores how far delivery has progressed.
 type Owed struct {
 	ID      ID
 	To      Listener
-	After   uint64 // all have those up to this seq
-	Further []Cursor
+	After   uint64   // events up to this seq have been delivered to all recipients
+	Further []Cursor // the webhooks that are ahead of After
 	// Consumer is set in the record of a named consumer. To and Further are zero then.
 	Consumer string
 }
 
-// Cursor is up to where one webhook has a room that is further than others.
+// Cursor is the last seq delivered to one webhook that is ahead of Owed.After.
 type Cursor struct {
 	Hook string
 	Seq  uint64
 }
 
-// Command returns the Deliver that puts o in place of what the room's group has.
+// Command returns the Deliver command that replaces the stored backlog record with o. The command
+// deletes the record if o.After is the room's last seq.
 func (o Owed) Command() Command {
 	var b []byte
 	for _, c := range o.Further {
@@ -58,46 +58,46 @@ func (o Owed) Command() Command {
 	return Command{ID: o.ID, Kind: Deliver, Group: uint32(o.To), Placement: o.After, Content: string(b), Consumers: o.Consumer}
 }
 
-// owing says whether a room has a record, as far as its cached has looked.
-type owing byte
+// backlogStatus caches whether a room has a backlog record.
+type backlogStatus byte
 
 const (
-	owingUnknown owing = iota
-	owingNothing
-	owingSome
+	backlogUnknown backlogStatus = iota
+	backlogAbsent
+	backlogPresent
 )
 
-// owes notes that the last event is owed, if none before it is. It reports whether any is known
-// to be.
-func (m *Machine) owes(s Store, room *cached, to Listener, last bool) bool {
-	is := &room.owed[to]
-	if last && *is == owingUnknown {
-		*is = owingNothing
+// markBacklog starts a backlog at the room's last event, if last is true and there is none yet. It
+// reports whether the room is known to have a backlog.
+func (m *Machine) markBacklog(s Store, room *cached, to Listener, last bool) bool {
+	is := &room.backlog[to]
+	if last && *is == backlogUnknown {
+		*is = backlogAbsent
 		if _, ok := s.Get(appendKey(nil, to.table(), room.id)); ok {
-			*is = owingSome
+			*is = backlogPresent
 		}
 	}
-	if last && *is == owingNothing {
-		m.setOwed(s, room, to, room.state.Head-1, "")
+	if last && *is == backlogAbsent {
+		m.setBacklog(s, room, to, room.state.Head-1, "")
 	}
-	return *is == owingSome
+	return *is == backlogPresent
 }
 
-func (m *Machine) setOwed(s Store, room *cached, to Listener, after uint64, further string) {
-	m.value = append(binary.AppendUvarint(append(m.value[:0], owedVersion), after), further...)
+func (m *Machine) setBacklog(s Store, room *cached, to Listener, after uint64, further string) {
+	m.value = append(binary.AppendUvarint(append(m.value[:0], backlogVersion), after), further...)
 	s.Set(appendKey(nil, to.table(), room.id), m.value)
-	room.owed[to] = owingSome
+	room.backlog[to] = backlogPresent
 }
 
-// deliver acks with the last event that is here. Of a room that arrives it says what was owed
-// where the room comes from.
+// deliver applies a Deliver, and acks with the room's last seq. For an arriving room, the command
+// carries over the backlog from the source group.
 func (m *Machine) deliver(s Store, c *Command, room *cached) Result {
-	if _, ok := decodeFurther(c.Content); !ok || len(c.Content) > owedBytes {
+	if _, ok := decodeCursors(c.Content); !ok || len(c.Content) > maxCursorBytes {
 		return Result{Refusal: refuse(CodeBadRequest, "cannot decode the cursors of the deliver command")}
 	}
 	head, to := room.state.Head, Listener(c.Group)
 	switch {
-	case !room.here() && room.phase != arriving:
+	case !room.active() && room.phase != arriving:
 		return Result{Refusal: refuse(CodeStale, "room %s is not in this group", c.ID.Room)}
 	case c.Placement > head:
 		return Result{Refusal: refuse(CodeStale, "room %s has %d events in this group, not %d", c.ID.Room, head, c.Placement)}
@@ -105,14 +105,14 @@ func (m *Machine) deliver(s Store, c *Command, room *cached) Result {
 		advanceConsumer(s, c, room)
 	case c.Placement == head, room.state.Removed():
 		s.Delete(appendKey(nil, to.table(), room.id))
-		room.owed[to] = owingNothing
+		room.backlog[to] = backlogAbsent
 	default:
-		m.setOwed(s, room, to, c.Placement, c.Content)
+		m.setBacklog(s, room, to, c.Placement, c.Content)
 	}
 	return Result{Ack: Ack{Seq: head}}
 }
 
-// OwedOf returns what is owed of a room, false if nothing is.
+// OwedOf returns a room's backlog record for a consumer class, or false if it has none.
 func OwedOf(r Reader, to Listener, id ID) (Owed, bool) {
 	v, ok := r.Get(appendKey(nil, to.table(), id))
 	if !ok {
@@ -121,8 +121,8 @@ func OwedOf(r Reader, to Listener, id ID) (Owed, bool) {
 	return decodeOwed(id, to, v), true
 }
 
-// OwedAfter returns up to limit rooms of which something is owed, in the order of keys, after
-// the given one; those that have left are among them until they are forgotten.
+// OwedAfter returns up to limit backlog records of a consumer class, in key order, for the rooms
+// after the given one. Rooms that have moved out are included until their data is deleted.
 func OwedAfter(r Reader, to Listener, after ID, limit int) (rooms []Owed) {
 	if limit <= 0 {
 		return nil
@@ -134,7 +134,8 @@ func OwedAfter(r Reader, to Listener, after ID, limit int) (rooms []Owed) {
 	return rooms
 }
 
-// OwedToAll returns what is owed of a room to whomever, as a room takes it along that moves.
+// OwedToAll returns all backlog records of a room: those of webhooks, inboxes and named consumers.
+// A room move copies them to the target group.
 func OwedToAll(r Reader, id ID) (all []Owed) {
 	for to := range listeners {
 		if o, ok := OwedOf(r, to, id); ok {
@@ -145,21 +146,21 @@ func OwedToAll(r Reader, id ID) (all []Owed) {
 }
 
 func decodeOwed(id ID, to Listener, v []byte) Owed {
-	if refusal := checkFormat("delivery backlog", v, owedVersion, 0); refusal != nil {
+	if refusal := checkFormat("delivery backlog", v, backlogVersion, 0); refusal != nil {
 		panic(refusal)
 	}
 	after, n := binary.Uvarint(v[1:])
-	further, ok := decodeFurther(string(v[1+max(0, n):]))
+	further, ok := decodeCursors(string(v[1+max(0, n):]))
 	if n <= 0 || !ok {
 		panic(refuse(CodeInternal, "cannot decode the stored delivery backlog of room %s", id.Room))
 	}
 	return Owed{ID: id, To: to, After: after, Further: further}
 }
 
-func decodeFurther(b string) (further []Cursor, ok bool) {
+func decodeCursors(b string) (further []Cursor, ok bool) {
 	from := scanner{rest: []byte(b)}
 	for len(from.rest) > 0 && !from.bad {
 		further = append(further, Cursor{from.text(), from.number()})
 	}
-	return further, !from.bad && len(further) <= owedCursors
+	return further, !from.bad && len(further) <= maxCursors
 }

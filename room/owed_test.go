@@ -71,7 +71,7 @@ func TestDeliverRefuses(t *testing.T) {
 	s, m := newMemory(), NewMachine(Config{Encode: encodeJSON, Decode: parseJSON})
 	id := ID{"a", "r"}
 	m.Apply(s, 1, [][]byte{say(id, "u", "1", "x").Append(nil)})
-	for _, content := range []string{"\x05crm", "\x03crm", strings.Repeat("\x01x\x01", owedCursors+1)} {
+	for _, content := range []string{"\x05crm", "\x03crm", strings.Repeat("\x01x\x01", maxCursors+1)} {
 		c := Command{ID: id, Kind: Deliver, Content: content}
 		if r := m.Apply(s, 1, [][]byte{c.Append(nil)})[0].(Result); codeOf(r.Refusal) != CodeBadRequest {
 			t.Errorf("%q: %+v", content, r)

@@ -2,14 +2,14 @@ package room
 
 import "encoding/binary"
 
-// Person is what a room knows of one user.
+// Person is a user and their membership state in a room.
 type Person struct {
 	User string
 	Standing
 }
 
-// People returns up to limit users of whom a room knows something, in the byte order of their
-// names, after the given one.
+// People returns up to limit of a room's members and invited, banned or muted users, whose IDs sort
+// after the given one, in byte order.
 func People(r Reader, id ID, after string, limit int) (people []Person) {
 	prefix := appendKey(nil, tableMember, id)
 	from := append(appendKey(nil, tableMember, id), after...)
@@ -20,7 +20,7 @@ func People(r Reader, id ID, after string, limit int) (people []Person) {
 		if len(people) >= limit {
 			return false
 		}
-		if is := must(decodeStanding(value)); is.shows() {
+		if is := must(decodeStanding(value)); is.visible() {
 			people = append(people, Person{string(key[len(prefix):]), is})
 		}
 		return true
@@ -28,7 +28,8 @@ func People(r Reader, id ID, after string, limit int) (people []Person) {
 	return people
 }
 
-// ListFor is List without the rooms that a user may not read, or nobody; "" may read all others.
+// ListFor is like [List], but omits deleted rooms and those that user may not read. If user is
+// empty, it omits only deleted rooms.
 func ListFor(r Reader, app, user, after string, limit int) (rooms []Info) {
 	for len(rooms) < limit {
 		page := List(r, app, after, limit)
@@ -50,8 +51,8 @@ func Has(r Reader, id ID, setting string) bool {
 	return ok
 }
 
-// SettingsOf returns the settings of a room: the events by which they were made, of which each
-// has its name as Detail.Key, in the order of these.
+// SettingsOf returns the Set events that hold a room's current settings, sorted by name. Each has
+// the name in Detail.Key and the value in Content.
 func SettingsOf(r Reader, decode func([]byte) (Event, error), id ID) (settings []Event) {
 	prefix := appendKey(nil, tableSetting, id)
 	var seqs []uint64

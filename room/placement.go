@@ -2,22 +2,21 @@ package room
 
 import "encoding/binary"
 
-// Which group a room lives in depends on rules that change. The group of the
-// newer rules makes a room only after each group of the earlier ones was asked, by
-// a Claim: it says whether the room is there, and from then on refuses to make any
-// room for who still goes by older rules. So one id never gets two histories,
-// however late a command arrives. Where the room is in another group already,
-// Elsewhere makes its new group say so.
+// The rules that map rooms to groups can change. A room is created under new rules only after a
+// Claim was sent to each group that earlier rules chose. That group reports whether it has the
+// room, and from then on refuses to create rooms under older rules. So one ID never gets two
+// histories, however late a command arrives. If the room already exists, Elsewhere stores a
+// redirect in the group that the new rules chose.
 
-// The tables that this adds to those of a store: tableMoved, with the key of a
-// room that is in another group; tablePlacement, with nothing else.
+// tableMoved has a redirect for each room that is in another group. tablePlacement has a single
+// key.
 const (
 	tableMoved     = 'p'
 	tablePlacement = 'q'
 )
 
-// Formats of their values: the group, and since the second the stay that has ended here; the
-// placement and the number of rooms that are elsewhere.
+// A value of tableMoved is the room's group and, from version 2, the generation in which the room
+// left. The value of tablePlacement is the placement version and the number of redirects.
 const (
 	movedVersion     = 1
 	movedBytes       = 1 + 4
@@ -27,16 +26,16 @@ const (
 	placementBytes   = 1 + 8 + 8
 )
 
-// placement is what a group knows of where rooms live.
+// placement caches the value of tablePlacement.
 type placement struct {
-	newest    uint64 // that a claim has named
-	elsewhere uint64 // how many rooms are
-	known     bool   // is read from the store
+	newest    uint64 // the highest placement version in any Claim
+	elsewhere uint64 // the number of redirects
+	known     bool   // loaded from the store
 	dirty     bool
 }
 
-// wellPlaced is wellFormed of Claim and Elsewhere.
-func (c *Command) wellPlaced() *Refusal {
+// wellFormedPlacement validates a Claim, Elsewhere or Renew.
+func (c *Command) wellFormedPlacement() *Refusal {
 	if r := checkName("app", c.ID.App, NameBytes); r != nil {
 		return r
 	}
@@ -44,32 +43,32 @@ func (c *Command) wellPlaced() *Refusal {
 		return r
 	}
 	bare := Command{ID: c.ID, Kind: c.Kind, Placement: c.Placement, Group: c.Group}
-	_, knows := c.staying()
+	_, knows := c.generation()
 	if *c != bare || c.Placement == 0 || knows || (c.Kind == Elsewhere) != (c.Group != 0) {
 		return refuse(CodeBadRequest, "%v requires a room and a placement; elsewhere also requires a group; no other fields are allowed", c.Kind)
 	}
 	return nil
 }
 
-// claim acks with the head of the room, 0 if it does not exist and never will by
-// older rules than those of c.
+// claim acks with the room's last seq. 0 means that the room does not exist here, and can no longer
+// be created under a placement older than that of c.
 func (m *Machine) claim(s Store, c *Command, room *cached) Result {
-	p := m.placed(s)
+	p := m.loadPlacement(s)
 	if c.Placement > p.newest {
 		p.newest, p.dirty = c.Placement, true
 	}
-	if !room.here() {
+	if !room.active() {
 		return Result{Refusal: m.moved(s, c.ID)}
 	}
-	return Result{Ack: Ack{Seq: room.state.Head, Epoch: room.state.Epoch + m.renewed(s), TS: room.state.TS}}
+	return Result{Ack: Ack{Seq: room.state.Head, Epoch: room.state.Epoch + m.currentEpoch(s), TS: room.state.TS}}
 }
 
-// elsewhere notes that a room is in another group.
+// elsewhere stores a redirect to the room's group.
 func (m *Machine) elsewhere(s Store, c *Command, room *cached) Result {
-	if room.here() {
+	if room.active() {
 		return Result{Refusal: refuse(CodeExists, "room %s is in this group, not in group %d", c.ID.Room, c.Group)}
 	}
-	p := m.placed(s)
+	p := m.loadPlacement(s)
 	if refusal := m.moved(s, c.ID); refusal != nil {
 		if refusal.Group == c.Group {
 			return Result{}
@@ -83,14 +82,13 @@ func (m *Machine) elsewhere(s Store, c *Command, room *cached) Result {
 	return Result{}
 }
 
-// misplaced says why a command must not reach its room, because of where its sender
-// took that to be; nil if it may.
+// misplaced refuses a command that was routed with outdated information.
 //
-// Who goes by older rules and does not know of the room is refused also if the
-// room is there: it may have just been made, after an earlier command of the same
-// sender was refused, which this one would overtake. The refusal tells the sender.
+// A sender that uses older rules and does not know of the room is refused even if the room is here.
+// The room may have been created just after an earlier command of that sender was refused, and this
+// command would overtake it. The refusal has the room's location.
 func (m *Machine) misplaced(s Store, c *Command, room *cached) *Refusal {
-	exists := room.here()
+	exists := room.active()
 	if !exists {
 		if refusal := m.moved(s, c.ID); refusal != nil {
 			return refusal
@@ -99,8 +97,8 @@ func (m *Machine) misplaced(s Store, c *Command, room *cached) *Refusal {
 	if room.phase != present {
 		return refuse(CodeStale, "room %s is moving to another group", c.ID.Room)
 	}
-	newest := m.placed(s).newest
-	stay, knows := c.staying()
+	newest := m.loadPlacement(s).newest
+	stay, knows := c.generation()
 	switch {
 	case knows && exists && stay == room.state.Stay, !knows && c.Placement >= newest && room.state.Stay == 0:
 		return nil
@@ -114,9 +112,9 @@ func (m *Machine) misplaced(s Store, c *Command, room *cached) *Refusal {
 	return refuse(CodeStale, "the request for room %s uses placement %d, but this group has placement %d", c.ID.Room, c.Placement, newest)
 }
 
-// moved is the refusal of a room that is elsewhere, nil if it is not.
+// moved returns the refusal that redirects to a room's group, or nil if there is no redirect.
 func (m *Machine) moved(s Store, id ID) *Refusal {
-	if m.placed(s).elsewhere == 0 {
+	if m.loadPlacement(s).elsewhere == 0 {
 		return nil
 	}
 	group, ok := Moved(s, id)
@@ -128,7 +126,7 @@ func (m *Machine) moved(s Store, id ID) *Refusal {
 	return r
 }
 
-func (m *Machine) placed(s Store) *placement {
+func (m *Machine) loadPlacement(s Store) *placement {
 	if !m.place.known {
 		m.place = readPlacement(s)
 	}
@@ -156,19 +154,19 @@ func readPlacement(r Reader) placement {
 	return placement{newest: binary.BigEndian.Uint64(v[1:]), elsewhere: binary.BigEndian.Uint64(v[9:]), known: true}
 }
 
-// Placement returns the newest placement that a claim has named in a group: by
-// older ones no room is made there any more.
+// Placement returns the highest placement version that the group has seen in a Claim. The group
+// refuses to create rooms for commands routed with an older version.
 func Placement(r Reader) uint64 { return readPlacement(r).newest }
 
-// Moved returns the group in which a room is instead, false if that is not
-// known of it.
+// Moved returns the group to which this group redirects requests for a room, or false if it has no
+// redirect for the room.
 func Moved(r Reader, id ID) (group uint32, ok bool) {
 	group, _, ok = moved(r, id)
 	return group, ok
 }
 
-// Gone returns up to limit rooms that are in other groups, in the order of keys, after the
-// given one.
+// Gone returns up to limit rooms that this group redirects to other groups, in key order, starting
+// after the given room.
 func Gone(r Reader, after ID, limit int) (rooms []ID) {
 	r.Scan(keyAfter(tableMoved, after), []byte{tableMoved + 1}, func(key, _ []byte) bool {
 		rooms = append(rooms, stateKeyID(key))
@@ -177,8 +175,8 @@ func Gone(r Reader, after ID, limit int) (rooms []ID) {
 	return rooms
 }
 
-// moved is Moved with the number of the room's next stay after that which has ended here; 0 =
-// it has never been here.
+// moved is like Moved, and also returns the generation that followed the room's departure from this
+// group, or 0 if the room was never here.
 func moved(r Reader, id ID) (group, next uint32, ok bool) {
 	v, ok := r.Get(appendKey(nil, tableMoved, id))
 	if !ok {

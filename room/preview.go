@@ -76,9 +76,9 @@ func (g Glimpse) PreviewText() string {
 	return placeholder(g.Type)
 }
 
-// glimpseOf returns what inboxes show of a message.
-func (t *telling) glimpseOf(e *Event) Glimpse {
-	g := Glimpse{Seq: e.Seq, TS: uint64(e.TS), User: e.User, Type: e.Type, Text: e.shown()}
+// previewOf returns what inboxes show of a message.
+func (t *fanout) previewOf(e *Event) Glimpse {
+	g := Glimpse{Seq: e.Seq, TS: uint64(e.TS), User: e.User, Type: e.Type, Text: e.previewContent()}
 	switch origin := e.Detail.origin(); {
 	case e.Detail != nil && e.Detail.Subject != "":
 	case t.extended:

@@ -5,17 +5,17 @@ import (
 	"strings"
 )
 
-// The ids of rooms that are for those alone whom they name.
+// The ID prefixes of private rooms, whose IDs name their only members.
 const (
-	// directPrefix begins the id of each direct room: then the length of the first user, which
-	// is the lower one, a slash, that user, a slash and the other one.
+	// directPrefix is followed by length/first/second: the two users in sorted order, preceded by
+	// the length of the first.
 	directPrefix = "dm/"
-	// inboxPrefix begins the id of each inbox: then its user.
+	// inboxPrefix is followed by the user.
 	inboxPrefix = "inbox/"
 )
 
-// DirectID returns the id of the room of two users, whoever asks. One user may have a
-// room for notes.
+// DirectID returns the room ID of the direct conversation between two users, given in either order.
+// If a equals b, the room holds that user's notes to self.
 func DirectID(a, b string) string {
 	if b < a {
 		a, b = b, a
@@ -23,7 +23,7 @@ func DirectID(a, b string) string {
 	return directPrefix + strconv.Itoa(len(a)) + "/" + a + "/" + b
 }
 
-// direct returns the two users of a direct room, false if the id is of another one.
+// direct returns the two users of a direct conversation, or false for any other room.
 func direct(room string) (a, b string, ok bool) {
 	rest, ok := strings.CutPrefix(room, directPrefix)
 	if !ok {
@@ -41,8 +41,8 @@ func direct(room string) (a, b string, ok bool) {
 // InboxID returns the id of the room that holds a user's conversations.
 func InboxID(user string) string { return inboxPrefix + user }
 
-// private returns the access of a room that is for those alone whom its id names, and these;
-// 0 for any other room. An inbox has one user.
+// private returns the type and the users of a direct conversation or an inbox, and 0 for any other
+// room. For an inbox, a equals b.
 func private(room string) (access Access, a, b string) {
 	if a, b, ok := direct(room); ok {
 		return Direct, a, b
@@ -53,11 +53,13 @@ func private(room string) (access Access, a, b string) {
 	return 0, "", ""
 }
 
-// OfMesh reports whether a user is the mesh itself, which keeps notes in rooms of these names. No
-// token names one, and no client writes there: who was erased stays so by what stands there.
+// OfMesh reports whether user is a system user, under whose ID the cluster keeps internal rooms
+// such as ErasedRoom. No token can name a system user, and clients cannot write to those rooms, so
+// they cannot tamper with the record of erasures.
 func OfMesh(user string) bool { return strings.HasPrefix(user, "starling/") }
 
-// Parties returns the users whom the id of a private room names, none for any other room.
+// Parties returns the users named in the ID of a direct conversation or an inbox, and nil for any
+// other room.
 func Parties(room string) []string {
 	switch access, a, b := private(room); {
 	case access == 0:
@@ -69,9 +71,9 @@ func Parties(room string) []string {
 	}
 }
 
-// Private reports whether a room is for those alone whom its id names, whether or not it
-// exists, and whether a user is one of them.
-func Private(room, user string) (is, in bool) {
+// Private reports whether room is the ID of a direct conversation or an inbox, and whether that ID
+// names user. The room need not exist.
+func Private(room, user string) (isPrivate, isParty bool) {
 	access, a, b := private(room)
 	return access != 0, access != 0 && (user == a || user == b)
 }

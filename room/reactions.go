@@ -2,11 +2,11 @@ package room
 
 import "strings"
 
-// Reacted is how one user has reacted to a message.
+// Reacted is one user's reaction to a message.
 type Reacted struct{ User, Reaction string }
 
-// Reactions returns up to limit reactions to a message, in the byte order of the users and then of what
-// they said, after the given one.
+// Reactions returns up to limit reactions to message seq, sorted by user and then by reaction,
+// starting after the given one.
 func Reactions(r Reader, id ID, seq uint64, after Reacted, limit int) (all []Reacted) {
 	prefix := appendSeqKey(nil, tableReaction, id, seq)
 	from := prefix

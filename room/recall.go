@@ -6,48 +6,48 @@ import (
 	"strings"
 )
 
-// SettingHold, if it is set, keeps all that was said in a room, as courts may demand. It takes
-// the rank of an owner, and doors let only servers set it or end it.
+// SettingHold is the setting for a legal hold: while it is set, no message of the room can be
+// deleted. Changing it needs the role Owner, and nodes accept the change only from a backend.
 const SettingHold = "hold"
 
-// holds reports whether nothing that was said may go. What has gone before that goes again where the
-// room is made anew.
-func (s *State) holds(me *actor) bool { return !me.replay && me.facts.Setting(SettingHold) }
+// hasLegalHold reports whether deletion is blocked. A replay ignores the hold, because it repeats
+// deletions that were already accepted.
+func (s *State) hasLegalHold(me *actor) bool { return !me.replay && me.facts.Setting(SettingHold) }
 
-// recall takes back all messages of a range, or none: of all who are in it, or of one. What
-// expires is the first that is left.
+// recall checks a Recall or an Expire, which deletes either all matching messages in its range or
+// none. An Expire must start at the oldest retained event.
 func (s *State) recall(me *actor) *Refusal {
 	d, need := me.Detail, Reading
 	if me.Kind == Expire {
 		need = Expire
 	}
-	r := s.needs(me, need)
-	anyones := me.may >= s.Needs(Recall)
+	r := s.checkRole(me, need)
+	mayDeleteAny := me.effectiveRole >= s.Needs(Recall)
 	switch {
 	case r != nil:
 		return r
 	case me.Kind == Expire && d.Target != s.Cut+1:
 		return refuse(CodeConflict, "the oldest event in %s is %d", me.ID.Room, s.Cut+1)
-	case d.Subject != "" && !anyones:
-		return s.needs(me, Recall)
-	case s.holds(me):
+	case d.Subject != "" && !mayDeleteAny:
+		return s.checkRole(me, Recall)
+	case s.hasLegalHold(me):
 		return refuse(CodeForbidden, "the messages of room %s cannot be deleted: the room has a legal hold", me.ID.Room)
 	}
 	some := me.Kind == Expire
 	for seq := d.Target; seq <= max(d.Target, min(d.Upto, s.Head)); seq++ {
 		e, fold := me.facts.Said(seq)
-		if !d.takes(me.Kind, &e, &fold) {
+		if !d.deletes(me.Kind, &e, &fold) {
 			continue
 		}
 		some = true
 		if fold.Pinned != 0 || e.Kind == Later {
 			s.Pins--
 		}
-		if r := me.mine(&e); !anyones && r != nil {
+		if r := me.checkAuthor(&e); !mayDeleteAny && r != nil {
 			return r
 		}
 	}
-	if !some && !me.replay { // nobody sees any more that an inbox has shown a text, once it is gone
+	if !some && !me.replay { // a replay cannot match an inbox preview that is already stripped
 		return refuse(CodeNotFound, "message %d not found in %s", d.Target, me.ID.Room)
 	}
 	if me.Kind == Expire {
@@ -56,18 +56,18 @@ func (s *State) recall(me *actor) *Refusal {
 	return nil
 }
 
-// takes reports whether an event of the kind by, which says d, takes back one of its range. A plain
-// Recall is of messages. What is not kept any more is also what people have said when they came and
-// went; and so is all that is of one user, with what others have said about them in particular, and
-// what inboxes show of it.
-func (d *Detail) takes(by Kind, e *Event, f *Fold) bool {
+// deletes reports whether a Recall or an Expire with d deletes e, an event in its range. A plain
+// Recall deletes messages. Expire also deletes the text of joins and leaves. A Recall with a
+// Subject deletes both for that user, and also messages about the user, forwarded copies and inbox
+// previews.
+func (d *Detail) deletes(by Kind, e *Event, f *Fold) bool {
 	switch {
 	case d.Undo:
 		return e.Kind == React && e.User == d.Subject
 	case d.Key != "":
 		return e.Kind == Set && e.User == d.Subject && e.Detail.Key == d.Key && e.Content+e.Removed != ""
 	}
-	is := there(e, f)
+	is := isLiveMessage(e, f)
 	if by == Expire || d.Subject != "" {
 		is = is || (e.Kind == Join || e.Kind == Leave) && e.Type+e.Content+e.Removed != ""
 	}
@@ -77,7 +77,8 @@ func (d *Detail) takes(by Kind, e *Event, f *Fold) bool {
 	return e.Shows(d.Subject) || is && (e.User == d.Subject || e.Detail != nil && e.Detail.Subject == d.Subject || e.Detail.origin() == d.Subject)
 }
 
-// Shows reports whether an event of an inbox has something that a user has said elsewhere.
+// Shows reports whether e is an inbox event with the preview text of a message that user wrote,
+// including one that somebody else forwarded.
 func (e *Event) Shows(user string) bool {
 	if e.Detail == nil || e.Detail.Conversation == nil {
 		return false
@@ -86,7 +87,8 @@ func (e *Event) Shows(user string) bool {
 	return (last.User == user || last.Origin == user && user != "") && (last.Text != "" || last.Preview != "")
 }
 
-// Before returns the last event of a room that is not later than a time, Unix milliseconds.
+// Before returns the seq of a room's last event at or before ts (Unix milliseconds). The result is
+// at least State.Cut.
 func Before(r Reader, decode func([]byte) (Event, error), id ID, ts int64) uint64 {
 	s, _ := Load(r, id)
 	n := sort.Search(int(s.Head-s.Cut), func(i int) bool {
@@ -96,15 +98,16 @@ func Before(r Reader, decode func([]byte) (Event, error), id ID, ts int64) uint6
 	return s.Cut + uint64(n)
 }
 
-// Keeping is how much is kept of what is said in a room: nothing that is older than Since, Unix
-// milliseconds, and no more than the last Messages that its readers have to read; 0 = any number.
+// Keeping is a retention policy. Messages older than Since (Unix milliseconds) expire, and so do
+// all but the newest Messages; thread replies and imported history do not count toward that number.
+// A zero field sets no limit.
 type Keeping struct {
 	Since    int64
 	Messages uint64
 }
 
-// Expirable returns up to which event something may expire; the Cut of the room if nothing is.
-// That something has expired does not.
+// Expirable returns the seq up to which a room's events should expire under a retention policy, or
+// State.Cut if none should. Expire events alone never cause another expiry.
 func Expirable(r Reader, decode func([]byte) (Event, error), i Info, keep Keeping) uint64 {
 	s := i.State
 	messages := s.Head - s.Uncounted
@@ -114,11 +117,11 @@ func Expirable(r Reader, decode func([]byte) (Event, error), i Info, keep Keepin
 	if s.Head == s.Cut || keep == (Keeping{}) {
 		return s.Cut
 	}
-	kept := func(n int) bool { // of the events that are left
+	kept := func(n int) bool { // n indexes the retained events
 		e, _ := loadEvent(r, decode, i.ID, s.Cut+1+uint64(n))
 		return e.TS >= keep.Since && (keep.Messages == 0 || e.Seq-e.Uncounted+keep.Messages > messages)
 	}
-	if kept(0) { // as mostly
+	if kept(0) { // the common case
 		return s.Cut
 	}
 	upto := s.Cut + uint64(sort.Search(int(s.Head-s.Cut), kept))
@@ -140,10 +143,11 @@ func SettingOf(r Reader, decode func([]byte) (Event, error), id ID, name string)
 	return e.Content
 }
 
-// Holds reports whether a room keeps all that was said, by its setting hold.
+// Holds reports whether a room is under a legal hold; see [SettingHold].
 func Holds(r Reader, id ID) bool { return Has(r, id, SettingHold) }
 
-// Held returns the first room of an app that keeps all that was said, if there is one.
+// Held returns the first room of an app in this group that is under a legal hold, as a list of at
+// most one element.
 func Held(r Reader, app string) (rooms []string) {
 	from := append(append([]byte{tableSetting}, app...), 0)
 	r.Scan(from, prefixEnd(from), func(key, _ []byte) bool {

@@ -2,8 +2,8 @@ package room
 
 import "encoding/binary"
 
-// MsgID is the binary form of a message's id: a ULID, 48 bits of time and 80
-// bits of the digest after the event. It sorts by time.
+// MsgID is the binary form of a message ID. It is a ULID made of 48 bits of time and 80 bits of the
+// room's digest after the event, so it sorts by time.
 type MsgID [16]byte
 
 func newMsgID(ts int64, digest [32]byte) (id MsgID) {

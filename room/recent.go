@@ -7,39 +7,37 @@ import (
 )
 
 const (
-	// recentKeys bounds the keys that recent holds of one room. It is about as
-	// many as a room gets while clocks differ and sends overtake each other.
+	// recentKeys limits the cached keys of one room. It roughly covers the sends that arrive out of
+	// order because of clock skew and network delay.
 	recentKeys = 64
-	// recentAll bounds the keys of all rooms of a Machine, of some 80 bytes
-	// each; beyond, a room gets no more of them than it has.
-	recentAll = 8192
+	// maxRecentTotal limits the cached keys of a Machine, about 80 bytes each. At the limit, no
+	// room's cache grows.
+	maxRecentTotal = 8192
 )
 
-// recent knows the highest receipts of a room: all those after floor. Most ids
-// begin with a time, so that a new one is after floor, and whether it was
-// there before is known without a look into the store, which has to be
-// thorough to say no. Ids that sort otherwise cost that look and nothing else.
+// recent caches all of a room's receipt keys above floor. Most client_msg_ids start with a time, so
+// a new one is above floor and needs no store lookup, which is slowest for a missing key. Other IDs
+// only cost that lookup.
 //
-// A key is that of the receipts' table without the room.
+// The keys omit the table and the room.
 type recent struct {
 	floor string   // all of the room's keys after it are in keys
 	keys  []string // sorted
 }
 
-// new reports that there is no such key, for certain. It keeps nothing of it.
+// new reports whether key is certainly absent from the store. It does not retain key.
 func (r *recent) new(key []byte) bool {
-	if string(key) <= r.floor { // the compiler copies nothing here
+	if string(key) <= r.floor { // the conversion does not allocate
 		return false
 	}
-	i := sort.Search(len(r.keys), func(i int) bool { return r.keys[i] >= string(key) }) // nor here, as cmp.Compare would
+	i := sort.Search(len(r.keys), func(i int) bool { return r.keys[i] >= string(key) }) // cmp.Compare would allocate
 	return i == len(r.keys) || r.keys[i] != string(key)
 }
 
-// add takes a key that is written to the store now. Without more space the
-// lowest key, which may be this one, becomes the floor. It returns by how many
-// keys recent has grown.
+// add caches a key that is being stored. If the cache cannot grow, the lowest key, possibly this
+// one, becomes the floor. It returns the change in the number of keys.
 func (r *recent) add(key string, more bool) int {
-	i, _ := slices.BinarySearch(r.keys, key) // it was never there: receipts are written once
+	i, _ := slices.BinarySearch(r.keys, key) // never found: receipts are written once
 	switch {
 	case key <= r.floor:
 		return 0
@@ -56,7 +54,7 @@ func (r *recent) add(key string, more bool) int {
 	return 0
 }
 
-// recentKey is the part of a receipt's key that tells it from others of its room.
+// recentKey returns a receipt's key without the table and the room.
 func recentKey(user, clientMsgID string) string {
 	var b strings.Builder
 	b.Grow(len(clientMsgID) + 1 + len(user))

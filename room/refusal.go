@@ -2,7 +2,7 @@ package room
 
 import "fmt"
 
-// The codes of Refusal. They are those of the protocol's errors.
+// The values of Refusal.Code. They match the error codes of the wire protocol.
 const (
 	CodeBadRequest    = "bad_request"
 	CodeTooLarge      = "too_large"
@@ -24,13 +24,14 @@ const (
 	CodeDeleted       = "deleted"
 )
 
-// Refusal says why a command had no effect. It is certain that it had none.
+// Refusal is the error for a rejected command. A refused command is guaranteed to have had no
+// effect.
 type Refusal struct {
 	Code, Message string
-	// Group is where the room is, if the code is moved, and Stay the State's there; 0 = not
-	// known, or the first one.
+	// For CodeMoved, Group is the room's group and Stay its State.Stay. Stay is 0 if it is unknown
+	// or the room has never moved.
 	Group, Stay uint32
-	// After is when the same command may pass, in milliseconds; 0 = not known, or never.
+	// After is the delay in milliseconds after which a retry may succeed; 0 = unknown or never.
 	After int64
 }
 

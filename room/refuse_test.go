@@ -139,7 +139,7 @@ func TestDamageEndsTheHost(t *testing.T) {
 		"receipt, cut":             {map[string][]byte{string(appendKey(nil, tableState, id)): room.Append(nil), string(appendReceiptKey(nil, id, "u", "1")): {1}}, send},
 		"member, empty":            {map[string][]byte{string(appendKey(nil, tableState, id)): room.Append(nil), string(appendMemberKey(nil, id, "u")): {}}, join},
 		"count, cut":               {map[string][]byte{string(rune(tableCount)): {1, 2}}, send},
-		"epoch, empty":             {map[string][]byte{string(rune(tableRenewed)): {}}, send},
+		"epoch, empty":             {map[string][]byte{string(rune(tableGroupEpoch)): {}}, send},
 		"placement, empty":         {map[string][]byte{string(rune(tablePlacement)): {}}, send},
 		"moved, empty":             {map[string][]byte{string(rune(tablePlacement)): elsewhere, string(appendKey(nil, tableMoved, id)): {}}, send},
 		"moved, cut":               {map[string][]byte{string(rune(tablePlacement)): elsewhere, string(appendKey(nil, tableMoved, id)): {leftVersion, 0, 0, 0, 1}}, send},

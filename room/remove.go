@@ -7,45 +7,46 @@ import (
 	"strings"
 )
 
-// tablesOfRooms are those of which a room may have many keys, its events last: as long as there
-// are any it is known that something is left.
-var tablesOfRooms = []byte{
-	tableMember, tableReceipt, tableFold, tableReaction, tableThread, tablePin, tableSetting, tableConversation, tablePlace, tableNewest, tableUntold, tableOwed, tableBacklog, tableStream,
+// roomTables are the tables to clear when a room is removed. Events come last, so a room without
+// events has no other data left.
+var roomTables = []byte{
+	tableMember, tableReceipt, tableFold, tableReaction, tableThread, tablePin, tableSetting, tableConversation, tableDeviceSlot, tableNewest, tableInboxBacklog, tableWebhookBacklog, tableBacklog, tableStream,
 	tableRecord, tableMemberMetadata, tableEvent,
 }
 
-// wholeApp in Group has a Remove be for all rooms of an app, not for the one that it names.
+// wholeApp, as Command.Group of a Remove, selects all rooms of the app.
 const wholeApp = 1
 
-// RemoveApp returns the command that removes a part of all that a group has of an app. It acks
-// with how much that was as seq, 0 = nothing was left. Until then the group refuses all for the app.
+// RemoveApp returns the command that deletes one batch of an app's data from a group. Ack.Seq is
+// the number of deleted keys; repeat the command until it is 0. Until then the group refuses new
+// events for the app.
 func RemoveApp(app string) Command {
 	return Command{ID: ID{app, "all"}, Kind: Remove, Group: wholeApp}
 }
 
-// remove removes a part of a room or an app.
+// remove deletes one batch of the data of a room or an app.
 func (m *Machine) remove(s Store, c *Command, room *cached) Result {
 	if c.Group == wholeApp {
 		return m.removeApp(s, c.ID.App)
 	}
-	if room.here() && room.state.Deleted {
-		return m.empty(s, room)
+	if room.active() && room.state.Deleted {
+		return m.removeDeleted(s, room)
 	}
-	if room.here() { // it takes nothing any more, and goes as one that has left
-		m.turn(s, room, departed)
+	if room.active() { // stop writes, then delete it like a room that has moved out
+		m.setPhase(s, room, departed)
 		m.countRooms(s, -1)
 	}
 	if room.phase == departed {
-		m.litter(s)
+		m.markForPurge(s)
 	}
 	return m.forget(s, room)
 }
 
-// tableRemoved has the apps of which a part was removed, with a 0x00 behind the name: what is
-// left of them is no room.
+// tableRemoved lists the apps whose removal is in progress, and whose rooms are therefore
+// incomplete. A key is the app's name and 0x00.
 const tableRemoved = 'x'
 
-// removing reports whether a part of an app was removed, and the rest has yet to be.
+// removing reports whether an app's removal is in progress.
 func (m *Machine) removing(s Reader, app string) bool {
 	if !m.removed.known {
 		m.removed = removedApps{known: true, apps: map[string]bool{}}
@@ -57,7 +58,7 @@ func (m *Machine) removing(s Reader, app string) bool {
 	return m.removed.apps[app]
 }
 
-// removedApps are those of tableRemoved, as far as they were read.
+// removedApps caches tableRemoved.
 type removedApps struct {
 	known bool
 	apps  map[string]bool
@@ -68,7 +69,7 @@ func (m *Machine) removeApp(s Store, app string) Result {
 		m.removed.apps[strings.Clone(app)] = true
 		s.Set(prefixOfApp(tableRemoved, app), nil)
 	}
-	m.flush(s) // or what is in memory would come back
+	m.flush(s) // a later flush would write the deleted rooms again
 	going := func(id ID, r *cached) bool {
 		if id.App == app {
 			m.recent -= len(r.recent.keys)
@@ -77,28 +78,28 @@ func (m *Machine) removeApp(s Store, app string) Result {
 	}
 	maps.DeleteFunc(m.young, going)
 	maps.DeleteFunc(m.old, going)
-	m.members = members{}
-	left := forgetKeys
-	for _, table := range append([]byte{tableState, tableTransit, tableMoved}, tablesOfRooms...) {
+	m.members = memberCache{}
+	left := deleteBatchSize
+	for _, table := range append([]byte{tableState, tableTransit, tableMoved}, roomTables...) {
 		n := m.deleteSome(s, prefixOfApp(table, app), &left)
 		switch {
 		case table == tableState:
 			m.countRooms(s, -n)
 		case table == tableMoved && n > 0:
-			p := m.placed(s)
+			p := m.loadPlacement(s)
 			p.elsewhere -= uint64(n)
 			p.dirty = true
 		}
 	}
-	if left < forgetKeys {
-		return Result{Ack: Ack{Seq: uint64(forgetKeys - left)}}
+	if left < deleteBatchSize {
+		return Result{Ack: Ack{Seq: uint64(deleteBatchSize - left)}}
 	}
 	delete(m.removed.apps, app)
 	s.Delete(prefixOfApp(tableRemoved, app))
 	return Result{}
 }
 
-// HasApp reports whether a group has rooms of an app, or what is left of them while it is removed.
+// HasApp reports whether a group has rooms of an app, or is still removing the app's data.
 func HasApp(r Reader, app string) bool {
 	_, removing := r.Get(prefixOfApp(tableRemoved, app))
 	return removing || len(List(r, app, "", 1)) > 0
@@ -106,8 +107,8 @@ func HasApp(r Reader, app string) bool {
 
 func prefixOfApp(table byte, app string) []byte { return append(append([]byte{table}, app...), 0) }
 
-// deleteSome deletes up to left keys with a prefix, of events with their times in tableLater, and
-// counts them.
+// deleteSome deletes up to *left keys with a prefix, subtracts their number from *left and returns
+// it. For events, it also deletes their entries in tableDue.
 func (m *Machine) deleteSome(s Store, prefix []byte, left *int) (n int) {
 	var keys, times [][]byte
 	s.Scan(prefix, prefixEnd(prefix), func(key, value []byte) bool {
@@ -118,7 +119,7 @@ func (m *Machine) deleteSome(s Store, prefix []byte, left *int) (n int) {
 		keys = append(keys, bytes.Clone(key))
 		if key[0] == tableEvent {
 			if e := must(m.cfg.Decode(value[1:])); e.due() > 0 {
-				times = append(times, appendLaterKey(e.due(), stateKeyID(key[:len(key)-8]), e.Seq))
+				times = append(times, appendDueKey(e.due(), stateKeyID(key[:len(key)-8]), e.Seq))
 			}
 		}
 		return true
@@ -129,18 +130,19 @@ func (m *Machine) deleteSome(s Store, prefix []byte, left *int) (n int) {
 	return len(keys)
 }
 
-// tableScrub has nothing else: how often all replicas of the group were to scrub their disks.
+// tableScrub holds the number of Scrub commands that the group has applied.
 const tableScrub = 'z'
 
-// scrub has each replica remove from its disk what is deleted by now, once it has applied this.
+// scrub increments the counter that makes each replica purge deleted data from its disk.
 func (m *Machine) scrub(s Store) Result {
 	n := Scrubs(s) + 1
 	s.Set([]byte{tableScrub}, binary.BigEndian.AppendUint64(nil, n))
-	s.Delete(keyLitter)
+	s.Delete(keyPurgePending)
 	return Result{Ack: Ack{Seq: n}}
 }
 
-// Scrubs returns how often all replicas of a group were to scrub their disks.
+// Scrubs returns the number of Scrub commands that the group has applied. Each one asks all
+// replicas to purge deleted data from their disks.
 func Scrubs(r Reader) uint64 {
 	v, ok := r.Get([]byte{tableScrub})
 	if !ok {

@@ -9,7 +9,7 @@ import (
 // named returns what is behind the table of a key, and the time where one comes first: app and room,
 // if it is of any.
 func named(key string) string {
-	if key[0] == tableLater {
+	if key[0] == tableDue {
 		return key[1+8:]
 	}
 	return key[1:]
@@ -30,7 +30,7 @@ func (s *scene) keysOf(app string) (n int) {
 func (s *scene) everywhere(id ID) {
 	for _, table := range []byte{
 		tableMember, tableFold, tableReaction, tableThread, tablePin, tableSetting,
-		tableConversation, tableNewest, tablePlace, tableUntold, tableOwed,
+		tableConversation, tableNewest, tableDeviceSlot, tableInboxBacklog, tableWebhookBacklog,
 	} {
 		s.store.Set(append(appendKey(nil, table, id), "u"...), nil)
 	}

@@ -2,14 +2,14 @@ package room
 
 import "encoding/binary"
 
-// Resealed returns the command that puts texts in the place of what a room has: of events that say
-// the same as before, under other keys. It also returns how many of them it took: there is a limit,
-// and the others are for the next one.
+// Resealed returns a Reseal command that overwrites the texts of stored events with those of
+// events, which must have the same content, re-encrypted. A command has a size limit: taken is the
+// number of events that fit, and the rest need another call.
 func Resealed(id ID, events []Event) (c Command, taken int) {
 	var b []byte
 	for _, e := range events {
-		var shown []byte // what an inbox shows
-		e.Detail.reword(func(text string) string {
+		var shown []byte // the texts in Detail
+		e.Detail.mapTexts(func(text string) string {
 			shown = appendString(shown, text)
 			return text
 		})
@@ -24,10 +24,10 @@ func Resealed(id ID, events []Event) (c Command, taken int) {
 	return Command{ID: id, Kind: Reseal, Content: string(b)}, taken
 }
 
-// reseal carries out the above, but for events that have changed meanwhile. It acks with how many
-// it has changed.
+// reseal applies a Reseal, skipping events that have changed since they were read. Ack.Seq is the
+// number of rewritten events.
 func (m *Machine) reseal(s Store, c *Command, room *cached) Result {
-	if !room.here() {
+	if !room.active() {
 		return Result{Refusal: refuse(CodeNotFound, "room %s not found in this group", c.ID.Room)}
 	}
 	changed := uint64(0)
@@ -38,7 +38,7 @@ func (m *Machine) reseal(s Store, c *Command, room *cached) Result {
 			continue
 		}
 		is := e
-		is.Content, is.Detail = content, e.Detail.reword(func(string) string { return shown.text() })
+		is.Content, is.Detail = content, e.Detail.mapTexts(func(string) string { return shown.text() })
 		was, now := e.command(c.ID), is.command(c.ID)
 		if was.payload() == now.payload() {
 			changed++

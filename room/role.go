@@ -5,13 +5,13 @@ import (
 	"fmt"
 )
 
-// Role is what a user is in a room. A higher one may all that a lower one may.
+// Role is a user's permission level in a room. A higher role has all permissions of the lower ones.
 type Role uint8
 
 // The roles. Their numbers are those of the protocol.
 const (
 	Banned    Role = 1
-	Outsider  Role = 2 // whoever the room knows nothing of
+	Outsider  Role = 2 // the default for a user who is not a member, invited or banned
 	Invited   Role = 3
 	Member    Role = 4
 	Moderator Role = 5
@@ -41,22 +41,23 @@ func parseRole(name string) Role {
 	return 0
 }
 
-// Access is what kind of room it is: who may do what there, at first. The numbers are those
-// of the protocol.
+// Access is a room's type, which determines its default permissions. The values match the wire
+// protocol.
 type Access uint8
 
 const (
-	// Open rooms are for anyone of the app. They come to be when somebody says something there.
+	// Open rooms let any user of the app read and send. They can be created implicitly, by first
+	// use.
 	Open Access = 1
-	// Members rooms are read by anyone, and anyone may join; those who have may speak.
+	// Members rooms let any user read and join. Only members may send.
 	Members Access = 2
-	// Group rooms are for those who were invited. To others they do not exist.
+	// Group rooms are joined by invitation. To other users they appear not to exist.
 	Group Access = 3
 	// Direct rooms are for the two users who are named in their id; see DirectID.
 	Direct Access = 4
-	// Channel rooms are read by many; moderators speak there.
+	// Channel rooms let any user read and join. Sending needs the role Moderator.
 	Channel Access = 5
-	// Live rooms are for anyone, and nobody is a member.
+	// Live rooms let any user read and send, and cannot be joined.
 	Live Access = 6
 	// Inbox rooms hold the conversations of the user who is named in their id; see InboxID.
 	Inbox Access = 7
@@ -64,7 +65,7 @@ const (
 
 var accessNames = [...]string{Open: "open", Members: "members", Group: "group", Direct: "direct", Channel: "channel", Live: "live", Inbox: "inbox"}
 
-// String returns the access' name in lower case.
+// String returns the name of the room type in lower case.
 func (a Access) String() string {
 	if a == 0 || a > Inbox {
 		return fmt.Sprintf("access(%d)", uint8(a))
@@ -72,17 +73,19 @@ func (a Access) String() string {
 	return accessNames[a]
 }
 
-// What one needs a role for that makes no event.
+// Permissions that have no event of their own, for [State.Needs]. Reading is the permission to read
+// the room.
 const (
 	Reading Kind = 0
-	// Calling is to mention everyone. It has the place of Create, for which no room knows a role.
+	// Calling is the permission to mention everyone. It reuses the value of Create, which needs no
+	// role.
 	Calling = Create
 )
 
-// needed is the least role for what one does in a room, by its access; neededElse has the
-// rest. Recall is of what others have said: for one's own, and for edits, Message counts.
+// defaultRoles has the minimum role for each kind, by room type, and fallbackRoles fills its gaps.
+// The entry for Recall applies to other users' messages. Edits use the entry for Message.
 var (
-	needed = [...][ruledKinds]Role{
+	defaultRoles = [...][ruledKinds]Role{
 		Open:    {Reading: Outsider, Message: Outsider, React: Outsider, Join: Outsider, Invite: nobody},
 		Members: {Reading: Outsider, Message: Member, React: Member, Join: Outsider, Invite: Member},
 		Group:   {Reading: Member, Message: Member, React: Member, Join: Invited, Invite: Member, Calling: Member},
@@ -97,20 +100,21 @@ var (
 			Join: nobody, Leave: nobody, Invite: nobody, Kick: nobody, Ban: nobody, Mute: nobody, Appoint: nobody, Delete: nobody,
 		},
 	}
-	neededElse = [ruledKinds]Role{
-		Calling: Moderator, // where anyone may come in
+	fallbackRoles = [ruledKinds]Role{
+		Calling: Moderator, // in rooms that anyone may enter
 		Leave:   Outsider, Pin: Moderator, Recall: Moderator, Kick: Moderator, Ban: Moderator, Mute: Moderator, Set: Admin, Appoint: Admin,
 		News: nobody, Mark: nobody, Later: nobody, Enter: nobody, Seen: nobody, Expire: Owner, Delete: Owner,
 	}
 )
 
-// kinds is how many kinds there are that make events, and Reading.
+// kinds is the number of kinds that create events, plus one for Reading.
 const kinds = Describe + 1
 
 // ruledKinds is how many of them have a role in Rules.Least, whose length is part of the API.
 const ruledKinds = Seen + 1
 
-// Needs returns the least role for something that one does in the room.
+// Needs returns the minimum role for a kind of command in the room, or for Reading or Calling. If
+// no user is allowed, the result is higher than Owner.
 func (s *State) Needs(k Kind) Role {
 	if s.Deleted {
 		return nobody
@@ -129,22 +133,22 @@ func (s *State) Needs(k Kind) Role {
 	if r := s.Least[k]; r != 0 {
 		return r
 	}
-	if r := needed[s.Access][k]; r != 0 {
+	if r := defaultRoles[s.Access][k]; r != 0 {
 		return r
 	}
-	return neededElse[k]
+	return fallbackRoles[k]
 }
 
-// Standing is what a room knows of one user.
+// Standing is a user's membership state in a room.
 type Standing struct {
 	Role   Role
-	Joined uint64 // the seq by which they became a member, 0 = they are none
-	Muted  int64  // until when they say nothing, Unix milliseconds
-	Spoke  int64  // when they said something, if the room is slow
+	Joined uint64 // the seq at which the user became a member; 0 = not a member
+	Muted  int64  // the user cannot send until this time, in Unix milliseconds
+	Spoke  int64  // the time of the user's last message; recorded only in slow mode
 }
 
-// Formats of stored standings: version and seq, of a member who is nothing else; since the
-// second version, role, seq and the two times.
+// The formats of a stored Standing. Version 1, for a plain member, has only Joined. Version 2 has
+// Role, Joined, Muted and Spoke.
 const (
 	memberVersion   = 1
 	standingVersion = 2
@@ -174,10 +178,12 @@ func decodeStanding(b []byte) (Standing, error) {
 	}, nil
 }
 
-// Guarded reports whether there may be users of the app who must not read the room.
+// Guarded reports whether reading the room needs an access check, because some users of the app may
+// be denied.
 func (s *State) Guarded() bool { return s.Marked || s.Needs(Reading) > Outsider }
 
-// MayRead reports whether a user may read a room. To who may not it does not exist.
+// MayRead reports whether a room exists and user may read it. Callers should present an unreadable
+// room as one that does not exist.
 func MayRead(r Reader, id ID, user string) bool {
 	s, ok := Load(r, id)
 	if !ok || !s.Guarded() {
@@ -195,11 +201,11 @@ func loadStanding(r Reader, key []byte) Standing {
 	return must(decodeStanding(v))
 }
 
-// Rights returns whose right to read the room may change with an event: that of one user, or
-// of everyone.
+// Rights returns whose read access e may change: that of one user, or of everyone. Both results are
+// zero if e does not affect read access.
 func (e *Event) Rights() (user string, everyone bool) {
 	switch {
-	case e.Kind == Create, e.Kind == Delete: // who asked before could not be told; nobody may any more
+	case e.Kind == Create, e.Kind == Delete: // access is unknown before Create, and ends with Delete
 		return "", true
 	case e.Kind == Join || e.Kind == Leave:
 		return e.User, false

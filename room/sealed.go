@@ -5,33 +5,36 @@ import (
 	"unicode/utf8"
 )
 
-// What people say may come sealed: encrypted by the node that brings it, under a key that no
-// replica needs (docs/adr/0020-encryption-at-rest.md). A room orders, counts and removes
-// such a text like any other.
+// Constants for encryption at rest (docs/adr/0020-encryption-at-rest.md). A node may encrypt
+// ("seal") a text before proposing it. Replicas order, count and delete it without the key.
 //
-// One begins with SealedMark, as no UTF-8 does, so that nothing people say is taken for it. Then
-// come the number of its prints, these, and what only who has the key can read. A print stands for
-// what the command says in all hashes. It is a hash of that with a key: what is sent again is sealed
-// anew, and has the same print. There is one for each key that another node may have used.
+// An encrypted text consists of SealedMark, the number of content digests ("prints"), the digests,
+// and the ciphertext. The mark is invalid in UTF-8, so no plain text starts with it.
+//
+// A digest is a keyed hash that replaces the content in all of the room's hashes. A retry has a
+// different ciphertext but the same digest. There is one digest for each key that another node may
+// have used.
 const (
 	SealedMark = 0xff
-	// OpenedMark begins a text that was sealed, and is on its way to where other keys are. It has
-	// its prints, since the room's digest is made of them.
+	// OpenedMark starts a text that was decrypted to be re-encrypted with other keys. The text
+	// keeps its digests, because the room's digest depends on them.
 	OpenedMark = 0xfe
-	// PrintBytes is the size of a print, of which a text has PrintsMost at most.
+	// PrintBytes is the size of a content digest, and PrintsMost the maximum number in one text.
 	PrintBytes = 16
 	PrintsMost = 3
-	// SealBytes bounds what a text grows by when it is sealed.
+	// SealBytes is the most that encryption adds to the size of a text.
 	SealBytes = 2 + PrintsMost*PrintBytes + 128
 )
 
-// Marked returns a text with its prints behind a mark.
-func Marked(mark byte, prints, rest string) string {
-	return string([]byte{mark, byte(len(prints) / PrintBytes)}) + prints + rest
+// Marked builds a marked text from SealedMark or OpenedMark, the concatenated content digests, and
+// rest, which is the ciphertext or plain text.
+func Marked(mark byte, digests, rest string) string {
+	return string([]byte{mark, byte(len(digests) / PrintBytes)}) + digests + rest
 }
 
-// Unmarked takes apart what Marked made. Any other text has the mark 0, and no prints.
-func Unmarked(text string) (mark byte, prints, rest string) {
+// Unmarked is the inverse of [Marked]. For a text without a mark it returns 0, no digests and the
+// text itself.
+func Unmarked(text string) (mark byte, digests, rest string) {
 	if text == "" || text[0] < OpenedMark || len(text) < 2+PrintBytes {
 		return 0, "", text
 	}
@@ -42,7 +45,7 @@ func Unmarked(text string) (mark byte, prints, rest string) {
 	return text[0], text[2 : 2+n], text[2+n:]
 }
 
-// Sealed reports whether a text needs a key to be read.
+// Sealed reports whether text is encrypted.
 func Sealed(text string) bool {
 	mark, _, _ := Unmarked(text)
 	return mark == SealedMark
@@ -53,39 +56,39 @@ func marked(text string) bool {
 	return mark != 0
 }
 
-// said returns what stands for a text in hashes.
-func said(text string) string {
+// hashInput returns the first digest of a marked text, or else the text itself.
+func hashInput(text string) string {
 	if _, prints, _ := Unmarked(text); prints != "" {
 		return prints[:PrintBytes]
 	}
 	return text
 }
 
-// exceeds reports whether a text is longer than it may be.
-func exceeds(text string, most int) bool {
+// exceeds reports whether text is longer than limit, allowing for the overhead of encryption.
+func exceeds(text string, limit int) bool {
 	if marked(text) {
-		most += SealBytes
+		limit += SealBytes
 	}
-	return len(text) > most
+	return len(text) > limit
 }
 
-// readable reports whether a text is UTF-8, as far as one can see.
+// readable reports whether text is valid UTF-8, or is encrypted and cannot be checked.
 func readable(text string) bool {
 	mark, _, rest := Unmarked(text)
 	return mark == SealedMark || utf8.ValidString(rest)
 }
 
-// marked reports whether something that c says is sealed, or was.
+// marked reports whether any text of c has SealedMark or OpenedMark.
 func (c *Command) marked() bool {
 	is := marked(c.Content)
-	c.Detail.reword(func(text string) string {
+	c.Detail.mapTexts(func(text string) string {
 		is = is || marked(text)
 		return text
 	})
 	return is
 }
 
-// repeats reports whether c, with its payload, says what a receipt is of.
+// repeats reports whether c's payload hash matches that of a receipt, under any of c's digests.
 func (c *Command) repeats(payload, receipt [16]byte) bool {
 	if payload == receipt {
 		return true
@@ -96,10 +99,10 @@ func (c *Command) repeats(payload, receipt [16]byte) bool {
 			return true
 		}
 	}
-	// Without content, the payload is made of the first prints of the other texts.
+	// Without content, the payload is made of the first digests of the other texts.
 	for i := 1; i < PrintsMost && c.Content == "" && c.marked(); i++ {
 		other := *c
-		other.Detail = c.Detail.reword(func(text string) string {
+		other.Detail = c.Detail.mapTexts(func(text string) string {
 			if mark, prints, rest := Unmarked(text); len(prints) > i*PrintBytes {
 				return Marked(mark, prints[i*PrintBytes:], rest)
 			}
@@ -112,11 +115,13 @@ func (c *Command) repeats(payload, receipt [16]byte) bool {
 	return false
 }
 
-// Payload returns the hash that stands for what c says.
+// Payload returns the hash of c's content, which distinguishes a retry from a different command
+// with the same client_msg_id.
 func (c *Command) Payload() [PrintBytes]byte { return c.payload() }
 
-// Reword has fn change what c says to people. What settings say that are rules stays as it is, and
-// so do commands between nodes.
+// Reword replaces each non-empty user text in c with fn(text), typically to encrypt or decrypt it.
+// That covers the content, metadata, attachments, stream data and inbox previews. Settings that are
+// rules (see [IsRule]) and node-only kinds are left unchanged.
 func (c *Command) Reword(fn func(text string) string) {
 	if c.Kind >= kinds || c.Kind == Set && c.Detail != nil && IsRule(c.Detail.Key) {
 		return
@@ -124,18 +129,18 @@ func (c *Command) Reword(fn func(text string) string) {
 	if c.Content != "" {
 		c.Content = fn(c.Content)
 	}
-	c.Detail = c.Detail.reword(fn)
+	c.Detail = c.Detail.mapTexts(fn)
 }
 
-// Reword has fn change what e says to people.
+// Reword replaces each non-empty user text in e with fn(text); see [Command.Reword].
 func (e *Event) Reword(fn func(text string) string) {
 	c := Command{Kind: e.Kind, Content: e.Content, Detail: e.Detail}
 	c.Reword(fn)
 	e.Content, e.Detail = c.Content, c.Detail
 }
 
-// Keep has the digest of e's room stay when e is sealed after it was stored, or comes from where
-// it was not.
+// Keep prepares an event that was stored as plain text for encryption. It embeds the current
+// payload hash in e.Content, so that encrypting e does not change the room's digest.
 func (e *Event) Keep(id ID) {
 	plain := false
 	e.Reword(func(text string) string {
@@ -149,16 +154,16 @@ func (e *Event) Keep(id ID) {
 	}
 }
 
-func (d *Detail) reword(fn func(text string) string) *Detail {
-	if d = d.rewordExtras(fn); d.stream() != nil {
-		return d.rewordStream(fn)
+func (d *Detail) mapTexts(fn func(text string) string) *Detail {
+	if d = d.mapExtraTexts(fn); d.stream() != nil {
+		return d.mapStreamTexts(fn)
 	}
 	if d == nil || d.Conversation == nil {
 		return d
 	}
 	is, c := *d, *d.Conversation
 	changed := false
-	for _, text := range c.said() {
+	for _, text := range c.userTexts() {
 		if was := *text; was != "" {
 			*text = fn(was)
 			changed = changed || *text != was

@@ -1,23 +1,25 @@
 package room
 
-// An inbox holds who sees how its user is, and when they were last seen, in one event, which replaces
-// the one before: who wants nobody to know has that time forgotten.
+// An inbox holds its user's presence visibility and last-seen time in one Seen event. Each one
+// strips the previous one, so choosing SeenByNobody also deletes the time.
 
-// Who sees how a user is, as the key of a Seen.
+// The values of Detail.Key in a Seen command. They control who can see the user's presence.
 const (
-	SeenByEveryone = "everyone" // of the app; so it is where nothing was said
+	SeenByEveryone = "everyone" // all users of the app; the default
 	SeenByNobody   = "nobody"
 	SeenByRooms    = "rooms" // users who share a room; it needs feature level 2
 )
 
-// sighting reports whether c says when somebody was seen, as only nodes do.
-func (c *Command) sighting() bool { return c.Kind == Seen && c.Detail != nil && c.Detail.Until > 0 }
+// updatesLastSeen reports whether c sets a last-seen time, which only nodes may do.
+func (c *Command) updatesLastSeen() bool {
+	return c.Kind == Seen && c.Detail != nil && c.Detail.Until > 0
+}
 
-// seen is noted of a Seen.
-func (c *Command) seen(f Facts) (told *Command, known uint64, r *Refusal) {
+// mergeSeen is mergeInboxState for a Seen.
+func (c *Command) mergeSeen(f Facts) (merged *Command, known uint64, r *Refusal) {
 	is, seq := f.Place("")
 	switch key := c.Detail.Key; {
-	case is.Key == SeenByRooms && c.sighting():
+	case is.Key == SeenByRooms && c.updatesLastSeen():
 		c = c.withSeen(SeenByRooms, c.Detail.Until)
 	case key == SeenByRooms || key == SeenByEveryone && is.Key == SeenByRooms:
 		c = c.withSeen(key, is.Until)
@@ -25,7 +27,7 @@ func (c *Command) seen(f Facts) (told *Command, known uint64, r *Refusal) {
 	switch {
 	case c.Detail.Key != SeenByEveryone && c.Detail.Key != SeenByNobody && c.Detail.Key != SeenByRooms:
 		return nil, 0, refuse(CodeBadRequest, "presence visibility must be %s, %s or %s, got %q", SeenByEveryone, SeenByRooms, SeenByNobody, c.Detail.Key)
-	case seq > 0 && (is.Key == c.Detail.Key && is.Until >= c.Detail.Until || is.Key == SeenByNobody && c.sighting()):
+	case seq > 0 && (is.Key == c.Detail.Key && is.Until >= c.Detail.Until || is.Key == SeenByNobody && c.updatesLastSeen()):
 		return nil, seq, nil
 	}
 	return c, 0, nil
@@ -38,9 +40,9 @@ func (c *Command) withSeen(visibility string, last uint64) *Command {
 	return &seen
 }
 
-// SeenOf returns who sees how the user of an inbox is, and when they were last seen, Unix
-// milliseconds; "" = nothing was said.
-func SeenOf(r Reader, decode func([]byte) (Event, error), inbox ID) (by string, last uint64) {
-	is, _ := placeOf(r, decode, inbox, "")
+// SeenOf returns the presence visibility of an inbox's user, or "" if none is stored, and their
+// last-seen time in Unix milliseconds.
+func SeenOf(r Reader, decode func([]byte) (Event, error), inbox ID) (visibility string, last uint64) {
+	is, _ := loadDeviceSlot(r, decode, inbox, "")
 	return is.Key, is.Until
 }

@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// The settings of a room that are rules, and what they hold: seconds, and a role for a kind.
+// The settings that the room itself enforces: the slow mode interval, and the role for a kind.
 const (
-	settingSlow  = "slow_s"
-	settingNeeds = "needs." // and the name of a kind, or read
-	slowest      = 24 * 3600
+	settingSlow    = "slow_s"
+	settingNeeds   = "needs." // followed by the name of a kind, "read" or "everyone"
+	maxSlowSeconds = 24 * 3600
 )
 
 // The settings that inboxes show.
@@ -17,13 +17,13 @@ const settingTitle, settingPicture = "title", "picture"
 
 func inInboxes(setting string) bool { return setting == settingTitle || setting == settingPicture }
 
-// Settings that nodes go by, and rooms do not.
+// Room settings that nodes enforce outside the state machine.
 const (
-	// SettingKeep is for how many seconds what is said is kept.
+	// SettingKeep is the retention time of messages, in seconds.
 	SettingKeep = "keep_s"
 	// SettingMessages is how many of the last messages are kept.
 	SettingMessages = "keep_messages"
-	// SettingReceipts says whether people are told who has read what: it may be off.
+	// SettingReceipts disables read receipts if its value is "off".
 	SettingReceipts = "receipts"
 )
 
@@ -40,31 +40,32 @@ func checkSetting(name, value string) *Refusal {
 	return nil
 }
 
-// IsRule reports whether a setting is a rule of the mesh, and not only for people and programs.
+// IsRule reports whether the server enforces a room setting, such as slow mode or retention. Other
+// settings, such as the title, are only data for users and apps.
 func IsRule(name string) bool {
 	return name == settingSlow || name == SettingHold || name == SettingKeep || name == SettingMessages || name == SettingReceipts || strings.HasPrefix(name, settingNeeds)
 }
 
-// rules refuses a rule to who may not make it. Two who are alone are equals: neither keeps the
-// other from something, or has go what the other has said.
-func (s *State) rules(me *actor) *Refusal {
+// checkRuleChange refuses a rule that the sender may not set. In a direct conversation, neither
+// user may restrict the other or make the other's messages expire.
+func (s *State) checkRuleChange(me *actor) *Refusal {
 	key, two := me.Detail.Key, s.Access == Direct
 	switch {
 	case two && (key == settingSlow || strings.HasPrefix(key, settingNeeds)):
 		return refuse(CodeForbidden, "the setting %s is not allowed in %v rooms", key, s.Access)
-	case me.may < Owner && (key == SettingHold || two && strings.HasPrefix(key, "keep_")):
-		return refuse(CodeForbidden, "%s has the role %v and cannot change the retention settings of %s", me.User, me.may, me.ID.Room)
+	case me.effectiveRole < Owner && (key == SettingHold || two && strings.HasPrefix(key, "keep_")):
+		return refuse(CodeForbidden, "%s has the role %v and cannot change the retention settings of %s", me.User, me.effectiveRole, me.ID.Room)
 	}
 	return nil
 }
 
 func (s *State) set(me *actor) *Refusal {
-	r := s.needs(me, Set)
+	r := s.checkRole(me, Set)
 	if r == nil {
-		r = s.silenced(me)
+		r = s.checkMuted(me)
 	}
 	if r == nil {
-		r = s.rules(me)
+		r = s.checkRuleChange(me)
 	}
 	if r != nil {
 		return r
@@ -79,20 +80,20 @@ func (s *State) set(me *actor) *Refusal {
 		if !ok || role == 0 && me.Content != "" || role == Banned {
 			return refuse(CodeBadRequest, "invalid setting %s = %q: use needs.KIND with a role, such as needs.invite = admin", d.Key, me.Content)
 		}
-		if role > me.may {
-			return refuse(CodeForbidden, "%s has the role %v and cannot require the role %v", me.User, me.may, role)
+		if role > me.effectiveRole {
+			return refuse(CodeForbidden, "%s has the role %v and cannot require the role %v", me.User, me.effectiveRole, role)
 		}
 		s.Least[k] = role
 	} else if d.Key == settingSlow {
 		n, err := strconv.ParseUint(me.Content, 10, 32)
-		if me.Content != "" && (err != nil || n > slowest) {
-			return refuse(CodeBadRequest, "invalid setting %s = %q: must be a number of seconds up to %d", d.Key, me.Content, slowest)
+		if me.Content != "" && (err != nil || n > maxSlowSeconds) {
+			return refuse(CodeBadRequest, "invalid setting %s = %q: must be a number of seconds up to %d", d.Key, me.Content, maxSlowSeconds)
 		}
 		s.Slow = uint32(n)
 	} else if r := checkSetting(d.Key, me.Content); r != nil && !me.replay {
 		return r
 	}
-	switch has, ends := me.facts.Setting(d.Key), me.Content+me.removed == ""; { // one that was erased keeps its place
+	switch has, ends := me.facts.Setting(d.Key), me.Content+me.removed == ""; { // an erased setting still counts
 	case has && ends:
 		s.Settings--
 	case !has && ends:

@@ -20,14 +20,15 @@ type Event struct {
 	MsgID       string // given by the room, unique, sorts by time
 	Trace       string // as in the command
 	Detail      *Detail
-	// Uncounted is how many events up to this one are no messages that readers of the room
-	// have to read: Seq less Uncounted is a count of those.
+	// Uncounted is the number of events up to and including this one that never count as unread:
+	// thread replies, imported history and events other than messages. Seq minus Uncounted is the
+	// running message count.
 	Uncounted uint64
-	// Removed is set if the text is gone: the hash of what the command said, 16 bytes.
+	// Removed is empty unless the content was deleted. It then holds the 16-byte payload hash.
 	Removed string
 }
 
-// command returns the command that became e, as it was or what is left of it.
+// command reconstructs the command that created e, for replay.
 func (e *Event) command(id ID) Command {
 	return Command{
 		ID: id, User: e.User, ClientMsgID: e.ClientMsgID, Kind: e.Kind, Type: e.Type, Content: e.Content, Trace: e.Trace, Detail: e.Detail,
@@ -35,87 +36,89 @@ func (e *Event) command(id ID) Command {
 	}
 }
 
-// Ack says where a command's event stands.
+// Ack acknowledges a command, and identifies the event that it created.
 type Ack struct {
 	MsgID      string
 	Seq, Epoch uint64
 	TS         int64 // Unix milliseconds
-	// Duplicate: the command had taken effect before; all else is as then.
+	// Duplicate is true if the command had already taken effect. The other fields then describe the
+	// earlier event.
 	Duplicate bool
 }
 
-// Receipt is what a room remembers of a command for ever.
+// Receipt is the deduplication record of a command. It is kept for the life of the room.
 type Receipt struct {
 	Seq     uint64
 	MsgID   MsgID
-	Payload [16]byte // hash of what the command said
+	Payload [16]byte // see Command.Payload
 }
 
-// Facts are what State does not hold, because it grows.
+// Facts gives [State.Apply] read access to the room data that is too large for State.
 type Facts interface {
 	// Receipt returns the receipt of the user's earlier command with this id.
 	Receipt(user, clientMsgID string) (Receipt, bool)
-	// Standing returns that of a user, an Outsider if nothing is known.
+	// Standing returns a user's membership state. An unknown user has the role Outsider.
 	Standing(user string) Standing
-	// Said returns an event, the zero one if there is none, and what became of it.
+	// Said returns the event at seq and its materialized state, or zero values if there is none.
 	Said(seq uint64) (Event, Fold)
-	// Reacted reports whether a user has reacted so to a message.
+	// Reacted reports whether user has this reaction on message seq.
 	Reacted(seq uint64, user, reaction string) bool
 	// Setting reports whether there is a setting of that name.
 	Setting(name string) bool
-	// Conversation returns what an inbox knows of a room, and by which event; 0 = nothing.
+	// Conversation returns the inbox's entry for a room and the seq of its event, or 0 for none.
 	Conversation(room string) (Conversation, uint64)
-	// Place returns what was said last of a device, or with "" of how the user is seen, and by
-	// which event; 0 = nothing.
+	// Place returns the Detail and seq of the inbox's last Enter event for a device slot or, if
+	// device is empty, of its last Seen event. The seq is 0 if there is none.
 	Place(device string) (Detail, uint64)
 }
 
-// State is a room without what grows with its history. The zero State is a
-// room that does not exist.
+// State is the fixed-size part of a room's state. It excludes events, receipts and the member list.
+// The zero State is a room that does not exist.
 type State struct {
-	Epoch   uint64 // with that of the group the identity of the log, see Epoch; 1 at first, any number after a move
+	Epoch   uint64 // added to the group's epoch by func Epoch; initially 1, arbitrary after a move
 	Head    uint64 // seq of the last event
 	TS      int64  // its time, Unix milliseconds
 	Access  Access
 	Members uint32
 	Digest  [32]byte // chain hash over all events
-	Stay    uint32   // how often it has moved to another group
+	Stay    uint32   // placement generation: the number of moves between groups
 	Rules
 }
 
-// Rules are what most rooms do without.
+// Rules holds the optional counters, flags and permissions of a State. They are stored only if one
+// of them is non-zero.
 type Rules struct {
 	Uncounted uint64           // as in the last Event
-	Slow      uint32           // seconds between two messages of a user
-	Marked    bool             // somebody is or was banned or muted
-	Deleted   bool             // it is over for all; see delete.go
-	Pins      uint8            // messages that are pinned; in an inbox those that wait for their time
-	Settings  uint8            // how many there are
+	Slow      uint32           // slow mode: the minimum seconds between two messages of a user
+	Marked    bool             // a user has ever been banned, muted, or erased from a direct conversation
+	Deleted   bool             // the room was deleted, and its ID cannot be reused
+	Pins      uint8            // the number of pinned messages; in an inbox, of scheduled messages
+	Settings  uint8            // the number of settings
 	Cut       uint64           // retention has removed the messages up to this seq
-	Least     [ruledKinds]Role // the least role for something, if it is not that of the access; see Needs
+	Least     [ruledKinds]Role // the minimum role by Kind; 0 = the room type's default; see State.Needs
 }
 
-// Outcome is what became of a command.
+// Outcome is the result of [State.Apply].
 type Outcome struct {
-	Refusal *Refusal // if set, nothing else is, and nothing changed
+	Refusal *Refusal // if set, the other fields are zero and the room is unchanged
 	Ack     Ack
-	// Event, Receipt and Person are what to store; Event.Seq is 0 if the command was a
-	// duplicate.
+	// The caller must store Event, Receipt and Person. Event.Seq is 0 for a duplicate, and
+	// Person.User is empty if no membership state has changed.
 	Event   Event
 	Receipt Receipt
 	Person  Person
 }
 
-// pastWithin is by how much history from another system may be out of order, in milliseconds: what
-// comes from there as it is said may come by several ways.
-const pastWithin = 60_000
+// maxImportDisorder is how far imported events may be out of order, in milliseconds. Events that
+// are mirrored live from another system can arrive by different routes.
+const maxImportDisorder = 60_000
 
 // maxTS is the last time that a MsgID can hold, in the year 10889.
 const maxTS = 1<<48 - 1
 
-// Apply returns the room after c, and what became of c. now is the time that
-// the log gave to c, in Unix milliseconds. It is pure: same arguments and
-// facts, same result. All commands of one State have the same ID.
+// Apply returns the room's state after c, and the outcome of c. now is the log time of c in Unix
+// milliseconds. Apply is a pure function of its arguments and facts. All commands applied to one
+// State must have the same room ID.
 func (s State) Apply(c Command, now int64, f Facts) (State, Outcome) {
 	if r := c.wellFormed(); r != nil {
 		return s, Outcome{Refusal: r}
@@ -125,7 +128,7 @@ func (s State) Apply(c Command, now int64, f Facts) (State, Outcome) {
 
 // apply is Apply of a well-formed command.
 func (s State) apply(c *Command, now int64, f Facts) (State, Outcome) {
-	if c.Kind.notes() && !c.replay {
+	if c.Kind.isInboxState() && !c.replay {
 		var unchanged Outcome
 		if c, unchanged = s.inboxCommand(c, now, f); c == nil {
 			return s, unchanged
@@ -136,7 +139,7 @@ func (s State) apply(c *Command, now int64, f Facts) (State, Outcome) {
 		c.keepMetadata(f)
 	}
 	payload := c.payload()
-	if s.Access != 0 && !c.Kind.notes() {
+	if s.Access != 0 && !c.Kind.isInboxState() {
 		if old, ok := f.Receipt(c.User, c.ClientMsgID); ok {
 			if !c.isRetry(payload, old) {
 				return s, Outcome{Refusal: refuse(CodeConflict, "client_msg_id %s was already used for a different command, at seq %d", c.ClientMsgID, old.Seq)}
@@ -150,13 +153,13 @@ func (s State) apply(c *Command, now int64, f Facts) (State, Outcome) {
 	before := s
 	if c.Detail.Imported() && !c.replay {
 		sent := int64(c.Detail.Sent)
-		if s.TS-sent > pastWithin {
+		if s.TS-sent > maxImportDisorder {
 			return s, Outcome{Refusal: refuse(CodeTooOld, "room %s has newer events: import history only into a new room or after the room's last event, or send the message without a time", c.ID.Room)}
 		}
 		now = min(now, sent)
 	}
 	s.TS = max(s.TS, min(now, maxTS))
-	person, refusal := s.act(c, s.TS, f)
+	person, refusal := s.applyRules(c, s.TS, f)
 	if refusal != nil {
 		return before, Outcome{Refusal: refusal}
 	}
@@ -186,20 +189,20 @@ func (s State) apply(c *Command, now int64, f Facts) (State, Outcome) {
 	}
 }
 
-// counts reports whether c is something that readers of the room have to read. What is in a
-// thread is for those who read that, and history was read elsewhere.
+// counts reports whether c can count as unread. Thread replies concern only the thread's readers,
+// and imported history was read in the other system.
 func (c *Command) counts() bool {
-	return c.Kind.speaks() && (c.Detail == nil || c.Detail.Thread == 0 && !c.Detail.Imported())
+	return c.Kind.isMessage() && (c.Detail == nil || c.Detail.Thread == 0 && !c.Detail.Imported())
 }
 
-// genesis is the digest of a room without events. It holds the room's id, so
-// that no two rooms share a digest, nor a MsgID that comes of one.
+// genesis returns the digest of a room without events. It depends on the room's ID, so that no two
+// rooms share a digest or a MsgID.
 func genesis(id ID) [32]byte {
 	return sha256.Sum256(appendString(appendString(nil, id.App), id.Room))
 }
 
-// chain returns the digest after the event that c becomes; its head and time are already those
-// after it. What was said is in it by its hash, so that it may go.
+// chain returns the digest after c's event; s.Head and s.TS must already be those of the event. It
+// hashes the payload hash instead of the content, so that the content can be deleted.
 func (s *State) chain(c *Command, payload [16]byte) [32]byte {
 	var stack [512]byte
 	b := append(stack[:0], s.Digest[:]...)
@@ -212,7 +215,7 @@ func (s *State) chain(c *Command, payload [16]byte) [32]byte {
 	return sha256.Sum256(b)
 }
 
-// Check says what is wrong with s in itself, nil if nothing is.
+// Check returns an error if the fields of s are out of range or inconsistent with each other.
 func (s State) Check() error {
 	switch {
 	case s == State{}:
@@ -231,10 +234,12 @@ func (s State) Check() error {
 	return nil
 }
 
-// The formats of stored states. The first is version, access, members, epoch, head, time,
-// digest, numbers big-endian; in the second the stay comes last, if there was more than one;
-// in the third the stay and the rules, if there are any, as uvarints: of Least each kind that
-// has a role, and that; in the fourth it is said before these where the room is cut.
+// The formats of a stored State:
+//
+//   - 1: version, Access, Members, Epoch, Head, TS and Digest, with big-endian numbers.
+//   - 2: format 1 and Stay, for a room that has moved.
+//   - 3: format 1, then Stay and Rules as uvarints. Least is a list of kind and role pairs.
+//   - 4: format 3 with Cut before Stay.
 const (
 	stateVersion = 1
 	stateBytes   = 1 + 1 + 4 + 8 + 8 + 8 + 32
@@ -244,7 +249,7 @@ const (
 	cutVersion   = 4
 )
 
-// The bits of what is yes or no in Rules.
+// The bits that encode the booleans of Rules.
 const isMarked, isDeleted = 1, 2
 
 // Append appends the encoding of s to dst.
@@ -307,8 +312,8 @@ func decodeRules(s *scanner) (r Rules) {
 	return r
 }
 
-// DecodeState decodes what Append made. The error is a *Refusal: newer_format,
-// or internal for what is damaged.
+// DecodeState decodes the output of [State.Append]. The error is a *Refusal with code newer_format,
+// or internal for damaged data.
 func DecodeState(b []byte) (State, error) {
 	size := stateBytes
 	if len(b) > 0 && b[0] == stayVersion {

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Reader reads the store of one group. Keys and values are valid until the
-// next call. There are no errors: a host whose disk fails ends.
+// Reader reads the key-value store of one group. Keys and values are valid until the next call.
+// Methods return no errors: an implementation must end the process if its disk fails.
 type Reader interface {
 	Get(key []byte) ([]byte, bool)
 	// Scan calls fn in key order for from <= key < to, until fn returns false.
@@ -25,15 +25,14 @@ type Store interface {
 	Delete(key []byte)
 }
 
-// The tables of a group's store. A key is the table, then app 0x00 room 0x00,
-// then what the table adds; names have no control characters, so that keys of
-// different rooms never meet and sort by app and room.
+// The tables of a group's store. A key is the table byte, app 0x00 room 0x00, and the suffix given
+// here. Names have no control characters, so keys never collide, and sort by app and room.
 const (
-	tableCount   = 'c' // nothing else: the number of rooms
+	tableCount   = 'c' // a single key without a room: the number of rooms
 	tableEvent   = 'e' // seq, big-endian
 	tableMember  = 'm' // user
 	tableReceipt = 'r' // client_msg_id 0x00 user
-	tableState   = 's' // nothing else
+	tableState   = 's' // no suffix
 )
 
 // Formats of the values that are not described elsewhere: an event is its
@@ -61,10 +60,9 @@ func appendMemberKey(dst []byte, id ID, user string) []byte {
 	return append(appendKey(dst, tableMember, id), user...)
 }
 
-// appendReceiptKey has the client_msg_id before the user: ids that begin with
-// a time, as most clients' do, then look for their neighbours of a moment ago,
-// which the processor still has at hand. With the user first these look-ups
-// were a fifth of a node's work.
+// appendReceiptKey puts the client_msg_id before the user. Most IDs start with a time, so
+// consecutive lookups touch neighboring keys, which are still in the CPU cache. With the user
+// first, these lookups take a fifth of a node's CPU time.
 func appendReceiptKey(dst []byte, id ID, user, clientMsgID string) []byte {
 	dst = append(appendKey(dst, tableReceipt, id), clientMsgID...)
 	dst = append(dst, 0)
@@ -79,7 +77,7 @@ func prefixEnd(prefix []byte) []byte {
 	return end
 }
 
-// must ends the host's process, by a panic, for a store that cannot be read.
+// must panics if a stored value cannot be decoded.
 func must[T any](v T, err error) T {
 	if err != nil {
 		panic(err)
@@ -107,9 +105,8 @@ func Load(r Reader, id ID) (State, bool) {
 	return must(DecodeState(v)), true
 }
 
-// Read returns the encodings of the events after a seq, in order: at most
-// limit, and no more than maxBytes bytes in sum, but one event always. The
-// slices are the caller's own.
+// Read returns a room's encoded events after a seq, in order: at most limit events and maxBytes in
+// total, except that the first event may exceed maxBytes. The caller owns the slices.
 func Read(r Reader, id ID, after uint64, limit, maxBytes int) (events [][]byte) {
 	if limit <= 0 || after == math.MaxUint64 {
 		return nil
@@ -179,14 +176,14 @@ func ListAll(r Reader, after ID, limit int) (rooms []Info) {
 	return rooms
 }
 
-// EventsOf returns between which keys the events of an app's rooms are.
+// EventsOf returns the key range [from, to) that holds the events of all of an app's rooms.
 func EventsOf(app string) (from, to []byte) {
 	from = append(append([]byte{tableEvent}, app...), 0)
 	return from, prefixEnd(from)
 }
 
-// keyAfter returns where those after a room begin in a table that has a key for each room;
-// the zero ID is before all.
+// keyAfter returns the key at which the rooms after the given one start in a table. The zero ID is
+// before all rooms.
 func keyAfter(table byte, after ID) []byte {
 	if after == (ID{}) {
 		return []byte{table}

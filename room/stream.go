@@ -91,8 +91,8 @@ func decodeStream(b string) *Stream {
 	}
 }
 
-// rewordStream is reword for a Detail with a Stream.
-func (d *Detail) rewordStream(fn func(text string) string) *Detail {
+// mapStreamTexts is mapTexts for a Detail with a Stream.
+func (d *Detail) mapStreamTexts(fn func(text string) string) *Detail {
 	detail, stream := *d, *d.Stream
 	for _, text := range [...]*string{&stream.Reasoning, &stream.Data} {
 		if *text != "" {
@@ -145,7 +145,7 @@ func (me *actor) continuesStream(message *Event) *Refusal {
 		return nil
 	}
 	if message.User != me.User {
-		return me.mine(message)
+		return me.checkAuthor(message)
 	}
 	current, next := currentVersion(me.facts, message.Seq).Detail.stream(), me.Detail.Stream
 	if !current.IsOpen() {

@@ -91,7 +91,7 @@ func MayCancel(r Reader, decode func([]byte) (Event, error), id ID, m StreamedMe
 	switch {
 	case user == m.User:
 	case role < state.Needs(Reading):
-		return missing(id)
+		return refuseMissing(id)
 	case m.IsOpen() && user != m.Subject && user != question.User && role < state.Needs(Recall):
 		return refuse(CodeForbidden, "only the author, the user who asked and moderators can cancel this message")
 	}

@@ -8,228 +8,230 @@ import (
 	"strings"
 )
 
-// Telling says what is to be told of a room, and to whom.
+// Telling selects the events and recipients for [Tell].
 type Telling struct {
-	After uint64 // what comes after this seq
-	// From is the last one to whom it was told before. If many members are to hear of it they do
-	// so in pages, in the order of their names.
+	After uint64 // the updates cover events after this seq
+	// From is the last user of the previous page, or "" for the first page. Recipients are paged in
+	// the order of their IDs.
 	From string
-	// Late are those to whom it is told, who did not hear of it when others did, by what they have:
-	// who has all of it already is left out. nil = all whom it concerns.
+	// Late, if not nil, restricts the recipients to these users, who are awaiting a retry. It maps
+	// each to the last seq that their inbox has; users who are up to date are skipped.
 	Late map[string]uint64
-	// Old is when something was said that alerts nobody any more, Unix milliseconds.
+	// Old is a cutoff in Unix milliseconds: earlier messages trigger no alert.
 	Old int64
 	// Extended adds previews and alerts, which need feature level 2.
 	Extended bool
 }
 
-// Tell returns what inboxes are to hear of a room, and up to which event that is all. Each command
-// is for the inbox of its user. next is the From of the next page, "" if there is none.
-func Tell(r Reader, decode func([]byte) (Event, error), id ID, what Telling) (news []Command, upto uint64, next string) {
-	t, ok := tellingOf(r, decode, id)
+// Tell returns the pending inbox updates of a room, as one News command per recipient, and the seq
+// of the last event that they cover. next is the Telling.From of the next page of recipients, or ""
+// after the last page.
+func Tell(r Reader, decode func([]byte) (Event, error), id ID, opts Telling) (updates []Command, upto uint64, next string) {
+	t, ok := newFanout(r, decode, id)
 	if !ok {
 		return nil, math.MaxUint64, ""
 	}
 	if NodesOnly(id.Room) { // a preview would copy secrets to an inbox
 		return nil, t.state.Head, ""
 	}
-	if s := &t.state; s.Access == Direct && s.Marked && s.Head == s.Uncounted && t.silent(0) { // Block created it
+	if s := &t.state; s.Access == Direct && s.Marked && s.Head == s.Uncounted && t.noMessagesAfter(0) { // Block created it
 		return nil, s.Head, ""
 	}
-	t.since, t.after, t.old, t.extended = what.After, what.After, what.Old, what.Extended
-	t.meet()
-	if what.Late == nil {
-		next = t.page(what.From)
+	t.since, t.after, t.old, t.extended = opts.After, opts.After, opts.Old, opts.Extended
+	t.plan()
+	if opts.Late == nil {
+		next = t.page(opts.From)
 		for user := range t.names {
-			if user > what.From && (next == "" || user <= next) {
+			if user > opts.From && (next == "" || user <= next) {
 				t.to[user] = nil
 			}
 		}
 	}
-	for user, has := range what.Late {
+	for user, has := range opts.Late {
 		if has < t.head {
 			t.to[user] = nil
 		}
 	}
-	return t.news(), t.head, next
+	return t.commands(), t.head, next
 }
 
-// Look returns what an inbox would know of a room that does not tell all, if it did.
+// Look returns c, a user's inbox entry, refreshed from the room's current state. It is for rooms
+// that do not update inboxes after every message; see Conversation.Kept.
 func Look(r Reader, decode func([]byte) (Event, error), id ID, user string, c Conversation) Conversation {
-	t, ok := tellingOf(r, decode, id)
+	t, ok := newFanout(r, decode, id)
 	if !ok {
 		return c
 	}
 	t.head, t.after, t.extended = t.state.Head, t.state.Head, true
-	t.since = max(min(c.Read, t.head), t.head-min(t.head, toldEvents))
+	t.since = max(min(c.Read, t.head), t.head-min(t.head, fanoutEvents))
 	if from := min(t.head, max(c.Read, t.state.Cut)); c.OwnMore > 0 && t.head-from <= maxRecount {
 		t.since, c.Own, c.OwnMore, c.OwnUpto = from, nil, 0, 0 // the inbox lists only some of them
 	}
 	t.deleted = t.deletedBetween(min(t.head, max(c.Read, c.OwnUpto, t.state.Cut)), t.head)
 	t.to[user], t.hidden = nil, c.Hidden
-	t.tell()
-	return c.hear(&t.to[user].Conversation)
+	t.buildUpdates()
+	return c.merge(&t.to[user].Conversation)
 }
 
-// telling is what one call of Tell finds out.
-type telling struct {
+// fanout is the working state of one call of Tell or Look.
+type fanout struct {
 	Reader
 	decode func([]byte) (Event, error)
 	id     ID
 	state  State
-	// What is told comes after one event, up to the head. What users have said themselves, and who
-	// was called, is told since an earlier one, if not all was told there.
+	// The updates cover the events in (after, head]. Own messages and mentions are collected from
+	// (since, head], which starts earlier if the room has not been notifying all members.
 	since, after, head uint64
 	old                int64 // as in Telling
 	last               Glimpse
 	title, picture     string
 	count              uint64
-	names              map[string]bool // who is to hear of it,
-	least              Role            // as are all who have this role; 0 = nobody else
-	gone               []uint64        // messages that called somebody, and were taken back
+	names              map[string]bool // individual recipients
+	minRole            Role            // users with at least this role are recipients too; 0 = none
+	withdrawn          []uint64        // deleted messages that had mentions
 	deleted            []uint64        // counted messages that were deleted
-	to                 map[string]*listener
-	hidden             Hidden // from the one who asks
+	to                 map[string]*recipient
+	hidden             Hidden // events hidden from the user of Look
 
 	extended bool              // as in Telling
 	senders  map[uint64]Sender // of the messages that mention or alert somebody
 }
 
-// listener is somebody who is told.
-type listener struct {
+// recipient is the update being built for one user.
+type recipient struct {
 	Conversation
-	reads, alerted bool // may read the room; something is to alert them
+	mayRead, alerted bool // the user may read the room; the update triggers an alert
 }
 
-func tellingOf(r Reader, decode func([]byte) (Event, error), id ID) (t telling, ok bool) {
-	t = telling{Reader: r, decode: decode, id: id, names: map[string]bool{}, to: map[string]*listener{}, senders: map[uint64]Sender{}}
+func newFanout(r Reader, decode func([]byte) (Event, error), id ID) (t fanout, ok bool) {
+	t = fanout{Reader: r, decode: decode, id: id, names: map[string]bool{}, to: map[string]*recipient{}, senders: map[uint64]Sender{}}
 	t.state, ok = Load(r, id)
 	return t, ok
 }
 
-// meet finds out who is to hear of what comes next, and up to where that is told together.
-func (t *telling) meet() {
-	came, went, retitled := uint64(0), uint64(0), false
-	t.head = max(t.after, min(t.state.Head, t.after+toldEvents))
+// plan chooses t.head and the recipients of the events up to it.
+func (t *fanout) plan() {
+	joins, leaves, retitled := uint64(0), uint64(0), false
+	t.head = max(t.after, min(t.state.Head, t.after+fanoutEvents))
 	t.each(t.after, t.head, func(e *Event) bool {
 		switch e.Kind {
 		case Join:
-			came++
+			joins++
 		case Leave, Kick, Ban:
-			went++
+			leaves++
 		}
 		retitled = retitled || e.Kind == Recall && inInboxes(e.Detail.Key)
-		t.about(e)
+		t.addAffected(e)
 		t.deleted = append(t.deleted, t.deletedBy(e)...)
-		if len(t.gone) >= toldEvents || len(t.deleted) >= toldEvents {
+		if len(t.withdrawn) >= fanoutEvents || len(t.deleted) >= fanoutEvents {
 			t.head = e.Seq
 		}
 		return e.Seq < t.head
 	})
 	s, more := &t.state, t.state.Head-min(t.head, t.state.Head)
 	switch {
-	case s.kept():
-		t.least = Member
-		if uint64(s.Members)+went+more > KeptMembers { // it was larger, and told less
-			t.since -= min(t.since, ownEvery)
+	case s.notifiesAll():
+		t.minRole = Member
+		if uint64(s.Members)+leaves+more > KeptMembers { // the room may have been too large to notify all members
+			t.since -= min(t.since, ownMessagesInterval)
 			t.deleted = t.deletedBetween(max(min(s.Cut, t.head), t.head-min(t.head, maxRecount)), t.head)
-			t.deleted = t.deleted[max(0, len(t.deleted)-toldEvents):]
+			t.deleted = t.deleted[max(0, len(t.deleted)-fanoutEvents):]
 		}
-	case uint64(s.Members) <= KeptMembers+came+more: // it has just become too large for that, and says so
-		t.least = Member
+	case uint64(s.Members) <= KeptMembers+joins+more: // the room may just have become too large, which all inboxes must learn
+		t.minRole = Member
 	}
-	if !s.kept() && t.head/ownEvery > t.after/ownEvery {
-		t.since -= min(t.since, ownEvery)
+	if !s.notifiesAll() && t.head/ownMessagesInterval > t.after/ownMessagesInterval {
+		t.since -= min(t.since, ownMessagesInterval)
 		t.each(t.since, t.head, func(e *Event) bool {
-			if e.Kind.speaks() {
-				t.call(&Detail{Mentions: []string{e.User}})
+			if e.Kind.isMessage() {
+				t.addMentioned(&Detail{Mentions: []string{e.User}})
 			}
 			return true
 		})
 	}
 	if s.Deleted && t.head == s.Head || retitled {
-		t.least = Invited
+		t.minRole = Invited
 	}
 }
 
-// page adds those who are to hear of all, as many as are told together, and returns the last of
-// them; "" if no others come.
-func (t *telling) page(from string) (last string) {
+// page adds one page of the users with t.minRole to the recipients. It returns the page's last
+// user, or "" if no page follows.
+func (t *fanout) page(from string) (last string) {
 	if _, a, b := private(t.id.Room); a != "" {
 		t.names[a], t.names[b] = true, true
 		return ""
 	}
-	if t.least == 0 {
+	if t.minRole == 0 {
 		return ""
 	}
-	people := People(t, t.id, from, peopleTold)
+	people := People(t, t.id, from, fanoutPageSize)
 	for _, p := range people {
-		if p.Role >= t.least {
+		if p.Role >= t.minRole {
 			t.names[p.User] = true
 		}
 	}
-	if len(people) < peopleTold {
+	if len(people) < fanoutPageSize {
 		return ""
 	}
 	return people[len(people)-1].User
 }
 
-// news are the commands for all who are told.
-func (t *telling) news() (news []Command) {
-	t.tell()
-	slices.Sort(t.gone)
+// commands returns one News command for each recipient.
+func (t *fanout) commands() (news []Command) {
+	t.buildUpdates()
+	slices.Sort(t.withdrawn)
 	for user, c := range t.to {
-		c.Mentions = slices.DeleteFunc(c.Mentions, t.isGone)
-		c.Unmentions = append(c.Unmentions, t.gone...)
+		c.Mentions = slices.DeleteFunc(c.Mentions, t.isWithdrawn)
+		c.Unmentions = append(c.Unmentions, t.withdrawn...)
 		if t.extended {
 			t.addSenders(&c.Conversation)
 		}
 		detail := &Detail{Conversation: &c.Conversation, Silent: !c.alerted}
 		news = append(news, Command{ID: ID{t.id.App, InboxID(user)}, User: user, Kind: News, Rank: Owner, Detail: detail})
 	}
-	t.discreet()
+	t.redactPreviews()
 	slices.SortFunc(news, func(a, b Command) int { return strings.Compare(a.User, b.User) })
 	return news
 }
 
-func (t *telling) isGone(seq uint64) bool {
-	_, gone := slices.BinarySearch(t.gone, seq)
+func (t *fanout) isWithdrawn(seq uint64) bool {
+	_, gone := slices.BinarySearch(t.withdrawn, seq)
 	return gone
 }
 
-// discreet leaves the text of the last message to those whom it calls, where not all hear of all:
-// they alone hear when it is gone.
-func (t *telling) discreet() {
-	if t.state.kept() {
+// redactPreviews limits the preview text in a large room to the users whom the message mentions,
+// because only their inboxes are updated when it is deleted.
+func (t *fanout) redactPreviews() {
+	if t.state.notifiesAll() {
 		return
 	}
 	last, _ := loadEvent(t, t.decode, t.id, t.last.Seq)
 	for user, c := range t.to {
-		if last.Detail == nil || !last.Detail.calls(user, c.Role) {
+		if last.Detail == nil || !last.Detail.mentions(user, c.Role) {
 			c.Last.Text, c.Last.Preview = "", ""
 		}
 	}
 }
 
-// tell has all in to know the room as it is at the head, and what has happened there.
-func (t *telling) tell() {
+// buildUpdates fills t.to with each recipient's view of the room at t.head.
+func (t *fanout) buildUpdates() {
 	if len(t.to) == 0 {
 		return
 	}
-	t.last, t.count = t.glimpse(), t.counted(t.head)
+	t.last, t.count = t.lastMessage(), t.counted(t.head)
 	t.title = shortened(t.setting(settingTitle))
 	if t.picture = t.setting(settingPicture); len(t.picture) > PictureBytes {
 		t.picture = ""
 	}
 	for user := range t.to {
-		t.to[user] = t.listener(user)
+		t.to[user] = t.newRecipient(user)
 	}
 	t.each(t.since, t.head, func(e *Event) bool {
-		t.hear(e)
+		t.addEvent(e)
 		return true
 	})
 	for _, c := range t.to {
-		if c.reads && len(t.deleted) > 0 {
+		if c.mayRead && len(t.deleted) > 0 {
 			c.Own = append(c.Own, t.deleted...)
 			slices.Sort(c.Own)
 			c.Own = slices.Compact(after(c.Own, c.Read))
@@ -237,14 +239,14 @@ func (t *telling) tell() {
 	}
 }
 
-// toldBytes bounds what is in memory of the events that are looked at.
-const toldBytes = 256 << 10
+// fanoutReadBytes limits the size of the events that are read at once.
+const fanoutReadBytes = 256 << 10
 
-// each calls fn for the events after one and up to another, until it returns false. A room that was
-// deleted may have none any more.
-func (t *telling) each(after, upto uint64, fn func(*Event) bool) {
+// each calls fn for the events in (after, upto], until it returns false. A deleted room may have no
+// events left.
+func (t *fanout) each(after, upto uint64, fn func(*Event) bool) {
 	for after < upto {
-		events := Read(t, t.id, after, int(upto-after), toldBytes)
+		events := Read(t, t.id, after, int(upto-after), fanoutReadBytes)
 		if len(events) == 0 {
 			return
 		}
@@ -258,18 +260,18 @@ func (t *telling) each(after, upto uint64, fn func(*Event) bool) {
 	}
 }
 
-// listener returns a user as they were before the events that they are told of.
-func (t *telling) listener(user string) *listener {
+// newRecipient returns a user's update, before individual events are added to it.
+func (t *fanout) newRecipient(user string) *recipient {
 	s := &t.state
 	is := s.standing(t.id, user, func(user string) Standing { return loadStanding(t, appendMemberKey(nil, t.id, user)) })
 	anew := s.Anew(t, t.id, user)
 	is.Joined = max(is.Joined, anew)
-	c := &listener{Conversation: Conversation{Room: t.id.Room, Role: is.Role, Epoch: Epoch(t, t.id), Head: t.head, Kept: s.kept()}}
-	if is.Role == Outsider && !s.kept() && !s.listed() {
-		c.Role = 0 // nobody has to be a member there
+	c := &recipient{Conversation: Conversation{Room: t.id.Room, Role: is.Role, Epoch: Epoch(t, t.id), Head: t.head, Kept: s.notifiesAll()}}
+	if is.Role == Outsider && !s.notifiesAll() && !s.listedInInboxes() {
+		c.Role = 0 // the room does not require membership
 	}
-	if anew > 0 && t.silent(anew) {
-		c.Role = Outsider // as long as nobody says anything to who comes next
+	if anew > 0 && t.noMessagesAfter(anew) {
+		c.Role = Outsider // hide the conversation from a new user of this ID until it has a new message
 	}
 	if c.Deleted = s.Deleted; s.Deleted {
 		c.Role = Outsider
@@ -277,11 +279,11 @@ func (t *telling) listener(user string) *listener {
 	if !c.Over() {
 		c.Access, c.Title, c.Picture = s.Access, t.title, t.picture
 	}
-	if c.reads = is.Role >= s.Needs(Reading) && (c.Role == 0 || c.Role >= Member); c.reads {
+	if c.mayRead = is.Role >= s.Needs(Reading) && (c.Role == 0 || c.Role >= Member); c.mayRead {
 		if c.Count = t.count; t.last.Seq > anew { // earlier messages were for an erased user of that name
 			c.Last = t.last
 		}
-		// What was said before they came, or is not kept any more, is nothing that they have yet to read.
+		// Expired messages, and those from before the user joined, count as read.
 		if first := max(is.Joined, s.Cut); first > t.since || s.Cut > is.Joined || anew > 0 {
 			c.Read, c.ReadCount = first, t.counted(first)
 		}
@@ -289,8 +291,8 @@ func (t *telling) listener(user string) *listener {
 	return c
 }
 
-// setting returns the value of one.
-func (t *telling) setting(name string) string {
+// setting returns the value of a room setting.
+func (t *fanout) setting(name string) string {
 	seq, ok := t.Get(append(appendKey(nil, tableSetting, t.id), name...))
 	if !ok {
 		return ""
@@ -299,35 +301,35 @@ func (t *telling) setting(name string) string {
 	return e.Content
 }
 
-// hear tells users what an event is to them.
-func (t *telling) hear(e *Event) {
+// addEvent records e as an own message, a mention or an alert for each recipient.
+func (t *fanout) addEvent(e *Event) {
 	d := cmp.Or(e.Detail, &Detail{})
-	if is := t.to[d.Subject]; e.Kind == Invite && is != nil && is.Role == Invited { // who is invited reads nothing but by whom
+	if is := t.to[d.Subject]; e.Kind == Invite && is != nil && is.Role == Invited { // an invited user sees only who invited them
 		is.Last = Glimpse{Seq: e.Seq, TS: uint64(e.TS), User: e.User}
 	}
-	if d.Imported() || !e.Kind.speaks() && e.Kind != Edit {
+	if d.Imported() || !e.Kind.isMessage() && e.Kind != Edit {
 		return
 	}
-	there := e.Removed == ""
+	hasText := e.Removed == ""
 	silent, thread := d.Silent || d.Stream.IsOpen(), d.Thread
 	if d.Stream.IsEnd() { // a streamed message alerts when its text is complete
 		opened, _ := loadEvent(t, t.decode, t.id, d.Target)
 		first := cmp.Or(opened.Detail, &Detail{})
 		silent, thread = first.Silent || d.Stream.State == StreamCancelled, first.Thread
 	}
-	if seq := cmp.Or(d.Target, e.Seq); d.callsAny() && t.senders[seq].Seq == 0 {
+	if seq := cmp.Or(d.Target, e.Seq); d.hasMentions() && t.senders[seq].Seq == 0 {
 		t.senders[seq] = Sender{Seq: seq, User: e.User}
 	}
-	fresh := there && !silent && e.Seq > t.after && e.TS >= t.old
+	fresh := hasText && !silent && e.Seq > t.after && e.TS >= t.old
 	for user, c := range t.to {
-		own, calls := user == e.User, there && d.calls(user, c.Role)
+		own, mentioned := user == e.User, hasText && d.mentions(user, c.Role)
 		switch {
-		case !c.reads:
+		case !c.mayRead:
 		case e.Kind == Edit:
 			if !own {
-				c.called(d.Target, calls)
+				c.setMention(d.Target, mentioned)
 			}
-			if !own && fresh && d.Stream.IsEnd() && (calls || c.Kept && thread == 0) {
+			if !own && fresh && d.Stream.IsEnd() && (mentioned || c.Kept && thread == 0) {
 				t.alert(c, d.Target, e)
 			}
 		case own:
@@ -335,27 +337,27 @@ func (t *telling) hear(e *Event) {
 				c.Own = append(c.Own, e.Seq)
 			}
 		default:
-			if calls {
+			if mentioned {
 				c.Mentions = append(c.Mentions, e.Seq)
 			}
-			if fresh && (calls || c.Kept && d.Thread == 0) {
+			if fresh && (mentioned || c.Kept && d.Thread == 0) {
 				t.alert(c, e.Seq, e)
 			}
 		}
 	}
 }
 
-// calls reports whether a message is for a user in particular. Those who are there now are no
-// others than all: a room does not know who is, and who comes later wants to know, too.
-func (d *Detail) calls(user string, role Role) bool {
+// mentions reports whether a message mentions a user. It ignores Here: a room does not track
+// presence, and users who come online later also want to see the mention.
+func (d *Detail) mentions(user string, role Role) bool {
 	return slices.Contains(d.Mentions, user) || d.Everyone != 0 && role >= d.Everyone
 }
 
-// callsAny reports whether a message is for anybody in particular.
-func (d *Detail) callsAny() bool { return len(d.Mentions) > 0 || d.Everyone != 0 }
+// hasMentions reports whether a message mentions any user.
+func (d *Detail) hasMentions() bool { return len(d.Mentions) > 0 || d.Everyone != 0 }
 
-// called notes that a message is for the user, or is not any more.
-func (c *Conversation) called(seq uint64, is bool) {
+// setMention records whether message seq mentions the user.
+func (c *Conversation) setMention(seq uint64, is bool) {
 	c.Mentions = slices.DeleteFunc(c.Mentions, func(s uint64) bool { return s == seq })
 	if is {
 		c.Mentions = append(c.Mentions, seq)
@@ -365,7 +367,7 @@ func (c *Conversation) called(seq uint64, is bool) {
 }
 
 // counted returns how many messages there are up to an event.
-func (t *telling) counted(seq uint64) uint64 {
+func (t *fanout) counted(seq uint64) uint64 {
 	e, _ := loadEvent(t, t.decode, t.id, seq)
 	return e.Seq - e.Uncounted
 }

@@ -103,7 +103,7 @@ func TestRoomGrowsAtOnce(t *testing.T) {
 
 // What is told in pages is told to everybody once, and nobody is alerted by what is old.
 func TestTellInPages(t *testing.T) {
-	w := newTown(t, 2*peopleTold+7)
+	w := newTown(t, 2*fanoutPageSize+7)
 	after := w.does("user1", Command{Kind: Message, Content: "all!", Rank: Moderator, Detail: &Detail{Everyone: Member}}) - 1
 	heard := map[string]int{}
 	for what, pages := (Telling{After: after}), 1; ; pages++ {
@@ -114,7 +114,7 @@ func TestTellInPages(t *testing.T) {
 			}
 		}
 		if what.From = next; next == "" {
-			if len(heard) != 2*peopleTold+7 || pages != 3 {
+			if len(heard) != 2*fanoutPageSize+7 || pages != 3 {
 				t.Errorf("%d hear of it, in %d pages", len(heard), pages)
 			}
 			break

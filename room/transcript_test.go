@@ -323,7 +323,7 @@ func (s *scene) show(t *testing.T, verb, rest string) (out []string) {
 			return []string{"no such room"}
 		}
 		if is != present {
-			out = append(out, [...]string{arriving: "on its way here", departed: "has left", spoiled: "was on its way here"}[is])
+			out = append(out, [...]string{arriving: "on its way here", departed: "has left", abandoned: "was on its way here"}[is])
 		}
 		out = append(out, fmt.Sprintf("%s, epoch %d, head %d, at %d, members %d", st.Access, st.Epoch, st.Head, st.TS, st.Members))
 	case "rooms":

@@ -1,24 +1,26 @@
 package room
 
-// Transit is a room of which a group has something, and which takes no events there.
+// Transit is a room that is moving into or out of a group. The group has data of the room, but
+// accepts no new events for it.
 type Transit struct {
 	Info
-	To uint32 // the group that it has left for; 0 = it was on its way here
+	To uint32 // the target group of a room that has moved out; 0 for an incoming room
 }
 
-// Transits returns rooms in transit, in the order of keys, up to the one with which most have
-// left. Those on their way here do not count: a restore may leave thousands for a day.
-func Transits(r Reader, most int) (rooms []Transit) {
-	var left []int // of rooms
+// Transits returns a group's rooms in transit, in key order, stopping after limit rooms that have
+// moved out. Incoming rooms do not count toward limit, because a restore can leave thousands of
+// them for a day.
+func Transits(r Reader, limit int) (rooms []Transit) {
+	var left []int // indexes into rooms
 	r.Scan([]byte{tableTransit}, []byte{tableTransit + 1}, func(key, value []byte) bool {
 		state, is := decodeTransit(value)
 		if is == departed {
 			left = append(left, len(rooms))
 		}
 		rooms = append(rooms, Transit{Info: Info{ID: stateKeyID(key), State: state}})
-		return len(left) < most
+		return len(left) < limit
 	})
-	for _, i := range left { // keys and values are valid until the next call
+	for _, i := range left { // not during Scan, whose keys and values another call invalidates
 		rooms[i].To, _ = Moved(r, rooms[i].ID)
 	}
 	return rooms

@@ -10,7 +10,7 @@ import "encoding/binary"
 const maxRecount = 10_000
 
 // deletedBy returns the counted messages that a Recall has deleted.
-func (t *telling) deletedBy(recall *Event) (seqs []uint64) {
+func (t *fanout) deletedBy(recall *Event) (seqs []uint64) {
 	d := recall.Detail
 	if recall.Kind != Recall || d.erases() {
 		return nil
@@ -25,7 +25,7 @@ func (t *telling) deletedBy(recall *Event) (seqs []uint64) {
 
 // deletedBetween returns the counted messages after one seq and up to another that are deleted. It
 // looks at the first maxRecount messages that were changed in any way.
-func (t *telling) deletedBetween(after, upto uint64) []uint64 {
+func (t *fanout) deletedBetween(after, upto uint64) []uint64 {
 	var recalled, seqs []uint64
 	n := 0
 	t.Scan(appendSeqKey(nil, tableFold, t.id, after+1), appendSeqKey(nil, tableFold, t.id, upto+1), func(key, value []byte) bool {
@@ -44,6 +44,6 @@ func (t *telling) deletedBetween(after, upto uint64) []uint64 {
 }
 
 // isCounted reports whether an event is a message that can be unread.
-func (t *telling) isCounted(seq uint64) bool { return t.counted(seq) > t.counted(seq-1) }
+func (t *fanout) isCounted(seq uint64) bool { return t.counted(seq) > t.counted(seq-1) }
 
 func seqOfKey(key []byte) uint64 { return binary.BigEndian.Uint64(key[len(key)-8:]) }

@@ -118,7 +118,7 @@ func (k *crowd) preview() uint64 {
 	for seq := uint64(len(k.said)); seq > k.cut; seq-- {
 		e := k.said[seq-1]
 		d := cmp.Or(e.Detail, &Detail{})
-		if e.Kind.speaks() && d.Thread == 0 && !k.deleted[seq] && (d.TTL == 0 || e.TS+int64(d.TTL)*1000 > now) {
+		if e.Kind.isMessage() && d.Thread == 0 && !k.deleted[seq] && (d.TTL == 0 || e.TS+int64(d.TTL)*1000 > now) {
 			return seq
 		}
 	}
@@ -298,21 +298,21 @@ func (u *unread) compare(s Reader, decode func([]byte) (Event, error), k *crowd,
 // look is Look for many users, for whom the room is read once. For some it is Look itself.
 func (u *unread) look(s Reader, decode func([]byte) (Event, error), k *crowd, inboxes map[string]Conversation) {
 	u.t.Helper()
-	t, _ := tellingOf(s, decode, k.id)
+	t, _ := newFanout(s, decode, k.id)
 	t.head = t.state.Head
-	t.since = t.head - min(t.head, toldEvents)
+	t.since = t.head - min(t.head, fanoutEvents)
 	for user := range inboxes {
 		t.to[user] = nil
 	}
 	t.deleted = t.deletedBetween(t.state.Cut, t.head)
-	t.tell()
+	t.buildUpdates()
 	n := 0
 	for user, c := range inboxes {
 		if c.OwnMore > 0 { // Look reads another range for each of these
 			inboxes[user] = Look(s, decode, k.id, user, c)
 			continue
 		}
-		inboxes[user] = c.hear(&t.to[user].Conversation)
+		inboxes[user] = c.merge(&t.to[user].Conversation)
 		if n++; n%100 == 1 && !reflect.DeepEqual(inboxes[user], Look(s, decode, k.id, user, c)) {
 			u.t.Fatalf("%s looks at %s and sees %+v, not %+v", user, k.id.Room, Look(s, decode, k.id, user, c), inboxes[user])
 		}

@@ -2,22 +2,22 @@ package room
 
 import "cmp"
 
-// Who has to hear of an event, where a room does not tell all of its people.
+// This file selects the recipients of inbox updates in rooms that do not notify all members.
 
-// about has those hear of an event whom it is about.
-func (t *telling) about(e *Event) {
+// addAffected adds the users whom e affects to the recipients.
+func (t *fanout) addAffected(e *Event) {
 	d := cmp.Or(e.Detail, &Detail{})
 	switch {
-	case e.Kind.speaks():
-		if !d.Imported() { // else it was heard elsewhere
-			t.call(d)
+	case e.Kind.isMessage():
+		if !d.Imported() { // imported history triggers no notifications
+			t.addMentioned(d)
 		}
-		return // what is said about somebody is not said to them
+		return // a message's Subject is not a recipient
 	case e.Kind == Edit:
-		t.callAll(d.Target)
+		t.addEverMentioned(d.Target)
 		return
 	case e.Kind == Recall && !d.erases(), e.Kind == Expire:
-		t.takeBack(e)
+		t.withdrawMentions(e)
 	case e.Kind == Join || e.Kind == Leave:
 		t.names[e.User] = true
 	}
@@ -26,40 +26,40 @@ func (t *telling) about(e *Event) {
 	}
 }
 
-// call has those members hear whom a message is for.
-func (t *telling) call(d *Detail) {
+// addMentioned adds the members whom d mentions to the recipients.
+func (t *fanout) addMentioned(d *Detail) {
 	for _, user := range d.Mentions {
 		if is := loadStanding(t, appendMemberKey(nil, t.id, user)); is.Role >= Member {
 			t.names[user] = true
 		}
 	}
 	if d.Everyone != 0 && t.state.Members <= CalledMembers {
-		t.least = max(Member, min(d.Everyone, cmp.Or(t.least, Owner)))
+		t.minRole = max(Member, min(d.Everyone, cmp.Or(t.minRole, Owner)))
 	}
 }
 
-// callAll has those members hear whom a message is for, or was before it was edited. It reports
-// whether it was for anybody.
-func (t *telling) callAll(seq uint64) (some bool) {
+// addEverMentioned adds the members whom any stored version of a message mentions. It reports
+// whether a version has mentions.
+func (t *fanout) addEverMentioned(seq uint64) (some bool) {
 	for _, text := range append(loadFold(t, t.id, seq).Edits, seq) {
-		if e, _ := loadEvent(t, t.decode, t.id, text); e.Detail != nil && e.Detail.callsAny() {
-			t.call(e.Detail)
+		if e, _ := loadEvent(t, t.decode, t.id, text); e.Detail != nil && e.Detail.hasMentions() {
+			t.addMentioned(e.Detail)
 			some = true
 		}
 	}
 	return some
 }
 
-// takeBack has those hear of it whom messages were for that go. Of what expires nobody need know
-// which that was: it counts as read.
-func (t *telling) takeBack(by *Event) {
+// withdrawMentions adds the users mentioned by the messages that an event deletes. Expired messages
+// need not be listed in t.withdrawn, because they count as read.
+func (t *fanout) withdrawMentions(by *Event) {
 	for seq := by.Detail.Target; seq <= min(by.Seq, max(by.Detail.Target, by.Detail.Upto)); seq++ {
 		e, _ := loadEvent(t, t.decode, t.id, seq)
-		if !e.Kind.speaks() || by.Detail.Subject != "" && by.Detail.Subject != e.User && by.Detail.Subject != e.Detail.origin() {
+		if !e.Kind.isMessage() || by.Detail.Subject != "" && by.Detail.Subject != e.User && by.Detail.Subject != e.Detail.origin() {
 			continue
 		}
-		if t.callAll(seq) && by.Kind == Recall {
-			t.gone = append(t.gone, seq)
+		if t.addEverMentioned(seq) && by.Kind == Recall {
+			t.withdrawn = append(t.withdrawn, seq)
 		}
 	}
 }
