@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// list makes n of something.
+// listOf builds a list of n elements.
 func listOf[T any](n int, of func(i int) T) (all []T) {
 	for i := range n {
 		all = append(all, of(i))
@@ -18,12 +18,12 @@ func listOf[T any](n int, of func(i int) T) (all []T) {
 	return all
 }
 
-// Whatever can grow may grow up to its limit, and not beyond.
+// Each list and string is accepted at its limit, and refused beyond it.
 func TestEverythingIsBounded(t *testing.T) {
 	homes := []string{"fra"}
-	i := world()
+	i := threeRegions()
 	i.Nodes = append(i.Nodes, listOf(100, func(i int) Node { return Node{ID: fmt.Sprint("n", i), Region: "fra", Addr: "a:1"} })...)
-	s := founded(t, i)
+	s := initialized(t, i)
 	app := func(change func(a *App)) Change {
 		a := App{Name: "a", Homes: homes}
 		change(&a)
@@ -80,7 +80,7 @@ func TestEverythingIsBounded(t *testing.T) {
 		}, CodeTooMany},
 	} {
 		next, err := s.Apply(c.change(c.most))
-		if err == nil { // what is earlier is kept as it was
+		if err == nil { // the value must also be valid as placement history
 			_, err = next.Apply(app(func(a *App) {}))
 		}
 		if err != nil {
@@ -92,14 +92,14 @@ func TestEverythingIsBounded(t *testing.T) {
 	}
 }
 
-// A directory that is nearly full takes one more of each kind.
+// A directory one below its limits accepts exactly one more entry of each kind.
 func TestDirectoryIsBounded(t *testing.T) {
 	homes := []string{"fra"}
-	i := world()
+	i := threeRegions()
 	i.Apps = listOf(maxApps-1, func(n int) App { return App{Name: fmt.Sprint("app", n), Homes: homes} })
 	i.Nodes = append(i.Nodes, listOf(maxNodes-1-len(i.Nodes), func(n int) Node { return Node{ID: fmt.Sprint("n", n), Region: "fra", Addr: "a:1"} })...)
 	i.Exceptions = listOf(maxExceptions-1, func(n int) Exception { return Exception{App: "app0", Room: fmt.Sprint("room", n), Group: 1} })
-	s := founded(t, i)
+	s := initialized(t, i)
 	for name, change := range map[string]func(id string) Change{
 		"apps":   func(id string) Change { return Change{PutApp: App{Name: id, Homes: homes}} },
 		"nodes":  func(id string) Change { return Change{PutNode: Node{ID: id, Region: "fra", Addr: "a:1"}} },
@@ -115,7 +115,7 @@ func TestDirectoryIsBounded(t *testing.T) {
 		}
 	}
 	i.Exceptions = i.Exceptions[:maxExceptions/2]
-	half := founded(t, i)
+	half := initialized(t, i)
 	more, err := half.Apply(Change{PutException: Exception{App: "app0", Room: "one more", Group: 1}})
 	if err != nil || half.Crowded() || !more.Crowded() {
 		t.Errorf("half full: crowded %v, with one more %v, %v", half.Crowded(), more.Crowded(), err)
@@ -123,7 +123,7 @@ func TestDirectoryIsBounded(t *testing.T) {
 }
 
 func TestNames(t *testing.T) {
-	s := founded(t, world())
+	s := initialized(t, threeRegions())
 	for name, good := range map[string]bool{
 		"é 日本": true, "a b": true, "a\u00a0b": true, "~": true, "a\ufffd": true,
 		"": false, "a\x1f": false, "a\x7f": false, "a\u009f": false, "a\xff": false,
@@ -134,9 +134,9 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// All nodes refuse a change in the same words, however many things are wrong with it.
-func TestRefusalsAreTheSameEverywhere(t *testing.T) {
-	i := world()
+// All nodes refuse a change with the same message, even if it has several errors.
+func TestRefusalsAreDeterministic(t *testing.T) {
+	i := threeRegions()
 	i.Exceptions = listOf(40, func(n int) Exception {
 		return Exception{App: "demo", Room: fmt.Sprintf("r%02d", n), Group: 1 + 98*uint32(n%2)} // there is no group 99
 	})
@@ -147,9 +147,8 @@ func TestRefusalsAreTheSameEverywhere(t *testing.T) {
 	}
 }
 
-// Changes and snapshots have the oldest format that can say them, so that the release before
-// reads them too.
-func TestFormatsAreTheOldest(t *testing.T) {
+// Changes and snapshots use the oldest format that can hold them, so that older releases read them.
+func TestOldestFormatIsUsed(t *testing.T) {
 	node := func(change func(n *Node)) Change {
 		n := Node{ID: "n", Region: "fra", Addr: "a:1"}
 		change(&n)
@@ -181,7 +180,7 @@ func TestFormatsAreTheOldest(t *testing.T) {
 		{Change{PutKey: AppKey{"demo", Key{ID: "k", Secret: []byte("s")}}}, 6, 1},
 		{Change{PutKey: AppKey{"demo", Key{ID: "k", Secret: []byte("s"), Scopes: []string{"read"}}}}, 6, 6},
 	} {
-		s, err := founded(t, world()).Apply(c.change)
+		s, err := initialized(t, threeRegions()).Apply(c.change)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -192,9 +191,8 @@ func TestFormatsAreTheOldest(t *testing.T) {
 	}
 }
 
-// What is put into a directory can be looked up in it.
 func TestLookups(t *testing.T) {
-	s := founded(t, world())
+	s := initialized(t, threeRegions())
 	token := Token{ID: "t", Region: "fra", Hash: make([]byte, 32), Made: 1, Expires: 2}
 	gossip := GossipKeys{1, []string{base64.StdEncoding.EncodeToString(make([]byte, 32))}}
 	class := Class{Survive: "none", Forbid: []string{"iad"}}
@@ -224,9 +222,9 @@ func TestLookups(t *testing.T) {
 	}
 }
 
-// A list that is there and empty is none, also after a snapshot.
-func TestEmptyListsAreNone(t *testing.T) {
-	s := founded(t, world())
+// A state with empty lists equals the state restored from its snapshot.
+func TestEmptyListsBecomeNil(t *testing.T) {
+	s := initialized(t, threeRegions())
 	none, bare := []string{}, Class{Allow: []string{}, Forbid: []string{}}
 	for _, c := range []Change{
 		{PutApp: App{Name: "demo", Open: true, Homes: []string{"fra", "iad", "sin"}, Rules: []Rule{}, Keys: []Key{}, Issuers: []Issuer{}}},
@@ -239,9 +237,9 @@ func TestEmptyListsAreNone(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		restoreSame(t, next)
+		checkSnapshotRoundTrip(t, next)
 	}
-	i := world()
+	i := threeRegions()
 	i.Groups[0].Class = bare
-	restoreSame(t, founded(t, i))
+	checkSnapshotRoundTrip(t, initialized(t, i))
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/starling-im/starling/internal/testkit/testseed"
 )
 
-func founded(t testing.TB, i Init) *State {
+func initialized(t testing.TB, i Init) *State {
 	t.Helper()
 	s, err := New(rank).Apply(Change{Init: i})
 	if err != nil {
@@ -22,7 +22,7 @@ func founded(t testing.TB, i Init) *State {
 	return s
 }
 
-func world() Init {
+func threeRegions() Init {
 	i := Init{Apps: []App{{Name: "demo", Open: true, Homes: []string{"fra", "iad", "sin"}}, {Name: "other", Homes: []string{"iad"}}}}
 	id := uint32(1)
 	for _, region := range []string{"fra", "iad", "sin"} {
@@ -36,21 +36,21 @@ func world() Init {
 	return i
 }
 
-// Where a room is depends on its id and on what speaks of it, on nothing else.
+// A room's group depends only on its ID and on the rules that match it.
 func TestLocateIgnoresTheUnrelated(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	order := testseed.Rand(t)
 	shuffle := func(s any) { order.Shuffle(reflect.ValueOf(s).Len(), reflect.Swapper(s)) }
 	for seed := range 100 {
-		i := world()
+		i := threeRegions()
 		var rules []Rule
-		for n := range 1 + r.IntN(6) { // prefixes of which none begins another
+		for n := range 1 + r.IntN(6) { // the prefixes do not overlap
 			rules = append(rules, Rule{Pattern: fmt.Sprintf("team%d/*", n), Homes: []string{[]string{"fra", "iad", "sin"}[r.IntN(3)]}})
 		}
 		i.Apps[0].Rules = rules
-		s := founded(t, i)
+		s := initialized(t, i)
 
-		j := world()
+		j := threeRegions()
 		j.Apps[0].Rules = slices.Clone(rules)
 		shuffle(j.Apps[0].Rules)
 		j.Apps[0].Rules = append(j.Apps[0].Rules, Rule{Pattern: "unrelated/*", Homes: []string{"sin"}})
@@ -59,7 +59,7 @@ func TestLocateIgnoresTheUnrelated(t *testing.T) {
 		shuffle(j.Apps)
 		shuffle(j.Nodes)
 		shuffle(j.Groups)
-		u := founded(t, j)
+		u := initialized(t, j)
 		for range 50 {
 			room := fmt.Sprintf("team%d/room%d", r.IntN(8), r.IntN(1000))
 			a, err := s.Locate("demo", room)
@@ -72,7 +72,7 @@ func TestLocateIgnoresTheUnrelated(t *testing.T) {
 }
 
 func TestRoomsSpread(t *testing.T) {
-	s := founded(t, world())
+	s := initialized(t, threeRegions())
 	rooms := map[uint32]int{}
 	const n = 12_000
 	for i := range n {
@@ -89,10 +89,10 @@ func TestRoomsSpread(t *testing.T) {
 	}
 }
 
-func TestChangesSurviveTheirDocuments(t *testing.T) {
+func TestChangeRoundTrip(t *testing.T) {
 	app := App{Name: "a", Open: true, Homes: []string{"fra"}, Rules: []Rule{{Pattern: "x*", Homes: []string{"iad"}}}, Keys: []Key{{ID: "k", Secret: []byte{0, 255}}}}
 	for _, c := range []Change{
-		{Init: world()}, {PutApp: app}, {DeleteApp: "a"}, {PutException: Exception{App: "a", Room: "r", Group: 1}},
+		{Init: threeRegions()}, {PutApp: app}, {DeleteApp: "a"}, {PutException: Exception{App: "a", Room: "r", Group: 1}},
 		{DeleteException: Exception{App: "a", Room: "r"}}, {PutNode: Node{ID: "n", Region: "fra", Addr: "host:1"}}, {PutNode: Node{ID: "n", Region: "fra", Addr: "host:1", Key: "a2V5", Signer: true}},
 		{PutNode: Node{ID: "n", Region: "fra", Addr: "host:1", Signer: true}}, {PutNode: Node{ID: "n", Region: "fra", Addr: "host:1", Leaving: true}},
 		{DeleteNode: "n"}, {PutRule: AppRule{App: "a", Rule: Rule{Pattern: "x*", Homes: []string{"fra"}}, First: true}},
@@ -136,7 +136,7 @@ func TestFormats(t *testing.T) {
 	if got, want := string(Encode(Change{Init: i})), `{"v":1,"op":"init","init":{`+body+`}}`; got != want {
 		t.Errorf("a change is\n%s, was\n%s", got, want)
 	}
-	f := founded(t, i)
+	f := initialized(t, i)
 	got, err := f.Snapshot()
 	if want := `{"v":1,"version":1,` + body + `}`; err != nil || string(got) != want {
 		t.Errorf("a snapshot is\n%s, was\n%s", got, want)
@@ -214,7 +214,7 @@ func TestRestoreRefuses(t *testing.T) {
 func long(n int) string { return string(bytes.Repeat([]byte("x"), n)) }
 
 func FuzzDecode(f *testing.F) {
-	f.Add(Encode(Change{Init: world()}))
+	f.Add(Encode(Change{Init: threeRegions()}))
 	f.Add(Encode(Change{PutApp: App{Name: "a", Homes: []string{"fra"}}}))
 	f.Add(Encode(Change{DeleteException: Exception{App: "a", Room: "r"}}))
 	f.Add([]byte(`{"v":3}`))
@@ -225,7 +225,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(Encode(Change{AddGroups: []Group{{ID: 99, Region: "fra", Voters: []string{"fra-1"}}}}))
 	f.Add(Encode(Change{PutGroup: GroupReplicas{1, Replicas{[]string{"iad-1"}, []string{"sin-1"}}}}))
 	f.Add(Encode(Change{Settle: 1}))
-	start := founded(f, world())
+	start := initialized(f, threeRegions())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		c, err := Decode(b)
 		if err != nil {
@@ -252,21 +252,20 @@ func FuzzDecode(f *testing.F) {
 			if places, err2 := next.Places("demo", "room"); (err == nil) != (err2 == nil) || err == nil && places[0] != group {
 				t.Fatalf("in group %d (%v), or in %v (%v)", group, err, places, err2)
 			}
-			restoreSame(t, next)
+			checkSnapshotRoundTrip(t, next)
 		}
 	})
 }
 
 func BenchmarkLocate(b *testing.B) {
-	s := founded(b, world())
+	s := initialized(b, threeRegions())
 	b.ReportAllocs()
 	for b.Loop() {
 		s.Locate("demo", "lobby")
 	}
 }
 
-// The limit of earlier placements holds for rules, groups and exceptions, and
-// settling makes room again.
+// The limit of earlier placements applies to rules, groups and exceptions, and Settle resets it.
 func TestEarlierPlacementsAreBounded(t *testing.T) {
 	kept := map[string]int{"rules": maxEarlier, "groups": maxEarlier, "exceptions": maxEarlier + 1}
 	change := map[string]func(n int) Change{
@@ -281,7 +280,7 @@ func TestEarlierPlacementsAreBounded(t *testing.T) {
 		},
 	}
 	for name, c := range change {
-		s, refused := founded(t, world()), 0
+		s, refused := initialized(t, threeRegions()), 0
 		for n := range 3 * maxEarlier {
 			next, err := s.Apply(c(n))
 			if err == nil {
@@ -289,7 +288,7 @@ func TestEarlierPlacementsAreBounded(t *testing.T) {
 				continue
 			}
 			if refused++; refused == 1 && n != kept[name] {
-				t.Errorf("%s: the first %d changes are taken, want %d", name, n, kept[name])
+				t.Errorf("%s: the first %d changes were accepted, want %d", name, n, kept[name])
 			}
 			if !errors.Is(err, &Refusal{Code: CodeTooMany}) || !strings.Contains(err.Error(), fmt.Sprintf(" %d ", maxEarlier+1)) {
 				t.Fatalf("%s %d: %v", name, n, err)
@@ -302,16 +301,16 @@ func TestEarlierPlacementsAreBounded(t *testing.T) {
 			}
 		}
 		if refused == 0 {
-			t.Errorf("%s: %d changes and no end", name, 3*maxEarlier)
+			t.Errorf("%s: none of %d changes was refused", name, 3*maxEarlier)
 		}
 	}
 }
 
-// Places are exactly where Locate put the room since the directory began.
-func TestPlacesAreAllThatWere(t *testing.T) {
+// Places returns exactly the groups that Locate has ever returned for the room.
+func TestPlacesListsEveryEarlierGroup(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 3))
-		s := founded(t, world())
+		s := initialized(t, threeRegions())
 		regions, rooms := []string{"fra", "iad", "sin"}, []string{"a", "b", "team/a", "~sin/a", "c"}
 		were := map[string][]uint32{}
 		for step := range 12 {
@@ -334,7 +333,7 @@ func TestPlacesAreAllThatWere(t *testing.T) {
 			if next, err := s.Apply(c); err == nil {
 				s = next
 			}
-			restoreSame(t, s)
+			checkSnapshotRoundTrip(t, s)
 			for _, room := range rooms {
 				places, err := s.Places("demo", room)
 				if err != nil {

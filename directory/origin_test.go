@@ -34,11 +34,11 @@ func TestOrigins(t *testing.T) {
 	some := App{Settings: Settings{Origins: "https://a.test,https://b.test"}}
 	for origin, want := range map[string]bool{"https://b.test": true, "https://c.test": false, "": false, "https://a.test,https://b.test": false} {
 		if some.Takes(origin) != want {
-			t.Errorf("pages of %q are taken: %v", origin, !want)
+			t.Errorf("Takes(%q) = %v", origin, !want)
 		}
 	}
 	if !(App{}).Takes("https://c.test") {
-		t.Error("an app without origins takes none")
+		t.Error("an app without origins refuses an origin")
 	}
 }
 

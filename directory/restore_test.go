@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-// FuzzRestore has the disk, or another node, hold anything for the directory: it is refused by
-// name, or is consistent and comes back as it was.
+// FuzzRestore checks that any snapshot is either refused with a *Refusal, or is consistent and
+// round-trips.
 func FuzzRestore(f *testing.F) {
-	text, err := founded(f, world()).Snapshot()
+	text, err := initialized(f, threeRegions()).Snapshot()
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -34,7 +34,7 @@ func FuzzRestore(f *testing.F) {
 		}
 		again, err := Restore(first, rank)
 		if err != nil {
-			t.Fatalf("%s is not taken back: %v", first, err)
+			t.Fatalf("cannot restore %s: %v", first, err)
 		}
 		if second, err := again.Snapshot(); err != nil || !bytes.Equal(first, second) {
 			t.Fatalf("%s becomes %s, %v", first, second, err)

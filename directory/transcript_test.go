@@ -17,7 +17,7 @@ import (
 	"golang.org/x/tools/txtar"
 )
 
-var update = flag.Bool("update", false, "write what happens into testdata")
+var update = flag.Bool("update", false, "rewrite the expected output")
 
 // rank stands in for that of package geo, which is a sibling.
 func rank(key string, choices []string) []string {
@@ -36,9 +36,9 @@ func rank(key string, choices []string) []string {
 	return order
 }
 
-// TestTranscripts plays the commands in testdata/*.txtar, the lines that begin
-// with ">", and compares what happens with the lines below each. A file
-// "first" in an archive is a first directory for all others there.
+// TestTranscripts runs the commands in testdata/*.txtar, the lines that begin with ">", and
+// compares the results with the lines below each. A file named "first" holds the initial directory
+// for the other files of its archive.
 func TestTranscripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txtar")
 	if err != nil || len(files) == 0 {
@@ -53,7 +53,7 @@ func TestTranscripts(t *testing.T) {
 			first := New(rank)
 			for i, f := range archive.Files {
 				if f.Name == "first" {
-					if first, err = fold(first, strings.ReplaceAll(string(f.Data), "\n", "")); err != nil {
+					if first, err = applyDocument(first, strings.ReplaceAll(string(f.Data), "\n", "")); err != nil {
 						t.Fatal(err)
 					}
 					continue
@@ -73,7 +73,7 @@ func TestTranscripts(t *testing.T) {
 	}
 }
 
-func fold(s *State, document string) (*State, error) {
+func applyDocument(s *State, document string) (*State, error) {
 	c, err := Decode([]byte(document))
 	if err != nil {
 		return s, err
@@ -99,18 +99,18 @@ func play(t *testing.T, s *State, script string) string {
 
 // do runs one line of a transcript:
 //
-//	{…}                a change's document
-//	locate APP ROOM    the group of a room
-//	places APP ROOM    the groups where it may be
-//	home APP ROOM REGION  its group if it lived there
-//	why APP ROOM       which rule of Locate counts
-//	key ID             whose key it is
-//	issuer URL AUD…    whose users a token of it signs in
-//	homes APP ROOM     the regions and the class that rules want for a room
-//	node ID, keysets   as the directory has them
-//	may APP RULE       whether a new rule may be brought in
-//	expelled APP USER  before when their tokens are good for nothing
-//	show               the whole directory, as a snapshot
+//	{…}                     applies a change document
+//	locate APP ROOM         State.Locate
+//	places APP ROOM         State.Places
+//	home APP ROOM REGION    State.Home
+//	why APP ROOM            State.Why
+//	homes APP ROOM          State.Homes, Class and Transits
+//	key ID, node ID         State.Key, State.Node
+//	issuer URL AUD…         the app of State.Issuer
+//	keysets                 State.KeySets
+//	may APP RULE            AppRule.Check
+//	expelled APP USER [MS]  State.Expelled
+//	show                    State.Snapshot
 func do(t *testing.T, s *State, line string) (*State, string) {
 	if strings.HasPrefix(line, "{") || strings.HasPrefix(line, "!") {
 		return applyLine(t, s, strings.TrimPrefix(line, "!"))
@@ -183,7 +183,7 @@ func do(t *testing.T, s *State, line string) (*State, string) {
 
 func applyLine(t *testing.T, s *State, document string) (*State, string) {
 	before, _ := s.Snapshot()
-	next, err := fold(s, document)
+	next, err := applyDocument(s, document)
 	if after, _ := s.Snapshot(); !bytes.Equal(before, after) {
 		t.Errorf("%s changed the state before it:\n%s\n%s", document, before, after)
 	}
@@ -193,7 +193,7 @@ func applyLine(t *testing.T, s *State, document string) (*State, string) {
 	if err := next.Check(); err != nil {
 		t.Errorf("after %s: %v", document, err)
 	}
-	restoreSame(t, next)
+	checkSnapshotRoundTrip(t, next)
 	switch {
 	case err != nil:
 		return s, "refused " + err.Error()
@@ -206,8 +206,8 @@ func applyLine(t *testing.T, s *State, document string) (*State, string) {
 	return next, fmt.Sprintf("version %d", next.Version())
 }
 
-// restoreSame checks that a snapshot loses nothing.
-func restoreSame(t *testing.T, s *State) {
+// checkSnapshotRoundTrip checks that a snapshot loses nothing.
+func checkSnapshotRoundTrip(t *testing.T, s *State) {
 	t.Helper()
 	b, err := s.Snapshot()
 	if err != nil {

@@ -9,16 +9,16 @@ import (
 // alertsRoom delivers the updates of an optionsRoom to its members' inboxes.
 type alertsRoom struct {
 	*optionsRoom
-	told, cursor uint64
+	delivered, cursor uint64
 }
 
 func (r *alertsRoom) deliver() {
 	r.t.Helper()
-	updates, upto, _ := Tell(r.store, parseJSON, r.id, Telling{After: r.told, Extended: true})
+	updates, upto, _ := Tell(r.store, parseJSON, r.id, Telling{After: r.delivered, Extended: true})
 	for _, c := range slices.Concat(updates, updates) { // updates may be repeated
 		r.expect("", c)
 	}
-	r.told = upto
+	r.delivered = upto
 }
 
 func (r *alertsRoom) post(user string, d *Detail) uint64 {
@@ -86,9 +86,9 @@ func TestAlertsFollowReadsAndRecalls(t *testing.T) {
 		many = append(many, r.post("bea", nil))
 	}
 	r.changes(many[len(many)-MaxAlerts:])
-	r.mark(MarkRead, Conversation{Read: r.told})
+	r.mark(MarkRead, Conversation{Read: r.delivered})
 	r.changes(nil)
-	sameAnew(t, r.store, annsInbox)
+	checkReplay(t, r.store, annsInbox)
 }
 
 func TestMutedAndStreamedAlerts(t *testing.T) {
@@ -99,7 +99,7 @@ func TestMutedAndStreamedAlerts(t *testing.T) {
 	r.changes()
 	r.mark(MarkMuted, Conversation{})
 	answer := r.must("bea", opening(Detail{})).Seq
-	r.told = 0 // a new leader repeats earlier updates
+	r.delivered = 0 // a new leader repeats earlier updates
 	r.changes()
 	r.must("bea", streamEdit(answer, "done", Stream{State: StreamDone}))
 	r.changes([]uint64{answer})

@@ -62,7 +62,7 @@ func TestThreadNamesItsFirstRepliers(t *testing.T) {
 
 func TestUnpinRemovesTheMessageFromThePinnedList(t *testing.T) {
 	g, id := newConsumerGroup(t, 1), ID{"a", "r"}
-	g.apply(say(id, "u", "1", "x"))
+	g.apply(messageCommand(id, "u", "1", "x"))
 	for _, undo := range []bool{false, true} {
 		g.apply(Command{ID: id, User: "u", ClientMsgID: fmt.Sprint(undo), Kind: Pin, Rank: Owner, Detail: &Detail{Target: 1, Undo: undo}})
 		if pinned, _, _ := History(g, parseJSON, id, Range{Pinned: true, Limit: 10, Bytes: 1 << 20}); (len(pinned) == 0) != undo {
@@ -74,7 +74,7 @@ func TestUnpinRemovesTheMessageFromThePinnedList(t *testing.T) {
 func TestBacklogsComeInPages(t *testing.T) {
 	g := newConsumerGroup(t, 1)
 	for _, name := range []string{"r1", "r2", "r3"} {
-		c := say(ID{"a", name}, "u", "1", "x")
+		c := messageCommand(ID{"a", name}, "u", "1", "x")
 		c.Consumers = "bots,push"
 		g.apply(c)
 	}

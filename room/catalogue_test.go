@@ -12,9 +12,8 @@ import (
 	"golang.org/x/tools/txtar"
 )
 
-// TestCatalogue holds the table of kinds in the reference of the protocol to the rules, and its
-// words to the schema.
-func TestCatalogue(t *testing.T) {
+// The protocol reference's table of kinds must match the rules, and its descriptions the schema.
+func TestProtocolReferenceMatchesRules(t *testing.T) {
 	const file = "../docs/reference/protocol.md"
 	page, err := os.ReadFile(file)
 	if err != nil {
@@ -28,14 +27,14 @@ func TestCatalogue(t *testing.T) {
 	before, rest, ok := strings.Cut(string(page), begins)
 	_, after, ends2 := strings.Cut(rest, ends)
 	if !ok || !ends2 {
-		t.Fatal("the page has no place for the table")
+		t.Fatal("the page lacks the markers of the table")
 	}
 	want := before + begins + catalogue(t, string(schema)) + ends + after
 	if want == string(page) {
 		return
 	}
 	if !*update {
-		t.Fatalf("%s is not what the rules say: write it with -update", file)
+		t.Fatalf("%s is out of date: regenerate it with -update", file)
 	}
 	if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
 		t.Fatal(err)
@@ -63,7 +62,7 @@ func catalogue(t *testing.T, schema string) string {
 		name := "KIND_" + strings.ToUpper(k.String())
 		m := regexp.MustCompile(`((?:  //[^\n]*\n)+)  ` + name + ` = `).FindStringSubmatch(schema)
 		if m == nil {
-			t.Fatalf("%s has no words in the schema", name)
+			t.Fatalf("%s has no comment in the schema", name)
 		}
 		says := strings.TrimSpace(strings.ReplaceAll(m[1], "  // ", " "))
 		var fields []string
@@ -86,7 +85,7 @@ func catalogue(t *testing.T, schema string) string {
 	return b.String()
 }
 
-// limits are those of each kind besides what all have.
+// limits describes the limits that are specific to each kind.
 var limits = map[Kind]string{
 	Message: fmt.Sprintf("%d mentioned users; TTL of up to %d years; %d KiB of metadata; %d attachments", MentionedUsers, LongestTTL/365/24/3600, MetadataBytes>>10, MaxAttachments),
 	Edit:    fmt.Sprintf("%s per message, of which the last %d are retained; %d mentioned users", thousands(EditsOfMessage), EditsKept, MentionedUsers),
@@ -104,14 +103,13 @@ var limits = map[Kind]string{
 
 func thousands(n int) string { return fmt.Sprintf("%d,%03d", n/1000, n%1000) }
 
-// bounds is the table of what commands are held to: the codes are those with which they are refused in
-// the transcripts.
+// bounds returns the table of limits, with the error codes that occur in the transcripts.
 func bounds(t *testing.T) string {
 	t.Helper()
 	codes := map[Kind]map[string]bool{}
 	eachTranscript(t, func(_ string, a *txtar.Archive) {
 		for _, f := range a.Files {
-			s := newScene()
+			s := newFixture()
 			s.codes = codes
 			s.play(t, string(f.Data))
 		}
@@ -129,9 +127,8 @@ func bounds(t *testing.T) string {
 	return b.String()
 }
 
-// refused notes why a command was refused, if that is not what may happen to all of them: see the
-// reference.
-func (s *scene) refused(r *Refusal) {
+// refused records the code of a refusal, unless any command can fail with it.
+func (s *fixture) refused(r *Refusal) {
 	c, _ := DecodeCommand(s.last)
 	common := []string{CodeBadRequest, CodeTooLarge, CodeForbidden, CodeNotMember, CodeTooOld, CodeMoved, CodeStale, CodeDeleted}
 	if c.Kind >= kinds || slices.Contains(common, r.Code) || r.Message == refuseMissing(c.ID).Message || strings.HasPrefix(r.Message, "client_msg_id") {
@@ -147,7 +144,7 @@ func (s *scene) refused(r *Refusal) {
 	s.codes[kind]["`"+r.Code+"`"] = true
 }
 
-// roles writes who may do something in rooms of each access.
+// roles writes the minimum role for k in each room type.
 func roles(b *strings.Builder, k Kind) {
 	for access := Open; access <= Inbox; access++ {
 		s := State{Access: access}

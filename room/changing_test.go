@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// changing is a command that changes messages, users or the room.
-func (s *scene) changing(verb string, w []string) Command {
+// changeCommand parses a transcript command that changes a message, a user or the room.
+func (s *fixture) changeCommand(verb string, w []string) Command {
 	w = append(w, make([]string, 4-len(w))...)
 	base, undo := strings.CutPrefix(verb, "un")
 	kind, ok := parseKind(base)
@@ -15,7 +15,7 @@ func (s *scene) changing(verb string, w []string) Command {
 		kind = Message
 	}
 	d := &Detail{Undo: undo}
-	c := Command{ID: s.id, User: w[0], ClientMsgID: w[1], Kind: kind, Detail: d, Access: s.access, Placement: s.by}
+	c := Command{ID: s.id, User: w[0], ClientMsgID: w[1], Kind: kind, Detail: d, Access: s.access, Placement: s.placement}
 	seq, _ := strconv.ParseUint(w[2], 10, 64)
 	more, _ := strconv.ParseUint(w[3], 10, 64)
 	switch verb {
@@ -50,8 +50,8 @@ func (s *scene) changing(verb string, w []string) Command {
 	return c
 }
 
-// rest are what is said of a user who is not just a member.
-func (s Standing) words() (rest string) {
+// summary describes how s differs from a plain member.
+func (s Standing) summary() (rest string) {
 	if s.Role != Member {
 		rest = " " + s.Role.String()
 	}
@@ -61,8 +61,8 @@ func (s Standing) words() (rest string) {
 	return rest
 }
 
-// history is what stands in the room, or under a message.
-func (s *scene) history(verb string, args []string) (out []string) {
+// history formats the history of the room or of a thread.
+func (s *fixture) history(verb string, args []string) (out []string) {
 	in := Range{Limit: 100, Bytes: 1 << 20, Now: s.now}
 	if verb == "under" {
 		in.Thread, _ = strconv.ParseUint(args[0], 10, 64)
@@ -79,7 +79,7 @@ func (s *scene) history(verb string, args []string) (out []string) {
 	}
 	said, first, last := History(s.store, parseJSON, s.id, in)
 	for _, e := range said {
-		out = append(out, fmt.Sprintf("%d %s %s%s", e.Seq, e.User, e.Kind, e.words()))
+		out = append(out, fmt.Sprintf("%d %s %s%s", e.Seq, e.User, e.Kind, e.summary()))
 	}
 	if len(args) > 3 {
 		out = append(out, fmt.Sprintf("all from %d to %d", first, last))
@@ -87,7 +87,7 @@ func (s *scene) history(verb string, args []string) (out []string) {
 	return out
 }
 
-func (s *Said) words() string {
+func (s *Said) summary() string {
 	var b strings.Builder
 	if s.Gone {
 		b.WriteString(", gone")
@@ -112,7 +112,7 @@ func (s *Said) words() string {
 		fmt.Fprintf(&b, " [edited %d times, at %d]", s.Versions, s.Edited)
 	}
 	if s.Recalled > 0 {
-		fmt.Fprintf(&b, " [taken back by %d]", s.Recalled)
+		fmt.Fprintf(&b, " [deleted by %d]", s.Recalled)
 	}
 	if s.Pinned > 0 {
 		fmt.Fprintf(&b, " [pinned by %d]", s.Pinned)

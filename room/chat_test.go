@@ -20,26 +20,27 @@ type chatLine struct {
 	Room, From, Kind, Text string
 }
 
-// recorded is a room of recorded chat, beside those who keep its messages and count for themselves.
+// recorded holds the reference models of one room of the recording.
 type recorded struct {
-	*crowd
-	posts *naive
+	*unreadModel
+	posts *foldModel
 }
 
-// chat says again what was recorded, and has people do what the recording does not have.
+// chat replays a recording, and adds random actions that the recording lacks.
 type chat struct {
 	*unread
 	rooms   map[string]*recorded
 	n       int
 	changes map[Kind]int
-	decoded map[string]Event // so that each event is decoded once for all who look
+	decoded map[string]Event // a cache, so that each event is decoded once
 }
 
-// TestChat has people in rooms say what others have said in earnest, edit it, take it back, react,
-// answer in threads and read. At fifty moments, and after as many restarts, all messages are as
-// somebody has them who has the events, and each user has as much to read as who counts. STARLING_CHAT
-// names a file with recorded chat, else it is an hour of #ubuntu, some times over; STARLING_SEED
-// chooses what people do.
+// TestChat replays a recorded chat with random edits, deletions, reactions, threads and reads. At
+// fifty points it restarts the machine, and compares all messages and unread counts with the
+// reference models.
+//
+// STARLING_CHAT names the recording; the default is an hour of #ubuntu, repeated. STARLING_SEED
+// seeds the random actions.
 func TestChat(t *testing.T) {
 	seed, _ := strconv.ParseUint(cmp.Or(os.Getenv("STARLING_SEED"), "1"), 10, 64)
 	lines := chatLines(t, os.Getenv("STARLING_CHAT"))
@@ -50,7 +51,7 @@ func TestChat(t *testing.T) {
 		cuts[r.IntN(len(lines))] = true
 	}
 	for n, l := range lines {
-		c.hear(l)
+		c.playLine(l)
 		if cuts[n] {
 			c.restart()
 			c.check(fmt.Sprintf("seed %d line %d", seed, n))
@@ -58,36 +59,36 @@ func TestChat(t *testing.T) {
 	}
 	large := 0
 	for _, k := range c.rooms {
-		sameAnew(t, c.store, k.id)
+		checkReplay(t, c.store, k.id)
 		if len(k.readers) > KeptMembers {
 			large++
 		}
 	}
 	t.Logf("seed %d: %d rooms, %d of them large, %d lines, changes %v; %d messages and %d mentions to be read were counted", seed, len(c.rooms), large, len(lines), c.changes, c.unread.unread, c.mentions)
 	if large == 0 || c.unread.unread < 1000 || c.mentions < 100 || c.changes[Edit] < 10 || c.changes[Recall] < 10 || c.changes[React] < 10 || c.changes[Pin] < 10 {
-		t.Error("that is too little to prove anything")
+		t.Error("the run exercised too few cases")
 	}
 }
 
-// hear has somebody do what a line says, and perhaps others something more.
-func (c *chat) hear(l chatLine) {
+// playLine applies one line of the recording, and possibly some random actions.
+func (c *chat) playLine(l chatLine) {
 	c.now = max(c.now, l.T)
 	k := c.rooms[l.Room]
 	if k == nil {
-		k = &recorded{newCrowd(l.Room), newNaive()}
+		k = &recorded{newUnreadModel(l.Room), newFoldModel()}
 		c.rooms[l.Room] = k
 		c.do(k, Command{User: l.From, Kind: Create, Access: Members})
 		c.do(k, Command{User: l.From, Kind: Set, Content: Member.String(), Detail: &Detail{Key: "needs.everyone"}})
 	}
 	here := k.readers[l.From] != nil
-	if !here && l.Kind != "leave" { // recordings lack some of those who came
+	if !here && l.Kind != "leave" { // recordings miss some joins
 		c.do(k, Command{User: l.From, Kind: Join})
 	}
 	switch l.Kind {
 	case "leave":
 		c.do(k, Command{User: l.From, Kind: Leave, Content: l.Text})
 	case "message", "action":
-		says := Command{User: l.From, Kind: map[string]Kind{"message": Message, "action": Action}[l.Kind], Content: l.Text, Detail: c.about(k, l.Text)}
+		says := Command{User: l.From, Kind: map[string]Kind{"message": Message, "action": Action}[l.Kind], Content: l.Text, Detail: c.randomDetail(k, l.Text)}
 		if !c.do(k, says) {
 			c.t.Fatalf("%+v with %+v was refused", says, says.Detail)
 		}
@@ -97,38 +98,38 @@ func (c *chat) hear(l chatLine) {
 	}
 	if c.r.IntN(50) == 0 {
 		if o, some := OwedOf(c.store, Inboxes, k.id); some {
-			c.tellOf(c.t, o)
+			c.updateInboxesFor(c.t, o)
 			c.machine.Take()
 		}
 	}
 	if c.r.IntN(1000) == 0 {
-		c.tellAgain(c.t, c.r, k.crowd)
+		c.repeatUpdates(c.t, c.r, k.unreadModel)
 	}
 }
 
 func (c *chat) do(k *recorded, command Command) (taken bool) {
 	c.n++
 	command.ID, command.ClientMsgID = k.id, fmt.Sprintf("%08d", c.n)
-	e := c.does(k.crowd, command)
+	e := c.submit(k.unreadModel, command)
 	if e.Seq > 0 {
-		k.posts.hear(e)
+		k.posts.observe(e)
 		c.changes[e.Kind]++
 	}
 	return e.Seq > 0
 }
 
-// lately returns one of the last events of a room.
-func (c *chat) lately(k *recorded, among int) *Event {
-	return &k.said[len(k.said)-1-c.r.IntN(min(len(k.said), among))]
+// recentEvent returns a random one of a room's last events.
+func (c *chat) recentEvent(k *recorded, among int) *Event {
+	return &k.events[len(k.events)-1-c.r.IntN(min(len(k.events), among))]
 }
 
-// about returns whom a message is for, who is named at its beginning, and to which it belongs.
-func (c *chat) about(k *recorded, text string) *Detail {
+// randomDetail mentions the user named at the start of text, and sets other fields at random.
+func (c *chat) randomDetail(k *recorded, text string) *Detail {
 	d := &Detail{Silent: c.r.IntN(20) == 0}
 	if end := strings.IndexAny(text, ":, "); end > 0 && k.readers[text[:end]] != nil {
 		d.Mentions = []string{text[:end]}
 	}
-	switch e := c.lately(k, 50); c.r.IntN(16) {
+	switch e := c.recentEvent(k, 50); c.r.IntN(16) {
 	case 0:
 		d.ReplyTo = e.Seq
 	case 1:
@@ -146,9 +147,9 @@ func (c *chat) about(k *recorded, text string) *Detail {
 	return d
 }
 
-// change has somebody change what was said of late, or read it.
+// change applies a random change to a recent message, or marks it as read.
 func (c *chat) change(k *recorded) {
-	e, who := c.lately(k, 100), c.lately(k, 5000).User
+	e, who := c.recentEvent(k, 100), c.recentEvent(k, 5000).User
 	d := &Detail{Target: e.Seq}
 	switch c.r.IntN(12) {
 	case 0, 1:
@@ -172,28 +173,28 @@ func (c *chat) change(k *recorded) {
 	default:
 		if is := k.readers[who]; is != nil {
 			is.read = max(is.read, e.Seq)
-			c.machine.Apply(c.store, c.now, [][]byte{c.marking([]string{who, k.id.Room, MarkRead, fmt.Sprint(e.Seq)}).Append(nil)})
+			c.machine.Apply(c.store, c.now, [][]byte{c.markCommand([]string{who, k.id.Room, MarkRead, fmt.Sprint(e.Seq)}).Append(nil)})
 			c.machine.Take()
 		}
 	}
 }
 
-// restart has a process end and another one go on with what is on its disk, or with a snapshot.
+// restart simulates a restart from disk or from a snapshot.
 func (c *chat) restart() {
 	if c.r.IntN(5) == 0 {
-		c.place = place{c.group, c.store.again(), newPlace(c.group).machine}
+		c.testGroup = testGroup{c.group, c.store.clone(), newTestGroup(c.group).machine}
 	}
 	c.machine.Reset()
 }
 
-// check compares all rooms with who has their events.
+// check compares all rooms with their models.
 func (c *chat) check(at string) {
 	c.t.Helper()
-	c.tell(c.t)
-	s := still{c.store}
+	c.updateInboxes(c.t)
+	s := readOnlyMemory{c.store}
 	for _, k := range c.rooms {
-		k.posts.check(c.t, s, c.decode, k.id, c.lately(k, 1000).User)
-		c.compare(s, c.decode, k.crowd, at)
+		k.posts.check(c.t, s, c.decode, k.id, c.recentEvent(k, 1000).User)
+		c.compare(s, c.decode, k.unreadModel, at)
 	}
 }
 
@@ -207,7 +208,7 @@ func (c *chat) decode(b []byte) (Event, error) {
 	return e, err
 }
 
-// chatLines reads a file of recorded chat, or what comes with the tests.
+// chatLines reads a recording, or the one in testdata if file is empty.
 func chatLines(t *testing.T, file string) (lines []chatLine) {
 	times := 1
 	if file == "" {
@@ -229,7 +230,7 @@ func chatLines(t *testing.T, file string) (lines []chatLine) {
 		if err := in.Decode(&l); err != nil {
 			t.Fatal(err)
 		}
-		if l.Room != "" && len(l.Text) < 4000 { // the first line says where they are from
+		if l.Room != "" && len(l.Text) < 4000 { // the first line names the source
 			lines = append(lines, l)
 		}
 	}

@@ -108,9 +108,8 @@ func TestDecodeCommandRefuses(t *testing.T) {
 	}
 }
 
-// Who looks on changes nothing: a traced room is the room without traces, and a retry
-// may have another trace or none.
-func TestTraceIsNoPartOfTheRoom(t *testing.T) {
+// Tracing does not change a room's hash, and a retry may have another trace ID or none.
+func TestTraceDoesNotAffectState(t *testing.T) {
 	traced := goldenCommand
 	traced.Trace = goldenTrace
 	var hashes [2][32]byte
@@ -131,7 +130,7 @@ func TestTraceIsNoPartOfTheRoom(t *testing.T) {
 	}
 }
 
-// Whether a command is traced is seen without decoding it.
+// Trace finds the trace ID without decoding the command.
 func TestTraceOfACommand(t *testing.T) {
 	traced := goldenCommand
 	traced.Trace = goldenTrace
@@ -236,7 +235,7 @@ func TestMsgIDsSortByTime(t *testing.T) {
 		}
 		last = id.String()
 	}
-	// The example of the ULID specification's 48 + 80 bits, at its greatest.
+	// The largest ID in the ULID specification.
 	var top MsgID
 	for i := range top {
 		top[i] = 0xff
@@ -316,7 +315,8 @@ func FuzzState(f *testing.F) {
 	})
 }
 
-// FuzzStored reads what stores have of messages, people and webhooks: it is refused, or is what was written.
+// FuzzStored checks that the decoders of stored values never panic, and that folds and standings
+// round-trip.
 func FuzzStored(f *testing.F) {
 	f.Add((&Fold{Edits: []uint64{7, 9}, Versions: 2, Pinned: 8, Reactions: []Reaction{{"+1", 3}}, Replies: 1, LastReply: 9, Repliers: []string{"u"}}).append(nil))
 	f.Add(Standing{Role: Admin, Joined: 7, Muted: 99}.append(nil))

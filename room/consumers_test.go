@@ -12,7 +12,7 @@ func TestNamedConsumersAdvanceIndependently(t *testing.T) {
 		return NewMachine(Config{Encode: encodeJSON, Decode: parseJSON}).Apply(s, 1, [][]byte{c.Append(nil)})[0].(Result).Refusal
 	}
 	for _, msg := range []string{"1", "2"} {
-		c := say(id, "u", msg, "x")
+		c := messageCommand(id, "u", msg, "x")
 		plain := c.Append(nil)
 		c.Consumers = "bots,push"
 		if b := c.Append(nil); UsesConsumers(plain) || !UsesConsumers(b) || !bytes.Equal(b, append([]byte("\x08\x09bots,push"), plain...)) {
@@ -64,7 +64,7 @@ func (g consumerGroup) apply(c Command) {
 func TestNamedBacklogMovesWithItsRoom(t *testing.T) {
 	from, to, id := newConsumerGroup(t, 1), newConsumerGroup(t, 2), ID{"a", "r"}
 	for _, msg := range []string{"1", "2", "3"} {
-		c := say(id, "u", msg, "x")
+		c := messageCommand(id, "u", msg, "x")
 		c.Consumers = "bots,push"
 		from.apply(c)
 	}
@@ -96,7 +96,7 @@ func TestNamedBacklogMovesWithItsRoom(t *testing.T) {
 
 func TestNamedBacklogDelaysRemovalOfADeletedRoom(t *testing.T) {
 	g, id := newConsumerGroup(t, 1), ID{"a", "r"}
-	g.apply(say(id, "u", "1", "x"))
+	g.apply(messageCommand(id, "u", "1", "x"))
 	g.apply(Command{ID: id, User: "u", ClientMsgID: "2", Kind: Delete, Rank: Owner, Access: Open, Consumers: "bots"})
 	state, _ := Load(g, id)
 	g.apply(Owed{ID: id, To: Inboxes, After: state.Head}.Command())
@@ -124,7 +124,7 @@ func TestConsumerNameLimits(t *testing.T) {
 		longest: true, most: true,
 		longest + "n": false, most + ",n": false, "a,": false, ",a": false, "a\x00b": false, "\xff": false,
 	} {
-		c := say(ID{"a", "r"}, "u", "1", "x")
+		c := messageCommand(ID{"a", "r"}, "u", "1", "x")
 		c.Consumers = names
 		g := newConsumerGroup(t, 1)
 		r := g.machine.Apply(g.memory, 1, [][]byte{c.Append(nil)})[0].(Result).Refusal
@@ -136,7 +136,7 @@ func TestConsumerNameLimits(t *testing.T) {
 
 func TestTraceAndErasesSeeThroughConsumers(t *testing.T) {
 	id := ID{"a", "r"}
-	plain := say(id, "u", "1", "x")
+	plain := messageCommand(id, "u", "1", "x")
 	traced := plain
 	traced.Trace = goldenTrace
 	erasing := Command{ID: id, User: "u", ClientMsgID: "1", Kind: Recall, Access: Open, Detail: &Detail{Subject: "v", Undo: true, Target: 1, Upto: 1}}

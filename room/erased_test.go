@@ -8,10 +8,9 @@ import (
 	"testing"
 )
 
-// What erased users had said until then goes from the events of a room, and others find the same
-// history in them.
+// Forget removes a user's content up to the time of erasure, and preserves the room's digest.
 func TestForget(t *testing.T) {
-	s := newScene()
+	s := newFixture()
 	s.play(t, `
 > msg alice 1 hello
 > msg bob 1 a secret
@@ -35,25 +34,25 @@ func TestForget(t *testing.T) {
 	gone.Note(&Event{Kind: Set, TS: 9000})
 	for room, want := range map[string]int{"lobby": 5, "inbox/alice": 0} {
 		if n := s.forget(t, ID{"acme", room}, gone); n != want {
-			t.Errorf("of %s %d events have lost something, not %d", room, n, want)
+			t.Errorf("%s: Forget changed %d events, want %d", room, n, want)
 		}
 	}
 	gone["bob"] = 9000
 	for room, want := range map[string]int{"lobby": 6, "dm/5/alice/bob": 1, "inbox/alice": 1} {
 		if n := s.forget(t, ID{"acme", room}, gone); n != want {
-			t.Errorf("of %s %d events have lost something later, not %d", room, n, want)
+			t.Errorf("%s: with a later erasure time, Forget changed %d events, want %d", room, n, want)
 		}
 	}
 	gone = Erased{}
 	gone.Note(&Event{Kind: Action, Type: "dm/5/alice/bob", TS: 9000})
 	if n := s.forget(t, ID{"acme", "inbox/alice"}, gone); n != 1 {
-		t.Errorf("the inbox forgets a deleted room in %d events", n)
+		t.Errorf("a deleted room was stripped from %d inbox events, want 1", n)
 	}
 }
 
-// So do their reactions and settings, and a title that inboxes show once it is noted that it went.
+// Forget also removes reactions and settings and, after EraseTitle, the title in inboxes.
 func TestForgetReactionsAndTitles(t *testing.T) {
-	s := newScene()
+	s := newFixture()
 	s.play(t, `
 > create bob 1 members
 > join alice 1
@@ -65,20 +64,20 @@ func TestForgetReactionsAndTitles(t *testing.T) {
 `)
 	gone := Erased{"bob": 1000}
 	if n := s.forget(t, s.id, gone); n != 2 {
-		t.Errorf("%d events have lost something", n)
+		t.Errorf("Forget changed %d events, want 2", n)
 	}
 	inbox := decodeJSON(t, Read(s.store, ID{"acme", "inbox/alice"}, 0, 1, 1)[0])
 	if gone.Forget(ID{"acme", "inbox/alice"}, &inbox) {
-		t.Error("an inbox loses a title that may be anybody's")
+		t.Error("Forget removed a title from an inbox before EraseTitle")
 	}
 	gone.Note(&Event{Kind: Message, Type: EraseTitle(s.id, "1").Type, TS: 1000})
 	if n := s.forget(t, ID{"acme", "inbox/alice"}, gone); n != 1 {
-		t.Errorf("%d events of an inbox have lost something", n)
+		t.Errorf("Forget changed %d inbox events, want 1", n)
 	}
 }
 
-// Replicas of the release before must end at what they would apply otherwise, and only at that.
-func TestErasingHasItsFormat(t *testing.T) {
+// Exactly the commands that release 0.1.0 would apply differently have a format that stops it.
+func TestErasureUsesNewerFormat(t *testing.T) {
 	id := ID{"a", "r"}
 	recall := func(d Detail) Command {
 		d.Target, d.Subject = 1, "bob"
@@ -104,7 +103,7 @@ func TestErasingHasItsFormat(t *testing.T) {
 			continue
 		}
 		if err := is.Validate(); (err != nil) != is.erases {
-			t.Errorf("of command %d a door says %v", i, err)
+			t.Errorf("command %d: Validate = %v", i, err)
 		}
 		if _, err := DecodeCommand(append([]byte{erasesVersion}, b...)); err == nil {
 			t.Errorf("command %d has two forms", i)
@@ -112,18 +111,18 @@ func TestErasingHasItsFormat(t *testing.T) {
 	}
 }
 
-func TestErasingRefusesOtherForms(t *testing.T) {
+func TestMalformedErasureIsRefused(t *testing.T) {
 	for _, d := range []Detail{{Undo: true}, {Subject: "bob", Undo: true, Key: "title"}, {Subject: "bob", Key: SettingHold}} {
 		d.Target = 1
 		if c := (Command{ID: ID{"a", "r"}, User: "u", ClientMsgID: "1", Kind: Recall, Detail: &d}); c.wellFormed() == nil {
-			t.Errorf("%+v is taken", d)
+			t.Errorf("%+v was accepted", d)
 		}
 	}
 }
 
-// A leader of the release before knows nothing of that format. Its replicas refuse such a room, and so do all.
-func TestErasedIsNotAdoptedFromBefore(t *testing.T) {
-	s := newScene()
+// A 0.1.0 leader sends erased events in the old format. Its replicas refuse them, so all must.
+func TestImportOfErasedEventsNeedsNewerFormat(t *testing.T) {
+	s := newFixture()
 	s.play(t, `
 > msg alice 1 hello
 > react bob 1 1 yes
@@ -137,13 +136,13 @@ func TestErasedIsNotAdoptedFromBefore(t *testing.T) {
 	for _, c.containsErasure = range []bool{false, true} {
 		r := NewMachine(Config{Encode: encodeJSON, Decode: parseJSON}).Apply(newMemory(), 1, [][]byte{c.Append(nil)})[0].(Result)
 		if (r.Refusal == nil) != c.containsErasure {
-			t.Errorf("of the new format: %v, and refused with %v", c.containsErasure, r.Refusal)
+			t.Errorf("new format %v: refusal %v", c.containsErasure, r.Refusal)
 		}
 	}
 }
 
-// leaving has a user who is erased leave a room, step by step.
-func (s *scene) leaving(w []string) (out []string) {
+// leaving applies the commands of Leaving until none is left.
+func (s *fixture) leaving(w []string) (out []string) {
 	before := int64(math.MaxInt64)
 	if len(w) > 1 {
 		before = int64(number(w[1]))
@@ -158,8 +157,8 @@ func (s *scene) leaving(w []string) (out []string) {
 	}
 }
 
-// erasing has all go that a user has said in a room.
-func (s *scene) erasing(user string) (out []string) {
+// erasing erases a user's content from the room.
+func (s *fixture) erasing(user string) (out []string) {
 	all, _ := Erasing(s.store, parseJSON, s.id, user, 0)
 	for _, d := range all {
 		state, _ := Load(s.store, s.id)
@@ -170,8 +169,8 @@ func (s *scene) erasing(user string) (out []string) {
 	return out
 }
 
-// forget returns how many events of a room lose something.
-func (s *scene) forget(t *testing.T, id ID, gone Erased) (n int) {
+// forget calls Forget on each event of a room, and returns how many it changed.
+func (s *fixture) forget(t *testing.T, id ID, gone Erased) (n int) {
 	t.Helper()
 	state, _ := Load(s.store, id)
 	is := State{Access: state.Access}
@@ -184,7 +183,7 @@ func (s *scene) forget(t *testing.T, id ID, gone Erased) (n int) {
 			t.Errorf("event %d of %s is %s", e.Seq, id.Room, text)
 		}
 		if gone.Forget(id, &e) {
-			t.Errorf("event %d of %s loses something twice", e.Seq, id.Room)
+			t.Errorf("Forget changed event %d of %s twice", e.Seq, id.Room)
 		}
 		var err error
 		if is, err = is.Next(id, &e); err != nil {

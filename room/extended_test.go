@@ -32,7 +32,7 @@ func TestEditsKeepMetadata(t *testing.T) {
 	if m, ok := Folded(r.store, parseJSON, r.id, seq, Range{}); !ok || m.Content != "d" || m.Detail.Metadata != `{"secret":2}` {
 		t.Errorf("after many edits: %q, %+v", m.Content, m.Detail)
 	}
-	sameAnew(t, r.store, r.id)
+	checkReplay(t, r.store, r.id)
 	r.must("bea", Command{Kind: Recall, Detail: &Detail{Target: seq}})
 	if r.stores(r.id, "secret") {
 		t.Error("the metadata or attachments of a recalled message are still stored")
@@ -77,7 +77,7 @@ func TestFoldedHidesWhatHistoryHides(t *testing.T) {
 	}
 }
 
-func TestForwardsGoWithTheirAuthor(t *testing.T) {
+func TestErasureDeletesForwardedCopies(t *testing.T) {
 	r := &alertsRoom{optionsRoom: newOptionsRoom(t)}
 	seq := r.must("bea", Command{Kind: Message, Content: "secret", Detail: &Detail{Forward: &Forward{Room: "lobby", Seq: 3, User: "eve", TS: 1}}}).Seq
 	r.expect(CodeForbidden, Command{ID: r.id, User: "bea", ClientMsgID: "e", Kind: Edit, Content: "forged", Detail: &Detail{Target: seq}})
@@ -235,7 +235,7 @@ func TestExtrasAreEncrypted(t *testing.T) {
 	}
 }
 
-// During a key rotation, a retry can list the prints of its keys in another order.
+// During a key rotation, a retry can list its digests in another order.
 func TestRetryWithoutContentUnderAnotherKey(t *testing.T) {
 	r := newOptionsRoom(t)
 	send := func(keys string) Command {

@@ -8,27 +8,26 @@ import (
 	"testing"
 )
 
-// naive is a room's messages as somebody keeps them who has the events and no idea of how the
-// room keeps them.
-type naive struct {
+// foldModel is a reference model that derives message state from the events alone.
+type foldModel struct {
 	messages  map[uint64]*post
 	reactions map[uint64]Event
 }
 
-func newNaive() *naive { return &naive{map[uint64]*post{}, map[uint64]Event{}} }
+func newFoldModel() *foldModel { return &foldModel{map[uint64]*post{}, map[uint64]Event{}} }
 
 type post struct {
-	user, text     string
-	gone, pinned   bool
-	versions       int
-	edited         int64
-	reactions      map[string][]string // users
-	thread         uint64
-	below          []uint64
-	mentions, seen []string
+	user, text         string
+	gone, pinned       bool
+	versions           int
+	edited             int64
+	reactions          map[string][]string // users
+	thread             uint64
+	replies            []uint64
+	mentions, repliers []string
 }
 
-func (n *naive) hear(e Event) {
+func (n *foldModel) observe(e Event) {
 	d := e.Detail
 	if d == nil {
 		d = &Detail{}
@@ -38,9 +37,9 @@ func (n *naive) hear(e Event) {
 	case Message, Action:
 		n.messages[e.Seq] = &post{user: e.User, text: e.Content, thread: d.Thread, reactions: map[string][]string{}, mentions: d.Mentions}
 		if root := n.messages[d.Thread]; root != nil {
-			root.below = append(root.below, e.Seq)
-			if !slices.Contains(root.seen, e.User) && len(root.seen) < RepliersNamed {
-				root.seen = append(root.seen, e.User)
+			root.replies = append(root.replies, e.Seq)
+			if !slices.Contains(root.repliers, e.User) && len(root.repliers) < RepliersNamed {
+				root.repliers = append(root.repliers, e.User)
 			}
 		}
 	case Edit:
@@ -50,7 +49,7 @@ func (n *naive) hear(e Event) {
 		for seq := d.Target; seq <= max(d.Target, d.Upto); seq++ {
 			if r := n.reactions[seq]; d.Undo && r.User == d.Subject {
 				for key := range n.messages[r.Detail.Target].reactions {
-					n.hear(Event{Kind: React, User: r.User, Detail: &Detail{Target: r.Detail.Target, Key: key, Undo: true}})
+					n.observe(Event{Kind: React, User: r.User, Detail: &Detail{Target: r.Detail.Target, Key: key, Undo: true}})
 				}
 			}
 			if d.Undo || d.Key != "" {
@@ -74,8 +73,8 @@ func (n *naive) hear(e Event) {
 	}
 }
 
-// check compares what the store says with what n has.
-func (n *naive) check(t *testing.T, s Reader, decode func([]byte) (Event, error), id ID, reader string) {
+// check compares the store with the model.
+func (n *foldModel) check(t *testing.T, s Reader, decode func([]byte) (Event, error), id ID, reader string) {
 	t.Helper()
 	state, _ := Load(s, id)
 	pins, messages := 0, 0
@@ -99,11 +98,11 @@ func (n *naive) check(t *testing.T, s Reader, decode func([]byte) (Event, error)
 	}
 }
 
-// compare compares a message with what it should be, and returns how often it is pinned.
-func (n *naive) compare(t *testing.T, s Reader, id ID, is *Said, p *post, reader string) (pins int) {
+// compare checks one message against the model, and returns 1 if it is pinned.
+func (n *foldModel) compare(t *testing.T, s Reader, id ID, is *Said, p *post, reader string) (pins int) {
 	t.Helper()
 	below := 0
-	for _, seq := range p.below {
+	for _, seq := range p.replies {
 		if !n.messages[seq].gone {
 			below++
 		}
@@ -130,7 +129,7 @@ func (n *naive) compare(t *testing.T, s Reader, id ID, is *Said, p *post, reader
 			delete(reacted, r)
 		}
 		if len(reacted) > 0 {
-			t.Fatalf("message %d has not %v", is.Seq, reacted)
+			t.Fatalf("message %d lacks the reactions %v", is.Seq, reacted)
 		}
 	}
 	if p.pinned {
@@ -141,15 +140,15 @@ func (n *naive) compare(t *testing.T, s Reader, id ID, is *Said, p *post, reader
 		mentions = is.Detail.Mentions
 	}
 	got := fmt.Sprintf("%s %q gone %v pinned %v, %d versions, at %d, %d reactions, mine %d, %d below, of %q, to %q", is.User, is.Content, is.Gone, is.Pinned > 0, is.Versions, is.Edited, len(is.Reactions), len(is.Mine), is.Replies, is.Repliers, mentions)
-	want := fmt.Sprintf("%s %q gone %v pinned %v, %d versions, at %d, %d reactions, mine %d, %d below, of %q, to %q", p.user, p.text, p.gone, p.pinned, p.versions, p.edited, len(p.reactions), mine, below, p.seen, p.mentions)
+	want := fmt.Sprintf("%s %q gone %v pinned %v, %d versions, at %d, %d reactions, mine %d, %d below, of %q, to %q", p.user, p.text, p.gone, p.pinned, p.versions, p.edited, len(p.reactions), mine, below, p.repliers, p.mentions)
 	if got != want {
 		t.Fatalf("message %d is\n%s, and should be\n%s", is.Seq, got, want)
 	}
 	return pins
 }
 
-// lively is a random command that changes something, more often than not.
-func lively(r *rand.Rand, id ID, n, head int) Command {
+// randomChange returns a random command that is usually accepted.
+func randomChange(r *rand.Rand, id ID, n, head int) Command {
 	user := func() string { return fmt.Sprint("user", r.IntN(4)) }
 	seq := uint64(max(1, head+1-r.IntN(20)))
 	c := Command{ID: id, User: user(), ClientMsgID: fmt.Sprint(n, "-", r.IntN(1000)), Access: Open, Detail: &Detail{Target: seq}}
@@ -186,21 +185,20 @@ func lively(r *rand.Rand, id ID, n, head int) Command {
 	return c
 }
 
-// Whatever happens to messages, the room says of each what follows from its events; and so
-// does one that is made anew of them, though texts are gone by then.
+// Folds match the model after random changes, and a replay of the stripped events rebuilds them.
 func TestFoldsAgainstEvents(t *testing.T) {
 	id := ID{"a", "r"}
 	for seed := range uint64(20) {
 		r := rand.New(rand.NewPCG(seed, 3))
 		s, m := newMemory(), NewMachine(Config{Encode: encodeJSON, Decode: parseJSON})
-		n, taken, head := newNaive(), map[Kind]int{}, 0
+		n, taken, head := newFoldModel(), map[Kind]int{}, 0
 		for step := range 600 {
-			c := lively(r, id, step, head)
+			c := randomChange(r, id, step, head)
 			m.Apply(s, int64(1000+step), [][]byte{c.Append(nil)})
 			for _, p := range m.Take() {
 				taken[c.Kind]++
 				head++
-				n.hear(decodeJSON(t, p.Data))
+				n.observe(decodeJSON(t, p.Data))
 			}
 			if r.IntN(50) == 0 {
 				m.Reset()
@@ -215,43 +213,42 @@ func TestFoldsAgainstEvents(t *testing.T) {
 				t.Errorf("seed %d: %d times %v", seed, taken[k], k)
 			}
 		}
-		sameAnew(t, s, id)
+		checkReplay(t, s, id)
 	}
 }
 
-// sameAnew makes a room anew of its events, as another group does to which it moves, and compares all
-// that there is of it.
-func sameAnew(t *testing.T, s *memory, id ID) {
+// checkReplay rebuilds a room from its events, as a move does, and compares all keys.
+func checkReplay(t *testing.T, s *memory, id ID) {
 	t.Helper()
-	again := remake(t, s, id)
+	again := replayRoom(t, s, id)
 	was, is := keysOfRoom(s, id), keysOfRoom(again, id)
 	for k := range was {
 		if was[k] != is[k] {
-			t.Errorf("%v: key %q is %q, and made anew %q", id, k, was[k], is[k])
+			t.Errorf("%v: key %q is %q, but %q after replay", id, k, was[k], is[k])
 		}
 		delete(is, k)
 	}
 	if len(is) > 0 {
-		t.Errorf("%v: made anew it also has %q", id, is)
+		t.Errorf("%v: replay added the keys %q", id, is)
 	}
 	if t.Failed() {
 		t.FailNow()
 	}
 }
 
-// keysOfRoom returns what a store has of a room, save who has yet to hear of it, which is no part of it.
+// keysOfRoom returns a room's keys and values, except the webhook and inbox backlogs.
 func keysOfRoom(s *memory, id ID) map[string]string {
 	all := map[string]string{}
 	for k, v := range s.data {
-		if k[0] != tableInboxBacklog && k[0] != tableWebhookBacklog && strings.HasPrefix(named(k), string(appendKey(nil, 0, id)[1:])) {
+		if k[0] != tableInboxBacklog && k[0] != tableWebhookBacklog && strings.HasPrefix(keyWithoutTable(k), string(appendKey(nil, 0, id)[1:])) {
 			all[k] = string(v)
 		}
 	}
 	return all
 }
 
-// remake makes a room anew of its events.
-func remake(t *testing.T, from *memory, id ID) *memory {
+// replayRoom imports a room's events into a new store.
+func replayRoom(t *testing.T, from *memory, id ID) *memory {
 	t.Helper()
 	s, m := newMemory(), NewMachine(Config{Encode: encodeJSON, Decode: parseJSON})
 	state, _ := Load(from, id)
@@ -272,7 +269,7 @@ func remake(t *testing.T, from *memory, id ID) *memory {
 		t.Fatalf("%v: %v", id, r.Refusal)
 	}
 	is, _ := Load(s, id)
-	is.Stay = state.Stay // there it has been elsewhere once more
+	is.Stay = state.Stay // Arrive has incremented it
 	s.Set(appendKey(nil, tableState, id), is.Append(nil))
 	return s
 }

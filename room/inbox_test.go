@@ -7,21 +7,21 @@ import (
 	"testing"
 )
 
-// tell has inboxes in the same group hear of all rooms that have something to tell.
-func (s *scene) tell(t *testing.T) (out []string) {
+// updateInboxes delivers the pending updates of all rooms to inboxes in the same group.
+func (s *fixture) updateInboxes(t *testing.T) (out []string) {
 	t.Helper()
 	for _, o := range OwedAfter(s.store, Inboxes, ID{}, 100) {
-		out = append(out, s.tellOf(t, o)...)
+		out = append(out, s.updateInboxesFor(t, o)...)
 	}
 	s.machine.Take()
 	return out
 }
 
-// tellOf has them hear of one room.
-func (s *scene) tellOf(t *testing.T, o Owed) (out []string) {
+// updateInboxesFor delivers the pending updates of one room.
+func (s *fixture) updateInboxesFor(t *testing.T, o Owed) (out []string) {
 	t.Helper()
 	for state, _ := Load(s.store, o.ID); o.After < state.Head; {
-		news, upto := tellAll(s.store, o.ID, o.After)
+		news, upto := allUpdates(s.store, o.ID, o.After)
 		o.After = upto
 		for _, c := range news {
 			r := s.machine.Apply(s.store, s.now, [][]byte{c.Append(nil)})[0].(Result)
@@ -29,7 +29,7 @@ func (s *scene) tellOf(t *testing.T, o Owed) (out []string) {
 				t.Fatal(r.Refusal)
 			}
 			if !r.Ack.Duplicate {
-				out = append(out, fmt.Sprintf("%s hears of %s up to %d, by event %d", c.User, o.ID.Room, upto, r.Ack.Seq))
+				out = append(out, fmt.Sprintf("%s is updated on %s up to %d, by event %d", c.User, o.ID.Room, upto, r.Ack.Seq))
 			}
 		}
 		s.machine.Apply(s.store, s.now, [][]byte{o.Command().Append(nil)})
@@ -37,8 +37,8 @@ func (s *scene) tellOf(t *testing.T, o Owed) (out []string) {
 	return out
 }
 
-// tellAll is Tell for all pages.
-func tellAll(r Reader, id ID, after uint64) (news []Command, upto uint64) {
+// allUpdates is Tell for all pages.
+func allUpdates(r Reader, id ID, after uint64) (news []Command, upto uint64) {
 	for what := (Telling{After: after}); ; {
 		some, head, next := Tell(r, parseJSON, id, what)
 		if news = append(news, some...); next == "" {
@@ -48,7 +48,7 @@ func tellAll(r Reader, id ID, after uint64) (news []Command, upto uint64) {
 	}
 }
 
-func (s *scene) marking(w []string) Command {
+func (s *fixture) markCommand(w []string) Command {
 	w = append(w, make([]string, 4-len(w))...)
 	first, last, isRange := strings.Cut(w[3], "-")
 	n := number(first)
@@ -63,14 +63,13 @@ func (s *scene) marking(w []string) Command {
 	return Command{ID: ID{s.id.App, InboxID(w[0])}, User: w[0], Kind: Mark, Detail: &Detail{Key: w[2], Conversation: c}}
 }
 
-func (s *scene) seeing(w []string) Command {
+func (s *fixture) seenCommand(w []string) Command {
 	w = append(w, "")
 	return Command{ID: ID{s.id.App, InboxID(w[0])}, User: w[0], Kind: Seen, Detail: &Detail{Key: w[1], Until: number(w[2])}}
 }
 
-// presence is what the inbox of a user says of who sees them, and when they were last seen, and
-// what else stands there of that.
-func (s *scene) presence(t *testing.T, user string) (out []string) {
+// presence formats a user's visibility and last-seen time, and all unstripped Seen events.
+func (s *fixture) presence(t *testing.T, user string) (out []string) {
 	inbox := ID{s.id.App, InboxID(user)}
 	if by, last := SeenOf(s.store, parseJSON, inbox); by != "" {
 		out = append(out, fmt.Sprintf("%s sees %s, last at %d", by, user, last))
@@ -83,17 +82,17 @@ func (s *scene) presence(t *testing.T, user string) (out []string) {
 	return out
 }
 
-// inbox is what the inbox of a user says, the newest first.
-func (s *scene) inbox(user string) (out []string) {
+// inbox formats a user's conversation list, newest first.
+func (s *fixture) inbox(user string) (out []string) {
 	user, pinned := strings.CutSuffix(user, " pinned")
 	said, _, _ := History(s.store, parseJSON, ID{s.id.App, InboxID(user)}, Range{Limit: 100, Bytes: math.MaxInt, Newest: true, Pinned: pinned})
 	for i := range said {
-		out = append(out, said[len(said)-1-i].Detail.Conversation.words())
+		out = append(out, said[len(said)-1-i].Detail.Conversation.summary())
 	}
 	return out
 }
 
-func (c *Conversation) words() string {
+func (c *Conversation) summary() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s, up to %d", c.Room, c.Head)
 	if c.Title+c.Picture != "" {
@@ -111,8 +110,8 @@ func (c *Conversation) words() string {
 		is   any
 		says bool
 	}{
-		{"for them", c.Mentions, len(c.Mentions) > 0}, {"delivered", c.Delivered, c.Delivered > 0}, {"muted until", c.Muted, c.Muted > 0},
-		{"to be read", "", c.Unread}, {"pinned", "", c.Pinned}, {"archived", "", c.Archived}, {"not kept", "", !c.Kept},
+		{"mentions", c.Mentions, len(c.Mentions) > 0}, {"delivered", c.Delivered, c.Delivered > 0}, {"muted until", c.Muted, c.Muted > 0},
+		{"marked unread", "", c.Unread}, {"pinned", "", c.Pinned}, {"archived", "", c.Archived}, {"not kept", "", !c.Kept},
 		{"hidden", c.Hidden, len(c.Hidden) > 0},
 	} {
 		if x.says {
@@ -122,8 +121,8 @@ func (c *Conversation) words() string {
 	return b.String()
 }
 
-// later is a message that waits for its time.
-func later(inbox ID, w []string) Command {
+// scheduleCommand parses a transcript's scheduled message.
+func scheduleCommand(inbox ID, w []string) Command {
 	d := &Detail{Until: number(w[2]), Conversation: &Conversation{Room: w[3]}}
 	return Command{ID: inbox, User: w[0], ClientMsgID: w[1], Kind: Later, Content: w[4], Detail: d}
 }

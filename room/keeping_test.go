@@ -6,10 +6,9 @@ import (
 	"testing"
 )
 
-// What may expire is older than a time, or before so many messages; and once it has, nothing is
-// left to do in a room where nobody speaks.
-func TestWhatMayExpire(t *testing.T) {
-	s := newScene()
+// Messages expire by age or by count. After an expiry, an idle room needs no further one.
+func TestExpirable(t *testing.T) {
+	s := newFixture()
 	id := ID{"acme", "lobby"}
 	n := 0
 	say := func(ts int64, c Command) {
@@ -33,7 +32,7 @@ func TestWhatMayExpire(t *testing.T) {
 	} {
 		state, _ := Load(s.store, id)
 		if upto := Expirable(s.store, parseJSON, Info{id, state}, step.keep); upto != step.upto {
-			t.Errorf("%+v: up to %d may expire, not %d", step.keep, upto, step.upto)
+			t.Errorf("%+v: Expirable = %d, want %d", step.keep, upto, step.upto)
 		}
 	}
 	for _, keep := range []Keeping{{Messages: 2}, {Since: 9000}} {
@@ -41,15 +40,14 @@ func TestWhatMayExpire(t *testing.T) {
 		say(5000, Command{Kind: Expire, Detail: &Detail{Target: state.Cut + 1, Upto: Expirable(s.store, parseJSON, Info{id, state}, keep)}})
 		state, _ = Load(s.store, id)
 		if upto := Expirable(s.store, parseJSON, Info{id, state}, keep); upto != state.Cut {
-			t.Errorf("%+v: what is up to %d has expired, and may up to %d", keep, state.Cut, upto)
+			t.Errorf("%+v: after expiry up to %d, Expirable = %d", keep, state.Cut, upto)
 		}
 	}
 }
 
-// What expires in a room that is too large to tell all goes from the inboxes of those who have seen
-// some of it there.
-func TestWhatExpiresLeavesInboxes(t *testing.T) {
-	s := newScene()
+// Expiry in a large room clears the previews in the inboxes of mentioned users.
+func TestExpiryClearsInboxPreviews(t *testing.T) {
+	s := newFixture()
 	s.rank = Owner
 	say := func(user string, k Kind, text string, d *Detail) {
 		t.Helper()
@@ -60,7 +58,7 @@ func TestWhatExpiresLeavesInboxes(t *testing.T) {
 		say(fmt.Sprint("user", n), Join, "", nil)
 	}
 	shown := func() (n int) {
-		s.tell(t)
+		s.updateInboxes(t)
 		for key, value := range s.store.data {
 			if strings.Contains(key, InboxID("")) && strings.Contains(string(value), "secret") {
 				n++
@@ -70,16 +68,16 @@ func TestWhatExpiresLeavesInboxes(t *testing.T) {
 	}
 	say("alice", Message, "a secret for two", &Detail{Mentions: []string{"user1", "user2"}})
 	if n := shown(); n != 2 {
-		t.Errorf("%d inboxes show what is for two", n)
+		t.Errorf("%d inboxes have the preview, want 2", n)
 	}
 	say("alice", Message, "a secret for one", &Detail{Mentions: []string{"user1"}})
 	say("alice", Message, "a secret for nobody", nil)
 	if n := shown(); n != 1 {
-		t.Errorf("%d inboxes show something, and one has not heard of more", n)
+		t.Errorf("%d inboxes have a preview, want 1", n)
 	}
 	state, _ := Load(s.store, s.id)
 	say("alice", Expire, "", &Detail{Target: 1, Upto: state.Head})
 	if n := shown(); n != 0 {
-		t.Errorf("%d inboxes show what has expired", n)
+		t.Errorf("%d inboxes have the preview of an expired message", n)
 	}
 }

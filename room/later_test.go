@@ -6,9 +6,10 @@ import (
 	"testing"
 )
 
-// What is said later is said with all that it says, and what has a ttl goes when that is over.
-func TestWhenMessagesAreDue(t *testing.T) {
-	s := newScene()
+// A scheduled message is sent with its whole Detail, and a message with a TTL is due when that
+// ends.
+func TestListDue(t *testing.T) {
+	s := newFixture()
 	s.send(Command{ID: s.id, User: "alice", ClientMsgID: "1", Kind: Message, Content: "short", Access: Open, Detail: &Detail{TTL: 10}})
 	inbox := ID{"acme", InboxID("alice")}
 	for id, d := range map[string]*Detail{"2": {Mentions: []string{"bob"}, Silent: true}, "3": {}} {
@@ -38,18 +39,18 @@ func TestWhenMessagesAreDue(t *testing.T) {
 		}
 		c := d.Command()
 		if c.ID != s.id || c.Content != d.Event.Content || (c.Detail == nil) != (c.Content == "later 3") {
-			t.Errorf("%q is said as %+v", d.Event.Content, c)
+			t.Errorf("%q is sent as %+v", d.Event.Content, c)
 		}
 		if c.Detail != nil && (!c.Detail.Silent || !slices.Equal(c.Detail.Mentions, []string{"bob"}) || c.Detail.Until != 0) {
-			t.Errorf("it says %+v", c.Detail)
+			t.Errorf("the scheduled message has the detail %+v", c.Detail)
 		}
 	}
 	if all, some := list(20_000, 10), list(20_000, 2); len(all) != 3 || len(some) != 2 {
-		t.Errorf("%d are due, and %d of 2", len(all), len(some))
+		t.Errorf("%d messages are due, and %d with a limit; want 3 and 2", len(all), len(some))
 	}
 	waits = true
 	if left := list(20_000, 10); len(left) > 0 {
-		t.Errorf("left out are %v, and come", left)
+		t.Errorf("ListDue returned the skipped messages %v", left)
 	}
 	waits = false
 	s.must(t, Command{ID: s.id, User: "server", ClientMsgID: "end", Kind: Delete, Rank: Owner})
@@ -58,10 +59,9 @@ func TestWhenMessagesAreDue(t *testing.T) {
 	}
 }
 
-// However many messages cannot go, since their room keeps everything, what is due behind them is
-// found, and they are once the room lets them go.
-func TestDueBehindWhatStays(t *testing.T) {
-	s := newScene()
+// Messages under a legal hold do not block those of other rooms, and are due once the hold ends.
+func TestListDueSkipsLegalHold(t *testing.T) {
+	s := newFixture()
 	for n := range maxDueScan + 10 {
 		s.machine.Apply(s.store, 1, [][]byte{Command{ID: s.id, User: "alice", ClientMsgID: fmt.Sprint(n), Kind: Message, Access: Open, Detail: &Detail{TTL: 1}}.Append(nil)})
 	}
@@ -75,35 +75,33 @@ func TestDueBehindWhatStays(t *testing.T) {
 		return due
 	}
 	if due := list(); len(due) > 0 {
-		t.Errorf("%d are due in a room that keeps everything", len(due))
+		t.Errorf("%d messages are due under a legal hold", len(due))
 	}
 	if due := list(); len(due) != 1 || due[0].ID.Room != "other" || after != nil {
-		t.Errorf("behind them are %+v", due)
+		t.Errorf("the second page is %+v", due)
 	}
 	hold.ClientMsgID, hold.Content = "end", ""
 	s.must(t, hold)
 	first, second := list(), list()
 	if len(first) != 7 || len(second) != 7 || first[6].Event.Seq != 7 || second[0].Event.Seq != 8 {
-		t.Errorf("once it keeps nothing there are %d and %d", len(first), len(second))
+		t.Errorf("after the hold, the pages have %d and %d messages", len(first), len(second))
 	}
 }
 
-// An inbox takes so many messages for later, and no more.
-func TestLaterIsBounded(t *testing.T) {
-	s := newScene()
+func TestScheduledMessageLimit(t *testing.T) {
+	s := newFixture()
 	for n := range LaterKept + 1 {
 		c := Command{ID: ID{"acme", InboxID("alice")}, User: "alice", ClientMsgID: fmt.Sprint(n), Kind: Later, Detail: &Detail{Until: 20_000, Conversation: &Conversation{Room: "lobby"}}}
 		r := s.machine.Apply(s.store, 1, [][]byte{c.Append(nil)})[0].(Result)
 		if codeOf(r.Refusal) != map[bool]string{true: CodeTooMany}[n == LaterKept] {
-			t.Fatalf("message %d for later: %v", n+1, r.Refusal)
+			t.Fatalf("scheduled message %d: %v", n+1, r.Refusal)
 		}
 	}
 }
 
-// Who has the place of a device keeps it until another session takes it, and a session that only
-// wants to keep its place takes none.
-func TestPlacesOfDevices(t *testing.T) {
-	s := newScene()
+// A session holds a device slot until another takes it. A resumed session never displaces another.
+func TestDeviceSlots(t *testing.T) {
+	s := newFixture()
 	for _, step := range []struct {
 		session string
 		keep    bool
@@ -120,21 +118,21 @@ func TestPlacesOfDevices(t *testing.T) {
 	}
 }
 
-// A user who says much and reads nothing has a bounded inbox that counts right.
+// A user who sends many messages and reads none has a bounded entry with a correct unread count.
 func TestOwnMessagesAreBounded(t *testing.T) {
 	c := Conversation{Room: "r"}
 	for head := uint64(1); head <= 3*OwnKept; head++ {
 		c = c.merge(&Conversation{Room: "r", Role: Member, Epoch: 1, Head: head, Count: head, Own: []uint64{head}})
 		if len(c.Own) > OwnKept || c.Unreads() != 0 || c.OwnMore != head-uint64(len(c.Own)) {
-			t.Fatalf("after %d: %d are listed, %d not, and %d are to be read", head, len(c.Own), c.OwnMore, c.Unreads())
+			t.Fatalf("after %d messages: len(Own) = %d, OwnMore = %d, Unreads = %d", head, len(c.Own), c.OwnMore, c.Unreads())
 		}
 	}
 	if c = c.read(3*OwnKept, 3*OwnKept); len(c.Own)+int(c.OwnMore) != 0 || c.Unreads() != 0 {
-		t.Errorf("all is read, and there is %+v", c)
+		t.Errorf("after reading everything: %+v", c)
 	}
 }
 
-// Conversations that make no sense are refused, at the door and in the log.
+// Validate refuses inconsistent conversations.
 func TestRefusedConversations(t *testing.T) {
 	for name, c := range map[string]Conversation{
 		"no room": {}, "more messages than events": {Room: "r", Head: 1, Count: 2}, "more read than there is": {Room: "r", Read: 1, ReadCount: 2},
@@ -142,7 +140,7 @@ func TestRefusedConversations(t *testing.T) {
 	} {
 		mark := Command{ID: ID{"acme", InboxID("alice")}, User: "alice", ClientMsgID: "1", Kind: Mark, Detail: &Detail{Key: MarkRead, Conversation: &c}}
 		if err := mark.Validate(); err == nil {
-			t.Errorf("%s: taken", name)
+			t.Errorf("%s: accepted", name)
 		}
 	}
 }

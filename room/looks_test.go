@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// must has a user say something, and fails if it is refused.
-func (s *scene) must(t *testing.T, c Command) Ack {
+// must applies a command, and fails the test if it is refused.
+func (s *fixture) must(t *testing.T, c Command) Ack {
 	t.Helper()
 	if c.Kind < kinds {
 		c.Access = max(c.Access, Open)
@@ -20,9 +20,8 @@ func (s *scene) must(t *testing.T, c Command) Ack {
 	return r.Ack
 }
 
-// A room tells who asks its settings, what is pinned, who is there, and what an inbox would know.
-func TestWhatRoomsShow(t *testing.T) {
-	s := newScene()
+func TestRoomQueries(t *testing.T) {
+	s := newFixture()
 	id := ID{"acme", "group"}
 	say := func(user, msg string, k Kind, text string, d *Detail) uint64 {
 		t.Helper()
@@ -65,9 +64,9 @@ func TestWhatRoomsShow(t *testing.T) {
 	}
 }
 
-// The badge counts what is to be read in conversations that are not quiet, and nothing else.
+// The badge counts unread messages, except in muted and archived conversations.
 func TestBadge(t *testing.T) {
-	s := newScene()
+	s := newFixture()
 	inbox := ID{"acme", InboxID("bob")}
 	for n := range uint64(4) {
 		c := &Conversation{Room: fmt.Sprint("r", n), Role: Member, Epoch: 1, Head: 10, Count: n + 1, Kept: true}
@@ -90,18 +89,18 @@ func TestBadge(t *testing.T) {
 	if n := Badge(s.store, inbox, 5000); n != 4 {
 		t.Errorf("when nothing is muted any more the badge is %d", n)
 	}
-	// All that a user has said goes from what others are shown, too.
+	// Erasing a user removes their text from other users' previews.
 	c := &Conversation{Room: "r0", Role: Member, Epoch: 1, Head: 11, Count: 2, Last: Glimpse{Seq: 11, User: "eve", Text: "a secret"}}
 	seq := s.must(t, Command{ID: inbox, User: "bob", Kind: News, Rank: Owner, Detail: &Detail{Conversation: c}}).Seq
 	s.must(t, Command{ID: inbox, User: "server", ClientMsgID: "2", Kind: Recall, Rank: Owner, Detail: &Detail{Target: 1, Upto: seq, Subject: "eve"}})
 	if is, _ := ConversationOf(s.store, parseJSON, inbox, "r0"); is.Last.Text != "" || is.Last.User != "eve" || !is.Pinned {
 		t.Errorf("bob is shown %+v", is)
 	}
-	// It does not come back when they are told again, and what others have said stays.
+	// A repeated update does not restore it, and other users' texts remain.
 	other := &Conversation{Room: "r1", Role: Member, Epoch: 1, Head: 12, Count: 3, Last: Glimpse{Seq: 12, User: "mia", Text: "no secret"}}
 	last := s.must(t, Command{ID: inbox, User: "bob", Kind: News, Rank: Owner, Detail: &Detail{Conversation: other}}).Seq
 	if again := s.must(t, Command{ID: inbox, User: "bob", Kind: News, Rank: Owner, Detail: &Detail{Conversation: c}}); !again.Duplicate {
-		t.Errorf("told again it is %+v", again)
+		t.Errorf("the repeated update got %+v, want a duplicate", again)
 	}
 	s.must(t, Command{ID: inbox, User: "server", ClientMsgID: "3", Kind: Recall, Rank: Owner, Detail: &Detail{Target: 1, Upto: last, Subject: "bob"}})
 	if is, _ := ConversationOf(s.store, parseJSON, inbox, "r1"); is.Last.Text != "no secret" {
@@ -109,31 +108,30 @@ func TestBadge(t *testing.T) {
 	}
 	for _, b := range s.store.data {
 		if strings.Contains(string(b), "a secret") {
-			t.Errorf("it is still there: %q", b)
+			t.Errorf("the erased text is still stored: %q", b)
 		}
 	}
-	sameAnew(t, s.store, inbox)
+	checkReplay(t, s.store, inbox)
 }
 
-// Who has keys seals a text anew each time: what inboxes know already is known all the same.
-func TestSealedNews(t *testing.T) {
-	s := newScene()
+// A repeated update has a different ciphertext, and must still be a duplicate.
+func TestReencryptedInboxUpdateIsDuplicate(t *testing.T) {
+	s := newFixture()
 	for n, text := range []string{seal("hello", 1), seal("hello, sealed anew", 1)} {
 		c := &Conversation{Room: "r", Role: Member, Epoch: 1, Head: 10, Count: 1, Last: Glimpse{Seq: 10, User: "eve", Text: text}}
 		a := s.must(t, Command{ID: ID{"acme", InboxID("bob")}, User: "bob", Kind: News, Rank: Owner, Detail: &Detail{Conversation: c}})
 		if a.Seq != 1 || a.Duplicate != (n > 0) {
-			t.Errorf("told for the %d. time it is %+v", n+1, a)
+			t.Errorf("update %d got %+v", n+1, a)
 		}
 	}
 }
 
-// Of an app that is removed the group forgets also which of its rooms are elsewhere, and goes on with
-// those of others that it has in memory.
-func TestRemoveAppElsewhere(t *testing.T) {
-	s := newScene()
+// Removing an app deletes its redirects, and does not affect other apps' cached rooms.
+func TestRemoveAppDeletesRedirects(t *testing.T) {
+	s := newFixture()
 	for _, app := range []string{"acme", "other"} {
-		s.must(t, say(ID{app, "here"}, "u", "1", "x"))
-		s.must(t, say(ID{app, "gone"}, "u", "1", "x"))
+		s.must(t, messageCommand(ID{app, "here"}, "u", "1", "x"))
+		s.must(t, messageCommand(ID{app, "gone"}, "u", "1", "x"))
 		s.must(t, Command{ID: ID{app, "gone"}, Kind: Depart, Group: 7})
 	}
 	for s.machine.Apply(s.store, 1, [][]byte{RemoveApp("acme").Append(nil)})[0].(Result).Ack.Seq > 0 {
@@ -141,20 +139,19 @@ func TestRemoveAppElsewhere(t *testing.T) {
 	if n, is := len(Gone(s.store, ID{}, 9)), readPlacement(s.store).elsewhere; n != 1 || is != 1 {
 		t.Errorf("%d rooms are elsewhere, and %d are counted", n, is)
 	}
-	if a := s.must(t, say(ID{"other", "here"}, "u", "2", "x")); a.Seq != 2 {
-		t.Errorf("the other app goes on with %+v", a)
+	if a := s.must(t, messageCommand(ID{"other", "here"}, "u", "2", "x")); a.Seq != 2 {
+		t.Errorf("the other app's next message got %+v", a)
 	}
-	if a := s.must(t, say(ID{"acme", "here"}, "u", "1", "x")); a.Seq != 1 || a.Duplicate {
-		t.Errorf("a new app of the name begins with %+v", a)
+	if a := s.must(t, messageCommand(ID{"acme", "here"}, "u", "1", "x")); a.Seq != 1 || a.Duplicate {
+		t.Errorf("the recreated app's first message got %+v", a)
 	}
 }
 
-// Only owners have history expire.
-func TestWhoHasHistoryExpire(t *testing.T) {
-	s := newScene()
-	s.must(t, say(s.id, "u", "1", "x"))
+func TestExpireRequiresOwner(t *testing.T) {
+	s := newFixture()
+	s.must(t, messageCommand(s.id, "u", "1", "x"))
 	c := Command{ID: s.id, User: "u", ClientMsgID: "2", Kind: Expire, Rank: Admin, Detail: &Detail{Target: 1, Upto: 1}}
 	if r := s.machine.Apply(s.store, 1, [][]byte{c.Append(nil)})[0].(Result); codeOf(r.Refusal) != CodeForbidden {
-		t.Errorf("an admin has it expire: %+v", r)
+		t.Errorf("Expire by an admin: %+v, want forbidden", r)
 	}
 }

@@ -6,19 +6,18 @@ import (
 	"strings"
 )
 
-// memory is a Store of the simplest kind. It hands out values that it
-// overwrites at the next call, as the contract of Reader allows.
+// memory is an in-memory Store. It overwrites returned values at the next call, as Reader allows.
 type memory struct {
 	data map[string][]byte
 	keys map[string][]string // of each room in each table, sorted
-	sets int                 // how many
+	sets int                 // the number of Set calls
 	out  []byte
 }
 
 func newMemory() *memory { return &memory{data: map[string][]byte{}, keys: map[string][]string{}} }
 
-// shelf is how the key begins, up to the room: the keys of a room in a table share it.
-func shelf(key string) string {
+// roomPrefix returns the table, app and room of a key.
+func roomPrefix(key string) string {
 	app := strings.IndexByte(key, 0)
 	room := strings.IndexByte(key[app+1:], 0)
 	if app < 0 || room < 0 {
@@ -42,7 +41,7 @@ func (m *memory) Get(key []byte) ([]byte, bool) {
 
 // between returns the keys of a range, sorted.
 func (m *memory) between(from, to string) []string {
-	if on := shelf(from); len(on) > 1 && to <= string(prefixEnd([]byte(on))) {
+	if on := roomPrefix(from); len(on) > 1 && to <= string(prefixEnd([]byte(on))) {
 		keys := m.keys[on]
 		first, _ := slices.BinarySearch(keys, from)
 		last, _ := slices.BinarySearch(keys, to)
@@ -78,7 +77,7 @@ func (m *memory) Set(key, value []byte) {
 	m.sets++
 	k := string(key)
 	if _, ok := m.data[k]; !ok {
-		on := shelf(k)
+		on := roomPrefix(k)
 		i, _ := slices.BinarySearch(m.keys[on], k)
 		m.keys[on] = slices.Insert(m.keys[on], i, k)
 	}
@@ -88,15 +87,15 @@ func (m *memory) Set(key, value []byte) {
 func (m *memory) Delete(key []byte) {
 	k := string(key)
 	if _, ok := m.data[k]; ok {
-		on := shelf(k)
+		on := roomPrefix(k)
 		i, _ := slices.BinarySearch(m.keys[on], k)
 		m.keys[on] = slices.Delete(m.keys[on], i, i+1)
 		delete(m.data, k)
 	}
 }
 
-// again returns what somebody finds there who opens it anew.
-func (m *memory) again() *memory {
+// clone returns a deep copy of m.
+func (m *memory) clone() *memory {
 	is := newMemory()
 	for on, keys := range m.keys {
 		is.keys[on] = slices.Clone(keys)
@@ -107,15 +106,15 @@ func (m *memory) again() *memory {
 	return is
 }
 
-// still is a memory while nobody writes to it: what it lends stays as it is.
-type still struct{ *memory }
+// readOnlyMemory reads a memory without copying values. It must not be used during writes.
+type readOnlyMemory struct{ *memory }
 
-func (s still) Get(key []byte) ([]byte, bool) {
+func (s readOnlyMemory) Get(key []byte) ([]byte, bool) {
 	v, ok := s.data[string(key)]
 	return v, ok
 }
 
-func (s still) Scan(from, to []byte, fn func(key, value []byte) bool) {
+func (s readOnlyMemory) Scan(from, to []byte, fn func(key, value []byte) bool) {
 	for _, k := range s.between(string(from), string(to)) {
 		if !fn([]byte(k), s.data[k]) {
 			return

@@ -10,15 +10,15 @@ import (
 	"testing"
 )
 
-// model says in the plainest way what a room does.
+// model is a minimal reference implementation of a room.
 type model struct {
-	access  Access
-	members []string
-	said    []Command
+	access   Access
+	members  []string
+	commands []Command
 }
 
 func (m *model) apply(c Command) (seq int, duplicate bool, code string) {
-	for i, old := range m.said {
+	for i, old := range m.commands {
 		if m.access != 0 && old.User == c.User && old.ClientMsgID == c.ClientMsgID {
 			same := old.Kind == c.Kind && old.Type == c.Type && old.Content == c.Content
 			if c.Kind == Create && old.Access != c.Access {
@@ -49,11 +49,11 @@ func (m *model) apply(c Command) (seq int, duplicate bool, code string) {
 	if c.Kind == Leave {
 		m.members = slices.DeleteFunc(m.members, func(u string) bool { return u == c.User })
 	}
-	m.said = append(m.said, c)
-	return len(m.said), false, ""
+	m.commands = append(m.commands, c)
+	return len(m.commands), false, ""
 }
 
-// few makes collisions likely: of rooms, users, ids and words.
+// randomCommand draws from few rooms, users, IDs and texts, so that collisions are likely.
 func randomCommand(r *rand.Rand) Command {
 	pick := func(n int, prefix string) string { return fmt.Sprint(prefix, r.IntN(n)) }
 	c := Command{
@@ -100,7 +100,7 @@ func TestAgainstModel(t *testing.T) {
 	}
 }
 
-// randomPlaced is a random command of any kind, also of those between nodes.
+// randomPlaced returns a random command with a placement version, or a Claim or Elsewhere.
 func randomPlaced(r *rand.Rand) Command {
 	c := randomCommand(r)
 	switch r.IntN(8) {
@@ -116,8 +116,8 @@ func randomPlaced(r *rand.Rand) Command {
 	return c
 }
 
-// A group makes no room by a placement that is older than the newest claim, nor
-// one that is elsewhere, and a claim tells what there is.
+// A group creates no room that has a redirect, and none under a placement older than the newest
+// Claim. A Claim reports the room's last seq.
 func TestClaimsAgainstModel(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 2))
@@ -180,11 +180,11 @@ func compare(t *testing.T, s *memory, models map[ID]*model) {
 			rooms++
 		}
 		events := Read(s, id, 0, 1000, 1<<20)
-		if len(events) != len(want.said) {
-			t.Fatalf("%v has %d events, model %d", id, len(events), len(want.said))
+		if len(events) != len(want.commands) {
+			t.Fatalf("%v has %d events, model %d", id, len(events), len(want.commands))
 		}
 		for i, b := range events {
-			e, c := decodeJSON(t, b), want.said[i]
+			e, c := decodeJSON(t, b), want.commands[i]
 			if e.Seq != uint64(i+1) || e.User != c.User || e.Kind != c.Kind || e.Content != c.Content || e.ClientMsgID != c.ClientMsgID {
 				t.Fatalf("%v event %d is %+v, model %+v", id, i+1, e, c)
 			}
@@ -201,8 +201,7 @@ type entry struct {
 	commands [][]byte
 }
 
-// A log's entries may be applied one by one or many at once, by replicas with
-// caches of any size that start again at any time.
+// Replicas agree regardless of batching, cache size and restarts.
 func TestReplicasAgree(t *testing.T) {
 	type replica struct {
 		hash      [32]byte
@@ -248,33 +247,33 @@ func TestReplicasAgree(t *testing.T) {
 				t.Fatalf("seed %d: replicas differ, hashes %x and %x", seed, first.hash, other.hash)
 			}
 		}
-		log[0].commands = [][]byte{say(ID{"x", "x"}, "x", "x", "x").Append(nil)}
+		log[0].commands = [][]byte{messageCommand(ID{"x", "x"}, "x", "x", "x").Append(nil)}
 		if other := run(r, log); first.hash == other.hash {
 			t.Fatalf("seed %d: another log has the same hash", seed)
 		}
 	}
 }
 
-func TestNothingKeepsTheCommand(t *testing.T) {
+func TestApplyDoesNotRetainCommand(t *testing.T) {
 	s, m := newMemory(), NewMachine(Config{Encode: encodeJSON, Decode: parseJSON})
 	b := goldenCommand.Append(nil)
 	r := m.Apply(s, 5, [][]byte{b})[0].(Result)
 	published := m.Take()
 	data := bytes.Clone(published[0].Data)
 	clear(b)
-	m.Apply(s, 6, [][]byte{say(goldenCommand.ID, "eve", "e", "other").Append(nil)})
+	m.Apply(s, 6, [][]byte{messageCommand(goldenCommand.ID, "eve", "e", "other").Append(nil)})
 	if !bytes.Equal(data, published[0].Data) || published[0].ID != goldenCommand.ID || r.Ack.Seq != 1 {
 		t.Errorf("an event changed after it was published: %s", published[0].Data)
 	}
 }
 
-// nowhere is a store that costs nothing: what is left is the machine.
-type nowhere struct{ Reader }
+// nopStore discards writes, so that only the Machine is measured.
+type nopStore struct{ Reader }
 
-func (nowhere) Get([]byte) ([]byte, bool)       { return nil, false }
-func (nowhere) Last(_, _ []byte) ([]byte, bool) { return nil, false }
-func (nowhere) Set(_, _ []byte)                 {}
-func (nowhere) Delete([]byte)                   {}
+func (nopStore) Get([]byte) ([]byte, bool)       { return nil, false }
+func (nopStore) Last(_, _ []byte) ([]byte, bool) { return nil, false }
+func (nopStore) Set(_, _ []byte)                 {}
+func (nopStore) Delete([]byte)                   {}
 
 func BenchmarkApply(b *testing.B) {
 	const text = "a message of a common length, as people write in chats"
@@ -290,11 +289,11 @@ func benchmarkApply(b *testing.B, text string) {
 	batch := make([][]byte, 64)
 	for i := range batch {
 		id := ID{"acme", fmt.Sprint("room", i%8)}
-		batch[i] = say(id, fmt.Sprint("user", i), fmt.Sprint("0190f5fe-0000-7000-8000-", i), text).Append(nil)
+		batch[i] = messageCommand(id, fmt.Sprint("user", i), fmt.Sprint("0190f5fe-0000-7000-8000-", i), text).Append(nil)
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		m.Apply(nowhere{}, 1_700_000_000_000, batch)
+		m.Apply(nopStore{}, 1_700_000_000_000, batch)
 		m.Take()
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*len(batch)), "ns/command")

@@ -7,13 +7,12 @@ import (
 	"testing"
 )
 
-// replica is a group that applies commands in batches of its own, and forgets what it has in
-// memory at moments of its own.
+// replica applies commands with its own batch size, and resets its caches at random.
 type replica struct {
 	store   *memory
 	machine *Machine
 	batch   [][]byte
-	least   int // so many commands are applied at once, or more
+	least   int // the minimum batch size
 }
 
 func newReplica(group uint32, rooms, least int) *replica {
@@ -31,10 +30,10 @@ func (r *replica) apply(rng *rand.Rand, commands ...[]byte) {
 	}
 }
 
-// groups of three replicas each, the first of which remembers everything.
+// groups is three groups of three replicas. The first replica of each never resets its caches.
 type groups [3][3]*replica
 
-// equal has all apply what waits, and compares them.
+// equal applies all pending commands, and reports whether each group's replicas agree.
 func (g *groups) equal(rng *rand.Rand) bool {
 	for _, replicas := range g {
 		for _, r := range replicas[1:] {
@@ -47,7 +46,7 @@ func (g *groups) equal(rng *rand.Rand) bool {
 	return true
 }
 
-// randomMove is a command for a group, of a room or one that moves it there from any other.
+// randomMove returns a random room command or move step for one group.
 func randomMove(t *testing.T, rng *rand.Rand, n int, here *memory, groups groups) (c Command, ok bool) {
 	id := ID{"a", fmt.Sprint("r", rng.IntN(5))}
 	from := rng.IntN(3)
@@ -69,15 +68,15 @@ func randomMove(t *testing.T, rng *rand.Rand, n int, here *memory, groups groups
 		c = Command{ID: id, Kind: Forget}
 		if to, _ := Moved(here, id); to != 0 {
 			if _, there := Load(groups[to-1][0].store, id); !there && rng.IntN(9) > 0 {
-				return c, false // most are not lost
+				return c, false // usually keep a room's only copy
 			}
 		}
-	case 8: // all of these are told, or delivered
+	case 8: // clear a backlog
 		is, _ := Load(here, id)
 		c = Owed{ID: id, To: Listener(rng.IntN(2)), After: is.Head}.Command()
 	case 9:
 		if c = (Command{ID: id, Kind: Remove}); rng.IntN(9) > 0 {
-			return c, false // most stay
+			return c, false // remove rooms only rarely
 		}
 	case 4, 5:
 		if is == arriving || state.Access == 0 {
@@ -99,8 +98,8 @@ func randomMove(t *testing.T, rng *rand.Rand, n int, here *memory, groups groups
 	return c, true
 }
 
-// Replicas of groups between which rooms move to and fro in any order of steps are equal,
-// whatever they have in memory, and however the commands are gathered.
+// Replicas agree while rooms move between groups with steps in any order, regardless of caches and
+// batching.
 func TestMovingReplicasAreEqual(t *testing.T) {
 	for seed := range uint64(12) {
 		rng := rand.New(rand.NewPCG(seed, 5))
@@ -131,7 +130,7 @@ func TestMovingReplicasAreEqual(t *testing.T) {
 			}
 		}
 		if seed == 0 {
-			t.Logf("%d rooms came or went", arrivals)
+			t.Logf("%d rooms arrived or departed", arrivals)
 		}
 	}
 }

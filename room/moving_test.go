@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-// moving is a command between nodes: most move the room.
-func (s *scene) moving(t *testing.T, verb string, args []string) Command {
+// internalCommand parses a transcript command of a node-only kind.
+func (s *fixture) internalCommand(t *testing.T, verb string, args []string) Command {
 	if verb == "deliver" {
-		return delivered(s.id, args)
+		return deliverCommand(s.id, args)
 	}
 	var n [2]uint64
 	for i, arg := range args {
@@ -19,9 +19,9 @@ func (s *scene) moving(t *testing.T, verb string, args []string) Command {
 	case "clear":
 		return RemoveApp(s.id.App)
 	case "claim":
-		return Command{ID: s.id, Kind: Claim, Placement: s.by}
+		return Command{ID: s.id, Kind: Claim, Placement: s.placement}
 	case "elsewhere":
-		return Command{ID: s.id, Kind: Elsewhere, Placement: s.by, Group: uint32(n[0])}
+		return Command{ID: s.id, Kind: Elsewhere, Placement: s.placement, Group: uint32(n[0])}
 	case "renew":
 		return Command{ID: s.id, Kind: Renew, Placement: n[0]}
 	case "depart":
@@ -31,7 +31,7 @@ func (s *scene) moving(t *testing.T, verb string, args []string) Command {
 	case "remove":
 		return Command{ID: s.id, Kind: Remove}
 	}
-	from := s.places[uint32(n[0])].store
+	from := s.groups[uint32(n[0])].store
 	state, phase, _ := find(from, s.id)
 	if verb == "arrive" {
 		if left, ok := Left(from, s.id); ok {
@@ -41,7 +41,7 @@ func (s *scene) moving(t *testing.T, verb string, args []string) Command {
 		return Arrival(s.id, state)
 	}
 	if phase == arriving {
-		t.Fatal("the room is not whole there")
+		t.Fatal("the room is still arriving in the source group")
 	}
 	here, _, _ := find(s.store, s.id)
 	p := Part{ID: s.id, Access: state.Access, Stay: state.Stay, After: here.Head}

@@ -16,8 +16,8 @@ func forge(s State, id ID, e *Event) {
 	e.MsgID = s.MsgID()
 }
 
-// Who has all events of a room knows its state, and notices each that is not as it was.
-func TestNextIsWhatApplyDid(t *testing.T) {
+// Next derives a room's state from its events, and detects any altered event.
+func TestNextMatchesApply(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	s, m := newMemory(), NewMachine(Config{Encode: encodeJSON, Decode: parseJSON})
 	for now := range int64(2000) {
@@ -39,12 +39,12 @@ func TestNextIsWhatApplyDid(t *testing.T) {
 				other := e
 				change(&other)
 				if after, err := is.Next(i.ID, &other); err == nil || after != is {
-					t.Fatalf("%v: event %d with another %s is taken", i.ID, e.Seq, what)
+					t.Fatalf("%v: event %d with another %s was accepted", i.ID, e.Seq, what)
 				}
 				if what == "seq" || what == "past" || what == "future" {
 					forge(is, i.ID, &other)
 					if _, err := is.Next(i.ID, &other); err == nil {
-						t.Fatalf("%v: event %d with another %s, and a msg_id that fits, is taken", i.ID, e.Seq, what)
+						t.Fatalf("%v: event %d with another %s and a matching msg_id was accepted", i.ID, e.Seq, what)
 					}
 				}
 			}

@@ -9,20 +9,20 @@ import (
 
 // optionsRoom is a group of ann (its owner), bea and cid, who joined in this order.
 type optionsRoom struct {
-	*scene
+	*fixture
 	t  *testing.T
 	id ID
 	n  int
 }
 
 func newOptionsRoom(t *testing.T) *optionsRoom {
-	r := &optionsRoom{scene: newScene(), t: t, id: ID{"acme", "team"}}
+	r := &optionsRoom{fixture: newFixture(), t: t, id: ID{"acme", "team"}}
 	r.must("ann", Command{Kind: Create, Access: Group})
 	r.must("bea", Command{Kind: Join, Rank: Owner})
 	r.must("cid", Command{Kind: Join, Rank: Owner})
 	t.Cleanup(func() {
 		if !t.Failed() && !r.rewritten() {
-			sameAnew(t, r.store, r.id)
+			checkReplay(t, r.store, r.id)
 		}
 	})
 	return r
@@ -194,12 +194,12 @@ func TestUnreadAfterManyDeletions(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	u := newUnread(t, random, "room0")
 	k := u.rooms[0]
-	u.does(k, Command{ID: k.id, User: "user1", ClientMsgID: "join", Kind: Join})
+	u.submit(k, Command{ID: k.id, User: "user1", ClientMsgID: "join", Kind: Join})
 	for i := range 3 * OwnKept {
-		u.does(k, Command{ID: k.id, User: "user0", ClientMsgID: fmt.Sprint("m", i), Kind: Message, Content: "spam"})
+		u.submit(k, Command{ID: k.id, User: "user0", ClientMsgID: fmt.Sprint("m", i), Kind: Message, Content: "spam"})
 	}
 	for n, i := range random.Perm(3 * OwnKept) {
-		u.does(k, Command{ID: k.id, User: "user0", ClientMsgID: fmt.Sprint("r", i), Kind: Recall, Detail: &Detail{Target: uint64(3 + i)}})
+		u.submit(k, Command{ID: k.id, User: "user0", ClientMsgID: fmt.Sprint("r", i), Kind: Recall, Detail: &Detail{Target: uint64(3 + i)}})
 		if n%50 == 49 {
 			u.check(1, n)
 		}

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// delivered is the command of a transcript's line: [inboxes] AFTER [HOOK SEQ]….
-func delivered(id ID, args []string) Command {
+// deliverCommand parses the transcript arguments [inboxes] AFTER [HOOK SEQ]….
+func deliverCommand(id ID, args []string) Command {
 	number := func(s string) uint64 {
 		n, _ := strconv.ParseUint(s, 10, 64)
 		return n
@@ -24,7 +24,7 @@ func delivered(id ID, args []string) Command {
 	return o.Command()
 }
 
-func owedWords(r Reader) (out []string) {
+func formatBacklogs(r Reader) (out []string) {
 	for _, o := range OwedAfter(r, Webhooks, ID{}, 100) {
 		line := fmt.Sprintf("%s after %d", o.ID.Room, o.After)
 		for _, c := range o.Further {
@@ -49,28 +49,28 @@ func (c *counted) Set(key, value []byte) {
 	c.Store.Set(key, value)
 }
 
-// What is owed costs one write for the first event, and none for those behind it.
-func TestOwedCostsOneWrite(t *testing.T) {
+// A backlog costs one write for its first event, and none for later ones.
+func TestBacklogCostsOneWrite(t *testing.T) {
 	writes := func(owed bool) int {
 		s := &counted{Store: newMemory()}
 		m := NewMachine(Config{Encode: encodeJSON, Decode: parseJSON})
 		for i := range 100 {
-			c := say(ID{"a", "r"}, "u", fmt.Sprintf("%03d", i), "x")
+			c := messageCommand(ID{"a", "r"}, "u", fmt.Sprintf("%03d", i), "x")
 			c.Owed = owed
 			m.Apply(s, 1, [][]byte{c.Append(nil)})
 		}
 		return s.sets
 	}
 	if plain, owed := writes(false), writes(true); owed != plain+1 {
-		t.Errorf("%d writes for messages that are owed, %d for others", owed, plain)
+		t.Errorf("%d writes with a backlog, %d without", owed, plain)
 	}
 }
 
-// What cannot be read is refused, and not stored.
+// Malformed cursors are refused, and not stored.
 func TestDeliverRefuses(t *testing.T) {
 	s, m := newMemory(), NewMachine(Config{Encode: encodeJSON, Decode: parseJSON})
 	id := ID{"a", "r"}
-	m.Apply(s, 1, [][]byte{say(id, "u", "1", "x").Append(nil)})
+	m.Apply(s, 1, [][]byte{messageCommand(id, "u", "1", "x").Append(nil)})
 	for _, content := range []string{"\x05crm", "\x03crm", strings.Repeat("\x01x\x01", maxCursors+1)} {
 		c := Command{ID: id, Kind: Deliver, Content: content}
 		if r := m.Apply(s, 1, [][]byte{c.Append(nil)})[0].(Result); codeOf(r.Refusal) != CodeBadRequest {

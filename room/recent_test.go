@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestRecentNeverCallsAnOldKeyNew: whatever the order of keys.
+// The cache never reports a stored key as new, whatever the order of keys.
 func TestRecentNeverCallsAnOldKeyNew(t *testing.T) {
 	for name, key := range map[string]func(r *rand.Rand, i int) int{
 		"rising":  func(_ *rand.Rand, i int) int { return i },
@@ -34,9 +34,9 @@ func TestRecentNeverCallsAnOldKeyNew(t *testing.T) {
 					t.Fatalf("%d keys", len(known.keys))
 				}
 			}
-			t.Logf("%d looks into the store for %d keys, %d of them different", looks, 5000, len(all))
+			t.Logf("%d store lookups for %d keys, %d of them distinct", looks, 5000, len(all))
 			if repeated := 5000 - len(all); (name == "rising" || name == "near") && looks > repeated+50 {
-				t.Errorf("%d looks for %d keys that were there", looks, repeated)
+				t.Errorf("%d lookups for %d repeated keys", looks, repeated)
 			}
 		})
 	}

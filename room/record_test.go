@@ -73,7 +73,7 @@ func TestRecordsReplaceEachOther(t *testing.T) {
 	if listed, _, _ := History(r.store, parseJSON, annsInbox, Range{Limit: 9, Bytes: 1 << 20}); len(listed) > 0 {
 		t.Errorf("the conversation list has records: %+v", listed)
 	}
-	sameAnew(t, r.store, annsInbox)
+	checkReplay(t, r.store, annsInbox)
 	r.expect("", Command{ID: annsInbox, Kind: Remove})
 	if left := keysOfRoom(r.store, annsInbox); len(left) > 0 {
 		t.Errorf("a removed inbox leaves %q", left)
@@ -104,16 +104,16 @@ func TestBlockBeforeFirstMessage(t *testing.T) {
 	r.expect(CodeConflict, Block("acme", "ann", "bea", "u0", true))
 	r.expect(CodeNotFound, Command{ID: direct, User: "ann", ClientMsgID: "ban", Kind: Ban, Detail: &Detail{Subject: "bea"}})
 	r.expect("", Block("acme", "ann", "bea", "b1", false))
-	r.expect(CodeForbidden, say(direct, "bea", "1", "hello"))
+	r.expect(CodeForbidden, messageCommand(direct, "bea", "1", "hello"))
 	if updates, upto, _ := Tell(r.store, parseJSON, direct, Telling{}); len(updates) > 0 || upto != 1 {
 		t.Errorf("a room without messages sends %d inbox updates up to %d", len(updates), upto)
 	}
 	r.expect("", Block("acme", "ann", "bea", "u1", true))
-	r.expect("", say(direct, "bea", "1", "hello"))
+	r.expect("", messageCommand(direct, "bea", "1", "hello"))
 	if updates, _, _ := Tell(r.store, parseJSON, direct, Telling{}); len(updates) != 2 {
 		t.Errorf("the first message sends %d inbox updates", len(updates))
 	}
-	sameAnew(t, r.store, direct)
+	checkReplay(t, r.store, direct)
 }
 
 func TestPresenceForSharedRooms(t *testing.T) {
@@ -130,5 +130,5 @@ func TestPresenceForSharedRooms(t *testing.T) {
 	if want := []string{"everyone0", "everyone5", "rooms5", "rooms7", "everyone7", "nobody0", "rooms0"}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
-	sameAnew(t, r.store, annsInbox)
+	checkReplay(t, r.store, annsInbox)
 }

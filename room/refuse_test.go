@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// What nodes say to each other is checked as what comes from outside.
-func TestRefusedBetweenNodes(t *testing.T) {
+// Commands from nodes are validated like those from clients.
+func TestMalformedInternalCommands(t *testing.T) {
 	id := ID{"a", "r"}
 	for name, c := range map[string]Command{
 		"claim without app":       {ID: ID{"", "r"}, Kind: Claim, Placement: 1},
@@ -32,9 +32,9 @@ func TestRefusedBetweenNodes(t *testing.T) {
 	}
 }
 
-// A state is held to the rules of commands, whoever has it apply them.
+// State.Apply validates commands itself, without a Machine.
 func TestApplyRefuses(t *testing.T) {
-	good := say(ID{"a", "r"}, "u", "1", "x")
+	good := messageCommand(ID{"a", "r"}, "u", "1", "x")
 	for _, change := range []func(c *Command){
 		func(c *Command) { c.Kind = 0 },
 		func(c *Command) { c.Kind = kinds },
@@ -55,8 +55,7 @@ func TestApplyRefuses(t *testing.T) {
 	}
 }
 
-// A history in which one event cannot have been said where it is does not come in; what is
-// before it does.
+// An import stops at the first invalid event, and keeps the earlier ones.
 func TestAdoptRefuses(t *testing.T) {
 	// The last fields are empty: detail and hash of what was removed.
 	event := func(ts uint64, kind Kind, fields ...string) string {
@@ -72,7 +71,7 @@ func TestAdoptRefuses(t *testing.T) {
 		"earlier":            {event(4, Message, "u", "3", "", "x", ""), CodeConflict},
 		"a duplicate":        {first, CodeConflict},
 		"another payload":    {event(5, Message, "u", "1", "", "y", ""), CodeConflict},
-		"not for doors":      {event(5, Forget), CodeBadRequest},
+		"a node-only kind":   {event(5, Forget), CodeBadRequest},
 		"a claim":            {event(5, Claim, "", "", "", "", ""), CodeBadRequest},
 		"without a user":     {event(5, Message, "", "3", "", "x", ""), CodeBadRequest},
 		"cut after the time": {"\x05", CodeBadRequest},
@@ -92,8 +91,8 @@ func TestAdoptRefuses(t *testing.T) {
 	}
 }
 
-// The largest events go in parts that the log takes, and one that is larger than any goes by
-// itself: whoever sends it learns that it is refused.
+// Events of the maximum size are split into parts that fit the log. An oversized event gets a part
+// of its own, so that the sender sees the refusal.
 func TestPartsFit(t *testing.T) {
 	name := strings.Repeat("n", NameBytes)
 	p := Part{ID: ID{name, strings.Repeat("r", longRoomBytes)}, Access: Open}
@@ -116,10 +115,10 @@ func TestPartsFit(t *testing.T) {
 	}
 }
 
-// Whatever is damaged in a store ends the host's process with words that say what it is.
-func TestDamageEndsTheHost(t *testing.T) {
+// A damaged stored value causes a panic with the code internal.
+func TestDamagedStorePanics(t *testing.T) {
 	id := ID{"a", "r"}
-	send := say(id, "u", "1", "x")
+	send := messageCommand(id, "u", "1", "x")
 	join := Command{ID: id, User: "u", ClientMsgID: "2", Kind: Join}
 	room := State{Epoch: 1, Head: 3, Access: Open, Members: 1}
 	state := func(change func(s *State)) []byte { s := room; change(&s); return s.Append(nil) }
@@ -156,12 +155,12 @@ func TestDamageEndsTheHost(t *testing.T) {
 	}
 }
 
-// The hash of a group has all in it that its replicas must agree on.
-func TestHashTellsGroupsApart(t *testing.T) {
+// A group's hash covers everything on which its replicas must agree.
+func TestHashCoversGroupState(t *testing.T) {
 	seen := map[[32]byte]string{}
 	for name, c := range map[string]Command{
-		"a room":               say(ID{"a", "r"}, "u", "1", "x"),
-		"another room":         say(ID{"a", "s"}, "u", "1", "x"),
+		"a room":               messageCommand(ID{"a", "r"}, "u", "1", "x"),
+		"another room":         messageCommand(ID{"a", "s"}, "u", "1", "x"),
 		"a claim":              {ID: ID{"a", "r"}, Kind: Claim, Placement: 1},
 		"another claim":        {ID: ID{"a", "r"}, Kind: Claim, Placement: 2},
 		"a room elsewhere":     {ID: ID{"a", "r"}, Kind: Elsewhere, Placement: 1, Group: 1},

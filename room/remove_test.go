@@ -6,9 +6,8 @@ import (
 	"testing"
 )
 
-// named returns what is behind the table of a key, and the time where one comes first: app and room,
-// if it is of any.
-func named(key string) string {
+// keyWithoutTable strips the table byte, and the due time if there is one, from a key.
+func keyWithoutTable(key string) string {
 	if key[0] == tableDue {
 		return key[1+8:]
 	}
@@ -16,18 +15,18 @@ func named(key string) string {
 }
 
 // keysOf counts the keys that name an app.
-func (s *scene) keysOf(app string) (n int) {
+func (s *fixture) keysOf(app string) (n int) {
 	for key := range s.store.data {
-		if strings.HasPrefix(named(key), app+"\x00") {
+		if strings.HasPrefix(keyWithoutTable(key), app+"\x00") {
 			n++
 		}
 	}
 	return n
 }
 
-// everywhere puts a key of a room in each table of which plain messages fill none. They are
-// named here again, since the list of those that are removed is what is tested.
-func (s *scene) everywhere(id ID) {
+// fillTables writes a key of the room into tables that plain messages do not use. It has its own
+// list, because roomTables is under test.
+func (s *fixture) fillTables(id ID) {
 	for _, table := range []byte{
 		tableMember, tableFold, tableReaction, tableThread, tablePin, tableSetting,
 		tableConversation, tableNewest, tableDeviceSlot, tableInboxBacklog, tableWebhookBacklog,
@@ -36,12 +35,12 @@ func (s *scene) everywhere(id ID) {
 	}
 }
 
-// gossipOf has rooms of some apps in which something was said.
-func gossipOf(apps ...string) *scene {
-	s := newScene()
+// fixtureWithApps returns a fixture with rooms and messages for each app.
+func fixtureWithApps(apps ...string) *fixture {
+	s := newFixture()
 	for n := range 3000 {
 		for _, app := range apps {
-			c := say(ID{app, fmt.Sprint("room", n%40)}, "u", fmt.Sprint(n), "hello")
+			c := messageCommand(ID{app, fmt.Sprint("room", n%40)}, "u", fmt.Sprint(n), "hello")
 			if n%7 == 0 {
 				c.Detail = &Detail{Mentions: []string{"v"}, TTL: uint64(1 + n)}
 			}
@@ -51,14 +50,14 @@ func gossipOf(apps ...string) *scene {
 	return s
 }
 
-// An app that is removed leaves nothing, and what others have stays as it is.
+// Removing an app deletes all of its keys, and none of other apps.
 func TestRemoveApp(t *testing.T) {
-	s, alone := gossipOf("ac", "acme", "acmes"), gossipOf("ac", "acmes")
-	s.everywhere(ID{"acme", "room1"})
+	s, alone := fixtureWithApps("ac", "acme", "acmes"), fixtureWithApps("ac", "acmes")
+	s.fillTables(ID{"acme", "room1"})
 	steps := 0
 	for left := uint64(1); left > 0; steps++ {
 		// One more message in the same batch must not bring its room back.
-		late := say(ID{"acme", "room1"}, "u", fmt.Sprint("late", steps), "hello")
+		late := messageCommand(ID{"acme", "room1"}, "u", fmt.Sprint("late", steps), "hello")
 		r := s.machine.Apply(s.store, 1, [][]byte{late.Append(nil), RemoveApp("acme").Append(nil)})[1].(Result)
 		if r.Refusal != nil {
 			t.Fatal(r.Refusal)
@@ -69,24 +68,24 @@ func TestRemoveApp(t *testing.T) {
 		t.Errorf("%d keys are left after %d steps", n, steps)
 	}
 	if Hash(s.store) != Hash(alone.store) || CountRooms(s.store) != 80 {
-		t.Errorf("other apps are not as they were without it: %d rooms", CountRooms(s.store))
+		t.Errorf("the removal changed other apps: %d rooms", CountRooms(s.store))
 	}
 }
 
-// One room is removed in steps, and takes nothing until the last of it is gone; then it may begin anew,
-// with all that a new room has to tell.
+// A room is removed in batches, and refuses commands until the last. It can then be created again,
+// with new backlog records.
 func TestRemoveRoom(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
-		s := newScene()
+		s := newFixture()
 		create := Command{ID: s.id, User: "bot", ClientMsgID: "create", Kind: Create, Access: Members}
 		s.must(t, create)
 		s.must(t, Command{ID: s.id, User: "bot", ClientMsgID: "ttl", Kind: Message, Owed: true, Detail: &Detail{TTL: 1}})
-		s.chatter("1500")
-		s.must(t, say(ID{"acme", "other"}, "u", "1", "hello"))
+		s.sendMany("1500")
+		s.must(t, messageCommand(ID{"acme", "other"}, "u", "1", "hello"))
 		steps := 1
 		for ; s.must(t, Command{ID: s.id, Kind: Remove}).Seq > 0; steps++ {
-			if r := s.machine.Apply(s.store, 1, [][]byte{say(s.id, "bot", "late", "x").Append(nil)})[0].(Result); codeOf(r.Refusal) != CodeStale {
-				t.Errorf("a room that is half removed takes a message: %+v", r)
+			if r := s.machine.Apply(s.store, 1, [][]byte{messageCommand(s.id, "bot", "late", "x").Append(nil)})[0].(Result); codeOf(r.Refusal) != CodeStale {
+				t.Errorf("a message to a partly removed room got %+v, want stale", r)
 			}
 			if restarts {
 				s.machine.Reset()
@@ -99,33 +98,31 @@ func TestRemoveRoom(t *testing.T) {
 		a := s.must(t, create)
 		_, webhooks := OwedOf(s.store, Webhooks, s.id)
 		if _, inboxes := OwedOf(s.store, Inboxes, s.id); a.Seq != 1 || !webhooks || !inboxes {
-			t.Errorf("it begins anew with %+v, owed to webhooks: %v, to inboxes: %v", a, webhooks, inboxes)
+			t.Errorf("recreated with %+v; webhook backlog %v, inbox backlog %v", a, webhooks, inboxes)
 		}
 	}
 }
 
-// Each time that a group is to scrub its disks is counted.
 func TestScrubs(t *testing.T) {
-	s := newScene()
+	s := newFixture()
 	for n := uint64(1); n < 4; n++ {
 		if a := s.must(t, Command{ID: s.id, Kind: Scrub}); a.Seq != n || Scrubs(s.store) != n {
-			t.Errorf("scrub %d is %+v, %d are noted", n, a, Scrubs(s.store))
+			t.Errorf("scrub %d got %+v, and Scrubs = %d", n, a, Scrubs(s.store))
 		}
 	}
 }
 
-// What is erased of a user, and a room that is removed, as inboxes are, wait to go from the disks. Who never
-// was there has nothing wait.
-func TestErasedWaits(t *testing.T) {
-	s := newScene()
+// Erasing a user's content or removing a room requests a purge. Removing a missing room does not.
+func TestErasureMarksDataForPurge(t *testing.T) {
+	s := newFixture()
 	waits := func(want bool, c Command) {
 		t.Helper()
 		s.must(t, c)
 		if is := Litter(s.store) > 0; is != want {
-			t.Errorf("after %v something waits to be scrubbed: %v", c.Kind, is)
+			t.Errorf("after %v, purge pending = %v", c.Kind, is)
 		}
 	}
-	waits(false, say(s.id, "u", "1", "hello"))
+	waits(false, messageCommand(s.id, "u", "1", "hello"))
 	waits(false, Command{ID: ID{s.id.App, InboxID("v")}, Kind: Remove})
 	waits(true, Command{ID: s.id, User: "server", ClientMsgID: "erase", Kind: Recall, Rank: Owner, Detail: &Detail{Target: 1, Upto: 1, Subject: "u"}})
 	waits(false, Command{ID: s.id, Kind: Scrub})

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// Who may read a room is whoever has the role for it, and events tell when that may change.
-func TestRightsToRead(t *testing.T) {
+// MayRead follows a user's role, and Event.Rights reports each event that may change the result.
+func TestReadAccess(t *testing.T) {
 	s, m := newMemory(), NewMachine(Config{Encode: encodeJSON, Decode: parseJSON})
 	id, n := ID{"a", "ours"}, 0
 	do := func(user string, k Kind, content string, d *Detail) Event {
@@ -26,9 +26,9 @@ func TestRightsToRead(t *testing.T) {
 		kind    Kind
 		content string
 		detail  *Detail
-		about   string // whose right may change
+		about   string // the user whose access may change
 		all     bool
-		bob     bool // may read then
+		bob     bool // whether bob may read afterwards
 	}{
 		{user: "alice", kind: Create, all: true},
 		{user: "alice", kind: Invite, detail: &Detail{Subject: "bob"}},

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// seal stands for what a node does: here everybody can read it.
+// seal returns a text that is marked as encrypted, without encrypting it.
 func seal(text string, prints ...byte) string {
 	all := ""
 	for _, p := range prints {
@@ -16,9 +16,8 @@ func seal(text string, prints ...byte) string {
 	return Marked(SealedMark, all, "sealed "+text)
 }
 
-// A room goes by the prints of a text: sent again it is a duplicate, however it was sealed. No
-// door takes what looks sealed.
-func TestSealedTexts(t *testing.T) {
+// A retry is recognized by its digests, whatever its ciphertext. Clients cannot send marked texts.
+func TestEncryptedRetriesMatchByDigest(t *testing.T) {
 	s, m := newMemory(), NewMachine(Config{Encode: encodeJSON, Decode: parseJSON})
 	id := ID{"a", "r"}
 	for i, c := range []struct {
@@ -29,31 +28,31 @@ func TestSealedTexts(t *testing.T) {
 		{seal("once", 1, 2), 1, ""}, {seal("again", 1, 2), 1, ""}, {seal("by another key", 3, 1), 1, ""},
 		{seal("other words", 4, 5), 0, CodeConflict}, {"plain", 0, CodeConflict}, {seal("by the second alone", 2), 0, CodeConflict},
 	} {
-		command := say(id, "u", "1", c.text)
+		command := messageCommand(id, "u", "1", c.text)
 		r := m.Apply(s, int64(i), [][]byte{command.Append(nil)})[0].(Result)
 		if codeOf(r.Refusal) != c.code || r.Ack.Seq != c.seq || r.Ack.Duplicate != (i > 0 && c.code == "") {
 			t.Errorf("%q: %+v", c.text, r)
 		}
 		if err := command.Validate(); (err == nil) != (c.text == "plain") {
-			t.Errorf("a door says of %q: %v", c.text, err)
+			t.Errorf("Validate(%q) = %v", c.text, err)
 		}
 	}
-	long := say(id, "u", "2", seal(strings.Repeat("x", ContentBytes+SealBytes), 1))
+	long := messageCommand(id, "u", "2", seal(strings.Repeat("x", ContentBytes+SealBytes), 1))
 	if r := m.Apply(s, 9, [][]byte{long.Append(nil)})[0].(Result); codeOf(r.Refusal) != CodeTooLarge {
 		t.Errorf("a text that is too long: %v", r.Refusal)
 	}
-	broken := say(id, "u", "3", "\xff\x09 no text")
+	broken := messageCommand(id, "u", "3", "\xff\x09 no text")
 	if r := m.Apply(s, 9, [][]byte{broken.Append(nil)})[0].(Result); codeOf(r.Refusal) != CodeBadRequest {
-		t.Errorf("what is neither text nor sealed: %v", r.Refusal)
+		t.Errorf("content that is neither UTF-8 nor encrypted: %v", r.Refusal)
 	}
 }
 
-// An event gets another text in its place if that says the same; the room does not notice.
+// Reseal replaces only texts with the same payload hash, and leaves the room's state unchanged.
 func TestReseal(t *testing.T) {
 	s, m := newMemory(), NewMachine(Config{Encode: encodeJSON, Decode: parseJSON})
 	id := ID{"a", "r"}
 	for i := range 4 {
-		m.Apply(s, int64(i), [][]byte{say(id, "u", fmt.Sprint(i), "plain").Append(nil)})
+		m.Apply(s, int64(i), [][]byte{messageCommand(id, "u", fmt.Sprint(i), "plain").Append(nil)})
 	}
 	recall := Command{ID: id, User: "u", ClientMsgID: "gone", Kind: Recall, Detail: &Detail{Target: 4}}
 	if r := m.Apply(s, 5, [][]byte{recall.Append(nil)})[0].(Result); r.Refusal != nil {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// What is said to people is reworded, also where an inbox shows it, and rules are not.
+// Reword changes user content, including inbox previews, but not rules.
 func TestReword(t *testing.T) {
 	shows := &Detail{Conversation: &Conversation{Room: "r", Last: Glimpse{Text: "hello"}}}
 	for name, c := range map[string]struct {
@@ -29,31 +29,31 @@ func TestReword(t *testing.T) {
 		}
 	}
 	if shows.Conversation.Last.Text != "hello" {
-		t.Error("what it was made of has changed")
+		t.Error("Reword changed the original Detail")
 	}
 	e := Event{Kind: News, Detail: shows}
 	if e.Reword(strings.ToUpper); e.Detail.Conversation.Last.Text != "HELLO" {
-		t.Errorf("an event says %+v", e.Detail.Conversation)
+		t.Errorf("Event.Reword gave %+v", e.Detail.Conversation)
 	}
 	sealed := Marked(SealedMark, strings.Repeat("p", PrintBytes), "x")
 	for _, c := range []Command{{Kind: Message, Content: sealed}, {Kind: News, Detail: &Detail{Conversation: &Conversation{Last: Glimpse{Text: sealed}}}}} {
 		if !c.marked() || !Sealed(sealed) {
-			t.Errorf("%+v is not taken for sealed", c)
+			t.Errorf("%+v is not recognized as encrypted", c)
 		}
 	}
 }
 
-// Members hear of mentions by those who edit, and who leaves a room hears no more of it.
-func TestWhoHearsOfMentions(t *testing.T) {
-	s := newScene()
+// An edit adds a mention to an inbox and a recall removes it. Leaving ends the conversation.
+func TestMentionsFollowEditsAndRecalls(t *testing.T) {
+	s := newFixture()
 	id := ID{"acme", "ours"}
 	s.must(t, Command{ID: id, User: "alice", ClientMsgID: "0", Kind: Create, Access: Members})
 	for _, user := range []string{"bob", "carol"} {
 		s.must(t, Command{ID: id, User: user, ClientMsgID: "0", Kind: Join})
 	}
-	first := s.must(t, say(id, "alice", "1", "hello")).Seq
+	first := s.must(t, messageCommand(id, "alice", "1", "hello")).Seq
 	s.must(t, Command{ID: id, User: "alice", ClientMsgID: "2", Kind: Edit, Content: "hello bob", Detail: &Detail{Target: first, Mentions: []string{"bob"}}})
-	s.tell(t)
+	s.updateInboxes(t)
 	mentions := func(user string) int {
 		c, _ := ConversationOf(s.store, parseJSON, ID{"acme", InboxID(user)}, "ours")
 		return len(c.Mentions)
@@ -63,8 +63,8 @@ func TestWhoHearsOfMentions(t *testing.T) {
 	}
 	s.must(t, Command{ID: id, User: "alice", ClientMsgID: "3", Kind: Recall, Detail: &Detail{Target: first}})
 	s.must(t, Command{ID: id, User: "carol", ClientMsgID: "1", Kind: Leave})
-	s.tell(t)
+	s.updateInboxes(t)
 	if c, _ := ConversationOf(s.store, parseJSON, ID{"acme", InboxID("carol")}, "ours"); mentions("bob") != 0 || !c.Over() {
-		t.Errorf("bob has %d mentions of what was taken back, and carol %+v", mentions("bob"), c)
+		t.Errorf("bob has %d mentions after the recall, and carol has %+v", mentions("bob"), c)
 	}
 }

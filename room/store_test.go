@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// encodeJSON stands in for the protocol's encoding.
-// jsonEvent has the hash of what is gone as bytes, which need not be text, and so what is sealed.
+// jsonEvent stands in for the protocol's encoding. It holds the payload hash and encrypted content
+// as bytes, because they need not be UTF-8.
 type jsonEvent struct {
 	Event
 	Removed []byte `json:",omitempty"`
@@ -47,7 +47,7 @@ func parseJSON(b []byte) (Event, error) {
 	return e.Event, err
 }
 
-func say(id ID, user, clientMsgID, content string) Command {
+func messageCommand(id ID, user, clientMsgID, content string) Command {
 	return Command{ID: id, User: user, ClientMsgID: clientMsgID, Kind: Message, Content: content, Access: Open}
 }
 
@@ -55,7 +55,7 @@ func TestStateIsWrittenOncePerBatch(t *testing.T) {
 	s, m := newMemory(), NewMachine(Config{Encode: encodeJSON, Decode: parseJSON})
 	var batch [][]byte
 	for i := range 10 {
-		batch = append(batch, say(ID{"a", "r"}, "u", string(rune('a'+i)), "x").Append(nil))
+		batch = append(batch, messageCommand(ID{"a", "r"}, "u", string(rune('a'+i)), "x").Append(nil))
 	}
 	m.Apply(s, 1, batch)
 	if want := 10*2 + 1 + 1; s.sets != want {
@@ -77,7 +77,7 @@ func TestActiveRoomNeedsNoRead(t *testing.T) {
 	m := NewMachine(Config{Encode: encodeJSON, Decode: parseJSON})
 	s := &countingReads{memory: newMemory()}
 	for i := range 10 {
-		c := say(ID{"a", "r" + string(rune('0'+i%3))}, "u", string(rune('a'+i)), "x")
+		c := messageCommand(ID{"a", "r" + string(rune('0'+i%3))}, "u", string(rune('a'+i)), "x")
 		if i > 5 {
 			c.Kind = Action
 		}
@@ -87,11 +87,11 @@ func TestActiveRoomNeedsNoRead(t *testing.T) {
 		t.Errorf("%d reads, want %d: the state of each room, the placement, the epoch and the count once", s.gets, want)
 	}
 	if s.lasts != 1 {
-		t.Errorf("%d looks for rooms in transit, want one", s.lasts)
+		t.Errorf("%d lookups of rooms in transit, want one", s.lasts)
 	}
 }
 
-// Nobody looks twice whether somebody is a member.
+// A member's state is read from the store only once.
 func TestActiveMemberNeedsOneRead(t *testing.T) {
 	s, m := &countingReads{memory: newMemory()}, NewMachine(Config{Encode: encodeJSON, Decode: parseJSON})
 	id := ID{"a", "r"}
@@ -100,11 +100,11 @@ func TestActiveMemberNeedsOneRead(t *testing.T) {
 	var reads []int
 	for _, clientMsgID := range []string{"2", "3", "4"} {
 		s.gets = 0
-		m.Apply(s, 1, [][]byte{say(id, "u", clientMsgID, "x").Append(nil)})
+		m.Apply(s, 1, [][]byte{messageCommand(id, "u", clientMsgID, "x").Append(nil)})
 		reads = append(reads, s.gets)
 	}
 	if want := []int{1 + 1 + 1 + 1 + 1, 0, 0}; !slices.Equal(reads, want) {
-		t.Errorf("%v reads, want %v: the state, the placement, the epoch, the member and what was told once", reads, want)
+		t.Errorf("%v reads, want %v: the state, the placement, the epoch, the member and the backlog once", reads, want)
 	}
 }
 
@@ -129,7 +129,7 @@ func TestReadBounds(t *testing.T) {
 	for i, content := range []string{"1234567890", "12345", "1", "2", "3"} {
 		// Neighbours in the key order must never be seen.
 		for _, room := range []string{"r", "q", "r0", "ra"} {
-			m.Apply(s, 1, [][]byte{say(ID{"a", room}, "u", string(rune('a'+i)), content).Append(nil)})
+			m.Apply(s, 1, [][]byte{messageCommand(ID{"a", room}, "u", string(rune('a'+i)), content).Append(nil)})
 		}
 	}
 	for _, c := range []struct {
@@ -158,7 +158,7 @@ func TestListPages(t *testing.T) {
 	rooms := []string{"a", "a!", "aa", "b", "ä", "~fra/x"}
 	for _, app := range []string{"one", "on", "onee"} {
 		for _, room := range rooms {
-			m.Apply(s, 1, [][]byte{say(ID{app, room}, "u", "1", "").Append(nil)})
+			m.Apply(s, 1, [][]byte{messageCommand(ID{app, room}, "u", "1", "").Append(nil)})
 		}
 	}
 	var got []string
@@ -217,7 +217,7 @@ func TestListPages(t *testing.T) {
 		gone = append(gone, page...)
 	}
 	if !slices.Equal(gone, all) {
-		t.Errorf("gone are %v, want %v", gone, all)
+		t.Errorf("Gone = %v, want %v", gone, all)
 	}
 }
 
@@ -226,7 +226,7 @@ func TestCheckFindsDamage(t *testing.T) {
 	build := func() *memory {
 		s, m := newMemory(), NewMachine(Config{Encode: encodeJSON, Decode: parseJSON})
 		m.Apply(s, 1, [][]byte{
-			say(id, "u", "1", "x").Append(nil), say(id, "u", "2", "y").Append(nil),
+			messageCommand(id, "u", "1", "x").Append(nil), messageCommand(id, "u", "2", "y").Append(nil),
 			Command{ID: id, User: "u", ClientMsgID: "3", Kind: Join}.Append(nil),
 		})
 		return s
@@ -234,7 +234,7 @@ func TestCheckFindsDamage(t *testing.T) {
 	if err := Check(build(), id); err != nil {
 		t.Fatal(err)
 	}
-	for name, harm := range map[string]func(s *memory){
+	for name, damage := range map[string]func(s *memory){
 		"event lost":       func(s *memory) { s.Delete(appendEventKey(nil, id, 2)) },
 		"last event lost":  func(s *memory) { s.Delete(appendEventKey(nil, id, 3)) },
 		"event too many":   func(s *memory) { s.Set(appendEventKey(nil, id, 4), []byte{eventVersion}) },
@@ -256,7 +256,7 @@ func TestCheckFindsDamage(t *testing.T) {
 		"state lost":      func(s *memory) { s.Delete(appendKey(nil, tableState, id)) },
 	} {
 		s := build()
-		harm(s)
+		damage(s)
 		if err := Check(s, id); err == nil || !strings.HasPrefix(err.Error(), "a/r: ") {
 			t.Errorf("%s: found %v", name, err)
 		}
@@ -274,8 +274,8 @@ func applyOrStop(m *Machine, s Store, now int64, commands ...[]byte) (results []
 	return m.Apply(s, now, commands), nil
 }
 
-func TestNewerReleaseEndsTheHost(t *testing.T) {
-	good := say(ID{"a", "r"}, "u", "1", "x")
+func TestNewerFormatPanics(t *testing.T) {
+	good := messageCommand(ID{"a", "r"}, "u", "1", "x")
 	newerFormat := append([]byte{commandVersion + 1}, good.Append(nil)[1:]...)
 	newerKind, newerAccess := good, good
 	newerKind.Kind, newerAccess.Access = kinds, Inbox+1
@@ -300,18 +300,17 @@ func TestNewerReleaseEndsTheHost(t *testing.T) {
 	}
 }
 
-// TestTransitsBehindArrivals has rooms on their way here, which come before one that has left
-// and take no place from it.
-func TestTransitsBehindArrivals(t *testing.T) {
+// Incoming rooms that sort before a departed one do not use up the limit.
+func TestTransitsLimitIgnoresIncomingRooms(t *testing.T) {
 	s, m := newMemory(), NewMachine(Config{Encode: encodeJSON, Decode: parseJSON})
 	left := ID{"one", "z"}
-	m.Apply(s, 1, [][]byte{say(left, "u", "1", "").Append(nil), Command{ID: left, Kind: Depart, Group: 7}.Append(nil)})
+	m.Apply(s, 1, [][]byte{messageCommand(left, "u", "1", "").Append(nil), Command{ID: left, Kind: Depart, Group: 7}.Append(nil)})
 	for i := range 9 {
 		half := Part{ID: ID{"one", fmt.Sprint(i)}, Access: Open, Events: []Event{decodeJSON(t, Read(s, left, 0, 1, 1000)[0])}}
 		c, _ := half.Command()
 		m.Apply(s, 1, [][]byte{c.Append(nil)})
 	}
 	if rooms := Transits(s, 5); len(rooms) != 10 || rooms[0].To != 0 || rooms[9].To != 7 {
-		t.Errorf("in transit are %+v", rooms)
+		t.Errorf("Transits = %+v", rooms)
 	}
 }

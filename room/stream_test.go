@@ -72,7 +72,7 @@ func TestAttemptFencesStreamWriters(t *testing.T) {
 		r.must("bea", data)
 	}
 	r.expectOpen(seq)
-	sameAnew(t, r.store, r.id)
+	checkReplay(t, r.store, r.id)
 	late := streamEdit(seq, "new", Stream{State: StreamDone, Attempt: 1})
 	late.Within, r.n = 1, r.n+5000
 	r.must("bea", late) // the edit window does not apply
@@ -108,7 +108,7 @@ func TestEndBeyondEditLimit(t *testing.T) {
 	r.refused(CodeTooMany, "bea", streamEdit(seq, "", Stream{State: StreamOpen}))
 	r.must("bea", streamEdit(seq, "end", Stream{State: StreamDone}))
 	r.must("bea", Command{Kind: Recall, Detail: &Detail{Target: seq}})
-	sameAnew(t, r.store, r.id)
+	checkReplay(t, r.store, r.id)
 }
 
 func TestValidStreams(t *testing.T) {

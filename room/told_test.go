@@ -6,13 +6,14 @@ import (
 	"testing"
 )
 
-// told returns which inboxes hear of a room, which of them will go on doing so, and whom it alerts.
-func (s *scene) told(t *testing.T) (hear, kept, alerted []string) {
+// recipients delivers the pending updates. It returns their recipients, those whose update has Kept
+// set, and those who are alerted.
+func (s *fixture) recipients(t *testing.T) (updated, kept, alerted []string) {
 	t.Helper()
 	if o, some := OwedOf(s.store, Inboxes, s.id); some {
-		news, _ := tellAll(s.store, s.id, o.After)
+		news, _ := allUpdates(s.store, s.id, o.After)
 		for _, c := range news {
-			hear = append(hear, c.User)
+			updated = append(updated, c.User)
 			if c.Detail.Conversation.Kept {
 				kept = append(kept, c.User)
 			}
@@ -21,14 +22,14 @@ func (s *scene) told(t *testing.T) (hear, kept, alerted []string) {
 			}
 		}
 	}
-	s.tell(t)
-	return hear, kept, alerted
+	s.updateInboxes(t)
+	return updated, kept, alerted
 }
 
-// A room that becomes too large to tell all says so to everybody, and then nobody hears of what is said
-// there to all; one that becomes small again tells it.
-func TestGrowingRoomTells(t *testing.T) {
-	s := newScene()
+// A room that outgrows KeptMembers updates all inboxes once, and then none for plain messages.
+// Updates resume when it shrinks.
+func TestFanoutAcrossSizeThreshold(t *testing.T) {
+	s := newFixture()
 	s.must(t, Command{ID: s.id, User: "alice", ClientMsgID: "0", Kind: Create, Access: Members})
 	user := func(n int) string { return fmt.Sprintf("user%03d", n) }
 	for n := 1; n < KeptMembers; n++ {
@@ -48,25 +49,24 @@ func TestGrowingRoomTells(t *testing.T) {
 		c.ID, c.ClientMsgID = s.id, fmt.Sprint(s.now)
 		s.now++
 		s.must(t, c)
-		if hear, kept, alerted := s.told(t); len(hear) != step.hear || len(kept) != step.kept || len(alerted) != step.alerted {
-			t.Errorf("of %v by %s with %+v hear %d, %d of all, and %d are alerted", c.Kind, c.User, c.Detail, len(hear), len(kept), len(alerted))
+		if hear, kept, alerted := s.recipients(t); len(hear) != step.hear || len(kept) != step.kept || len(alerted) != step.alerted {
+			t.Errorf("%v by %s with %+v: %d recipients, %d with Kept, %d alerted", c.Kind, c.User, c.Detail, len(hear), len(kept), len(alerted))
 		}
 	}
 }
 
-// What is in a thread alerts only whom it names.
-func TestThreadsAlertWhomTheyName(t *testing.T) {
-	s := newScene()
+func TestThreadsAlertOnlyMentionedUsers(t *testing.T) {
+	s := newFixture()
 	s.must(t, Command{ID: s.id, User: "alice", ClientMsgID: "0", Kind: Create, Access: Members})
 	for _, user := range []string{"bob", "carol"} {
 		s.must(t, Command{ID: s.id, User: user, ClientMsgID: "0", Kind: Join})
 	}
-	root := s.must(t, say(s.id, "alice", "1", "a topic")).Seq
-	if _, _, alerted := s.told(t); !slices.Equal(alerted, []string{"bob", "carol"}) {
+	root := s.must(t, messageCommand(s.id, "alice", "1", "a topic")).Seq
+	if _, _, alerted := s.recipients(t); !slices.Equal(alerted, []string{"bob", "carol"}) {
 		t.Errorf("a message alerts %q", alerted)
 	}
 	s.must(t, Command{ID: s.id, User: "alice", ClientMsgID: "2", Kind: Message, Detail: &Detail{Thread: root, Mentions: []string{"carol"}}})
-	if hear, _, alerted := s.told(t); len(hear) != 3 || !slices.Equal(alerted, []string{"carol"}) {
-		t.Errorf("of one in a thread hear %q, and it alerts %q", hear, alerted)
+	if hear, _, alerted := s.recipients(t); len(hear) != 3 || !slices.Equal(alerted, []string{"carol"}) {
+		t.Errorf("a thread reply updates %q and alerts %q", hear, alerted)
 	}
 }

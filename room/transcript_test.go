@@ -15,7 +15,7 @@ import (
 	"golang.org/x/tools/txtar"
 )
 
-var update = flag.Bool("update", false, "write what happens into testdata")
+var update = flag.Bool("update", false, "rewrite the expected output")
 
 // TestTranscripts plays the commands in testdata/*.txtar, the lines that begin
 // with ">", and compares what happens with the lines below each.
@@ -23,7 +23,7 @@ func TestTranscripts(t *testing.T) {
 	eachTranscript(t, func(file string, archive *txtar.Archive) {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txtar"), func(t *testing.T) {
 			for i, f := range archive.Files {
-				got := newScene().play(t, string(f.Data))
+				got := newFixture().play(t, string(f.Data))
 				if got != string(f.Data) && !*update {
 					t.Errorf("%s has changed (see with -update and git diff); got:\n%s", f.Name, got)
 				}
@@ -53,38 +53,38 @@ func eachTranscript(t *testing.T, do func(file string, a *txtar.Archive)) {
 	}
 }
 
-// place is a group.
-type place struct {
+// testGroup is a group with one replica.
+type testGroup struct {
 	group   uint32
 	store   *memory
 	machine *Machine
 }
 
-func newPlace(group uint32) place {
-	return place{group, newMemory(), NewMachine(Config{Encode: encodeJSON, Decode: parseJSON, Group: group})}
+func newTestGroup(group uint32) testGroup {
+	return testGroup{group, newMemory(), NewMachine(Config{Encode: encodeJSON, Decode: parseJSON, Group: group})}
 }
 
-// scene is some groups, one of which the next commands go to, and what they are about.
-type scene struct {
-	place
-	places map[uint32]place
-	now    int64
-	id     ID
-	access Access
-	by     uint64 // the placement that sends carry
-	rank   Role
-	within uint32
-	sent   uint64
-	owes   bool
-	last   []byte                   // the last command, for retry
-	codes  map[Kind]map[string]bool // why commands were refused for what they say
+// fixture is a set of groups, with the current group, room and defaults for the next command.
+type fixture struct {
+	testGroup
+	groups    map[uint32]testGroup
+	now       int64
+	id        ID
+	access    Access
+	placement uint64 // the placement that sends carry
+	rank      Role
+	within    uint32
+	sent      uint64
+	owes      bool
+	last      []byte                   // the last command, for retry
+	codes     map[Kind]map[string]bool // the refusal codes seen, by kind
 }
 
-func newScene() *scene {
-	return &scene{place: newPlace(5), places: map[uint32]place{}, now: 1000, id: ID{"acme", "lobby"}, access: Open, codes: map[Kind]map[string]bool{}}
+func newFixture() *fixture {
+	return &fixture{testGroup: newTestGroup(5), groups: map[uint32]testGroup{}, now: 1000, id: ID{"acme", "lobby"}, access: Open, codes: map[Kind]map[string]bool{}}
 }
 
-func (s *scene) play(t *testing.T, script string) string {
+func (s *fixture) play(t *testing.T, script string) string {
 	var out strings.Builder
 	for line := range strings.Lines(script) {
 		line = strings.TrimSuffix(line, "\n")
@@ -120,45 +120,48 @@ func accessOf(name string) Access { return Access(max(0, slices.Index(accessName
 
 var kindOf = map[string]Kind{"msg": Message, "action": Action, "join": Join, "leave": Leave, "create": Create, "delete": Delete}
 
-// do runs one line of a transcript:
+// do runs one line of a transcript. ID is a client_msg_id. These lines set defaults for later ones:
 //
-//	at MS                       the log's time from now on
-//	room ROOM, app APP          where from now on
-//	access open|none            what sends carry from now on, as are
-//	rank ROLE, within SECONDS, owes true|false
-//	sent MS                     when what is sent was said in another system; 0 = here
+//	at MS                         the log's time
+//	room ROOM, app APP
+//	group GROUP                   initially 5
+//	access open|none, rank ROLE, within SECONDS, owes true|false
+//	sent MS                       Detail.Sent; 0 = not imported
+//	by PLACEMENT|exists|stay N    Command.Placement
+//
+// These apply commands:
+//
 //	msg|action|join|leave USER ID [TEXT…]
-//	delete USER ID              the room
-//	create USER ID ACCESS       ID of any command: client_msg_id
-//	edit, react, unreact, pin, unpin, reply, thread USER ID SEQ [TEXT…]
-//	recall, expire USER ID SEQ [UPTO]
-//	erase USER ID UPTO WHOM     what that user has said
-//	leaving USER [MS]           who is erased leaves, if they came before that time
-//	invite, kick, ban, unban USER ID WHOM
-//	mute USER ID WHOM [UNTIL], appoint USER ID WHOM ROLE, set USER ID NAME [VALUE]
-//	mention USER ID WHOM,… TEXT, about USER ID WHOM TEXT
-//	call USER ID ROLE TEXT      all who have it, call-in USER ID SEQ TEXT all members by an edit
-//	mark USER ROOM WHAT [VALUE] in the user's inbox; what was read is a seq, what is hidden SEQ-SEQ
-//	seen USER BY [MS]           in the user's inbox; presence USER shows all that is known there of it
-//	later USER ID MS ROOM TEXT  of which due shows those whose time has come
-//	tell                        inboxes what they are to hear, inbox USER [pinned] shows what one knows
-//	retry                       the last command again
-//	times N COMMAND             which has the number in place of #; shows what the last one did
-//	by PLACEMENT|exists|stay N  what sends carry from now on
-//	claim, elsewhere GROUP      by that placement
-//	renew EPOCH                 of the group
-//	group GROUP                 where commands go from now on, 5 at first
-//	adopt GROUP [MOST]          the events that are next, of another group
-//	depart GROUP, forget-here   of the room
-//	remove                      a part of the room, which takes nothing any more, or is deleted
-//	arrive GROUP [EPOCH]        with the state that it has left there
-//	deliver AFTER [HOOK SEQ]…   what webhooks have
-//	clear                       a part of what the group has of the app
-//	raw HEX                     any bytes
-//	chatter N                   so many messages
-//	history USER [AFTER BEFORE LIMIT [newest]], under SEQ USER
-//	read AFTER, state, epoch, rooms, members, transits, owed, forget
-func (s *scene) do(t *testing.T, line string) []string {
+//	create USER ID ACCESS, delete USER ID
+//	edit|react|unreact|pin|unpin|reply|thread USER ID SEQ [TEXT…]
+//	recall|expire USER ID SEQ [UPTO]
+//	erase USER ID UPTO SUBJECT    deletes the subject's messages
+//	erasing USER, leaving USER [MS]  the commands of Erasing and Leaving
+//	invite|kick|ban|unban USER ID SUBJECT
+//	mute USER ID SUBJECT [UNTIL], appoint USER ID SUBJECT ROLE, set USER ID NAME [VALUE]
+//	mention USER ID USER,… TEXT, about USER ID SUBJECT TEXT
+//	call USER ID ROLE TEXT        mentions a role
+//	call-in USER ID SEQ TEXT      an edit that mentions all members
+//	mark USER ROOM KEY [VALUE]    the value of read is a seq, and of hidden SEQ-SEQ
+//	seen USER VISIBILITY [MS]
+//	later USER ID MS ROOM TEXT    schedules a message
+//	tell                          delivers pending inbox updates
+//	retry                         repeats the last command
+//	times N COMMAND               replaces # with 1 to N, and prints the last result
+//	claim, elsewhere GROUP, renew EPOCH, depart GROUP
+//	adopt GROUP [LIMIT]           imports the next events from that group
+//	arrive GROUP [EPOCH]          with the room's final state in that group
+//	forget-here, remove, clear    one Forget, Remove or RemoveApp
+//	deliver AFTER [HOOK SEQ]…     advances the webhook backlog
+//	raw HEX                       any bytes
+//	chatter N                     sends N messages
+//
+// The line forget resets the machine's caches. These print state:
+//
+//	history USER [AFTER BEFORE LIMIT [newest]], under SEQ USER (a thread)
+//	inbox USER [pinned], presence USER, read AFTER
+//	state, epoch, rooms, members, transits, owed, due
+func (s *fixture) do(t *testing.T, line string) []string {
 	verb, rest, _ := strings.Cut(line, " ")
 	switch verb {
 	case "at":
@@ -170,7 +173,7 @@ func (s *scene) do(t *testing.T, line string) []string {
 	case "msg", "action", "join", "leave", "create", "delete":
 		w := strings.SplitN(rest, " ", 3)
 		w = append(w, make([]string, 3-len(w))...)
-		c := Command{ID: s.id, User: w[0], ClientMsgID: w[1], Content: w[2], Kind: kindOf[verb], Access: s.access, Placement: s.by}
+		c := Command{ID: s.id, User: w[0], ClientMsgID: w[1], Content: w[2], Kind: kindOf[verb], Access: s.access, Placement: s.placement}
 		if c.Kind == Create {
 			c.Access, c.Content = accessOf(w[2]), ""
 		}
@@ -184,29 +187,29 @@ func (s *scene) do(t *testing.T, line string) []string {
 	case "sent":
 		s.sent = number(rest)
 	case "expire", "erase", "edit", "recall", "react", "unreact", "pin", "unpin", "reply", "thread", "mention", "call", "call-in", "about", "invite", "kick", "ban", "unban", "mute", "appoint", "set":
-		return s.send(s.changing(verb, strings.SplitN(rest, " ", 4)))
+		return s.send(s.changeCommand(verb, strings.SplitN(rest, " ", 4)))
 	case "tell":
-		return s.tell(t)
+		return s.updateInboxes(t)
 	case "erasing":
 		return s.erasing(rest)
 	case "leaving":
 		return s.leaving(strings.Fields(rest))
 	case "later":
-		return s.send(later(s.id, strings.SplitN(rest, " ", 5)))
+		return s.send(scheduleCommand(s.id, strings.SplitN(rest, " ", 5)))
 	case "mark":
-		return s.send(s.marking(strings.SplitN(rest, " ", 4)))
+		return s.send(s.markCommand(strings.SplitN(rest, " ", 4)))
 	case "seen":
-		return s.send(s.seeing(strings.Fields(rest)))
+		return s.send(s.seenCommand(strings.Fields(rest)))
 	case "by":
-		s.by = placementOf(rest)
+		s.placement = placementOf(rest)
 	case "retry":
 		return s.apply()
 	case "times":
 		return s.times(t, rest)
 	case "group":
-		s.goTo(uint32(number(rest)))
+		s.switchGroup(uint32(number(rest)))
 	case "clear", "claim", "elsewhere", "renew", "adopt", "depart", "arrive", "forget-here", "remove", "deliver":
-		s.last = s.moving(t, verb, strings.Fields(rest)).Append(nil)
+		s.last = s.internalCommand(t, verb, strings.Fields(rest)).Append(nil)
 		return s.apply()
 	case "raw":
 		b, err := hex.DecodeString(strings.ReplaceAll(rest, " ", ""))
@@ -216,7 +219,7 @@ func (s *scene) do(t *testing.T, line string) []string {
 		s.last = b
 		return s.apply()
 	case "chatter":
-		s.chatter(rest)
+		s.sendMany(rest)
 	case "forget":
 		s.machine.Reset()
 	default:
@@ -225,13 +228,13 @@ func (s *scene) do(t *testing.T, line string) []string {
 	return nil
 }
 
-// goTo has what follows happen in another group.
-func (s *scene) goTo(group uint32) {
-	s.places[s.group] = s.place
-	if _, ok := s.places[group]; !ok {
-		s.places[group] = newPlace(group)
+// switchGroup directs later commands to another group.
+func (s *fixture) switchGroup(group uint32) {
+	s.groups[s.group] = s.testGroup
+	if _, ok := s.groups[group]; !ok {
+		s.groups[group] = newTestGroup(group)
 	}
-	s.place = s.places[group]
+	s.testGroup = s.groups[group]
 }
 
 func placementOf(text string) uint64 {
@@ -243,7 +246,7 @@ func placementOf(text string) uint64 {
 	return n
 }
 
-func (s *scene) times(t *testing.T, line string) (last []string) {
+func (s *fixture) times(t *testing.T, line string) (last []string) {
 	times, each, _ := strings.Cut(line, " ")
 	for n := range number(times) {
 		last = s.do(t, strings.ReplaceAll(each, "#", fmt.Sprint(n+1)))
@@ -251,7 +254,7 @@ func (s *scene) times(t *testing.T, line string) (last []string) {
 	return last
 }
 
-func (s *scene) send(c Command) []string {
+func (s *fixture) send(c Command) []string {
 	c.Rank, c.Within, c.Owed = s.rank, s.within, s.owes
 	if s.sent > 0 {
 		d := Detail{}
@@ -264,15 +267,15 @@ func (s *scene) send(c Command) []string {
 	return s.apply()
 }
 
-func (s *scene) chatter(n string) {
+func (s *fixture) sendMany(n string) {
 	messages, _ := strconv.Atoi(n)
 	for k := range messages {
-		s.machine.Apply(s.store, s.now, [][]byte{say(s.id, "bot", fmt.Sprint(k), "").Append(nil)})
+		s.machine.Apply(s.store, s.now, [][]byte{messageCommand(s.id, "bot", fmt.Sprint(k), "").Append(nil)})
 	}
 	s.machine.Take()
 }
 
-func (s *scene) apply() (out []string) {
+func (s *fixture) apply() (out []string) {
 	results, stop := applyOrStop(s.machine, s.store, s.now, s.last)
 	if stop != nil {
 		return []string{"stopped by " + stop.Error()}
@@ -296,7 +299,7 @@ func (s *scene) apply() (out []string) {
 		out = append(out, "renewed")
 	}
 	for _, id := range s.machine.Turned() {
-		out = append(out, fmt.Sprintf("%s comes or goes", id.Room))
+		out = append(out, fmt.Sprintf("%s arrives or departs", id.Room))
 	}
 	for _, p := range s.machine.Take() {
 		if p.Seq != r.Ack.Seq || p.ID != s.id && s.id.App == p.ID.App && s.id.Room == p.ID.Room {
@@ -306,7 +309,7 @@ func (s *scene) apply() (out []string) {
 	return out
 }
 
-func (s *scene) show(t *testing.T, verb, rest string) (out []string) {
+func (s *fixture) show(t *testing.T, verb, rest string) (out []string) {
 	switch verb {
 	case "read":
 		after, err := strconv.ParseUint(rest, 10, 64)
@@ -340,13 +343,13 @@ func (s *scene) show(t *testing.T, verb, rest string) (out []string) {
 			out = append(out, fmt.Sprintf("%s, head %d, %s", t.ID.Room, t.State.Head, to))
 		}
 	case "owed":
-		return owedWords(s.store)
+		return formatBacklogs(s.store)
 	case "epoch":
 		out = append(out, fmt.Sprintf("epoch %d", Epoch(s.store, s.id)))
 	case "members":
 		prefix := appendKey(nil, tableMember, s.id)
 		s.store.Scan(prefix, prefixEnd(prefix), func(key, value []byte) bool {
-			out = append(out, string(key[len(prefix):])+must(decodeStanding(value)).words())
+			out = append(out, string(key[len(prefix):])+must(decodeStanding(value)).summary())
 			return true
 		})
 	case "due":

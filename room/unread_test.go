@@ -10,33 +10,33 @@ import (
 	"testing"
 )
 
-// reader is somebody in a room as one sees them who has the events, and counts.
+// reader is a member in an unreadModel.
 type reader struct{ joined, read uint64 }
 
-// crowd is a room with its events, and who reads them.
-type crowd struct {
-	id      ID
-	said    []Event
-	count   []int               // how many messages there are to be read up to each event
-	own     map[string][]uint64 // which of them each user has said
-	calls   map[uint64]*Detail  // whom each message is for now, that was not taken back
-	called  map[string][]uint64 // which were for each user at some time; "" is everyone
-	deleted map[uint64]bool     // the events that a Recall has covered
-	readers map[string]*reader  // who is in it
-	left    map[string]bool     // who was, and is not
-	cut     uint64              // what was said up to this seq is not kept any more
+// unreadModel is a reference model that derives unread counts and mentions from a room's events.
+type unreadModel struct {
+	id            ID
+	events        []Event
+	count         []int               // the number of counted messages up to each seq
+	own           map[string][]uint64 // the counted messages of each user
+	mentionsBySeq map[uint64]*Detail  // the current mentions of each undeleted message
+	everMentioned map[string][]uint64 // by user; "" is everyone
+	deleted       map[uint64]bool     // the events that a Recall has covered
+	readers       map[string]*reader  // current members
+	left          map[string]bool     // former members
+	cut           uint64              // events up to this seq have expired
 }
 
-func newCrowd(room string) *crowd {
-	return &crowd{
-		id: ID{"acme", room}, count: []int{0}, own: map[string][]uint64{}, calls: map[uint64]*Detail{}, called: map[string][]uint64{},
+func newUnreadModel(room string) *unreadModel {
+	return &unreadModel{
+		id: ID{"acme", room}, count: []int{0}, own: map[string][]uint64{}, mentionsBySeq: map[uint64]*Detail{}, everMentioned: map[string][]uint64{},
 		readers: map[string]*reader{}, left: map[string]bool{}, deleted: map[uint64]bool{},
 	}
 }
 
-// hear takes the next event.
-func (k *crowd) hear(e Event) {
-	k.said, k.count = append(k.said, e), append(k.count, k.count[len(k.said)])
+// observe applies the next event.
+func (k *unreadModel) observe(e Event) {
+	k.events, k.count = append(k.events, e), append(k.count, k.count[len(k.events)])
 	switch e.Kind {
 	case Message, Action:
 		if e.Detail == nil || e.Detail.Thread == 0 && e.Detail.Sent == 0 {
@@ -44,16 +44,16 @@ func (k *crowd) hear(e Event) {
 			k.own[e.User] = append(k.own[e.User], e.Seq)
 		}
 		if !e.Detail.Imported() {
-			k.call(e.Seq, e.Detail)
+			k.recordMentions(e.Seq, e.Detail)
 		}
 	case Expire:
 		k.cut = min(e.Detail.Upto, e.Seq-1)
 	case Edit:
-		k.call(e.Detail.Target, e.Detail)
+		k.recordMentions(e.Detail.Target, e.Detail)
 	case Recall:
 		for seq := e.Detail.Target; seq <= max(e.Detail.Target, e.Detail.Upto); seq++ {
-			if e.Detail.Subject == "" || seq <= e.Seq && k.said[seq-1].User == e.Detail.Subject {
-				delete(k.calls, seq)
+			if e.Detail.Subject == "" || seq <= e.Seq && k.events[seq-1].User == e.Detail.Subject {
+				delete(k.mentionsBySeq, seq)
 				if seq < e.Seq && !e.Detail.erases() {
 					k.deleted[seq] = true
 				}
@@ -69,40 +69,40 @@ func (k *crowd) hear(e Event) {
 	}
 }
 
-func (k *crowd) leave(user string) {
+func (k *unreadModel) leave(user string) {
 	k.left[user] = k.readers[user] != nil || k.left[user]
 	delete(k.readers, user)
 }
 
-// call notes whom a message is for.
-func (k *crowd) call(seq uint64, d *Detail) {
-	k.calls[seq] = d
+// recordMentions sets the mentions of a message.
+func (k *unreadModel) recordMentions(seq uint64, d *Detail) {
+	k.mentionsBySeq[seq] = d
 	if d == nil {
 		return
 	}
 	for _, user := range d.Mentions {
-		k.called[user] = append(k.called[user], seq)
+		k.everMentioned[user] = append(k.everMentioned[user], seq)
 	}
 	if d.Everyone == Member {
-		k.called[""] = append(k.called[""], seq)
+		k.everMentioned[""] = append(k.everMentioned[""], seq)
 	}
 }
 
-// unread counts what a user has yet to read, and what of it is for them, and how much was and is not any more.
-func (k *crowd) unread(user string) (messages int, mentions []uint64, were int) {
+// unread returns a user's unread count, unread mentions, and number of withdrawn mentions.
+func (k *unreadModel) unread(user string) (messages int, mentions []uint64, were int) {
 	is := k.readers[user]
 	from := max(is.joined, is.read, k.cut)
-	messages = k.count[len(k.said)] - k.count[from] - len(after(k.own[user], from))
+	messages = k.count[len(k.events)] - k.count[from] - len(after(k.own[user], from))
 	for seq := range k.deleted {
-		if seq > from && k.count[seq] > k.count[seq-1] && k.said[seq-1].User != user {
+		if seq > from && k.count[seq] > k.count[seq-1] && k.events[seq-1].User != user {
 			messages--
 		}
 	}
-	called := slices.Concat(k.called[user], k.called[""])
+	called := slices.Concat(k.everMentioned[user], k.everMentioned[""])
 	slices.Sort(called)
 	for _, seq := range after(slices.Compact(called), from) {
-		switch d := k.calls[seq]; {
-		case k.said[seq-1].User == user:
+		switch d := k.mentionsBySeq[seq]; {
+		case k.events[seq-1].User == user:
 		case d != nil && (slices.Contains(d.Mentions, user) || d.Everyone == Member):
 			mentions = append(mentions, seq)
 		default:
@@ -113,10 +113,10 @@ func (k *crowd) unread(user string) (messages int, mentions []uint64, were int) 
 }
 
 // preview returns the last message outside threads that is neither deleted nor past its TTL.
-func (k *crowd) preview() uint64 {
-	now := k.said[len(k.said)-1].TS
-	for seq := uint64(len(k.said)); seq > k.cut; seq-- {
-		e := k.said[seq-1]
+func (k *unreadModel) preview() uint64 {
+	now := k.events[len(k.events)-1].TS
+	for seq := uint64(len(k.events)); seq > k.cut; seq-- {
+		e := k.events[seq-1]
 		d := cmp.Or(e.Detail, &Detail{})
 		if e.Kind.isMessage() && d.Thread == 0 && !k.deleted[seq] && (d.TTL == 0 || e.TS+int64(d.TTL)*1000 > now) {
 			return seq
@@ -125,17 +125,17 @@ func (k *crowd) preview() uint64 {
 	return 0
 }
 
-// keeps reports whether an inbox has the last of all mentions: it forgets what is before as many as it
-// keeps, and does not find it again if some of these are none any more.
-func keeps(has, all []uint64, were int) bool {
+// hasNewestMentions reports whether has is a long enough suffix of all. An inbox drops mentions
+// beyond MentionsKept, and does not recover them when newer ones are withdrawn.
+func hasNewestMentions(has, all []uint64, were int) bool {
 	least := min(len(all), MentionsKept-were)
 	return len(has) >= least && len(has) <= min(len(all), MentionsKept) && slices.Equal(has, all[len(all)-len(has):])
 }
 
-// gossip is a random command to a room with a few people.
-func (k *crowd) gossip(r *rand.Rand, n int) Command {
+// randomCommand returns a random command for a room with a few users.
+func (k *unreadModel) randomCommand(r *rand.Rand, n int) Command {
 	user := func() string { return fmt.Sprint("user", r.IntN(6)) }
-	c := lively(r, k.id, n, len(k.said))
+	c := randomChange(r, k.id, n, len(k.events))
 	c.User = user()
 	switch r.IntN(20) {
 	case 0, 1:
@@ -158,8 +158,8 @@ func (k *crowd) gossip(r *rand.Rand, n int) Command {
 	return c
 }
 
-// aside is what a user does in their inbox, or what is taken from there.
-func aside(r *rand.Rand, n int) Command {
+// randomInboxCommand schedules, recalls or erases something in a random inbox.
+func randomInboxCommand(r *rand.Rand, n int) Command {
 	user := fmt.Sprint("user", r.IntN(6))
 	c := Command{ID: ID{"acme", InboxID(user)}, User: user, ClientMsgID: fmt.Sprint("aside", n), Kind: Recall, Detail: &Detail{Target: uint64(1 + r.IntN(n+1))}}
 	switch r.IntN(3) {
@@ -171,18 +171,17 @@ func aside(r *rand.Rand, n int) Command {
 	return c
 }
 
-// Whatever happens in rooms and whenever their people read it, each inbox says how much there
-// is to be read as somebody counts it who has all events; also after restarts, and if it was
-// told things twice. All of these rooms are the same made anew of their events, whatever went.
+// Unread counts match the model under random activity, restarts and repeated updates, and a replay
+// rebuilds every room.
 func TestUnreadAgainstEvents(t *testing.T) {
 	for seed := range uint64(4) {
 		r := rand.New(rand.NewPCG(seed, 7))
 		u := newUnread(t, r, "room0", "room1", "room2")
 		for step := range 2000 {
 			k := u.rooms[r.IntN(len(u.rooms))]
-			u.live(k, k.gossip(r, step))
+			u.advance(k, k.randomCommand(r, step))
 			if r.IntN(10) == 0 {
-				u.machine.Apply(u.store, u.now, [][]byte{aside(r, step).Append(nil)})
+				u.machine.Apply(u.store, u.now, [][]byte{randomInboxCommand(r, step).Append(nil)})
 				u.machine.Take()
 			}
 			if r.IntN(40) == 0 {
@@ -190,7 +189,7 @@ func TestUnreadAgainstEvents(t *testing.T) {
 			}
 		}
 		for _, i := range List(u.store, "acme", "", 100) {
-			sameAnew(t, u.store, i.ID)
+			checkReplay(t, u.store, i.ID)
 		}
 		if u.unread < 1000 || u.mentions < 100 {
 			t.Errorf("seed %d: only %d messages and %d mentions were counted", seed, u.unread, u.mentions)
@@ -198,45 +197,44 @@ func TestUnreadAgainstEvents(t *testing.T) {
 	}
 }
 
-// unread is a group of rooms with their inboxes, beside those who count for themselves.
+// unread is a group with rooms, their inboxes and their models.
 type unread struct {
-	*scene
+	*fixture
 	t                *testing.T
 	r                *rand.Rand
-	rooms            []*crowd
+	rooms            []*unreadModel
 	step             int64
 	unread, mentions int
 }
 
 func newUnread(t *testing.T, r *rand.Rand, rooms ...string) *unread {
-	u := &unread{scene: newScene(), t: t, r: r}
+	u := &unread{fixture: newFixture(), t: t, r: r}
 	for _, name := range rooms {
 		u.add(name)
 	}
 	return u
 }
 
-func (u *unread) add(name string) *crowd {
-	k := newCrowd(name)
+func (u *unread) add(name string) *unreadModel {
+	k := newUnreadModel(name)
 	u.rooms = append(u.rooms, k)
-	u.live(k, Command{ID: k.id, User: "user0", ClientMsgID: "create", Kind: Create, Access: Members})
+	u.advance(k, Command{ID: k.id, User: "user0", ClientMsgID: "create", Kind: Create, Access: Members})
 	return k
 }
 
-// live has one more thing happen in a room, and now and then people read, leaders tell what they
-// may have told, and nodes start again.
-func (u *unread) live(k *crowd, c Command) {
+// advance applies c, and sometimes also marks messages as read, repeats updates or restarts.
+func (u *unread) advance(k *unreadModel, c Command) {
 	u.step++
 	u.now = u.step
-	u.does(k, c)
-	switch u.r.IntN(20 + len(k.said)/20) {
+	u.submit(k, c)
+	switch u.r.IntN(20 + len(k.events)/20) {
 	case 0:
-		u.tellAgain(u.t, u.r, k)
+		u.repeatUpdates(u.t, u.r, k)
 	case 1:
 		for _, user := range slices.Sorted(maps.Keys(k.readers)) {
-			if seq := uint64(len(k.said) - u.r.IntN(min(len(k.said), OwnKept))); u.r.IntN(3) == 0 {
+			if seq := uint64(len(k.events) - u.r.IntN(min(len(k.events), OwnKept))); u.r.IntN(3) == 0 {
 				k.readers[user].read = max(k.readers[user].read, seq)
-				u.machine.Apply(u.store, u.now, [][]byte{u.marking([]string{user, k.id.Room, MarkRead, fmt.Sprint(seq)}).Append(nil)})
+				u.machine.Apply(u.store, u.now, [][]byte{u.markCommand([]string{user, k.id.Room, MarkRead, fmt.Sprint(seq)}).Append(nil)})
 				u.machine.Take()
 			}
 		}
@@ -245,28 +243,28 @@ func (u *unread) live(k *crowd, c Command) {
 	}
 }
 
-// does has a room apply a command, and returns the event that came of it; none if it was refused.
-func (u *unread) does(k *crowd, c Command) (e Event) {
+// submit applies a command and returns its event, which is zero if the command was refused.
+func (u *unread) submit(k *unreadModel, c Command) (e Event) {
 	u.machine.Apply(u.store, u.now, [][]byte{c.Append(nil)})
 	for _, p := range u.machine.Take() {
 		e = decodeJSON(u.t, p.Data)
-		k.hear(e)
+		k.observe(e)
 	}
 	return e
 }
 
-// check compares all inboxes with who counts.
+// check compares all inboxes with the models.
 func (u *unread) check(seed uint64, step int) {
 	u.t.Helper()
-	u.tell(u.t)
+	u.updateInboxes(u.t)
 	for _, k := range u.rooms {
 		u.compare(u.store, parseJSON, k, fmt.Sprintf("seed %d step %d", seed, step))
 	}
 }
 
-// compare compares what a room is to all of its people with who counts. Where inboxes do not hear of
-// all they ask the room, as a node does for them.
-func (u *unread) compare(s Reader, decode func([]byte) (Event, error), k *crowd, at string) {
+// compare checks each member's inbox entry against the model. Like a node, it first refreshes the
+// entries that may be stale.
+func (u *unread) compare(s Reader, decode func([]byte) (Event, error), k *unreadModel, at string) {
 	u.t.Helper()
 	inboxes, asking := map[string]Conversation{}, map[string]Conversation{}
 	for user := range k.readers {
@@ -279,8 +277,8 @@ func (u *unread) compare(s Reader, decode func([]byte) (Event, error), k *crowd,
 	maps.Copy(inboxes, asking)
 	for user, c := range inboxes {
 		messages, called, were := k.unread(user)
-		if int(c.Unreads()) != messages || !keeps(c.Mentions, called, were) {
-			u.t.Fatalf("%s: %s has %d to read in %s and %v for them, and should have %d and %v", at, user, c.Unreads(), k.id.Room, c.Mentions, messages, called)
+		if int(c.Unreads()) != messages || !hasNewestMentions(c.Mentions, called, were) {
+			u.t.Fatalf("%s: %s has %d unread in %s and the mentions %v, want %d and %v", at, user, c.Unreads(), k.id.Room, c.Mentions, messages, called)
 		}
 		if last := k.preview(); c.Kept && c.Last.Seq != last {
 			u.t.Fatalf("%s: %s sees message %d as the last one in %s, and should see %d", at, user, c.Last.Seq, k.id.Room, last)
@@ -295,8 +293,8 @@ func (u *unread) compare(s Reader, decode func([]byte) (Event, error), k *crowd,
 	}
 }
 
-// look is Look for many users, for whom the room is read once. For some it is Look itself.
-func (u *unread) look(s Reader, decode func([]byte) (Event, error), k *crowd, inboxes map[string]Conversation) {
+// look is like Look for many users, but reads the room once. It checks a sample against Look.
+func (u *unread) look(s Reader, decode func([]byte) (Event, error), k *unreadModel, inboxes map[string]Conversation) {
 	u.t.Helper()
 	t, _ := newFanout(s, decode, k.id)
 	t.head = t.state.Head
@@ -319,14 +317,14 @@ func (u *unread) look(s Reader, decode func([]byte) (Event, error), k *crowd, in
 	}
 }
 
-// tellAgain tells inboxes what they may have heard, as a new leader does.
-func (s *scene) tellAgain(t *testing.T, r *rand.Rand, k *crowd) {
+// repeatUpdates delivers earlier updates again, as a new leader does.
+func (s *fixture) repeatUpdates(t *testing.T, r *rand.Rand, k *unreadModel) {
 	t.Helper()
-	told := uint64(len(k.said))
+	told := uint64(len(k.events))
 	if o, ok := OwedOf(s.store, Inboxes, k.id); ok {
 		told = o.After
 	}
-	news, _ := tellAll(s.store, k.id, told-uint64(r.IntN(min(int(told), 1000)+1)))
+	news, _ := allUpdates(s.store, k.id, told-uint64(r.IntN(min(int(told), 1000)+1)))
 	for _, c := range news {
 		if r := s.machine.Apply(s.store, s.now, [][]byte{c.Append(nil)})[0].(Result); r.Refusal != nil {
 			t.Fatal(r.Refusal)
