@@ -10,30 +10,32 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// An Account counts what the clients of one app use at a node, and holds them to what they may.
-// It is safe for concurrent use; nil is that of a peer for whom nothing counts.
+// An Account counts one app's usage on this node and enforces the app's send quota. It is safe for
+// concurrent use. A session with a nil Account is neither metered nor subject to a quota.
 type Account struct {
-	wanted, sends, deliveries, bytes atomic.Uint64
+	attempted, sends, deliveries, bytes atomic.Uint64
 
-	rate   atomic.Pointer[rate.Limiter] // of sends; nil = any
-	closed atomic.Pointer[wire.Error]   // why nothing may be sent now
+	rate   atomic.Pointer[rate.Limiter] // limits sends; nil means unlimited
+	closed atomic.Pointer[wire.Error]   // if set, sends are rejected with this error
 }
 
-// Used is what was counted.
+// Used holds an app's usage counters, as returned by Account.Take.
 type Used struct {
-	// Wanted are sends, Sends those of them that their rooms took.
+	// Wanted counts attempted sends. Sends counts those that succeeded, without duplicates.
 	Wanted, Sends uint64
-	// Deliveries are events written to clients, Bytes what these writes had, before TLS.
+	// Deliveries counts the events written to clients. Bytes is the size, before TLS, of those
+	// events and of replies.
 	Deliveries, Bytes uint64
 }
 
-// Take returns what was used since the last Take.
+// Take returns the usage since the previous call and resets the counters.
 func (a *Account) Take() Used {
-	return Used{a.wanted.Swap(0), a.sends.Swap(0), a.deliveries.Swap(0), a.bytes.Swap(0)}
+	return Used{a.attempted.Swap(0), a.sends.Swap(0), a.deliveries.Swap(0), a.bytes.Swap(0)}
 }
 
-// Bound sets how many sends the node takes in a second, and why it takes none at all; nil = it
-// does. Without a rate, which is 0 then, it takes any.
+// Bound limits the app to perSecond sends per second on this node; 0 means unlimited. If closed is
+// not nil, sends are rejected with that error, except for cleanup commands such as deleting a room
+// or removing a member.
 func (a *Account) Bound(perSecond float64, closed *wire.Error) {
 	a.closed.Store(closed)
 	is, burst := a.rate.Load(), max(1, int(perSecond))
@@ -48,59 +50,61 @@ func (a *Account) Bound(perSecond float64, closed *wire.Error) {
 	}
 }
 
-// quotaPause is the least time after which a client may try again: what its app may send in that
-// is not lost, and very many who try all the time would cost the others something.
-const quotaPause = 500 * time.Millisecond
+// quotaRetryDelay is the minimum retry delay for a send over the quota. The app loses no allowance
+// in that time, and many clients that retried constantly would slow other apps.
+const quotaRetryDelay = 500 * time.Millisecond
 
-// The names of quotas.
+// Quota names, as reported in the Quota field of a wire.Error.
 const (
 	QuotaSends       = "sends"
 	QuotaEgress      = "egress"
 	QuotaStored      = "stored"
 	QuotaConnections = "connections"
-	QuotaFiles       = "files"     // bytes in all
-	QuotaFileSize    = "file_size" // bytes of one
+	QuotaFiles       = "files"     // total bytes of all files
+	QuotaFileSize    = "file_size" // bytes of a single file
 	QuotaTokens      = "tokens"    // model tokens per UTC day
 )
 
-// admit counts a send, or says why the app may have none now. One that tidies is held to the rate alone.
-func (a *Account) admit(now time.Time, tidies bool) error {
+// admit counts an attempted send and returns an error if it exceeds the app's quota. Only the rate
+// limit applies to a cleanup command.
+func (a *Account) admit(now time.Time, cleanup bool) error {
 	if a == nil {
 		return nil
 	}
-	a.wanted.Add(1)
-	if closed := a.closed.Load(); closed != nil && !tidies {
+	a.attempted.Add(1)
+	if closed := a.closed.Load(); closed != nil && !cleanup {
 		return closed
 	}
 	if l := a.rate.Load(); l != nil {
-		if wait := spend(l, now); wait > 0 {
-			return OverQuota(wire.CodeRateLimited, QuotaSends, uint64(max(1, l.Limit())), "the app exceeds %v messages per second on this node, which is the node's share of the app's quota", l.Limit()).After(max(wait, quotaPause))
+		if wait := takeToken(l, now); wait > 0 {
+			return OverQuota(wire.CodeRateLimited, QuotaSends, uint64(max(1, l.Limit())), "the app exceeds %v messages per second on this node, which is the node's share of the app's quota", l.Limit()).After(max(wait, quotaRetryDelay))
 		}
 	}
 	return nil
 }
 
-// tidies reports whether a command is one that an app needs most when it is beyond its quota: to make
-// room, and to stop who has filled it.
-func tidies(c *room.Command) bool {
+// isCleanup reports whether c frees storage or stops an abusive user. An app needs such commands
+// most when it is over its quota.
+func isCleanup(c *room.Command) bool {
 	switch c.Kind {
 	case room.Delete, room.Recall, room.Kick:
 		return true
-	case room.Ban, room.Mute, room.Set: // these can be repeated for ever, so they are for servers
+	case room.Ban, room.Mute, room.Set: // endlessly repeatable, so exempt only for backends
 		return c.Rank == room.Owner && (c.Kind != room.Set || room.IsRule(c.Detail.Key))
 	}
 	return false
 }
 
-// OverQuota refuses what an app may not have.
+// OverQuota returns the error for a request that exceeds an app's quota. The error carries the
+// code, the quota's name and limit, and the formatted message.
 func OverQuota(code, quota string, limit uint64, format string, args ...any) *wire.Error {
 	e := wire.Errorf(code, format, args...)
 	e.Quota, e.Limit = quota, limit
 	return e
 }
 
-// took counts a send that has its event.
-func (a *Account) took() {
+// countCommitted counts a successful send.
+func (a *Account) countCommitted() {
 	if a != nil {
 		a.sends.Add(1)
 	}

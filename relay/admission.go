@@ -14,55 +14,55 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// AdmissionConfig bounds the sends of all clients of a node together. Zero
-// fields get the defaults of production.
+// AdmissionConfig limits the combined sends of all clients of a node. Zero fields get the
+// production defaults.
 type AdmissionConfig struct {
-	// InFlight bounds the unanswered sends (default 16,384). While more than half of it
-	// is used, an app may hold its share alone.
+	// InFlight limits the sends that await a response (default 16,384). While more than half of the
+	// limit is in use, each app is restricted to its fair share.
 	InFlight int
-	// RoomPerSecond and RoomBurst bound the rate of sends to one room (default
-	// 500 and 2,000); a negative rate is none. While more than half of the burst is
-	// spent, those who send share the rate equally.
+	// RoomPerSecond and RoomBurst limit the rate of sends to one room (default 500 and 2,000). A
+	// negative rate means unlimited. While more than half of the burst is used, the sending users
+	// share the rate equally.
 	RoomPerSecond float64
 	RoomBurst     int
 }
 
-// Admission decides on sends for all sessions of a node, after each session's
-// own limits. It is safe for concurrent use.
+// Admission is a node's admission control: it applies node-wide, per-app and per-room limits to
+// sends that have passed their session's own limits. It is safe for concurrent use.
 type Admission struct {
 	cfg AdmissionConfig
 
 	mu   sync.Mutex
-	open apps // the sends without an answer
+	open appBudget // in-flight sends
 	// admitted and refused count sends, the latter by code.
 	admitted uint64
 	refused  map[string]uint64
 	ended    Ended
 	acks     times.Counter
-	// Rates by room, in two generations: when young is full it becomes old,
-	// and a room that nobody sent to meanwhile starts with a whole burst again.
+	// Per-room limiters, in two generations. When young is full it replaces old, so a room that was
+	// idle for a whole generation starts again with a full burst.
 	young, old map[room.ID]*roomRate
-	last       time.Time // the newest time that a send was admitted or not
-	// traces bounds the traces that senders ask for, samples those that are given.
+	last       time.Time // time of the latest admission decision
+	// traces limits the traces that senders request, and samples those that the node adds.
 	traces, samples *rate.Limiter
 }
 
-// tracesPerSecond and tracesBurst bound the traced sends of a node: each is noted at every
-// node and for every client that it comes to.
+// tracesPerSecond and tracesBurst limit a node's traced sends. Each is recorded on every node and
+// for every client that it reaches.
 const (
 	tracesPerSecond = 10
 	tracesBurst     = 20
 )
 
-// Of messages without a trace a node gives one to the first ones, and then to one a second, so
-// that operators have some to look at when people say that it is slow.
+// A node traces a sample of the untraced messages, so that operators have traces to inspect when
+// users report delays.
 const (
 	samplesPerSecond = 1
 	samplesBurst     = 10
 )
 
-// trace returns the trace of a send: its own, or one if it may be a sample. There is none if there have
-// been too many: the send goes on without.
+// trace returns the trace ID for c: the sender's own or, if sample is set, possibly a new one. Over
+// the rate limit it returns "", and the send proceeds untraced.
 func (a *Admission) trace(c *room.Command, sample bool) string {
 	if c.Trace != "" {
 		if a.traces.Allow() {
@@ -78,40 +78,42 @@ func (a *Admission) trace(c *room.Command, sample bool) string {
 	return string(id)
 }
 
-// limitedRooms bounds a generation of rooms.
-const limitedRooms = 16 << 10
+// maxRateLimitedRooms is the size of one generation of per-room limiters.
+const maxRateLimitedRooms = 16 << 10
 
-// NewAdmission returns an Admission with nothing open.
+// NewAdmission returns an Admission that enforces the limits in cfg.
 func NewAdmission(cfg AdmissionConfig) *Admission {
 	cfg.InFlight = cmp.Or(cfg.InFlight, 16<<10)
 	cfg.RoomPerSecond = cmp.Or(cfg.RoomPerSecond, 500)
 	cfg.RoomBurst = cmp.Or(cfg.RoomBurst, 2000)
-	a := &Admission{cfg: cfg, traces: rate.NewLimiter(tracesPerSecond, tracesBurst), samples: rate.NewLimiter(samplesPerSecond, samplesBurst), young: make(map[room.ID]*roomRate), open: newApps(cfg.InFlight), refused: make(map[string]uint64)}
-	for _, code := range refusals {
+	a := &Admission{cfg: cfg, traces: rate.NewLimiter(tracesPerSecond, tracesBurst), samples: rate.NewLimiter(samplesPerSecond, samplesBurst), young: make(map[room.ID]*roomRate), open: newAppBudget(cfg.InFlight), refused: make(map[string]uint64)}
+	for _, code := range rejectionCodes {
 		a.refused[code] = 0
 	}
 	return a
 }
 
-// refusals are the codes by which sends are refused; others count as internal.
-var refusals = []string{
+// rejectionCodes are the error codes that have their own counter. Others count as internal.
+var rejectionCodes = []string{
 	wire.CodeRateLimited, wire.CodeOverloaded, wire.CodeOutOfOrder, wire.CodeBadRequest, wire.CodeTooLarge, wire.CodeTooMany, wire.CodeForbidden, wire.CodeInternal,
 }
 
 // AdmissionStats count the sends of a node's clients since it started.
 type AdmissionStats struct {
-	// Open are those without an answer now, of so many Apps.
+	// Open is the number of sends in flight now, and Apps the number of apps that they belong to.
 	Open, Apps int
-	// Admitted were passed on to their rooms' leaders; the others were refused with a code.
+	// Admitted counts the sends forwarded to their rooms' leaders. Refused counts the others, by
+	// error code.
 	Admitted uint64
 	Refused  map[string]uint64
-	// Ended are those of the admitted ones that have their answer, Acks how long the acked ones took.
+	// Ended counts the admitted sends that have completed. Acks is the latency histogram of the
+	// acknowledged ones.
 	Ended Ended
 	Acks  times.Times
 }
 
-// Ended counts sends by how they ended: with an ack; by a rule of their room or their app; or on their
-// way, so that they have to be sent again.
+// Ended counts completed sends by outcome. Acked sends succeeded, Refused sends were rejected by a
+// rule of their room or app, and Failed sends met a transient error and must be resent.
 type Ended struct{ Acked, Refused, Failed uint64 }
 
 func (e *Ended) count(err error) {
@@ -125,7 +127,7 @@ func (e *Ended) count(err error) {
 	}
 }
 
-// Stats returns the counts of now.
+// Stats returns a snapshot of the send counters.
 func (a *Admission) Stats() AdmissionStats {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -135,7 +137,7 @@ func (a *Admission) Stats() AdmissionStats {
 // refuse counts a send that was not admitted.
 func (a *Admission) refuse(err error) {
 	if a == nil {
-		return // of a node, which sends nothing
+		return // a node's session has no Admission
 	}
 	code := wire.AsError(err).Code
 	a.mu.Lock()
@@ -146,21 +148,21 @@ func (a *Admission) refuse(err error) {
 	a.refused[code]++
 }
 
-// admit counts a user's send to a room, or says why not.
+// admit counts a user's send to a room as in flight, or returns the limit that it exceeds.
 func (a *Admission) admit(id room.ID, user string, now time.Time) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	// Of two who looked at the clock and then waited for the lock the later may be first;
-	// a limiter that goes back gives the time between out twice.
+	// Callers read the clock before they get the lock, so times can arrive out of order. A limiter
+	// whose time goes backwards would grant the same interval twice.
 	if now.Before(a.last) {
 		now = a.last
 	}
 	a.last = now
 	if a.open.full() {
-		return wire.Errorf(wire.CodeOverloaded, "too many sends in progress on this node: %d", a.open.held).After(overloadPause)
+		return wire.Errorf(wire.CodeOverloaded, "too many sends in progress on this node: %d", a.open.held).After(overloadRetryDelay)
 	}
 	if a.open.over(id.App) {
-		return wire.Errorf(wire.CodeOverloaded, "your app has %d sends in progress on this node, which is the limit for one app", a.open.by[id.App]).After(overloadPause)
+		return wire.Errorf(wire.CodeOverloaded, "your app has %d sends in progress on this node, which is the limit for one app", a.open.by[id.App]).After(overloadRetryDelay)
 	}
 	if a.cfg.RoomPerSecond > 0 {
 		if err := a.rate(id).admit(id, user, now); err != nil {
@@ -172,11 +174,11 @@ func (a *Admission) admit(id room.ID, user string, now time.Time) error {
 	return nil
 }
 
-// Admit counts a send that comes from no session, and of an account, or says why not. settle is to be
-// called with its end.
-func (a *Admission) Admit(of *Account, id room.ID, user string) (settle func(error), err error) {
+// Admit applies the account's quota and the node's limits to a send that does not come from a
+// session. If it returns no error, the caller must call settle once with the send's result.
+func (a *Admission) Admit(account *Account, id room.ID, user string) (settle func(error), err error) {
 	now := time.Now()
-	if err = of.admit(now, false); err == nil {
+	if err = account.admit(now, false); err == nil {
 		err = a.admit(id, user, now)
 	}
 	if err != nil {
@@ -185,14 +187,14 @@ func (a *Admission) Admit(of *Account, id room.ID, user string) (settle func(err
 	}
 	return func(err error) {
 		if err == nil {
-			of.took()
+			account.countCommitted()
 		}
-		a.settle(id.App, now, err)
+		a.complete(id.App, now, err)
 	}, nil
 }
 
-// settle is called when a send of an app that was admitted at a time has its answer.
-func (a *Admission) settle(app string, at time.Time, err error) {
+// complete records the result of a send that was admitted at the given time.
+func (a *Admission) complete(app string, at time.Time, err error) {
 	if err == nil {
 		a.acks.Add(time.Since(at))
 	}
@@ -210,16 +212,16 @@ func (a *Admission) rate(id room.ID) *roomRate {
 	if l == nil {
 		l = &roomRate{all: rate.NewLimiter(rate.Limit(a.cfg.RoomPerSecond), a.cfg.RoomBurst)}
 	}
-	if len(a.young) >= limitedRooms {
+	if len(a.young) >= maxRateLimitedRooms {
 		a.young, a.old = make(map[room.ID]*roomRate), a.young
 	}
 	a.young[id] = l
 	return l
 }
 
-// spend takes one event from l, or returns how long to wait for one.
-func spend(l *rate.Limiter, now time.Time) time.Duration {
-	if l.AllowN(now, 1) { // a reservation would be garbage
+// takeToken takes one token from l and returns 0, or returns how long to wait for one.
+func takeToken(l *rate.Limiter, now time.Time) time.Duration {
+	if l.AllowN(now, 1) { // avoids allocating a reservation
 		return 0
 	}
 	r := l.ReserveN(now, 1)
@@ -227,5 +229,5 @@ func spend(l *rate.Limiter, now time.Time) time.Duration {
 	return max(time.Nanosecond, r.DelayFrom(now))
 }
 
-// overloadPause is the retry_after of a send for which there is no room.
-const overloadPause = 50 * time.Millisecond
+// overloadRetryDelay is the retry_after of a request that exceeds an in-flight limit.
+const overloadRetryDelay = 50 * time.Millisecond

@@ -10,14 +10,14 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// An admission whose sends are answered in the order of their coming.
-type answered struct {
+// fifoAdmission is an Admission whose sends complete in arrival order.
+type fifoAdmission struct {
 	*Admission
 	waiting []string // the apps
 }
 
 // send sends n messages of an app, and returns how many are admitted.
-func (a *answered) send(t *testing.T, app string, n int) (in int) {
+func (a *fifoAdmission) send(t *testing.T, app string, n int) (in int) {
 	t.Helper()
 	for range n {
 		switch err := a.admit(room.ID{App: app, Room: "r"}, "u", time.Now()); {
@@ -34,14 +34,14 @@ func (a *answered) send(t *testing.T, app string, n int) (in int) {
 }
 
 // answer answers the n oldest sends.
-func (a *answered) answer(n int) {
+func (a *fifoAdmission) answer(n int) {
 	for _, app := range a.waiting[:n] {
-		a.settle(app, time.Now(), nil)
+		a.complete(app, time.Now(), nil)
 	}
 	a.waiting = a.waiting[n:]
 }
 
-// Each step is sends of an app, and how many of them are admitted; or answers.
+// Each step either sends for an app and expects n admissions, or completes n sends.
 func TestAppsHaveShares(t *testing.T) {
 	type step struct {
 		app      string
@@ -53,12 +53,12 @@ func TestAppsHaveShares(t *testing.T) {
 	}{
 		{"one alone leaves a quarter", []step{{"a", 200, 75}, {"", 0, 30}, {"a", 200, 30}}},
 		{"below half nobody is held back", []step{{"a", 40, 40}, {"b", 11, 11}, {"a", 1, 0}}},
-		{"those who come have room", []step{{"a", 200, 75}, {"b", 10, 10}, {"c", 10, 10}, {"d", 10, 5}}},
-		{"a share is what all get", []step{{"a", 75, 75}, {"b", 100, 25}, {"", 0, 50}, {"b", 100, 12}, {"a", 100, 12}, {"b", 1, 0}}},
+		{"later apps have capacity", []step{{"a", 200, 75}, {"b", 10, 10}, {"c", 10, 10}, {"d", 10, 5}}},
+		{"shares are equal", []step{{"a", 75, 75}, {"b", 100, 25}, {"", 0, 50}, {"b", 100, 12}, {"a", 100, 12}, {"b", 1, 0}}},
 		{"more apps, smaller shares", []step{{"a", 100, 75}, {"b", 20, 20}, {"", 0, 75}, {"c", 100, 37}, {"d", 100, 25}, {"b", 10, 5}, {"e", 30, 13}}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			a := &answered{Admission: NewAdmission(AdmissionConfig{InFlight: 100, RoomPerSecond: -1})}
+			a := &fifoAdmission{Admission: NewAdmission(AdmissionConfig{InFlight: 100, RoomPerSecond: -1})}
 			for i, s := range test.steps {
 				if s.app == "" {
 					a.answer(s.n)
@@ -74,14 +74,14 @@ func TestAppsHaveShares(t *testing.T) {
 	}
 }
 
-// A send that its room refuses has its answer; one that finds no leader has to be sent again.
-func TestSendsEnd(t *testing.T) {
+// A send rejected by its room counts as refused, and one without a leader as failed.
+func TestSendOutcomesAreCounted(t *testing.T) {
 	a := NewAdmission(AdmissionConfig{})
 	for _, err := range []error{nil, nil, wire.Errorf(wire.CodeNotMember, ""), wire.Errorf(wire.CodeNotLeader, ""), wire.Errorf(wire.CodeUnavailable, "")} {
 		if err := a.admit(room.ID{App: "a", Room: "r"}, "u", time.Now()); err != nil {
 			t.Fatal(err)
 		}
-		a.settle("a", time.Now().Add(-time.Second), err)
+		a.complete("a", time.Now().Add(-time.Second), err)
 	}
 	s := a.Stats()
 	if s.Ended != (Ended{Acked: 2, Refused: 1, Failed: 2}) || s.Acks.Sum < 2*time.Second || s.Acks.Sum > 3*time.Second {
@@ -89,10 +89,10 @@ func TestSendsEnd(t *testing.T) {
 	}
 }
 
-// An app that floods a node keeps none of another's sends out, whoever came first.
+// An app that floods a node blocks none of another app's sends, whichever starts first.
 func TestFloodOfOneApp(t *testing.T) {
 	for _, first := range []string{"flood", "calm"} {
-		a := &answered{Admission: NewAdmission(AdmissionConfig{InFlight: 1024, RoomPerSecond: -1})}
+		a := &fifoAdmission{Admission: NewAdmission(AdmissionConfig{InFlight: 1024, RoomPerSecond: -1})}
 		if first == "flood" {
 			a.send(t, "flood", 10_000)
 		}
@@ -111,7 +111,7 @@ func TestFloodOfOneApp(t *testing.T) {
 
 // Apps without open sends are not remembered.
 func TestAppsAreForgotten(t *testing.T) {
-	a := &answered{Admission: NewAdmission(AdmissionConfig{InFlight: 100, RoomPerSecond: -1})}
+	a := &fifoAdmission{Admission: NewAdmission(AdmissionConfig{InFlight: 100, RoomPerSecond: -1})}
 	for i := range 1000 {
 		a.send(t, fmt.Sprint(i), 1)
 		a.answer(len(a.waiting) - min(50, len(a.waiting)))

@@ -9,111 +9,110 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// flush tells others what is new in a room.
-func (x *Signals) flush(g *gathering, now time.Time) {
+// flush sends a subject's changes to the parent node, child nodes and local listeners.
+func (x *Signals) flush(g *subjectState, now time.Time) {
 	g.flushed, g.lagging = now, false
-	g.crowd.tick(now)
-	maps.DeleteFunc(g.children, func(_ string, c *child) bool { return now.Sub(c.heard) >= g.crowd.lease.forget })
+	g.state.tick(now)
+	maps.DeleteFunc(g.children, func(_ string, c *child) bool { return now.Sub(c.receivedAt) >= g.state.lease.ttl })
 	g.gone = g.over && g.idle()
-	x.tellParent(g, now)
-	x.look(g, now)
+	x.sendToParent(g, now)
+	x.scheduleLookup(g, now)
 	x.scheduleChecks(g, now)
 	for node, c := range g.children {
-		shares, upto, counts := g.crowd.news(node, false, c.told, now)
-		talks := g.crowd.talk.tell(node, false)
+		shares, upto, counts := g.state.changesSince(node, false, c.sentVersion, now)
+		talks := g.state.batch.forPeer(node, false)
 		if len(shares)+len(talks) == 0 && c.seen == g.seen {
 			continue
 		}
 		f := g.aggregate(shares, talks)
 		f.GetAggregate().Seen = g.seen
-		if is := g.class(len(talks) > 0, counts); c.session.replies.Len() > is.below(aggregatesBelow) {
+		if is := g.class(len(talks) > 0, counts); c.session.replies.Len() > is.backlogLimit(maxAggregateBacklog) {
 			x.slow(g, is)
 			continue
 		}
 		c.session.reply(f)
-		c.told, c.seen = upto, g.seen
+		c.sentVersion, c.seen = upto, g.seen
 		x.sent(g, node)
-		g.lagging = g.lagging || upto < g.crowd.version
+		g.lagging = g.lagging || upto < g.state.version
 	}
-	x.tellListeners(g, now)
-	if g.telling != nil {
-		g.telling.bytes = g.crowd.talk.bytes // until all are told
+	x.notifyListeners(g, now)
+	if g.broadcast != nil {
+		g.broadcast.bytes = g.state.batch.bytes // released when the broadcast ends
 	} else {
-		x.talking.add(g.about.App, -g.crowd.talk.bytes)
+		x.liveBytes.add(g.about.App, -g.state.batch.bytes)
 	}
-	g.crowd.talk.over(now)
+	g.state.batch.reset(now)
 }
 
-// tellParent tells the parent what is new, and from time to time that this node is
-// there and wants to hear of others.
-func (x *Signals) tellParent(g *gathering, now time.Time) {
+// sendToParent sends changes to the parent node. Without changes it sends a periodic empty
+// aggregate, which keeps this node registered as a child.
+func (x *Signals) sendToParent(g *subjectState, now time.Time) {
 	parent := x.cfg.Parent(g.about)
 	if parent != g.parent {
 		if g.parent != "" {
 			last := g.aggregate(nil, nil)
 			last.GetAggregate().Over = true
-			if x.cfg.Send(g.parent, last, aggregatesBelow) {
+			if x.cfg.Send(g.parent, last, maxAggregateBacklog) {
 				x.sent(g, g.parent)
 			}
 		}
-		g.parent, g.told, g.toldAt = parent, 0, time.Time{}
+		g.parent, g.sentVersion, g.sentAt = parent, 0, time.Time{}
 	}
-	said, over := g.over, g.idle()
+	wasOver, over := g.over, g.idle()
 	g.over = over
-	if parent == "" || over && (said || g.toldAt.IsZero()) {
+	if parent == "" || over && (wasOver || g.sentAt.IsZero()) {
 		return
 	}
-	shares, upto, counts := g.crowd.news(parent, true, g.told, now)
-	talks := g.crowd.talk.tell(parent, true)
-	if len(shares)+len(talks) == 0 && !over && now.Sub(g.toldAt) < g.crowd.lease.renew {
-		g.told = upto
+	shares, upto, counts := g.state.changesSince(parent, true, g.sentVersion, now)
+	talks := g.state.batch.forPeer(parent, true)
+	if len(shares)+len(talks) == 0 && !over && now.Sub(g.sentAt) < g.state.lease.renew {
+		g.sentVersion = upto
 		return
 	}
 	f := g.aggregate(shares, talks)
 	f.GetAggregate().Over = over
 	is := g.class(len(talks) > 0, counts)
-	if !x.cfg.Send(parent, f, is.below(aggregatesBelow)) {
+	if !x.cfg.Send(parent, f, is.backlogLimit(maxAggregateBacklog)) {
 		x.slow(g, is)
 		return
 	}
-	g.told, g.toldAt = upto, now
+	g.sentVersion, g.sentAt = upto, now
 	x.sent(g, parent)
-	g.lagging = g.lagging || upto < g.crowd.version
+	g.lagging = g.lagging || upto < g.state.version
 }
 
-func (x *Signals) sent(g *gathering, node string) {
+func (x *Signals) sent(g *subjectState, node string) {
 	x.stats.Aggregates++
 	x.cfg.Sent(node, g.about)
 }
 
-func (x *Signals) slow(g *gathering, is class) {
+func (x *Signals) slow(g *subjectState, is class) {
 	x.drop(is, dropSlow)
 	g.lagging = true
 }
 
-// class is that of what is told of a subject: with lines, or with counts that are new.
-func (g *gathering) class(lines, counts bool) class {
+// class returns the class of an update, given whether it has ephemeral messages or new counts.
+func (g *subjectState) class(lines, counts bool) class {
 	switch {
 	case g.about.User != "":
-		return ofPresence
+		return classPresence
 	case lines:
-		return ofLive
+		return classLive
 	case counts:
-		return ofOccupancy
+		return classOccupancy
 	}
-	return ofTyping
+	return classTyping
 }
 
-func (g *gathering) aggregate(shares []*wire.Share, talks []*wire.Talk) *wire.Frame {
+func (g *subjectState) aggregate(shares []*wire.Share, talks []*wire.Talk) *wire.Frame {
 	return &wire.Frame{Body: &wire.Frame_Aggregate{Aggregate: &wire.Aggregate{
 		App: g.about.App, Room: g.about.Room, User: g.about.User, Shares: shares, Talks: talks,
 	}}}
 }
 
-// next is when a room that was just flushed is to be flushed again; zero = it has no
-// signals any more.
-func (g *gathering) next(now time.Time) time.Time {
-	at, turn := now.Add(g.crowd.lease.renew), now.Add(wire.AggregateEvery)
+// next returns the time of the subject's next flush, or zero if the subject can be removed.
+func (g *subjectState) next(now time.Time) time.Time {
+	at, turn := now.Add(g.state.lease.renew), now.Add(wire.AggregateEvery)
 	sooner := func(t time.Time) {
 		if t.Before(at) {
 			at = t
@@ -123,19 +122,19 @@ func (g *gathering) next(now time.Time) time.Time {
 	case g.gone:
 		return time.Time{}
 	case g.idle():
-		return turn // for whoever comes back at once
+		return turn // keep it briefly, in case a client returns
 	}
-	if next := g.crowd.next(); !next.IsZero() {
+	if next := g.state.next(); !next.IsZero() {
 		sooner(next)
 	}
 	if g.parent != "" {
-		sooner(g.toldAt.Add(g.crowd.lease.renew))
+		sooner(g.sentAt.Add(g.state.lease.renew))
 	}
 	if len(g.view.typing) > 0 {
 		sooner(g.viewAt.Add(roomLease.renew))
 	}
 	if g.lagging {
-		sooner(now.Add(renewalsWait))
+		sooner(now.Add(renewalDelay))
 	}
 	if at.Before(turn) {
 		return turn
@@ -143,15 +142,15 @@ func (g *gathering) next(now time.Time) time.Time {
 	return at
 }
 
-// idle: nobody says or wants anything here.
-func (g *gathering) idle() bool {
-	return g.crowd.idle() && len(g.children) == 0 && len(g.audience) == 0 && !g.looking && !g.checking
+// idle reports whether the subject has no local state, children, listeners or pending work.
+func (g *subjectState) idle() bool {
+	return g.state.idle() && len(g.children) == 0 && len(g.audience) == 0 && !g.lookingUp && !g.checking
 }
 
-// proper holds what nodes say to its bounds.
-func proper(a *wire.Aggregate) bool {
+// validAggregate reports whether another node's aggregate is well formed and within the limits.
+func validAggregate(a *wire.Aggregate) bool {
 	for _, s := range a.Shares {
-		if !properNode(s.Node) || len(s.Typing) > wire.TypingNames {
+		if !validNodeName(s.Node) || len(s.Typing) > wire.TypingNames {
 			return false
 		}
 		for _, name := range s.Typing {
@@ -160,22 +159,22 @@ func proper(a *wire.Aggregate) bool {
 			}
 		}
 	}
-	if len(a.Talks) > 0 && a.Room == "" || len(a.Talks) > aggregateShares {
+	if len(a.Talks) > 0 && a.Room == "" || len(a.Talks) > maxAggregateShares {
 		return false
 	}
 	lines, size := 0, 0
 	for _, t := range a.Talks {
-		if !properNode(t.Node) || t.Upto <= t.After || uint64(len(t.Lines)) > t.Upto-t.After {
+		if !validNodeName(t.Node) || t.Upto <= t.After || uint64(len(t.Lines)) > t.Upto-t.After {
 			return false
 		}
 		for _, l := range t.Lines {
-			lines, size = lines+1, size+line{Line: l}.size()
-			if lines > talkLines || l.User == "" || len(l.User) > room.NameBytes || !utf8.ValidString(l.User) || l.Content == "" && l.ReadSeq == 0 || wire.CheckLine(l.Content) != nil {
+			lines, size = lines+1, size+liveMessage{Line: l}.size()
+			if lines > maxBatchMessages || l.User == "" || len(l.User) > room.NameBytes || !utf8.ValidString(l.User) || l.Content == "" && l.ReadSeq == 0 || wire.CheckLine(l.Content) != nil {
 				return false
 			}
 		}
 	}
-	return size <= talkBytes
+	return size <= maxBatchBytes
 }
 
-func properNode(name string) bool { return name != "" && len(name) <= room.NameBytes }
+func validNodeName(name string) bool { return name != "" && len(name) <= room.NameBytes }

@@ -1,23 +1,23 @@
 package relay
 
-// apps is what those of a node hold of something that is for all of them. While more than
-// half of it is held, an app may hold its share alone: three quarters of it in equal parts for
-// those that hold some. The last quarter is for apps that come then.
-type apps struct {
+// An appBudget divides a node-wide resource among apps. While more than half is in use, the apps
+// that hold some are limited to equal shares of three quarters of it. The last quarter is reserved
+// for apps that arrive later.
+type appBudget struct {
 	max, held int
 	by        map[string]int // by app; without zeros
 }
 
-func newApps(max int) apps { return apps{max: max, by: map[string]int{}} }
+func newAppBudget(max int) appBudget { return appBudget{max: max, by: map[string]int{}} }
 
-// full: nobody gets any more.
-func (a *apps) full() bool { return a.held >= a.max }
+// full reports whether the whole budget is in use.
+func (a *appBudget) full() bool { return a.held >= a.max }
 
-// over: the app gets no more.
-func (a *apps) over(app string) bool { return a.by[app] >= a.share(app) }
+// over reports whether the app has used up its share.
+func (a *appBudget) over(app string) bool { return a.by[app] >= a.share(app) }
 
 // share is how much an app may hold now.
-func (a *apps) share(app string) int {
+func (a *appBudget) share(app string) int {
 	if a.held <= a.max/2 {
 		return a.max
 	}
@@ -28,14 +28,14 @@ func (a *apps) share(app string) int {
 	return max(1, (a.max-a.max/4)/n)
 }
 
-// left is how much more the app gets; less than zero if its share has become smaller.
-func (a *apps) left(app string) int { return min(a.max-a.held, a.share(app)-a.by[app]) }
+// left returns how much more the app may take. It is negative if the app's share has shrunk.
+func (a *appBudget) left(app string) int { return min(a.max-a.held, a.share(app)-a.by[app]) }
 
-func (a *apps) take(app string)    { a.add(app, 1) }
-func (a *apps) release(app string) { a.add(app, -1) }
+func (a *appBudget) take(app string)    { a.add(app, 1) }
+func (a *appBudget) release(app string) { a.add(app, -1) }
 
 // add changes what the app holds by n.
-func (a *apps) add(app string, n int) {
+func (a *appBudget) add(app string, n int) {
 	a.held += n
 	if a.by[app] += n; a.by[app] == 0 {
 		delete(a.by, app)

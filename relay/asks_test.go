@@ -15,15 +15,14 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// fullPages answers with pages as long as they may be.
+// fullPages is a backend that returns pages of the maximum size.
 type fullPages struct{ backend }
 
 func (b *fullPages) History(_ context.Context, _ Peer, _ room.ID, _ *wire.History, max int) (*wire.Page, error) {
 	return &wire.Page{Events: []*wire.Event{{Seq: 1, Content: string(make([]byte, max-200))}}}, nil
 }
 
-// A client asks for as many pages as it may at once, more than may wait for it, and reads
-// them all: its session goes on.
+// A session survives concurrent history pages that exceed UnsentBytes, if the client reads them.
 func TestManyPagesAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, hub := newStore()
@@ -36,7 +35,7 @@ func TestManyPagesAtOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range 16 {
-			if f := p.hear(); f.GetPage() == nil {
+			if f := p.recv(); f.GetPage() == nil {
 				t.Fatalf("answered with %v", f)
 			}
 		}
@@ -51,7 +50,7 @@ func TestUnfollowRightBehindFollow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, hub := newStore()
 		s.apply(theRoom, 10)
-		x := signalled(t)
+		x := startSignals(t)
 		p := start(t, SessionConfig{Peer: Peer{App: "demo", User: "u"}, Hub: hub, Backend: new(backend), Signals: x})
 		go func() { _, _ = io.Copy(io.Discard, p.conn) }()
 		f := follow(9, 0)
@@ -81,7 +80,7 @@ func (f *countedFeeds) Run(ctx context.Context, id room.ID, d Duty, last func() 
 	f.store.Run(ctx, id, d, last)
 }
 
-// A follow that is refused starts no feed.
+// A rejected subscription starts no feed.
 func TestRefusedFollowsCostNoFeeds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := new(countedFeeds)
@@ -91,12 +90,12 @@ func TestRefusedFollowsCostNoFeeds(t *testing.T) {
 		for id := range uint64(100) {
 			ask := follow(id+1, 0)
 			ask.GetFollow().Room = fmt.Sprint(id)
-			p.say(ask)
-			if p.hear().GetError() != nil {
+			p.send(ask)
+			if p.recv().GetError() != nil {
 				refused++
 			}
 		}
-		synctest.Wait() // a feed runs by itself
+		synctest.Wait() // feeds start asynchronously
 		if started := f.started.Load(); refused != 97 || started != 3 {
 			t.Errorf("%d follows of 100 are refused, and %d feeds were started", refused, started)
 		}
@@ -106,8 +105,7 @@ func TestRefusedFollowsCostNoFeeds(t *testing.T) {
 	})
 }
 
-// slowWriter is a stream on which events leave at once, and all else a moment later: as
-// where the queue of answers gets to write after them.
+// slowWriter is a stream that writes events at once and replies after a delay.
 type slowWriter struct {
 	net.Conn
 	takes time.Duration
@@ -132,10 +130,9 @@ func (w *slowWriter) put(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// On one stream the answer to a follow comes before its events, and they come however long
-// that takes.
+// On a shared stream, Followed precedes the events, however long its write takes.
 func TestFollowedComesFirst(t *testing.T) {
-	for _, takes := range []time.Duration{time.Millisecond, 2 * askWithin} {
+	for _, takes := range []time.Duration{time.Millisecond, 2 * requestTimeout} {
 		t.Run(takes.String(), func(t *testing.T) { followedComesFirst(t, takes) })
 	}
 }
@@ -159,12 +156,12 @@ func followedComesFirst(t *testing.T, takes time.Duration) {
 		_ = ours.Close()
 		<-end
 		hub.Close()
-		heard := wire.NewReader(&onlyReader{w.out}, wire.ClientFrame)
-		first, err := heard.Frame()
+		received := wire.NewReader(&onlyReader{w.out}, wire.ClientFrame)
+		first, err := received.Frame()
 		if err != nil || first.GetFollowed() == nil {
 			t.Fatalf("the first frame is %v, %v", first, err)
 		}
-		if then, err := heard.Frame(); err != nil || then.GetEvents() == nil {
+		if then, err := received.Frame(); err != nil || then.GetEvents() == nil {
 			t.Errorf("the second frame is %v, %v", then, err)
 		}
 	})
@@ -181,14 +178,14 @@ func (r *onlyReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// farHeads is a store whose head takes a while to learn, and now and then for ever.
-type farHeads struct {
+// slowHeads is a store with slow head lookups, one of which may hang.
+type slowHeads struct {
 	store
 	heads atomic.Int64
-	lost  int64 // the number of the question that is never answered
+	lost  int64 // number of the lookup that hangs
 }
 
-func (h *farHeads) Head(ctx context.Context, id room.ID) (Head, error) {
+func (h *slowHeads) Head(ctx context.Context, id room.ID) (Head, error) {
 	if h.heads.Add(1) == h.lost {
 		<-ctx.Done()
 		return Head{}, ctx.Err()
@@ -197,13 +194,13 @@ func (h *farHeads) Head(ctx context.Context, id room.ID) (Head, error) {
 	return h.store.Head(ctx, id)
 }
 
-// A crowd that follows a room at once asks for its head twice: the first alone, and the
-// others together. One question that is lost holds up nobody who comes later.
+// A burst of subscribers costs two head lookups: one for the first, and one for the rest. A lookup
+// that hangs does not block later subscribers.
 func TestHeadsAreShared(t *testing.T) {
 	for _, lost := range []int64{0, 1} {
 		t.Run(fmt.Sprint("lost ", lost), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				h := &farHeads{lost: lost}
+				h := &slowHeads{lost: lost}
 				h.hub = NewHub(HubConfig{Feed: h})
 				h.apply(theRoom, 10)
 				topic, err := h.hub.acquire(theRoom, 0, true)
@@ -215,7 +212,7 @@ func TestHeadsAreShared(t *testing.T) {
 					all.Go(func() {
 						ctx, cancel := context.WithTimeout(t.Context(), patience)
 						defer cancel()
-						head, err := topic.heads.ask(ctx, topic)
+						head, err := topic.heads.get(ctx, topic)
 						if head.Seq != 1 || err != nil {
 							t.Errorf("head %d, %v", head.Seq, err)
 						}
@@ -224,7 +221,7 @@ func TestHeadsAreShared(t *testing.T) {
 				if lost == 0 {
 					ask(time.Second)
 				} else {
-					go func() { _, _ = topic.heads.ask(t.Context(), topic) }()
+					go func() { _, _ = topic.heads.get(t.Context(), topic) }()
 				}
 				synctest.Wait()
 				for range 500 {
@@ -232,7 +229,7 @@ func TestHeadsAreShared(t *testing.T) {
 				}
 				all.Wait()
 				if n := h.heads.Load(); n != 2 {
-					t.Errorf("%d questions for the head", n)
+					t.Errorf("%d head lookups", n)
 				}
 				h.hub.release(topic, true)
 				h.hub.Close()
@@ -241,7 +238,7 @@ func TestHeadsAreShared(t *testing.T) {
 	}
 }
 
-// An app that follows all the rooms it can leaves some for others.
+// One app cannot take all topics.
 func TestTopicsAreShared(t *testing.T) {
 	s := new(store)
 	s.hub = NewHub(HubConfig{Feed: s, Topics: 100})
@@ -261,11 +258,10 @@ func TestTopicsAreShared(t *testing.T) {
 	}
 }
 
-// A room that ten users flood, each over many sessions within their limits, lets in who
-// says something now and then.
+// An occasional sender is admitted while ten users flood the room over many sessions.
 func TestFloodedRoomLetsOthersIn(t *testing.T) {
 	a := NewAdmission(AdmissionConfig{})
-	began, heard, floods := time.Now(), 0, 0
+	began, received, floods := time.Now(), 0, 0
 	for ms := range 60_000 {
 		now := began.Add(time.Duration(ms) * time.Millisecond)
 		for i := range 3 { // 3,000 a second
@@ -274,15 +270,15 @@ func TestFloodedRoomLetsOthersIn(t *testing.T) {
 			}
 		}
 		if ms%1000 == 500 && a.admit(theRoom, "quiet", now) == nil {
-			heard++
+			received++
 		}
-		a.open = newApps(1 << 20) // all have their answers
+		a.open = newAppBudget(1 << 20) // complete all sends
 	}
-	if heard < 59 {
-		t.Errorf("of 60 sends of one who says one a second %d are taken", heard)
+	if received < 59 {
+		t.Errorf("%d of the quiet user's 60 sends were admitted", received)
 	}
-	if most, least := 2000+500*60, 500*50; floods > most || floods < least {
-		t.Errorf("%d sends of the others are taken, want %d to %d", floods, least, most)
+	if limit, least := 2000+500*60, 500*50; floods > limit || floods < least {
+		t.Errorf("%d sends of the others are taken, want %d to %d", floods, least, limit)
 	}
 }
 
@@ -304,8 +300,8 @@ func TestRefusedSendsSpendNoTraces(t *testing.T) {
 			if id < tracesBurst*2 {
 				f.GetPublish().ClientMsgId = ""
 			}
-			p.say(f)
-			p.hear()
+			p.send(f)
+			p.recv()
 		}
 		if traced != tracesBurst {
 			t.Errorf("%d of %d sends are traced", traced, tracesBurst)
@@ -316,8 +312,7 @@ func TestRefusedSendsSpendNoTraces(t *testing.T) {
 	})
 }
 
-// Of messages without a trace a node gives one to the first ones, and then to one a second: not to
-// what is no message, nor to those of operators.
+// A node traces a burst of messages and then one a second, but no other kinds and no operator's.
 func TestSomeMessagesAreTraced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, hub := newStore()
@@ -336,8 +331,8 @@ func TestSomeMessagesAreTraced(t *testing.T) {
 			for id := range uint64(samplesBurst * 3) {
 				f := publish(id+1, 0)
 				f.GetPublish().Kind = kind
-				s.say(f)
-				s.hear()
+				s.send(f)
+				s.recv()
 			}
 			if len(traces) != want {
 				t.Errorf("%d traces of %v by %+v, want %d", len(traces), kind, p, want)

@@ -8,26 +8,27 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// ear is who wants to hear of a subject: a follow, or a session that watches (0).
-type ear struct {
+// A listenerKey identifies a receiver of signals: a room subscription or, if follow is 0, a session
+// that watches a user.
+type listenerKey struct {
 	session *Session
 	follow  uint64
 }
 
-// listener is an ear that is told.
+// A listener is the delivery state of one receiver of signals.
 type listener struct {
-	began   uint64   // what had been said live when it came
-	since   uint64   // the last telling that is not for it
-	index   int      // in the audience
-	watcher *watcher // nil if it needs no check
+	liveBase uint64   // ephemeral messages flushed before it joined
+	since    uint64   // number of the last broadcast before it joined
+	index    int      // in the audience
+	watcher  *watcher // nil if it needs no check
 
 	mu              sync.Mutex
-	to              ear    // without a session: it listens no more
-	told            uint64 // the edition of the view
-	sessions, users int    // as told on the stream
+	to              listenerKey // zero once the listener has left
+	sentEdition     uint64      // edition of the last view sent
+	sessions, users int         // counts last sent on the reliable stream
 }
 
-// audience is all who listen to a subject, in no order.
+// An audience holds the listeners of a subject, in no order.
 type audience []*listener
 
 func (a *audience) add(l *listener) {
@@ -43,81 +44,83 @@ func (a *audience) remove(l *listener) {
 	*a = (*a)[:last]
 }
 
-// A telling is what an audience is told at one time. Only how far it is changes.
-type telling struct {
-	of              *gathering
-	number          uint64
-	edition, said   uint64
-	encoded         []byte
-	sessions, users int
-	class           class // counts that are new to a listener apart
-	bytes           int   // of what is said live, for which it holds places
+// A broadcast is one update for a whole audience. Only its progress fields change.
+type broadcast struct {
+	subject            *subjectState
+	number             uint64
+	edition, liveTotal uint64
+	encoded            []byte
+	sessions, users    int
+	class              class // typing becomes occupancy for a listener whose counts changed
+	bytes              int   // bytes held in Signals.liveBytes
 
-	// For a user whom only some watchers may see: the gathering's policy, else 0, and
-	// what the other watchers are sent, nil if nothing yet.
+	// For a user whom only some watchers may see: the subject's policy, else 0, and the update for
+	// the other watchers, nil if there is none yet.
 	policy uint64
-	denied *telling
+	denied *broadcast
 
-	rest int // of the audience, the first ones: no worker has taken them
-	open int // parts that workers have
-	slow bool
+	remaining int // listeners at the start of the audience that no worker has taken
+	open      int // batches in progress
+	slow      bool
 }
 
-// tellPart is how many listeners a worker tells in a turn.
-const tellPart = 32
+// broadcastBatchSize is the number of listeners that a worker serves per turn.
+const broadcastBatchSize = 32
 
-// tellers are the workers that tell audiences. They are half of the processors at most, so that
-// events have the others, and none while there is nothing to tell. Audiences take turns in
-// parts: those of now have one each before those that are next.
-type tellers struct {
-	most, busy int
-	now, next  []*telling
+// broadcastPool schedules the workers that deliver broadcasts. They use at most half of the CPUs,
+// leaving the rest for events, and exit when idle. Broadcasts take turns: each one in now gets one
+// batch before any in next.
+type broadcastPool struct {
+	maxWorkers, busy int
+	now, next        []*broadcast
 }
 
-func newTellers() tellers { return tellers{most: max(1, runtime.GOMAXPROCS(0)/2)} }
-
-// tell begins to tell an audience; x is locked.
-func (x *Signals) tell(n *telling) {
-	n.of.telling = n
-	x.tellers.next = append(x.tellers.next, n)
-	x.help()
+func newBroadcastPool() broadcastPool {
+	return broadcastPool{maxWorkers: max(1, runtime.GOMAXPROCS(0)/2)}
 }
 
-// help starts a worker if there is work for one more; x is locked.
-func (x *Signals) help() {
-	t := &x.tellers
-	if t.busy < t.most && len(t.now)+len(t.next) > 0 {
+// startBroadcast queues n for delivery. x.mu must be held.
+func (x *Signals) startBroadcast(n *broadcast) {
+	n.subject.broadcast = n
+	x.broadcasters.next = append(x.broadcasters.next, n)
+	x.maybeStartWorker()
+}
+
+// maybeStartWorker starts a worker if work is queued and the pool is not full. x.mu must be held.
+func (x *Signals) maybeStartWorker() {
+	t := &x.broadcasters
+	if t.busy < t.maxWorkers && len(t.now)+len(t.next) > 0 {
 		t.busy++
 		go x.work()
 	}
 }
 
-// work tells parts of audiences until there are none.
+// work delivers batches until none is left.
 func (x *Signals) work() {
-	part, out := make([]*listener, 0, tellPart), []byte(nil)
+	part, out := make([]*listener, 0, broadcastBatchSize), []byte(nil)
 	for {
-		var n *telling
-		if n, part = x.takePart(part[:0]); n == nil {
+		var n *broadcast
+		if n, part = x.takeBatch(part[:0]); n == nil {
 			return
 		}
 		var got outcome
 		for _, l := range part {
-			out = l.tell(n, out, &got)
+			out = l.deliver(n, out, &got)
 		}
-		x.toldPart(n, got)
-		if len(part) == tellPart {
-			runtime.Gosched() // for those who write what was told
+		x.finishBatch(n, got)
+		if len(part) == broadcastBatchSize {
+			runtime.Gosched() // let the sessions' writers run
 		}
 		clear(part)
 	}
 }
 
-// takePart gives a worker the next listeners to tell, nil if there are none. It takes the last
-// ones of an audience: whoever takes the place of one that leaves was told, or came since.
-func (x *Signals) takePart(part []*listener) (*telling, []*listener) {
+// takeBatch returns the next broadcast, or nil, and a batch of its listeners. It takes them from
+// the end of the audience, so that a listener that audience.remove swaps forward is never skipped.
+func (x *Signals) takeBatch(part []*listener) (*broadcast, []*listener) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	t := &x.tellers
+	t := &x.broadcasters
 	if len(t.now) == 0 {
 		t.now, t.next = t.next, t.now
 	}
@@ -128,26 +131,26 @@ func (x *Signals) takePart(part []*listener) (*telling, []*listener) {
 	}
 	n := t.now[last]
 	t.now[last], t.now = nil, t.now[:last]
-	all := n.of.audience
-	to := min(n.rest, len(all))
-	n.rest = max(0, to-tellPart)
+	all := n.subject.audience
+	to := min(n.remaining, len(all))
+	n.remaining = max(0, to-broadcastBatchSize)
 	n.open++
-	part = append(part, all[n.rest:to]...)
-	if n.rest > 0 {
+	part = append(part, all[n.remaining:to]...)
+	if n.remaining > 0 {
 		t.next = append(t.next, n)
 	}
-	x.help()
+	x.maybeStartWorker()
 	return n, part
 }
 
-// outcome is what became of a part.
+// outcome counts the deliveries and drops of one batch.
 type outcome struct {
 	signals, datagrams uint64
 	slow               [len(classes)]uint64
 }
 
-// toldPart ends a worker's part of a telling, and the telling with its last.
-func (x *Signals) toldPart(n *telling, got outcome) {
+// finishBatch records a batch's outcome, and ends the broadcast after its last batch.
+func (x *Signals) finishBatch(n *broadcast, got outcome) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.stats.Signals += got.signals
@@ -158,23 +161,24 @@ func (x *Signals) toldPart(n *telling, got outcome) {
 			n.slow = true
 		}
 	}
-	if n.open--; n.open > 0 || n.rest > 0 {
+	if n.open--; n.open > 0 || n.remaining > 0 {
 		return
 	}
-	g := n.of
-	g.telling = nil
-	x.talking.add(g.about.App, -n.bytes)
-	if g.at.Equal(never) { // its turn came meanwhile
+	g := n.subject
+	g.broadcast = nil
+	x.liveBytes.add(g.about.App, -n.bytes)
+	if g.at.Equal(never) { // a flush became due during the broadcast
 		x.wake(g, 0)
 	}
 	if n.slow {
-		g.untold, g.lagging = true, true
-		x.wake(g, renewalsWait)
+		g.dirty, g.lagging = true, true
+		x.wake(g, renewalDelay)
 	}
 }
 
-// tell tells a listener unless it has left or knows; out is a buffer, returned for the next.
-func (l *listener) tell(n *telling, out []byte, got *outcome) []byte {
+// deliver sends n unless the listener has left or is up to date. It returns the scratch buffer out
+// for reuse.
+func (l *listener) deliver(n *broadcast, out []byte, got *outcome) []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := l.to.session
@@ -190,93 +194,92 @@ func (l *listener) tell(n *telling, out []byte, got *outcome) []byte {
 			return out
 		}
 	}
-	if l.told == n.edition {
+	if l.sentEdition == n.edition {
 		return out
 	}
-	out = wire.AppendSignals(out[:0], l.to.follow, n.said-l.began, n.encoded)
-	counted := l.told > 0 && l.sessions == n.sessions && l.users == n.users
+	out = wire.AppendSignals(out[:0], l.to.follow, n.liveTotal-l.liveBase, n.encoded)
+	counted := l.sentEdition > 0 && l.sessions == n.sessions && l.users == n.users
 	is := n.class
-	if is == ofTyping && !counted {
-		is = ofOccupancy
+	if is == classTyping && !counted {
+		is = classOccupancy
 	}
-	below := is.below(signalsBelow)
+	maxBacklog := is.backlogLimit(maxSignalBacklog)
 	switch {
-	case counted && l.to.follow != 0 && s.datagram(out, below):
+	case counted && l.to.follow != 0 && s.datagram(out, maxBacklog):
 		got.datagrams++
-	case !s.offer(out, below):
+	case !s.offer(out, maxBacklog):
 		got.slow[is]++
 		return out
 	}
-	l.told, l.sessions, l.users = n.edition, n.sessions, n.users
+	l.sentEdition, l.sessions, l.users = n.edition, n.sessions, n.users
 	got.signals++
 	return out
 }
 
-// leave has a listener told nothing from now on.
+// leave stops all further deliveries to the listener.
 func (l *listener) leave() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.to = ear{}
+	l.to = listenerKey{}
 }
 
-// tellListeners tells the clients on this node, if what they would see has changed or
-// was said long ago.
-func (x *Signals) tellListeners(g *gathering, now time.Time) {
+// notifyListeners starts a broadcast to local clients if their view has changed or needs renewal.
+func (x *Signals) notifyListeners(g *subjectState, now time.Time) {
 	if len(g.audience) == 0 {
 		return
 	}
-	v := g.shown()
-	talk := &g.crowd.talk
-	if !v.same(g.view) || g.edition == 0 || talk.fresh || len(v.typing) > 0 && now.Sub(g.viewAt) >= roomLease.renew {
+	v := g.visibleView()
+	batch := &g.state.batch
+	if !v.same(g.view) || g.edition == 0 || batch.dirty || len(v.typing) > 0 && now.Sub(g.viewAt) >= roomLease.renew {
 		g.view, g.viewAt = v, now
 		g.edition++
-		g.untold = true
+		g.dirty = true
 	}
-	settling := g.about.User != "" && now.Sub(g.since) < userSettles
+	settling := g.about.User != "" && now.Sub(g.since) < offlineGracePeriod
 	if settling && v.sessions == 0 {
 		g.lagging = true
 		return
 	}
-	if !g.untold {
+	if !g.dirty {
 		return
 	}
-	g.untold = false
-	g.tellings++
-	n := g.newTelling(v)
+	g.dirty = false
+	g.broadcasts++
+	n := g.newBroadcast(v)
 	if g.restricted() {
 		n.policy = g.policy
 		if settling { // an early "offline" would reveal that the user is online
-			g.untold, g.lagging = true, true
+			g.dirty, g.lagging = true, true
 		} else {
-			n.denied = g.newTelling(view{profile: v.profile})
+			n.denied = g.newBroadcast(view{profile: v.profile})
 		}
 	}
-	x.tell(n)
+	x.startBroadcast(n)
 }
 
-// newTelling prepares a view for the whole audience.
-func (g *gathering) newTelling(v view) *telling {
-	talk, edition := &g.crowd.talk, g.edition
+// newBroadcast prepares a view for the whole audience.
+func (g *subjectState) newBroadcast(v view) *broadcast {
+	batch, edition := &g.state.batch, g.edition
 	if g.about.User != "" && v.sessions == 0 && v.seen == 0 {
 		edition = blankEdition | v.profile
 	}
-	return &telling{
-		of: g, number: g.tellings, edition: edition, said: talk.said, encoded: wire.EncodeSignals(g.signals(v)),
-		sessions: v.sessions, users: v.users, class: g.class(len(talk.lines) > 0, false), rest: len(g.audience),
+	return &broadcast{
+		subject: g, number: g.broadcasts, edition: edition, liveTotal: batch.total, encoded: wire.EncodeSignals(g.signals(v)),
+		sessions: v.sessions, users: v.users, class: g.class(len(batch.messages) > 0, false), remaining: len(g.audience),
 	}
 }
 
-// userSettles is how long a user is not said to be offline after it was first asked for:
-// other nodes may know better.
-const userSettles = 2 * time.Second
+// offlineGracePeriod is how long a newly watched user is not reported as offline, because other
+// nodes may not have reported the user's sessions yet.
+const offlineGracePeriod = 2 * time.Second
 
-// signals says to clients a view, and what was said live.
-func (g *gathering) signals(v view) *wire.Signals {
+// signals builds the client frame for a view and the batched ephemeral messages.
+func (g *subjectState) signals(v view) *wire.Signals {
 	if g.about.User != "" {
 		return &wire.Signals{States: []*wire.UserState{{User: g.about.User, State: v.state(), LastSeenMs: v.seen, ProfileVersion: v.profile}}}
 	}
 	return &wire.Signals{
 		Typing: v.typing, Others: uint32(v.others), Sessions: uint32(v.sessions), Users: uint32(v.users), Edition: g.edition,
-		Live: g.crowd.talk.live(),
+		Live: g.state.batch.live(),
 	}
 }

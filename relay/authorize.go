@@ -8,11 +8,10 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Peer is who a session talks to.
+// Peer is the identity and permissions of the client or node at the other end of a session.
 type Peer = grant.Subject
 
-// authorize refuses what the peer may not do. What Query asks for the backend knows, and looks
-// there whether the peer may.
+// authorize returns an error if the peer may not send f. The backend authorizes Query frames.
 func (s *Session) authorize(f *wire.Frame) error {
 	a, on := s.action(f)
 	if a == "" {
@@ -32,19 +31,19 @@ func (s *Session) authorize(f *wire.Frame) error {
 		err = grant.Authorize(*s.peer.Load(), grant.Publish(room.Message), s.roomOf("", to))
 	}
 	if err != nil {
-		s.tried(a, err)
+		s.reportDenied(a, err)
 	}
 	return err
 }
 
-// tried tells that the peer wants what it may not.
-func (s *Session) tried(a grant.Action, err error) {
+// reportDenied passes an authorization failure to SessionConfig.Refused.
+func (s *Session) reportDenied(a grant.Action, err error) {
 	if s.cfg.Refused != nil {
 		s.cfg.Refused(s.cfg.Peer, a, err)
 	}
 }
 
-// action returns what a frame wants, and in which room; "" if that is not known here.
+// action returns the action that f requests and its room, or "" if f is not authorized here.
 func (s *Session) action(f *wire.Frame) (grant.Action, room.ID) {
 	mesh, app := room.ID{}, room.ID{App: s.cfg.Peer.App}
 	switch b := f.Body.(type) {

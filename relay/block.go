@@ -6,20 +6,18 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A block is a part of a room's tail: consecutive events, one after the other in one
-// piece of memory as frames carry them (wire.Run). Bytes that were written never change,
-// so that readers keep slices of them without a lock or a copy.
+// A block holds consecutive events of a room, contiguous and in wire format (wire.Run). Written
+// bytes never change, so readers keep slices of them without a lock or a copy.
 type block struct {
-	first  uint64 // the seq of the first event
-	run    []byte // grows within its capacity
-	ends   []int32
-	traced [][]byte // those events that are (wire.EventTrace), which alias run
-	rights []rights
+	first         uint64 // the seq of the first event
+	run           []byte // grows within its capacity
+	ends          []int32
+	traced        [][]byte // the traced events (wire.EventTrace); they alias run
+	accessChanges []accessChange
 }
 
-// rights is where the right to read the room may change, with an event: that of a user, or
-// of everyone.
-type rights struct {
+// An accessChange marks an event that may change read access, for one user or for everyone.
+type accessChange struct {
 	index    int // in the block
 	user     string
 	everyone bool
@@ -28,30 +26,29 @@ type rights struct {
 
 // A chunk is a part of a block.
 type chunk struct {
-	run    []byte
-	events int
-	traced [][]byte // those events that are, which are shared
-	rights *rights  // may change with the last event; else nil
+	run          []byte
+	events       int
+	traced       [][]byte      // the traced events; shared with the block
+	accessChange *accessChange // set if the last event may change read access
 }
 
 const (
-	// blockMost bounds the memory of a block, but that of one large event, in bytes;
-	// blockLeast is that of a room's first one. Each is twice as large as the one before.
-	blockMost  = 16 << 10
-	blockLeast = 512
-	// blockEnd is what the place of an event's end takes, in bytes, blockTraced that of one
-	// which is traced, and blockRights that of a change of rights.
-	blockEnd, blockTraced, blockRights = 4, 24, 32
+	// A room's first block has minBlockBytes, and each next one doubles, up to maxBlockBytes. Only
+	// a block with a single large event is bigger.
+	maxBlockBytes = 16 << 10
+	minBlockBytes = 512
+	// The sizes of one element of block.ends, block.traced and block.accessChanges.
+	endEntryBytes, tracedEntryBytes, accessEntryBytes = 4, 24, 32
 )
 
-// newBlock makes one for an event with the seq first; before is the size of the last block,
-// and most bounds it, but that of one large event.
-func newBlock(first uint64, event []byte, before, most int) *block {
-	size := max(min(max(blockLeast, 2*before), blockMost, most), wire.RunSize(len(event)))
+// newBlock returns an empty block for an event with seq first. before is the size of the previous
+// block. The size is at most limit, unless the event needs more.
+func newBlock(first uint64, event []byte, before, limit int) *block {
+	size := max(min(max(minBlockBytes, 2*before), maxBlockBytes, limit), wire.RunSize(len(event)))
 	return &block{first: first, run: make([]byte, 0, size)}
 }
 
-// blockOf makes one of events that come after each other.
+// blockOf returns a block that holds the given consecutive events.
 func blockOf(first uint64, events [][]byte) *block {
 	size := 0
 	for _, e := range events {
@@ -74,7 +71,7 @@ func (b *block) add(event []byte) {
 		b.traced = append(b.traced, b.run[len(b.run)-len(event):])
 	}
 	if user, everyone := wire.EventRights(event); user != "" || everyone {
-		b.rights = append(b.rights, rights{len(b.ends) - 1, user, everyone, wire.EventKind(event)})
+		b.accessChanges = append(b.accessChanges, accessChange{len(b.ends) - 1, user, everyone, wire.EventKind(event)})
 	}
 }
 
@@ -83,26 +80,26 @@ func (b *block) next() uint64 { return b.first + uint64(len(b.ends)) }
 
 // bytes is the memory that the block holds.
 func (b *block) bytes() int {
-	return cap(b.run) + blockEnd*cap(b.ends) + blockTraced*cap(b.traced) + blockRights*cap(b.rights)
+	return cap(b.run) + endEntryBytes*cap(b.ends) + tracedEntryBytes*cap(b.traced) + accessEntryBytes*cap(b.accessChanges)
 }
 
 // has reports whether the event after a position is in the block.
 func (b *block) has(after uint64) bool { return after+1 >= b.first && after+1 < b.next() }
 
-// after returns the events after a position that the block has: as many as fit into most
-// bytes, and at least one. None comes behind one with which rights change.
-func (b *block) after(after uint64, most int) chunk {
+// after returns the events after a position in the block: as many as fit in limit bytes, and at
+// least one. The chunk ends at the first event that may change read access.
+func (b *block) after(after uint64, limit int) chunk {
 	from := int(after + 1 - b.first)
 	start := 0
 	if from > 0 {
 		start = int(b.ends[from-1])
 	}
 	n, end := len(b.ends)-from, len(b.run)
-	if end-start > most {
-		n = max(1, sort.Search(n, func(i int) bool { return int(b.ends[from+i])-start > most }))
+	if end-start > limit {
+		n = max(1, sort.Search(n, func(i int) bool { return int(b.ends[from+i])-start > limit }))
 		end = int(b.ends[from+n-1])
 	}
-	change := b.rightsOf(from, n)
+	change := b.firstAccessChange(from, n)
 	if change != nil {
 		n = change.index - from + 1
 		end = int(b.ends[change.index])
@@ -110,16 +107,16 @@ func (b *block) after(after uint64, most int) chunk {
 	return chunk{b.run[start:end:end], n, b.tracedOf(from, n), change}
 }
 
-// rightsOf returns the first change of rights among n events from one on.
-func (b *block) rightsOf(from, n int) *rights {
-	i := sort.Search(len(b.rights), func(i int) bool { return b.rights[i].index >= from })
-	if i < len(b.rights) && b.rights[i].index < from+n {
-		return &b.rights[i]
+// firstAccessChange returns the first access change in the n events starting at index from, or nil.
+func (b *block) firstAccessChange(from, n int) *accessChange {
+	i := sort.Search(len(b.accessChanges), func(i int) bool { return b.accessChanges[i].index >= from })
+	if i < len(b.accessChanges) && b.accessChanges[i].index < from+n {
+		return &b.accessChanges[i]
 	}
 	return nil
 }
 
-// tracedOf returns those of n events from one on that are traced.
+// tracedOf returns the traced events among the n events starting at index from.
 func (b *block) tracedOf(from, n int) [][]byte {
 	if len(b.traced) == 0 {
 		return nil

@@ -9,12 +9,12 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// lockedAtOnce is with how many topics at most Hub.Check compares them with what is counted of
-// them: it stops all deliveries for that. Of more topics it only takes the list.
-const lockedAtOnce = 4096
+// maxLockedTopics is the most topics for which Hub.Check verifies the hub's counters. That locks
+// all topics at once and so stops all deliveries.
+const maxLockedTopics = 4096
 
-// Check returns what does not fit together in the topics, in what is to be sent of them, and
-// in the sessions that wait for events.
+// Check verifies the internal invariants of the hub's rooms, its delivery queue and the sessions
+// that wait for events. It returns an error that describes a violation, or nil.
 func (h *Hub) Check() error {
 	topics, err := h.checkCounts()
 	waiting := map[*Session]bool{}
@@ -31,12 +31,12 @@ func (h *Hub) Check() error {
 	return errors.Join(err, h.pump.check())
 }
 
-// checkCounts compares what the hub has counted with its topics, and returns these.
+// checkCounts verifies the hub's counters against its topics, and returns the topics.
 func (h *Hub) checkCounts() ([]*topic, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	topics := slices.Collect(maps.Values(h.topics))
-	if len(topics) > lockedAtOnce {
+	if len(topics) > maxLockedTopics {
 		return topics, nil
 	}
 	refs, by := 0, map[string]int{}
@@ -53,8 +53,8 @@ func (h *Hub) checkCounts() ([]*topic, error) {
 	if !maps.Equal(by, h.apps.by) {
 		return topics, fmt.Errorf("the subscribed rooms per app are %v, but the counters are %v", by, h.apps.by)
 	}
-	if refs != h.followers {
-		return topics, fmt.Errorf("the rooms have %d subscriptions, but the counter is %d", refs, h.followers)
+	if refs != h.subscribers {
+		return topics, fmt.Errorf("the rooms have %d subscriptions, but the counter is %d", refs, h.subscribers)
 	}
 	bytes := int64(0)
 	for _, t := range topics {
@@ -68,8 +68,8 @@ func (h *Hub) checkCounts() ([]*topic, error) {
 	return topics, nil
 }
 
-// check: the sum is right, and nothing is held that nobody has.
-func (a *apps) check() error {
+// check verifies that the per-app counts are positive and add up to the total.
+func (a *appBudget) check() error {
 	sum := 0
 	for app, n := range a.by {
 		if sum += n; n <= 0 {
@@ -82,7 +82,7 @@ func (a *apps) check() error {
 	return nil
 }
 
-// checkWith checks a topic, and notes the sessions that wait in it.
+// checkWith checks the topic and adds its waiting sessions to the set.
 func (t *topic) checkWith(sessions map[*Session]bool) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -95,7 +95,8 @@ func (t *topic) checkWith(sessions map[*Session]bool) error {
 	return nil
 }
 
-// check: the tail has no gap and is counted, and who waits has read it all. t is locked.
+// check verifies that the tail has no gap and matches its counters, and that all waiting cursors
+// are up to date. t.mu must be held.
 func (t *topic) check() error {
 	bytes, next := 0, uint64(0)
 	for i, b := range t.blocks {
@@ -122,7 +123,7 @@ func (t *topic) check() error {
 	return nil
 }
 
-// checkNewest: the newest block has the events that it says. t is locked.
+// checkNewest is like check, but also verifies the seqs in the newest block. t.mu must be held.
 func (t *topic) checkNewest() error {
 	b := t.blocks[len(t.blocks)-1]
 	for i, e := range wire.SplitRun(b.run) {
@@ -133,7 +134,7 @@ func (t *topic) checkNewest() error {
 	return t.check()
 }
 
-// check: somebody works while there is something to do.
+// check verifies that a worker runs whenever jobs are queued.
 func (p *pump) check() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -154,7 +155,7 @@ func (p *pump) check() error {
 	return nil
 }
 
-// check: the session keeps its limits, and rests only if there is nothing to send.
+// check verifies that the session is within its limits, and idle only if it has nothing to send.
 func (s *Session) check() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -164,25 +165,25 @@ func (s *Session) check() error {
 	return nil
 }
 
-// checkCounts is check without a lock, and without a name for whom it speaks of.
+// checkCounts implements check. s.mu must be held.
 func (s *Session) checkCounts() error {
 	l, strict := &s.cfg.Limits, 0
 	for _, n := range s.sends.strict {
 		strict += n
 	}
 	switch {
-	case len(s.follows) > l.Follows:
-		return fmt.Errorf("the session has %d subscriptions, the limit is %d", len(s.follows), l.Follows)
-	case s.asking < 0 || s.asking > l.Asks:
-		return fmt.Errorf("the session has %d requests in progress, the limit is %d", s.asking, l.Asks)
+	case len(s.subs) > l.Follows:
+		return fmt.Errorf("the session has %d subscriptions, the limit is %d", len(s.subs), l.Follows)
+	case s.requests < 0 || s.requests > l.Asks:
+		return fmt.Errorf("the session has %d requests in progress, the limit is %d", s.requests, l.Asks)
 	case s.sends.open < strict || s.sends.open > s.sends.max:
 		return fmt.Errorf("the session has invalid send counts: %d in progress, %d waiting for a commit, and the limit is %d", s.sends.open, strict, s.sends.max)
-	case s.follows != nil && s.writing == resting && s.next < len(s.ready):
+	case s.subs != nil && s.writing == writeIdle && s.next < len(s.ready):
 		return fmt.Errorf("%d subscriptions have events to send, but no writer is running", len(s.ready)-s.next)
 	case s.fetching == nil && (s.fetched != nil || len(s.behind) > 0):
 		return fmt.Errorf("%d subscriptions are waiting for history, but no reader is running", len(s.behind))
 	}
-	for id, c := range s.follows {
+	for id, c := range s.subs {
 		if c.follow != id || c.ended {
 			return fmt.Errorf("subscription %d is still registered, but has ended or has another ID", id)
 		}
@@ -190,14 +191,14 @@ func (s *Session) checkCounts() error {
 	return nil
 }
 
-// Check returns what does not fit together in the counts of sends.
+// Check returns an error if the internal send counters are inconsistent or exceed their limits.
 func (a *Admission) Check() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if err := a.open.check(); err != nil {
 		return fmt.Errorf("counters of sends in progress: %w", err)
 	}
-	if a.open.held > a.open.max || len(a.young) > limitedRooms || len(a.old) > limitedRooms {
+	if a.open.held > a.open.max || len(a.young) > maxRateLimitedRooms || len(a.old) > maxRateLimitedRooms {
 		return fmt.Errorf("a limit is exceeded: %d sends are in progress, and the rate limiter tracks %d recent and %d older rooms", a.open.held, len(a.young), len(a.old))
 	}
 	return nil

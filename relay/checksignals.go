@@ -4,7 +4,8 @@ import (
 	"fmt"
 )
 
-// Check returns what does not fit together in the signals of the node.
+// Check verifies the internal invariants of the node's signal state. It returns an error that
+// describes the first violation, or nil.
 func (x *Signals) Check() error {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -22,21 +23,21 @@ func (x *Signals) Check() error {
 		if err := g.check(); err != nil {
 			return fmt.Errorf("signals of %+v: %w", g.about, err)
 		}
-		if bytes += g.crowd.talk.bytes; g.telling != nil {
-			bytes += g.telling.bytes
+		if bytes += g.state.batch.bytes; g.broadcast != nil {
+			bytes += g.broadcast.bytes
 		}
 	}
-	if err := x.talking.check(); err != nil {
+	if err := x.liveBytes.check(); err != nil {
 		return fmt.Errorf("live message bytes: %w", err)
 	}
-	if bytes != x.talking.held {
-		return fmt.Errorf("live messages use %d bytes, but the byte counter is %d", bytes, x.talking.held)
+	if bytes != x.liveBytes.held {
+		return fmt.Errorf("live messages use %d bytes, but the byte counter is %d", bytes, x.liveBytes.held)
 	}
 	return nil
 }
 
-// check: who listens is counted, and what was said live is within its bounds.
-func (g *gathering) check() error {
+// check verifies the listener counts and the limits on ephemeral messages.
+func (g *subjectState) check() error {
 	if len(g.audience) != len(g.listeners) {
 		return fmt.Errorf("the subscriber list has %d entries, but the subscriber index has %d", len(g.audience), len(g.listeners))
 	}
@@ -45,34 +46,34 @@ func (g *gathering) check() error {
 			return fmt.Errorf("the subscriber at position %d records the position %d", i, l.index)
 		}
 	}
-	people := 0
-	for user, n := range g.crowd.people {
-		if people += n; n <= 0 {
+	subs := 0
+	for user, n := range g.state.users {
+		if subs += n; n <= 0 {
 			return fmt.Errorf("user %q has the invalid subscription count %d: must be positive", user, n)
 		}
 	}
-	if g.about.Room != "" && (people != len(g.listeners) || g.crowd.follows != people) {
-		return fmt.Errorf("the room has %d subscribers, but the counters of its users add up to %d and its total counter is %d", len(g.listeners), people, g.crowd.follows)
+	if g.about.Room != "" && (subs != len(g.listeners) || g.state.sessions != subs) {
+		return fmt.Errorf("the room has %d subscribers, but the counters of its users add up to %d and its total counter is %d", len(g.listeners), subs, g.state.sessions)
 	}
-	if g.crowd.away < 0 || g.crowd.follows < g.crowd.away || len(g.crowd.typers) > crowdTypers || len(g.crowd.shares) > crowdNodes+1 {
-		return fmt.Errorf("invalid presence counts: %d subscriptions, %d away, %d typing, reported by %d nodes", g.crowd.follows, g.crowd.away, len(g.crowd.typers), len(g.crowd.shares))
+	if g.state.away < 0 || g.state.sessions < g.state.away || len(g.state.typers) > maxTypers || len(g.state.shares) > maxSignalNodes+1 {
+		return fmt.Errorf("invalid presence counts: %d subscriptions, %d away, %d typing, reported by %d nodes", g.state.sessions, g.state.away, len(g.state.typers), len(g.state.shares))
 	}
-	return g.crowd.talk.check()
+	return g.state.batch.check()
 }
 
-// check: the lines are counted, and have a place.
-func (t *talk) check() error {
-	bytes, by := 0, map[*talker]int{}
-	for _, l := range t.lines {
+// check verifies the batch's counters and size limits.
+func (t *liveBatch) check() error {
+	bytes, by := 0, map[*liveSource]int{}
+	for _, l := range t.messages {
 		bytes += l.size()
-		by[l.by] += l.says()
+		by[l.source] += l.textCount()
 	}
-	if bytes != t.bytes || bytes > talkBytes || len(t.lines) > talkLines {
-		return fmt.Errorf("%d live messages use %d bytes, but the byte counter is %d", len(t.lines), bytes, t.bytes)
+	if bytes != t.bytes || bytes > maxBatchBytes || len(t.messages) > maxBatchMessages {
+		return fmt.Errorf("%d live messages use %d bytes, but the byte counter is %d", len(t.messages), bytes, t.bytes)
 	}
 	for node, is := range t.nodes {
-		if is.lines != by[is] || is.after > is.upto {
-			return fmt.Errorf("node %s has %d live messages, but its counter is %d", node, by[is], is.lines)
+		if is.texts != by[is] || is.after > is.upto {
+			return fmt.Errorf("node %s has %d live messages, but its counter is %d", node, by[is], is.texts)
 		}
 	}
 	return nil

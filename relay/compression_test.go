@@ -15,8 +15,8 @@ func packer(dictionaries []uint32) *wire.Packer {
 	return p
 }
 
-// Events go to a node compressed, with a dictionary only after it has named one: a
-// node of the release before knows none, and asks for none.
+// Events for a node are compressed, with a dictionary only if the node has named it. Older nodes
+// name none.
 func TestEventsToNodesAreCompressed(t *testing.T) {
 	for _, test := range []struct {
 		name   string
@@ -45,16 +45,16 @@ func TestEventsToNodesAreCompressed(t *testing.T) {
 			}
 			p := start(t, SessionConfig{Peer: test.peer, Packer: packer(nil), Hub: hub, Backend: new(backend)})
 			if test.say != nil {
-				p.say(&wire.Frame{Id: 1, Body: &wire.Frame_Compression{Compression: test.say}})
-				if a := p.hear(); a.Id != 1 || !slices.Equal(a.GetCompression().GetDictionaries(), wire.Dictionaries()) {
+				p.send(&wire.Frame{Id: 1, Body: &wire.Frame_Compression{Compression: test.say}})
+				if a := p.recv(); a.Id != 1 || !slices.Equal(a.GetCompression().GetDictionaries(), wire.Dictionaries()) {
 					t.Errorf("answered with %v", a)
 				}
 			}
 			f := follow(2, 0)
 			f.GetFollow().App = "demo"
-			p.say(f)
-			if a := p.hear().GetFollowed(); a == nil {
-				t.Fatal("not followed")
+			p.send(f)
+			if a := p.recv().GetFollowed(); a == nil {
+				t.Fatal("no Followed frame")
 			}
 			want := test.frames(2, s.events)
 			got := make([]byte, len(want))
@@ -68,12 +68,12 @@ func TestEventsToNodesAreCompressed(t *testing.T) {
 	}
 }
 
-func TestClientsAgreeOnNoCompression(t *testing.T) {
+func TestClientsCannotNegotiateCompression(t *testing.T) {
 	_, hub := newStore()
 	defer hub.Close()
 	p := start(t, SessionConfig{Peer: Peer{App: "demo", User: "u"}, Hub: hub, Backend: new(backend)})
-	p.say(&wire.Frame{Id: 1, Body: &wire.Frame_Compression{Compression: &wire.Compression{}}})
-	if e := p.hear().GetError(); e.GetCode() != wire.CodeForbidden {
+	p.send(&wire.Frame{Id: 1, Body: &wire.Frame_Compression{Compression: &wire.Compression{}}})
+	if e := p.recv().GetError(); e.GetCode() != wire.CodeForbidden {
 		t.Errorf("answered with %v", e)
 	}
 }

@@ -10,148 +10,145 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// lease is how long a share lives.
+// A lease sets the lifetime of a node's presence state.
 type lease struct {
-	renew  time.Duration // how often a node says its share again
-	forget time.Duration // the age at which it is forgotten
+	renew time.Duration // how often a node resends its state
+	ttl   time.Duration // age at which the state expires
 }
 
-// The leases of what goes on in rooms, of which clients too are told again, and of
-// how users are.
+// The leases for rooms and for users. Typing is also resent to clients every roomLease.renew.
 var (
-	roomLease = lease{renew: 4 * time.Second, forget: 10 * time.Second}
-	userLease = lease{renew: 15 * time.Second, forget: 45 * time.Second}
+	roomLease = lease{renew: 4 * time.Second, ttl: 10 * time.Second}
+	userLease = lease{renew: 15 * time.Second, ttl: 45 * time.Second}
 )
 
 const (
-	// crowdTypers bounds the users of this node who type in one room, crowdNodes the
-	// nodes whose shares of one room are kept.
-	crowdTypers = 4096
-	crowdNodes  = 1024
-	// aggregateShares bounds the shares of one Aggregate; others wait for the next.
-	aggregateShares = 256
+	// maxTypers limits the local users who type in one room. maxSignalNodes limits the nodes whose
+	// state is kept for one subject.
+	maxTypers      = 4096
+	maxSignalNodes = 1024
+	// maxAggregateShares limits the node states in one Aggregate. The rest wait for the next.
+	maxAggregateShares = 256
 )
 
-// A crowd is what this node knows of the signals in one room, or of how one user is: what
-// its own sessions say, and the shares of other nodes. It is a value: it is told the time, and does
-// nothing by itself.
+// A presenceState holds the typing and presence state of one room or user, from local sessions and
+// from other nodes. It has no clock or goroutine: callers pass the time.
 //
-// A share is replaced by one of its node with a greater stamp, whoever tells it, and is
-// forgotten at an age that it carries along. So what goes in a circle, comes by two ways or
-// comes late changes nothing.
-type crowd struct {
-	self    string
-	lease   lease
-	typers  map[string]time.Time // own users who type, and until when
-	people  map[string]int       // own users and their follows
-	follows int
-	away    int               // sessions of the user that say so
-	seen    uint64            // the newest stamp: when the user was last seen on any node
-	shares  map[string]*share // by node; with the own one
-	version uint64            // of the newest share
-	talk    talk
+// A node's state (wire.Share) is replaced only by one with a greater stamp, whichever node relays
+// it, and it carries its age for expiry. So loops, duplicates and late arrivals have no effect.
+type presenceState struct {
+	self     string
+	lease    lease
+	typers   map[string]time.Time // local users who are typing, and until when
+	users    map[string]int       // subscriptions per local user
+	sessions int
+	away     int                   // the user's local sessions that report away
+	seen     uint64                // the newest stamp: when the user was last seen on any node
+	shares   map[string]*nodeState // by node, including this one
+	version  uint64                // of the newest share
+	batch    liveBatch
 }
 
-// share is what a node said last.
-type share struct {
+// A nodeState is the latest state that one node reported.
+type nodeState struct {
 	*wire.Share
-	at      time.Time // when the node said it
-	from    string    // who told
-	down    bool      // it came from the parent
-	version uint64    // in which order shares came
-	counted uint64    // the version in which its counts were new
+	at         time.Time // when its origin created it
+	from       string    // the node that relayed it
+	fromParent bool
+	version    uint64 // local arrival order
+	counted    uint64 // version in which its counts last changed
 }
 
-func newCrowd(self string, l lease, lots func(round uint64, user string) uint64) *crowd {
-	return &crowd{
-		self: self, lease: l, typers: map[string]time.Time{}, people: map[string]int{}, shares: map[string]*share{},
-		talk: talk{self: self, lots: lots},
+func newPresenceState(self string, l lease, tieBreaker func(round uint64, user string) uint64) *presenceState {
+	return &presenceState{
+		self: self, lease: l, typers: map[string]time.Time{}, users: map[string]int{}, shares: map[string]*nodeState{},
+		batch: liveBatch{self: self, tieBreaker: tieBreaker},
 	}
 }
 
-// typing notes that an own user types, or no longer does; false if too many do.
-func (c *crowd) typing(user string, on bool, now time.Time) bool {
+// typing records that a local user started or stopped typing. It returns false at maxTypers.
+func (c *presenceState) typing(user string, on bool, now time.Time) bool {
 	if !on {
 		delete(c.typers, user)
 		return true
 	}
-	if _, ok := c.typers[user]; !ok && len(c.typers) >= crowdTypers {
+	if _, ok := c.typers[user]; !ok && len(c.typers) >= maxTypers {
 		return false
 	}
 	c.typers[user] = now.Add(wire.TypingFor)
 	return true
 }
 
-// join and part count an own user's follows.
-func (c *crowd) join(user string) {
-	c.follows++
-	c.people[user]++
+// join counts a local user's subscription, and leave undoes it.
+func (c *presenceState) join(user string) {
+	c.sessions++
+	c.users[user]++
 }
 
-func (c *crowd) part(user string) {
-	c.follows--
-	if c.people[user]--; c.people[user] <= 0 {
-		delete(c.people, user)
+func (c *presenceState) leave(user string) {
+	c.sessions--
+	if c.users[user]--; c.users[user] <= 0 {
+		delete(c.users, user)
 	}
 }
 
-// present counts what a session of the user says, and no longer what it said before.
-func (c *crowd) present(now, before wire.State) {
+// changeState moves one of the user's sessions from the state before to the state now.
+func (c *presenceState) changeState(now, before wire.State) {
 	for state, n := range map[wire.State]int{now: 1, before: -1} {
 		switch state {
 		case wire.State_STATE_AWAY:
 			c.away += n
 			fallthrough
 		case wire.State_STATE_ONLINE:
-			c.follows += n
+			c.sessions += n
 		}
 	}
 }
 
-// idle: no own session says or wants anything.
-func (c *crowd) idle() bool { return c.follows == 0 && len(c.typers) == 0 && !c.talk.fresh }
+// idle reports whether there are no local sessions, no local typers and no unflushed messages.
+func (c *presenceState) idle() bool { return c.sessions == 0 && len(c.typers) == 0 && !c.batch.dirty }
 
-// tick forgets what is too old and says the own share again if it is to be.
-func (c *crowd) tick(now time.Time) {
+// tick removes expired entries, and reissues this node's state if it changed or needs renewal.
+func (c *presenceState) tick(now time.Time) {
 	maps.DeleteFunc(c.typers, func(_ string, until time.Time) bool { return !until.After(now) })
-	maps.DeleteFunc(c.shares, func(_ string, s *share) bool { return now.Sub(s.at) >= c.lease.forget })
+	maps.DeleteFunc(c.shares, func(_ string, s *nodeState) bool { return now.Sub(s.at) >= c.lease.ttl })
 	is := &wire.Share{
 		Node: c.self, Typing: first(maps.Keys(c.typers), wire.TypingNames), Typers: uint32(len(c.typers)),
-		Sessions: uint32(c.follows), Users: uint32(len(c.people)), Stamp: uint64(now.UnixMilli()), Away: uint32(c.away),
+		Sessions: uint32(c.sessions), Users: uint32(len(c.users)), Stamp: uint64(now.UnixMilli()), Away: uint32(c.away),
 	}
 	was := c.shares[c.self]
 	switch {
 	case was == nil && empty(is):
 		return
-	case was != nil && alike(was.Share, is) && (empty(is) || now.Sub(was.at) < c.lease.renew):
+	case was != nil && sameState(was.Share, is) && (empty(is) || now.Sub(was.at) < c.lease.renew):
 		return
 	case was != nil:
 		is.Stamp = max(is.Stamp, was.Stamp+1)
 	}
-	c.put(is, share{at: now, from: c.self})
+	c.put(is, nodeState{at: now, from: c.self})
 }
 
-// hear takes the shares that a node tells, the parent if down. It reports whether
-// any of them is newer, whether that would change a view, and whether one found no place.
-func (c *crowd) hear(from string, down bool, shares []*wire.Share, now time.Time) (newer, changed, full bool) {
+// merge applies the states received from a node. It reports whether any was newer than the known
+// one, whether any differed in content, and whether one was dropped at maxSignalNodes.
+func (c *presenceState) merge(from string, fromParent bool, shares []*wire.Share, now time.Time) (newer, changed, full bool) {
 	for _, s := range shares {
 		age := time.Duration(s.AgeMs) * time.Millisecond
 		was := c.shares[s.Node]
 		switch {
-		case s.Node == c.self || age >= c.lease.forget || was != nil && s.Stamp <= was.Stamp:
+		case s.Node == c.self || age >= c.lease.ttl || was != nil && s.Stamp <= was.Stamp:
 			continue
-		case was == nil && len(c.shares) >= crowdNodes:
+		case was == nil && len(c.shares) >= maxSignalNodes:
 			full = true
 			continue
 		}
 		newer = true
-		changed = changed || was == nil || !alike(was.Share, s)
-		c.put(s, share{at: now.Add(-age), from: from, down: down})
+		changed = changed || was == nil || !sameState(was.Share, s)
+		c.put(s, nodeState{at: now.Add(-age), from: from, fromParent: fromParent})
 	}
 	return newer, changed, full
 }
 
-func (c *crowd) put(is *wire.Share, s share) {
+func (c *presenceState) put(is *wire.Share, s nodeState) {
 	c.version++
 	c.seen = max(c.seen, is.Stamp)
 	s.Share, s.version, s.counted = is, c.version, c.version
@@ -161,24 +158,24 @@ func (c *crowd) put(is *wire.Share, s share) {
 	c.shares[is.Node] = &s
 }
 
-// news returns the shares after a version for a peer, up to which version these are
-// all, and whether they have counts that are new: else it is who types. A parent (up) gets only
-// those that did not come from one.
-func (c *crowd) news(peer string, up bool, since uint64, now time.Time) (shares []*wire.Share, upto uint64, counts bool) {
-	var news []*share
+// changesSince returns the states after version since that peer needs, the version up to which they
+// are complete, and whether they include new counts rather than only typing. A parent (up) gets no
+// state that came from a parent.
+func (c *presenceState) changesSince(peer string, up bool, since uint64, now time.Time) (shares []*wire.Share, upto uint64, counts bool) {
+	var updates []*nodeState
 	for _, s := range c.shares {
-		if s.version > since && s.from != peer && s.Node != peer && !(up && s.down) {
-			news = append(news, s)
+		if s.version > since && s.from != peer && s.Node != peer && !(up && s.fromParent) {
+			updates = append(updates, s)
 		}
 	}
-	slices.SortFunc(news, func(a, b *share) int { return cmp.Compare(a.version, b.version) })
+	slices.SortFunc(updates, func(a, b *nodeState) int { return cmp.Compare(a.version, b.version) })
 	upto = c.version
-	if len(news) > aggregateShares {
-		news = news[:aggregateShares]
-		upto = news[len(news)-1].version
+	if len(updates) > maxAggregateShares {
+		updates = updates[:maxAggregateShares]
+		upto = updates[len(updates)-1].version
 	}
-	shares = make([]*wire.Share, len(news))
-	for i, s := range news {
+	shares = make([]*wire.Share, len(updates))
+	for i, s := range updates {
 		counts = counts || s.counted > since
 		shares[i] = &wire.Share{
 			Node: s.Node, Stamp: s.Stamp, AgeMs: uint32(now.Sub(s.at).Milliseconds()),
@@ -188,13 +185,13 @@ func (c *crowd) news(peer string, up bool, since uint64, now time.Time) (shares 
 	return shares, upto, counts
 }
 
-// view is what a client is told of a room or a user.
+// A view is the state of a room or user as clients see it.
 type view struct {
 	typing          []string // sorted
 	others          int
 	sessions, users int
 	away            int
-	seen            int64  // when a user was who is offline, Unix ms; 0 = nobody is to know
+	seen            int64  // last-seen time of an offline user, Unix ms; 0 if hidden or unknown
 	profile         uint64 // the version of a user's profile
 }
 
@@ -203,8 +200,8 @@ func (v view) same(o view) bool {
 		slices.Equal(v.typing, o.typing)
 }
 
-// view adds all shares up.
-func (c *crowd) view() view {
+// view sums the states of all nodes.
+func (c *presenceState) view() view {
 	names := map[string]bool{}
 	v := view{}
 	for _, s := range c.shares {
@@ -221,7 +218,7 @@ func (c *crowd) view() view {
 	return v
 }
 
-// state is how a user is.
+// state returns whether the user is online, away or offline.
 func (v view) state() wire.State {
 	switch {
 	case v.sessions == 0:
@@ -232,8 +229,8 @@ func (v view) state() wire.State {
 	return wire.State_STATE_ONLINE
 }
 
-// next is when tick will have something to do; zero = never.
-func (c *crowd) next() (at time.Time) {
+// next returns when tick next has work to do, or zero for never.
+func (c *presenceState) next() (at time.Time) {
 	sooner := func(t time.Time) {
 		if at.IsZero() || t.Before(at) {
 			at = t
@@ -246,7 +243,7 @@ func (c *crowd) next() (at time.Time) {
 		if s.Node == c.self && !empty(s.Share) {
 			sooner(s.at.Add(c.lease.renew))
 		} else {
-			sooner(s.at.Add(c.lease.forget))
+			sooner(s.at.Add(c.lease.ttl))
 		}
 	}
 	return at
@@ -254,12 +251,12 @@ func (c *crowd) next() (at time.Time) {
 
 func empty(s *wire.Share) bool { return s.Typers == 0 && s.Sessions == 0 && s.Users == 0 }
 
-// alike reports whether two shares of a node say the same.
-func alike(a, b *wire.Share) bool {
+// sameState reports whether a and b have the same counts and typing users.
+func sameState(a, b *wire.Share) bool {
 	return a.Typers == b.Typers && a.Sessions == b.Sessions && a.Users == b.Users && a.Away == b.Away && slices.Equal(a.Typing, b.Typing)
 }
 
-// first returns the first max of some names in the order of the alphabet.
+// first returns the first max names in sorted order.
 func first(names iter.Seq[string], max int) []string {
 	sorted := slices.Sorted(names)
 	return sorted[:min(len(sorted), max)]

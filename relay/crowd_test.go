@@ -17,16 +17,16 @@ import (
 
 var update = flag.Bool("update", false, "write what happens into testdata")
 
-// TestCrowd plays what testdata/crowd.txtar does to a crowd, the lines that begin with
-// ">", and compares what happens with the lines below each.
-func TestCrowd(t *testing.T) {
-	const file = "testdata/crowd.txtar"
+// TestPresenceState runs the commands in testdata/presence.txtar, which begin with ">", and
+// compares each result with the lines below the command.
+func TestPresenceState(t *testing.T) {
+	const file = "testdata/presence.txtar"
 	archive, err := txtar.ParseFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i, f := range archive.Files {
-		s := &crowdScene{t: t, crowd: newCrowd("fra", roomLease, inTurn), now: time.UnixMilli(1_000_000)}
+		s := &presenceScript{t: t, crowd: newPresenceState("fra", roomLease, rotatingTieBreaker), now: time.UnixMilli(1_000_000)}
 		var out strings.Builder
 		for line := range strings.Lines(string(f.Data)) {
 			command, ok := strings.CutPrefix(strings.TrimSpace(line), "> ")
@@ -51,13 +51,13 @@ func TestCrowd(t *testing.T) {
 	}
 }
 
-type crowdScene struct {
+type presenceScript struct {
 	t     *testing.T
-	crowd *crowd
+	crowd *presenceState
 	now   time.Time
 }
 
-func (s *crowdScene) do(words []string) (said []string) {
+func (s *presenceScript) do(words []string) (said []string) {
 	c := s.crowd
 	arg := func(i int) string {
 		if i < len(words) {
@@ -75,7 +75,7 @@ func (s *crowdScene) do(words []string) (said []string) {
 	case "joins":
 		c.join(arg(1))
 	case "parts":
-		c.part(arg(1))
+		c.leave(arg(1))
 	case "wait":
 		d, err := time.ParseDuration(arg(1))
 		if err != nil {
@@ -92,10 +92,10 @@ func (s *crowdScene) do(words []string) (said []string) {
 			Node: arg(3), Stamp: s.number(arg(4)), AgeMs: uint32(s.number(arg(5))), Typers: uint32(s.number(arg(6))),
 			Sessions: uint32(s.number(arg(7))), Users: uint32(s.number(arg(7))), Typing: words[8:],
 		}
-		newer, changed, _ := c.hear(arg(1), arg(2) == "down", []*wire.Share{share}, s.now)
+		newer, changed, _ := c.merge(arg(1), arg(2) == "down", []*wire.Share{share}, s.now)
 		return []string{fmt.Sprintf("newer %v, changed %v", newer, changed)}
 	case "news": // peer up|down since
-		shares, upto, _ := c.news(arg(1), arg(2) == "up", s.number(arg(3)), s.now)
+		shares, upto, _ := c.changesSince(arg(1), arg(2) == "up", s.number(arg(3)), s.now)
 		for _, x := range shares {
 			said = append(said, fmt.Sprintf("%s, %d ms old: %d type %v, %d sessions of %d", x.Node, x.AgeMs, x.Typers, x.Typing, x.Sessions, x.Users))
 		}
@@ -109,7 +109,7 @@ func (s *crowdScene) do(words []string) (said []string) {
 	return nil
 }
 
-func (s *crowdScene) number(text string) uint64 {
+func (s *presenceScript) number(text string) uint64 {
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
 		s.t.Fatal(err)
@@ -117,36 +117,35 @@ func (s *crowdScene) number(text string) uint64 {
 	return n
 }
 
-// inTurn draws lots by the first letters of names: in the first round a has the best one, in
-// the second b, and a the worst.
-func inTurn(round uint64, user string) uint64 {
+// rotatingTieBreaker ranks users by first letter. In round 0, a wins; in round 1, b wins and a is
+// last.
+func rotatingTieBreaker(round uint64, user string) uint64 {
 	return (uint64(user[0]-'a') + 26 - round%26) % 26
 }
 
-// talk does what is about what is said live. Users are letters; they take turns, and say
-// numbers.
-func (s *crowdScene) talk(what string, arg func(int) string) []string {
-	c, place := &s.crowd.talk, talkBytes
+// talk runs the commands for ephemeral messages. Users are letters, and send numbers in turn.
+func (s *presenceScript) talk(what string, arg func(int) string) []string {
+	c, place := &s.crowd.batch, maxBatchBytes
 	switch what {
 	case "says": // users lines bytes
 		if arg(3) != "" {
 			place = int(s.number(arg(3)))
 		}
 		lost := 0
-		for _, l := range chorus(arg(1), int(s.number(arg(2)))) {
-			lost += c.say(&wire.Line{User: l.User, Content: l.Content}, s.now, s.now.UnixMilli(), place)
+		for _, l := range roundRobinLines(arg(1), int(s.number(arg(2)))) {
+			lost += c.addLocal(&wire.Line{User: l.User, Content: l.Content}, s.now, s.now.UnixMilli(), place)
 		}
-		return []string{fmt.Sprintf("%d of %d have a place, %d bytes; %d lost theirs", len(c.lines), c.said-c.told, c.bytes, lost)}
+		return []string{fmt.Sprintf("%d of %d have a place, %d bytes; %d lost theirs", len(c.messages), c.total-c.flushedTotal, c.bytes, lost)}
 	case "talk": // from up|down node began after upto users lines
 		is := &wire.Talk{Node: arg(3), BeganMs: int64(s.number(arg(4))), After: s.number(arg(5)), Upto: s.number(arg(6))}
 		if arg(7) != "" {
-			is.Lines = chorus(arg(7), int(s.number(arg(8))))
+			is.Lines = roundRobinLines(arg(7), int(s.number(arg(8))))
 		}
-		lost, full := c.hear(arg(1), arg(2) == "down", is, s.now, place)
-		return []string{fmt.Sprintf("%d of %d have a place; %d lost theirs, full %v", len(c.lines), c.said-c.told, lost, full)}
+		lost, full := c.merge(arg(1), arg(2) == "down", is, s.now, place)
+		return []string{fmt.Sprintf("%d of %d have a place; %d lost theirs, full %v", len(c.messages), c.total-c.flushedTotal, lost, full)}
 	case "tell": // peer up|down
 		var said []string
-		for _, is := range c.tell(arg(1), arg(2) == "up") {
+		for _, is := range c.forPeer(arg(1), arg(2) == "up") {
 			said = append(said, fmt.Sprintf("%s counts since %d, %d to %d: %s", is.Node, is.BeganMs, is.After, is.Upto, summary(is.Lines)))
 		}
 		slices.Sort(said)
@@ -154,14 +153,14 @@ func (s *crowdScene) talk(what string, arg func(int) string) []string {
 	case "live":
 		return []string{summary(c.live())}
 	case "over":
-		c.over(s.now)
+		c.reset(s.now)
 		return nil
 	}
 	s.t.Fatalf("what is %q?", what)
 	return nil
 }
 
-func chorus(users string, n int) (lines []*wire.Line) {
+func roundRobinLines(users string, n int) (lines []*wire.Line) {
 	for i := range n {
 		lines = append(lines, &wire.Line{User: users[i%len(users):][:1], Content: strconv.Itoa(i + 1)})
 	}

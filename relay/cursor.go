@@ -2,44 +2,46 @@ package relay
 
 import "github.com/starling-im/starling/wire"
 
-// A position is how far somebody has read a topic.
+// A position is a subscriber's progress in a topic.
 type position struct {
-	after uint64
-	life  uint64 // of the topic, when the follow began
-	// floor is the first event that may come from the tail: of those before, texts had gone when the
-	// follow began, and they are read as history. Who followed then is not held up by that.
+	after      uint64
+	generation uint64 // of the topic, when the subscription began
+	// floor is the first seq that may be read from the tail. Earlier events there may hold text
+	// that was deleted before the subscription began, so they are read from history. Older
+	// subscriptions keep using the tail.
 	floor uint64
 }
 
-// A cursor is one follow of a session. It is in one place at a time, and who holds it there
-// may change its position: its topic, while it waits for events; a job of the pump; its
-// session's ready or behind, or its fetching; a timer after a failure.
+// A cursor is one subscription of a session. It has one owner at a time, and only the owner may
+// change its position. The owner is its topic, while it waits for events; a pump job; its session's
+// ready, behind or fetching field; or a retry timer.
 type cursor struct {
 	position
 	session  *Session
-	follow   uint64 // the frame id that named the follow
+	follow   uint64 // ID of the Follow frame
 	first    uint64 // as in Entry; guarded by the session's lock
-	topic    *topic // nil until the follow has begun; then it does not change
-	ended    bool   // unfollowed; guarded by the session's lock
+	topic    *topic // nil until the subscription starts, then constant
+	ended    bool   // unsubscribed; guarded by the session's lock
 	signals  bool   // wants signals; likewise
-	entered  bool   // the user may be in the room; likewise
+	admitted bool   // the user has access to the room; likewise
 	silenced bool   // see Entry.Silenced; likewise
-	guarded  bool   // not everyone may read the room
-	early    bool   // the room did not exist yet when the follow began
-	barred   bool   // nor may this user: nothing is sent until that changes
-	unwatch  func() // ends the frames of what is pending; likewise, nil = there are none
-	gone     bool   // waits for nothing any more; guarded by the topic's lock
+	guarded  bool   // the room is access-controlled
+	early    bool   // the room did not exist when the subscription began
+	denied   bool   // the user may not read the room, so no event is sent
+	unwatch  func() // stops the Pending frames, or nil; guarded by the session's lock
+	gone     bool   // must not wait in the topic again; guarded by the topic's lock
 
-	// final is set in a cursor that only carries the error of an ended subscription: see farewell.
+	// final is set in a cursor that only carries the error of an ended subscription: see
+	// endAfterEvent.
 	final *wire.Error
 }
 
-// advance returns the events to send now, at most chunkBytes of frame or one, from a block
-// of history if there is one for it, else from the tail. More says that the cursor is to be
-// asked again; else it waits, or others have it.
+// advance returns the next events, at most chunkBytes or a single event, from history if that is
+// not nil and otherwise from the tail. If more is true, the caller still owns the cursor and must
+// advance it again. Otherwise the cursor waits for new events or for history.
 func (c *cursor) advance(history *block) (got chunk, more bool, err error) {
 	if history != nil {
-		if err := c.topic.outlived(c.life); err != nil {
+		if err := c.topic.checkGeneration(c.generation); err != nil {
 			return chunk{}, false, err
 		}
 		got = history.after(c.after, chunkBytes)
@@ -56,8 +58,8 @@ func (c *cursor) advance(history *block) (got chunk, more bool, err error) {
 	return got, !waits && !older, err
 }
 
-// fetch has a cursor wait for history. A session has that of one room at a time, so that it
-// holds one block at most of what others do not share.
+// fetch queues c for a history read. A session reads one room's history at a time, so it holds at
+// most one unshared block.
 func (s *Session) fetch(c *cursor) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -67,7 +69,7 @@ func (s *Session) fetch(c *cursor) {
 	}
 }
 
-// fetchNext is called when c has no use for history any more: it is the next one's turn.
+// fetchNext ends c's history read and starts that of the next queued cursor.
 func (s *Session) fetchNext(c *cursor) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -76,11 +78,11 @@ func (s *Session) fetchNext(c *cursor) {
 	}
 }
 
-// startFetch begins to read history for the first cursor that waits for it; s is locked.
+// startFetch starts the history read of the first queued cursor. s.mu must be held.
 func (s *Session) startFetch() {
 	s.fetching = nil
-	s.keep(nil)
-	for len(s.behind) > 0 && s.follows != nil {
+	s.setFetched(nil)
+	for len(s.behind) > 0 && s.subs != nil {
 		c := s.behind[0]
 		s.behind = s.behind[1:]
 		if !c.ended {
@@ -92,14 +94,14 @@ func (s *Session) startFetch() {
 	s.behind = nil
 }
 
-// fetchAgain reads history for the cursor whose turn it is; s is locked.
+// fetchAgain reads history for s.fetching in the background. s.mu must be held.
 func (s *Session) fetchAgain() {
 	c := s.fetching
 	s.work.Go(func() { s.fetchFor(c) })
 }
 
-// keep holds a block of history for the cursor whose turn it is, and no other; s is locked.
-func (s *Session) keep(b *block) {
+// setFetched replaces the session's history block and updates the hub's total. s.mu must be held.
+func (s *Session) setFetched(b *block) {
 	if s.fetched != nil {
 		s.cfg.Hub.fetched.Add(-int64(s.fetched.bytes()))
 	}
@@ -108,25 +110,25 @@ func (s *Session) keep(b *block) {
 	}
 }
 
-// spare gives back the history of a peer that has yet to read what was sent, where those of
-// the node hold too much, and reports whether it did. It is read again when it can be sent;
-// s is locked.
-func (s *Session) spare() bool {
-	much := s.writing == sending && s.cfg.Hub.fetched.Load() > s.cfg.Hub.cfg.FetchedBytes
+// evictFetched drops the history block if the peer is stalled and the node is over
+// HubConfig.FetchedBytes, and reports whether it did. The block is read again when it can be sent.
+// s.mu must be held.
+func (s *Session) evictFetched() bool {
+	much := s.writing == writeSending && s.cfg.Hub.fetched.Load() > s.cfg.Hub.cfg.FetchedBytes
 	if much {
-		s.keep(nil)
+		s.setFetched(nil)
 	}
 	return much
 }
 
-// fetchFor reads history for a cursor, and puts it up.
+// fetchFor reads history for c and queues c for writing.
 func (s *Session) fetchFor(c *cursor) {
-	b, err := c.topic.older.get(s.ctx, c.topic, c.after, c.life)
+	b, err := c.topic.older.get(s.ctx, c.topic, c.after, c.generation)
 	if b != nil {
 		s.mu.Lock()
 		if s.fetching == c { // else it has ended meanwhile
-			s.keep(b)
-			s.spared = !s.spared && s.spare() // not twice in a row: other rooms may always be sent
+			s.setFetched(b)
+			s.evicted = !s.evicted && s.evictFetched() // not twice in a row, or busy rooms could starve this one
 		}
 		s.mu.Unlock()
 		s.enqueue(c)

@@ -10,8 +10,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// TestUnfollowWhileHistoryWaits ends a follow of history while its peer takes nothing: the
-// next follow gets its history all the same.
+// Cancelling a subscription with unsent history does not block the next subscription's history.
 func TestUnfollowWhileHistoryWaits(t *testing.T) {
 	for _, when := range []string{"it is read", "it waits to be sent"} {
 		t.Run(when, func(t *testing.T) {
@@ -23,17 +22,17 @@ func TestUnfollowWhileHistoryWaits(t *testing.T) {
 					s.apply(theRoom, 200)
 				}
 				p := start(t, SessionConfig{Peer: Peer{App: "demo", User: "u"}, Hub: s.hub, Backend: new(backend)})
-				p.say(follow(1, 0))
-				p.hear()
+				p.send(follow(1, 0))
+				p.recv()
 				if when == "it waits to be sent" {
 					time.Sleep(2 * slowRead)
 				}
-				p.say(&wire.Frame{Id: 9, Body: &wire.Frame_Unfollow{Unfollow: &wire.Unfollow{Follow: 1}}})
+				p.send(&wire.Frame{Id: 9, Body: &wire.Frame_Unfollow{Unfollow: &wire.Unfollow{Follow: 1}}})
 				synctest.Wait()
-				p.say(follow(2, 0))
+				p.send(follow(2, 0))
 				next := uint64(1)
 				for next <= 500 {
-					f := p.hear()
+					f := p.recv()
 					if f.GetEvents().GetFollow() != 2 {
 						continue
 					}
@@ -61,14 +60,14 @@ func (s *slowStore) Read(ctx context.Context, id room.ID, after uint64, max int)
 	return s.store.Read(ctx, id, after, max)
 }
 
-// TestPositionsThatCannotBe are refused, and cost nothing.
-func TestPositionsThatCannotBe(t *testing.T) {
+// Positions above maxSeq are rejected.
+func TestOutOfRangePositions(t *testing.T) {
 	_, hub := newStore()
 	defer hub.Close()
 	p := start(t, SessionConfig{Peer: Peer{App: "demo", User: "u"}, Hub: hub, Backend: new(backend)})
 	for _, after := range []uint64{1 << 53, 1<<64 - 1} {
-		p.say(follow(1, after))
-		if e := p.hear().GetError(); e.GetCode() != wire.CodeBadRequest {
+		p.send(follow(1, after))
+		if e := p.recv().GetError(); e.GetCode() != wire.CodeBadRequest {
 			t.Errorf("after %d: %v", after, e)
 		}
 	}

@@ -10,11 +10,11 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// sink is the connection of a client that takes everything at once.
+// sink is a client connection whose writes always complete at once.
 type sink struct {
 	frames  io.Reader
 	bytes   atomic.Int64
-	crowd   *crowdOfSinks
+	group   *sinkGroup
 	stopped chan struct{}
 }
 
@@ -23,7 +23,7 @@ func (s *sink) SetReadDeadline(time.Time) error  { close(s.stopped); return nil 
 func (s *sink) SetWriteDeadline(time.Time) error { return nil }
 func (s *sink) Send(buf []byte, _ func(error)) (bool, error) {
 	s.bytes.Add(int64(len(buf) - wire.Headroom))
-	s.crowd.writes.Add(1)
+	s.group.writes.Add(1)
 	return true, nil
 }
 
@@ -36,25 +36,25 @@ func (s *sink) Read(p []byte) (int, error) {
 	return 0, io.EOF
 }
 
-// crowdOfSinks are many clients that follow one room.
-type crowdOfSinks struct {
+// A sinkGroup is many clients subscribed to one room.
+type sinkGroup struct {
 	store  *store
 	hub    *Hub
 	writes atomic.Int64
-	traced atomic.Int64 // writes of traced events that were told of
+	traced atomic.Int64 // calls of HubConfig.Traced
 	size   int
 }
 
-// newCrowdOfSinks has so many clients follow theRoom.
-func newCrowdOfSinks(t testing.TB, size int) *crowdOfSinks {
+// newSinkGroup subscribes size clients to theRoom.
+func newSinkGroup(t testing.TB, size int) *sinkGroup {
 	s, hub := newStore()
-	c := &crowdOfSinks{store: s, hub: hub, size: size}
+	c := &sinkGroup{store: s, hub: hub, size: size}
 	hub.cfg.Traced = func([]byte, Peer, time.Time) { c.traced.Add(1) }
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan struct{}, size)
 	for range size {
 		follow := wire.AppendMessage(nil, follow(1, 0))
-		to := &sink{frames: io.LimitReader(&repeated{follow}, int64(len(follow))), crowd: c, stopped: make(chan struct{})}
+		to := &sink{frames: io.LimitReader(&repeated{follow}, int64(len(follow))), group: c, stopped: make(chan struct{})}
 		go func() {
 			_ = NewSession(SessionConfig{
 				Peer: Peer{App: "demo", User: "u"}, Frames: wire.NewReader(to, wire.ClientFrame), Replies: to,
@@ -82,7 +82,7 @@ type repeated struct{ b []byte }
 func (r *repeated) Read(p []byte) (int, error) { return copy(p, r.b), nil }
 
 // waiting is how many cursors wait for an event.
-func (c *crowdOfSinks) waiting() int {
+func (c *sinkGroup) waiting() int {
 	c.hub.mu.Lock()
 	t := c.hub.topics[theRoom]
 	c.hub.mu.Unlock()
@@ -94,11 +94,11 @@ func (c *crowdOfSinks) waiting() int {
 	return len(t.waiting)
 }
 
-// pause passes a moment: nothing tells when a cursor waits.
-func (c *crowdOfSinks) pause() { time.Sleep(100 * time.Microsecond) }
+// pause is the polling delay: nothing signals that a cursor waits.
+func (c *sinkGroup) pause() { time.Sleep(100 * time.Microsecond) }
 
 // deliver appends an event and waits until all have it.
-func (c *crowdOfSinks) deliver(e []byte) {
+func (c *sinkGroup) deliver(e []byte) {
 	before := c.writes.Load()
 	c.hub.Append(theRoom, wire.EventSeq(e), e)
 	for c.writes.Load() < before+int64(c.size) || c.waiting() < c.size {
@@ -106,8 +106,7 @@ func (c *crowdOfSinks) deliver(e []byte) {
 	}
 }
 
-// TestDeliveriesAllocateNothing has a thousand clients follow one room: what an event
-// costs in garbage does not depend on how many follow, nor on whether it is traced.
+// An event's allocations depend neither on the number of subscribers nor on tracing.
 func TestDeliveriesAllocateNothing(t *testing.T) {
 	if underRace {
 		t.Log("the race detector allocates")
@@ -120,7 +119,7 @@ func TestDeliveriesAllocateNothing(t *testing.T) {
 
 func deliveriesAllocateNothing(t *testing.T, trace string) {
 	const followers, events = 1000, 200
-	c := newCrowdOfSinks(t, followers)
+	c := newSinkGroup(t, followers)
 	encoded := eventsOf(events+50, 100, trace)
 	next := 0
 	deliver := func() {
@@ -135,12 +134,12 @@ func deliveriesAllocateNothing(t *testing.T, trace string) {
 	if per > followers/50 {
 		t.Errorf("%.1f allocations per event for %d followers", per, followers)
 	}
-	if want := int64(followers * next); trace != "" && c.traced.Load() < want-followers { // the last may yet be told of
-		t.Errorf("%d writes of traced events were told of, want %d", c.traced.Load(), want)
+	if want := int64(followers * next); trace != "" && c.traced.Load() < want-followers { // the last event may not be reported yet
+		t.Errorf("%d writes of traced events were reported, want %d", c.traced.Load(), want)
 	}
 }
 
-// eventsOf makes the first n of a room, of so many bytes each.
+// eventsOf returns a room's first n events, with size bytes of content each.
 func eventsOf(n, size int, trace string) (encoded [][]byte) {
 	for seq := range uint64(n) {
 		encoded = append(encoded, wire.EncodeEvent(&wire.Event{Seq: seq + 1, Content: string(make([]byte, size)), Trace: []byte(trace)}))
@@ -157,7 +156,7 @@ func BenchmarkDelivery(b *testing.B) {
 }
 
 func benchmarkDelivery(b *testing.B, size int, trace string) {
-	c := newCrowdOfSinks(b, 1000)
+	c := newSinkGroup(b, 1000)
 	encoded := eventsOf(b.N, size, trace)
 	b.ReportAllocs()
 	b.ResetTimer()

@@ -1,52 +1,54 @@
 package relay
 
-// class says of what signals are, in the order in which they give way: who types is said
-// again by itself and how users are is asked again, while what is said live is lost for good.
+// A class is a kind of signal, in the order of dropping. Typing is resent and presence is requested
+// again, but a dropped ephemeral message is lost.
 type class int
 
 const (
-	ofTyping class = iota
-	ofPresence
-	ofOccupancy
-	ofLive
+	classTyping class = iota
+	classPresence
+	classOccupancy
+	classLive
 )
 
 var classes = [...]string{"typing", "presence", "occupancy", "live"}
 
-// early: it gives way to the others while there is still place.
-func (c class) early() bool { return c <= ofPresence }
+// lowPriority reports whether the class is dropped before a limit is reached, to leave capacity for
+// the others.
+func (c class) lowPriority() bool { return c <= classPresence }
 
-// below is how many bytes may wait for a peer that is to get signals of the class, of most
-// for any.
-func (c class) below(most int) int {
-	if c.early() {
-		return most / 2
+// backlogLimit returns the peer's unsent bytes above which the class is dropped, given the limit
+// for all classes.
+func (c class) backlogLimit(limit int) int {
+	if c.lowPriority() {
+		return limit / 2
 	}
-	return most
+	return limit
 }
 
 // The reasons for which signals are dropped.
 const (
-	dropRate = "rate" // a session says too many
-	dropFull = "full" // there is no place for it
+	dropRate = "rate" // the session exceeds its rate limit
+	dropFull = "full" // a capacity limit is reached
 	dropSlow = "slow" // a client or a node does not read fast enough
-	dropLive = "live" // more is said live than is told
+	dropLive = "live" // a batch of ephemeral messages overflows
 )
 
-// Drop is why signals were dropped, and of which class they were; docs/reference/metrics.md
-// has the words.
+// Drop labels a counter of dropped signals. Reason is "rate" (the sender's rate limit), "full" (a
+// capacity limit), "slow" (a slow receiver) or "live" (too many ephemeral messages for one batch).
+// Class is the kind of signal: "typing", "presence", "occupancy" or "live".
 type Drop struct{ Reason, Class string }
 
 func (c class) drop(reason string) Drop { return Drop{reason, classes[c]} }
 
-// noDrops counts none of all that there can be, so that each has a count from the start.
-func noDrops() map[Drop]uint64 {
-	drops := map[Drop]uint64{ofLive.drop(dropLive): 0}
+// newDropCounts returns a zero for every possible Drop, so that each metric exists from the start.
+func newDropCounts() map[Drop]uint64 {
+	drops := map[Drop]uint64{classLive.drop(dropLive): 0}
 	for c := range classes {
 		for _, reason := range []string{dropRate, dropFull, dropSlow} {
 			drops[class(c).drop(reason)] = 0
 		}
 	}
-	delete(drops, ofOccupancy.drop(dropRate)) // no session says it
+	delete(drops, classOccupancy.drop(dropRate)) // sessions do not send occupancy
 	return drops
 }

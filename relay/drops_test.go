@@ -10,14 +10,14 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// stuckStream is of a client that takes nothing.
+// stuckStream is the stream of a client that does not read.
 type stuckStream struct{ countingStream }
 
 func (s stuckStream) Write(p []byte) (int, error) { <-s.stopped; return len(p), nil }
 
-// Where something waits for a client who types goes first, and what is said live and how many
-// are there last.
-func TestTypingGivesWayToAClient(t *testing.T) {
+// As a client's backlog grows, typing and presence are dropped before occupancy and ephemeral
+// messages.
+func TestSlowClientDropsTypingFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stopped := make(chan struct{})
 		s := NewSession(SessionConfig{Replies: stuckStream{countingStream{stopped: stopped}}})
@@ -25,24 +25,24 @@ func TestTypingGivesWayToAClient(t *testing.T) {
 			waits int
 			told  string
 		}{
-			{signalsBelow / 2, "typing presence occupancy live "},
-			{signalsBelow/2 + 1, "occupancy live "},
-			{signalsBelow, "occupancy live "},
-			{signalsBelow + 1, ""},
+			{maxSignalBacklog / 2, "typing presence occupancy live "},
+			{maxSignalBacklog/2 + 1, "occupancy live "},
+			{maxSignalBacklog, "occupancy live "},
+			{maxSignalBacklog + 1, ""},
 		} {
-			told := ""
+			delivered := ""
 			for is := range classes {
 				_ = s.replies.Push(make([]byte, 1))
-				synctest.Wait() // that is being written, and all else waits
+				synctest.Wait() // the writer now blocks on that byte
 				_ = s.replies.Push(make([]byte, c.waits-s.replies.Len()))
-				l := &listener{to: ear{s, 1}, told: 1}
-				n := &telling{number: 1, edition: 2, class: class(is)}
-				if class(is) == ofOccupancy {
-					n.class, n.sessions = ofTyping, 1
+				l := &listener{to: listenerKey{s, 1}, sentEdition: 1}
+				n := &broadcast{number: 1, edition: 2, class: class(is)}
+				if class(is) == classOccupancy {
+					n.class, n.sessions = classTyping, 1
 				}
 				var got outcome
-				if l.tell(n, nil, &got); got.signals == 1 {
-					told += classes[is] + " "
+				if l.deliver(n, nil, &got); got.signals == 1 {
+					delivered += classes[is] + " "
 				} else if got.slow[is] != 1 {
 					t.Errorf("of %s %+v", classes[is], got)
 				}
@@ -51,42 +51,42 @@ func TestTypingGivesWayToAClient(t *testing.T) {
 				stopped <- struct{}{}
 				synctest.Wait()
 			}
-			if told != c.told {
-				t.Errorf("where %d bytes wait %s are told", c.waits, told)
+			if delivered != c.told {
+				t.Errorf("with a backlog of %d bytes, delivered: %s", c.waits, delivered)
 			}
 		}
 	})
 }
 
-// Who could not be told how many are there is told once there is place, though nothing has changed.
-func TestWhoWasSlowIsToldLater(t *testing.T) {
+// A listener that missed the counts gets them once its backlog clears, without a further change.
+func TestSlowListenerCatchesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		x := signalled(t)
+		x := startSignals(t)
 		stopped := make(chan struct{})
 		s := NewSession(SessionConfig{Replies: stuckStream{countingStream{stopped: stopped}}})
 		for range 2 {
-			_ = s.replies.Push(make([]byte, signalsBelow+1))
+			_ = s.replies.Push(make([]byte, maxSignalBacklog+1))
 			synctest.Wait() // the first is being written, the second waits
 		}
-		x.listen(Subject{App: "demo", Room: "r"}, ear{s, 1})
+		x.listen(Subject{App: "demo", Room: "r"}, listenerKey{s, 1})
 		time.Sleep(time.Minute)
-		if is := x.Stats(); is.Signals != 0 || is.Dropped[ofOccupancy.drop(dropSlow)] < 30 {
+		if is := x.Stats(); is.Signals != 0 || is.Dropped[classOccupancy.drop(dropSlow)] < 30 {
 			t.Errorf("%+v", is)
 		}
 		close(stopped)
-		time.Sleep(2 * renewalsWait)
+		time.Sleep(2 * renewalDelay)
 		if is := x.Stats(); is.Signals != 1 {
 			t.Errorf("%+v", is)
 		}
 	})
 }
 
-// Who types gives way on the way to another node too.
-func TestTypingGivesWayToANode(t *testing.T) {
+// Typing and presence have the lower backlog limit between nodes too.
+func TestSlowNodeDropsTypingFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var below atomic.Int64
-		x := NewSignals(SignalsConfig{Self: "fra", Parent: func(Subject) string { return "iad" }, Send: func(_ string, _ *wire.Frame, most int) bool {
-			below.Store(int64(most))
+		var maxBacklog atomic.Int64
+		x := NewSignals(SignalsConfig{Self: "fra", Parent: func(Subject) string { return "iad" }, Send: func(_ string, _ *wire.Frame, limit int) bool {
+			maxBacklog.Store(int64(limit))
 			return true
 		}})
 		go x.Run(t.Context())
@@ -96,40 +96,40 @@ func TestTypingGivesWayToANode(t *testing.T) {
 			do   func()
 			want int
 		}{
-			{"who comes", func() { listening(x, room, 1) }, aggregatesBelow},
-			{"who types", func() { x.typing(room, "bob", true) }, aggregatesBelow / 2},
-			{"what is said live", func() { x.live(room, &wire.Line{User: "bob", Content: "hi"}) }, aggregatesBelow},
-			{"how a user is", func() { x.is(user, wire.State_STATE_ONLINE, 0) }, aggregatesBelow / 2},
+			{"occupancy", func() { addListeners(x, room, 1) }, maxAggregateBacklog},
+			{"typing", func() { x.typing(room, "bob", true) }, maxAggregateBacklog / 2},
+			{"ephemeral message", func() { x.live(room, &wire.Line{User: "bob", Content: "hi"}) }, maxAggregateBacklog},
+			{"presence", func() { x.setUserState(user, wire.State_STATE_ONLINE, 0) }, maxAggregateBacklog / 2},
 		} {
-			below.Store(0)
+			maxBacklog.Store(0)
 			c.do()
 			time.Sleep(2 * wire.AggregateEvery)
-			if got := int(below.Load()); got != c.want {
-				t.Errorf("%s goes where %d bytes wait, not %d", c.what, got, c.want)
+			if got := int(maxBacklog.Load()); got != c.want {
+				t.Errorf("%s has the backlog limit %d, want %d", c.what, got, c.want)
 			}
 		}
 	})
 }
 
-// Of the places for rooms and users the last are not for who types and how users are.
-func TestTypingGivesItsPlaceWay(t *testing.T) {
+// The last eighth of the subjects is not available to typing and presence.
+func TestTypingCannotUseReservedCapacity(t *testing.T) {
 	x := NewSignals(SignalsConfig{Self: "fra", Parent: func(Subject) string { return "" }})
-	x.apps = newApps(8)
+	x.apps = newAppBudget(8)
 	for k := range 7 {
-		if !x.listen(Subject{App: fmt.Sprint(k), Room: "r"}, ear{NewSession(SessionConfig{}), 1}) {
-			t.Fatalf("there is no place %d", k)
+		if !x.listen(Subject{App: fmt.Sprint(k), Room: "r"}, listenerKey{NewSession(SessionConfig{}), 1}) {
+			t.Fatalf("no capacity for subject %d", k)
 		}
 	}
 	about := Subject{App: "new", Room: "r"}
 	x.typing(about, "bob", true)
-	if x.is(Subject{App: "new", User: "bob"}, wire.State_STATE_ONLINE, 0) || x.all[about] != nil {
-		t.Error("who types or how a user is has the last place")
+	if x.setUserState(Subject{App: "new", User: "bob"}, wire.State_STATE_ONLINE, 0) || x.all[about] != nil {
+		t.Error("typing or presence used the reserved capacity")
 	}
 	x.live(about, &wire.Line{User: "bob", Content: "hi"})
 	if x.all[about] == nil {
-		t.Error("what is said live has none")
+		t.Error("an ephemeral message could not use the reserved capacity")
 	}
-	for _, is := range []class{ofTyping, ofPresence} {
+	for _, is := range []class{classTyping, classPresence} {
 		if got := x.Stats().Dropped[is.drop(dropFull)]; got != 1 {
 			t.Errorf("%d of %s were dropped", got, classes[is])
 		}

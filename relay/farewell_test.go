@@ -22,8 +22,8 @@ func TestErrorFollowsLastEvent(t *testing.T) {
 			Peer: Peer{App: "demo", User: "bob"}, Hub: hub, Backend: new(backend),
 			Events: func(context.Context) (Stream, error) { return theirs, nil },
 		})
-		p.say(follow(9, 1))
-		if f := p.hear(); f.GetFollowed() == nil {
+		p.send(follow(9, 1))
+		if f := p.recv(); f.GetFollowed() == nil {
 			t.Fatalf("got %v, want Followed", f)
 		}
 		s.take(theRoom, wire.EncodeEvent(&wire.Event{Seq: 2, Kind: wire.Kind_KIND_DELETE}))
@@ -33,10 +33,10 @@ func TestErrorFollowsLastEvent(t *testing.T) {
 			t.Fatalf("%v overtook the last event", f)
 		}
 		events := &peer{t: t, hub: hub, r: wire.NewReader(ours, wire.NodeFrame)}
-		if f := events.hear(); len(f.GetEvents().GetEvents()) != 1 {
+		if f := events.recv(); len(f.GetEvents().GetEvents()) != 1 {
 			t.Errorf("got %v, want the deletion", f)
 		}
-		if f := events.hear(); f.Id != 9 || f.GetError().GetCode() != wire.CodeDeleted {
+		if f := events.recv(); f.Id != 9 || f.GetError().GetCode() != wire.CodeDeleted {
 			t.Errorf("got %v, want the error deleted", f)
 		}
 	})

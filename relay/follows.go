@@ -7,15 +7,15 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// maxSeq bounds the positions that are followed: JSON carries no greater number exactly.
+// maxSeq is the highest position that a subscription accepts: JSON has no larger exact integers.
 const maxSeq = 1<<53 - 1
 
-// follow makes a cursor at once, so that an Unfollow right behind finds it. The rest is not
-// for the goroutine that reads: what is called there deepens a stack that is kept.
-func (s *Session) follow(id uint64, f *wire.Follow) {
+// subscribe registers the cursor at once, so that an Unfollow right behind finds it. The rest runs
+// on another goroutine, to keep the long-lived reader's stack small.
+func (s *Session) subscribe(id uint64, f *wire.Follow) {
 	c, err := s.reserve(id)
 	if err == nil {
-		if err = s.mayAsk(); err != nil {
+		if err = s.acquireRequest(); err != nil {
 			s.abandon(c)
 		}
 	}
@@ -23,56 +23,56 @@ func (s *Session) follow(id uint64, f *wire.Follow) {
 		s.replyError(id, err)
 		return
 	}
-	s.answer(id, func(ctx context.Context) (*wire.Frame, error) { return nil, s.start(ctx, c, f) })
+	s.respond(id, func(ctx context.Context) (*wire.Frame, error) { return nil, s.start(ctx, c, f) })
 }
 
-// start answers a follow and begins it. On a stream that carries both, the answer comes
-// before the first event; signals may come before it.
+// start responds to a Follow frame and starts delivery. If replies and events share a stream, the
+// response precedes the first event. Signals may precede the response.
 func (s *Session) start(ctx context.Context, c *cursor, f *wire.Follow) error {
-	head, err := s.meet(ctx, c, f)
+	head, err := s.attach(ctx, c, f)
 	var entry Entry
 	if err == nil && head.Guarded && s.cfg.Peer.Reader() != "" {
 		c.guarded = true
 		entry, err = s.cfg.Backend.Admit(ctx, s.cfg.Peer, c.topic.id)
-		c.barred = entry.Barred
+		c.denied = entry.Barred
 	}
-	if err == nil && !c.barred {
-		err = s.tooFar(f, head)
+	if err == nil && !c.denied {
+		err = s.checkReplayLimit(f, head)
 	}
 	if err != nil {
 		s.abandon(c)
 		return err
 	}
-	life, current := c.topic.meet(head.Seq > 0 || f.Epoch > 0, head.Epoch)
+	generation, current := c.topic.checkEpoch(head.Seq > 0 || f.Epoch > 0, head.Epoch)
 	if !current || f.Epoch > head.Epoch {
 		s.abandon(c)
-		return wire.Errorf(wire.CodeUnavailable, "this node has not learned the new epoch of room %q yet", c.topic.id.Room).After(readAgain)
+		return wire.Errorf(wire.CodeUnavailable, "this node has not learned the new epoch of room %q yet", c.topic.id.Room).After(readRetryDelay)
 	}
 	c.early = head.Seq == 0 && s.cfg.Peer.Reader() != ""
-	c.position = c.topic.position(f.AfterSeq, life)
-	if f.FromHead || c.early { // who has read a room of which this node knows nothing may have been put out since
+	c.position = c.topic.position(f.AfterSeq, generation)
+	if f.FromHead || c.early { // if the room is unknown here, an earlier reader may have been removed since
 		c.after = head.Seq
 	}
-	if c.guarded { // what has changed since they were admitted stands behind that
+	if c.guarded { // do not skip access changes made after the check
 		c.after = min(c.after, entry.Upto)
 	}
-	if entry.First > 0 { // who misses what is before gets it from history, without the texts
+	if entry.First > 0 { // earlier events are available from history, without their text
 		c.after = max(c.after, entry.First-1)
 	}
-	if c.barred { // what is said is what a room says that does not exist
+	if c.denied { // respond as if the room did not exist
 		c.after, head.Seq = entry.Upto, 0
 	}
 	s.mu.Lock()
-	c.entered, c.first, c.silenced = !c.barred, entry.First, entry.Silenced
+	c.admitted, c.first, c.silenced = !c.denied, entry.First, entry.Silenced
 	if c.silenced {
-		s.inside = room.ID{} // it may have been admitted before the block
+		s.admittedRoom = room.ID{} // it may have been admitted before the block
 	}
 	s.mu.Unlock()
-	unheard := s.listen(c, f.Signals && !c.barred && !entry.Silenced)
+	noSignals := s.listen(c, f.Signals && !c.denied && !entry.Silenced)
 	s.reply(&wire.Frame{Id: c.follow, Body: &wire.Frame_Followed{Followed: &wire.Followed{
-		Recovered: f.FromHead || f.Epoch == 0 || f.Epoch == head.Epoch, HeadSeq: head.Seq, Epoch: head.Epoch, NoSignals: unheard,
+		Recovered: f.FromHead || f.Epoch == 0 || f.Epoch == head.Epoch, HeadSeq: head.Seq, Epoch: head.Epoch, NoSignals: noSignals,
 	}}})
-	s.watch(c, f.Pending && !c.barred)
+	s.watch(c, f.Pending && !c.denied)
 	if s.cfg.Events == nil && s.replies.Flush(s.ctx) != nil {
 		return nil // the session ends
 	}
@@ -80,9 +80,9 @@ func (s *Session) start(ctx context.Context, c *cursor, f *wire.Follow) error {
 	return nil
 }
 
-// tooFar refuses to stream to a user what a room has said in months: who was away for long reads
-// the newest pages first. Servers and nodes may need all.
-func (s *Session) tooFar(f *wire.Follow, head Head) error {
+// checkReplayLimit rejects a user's subscription that is more than wire.FollowsBack events behind.
+// Such a client should read the newest history pages first. Backends and nodes are exempt.
+func (s *Session) checkReplayLimit(f *wire.Follow, head Head) error {
 	if f.FromHead || s.cfg.Peer.Reader() == "" || f.Epoch > 0 && f.Epoch != head.Epoch || head.Seq <= f.AfterSeq+wire.FollowsBack {
 		return nil
 	}
@@ -91,7 +91,7 @@ func (s *Session) tooFar(f *wire.Follow, head Head) error {
 	return e
 }
 
-// duty is what the asker counts on this node for: clients for nothing.
+// duty returns the relay role that f requests from this node. It is 0 for clients.
 func (s *Session) duty(f *wire.Follow) Duty {
 	switch {
 	case s.cfg.Peer.Node == "":
@@ -104,28 +104,28 @@ func (s *Session) duty(f *wire.Follow) Duty {
 	return 0
 }
 
-// reserve takes a place among the session's follows.
+// reserve registers a new cursor under id, within Limits.Follows.
 func (s *Session) reserve(id uint64) (*cursor, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case s.follows == nil:
+	case s.subs == nil:
 		return nil, context.Cause(s.ctx)
-	case len(s.follows) >= s.cfg.Limits.Follows:
+	case len(s.subs) >= s.cfg.Limits.Follows:
 		e := wire.Errorf(wire.CodeTooMany, "a session can subscribe to at most %d rooms", s.cfg.Limits.Follows)
 		e.Limit = uint64(s.cfg.Limits.Follows)
 		return nil, e
-	case id == 0 || s.follows[id] != nil:
+	case id == 0 || s.subs[id] != nil:
 		return nil, wire.Errorf(wire.CodeBadRequest, "invalid subscription ID %d: must be unused and not 0", id)
 	}
 	c := &cursor{session: s, follow: id}
-	s.follows[id] = c
+	s.subs[id] = c
 	return c, nil
 }
 
-// meet gives a cursor a hold on its topic before the head is read, so that nothing is missed
-// between that and the first event.
-func (s *Session) meet(ctx context.Context, c *cursor, f *wire.Follow) (Head, error) {
+// attach acquires the cursor's topic and then reads the room's head. In that order, no event
+// between the head and the first delivery is missed.
+func (s *Session) attach(ctx context.Context, c *cursor, f *wire.Follow) (Head, error) {
 	where, err := s.roomID(f.App, f.Room)
 	if err == nil && f.AfterSeq > maxSeq {
 		err = wire.Errorf(wire.CodeBadRequest, "invalid after_seq %d: out of range", f.AfterSeq)
@@ -147,25 +147,25 @@ func (s *Session) meet(ctx context.Context, c *cursor, f *wire.Follow) (Head, er
 		s.cfg.Hub.release(t, s.cfg.Peer.Node == "")
 		return Head{}, wire.Errorf(wire.CodeBadRequest, "subscription %d was cancelled before it started", c.follow)
 	}
-	if err := s.may("Follow", where); err != nil { // a Refresh may have come since it was asked for
+	if err := s.may("Follow", where); err != nil { // the token may have been refreshed meanwhile
 		return Head{}, err
 	}
-	return t.heads.ask(ctx, t)
+	return t.heads.get(ctx, t)
 }
 
-// abandon takes a reserved follow back.
+// abandon unregisters and releases a reserved cursor.
 func (s *Session) abandon(c *cursor) {
 	s.mu.Lock()
-	if s.follows[c.follow] == c { // else another one has the id by now
-		delete(s.follows, c.follow)
+	if s.subs[c.follow] == c { // otherwise the ID has been reused
+		delete(s.subs, c.follow)
 	}
 	s.mu.Unlock()
 	s.drop(c)
 }
 
-func (s *Session) unfollow(id uint64) {
+func (s *Session) unsubscribe(id uint64) {
 	s.mu.Lock()
-	c := s.follows[id]
+	c := s.subs[id]
 	s.mu.Unlock()
 	if c != nil {
 		s.abandon(c)

@@ -8,50 +8,49 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// heads are the questions for a room's newest seq, which may go to another region: a crowd
-// that follows at once asks twice. Who asks while a question is under way shares the next
-// one, so that no answer is older than the question of who gets it.
-type heads struct {
-	mu    sync.Mutex
-	under *headQuestion // the last that was sent; nil: it has its answer
-	next  *headQuestion
+// headLookups coalesces the lookups of a room's newest seq, which may go to another region. Callers
+// that arrive while a lookup is in flight share the next one. So a burst of subscribers costs two
+// lookups, and no caller gets a result older than its call.
+type headLookups struct {
+	mu       sync.Mutex
+	inFlight *headLookup // the last lookup started; nil once it completes
+	next     *headLookup
 }
 
-type headQuestion struct {
+type headLookup struct {
 	done chan struct{}
 	head Head
 	err  error
 }
 
-// headPatience is how long a question waits for the one before: that may have gone to a
-// node that has just died.
-const headPatience = 250 * time.Millisecond
+// maxHeadWait is how long a lookup waits for the previous one, which may have gone to a dead node.
+const maxHeadWait = 250 * time.Millisecond
 
-// ask returns how the topic's room is now.
-func (h *heads) ask(ctx context.Context, t *topic) (Head, error) {
+// get returns the current head of the topic's room.
+func (h *headLookups) get(ctx context.Context, t *topic) (Head, error) {
 	q := h.join(t)
 	select {
 	case <-q.done:
 		return q.head, q.err
 	case <-ctx.Done():
-		return Head{}, wire.Errorf(wire.CodeUnavailable, "the newest seq of room %q is not known yet", t.id.Room).After(readAgain)
+		return Head{}, wire.Errorf(wire.CodeUnavailable, "the newest seq of room %q is not known yet", t.id.Room).After(readRetryDelay)
 	}
 }
 
-// join returns a question that was not sent before.
-func (h *heads) join(t *topic) *headQuestion {
+// join returns a lookup that had not started before the call.
+func (h *headLookups) join(t *topic) *headLookup {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.next != nil {
 		return h.next
 	}
-	q := &headQuestion{done: make(chan struct{})}
+	q := &headLookup{done: make(chan struct{})}
 	h.next = q
-	if h.under == nil {
+	if h.inFlight == nil {
 		h.send(t)
 		return q
 	}
-	time.AfterFunc(headPatience, func() {
+	time.AfterFunc(maxHeadWait, func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		if h.next == q {
@@ -61,18 +60,18 @@ func (h *heads) join(t *topic) *headQuestion {
 	return q
 }
 
-// send sends the next question; mu is held.
-func (h *heads) send(t *topic) {
+// send starts the next lookup. h.mu must be held.
+func (h *headLookups) send(t *topic) {
 	q := h.next
-	h.under, h.next = q, nil
-	if !t.hub.running(func() { h.answer(t, q) }) {
-		q.err = errGone
+	h.inFlight, h.next = q, nil
+	if !t.hub.spawn(func() { h.run(t, q) }) {
+		q.err = errHubClosed
 		close(q.done)
 	}
 }
 
-func (h *heads) answer(t *topic, q *headQuestion) {
-	ctx, cancel := context.WithTimeout(t.hub.ctx, askWithin)
+func (h *headLookups) run(t *topic, q *headLookup) {
+	ctx, cancel := context.WithTimeout(t.hub.ctx, requestTimeout)
 	defer cancel()
 	q.head, q.err = t.hub.cfg.Feed.Head(ctx, t.id)
 	if q.err == nil {
@@ -83,10 +82,10 @@ func (h *heads) answer(t *topic, q *headQuestion) {
 	close(q.done)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.under != q {
+	if h.inFlight != q {
 		return
 	}
-	if h.under = nil; h.next != nil {
+	if h.inFlight = nil; h.next != nil {
 		h.send(t)
 	}
 }

@@ -13,15 +13,15 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A script is what a hostile client does, as the fuzzer writes it: an act is a letter of acts,
-// and a byte that says how, n. Whatever follows the letter x goes into a stream as it is.
+// A script drives a hostile client from fuzzer input. Each step is a letter of acts and an argument
+// byte n. The step x writes the next n bytes to the stream verbatim.
 type script struct {
 	rest   []byte
 	last   []byte // the frame that was sent last
-	damage int    // what is wrong with the next frame: a byte that is flipped, or missing from there on
+	damage int    // offset at which the next frame is corrupted or truncated
 	cut    bool
-	deaf   bool           // it did not read for a while, and may have missed the last words
-	broken bool           // so that the session may hold what comes next for something else
+	paused bool           // it stopped reading for a while, and may miss the final error
+	broken bool           // the stream may have lost its framing
 	asked  map[uint64]int // by id, the requests that are to be answered
 }
 
@@ -50,7 +50,7 @@ func (s *script) next() (stream []byte, wait, pause time.Duration) {
 	case 'i':
 		return nil, time.Duration(n) * 100 * time.Millisecond, 0
 	case '~':
-		s.deaf = true
+		s.paused = true
 		return nil, 0, time.Duration(n) * 100 * time.Millisecond
 	default:
 		return s.send(frameOf(act, n)), 0, 0
@@ -58,12 +58,12 @@ func (s *script) next() (stream []byte, wait, pause time.Duration) {
 	return nil, 0, 0
 }
 
-// send encodes a frame, with what is wrong with it.
+// send encodes a frame and applies any pending damage.
 func (s *script) send(f *wire.Frame) []byte {
 	b := wire.AppendMessage(nil, f)
 	switch {
 	case s.damage == 0:
-		if expects(f) {
+		if expectsResponse(f) {
 			s.asked[f.Id]++
 		}
 	case s.cut:
@@ -76,8 +76,8 @@ func (s *script) send(f *wire.Frame) []byte {
 	return b
 }
 
-// expects: a frame to which there is an answer, whatever it says.
-func expects(f *wire.Frame) bool {
+// expectsResponse reports whether f always gets a response.
+func expectsResponse(f *wire.Frame) bool {
 	switch f.Body.(type) {
 	case *wire.Frame_Unfollow, *wire.Frame_Signal, *wire.Frame_Aggregate:
 		return false
@@ -85,7 +85,7 @@ func expects(f *wire.Frame) bool {
 	return true
 }
 
-// frameOf returns a frame that a client may think of. n is its id and its room, and more.
+// frameOf returns the frame for a step. n selects its ID, room and other fields.
 func frameOf(act, n byte) *wire.Frame {
 	id, name := uint64(n%16), fmt.Sprint("r", n%4)
 	f := &wire.Frame{Id: id}
@@ -136,13 +136,12 @@ func frameOf(act, n byte) *wire.Frame {
 	return f
 }
 
-// evil is in all that a hostile client says, and honest is the app and the user of another one.
+// evil marks all content of the hostile client. honest is the other client's app and user.
 const evil, honest = "evil", "honest"
 
-// FuzzSession has a hostile client do what it likes. Each of its requests is answered, or its
-// session ends with an error that says why; the session keeps its bounds and leaves nothing
-// behind. A client of another app, in rooms of the same names on the same node, sees nothing
-// of it, and is served meanwhile and afterwards.
+// FuzzSession runs a hostile client. Each request must get a response, or the session must end with
+// an error. The session must stay within its limits and leak nothing. A client of another app, in
+// rooms with the same names, must see none of it and still be served.
 func FuzzSession(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if len(b) > 4<<10 {
@@ -153,16 +152,16 @@ func FuzzSession(f *testing.F) {
 }
 
 func attack(t *testing.T, b []byte) {
-	w, a := newTown(), NewAdmission(AdmissionConfig{InFlight: 64})
+	w, a := newFakeNode(), NewAdmission(AdmissionConfig{InFlight: 64})
 	defer w.hub.Close()
 	go w.signals.Run(t.Context())
-	other := w.enter(t, a, Peer{App: honest, User: honest}, Limits{})
+	other := w.connect(t, a, Peer{App: honest, User: honest}, Limits{})
 	defer other.leave()
-	other.ask(t, &wire.Frame{Id: 1, Body: &wire.Frame_Follow{Follow: &wire.Follow{Room: "r1", Signals: true, Pending: true}}})
-	other.ask(t, &wire.Frame{Id: 2, Body: &wire.Frame_Presence{Presence: &wire.Presence{Own: wire.State_STATE_ONLINE, Watch: []string{honest}}}})
+	other.request(t, &wire.Frame{Id: 1, Body: &wire.Frame_Follow{Follow: &wire.Follow{Room: "r1", Signals: true, Pending: true}}})
+	other.request(t, &wire.Frame{Id: 2, Body: &wire.Frame_Presence{Presence: &wire.Presence{Own: wire.State_STATE_ONLINE, Watch: []string{honest}}}})
 
 	limits := Limits{Follows: 4, InFlight: 4, Asks: 4, UnsentBytes: 8 << 10}
-	bad := w.enter(t, a, Peer{App: evil, User: evil}, limits)
+	bad := w.connect(t, a, Peer{App: evil, User: evil}, limits)
 	s := &script{rest: b, asked: map[uint64]int{}}
 	for len(s.rest) > 0 {
 		stream, wait, pause := s.next()
@@ -181,29 +180,29 @@ func attack(t *testing.T, b []byte) {
 		}
 		w.check(t, a, bad.session)
 	}
-	bad.settle(t, s)
+	bad.awaitResponses(t, s)
 	bad.leave()
-	other.unharmed(t)
+	other.checkIsolated(t)
 	w.check(t, a, other.session)
 	if open := a.Stats().Open; open > 0 || w.hub.fetched.Load() > 0 {
-		t.Fatalf("%d sends and %d bytes of history are of nobody", open, w.hub.fetched.Load())
+		t.Fatalf("%d sends and %d bytes of history have leaked", open, w.hub.fetched.Load())
 	}
 }
 
-// settle waits until a hostile client has all of its answers, or its session has ended.
-func (g *guest) settle(t *testing.T, s *script) {
+// awaitResponses waits until a hostile client has all of its answers, or its session has ended.
+func (g *testClient) awaitResponses(t *testing.T, s *script) {
 	time.Sleep(time.Minute)
 	synctest.Wait()
 	answers, last := map[uint64]int{}, (*wire.Error)(nil)
-	for _, f := range g.said() {
+	for _, f := range g.frames() {
 		answers[f.Id]++
 		last = f.GetError()
 	}
 	select {
 	case <-g.done:
 		code := wire.Code(g.ended)
-		if code == "" || code != wire.CodeSlowReader && !s.deaf && last.GetCode() != code {
-			t.Fatalf("ended with %v, said %v", g.ended, last)
+		if code == "" || code != wire.CodeSlowReader && !s.paused && last.GetCode() != code {
+			t.Fatalf("ended with %v, but sent %v", g.ended, last)
 		}
 	default:
 		for id, n := range s.asked {
@@ -214,15 +213,15 @@ func (g *guest) settle(t *testing.T, s *script) {
 	}
 }
 
-// ask sends a frame of an honest client, which is served.
-func (g *guest) ask(t *testing.T, f *wire.Frame) {
+// request sends a frame and requires a successful response.
+func (g *testClient) request(t *testing.T, f *wire.Frame) {
 	t.Helper()
 	if _, err := g.conn.Write(wire.AppendMessage(nil, f)); err != nil {
 		t.Fatal(err)
 	}
 	time.Sleep(time.Second)
 	synctest.Wait()
-	for _, a := range g.said() {
+	for _, a := range g.frames() {
 		if a.Id == f.Id && a.GetError() == nil {
 			return
 		}
@@ -230,16 +229,16 @@ func (g *guest) ask(t *testing.T, f *wire.Frame) {
 	t.Fatalf("%v is not answered", f)
 }
 
-// unharmed checks that a client is served, and has seen nothing of another app's.
-func (g *guest) unharmed(t *testing.T) {
-	g.ask(t, &wire.Frame{Id: 3, Body: &wire.Frame_Publish{Publish: &wire.Publish{Room: "r1", ClientMsgId: "1", Kind: wire.Kind_KIND_MESSAGE, Content: "well"}}})
+// checkIsolated checks that a client is served, and has seen nothing of another app's.
+func (g *testClient) checkIsolated(t *testing.T) {
+	g.request(t, &wire.Frame{Id: 3, Body: &wire.Frame_Publish{Publish: &wire.Publish{Room: "r1", ClientMsgId: "1", Kind: wire.Kind_KIND_MESSAGE, Content: "well"}}})
 	events := 0
-	for _, f := range g.said() {
+	for _, f := range g.frames() {
 		if events += len(f.GetEvents().GetEvents()); strings.Contains(f.String(), evil) {
-			t.Fatalf("another app hears %v", f)
+			t.Fatalf("another app got %v", f)
 		}
 		if s := f.GetSignals(); s.GetSessions() > 1 || s.GetOthers() > 0 {
-			t.Fatalf("another app is told %v", s)
+			t.Fatalf("another app got %v", s)
 		}
 	}
 	if events != 1 {

@@ -13,68 +13,71 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Duty is what other nodes that follow a room here count on this node for: from 0,
-// nothing, to what package geo has. A greater one includes the smaller ones.
+// Duty is the relay role that other nodes expect of this node when they subscribe to a room through
+// it. The values are those of geo.Duty: 0 is no role, 1 is to fetch the room's events for this
+// region, and 2 is to fetch them directly from a replica. A higher value includes the lower ones.
 type Duty int
 
-// Feed is where a hub's events come from; the node supplies it.
+// A Feed is the source of a Hub's events. The node implements it.
 type Feed interface {
-	// Run calls Hub.Begin, then Hub.Append with every event after that, until
-	// ctx ends. After a break it goes on after last(), if that is known.
-	// duty is what others count on this node for, see Duty.
+	// Run feeds one room until ctx ends: it calls Hub.Begin, then Hub.Append for every later event.
+	// After an interruption it resumes after the seq that last returns, if that is known. duty is
+	// this node's relay role for the room.
 	Run(ctx context.Context, id room.ID, duty Duty, last func() (seq uint64, known bool))
-	// Read returns encoded events after a position in order, at most max
-	// bytes of them but one if there is one; none if there are none yet.
+	// Read returns the encoded events after the given seq, in order. They total at most max bytes,
+	// except that the first is always included. The result is empty if there are no such events
+	// yet.
 	Read(ctx context.Context, id room.ID, after uint64, max int) ([][]byte, error)
-	// Head returns how a room is now.
+	// Head returns the room's current newest seq, epoch and access mode.
 	Head(ctx context.Context, id room.ID) (Head, error)
 }
 
-// Head is how a room is at one moment.
+// Head is a snapshot of a room's newest seq, epoch and access mode.
 type Head struct {
-	Seq     uint64 // of its newest event, 0 if there is none
-	Epoch   uint64 // or that in which it would be made
-	Guarded bool   // not everyone of its app may read it
+	Seq     uint64 // seq of the newest event, or 0 if there is none
+	Epoch   uint64 // the room's epoch, or the one it would be created in
+	Guarded bool   // access-controlled: not every user of the app may read the room
 }
 
-// HubConfig bounds a hub; zero fields get defaults.
+// HubConfig sets a Hub's event source and limits. Zero limits get their defaults.
 type HubConfig struct {
 	Feed Feed
-	// TailBytes bounds the tail of one room (default 1 MiB).
+	// TailBytes limits one room's tail, the cache of its recent events (default 1 MiB).
 	TailBytes int
 	// NodeBytes bounds the tails of all rooms (default 256 MiB): above it every
 	// tail is halved, oldest events first.
 	NodeBytes int64
-	// Topics bounds the rooms that are followed (default 262,144). While more than half of
-	// them are, an app may have its share alone.
+	// Topics limits the rooms with subscribers (default 262,144). While more than half of the limit
+	// is in use, each app is restricted to its fair share.
 	Topics int
-	// FetchedBytes bounds the history that waits in sessions until their peers read
-	// (default 64 MiB): above it a session reads again what it could not send at once.
+	// FetchedBytes limits the history that sessions hold for slow peers (default 64 MiB). Above it,
+	// a session drops history that it cannot send at once and reads it again later.
 	FetchedBytes int64
-	// Traced is called after each write for each traced event in it (wire.EventTrace),
-	// with the peer and when the write began; nil = nobody wants to know.
+	// Traced, if not nil, is called after a successful write for each traced event in it
+	// (wire.EventTrace), with the receiver and the write's start time.
 	Traced func(event []byte, to Peer, begun time.Time)
 }
 
-// Hub holds the topics of a node.
+// A Hub caches the recent events of every room that has subscribers on this node, and delivers new
+// events to those subscribers. It is safe for concurrent use.
 type Hub struct {
 	cfg   HubConfig
 	pump  *pump
 	stats stats
 	bytes atomic.Int64
-	// trimming: somebody makes the tails smaller.
+	// trimming is set while trimTails runs.
 	trimming atomic.Bool
 
-	// fetched is the history that sessions hold.
+	// fetched counts the bytes of history that sessions hold.
 	fetched atomic.Int64
 
-	mu        sync.Mutex
-	topics    map[room.ID]*topic
-	apps      apps // that the topics are of
-	followers int
-	feeds     sync.WaitGroup
-	ctx       context.Context // of reads of history
-	cancel    context.CancelFunc
+	mu          sync.Mutex
+	topics      map[room.ID]*topic
+	apps        appBudget // topics per app
+	subscribers int
+	feeds       sync.WaitGroup
+	ctx         context.Context // for history reads and head lookups
+	cancel      context.CancelFunc
 }
 
 // NewHub returns a hub without topics. It starts nothing.
@@ -83,14 +86,15 @@ func NewHub(cfg HubConfig) *Hub {
 	cfg.NodeBytes = cmp.Or(cfg.NodeBytes, 256<<20)
 	cfg.Topics = cmp.Or(cfg.Topics, 256<<10)
 	cfg.FetchedBytes = cmp.Or(cfg.FetchedBytes, 64<<20)
-	h := &Hub{cfg: cfg, topics: make(map[room.ID]*topic), apps: newApps(cfg.Topics)}
+	h := &Hub{cfg: cfg, topics: make(map[room.ID]*topic), apps: newAppBudget(cfg.Topics)}
 	h.pump = newPump(&h.stats)
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	return h
 }
 
-// Append gives the hub a room's event, and returns how many follows of clients get it. It
-// costs nothing if nobody follows.
+// Append queues an encoded event for the room's subscribers, and returns the number of client
+// subscriptions that will receive it. It does nothing and returns 0 if the room has no subscribers
+// or seq is not new.
 func (h *Hub) Append(id room.ID, seq uint64, event []byte) (clients int) {
 	h.mu.Lock()
 	t := h.topics[id]
@@ -101,18 +105,19 @@ func (h *Hub) Append(id room.ID, seq uint64, event []byte) (clients int) {
 	if t == nil || !t.append(seq, event) {
 		return 0
 	}
-	h.bound()
+	h.trimTails()
 	return clients
 }
 
-// Followed reports whether Append does anything with an event of a room that can be read by now.
+// Followed reports whether the room has subscribers on this node. If it has none, the caller may
+// skip Append for events that Feed.Read can already return.
 func (h *Hub) Followed(id room.ID) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.topics[id] != nil
 }
 
-// Clients returns how many follows of clients a room has now.
+// Clients returns the room's current number of client subscriptions on this node.
 func (h *Hub) Clients(id room.ID) int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -122,8 +127,8 @@ func (h *Hub) Clients(id room.ID) int {
 	return 0
 }
 
-// bound halves all tails if together they are too large.
-func (h *Hub) bound() {
+// trimTails halves all tails if together they are too large.
+func (h *Hub) trimTails() {
 	if h.bytes.Load() <= h.cfg.NodeBytes || !h.trimming.CompareAndSwap(false, true) {
 		return
 	}
@@ -136,8 +141,9 @@ func (h *Hub) bound() {
 	}
 }
 
-// Begin says that every event of the room after head will be appended, and which
-// epoch the room is in; 0 = not known.
+// Begin tells the hub that the caller will Append every event of the room after seq head. epoch is
+// the room's epoch, or 0 if unknown. A newer epoch discards the cached events and makes subscribers
+// resubscribe.
 func (h *Hub) Begin(id room.ID, head, epoch uint64) {
 	h.mu.Lock()
 	t := h.topics[id]
@@ -147,8 +153,8 @@ func (h *Hub) Begin(id room.ID, head, epoch uint64) {
 	}
 }
 
-// End has all who follow a room follow it again, and forgets what the hub has of it. It is for
-// a room that must not be here any more: they are told so then.
+// End discards the room's cached events and ends its subscriptions with an epoch_changed error. Use
+// it when this node may no longer serve the room: subscribers learn that when they resubscribe.
 func (h *Hub) End(id room.ID) {
 	h.mu.Lock()
 	t := h.topics[id]
@@ -158,7 +164,8 @@ func (h *Hub) End(id room.ID) {
 	}
 }
 
-// Epoch returns the epoch of a room that is followed, as far as known; else 0.
+// Epoch returns the room's epoch, or 0 if it is unknown or the room has no subscribers on this
+// node.
 func (h *Hub) Epoch(id room.ID) uint64 {
 	h.mu.Lock()
 	t := h.topics[id]
@@ -171,10 +178,10 @@ func (h *Hub) Epoch(id room.ID) uint64 {
 	return t.epoch
 }
 
-// Tail returns what the hub has in memory of a room after a position: encoded events of at
-// most max bytes, but one if there is one, and how the room is as far as is known here.
-// ok is false if nobody follows the room, or if the tail does not reach back so far.
-func (h *Hub) Tail(id room.ID, after uint64, max int) (events [][]byte, is Head, ok bool) {
+// Tail returns cached, encoded events of a room after the given seq, and the room's head as this
+// node knows it. The events total at most max bytes, except that the first is always included. ok
+// is false if the room has no subscribers or the cache cannot serve that position.
+func (h *Hub) Tail(id room.ID, after uint64, max int) (events [][]byte, head Head, ok bool) {
 	h.mu.Lock()
 	t := h.topics[id]
 	h.mu.Unlock()
@@ -186,17 +193,17 @@ func (h *Hub) Tail(id room.ID, after uint64, max int) (events [][]byte, is Head,
 	if t.next == 0 || t.epoch == 0 {
 		return nil, Head{}, false
 	}
-	got, _, older, err := t.take(&position{after: after, life: t.life, floor: t.recalled}, max)
+	got, _, older, err := t.take(&position{after: after, generation: t.generation, floor: t.redactedAt}, max)
 	if older || err != nil {
 		return nil, Head{}, false
 	}
 	return wire.SplitRun(got.run), Head{Seq: t.next - 1, Epoch: t.epoch, Guarded: !t.open}, true
 }
 
-// Bytes returns the size of all tails.
+// Bytes returns the memory used by the cached events of all rooms.
 func (h *Hub) Bytes() int64 { return h.bytes.Load() }
 
-// Rooms returns the rooms that are followed, in no order.
+// Rooms returns the rooms that have subscribers on this node, in no particular order.
 func (h *Hub) Rooms() []room.ID {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -214,15 +221,15 @@ func (h *Hub) Close() {
 	h.feeds.Wait()
 }
 
-// acquire returns the room's topic, made if need be; release gives it back. Apps have
-// shares of the topics of clients: a node that follows for its own has to be let in.
-// A topic that exists before the feed is read misses nothing: an event is in
-// what the feed returns, or is appended after.
+// acquire returns the room's topic, creating it if needed. The caller must release it. The per-app
+// share applies only to clients, because a node subscribes for clients that it has already
+// admitted. The topic exists before the feed is read, so every event is either returned by the feed
+// or appended later.
 func (h *Hub) acquire(id room.ID, duty Duty, client bool) (*topic, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.ctx.Err() != nil {
-		return nil, errGone
+		return nil, errHubClosed
 	}
 	t := h.topics[id]
 	switch {
@@ -244,21 +251,21 @@ func (h *Hub) acquire(id room.ID, duty Duty, client bool) (*topic, error) {
 	if client {
 		t.clients++
 	}
-	h.followers++
+	h.subscribers++
 	return t, nil
 }
 
 func tooManyTopics(n int, whose string) error {
-	e := wire.Errorf(wire.CodeTooMany, "this node has reached its limit of %d rooms with subscribers%s", n, whose).After(placeAgain)
+	e := wire.Errorf(wire.CodeTooMany, "this node has reached its limit of %d rooms with subscribers%s", n, whose).After(capacityRetryDelay)
 	e.Limit, e.Retryable = uint64(n), true
 	return e
 }
 
-// errGone is what a hub answers that was closed.
-var errGone = wire.Errorf(wire.CodeShuttingDown, "the node is shutting down")
+// errHubClosed is returned after Hub.Close.
+var errHubClosed = wire.Errorf(wire.CodeShuttingDown, "the node is shutting down")
 
-// running runs f, unless the hub was closed, which then waits for it.
-func (h *Hub) running(f func()) bool {
+// spawn runs f on a goroutine that Close waits for. It returns false if the hub is closed.
+func (h *Hub) spawn(f func()) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.ctx.Err() != nil {
@@ -268,7 +275,7 @@ func (h *Hub) running(f func()) bool {
 	return true
 }
 
-// run starts the topic's feed; h is locked.
+// run starts the topic's feed. h.mu must be held.
 func (h *Hub) run(t *topic) {
 	ctx, stop := context.WithCancel(context.Background())
 	duty := t.duty
@@ -283,7 +290,7 @@ func (h *Hub) release(t *topic, client bool) {
 	if client {
 		t.clients--
 	}
-	h.followers--
+	h.subscribers--
 	if t.refs > 0 {
 		return
 	}

@@ -9,35 +9,34 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Limits bound what one session may ask for. Zero fields get the defaults of
-// a client in production.
+// Limits are the limits of one session. Zero fields get the production defaults for a client.
 type Limits struct {
-	// Follows bounds the follows at one time (default wire.Follows).
+	// Follows limits concurrent room subscriptions (default wire.Follows).
 	Follows int
 	// InFlight bounds the unanswered sends (default wire.InFlight).
 	InFlight int
-	// SendsPerSecond and SendsBurst bound the rate of sends (default 20 and
-	// 100); a negative rate is none.
+	// SendsPerSecond and SendsBurst limit the rate of sends (default 20 and 100). A negative rate
+	// means unlimited.
 	SendsPerSecond float64
 	SendsBurst     int
-	// SignalsPerSecond and SignalsBurst bound the rate of signals (default 10 and
-	// 50); a negative rate is none.
+	// SignalsPerSecond and SignalsBurst limit the rate of signals (default 10 and 50). A negative
+	// rate means unlimited.
 	SignalsPerSecond float64
 	SignalsBurst     int
-	// UnsentBytes bounds the replies that wait (default wire.SessionUnsent).
+	// UnsentBytes limits the replies queued for the peer (default wire.SessionUnsent).
 	UnsentBytes int
-	// WriteStall is how long the peer may take nothing (default wire.WriteStall).
+	// WriteStall is how long a write may block before the session ends (default wire.WriteStall).
 	WriteStall time.Duration
-	// Asks bounds the unanswered requests of other kinds (default 16).
+	// Asks limits the concurrent requests other than sends, such as history reads (default 16).
 	Asks int
-	// AsksPerSecond and AsksBurst bound their rate for a client (default 100 and 2,000,
-	// so that one that comes back may follow all of its rooms at once); a negative rate
-	// is none.
+	// AsksPerSecond and AsksBurst limit a client's rate of requests other than sends (default 100
+	// and 2,000, so that a reconnecting client can resubscribe to all its rooms at once). A
+	// negative rate means unlimited.
 	AsksPerSecond float64
 	AsksBurst     int
 }
 
-func (l *Limits) fill() {
+func (l *Limits) setDefaults() {
 	l.Follows = cmp.Or(l.Follows, wire.Follows)
 	l.InFlight = cmp.Or(l.InFlight, wire.InFlight)
 	l.SendsPerSecond = cmp.Or(l.SendsPerSecond, 20)
@@ -51,22 +50,21 @@ func (l *Limits) fill() {
 	l.AsksBurst = cmp.Or(l.AsksBurst, 2*wire.Follows)
 }
 
-// signalling bounds a session's signals.
-func (l *Limits) signalling() *rate.Limiter {
+// newSignalLimiter returns the rate limiter for a session's signals.
+func (l *Limits) newSignalLimiter() *rate.Limiter {
 	if l.SignalsPerSecond < 0 {
 		return rate.NewLimiter(rate.Inf, 0)
 	}
 	return rate.NewLimiter(rate.Limit(l.SignalsPerSecond), l.SignalsBurst)
 }
 
-// sends keeps the order and the bounds of a session's sends. The session's
-// lock guards it.
+// sends enforces the order and limits of a session's sends. The session's lock guards it.
 type sends struct {
 	limiter *rate.Limiter // nil = none
 	max     int
 	open    int
 	rooms   fences[string]
-	// strict counts those open sends to a room that the node must not keep.
+	// strict counts, per room, the in-flight sends that do not allow early acceptance.
 	strict map[string]int
 }
 
@@ -77,22 +75,23 @@ func (x *sends) init(l Limits) {
 	}
 }
 
-// admit decides on a send before anything is queued for it. After a send to a
-// room has failed, those that were sent behind it must fail too, or they would
-// overtake it: the sender starts again with a higher attempt. For the same reason a
-// send that may be accepted is one to be committed while such a one is open before it:
-// that one may fail, and then this one must not be kept. History that a server brings is as many
-// sends as people have made in years, and has the rates of its rooms alone.
-func (x *sends) admit(to string, attempt uint32, level wire.AckLevel, past bool, now time.Time) (wire.AckLevel, error) {
+// admit checks a send before anything is queued for it, and returns the ack level to use.
+//
+// After a send to a room fails, the sends behind it must fail too, or they would overtake it. The
+// sender then restarts with a higher attempt. For the same reason, a send cannot be accepted early
+// while a strict send is in flight before it: that one may still fail.
+//
+// Imported history may span years, so it is exempt from the session's rate limit.
+func (x *sends) admit(to string, attempt uint32, level wire.AckLevel, imported bool, now time.Time) (wire.AckLevel, error) {
 	if x.rooms.refuses(to, uint64(attempt)) {
 		return level, wire.Errorf(wire.CodeOutOfOrder, "an earlier send to %q failed", to)
 	}
 	delete(x.rooms, to) // a client sends its attempts in order
 	if x.open >= x.max {
-		return level, x.refuse(to, attempt, wire.Errorf(wire.CodeOverloaded, "too many sends in progress: %d", x.open).After(overloadPause))
+		return level, x.refuse(to, attempt, wire.Errorf(wire.CodeOverloaded, "too many sends in progress: %d", x.open).After(overloadRetryDelay))
 	}
-	if x.limiter != nil && !past {
-		if wait := spend(x.limiter, now); wait > 0 {
+	if x.limiter != nil && !imported {
+		if wait := takeToken(x.limiter, now); wait > 0 {
 			return level, x.refuse(to, attempt, wire.Errorf(wire.CodeRateLimited, "rate limit exceeded: at most %v sends per second", x.limiter.Limit()).After(wait))
 		}
 	}
@@ -117,8 +116,8 @@ func (x *sends) refuse(to string, attempt uint32, err error) error {
 	return err
 }
 
-// settle is called when an admitted send has its answer.
-func (x *sends) settle(to string, attempt uint32, level wire.AckLevel, err error) {
+// complete records the result of an admitted send.
+func (x *sends) complete(to string, attempt uint32, level wire.AckLevel, err error) {
 	x.open--
 	if level != wire.AckLevel_ACK_LEVEL_ACCEPTED {
 		if x.strict[to]--; x.strict[to] == 0 {
@@ -130,12 +129,11 @@ func (x *sends) settle(to string, attempt uint32, level wire.AckLevel, err error
 	}
 }
 
-// fences tell what must not go to rooms or groups, since something that was sent
-// before it failed: to each the attempt that must come next. The session's lock
-// guards them.
+// fences maps a room or group to the lowest attempt that may still be sent to it after a failure.
+// The session's lock guards it.
 type fences[K comparable] map[K]uint64
 
-// failed lets nothing more of this attempt pass.
+// failed blocks all further sends of this attempt.
 func (f *fences[K]) failed(to K, attempt uint64) {
 	if *f == nil {
 		*f = make(fences[K])
@@ -143,9 +141,9 @@ func (f *fences[K]) failed(to K, attempt uint64) {
 	(*f)[to] = max((*f)[to], attempt+1)
 }
 
-// refuses reports whether something of this attempt must not pass.
+// refuses reports whether sends of this attempt are blocked.
 func (f fences[K]) refuses(to K, attempt uint64) bool { return attempt < f[to] }
 
-// maxFences bounds the rooms that are fenced in one session; beyond it order
-// after a failure is the sender's own affair.
+// maxFences limits the fenced rooms of a session. Beyond it, the sender must keep the order after a
+// failure itself.
 const maxFences = 1024

@@ -6,23 +6,23 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// live takes what a client of this node says live in a room.
+// live adds a local client's ephemeral message to its room's batch.
 func (x *Signals) live(about Subject, is *wire.Line) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	g := x.gather(about, ofLive)
+	g := x.getOrCreate(about, classLive)
 	if g == nil {
 		return
 	}
-	t := &g.crowd.talk
+	t := &g.state.batch
 	was := t.bytes
-	// A wall clock may step back, and a count that began earlier nobody hears.
+	// Use the monotonic clock: other nodes ignore a numbering whose start time has gone backwards.
 	began := x.began.Add(time.Since(x.began)).UnixMilli()
-	x.talked(g, was, t.say(is, time.Now(), began, x.place(g)))
+	x.accountLive(g, was, t.addLocal(is, time.Now(), began, x.liveCapacity(g)))
 	x.wake(g, 0)
 }
 
-// clean returns what a client says live as it may be told.
+// clean validates an ephemeral message and applies the app's filter.
 func (x *Signals) clean(app, line string) (string, error) {
 	if err := wire.CheckLine(line); err != nil || line == "" || x.cfg.Clean == nil {
 		return line, err
@@ -30,24 +30,24 @@ func (x *Signals) clean(app, line string) (string, error) {
 	return x.cfg.Clean(app, line)
 }
 
-// hearTalk takes what a node tells of what was said live, and reports whether there is no
-// place for the node where that was.
-func (x *Signals) hearTalk(g *gathering, node string, down bool, is *wire.Talk) (full bool) {
-	t := &g.crowd.talk
+// receiveLive merges ephemeral messages from another node. It reports whether they were dropped
+// because the room has too many source nodes.
+func (x *Signals) receiveLive(g *subjectState, node string, fromParent bool, is *wire.Talk) (full bool) {
+	t := &g.state.batch
 	was := t.bytes
-	lost, full := t.hear(node, down, is, time.Now(), x.place(g))
-	x.talked(g, was, lost)
+	lost, full := t.merge(node, fromParent, is, time.Now(), x.liveCapacity(g))
+	x.accountLive(g, was, lost)
 	return full
 }
 
-// place is how many bytes the talk of a room may have.
-func (x *Signals) place(g *gathering) int {
-	return min(talkBytes, max(0, x.talking.left(g.about.App)+g.crowd.talk.bytes))
+// liveCapacity returns how many bytes the room's batch may hold.
+func (x *Signals) liveCapacity(g *subjectState) int {
+	return min(maxBatchBytes, max(0, x.liveBytes.left(g.about.App)+g.state.batch.bytes))
 }
 
-// talked counts what a talk has now, and what was lost of it.
-func (x *Signals) talked(g *gathering, was, lost int) {
-	x.talking.add(g.about.App, -was)
-	x.talking.add(g.about.App, g.crowd.talk.bytes)
-	x.stats.Dropped[ofLive.drop(dropLive)] += uint64(lost)
+// accountLive updates the byte budget and the drop counter after a batch has changed.
+func (x *Signals) accountLive(g *subjectState, was, lost int) {
+	x.liveBytes.add(g.about.App, -was)
+	x.liveBytes.add(g.about.App, g.state.batch.bytes)
+	x.stats.Dropped[classLive.drop(dropLive)] += uint64(lost)
 }

@@ -18,10 +18,10 @@ func live(text, actAs string) *wire.Frame {
 	return &wire.Frame{Id: 78, Body: &wire.Frame_Signal{Signal: &wire.Signal{Room: "r", Live: text, ActAs: actAs}}}
 }
 
-// hearLive returns the next Signals with lines, and what they say.
-func (p *peer) hearLive() (is *wire.Signals, text string) {
-	for is = p.hearSignals(); len(is.Live) == 0; {
-		is = p.hearSignals()
+// recvLive returns the next Signals frame that has ephemeral messages, and their text.
+func (p *peer) recvLive() (is *wire.Signals, text string) {
+	for is = p.recvSignals(); len(is.Live) == 0; {
+		is = p.recvSignals()
 	}
 	for _, l := range is.Live {
 		text += l.User + ": " + l.Content + ", "
@@ -29,34 +29,34 @@ func (p *peer) hearLive() (is *wire.Signals, text string) {
 	return is, text
 }
 
-// Whoever is there hears at once what is said live, once; who comes later does not, and
-// nothing is left of it. What cannot be said is an error.
-func TestLiveIsHeardByThoseThere(t *testing.T) {
+// Current subscribers receive an ephemeral message once, later ones do not, and no state remains.
+// Invalid messages get an error.
+func TestLiveReachesCurrentSubscribers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, hub := newStore()
 		defer hub.Close()
-		x := signalled(t)
+		x := startSignals(t)
 		config := func(user string) SessionConfig {
 			return SessionConfig{Peer: Peer{App: "demo", User: user, ActAs: user == "bot"}, Hub: hub, Backend: new(backend), Signals: x}
 		}
 		alice, bot := start(t, config("alice")), start(t, config("bot"))
-		alice.say(followWithSignals(9))
-		alice.hearSignals()
+		alice.send(followWithSignals(9))
+		alice.recvSignals()
 		time.Sleep(time.Second)
 		began := time.Now()
-		bot.say(live("hi", ""))
-		if is, text := alice.hearLive(); text != "bot: hi, " || is.Said != 1 || is.Follow != 9 || is.Live[0].TsMs != began.UnixMilli() || time.Since(began) != 0 {
-			t.Errorf("heard %v after %v", is, time.Since(began))
+		bot.send(live("hi", ""))
+		if is, text := alice.recvLive(); text != "bot: hi, " || is.Said != 1 || is.Follow != 9 || is.Live[0].TsMs != began.UnixMilli() || time.Since(began) != 0 {
+			t.Errorf("got %v after %v", is, time.Since(began))
 		}
-		bot.say(live("there", "carol"))
-		bot.say(live("you", ""))
-		if is, text := alice.hearLive(); text != "carol: there, bot: you, " || is.Said != 3 || time.Since(began) != wire.AggregateEvery {
-			t.Errorf("heard %v after %v", is, time.Since(began))
+		bot.send(live("there", "carol"))
+		bot.send(live("you", ""))
+		if is, text := alice.recvLive(); text != "carol: there, bot: you, " || is.Said != 3 || time.Since(began) != wire.AggregateEvery {
+			t.Errorf("got %v after %v", is, time.Since(began))
 		}
 		late := start(t, config("late"))
-		late.say(followWithSignals(4))
-		if is := late.hearSignals(); len(is.Live) > 0 || is.Said != 0 {
-			t.Errorf("heard what was said before: %v", is)
+		late.send(followWithSignals(4))
+		if is := late.recvSignals(); len(is.Live) > 0 || is.Said != 0 {
+			t.Errorf("got earlier messages: %v", is)
 		}
 		for _, c := range []struct {
 			peer       *peer
@@ -67,110 +67,110 @@ func TestLiveIsHeardByThoseThere(t *testing.T) {
 			{alice, strings.Repeat("x", wire.LineBytes+1), "", wire.CodeTooLarge, "too long"},
 			{alice, "\xff", "", wire.CodeBadRequest, "no text"},
 		} {
-			c.peer.say(live(c.text, c.as))
-			c.peer.say(signal("", true, "")) // is an error in any case
-			hears := func(id uint64, code string) {
-				f := c.peer.hear()
+			c.peer.send(live(c.text, c.as))
+			c.peer.send(signal("", true, "")) // is an error in any case
+			expect := func(id uint64, code string) {
+				f := c.peer.recv()
 				for f.GetError() == nil {
-					f = c.peer.hear()
+					f = c.peer.recv()
 				}
 				if f.Id != id || f.GetError().Code != code {
 					t.Fatalf("%s: got %v", c.what, f)
 				}
 			}
-			hears(78, c.code)
-			hears(77, wire.CodeBadRequest)
+			expect(78, c.code)
+			expect(77, wire.CodeBadRequest)
 		}
 		for _, p := range []*peer{alice, late} {
-			p.say(&wire.Frame{Body: &wire.Frame_Unfollow{Unfollow: &wire.Unfollow{Follow: 9}}})
-			p.say(&wire.Frame{Body: &wire.Frame_Unfollow{Unfollow: &wire.Unfollow{Follow: 4}}})
+			p.send(&wire.Frame{Body: &wire.Frame_Unfollow{Unfollow: &wire.Unfollow{Follow: 9}}})
+			p.send(&wire.Frame{Body: &wire.Frame_Unfollow{Unfollow: &wire.Unfollow{Follow: 4}}})
 		}
-		bot.say(live("nobody hears this", ""))
+		bot.send(live("nobody hears this", ""))
 		time.Sleep(time.Second)
 		x.mu.Lock()
 		defer x.mu.Unlock()
-		if len(x.all) != 0 || x.talking.held != 0 || x.apps.held != 0 {
-			t.Errorf("%d rooms and %d bytes are left, %d held", len(x.all), x.talking.held, x.apps.held)
+		if len(x.all) != 0 || x.liveBytes.held != 0 || x.apps.held != 0 {
+			t.Errorf("%d rooms and %d bytes are left, %d held", len(x.all), x.liveBytes.held, x.apps.held)
 		}
 	})
 }
 
-// What nodes tell is held to its bounds, told on, and counted; a client that takes nothing
-// misses it, and is told how much.
+// Ephemeral messages from nodes are validated, forwarded and counted. A stalled client misses some
+// and learns how many.
 func TestLiveBetweenNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, hub := newStore()
 		defer hub.Close()
-		x := signalled(t)
+		x := startSignals(t)
 		iad := start(t, SessionConfig{Peer: Peer{Node: "iad"}, Hub: hub, Backend: new(backend), Signals: x, Limits: Limits{WriteStall: time.Minute}})
 		talk := func(node string, after, upto uint64, lines ...*wire.Line) {
-			iad.say(&wire.Frame{Body: &wire.Frame_Aggregate{Aggregate: &wire.Aggregate{App: "demo", Room: "r", Talks: []*wire.Talk{
+			iad.send(&wire.Frame{Body: &wire.Frame_Aggregate{Aggregate: &wire.Aggregate{App: "demo", Room: "r", Talks: []*wire.Talk{
 				{Node: node, BeganMs: 5, After: after, Upto: upto, Lines: lines},
 			}}}})
 			synctest.Wait()
 		}
 		bob := &wire.Line{User: "bob", Content: strings.Repeat("x", 500), TsMs: 1}
-		talk("iad", 0, 0) // so that it hears
+		talk("iad", 0, 0) // registers iad as a child
 		alice := start(t, SessionConfig{Peer: Peer{App: "demo", User: "alice"}, Hub: hub, Backend: new(backend), Signals: x, Limits: Limits{WriteStall: time.Minute}})
-		alice.say(followWithSignals(1))
-		alice.hearSignals()
+		alice.send(followWithSignals(1))
+		alice.recvSignals()
 		talk("", 0, 1, bob)
 		talk("iad", 0, 1, bob, bob)
 		talk("iad", 0, 1, &wire.Line{User: "bob"})
 		talk("iad", 0, 1, &wire.Line{User: "bob", Content: strings.Repeat("x", wire.LineBytes+1)})
 		talk("iad", 0, 1, &wire.Line{User: "bob", Content: "\xff"})
-		talk("iad", 0, 100, slices.Repeat([]*wire.Line{bob}, talkBytes/500)...)
-		talk("iad", 0, 100, slices.Repeat([]*wire.Line{{User: "bob", Content: "x"}}, talkLines+1)...)
+		talk("iad", 0, 100, slices.Repeat([]*wire.Line{bob}, maxBatchBytes/500)...)
+		talk("iad", 0, 100, slices.Repeat([]*wire.Line{{User: "bob", Content: "x"}}, maxBatchMessages+1)...)
 		talk("sin", 3, 9, bob)
-		if is, _ := alice.hearLive(); is.Said != 6 || len(is.Live) != 1 {
-			t.Errorf("heard %v", is)
+		if is, _ := alice.recvLive(); is.Said != 6 || len(is.Live) != 1 {
+			t.Errorf("got %v", is)
 		}
 		time.Sleep(time.Second)
-		// alice reads nothing for 40 turns; in the first the two talks go one by one.
+		// alice reads nothing for 40 flushes. In the first round, the two batches are flushed
+		// separately.
 		for k := range uint64(40) {
 			talk("sin", 9+100*k, 109+100*k, slices.Repeat([]*wire.Line{bob}, 9)...)
 			talk("lhr", 100*k, 100+100*k, slices.Repeat([]*wire.Line{bob}, 9)...)
 			time.Sleep(wire.AggregateEvery + time.Millisecond)
 		}
-		if is := x.Stats().Dropped; is[ofLive.drop(dropSlow)] < 30 || is[ofLive.drop(dropLive)] != 39*(18-8<<10/uint64(len("bob")+500+lineOverhead)) {
+		if is := x.Stats().Dropped; is[classLive.drop(dropSlow)] < 30 || is[classLive.drop(dropLive)] != 39*(18-8<<10/uint64(len("bob")+500+liveOverhead)) {
 			t.Errorf("%+v", is)
 		}
-		heard := 0
-		for said := uint64(0); said < 8006; heard++ {
-			is := alice.hearSignals()
-			if said = is.Said; len(wire.EncodeSignals(is)) > talkBytes+100 {
+		received := 0
+		for said := uint64(0); said < 8006; received++ {
+			is := alice.recvSignals()
+			if said = is.Said; len(wire.EncodeSignals(is)) > maxBatchBytes+100 {
 				t.Errorf("Signals of %d bytes", len(wire.EncodeSignals(is)))
 			}
 		}
-		if heard > 6 {
-			t.Errorf("%d were kept for a client that reads nothing", heard)
+		if received > 6 {
+			t.Errorf("%d were kept for a client that reads nothing", received)
 		}
 	})
 }
 
-// TestCountsWrap has nodes say numbers that add up to nothing: what has a place is told all
-// the same, once, and counted off.
+// A batch is flushed and released even if the nodes' message counts overflow to a sum of zero.
 func TestCountsWrap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		x := signalled(t)
+		x := startSignals(t)
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		about := Subject{App: "demo", Room: "r"}
-		g := x.gather(about, ofLive)
+		g := x.getOrCreate(about, classLive)
 		bob := []*wire.Line{{User: "bob", Content: "hi"}}
-		x.hearTalk(g, "sin", false, &wire.Talk{Node: "iad", BeganMs: 5, Upto: 1, Lines: bob})
-		x.hearTalk(g, "sin", false, &wire.Talk{Node: "sin", BeganMs: 5, Upto: math.MaxUint64})
+		x.receiveLive(g, "sin", false, &wire.Talk{Node: "iad", BeganMs: 5, Upto: 1, Lines: bob})
+		x.receiveLive(g, "sin", false, &wire.Talk{Node: "sin", BeganMs: 5, Upto: math.MaxUint64})
 		for range 3 {
 			x.flush(g, time.Now())
-			if x.talking.held != 0 || len(g.crowd.talk.lines) != 0 {
-				t.Fatalf("%d bytes and %d lines are left", x.talking.held, len(g.crowd.talk.lines))
+			if x.liveBytes.held != 0 || len(g.state.batch.messages) != 0 {
+				t.Fatalf("%d bytes and %d lines are left", x.liveBytes.held, len(g.state.batch.messages))
 			}
 		}
 	})
 }
 
-// What is said live where nobody follows goes to the parent all the same, with what was
-// left out. Then the parent is told that no more is wanted.
+// Without local subscribers, ephemeral messages and their count still go to the parent. The node
+// then deregisters from the parent.
 func TestLiveGoesToTheParent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var sent []*wire.Aggregate
@@ -185,8 +185,8 @@ func TestLiveGoesToTheParent(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		x.Run(ctx)
-		if len(sent) != 2 || len(sent[0].Talks) != 1 || len(sent[0].Talks[0].Lines) != talkLines || sent[0].Talks[0].Upto != 100 || !sent[1].Over {
-			t.Errorf("told %v", sent)
+		if len(sent) != 2 || len(sent[0].Talks) != 1 || len(sent[0].Talks[0].Lines) != maxBatchMessages || sent[0].Talks[0].Upto != 100 || !sent[1].Over {
+			t.Errorf("sent %v", sent)
 		}
 		if len(x.all) != 0 {
 			t.Error("the room is left")
@@ -194,30 +194,29 @@ func TestLiveGoesToTheParent(t *testing.T) {
 	})
 }
 
-// What waits of what is said live is bounded for the node, and a room that has no place
-// counts all the same.
+// The buffered ephemeral messages of all rooms stay within maxLiveBytes.
 func TestLiveIsBoundedForTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		x := NewSignals(SignalsConfig{Self: "fra", Parent: func(Subject) string { return "" }})
 		text := strings.Repeat("x", wire.LineBytes)
-		const rooms = talksBytes/talkBytes + 1000
+		const rooms = maxLiveBytes/maxBatchBytes + 1000
 		for k := range rooms {
 			for range 20 {
 				x.live(Subject{App: fmt.Sprint(k), Room: "r"}, &wire.Line{User: "u", Content: text})
 			}
 		}
-		if most := talksBytes; x.talking.held > most || x.talking.held < most-talkBytes {
-			t.Errorf("%d bytes wait", x.talking.held)
+		if limit := maxLiveBytes; x.liveBytes.held > limit || x.liveBytes.held < limit-maxBatchBytes {
+			t.Errorf("%d bytes wait", x.liveBytes.held)
 		}
 		x.flushDue(time.Now())
-		if x.talking.held != 0 || len(x.talking.by) != 0 {
-			t.Errorf("%d bytes are left, of %d apps", x.talking.held, len(x.talking.by))
+		if x.liveBytes.held != 0 || len(x.liveBytes.by) != 0 {
+			t.Errorf("%d bytes are left, of %d apps", x.liveBytes.held, len(x.liveBytes.by))
 		}
 	})
 }
 
-// An app that says more live than the node has place for leaves some of it to others.
-func TestAppsShareThePlacesOfLines(t *testing.T) {
+// One app cannot use the node's whole budget for ephemeral messages.
+func TestAppsShareLiveBytes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		x := NewSignals(SignalsConfig{Self: "fra", Parent: func(Subject) string { return "" }})
 		text := strings.Repeat("x", wire.LineBytes)
@@ -227,36 +226,35 @@ func TestAppsShareThePlacesOfLines(t *testing.T) {
 					x.live(Subject{App: app, Room: fmt.Sprint(k)}, &wire.Line{User: "u", Content: text})
 				}
 			}
-			return x.talking.by[app]
+			return x.liveBytes.by[app]
 		}
-		line := line{Line: &wire.Line{User: "u", Content: text}}.size()
-		const rooms = talksBytes/talkBytes + 1000
-		if got, share := say("greedy", rooms), talksBytes-talksBytes/4; got > share || got < share-line {
+		line := liveMessage{Line: &wire.Line{User: "u", Content: text}}.size()
+		const rooms = maxLiveBytes/maxBatchBytes + 1000
+		if got, share := say("greedy", rooms), maxLiveBytes-maxLiveBytes/4; got > share || got < share-line {
 			t.Errorf("%d bytes of one app wait", got)
 		}
-		if got := say("other", 500); got != 500*(talkBytes/line)*line {
-			t.Errorf("%d bytes of another one do", got)
+		if got := say("other", 500); got != 500*(maxBatchBytes/line)*line {
+			t.Errorf("%d bytes of another app wait", got)
 		}
 	})
 }
 
-// An app that takes all places for signals leaves some to others. Whose follow finds none
-// is told so.
-func TestAppsShareThePlacesOfSignals(t *testing.T) {
+// One app cannot take all signal subjects. A subscription that gets none is flagged NoSignals.
+func TestAppsShareSignalSubjects(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, hub := newStore()
 		defer hub.Close()
-		x := signalled(t)
-		x.apps = newApps(8)
+		x := startSignals(t)
+		x.apps = newAppBudget(8)
 		session := func(app string) *peer {
 			return start(t, SessionConfig{Peer: Peer{App: app, User: "u"}, Hub: hub, Backend: new(backend), Signals: x})
 		}
 		followed := func(p *peer, id uint64) bool {
 			f := followWithSignals(id)
 			f.GetFollow().Room = fmt.Sprint("room-", id)
-			p.say(f)
+			p.send(f)
 			for {
-				if is := p.hear().GetFollowed(); is != nil {
+				if is := p.recv().GetFollowed(); is != nil {
 					return !is.NoSignals
 				}
 			}
@@ -271,17 +269,17 @@ func TestAppsShareThePlacesOfSignals(t *testing.T) {
 		}
 		greedy, other := session("greedy"), session("other")
 		if got := places(greedy, 1, 20); got != 6 {
-			t.Errorf("one app has %d of 8 places", got)
+			t.Errorf("one app has %d of 8 subjects", got)
 		}
 		if got := places(other, 1, 20); got != 2 {
 			t.Errorf("another has %d", got)
 		}
-		if got := x.Stats().Dropped[ofOccupancy.drop(dropFull)]; got != 14+18 {
+		if got := x.Stats().Dropped[classOccupancy.drop(dropFull)]; got != 14+18 {
 			t.Errorf("%d were dropped", got)
 		}
-		// Who gives places back makes place for others.
+		// Released subjects become available to other apps.
 		for id := range uint64(6) {
-			greedy.say(&wire.Frame{Body: &wire.Frame_Unfollow{Unfollow: &wire.Unfollow{Follow: id + 1}}})
+			greedy.send(&wire.Frame{Body: &wire.Frame_Unfollow{Unfollow: &wire.Unfollow{Follow: id + 1}}})
 		}
 		time.Sleep(time.Second)
 		if got := places(other, 50, 20); got != 4 {
@@ -290,19 +288,19 @@ func TestAppsShareThePlacesOfSignals(t *testing.T) {
 	})
 }
 
-// Who has read what takes no place from what is said, and is not counted as that, at any node.
+// Read receipts neither displace text messages nor count as them, on any node.
 func TestReceiptsYieldToTexts(t *testing.T) {
-	now, here, there := time.Now(), talk{self: "fra", lots: drawLots()}, talk{self: "iad", lots: drawLots()}
-	here.say(&wire.Line{User: "alice", Content: "hello"}, now, 1, talkBytes)
-	for i := range 10 * talkLines {
-		here.say(&wire.Line{User: fmt.Sprint(i), ReadSeq: 1}, now, 1, talkBytes)
+	now, here, there := time.Now(), liveBatch{self: "fra", tieBreaker: newTieBreaker()}, liveBatch{self: "iad", tieBreaker: newTieBreaker()}
+	here.addLocal(&wire.Line{User: "alice", Content: "hello"}, now, 1, maxBatchBytes)
+	for i := range 10 * maxBatchMessages {
+		here.addLocal(&wire.Line{User: fmt.Sprint(i), ReadSeq: 1}, now, 1, maxBatchBytes)
 	}
-	for _, is := range here.tell("iad", false) {
-		there.hear("fra", false, is, now, talkBytes)
+	for _, is := range here.forPeer("iad", false) {
+		there.merge("fra", false, is, now, maxBatchBytes)
 	}
-	for _, x := range []*talk{&here, &there} {
-		if lines := x.live(); len(lines) != talkLines || !slices.ContainsFunc(lines, func(l *wire.Line) bool { return l.Content == "hello" }) || x.said != 1 {
-			t.Errorf("%s has %d lines, and counts %d", x.self, len(lines), x.said)
+	for _, x := range []*liveBatch{&here, &there} {
+		if lines := x.live(); len(lines) != maxBatchMessages || !slices.ContainsFunc(lines, func(l *wire.Line) bool { return l.Content == "hello" }) || x.total != 1 {
+			t.Errorf("%s has %d lines, and counts %d", x.self, len(lines), x.total)
 		}
 		if err := x.check(); err != nil {
 			t.Errorf("%s: %v", x.self, err)
@@ -310,29 +308,29 @@ func TestReceiptsYieldToTexts(t *testing.T) {
 	}
 }
 
-// quietRoom is a backend whose rooms tell nobody who has read what.
-type quietRoom struct{ backend }
+// noReceiptsBackend is a backend whose rooms do not share read receipts.
+type noReceiptsBackend struct{ backend }
 
-func (*quietRoom) Admit(context.Context, Peer, room.ID) (Entry, error) { return Entry{}, nil }
+func (*noReceiptsBackend) Admit(context.Context, Peer, room.ID) (Entry, error) { return Entry{}, nil }
 
-// Where a room tells nobody who has read what, what is said live is told all the same.
+// A room without read receipts still delivers ephemeral text.
 func TestNoReceipts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, hub := newStore()
 		defer hub.Close()
-		x := signalled(t)
-		alice := start(t, SessionConfig{Peer: Peer{App: "demo", User: "alice"}, Hub: hub, Backend: new(quietRoom), Signals: x})
-		alice.say(followWithSignals(9))
-		alice.hearSignals()
+		x := startSignals(t)
+		alice := start(t, SessionConfig{Peer: Peer{App: "demo", User: "alice"}, Hub: hub, Backend: new(noReceiptsBackend), Signals: x})
+		alice.send(followWithSignals(9))
+		alice.recvSignals()
 		reads := live("", "")
 		reads.GetSignal().ReadSeq = 1
-		alice.say(reads)
+		alice.send(reads)
 		time.Sleep(time.Second)
 		both := live("I have read it", "")
 		both.GetSignal().ReadSeq = 1
-		alice.say(both)
-		if is, text := alice.hearLive(); text != "alice: I have read it, " || is.Live[0].ReadSeq != 0 {
-			t.Errorf("heard %v", is)
+		alice.send(both)
+		if is, text := alice.recvLive(); text != "alice: I have read it, " || is.Live[0].ReadSeq != 0 {
+			t.Errorf("got %v", is)
 		}
 	})
 }

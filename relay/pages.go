@@ -8,36 +8,35 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// pages are what a topic read of history last: followers who ask near each other share
-// one read.
+// pages caches a topic's latest history reads, so that subscribers at nearby positions share one.
 type pages struct {
 	mu  sync.Mutex
 	all []*page // the newest first
 }
 
-// A page is a part of a room's history, or will be one.
+// A page is one history read, in progress or complete.
 type page struct {
-	after uint64
-	life  uint64
-	done  chan struct{}
-	block *block // nil: there was nothing
-	err   error
+	after      uint64
+	generation uint64
+	done       chan struct{}
+	block      *block // nil if there were no events
+	err        error
 }
 
 const (
-	// pagesMost bounds the pages that a topic keeps, pageBytes what is asked for one.
-	pagesMost = 4
+	// maxPages limits the pages cached per topic. pageBytes is the size of one read.
+	maxPages  = 4
 	pageBytes = 64 << 10
-	// pageTries bounds the pages of others that one who asks waits for.
+	// pageTries limits how many pages one caller waits for.
 	pageTries = 4
-	// pageNear is how far before a page that is being read others wait for it, in events.
+	// pageNear is how many events past the start of a read in progress a caller may be to share it.
 	pageNear = 64
-	// pageWithin bounds a read, pageLife how long a page is kept.
-	pageWithin = 15 * time.Second
-	pageLife   = time.Second
+	// pageTimeout bounds a read, pageTTL how long a page is kept.
+	pageTimeout = 15 * time.Second
+	pageTTL     = time.Second
 )
 
-// forget drops what was read.
+// forget empties the cache.
 func (p *pages) forget() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -46,13 +45,13 @@ func (p *pages) forget() {
 
 // get returns a block of the topic's history with the event after a position, nil if there
 // is none yet.
-func (p *pages) get(ctx context.Context, t *topic, after, life uint64) (*block, error) {
+func (p *pages) get(ctx context.Context, t *topic, after, generation uint64) (*block, error) {
 	t.hub.stats.readers.Add(1)
 	defer t.hub.stats.readers.Add(-1)
 	for range pageTries {
-		pg, mine := p.take(after, life)
-		if mine && !t.hub.running(func() { p.read(t, pg) }) {
-			return nil, errGone
+		pg, mine := p.take(after, generation)
+		if mine && !t.hub.spawn(func() { p.read(t, pg) }) {
+			return nil, errHubClosed
 		}
 		select {
 		case <-pg.done:
@@ -66,37 +65,37 @@ func (p *pages) get(ctx context.Context, t *topic, after, life uint64) (*block, 
 	return nil, wire.Errorf(wire.CodeUnavailable, "too many concurrent history reads of room %q; retry later", t.id.Room)
 }
 
-// take returns a page that has, or may get, the event after a position; mine if the caller
-// is to read it.
-func (p *pages) take(after, life uint64) (pg *page, mine bool) {
+// take returns a page that has, or may get, the event after a position. If mine is true, the caller
+// must read the page.
+func (p *pages) take(after, generation uint64) (pg *page, mine bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, pg := range p.all {
 		select {
 		case <-pg.done:
-			if pg.life == life && pg.block != nil && pg.block.has(after) {
+			if pg.generation == generation && pg.block != nil && pg.block.has(after) {
 				return pg, false
 			}
 		default:
-			if pg.life == life && pg.after <= after && after-pg.after <= pageNear {
+			if pg.generation == generation && pg.after <= after && after-pg.after <= pageNear {
 				return pg, false
 			}
 		}
 	}
-	pg = &page{after: after, life: life, done: make(chan struct{})}
-	p.all = append([]*page{pg}, p.all[:min(len(p.all), pagesMost-1)]...)
+	pg = &page{after: after, generation: generation, done: make(chan struct{})}
+	p.all = append([]*page{pg}, p.all[:min(len(p.all), maxPages-1)]...)
 	return pg, true
 }
 
-// read reads a page through the feed, and has it forgotten after a while.
+// read fills pg from the feed and schedules its eviction.
 func (p *pages) read(t *topic, pg *page) {
 	defer close(pg.done)
-	ctx, cancel := context.WithTimeout(t.hub.ctx, pageWithin)
+	ctx, cancel := context.WithTimeout(t.hub.ctx, pageTimeout)
 	defer cancel()
 	t.hub.stats.pages.Add(1)
 	events, err := t.hub.cfg.Feed.Read(ctx, t.id, pg.after, pageBytes)
 	if err == nil {
-		err = following(t, pg.after, events)
+		err = checkContiguous(t, pg.after, events)
 	}
 	if pg.err = err; err == nil && len(events) > 0 {
 		pg.block = blockOf(pg.after+1, events)
@@ -105,7 +104,7 @@ func (p *pages) read(t *topic, pg *page) {
 		p.drop(pg)
 		return
 	}
-	time.AfterFunc(pageLife, func() { p.drop(pg) })
+	time.AfterFunc(pageTTL, func() { p.drop(pg) })
 }
 
 func (p *pages) drop(pg *page) {

@@ -9,33 +9,33 @@ import (
 	"github.com/starling-im/starling/room"
 )
 
-// liar is a feed from a parent that says something else of its head than what is.
-type liar struct {
+// wrongHeadFeed is a feed whose upstream node reports a wrong head.
+type wrongHeadFeed struct {
 	store
 	lie uint64
 }
 
-func (l *liar) Run(ctx context.Context, id room.ID, _ Duty, _ func() (uint64, bool)) {
+func (l *wrongHeadFeed) Run(ctx context.Context, id room.ID, _ Duty, _ func() (uint64, bool)) {
 	l.hub.Begin(id, l.lie, 1)
 	<-ctx.Done()
 }
 
-// TestFault14ParentLies has a parent name a head that is too high or too low, leave events out
-// and repeat others: that costs time, and who follows is given every seq once.
+// A subscriber gets every seq once, even if the upstream node reports a wrong head, skips events
+// and repeats others.
 func TestFault14ParentLies(t *testing.T) {
 	for name, lie := range map[string]uint64{"too high": 1000, "too low": 3, "nothing": 0} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l := &liar{lie: lie}
+				l := &wrongHeadFeed{lie: lie}
 				l.hub = NewHub(HubConfig{Feed: l})
 				defer l.hub.Close()
 				for range 10 {
 					l.apply(theRoom, 10)
 				}
 				p := start(t, SessionConfig{Peer: Peer{App: "demo", User: "u"}, Hub: l.hub, Backend: new(backend)})
-				p.say(follow(1, 0))
-				if f := p.hear().GetFollowed(); f == nil {
-					t.Fatal("not followed")
+				p.send(follow(1, 0))
+				if f := p.recv().GetFollowed(); f == nil {
+					t.Fatal("no Followed frame")
 				}
 				said := make(chan struct{})
 				defer func() { <-said }()
@@ -57,14 +57,14 @@ func TestFault14ParentLies(t *testing.T) {
 				}()
 				began := time.Now()
 				for next := uint64(1); next <= 61; {
-					for _, e := range p.hear().GetEvents().GetEvents() {
+					for _, e := range p.recv().GetEvents().GetEvents() {
 						if e.Seq != next {
 							t.Fatalf("seq %d where %d belongs", e.Seq, next)
 						}
 						next++
 					}
 				}
-				if took := time.Since(began); took > 50*50*time.Millisecond+2*readAgain {
+				if took := time.Since(began); took > 50*50*time.Millisecond+2*readRetryDelay {
 					t.Errorf("all there after %v", took)
 				}
 				_ = p.conn.Close()

@@ -10,12 +10,12 @@ import (
 )
 
 func (s *Session) publish(id uint64, p *wire.Publish) {
-	user, err := s.speaker(p.ActAs)
+	user, err := s.actingUser(p.ActAs)
 	if err != nil {
 		s.refuse(id, err)
 		return
 	}
-	if err := s.past(p.Detail.GetSentMs(), p.Room); err != nil {
+	if err := s.authorizeImport(p.Detail.GetSentMs(), p.Room); err != nil {
 		s.refuse(id, err)
 		return
 	}
@@ -39,7 +39,7 @@ func (s *Session) publish(id uint64, p *wire.Publish) {
 		Kind: room.Kind(p.Kind), Type: p.Type, Content: p.Content, Trace: string(p.Trace), Detail: p.Detail.Room(),
 		Rank: s.rank(p, user), Access: access, Sender: s.cfg.Peer.User, Caller: s.peer.Load(),
 	}
-	if p.Detail.GetSentMs() != 0 { // it has happened, whoever is in the room now
+	if p.Detail.GetSentMs() != 0 { // imported history does not depend on current membership
 		c.Rank = room.Owner
 	}
 	if c.Kind == room.Edit && p.Detail.GetMentions() == nil {
@@ -48,33 +48,33 @@ func (s *Session) publish(id uint64, p *wire.Publish) {
 	s.send(id, p.Attempt, p.Ack, c)
 }
 
-// past refuses history of another system from who is no server, and may not do all in the room:
-// nobody asks what its people were allowed then.
-func (s *Session) past(sentMs int64, to string) error {
+// authorizeImport allows imported history only from a backend that may manage the room, because the
+// original senders' permissions are not checked.
+func (s *Session) authorizeImport(sentMs int64, to string) error {
 	if sentMs == 0 || s.cfg.Peer.ActAs && s.peer.Load().Grants(grant.Manage, to) {
 		return nil
 	}
 	return wire.Errorf(wire.CodeForbidden, "importing history requires a token that can act as other users and manage the room")
 }
 
-// rank is the role that the session has in all rooms: a server that may manage has that of an owner, but
-// what it says for a user is said with the rights of that user.
+// rank returns the role that the token gives regardless of membership. A backend that may manage
+// the room is an owner, except that its messages on behalf of a user have that user's rights.
 func (s *Session) rank(b *wire.Publish, user string) room.Role {
-	speaks := b.Kind <= wire.Kind_KIND_ACTION || b.Kind == wire.Kind_KIND_EDIT
+	isMessage := b.Kind <= wire.Kind_KIND_ACTION || b.Kind == wire.Kind_KIND_EDIT
 	switch p := s.peer.Load(); {
-	case !p.ActAs, speaks && user != p.User, !p.Grants(grant.Manage, b.Room):
+	case !p.ActAs, isMessage && user != p.User, !p.Grants(grant.Manage, b.Room):
 		return 0
 	}
 	return room.Owner
 }
 
 func (s *Session) create(id uint64, c *wire.Create) {
-	user, err := s.speaker(c.ActAs)
+	user, err := s.actingUser(c.ActAs)
 	if err != nil {
 		s.refuse(id, err)
 		return
 	}
-	if err := s.past(c.SentMs, c.Room); err != nil {
+	if err := s.authorizeImport(c.SentMs, c.Room); err != nil {
 		s.refuse(id, err)
 		return
 	}
@@ -89,14 +89,14 @@ func (s *Session) create(id uint64, c *wire.Create) {
 	})
 }
 
-// speaker returns the user of a send: the token's, unless it grants more.
-func (s *Session) speaker(actAs string) (string, error) {
+// actingUser returns the user of a send: the token's user, or actAs if the token allows it.
+func (s *Session) actingUser(actAs string) (string, error) {
 	switch {
 	case actAs == "" || actAs == s.cfg.Peer.User:
 		return s.cfg.Peer.User, nil
 	case !s.cfg.Peer.ActAs:
 		err := wire.Errorf(wire.CodeForbidden, "the token does not allow acting as %q", actAs)
-		s.tried("act_as", err)
+		s.reportDenied("act_as", err)
 		return "", err
 	}
 	if room.OfMesh(actAs) {
@@ -105,13 +105,13 @@ func (s *Session) speaker(actAs string) (string, error) {
 	return actAs, nil
 }
 
-// send admits a command and passes it on; the answer comes when it comes.
+// send admits a command and passes it to the backend. The response is asynchronous.
 func (s *Session) send(id uint64, attempt uint32, level wire.AckLevel, c room.Command) {
 	if err := c.Validate(); err != nil {
 		s.refuse(id, refused(err))
 		return
 	}
-	moment, now := s.cfg.Backend.Moment(), time.Now()
+	generation, now := s.cfg.Backend.Moment(), time.Now()
 	level, err := s.admit(c, attempt, level, now)
 	if err != nil {
 		s.refuse(id, err)
@@ -120,13 +120,13 @@ func (s *Session) send(id uint64, attempt uint32, level wire.AckLevel, c room.Co
 	c.Trace = s.cfg.Admission.trace(&c, !s.cfg.Peer.Operator)
 	end := func(ack *wire.Ack, err error) {
 		if err == nil && !ack.GetDuplicate() {
-			s.cfg.Account.took()
+			s.cfg.Account.countCommitted()
 		}
 		if s.cfg.Peer.ActAs && c.Rank == 0 && c.Kind != room.Create {
 			err = explainNotFound(err, c.User)
 		}
-		s.settle(c.ID, attempt, level, err)
-		s.cfg.Admission.settle(c.ID.App, now, err)
+		s.complete(c.ID, attempt, level, err)
+		s.cfg.Admission.complete(c.ID.App, now, err)
 		s.acked(id, ack, err)
 	}
 	done := func(ack *wire.Ack, err error) {
@@ -142,18 +142,18 @@ func (s *Session) send(id uint64, attempt uint32, level wire.AckLevel, c room.Co
 		})
 	}
 	if level == wire.AckLevel_ACK_LEVEL_ACCEPTED {
-		s.cfg.Backend.Accept(c, moment, done, s.late.of(id))
+		s.cfg.Backend.Accept(c, generation, done, s.late.callback(id))
 	} else {
-		s.cfg.Backend.Publish(c, moment, done)
+		s.cfg.Backend.Publish(c, generation, done)
 	}
 }
 
-// late brings the ends of accepted sends to their session, if it is still there. A node
-// may keep a send for days, and must not keep the session with it.
-type late struct{ session atomic.Pointer[Session] }
+// lateAcks delivers the final results of early-accepted sends to their session, if it is still
+// open. A node may hold a send for days, and must not retain the session that long.
+type lateAcks struct{ session atomic.Pointer[Session] }
 
-// of returns what tells the end of the send with a frame id.
-func (l *late) of(id uint64) func(*wire.Ack, error) bool {
+// callback returns a function that delivers the final result of the send with this frame ID.
+func (l *lateAcks) callback(id uint64) func(*wire.Ack, error) bool {
 	return func(ack *wire.Ack, err error) bool {
 		s := l.session.Load()
 		if s != nil {
@@ -163,14 +163,14 @@ func (l *late) of(id uint64) func(*wire.Ack, error) bool {
 	}
 }
 
-// refuse answers a send that is not passed on.
+// refuse counts a rejected send and responds with err.
 func (s *Session) refuse(id uint64, err error) {
 	s.cfg.Admission.refuse(err)
 	s.replyError(id, err)
 }
 
-// admit asks the session's own limits first, so that one who exceeds them
-// spends nothing of what all share. It returns the level that the send may have.
+// admit checks the session's own limits first, so that a session over them uses none of the shared
+// budgets. It returns the ack level to use.
 func (s *Session) admit(c room.Command, attempt uint32, level wire.AckLevel, now time.Time) (wire.AckLevel, error) {
 	s.mu.Lock()
 	level, err := s.sends.admit(c.ID.Room, attempt, level, c.Detail.Imported(), now)
@@ -178,20 +178,20 @@ func (s *Session) admit(c room.Command, attempt uint32, level wire.AckLevel, now
 	if err != nil {
 		return level, err
 	}
-	if err = s.cfg.Account.admit(now, tidies(&c)); err == nil {
+	if err = s.cfg.Account.admit(now, isCleanup(&c)); err == nil {
 		err = s.cfg.Admission.admit(c.ID, c.User, now)
 	}
 	if err != nil {
-		s.settle(c.ID, attempt, level, err)
+		s.complete(c.ID, attempt, level, err)
 		return level, err
 	}
 	return level, nil
 }
 
-func (s *Session) settle(id room.ID, attempt uint32, level wire.AckLevel, err error) {
+func (s *Session) complete(id room.ID, attempt uint32, level wire.AckLevel, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.sends.settle(id.Room, attempt, level, err)
+	s.sends.complete(id.Room, attempt, level, err)
 }
 
 func (s *Session) acked(id uint64, ack *wire.Ack, err error) {
@@ -202,9 +202,9 @@ func (s *Session) acked(id uint64, ack *wire.Ack, err error) {
 	s.reply(&wire.Frame{Id: id, Body: &wire.Frame_Ack{Ack: ack}})
 }
 
-// propose is a node's send: it comes with a group and is not limited here,
-// since its edge did that and the group's queue has a bound. After one that did
-// not get through, those that the node sent before it knew fail too.
+// propose handles a command that another node forwards to a group. It applies no limit: the
+// sender's edge did, and the group's queue is bounded. After a transient failure, later proposals
+// of the same attempt fail too, to keep the order.
 func (s *Session) propose(id uint64, p *wire.Propose) {
 	s.mu.Lock()
 	early := s.proposals.refuses(p.Group, p.Attempt)

@@ -10,9 +10,9 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// What is published has the rights of its user, unless the token of a server grants all in the room:
-// then a server does what it likes, and brings history.
-func TestWhoHasRank(t *testing.T) {
+// A send has its user's rights. Only a backend that may manage the room acts as its owner and may
+// import history.
+func TestRankFromToken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, hub := newStore()
 		defer hub.Close()
@@ -35,9 +35,9 @@ func TestWhoHasRank(t *testing.T) {
 			publishes := func(what *wire.Publish, wanted room.Role, code string) {
 				t.Helper()
 				what.Room, what.ClientMsgId, rank = "r", "1", 99
-				p.say(&wire.Frame{Id: 1, Body: &wire.Frame_Publish{Publish: what}})
-				if f := p.hear(); f.GetError().GetCode() != code || code == "" && rank != wanted {
-					t.Errorf("a %s that says %v has the role %v, not %v; %v", name, what, rank, wanted, f)
+				p.send(&wire.Frame{Id: 1, Body: &wire.Frame_Publish{Publish: what}})
+				if f := p.recv(); f.GetError().GetCode() != code || code == "" && rank != wanted {
+					t.Errorf("a %s that sends %v has the role %v, not %v; %v", name, what, rank, wanted, f)
 				}
 			}
 			past, all, code := &wire.Detail{SentMs: 1, TargetSeq: 1}, room.Owner, ""
@@ -52,39 +52,39 @@ func TestWhoHasRank(t *testing.T) {
 			}
 			publishes(&wire.Publish{Kind: wire.Kind_KIND_MESSAGE, Content: "hi", ActAs: "bob"}, 0, code)
 			if want := map[string]int{"user": 1}[name]; refused != want {
-				t.Errorf("%d times it is told that a %s tries what it may not, not %d", refused, name, want)
+				t.Errorf("%d calls of Refused for a %s, want %d", refused, name, want)
 			}
 		}
 	})
 }
 
-// asked keeps what sessions ask of history.
-type asked struct {
+// historyRecorder is a backend that records the last history request.
+type historyRecorder struct {
 	backend
 	last *wire.History
 }
 
-func (b *asked) History(_ context.Context, _ Peer, _ room.ID, h *wire.History, _ int) (*wire.Page, error) {
+func (b *historyRecorder) History(_ context.Context, _ Peer, _ room.ID, h *wire.History, _ int) (*wire.Page, error) {
 	b.last = h
 	return &wire.Page{}, nil
 }
 
-// What only nodes ask of each other clients do not get.
-func TestClientsAskForPagesAlone(t *testing.T) {
+// The node-only fields of a client's history request are cleared.
+func TestClientsCannotSetNodeHistoryFields(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, hub := newStore()
 		defer hub.Close()
-		b := new(asked)
+		b := new(historyRecorder)
 		p := start(t, SessionConfig{Peer: Peer{App: "demo", User: "eve"}, Hub: hub, Backend: b})
 		group := uint32(1)
-		p.say(&wire.Frame{Id: 1, Body: &wire.Frame_History{History: &wire.History{Room: "r", User: "alice", Group: &group, Conversation: &wire.Conversation{Room: "r"}}}})
-		if f := p.hear(); f.GetPage() == nil || b.last.User != "eve" || b.last.Group != nil || b.last.Conversation != nil {
+		p.send(&wire.Frame{Id: 1, Body: &wire.Frame_History{History: &wire.History{Room: "r", User: "alice", Group: &group, Conversation: &wire.Conversation{Room: "r"}}}})
+		if f := p.recv(); f.GetPage() == nil || b.last.User != "eve" || b.last.Group != nil || b.last.Conversation != nil {
 			t.Errorf("asked for %v, and answered %v", b.last, f)
 		}
 	})
 }
 
-// Who is banned from a room that was open until then hears of that, and nothing more; the others go on.
+// A user banned from a public room receives the ban and nothing after it. Others are unaffected.
 func TestBanEndsFollow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, hub := newStore()
@@ -93,9 +93,9 @@ func TestBanEndsFollow(t *testing.T) {
 		alice, eve := start(t, SessionConfig{Peer: Peer{App: "demo", User: "alice"}, Hub: hub, Backend: new(backend)}), start(t, SessionConfig{Peer: Peer{App: "demo", User: "eve"}, Hub: hub, Backend: new(backend), Account: account})
 		s.apply(theRoom, 10)
 		for _, p := range []*peer{alice, eve} {
-			p.say(follow(9, 0))
-			p.hear()
-			p.hear()
+			p.send(follow(9, 0))
+			p.recv()
+			p.recv()
 		}
 		say := func(e *wire.Event) {
 			e.Seq = s.head() + 1
@@ -106,23 +106,23 @@ func TestBanEndsFollow(t *testing.T) {
 		}
 		say(&wire.Event{Kind: wire.Kind_KIND_BAN, User: "alice", Detail: &wire.Detail{Subject: "eve"}})
 		say(&wire.Event{Kind: wire.Kind_KIND_MESSAGE, User: "alice", Content: "she is gone"})
-		if f := eve.hear(); len(f.GetEvents().GetEvents()) != 1 || f.GetEvents().Events[0].Seq != 2 {
-			t.Errorf("eve hears %v", f)
+		if f := eve.recv(); len(f.GetEvents().GetEvents()) != 1 || f.GetEvents().Events[0].Seq != 2 {
+			t.Errorf("eve got %v", f)
 		}
-		if f := eve.hear(); f.Id != 9 || f.GetError().GetCode() != wire.CodeEpochChanged {
+		if f := eve.recv(); f.Id != 9 || f.GetError().GetCode() != wire.CodeEpochChanged {
 			t.Errorf("and then %v", f)
 		}
-		eve.say(&wire.Frame{Id: 10, Body: &wire.Frame_Ping{Ping: &wire.Ping{}}})
-		if f := eve.hear(); f.GetPong() == nil {
-			t.Errorf("and goes on to hear %v", f)
+		eve.send(&wire.Frame{Id: 10, Body: &wire.Frame_Ping{Ping: &wire.Ping{}}})
+		if f := eve.recv(); f.GetPong() == nil {
+			t.Errorf("instead of Pong, got %v", f)
 		}
 		if used := account.Take(); used.Deliveries != 2 {
 			t.Errorf("%d events went to her", used.Deliveries)
 		}
 		for seq := uint64(2); seq <= 3; {
-			for _, e := range alice.hear().GetEvents().GetEvents() {
+			for _, e := range alice.recv().GetEvents().GetEvents() {
 				if e.Seq != seq {
-					t.Fatalf("alice hears %v, not %d", e, seq)
+					t.Fatalf("alice got %v, not %d", e, seq)
 				}
 				seq++
 			}
@@ -130,17 +130,17 @@ func TestBanEndsFollow(t *testing.T) {
 	})
 }
 
-// long is a room with more events than are streamed to who comes.
-type long struct{ *store }
+// longRoomFeed has a room with more events than a subscription replays.
+type longRoomFeed struct{ *store }
 
-func (long) Head(context.Context, room.ID) (Head, error) {
+func (longRoomFeed) Head(context.Context, room.ID) (Head, error) {
 	return Head{Seq: wire.FollowsBack + 2, Epoch: 1}, nil
 }
 
-// Who is too far behind is told to read pages; servers are not.
-func TestTooFar(t *testing.T) {
+// A user who is too far behind must read history instead. Backends are exempt.
+func TestReplayLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		hub := NewHub(HubConfig{Feed: long{&store{hub: NewHub(HubConfig{})}}})
+		hub := NewHub(HubConfig{Feed: longRoomFeed{&store{hub: NewHub(HubConfig{})}}})
 		defer hub.Close()
 		for _, x := range []struct {
 			peer  Peer
@@ -149,8 +149,8 @@ func TestTooFar(t *testing.T) {
 		}{{Peer{User: "alice"}, 1, wire.CodeTooFar}, {Peer{User: "alice"}, 2, ""}, {Peer{User: "shop", ActAs: true}, 1, ""}} {
 			x.peer.App = "demo"
 			p := start(t, SessionConfig{Peer: x.peer, Hub: hub, Backend: new(backend)})
-			p.say(follow(9, x.after))
-			f := p.hear()
+			p.send(follow(9, x.after))
+			f := p.recv()
 			if e := f.GetError(); e.GetCode() != x.code || e != nil && e.HeadSeq != wire.FollowsBack+2 {
 				t.Errorf("%s follows after %d: %v", x.peer.User, x.after, f)
 			}

@@ -10,28 +10,27 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A pump writes events for all sessions of a hub, with as many goroutines as there are
-// processors and none while there is nothing to do.
+// A pump writes events for all sessions of a hub, with at most one worker per CPU and none when
+// idle.
 //
-// An event of a room hands the pump its waiting cursors as one job. Apps take turns, and in
-// each the rooms of an app do, in parts of their jobs: so neither a room nor an app with more
-// to send than the node can keeps the others waiting, however many jobs or rooms it has. A
-// session whose peer takes nothing more costs no goroutine of the pump: see Sender.
+// A new event hands the pump its room's waiting cursors as one job. Apps take turns, as do the
+// rooms of each app, one batch at a time. So an overloaded room or app cannot starve the others,
+// however many jobs or rooms it has. A stalled peer blocks no worker: see Sender.
 type pump struct {
-	workers int
-	stats   *stats
-	gather  atomic.Int64 // how long events are gathered now, ns
+	workers    int
+	stats      *stats
+	batchDelay atomic.Int64 // current batching delay, in nanoseconds
 
 	mu    sync.Mutex
-	busy  int // goroutines that run
+	busy  int // running workers
 	apps  map[string]*queue[*turn]
-	turns queue[*queue[*turn]] // of the apps that have jobs: those of their rooms that have some
-	spare []*job               // that were done, used again
+	turns queue[*queue[*turn]] // apps with jobs, each a queue of its rooms with jobs
+	spare []*job               // finished jobs, for reuse
 	due   []dueSession
 	timer *time.Timer
 }
 
-// A queue is those who wait, from first on.
+// A queue is a FIFO whose elements are all[first:].
 type queue[T any] struct {
 	all   []T
 	first int
@@ -40,7 +39,7 @@ type queue[T any] struct {
 func (q *queue[T]) len() int { return len(q.all) - q.first }
 func (q *queue[T]) add(x T)  { q.all = append(q.all, x) }
 
-// next removes the first one and returns it.
+// next removes and returns the oldest element.
 func (q *queue[T]) next() (x T) {
 	x, q.all[q.first] = q.all[q.first], x
 	q.first++
@@ -51,82 +50,80 @@ func (q *queue[T]) next() (x T) {
 	return x
 }
 
-// A turn is the jobs of one room, the first one first.
+// A turn holds one room's jobs, oldest first.
 type turn struct{ jobs []*job }
 
-// A job is cursors of one topic that are to be sent, or sessions that may write now and
-// have something of it.
+// A job is either a topic's woken cursors, or sessions that are ready to write the topic's events.
 type job struct {
 	topic    *topic
-	cursors  []*cursor // nil: it is one of sessions
+	cursors  []*cursor // nil in a job of sessions
 	sessions []*Session
 	since    time.Time
-	at       int // the first that no worker has taken
-	open     int // parts that workers have
+	at       int // index of the first element that no worker has taken
+	open     int // batches in progress
 }
 
-// dueSession is one that gathers until a time.
+// A dueSession is a session that batches events until the given time.
 type dueSession struct {
 	session *Session
 	at      time.Time
 }
 
 const (
-	// pumpPart is how many sessions of a job a worker serves in a turn.
-	pumpPart = 32
+	// pumpBatchSize is how many sessions of a job a worker serves in a turn.
+	pumpBatchSize = 32
 	// pumpBytes bounds the frames of one write.
 	pumpBytes = 64 << 10
-	// chunkBytes bounds what one cursor adds to a write, so that busy rooms
-	// take turns; with one event above it, the frame is still a client's.
+	// chunkBytes limits what one cursor adds to a write, so that busy rooms take turns. A single
+	// larger event still fits in a client frame.
 	chunkBytes = 16 << 10
-	// spareJobs bounds the jobs that are kept to be used again, and spareSessions for how
-	// many sessions each has place.
+	// spareJobs limits the jobs kept for reuse, and spareSessions the capacity of each.
 	spareJobs, spareSessions = 256, 1024
 )
 
-// gatherLeast and gatherMost bound how long events wait for company after a write. The
-// first one after a pause leaves at once. A write of one event costs about as much CPU
-// as one of thirty: so the more work waits for the pump, the longer they wait.
+// minBatchDelay and maxBatchDelay bound how long a session batches events after a write. The first
+// event after a pause is sent at once. Writing one event costs about as much CPU as writing thirty,
+// so the delay grows with the pump's load.
 const (
-	gatherLeast = 2 * time.Millisecond
-	gatherMost  = 10 * time.Millisecond
+	minBatchDelay = 2 * time.Millisecond
+	maxBatchDelay = 10 * time.Millisecond
 )
 
 func newPump(s *stats) *pump {
 	p := &pump{workers: runtime.GOMAXPROCS(0), stats: s, apps: map[string]*queue[*turn]{}}
-	p.gather.Store(int64(gatherLeast))
+	p.batchDelay.Store(int64(minBatchDelay))
 	return p
 }
 
-// adapt takes how long a part of a job has waited. A pump that is busy for half of the
-// time that events are gathered for gathers longer.
+// adapt raises the batching delay if a batch was queued for more than half of it, and otherwise
+// lowers it.
 func (p *pump) adapt(waited time.Duration) {
-	g := time.Duration(p.gather.Load())
+	g := time.Duration(p.batchDelay.Load())
 	if waited > g/2 {
 		g += g / 16
 	} else {
 		g -= g / 64
 	}
-	p.gather.Store(int64(min(max(g, gatherLeast), gatherMost)))
+	p.batchDelay.Store(int64(min(max(g, minBatchDelay), maxBatchDelay)))
 }
 
-// wake takes the cursors that waited in a topic. It does not block.
+// wake queues a job for the cursors that waited in t. It does not block.
 func (p *pump) wake(t *topic, woken []*cursor) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.job(t, time.Now()).cursors = woken
-	p.help()
+	p.maybeStartWorker()
 }
 
-// write has a session write as soon as it is its turn.
+// write queues a write for s.
 func (p *pump) write(s *Session) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.add(s, time.Now())
-	p.help()
+	p.maybeStartWorker()
 }
 
-// job adds an empty one to the turn of a topic; p is locked.
+// job appends an empty job to the topic's turn. p.mu must be held.
 func (p *pump) job(t *topic, now time.Time) *job {
 	var j *job
 	if n := len(p.spare); n > 0 {
@@ -136,14 +133,14 @@ func (p *pump) job(t *topic, now time.Time) *job {
 	}
 	j.topic, j.since = t, now
 	if len(t.turn.jobs) == 0 {
-		p.line(t)
+		p.queueTopic(t)
 	}
 	t.turn.jobs = append(t.turn.jobs, j)
 	return j
 }
 
-// line gives a topic a turn among those of its app; p is locked.
-func (p *pump) line(t *topic) {
+// queueTopic adds t to its app's queue. p.mu must be held.
+func (p *pump) queueTopic(t *topic) {
 	app := p.apps[t.id.App]
 	if app == nil {
 		app = new(queue[*turn])
@@ -155,7 +152,7 @@ func (p *pump) line(t *topic) {
 	app.add(&t.turn)
 }
 
-// add has a session write in the turn of the room that it has something of; p is locked.
+// add queues s in the turn of s.room. p.mu must be held.
 func (p *pump) add(s *Session, now time.Time) {
 	jobs := s.room.turn.jobs
 	if n := len(jobs); n > 0 {
@@ -168,16 +165,16 @@ func (p *pump) add(s *Session, now time.Time) {
 	j.sessions = append(j.sessions, s)
 }
 
-// help starts a worker if there is work for one more; p is locked.
-func (p *pump) help() {
+// maybeStartWorker starts a worker if work is queued and the pool is not full. p.mu must be held.
+func (p *pump) maybeStartWorker() {
 	if p.busy < p.workers && p.turns.len() > 0 {
 		p.busy++
 		go p.work()
 	}
 }
 
-// later has a session write at a time.
-func (p *pump) later(s *Session, at time.Time) {
+// writeAt schedules a write for s at the given time.
+func (p *pump) writeAt(s *Session, at time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.due = append(p.due, dueSession{s, at})
@@ -186,18 +183,18 @@ func (p *pump) later(s *Session, at time.Time) {
 	}
 }
 
-// arm sets the timer to the first session that is due; p is locked.
+// arm sets the timer to the first session that is due. p.mu must be held.
 func (p *pump) arm() {
 	wait := time.Until(p.due[0].at)
 	if p.timer == nil {
-		p.timer = time.AfterFunc(wait, p.ring)
+		p.timer = time.AfterFunc(wait, p.onTimer)
 		return
 	}
 	p.timer.Reset(wait)
 }
 
-// ring has the sessions write that are due.
-func (p *pump) ring() {
+// onTimer queues the sessions that are due.
+func (p *pump) onTimer() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
@@ -210,20 +207,20 @@ func (p *pump) ring() {
 			p.add(d.session, now)
 		}
 		p.due = slices.Delete(p.due, 0, n)
-		p.help()
+		p.maybeStartWorker()
 	}
 	if len(p.due) > 0 {
 		p.arm()
 	}
 }
 
-// buffers are those of workers: a whole write, and what one event may have beyond it.
+// buffers pools the workers' buffers. Each holds a full write plus one frame.
 var buffers = sync.Pool{New: func() any {
 	b := make([]byte, 0, wire.Headroom+pumpBytes+wire.ClientFrame)
 	return &b
 }}
 
-// work serves parts of jobs until there are none.
+// work serves batches until no job is left.
 func (p *pump) work() {
 	buf := buffers.Get().(*[]byte)
 	defer buffers.Put(buf)
@@ -233,7 +230,7 @@ func (p *pump) work() {
 			return
 		}
 		began := time.Now()
-		waited := began.Sub(j.since) // the job may be another one once it is done
+		waited := began.Sub(j.since) // read it now, because done may recycle j
 		for _, c := range cursors {
 			if c.session.woken(c) {
 				c.session.write(buf)
@@ -250,7 +247,7 @@ func (p *pump) work() {
 	}
 }
 
-// done ends a worker's part of a job. A topic is locked before the pump, never after.
+// done completes one batch of j. Lock order: a topic before the pump.
 func (p *pump) done(j *job) {
 	p.mu.Lock()
 	if j.open--; j.open > 0 || !j.taken() {
@@ -269,7 +266,7 @@ func (p *pump) done(j *job) {
 	}
 }
 
-// take gives a worker a part of the next job, nil if there is none.
+// take returns the next job and a batch of it, or nil if there is no job.
 func (p *pump) take() (j *job, cursors []*cursor, sessions []*Session) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -281,7 +278,7 @@ func (p *pump) take() (j *job, cursors []*cursor, sessions []*Session) {
 	now := app.next()
 	j = now.jobs[0]
 	from := j.at
-	j.at += pumpPart
+	j.at += pumpBatchSize
 	j.open++
 	if j.cursors != nil {
 		cursors = j.cursors[from:min(j.at, len(j.cursors))]
@@ -297,7 +294,7 @@ func (p *pump) take() (j *job, cursors []*cursor, sessions []*Session) {
 	if app.len() > 0 {
 		p.turns.add(app)
 	}
-	p.help()
+	p.maybeStartWorker()
 	return j, cursors, sessions
 }
 
@@ -308,5 +305,5 @@ func pop[T any](all []*T) []*T {
 	return all[:n]
 }
 
-// taken reports whether workers have all of the job.
+// taken reports whether every batch of the job has been handed to a worker.
 func (j *job) taken() bool { return j.at >= max(len(j.cursors), len(j.sessions)) }

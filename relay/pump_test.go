@@ -13,49 +13,51 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// moody is a feed that has one event of room "good", thinks for a while before
-// it says that this is all, and can never read room "bad".
-type moody struct{ store }
+// unreliableFeed has one event in room "good", is slow to report the end, and always fails for room
+// "bad".
+type unreliableFeed struct{ store }
 
-func (m *moody) Run(ctx context.Context, _ room.ID, _ Duty, _ func() (uint64, bool)) { <-ctx.Done() }
+func (m *unreliableFeed) Run(ctx context.Context, _ room.ID, _ Duty, _ func() (uint64, bool)) {
+	<-ctx.Done()
+}
 
-func (m *moody) Read(_ context.Context, id room.ID, after uint64, _ int) ([][]byte, error) {
+func (m *unreliableFeed) Read(_ context.Context, id room.ID, after uint64, _ int) ([][]byte, error) {
 	switch {
 	case id.Room == "bad":
 		return nil, wire.Errorf(wire.CodeUnavailable, "no").After(time.Millisecond)
 	case after == 0:
 		return [][]byte{event(1, 10)}, nil
 	}
-	time.Sleep(readAgain * 3 / 2) // by then the other cursor is tried again
+	time.Sleep(readRetryDelay * 3 / 2) // by then the other cursor is tried again
 	return nil, nil
 }
 
-// What was gathered is written, also if the cursors after it have nothing.
-func TestGatheredEventsAreWritten(t *testing.T) {
+// Collected events are written even if the later cursors have none.
+func TestBatchedEventsAreWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		hub := NewHub(HubConfig{Feed: new(moody), TailBytes: 64 << 10})
+		hub := NewHub(HubConfig{Feed: new(unreliableFeed), TailBytes: 64 << 10})
 		defer hub.Close()
 		p := start(t, SessionConfig{Peer: Peer{App: "demo", User: "u"}, Hub: hub, Backend: new(backend)})
 		for i, name := range []string{"bad", "good"} {
-			p.say(&wire.Frame{Id: uint64(i + 1), Body: &wire.Frame_Follow{Follow: &wire.Follow{Room: name}}})
-			p.hear()
+			p.send(&wire.Frame{Id: uint64(i + 1), Body: &wire.Frame_Follow{Follow: &wire.Follow{Room: name}}})
+			p.recv()
 		}
 		late := time.AfterFunc(time.Minute, func() { _ = p.conn.Close() })
 		defer late.Stop()
-		if f := p.hear(); len(f.GetEvents().GetEvents()) != 1 {
-			t.Errorf("heard %v, not the event", f)
+		if f := p.recv(); len(f.GetEvents().GetEvents()) != 1 {
+			t.Errorf("got %v, not the event", f)
 		}
 	})
 }
 
-// A room that has very many jobs to do holds up one that has one by a part, not by all.
+// A room with many jobs delays another room by only one batch.
 func TestRoomsTakeTurns(t *testing.T) {
 	hot, quiet := newTopic(HubConfig{}), newTopic(HubConfig{})
 	p := hot.hub.pump
 	p.workers = 0
 	for range 20 {
-		p.wake(hot, make([]*cursor, 10*pumpPart))
-		for range 2 * pumpPart {
+		p.wake(hot, make([]*cursor, 10*pumpBatchSize))
+		for range 2 * pumpBatchSize {
 			p.write(&Session{room: hot})
 		}
 	}
@@ -70,12 +72,12 @@ func TestRoomsTakeTurns(t *testing.T) {
 		if j = next; j == nil {
 			break
 		}
-		if sessions += len(writes); len(cursors)+len(writes) > pumpPart {
+		if sessions += len(writes); len(cursors)+len(writes) > pumpBatchSize {
 			t.Fatalf("a part has %d cursors and %d sessions", len(cursors), len(writes))
 		}
 		order = append(order, j.topic)
 	}
-	if order[2] != quiet || order[4] != quiet || len(order) != 1+20*10+20*2+2-1 || sessions != 20*2*pumpPart+1 {
+	if order[2] != quiet || order[4] != quiet || len(order) != 1+20*10+20*2+2-1 || sessions != 20*2*pumpBatchSize+1 {
 		t.Errorf("%d parts, %d sessions; the quiet room had the third: %v, the fifth: %v", len(order), sessions, order[2] == quiet, order[4] == quiet)
 	}
 	if len(hot.turn.jobs)+len(quiet.turn.jobs)+p.turns.len() > 0 || len(p.spare) == 0 || len(p.spare) > spareJobs {
@@ -83,14 +85,14 @@ func TestRoomsTakeTurns(t *testing.T) {
 	}
 }
 
-// An app with very many rooms that have something to send holds up another one by a part.
+// An app with many busy rooms delays another app by only one batch.
 func TestAppsTakeTurns(t *testing.T) {
 	quiet := newTopic(HubConfig{})
 	quiet.id.App = "quiet"
 	p := quiet.hub.pump
 	p.workers = 0
 	for range 100 {
-		p.wake(newTopic(HubConfig{}), make([]*cursor, 2*pumpPart))
+		p.wake(newTopic(HubConfig{}), make([]*cursor, 2*pumpBatchSize))
 	}
 	for range 3 {
 		p.wake(quiet, make([]*cursor, 1))
@@ -109,8 +111,7 @@ func TestAppsTakeTurns(t *testing.T) {
 	}
 }
 
-// TestAppendsWhileThePumpWorks has events come while a worker ends its parts of jobs: the
-// two lock the topic and the pump, and must not wait for each other.
+// Appending and finishing a job both lock the topic and the pump, and must not deadlock.
 func TestAppendsWhileThePumpWorks(t *testing.T) {
 	topic := newTopic(HubConfig{TailBytes: 64 << 20})
 	topic.begin(0, 0)

@@ -8,29 +8,29 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Reader follows a room within the node, without a session. It is not safe
-// for concurrent use.
+// A Reader is an in-process subscription to a room's events, without a Session. It is not safe for
+// concurrent use.
 type Reader struct {
 	position
 	topic *topic
 	woken chan struct{}
 }
 
-// Follow returns a reader of the room's events after a position. Close it.
+// Follow subscribes to the room's events after the given seq. The caller must close the Reader.
 func (h *Hub) Follow(id room.ID, after uint64) (*Reader, error) {
 	t, err := h.acquire(id, 0, false)
 	if err != nil {
 		return nil, err
 	}
-	life, _ := t.meet(false, 0)
-	return &Reader{position: t.position(after, life), topic: t, woken: make(chan struct{}, 1)}, nil
+	generation, _ := t.checkEpoch(false, 0)
+	return &Reader{position: t.position(after, generation), topic: t, woken: make(chan struct{}, 1)}, nil
 }
 
-// Meet tells the reader the head and the epoch of the room as they were read after
-// it began. It reports false if they and the topic are of two epochs: one of them
-// will change.
+// Meet reports whether the hub's cache of the room is in the given epoch. head and epoch are the
+// room's newest seq and epoch, read after Follow returned. If the hub knows no epoch yet and the
+// room exists, the hub adopts this one. False means that the hub or the caller is out of date.
 func (r *Reader) Meet(head, epoch uint64) bool {
-	_, current := r.topic.meet(head > 0, epoch)
+	_, current := r.topic.checkEpoch(head > 0, epoch)
 	return current
 }
 
@@ -64,7 +64,7 @@ func (r *Reader) Next(ctx context.Context) ([][]byte, error) {
 	}
 }
 
-// read returns the next events. If there are none yet, the reader waits for them.
+// read returns the next events. If there are none yet, it registers the reader for a wakeup.
 func (r *Reader) read(ctx context.Context) (got chunk, waits bool, err error) {
 	t := r.topic
 	t.mu.Lock()
@@ -77,9 +77,9 @@ func (r *Reader) read(ctx context.Context) (got chunk, waits bool, err error) {
 	if !older {
 		return got, waits, err
 	}
-	b, err := t.older.get(ctx, t, r.after, r.life)
+	b, err := t.older.get(ctx, t, r.after, r.generation)
 	if err == nil {
-		err = t.outlived(r.life)
+		err = t.checkGeneration(r.generation)
 	}
 	if err != nil {
 		return chunk{}, false, err
@@ -103,7 +103,7 @@ func (r *Reader) forget() {
 	r.topic.readers = slices.DeleteFunc(r.topic.readers, func(x *Reader) bool { return x == r })
 }
 
-// Close gives the topic back.
+// Close ends the subscription.
 func (r *Reader) Close() {
 	r.forget()
 	r.topic.hub.release(r.topic, false)

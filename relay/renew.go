@@ -10,8 +10,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// refresh has the session go on with another token. Rights and end change together: of two tokens that
-// come at once none gives the rights of one until the end of the other.
+// refresh replaces the session's token. Permissions and expiry change atomically, so concurrent
+// refreshes cannot combine one token's permissions with the other's expiry.
 func (s *Session) refresh(r *wire.Refresh) (*wire.Frame, error) {
 	if s.cfg.Refresh == nil {
 		return nil, wire.Errorf(wire.CodeUnsupported, "this session has no token")
@@ -24,17 +24,18 @@ func (s *Session) refresh(r *wire.Refresh) (*wire.Frame, error) {
 	s.peer.Store(&peer)
 	s.endAt(until)
 	s.mu.Unlock()
-	s.review()
+	s.reauthorize()
 	return &wire.Frame{Body: &wire.Frame_Refreshed{Refreshed: &wire.Refreshed{ResumeToken: resume}}}, nil
 }
 
-// endAt ends the session at a time, and warns the peer before; zero = never. s is locked.
+// endAt schedules the session's expiry, and a warning before it. Zero means never. s.mu must be
+// held.
 func (s *Session) endAt(until time.Time) {
 	for _, t := range s.expiry {
 		t.Stop()
 	}
 	s.expiry = nil
-	if until.IsZero() || s.follows == nil {
+	if until.IsZero() || s.subs == nil {
 		return
 	}
 	left := time.Until(until)
@@ -49,11 +50,11 @@ func (s *Session) endAt(until time.Time) {
 	}
 }
 
-// review ends what the peer has and may have no more. What it has asked for and does not have yet is
-// looked at again once it has it.
-func (s *Session) review() {
+// reauthorize ends the subscriptions and presence that the current token does not allow. Requests
+// still in progress repeat the check themselves.
+func (s *Session) reauthorize() {
 	s.mu.Lock()
-	follows := slices.DeleteFunc(slices.Collect(maps.Values(s.follows)), func(c *cursor) bool { return c.topic == nil })
+	follows := slices.DeleteFunc(slices.Collect(maps.Values(s.subs)), func(c *cursor) bool { return c.topic == nil })
 	s.mu.Unlock()
 	for _, c := range follows {
 		if err := s.may("Follow", c.topic.id); err != nil {
@@ -61,11 +62,11 @@ func (s *Session) review() {
 		}
 	}
 	if s.may("Presence", room.ID{App: s.cfg.Peer.App}) != nil {
-		s.depart()
+		s.clearPresence()
 	}
 }
 
-// may refuses what the peer's newest token does not allow.
+// may returns an error if the peer's current token does not allow the action.
 func (s *Session) may(a grant.Action, on room.ID) error {
 	return refused(grant.Authorize(*s.peer.Load(), a, on))
 }

@@ -12,7 +12,8 @@ func refresh(id uint64, token string) *wire.Frame {
 	return &wire.Frame{Id: id, Body: &wire.Frame_Refresh{Refresh: &wire.Refresh{Token: token}}}
 }
 
-// A peer hears that its token ends, and goes on with another; with none the session ends, and says why.
+// A peer is warned before its token expires. Without a refresh, the session ends with
+// token_expired.
 func TestSessionEndsWithItsToken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, hub := newStore()
@@ -29,28 +30,28 @@ func TestSessionEndsWithItsToken(t *testing.T) {
 		}
 		expiring := func(at, left time.Duration) {
 			t.Helper()
-			if f := after(at, p.hear()); f.GetExpiring().GetInMs() != uint32(left.Milliseconds()) {
-				t.Errorf("heard %v, and %v are left", f, left)
+			if f := after(at, p.recv()); f.GetExpiring().GetInMs() != uint32(left.Milliseconds()) {
+				t.Errorf("got %v, and %v are left", f, left)
 			}
 		}
-		expiring(30*time.Second, 30*time.Second) // half of a short one
-		p.say(refresh(1, ""))
-		if f := p.hear(); f.GetError().GetCode() != wire.CodeUnauthenticated {
-			t.Errorf("heard %v", f)
+		expiring(30*time.Second, 30*time.Second) // at half of a short lifetime
+		p.send(refresh(1, ""))
+		if f := p.recv(); f.GetError().GetCode() != wire.CodeUnauthenticated {
+			t.Errorf("got %v", f)
 		}
-		p.say(refresh(2, "a new one"))
-		if f := p.hear(); f.GetRefreshed() == nil {
-			t.Errorf("heard %v", f)
+		p.send(refresh(2, "a new one"))
+		if f := p.recv(); f.GetRefreshed() == nil {
+			t.Errorf("got %v", f)
 		}
 		end := 30*time.Second + 10*time.Minute
 		expiring(end-wire.TokenWarning, wire.TokenWarning)
-		p.say(refresh(3, "ends soon")) // as the one that it has
-		if f := p.hear(); f.GetRefreshed() == nil {
-			t.Errorf("heard %v", f)
+		p.send(refresh(3, "ends soon")) // same expiry as the current token
+		if f := p.recv(); f.GetRefreshed() == nil {
+			t.Errorf("got %v", f)
 		}
 		expiring(end-wire.TokenWarning/2, wire.TokenWarning/2)
-		if f := after(end, p.hear()); f.Id != 0 || f.GetError().GetCode() != wire.CodeTokenExpired {
-			t.Errorf("heard %v", f)
+		if f := after(end, p.recv()); f.Id != 0 || f.GetError().GetCode() != wire.CodeTokenExpired {
+			t.Errorf("got %v", f)
 		}
 		if err := <-p.end; wire.Code(err) != wire.CodeTokenExpired || !wire.Reconnect(wire.CloseCode(err)) {
 			t.Errorf("ended with %v", err)
@@ -58,7 +59,7 @@ func TestSessionEndsWithItsToken(t *testing.T) {
 	})
 }
 
-// With a token that grants less a session loses what it may not have any more, and nothing else.
+// After a refresh, a session loses exactly what the new token does not allow.
 func TestRefreshWithFewerRights(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, hub := newStore()
@@ -66,30 +67,30 @@ func TestRefreshWithFewerRights(t *testing.T) {
 		who := Peer{App: "demo", User: "u"}
 		signals := NewSignals(SignalsConfig{Self: "here", Parent: func(Subject) string { return "" }})
 		p := start(t, SessionConfig{Peer: who, Hub: hub, Backend: new(backend), Refresh: refresher(who), Signals: signals})
-		p.say(follow(9, 0))
-		p.hear()
-		p.say(&wire.Frame{Id: 10, Body: &wire.Frame_Presence{Presence: &wire.Presence{Own: wire.State_STATE_ONLINE, Watch: []string{"bob"}}}})
-		p.hear()
-		p.say(refresh(11, "lacks read"))
-		if f := p.hear(); f.Id != 9 || f.GetError().GetCode() != wire.CodeForbidden {
-			t.Errorf("the follow hears %v", f)
+		p.send(follow(9, 0))
+		p.recv()
+		p.send(&wire.Frame{Id: 10, Body: &wire.Frame_Presence{Presence: &wire.Presence{Own: wire.State_STATE_ONLINE, Watch: []string{"bob"}}}})
+		p.recv()
+		p.send(refresh(11, "lacks read"))
+		if f := p.recv(); f.Id != 9 || f.GetError().GetCode() != wire.CodeForbidden {
+			t.Errorf("the subscription got %v", f)
 		}
-		if f := p.hear(); f.Id != 11 || f.GetRefreshed() == nil {
-			t.Errorf("heard %v", f)
+		if f := p.recv(); f.Id != 11 || f.GetRefreshed() == nil {
+			t.Errorf("got %v", f)
 		}
 		s.apply(theRoom, 10)
-		p.say(follow(12, 0))
-		if f := p.hear(); f.Id != 12 || f.GetError().GetCode() != wire.CodeForbidden {
-			t.Errorf("heard %v", f)
+		p.send(follow(12, 0))
+		if f := p.recv(); f.Id != 12 || f.GetError().GetCode() != wire.CodeForbidden {
+			t.Errorf("got %v", f)
 		}
 		if n := len(signals.all[Subject{App: "demo", User: "bob"}].listeners); n > 0 {
 			t.Errorf("%d sessions watch bob", n)
 		}
-		p.say(refresh(13, "a new one"))
-		p.hear()
-		p.say(follow(14, 0))
-		if f := p.hear(); f.GetFollowed().GetHeadSeq() != 1 {
-			t.Errorf("heard %v", f)
+		p.send(refresh(13, "a new one"))
+		p.recv()
+		p.send(follow(14, 0))
+		if f := p.recv(); f.GetFollowed().GetHeadSeq() != 1 {
+			t.Errorf("got %v", f)
 		}
 	})
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// handle acts on one frame. An error ends the session; what is wrong with one
-// request is its answer.
+// handle processes one frame. A returned error ends the session; a failed request only gets an
+// error response.
 func (s *Session) handle(f *wire.Frame) error {
 	if err := s.authorize(f); err != nil {
 		if err = refused(err); f.GetPublish() != nil || f.GetCreate() != nil {
@@ -27,13 +27,13 @@ func (s *Session) handle(f *wire.Frame) error {
 	case *wire.Frame_Propose:
 		s.propose(f.Id, b.Propose)
 	case *wire.Frame_Follow:
-		s.follow(f.Id, b.Follow)
+		s.subscribe(f.Id, b.Follow)
 	case *wire.Frame_Unfollow:
-		s.unfollow(b.Unfollow.GetFollow())
+		s.unsubscribe(b.Unfollow.GetFollow())
 	case *wire.Frame_History:
-		s.ask(f.Id, func(ctx context.Context) (*wire.Frame, error) { return s.history(ctx, b.History) })
+		s.serveRequest(f.Id, func(ctx context.Context) (*wire.Frame, error) { return s.history(ctx, b.History) })
 	case *wire.Frame_Query:
-		s.ask(f.Id, func(ctx context.Context) (*wire.Frame, error) { return s.query(ctx, b.Query) })
+		s.serveRequest(f.Id, func(ctx context.Context) (*wire.Frame, error) { return s.query(ctx, b.Query) })
 	case *wire.Frame_Copy:
 		s.parts(f.Id, func(ctx context.Context) (*wire.Parts, error) { return s.cfg.Backend.Copy(ctx, s.cfg.Peer, b.Copy) })
 	case *wire.Frame_Parts:
@@ -43,23 +43,23 @@ func (s *Session) handle(f *wire.Frame) error {
 	case *wire.Frame_ReadStream:
 		s.readStream(f.Id, b.ReadStream)
 	case *wire.Frame_CancelStream:
-		s.ask(f.Id, func(ctx context.Context) (*wire.Frame, error) { return s.cancelStream(ctx, b.CancelStream) })
+		s.serveRequest(f.Id, func(ctx context.Context) (*wire.Frame, error) { return s.cancelStream(ctx, b.CancelStream) })
 	case *wire.Frame_Ping:
 		s.pong(f.Id)
 	case *wire.Frame_Refresh:
-		s.ask(f.Id, func(context.Context) (*wire.Frame, error) { return s.refresh(b.Refresh) })
+		s.serveRequest(f.Id, func(context.Context) (*wire.Frame, error) { return s.refresh(b.Refresh) })
 	case *wire.Frame_Signal:
 		s.signal(f.Id, b.Signal)
 	case *wire.Frame_Presence:
-		s.present(f.Id, b.Presence)
+		s.setPresence(f.Id, b.Presence)
 	case *wire.Frame_Aggregate:
 		return s.aggregate(b.Aggregate)
 	case *wire.Frame_Compression:
-		s.agree(f.Id, b.Compression)
+		s.negotiateCompression(f.Id, b.Compression)
 	case *wire.Frame_Hello:
 		return wire.Errorf(wire.CodeProtocol, "duplicate Hello frame")
 	case nil:
-		// A kind of frame from the future: say so, and let the peer go on.
+		// An unknown frame type from a newer version does not end the session.
 		s.replyError(f.Id, wire.Errorf(wire.CodeUnsupported, "this node does not support the frame type"))
 	default:
 		return wire.Errorf(wire.CodeProtocol, "frame %T cannot be sent to a server", b)
@@ -67,40 +67,40 @@ func (s *Session) handle(f *wire.Frame) error {
 	return nil
 }
 
-// pong answers a Ping: it waits for nothing, and so needs no goroutine and no place
-// among the requests that run.
+// pong responds to a Ping. It never blocks, so it needs no goroutine or request slot.
 func (s *Session) pong(id uint64) {
-	if err := s.askRate(); err != nil {
+	if err := s.checkRequestRate(); err != nil {
 		s.replyError(id, err)
 		return
 	}
 	s.reply(&wire.Frame{Id: id, Body: &wire.Frame_Pong{Pong: &wire.Pong{}}})
 }
 
-// agree takes which dictionaries a node knows, and says which ones this one does.
-func (s *Session) agree(id uint64, c *wire.Compression) {
+// negotiateCompression records the other node's dictionaries and responds with this node's.
+func (s *Session) negotiateCompression(id uint64, c *wire.Compression) {
 	s.cfg.Packer.Agree(c.Dictionaries)
 	s.reply(&wire.Frame{Id: id, Body: &wire.Frame_Compression{Compression: &wire.Compression{Dictionaries: wire.Dictionaries()}}})
 }
 
-// askWithin bounds what a request other than a send may take.
-const askWithin = 15 * time.Second
+// requestTimeout limits the duration of requests other than sends.
+const requestTimeout = 15 * time.Second
 
-// ask answers a request if it may be asked now, else it says why not.
-func (s *Session) ask(id uint64, find func(context.Context) (*wire.Frame, error)) {
-	if err := s.mayAsk(); err != nil {
+// serveRequest runs a request if the session's limits allow it, and otherwise responds with an
+// error.
+func (s *Session) serveRequest(id uint64, find func(context.Context) (*wire.Frame, error)) {
+	if err := s.acquireRequest(); err != nil {
 		s.replyError(id, err)
 		return
 	}
-	s.answer(id, find)
+	s.respond(id, find)
 }
 
-// answer answers a request from a goroutine of its own, since it may wait for disks or
-// other nodes, and then for the peer to read. At most Limits.Asks run at once.
-func (s *Session) answer(id uint64, find func(context.Context) (*wire.Frame, error)) {
+// respond runs a request on its own goroutine, because it may wait for disks, other nodes and the
+// peer. It releases the slot that the caller took with acquireRequest.
+func (s *Session) respond(id uint64, find func(context.Context) (*wire.Frame, error)) {
 	s.work.Go(func() {
-		defer s.asked()
-		ctx, cancel := context.WithTimeout(s.ctx, askWithin)
+		defer s.releaseRequest()
+		ctx, cancel := context.WithTimeout(s.ctx, requestTimeout)
 		defer cancel()
 		f, err := find(ctx)
 		if err != nil {
@@ -113,33 +113,33 @@ func (s *Session) answer(id uint64, find func(context.Context) (*wire.Frame, err
 	})
 }
 
-// mayAsk takes a place for a request, or says why there is none; asked gives it back.
-func (s *Session) mayAsk() error {
-	if err := s.askRate(); err != nil {
+// acquireRequest takes one of Limits.Asks request slots. releaseRequest returns it.
+func (s *Session) acquireRequest() error {
+	if err := s.checkRequestRate(); err != nil {
 		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.asking >= s.cfg.Limits.Asks {
-		return wire.Errorf(wire.CodeOverloaded, "too many requests in progress: %d", s.cfg.Limits.Asks).After(overloadPause)
+	if s.requests >= s.cfg.Limits.Asks {
+		return wire.Errorf(wire.CodeOverloaded, "too many requests in progress: %d", s.cfg.Limits.Asks).After(overloadRetryDelay)
 	}
-	s.asking++
+	s.requests++
 	return nil
 }
 
-func (s *Session) askRate() error {
-	if s.asks != nil {
-		if wait := spend(s.asks, time.Now()); wait > 0 {
-			return wire.Errorf(wire.CodeRateLimited, "rate limit exceeded: at most %v requests per second", s.asks.Limit()).After(wait)
+func (s *Session) checkRequestRate() error {
+	if s.requestLimiter != nil {
+		if wait := takeToken(s.requestLimiter, time.Now()); wait > 0 {
+			return wire.Errorf(wire.CodeRateLimited, "rate limit exceeded: at most %v requests per second", s.requestLimiter.Limit()).After(wait)
 		}
 	}
 	return nil
 }
 
-func (s *Session) asked() {
+func (s *Session) releaseRequest() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.asking--
+	s.requests--
 }
 
 // roomID is the room that a request names, if it may be read here.
@@ -169,8 +169,8 @@ func (s *Session) history(ctx context.Context, h *wire.History) (*wire.Frame, er
 	return &wire.Frame{Body: &wire.Frame_Page{Page: page}}, nil
 }
 
-// pageBytes bounds a page: it fits into one frame of the peer's kind, and into
-// what the peer asked for (0 = no matter).
+// pageBytes returns the size limit of a history page: it must fit in one frame for this kind of
+// peer, and in the requested size unless that is 0.
 func (s *Session) pageBytes(asked int) int {
 	max := wire.ClientFrame - frameMargin
 	if s.cfg.Peer.Node != "" {
@@ -200,15 +200,15 @@ func (s *Session) query(ctx context.Context, q *wire.Query) (*wire.Frame, error)
 	return &wire.Frame{Body: &wire.Frame_Answer{Answer: &wire.Answer{Json: doc}}}, nil
 }
 
-// parts answers who copies rooms of any app.
+// parts serves a snapshot export or import, which may cover rooms of any app.
 func (s *Session) parts(id uint64, find func(context.Context) (*wire.Parts, error)) {
-	s.ask(id, func(ctx context.Context) (*wire.Frame, error) {
+	s.serveRequest(id, func(ctx context.Context) (*wire.Frame, error) {
 		p, err := find(ctx)
 		return &wire.Frame{Body: &wire.Frame_Parts{Parts: p}}, err
 	})
 }
 
-// refused makes a room's refusal the error of the same code.
+// refused converts a room.Refusal to a wire.Error with the same code.
 func refused(err error) error {
 	if r, ok := err.(*room.Refusal); ok {
 		return wire.Errorf(r.Code, "%s", r.Message)

@@ -9,13 +9,12 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// roomRate bounds the sends to one room. While there is enough for all, it does not matter
-// who sends; when more than half of the burst is spent, those who send in a second have
-// equal parts of what a second gives, so that many sessions of one user leave some to others.
+// roomRate limits the sends to one room. While more than half of the burst is used, each second's
+// senders get equal shares of the rate, so that one user's many sessions cannot starve others.
 type roomRate struct {
 	all *rate.Limiter
-	// Since second began: how many sends of each user were let in; before is the number of
-	// users in the second before. nil: there was enough for all.
+	// sent counts each user's admitted sends in the window that began at second, and is nil without
+	// contention. before is the number of users in the previous window.
 	second time.Time
 	sent   map[string]int
 	before int
@@ -28,7 +27,7 @@ func (r *roomRate) admit(id room.ID, user string, now time.Time) error {
 			return wire.Errorf(wire.CodeRateLimited, "rate limit exceeded: all users share %v sends per second to room %q, and your share is used up", r.all.Limit(), id.Room).After(wait)
 		}
 	}
-	if wait := spend(r.all, now); wait > 0 {
+	if wait := takeToken(r.all, now); wait > 0 {
 		return wire.Errorf(wire.CodeRateLimited, "rate limit exceeded: at most %v sends per second to room %q", r.all.Limit(), id.Room).After(wait)
 	}
 	if scarce {
@@ -39,7 +38,7 @@ func (r *roomRate) admit(id room.ID, user string, now time.Time) error {
 	return nil
 }
 
-// over returns how long a user who has had his part of this second is to wait, else 0.
+// over returns the retry delay for a user who has used up this second's share, or else 0.
 func (r *roomRate) over(user string, now time.Time) time.Duration {
 	if age := now.Sub(r.second); r.sent == nil || age >= time.Second {
 		r.before = len(r.sent)

@@ -1,7 +1,7 @@
 package relay
 
-// schedule is a heap of rooms by when they are to be flushed.
-type schedule []*gathering
+// schedule is a min-heap of subjects by their next flush time.
+type schedule []*subjectState
 
 func (s schedule) Len() int           { return len(s) }
 func (s schedule) Less(i, k int) bool { return s[i].at.Before(s[k].at) }
@@ -12,8 +12,8 @@ func (s schedule) Swap(i, k int) {
 
 // Push and Pop implement heap.Interface.
 func (s *schedule) Push(g any) {
-	g.(*gathering).index = len(*s)
-	*s = append(*s, g.(*gathering))
+	g.(*subjectState).index = len(*s)
+	*s = append(*s, g.(*subjectState))
 }
 
 func (s *schedule) Pop() any {

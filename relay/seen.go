@@ -7,122 +7,123 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// The inbox of a user knows who sees how they are, and when they were last seen. The node that others
-// tell how the user is asks it, has it note what is new, and tells them. Until they know, nobody is
-// told that the user is there.
+// A user's inbox stores their presence visibility and last-seen time. The root of the user's signal
+// tree reads and updates that record, and passes it down. Until a node has the record, it shows the
+// user as offline.
 
 const (
-	// seenAgain is how much later somebody must have been seen than is noted for that to be noted:
-	// who comes and goes costs an entry a minute at most.
-	seenAgain = time.Minute
-	// seenThere is the same of who is still there. It is all that stays if the only node dies that
-	// knows of them.
-	seenThere = time.Hour
-	// looksAtOnce bounds the inboxes that are asked at one time. Others wait.
-	looksAtOnce = 1024
+	// lastSeenInterval is how far the last-seen time must advance before it is saved, so that a
+	// user who reconnects often costs at most one log entry a minute.
+	lastSeenInterval = time.Minute
+	// lastSeenOnlineInterval replaces lastSeenInterval while the user is online. The saved time is
+	// all that remains if the only node that knows the user's state dies.
+	lastSeenOnlineInterval = time.Hour
+	// maxConcurrentLookups limits the concurrent inbox lookups. Others wait.
+	maxConcurrentLookups = 1024
 )
 
-// looks are the users whose inboxes are to be asked, and how many workers ask.
-type looks struct {
-	next    []*gathering
+// inboxLookups queues the users whose presence record must be read, and counts the workers.
+type inboxLookups struct {
+	next    []*subjectState
 	busy    int
 	running sync.WaitGroup
 }
 
-// Look has the inbox of a user asked again, as something of their presence is new there.
+// Look schedules a new read of a user's presence record through SignalsConfig.Seen. Call it when
+// the record has changed in the user's inbox.
 func (x *Signals) Look(about Subject) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if g := x.all[about]; g != nil {
-		g.looked = time.Time{}
+		g.lookupAt = time.Time{}
 		x.wake(g, 0)
 	}
 }
 
-// look has the inbox of a user asked if it is time for that; x is locked.
-func (x *Signals) look(g *gathering, now time.Time) {
-	since := now.Sub(g.looked)
+// scheduleLookup queues a read of the user's presence record if one is due. x.mu must be held.
+func (x *Signals) scheduleLookup(g *subjectState, now time.Time) {
+	since := now.Sub(g.lookupAt)
 	switch {
-	case x.cfg.Seen == nil || g.about.User == "" || g.parent != "" || g.looking || g.gone:
+	case x.cfg.Seen == nil || g.about.User == "" || g.parent != "" || g.lookingUp || g.gone:
 		return
-	case g.seen != nil && since < g.crowd.lease.forget && g.unnoted() == 0:
+	case g.seen != nil && since < g.state.lease.ttl && g.unsavedLastSeen() == 0:
 		return
-	case since < renewalsWait:
+	case since < renewalDelay:
 		g.lagging = true
 		return
 	}
-	g.looked, g.looking = now, true
-	x.looks.next = append(x.looks.next, g)
-	if x.looks.busy < looksAtOnce {
-		x.looks.busy++
-		x.looks.running.Go(x.ask)
+	g.lookupAt, g.lookingUp = now, true
+	x.lookups.next = append(x.lookups.next, g)
+	if x.lookups.busy < maxConcurrentLookups {
+		x.lookups.busy++
+		x.lookups.running.Go(x.runLookups)
 	}
 }
 
-// ask asks inboxes until none is left to be asked.
-func (x *Signals) ask() {
+// runLookups works on the queue until it is empty.
+func (x *Signals) runLookups() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	for len(x.looks.next) > 0 {
-		g := x.looks.next[0]
-		x.looks.next = x.looks.next[1:]
+	for len(x.lookups.next) > 0 {
+		g := x.lookups.next[0]
+		x.lookups.next = x.lookups.next[1:]
 		for at, again := uint64(0), true; again; {
-			there := g.crowd.view().sessions > 0
+			online := g.state.view().sessions > 0
 			x.mu.Unlock()
-			is, err := x.cfg.Seen(g.about, there, int64(at))
+			is, err := x.cfg.Seen(g.about, online, int64(at))
 			x.mu.Lock()
 			if err == nil {
-				x.learn(g, is)
+				x.applySeen(g, is)
 			}
-			news := g.unnoted()
-			at, again = news, err == nil && news > at
+			updates := g.unsavedLastSeen()
+			at, again = updates, err == nil && updates > at
 		}
-		g.looking = false
+		g.lookingUp = false
 		x.wake(g, 0)
 	}
-	x.looks.busy--
+	x.lookups.busy--
 }
 
-// learn takes what the inbox of a user says; x is locked.
-func (x *Signals) learn(g *gathering, is *wire.Seen) {
+// applySeen applies a user's presence record. x.mu must be held.
+func (x *Signals) applySeen(g *subjectState, is *wire.Seen) {
 	was := g.seen
 	if was == nil || was.Hidden != is.Hidden || was.RoomsOnly != is.RoomsOnly || was.BlocksVersion != is.BlocksVersion {
 		g.policy++
-		g.untold = true
+		g.dirty = true
 	} else if was.LastMs == is.LastMs && was.ProfileVersion == is.ProfileVersion {
 		return
 	}
-	if was != nil && (was.Hidden || is.LastMs < was.LastMs) { // what was seen meanwhile is for nobody
-		g.crowd.seen = 0
+	if was != nil && (was.Hidden || is.LastMs < was.LastMs) { // do not reveal activity from before this change
+		g.state.seen = 0
 	}
 	g.seen = is
 	x.wake(g, 0)
 }
 
-// unnoted is when a user was last seen, if the inbox is to know that; 0 = it is not.
-func (g *gathering) unnoted() uint64 {
+// unsavedLastSeen returns the last-seen time to save in the inbox, or 0 if no save is due.
+func (g *subjectState) unsavedLastSeen() uint64 {
 	if g.seen == nil || g.seen.Hidden {
 		return 0
 	}
-	later := seenAgain
-	if g.crowd.view().sessions > 0 {
-		later = seenThere
+	later := lastSeenInterval
+	if g.state.view().sessions > 0 {
+		later = lastSeenOnlineInterval
 	}
-	if g.crowd.seen < uint64(g.seen.LastMs+later.Milliseconds()) {
+	if g.state.seen < uint64(g.seen.LastMs+later.Milliseconds()) {
 		return 0
 	}
-	return g.crowd.seen
+	return g.state.seen
 }
 
-// shown is what clients are told: of a user only what others may see.
-func (g *gathering) shown() view {
-	v := g.crowd.view()
+// visibleView returns the view for clients, without any presence that the user hides.
+func (g *subjectState) visibleView() view {
+	v := g.state.view()
 	switch {
 	case g.about.User == "":
 	case g.seen == nil, g.seen.Hidden:
 		v = view{}
 	case v.sessions == 0:
-		v.seen = max(g.seen.LastMs, int64(g.crowd.seen))
+		v.seen = max(g.seen.LastMs, int64(g.state.seen))
 	}
 	v.profile = g.seen.GetProfileVersion()
 	return v

@@ -16,159 +16,159 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Backend carries out what sessions ask for; the node supplies it. Its
-// functions return *wire.Error.
+// A Backend executes the requests of sessions. The node implements it. Its errors are *wire.Error.
 type Backend interface {
-	// Moment returns what Publish is to be called with. It is to be asked
-	// before whether the session lets the send through: the failure of an
-	// earlier one that is told between these two is noticed then.
+	// Moment returns the current failure generation, to be passed to Publish or Accept. A session
+	// reads it before it admits a send. The backend can then detect that an earlier send failed in
+	// between, and keep this one from overtaking it.
 	Moment() uint64
-	// Publish brings a command to its room's leader. It does not block; done
-	// is called once, from any goroutine, and must not block.
-	Publish(c room.Command, moment uint64, done func(*wire.Ack, error))
-	// Accept is Publish for a send that the node may keep until its room can be reached.
-	// done is called then with an ack of the level accepted, and later with the end; it
-	// reports whether the session was there to hear it.
-	Accept(c room.Command, moment uint64, done func(*wire.Ack, error), later func(*wire.Ack, error) bool)
-	// Spread calls done once a second region has all that was committed in a room, or
-	// it is not known to within some seconds. It does not block, nor must done.
+	// Publish routes a command to its room's leader, without blocking. done is called once, from
+	// any goroutine, and must not block.
+	Publish(c room.Command, generation uint64, done func(*wire.Ack, error))
+	// Accept is like Publish, but the node may queue the send on disk until the room is reachable.
+	// In that case it calls done with an ack of level accepted, and eventually calls later with the
+	// final result. later reports whether the session was still open.
+	Accept(c room.Command, generation uint64, done func(*wire.Ack, error), later func(*wire.Ack, error) bool)
+	// Spread calls done(true) once everything committed in the room is replicated to a second
+	// region, or done(false) if that is not confirmed within a few seconds. Neither Spread nor done
+	// may block.
 	Spread(id room.ID, done func(spread bool))
-	// Watch has tell called with what the node has accepted for a room and could not commit
-	// yet, and with what changes of it, until stop is called; perhaps once more. tell must
-	// neither block nor change what it gets.
-	Watch(id room.ID, tell func(*wire.Pending)) (stop func())
-	// Propose hands a node's command to the group, which must be led here.
+	// Watch calls notify with the room's sends that this node has accepted but not yet committed,
+	// and with each change to them. One more call may follow stop. notify must not block or modify
+	// its argument.
+	Watch(id room.ID, notify func(*wire.Pending)) (stop func())
+	// Propose submits a command from another node to a Raft group that this node must lead.
 	Propose(group uint32, command []byte, done func(*wire.Ack, error))
-	// History returns a page of at most max bytes, but of one event if there
-	// is one; it may ask other nodes.
+	// History returns a page of a room's events. It has at most max bytes, except that the first
+	// event is always included. History may query other nodes.
 	History(ctx context.Context, p Peer, id room.ID, h *wire.History, max int) (*wire.Page, error)
 	// Readable returns an error if the peer must not read the room.
 	Readable(p Peer, id room.ID) error
-	// Admit returns what a room says to a peer that comes to it. It may ask other nodes.
+	// Admit looks up the peer's access to a room. It may query other nodes.
 	Admit(ctx context.Context, p Peer, id room.ID) (Entry, error)
-	// Query answers a question about the mesh with a JSON document.
+	// Query runs a named operation and returns its result as JSON. It must authorize the peer.
 	Query(ctx context.Context, p Peer, q *wire.Query) ([]byte, error)
-	// Copy reads rooms of a group as they were at one moment, and Adopt puts rooms into
-	// the mesh.
+	// Copy exports rooms from a snapshot of a group, and Adopt imports rooms into the cluster.
 	Copy(ctx context.Context, p Peer, c *wire.Copy) (*wire.Parts, error)
 	Adopt(ctx context.Context, p *wire.Parts) (*wire.Parts, error)
 }
 
-// Entry is what a room says to who comes.
+// An Entry describes a peer's access to a room, as returned by Backend.Admit.
 type Entry struct {
-	Barred   bool   // the peer may not read it
-	Upto     uint64 // the last event by which that is known
-	First    uint64 // what was said before this event is not for the peer; 0 = all is
-	Receipts bool   // others are told who has read what
+	Barred   bool   // the peer may not read the room
+	Upto     uint64 // seq of the last event that this result reflects
+	First    uint64 // messages before this seq are hidden from the peer; 0 hides none
+	Receipts bool   // the room shares read receipts
 	Silenced bool   // the peer is blocked in this direct room, so it neither sends nor receives signals
 }
 
-// Stream is one direction or both of a connection.
+// A Stream is the writing side of a connection to a peer.
 type Stream interface {
 	io.Writer
 	SetWriteDeadline(time.Time) error
 }
 
-// Duplex is the stream on which a session hears and answers its peer.
+// A Duplex is the bidirectional stream that carries a peer's requests and the session's replies.
 type Duplex interface {
 	Stream
 	SetReadDeadline(time.Time) error
 }
 
-// SessionConfig says whom a session serves, and within which bounds.
+// SessionConfig sets a session's peer, connection, dependencies and limits.
 type SessionConfig struct {
 	Peer    Peer
-	Packer  *wire.Packer // of a peer that is a node
+	Packer  *wire.Packer // compresses frames if the peer is a node
 	Frames  *wire.Reader // the peer's frames, after any Hello
-	Replies Duplex       // where answers go, and frames come from
-	// Events opens the stream for events; nil: they go with the replies.
+	Replies Duplex       // carries the replies; Frames reads from the same stream
+	// Events opens a separate stream for events. If it is nil, events are written to Replies.
 	Events func(context.Context) (Stream, error)
-	// Datagram sends a frame that may be lost. It may wait while much is unsent, and
-	// after the session, until the connection ends. nil: the peer takes none.
+	// Datagram sends a frame unreliably. It may block under backpressure until the connection
+	// closes, even after the session has ended. It is nil if the peer does not support datagrams.
 	Datagram func([]byte) error
 	// Until is when the peer's token expires; zero = never.
 	Until time.Time
-	// Refresh checks a token that is to take the place of the peer's. It returns who the peer is by it,
-	// which differs from Peer in Lacks and Rooms at most, until when, and what lets it come back. nil = the session has no token.
-	Refresh func(token string) (is Peer, until time.Time, resume string, err error)
+	// Refresh verifies a replacement token. It returns the new identity, which may differ from Peer
+	// only in Lacks and Rooms, the new expiry, and a resume token. It is nil if the session has no
+	// token.
+	Refresh func(token string) (peer Peer, until time.Time, resume string, err error)
 	Hub     *Hub
 	Backend Backend
 	Limits  Limits
-	// Signals are those of the node; nil = none.
+	// Signals handles typing, presence and ephemeral messages; nil disables them.
 	Signals *Signals
 	// Streams serves the text of streamed messages; nil = unsupported.
 	Streams Streams
-	// Admission bounds the sends of all clients of the node; needed by those
-	// sessions alone whose peer may publish.
+	// Admission applies the node-wide send limits. It is required only if the peer may publish.
 	Admission *Admission
-	// Account is that of the peer's app; nil = nothing counts.
+	// Account meters the peer's app and enforces its quota; nil disables both.
 	Account *Account
 	// Reserved reports whether only the app's backend may create and delete a room; may be nil.
 	Reserved func(room.ID) bool
-	// Refused is called when the peer wants what it may not; may be nil.
+	// Refused, if not nil, is called when a request fails authorization.
 	Refused func(Peer, grant.Action, error)
-	// Sent is called before each write of events with their number and with
-	// the bytes that wait for this peer, the write included; may be nil.
+	// Sent, if not nil, is called before each write of events, with their number and the bytes
+	// queued for the peer, including this write.
 	Sent func(events, unsent int)
 }
 
-// Session serves one peer until it leaves or breaks a rule.
+// A Session serves the requests and subscriptions of one connected client or node, until that peer
+// disconnects or a fatal error occurs.
 type Session struct {
 	cfg     SessionConfig
-	peer    atomic.Pointer[Peer] // as its newest token says; what that cannot change stands in cfg.Peer too
+	peer    atomic.Pointer[Peer] // from the newest token; cfg.Peer has the fields that cannot change
 	replies *sendq.Queue
 	ctx     context.Context
 	end     context.CancelCauseFunc
 	work    sync.WaitGroup
 	sends   sends
-	// signalling bounds the signals of a client; for the reader alone. nil = it made none.
-	signalling *rate.Limiter
-	asks       *rate.Limiter // bounds the requests other than sends; nil = none
-	presence   presence
-	datagrams  atomic.Bool // one is being sent
-	// proposals is what a node must not pass on to groups.
+	// signalLimiter is created at the first signal. Only the reading goroutine uses it.
+	signalLimiter  *rate.Limiter
+	requestLimiter *rate.Limiter // bounds the requests other than sends; nil = none
+	presence       presence
+	datagrams      atomic.Bool // a datagram is being sent
+	// proposals keeps the order of a node's proposals after a failure.
 	proposals fences[uint32]
 
-	late *late
+	late *lateAcks
 
-	sender Sender      // changed by a write alone
-	onSent func(error) // sent, made once
+	sender Sender      // changed only during a write
+	onSent func(error) // s.sent, allocated once
 	traced [][]byte    // traced events of the write under way
 
-	mu       sync.Mutex
-	follows  map[uint64]*cursor // nil: the session has ended
-	ready    []*cursor          // to be sent, from next on
-	next     int
-	behind   []*cursor // wait for history
-	fetching *cursor   // for which history is read, or was and has yet to be sent
-	fetched  *block    // that history; nil while it is read
-	spared   bool      // it was read, and given back
-	writing  writing
-	quiet    chan struct{} // closed when a write is over; nil = nobody waits
-	flushed  time.Time     // when the last write began
-	more     bool          // it left something: the next one need not wait for company
-	room     *topic        // in whose turn it writes; not changed while it is queued
-	asking   int           // requests being answered by ask
-	expiry   []*time.Timer // of the token: they warn the peer, and end the session
-	events   Stream
-	streams  *sessionStreams // nil until the peer reads or writes a streamed message
-	// inside is a room that has let the peer in of late, at insideSince, and receipts whether
-	// others are told there who has read what.
-	inside      room.ID
-	insideSince time.Time
-	receipts    bool
+	mu        sync.Mutex
+	subs      map[uint64]*cursor // nil: the session has ended
+	ready     []*cursor          // ready[next:] have events to send
+	next      int
+	behind    []*cursor // waiting for a history read
+	fetching  *cursor   // its history is being read or sent
+	fetched   *block    // that history; nil while it is read
+	evicted   bool      // that history was read and then evicted
+	writing   writeState
+	writeDone chan struct{} // closed when the write ends; nil if close is not waiting
+	flushed   time.Time     // when the last write began
+	more      bool          // the last write left events, so the next skips the batching delay
+	room      *topic        // whose pump turn the session uses; constant while queued
+	requests  int           // requests in progress
+	expiry    []*time.Timer // the token's warning and expiry timers
+	events    Stream
+	streams   *sessionStreams // nil until the peer reads or writes a streamed message
+	// The last successful access check for a signal: its room, its time, and whether the room
+	// shares read receipts.
+	admittedRoom room.ID
+	admittedAt   time.Time
+	receipts     bool
 }
 
 // NewSession returns a session; Run serves it.
 func NewSession(cfg SessionConfig) *Session {
-	cfg.Limits.fill()
-	s := &Session{cfg: cfg, follows: make(map[uint64]*cursor), late: new(late)}
+	cfg.Limits.setDefaults()
+	s := &Session{cfg: cfg, subs: make(map[uint64]*cursor), late: new(lateAcks)}
 	s.ctx, s.end = context.WithCancelCause(context.Background())
 	s.late.session.Store(s)
 	s.peer.Store(&s.cfg.Peer)
 	s.sends.init(cfg.Limits)
 	if r := cfg.Limits.AsksPerSecond; r > 0 && cfg.Peer.Node == "" {
-		s.asks = rate.NewLimiter(rate.Limit(r), cfg.Limits.AsksBurst)
+		s.requestLimiter = rate.NewLimiter(rate.Limit(r), cfg.Limits.AsksBurst)
 	}
 	s.replies = sendq.New(cfg.Replies, sendq.Config{
 		Max:   cfg.Limits.UnsentBytes,
@@ -181,9 +181,9 @@ func NewSession(cfg SessionConfig) *Session {
 	return s
 }
 
-// Run reads and answers frames until ctx ends or the session does. The error
-// says why, io.EOF if the peer left; if it is a *wire.Error, the peer was told.
-// Afterwards nothing of the session runs, and the connection can be closed.
+// Run serves the peer until ctx or the session ends, and returns the cause: io.EOF if the peer
+// disconnected. A *wire.Error is also sent to the peer, unless the peer was reading too slowly.
+// When Run returns, the session's work has stopped and the caller can close the connection.
 func (s *Session) Run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { s.end(context.Cause(ctx)) })()
 	s.mu.Lock()
@@ -193,24 +193,24 @@ func (s *Session) Run(ctx context.Context) error {
 	err := s.read()
 	s.end(err)
 	s.close()
-	err = context.Cause(s.ctx) // what ended it first
-	var said *wire.Error
-	if errors.As(err, &said) && said.Code != wire.CodeSlowReader {
-		s.replyError(0, said)
-		last, cancel := context.WithTimeout(context.Background(), lastWords)
+	err = context.Cause(s.ctx) // the first cause wins
+	var wireErr *wire.Error
+	if errors.As(err, &wireErr) && wireErr.Code != wire.CodeSlowReader {
+		s.replyError(0, wireErr)
+		last, cancel := context.WithTimeout(context.Background(), closeTimeout)
 		defer cancel()
 		_ = s.replies.Flush(last)
 	}
 	return err
 }
 
-// Goaway asks the peer to go to another node; until it goes it is served.
+// Goaway asks the peer to reconnect to another node. The session continues until the peer does.
 func (s *Session) Goaway(g *wire.Goaway) {
 	s.reply(&wire.Frame{Body: &wire.Frame_Goaway{Goaway: g}})
 }
 
-// lastWords is how long a peer may take to hear why its session ends.
-const lastWords = 200 * time.Millisecond
+// closeTimeout limits the wait to write a session's final error.
+const closeTimeout = 200 * time.Millisecond
 
 // interrupt ends the reads and writes that may be under way.
 func (s *Session) interrupt() {
@@ -221,7 +221,7 @@ func (s *Session) interrupt() {
 	switch {
 	case s.events != nil:
 		_ = s.events.SetWriteDeadline(past)
-	case s.writing == sending:
+	case s.writing == writeSending:
 		_ = s.cfg.Replies.SetWriteDeadline(past)
 	}
 }
@@ -242,16 +242,16 @@ func (s *Session) read() error {
 	}
 }
 
-// close ends all follows and waits for what the session has started.
+// close ends all subscriptions and waits for the session's goroutines and current write.
 func (s *Session) close() {
 	s.mu.Lock()
 	s.endAt(time.Time{})
-	all := s.follows
-	s.follows = nil
+	all := s.subs
+	s.subs = nil
 	var quiet chan struct{}
-	if s.writing == running || s.writing == sending {
+	if s.writing == writeRunning || s.writing == writeSending {
 		quiet = make(chan struct{})
-		s.quiet = quiet
+		s.writeDone = quiet
 	}
 	s.mu.Unlock()
 	for _, c := range all {
@@ -262,7 +262,7 @@ func (s *Session) close() {
 		<-quiet
 	}
 	s.late.session.Store(nil)
-	s.depart()
+	s.clearPresence()
 	s.work.Wait()
 }
 
@@ -289,7 +289,7 @@ func errorFrame(id uint64, err error) *wire.Frame {
 	return &wire.Frame{Id: id, Body: &wire.Frame_Error{Error: wire.AsError(err)}}
 }
 
-// stalled is the end of a session whose peer takes nothing any more.
+// stalled returns the error that ends a session whose peer has stopped reading.
 func stalled(err error) error {
 	return wire.Errorf(wire.CodeSlowReader, "the peer is reading too slowly: %v", err)
 }

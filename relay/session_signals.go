@@ -10,20 +10,20 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// signal takes what a client says that nobody keeps. Too many are dropped without a
-// word: of who types the next one says the same, and what is said live may be lost.
+// signal handles a Signal frame. Signals over the rate limit are dropped silently, because typing
+// is repeated and ephemeral messages may be lost.
 func (s *Session) signal(id uint64, b *wire.Signal) {
-	is := ofTyping
+	is := classTyping
 	live := b.Live != "" || b.ReadSeq > 0
 	if live {
-		is = ofLive
+		is = classLive
 	}
-	if !s.signals(is) {
+	if !s.allowSignal(is) {
 		return
 	}
-	user, err := s.speaker(b.ActAs)
+	user, err := s.actingUser(b.ActAs)
 	if err == nil {
-		err = named(user)
+		err = validateUser(user)
 	}
 	if err != nil {
 		s.replyError(id, err)
@@ -37,96 +37,96 @@ func (s *Session) signal(id uint64, b *wire.Signal) {
 		s.replyError(id, err)
 		return
 	}
-	tell := func(receipts bool) {
+	notify := func(receipts bool) {
 		about := Subject{App: where.App, Room: where.Room}
 		line := &wire.Line{User: user, Content: b.Live}
 		if receipts {
 			line.ReadSeq = b.ReadSeq
 		}
-		if b.ReadSeq == 0 { // who reads may go on typing
+		if b.ReadSeq == 0 { // a read receipt does not end typing
 			s.cfg.Signals.typing(about, user, b.Typing)
 		}
 		if line.Content != "" || line.ReadSeq > 0 {
 			s.cfg.Signals.live(about, line)
 		}
 	}
-	if receipts, ok := s.entered(where, b.ReadSeq > 0); ok {
-		tell(receipts)
+	if receipts, ok := s.cachedAccess(where, b.ReadSeq > 0); ok {
+		notify(receipts)
 		return
 	}
-	s.ask(id, func(ctx context.Context) (*wire.Frame, error) { // a signal has no answer
+	s.serveRequest(id, func(ctx context.Context) (*wire.Frame, error) { // a signal has no answer
 		if is, err := s.cfg.Backend.Admit(ctx, s.cfg.Peer, where); err == nil && !is.Barred && !is.Silenced {
 			s.mu.Lock()
-			s.inside, s.insideSince, s.receipts = where, time.Now(), is.Receipts
+			s.admittedRoom, s.admittedAt, s.receipts = where, time.Now(), is.Receipts
 			s.mu.Unlock()
-			tell(is.Receipts)
+			notify(is.Receipts)
 		}
 		return nil, nil
 	})
 }
 
-// insideFor is how long a session that may signal in a room is not asked again.
-const insideFor = 10 * time.Second
+// admissionTTL is how long a session caches its permission to signal in a room.
+const admissionTTL = 10 * time.Second
 
-// entered reports whether it is known that the peer may be in a room: it was let in of late, or
-// follows it. Whether others are told there who has read what only the former says.
-func (s *Session) entered(where room.ID, reads bool) (receipts, ok bool) {
+// cachedAccess reports whether the peer is known to have access to a room, from a recent check or a
+// subscription. A read receipt (reads) needs a recent check, which alone has the receipts setting.
+func (s *Session) cachedAccess(where room.ID, reads bool) (receipts, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case s.inside == where && time.Since(s.insideSince) < insideFor:
+	case s.admittedRoom == where && time.Since(s.admittedAt) < admissionTTL:
 		return s.receipts, true
 	case reads:
 		return false, false
 	case s.cfg.Peer.Reader() == "":
 		return false, true
 	}
-	for _, c := range s.follows {
-		if c.entered && !c.silenced && c.topic.id == where {
+	for _, c := range s.subs {
+		if c.admitted && !c.silenced && c.topic.id == where {
 			return false, true
 		}
 	}
 	return false, false
 }
 
-// signals reports whether the session may signal now.
-func (s *Session) signals(is class) bool {
-	if s.signalling == nil {
-		s.signalling = s.cfg.Limits.signalling()
+// allowSignal reports whether the session may signal now.
+func (s *Session) allowSignal(is class) bool {
+	if s.signalLimiter == nil {
+		s.signalLimiter = s.cfg.Limits.newSignalLimiter()
 	}
 	switch {
 	case s.cfg.Signals == nil:
 		return false
-	case s.signalling.AllowN(time.Now(), 1):
+	case s.signalLimiter.AllowN(time.Now(), 1):
 		return true
 	}
 	s.cfg.Signals.limited(is)
 	return false
 }
 
-// named refuses what no user is called; users are named as rooms are.
-func named(user string) error {
+// validateUser checks a user ID, which has the same syntax as a room ID.
+func validateUser(user string) error {
 	if err := (room.ID{App: user, Room: user}).Validate(); err != nil {
 		return refused(err)
 	}
 	return nil
 }
 
-// presence is what a session has said of its user and whom it watches.
+// presence holds the state that a session reports for its user, and the users that it watches.
 type presence struct {
 	mu    sync.Mutex
 	own   wire.State
 	watch map[string]bool
 }
 
-// present takes how the session's user is, and whom it watches. What finds no place is
-// not taken, and to be said again.
-func (s *Session) present(id uint64, b *wire.Presence) {
+// setPresence handles a Presence frame. Parts that exceed the node's capacity are not applied, and
+// the client must retry.
+func (s *Session) setPresence(id uint64, b *wire.Presence) {
 	s.presence.mu.Lock()
 	defer s.presence.mu.Unlock()
-	err := s.watchable(b)
+	err := s.validatePresence(b)
 	if err == nil {
-		err = s.may("Presence", room.ID{App: s.cfg.Peer.App}) // a Refresh may have come since it was asked for
+		err = s.may("Presence", room.ID{App: s.cfg.Peer.App}) // the token may have been refreshed meanwhile
 	}
 	if err != nil {
 		s.replyError(id, err)
@@ -135,14 +135,14 @@ func (s *Session) present(id uint64, b *wire.Presence) {
 	app, x := s.cfg.Peer.App, s.cfg.Signals
 	full := false
 	if b.Own != s.presence.own {
-		if full = !x.is(Subject{App: app, User: s.cfg.Peer.User}, b.Own, s.presence.own); !full {
+		if full = !x.setUserState(Subject{App: app, User: s.cfg.Peer.User}, b.Own, s.presence.own); !full {
 			s.presence.own = b.Own
 		}
 	}
 	before := s.presence.watch
 	s.presence.watch = make(map[string]bool, len(b.Watch))
 	for _, user := range b.Watch {
-		if x.listen(Subject{App: app, User: user}, ear{session: s}) {
+		if x.listen(Subject{App: app, User: user}, listenerKey{session: s}) {
 			s.presence.watch[user] = true
 		} else {
 			full = true
@@ -150,32 +150,32 @@ func (s *Session) present(id uint64, b *wire.Presence) {
 	}
 	for user := range before {
 		if !s.presence.watch[user] {
-			x.unlisten(Subject{App: app, User: user}, ear{session: s})
+			x.unlisten(Subject{App: app, User: user}, listenerKey{session: s})
 		}
 	}
 	if full {
-		s.replyError(id, noPlace(x.limit()))
+		s.replyError(id, errTooManySubjects(x.limit()))
 		return
 	}
 	s.reply(&wire.Frame{Id: id, Body: &wire.Frame_Answer{Answer: &wire.Answer{}}})
 }
 
-// noPlace says that there will be place again, since others leave.
-func noPlace(limit int) error {
-	e := wire.Errorf(wire.CodeTooMany, "too many watched users: this node tracks at most %d rooms and users, and each app can use only a part of that for users", limit).After(placeAgain)
+// errTooManySubjects is retryable, because capacity frees up as other clients leave.
+func errTooManySubjects(limit int) error {
+	e := wire.Errorf(wire.CodeTooMany, "too many watched users: this node tracks at most %d rooms and users, and each app can use only a part of that for users", limit).After(capacityRetryDelay)
 	e.Limit, e.Retryable = uint64(limit), true
 	return e
 }
 
-// placeAgain is after how long it is worth asking again for a place.
-const placeAgain = time.Second
+// capacityRetryDelay is the retry_after when the node tracks too many rooms or users.
+const capacityRetryDelay = time.Second
 
-func (s *Session) watchable(b *wire.Presence) error {
+func (s *Session) validatePresence(b *wire.Presence) error {
 	if s.cfg.Signals == nil {
 		return wire.Errorf(wire.CodeUnsupported, "this node does not support signals")
 	}
-	if !s.signals(ofPresence) {
-		return wire.Errorf(wire.CodeRateLimited, "rate limit exceeded: at most %v signals per second", s.signalling.Limit()).After(time.Second)
+	if !s.allowSignal(classPresence) {
+		return wire.Errorf(wire.CodeRateLimited, "rate limit exceeded: at most %v signals per second", s.signalLimiter.Limit()).After(time.Second)
 	}
 	if len(b.Watch) > wire.Watches {
 		e := wire.Errorf(wire.CodeTooMany, "a session can watch at most %d users", wire.Watches)
@@ -183,43 +183,43 @@ func (s *Session) watchable(b *wire.Presence) error {
 		return e
 	}
 	for _, user := range b.Watch {
-		if err := named(user); err != nil {
+		if err := validateUser(user); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// depart ends what the session has said of its user, and its watching.
-func (s *Session) depart() {
+// clearPresence withdraws the session's own state and ends its watches.
+func (s *Session) clearPresence() {
 	s.presence.mu.Lock()
 	defer s.presence.mu.Unlock()
 	app := s.cfg.Peer.App
 	if s.presence.own != 0 {
-		s.cfg.Signals.is(Subject{App: app, User: s.cfg.Peer.User}, 0, s.presence.own) // has its place
+		s.cfg.Signals.setUserState(Subject{App: app, User: s.cfg.Peer.User}, 0, s.presence.own) // cannot fail: the subject exists
 	}
 	for user := range s.presence.watch {
-		s.cfg.Signals.unlisten(Subject{App: app, User: user}, ear{session: s})
+		s.cfg.Signals.unlisten(Subject{App: app, User: user}, listenerKey{session: s})
 	}
 	s.presence.own, s.presence.watch = 0, nil
 }
 
-// aggregate takes what another node tells.
+// aggregate handles an Aggregate frame from a child node.
 func (s *Session) aggregate(a *wire.Aggregate) error {
 	var err error
 	if a.User == "" {
 		_, err = s.roomID(a.App, a.Room)
-	} else if err = named(a.User); a.Room != "" {
+	} else if err = validateUser(a.User); a.Room != "" {
 		err = wire.Errorf(wire.CodeBadRequest, "an aggregate must name either a room or a user")
 	}
 	if err == nil && s.cfg.Signals != nil {
-		s.cfg.Signals.hearChild(s, a)
+		s.cfg.Signals.receiveFromChild(s, a)
 	}
 	return err
 }
 
-// listen tells a client's follow of signals, if wanted. It reports whether there was no
-// place for one that wants them.
+// listen registers a client's subscription for signals, if wanted. It reports whether that failed
+// for lack of capacity.
 func (s *Session) listen(c *cursor, wanted bool) (full bool) {
 	if !wanted || s.cfg.Peer.Node != "" || s.cfg.Signals == nil {
 		return false
@@ -231,30 +231,30 @@ func (s *Session) listen(c *cursor, wanted bool) (full bool) {
 	if ended {
 		return false
 	}
-	// Not with s locked: a worker of the pump would wait for all who say signals.
-	full = !s.cfg.Signals.listen(c.subject(), ear{s, c.follow})
+	// Do not hold s.mu here, or a pump worker could wait behind every user of Signals.mu.
+	full = !s.cfg.Signals.listen(c.subject(), listenerKey{s, c.follow})
 	s.mu.Lock()
 	ended = c.ended
 	s.mu.Unlock()
-	if ended { // perhaps before there was anything to end
+	if ended { // drop may have run before the listener existed
 		s.unlisten(c)
 	}
 	return full
 }
 
-// unlisten ends that.
-func (s *Session) unlisten(c *cursor) { s.cfg.Signals.unlisten(c.subject(), ear{s, c.follow}) }
+// unlisten undoes listen.
+func (s *Session) unlisten(c *cursor) { s.cfg.Signals.unlisten(c.subject(), listenerKey{s, c.follow}) }
 
 func (c *cursor) subject() Subject { return Subject{App: c.topic.id.App, Room: c.topic.id.Room} }
 
 // datagramBytes is the largest frame that is sent as a datagram: it fits any path.
 const datagramBytes = 1100
 
-// datagram sends a frame that may be lost, if the peer takes such and the last one has
-// gone; on the stream unless more than below bytes wait there if it takes none after all. Who
-// types is said again before long, and what is said live may be lost; the counts
-// are not said again, and go on the stream.
-func (s *Session) datagram(frame []byte, below int) bool {
+// datagram sends a frame unreliably. It returns false if the peer has no datagrams, the frame is
+// too large, or the previous one is still being sent. If sending fails, it falls back to offer.
+// Typing is repeated and ephemeral messages may be lost, but counts are not repeated and must use
+// the stream.
+func (s *Session) datagram(frame []byte, maxBacklog int) bool {
 	if s.cfg.Datagram == nil || len(frame) > datagramBytes || !s.datagrams.CompareAndSwap(false, true) {
 		return false
 	}
@@ -262,13 +262,13 @@ func (s *Session) datagram(frame []byte, below int) bool {
 	go func() {
 		defer s.datagrams.Store(false)
 		if s.cfg.Datagram(frame) != nil {
-			s.offer(frame, below)
+			s.offer(frame, maxBacklog)
 		}
 	}()
 	return true
 }
 
-// offer sends a frame unless more than below bytes wait for the peer.
-func (s *Session) offer(frame []byte, below int) bool {
-	return s.replies.Len() <= below && s.replies.Push(frame) == nil
+// offer queues a frame unless more than maxBacklog bytes are already queued for the peer.
+func (s *Session) offer(frame []byte, maxBacklog int) bool {
+	return s.replies.Len() <= maxBacklog && s.replies.Push(frame) == nil
 }

@@ -48,7 +48,7 @@ func (s *store) Head(context.Context, room.ID) (Head, error) {
 	return Head{Seq: s.head(), Epoch: 1}, nil
 }
 
-// apply has a message of so many bytes be said.
+// apply appends a message with size bytes of content.
 func (s *store) apply(id room.ID, size int) { s.take(id, event(s.head()+1, size)) }
 
 // take is what a replica does with the next event: first the store, then the hub.
@@ -59,12 +59,12 @@ func (s *store) take(id room.ID, e []byte) {
 	s.hub.Append(id, wire.EventSeq(e), e)
 }
 
-// backend answers sends as a test says.
+// backend is a Backend whose sends the test controls.
 type backend struct {
 	publish func(c room.Command, done func(*wire.Ack, error))
 	accept  func(c room.Command, done func(*wire.Ack, error), later func(*wire.Ack, error) bool)
 	propose func(group uint32, done func(*wire.Ack, error))
-	watched atomic.Pointer[func(*wire.Pending)] // who was told last what is pending
+	watched atomic.Pointer[func(*wire.Pending)] // the latest Watch callback
 }
 
 func (b *backend) Moment() uint64 { return 0 }
@@ -74,8 +74,8 @@ func (b *backend) Accept(c room.Command, _ uint64, done func(*wire.Ack, error), 
 	b.accept(c, done, later)
 }
 func (b *backend) Spread(_ room.ID, done func(bool)) { done(true) }
-func (b *backend) Watch(_ room.ID, tell func(*wire.Pending)) (stop func()) {
-	b.watched.Store(&tell)
+func (b *backend) Watch(_ room.ID, notify func(*wire.Pending)) (stop func()) {
+	b.watched.Store(&notify)
 	return func() { b.watched.Store(nil) }
 }
 func (b *backend) Propose(group uint32, _ []byte, done func(*wire.Ack, error)) {
@@ -120,14 +120,14 @@ func start(t *testing.T, cfg SessionConfig) *peer {
 	return p
 }
 
-func (p *peer) say(f *wire.Frame) {
+func (p *peer) send(f *wire.Frame) {
 	p.t.Helper()
 	if _, err := p.conn.Write(wire.AppendMessage(nil, f)); err != nil {
 		p.t.Fatal(err)
 	}
 }
 
-func (p *peer) hear() *wire.Frame {
+func (p *peer) recv() *wire.Frame {
 	p.t.Helper()
 	f, err := p.r.Frame()
 	if err == nil {
@@ -167,8 +167,8 @@ func TestSlowReaderFallsBackToHistory(t *testing.T) {
 			s.apply(theRoom, 200)
 		}
 		p := start(t, SessionConfig{Peer: Peer{App: "demo", User: "u"}, Hub: hub, Backend: new(backend), Limits: Limits{WriteStall: time.Minute}})
-		p.say(follow(9, 0))
-		if f := p.hear().GetFollowed(); f.GetHeadSeq() != 500 {
+		p.send(follow(9, 0))
+		if f := p.recv().GetFollowed(); f.GetHeadSeq() != 500 {
 			t.Fatalf("followed at %d, want 500", f.GetHeadSeq())
 		}
 		for range 20_000 { // 4 MB: the tail holds 64 KiB of it
@@ -180,7 +180,7 @@ func TestSlowReaderFallsBackToHistory(t *testing.T) {
 		}
 		want := uint64(1)
 		for want <= 20_500 {
-			for _, e := range p.hear().GetEvents().GetEvents() {
+			for _, e := range p.recv().GetEvents().GetEvents() {
 				if e.Seq != want {
 					t.Fatalf("seq %d, want %d", e.Seq, want)
 				}
@@ -190,13 +190,13 @@ func TestSlowReaderFallsBackToHistory(t *testing.T) {
 	})
 }
 
-func TestReaderThatStallsIsLetGo(t *testing.T) {
+func TestStalledReaderIsDisconnected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, hub := newStore()
 		defer hub.Close()
 		p := start(t, SessionConfig{Peer: Peer{App: "demo", User: "u"}, Hub: hub, Backend: new(backend)})
-		p.say(follow(9, 0))
-		p.hear()
+		p.send(follow(9, 0))
+		p.recv()
 		began := time.Now()
 		for range 3000 {
 			s.apply(theRoom, 200)
@@ -229,15 +229,15 @@ func TestSendsBehindAFailureAreRefused(t *testing.T) {
 		attempt uint32
 		want    string
 	}{{0, wire.CodeUnavailable}, {0, wire.CodeOutOfOrder}, {0, wire.CodeOutOfOrder}, {1, ""}, {1, ""}} {
-		p.say(publish(uint64(i+1), c.attempt))
-		if got := p.hear().GetError().GetCode(); got != c.want {
+		p.send(publish(uint64(i+1), c.attempt))
+		if got := p.recv().GetError().GetCode(); got != c.want {
 			t.Errorf("send %d of attempt %d: %q, want %q", i+1, c.attempt, got, c.want)
 		}
 	}
 }
 
-// A node's commands to one group do not overtake one that did not get through,
-// whoever sent them; one that a room refused holds up nothing.
+// A node's commands to a group do not overtake one that failed transiently. A rejection by the room
+// blocks nothing.
 func TestCommandsBehindAFailureAreRefused(t *testing.T) {
 	_, hub := newStore()
 	next := ""
@@ -259,14 +259,14 @@ func TestCommandsBehindAFailureAreRefused(t *testing.T) {
 		{1, 4, "", wire.CodeOutOfOrder}, {2, 4, "", ""}, {1, 5, "", ""}, {1, 4, "", wire.CodeOutOfOrder}, {1, 5, "", ""},
 	} {
 		next = c.becomes
-		p.say(&wire.Frame{Id: uint64(i + 1), Body: &wire.Frame_Propose{Propose: &wire.Propose{Group: c.group, Attempt: c.attempt}}})
-		if got := p.hear().GetError().GetCode(); got != c.want {
+		p.send(&wire.Frame{Id: uint64(i + 1), Body: &wire.Frame_Propose{Propose: &wire.Propose{Group: c.group, Attempt: c.attempt}}})
+		if got := p.recv().GetError().GetCode(); got != c.want {
 			t.Errorf("command %d for group %d, attempt %d: %q, want %q", i+1, c.group, c.attempt, got, c.want)
 		}
 	}
 }
 
-// Each limit, by the error that names it.
+// Exceeding each limit gives its error code.
 func TestLimits(t *testing.T) {
 	never := &backend{publish: func(room.Command, func(*wire.Ack, error)) {}}
 	at := func(n int, f func(id uint64) *wire.Frame) []*wire.Frame {
@@ -316,7 +316,7 @@ func TestLimits(t *testing.T) {
 				}
 			}()
 			for {
-				f := p.hear()
+				f := p.recv()
 				if e := f.GetError(); e != nil {
 					if e.Code != c.want || e.Retryable != c.retry || c.retry && e.RetryAfterMs == 0 {
 						t.Errorf("refused with %v, want %s", e, c.want)
@@ -336,13 +336,12 @@ func TestGarbageEndsTheSession(t *testing.T) {
 		t.Errorf("ended with %v", err)
 	}
 	_ = p.conn.SetReadDeadline(time.Now().Add(5 * time.Second))
-	if _, err := io.Copy(io.Discard, p.conn); err != nil { // some of its last words may be on their way
+	if _, err := io.Copy(io.Discard, p.conn); err != nil { // part of the final error may still arrive
 		t.Errorf("the stream is still open: %v", err)
 	}
 }
 
-// TestRoomLimitWithClocksOutOfOrder has senders look at the clock in another order than
-// they are admitted in: the room's limit stays what it is.
+// A room's rate limit holds when senders' timestamps arrive out of order.
 func TestRoomLimitWithClocksOutOfOrder(t *testing.T) {
 	a := NewAdmission(AdmissionConfig{InFlight: 1 << 20, RoomPerSecond: 500, RoomBurst: 2000})
 	began, admitted := time.Now(), 0
@@ -355,7 +354,7 @@ func TestRoomLimitWithClocksOutOfOrder(t *testing.T) {
 			admitted++
 		}
 	}
-	if most := 2000 + 500; admitted > most {
-		t.Errorf("%d sends within a second, want at most %d", admitted, most)
+	if limit := 2000 + 500; admitted > limit {
+		t.Errorf("%d sends within a second, want at most %d", admitted, limit)
 	}
 }

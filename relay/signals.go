@@ -11,116 +11,113 @@ import (
 )
 
 const (
-	// signalSubjects bounds the rooms with signals on a node, and the users of whom is
-	// said or asked how they are, together. Apps have shares of it, as of the sends.
-	signalSubjects = 64 << 10
-	// talksBytes bounds what waits of what is said live, in all rooms. Apps have shares
-	// of it too.
-	talksBytes = 32 << 20
-	// signalsBelow and aggregatesBelow are the most bytes that may wait for a client
-	// or a node that is to get signals, half of it if these are who types or how users are;
-	// with more, it gets the next ones.
-	signalsBelow    = 16 << 10
-	aggregatesBelow = 256 << 10
-	// renewalsWait is how long shares that say nothing new wait for company.
-	renewalsWait = time.Second
+	// maxSubjects limits the rooms and users with signal state on a node. Apps get fair shares.
+	maxSubjects = 64 << 10
+	// maxLiveBytes limits the buffered ephemeral messages of all rooms. Apps get fair shares.
+	maxLiveBytes = 32 << 20
+	// A client with more than maxSignalBacklog unsent bytes, or a node with more than
+	// maxAggregateBacklog, skips an update. Half of these limits apply to typing and presence.
+	maxSignalBacklog    = 16 << 10
+	maxAggregateBacklog = 256 << 10
+	// renewalDelay is how long unchanged states wait, so that they are forwarded together.
+	renewalDelay = time.Second
 )
 
-// Subject is what signals are about: what goes on in a room, or how a user is.
+// A Subject identifies the room or the user that signals refer to. Either Room or User is set.
 type Subject struct{ App, Room, User string }
 
-// about is the subject of an aggregate.
-func about(a *wire.Aggregate) Subject {
+// subjectOf is the subject of an aggregate.
+func subjectOf(a *wire.Aggregate) Subject {
 	return Subject{App: a.GetApp(), Room: a.GetRoom(), User: a.GetUser()}
 }
 
-// class is that of listening to a subject.
+// class returns the signal class that applies to listening to s.
 func (s Subject) class() class {
 	if s.User != "" {
-		return ofPresence
+		return classPresence
 	}
-	return ofOccupancy
+	return classOccupancy
 }
 
-// Signals gathers what clients say that nobody keeps, and tells those who want to
-// know: for each room or user at most one Aggregate per node and one Signals per follow in
-// wire.AggregateEvery. It is safe for concurrent use.
+// Signals distributes transient state that bypasses the room log: typing, subscriber counts,
+// presence and ephemeral messages. For each room or user, it sends at most one frame per
+// neighboring node and one per subscription every wire.AggregateEvery. It is safe for concurrent
+// use.
 type Signals struct {
-	cfg   SignalsConfig
-	woken chan struct{}
-	lots  func(round uint64, user string) uint64
-	began time.Time
+	cfg        SignalsConfig
+	woken      chan struct{}
+	tieBreaker func(round uint64, user string) uint64
+	began      time.Time
 
-	mu      sync.Mutex
-	all     map[Subject]*gathering
-	apps    apps // that have them
-	due     schedule
-	talking apps // bytes of what is said live
-	tellers tellers
-	looks   looks
-	checks  checks
-	stats   SignalStats
+	mu           sync.Mutex
+	all          map[Subject]*subjectState
+	apps         appBudget // subjects per app
+	due          schedule
+	liveBytes    appBudget // buffered ephemeral bytes per app
+	broadcasters broadcastPool
+	lookups      inboxLookups
+	checks       checks
+	stats        SignalStats
 }
 
-// SignalStats counts what became of signals since the node started.
+// SignalStats counts the signals sent and dropped since the node started.
 type SignalStats struct {
-	Aggregates uint64 // sent to nodes
-	Signals    uint64 // sent to clients
-	Datagrams  uint64 // those of them that went as datagrams
-	// Dropped counts what sessions said, aggregates and Signals that were dropped, and lines
-	// where more is said live than is told.
+	Aggregates uint64 // frames sent to nodes
+	Signals    uint64 // frames sent to clients
+	Datagrams  uint64 // the part of Signals that was sent as datagrams
+	// Dropped counts dropped incoming signals, outgoing frames and ephemeral messages.
 	Dropped map[Drop]uint64
 }
 
-// gathering is a subject of signals on this node.
-type gathering struct {
-	about     Subject
-	since     time.Time
-	crowd     *crowd
-	parent    string
-	told      uint64 // the version up to which the parent knows the crowd
-	toldAt    time.Time
-	children  map[string]*child // nodes that tell this one
-	listeners map[ear]*listener
-	audience  audience // those
-	view      view     // what they are told, at last
-	edition   uint64
-	viewAt    time.Time
-	untold    bool     // one of them has yet to be told that
-	telling   *telling // under way
-	tellings  uint64
-	seen      *wire.Seen // what the inbox of a user says; nil = nobody knows here
-	looked    time.Time  // when that was asked last, if others tell this node
-	looking   bool       // it is being asked
-	policy    uint64     // counts the changes to who may see the user
-	checking  bool       // the user's watchers are queued for a check, or in one
-	over      bool       // nobody says or wants anything here, and the parent knows
-	gone      bool       // that was so for a while
-	lagging   bool       // somebody was not told the newest
-	flushed   time.Time  // when others were told last
-	at        time.Time  // when to flush
-	index     int        // in the schedule
+// A subjectState is this node's signal state for one room or user.
+type subjectState struct {
+	about       Subject
+	since       time.Time
+	state       *presenceState
+	parent      string
+	sentVersion uint64 // version of state that the parent has
+	sentAt      time.Time
+	children    map[string]*child // by node name
+	listeners   map[listenerKey]*listener
+	audience    audience // the values of listeners
+	view        view     // the latest view for listeners
+	edition     uint64
+	viewAt      time.Time
+	dirty       bool       // some listener has not received view
+	broadcast   *broadcast // in progress, or nil
+	broadcasts  uint64
+	seen        *wire.Seen // the user's presence record; nil if unknown
+	lookupAt    time.Time  // when the root last read that record
+	lookingUp   bool       // a read is queued or in progress
+	policy      uint64     // counts the changes to who may see the user
+	checking    bool       // the user's watchers are queued for a check, or in one
+	over        bool       // idle at the last flush
+	gone        bool       // idle at two consecutive flushes
+	lagging     bool       // some receiver missed the latest update
+	flushed     time.Time  // time of the last flush
+	at          time.Time  // when to flush
+	index       int        // in the schedule
 }
 
 type child struct {
-	session *Session
-	told    uint64
-	seen    *wire.Seen // as told
-	heard   time.Time
+	session     *Session
+	sentVersion uint64
+	seen        *wire.Seen // as last sent
+	receivedAt  time.Time
 }
 
-// NewSignals returns a Signals that knows nothing. It starts nothing.
+// NewSignals returns an empty Signals. Call Run to start delivery.
 func NewSignals(cfg SignalsConfig) *Signals {
 	if cfg.Sent == nil {
 		cfg.Sent = func(string, Subject) {}
 	}
 	return &Signals{
-		cfg: cfg, woken: make(chan struct{}, 1), lots: drawLots(), began: time.Now(), all: map[Subject]*gathering{},
-		apps: newApps(signalSubjects), talking: newApps(talksBytes), tellers: newTellers(), stats: SignalStats{Dropped: noDrops()},
+		cfg: cfg, woken: make(chan struct{}, 1), tieBreaker: newTieBreaker(), began: time.Now(), all: map[Subject]*subjectState{},
+		apps: newAppBudget(maxSubjects), liveBytes: newAppBudget(maxLiveBytes), broadcasters: newBroadcastPool(), stats: SignalStats{Dropped: newDropCounts()},
 	}
 }
 
-// Stats returns the counts of now.
+// Stats returns a snapshot of the signal counters.
 func (x *Signals) Stats() SignalStats {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -129,9 +126,9 @@ func (x *Signals) Stats() SignalStats {
 	return is
 }
 
-// Run tells others what is new until ctx ends.
+// Run sends signal updates to clients and other nodes until ctx ends.
 func (x *Signals) Run(ctx context.Context) {
-	defer x.looks.running.Wait()
+	defer x.lookups.running.Wait()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -147,8 +144,7 @@ func (x *Signals) Run(ctx context.Context) {
 	}
 }
 
-// flushDue flushes the rooms whose time has come; it returns how long to wait for the
-// next one, if there is one.
+// flushDue flushes the subjects that are due, and returns the wait until the next one, if any.
 func (x *Signals) flushDue(now time.Time) (time.Duration, bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -157,7 +153,7 @@ func (x *Signals) flushDue(now time.Time) (time.Duration, bool) {
 		if g.at.After(now) {
 			return g.at.Sub(now), true
 		}
-		if g.telling != nil { // the end of that wakes it: listeners are told one thing after the other
+		if g.broadcast != nil { // one broadcast at a time; finishBatch reschedules the flush
 			g.at = never
 			heap.Fix(&x.due, 0)
 			continue
@@ -175,14 +171,14 @@ func (x *Signals) flushDue(now time.Time) (time.Duration, bool) {
 	return 0, false
 }
 
-// gather returns the gathering of a subject, made if need be; nil if there are too many, in
-// all or of the app, for what is said of it.
-func (x *Signals) gather(about Subject, is class) *gathering {
+// getOrCreate returns a subject's state, creating it if needed. It returns nil if the node or the
+// app has too many subjects for a signal of this class.
+func (x *Signals) getOrCreate(about Subject, is class) *subjectState {
 	g := x.all[about]
 	if g != nil {
 		return g
 	}
-	early := is.early() && x.apps.held >= x.apps.max-x.apps.max/8
+	early := is.lowPriority() && x.apps.held >= x.apps.max-x.apps.max/8
 	if early || x.apps.full() || x.apps.over(about.App) {
 		x.drop(is, dropFull)
 		return nil
@@ -192,9 +188,9 @@ func (x *Signals) gather(about Subject, is class) *gathering {
 	if about.User != "" {
 		l = userLease
 	}
-	g = &gathering{
-		about: about, since: time.Now(), crowd: newCrowd(x.cfg.Self, l, x.lots),
-		children: map[string]*child{}, listeners: map[ear]*listener{}, at: never,
+	g = &subjectState{
+		about: about, since: time.Now(), state: newPresenceState(x.cfg.Self, l, x.tieBreaker),
+		children: map[string]*child{}, listeners: map[listenerKey]*listener{}, at: never,
 	}
 	if about.User != "" && x.cfg.Seen == nil {
 		g.seen = new(wire.Seen)
@@ -204,11 +200,11 @@ func (x *Signals) gather(about Subject, is class) *gathering {
 	return g
 }
 
-// never is far from now.
+// never is a time in the far future.
 var never = time.Unix(1<<40, 0)
 
-// wake has a room flushed after a while, but not before its turn.
-func (x *Signals) wake(g *gathering, after time.Duration) {
+// wake schedules a flush after a delay, but at least wire.AggregateEvery after the last flush.
+func (x *Signals) wake(g *subjectState, after time.Duration) {
 	at := time.Now().Add(after)
 	if turn := g.flushed.Add(wire.AggregateEvery); at.Before(turn) {
 		at = turn
@@ -226,7 +222,7 @@ func (x *Signals) wake(g *gathering, after time.Duration) {
 	}
 }
 
-// drop counts what is dropped; x is locked.
+// drop counts a dropped signal. x.mu must be held.
 func (x *Signals) drop(is class, reason string) { x.stats.Dropped[is.drop(reason)]++ }
 
 // limited counts a signal of a session that sends too many.
@@ -243,20 +239,20 @@ func (x *Signals) limit() int {
 	return x.apps.max
 }
 
-// typing takes the signal of a client of this node.
+// typing records that a local user started or stopped typing.
 func (x *Signals) typing(about Subject, user string, on bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if !on && x.all[about] == nil {
 		return
 	}
-	g := x.gather(about, ofTyping)
+	g := x.getOrCreate(about, classTyping)
 	if g == nil {
 		return
 	}
-	_, was := g.crowd.typers[user]
-	if !g.crowd.typing(user, on, time.Now()) {
-		x.drop(ofTyping, dropFull)
+	_, was := g.state.typers[user]
+	if !g.state.typing(user, on, time.Now()) {
+		x.drop(classTyping, dropFull)
 		return
 	}
 	if was != on {
@@ -264,34 +260,34 @@ func (x *Signals) typing(about Subject, user string, on bool) {
 	}
 }
 
-// listen tells a session of a subject from now on, unless there is no place. Of a room it
-// counts as there.
-func (x *Signals) listen(about Subject, to ear) bool {
+// listen adds a listener, which in a room also counts as an occupant. It returns false if there is
+// no capacity.
+func (x *Signals) listen(about Subject, to listenerKey) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	g := x.gather(about, about.class())
+	g := x.getOrCreate(about, about.class())
 	if g == nil || g.listeners[to] != nil {
 		return g != nil
 	}
-	l := &listener{to: to, began: g.crowd.talk.told, since: g.tellings, watcher: newWatcher(about, to.session)}
+	l := &listener{to: to, liveBase: g.state.batch.flushedTotal, since: g.broadcasts, watcher: newWatcher(about, to.session)}
 	g.listeners[to] = l
 	g.audience.add(l)
-	g.untold = true
+	g.dirty = true
 	if about.Room != "" {
-		g.crowd.join(to.session.cfg.Peer.User)
+		g.state.join(to.session.cfg.Peer.User)
 	}
 	x.wake(g, 0)
 	return true
 }
 
-// unlisten ends listen: when it returns, nothing more is told.
-func (x *Signals) unlisten(about Subject, to ear) {
-	if l := x.forget(about, to); l != nil {
-		l.leave() // not with x locked: it may just be told
+// unlisten removes a listener. Nothing is delivered to it after unlisten returns.
+func (x *Signals) unlisten(about Subject, to listenerKey) {
+	if l := x.removeListener(about, to); l != nil {
+		l.leave() // outside x.mu, because it may wait for a delivery
 	}
 }
 
-func (x *Signals) forget(about Subject, to ear) *listener {
+func (x *Signals) removeListener(about Subject, to listenerKey) *listener {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	g := x.all[about]
@@ -302,34 +298,34 @@ func (x *Signals) forget(about Subject, to ear) *listener {
 	delete(g.listeners, to)
 	g.audience.remove(l)
 	if about.Room != "" {
-		g.crowd.part(to.session.cfg.Peer.User)
+		g.state.leave(to.session.cfg.Peer.User)
 	}
 	x.wake(g, 0)
 	return l
 }
 
-// is takes how a session says its user is, after what it said before, unless there is no
-// place: there is if something was said before.
-func (x *Signals) is(about Subject, now, before wire.State) bool {
+// setUserState changes one session's presence from before to now. It returns false if there is no
+// capacity, which cannot happen if the session already has a state.
+func (x *Signals) setUserState(about Subject, now, before wire.State) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	g := x.gather(about, ofPresence)
+	g := x.getOrCreate(about, classPresence)
 	if g == nil {
 		return false
 	}
-	g.crowd.present(now, before)
+	g.state.changeState(now, before)
 	x.wake(g, 0)
 	return true
 }
 
-// hearChild takes what a node tells that has this one for its parent.
-func (x *Signals) hearChild(s *Session, a *wire.Aggregate) {
+// receiveFromChild merges an aggregate from a child node.
+func (x *Signals) receiveFromChild(s *Session, a *wire.Aggregate) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if a.Over && x.all[about(a)] == nil {
+	if a.Over && x.all[subjectOf(a)] == nil {
 		return
 	}
-	g := x.gather(about(a), about(a).class())
+	g := x.getOrCreate(subjectOf(a), subjectOf(a).class())
 	if g == nil {
 		return
 	}
@@ -340,43 +336,44 @@ func (x *Signals) hearChild(s *Session, a *wire.Aggregate) {
 		g.children[node] = c
 		x.wake(g, 0)
 	}
-	c.heard = time.Now()
-	x.hear(g, node, false, a)
+	c.receivedAt = time.Now()
+	x.receive(g, node, false, a)
 	if a.Over {
 		delete(g.children, node)
 		x.wake(g, 0)
 	}
 }
 
-// HearParent takes what a node tells to which this one tells.
+// HearParent merges a signal update received from node. It ignores the update unless node is this
+// node's current parent for that room or user (see SignalsConfig.Parent).
 func (x *Signals) HearParent(node string, a *wire.Aggregate) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if g := x.all[about(a)]; g != nil && g.parent == node {
+	if g := x.all[subjectOf(a)]; g != nil && g.parent == node {
 		if a.Seen != nil {
-			x.learn(g, a.Seen)
+			x.applySeen(g, a.Seen)
 		}
-		x.hear(g, node, true, a)
+		x.receive(g, node, true, a)
 	}
 }
 
-func (x *Signals) hear(g *gathering, node string, down bool, a *wire.Aggregate) {
-	if !proper(a) {
+func (x *Signals) receive(g *subjectState, node string, fromParent bool, a *wire.Aggregate) {
+	if !validAggregate(a) {
 		return
 	}
-	newer, changed, full := g.crowd.hear(node, down, a.Shares, time.Now())
+	newer, changed, full := g.state.merge(node, fromParent, a.Shares, time.Now())
 	if full {
 		x.drop(g.about.class(), dropFull)
 	}
 	for _, is := range a.Talks {
-		if x.hearTalk(g, node, down, is) {
-			x.drop(ofLive, dropFull)
+		if x.receiveLive(g, node, fromParent, is) {
+			x.drop(classLive, dropFull)
 		}
 	}
 	switch {
-	case changed || g.crowd.talk.fresh:
+	case changed || g.state.batch.dirty:
 		x.wake(g, 0)
 	case newer:
-		x.wake(g, renewalsWait)
+		x.wake(g, renewalDelay)
 	}
 }

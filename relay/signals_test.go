@@ -9,8 +9,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// signalled starts the signals of a node without others.
-func signalled(t *testing.T) *Signals {
+// startSignals runs the Signals of a single node.
+func startSignals(t *testing.T) *Signals {
 	x := NewSignals(SignalsConfig{Self: "fra", Parent: func(Subject) string { return "" }})
 	go x.Run(t.Context())
 	t.Cleanup(func() {
@@ -31,58 +31,57 @@ func followWithSignals(id uint64) *wire.Frame {
 	return f
 }
 
-// hearSignals returns the next Signals; what else comes is passed over.
-func (p *peer) hearSignals() *wire.Signals {
+// recvSignals returns the next Signals frame, and skips other frames.
+func (p *peer) recvSignals() *wire.Signals {
 	for {
-		if f := p.hear(); f.GetSignals() != nil {
+		if f := p.recv(); f.GetSignals() != nil {
 			return f.GetSignals()
 		}
 	}
 }
 
-// Whoever follows with signals is told at once that somebody types, and that they have
-// stopped, by their own word or by having none.
+// Subscribers learn promptly that a user types, and that typing has stopped or timed out.
 func TestTypingStartsAndStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, hub := newStore()
 		defer hub.Close()
-		x := signalled(t)
+		x := startSignals(t)
 		config := func(user string) SessionConfig {
 			return SessionConfig{Peer: Peer{App: "demo", User: user, ActAs: user == "bot"}, Hub: hub, Backend: new(backend), Signals: x}
 		}
 		alice, bot := start(t, config("alice")), start(t, config("bot"))
-		alice.say(followWithSignals(9))
-		if s := alice.hearSignals(); s.Follow != 9 || s.Sessions != 1 || s.Users != 1 {
+		alice.send(followWithSignals(9))
+		if s := alice.recvSignals(); s.Follow != 9 || s.Sessions != 1 || s.Users != 1 {
 			t.Fatalf("got %v", s)
 		}
 		time.Sleep(time.Second)
-		tell := func(f *wire.Frame, want string, within time.Duration) {
+		notify := func(f *wire.Frame, want string, within time.Duration) {
 			t.Helper()
 			began := time.Now()
 			if f != nil {
-				bot.say(f)
+				bot.send(f)
 			}
 			for {
-				if s := alice.hearSignals(); fmt.Sprint(s.Typing) == want {
+				if s := alice.recvSignals(); fmt.Sprint(s.Typing) == want {
 					break
 				}
 			}
 			if took := time.Since(began); took > within {
-				t.Errorf("%v was heard after %v", want, took)
+				t.Errorf("%v arrived after %v", want, took)
 			}
 		}
-		tell(signal("r", true, ""), "[bot]", 0)
-		tell(signal("r", true, "carol"), "[bot carol]", wire.AggregateEvery)
-		tell(signal("r", false, ""), "[carol]", wire.AggregateEvery)
-		tell(nil, "[]", wire.TypingFor)
-		// Nobody else hears of it, and what is not for the sender is refused.
-		alice.say(&wire.Frame{Body: &wire.Frame_Unfollow{Unfollow: &wire.Unfollow{Follow: 9}}})
-		alice.say(signal("r", true, "carol"))
-		if e := alice.hear().GetError(); e.GetCode() != wire.CodeForbidden {
+		notify(signal("r", true, ""), "[bot]", 0)
+		notify(signal("r", true, "carol"), "[bot carol]", wire.AggregateEvery)
+		notify(signal("r", false, ""), "[carol]", wire.AggregateEvery)
+		notify(nil, "[]", wire.TypingFor)
+		// Invalid signals are rejected, and no state remains without subscribers.
+		alice.send(&wire.Frame{Body: &wire.Frame_Unfollow{Unfollow: &wire.Unfollow{Follow: 9}}})
+		alice.send(signal("r", true, "carol"))
+		if e := alice.recv().GetError(); e.GetCode() != wire.CodeForbidden {
 			t.Errorf("got %v", e)
 		}
-		bot.say(signal("", true, ""))
-		if e := bot.hear().GetError(); e.GetCode() != wire.CodeBadRequest {
+		bot.send(signal("", true, ""))
+		if e := bot.recv().GetError(); e.GetCode() != wire.CodeBadRequest {
 			t.Errorf("got %v", e)
 		}
 		time.Sleep(time.Second)
@@ -94,35 +93,34 @@ func TestTypingStartsAndStops(t *testing.T) {
 	})
 }
 
-// A session that signals too often costs itself its signals.
+// Signals over the session's rate limit are dropped.
 func TestTooManySignalsAreDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, hub := newStore()
 		defer hub.Close()
-		x := signalled(t)
+		x := startSignals(t)
 		p := start(t, SessionConfig{Peer: Peer{App: "demo", User: "u"}, Hub: hub, Backend: new(backend), Signals: x,
 			Limits: Limits{SignalsPerSecond: 10, SignalsBurst: 50}})
 		for range 1000 {
-			p.say(signal("r", true, ""))
+			p.send(signal("r", true, ""))
 		}
 		synctest.Wait()
-		if got := x.Stats().Dropped[ofTyping.drop(dropRate)]; got != 950 {
+		if got := x.Stats().Dropped[classTyping.drop(dropRate)]; got != 950 {
 			t.Errorf("%d were dropped", got)
 		}
 	})
 }
 
-// A reader that stops for a while misses signals, and no event; it hears at the end what
-// is so then, not what was so meanwhile.
+// A reader that pauses misses signals but no event, and then receives the current state.
 func TestSlowReaderMissesSignalsAndNoEvent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const events = 5000
 		s, hub := newStore()
 		defer hub.Close()
-		x := signalled(t)
+		x := startSignals(t)
 		p := start(t, SessionConfig{Peer: Peer{App: "demo", User: "u"}, Hub: hub, Backend: new(backend), Signals: x, Limits: Limits{WriteStall: time.Minute}})
-		p.say(followWithSignals(9))
-		for p.hear().GetFollowed() == nil { // what is signalled may come before
+		p.send(followWithSignals(9))
+		for p.recv().GetFollowed() == nil { // signals may precede it
 		}
 		for range events {
 			s.apply(theRoom, 200)
@@ -133,36 +131,35 @@ func TestSlowReaderMissesSignalsAndNoEvent(t *testing.T) {
 		}
 		x.typing(Subject{App: "demo", Room: "r"}, "last", true)
 		time.Sleep(2 * wire.AggregateEvery)
-		// Who has not heard how many there are yet is told that, and who types with it.
-		if d := x.Stats().Dropped; d[ofTyping.drop(dropSlow)]+d[ofOccupancy.drop(dropSlow)] == 0 {
+		// Until the listener has the counts, its updates are classed as occupancy.
+		if d := x.Stats().Dropped; d[classTyping.drop(dropSlow)]+d[classOccupancy.drop(dropSlow)] == 0 {
 			t.Error("no signals were dropped")
 		}
-		heard, seq, last := 0, uint64(0), false
+		received, seq, last := 0, uint64(0), false
 		for seq < events || !last {
-			f := p.hear()
+			f := p.recv()
 			for _, e := range f.GetEvents().GetEvents() {
 				if seq++; e.Seq != seq {
 					t.Fatalf("seq %d, want %d", e.Seq, seq)
 				}
 			}
 			if is := f.GetSignals(); is != nil {
-				heard++
+				received++
 				last = len(is.Typing) == 1 && is.Typing[0] == "last"
 			}
 		}
-		if heard > 5 {
-			t.Errorf("%d of 40 signals were kept for a reader that stopped", heard)
+		if received > 5 {
+			t.Errorf("%d of 40 signals were kept for a reader that stopped", received)
 		}
 	})
 }
 
-// Who watches a user hears how the user is; it ends with the user's session. Too many
-// are not watched.
+// A watcher receives a user's presence, which ends with the user's session. Watches are limited.
 func TestPresenceEndsWithTheSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, hub := newStore()
 		defer hub.Close()
-		x := signalled(t)
+		x := startSignals(t)
 		config := func(user string) SessionConfig {
 			return SessionConfig{Peer: Peer{App: "demo", User: user}, Hub: hub, Backend: new(backend), Signals: x}
 		}
@@ -170,27 +167,27 @@ func TestPresenceEndsWithTheSession(t *testing.T) {
 			return &wire.Frame{Id: 5, Body: &wire.Frame_Presence{Presence: &wire.Presence{Own: own, Watch: watch}}}
 		}
 		alice, bob := start(t, config("alice")), start(t, config("bob"))
-		alice.say(present(0, make([]string, wire.Watches+1)...))
-		if e := alice.hear().GetError(); e.GetCode() != wire.CodeTooMany || e.GetLimit() != wire.Watches {
+		alice.send(present(0, make([]string, wire.Watches+1)...))
+		if e := alice.recv().GetError(); e.GetCode() != wire.CodeTooMany || e.GetLimit() != wire.Watches {
 			t.Errorf("got %v", e)
 		}
-		alice.say(present(0, "bob"))
-		hears := func(want wire.State) {
+		alice.send(present(0, "bob"))
+		expect := func(want wire.State) {
 			t.Helper()
-			if s := alice.hearSignals().States; len(s) != 1 || s[0].User != "bob" || s[0].State != want {
+			if s := alice.recvSignals().States; len(s) != 1 || s[0].User != "bob" || s[0].State != want {
 				t.Fatalf("got %v, want %v", s, want)
 			}
 		}
-		hears(wire.State_STATE_OFFLINE)
+		expect(wire.State_STATE_OFFLINE)
 		for _, is := range []wire.State{wire.State_STATE_AWAY, wire.State_STATE_ONLINE, wire.State_STATE_OFFLINE, wire.State_STATE_ONLINE} {
-			bob.say(present(is))
-			if bob.hear().GetAnswer() == nil {
+			bob.send(present(is))
+			if bob.recv().GetAnswer() == nil {
 				t.Error("no answer")
 			}
-			hears(is)
+			expect(is)
 		}
 		_ = bob.conn.Close()
-		hears(wire.State_STATE_OFFLINE)
+		expect(wire.State_STATE_OFFLINE)
 		_ = alice.conn.Close()
 		time.Sleep(time.Second)
 		if x.mu.Lock(); len(x.all) != 0 {
@@ -200,21 +197,20 @@ func TestPresenceEndsWithTheSession(t *testing.T) {
 	})
 }
 
-// Who finds no place for how they are, or for whom they watch, is told so, and is heard
-// once there is place.
-func TestPresenceWithoutAPlace(t *testing.T) {
+// A Presence frame over the node's capacity gets a retryable error, and succeeds later.
+func TestPresenceAtCapacity(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, hub := newStore()
 		defer hub.Close()
-		x := signalled(t)
-		x.apps = newApps(8)
+		x := startSignals(t)
+		x.apps = newAppBudget(8)
 		session := func(app, user string) *peer {
 			return start(t, SessionConfig{Peer: Peer{App: app, User: user}, Hub: hub, Backend: new(backend), Signals: x})
 		}
 		present := func(p *peer, own wire.State, watch ...string) *wire.Frame {
-			p.say(&wire.Frame{Id: 5, Body: &wire.Frame_Presence{Presence: &wire.Presence{Own: own, Watch: watch}}})
+			p.send(&wire.Frame{Id: 5, Body: &wire.Frame_Presence{Presence: &wire.Presence{Own: own, Watch: watch}}})
 			for {
-				if f := p.hear(); f.Id == 5 {
+				if f := p.recv(); f.Id == 5 {
 					return f
 				}
 			}
@@ -240,40 +236,40 @@ func TestPresenceWithoutAPlace(t *testing.T) {
 		if f := present(carol, wire.State_STATE_ONLINE, "carol"); f.GetAnswer() == nil {
 			t.Errorf("got %v", f)
 		}
-		if is := carol.hearSignals().States; len(is) != 1 || is[0].State != wire.State_STATE_ONLINE {
-			t.Errorf("heard %v", is)
+		if is := carol.recvSignals().States; len(is) != 1 || is[0].State != wire.State_STATE_ONLINE {
+			t.Errorf("got %v", is)
 		}
 	})
 }
 
-// What a node tells is held to its bounds, and no client may tell it.
+// Aggregates are validated, and clients may not send them.
 func TestAggregatesAreForNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, hub := newStore()
 		defer hub.Close()
-		x := signalled(t)
+		x := startSignals(t)
 		aggregate := func(shares ...*wire.Share) *wire.Frame {
 			return &wire.Frame{Body: &wire.Frame_Aggregate{Aggregate: &wire.Aggregate{App: "demo", Room: "r", Shares: shares}}}
 		}
 		config := SessionConfig{Peer: Peer{Node: "iad"}, Hub: hub, Backend: new(backend), Signals: x}
 		iad := start(t, config)
-		iad.say(aggregate(&wire.Share{Node: "iad", Stamp: 1, Typing: []string{"a", "b", "c"}, Typers: 3, Sessions: 1}))
-		iad.say(aggregate(&wire.Share{Node: "sin", Stamp: 1, Typing: make([]string, wire.TypingNames+1)}))
-		iad.say(aggregate(&wire.Share{Stamp: 1}))
+		iad.send(aggregate(&wire.Share{Node: "iad", Stamp: 1, Typing: []string{"a", "b", "c"}, Typers: 3, Sessions: 1}))
+		iad.send(aggregate(&wire.Share{Node: "sin", Stamp: 1, Typing: make([]string, wire.TypingNames+1)}))
+		iad.send(aggregate(&wire.Share{Stamp: 1}))
 		config.Peer = Peer{App: "demo", User: "mallory"}
 		mallory := start(t, config)
-		mallory.say(followWithSignals(1))
-		if s := mallory.hearSignals(); fmt.Sprint(s.Typing) != "[a b c]" || s.Sessions != 2 {
+		mallory.send(followWithSignals(1))
+		if s := mallory.recvSignals(); fmt.Sprint(s.Typing) != "[a b c]" || s.Sessions != 2 {
 			t.Errorf("got %v", s)
 		}
-		// The other node is told of the new session, and nothing that it told itself.
-		if a := iad.hear().GetAggregate(); a.GetRoom() != "r" || len(a.GetShares()) != 1 || a.GetShares()[0].Node != "fra" || a.GetShares()[0].Sessions != 1 {
+		// The other node learns of the new session, and does not get its own state back.
+		if a := iad.recv().GetAggregate(); a.GetRoom() != "r" || len(a.GetShares()) != 1 || a.GetShares()[0].Node != "fra" || a.GetShares()[0].Sessions != 1 {
 			t.Errorf("got %v", a)
 		}
-		mallory.say(aggregate())
-		f := mallory.hear()
+		mallory.send(aggregate())
+		f := mallory.recv()
 		for f.GetError() == nil {
-			f = mallory.hear()
+			f = mallory.recv()
 		}
 		if f.GetError().Code != wire.CodeForbidden {
 			t.Errorf("got %v", f)

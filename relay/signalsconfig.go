@@ -2,23 +2,25 @@ package relay
 
 import "github.com/starling-im/starling/wire"
 
-// SignalsConfig says where a node's signals go.
+// SignalsConfig connects Signals to other nodes, to content filters and to users' presence
+// settings.
 type SignalsConfig struct {
-	// Self is the node.
+	// Self is this node's name.
 	Self string
-	// Parent returns the node to which this one tells signals, "" if others tell this
-	// one. It must not block.
+	// Parent returns this node's parent in the subject's signal tree, or "" if this node is the
+	// root. It must not block.
 	Parent func(Subject) string
-	// Send sends a frame to a node unless more than below bytes wait for it, and
-	// reports whether it did.
-	Send func(node string, f *wire.Frame, below int) bool
-	// Clean returns what a client of an app says live as it may be told, or why it may not; nil = as
-	// it is.
+	// Send sends a frame to a node unless more than maxBacklog bytes are queued for it, and reports
+	// whether it did.
+	Send func(node string, f *wire.Frame, maxBacklog int) bool
+	// Clean applies an app's filters to an ephemeral message. It returns the text to deliver, or an
+	// error to reject the message. If Clean is nil, messages are not filtered.
 	Clean func(app, line string) (string, error)
-	// Seen returns what the inbox of a user says of their presence, once it has noted that they
-	// were last seen at a time, if that is not 0; they are still there or not. It may take a
-	// while; nil = everyone sees everyone, and nothing is noted.
-	Seen func(about Subject, there bool, at int64) (*wire.Seen, error)
+	// Seen returns a user's presence record (visibility and last-seen time) from their inbox. If at
+	// is not 0, it first saves at, in Unix milliseconds, as the last-seen time; online tells
+	// whether the user is still connected. Seen may block. If it is nil, all presence is visible
+	// and nothing is saved.
+	Seen func(about Subject, online bool, at int64) (*wire.Seen, error)
 	// MaySee returns for each of some users whether they may see the presence of a user whose
 	// seen has RoomsOnly or a BlocksVersion. It may block, and must not modify seen. It omits
 	// the watchers that it cannot check now: they see nothing, and are checked again. If it is

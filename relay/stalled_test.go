@@ -11,7 +11,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// stuckPeer is sent to, and takes nothing until it is freed.
+// stuckPeer is a Sender whose writes do not complete until free is called.
 type stuckPeer struct {
 	net.Conn
 	ours  net.Conn
@@ -51,11 +51,11 @@ func TestStalledSessionsHoldLittleHistory(t *testing.T) {
 	stalledSessions(t, 64<<20, 50*pageBytes)
 }
 
-func stalledSessions(t *testing.T, most, least int64) {
+func stalledSessions(t *testing.T, limit, least int64) {
 	synctest.Test(t, func(t *testing.T) {
 		const sessions, events, size = 50, 1000, 1000
 		s := new(store)
-		s.hub = NewHub(HubConfig{Feed: s, TailBytes: 16 << 10, FetchedBytes: most})
+		s.hub = NewHub(HubConfig{Feed: s, TailBytes: 16 << 10, FetchedBytes: limit})
 		for range events {
 			s.apply(theRoom, size)
 		}
@@ -75,8 +75,8 @@ func stalledSessions(t *testing.T, most, least int64) {
 			}
 		}
 		time.Sleep(5 * time.Second)
-		if held := s.hub.fetched.Load(); held > most+2*pageBytes || held < least {
-			t.Errorf("%d bytes of history wait, want %d to %d", held, least, most)
+		if held := s.hub.fetched.Load(); held > limit+2*pageBytes || held < least {
+			t.Errorf("%d bytes of history wait, want %d to %d", held, least, limit)
 		}
 		for _, p := range peers {
 			p.free()
@@ -91,20 +91,20 @@ func stalledSessions(t *testing.T, most, least int64) {
 		}
 		ends.Wait()
 		if held := s.hub.fetched.Load(); held != 0 {
-			t.Errorf("%d bytes of history wait for nobody", held)
+			t.Errorf("%d bytes of history have leaked", held)
 		}
 		s.hub.Close()
 	})
 }
 
-// A write that has failed may have ended within a frame. The peer would take another one for the rest
-// of that, and read in an event what nobody has said.
+// A failed write may end inside a frame. The peer would parse a later write as the rest of it, and
+// see a corrupt event.
 func TestNothingFollowsAFailedWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, hub := newStore()
 		defer hub.Close()
 		ours, theirs := net.Pipe()
-		p := &stuckPeer{Conn: unheeding{theirs}}
+		p := &stuckPeer{Conn: noDeadlineConn{theirs}}
 		go func() {
 			_ = NewSession(SessionConfig{
 				Peer: Peer{App: "demo", User: "u"}, Hub: hub, Backend: new(backend), Frames: wire.NewReader(theirs, wire.ClientFrame), Replies: p,
@@ -129,14 +129,14 @@ func TestNothingFollowsAFailedWrite(t *testing.T) {
 	})
 }
 
-// stuck returns how much the peer was sent, and how to say what became of the last of it.
+// stuck returns the bytes sent so far, and the last write's completion callback.
 func (p *stuckPeer) stuck() (seen int, sent func(error)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.seen, p.sent
 }
 
-// unheeding has its reader not notice yet that the session is over.
-type unheeding struct{ net.Conn }
+// noDeadlineConn ignores read deadlines, so its reader does not notice the session's end.
+type noDeadlineConn struct{ net.Conn }
 
-func (unheeding) SetReadDeadline(time.Time) error { return nil }
+func (noDeadlineConn) SetReadDeadline(time.Time) error { return nil }

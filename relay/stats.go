@@ -7,7 +7,7 @@ import (
 	"github.com/starling-im/starling/internal/times"
 )
 
-// stats are what a hub counts.
+// stats holds a hub's counters.
 type stats struct {
 	events, writes, bytes atomic.Uint64
 	hits, misses          atomic.Uint64
@@ -16,31 +16,32 @@ type stats struct {
 	waited, took, lag     times.Counter
 }
 
-// Stats are a hub's figures since it was made.
+// Stats holds a Hub's metrics. Counters start when the hub is created.
 type Stats struct {
-	// Topics are the rooms that are followed now, Followers those who do: clients, other
-	// nodes, and readers within this one.
+	// Topics is the current number of rooms with subscribers. Followers is the number of
+	// subscriptions, by clients, other nodes and in-process Readers.
 	Topics, Followers int
-	// Events is how many were sent to followers, by so many Writes of Bytes in all.
+	// Events counts the events sent to subscribers, Writes the writes that carried them, and Bytes
+	// the total size of those writes.
 	Events, Writes, Bytes uint64
-	// Hits are reads of tails that found events, Misses those that had to ask for history.
+	// Hits counts the reads served from cached events, and Misses those that needed history.
 	Hits, Misses uint64
-	// Readers are the followers that wait for history now, Pages what was read for them.
+	// Readers is the number of subscribers now waiting for history. Pages counts the history reads.
 	Readers int64
 	Pages   uint64
-	// Waited is how long those for whom there was something waited for a worker, Took how
-	// long their part of its work took.
+	// Waited is a histogram of how long batches of deliveries waited for a worker, and Took of how
+	// long the worker spent on them.
 	Waited, Took times.Times
-	// Lag is how old events were when they came to a room that is followed here, by the clocks of
-	// this node and of the one that gave them their time.
+	// Lag is a histogram of the age of events when they reached the hub. It includes the clock
+	// offset between this node and the node that timestamped them.
 	Lag times.Times
 }
 
-// Stats returns the hub's figures of now.
+// Stats returns a snapshot of the hub's metrics.
 func (h *Hub) Stats() Stats {
 	s := &h.stats
 	h.mu.Lock()
-	topics, followers := len(h.topics), h.followers
+	topics, followers := len(h.topics), h.subscribers
 	h.mu.Unlock()
 	return Stats{
 		Topics: topics, Followers: followers,
@@ -56,7 +57,7 @@ func (s *stats) sent(events, bytes int) {
 	s.bytes.Add(uint64(bytes))
 }
 
-// turn notes how long a part of a job has waited, and how long it took.
+// turn records a batch's queueing and processing times.
 func (s *stats) turn(waited, took time.Duration) {
 	s.waited.Add(waited)
 	s.took.Add(took)

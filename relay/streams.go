@@ -45,12 +45,12 @@ type sessionStreams struct {
 	appends   *rate.Limiter
 }
 
-// useStreams returns s.streams, or why the peer cannot use them. s is locked.
+// useStreams returns s.streams, or why the peer cannot use them. s.mu must be held.
 func (s *Session) useStreams() (*sessionStreams, error) {
 	switch {
 	case s.cfg.Streams == nil:
 		return nil, errNoStreams()
-	case s.follows == nil:
+	case s.subs == nil:
 		return nil, context.Cause(s.ctx)
 	case s.streams == nil:
 		s.streams = &sessionStreams{reads: map[uint64]*streamRead{}, appends: rate.NewLimiter(appendsPerSecond, appendsPerSecond)}
@@ -67,7 +67,7 @@ func (s *Session) streamTarget(app, name, actAs string) (id room.ID, user string
 	if id, err = s.roomID(app, name); err != nil || s.cfg.Peer.Node != "" {
 		return id, actAs, err
 	}
-	user, err = s.speaker(actAs)
+	user, err = s.actingUser(actAs)
 	return id, user, err
 }
 
@@ -78,7 +78,7 @@ func (s *Session) append(frameID uint64, a *wire.Append) {
 		return
 	}
 	s.work.Go(func() {
-		ctx, cancel := context.WithTimeout(s.ctx, askWithin)
+		ctx, cancel := context.WithTimeout(s.ctx, requestTimeout)
 		defer cancel()
 		var held *wire.Appended
 		id, user, err := s.streamTarget(a.App, a.Room, a.ActAs)
@@ -107,10 +107,10 @@ func (s *Session) admitAppend() error {
 		return err
 	}
 	if streams.appending >= s.cfg.Limits.InFlight {
-		return wire.Errorf(wire.CodeOverloaded, "too many appends in progress: %d", streams.appending).After(overloadPause)
+		return wire.Errorf(wire.CodeOverloaded, "too many appends in progress: %d", streams.appending).After(overloadRetryDelay)
 	}
 	if s.cfg.Peer.Reader() != "" {
-		if wait := spend(streams.appends, time.Now()); wait > 0 {
+		if wait := takeToken(streams.appends, time.Now()); wait > 0 {
 			return wire.Errorf(wire.CodeRateLimited, "rate limit exceeded: at most %d appends per second", appendsPerSecond).After(wait)
 		}
 	}
@@ -181,7 +181,7 @@ func (s *Session) readStream(frameID uint64, from *wire.ReadStream) {
 		return
 	}
 	s.work.Go(func() {
-		ctx, cancel := context.WithTimeout(s.ctx, askWithin)
+		ctx, cancel := context.WithTimeout(s.ctx, requestTimeout)
 		defer cancel()
 		stop, err := s.cfg.Streams.Read(ctx, id, from, r, s.cfg.Peer.Node != "")
 		if err != nil {
@@ -200,7 +200,7 @@ func (s *Session) readStream(frameID uint64, from *wire.ReadStream) {
 
 func (s *Session) reserveRead(frameID uint64, from *wire.ReadStream) (*streamRead, room.ID, error) {
 	id := room.ID{App: from.App, Room: from.Room}
-	if err := s.askRate(); err != nil {
+	if err := s.checkRequestRate(); err != nil {
 		return nil, id, err
 	}
 	s.mu.Lock()
@@ -210,13 +210,13 @@ func (s *Session) reserveRead(frameID uint64, from *wire.ReadStream) (*streamRea
 		return nil, id, err
 	}
 	r := &streamRead{session: s, frameID: frameID}
-	switch c := s.follows[from.Follow]; {
-	case frameID == 0 || streams.reads[frameID] != nil || s.follows[frameID] != nil:
+	switch c := s.subs[from.Follow]; {
+	case frameID == 0 || streams.reads[frameID] != nil || s.subs[frameID] != nil:
 		return nil, id, wire.Errorf(wire.CodeBadRequest, "invalid frame ID %d for reading a stream: must be unused and not 0", frameID)
 	case len(streams.reads) >= s.cfg.Limits.Follows:
 		return nil, id, wire.Errorf(wire.CodeTooMany, "a session can read at most %d streamed messages at once", s.cfg.Limits.Follows)
 	case s.cfg.Peer.Node != "":
-	case c == nil || !c.entered:
+	case c == nil || !c.admitted:
 		return nil, id, errNoSubscription(from.Follow)
 	case from.Seq < c.first:
 		return nil, id, wire.Errorf(wire.CodeNotFound, "message %d not found in %s", from.Seq, c.topic.id.Room)
@@ -229,7 +229,7 @@ func (s *Session) reserveRead(frameID uint64, from *wire.ReadStream) (*streamRea
 
 // errNoSubscription is retryable because a subscription restarts when access to its room changes.
 func errNoSubscription(follow uint64) error {
-	return wire.Errorf(wire.CodeUnavailable, "subscription %d is not active: subscribe to the room, then read the stream", follow).After(readAgain)
+	return wire.Errorf(wire.CodeUnavailable, "subscription %d is not active: subscribe to the room, then read the stream", follow).After(readRetryDelay)
 }
 
 // endReadsOf ends the reads that depend on a subscription.

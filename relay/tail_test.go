@@ -14,38 +14,38 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// tailModel says in the plainest way what a topic does: it knows each event of a room.
+// tailModel is a reference model of a topic that keeps every event.
 type tailModel struct {
-	said        map[uint64][]byte
-	next, epoch uint64 // 0 = not known
-	born        uint64 // the epoch of a room that is made now
-	life        int    // how often those who follow had to begin again
+	events       map[uint64][]byte
+	next, epoch  uint64 // 0 = not known
+	initialEpoch uint64 // the epoch of a room created now
+	generation   int    // how often subscriptions were ended
 }
 
 func (m *tailModel) begin(head, epoch uint64) {
 	renewed := m.epoch != 0 && epoch > m.epoch
 	if renewed {
-		m.life++
+		m.generation++
 	}
 	if renewed || m.next == 0 || head >= m.next {
 		m.next = head + 1
 	}
-	if m.born = epoch; renewed || head > 0 {
+	if m.initialEpoch = epoch; renewed || head > 0 {
 		m.epoch = max(m.epoch, epoch)
 	}
 }
 
-// Whatever comes to a tail in whatever order, who reads gets each event after their position
-// or is sent to history, which they are not for the newest event.
+// After any sequence of operations, a reader gets every event after its position or is sent to
+// history. The newest event is always in the tail.
 func TestTailAgainstModel(t *testing.T) {
 	for seed := range uint64(300) {
 		r := rand.New(rand.NewPCG(seed, 1))
-		topic, m := newTopic(HubConfig{TailBytes: 3000}), tailModel{said: map[uint64][]byte{}}
+		topic, m := newTopic(HubConfig{TailBytes: 3000}), tailModel{events: map[uint64][]byte{}}
 		topic.hub.pump.workers = 0
 		for step := range 100 {
-			lives, newest := topic.life, false
+			lives, newest := topic.generation, false
 			switch r.IntN(24) {
-			case 0: // what is between is not heard of
+			case 0: // a gap
 				head, epoch := m.next+uint64(r.IntN(4)), max(1, m.epoch)
 				topic.begin(head, epoch)
 				m.begin(head, epoch)
@@ -53,13 +53,13 @@ func TestTailAgainstModel(t *testing.T) {
 				head := uint64(r.IntN(int(m.next) + 1))
 				topic.begin(head, max(1, m.epoch))
 				m.begin(head, max(1, m.epoch))
-			case 2: // the room has lost some
+			case 2: // recovery with data loss
 				head := uint64(r.IntN(int(m.next) + 1))
 				topic.begin(head, m.epoch+1)
 				m.begin(head, m.epoch+1)
 			case 3:
 				topic.end()
-				m.life, m.next = m.life+1, 0
+				m.generation, m.next = m.generation+1, 0
 			case 4:
 				before := topic.bytes
 				if topic.halve(); topic.bytes > before/2 {
@@ -69,20 +69,20 @@ func TestTailAgainstModel(t *testing.T) {
 				seq := uint64(max(1, int(m.next)+max(0, r.IntN(20)-17)-max(0, r.IntN(20)-17))) // mostly the next
 				e := wire.EncodeEvent(&wire.Event{Seq: seq, Content: fmt.Sprintf("%*d", 1+r.IntN(300)+5000*(r.IntN(20)/19), step)})
 				if newest = seq >= m.next; topic.append(seq, e) != newest {
-					t.Fatalf("seed %d step %d: event %d is news: %v, and comes after %d", seed, step, seq, !newest, m.next-1)
+					t.Fatalf("seed %d step %d: event %d is new: %v, and comes after %d", seed, step, seq, !newest, m.next-1)
 				}
 				if newest {
-					m.next, m.said[seq], m.epoch = seq+1, e, cmp.Or(m.epoch, m.born)
+					m.next, m.events[seq], m.epoch = seq+1, e, cmp.Or(m.epoch, m.initialEpoch)
 				}
 			}
 			if err := topic.check(); err != nil || topic.bytes > 3000 && len(topic.blocks) > 1 || topic.hub.Bytes() != int64(topic.bytes) {
 				t.Fatalf("seed %d step %d: %d bytes, %d of the node: %v", seed, step, topic.bytes, topic.hub.Bytes(), err)
 			}
-			if last, known := topic.last(); known != (m.next > 0) || last != max(m.next, 1)-1 || int(topic.life) != m.life {
-				t.Fatalf("seed %d step %d: the last event is %d, %v, in life %d, want %+v", seed, step, last, known, topic.life, m)
+			if last, known := topic.last(); known != (m.next > 0) || last != max(m.next, 1)-1 || int(topic.generation) != m.generation {
+				t.Fatalf("seed %d step %d: the last event is %d, %v, in generation %d, want %+v", seed, step, last, known, topic.generation, m)
 			}
-			if topic.life != lives && wire.Code(topic.outlived(lives)) != wire.CodeEpochChanged {
-				t.Fatalf("seed %d step %d: who followed before is not told", seed, step)
+			if topic.generation != lives && wire.Code(topic.checkGeneration(lives)) != wire.CodeEpochChanged {
+				t.Fatalf("seed %d step %d: earlier subscribers get no error", seed, step)
 			}
 			m.read(t, topic, r, newest)
 		}
@@ -101,7 +101,7 @@ func (m *tailModel) read(t *testing.T, topic *topic, r *rand.Rand, newest bool) 
 			t.Fatalf("event %d, the newest, is history", after+1)
 		}
 		for seq := after + 1; seq < m.next; seq++ {
-			if len(events) == 0 || !bytes.Equal(events[0], m.said[seq]) {
+			if len(events) == 0 || !bytes.Equal(events[0], m.events[seq]) {
 				t.Fatalf("after %d and %d of %d events comes %v", after, len(events), m.next-1, seqs(events))
 			}
 			events = events[1:]
@@ -112,8 +112,8 @@ func (m *tailModel) read(t *testing.T, topic *topic, r *rand.Rand, newest bool) 
 	}
 }
 
-// Who has gone is woken no more, and all others are.
-func TestForgottenCursorsSleep(t *testing.T) {
+// An event wakes each waiting cursor once, and no removed cursor.
+func TestRemovedCursorsAreNotWoken(t *testing.T) {
 	topic := newTopic(HubConfig{})
 	topic.hub.pump.workers = 0
 	topic.begin(0, 1)
@@ -121,7 +121,7 @@ func TestForgottenCursorsSleep(t *testing.T) {
 	for i := range waiting {
 		waiting[i].topic = topic
 		if _, waits, _, _ := topic.read(&waiting[i], 1); !waits {
-			t.Fatal("there is nothing to read, and nobody waits")
+			t.Fatal("an up-to-date cursor does not wait")
 		}
 	}
 	topic.forget(&waiting[0])
@@ -139,26 +139,26 @@ func TestForgottenCursorsSleep(t *testing.T) {
 	}
 	waiting[1].after = 2
 	if !topic.await(&waiting[1]) || len(topic.waiting) != 1 {
-		t.Error("one who has all does not wait")
+		t.Error("an up-to-date cursor does not wait")
 	}
 	topic.forget(&waiting[1])
-	// Also one who read all just then: the session had ended meanwhile.
+	// A removed cursor does not wait again, even if it has just caught up.
 	waiting[0].after = 2
 	if topic.read(&waiting[0], 1); len(topic.waiting) > 0 || topic.await(&waiting[2]) {
-		t.Error("one who has gone waits")
+		t.Error("a removed cursor waits")
 	}
 }
 
-// A cursor that needs history is with its session until that is read, and one whose follow
-// was ended is told, also with history at hand.
-func TestCursorIsInOnePlace(t *testing.T) {
+// A cursor that needs history moves to its session's queue. After topic.end it gets an error, even
+// with history at hand.
+func TestCursorHasOneOwner(t *testing.T) {
 	topic := newTopic(HubConfig{})
 	topic.hub.pump.workers = 0
 	if !topic.await(&cursor{topic: topic}) {
-		t.Error("nobody waits for a tail that has yet to begin")
+		t.Error("a cursor does not wait for the tail to begin")
 	}
 	topic.begin(5, 1)
-	s := &Session{fetching: new(cursor)} // it is another one's turn
+	s := &Session{fetching: new(cursor)} // another cursor is fetching
 	c := &cursor{topic: topic, session: s}
 	if got, more, err := c.advance(nil); more || err != nil || got.events > 0 || len(s.behind) != 1 || s.behind[0] != c {
 		t.Errorf("%d events, more: %v, %v; %d cursors wait for history", got.events, more, err, len(s.behind))
@@ -169,14 +169,14 @@ func TestCursorIsInOnePlace(t *testing.T) {
 	}
 }
 
-// Who waits when all follows are ended is woken, and told.
+// topic.end wakes the waiting cursors, which then get an error.
 func TestEndWakes(t *testing.T) {
 	topic := newTopic(HubConfig{})
 	topic.hub.pump.workers = 0
 	topic.begin(0, 1)
 	c := &cursor{topic: topic}
 	if _, waits, _, _ := topic.read(c, 1); !waits {
-		t.Fatal("there is nothing to read, and nobody waits")
+		t.Fatal("an up-to-date cursor does not wait")
 	}
 	topic.end()
 	if _, _, _, err := topic.read(c, 1); len(topic.turn.jobs) != 1 || wire.Code(err) != wire.CodeEpochChanged {
@@ -184,7 +184,7 @@ func TestEndWakes(t *testing.T) {
 	}
 }
 
-// A reader within the node hears of what comes while it waits.
+// A waiting Reader receives new events.
 func TestReaderWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := new(store)
@@ -206,8 +206,8 @@ func TestReaderWaits(t *testing.T) {
 	})
 }
 
-// A room that nobody follows any more holds nothing, whatever still comes.
-func TestRoomsThatNobodyFollowsHoldNothing(t *testing.T) {
+// A topic without subscribers holds no memory and ignores further events.
+func TestReleasedTopicHoldsNothing(t *testing.T) {
 	s := new(store)
 	s.hub = NewHub(HubConfig{Feed: s})
 	defer s.hub.Close()
@@ -224,6 +224,6 @@ func TestRoomsThatNobodyFollowsHoldNothing(t *testing.T) {
 	reader.Close()
 	topic.begin(5, 1)
 	if topic.append(6, event(6, 100)) || s.hub.Bytes() != 0 || topic.next != 2 {
-		t.Errorf("%d bytes are held for nobody, up to %d", s.hub.Bytes(), topic.next)
+		t.Errorf("%d bytes are held without subscribers, up to %d", s.hub.Bytes(), topic.next)
 	}
 }

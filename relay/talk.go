@@ -10,93 +10,92 @@ import (
 )
 
 const (
-	// talkLines and talkBytes bound what a node passes on at a time of what is said live in
-	// a room.
-	talkLines = 32
-	talkBytes = 8 << 10
-	// lineOverhead is what a line takes beside its texts.
-	lineOverhead = 16
-	// talkForget is how long a node is remembered in whose lines there was nothing new. No
-	// link brings anything that is as late.
-	talkForget = 30 * time.Second
+	// maxBatchMessages and maxBatchBytes limit a room's ephemeral messages per flush.
+	maxBatchMessages = 32
+	maxBatchBytes    = 8 << 10
+	// liveOverhead is a message's size in bytes, apart from its user and content.
+	liveOverhead = 16
+	// liveSourceTTL is how long an inactive source node is remembered. No link delivers a duplicate
+	// that late.
+	liveSourceTTL = 30 * time.Second
 )
 
-// A talk is what was said live in a room since this node told others last, as much of it as
-// has a place. It is a value, as a crowd is.
+// A liveBatch holds a room's ephemeral messages since the last flush, or a sample if there are too
+// many. Like presenceState, it has no clock or goroutine.
 //
-// Each node counts the lines that are said there. A number that was heard is not heard again,
-// whoever tells it, and what the numbers say beyond the lines that came was left out or
-// lost.
-type talk struct {
-	self  string
-	lots  func(round uint64, user string) uint64
-	round uint64 // rises when others were told
-	said  uint64 // lines of all nodes so far
-	told  uint64 // those of them when others were told last
-	fresh bool   // there is something of which others are to be told
-	lines []line // in the order of their coming
-	bytes int
-	nodes map[string]*talker
+// Each node numbers the messages of its clients. Receivers ignore numbers that they have seen,
+// whichever node relays them. Numbers without a message were sampled out or lost.
+type liveBatch struct {
+	self         string
+	tieBreaker   func(round uint64, user string) uint64
+	round        uint64        // incremented by each flush with new messages
+	total        uint64        // text messages of all nodes so far
+	flushedTotal uint64        // total at the last flush
+	dirty        bool          // changed since the last flush
+	messages     []liveMessage // in arrival order
+	bytes        int
+	nodes        map[string]*liveSource
 }
 
-type line struct {
+type liveMessage struct {
 	*wire.Line
-	by   *talker
-	rank int // the lines of the same user and node before it
-	lot  uint64
+	source   *liveSource
+	rank     int // earlier messages of the same user and node
+	tieBreak uint64
 }
 
-// talker is a node whose users say something.
-type talker struct {
-	began       int64  // which count
-	after, upto uint64 // the numbers of which others are to be told
-	receipts    uint64 // how many of these lines say nothing but who has read what
-	from        string // who told
-	down        bool   // it was the parent
-	heard       time.Time
-	lines       int // those of talk.lines that say something
+// A liveSource is a node whose clients send ephemeral messages.
+type liveSource struct {
+	began       int64  // start time of its numbering, Unix ms
+	after, upto uint64 // the range of numbers to forward
+	receipts    uint64 // messages in that range that are only read receipts
+	from        string // the node that relayed them
+	fromParent  bool
+	receivedAt  time.Time
+	texts       int // its messages in the batch that have text
 }
 
-// say takes what an own user says, and returns how many lines lose their place, with at
-// most max bytes for all. If it is the first of a count, that one began at began, Unix ms.
-func (t *talk) say(is *wire.Line, now time.Time, began int64, max int) (lost int) {
+// addLocal adds a local user's message, and returns how many messages were dropped to keep the
+// batch within max bytes. If the message starts a new numbering, began is its start time in Unix
+// ms.
+func (t *liveBatch) addLocal(is *wire.Line, now time.Time, began int64, max int) (lost int) {
 	by := t.nodes[t.self]
 	if by == nil {
-		by = t.talker(t.self, began, 0)
+		by = t.newSource(t.self, began, 0)
 	}
-	t.fresh = true
+	t.dirty = true
 	by.upto++
-	by.from, by.heard = t.self, now
+	by.from, by.receivedAt = t.self, now
 	if is.Content == "" {
 		by.receipts++
 	} else {
-		t.said++
+		t.total++
 	}
 	is.TsMs = now.UnixMilli()
 	return t.put(by, is, max)
 }
 
-// hear takes what a node tells, the parent if down. It returns how many lines lose their
-// place, and whether the node is one too many.
-func (t *talk) hear(from string, down bool, is *wire.Talk, now time.Time, max int) (lost int, full bool) {
+// merge adds messages received from a node. It returns how many messages were dropped, and whether
+// the source was rejected at maxSignalNodes.
+func (t *liveBatch) merge(from string, fromParent bool, is *wire.Talk, now time.Time, max int) (lost int, full bool) {
 	by := t.nodes[is.Node]
 	switch {
 	case is.Node == t.self:
 		return 0, false
-	case by == nil && len(t.nodes) >= crowdNodes:
+	case by == nil && len(t.nodes) >= maxSignalNodes:
 		return 0, true
 	case by == nil || is.BeganMs > by.began:
-		by = t.talker(is.Node, is.BeganMs, is.After)
+		by = t.newSource(is.Node, is.BeganMs, is.After)
 	case is.BeganMs < by.began || is.Upto <= by.upto:
 		return 0, false
 	}
-	t.fresh = true
+	t.dirty = true
 	known := is.After < by.upto
-	receipts := min(is.Receipts, is.Upto-by.upto) // which of them are new nobody knows
+	receipts := min(is.Receipts, is.Upto-by.upto) // an estimate if the ranges overlap
 	by.receipts += receipts
-	t.said += is.Upto - by.upto - receipts
-	by.upto, by.from, by.down, by.heard = is.Upto, from, down, now
-	if known { // which of the lines are new nobody knows
+	t.total += is.Upto - by.upto - receipts
+	by.upto, by.from, by.fromParent, by.receivedAt = is.Upto, from, fromParent, now
+	if known { // the ranges overlap, so new messages cannot be told from duplicates
 		return 0, false
 	}
 	for _, l := range is.Lines {
@@ -105,71 +104,71 @@ func (t *talk) hear(from string, down bool, is *wire.Talk, now time.Time, max in
 	return lost, false
 }
 
-func (t *talk) talker(node string, began int64, after uint64) *talker {
+func (t *liveBatch) newSource(node string, began int64, after uint64) *liveSource {
 	if t.nodes == nil {
-		t.nodes = map[string]*talker{}
+		t.nodes = map[string]*liveSource{}
 	}
-	t.nodes[node] = &talker{began: began, after: after, upto: after}
+	t.nodes[node] = &liveSource{began: began, after: after, upto: after}
 	return t.nodes[node]
 }
 
-// put gives a line a place, and takes those away that are too many for it.
-func (t *talk) put(by *talker, is *wire.Line, max int) (lost int) {
-	l := line{Line: is, by: by, lot: t.lots(t.round, is.User)}
-	for _, o := range t.lines {
-		if o.by == by && o.User == is.User && o.says() == l.says() {
+// put appends a message, then drops messages until the batch is within its limits.
+func (t *liveBatch) put(by *liveSource, is *wire.Line, max int) (lost int) {
+	l := liveMessage{Line: is, source: by, tieBreak: t.tieBreaker(t.round, is.User)}
+	for _, o := range t.messages {
+		if o.source == by && o.User == is.User && o.textCount() == l.textCount() {
 			l.rank++
 		}
 	}
-	t.lines = append(t.lines, l)
-	by.lines += l.says()
+	t.messages = append(t.messages, l)
+	by.texts += l.textCount()
 	t.bytes += l.size()
-	for len(t.lines) > talkLines || t.bytes > max {
+	for len(t.messages) > maxBatchMessages || t.bytes > max {
 		last := 0
-		for i := range t.lines {
-			if t.lines[i].yields(t.lines[last]) {
+		for i := range t.messages {
+			if t.messages[i].dropsBefore(t.messages[last]) {
 				last = i
 			}
 		}
-		t.bytes -= t.lines[last].size()
-		t.lines[last].by.lines -= t.lines[last].says()
-		t.lines = slices.Delete(t.lines, last, last+1)
+		t.bytes -= t.messages[last].size()
+		t.messages[last].source.texts -= t.messages[last].textCount()
+		t.messages = slices.Delete(t.messages, last, last+1)
 		lost++
 	}
 	return lost
 }
 
-// says returns 1 for a line with a text, 0 for one that only tells who has read what.
-func (l line) says() int { return min(1, len(l.Content)) }
+// textCount returns 1 for a message with text, and 0 for a bare read receipt.
+func (l liveMessage) textCount() int { return min(1, len(l.Content)) }
 
-// yields reports whether l loses its place before o does: it says nothing, or is of the node that
-// has more, of one's lines the later, of the lines of two users the one whose lot says so. Lots are drawn
-// anew when others were told.
-func (l line) yields(o line) bool {
+// dropsBefore reports whether l is dropped before o. Read receipts go first, then messages of the
+// node that has more, then a user's later messages. A random value per user and flush breaks ties.
+func (l liveMessage) dropsBefore(o liveMessage) bool {
 	switch {
-	case l.says() != o.says():
-		return l.says() < o.says()
-	case l.by.lines != o.by.lines:
-		return l.by.lines > o.by.lines
+	case l.textCount() != o.textCount():
+		return l.textCount() < o.textCount()
+	case l.source.texts != o.source.texts:
+		return l.source.texts > o.source.texts
 	case l.rank != o.rank:
 		return l.rank > o.rank
 	}
-	return l.lot > o.lot
+	return l.tieBreak > o.tieBreak
 }
 
-func (l line) size() int { return len(l.User) + len(l.Content) + lineOverhead }
+func (l liveMessage) size() int { return len(l.User) + len(l.Content) + liveOverhead }
 
-// tell returns what a peer is to be told. A parent (up) gets only what did not come from one.
-// First come those that have lines: the count of the others is in what they say next.
-func (t *talk) tell(peer string, up bool) []*wire.Talk {
+// forPeer returns the messages to forward to peer. A parent (up) gets none that came from a parent.
+// Sources with messages come first, because a truncated source's count is implied by its next
+// range.
+func (t *liveBatch) forPeer(peer string, up bool) []*wire.Talk {
 	var silent, talks []*wire.Talk
 	for node, by := range t.nodes {
-		if by.after == by.upto || by.from == peer || node == peer || up && by.down {
+		if by.after == by.upto || by.from == peer || node == peer || up && by.fromParent {
 			continue
 		}
 		is := &wire.Talk{Node: node, BeganMs: by.began, After: by.after, Upto: by.upto, Receipts: by.receipts}
-		for _, l := range t.lines {
-			if l.by == by {
+		for _, l := range t.messages {
+			if l.source == by {
 				is.Lines = append(is.Lines, l.Line)
 			}
 		}
@@ -180,34 +179,34 @@ func (t *talk) tell(peer string, up bool) []*wire.Talk {
 		}
 	}
 	talks = append(talks, silent...)
-	return talks[:min(len(talks), aggregateShares)]
+	return talks[:min(len(talks), maxAggregateShares)]
 }
 
-// live returns the lines that clients are told.
-func (t *talk) live() []*wire.Line {
-	lines := make([]*wire.Line, len(t.lines))
-	for i, l := range t.lines {
+// live returns the messages for local clients.
+func (t *liveBatch) live() []*wire.Line {
+	lines := make([]*wire.Line, len(t.messages))
+	for i, l := range t.messages {
 		lines[i] = l.Line
 	}
 	return lines
 }
 
-// over begins anew when others were told.
-func (t *talk) over(now time.Time) {
-	if t.fresh {
-		t.fresh = false
+// reset starts a new batch after a flush.
+func (t *liveBatch) reset(now time.Time) {
+	if t.dirty {
+		t.dirty = false
 		t.round++
-		t.told = t.said
-		t.lines, t.bytes = nil, 0
+		t.flushedTotal = t.total
+		t.messages, t.bytes = nil, 0
 		for _, by := range t.nodes {
-			by.after, by.lines, by.receipts = by.upto, 0, 0
+			by.after, by.texts, by.receipts = by.upto, 0, 0
 		}
 	}
-	maps.DeleteFunc(t.nodes, func(_ string, by *talker) bool { return now.Sub(by.heard) >= talkForget })
+	maps.DeleteFunc(t.nodes, func(_ string, by *liveSource) bool { return now.Sub(by.receivedAt) >= liveSourceTTL })
 }
 
-// drawLots returns how users draw lots: so that nobody knows before, and each once in a round.
-func drawLots() func(round uint64, user string) uint64 {
+// newTieBreaker returns a function that gives each user one unpredictable value per round.
+func newTieBreaker() func(round uint64, user string) uint64 {
 	type draw struct {
 		round uint64
 		user  string

@@ -13,7 +13,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// countingStream is of a client that takes everything at once, and counts it.
+// countingStream is a client stream that never blocks and counts its writes.
 type countingStream struct {
 	stopped chan struct{}
 	frames  *atomic.Int64
@@ -27,18 +27,18 @@ func (s countingStream) Read([]byte) (int, error) {
 func (s countingStream) SetReadDeadline(time.Time) error  { return nil }
 func (s countingStream) SetWriteDeadline(time.Time) error { return nil }
 
-// listening has so many sessions listen to a room, and returns how many frames they got.
-func listening(x *Signals, about Subject, size int) *atomic.Int64 {
+// addListeners adds size listening sessions, and returns the counter of their frames.
+func addListeners(x *Signals, about Subject, size int) *atomic.Int64 {
 	frames := new(atomic.Int64)
 	for k := range size {
 		s := NewSession(SessionConfig{Peer: Peer{App: about.App, User: fmt.Sprint(k)}, Replies: countingStream{frames: frames}, Signals: x})
 		s.ctx, s.end = context.WithCancelCause(context.Background())
-		x.listen(about, ear{s, 1})
+		x.listen(about, listenerKey{s, 1})
 	}
 	return frames
 }
 
-// recordingStream is of a client that takes everything at once, and keeps it.
+// recordingStream is a client stream that never blocks and records its data.
 type recordingStream struct {
 	countingStream
 	mu  sync.Mutex
@@ -51,7 +51,7 @@ func (s *recordingStream) Write(p []byte) (int, error) {
 	return s.all.Write(p)
 }
 
-// signals are those that it has got.
+// signals returns the Signals frames received so far.
 func (s *recordingStream) signals(t *testing.T) (all []*wire.Signals) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -68,33 +68,33 @@ func (s *recordingStream) signals(t *testing.T) (all []*wire.Signals) {
 	}
 }
 
-// soon fails the test if do takes long.
-func soon(t *testing.T, what string, do func()) {
+// mustFinish fails the test if do takes long.
+func mustFinish(t *testing.T, what string, do func()) {
 	t.Helper()
 	done := make(chan struct{})
 	go func() { defer close(done); do() }()
 	select {
 	case <-done:
 	case <-time.After(10 * time.Second):
-		t.Fatalf("%s waits for one who is told", what)
+		t.Fatalf("%s is blocked by a listener", what)
 	}
 }
 
-// recording returns the streams of so many who listen.
-func recording(t *testing.T, x *Signals, about Subject, n int) (streams []*recordingStream, ears []ear) {
+// addRecorders adds n listeners and returns their streams and keys.
+func addRecorders(t *testing.T, x *Signals, about Subject, n int) (streams []*recordingStream, keys []listenerKey) {
 	for k := range n {
 		to := new(recordingStream)
 		s := NewSession(SessionConfig{Peer: Peer{App: "demo", User: fmt.Sprint(k)}, Replies: to, Signals: x})
 		s.ctx, s.end = context.WithCancelCause(t.Context())
-		streams, ears = append(streams, to), append(ears, ear{s, 1})
-		x.listen(about, ears[k])
+		streams, keys = append(streams, to), append(keys, listenerKey{s, 1})
+		x.listen(about, keys[k])
 	}
-	return streams, ears
+	return streams, keys
 }
 
-// While the listeners of a room are told, and one of them holds that up, nobody else waits.
-// Afterwards all are told the newest, in order, and who has left nothing more.
-func TestNobodyWaitsForListeners(t *testing.T) {
+// A listener that stalls a broadcast blocks no link or session. Afterwards all listeners get the
+// newest state in order, and a removed one gets nothing more.
+func TestBroadcastDoesNotBlockCallers(t *testing.T) {
 	x := NewSignals(SignalsConfig{Self: "fra", Parent: func(about Subject) string {
 		if about.Room == "r" {
 			return "iad"
@@ -103,10 +103,10 @@ func TestNobodyWaitsForListeners(t *testing.T) {
 	}, Send: func(string, *wire.Frame, int) bool { return true }})
 	go x.Run(t.Context())
 	about := Subject{App: "demo", Room: "r"}
-	streams, ears := recording(t, x, about, 3*tellPart)
+	streams, keys := addRecorders(t, x, about, 3*broadcastBatchSize)
 	all := func(what string, ok func(*wire.Signals) bool) {
 		t.Helper()
-		soon(t, what, func() {
+		mustFinish(t, what, func() {
 			for k := 0; k < len(streams); time.Sleep(time.Millisecond) {
 				for k < len(streams) {
 					is := streams[k].signals(t)
@@ -120,28 +120,28 @@ func TestNobodyWaitsForListeners(t *testing.T) {
 	}
 	all("the first of all", func(is *wire.Signals) bool { return int(is.Sessions) == len(streams) })
 	x.mu.Lock()
-	held := x.all[about].listeners[ears[0]]
+	held := x.all[about].listeners[keys[0]]
 	x.mu.Unlock()
-	held.mu.Lock() // as if it was told for ever
+	held.mu.Lock() // stalls its delivery
 	x.typing(about, "bob", true)
-	var first *telling
-	soon(t, "the telling", func() {
-		for ; first == nil; first = x.under(about) {
+	var first *broadcast
+	mustFinish(t, "the broadcast", func() {
+		for ; first == nil; first = x.currentBroadcast(about) {
 			time.Sleep(time.Millisecond)
 		}
 	})
-	soon(t, "a link", func() {
+	mustFinish(t, "a link", func() {
 		x.HearParent("iad", &wire.Aggregate{App: "demo", Room: "r", Shares: []*wire.Share{{Node: "iad", Stamp: 1, Typing: []string{"carol"}, Typers: 1}}})
 	})
-	soon(t, "a session", func() {
+	mustFinish(t, "a session", func() {
 		x.typing(about, "dave", true)
 		x.live(about, &wire.Line{User: "dave", Content: "hi"})
-		x.unlisten(about, ears[1])
-		x.listen(Subject{App: "demo", Room: "other"}, ear{NewSession(SessionConfig{Replies: new(recordingStream)}), 1})
+		x.unlisten(about, keys[1])
+		x.listen(Subject{App: "demo", Room: "other"}, listenerKey{NewSession(SessionConfig{Replies: new(recordingStream)}), 1})
 	})
-	time.Sleep(2 * wire.AggregateEvery) // as long as it takes, its turn has come
-	if x.under(about) != first {
-		t.Error("there is another telling before the one is over")
+	time.Sleep(2 * wire.AggregateEvery) // the next flush is now overdue
+	if x.currentBroadcast(about) != first {
+		t.Error("a second broadcast started during the first")
 	}
 	held.mu.Unlock()
 	left, before := streams[1], len(streams[1].signals(t))
@@ -157,65 +157,65 @@ func TestNobodyWaitsForListeners(t *testing.T) {
 			said += len(is.Live)
 		}
 		if said != 1 {
-			t.Errorf("%d lines were heard", said)
+			t.Errorf("got %d messages, want 1", said)
 		}
 	}
 	if got := len(left.signals(t)); got != before {
-		t.Errorf("who left is told %d more", got-before)
+		t.Errorf("a removed listener got %d more frames", got-before)
 	}
 }
 
-// under is the telling of a subject that is under way.
-func (x *Signals) under(about Subject) *telling {
+// currentBroadcast returns the subject's broadcast in progress, or nil.
+func (x *Signals) currentBroadcast(about Subject) *broadcast {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return x.all[about].telling
+	return x.all[about].broadcast
 }
 
-// While some leave and others come, all who were there and stay are told what was said live,
-// once, and nobody who came later. It has its places until then.
-func TestListenersChangeWhileTheyAreTold(t *testing.T) {
+// While listeners come and go, those who stay get an ephemeral message once, and newcomers do not.
+// The message counts against the byte budget until the broadcast ends.
+func TestListenersChangeDuringBroadcast(t *testing.T) {
 	x := NewSignals(SignalsConfig{Self: "fra", Parent: func(Subject) string { return "" }})
-	x.tellers.most = 0 // the test does the work
+	x.broadcasters.maxWorkers = 0 // the test does the work
 	about := Subject{App: "demo", Room: "r"}
 	var streams []*recordingStream
-	var ears []ear
+	var keys []listenerKey
 	come := func(n int) {
 		for range n {
 			to := new(recordingStream)
-			streams, ears = append(streams, to), append(ears, ear{NewSession(SessionConfig{Replies: to}), 1})
-			x.listen(about, ears[len(ears)-1])
+			streams, keys = append(streams, to), append(keys, listenerKey{NewSession(SessionConfig{Replies: to}), 1})
+			x.listen(about, keys[len(keys)-1])
 		}
 	}
-	const there = 3*tellPart + 5
+	const there = 3*broadcastBatchSize + 5
 	come(there)
 	x.live(about, &wire.Line{User: "bob", Content: "hi"})
 	x.flushDue(time.Now())
-	tell := func(n *telling, part []*listener) {
+	notify := func(n *broadcast, part []*listener) {
 		if n == nil {
-			t.Fatal("there is nothing to tell")
+			t.Fatal("no broadcast is queued")
 		}
 		var got outcome
 		for _, l := range part {
-			l.tell(n, nil, &got)
+			l.deliver(n, nil, &got)
 		}
-		x.toldPart(n, got)
+		x.finishBatch(n, got)
 	}
-	x.tellers.busy++
-	tell(x.takePart(nil))
+	x.broadcasters.busy++
+	notify(x.takeBatch(nil))
 	come(4)
 	for _, k := range []int{0, 1, 40, there - 1, there, there + 1} {
-		x.unlisten(about, ears[k])
+		x.unlisten(about, keys[k])
 	}
-	if x.talking.held == 0 {
-		t.Error("what is being told has no place")
+	if x.liveBytes.held == 0 {
+		t.Error("the broadcast holds no bytes of the budget")
 	}
 	x.work()
-	if x.talking.held != 0 || x.under(about) != nil {
-		t.Errorf("%d bytes are left", x.talking.held)
+	if x.liveBytes.held != 0 || x.currentBroadcast(about) != nil {
+		t.Errorf("%d bytes are left", x.liveBytes.held)
 	}
 	for k, to := range streams {
-		_ = ears[k].session.replies.Flush(t.Context())
+		_ = keys[k].session.replies.Flush(t.Context())
 		said := 0
 		for _, is := range to.signals(t) {
 			said += len(is.Live)
@@ -225,20 +225,20 @@ func TestListenersChangeWhileTheyAreTold(t *testing.T) {
 			want = 0
 		}
 		if said != want {
-			t.Errorf("listener %d hears %d lines, not %d", k, said, want)
+			t.Errorf("listener %d got %d lines, not %d", k, said, want)
 		}
 	}
 }
 
-// Who has left is told nothing more, also if it leaves while all are told.
-func TestNothingIsToldAfterUnlisten(t *testing.T) {
-	l := &listener{to: ear{NewSession(SessionConfig{Replies: new(recordingStream)}), 1}}
-	n := &telling{number: 1, edition: 1}
+// A listener that has left gets nothing more, even from a broadcast in progress.
+func TestNoDeliveryAfterUnlisten(t *testing.T) {
+	l := &listener{to: listenerKey{NewSession(SessionConfig{Replies: new(recordingStream)}), 1}}
+	n := &broadcast{number: 1, edition: 1}
 	var got outcome
-	l.tell(n, nil, &got)
+	l.deliver(n, nil, &got)
 	l.leave()
 	n.number, n.edition = 2, 2
-	if l.tell(n, nil, &got); got.signals != 1 {
-		t.Errorf("%d are told", got.signals)
+	if l.deliver(n, nil, &got); got.signals != 1 {
+		t.Errorf("%d deliveries, want 1", got.signals)
 	}
 }

@@ -11,46 +11,45 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A topic is the tail of one room's events on this node.
+// A topic holds the tail of one room's events on this node.
 //
-// The tail is a list of blocks that follow each other. It is trimmed from the front and
-// appended to at the end. What is older is read through the feed, see pages. Cursors that
-// have read all wait in the topic: the next event hands the whole list to the hub's pump,
-// at a cost that does not depend on its length.
+// The tail is a list of consecutive blocks, appended at the end and trimmed from the front. Older
+// events are read through the feed: see pages. Cursors that are up to date wait in the topic, and
+// the next event hands the whole list to the pump in constant time.
 type topic struct {
 	id   room.ID
 	hub  *Hub
 	stop context.CancelFunc // ends the feed; guarded by hub.mu
 
-	mu     sync.Mutex
-	blocks []*block
-	next   uint64 // the seq that comes next; 0 = it is not known where the tail starts
-	bytes  int
-	epoch  uint64 // of the room that the tail is of; 0 = not known
-	born   uint64 // the epoch of a room whose first event comes now
-	open   bool   // everyone of the app may read it, as far as is known
-	life   uint64 // counts the changes of a known epoch, and how often follows were ended
-	gone   bool   // given back by its last follower: takes nothing any more
-	// recalled is the newest event that has had texts go, which the tail before it still has; 0 = none.
-	recalled uint64
+	mu           sync.Mutex
+	blocks       []*block
+	next         uint64 // the next expected seq; 0 if the tail's start is unknown
+	bytes        int
+	epoch        uint64 // the room's epoch; 0 if unknown
+	initialEpoch uint64 // the epoch to assume if the room's first event arrives
+	open         bool   // known to be readable by every user of the app
+	generation   uint64 // incremented by a new epoch and by end; invalidates cursors
+	gone         bool   // released by its last subscriber; accepts no events
+	// redactedAt is the seq of the newest event that deleted text, or 0. The tail before it still
+	// holds that text.
+	redactedAt uint64
 
 	waiting []*cursor
-	spare   []*cursor // an empty list, used again
-	readers []*Reader // that wait
+	spare   []*cursor // an empty list, for reuse
+	readers []*Reader // waiting Readers
 	older   pages
-	heads   heads
+	heads   headLookups
 
 	turn turn // guarded by the pump's lock
 
 	// Guarded by hub.mu.
 	refs    int
-	clients int // of them
+	clients int // the part of refs that clients hold
 	duty    Duty
 }
 
-// append adds the event with the number seq. One that the tail has already is
-// dropped; one beyond the next number starts the tail anew, and followers read
-// what is between as history. It reports whether the event was news.
+// append adds an event and reports whether it was new. After a gap the tail restarts at seq, and
+// subscribers read the gap from history.
 func (t *topic) append(seq uint64, event []byte) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -58,15 +57,15 @@ func (t *topic) append(seq uint64, event []byte) bool {
 		return false
 	}
 	if t.epoch == 0 {
-		t.epoch = t.born
+		t.epoch = t.initialEpoch
 	}
 	if seq > t.next {
 		t.restart(seq)
 	}
 	t.add(event)
 	switch wire.EventKind(event) {
-	case wire.Kind_KIND_RECALL, wire.Kind_KIND_EXPIRE, wire.Kind_KIND_NEWS, wire.Kind_KIND_MARK: // an inbox forgets what it knew before
-		t.recalled = seq
+	case wire.Kind_KIND_RECALL, wire.Kind_KIND_EXPIRE, wire.Kind_KIND_NEWS, wire.Kind_KIND_MARK: // inbox updates supersede earlier ones
+		t.redactedAt = seq
 		t.older.forget()
 	}
 	t.hub.stats.lag.Add(max(0, time.Since(time.UnixMilli(wire.EventTime(event)))))
@@ -78,10 +77,10 @@ func (t *topic) append(seq uint64, event []byte) bool {
 	return true
 }
 
-// tailBlocks is how many blocks a full tail has at least: it is trimmed by whole ones.
+// tailBlocks is the minimum number of blocks in a full tail, which is trimmed by whole blocks.
 const tailBlocks = 4
 
-// add puts an event at the end; t is locked.
+// add puts an event at the end. t.mu must be held.
 func (t *topic) add(event []byte) {
 	var last *block
 	if len(t.blocks) > 0 {
@@ -103,32 +102,31 @@ func (t *topic) add(event []byte) {
 	t.account(last.bytes() - before)
 }
 
-// account notes n more bytes; t is locked.
+// account adds n to the topic's and the hub's byte counts. t.mu must be held.
 func (t *topic) account(n int) {
 	t.bytes += n
 	t.hub.bytes.Add(int64(n))
 }
 
-// restart has the tail begin at a seq; t is locked.
+// restart empties the tail and starts it at seq. t.mu must be held.
 func (t *topic) restart(seq uint64) {
 	t.account(-t.bytes)
-	t.blocks, t.next, t.recalled = nil, seq, 0
+	t.blocks, t.next, t.redactedAt = nil, seq, 0
 }
 
-// begin says that every event after head will be appended. If that is news,
-// the tail starts anew there, and who waits reads what is between as history. With
-// a later epoch it starts anew in any case: what the tail has may be no more, and
-// who reads it must follow again.
+// begin implements Hub.Begin. If head is beyond the tail, the tail restarts there and waiting
+// cursors read the gap from history. A newer epoch always restarts the tail and ends the
+// subscriptions, because the room may have lost the cached events.
 func (t *topic) begin(head, epoch uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	renewed := t.epoch != 0 && epoch > t.epoch
-	t.born = epoch
-	if head > 0 || renewed { // a room that does not exist may be made elsewhere
+	t.initialEpoch = epoch
+	if head > 0 || renewed { // a room that does not exist yet may be created in another group
 		t.epoch = max(t.epoch, epoch)
 	}
 	if renewed {
-		t.life++
+		t.generation++
 		t.older.forget()
 	}
 	if t.gone || !renewed && head < t.next {
@@ -138,52 +136,52 @@ func (t *topic) begin(head, epoch uint64) {
 	t.changed()
 }
 
-// meet compares the epoch of a room as it was just read with that of the topic,
-// and returns the life for which a reader of the topic reads. It reports false if
-// one of the two has yet to hear of the other's epoch. known: the room exists, or who follows
-// has something of it, and must be told if it comes back in another epoch, as from a backup.
-func (t *topic) meet(known bool, epoch uint64) (life uint64, current bool) {
+// checkEpoch returns the topic's generation, and whether a freshly read epoch agrees with the
+// topic's. A topic without an epoch adopts it if known is set. known means that the room exists, or
+// that the subscriber has events of it and must learn if it returns in another epoch, as after a
+// restore.
+func (t *topic) checkEpoch(known bool, epoch uint64) (generation uint64, current bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.epoch == 0 && known {
 		t.epoch = epoch
 	}
-	return t.life, t.epoch == 0 || epoch == t.epoch
+	return t.generation, t.epoch == 0 || epoch == t.epoch
 }
 
-// position returns that of a follow which begins now.
-func (t *topic) position(after, life uint64) position {
+// position returns the position for a subscription that starts now.
+func (t *topic) position(after, generation uint64) position {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return position{after: after, life: life, floor: t.recalled}
+	return position{after: after, generation: generation, floor: t.redactedAt}
 }
 
-// end ends all follows, and forgets what was read.
+// end ends all subscriptions and discards the tail and the cached history.
 func (t *topic) end() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.life++
+	t.generation++
 	t.older.forget()
 	t.restart(0)
 	t.changed()
 }
 
-// outlived says that what was read in a life may not be what the room holds.
-func (t *topic) outlived(life uint64) error {
+// checkGeneration returns epoch_changed if events read in this generation may no longer be valid.
+func (t *topic) checkGeneration(generation uint64) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.ended(life)
+	return t.checkGenerationLocked(generation)
 }
 
-// ended is outlived; t is locked.
-func (t *topic) ended(life uint64) error {
-	if life == t.life {
+// checkGenerationLocked is checkGeneration with t.mu held.
+func (t *topic) checkGenerationLocked(generation uint64) error {
+	if generation == t.generation {
 		return nil
 	}
 	return wire.Errorf(wire.CodeEpochChanged, "subscribe to room %q again: it was recovered with data loss, or has moved", t.id.Room)
 }
 
-// changed wakes all who wait; t is locked.
+// changed wakes all waiting cursors and readers. t.mu must be held.
 func (t *topic) changed() {
 	if len(t.waiting) > 0 {
 		t.hub.pump.wake(t, t.waiting)
@@ -206,8 +204,8 @@ func (t *topic) reuse(woken []*cursor) {
 	}
 }
 
-// trim drops the oldest blocks until the tail has at most so many bytes, or just as many
-// blocks; t is locked.
+// trim drops the oldest blocks until the tail is down to the given bytes or the given number of
+// blocks. t.mu must be held.
 func (t *topic) trim(bytes, blocks int) {
 	n, size := 0, t.bytes
 	for ; size > bytes && len(t.blocks)-n > blocks; n++ {
@@ -219,7 +217,7 @@ func (t *topic) trim(bytes, blocks int) {
 	}
 }
 
-// halve makes the tail half as large, for the sake of the node.
+// halve drops the older half of the tail to relieve the node's memory.
 func (t *topic) halve() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -227,20 +225,20 @@ func (t *topic) halve() {
 	t.trim(t.bytes/2, 0)
 }
 
-// last returns the seq up to which the topic needs nothing more; known is
-// false if it has no beginning yet.
+// last returns the seq after which the feed must resume. known is false if the tail has not
+// started.
 func (t *topic) last() (seq uint64, known bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return max(t.next, 1) - 1, t.next > 0
 }
 
-// reached reports whether a position, which may be any number, is where the tail ends or
-// beyond; t is locked.
+// reached reports whether after, which may be any number, is at or beyond the end of the tail. t.mu
+// must be held.
 func (t *topic) reached(after uint64) bool { return t.next > 0 && after >= t.next-1 }
 
-// find returns the block with the event after a position. If there is none, reached says
-// that there is none yet; else ask the feed. t is locked.
+// find returns the block with the event after a position. Without a block, reached means that the
+// event does not exist yet; otherwise the feed has it. t.mu must be held.
 func (t *topic) find(after uint64) (b *block, reached bool) {
 	if t.reached(after) {
 		return nil, true
@@ -253,11 +251,11 @@ func (t *topic) find(after uint64) (b *block, reached bool) {
 	return nil, false
 }
 
-// take moves a position on by events, as many as fit into max bytes and at least one. All
-// says that there are no more; older that the tail does not reach back so far, and the
-// position is where it was. t is locked.
+// take returns the next events, at most max bytes but at least one, and advances p. all means that
+// p is now up to date. older means that the events must be read from history, and p is unchanged.
+// t.mu must be held.
 func (t *topic) take(p *position, max int) (got chunk, all, older bool, err error) {
-	if err := t.ended(p.life); err != nil {
+	if err := t.checkGenerationLocked(p.generation); err != nil {
 		return chunk{}, false, false, err
 	}
 	b, reached := t.find(p.after)
@@ -273,8 +271,8 @@ func (t *topic) take(p *position, max int) (got chunk, all, older bool, err erro
 	return got, t.reached(p.after), false, nil
 }
 
-// read is take for a cursor. If it then has all that there are, it waits: its next wake may
-// come at any time.
+// read calls take for a cursor. A cursor that is then up to date waits in the topic, and may be
+// woken at any time.
 func (t *topic) read(c *cursor, max int) (got chunk, waits, older bool, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -285,7 +283,7 @@ func (t *topic) read(c *cursor, max int) (got chunk, waits, older bool, err erro
 	return got, waits, older, err
 }
 
-// await has c wait if it has all that there are, as far as is known.
+// await adds c to the waiting list if c is up to date, and reports whether it is.
 func (t *topic) await(c *cursor) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -296,25 +294,25 @@ func (t *topic) await(c *cursor) bool {
 	return true
 }
 
-// drained reports whether a position has all that there are, as far as is known; t is locked.
+// drained reports whether the topic knows of no event after p. t.mu must be held.
 func (t *topic) drained(p position) bool {
-	return p.life == t.life && (t.next == 0 || t.reached(p.after))
+	return p.generation == t.generation && (t.next == 0 || t.reached(p.after))
 }
 
-// wait has c wait, unless it was forgotten; t is locked.
+// wait adds c to the waiting list, unless forget was called for it. t.mu must be held.
 func (t *topic) wait(c *cursor) {
 	if !c.gone {
 		t.waiting = append(t.waiting, c)
 	}
 }
 
-// lags reports whether a position is before what the topic knows to exist.
+// lags reports whether the topic knows of an event after the position.
 func (t *topic) lags(after uint64) bool {
 	last, _ := t.last()
 	return after < last
 }
 
-// forget has c wait neither now nor later.
+// forget removes c from the waiting list permanently.
 func (t *topic) forget(c *cursor) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -326,9 +324,9 @@ func (t *topic) forget(c *cursor) {
 	}
 }
 
-// following checks that events are what comes after a position. A feed that
-// lags behind the topic is to be asked again; one that skips is a fault.
-func following(t *topic, after uint64, events [][]byte) error {
+// checkContiguous verifies that events directly follow the position. The error is retryable if the
+// feed lags behind the topic, and internal if the feed skips a seq.
+func checkContiguous(t *topic, after uint64, events [][]byte) error {
 	if len(events) == 0 && t.lags(after) {
 		return wire.Errorf(wire.CodeUnavailable, "the events of room %q after seq %d are not available yet", t.id.Room, after)
 	}

@@ -26,7 +26,7 @@ func newTopic(cfg HubConfig) *topic {
 
 // at reads what the tail has after a position; ok is false if that is history.
 func (t *topic) at(after uint64, max int) (events [][]byte, ok bool) {
-	c := &cursor{topic: t, position: position{after: after, life: t.life}}
+	c := &cursor{topic: t, position: position{after: after, generation: t.generation}}
 	for {
 		got, waits, older, _ := t.read(c, max)
 		if events = append(events, wire.SplitRun(got.run)...); c.after != after+uint64(len(events)) || len(wire.SplitRun(got.run)) != got.events {
@@ -148,15 +148,15 @@ func TestTailsOfANodeAreBounded(t *testing.T) {
 	}
 }
 
-// A feed that lags behind what the topic knows is asked again, so that a quiet
-// room's last events are not kept back until somebody speaks.
-func TestFeedThatLagsIsAskedAgain(t *testing.T) {
+// A feed that lags behind the topic is retried, so that a quiet room's last events do not wait for
+// the next message.
+func TestLaggingFeedIsRetried(t *testing.T) {
 	topic := newTopic(HubConfig{})
 	topic.begin(100, 0)
-	if err := following(topic, 98, nil); !wire.AsError(err).Retryable {
+	if err := checkContiguous(topic, 98, nil); !wire.AsError(err).Retryable {
 		t.Errorf("nothing after 98 of 100: %v, want to try again", err)
 	}
-	if err := following(topic, 100, nil); err != nil {
+	if err := checkContiguous(topic, 100, nil); err != nil {
 		t.Errorf("nothing after 100 of 100: %v", err)
 	}
 }
@@ -167,60 +167,60 @@ func TestTopicOfAnotherEpoch(t *testing.T) {
 	for s := uint64(1); s <= 5; s++ {
 		topic.append(s, event(s, 1))
 	}
-	life, current := topic.meet(true, 1)
-	if _, ok := topic.at(2, 1<<20); !ok || !current || topic.outlived(life) != nil {
+	generation, current := topic.checkEpoch(true, 1)
+	if _, ok := topic.at(2, 1<<20); !ok || !current || topic.checkGeneration(generation) != nil {
 		t.Error("the tail does not serve its own epoch")
 	}
-	if _, current := topic.meet(true, 7); current {
+	if _, current := topic.checkEpoch(true, 7); current {
 		t.Error("a tail of an earlier epoch is current")
 	}
-	c := &cursor{topic: topic, position: position{after: 5, life: life}}
+	c := &cursor{topic: topic, position: position{after: 5, generation: generation}}
 	topic.hub.pump.workers = 0
 	_, _, _, _ = topic.read(c, 1)
 	topic.begin(3, 7) // the room lost 4 and 5
-	if len(topic.turn.jobs) != 1 || wire.Code(topic.outlived(life)) != wire.CodeEpochChanged {
-		t.Error("who read the earlier epoch is not told")
+	if len(topic.turn.jobs) != 1 || wire.Code(topic.checkGeneration(generation)) != wire.CodeEpochChanged {
+		t.Error("a subscriber of the earlier epoch gets no error")
 	}
 	topic.append(4, event(4, 9))
-	if life, current = topic.meet(true, 7); !current || topic.outlived(life) != nil {
+	if generation, current = topic.checkEpoch(true, 7); !current || topic.checkGeneration(generation) != nil {
 		t.Error("the new epoch is not current")
 	}
 	if events, ok := topic.at(3, 1<<20); !ok || len(events) != 1 || len(events[0]) != len(event(4, 9)) {
 		t.Errorf("after 3 come %v, %v", events, ok)
 	}
-	if _, current := topic.meet(true, 1); current {
+	if _, current := topic.checkEpoch(true, 1); current {
 		t.Error("a replica that lags is current")
 	}
 	early := newTopic(HubConfig{})
 	early.begin(0, 1)
-	life, _ = early.meet(false, 1) // a follower who came before the room was made
+	generation, _ = early.checkEpoch(false, 1) // subscribed before the room was created
 	early.append(1, event(1, 1))
 	early.begin(1, 7)
-	if wire.Code(early.outlived(life)) != wire.CodeEpochChanged {
-		t.Error("who follows since before the room was made is not told of another epoch")
+	if wire.Code(early.checkGeneration(generation)) != wire.CodeEpochChanged {
+		t.Error("a subscription that predates the room survives a new epoch")
 	}
 	lost := newTopic(HubConfig{})
 	lost.begin(0, 1)
-	life, _ = lost.meet(true, 1) // who has something of a room that is gone with all disks
+	generation, _ = lost.checkEpoch(true, 1) // the subscriber has events of a room that all replicas lost
 	lost.begin(10, 7)
-	if wire.Code(lost.outlived(life)) != wire.CodeEpochChanged {
-		t.Error("who followed a room before it was lost is not told when it is restored")
+	if wire.Code(lost.checkGeneration(generation)) != wire.CodeEpochChanged {
+		t.Error("a subscription to a lost room survives its restore")
 	}
 	later := newTopic(HubConfig{})
-	life, _ = later.meet(false, 1) // a room that is made after its group was recovered
+	generation, _ = later.checkEpoch(false, 1) // a room that is made after its group was recovered
 	later.begin(0, 7)
-	if later.outlived(life) != nil {
-		t.Error("who has nothing of a room must follow it again")
+	if later.checkGeneration(generation) != nil {
+		t.Error("a subscriber without events has to resubscribe")
 	}
 	unmade := newTopic(HubConfig{})
-	unmade.begin(0, 7) // where it is not made in the end
-	if _, current := unmade.meet(true, 1); !current {
+	unmade.begin(0, 7) // the room is then created in another group
+	if _, current := unmade.checkEpoch(true, 1); !current {
 		t.Error("a room that was not there has an epoch")
 	}
 }
 
 // A chunk names those of its events that are traced, and no others.
-func TestChunksNameTheTraced(t *testing.T) {
+func TestChunksListTracedEvents(t *testing.T) {
 	const first = 5
 	traced := map[uint64]bool{6: true, 7: true, 11: true}
 	var events [][]byte
@@ -232,7 +232,7 @@ func TestChunksNameTheTraced(t *testing.T) {
 		events = append(events, wire.EncodeEvent(e))
 	}
 	b := blockOf(first, events)
-	if plain := blockOf(first, events[3:6]); b.bytes() < cap(b.run)+len(traced)*blockTraced || plain.bytes() >= b.bytes() || cap(b.run) != len(b.run) {
+	if plain := blockOf(first, events[3:6]); b.bytes() < cap(b.run)+len(traced)*tracedEntryBytes || plain.bytes() >= b.bytes() || cap(b.run) != len(b.run) {
 		t.Errorf("a block of %d bytes is said to hold %d", cap(b.run), b.bytes())
 	}
 	for n := 1; n < len(events); n++ {
@@ -242,8 +242,8 @@ func TestChunksNameTheTraced(t *testing.T) {
 		}
 	}
 	for after := uint64(first - 1); b.has(after); after++ {
-		for _, most := range []int{1, 40, 1000} {
-			got := b.after(after, most)
+		for _, limit := range []int{1, 40, 1000} {
+			got := b.after(after, limit)
 			var want []uint64
 			for seq := after + 1; seq <= after+uint64(got.events); seq++ {
 				if traced[seq] {

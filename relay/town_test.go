@@ -15,9 +15,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A town is a node's feed and backend over rooms of several apps, in memory: what is sent to
-// a room is in it at once.
-type town struct {
+// A fakeNode is an in-memory Feed and Backend for several apps. Sends commit at once.
+type fakeNode struct {
 	hub     *Hub
 	signals *Signals
 
@@ -25,26 +24,26 @@ type town struct {
 	rooms map[room.ID][][]byte
 }
 
-func newTown() *town {
-	w := &town{rooms: map[room.ID][][]byte{}}
+func newFakeNode() *fakeNode {
+	w := &fakeNode{rooms: map[room.ID][][]byte{}}
 	w.hub = NewHub(HubConfig{Feed: w, TailBytes: 4 << 10, NodeBytes: 16 << 10, Topics: 12})
 	w.signals = NewSignals(SignalsConfig{Self: "fra", Parent: func(Subject) string { return "" }, Send: func(string, *wire.Frame, int) bool { return true }})
 	return w
 }
 
-func (w *town) head(id room.ID) uint64 {
+func (w *fakeNode) head(id room.ID) uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return uint64(len(w.rooms[id]))
 }
 
 // Run, Read and Head implement Feed.
-func (w *town) Run(ctx context.Context, id room.ID, _ Duty, _ func() (uint64, bool)) {
+func (w *fakeNode) Run(ctx context.Context, id room.ID, _ Duty, _ func() (uint64, bool)) {
 	w.hub.Begin(id, w.head(id), 1)
 	<-ctx.Done()
 }
 
-func (w *town) Read(_ context.Context, id room.ID, after uint64, max int) (page [][]byte, err error) {
+func (w *fakeNode) Read(_ context.Context, id room.ID, after uint64, max int) (page [][]byte, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	all := w.rooms[id]
@@ -57,14 +56,14 @@ func (w *town) Read(_ context.Context, id room.ID, after uint64, max int) (page 
 	return page, nil
 }
 
-func (w *town) Head(_ context.Context, id room.ID) (Head, error) {
+func (w *fakeNode) Head(_ context.Context, id room.ID) (Head, error) {
 	return Head{Seq: w.head(id), Epoch: 1}, nil
 }
 
 // Moment and those that follow implement Backend.
-func (w *town) Moment() uint64 { return 0 }
+func (w *fakeNode) Moment() uint64 { return 0 }
 
-func (w *town) Publish(c room.Command, _ uint64, done func(*wire.Ack, error)) {
+func (w *fakeNode) Publish(c room.Command, _ uint64, done func(*wire.Ack, error)) {
 	w.mu.Lock()
 	seq := uint64(len(w.rooms[c.ID]) + 1)
 	e := wire.EncodeEvent(&wire.Event{Seq: seq, User: c.User, Kind: wire.Kind(c.Kind), Type: c.Type, Content: c.Content, ClientMsgId: c.ClientMsgID, Trace: []byte(c.Trace)})
@@ -75,25 +74,25 @@ func (w *town) Publish(c room.Command, _ uint64, done func(*wire.Ack, error)) {
 }
 
 // Accept keeps a send for a second.
-func (w *town) Accept(c room.Command, moment uint64, done func(*wire.Ack, error), later func(*wire.Ack, error) bool) {
+func (w *fakeNode) Accept(c room.Command, generation uint64, done func(*wire.Ack, error), later func(*wire.Ack, error) bool) {
 	done(&wire.Ack{ClientMsgId: c.ClientMsgID, Level: wire.AckLevel_ACK_LEVEL_ACCEPTED}, nil)
 	time.AfterFunc(time.Second, func() {
-		w.Publish(c, moment, func(ack *wire.Ack, err error) { later(ack, err) })
+		w.Publish(c, generation, func(ack *wire.Ack, err error) { later(ack, err) })
 	})
 }
 
-func (w *town) Spread(_ room.ID, done func(bool)) { done(true) }
+func (w *fakeNode) Spread(_ room.ID, done func(bool)) { done(true) }
 
-func (w *town) Watch(_ room.ID, tell func(*wire.Pending)) (stop func()) {
-	tell(&wire.Pending{})
+func (w *fakeNode) Watch(_ room.ID, notify func(*wire.Pending)) (stop func()) {
+	notify(&wire.Pending{})
 	return func() {}
 }
 
-func (w *town) Propose(group uint32, _ []byte, done func(*wire.Ack, error)) {
+func (w *fakeNode) Propose(group uint32, _ []byte, done func(*wire.Ack, error)) {
 	done(nil, wire.Errorf(wire.CodeNotLeader, "group %d is elsewhere", group))
 }
 
-func (w *town) History(ctx context.Context, _ Peer, id room.ID, h *wire.History, max int) (*wire.Page, error) {
+func (w *fakeNode) History(ctx context.Context, _ Peer, id room.ID, h *wire.History, max int) (*wire.Page, error) {
 	events, err := w.Read(ctx, id, h.AfterSeq, max)
 	p := &wire.Page{HeadSeq: w.head(id), Epoch: 1}
 	for _, b := range events {
@@ -106,26 +105,26 @@ func (w *town) History(ctx context.Context, _ Peer, id room.ID, h *wire.History,
 	return p, err
 }
 
-func (w *town) Readable(Peer, room.ID) error { return nil }
+func (w *fakeNode) Readable(Peer, room.ID) error { return nil }
 
-func (w *town) Admit(context.Context, Peer, room.ID) (Entry, error) {
+func (w *fakeNode) Admit(context.Context, Peer, room.ID) (Entry, error) {
 	return Entry{Receipts: true}, nil
 }
 
-func (w *town) Query(_ context.Context, p Peer, q *wire.Query) ([]byte, error) {
+func (w *fakeNode) Query(_ context.Context, p Peer, q *wire.Query) ([]byte, error) {
 	if !p.Operator {
 		return nil, wire.Errorf(wire.CodeForbidden, "not for you")
 	}
 	return fmt.Appendf(nil, "%q", q.What), nil
 }
 
-func (w *town) Copy(context.Context, Peer, *wire.Copy) (*wire.Parts, error) {
+func (w *fakeNode) Copy(context.Context, Peer, *wire.Copy) (*wire.Parts, error) {
 	return nil, wire.Errorf(wire.CodeNotFound, "no such copy")
 }
 
-func (w *town) Adopt(_ context.Context, p *wire.Parts) (*wire.Parts, error) { return p, nil }
+func (w *fakeNode) Adopt(_ context.Context, p *wire.Parts) (*wire.Parts, error) { return p, nil }
 
-// refresher takes any token of a peer: it is good for ten minutes, and says what it lacks.
+// refresher accepts any non-empty token. The token's text selects its permissions and lifetime.
 func refresher(p Peer) func(token string) (Peer, time.Time, string, error) {
 	return func(token string) (Peer, time.Time, string, error) {
 		if token == "" {
@@ -142,26 +141,26 @@ func refresher(p Peer) func(token string) (Peer, time.Time, string, error) {
 	}
 }
 
-// A guest is the other end of a session in a town. It reads all that comes, unless it pauses.
-type guest struct {
+// A testClient is the client end of a fakeNode session. It reads everything unless paused.
+type testClient struct {
 	session *Session
 	conn    net.Conn
 	pause   atomic.Int64 // until when it reads nothing, Unix ns
-	ended   error        // why the session did; valid once done is closed
+	ended   error        // the result of Run; valid once done is closed
 	done    chan struct{}
 
-	mu    sync.Mutex
-	heard []*wire.Frame
-	bad   error // in what came
+	mu       sync.Mutex
+	received []*wire.Frame
+	bad      error // from decoding the received frames
 }
 
-func (w *town) enter(t *testing.T, a *Admission, p Peer, limits Limits) *guest {
+func (w *fakeNode) connect(t *testing.T, a *Admission, p Peer, limits Limits) *testClient {
 	ours, theirs := net.Pipe()
 	cfg := SessionConfig{
 		Peer: p, Frames: wire.NewReader(theirs, wire.ClientFrame), Replies: theirs, Hub: w.hub, Backend: w,
 		Limits: limits, Signals: w.signals, Admission: a, Refresh: refresher(p),
 	}
-	g := &guest{session: NewSession(cfg), conn: ours, done: make(chan struct{})}
+	g := &testClient{session: NewSession(cfg), conn: ours, done: make(chan struct{})}
 	go func() {
 		defer close(g.done)
 		g.ended = g.session.Run(t.Context())
@@ -171,7 +170,7 @@ func (w *town) enter(t *testing.T, a *Admission, p Peer, limits Limits) *guest {
 	return g
 }
 
-func (g *guest) listen() {
+func (g *testClient) listen() {
 	for r := wire.NewReader(paused{g}, wire.NodeFrame); ; {
 		f, err := r.Frame()
 		g.mu.Lock()
@@ -182,37 +181,37 @@ func (g *guest) listen() {
 			g.mu.Unlock()
 			return
 		}
-		g.heard = append(g.heard, f)
+		g.received = append(g.received, f)
 		g.mu.Unlock()
 	}
 }
 
-// paused reads while its guest does.
-type paused struct{ *guest }
+// paused is a reader that honors the client's pause.
+type paused struct{ *testClient }
 
 func (p paused) Read(b []byte) (int, error) {
 	time.Sleep(time.Until(time.Unix(0, p.pause.Load())))
 	return p.conn.Read(b)
 }
 
-// said returns all that came until now.
-func (g *guest) said() []*wire.Frame {
+// frames returns the frames received so far.
+func (g *testClient) frames() []*wire.Frame {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.heard
+	return g.received
 }
 
-func (g *guest) leave() {
+func (g *testClient) leave() {
 	_ = g.conn.Close()
 	<-g.done
 }
 
-// inconsistent asks all parts.
-func (w *town) inconsistent(a *Admission, s *Session) error {
+// inconsistent runs all invariant checks.
+func (w *fakeNode) inconsistent(a *Admission, s *Session) error {
 	return errors.Join(w.hub.Check(), w.signals.Check(), a.Check(), s.check())
 }
 
-func (w *town) check(t *testing.T, a *Admission, s *Session) {
+func (w *fakeNode) check(t *testing.T, a *Admission, s *Session) {
 	t.Helper()
 	if err := w.inconsistent(a, s); err != nil {
 		t.Fatal(err)

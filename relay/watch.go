@@ -2,7 +2,7 @@ package relay
 
 import "github.com/starling-im/starling/wire"
 
-// watch tells a client's follow what is pending in its room, if wanted.
+// watch sends the room's pending sends to a client's subscription, if wanted.
 func (s *Session) watch(c *cursor, wanted bool) {
 	if !wanted || s.cfg.Peer.Node != "" {
 		return
@@ -19,15 +19,15 @@ func (s *Session) watch(c *cursor, wanted bool) {
 	}
 }
 
-// pendingBelow is the most bytes that may wait for a client before it is not told what
-// else is pending. That something has ended it is always told.
-const pendingBelow = 64 << 10
+// maxPendingBacklog is the unsent bytes above which a client is not notified of new pending sends.
+// It is always notified when one ends.
+const maxPendingBacklog = 64 << 10
 
 func (s *Session) pending(follow uint64, p *wire.Pending) {
-	frame := func(news, ended []*wire.Event) *wire.Frame {
-		return &wire.Frame{Body: &wire.Frame_Pending{Pending: &wire.Pending{Follow: follow, Events: news, Ended: ended}}}
+	frame := func(updates, ended []*wire.Event) *wire.Frame {
+		return &wire.Frame{Body: &wire.Frame_Pending{Pending: &wire.Pending{Follow: follow, Events: updates, Ended: ended}}}
 	}
-	if len(p.Events) > 0 && !s.offer(s.encode(frame(p.Events, nil)), pendingBelow) && len(p.Ended) == 0 {
+	if len(p.Events) > 0 && !s.offer(s.encode(frame(p.Events, nil)), maxPendingBacklog) && len(p.Ended) == 0 {
 		return
 	}
 	if len(p.Ended) > 0 {

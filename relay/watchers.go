@@ -27,7 +27,7 @@ const (
 // watcher is the access of one session to a user's presence.
 type watcher struct {
 	user string
-	// result is twice the gathering's policy at the last check, plus 1 if the check passed.
+	// result is twice the subject's policy at the last check, plus 1 if the check passed.
 	result atomic.Uint64
 
 	// Guarded by Signals.mu.
@@ -37,7 +37,7 @@ type watcher struct {
 
 // checks queues the users whose watchers are to be checked. Each is queued at most once.
 type checks struct {
-	queue []*gathering
+	queue []*subjectState
 	busy  int
 }
 
@@ -64,12 +64,12 @@ func (w *watcher) due(policy uint64, now time.Time) bool {
 }
 
 // restricted reports whether the subject is a user whom only some watchers may see.
-func (g *gathering) restricted() bool {
+func (g *subjectState) restricted() bool {
 	return g.seen != nil && !g.seen.Hidden && (g.seen.RoomsOnly || g.seen.BlocksVersion != 0)
 }
 
 // scheduleChecks queues a user if one of their watchers needs a check. x.mu must be held.
-func (x *Signals) scheduleChecks(g *gathering, now time.Time) {
+func (x *Signals) scheduleChecks(g *subjectState, now time.Time) {
 	if g.checking || !g.restricted() {
 		return
 	}
@@ -85,7 +85,7 @@ func (x *Signals) scheduleChecks(g *gathering, now time.Time) {
 	x.checks.queue = append(x.checks.queue, g)
 	if x.checks.busy < maxConcurrentChecks {
 		x.checks.busy++
-		x.looks.running.Go(x.runChecks)
+		x.lookups.running.Go(x.runChecks)
 	}
 }
 
@@ -105,7 +105,7 @@ func (x *Signals) runChecks() {
 
 // checkWatchers checks the watchers of a user that are due. x.mu must be held; it is
 // released during each call of SignalsConfig.MaySee.
-func (x *Signals) checkWatchers(g *gathering) {
+func (x *Signals) checkWatchers(g *subjectState) {
 	if !g.restricted() {
 		return
 	}
@@ -144,7 +144,7 @@ func (x *Signals) checkWatchers(g *gathering) {
 			for _, w := range sessions[user] {
 				w.expires, w.failed = expires, !known
 				if w.result.Swap(result) != result {
-					g.untold = true
+					g.dirty = true
 				}
 			}
 		}

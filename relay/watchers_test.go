@@ -75,7 +75,7 @@ func (v *visibility) set(seen *wire.Seen, results map[string]bool, delay time.Du
 	v.x.Look(Subject{App: "demo", User: "alice"})
 }
 
-func (v *visibility) counts() (calls, most int) {
+func (v *visibility) counts() (calls, limit int) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.calls, v.most
@@ -83,7 +83,7 @@ func (v *visibility) counts() (calls, most int) {
 
 // aliceIs changes the state of alice's only session.
 func (v *visibility) aliceIs(state, before wire.State) {
-	v.x.is(Subject{App: "demo", User: "alice"}, state, before)
+	v.x.setUserState(Subject{App: "demo", User: "alice"}, state, before)
 }
 
 // watching records the states that a session receives.
@@ -113,7 +113,7 @@ func (v *visibility) watch(user string, users ...string) *watching {
 			w.mu.Unlock()
 		}
 	}()
-	p.say(&wire.Frame{Id: 5, Body: &wire.Frame_Presence{Presence: &wire.Presence{Watch: users}}})
+	p.send(&wire.Frame{Id: 5, Body: &wire.Frame_Presence{Presence: &wire.Presence{Watch: users}}})
 	return w
 }
 
@@ -157,7 +157,7 @@ func TestDeniedWatcherSeesAHiddenUser(t *testing.T) {
 				advance(5 * time.Second)
 				v.aliceIs(0, wire.State_STATE_AWAY)
 				advance(2 * time.Minute)
-				if at := bob.got(showsNothing); len(at) > 0 && at[0].Sub(began) < userSettles {
+				if at := bob.got(showsNothing); len(at) > 0 && at[0].Sub(began) < offlineGracePeriod {
 					t.Errorf("bob's state came after %v, which is earlier than for an offline user", at[0].Sub(began))
 				}
 				for _, w := range others {
@@ -226,7 +226,7 @@ func TestFailedCheckShowsNothingAndIsRepeated(t *testing.T) {
 		advance(10 * time.Second)
 		bob.got(showsNothing)
 		v.set(nil, map[string]bool{"bob": true}, 0)
-		advance(checkRetryDelay + 2*renewalsWait)
+		advance(checkRetryDelay + 2*renewalDelay)
 		bob.got(showsOnline)
 	})
 }
@@ -268,8 +268,8 @@ func TestConcurrentChecksAreLimited(t *testing.T) {
 			v.watch("bob", users...)
 		}
 		advance(5 * time.Second)
-		if calls, most := v.counts(); calls != sessions*each || most != maxConcurrentChecks {
-			t.Errorf("%d checks, at most %d at once; want %d and %d", calls, most, sessions*each, maxConcurrentChecks)
+		if calls, limit := v.counts(); calls != sessions*each || limit != maxConcurrentChecks {
+			t.Errorf("%d checks, at most %d at once; want %d and %d", calls, limit, sessions*each, maxConcurrentChecks)
 		}
 	})
 }

@@ -9,88 +9,89 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Sender is a stream to which many can be sent by one goroutine.
+// A Sender is a stream with non-blocking writes, so that one goroutine can serve many peers.
 type Sender interface {
-	// Send writes buf[wire.Headroom:] without waiting for the peer. It may use the room
-	// before, and keeps nothing of buf. Done is false if not all is on its way yet: sent
-	// is called, once, when it is or cannot be; until then there is no other Send.
+	// Send writes buf[wire.Headroom:] without waiting for the peer. It may overwrite the headroom
+	// and does not retain buf. If done is false, the write continues in the background and sent is
+	// called once with its result. Send must not be called again before that.
 	Send(buf []byte, sent func(error)) (done bool, err error)
 }
 
-// What a session's writing is doing.
-type writing int
+// writeState is the state of a session's event writer.
+type writeState int
 
 const (
-	resting writing = iota // nothing is to be written
-	queued                 // it is up for its turn, or gathers
-	running                // a worker has it
-	sending                // what was sent is not yet on its way
+	writeIdle    writeState = iota // nothing to write
+	writeQueued                    // waiting for a worker or for the batching delay
+	writeRunning                   // a worker is building the write
+	writeSending                   // the Sender has not completed the write
 )
 
-// enqueue puts c up for sending.
+// enqueue marks c as ready and schedules a write.
 func (s *Session) enqueue(c *cursor) {
-	if s.add(c, queued) {
+	if s.add(c, writeQueued) {
 		s.cfg.Hub.pump.write(s)
 	}
 }
 
-// woken is enqueue by a worker of the pump, who is to call write if it returns true.
-func (s *Session) woken(c *cursor) bool { return s.add(c, running) }
+// woken is enqueue for a pump worker, which must call write if it returns true.
+func (s *Session) woken(c *cursor) bool { return s.add(c, writeRunning) }
 
-// add puts c up, and returns true if the session then enters a state.
-func (s *Session) add(c *cursor, state writing) bool {
+// add marks c as ready, and reports whether the session entered the given state.
+func (s *Session) add(c *cursor, state writeState) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if c.ended || s.follows == nil {
+	if c.ended || s.subs == nil {
 		return false
 	}
-	s.putUp(c)
-	return s.turn(state)
+	s.markReady(c)
+	return s.scheduleWrite(state)
 }
 
-// putUp adds c to those that are ready; s is locked.
-func (s *Session) putUp(c *cursor) {
-	if n := len(s.ready); n == cap(s.ready) && s.next > n/2 { // a session may never have sent all
+// markReady appends c to the ready list. s.mu must be held.
+func (s *Session) markReady(c *cursor) {
+	if n := len(s.ready); n == cap(s.ready) && s.next > n/2 { // a busy session may never empty the list
 		s.ready = slices.Delete(s.ready, 0, s.next)
 		s.next = 0
 	}
 	s.ready = append(s.ready, c)
 }
 
-// turn has a session that rests enter a state, or gather; s is locked. One that has ended writes no
-// more: its last write may have stopped within a frame, and the peer would take the next for the rest.
-func (s *Session) turn(state writing) bool {
-	if s.writing != resting || s.next == len(s.ready) || s.follows == nil || s.ctx.Err() != nil {
+// scheduleWrite moves an idle session with ready cursors to state and returns true, or starts its
+// batching delay. An ended session never writes again, because its last write may have stopped
+// inside a frame. s.mu must be held.
+func (s *Session) scheduleWrite(state writeState) bool {
+	if s.writing != writeIdle || s.next == len(s.ready) || s.subs == nil || s.ctx.Err() != nil {
 		return false
 	}
 	s.room = s.ready[s.next].topic
-	if gather := time.Duration(s.cfg.Hub.pump.gather.Load()); !s.more && time.Since(s.flushed) < gather {
-		s.writing = queued
-		s.cfg.Hub.pump.later(s, s.flushed.Add(gather))
+	if gather := time.Duration(s.cfg.Hub.pump.batchDelay.Load()); !s.more && time.Since(s.flushed) < gather {
+		s.writing = writeQueued
+		s.cfg.Hub.pump.writeAt(s, s.flushed.Add(gather))
 		return false
 	}
 	s.writing = state
 	return true
 }
 
-// begin has a queued session run, unless it has ended.
+// begin moves a queued session to writeRunning. It returns false if the session has ended.
 func (s *Session) begin() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.follows == nil {
-		s.rest()
+	if s.subs == nil {
+		s.setIdle()
 		return false
 	}
-	s.writing = running
+	s.writing = writeRunning
 	return true
 }
 
-// rest is the end of a write; s is locked.
-func (s *Session) rest() {
-	s.writing = resting
-	if s.quiet != nil {
-		close(s.quiet)
-		s.quiet = nil
+// setIdle ends a write. s.mu must be held.
+func (s *Session) setIdle() {
+	s.writing = writeIdle
+	if s.writeDone != nil {
+		close(s.writeDone)
+		s.writeDone = nil
 	}
 }
 
@@ -99,13 +100,13 @@ func (s *Session) rest() {
 func (s *Session) take() (c *cursor, history *block) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for s.next < len(s.ready) && s.follows != nil {
+	for s.next < len(s.ready) && s.subs != nil {
 		c := s.ready[s.next]
 		s.ready[s.next] = nil
 		s.next++
 		switch {
 		case c.ended:
-		case c == s.fetching && s.fetched == nil: // it was spared
+		case c == s.fetching && s.fetched == nil: // its history was evicted
 			s.fetchAgain()
 		case c == s.fetching:
 			return c, s.fetched
@@ -118,7 +119,7 @@ func (s *Session) take() (c *cursor, history *block) {
 	return nil, nil
 }
 
-// write sends what the session's cursors have, once; a worker calls it, with its buffer.
+// write collects events from the ready cursors in a worker's buffer, and sends them in one write.
 func (s *Session) write(buf *[]byte) {
 	out := (*buf)[:wire.Headroom]
 	events := 0
@@ -132,44 +133,44 @@ func (s *Session) write(buf *[]byte) {
 			continue
 		}
 		got, more, err := c.advance(history)
-		// Of the first event of a room only who followed it before needs to be told.
-		judges := err == nil && s.judges(c, got.rights) && (c.after > 1 || c.early)
-		told := got.events > 0 && !c.barred && !(judges && c.early)
-		if told {
+		// A room's first event affects only subscriptions that predate the room.
+		recheck := err == nil && s.needsAccessCheck(c, got.accessChange) && (c.after > 1 || c.early)
+		delivered := got.events > 0 && !c.denied && !(recheck && c.early)
+		if delivered {
 			out = s.appendRun(out, c.follow, got.run)
 			events += got.events
 		}
-		if judges {
-			more, err = false, c.parting(got.run)
+		if recheck {
+			more, err = false, c.finalError(got.run)
 		}
-		if len(got.traced) > 0 && !c.barred {
-			s.noteTraced(got.traced)
+		if len(got.traced) > 0 && !c.denied {
+			s.recordTraced(got.traced)
 		}
 		switch {
-		case judges && told:
-			s.farewell(c, err)
+		case recheck && delivered:
+			s.endAfterEvent(c, err)
 		case err != nil:
 			s.fail(c, err)
 		case more:
 			s.mu.Lock()
-			s.putUp(c)
+			s.markReady(c)
 			s.mu.Unlock()
 		}
 	}
-	if cap(out) <= 2*cap(*buf) { // else it was a rare event of a node's
+	if cap(out) <= 2*cap(*buf) { // do not keep a buffer grown by a rare, large node event
 		*buf = out[:0]
 	}
 	s.mu.Lock()
 	if len(out) == wire.Headroom {
-		s.rest()
-		again := s.turn(queued)
+		s.setIdle()
+		again := s.scheduleWrite(writeQueued)
 		s.mu.Unlock()
 		if again {
 			s.cfg.Hub.pump.write(s)
 		}
 		return
 	}
-	s.writing, s.flushed = sending, time.Now()
+	s.writing, s.flushed = writeSending, time.Now()
 	s.more = s.next < len(s.ready)
 	s.mu.Unlock()
 	if s.cfg.Sent != nil {
@@ -182,13 +183,13 @@ func (s *Session) write(buf *[]byte) {
 		return
 	}
 	s.mu.Lock()
-	s.spare()
+	s.evictFetched()
 	s.mu.Unlock()
 }
 
-// parting is the error with which a follow ends behind the last event of a run, after which the reader
-// may have lost the right to read.
-func (c *cursor) parting(run []byte) error {
+// finalError returns the error that ends a subscription after the last event of run, which may have
+// changed the reader's access.
+func (c *cursor) finalError(run []byte) error {
 	events := wire.SplitRun(run)
 	if k := len(events); k > 0 && wire.EventKind(events[k-1]) == wire.Kind_KIND_DELETE {
 		return wire.Errorf(wire.CodeDeleted, "room %q was deleted", c.topic.id.Room)
@@ -196,8 +197,8 @@ func (c *cursor) parting(run []byte) error {
 	return wire.Errorf(wire.CodeEpochChanged, "subscribe to room %q again: its read access has changed", c.topic.id.Room)
 }
 
-// judges reports whether it is to be asked again if the reader may read the room.
-func (s *Session) judges(c *cursor, r *rights) bool {
+// needsAccessCheck reports whether r requires a new check of the subscriber's read access.
+func (s *Session) needsAccessCheck(c *cursor, r *accessChange) bool {
 	if r == nil || s.cfg.Peer.Node != "" {
 		return false
 	}
@@ -205,34 +206,33 @@ func (s *Session) judges(c *cursor, r *rights) bool {
 		return r.everyone
 	}
 	switch r.kind {
-	case wire.Kind_KIND_BAN: // it holds also where everyone else may read
+	case wire.Kind_KIND_BAN: // applies in public rooms too
 		return true
-	case wire.Kind_KIND_JOIN: // whoever reads goes on
-		return c.barred
+	case wire.Kind_KIND_JOIN: // a user who could read still can
+		return c.denied
 	}
 	return c.guarded
 }
 
-// sent is called when a write is on its way.
+// sent is called when a write has completed or failed.
 func (s *Session) sent(err error) {
 	if err != nil {
 		s.end(stalled(err))
 	}
 	if len(s.traced) > 0 {
-		s.tellTraced(err)
+		s.reportTraced(err)
 	}
 	s.mu.Lock()
-	s.rest()
-	again := s.turn(queued)
+	s.setIdle()
+	again := s.scheduleWrite(writeQueued)
 	s.mu.Unlock()
 	if again {
 		s.cfg.Hub.pump.write(s)
 	}
 }
 
-// noteTraced keeps the traced events of what is about to be written: the shared list, unless
-// there are those of other rooms too.
-func (s *Session) noteTraced(events [][]byte) {
+// recordTraced saves the traced events of the next write. It copies only to combine several lists.
+func (s *Session) recordTraced(events [][]byte) {
 	switch {
 	case s.cfg.Hub.cfg.Traced == nil:
 	case s.traced == nil:
@@ -242,8 +242,8 @@ func (s *Session) noteTraced(events [][]byte) {
 	}
 }
 
-// tellTraced tells of the traced events of a write, unless that failed.
-func (s *Session) tellTraced(err error) {
+// reportTraced passes a successful write's traced events to HubConfig.Traced.
+func (s *Session) reportTraced(err error) {
 	for _, e := range s.traced {
 		if err == nil {
 			s.cfg.Hub.cfg.Traced(e, s.cfg.Peer, s.flushed)
@@ -252,7 +252,7 @@ func (s *Session) tellTraced(err error) {
 	s.traced = nil
 }
 
-// appendRun compresses what goes to a node: bytes between regions cost money.
+// appendRun appends an events frame. It compresses for nodes, as inter-region traffic costs money.
 func (s *Session) appendRun(out []byte, follow uint64, run []byte) []byte {
 	if s.cfg.Peer.Node == "" {
 		return wire.AppendRun(out, follow, run)
@@ -260,17 +260,17 @@ func (s *Session) appendRun(out []byte, follow uint64, run []byte) []byte {
 	return s.cfg.Packer.AppendRun(out, follow, run)
 }
 
-// readAgain is how long a cursor waits after history could not be read.
-const readAgain = 100 * time.Millisecond
+// readRetryDelay is how long a cursor waits after history could not be read.
+const readRetryDelay = 100 * time.Millisecond
 
-// fail deals with a cursor that cannot be read now. If that will pass, it is
-// tried again; otherwise the follow ends with an error that names it.
+// fail handles a cursor's read error. It retries after a transient error, and otherwise ends the
+// subscription with err.
 func (s *Session) fail(c *cursor, err error) {
 	if s.ctx.Err() != nil {
 		return
 	}
 	if e := wire.AsError(err); e.Retryable && e.Code != wire.CodeEpochChanged {
-		time.AfterFunc(max(readAgain, time.Duration(e.RetryAfterMs)*time.Millisecond), func() { s.enqueue(c) })
+		time.AfterFunc(max(readRetryDelay, time.Duration(e.RetryAfterMs)*time.Millisecond), func() { s.enqueue(c) })
 		return
 	}
 	if s.finish(c) {
@@ -278,27 +278,27 @@ func (s *Session) fail(c *cursor, err error) {
 	}
 }
 
-// farewell ends a subscription with the event that is being written. The error takes the path of
+// endAfterEvent ends a subscription with the event that is being written. The error takes the path of
 // events, because a response could overtake that event. It is delayed, because a client would take
 // an error that overtakes Followed for the response to its Follow.
-func (s *Session) farewell(c *cursor, err error) {
+func (s *Session) endAfterEvent(c *cursor, err error) {
 	if s.finish(c) {
 		last := &cursor{session: s, follow: c.follow, topic: c.topic, final: wire.AsError(err)}
-		time.AfterFunc(readAgain, func() { s.enqueue(last) })
+		time.AfterFunc(readRetryDelay, func() { s.enqueue(last) })
 	}
 }
 
-// finish ends a follow; false if it had ended before.
+// finish unregisters and drops c. It returns false if c had already ended.
 func (s *Session) finish(c *cursor) bool {
 	s.mu.Lock()
-	if s.follows[c.follow] == c {
-		delete(s.follows, c.follow)
+	if s.subs[c.follow] == c {
+		delete(s.subs, c.follow)
 	}
 	s.mu.Unlock()
 	return s.drop(c)
 }
 
-// drop takes c out of service and gives its topic back; false if that was done before.
+// drop ends c and releases its topic. It returns false if c had already ended.
 func (s *Session) drop(c *cursor) bool {
 	s.mu.Lock()
 	if c.ended {
@@ -326,15 +326,15 @@ func (s *Session) drop(c *cursor) bool {
 	return true
 }
 
-// blocking is a Sender over what waits for the peer, with a goroutine for each write.
-type blocking struct {
+// blockingSender adapts a blocking write function to Sender, with a goroutine per write.
+type blockingSender struct {
 	write func([]byte) error
 }
 
 // writes are the buffers of blocking writes.
 var writes = sync.Pool{New: func() any { return new([]byte) }}
 
-func (b blocking) Send(buf []byte, sent func(error)) (bool, error) {
+func (b blockingSender) Send(buf []byte, sent func(error)) (bool, error) {
 	p := writes.Get().(*[]byte)
 	*p = append((*p)[:0], buf[wire.Headroom:]...)
 	go func() {
@@ -345,18 +345,18 @@ func (b blocking) Send(buf []byte, sent func(error)) (bool, error) {
 	return false, nil
 }
 
-// newSender returns where the session's events go.
+// newSender returns the Sender for the session's events.
 func (s *Session) newSender() Sender {
 	if s.cfg.Events != nil {
-		return blocking{s.openEvents}
+		return blockingSender{s.openEvents}
 	}
 	if to, ok := s.cfg.Replies.(Sender); ok {
 		return to
 	}
-	return blocking{func(p []byte) error { return s.replies.PushWait(s.ctx, p) }}
+	return blockingSender{func(p []byte) error { return s.replies.PushWait(s.ctx, p) }}
 }
 
-// openEvents opens the stream of events, for the first write and those to come.
+// openEvents opens the event stream, makes it the session's Sender, and writes p to it.
 func (s *Session) openEvents(p []byte) error {
 	ctx, cancel := context.WithTimeout(s.ctx, s.cfg.Limits.WriteStall)
 	defer cancel()
@@ -369,7 +369,7 @@ func (s *Session) openEvents(p []byte) error {
 	s.mu.Unlock()
 	to, ok := events.(Sender)
 	if !ok {
-		to = blocking{s.writeEvents}
+		to = blockingSender{s.writeEvents}
 	}
 	s.sender = to
 	return s.writeEvents(p)
