@@ -2,25 +2,26 @@ package edge
 
 import "fmt"
 
-// Check returns what does not fit together in the counts of connections.
+// Check returns an error if the Door's internal connection and session counters are inconsistent or
+// exceed their limits.
 func (d *Door) Check() error {
-	p := &d.places
+	p := &d.conns
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	strangers, apps := 0, map[string]int{}
-	for from, n := range p.strangers {
-		if strangers += n; n <= 0 {
+	unauthenticated, apps := 0, map[string]int{}
+	for from, n := range p.unauthenticated {
+		if unauthenticated += n; n <= 0 {
 			return fmt.Errorf("invalid count %d of unauthenticated connections from %v: must be positive", n, from)
 		}
 	}
 	for s, pl := range p.sessions {
-		if pl.session != s || pl.stranger || (pl.counted != nil) != s.Guest {
+		if pl.session != s || pl.unauthenticated || (pl.counted != nil) != s.Guest {
 			return fmt.Errorf("the session of user %s of app %s is attached to the wrong connection", s.User, s.App)
 		}
 		apps[s.App]++
 	}
-	// A connection whose session another one has may not be gone yet.
-	if known := strangers + len(p.sessions); p.open < known || p.open > d.cfg.Connections {
+	// A connection whose session was resumed on another one may still be open.
+	if known := unauthenticated + len(p.sessions); p.open < known || p.open > d.cfg.Connections {
 		return fmt.Errorf("invalid connection count: %d connections are open, the counter is %d, and the limit is %d", known, p.open, d.cfg.Connections)
 	}
 	for app, n := range p.apps {

@@ -5,21 +5,21 @@ import (
 	"testing"
 )
 
-// Each count of connections is harmed in turn: the door must say so.
-func TestDoorChecksItself(t *testing.T) {
-	if err := doorOf("sim").Check(); err != nil {
-		t.Errorf("a door that nobody has used: %v", err)
+// Check must detect the corruption of each connection counter.
+func TestCheckDetectsCorruption(t *testing.T) {
+	if err := newTestDoor("sim").Check(); err != nil {
+		t.Errorf("an unused Door: %v", err)
 	}
 	alice := user{"demo", "alice"}
-	for name, harm := range map[string]func(p *places){
-		"a stranger who is not there":       func(p *places) { p.strangers[netip.Prefix{}] = 0 },
-		"more strangers than connections":   func(p *places) { p.strangers[netip.Prefix{}] = 1 },
-		"a session of another connection":   func(p *places) { p.sessions[session{}] = &place{stranger: true}; p.open = 1 },
-		"an app with sessions of nobody":    func(p *places) { p.apps["demo"] = 1 },
-		"a user with more than his app has": func(p *places) { p.users[alice] = 1 },
+	for name, corrupt := range map[string]func(p *connTable){
+		"a zero count for an address":                     func(p *connTable) { p.unauthenticated[netip.Prefix{}] = 0 },
+		"more unauthenticated connections than open ones": func(p *connTable) { p.unauthenticated[netip.Prefix{}] = 1 },
+		"a session of another connection":                 func(p *connTable) { p.sessions[session{}] = &connSlot{unauthenticated: true}; p.open = 1 },
+		"an app count without sessions":                   func(p *connTable) { p.apps["demo"] = 1 },
+		"a user count above the app count":                func(p *connTable) { p.users[alice] = 1 },
 	} {
-		d := doorOf("sim")
-		harm(&d.places)
+		d := newTestDoor("sim")
+		corrupt(&d.conns)
 		if d.Check() == nil {
 			t.Errorf("%s is not noticed", name)
 		}

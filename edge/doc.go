@@ -1,8 +1,29 @@
-// Package edge is the front door of a node: it takes connections of clients, over
-// QUIC and WebSocket, finds out who they are, and hands them on as sessions.
+// Package edge accepts and authenticates a node's client connections, over QUIC,
+// WebSocket, WebTransport and server-sent events.
 //
-// It promises that nothing a client says is acted upon before its token was
-// verified, that the sender of a message is the token's user and never a
-// field of a frame, and that clients who are not who they claim to be learn
-// nothing but that.
+// No request is processed before its client is authenticated. A client's
+// identity comes from its token, never from a field of a frame. A rejected token
+// does not reveal whether its key or app exists.
+//
+// # Opening a session
+//
+// A [Door] counts each connection against its limits and waits for the Hello
+// frame. Hello carries a token signed with an app's [Key], a token of an identity
+// provider ([Issuer]), a resume token from any node of the cluster or, for a
+// guest, only the app's name. The Door responds with Welcome and passes the
+// [Client] to [Config.Serve]. It translates JSON clients, so sessions see only
+// binary frames. The server API checks its tokens with [Door.Identify].
+//
+// # Reconnect storms
+//
+// When a node fails, its clients reconnect to the others at once. [Handshake]
+// limits the CPUs that their TLS handshakes use. The Door limits the rate of new
+// sessions, and gives the rejected clients staggered retry delays.
+//
+// # Terms in exported names
+//
+//   - Door: client listener
+//   - EagerListener: listener of connections with non-blocking, buffered writes
+//   - Expelled: session revocation
+//   - Takes, TakesPage: browser origin check
 package edge

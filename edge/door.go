@@ -21,59 +21,63 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Config says what a door lets in; zero limits get their defaults.
+// Config sets how a Door authenticates, limits and serves clients. Zero limits get their defaults.
 type Config struct {
 	Node, Region string
 	SystemApp    string // the app whose tokens may carry the operator role
-	// Secret is the cluster's, for the tokens by which sessions are resumed on
-	// another node; nil = none are given.
+	// Secret is the cluster secret. It signs the resume tokens with which clients continue a
+	// session on any node. If it is nil, no resume tokens are issued.
 	Secret []byte
-	// Serve returns what runs a client's session until it ends, and says why it did; it
-	// has told the client already.
+	// Serve is called for each authenticated client. It returns a function that runs the session
+	// and returns the reason for its end, having already sent that reason to the client.
 	Serve func(c Client) (run func(context.Context) error)
-	// Key finds the key of a token; ready = false if the node cannot tell yet.
+	// Key looks up an app's signing key by its ID. ready is false if the node has not loaded the
+	// keys yet.
 	Key func(kid string) (k Key, ok, ready bool)
 	// KeyOf finds a key among those of one app, for clusters where apps share key IDs;
 	// nil = Key is enough.
 	KeyOf func(app, kid string) (k Key, ok bool)
-	// Issuer finds whose tokens have this iss and aud; ready is as with Key. nil = there
-	// are no issuers.
+	// Issuer looks up an identity provider by a token's iss and aud claims. ready is as for Key. It
+	// may be nil if there are no providers.
 	Issuer func(iss string, audience []string) (i Issuer, ok, ready bool)
 	// IssuerByClaims replaces Issuer if it is set. claim returns the values of a claim of the token.
 	IssuerByClaims func(iss string, claim func(name string) []string) (i Issuer, ok, ready bool)
-	// Guests reports whether an app lets in who has no token; ready is as with Key. nil = none does.
+	// Guests reports whether an app accepts clients without a token. ready is as for Key. If Guests
+	// is nil, no app does.
 	Guests func(app string) (ok, ready bool)
-	// Expelled returns when an app has ended the sessions of a user: tokens from before are good for
-	// nothing. Zero = it has not; nil itself = no app does.
+	// Expelled returns when the app last revoked the user's sessions, or zero if it has not. Tokens
+	// issued up to that time are rejected. It may be nil.
 	Expelled func(app, user string) time.Time
-	// Quota says why an app that has so many connections here may have no more, nil if it may; nil
-	// itself = no app has a quota.
+	// Quota returns an error if an app that has open connections on this node may not open another.
+	// If Quota is nil, no app has a quota.
 	Quota func(app string, open int) error
-	// Closed says why clients other than operators are sent elsewhere now, nil if they
-	// are not; may be nil itself.
+	// Closed returns an error while the node refuses new clients, for example during a drain.
+	// Operators are exempt. It may be nil.
 	Closed func() error
-	// Takes reports whether web pages of an origin may come in as those of an app; nil = all may.
+	// Takes reports whether an app allows browser clients from an origin. If it is nil, all origins
+	// are allowed.
 	Takes func(app, origin string) bool
-	// HTTP answers requests over HTTP/3; nil = there is nothing to ask for.
+	// HTTP handles HTTP/3 requests. If it is nil, they get status 404.
 	HTTP http.Handler
-	// InFlight is the bound of a session's open sends that Welcome tells
+	// InFlight is the limit on a session's unacknowledged sends that the Welcome frame announces
 	// (default wire.InFlight).
 	InFlight int
-	// Connections bounds those of the node (default 50,000), of which an app may have
-	// three times as many as are free, and PerUser those of one user (default 16; tokens
-	// with the act_as grant are exempt).
+	// Connections limits the node's client connections (default 50,000). One app may hold at most
+	// three times as many as remain free. PerUser limits one user's connections (default 16);
+	// tokens with the act_as grant are exempt.
 	Connections, PerUser int
-	// Sockets bounds those over TCP, each of which is an open file; 0 = Connections does.
+	// Sockets limits the TCP connections, each of which uses a file descriptor (default
+	// Connections).
 	Sockets int
-	// PerAddress bounds the connections of one address (of one /64 in IPv6)
-	// that have not said who they are (default 256). Afterwards only the user
-	// counts: a whole clinic may share one address.
+	// PerAddress limits the unauthenticated connections of one IPv4 address or IPv6 /64 (default
+	// 256). Authenticated connections count per user instead, because many users may share an
+	// address.
 	PerAddress int
 	// GuestsPerAddress limits the guest sessions of one address (default 256).
 	GuestsPerAddress int
-	// PerSecond bounds how many come in per second, and PerSecondFrom how many of one
-	// address, as for PerAddress (default 2,000 and 1,000); the others are told when to
-	// come again. Operators come in always.
+	// PerSecond limits the node's new sessions per second (default 2,000), and PerSecondFrom those
+	// of one IPv4 address or IPv6 /64 (default 1,000). Rejected clients get a retry delay.
+	// Operators are exempt.
 	PerSecond, PerSecondFrom int
 	// TokenLife is the longest life of an app's token, and of a session that is not
 	// refreshed (default wire.TokenLife).
@@ -83,42 +87,41 @@ type Config struct {
 	// OnProfileClaims is called when a session begins or is refreshed with a token that has a name
 	// or picture claim. It must not block, and may be nil.
 	OnProfileClaims func(Identity, ProfileClaims)
-	// Now tells the time by which tokens end; nil = time.Now.
+	// Now is the clock for token expiry (default time.Now).
 	Now func() time.Time
 	Log *slog.Logger
 }
 
-// Identity is who a client is, as its token proves.
+// Identity is a client's app, user and permissions, as established by its token.
 type Identity = grant.Subject
 
-// Client is a connection whose client has said who it is.
+// A Client is an authenticated client connection, as passed to Config.Serve.
 type Client struct {
 	Identity
-	// Device is how the client calls itself. Session is the same for all connections of a client
-	// that resumes it, and Resumed says that this is not the first.
+	// Device is the device name that the client gave. Session is the session ID, which stays the
+	// same when the client resumes on a new connection. Resumed is true for such a connection.
 	Device, Session string
 	Resumed         bool
 	Until           time.Time    // when its token expires
-	Frames          *wire.Reader // what it says, after Hello
-	Commands        Commands     // where answers go, and frames come from
-	// Events opens the stream for events; nil: they go with the answers.
+	Frames          *wire.Reader // the client's frames after Hello
+	Commands        Commands     // carries the replies; Frames reads from the same stream
+	// Events opens a separate stream for events. If it is nil, events are written to Commands.
 	Events func(context.Context) (Stream, error)
-	// Datagram sends a frame that may be lost; it may wait until the connection ends. nil:
-	// the client takes none.
+	// Datagram sends a frame unreliably, and may block until the connection closes. It is nil if
+	// the client does not support datagrams.
 	Datagram func([]byte) error
-	// Refresh checks a token that is to take the place of the client's. It must be of the same user in the
-	// same role, but may grant something else. It returns who the client is by it, until when, and what
-	// lets it come back.
-	Refresh func(token string) (is Identity, until time.Time, resume string, err error)
+	// Refresh verifies a replacement token, which must have the same user and role but may grant
+	// other permissions. It returns the new identity, the new expiry and a resume token.
+	Refresh func(token string) (id Identity, until time.Time, resume string, err error)
 }
 
-// Stream is where frames for a client go.
+// A Stream carries frames to a client.
 type Stream interface {
 	io.Writer
 	SetWriteDeadline(time.Time) error
 }
 
-// Commands is the stream of a client's frames and their answers.
+// Commands is the bidirectional stream that carries a client's requests and the node's replies.
 type Commands interface {
 	Stream
 	io.Reader
@@ -126,22 +129,23 @@ type Commands interface {
 	SetReadDeadline(time.Time) error
 }
 
-// Door serves clients. It is safe for concurrent use.
+// A Door is a node's client listener. It authenticates connections, enforces connection limits, and
+// passes each client to Config.Serve. It is safe for concurrent use.
 type Door struct {
 	cfg Config
 
-	places   places
-	entrance entrance
+	conns    connTable
+	limiter  connLimiter
 	stats    *stats
-	audits   rate.Sometimes // of refused tokens
+	audits   rate.Sometimes // the audit log of rejected tokens
 	limited  rate.Sometimes // the warning about a connection limit
-	serving  sync.WaitGroup // over TCP
+	serving  sync.WaitGroup // WebSocket and SSE sessions
 	events   sync.Map       // *sse by its id
 	texts    wire.Texts
-	decoding chan struct{} // has those who do
+	decoding chan struct{} // semaphore for JSON decoding
 }
 
-// New returns a door. It starts nothing.
+// New returns a Door with the given configuration. It opens no socket and starts no goroutine.
 func New(cfg Config) *Door {
 	cfg.Connections = cmp.Or(cfg.Connections, 50_000)
 	cfg.Sockets = cmp.Or(cfg.Sockets, cfg.Connections)
@@ -165,31 +169,32 @@ func New(cfg Config) *Door {
 		cfg: cfg, stats: newStats(), audits: rate.Sometimes{First: 20, Interval: time.Second},
 		limited:  rate.Sometimes{Interval: 10 * time.Second},
 		decoding: make(chan struct{}, runtime.GOMAXPROCS(0)),
-		places: places{
-			strangers: make(map[netip.Prefix]int), sessions: make(map[session]*place),
+		conns: connTable{
+			unauthenticated: make(map[netip.Prefix]int), sessions: make(map[session]*connSlot),
 			guests: make(map[netip.Prefix]int), callers: make(map[netip.Prefix]int),
 			users: make(map[user]int), apps: make(map[string]int),
 		},
-		entrance: entrance{perSecond: cfg.PerSecond, perSecondFrom: cfg.PerSecondFrom, from: make(map[netip.Prefix]*pace)},
+		limiter: connLimiter{perSecond: cfg.PerSecond, perSecondFrom: cfg.PerSecondFrom, from: make(map[netip.Prefix]*pacer)},
 	}
 }
 
 // Sessions returns how many connections are open.
 func (d *Door) Sessions() int {
-	d.places.mu.Lock()
-	defer d.places.mu.Unlock()
-	return d.places.open
+	d.conns.mu.Lock()
+	defer d.conns.mu.Unlock()
+	return d.conns.open
 }
 
-// ServeQUIC serves one connection with ALPN im/1, from a goroutine that begin runs once it
-// is known whose it is, or one with ALPN h3. It always closes the connection in the end, with
-// a code that says whether to come back.
+// ServeQUIC serves one QUIC connection. With ALPN im/1, it authenticates the client and then passes
+// the session to begin, which should run it on a new goroutine. With ALPN h3, it serves HTTP/3
+// until the connection ends. The connection is always closed eventually, with a code that tells the
+// client whether to reconnect.
 func (d *Door) ServeQUIC(ctx context.Context, conn *quic.Conn, begin func(func())) {
 	if conn.ConnectionState().TLS.NegotiatedProtocol == http3.NextProtoH3 {
-		d.serveWeb(ctx, conn)
+		d.serveH3(ctx, conn)
 		return
 	}
-	d.serve(ctx, quicLine(conn), begin, func(err error) { d.closeQUIC(ctx, conn, err) })
+	d.serve(ctx, newQUICConn(conn), begin, func(err error) { d.closeQUIC(ctx, conn, err) })
 }
 
 func (d *Door) closeQUIC(ctx context.Context, conn *quic.Conn, err error) {
@@ -207,10 +212,10 @@ func (d *Door) closeQUIC(ctx context.Context, conn *quic.Conn, err error) {
 	_ = conn.CloseWithError(quic.ApplicationErrorCode(wire.CloseCode(e)), e.Error())
 }
 
-// serve finds out who a client is, and then serves it from a goroutine that begin runs: one
-// that waits for years keeps the stack that it once needed, and a token takes a deep one.
-// end is called when it is over.
-func (d *Door) serve(ctx context.Context, l line, begin func(func()), end func(error)) {
+// serve authenticates a client, runs its session through begin, and calls end with the result. The
+// session gets a new goroutine because token verification grows the stack, which a long-lived
+// goroutine would keep.
+func (d *Door) serve(ctx context.Context, l clientConn, begin func(func()), end func(error)) {
 	run, err := d.admit(ctx, l)
 	if err != nil {
 		end(err)
@@ -219,13 +224,13 @@ func (d *Door) serve(ctx context.Context, l line, begin func(func()), end func(e
 	begin(func() { end(run()) })
 }
 
-// admit returns what serves a client, once it has said who it is.
-func (d *Door) admit(ctx context.Context, l line) (run func() error, err error) {
+// admit performs the Hello and Welcome exchange, and returns the function that runs the session.
+func (d *Door) admit(ctx context.Context, l clientConn) (run func() error, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	p := l.place
+	p := l.slot
 	if p != nil {
 		p.end = cancel
-	} else if p, err = d.enter(l.remote, l.transport, cancel); err != nil {
+	} else if p, err = d.acquireSlot(l.remote, l.transport, cancel); err != nil {
 		cancel(nil)
 		d.warnLimit(l.remote, err)
 		d.stats.refused.count(wire.AsError(err).Code)
@@ -233,41 +238,41 @@ func (d *Door) admit(ctx context.Context, l line) (run func() error, err error) 
 	}
 	defer func() {
 		if err != nil {
-			p.leave()
+			p.release()
 		}
 	}()
-	commands, frames, hello, err := d.hello(ctx, l)
+	commands, frames, hello, err := d.readHello(ctx, l)
 	if err != nil {
 		return nil, err
 	}
-	c, err := d.letIn(p, l, hello.GetHello())
+	c, err := d.openSession(p, l, hello.GetHello())
 	if err != nil {
 		d.refuse(l, commands, hello.Id, err)
 		return nil, err
 	}
-	if err := greet(commands, d.welcome(hello.Id, c)); err != nil {
+	if err := sendWelcome(commands, d.welcome(hello.Id, c)); err != nil {
 		return nil, err
 	}
 	serve := d.cfg.Serve(Client{
 		Identity: c.Identity, Device: c.device, Session: c.session, Resumed: hello.GetHello().Resume != "", Until: d.until(c), Frames: frames, Commands: commands,
 		Events: l.events, Datagram: l.datagram, Refresh: d.refresher(c),
 	})
-	gone := l.gone // the rest of the line is not kept
+	gone := l.gone // so that the closure does not retain l
 	return func() error {
-		defer p.leave()
+		defer p.release()
 		err := serve(ctx)
-		var said *wire.Error
-		if errors.As(err, &said) {
-			d.stats.ended.count(said.Code)
+		var wireErr *wire.Error
+		if errors.As(err, &wireErr) {
+			d.stats.ended.count(wireErr.Code)
 			linger(gone)
 		}
 		return err
 	}, nil
 }
 
-// letIn finds out who says Hello, and gives it a place of its own if it may come in now.
-func (d *Door) letIn(p *place, l line, h *wire.Hello) (*caller, error) {
-	c, err := d.caller(h)
+// openSession authenticates a Hello, applies the limits, and binds the session to the slot.
+func (d *Door) openSession(p *connSlot, l clientConn, h *wire.Hello) (*caller, error) {
+	c, err := d.authenticate(h)
 	if err != nil {
 		d.audit(l.remote.String(), h.Token, err)
 		return nil, err
@@ -276,7 +281,7 @@ func (d *Door) letIn(p *place, l line, h *wire.Hello) (*caller, error) {
 		return nil, err
 	}
 	if !c.Operator {
-		if err := d.entrance.pass(network(l.remote), time.Now()); err != nil {
+		if err := d.limiter.allow(network(l.remote), time.Now()); err != nil {
 			return nil, err
 		}
 		if d.cfg.Closed != nil {
@@ -285,13 +290,13 @@ func (d *Door) letIn(p *place, l line, h *wire.Hello) (*caller, error) {
 			}
 		}
 	}
-	if err := p.settle(session{c.Identity, c.session}); err != nil {
+	if err := p.bindSession(session{c.Identity, c.session}); err != nil {
 		if c.Guest {
 			d.warnLimit(l.remote, err)
 		}
 		return nil, err
 	}
-	if err := d.expelled(c.App, c.User, c.claims.issued, c.claims.Expires); err != nil { // since the token was looked at
+	if err := d.checkRevoked(c.App, c.User, c.claims.issued, c.claims.Expires); err != nil { // revoked since the token was verified
 		return nil, err
 	}
 	if l.signedIn != nil {
@@ -305,7 +310,8 @@ func (d *Door) letIn(p *place, l line, h *wire.Hello) (*caller, error) {
 	return c, nil
 }
 
-// TakesPage refuses the web pages that an app does not want; origin = "" is no page.
+// TakesPage returns a forbidden error if the app does not allow browser clients from origin. An
+// empty origin, as from a client that is not a browser, is always allowed.
 func (d *Door) TakesPage(app, origin string) error {
 	if origin == "" || d.cfg.Takes == nil || d.cfg.Takes(app, origin) {
 		return nil
@@ -313,8 +319,8 @@ func (d *Door) TakesPage(app, origin string) error {
 	return wire.Errorf(wire.CodeForbidden, "app %q does not allow the origin %s; allow it with edge-node apps set --origins", app, origin)
 }
 
-// greet tells a client that it is in.
-func greet(commands Commands, welcome *wire.Frame) error {
+// sendWelcome writes the Welcome frame.
+func sendWelcome(commands Commands, welcome *wire.Frame) error {
 	if err := commands.SetWriteDeadline(time.Now().Add(wire.WriteStall)); err != nil {
 		return err
 	}
@@ -322,11 +328,12 @@ func greet(commands Commands, welcome *wire.Frame) error {
 	return err
 }
 
-var errSilent = wire.Errorf(wire.CodeOverloaded, "no Hello frame received within %v", wire.AuthenticateWithin)
+var errHelloTimeout = wire.Errorf(wire.CodeOverloaded, "no Hello frame received within %v", wire.AuthenticateWithin)
 
-// hello waits for the first frame of a client, not for long.
-func (d *Door) hello(ctx context.Context, l line) (Commands, *wire.Reader, *wire.Frame, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, wire.AuthenticateWithin, errSilent)
+// readHello opens the command stream and reads the Hello frame, each within
+// wire.AuthenticateWithin.
+func (d *Door) readHello(ctx context.Context, l clientConn) (Commands, *wire.Reader, *wire.Frame, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, wire.AuthenticateWithin, errHelloTimeout)
 	defer cancel()
 	commands, err := l.commands(ctx)
 	if err != nil {
@@ -338,7 +345,7 @@ func (d *Door) hello(ctx context.Context, l line) (Commands, *wire.Reader, *wire
 	frames := wire.NewReader(commands, wire.ClientFrame)
 	f, err := frames.Frame()
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		err = errSilent
+		err = errHelloTimeout
 	}
 	if err != nil {
 		d.refuse(l, commands, 0, err)
@@ -352,12 +359,12 @@ func (d *Door) hello(ctx context.Context, l line) (Commands, *wire.Reader, *wire
 	return commands, frames, f, commands.SetReadDeadline(time.Time{})
 }
 
-// errStarting tells a client to come back: the node does not know the keys yet.
+// errStarting returns the retryable error of a node that has not loaded the keys yet.
 func errStarting() error {
 	return wire.Errorf(wire.CodeOverloaded, "the node is starting").After(100 * time.Millisecond)
 }
 
-// identity is who somebody is by claims that are proved. A key grants nothing that it lacks.
+// identity builds an Identity from verified claims. A token never gets a scope that its key lacks.
 func (d *Door) identity(c Claims, rooms grant.Rooms, k Key, app string) Identity {
 	return Identity{
 		App: app, User: c.User, ActAs: c.ActAs == "*" && k.Lacks&grant.ActAs == 0, Operator: c.Role == Operator && app == d.cfg.SystemApp,
@@ -373,7 +380,7 @@ func (d *Door) welcome(id uint64, c *caller) *wire.Frame {
 	}}}
 }
 
-// Limits are those of each session.
+// Limits returns the per-session limits that the Welcome frame announces to clients.
 func (d *Door) Limits() *wire.Limits {
 	return &wire.Limits{FrameBytes: wire.ClientFrame, ContentBytes: wire.Content, Follows: wire.Follows, InFlight: uint32(d.cfg.InFlight)}
 }

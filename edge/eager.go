@@ -13,135 +13,139 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// eager is a listener's connection whose writes, once a door has taken it over, never
-// wait: they give the system what it takes at once, and keep the rest.
+// A bufferedConn is a connection whose writes never block after setNonblocking: it writes what the
+// kernel accepts and buffers the rest. It sits below TLS, which must write whole records. One
+// goroutine can thus write to many clients, and only a stalled client needs its own.
 //
-// It is below TLS, which must write whole records. So one goroutine can write to many
-// clients, and needs another only for those who do not read. Who reads can wait before TLS
-// does, whose stack is deep.
-type eager struct {
+// It also lets the reader wait for data outside TLS, whose call stack is deep.
+type bufferedConn struct {
 	net.Conn
-	raw syscall.RawConn
-	now func(fd uintptr)      // both are made once: a closure for each write
-	sip func(fd uintptr) bool // or wait would be garbage
+	raw     syscall.RawConn
+	writeFD func(fd uintptr)      // both closures are created once,
+	readFD  func(fd uintptr) bool // to avoid an allocation per call
 
-	handshakes *handshakes // of the listener
+	handshakes *handshakeLimiter // of the listener
 
-	// Of the reader.
-	first    [recordHeader]byte
-	ahead    []byte // of first: readable read it, Read has yet to give it
-	lost     error  // of readable
-	glancing bool   // Read gives what is ahead, and does not wait
+	// Used only by the reading goroutine.
+	first   [recordHeader]byte
+	ahead   []byte // the part of first that Read has not returned yet
+	readErr error  // from readAhead
+	noWait  bool   // Read returns errWouldBlock instead of blocking
 
-	mu      sync.Mutex
-	turn    bool // it has one of handshakes
-	begun   bool
-	broken  error  // of drain: what was to be sent is lost
-	waiting bool   // drain waits for the peer
-	rest    []byte // not yet with the system
+	mu          sync.Mutex
+	hasSlot     bool // holds a handshake slot
+	nonblocking bool
+	writeErr    error  // permanent: buffered data was lost
+	waiting     bool   // drain waits for the peer
+	unsent      []byte // not yet accepted by the kernel
 
-	// Of the write under way.
+	// Argument and results of writeFD.
 	p   []byte
 	n   int
 	err error
 }
 
-// eagerMost bounds what is kept of a connection, in bytes. A session has less; but a peer
-// that reads nothing can have TLS answer it.
-const eagerMost = 1 << 20
+// maxBufferedBytes limits a connection's write buffer. A session stays below it, but a peer that
+// never reads can make TLS itself write responses.
+const maxBufferedBytes = 1 << 20
 
-// recordHeader is what TLS reads of a record at first, in bytes.
+// recordHeader is the size of a TLS record header, in bytes.
 const recordHeader = 5
 
-// errNothing is that of a glance. A time-out is what TLS goes on after.
-var errNothing error = &net.OpError{Op: "glance", Err: os.ErrDeadlineExceeded}
+// errWouldBlock means that no data is buffered. It is a timeout, which TLS does not treat as fatal.
+var errWouldBlock error = &net.OpError{Op: "glance", Err: os.ErrDeadlineExceeded}
 
-var errUnread = wire.Errorf(wire.CodeSlowReader, "the peer is reading too slowly: %d bytes are waiting", eagerMost)
+var errBufferFull = wire.Errorf(wire.CodeSlowReader, "the peer is reading too slowly: %d bytes are waiting", maxBufferedBytes)
 
-// EagerListener makes the connections of a listener eager.
+// EagerListener wraps a TCP listener, below TLS. Once one of its connections becomes a WebSocket of
+// a Door, writes to it are buffered instead of blocking. Its connections also share the limit that
+// Handshake enforces.
 func EagerListener(l net.Listener) net.Listener {
-	return eagerListener{l, &handshakes{
-		turns: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
-		usual: rate.NewLimiter(usualHandshakes, usualHandshakes),
+	return bufferedListener{l, &handshakeLimiter{
+		slots:      make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
+		normalRate: rate.NewLimiter(normalHandshakeRate, normalHandshakeRate),
 	}}
 }
 
-type eagerListener struct {
+type bufferedListener struct {
 	net.Listener
-	handshakes *handshakes
+	handshakes *handshakeLimiter
 }
 
-// handshakes are those of a listener.
-type handshakes struct {
-	turns chan struct{} // has those that have a turn
-	usual *rate.Limiter // has tokens unless there is a crowd, be it of strangers: nothing is proved yet
+// A handshakeLimiter limits the TLS handshakes of one listener.
+type handshakeLimiter struct {
+	slots      chan struct{} // semaphore for handshakes in progress
+	normalRate *rate.Limiter // runs out in a reconnect storm, which unauthenticated clients can cause too
 }
 
 const (
-	// handshakeWait is how long a handshake may wait for its turn: with more, it is for
-	// another node.
+	// handshakeWait limits the wait for a slot. After that, the client should try another node.
 	handshakeWait = 2 * time.Second
-	// usualHandshakes is how many there are in a second; those beyond are a crowd.
-	usualHandshakes = 50
+	// normalHandshakeRate is the handshakes per second above which a reconnect storm is assumed.
+	normalHandshakeRate = 50
 )
 
-// Handshake waits for the turn of a handshake: half of the processors are for the first
-// answers to clients' hellos. Each takes half a millisecond, and hundreds of them at once,
-// after another node has died, would stand before every delivery. (What comes after a
-// client was asked for another key share has no turn.) Crowded says that many come.
-func Handshake(c net.Conn) (crowded bool, err error) {
-	e, ok := c.(*eager)
+// Handshake limits concurrent TLS handshakes to half the number of CPUs. Call it when the
+// ClientHello arrives on c. It waits up to two seconds for a slot, and otherwise returns an
+// overloaded error. storm reports that handshakes exceed 50 per second. Handshake does nothing
+// unless c comes from an EagerListener.
+//
+// A handshake takes half a millisecond, so hundreds at once, after another node has died, would
+// delay every delivery. The slot is released at the server's first write, so work after a
+// HelloRetryRequest is not limited.
+func Handshake(c net.Conn) (storm bool, err error) {
+	e, ok := c.(*bufferedConn)
 	if !ok {
 		return false, nil
 	}
-	crowded = !e.handshakes.usual.Allow()
+	storm = !e.handshakes.normalRate.Allow()
 	late := time.NewTimer(handshakeWait)
 	defer late.Stop()
 	select {
-	case e.handshakes.turns <- struct{}{}:
+	case e.handshakes.slots <- struct{}{}:
 	case <-late.C:
-		return crowded, wire.Errorf(wire.CodeOverloaded, "the node is busy: the handshake did not start within %v", handshakeWait)
+		return storm, wire.Errorf(wire.CodeOverloaded, "the node is busy: the handshake did not start within %v", handshakeWait)
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.turn = true
-	return crowded, nil
+	e.hasSlot = true
+	return storm, nil
 }
 
-// answered ends the turn of the handshake, if it has one.
-func (e *eager) answered() {
+// releaseHandshake releases the connection's handshake slot, if it holds one.
+func (e *bufferedConn) releaseHandshake() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.turn {
-		e.turn = false
-		<-e.handshakes.turns
+	if e.hasSlot {
+		e.hasSlot = false
+		<-e.handshakes.slots
 	}
 }
 
-func (l eagerListener) Accept() (net.Conn, error) {
+func (l bufferedListener) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err
 	}
-	e := &eager{Conn: c, handshakes: l.handshakes}
+	e := &bufferedConn{Conn: c, handshakes: l.handshakes}
 	if s, ok := c.(syscall.Conn); ok {
 		e.raw, _ = s.SyscallConn()
 	}
-	e.now = func(fd uintptr) { e.n, e.err = writeNow(fd, e.p) }
-	e.sip = e.takeFirst
+	e.writeFD = func(fd uintptr) { e.n, e.err = writeNow(fd, e.p) }
+	e.readFD = e.readAhead
 	return e, nil
 }
 
 // Close implements net.Conn.
-func (e *eager) Close() error {
-	e.answered()
+func (e *bufferedConn) Close() error {
+	e.releaseHandshake()
 	return e.Conn.Close()
 }
 
 type closeWriter interface{ CloseWrite() error }
 
 // CloseWrite shuts down the sending side, if the connection below can.
-func (e *eager) CloseWrite() error {
+func (e *bufferedConn) CloseWrite() error {
 	if half, ok := e.Conn.(closeWriter); ok {
 		return half.CloseWrite()
 	}
@@ -149,68 +153,69 @@ func (e *eager) CloseWrite() error {
 }
 
 // NetConn returns the connection below.
-func (e *eager) NetConn() net.Conn { return e.Conn }
+func (e *bufferedConn) NetConn() net.Conn { return e.Conn }
 
-// begin has writes not wait any more.
-func (e *eager) begin() {
+// setNonblocking makes all later writes non-blocking.
+func (e *bufferedConn) setNonblocking() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.begun = true
+	e.nonblocking = true
 }
 
-// glance reads of c, which is TLS over e, what TLS has already; errNothing = not a byte.
-func (e *eager) glance(c net.Conn, p []byte) (int, error) {
-	e.glancing = e.raw != nil
-	defer func() { e.glancing = false }()
+// readBuffered reads the data that c, the TLS connection over e, has already buffered. It returns
+// errWouldBlock if there is none.
+func (e *bufferedConn) readBuffered(c net.Conn, p []byte) (int, error) {
+	e.noWait = e.raw != nil
+	defer func() { e.noWait = false }()
 	return c.Read(p)
 }
 
-// readable waits until the next Read need not.
-func (e *eager) readable() error {
-	if err := e.raw.Read(e.sip); err != nil {
+// waitReadable waits until the next Read will not block.
+func (e *bufferedConn) waitReadable() error {
+	if err := e.raw.Read(e.readFD); err != nil {
 		return err
 	}
-	return e.lost
+	return e.readErr
 }
 
-// takeFirst reads a little, and returns false if that is to be tried again.
-func (e *eager) takeFirst(fd uintptr) bool {
+// readAhead reads a few bytes into e.first. It returns false if the socket has no data yet.
+func (e *bufferedConn) readAhead(fd uintptr) bool {
 	n, err := readNow(fd, e.first[:])
 	if err == syscall.EAGAIN {
 		return false
 	}
-	e.ahead, e.lost = e.first[:max(n, 0)], err
+	e.ahead, e.readErr = e.first[:max(n, 0)], err
 	return true
 }
 
 // Read implements net.Conn.
-func (e *eager) Read(p []byte) (int, error) {
+func (e *bufferedConn) Read(p []byte) (int, error) {
 	switch {
 	case len(e.ahead) > 0:
 		n := copy(p, e.ahead)
 		e.ahead = e.ahead[n:]
 		return n, nil
-	case e.glancing:
-		return 0, errNothing
+	case e.noWait:
+		return 0, errWouldBlock
 	}
 	return e.Conn.Read(p)
 }
 
 // Write implements net.Conn.
-func (e *eager) Write(p []byte) (int, error) {
+func (e *bufferedConn) Write(p []byte) (int, error) {
 	e.mu.Lock()
-	if !e.begun {
+	if !e.nonblocking {
 		e.mu.Unlock()
-		e.answered()
+		e.releaseHandshake()
 		return e.Conn.Write(p)
 	}
 	defer e.mu.Unlock()
-	if e.broken != nil {
-		return 0, e.broken
+	if e.writeErr != nil {
+		return 0, e.writeErr
 	}
-	if e.raw != nil && len(e.rest) == 0 && !e.waiting {
+	if e.raw != nil && len(e.unsent) == 0 && !e.waiting {
 		e.p, e.n, e.err = p, 0, nil
-		err := e.raw.Control(e.now) // as Write, but heedless of what is left of a drain's deadline
+		err := e.raw.Control(e.writeFD) // unlike raw.Write, ignores a deadline left by drain
 		e.p = nil
 		if err == nil {
 			err = e.err
@@ -221,27 +226,27 @@ func (e *eager) Write(p []byte) (int, error) {
 	} else {
 		e.n = 0
 	}
-	if len(e.rest)+len(p) > eagerMost {
-		e.broken = errUnread
-		return 0, e.broken
+	if len(e.unsent)+len(p) > maxBufferedBytes {
+		e.writeErr = errBufferFull
+		return 0, e.writeErr
 	}
-	e.rest = append(e.rest, p[e.n:]...)
+	e.unsent = append(e.unsent, p[e.n:]...)
 	return len(p), nil
 }
 
-// empty reports whether all that was written is with the system.
-func (e *eager) empty() bool {
+// empty reports whether the kernel has accepted all written data.
+func (e *bufferedConn) empty() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return len(e.rest) == 0 && !e.waiting
+	return len(e.unsent) == 0 && !e.waiting
 }
 
-// drain waits until it is. Before each wait it calls bound, which sets the deadline.
-func (e *eager) drain(bound func() error) error {
+// drain blocks until the buffer is empty. Before each write it calls bound to set the deadline.
+func (e *bufferedConn) drain(bound func() error) error {
 	for {
 		e.mu.Lock()
-		rest := e.rest
-		e.rest, e.waiting = nil, len(rest) > 0
+		rest := e.unsent
+		e.unsent, e.waiting = nil, len(rest) > 0
 		e.mu.Unlock()
 		if len(rest) == 0 {
 			return nil
@@ -253,7 +258,7 @@ func (e *eager) drain(bound func() error) error {
 		if err != nil {
 			e.mu.Lock()
 			defer e.mu.Unlock()
-			e.broken = err
+			e.writeErr = err
 			return err
 		}
 	}

@@ -2,8 +2,8 @@
 
 package edge
 
-// writeNow takes nothing: all is left to who waits.
+// writeNow writes nothing on this platform, which leaves all data to drain.
 func writeNow(uintptr, []byte) (int, error) { return 0, nil }
 
-// readNow reads nothing: Read waits.
+// readNow reads nothing on this platform, so the next Read blocks.
 func readNow(uintptr, []byte) (int, error) { return 0, nil }

@@ -11,9 +11,9 @@ import (
 	"time"
 )
 
-// TestEagerKeepsOrder writes more than a socket takes, and then a little when it takes
-// something again, as TLS may while nobody drains yet: the little comes behind the rest.
-func TestEagerKeepsOrder(t *testing.T) {
+// A write goes behind the buffered data even if the socket has space again. TLS can make such a
+// write before drain runs.
+func TestBufferedConnKeepsOrder(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -29,9 +29,9 @@ func TestEagerKeepsOrder(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer far.Close()
-	e := far.(*eager)
+	e := far.(*bufferedConn)
 	_ = e.Conn.(*net.TCPConn).SetWriteBuffer(64 << 10)
-	e.begin()
+	e.setNonblocking()
 	wrote, piece := 0, bytes.Repeat([]byte{'a'}, 64<<10)
 	for e.empty() {
 		if _, err := e.Write(piece); err != nil {
@@ -41,7 +41,7 @@ func TestEagerKeepsOrder(t *testing.T) {
 	}
 	got := make([]byte, wrote+1)
 	read := wrote - len(piece)
-	if _, err := io.ReadFull(near, got[:read]); err != nil { // now it takes more
+	if _, err := io.ReadFull(near, got[:read]); err != nil { // frees space in the socket
 		t.Fatal(err)
 	}
 	if _, err := e.Write([]byte{'z'}); err != nil {
@@ -60,13 +60,12 @@ func TestEagerKeepsOrder(t *testing.T) {
 	}
 }
 
-// TestHandshakesTakeTurns has handshakes go on when those before are answered, or over, and
-// not wait for ever.
-func TestHandshakesTakeTurns(t *testing.T) {
+// A handshake slot is freed by the first write or by Close, and the wait for one times out.
+func TestHandshakeLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		from := pipes{make(chan net.Conn, 1), nil}
 		l := EagerListener(from)
-		most, callers := int64(max(1, runtime.GOMAXPROCS(0)/2)), int64(4*runtime.GOMAXPROCS(0))
+		limit, callers := int64(max(1, runtime.GOMAXPROCS(0)/2)), int64(4*runtime.GOMAXPROCS(0))
 		var begun, late atomic.Int64
 		var all []net.Conn
 		call := func() {
@@ -90,38 +89,38 @@ func TestHandshakesTakeTurns(t *testing.T) {
 		for range callers {
 			call()
 		}
-		if n := begun.Load(); n != most {
-			t.Errorf("%d handshakes at once, not %d", n, most)
+		if n := begun.Load(); n != limit {
+			t.Errorf("%d handshakes at once, not %d", n, limit)
 		}
 		if _, err := all[0].Write([]byte{1}); err != nil {
 			t.Fatal(err)
 		}
 		synctest.Wait()
-		if n := begun.Load(); n != most+1 {
-			t.Errorf("%d handshakes have begun after one was answered, not %d", n, most+1)
+		if n := begun.Load(); n != limit+1 {
+			t.Errorf("%d handshakes have begun after one was answered, not %d", n, limit+1)
 		}
 		time.Sleep(handshakeWait)
 		synctest.Wait()
-		if n, m := begun.Load(), late.Load(); n != most+1 || m != callers-most-1 {
+		if n, m := begun.Load(), late.Load(); n != limit+1 || m != callers-limit-1 {
 			t.Errorf("%d of %d handshakes have begun, and %d were late", n, callers, m)
 		}
 		for _, c := range all {
 			_ = c.Close()
 		}
 		call()
-		if begun.Load() != most+2 {
-			t.Error("those that are over keep their turns")
+		if begun.Load() != limit+2 {
+			t.Error("closed connections keep their slots")
 		}
 		_ = all[callers].Close()
 	})
 }
 
-// TestCrowd tells those who come beyond what is usual in a second.
-func TestCrowd(t *testing.T) {
+// Handshakes above normalHandshakeRate are reported as a storm.
+func TestReconnectStormIsDetected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		from := pipes{make(chan net.Conn, 1), nil}
 		l := EagerListener(from)
-		come := func(n int) (crowd int) {
+		come := func(n int) (inStorm int) {
 			for range n {
 				_, far := net.Pipe()
 				from.conns <- far
@@ -129,26 +128,26 @@ func TestCrowd(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				crowded, err := Handshake(c)
+				storm, err := Handshake(c)
 				if err != nil {
 					t.Fatal(err)
 				}
-				if crowded {
-					crowd++
+				if storm {
+					inStorm++
 				}
 				_ = c.Close()
 			}
-			return crowd
+			return inStorm
 		}
-		if n := come(usualHandshakes); n != 0 {
-			t.Errorf("%d of the usual number are a crowd", n)
+		if n := come(normalHandshakeRate); n != 0 {
+			t.Errorf("%d handshakes at the normal rate count as a storm", n)
 		}
 		if n := come(100); n != 100 {
-			t.Errorf("of 100 more %d are a crowd", n)
+			t.Errorf("%d of 100 more count as a storm", n)
 		}
 		time.Sleep(time.Second)
-		if n := come(usualHandshakes); n != 0 {
-			t.Errorf("%d are a crowd a second later", n)
+		if n := come(normalHandshakeRate); n != 0 {
+			t.Errorf("%d count as a storm a second later", n)
 		}
 	})
 }

@@ -4,7 +4,7 @@ package edge
 
 import "syscall"
 
-// writeNow writes what a socket takes without waiting.
+// writeNow writes as much of p as the socket accepts without blocking.
 func writeNow(fd uintptr, p []byte) (int, error) {
 	for done := 0; ; {
 		n, err := syscall.Write(int(fd), p[done:])
@@ -22,7 +22,7 @@ func writeNow(fd uintptr, p []byte) (int, error) {
 	}
 }
 
-// readNow reads what a socket has, EAGAIN if that is nothing.
+// readNow reads without blocking. It returns EAGAIN if no data is available.
 func readNow(fd uintptr, p []byte) (int, error) {
 	for {
 		if n, err := syscall.Read(int(fd), p); err != syscall.EINTR {

@@ -45,14 +45,14 @@ func TestVerify(t *testing.T) {
 		{"expired", mint(t, key, Claims{User: "alice", Expires: in(-time.Minute)}), wire.CodeTokenExpired},
 		{"longer than a token may live", mint(t, key, Claims{User: "alice", Expires: in(2 * time.Hour)}), wire.CodeUnauthenticated},
 		{"a name of the mesh itself", mint(t, key, Claims{User: "starling/erased", Expires: in(time.Minute)}), wire.CodeUnauthenticated},
-		{"without an end", endless, wire.CodeUnauthenticated},
+		{"without exp", endless, wire.CodeUnauthenticated},
 		{"another secret", mint(t, other, Claims{User: "alice", Expires: in(time.Minute)}), wire.CodeUnauthenticated},
 		{"another app's name", mint(t, foreign, Claims{User: "alice", Expires: in(time.Minute)}), wire.CodeUnauthenticated},
 		{"alg none", unsigned, wire.CodeUnauthenticated},
 		{"none", "", wire.CodeUnauthenticated},
 		{"garbage", "a.b.c", wire.CodeUnauthenticated},
 	} {
-		is, err := doorOf("c", key).verify(c.token)
+		is, err := newTestDoor("c", key).verify(c.token)
 		if wire.Code(err) != c.want {
 			t.Errorf("%s: %v, want %q", c.name, err, c.want)
 		}
@@ -62,12 +62,12 @@ func TestVerify(t *testing.T) {
 	}
 }
 
-// TestClocksThatDiffer has a token come to nodes whose clocks are an hour off: one says that
-// it has expired, the other that it cannot tell. A client goes on to the next one then.
+// A node whose clock is an hour ahead reports the token as expired, and one an hour behind is
+// unavailable. The client then tries another node.
 func TestClocksThatDiffer(t *testing.T) {
 	token := mint(t, key, Claims{User: "alice", Expires: time.Now().Add(50 * time.Minute)})
 	for ahead, want := range map[time.Duration]string{0: "", time.Hour: wire.CodeTokenExpired, -time.Hour: wire.CodeUnavailable} {
-		d := doorOf("c", key)
+		d := newTestDoor("c", key)
 		d.cfg.Now = func() time.Time { return time.Now().Round(0).Add(ahead) }
 		c, err := d.verify(token)
 		if wire.Code(err) != want {
@@ -90,8 +90,8 @@ func TestMintRefuses(t *testing.T) {
 	}
 }
 
-// The operator's role counts in tokens of the system app alone.
-func TestOperatorsAreOfTheSystemApp(t *testing.T) {
+// The operator role has effect only in tokens of the system app.
+func TestOperatorRequiresSystemApp(t *testing.T) {
 	for _, system := range []string{"demo", "starling"} {
 		d := New(Config{SystemApp: system, Key: func(string) (Key, bool, bool) { return key, true, true }})
 		id, err := d.verify(mint(t, key, Claims{User: "root", Role: Operator, Expires: time.Now().Add(time.Minute)}))
@@ -103,12 +103,12 @@ func TestOperatorsAreOfTheSystemApp(t *testing.T) {
 
 func addr(ip string) net.Addr { return &net.UDPAddr{IP: net.ParseIP(ip), Port: 1} }
 
-func TestPlaces(t *testing.T) {
+func TestConnectionLimits(t *testing.T) {
 	d := New(Config{Connections: 5, PerAddress: 2, PerUser: 1})
 	ended := func(error) {}
-	enter := func(ip string) *place {
+	enter := func(ip string) *connSlot {
 		t.Helper()
-		p, err := d.enter(addr(ip), overQUIC, ended)
+		p, err := d.acquireSlot(addr(ip), overQUIC, ended)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -116,16 +116,16 @@ func TestPlaces(t *testing.T) {
 	}
 	refused := func(ip, why string, limit uint64) {
 		t.Helper()
-		if _, err := d.enter(addr(ip), overQUIC, ended); wire.Code(err) != wire.CodeTooMany || wire.AsError(err).Limit != limit {
+		if _, err := d.acquireSlot(addr(ip), overQUIC, ended); wire.Code(err) != wire.CodeTooMany || wire.AsError(err).Limit != limit {
 			t.Errorf("%s: %v, want %s of %d", why, err, wire.CodeTooMany, limit)
 		}
 	}
-	settle := func(p *place, app, name, id string) error {
-		return p.settle(session{Identity{App: app, User: name}, id})
+	settle := func(p *connSlot, app, name, id string) error {
+		return p.bindSession(session{Identity{App: app, User: name}, id})
 	}
 	first := enter("192.0.2.1")
 	second := enter("192.0.2.1")
-	refused("192.0.2.1", "a third stranger of one address", 2)
+	refused("192.0.2.1", "a third unauthenticated connection of one address", 2)
 	if err := settle(first, "demo", "alice", "1"); err != nil {
 		t.Fatal(err)
 	}
@@ -133,7 +133,7 @@ func TestPlaces(t *testing.T) {
 	enter("2001:db8::1")
 	fifth := enter("2001:db8::2")
 	refused("2001:db8:1::1", "a sixth connection", 5)
-	fifth.leave()
+	fifth.release()
 	enter("2001:db8::3")
 	if n := d.Sessions(); n != 5 || d.Stats().QUIC != 5 {
 		t.Errorf("%d connections are counted, %d over QUIC, want 5", n, d.Stats().QUIC)
@@ -145,7 +145,7 @@ func TestPlaces(t *testing.T) {
 	if err := settle(third, "other", "alice", "3"); err != nil {
 		t.Errorf("a user of that name in another app: %v", err)
 	}
-	first.leave()
+	first.release()
 	if err := settle(second, "demo", "alice", "2"); err != nil {
 		t.Errorf("after the first has left: %v", err)
 	}

@@ -10,85 +10,86 @@ import (
 )
 
 const (
-	// entranceBurst is for how long clients may come in at once after a pause.
-	entranceBurst = time.Second
-	// seldom is how many of one address come in whatever the others do, in that time.
-	seldom = 8
-	// entranceAddresses bounds the addresses that are told apart; those beyond are as one.
-	entranceAddresses = 4096
-	// longestTurn bounds how long a client may be told to wait.
-	longestTurn = 10 * time.Second
+	// burstWindow is the burst size, expressed as time at the full rate.
+	burstWindow = time.Second
+	// quietAddressBurst is how many clients of an otherwise quiet address are admitted even if
+	// other addresses have used up the node's burst.
+	quietAddressBurst = 8
+	// maxTrackedAddresses limits the per-address pacers. Further addresses share one.
+	maxTrackedAddresses = 4096
+	// maxRetryDelay limits the retry delay given to a client.
+	maxRetryDelay = 10 * time.Second
 )
 
-// An entrance bounds how fast clients come in, because of all that they ask for just
-// then: those of one address, and all. Who has to wait is told for how long, each a
-// little longer than the one before, so that they do not come at once again.
-type entrance struct {
+// A connLimiter limits the rate of new sessions, per address and in total, because each starts with
+// a burst of requests. Rejected clients get increasing retry delays, so that they do not all return
+// at once.
+type connLimiter struct {
 	perSecond, perSecondFrom int
 
 	mu   sync.Mutex
-	all  pace
-	from map[netip.Prefix]*pace // of those that somebody came from of late
-	// forgot is when those were last forgotten that nobody comes from any more.
-	forgot time.Time
+	all  pacer
+	from map[netip.Prefix]*pacer // recently active addresses
+	// prunedAt is when inactive addresses were last removed.
+	prunedAt time.Time
 }
 
-// A pace is that of clients who come in one after the other.
-type pace struct {
-	next time.Time // the one after the last would come in then, at the pace
-	turn time.Time // the one who was told last to wait may come then
+// A pacer is a leaky bucket that also hands out staggered retry times.
+type pacer struct {
+	next    time.Time // when the next client would be due at the steady rate
+	retryAt time.Time // the latest retry time handed out
 }
 
-// ahead is how far those who came in are ahead of the pace.
-func (p *pace) ahead(now time.Time) time.Duration { return max(0, p.next.Sub(now)) }
+// ahead returns how far admissions are ahead of the steady rate.
+func (p *pacer) ahead(now time.Time) time.Duration { return max(0, p.next.Sub(now)) }
 
-func (p *pace) pass(now time.Time, perSecond int) {
+func (p *pacer) take(now time.Time, perSecond int) {
 	p.next = now.Add(p.ahead(now) + time.Second/time.Duration(perSecond))
 }
 
-// wait gives out the next turn.
-func (p *pace) wait(now time.Time, perSecond int) time.Duration {
-	free := p.next.Add(-entranceBurst)
-	if p.turn.Before(free) {
-		p.turn = free
+// retryDelay reserves the next retry time and returns the wait until then.
+func (p *pacer) retryDelay(now time.Time, perSecond int) time.Duration {
+	free := p.next.Add(-burstWindow)
+	if p.retryAt.Before(free) {
+		p.retryAt = free
 	}
-	if p.turn.Sub(now) < longestTurn {
-		p.turn = p.turn.Add(time.Second / time.Duration(perSecond))
+	if p.retryAt.Sub(now) < maxRetryDelay {
+		p.retryAt = p.retryAt.Add(time.Second / time.Duration(perSecond))
 	}
-	return p.turn.Sub(now)
+	return p.retryAt.Sub(now)
 }
 
-// pass lets a client in, or says when to come again.
-func (e *entrance) pass(from netip.Prefix, now time.Time) error {
+// allow admits a client, or returns an error with a retry delay.
+func (e *connLimiter) allow(from netip.Prefix, now time.Time) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	here := e.of(from, now)
-	rare := here.ahead(now) < seldom*time.Second/time.Duration(e.perSecondFrom)
+	here := e.pacerFor(from, now)
+	rare := here.ahead(now) < quietAddressBurst*time.Second/time.Duration(e.perSecondFrom)
 	switch {
-	case here.ahead(now) >= entranceBurst:
-		return wire.Errorf(wire.CodeOverloaded, "too many new connections from your address: the limit is %d per second", e.perSecondFrom).After(here.wait(now, e.perSecondFrom))
-	case e.all.ahead(now) >= entranceBurst && !rare, e.all.ahead(now) >= 2*entranceBurst:
-		return wire.Errorf(wire.CodeOverloaded, "too many new connections to this node: the limit is %d per second", e.perSecond).After(e.all.wait(now, e.perSecond))
+	case here.ahead(now) >= burstWindow:
+		return wire.Errorf(wire.CodeOverloaded, "too many new connections from your address: the limit is %d per second", e.perSecondFrom).After(here.retryDelay(now, e.perSecondFrom))
+	case e.all.ahead(now) >= burstWindow && !rare, e.all.ahead(now) >= 2*burstWindow:
+		return wire.Errorf(wire.CodeOverloaded, "too many new connections to this node: the limit is %d per second", e.perSecond).After(e.all.retryDelay(now, e.perSecond))
 	}
-	here.pass(now, e.perSecondFrom)
-	e.all.pass(now, e.perSecond)
+	here.take(now, e.perSecondFrom)
+	e.all.take(now, e.perSecond)
 	return nil
 }
 
-// of returns the pace of an address.
-func (e *entrance) of(from netip.Prefix, now time.Time) *pace {
-	if len(e.from) >= entranceAddresses && now.Sub(e.forgot) >= entranceBurst/10 {
-		e.forgot = now
-		maps.DeleteFunc(e.from, func(_ netip.Prefix, p *pace) bool { return p.next.Before(now) && p.turn.Before(now) })
+// pacerFor returns the pacer of an address, creating it if needed.
+func (e *connLimiter) pacerFor(from netip.Prefix, now time.Time) *pacer {
+	if len(e.from) >= maxTrackedAddresses && now.Sub(e.prunedAt) >= burstWindow/10 {
+		e.prunedAt = now
+		maps.DeleteFunc(e.from, func(_ netip.Prefix, p *pacer) bool { return p.next.Before(now) && p.retryAt.Before(now) })
 	}
 	if p := e.from[from]; p != nil {
 		return p
 	}
-	if len(e.from) >= entranceAddresses {
+	if len(e.from) >= maxTrackedAddresses {
 		from = netip.Prefix{}
 	}
 	if e.from[from] == nil {
-		e.from[from] = new(pace)
+		e.from[from] = new(pacer)
 	}
 	return e.from[from]
 }

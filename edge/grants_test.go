@@ -9,44 +9,42 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// What a key lacks its tokens do not have, and what a token is for its session is for, also when
-// it is resumed on another node.
+// A session has only the permissions of both its key and its token, also after resuming elsewhere.
 func TestGrantsNarrow(t *testing.T) {
 	limited := key
 	limited.Lacks = grant.ActAs | grant.Manage
-	here, there := doorOf("c", limited), doorOf("c", limited)
+	here, there := newTestDoor("c", limited), newTestDoor("c", limited)
 	token := mint(t, limited, Claims{User: "alice", ActAs: "*", Rooms: map[string][]string{"news": {"read", "manage"}}, Expires: time.Now().Add(time.Minute)})
-	first, err := here.caller(&wire.Hello{Token: token})
+	first, err := here.authenticate(&wire.Hello{Token: token})
 	if err != nil {
 		t.Fatal(err)
 	}
 	rooms, err := grant.RoomsOf(map[string][]string{"news": {"manage", "read"}})
 	if want := (Identity{App: "demo", User: "alice", Lacks: limited.Lacks, Rooms: rooms}); err != nil || first.Identity != want {
-		t.Errorf("let in as %+v, want %+v", first.Identity, want)
+		t.Errorf("authenticated as %+v, want %+v", first.Identity, want)
 	}
 	resume := here.resumeToken(first)
-	if again, err := there.caller(&wire.Hello{Resume: resume}); err != nil || again.Identity != first.Identity {
+	if again, err := there.authenticate(&wire.Hello{Resume: resume}); err != nil || again.Identity != first.Identity {
 		t.Errorf("resumed as %+v, %v", again, err)
 	}
 	// A token for no room at all is not one for all rooms.
-	none, err := here.caller(&wire.Hello{Token: mint(t, limited, Claims{User: "alice", Rooms: map[string][]string{}, Expires: time.Now().Add(time.Minute)})})
+	none, err := here.authenticate(&wire.Hello{Token: mint(t, limited, Claims{User: "alice", Rooms: map[string][]string{}, Expires: time.Now().Add(time.Minute)})})
 	if err != nil || none.Rooms == "" {
-		t.Fatalf("let in as %+v, %v", none, err)
+		t.Fatalf("authenticated as %+v, %v", none, err)
 	}
-	if again, err := there.caller(&wire.Hello{Resume: here.resumeToken(none)}); err != nil || again.Identity != none.Identity {
+	if again, err := there.authenticate(&wire.Hello{Resume: here.resumeToken(none)}); err != nil || again.Identity != none.Identity {
 		t.Errorf("resumed as %+v, %v", again, err)
 	}
 }
 
-// A session goes on with a token of the same user that grants something else; it does not with one of
-// another user, or for another role.
+// A refresh may change a session's permissions, but not its user or role.
 func TestRefresh(t *testing.T) {
-	here := doorOf("c", key)
+	here := newTestDoor("c", key)
 	token := func(c Claims) string {
 		c.Expires = time.Now().Add(time.Hour)
 		return mint(t, key, c)
 	}
-	first, err := here.caller(&wire.Hello{Device: "phone", Token: token(Claims{User: "alice"})})
+	first, err := here.authenticate(&wire.Hello{Device: "phone", Token: token(Claims{User: "alice"})})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +53,7 @@ func TestRefresh(t *testing.T) {
 	if err != nil || is.User != "alice" || is.Rooms == "" || time.Until(until) < time.Hour {
 		t.Fatalf("refreshed as %+v until %v, %v", is, until, err)
 	}
-	again, err := here.caller(&wire.Hello{Device: "phone", Resume: resume})
+	again, err := here.authenticate(&wire.Hello{Device: "phone", Resume: resume})
 	if err != nil || again.Identity != is || again.session != first.session {
 		t.Errorf("it is resumed as %+v, %v", again, err)
 	}
@@ -72,15 +70,15 @@ func TestRefresh(t *testing.T) {
 	}
 }
 
-// Guests come in where an app takes them, and are nobody that there was; one that resumes is who
-// it was. An app that takes none answers as one that does not exist.
+// Each guest gets a new user ID and keeps it on resuming. An app without guests responds like an
+// unknown app.
 func TestGuests(t *testing.T) {
 	takes, ready := true, true
-	d := doorOf("c", key)
+	d := newTestDoor("c", key)
 	d.cfg.Guests = func(app string) (bool, bool) { return takes && app == "demo", ready }
 	enter := func(h *wire.Hello, code string) *caller {
 		t.Helper()
-		c, err := d.caller(h)
+		c, err := d.authenticate(h)
 		if wire.Code(err) != code {
 			t.Fatalf("%v: %v, want %q", h, err, code)
 		}
@@ -108,14 +106,14 @@ func TestGuests(t *testing.T) {
 // An address has a limited number of guests, who do not keep its users out.
 func TestGuestsAreLimitedPerAddress(t *testing.T) {
 	d := New(Config{PerAddress: 2, GuestsPerAddress: 2})
-	var places []*place
+	var slots []*connSlot
 	join := func(name string, guest bool) error {
-		p, err := d.enter(addr("10.0.0.1"), overQUIC, func(error) {})
+		p, err := d.acquireSlot(addr("10.0.0.1"), overQUIC, func(error) {})
 		if err != nil {
 			t.Fatal(err)
 		}
-		places = append(places, p)
-		return p.settle(session{Identity{App: "demo", User: name, Guest: guest}, name})
+		slots = append(slots, p)
+		return p.bindSession(session{Identity{App: "demo", User: name, Guest: guest}, name})
 	}
 	for _, name := range []string{"a", "b", "b"} { // the last one resumes
 		if err := join(name, true); err != nil {
@@ -131,18 +129,18 @@ func TestGuestsAreLimitedPerAddress(t *testing.T) {
 	if err := d.Check(); err != nil {
 		t.Error(err)
 	}
-	for _, p := range places {
-		p.leave()
+	for _, p := range slots {
+		p.release()
 	}
 	if err := join("d", true); err != nil {
 		t.Errorf("after they have left: %v", err)
 	}
 }
 
-// Once an app has ended the sessions of a user nothing from before lets them in: for a moment they
-// are to come again, since a new token may look old, and then to bring a new one.
-func TestExpelled(t *testing.T) {
-	d, at, later := doorOf("c", key), time.Time{}, time.Duration(0)
+// After a revocation, older tokens and resume tokens are rejected. The error is retryable at first,
+// because a new token may look old, and then becomes token_expired.
+func TestSessionRevocation(t *testing.T) {
+	d, at, later := newTestDoor("c", key), time.Time{}, time.Duration(0)
 	d.cfg.Now = func() time.Time { return time.Now().Add(later) }
 	d.cfg.Expelled = func(app, user string) time.Time {
 		if app == "demo" && user == "eve" {
@@ -152,14 +150,14 @@ func TestExpelled(t *testing.T) {
 	}
 	expires := time.Now().Add(30 * time.Minute)
 	token, other := mint(t, key, Claims{User: "eve", Expires: expires}), mint(t, key, Claims{User: "alice", Expires: expires})
-	c, err := d.caller(&wire.Hello{Token: token})
+	c, err := d.authenticate(&wire.Hello{Token: token})
 	if err != nil {
 		t.Fatal(err)
 	}
 	resume := d.resumeToken(c)
 	enters := func(h *wire.Hello, code string) {
 		t.Helper()
-		if _, err := d.caller(h); wire.Code(err) != code {
+		if _, err := d.authenticate(h); wire.Code(err) != code {
 			t.Errorf("%v later: %v, want %q", later, err, code)
 		}
 	}

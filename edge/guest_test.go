@@ -20,8 +20,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// house has a door that is reached over WebSocket.
-type house struct {
+// A testServer serves a Door over WebSocket.
+type testServer struct {
 	*testing.T
 	*Door
 	server *httptest.Server
@@ -30,15 +30,15 @@ type house struct {
 	cancel context.CancelFunc
 }
 
-// open opens a door at a listener, to which dial connects. Serve is what its sessions do.
-func open(t *testing.T, l net.Listener, dial func() (net.Conn, error), serve func(context.Context, Client) error, change ...func(*Config)) *house {
+// open starts a testServer on l, to which dial connects. serve runs each session.
+func open(t *testing.T, l net.Listener, dial func() (net.Conn, error), serve func(context.Context, Client) error, change ...func(*Config)) *testServer {
 	cfg := Config{Serve: func(c Client) func(context.Context) error {
 		return func(ctx context.Context) error { return serve(ctx, c) }
 	}, Key: func(kid string) (Key, bool, bool) { return key, kid == key.ID, true }}
 	for _, f := range change {
 		f(&cfg)
 	}
-	h := &house{T: t, dial: dial, Door: New(cfg)}
+	h := &testServer{T: t, dial: dial, Door: New(cfg)}
 	ctx, cancel := context.WithCancel(t.Context())
 	h.cancel = cancel
 	h.server = httptest.NewUnstartedServer(h.WebSocket(ctx))
@@ -54,15 +54,15 @@ func open(t *testing.T, l net.Listener, dial func() (net.Conn, error), serve fun
 		if n := h.Sessions(); n != 0 {
 			t.Errorf("%d connections are left", n)
 		}
-		if p := &h.places; len(p.strangers)+len(p.guests)+len(p.sessions)+len(p.users)+len(p.apps) > 0 {
-			t.Errorf("of those who are gone is left: %v %v %v %v", p.strangers, p.sessions, p.users, p.apps)
+		if p := &h.conns; len(p.unauthenticated)+len(p.guests)+len(p.sessions)+len(p.users)+len(p.apps) > 0 {
+			t.Errorf("leaked counts: %v %v %v %v", p.unauthenticated, p.sessions, p.users, p.apps)
 		}
 	})
 	return h
 }
 
-// openTCP opens a door at a TCP port.
-func openTCP(t *testing.T, serve func(context.Context, Client) error, change ...func(*Config)) *house {
+// openTCP starts a testServer on a loopback port.
+func openTCP(t *testing.T, serve func(context.Context, Client) error, change ...func(*Config)) *testServer {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -70,7 +70,7 @@ func openTCP(t *testing.T, serve func(context.Context, Client) error, change ...
 	return open(t, l, func() (net.Conn, error) { return net.Dial("tcp", l.Addr().String()) }, serve, change...)
 }
 
-// pipes is a listener within a bubble.
+// pipes is an in-memory listener for synctest.
 type pipes struct {
 	conns chan net.Conn
 	done  chan struct{}
@@ -96,7 +96,7 @@ func (p pipes) Close() error {
 
 func (pipes) Addr() net.Addr { return addr("192.0.2.1") }
 
-func openPipes(t *testing.T, serve func(context.Context, Client) error) *house {
+func openPipes(t *testing.T, serve func(context.Context, Client) error) *testServer {
 	p := pipes{make(chan net.Conn), make(chan struct{})}
 	return open(t, p, func() (net.Conn, error) {
 		near, far := net.Pipe()
@@ -105,9 +105,9 @@ func openPipes(t *testing.T, serve func(context.Context, Client) error) *house {
 	}, serve)
 }
 
-// guest is a client by hand.
-type guest struct {
-	*house
+// A testClient is a minimal WebSocket client.
+type testClient struct {
+	*testServer
 	net.Conn
 	in *bufio.Reader
 }
@@ -115,10 +115,12 @@ type guest struct {
 const request = "GET /ws HTTP/1.1\r\nHost: example.com\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n" +
 	"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Protocol: a, im.1.pb\r\n\r\n"
 
-// come asks for a WebSocket, and says more in the same write.
-func (h *house) come(more ...[]byte) *guest { return h.comeWith(wire.WebSocketProtocol, more...) }
+// upgrade requests a WebSocket, and sends more in the same write.
+func (h *testServer) upgrade(more ...[]byte) *testClient {
+	return h.upgradeWith(wire.WebSocketProtocol, more...)
+}
 
-func (h *house) comeWith(protocol string, more ...[]byte) *guest {
+func (h *testServer) upgradeWith(protocol string, more ...[]byte) *testClient {
 	h.Helper()
 	raw, err := h.dial()
 	if err != nil {
@@ -126,7 +128,7 @@ func (h *house) comeWith(protocol string, more ...[]byte) *guest {
 	}
 	c := tls.Client(raw, &tls.Config{RootCAs: h.roots, ServerName: "example.com"})
 	h.Cleanup(func() { _ = raw.Close() })
-	g := &guest{h, c, bufio.NewReader(c)}
+	g := &testClient{h, c, bufio.NewReader(c)}
 	g.write(append([][]byte{[]byte(strings.Replace(request, wire.WebSocketProtocol, protocol, 1))}, more...)...)
 	r, err := http.ReadResponse(g.in, nil)
 	if err != nil || r.StatusCode != http.StatusSwitchingProtocols || r.Header.Get("Sec-WebSocket-Protocol") != protocol {
@@ -135,28 +137,28 @@ func (h *house) comeWith(protocol string, more ...[]byte) *guest {
 	return g
 }
 
-// enter comes in and hears the welcome.
-func (h *house) enter(more ...[]byte) *guest {
+// connect opens a session and reads the Welcome frame.
+func (h *testServer) connect(more ...[]byte) *testClient {
 	h.Helper()
-	g := h.come(append([][]byte{binary(h.hello())}, more...)...)
-	if f := g.hear(); f.GetWelcome() == nil {
-		h.Fatalf("heard %v", f)
+	g := h.upgrade(append([][]byte{binary(h.hello())}, more...)...)
+	if f := g.recv(); f.GetWelcome() == nil {
+		h.Fatalf("got %v", f)
 	}
 	return g
 }
 
-func (h *house) hello() []byte {
+func (h *testServer) hello() []byte {
 	token := mint(h.T, key, Claims{User: "alice", ActAs: "*", Expires: time.Now().Add(time.Hour)})
 	return wire.AppendMessage(nil, &wire.Frame{Id: 1, Body: &wire.Frame_Hello{Hello: &wire.Hello{Token: token}}})
 }
 
-func (g *guest) write(parts ...[]byte) {
+func (g *testClient) write(parts ...[]byte) {
 	if _, err := g.Conn.Write(bytes.Join(parts, nil)); err != nil {
 		g.Error(err)
 	}
 }
 
-// frame is one of a client's.
+// frame encodes a masked client frame.
 func frame(op ws.OpCode, fin bool, payload []byte) []byte {
 	f := ws.MaskFrame(ws.NewFrame(op, fin, bytes.Clone(payload)))
 	var b bytes.Buffer
@@ -167,8 +169,8 @@ func frame(op ws.OpCode, fin bool, payload []byte) []byte {
 // binary is a whole message.
 func binary(payload []byte) []byte { return frame(ws.OpBinary, true, payload) }
 
-// heard is the next frame of WebSocket.
-func (g *guest) heard() ws.Frame {
+// recvRaw returns the next WebSocket frame.
+func (g *testClient) recvRaw() ws.Frame {
 	g.Helper()
 	_ = g.SetReadDeadline(time.Now().Add(5 * time.Minute))
 	header, err := ws.ReadHeader(g.in)
@@ -185,12 +187,12 @@ func (g *guest) heard() ws.Frame {
 	return f
 }
 
-// hear is the next message, which is one frame.
-func (g *guest) hear() *wire.Frame {
+// recv returns the protocol frame in the next message.
+func (g *testClient) recv() *wire.Frame {
 	g.Helper()
-	f := g.heard()
+	f := g.recvRaw()
 	if f.Header.OpCode != ws.OpBinary {
-		g.Fatalf("heard %+v %q", f.Header, f.Payload)
+		g.Fatalf("got %+v %q", f.Header, f.Payload)
 	}
 	one, err := wire.NewReader(bytes.NewReader(f.Payload), wire.ClientFrame).Frame()
 	if err != nil {
@@ -199,11 +201,11 @@ func (g *guest) hear() *wire.Frame {
 	return one
 }
 
-// goodbye is the close code that comes next, after words of why; then the connection ends.
-func (g *guest) goodbye() uint64 {
+// recvClose skips to the close frame, checks that the connection ends, and returns the code.
+func (g *testClient) recvClose() uint64 {
 	g.Helper()
 	for {
-		f := g.heard()
+		f := g.recvRaw()
 		if f.Header.OpCode != ws.OpClose {
 			continue
 		}
@@ -212,14 +214,14 @@ func (g *guest) goodbye() uint64 {
 			g.Errorf("closed with %d %q", code, why)
 		}
 		if _, err := g.in.ReadByte(); !errors.Is(err, io.EOF) {
-			g.Errorf("after the goodbye comes %v", err)
+			g.Errorf("after the close frame: got %v", err)
 		}
 		return uint64(code)
 	}
 }
 
-// say is a frame of the protocol with some content.
-func say(id uint64, content string) []byte {
+// publishFrame encodes a Publish frame.
+func publishFrame(id uint64, content string) []byte {
 	return wire.AppendMessage(nil, &wire.Frame{Id: id, Body: &wire.Frame_Publish{Publish: &wire.Publish{Content: content}}})
 }
 

@@ -14,16 +14,16 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// FuzzHello has a stranger show any token, or any that resumes a session: only one that was
-// made for somebody lets them in, and every refusal is one that a client understands.
+// FuzzHello tries arbitrary tokens and resume tokens. Only a genuine one is accepted, and every
+// rejection has an error code.
 func FuzzHello(f *testing.F) {
-	d := doorOf("c", key)
-	d.cfg.Issuer = issued(nil).cfg.Issuer
+	d := newTestDoor("c", key)
+	d.cfg.Issuer = newIssuerDoor(nil).cfg.Issuer
 	token, err := Mint(key, Claims{User: "alice", Expires: time.Now().Add(time.Hour)})
 	if err != nil {
 		f.Fatal(err)
 	}
-	c, err := d.caller(&wire.Hello{Token: token, Device: "phone"})
+	c, err := d.authenticate(&wire.Hello{Token: token, Device: "phone"})
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -34,7 +34,7 @@ func FuzzHello(f *testing.F) {
 	f.Add("eyJhbGciOiJub25lIn0.e30.", "eyJhbGciOiJIUzI1NiIsImtpZCI6ImsifQ.e30.", "")
 	f.Add("eyJhbGciOiJFUzI1NiIsImtpZCI6ImF3YXkifQ.eyJpc3MiOiJodHRwczovL2xvZ2luLmV4YW1wbGUuY29tIiwiYXVkIjoiY2hhdCJ9.AA", "", strings.Repeat("x", 200))
 	f.Fuzz(func(t *testing.T, token, resume, device string) {
-		c, err := d.caller(&wire.Hello{Token: token, Resume: resume, Device: device})
+		c, err := d.authenticate(&wire.Hello{Token: token, Resume: resume, Device: device})
 		if err == nil && (c.User != "alice" || c.App != "demo" || c.ActAs || c.Operator) {
 			t.Fatalf("in as %+v", c.Identity)
 		}
@@ -44,7 +44,7 @@ func FuzzHello(f *testing.F) {
 	})
 }
 
-// hijacked is what a server of HTTP gives to who takes a connection over.
+// hijacked is a ResponseWriter that supports Hijack.
 type hijacked struct {
 	http.ResponseWriter
 	conn net.Conn
@@ -55,31 +55,30 @@ func (h hijacked) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return h.conn, bufio.NewReadWriter(h.rest, bufio.NewWriter(h.conn)), nil
 }
 
-// deafConn is a connection to nobody.
-type deafConn struct{ net.Conn }
+// discardConn is a connection that discards all writes.
+type discardConn struct{ net.Conn }
 
-func (deafConn) Write(p []byte) (int, error)      { return len(p), nil }
-func (deafConn) Close() error                     { return nil }
-func (deafConn) SetDeadline(time.Time) error      { return nil }
-func (deafConn) SetWriteDeadline(time.Time) error { return nil }
+func (discardConn) Write(p []byte) (int, error)      { return len(p), nil }
+func (discardConn) Close() error                     { return nil }
+func (discardConn) SetDeadline(time.Time) error      { return nil }
+func (discardConn) SetWriteDeadline(time.Time) error { return nil }
 
-// answer is what a client is told that does not get a WebSocket.
-type answer struct {
+// statusRecorder records the status of a refused upgrade.
+type statusRecorder struct {
 	header http.Header
 	status int
 }
 
-func (a *answer) Header() http.Header         { return a.header }
-func (a *answer) Write(p []byte) (int, error) { return len(p), nil }
-func (a *answer) WriteHeader(status int)      { a.status = status }
+func (a *statusRecorder) Header() http.Header         { return a.header }
+func (a *statusRecorder) Write(p []byte) (int, error) { return len(p), nil }
+func (a *statusRecorder) WriteHeader(status int)      { a.status = status }
 
-// FuzzUpgrade has anybody ask for a WebSocket as they like: they are told no with a status, or
-// the door takes the connection over.
+// FuzzUpgrade sends arbitrary upgrade requests. Each gets an error status or is hijacked.
 func FuzzUpgrade(f *testing.F) {
 	f.Add([]byte(request))
 	f.Add([]byte(strings.Replace(request, "Protocol: a, im.1.pb", "Protocol:,,im.1.pb\r\nSec-WebSocket-Extensions: permessage-deflate; x=\"", 1)))
 	f.Add([]byte("GET /ws HTTP/1.0\r\n\r\n"))
-	d := doorOf("c", key)
+	d := newTestDoor("c", key)
 	handler := d.WebSocket(context.Background())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		in := bufio.NewReader(bytes.NewReader(b))
@@ -88,13 +87,13 @@ func FuzzUpgrade(f *testing.F) {
 			return
 		}
 		_, _ = io.Copy(io.Discard, r.Body)
-		a := &answer{header: http.Header{}}
-		handler.ServeHTTP(hijacked{a, deafConn{}, in}, r)
+		a := &statusRecorder{header: http.Header{}}
+		handler.ServeHTTP(hijacked{a, discardConn{}, in}, r)
 		if a.status != 0 && a.status < 400 {
 			t.Fatalf("answered with %d", a.status)
 		}
 		if d.Sessions() > 0 {
-			t.Fatal("somebody is in over no TLS")
+			t.Fatal("a session was opened without TLS")
 		}
 	})
 }

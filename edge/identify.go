@@ -8,8 +8,9 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Identify finds out whose a token is, for those who come with one in each request instead of
-// a session. It lets in whom the door would.
+// Identify verifies a token and returns its bearer's identity. It is for APIs that receive a token
+// with each request. It applies the same token checks and Config.Closed as for a session, but no
+// connection limits.
 func (d *Door) Identify(token string) (Identity, error) {
 	c, err := d.verify(token)
 	if err != nil {
@@ -24,13 +25,13 @@ func (d *Door) Identify(token string) (Identity, error) {
 	return c.Identity, nil
 }
 
-// errDisconnected has the client ask for a new token, which the app need not give.
+// errDisconnected makes the client request a new token, which the app may refuse.
 var errDisconnected = wire.Errorf(wire.CodeTokenExpired, "the app ended the session; reconnect with a new token")
 
-// expelled refuses a token from before its app has ended the sessions of the user. Tokens tell
-// whole seconds, and clocks differ: as long as a new one may look old, who comes is only told to
-// come again.
-func (d *Door) expelled(app, user string, issued *jwt.NumericDate, expires time.Time) error {
+// checkRevoked rejects a token issued before the app revoked the user's sessions. Token times are
+// whole seconds and clocks differ, so the error is retryable while a new token could still look
+// old.
+func (d *Door) checkRevoked(app, user string, issued *jwt.NumericDate, expires time.Time) error {
 	if d.cfg.Expelled == nil {
 		return nil
 	}
@@ -45,13 +46,14 @@ func (d *Door) expelled(app, user string, issued *jwt.NumericDate, expires time.
 	return errDisconnected
 }
 
-// Disconnect ends the sessions of some users of an app, and returns how many there were.
-func (d *Door) Disconnect(app string, are func(user string) bool) (ended int) {
-	p := &d.places
+// Disconnect ends this node's sessions of the app's users for whom match returns true. It returns
+// the number of sessions ended.
+func (d *Door) Disconnect(app string, match func(user string) bool) (ended int) {
+	p := &d.conns
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for s, pl := range p.sessions {
-		if s.App == app && are(s.User) {
+		if s.App == app && match(s.User) {
 			pl.end(errDisconnected)
 			ended++
 		}
@@ -59,17 +61,16 @@ func (d *Door) Disconnect(app string, are func(user string) bool) (ended int) {
 	return ended
 }
 
-// audit notes that somebody came with a token that proves nothing, not each time: who tries tokens
-// out tries many.
+// audit logs an invalid token. The log is rate-limited, because an attacker tries many.
 func (d *Door) audit(from, token string, err error) {
 	if token != "" && wire.Code(err) == wire.CodeUnauthenticated {
 		d.audits.Do(func() { d.cfg.Log.Warn("audit: refused a token", "from", from, "reason", wire.AsError(err).Message) })
 	}
 }
 
-// SessionsOf returns how many connections a user has.
+// SessionsOf returns a user's number of sessions on this node, except those with the act_as grant.
 func (d *Door) SessionsOf(app, name string) int {
-	p := &d.places
+	p := &d.conns
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.users[user{app, name}]

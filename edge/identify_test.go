@@ -7,11 +7,10 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Who comes with a token in each request is let in as at the door: not to a node that goes
-// away, save operators.
+// Identify applies a session's token checks. A draining node accepts only operators.
 func TestIdentify(t *testing.T) {
 	system := Key{ID: "system-1", App: "system", Secret: key.Secret}
-	d := doorOf("c", key, system)
+	d := newTestDoor("c", key, system)
 	d.cfg.SystemApp = system.App
 	for _, c := range []struct {
 		name   string

@@ -9,12 +9,11 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// jsonSocket is a webSocket whose messages are frames as JSON, one each. To who reads and writes
-// it, it is a stream of frames like any other.
+// A jsonSocket adapts a WebSocket with one JSON frame per message to a stream of binary frames.
 type jsonSocket struct {
 	*webSocket
-	door *Door
-	said []byte // the client's last frame, as far as nobody has read it
+	door   *Door
+	unread []byte // the unread part of the client's last frame
 }
 
 // Read implements io.Reader.
@@ -22,17 +21,17 @@ func (s *jsonSocket) Read(p []byte) (int, error) {
 	if err := s.Await(); err != nil {
 		return 0, err
 	}
-	n := copy(p, s.said)
-	if s.said = s.said[n:]; len(s.said) == 0 {
-		s.said = nil
+	n := copy(p, s.unread)
+	if s.unread = s.unread[n:]; len(s.unread) == 0 {
+		s.unread = nil
 	}
 	return n, nil
 }
 
-// Await waits for the next frame. A message that is none is answered, if it has an id for that, and
-// else ends the session.
+// Await waits for the next frame. An invalid message gets an error response if it has an ID, and
+// otherwise ends the session.
 func (s *jsonSocket) Await() error {
-	for len(s.said) == 0 {
+	for len(s.unread) == 0 {
 		text, err := s.message()
 		if err != nil {
 			return err
@@ -40,12 +39,12 @@ func (s *jsonSocket) Await() error {
 		f, err := s.door.decode(text)
 		switch {
 		case err == nil:
-			s.said = wire.AppendMessage(nil, f)
+			s.unread = wire.AppendMessage(nil, f)
 		case f.Id == 0:
 			return err
 		default:
 			refusal := wire.AppendMessage(nil, &wire.Frame{Id: f.Id, Body: &wire.Frame_Error{Error: wire.AsError(err)}})
-			if err := s.say(refusal, true); err != nil {
+			if err := s.writeFrames(refusal, true); err != nil {
 				return err
 			}
 		}
@@ -53,18 +52,18 @@ func (s *jsonSocket) Await() error {
 	return nil
 }
 
-// decode makes a frame of a text, of as many clients at a time as there are processors: what a hostile
-// one is decoded to may be a hundred times as large.
+// decode parses a JSON frame. At most one call per CPU runs at once, because a hostile frame can
+// decode to a hundred times its size.
 func (d *Door) decode(text []byte) (*wire.Frame, error) {
 	d.decoding <- struct{}{}
 	defer func() { <-d.decoding }()
 	return wire.DecodeJSON(text)
 }
 
-// leastText is the memory that a message is given before anything of it has come, in bytes.
-const leastText = 512
+// minTextBuffer is the most bytes allocated for a message before any of its payload has arrived.
+const minTextBuffer = 512
 
-// message returns the next one that is not empty.
+// message returns the next non-empty WebSocket message.
 func (s *jsonSocket) message() (text []byte, err error) {
 	if err := s.webSocket.Await(); err != nil {
 		return nil, err
@@ -74,7 +73,7 @@ func (s *jsonSocket) message() (text []byte, err error) {
 			return nil, wire.TooLarge("message", uint64(size), wire.ClientText)
 		}
 		for s.at < s.header.Length {
-			text = slices.Grow(text, min(int(s.header.Length-s.at), max(leastText, len(text))))
+			text = slices.Grow(text, min(int(s.header.Length-s.at), max(minTextBuffer, len(text))))
 			n, err := s.webSocket.Read(text[len(text):cap(text)])
 			if err != nil {
 				return nil, err
@@ -96,23 +95,23 @@ func (s *jsonSocket) message() (text []byte, err error) {
 	}
 }
 
-// Write writes whole frames, and waits until they are on their way.
+// Write writes whole frames, and blocks until the kernel has accepted them.
 func (s *jsonSocket) Write(p []byte) (int, error) {
-	if err := s.say(p, false); err != nil {
+	if err := s.writeFrames(p, false); err != nil {
 		return 0, err
 	}
 	return len(p), nil
 }
 
-func (s *jsonSocket) say(frames []byte, own bool) error {
+func (s *jsonSocket) writeFrames(frames []byte, stallOnly bool) error {
 	messages, err := s.messages(frames)
 	if err != nil {
 		return err
 	}
-	return s.write(messages, own)
+	return s.write(messages, stallOnly)
 }
 
-// Send is that of webSocket.
+// Send is like webSocket.Send, but converts the frames to JSON.
 func (s *jsonSocket) Send(buf []byte, sent func(error)) (done bool, err error) {
 	messages, err := s.messages(buf[wire.Headroom:])
 	if err != nil {
@@ -121,7 +120,7 @@ func (s *jsonSocket) Send(buf []byte, sent func(error)) (done bool, err error) {
 	return s.send(messages, sent)
 }
 
-// messages returns whole frames as messages.
+// messages converts whole frames to WebSocket text messages.
 func (s *jsonSocket) messages(frames []byte) (all []byte, err error) {
 	for len(frames) > 0 {
 		at := len(all)

@@ -17,35 +17,36 @@ import (
 // text is a whole message.
 func text(s string) []byte { return frame(ws.OpText, true, []byte(s)) }
 
-// enterJSON comes in with JSON, and hears the welcome.
-func (h *house) enterJSON(more ...[]byte) *guest {
+// connectJSON opens a JSON session and reads the Welcome frame.
+func (h *testServer) connectJSON(more ...[]byte) *testClient {
 	h.Helper()
 	token := mint(h.T, key, Claims{User: "alice", Expires: time.Now().Add(time.Hour)})
-	g := h.comeWith(wire.WebSocketJSON, append([][]byte{text(fmt.Sprintf(`{"id": 1, "hello": {"token": %q}}`, token))}, more...)...)
+	g := h.upgradeWith(wire.WebSocketJSON, append([][]byte{text(fmt.Sprintf(`{"id": 1, "hello": {"token": %q}}`, token))}, more...)...)
 	if is := g.read(); !strings.HasPrefix(is, `{"id":1,"welcome":{"session":"`) {
-		h.Fatalf("heard %s", is)
+		h.Fatalf("got %s", is)
 	}
 	return g
 }
 
 // read is the next message, which is text.
-func (g *guest) read() string {
+func (g *testClient) read() string {
 	g.Helper()
-	f := g.heard()
+	f := g.recvRaw()
 	if f.Header.OpCode != ws.OpText {
-		g.Fatalf("heard %+v %q", f.Header, f.Payload)
+		g.Fatalf("got %+v %q", f.Header, f.Payload)
 	}
 	return string(f.Payload)
 }
 
-// A message is a frame, however it is cut; what is none is answered, and the session goes on.
+// Each message is one frame, however it is fragmented. An invalid one with an ID gets an error
+// response, and the session continues.
 func TestJSONSession(t *testing.T) {
 	h := openTCP(t, echo)
-	g := h.enterJSON(text(`{"id": 2, "publish": {"room": "lobby", "content": "early"}}`))
+	g := h.connectJSON(text(`{"id": 2, "publish": {"room": "lobby", "content": "early"}}`))
 	want := func(want string) {
 		t.Helper()
 		if is := g.read(); is != want {
-			t.Errorf("heard %.200s, not %.200s", is, want)
+			t.Errorf("got %.200s, not %.200s", is, want)
 		}
 	}
 	want(`{"id":2,"publish":{"room":"lobby","content":"early"}}`)
@@ -54,8 +55,8 @@ func TestJSONSession(t *testing.T) {
 	for i := range whole {
 		g.write(frame(ws.OpText, false, whole[:i]), ping, frame(ws.OpContinuation, false, whole[i:]), ping, frame(ws.OpContinuation, true, nil), text(""))
 		for range 2 {
-			if f := g.heard(); f.Header.OpCode != ws.OpPong {
-				t.Fatalf("heard %+v", f.Header)
+			if f := g.recvRaw(); f.Header.OpCode != ws.OpPong {
+				t.Fatalf("got %+v", f.Header)
 			}
 		}
 		want(`{"id":3,"publish":{"content":"in parts"}}`)
@@ -66,19 +67,19 @@ func TestJSONSession(t *testing.T) {
 	g.write(text(fmt.Sprintf(`{"id": 5, "publish": {"content": %q}}`, large)))
 	want(fmt.Sprintf(`{"id":5,"publish":{"content":%q}}`, large))
 	g.write(frame(ws.OpClose, true, ws.NewCloseFrameBody(1000, "bye")))
-	if code := g.goodbye(); code != 1000 {
+	if code := g.recvClose(); code != 1000 {
 		t.Errorf("closed with %d", code)
 	}
 }
 
-// Who breaks the rules hears why, in JSON too, and the connection ends.
+// A protocol violation gets a JSON error and ends the connection.
 func TestJSONRefuses(t *testing.T) {
 	large := strings.Repeat("x", wire.ClientFrame)
 	for name, c := range map[string]struct {
 		said []byte
 		want string
 	}{
-		"binary":      {binary(say(2, "x")), "messages of subprotocol im.1.json must be text and must not be interleaved"},
+		"binary":      {binary(publishFrame(2, "x")), "messages of subprotocol im.1.json must be text and must not be interleaved"},
 		"no JSON":     {text("hello"), "invalid frame: syntax error (line 1:1): invalid value hello"},
 		"no id":       {text(`{"unfollow": {"folow": 3}}`), `invalid frame: (line 1:15): unknown field \"folow\"`},
 		"large frame": {text(`{"id": 2, "publish": {"content": "` + large + `"}}`), "frame of 65546 bytes exceeds the limit of 65536 bytes"},
@@ -94,38 +95,38 @@ func TestJSONRefuses(t *testing.T) {
 				}
 				return err
 			})
-			g := h.enterJSON(c.said)
+			g := h.connectJSON(c.said)
 			if is := g.read(); !strings.Contains(is, c.want) {
-				t.Errorf("heard %.200s, not %q", is, c.want)
+				t.Errorf("got %.200s, not %q", is, c.want)
 			}
-			if code := g.goodbye(); code != wire.CloseProtocol {
+			if code := g.recvClose(); code != wire.CloseProtocol {
 				t.Errorf("closed with %d", code)
 			}
 		})
 	}
 }
 
-// A stranger too hears what is wrong with a Hello.
+// An invalid Hello gets an explanation, even before authentication.
 func TestJSONHello(t *testing.T) {
 	h := openTCP(t, echo)
-	g := h.comeWith(wire.WebSocketJSON, text(`{"id": 1, "hello": {"tokn": "x"}}`), text(`{"id": 2, "hello": {"token": "x"}}`))
+	g := h.upgradeWith(wire.WebSocketJSON, text(`{"id": 1, "hello": {"tokn": "x"}}`), text(`{"id": 2, "hello": {"token": "x"}}`))
 	for _, want := range []string{`{"id":1,"error":{"code":"bad_request","message":"invalid frame: (line 1:21): unknown field \"tokn\""}}`, `{"id":2,"error":{"code":"unauthenticated","message":"the token is not a valid JWT: token is malformed: token contains an invalid number of segments"}}`} {
 		if is := g.read(); is != want {
-			t.Errorf("heard %s, not %s", is, want)
+			t.Errorf("got %s, not %s", is, want)
 		}
 	}
-	if code := g.goodbye(); code != wire.CloseUnauthenticated {
+	if code := g.recvClose(); code != wire.CloseUnauthenticated {
 		t.Errorf("closed with %d", code)
 	}
 }
 
-// What is sent at once may be many times as long as JSON, and comes in order all the same.
+// Frames of one Send arrive in order, even if JSON makes them many times larger.
 func TestJSONSends(t *testing.T) {
 	const frames = 100
 	h := openTCP(t, func(_ context.Context, c Client) error {
 		all := make([]byte, wire.Headroom)
 		for id := range uint64(frames) {
-			all = append(all, say(id+1, strings.Repeat("\x01", 5000))...)
+			all = append(all, publishFrame(id+1, strings.Repeat("\x01", 5000))...)
 		}
 		sent := make(chan error, 1)
 		done, err := c.Commands.(sender).Send(bytes.Clone(all), func(err error) { sent <- err })
@@ -137,10 +138,10 @@ func TestJSONSends(t *testing.T) {
 		}
 		return err
 	})
-	g := h.enterJSON()
+	g := h.connectJSON()
 	for id := range frames {
 		if is := g.read(); !strings.HasPrefix(is, fmt.Sprintf(`{"id":%d,`, id+1)) || len(is) < 30_000 {
-			t.Fatalf("heard %.60s… with %d bytes", is, len(is))
+			t.Fatalf("got %.60s… with %d bytes", is, len(is))
 		}
 	}
 }

@@ -13,34 +13,33 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A line is a client's connection, whatever carries it.
-type line struct {
+// A clientConn is a client's connection, independent of its transport.
+type clientConn struct {
 	transport transport
 	remote    net.Addr
-	// commands opens the stream that the client speaks on.
+	// commands returns the stream that carries the client's requests.
 	commands func(context.Context) (Commands, error)
-	// events opens the stream for events; nil: they go with the answers.
+	// events becomes Client.Events.
 	events func(context.Context) (Stream, error)
-	// datagram sends what may be lost, and may wait while much is unsent; nil: the client
-	// takes none.
+	// datagram becomes Client.Datagram.
 	datagram func([]byte) error
-	// gone is closed when the connection has ended; nil: a close does not overtake words.
+	// gone is closed when the connection ends. It is nil if a close cannot overtake written data.
 	gone <-chan struct{}
-	// origin is that of the web page whose browser this is; "" = it is none.
+	// origin is the browser's Origin header, or "".
 	origin string
-	// place is the one of the connection, if it has been given one already.
-	place *place
+	// slot is set if the connection is already counted.
+	slot *connSlot
 	// signedIn, if not nil, is set once a user other than a guest has authenticated.
 	signedIn *atomic.Bool
 }
 
-// quicLine is a line over a QUIC connection.
-func quicLine(conn *quic.Conn) line {
+// newQUICConn returns the clientConn for a QUIC connection.
+func newQUICConn(conn *quic.Conn) clientConn {
 	var datagram func([]byte) error
 	if conn.ConnectionState().SupportsDatagrams.Remote {
 		datagram = conn.SendDatagram
 	}
-	return line{
+	return clientConn{
 		transport: overQUIC, datagram: datagram,
 		remote:   conn.RemoteAddr(),
 		commands: func(ctx context.Context) (Commands, error) { return conn.AcceptStream(ctx) },
@@ -52,15 +51,15 @@ func quicLine(conn *quic.Conn) line {
 	}
 }
 
-// refuse tells the client why, as far as it still listens. It waits a moment
-// for the client to go: a close right away would overtake the words.
-func (d *Door) refuse(l line, commands Commands, id uint64, err error) {
+// refuse sends err to the client, best effort. It then waits briefly, because an immediate close
+// could overtake the error.
+func (d *Door) refuse(l clientConn, commands Commands, id uint64, err error) {
 	var e *wire.Error
 	if !errors.As(err, &e) {
 		return
 	}
 	d.stats.refused.count(e.Code)
-	_ = commands.SetWriteDeadline(time.Now().Add(lastWords))
+	_ = commands.SetWriteDeadline(time.Now().Add(closeTimeout))
 	if _, err := commands.Write(wire.AppendMessage(nil, &wire.Frame{Id: id, Body: &wire.Frame_Error{Error: e}})); err != nil {
 		return
 	}
@@ -68,12 +67,12 @@ func (d *Door) refuse(l line, commands Commands, id uint64, err error) {
 	linger(l.gone)
 }
 
-// linger waits a moment for the client to go.
+// linger waits up to closeTimeout for the client to disconnect.
 func linger(gone <-chan struct{}) {
 	if gone == nil {
 		return
 	}
-	t := time.NewTimer(lastWords)
+	t := time.NewTimer(closeTimeout)
 	defer t.Stop()
 	select {
 	case <-gone:
@@ -81,41 +80,41 @@ func linger(gone <-chan struct{}) {
 	}
 }
 
-// lastWords is how long a refused client may take to hear why.
-const lastWords = 200 * time.Millisecond
+// closeTimeout is how long a client has to receive its final error.
+const closeTimeout = 200 * time.Millisecond
 
-// quicEvents is a stream of events to which one goroutine can send for many clients.
+// quicEvents is a QUIC event stream with a non-blocking Send.
 type quicEvents struct {
 	*quic.SendStream
-	lent int // bytes that were queued since a write last waited for the peer
+	queued int // bytes that were queued since a write last waited for the peer
 
-	mu  sync.Mutex
-	cut bool // the session is over
+	mu      sync.Mutex
+	aborted bool // the session is over
 }
 
-// SetWriteDeadline bounds writes, also the one that is under way. One that is over when it
-// is set cuts off all that come.
+// SetWriteDeadline sets the deadline for writes, including one in progress. A deadline in the past
+// also fails all later blocking writes.
 func (s *quicEvents) SetWriteDeadline(t time.Time) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.cut = s.cut || !t.IsZero() && t.Before(time.Now())
+	s.aborted = s.aborted || !t.IsZero() && t.Before(time.Now())
 	return s.SendStream.SetWriteDeadline(t)
 }
 
-// bound gives the next write its time.
-func (s *quicEvents) bound() error {
+// renewDeadline gives the next write wire.WriteStall, unless the stream was aborted.
+func (s *quicEvents) renewDeadline() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.cut {
+	if s.aborted {
 		return nil
 	}
 	return s.SendStream.SetWriteDeadline(time.Now().Add(wire.WriteStall))
 }
 
 const (
-	// lentMost bounds what is queued for a client without waiting: quic-go itself would take
-	// all that the client's window allows, which a hostile one makes huge.
-	lentMost = 8 << 10
+	// maxQueuedBytes limits the data queued without blocking. quic-go itself would buffer the
+	// client's whole flow control window, which a hostile client can make huge.
+	maxQueuedBytes = 8 << 10
 	// maxQueuedWrite is the size of quic-go's pooled STREAM frames. TryWriteAll allocates for a
 	// larger write, and again for the remainder after each packet: 45 KB for a write of 10 KB.
 	// A blocking Write copies straight into pooled frames.
@@ -125,17 +124,17 @@ const (
 // Send implements the Sender of package relay.
 func (s *quicEvents) Send(buf []byte, sent func(error)) (done bool, err error) {
 	p := buf[wire.Headroom:]
-	if len(p) <= maxQueuedWrite && s.lent+len(p) <= lentMost {
+	if len(p) <= maxQueuedWrite && s.queued+len(p) <= maxQueuedBytes {
 		err := s.TryWriteAll(p)
 		if !errors.Is(err, quic.ErrWouldBlock) {
-			s.lent += len(p)
+			s.queued += len(p)
 			return true, err
 		}
 	}
-	s.lent = 0
+	s.queued = 0
 	held := copyToPooled(p)
 	go func() {
-		err := s.bound()
+		err := s.renewDeadline()
 		if err == nil {
 			_, err = s.Write(*held)
 		}

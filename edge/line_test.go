@@ -19,14 +19,14 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// deaf is a socket from which nothing comes once it is deaf.
-type deaf struct {
+// A stallingSocket stops receiving once now is set.
+type stallingSocket struct {
 	net.PacketConn
 	now    atomic.Bool
 	closed chan struct{}
 }
 
-func (d *deaf) ReadFrom(p []byte) (int, net.Addr, error) {
+func (d *stallingSocket) ReadFrom(p []byte) (int, net.Addr, error) {
 	if d.now.Load() {
 		<-d.closed
 		return 0, nil, net.ErrClosed
@@ -34,8 +34,8 @@ func (d *deaf) ReadFrom(p []byte) (int, net.Addr, error) {
 	return d.PacketConn.ReadFrom(p)
 }
 
-func (d *deaf) SetReadBuffer(int) error  { return nil }
-func (d *deaf) SetWriteBuffer(int) error { return nil }
+func (d *stallingSocket) SetReadBuffer(int) error  { return nil }
+func (d *stallingSocket) SetWriteBuffer(int) error { return nil }
 
 func udp(t *testing.T) net.PacketConn {
 	t.Helper()
@@ -47,7 +47,7 @@ func udp(t *testing.T) net.PacketConn {
 }
 
 // eventsToPeer connects a peer with a window of 1 GiB, and opens a stream of events to it.
-func eventsToPeer(t *testing.T) (events *quicEvents, conn, peerConn *quic.Conn, ears *deaf) {
+func eventsToPeer(t *testing.T) (events *quicEvents, conn, peerConn *quic.Conn, socket *stallingSocket) {
 	t.Helper()
 	_, secret, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
@@ -64,9 +64,9 @@ func eventsToPeer(t *testing.T) (events *quicEvents, conn, peerConn *quic.Conn, 
 	if err != nil {
 		t.Fatal(err)
 	}
-	ears = &deaf{PacketConn: udp(t), closed: make(chan struct{})}
-	peer := &quic.Transport{Conn: ears}
-	t.Cleanup(func() { close(ears.closed); _ = ears.Close(); _ = peer.Close() })
+	socket = &stallingSocket{PacketConn: udp(t), closed: make(chan struct{})}
+	peer := &quic.Transport{Conn: socket}
+	t.Cleanup(func() { close(socket.closed); _ = socket.Close(); _ = peer.Close() })
 	const window = 1 << 30
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -86,18 +86,18 @@ func eventsToPeer(t *testing.T) (events *quicEvents, conn, peerConn *quic.Conn, 
 	if err := <-dialled; err != nil {
 		t.Fatal(err)
 	}
-	s, err := quicLine(conn).events(ctx)
+	s, err := newQUICConn(conn).events(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return s.(*quicEvents), conn, peerConn, ears
+	return s.(*quicEvents), conn, peerConn, socket
 }
 
-// A peer lends a window of 1 GiB and acknowledges nothing. What a stream of events takes
-// for it without waiting is bounded all the same.
+// The data queued without blocking is bounded, even if the peer offers a 1 GiB window and
+// acknowledges nothing.
 func TestGiantWindowIsNotFilled(t *testing.T) {
-	s, conn, _, ears := eventsToPeer(t)
-	ears.now.Store(true)
+	s, conn, _, socket := eventsToPeer(t)
+	socket.now.Store(true)
 	took, sent := 0, make(chan error, 1)
 	for frame := make([]byte, wire.Headroom+1000); ; took += 1000 {
 		done, err := s.Send(frame, func(err error) { sent <- err })
@@ -107,11 +107,11 @@ func TestGiantWindowIsNotFilled(t *testing.T) {
 		if !done {
 			break
 		}
-		if took > 4*lentMost {
+		if took > 4*maxQueuedBytes {
 			t.Fatalf("%d bytes were taken without waiting", took)
 		}
 	}
-	if took > lentMost {
+	if took > maxQueuedBytes {
 		t.Errorf("%d bytes were taken without waiting", took)
 	}
 	_ = conn.CloseWithError(0, "")

@@ -10,80 +10,80 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// places counts the connections of a door and gives out what is left.
-type places struct {
-	mu        sync.Mutex
-	open      int
-	shut      bool                 // nobody comes in over WebSocket any more
-	strangers map[netip.Prefix]int // those not yet authenticated, by address
-	guests    map[netip.Prefix]int // guest sessions, by address
-	callers   map[netip.Prefix]int // HTTP/3 connections with an authenticated request but no session
-	sessions  map[session]*place   // of the others
-	users     map[user]int         // and how many each has
-	apps      map[string]int
+// A connTable counts a Door's connections, to enforce its limits.
+type connTable struct {
+	mu              sync.Mutex
+	open            int
+	closed          bool                  // no new WebSocket or SSE sessions
+	unauthenticated map[netip.Prefix]int  // connections, by address
+	guests          map[netip.Prefix]int  // guest sessions, by address
+	callers         map[netip.Prefix]int  // HTTP/3 connections with an authenticated request but no session
+	sessions        map[session]*connSlot // authenticated connections
+	users           map[user]int          // sessions per user
+	apps            map[string]int
 }
 
-// A user is one of an app.
+// A user identifies a user within an app.
 type user struct{ app, name string }
 
-// A session goes on over other connections, when it is resumed; only who was given its id with
-// the very same rights has it.
+// A session identifies a session across connections. Taking one over requires both its ID and an
+// identical Identity.
 type session struct {
 	Identity
 	id string
 }
 
-// A place is what one connection takes.
-type place struct {
-	door     *Door
-	carrier  transport
-	from     netip.Prefix
-	counted  map[netip.Prefix]int // strangers, guests or callers of places; nil if it counts in none
-	stranger bool                 // it has not been said whose it is
-	session  session              // zero: a stranger's, or another connection has it by now
-	end      context.CancelCauseFunc
+// A connSlot is one connection's entry in the connTable.
+type connSlot struct {
+	door            *Door
+	transport       transport
+	from            netip.Prefix
+	counted         map[netip.Prefix]int // the per-address map of connTable that counts it, or nil
+	unauthenticated bool
+	session         session // zero before authentication, and after a takeover
+	end             context.CancelCauseFunc
 }
 
-// appPart bounds the connections of an app: it may have so many times as many as are free. An
-// app alone may have three quarters of a node's, and of what is left the next ones may have
-// as much of each, so that one that comes finds some however many the others want.
-const appPart = 3
+// appShareFactor limits an app to this multiple of the free connections. A single app can thus use
+// three quarters of the node's, the next app three quarters of the rest, and so on, which leaves
+// some for a new app.
+const appShareFactor = 3
 
-// errResumed ends a connection whose session goes on over another.
+// errResumed ends a connection whose session was resumed on another one.
 var errResumed = wire.Errorf(wire.CodeConflict, "the session was resumed on another connection")
 
-func (p *places) shutDown() {
+func (p *connTable) shutDown() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.shut = true
+	p.closed = true
 }
 
-// enter takes a place for a connection whose client has not said who it is. The place is to
-// be given back; end ends the connection before.
-func (d *Door) enter(remote net.Addr, carrier transport, end context.CancelCauseFunc) (*place, error) {
+// acquireSlot counts a new, unauthenticated connection. The caller must release the slot. end is
+// called to terminate the connection.
+func (d *Door) acquireSlot(remote net.Addr, via transport, end context.CancelCauseFunc) (*connSlot, error) {
 	from := network(remote)
-	p := &d.places
+	p := &d.conns
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
 	case p.open >= d.cfg.Connections:
 		return nil, tooMany(d.cfg.Connections, "the node already has %d connections, which is the limit", p.open)
-	case (carrier == overWebSocket || carrier == overSSE) && d.stats.open[overWebSocket].Load()+d.stats.open[overSSE].Load() >= int64(d.cfg.Sockets):
+	case (via == overWebSocket || via == overSSE) && d.stats.open[overWebSocket].Load()+d.stats.open[overSSE].Load() >= int64(d.cfg.Sockets):
 		return nil, tooMany(d.cfg.Sockets, "the node's open file limit allows only %d TCP connections", d.cfg.Sockets)
-	case p.strangers[from] >= d.cfg.PerAddress:
-		return nil, tooMany(d.cfg.PerAddress, "too many unauthenticated connections from your address: %d", p.strangers[from])
+	case p.unauthenticated[from] >= d.cfg.PerAddress:
+		return nil, tooMany(d.cfg.PerAddress, "too many unauthenticated connections from your address: %d", p.unauthenticated[from])
 	}
 	p.open++
-	d.stats.open[carrier].Add(1)
-	pl := &place{door: d, carrier: carrier, from: from, stranger: true, end: end}
-	pl.countIn(p.strangers)
+	d.stats.open[via].Add(1)
+	pl := &connSlot{door: d, transport: via, from: from, unauthenticated: true, end: end}
+	pl.countIn(p.unauthenticated)
 	return pl, nil
 }
 
-// countIn moves a place to another per-address count, or to none. The places are locked.
-func (pl *place) countIn(counts map[netip.Prefix]int) {
+// countIn moves the slot to another per-address count, or to none. connTable.mu must be held.
+func (pl *connSlot) countIn(counts map[netip.Prefix]int) {
 	if pl.counted != nil {
-		less(pl.counted, pl.from)
+		decrement(pl.counted, pl.from)
 	}
 	if pl.counted = counts; counts != nil {
 		counts[pl.from]++
@@ -94,12 +94,12 @@ func (pl *place) countIn(counts map[netip.Prefix]int) {
 const callerShare = 8
 
 // authenticate stops counting an HTTP/3 connection against Config.PerAddress.
-func (pl *place) authenticate() {
-	p := &pl.door.places
+func (pl *connSlot) authenticate() {
+	p := &pl.door.conns
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if pl.stranger && p.callers[pl.from] < pl.door.cfg.Connections/callerShare {
-		pl.stranger = false
+	if pl.unauthenticated && p.callers[pl.from] < pl.door.cfg.Connections/callerShare {
+		pl.unauthenticated = false
 		pl.countIn(p.callers)
 	}
 }
@@ -111,24 +111,23 @@ func (d *Door) warnLimit(remote net.Addr, err error) {
 	})
 }
 
-// settle makes a stranger's place that of a session. If a connection here has that session
-// already, this one takes its place, and it ends: a client whose path is bad must not be kept
-// out by what it has lost.
-func (pl *place) settle(s session) error {
-	p := &pl.door.places
+// bindSession attaches an authenticated session to the slot. It replaces and ends any connection
+// that has the session already, so that a client's own dead connections cannot lock it out.
+func (pl *connSlot) bindSession(s session) error {
+	p := &pl.door.conns
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if before := p.sessions[s]; before != nil {
 		before.session = session{}
 		before.end(errResumed)
 		before.countIn(nil)
-	} else if most := pl.door.cfg.GuestsPerAddress; s.Guest && p.guests[pl.from] >= most {
-		return tooMany(most, "too many guests from your address: the limit is %d", most)
-	} else if err := pl.door.settled(s.Identity); err != nil {
+	} else if limit := pl.door.cfg.GuestsPerAddress; s.Guest && p.guests[pl.from] >= limit {
+		return tooMany(limit, "too many guests from your address: the limit is %d", limit)
+	} else if err := pl.door.countSession(s.Identity); err != nil {
 		return err
 	}
 	p.sessions[s], pl.session = pl, s
-	pl.stranger = false
+	pl.unauthenticated = false
 	if s.Guest { // counted apart, so that guests cannot lock out the users at their address
 		pl.countIn(p.guests)
 	} else {
@@ -137,11 +136,11 @@ func (pl *place) settle(s session) error {
 	return nil
 }
 
-// settled counts one more of a user and of its app, if they may have that; the places are
-// locked.
-func (d *Door) settled(id Identity) error {
-	p, u := &d.places, user{id.App, id.User}
-	if most := appPart * (d.cfg.Connections - len(p.sessions)); p.apps[id.App] >= most {
+// countSession counts a session for its user and app, if their limits allow. connTable.mu must be
+// held.
+func (d *Door) countSession(id Identity) error {
+	p, u := &d.conns, user{id.App, id.User}
+	if limit := appShareFactor * (d.cfg.Connections - len(p.sessions)); p.apps[id.App] >= limit {
 		return tooMany(p.apps[id.App], "app %q already has %d connections; the node's remaining connections are reserved for other apps", id.App, p.apps[id.App])
 	}
 	if d.cfg.Quota != nil {
@@ -161,45 +160,45 @@ func (d *Door) settled(id Identity) error {
 
 // Apps returns how many connections each app has.
 func (d *Door) Apps() map[string]int {
-	d.places.mu.Lock()
-	defer d.places.mu.Unlock()
-	return maps.Clone(d.places.apps)
+	d.conns.mu.Lock()
+	defer d.conns.mu.Unlock()
+	return maps.Clone(d.conns.apps)
 }
 
-// leave gives all back.
-func (pl *place) leave() {
+// release ends the connection and removes it from all counts.
+func (pl *connSlot) release() {
 	pl.end(nil)
-	pl.door.stats.open[pl.carrier].Add(-1)
-	p := &pl.door.places
+	pl.door.stats.open[pl.transport].Add(-1)
+	p := &pl.door.conns
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.open--
-	pl.stranger = false
+	pl.unauthenticated = false
 	pl.countIn(nil)
 	if s := pl.session; s != (session{}) {
 		delete(p.sessions, s)
-		less(p.apps, s.App)
+		decrement(p.apps, s.App)
 		if !s.ActAs {
-			less(p.users, user{s.App, s.User})
+			decrement(p.users, user{s.App, s.User})
 		}
 	}
 }
 
-// tooMany is the refusal of one beyond a limit.
+// tooMany returns a too_many error that carries the limit.
 func tooMany(limit int, format string, args ...any) error {
 	e := wire.Errorf(wire.CodeTooMany, format, args...)
 	e.Limit = uint64(limit)
 	return e
 }
 
-func less[K comparable](counts map[K]int, key K) {
+func decrement[K comparable](counts map[K]int, key K) {
 	if counts[key]--; counts[key] == 0 {
 		delete(counts, key)
 	}
 }
 
-// network is what counts as one address: in IPv6 a /64, since whoever has one
-// address there has them all.
+// network returns the prefix that counts as one address. In IPv6 it is a /64, because one host
+// usually controls all of it.
 func network(a net.Addr) netip.Prefix {
 	u, ok := a.(interface{ AddrPort() netip.AddrPort })
 	if !ok {

@@ -8,29 +8,29 @@ import (
 	"github.com/gobwas/ws"
 )
 
-// TestQuietWebSocketsAreSmall has many come in, say something and be quiet. Each keeps 4 KiB
-// of stack, however deep it has been, and little more of heap than crypto/tls has.
-func TestQuietWebSocketsAreSmall(t *testing.T) {
+// An idle WebSocket session keeps 4 KiB of stack, however deep it once was, and little more heap
+// than crypto/tls needs.
+func TestIdleWebSocketsAreSmall(t *testing.T) {
 	if underRace {
 		t.Log("the race detector makes stacks deeper")
 		return
 	}
-	const many, stackMost, heapMost = 200, 6 << 10, 24 << 10 // of heap with the clients' end
+	const many, stackMost, heapMost = 200, 6 << 10, 24 << 10 // the heap includes the client's end
 	h := openTCP(t, func(_ context.Context, c Client) error {
-		deep(0)
+		growStack(0)
 		return echoTo(c.Commands, c.Frames) // without another copy of c on the stack, as a session has none
 	})
-	h.enter() // what the first one has made is not theirs
-	stackBefore, heapBefore := collected()
-	guests := make([]*guest, many)
+	h.connect() // exclude one-time allocations
+	stackBefore, heapBefore := memoryAfterGC()
+	guests := make([]*testClient, many)
 	for i := range guests {
-		guests[i] = h.enter(binary(say(2, "hi")), frame(ws.OpPing, true, nil))
-		guests[i].hear()
-		guests[i].heard()
+		guests[i] = h.connect(binary(publishFrame(2, "hi")), frame(ws.OpPing, true, nil))
+		guests[i].recv()
+		guests[i].recvRaw()
 	}
 	var stack, heap int
 	for range 20 { // one collection halves a stack, if its goroutine waits already
-		s, h := collected()
+		s, h := memoryAfterGC()
 		stack, heap = (s-stackBefore)/many, (h-heapBefore)/many
 		if stack <= stackMost && heap <= heapMost {
 			break
@@ -43,17 +43,17 @@ func TestQuietWebSocketsAreSmall(t *testing.T) {
 	}
 }
 
-// deep takes more stack than who is quiet is to keep.
+// growStack uses more stack than an idle session may keep.
 //
 //go:noinline
-func deep(i byte) byte {
+func growStack(i byte) byte {
 	var all [4 << 10]byte
 	all[i] = i
 	return all[len(all)-1-int(i)]
 }
 
-// collected returns how many bytes stacks and heap have without garbage.
-func collected() (stack, heap int) {
+// memoryAfterGC returns the stack and heap bytes in use after a collection.
+func memoryAfterGC() (stack, heap int) {
 	var m runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&m)

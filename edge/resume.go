@@ -15,8 +15,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A caller is a client that has proved who it is, with a token or with what an
-// earlier session gave it.
+// A caller is a client that was admitted with a token, with a resume token or as a guest.
 type caller struct {
 	Identity
 	claims  Claims
@@ -27,16 +26,15 @@ type caller struct {
 
 // until is when the caller's session ends.
 func (c *caller) until() time.Time {
-	return c.claims.Expires.Add(wire.ClockSkew) // as Verify allows for
+	return c.claims.Expires.Add(wire.ClockSkew) // the same leeway as in parse
 }
 
-// until is the same in the time by which things wait, whatever becomes of the clock.
+// until returns the session's end on the monotonic clock, which wall clock changes do not affect.
 func (d *Door) until(c *caller) time.Time {
 	return time.Now().Add(c.until().Sub(d.cfg.Now()))
 }
 
-// resumeClaims are those of a resume token: what its session was granted, and
-// whose it was.
+// resumeClaims are the claims of a resume token: the session's identity and permissions.
 type resumeClaims struct {
 	jwtClaims
 	Device  string `json:"device,omitempty"`
@@ -54,11 +52,11 @@ func (c *resumeClaims) claim(name string) []string {
 	return c.Audience
 }
 
-// resumeBytes bounds a resume token. A session whose own would be longer gets none.
+// resumeBytes limits a resume token's size. A session whose token would be longer gets none.
 const resumeBytes = 4 << 10
 
-// caller finds out who says Hello. A resume token counts instead of the token.
-func (d *Door) caller(h *wire.Hello) (*caller, error) {
+// authenticate identifies the sender of a Hello. A resume token takes precedence over a token.
+func (d *Door) authenticate(h *wire.Hello) (*caller, error) {
 	if len(h.GetDevice()) > room.NameBytes {
 		return nil, wire.Errorf(wire.CodeBadRequest, "the device name exceeds the limit of %d bytes", room.NameBytes)
 	}
@@ -76,10 +74,9 @@ func (d *Door) caller(h *wire.Hello) (*caller, error) {
 	return c, nil
 }
 
-// guest lets in who says nothing of themselves but to which app they want. It is somebody else
-// each time, unless it resumes its session.
+// guest admits an anonymous client of an app, under a new random user ID.
 func (d *Door) guest(app string) (*caller, error) {
-	if err := d.takesGuests(app); err != nil {
+	if err := d.checkGuestsAllowed(app); err != nil {
 		return nil, err
 	}
 	now := d.cfg.Now()
@@ -89,8 +86,8 @@ func (d *Door) guest(app string) (*caller, error) {
 	return c, nil
 }
 
-// takesGuests says of an app that takes none what it says of one that does not exist.
-func (d *Door) takesGuests(app string) error {
+// checkGuestsAllowed returns the same error for an app without guests as for an unknown app.
+func (d *Door) checkGuestsAllowed(app string) error {
 	if d.cfg.Guests == nil {
 		return errNoToken
 	}
@@ -103,8 +100,8 @@ func (d *Door) takesGuests(app string) error {
 	return nil
 }
 
-// resumed takes a resume token. Every refusal is unauthenticated: the client
-// then comes with a token.
+// resumed verifies a resume token. Unless the node is starting, every failure is unauthenticated,
+// so that the client falls back to its token.
 func (d *Door) resumed(h *wire.Hello) (*caller, error) {
 	var c resumeClaims
 	var key Key
@@ -112,7 +109,7 @@ func (d *Door) resumed(h *wire.Hello) (*caller, error) {
 	if len(h.Resume) <= resumeBytes && len(d.cfg.Secret) > 0 {
 		err = d.parse(h.Resume, &c, func(kid string) (_ any, err error) {
 			if c.Guest {
-				err = d.takesGuests(c.App)
+				err = d.checkGuestsAllowed(c.App)
 			} else if c.Issuer == "" {
 				key, err = d.secret(kid, c.App)
 			} else if i, unknown := d.issuer(c.Issuer, c.claim); unknown != nil || i.App != c.App {
@@ -138,9 +135,9 @@ func (d *Door) resumed(h *wire.Hello) (*caller, error) {
 
 var errNotResumed = wire.Errorf(wire.CodeUnauthenticated, "the session cannot be resumed on this node")
 
-// callerOf makes a caller of claims that are proved.
+// callerOf builds a caller from verified claims.
 func (d *Door) callerOf(c jwtClaims, k Key) (*caller, error) {
-	if err := d.expelled(c.App, c.Subject, c.IssuedAt, c.ExpiresAt.Time); err != nil {
+	if err := d.checkRevoked(c.App, c.Subject, c.IssuedAt, c.ExpiresAt.Time); err != nil {
 		return nil, err
 	}
 	if d.outlives(c.ExpiresAt.Time, d.cfg.TokenLife) { // only an issuer's token can
@@ -155,11 +152,10 @@ func (d *Door) callerOf(c jwtClaims, k Key) (*caller, error) {
 	return &caller{Identity: d.identity(claims, rooms, k, c.App), claims: claims, key: k}, nil
 }
 
-// resumeToken lets a caller come back to any node, as long as its token lets it
-// in. It is signed by the cluster and by the app's key together: who knows one
-// of the two cannot make it, and once the key is taken from the app it is worthless. An
-// issuer has no secret that nodes could know: for its users the cluster signs alone, and
-// the token is worthless once the issuer is taken from the app.
+// resumeToken returns a token with which c can resume on any node until its own token expires. The
+// signing key derives from both the cluster secret and the app's key. Neither alone can forge it,
+// and removing the app's key invalidates it. For an issuer's users the cluster secret signs alone,
+// and removing the issuer invalidates it.
 func (d *Door) resumeToken(c *caller) string {
 	if len(d.cfg.Secret) == 0 {
 		return ""

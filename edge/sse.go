@@ -21,33 +21,34 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// sse is a client's session over HTTP alone: server-sent events bring what the node says, and
-// each POST some of what the client says. It is the one stream of a client.
+// sse is a client's only stream over plain HTTP. Server-sent events carry the node's frames, and
+// POST requests the client's.
 type sse struct {
-	net.Conn // what the client has posted is read from it
-	answer   http.ResponseWriter
+	net.Conn // reading end of the pipe for posted frames
+	response http.ResponseWriter
 	control  *http.ResponseController
 
-	events   sync.Mutex // held while an event is written
-	mu       sync.Mutex
-	until    time.Time // the deadline of writes
-	writing  bool
-	over     bool
-	posts    sync.Mutex // held by the POST that is under way
-	from     net.Conn   // where POSTs write
-	silences *time.Timer
-	ping     *time.Timer
-	signedIn atomic.Bool // the session is that of a user, not of a guest
-	json     bool        // one frame each, instead of base64
-	door     *Door
+	events    sync.Mutex // held while an event is written
+	mu        sync.Mutex
+	until     time.Time // the deadline of writes
+	writing   bool
+	closed    bool
+	posts     sync.Mutex // held by the POST that is under way
+	from      net.Conn   // writing end of that pipe
+	idleTimer *time.Timer
+	ping      *time.Timer
+	signedIn  atomic.Bool // the session is that of a user, not of a guest
+	json      bool        // one JSON frame per event or POST, instead of base64
+	door      *Door
 }
 
-// ssePost bounds a POST, in bytes: the largest frame of a client fits in, in base64.
-const ssePost = 128 << 10
+// maxPostBytes limits a POST body. The largest client frame fits, in base64.
+const maxPostBytes = 128 << 10
 
-// ServerSentEvents returns the handler of sessions over HTTP alone, which are served until they
-// or ctx end. GET opens one, and POST says something in it: the id that the first event has told, a
-// space, and frames in base64, or one in JSON if GET asked for protocol=im.1.json.
+// ServerSentEvents returns the handler for sessions over plain HTTP, which run until they or ctx
+// end. A GET opens a session and streams the node's frames as server-sent events. A POST carries
+// the client's frames. Its body is the ID from the first event, a space, and frames in base64, or
+// one JSON frame if the GET had protocol=im.1.json.
 func (d *Door) ServerSentEvents(ctx context.Context) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost {
@@ -65,21 +66,21 @@ func (d *Door) ServerSentEvents(ctx context.Context) http.Handler {
 		defer context.AfterFunc(ctx, hangUp)()
 		w.Header().Set("Content-Type", "text/event-stream")
 		w.Header().Set("Cache-Control", "no-store")
-		w.Header().Set("X-Accel-Buffering", "no") // nginx would keep events back
+		w.Header().Set("X-Accel-Buffering", "no") // nginx would buffer the events
 		_ = s.SetWriteDeadline(time.Now().Add(wire.WriteStall))
 		// EventSource has an "open" event of its own. Older clients need this one first.
 		if r.URL.Query().Get("open") != "false" && s.event("open", id) != nil || s.event("session", id) != nil {
 			return
 		}
-		l := line{
+		l := clientConn{
 			transport: overSSE, remote: remoteOf(r), origin: r.Header.Get("Origin"),
 			commands: func(context.Context) (Commands, error) { return s, nil },
 			signedIn: &s.signedIn,
 		}
 		over := make(chan struct{})
-		if d.begin(func() { // the end of the server does not wait for its handlers, Wait does for this
+		if d.spawn(func() { // closing the HTTP server does not wait for handlers, but Door.Wait waits for this
 			defer close(over)
-			d.serve(ctx, l, func(run func()) { run() }, func(err error) { s.goodbye(ctx, err) })
+			d.serve(ctx, l, func(run func()) { run() }, func(err error) { s.sendClose(ctx, err) })
 		}) {
 			<-over
 		}
@@ -87,9 +88,9 @@ func (d *Door) ServerSentEvents(ctx context.Context) http.Handler {
 }
 
 func newSSE(d *Door, w http.ResponseWriter) *sse {
-	s := &sse{door: d, answer: w, control: http.NewResponseController(w)}
+	s := &sse{door: d, response: w, control: http.NewResponseController(w)}
 	s.Conn, s.from = net.Pipe()
-	s.silences = time.AfterFunc(wire.IdleTimeout, func() { _ = s.from.Close() })
+	s.idleTimer = time.AfterFunc(wire.IdleTimeout, func() { _ = s.from.Close() })
 	s.ping = time.AfterFunc(pingAfter, s.sendPing)
 	return s
 }
@@ -107,15 +108,15 @@ func remoteOf(r *http.Request) net.Addr {
 	return net.TCPAddrFromAddrPort(at)
 }
 
-// post hands a session what its client says, once all before has been read.
+// post passes a POST's frames to their session, and responds once the session has read them.
 func (d *Door) post(w http.ResponseWriter, r *http.Request) {
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, ssePost))
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxPostBytes))
 	id, text, _ := strings.Cut(string(body), " ")
 	found, ok := d.events.Load(id)
 	var large *http.MaxBytesError
 	switch {
 	case errors.As(err, &large):
-		http.Error(w, fmt.Sprintf("the POST body exceeds the limit of %d bytes", ssePost), http.StatusRequestEntityTooLarge)
+		http.Error(w, fmt.Sprintf("the POST body exceeds the limit of %d bytes", maxPostBytes), http.StatusRequestEntityTooLarge)
 		return
 	case err != nil:
 		return
@@ -128,7 +129,7 @@ func (d *Door) post(w http.ResponseWriter, r *http.Request) {
 		connlimit.Authenticated(r.Context())
 	}
 	if strings.TrimSpace(text) == "" { // the answer to a ping
-		s.heard()
+		s.resetTimers()
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}
@@ -142,7 +143,7 @@ func (d *Door) post(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer s.posts.Unlock()
-	s.heard()
+	s.resetTimers()
 	_ = s.from.SetWriteDeadline(time.Now().Add(wire.WriteStall))
 	if _, err := s.from.Write(frames); err != nil {
 		http.Error(w, "the session has ended", http.StatusNotFound)
@@ -151,9 +152,9 @@ func (d *Door) post(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// heard restarts the timers that run while the client is silent.
-func (s *sse) heard() {
-	s.silences.Reset(wire.IdleTimeout)
+// resetTimers restarts the timers that run while the client is silent.
+func (s *sse) resetTimers() {
+	s.idleTimer.Reset(wire.IdleTimeout)
 	s.ping.Reset(pingAfter)
 }
 
@@ -169,7 +170,7 @@ func (s *sse) decode(text string) ([]byte, error) {
 	return wire.AppendMessage(nil, f), nil
 }
 
-// Write sends frames as an event, or each as one in JSON.
+// Write sends frames as one base64 event, or as one JSON event each.
 func (s *sse) Write(p []byte) (int, error) {
 	if !s.json {
 		return len(p), s.event("", base64.StdEncoding.EncodeToString(p))
@@ -187,7 +188,7 @@ func (s *sse) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// event sends an event of a kind, "" = a message.
+// event sends an event of the given type; "" is the default type, message.
 func (s *sse) event(kind, data string) error {
 	s.events.Lock()
 	defer s.events.Unlock()
@@ -200,7 +201,7 @@ func (s *sse) send(kind, data string, until time.Time) error {
 	if until.IsZero() {
 		until = s.until
 	}
-	if s.over || !until.IsZero() && !time.Now().Before(until) {
+	if s.closed || !until.IsZero() && !time.Now().Before(until) {
 		s.mu.Unlock()
 		return os.ErrDeadlineExceeded
 	}
@@ -210,18 +211,18 @@ func (s *sse) send(kind, data string, until time.Time) error {
 	if kind != "" {
 		kind = "event: " + kind + "\n"
 	}
-	_, err := io.WriteString(s.answer, kind+"data: "+data+"\n\n")
+	_, err := io.WriteString(s.response, kind+"data: "+data+"\n\n")
 	err = errors.Join(err, s.control.Flush())
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.writing = false
 	if err == nil {
-		_ = s.control.SetWriteDeadline(time.Time{}) // else HTTP/2 ends the answer then
+		_ = s.control.SetWriteDeadline(time.Time{}) // otherwise HTTP/2 resets the stream at the deadline
 	}
 	return err
 }
 
-// SetWriteDeadline bounds writes, also the one that is under way.
+// SetWriteDeadline sets the deadline for writes, including one in progress.
 func (s *sse) SetWriteDeadline(t time.Time) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -232,11 +233,11 @@ func (s *sse) SetWriteDeadline(t time.Time) error {
 	return nil
 }
 
-// Close does nothing: goodbye says the last word.
+// Close does nothing, so that sendClose can still write.
 func (s *sse) Close() error { return nil }
 
-// goodbye says with which code the session ends, as a connection over QUIC does.
-func (s *sse) goodbye(ctx context.Context, err error) {
+// sendClose sends a close event with the code that a QUIC connection would get.
+func (s *sse) sendClose(ctx context.Context, err error) {
 	e := wire.AsError(err)
 	last := struct {
 		Code   uint64 `json:"code"`
@@ -249,21 +250,21 @@ func (s *sse) goodbye(ctx context.Context, err error) {
 		last.Code, last.Reason = wire.CloseNormal, ""
 	}
 	text, _ := json.Marshal(last)
-	_ = s.SetWriteDeadline(time.Now().Add(lastWords))
+	_ = s.SetWriteDeadline(time.Now().Add(closeTimeout))
 	_ = s.event("close", string(text))
 }
 
-// end is called before the answer ends: nobody may write to it any more.
+// end stops all writes to the response. It must be called before the handler returns.
 func (s *sse) end() {
 	s.mu.Lock()
-	s.over = true
+	s.closed = true
 	if s.writing { // a ping
 		_ = s.control.SetWriteDeadline(past)
 	}
 	s.mu.Unlock()
 	s.events.Lock()
 	defer s.events.Unlock()
-	s.silences.Stop()
+	s.idleTimer.Stop()
 	s.ping.Stop()
 	_, _ = s.from.Close(), s.Conn.Close()
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// What carries a client's connection.
+// A transport is the protocol of a client connection.
 type transport int
 
 const (
@@ -19,21 +19,21 @@ const (
 	transports
 )
 
-// Stats are a door's figures since it was made.
+// Stats holds a Door's connection metrics. Counters start when the Door is created.
 type Stats struct {
-	// QUIC, WebSocket and WebTransport are the connections that are open now. Those of
-	// WebTransport are over HTTP/3, and some may be for requests only.
+	// QUIC, WebSocket and WebTransport are the numbers of open connections. WebTransport includes
+	// HTTP/3 connections that carry only requests.
 	QUIC, WebSocket, WebTransport int64
-	// ServerSentEvents are the sessions over HTTP alone.
+	// ServerSentEvents is the number of open sessions over server-sent events.
 	ServerSentEvents int64
-	// Opened are the sessions that were let in, Resumed those of them that went on with an earlier one.
+	// Opened counts the admitted sessions, and Resumed those of them that used a resume token.
 	Opened, Resumed uint64
-	// Refused are the clients that were not let in, Ended the sessions that the node
-	// ended or that broke a rule, by code. A code that is not expected counts as internal.
+	// Refused counts rejected clients, and Ended the sessions that the node ended with an error,
+	// both by error code. Unexpected codes count as internal.
 	Refused, Ended map[string]uint64
 }
 
-// stats are what a door counts.
+// stats holds a Door's counters.
 type stats struct {
 	open    [transports]atomic.Int64
 	opened  atomic.Uint64
@@ -51,7 +51,7 @@ func newStats() *stats {
 	}
 }
 
-// Stats returns the door's figures of now.
+// Stats returns a snapshot of the connection metrics.
 func (d *Door) Stats() Stats {
 	return Stats{
 		QUIC: d.stats.open[overQUIC].Load(), WebSocket: d.stats.open[overWebSocket].Load(), WebTransport: d.stats.open[overWebTransport].Load(), ServerSentEvents: d.stats.open[overSSE].Load(),
@@ -59,7 +59,7 @@ func (d *Door) Stats() Stats {
 	}
 }
 
-// codes counts by the code of an error, of a few.
+// codes counts errors by code, for a fixed set of codes.
 type codes struct {
 	mu sync.Mutex
 	of map[string]uint64

@@ -13,36 +13,36 @@ import (
 type Key struct {
 	ID     string // goes into the token's header as kid
 	App    string
-	Secret []byte // of HMAC-SHA256; at least 32 bytes
-	// Lacks are the scopes that its tokens do not have, whatever they say.
+	Secret []byte // for HMAC-SHA256; at least 32 bytes
+	// Lacks holds the scopes that this key's tokens never get, whatever their claims.
 	Lacks grant.Scope
 }
 
-// Claims are what a token says of its bearer, beside the app of its key.
+// Claims are a token's user, permissions and expiry. The app comes from the signing Key.
 type Claims struct {
 	User string
-	// ActAs is "*" if the bearer may speak for any user of the app.
+	// ActAs is "*" if the bearer may act on behalf of any user of the app.
 	ActAs string
-	// Role is "operator" if the bearer may ask about the mesh.
+	// Role is Operator if the bearer may inspect and administer the cluster.
 	Role    string
 	Expires time.Time
-	// Rooms are the scopes that the bearer has in rooms, by their ids or, with a * at the end,
-	// how these begin; nil = those of the key in all rooms.
+	// Rooms maps room IDs, or ID prefixes followed by *, to the bearer's scopes in those rooms. If
+	// it is nil, the bearer has the key's scopes in all rooms.
 	Rooms map[string][]string
 	// Name and Picture, an https URL, are copied into the user's profile if they are not empty.
 	Name, Picture string
 
-	issued        *jwt.NumericDate // nil = it does not say
-	issuer        string           // whose token it was, "" if a key of the app has signed it
+	issued        *jwt.NumericDate // nil without an iat claim
+	issuer        string           // the identity provider, or "" if an app key signed the token
 	audience      []string
 	audienceClaim string // where audience is from; "" = aud
 }
 
-// Operator is the role that may ask about the mesh. Only tokens of the system
-// app can carry it.
+// Operator is the role that may inspect and administer the cluster. It has effect only in tokens of
+// Config.SystemApp.
 const Operator = "operator"
 
-// minSecret is the least size of a secret in bytes: that of the hash.
+// minSecret is the minimum size of a secret in bytes, which is the size of the hash.
 const minSecret = 32
 
 type jwtClaims struct {
@@ -56,7 +56,7 @@ type jwtClaims struct {
 	audienceClaim string // where Audience is from; "" = aud
 }
 
-// Mint makes a token: a JWT signed with HS256.
+// Mint returns a client token with the claims c: a JWT signed with k using HS256.
 func Mint(k Key, c Claims) (string, error) {
 	if len(k.Secret) < minSecret {
 		return "", wire.Errorf(wire.CodeBadRequest, "the secret of key %q has %d bytes: must have at least %d", k.ID, len(k.Secret), minSecret)

@@ -19,8 +19,9 @@ import (
 // Issuer is an identity provider that signs in users of an app with tokens of its own.
 type Issuer struct {
 	App string
-	// Key finds a public key of the issuer by its kid, nil if there is none. It does not
-	// block: an error of it tells the client when to come again.
+	// Key returns the issuer's public key with the given ID, or nil if there is none. It must not
+	// block. If the keys are not available yet, it returns an error that tells the client when to
+	// retry.
 	Key func(kid string) (crypto.PublicKey, error)
 	// KeyFor replaces Key if it is set. It returns only a key for the algorithm alg.
 	KeyFor func(kid, alg string) (crypto.PublicKey, error)
@@ -32,21 +33,20 @@ type Issuer struct {
 // Config.TokenLife unless they are refreshed.
 const IssuerTokenLife = 30 * 24 * time.Hour
 
-// errUnsigned is of a token that nobody has signed who is known here. Its bearer does not hear whether there
-// is such a key, or such an app: who makes tokens up is not helped to make better ones. What a token
-// says of itself they may hear.
+// errUnsigned means that no known key signed the token. Errors for the client may quote the token,
+// but must not reveal whether its key or app exists, which would help a forger.
 var errUnsigned = errors.New("edge: the token is not signed by a known key")
 
 var errNoToken = wire.Errorf(wire.CodeUnauthenticated, "missing token")
 
-// verify finds out whose a token is. One that lives longer than Config.TokenLife, or
-// IssuerTokenLife, is refused, because nothing else ends it. Every refusal is unauthenticated or
-// token_expired, unless the client is to come again with the same token.
+// verify authenticates a token. It rejects a lifetime over Config.TokenLife, or IssuerTokenLife,
+// because nothing else ends a token. Every error is unauthenticated or token_expired, unless the
+// client should retry with the same token.
 func (d *Door) verify(token string) (*caller, error) {
 	if token == "" {
 		return nil, errNoToken
 	}
-	c, key, err := d.prove(token)
+	c, key, err := d.verifySignature(token)
 	life := d.cfg.TokenLife
 	// Without iat, a revocation cannot tell an old token from a new one.
 	if c.Issuer != "" && c.IssuedAt != nil && (d.cfg.LongIssuerTokens == nil || d.cfg.LongIssuerTokens()) {
@@ -56,15 +56,15 @@ func (d *Door) verify(token string) (*caller, error) {
 	case err != nil:
 		return nil, err
 	case d.outlives(c.ExpiresAt.Time, life):
-		if c.IssuedAt != nil && c.IssuedAt.Sub(d.cfg.Now()) > wire.ClockSkew { // another node can tell
+		if c.IssuedAt != nil && c.IssuedAt.Sub(d.cfg.Now()) > wire.ClockSkew { // this node's clock may be wrong
 			return nil, wire.Errorf(wire.CodeUnavailable, "the token was issued at %v, which is in the future for node %s: check the clocks", c.IssuedAt.UTC(), d.cfg.Node)
 		}
-		return nil, wire.Errorf(wire.CodeUnauthenticated, "the token expires at %s, more than %v from now: set an earlier exp, in seconds since 1970", moment(c.ExpiresAt.Time), life)
+		return nil, wire.Errorf(wire.CodeUnauthenticated, "the token expires at %s, more than %v from now: set an earlier exp, in seconds since 1970", formatTime(c.ExpiresAt.Time), life)
 	case c.Subject == "":
 		return nil, wire.Errorf(wire.CodeUnauthenticated, "the token has no sub claim: set it to the user ID")
 	case room.OfMesh(c.Subject):
 		return nil, wire.Errorf(wire.CodeUnauthenticated, "the user ID %q is reserved for the system", c.Subject)
-	case (room.ID{App: c.Subject, Room: c.Subject}).Validate() != nil: // users are named as rooms are
+	case (room.ID{App: c.Subject, Room: c.Subject}).Validate() != nil: // user IDs have the syntax of room IDs
 		return nil, wire.Errorf(wire.CodeUnauthenticated, "invalid user ID %.20q…: must have at most %d bytes and no control characters", c.Subject, room.NameBytes)
 	}
 	return d.callerOf(c, key)
@@ -75,46 +75,46 @@ func (d *Door) outlives(expires time.Time, life time.Duration) bool {
 	return expires.Sub(d.cfg.Now()) > life+wire.ClockSkew
 }
 
-// prove returns the claims that count, and the key of the app if one has signed them. The
-// algorithm alone says who may have signed, the app or an issuer: if a public key could
-// be taken for a secret, everybody could sign with it (RFC 8725, 2.1).
-func (d *Door) prove(token string) (c jwtClaims, key Key, err error) {
+// verifySignature returns a token's verified claims, and the app key if one signed it. The
+// algorithm alone selects between app keys and issuers: if a public key could be used as an HMAC
+// secret, anyone could sign with it (RFC 8725, 2.1).
+func (d *Door) verifySignature(token string) (c jwtClaims, key Key, err error) {
 	switch alg := algorithm(token); {
 	case alg == secretAlgorithm, alg == "":
-		return d.ofApp(token)
+		return d.verifyAppToken(token)
 	case slices.Contains(issuerAlgorithms, alg):
-		c, err = d.ofIssuer(token, alg)
+		c, err = d.verifyIssuerToken(token, alg)
 		return c, key, err
 	default:
 		return c, key, wire.Errorf(wire.CodeUnauthenticated, "unsupported token algorithm %.20q: use %s with an app key, or %s with an identity provider", alg, secretAlgorithm, strings.Join(issuerAlgorithms, ", "))
 	}
 }
 
-// ofApp proves a token that a key of an app has signed.
-func (d *Door) ofApp(token string) (c jwtClaims, key Key, err error) {
+// verifyAppToken verifies a token signed with an app key.
+func (d *Door) verifyAppToken(token string) (c jwtClaims, key Key, err error) {
 	kid := ""
 	var parsed appClaims
 	err = d.parse(token, &parsed, func(id string) (any, error) {
 		var ok, ready bool
 		kid = id
 		key, ok, ready = d.key(parsed.App, kid)
-		return key.Secret, known(ok, ready)
+		return key.Secret, lookupError(ok, ready)
 	}, secretAlgorithm)
 	c = parsed.jwtClaims
 	c.Subject = string(parsed.Sub)
-	c.Issuer, c.Audience = "", nil // anything that the app likes
+	c.Issuer, c.Audience = "", nil // the app may set these freely
 	switch {
 	case err == errUnsigned:
 		err = wire.Errorf(wire.CodeUnauthenticated, "invalid signature for key %.40q of app %.40q with %s: check kid and app, and use the secret as a raw string, not base64-decoded", kid, c.App, secretAlgorithm)
-	case err == nil && key.App != c.App: // who has the key may know whose it is
+	case err == nil && key.App != c.App: // the key's holder may learn its app
 		err = wire.Errorf(wire.CodeUnauthenticated, "the token is signed with a key of app %q, but its app claim is %.40q", key.App, c.App)
 	}
 	return c, key, err
 }
 
-// ofIssuer proves a token of an identity provider, whose keys are public. An issuer says who somebody is.
-// Apart from the name and picture, nothing else that it says is read: it grants nothing.
-func (d *Door) ofIssuer(token, alg string) (c jwtClaims, err error) {
+// verifyIssuerToken verifies an identity provider's token with a public key. The token supplies
+// only the user, name and picture, and cannot grant permissions.
+func (d *Door) verifyIssuerToken(token, alg string) (c jwtClaims, err error) {
 	var i Issuer
 	var parsed issuerClaims
 	kid, claim := "", parsed.lookup(token)
@@ -163,13 +163,13 @@ func (i Issuer) publicKey(kid, alg string) (key crypto.PublicKey, err error) {
 	return nil, wire.Errorf(wire.CodeUnauthenticated, "the token's kid %.40q is not in its issuer's key set, or is not a key for %s", kid, alg)
 }
 
-// secretAlgorithm is that of the apps' own keys.
+// secretAlgorithm is the signature algorithm of app keys.
 const secretAlgorithm = "HS256"
 
-// issuerAlgorithms are those of identity providers.
+// issuerAlgorithms are the signature algorithms accepted from identity providers.
 var issuerAlgorithms = []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"}
 
-// algorithm returns the one that a token names, "" if it cannot be read.
+// algorithm returns a token's alg header, or "" if it cannot be read.
 func algorithm(token string) string {
 	text, _, _ := strings.Cut(token, ".")
 	b, _ := base64.RawURLEncoding.DecodeString(text)
@@ -189,16 +189,16 @@ func (d *Door) parse(token string, c jwt.Claims, find func(kid string) (any, err
 	switch {
 	case err == nil:
 		return nil
-	case wire.Code(err) != "": // what find says
+	case wire.Code(err) != "": // an error from find
 		return wire.AsError(err)
 	case errors.Is(err, jwt.ErrTokenMalformed):
 		return errMalformed(token, err)
 	case errors.Is(err, jwt.ErrTokenExpired):
 		until, _ := c.GetExpirationTime()
-		return wire.Errorf(wire.CodeTokenExpired, "the token expired at %s, and the time is now %s: get a new token", moment(until.Time), moment(now))
+		return wire.Errorf(wire.CodeTokenExpired, "the token expired at %s, and the time is now %s: get a new token", formatTime(until.Time), formatTime(now))
 	case errors.Is(err, jwt.ErrTokenNotValidYet):
 		from, _ := c.GetNotBefore()
-		return wire.Errorf(wire.CodeUnauthenticated, "the token is not valid before %s, and the time is now %s: check nbf and the clocks", moment(from.Time), moment(now))
+		return wire.Errorf(wire.CodeUnauthenticated, "the token is not valid before %s, and the time is now %s: check nbf and the clocks", formatTime(from.Time), formatTime(now))
 	case errors.Is(err, jwt.ErrTokenRequiredClaimMissing):
 		return wire.Errorf(wire.CodeUnauthenticated, "the token has no exp claim: set it to the expiry time, in seconds since 1970")
 	}
@@ -206,13 +206,13 @@ func (d *Door) parse(token string, c jwt.Claims, find func(kid string) (any, err
 	return errUnsigned
 }
 
-// moment is a time as people who make tokens can compare it.
-func moment(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+// formatTime formats a time for error messages.
+func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // secret finds a key of an app.
 func (d *Door) secret(kid, app string) (Key, error) {
 	key, ok, ready := d.key(app, kid)
-	return key, known(ok && key.App == app, ready)
+	return key, lookupError(ok && key.App == app, ready)
 }
 
 // key finds the key with an ID, and prefers that of app. The result may belong to another app.
@@ -237,10 +237,10 @@ func (d *Door) issuer(iss string, claim func(name string) []string) (i Issuer, _
 	if !ok && ready {
 		d.cfg.Log.Debug("refused a token: no app accepts its issuer and audience", "iss", iss, "aud", claim("aud"))
 	}
-	return i, known(ok, ready)
+	return i, lookupError(ok, ready)
 }
 
-func known(ok, ready bool) error {
+func lookupError(ok, ready bool) error {
 	switch {
 	case !ready:
 		return errStarting()

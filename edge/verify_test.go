@@ -40,9 +40,9 @@ func signers(t *testing.T) map[string]crypto.Signer {
 
 const provider = "https://login.example.com"
 
-// issued is the door of a node that knows an issuer of the app demo, and an own key of it.
-func issued(all map[string]crypto.Signer) *Door {
-	d := doorOf("c", key)
+// newIssuerDoor returns a Door that knows one issuer and one key of the app demo.
+func newIssuerDoor(all map[string]crypto.Signer) *Door {
+	d := newTestDoor("c", key)
 	d.cfg.Issuer = func(iss string, audience []string) (Issuer, bool, bool) {
 		return Issuer{App: "demo", Key: func(kid string) (crypto.PublicKey, error) {
 			if kid == "away" {
@@ -57,8 +57,7 @@ func issued(all map[string]crypto.Signer) *Door {
 	return d
 }
 
-// sign makes a token of an issuer; with says what differs from a good one, nil that it is
-// missing.
+// sign returns an issuer's token. differs overrides the valid claims; a nil value removes one.
 func sign(t *testing.T, alg, kid string, with any, differs jwt.MapClaims) string {
 	t.Helper()
 	claims := jwt.MapClaims{"iss": provider, "sub": "alice", "aud": []string{"chat", "mail"}, "exp": time.Now().Add(time.Minute).Unix()}
@@ -75,7 +74,7 @@ func sign(t *testing.T, alg, kid string, with any, differs jwt.MapClaims) string
 
 func TestTokensOfIssuers(t *testing.T) {
 	all, strange := signers(t), signers(t)
-	d := issued(all)
+	d := newIssuerDoor(all)
 	der, err := x509.MarshalPKIXPublicKey(all["RS256"].Public())
 	if err != nil {
 		t.Fatal(err)
@@ -96,13 +95,13 @@ func TestTokensOfIssuers(t *testing.T) {
 		{"a user with too long a name", good(jwt.MapClaims{"sub": strings.Repeat("a", 129)}), wire.CodeUnauthenticated},
 		{"expired", good(jwt.MapClaims{"exp": in(-time.Minute)}), wire.CodeTokenExpired},
 		{"not yet good", good(jwt.MapClaims{"nbf": in(time.Minute)}), wire.CodeUnauthenticated},
-		{"without an end", good(jwt.MapClaims{"exp": nil}), wire.CodeUnauthenticated},
+		{"without exp", good(jwt.MapClaims{"exp": nil}), wire.CodeUnauthenticated},
 		{"longer than a session", good(jwt.MapClaims{"iat": in(0), "exp": in(2 * time.Hour)}), ""},
 		{"longer than a session, without iat", good(jwt.MapClaims{"exp": in(2 * time.Hour)}), wire.CodeUnauthenticated},
 		{"longer than a token may live", good(jwt.MapClaims{"iat": in(0), "exp": in(IssuerTokenLife + time.Hour)}), wire.CodeUnauthenticated},
 		{"an unknown key", sign(t, "RS256", "other", all["RS256"], nil), wire.CodeUnauthenticated},
 		{"another key", sign(t, "RS256", "RS256", strange["RS256"], nil), wire.CodeUnauthenticated},
-		{"keys that are not to be had", sign(t, "RS256", "away", all["RS256"], nil), wire.CodeIssuerAway},
+		{"keys unavailable", sign(t, "RS256", "away", all["RS256"], nil), wire.CodeIssuerAway},
 		{"PS256", sign(t, "PS256", "RS256", all["RS256"], nil), ""},
 		{"RS512", sign(t, "RS512", "RS256", all["RS256"], nil), ""},
 		{"a key of another algorithm", sign(t, "ES256", "RS256", all["ES256"], nil), wire.CodeUnauthenticated},
@@ -120,17 +119,17 @@ func TestTokensOfIssuers(t *testing.T) {
 		if err == nil && is.Identity != (Identity{App: "demo", User: "alice"}) {
 			t.Errorf("%s: %+v", c.name, is.Identity)
 		}
-		if _, err := doorOf("c", key).verify(c.token); wire.Code(err) != wire.CodeUnauthenticated {
+		if _, err := newTestDoor("c", key).verify(c.token); wire.Code(err) != wire.CodeUnauthenticated {
 			t.Errorf("%s, and no issuers: %v", c.name, err)
 		}
 	}
 }
 
-// Who makes tokens hears what is wrong with one. Who has not signed it with a key that is known here does not
-// hear whether there is such a key: the words are the same.
+// Errors explain what is wrong with a token, but an unknown key and a wrong signature read the
+// same.
 func TestRefusedTokensSayWhy(t *testing.T) {
 	all := signers(t)
-	d, now := issued(all), time.Date(2026, 12, 24, 18, 0, 0, 0, time.UTC)
+	d, now := newIssuerDoor(all), time.Date(2026, 12, 24, 18, 0, 0, 0, time.UTC)
 	d.cfg.Now = func() time.Time { return now }
 	other := Key{ID: "other", App: "else", Secret: []byte(strings.Repeat("o", 32))}
 	find := d.cfg.Key
@@ -178,24 +177,24 @@ func TestRefusedTokensSayWhy(t *testing.T) {
 	}
 }
 
-// A user of an issuer comes back to any node as long as the app has the issuer, whether or
-// not its keys can be had.
+// An issuer's user can resume on any node while the app has the issuer, even without its public
+// keys.
 func TestUsersOfIssuersResume(t *testing.T) {
 	all := signers(t)
-	here, there := issued(all), issued(nil)
-	first, err := here.caller(&wire.Hello{Token: sign(t, "ES256", "ES256", all["ES256"], jwt.MapClaims{"act_as": "*"})})
+	here, there := newIssuerDoor(all), newIssuerDoor(nil)
+	first, err := here.authenticate(&wire.Hello{Token: sign(t, "ES256", "ES256", all["ES256"], jwt.MapClaims{"act_as": "*"})})
 	if err != nil {
 		t.Fatal(err)
 	}
 	resume := here.resumeToken(first)
-	second, err := there.caller(&wire.Hello{Resume: resume})
+	second, err := there.authenticate(&wire.Hello{Resume: resume})
 	if err != nil || second.Identity != first.Identity || second.session != first.session || !second.until().Equal(first.until()) {
 		t.Fatalf("resumed as %+v, %v", second, err)
 	}
-	if _, err := here.caller(&wire.Hello{Resume: there.resumeToken(second)}); err != nil {
+	if _, err := here.authenticate(&wire.Hello{Resume: there.resumeToken(second)}); err != nil {
 		t.Errorf("resumed again: %v", err)
 	}
-	moved := issued(all)
+	moved := newIssuerDoor(all)
 	find := moved.cfg.Issuer
 	moved.cfg.Issuer = func(iss string, audience []string) (Issuer, bool, bool) {
 		i, ok, ready := find(iss, audience)
@@ -203,25 +202,25 @@ func TestUsersOfIssuersResume(t *testing.T) {
 		return i, ok, ready
 	}
 	forged := *first
-	other := issued(all)
+	other := newIssuerDoor(all)
 	other.cfg.Secret = []byte(strings.Repeat("d", 32))
 	for name, c := range map[string]struct {
 		door   *Door
 		resume string
 	}{
-		"the issuer was taken from the app": {doorOf("c", key), resume},
+		"the issuer was taken from the app": {newTestDoor("c", key), resume},
 		"it is that of another app":         {moved, resume},
 		"signed without the cluster":        {here, other.resumeToken(&forged)},
 	} {
-		if _, err := c.door.caller(&wire.Hello{Resume: c.resume}); wire.Code(err) != wire.CodeUnauthenticated {
+		if _, err := c.door.authenticate(&wire.Hello{Resume: c.resume}); wire.Code(err) != wire.CodeUnauthenticated {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	own, err := here.caller(&wire.Hello{Token: sign(t, "HS256", key.ID, key.Secret, jwt.MapClaims{"app": "demo", "iss": "whoever"})})
+	stallOnly, err := here.authenticate(&wire.Hello{Token: sign(t, "HS256", key.ID, key.Secret, jwt.MapClaims{"app": "demo", "iss": "whoever"})})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := there.caller(&wire.Hello{Resume: here.resumeToken(own)}); err != nil {
+	if _, err := there.authenticate(&wire.Hello{Resume: here.resumeToken(stallOnly)}); err != nil {
 		t.Errorf("an own token with an iss: %v", err)
 	}
 }

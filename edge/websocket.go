@@ -21,38 +21,38 @@ import (
 // which are served until they or ctx end. Without TLS, the listener must be an EagerListener.
 func (d *Door) WebSocket(ctx context.Context) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !offers(r) {
+		if !offersSubprotocol(r) {
 			http.Error(w, "the WebSocket subprotocol must be "+wire.WebSocketProtocol+" or "+wire.WebSocketJSON, http.StatusBadRequest)
 			return
 		}
-		up := ws.HTTPUpgrader{Protocol: spoken}
+		up := ws.HTTPUpgrader{Protocol: supportedSubprotocol}
 		conn, rw, agreed, err := up.Upgrade(r, w)
 		_, secure := conn.(*tls.Conn)
-		_, plain := conn.(*eager)
-		if err != nil || !secure && !plain { // it has been told, but nobody closes the connection any more
+		_, plain := conn.(*bufferedConn)
+		if err != nil || !secure && !plain { // the connection is hijacked, so net/http will not close it
 			if conn != nil {
 				_ = conn.Close()
 			}
 			return
 		}
-		// What serves HTTP, its stack and its buffers, is let go.
+		// Return from the handler, to free the HTTP server's stack and buffers.
 		early, _ := rw.Reader.Peek(rw.Reader.Buffered())
 		s := newWebSocket(conn, bytes.Clone(early), agreed.Protocol == wire.WebSocketJSON)
 		if released, ok := innermost(conn).(interface{ Released() }); ok {
 			released.Released()
 		}
 		remote, origin := remoteOf(r), strings.Clone(r.Header.Get("Origin"))
-		if !d.begin(func() { d.serveWebSocket(ctx, s, remote, origin) }) {
+		if !d.spawn(func() { d.serveWebSocket(ctx, s, remote, origin) }) {
 			_ = conn.Close()
 		}
 	})
 }
 
-// offers reports whether a client speaks what this door does.
-func offers(r *http.Request) bool {
+// offersSubprotocol reports whether the request offers a supported subprotocol.
+func offersSubprotocol(r *http.Request) bool {
 	for _, line := range r.Header.Values("Sec-WebSocket-Protocol") {
 		for p := range strings.SplitSeq(line, ",") {
-			if spoken(strings.TrimSpace(p)) {
+			if supportedSubprotocol(strings.TrimSpace(p)) {
 				return true
 			}
 		}
@@ -60,24 +60,26 @@ func offers(r *http.Request) bool {
 	return false
 }
 
-// spoken reports whether this door speaks a subprotocol.
-func spoken(p string) bool { return p == wire.WebSocketProtocol || p == wire.WebSocketJSON }
+// supportedSubprotocol reports whether p is the binary or the JSON subprotocol.
+func supportedSubprotocol(p string) bool {
+	return p == wire.WebSocketProtocol || p == wire.WebSocketJSON
+}
 
-// begin runs f, unless somebody waits for the end of all.
-func (d *Door) begin(f func()) bool {
-	d.places.mu.Lock()
-	defer d.places.mu.Unlock()
-	if d.places.shut {
+// spawn runs f on a goroutine that Wait waits for. It returns false once Wait has been called.
+func (d *Door) spawn(f func()) bool {
+	d.conns.mu.Lock()
+	defer d.conns.mu.Unlock()
+	if d.conns.closed {
 		return false
 	}
 	d.serving.Go(f)
 	return true
 }
 
-// Wait lets nobody in over WebSocket any more, and waits until all are gone. The ctx of
-// WebSocket has ended.
+// Wait stops accepting sessions over WebSocket and server-sent events, and blocks until the
+// existing ones have ended. First cancel the contexts passed to WebSocket and ServerSentEvents.
 func (d *Door) Wait() {
-	d.places.shutDown()
+	d.conns.shutDown()
 	d.serving.Wait()
 }
 
@@ -92,12 +94,12 @@ func (d *Door) serveWebSocket(ctx context.Context, s *webSocket, remote net.Addr
 	if s.text {
 		commands = &jsonSocket{webSocket: s, door: d}
 	}
-	d.serve(ctx, line{
+	d.serve(ctx, clientConn{
 		transport: overWebSocket, remote: remote, origin: origin,
 		commands: func(context.Context) (Commands, error) { return commands, nil },
 	}, d.serving.Go, func(err error) {
 		if !stop() {
-			<-interrupted // it must not cut the goodbye
+			<-interrupted // the interrupt must not abort the close frame
 		}
 		d.closeWebSocket(ctx, s, remote, err)
 	})
@@ -119,7 +121,7 @@ func (d *Door) closeWebSocket(ctx context.Context, s *webSocket, remote net.Addr
 	default:
 		d.cfg.Log.Debug("session ended", "remote", remote.String(), "code", e.Code, "reason", e.Message)
 	}
-	s.hangUp(code, e)
+	s.closeConn(code, e)
 }
 
 // innermost is the connection below all wrappers.
@@ -133,35 +135,35 @@ func innermost(inner net.Conn) net.Conn {
 	}
 }
 
-// webSocket is a connection over WebSocket (RFC 6455), as the one stream of a client.
-// One goroutine reads. Writes wait for the peer, Send does not.
+// A webSocket is a client's only stream over WebSocket (RFC 6455). One goroutine reads. Write
+// blocks on a slow peer, and Send does not.
 type webSocket struct {
-	conn net.Conn // a *tls.Conn, or tcp itself
-	tcp  *eager   // below conn; nil: Send gives its bytes to a goroutine
-	text bool     // its messages are
+	conn net.Conn      // a *tls.Conn, or tcp itself
+	tcp  *bufferedConn // below conn; if nil, Send writes on a new goroutine
+	text bool          // messages are text, not binary
 
-	// Of the reader.
-	early  []byte // came with the request, or while it was awaited
+	// Used only by the reading goroutine.
+	early  []byte // read ahead, with the upgrade request or by wait
 	first  [ws.MinHeaderSize]byte
 	open   bool // a message has more fragments
 	header ws.Header
-	at     int64 // of the payload
+	at     int64 // offset in the frame's payload
 
-	mu     sync.Mutex
-	reads  time.Time // the reader's deadline; zero = none
-	writes time.Time // that of Writes
-	cut    bool      // it was past when it was set: nobody waits any more
-	busy   bool      // somebody writes, or what was written has yet to go
-	own    bool      // and has WriteStall for it, whatever the deadline of Writes
-	idle   chan struct{}
-	ping   *time.Timer   // runs while the peer is silent; nil once the connection closes
-	status ws.StatusCode // the close code that RFC 6455 requires; 0 = the session decides
+	mu            sync.Mutex
+	readDeadline  time.Time // zero means none
+	writeDeadline time.Time // applies to Write
+	aborted       bool      // the write deadline was set in the past, so no write may block
+	busy          bool      // a write is in progress or still buffered
+	stallOnly     bool      // that write has wire.WriteStall and ignores writeDeadline
+	idle          chan struct{}
+	ping          *time.Timer   // runs while the peer is silent; nil once the connection closes
+	status        ws.StatusCode // the close code that RFC 6455 requires; 0 = the session decides
 }
 
 func newWebSocket(c net.Conn, early []byte, text bool) *webSocket {
 	s := &webSocket{conn: c, early: early, text: text}
-	if s.tcp, _ = s.transport().(*eager); s.tcp != nil {
-		s.tcp.begin()
+	if s.tcp, _ = s.transport().(*bufferedConn); s.tcp != nil {
+		s.tcp.setNonblocking()
 	}
 	return s
 }
@@ -174,7 +176,7 @@ func (s *webSocket) transport() net.Conn {
 	return s.conn
 }
 
-// Read reads of the payload of messages. A message's end is no boundary.
+// Read reads message payloads as one byte stream, ignoring message boundaries.
 func (s *webSocket) Read(p []byte) (int, error) {
 	if err := s.Await(); err != nil {
 		return 0, err
@@ -185,7 +187,7 @@ func (s *webSocket) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// raw reads what came early first.
+// raw reads from s.early, then from the connection.
 func (s *webSocket) raw(p []byte) (int, error) {
 	if len(s.early) > 0 {
 		n := copy(p, s.early)
@@ -202,7 +204,7 @@ type rawReader struct{ *webSocket }
 
 func (r rawReader) Read(p []byte) (int, error) { return r.raw(p) }
 
-// Await waits for the next payload of a message, and answers what comes between.
+// Await waits for the next message payload, and handles control frames meanwhile.
 func (s *webSocket) Await() error {
 	for s.at == s.header.Length {
 		if err := s.wait(); err != nil {
@@ -215,24 +217,24 @@ func (s *webSocket) Await() error {
 	return nil
 }
 
-// wait waits for something to come, not for ever. It does so above TLS, whose stack is
-// deep: a goroutine keeps for years the one on which it waits.
+// wait waits for data until the read deadline. It blocks outside TLS, whose call stack is deep, so
+// that an idle session keeps a small stack.
 func (s *webSocket) wait() error {
-	if err := s.bound(); err != nil || s.tcp == nil || len(s.early) > 0 {
+	if err := s.renewReadDeadline(); err != nil || s.tcp == nil || len(s.early) > 0 {
 		return err
 	}
-	n, err := s.tcp.glance(s.conn, s.first[:])
+	n, err := s.tcp.readBuffered(s.conn, s.first[:])
 	switch {
 	case n > 0:
 		s.early = s.first[:n]
 		return nil
-	case err == errNothing:
-		return s.tcp.readable()
+	case err == errWouldBlock:
+		return s.tcp.waitReadable()
 	}
 	return err
 }
 
-// next reads a header, and what is no message's payload.
+// next reads a frame header, and handles the frame if it is a control frame.
 func (s *webSocket) next() error {
 	h, err := ws.ReadHeader(rawReader{s})
 	switch {
@@ -258,16 +260,16 @@ func (s *webSocket) next() error {
 	return wire.Errorf(wire.CodeProtocol, "messages of subprotocol %s must be %s and must not be interleaved", protocol, name)
 }
 
-// bound bounds the silence before the next header.
-func (s *webSocket) bound() error {
+// renewReadDeadline restarts the idle timeout and the ping timer.
+func (s *webSocket) renewReadDeadline() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ping != nil {
 		s.ping.Reset(pingAfter)
 	}
 	until := time.Now().Add(wire.IdleTimeout)
-	if !s.reads.IsZero() && s.reads.Before(until) {
-		until = s.reads
+	if !s.readDeadline.IsZero() && s.readDeadline.Before(until) {
+		until = s.readDeadline
 	}
 	return s.conn.SetReadDeadline(until)
 }
@@ -292,11 +294,11 @@ func (s *webSocket) control(h ws.Header) error {
 	return wire.Errorf(wire.CodeProtocol, "unexpected WebSocket opcode %d", h.OpCode)
 }
 
-// SetReadDeadline bounds reads, also the one that is under way.
+// SetReadDeadline sets the deadline for reads, including one in progress.
 func (s *webSocket) SetReadDeadline(t time.Time) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.reads = t
+	s.readDeadline = t
 	if t.IsZero() {
 		t = time.Now().Add(wire.IdleTimeout)
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// secure returns a TLS connection whose peer reads all, and says nothing.
+// secure returns a TLS connection whose peer reads everything and sends nothing.
 func secure(f testing.TB) *tls.Conn {
 	server := httptest.NewUnstartedServer(http.NotFoundHandler())
 	server.StartTLS()
@@ -33,8 +33,8 @@ func secure(f testing.TB) *tls.Conn {
 	return c
 }
 
-// payload is what a stream of WebSocket frames carries up to its first fault, as package ws
-// reads it; whole says that the fault is none, but the end of a whole frame.
+// payload uses package ws to decode a stream up to its first error. whole means that the stream
+// ended cleanly at a frame boundary.
 func payload(stream []byte) (carried []byte, whole bool) {
 	open := false
 	for in := bytes.NewReader(stream); ; {
@@ -70,8 +70,7 @@ func state(open bool) ws.State {
 	return ws.StateServerSide
 }
 
-// FuzzWebSocketReader compares what the door makes of a client's bytes with what package
-// ws does.
+// FuzzWebSocketReader compares webSocket.Read with package ws.
 func FuzzWebSocketReader(f *testing.F) {
 	for _, seed := range [][]byte{
 		nil,
@@ -91,7 +90,7 @@ func FuzzWebSocketReader(f *testing.F) {
 	f.Fuzz(func(t *testing.T, stream []byte, at uint16) {
 		want, whole := payload(stream)
 		s := &webSocket{conn: conn, early: bytes.Clone(stream)}
-		_ = s.SetReadDeadline(past) // after the stream comes nothing
+		_ = s.SetReadDeadline(past) // no data follows the stream
 		var got []byte
 		var err error
 		for p := make([]byte, int(at)+1); err == nil; {

@@ -21,61 +21,61 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A session over TLS: what comes right behind the request counts, a message is a part of
-// the stream however it is cut, and pings are answered in between.
+// Data right behind the upgrade request is read, fragmentation does not matter, and interleaved
+// pings are answered.
 func TestWebSocketSession(t *testing.T) {
 	h := openTCP(t, echo)
 	large := strings.Repeat("x", 30_000)
-	g := h.enter(binary(say(2, "early")))
-	if f := g.hear(); f.Id != 2 || f.GetPublish().Content != "early" {
-		t.Errorf("heard %v", f)
+	g := h.connect(binary(publishFrame(2, "early")))
+	if f := g.recv(); f.Id != 2 || f.GetPublish().Content != "early" {
+		t.Errorf("got %v", f)
 	}
-	p := say(3, large)
-	both := append(say(4, "four"), say(5, "five")...)
+	p := publishFrame(3, large)
+	both := append(publishFrame(4, "four"), publishFrame(5, "five")...)
 	g.write(
 		frame(ws.OpBinary, false, p[:1]), frame(ws.OpContinuation, false, p[1:200]), frame(ws.OpPing, true, []byte("you?")),
 		frame(ws.OpContinuation, false, nil), frame(ws.OpContinuation, true, p[200:]), binary(nil), binary(both[:3]), frame(ws.OpPong, true, nil), binary(both[3:]))
-	if f := g.heard(); f.Header.OpCode != ws.OpPong || string(f.Payload) != "you?" {
-		t.Errorf("heard %+v %q", f.Header, f.Payload)
+	if f := g.recvRaw(); f.Header.OpCode != ws.OpPong || string(f.Payload) != "you?" {
+		t.Errorf("got %+v %q", f.Header, f.Payload)
 	}
 	for id, want := range map[uint64]string{3: large} {
-		if f := g.hear(); f.Id != id || f.GetPublish().Content != want {
-			t.Errorf("heard %v", f)
+		if f := g.recv(); f.Id != id || f.GetPublish().Content != want {
+			t.Errorf("got %v", f)
 		}
 	}
 	for id := uint64(4); id <= 5; id++ {
-		if f := g.hear(); f.Id != id {
-			t.Errorf("heard %v", f)
+		if f := g.recv(); f.Id != id {
+			t.Errorf("got %v", f)
 		}
 	}
 	if s := h.Stats(); s.WebSocket != 1 || s.QUIC != 0 {
 		t.Errorf("%+v", s)
 	}
 	g.write(frame(ws.OpClose, true, ws.NewCloseFrameBody(1000, "bye")))
-	if code := g.goodbye(); code != 1000 {
+	if code := g.recvClose(); code != 1000 {
 		t.Errorf("closed with %d", code)
 	}
 }
 
-// Who breaks the rules hears why, also when much of what it sent is unread.
+// A client that violates the protocol gets the close code, even with much of its data unread.
 func TestWebSocketRefuses(t *testing.T) {
 	unmasked := func() []byte {
 		var b bytes.Buffer
-		_ = ws.WriteFrame(&b, ws.NewBinaryFrame(say(2, "x")))
+		_ = ws.WriteFrame(&b, ws.NewBinaryFrame(publishFrame(2, "x")))
 		return b.Bytes()
 	}()
-	reserved := binary(say(2, "x"))
+	reserved := binary(publishFrame(2, "x"))
 	reserved[0] |= 0x40
-	oversize := say(2, "x")
+	oversize := publishFrame(2, "x")
 	copy(oversize[2:6], []byte{0x7f, 0xff, 0xff, 0xff})
 	for name, said := range map[string][]byte{
 		"unmasked":           unmasked,
 		"extension":          reserved,
-		"text":               frame(ws.OpText, true, say(2, "x")),
+		"text":               frame(ws.OpText, true, publishFrame(2, "x")),
 		"unknown":            frame(5, true, nil),
 		"unknown control":    frame(0xb, true, nil),
-		"continues nothing":  frame(ws.OpContinuation, true, say(2, "x")),
-		"begins in another":  append(frame(ws.OpBinary, false, say(2, "x")[:3]), binary(say(3, "x"))...),
+		"continues nothing":  frame(ws.OpContinuation, true, publishFrame(2, "x")),
+		"begins in another":  append(frame(ws.OpBinary, false, publishFrame(2, "x")[:3]), binary(publishFrame(3, "x"))...),
 		"ping in parts":      frame(ws.OpPing, false, nil),
 		"long ping":          frame(ws.OpPing, true, make([]byte, 126)),
 		"oversize":           binary(oversize),
@@ -88,8 +88,8 @@ func TestWebSocketRefuses(t *testing.T) {
 				_, err := c.Frames.Frame()
 				return err
 			})
-			g := h.enter(said, make([]byte, 300_000))
-			if code := g.goodbye(); code != wire.CloseProtocol {
+			g := h.connect(said, make([]byte, 300_000))
+			if code := g.recvClose(); code != wire.CloseProtocol {
 				t.Errorf("closed with %d", code)
 			}
 			if s := h.Stats(); s.Ended[wire.CodeProtocol]+s.Ended[wire.CodeTooLarge] != 1 {
@@ -99,7 +99,7 @@ func TestWebSocketRefuses(t *testing.T) {
 	}
 }
 
-// What is no request for this door is answered, and the connection closed.
+// An invalid upgrade request gets an error status, and its connection is closed.
 func TestWebSocketHandshake(t *testing.T) {
 	h := openTCP(t, echo)
 	for name, c := range map[string]struct {
@@ -141,33 +141,33 @@ func isTimeout(err error) bool {
 	return errors.As(err, &e) && e.Timeout()
 }
 
-// A client has 5 s for its Hello, and 60 s for each further frame, be it a ping.
+// A client has 5 s for its Hello, and 60 s for each further frame, including pings.
 func TestWebSocketSilence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := openPipes(t, echo)
 		began := time.Now()
-		if code := h.come().goodbye(); code != wire.CloseOverloaded || time.Since(began).Round(time.Second) != wire.AuthenticateWithin {
+		if code := h.upgrade().recvClose(); code != wire.CloseOverloaded || time.Since(began).Round(time.Second) != wire.AuthenticateWithin {
 			t.Errorf("without a Hello: closed with %d after %v", code, time.Since(began))
 		}
-		g := h.enter()
+		g := h.connect()
 		for range 3 {
-			if f := g.heard(); f.Header.OpCode != ws.OpPing {
-				t.Fatalf("heard %+v", f.Header)
+			if f := g.recvRaw(); f.Header.OpCode != ws.OpPing {
+				t.Fatalf("got %+v", f.Header)
 			}
 			time.Sleep(wire.IdleTimeout / 4)
 			g.write(frame(ws.OpPing, true, nil))
-			if f := g.heard(); f.Header.OpCode != ws.OpPong {
-				t.Fatalf("heard %+v", f.Header)
+			if f := g.recvRaw(); f.Header.OpCode != ws.OpPong {
+				t.Fatalf("got %+v", f.Header)
 			}
 		}
 		began = time.Now()
-		if code := g.goodbye(); code != wire.CloseIdle || time.Since(began).Round(time.Second) != wire.IdleTimeout {
+		if code := g.recvClose(); code != wire.CloseIdle || time.Since(began).Round(time.Second) != wire.IdleTimeout {
 			t.Errorf("closed with %d after %v", code, time.Since(began))
 		}
 	})
 }
 
-// sender has what Send needs of a client.
+// sender is a command stream with a non-blocking Send.
 type sender interface {
 	Commands
 	Send(buf []byte, sent func(error)) (bool, error)
@@ -183,7 +183,7 @@ func TestWebSocketSlowReader(t *testing.T) {
 		next := 0
 		one := func() (bool, error) {
 			next++
-			return to.Send(append(make([]byte, wire.Headroom), say(uint64(next), strings.Repeat("e", 30_000))...), func(err error) { sent <- err })
+			return to.Send(append(make([]byte, wire.Headroom), publishFrame(uint64(next), strings.Repeat("e", 30_000))...), func(err error) { sent <- err })
 		}
 		for {
 			done, err := one()
@@ -197,14 +197,14 @@ func TestWebSocketSlowReader(t *testing.T) {
 		_ = to.SetWriteDeadline(time.Now().Add(time.Minute))
 		wrote := make(chan error, 1)
 		go func() {
-			_, err := to.Write(say(1<<20, "a reply"))
+			_, err := to.Write(publishFrame(1<<20, "a reply"))
 			wrote <- err
 		}()
 		close(read)
 		if err := errors.Join(<-sent, <-wrote); err != nil {
 			return err
 		}
-		// A deadline that is left of a wait, and over, is no matter.
+		// An expired deadline from an earlier wait has no effect.
 		_ = to.(*webSocket).transport().SetWriteDeadline(past)
 		for range 10 {
 			if done, err := one(); err != nil {
@@ -215,17 +215,17 @@ func TestWebSocketSlowReader(t *testing.T) {
 				}
 			}
 		}
-		if _, err := to.Write(say(1<<21, strconv.Itoa(next))); err != nil {
+		if _, err := to.Write(publishFrame(1<<21, strconv.Itoa(next))); err != nil {
 			return err
 		}
 		_, err := c.Frames.Frame()
 		return err
 	})
-	g := h.enter()
+	g := h.connect()
 	<-read
 	events, replies, all := uint64(0), 0, ""
 	for all == "" {
-		switch f := g.hear(); {
+		switch f := g.recv(); {
 		case f.Id == 1<<20:
 			replies++
 		case f.Id == 1<<21:
@@ -241,8 +241,7 @@ func TestWebSocketSlowReader(t *testing.T) {
 	}
 }
 
-// How long a client may take nothing is counted from its own pause, not from the last
-// reply's deadline.
+// The stall timeout starts when the client stops reading, not at the last reply's deadline.
 func TestWebSocketStall(t *testing.T) {
 	const quiet = wire.WriteStall * 3 / 2 // after the deadline of the Welcome, and before the first ping
 	for _, pause := range []time.Duration{wire.WriteStall * 9 / 10, wire.WriteStall * 11 / 10} {
@@ -252,72 +251,72 @@ func TestWebSocketStall(t *testing.T) {
 				h := openPipes(t, func(_ context.Context, c Client) error {
 					time.Sleep(quiet)
 					sent := make(chan error, 1)
-					done, err := c.Commands.(sender).Send(append(make([]byte, wire.Headroom), say(2, "x")...), func(err error) { sent <- err })
+					done, err := c.Commands.(sender).Send(append(make([]byte, wire.Headroom), publishFrame(2, "x")...), func(err error) { sent <- err })
 					if !done {
 						err = <-sent
 					}
 					result <- err
 					return io.EOF
 				})
-				g := h.enter()
+				g := h.connect()
 				time.Sleep(quiet + pause)
 				if pause < wire.WriteStall {
-					if f := g.hear(); f.Id != 2 {
-						t.Errorf("heard %v", f)
+					if f := g.recv(); f.Id != 2 {
+						t.Errorf("got %v", f)
 					}
 				}
 				if err := <-result; (err == nil) != (pause < wire.WriteStall) || err != nil && !isTimeout(err) {
 					t.Errorf("%v", err)
 				}
 				if pause < wire.WriteStall {
-					g.goodbye()
+					g.recvClose()
 				}
 			})
 		})
 	}
 }
 
-// The end of the node ends a Send that waits, and is told to who reads.
+// A shutdown aborts a blocked Send, and sends its close code to clients that read.
 func TestWebSocketEndsWithTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		result := make(chan error, 1)
 		h := openPipes(t, func(ctx context.Context, c Client) error {
 			if f, err := c.Frames.Frame(); err != nil || f.Id != 2 {
-				return err // the end
+				return err // shutdown
 			}
 			sent := make(chan error, 1)
-			if done, err := c.Commands.(sender).Send(append(make([]byte, wire.Headroom), say(2, "x")...), func(err error) { sent <- err }); done {
+			if done, err := c.Commands.(sender).Send(append(make([]byte, wire.Headroom), publishFrame(2, "x")...), func(err error) { sent <- err }); done {
 				result <- err
 			} else {
 				result <- <-sent
 			}
 			return context.Cause(ctx)
 		})
-		idle, stuck := h.enter(), h.enter(binary(say(2, "send")))
+		idle, stuck := h.connect(), h.connect(binary(publishFrame(2, "send")))
 		_ = stuck
 		synctest.Wait()
 		began := time.Now()
 		h.cancel()
-		if code := idle.goodbye(); code != wire.CloseShuttingDown {
+		if code := idle.recvClose(); code != wire.CloseShuttingDown {
 			t.Errorf("closed with %d", code)
 		}
 		if err := <-result; !isTimeout(err) {
 			t.Errorf("the Send ended with %v", err)
 		}
 		h.Wait()
-		if took := time.Since(began); took > 2*lastWords {
+		if took := time.Since(began); took > 2*closeTimeout {
 			t.Errorf("it took %v", took)
 		}
 	})
 }
 
-// What is kept of a peer that reads nothing is bounded.
-func TestEagerIsBounded(t *testing.T) {
+// The buffer for a peer that never reads is bounded.
+func TestBufferedConnIsBounded(t *testing.T) {
 	near, far := net.Pipe()
 	defer near.Close()
 	defer far.Close()
-	e := &eager{Conn: near}
-	e.begin()
+	e := &bufferedConn{Conn: near}
+	e.setNonblocking()
 	n := 0
 	for ; n < 100; n++ {
 		if _, err := e.Write(make([]byte, 64<<10)); err != nil {
@@ -327,12 +326,12 @@ func TestEagerIsBounded(t *testing.T) {
 			break
 		}
 	}
-	if n != eagerMost/(64<<10) {
+	if n != maxBufferedBytes/(64<<10) {
 		t.Errorf("it took %d writes", n)
 	}
 }
 
-// What a client says may come in pieces, with a wait before each.
+// Client data may arrive one byte at a time.
 func TestWebSocketInPieces(t *testing.T) {
 	h := openTCP(t, echo)
 	whole := h.dial
@@ -340,18 +339,18 @@ func TestWebSocketInPieces(t *testing.T) {
 		c, err := whole()
 		return byByte{c}, err
 	}
-	g := h.enter()
+	g := h.connect()
 	for id := uint64(2); id < 20; id++ {
-		g.write(frame(ws.OpPing, true, nil), binary(say(id, "hi")))
-		if f := g.heard(); f.Header.OpCode != ws.OpPong {
-			t.Errorf("heard %+v", f.Header)
+		g.write(frame(ws.OpPing, true, nil), binary(publishFrame(id, "hi")))
+		if f := g.recvRaw(); f.Header.OpCode != ws.OpPong {
+			t.Errorf("got %+v", f.Header)
 		}
-		if f := g.hear(); f.Id != id {
-			t.Errorf("heard %v instead of %d", f, id)
+		if f := g.recv(); f.Id != id {
+			t.Errorf("got %v instead of %d", f, id)
 		}
 	}
 	g.write(frame(ws.OpClose, true, ws.NewCloseFrameBody(1000, "bye")))
-	if code := g.goodbye(); code != 1000 {
+	if code := g.recvClose(); code != 1000 {
 		t.Errorf("closed with %d", code)
 	}
 }

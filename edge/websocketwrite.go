@@ -12,7 +12,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Write writes whole frames as a message, and waits until they are on their way.
+// Write writes whole frames as one message, and blocks until the kernel has accepted them.
 func (s *webSocket) Write(p []byte) (int, error) {
 	if err := s.write(messageOf(ws.OpBinary, p), false); err != nil {
 		return 0, err
@@ -20,14 +20,14 @@ func (s *webSocket) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// write writes whole messages, and waits until they are on their way.
-func (s *webSocket) write(messages []byte, own bool) error {
+// write writes whole messages, and blocks until the kernel has accepted them.
+func (s *webSocket) write(messages []byte, stallOnly bool) error {
 	began := time.Now()
-	for !s.take(own) {
+	for !s.take(stallOnly) {
 	}
 	defer s.release()
 	s.prolong(time.Since(began))
-	for part := range slices.Chunk(messages, sendMost) {
+	for part := range slices.Chunk(messages, maxWriteChunk) {
 		if err := s.put(part); err != nil {
 			return err
 		}
@@ -38,20 +38,18 @@ func (s *webSocket) write(messages []byte, own bool) error {
 	return nil
 }
 
-// sendMost bounds what is put at once, in bytes, so that eager keeps all that the system does not take.
-const sendMost = eagerMost / 4
+// maxWriteChunk limits the bytes of one put, so that they always fit in the bufferedConn.
+const maxWriteChunk = maxBufferedBytes / 4
 
-// Send writes buf[wire.Headroom:], whole frames, as a message without waiting for the peer;
-// it uses the room before and keeps nothing. Done is false if not all is on its way
-// yet: sent is called once it is, or cannot be, and until then there is to be no other
-// Send. Writes take their turn.
+// Send implements the Sender of package relay. It writes the whole frames in buf[wire.Headroom:] as
+// one message, and is serialized with Write.
 func (s *webSocket) Send(buf []byte, sent func(error)) (done bool, err error) {
 	return s.send(message(ws.OpBinary, buf), sent)
 }
 
 // send is Send for whole messages.
 func (s *webSocket) send(messages []byte, sent func(error)) (done bool, err error) {
-	if s.tcp == nil || len(messages) > sendMost || !s.tryTake() {
+	if s.tcp == nil || len(messages) > maxWriteChunk || !s.tryTake() {
 		p := bytes.Clone(messages)
 		go func() { sent(s.write(p, true)) }()
 		return false, nil
@@ -96,7 +94,7 @@ func message(op ws.OpCode, buf []byte) []byte {
 	return buf[at:]
 }
 
-// put writes whole messages, or parts of them. It waits only where there is no eager.
+// put writes messages, or parts of them. It blocks only without a bufferedConn.
 func (s *webSocket) put(messages []byte) error {
 	if s.tcp == nil {
 		s.mu.Lock()
@@ -110,7 +108,7 @@ func (s *webSocket) put(messages []byte) error {
 	return err
 }
 
-// drain waits until all that was put is on its way.
+// drain blocks until the kernel has accepted all buffered data.
 func (s *webSocket) drain() error {
 	if s.tcp == nil {
 		return nil
@@ -122,34 +120,34 @@ func (s *webSocket) drain() error {
 	})
 }
 
-// deadline is that of the next wait; s is locked.
+// deadline returns the deadline for the next blocking write. s.mu must be held.
 func (s *webSocket) deadline() time.Time {
 	stall := time.Now().Add(wire.WriteStall)
 	switch {
-	case s.cut:
+	case s.aborted:
 		return past
-	case s.own || s.writes.IsZero() || stall.Before(s.writes):
+	case s.stallOnly || s.writeDeadline.IsZero() || stall.Before(s.writeDeadline):
 		return stall
 	}
-	return s.writes
+	return s.writeDeadline
 }
 
-// tryTake takes the right to write, if nobody has it.
+// tryTake takes the write lock if it is free.
 func (s *webSocket) tryTake() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.busy {
 		return false
 	}
-	s.busy, s.own = true, true
+	s.busy, s.stallOnly = true, true
 	return true
 }
 
-// take waits for the right to write, or for a change of who has it.
-func (s *webSocket) take(own bool) bool {
+// take takes the write lock if it is free. Otherwise it waits for a release and returns false.
+func (s *webSocket) take(stallOnly bool) bool {
 	s.mu.Lock()
 	if !s.busy {
-		s.busy, s.own = true, own
+		s.busy, s.stallOnly = true, stallOnly
 		s.mu.Unlock()
 		return true
 	}
@@ -172,24 +170,25 @@ func (s *webSocket) release() {
 	}
 }
 
-// SetWriteDeadline bounds the waits of Writes, also the one that is under way. One that is
-// past ends those of Sends too.
+// SetWriteDeadline sets the deadline for Write, including a call in progress. A deadline in the
+// past also aborts Send.
 func (s *webSocket) SetWriteDeadline(t time.Time) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.writes, s.cut = t, !t.IsZero() && !t.After(time.Now())
-	if !s.busy || s.own && !s.cut {
+	s.writeDeadline, s.aborted = t, !t.IsZero() && !t.After(time.Now())
+	if !s.busy || s.stallOnly && !s.aborted {
 		return nil
 	}
 	return s.transport().SetWriteDeadline(s.deadline())
 }
 
-// prolong gives a Write the time that it has waited for its turn: the peer has read meanwhile.
+// prolong extends the deadline of a Write by its wait for the lock, during which the peer was
+// reading.
 func (s *webSocket) prolong(waited time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.own && !s.cut && !s.writes.IsZero() {
-		s.writes = s.writes.Add(waited)
+	if !s.stallOnly && !s.aborted && !s.writeDeadline.IsZero() {
+		s.writeDeadline = s.writeDeadline.Add(waited)
 	}
 }
 
@@ -201,29 +200,29 @@ func (s *webSocket) interrupt() {
 
 var past = time.Unix(1, 0)
 
-// Close does nothing: hangUp says the goodbye.
+// Close does nothing, so that closeConn can still send the close frame.
 func (s *webSocket) Close() error { return nil }
 
-// hangUp closes the connection, with a word of why if e is not nil.
-func (s *webSocket) hangUp(code uint64, e *wire.Error) {
+// closeConn sends a close frame, with e as the reason unless it is nil, and closes the connection.
+func (s *webSocket) closeConn(code uint64, e *wire.Error) {
 	tcp := s.transport()
 	defer tcp.Close()
 	why := ""
 	if e != nil {
 		why = e.Error()
 	}
-	if most := ws.MaxControlFramePayloadSize - 2; len(why) > most {
-		why = strings.ToValidUTF8(why[:most], "")
+	if limit := ws.MaxControlFramePayloadSize - 2; len(why) > limit {
+		why = strings.ToValidUTF8(why[:limit], "")
 	}
-	_ = s.SetWriteDeadline(time.Now().Add(lastWords))
+	_ = s.SetWriteDeadline(time.Now().Add(closeTimeout))
 	if err := s.write(messageOf(ws.OpClose, s.closeFrame(code, why)), false); err != nil {
 		return
 	}
-	if half, ok := s.conn.(closeWriter); ok && s.tcp != nil { // else it might wait
+	if half, ok := s.conn.(closeWriter); ok && s.tcp != nil { // could block without a bufferedConn
 		_ = half.CloseWrite()
 	}
-	// Bytes of the peer that nobody has read would have the system reset the connection,
-	// and the peer miss the words.
-	_ = tcp.SetReadDeadline(time.Now().Add(lastWords))
+	// Unread input would make the kernel reset the connection, and the peer could miss the close
+	// frame.
+	_ = tcp.SetReadDeadline(time.Now().Add(closeTimeout))
 	_, _ = io.Copy(io.Discard, tcp)
 }

@@ -7,13 +7,12 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// What a write waits for its turn does not count against its time: whoever wrote before had a
-// peer that read.
-func TestWriteWaitsForItsTurn(t *testing.T) {
+// Time spent waiting for the write lock does not count against a write's deadline.
+func TestLockWaitExtendsWriteDeadline(t *testing.T) {
 	conn := secure(t)
 	s := &webSocket{conn: conn}
 	if !s.tryTake() {
-		t.Fatal("nobody writes, and there is no turn")
+		t.Fatal("the write lock of an idle connection is taken")
 	}
 	const turn = 200 * time.Millisecond
 	if err := s.SetWriteDeadline(time.Now().Add(turn)); err != nil {

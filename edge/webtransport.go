@@ -18,85 +18,85 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// The bounds of a connection over HTTP/3.
+// Limits of an HTTP/3 connection.
 const (
-	webHeader = 16 << 10         // bytes of the headers of a request
-	webWithin = 10 * time.Second // for a request, and for its answer
-	webIdle   = time.Minute      // without a request or a session
+	h3MaxHeaderBytes = 16 << 10         // per request
+	h3RequestTimeout = 10 * time.Second // for a request and its response
+	h3IdleTimeout    = time.Minute      // without a request or a session
 )
 
 // webTransportSettings makes the server send its initial flow control limits, without
 // which Safari refuses the session. They never apply, because QUIC's own limits are lower.
 var webTransportSettings = webtransport.Config{MaxIncomingStreams: 1 << 60, MaxIncomingUniStreams: 1 << 60, MaxIncomingData: 1 << 60}
 
-// web is a connection over HTTP/3. It takes one place, be it for requests or for the one
-// session over WebTransport that may come over it.
-type web struct {
+// An h3Conn is an HTTP/3 connection. It uses one slot for its requests and for at most one
+// WebTransport session.
+type h3Conn struct {
 	conn    *quic.Conn
 	server  *webtransport.Server
-	place   *place
-	taken   atomic.Bool // the session gives the place back
+	slot    *connSlot
+	taken   atomic.Bool // set by the owner that will release the slot
 	serving sync.WaitGroup
 }
 
-type webKey struct{}
+type h3ConnKey struct{}
 
-// serveWeb serves a connection with ALPN h3 until it ends.
-func (d *Door) serveWeb(ctx context.Context, conn *quic.Conn) {
-	p, err := d.enter(conn.RemoteAddr(), overWebTransport, func(error) {})
+// serveH3 serves a connection with ALPN h3 until it ends.
+func (d *Door) serveH3(ctx context.Context, conn *quic.Conn) {
+	p, err := d.acquireSlot(conn.RemoteAddr(), overWebTransport, func(error) {})
 	if err != nil {
 		d.warnLimit(conn.RemoteAddr(), err)
 		d.stats.refused.count(wire.AsError(err).Code)
 		_ = conn.CloseWithError(quic.ApplicationErrorCode(http3.ErrCodeExcessiveLoad), err.Error())
 		return
 	}
-	w := &web{conn: conn, place: p}
+	w := &h3Conn{conn: conn, slot: p}
 	w.server = &webtransport.Server{
 		H3: &http3.Server{
-			Handler: timed(d.cfg.HTTP), MaxHeaderBytes: webHeader, IdleTimeout: webIdle, Logger: d.cfg.Log,
+			Handler: withTimeouts(d.cfg.HTTP), MaxHeaderBytes: h3MaxHeaderBytes, IdleTimeout: h3IdleTimeout, Logger: d.cfg.Log,
 			ConnContext: func(ctx context.Context, _ *quic.Conn) context.Context {
-				return connlimit.OnAuthenticated(context.WithValue(ctx, webKey{}, w), p.authenticate)
+				return connlimit.OnAuthenticated(context.WithValue(ctx, h3ConnKey{}, w), p.authenticate)
 			},
 		},
 		Config:      &webTransportSettings,
-		CheckOrigin: func(*http.Request) bool { return true }, // apps say which: see letIn
+		CheckOrigin: func(*http.Request) bool { return true }, // openSession checks the origin per app
 	}
 	stop := context.AfterFunc(ctx, func() {
 		if w.taken.CompareAndSwap(false, true) {
 			w.close()
-			p.leave()
+			p.release()
 		}
 	})
 	defer stop()
 	_ = w.server.ServeQUICConn(conn)
-	w.close() // it has ended, or it does not speak HTTP/3
+	w.close() // the connection has ended, or is not valid HTTP/3
 	w.serving.Wait()
 	if w.taken.CompareAndSwap(false, true) {
-		p.leave()
+		p.release()
 	}
 }
 
-func (w *web) close() {
+func (w *h3Conn) close() {
 	_ = w.conn.CloseWithError(quic.ApplicationErrorCode(http3.ErrCodeNoError), "")
 }
 
-// timed bounds the time of requests and answers, which http3 does not.
-func timed(next http.Handler) http.Handler {
+// withTimeouts adds read and write deadlines to requests, because http3 sets none.
+func withTimeouts(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodConnect {
 			c := http.NewResponseController(w)
-			_ = c.SetReadDeadline(time.Now().Add(webWithin))
-			_ = c.SetWriteDeadline(time.Now().Add(webWithin))
+			_ = c.SetReadDeadline(time.Now().Add(h3RequestTimeout))
+			_ = c.SetWriteDeadline(time.Now().Add(h3RequestTimeout))
 		}
 		next.ServeHTTP(w, r)
 	})
 }
 
-// WebTransport returns the handler that makes requests of HTTP/3 clients' sessions, which are
-// served until they or ctx end.
+// WebTransport returns the handler that upgrades HTTP/3 requests to WebTransport client sessions,
+// which run until they or ctx end. The requests must come through ServeQUIC and Config.HTTP.
 func (d *Door) WebTransport(ctx context.Context) http.Handler {
 	return http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
-		w, ok := r.Context().Value(webKey{}).(*web)
+		w, ok := r.Context().Value(h3ConnKey{}).(*h3Conn)
 		if !ok || r.Method != http.MethodConnect {
 			http.Error(rw, "this endpoint requires WebTransport", http.StatusBadRequest)
 			return
@@ -109,28 +109,29 @@ func (d *Door) WebTransport(ctx context.Context) http.Handler {
 		if err != nil {
 			d.cfg.Log.Debug("cannot open a WebTransport session", "remote", r.RemoteAddr, "err", err)
 			w.close()
-			w.place.leave()
+			w.slot.release()
 			return
 		}
 		origin := strings.Clone(r.Header.Get("Origin"))
 		w.serving.Go(func() {
-			d.serve(ctx, w.line(s, origin), w.serving.Go, func(err error) { d.closeWeb(ctx, w, s, err) })
+			d.serve(ctx, w.clientConn(s, origin), w.serving.Go, func(err error) { d.closeWebTransport(ctx, w, s, err) })
 		})
 	})
 }
 
-// line is a line over a session.
-func (w *web) line(s *webtransport.Session, origin string) line {
-	return line{
-		transport: overWebTransport, remote: w.conn.RemoteAddr(), origin: origin, place: w.place, datagram: s.SendDatagram,
+// clientConn returns the clientConn for a WebTransport session.
+func (w *h3Conn) clientConn(s *webtransport.Session, origin string) clientConn {
+	return clientConn{
+		transport: overWebTransport, remote: w.conn.RemoteAddr(), origin: origin, slot: w.slot, datagram: s.SendDatagram,
 		commands: func(ctx context.Context) (Commands, error) { return s.AcceptStream(ctx) },
 		events:   func(ctx context.Context) (Stream, error) { return s.OpenUniStreamSync(ctx) },
 		gone:     s.Context().Done(),
 	}
 }
 
-// closeWeb ends a session with the code that a connection over QUIC has, and its connection.
-func (d *Door) closeWeb(ctx context.Context, w *web, s *webtransport.Session, err error) {
+// closeWebTransport ends a session with the code that a QUIC client would get, and closes its
+// connection.
+func (d *Door) closeWebTransport(ctx context.Context, w *h3Conn, s *webtransport.Session, err error) {
 	e := wire.AsError(err)
 	code := wire.CloseCode(e)
 	var left *webtransport.SessionError
@@ -148,6 +149,6 @@ func (d *Door) closeWeb(ctx context.Context, w *web, s *webtransport.Session, er
 		why = e.Error()
 	}
 	_ = s.CloseWithError(webtransport.SessionErrorCode(code), why)
-	linger(w.conn.Context().Done()) // a close right away would overtake the words
+	linger(w.conn.Context().Done()) // an immediate close could overtake the reason
 	w.close()
 }
