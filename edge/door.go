@@ -48,8 +48,8 @@ type Config struct {
 	// Expelled returns when the app last revoked the user's sessions, or zero if it has not. Tokens
 	// issued up to that time are rejected. It may be nil.
 	Expelled func(app, user string) time.Time
-	// Quota returns an error if an app that has open connections on this node may not open another.
-	// If Quota is nil, no app has a quota.
+	// Quota returns an error if the app may not have another connection on this node. open is its
+	// current number of connections. If Quota is nil, no app has a quota.
 	Quota func(app string, open int) error
 	// Closed returns an error while the node refuses new clients, for example during a drain.
 	// Operators are exempt. It may be nil.
