@@ -11,20 +11,21 @@ import (
 // HistoryOption changes how History is read.
 type HistoryOption func(*wire.History)
 
-// Linearizable makes History contain every event that was acknowledged before
-// it was asked for. It waits for the room's leader; without it the nearest
-// replica answers with what it has, and Page.Age says how old that may be.
+// Linearizable makes a history read include every event that was acknowledged before the call. Such
+// a read needs the room's leader. By default the nearest replica responds, and Page.Age reports how
+// stale its data may be.
 func Linearizable() HistoryOption { return func(h *wire.History) { h.Linearizable = true } }
 
-// History returns the events of a room after a position, at most limit of
-// them (0 = as many as a page holds). It tries again while the node's answer
-// says that it may, until ctx ends; other errors are *wire.Error.
+// History returns a page of a room's raw events with a seq greater than after, oldest first. Edits
+// and reactions are separate events; [Client.Messages] returns messages with them applied. limit is
+// the maximum number of events, or 0 for a full page. History retries retryable errors until ctx
+// ends. Other errors from the node are of type [*Error].
 func (c *Client) History(ctx context.Context, room string, after uint64, limit int, options ...HistoryOption) (Page, error) {
 	h := &wire.History{Room: room, AfterSeq: after, Limit: uint32(min(max(limit, 0), wire.PageEvents))}
 	for _, o := range options {
 		o(h)
 	}
-	f, err := c.ask(ctx, &wire.Frame{Body: &wire.Frame_History{History: h}})
+	f, err := c.request(ctx, &wire.Frame{Body: &wire.Frame_History{History: h}})
 	switch {
 	case err != nil:
 		return Page{}, err
@@ -34,11 +35,11 @@ func (c *Client) History(ctx context.Context, room string, after uint64, limit i
 	return pageOf(room, f.GetPage()), nil
 }
 
-// Query returns a JSON document about the mesh as the node sees it: "members",
-// "groups", "rooms", "links" and others, some with arguments. It needs a token
-// that allows that. A lost answer is asked for again, at another node.
+// Query calls the named server operation, such as "members", "groups", "rooms" or "links", and
+// returns its JSON result. The client's token must allow the operation. Query repeats the request
+// after a retryable error or a lost connection, possibly on another node.
 func (c *Client) Query(ctx context.Context, what string, args ...string) ([]byte, error) {
-	f, err := c.ask(ctx, &wire.Frame{Body: &wire.Frame_Query{Query: &wire.Query{What: what, Args: args}}})
+	f, err := c.request(ctx, &wire.Frame{Body: &wire.Frame_Query{Query: &wire.Query{What: what, Args: args}}})
 	switch {
 	case err != nil:
 		return nil, err
@@ -54,12 +55,12 @@ func (c *Client) Ask(ctx context.Context, request *wire.Frame) (*wire.Frame, err
 	if request.GetHistory() == nil && request.GetQuery() == nil {
 		return nil, wire.Errorf(wire.CodeBadRequest, "invalid request %T: must be History or Query", request.GetBody())
 	}
-	return c.ask(ctx, request)
+	return c.request(ctx, request)
 }
 
-// ask asks one node after the other until one answers. The request must be
-// one that may be carried out twice.
-func (c *Client) ask(ctx context.Context, request *wire.Frame) (*wire.Frame, error) {
+// request sends a frame and returns the response. It retries retryable errors across reconnects, so
+// the request must be idempotent.
+func (c *Client) request(ctx context.Context, request *wire.Frame) (*wire.Frame, error) {
 	var last *wire.Error
 	for tries := 0; ; tries++ {
 		l, err := c.wait(ctx)

@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// Files returns the files of a message: its attachments, after the file of a message of TypeFile.
+// Files returns all files of a message: the file that its content describes if its type is
+// TypeFile, followed by its attachments.
 func (e Event) Files() (files []File) {
 	var f File
 	if e.Type == TypeFile && json.Unmarshal([]byte(e.Content), &f) == nil {

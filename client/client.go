@@ -12,36 +12,36 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Client keeps a session with one of several nodes alive. It is safe for
-// concurrent use. Use Dial.
+// Client is a connection to a Starling cluster. It keeps a session open with one node, and
+// reconnects to any node after a failure. It is safe for concurrent use. Create one with [Dial].
 type Client struct {
 	cfg     Config
 	connect func(ctx context.Context, addr string) (*conn, error)
 	ctx     context.Context
 	stop    context.CancelCauseFunc
 	work    sync.WaitGroup
-	slots   chan struct{} // one for each open send; made at the first welcome
+	slots   chan struct{} // semaphore of unacknowledged sends; made at the first Welcome
 	ready   chan struct{} // closed at the first welcome
-	gone    chan struct{} // closed when the client has ended
+	done    chan struct{} // closed when the client has ended
 	out     outbox
 	stored  storedOutbox
 	typing  typing
-	// presence is said again over each link.
+	// presence is resent on each new link.
 	presence presence
 	profiles ProfileCache
 
-	mu        sync.Mutex
-	link      *link         // nil while there is none
-	changed   chan struct{} // closed when link changes
-	welcome   *wire.Welcome // of the last link
-	follows   map[*Follow]struct{}
-	resume    string   // what it gave to come back with
-	preferred []string // to be tried before the config's
-	avoid     string   // to be tried last, and if nobody else answers, until avoided
-	avoided   time.Time
-	lastErr   error // why there is no link
-	end       error // why the client has ended
-	ends      Ends
+	mu         sync.Mutex
+	link       *link         // nil while there is none
+	changed    chan struct{} // closed when link changes
+	welcome    *wire.Welcome // of the last link
+	follows    map[*Follow]struct{}
+	resume     string   // resume token of the last session
+	preferred  []string // addresses from a Goaway, tried before Config.Addrs
+	avoid      string   // address of an unresponsive node: a last resort until avoidUntil
+	avoidUntil time.Time
+	lastErr    error // why there is no link
+	end        error // why the client has ended
+	ends       Ends
 
 	suspension *suspension // nil unless the client is suspended
 	// active is ctx until the next Suspend. Only run replaces it, so run reads it without the lock.
@@ -49,10 +49,10 @@ type Client struct {
 	deactivate context.CancelCauseFunc
 }
 
-// Dial connects to the first of the nodes that lets the client in, and tries
-// again until one does or ctx ends. It returns at once if that is hopeless:
-// a *ConfigError; a *wire.Error such as ErrUnauthenticated; the error of
-// Config.Token; a certificate of no node that can be trusted.
+// Dial connects to the first node in cfg.Addrs that accepts the client, and retries until one does
+// or ctx ends. It does not retry a permanent failure: a [*ConfigError], a rejection such as
+// ErrUnauthenticated, an error from Config.Token, or untrusted certificates on all nodes. ctx
+// limits only this call, not the life of the client.
 func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	return dial(ctx, cfg, nil)
 }
@@ -61,16 +61,16 @@ func dial(ctx context.Context, cfg Config, connect func(context.Context, string)
 	if err := cfg.check(); err != nil {
 		return nil, err
 	}
-	cfg.fill()
+	cfg.setDefaults()
 	if connect == nil {
 		connect = cfg.connect
 	}
 	c := &Client{
-		cfg: cfg, connect: connect, ready: make(chan struct{}), gone: make(chan struct{}),
+		cfg: cfg, connect: connect, ready: make(chan struct{}), done: make(chan struct{}),
 		changed: make(chan struct{}), follows: make(map[*Follow]struct{}),
-		out: outbox{lanes: make(map[string]*lane)},
+		out: outbox{queues: make(map[string]*roomQueue)},
 	}
-	c.out.silent = c.probe
+	c.out.onStall = c.probe
 	c.ctx, c.stop = context.WithCancelCause(context.WithoutCancel(ctx))
 	c.active, c.deactivate = context.WithCancelCause(c.ctx)
 	go c.run()
@@ -81,7 +81,7 @@ func dial(ctx context.Context, cfg Config, connect func(context.Context, string)
 			return nil, err
 		}
 		return c, nil
-	case <-c.gone:
+	case <-c.done:
 		return nil, c.end
 	case <-ctx.Done():
 		_ = c.Close()
@@ -89,24 +89,24 @@ func dial(ctx context.Context, cfg Config, connect func(context.Context, string)
 	}
 }
 
-// Close ends the session, all follows and all open sends, and returns when
-// nothing of the client is left. It returns nil.
+// Close closes the connection, ends all subscriptions and fails all unacknowledged sends. It waits
+// for the client's goroutines to exit, and always returns nil.
 func (c *Client) Close() error {
 	c.stop(ErrClosed)
-	<-c.gone
+	<-c.done
 	return nil
 }
 
-// Node returns the id and the region of the node of the last session.
+// Node returns the ID and region of the node that the client is, or was last, connected to.
 func (c *Client) Node() (id, region string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.welcome.GetNode(), c.welcome.GetRegion()
 }
 
-// run keeps a link alive until the client is closed or there is no hope.
+// run reconnects until the client is closed or fails permanently.
 func (c *Client) run() {
-	tries, kept := 0, 0 // in a row: that failed, and of these the last that found no place
+	tries, fullTries := 0, 0 // consecutive failures, and how many of the latest found all nodes full
 	for c.awaitResume() {
 		l, err := c.openAny(tries)
 		atOnce := false
@@ -115,7 +115,7 @@ func (c *Client) run() {
 			c.up(l)
 			err = <-l.ended
 			c.down(l, err)
-			c.count(l.asked())
+			c.countDisconnect(l.gotGoaway())
 			if time.Since(since) > reconnectMax {
 				tries, atOnce = 0, true
 			}
@@ -123,36 +123,36 @@ func (c *Client) run() {
 		if c.ctx.Err() != nil {
 			break
 		}
-		var hopeless *hopelessError
-		if final(err) || errors.As(err, &hopeless) {
+		var permanent *permanentError
+		if final(err) || errors.As(err, &permanent) {
 			c.finish(err)
 			return
 		}
 		if c.active.Err() != nil {
-			tries, kept = 0, 0
+			tries, fullTries = 0, 0
 			continue
 		}
 		var full *fullError
-		noPlace := errors.As(err, &full)
-		if !noPlace {
-			kept = 0
+		atCapacity := errors.As(err, &full)
+		if !atCapacity {
+			fullTries = 0
 		}
-		c.cfg.Log.Info("cannot open a session", "err", err, "full", noPlace)
+		c.cfg.Log.Info("cannot open a session", "err", err, "full", atCapacity)
 		if errors.Is(err, errMoved) {
 			continue
 		}
 		wait := time.Duration(0)
 		switch {
-		case noPlace:
-			wait = halfJitter(kept, fullMin, fullMax)
-			kept++
+		case atCapacity:
+			wait = halfJitter(fullTries, fullMin, fullMax)
+			fullTries++
 		case atOnce:
 		case busy(err):
 			wait = fullJitter(tries, busyMin, busyMax)
 		default:
 			wait = fullJitter(tries, reconnectMin, reconnectMax)
 		}
-		if e := said(err); e != nil {
+		if e := peerErrorOf(err); e != nil {
 			wait += time.Duration(e.RetryAfterMs) * time.Millisecond
 		}
 		pause(c.active, wait)
@@ -161,11 +161,11 @@ func (c *Client) run() {
 	c.finish(context.Cause(c.ctx))
 }
 
-// said returns the peer's own words in err, nil if there are none.
-func said(err error) *wire.Error {
-	var f *farewell
+// peerErrorOf returns the error with which the peer refused or ended the session, or nil.
+func peerErrorOf(err error) *wire.Error {
+	var f *peerError
 	if errors.As(err, &f) {
-		return f.said
+		return f.err
 	}
 	return nil
 }
@@ -180,65 +180,64 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// hopelessError ends a client that would fail in the same way again.
-type hopelessError struct{ err error }
+// permanentError marks a failure that a retry would only repeat.
+type permanentError struct{ err error }
 
-func (e *hopelessError) Error() string { return e.err.Error() }
-func (e *hopelessError) Unwrap() error { return e.err }
+func (e *permanentError) Error() string { return e.err.Error() }
+func (e *permanentError) Unwrap() error { return e.err }
 
-// fullError is that no node has a place for the client.
+// fullError reports that every node tried is at a connection limit.
 type fullError struct{ err error }
 
 func (e *fullError) Error() string { return e.err.Error() }
 func (e *fullError) Unwrap() error { return e.err }
 
-// openAny returns a link to the first node that lets the client in. Where nobody does,
-// the next try is given more time: a crowd may be at all doors.
+// openAny returns a link to the first node that accepts the client. The dial timeout grows with
+// tries, because all nodes may be slow during a reconnect storm.
 func (c *Client) openAny(tries int) (*link, error) {
 	var failed error
-	tried, strangers, expired, noPlace, refused, answered := 0, 0, 0, 0, 0, false
-	addrs, mute := c.addrs()
+	tried, untrusted, expired, atCapacity, refused, answered := 0, 0, 0, 0, 0, false
+	addrs, unresponsive := c.addrs()
 	for _, addr := range addrs {
-		if addr == mute && (answered || tries == 0 && len(addrs) > 1) {
+		if addr == unresponsive && (answered || tries == 0 && len(addrs) > 1) {
 			continue
 		}
-		l, err := c.enter(addr, doubled(tries, dialWithin, dialLonger))
-		var none *noToken
+		l, err := c.authenticate(addr, doubled(tries, dialTimeout, maxDialTimeout))
+		var none *tokenError
 		switch {
 		case err == nil:
 			return l, nil
 		case errors.As(err, &none) && !c.started():
-			return nil, &hopelessError{err}
+			return nil, &permanentError{err}
 		}
 		tried++
 		err = fmt.Errorf("client: %s: %w", addr, err)
 		failed = errors.Join(failed, err)
-		answered = answered || answers(err)
+		answered = answered || responded(err)
 		if badCertificate(err) {
-			strangers++
+			untrusted++
 		}
 		if errors.Is(err, syscall.ECONNREFUSED) {
 			refused++
 		}
 		if full(err) {
-			noPlace++
+			atCapacity++
 		}
-		if e := said(err); e.GetCode() == wire.CodeTokenExpired {
+		if e := peerErrorOf(err); e.GetCode() == wire.CodeTokenExpired {
 			expired++
 		}
 		if final(err) || c.active.Err() != nil {
 			return nil, err
 		}
 	}
-	// A fresh token that has expired will not get better by asking again, nor
-	// will the trust that the caller configured.
-	if expired == len(addrs) || strangers == len(addrs) && !c.started() {
-		failed = &hopelessError{failed}
+	// Retrying cannot fix a new token that is already expired, or the configured root CAs.
+	if expired == len(addrs) || untrusted == len(addrs) && !c.started() {
+		failed = &permanentError{failed}
 	}
 	if c.cfg.FailFast && refused == len(addrs) && !c.started() {
-		failed = &hopelessError{errors.Join(ErrConnectionRefused, failed)}
+		failed = &permanentError{errors.Join(ErrConnectionRefused, failed)}
 	}
-	if noPlace == tried { // one that is away may be back sooner
+	if atCapacity == tried { // otherwise keep the short backoff: a node that is down may return sooner
 		failed = &fullError{failed}
 	}
 	c.mu.Lock()
@@ -277,11 +276,11 @@ func (c *Client) up(l *link) {
 		close(c.ready)
 	}
 	c.out.up(l.session, cap(c.slots))
-	l.present()
+	l.sendPresence()
 	c.attach(l)
 }
 
-// attach has all follows go over l, those that do not yet.
+// attach subscribes over l for every Follow that does not use it yet.
 func (c *Client) attach(l *link) {
 	c.mu.Lock()
 	follows := make([]*Follow, 0, len(c.follows))
@@ -294,7 +293,7 @@ func (c *Client) attach(l *link) {
 	}
 }
 
-// inFlight is the bound of the open sends, from what is wanted and allowed.
+// inFlight returns the limit on unacknowledged sends, given the configured one and the node's.
 func inFlight(wanted, allowed int) int {
 	switch {
 	case wanted == 0 && allowed == 0:
@@ -310,18 +309,18 @@ func inFlight(wanted, allowed int) int {
 func (c *Client) down(l *link, err error) {
 	c.mu.Lock()
 	c.link, c.lastErr = nil, err
-	switch said(err).GetCode() {
-	case wire.CodeTokenExpired, wire.CodeConflict: // another has the session by now
+	switch peerErrorOf(err).GetCode() {
+	case wire.CodeTokenExpired, wire.CodeConflict: // conflict: another connection has resumed the session
 		c.resume = ""
 	}
-	if !stands(err) && c.active.Err() == nil {
-		c.avoid, c.avoided = l.addr, time.Now().Add(avoidFor)
+	if !nodeAlive(err) && c.active.Err() == nil {
+		c.avoid, c.avoidUntil = l.addr, time.Now().Add(avoidFor)
 	}
 	c.mu.Unlock()
 	c.out.up(nil, 0)
 }
 
-// finish ends everything, in the order that lets each part hear of it.
+// finish shuts the client down. It sets c.end first, so that no new work starts while it waits.
 func (c *Client) finish(err error) {
 	c.mu.Lock()
 	c.end = err
@@ -334,7 +333,7 @@ func (c *Client) finish(err error) {
 		f.fail(err)
 	}
 	c.work.Wait()
-	close(c.gone)
+	close(c.done)
 }
 
 // spawn runs f unless the client has ended.
@@ -367,14 +366,14 @@ func (c *Client) wait(ctx context.Context) (*link, error) {
 		}
 		select {
 		case <-changed:
-		case <-c.gone:
+		case <-c.done:
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		}
 	}
 }
 
-// probe makes sure that the node of a session still answers.
+// probe checks in the background that the node of s still responds.
 func (c *Client) probe(s *Session) {
 	if l := c.current(); l != nil && l.session == s {
 		c.spawn(l.probe)

@@ -34,7 +34,7 @@ func TestConfig(t *testing.T) {
 
 func TestDial(t *testing.T) {
 	refuse := func(code string) func(string, *wire.Hello) *wire.Error {
-		return func(string, *wire.Hello) *wire.Error { return wire.Errorf(code, "said the test") }
+		return func(string, *wire.Hello) *wire.Error { return wire.Errorf(code, "injected error") }
 	}
 	failing := errors.New("no token today")
 	for _, test := range []struct {
@@ -63,7 +63,7 @@ func TestDial(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t)
+				w := newFakeCluster(t)
 				w.hello = test.hello
 				for _, addr := range test.down {
 					w.down[addr] = true
@@ -108,7 +108,7 @@ func TestSessionLost(t *testing.T) {
 	} {
 		t.Run(test.code, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t)
+				w := newFakeCluster(t)
 				tokens := 0
 				c, err := dial(context.Background(), Config{Addrs: []string{"a:1"}, Token: func(context.Context) (string, error) {
 					tokens++
@@ -117,7 +117,7 @@ func TestSessionLost(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				w.all(wireError(0, test.code))
+				w.broadcast(wireError(0, test.code))
 				synctest.Wait()
 				_, err = c.Publish(context.Background(), Message{Room: "r"})
 				if test.back {
@@ -137,13 +137,12 @@ func TestSessionLost(t *testing.T) {
 	}
 }
 
-// A follower that hears nothing asks whether its node is there, in a packet long enough for
-// a stateless reset (quic-go answers those of more than 42 bytes, of which 26 are not the
-// frame), and goes elsewhere when nothing comes back.
+// An idle subscriber pings its node, and reconnects if there is no response. The packet is long
+// enough for a stateless reset: quic-go needs more than 42 bytes, of which 26 are overhead.
 func TestHeartbeat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		w.say("r", "one")
+		w := newFakeCluster(t)
+		w.addMessages("r", "one")
 		c := w.dial("a:1")
 		defer c.Close()
 		_, err := c.Follow(t.Context(), "r", 0)
@@ -165,12 +164,12 @@ func TestHeartbeat(t *testing.T) {
 		}
 		time.Sleep(5*heartbeat + time.Second)
 		if n := pings(); n < 2 || len(w.dialed) != 1 {
-			t.Errorf("%d times asked, %d connections", n, len(w.dialed))
+			t.Errorf("%d pings, %d connections", n, len(w.dialed))
 		}
 		w.mu.Lock()
-		w.still = true
+		w.ignorePings = true
 		w.mu.Unlock()
-		time.Sleep(2*heartbeat + probeWithin + time.Second)
+		time.Sleep(2*heartbeat + probeTimeout + time.Second)
 		w.mu.Lock()
 		n := len(w.dialed)
 		w.mu.Unlock()
@@ -180,16 +179,16 @@ func TestHeartbeat(t *testing.T) {
 	})
 }
 
-func TestCreateAndAsk(t *testing.T) {
+func TestCreateAndQuery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newFakeCluster(t)
 		c := w.dial()
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		if ack, err := c.Create(ctx, "r", AccessMembers); err != nil || ack.Seq != 1 {
 			t.Errorf("Create = %+v, %v", ack, err)
 		}
-		if got := sayings(w, (*wire.Frame).GetCreate)[0]; got.Access != wire.Access_ACCESS_MEMBERS || got.ClientMsgId == "" {
+		if got := receivedFrames(w, (*wire.Frame).GetCreate)[0]; got.Access != wire.Access_ACCESS_MEMBERS || got.ClientMsgId == "" {
 			t.Errorf("the frame is %v", got)
 		}
 		var rejected *Rejected
@@ -200,7 +199,7 @@ func TestCreateAndAsk(t *testing.T) {
 			code string
 			err  error
 		}{{wire.CodeForbidden, ErrForbidden}, {wire.CodeOverloaded, nil}, {wire.CodeUnavailable, nil}} {
-			w.query = wire.Errorf(test.code, "said the test")
+			w.query = wire.Errorf(test.code, "injected error")
 			if _, err := c.Query(ctx, "rooms"); !errors.Is(err, test.err) {
 				t.Errorf("Query = %v, want %v", err, test.err)
 			}
@@ -212,13 +211,13 @@ func TestCreateAndAsk(t *testing.T) {
 	})
 }
 
-// A client leaves when its node asks it to, for the node that it is told.
+// After a Goaway, the client moves to the suggested node within the given window.
 func TestGoaway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newFakeCluster(t)
 		c := w.dial("a:1")
 		f := follow(t, c, 0)
-		w.all(&wire.Frame{Body: &wire.Frame_Goaway{Goaway: &wire.Goaway{
+		w.broadcast(&wire.Frame{Body: &wire.Frame_Goaway{Goaway: &wire.Goaway{
 			Alternates: []string{"nonsense", "c:1"}, AfterMinMs: 1000, AfterMaxMs: 3000,
 		}}})
 		time.Sleep(999 * time.Millisecond)
@@ -234,16 +233,16 @@ func TestGoaway(t *testing.T) {
 		if ends := c.Ends(); ends != (Ends{Moved: 1}) {
 			t.Errorf("its sessions ended as %+v", ends)
 		}
-		w.count(1, 2)
+		w.addNumbered(1, 2)
 		next(t, f, 1, 2)
 		c.Close()
 	})
 }
 
-// While no node answers, the client waits longer and longer, but not too long.
+// While no node responds, the retry delay grows up to a limit.
 func TestBackoff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newFakeCluster(t)
 		c := w.dial("a:1")
 		w.mu.Lock()
 		w.down["a:1"] = true
@@ -284,17 +283,17 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// Where there is no place for a client it comes back with pauses that grow, says why it
-// waits, and comes in once there is one.
-func TestWaitsForAPlace(t *testing.T) {
+// At a connection limit, the client backs off, logs the reason, and connects once there is
+// capacity.
+func TestBackoffWhileNodesAreFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newFakeCluster(t)
 		free := time.Now().Add(time.Minute)
 		var asked []time.Time
 		w.hello = func(string, *wire.Hello) *wire.Error {
 			asked = append(asked, time.Now())
 			if time.Now().Before(free) {
-				return wire.Errorf(wire.CodeTooMany, "you are 16 already")
+				return wire.Errorf(wire.CodeTooMany, "too many sessions")
 			}
 			return nil
 		}
@@ -311,20 +310,19 @@ func TestWaitsForAPlace(t *testing.T) {
 				t.Errorf("pause %d is %v, not one of up to %v", i, pause, longest)
 			}
 		}
-		if !strings.Contains(log.String(), "you are 16 already") || !strings.Contains(log.String(), "full=true") {
+		if !strings.Contains(log.String(), "too many sessions") || !strings.Contains(log.String(), "full=true") {
 			t.Errorf("the log says %s", log.String())
 		}
 	})
 }
 
-// Where one node is full and the other is away for a while, the client is back with that one
-// as soon as where no node is full.
-func TestWaitsForNoPlaceWhereANodeIsAway(t *testing.T) {
+// A full node does not delay reconnecting to another node that was down.
+func TestShortBackoffIfOneNodeIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newFakeCluster(t)
 		w.hello = func(addr string, _ *wire.Hello) *wire.Error {
 			if addr == "full:1" {
-				return wire.Errorf(wire.CodeTooMany, "you are 16 already")
+				return wire.Errorf(wire.CodeTooMany, "too many sessions")
 			}
 			return nil
 		}
@@ -347,16 +345,15 @@ func TestWaitsForNoPlaceWhereANodeIsAway(t *testing.T) {
 	})
 }
 
-// A door that is full closes the connection without waiting for a Hello, and so without
-// an answer.
+// A full listener may close the connection before Hello, so a close code also counts.
 func TestFull(t *testing.T) {
 	for _, test := range []struct {
 		err  error
 		full bool
 	}{
-		{&farewell{wire.Errorf(wire.CodeTooMany, "")}, true},
+		{&peerError{wire.Errorf(wire.CodeTooMany, "")}, true},
 		{fmt.Errorf("a:1: %w", &webSocketClosed{code: wire.CloseOverloaded}), true},
-		{&farewell{wire.Errorf(wire.CodeOverloaded, "")}, false},
+		{&peerError{wire.Errorf(wire.CodeOverloaded, "")}, false},
 		{&webSocketClosed{code: wire.CloseShuttingDown}, false},
 		{context.DeadlineExceeded, false},
 	} {

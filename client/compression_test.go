@@ -11,8 +11,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A session of a link says first what it can read, and compresses with what the
-// other side has named: nothing, if that is of the release before.
+// A session between nodes first lists its dictionaries, and then uses one that the peer listed. An
+// older release lists none.
 func TestSessionAgreesOnADictionary(t *testing.T) {
 	for _, test := range []struct {
 		name   string
@@ -25,7 +25,7 @@ func TestSessionAgreesOnADictionary(t *testing.T) {
 		{"knows another", func(id uint64) *wire.Frame {
 			return &wire.Frame{Id: id, Body: &wire.Frame_Compression{Compression: &wire.Compression{Dictionaries: []uint32{40000}}}}
 		}, nil},
-		{"of the release before", func(id uint64) *wire.Frame { return wireError(id, wire.CodeUnsupported) }, nil},
+		{"older release", func(id uint64) *wire.Frame { return wireError(id, wire.CodeUnsupported) }, nil},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			near, far := net.Pipe()
@@ -58,7 +58,7 @@ func TestSessionAgreesOnADictionary(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got, want := <-asked, packer.Append(nil, q); !bytes.Equal(got, want) {
-				t.Errorf("the question came as\n%x, want\n%x", got, want)
+				t.Errorf("the request is\n%x, want\n%x", got, want)
 			}
 		})
 	}

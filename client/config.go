@@ -12,46 +12,46 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// Config says where a Client finds its nodes and who it is.
+// Config holds a Client's node addresses, credentials and options. Addrs is required, and so is
+// either Token or GuestOf.
 type Config struct {
 	// Addrs are nodes as host:port, the preferred one first. Each time that
 	// the client connects it tries them in this order.
 	Addrs []string
-	// Token returns what proves the user. It is called for the first connection; before a token ends, so
-	// that the session goes on with the next one; and when a node does not take what the client has to
-	// come back with. Calls may overlap.
+	// Token returns an access token for the user. The client calls it for the first connection,
+	// shortly before the current token expires, and when it cannot resume its session after a
+	// reconnect. Calls may overlap.
 	Token func(context.Context) (string, error)
-	// GuestOf is the app to come to as a guest, without a Token.
+	// GuestOf is the app to connect to as an anonymous guest. It is used only if Token is nil.
 	GuestOf string
-	// RootCAs are whom to trust for the nodes' certificates; nil = the system's.
+	// RootCAs verifies the nodes' certificates. If it is nil, the system's roots are used.
 	RootCAs *x509.CertPool
-	// ServerName is what those certificates are for; "" = the host in Addrs.
+	// ServerName is the name expected in the nodes' certificates (default: the host being dialed).
 	ServerName string
-	// Device tells the devices of one user apart; it may be empty.
+	// Device distinguishes the devices of one user. It may be empty.
 	Device string
 	// Agent is the program's name and version, for the nodes' logs.
 	Agent string
-	// InFlight bounds the open sends; the node's own bound is above it
-	// (default: wire.InFlight).
+	// InFlight limits the number of unacknowledged sends (default wire.InFlight). If the node's
+	// limit is lower, that one applies.
 	InFlight int
-	// MaxFrame is the largest frame that a node may send, or takes, in bytes
-	// (default wire.ClientFrame).
+	// MaxFrame is the size limit in bytes for frames in both directions (default wire.ClientFrame).
 	MaxFrame int
-	// Heartbeat is the silence after which a client that follows rooms makes
-	// sure that its node is still there (default 2 s; negative = never, then
-	// only QUIC's idle timeout tells). It costs a phone some battery.
+	// Heartbeat is how long a client with subscriptions may receive nothing before it pings its
+	// node (default 2 s). A negative value disables these pings, which saves battery; only the
+	// transport's idle timeout then detects a dead node.
 	Heartbeat time.Duration
 	// Transport is QUIC (the default) or WebSocket.
 	Transport string
-	// Dial opens a connection over QUIC; nil = over a UDP socket of its own.
+	// Dial opens a QUIC connection. If it is nil, each connection uses a new UDP socket.
 	Dial func(ctx context.Context, addr string, t *tls.Config, q *quic.Config) (*quic.Conn, error)
-	// DialTCP connects by TCP, for a WebSocket; nil = from any local address.
+	// DialTCP opens the TCP connections for WebSocket and file transfers (default: a net.Dialer).
 	DialTCP func(ctx context.Context, addr string) (net.Conn, error)
 	// FailFast makes Dial return an error that wraps ErrConnectionRefused as soon as
 	// every address has refused the connection. Dial still waits for a node that is slow
 	// or silent, and a client that has connected once still reconnects.
 	FailFast bool
-	// Log hears of connections lost and made; nil = nobody.
+	// Log records connects and disconnects. If it is nil, nothing is logged.
 	Log *slog.Logger
 	// Storage keeps unacknowledged sends across restarts; nil keeps them only in memory. Dial queues
 	// the user's stored sends before any new one, and each still takes effect once. A send stays stored
@@ -61,17 +61,16 @@ type Config struct {
 	// Dial returns. It must not block, and may be nil.
 	OnRestored func(room string, ack Ack, err error)
 
-	// What nodes gave to make the next connection cheaper, to any of them: TLS
-	// resumes its session, and the address need not be proved again.
-	tickets tls.ClientSessionCache
-	proofs  quic.TokenStore
+	// TLS session tickets and QUIC address validation tokens speed up the next connection to any
+	// node.
+	tickets       tls.ClientSessionCache
+	addressTokens quic.TokenStore
 }
 
-// remembered bounds the names of nodes for which these are kept, and the proofs
-// for each.
-const remembered = 16
+// resumptionCacheSize limits the server names in both caches, and the address tokens per name.
+const resumptionCacheSize = 16
 
-// The transports.
+// Values for Config.Transport.
 const (
 	QUIC      = "quic"
 	WebSocket = "websocket"
@@ -99,42 +98,42 @@ func (c Config) check() error {
 	return nil
 }
 
-func (c *Config) fill() {
+func (c *Config) setDefaults() {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
 	if c.Heartbeat == 0 {
 		c.Heartbeat = heartbeat
 	}
-	c.tickets = tls.NewLRUClientSessionCache(remembered)
-	c.proofs = quic.NewLRUTokenStore(remembered, remembered)
+	c.tickets = tls.NewLRUClientSessionCache(resumptionCacheSize)
+	c.addressTokens = quic.NewLRUTokenStore(resumptionCacheSize, resumptionCacheSize)
 	if c.Agent == "" {
 		c.Agent = "starling-go"
 	}
 }
 
-// How long things may take, and how long to wait before trying again.
+// Timeouts and retry delays.
 const (
-	dialWithin  = 3 * time.Second
-	dialLonger  = 6 * time.Second // if nobody has let the client in
-	helloWithin = 5 * time.Second
-	// keepAlive holds the bindings of NATs; idle notices a dead path.
-	keepAlive = 5 * time.Second
-	idle      = 10 * time.Second
-	// A send unanswered for probeAfter makes the client ask whether the node
-	// still answers at all, which it must do within probeWithin.
-	probeAfter  = 3 * time.Second
-	heartbeat   = 2 * time.Second
-	probeWithin = 1500 * time.Millisecond
+	dialTimeout    = 3 * time.Second
+	maxDialTimeout = 6 * time.Second // after an attempt on all nodes has failed
+	helloTimeout   = 5 * time.Second
+	// keepAlive keeps NAT bindings open, and idleTimeout detects a dead path.
+	keepAlive   = 5 * time.Second
+	idleTimeout = 10 * time.Second
+	// If a send has no response for probeAfter, the client pings the node, which must respond
+	// within probeTimeout.
+	probeAfter   = 3 * time.Second
+	heartbeat    = 2 * time.Second
+	probeTimeout = 1500 * time.Millisecond
 
-	// avoidFor is how long a node that went mute is not asked while others answer,
-	// be it that they are busy: to find out that it still is mute takes dialWithin.
+	// avoidFor is how long an unresponsive node is skipped while other nodes respond, even if only
+	// with a refusal. Finding out that it is still down would cost dialTimeout.
 	avoidFor = 10 * time.Second
 
 	reconnectMin, reconnectMax = 50 * time.Millisecond, 2 * time.Second
-	// After a refusal to even talk the node has a crowd at its door; each attempt makes it worse.
+	// A node that refuses the handshake is in a reconnect storm, which each attempt makes worse.
 	busyMin, busyMax = 200 * time.Millisecond, 4 * time.Second
-	// Where there is no place for the client it takes others of the user, or of the node, to go.
+	// At a connection limit, the client must wait until another session of the user or node ends.
 	fullMin, fullMax   = time.Second, 16 * time.Second
 	retryMin, retryMax = 20 * time.Millisecond, time.Second
 )
@@ -147,12 +146,13 @@ func doubled(n int, low, high time.Duration) time.Duration {
 	return min(low<<n, high)
 }
 
-// fullJitter spreads those who lost one node over time: up to doubled.
+// fullJitter returns a random delay of up to doubled, to spread out the reconnects of a failed
+// node's clients.
 func fullJitter(n int, low, high time.Duration) time.Duration {
 	return rand.N(doubled(n, low, high)) + 1
 }
 
-// halfJitter is between a half of doubled and the whole.
+// halfJitter returns a random delay between half of doubled and all of it.
 func halfJitter(n int, low, high time.Duration) time.Duration {
 	d := doubled(n, low, high)
 	return d/2 + rand.N(d/2) + 1

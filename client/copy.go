@@ -6,21 +6,21 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Copy reads rooms of a group, of any app, as they were at one moment, and Adopt puts such
-// rooms into a mesh; package backup does so. Both need a token of an operator, and
-// Config.MaxFrame = wire.BulkFrame. They try again as History does.
-func (c *Client) Copy(ctx context.Context, of *wire.Copy) (*wire.Parts, error) {
-	return c.parts(ctx, &wire.Frame{Body: &wire.Frame_Copy{Copy: of}})
+// Copy exports part of a point-in-time snapshot of the rooms in one Raft group, across all apps.
+// Package backup uses it. It needs an operator's token and Config.MaxFrame = wire.BulkFrame, and
+// retries like [Client.History].
+func (c *Client) Copy(ctx context.Context, request *wire.Copy) (*wire.Parts, error) {
+	return c.parts(ctx, &wire.Frame{Body: &wire.Frame_Copy{Copy: request}})
 }
 
-// Adopt is the other way of Copy. The answer says of each part how far its room is there,
-// or why not.
+// Adopt imports room histories that [Client.Copy] exported, and has the same requirements. For each
+// part, the response has the last stored seq of its room or an error.
 func (c *Client) Adopt(ctx context.Context, p *wire.Parts) (*wire.Parts, error) {
 	return c.parts(ctx, &wire.Frame{Body: &wire.Frame_Parts{Parts: p}})
 }
 
 func (c *Client) parts(ctx context.Context, request *wire.Frame) (*wire.Parts, error) {
-	f, err := c.ask(ctx, request)
+	f, err := c.request(ctx, request)
 	switch {
 	case err != nil:
 		return nil, err

@@ -9,30 +9,30 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Detail is what is said besides a text. Which fields a Kind takes is in
-// docs/reference/protocol.md; the others are zero.
+// Detail holds the optional fields of a message or event, other than its text.
+// docs/reference/protocol.md lists the fields that each Kind uses; the others must be zero.
 type Detail struct {
-	Target uint64 // the seq of the message that is changed
-	Upto   uint64 // that of the last one, if it is a range
+	Target uint64 // seq of the message to change, or of the first in a range
+	Upto   uint64 // seq of the last message in the range, if any
 
-	ReplyTo  uint64        // the seq of the message that is answered
-	Thread   uint64        // that of the message under which this one stands
-	Mentions []string      // users whom it is for; in an edit, nil keeps the mentions and an empty slice clears them
-	Everyone Role          // it is for all who have this role or a higher one
-	Here     bool          // those who are there now are meant; it counts for all
-	Silent   bool          // nobody is to be alerted
-	TTL      time.Duration // after which the text is gone, in whole seconds
+	ReplyTo  uint64        // seq of the message that this one replies to
+	Thread   uint64        // seq of the thread's root message
+	Mentions []string      // mentioned users; in an edit, nil keeps the mentions and an empty slice clears them
+	Everyone Role          // mentions all users with this role or a higher one
+	Here     bool          // with Everyone, an "@here" mention; absent members still count as mentioned
+	Silent   bool          // suppresses notifications
+	TTL      time.Duration // time after which the text is deleted, in whole seconds
 
-	Subject string    // the user whom it is about
-	Role    Role      // that they get
-	Until   time.Time // when it ends; zero = now
+	Subject string    // the user to act on, as in an invitation or a ban
+	Role    Role      // the role to assign to Subject
+	Until   time.Time // when a mute ends or a scheduled message is due; zero means now
 	Key     string    // a reaction, or the name of a setting
-	Undo    bool      // the opposite: a reaction taken back, a pin or a ban lifted
+	Undo    bool      // reverses the action: removes a reaction, unpins or unbans
 
-	Conversation *Conversation // of an inbox
+	Conversation *Conversation // in an inbox, the conversation that the event is about
 
-	// Sent is when it was said in another system: it is history from there, of which nobody is
-	// told. Only servers may say so.
+	// Sent is the original send time of a message imported from another system. Imported messages
+	// trigger no notifications. Only backends may set it.
 	Sent time.Time
 
 	// Stream is set in a streamed message and in the edits that restart or end it. To write one, use
@@ -48,36 +48,38 @@ type Detail struct {
 	Forward *Forward
 }
 
-// Fold is what has become of a message. Its text is the one that it has now.
+// Fold is the current state of a message: the combined effect of later edits, deletion, pins,
+// reactions and thread replies. The Event that carries it has the message's current text.
 type Fold struct {
-	Versions  int       // how often it was edited
-	Edits     []uint64  // the seqs of the last edits: see Client.Versions
-	Edited    time.Time // when the last time
-	Recalled  uint64    // the seq by which it was taken back
-	Pinned    uint64    // the seq by which it was pinned
-	Gone      bool      // the text is not there any more: it was taken back, or its TTL is over
+	Versions  int       // number of edits
+	Edits     []uint64  // seqs of the most recent edits; see Client.Versions
+	Edited    time.Time // time of the last edit
+	Recalled  uint64    // seq of the event that deleted the message, or 0
+	Pinned    uint64    // seq of the event that pinned the message, or 0
+	Gone      bool      // the text was deleted, or its TTL has expired
 	Reactions []Reaction
 
-	// What stands in the thread under it.
+	// Replies is the number of replies in the message's thread, and LastReply the seq of the
+	// newest.
 	Replies   int
 	LastReply uint64
-	Repliers  []string // some of those who wrote there
+	Repliers  []string // some of the authors of the replies
 }
 
-// Reaction is how many users have reacted in one way.
+// Reaction counts the users who added the same reaction, such as an emoji, to a message.
 type Reaction struct {
 	Key   string
 	Count int
-	Mine  bool // the client's user has
+	Mine  bool // the client's user is one of them
 }
 
-// Role is what a user is in a room. A higher one may all that a lower one may.
+// Role is a user's role in a room. A higher role has all permissions of the lower ones.
 type Role uint8
 
-// The roles.
+// The roles, from lowest to highest.
 const (
 	RoleBanned    Role = Role(wire.Role_ROLE_BANNED)
-	RoleOutsider  Role = Role(wire.Role_ROLE_OUTSIDER) // whoever the room knows nothing of
+	RoleOutsider  Role = Role(wire.Role_ROLE_OUTSIDER) // a user with no other role in the room
 	RoleInvited   Role = Role(wire.Role_ROLE_INVITED)
 	RoleMember    Role = Role(wire.Role_ROLE_MEMBER)
 	RoleModerator Role = Role(wire.Role_ROLE_MODERATOR)
@@ -98,24 +100,24 @@ func (d *Detail) wire() *wire.Detail {
 	if d == nil {
 		return nil
 	}
-	is := &wire.Detail{
+	out := &wire.Detail{
 		TargetSeq: d.Target, UptoSeq: d.Upto, ReplyTo: d.ReplyTo, Thread: d.Thread, Subject: d.Subject, Role: wire.Role(d.Role),
 		Key: d.Key, Undo: d.Undo, Silent: d.Silent, TtlS: uint32(d.TTL / time.Second), Conversation: d.Conversation.wire(),
 		Stream: d.Stream.wire(), Metadata: string(d.Metadata), Attachments: encodeAttachments(d.Attachments), Forward: d.Forward.wire(),
 	}
 	if !d.Until.IsZero() {
-		is.UntilMs = d.Until.UnixMilli()
+		out.UntilMs = d.Until.UnixMilli()
 	}
 	if !d.Sent.IsZero() {
-		is.SentMs = d.Sent.UnixMilli()
+		out.SentMs = d.Sent.UnixMilli()
 	}
 	if len(d.Mentions) > 0 || d.Everyone != 0 || d.Mentions != nil && d.Target != 0 {
-		is.Mentions = &wire.Mentions{Users: d.Mentions, Everyone: wire.Role(d.Everyone), Here: d.Here}
+		out.Mentions = &wire.Mentions{Users: d.Mentions, Everyone: wire.Role(d.Everyone), Here: d.Here}
 	}
-	if is.SizeVT() == 0 {
+	if out.SizeVT() == 0 {
 		return nil
 	}
-	return is
+	return out
 }
 
 func detailOf(d *wire.Detail) *Detail {
@@ -123,57 +125,58 @@ func detailOf(d *wire.Detail) *Detail {
 		return nil
 	}
 	m := d.Mentions
-	is := &Detail{
+	out := &Detail{
 		Target: d.TargetSeq, Upto: d.UptoSeq, ReplyTo: d.ReplyTo, Thread: d.Thread, Subject: d.Subject, Role: Role(d.Role),
 		Key: d.Key, Undo: d.Undo, Silent: d.Silent, TTL: time.Duration(d.TtlS) * time.Second,
 		Mentions: m.GetUsers(), Everyone: Role(m.GetEveryone()), Here: m.GetHere(), Conversation: conversationOf(d.Conversation),
 		Stream: streamInfoOf(d.Stream), Attachments: decodeAttachments(d.Attachments), Forward: forwardOf(d.Forward),
 	}
 	if d.Metadata != "" {
-		is.Metadata = json.RawMessage(d.Metadata)
+		out.Metadata = json.RawMessage(d.Metadata)
 	}
 	if d.UntilMs != 0 {
-		is.Until = time.UnixMilli(d.UntilMs)
+		out.Until = time.UnixMilli(d.UntilMs)
 	}
 	if d.SentMs != 0 {
-		is.Sent = time.UnixMilli(d.SentMs)
+		out.Sent = time.UnixMilli(d.SentMs)
 	}
-	return is
+	return out
 }
 
 func foldOf(f *wire.Fold) *Fold {
 	if f == nil {
 		return nil
 	}
-	is := &Fold{
+	out := &Fold{
 		Versions: int(f.Versions), Recalled: f.RecalledBy, Pinned: f.PinnedBy, Gone: f.Gone,
 		Replies: int(f.Replies), LastReply: f.LastReply, Repliers: f.Repliers, Edits: f.Edits,
 	}
 	if f.EditedMs != 0 {
-		is.Edited = time.UnixMilli(f.EditedMs)
+		out.Edited = time.UnixMilli(f.EditedMs)
 	}
 	for _, r := range f.Reactions {
-		is.Reactions = append(is.Reactions, Reaction{r.Key, int(r.Count), r.Mine})
+		out.Reactions = append(out.Reactions, Reaction{r.Key, int(r.Count), r.Mine})
 	}
-	return is
+	return out
 }
 
-// DirectRoom returns the room of two users, whoever of them asks. It comes to be when one of
-// them says something there.
+// DirectRoom returns the room ID of the direct conversation between users a and b, in either order.
+// The room is created automatically by its first message.
 func DirectRoom(a, b string) string { return room.DirectID(a, b) }
 
-// Range is a part of what stands in a room, or in a thread.
+// Range selects messages of a room or thread for [Client.Messages].
 type Range struct {
-	After, Before uint64    // what is between these seqs; Before = 0: up to the last
-	From          time.Time // instead of After: what was said from this time on
-	Newest        bool      // if there is too much, what is next to Before, not what is next to After
-	Thread        uint64    // the seq of the message under which it stands; 0 = the room itself
-	Pinned        bool      // only what is pinned: messages, or conversations of an inbox
-	Limit         int       // 0 = as many as a page holds
+	After, Before uint64    // exclusive seq bounds; Before = 0 means no upper bound
+	From          time.Time // replaces After: selects messages sent from this time on
+	Newest        bool      // if the range exceeds one page, return its newest messages, not its oldest
+	Thread        uint64    // seq of a thread's root message; 0 selects the room's main timeline
+	Pinned        bool      // only pinned messages, or pinned conversations in an inbox
+	Limit         int       // maximum number of events; 0 means a full page
 }
 
-// Messages returns what stands in a room now: messages with all that has become of them, and
-// who came, went and got which role. Page.First and Page.Last say where to go on.
+// Messages returns a page of a room's timeline as a user would see it: messages in their current
+// state (see Event.Fold), and membership and role changes. For the adjacent pages, pass Page.First
+// as Range.Before or Page.Last as Range.After.
 func (c *Client) Messages(ctx context.Context, room string, in Range, options ...HistoryOption) (Page, error) {
 	return c.History(ctx, room, in.After, in.Limit, append(options, func(h *wire.History) {
 		h.Folded, h.BeforeSeq, h.Newest, h.Thread, h.Pinned = true, in.Before, in.Newest, in.Thread, in.Pinned

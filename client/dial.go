@@ -13,7 +13,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// protocol is the ALPN name of what clients speak.
+// protocol is the ALPN name of the client protocol.
 const protocol = "im/1"
 
 // ErrConnectionRefused is the error of Dial with Config.FailFast when nothing listens at any
@@ -24,12 +24,12 @@ var ErrConnectionRefused = errors.New("client: every address refused the connect
 type conn struct {
 	commands Stream
 	events   func(context.Context) (EventStream, error)
-	// datagrams waits for a frame that may have been lost; nil = there are none.
+	// datagrams waits for the next unreliable frame. It is nil if the transport has none.
 	datagrams func(context.Context) ([]byte, error)
-	close     func() // ends everything of the connection, and waits for it
+	close     func() // closes the connection and waits for its goroutines
 }
 
-// tls is how a node proves who it is.
+// tls returns the TLS configuration for a connection to addr.
 func (c Config) tls(addr, alpn string) *tls.Config {
 	name := c.ServerName
 	if name == "" {
@@ -38,7 +38,7 @@ func (c Config) tls(addr, alpn string) *tls.Config {
 	return &tls.Config{RootCAs: c.RootCAs, ServerName: name, NextProtos: []string{alpn}, MinVersion: tls.VersionTLS13, ClientSessionCache: c.tickets}
 }
 
-// connect is the dialer of real clients.
+// connect dials addr with the configured transport. Tests replace it.
 func (c Config) connect(ctx context.Context, addr string) (*conn, error) {
 	if c.Transport == WebSocket {
 		return c.connectWebSocket(ctx, addr)
@@ -62,10 +62,10 @@ func (c Config) connectQUIC(ctx context.Context, addr string) (*conn, error) {
 		}
 	}
 	q, err := dial(ctx, addr, c.tls(addr, protocol), &quic.Config{
-		HandshakeIdleTimeout: dialLonger, KeepAlivePeriod: keepAlive, MaxIdleTimeout: idle,
-		MaxIncomingStreams: -1, MaxIncomingUniStreams: 4, TokenStore: c.proofs,
-		EnableDatagrams:         true, // for what a node says of who types
-		DisablePathMTUDiscovery: true, // a path whose MTU shrinks later would go mute
+		HandshakeIdleTimeout: maxDialTimeout, KeepAlivePeriod: keepAlive, MaxIdleTimeout: idleTimeout,
+		MaxIncomingStreams: -1, MaxIncomingUniStreams: 4, TokenStore: c.addressTokens,
+		EnableDatagrams:         true, // for typing indicators and other signals
+		DisablePathMTUDiscovery: true, // a path whose MTU shrinks later would drop packets silently
 	})
 	if err != nil {
 		release()
@@ -90,14 +90,14 @@ func closedWith(err error) (code uint64, ok bool) {
 	if errors.As(err, &app) && app.Remote {
 		return uint64(app.ErrorCode), true
 	}
-	var goodbye *webSocketClosed
-	if errors.As(err, &goodbye) {
-		return goodbye.code, true
+	var closed *webSocketClosed
+	if errors.As(err, &closed) {
+		return closed.code, true
 	}
 	return 0, false
 }
 
-// badCertificate reports whether a node could not prove who it is.
+// badCertificate reports whether a node's certificate failed verification.
 func badCertificate(err error) bool {
 	var bad *tls.CertificateVerificationError
 	return errors.As(err, &bad)
@@ -125,7 +125,7 @@ func (s *socket) ReadFrom(p []byte) (int, net.Addr, error) {
 func (s *socket) WriteTo(p []byte, _ net.Addr) (int, error) {
 	n, err := s.udp.Write(p)
 	if errors.Is(err, syscall.ENOBUFS) {
-		return len(p), nil // as good as lost on the way
+		return len(p), nil // treat it as packet loss
 	}
 	return n, err
 }
@@ -137,6 +137,6 @@ func (s *socket) SetDeadline(t time.Time) error      { return s.udp.SetDeadline(
 func (s *socket) SetReadDeadline(t time.Time) error  { return s.udp.SetReadDeadline(t) }
 func (s *socket) SetWriteDeadline(t time.Time) error { return s.udp.SetWriteDeadline(t) }
 
-// SetReadBuffer and SetWriteBuffer take what the system gives.
+// SetReadBuffer and SetWriteBuffer accept whatever size the system grants.
 func (s *socket) SetReadBuffer(n int) error  { _ = s.udp.SetReadBuffer(n); return nil }
 func (s *socket) SetWriteBuffer(n int) error { _ = s.udp.SetWriteBuffer(n); return nil }

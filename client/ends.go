@@ -1,21 +1,21 @@
 package client
 
-// Ends counts the sessions of a client that have ended.
+// Ends counts a client's disconnects by cause. Those caused by Close or Suspend are not counted.
 type Ends struct {
-	// Moved were asked by their node to go, Lost are all others but the one that
-	// Close or Suspend ends.
+	// Moved counts the sessions whose node asked the client to reconnect elsewhere, as in a drain.
+	// Lost counts all others.
 	Moved int `json:"moved"`
 	Lost  int `json:"lost"`
 }
 
-// Ends returns how the sessions so far have ended.
+// Ends returns the client's disconnect counts since Dial.
 func (c *Client) Ends() Ends {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.ends
 }
 
-func (c *Client) count(asked bool) {
+func (c *Client) countDisconnect(asked bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {

@@ -7,11 +7,11 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// ErrClosed is returned by what was closed by its owner.
+// ErrClosed is returned by a Client, Follow or StreamWriter after the caller has closed it.
 var ErrClosed = errors.New("client: closed")
 
-// What a node may answer, for errors.Is. The error itself is a *wire.Error,
-// perhaps within another, and says more.
+// Errors that a node can report, for use with errors.Is. They match by code. Use errors.As with
+// [*Error] to get the node's message and other details.
 var (
 	ErrBadRequest      error = &wire.Error{Code: wire.CodeBadRequest}
 	ErrTooLarge        error = &wire.Error{Code: wire.CodeTooLarge}
@@ -20,14 +20,14 @@ var (
 	ErrTokenExpired    error = &wire.Error{Code: wire.CodeTokenExpired}
 	ErrForbidden       error = &wire.Error{Code: wire.CodeForbidden}
 	ErrNotFound        error = &wire.Error{Code: wire.CodeNotFound}
-	ErrDeleted         error = &wire.Error{Code: wire.CodeDeleted} // the room is over for all
+	ErrDeleted         error = &wire.Error{Code: wire.CodeDeleted} // the room was deleted
 	ErrNotMember       error = &wire.Error{Code: wire.CodeNotMember}
 	ErrAlreadyMember   error = &wire.Error{Code: wire.CodeAlreadyMember}
 	ErrExists          error = &wire.Error{Code: wire.CodeExists}
 	ErrConflict        error = &wire.Error{Code: wire.CodeConflict}
 	ErrRateLimited     error = &wire.Error{Code: wire.CodeRateLimited}
 	ErrOverloaded      error = &wire.Error{Code: wire.CodeOverloaded}
-	ErrReplaced        error = &wire.Error{Code: wire.CodeReplaced} // another device has the place of this one
+	ErrReplaced        error = &wire.Error{Code: wire.CodeReplaced} // another device of the user displaced this one
 	ErrUnavailable     error = &wire.Error{Code: wire.CodeUnavailable}
 )
 
@@ -52,9 +52,9 @@ func ErrorCode(err error) string {
 	return ""
 }
 
-// Rejected says that a send did not take effect and never will.
+// Rejected is the error of a send that did not take effect and never will.
 type Rejected struct {
-	ID  string // of the message
+	ID  string // the send's Message.ID
 	Err *wire.Error
 }
 
@@ -65,22 +65,22 @@ func (e *Rejected) Error() string {
 // Unwrap returns the node's error.
 func (e *Rejected) Unwrap() error { return e.Err }
 
-// Unknown says that a send was given up while it was not known whether it
-// took effect. Sending it again with the same ID is safe.
+// Unknown is the error of a send that may or may not have taken effect, for example because its
+// context ended before the ack arrived. Sending the message again with the same ID is safe.
 type Unknown struct {
-	ID  string // of the message
-	Err error  // why it was given up
+	ID  string // the send's Message.ID
+	Err error  // why the client stopped trying
 }
 
 func (e *Unknown) Error() string {
 	return fmt.Sprintf("client: the outcome of message %s is unknown: %v", e.ID, e.Err)
 }
 
-// Unwrap returns why the send was given up, such as context.Canceled.
+// Unwrap returns the reason that the client stopped trying, such as context.Canceled.
 func (e *Unknown) Unwrap() error { return e.Err }
 
-// TooFar ends a Follow whose position is not kept any more. History before
-// Head may be paged through, and a new Follow started from there.
+// TooFar is the error of a subscription whose position is no longer retained, or is too far behind
+// to stream. Head is the room's newest seq. Read the history up to Head, then subscribe from there.
 type TooFar struct {
 	Room string
 	Head uint64
@@ -90,9 +90,9 @@ func (e *TooFar) Error() string {
 	return fmt.Sprintf("client: room %q no longer has the events after this position; its newest seq is %d", e.Room, e.Head)
 }
 
-// EpochChanged ends a Follow whose room was restored from a backup, or recovered
-// with loss after too many of its replicas were gone: what was read of it may
-// differ from what it holds now. Discard it and start again.
+// EpochChanged is the error of a subscription whose room was restored from a backup, or recovered
+// with data loss after too many replicas failed. Events already received may differ from the room's
+// current history, so discard them and subscribe again.
 type EpochChanged struct {
 	Room     string
 	Old, New uint64
@@ -103,16 +103,16 @@ func (e *EpochChanged) Error() string {
 	return fmt.Sprintf("client: room %q was recovered or restored: its epoch changed from %d to %d", e.Room, e.Old, e.New)
 }
 
-// ConfigError says which field of a Config is wrong.
+// ConfigError reports an invalid field of a Config.
 type ConfigError struct{ Field, Reason string }
 
 func (e *ConfigError) Error() string { return "client: Config." + e.Field + " " + e.Reason }
 
-// final reports whether what ended a session would end the next one too.
+// final reports whether the error that ended a session rules out reconnecting.
 func final(err error) bool {
-	var said *farewell
-	if errors.As(err, &said) {
-		return !wire.Reconnect(wire.CloseCode(said.said))
+	var peer *peerError
+	if errors.As(err, &peer) {
+		return !wire.Reconnect(wire.CloseCode(peer.err))
 	}
 	if code, ok := closedWith(err); ok {
 		return !wire.Reconnect(code)

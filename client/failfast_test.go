@@ -26,7 +26,7 @@ func TestFailFast(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t)
+				w := newFakeCluster(t)
 				connect := func(ctx context.Context, addr string) (*conn, error) {
 					switch {
 					case addr == "a:1" || tt.second == "refuses":

@@ -12,27 +12,27 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A world is a mesh as a client sees it: rooms, and nodes by address.
-type world struct {
+// A fakeCluster is an in-memory cluster as a client sees it: rooms, and nodes by address.
+type fakeCluster struct {
 	t *testing.T
 	// publish decides how a send ends before it takes effect: an error, or a
 	// cut connection. It may be nil.
 	publish func(p *wire.Publish) (*wire.Error, cut)
-	// hello decides whether a client is let in. It may be nil.
+	// hello may refuse a client. It may be nil.
 	hello func(addr string, h *wire.Hello) *wire.Error
-	// mute reports events that are lost on their way to followers.
-	mute func(seq uint64) bool
+	// dropEvent selects events that are not pushed to subscribers.
+	dropEvent func(seq uint64) bool
 	// follow may refuse a Follow.
-	follow  func(f *wire.Follow) *wire.Error
-	epoch   uint64
-	query   *wire.Error // the answer to the next Query
-	resume  string      // the resume token of every session
-	unheard *wire.Error // the answer to the next Presence
-	// noSignals: there is no place for those of any follow.
-	noSignals bool
-	still     bool // no Ping is answered
-	// away: rooms cannot be reached, and what may be accepted is kept.
-	away bool
+	follow      func(f *wire.Follow) *wire.Error
+	epoch       uint64
+	query       *wire.Error // the answer to the next Query
+	resume      string      // the resume token of every session
+	presenceErr *wire.Error // the answer to the next Presence
+	// noSignals simulates a node without capacity for signals.
+	noSignals   bool
+	ignorePings bool
+	// unreachable makes sends with LevelAccepted stay pending.
+	unreachable bool
 
 	mu       sync.Mutex
 	down     map[string]bool
@@ -40,12 +40,12 @@ type world struct {
 	rooms    map[string][]*wire.Event
 	acks     map[string]*wire.Ack
 	sessions map[*fakeSession]bool
-	frames   []*wire.Frame // all that clients said
-	kept     []*keptSend
+	frames   []*wire.Frame // all frames received from clients
+	pending  []*pendingSend
 }
 
-// keptSend is one that a node has accepted, and the call that wants to hear its end.
-type keptSend struct {
+// pendingSend is an accepted send and the call that awaits its outcome.
+type pendingSend struct {
 	s  *fakeSession
 	id uint64
 	p  *wire.Publish
@@ -60,12 +60,12 @@ const (
 	ignore        // neither an effect nor an answer
 )
 
-func newWorld(t *testing.T) *world {
-	return &world{t: t, epoch: 1, down: map[string]bool{}, rooms: map[string][]*wire.Event{}, acks: map[string]*wire.Ack{}, sessions: map[*fakeSession]bool{}}
+func newFakeCluster(t *testing.T) *fakeCluster {
+	return &fakeCluster{t: t, epoch: 1, down: map[string]bool{}, rooms: map[string][]*wire.Event{}, acks: map[string]*wire.Ack{}, sessions: map[*fakeSession]bool{}}
 }
 
 type fakeSession struct {
-	w               *world
+	w               *fakeCluster
 	addr            string
 	commands        Stream
 	replies, pushes *sendq.Queue
@@ -74,7 +74,7 @@ type fakeSession struct {
 }
 
 // connect is a client's dialer.
-func (w *world) connect(_ context.Context, addr string) (*conn, error) {
+func (w *fakeCluster) connect(_ context.Context, addr string) (*conn, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.dialed = append(w.dialed, addr)
@@ -94,7 +94,7 @@ func (w *world) connect(_ context.Context, addr string) (*conn, error) {
 }
 
 // session makes a session, to be served; w is locked.
-func (w *world) session(addr string, commands Stream, events sendq.Writer, cut func()) *fakeSession {
+func (w *fakeCluster) session(addr string, commands Stream, events sendq.Writer, cut func()) *fakeSession {
 	queue := sendq.Config{Max: 64 << 20}
 	s := &fakeSession{
 		w: w, addr: addr, commands: commands, cut: cut, follows: map[uint64]string{},
@@ -171,12 +171,12 @@ func (s *fakeSession) handle(f *wire.Frame) bool {
 		}
 		s.reply(answer(f.Id, b.Query.What))
 	case *wire.Frame_Ping:
-		if !w.still {
+		if !w.ignorePings {
 			s.reply(&wire.Frame{Id: f.Id, Body: &wire.Frame_Pong{Pong: &wire.Pong{}}})
 		}
 	case *wire.Frame_Presence:
-		if e := w.unheard; e != nil {
-			w.unheard = nil
+		if e := w.presenceErr; e != nil {
+			w.presenceErr = nil
 			s.fail(f.Id, e)
 			return true
 		}
@@ -203,8 +203,8 @@ func (s *fakeSession) published(id uint64, p *wire.Publish) bool {
 		return false
 	}
 	ack := s.w.acks[p.Room+p.ClientMsgId]
-	if ack == nil && s.w.away && p.Ack == wire.AckLevel_ACK_LEVEL_ACCEPTED {
-		s.keep(id, p)
+	if ack == nil && s.w.unreachable && p.Ack == wire.AckLevel_ACK_LEVEL_ACCEPTED {
+		s.accept(id, p)
 		return how != cutAfter
 	}
 	if ack == nil {
@@ -216,37 +216,37 @@ func (s *fakeSession) published(id uint64, p *wire.Publish) bool {
 	return how != cutAfter
 }
 
-func (s *fakeSession) keep(id uint64, p *wire.Publish) {
-	i := slices.IndexFunc(s.w.kept, func(k *keptSend) bool { return k.p.ClientMsgId == p.ClientMsgId })
+func (s *fakeSession) accept(id uint64, p *wire.Publish) {
+	i := slices.IndexFunc(s.w.pending, func(k *pendingSend) bool { return k.p.ClientMsgId == p.ClientMsgId })
 	if i < 0 {
-		i = len(s.w.kept)
-		s.w.kept = append(s.w.kept, nil)
+		i = len(s.w.pending)
+		s.w.pending = append(s.w.pending, nil)
 	}
-	s.w.kept[i] = &keptSend{s, id, p}
+	s.w.pending[i] = &pendingSend{s, id, p}
 	s.reply(&wire.Frame{Id: id, Body: &wire.Frame_Ack{Ack: &wire.Ack{ClientMsgId: p.ClientMsgId, Level: wire.AckLevel_ACK_LEVEL_ACCEPTED}}})
 }
 
-// back commits what was kept, save what refuse names.
-func (w *world) back(refuse string) {
+// commitPending commits all pending sends, but rejects the one with the ID refuse.
+func (w *fakeCluster) commitPending(refuse string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.away = false
-	for _, k := range w.kept {
+	w.unreachable = false
+	for _, k := range w.pending {
 		if k.p.ClientMsgId == refuse {
 			k.s.fail(k.id, wire.Errorf(wire.CodeNotMember, "not a member"))
 		} else {
 			k.s.reply(&wire.Frame{Id: k.id, Body: &wire.Frame_Ack{Ack: w.append(k.p.Room, k.p.ClientMsgId, k.p.Content)}})
 		}
 	}
-	w.kept = nil
+	w.pending = nil
 }
 
-// append makes an event and pushes it to all followers; w is locked.
-func (w *world) append(room, id, content string) *wire.Ack {
+// append adds an event and pushes it to all subscribers. w.mu must be held.
+func (w *fakeCluster) append(room, id, content string) *wire.Ack {
 	e := &wire.Event{Seq: uint64(len(w.rooms[room])) + 1, Kind: wire.Kind_KIND_MESSAGE, Content: content, ClientMsgId: id}
 	w.rooms[room] = append(w.rooms[room], e)
 	w.acks[room+id] = &wire.Ack{ClientMsgId: id, Seq: e.Seq, Epoch: w.epoch}
-	if w.mute == nil || !w.mute(e.Seq) {
+	if w.dropEvent == nil || !w.dropEvent(e.Seq) {
 		for s := range w.sessions {
 			for follow, r := range s.follows {
 				if r == room {
@@ -284,8 +284,8 @@ func (s *fakeSession) follow(id uint64, f *wire.Follow) {
 	}}})
 }
 
-// say adds events to a room.
-func (w *world) say(room string, contents ...string) {
+// addMessages adds events to a room.
+func (w *fakeCluster) addMessages(room string, contents ...string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, c := range contents {
@@ -293,8 +293,8 @@ func (w *world) say(room string, contents ...string) {
 	}
 }
 
-// cutAll loses all connections.
-func (w *world) cutAll() {
+// cutAll drops all connections.
+func (w *fakeCluster) cutAll() {
 	w.mu.Lock()
 	var all []*fakeSession
 	for s := range w.sessions {
@@ -306,8 +306,8 @@ func (w *world) cutAll() {
 	}
 }
 
-// all sends a frame to all clients.
-func (w *world) all(f *wire.Frame) {
+// broadcast sends a frame to all clients.
+func (w *fakeCluster) broadcast(f *wire.Frame) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for s := range w.sessions {
@@ -315,8 +315,8 @@ func (w *world) all(f *wire.Frame) {
 	}
 }
 
-// sayings returns what the frames of clients for which pick returns something.
-func sayings[T any](w *world, pick func(*wire.Frame) *T) (all []*T) {
+// receivedFrames returns the non-nil results of pick for all frames received from clients.
+func receivedFrames[T any](w *fakeCluster, pick func(*wire.Frame) *T) (all []*T) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, f := range w.frames {
@@ -327,8 +327,8 @@ func sayings[T any](w *world, pick func(*wire.Frame) *T) (all []*T) {
 	return all
 }
 
-// dial returns a client of the world.
-func (w *world) dial(addrs ...string) *Client {
+// dial returns a client that is connected to the cluster.
+func (w *fakeCluster) dial(addrs ...string) *Client {
 	w.t.Helper()
 	if addrs == nil {
 		addrs = []string{"a:1", "b:1"}
@@ -343,10 +343,10 @@ func (w *world) dial(addrs ...string) *Client {
 
 func token(context.Context) (string, error) { return "token", nil }
 
-// nowhere takes all and passes nothing on.
-type nowhere struct{}
+// discardWriter drops all writes.
+type discardWriter struct{}
 
-func (nowhere) Write(p []byte) (int, error)      { return len(p), nil }
-func (nowhere) SetWriteDeadline(time.Time) error { return nil }
+func (discardWriter) Write(p []byte) (int, error)      { return len(p), nil }
+func (discardWriter) SetWriteDeadline(time.Time) error { return nil }
 
-func newBlackHole() *sendq.Queue { return sendq.New(nowhere{}, sendq.Config{Max: 1 << 20}) }
+func newBlackHole() *sendq.Queue { return sendq.New(discardWriter{}, sendq.Config{Max: 1 << 20}) }

@@ -16,39 +16,41 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// File is what a room has of a file. As JSON it is what a message says that carries it.
+// File describes a file that was uploaded to a room. Its JSON encoding is the content of a message
+// of TypeFile.
 type File struct {
-	ID     string `json:"file_id"` // its SHA-256, in hex
+	ID     string `json:"file_id"` // SHA-256 of the content, in hex
 	Name   string `json:"name"`
 	Size   int64  `json:"size"`
 	Type   string `json:"mime"`
-	Width  int    `json:"w,omitempty"` // of an image
+	Width  int    `json:"w,omitempty"` // in pixels, for images only
 	Height int    `json:"h,omitempty"`
 }
 
 // TypeFile is the type of messages that carry a file.
 const TypeFile = "file"
 
-// Message returns the message that carries a file.
+// Message builds a message that shares the file in a room. Send it with [Client.Publish].
 func (f File) Message(room string) Message {
-	text, _ := json.Marshal(f) // of text and numbers
+	text, _ := json.Marshal(f) // strings and numbers cannot fail
 	return Message{Room: room, Type: TypeFile, Content: string(text)}
 }
 
-// fileURL has a path at any node, too.
+// fileURL is a File with a URL path that every node serves.
 type fileURL struct {
 	File
 	URL string `json:"url"`
 }
 
-// uploadAway is how often an upload is tried at a node that others do not reach, before it begins anew
-// elsewhere.
-const uploadAway = 10
+// uploadRestartTries is the number of "unavailable" errors after which an upload starts over,
+// because the node that holds the partial upload is unreachable.
+const uploadRestartTries = 10
 
-// Upload brings a file to a room, whose messages may carry it from then on; kind is its type, which
-// counts if it fits the bytes. It goes on where an earlier one stopped, and after a lost
-// connection, until ctx ends. progress, if there is one, hears how many bytes of all were sent.
-func (c *Client) Upload(ctx context.Context, room, name, kind string, content io.ReadSeeker, progress func(sent, all int64)) (File, error) {
+// Upload stores a file in a room, so that the room's messages can attach it. The node uses mimeType
+// only if it matches the content. Upload resumes an earlier partial upload, and continues across
+// lost connections until ctx ends. progress, if not nil, receives the bytes sent and the file's
+// size.
+func (c *Client) Upload(ctx context.Context, room, name, mimeType string, content io.ReadSeeker, progress func(sent, total int64)) (File, error) {
 	sum := sha256.New()
 	size, err := io.Copy(sum, content)
 	if err != nil {
@@ -57,20 +59,20 @@ func (c *Client) Upload(ctx context.Context, room, name, kind string, content io
 	id := hex.EncodeToString(sum.Sum(nil))
 	var to fileURL
 	begin := func() error {
-		return c.queryFile(ctx, &to, "upload.begin", room, name, strconv.FormatInt(size, 10), id, kind)
+		return c.queryFile(ctx, &to, "upload.begin", room, name, strconv.FormatInt(size, 10), id, mimeType)
 	}
 	if err := begin(); err != nil {
 		return File{}, err
 	}
-	away := 0
-	err = c.again(ctx, func(h *http.Client, node string) error {
+	failures := 0
+	err = c.retryHTTP(ctx, func(h *http.Client, node string) error {
 		err := upload(ctx, h, node+to.URL, size, content, progress)
 		if wire.Code(err) != wire.CodeUnavailable {
 			return err
 		}
-		if away++; away%uploadAway == 0 { // the node that has the beginning may not come back
+		if failures++; failures%uploadRestartTries == 0 { // the node with the partial upload may never return
 			if err := begin(); err != nil {
-				return &hopelessError{err}
+				return &permanentError{err}
 			}
 		}
 		return err
@@ -82,26 +84,26 @@ func (c *Client) Upload(ctx context.Context, room, name, kind string, content io
 	return to.File, err
 }
 
-// upload sends what a node does not have yet.
-func upload(ctx context.Context, h *http.Client, url string, size int64, content io.ReadSeeker, progress func(sent, all int64)) error {
-	at, err := offset(ctx, h, http.MethodHead, url, 0, nil)
+// upload sends the bytes that the node does not have yet.
+func upload(ctx context.Context, h *http.Client, url string, size int64, content io.ReadSeeker, progress func(sent, total int64)) error {
+	at, err := tusRequest(ctx, h, http.MethodHead, url, 0, nil)
 	if err != nil || at == size && size > 0 {
 		return err
 	}
 	if _, err := content.Seek(at, io.SeekStart); err != nil {
-		return &hopelessError{err}
+		return &permanentError{err}
 	}
-	at, err = offset(ctx, h, http.MethodPatch, url, at, &counted{content, at, size, progress})
+	at, err = tusRequest(ctx, h, http.MethodPatch, url, at, &progressReader{content, at, size, progress})
 	if err == nil && at < size {
 		err = fmt.Errorf("client: the upload is incomplete: the node has %d of %d bytes", at, size)
 	}
 	return err
 }
 
-// offset makes a request of tus, and returns how far the upload is.
-func offset(ctx context.Context, h *http.Client, method, url string, at int64, body io.Reader) (int64, error) {
+// tusRequest makes a request of the tus resumable upload protocol and returns the upload's offset.
+func tusRequest(ctx context.Context, h *http.Client, method, url string, at int64, body io.Reader) (int64, error) {
 	if body != nil {
-		body = io.NopCloser(body) // the content is the caller's
+		body = io.NopCloser(body) // the caller owns the content
 	}
 	q, err := http.NewRequestWithContext(ctx, method, url, body)
 	if err != nil {
@@ -116,13 +118,13 @@ func offset(ctx context.Context, h *http.Client, method, url string, at int64, b
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode >= 300 {
-		return 0, refusal(answer)
+		return 0, responseError(answer)
 	}
 	return strconv.ParseInt(answer.Header.Get("Upload-Offset"), 10, 64)
 }
 
-// refusal reads the error of an answer. A HEAD has only its status.
-func refusal(answer *http.Response) error {
+// responseError decodes the error in an HTTP response. A response to HEAD has only a status.
+func responseError(answer *http.Response) error {
 	e := new(wire.Error)
 	if err := json.NewDecoder(io.LimitReader(answer.Body, wire.ClientFrame)).Decode(e); err != nil || e.Code == "" {
 		e = wire.Errorf(wire.CodeUnavailable, "the node responded with %s", answer.Status)
@@ -133,30 +135,30 @@ func refusal(answer *http.Response) error {
 	return e
 }
 
-// counted tells how far reading is.
-type counted struct {
+// progressReader reports its position after each read.
+type progressReader struct {
 	io.Reader
-	at, all  int64
-	progress func(at, all int64)
+	at, total int64
+	progress  func(at, total int64)
 }
 
-func (c *counted) Read(b []byte) (int, error) {
+func (c *progressReader) Read(b []byte) (int, error) {
 	n, err := c.Reader.Read(b)
 	if c.at += int64(n); c.progress != nil {
-		c.progress(c.at, c.all)
+		c.progress(c.at, c.total)
 	}
 	return n, err
 }
 
-// Download writes a file that a room has to w, and returns what the room has of it. It goes on
-// after a lost connection, until ctx ends. What was written has the hash of the file, if there is no
-// error.
-func (c *Client) Download(ctx context.Context, room, id string, w io.Writer, progress func(got, all int64)) (File, error) {
+// Download writes the content of a room's file to w and returns the file's description. It resumes
+// after a lost connection until ctx ends. A nil error means that the written bytes match id, the
+// file's SHA-256. progress, if not nil, receives the bytes received and the file's size.
+func (c *Client) Download(ctx context.Context, room, id string, w io.Writer, progress func(got, total int64)) (File, error) {
 	sum, got := sha256.New(), int64(0)
 	var from fileURL
-	err := c.again(ctx, func(h *http.Client, node string) error {
+	err := c.retryHTTP(ctx, func(h *http.Client, node string) error {
 		if err := c.queryFile(ctx, &from, "files.show", room, id); err != nil {
-			return &hopelessError{err}
+			return &permanentError{err}
 		}
 		if got == from.Size {
 			return nil
@@ -172,29 +174,29 @@ func (c *Client) Download(ctx context.Context, room, id string, w io.Writer, pro
 		}
 		defer answer.Body.Close()
 		if answer.StatusCode != http.StatusPartialContent {
-			return refusal(answer)
+			return responseError(answer)
 		}
-		to := &written{w: io.MultiWriter(w, sum)}
-		n, err := io.Copy(to, &counted{answer.Body, got, from.Size, progress})
+		to := &errorWriter{w: io.MultiWriter(w, sum)}
+		n, err := io.Copy(to, &progressReader{answer.Body, got, from.Size, progress})
 		got += n
 		if to.failed != nil {
-			return &hopelessError{to.failed}
+			return &permanentError{to.failed}
 		}
 		return err
 	})
-	if is := hex.EncodeToString(sum.Sum(nil)); err == nil && is != id {
-		err = fmt.Errorf("client: the downloaded file has SHA-256 %s, expected %s", is, id)
+	if digest := hex.EncodeToString(sum.Sum(nil)); err == nil && digest != id {
+		err = fmt.Errorf("client: the downloaded file has SHA-256 %s, expected %s", digest, id)
 	}
 	return from.File, err
 }
 
-// written remembers that its writer has failed: trying again would not help.
-type written struct {
+// errorWriter records the error of its writer, which retrying the download would not fix.
+type errorWriter struct {
 	w      io.Writer
 	failed error
 }
 
-func (w *written) Write(b []byte) (n int, err error) {
+func (w *errorWriter) Write(b []byte) (n int, err error) {
 	n, w.failed = w.w.Write(b)
 	return n, w.failed
 }
@@ -210,33 +212,33 @@ func (c *Client) queryFile(ctx context.Context, to *fileURL, what string, args .
 	return nil
 }
 
-// again has try ask the node of the session over HTTP, until that succeeds or never will.
-func (c *Client) again(ctx context.Context, try func(h *http.Client, node string) error) error {
+// retryHTTP calls try with the base URL of the current node until it succeeds or fails permanently.
+func (c *Client) retryHTTP(ctx context.Context, try func(h *http.Client, node string) error) error {
 	for tries := 0; ; tries++ {
 		l, err := c.wait(ctx)
 		if err != nil {
 			return err
 		}
-		wires := &http.Transport{TLSClientConfig: c.cfg.tls(l.addr, "http/1.1"), DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
+		transport := &http.Transport{TLSClientConfig: c.cfg.tls(l.addr, "http/1.1"), DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
 			if c.cfg.DialTCP != nil {
 				return c.cfg.DialTCP(ctx, addr)
 			}
 			return new(net.Dialer).DialContext(ctx, "tcp", addr)
 		}}
-		err = try(&http.Client{Transport: wires}, "https://"+l.addr)
-		wires.CloseIdleConnections()
-		var hopeless *hopelessError
-		var said *wire.Error
+		err = try(&http.Client{Transport: transport}, "https://"+l.addr)
+		transport.CloseIdleConnections()
+		var permanent *permanentError
+		var nodeErr *wire.Error
 		switch {
 		case err == nil:
 			return nil
-		case errors.As(err, &hopeless):
-			return hopeless.err
+		case errors.As(err, &permanent):
+			return permanent.err
 		case ctx.Err() != nil:
 			return errors.Join(context.Cause(ctx), err)
-		case errors.As(err, &said) && !said.Retryable && said.Code != wire.CodeConflict: // it goes on from where the node is
+		case errors.As(err, &nodeErr) && !nodeErr.Retryable && nodeErr.Code != wire.CodeConflict: // conflict: resume at the node's offset
 			return err
 		}
-		pause(ctx, max(halfJitter(tries, retryMin, retryMax), time.Duration(said.GetRetryAfterMs())*time.Millisecond))
+		pause(ctx, max(halfJitter(tries, retryMin, retryMax), time.Duration(nodeErr.GetRetryAfterMs())*time.Millisecond))
 	}
 }

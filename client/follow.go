@@ -9,48 +9,49 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// followEvents and followBytes bound what waits in one Follow to be read.
-// Above either, the client stops following until a half is read.
+// maxQueuedEvents and maxQueuedBytes limit the unread events of one Follow. At either limit, the
+// client unsubscribes until the queue is half empty.
 const (
-	followEvents = 4096
-	followBytes  = 1 << 20
-	// eventOverhead is what a waiting event takes beside its encoding.
+	maxQueuedEvents = 4096
+	maxQueuedBytes  = 1 << 20
+	// eventOverhead is the memory that a queued event uses in addition to its encoding.
 	eventOverhead = 64
 )
 
-// Follow yields the events of one room in order, without a gap or a double.
-// Its methods may be called by one goroutine at a time, save Head, Close and ReadStream.
+// Follow is a subscription to one room. It yields the room's events in order, without gaps or
+// duplicates, across reconnects. Head, Close and ReadStream are safe for concurrent use; call the
+// other methods from one goroutine at a time.
 type Follow struct {
-	c       *Client
-	room    string
-	signals signals
-	pending pending
-	woken   chan struct{} // holds a token when queue or err has changed
-	asked   chan struct{} // closed when the first Follow was answered
+	c         *Client
+	room      string
+	signals   signals
+	pending   pending
+	woken     chan struct{} // holds a token when queue or err has changed
+	confirmed chan struct{} // closed when the first Follow was answered
 
 	mu       sync.Mutex
 	queue    [][]byte // encoded events up to last
 	bytes    int
 	fromHead bool   // last is not known yet
-	last     uint64 // everything up to here was taken
+	last     uint64 // seq of the last event that was queued
 	head     uint64
 	epoch    uint64
-	sub      *subscription // how events come now; nil = not
-	full     bool          // waits for the reader
-	tries    int           // without success between
+	sub      *subscription // the active subscription on a link, or nil
+	full     bool          // paused until the reader catches up
+	tries    int           // consecutive failures to subscribe
 	timer    *time.Timer
 	err      error // what Next returns after the queue
 	streams  map[*streamReader]struct{}
 }
 
-// Follow follows a room from after the event with seq after; 0 = from its
-// beginning. It returns once a node has answered. The error is a *TooFar, a
-// *wire.Error, or that of ctx.
+// Follow subscribes to the events of a room with a seq greater than after. Pass 0 to start at the
+// beginning. It returns once a node has confirmed the subscription. The error is a [*TooFar], an
+// [*Error], or the error of ctx.
 func (c *Client) Follow(ctx context.Context, room string, after uint64, opts ...FollowOption) (*Follow, error) {
 	return c.follow(ctx, &Follow{room: room, last: after, head: after}, opts)
 }
 
-// FollowFromHead follows a room from its end: only what comes from now on.
+// FollowFromHead is like [Client.Follow], but subscribes to new events only.
 func (c *Client) FollowFromHead(ctx context.Context, room string, opts ...FollowOption) (*Follow, error) {
 	return c.follow(ctx, &Follow{room: room, fromHead: true}, opts)
 }
@@ -59,7 +60,7 @@ func (c *Client) follow(ctx context.Context, f *Follow, opts []FollowOption) (*F
 	for _, o := range opts {
 		o(f)
 	}
-	f.c, f.woken, f.asked = c, make(chan struct{}, 1), make(chan struct{})
+	f.c, f.woken, f.confirmed = c, make(chan struct{}, 1), make(chan struct{})
 	c.mu.Lock()
 	if c.end != nil {
 		c.mu.Unlock()
@@ -72,7 +73,7 @@ func (c *Client) follow(ctx context.Context, f *Follow, opts []FollowOption) (*F
 		f.attach(l)
 	}
 	select {
-	case <-f.asked:
+	case <-f.confirmed:
 	case <-ctx.Done():
 		f.Close()
 		return nil, context.Cause(ctx)
@@ -85,21 +86,22 @@ func (c *Client) follow(ctx context.Context, f *Follow, opts []FollowOption) (*F
 	return f, nil
 }
 
-// Room returns the room that is followed.
+// Room returns the ID of the subscribed room.
 func (f *Follow) Room() string { return f.room }
 
-// Head returns the newest seq of the room that the client has heard of.
+// Head returns the room's newest seq that is known to the client.
 func (f *Follow) Head() uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return max(f.head, f.last)
 }
 
-// Close ends the Follow; what waits to be read may still be.
+// Close ends the subscription. Events that are already queued can still be read.
 func (f *Follow) Close() { f.fail(ErrClosed) }
 
-// Next waits for the next event. After the last one that came in it returns
-// why no more will: *TooFar, *EpochChanged, a *wire.Error such as ErrDeleted, ErrClosed.
+// Next waits for the next event. Once the subscription has ended and its queued events are read,
+// Next returns the reason: [*TooFar], [*EpochChanged], ErrClosed, or an [*Error] such as
+// ErrDeleted.
 func (f *Follow) Next(ctx context.Context) (Event, error) {
 	raw, err := f.take(ctx, 1)
 	if err != nil {
@@ -108,8 +110,7 @@ func (f *Follow) Next(ctx context.Context) (Event, error) {
 	return f.decode(raw[0])
 }
 
-// NextBatch waits for an event and returns it with those that have come
-// after, at most max of them.
+// NextBatch waits until an event is available, then returns up to max queued events.
 func (f *Follow) NextBatch(ctx context.Context, max int) ([]Event, error) {
 	raw, err := f.take(ctx, max)
 	if err != nil {
@@ -124,8 +125,8 @@ func (f *Follow) NextBatch(ctx context.Context, max int) ([]Event, error) {
 	return events, nil
 }
 
-// Events yields the events until ctx ends or Next would fail, and then once
-// the error.
+// Events returns an iterator over the results of [Follow.Next]. It stops after it has yielded the
+// first error, which may be that of ctx.
 func (f *Follow) Events(ctx context.Context) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		for {
@@ -179,7 +180,7 @@ func (f *Follow) pop(max int) (raw [][]byte, err error, resume bool) {
 	for _, r := range raw {
 		f.bytes -= len(r) + eventOverhead
 	}
-	if f.full && len(f.queue) <= followEvents/2 && f.bytes <= followBytes/2 {
+	if f.full && len(f.queue) <= maxQueuedEvents/2 && f.bytes <= maxQueuedBytes/2 {
 		f.full = false
 		resume = true
 	}
@@ -213,19 +214,19 @@ func (f *Follow) failLocked(err error) {
 	f.started()
 	f.wake()
 	f.wakeStreams()
-	f.c.forget(f)
+	f.c.removeFollow(f)
 }
 
-// started lets who waits for the first answer go on.
+// started unblocks Client.follow, which waits for the node's first response.
 func (f *Follow) started() {
 	select {
-	case <-f.asked:
+	case <-f.confirmed:
 	default:
-		close(f.asked)
+		close(f.confirmed)
 	}
 }
 
-func (c *Client) forget(f *Follow) {
+func (c *Client) removeFollow(f *Follow) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.follows, f)

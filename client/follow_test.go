@@ -11,7 +11,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// next checks that the follow yields seq from to to.
+// next checks that the subscription yields the seqs from through to.
 func next(t *testing.T, f *Follow, from, to uint64) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
@@ -27,10 +27,10 @@ func next(t *testing.T, f *Follow, from, to uint64) {
 	}
 }
 
-// count says the events from to to, whose contents are their seq.
-func (w *world) count(from, to int) {
+// addNumbered adds the events from through to, each with its seq as content.
+func (w *fakeCluster) addNumbered(from, to int) {
 	for i := from; i <= to; i++ {
-		w.say("r", fmt.Sprint(i))
+		w.addMessages("r", fmt.Sprint(i))
 	}
 }
 
@@ -46,34 +46,34 @@ func follow(t *testing.T, c *Client, after uint64) *Follow {
 func TestFollow(t *testing.T) {
 	for _, test := range []struct {
 		name string
-		run  func(*testing.T, *world, *Client)
+		run  func(*testing.T, *fakeCluster, *Client)
 	}{
-		{"from the beginning", func(t *testing.T, w *world, c *Client) {
-			w.count(1, 3)
+		{"from the beginning", func(t *testing.T, w *fakeCluster, c *Client) {
+			w.addNumbered(1, 3)
 			f := follow(t, c, 0)
-			w.count(4, 5)
+			w.addNumbered(4, 5)
 			next(t, f, 1, 5)
 			if f.Head() != 5 {
 				t.Errorf("Head = %d", f.Head())
 			}
 		}},
-		{"from a position", func(t *testing.T, w *world, c *Client) {
-			w.count(1, 5)
+		{"from a position", func(t *testing.T, w *fakeCluster, c *Client) {
+			w.addNumbered(1, 5)
 			next(t, follow(t, c, 3), 4, 5)
 		}},
-		{"from the head", func(t *testing.T, w *world, c *Client) {
-			w.count(1, 5)
+		{"from the head", func(t *testing.T, w *fakeCluster, c *Client) {
+			w.addNumbered(1, 5)
 			f, err := c.FollowFromHead(context.Background(), "r")
 			if err != nil {
 				t.Fatal(err)
 			}
 			w.cutAll()
-			w.count(6, 7)
+			w.addNumbered(6, 7)
 			next(t, f, 6, 7)
 		}},
-		{"doubles are dropped", func(t *testing.T, w *world, c *Client) {
+		{"duplicates are dropped", func(t *testing.T, w *fakeCluster, c *Client) {
 			f := follow(t, c, 0)
-			w.count(1, 3)
+			w.addNumbered(1, 3)
 			next(t, f, 1, 3)
 			w.mu.Lock()
 			for s := range w.sessions {
@@ -82,39 +82,39 @@ func TestFollow(t *testing.T) {
 				}
 			}
 			w.mu.Unlock()
-			w.count(4, 4)
+			w.addNumbered(4, 4)
 			next(t, f, 4, 4)
 		}},
-		{"a hole is fetched", func(t *testing.T, w *world, c *Client) {
-			w.mute = func(seq uint64) bool { return seq > 2 && seq < 600 }
+		{"a gap is filled", func(t *testing.T, w *fakeCluster, c *Client) {
+			w.dropEvent = func(seq uint64) bool { return seq > 2 && seq < 600 }
 			f := follow(t, c, 0)
-			w.count(1, 610)
+			w.addNumbered(1, 610)
 			next(t, f, 1, 610)
-			if len(sayings(w, (*wire.Frame).GetHistory)) == 0 {
+			if len(receivedFrames(w, (*wire.Frame).GetHistory)) == 0 {
 				t.Error("no history was asked for")
 			}
 		}},
-		{"resumes elsewhere", func(t *testing.T, w *world, c *Client) {
+		{"resumes elsewhere", func(t *testing.T, w *fakeCluster, c *Client) {
 			f := follow(t, c, 0)
-			w.count(1, 3)
+			w.addNumbered(1, 3)
 			next(t, f, 1, 3)
 			w.mu.Lock()
 			w.down["a:1"] = true
 			w.mu.Unlock()
 			w.cutAll()
-			w.count(4, 6)
+			w.addNumbered(4, 6)
 			next(t, f, 4, 6)
 			synctest.Wait() // the events may have overtaken Welcome
 			if node, _ := c.Node(); node != "b:1" {
 				t.Errorf("the node is %s", node)
 			}
-			if all := sayings(w, (*wire.Frame).GetFollow); all[1].AfterSeq != 3 || all[1].Epoch != 1 {
+			if all := receivedFrames(w, (*wire.Frame).GetFollow); all[1].AfterSeq != 3 || all[1].Epoch != 1 {
 				t.Errorf("it resumed with %v", all[1])
 			}
 		}},
-		{"the epoch changes", func(t *testing.T, w *world, c *Client) {
+		{"the epoch changes", func(t *testing.T, w *fakeCluster, c *Client) {
 			f := follow(t, c, 0)
-			w.count(1, 2)
+			w.addNumbered(1, 2)
 			synctest.Wait()
 			w.mu.Lock()
 			w.epoch = 2
@@ -126,7 +126,7 @@ func TestFollow(t *testing.T) {
 				t.Errorf("Next = %v", err)
 			}
 		}},
-		{"too far", func(t *testing.T, w *world, c *Client) {
+		{"too far", func(t *testing.T, w *fakeCluster, c *Client) {
 			w.follow = func(*wire.Follow) *wire.Error {
 				e := wire.Errorf(wire.CodeTooFar, "gone")
 				e.HeadSeq = 9
@@ -137,7 +137,7 @@ func TestFollow(t *testing.T) {
 				t.Errorf("Follow = %v", err)
 			}
 		}},
-		{"refused for a while", func(t *testing.T, w *world, c *Client) {
+		{"refused for a while", func(t *testing.T, w *fakeCluster, c *Client) {
 			refusals := 3
 			w.follow = func(*wire.Follow) *wire.Error {
 				if refusals--; refusals < 0 {
@@ -145,12 +145,12 @@ func TestFollow(t *testing.T) {
 				}
 				return wire.Errorf(wire.CodeOverloaded, "later").After(time.Second)
 			}
-			w.count(1, 1)
+			w.addNumbered(1, 1)
 			next(t, follow(t, c, 0), 1, 1)
 		}},
-		{"ended by the node", func(t *testing.T, w *world, c *Client) {
+		{"ended by the node", func(t *testing.T, w *fakeCluster, c *Client) {
 			f := follow(t, c, 0)
-			w.count(1, 1)
+			w.addNumbered(1, 1)
 			next(t, f, 1, 1)
 			for _, code := range []string{wire.CodeUnavailable, wire.CodeForbidden} {
 				w.mu.Lock()
@@ -162,7 +162,7 @@ func TestFollow(t *testing.T) {
 				}
 				w.mu.Unlock()
 				if code == wire.CodeUnavailable {
-					w.count(2, 2)
+					w.addNumbered(2, 2)
 					next(t, f, 2, 2)
 				}
 			}
@@ -170,7 +170,7 @@ func TestFollow(t *testing.T) {
 				t.Errorf("Next = %v", err)
 			}
 		}},
-		{"closed", func(t *testing.T, w *world, c *Client) {
+		{"closed", func(t *testing.T, w *fakeCluster, c *Client) {
 			f := follow(t, c, 0)
 			f.Close()
 			synctest.Wait()
@@ -188,27 +188,27 @@ func TestFollow(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t)
+				w := newFakeCluster(t)
 				c := w.dial()
 				test.run(t, w, c)
 				c.Close()
 				if len(c.follows) != 0 {
-					t.Errorf("%d follows are left", len(c.follows))
+					t.Errorf("%d subscriptions are left", len(c.follows))
 				}
 			})
 		})
 	}
 }
 
-// A reader that stops holds a bounded number of events, and nobody up: neither
-// the client's other follows nor its sends. It misses nothing.
+// A stalled reader queues a bounded number of events and misses none. It delays neither the
+// client's other subscriptions nor its sends.
 func TestSlowReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newFakeCluster(t)
 		c := w.dial()
 		slow := follow(t, c, 0)
 		quick := follow(t, c, 0)
-		const events = 3*followEvents + 17
+		const events = 3*maxQueuedEvents + 17
 		for i := 1; i <= events; i++ {
 			if _, err := c.Publish(context.Background(), Message{Room: "r", Content: fmt.Sprint(i)}); err != nil {
 				t.Fatal(err)
@@ -216,14 +216,14 @@ func TestSlowReader(t *testing.T) {
 			next(t, quick, uint64(i), uint64(i))
 		}
 		slow.mu.Lock()
-		if n := len(slow.queue); n != followEvents || !slow.full {
+		if n := len(slow.queue); n != maxQueuedEvents || !slow.full {
 			t.Errorf("%d events wait, full is %v", n, slow.full)
 		}
 		slow.mu.Unlock()
 		w.mu.Lock()
 		for s := range w.sessions {
 			if len(s.follows) != 1 {
-				t.Errorf("the node sends to %d follows", len(s.follows))
+				t.Errorf("the node sends to %d subscriptions", len(s.follows))
 			}
 		}
 		w.mu.Unlock()
@@ -232,10 +232,10 @@ func TestSlowReader(t *testing.T) {
 	})
 }
 
-// A client with many follows asks for a few at a time, and resumes them all.
-func TestManyFollows(t *testing.T) {
+// A client with many subscriptions requests a few at a time, and resumes them all.
+func TestManySubscriptions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newFakeCluster(t)
 		c := w.dial()
 		const rooms = 200
 		var all []*Follow
@@ -249,7 +249,7 @@ func TestManyFollows(t *testing.T) {
 		for range 2 {
 			w.cutAll()
 			for i := range all {
-				w.say(fmt.Sprint(i), fmt.Sprint(len(w.rooms[fmt.Sprint(i)])))
+				w.addMessages(fmt.Sprint(i), fmt.Sprint(len(w.rooms[fmt.Sprint(i)])))
 			}
 		}
 		for i, f := range all {
@@ -266,9 +266,9 @@ func TestManyFollows(t *testing.T) {
 
 func TestBatchesAndEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newFakeCluster(t)
 		c := w.dial()
-		w.count(1, 10)
+		w.addNumbered(1, 10)
 		f := follow(t, c, 0)
 		synctest.Wait()
 		batch, err := f.NextBatch(context.Background(), 4)

@@ -11,17 +11,16 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// speech encodes what a node says.
-func speech(frames ...*wire.Frame) (b []byte) {
+// encodeFrames returns the frames as one byte stream.
+func encodeFrames(frames ...*wire.Frame) (b []byte) {
 	for _, f := range frames {
 		b = wire.AppendMessage(b, f)
 	}
 	return b
 }
 
-// FuzzNode has a node say anything on both of its streams: a client that follows, sends and
-// watches yields events without a gap or a double, and ends when it is closed, with nothing
-// left behind.
+// FuzzNode feeds arbitrary bytes to both streams of a client that subscribes and sends. The client
+// must yield no gap or duplicate, and leave no goroutine behind after Close.
 func FuzzNode(f *testing.F) {
 	welcome := &wire.Frame{Id: 1, Body: &wire.Frame_Welcome{Welcome: &wire.Welcome{Node: "a", HeartbeatMs: 20_000, Limits: &wire.Limits{InFlight: 64}}}}
 	followed := &wire.Frame{Id: 2, Body: &wire.Frame_Followed{Followed: &wire.Followed{Recovered: true, HeadSeq: 3, Epoch: 1}}}
@@ -32,20 +31,20 @@ func FuzzNode(f *testing.F) {
 		}
 		return &wire.Frame{Body: &wire.Frame_Events{Events: e}}
 	}
-	f.Add(speech(welcome), speech(followed), speech(events(1, 2), events(2, 3, 5)))
-	f.Add(speech(welcome), speech(followed, &wire.Frame{Id: 3, Body: &wire.Frame_Ack{Ack: &wire.Ack{Seq: 4, Level: wire.AckLevel_ACK_LEVEL_ACCEPTED}}}), speech(events(0, 1<<63)))
-	f.Add(speech(welcome), speech(&wire.Frame{Body: &wire.Frame_Goaway{Goaway: &wire.Goaway{Alternates: []string{"", "b:1"}, AfterMinMs: 9, AfterMaxMs: 3}}}), speech(followed))
-	f.Add(speech(&wire.Frame{Id: 1, Body: &wire.Frame_Welcome{Welcome: &wire.Welcome{Limits: &wire.Limits{InFlight: 1 << 31}}}}), speech(followed), speech())
-	f.Add(speech(welcome), speech(followed, &wire.Frame{Body: &wire.Frame_Signals{Signals: &wire.Signals{Follow: 2, Typing: []string{"u"}, Said: 1 << 40, Live: []*wire.Line{{User: "u"}}, States: []*wire.UserState{{User: "u", State: 77}}}}}), speech())
-	f.Add(speech(welcome), speech(&wire.Frame{Id: 2, Body: &wire.Frame_Error{Error: wire.Errorf(wire.CodeTooFar, "gone")}}), speech())
+	f.Add(encodeFrames(welcome), encodeFrames(followed), encodeFrames(events(1, 2), events(2, 3, 5)))
+	f.Add(encodeFrames(welcome), encodeFrames(followed, &wire.Frame{Id: 3, Body: &wire.Frame_Ack{Ack: &wire.Ack{Seq: 4, Level: wire.AckLevel_ACK_LEVEL_ACCEPTED}}}), encodeFrames(events(0, 1<<63)))
+	f.Add(encodeFrames(welcome), encodeFrames(&wire.Frame{Body: &wire.Frame_Goaway{Goaway: &wire.Goaway{Alternates: []string{"", "b:1"}, AfterMinMs: 9, AfterMaxMs: 3}}}), encodeFrames(followed))
+	f.Add(encodeFrames(&wire.Frame{Id: 1, Body: &wire.Frame_Welcome{Welcome: &wire.Welcome{Limits: &wire.Limits{InFlight: 1 << 31}}}}), encodeFrames(followed), encodeFrames())
+	f.Add(encodeFrames(welcome), encodeFrames(followed, &wire.Frame{Body: &wire.Frame_Signals{Signals: &wire.Signals{Follow: 2, Typing: []string{"u"}, Said: 1 << 40, Live: []*wire.Line{{User: "u"}}, States: []*wire.UserState{{User: "u", State: 77}}}}}), encodeFrames())
+	f.Add(encodeFrames(welcome), encodeFrames(&wire.Frame{Id: 2, Body: &wire.Frame_Error{Error: wire.Errorf(wire.CodeTooFar, "gone")}}), encodeFrames())
 	f.Fuzz(func(t *testing.T, greeting, commands, events []byte) {
-		synctest.Test(t, func(t *testing.T) { meet(t, greeting, commands, events) })
+		synctest.Test(t, func(t *testing.T) { runAgainstScript(t, greeting, commands, events) })
 	})
 }
 
-// meet has a client meet a node that says just this, once: most of it when the client has asked
-// for something.
-func meet(t *testing.T, greeting, commands, events []byte) {
+// runAgainstScript connects a client to a node that writes greeting at once, and the other bytes
+// after the client has subscribed.
+func runAgainstScript(t *testing.T, greeting, commands, events []byte) {
 	met := false
 	connect := func(context.Context, string) (*conn, error) {
 		if met {

@@ -9,38 +9,40 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Conversation is a user's view of a room. Those of a user are in their inbox, the room
-// InboxRoom, which is followed as any other: the Detail of each event there has a whole
-// Conversation, which replaces what was known of it. Client.Messages lists them all, the
-// Newest first; what they say of rooms with many people is asked for then, and is not told
-// to who follows.
+// Conversation is one entry of a user's conversation list: that user's view of a room.
+//
+// The list is stored in the user's inbox ([InboxRoom]), which can be subscribed to like any room.
+// The Detail of an update there has a complete Conversation, which replaces the previous one for
+// that room. [Client.Conversations] reads the list. Large rooms do not push their updates to
+// inboxes, so their entries are refreshed only when the list is read.
 type Conversation struct {
 	Room string
-	Role Role   // what the user is there; 0 = nobody has to be anything, RoleOutsider: it is over
-	Head uint64 // the last event that the inbox has heard of
-	Kept bool   // the inbox hears of all that happens there
+	Role Role   // the user's role; 0 if the room needs no membership, RoleOutsider after leaving
+	Head uint64 // seq of the room's last event known to the inbox
+	Kept bool   // the room pushes every update to the inbox
 	Last *Glimpse
-	// Deleted: it is over for all.
+	// Deleted reports that the room was deleted.
 	Deleted bool
-	// What the room is, and its settings title and picture.
+	// Access is the room type. Title and Picture are the room's settings with those names.
 	Access         Access
 	Title, Picture string
 
-	Unread    int      // messages of others after Read
-	Mentions  []uint64 // those that are for the user in particular, at most 100
-	Read      uint64   // up to where the user has read
-	Delivered uint64   // up to where a device of the user has the messages
+	Unread    int      // number of messages from other users after Read
+	Mentions  []uint64 // seqs of the unread messages that mention the user, at most 100
+	Read      uint64   // seq up to which the user has read
+	Delivered uint64   // seq up to which messages have reached any of the user's devices
 
-	// What the user has said of it, by a message of KindMark.
+	// The user sets these flags with [Marking].
 	MarkedUnread, Pinned, Archived bool
-	MutedUntil                     time.Time // when it alerts the user again; zero = it does
-	// Hidden is what the user wants to see no more, on any device: the first and the last seq of
-	// each range, in order. Client.Messages leaves it out.
+	MutedUntil                     time.Time // notifications are off until then; zero if not muted
+	// Hidden lists the messages that the user has hidden on all devices, as sorted pairs of first
+	// and last seq. Client.Messages omits them.
 	Hidden       []uint64
 	readMessages uint64
 }
 
-// Glimpse is what a list of conversations shows of a message: the beginning of its text.
+// Glimpse is the preview of a room's last message in a conversation list. Text is the beginning of
+// the message's content.
 type Glimpse struct {
 	Seq        uint64
 	User, Type string
@@ -50,39 +52,40 @@ type Glimpse struct {
 	Preview string
 }
 
-// What a message of KindMark says of a conversation, as the Key of its Detail: the field of
-// Detail.Conversation that belongs to it counts.
+// Keys for [Marking]. Each selects the field of the Conversation that a message of KindMark
+// updates.
 const (
 	MarkRead      = room.MarkRead // see ReadUpto
 	MarkDelivered = room.MarkDelivered
-	MarkUnread    = room.MarkUnread // MarkedUnread
+	MarkUnread    = room.MarkUnread // sets MarkedUnread
 	MarkPinned    = room.MarkPinned
 	MarkArchived  = room.MarkArchived
 	MarkMuted     = room.MarkMuted
 	MarkHidden    = room.MarkHidden // see Hiding
 )
 
-// InboxRoom returns the room that holds the conversations of a user.
+// InboxRoom returns the ID of a user's inbox, the room that stores the user's conversation list.
 func InboxRoom(user string) string { return room.InboxID(user) }
 
-// ReadUpto returns the message that says that a user has read a room up to an event.
+// ReadUpto builds a message that moves the user's read position in e.Room to e. [Client.Read] sends
+// this message and a read receipt.
 func ReadUpto(user string, e Event) Message {
 	return Marking(user, MarkRead, Conversation{Room: e.Room, Read: e.Seq, readMessages: e.Seq - e.Uncounted})
 }
 
-// Hiding returns the message that has a user see no more what stands in a room from a seq up to an
-// event, all of which counts as read. Others see it as before.
+// Hiding builds a "delete for me" message. Once sent, it hides the messages in upto.Room from seq
+// from through upto for this user, and marks them as read. Other users still see them.
 func Hiding(user string, from uint64, upto Event) Message {
 	m := ReadUpto(user, upto)
 	m.Detail.Key, m.Detail.Conversation.Hidden = MarkHidden, []uint64{from, upto.Seq}
 	return m
 }
 
-// Read says that a user has read a room up to an event: to the inbox, and to those who follow
-// the room WithLive just now.
+// Read marks e.Room as read by user up to e. It updates the user's inbox, and sends a read receipt
+// to the room's current subscribers that use [WithLive].
 func (c *Client) Read(ctx context.Context, user string, e Event) (Ack, error) {
 	m := ReadUpto(user, e)
-	m.ActAs = user // a server reads for its users
+	m.ActAs = user // a backend acts on behalf of its users
 	ack, err := c.Publish(ctx, m)
 	if err == nil && !ack.Duplicate {
 		c.signal(&wire.Signal{Room: e.Room, ReadSeq: e.Seq, ActAs: user})
@@ -90,15 +93,16 @@ func (c *Client) Read(ctx context.Context, user string, e Event) (Ack, error) {
 	return ack, err
 }
 
-// Reader is how far a member of a room has read, and has the messages on some device.
+// Reader is a member's read receipt: the seq up to which the member has read a room, and the seq up
+// to which its messages have reached any of the member's devices.
 type Reader struct {
 	User      string `json:"user"`
 	Read      uint64 `json:"read_seq"`
 	Delivered uint64 `json:"delivered_seq"`
 }
 
-// Readers returns how far the members of a room have read. It is for rooms of at most 100
-// members, and for those that have not set receipts to off.
+// Readers returns the read receipts of a room's members. The room must have at most 100 members,
+// and its setting "receipts" must not be "off".
 func (c *Client) Readers(ctx context.Context, room string) (readers []Reader, err error) {
 	answer, err := c.Query(ctx, "rooms.readers", room)
 	if err == nil {
@@ -107,8 +111,8 @@ func (c *Client) Readers(ctx context.Context, room string) (readers []Reader, er
 	return readers, err
 }
 
-// Said returns an event of a room, or what was said last if seq is 0. The error is a
-// *wire.Error with code not_found if there is none.
+// Said reads the raw event with that seq from the room's leader. If seq is 0, it returns the newest
+// entry of [Client.Messages] instead. The error is ErrNotFound if there is none.
 func (c *Client) Said(ctx context.Context, room string, seq uint64) (Event, error) {
 	var page Page
 	var err error
@@ -126,8 +130,9 @@ func (c *Client) Said(ctx context.Context, room string, seq uint64) (Event, erro
 	return page.Events[0], nil
 }
 
-// Later returns the message that has m said at a time, by the rights that its user has then.
-// Until then it stands in the inbox, where a message of KindRecall takes it back.
+// Later builds a message that schedules m to be sent at the given time, with the permissions that
+// user has then. Send the result with [Client.Publish]. The scheduled message waits in the user's
+// inbox, and deleting it there (KindRecall) cancels it.
 func Later(user string, m Message, at time.Time) Message {
 	d := Detail{}
 	if m.Detail != nil {
@@ -138,13 +143,16 @@ func Later(user string, m Message, at time.Time) Message {
 	return m
 }
 
-// Marking returns the message that says something of a conversation of a user.
-func Marking(user, key string, is Conversation) Message {
-	return Message{Room: InboxRoom(user), Kind: KindMark, Detail: &Detail{Key: key, Conversation: &is}}
+// Marking builds a message that updates one field of the user's conversation state.Room, for
+// example to pin, archive or mute it. key, such as MarkPinned, selects the field, and state holds
+// its new value. Send the result with [Client.Publish].
+func Marking(user, key string, state Conversation) Message {
+	return Message{Room: InboxRoom(user), Kind: KindMark, Detail: &Detail{Key: key, Conversation: &state}}
 }
 
-// LastAt is when something was last said in the conversation that an event of an inbox is about, by
-// which lists are sorted: the events come in the order in which something changed, were it but read.
+// LastAt returns the time of the last message in the conversation that the inbox event e describes,
+// or e.Time if there is none. Use it to sort a conversation list: inbox events are ordered by the
+// last change of any kind, including a new read position.
 func LastAt(e *Event) time.Time {
 	if d := e.Detail; d != nil && d.Conversation != nil && d.Conversation.Last != nil {
 		return d.Conversation.Last.Time
@@ -156,35 +164,35 @@ func (c *Conversation) wire() *wire.Conversation {
 	if c == nil {
 		return nil
 	}
-	is := &wire.Conversation{
+	out := &wire.Conversation{
 		Room: c.Room, ReadSeq: c.Read, ReadMessages: c.readMessages, DeliveredSeq: c.Delivered, Unread: c.MarkedUnread, Pinned: c.Pinned, Archived: c.Archived,
 		Hidden: c.Hidden,
 	}
 	if !c.MutedUntil.IsZero() {
-		is.MutedUntilMs = c.MutedUntil.UnixMilli()
+		out.MutedUntilMs = c.MutedUntil.UnixMilli()
 	}
-	return is
+	return out
 }
 
 func conversationOf(c *wire.Conversation) *Conversation {
 	if c == nil {
 		return nil
 	}
-	is := &Conversation{
+	out := &Conversation{
 		Room: c.Room, Role: Role(c.Role), Head: c.HeadSeq, Kept: c.Kept, Unread: int(c.UnreadMessages), Mentions: c.Mentions, Read: c.ReadSeq, Delivered: c.DeliveredSeq,
 		MarkedUnread: c.Unread, Pinned: c.Pinned, Archived: c.Archived, Hidden: c.Hidden, readMessages: c.ReadMessages, Deleted: c.Deleted,
 		Access: Access(c.Access), Title: c.Title, Picture: c.Picture,
 	}
 	if l := c.Last; l != nil {
-		is.Last = &Glimpse{
+		out.Last = &Glimpse{
 			Seq: l.Seq, User: l.User, Type: l.Type, Text: l.Text, Time: time.UnixMilli(l.TsMs),
 			Preview: room.Glimpse{Type: l.Type, Text: l.Text, Preview: l.Preview}.PreviewText(),
 		}
 	}
 	if c.MutedUntilMs != 0 {
-		is.MutedUntil = time.UnixMilli(c.MutedUntilMs)
+		out.MutedUntil = time.UnixMilli(c.MutedUntilMs)
 	}
-	return is
+	return out
 }
 
 // Preview returns a short readable text for a message, as Glimpse.Preview has it.

@@ -7,33 +7,32 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Kind says what an event does to its room.
+// Kind is the type of an event, such as a message, a join or an edit.
 type Kind uint8
 
-// The kinds of events. From KindEdit on they change
-// something that Message.Detail names.
+// The kinds of events. KindEdit and the later kinds take their arguments from Message.Detail.
 const (
 	KindMessage Kind = Kind(wire.Kind_KIND_MESSAGE)
 	KindAction  Kind = Kind(wire.Kind_KIND_ACTION)
 	KindJoin    Kind = Kind(wire.Kind_KIND_JOIN)
 	KindLeave   Kind = Kind(wire.Kind_KIND_LEAVE)
 	KindCreate  Kind = Kind(wire.Kind_KIND_CREATE)
-	KindEdit    Kind = Kind(wire.Kind_KIND_EDIT)    // another text for a message of one's own
-	KindRecall  Kind = Kind(wire.Kind_KIND_RECALL)  // messages are taken back
-	KindReact   Kind = Kind(wire.Kind_KIND_REACT)   // to a message
-	KindPin     Kind = Kind(wire.Kind_KIND_PIN)     // a message
-	KindInvite  Kind = Kind(wire.Kind_KIND_INVITE)  // a user may join
-	KindKick    Kind = Kind(wire.Kind_KIND_KICK)    // a user is out
-	KindBan     Kind = Kind(wire.Kind_KIND_BAN)     // a user is out for good
-	KindMute    Kind = Kind(wire.Kind_KIND_MUTE)    // a user may not say anything for a while
-	KindAppoint Kind = Kind(wire.Kind_KIND_APPOINT) // a member gets a role
-	KindSet     Kind = Kind(wire.Kind_KIND_SET)     // a setting of the room
-	KindNews    Kind = Kind(wire.Kind_KIND_NEWS)    // in an inbox: what is new in a conversation
-	KindMark    Kind = Kind(wire.Kind_KIND_MARK)    // in an inbox: what its user says of a conversation
-	KindExpire  Kind = Kind(wire.Kind_KIND_EXPIRE)  // what was said first is not kept any more
-	KindDelete  Kind = Kind(wire.Kind_KIND_DELETE)  // the room is over for all
-	KindSeen    Kind = Kind(wire.Kind_KIND_SEEN)    // in an inbox: who sees its user, see SeenBy
-	KindLater   Kind = Kind(wire.Kind_KIND_LATER)   // in an inbox: a message that waits for its time
+	KindEdit    Kind = Kind(wire.Kind_KIND_EDIT)    // replaces the text of one of the sender's messages
+	KindRecall  Kind = Kind(wire.Kind_KIND_RECALL)  // deletes messages for everyone
+	KindReact   Kind = Kind(wire.Kind_KIND_REACT)   // adds or removes a reaction
+	KindPin     Kind = Kind(wire.Kind_KIND_PIN)     // pins or unpins a message
+	KindInvite  Kind = Kind(wire.Kind_KIND_INVITE)  // allows a user to join
+	KindKick    Kind = Kind(wire.Kind_KIND_KICK)    // removes a user without a ban
+	KindBan     Kind = Kind(wire.Kind_KIND_BAN)     // bans or unbans a user
+	KindMute    Kind = Kind(wire.Kind_KIND_MUTE)    // stops a user from sending until Detail.Until
+	KindAppoint Kind = Kind(wire.Kind_KIND_APPOINT) // assigns a role to a member
+	KindSet     Kind = Kind(wire.Kind_KIND_SET)     // changes a room setting
+	KindNews    Kind = Kind(wire.Kind_KIND_NEWS)    // in an inbox: a node's update of a conversation
+	KindMark    Kind = Kind(wire.Kind_KIND_MARK)    // in an inbox: the user's update of a conversation; see Marking
+	KindExpire  Kind = Kind(wire.Kind_KIND_EXPIRE)  // retention has removed the oldest messages
+	KindDelete  Kind = Kind(wire.Kind_KIND_DELETE)  // deletes the whole room
+	KindSeen    Kind = Kind(wire.Kind_KIND_SEEN)    // in an inbox: sets presence visibility; see SeenBy
+	KindLater   Kind = Kind(wire.Kind_KIND_LATER)   // in an inbox: a scheduled message; see Later
 
 	KindRecord   Kind = Kind(wire.Kind_KIND_RECORD)   // in an inbox: a node has stored a profile, a block or a device
 	KindDescribe Kind = Kind(wire.Kind_KIND_DESCRIBE) // sets the metadata of a member; see Describing
@@ -48,36 +47,37 @@ func ParseKind(name string) (Kind, error) {
 	return Kind(n), err
 }
 
-// Access is what kind of room it is: who may do what there, at first.
+// Access is the type of a room, which determines its default permissions.
 type Access uint8
 
 const (
-	// AccessOpen is for anyone of the app.
+	// AccessOpen lets any user of the app read and send.
 	AccessOpen Access = Access(wire.Access_ACCESS_OPEN)
-	// AccessMembers is read by anyone, and anyone may join; those who have may speak.
+	// AccessMembers lets anyone read and join. Only members can send.
 	AccessMembers Access = Access(wire.Access_ACCESS_MEMBERS)
-	// AccessGroup is for those who were invited. To others the room does not exist.
+	// AccessGroup is by invitation only. The room is invisible to other users.
 	AccessGroup Access = Access(wire.Access_ACCESS_GROUP)
-	// AccessDirect is for the two users whom DirectRoom names. Such a room comes to be by itself.
+	// AccessDirect is a direct conversation of two users. It is created automatically; see
+	// DirectRoom.
 	AccessDirect Access = Access(wire.Access_ACCESS_DIRECT)
-	// AccessChannel is read by anyone; moderators speak.
+	// AccessChannel lets anyone read. Only moderators and higher roles can send.
 	AccessChannel Access = Access(wire.Access_ACCESS_CHANNEL)
-	// AccessLive is for anyone, and nobody is a member.
+	// AccessLive lets anyone read and send. The room has no members.
 	AccessLive Access = Access(wire.Access_ACCESS_LIVE)
-	// AccessInbox is for the user whom InboxRoom names. Such a room comes to be by itself.
+	// AccessInbox is one user's conversation list. It is created automatically; see InboxRoom.
 	AccessInbox Access = Access(wire.Access_ACCESS_INBOX)
 )
 
-// String returns the access' name in lower case.
+// String returns the room type's name in lower case.
 func (a Access) String() string { return nameOf("ACCESS_", wire.Access_name, uint8(a)) }
 
-// ParseAccess returns the access with that name.
+// ParseAccess returns the room type with that name, such as "open" or "group".
 func ParseAccess(name string) (Access, error) {
 	n, err := valueOf("access", "ACCESS_", wire.Access_value, name)
 	return Access(n), err
 }
 
-// nameOf returns the name of an enum's value as people write it.
+// nameOf returns the name of an enum value in lower case, without its prefix.
 func nameOf(prefix string, names map[int32]string, n uint8) string {
 	if name := names[int32(n)]; n != 0 && name != "" {
 		return strings.ToLower(name[len(prefix):])
@@ -85,7 +85,7 @@ func nameOf(prefix string, names map[int32]string, n uint8) string {
 	return fmt.Sprintf("%s(%d)", strings.ToLower(prefix[:len(prefix)-1]), n)
 }
 
-// valueOf returns the value of an enum that people write so.
+// valueOf is the inverse of nameOf.
 func valueOf(what, prefix string, values map[string]int32, name string) (uint8, error) {
 	if n := values[prefix+strings.ToUpper(name)]; n != 0 && name == strings.ToLower(name) {
 		return uint8(n), nil
@@ -93,18 +93,18 @@ func valueOf(what, prefix string, values map[string]int32, name string) (uint8, 
 	return 0, fmt.Errorf("client: unknown %s %q", what, name)
 }
 
-// Level says how safe a message is.
+// Level is an acknowledgement level: how durably a message is stored.
 type Level uint8
 
 const (
-	// LevelCommitted: a quorum of the room's home has it on disk, and it has its place.
-	// What says no level means this one.
+	// LevelCommitted means that the message has its seq and is on the disks of a quorum of the
+	// room's replicas. The zero Level means the same.
 	LevelCommitted Level = Level(wire.AckLevel_ACK_LEVEL_COMMITTED)
-	// LevelAccepted: the node that took it has it on disk, and commits it once it can
-	// reach the room.
+	// LevelAccepted means that the message is on the disk of the client's node, which commits it
+	// once the room is reachable.
 	LevelAccepted Level = Level(wire.AckLevel_ACK_LEVEL_ACCEPTED)
-	// LevelGeo: a second region has it on disk too. Where that is not known within some
-	// seconds the Ack says LevelCommitted.
+	// LevelGeo means that the message is committed and also on a disk in a second region. If that
+	// is not confirmed within a few seconds, the Ack has LevelCommitted.
 	LevelGeo Level = Level(wire.AckLevel_ACK_LEVEL_GEO)
 )
 

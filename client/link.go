@@ -19,23 +19,22 @@ type link struct {
 	welcome *wire.Welcome
 	ctx     context.Context
 	end     context.CancelCauseFunc
-	ended   chan error // gets why, when all of the link is gone
+	ended   chan error // receives the reason once the link has shut down
 
-	mu      sync.Mutex
-	subs    map[uint64]*subscription // by the id of their Follow
-	asking  int                      // Follows without an answer
-	waiting []func()                 // send the next Follow
-	move    *time.Timer              // armed by the first Goaway
-	// datagrams are those of the connection; nil = there are none, or they are read.
+	mu         sync.Mutex
+	subs       map[uint64]*subscription // by the id of their Follow
+	unanswered int                      // Follow frames in flight
+	waiting    []func()                 // each sends one Follow frame that waits for its turn
+	move       *time.Timer              // armed by the first Goaway
+	// datagrams is conn.datagrams until a goroutine starts to read them, and then nil.
 	datagrams func(context.Context) ([]byte, error)
 }
 
-// followsAsked bounds the Follows of one link that have no answer: after a
-// reconnect there may be hundreds, and a node refuses to answer so many at once.
-const followsAsked = 8
+// maxConcurrentFollows limits the unanswered Follow frames of one link. A reconnect may need
+// hundreds, and a node rejects that many at once.
+const maxConcurrentFollows = 8
 
-// errMoved ends a link whose node goes away, errSilent one whose node does
-// not answer any more.
+// errMoved ends a link after a Goaway, and errSilent after an unanswered probe.
 var (
 	errMoved  = errors.New("client: the node is shutting down")
 	errSilent = errors.New("client: the node is not responding")
@@ -44,9 +43,9 @@ var (
 // maxUnsent bounds the bytes that wait to be written to a node.
 const maxUnsent = 1 << 20
 
-// open connects to a node and says Hello. A *farewell is the node's refusal.
-func (c *Client) open(addr string, within time.Duration, hello *wire.Hello) (*link, error) {
-	ctx, cancel := context.WithTimeout(c.active, within)
+// open connects to a node and sends Hello. If the node refuses, the error is a *peerError.
+func (c *Client) open(addr string, timeout time.Duration, hello *wire.Hello) (*link, error) {
+	ctx, cancel := context.WithTimeout(c.active, timeout)
 	defer cancel()
 	conn, err := c.connect(ctx, addr)
 	if err != nil {
@@ -56,7 +55,7 @@ func (c *Client) open(addr string, within time.Duration, hello *wire.Hello) (*li
 	l.ctx, l.end = context.WithCancelCause(c.active)
 	l.session = NewSession(SessionConfig{
 		Commands: conn.commands, Events: conn.events, MaxFrame: l.c.cfg.MaxFrame, MaxUnsent: max(maxUnsent, 16*l.c.cfg.MaxFrame),
-		OnEvents: l.events, OnError: l.fails, OnGoaway: l.goaway, OnExpiring: l.expiring, OnSignals: l.signals,
+		OnEvents: l.events, OnError: l.subscriptionFailed, OnGoaway: l.goaway, OnExpiring: l.expiring, OnSignals: l.signals,
 	})
 	c.work.Go(func() {
 		err := l.session.Run(l.ctx)
@@ -68,17 +67,17 @@ func (c *Client) open(addr string, within time.Duration, hello *wire.Hello) (*li
 	if err := l.hello(hello); err != nil {
 		l.end(err)
 		if end := <-l.ended; wire.Code(err) == wire.CodeUnavailable {
-			err = end // says more than that the call was cut off
+			err = end // more specific than "the connection was lost"
 		}
 		return nil, err
 	}
 	return l, nil
 }
 
-// hello says Hello, and right behind it what is followed: the node reads in
-// order, and a client that comes back has its events a round trip earlier.
+// hello sends Hello and pipelines the Follow frames behind it. The node reads them in order, so a
+// reconnecting client gets its events one round trip earlier.
 func (l *link) hello(hello *wire.Hello) error {
-	ctx, cancel := context.WithTimeout(l.ctx, helloWithin)
+	ctx, cancel := context.WithTimeout(l.ctx, helloTimeout)
 	defer cancel()
 	hello.Device, hello.Agent = l.c.cfg.Device, l.c.cfg.Agent
 	answer := l.session.Start(&wire.Frame{Body: &wire.Frame_Hello{Hello: hello}})
@@ -87,7 +86,7 @@ func (l *link) hello(hello *wire.Hello) error {
 	var refusal *wire.Error
 	switch {
 	case errors.As(err, &refusal) && refusal.Code != wire.CodeUnavailable:
-		return &farewell{refusal}
+		return &peerError{refusal}
 	case err != nil:
 		return err
 	case f.GetWelcome() == nil:
@@ -95,28 +94,28 @@ func (l *link) hello(hello *wire.Hello) error {
 	}
 	l.welcome = f.GetWelcome()
 	if l.c.cfg.Heartbeat > 0 {
-		l.c.work.Go(l.beat)
+		l.c.work.Go(l.heartbeatLoop)
 	}
 	return nil
 }
 
-// beat probes the node whenever a follower has heard nothing for a while: a
-// node that was killed says no goodbye.
-func (l *link) beat() {
+// heartbeatLoop probes the node whenever a link with subscriptions has been idle for an interval,
+// because a killed node does not close its connections.
+func (l *link) heartbeatLoop() {
 	tick := time.NewTicker(l.c.cfg.Heartbeat)
 	defer tick.Stop()
-	for heard := l.session.heard.Load(); ; {
+	for received := l.session.framesRead.Load(); ; {
 		select {
 		case <-tick.C:
 		case <-l.ctx.Done():
 			return
 		}
-		now := l.session.heard.Load()
-		if now == heard && l.follows() {
+		now := l.session.framesRead.Load()
+		if now == received && l.follows() {
 			l.probe()
-			now = l.session.heard.Load()
+			now = l.session.framesRead.Load()
 		}
-		heard = now
+		received = now
 	}
 }
 
@@ -130,25 +129,25 @@ func (l *link) follows() bool {
 // the connection answers it with a reset (RFC 9000, section 10.3).
 var pingPadding = make([]byte, 24)
 
-// probe ends the link unless its node answers something; one of a release before says
-// that it does not know the frame.
+// probe ends the link unless its node responds to a Ping. An error counts as a response, because
+// older releases do not know the frame.
 func (l *link) probe() {
-	ctx, cancel := context.WithTimeout(l.ctx, probeWithin)
+	ctx, cancel := context.WithTimeout(l.ctx, probeTimeout)
 	defer cancel()
 	if _, err := l.session.Ask(ctx, &wire.Frame{Body: &wire.Frame_Ping{Ping: &wire.Ping{Padding: pingPadding}}}); errors.Is(err, context.DeadlineExceeded) {
 		l.end(errSilent)
 	}
 }
 
-// alternates bounds the nodes that a Goaway may name.
-const alternates = 16
+// maxAlternates bounds the nodes that a Goaway may name.
+const maxAlternates = 16
 
 // goaway leaves for another node at a random time in the window that the node
 // gave, so that its clients do not all arrive at once.
 func (l *link) goaway(g *wire.Goaway) {
 	var addrs []string
 	for _, a := range g.Alternates {
-		if _, _, err := net.SplitHostPort(a); err == nil && len(addrs) < alternates {
+		if _, _, err := net.SplitHostPort(a); err == nil && len(addrs) < maxAlternates {
 			addrs = append(addrs, a)
 		}
 	}
@@ -167,8 +166,8 @@ func (l *link) goaway(g *wire.Goaway) {
 	})
 }
 
-// asked reports whether the node has asked to go.
-func (l *link) asked() bool {
+// gotGoaway reports whether the node has asked the client to reconnect elsewhere.
+func (l *link) gotGoaway() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.move != nil
@@ -182,12 +181,12 @@ func (l *link) stopMove() {
 	}
 }
 
-// follow sends a Follow, or has it wait for its turn.
+// follow sends a Follow frame, or queues it if too many are unanswered.
 func (l *link) follow(s *subscription, f *wire.Follow) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if f.Signals {
-		l.hearDatagrams()
+		l.readDatagrams()
 	}
 	// The lock is held until the id is known: the answer, and events that
 	// overtake it on their own stream, look the subscription up by it.
@@ -195,20 +194,20 @@ func (l *link) follow(s *subscription, f *wire.Follow) {
 		s.id = l.session.Call(&wire.Frame{Body: &wire.Frame_Follow{Follow: f}}, s.answered)
 		l.subs[s.id] = s
 	}
-	if l.asking >= followsAsked {
+	if l.unanswered >= maxConcurrentFollows {
 		l.waiting = append(l.waiting, send)
 		return
 	}
-	l.asking++
+	l.unanswered++
 	send()
 }
 
-// followed gives the turn of an answered Follow to the next.
+// followed sends the next queued Follow frame after one was answered.
 func (l *link) followed() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.waiting) == 0 {
-		l.asking--
+		l.unanswered--
 		return
 	}
 	send := l.waiting[0]
@@ -216,15 +215,15 @@ func (l *link) followed() {
 	send()
 }
 
-// events hands what came for a follow to it.
+// events passes received events to their subscription.
 func (l *link) events(follow uint64, events [][]byte) {
 	if s := l.sub(follow); s != nil {
 		s.events(events)
 	}
 }
 
-// fails is the end of a follow by the node.
-func (l *link) fails(follow uint64, err *wire.Error) {
+// subscriptionFailed handles an error with which the node has ended a subscription.
+func (l *link) subscriptionFailed(follow uint64, err *wire.Error) {
 	if s := l.sub(follow); s != nil {
 		s.ended(err)
 	}

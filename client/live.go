@@ -6,39 +6,41 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Line is what a user said live.
+// Line is an ephemeral message: one that reaches only current subscribers and is never stored.
 type Line struct {
 	User, Content string
-	Time          time.Time // by the clock of the user's node
+	Time          time.Time // by the clock of the sender's node
 }
 
-// Live is what was said live in a room since it was heard last.
+// Live holds a room's ephemeral messages and read receipts since the previous call of the
+// [WithLive] callback.
 type Live struct {
-	// Lines are those that are told, that of this client too. Of one node each comes once at
-	// most, those of one user in their order; who changes nodes may hear some again.
+	// Lines are the delivered messages, including this client's own. One user's messages are in
+	// order. A node delivers each at most once, but some may repeat after a reconnect to another
+	// node.
 	Lines []Line
-	// Reads says up to where users have read of late. That too may be left out: who has to know
-	// asks Client.Readers.
+	// Reads maps users to the seq up to which they have just read. These receipts can be dropped;
+	// Client.Readers returns the stored positions.
 	Reads map[string]uint64
-	// LeftOut is how many more were said: only so many are told, and some get lost.
+	// LeftOut is the number of further messages that were dropped because of a limit, or lost.
 	LeftOut int
 }
 
-// WithLive calls each with what is said live in the room, at most once in 250 ms. As for
-// WithSignals, each must not block, and is not called by two goroutines at once.
+// WithLive makes a subscription call each with the room's ephemeral messages and read receipts, at
+// most once per 250 ms. each must not block, and is never called concurrently.
 func WithLive(each func(Live)) FollowOption {
 	return func(f *Follow) { f.signals.live = each }
 }
 
-// hearLive takes what a node says of what was said live.
-func (sub *subscription) hearLive(is *wire.Signals) {
-	said := int(is.Said - min(sub.said, is.Said))
-	sub.said = max(sub.said, is.Said)
+// receiveEphemeral passes the ephemeral messages and read receipts of a frame to the callback.
+func (sub *subscription) receiveEphemeral(update *wire.Signals) {
+	total := int(update.Said - min(sub.ephemeralCount, update.Said))
+	sub.ephemeralCount = max(sub.ephemeralCount, update.Said)
 	if sub.f.signals.live == nil {
 		return
 	}
 	var now Live
-	for _, l := range is.Live {
+	for _, l := range update.Live {
 		if l.ReadSeq > 0 && now.Reads == nil {
 			now.Reads = map[string]uint64{}
 		}
@@ -49,35 +51,35 @@ func (sub *subscription) hearLive(is *wire.Signals) {
 			now.Lines = append(now.Lines, Line{User: l.User, Content: l.Content, Time: time.UnixMilli(l.TsMs)})
 		}
 	}
-	// What is missing of the count was left out, or was in what got lost.
-	if now.LeftOut = max(0, said-len(now.Lines)); len(is.Live)+now.LeftOut > 0 {
+	// Messages that the node counted but the frame lacks were dropped, or were in a lost frame.
+	if now.LeftOut = max(0, total-len(now.Lines)); len(update.Live)+now.LeftOut > 0 {
 		sub.f.signals.live(now)
 	}
 }
 
-// SayLive says a text of at most 512 bytes to those who follow the room with WithLive just
-// now; nobody keeps it. That there is no error does not mean that anybody hears it: it may be
-// lost, and left out where many say something. Who says something no longer types. The error
-// is a *wire.Error: bad_request, too_large, or unavailable if it could not be sent now.
+// SayLive sends an ephemeral message of at most 512 bytes to the room's current subscribers that
+// use [WithLive], and ends the user's typing indicator. The message is not stored. Delivery is
+// best-effort: even after a nil error, it may be lost or dropped in a busy room. The error is
+// ErrBadRequest, ErrTooLarge, or ErrUnavailable if the client cannot send right now.
 func (c *Client) SayLive(room, text string) error {
 	c.typing.mu.Lock()
-	delete(c.typing.said, room)
+	delete(c.typing.sentAt, room)
 	c.typing.mu.Unlock()
-	return c.sayLive(&wire.Signal{Room: room, Live: text})
+	return c.sendEphemeral(&wire.Signal{Room: room, Live: text})
 }
 
-// SayLiveAs is SayLive for another user, whose token's client may speak for others.
+// SayLiveAs is [Client.SayLive] on behalf of another user, which the client's token must allow.
 func (c *Client) SayLiveAs(user, room, text string) error {
-	return c.sayLive(&wire.Signal{Room: room, Live: text, ActAs: user})
+	return c.sendEphemeral(&wire.Signal{Room: room, Live: text, ActAs: user})
 }
 
-func (c *Client) sayLive(is *wire.Signal) error {
+func (c *Client) sendEphemeral(signal *wire.Signal) error {
 	switch {
-	case is.Live == "":
+	case signal.Live == "":
 		return wire.Errorf(wire.CodeBadRequest, "the live message is empty")
-	case wire.CheckLine(is.Live) != nil:
-		return wire.CheckLine(is.Live)
-	case !c.signal(is):
+	case wire.CheckLine(signal.Live) != nil:
+		return wire.CheckLine(signal.Live)
+	case !c.signal(signal):
 		return wire.Errorf(wire.CodeUnavailable, "cannot send a live message: the client is not connected to a node that accepts them")
 	}
 	return nil

@@ -9,43 +9,45 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Message is something to send to a room.
+// Message is a request to add an event to a room: a chat message by default, or a command such as a
+// join or an edit, depending on Kind.
 type Message struct {
 	Room string
-	// ID makes the send happen once, however often it is tried: it is unique
-	// among the user's sends to the room (default: a UUIDv7).
+	// ID is the idempotency key: sends with the same ID take effect once. It must be unique among
+	// the user's sends to the room (default: a UUIDv7).
 	ID   string
 	Kind Kind // default KindMessage
-	// Access is what kind of room a KindCreate makes.
+	// Access is the type of the room to create. Only KindCreate uses it.
 	Access Access
-	// Type says what Content is, for the application; it may be empty.
+	// Type is an application-defined label for the format of Content. It may be empty.
 	Type    string
 	Content string
-	Detail  *Detail // what else it says; nil = nothing
+	Detail  *Detail // optional fields, such as a thread or mentions; may be nil
 	// ActAs sends for another user, which the token must allow.
 	ActAs string
-	// Trace is an OpenTelemetry trace id under which nodes note what they do with the
-	// message, and when; zero = not traced.
+	// Trace is an OpenTelemetry trace ID. If it is not zero, nodes record each step of the
+	// message's delivery under it.
 	Trace [16]byte
-	// Level is what the message is to reach before its Ack (default LevelCommitted). With
-	// LevelAccepted the Ack of a room that cannot be reached says that the node keeps the
-	// message; one of a room that can be reached is committed as any other.
+	// Level is the durability to wait for (default LevelCommitted). With LevelAccepted, the node
+	// acknowledges at that level only if it cannot commit the message promptly; otherwise the Ack
+	// has LevelCommitted as usual.
 	Level Level
-	// Settled is called once after an Ack of LevelAccepted, with the end: the Ack of
-	// LevelCommitted, *Rejected, or *Unknown if the client was closed before. It must not
-	// block. nil = nobody wants to know.
+	// Settled is called once after an Ack of LevelAccepted, with the final outcome: an Ack of
+	// LevelCommitted, *Rejected, or *Unknown if the client was closed first. It must not block, and
+	// may be nil.
 	Settled func(Ack, error)
 }
 
-// Ack says how safe a send is, and where in its room it is.
+// Ack acknowledges a send. It reports the message's durability and its position in the room.
 type Ack struct {
-	ID    string // the message's
-	Level Level  // LevelAccepted: it has no place yet, and Message.Settled will say more
+	ID    string // the send's Message.ID
+	Level Level  // with LevelAccepted there is no Seq yet; see Message.Settled
 	MsgID string // given by the server, sortable by time
 	Seq   uint64
 	Epoch uint64
 	Time  time.Time
-	// Duplicate: it had taken effect before; the rest is the first Ack.
+	// Duplicate reports that a send with this ID had already taken effect. The other fields
+	// describe that first send.
 	Duplicate bool
 }
 
@@ -58,15 +60,15 @@ type Event struct {
 	Type    string
 	Content string
 	Time    time.Time
-	ID      string   // the message's
+	ID      string   // the sender's Message.ID
 	MsgID   string   // given by the server, sortable by time
-	Trace   [16]byte // the message's
-	Detail  *Detail  // nil = it says nothing else
-	Removed bool     // what was said is gone: it was taken back
-	// Uncounted is how many events of the room up to this one are nothing to be read: Seq less
-	// this is a count of messages.
+	Trace   [16]byte // the sender's Message.Trace
+	Detail  *Detail  // optional fields; may be nil
+	Removed bool     // the text was deleted
+	// Uncounted is the number of the room's events up to this one that do not count as messages,
+	// such as reactions. Seq minus Uncounted is the message count.
 	Uncounted uint64
-	Fold      *Fold // what has become of it, only of Client.Messages; nil = nothing
+	Fold      *Fold // current state, set only by Client.Messages; nil if the message is unchanged
 }
 
 // Page is a part of a room's history.
@@ -75,19 +77,19 @@ type Page struct {
 	Head   uint64 // the newest seq of the room
 	Epoch  uint64
 	More   bool   // there are events after this page
-	Cut    uint64 // what was said up to this seq is not kept any more
-	// First and Last are set by Client.Messages: nothing else stands between these seqs.
+	Cut    uint64 // retention has removed the messages up to this seq
+	// First and Last are the range of seqs that a page of Client.Messages covers completely.
 	First, Last uint64
-	// Unread is how much there is to be read in all conversations that are neither muted nor
-	// archived, if the page is the newest of an inbox.
+	// Unread is the total unread count of all conversations that are neither muted nor archived. It
+	// is set only on the newest page of an inbox.
 	Unread int
-	// SeenBy is who sees the user, if it is a page of an inbox, "" = nothing was said; and LastSeen
-	// when they were last seen, the zero time = never.
+	// SeenBy and LastSeen are set only for an inbox. SeenBy is the user's presence visibility, such
+	// as SeenByRooms, or "" if none is stored. LastSeen is when the user was last online, or zero.
 	SeenBy   string
 	LastSeen time.Time
-	// Age is how old the page may be: it has all that was acknowledged before its
-	// replica's leader said so, Age before the node answered. 0 if it was asked for
-	// as Linearizable; negative = unknown. See docs/reference/reads.md.
+	// Age is the page's staleness: it includes everything that was acknowledged more than Age
+	// before the node responded, not counting the network delay from the leader to the replica. Age
+	// is 0 for a Linearizable read, and negative if unknown. See docs/reference/reads.md.
 	Age time.Duration
 }
 
@@ -105,13 +107,13 @@ func ackOf(a *wire.Ack) Ack {
 }
 
 func eventOf(room string, e *wire.Event) Event {
-	is := Event{
+	out := Event{
 		Room: room, Seq: e.Seq, User: e.User, Kind: Kind(e.Kind), Type: e.Type, Content: e.Content,
 		Time: time.UnixMilli(e.TsMs), ID: e.ClientMsgId, MsgID: e.MsgId,
 		Detail: detailOf(e.Detail), Removed: len(e.Removed) > 0, Uncounted: e.Uncounted, Fold: foldOf(e.Fold),
 	}
-	copy(is.Trace[:], e.Trace)
-	return is
+	copy(out.Trace[:], e.Trace)
+	return out
 }
 
 func pageOf(room string, p *wire.Page) Page {

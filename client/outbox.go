@@ -11,62 +11,61 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// An outbox holds the open sends: each is tried, over as many sessions as it
-// takes, until it is acknowledged, rejected or given up.
+// An outbox holds the open (unacknowledged) sends. It retries each across sessions until it is
+// acknowledged, rejected or abandoned.
 //
-// Sends to one room form a lane. A lane keeps order this way: a send has at
-// most one call under way; when one fails and shall be retried the lane is
-// held until all its calls are answered, and then starts again from its first
-// open send with a higher attempt, by which the node knows the old calls.
+// Each room has a queue that preserves send order. A send has at most one call in flight. After a
+// retryable failure, the queue is held until all its calls are answered. It then restarts from its
+// first open send with a higher attempt number, by which the node recognizes stale calls.
 //
-// A send that its node has accepted is the node's affair, and no longer open. Another
-// session does not hear of it: there it is sent again, before all others, and its
-// answer says how it is.
+// A send acknowledged with LevelAccepted is the node's responsibility and no longer open. A new
+// session would not be notified of its outcome, so it is resent there in its original order, and
+// the response gives its state.
 type outbox struct {
-	silent func(*Session) // a send has been unanswered for probeAfter
+	onStall func(*Session) // called when a send has been unanswered for probeAfter
 
-	mu      sync.Mutex
-	session *Session // nil while there is none
-	most    int      // calls of one lane under way
-	lanes   map[string]*lane
-	attempt uint32
-	last    uint64      // the place given last
-	watch   *time.Timer // armed while calls are under way
-	closed  error
+	mu         sync.Mutex
+	session    *Session // nil while there is none
+	maxCalls   int      // limit on the calls in flight per queue
+	queues     map[string]*roomQueue
+	attempt    uint32
+	last       uint64      // order of the newest send
+	stallTimer *time.Timer // armed while calls are in flight
+	closed     error
 }
 
-// A lane is the sends to one room.
-type lane struct {
+// A roomQueue holds the sends to one room, in order.
+type roomQueue struct {
 	room     string
 	attempt  uint32
 	open     []*send
-	accepted map[*send]bool // by the node of this session, or of the last
-	next     int            // open[next:] have no call under way
-	calls    int            // under way, those of given-up sends included
+	accepted map[*send]bool // accepted by the node of the current or previous session
+	next     int            // open[next:] have no call in flight
+	calls    int            // in flight, including those of abandoned sends
 	held     bool
 	delay    time.Duration // to wait once calls is 0
-	failures int           // without an ack between
-	timer    *time.Timer   // runs out the delay
+	failures int           // since the last ack
+	timer    *time.Timer   // restarts the queue after delay
 }
 
-// A send is one message on its way.
+// A send is one message in the outbox.
 type send struct {
-	lane  *lane
-	place uint64 // rises with each send
-	id    string
-	frame func(attempt uint32) *wire.Frame
-	done  func(Ack, error)
-	later func(Ack, error) // takes the place of done once it is accepted; may be nil
+	queue     *roomQueue
+	order     uint64 // increases with each send
+	id        string
+	frame     func(attempt uint32) *wire.Frame
+	done      func(Ack, error)
+	onSettled func(Ack, error) // replaces done once the send is accepted; may be nil
 
-	at       time.Time   // of the call under way; zero = none
-	maybe    bool        // a call ended so that it may have taken effect
-	refusal  *wire.Error // the last that said it has not
-	kept     bool        // it was accepted
-	settled  bool        // done was called, or is about to be
-	unlisten func() bool // stops listening to the context
+	at           time.Time   // start of the call in flight; zero if there is none
+	maybeApplied bool        // a call ended with an unknown outcome
+	refusal      *wire.Error // the last definite rejection
+	accepted     bool        // a node acknowledged it with LevelAccepted
+	settled      bool        // done was called, or is about to be
+	stopWatching func() bool // stops watching the send's context
 }
 
-// add takes a message to a room in.
+// add queues a send to a room.
 func (o *outbox) add(ctx context.Context, room string, s *send) {
 	o.mu.Lock()
 	if o.closed != nil {
@@ -75,67 +74,67 @@ func (o *outbox) add(ctx context.Context, room string, s *send) {
 		s.done(Ack{}, s.givenUp(err))
 		return
 	}
-	l := o.lanes[room]
-	if l == nil {
-		l = &lane{room: room, attempt: o.attempt}
-		o.lanes[room] = l
+	q := o.queues[room]
+	if q == nil {
+		q = &roomQueue{room: room, attempt: o.attempt}
+		o.queues[room] = q
 	}
 	o.last++
-	s.lane, s.place = l, o.last
-	l.open = append(l.open, s)
+	s.queue, s.order = q, o.last
+	q.open = append(q.open, s)
 	if ctx.Done() != nil {
-		s.unlisten = context.AfterFunc(ctx, func() { o.giveUp(s, context.Cause(ctx)) })
+		s.stopWatching = context.AfterFunc(ctx, func() { o.giveUp(s, context.Cause(ctx)) })
 	}
-	o.pump(l)
+	o.pump(q)
 	o.mu.Unlock()
 }
 
-// pump calls for every send that waits, unless the lane is held.
-func (o *outbox) pump(l *lane) {
-	for o.session != nil && !l.held && l.next < len(l.open) && l.calls < o.most {
-		s := l.open[l.next]
-		err := o.session.call(s.frame(l.attempt), func(f *wire.Frame, err error) { o.answered(s, f, err) })
+// pump starts a call for each waiting send, up to maxCalls, unless the queue is held.
+func (o *outbox) pump(q *roomQueue) {
+	for o.session != nil && !q.held && q.next < len(q.open) && q.calls < o.maxCalls {
+		s := q.open[q.next]
+		err := o.session.call(s.frame(q.attempt), func(f *wire.Frame, err error) { o.answered(s, f, err) })
 		if err != nil {
 			e := wire.AsError(err)
 			if e.Unknown() {
-				return // the session is over, and the next one starts the lane again
+				return // the session has ended, and the next one restarts the queue
 			}
 			s.refusal = e
-			l.hold(e)
-			o.rest(l)
+			q.hold(e)
+			o.advance(q)
 			return
 		}
 		s.at = time.Now()
-		l.next++
-		l.calls++
-		if o.watch == nil {
-			o.watch = time.AfterFunc(probeAfter, o.look)
+		q.next++
+		q.calls++
+		if o.stallTimer == nil {
+			o.stallTimer = time.AfterFunc(probeAfter, o.checkStall)
 		}
 	}
 }
 
-// answered takes the end of a call.
+// answered handles the response to a call, or its failure.
 func (o *outbox) answered(s *send, f *wire.Frame, err error) {
 	o.mu.Lock()
-	l := s.lane
+	q := s.queue
 	switch {
 	case !s.at.IsZero():
-		l.calls--
+		q.calls--
 		s.at = time.Time{}
 	case err != nil && wire.AsError(err).Retryable:
 		o.mu.Unlock()
-		return // the session of an accepted send is over, and the next one will be asked
+		return // the session of an accepted send has ended; the next one resends it
 	}
 	ack, end := Ack{}, error(nil)
 	settles := true
 	switch {
 	case err == nil && f.GetAck() != nil:
 		ack = ackOf(f.GetAck())
-		l.failures = 0
+		q.failures = 0
 	case err == nil:
 		end = &Unknown{s.id, wire.Errorf(wire.CodeProtocol, "unexpected response to a send: %T", f.Body)}
 	default:
-		end, settles = s.fails(l, wire.AsError(err))
+		end, settles = s.handleError(q, wire.AsError(err))
 	}
 	done := s.done
 	if ack.Level == LevelAccepted {
@@ -143,154 +142,154 @@ func (o *outbox) answered(s *send, f *wire.Frame, err error) {
 	} else {
 		settles = settles && o.settle(s)
 	}
-	o.rest(l)
+	o.advance(q)
 	o.mu.Unlock()
 	if settles {
 		done(ack, end)
 	}
 }
 
-// accept notes that the node has a send on its disk. It returns false if that was
-// said before, or if the send was given up.
+// accept records that the node has stored a send. It returns false if the send was already accepted
+// or abandoned.
 func (o *outbox) accept(s *send) bool {
 	if s.settled {
 		return false
 	}
-	l := s.lane
-	l.shut(s)
-	if l.accepted == nil {
-		l.accepted = make(map[*send]bool)
+	q := s.queue
+	q.remove(s)
+	if q.accepted == nil {
+		q.accepted = make(map[*send]bool)
 	}
-	l.accepted[s] = true
-	if s.kept {
+	q.accepted[s] = true
+	if s.accepted {
 		return false
 	}
-	if s.unlisten != nil {
-		s.unlisten()
+	if s.stopWatching != nil {
+		s.stopWatching()
 	}
-	s.kept, s.done = true, s.later
+	s.accepted, s.done = true, s.onSettled
 	if s.done == nil {
 		s.done = func(Ack, error) {}
 	}
 	return true
 }
 
-// fails sorts out a call that ended with e: it settles the send, or holds the
-// lane for another try.
-func (s *send) fails(l *lane, e *wire.Error) (end error, settles bool) {
+// handleError returns the outcome of a send whose call failed with e, or holds the queue for a
+// retry.
+func (s *send) handleError(q *roomQueue, e *wire.Error) (end error, settles bool) {
 	switch {
 	case e.Unknown():
-		s.maybe = true
+		s.maybeApplied = true
 	case e.Code != wire.CodeOutOfOrder || s.refusal == nil:
 		s.refusal = e
 	}
 	switch {
 	case e.Retryable:
-		l.hold(e)
+		q.hold(e)
 		return nil, false
-	case !e.Unknown() && (!s.maybe || e.Final()):
+	case !e.Unknown() && (!s.maybeApplied || e.Final()):
 		return &Rejected{s.id, e}, true
 	}
 	return &Unknown{s.id, e}, true
 }
 
-// hold stops a lane until what is under way is answered and a time has passed.
-func (l *lane) hold(e *wire.Error) {
-	if !l.held {
-		l.held = true
-		l.delay = halfJitter(l.failures, retryMin, retryMax)
-		l.failures++
+// hold pauses a queue until its calls are answered and a backoff delay has passed.
+func (q *roomQueue) hold(e *wire.Error) {
+	if !q.held {
+		q.held = true
+		q.delay = halfJitter(q.failures, retryMin, retryMax)
+		q.failures++
 	}
-	l.delay = max(l.delay, time.Duration(e.RetryAfterMs)*time.Millisecond)
+	q.delay = max(q.delay, time.Duration(e.RetryAfterMs)*time.Millisecond)
 }
 
-// rest looks after a lane when a call has ended or a send was given up.
-func (o *outbox) rest(l *lane) {
+// advance continues, restarts or removes a queue after a call has ended or a send was abandoned.
+func (o *outbox) advance(q *roomQueue) {
 	switch {
-	case !l.held && l.next < len(l.open):
-		o.pump(l)
-	case l.calls > 0:
-	case len(l.open) == 0 && len(l.accepted) > 0:
-		if l.held {
-			o.restart(l)
+	case !q.held && q.next < len(q.open):
+		o.pump(q)
+	case q.calls > 0:
+	case len(q.open) == 0 && len(q.accepted) > 0:
+		if q.held {
+			o.restart(q)
 		}
-	case len(l.open) == 0:
-		l.stopTimer()
-		if o.lanes[l.room] == l {
-			delete(o.lanes, l.room)
+	case len(q.open) == 0:
+		q.stopTimer()
+		if o.queues[q.room] == q {
+			delete(o.queues, q.room)
 		}
-	case l.held && l.timer == nil:
-		l.timer = time.AfterFunc(l.delay, func() {
+	case q.held && q.timer == nil:
+		q.timer = time.AfterFunc(q.delay, func() {
 			o.mu.Lock()
 			defer o.mu.Unlock()
-			if l.timer != nil {
-				o.restart(l)
+			if q.timer != nil {
+				o.restart(q)
 			}
 		})
 	}
 }
 
-// restart begins a lane again from its first open send.
-func (o *outbox) restart(l *lane) {
-	l.stopTimer()
+// restart resends a queue from its first open send, with a new attempt number.
+func (o *outbox) restart(q *roomQueue) {
+	q.stopTimer()
 	o.attempt++
-	l.held, l.next, l.attempt = false, 0, o.attempt
-	o.pump(l)
+	q.held, q.next, q.attempt = false, 0, o.attempt
+	o.pump(q)
 }
 
-func (l *lane) stopTimer() {
-	if l.timer != nil {
-		l.timer.Stop()
-		l.timer = nil
+func (q *roomQueue) stopTimer() {
+	if q.timer != nil {
+		q.timer.Stop()
+		q.timer = nil
 	}
 }
 
-// settle takes a send out. It returns false if that was done before.
+// settle removes a finished send. It returns false if the send was already settled.
 func (o *outbox) settle(s *send) bool {
 	if s.settled {
 		return false
 	}
 	s.settled = true
-	if s.unlisten != nil {
-		s.unlisten()
+	if s.stopWatching != nil {
+		s.stopWatching()
 	}
-	delete(s.lane.accepted, s)
-	s.lane.shut(s)
+	delete(s.queue.accepted, s)
+	s.queue.remove(s)
 	return true
 }
 
-// shut takes a send out of those that are open.
-func (l *lane) shut(s *send) {
-	for i, x := range l.open {
+// remove deletes s from the open sends.
+func (q *roomQueue) remove(s *send) {
+	for i, x := range q.open {
 		if x == s {
-			copy(l.open[i:], l.open[i+1:])
-			l.open[len(l.open)-1] = nil
-			l.open = l.open[:len(l.open)-1]
-			if i < l.next {
-				l.next--
+			copy(q.open[i:], q.open[i+1:])
+			q.open[len(q.open)-1] = nil
+			q.open = q.open[:len(q.open)-1]
+			if i < q.next {
+				q.next--
 			}
 			break
 		}
 	}
 }
 
-// giveUp settles a send whose time is up.
+// giveUp abandons a send because its context or the client has ended.
 func (o *outbox) giveUp(s *send, cause error) {
 	o.mu.Lock()
 	settles := o.settle(s)
 	end := s.givenUp(cause)
-	o.rest(s.lane)
+	o.advance(s.queue)
 	o.mu.Unlock()
 	if settles {
 		s.done(Ack{}, end)
 	}
 }
 
-// givenUp says how a send ends that is not tried any more: it is rejected if
-// every call was certainly refused, or none was made.
+// givenUp returns the error of an abandoned send: *Rejected if no call can have taken effect, and
+// otherwise *Unknown.
 func (s *send) givenUp(cause error) error {
 	switch {
-	case s.kept || s.maybe || !s.at.IsZero():
+	case s.accepted || s.maybeApplied || !s.at.IsZero():
 		return &Unknown{s.id, cause}
 	case s.refusal != nil:
 		return &Rejected{s.id, s.refusal}
@@ -298,37 +297,36 @@ func (s *send) givenUp(cause error) error {
 	return &Rejected{s.id, wire.Errorf(wire.CodeUnavailable, "no node was reachable: %v", cause)}
 }
 
-// up gives the outbox a session, nil takes it away. A session is taken away
-// once it has ended, so that no call is under way when the next one comes. At most
-// so many calls of a lane are under way.
-func (o *outbox) up(s *Session, most int) {
+// up sets the outbox's session and restarts all queues, or clears the session if s is nil. A
+// session is cleared only after it has ended, so no call is in flight when the next one is set.
+func (o *outbox) up(s *Session, maxCalls int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.session, o.most = s, most
+	o.session, o.maxCalls = s, maxCalls
 	if s == nil {
 		return
 	}
-	for _, l := range o.lanes {
-		l.open = slices.AppendSeq(l.open, maps.Keys(l.accepted))
-		slices.SortFunc(l.open, func(a, b *send) int { return cmp.Compare(a.place, b.place) })
-		clear(l.accepted)
-		o.restart(l)
+	for _, q := range o.queues {
+		q.open = slices.AppendSeq(q.open, maps.Keys(q.accepted))
+		slices.SortFunc(q.open, func(a, b *send) int { return cmp.Compare(a.order, b.order) })
+		clear(q.accepted)
+		o.restart(q)
 	}
 }
 
-// close gives all sends up.
+// close abandons all sends.
 func (o *outbox) close(cause error) {
 	o.mu.Lock()
 	o.closed = cause
 	o.session = nil
-	if o.watch != nil {
-		o.watch.Stop()
+	if o.stallTimer != nil {
+		o.stallTimer.Stop()
 	}
 	var open []*send
-	for _, l := range o.lanes {
-		l.stopTimer()
-		l.held = true
-		open = slices.AppendSeq(append(open, l.open...), maps.Keys(l.accepted))
+	for _, q := range o.queues {
+		q.stopTimer()
+		q.held = true
+		open = slices.AppendSeq(append(open, q.open...), maps.Keys(q.accepted))
 	}
 	o.mu.Unlock()
 	for _, s := range open {
@@ -336,17 +334,17 @@ func (o *outbox) close(cause error) {
 	}
 }
 
-// look asks whether the oldest call has been unanswered for too long.
-func (o *outbox) look() {
+// checkStall calls onStall if the oldest call has been unanswered for probeAfter.
+func (o *outbox) checkStall() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.watch = nil
+	o.stallTimer = nil
 	if o.session == nil {
 		return // the first call of the next session arms it
 	}
 	oldest := time.Time{}
-	for _, l := range o.lanes {
-		for _, s := range l.open {
+	for _, q := range o.queues {
+		for _, s := range q.open {
 			if !s.at.IsZero() && (oldest.IsZero() || s.at.Before(oldest)) {
 				oldest = s.at
 			}
@@ -357,8 +355,8 @@ func (o *outbox) look() {
 	}
 	wait := probeAfter - time.Since(oldest)
 	if wait <= 0 {
-		o.silent(o.session)
+		o.onStall(o.session)
 		wait = probeAfter
 	}
-	o.watch = time.AfterFunc(wait, o.look)
+	o.stallTimer = time.AfterFunc(wait, o.checkStall)
 }

@@ -8,13 +8,13 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// TestSendAllocates bounds what a send costs besides its frame: nothing must be
-// made for the errors that did not happen.
+// TestSendAllocates limits the allocations of a send beyond its frame. A successful send must
+// allocate no errors.
 func TestSendAllocates(t *testing.T) {
 	near, far := net.Pipe()
 	t.Cleanup(func() { near.Close(); far.Close() })
 	session := NewSession(SessionConfig{Commands: near})
-	o := &outbox{lanes: make(map[string]*lane), silent: func(*Session) {}}
+	o := &outbox{queues: make(map[string]*roomQueue), onStall: func(*Session) {}}
 	o.up(session, 1)
 	t.Cleanup(func() { o.close(ErrClosed) })
 	frame := &wire.Frame{Body: &wire.Frame_Publish{Publish: &wire.Publish{Room: "r", ClientMsgId: "m"}}}
@@ -31,7 +31,7 @@ func TestSendAllocates(t *testing.T) {
 		o.add(context.Background(), "r", s)
 		session.take(session.last)(ack, nil)
 	})
-	// The send, its lane, the lane's list and the answer's callback, and one to spare.
+	// The send, its queue, the queue's slice and the response callback, and one to spare.
 	if own := got - base; own > 5 {
 		t.Errorf("%v allocations a send besides the %v of its session", own, base)
 	}

@@ -7,19 +7,19 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// WithPending calls each with what the client's node has accepted for the room and could
-// not commit yet, of this user and others, whenever that changes. These events have no Seq;
-// they come with one, in the order of the room, once they are committed. Of many the newest
-// 1,000 are named. each must not block; it is not called by two goroutines at once, and may
-// be called once more after Close.
+// WithPending makes a subscription call each whenever the room's list of pending messages changes.
+// These are the messages of any user that the client's node has accepted (see LevelAccepted) but
+// not yet committed, up to the newest 1,000. They have no Seq, and arrive as ordinary events once
+// committed. each must not block. It is never called concurrently, but may be called once more
+// after Close.
 func WithPending(each func([]Event)) FollowOption {
 	return func(f *Follow) { f.pending.each = each }
 }
 
-// pendingShown bounds what a Follow remembers of what is pending.
-const pendingShown = 1000
+// maxPendingEvents limits the pending messages that a Follow tracks.
+const maxPendingEvents = 1000
 
-// pending is what is pending in the room of a Follow, at the node of one subscription.
+// pending tracks a room's pending messages on the node of the current subscription.
 type pending struct {
 	each func([]Event) // nil = not wanted
 
@@ -28,7 +28,7 @@ type pending struct {
 	all []Event
 }
 
-// begin forgets what another node, or this one in another session, has said.
+// begin switches to a new subscription and discards the list of the previous one.
 func (p *pending) begin(s *subscription) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -39,24 +39,24 @@ func (p *pending) begin(s *subscription) {
 	}
 }
 
-// hear takes what the node says.
-func (p *pending) hear(s *subscription, is *wire.Pending) {
+// receive applies a Pending frame and calls the callback.
+func (p *pending) receive(s *subscription, update *wire.Pending) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.each == nil || p.sub != s {
 		return
 	}
-	for _, e := range is.Events {
+	for _, e := range update.Events {
 		if p.find(e) < 0 {
 			p.all = append(p.all, eventOf(s.f.room, e))
 		}
 	}
-	for _, e := range is.Ended {
+	for _, e := range update.Ended {
 		if i := p.find(e); i >= 0 {
 			p.all = slices.Delete(p.all, i, i+1)
 		}
 	}
-	p.all = p.all[max(0, len(p.all)-pendingShown):]
+	p.all = p.all[max(0, len(p.all)-maxPendingEvents):]
 	p.each(slices.Clone(p.all))
 }
 

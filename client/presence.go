@@ -10,10 +10,10 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// State is how a user is.
+// State is a user's presence state, such as Online.
 type State int
 
-// The states of a user. Unsaid is what is not known, or not said.
+// The presence states. Unsaid means unknown or not reported.
 const (
 	Unsaid State = iota
 	Offline
@@ -26,49 +26,50 @@ func (s State) String() string {
 	return [...]string{"", "offline", "away", "online"}[min(max(s, 0), Online)]
 }
 
-// Presence is what a client says of its user, and whom it watches.
+// Presence holds the state that a client reports for its own user, and the users whose presence it
+// watches. Pass it to [Client.Present].
 type Presence struct {
-	// Own is how the user is, as far as this client goes: of several clients the one that
-	// is most there counts. It holds while the client has a session.
+	// Own is the user's state on this client, and applies while the client is connected. If the
+	// user has several clients, the most active state wins.
 	Own State
-	// Watch are the users of whom Each is told, at most wire.Watches.
+	// Watch lists the users to watch, at most wire.Watches.
 	Watch []string
-	// Each is called with a user's state, first what it is and then whenever it changes, and
-	// with when one who is offline was last seen, the zero time if never. Who wants nobody to see
-	// them is like one who was never there. It must not block; it is not called by two goroutines
-	// at once.
-	Each func(user string, is State, lastSeen time.Time)
+	// Each is called with a watched user's current state, and again after every change. lastSeen is
+	// when an offline user was last online, or zero if never. A user with hidden presence looks
+	// like one who was never online. Each must not block, and is never called concurrently.
+	Each func(user string, state State, lastSeen time.Time)
 }
 
-// Who sees how a user is, and when they were last seen; see SeenBy.
+// Values for [SeenBy]: who can see a user's presence state and last-seen time.
 const (
-	SeenByEveryone = room.SeenByEveryone // of the app; so it is where nothing was said
+	SeenByEveryone = room.SeenByEveryone // all users of the app; the default
 	SeenByNobody   = room.SeenByNobody
 	SeenByRooms    = room.SeenByRooms // users who share a room
 )
 
-// SeenBy returns the message that says who sees a user. Who was seen by nobody, and is seen again, was
-// last seen from then on.
+// SeenBy builds a message that sets who can see the user's presence, such as SeenByRooms. Send it
+// with [Client.Publish]. No last-seen time is recorded while presence is hidden; recording starts
+// again when it becomes visible.
 func SeenBy(user, by string) Message {
 	return Message{Room: InboxRoom(user), Kind: KindSeen, Detail: &Detail{Key: by}}
 }
 
-// presence is that of a Client.
+// presence holds a Client's presence settings and the states of the watched users.
 type presence struct {
-	mu   sync.Mutex
-	set  bool
-	said int // how often
-	is   Presence
-	told sync.Mutex // held while Each runs
+	mu         sync.Mutex
+	set        bool
+	generation int // counts Presence frames, so that only the newest is retried
+	current    Presence
+	notifying  sync.Mutex // held while Each runs
 	// sent is the last watch list, which includes the users of the profile cache, and last has
 	// their latest states.
 	sent []string
 	last map[string]*wire.UserState
 }
 
-// Present replaces what was said and watched before. It is said again after a change of
-// node, and while a node has no place for all who are watched. The error is a *wire.Error if
-// too many are.
+// Present sets the user's presence state and the watch list, replacing those of any earlier call.
+// The client resends both after a reconnect, and retries while the node lacks the capacity. The
+// error is ErrTooMany if the watch list is too long.
 func (c *Client) Present(p Presence) error {
 	if len(p.Watch) > wire.Watches {
 		return wire.Errorf(wire.CodeTooMany, "a session can watch at most %d users", wire.Watches)
@@ -77,53 +78,53 @@ func (c *Client) Present(p Presence) error {
 	c.presence.mu.Lock()
 	// The node does not repeat the state of a user whom the profile cache already watches.
 	known := slices.DeleteFunc(slices.Clone(p.Watch), func(user string) bool {
-		return c.presence.last[user] == nil || slices.Contains(c.presence.is.Watch, user)
+		return c.presence.last[user] == nil || slices.Contains(c.presence.current.Watch, user)
 	})
-	c.presence.set, c.presence.is = true, p
+	c.presence.set, c.presence.current = true, p
 	c.presence.mu.Unlock()
 	if len(known) > 0 {
 		go c.presence.repeat(known) // Each may be the caller
 	}
 	if l := c.current(); l != nil {
-		l.present()
+		l.sendPresence()
 	}
 	return nil
 }
 
-// present says the client's presence over a link, again until the node has taken it.
-func (l *link) present() {
+// sendPresence sends the client's Presence frame, and repeats it after a retryable error.
+func (l *link) sendPresence() {
 	p := &l.c.presence
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.set {
 		return
 	}
-	p.said++
-	said := p.said
-	p.sent = l.c.ProfileCache().watchList(p.is.Watch)
+	p.generation++
+	generation := p.generation
+	p.sent = l.c.ProfileCache().watchList(p.current.Watch)
 	maps.DeleteFunc(p.last, func(user string, _ *wire.UserState) bool { return !slices.Contains(p.sent, user) })
-	l.session.Call(&wire.Frame{Body: &wire.Frame_Presence{Presence: &wire.Presence{Own: wire.State(p.is.Own), Watch: p.sent}}}, func(_ *wire.Frame, err error) {
+	l.session.Call(&wire.Frame{Body: &wire.Frame_Presence{Presence: &wire.Presence{Own: wire.State(p.current.Own), Watch: p.sent}}}, func(_ *wire.Frame, err error) {
 		if err == nil || !wire.AsError(err).Retryable {
 			return
 		}
 		wait := time.Duration(wire.AsError(err).RetryAfterMs) * time.Millisecond
 		time.AfterFunc(max(retryMax, wait), func() {
 			p.mu.Lock()
-			newest := said == p.said
+			newest := generation == p.generation
 			p.mu.Unlock()
 			if newest && l.ctx.Err() == nil {
-				l.present()
+				l.sendPresence()
 			}
 		})
 	})
 }
 
-// states tells of those who are watched.
+// states records the states of watched users and passes them to Each.
 func (p *presence) states(all []*wire.UserState) {
-	p.told.Lock()
-	defer p.told.Unlock()
+	p.notifying.Lock()
+	defer p.notifying.Unlock()
 	p.mu.Lock()
-	is := p.is
+	current := p.current
 	for _, u := range all {
 		if p.last == nil {
 			p.last = map[string]*wire.UserState{}
@@ -133,15 +134,15 @@ func (p *presence) states(all []*wire.UserState) {
 		}
 	}
 	p.mu.Unlock()
-	is.notify(all)
+	current.notify(all)
 }
 
 // repeat passes the latest states of users to Each.
 func (p *presence) repeat(users []string) {
-	p.told.Lock()
-	defer p.told.Unlock()
+	p.notifying.Lock()
+	defer p.notifying.Unlock()
 	p.mu.Lock()
-	is := p.is
+	current := p.current
 	var all []*wire.UserState
 	for _, user := range users {
 		if u := p.last[user]; u != nil {
@@ -149,7 +150,7 @@ func (p *presence) repeat(users []string) {
 		}
 	}
 	p.mu.Unlock()
-	is.notify(all)
+	current.notify(all)
 }
 
 // latest returns the latest states of all watched users.
@@ -159,15 +160,15 @@ func (p *presence) latest() []*wire.UserState {
 	return slices.Collect(maps.Values(p.last))
 }
 
-func (is Presence) notify(all []*wire.UserState) {
+func (p Presence) notify(all []*wire.UserState) {
 	for _, u := range all {
-		if is.Each != nil && slices.Contains(is.Watch, u.User) {
-			is.Each(u.User, State(u.State), timeOf(u.LastSeenMs))
+		if p.Each != nil && slices.Contains(p.Watch, u.User) {
+			p.Each(u.User, State(u.State), timeOf(u.LastSeenMs))
 		}
 	}
 }
 
-// timeOf is the time of Unix milliseconds; 0 = none.
+// timeOf converts Unix milliseconds to a time, and 0 to the zero time.
 func timeOf(ms int64) time.Time {
 	if ms == 0 {
 		return time.Time{}

@@ -21,9 +21,9 @@ const (
 	profileRetryDelay = 2 * time.Second
 )
 
-// ProfileCache keeps recently used profiles up to date. It watches their users, in the places
-// that Presence.Watch leaves free of wire.Watches, and fetches a profile again when it changes.
-// It is safe for concurrent use.
+// ProfileCache keeps recently used profiles up to date. It watches their users and fetches a
+// profile again when it changes. These watches share the limit wire.Watches with Presence.Watch,
+// which has priority. It is safe for concurrent use.
 type ProfileCache struct {
 	c    *Client
 	once sync.Once // sets c
@@ -236,10 +236,10 @@ func (c *Client) watchProfiles(users []string) {
 	p := &c.presence
 	p.mu.Lock()
 	unwatched := func(user string) bool { return !slices.Contains(p.sent, user) }
-	again := slices.ContainsFunc(users, unwatched) && slices.ContainsFunc(c.ProfileCache().watchList(p.is.Watch), unwatched)
+	again := slices.ContainsFunc(users, unwatched) && slices.ContainsFunc(c.ProfileCache().watchList(p.current.Watch), unwatched)
 	p.set = p.set || again
 	p.mu.Unlock()
 	if l := c.current(); again && l != nil {
-		l.present()
+		l.sendPresence()
 	}
 }

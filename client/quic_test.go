@@ -18,7 +18,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A quicNode serves a world over QUIC on loopback.
+// A quicNode serves a fakeCluster over QUIC on loopback.
 type quicNode struct {
 	addr      string
 	socket    *net.UDPConn
@@ -49,7 +49,7 @@ func certificate(t *testing.T) (tls.Certificate, *x509.CertPool) {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, roots
 }
 
-func (w *world) listen(cert tls.Certificate) *quicNode {
+func (w *fakeCluster) listen(cert tls.Certificate) *quicNode {
 	w.t.Helper()
 	socket, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
@@ -73,7 +73,7 @@ func (w *world) listen(cert tls.Certificate) *quicNode {
 	return n
 }
 
-func (w *world) serveQUIC(addr string, q *quic.Conn) {
+func (w *fakeCluster) serveQUIC(addr string, q *quic.Conn) {
 	commands, err := q.AcceptStream(context.Background())
 	if err != nil {
 		return
@@ -89,18 +89,17 @@ func (w *world) serveQUIC(addr string, q *quic.Conn) {
 	s.serve()
 }
 
-// kill ends the node without a word, as kill -9 does.
+// kill stops the node without notifying clients, like kill -9.
 func (n *quicNode) kill() {
 	_ = n.socket.Close()
 	_ = n.transport.Close()
 	n.work.Wait()
 }
 
-// A client finds the node that lives, follows and sends, and goes on with
-// another node soon after its own was killed.
+// A client skips a dead node, subscribes and sends, and fails over soon after its node is killed.
 func TestQUIC(t *testing.T) {
 	cert, roots := certificate(t)
-	w := newWorld(t)
+	w := newFakeCluster(t)
 	dead, a, b := w.listen(cert), w.listen(cert), w.listen(cert)
 	dead.kill()
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
@@ -111,7 +110,7 @@ func TestQUIC(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if took := time.Since(start); took > dialWithin/2 {
+	if took := time.Since(start); took > dialTimeout/2 {
 		t.Errorf("a dead node cost %v", took)
 	}
 	f := follow(t, c, 0)
@@ -133,10 +132,10 @@ func TestQUIC(t *testing.T) {
 	}
 }
 
-func TestQUICStranger(t *testing.T) {
+func TestQUICUntrustedCertificate(t *testing.T) {
 	cert, _ := certificate(t)
 	_, roots := certificate(t)
-	w := newWorld(t)
+	w := newFakeCluster(t)
 	n := w.listen(cert)
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()

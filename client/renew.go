@@ -2,8 +2,8 @@ package client
 
 import "github.com/starling-im/starling/wire"
 
-// expiring gets a new token for the session, and tries until it has one: without, the link ends with the
-// old one.
+// expiring refreshes the session's token in the background, with retries. If none succeeds, the
+// link ends when the old token expires.
 func (l *link) expiring(*wire.Expiring) {
 	if l.c.cfg.Token == nil {
 		return
@@ -20,11 +20,11 @@ func (l *link) expiring(*wire.Expiring) {
 	})
 }
 
-// renew has the session go on with a new token, and gets what the client comes back with instead.
+// renew sends a new token to the node and stores the resume token from the response.
 func (l *link) renew() error {
 	token, err := l.c.cfg.Token(l.ctx)
 	if err != nil {
-		return &noToken{err}
+		return &tokenError{err}
 	}
 	f, err := l.session.Ask(l.ctx, &wire.Frame{Body: &wire.Frame_Refresh{Refresh: &wire.Refresh{Token: token}}})
 	if err != nil {

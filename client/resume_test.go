@@ -12,8 +12,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A client that was let in comes back while its backend is down, with what the
-// last session gave; where that is not taken it asks the backend again.
+// A client reconnects with its resume token. It asks the backend for a new token only if the
+// session cannot be resumed.
 func TestResume(t *testing.T) {
 	for _, test := range []struct {
 		name   string
@@ -30,14 +30,14 @@ func TestResume(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t)
-				w.resume = "come back"
+				w := newFakeCluster(t)
+				w.resume = "resume token"
 				w.hello = func(_ string, h *wire.Hello) *wire.Error {
 					if h.Resume != "" && (h.Token != "" || h.Resume != w.resume || h.Device != "phone") {
-						t.Errorf("the node was told %v", h)
+						t.Errorf("the node received %v", h)
 					}
 					if h.Resume != "" && test.code != "" {
-						return wire.Errorf(test.code, "said the test")
+						return wire.Errorf(test.code, "injected error")
 					}
 					return nil
 				}
@@ -50,7 +50,7 @@ func TestResume(t *testing.T) {
 					t.Fatal(err)
 				}
 				if test.end != "" {
-					w.all(wireError(0, test.end))
+					w.broadcast(wireError(0, test.end))
 				} else {
 					w.cutAll()
 				}
@@ -58,8 +58,8 @@ func TestResume(t *testing.T) {
 				if _, err := c.Publish(t.Context(), Message{Room: "r"}); err != nil {
 					t.Error(err)
 				}
-				if hellos := sayings(w, (*wire.Frame).GetHello); tokens != test.tokens || len(hellos) != test.hellos {
-					t.Errorf("the backend was asked for %d tokens, nodes heard %d Hellos", tokens, len(hellos))
+				if hellos := receivedFrames(w, (*wire.Frame).GetHello); tokens != test.tokens || len(hellos) != test.hellos {
+					t.Errorf("the backend was asked for %d tokens, nodes received %d Hellos", tokens, len(hellos))
 				}
 				c.Close()
 			})
@@ -71,11 +71,11 @@ func TestResume(t *testing.T) {
 // the client from the next node.
 func TestResumeWithoutBackend(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		w.resume = "come back"
+		w := newFakeCluster(t)
+		w.resume = "resume token"
 		w.hello = func(addr string, h *wire.Hello) *wire.Error {
 			if h.Resume != "" && addr == "a:1" {
-				return wire.Errorf(wire.CodeUnauthenticated, "it has not heard of the key")
+				return wire.Errorf(wire.CodeUnauthenticated, "unknown key")
 			}
 			return nil
 		}
@@ -96,16 +96,16 @@ func TestResumeWithoutBackend(t *testing.T) {
 	})
 }
 
-// A client that has lost its node asks another one first, and at once.
-func TestBackAtOnce(t *testing.T) {
+// A client that has lost its node dials another one first, without a delay.
+func TestReconnectsImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newFakeCluster(t)
 		c := w.dial()
 		f := follow(t, c, 0)
 		time.Sleep(reconnectMax + 1)
 		w.cutAll()
 		lost := time.Now()
-		w.count(1, 1)
+		w.addNumbered(1, 1)
 		next(t, f, 1, 1)
 		w.mu.Lock()
 		if want := []string{"a:1", "b:1"}; !slices.Equal(w.dialed, want) || time.Since(lost) > 0 {
@@ -116,11 +116,11 @@ func TestBackAtOnce(t *testing.T) {
 	})
 }
 
-// While other nodes answer, be it that they are full, a node that went mute is not asked
-// for a while: that would take longer than they are full.
-func TestMuteNodeIsLeftAlone(t *testing.T) {
+// An unresponsive node is skipped for a while, even if the other nodes are overloaded: the dial
+// timeout could outlast the overload.
+func TestUnresponsiveNodeIsAvoided(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newFakeCluster(t)
 		c := w.dial()
 		full := true
 		w.mu.Lock()
@@ -145,11 +145,11 @@ func TestMuteNodeIsLeftAlone(t *testing.T) {
 		}
 		time.Sleep(avoidFor - time.Second)
 		if a, b := dialled("a:1"), dialled("b:1"); a != 1 || b < 3 {
-			t.Errorf("the mute node was dialled %d times, the full one %d times", a, b)
+			t.Errorf("the unresponsive node was dialled %d times, the full one %d times", a, b)
 		}
 		time.Sleep(avoidFor)
 		if dialled("a:1") == 1 {
-			t.Error("the mute node is never asked again")
+			t.Error("the unresponsive node is never asked again")
 		}
 		w.mu.Lock()
 		full = false
@@ -162,12 +162,12 @@ func TestMuteNodeIsLeftAlone(t *testing.T) {
 	})
 }
 
-// A client whose token ends asks its backend for another, again if that is down. Its session goes on, and
-// it comes back with what the node gave for the new token.
+// A client refreshes an expiring token, and retries while the backend is down. The session
+// continues, and the next reconnect uses the new resume token.
 func TestRenew(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		w.resume = "come back"
+		w := newFakeCluster(t)
+		w.resume = "resume token"
 		tokens := 0
 		c, err := dial(t.Context(), Config{Addrs: []string{"a:1"}, Token: func(context.Context) (string, error) {
 			if tokens++; tokens == 2 || tokens == 3 {
@@ -179,20 +179,20 @@ func TestRenew(t *testing.T) {
 			t.Fatal(err)
 		}
 		expiring := &wire.Frame{Body: &wire.Frame_Expiring{Expiring: &wire.Expiring{InMs: 120_000}}}
-		w.all(expiring)
+		w.broadcast(expiring)
 		time.Sleep(time.Minute)
-		if said := sayings(w, (*wire.Frame).GetRefresh); len(said) != 1 || said[0].Token != "4" || c.Ends() != (Ends{}) {
-			t.Errorf("the node heard %v, and sessions ended: %+v", said, c.Ends())
+		if sent := receivedFrames(w, (*wire.Frame).GetRefresh); len(sent) != 1 || sent[0].Token != "4" || c.Ends() != (Ends{}) {
+			t.Errorf("the node received %v, and sessions ended: %+v", sent, c.Ends())
 		}
-		w.all(expiring) // that one ends too
+		w.broadcast(expiring) // the new token expires too
 		synctest.Wait()
-		if said := sayings(w, (*wire.Frame).GetRefresh); len(said) != 2 || said[1].Token != "5" {
-			t.Errorf("the node heard %v", said)
+		if sent := receivedFrames(w, (*wire.Frame).GetRefresh); len(sent) != 2 || sent[1].Token != "5" {
+			t.Errorf("the node received %v", sent)
 		}
 		w.cutAll()
 		synctest.Wait()
-		if said := sayings(w, (*wire.Frame).GetHello); len(said) != 2 || said[1].Resume != "come back renewed" || tokens != 5 {
-			t.Errorf("the client comes back with %v, and has asked for %d tokens", said, tokens)
+		if sent := receivedFrames(w, (*wire.Frame).GetHello); len(sent) != 2 || sent[1].Resume != "resume token renewed" || tokens != 5 {
+			t.Errorf("the client reconnected with %v, and has asked for %d tokens", sent, tokens)
 		}
 		c.Close()
 	})

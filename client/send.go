@@ -8,15 +8,16 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Publish sends a message and waits for its end: nil, *Rejected or *Unknown.
-// It tries until ctx ends, over as many sessions as that takes.
+// Publish sends a message and waits for its ack. It retries across reconnects until ctx ends. The
+// error is a [*Rejected] if the message had no effect, or an [*Unknown] if it may have taken
+// effect.
 func (c *Client) Publish(ctx context.Context, m Message) (Ack, error) {
 	return waitFor(func(done func(Ack, error)) { c.Send(ctx, m, done) })
 }
 
-// Create makes a room, and waits for the end of that as Publish does. A room
-// that exists is *Rejected with ErrExists; after an *Unknown of the same room
-// that may be one's own doing.
+// Create creates a room of the given type, and waits for the ack like [Client.Publish]. If the room
+// exists, the error is a [*Rejected] that wraps ErrExists. An earlier Create that returned
+// [*Unknown] may be the cause of that.
 func (c *Client) Create(ctx context.Context, room string, access Access) (Ack, error) {
 	return c.Publish(ctx, Message{Room: room, Kind: KindCreate, Access: access})
 }
@@ -32,10 +33,9 @@ func waitFor(send func(done func(Ack, error))) (Ack, error) {
 	return r.ack, r.err
 }
 
-// Send is Publish that does not wait: done is called once with the outcome,
-// which must not block; perhaps before Send returns. Sends to one room keep
-// their order. Send blocks only while as many sends are open as may be, and
-// while Config.Storage stores the message.
+// Send is the asynchronous form of [Client.Publish]. It calls done once with the outcome, possibly
+// before Send returns; done must not block. Sends to one room keep their order. Send blocks only
+// while Config.InFlight sends are unacknowledged, and while Config.Storage stores the message.
 func (c *Client) Send(ctx context.Context, m Message, done func(Ack, error)) {
 	if m.ID == "" {
 		m.ID = newID()
@@ -52,7 +52,7 @@ func (c *Client) Send(ctx context.Context, m Message, done func(Ack, error)) {
 		trace = bytes.Clone(m.Trace[:])
 	}
 	detail := m.Detail.wire()
-	c.send(ctx, m.Room, &send{id: m.ID, done: done, later: m.Settled}, func(attempt uint32) *wire.Frame {
+	c.send(ctx, m.Room, &send{id: m.ID, done: done, onSettled: m.Settled}, func(attempt uint32) *wire.Frame {
 		if m.Kind == KindCreate {
 			return &wire.Frame{Body: &wire.Frame_Create{Create: &wire.Create{
 				Room: m.Room, ClientMsgId: m.ID, Access: wire.Access(m.Access), ActAs: m.ActAs, Attempt: attempt, SentMs: detail.GetSentMs(),
@@ -65,16 +65,17 @@ func (c *Client) Send(ctx context.Context, m Message, done func(Ack, error)) {
 	})
 }
 
-// Check returns why no room of an app takes a message, nil if one may.
+// Check validates m locally, as a message of the user m.ActAs in the given app. It fills in no
+// defaults. A nil result means that m is well-formed; the room may still reject it.
 func (m *Message) Check(app string) error {
 	c := room.Command{
 		ID: room.ID{App: app, Room: m.Room}, User: m.ActAs, ClientMsgID: m.ID, Kind: room.Kind(m.Kind), Access: room.Access(m.Access),
-		Type: m.Type, Content: m.Content, Detail: m.Detail.wire().Room(), Rank: room.Owner, // who sends it may be a server
+		Type: m.Type, Content: m.Content, Detail: m.Detail.wire().Room(), Rank: room.Owner, // the sender may be a backend
 	}
 	return c.Validate()
 }
 
-// maxContent is what the node takes as content, in bytes.
+// maxContent returns the node's content limit in bytes.
 func (c *Client) maxContent() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -84,7 +85,7 @@ func (c *Client) maxContent() int {
 	return wire.Content
 }
 
-// send takes a place among the open sends, and gives it back before done.
+// send acquires an in-flight slot and queues s. The slot is released before s.done is called.
 func (c *Client) send(ctx context.Context, room string, s *send, frame func(uint32) *wire.Frame) {
 	done := s.done
 	s.frame = frame

@@ -22,7 +22,7 @@ func nth(ends ...any) func(*wire.Publish) (*wire.Error, cut) {
 		ends = ends[1:]
 		switch end := end.(type) {
 		case string:
-			return wire.Errorf(end, "said the test"), cutNot
+			return wire.Errorf(end, "injected error"), cutNot
 		case cut:
 			return nil, end
 		}
@@ -60,7 +60,7 @@ func TestPublish(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t)
+				w := newFakeCluster(t)
 				w.publish = test.publish
 				c := w.dial()
 				ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
@@ -76,7 +76,7 @@ func TestPublish(t *testing.T) {
 				case test.is != nil && !errors.Is(err, test.is):
 					t.Errorf("err is %v, want %v", err, test.is)
 				}
-				for _, p := range sayings(w, (*wire.Frame).GetPublish) {
+				for _, p := range receivedFrames(w, (*wire.Frame).GetPublish) {
 					if p.ClientMsgId != "id" {
 						t.Errorf("a try had the id %q", p.ClientMsgId)
 					}
@@ -87,10 +87,10 @@ func TestPublish(t *testing.T) {
 	}
 }
 
-// Whatever fails on the way, a room gets the sends in their order, once each.
+// Despite errors and lost connections, a room gets each send once and in order.
 func TestOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newFakeCluster(t)
 		fences := map[string]uint32{}
 		n := 0
 		w.publish = func(p *wire.Publish) (*wire.Error, cut) {
@@ -135,15 +135,15 @@ func TestOrder(t *testing.T) {
 				}
 			}
 		}
-		if len(c.out.lanes) != 0 || len(c.slots) != 0 {
-			t.Errorf("%d lanes and %d slots are left", len(c.out.lanes), len(c.slots))
+		if len(c.out.queues) != 0 || len(c.slots) != 0 {
+			t.Errorf("%d queues and %d slots are left", len(c.out.queues), len(c.slots))
 		}
 	})
 }
 
 func TestSendBlocksAtTheLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newFakeCluster(t)
 		w.publish = func(*wire.Publish) (*wire.Error, cut) { return nil, ignore }
 		c := w.dial()
 		var ends []error
@@ -167,10 +167,10 @@ func TestSendBlocksAtTheLimit(t *testing.T) {
 	})
 }
 
-// A node that takes sends but does not answer anything is left for another.
-func TestSilentNodeIsLeft(t *testing.T) {
+// A client fails over from a node that receives sends but never responds.
+func TestFailoverFromUnresponsiveNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newFakeCluster(t)
 		c := w.dial()
 		w.mu.Lock()
 		for s := range w.sessions {

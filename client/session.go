@@ -12,7 +12,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Stream is what a Session talks over. *quic.Stream and net.Conn are Streams.
+// Stream is the bidirectional byte stream that a Session runs over. *quic.Stream and net.Conn
+// implement it. It is unrelated to streamed messages.
 type Stream interface {
 	io.ReadWriteCloser
 	SetReadDeadline(time.Time) error
@@ -25,57 +26,57 @@ type EventStream interface {
 	SetReadDeadline(time.Time) error
 }
 
-// openCalls bounds the unanswered calls of one session, those included that were
-// accepted and whose end is yet to come; a node keeps fewer of them.
-const openCalls = 1 << 17
+// maxOpenCalls limits the unanswered calls of one session, including accepted sends that await
+// their final outcome. A node's own limit is lower.
+const maxOpenCalls = 1 << 17
 
-// SessionConfig says what a Session runs over and who hears of what it reads.
-// The functions are called from the reading goroutines and hold them up; nil
-// ones are skipped.
+// SessionConfig holds a Session's streams, limits and callbacks. The callbacks run on the
+// goroutines that read the streams, so a slow one delays later frames. Any of them may be nil.
 type SessionConfig struct {
 	Commands Stream
-	// Events waits for the stream of events; nil: events come on Commands.
+	// Events waits for the peer to open the event stream. If it is nil, events arrive on Commands.
 	Events func(context.Context) (EventStream, error)
-	// MaxFrame bounds a frame in bytes, as the peer does (default wire.ClientFrame): one that is
-	// longer fails by itself, and does not end the session.
+	// MaxFrame is the frame size limit in bytes, and should match the peer's (default
+	// wire.ClientFrame). A larger request fails locally and does not end the session.
 	MaxFrame int
 	// MaxUnsent bounds the bytes that wait to be written (default 4 MaxFrame).
 	MaxUnsent int
-	// Packer makes frames smaller; only for links between nodes. nil = they go as they are.
+	// Packer compresses outgoing frames, and is only for links between nodes. It may be nil.
 	Packer *wire.Packer
-	// OnEvents gets encodings of wire.Event, which it may keep, in the order
-	// of the room. Where events have a stream of their own they may come
-	// before the Followed; otherwise they come after its done has returned.
+	// OnEvents receives a subscription's encoded wire.Events in room order, and may retain them.
+	// With a separate event stream, they may arrive before the Followed response. Otherwise they
+	// arrive after that response's callback has returned.
 	OnEvents func(follow uint64, events [][]byte)
-	// OnError gets an error for a call that was answered before: the follow
-	// with that id has ended.
+	// OnError receives an error for a call that was already answered, which means that the
+	// subscription with that ID has ended.
 	OnError func(id uint64, err *wire.Error)
-	// OnSignals gets Signals and Pending, and Aggregates between nodes.
+	// OnSignals receives Signals and Pending frames, and Aggregate frames between nodes.
 	OnSignals func(*wire.Frame)
-	// OnGoaway is told that the peer will go away.
+	// OnGoaway is called when the peer asks this side to reconnect to another node.
 	OnGoaway func(*wire.Goaway)
-	// OnExpiring is told that the session ends soon unless it gets a new token.
+	// OnExpiring is called when the session will end soon unless its token is refreshed.
 	OnExpiring func(*wire.Expiring)
 }
 
-// Session asks questions of one peer and hears its events. It does not
-// reconnect. It is safe for concurrent use.
+// Session is one low-level protocol connection: it sends request frames to a peer, matches the
+// responses and receives pushed events. Unlike [Client], it does not reconnect or retry. It is safe
+// for concurrent use.
 type Session struct {
-	cfg   SessionConfig
-	queue *sendq.Queue
-	end   chan struct{} // closed when writing has failed
-	late  sync.WaitGroup
-	heard atomic.Uint64 // frames read
+	cfg        SessionConfig
+	queue      *sendq.Queue
+	end        chan struct{} // closed when writing has failed
+	late       sync.WaitGroup
+	framesRead atomic.Uint64
 
 	mu       sync.Mutex
-	last     uint64 // the id given last
+	last     uint64 // the last frame ID assigned
 	open     map[uint64]func(*wire.Frame, error)
 	writeErr error
 	ended    bool
 }
 
-// NewSession returns a session. It may be called at once, and answers come
-// once it Runs.
+// NewSession returns a session over the streams in cfg. Requests can be sent at once, but responses
+// are read only while [Session.Run] is running.
 func NewSession(cfg SessionConfig) *Session {
 	if cfg.MaxFrame == 0 {
 		cfg.MaxFrame = wire.ClientFrame
@@ -91,16 +92,16 @@ func NewSession(cfg SessionConfig) *Session {
 	return s
 }
 
-// agree takes what the peer says of its dictionaries. One of a release that knows of
-// none answers with an error, and gets frames without.
+// agree selects a compression dictionary from the peer's list. An older release responds with an
+// error, and gets frames compressed without a dictionary.
 func (s *Session) agree(a *wire.Frame, _ error) {
 	s.cfg.Packer.Agree(a.GetCompression().GetDictionaries())
 }
 
-// Run reads until the connection or ctx ends, and says why: io.EOF if the peer
-// left without a word, its *wire.Error if it said one. Every open call then
-// has failed with wire.CodeUnavailable, as does every later one. Run closes
-// Commands; a connection around it is the caller's to close.
+// Run reads frames until the connection or ctx ends, and returns the reason: the peer's *wire.Error
+// if it sent one, or io.EOF if it just closed the stream. By then all unanswered calls have failed
+// with wire.CodeUnavailable, and later calls fail the same way. Run closes SessionConfig.Commands;
+// the caller must close the underlying connection.
 func (s *Session) Run(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -131,12 +132,13 @@ func (s *Session) Run(ctx context.Context) error {
 // longAgo, as a deadline, ends a read or write at once.
 var longAgo = time.Unix(1, 0)
 
-// Call sends a request, after setting its Id, and returns that. It never
-// blocks. done, which may be nil, is called once with the answer, or with the
-// *wire.Error that came instead, and after an Ack of the level accepted once more, with
-// the end; never before Call returns from within it, so the caller may hold a lock that
-// done takes. For ReadStream it is called with each Delta. If too much waits to be written
-// the error is wire.CodeOverloaded, and nothing was sent.
+// Call assigns f.Id, sends the request and returns the ID. It never blocks. If the send buffer is
+// full, nothing is sent and the call fails with wire.CodeOverloaded.
+//
+// done, which may be nil, is called once with the response or a *wire.Error. After an Ack of the
+// level accepted, it is called again with the final outcome, and for ReadStream it is called with
+// each Delta. done never runs on the calling goroutine during Call, so the caller may hold a lock
+// that done acquires.
 func (s *Session) Call(f *wire.Frame, done func(*wire.Frame, error)) uint64 {
 	err := s.call(f, done)
 	if err == nil || done == nil {
@@ -160,12 +162,12 @@ func (s *Session) call(f *wire.Frame, done func(*wire.Frame, error)) error {
 	}
 	err = s.push(f)
 	if err != nil && done != nil && s.take(f.Id) == nil {
-		return nil // the end of the session has told done already
+		return nil // failOpen has already taken done
 	}
 	return err
 }
 
-// register gives f its id and remembers who waits for the answer.
+// register assigns f.Id and records the callback for the response.
 func (s *Session) register(f *wire.Frame, done func(*wire.Frame, error)) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -175,8 +177,8 @@ func (s *Session) register(f *wire.Frame, done func(*wire.Frame, error)) error {
 	case s.ended:
 		return errLost(nil)
 	case done == nil:
-	case len(s.open) >= openCalls:
-		return wire.Errorf(wire.CodeOverloaded, "too many requests in progress: %d", openCalls)
+	case len(s.open) >= maxOpenCalls:
+		return wire.Errorf(wire.CodeOverloaded, "too many requests in progress: %d", maxOpenCalls)
 	default:
 		s.open[f.Id] = done
 	}
@@ -203,14 +205,14 @@ func (s *Session) push(f *wire.Frame) error {
 	return nil
 }
 
-// Ask is Call that waits for the answer. When ctx ends, so does the waiting;
-// the request may still be carried out.
+// Ask sends a request and waits for the response. If ctx ends first, Ask returns, but the peer may
+// still execute the request.
 func (s *Session) Ask(ctx context.Context, f *wire.Frame) (*wire.Frame, error) {
 	return s.Start(f)(ctx)
 }
 
-// Start is the first half of Ask, and returns the second: what was started first is carried out
-// first.
+// Start sends a request and returns a function that waits for the response. Use it to pipeline
+// requests: the peer receives them in the order in which they were started.
 func (s *Session) Start(f *wire.Frame) (wait func(context.Context) (*wire.Frame, error)) {
 	type answer struct {
 		f   *wire.Frame
@@ -229,7 +231,7 @@ func (s *Session) Start(f *wire.Frame) (wait func(context.Context) (*wire.Frame,
 	}
 }
 
-// take removes an open call and returns who waits for it, nil if nobody does.
+// take removes an open call and returns its callback, or nil if there is none.
 func (s *Session) take(id uint64) func(*wire.Frame, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -238,7 +240,7 @@ func (s *Session) take(id uint64) func(*wire.Frame, error) {
 	return done
 }
 
-// await has done called again, with what comes after a first answer.
+// await registers done again, for a call that has more than one response.
 func (s *Session) await(id uint64, done func(*wire.Frame, error)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -297,7 +299,7 @@ func (s *Session) read(ctx context.Context, r io.Reader) error {
 		if err != nil {
 			return err
 		}
-		s.heard.Add(1)
+		s.framesRead.Add(1)
 		if follow, events, ok := wire.SplitEvents(payload); ok {
 			if s.cfg.OnEvents != nil {
 				s.cfg.OnEvents(follow, events)
@@ -321,7 +323,7 @@ func (s *Session) handle(f *wire.Frame) error {
 	e := f.GetError()
 	switch {
 	case f.Id == 0 && e != nil:
-		return &farewell{e}
+		return &peerError{e}
 	case f.Id == 0 && (f.GetSignals() != nil || f.GetAggregate() != nil || f.GetPending() != nil):
 		if s.cfg.OnSignals != nil {
 			s.cfg.OnSignals(f)
@@ -346,9 +348,9 @@ func (s *Session) handle(f *wire.Frame) error {
 	return nil
 }
 
-// farewell is what the peer said before it ended the session, as opposed to
-// what this side found wrong.
-type farewell struct{ said *wire.Error }
+// peerError is an error with which the peer refused or ended the session, as opposed to one
+// detected locally.
+type peerError struct{ err *wire.Error }
 
-func (f *farewell) Error() string { return f.said.Error() }
-func (f *farewell) Unwrap() error { return f.said }
+func (f *peerError) Error() string { return f.err.Error() }
+func (f *peerError) Unwrap() error { return f.err }

@@ -45,7 +45,7 @@ func answer(id uint64, json string) *wire.Frame {
 }
 
 func wireError(id uint64, code string) *wire.Frame {
-	return &wire.Frame{Id: id, Body: &wire.Frame_Error{Error: wire.Errorf(code, "said the test")}}
+	return &wire.Frame{Id: id, Body: &wire.Frame_Error{Error: wire.Errorf(code, "injected error")}}
 }
 
 func query(what string) *wire.Frame {
@@ -177,7 +177,7 @@ func TestSessionAskGivesUp(t *testing.T) {
 	}
 }
 
-// What the peer would not take fails by itself, and the session goes on.
+// An oversized request fails locally, and the session continues.
 func TestTooLargeIsNotSent(t *testing.T) {
 	near, far := net.Pipe()
 	answering(t, far, func(f *wire.Frame) []*wire.Frame { return []*wire.Frame{answer(f.Id, "1")} })

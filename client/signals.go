@@ -10,68 +10,68 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Signals is what goes on in a room besides its events, as last heard.
+// Signals is a room's latest typing indicators and subscriber counts. See [WithSignals].
 type Signals struct {
-	// Typing are some of the users who type, without that of this client; Others is how
-	// many more do.
+	// Typing lists some of the users who are typing, excluding the client's own. Others counts the
+	// rest.
 	Typing []string
 	Others int
-	// Sessions is how many follow the room with signals in the whole mesh, and Users
-	// how many users these are; one who is on two nodes counts twice.
+	// Sessions is the cluster-wide number of subscriptions to the room that requested signals, and
+	// Users the number of their users. A user on two nodes counts twice.
 	Sessions, Users int
-	// Unheard: the node has no place for the signals of this follow. Nothing of them will
-	// be heard, nor what is said live, before there is another node.
+	// Unheard reports that the node has no capacity for this subscription's signals. Neither
+	// signals nor ephemeral messages arrive until the client resubscribes, as after a reconnect.
 	Unheard bool
 }
 
-// FollowOption changes what a Follow gets.
+// FollowOption configures a subscription.
 type FollowOption func(*Follow)
 
-// WithSignals calls each with the room's Signals whenever they change, at most once in
-// 250 ms. each must not block; it is not called by two goroutines
-// at once, and may be called once more after Close.
+// WithSignals makes a subscription call each when the room's typing indicators or subscriber counts
+// change, at most once per 250 ms. each must not block. It is never called concurrently, but may be
+// called once more after Close.
 func WithSignals(each func(Signals)) FollowOption {
 	return func(f *Follow) { f.signals.each = each }
 }
 
-// typingUnheard is after how long without a word nobody is held to type.
-const typingUnheard = 10 * time.Second
+// typingTimeout is the time without an update after which typing indicators are cleared.
+const typingTimeout = 10 * time.Second
 
-// signals are those of a Follow.
+// signals holds a Follow's signal callbacks and the last state passed to them.
 type signals struct {
-	each  func(Signals) // nil = not wanted
-	live  func(Live)    // nil = not wanted
-	mu    sync.Mutex    // held while each or live runs
-	last  Signals
-	unsay *time.Timer // forgets who types
+	each        func(Signals) // nil = not wanted
+	live        func(Live)    // nil = not wanted
+	mu          sync.Mutex    // held while each or live runs
+	last        Signals
+	typingTimer *time.Timer // calls expireTyping
 }
 
 func (s *signals) wanted() bool { return s.each != nil || s.live != nil }
 
-// hear takes what a node says; own is the user of this client.
-func (sub *subscription) hear(is *wire.Signals, own string) {
+// receiveSignals applies a Signals frame, unless a newer one came first. own is the client's user.
+func (sub *subscription) receiveSignals(update *wire.Signals, own string) {
 	f := sub.f
 	s := &f.signals
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if is.Edition < sub.edition {
+	if update.Edition < sub.edition {
 		return
 	}
-	sub.edition = is.Edition
-	sub.hearLive(is)
-	typing := slices.DeleteFunc(is.Typing, func(user string) bool { return user == own })
-	s.tell(Signals{Typing: typing, Others: int(is.Others), Sessions: int(is.Sessions), Users: int(is.Users)})
-	if s.unsay != nil {
-		s.unsay.Stop()
-		s.unsay = nil
+	sub.edition = update.Edition
+	sub.receiveEphemeral(update)
+	typing := slices.DeleteFunc(update.Typing, func(user string) bool { return user == own })
+	s.notify(Signals{Typing: typing, Others: int(update.Others), Sessions: int(update.Sessions), Users: int(update.Users)})
+	if s.typingTimer != nil {
+		s.typingTimer.Stop()
+		s.typingTimer = nil
 	}
-	if len(typing) > 0 || is.Others > 0 {
-		s.unsay = time.AfterFunc(typingUnheard, f.forgetTyping)
+	if len(typing) > 0 || update.Others > 0 {
+		s.typingTimer = time.AfterFunc(typingTimeout, f.expireTyping)
 	}
 }
 
-// forgetTyping is called when nothing was heard for a while.
-func (f *Follow) forgetTyping() {
+// expireTyping clears the typing indicators after typingTimeout.
+func (f *Follow) expireTyping() {
 	f.mu.Lock()
 	over := f.err != nil
 	f.mu.Unlock()
@@ -83,17 +83,17 @@ func (f *Follow) forgetTyping() {
 	defer s.mu.Unlock()
 	now := s.last
 	now.Typing, now.Others = nil, 0
-	s.tell(now)
+	s.notify(now)
 }
 
-// unheard is called when the node has no place for the signals.
-func (s *signals) unheard() {
+// reportUnavailable notifies the callback that the node has no capacity for signals.
+func (s *signals) reportUnavailable() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.tell(Signals{Unheard: true})
+	s.notify(Signals{Unheard: true})
 }
 
-func (s *signals) tell(now Signals) {
+func (s *signals) notify(now Signals) {
 	same := slices.Equal(now.Typing, s.last.Typing) && now.Others == s.last.Others && now.Sessions == s.last.Sessions && now.Users == s.last.Users && now.Unheard == s.last.Unheard
 	s.last = now
 	if !same && s.each != nil {
@@ -101,29 +101,29 @@ func (s *signals) tell(now Signals) {
 	}
 }
 
-// signals hands Signals and Pending to their follow.
+// signals dispatches a Signals or Pending frame to its subscription and to the presence watchers.
 func (l *link) signals(f *wire.Frame) {
 	if p := f.GetPending(); p != nil {
 		if s := l.sub(p.Follow); s != nil {
-			s.f.pending.hear(s, p)
+			s.f.pending.receive(s, p)
 		}
 		return
 	}
-	is := f.GetSignals()
-	if is == nil {
+	update := f.GetSignals()
+	if update == nil {
 		return
 	}
-	if len(is.States) > 0 {
-		l.c.presence.states(is.States)
-		l.c.ProfileCache().announce(is.States)
+	if len(update.States) > 0 {
+		l.c.presence.states(update.States)
+		l.c.ProfileCache().announce(update.States)
 	}
-	if s := l.sub(is.Follow); s != nil && s.f.signals.wanted() {
-		s.hear(is, l.welcome.GetUser())
+	if s := l.sub(update.Follow); s != nil && s.f.signals.wanted() {
+		s.receiveSignals(update, l.welcome.GetUser())
 	}
 }
 
-// hearDatagrams begins to read datagrams, once; l is locked.
-func (l *link) hearDatagrams() {
+// readDatagrams begins to read datagrams, once; l is locked.
+func (l *link) readDatagrams() {
 	next := l.datagrams
 	if next == nil {
 		return
@@ -143,62 +143,63 @@ func (l *link) hearDatagrams() {
 	})
 }
 
-// typing is what the client has said of its user's typing.
+// typing throttles the client's own typing signals.
 type typing struct {
-	mu   sync.Mutex
-	said map[string]time.Time // by room: when
+	mu     sync.Mutex
+	sentAt map[string]time.Time // time of the last signal, by room
 }
 
-// typingRooms bounds the rooms in which it is remembered that the user types.
-const typingRooms = 256
+// maxTypingRooms limits the size of typing.sentAt.
+const maxTypingRooms = 256
 
-// Typing says that the user types in a room just now. Call it at each keystroke: what
-// was said lately is not said again. It may be lost, and is forgotten after 6 s.
+// Typing shows the user's typing indicator in a room. Call it at each keystroke: the client sends a
+// signal only every 3 s. Delivery is best-effort, and the indicator expires after 6 s.
 func (c *Client) Typing(room string) {
 	now := time.Now()
 	c.typing.mu.Lock()
-	maps.DeleteFunc(c.typing.said, func(_ string, at time.Time) bool { return now.Sub(at) >= wire.TypingAgain })
-	_, lately := c.typing.said[room]
-	if !lately && len(c.typing.said) < typingRooms {
-		if c.typing.said == nil {
-			c.typing.said = map[string]time.Time{}
+	maps.DeleteFunc(c.typing.sentAt, func(_ string, at time.Time) bool { return now.Sub(at) >= wire.TypingAgain })
+	_, recent := c.typing.sentAt[room]
+	if !recent && len(c.typing.sentAt) < maxTypingRooms {
+		if c.typing.sentAt == nil {
+			c.typing.sentAt = map[string]time.Time{}
 		}
-		c.typing.said[room] = now
+		c.typing.sentAt[room] = now
 	}
 	c.typing.mu.Unlock()
-	if !lately {
+	if !recent {
 		c.signal(&wire.Signal{Room: room, Typing: true})
 	}
 }
 
-// StopTyping says that the user no longer types in a room.
+// StopTyping clears the user's typing indicator in a room.
 func (c *Client) StopTyping(room string) {
 	c.typing.mu.Lock()
-	delete(c.typing.said, room)
+	delete(c.typing.sentAt, room)
 	c.typing.mu.Unlock()
 	c.signal(&wire.Signal{Room: room})
 }
 
-// signal sends a Signal, if there is a session that has not much else to send.
-func (c *Client) signal(is *wire.Signal) bool {
+// signal sends a Signal frame. It returns false if there is no session or its send buffer is backed
+// up.
+func (c *Client) signal(signal *wire.Signal) bool {
 	l := c.current()
-	return l != nil && l.session.Offer(&wire.Frame{Body: &wire.Frame_Signal{Signal: is}}, signalBelow)
+	return l != nil && l.session.Offer(&wire.Frame{Body: &wire.Frame_Signal{Signal: signal}}, maxSignalBacklog)
 }
 
-// signalBelow is the most bytes that may wait before a signal is dropped.
-const signalBelow = 16 << 10
+// maxSignalBacklog is the most bytes that may wait before a signal is dropped.
+const maxSignalBacklog = 16 << 10
 
-// Offer sends a frame that has no answer, unless more than below bytes wait to be
-// written. It reports whether it did, and never blocks.
-func (s *Session) Offer(f *wire.Frame, below int) bool {
-	if s.queue.Len() > below || s.register(f, nil) != nil {
+// Offer sends a frame that has no response, or drops it if more than maxUnsent bytes are waiting to
+// be written. It reports whether the frame was queued, and never blocks.
+func (s *Session) Offer(f *wire.Frame, maxUnsent int) bool {
+	if s.queue.Len() > maxUnsent || s.register(f, nil) != nil {
 		return false
 	}
 	return s.push(f) == nil
 }
 
-// TypingAs is Typing for another user, whose token's client may speak for others. It is
-// sent each time.
+// TypingAs is [Client.Typing] on behalf of another user, which the client's token must allow. It is
+// not throttled: every call sends a signal.
 func (c *Client) TypingAs(user, room string) {
 	c.signal(&wire.Signal{Room: room, Typing: true, ActAs: user})
 }

@@ -57,7 +57,7 @@ func (c *Client) resend(key string, value []byte) error {
 		return fmt.Errorf("unexpected frame %T", stored.Body)
 	}
 	room := cmp.Or(publish.GetRoom(), create.GetRoom())
-	s := &send{id: cmp.Or(publish.GetClientMsgId(), create.GetClientMsgId()), maybe: true}
+	s := &send{id: cmp.Or(publish.GetClientMsgId(), create.GetClientMsgId()), maybeApplied: true}
 	s.frame = func(attempt uint32) *wire.Frame { // called under the outbox's lock, and encoded at once
 		if publish != nil {
 			publish.Attempt = attempt

@@ -52,7 +52,7 @@ func (s *faultyStorage) expect(t *testing.T, count int) {
 	}
 }
 
-func (w *world) dialStored(cfg Config) *Client {
+func (w *fakeCluster) dialStored(cfg Config) *Client {
 	w.t.Helper()
 	cfg.Addrs, cfg.Token = []string{"a:1"}, token
 	c, err := dial(context.Background(), cfg, w.connect)
@@ -65,9 +65,9 @@ func (w *world) dialStored(cfg Config) *Client {
 
 func TestStoredSendsSurviveClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, storage := newWorld(t), newFaultyStorage(t)
+		w, storage := newFakeCluster(t), newFaultyStorage(t)
 		var want, restored []string
-		// Each client leaves 6 messages, and the third has fewer places than it restores.
+		// Each client leaves 6 messages, and the third restores more than its in-flight limit.
 		for range 2 {
 			w.publish = func(*wire.Publish) (*wire.Error, cut) { return wire.Errorf(wire.CodeOverloaded, "later"), cutNot }
 			c := w.dialStored(Config{Storage: storage})
@@ -103,7 +103,7 @@ func TestStoredSendsSurviveClose(t *testing.T) {
 func TestSendAfterCloseIsNotStored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		storage := newFaultyStorage(t)
-		c := newWorld(t).dialStored(Config{Storage: storage})
+		c := newFakeCluster(t).dialStored(Config{Storage: storage})
 		c.Close()
 		for range 30 { // each takes one of two paths at random
 			_, err := c.Room("r").Send(t.Context(), "late")
@@ -133,14 +133,14 @@ func TestStorageFailures(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w, storage := newWorld(t), newFaultyStorage(t)
+				w, storage := newFakeCluster(t), newFaultyStorage(t)
 				w.publish, storage.put, storage.delete = test.publish, test.put, test.delete
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
 				if _, err := w.dialStored(Config{Storage: storage}).Room("r").Send(ctx, "text"); !strings.Contains(fmt.Sprint(err), test.want) {
 					t.Errorf("the send ended with %v, want %q", err, test.want)
 				}
-				if sent := sayings(w, (*wire.Frame).GetPublish); len(sent) != test.sent {
+				if sent := receivedFrames(w, (*wire.Frame).GetPublish); len(sent) != test.sent {
 					t.Errorf("sent %d frames, want %d", len(sent), test.sent)
 				}
 				storage.expect(t, test.left)
@@ -151,7 +151,7 @@ func TestStorageFailures(t *testing.T) {
 
 func TestRestoreSkipsForeignAndDamagedEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, storage := newWorld(t), newFaultyStorage(t)
+		w, storage := newFakeCluster(t), newFaultyStorage(t)
 		first := w.dialStored(Config{Storage: storage})
 		first.Close()
 		create, _ := (&wire.Frame{Body: &wire.Frame_Create{Create: &wire.Create{Room: "new", ClientMsgId: "c"}}}).MarshalVT()
@@ -163,7 +163,7 @@ func TestRestoreSkipsForeignAndDamagedEntries(t *testing.T) {
 		}
 		w.dialStored(Config{Storage: storage})
 		synctest.Wait()
-		if sent := sayings(w, (*wire.Frame).GetCreate); len(sent) != 1 || sent[0].ClientMsgId != "c" {
+		if sent := receivedFrames(w, (*wire.Frame).GetCreate); len(sent) != 1 || sent[0].ClientMsgId != "c" {
 			t.Errorf("sent %v, want only the intact entry", sent)
 		}
 		storage.expect(t, 4)

@@ -100,8 +100,8 @@ func (s *StreamInfo) BotData() BotData {
 	return data
 }
 
-// StreamStopped says that a streamed message is not this writer's to write: it has ended with
-// State, or State is StreamOpen and another writer has it.
+// StreamStopped is the error of a writer that can no longer write its streamed message. Either the
+// message has ended with State, or State is StreamOpen and another writer owns it.
 type StreamStopped struct {
 	Room    string
 	Seq     uint64
@@ -125,7 +125,7 @@ func (c *Client) CancelStream(ctx context.Context, room string, seq uint64) (Str
 
 // CancelStreamAs is CancelStream for another user, which the token must allow.
 func (c *Client) CancelStreamAs(ctx context.Context, user, room string, seq uint64) (StreamState, error) {
-	f, err := c.ask(ctx, &wire.Frame{Body: &wire.Frame_CancelStream{CancelStream: &wire.CancelStream{Room: room, Seq: seq, ActAs: user}}})
+	f, err := c.request(ctx, &wire.Frame{Body: &wire.Frame_CancelStream{CancelStream: &wire.CancelStream{Room: room, Seq: seq, ActAs: user}}})
 	switch {
 	case err != nil:
 		return 0, err
@@ -174,8 +174,8 @@ func (c *Client) Message(ctx context.Context, room string, seq uint64) (Event, e
 // counts as cancelled, and one without a stream as done.
 func currentStream(e Event) StreamInfo {
 	s := StreamInfo{State: StreamDone}
-	if is := e.StreamInfo(); is != nil {
-		s = *is
+	if info := e.StreamInfo(); info != nil {
+		s = *info
 	}
 	if e.gone() {
 		s = StreamInfo{State: StreamCancelled, Attempt: s.Attempt}

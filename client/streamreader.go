@@ -9,9 +9,9 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// endEventWithin is how long a reader waits for the edit with the final text after the last Delta,
+// endEventTimeout is how long a reader waits for the edit with the final text after the last Delta,
 // before it asks the room's history.
-const endEventWithin = 2 * time.Second
+const endEventTimeout = 2 * time.Second
 
 // StreamUpdate is the state of a streamed message after a change.
 type StreamUpdate struct {
@@ -60,7 +60,7 @@ type streamReader struct {
 	text, reasoning strings.Builder
 	removed         bool
 	err             error
-	told            StreamUpdate // the last update
+	lastUpdate      StreamUpdate // the last update
 
 	call     *streamCall // nil while there is none
 	answered bool        // a Delta other than the last has come
@@ -151,9 +151,9 @@ func (r *streamReader) event(e *wire.Event) {
 	if r.seq < d.GetTargetSeq() || r.seq > max(d.GetTargetSeq(), d.GetUptoSeq()) {
 		return
 	}
-	is := eventOf(r.f.room, e)
-	is.Removed = is.Removed || is.Kind == KindRecall
-	r.apply(is)
+	change := eventOf(r.f.room, e)
+	change.Removed = change.Removed || change.Kind == KindRecall
+	r.apply(change)
 }
 
 // apply takes the state from an edit, or from the message in folded history.
@@ -226,16 +226,16 @@ func (r *streamReader) update() (StreamUpdate, bool) {
 	u := StreamUpdate{StreamInfo: r.info, Text: r.text.String(), Removed: r.removed}
 	if u.State == StreamOpen {
 		u.Reasoning = r.reasoning.String()
-		if u.Text == r.told.Text && u.Attempt == r.told.Attempt && u.Reasoning == r.told.Reasoning && u.Data == r.told.Data {
+		if u.Text == r.lastUpdate.Text && u.Attempt == r.lastUpdate.Attempt && u.Reasoning == r.lastUpdate.Reasoning && u.Data == r.lastUpdate.Data {
 			return u, false
 		}
 	}
-	added, continues := strings.CutPrefix(u.Text, r.told.Text)
-	restarted := u.State == StreamOpen && u.Attempt != r.told.Attempt && r.told.Text != ""
+	added, continues := strings.CutPrefix(u.Text, r.lastUpdate.Text)
+	restarted := u.State == StreamOpen && u.Attempt != r.lastUpdate.Attempt && r.lastUpdate.Text != ""
 	if u.Added, u.Reset = added, !continues || restarted; u.Reset {
 		u.Added = u.Text
 	}
-	r.told = u
+	r.lastUpdate = u
 	return u, true
 }
 
@@ -285,7 +285,7 @@ func (r *streamReader) receive(c *streamCall, f *wire.Frame, err error) {
 		// If the message had ended before this read, its edit may be long past.
 		r.call, r.lookup, r.due = nil, true, time.Now()
 		if r.answered {
-			r.due = r.due.Add(endEventWithin)
+			r.due = r.due.Add(endEventTimeout)
 		}
 	default:
 		r.answered, r.tries = true, 0

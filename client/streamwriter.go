@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// appendEvery is the least time between two Appends of a writer. Text written meanwhile goes
+	// appendInterval is the least time between two Appends of a writer. Text written meanwhile goes
 	// out together.
-	appendEvery = 20 * time.Millisecond
+	appendInterval = 20 * time.Millisecond
 	// appendHeartbeat is how often an idle writer sends an empty Append. The response tells it of
 	// a cancel, and of a new leader that lacks the text.
 	appendHeartbeat = time.Second
@@ -214,7 +214,7 @@ func (w *StreamWriter) run() error {
 		}
 		sent := time.Now()
 		got, err := w.append(a)
-		wait := appendEvery - time.Since(sent)
+		wait := appendInterval - time.Since(sent)
 		switch {
 		case err == nil && got.State != wire.StreamState_STREAM_STATE_OPEN:
 			return &StreamStopped{w.m.Room, w.ack.Seq, StreamState(got.State), w.attempt}
@@ -265,7 +265,7 @@ func (w *StreamWriter) append(a *wire.Append) (*wire.Appended, error) {
 	if err = cmp.Or(err, context.Cause(w.ctx)); err != nil {
 		return nil, err
 	}
-	// A node that was killed sends no goodbye.
+	// A killed node does not close its connections.
 	probe := time.AfterFunc(probeAfter, func() { w.c.probe(l.session) })
 	defer probe.Stop()
 	f, err := l.session.Ask(w.ctx, &wire.Frame{Body: &wire.Frame_Append{Append: a}})

@@ -6,24 +6,24 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A subscription is one Follow frame of a Follow: how its events come over one
-// link. The Follow's lock guards it. It is out of use once the Follow has
-// another or none; what still comes for it is dropped.
+// A subscription is the state of a Follow on one link, and corresponds to one Follow frame. The
+// Follow's lock guards it. Once Follow.sub no longer points to it, it is detached and its frames
+// are dropped.
 type subscription struct {
 	f    *Follow
 	link *link
 	id   uint64
 
-	live       bool     // Followed has come
-	early      [][]byte // events that came before it
-	earlyBytes int
-	dropped    uint64 // the highest that found early full
-	edition    uint64 // of the last signals; guarded by their lock, as said is
-	said       uint64 // how many lines were said live
-	hole       uint64 // while history is fetched: up to where, at least; else 0
+	live           bool     // Followed has come
+	early          [][]byte // events that came before it
+	earlyBytes     int
+	dropped        uint64 // highest seq that did not fit into early
+	edition        uint64 // of the last Signals; signals.mu guards this and the next field
+	ephemeralCount uint64 // the node's running count of ephemeral messages
+	gapEnd         uint64 // while a gap is filled from history, the seq to reach; otherwise 0
 }
 
-// attach follows over l, unless that is done or not wanted.
+// attach subscribes over l, unless the Follow has ended, is paused or already uses l.
 func (f *Follow) attach(l *link) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -31,18 +31,18 @@ func (f *Follow) attach(l *link) {
 		return
 	}
 	f.sub = &subscription{f: f, link: l}
-	l.follow(f.sub, &wire.Follow{Room: f.room, AfterSeq: f.last, Epoch: f.known(), FromHead: f.fromHead, Signals: f.signals.wanted(), Pending: f.pending.each != nil})
+	l.follow(f.sub, &wire.Follow{Room: f.room, AfterSeq: f.last, Epoch: f.cursorEpoch(), FromHead: f.fromHead, Signals: f.signals.wanted(), Pending: f.pending.each != nil})
 }
 
-// known is the epoch of what was taken; nothing has none.
-func (f *Follow) known() uint64 {
+// cursorEpoch returns the epoch of the Follow's position, or 0 at the room's beginning.
+func (f *Follow) cursorEpoch() uint64 {
 	if f.last == 0 {
 		return 0
 	}
 	return f.epoch
 }
 
-// detach puts the subscription out of use.
+// detach drops the current subscription.
 func (f *Follow) detach() {
 	s := f.sub
 	f.sub = nil
@@ -52,8 +52,7 @@ func (f *Follow) detach() {
 	// One that is not live may not be known to the node yet: see answered.
 }
 
-// unfollow tells the node. If that cannot be sent now it is tried again when
-// the next events come.
+// unfollow sends Unfollow. If that fails, it is repeated when the next events arrive.
 func (s *subscription) unfollow() {
 	err := s.link.session.call(&wire.Frame{Body: &wire.Frame_Unfollow{Unfollow: &wire.Unfollow{Follow: s.id}}}, nil)
 	if err == nil {
@@ -61,7 +60,7 @@ func (s *subscription) unfollow() {
 	}
 }
 
-// answered takes the answer to Follow.
+// answered handles the response to the Follow frame.
 func (s *subscription) answered(frame *wire.Frame, err error) {
 	s.link.followed()
 	if err == nil && frame.GetFollowed() == nil {
@@ -76,7 +75,7 @@ func (s *subscription) answered(frame *wire.Frame, err error) {
 	current := f.sub == s
 	f.mu.Unlock()
 	if current && d.NoSignals {
-		f.signals.unheard() // not with f locked: it calls the user
+		f.signals.reportUnavailable() // without f.mu: it runs the app's callback
 	}
 	if current {
 		f.pending.begin(s)
@@ -90,7 +89,7 @@ func (s *subscription) answered(frame *wire.Frame, err error) {
 	}
 	switch {
 	case d.Epoch == 0: // the node has not seen the room yet
-	case f.known() != 0 && d.Epoch != f.epoch:
+	case f.cursorEpoch() != 0 && d.Epoch != f.epoch:
 		f.failLocked(&EpochChanged{Room: f.room, Old: f.epoch, New: d.Epoch, Head: d.HeadSeq})
 		return
 	case !d.Recovered:
@@ -107,15 +106,16 @@ func (s *subscription) answered(frame *wire.Frame, err error) {
 	early := s.early
 	s.early = nil
 	s.accept(early)
-	if f.sub == s && s.hole == 0 && s.dropped > f.last {
-		s.hole = s.dropped
+	if f.sub == s && s.gapEnd == 0 && s.dropped > f.last {
+		s.gapEnd = s.dropped
 		f.c.spawn(s.fill)
 	}
 	f.started()
 	f.wakeStreams()
 }
 
-// ended is the end of the subscription by the node or with its link.
+// ended handles the end of the subscription, by the node or with its link. It resubscribes after a
+// retryable error.
 func (s *subscription) ended(e *wire.Error) {
 	f := s.f
 	f.mu.Lock()
@@ -126,7 +126,7 @@ func (s *subscription) ended(e *wire.Error) {
 	}
 	f.sub = nil
 	if !e.Retryable {
-		f.failLocked(f.lasting(e))
+		f.failLocked(f.terminalError(e))
 		return
 	}
 	wait := max(halfJitter(f.tries, retryMin, retryMax), time.Duration(e.RetryAfterMs)*time.Millisecond)
@@ -138,15 +138,15 @@ func (s *subscription) ended(e *wire.Error) {
 	})
 }
 
-// lasting turns what a node said into what the reader gets.
-func (f *Follow) lasting(e *wire.Error) error {
+// terminalError converts a node's error to the one that Next returns.
+func (f *Follow) terminalError(e *wire.Error) error {
 	if e.Code == wire.CodeTooFar {
 		return &TooFar{Room: f.room, Head: e.HeadSeq}
 	}
 	return e
 }
 
-// events takes what the link has read. It never waits for the reader.
+// events handles events from the link. It never waits for the reader.
 func (s *subscription) events(events [][]byte) {
 	f := s.f
 	f.mu.Lock()
@@ -157,41 +157,41 @@ func (s *subscription) events(events [][]byte) {
 	case s.live:
 		s.accept(events)
 	default:
-		s.keep(events)
+		s.bufferEarly(events)
 	}
 }
 
-// keep holds events for which Followed has not come yet.
-func (s *subscription) keep(events [][]byte) {
+// bufferEarly holds events for which Followed has not come yet.
+func (s *subscription) bufferEarly(events [][]byte) {
 	for _, e := range events {
 		s.earlyBytes += len(e) + eventOverhead
-		if s.dropped > 0 || len(s.early) >= followEvents || s.earlyBytes > followBytes {
-			s.dropped = max(s.dropped, wire.EventSeq(e)) // history will bring it
+		if s.dropped > 0 || len(s.early) >= maxQueuedEvents || s.earlyBytes > maxQueuedBytes {
+			s.dropped = max(s.dropped, wire.EventSeq(e)) // fetched from history later
 			continue
 		}
 		s.early = append(s.early, e)
 	}
 }
 
-// accept takes events that the node has pushed.
+// accept queues pushed events in order. It drops duplicates, and starts fill at a gap.
 func (s *subscription) accept(events [][]byte) {
 	for _, e := range events {
 		switch seq := wire.EventSeq(e); {
 		case s.f.sub != s:
 			return
-		case seq <= s.f.last: // a double
-		case s.hole > 0:
-			s.hole = max(s.hole, seq) // history will bring it
+		case seq <= s.f.last: // a duplicate
+		case s.gapEnd > 0:
+			s.gapEnd = max(s.gapEnd, seq) // fetched from history later
 		case seq == s.f.last+1:
 			s.append(seq, e)
 		default:
-			s.hole = seq
+			s.gapEnd = seq
 			s.f.c.spawn(s.fill)
 		}
 	}
 }
 
-// append takes the event that comes next, and stops if the reader lags.
+// append queues the next event, and pauses the subscription if the queue is full.
 func (s *subscription) append(seq uint64, event []byte) {
 	f := s.f
 	f.last = seq
@@ -203,19 +203,19 @@ func (s *subscription) append(seq uint64, event []byte) {
 		f.failLocked(wire.Errorf(wire.CodeDeleted, "room %q was deleted", f.room))
 		return
 	}
-	if len(f.queue) >= followEvents || f.bytes >= followBytes {
+	if len(f.queue) >= maxQueuedEvents || f.bytes >= maxQueuedBytes {
 		s.stop()
 	}
 }
 
-// stop puts the subscription out of use until the reader has caught up.
+// stop unsubscribes until the reader has caught up.
 func (s *subscription) stop() {
 	s.f.full = true
 	s.f.detach()
 }
 
-// fill fetches history until the hole is closed or the subscription is out of
-// use. A node whose own copy lags is asked again.
+// fill fetches history until the gap is closed or the subscription is detached. It retries if the
+// node's replica lags.
 func (s *subscription) fill() {
 	for tries := 0; ; tries++ {
 		s.f.mu.Lock()
@@ -238,8 +238,7 @@ func (s *subscription) fill() {
 	}
 }
 
-// filled takes a page of history. closed ends the filling; more says that it
-// got on.
+// filled applies a page of history. closed means that fill is done, and more that it made progress.
 func (s *subscription) filled(frame *wire.Frame, err error) (closed, more bool) {
 	f := s.f
 	f.mu.Lock()
@@ -250,7 +249,7 @@ func (s *subscription) filled(frame *wire.Frame, err error) (closed, more bool) 
 	case err != nil && wire.AsError(err).Retryable:
 		return false, false
 	case err != nil:
-		f.failLocked(f.lasting(wire.AsError(err)))
+		f.failLocked(f.terminalError(wire.AsError(err)))
 		return true, false
 	}
 	for _, e := range frame.GetPage().GetEvents() {
@@ -262,8 +261,8 @@ func (s *subscription) filled(frame *wire.Frame, err error) (closed, more bool) 
 	if f.sub != s {
 		return true, more
 	}
-	if f.last >= s.hole {
-		s.hole = 0
+	if f.last >= s.gapEnd {
+		s.gapEnd = 0
 		return true, more
 	}
 	return false, more

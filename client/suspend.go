@@ -28,7 +28,7 @@ func (c *Client) Suspend() {
 	select {
 	case <-s.idle:
 	case <-s.resumed:
-	case <-c.gone:
+	case <-c.done:
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func (w *world) connections() (open, dialed int) {
+func (w *fakeCluster) connections() (open, dialed int) {
 	synctest.Wait()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -17,16 +17,16 @@ func (w *world) connections() (open, dialed int) {
 
 func TestSuspendAndResume(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newFakeCluster(t)
 		c := w.dial()
-		w.say("r", "old")
+		w.addMessages("r", "old")
 		s, err := c.Room("r").Subscribe(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
 		c.Suspend()
 		c.Suspend()
-		w.say("r", "missed")
+		w.addMessages("r", "missed")
 		c.Send(t.Context(), Message{Room: "r", Content: "waited"}, func(Ack, error) {})
 		<-time.After(time.Hour)
 		if open, dialed := w.connections(); open != 0 || dialed != 1 {
@@ -53,7 +53,7 @@ func TestSuspendAndResume(t *testing.T) {
 
 func TestSuspendInterruptsDial(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newFakeCluster(t)
 		hang := make(chan struct{}, 1)
 		c, err := dial(t.Context(), Config{Addrs: []string{"a:1", "b:1"}, Token: token}, func(ctx context.Context, addr string) (*conn, error) {
 			select {

@@ -8,8 +8,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Versions returns what a message has said, as it was said: its first text, and the edits that replaced it, of
-// which the last 50 have theirs.
+// Versions returns a message's edit history, oldest first: the original event, followed by up to 50
+// of its most recent edits.
 func (c *Client) Versions(ctx context.Context, room string, seq uint64) ([]Event, error) {
 	first, err := c.Said(ctx, room, seq)
 	if err != nil {
@@ -36,14 +36,14 @@ func (c *Client) Versions(ctx context.Context, room string, seq uint64) ([]Event
 	return versions, err
 }
 
-// UserReaction is how one user has reacted to a message, who may do so in several ways.
+// UserReaction is one user's reaction to a message. A user can add several different ones.
 type UserReaction struct {
 	User string `json:"user"`
 	Key  string `json:"reaction"`
 }
 
-// Reactions returns who has reacted to a message, and how: those who come after one, in the order of their
-// names, 200 at most. The zero UserReaction comes before all.
+// Reactions returns up to 200 reactions to a message, sorted by user. For after, pass the zero
+// UserReaction to get the first page, or the last entry of a page to get the next.
 func (c *Client) Reactions(ctx context.Context, room string, seq uint64, after UserReaction) (reactions []UserReaction, err error) {
 	answer, err := c.Query(ctx, "rooms.reactions", room, strconv.FormatUint(seq, 10), after.User, after.Key)
 	if err == nil && json.Unmarshal(answer, &reactions) != nil {

@@ -48,7 +48,7 @@ func (c Config) connectWebSocket(ctx context.Context, addr string) (*conn, error
 		ws.PutReader(early)
 	}
 	var beats sync.WaitGroup
-	beats.Go(s.beat)
+	beats.Go(s.pingLoop)
 	return &conn{commands: s, close: func() {
 		close(s.stop)
 		_ = raw.Close()
@@ -63,19 +63,19 @@ type webSocket struct {
 	in   io.Reader
 	stop chan struct{}
 
-	left int64 // of the payload that is being read
+	left int64 // unread bytes of the current payload
 
-	mu    sync.Mutex
-	reads time.Time // the deadline of the session; zero = none
+	mu           sync.Mutex
+	readDeadline time.Time // the deadline of the session; zero = none
 
 	writing sync.Mutex
 	out     bytes.Buffer
 }
 
-// controlWithin bounds the write of a ping, a pong or a goodbye.
-const controlWithin = time.Second
+// controlTimeout limits the write of a ping, pong or close frame.
+const controlTimeout = time.Second
 
-// webSocketClosed is the node's goodbye.
+// webSocketClosed is the error for a close frame from the node.
 type webSocketClosed struct {
 	code   uint64
 	reason string
@@ -98,7 +98,7 @@ func (s *webSocket) Read(p []byte) (int, error) {
 
 // next reads up to the next payload of a binary message.
 func (s *webSocket) next() error {
-	if err := s.await(); err != nil {
+	if err := s.extendReadDeadline(); err != nil {
 		return err
 	}
 	h, err := ws.ReadHeader(s.in)
@@ -127,13 +127,13 @@ func (s *webSocket) next() error {
 	return nil
 }
 
-// await gives a node up that has been silent for too long: it answers pings.
-func (s *webSocket) await() error {
+// extendReadDeadline restarts the idle timeout. A live node responds to pings before it expires.
+func (s *webSocket) extendReadDeadline() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	until := time.Now().Add(idle)
-	if !s.reads.IsZero() && s.reads.Before(until) {
-		until = s.reads
+	until := time.Now().Add(idleTimeout)
+	if !s.readDeadline.IsZero() && s.readDeadline.Before(until) {
+		until = s.readDeadline
 	}
 	return s.Conn.SetReadDeadline(until)
 }
@@ -141,9 +141,9 @@ func (s *webSocket) await() error {
 func (s *webSocket) SetReadDeadline(t time.Time) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.reads = t
+	s.readDeadline = t
 	if t.IsZero() {
-		t = time.Now().Add(idle)
+		t = time.Now().Add(idleTimeout)
 	}
 	return s.Conn.SetReadDeadline(t)
 }
@@ -161,8 +161,8 @@ func (s *webSocket) frame(op ws.OpCode, p []byte) error {
 	_, _ = rand.Read(h.Mask[:])
 	s.writing.Lock()
 	defer s.writing.Unlock()
-	if op.IsControl() { // the session bounds its own writes, and each only by itself
-		if err := s.SetWriteDeadline(time.Now().Add(controlWithin)); err != nil {
+	if op.IsControl() { // the session sets a deadline only for its own writes, and that may have passed
+		if err := s.SetWriteDeadline(time.Now().Add(controlTimeout)); err != nil {
 			return err
 		}
 	}
@@ -180,14 +180,14 @@ func (s *webSocket) frame(op ws.OpCode, p []byte) error {
 	return err
 }
 
-// Close says goodbye; the connection is closed by its owner.
+// Close sends a close frame. conn.close closes the TCP connection.
 func (s *webSocket) Close() error {
-	_ = s.SetWriteDeadline(time.Now().Add(controlWithin)) // also of a write under way
+	_ = s.SetWriteDeadline(time.Now().Add(controlTimeout)) // also applies to a write in progress
 	return s.frame(ws.OpClose, ws.NewCloseFrameBody(ws.StatusCode(wire.CloseNormal), ""))
 }
 
-// beat holds the bindings of NATs, and has the node answer something.
-func (s *webSocket) beat() {
+// pingLoop keeps NAT bindings open, and makes an idle node send pongs.
+func (s *webSocket) pingLoop() {
 	tick := time.NewTicker(keepAlive)
 	defer tick.Stop()
 	for {

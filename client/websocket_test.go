@@ -10,16 +10,16 @@ import (
 	"github.com/gobwas/ws"
 )
 
-// bounded is a connection that knows of its write deadline alone.
-type bounded struct {
+// deadlineConn is a connection that only enforces its write deadline.
+type deadlineConn struct {
 	net.Conn
 	until time.Time
 	wrote int
 }
 
-func (b *bounded) SetWriteDeadline(t time.Time) error { b.until = t; return nil }
+func (b *deadlineConn) SetWriteDeadline(t time.Time) error { b.until = t; return nil }
 
-func (b *bounded) Write(p []byte) (int, error) {
+func (b *deadlineConn) Write(p []byte) (int, error) {
 	if b.until.Before(time.Now()) {
 		return 0, os.ErrDeadlineExceeded
 	}
@@ -27,10 +27,10 @@ func (b *bounded) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// TestPingsHaveATimeOfTheirOwn has a session's last write be long ago: its deadline is over,
-// and TLS would never write again after one that was late.
-func TestPingsHaveATimeOfTheirOwn(t *testing.T) {
-	conn := &bounded{}
+// A ping must not inherit the expired deadline of the session's last write, because a TLS
+// connection is unusable after a write has timed out.
+func TestPingSetsItsOwnDeadline(t *testing.T) {
+	conn := &deadlineConn{}
 	s := &webSocket{Conn: conn}
 	_ = s.SetWriteDeadline(time.Now().Add(-time.Second))
 	if _, err := s.Write([]byte("late")); !errors.Is(err, os.ErrDeadlineExceeded) {
