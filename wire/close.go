@@ -1,8 +1,8 @@
 package wire
 
-// Close codes end a connection (QUIC application error, WebSocket close code).
-// Below CloseFinal the client comes back, with its cursors and with jitter; from
-// there on it does not, because the same attempt would end the same way.
+// Close codes give the reason for closing a connection, as a QUIC application error or a WebSocket
+// close code. After a code below CloseFinal, a client should reconnect with jitter and resume its
+// subscriptions. After any other it should not, because it would fail the same way.
 const (
 	CloseNormal          = 3000
 	CloseShuttingDown    = 3001
@@ -35,5 +35,5 @@ func CloseCode(err error) uint64 {
 	return CloseInternal
 }
 
-// Reconnect reports whether a client should come back after this close code.
+// Reconnect reports whether a client should reconnect after this close code.
 func Reconnect(code uint64) bool { return code < CloseFinal }

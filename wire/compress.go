@@ -7,11 +7,10 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// The encoders, one for each dictionary and one without, and the decoder keep
-// nothing between frames and are safe for concurrent use: one lost frame never
-// spoils the next, and no frame tells of another. They are made at start, together
-// with what they would make at their first use, so that they belong to no one
-// test's bubble of virtual time.
+// There is one encoder per dictionary and one without. They and the decoder are safe for concurrent
+// use and keep no state between frames, so a lost frame cannot corrupt the next, and no frame leaks
+// data of another. They are fully initialized at startup, so that they belong to no test's synctest
+// bubble.
 var (
 	encoders = newEncoders()
 	decoder  = newDecoder()
@@ -44,11 +43,11 @@ func newDecoder() *zstd.Decoder {
 	return d
 }
 
-// scratch are buffers for what frames are compressed from.
+// scratch pools the buffers that hold a frame while it is compressed.
 var scratch = sync.Pool{New: func() any { return new([]byte) }}
 
-// keepScratch is the largest buffer kept, in bytes.
-const keepScratch = 256 << 10
+// maxScratchBytes is the largest buffer kept, in bytes.
+const maxScratchBytes = 256 << 10
 
 // pack compresses the one frame that dst holds from start on, if that makes it smaller.
 func pack(dst []byte, start int, d Dictionary) []byte {
@@ -61,15 +60,15 @@ func pack(dst []byte, start int, d Dictionary) []byte {
 	} else {
 		dst = append(dst[:start], plain...)
 	}
-	if cap(plain) <= keepScratch {
+	if cap(plain) <= maxScratchBytes {
 		*buf = plain
 		scratch.Put(buf)
 	}
 	return dst
 }
 
-// decompress unpacks one zstd frame of at most NodeFrame bytes; a frame that claims
-// or contains more is refused before the memory is taken.
+// decompress decodes one zstd frame to at most NodeFrame bytes. It rejects a frame that declares or
+// contains more without allocating that much.
 func decompress(packed []byte) ([]byte, error) {
 	payload, err := decoder.DecodeAll(packed, nil)
 	switch {

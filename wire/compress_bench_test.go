@@ -16,10 +16,9 @@ import (
 	"github.com/starling-im/starling/wire/internal/linkframes"
 )
 
-// BenchmarkCompress writes and reads frames of chat that the dictionary was not
-// trained on: of the folder STARLING_DATA, or of the sample that is shipped. A round
-// is one pass without a dictionary and one with, one after the other, so that what
-// else the machine does meets both.
+// BenchmarkCompress writes and reads frames of held-out chat, from the folder STARLING_DATA or the
+// shipped sample. Passes without and with a dictionary alternate, so that background load affects
+// both.
 func BenchmarkCompress(b *testing.B) {
 	sets := heldOut(b)
 	for _, name := range slices.Sorted(maps.Keys(sets)) {
@@ -126,8 +125,8 @@ func (p *pass) round(b *testing.B) {
 	p.writing, p.reading = append(p.writing, perMB(wrote-began)), append(p.reading, perMB(read-wrote))
 }
 
-// report prints how much smaller frames become, and what a MB of them takes to write
-// and to read: the median of all rounds, and how far a half of them are apart.
+// report prints the compression ratio and the CPU time to write and read one MB, as the median and
+// interquartile range of all rounds.
 func (p *pass) report(b *testing.B, of string) {
 	if of == "" {
 		b.ReportMetric(float64(p.plain)/float64(len(p.write)), "bytes/frame")
@@ -141,7 +140,7 @@ func (p *pass) report(b *testing.B, of string) {
 	}
 }
 
-// processorTime is what this process has used, by all its threads.
+// processorTime returns the CPU time of all threads of this process.
 func processorTime(b *testing.B) time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

@@ -15,7 +15,7 @@ func packedFrame(payload []byte) []byte {
 	return append(appendHeader(nil, flagZstd, len(payload)), payload...)
 }
 
-// zeros packs n zero bytes, with or without their number in the header.
+// zeros compresses n zero bytes, with or without the size in the zstd header.
 func zeros(t testing.TB, n int, stated bool) []byte {
 	t.Helper()
 	var out bytes.Buffer
@@ -43,7 +43,7 @@ func TestZstdBomb(t *testing.T) {
 	for _, stated := range []bool{true, false} {
 		bomb := packedFrame(zeros(t, 256<<20, stated))
 		if len(bomb) > NodeFrame {
-			t.Fatalf("the bomb is no bomb: %d bytes", len(bomb))
+			t.Fatalf("the compressed frame exceeds the limit: %d bytes", len(bomb))
 		}
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
@@ -65,7 +65,7 @@ func TestClientsDoNotCompress(t *testing.T) {
 	}
 }
 
-func TestCompressOnlyIfItPays(t *testing.T) {
+func TestCompressionThresholds(t *testing.T) {
 	for _, test := range []struct {
 		name, content string
 		rtt           time.Duration
@@ -94,7 +94,7 @@ func TestCompressOnlyIfItPays(t *testing.T) {
 
 func FuzzDecompress(f *testing.F) {
 	f.Add(encoders[0].EncodeAll([]byte(strings.Repeat("starling", 100)), nil))
-	f.Add(encoders[shared(Dictionaries())].EncodeAll([]byte(strings.Repeat("starling", 100)), nil))
+	f.Add(encoders[sharedDictionary(Dictionaries())].EncodeAll([]byte(strings.Repeat("starling", 100)), nil))
 	f.Add(zeros(f, 2*NodeFrame, true))
 	f.Add(zeros(f, 2*NodeFrame, false))
 	f.Fuzz(func(t *testing.T, packed []byte) {

@@ -2,16 +2,16 @@ package wire
 
 import "encoding/binary"
 
-// Counter counts the frames of one direction of a stream, without keeping any of
-// it. The zero value is at the beginning of one.
+// Counter counts the frames in one direction of a byte stream without buffering their payloads. The
+// zero value is ready to use at the start of a stream.
 type Counter struct {
 	header [headerLen]byte
-	have   int    // bytes of the header
-	rest   uint32 // bytes of the payload that have yet to come
+	have   int    // header bytes received
+	rest   uint32 // payload bytes still to skip
 }
 
-// Count takes the next bytes and returns how many frames begin in them: each is
-// counted with the last byte of its header.
+// Count consumes the next bytes of the stream and returns the number of frame headers that they
+// complete.
 func (c *Counter) Count(b []byte) (frames int) {
 	for len(b) > 0 {
 		if c.rest > 0 {

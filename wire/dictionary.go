@@ -6,13 +6,12 @@ import (
 	"slices"
 )
 
-// A Dictionary is the id of a zstd dictionary. The zero Dictionary is none.
+// A Dictionary is the ID of a zstd compression dictionary. Zero means no dictionary.
 type Dictionary uint32
 
-// dictionaries are those that this release can read and write, the best one last.
-// One stays here for as long as a release that writes with it may be a peer, and is
-// never changed: the id in a frame is all that tells its reader which one to use.
-// wire/dictionaries/README.md says what they were made of.
+// dictionaries lists the dictionaries of this release, the preferred one last. Keep each for as
+// long as a peer may run a release that uses it, and never change one: frames refer to it by ID
+// alone. dictionaries/README.md lists the training data.
 var dictionaries = [][]byte{chat32769}
 
 //go:embed dictionaries/32769
@@ -23,8 +22,8 @@ func idOf(dictionary []byte) Dictionary {
 	return Dictionary(binary.LittleEndian.Uint32(dictionary[4:]))
 }
 
-// Dictionaries returns the ids of the dictionaries that this side can read, for a
-// peer to know; the best one last.
+// Dictionaries returns the IDs of the compression dictionaries that this release supports, the
+// preferred one last. Nodes advertise this list to their peers.
 func Dictionaries() []uint32 {
 	ids := make([]uint32, len(dictionaries))
 	for i, d := range dictionaries {
@@ -33,11 +32,10 @@ func Dictionaries() []uint32 {
 	return ids
 }
 
-// shared returns the best dictionary that this side and a peer know, given what the
-// peer has said of itself.
-func shared(theirs []uint32) Dictionary {
+// sharedDictionary returns the preferred dictionary that the peer also supports, or 0.
+func sharedDictionary(peerIDs []uint32) Dictionary {
 	for _, id := range slices.Backward(Dictionaries()) {
-		if slices.Contains(theirs, id) {
+		if slices.Contains(peerIDs, id) {
 			return Dictionary(id)
 		}
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// said is a frame of chat that the dictionary has words of.
-func said() *Frame {
+// chatFrame returns a frame whose words occur in the dictionary.
+func chatFrame() *Frame {
 	e := &Events{Follow: 7}
 	for i := range uint64(4) {
 		e.Events = append(e.Events, &Event{Seq: 1000 + i, User: "alice", Kind: Kind_KIND_MESSAGE, TsMs: 1_700_000_000_000, Content: "does anyone know where the installed packages are?"})
@@ -22,15 +22,15 @@ func said() *Frame {
 	return &Frame{Body: &Frame_Events{e}}
 }
 
-// A frame names its dictionary by the id alone, so what has an id never changes.
-func TestDictionariesStayWhatTheyWere(t *testing.T) {
+// A frame refers to its dictionary by ID alone, so a dictionary must never change.
+func TestDictionariesAreUnchanged(t *testing.T) {
 	want := map[Dictionary]string{32769: "33f032d8a862b78b736e62cb8bab4fe506745c5bd156337113d4ce292e86ea06"}
 	for _, d := range dictionaries {
 		id, sum := idOf(d), sha256.Sum256(d)
 		if got := hex.EncodeToString(sum[:]); got != want[id] {
 			t.Errorf("dictionary %d has the sum %s, not %q", id, got, want[id])
 		}
-		if is, err := zstd.InspectDictionary(d); err != nil || is.ID() != uint32(id) {
+		if info, err := zstd.InspectDictionary(d); err != nil || info.ID() != uint32(id) {
 			t.Errorf("dictionary %d: %v", id, err)
 		}
 		if id < 1<<15 || id >= 1<<31 {
@@ -43,7 +43,7 @@ func TestDictionaryOnLinks(t *testing.T) {
 	for _, id := range Dictionaries() {
 		p := new(Packer)
 		p.Agree([]uint32{id})
-		packed, without := p.Append([]byte("before"), said()), new(Packer).Append(nil, said())
+		packed, without := p.Append([]byte("before"), chatFrame()), new(Packer).Append(nil, chatFrame())
 		packed = bytes.TrimPrefix(packed, []byte("before"))
 		if len(packed) >= len(without) {
 			t.Errorf("dictionary %d: %d bytes, %d without", id, len(packed), len(without))
@@ -53,7 +53,7 @@ func TestDictionaryOnLinks(t *testing.T) {
 			t.Errorf("the frame names the dictionary %d, want %d: %v", h.DictionaryID, id, err)
 		}
 		got, err := NewReader(bytes.NewReader(packed), NodeFrame).Frame()
-		if err != nil || got.String() != said().String() {
+		if err != nil || got.String() != chatFrame().String() {
 			t.Errorf("dictionary %d: %v, %v", id, got, err)
 		}
 	}
@@ -65,7 +65,7 @@ func TestSharedDictionary(t *testing.T) {
 		theirs []uint32
 		want   Dictionary
 	}{{nil, 0}, {[]uint32{40000}, 0}, {[]uint32{32769}, 32769}, {[]uint32{40000, 32769}, 32769}} {
-		if got := shared(test.theirs); got != test.want {
+		if got := sharedDictionary(test.theirs); got != test.want {
 			t.Errorf("shared with one that knows %d: %d, want %d", test.theirs, got, test.want)
 		}
 	}
@@ -77,7 +77,7 @@ func TestSharedDictionary(t *testing.T) {
 func TestUnknownDictionary(t *testing.T) {
 	other := bytes.Clone(dictionaries[0])
 	binary.LittleEndian.PutUint32(other[4:], 40000)
-	packed := packedFrame(newEncoder(zstd.WithEncoderDict(other)).EncodeAll(EncodeEvent(said().GetEvents().Events[0]), nil))
+	packed := packedFrame(newEncoder(zstd.WithEncoderDict(other)).EncodeAll(EncodeEvent(chatFrame().GetEvents().Events[0]), nil))
 	_, err := NewReader(bytes.NewReader(packed), NodeFrame).Payload()
 	if Code(err) != CodeProtocol || !strings.Contains(fmt.Sprint(err), "dictionary 40000") {
 		t.Errorf("a frame of an unknown dictionary: %v", err)
@@ -85,7 +85,7 @@ func TestUnknownDictionary(t *testing.T) {
 }
 
 func TestBombWithDictionary(t *testing.T) {
-	packed := packedFrame(encoders[shared(Dictionaries())].EncodeAll(make([]byte, NodeFrame+1), nil))
+	packed := packedFrame(encoders[sharedDictionary(Dictionaries())].EncodeAll(make([]byte, NodeFrame+1), nil))
 	if _, err := NewReader(bytes.NewReader(packed), NodeFrame).Payload(); Code(err) != CodeTooLarge {
 		t.Errorf("a frame above the limit: %v", err)
 	}

@@ -6,14 +6,13 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// An event is encoded once per node, and the bytes are shared by all who
-// follow its room.
+// An event is encoded once per node, and all subscribers of its room share the bytes.
 
-// EncodeEvent returns the encoding of e that a run takes.
+// EncodeEvent returns the protobuf encoding of e, as [Run] and [AppendToRun] expect it.
 func EncodeEvent(e *Event) []byte {
 	b, err := e.MarshalVT()
 	if err != nil {
-		panic("wire: " + err.Error()) // only if e changes meanwhile
+		panic("wire: " + err.Error()) // only if e is modified concurrently
 	}
 	return b
 }
@@ -25,13 +24,12 @@ const (
 	eventsEvents = 2
 )
 
-// A run is the encodings of consecutive events one after the other, as an Events frame
-// has them: it is made once, and each follower's frame is a header and a part of it.
-
-// RunSize returns what an event of n bytes takes in a run.
+// RunSize returns the number of bytes that an encoded event of n bytes occupies in a [Run].
 func RunSize(n int) int { return 1 + protowire.SizeBytes(n) }
 
-// Run makes a run of events.
+// Run concatenates encoded events into a run: a batch in the format of the repeated field
+// Events.events. A node builds a run once, and each subscriber's frame is a header followed by a
+// slice of it.
 func Run(events [][]byte) (run []byte) {
 	for _, e := range events {
 		run = AppendToRun(run, e)
@@ -39,12 +37,12 @@ func Run(events [][]byte) (run []byte) {
 	return run
 }
 
-// AppendToRun appends an event's encoding to a run.
+// AppendToRun appends an encoded event to a batch in the format of [Run].
 func AppendToRun(run, event []byte) []byte {
 	return protowire.AppendBytes(protowire.AppendTag(run, eventsEvents, protowire.BytesType), event)
 }
 
-// SplitRun returns the encodings in a run, which alias it.
+// SplitRun is the inverse of [Run]. The returned events alias run. It panics if run is truncated.
 func SplitRun(run []byte) (events [][]byte) {
 	for len(run) > 0 {
 		e, n := protowire.ConsumeBytes(run[1:])
@@ -56,8 +54,8 @@ func SplitRun(run []byte) (events [][]byte) {
 	return events
 }
 
-// AppendRun appends to dst the frame that carries a run to the follow of that id. It
-// equals AppendMessage of the same frame, byte for byte.
+// AppendRun appends to dst an Events frame that delivers a batch from [Run] to the subscription
+// with the ID follow. The bytes are identical to those of [AppendMessage] for the same frame.
 func AppendRun(dst []byte, follow uint64, run []byte) []byte {
 	body := len(run)
 	if follow != 0 {
@@ -73,9 +71,9 @@ func AppendRun(dst []byte, follow uint64, run []byte) []byte {
 	return append(dst, run...)
 }
 
-// SplitEvents takes an Events frame's payload apart without decoding the
-// events; the encodings alias payload. It returns ok = false for every other
-// frame and for a payload that is malformed: decode those as a Frame.
+// SplitEvents returns the subscription ID and the still encoded events of an Events frame's
+// payload. The events alias payload. ok is false for any other frame and for a malformed payload;
+// decode those as a Frame.
 func SplitEvents(payload []byte) (follow uint64, events [][]byte, ok bool) {
 	num, typ, n := protowire.ConsumeTag(payload)
 	if n < 0 || num != frameEvents || typ != protowire.BytesType {
@@ -110,7 +108,7 @@ func SplitEvents(payload []byte) (follow uint64, events [][]byte, ok bool) {
 	return follow, events, true
 }
 
-// DecodeEvent decodes one encoding that SplitEvents returned.
+// DecodeEvent decodes one encoded event, such as those from [SplitEvents].
 func DecodeEvent(b []byte) (*Event, error) {
 	e := new(Event)
 	if err := e.UnmarshalVT(b); err != nil {
@@ -132,8 +130,8 @@ const (
 	eventDetailField  = 10
 )
 
-// EventTrace returns the trace id of an encoded event, which aliases b; nil if it is
-// not traced. It takes no memory.
+// EventTrace returns the trace ID of an encoded event, or nil if it is not traced. It does not
+// allocate: the result aliases b.
 func EventTrace(b []byte) []byte {
 	if trace := bytesField(b, eventTraceField); len(trace) == TraceBytes {
 		return trace
@@ -141,8 +139,9 @@ func EventTrace(b []byte) []byte {
 	return nil
 }
 
-// EventRights returns whose right to read its room may change with an encoded event, as
-// room.Event.Rights does. Of messages it is told by a look at the kind.
+// EventRights reports whose permission to read the room an encoded event may change: one user's,
+// everyone's, or nobody's if both results are zero. See [room.Event.Rights]. It does not decode
+// ordinary messages.
 func EventRights(b []byte) (user string, everyone bool) {
 	if k := EventKind(b); k <= Kind_KIND_ACTION {
 		return "", false
@@ -151,14 +150,14 @@ func EventRights(b []byte) (user string, everyone bool) {
 	if err != nil {
 		return "", false
 	}
-	is := e.Room()
-	return is.Rights()
+	event := e.Room()
+	return event.Rights()
 }
 
 // EventKind returns the kind of an encoded event, 0 if there is none.
 func EventKind(b []byte) Kind { return Kind(numberField(b, eventKindField)) }
 
-// EventTime returns when an encoded event happened, in Unix ms; 0 if it does not say.
+// EventTime returns the timestamp of an encoded event in Unix milliseconds, or 0 if it has none.
 func EventTime(b []byte) int64 { return int64(numberField(b, eventTimeField)) }
 
 // numberField returns the value of a field of an encoded message whose fields are in their order; 0 if
@@ -186,8 +185,9 @@ func numberField(b []byte, field protowire.Number) uint64 {
 // there is none.
 func EventClientMsgID(b []byte) []byte { return bytesField(b, eventClientMsgID) }
 
-// CutContent takes an encoded event apart at its content; detail is a part of after. All alias b. Without a content, or
-// if b is malformed, content is nil.
+// CutContent splits an encoded event into its content and the bytes before and after that field.
+// detail is the encoded Detail, which lies within after. All results alias b. They are nil if the
+// event has no content or is malformed.
 func CutContent(b []byte) (before, content, after, detail []byte) {
 	for at := 0; at < len(b); {
 		num, typ, tag := protowire.ConsumeTag(b[at:])
@@ -208,7 +208,7 @@ func CutContent(b []byte) (before, content, after, detail []byte) {
 	return nil, nil, nil, nil
 }
 
-// JoinContent puts an event together that CutContent took apart, with another content.
+// JoinContent reassembles an encoded event that [CutContent] split, with new content.
 func JoinContent(before []byte, content string, after []byte) []byte {
 	if content == "" {
 		return slices.Concat(before, after)

@@ -9,8 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// A frame put together from encodings is the frame that protobuf makes, and
-// comes apart into the same encodings.
+// A frame built from encoded events equals protobuf's encoding, and splits into the same events.
 func TestAppendRun(t *testing.T) {
 	events := []*Event{
 		{}, {Seq: 1}, {Seq: math.MaxUint64, User: "u", Kind: Kind_KIND_JOIN, Content: strings.Repeat("x", 300)},
@@ -46,7 +45,7 @@ func TestAppendRun(t *testing.T) {
 	}
 }
 
-// Whether an event is traced is seen by its field, whatever looks so.
+// EventTrace reads only the trace field, and ignores content that resembles it.
 func TestEventTrace(t *testing.T) {
 	const id = "0123456789abcdef"
 	traced := EncodeEvent(&Event{Seq: 1, Content: "x", MsgId: "01HF7YAT00XEG0HYE6QWA87ZF0", Trace: []byte(id)})
@@ -56,7 +55,7 @@ func TestEventTrace(t *testing.T) {
 	for name, e := range map[string]*Event{
 		"nothing":   {},
 		"untraced":  {Seq: 1, Content: "x", MsgId: "01HF7YAT00XEG0HYE6QWA87ZF0"},
-		"looks so":  {Seq: 1, Content: "\x4a\x10" + id},
+		"lookalike": {Seq: 1, Content: "\x4a\x10" + id},
 		"too long":  {Seq: 1, Trace: []byte("0" + id)},
 		"too short": {Seq: 1, Trace: []byte("0123")},
 	} {
@@ -76,7 +75,7 @@ func TestEventTrace(t *testing.T) {
 	}
 }
 
-// What is read of an encoded event without decoding it is what is in it, whatever is around.
+// EventClientMsgID finds its field regardless of the surrounding fields.
 func TestEventClientMsgID(t *testing.T) {
 	for want, e := range map[string]*Event{
 		"":    {Seq: 1, Content: "x"},
@@ -93,7 +92,7 @@ func TestEventClientMsgID(t *testing.T) {
 	}
 }
 
-// An event whose content is replaced is the one that has it.
+// Replacing encoded content gives the same bytes as encoding the event with that content.
 func TestCutContent(t *testing.T) {
 	for _, e := range []*Event{
 		{Content: "x"},
@@ -135,12 +134,12 @@ func FuzzSplitEvents(f *testing.F) {
 		if !ok {
 			return
 		}
-		// What it accepts, protobuf understands in the same way.
+		// Protobuf must agree on every payload that SplitEvents accepts.
 		frame := new(Frame)
 		if err := frame.UnmarshalVT(payload); err != nil {
 			for _, e := range events {
 				if _, err := DecodeEvent(e); err != nil {
-					return // it does not look into the events
+					return // SplitEvents does not validate the events
 				}
 			}
 			t.Fatalf("protobuf refuses it: %v", err)

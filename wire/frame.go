@@ -17,16 +17,16 @@ const headerLen = 6
 // flagZstd marks a payload that is one zstd frame.
 const flagZstd = 1
 
-// WebSocketProtocol is the subprotocol of frames over WebSocket. The binary messages of a
-// connection, one after the other, are what a QUIC client's stream of commands is; the
-// node's messages hold whole frames each, events among them.
+// WebSocketProtocol is the WebSocket subprotocol for binary frames. Concatenated, a connection's
+// binary messages have the format of a QUIC client's command stream. Each message from a node holds
+// only whole frames, and events use the same connection.
 const WebSocketProtocol = "im.1.pb"
 
-// WebSocketJSON is that of frames as JSON: each is one text message.
+// WebSocketJSON is the WebSocket subprotocol in which each frame is one JSON text message.
 const WebSocketJSON = "im.1.json"
 
-// Headroom is the room, in bytes, that is kept before frames which a connection puts a
-// header of its own before: that of a WebSocket message (RFC 6455, section 5.2).
+// Headroom is the number of bytes reserved in a buffer before outgoing frames, so that a transport
+// can add its own header in place. It fits a server's WebSocket header (RFC 6455, section 5.2).
 const Headroom = 10
 
 // message is what vtprotobuf generates for the hot path.
@@ -62,8 +62,9 @@ type Reader struct {
 	pos    int
 }
 
-// NewReader reads frames of at most max bytes of payload. Compressed ones come from
-// nodes only: up to ClientFrame they are refused, and beyond unpacked to at most NodeFrame.
+// NewReader returns a Reader that accepts payloads of at most max bytes. Only nodes may compress,
+// so it rejects compressed frames unless max exceeds ClientFrame. A frame may decompress to at most
+// NodeFrame bytes.
 func NewReader(r io.Reader, max int) *Reader {
 	buffer := nodeBuffer
 	if max <= ClientFrame {
@@ -72,12 +73,12 @@ func NewReader(r io.Reader, max int) *Reader {
 	return &Reader{r: r, max: max, buf: make([]byte, 0, buffer)}
 }
 
-// Allow lets frames come that are as large as this, once it is known whose they are.
+// Allow changes the payload size limit to max bytes, typically after the peer has authenticated.
 func (r *Reader) Allow(max int) { r.max = max }
 
-// Payload returns the next frame's payload, decompressed, in memory of its
-// own. The end of the stream between two frames is io.EOF; within a frame it
-// is io.ErrUnexpectedEOF. A frame that breaks a rule is an *Error.
+// Payload returns the next frame's decompressed payload, which the caller may retain. The error is
+// io.EOF if the stream ends between frames, io.ErrUnexpectedEOF if it ends within one, and an
+// *Error for an invalid or oversized frame.
 func (r *Reader) Payload() ([]byte, error) {
 	if err := r.read(r.header[:]); err != nil {
 		return nil, err
@@ -106,25 +107,25 @@ func (r *Reader) Payload() ([]byte, error) {
 	return payload, nil
 }
 
-// take reads the next n bytes into memory that grows as they come: beyond firstPart it is at
-// most four times what has.
+// take reads n bytes into a buffer that grows as they arrive. Beyond initialPayloadBytes, it is at
+// most four times the size of the data received.
 func (r *Reader) take(n int) ([]byte, error) {
-	p, came := make([]byte, min(n, firstPart)), 0
+	p, received := make([]byte, min(n, initialPayloadBytes)), 0
 	for {
-		if err := r.read(p[came:]); err != nil {
+		if err := r.read(p[received:]); err != nil {
 			return nil, err
 		}
-		if came = len(p); came == n {
+		if received = len(p); received == n {
 			return p, nil
 		}
-		more := make([]byte, min(n, 4*came))
+		more := make([]byte, min(n, 4*received))
 		copy(more, p)
 		p = more
 	}
 }
 
-// await waits for the next frame, if the stream has a way to that takes less stack than Read:
-// a goroutine that waits for years keeps the one on which it does.
+// await waits for data with the stream's Await method, if it has one. That needs less stack than
+// Read, and the goroutine of an idle connection keeps its stack for as long as it waits.
 func (r *Reader) await() error {
 	if s, ok := r.r.(interface{ Await() error }); ok && r.pos == len(r.buf) {
 		return s.Await()
@@ -167,7 +168,7 @@ func (r *Reader) Rest() io.Reader {
 	return io.MultiReader(&buffered{r.buf[r.pos:]}, r.r)
 }
 
-// buffered is a bytes.Reader without its baggage.
+// buffered is a minimal bytes.Reader.
 type buffered struct{ b []byte }
 
 func (b *buffered) Read(p []byte) (int, error) {
@@ -222,7 +223,7 @@ func (r *Reader) fill() error {
 
 const maxEmptyReads = 100
 
-// noEOF turns an end that comes within a frame into the error it is.
+// noEOF converts an io.EOF within a frame to io.ErrUnexpectedEOF.
 func noEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF

@@ -17,7 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-var update = flag.Bool("update", false, "write testdata/frames.golden anew")
+var update = flag.Bool("update", false, "rewrite the golden files")
 
 // frames has one of each kind, with every field set.
 func frames() []*Frame {
@@ -67,7 +67,7 @@ func frames() []*Frame {
 	}
 }
 
-// What is on the wire does not change: an older release reads it.
+// The encoding must not change, because older releases read it.
 func TestGoldenFrames(t *testing.T) {
 	var got strings.Builder
 	for _, f := range frames() {
@@ -151,7 +151,7 @@ func TestTruncated(t *testing.T) {
 	}
 }
 
-func TestRefused(t *testing.T) {
+func TestInvalidFramesAreRejected(t *testing.T) {
 	good := AppendMessage(nil, frames()[0])
 	with := func(at int, b byte) []byte {
 		bad := bytes.Clone(good)
@@ -197,11 +197,11 @@ func TestTooLargeTakesNoMemory(t *testing.T) {
 	}
 }
 
-// A header that promises a large frame takes no more memory than what has come of it needs.
-func TestFramesGrowAsTheyCome(t *testing.T) {
+// Memory use depends on the bytes received, not on the size that the header declares.
+func TestPayloadBufferGrowsWithInput(t *testing.T) {
 	promised := appendHeader(nil, 0, ClientFrame)
-	for _, came := range []int{0, 1, firstPart - 1, firstPart, 3 * firstPart, ClientFrame - 1} {
-		in := append(promised[:headerLen:headerLen], make([]byte, came)...)
+	for _, received := range []int{0, 1, initialPayloadBytes - 1, initialPayloadBytes, 3 * initialPayloadBytes, ClientFrame - 1} {
+		in := append(promised[:headerLen:headerLen], make([]byte, received)...)
 		const times = 100
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
@@ -211,15 +211,15 @@ func TestFramesGrowAsTheyCome(t *testing.T) {
 			}
 		}
 		runtime.ReadMemStats(&after)
-		if took, most := int(after.TotalAlloc-before.TotalAlloc)/times, max(2*firstPart, 8*came); took > most {
-			t.Errorf("%d bytes were allocated for %d that came, at most %d are expected", took, came, most)
+		if took, most := int(after.TotalAlloc-before.TotalAlloc)/times, max(2*initialPayloadBytes, 8*received); took > most {
+			t.Errorf("%d bytes were allocated for %d that came, at most %d are expected", took, received, most)
 		}
 	}
 }
 
-// Frames of each size come whole, in whatever pieces.
+// Frames of any size are reassembled, however the reads are split.
 func TestFramesOfEachSize(t *testing.T) {
-	for _, n := range []int{0, 1, firstPart - 1, firstPart, firstPart + 1, 4*firstPart + 1, ClientFrame} {
+	for _, n := range []int{0, 1, initialPayloadBytes - 1, initialPayloadBytes, initialPayloadBytes + 1, 4*initialPayloadBytes + 1, ClientFrame} {
 		want := make([]byte, n)
 		for i := range want {
 			want[i] = byte(i % 251)

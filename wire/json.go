@@ -16,17 +16,13 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 )
 
-// Frames as JSON are for clients without an SDK. Fields have the names of the schema, numbers
-// are numbers (all that nodes say stay below 2^53), enums are short: message, not KIND_MESSAGE.
-// Bytes are base64. What is 0, false or empty is left out.
-
-// DecodeJSON returns the frame that a text is. If it is none, the error says what is wrong with
-// it, and the frame has no more than its id, if that can be told.
+// DecodeJSON parses a frame from its JSON form. For invalid input it returns a CodeBadRequest
+// error, and a frame that has only the request's ID, if that is readable.
 func DecodeJSON(text []byte) (*Frame, error) {
 	m := dynamicpb.NewMessage(jsonSchema().Messages().ByName("Frame"))
 	if err := protojson.Unmarshal(text, m); err != nil {
-		why := strings.TrimLeft(strings.TrimPrefix(err.Error(), "proto:"), " \u00a0") // which of them changes from build to build
-		return identified(text), Errorf(CodeBadRequest, "invalid frame: %s", why)
+		reason := strings.TrimLeft(strings.TrimPrefix(err.Error(), "proto:"), " \u00a0") // protojson varies the kind of space between builds
+		return frameWithID(text), Errorf(CodeBadRequest, "invalid frame: %s", reason)
 	}
 	f := new(Frame)
 	b, err := proto.Marshal(m)
@@ -35,25 +31,25 @@ func DecodeJSON(text []byte) (*Frame, error) {
 	}
 	switch {
 	case err != nil:
-		return identified(text), Errorf(CodeBadRequest, "invalid frame: %v", err)
+		return frameWithID(text), Errorf(CodeBadRequest, "invalid frame: %v", err)
 	case f.Body == nil:
 		return f, Errorf(CodeBadRequest, `the frame has no body: add a field such as "hello" or "publish"`)
 	}
 	return f, nil
 }
 
-// identified is a frame with the id that a text has.
-func identified(text []byte) *Frame {
+// frameWithID returns an empty frame with the ID from a JSON text, or with ID 0.
+func frameWithID(text []byte) *Frame {
 	var f struct{ ID json.Number }
 	_ = json.Unmarshal(text, &f)
 	id, _ := strconv.ParseUint(f.ID.String(), 10, 64)
 	return &Frame{Id: id}
 }
 
-// jsonSchema returns the schema with the names that JSON has.
-var jsonSchema = sync.OnceValue(renamed)
+// jsonSchema returns the schema with the field and enum names of the JSON form.
+var jsonSchema = sync.OnceValue(buildJSONSchema)
 
-func renamed() protoreflect.FileDescriptor {
+func buildJSONSchema() protoreflect.FileDescriptor {
 	file := protodesc.ToFileDescriptorProto(File_im_proto)
 	scope := func(enum string) string { return enum + "Values" }
 	for _, m := range file.MessageType {
@@ -70,17 +66,17 @@ func renamed() protoreflect.FileDescriptor {
 		for _, v := range e.Value {
 			v.Name = proto.String(strings.ToLower(strings.TrimPrefix(v.GetName(), prefix)))
 		}
-		// Two enums have values of one name only where they are in different messages.
+		// Nest each enum in its own message, so that short value names cannot collide.
 		file.MessageType = append(file.MessageType, &descriptorpb.DescriptorProto{
 			Name: proto.String(scope(e.GetName())), EnumType: []*descriptorpb.EnumDescriptorProto{e},
 		})
 	}
 	file.EnumType = nil
-	is, err := protodesc.NewFile(file, nil)
+	schema, err := protodesc.NewFile(file, nil)
 	if err != nil {
-		panic("wire: " + err.Error()) // only for a schema that does not go by the rules of the linter
+		panic("wire: " + err.Error()) // only if the schema violates the linter's naming rules
 	}
-	return is
+	return schema
 }
 
 // appendJSON appends m, a Frame or a part of one, as JSON to dst.
@@ -88,8 +84,8 @@ func appendJSON(dst []byte, m proto.Message) []byte {
 	return appendObject(dst, m.ProtoReflect(), jsonSchema().Messages().ByName(m.ProtoReflect().Descriptor().Name()))
 }
 
-// appendObject appends a message of which the schema is named.
-func appendObject(dst []byte, m protoreflect.Message, named protoreflect.MessageDescriptor) []byte {
+// appendObject appends m as a JSON object. desc is its descriptor in jsonSchema.
+func appendObject(dst []byte, m protoreflect.Message, desc protoreflect.MessageDescriptor) []byte {
 	dst = append(dst, '{')
 	fields, begin := m.Descriptor().Fields(), len(dst)
 	for i := range fields.Len() {
@@ -101,70 +97,70 @@ func appendObject(dst []byte, m protoreflect.Message, named protoreflect.Message
 			dst = append(dst, ',')
 		}
 		dst = append(append(append(dst, '"'), f.Name()...), '"', ':')
-		dst = appendField(dst, m.Get(f), named.Fields().Get(i))
+		dst = appendField(dst, m.Get(f), desc.Fields().Get(i))
 	}
 	return append(dst, '}')
 }
 
-func appendField(dst []byte, v protoreflect.Value, named protoreflect.FieldDescriptor) []byte {
-	if named.IsMap() {
-		return appendMap(dst, v.Map(), named.MapValue())
+func appendField(dst []byte, v protoreflect.Value, desc protoreflect.FieldDescriptor) []byte {
+	if desc.IsMap() {
+		return appendMap(dst, v.Map(), desc.MapValue())
 	}
-	if !named.IsList() {
-		return appendValue(dst, v, named)
+	if !desc.IsList() {
+		return appendValue(dst, v, desc)
 	}
 	dst = append(dst, '[')
 	for i, all := 0, v.List(); i < all.Len(); i++ {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		dst = appendValue(dst, all.Get(i), named)
+		dst = appendValue(dst, all.Get(i), desc)
 	}
 	return append(dst, ']')
 }
 
-func appendMap(dst []byte, all protoreflect.Map, named protoreflect.FieldDescriptor) []byte {
+func appendMap(dst []byte, all protoreflect.Map, desc protoreflect.FieldDescriptor) []byte {
 	dst = append(dst, '{')
 	begin := len(dst)
 	all.Range(func(key protoreflect.MapKey, v protoreflect.Value) bool {
 		if len(dst) > begin {
 			dst = append(dst, ',')
 		}
-		dst = appendValue(append(appendText(dst, key.String()), ':'), v, named)
+		dst = appendValue(append(appendText(dst, key.String()), ':'), v, desc)
 		return true
 	})
 	return append(dst, '}')
 }
 
-func appendValue(dst []byte, v protoreflect.Value, named protoreflect.FieldDescriptor) []byte {
-	switch is := v.Interface().(type) {
+func appendValue(dst []byte, v protoreflect.Value, desc protoreflect.FieldDescriptor) []byte {
+	switch x := v.Interface().(type) {
 	case protoreflect.Message:
-		return appendObject(dst, is, named.Message())
+		return appendObject(dst, x, desc.Message())
 	case protoreflect.EnumNumber:
-		if value := named.Enum().Values().ByNumber(is); value != nil {
+		if value := desc.Enum().Values().ByNumber(x); value != nil {
 			return append(append(append(dst, '"'), value.Name()...), '"')
 		}
-		return strconv.AppendInt(dst, int64(is), 10) // of a later release
+		return strconv.AppendInt(dst, int64(x), 10) // a value from a newer release
 	case string:
-		return appendText(dst, is)
+		return appendText(dst, x)
 	case []byte:
-		return append(base64.StdEncoding.AppendEncode(append(dst, '"'), is), '"')
+		return append(base64.StdEncoding.AppendEncode(append(dst, '"'), x), '"')
 	case bool:
-		return strconv.AppendBool(dst, is)
+		return strconv.AppendBool(dst, x)
 	case int64:
-		return strconv.AppendInt(dst, is, 10)
+		return strconv.AppendInt(dst, x, 10)
 	case uint32:
-		return strconv.AppendUint(dst, uint64(is), 10)
+		return strconv.AppendUint(dst, uint64(x), 10)
 	case uint64:
-		return strconv.AppendUint(dst, is, 10)
+		return strconv.AppendUint(dst, x, 10)
 	}
-	panic("wire: JSON for the field " + string(named.FullName())) // a test has all kinds that there are
+	panic("wire: JSON for the field " + string(desc.FullName())) // TestJSONHasAllFields covers every type in the schema
 }
 
 func appendText(dst []byte, s string) []byte {
 	special := func(r rune) bool { return r < ' ' || r == '"' || r == '\\' }
 	if !utf8.ValidString(s) || strings.ContainsFunc(s, special) {
-		quoted, _ := json.Marshal(s) // which takes any string
+		quoted, _ := json.Marshal(s) // strings cannot fail
 		return append(dst, quoted...)
 	}
 	return append(append(append(dst, '"'), s...), '"')

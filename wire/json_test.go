@@ -12,8 +12,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// noFrames are texts of clients that have got something wrong.
-var noFrames = []string{
+// invalidFrames are typical mistakes of JSON clients.
+var invalidFrames = []string{
 	`hello`, `{"id": 1, "hello": {"token": "t"}`, `[]`, `{}`, `{"id": 7}`,
 	`{"id": 7, "helo": {"token": "t"}}`, `{"id": "7", "publish": {"room": "r", "txt": "hi"}}`,
 	`{"id": 7, "follow": {"room": 7}}`, `{"id": 7, "follow": {"room": "r", "after_seq": -1}}`, `{"id": 7, "follow": {"room": "r", "room": "s"}}`,
@@ -21,13 +21,13 @@ var noFrames = []string{
 	`{"id": 7, "follow": {}, "publish": {}}`,
 }
 
-// What users see of frames, and of what is wrong with theirs, is in testdata/json.golden.
+// testdata/json.golden has the JSON frames and error messages that users see.
 func TestGoldenJSON(t *testing.T) {
 	var got strings.Builder
 	for _, f := range frames() {
 		fmt.Fprintf(&got, "%s\n", appendJSON(nil, f))
 	}
-	for _, text := range noFrames {
+	for _, text := range invalidFrames {
 		f, err := DecodeJSON([]byte(text))
 		if Code(err) != CodeBadRequest {
 			t.Errorf("%s: %v", text, err)
@@ -107,7 +107,7 @@ func fill(m protoreflect.Message) {
 	}
 }
 
-// Every field of every frame is the same after it was JSON, which package protojson reads.
+// Every field of every frame survives a round trip through JSON.
 func TestJSONHasAllFields(t *testing.T) {
 	bodies := new(Frame).ProtoReflect().Descriptor().Oneofs().Get(0).Fields()
 	var texts Texts
@@ -115,10 +115,10 @@ func TestJSONHasAllFields(t *testing.T) {
 		f := &Frame{Id: 7}
 		body := f.ProtoReflect().Mutable(bodies.Get(i)).Message()
 		fill(body)
-		for range 2 { // made, and remembered
-			text, others, err := texts.Next(nil, AppendMessage(AppendMessage(nil, f), f))
-			if err != nil || len(others) != len(AppendMessage(nil, f)) {
-				t.Fatalf("%v, %d bytes are left", err, len(others))
+		for range 2 { // converted, then cached
+			text, rest, err := texts.Next(nil, AppendMessage(AppendMessage(nil, f), f))
+			if err != nil || len(rest) != len(AppendMessage(nil, f)) {
+				t.Fatalf("%v, %d bytes are left", err, len(rest))
 			}
 			if got, err := DecodeJSON(text); err != nil || !proto.Equal(got, f) {
 				t.Errorf("%s\nis %v, %v\nand was %v", text, got, err, f)
@@ -127,69 +127,69 @@ func TestJSONHasAllFields(t *testing.T) {
 	}
 }
 
-// An event has one text, whoever gets it, until newer ones have taken its place.
+// Subscribers share one cached JSON text per event, until newer events evict it.
 func TestTextsAreShared(t *testing.T) {
 	var texts Texts
 	event := func(seq uint64) []byte {
 		return EncodeEvent(&Event{Seq: seq, User: "alice", Content: strings.Repeat("x", Content-1) + "\xff"})
 	}
 	text := func(follow, seq uint64) string {
-		b, others, err := texts.Next(nil, AppendRun(nil, follow, Run([][]byte{event(seq)})))
-		if err != nil || len(others) > 0 || !utf8.Valid(b) {
-			t.Fatalf("%v, %d bytes are left", err, len(others))
+		b, rest, err := texts.Next(nil, AppendRun(nil, follow, Run([][]byte{event(seq)})))
+		if err != nil || len(rest) > 0 || !utf8.Valid(b) {
+			t.Fatalf("%v, %d bytes are left", err, len(rest))
 		}
 		return string(b)
 	}
 	first := text(7, 1)
 	if got := text(8, 1); got != strings.Replace(first, "7", "8", 1) || texts.bytes > 3*Content {
-		t.Errorf("another follow has %.60s…, and %d bytes are kept", got, texts.bytes)
+		t.Errorf("another subscription has %.60s…, and %d bytes are kept", got, texts.bytes)
 	}
 	for seq := range uint64(1000) {
 		text(7, seq)
-		if texts.bytes > textsKept+3*Content {
+		if texts.bytes > maxGenerationBytes+3*Content {
 			t.Fatalf("%d bytes are kept after %d events", texts.bytes, seq)
 		}
 	}
 	if text(7, 1) != first {
-		t.Error("what was forgotten is made anew, and differs")
+		t.Error("the text differs after eviction")
 	}
 }
 
-// FuzzJSON has frames become JSON and frames again.
+// FuzzJSON checks the round trip from a frame to JSON and back.
 func FuzzJSON(f *testing.F) {
-	for _, is := range frames() {
-		f.Add(AppendMessage(nil, is)[headerLen:])
+	for _, frame := range frames() {
+		f.Add(AppendMessage(nil, frame)[headerLen:])
 	}
 	f.Fuzz(func(t *testing.T, payload []byte) {
-		is := new(Frame)
-		if (proto.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(payload, is) != nil || is.Body == nil {
+		frame := new(Frame)
+		if (proto.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(payload, frame) != nil || frame.Body == nil {
 			return
 		}
-		text := appendJSON(nil, is)
-		if got, err := DecodeJSON(text); err != nil || !proto.Equal(got, is) {
-			t.Errorf("%s\nis %v, %v\nand was %v", text, got, err, is)
+		text := appendJSON(nil, frame)
+		if got, err := DecodeJSON(text); err != nil || !proto.Equal(got, frame) {
+			t.Errorf("%s\nis %v, %v\nand was %v", text, got, err, frame)
 		}
 	})
 }
 
-// FuzzDecodeJSON has clients say anything.
+// FuzzDecodeJSON decodes arbitrary client input.
 func FuzzDecodeJSON(f *testing.F) {
-	for _, is := range frames() {
-		f.Add(string(appendJSON(nil, is)))
+	for _, frame := range frames() {
+		f.Add(string(appendJSON(nil, frame)))
 	}
-	for _, text := range noFrames {
+	for _, text := range invalidFrames {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		is, err := DecodeJSON([]byte(text))
+		frame, err := DecodeJSON([]byte(text))
 		if err != nil {
-			if Code(err) != CodeBadRequest || is == nil {
-				t.Errorf("%q: %v, %v", text, is, err)
+			if Code(err) != CodeBadRequest || frame == nil {
+				t.Errorf("%q: %v, %v", text, frame, err)
 			}
 			return
 		}
-		if got, err := DecodeJSON(appendJSON(nil, is)); err != nil || !proto.Equal(got, is) {
-			t.Errorf("%q is %v, and then %v, %v", text, is, got, err)
+		if got, err := DecodeJSON(appendJSON(nil, frame)); err != nil || !proto.Equal(got, frame) {
+			t.Errorf("%q is %v, and then %v, %v", text, frame, got, err)
 		}
 	})
 }
@@ -203,7 +203,7 @@ func BenchmarkTexts(b *testing.B) {
 			var dst []byte
 			for b.Loop() {
 				if !shared {
-					texts.now = nil
+					texts.current = nil
 				}
 				dst, _, _ = texts.Next(dst[:0], frame)
 			}

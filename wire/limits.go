@@ -2,16 +2,15 @@ package wire
 
 import "time"
 
-// The bounds of the protocol; docs/reference/limits.md has them all, with what
-// happens at each.
+// The protocol's limits. docs/reference/limits.md describes what happens when each is reached.
 const (
 	// ClientFrame is the largest payload of a frame from or to a client, in bytes.
 	ClientFrame = 64 << 10
-	// ClientText is the largest text message of a client, in bytes: a frame as JSON, which is
-	// held to ClientFrame too once it is read.
+	// ClientText is the largest JSON frame from a client, in bytes. ClientFrame also applies to it
+	// after decoding.
 	ClientText = 256 << 10
-	// BulkFrame is that of operators, who copy whole rooms; CopyBytes bounds the events
-	// and states that they put into one, or get.
+	// BulkFrame is the largest payload of an operator's backup or restore frame, in bytes.
+	// CopyBytes limits the events and room states in one such frame.
 	BulkFrame = 1 << 20
 	CopyBytes = 512 << 10
 	// NodeFrame is the largest payload of a frame between nodes, in bytes.
@@ -22,54 +21,56 @@ const (
 	ZstdWindow = 8 << 20
 	// CompressAbove is the size in bytes from which link frames are compressed.
 	CompressAbove = 256
-	// CompressBeyond is the round trip from which they are: nearer nodes share a building or a
-	// town, where a byte costs next to nothing.
+	// CompressBeyond is the minimum round-trip time of a link that uses compression. Closer nodes
+	// share a data center or city, where bandwidth is nearly free.
 	CompressBeyond = 2 * time.Millisecond
 	// PageEvents and PageBytes bound one page of history.
 	PageEvents = 200
 	PageBytes  = 1 << 20
-	// Follows bounds the follows of one session.
+	// Follows limits the subscriptions of one session.
 	Follows = 1000
-	// FollowsBack is how many events a user may be behind who begins to follow a room.
+	// FollowsBack is the maximum number of events by which a user's new subscription may lag behind
+	// the room.
 	FollowsBack = 50_000
 	// InFlight bounds the unanswered sends of one session.
 	InFlight = 64
 	// SessionUnsent bounds the bytes that wait in a session's writers.
 	SessionUnsent = 256 << 10
-	// AuthenticateWithin is the time a client has to say Hello.
+	// AuthenticateWithin is the time that a client has to send Hello after it connects.
 	AuthenticateWithin = 5 * time.Second
-	// IdleTimeout is the silence after which a connection is given up.
+	// IdleTimeout is the time without traffic after which a connection is closed.
 	IdleTimeout = 60 * time.Second
-	// WriteStall is how long a peer may take nothing of what is written to it.
+	// WriteStall is how long a write may make no progress before the peer is disconnected.
 	WriteStall = 10 * time.Second
-	// TypingFor is how long who types is held to type, TypingAgain how often that is
-	// to be said meanwhile.
+	// TypingFor is the lifetime of a typing indicator. TypingAgain is the interval at which a
+	// client repeats it.
 	TypingFor   = 6 * time.Second
 	TypingAgain = 3 * time.Second
-	// AggregateEvery is the least time between two aggregates of one room over one
-	// link, and between two Signals of one follow.
+	// AggregateEvery is the minimum interval between a room's Aggregate frames on one link, and
+	// between the Signals frames of one subscription.
 	AggregateEvery = 250 * time.Millisecond
-	// TypingNames bounds the users who type that are named; others are counted.
+	// TypingNames limits the typing users that are listed by name. The rest are only counted.
 	TypingNames = 8
-	// LineBytes is the longest text that is said live, in bytes.
+	// LineBytes is the maximum size of an ephemeral message, in bytes.
 	LineBytes = 512
-	// Watches bounds the users whom one session watches.
+	// Watches limits the users whose presence one session can watch.
 	Watches = 256
-	// TokenLife and ClockSkew bound what a token may claim.
+	// TokenLife is the maximum lifetime of an app's token. ClockSkew is the tolerated clock
+	// difference between a token's issuer and a node.
 	TokenLife = time.Hour
 	ClockSkew = 30 * time.Second
-	// TokenWarning is how long before its session ends a client hears that it needs a new token, or
-	// half of the time that is left, if that is less.
+	// TokenWarning is how long before a session expires the node asks the client for a new token.
+	// The notice is at most half of the session's remaining time.
 	TokenWarning = 2 * time.Minute
 )
 
-// nodeBuffer and clientBuffer are how much a Reader asks of its stream at once, in bytes:
-// of clients there are many, and they say little.
+// nodeBuffer and clientBuffer are a Reader's buffer sizes in bytes. Clients are numerous and send
+// little.
 const (
 	nodeBuffer   = 4 << 10
 	clientBuffer = 128
 )
 
-// firstPart is the memory in bytes that a frame is given before anything of it has come. It
-// gets more as it comes: six bytes of header must not hold all that they promise.
-const firstPart = 4 << 10
+// initialPayloadBytes limits the memory allocated for a payload before any of it has arrived, so
+// that a six-byte header cannot reserve the whole size that it declares.
+const initialPayloadBytes = 4 << 10

@@ -5,28 +5,30 @@ import (
 	"time"
 )
 
-// Packer makes frames for another node, and compresses those that become smaller by it. Only for
-// links between nodes: a frame holds the data of many users, and on a link nobody can measure its
-// size from outside. A zero Packer is that of a node which knows no dictionary.
+// Packer encodes frames for one peer node, and compresses them with zstd when that is worthwhile.
+// Use it only between nodes: a frame mixes the data of many users, so its compressed size must not
+// be observable by clients. The zero Packer compresses without a dictionary.
 type Packer struct {
-	// RTT returns the least round trip to the node, 0 = not known; nil = it never is.
+	// RTT returns the minimum round-trip time to the peer, or 0 if it is unknown. It may be nil.
+	// Frames to a peer known to be closer than CompressBeyond are not compressed.
 	RTT func() time.Duration
-	// dictionary is a Dictionary that the node knows.
+	// dictionary is the Dictionary that Agree selected.
 	dictionary atomic.Uint32
 }
 
-// Agree takes the ids of the dictionaries that the node has said that it knows.
-func (p *Packer) Agree(theirs []uint32) { p.dictionary.Store(uint32(shared(theirs))) }
+// Agree selects the preferred compression dictionary that both nodes support, given the IDs that
+// the peer has advertised.
+func (p *Packer) Agree(peerIDs []uint32) { p.dictionary.Store(uint32(sharedDictionary(peerIDs))) }
 
-// Append appends m as one frame to dst.
+// Append appends m to dst as one frame, compressed if that is worthwhile.
 func (p *Packer) Append(dst []byte, m message) []byte { return p.pack(AppendMessage(dst, m), len(dst)) }
 
-// AppendRun appends a run of events as AppendRun does.
+// AppendRun is like the function [AppendRun], but may compress the Events frame.
 func (p *Packer) AppendRun(dst []byte, follow uint64, run []byte) []byte {
 	return p.pack(AppendRun(dst, follow, run), len(dst))
 }
 
-// near reports whether bytes to the node cost less than the processor time that saves them.
+// near reports whether the peer is so close that compression costs more than it saves.
 func (p *Packer) near() bool {
 	if p.RTT == nil {
 		return false

@@ -6,14 +6,14 @@ import (
 	"github.com/starling-im/starling/room"
 )
 
-// EncodeRoomEvent returns what nodes store and send of a room's event.
+// EncodeRoomEvent returns the protobuf encoding of e, which nodes store and send.
 func EncodeRoomEvent(e *room.Event) []byte {
-	var is Event // it stays on the stack
-	is.set(e)
-	return EncodeEvent(&is)
+	var out Event // it stays on the stack
+	out.set(e)
+	return EncodeEvent(&out)
 }
 
-// set makes x what is sent of a room's event.
+// set fills x from a room.Event.
 func (x *Event) set(e *room.Event) {
 	*x = Event{
 		Seq: e.Seq, User: e.User, Kind: Kind(e.Kind), Type: e.Type, Content: e.Content,
@@ -22,7 +22,7 @@ func (x *Event) set(e *room.Event) {
 	}
 }
 
-// Room returns the room's event that x is of.
+// Room converts x to a [room.Event].
 func (x *Event) Room() room.Event {
 	return room.Event{
 		Seq: x.Seq, User: x.User, Kind: room.Kind(x.Kind), Type: x.Type, Content: x.Content,
@@ -35,27 +35,27 @@ func detailOf(d *room.Detail) *Detail {
 	if d == nil {
 		return nil
 	}
-	is := &Detail{
+	out := &Detail{
 		TargetSeq: d.Target, UptoSeq: d.Upto, ReplyTo: d.ReplyTo, Thread: d.Thread, Subject: d.Subject, Role: Role(d.Role),
 		UntilMs: int64(d.Until), Key: d.Key, Undo: d.Undo, Silent: d.Silent, TtlS: uint32(d.TTL), SentMs: int64(d.Sent),
 		Metadata: d.Metadata, Attachments: d.Attachments,
 	}
 	if f := d.Forward; f != nil {
-		is.Forward = &Forward{Room: f.Room, Seq: f.Seq, User: f.User, TsMs: int64(f.TS)}
+		out.Forward = &Forward{Room: f.Room, Seq: f.Seq, User: f.User, TsMs: int64(f.TS)}
 	}
 	if len(d.Mentions) > 0 || d.Everyone != 0 {
-		is.Mentions = &Mentions{Users: d.Mentions, Everyone: Role(d.Everyone), Here: d.Here}
+		out.Mentions = &Mentions{Users: d.Mentions, Everyone: Role(d.Everyone), Here: d.Here}
 	}
-	is.Conversation, is.Stream = ConversationOf(d.Conversation), StreamOf(d.Stream)
-	return is
+	out.Conversation, out.Stream = ConversationOf(d.Conversation), StreamOf(d.Stream)
+	return out
 }
 
-// Room returns d as a room takes it; nil if it says nothing.
+// Room converts d to a [room.Detail]. It returns nil if d is nil or empty.
 func (d *Detail) Room() *room.Detail {
 	if d.SizeVT() == 0 {
 		return nil
 	}
-	role := func(r Role) room.Role { return room.Role(min(uint32(r), 255)) } // none that there is
+	role := func(r Role) room.Role { return room.Role(min(uint32(r), 255)) } // an invalid role must not wrap to a valid one
 	m := d.Mentions
 	return &room.Detail{
 		Target: d.TargetSeq, Upto: d.UptoSeq, ReplyTo: d.ReplyTo, Thread: d.Thread, Subject: d.Subject, Role: role(d.Role),
@@ -78,24 +78,25 @@ func (g *Glimpse) PreviewText() string {
 	return room.Glimpse{Type: g.GetType(), Text: g.GetText(), Preview: g.GetPreview()}.PreviewText()
 }
 
-// ConversationOf returns what is sent of a conversation, nil of nil.
+// ConversationOf converts a [room.Conversation] to its protocol message. It returns nil for nil.
 func ConversationOf(c *room.Conversation) *Conversation {
 	if c == nil {
 		return nil
 	}
-	is := &Conversation{
+	out := &Conversation{
 		Room: c.Room, Role: Role(c.Role), Epoch: c.Epoch, HeadSeq: c.Head, Messages: c.Count, Kept: c.Kept, ReadSeq: c.Read, ReadMessages: c.ReadCount,
 		DeliveredSeq: c.Delivered, UnreadMessages: c.Unreads(), Mentions: c.Mentions, Own: c.Own, OwnMore: c.OwnMore, OwnUpto: c.OwnUpto,
 		Unread: c.Unread, Pinned: c.Pinned, Archived: c.Archived, MutedUntilMs: int64(c.Muted), Hidden: c.Hidden, Deleted: c.Deleted, Access: Access(c.Access), Title: c.Title, Picture: c.Picture,
 		Alerts: c.Alerts, AlertsChanged: c.AlertsChanged,
 	}
 	if l := c.Last; l.Seq != 0 {
-		is.Last = &Glimpse{Seq: l.Seq, User: l.User, Type: l.Type, Text: l.Text, TsMs: int64(l.TS), Preview: l.Preview, Origin: l.Origin}
+		out.Last = &Glimpse{Seq: l.Seq, User: l.User, Type: l.Type, Text: l.Text, TsMs: int64(l.TS), Preview: l.Preview, Origin: l.Origin}
 	}
-	return is
+	return out
 }
 
-// Known is c as an inbox has it, nil if it says nothing.
+// Known converts c to a [room.Conversation], the form that an inbox uses. It returns nil if c is
+// nil or empty.
 func (c *Conversation) Known() *room.Conversation {
 	if c.SizeVT() == 0 {
 		return nil
@@ -110,7 +111,8 @@ func (c *Conversation) Known() *room.Conversation {
 	}
 }
 
-// SaidOf returns what is sent of an event with what has become of it, if anything has.
+// SaidOf converts a message and its current state to a protocol Event. It sets Event.Fold only if
+// there is such state, for example edits, reactions or thread replies.
 func SaidOf(s *room.Said) *Event {
 	e := new(Event)
 	e.set(&s.Event)

@@ -6,7 +6,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// CheckLine says why a text cannot be said live; nil = it can.
+// CheckLine validates the text of an ephemeral message: it must be UTF-8 of at most LineBytes
+// bytes.
 func CheckLine(text string) error {
 	switch {
 	case len(text) > LineBytes:
@@ -24,29 +25,30 @@ const (
 	signalsSaid   = 9
 )
 
-// EncodeSignals returns the encoding of what all are told who follow a room: s has neither
-// follow nor said.
+// EncodeSignals encodes the part of a Signals frame that all subscribers of a room share. s.Follow
+// and s.Said must be zero; [AppendSignals] adds them for each subscription.
 func EncodeSignals(s *Signals) []byte {
 	b, err := s.MarshalVT()
 	if err != nil {
-		panic("wire: " + err.Error()) // only if s changes meanwhile
+		panic("wire: " + err.Error()) // only if s is modified concurrently
 	}
 	return b
 }
 
-// AppendSignals appends to dst the frame that tells the follow of that id what
-// EncodeSignals returned. It equals AppendMessage of the same frame, byte for byte.
-func AppendSignals(dst []byte, follow, said uint64, encoded []byte) []byte {
-	body := sizeVarint(follow) + len(encoded) + sizeVarint(said)
+// AppendSignals appends to dst a Signals frame for the subscription with the ID follow. encoded
+// comes from [EncodeSignals], and ephemeralCount becomes Signals.Said. The bytes are identical to
+// those of [AppendMessage] for the same frame.
+func AppendSignals(dst []byte, follow, ephemeralCount uint64, encoded []byte) []byte {
+	body := sizeVarint(follow) + len(encoded) + sizeVarint(ephemeralCount)
 	dst = appendHeader(dst, 0, protowire.SizeTag(frameSignals)+protowire.SizeBytes(body))
 	dst = protowire.AppendTag(dst, frameSignals, protowire.BytesType)
 	dst = protowire.AppendVarint(dst, uint64(body))
 	dst = appendVarint(dst, signalsFollow, follow)
 	dst = append(dst, encoded...)
-	return appendVarint(dst, signalsSaid, said)
+	return appendVarint(dst, signalsSaid, ephemeralCount)
 }
 
-// sizeVarint and appendVarint are of a field with a number below 16; 0 is left out.
+// sizeVarint returns the encoded size of a varint field with a number below 16. Zero is omitted.
 func sizeVarint(v uint64) int {
 	if v == 0 {
 		return 0

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Signals that were encoded once for all are the frame that protobuf makes.
+// A frame built from shared encoded signals equals protobuf's encoding.
 func TestAppendSignals(t *testing.T) {
 	for _, s := range []*Signals{
 		{},

@@ -27,7 +27,7 @@ func StreamOf(s *room.Stream) *StreamInfo {
 	}
 }
 
-// Room is the inverse of StreamOf.
+// Room converts x to a [room.Stream]. It is the inverse of [StreamOf].
 func (x *StreamInfo) Room() *room.Stream {
 	if x == nil {
 		return nil

@@ -6,53 +6,55 @@ import (
 	"sync"
 )
 
-// Texts makes JSON of what is said to clients. An event becomes a text once for all who follow
-// its room: the newest ones are kept. The zero value is ready, and safe for concurrent use.
+// Texts converts binary frames to JSON for clients. It caches recent events, so that each is
+// converted once for all subscribers of its room. The zero value is ready to use, and safe for
+// concurrent use.
 type Texts struct {
-	mu          sync.Mutex
-	now, before map[string]string // by the encoding of the event
-	bytes       int               // of now
+	mu                sync.Mutex
+	current, previous map[string]string // two cache generations, keyed by the encoded event
+	bytes             int               // size of current
 }
 
-// textsKept is when the texts of now become those of before, whose place they take, in bytes.
-const textsKept = 4 << 20
+// maxGenerationBytes is the size at which the current cache generation replaces the previous one.
+const maxGenerationBytes = 4 << 20
 
-// Next appends the first of some frames, which are whole and not compressed, as JSON to dst. It
-// returns the others too.
-func (x *Texts) Next(dst, frames []byte) (text, others []byte, err error) {
+// Next appends the JSON form of the first frame in frames to dst, and also returns the remaining
+// frames. The frames must be complete and uncompressed.
+func (x *Texts) Next(dst, frames []byte) (text, rest []byte, err error) {
 	end := headerLen + int(binary.BigEndian.Uint32(frames[headerLen-4:]))
-	payload, others := frames[headerLen:end], frames[end:]
+	payload, rest := frames[headerLen:end], frames[end:]
 	follow, events, ok := SplitEvents(payload)
 	if !ok {
 		f := new(Frame)
 		if err := f.UnmarshalVT(payload); err != nil {
 			return nil, nil, Errorf(CodeInternal, "cannot decode a frame for a client: %v", err)
 		}
-		return appendJSON(dst, f), others, nil
+		return appendJSON(dst, f), rest, nil
 	}
 	dst = strconv.AppendUint(append(dst, `{"events":{"follow":`...), follow, 10)
 	for i, event := range events {
-		between := ","
+		separator := ","
 		if i == 0 {
-			between = `,"events":[`
+			separator = `,"events":[`
 		}
-		is, err := x.event(event)
+		encoded, err := x.event(event)
 		if err != nil {
 			return nil, nil, err
 		}
-		dst = append(append(dst, between...), is...)
+		dst = append(append(dst, separator...), encoded...)
 	}
-	return append(dst, "]}}"...), others, nil
+	return append(dst, "]}}"...), rest, nil
 }
 
-// event returns the text of an event. It is made with x locked: others want the same one.
+// event returns an event's JSON. It converts under the lock, because other subscribers need the
+// same event.
 func (x *Texts) event(encoded []byte) (string, error) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if text, ok := x.now[string(encoded)]; ok {
+	if text, ok := x.current[string(encoded)]; ok {
 		return text, nil
 	}
-	text, ok := x.before[string(encoded)]
+	text, ok := x.previous[string(encoded)]
 	if !ok {
 		e, err := DecodeEvent(encoded)
 		if err != nil {
@@ -60,13 +62,13 @@ func (x *Texts) event(encoded []byte) (string, error) {
 		}
 		text = string(appendJSON(nil, e))
 	}
-	if x.bytes >= textsKept {
-		x.before, x.now, x.bytes = x.now, nil, 0
+	if x.bytes >= maxGenerationBytes {
+		x.previous, x.current, x.bytes = x.current, nil, 0
 	}
-	if x.now == nil {
-		x.now = make(map[string]string)
+	if x.current == nil {
+		x.current = make(map[string]string)
 	}
-	x.now[string(encoded)] = text
+	x.current[string(encoded)] = text
 	x.bytes += len(encoded) + len(text)
 	return text, nil
 }

@@ -1,5 +1,5 @@
-// Package linkframes makes the frames that links carry out of recorded chat: to
-// train a dictionary on, and to measure with. Only tests and the trainer use it.
+// Package linkframes builds node-to-node frames from recorded chat, to train and evaluate
+// compression dictionaries. Only tests and the trainer use it.
 package linkframes
 
 import (
@@ -56,8 +56,8 @@ func ReadFile(path string) (records []Record, err error) {
 	}
 }
 
-// Message is what a node makes of a record: the command of its sender, and the
-// event that followers get, both encoded.
+// Message is a record in the two encodings that nodes exchange: the sender's command, and the event
+// that subscribers receive.
 type Message struct {
 	Room           string
 	Command, Event []byte
@@ -65,10 +65,10 @@ type Message struct {
 
 var kinds = map[string]room.Kind{"message": room.Message, "action": room.Action, "join": room.Join, "leave": room.Leave}
 
-// Messages sends the records to rooms of the app demo in their order, with the ids
-// of messages that our client would give them.
+// Messages applies the records in order to rooms of the app "demo", with UUIDv7 message IDs like
+// those of the Go SDK. It skips records that a room rejects.
 func Messages(records []Record) []Message {
-	chance := rand.New(rand.NewPCG(1, 2))
+	rng := rand.New(rand.NewPCG(1, 2))
 	rooms := make(map[string]room.State)
 	out := make([]Message, 0, len(records))
 	for i, r := range records {
@@ -77,12 +77,12 @@ func Messages(records []Record) []Message {
 			at = 1_700_000_000_000 + int64(i)*700 // dialogues have no time
 		}
 		c := room.Command{
-			ID: room.ID{App: "demo", Room: r.Room}, User: r.From, ClientMsgID: uuid7(chance, at),
+			ID: room.ID{App: "demo", Room: r.Room}, User: r.From, ClientMsgID: uuid7(rng, at),
 			Kind: kinds[r.Kind], Content: r.Text, Access: room.Open,
 		}
-		next, done := rooms[r.Room].Apply(c, at+40, everybody{})
+		next, done := rooms[r.Room].Apply(c, at+40, emptyFacts{})
 		if done.Event.Seq == 0 {
-			continue // a record that no room takes, such as one without a name
+			continue // rejected, for example because a name is missing
 		}
 		rooms[r.Room] = next
 		e := done.Event
@@ -91,23 +91,22 @@ func Messages(records []Record) []Message {
 	return out
 }
 
-// everybody knows of no earlier message, and takes joins and leaves as they come.
-type everybody struct{ room.Facts }
+// emptyFacts describes a room with no earlier messages and no members.
+type emptyFacts struct{ room.Facts }
 
-func (everybody) Receipt(string, string) (room.Receipt, bool) { return room.Receipt{}, false }
-func (everybody) Standing(string) room.Standing               { return room.Standing{Role: room.Outsider} }
+func (emptyFacts) Receipt(string, string) (room.Receipt, bool) { return room.Receipt{}, false }
+func (emptyFacts) Standing(string) room.Standing               { return room.Standing{Role: room.Outsider} }
 
-// uuid7 is an id of version 7 of a moment (RFC 9562).
-func uuid7(chance *rand.Rand, at int64) string {
+// uuid7 returns a version 7 UUID (RFC 9562) for a time in Unix milliseconds.
+func uuid7(rng *rand.Rand, at int64) string {
 	var b [16]byte
-	binary.BigEndian.PutUint64(b[:], uint64(at)<<16|0x7000|chance.Uint64N(1<<12))
-	binary.BigEndian.PutUint64(b[8:], 1<<63|chance.Uint64()>>2)
+	binary.BigEndian.PutUint64(b[:], uint64(at)<<16|0x7000|rng.Uint64N(1<<12))
+	binary.BigEndian.PutUint64(b[8:], 1<<63|rng.Uint64()>>2)
 	s := hex.EncodeToString(b[:])
 	return strings.Join([]string{s[:8], s[8:12], s[12:16], s[16:20], s[20:]}, "-")
 }
 
-// Events puts n consecutive events of a room at a time together, as a follower
-// gets them.
+// Events groups each room's encoded events into batches of n, as a subscriber receives them.
 func Events(messages []Message, n int) (frames [][][]byte) {
 	open := make(map[string][][]byte)
 	for _, m := range messages {
@@ -119,7 +118,7 @@ func Events(messages []Message, n int) (frames [][][]byte) {
 	return frames
 }
 
-// Proposals are the commands one by one, on their way to the leader of a group.
+// Proposals returns one Propose frame per message, as sent to a group's leader.
 func Proposals(messages []Message) (frames []*wire.Frame) {
 	for i, m := range messages {
 		frames = append(frames, &wire.Frame{Id: uint64(1000 + i), Body: &wire.Frame_Propose{Propose: &wire.Propose{
@@ -129,11 +128,11 @@ func Proposals(messages []Message) (frames []*wire.Frame) {
 	return frames
 }
 
-// Appends are entries of n commands each, on their way from the leader of a group
-// to a voter. The data of an entry are as package consensus encodes them.
+// Appends returns AppendEntries messages with n commands each, as a leader sends them to a voter.
+// The entries use the encoding of package consensus.
 func Appends(messages []Message, n int) (frames []*wire.RaftMessage) {
-	chance := rand.New(rand.NewPCG(3, 4))
-	epoch := chance.Uint64()
+	rng := rand.New(rand.NewPCG(3, 4))
+	epoch := rng.Uint64()
 	for i := 0; i+n <= len(messages); i += n {
 		at := uint64(1_700_000_000_000 + 100*i)
 		data := binary.AppendUvarint([]byte{1}, at)
@@ -144,7 +143,7 @@ func Appends(messages []Message, n int) (frames []*wire.RaftMessage) {
 			data = append(binary.AppendUvarint(data, uint64(len(m.Command))), m.Command...)
 		}
 		index := uint64(5000 + i)
-		frames = append(frames, &wire.RaftMessage{Group: uint32(1 + i%12), Id: chance.Uint64(), Body: &wire.RaftMessage_Append{Append: &wire.AppendEntries{
+		frames = append(frames, &wire.RaftMessage{Group: uint32(1 + i%12), Id: rng.Uint64(), Body: &wire.RaftMessage_Append{Append: &wire.AppendEntries{
 			Term: 4, PrevLogIndex: index, PrevLogTerm: 4, LeaderCommit: index,
 			Entries: []*wire.LogEntry{{Index: index + 1, Term: 4, Data: data, AppendedAtNs: int64(at) * 1e6}},
 		}}})
@@ -152,5 +151,5 @@ func Appends(messages []Message, n int) (frames []*wire.RaftMessage) {
 	return frames
 }
 
-// Payload is a frame without its header.
+// Payload returns an encoded frame without its header.
 func Payload(frame []byte) []byte { return frame[6:] }

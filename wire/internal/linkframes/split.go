@@ -6,12 +6,11 @@ import (
 	"path/filepath"
 )
 
-// Sets are recorded chat, apart in what a dictionary is trained on and what it is
-// judged by.
+// Sets is recorded chat, split into training and test sets for a dictionary.
 type Sets struct {
 	Train, TrainDialogues []Record
-	// Later are records of the same rooms, years after; Others are rooms that the
-	// training has not seen; Dialogues are others in its languages.
+	// The test sets: Later has newer records of the training rooms, Others has different rooms, and
+	// Dialogues has different dialogues in the training languages.
 	Later, Others, Dialogues []Record
 }
 
@@ -19,16 +18,15 @@ type Sets struct {
 // (and CC BY for its collection), CC BY, MIT.
 var trained = map[string]bool{"#ubuntu": true, "#duraspace": true, "gitter/gitter": true}
 
-// Of a trained room the records from trainFrom to trainTo of a hundred are trained on,
-// and those from laterFrom on are judged by. The first are left for the sample that is
-// shipped for tests.
+// Percentiles of a training room's records: trainFrom to trainTo are for training, and laterFrom
+// onward for testing. The first records are reserved for the sample that ships with the tests.
 const (
 	trainFrom = 5
 	trainTo   = 60
 	laterFrom = 70
 )
 
-// dialogueBlock is how many records of dialogues in a row are on one side.
+// dialogueBlock is the number of consecutive dialogue records that go into the same set.
 const dialogueBlock = 500
 
 // Split reads the chat in a folder, chat/chat_irc.jsonl.gz and
@@ -42,26 +40,26 @@ func Split(folder string) (*Sets, error) {
 	if err != nil {
 		return nil, err
 	}
-	size, place := map[string]int{}, map[string]int{}
+	size, position := map[string]int{}, map[string]int{}
 	for _, r := range records {
 		size[r.Room]++
 	}
 	s := new(Sets)
 	for _, r := range records {
-		at := 100 * place[r.Room] / size[r.Room]
-		place[r.Room]++
+		at := 100 * position[r.Room] / size[r.Room]
+		position[r.Room]++
 		switch {
 		case !trained[r.Room]:
 			s.Others = append(s.Others, r)
 		case at >= trainFrom && at < trainTo:
-			s.Train = append(s.Train, unnamed(r))
+			s.Train = append(s.Train, pseudonymize(r))
 		case at >= laterFrom:
 			s.Later = append(s.Later, r)
 		}
 	}
 	for i, r := range dialogues {
 		if i/dialogueBlock%2 == 0 {
-			s.TrainDialogues = append(s.TrainDialogues, unnamed(r))
+			s.TrainDialogues = append(s.TrainDialogues, pseudonymize(r))
 		} else {
 			s.Dialogues = append(s.Dialogues, r)
 		}
@@ -69,8 +67,8 @@ func Split(folder string) (*Sets, error) {
 	return s, nil
 }
 
-// unnamed takes the sender's name away, which is nobody else's business.
-func unnamed(r Record) Record {
+// pseudonymize replaces the sender's name with a hash, to keep it out of the dictionary.
+func pseudonymize(r Record) Record {
 	h := fnv.New32a()
 	h.Write([]byte(r.From))
 	r.From = fmt.Sprintf("%07x", h.Sum32()>>4)

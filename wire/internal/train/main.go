@@ -1,10 +1,10 @@
-// Command train makes the zstd dictionary of links out of recorded chat:
+// Command train builds a zstd dictionary for node links from recorded chat:
 //
 //	go run ./wire/internal/train -id 32769 FOLDER wire/dictionaries/32769
 //
 // FOLDER has chat/chat_irc.jsonl.gz and chat/text_multilang.jsonl.gz, in the formats
-// that `edge-node replay` reads. A dictionary that was released is never made anew
-// under its id: nodes would not understand each other.
+// that `edge-node replay` reads. Never retrain a released dictionary
+// under the same ID: nodes could not decode each other's frames.
 package main
 
 import (
@@ -20,7 +20,7 @@ import (
 	"github.com/starling-im/starling/wire/internal/linkframes"
 )
 
-// sampleBytes is how much of each kind of frame is looked at.
+// sampleBytes is the size of the training sample for each kind of frame.
 const sampleBytes = 1 << 20
 
 func main() {
@@ -42,14 +42,14 @@ func train(folder, file string, id uint32, size int) error {
 	if err != nil {
 		return err
 	}
-	chance := rand.New(rand.NewPCG(1, 1))
+	rng := rand.New(rand.NewPCG(1, 1))
 	var samples [][]byte
 	for _, part := range []struct {
 		records []linkframes.Record
 		bytes   int
 	}{{sets.Train, sampleBytes}, {sets.TrainDialogues, sampleBytes / 6}} {
 		for _, frames := range kinds(linkframes.Messages(part.records)) {
-			samples = append(samples, pick(frames, part.bytes, chance)...)
+			samples = append(samples, pick(frames, part.bytes, rng)...)
 		}
 	}
 	b, err := dict.BuildZstdDict(samples, dict.Options{
@@ -62,7 +62,7 @@ func train(folder, file string, id uint32, size int) error {
 	return os.WriteFile(file, b, 0o644)
 }
 
-// kinds are the payloads of the frames that links carry most.
+// kinds returns payloads of the most common frames between nodes, grouped by kind.
 func kinds(messages []linkframes.Message) [][][]byte {
 	var events, proposals, appends [][]byte
 	for _, n := range []int{1, 10} {
@@ -79,9 +79,9 @@ func kinds(messages []linkframes.Message) [][][]byte {
 	return [][][]byte{events, proposals, appends}
 }
 
-// pick takes frames by chance, so many bytes of them at most.
-func pick(frames [][]byte, bytes int, chance *rand.Rand) (picked [][]byte) {
-	for _, i := range chance.Perm(len(frames)) {
+// pick returns a random sample of frames, up to the given total size.
+func pick(frames [][]byte, bytes int, rng *rand.Rand) (picked [][]byte) {
+	for _, i := range rng.Perm(len(frames)) {
 		if bytes -= len(frames[i]); bytes < 0 {
 			break
 		}
