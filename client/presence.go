@@ -48,8 +48,8 @@ const (
 )
 
 // SeenBy builds a message that sets who can see the user's presence, such as SeenByRooms. Send it
-// with [Client.Publish]. No last-seen time is recorded while presence is hidden; recording starts
-// again when it becomes visible.
+// with [Client.Publish]. SeenByNobody also deletes the last-seen time, and none is recorded until
+// presence is visible again.
 func SeenBy(user, by string) Message {
 	return Message{Room: InboxRoom(user), Kind: KindSeen, Detail: &Detail{Key: by}}
 }
