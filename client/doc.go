@@ -31,4 +31,15 @@
 //
 // [Client.OpenStream] writes a message whose text grows while others read it with
 // [Follow.ReadStream].
+//
+// # Names
+//
+// Some names come from the protocol and have a standard name beside them. Both are supported:
+//
+//   - [Follow] is a [Subscription].
+//   - [Fold] is a [MessageState], [Glimpse] a [MessagePreview] and [Reader] a [ReadReceipt].
+//   - [Line] is an [EphemeralMessage], and [Client.SayLive] is [Client.SendEphemeral].
+//   - [Client.Said] is [Client.Event], and [Client.Present] is [Client.SetPresence].
+//   - [Later] builds a [ScheduledMessage], and [Marking] a [ConversationUpdate].
+//   - [KindRecall] is [KindDeleteMessage], and [KindAppoint] is [KindSetRole].
 package client
