@@ -5,125 +5,173 @@ import (
 	"errors"
 	"fmt"
 	"log"
-	"os"
+	"sync"
 	"time"
 
 	"github.com/starling-im/starling/client"
 )
 
-// ticket is how an application gets tokens: here from its environment.
-func ticket(context.Context) (string, error) { return os.Getenv("STARLING_TOKEN"), nil }
+var startTestNode = client.StartFakeNode
 
+func fetchToken(context.Context) (string, error) { return "token", nil }
+
+// connect returns a client of a new test node, and a function that stops both.
+func connect() (*client.Client, func()) {
+	addr, roots, stop := startTestNode()
+	c, err := client.Dial(context.Background(), client.Config{Addrs: []string{addr}, RootCAs: roots, Token: fetchToken})
+	if err != nil {
+		log.Fatal(err)
+	}
+	return c, func() { c.Close(); stop() }
+}
+
+// Connect, subscribe to a room, send a message and receive it.
 func Example() {
+	addr, roots, stop := startTestNode() // stands in for your cluster
+	defer stop()
+
 	ctx := context.Background()
 	c, err := client.Dial(ctx, client.Config{
-		Addrs: []string{"fra.example.org:7400", "iad.example.org:7400"},
-		Token: ticket,
+		Addrs:   []string{addr}, // such as "chat.example.org:7400"
+		RootCAs: roots,          // not needed with a public certificate
+		Token:   fetchToken,     // asks your backend for the user's token
 	})
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer c.Close()
 
-	lobby, err := c.Follow(ctx, "lobby", 0)
+	lobby := c.Room("lobby")
+	subscription, err := lobby.Subscribe(ctx)
 	if err != nil {
 		log.Fatal(err)
 	}
-	if _, err := c.Publish(ctx, client.Message{Room: "lobby", Content: "hello"}); err != nil {
+	if _, err := lobby.Send(ctx, "hello"); err != nil {
 		log.Fatal(err)
 	}
-	for e, err := range lobby.Events(ctx) {
+	event, err := subscription.Next(ctx)
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(event.Seq, event.Content)
+	// Output: 1 hello
+}
+
+// A message takes effect once, however often it is sent with the same ID.
+func ExampleClient_Publish() {
+	c, stop := connect() // calls Dial, as in the package example
+	defer stop()
+
+	for range 2 {
+		ack, err := c.Publish(context.Background(), client.Message{Room: "orders", ID: "order-4711", Content: "shipped"})
 		if err != nil {
 			log.Fatal(err)
 		}
-		fmt.Println(e.Seq, e.User, e.Content)
+		fmt.Println("seq", ack.Seq, "duplicate", ack.Duplicate)
 	}
+	// Output:
+	// seq 1 duplicate false
+	// seq 1 duplicate true
 }
 
-// A send ends in one of three ways.
-func ExampleClient_Publish() {
-	c := connect()
-	defer c.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+// A send is acknowledged, is rejected, or has an unknown outcome.
+func ExampleRoom_Send_errors() {
+	c, stop := connect() // calls Dial, as in the package example
+	defer stop()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 
-	m := client.Message{Room: "lobby", ID: "order-4711", Content: "shipped"}
-	ack, err := c.Publish(ctx, m)
-	var rejected *client.Rejected
-	var unknown *client.Unknown
-	switch {
-	case err == nil:
-		fmt.Println("stored as", ack.Seq)
-	case errors.Is(err, client.ErrConflict):
-		fmt.Println("another message had this id")
-	case errors.As(err, &rejected):
-		fmt.Println("it will never be there:", rejected.Err.Code)
-	case errors.As(err, &unknown):
-		fmt.Println("keep it, and publish it again with the same ID")
+	for _, room := range []string{"lobby", "staff"} {
+		ack, err := c.Room(room).Send(ctx, "hello")
+		var unknown *client.Unknown
+		switch {
+		case err == nil:
+			fmt.Println(room, "stored it with seq", ack.Seq)
+		case errors.As(err, &unknown): // check first: it can wrap the errors below
+			fmt.Println(room, "may have it; resend with the ID", unknown.ID)
+		case errors.Is(err, client.ErrNotMember):
+			fmt.Println(room, "is for members only")
+		default:
+			fmt.Println(room, "rejected it:", client.ErrorCode(err))
+		}
 	}
+	// Output:
+	// lobby stored it with seq 1
+	// staff is for members only
 }
 
-// Send keeps many messages on their way, in order.
+// Send pipelines messages without waiting for each ack. They keep their order.
 func ExampleClient_Send() {
-	c := connect()
-	defer c.Close()
-	for i := range 1000 {
-		c.Send(context.Background(), client.Message{Room: "lobby", Content: fmt.Sprint(i)}, func(a client.Ack, err error) {
+	c, stop := connect() // calls Dial, as in the package example
+	defer stop()
+
+	var sends sync.WaitGroup
+	seqs := make([]uint64, 3)
+	for i, text := range []string{"ready", "set", "go"} {
+		sends.Add(1)
+		c.Send(context.Background(), client.Message{Room: "lobby", Content: text}, func(ack client.Ack, err error) {
+			defer sends.Done()
 			if err != nil {
 				log.Print(err)
 			}
+			seqs[i] = ack.Seq
 		})
 	}
+	sends.Wait()
+	fmt.Println(seqs)
+	// Output: [1 2 3]
 }
 
-// A program that keeps the seq of the last event goes on where it stopped.
-func ExampleClient_Follow() {
-	c := connect()
-	defer c.Close()
+// A program that stores the seq of its last event can continue there after a restart.
+func ExampleRoom_Subscribe() {
+	c, stop := connect() // calls Dial, as in the package example
+	defer stop()
 	ctx := context.Background()
 
-	last := uint64(41) // as the program has stored it
-	f, err := c.Follow(ctx, "lobby", last)
-	var far *client.TooFar
-	if errors.As(err, &far) {
-		f, err = c.Follow(ctx, "lobby", far.Head) // and page through History up to there
+	const storedSeq = 1
+	news := c.Room("news")
+	subscription, err := news.Subscribe(ctx, client.After(storedSeq))
+	if tooFar, ok := errors.AsType[*client.TooFar](err); ok {
+		// Skip ahead. Client.History has the retained events up to Head.
+		subscription, err = news.Subscribe(ctx, client.After(tooFar.Head))
 	}
 	if err != nil {
 		log.Fatal(err)
 	}
-	for {
-		events, err := f.NextBatch(ctx, 100)
+	defer subscription.Close()
+
+	for event, err := range subscription.Events(ctx) {
 		if err != nil {
 			log.Fatal(err)
 		}
-		last = events[len(events)-1].Seq
+		fmt.Println(event.Seq, event.Content)
+		if event.Seq == subscription.Head() {
+			break // caught up; keep reading to wait for new events
+		}
 	}
+	// Output:
+	// 2 second
+	// 3 third
 }
 
-// The whole history of a room, page by page.
+// Read a room's whole history, two events per page.
 func ExampleClient_History() {
-	c := connect()
-	defer c.Close()
-	after := uint64(0)
-	for {
-		page, err := c.History(context.Background(), "lobby", after, 0, client.Linearizable())
+	c, stop := connect() // calls Dial, as in the package example
+	defer stop()
+
+	for after, more := uint64(0), true; more; {
+		page, err := c.History(context.Background(), "news", after, 2, client.Linearizable())
 		if err != nil {
 			log.Fatal(err)
 		}
-		for _, e := range page.Events {
-			fmt.Println(e.Seq, e.Content)
-			after = e.Seq
+		for _, event := range page.Events {
+			fmt.Println(event.Seq, event.Content)
+			after = event.Seq
 		}
-		if !page.More {
-			return
-		}
+		more = page.More
 	}
-}
-
-func connect() *client.Client {
-	c, err := client.Dial(context.Background(), client.Config{Addrs: []string{"localhost:7400"}, Token: ticket})
-	if err != nil {
-		log.Fatal(err)
-	}
-	return c
+	// Output:
+	// 1 first
+	// 2 second
+	// 3 third
 }

@@ -5,7 +5,6 @@ import (
 	"net"
 	"slices"
 	"sync"
-	"testing"
 	"time"
 
 	"github.com/starling-im/starling/internal/sendq"
@@ -14,7 +13,7 @@ import (
 
 // A fakeCluster is an in-memory cluster as a client sees it: rooms, and nodes by address.
 type fakeCluster struct {
-	t *testing.T
+	t testingT
 	// publish decides how a send ends before it takes effect: an error, or a
 	// cut connection. It may be nil.
 	publish func(p *wire.Publish) (*wire.Error, cut)
@@ -60,7 +59,7 @@ const (
 	ignore        // neither an effect nor an answer
 )
 
-func newFakeCluster(t *testing.T) *fakeCluster {
+func newFakeCluster(t testingT) *fakeCluster {
 	return &fakeCluster{t: t, epoch: 1, down: map[string]bool{}, rooms: map[string][]*wire.Event{}, acks: map[string]*wire.Ack{}, sessions: map[*fakeSession]bool{}}
 }
 
