@@ -8,47 +8,47 @@ import (
 )
 
 const (
-	// moveShare and moveLeast are by how much the deliveries of another home must be
-	// faster for a room to be moved there: by this share, and by this time. Forecasts may be
-	// wrong by half of that share each.
-	moveShare = 0.20
-	moveLeast = 20 * time.Millisecond
+	// minMoveFraction and minMoveGain are the relative and absolute improvement in delivery latency
+	// that moving a room requires. Each of the two forecasts may be off by half of that fraction.
+	minMoveFraction = 0.20
+	minMoveGain     = 20 * time.Millisecond
 )
 
-// total is what homes are compared by.
+// total is the score by which home regions are compared; lower is better.
 func (h Home) total() time.Duration { return h.Deliveries.P50 + h.Deliveries.P95 }
 
-// Better returns the best of some homes for a room that is at home in one of them, and why. It is
-// the one where it is if no other is clearly better: a room that is moved by this is not moved back
-// as long as its people stay where they are. What a home cannot replicate as it should is no
-// better than one that can.
-func Better(homes []Home, present string) (region, why string) {
-	i := slices.IndexFunc(homes, func(h Home) bool { return h.Region == present && h.Refused == "" })
-	whole := i >= 0 && homes[i].UnderReplicated == ""
-	may := slices.DeleteFunc(slices.Clone(homes), func(h Home) bool { return h.Refused != "" || whole && h.UnderReplicated != "" })
-	if len(may) == 0 {
-		return present, "no other region can host the room"
+// Better recommends a home region for a room, given forecasts for the candidate regions and the
+// room's current region, and returns the reason. It keeps the current region unless that is not
+// eligible, or another lowers the sum of P50 and P95 delivery latency by 20% and 20 ms. So a room
+// does not move back while its traffic stays the same. A fully replicated room is never moved to a
+// region where it would be under-replicated.
+func Better(homes []Home, current string) (region, why string) {
+	i := slices.IndexFunc(homes, func(h Home) bool { return h.Region == current && h.Refused == "" })
+	replicated := i >= 0 && homes[i].UnderReplicated == ""
+	eligible := slices.DeleteFunc(slices.Clone(homes), func(h Home) bool { return h.Refused != "" || replicated && h.UnderReplicated != "" })
+	if len(eligible) == 0 {
+		return current, "no other region can host the room"
 	}
 	elsewhere := func(h Home) int {
-		if h.Region == present {
+		if h.Region == current {
 			return 0
 		}
 		return 1
 	}
-	best := slices.MinFunc(may, func(a, b Home) int {
+	best := slices.MinFunc(eligible, func(a, b Home) int {
 		return cmp.Or(cmp.Compare(a.total(), b.total()), cmp.Compare(elsewhere(a), elsewhere(b)), cmp.Compare(a.Region, b.Region))
 	})
 	switch {
 	case i < 0:
 		return best.Region, "the room is not allowed to stay in its region, and this is the best alternative"
-	case best.Region == present:
-		return present, "no other region that meets the room's policy is faster"
+	case best.Region == current:
+		return current, "no other region that meets the room's policy is faster"
 	}
 	now := homes[i].total()
-	least := max(moveLeast, time.Duration(moveShare*float64(now)))
-	why = fmt.Sprintf("the sum of p50 and p95 delivery latency is %s in %s and %s in %s", ms(best.total()), best.Region, ms(now), present)
+	least := max(minMoveGain, time.Duration(minMoveFraction*float64(now)))
+	why = fmt.Sprintf("the sum of p50 and p95 delivery latency is %s in %s and %s in %s", ms(best.total()), best.Region, ms(now), current)
 	if now-best.total() < least {
-		return present, fmt.Sprintf("%s; a gain of less than %s does not justify a move", why, ms(least))
+		return current, fmt.Sprintf("%s; a gain of less than %s does not justify a move", why, ms(least))
 	}
 	return best.Region, why
 }

@@ -12,41 +12,40 @@ import (
 )
 
 const (
-	// coordinateVersion is the version of the encoding of a Coordinate. A field can
-	// be added at the end without raising it: readers ignore what follows what they know.
+	// coordinateVersion is the version of the Coordinate encoding. Appending a field needs no new
+	// version, because readers ignore trailing bytes.
 	coordinateVersion = 1
 	// coordinateBytes is the length of an encoded coordinate: the version, eight
 	// dimensions, height, adjustment and error.
 	coordinateBytes = 1 + 4*(dimensions+3)
 	dimensions      = 8
-	// coordinateMost bounds each part of a coordinate, in seconds: no way on Earth
-	// takes so long, and who says more pulls others away from where they are.
-	coordinateMost = 2.0
-	// startMost is how far from the origin a node starts, in seconds. The library
-	// throws dice where two coordinates are at one point: so they never are.
-	startMost = 0.001
+	// maxComponent bounds each component of a coordinate, in seconds. No path on Earth is that
+	// slow, and a larger value would distort other nodes' coordinates.
+	maxComponent = 2.0
+	// maxStartOffset bounds a node's initial distance from the origin, in seconds. Nodes start at
+	// distinct points, because serf uses randomness when two coordinates coincide.
+	maxStartOffset = 0.001
 )
 
-// ErrCoordinate is returned for bytes that are no coordinate of a node.
+// ErrCoordinate reports a malformed or out-of-range coordinate or round-trip sample.
 var ErrCoordinate = errors.New("geo: invalid coordinate")
 
-// Coordinate is where a node is in the space of round-trip times: two of them
-// estimate the time between nodes that have never measured it (Vivaldi: Dabek
-// and others, SIGCOMM 2004; with height and adjustment as in serf). It is a
-// value; the zero one is not known.
+// Coordinate is a node's Vivaldi network coordinate (Dabek et al., SIGCOMM 2004; with height and
+// adjustment as in serf). The distance between two coordinates estimates the round-trip time
+// between their nodes without measuring it. The zero value means unknown.
 type Coordinate struct {
-	vec                       [dimensions]float64 // seconds, as all but error
+	vec                       [dimensions]float64 // in seconds, like height and adjustment
 	height, adjustment, error float64
 }
 
-// Known reports whether this is the coordinate of a node.
+// Known reports whether c holds a position, as opposed to being the zero value.
 func (c Coordinate) Known() bool { return c.height > 0 }
 
-// Error is how wrong estimates with this coordinate are expected to be: a share of
-// the round-trip time, from 0 to 1.5, which it is before the first measurement.
+// Error returns the expected relative error of round-trip times estimated from c. It ranges from 0
+// to 1.5, and is 1.5 before the first measurement.
 func (c Coordinate) Error() float64 { return c.error }
 
-// RTT estimates the round-trip time to another node; 0 if one of them is not known.
+// RTT estimates the round-trip time to another node. It returns 0 if either coordinate is unknown.
 func (c Coordinate) RTT(to Coordinate) time.Duration {
 	if !c.Known() || !to.Known() {
 		return 0
@@ -62,7 +61,7 @@ func fromSerf(s *coordinate.Coordinate) Coordinate {
 	return Coordinate{vec: [dimensions]float64(s.Vec), height: s.Height, adjustment: s.Adjustment, error: s.Error}
 }
 
-// parts are the numbers of a coordinate in the order in which they are encoded.
+// parts returns the components of c in encoding order.
 func (c *Coordinate) parts() (all [dimensions + 3]*float64) {
 	for i := range c.vec {
 		all[i] = &c.vec[i]
@@ -71,7 +70,7 @@ func (c *Coordinate) parts() (all [dimensions + 3]*float64) {
 	return all
 }
 
-// Encode returns a coordinate in 45 bytes.
+// Encode returns the 45-byte binary encoding of c.
 func (c Coordinate) Encode() []byte {
 	b := make([]byte, 1, coordinateBytes)
 	b[0] = coordinateVersion
@@ -81,8 +80,8 @@ func (c Coordinate) Encode() []byte {
 	return b
 }
 
-// DecodeCoordinate returns ErrCoordinate for what Encode does not make of a known
-// coordinate, and for numbers that no node can have.
+// DecodeCoordinate parses the output of [Coordinate.Encode]. It returns ErrCoordinate if b is
+// malformed, encodes an unknown coordinate or has a component out of range.
 func DecodeCoordinate(b []byte) (Coordinate, error) {
 	if len(b) < coordinateBytes || b[0] != coordinateVersion {
 		return Coordinate{}, fmt.Errorf("%w: wrong length (%d bytes) or wrong version (expected %d)", ErrCoordinate, len(b), coordinateVersion)
@@ -90,7 +89,7 @@ func DecodeCoordinate(b []byte) (Coordinate, error) {
 	var c Coordinate
 	for i, part := range c.parts() {
 		*part = float64(math.Float32frombits(binary.BigEndian.Uint32(b[1+4*i:])))
-		if !(math.Abs(*part) <= coordinateMost) { // also what is not a number
+		if !(math.Abs(*part) <= maxComponent) { // also rejects NaN
 			return Coordinate{}, fmt.Errorf("%w: a component is %v", ErrCoordinate, *part)
 		}
 	}
@@ -100,31 +99,31 @@ func DecodeCoordinate(b []byte) (Coordinate, error) {
 	return c, nil
 }
 
-// Locator finds out the coordinate of one node, measurement by measurement.
+// Locator computes one node's Coordinate incrementally from round-trip samples.
 type Locator struct{ client *coordinate.Client }
 
 // NewLocator returns the locator of a node that has measured nothing yet.
 func NewLocator(node string) *Locator {
 	client, err := coordinate.NewClient(coordinate.DefaultConfig())
 	if err != nil {
-		panic("geo: " + err.Error()) // only of a configuration without dimensions
+		panic("geo: " + err.Error()) // only for a configuration without dimensions
 	}
 	start := client.GetCoordinate()
 	sum := sha256.Sum256([]byte(node))
 	for i := range start.Vec {
-		start.Vec[i] = startMost * (float64(binary.BigEndian.Uint32(sum[4*i:]))/math.MaxUint32 - 0.5)
+		start.Vec[i] = maxStartOffset * (float64(binary.BigEndian.Uint32(sum[4*i:]))/math.MaxUint32 - 0.5)
 	}
 	if err := client.SetCoordinate(start); err != nil {
-		panic("geo: " + err.Error()) // only of other dimensions
+		panic("geo: " + err.Error()) // only if the dimensions differ
 	}
 	return &Locator{client}
 }
 
-// Measured takes a round trip to a peer that is at a coordinate, and returns where
-// this node is now. It returns ErrCoordinate, and nothing changes, for a coordinate that
-// is not known and for a time that is none.
+// Measured records a round-trip sample to a peer whose coordinate is at, and returns this node's
+// updated coordinate. If at is unknown, or rtt is not positive or exceeds 2 s, it changes nothing
+// and returns ErrCoordinate.
 func (l *Locator) Measured(peer string, at Coordinate, rtt time.Duration) (Coordinate, error) {
-	if !at.Known() || rtt <= 0 || rtt.Seconds() > coordinateMost {
+	if !at.Known() || rtt <= 0 || rtt.Seconds() > maxComponent {
 		return l.Coordinate(), fmt.Errorf("%w: %s measured at %v", ErrCoordinate, peer, rtt)
 	}
 	now, err := l.client.Update(peer, at.serf(), rtt)
@@ -134,8 +133,8 @@ func (l *Locator) Measured(peer string, at Coordinate, rtt time.Duration) (Coord
 	return fromSerf(now), nil
 }
 
-// Forget drops what is kept of a peer that is gone: its last three round trips.
+// Forget discards the stored samples (the last three) of a peer that has left.
 func (l *Locator) Forget(peer string) { l.client.ForgetNode(peer) }
 
-// Coordinate is where the node is now.
+// Coordinate returns the node's current coordinate.
 func (l *Locator) Coordinate() Coordinate { return fromSerf(l.client.GetCoordinate()) }

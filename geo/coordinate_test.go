@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// settle lets nodes measure each other for so many rounds: in each of them every
-// node measures one other. rtt returns 0 where nothing was measured.
-func settle(n, rounds int, rng *rand.Rand, rtt func(a, b int) time.Duration) []Coordinate {
+// converge simulates n nodes, each of which measures one random peer per round. rtt returns 0 for
+// pairs without a measurement.
+func converge(n, rounds int, rng *rand.Rand, rtt func(a, b int) time.Duration) []Coordinate {
 	locators := make([]*Locator, n)
 	at := make([]Coordinate, n)
 	for i := range locators {
@@ -29,14 +29,14 @@ func settle(n, rounds int, rng *rand.Rand, rtt func(a, b int) time.Duration) []C
 	return at
 }
 
-// Nodes on a line, each beside a router that takes a millisecond: what was never
-// measured is estimated within a tenth, or 6 ms.
+// For nodes on a line, each with a 1 ms access link, unmeasured RTTs are estimated within 10% or 6
+// ms.
 func TestCoordinatesEstimate(t *testing.T) {
 	rtt := func(a, b int) time.Duration {
 		return time.Duration(2+20*max(a-b, b-a)) * time.Millisecond
 	}
 	hidden := func(a, b int) bool { return (a+b)%7 == 0 }
-	at := settle(20, 600, rand.New(rand.NewPCG(1, 1)), func(a, b int) time.Duration {
+	at := converge(20, 600, rand.New(rand.NewPCG(1, 1)), func(a, b int) time.Duration {
 		if hidden(a, b) {
 			return 0
 		}
@@ -50,7 +50,7 @@ func TestCoordinatesEstimate(t *testing.T) {
 			}
 		}
 	}
-	again := settle(20, 600, rand.New(rand.NewPCG(1, 1)), func(a, b int) time.Duration {
+	again := converge(20, 600, rand.New(rand.NewPCG(1, 1)), func(a, b int) time.Duration {
 		if hidden(a, b) {
 			return 0
 		}
@@ -81,11 +81,11 @@ func TestCoordinateEncoding(t *testing.T) {
 		t.Errorf("%v became %v, %v", a, got, err)
 	}
 	if (Coordinate{}).Known() || (Coordinate{}).RTT(a) != 0 || a.RTT(Coordinate{}) != 0 {
-		t.Error("the zero coordinate is somewhere")
+		t.Error("the zero coordinate is treated as known")
 	}
 }
 
-// Each of these would pull others away from where they are.
+// Each of these inputs would distort other nodes' coordinates.
 func TestBadCoordinates(t *testing.T) {
 	good := NewLocator("a").Coordinate()
 	change := func(f func(c *Coordinate)) []byte { c := good; f(&c); return c.Encode() }
@@ -113,7 +113,7 @@ func TestBadCoordinates(t *testing.T) {
 		}
 	}
 	if after, err := l.Measured("a", Coordinate{}, time.Second); !errors.Is(err, ErrCoordinate) || after != before {
-		t.Errorf("measured nowhere: %v, %v", after, err)
+		t.Errorf("unknown peer coordinate: %v, %v", after, err)
 	}
 }
 

@@ -2,11 +2,12 @@ package geo
 
 import "slices"
 
-// copiesMost bounds the learners of Copies.
-const copiesMost = 16
+// maxCopies limits the learners that Copies returns.
+const maxCopies = 16
 
-// Copies returns a node of each region that has no voter, for what is read
-// everywhere: one that has a copy, else any that is alive.
+// Copies chooses learners for a group that every region reads, such as the directory group: one
+// node in each region where p has no voter, and at most 16 in total. It prefers existing learners
+// to other live nodes.
 func Copies(p Placement, nodes []NodeState, now Config) []string {
 	served := map[string]bool{}
 	for _, n := range nodes {
@@ -19,7 +20,7 @@ func Copies(p Placement, nodes []NodeState, now Config) []string {
 		for _, n := range nodes {
 			has := slices.Contains(now.Learners, n.Node)
 			stays := n.State == Alive || has && (n.State == Draining || n.State == Failed && n.FailedFor < FailedGrace)
-			if !served[n.Region] && stays && has != fresh && len(copies) < copiesMost {
+			if !served[n.Region] && stays && has != fresh && len(copies) < maxCopies {
 				served[n.Region] = true
 				copies = append(copies, n.Node)
 			}

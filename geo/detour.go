@@ -5,25 +5,24 @@ import (
 	"slices"
 )
 
-// withDetours adds the ways over relays of third regions to those that go straight to
-// replicas. A detour comes first only if it is clearly better: it is one more node
-// that can fail.
-func (q Hop) withDetours(straight []Way) []Way {
+// withDetours adds routes through relays in third regions to the direct routes. A detour comes
+// first only if it is clearly better, because it adds a node that can fail.
+func (q Hop) withDetours(direct []Way) []Way {
 	var detours []Way
 	for _, relay := range q.Detours() {
-		if w, ok := q.detour(relay); ok && !q.waitsFor(relay, w, straight[0]) {
+		if w, ok := q.detour(relay); ok && !q.yieldsTo(relay, w, direct[0]) {
 			detours = append(detours, w)
 		}
 	}
-	slices.SortStableFunc(detours, func(a, b Way) int { return cmp.Compare(a.worth(), b.worth()) })
-	if len(detours) > 0 && clearlyBetter(detours[0].worth(), straight[0].worth()) {
-		return slices.Concat(detours[:1], straight, detours[1:])
+	slices.SortStableFunc(detours, func(a, b Way) int { return cmp.Compare(a.cost(), b.cost()) })
+	if len(detours) > 0 && clearlyBetter(detours[0].cost(), direct[0].cost()) {
+		return slices.Concat(detours[:1], direct, detours[1:])
 	}
-	return append(straight, detours...)
+	return append(direct, detours...)
 }
 
-// Detours are the relays over which a detour may lead: one of each region that has no
-// replica and is not that of Self, by name of the region.
+// Detours returns the relays that a route through a third region could use: one live node in each
+// region that contains neither Self nor a replica, sorted by region.
 func (q Hop) Detours() (relays []Site) {
 	none := map[string]bool{q.Self.Region: true}
 	for _, r := range q.Replicas {
@@ -42,9 +41,9 @@ func (q Hop) Detours() (relays []Site) {
 	return relays
 }
 
-// detour is the way over a relay, which goes on to the replica that is best for
-// it. ok is false if it is not measured: estimates keep to the triangle inequality
-// or break it as it happens, and say nothing of a way around.
+// detour returns the route through relay to that relay's best replica. It returns false unless both
+// legs are measured: estimates violate the triangle inequality only by accident, so they do not
+// reveal real shortcuts.
 func (q Hop) detour(relay Site) (Way, bool) {
 	first := q.Links(q.Self, relay)
 	if first.By != Measured {
@@ -61,23 +60,22 @@ func (q Hop) detour(relay Site) (Way, bool) {
 		if slices.Contains(q.Carries, relay.Node) {
 			w.Price = first.Price
 		}
-		if best.Role == NoRole || w.worth() < best.worth() || w.worth() == best.worth() && w.Then.Node < best.Then.Node {
+		if best.Role == NoRole || w.cost() < best.cost() || w.cost() == best.cost() && w.Then.Node < best.Then.Node {
 			best = w
 		}
 	}
 	return best, best.Role != NoRole
 }
 
-// waitsFor reports whether a detour is for the other relay to take. Two relays
-// that carry a room can each find the other cheaper than the way that it pays, and if both
-// turned to the other, both would be counted on to go straight. The room's rank says who
-// may.
-func (q Hop) waitsFor(relay Site, w, straight Way) bool {
+// yieldsTo reports whether Self must leave a detour to the other relay. Two relays that carry a
+// room can each find the other cheaper than its own direct route. If both switched, both would get
+// LastDuty and have to switch back. Rank breaks the tie.
+func (q Hop) yieldsTo(relay Site, w, direct Way) bool {
 	if !slices.Contains(q.Carries, relay.Node) || Rank(q.Room, []string{q.Self.Node, relay.Node})[0] == relay.Node {
 		return false
 	}
 	back := q.Links(relay, q.Self)
-	mirrored := worth(back.RTT+straight.RTT, back.Price)
+	mirrored := cost(back.RTT+direct.RTT, back.Price)
 	own := q.fromLeader(w.Then, q.Links(relay, w.Then))
-	return clearlyBetter(mirrored, worth(own.RTT, own.Price))
+	return clearlyBetter(mirrored, cost(own.RTT, own.Price))
 }

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// String says what a way is, such as "hkg-1 in hkg, which goes on to fra-1: 190.0 ms (measured), 0.02 per GB".
+// String describes the route, for example "hkg-1 in hkg, which forwards to fra-1: 190.0 ms
+// (measured), 0.02 per GB".
 func (w Way) String() string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "%s in %s", w.To.Node, w.To.Region)
@@ -30,9 +31,9 @@ func (w Way) String() string {
 
 func money(price float64) string { return strconv.FormatFloat(price, 'g', 4, 64) }
 
-// Why says why a way was not taken where another one was.
+// Why explains why route w was not chosen, by comparing its latency and price with the route taken.
 func (w Way) Why(taken Way) string {
-	longer, dearer := w.RTT-taken.RTT, w.Price-taken.Price
+	longer, extraPrice := w.RTT-taken.RTT, w.Price-taken.Price
 	var reasons []string
 	switch {
 	case longer > 0:
@@ -41,13 +42,13 @@ func (w Way) Why(taken Way) string {
 		reasons = append(reasons, ms(-longer)+" shorter")
 	}
 	switch {
-	case dearer > 0:
-		reasons = append(reasons, fmt.Sprintf("%s per GB more expensive, which counts as %s", money(dearer), ms(worth(0, dearer))))
-	case dearer < 0:
-		reasons = append(reasons, fmt.Sprintf("%s per GB cheaper, which counts as %s", money(-dearer), ms(worth(0, -dearer))))
+	case extraPrice > 0:
+		reasons = append(reasons, fmt.Sprintf("%s per GB more expensive, which counts as %s", money(extraPrice), ms(cost(0, extraPrice))))
+	case extraPrice < 0:
+		reasons = append(reasons, fmt.Sprintf("%s per GB cheaper, which counts as %s", money(-extraPrice), ms(cost(0, -extraPrice))))
 	}
-	if w.worth() <= taken.worth() {
-		reasons = append(reasons, fmt.Sprintf("not better by %.0f %% and %s", 100*marginShare, ms(marginLeast)))
+	if w.cost() <= taken.cost() {
+		reasons = append(reasons, fmt.Sprintf("not better by %.0f %% and %s", 100*marginFraction, ms(minMargin)))
 	}
 	if len(reasons) == 0 {
 		return "equally good"
@@ -55,7 +56,8 @@ func (w Way) Why(taken Way) string {
 	return strings.Join(reasons, ", ")
 }
 
-// Explain says in sentences what was decided and why, the decision first.
+// Explain describes the decision for operators, one line each: the chosen route, the rejected
+// routes with reasons, and any upcoming switch.
 func (d Decision) Explain() []string {
 	if d.Role == NoRole {
 		return []string{"no upstream node: " + d.why}

@@ -7,45 +7,46 @@ import (
 	"time"
 )
 
-// People are those of a room's who are at one node: how much they say, and how much
-// they hear. Only the proportions between nodes count.
+// People is a room's traffic at one node. Said is the volume of messages that the node's clients
+// send, and Heard the volume delivered to them. Only the ratios between nodes matter.
 type People struct {
 	Site
 	Said, Heard float64
 }
 
-// Took is how long something takes: half of it at most P50, 95 % of it at most P95.
+// Took holds the median and the 95th percentile of a latency.
 type Took struct{ P50, P95 time.Duration }
 
-// Home is what it would be like if a room were at home in a region.
+// Home is the predicted placement and latency of a room if its leader were in Region.
 type Home struct {
 	Region string
-	Voters []string // the first one leads
-	// Sends are from the sender's node until the ack is back there, Deliveries from there to
-	// each node where somebody follows, once for each who does. Ways to clients are no part
-	// of them: they are as long wherever the room is.
+	Voters []string // the first is the leader
+	// Sends is the latency from the sender's node until the ack returns to it. Deliveries is the
+	// latency from the sender's node to the subscribers' nodes, weighted by subscribers. Both
+	// exclude the hop between client and node, which does not depend on the home region.
 	Sends, Deliveries Took
-	// Refused says why the room cannot be there; all but Region is empty then.
+	// Refused is the reason why Region cannot host the room, or "" if it can. If it is set, all
+	// other fields except Region are zero.
 	Refused string
-	// UnderReplicated is that of Placement.
+	// UnderReplicated is the reason why the replication policy could not be met, or "".
 	UnderReplicated string
 }
 
-// Forecast says what sends and deliveries of a room will take, wherever it is at home.
+// Forecast holds the inputs for predicting a room's send and delivery latency in any home region.
 type Forecast struct {
-	Room      string // as in Hop
+	Room      string // hash key that selects relays; see Hop.Room
 	People    []People
 	Nodes     []NodeState
 	Links     Links
 	Distances Distances
 }
 
-// Home returns what it would be like in the home of a policy, in a group that is as it is
-// now; an empty Config is one that has yet to be made.
+// Home predicts the room's latencies with p.Home as its home region. now is the group's current
+// configuration, or empty for a group that does not exist yet.
 //
-// A send goes straight to the leader, which has it once a quorum does, and its ack straight back.
-// An event then goes to each node as NextRelay chooses the way for those who have not
-// followed anybody yet. Disks, processors and lost packets take no time.
+// In the model, a send goes directly to the leader, commits after a round trip to a quorum, and is
+// acknowledged directly. The event reaches each node over the route that NextRelay picks for a new
+// subscription. Disk time, CPU time and packet loss are ignored.
 func (f Forecast) Home(p Policy, now Config) Home {
 	h := Home{Region: p.Home}
 	if !p.Allows(p.Home) {
@@ -53,36 +54,36 @@ func (f Forecast) Home(p Policy, now Config) Home {
 		return h
 	}
 	placed := Place(p, f.Nodes, now, f.Distances)
-	s := f.seat(placed)
+	s := f.model(placed)
 	if len(s.voters) == 0 || s.voters[0].Region != p.Home {
 		h.Refused = cmp.Or(placed.UnderReplicated, fmt.Sprintf("region %s has no node that can be the leader", p.Home))
 		return h
 	}
 	h.Voters, h.UnderReplicated = placed.Voters, placed.UnderReplicated
-	var said, acked, heard []weighed
+	var sent, acked, delivered []sample
 	for _, x := range f.People {
 		there := s.oneWay(x.Site, s.voters[0])
-		said = append(said, weighed{there, x.Said})
-		acked = append(acked, weighed{2 * there, x.Said})
-		heard = append(heard, weighed{s.commit + s.arrival(x.Site, NoDuty), x.Heard})
+		sent = append(sent, sample{there, x.Said})
+		acked = append(acked, sample{2 * there, x.Said})
+		delivered = append(delivered, sample{s.commit + s.arrival(x.Site, NoDuty), x.Heard})
 	}
-	h.Sends, h.Deliveries = took(acked, []weighed{{s.commit, 1}}), took(said, heard)
+	h.Sends, h.Deliveries = percentiles(acked, []sample{{s.commit, 1}}), percentiles(sent, delivered)
 	return h
 }
 
-// seat is a group in its place.
-type seat struct {
-	room   string
-	links  Links
-	voters []Site // that answer; the first one leads
-	holds  []Site // replicas that answer
-	alive  []Site
-	commit time.Duration // from the leader to the voter that completes a quorum, and back
-	relays map[Site]time.Duration
+// groupModel is the latency model of a group in one placement.
+type groupModel struct {
+	room     string
+	links    Links
+	voters   []Site // reachable voters, leader first
+	replicas []Site // reachable replicas
+	alive    []Site
+	commit   time.Duration // from the leader to the voter that completes a quorum, and back
+	relays   map[Site]time.Duration
 }
 
-func (f Forecast) seat(p Placement) *seat {
-	s := &seat{room: f.Room, links: f.Links, relays: map[Site]time.Duration{}}
+func (f Forecast) model(p Placement) *groupModel {
+	s := &groupModel{room: f.Room, links: f.Links, relays: map[Site]time.Duration{}}
 	at := map[string]Site{}
 	for _, n := range f.Nodes {
 		if n.State.Answers() {
@@ -95,7 +96,7 @@ func (f Forecast) seat(p Placement) *seat {
 		if !answers {
 			continue
 		}
-		s.holds = append(s.holds, site)
+		s.replicas = append(s.replicas, site)
 		if i < len(p.Voters) {
 			s.voters = append(s.voters, site)
 		}
@@ -111,19 +112,19 @@ func (f Forecast) seat(p Placement) *seat {
 	return s
 }
 
-func (s *seat) oneWay(a, b Site) time.Duration {
+func (s *groupModel) oneWay(a, b Site) time.Duration {
 	if a.Node == b.Node {
 		return 0
 	}
 	return s.links(a, b).RTT / 2
 }
 
-// arrival is how long after the commit an event comes from the leader to a node.
-func (s *seat) arrival(at Site, duty Duty) time.Duration {
+// arrival returns the time from an event's commit until it reaches a node.
+func (s *groupModel) arrival(at Site, duty Duty) time.Duration {
 	if took, ok := s.relays[at]; ok {
 		return took
 	}
-	way := NextRelay(Hop{Self: at, Room: s.room, Replicas: s.holds, Leader: s.voters[0], Alive: s.alive, Duty: duty, Links: s.links}, Decision{}, time.Time{}).Way
+	way := NextRelay(Hop{Self: at, Room: s.room, Replicas: s.replicas, Leader: s.voters[0], Alive: s.alive, Duty: duty, Links: s.links}, Decision{}, time.Time{}).Way
 	switch way.Role {
 	case NoRole: // it holds a replica
 		return s.oneWay(s.voters[0], at)
@@ -132,19 +133,19 @@ func (s *seat) arrival(at Site, duty Duty) time.Duration {
 	case RegionRelay:
 		return s.arrival(way.To, RelayDuty) + s.oneWay(way.To, at)
 	}
-	s.relays[at] = way.RTT / 2 // all of a region ask for that of their relay
+	s.relays[at] = way.RTT / 2 // cached, because every node of a region needs its relay's value
 	return way.RTT / 2
 }
 
-// weighed is a time, and how often it is taken.
-type weighed struct {
+// sample is a latency with a weight.
+type sample struct {
 	time   time.Duration
 	weight float64
 }
 
-// took returns how long the sums take of each time of a and each of b.
-func took(a, b []weighed) Took {
-	byTime := func(x, y weighed) int { return cmp.Compare(x.time, y.time) }
+// percentiles returns the percentiles of the sum of two independent latency distributions.
+func percentiles(a, b []sample) Took {
+	byTime := func(x, y sample) int { return cmp.Compare(x.time, y.time) }
 	slices.SortFunc(a, byTime)
 	slices.SortFunc(b, byTime)
 	if len(a) == 0 || len(b) == 0 {
@@ -153,14 +154,14 @@ func took(a, b []weighed) Took {
 	return Took{quantile(0.5, a, b), quantile(0.95, a, b)}
 }
 
-// quantile returns the least time that this share of the sums takes at most. It counts
-// them for one limit after the other, since there may be a million.
-func quantile(share float64, a, b []weighed) time.Duration {
+// quantile returns a weighted quantile of all pairwise sums of a and b, which must be sorted. It
+// uses binary search on the result, because there may be a million pairs.
+func quantile(share float64, a, b []sample) time.Duration {
 	least, most := a[0].time+b[0].time, a[len(a)-1].time+b[len(b)-1].time
-	enough := share * within(most, a, b) * (1 - 1e-9) // sums of fractions are not exact
+	enough := share * weightUpTo(most, a, b) * (1 - 1e-9) // sums of fractions are not exact
 	for least < most {
 		middle := least + (most-least)/2
-		if within(middle, a, b) >= enough {
+		if weightUpTo(middle, a, b) >= enough {
 			most = middle
 		} else {
 			least = middle + 1
@@ -169,8 +170,8 @@ func quantile(share float64, a, b []weighed) time.Duration {
 	return least
 }
 
-// within is the weight of the sums up to a limit.
-func within(limit time.Duration, a, b []weighed) (weight float64) {
+// weightUpTo returns the total weight of the pairwise sums that do not exceed limit.
+func weightUpTo(limit time.Duration, a, b []sample) (weight float64) {
 	below, next := 0.0, 0 // the weight of b up to next
 	for _, x := range slices.Backward(a) {
 		for next < len(b) && x.time+b[next].time <= limit {

@@ -9,15 +9,15 @@ import (
 	"time"
 )
 
-// Quantiles of sums are those of a list of them all.
+// The quantiles match those of an explicit list of all sums.
 func TestQuantilesOfSums(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 300 {
-		draw := func() (all []weighed) {
+		draw := func() (all []sample) {
 			for range 1 + r.IntN(12) {
-				all = append(all, weighed{time.Duration(r.IntN(40)), float64(r.IntN(5))})
+				all = append(all, sample{time.Duration(r.IntN(40)), float64(r.IntN(5))})
 			}
-			all[0].weight++ // not all of them nothing
+			all[0].weight++ // the total weight must be positive
 			return all
 		}
 		a, b := draw(), draw()
@@ -31,13 +31,13 @@ func TestQuantilesOfSums(t *testing.T) {
 		}
 		slices.Sort(sums)
 		at := func(percent int) time.Duration { return sums[(len(sums)*percent+99)/100-1] }
-		if got, want := took(a, b), (Took{at(50), at(95)}); got != want {
+		if got, want := percentiles(a, b), (Took{at(50), at(95)}); got != want {
 			t.Fatalf("%v and %v take %v, want %v", a, b, got, want)
 		}
 	}
 }
 
-// A home has to be better by a fifth, and by 20 ms.
+// A move requires an improvement of 20% and 20 ms.
 func TestBetter(t *testing.T) {
 	for _, c := range []struct {
 		now, other int // ms, of p50 and p95 together
@@ -51,11 +51,11 @@ func TestBetter(t *testing.T) {
 		}
 	}
 	if region, why := Better([]Home{{Region: "a", Refused: "no"}}, "a"); region != "a" || why == "" {
-		t.Errorf("the only home that there is: %s, since %q", region, why)
+		t.Errorf("single candidate region: %s, since %q", region, why)
 	}
 }
 
-// In the region of the leader events come from the leader itself, or by another replica.
+// In the leader's region, events come from the leader or through another replica.
 func TestForecastWithinARegion(t *testing.T) {
 	links := table("a b 2\na c 2\na d 2\nb c 2\nb d 2\nc d 2")
 	var nodes []NodeState
@@ -68,15 +68,15 @@ func TestForecastWithinARegion(t *testing.T) {
 		h := f.Home(Policy{Home: "fra", Survive: SurviveNode}, Config{Voters: []string{"a", "b", "c"}, Leader: "a"})
 		took[h.Deliveries.P50]++
 	}
-	// A quorum takes 2 ms, and each way from one node to the next 1 ms.
+	// A quorum takes 2 ms, and each hop 1 ms.
 	if len(took) != 2 || took[3*time.Millisecond] < 5 || took[4*time.Millisecond] < 10 {
 		t.Errorf("deliveries take %v", took)
 	}
 }
 
-// A far node gets events the way that NextRelay has them go: here by the relay of its region
-// and a detour, which the straight way is no match for.
-func TestForecastGoesAsEventsDo(t *testing.T) {
+// The forecast uses NextRelay's route: here the region's relay and a detour that is much faster
+// than the direct route.
+func TestForecastUsesRelayRoutes(t *testing.T) {
 	links := table("f h 150\nh s1 40\nh s2 40\nf s1 400\nf s2 400\ns1 s2 2")
 	var nodes []NodeState
 	for _, s := range sites("f@fra h@hkg s1@sin s2@sin") {

@@ -22,7 +22,7 @@ func TestPops(t *testing.T) {
 		a, b string
 		want time.Duration
 	}{
-		{"nrt", "icn", 82_315 * time.Microsecond}, // 81.52 one way round, 83.11 the other
+		{"nrt", "icn", 82_315 * time.Microsecond}, // 81.52 in one direction, 83.11 in the other
 		{"fra", "fra", 0},
 	} {
 		if got, ok := p.RTT(c.a, c.b); !ok || got != c.want {
@@ -49,7 +49,7 @@ func TestPops(t *testing.T) {
 	}
 }
 
-func TestParseRefusesDamage(t *testing.T) {
+func TestParseRejectsMalformedCSV(t *testing.T) {
 	const places, times = "a,A,X,1,2\nb,B,X,3,4\n", "src,a,b\na,0,1\nb,2,0\n"
 	if _, err := parse(places, times); err != nil {
 		t.Fatal(err)
@@ -64,12 +64,12 @@ func TestParseRefusesDamage(t *testing.T) {
 	}
 }
 
-// What is known best counts.
+// The most reliable source wins.
 func TestKnow(t *testing.T) {
 	for _, c := range []struct {
 		measured, estimated, tabled, want time.Duration
 		by                                Source
-	}{{1, 2, 3, 1, Measured}, {0, 2, 3, 2, Estimated}, {0, 0, 3, 3, Tabled}, {0, 0, 0, guess, Guessed}} {
+	}{{1, 2, 3, 1, Measured}, {0, 2, 3, 2, Estimated}, {0, 0, 3, 3, Tabled}, {0, 0, 0, defaultRTT, Guessed}} {
 		if got, by := Know(c.measured, c.estimated, c.tabled); got != c.want || by != c.by {
 			t.Errorf("Know(%d, %d, %d) = %d, %s, want %d, %s", c.measured, c.estimated, c.tabled, got, by, c.want, c.by)
 		}
@@ -97,7 +97,7 @@ func TestNearest(t *testing.T) {
 	}
 }
 
-// Meshes have rooms on disk where this order has put them.
+// Existing clusters have placed their rooms by this order.
 func TestRankNeverChanges(t *testing.T) {
 	choices := []string{"1", "2", "3", "4", "fra", "iad", "sin"}
 	for key, want := range map[string]string{
@@ -193,15 +193,15 @@ func TestNextRelay(t *testing.T) {
 		duty                        Duty
 		want                        string
 	}{
-		{name: "a replica follows nobody", self: "f@fra", replicas: "f@fra i@iad", alive: "i@iad", want: ""},
+		{name: "a replica has no upstream", self: "f@fra", replicas: "f@fra i@iad", alive: "i@iad", want: ""},
 		{name: "a replica of the region", self: "f@fra", replicas: "g@fra i@iad", alive: "f@fra g@fra i@iad", want: "g"},
 		{name: "also as a relay", self: "f@fra", replicas: "g@fra i@iad", alive: "g@fra i@iad", duty: RelayDuty, want: "g"},
 		{name: "alone in the region", self: "f@fra", replicas: "i@iad s@sin", alive: "i@iad s@sin", want: "i"},
 		{name: "the nearest is dead", self: "f@fra", replicas: "i@iad s@sin", alive: "s@sin", want: "s"},
 		{name: "all are dead", self: "f@fra", replicas: "i@iad", alive: "f@fra", want: "i"},
 		{name: "there are none", self: "f@fra", replicas: "", alive: "f@fra", want: ""},
-		{name: "counted on as relay", self: "f@fra", replicas: "i@iad", alive: "a@fra b@fra c@fra d@fra i@iad", duty: RelayDuty, want: "i"},
-		{name: "nobody knows where the box is", self: "b@box", replicas: "i@iad", alive: "i@iad", want: "i"},
+		{name: "with RelayDuty", self: "f@fra", replicas: "i@iad", alive: "a@fra b@fra c@fra d@fra i@iad", duty: RelayDuty, want: "i"},
+		{name: "region not in the table", self: "b@box", replicas: "i@iad", alive: "i@iad", want: "i"},
 	} {
 		q := Hop{Room: "demo/lobby", Replicas: sites(c.replicas), Alive: sites(c.alive), Self: sites(c.self)[0], Duty: c.duty}
 		if got := NextRelay(q, Decision{}, time.Time{}).To.Node; got != c.want {
@@ -210,8 +210,8 @@ func TestNextRelay(t *testing.T) {
 	}
 }
 
-// Random meshes, in which all nodes have the same view: everybody gets to a
-// replica, in two steps at most, and one node of a region at most leaves it.
+// In random clusters where all nodes share one view, every node reaches a replica within two hops,
+// and at most one node per region subscribes outside it.
 func TestRelaysMakeTrees(t *testing.T) {
 	regions := []string{"fra", "iad", "sin", "gru", "box", "bax"}
 	for seed := range uint64(2000) {
@@ -242,7 +242,7 @@ func TestRelaysMakeTrees(t *testing.T) {
 			at := NextRelay(q, Decision{}, time.Time{}).To.Node
 			if at == "" {
 				if !isReplica(s.Node) {
-					t.Fatalf("seed %d: %s follows nobody", seed, s.Node)
+					t.Fatalf("seed %d: %s has no upstream", seed, s.Node)
 				}
 				continue
 			}
@@ -257,7 +257,7 @@ func TestRelaysMakeTrees(t *testing.T) {
 				if !isReplica(next) {
 					t.Fatalf("seed %d: relay %s follows %s, no replica", seed, at, next)
 				}
-				// By itself it decides the same, so that it has one parent.
+				// The relay makes the same choice without a duty, so it has one upstream.
 				if own := NextRelay(Hop{Self: Site{at, region[at]}, Room: q.Room, Replicas: replicas, Alive: shuffled}, Decision{}, time.Time{}).To.Node; own != next {
 					t.Fatalf("seed %d: relay %s follows %s for others and %s for itself", seed, at, next, own)
 				}
@@ -265,7 +265,7 @@ func TestRelaysMakeTrees(t *testing.T) {
 		}
 		for reg, nodes := range leaving {
 			if len(nodes) > 1 {
-				t.Fatalf("seed %d: %v of %s each get a copy from afar", seed, nodes, reg)
+				t.Fatalf("seed %d: %v of %s each subscribe outside the region", seed, nodes, reg)
 			}
 		}
 	}

@@ -33,16 +33,15 @@ func deviations(t *testing.T) func(a, b string) float64 {
 	}
 }
 
-// Half an hour of real jitter, smoothed as QUIC smooths (RFC 9002, 5.3), in which every
-// place looks every two seconds whom it should follow. Whoever took the best of each
-// moment would go to and fro.
-func TestJitterMovesNothing(t *testing.T) {
+// Simulates half an hour of measured jitter, smoothed as in QUIC (RFC 9002, 5.3). Every region
+// reselects its upstream every two seconds. Without hysteresis, the routes would flap.
+func TestJitterCausesNoFlapping(t *testing.T) {
 	pops, deviation := Pops(), deviations(t)
 	regions := pops.Regions()
 	rng := rand.New(rand.NewPCG(1, 5))
 	naive, moved, followed := 0, 0, 0
 	for _, r := range regions {
-		// Replicas that are about as far, and two places between them and here.
+		// Three replicas at similar distances, and two nearer regions.
 		self, order := Site{r, r}, byDistance(pops, r, regions)
 		var near []Site
 		for _, i := range []int{12, 13, 14, 4, 8} {
@@ -61,7 +60,7 @@ func TestJitterMovesNothing(t *testing.T) {
 				}
 				sample := max(rtt/2, rtt+time.Duration(noise*float64(time.Millisecond)))
 				if smoothed[to] == 0 {
-					smoothed[to] = rtt // as a link that has lived for a while
+					smoothed[to] = rtt // start from a converged estimate
 				}
 				smoothed[to] += (sample - smoothed[to]) / 8
 			}
@@ -91,8 +90,8 @@ func TestJitterMovesNothing(t *testing.T) {
 	}
 }
 
-// TestPlaceKeepsItsLeader: of two regions about as far from a home without nodes, the one that
-// leads goes on, whatever jitter makes of them.
+// If the home region has no node, jitter does not move leadership between two regions at a similar
+// distance.
 func TestPlaceKeepsItsLeader(t *testing.T) {
 	nodes := []NodeState{{Site: Site{"a", "ams"}, State: Alive}, {Site: Site{"b", "lhr"}, State: Alive}}
 	for _, c := range []struct {
@@ -108,11 +107,11 @@ func TestPlaceKeepsItsLeader(t *testing.T) {
 	nodes = append(nodes, NodeState{Site: Site{"h", "fra"}, State: Alive})
 	now := Config{Voters: []string{"a", "b", "h"}, Leader: "b"}
 	if got := Place(Policy{Home: "fra", Survive: SurviveRegion}, nodes, now, fixed{"ams": 1, "lhr": 1}); got.Voters[0] != "h" {
-		t.Errorf("%v leads, and not who is at home", got.Voters[0])
+		t.Errorf("leader is %v, want the node in the home region", got.Voters[0])
 	}
 }
 
-// fixed are distances from anywhere, in ms.
+// fixed holds the distance to each region from any other, in ms.
 type fixed map[string]float64
 
 func (f fixed) RTT(_, to string) (time.Duration, bool) {

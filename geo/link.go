@@ -5,36 +5,37 @@ import (
 	"time"
 )
 
-// Source says where a round-trip time comes from.
+// Source identifies how a round-trip time was obtained.
 type Source string
 
-// The sources, the best first.
+// The sources of a round-trip time, most reliable first.
 const (
 	Measured  Source = "measured"  // on the link itself
 	Estimated Source = "estimated" // from the coordinates of both ends
-	Tabled    Source = "table"     // between their regions, as shipped
-	Guessed   Source = "guessed"   // nothing is known
+	Tabled    Source = "table"     // from the built-in table of regions
+	Guessed   Source = "guessed"   // no data; a fixed default
 )
 
-// sources are all of them, the best first.
+// sources lists every Source, most reliable first.
 var sources = []Source{Measured, Estimated, Tabled, Guessed}
 
-// guess stands for a round trip of which nothing is known: longer than any on
-// land, so that what is known comes first.
-const guess = 500 * time.Millisecond
+// defaultRTT replaces an unknown round-trip time. It exceeds any terrestrial one, so known links
+// are preferred.
+const defaultRTT = 500 * time.Millisecond
 
-// Link is what is known of the way between two nodes.
+// Link describes the network path between two nodes: its round-trip time, the source of that value,
+// and its price.
 type Link struct {
 	RTT   time.Duration
 	By    Source
-	Price float64 // per GB, in whatever money; 0 = free
+	Price float64 // per GB, in any one currency; 0 = free
 }
 
-// Links returns what is known of the way between two nodes. A pair has one price and
-// one time, whichever is named first.
+// Links returns the Link between two nodes. It must be symmetric in a and b.
 type Links func(a, b Site) Link
 
-// Know returns the best of what is known of a round trip; 0 = not known.
+// Know returns the first positive of its arguments, which is the most reliable round-trip time
+// available, and its source. If there is none, it returns 500 ms and Guessed.
 func Know(measured, estimated, tabled time.Duration) (time.Duration, Source) {
 	switch {
 	case measured > 0:
@@ -44,10 +45,10 @@ func Know(measured, estimated, tabled time.Duration) (time.Duration, Source) {
 	case tabled > 0:
 		return tabled, Tabled
 	}
-	return guess, Guessed
+	return defaultRTT, Guessed
 }
 
-// TableLinks knows only the table of regions, and no prices.
+// TableLinks returns Links that look up the nodes' regions in t. All prices are zero.
 func TableLinks(t *Table) Links {
 	return func(a, b Site) Link {
 		rtt, _ := t.RTT(a.Region, b.Region)
@@ -59,30 +60,31 @@ func TableLinks(t *Table) Links {
 	}
 }
 
-// PriceWorth is what it is worth, in round-trip time, that a GB costs one unit of
-// money less: a cent is worth 10 ms.
+// PriceWorth converts price to latency when routes are compared: one currency unit per GB counts as
+// this much round-trip time, so a cent counts as 10 ms.
 const PriceWorth = time.Second
 
-// worth is a round trip and a price as one number.
-func worth(rtt time.Duration, price float64) time.Duration {
+// cost combines a round-trip time and a price into one score; lower is better.
+func cost(rtt time.Duration, price float64) time.Duration {
 	return rtt + time.Duration(price*float64(PriceWorth))
 }
 
-// MaxPrice bounds a price per GB: above it worth means nothing any more.
+// MaxPrice is the highest valid price per GB. Higher prices would make route scores meaningless.
 const MaxPrice = 1000.0
 
 const (
-	// marginShare and marginLeast are by how much another way must be better than
-	// the one that is taken: by this share of it, and by this time.
-	marginShare = 0.10
-	marginLeast = 2 * time.Millisecond
-	// Hold is for how long it must have been so, without a break.
+	// marginFraction and minMargin are the relative and absolute amounts by which a route must beat
+	// the current one.
+	marginFraction = 0.10
+	minMargin      = 2 * time.Millisecond
+	// Hold is how long another route must be continuously better, by 10% and 2 ms, before NextRelay
+	// switches to it.
 	Hold = 20 * time.Second
 )
 
 // clearlyBetter reports whether a is better than b by the margin.
 func clearlyBetter(a, b time.Duration) bool {
-	return b-a >= max(marginLeast, time.Duration(marginShare*float64(b)))
+	return b-a >= max(minMargin, time.Duration(marginFraction*float64(b)))
 }
 
 func ms(d time.Duration) string { return fmt.Sprintf("%.1f ms", float64(d)/float64(time.Millisecond)) }

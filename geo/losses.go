@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// Losses says in sentences what a group on these nodes would lose, or could not
-// do any more, without one of its nodes, zones or regions; gone are those that
-// it does without already.
+// Losses describes a group's fault tolerance in sentences for operators: which failure of a single
+// node, zone or region would make its rooms unavailable or lose data. gone lists the nodes that are
+// already down.
 func Losses(voters, learners, gone []string, nodes []NodeState) []string {
-	domains := map[string][]string{} // of each node: with what it fails
+	domains := map[string][]string{} // failure domains by node
 	for _, n := range nodes {
 		domains[n.Node] = []string{"region " + n.Region}
 		if n.Zone != "" {
@@ -33,7 +33,7 @@ func Losses(voters, learners, gone []string, nodes []NodeState) []string {
 	}
 	var text []string
 	if spare == 0 {
-		text = append(text, without("node "+strings.Join(here, " or "), 1, len(voters), learners))
+		text = append(text, describeLoss("node "+strings.Join(here, " or "), 1, len(voters), learners))
 	}
 	for _, d := range slices.Sorted(maps.Keys(in)) {
 		if in[d] <= spare {
@@ -42,7 +42,7 @@ func Losses(voters, learners, gone []string, nodes []NodeState) []string {
 		apart := func(nodes []string) []string {
 			return slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return slices.Contains(domains[n], d) })
 		}
-		text = append(text, without(d, len(voters)-len(apart(voters)), len(voters), apart(learners)))
+		text = append(text, describeLoss(d, len(voters)-len(apart(voters)), len(voters), apart(learners)))
 	}
 	switch {
 	case len(text) == 0:
@@ -53,9 +53,8 @@ func Losses(voters, learners, gone []string, nodes []NodeState) []string {
 	return text
 }
 
-// without says what becomes of a group without so many of its voters, which have
-// no quorum left.
-func without(what string, lost, voters int, learners []string) string {
+// describeLoss describes the effect of a failure that takes lost voters and leaves no quorum.
+func describeLoss(what string, lost, voters int, learners []string) string {
 	switch {
 	case lost < voters:
 		return fmt.Sprintf("without %s the rooms are unavailable until it returns or an operator accepts data loss", what)

@@ -19,7 +19,7 @@ import (
 // matrix is measured round trips, in ms; 0 = not measured.
 type matrix [][]float64
 
-// matrices are those of the folder $STARLING_DATA, or that which is shipped.
+// matrices loads the RTT matrices from $STARLING_DATA, or else returns the built-in table.
 func matrices(tb testing.TB) map[string]matrix {
 	dir := os.Getenv("STARLING_DATA")
 	if dir == "" {
@@ -76,7 +76,7 @@ func newMatrix(n int) matrix {
 	return m
 }
 
-// add adds what was measured from one side: a pair has the mean of both.
+// add records a measurement in one direction. A pair gets the mean of both.
 func (m matrix) add(i, j int, ms float64) {
 	if i == j || ms <= 0 {
 		return
@@ -118,19 +118,19 @@ func number(tb testing.TB, text string) float64 {
 	return x
 }
 
-// share returns the value below which a share of all values is.
-func share(values []float64, of float64) float64 {
+// quantileOf sorts values and returns the given quantile.
+func quantileOf(values []float64, of float64) float64 {
 	slices.Sort(values)
 	return values[min(len(values)-1, int(of*float64(len(values))))]
 }
 
-// BenchmarkCoordinates estimates all pairs after each node has measured others at
-// random a thousand times: the error is the difference by the truth.
+// BenchmarkCoordinates reports the relative error over all pairs, after each node has measured a
+// thousand random peers.
 func BenchmarkCoordinates(b *testing.B) {
 	for name, m := range matrices(b) {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
-				at := settle(len(m), 1000, rand.New(rand.NewPCG(1, 1)), m.rtt)
+				at := converge(len(m), 1000, rand.New(rand.NewPCG(1, 1)), m.rtt)
 				var wrong []float64
 				for i := range m {
 					for j := range i {
@@ -139,31 +139,30 @@ func BenchmarkCoordinates(b *testing.B) {
 						}
 					}
 				}
-				b.ReportMetric(share(wrong, 0.5), "median-error")
-				b.ReportMetric(share(wrong, 0.95), "p95-error")
+				b.ReportMetric(quantileOf(wrong, 0.5), "median-error")
+				b.ReportMetric(quantileOf(wrong, 0.95), "p95-error")
 			}
 		})
 	}
 }
 
-// BenchmarkWays follows rooms, each with three replicas placed by Place around a home,
-// from a share of all other places, each of which is a region of its own. Relays over
-// which others come are counted on to go to a replica, as in a mesh. The bound of
-// a delivery is the shortest way over the matrix from any replica, of any number of hops.
-func BenchmarkWays(b *testing.B) {
+// BenchmarkRoutes subscribes a fraction of all locations, each its own region, to rooms with three
+// replicas chosen by Place. Detour relays get LastDuty, as in a cluster. Routes are compared with
+// the shortest path from any replica, over any number of hops.
+func BenchmarkRoutes(b *testing.B) {
 	const homes = 40
 	for name, m := range matrices(b) {
 		short := m.shortest()
 		for _, part := range []float64{1, 0.1} {
 			b.Run(fmt.Sprintf("%s/followed-by-%.0f%%", name, 100*part), func(b *testing.B) {
 				for b.Loop() {
-					w, rng := worked{}, rand.New(rand.NewPCG(1, 2))
+					w, rng := routeStats{}, rand.New(rand.NewPCG(1, 2))
 					for _, home := range rng.Perm(len(m))[:min(len(m), homes)] {
-						m.follow(home, short, rng, part, &w)
+						m.subscribe(home, short, rng, part, &w)
 					}
-					b.ReportMetric(share(w.ratios, 0.5), "median-ratio")
-					b.ReportMetric(share(w.ratios, 0.99), "p99-ratio")
-					b.ReportMetric(share(w.straight, 0.99), "p99-ratio-straight")
+					b.ReportMetric(quantileOf(w.ratios, 0.5), "median-ratio")
+					b.ReportMetric(quantileOf(w.ratios, 0.99), "p99-ratio")
+					b.ReportMetric(quantileOf(w.direct, 0.99), "p99-ratio-straight")
 					b.ReportMetric(float64(w.copies)/float64(w.followed), "copies/optimum")
 					b.ReportMetric(100*float64(w.faster)/float64(w.followed), "%faster-by-detour")
 				}
@@ -172,7 +171,7 @@ func BenchmarkWays(b *testing.B) {
 	}
 }
 
-// shortest is the matrix of the shortest ways (Floyd and Warshall).
+// shortest returns the all-pairs shortest paths (Floyd-Warshall).
 func (m matrix) shortest() matrix {
 	s := newMatrix(len(m))
 	for i := range m {
@@ -192,13 +191,13 @@ func (m matrix) shortest() matrix {
 	return s
 }
 
-// worked is what following came to.
-type worked struct {
-	ratios, straight         []float64
-	followed, copies, faster int // regions that follow, copies that went into regions, detours that were faster
+// routeStats accumulates the results of BenchmarkRoutes.
+type routeStats struct {
+	ratios, direct           []float64
+	followed, copies, faster int // subscribing regions, cross-region copies, faster detours
 }
 
-// place names and RTT make a matrix Distances.
+// place returns the region name for a matrix index.
 func place(i int) string { return fmt.Sprintf("p%03d", i) }
 
 func placeOf(region string) int {
@@ -211,8 +210,9 @@ func (m matrix) RTT(a, b string) (time.Duration, bool) {
 	return d, d > 0 || a == b
 }
 
-// follow lets a share of all places follow a room, until nobody changes any more.
-func (m matrix) follow(home int, short matrix, rng *rand.Rand, part float64, w *worked) {
+// subscribe subscribes a fraction of all locations to a room, and iterates until the routes are
+// stable.
+func (m matrix) subscribe(home int, short matrix, rng *rand.Rand, part float64, w *routeStats) {
 	var nodes []NodeState
 	var all []Site
 	for i := range m {
@@ -256,18 +256,18 @@ func (m matrix) follow(home int, short matrix, rng *rand.Rand, part float64, w *
 		if !slices.Contains(followers, i) || d.Role == NoRole {
 			continue
 		}
-		bound, straight, took := math.Inf(1), math.Inf(1), float64(d.RTT)/1e6
+		bound, direct, took := math.Inf(1), math.Inf(1), float64(d.RTT)/1e6
 		for _, r := range replicas {
 			bound = min(bound, short[i][placeOf(r.Region)])
 			if x := m[i][placeOf(r.Region)]; x > 0 {
-				straight = min(straight, x)
+				direct = min(direct, x)
 			}
 		}
 		w.followed++
 		w.ratios = append(w.ratios, took/bound)
-		if !math.IsInf(straight, 1) {
-			w.straight = append(w.straight, straight/bound)
-			if took < straight {
+		if !math.IsInf(direct, 1) {
+			w.direct = append(w.direct, direct/bound)
+			if took < direct {
 				w.faster++
 			}
 		}

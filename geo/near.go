@@ -7,15 +7,14 @@ import (
 	"time"
 )
 
-// Distances says how far regions are from each other; false = not known. A *Table
-// does, and so does who has measured.
+// Distances provides round-trip times between regions, from a [Table] or from live measurements.
+// RTT returns false if the time is unknown.
 type Distances interface {
 	RTT(a, b string) (time.Duration, bool)
 }
 
-// byDistance returns regions by their round-trip time from one of them, which
-// comes first if it is there; after them those of which nothing is known;
-// by name among equals.
+// byDistance returns regions sorted by round-trip time from the region from, which is first if
+// present. Unknown distances sort last, and ties by name.
 func byDistance(d Distances, from string, regions []string) []string {
 	type at struct {
 		region string
@@ -42,18 +41,18 @@ func byDistance(d Distances, from string, regions []string) []string {
 	return order
 }
 
-// Candidate is a node to which a client may go.
+// Candidate is a node that a client may connect to, with the reason for suggesting it.
 type Candidate struct {
 	Site
 	Why string
 }
 
-// maxCandidates bounds what a client is told.
+// maxCandidates limits the nodes suggested to a client.
 const maxCandidates = 8
 
-// Candidates returns the nodes to which a client in a region should go, the best
-// first: those of the region, in an order that spreads clients by their key, then
-// those of the nearest regions. Nodes that are not alive, or drain, are none.
+// Candidates returns up to eight nodes for a client in region from to connect to, best first: the
+// nodes of that region, then those of the nearest regions. Within a region, the order is a hash of
+// key, which spreads clients. Only nodes in state Alive are included.
 func Candidates(from, key string, nodes []NodeState, d Distances) []Candidate {
 	in := map[string][]string{}
 	var regions []string

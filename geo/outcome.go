@@ -2,14 +2,14 @@ package geo
 
 import "slices"
 
-// outcomeSteps bounds the steps of Outcome; a group of three voters that moves
-// altogether takes ten.
-const outcomeSteps = 64
+// maxOutcomeSteps limits the steps of Outcome. Moving all of three voters takes ten.
+const maxOutcomeSteps = 64
 
-// Outcome returns what becomes of a group if each next step towards what is wanted
-// works out, and why there is no further one. New replicas have caught up at once in it.
+// Outcome is a dry run of reconfiguring a group. It applies [NextStep] repeatedly toward the target
+// that want returns, assuming that every step succeeds and new replicas catch up instantly. It
+// returns the final configuration and the reason why no step follows.
 func Outcome(now Config, want func(Config) Placement) (end Config, why string) {
-	for range outcomeSteps {
+	for range maxOutcomeSteps {
 		now.CaughtUp = slices.Concat(now.Voters, now.Learners)
 		step, because := NextStep(now, want(now))
 		why = because
@@ -21,7 +21,7 @@ func Outcome(now Config, want func(Config) Placement) (end Config, why string) {
 	return now, why
 }
 
-// after returns a group as it is after a step.
+// after returns the configuration that results from step s.
 func (c Config) after(s Step) Config {
 	node := []string{s.Node}
 	switch s.Do {
@@ -30,11 +30,11 @@ func (c Config) after(s Step) Config {
 	case AddLearner:
 		c.Learners = append(slices.Clone(c.Learners), s.Node)
 	case Promote:
-		c.Learners, c.Voters = less(c.Learners, node), append(slices.Clone(c.Voters), s.Node)
+		c.Learners, c.Voters = difference(c.Learners, node), append(slices.Clone(c.Voters), s.Node)
 	case Demote:
-		c.Voters, c.Learners = less(c.Voters, node), append(slices.Clone(c.Learners), s.Node)
+		c.Voters, c.Learners = difference(c.Voters, node), append(slices.Clone(c.Learners), s.Node)
 	case Remove:
-		c.Voters, c.Learners = less(c.Voters, node), less(c.Learners, node)
+		c.Voters, c.Learners = difference(c.Voters, node), difference(c.Learners, node)
 	}
 	return c
 }

@@ -8,30 +8,31 @@ import (
 	"time"
 )
 
-// Policy is what an operator wants of a group's replicas.
+// Policy holds an operator's requirements for the placement of a group's replicas.
 type Policy struct {
-	Home    string  // the region of its leader
-	Survive Survive // one that is not known is SurviveNone
-	// Allow names the regions whose disks may hold content, none = all; Forbid
-	// takes some of them away.
+	Home    string  // the region where the leader should be
+	Survive Survive // the failure to tolerate; unknown values mean SurviveNone
+	// Allow lists the regions that may store the group's data; empty means all. Forbid excludes
+	// regions, even if Allow lists them.
 	Allow, Forbid []string
-	// Grace is how long a failed node keeps its place; default FailedGrace.
+	// Grace is how long a node may be down before its replica is replaced; 0 means FailedGrace.
 	Grace time.Duration
-	// Key spreads groups over the nodes of a region.
+	// Key is a per-group hash key that spreads groups over the nodes of a region.
 	Key string
 }
 
-// FailedGrace is how long a failed node is waited for: restarts, upgrades and
-// most repairs take less, and a new replica costs a copy of all rooms.
+// FailedGrace is the default time that a node may be down before its replicas are replaced.
+// Restarts, upgrades and most repairs take less, and a new replica must copy all of a group's
+// rooms.
 const FailedGrace = 15 * time.Minute
 
-// State is what is known of a node.
+// State is a node's liveness and lifecycle state, as used for placement.
 type State string
 
-// The states of a node. One that is alive, or has failed for less than the
-// grace of a policy, keeps what it holds; so does a draining one, which is not to
-// lead, since it goes away for a moment; a leaving one is emptied at once; one
-// that has left does not come back.
+// The states of a node. An Alive node keeps its replicas, and so does a Failed one during the
+// policy's grace period. A Draining node is about to stop temporarily: it keeps its replicas but
+// should not lead. A Leaving node is being decommissioned, so its replicas move immediately. A node
+// that has Left is gone permanently.
 const (
 	Alive    State = "alive"
 	Draining State = "draining"
@@ -40,45 +41,49 @@ const (
 	Left     State = "left"
 )
 
-// Answers reports whether a node in this state is there.
+// Answers reports whether a node in this state is running: Alive, Draining or Leaving.
 func (s State) Answers() bool { return s == Alive || s == Draining || s == Leaving }
 
-// NodeState is a node as it is now.
+// NodeState is a node's current location, state and load.
 type NodeState struct {
 	Site
-	Zone      string // what fails together within its region; "" = not known
+	Zone      string // failure domain within the region; "" = unknown
 	State     State
-	FailedFor time.Duration // since it was last alive; counts if it has failed
-	Load      int           // the replicas that it holds
+	FailedFor time.Duration // time since the node was last alive; used only if State is Failed
+	Load      int           // number of replicas on the node
 }
 
-// Config is a group as it is now.
+// Config is a Raft group's current membership and status, by node ID.
 type Config struct {
 	Voters, Learners []string
 	Leader           string // "" = none is known
-	// CaughtUp are the replicas that have nearly all that is committed.
+	// CaughtUp lists the replicas that have nearly all committed entries.
 	CaughtUp []string
-	// Alive are the nodes that can be reached now; only NextStep asks.
+	// Alive lists the nodes that are currently reachable. NextStep uses it; Place does not.
 	Alive []string
 }
 
-// Placement is a group as it should be.
+// Placement is a Raft group's target membership, by node ID.
 type Placement struct {
 	Voters []string // the first one should lead
-	// Learners copy the group without a vote.
+	// Learners are the non-voting replicas.
 	Learners []string
-	// UnderReplicated says why the policy cannot be met, "" if it is.
+	// UnderReplicated is the reason why the policy cannot be met, or "" if it is met.
 	UnderReplicated string
 }
 
-// Place returns where a group's replicas should be, given where they are and how far
-// regions are from each other: a replica moves only if it must. A group that should survive the
-// loss of a node has its voters in as many zones as it can, and a learner in the nearest other region, which keeps a copy and stops
-// nothing: an operator can go on with it if the home region is lost. There are fewer voters than the policy asks
-// for where there are too few nodes. A failed voter stays beyond its grace if nobody can take its
-// place, and if there is no node at all everything stays.
+// Place returns the target placement of a group whose current configuration is now. It moves a
+// replica only if necessary.
+//
+// With SurviveNode, the voters span as many zones as possible, and the nearest other region gets a
+// learner. The learner never delays commits, and an operator can recover from it if the home region
+// is lost.
+//
+// If there are too few nodes, the result has fewer voters than the policy requires. A failed voter
+// stays beyond its grace period if no node can replace it. If no node is eligible at all, the
+// current voters stay.
 func Place(p Policy, nodes []NodeState, now Config, d Distances) Placement {
-	c := newChoice(p, nodes, now, d)
+	c := newPlanner(p, nodes, now, d)
 	want := 1
 	switch p.Survive {
 	case SurviveRegion:
@@ -91,7 +96,7 @@ func Place(p Policy, nodes []NodeState, now Config, d Distances) Placement {
 	default:
 		c.take(want, p.Home)
 	}
-	w := Placement{Voters: c.taken, UnderReplicated: c.lack(want)}
+	w := Placement{Voters: c.taken, UnderReplicated: c.shortfall(want)}
 	if len(w.Voters) == 0 {
 		w.Voters = slices.Clone(now.Voters)
 	}
@@ -102,14 +107,14 @@ func Place(p Policy, nodes []NodeState, now Config, d Distances) Placement {
 	return w
 }
 
-// choice is the work of Place.
-type choice struct {
-	policy  Policy
-	now     Config
-	far     Distances
-	nodes   []candidate // that may hold the group, the best first
-	regions []string    // theirs, the nearest to home first
-	taken   []string    // the voters
+// planner holds the state of one call to Place.
+type planner struct {
+	policy    Policy
+	now       Config
+	distances Distances
+	nodes     []candidate // eligible nodes, best first
+	regions   []string    // regions of those nodes, nearest to home first
+	taken     []string    // voters chosen so far
 }
 
 type candidate struct {
@@ -119,22 +124,22 @@ type candidate struct {
 
 // The ranks of candidates, the best first.
 const (
-	leads = iota
-	votes
-	failedVoter // lately
-	learns
+	currentLeader = iota
+	currentVoter
+	failedVoter // within the grace period
+	currentLearner
 	idle
-	lostVoter // it has failed for longer than its grace
+	lostVoter // down for longer than the grace period
 	failedLearner
-	never
+	ineligible
 )
 
-func (c *choice) rank(n NodeState) int {
+func (c *planner) rank(n NodeState) int {
 	lost := n.FailedFor >= cmp.Or(c.policy.Grace, FailedGrace)
 	voter, learner := slices.Contains(c.now.Voters, n.Node), slices.Contains(c.now.Learners, n.Node)
 	switch {
 	case !c.policy.Allows(n.Region):
-		return never
+		return ineligible
 	case n.State == Failed && voter && lost:
 		return lostVoter
 	case n.State == Failed && voter:
@@ -142,28 +147,28 @@ func (c *choice) rank(n NodeState) int {
 	case n.State == Failed && learner && !lost:
 		return failedLearner
 	case n.State != Alive && (n.State != Draining || !voter && !learner):
-		return never
+		return ineligible
 	case voter && n.Node == c.now.Leader:
-		return leads
+		return currentLeader
 	case voter:
-		return votes
+		return currentVoter
 	case learner:
-		return learns
+		return currentLearner
 	}
 	return idle
 }
 
-// Allows reports whether the disks of a region may hold the content.
+// Allows reports whether the policy permits storing data in region.
 func (p Policy) Allows(region string) bool {
 	return (len(p.Allow) == 0 || slices.Contains(p.Allow, region)) && !slices.Contains(p.Forbid, region)
 }
 
-func newChoice(p Policy, nodes []NodeState, now Config, d Distances) *choice {
-	c := &choice{policy: p, now: now, far: d}
+func newPlanner(p Policy, nodes []NodeState, now Config, d Distances) *planner {
+	c := &planner{policy: p, now: now, distances: d}
 	var names, regions []string
 	for _, n := range nodes {
 		rank := c.rank(n)
-		if rank == never || slices.Contains(names, n.Node) {
+		if rank == ineligible || slices.Contains(names, n.Node) {
 			continue
 		}
 		names = append(names, n.Node)
@@ -183,8 +188,8 @@ func newChoice(p Policy, nodes []NodeState, now Config, d Distances) *choice {
 	return c
 }
 
-// take takes the best nodes of a region as voters, until there are so many.
-func (c *choice) take(want int, region string) {
+// take adds the best nodes of a region as voters, until there are want voters.
+func (c *planner) take(want int, region string) {
 	for _, n := range c.nodes {
 		if len(c.taken) < want && n.Region == region && n.rank <= lostVoter {
 			c.taken = append(c.taken, n.Node)
@@ -192,9 +197,9 @@ func (c *choice) take(want int, region string) {
 	}
 }
 
-// takeRegions takes one node each of so many regions: of home, then of those
-// that have a voter, then of the nearest.
-func (c *choice) takeRegions(want int) {
+// takeRegions chooses one voter in each of want regions. It prefers the home region, then regions
+// that already have a voter, then the nearest.
+func (c *planner) takeRegions(want int) {
 	var chosen []string
 	choose := func(worst int, of []string) {
 		for _, r := range of {
@@ -215,18 +220,18 @@ func (c *choice) takeRegions(want int) {
 }
 
 // best returns the rank of the best node of a region.
-func (c *choice) best(region string) int {
+func (c *planner) best(region string) int {
 	for _, n := range c.nodes {
 		if n.Region == region {
 			return n.rank
 		}
 	}
-	return never
+	return ineligible
 }
 
-// learner returns the node that should keep a copy outside the home region: one
-// that has a copy, or else one of the nearest region.
-func (c *choice) learner(voters []string) []string {
+// learner chooses at most one learner outside the home region: a node that already has a replica,
+// or else one in the nearest region.
+func (c *planner) learner(voters []string) []string {
 	for _, fresh := range []bool{false, true} {
 		for _, r := range c.regions {
 			for _, n := range c.nodes {
@@ -239,10 +244,10 @@ func (c *choice) learner(voters []string) []string {
 	return nil
 }
 
-// leaderFirst puts first who should lead: a voter of the home region, or of the
-// nearest one, that is alive; the one that leads if it will do, or if nobody
-// will. It does as long as no region is clearly nearer to home than its own.
-func (c *choice) leaderFirst(voters []string) []string {
+// leaderFirst moves the preferred leader to the front: a live voter in the home region, or nearest
+// to it. The current leader stays if it is alive and no voter's region is clearly nearer to home,
+// or if no voter is alive.
+func (c *planner) leaderFirst(voters []string) []string {
 	leader, at, now := c.now.Leader, "", ""
 	for _, r := range slices.Backward(c.regions) {
 		for _, n := range slices.Backward(c.nodes) {
@@ -261,19 +266,19 @@ func (c *choice) leaderFirst(voters []string) []string {
 	if !slices.Contains(voters, leader) {
 		return voters
 	}
-	return append([]string{leader}, less(voters, []string{leader})...)
+	return append([]string{leader}, difference(voters, []string{leader})...)
 }
 
-// clearlyNearer reports whether a region is nearer to home than another one, which comes
-// after it in c.regions, by more than jitter makes of it.
-func (c *choice) clearlyNearer(region, than string) bool {
-	a, _ := c.far.RTT(c.policy.Home, region)
-	b, known := c.far.RTT(c.policy.Home, than)
+// clearlyNearer reports whether region is nearer to home than the other region by more than jitter
+// could explain. The other region must not precede it in c.regions.
+func (c *planner) clearlyNearer(region, than string) bool {
+	a, _ := c.distances.RTT(c.policy.Home, region)
+	b, known := c.distances.RTT(c.policy.Home, than)
 	return region == c.policy.Home || !known || clearlyBetter(a, b)
 }
 
-// lack says why the policy cannot be met, "" if it is.
-func (c *choice) lack(want int) string {
+// shortfall returns the reason why the policy cannot be met, or "" if it is met.
+func (c *planner) shortfall(want int) string {
 	home, regions := c.policy.Home, c.policy.Survive == SurviveRegion
 	var lost []string
 	atHome := 0

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/tools/txtar"
 )
 
-var update = flag.Bool("update", false, "write what happens into testdata")
+var update = flag.Bool("update", false, "rewrite the expected output in testdata")
 
 // TestTranscripts plays the commands in testdata/*.txtar, the lines that begin
 // with ">", and compares what happens with the lines below each.
@@ -30,7 +30,7 @@ func TestTranscripts(t *testing.T) {
 				t.Fatal(err)
 			}
 			for i, f := range archive.Files {
-				got := new(scene).play(t, string(f.Data))
+				got := new(scenario).play(t, string(f.Data))
 				if got != string(f.Data) && !*update {
 					t.Errorf("%s has changed (see with -update and git diff); got:\n%s", f.Name, got)
 				}
@@ -45,15 +45,15 @@ func TestTranscripts(t *testing.T) {
 	}
 }
 
-// scene is a group and the nodes of its mesh.
-type scene struct {
+// scenario is a group and the nodes of its cluster.
+type scenario struct {
 	policy Policy
 	nodes  []NodeState
 	now    Config
 	people []People
 }
 
-func (s *scene) play(t *testing.T, script string) string {
+func (s *scenario) play(t *testing.T, script string) string {
 	var out strings.Builder
 	for line := range strings.Lines(script) {
 		line = strings.TrimSuffix(line, "\n")
@@ -78,13 +78,13 @@ func (s *scene) play(t *testing.T, script string) string {
 //	zone Z N …                 these nodes are in it
 //	group V,V,… [learners L,L] the group as it is; the first one leads
 //	caught N                   a replica has caught up
-//	want                       what Place says
-//	people N SAID HEARD        those at a node
-//	homes                      what it would be like in each region, and the best
-//	step                       what NextStep says, and it happens
-//	steps                      all steps up to the last; who is added catches up
-//	outcome                    what Outcome says; nothing happens
-func (s *scene) do(t *testing.T, w []string) (out []string) {
+//	want                       print the result of Place
+//	people N SAID HEARD        traffic at a node
+//	homes                      forecast each region and print the best
+//	step                       print and apply the result of NextStep
+//	steps                      apply all steps; new replicas catch up
+//	outcome                    print the result of Outcome
+func (s *scenario) do(t *testing.T, w []string) (out []string) {
 	option := func(name string) string {
 		if i := slices.Index(w, name); i >= 0 {
 			return w[i+1]
@@ -144,18 +144,18 @@ func (s *scene) do(t *testing.T, w []string) (out []string) {
 			}
 			s.now.CaughtUp = slices.Concat(s.now.Voters, s.now.Learners)
 		}
-		t.Errorf("there is no end of steps: %v", out)
+		t.Errorf("steps do not converge: %v", out)
 	default:
 		t.Fatalf("unknown command %q", w)
 	}
 	return out
 }
 
-func (s *scene) node(id string) *NodeState {
+func (s *scenario) node(id string) *NodeState {
 	return &s.nodes[slices.IndexFunc(s.nodes, func(n NodeState) bool { return n.Node == id })]
 }
 
-func (s *scene) losses() []string {
+func (s *scenario) losses() []string {
 	var gone []string
 	for _, n := range s.nodes {
 		if n.State != Alive {
@@ -165,8 +165,8 @@ func (s *scene) losses() []string {
 	return Losses(s.now.Voters, s.now.Learners, gone, s.nodes)
 }
 
-// homes are all regions; the group of the policy is as it is, the others have yet to be made.
-func (s *scene) homes() (out []string) {
+// homes forecasts every region. Only the policy's home region has an existing group.
+func (s *scenario) homes() (out []string) {
 	f := Forecast{Room: "r", People: s.people, Nodes: s.nodes, Links: TableLinks(Pops()), Distances: Pops()}
 	var homes []Home
 	for _, n := range s.nodes {
@@ -212,17 +212,17 @@ func (c Config) show() string {
 	return text
 }
 
-func (s *scene) outcome() (end scene, why string) {
+func (s *scenario) outcome() (end scenario, why string) {
 	end = *s
-	end.look()
+	end.refresh()
 	end.now, why = Outcome(end.now, func(c Config) Placement { return Place(s.policy, s.nodes, c, Pops()) })
 	return end, why
 }
 
-func (s *scene) show() string { return s.now.show() }
+func (s *scenario) show() string { return s.now.show() }
 
-// look sees who is alive. Nodes that are leaving are there until they go.
-func (s *scene) look() {
+// refresh updates the live nodes, which include leaving ones, and the leader.
+func (s *scenario) refresh() {
 	s.now.Alive = nil
 	for _, n := range s.nodes {
 		if n.State.Answers() {
@@ -233,18 +233,18 @@ func (s *scene) look() {
 }
 
 // step takes the next step.
-func (s *scene) step() (Step, string) {
-	s.look()
+func (s *scenario) step() (Step, string) {
+	s.refresh()
 	step, why := NextStep(s.now, Place(s.policy, s.nodes, s.now, Pops()))
 	if s.now = s.now.after(step); step.Do == Remove {
-		s.now.CaughtUp = less(s.now.CaughtUp, []string{step.Node})
+		s.now.CaughtUp = difference(s.now.CaughtUp, []string{step.Node})
 	}
 	return step, why
 }
 
 // elect gives the group a leader if a quorum of it is alive, and none if not.
-func (s *scene) elect() {
-	alive := less(s.now.Voters, less(s.now.Voters, s.now.Alive))
+func (s *scenario) elect() {
+	alive := difference(s.now.Voters, difference(s.now.Voters, s.now.Alive))
 	switch {
 	case len(alive) < quorum(len(s.now.Voters)):
 		s.now.Leader = ""

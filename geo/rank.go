@@ -7,10 +7,9 @@ import (
 	"strings"
 )
 
-// Rank returns choices in an order that depends on key, and in which each
-// choice is first for its equal share of keys (rendezvous hashing). A choice
-// that is taken away or added leaves the order of the others as it was. The
-// order is part of what a mesh has on disk: it never changes.
+// Rank orders choices by rendezvous hashing with key. Each choice is first for an equal share of
+// keys, and adding or removing a choice does not reorder the others. Stored data depends on this
+// order, so it must never change between releases.
 func Rank(key string, choices []string) []string {
 	type scored struct {
 		score  uint64

@@ -6,70 +6,75 @@ import (
 	"time"
 )
 
-// Duty is what those who follow a room at a node count on it for.
+// Duty is the relay role that downstream nodes require of a node for one room. It restricts which
+// upstream the node may choose; see [Way.Asks].
 type Duty int
 
 const (
-	// NoDuty: nobody counts on the node, it may follow a relay of its region.
+	// NoDuty means that no other node depends on this one, so it may subscribe at its region's
+	// relay.
 	NoDuty Duty = iota
-	// RelayDuty: nodes of its region count on it to bring the room into the region.
+	// RelayDuty means that nodes of the same region use this node as their relay, so it must not
+	// subscribe at another relay of that region.
 	RelayDuty
-	// LastDuty: a node counts on it to go to a replica itself.
+	// LastDuty means that the node must subscribe directly at a replica.
 	LastDuty
 )
 
-// Hop asks from where a node should get a room's events.
+// Hop is the input of [NextRelay]: what the node Self knows when it selects an upstream for one
+// room.
 type Hop struct {
 	Self Site
-	// Room spreads the work of relaying over the nodes of a region.
+	// Room identifies the room. It is the hash key that spreads relaying over a region's nodes.
 	Room     string
-	Replicas []Site // of the room's group
-	Leader   Site   // of the group: its events come to the replicas from there; empty = not known
-	Alive    []Site // the nodes that Self can reach; it counts as one itself
-	Duty     Duty   // of Self
-	// Carries are relays that have the room already, straight from a replica: what
-	// they get costs nothing more.
+	Replicas []Site // the replicas of the room's group
+	Leader   Site   // the group's leader, where events originate; zero = unknown
+	Alive    []Site // the nodes that Self can reach; Self is implied
+	Duty     Duty   // the relay role required of Self
+	// Carries lists the relays that already receive the room directly from a replica. A route
+	// through one of them is not charged for that leg.
 	Carries []string
-	// Links says what is known of the ways between nodes; nil = the table.
+	// Links provides latency and price between nodes; nil means the built-in table, [Pops].
 	Links Links
 
-	alive []Site // the replicas that are
+	alive []Site // the reachable replicas in other regions
 }
 
-// Role is what the node that is followed is.
+// Role is the kind of upstream node that a route uses.
 type Role string
 
-// The roles of a node that is followed for a room.
+// The kinds of upstream nodes.
 const (
-	NoRole      Role = ""             // nobody is followed
-	NearReplica Role = "near replica" // in the region
-	RegionRelay Role = "region relay" // brings the room into the region
-	FarReplica  Role = "far replica"
-	Detour      Role = "detour" // a relay in a third region
+	NoRole      Role = ""             // there is no upstream
+	NearReplica Role = "near replica" // a replica in the subscriber's region
+	RegionRelay Role = "region relay" // the node that receives the room for its whole region
+	// a replica in another region
+	FarReplica Role = "far replica"
+	Detour     Role = "detour" // a relay in a third region
 )
 
-// Way is how a room's events come to a node.
+// Way is an upstream route, over which a node receives a room's events.
 type Way struct {
-	To   Site // the node to follow; empty = nobody
+	To   Site // the node to subscribe at; zero = none
 	Role Role
-	// Then is the replica at which To is counted on to follow, if it is a detour.
+	// Then is the replica at which To is expected to subscribe. It is set only for a Detour.
 	Then Site
-	// RTT is that of all of the way, from the leader on if that is known; Price what a GB
-	// costs on all of it that is not carried anyway.
-	RTT   time.Duration
-	By    Source // the worst of its parts
+	// RTT is the round-trip time of the whole route. For FarReplica and Detour, it includes the leg
+	// from the leader to the replica if the leader is known.
+	RTT time.Duration
+	By  Source // the least reliable source among the legs
+	// per GB, for the legs that do not already carry the room
 	Price float64
 }
 
-// Asks is what To is counted on for.
+// Asks returns the duty that subscribing over w imposes on the upstream node To: RelayDuty for a
+// region's relay, and otherwise LastDuty.
 //
-// This is what keeps ways from becoming circles: a node that follows another has
-// a smaller duty than the one that it asks for, up to LastDuty, and a node with that
-// goes to a replica. Along a way duties therefore only rise; a circle would have to
-// come back to the smaller one it began with. It needs no agreement on who is alive, how far things
-// are or who is the relay: only the last node's own idea of where the replicas are.
-// Two nodes with LastDuty that each hold the other for a replica, by two outdated
-// directories, are all that is left, until the directory has reached one of them.
+// Duties prevent routing loops. A node imposes a higher duty than its own, and a node with LastDuty
+// subscribes at a replica, so a route cannot return to an earlier node. This needs no agreement on
+// liveness, distances or relays; only the last node must know the replicas. The one exception is
+// two nodes with LastDuty whose outdated directories each list the other as a replica. That loop
+// ends when either directory is updated.
 func (w Way) Asks() Duty {
 	if w.Role == RegionRelay {
 		return RelayDuty
@@ -77,24 +82,26 @@ func (w Way) Asks() Duty {
 	return LastDuty
 }
 
-func (w Way) worth() time.Duration { return worth(w.RTT, w.Price) }
+func (w Way) cost() time.Duration { return cost(w.RTT, w.Price) }
 
-// same reports whether another decision came to the same way.
+// same reports whether two routes have the same upstream node and role.
 func (w Way) same(o Way) bool { return w.To == o.To && w.Role == o.Role }
 
-// Decision is the way that a node takes, and what the next decision needs to know
-// of this one. The zero one is that of a node that has not decided yet.
+// Decision is the result of [NextRelay]: the chosen route, and state to pass to the next call. The
+// zero value means that no route has been chosen yet.
 type Decision struct {
 	Way
-	// Others are the ways that were not taken, the best first.
+	// Others are the routes that were not chosen, best first.
 	Others []Way
-	// Better is a way that is clearly better since a time; it is taken if that lasts.
+	// Better is a route that clearly beats the chosen one. NextRelay switches to it if that lasts
+	// for Hold.
 	Better Way
-	Since  time.Time // zero = there is none
+	Since  time.Time // when Better became better; zero if there is no such route
 	why    string
 }
 
-// Review is when to decide again although nothing has changed; zero = never.
+// Review returns when to call NextRelay again, even with unchanged inputs, to switch to the Better
+// route. It returns the zero time if no switch is upcoming.
 func (d Decision) Review() time.Time {
 	if d.Since.IsZero() {
 		return time.Time{}
@@ -102,43 +109,42 @@ func (d Decision) Review() time.Time {
 	return d.Since.Add(Hold)
 }
 
-// NextRelay decides whom a node follows for a room: nobody if it holds a replica itself,
-// or if there is none at all.
+// NextRelay selects the upstream node at which q.Self subscribes to a room. A node that has its own
+// replica gets no upstream, nor does a relay for a room without replicas.
 //
-// It is a replica of the region if one is alive; otherwise the region's relay
-// for the room; otherwise, for the relay itself, the best replica that is alive by
-// round-trip time and price, or one detour: the relay of a third region, if the
-// way over it is measured and clearly better. So one copy of an event goes to a
-// far region, whichever way it takes; Way.Asks says why there is never a circle.
+// The first choice is a live replica in the same region, and the second is the region's relay for
+// the room. The relay itself picks the best live replica by round-trip time and price, or a detour
+// through a third region's relay if that route is measured and clearly better. So each event enters
+// a remote region once. [Way.Asks] explains why routes do not loop.
 //
-// Where last is still possible it stays until another way has been clearly better
-// for Hold: times that jitter move nothing.
+// last is the previous decision. While its route is still possible, it is kept until another has
+// been clearly better for [Hold], so that jitter causes no flapping.
 func NextRelay(q Hop, last Decision, now time.Time) Decision {
-	ways, why := q.ways()
-	if len(ways) == 0 {
+	routes, why := q.routes()
+	if len(routes) == 0 {
 		return Decision{why: why}
 	}
-	d := Decision{Way: ways[0], Others: ways[1:], why: why}
-	i := slices.IndexFunc(ways, last.Way.same)
+	d := Decision{Way: routes[0], Others: routes[1:], why: why}
+	i := slices.IndexFunc(routes, last.Way.same)
 	if i <= 0 {
 		return d
 	}
-	d.Way, d.Others = ways[i], slices.Delete(slices.Clone(ways), i, i+1)
-	if !clearlyBetter(ways[0].worth(), ways[i].worth()) {
+	d.Way, d.Others = routes[i], slices.Delete(slices.Clone(routes), i, i+1)
+	if !clearlyBetter(routes[0].cost(), routes[i].cost()) {
 		return d
 	}
-	d.Better, d.Since = ways[0], now
-	if last.Better.same(ways[0]) {
+	d.Better, d.Since = routes[0], now
+	if last.Better.same(routes[0]) {
 		d.Since = last.Since
 	}
 	if now.Sub(d.Since) >= Hold {
-		return Decision{Way: ways[0], Others: ways[1:], why: why}
+		return Decision{Way: routes[0], Others: routes[1:], why: why}
 	}
 	return d
 }
 
-// ways returns the possible ways, the best first, and why there are no others.
-func (q Hop) ways() (ways []Way, why string) {
+// routes returns the possible routes, best first, and the reason why there are no others.
+func (q Hop) routes() (routes []Way, why string) {
 	isReplica := func(s Site) bool { return contains(q.Replicas, s.Node) }
 	if isReplica(q.Self) {
 		return nil, "the node has its own replica"
@@ -163,35 +169,35 @@ func (q Hop) ways() (ways []Way, why string) {
 	site := func(node string) Site { return Site{node, regionOf[node]} }
 	if len(near) > 0 {
 		for _, node := range Rank(q.Room, near) {
-			ways = append(ways, q.straight(site(node), NearReplica))
+			routes = append(routes, q.direct(site(node), NearReplica))
 		}
-		return ways[:1], "a replica in the same region is always preferred"
+		return routes[:1], "a replica in the same region is always preferred"
 	}
 	if relay := q.regionRelay(); q.Duty == NoDuty && relay != q.Self {
-		return []Way{q.straight(relay, RegionRelay)}, "one node relays the room to all other nodes of the region"
+		return []Way{q.direct(relay, RegionRelay)}, "one node relays the room to all other nodes of the region"
 	}
 	if len(far) == 0 {
 		for _, node := range Rank(q.Room, dead)[:min(1, len(dead))] {
-			ways = append(ways, q.straight(site(node), FarReplica))
+			routes = append(routes, q.direct(site(node), FarReplica))
 		}
-		return ways, "no replica is reachable"
+		return routes, "no replica is reachable"
 	}
 	for _, node := range Rank(q.Room, far) {
-		ways = append(ways, q.straight(site(node), FarReplica))
+		routes = append(routes, q.direct(site(node), FarReplica))
 	}
-	ways = spread(ways)
+	routes = orderRoutes(routes)
 	if q.Duty == LastDuty {
-		return ways, "another region relies on this node to subscribe directly to a replica"
+		return routes, "another region relies on this node to subscribe directly to a replica"
 	}
-	return q.withDetours(ways), ""
+	return q.withDetours(routes), ""
 }
 
 func contains(sites []Site, node string) bool {
 	return slices.ContainsFunc(sites, func(s Site) bool { return s.Node == node })
 }
 
-// straight is the way to a node itself.
-func (q Hop) straight(to Site, role Role) Way {
+// direct returns the route to a node without a detour.
+func (q Hop) direct(to Site, role Role) Way {
 	l := q.Links(q.Self, to)
 	if role == FarReplica {
 		l = q.fromLeader(to, l)
@@ -199,8 +205,8 @@ func (q Hop) straight(to Site, role Role) Way {
 	return Way{To: to, Role: role, RTT: l.RTT, By: l.By, Price: l.Price}
 }
 
-// fromLeader adds to a way to a replica how events come to that: a near one may be far from
-// the leader. They go there in any case, so that costs nothing.
+// fromLeader adds the leg from the leader to the replica to l, because a nearby replica may be far
+// from the leader. The leg is free: Raft sends the events over it anyway.
 func (q Hop) fromLeader(replica Site, l Link) Link {
 	if q.Leader.Node == "" || q.Leader == replica {
 		return l
@@ -213,20 +219,20 @@ func (q Hop) fromLeader(replica Site, l Link) Link {
 	return l
 }
 
-// spread orders ways to replicas, which come by rank: the best first, but those of
-// its region that are about as good go by rank, so that rooms spread over them.
-func spread(ways []Way) []Way {
-	best := slices.MinFunc(ways, func(a, b Way) int { return cmp.Compare(a.worth(), b.worth()) })
-	first := slices.IndexFunc(ways, func(w Way) bool {
-		return w.To.Region == best.To.Region && !clearlyBetter(best.worth(), w.worth())
+// orderRoutes sorts routes to replicas, given in Rank order, by cost. The first place goes by rank
+// among the about equally good replicas of the best region, so that rooms spread over them.
+func orderRoutes(routes []Way) []Way {
+	best := slices.MinFunc(routes, func(a, b Way) int { return cmp.Compare(a.cost(), b.cost()) })
+	first := slices.IndexFunc(routes, func(w Way) bool {
+		return w.To.Region == best.To.Region && !clearlyBetter(best.cost(), w.cost())
 	})
-	head := ways[first]
-	rest := slices.Delete(slices.Clone(ways), first, first+1)
-	slices.SortStableFunc(rest, func(a, b Way) int { return cmp.Compare(a.worth(), b.worth()) })
+	head := routes[first]
+	rest := slices.Delete(slices.Clone(routes), first, first+1)
+	slices.SortStableFunc(rest, func(a, b Way) int { return cmp.Compare(a.cost(), b.cost()) })
 	return append([]Way{head}, rest...)
 }
 
-// regionRelay returns the node of Self's region that all others there follow.
+// regionRelay returns the node at which all other nodes of Self's region subscribe.
 func (q Hop) regionRelay() Site {
 	nodes := []string{q.Self.Node}
 	for _, a := range q.Alive {

@@ -25,11 +25,11 @@ func table(text string) Links {
 		if l, ok := known[[2]string{a.Node, b.Node}]; ok {
 			return l
 		}
-		return Link{RTT: guess, By: Guessed}
+		return Link{RTT: defaultRTT, By: Guessed}
 	}
 }
 
-func TestWays(t *testing.T) {
+func TestRouteSelection(t *testing.T) {
 	const all = "s@sin h@hkg f@fra i@iad"
 	for _, c := range []struct {
 		name, links, replicas string
@@ -42,11 +42,11 @@ func TestWays(t *testing.T) {
 		{"a detour that is clearly faster", "s f 260\ns h 40\nh f 150", "f@fra", NoDuty, nil, "h detour"},
 		{"one that is not", "s f 200\ns h 40\nh f 145", "f@fra", NoDuty, nil, "f far replica"},
 		{"one that is only guessed", "s f 700\ns h 40", "f@fra", NoDuty, nil, "f far replica"},
-		{"no detour for whom others count on", "s f 260\ns h 40\nh f 150", "f@fra", LastDuty, nil, "f far replica"},
+		{"no detour with LastDuty", "s f 260\ns h 40\nh f 150", "f@fra", LastDuty, nil, "f far replica"},
 		{"the price", "s f 160 0.02\ns i 220", "f@fra i@iad", RelayDuty, nil, "f far replica"},
 		{"ten times the price", "s f 160 0.2\ns i 220", "f@fra i@iad", RelayDuty, nil, "i far replica"},
-		{"around a dear link", "s f 160 0.2\ns h 40\nh f 150", "f@fra", RelayDuty, nil, "h detour"},
-		{"around is as dear", "s f 160 0.2\ns h 40\nh f 150 0.2", "f@fra", RelayDuty, nil, "f far replica"},
+		{"around an expensive link", "s f 160 0.2\ns h 40\nh f 150", "f@fra", RelayDuty, nil, "h detour"},
+		{"the detour is as expensive", "s f 160 0.2\ns h 40\nh f 150 0.2", "f@fra", RelayDuty, nil, "f far replica"},
 		{"unless it is carried anyway", "s f 160 0.2\ns h 40\nh f 150 0.2", "f@fra", RelayDuty, []string{"h"}, "h detour"},
 	} {
 		q := Hop{Self: Site{"s", "sin"}, Room: "r", Replicas: sites(c.replicas), Alive: sites(all), Duty: c.duty, Carries: c.carries, Links: table(c.links)}
@@ -57,8 +57,8 @@ func TestWays(t *testing.T) {
 	}
 }
 
-// A relay with two replicas as near has one of them for its own, by name.
-func TestDetoursDoNotWaver(t *testing.T) {
+// A detour's relay breaks ties between replicas by name.
+func TestDetourTieBreak(t *testing.T) {
 	for _, replicas := range []string{"f@fra i@iad", "i@iad f@fra", "j@iad f@fra"} {
 		q := Hop{Self: Site{"s", "sin"}, Room: "r", Replicas: sites(replicas), Alive: sites("s@sin h@hkg f@fra i@iad j@iad"), Links: table("s f 300\ns i 300\ns h 40\nh f 150\nh i 150\nh j 140")}
 		if d := NextRelay(q, Decision{}, time.Time{}); d.Role != Detour || d.Then.Node != "f" && d.Then.Node != "j" || (d.Then.Node == "j") != (replicas[0] == 'j') {
@@ -67,8 +67,8 @@ func TestDetoursDoNotWaver(t *testing.T) {
 	}
 }
 
-// Of two relays that carry a room and could each save by the other, one does.
-func TestRelaysDoNotTurnToEachOther(t *testing.T) {
+// If two relays that carry a room could each save by using the other, only one does.
+func TestNoMutualDetours(t *testing.T) {
 	links := table("s h 20\ns f 150 0.2\nh f 150 0.2")
 	follows := map[string]string{}
 	for _, self := range []Site{{"s", "sin"}, {"h", "hkg"}} {
@@ -102,9 +102,9 @@ not i in iad, a replica: 220.0 ms (measured), 0.2 per GB; 30.0 ms longer, 0.2 pe
 	}
 }
 
-// The nearest replica may be farther from the leader than what it saves; how far leader and
-// replica are counts for detours too.
-func TestLeaderIsWhereEventsComeFrom(t *testing.T) {
+// The leg from the leader to the replica counts, also for detours, so the nearest replica may not
+// be the best.
+func TestRouteIncludesLeaderLeg(t *testing.T) {
 	q := Hop{
 		Self: Site{"s", "syd"}, Room: "r", Replicas: sites("n@nrt h@hkg"), Alive: sites("s@syd n@nrt h@hkg"), Duty: RelayDuty,
 		Links: table("s n 111\ns h 94\nn h 70"),
@@ -119,7 +119,7 @@ func TestLeaderIsWhereEventsComeFrom(t *testing.T) {
 	}
 	q.Leader = Site{"x", "gru"}
 	if d := NextRelay(q, Decision{}, time.Time{}); d.By != Guessed {
-		t.Errorf("a way from a leader that nobody has measured is %s", d.By)
+		t.Errorf("source of a route with an unmeasured leader leg is %s", d.By)
 	}
 	q.Replicas, q.Alive = sites("n@nrt"), sites("s@syd n@nrt h@hkg g@gum")
 	q.Leader, q.Links = Site{"n", "nrt"}, table("s n 200\ns g 50\ng n 60")
@@ -162,7 +162,7 @@ func TestWhy(t *testing.T) {
 	}
 }
 
-// A better way is taken when it has been better for a while without a break.
+// NextRelay switches only after a route has been continuously better for Hold.
 func TestHysteresis(t *testing.T) {
 	began := time.Unix(0, 0)
 	at := func(seconds int, last Decision, fra, iad float64) Decision {
@@ -176,33 +176,32 @@ func TestHysteresis(t *testing.T) {
 		want     string
 	}{
 		{1, 160, 150, "f"},    // better, but not clearly
-		{2, 160, 120, "f"},    // clearly, since now
+		{2, 160, 120, "f"},    // clearly better from now on
 		{20, 160, 120, "f"},   // for 18 s
 		{21, 160, 150, "f"},   // and not any more
-		{22, 160, 120, "f"},   // anew
+		{22, 160, 120, "f"},   // the timer restarts
 		{41, 160, 120, "f"},   // for 19 s
 		{42, 160, 120, "i"},   // for 20 s
 		{43, 119, 120, "i"},   // the other is not clearly better now
-		{44, 3000, 3001, "i"}, // nor of two that are far
+		{44, 3000, 3001, "i"}, // nor when both are far
 	} {
 		if d = at(step.second, d, step.fra, step.iad); d.To.Node != step.want {
 			t.Fatalf("at %d s: follows %s, want %s", step.second, d.To.Node, step.want)
 		}
-		said, want := d.Explain(), "i is better; the node switches to it at 00:00:22 if it is still better"
-		if soon := said[len(said)-1] == want; soon != (step.second == 2 || step.second == 20) || soon != d.Review().Equal(began.Add(22*time.Second)) {
-			t.Errorf("at %d s: to look again at %v, and says %q", step.second, d.Review(), said)
+		lines, want := d.Explain(), "i is better; the node switches to it at 00:00:22 if it is still better"
+		if soon := lines[len(lines)-1] == want; soon != (step.second == 2 || step.second == 20) || soon != d.Review().Equal(began.Add(22*time.Second)) {
+			t.Errorf("at %d s: Review = %v, Explain = %q", step.second, d.Review(), lines)
 		}
 	}
 	q := Hop{Self: Site{"s", "sin"}, Room: "r", Replicas: sites("f@fra i@iad"), Alive: sites("f@fra"), Links: table("s f 900\ns i 1")}
 	if d = NextRelay(q, d, began.Add(time.Minute)); d.To.Node != "f" {
-		t.Errorf("a relay that is gone is followed: %s", d.To.Node)
+		t.Errorf("an unreachable upstream was kept: %s", d.To.Node)
 	}
 }
 
-// Every node sees another mesh, counts on what it likes and measures what it likes, and
-// only where the replicas are is known to all: nobody follows in a circle, once what
-// each is counted on for has arrived.
-func TestNoCircleWhateverIsSeen(t *testing.T) {
+// Nodes disagree about liveness, relays and distances, and agree only on the replicas. Once duties
+// have propagated, no route has a loop.
+func TestNoLoopsWithInconsistentViews(t *testing.T) {
 	regions := []string{"fra", "iad", "sin", "hkg", "box"}
 	detours, moved := 0, 0
 	for seed := range uint64(1500) {
@@ -255,7 +254,7 @@ func TestNoCircleWhateverIsSeen(t *testing.T) {
 					detours++
 				}
 				if at = index(last[at].To.Node); steps > 3 {
-					t.Fatalf("seed %d: %s goes in a circle", seed, all[i].Node)
+					t.Fatalf("seed %d: the route of %s loops", seed, all[i].Node)
 				}
 				steps++
 			}

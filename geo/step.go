@@ -5,11 +5,11 @@ import (
 	"slices"
 )
 
-// Do is what a Step does.
+// Do is the kind of a Step.
 type Do string
 
-// The kinds of steps. Each is one change of a group's configuration, but for
-// Lead, which hands leadership over.
+// The kinds of steps. Lead transfers leadership to the node; each of the others is one Raft
+// membership change.
 const (
 	AddLearner Do = "add_learner"
 	Promote    Do = "promote" // a learner becomes a voter
@@ -24,15 +24,15 @@ type Step struct {
 	Node string
 }
 
-// NextStep returns the next step from a group as it is towards what is wanted,
-// and says in a sentence why that, or why nothing. To be asked again after
-// each step has taken effect; nothing is to be done while one is under way.
+// NextStep returns the next change that moves a group from its current configuration toward the
+// target placement, or the zero Step if none is needed or possible yet. why gives the reason in
+// either case. Apply one step at a time, and call NextStep again after it has taken effect.
 //
-// A new voter learns all there is before it has a vote, and votes before the
-// one whose place it takes is removed. No step leaves fewer voters alive than a
-// quorum, and without a quorum there is no step.
+// A new voter first catches up as a learner, and is promoted before the voter that it replaces is
+// removed. No step leaves fewer live voters than a quorum, and a group without a quorum gets no
+// step.
 func NextStep(now Config, want Placement) (step Step, why string) {
-	n := next{now, want}
+	n := stepRules{now, want}
 	switch alive := n.alive(now.Voters); {
 	case now.Leader == "":
 		return Step{}, "the group has no leader to make changes"
@@ -57,14 +57,14 @@ func NextStep(now Config, want Placement) (step Step, why string) {
 
 func quorum(voters int) int { return voters/2 + 1 }
 
-// next holds the rules of NextStep. Each returns a step and why; or only why,
-// if it waits; or nothing, if it has nothing to say.
-type next struct {
+// stepRules holds the rules of NextStep. Each rule returns a step and a reason, only a reason if
+// the group must wait, or neither if the rule does not apply.
+type stepRules struct {
 	now  Config
 	want Placement
 }
 
-func (n next) alive(nodes []string) (count int) {
+func (n stepRules) alive(nodes []string) (count int) {
 	for _, v := range nodes {
 		if slices.Contains(n.now.Alive, v) {
 			count++
@@ -74,21 +74,22 @@ func (n next) alive(nodes []string) (count int) {
 }
 
 // ready reports whether a node may lead or vote without delay.
-func (n next) ready(node string) bool {
+func (n stepRules) ready(node string) bool {
 	return slices.Contains(n.now.Alive, node) && slices.Contains(n.now.CaughtUp, node)
 }
 
-// missing and surplus are the voters that there should be, and should not.
-func (n next) missing() []string { return less(n.want.Voters, n.now.Voters) }
-func (n next) surplus() []string { return less(n.now.Voters, n.want.Voters) }
+// missing and surplus return the voters to add and to remove.
+func (n stepRules) missing() []string { return difference(n.want.Voters, n.now.Voters) }
+func (n stepRules) surplus() []string { return difference(n.now.Voters, n.want.Voters) }
 
-// less returns what of a is not in b.
-func less(a, b []string) []string {
+// difference returns the elements of a that are not in b.
+func difference(a, b []string) []string {
 	return slices.DeleteFunc(slices.Clone(a), func(x string) bool { return slices.Contains(b, x) })
 }
 
-// handOver comes first: a leader that has to go is often about to go by itself.
-func (n next) handOver() (Step, string) {
+// handOver transfers leadership away from a node that is being removed. It runs first, because such
+// a node is often about to stop.
+func (n stepRules) handOver() (Step, string) {
 	if slices.Contains(n.want.Voters, n.now.Leader) {
 		return Step{}, ""
 	}
@@ -100,10 +101,10 @@ func (n next) handOver() (Step, string) {
 	return Step{}, ""
 }
 
-// addVoters: all new voters learn at once, so that the time between the first
-// vote and the last is short.
-func (n next) addVoters() (Step, string) {
-	for _, v := range less(n.missing(), n.now.Learners) {
+// addVoters adds all future voters as learners before any is promoted, so that the promotions
+// follow each other quickly.
+func (n stepRules) addVoters() (Step, string) {
+	for _, v := range difference(n.missing(), n.now.Learners) {
 		if slices.Contains(n.now.Alive, v) {
 			return Step{AddLearner, v}, fmt.Sprintf("%s will become a voter and first catches up as a learner", v)
 		}
@@ -111,8 +112,8 @@ func (n next) addVoters() (Step, string) {
 	return Step{}, ""
 }
 
-func (n next) addLearners() (Step, string) {
-	for _, v := range less(n.want.Learners, n.now.Learners) {
+func (n stepRules) addLearners() (Step, string) {
+	for _, v := range difference(n.want.Learners, n.now.Learners) {
 		if slices.Contains(n.now.Alive, v) && !slices.Contains(n.now.Voters, v) {
 			why := fmt.Sprintf("%s should be a learner", v)
 			if n.want.UnderReplicated != "" {
@@ -124,8 +125,8 @@ func (n next) addLearners() (Step, string) {
 	return Step{}, ""
 }
 
-func (n next) removeLearners() (Step, string) {
-	for _, v := range less(n.now.Learners, n.want.Learners) {
+func (n stepRules) removeLearners() (Step, string) {
+	for _, v := range difference(n.now.Learners, n.want.Learners) {
 		if !slices.Contains(n.want.Voters, v) {
 			return Step{Remove, v}, fmt.Sprintf("%s is no longer needed as a learner", v)
 		}
@@ -133,9 +134,8 @@ func (n next) removeLearners() (Step, string) {
 	return Step{}, ""
 }
 
-// removeSurplus keeps the configuration from growing: as soon as one voter more
-// than wanted is there, one that is not wanted goes.
-func (n next) removeSurplus() (Step, string) {
+// removeSurplus removes an unwanted voter as soon as the group has more voters than its target.
+func (n stepRules) removeSurplus() (Step, string) {
 	if len(n.now.Voters) > len(n.want.Voters) {
 		if step, why := n.removeVoters(); step.Do != "" {
 			return step, why
@@ -144,7 +144,7 @@ func (n next) removeSurplus() (Step, string) {
 	return Step{}, ""
 }
 
-func (n next) lead() (Step, string) {
+func (n stepRules) lead() (Step, string) {
 	first := n.want.Voters
 	if len(first) > 0 && first[0] != n.now.Leader && n.ready(first[0]) && slices.Contains(n.now.Voters, first[0]) {
 		return Step{Lead, first[0]}, fmt.Sprintf("%s should be the leader: it is in the home region, or nearest to it", first[0])
@@ -152,7 +152,7 @@ func (n next) lead() (Step, string) {
 	return Step{}, ""
 }
 
-func (n next) promote() (Step, string) {
+func (n stepRules) promote() (Step, string) {
 	missing := n.missing()
 	if len(missing) == 0 {
 		return Step{}, ""
@@ -164,19 +164,19 @@ func (n next) promote() (Step, string) {
 		}
 	}
 	voters := len(n.now.Voters)
-	// A second of two voters makes a group weaker, a third one stronger.
+	// An even number of voters is less available, so wait until two can be promoted.
 	if len(ready) == 0 || voters%2 == 1 && voters+1 < len(n.want.Voters) && len(ready) < 2 {
-		return Step{}, fmt.Sprintf("%s will become a voter when it has caught up", less(missing, ready)[0])
+		return Step{}, fmt.Sprintf("%s will become a voter when it has caught up", difference(missing, ready)[0])
 	}
 	return Step{Promote, ready[0]}, fmt.Sprintf("%s has caught up and can become a voter", ready[0])
 }
 
-// removeVoters removes the dead first, and the leader only after another leads.
-func (n next) removeVoters() (Step, string) {
+// removeVoters removes unreachable voters first, and never the current leader.
+func (n stepRules) removeVoters() (Step, string) {
 	surplus := n.surplus()
 	slices.SortStableFunc(surplus, func(a, b string) int { return n.alive([]string{a}) - n.alive([]string{b}) })
 	for _, v := range surplus {
-		alive := n.alive(less(n.now.Voters, []string{v}))
+		alive := n.alive(difference(n.now.Voters, []string{v}))
 		switch {
 		case v == n.now.Leader:
 			continue

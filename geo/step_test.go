@@ -8,12 +8,12 @@ import (
 	"time"
 )
 
-// randomScene is a group in any configuration, sensible or not, on nodes in any
+// randomScenario is a group in any configuration, sensible or not, on nodes in any
 // state.
-func randomScene(r *rand.Rand) *scene {
+func randomScenario(r *rand.Rand) *scenario {
 	regions := []string{"fra", "iad", "sin", "box"}
 	pick := func() string { return regions[r.IntN(len(regions))] }
-	s := &scene{policy: Policy{Home: pick(), Survive: []Survive{SurviveNode, SurviveRegion, SurviveNone}[r.IntN(3)], Key: fmt.Sprint(r.Uint32())}}
+	s := &scenario{policy: Policy{Home: pick(), Survive: []Survive{SurviveNode, SurviveRegion, SurviveNone}[r.IntN(3)], Key: fmt.Sprint(r.Uint32())}}
 	if r.IntN(4) == 0 {
 		s.policy.Forbid = []string{pick()}
 	}
@@ -35,7 +35,7 @@ func randomScene(r *rand.Rand) *scene {
 }
 
 // disturb gives some nodes another state.
-func (s *scene) disturb(r *rand.Rand) {
+func (s *scenario) disturb(r *rand.Rand) {
 	for i := range s.nodes {
 		n := &s.nodes[i]
 		switch r.IntN(8) {
@@ -50,8 +50,8 @@ func (s *scene) disturb(r *rand.Rand) {
 	}
 }
 
-// aliveVoters counts the voters that are there now.
-func (s *scene) aliveVoters() (count int) {
+// aliveVoters counts the running voters.
+func (s *scenario) aliveVoters() (count int) {
 	for _, n := range s.nodes {
 		if n.State.Answers() && slices.Contains(s.now.Voters, n.Node) {
 			count++
@@ -60,12 +60,12 @@ func (s *scene) aliveVoters() (count int) {
 	return count
 }
 
-// From wherever a group is, steps lead to what is wanted, and none of them
-// takes the quorum away, while nodes catch up as they like and fail.
+// From any configuration, steps converge on the placement and never lose the quorum, while nodes
+// fail and catch up at random.
 func TestStepsLeadToThePlacement(t *testing.T) {
 	for seed := range uint64(2000) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		s := randomScene(r)
+		s := randomScenario(r)
 		quiet, steps := 0, 0
 		for round := 0; quiet < 3; round++ {
 			if round > 120 {
@@ -96,8 +96,8 @@ func TestStepsLeadToThePlacement(t *testing.T) {
 	}
 }
 
-// Nobody is asked to do what they cannot: who does not answer, or has yet to catch up.
-func TestStepsAreOfThoseThatAnswer(t *testing.T) {
+// No step targets a node that is unreachable or has not caught up.
+func TestStepsSkipUnreachableNodes(t *testing.T) {
 	for _, want := range []Placement{
 		{}, {Voters: []string{"a"}, Learners: []string{"x"}}, {Voters: []string{"a", "x", "y"}}, {Voters: []string{"x", "a"}},
 	} {
@@ -108,24 +108,24 @@ func TestStepsAreOfThoseThatAnswer(t *testing.T) {
 	}
 }
 
-// checkArrived compares a group at rest with what is wanted.
-func (s *scene) checkArrived(t *testing.T, seed uint64) {
+// checkArrived compares a stable group with its target placement.
+func (s *scenario) checkArrived(t *testing.T, seed uint64) {
 	want := Place(s.policy, s.nodes, s.now, Pops())
 	if s.now.Leader == "" {
 		return // without a quorum it stays as it is
 	}
-	for _, v := range less(s.now.Voters, want.Voters) {
-		if alive := less(s.now.Alive, less(s.now.Alive, s.now.Voters)); len(less(alive, []string{v})) < quorum(len(s.now.Voters)-1) {
-			return // a wanted voter is dead, and this one holds its place
+	for _, v := range difference(s.now.Voters, want.Voters) {
+		if alive := difference(s.now.Alive, difference(s.now.Alive, s.now.Voters)); len(difference(alive, []string{v})) < quorum(len(s.now.Voters)-1) {
+			return // a target voter is down, so the quorum needs this one
 		}
 	}
-	if len(less(want.Voters, s.now.Voters))+len(less(s.now.Voters, want.Voters)) > 0 ||
-		len(less(want.Learners, s.now.Learners))+len(less(s.now.Learners, want.Learners)) > 0 || s.now.Leader != want.Voters[0] {
+	if len(difference(want.Voters, s.now.Voters))+len(difference(s.now.Voters, want.Voters)) > 0 ||
+		len(difference(want.Learners, s.now.Learners))+len(difference(s.now.Learners, want.Learners)) > 0 || s.now.Leader != want.Voters[0] {
 		t.Fatalf("seed %d: at rest with %s, wanted %+v", seed, s.show(), want)
 	}
 	for _, n := range s.nodes {
 		if slices.Contains(want.Voters, n.Node) && !s.policy.Allows(n.Region) && want.UnderReplicated == "" {
-			t.Fatalf("seed %d: %v votes where no content may be", seed, n)
+			t.Fatalf("seed %d: %v votes in a forbidden region", seed, n)
 		}
 	}
 }

@@ -11,15 +11,15 @@ import (
 	"time"
 )
 
-// PoP is where a region is.
+// PoP is a point of presence: the geographic location of a region.
 type PoP struct {
-	Code     string // of the region, such as fra
+	Code     string // the region's name, such as fra
 	City     string
 	Country  string
 	Lat, Lon float64 // degrees
 }
 
-// Table holds the round-trip times between places. It does not change.
+// Table holds the locations of regions and the round-trip times between them. It is immutable.
 type Table struct {
 	places []PoP
 	index  map[string]int
@@ -35,14 +35,14 @@ var (
 	rttCSV string
 )
 
-// Pops returns the table of 40 places around the world, with the average
-// round-trip times that were measured between them on the public Internet.
+// Pops returns the built-in table of 40 cities around the world, with average round-trip times
+// measured on the public Internet.
 func Pops() *Table { return pops() }
 
 var pops = sync.OnceValue(func() *Table {
 	t, err := parse(popsCSV, rttCSV)
 	if err != nil {
-		panic("geo: " + err.Error()) // only if the files built in are wrong
+		panic("geo: " + err.Error()) // only if the embedded files are malformed
 	}
 	return t
 })
@@ -90,7 +90,7 @@ func readCSV(text string) ([][]string, error) {
 	return r.ReadAll()
 }
 
-// Regions returns the codes of all places, in order.
+// Regions returns the sorted codes of all regions in the table.
 func (t *Table) Regions() []string {
 	codes := make([]string, len(t.places))
 	for i, p := range t.places {
@@ -100,7 +100,7 @@ func (t *Table) Regions() []string {
 	return codes
 }
 
-// Place returns where a region is, false if the table does not have it.
+// Place returns the location of a region, or false if it is not in the table.
 func (t *Table) Place(region string) (PoP, bool) {
 	i, ok := t.index[region]
 	if !ok {
@@ -121,8 +121,8 @@ func (t *Table) RTT(a, b string) (time.Duration, bool) {
 	return (t.rtt[i][j] + t.rtt[j][i]) / 2, true
 }
 
-// Nearest returns the region of to with the shortest round-trip time from
-// another, the first by name among equals; false if the table does not say.
+// Nearest returns the region in to with the shortest round-trip time from the region from, breaking
+// ties by name. It returns false if the table has none of those times.
 func (t *Table) Nearest(from string, to []string) (string, bool) {
 	order := byDistance(t, from, to)
 	if len(order) == 0 {

@@ -1,27 +1,26 @@
 package geo
 
-// Survive is what a group of replicas must live through without losing a
-// message or its ability to take more.
+// Survive is the kind of failure that a group must tolerate without losing messages or becoming
+// unavailable for writes.
 type Survive string
 
 const (
-	// SurviveRegion is the loss of a region: voters in three regions.
+	// SurviveRegion tolerates the loss of a region, with voters in three regions.
 	SurviveRegion Survive = "region"
-	// SurviveNode is the loss of a node: three voters in the home region.
+	// SurviveNode tolerates the loss of a node, with three voters in the home region.
 	SurviveNode Survive = "node"
-	// SurviveNone is nothing: one voter.
+	// SurviveNone tolerates no failure: the group has one voter.
 	SurviveNone Survive = "none"
 )
 
 // Site is a node and its region.
 type Site struct{ Node, Region string }
 
-// groupVoters is how many voters a group has that survives anything.
+// groupVoters is the number of voters in a fault-tolerant group.
 const groupVoters = 3
 
-// Voters returns the nodes of a group's first configuration: those that Place
-// wants where every site is alive and holds nothing yet. The first one should
-// lead.
+// Voters returns the initial voters of a new group, preferred leader first. It calls [Place] with
+// every site alive and without load.
 func Voters(home string, survive Survive, sites []Site, d Distances, key string) []string {
 	nodes := make([]NodeState, len(sites))
 	for i, s := range sites {

@@ -2,9 +2,9 @@ package geo
 
 import "slices"
 
-// spreadOverZones replaces each voter that shares a zone with a better one, as long as the
-// home region has a node alive in a zone without a voter. A zone that is not known moves nothing.
-func (c *choice) spreadOverZones() {
+// spreadOverZones replaces each voter that shares a zone with a higher-ranked voter, as long as the
+// home region has a live node in a zone without voters. Nodes with an unknown zone are ignored.
+func (c *planner) spreadOverZones() {
 	zones := make([]string, len(c.taken))
 	for _, n := range c.nodes {
 		if i := slices.Index(c.taken, n.Node); i >= 0 {

@@ -9,23 +9,24 @@ import (
 	"github.com/starling-im/starling/identity"
 )
 
-// Admission says whom the cluster knows. The zero Admission knows nothing yet, and
-// lets in everybody who has a certificate.
+// Admission is the allowlist and revocation list against which peer nodes are checked. The zero
+// value admits every node that has a valid certificate.
 type Admission struct {
-	// Nodes are those of the cluster, by id; nil = not known.
+	// Nodes holds the enrolled nodes by ID. If it is nil, enrollment is not checked.
 	Nodes map[string]Admitted
-	// Revoked are nodes whose certificates are good for nothing any more.
+	// Revoked is the set of IDs of nodes whose certificates are revoked.
 	Revoked map[string]bool
 }
 
-// Admitted is a node that the cluster knows.
+// Admitted is the registered identity of an enrolled node.
 type Admitted struct {
 	Region string
-	// Key is the one that the node keeps for life; nil = not known, and not checked.
+	// Key is the node's public key, which stays the same across certificate renewals. If it is nil,
+	// the key is not checked.
 	Key *ecdsa.PublicKey
 }
 
-// check returns why a name that a certificate gives to a key is not let in.
+// check returns an error unless a certificate with this name and key is admitted.
 func (a *Admission) check(name identity.Name, key crypto.PublicKey) error {
 	is, ok := a.Nodes[name.Node]
 	switch {
@@ -43,9 +44,9 @@ func (a *Admission) check(name identity.Name, key crypto.PublicKey) error {
 	return nil
 }
 
-// checkMeta returns why what is said of a node is not believed. With ErrNotMember
-// it may be soon.
-func (a *Admission) checkMeta(cluster, node string, said meta) error {
+// checkMeta returns an error unless a node's gossip metadata can be trusted. ErrNotMember may be
+// temporary, because gossip can arrive before the enrollment is known.
+func (a *Admission) checkMeta(cluster, node string, announced meta) error {
 	is, ok := a.Nodes[node]
 	switch {
 	case a.Revoked[node]:
@@ -54,24 +55,24 @@ func (a *Admission) checkMeta(cluster, node string, said meta) error {
 		return nil
 	case !ok:
 		return fmt.Errorf("%w: %s", ErrNotMember, node)
-	case is.Region != said.region:
-		return fmt.Errorf("%w: node %s is registered in region %q, not in %q", ErrForged, node, is.Region, said.region)
-	case is.Key != nil && !said.signedBy(cluster, node, is.Key):
-		return fmt.Errorf("%w: the gossip metadata of %s at %s is not signed with its key", ErrForged, node, said.addr)
+	case is.Region != announced.region:
+		return fmt.Errorf("%w: node %s is registered in region %q, not in %q", ErrForged, node, is.Region, announced.region)
+	case is.Key != nil && !announced.signedBy(cluster, node, is.Key):
+		return fmt.Errorf("%w: the gossip metadata of %s at %s is not signed with its key", ErrForged, node, announced.addr)
 	}
 	return nil
 }
 
-// Admit replaces whom the cluster knows. Links to nodes that are not let in any more
-// are cut, and those that were heard of too early are let in.
+// Admit replaces the list of enrolled and revoked nodes. It closes the links to nodes that are no
+// longer admitted, and accepts nodes whose gossip arrived before their enrollment was known.
 func (m *Mesh) Admit(a Admission) {
 	m.admitted.Store(&a)
-	m.cutNotAdmitted()
-	m.table.review(func(id string, said meta) error { return a.checkMeta(m.cfg.Cluster, id, said) })
+	m.closeUnadmitted()
+	m.table.reverify(func(id string, announced meta) error { return a.checkMeta(m.cfg.Cluster, id, announced) })
 }
 
-// cutNotAdmitted ends the links to nodes that are not let in.
-func (m *Mesh) cutNotAdmitted() {
+// closeUnadmitted closes the links and carriers to nodes that are not admitted.
+func (m *Mesh) closeUnadmitted() {
 	a := m.admitted.Load()
 	for _, l := range m.table.links() {
 		cert := l.conn.ConnectionState().TLS.PeerCertificates[0]
@@ -80,20 +81,19 @@ func (m *Mesh) cutNotAdmitted() {
 			err = a.check(name, cert.PublicKey)
 		}
 		if err != nil {
-			m.refuse(l.conn.RemoteAddr(), err)
+			m.reportRejection(l.conn.RemoteAddr(), err)
 			_ = l.conn.CloseWithError(closeNotAdmitted, err.Error())
 		}
 	}
 	for _, c := range m.tunnels.carriers() {
 		if err := a.check(c.name, c.conn.ConnectionState().PeerCertificates[0].PublicKey); err != nil {
-			m.refuse(c.conn.RemoteAddr(), err)
+			m.reportRejection(c.conn.RemoteAddr(), err)
 			_ = c.conn.Close()
 		}
 	}
 }
 
-// Renew replaces the certificate of this node: handshakes from now on use the new
-// one, and links stay.
+// Renew replaces this node's certificate for future handshakes. Existing links stay open.
 func (m *Mesh) Renew(cert tls.Certificate) error {
 	if err := m.cfg.checkCert(cert); err != nil {
 		return err

@@ -15,7 +15,7 @@ import (
 	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
-// admitAll tells all nodes of each other, with their keys.
+// admitAll admits every node, with its key, on all the others.
 func admitAll(nodes ...*node) {
 	a := Admission{Nodes: map[string]Admitted{}}
 	for _, n := range nodes {
@@ -26,24 +26,25 @@ func admitAll(nodes ...*node) {
 	}
 }
 
-// TestForgedOrigin has somebody who knows the key of gossip speak in another node's
-// name, as that node did and with other words.
+// The gossip key does not suffice to forge another node's metadata.
 func TestForgedOrigin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		a, b, c := w.three()
 		admitAll(a, b, c)
 		key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 		if err != nil {
 			t.Fatal(err)
 		}
-		said := meta{instance: uint64(time.Now().UnixNano()), region: "eu", addr: "10.0.0.66:7400"}
+		announced := meta{instance: uint64(time.Now().UnixNano()), region: "eu", addr: "10.0.0.66:7400"}
 		for name, text := range map[string]func() ([]byte, error){
-			"another key":  func() ([]byte, error) { return said.encode(cluster, "c", key) },
-			"no signature": func() ([]byte, error) { return append(said.body(), 0), nil },
-			"another node": func() ([]byte, error) { return said.encode(cluster, "b", b.cert.Load().PrivateKey.(*ecdsa.PrivateKey)) },
+			"another key":  func() ([]byte, error) { return announced.encode(cluster, "c", key) },
+			"no signature": func() ([]byte, error) { return append(announced.body(), 0), nil },
+			"another node": func() ([]byte, error) {
+				return announced.encode(cluster, "b", b.cert.Load().PrivateKey.(*ecdsa.PrivateKey))
+			},
 			"another region": func() ([]byte, error) {
-				m := said
+				m := announced
 				m.region = "us"
 				return m.encode(cluster, "c", c.cert.Load().PrivateKey.(*ecdsa.PrivateKey))
 			},
@@ -57,15 +58,15 @@ func TestForgedOrigin(t *testing.T) {
 			}
 		}
 		a.waitRefused(time.Second, ErrForged)
-		if m, _ := a.View().Member("c"); m.Addr == said.addr {
+		if m, _ := a.View().Member("c"); m.Addr == announced.addr {
 			t.Errorf("c is believed to be at %s", m.Addr)
 		}
-		honest, err := said.encode(cluster, "c", c.cert.Load().PrivateKey.(*ecdsa.PrivateKey))
+		honest, err := announced.encode(cluster, "c", c.cert.Load().PrivateKey.(*ecdsa.PrivateKey))
 		if err != nil {
 			t.Fatal(err)
 		}
 		if err := a.gossip.NotifyAlive(&memberlist.Node{Name: "c", Meta: honest}); err != nil {
-			t.Errorf("what c says itself: %v", err)
+			t.Errorf("genuine metadata: %v", err)
 		}
 	})
 }
@@ -74,7 +75,7 @@ func TestForgedOrigin(t *testing.T) {
 // with the new certificate.
 func TestRenewKeepsLinks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		a, b, _ := w.three()
 		before := a.table.to("b")
 		next := credentials(t, w.ca, "b").Cert
@@ -96,11 +97,10 @@ func TestRenewKeepsLinks(t *testing.T) {
 	})
 }
 
-// TestRevokedIsCutOff revokes a node that has links, and lets in one that was heard of
-// before the cluster knew it.
+// A node loses its links when it is removed or revoked, and regains them when it is admitted.
 func TestRevokedIsCutOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		a, b, c := w.three()
 		admitAll(a, b)
 		a.wait(time.Second, "the end of the link to c", func(v *View) bool { m, _ := v.Member("c"); return m.State == Unknown && !m.Linked })
@@ -112,11 +112,10 @@ func TestRevokedIsCutOff(t *testing.T) {
 	})
 }
 
-// TestKeysChangeWhileAway has a node come back with keys of gossip that the others have
-// forgotten, at an address where nobody looks for it.
-func TestKeysChangeWhileAway(t *testing.T) {
+// A node that missed a gossip key rotation can rejoin, even from a new address.
+func TestRejoinAfterKeyRotation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		a, b, c := w.three()
 		c.shutdown()
 		a.wait(time.Second, "the end of c", is("c", Left))
@@ -140,26 +139,26 @@ func TestKeysChangeWhileAway(t *testing.T) {
 	})
 }
 
-// TestSaysItAgain has memberlist's queue lose what a node says of itself, twice.
-func TestSaysItAgain(t *testing.T) {
+// A metadata update is repeated after memberlist loses it twice.
+func TestMetadataBroadcastRetries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		m, err := New(w.config("a", addrA))
 		if err != nil {
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithCancel(t.Context())
-		said := 0
-		m.gossip.say(func(self *meta) { self.keys = 1 })
-		m.gossip.tell(ctx, func(time.Duration) error {
-			if said++; said < 3 {
+		announced := 0
+		m.gossip.updateMeta(func(self *meta) { self.keys = 1 })
+		m.gossip.broadcastLoop(ctx, func(time.Duration) error {
+			if announced++; announced < 3 {
 				return errors.New("timeout")
 			}
 			cancel()
 			return nil
 		})
-		if said != 3 {
-			t.Errorf("it was said %d times", said)
+		if announced != 3 {
+			t.Errorf("broadcast %d times, want 3", announced)
 		}
 	})
 }

@@ -9,52 +9,52 @@ import (
 )
 
 const (
-	// lookEvery is how often the dialling side looks whether a link could go better.
-	lookEvery = time.Second
-	// straightEvery is how often UDP is tried again where a link is not over it.
-	straightEvery = 30 * time.Second
-	// muteFor is how long a link is sent to without an answer before another path is
-	// tried beside it; and again after as long. muteAfter packets must have been sent.
-	muteFor   = 3 * time.Second
-	muteAfter = 3
+	// pathCheckInterval is how often a link is checked for a stall or a better path.
+	pathCheckInterval = time.Second
+	// udpRetryInterval is how often a tunneled link retries direct UDP.
+	udpRetryInterval = 30 * time.Second
+	// A link is stalled after stallPackets packets and stallTimeout without a reply. Another path
+	// is then tried in parallel, and again after each further stallTimeout.
+	stallTimeout = 3 * time.Second
+	stallPackets = 3
 )
 
-// health is what is known of a link that is served, to find a better one.
+// health tracks a link's activity, to decide when to try another path.
 type health struct {
 	conn           *quic.Conn
-	heard          time.Time // until when it was heard, or too little was sent for an answer
-	tried          time.Time // when UDP was
-	received, sent uint64    // packets, until heard
+	lastOK         time.Time // last time a packet arrived or no reply was due
+	lastUDPDial    time.Time // last attempt at direct UDP
+	received, sent uint64    // packet counts at the last reply or stall
 }
 
-// mute reports whether the link is sent to and nothing comes back. Another path is
-// then to be tried; the link stays, for it may only be slow.
-func (h *health) mute(now time.Time, stats quic.ConnectionStats) bool {
+// stalled reports whether packets are sent on the link but none arrive. The dialer then tries
+// another path, but keeps the link, which may only be slow.
+func (h *health) stalled(now time.Time, stats quic.ConnectionStats) bool {
 	if stats.PacketsReceived != h.received {
-		h.heard, h.received, h.sent = now, stats.PacketsReceived, stats.PacketsSent
+		h.lastOK, h.received, h.sent = now, stats.PacketsReceived, stats.PacketsSent
 		return false
 	}
-	if stats.PacketsSent < h.sent+muteAfter {
-		h.heard = now // it is quiet: nothing is owed an answer yet
+	if stats.PacketsSent < h.sent+stallPackets {
+		h.lastOK = now // the link is idle, so no reply is due
 		return false
 	}
-	if now.Sub(h.heard) < muteFor {
+	if now.Sub(h.lastOK) < stallTimeout {
 		return false
 	}
-	h.heard, h.sent = now, stats.PacketsSent
+	h.lastOK, h.sent = now, stats.PacketsSent
 	return true
 }
 
-// endMute closes a link that this node waits for the other to dial, once it is mute: the
-// other may hear this node, and then does not notice.
-func (m *Mesh) endMute(l *link) {
-	look := time.NewTicker(lookEvery)
-	defer look.Stop()
-	h := health{conn: l.conn, heard: time.Now()}
+// closeWhenStalled closes an accepted link once it stalls. The dialer may still receive this node's
+// packets, and would not notice a one-way failure.
+func (m *Mesh) closeWhenStalled(l *link) {
+	ticker := time.NewTicker(pathCheckInterval)
+	defer ticker.Stop()
+	h := health{conn: l.conn, lastOK: time.Now()}
 	for {
 		select {
-		case now := <-look.C:
-			if h.mute(now, l.conn.ConnectionStats()) {
+		case now := <-ticker.C:
+			if h.stalled(now, l.conn.ConnectionStats()) {
 				_ = l.conn.CloseWithError(closeMoved, "nothing was received over this link")
 			}
 		case <-l.conn.Context().Done():
@@ -63,8 +63,8 @@ func (m *Mesh) endMute(l *link) {
 	}
 }
 
-// whileUp returns a context that ends with a link, for what is not worth a wait without
-// it; but not where the other side has replaced it, for that is by what was dialled.
+// whileUp returns a context that is canceled when conn closes, unless the peer closed it as
+// replaced: the replacement is the connection being dialed with this context.
 func whileUp(ctx context.Context, conn *quic.Conn) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(conn.Context(), func() {
@@ -80,19 +80,19 @@ func whileUp(ctx context.Context, conn *quic.Conn) (context.Context, context.Can
 func (m *Mesh) findBetter(ctx context.Context, h *health, id, addr string) *quic.Conn {
 	now := time.Now()
 	p, _ := m.View().Member(id)
-	mute := h.mute(now, h.conn.ConnectionStats())
-	if mute {
-		m.tunnels.closeCarriers(id) // the mute link may go over one, and the next would too
+	stalled := h.stalled(now, h.conn.ConnectionStats())
+	if stalled {
+		m.tunnels.closeCarriers(id) // the stalled link may use a carrier, which a new link would reuse
 	}
 	var next *quic.Conn
 	var err error
 	switch {
-	case tunnelled(h.conn) && !m.cfg.TCPOnly && !p.Outbound && now.Sub(h.tried) >= straightEvery:
-		h.tried = now
+	case tunnelled(h.conn) && !m.cfg.TCPOnly && !p.Outbound && now.Sub(h.lastUDPDial) >= udpRetryInterval:
+		h.lastUDPDial = now
 		ctx, cancel := whileUp(ctx, h.conn)
 		defer cancel()
-		next, _, err = m.dialStraight(ctx, addr, m.linkALPN(), id)
-	case mute && (m.cfg.DialTCP != nil || m.tunnels.reaches(id)):
+		next, _, err = m.dialUDP(ctx, addr, m.linkALPN(), id)
+	case stalled && (m.cfg.DialTCP != nil || m.tunnels.reaches(id)):
 		next, _, err = m.dial(ctx, addr, m.linkALPN(), id)
 	}
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 // wantBuffer is the socket buffer in bytes that QUIC asks for.
 const wantBuffer = 7 << 20
 
-// hintBuffers tells how to let the kernel give the socket the buffers that
-// QUIC asked for, if it gave less: under load, packets are lost without them.
+// hintBuffers logs the sysctl settings to use if the kernel granted smaller socket buffers than
+// QUIC requested. Small buffers lose packets under load.
 func hintBuffers(conn net.PacketConn, log *slog.Logger) {
 	socket, ok := conn.(syscall.Conn)
 	if !ok {

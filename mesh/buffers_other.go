@@ -7,5 +7,5 @@ import (
 	"net"
 )
 
-// hintBuffers knows a remedy on Linux only.
+// hintBuffers does nothing: the advice applies only to Linux.
 func hintBuffers(net.PacketConn, *slog.Logger) {}

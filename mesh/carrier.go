@@ -15,22 +15,21 @@ import (
 const alpnCarrier = "carrier/1"
 
 const (
-	// carrierStall bounds the wait for a neighbour that takes no packets, carrierIdle for
-	// one that sends none: a link over a carrier has some each linkKeepAlive, and TCP by
-	// itself notices after a quarter of an hour that nothing gets through any more.
-	carrierStall = linkIdle
-	carrierIdle  = 4 * linkKeepAlive
+	// carrierWriteTimeout and carrierReadTimeout detect a dead carrier, which takes TCP itself
+	// about 15 minutes. A link over a carrier sends packets at least every linkKeepAlive.
+	carrierWriteTimeout = linkIdle
+	carrierReadTimeout  = 4 * linkKeepAlive
 )
 
-// carrier carries the packets of tunnels to a neighbour over TLS on TCP, where UDP does
-// not get through.
+// A carrier is a TLS-over-TCP connection that transports tunneled packets to a neighbor when UDP is
+// blocked.
 type carrier struct {
 	conn *tls.Conn
 	name identity.Name
 }
 
-// dialCarrier makes sure that there is a carrier to a node, or to whoever is at an
-// address if none is named, and returns the node's id.
+// dialCarrier ensures that a carrier to node exists, and returns the node's ID. If node is empty,
+// it accepts any node at addr.
 func (t *tunnels) dialCarrier(ctx context.Context, addr, node string) (string, error) {
 	if t.carrierTo(node) != nil {
 		return node, nil
@@ -40,7 +39,7 @@ func (t *tunnels) dialCarrier(ctx context.Context, addr, node string) (string, e
 		return "", err
 	}
 	c := &carrier{conn: tls.Client(raw, t.m.dialTLS(alpnCarrier, node))}
-	if err := c.shake(ctx, t.m.cfg.Cluster); err != nil {
+	if err := c.handshake(ctx, t.m.cfg.Cluster); err != nil {
 		_ = raw.Close()
 		return "", err
 	}
@@ -49,7 +48,7 @@ func (t *tunnels) dialCarrier(ctx context.Context, addr, node string) (string, e
 		return c.name.Node, nil
 	}
 	p := t.add(c)
-	if !t.m.running(func(ctx context.Context) { t.carry(ctx, p) }) {
+	if !t.m.spawn(func(ctx context.Context) { t.carry(ctx, p) }) {
 		t.drop(p)
 		_ = raw.Close()
 		return "", net.ErrClosed
@@ -57,14 +56,14 @@ func (t *tunnels) dialCarrier(ctx context.Context, addr, node string) (string, e
 	return c.name.Node, nil
 }
 
-// shake finds out who is at the other end.
-func (c *carrier) shake(ctx context.Context, cluster string) error {
+// handshake completes the TLS handshake and records the peer's identity.
+func (c *carrier) handshake(ctx context.Context, cluster string) error {
 	err := c.conn.HandshakeContext(ctx)
 	if err != nil {
 		return err
 	}
-	// In TLS 1.3 the dialling side is done before the other has looked at its
-	// certificate: QUIC's handshake over the carrier shows whether it was liked.
+	// In TLS 1.3 the dialer finishes before the peer has verified its certificate. The QUIC
+	// handshake over the carrier reveals whether it was accepted.
 	state := c.conn.ConnectionState()
 	if state.NegotiatedProtocol != alpnCarrier || len(state.PeerCertificates) == 0 {
 		return fmt.Errorf("mesh: no carrier at %s", c.conn.RemoteAddr())
@@ -73,40 +72,41 @@ func (c *carrier) shake(ctx context.Context, cluster string) error {
 	return err
 }
 
-// serveCarrier serves one that a neighbour has dialled, until it ends.
+// serveCarrier serves an accepted carrier until it closes.
 func (m *Mesh) serveCarrier(conn *tls.Conn) {
 	defer conn.Close()
 	c := &carrier{conn: conn}
-	ctx, cancel := context.WithTimeout(context.Background(), dialWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), dialTimeout)
 	defer cancel()
-	if err := c.shake(ctx, m.cfg.Cluster); err != nil {
+	if err := c.handshake(ctx, m.cfg.Cluster); err != nil {
 		return
 	}
 	done := make(chan struct{})
-	if m.running(func(ctx context.Context) { defer close(done); m.tunnels.carry(ctx, m.tunnels.add(c)) }) {
+	if m.spawn(func(ctx context.Context) { defer close(done); m.tunnels.carry(ctx, m.tunnels.add(c)) }) {
 		<-done
 	}
 }
 
-// carry carries packets both ways until the carrier, its use or ctx ends.
+// carry transfers packets in both directions until the carrier fails or is idle, or ctx ends.
 func (t *tunnels) carry(ctx context.Context, p *pipe) {
 	c := p.carrier
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { _ = c.conn.Close() })()
-	t.m.cutNotAdmitted() // what was found out since its handshake
+	t.m.closeUnadmitted() // the peer may have been revoked since the handshake
 	t.m.log.Info("carrier up", "peer", p.node, "addr", c.conn.RemoteAddr().String())
 	t.m.wg.Go(func() {
 		defer cancel()
-		p.write(ctx, timed{c.conn})
+		p.write(ctx, timeoutConn{c.conn})
 	})
-	t.read(p.node, p, timed{c.conn})
+	t.read(p.node, p, timeoutConn{c.conn})
 	cancel()
 	t.drop(p)
 	t.m.log.Info("carrier down", "peer", p.node)
 }
 
-// add puts a carrier before what else there is to its node: both sides may dial one at once.
+// add makes c the preferred pipe to its node. There can be several, because both sides may dial at
+// once.
 func (t *tunnels) add(c *carrier) *pipe {
 	p := newPipe(c.name.Node, c)
 	t.mu.Lock()
@@ -115,9 +115,9 @@ func (t *tunnels) add(c *carrier) *pipe {
 	return p
 }
 
-// prefer has packets go over the carrier that one came over. Where both sides have dialled
-// one at once, each could else send over one and hear over the other, and give the one
-// up over which nothing comes.
+// prefer makes p, on which a packet just arrived, the pipe for sending. Otherwise, after both sides
+// dialed at once, each could send on one carrier and receive on the other, and close the first as
+// idle.
 func (t *tunnels) prefer(p *pipe) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -140,7 +140,7 @@ func (t *tunnels) carrierTo(node string) *carrier {
 	return nil
 }
 
-// carriers returns those that there are.
+// carriers returns all open carriers.
 func (t *tunnels) carriers() (all []*carrier) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -154,8 +154,8 @@ func (t *tunnels) carriers() (all []*carrier) {
 	return all
 }
 
-// closeCarriers ends the carriers to a node, as when there is a link without them, or when
-// they are mute: without TLS's farewell, which would wait for the writer.
+// closeCarriers closes the carriers to a node, when they are stalled or no longer needed. It skips
+// the TLS close_notify alert, which would wait for a blocked writer.
 func (t *tunnels) closeCarriers(node string) {
 	for _, c := range t.carriers() {
 		if c.name.Node == node {
@@ -164,15 +164,15 @@ func (t *tunnels) closeCarriers(node string) {
 	}
 }
 
-// timed bounds each read and write.
-type timed struct{ net.Conn }
+// timeoutConn sets a deadline for each read and write.
+type timeoutConn struct{ net.Conn }
 
-func (c timed) Read(b []byte) (int, error) {
-	_ = c.SetReadDeadline(time.Now().Add(carrierIdle))
+func (c timeoutConn) Read(b []byte) (int, error) {
+	_ = c.SetReadDeadline(time.Now().Add(carrierReadTimeout))
 	return c.Conn.Read(b)
 }
 
-func (c timed) Write(b []byte) (int, error) {
-	_ = c.SetWriteDeadline(time.Now().Add(carrierStall))
+func (c timeoutConn) Write(b []byte) (int, error) {
+	_ = c.SetWriteDeadline(time.Now().Add(carrierWriteTimeout))
 	return c.Conn.Write(b)
 }

@@ -5,13 +5,13 @@ import (
 	"fmt"
 )
 
-// Check returns what does not fit together in what the node knows of others: its members and
-// links, the handshakes that it counts, and its tunnels.
+// Check verifies the internal invariants of the member table, links, handshake counters and
+// tunnels, and returns the violations.
 func (m *Mesh) Check() error {
 	return errors.Join(m.table.check(), m.handshakes.check(), m.tunnels.check())
 }
 
-// check: each member and link is where it is looked for, and the view shows them as they are.
+// check verifies that members and links are stored under their own IDs and match the view.
 func (t *table) check() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()

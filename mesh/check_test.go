@@ -10,17 +10,17 @@ import (
 	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
-// TestCheckBites breaks each thing that Check looks at, once.
-func TestCheckBites(t *testing.T) {
+// Check reports the violation of each invariant.
+func TestCheckDetectsViolations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{Latency: wan})
+		w := newSimCluster(t, simnet.Options{Latency: wan})
 		a, _, _ := w.three()
 		var b *entry
 		var toB *link
 		locked(&a.table.mu, func() { b, toB = a.table.all["b"], a.table.link["b"] })
 		from := origin(&net.UDPAddr{IP: net.IPv4(192, 0, 2, 1)})
 		for want, broken := range map[string]struct {
-			mu           sync.Locker // the node lives on meanwhile
+			mu           sync.Locker // the node is still running
 			change, undo func()
 		}{
 			"the node table has 4":  {&a.table.mu, func() { a.table.all["d"] = b }, func() { delete(a.table.all, "d") }},
@@ -36,7 +36,7 @@ func TestCheckBites(t *testing.T) {
 				t.Errorf("%v, want %q", err, want)
 			}
 			locked(broken.mu, broken.undo)
-			a.checked()
+			a.checkInvariants()
 		}
 	})
 }

@@ -18,15 +18,15 @@ import (
 	"github.com/starling-im/starling/geo"
 )
 
-// cities are places with the round trips between them, and how much those vary.
+// cities holds the round-trip times between locations, and their deviations.
 type cities struct {
 	names    []string
 	rtt, dev map[[2]string]time.Duration
 }
 
-// theCities are the 240 of net/net_wonder_rtt.csv.gz in the folder STARLING_DATA, or
-// the regions of package geo, whose round trips vary here by a twentieth.
-func theCities(t testing.TB) *cities {
+// loadCities loads the 240 cities of $STARLING_DATA/net/net_wonder_rtt.csv.gz, or else the regions
+// of package geo with a deviation of 5%.
+func loadCities(t testing.TB) *cities {
 	t.Helper()
 	c := &cities{rtt: make(map[[2]string]time.Duration), dev: make(map[[2]string]time.Duration)}
 	folder := os.Getenv("STARLING_DATA")
@@ -81,17 +81,16 @@ func milliseconds(t testing.TB, s string) time.Duration {
 // packetHead is what UDP over IPv4 adds to a packet, in bytes.
 const packetHead = 28
 
-// gossipWorld carries gossip between nodes in cities as gossipNet does: packets by
-// name, some of which are lost, and streams over links, which lose nothing but come
-// later instead.
-type gossipWorld struct {
+// gossipSim simulates gossipNet between cities. Packets are routed by name and may be lost; on
+// streams, loss only adds delay.
+type gossipSim struct {
 	cities *cities
 	loss   float64
 
 	mu      sync.Mutex
 	rand    *rand.Rand
 	nodes   map[string]*gossipPort
-	cut     func(a, b string) bool // nil = nobody is cut off
+	cut     func(a, b string) bool // nil = no partition
 	cutAt   time.Time
 	packets int64 // bytes
 	streams int64 // bytes
@@ -99,16 +98,16 @@ type gossipWorld struct {
 
 // gossipPort is one node's transport.
 type gossipPort struct {
-	w          *gossipWorld
+	w          *gossipSim
 	name, city string
 	packets    chan *memberlist.Packet
 	streams    chan net.Conn
-	died       time.Time // zero = lives
+	died       time.Time // zero = running
 }
 
 var _ memberlist.NodeAwareTransport = (*gossipPort)(nil)
 
-func (w *gossipWorld) port(name, city string) *gossipPort {
+func (w *gossipSim) port(name, city string) *gossipPort {
 	p := &gossipPort{w: w, name: name, city: city, packets: make(chan *memberlist.Packet, gossipQueue), streams: make(chan net.Conn, gossipQueue)}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -116,28 +115,27 @@ func (w *gossipWorld) port(name, city string) *gossipPort {
 	return p
 }
 
-// part cuts nodes off from each other, until it is called with nil.
-func (w *gossipWorld) part(cut func(a, b string) bool) {
+// partition separates the pairs for which cut is true. nil heals the partition.
+func (w *gossipSim) partition(cut func(a, b string) bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.cut, w.cutAt = cut, time.Now()
 }
 
 // reaches reports whether packets arrive; the caller holds the lock.
-func (w *gossipWorld) reaches(a, b string) bool {
+func (w *gossipSim) reaches(a, b string) bool {
 	from, to := w.nodes[a], w.nodes[b]
 	return to != nil && from.died.IsZero() && to.died.IsZero() && (w.cut == nil || !w.cut(a, b))
 }
 
-func (w *gossipWorld) reachable(a, b string) bool {
+func (w *gossipSim) reachable(a, b string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.reaches(a, b)
 }
 
-// linked reports whether there is a link: those to whom nothing arrives any more end
-// after linkIdle.
-func (w *gossipWorld) linked(a, b string) bool {
+// linked reports whether a link would exist. A link outlasts a failure by linkIdle.
+func (w *gossipSim) linked(a, b string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	to := w.nodes[b]
@@ -152,8 +150,8 @@ func (w *gossipWorld) linked(a, b string) bool {
 	return time.Since(w.cutAt) < linkIdle
 }
 
-// delay is how long something takes one way; the caller holds the lock.
-func (w *gossipWorld) delay(a, b string) time.Duration {
+// delay returns a random one-way latency; the caller holds the lock.
+func (w *gossipSim) delay(a, b string) time.Duration {
 	key := [2]string{w.nodes[a].city, w.nodes[b].city}
 	d := float64(w.cities.rtt[key]) + w.rand.NormFloat64()*float64(w.cities.dev[key])
 	return max(time.Millisecond, time.Duration(d/2))
@@ -173,8 +171,8 @@ func (p *gossipPort) WriteToAddress(b []byte, to memberlist.Address) (time.Time,
 			return
 		}
 		select {
-		case target.packets <- &memberlist.Packet{Buf: b, From: addressed(p.name), Timestamp: time.Now()}:
-		default: // as the socket of a node that does not read
+		case target.packets <- &memberlist.Packet{Buf: b, From: stringAddr(p.name), Timestamp: time.Now()}:
+		default: // like a full socket buffer
 		}
 	})
 	return now, nil
@@ -197,14 +195,13 @@ func (p *gossipPort) DialAddressTimeout(to memberlist.Address, timeout time.Dura
 			_ = far.Close()
 			return
 		}
-		target.streams <- streamConn{far, addressed(p.name)}
+		target.streams <- streamConn{far, stringAddr(p.name)}
 	})
-	return streamConn{near, addressed(to.Name)}, nil
+	return streamConn{near, stringAddr(to.Name)}, nil
 }
 
-// carry moves what a writes to b, later; what is lost on the way comes one round trip
-// after. It ends with either.
-func (w *gossipWorld) carry(a, b string, from, to net.Conn) {
+// carry copies a's writes to b with latency, until either side closes. A loss adds one round trip.
+func (w *gossipSim) carry(a, b string, from, to net.Conn) {
 	defer to.Close()
 	defer from.Close()
 	buf := make([]byte, 32<<10)
@@ -231,21 +228,21 @@ func (w *gossipWorld) carry(a, b string, from, to net.Conn) {
 	}
 }
 
-// streamConn is a stream as memberlist wants it.
+// streamConn is a net.Conn whose remote address is a node name.
 type streamConn struct {
 	net.Conn
-	remote addressed
+	remote stringAddr
 }
 
 func (c streamConn) RemoteAddr() net.Addr { return c.remote }
 
 func (p *gossipPort) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
-	return net.IPv6zero, nowherePort, nil
+	return net.IPv6zero, placeholderPort, nil
 }
 func (p *gossipPort) PacketCh() <-chan *memberlist.Packet { return p.packets }
 func (p *gossipPort) StreamCh() <-chan net.Conn           { return p.streams }
 
-// Shutdown ends the streams that nobody has taken.
+// Shutdown closes the streams that were never accepted.
 func (p *gossipPort) Shutdown() error {
 	for {
 		select {

@@ -7,27 +7,30 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// Class is what goes before what on a link: the lower ones first.
+// Class is the traffic class of a stream, which sets its priority on a link. Lower values are sent
+// first, except that Tunnel and Events have equal priority.
 type Class uint8
 
 const (
-	// Gossip is small, and decides who is taken for alive.
+	// Gossip is membership traffic. It comes first because it is small and drives failure
+	// detection.
 	Gossip Class = iota
 	// Raft is heartbeats and log entries.
 	Raft
-	// Events is what sessions between nodes say: live events, sends and their answers.
+	// Events is the traffic of sessions between nodes: live events, sends and their responses.
 	Events
-	// Tunnel is packets of links of others. They take turns with events: what is in them
-	// has been put in order at its own ends.
+	// Tunnel is the packets of other links that are relayed over this one. It has the same priority
+	// as Events, because the endpoints of those links have already prioritized the content.
 	Tunnel
-	// Bulk is history, snapshots and files: it also gives way to what others send on the way.
+	// Bulk is history, snapshots and files. It has the lowest priority, and is also throttled when
+	// the network path is congested.
 	Bulk
 	classes
 )
 
 func (c Class) String() string { return [...]string{"gossip", "raft", "events", "tunnel", "bulk"}[c] }
 
-// urgency is what QUIC goes by.
+// urgency returns the QUIC stream priority of the class.
 func (c Class) urgency() int8 {
 	if c == Tunnel {
 		c = Events
@@ -50,8 +53,8 @@ func classOf(kind byte) Class {
 	return Events
 }
 
-// newStream makes a stream of a kind over a link. QUIC sends what there is of the
-// lower urgency first; streams of one class take turns.
+// newStream wraps a QUIC stream and sets its priority from its kind. QUIC sends lower urgencies
+// first, and streams of equal urgency round-robin.
 func newStream(l *link, kind byte, qs *quic.Stream) *Stream {
 	class := classOf(kind)
 	s := &Stream{s: qs}
@@ -70,44 +73,43 @@ func newStream(l *link, kind byte, qs *quic.Stream) *Stream {
 // ready.
 type pacer struct {
 	mu   sync.Mutex
-	s    scavenger
-	next time.Time // when the next write may be
+	s    ledbat
+	next time.Time // earliest time of the next write
 }
 
-// reserve returns how many of so many bytes may be written next, and how long to wait
-// before.
+// reserve returns how many of the given bytes may be written next, and how long to wait first.
 func (p *pacer) reserve(conn *quic.Conn, bytes int) (int, time.Duration) {
 	stats := conn.ConnectionStats()
-	way := glance{rtt: stats.LatestRTT, sent: int64(stats.PacketsSent), lost: int64(stats.PacketsLost), window: int(stats.CongestionWindow)}
+	sample := pathSample{rtt: stats.LatestRTT, sent: int64(stats.PacketsSent), lost: int64(stats.PacketsLost), window: int(stats.CongestionWindow)}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
-	p.s.saw(now, way)
+	p.s.update(now, sample)
 	bytes = min(bytes, p.s.chunk())
 	p.s.wrote(now, bytes)
-	if burst := now.Add(-p.takes(way.burst())); p.next.Before(burst) {
+	if burst := now.Add(-p.sendTime(sample.burst())); p.next.Before(burst) {
 		p.next = burst
 	}
-	waits := p.next.Sub(now)
-	p.next = p.next.Add(p.takes(bytes))
-	return bytes, waits
+	delay := p.next.Sub(now)
+	p.next = p.next.Add(p.sendTime(bytes))
+	return bytes, delay
 }
 
-// now is the rate at which bulk may be written, 0 if none was lately.
-func (p *pacer) now() float64 {
+// currentRate returns the bulk rate limit, or 0 if there was no recent bulk traffic.
+func (p *pacer) currentRate() float64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if time.Since(p.s.active) > scavengeIdle {
+	if time.Since(p.s.active) > ledbatIdle {
 		return 0
 	}
 	return p.s.rate
 }
 
-func (p *pacer) takes(bytes int) time.Duration {
+func (p *pacer) sendTime(bytes int) time.Duration {
 	return time.Duration(float64(bytes) / p.s.rate * float64(time.Second))
 }
 
-// shortPause is what timers do not keep to: shorter ones are made up for later.
+// shortPause is the shortest wait that timers can honor. Shorter waits carry over to later writes.
 const shortPause = 200 * time.Microsecond
 
 // writePaced is Write for bulk.
@@ -119,7 +121,7 @@ func (s *Stream) writePaced(b []byte) (int, error) {
 			t := time.NewTimer(pause)
 			select {
 			case <-t.C:
-			case <-s.s.Context().Done(): // the write says why
+			case <-s.s.Context().Done(): // the write below returns the error
 				t.Stop()
 			}
 		}

@@ -17,20 +17,19 @@ import (
 	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
-// The link that is measured: 200 Mbit/s, 40 ms there and back, and a queue of as much
-// as is under way.
+// The simulated link has 200 Mbit/s, a 40 ms RTT, and a queue of one bandwidth-delay product.
 const (
-	narrowRate  = 200e6 / 8
-	narrowRTT   = 40 * time.Millisecond
-	narrowQueue = narrowRate * 40 / 1000
+	bottleneckRate  = 200e6 / 8
+	bottleneckRTT   = 40 * time.Millisecond
+	bottleneckQueue = bottleneckRate * 40 / 1000
 )
 
-// flood is how bulk is sent while events are measured: in its class, with its urgency
-// but at any rate, or as if it were events.
+// flood selects how background traffic is sent: as Bulk, with Bulk's priority but unthrottled, or
+// as Events.
 type flood struct {
 	name              string
 	snapshot, history byte // kinds of streams
-	urgency           int8 // of both, if it is not that of their class; 0 = it is
+	urgency           int8 // overrides the class's urgency unless 0
 }
 
 var (
@@ -39,24 +38,26 @@ var (
 	asEvents  = flood{name: "events", snapshot: StreamRelay, history: StreamRelay}
 )
 
-// narrow is two nodes with such a link; all that is measured goes from a to b.
-type narrow struct {
+// bottleneck is two nodes joined by that link. Measured traffic flows from a to b.
+type bottleneck struct {
 	t    *testing.T
 	a, b *node
 	rand *rand.Rand
 
 	mu     sync.Mutex
-	events []time.Duration // how long events took, since they were last asked for
-	beats  []time.Duration // the same of heartbeats
-	bulk   int64           // bytes that came of snapshots and pages
+	events []time.Duration // event latencies in this phase
+	beats  []time.Duration // heartbeat latencies in this phase
+	bulk   int64           // snapshot and history bytes received
 }
 
-func newNarrow(t *testing.T) *narrow {
-	w := newWorld(t, simnet.Options{
-		Latency: func(netip.Addr, netip.Addr) time.Duration { return narrowRTT / 2 },
-		Line:    func(netip.Addr, netip.Addr) simnet.Line { return simnet.Line{Rate: narrowRate, Queue: narrowQueue} },
+func newBottleneck(t *testing.T) *bottleneck {
+	w := newSimCluster(t, simnet.Options{
+		Latency: func(netip.Addr, netip.Addr) time.Duration { return bottleneckRTT / 2 },
+		Line: func(netip.Addr, netip.Addr) simnet.Line {
+			return simnet.Line{Rate: bottleneckRate, Queue: bottleneckQueue}
+		},
 	})
-	n := &narrow{t: t, rand: rand.New(rand.NewPCG(1, 2))}
+	n := &bottleneck{t: t, rand: rand.New(rand.NewPCG(1, 2))}
 	n.a = start(t, w.config("a", "10.0.0.1:1"), func(m *Mesh) { m.Handle(StreamRelay, pages); m.Handle(StreamHistory, pages) })
 	n.b = start(t, w.config("b", "10.0.0.2:1", "10.0.0.1:1"), func(m *Mesh) {
 		m.Handle(StreamRelay, n.receive(&n.events))
@@ -73,9 +74,9 @@ const (
 	pageSize  = 64 << 10
 )
 
-// receive reads messages that begin with their size and with when they were sent,
-// or, with a time of 0, bulk until the end.
-func (n *narrow) receive(to *[]time.Duration) Handler {
+// receive reads messages that start with their size and send time. A time of 0 marks the rest of
+// the stream as bulk.
+func (n *bottleneck) receive(to *[]time.Duration) Handler {
 	return func(_ context.Context, _ string, s *Stream) {
 		message := make([]byte, 12)
 		for {
@@ -84,7 +85,7 @@ func (n *narrow) receive(to *[]time.Duration) Handler {
 			}
 			sent := int64(binary.BigEndian.Uint64(message[4:12]))
 			if sent == 0 || to == nil {
-				n.swallow(s)
+				n.drain(s)
 				return
 			}
 			if _, err := io.CopyN(io.Discard, s, int64(binary.BigEndian.Uint32(message))-12); err != nil {
@@ -97,8 +98,8 @@ func (n *narrow) receive(to *[]time.Duration) Handler {
 	}
 }
 
-// swallow counts bulk.
-func (n *narrow) swallow(s *Stream) {
+// drain reads and counts bulk data.
+func (n *bottleneck) drain(s *Stream) {
 	buf := make([]byte, 32<<10)
 	for {
 		k, err := s.Read(buf)
@@ -128,8 +129,8 @@ func pages(_ context.Context, _ string, s *Stream) {
 	}
 }
 
-// live sends messages of a kind, every so often on average, until ctx ends.
-func (n *narrow) live(ctx context.Context, kind byte, size int, every time.Duration) {
+// live sends messages at the given average interval until ctx ends.
+func (n *bottleneck) live(ctx context.Context, kind byte, size int, every time.Duration) {
 	s, err := n.a.Open(ctx, "b", kind)
 	if err != nil {
 		n.t.Error(err)
@@ -151,8 +152,8 @@ func (n *narrow) live(ctx context.Context, kind byte, size int, every time.Durat
 	}
 }
 
-// send sends a snapshot of so many bytes. It reports whether it came to its end.
-func (n *narrow) send(ctx context.Context, f flood, size int64) bool {
+// send sends a snapshot of size bytes, and reports whether it completed.
+func (n *bottleneck) send(ctx context.Context, f flood, size int64) bool {
 	s, err := n.a.Open(ctx, "b", f.snapshot)
 	if err != nil {
 		n.t.Error(err)
@@ -175,7 +176,7 @@ func (n *narrow) send(ctx context.Context, f flood, size int64) bool {
 }
 
 // read asks for one page after another.
-func (n *narrow) read(ctx context.Context, f flood) {
+func (n *bottleneck) read(ctx context.Context, f flood) {
 	s, err := n.b.Open(ctx, "a", f.history)
 	if err != nil {
 		n.t.Error(err)
@@ -198,29 +199,29 @@ func (n *narrow) read(ctx context.Context, f flood) {
 	}
 }
 
-// figures are those of one phase.
-type figures struct {
-	events, beats spread
+// phaseResult holds the measurements of one phase.
+type phaseResult struct {
+	events, beats percentiles
 	rate          float64 // of bulk, bytes per second
 }
 
-type spread struct{ p50, p99, most time.Duration }
+type percentiles struct{ p50, p99, most time.Duration }
 
-func spreadOf(d []time.Duration) spread {
+func percentilesOf(d []time.Duration) percentiles {
 	if len(d) == 0 {
-		return spread{}
+		return percentiles{}
 	}
 	slices.Sort(d)
-	return spread{d[len(d)/2], d[len(d)*99/100], d[len(d)-1]}
+	return percentiles{d[len(d)/2], d[len(d)*99/100], d[len(d)-1]}
 }
 
 const snapshotSize = 1 << 30
 
-// phase measures live traffic for a while: alone, or beside a snapshot that does not
-// come to its end meanwhile and eight readers of history.
-func (n *narrow) phase(lasts time.Duration, f *flood) figures {
+// phase measures live traffic alone if f is nil, or else alongside eight history readers and a
+// snapshot that outlasts the phase.
+func (n *bottleneck) phase(lasts time.Duration, f *flood) phaseResult {
 	n.t.Helper()
-	time.Sleep(2 * time.Second) // what is left of the last one
+	time.Sleep(2 * time.Second) // let the previous phase drain
 	n.mu.Lock()
 	n.events, n.beats, n.bulk = nil, nil, 0
 	n.mu.Unlock()
@@ -243,21 +244,21 @@ func (n *narrow) phase(lasts time.Duration, f *flood) figures {
 	n.mu.Lock()
 	rate := float64(n.bulk) / lasts.Seconds()
 	n.mu.Unlock()
-	time.Sleep(time.Second) // what is under way
+	time.Sleep(time.Second) // wait for messages in flight
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return figures{spreadOf(n.events), spreadOf(n.beats), rate}
+	return phaseResult{percentilesOf(n.events), percentilesOf(n.beats), rate}
 }
 
-func (x figures) String() string {
+func (x phaseResult) String() string {
 	ms := func(d time.Duration) float64 { return float64(d) / 1e6 }
 	return fmt.Sprintf("events p50 %.1f p99 %.1f most %.1f ms, heartbeats p99 %.1f ms, bulk %.0f Mbit/s",
 		ms(x.events.p50), ms(x.events.p99), ms(x.events.most), ms(x.beats.p99), x.rate*8/1e6)
 }
 
-// rounds measures live traffic alone and beside bulk, in turn, and returns the ratios
-// of the p99 of events, sorted, and the slowest flood.
-func (n *narrow) rounds(count int, lasts time.Duration, f flood) (ratios []float64, slowest float64) {
+// rounds alternates phases without and with bulk traffic. It returns the sorted ratios of their
+// event p99s, and the lowest bulk rate.
+func (n *bottleneck) rounds(count int, lasts time.Duration, f flood) (ratios []float64, slowest float64) {
 	n.t.Helper()
 	for i := range count {
 		alone := n.phase(lasts, nil)
@@ -274,11 +275,11 @@ func (n *narrow) rounds(count int, lasts time.Duration, f flood) (ratios []float
 	return ratios, slowest
 }
 
-// TestBulkGivesWay measures, in virtual time, what a snapshot of 1 GiB and eight readers
-// of history cost the events on their link: rounds of events alone (A) and beside both
-// (B), in turn. Its long form is make measure-links.
-func TestBulkGivesWay(t *testing.T) {
-	// The beginning, when the rate climbs until packets wait, weighs more in a short round.
+// TestBulkYieldsToEvents measures, in virtual time, how a 1 GiB snapshot and eight history readers
+// delay events on the same link. Phases without (A) and with (B) that load alternate. make
+// measure-links runs the long form.
+func TestBulkYieldsToEvents(t *testing.T) {
+	// The initial ramp-up has more weight in a short round.
 	count, lasts, whole, most := 1, 3*time.Second, int64(64<<20), 1.5
 	if os.Getenv("STARLING_LONG") != "" {
 		count, lasts, whole, most = 9, 10*time.Second, snapshotSize, 1.25
@@ -286,9 +287,9 @@ func TestBulkGivesWay(t *testing.T) {
 	for _, f := range []flood{asBulk, byUrgency, asEvents} {
 		t.Run(f.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				ratios, slowest := newNarrow(t).rounds(count, lasts, f)
+				ratios, slowest := newBottleneck(t).rounds(count, lasts, f)
 				median := ratios[len(ratios)/2]
-				if f == asBulk && (median > most || slowest < narrowRate/3) {
+				if f == asBulk && (median > most || slowest < bottleneckRate/3) {
 					t.Errorf("p99 of events %.3f times as long as alone, or bulk of %.0f B/s", median, slowest)
 				}
 				if f != asBulk && median < 1.5 {
@@ -299,11 +300,11 @@ func TestBulkGivesWay(t *testing.T) {
 	}
 	t.Run("alone", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			n, began := newNarrow(t), time.Now()
+			n, began := newBottleneck(t), time.Now()
 			n.send(t.Context(), asBulk, whole)
 			took := time.Since(began)
 			t.Logf("a snapshot of %d MiB alone: %.1f s, %.0f Mbit/s", whole>>20, took.Seconds(), float64(whole)*8/1e6/took.Seconds())
-			if float64(whole)/took.Seconds() < narrowRate/2 {
+			if float64(whole)/took.Seconds() < bottleneckRate/2 {
 				t.Errorf("took %v", took)
 			}
 		})

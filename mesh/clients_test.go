@@ -34,7 +34,7 @@ func greet(node string) func(context.Context, *quic.Conn, func(func())) {
 	}
 }
 
-// visit connects as a client does, and returns who answered.
+// visit connects as a client and returns the ID of the node that answered.
 func visit(t *testing.T, tr *quic.Transport, addr string, conf *tls.Config) (node string, resumed bool) {
 	t.Helper()
 	to, err := new(resolver).resolve(t.Context(), addr)
@@ -60,11 +60,10 @@ func visit(t *testing.T, tr *quic.Transport, addr string, conf *tls.Config) (nod
 	return string(b), c.ConnectionState().TLS.DidResume
 }
 
-// TestClientResumesElsewhere shows that nodes share the keys of tickets, and
-// that one server name is good for all of them.
+// Nodes share their ticket keys and one server name.
 func TestClientResumesElsewhere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		for id, addr := range map[string]string{"a": addrA, "b": addrB} {
 			cfg := w.config(id, addr)
 			cfg.Clients = greet(id)
@@ -91,7 +90,7 @@ func TestClientResumesElsewhere(t *testing.T) {
 func TestBulkOverWAN(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size = 16 * wire.NodeFrame
-		w := newWorld(t, simnet.Options{Latency: func(_, _ netip.Addr) time.Duration { return 75 * time.Millisecond }})
+		w := newSimCluster(t, simnet.Options{Latency: func(_, _ netip.Addr) time.Duration { return 75 * time.Millisecond }})
 		got := make(chan struct{})
 		sink := func(m *Mesh) {
 			m.Handle(StreamSnapshot, func(_ context.Context, _ string, s *Stream) {
@@ -130,7 +129,7 @@ func TestBulkOverWAN(t *testing.T) {
 // TestCloseCutsWrite closes a stream under a write that the peer never reads.
 func TestCloseCutsWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		ended := make(chan error, 1)
 		a := start(t, w.config("a", addrA))
 		start(t, w.config("b", addrB, addrA), func(m *Mesh) {
@@ -155,7 +154,7 @@ func TestCloseCutsWrite(t *testing.T) {
 			t.Error("the write was not cut off")
 		}
 		if err := <-ended; err == nil {
-			t.Error("the peer takes half a message for a whole one")
+			t.Error("the peer saw a clean EOF after a truncated write")
 		}
 	})
 }

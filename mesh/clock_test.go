@@ -9,11 +9,10 @@ import (
 	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
-// TestOtherClock has nodes that all go by a clock of their own: certificates are judged by it
-// over TCP as well.
-func TestOtherClock(t *testing.T) {
+// Certificates are checked against Config.Now over TCP too.
+func TestCustomClockOverTCP(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		w.net.Cut([]string{"10.0.0.1"}, []string{"10.0.0.2"})
 		tcp := &overTCP{nodes: make(map[string]*node)}
 		later := func() time.Time { return time.Now().Add(2 * identity.NodeLife) }
@@ -28,11 +27,11 @@ func TestOtherClock(t *testing.T) {
 	})
 }
 
-// TestClockSetBack starts a node again, at another address, after its clock was set back
-// by an hour: the others take it for the later of the two, and for no other process.
+// A node restarts at a new address with its clock set back an hour. Peers must treat it as the
+// newer process, not as a duplicate.
 func TestClockSetBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		first := w.config("c", addrC, addrB)
 		first.Now = func() time.Time { return time.Now().Add(time.Hour) }
 		a, b := start(t, w.config("a", addrA)), start(t, w.config("b", addrB, addrA))

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// FuzzDecodeMeta has gossip say what it likes of a node: it is refused, or signed as it was
-// read, with nothing left out.
+// FuzzDecodeMeta checks that the signed bytes of any accepted metadata cover exactly the decoded
+// fields.
 func FuzzDecodeMeta(f *testing.F) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -38,7 +38,7 @@ func FuzzDecodeMeta(f *testing.F) {
 	})
 }
 
-// FuzzDecodeKeys has a node answer anything to the question for the keys of gossip.
+// FuzzDecodeKeys checks that an accepted response has at least one key.
 func FuzzDecodeKeys(f *testing.F) {
 	f.Add([]byte("\x00\x00\x00\x00\x00\x00\x00\x01\x100123456789abcdef\x10fedcba9876543210"))
 	f.Add([]byte("\x00\x00\x00\x00\x00\x00\x00\x01\x00"))
@@ -49,19 +49,18 @@ func FuzzDecodeKeys(f *testing.F) {
 	})
 }
 
-// answers is a stream on which somebody answers whatever is asked.
+// answers is a stream that discards writes and returns canned responses.
 type answers struct{ io.Reader }
 
 func (answers) Write(p []byte) (int, error) { return len(p), nil }
 
-// FuzzProbe has who is probed, and may be anybody, answer anything: what is shown of it are
-// names and an address.
+// FuzzProbe checks that an accepted probe response has only valid names and a valid address.
 func FuzzProbe(f *testing.F) {
 	line := `{"cluster":"c","node":"n","region":"eu","seen":"192.0.2.1:7000","time":1}` + "\n"
 	f.Add([]byte(line + line + line + line + line))
 	f.Add([]byte(`{"cluster":"\u001b[2J"}` + "\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		p, err := askProbe(answers{bytes.NewReader(b)})
+		p, err := runProbe(answers{bytes.NewReader(b)})
 		if err == nil && p.check() != nil {
 			t.Fatalf("%+v", p)
 		}

@@ -8,14 +8,14 @@ import (
 	"github.com/starling-im/starling/geo"
 )
 
-// Coordinates travel in the answers to gossip's probes: each node hears that of
-// one other a second or so, and moves its own by the round trip to there.
+// Coordinates are sent in the acks of gossip probes. About once a second, a node receives one
+// peer's coordinate and updates its own from the round-trip time.
 
-// AckPayload is what this node says when it is probed: where it is.
+// AckPayload returns this node's coordinate, for the ack of a probe.
 func (g *gossip) AckPayload() []byte { return g.locator.Coordinate().Encode() }
 
-// NotifyPingComplete takes where a node is that this one has probed. The round trip
-// of its link is better than that of one packet, which may have waited.
+// NotifyPingComplete records the coordinate of a probed node and updates this node's own. It
+// prefers the link's smoothed RTT to that of the single probe, which may have been queued.
 func (g *gossip) NotifyPingComplete(other *memberlist.Node, rtt time.Duration, payload []byte) {
 	at, err := geo.DecodeCoordinate(payload)
 	if err != nil {
@@ -32,12 +32,12 @@ func (g *gossip) NotifyPingComplete(other *memberlist.Node, rtt time.Duration, p
 		g.m.log.Debug("ignoring an unusable round-trip sample", "peer", other.Name, "rtt", rtt, "err", err)
 		return
 	}
-	g.m.table.located(other.Name, at, own)
+	g.m.table.setCoordinates(other.Name, at, own)
 }
 
-// located takes where another node and this one are. It is shown in the next view;
-// measure makes one if they have moved.
-func (t *table) located(id string, at, own geo.Coordinate) {
+// setCoordinates stores the coordinates of a peer and of this node. They appear in the next view;
+// measure publishes one if they changed enough.
+func (t *table) setCoordinates(id string, at, own geo.Coordinate) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.all[t.self].Coordinate = own
@@ -46,8 +46,8 @@ func (t *table) located(id string, at, own geo.Coordinate) {
 	}
 }
 
-// moved reports whether the estimate of the round trip to a member differs from that
-// in the last view, or is much surer. The caller holds mu.
+// moved reports whether the estimated RTT to a member has changed since the last view, or its error
+// has halved. The caller holds mu.
 func (t *table) moved(m, self Member) bool {
 	e, own := t.all[m.ID], t.all[t.self].Coordinate
 	if e == nil || m.ID == t.self {

@@ -11,11 +11,11 @@ import (
 	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
-// Nodes that probe each other find out where they are: a estimates the way to c, and
-// also that between b and c, which it has never measured.
+// Gossip probes make coordinates converge: a estimates its RTT to c, and also the RTT between b and
+// c, which it never measured.
 func TestCoordinates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{Latency: func(from, to netip.Addr) time.Duration {
+		w := newSimCluster(t, simnet.Options{Latency: func(from, to netip.Addr) time.Duration {
 			if from.As4()[3] == 3 || to.As4()[3] == 3 {
 				return 60 * time.Millisecond
 			}
@@ -30,7 +30,7 @@ func TestCoordinates(t *testing.T) {
 			return near(own.Coordinate.RTT(mc.Coordinate), 120*time.Millisecond) && near(own.Coordinate.RTT(mb.Coordinate), 20*time.Millisecond) &&
 				near(mb.Coordinate.RTT(mc.Coordinate), 120*time.Millisecond) && mc.MinRTT > 0 && mc.MinRTT <= mc.RTT
 		})
-		// Nonsense moves nobody.
+		// Malformed payloads are ignored.
 		before := b.gossip.locator.Coordinate()
 		for _, payload := range [][]byte{nil, []byte("elsewhere"), make([]byte, 45)} {
 			b.gossip.NotifyPingComplete(&memberlist.Node{Name: "a"}, time.Second, payload)

@@ -15,70 +15,70 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// How a link goes; else it is "through" another node.
+// Values of Member.Path for a direct link. The path of a link relayed by another node starts with
+// "through".
 const (
 	PathUDP = "udp"
 	PathTCP = "tcp"
 )
 
-// The next path is tried while the one before is still silent, as in RFC 8305.
+// Delays after which a dial starts each fallback path in parallel, as in RFC 8305.
 const (
 	tcpAfter    = time.Second
 	tunnelAfter = 1500 * time.Millisecond
 )
 
-// attemptAt is one way to reach a node, and when it is tried.
-type attemptAt struct {
+// dialAttempt is one path to a node, and the delay before it is tried.
+type dialAttempt struct {
 	after time.Duration
 	dial  func(context.Context) (*quic.Conn, error)
 }
 
-// dial connects to a node at an address, or to any node there if node is empty, and
-// returns once the other side has agreed. It tries UDP, and where that is silent TCP
-// and other nodes.
+// dial connects to node at addr, or to any node there if node is empty, and returns once the peer
+// has accepted. It tries UDP, then TCP, then a tunnel through other nodes.
 func (m *Mesh) dial(ctx context.Context, addr, alpn, node string) (*quic.Conn, string, error) {
 	return m.dialAny(ctx, addr, alpn, node, m.attempts(addr, alpn, node))
 }
 
-// dialStraight is dial over UDP alone.
-func (m *Mesh) dialStraight(ctx context.Context, addr, alpn, node string) (*quic.Conn, string, error) {
+// dialUDP is like dial, without the fallback paths.
+func (m *Mesh) dialUDP(ctx context.Context, addr, alpn, node string) (*quic.Conn, string, error) {
 	return m.dialAny(ctx, addr, alpn, node, m.attempts(addr, alpn, node)[:1])
 }
 
-func (m *Mesh) dialAny(ctx context.Context, addr, alpn, node string, attempts []attemptAt) (*quic.Conn, string, error) {
-	ctx, cancel := context.WithTimeout(ctx, dialWithin)
+func (m *Mesh) dialAny(ctx context.Context, addr, alpn, node string, attempts []dialAttempt) (*quic.Conn, string, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	conn, err := m.first(ctx, attempts)
+	conn, err := m.raceAttempts(ctx, attempts)
 	if err == nil && alpn == m.linkALPN() {
-		err = choose(conn)
+		err = sendChosen(conn)
 	}
 	if err == nil {
 		name, err := identity.NameOf(conn.ConnectionState().TLS.PeerCertificates[0], m.cfg.Cluster)
 		return conn, name.Node, err
 	}
-	err = refusal(err)
-	if isRefusal(err) && !(node == "" && errors.Is(err, ErrSameNode)) { // a seed may be this node itself
-		m.refuse(addressed(addr), err)
+	err = wrapRejection(err)
+	if isRejection(err) && !(node == "" && errors.Is(err, ErrSameNode)) { // a seed may be this node itself
+		m.reportRejection(stringAddr(addr), err)
 	}
 	return nil, "", fmt.Errorf("mesh: dial %s: %w", addr, err)
 }
 
-// attempts returns the ways to reach a node at an address.
-func (m *Mesh) attempts(addr, alpn, node string) (all []attemptAt) {
+// attempts returns the paths to a node at an address, in order of preference.
+func (m *Mesh) attempts(addr, alpn, node string) (all []dialAttempt) {
 	to, _ := m.View().Member(node)
-	waits := time.Duration(0)
+	delay := time.Duration(0)
 	if !m.cfg.TCPOnly && !to.Outbound {
-		all = append(all, attemptAt{0, func(ctx context.Context) (*quic.Conn, error) {
+		all = append(all, dialAttempt{0, func(ctx context.Context) (*quic.Conn, error) {
 			to, err := m.resolver.resolve(ctx, addr)
 			if err != nil {
 				return nil, err
 			}
 			return m.dialWelcomed(ctx, m.transport, to, alpn, node)
 		}})
-		waits = tcpAfter
+		delay = tcpAfter
 	}
 	if m.cfg.DialTCP != nil && !to.Outbound {
-		all = append(all, attemptAt{waits, func(ctx context.Context) (*quic.Conn, error) {
+		all = append(all, dialAttempt{delay, func(ctx context.Context) (*quic.Conn, error) {
 			host, err := m.resolver.host(ctx, addr)
 			if err != nil {
 				return nil, err
@@ -89,33 +89,33 @@ func (m *Mesh) attempts(addr, alpn, node string) (all []attemptAt) {
 			}
 			return m.dialWelcomed(ctx, m.tunnels.transport, nodeAddr(at), alpn, node)
 		}})
-		waits = tunnelAfter
+		delay = tunnelAfter
 	}
 	if node != "" && m.tunnels.reaches(node) {
-		all = append(all, attemptAt{waits, func(ctx context.Context) (*quic.Conn, error) {
+		all = append(all, dialAttempt{delay, func(ctx context.Context) (*quic.Conn, error) {
 			return m.dialWelcomed(ctx, m.tunnels.transport, nodeAddr(node), alpn, node)
 		}})
 	}
 	if len(all) == 0 {
-		all = append(all, attemptAt{0, func(context.Context) (*quic.Conn, error) {
+		all = append(all, dialAttempt{0, func(context.Context) (*quic.Conn, error) {
 			return nil, fmt.Errorf("%w: the node accepts no connections, and no other node forwards packets to it", ErrNoWay)
 		}})
 	}
 	return all
 }
 
-// dialled is how an attempt ended.
-type dialled struct {
+// dialResult is the result of a dialAttempt.
+type dialResult struct {
 	conn *quic.Conn
 	err  error
 }
 
-// first makes attempts, each at its time or when all before have failed, until one
-// succeeds or is refused, and ends the others.
-func (m *Mesh) first(ctx context.Context, attempts []attemptAt) (*quic.Conn, error) {
+// raceAttempts starts each attempt after its delay, or as soon as all earlier ones have failed.
+// When one succeeds or is rejected, it cancels the others.
+func (m *Mesh) raceAttempts(ctx context.Context, attempts []dialAttempt) (*quic.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	results := make(chan dialled)
+	results := make(chan dialResult)
 	begun, ended, began := 0, 0, time.Now()
 	var failed error
 	for {
@@ -130,7 +130,7 @@ func (m *Mesh) first(ctx context.Context, attempts []attemptAt) (*quic.Conn, err
 		select {
 		case <-next:
 			dial := attempts[begun].dial
-			if begun++; !m.running(func(context.Context) { try(ctx, dial, results) }) {
+			if begun++; !m.spawn(func(context.Context) { runAttempt(ctx, dial, results) }) {
 				return nil, net.ErrClosed
 			}
 		case r := <-results:
@@ -138,10 +138,10 @@ func (m *Mesh) first(ctx context.Context, attempts []attemptAt) (*quic.Conn, err
 			if r.err == nil {
 				return r.conn, nil
 			}
-			if failed == nil || isRefusal(refusal(r.err)) {
+			if failed == nil || isRejection(wrapRejection(r.err)) {
 				failed = r.err
 			}
-			if ended == len(attempts) || isRefusal(refusal(failed)) {
+			if ended == len(attempts) || isRejection(wrapRejection(failed)) {
 				return nil, failed
 			}
 		case <-ctx.Done():
@@ -150,11 +150,11 @@ func (m *Mesh) first(ctx context.Context, attempts []attemptAt) (*quic.Conn, err
 	}
 }
 
-// try dials, and closes what came too late.
-func try(ctx context.Context, dial func(context.Context) (*quic.Conn, error), results chan<- dialled) {
+// runAttempt dials, and closes the connection if the race is already over.
+func runAttempt(ctx context.Context, dial func(context.Context) (*quic.Conn, error), results chan<- dialResult) {
 	conn, err := dial(ctx)
 	select {
-	case results <- dialled{conn, err}:
+	case results <- dialResult{conn, err}:
 	case <-ctx.Done():
 		if conn != nil {
 			_ = conn.CloseWithError(wire.CloseNormal, "another path was faster")
@@ -162,9 +162,9 @@ func try(ctx context.Context, dial func(context.Context) (*quic.Conn, error), re
 	}
 }
 
-// choose tells the other side that this connection becomes the link. Two that race may
-// both be welcomed: without a word the other side could keep the one that this node ends.
-func choose(conn *quic.Conn) error {
+// sendChosen notifies the peer that conn becomes the link. Two racing connections may both be
+// welcomed, and the peer could otherwise keep the one that this node closes.
+func sendChosen(conn *quic.Conn) error {
 	s, err := conn.OpenStream()
 	if err == nil {
 		_, err = s.Write([]byte{streamVersion, streamChosen})
@@ -176,9 +176,9 @@ func choose(conn *quic.Conn) error {
 	return s.Close()
 }
 
-// chosen waits until the dialling side has chosen a connection.
-func (m *Mesh) chosen(ctx context.Context, conn *quic.Conn) bool {
-	ctx, cancel := context.WithTimeout(ctx, dialWithin)
+// awaitChosen waits for the dialer's sendChosen, and reports whether it arrived.
+func (m *Mesh) awaitChosen(ctx context.Context, conn *quic.Conn) bool {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	s, err := conn.AcceptStream(ctx)
 	if err != nil {
@@ -192,8 +192,8 @@ func (m *Mesh) chosen(ctx context.Context, conn *quic.Conn) bool {
 	return err == nil && header == [2]byte{streamVersion, streamChosen}
 }
 
-// dialWelcomed waits for the welcome: in TLS 1.3 the dialling side is done
-// before the other has looked at its certificate.
+// dialWelcomed dials and waits for the peer's welcome byte, because in TLS 1.3 the dialer finishes
+// before the peer has verified its certificate.
 func (m *Mesh) dialWelcomed(ctx context.Context, over *quic.Transport, to net.Addr, alpn, node string) (*quic.Conn, error) {
 	conn, err := over.Dial(ctx, to, m.dialTLS(alpn, node), dialConfig())
 	if err != nil {

@@ -1,15 +1,34 @@
-// Package mesh is who is alive and the streams between them.
+// Package mesh tracks cluster membership and provides authenticated streams between nodes. It is
+// built on quic-go and memberlist.
 //
-// A node has one UDP socket. Clients (ALPN im/1), the links between nodes
-// (mesh/1) and gossip share it; whoever replaces that one net.PacketConn holds
-// the whole network of a node in their hand.
+// Clients (ALPN im/1), links between nodes (mesh/1) and gossip share one UDP socket. Tests replace
+// that net.PacketConn to simulate a node's network.
 //
-// It promises:
-//   - one link, a QUIC connection with mutual TLS, per pair of nodes; it is
-//     dialled again for as long as the other node is believed to exist
-//   - whoever is at the other end of a stream proved with a certificate of the
-//     cluster to be the node that it is said to be; anybody else is refused
-//     before it sees any data, with an error that has a name
-//   - a View that never changes: another one replaces it
-//   - what gossip says is advice: late and sometimes wrong, never a decision
+// # Membership
+//
+// [Mesh.View] returns an immutable snapshot of the members. Their states come from gossip, which
+// can be late or wrong, so correctness must not depend on them.
+//
+// # Links
+//
+// A link is a QUIC connection with mutual TLS. Each pair of nodes has one, which is redialed for as
+// long as the peer is a known member. The node with the smaller ID dials, unless exactly one of the
+// two is outbound-only (Config.Outbound); then that one dials. A peer must prove its identity with
+// a certificate of the cluster. Otherwise it is rejected, with one of this package's errors, before
+// it sees any data.
+//
+// [Mesh.Open] opens a stream on a link, and [Mesh.Handle] serves incoming streams. Writes are
+// prioritized by [Class], and a LEDBAT-style congestion controller throttles bulk traffic.
+//
+// # Fallback paths
+//
+// A dial tries UDP, then TCP, then other nodes. The first path to succeed is used while the dialer
+// keeps looking for a better one. On a fallback path the link's QUIC packets are tunneled, and stay
+// encrypted end to end. A carrier is a TLS-over-TCP connection for such packets. An outbound-only
+// node gossips its parents: up to three nodes that relay packets to it.
+//
+// # Terms
+//
+// Among the exported names, [Admission] is the list of enrolled and revoked nodes, [Question] an
+// enrollment request, and [Probed] a probe result. [State.Here] means up, and [ErrNoWay] no route.
 package mesh

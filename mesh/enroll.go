@@ -17,33 +17,33 @@ import (
 )
 
 const (
-	// enrollBytes bounds a question to become a node, which a stranger asks: a token and
-	// a signing request. enrolledBytes bounds the answer, which has the directory in it, and
-	// may have come over a link.
-	enrollBytes   = 16 << 10
-	enrolledBytes = wire.NodeFrame
-	// enrollWithin bounds the time that one may take.
-	enrollWithin = 8 * time.Second
+	// maxEnrollRequest limits an unauthenticated enrollment request: a token and a signing request.
+	// maxEnrollResponse limits the response, which contains the directory and may have been
+	// forwarded over a link. Both are in bytes.
+	maxEnrollRequest  = 16 << 10
+	maxEnrollResponse = wire.NodeFrame
+	// enrollTimeout limits one enrollment exchange.
+	enrollTimeout = 8 * time.Second
 )
 
-// withRoot is the certificate of this node with all above it, for one who has a pin of
-// the root and nothing else.
+// withRoot returns this node's certificate chain including the root, for a peer that has only the
+// root's pin.
 func (m *Mesh) withRoot() *tls.Certificate {
 	cert := *m.cert.Load()
 	cert.Certificate = append(slices.Clone(cert.Certificate), m.cfg.Credentials.Root.Raw)
 	return &cert
 }
 
-// serveEnroll answers one question.
+// serveEnroll serves one enrollment request over QUIC.
 func (m *Mesh) serveEnroll(ctx context.Context, conn *quic.Conn) {
-	ctx, cancel := context.WithTimeout(ctx, enrollWithin)
+	ctx, cancel := context.WithTimeout(ctx, enrollTimeout)
 	defer cancel()
 	s, err := conn.AcceptStream(ctx)
 	if err == nil {
 		deadline, _ := ctx.Deadline()
 		_ = s.SetDeadline(deadline)
 		var request []byte
-		if request, err = readAll(s, enrollBytes); err == nil {
+		if request, err = readAll(s, maxEnrollRequest); err == nil {
 			_, err = s.Write(m.cfg.Enroll(ctx, conn.RemoteAddr(), request))
 			_ = s.Close()
 		}
@@ -53,30 +53,30 @@ func (m *Mesh) serveEnroll(ctx context.Context, conn *quic.Conn) {
 		_ = conn.CloseWithError(wire.CloseProtocol, "")
 		return
 	}
-	select { // the asker closes, once it has the answer
+	select { // the requester closes once it has the response
 	case <-conn.Context().Done():
 	case <-ctx.Done():
 	}
 	_ = conn.CloseWithError(wire.CloseNormal, "")
 }
 
-// readAll reads a question to become a node, or the answer, of so many bytes at most.
-func readAll(s io.Reader, most int) ([]byte, error) {
-	b, err := io.ReadAll(io.LimitReader(s, int64(most)+1))
-	if err == nil && len(b) > most {
-		err = wire.TooLarge("the enrollment message", 0, uint64(most))
+// readAll reads an enrollment request or response of at most limit bytes.
+func readAll(s io.Reader, limit int) ([]byte, error) {
+	b, err := io.ReadAll(io.LimitReader(s, int64(limit)+1))
+	if err == nil && len(b) > limit {
+		err = wire.TooLarge("the enrollment message", 0, uint64(limit))
 	}
 	return b, err
 }
 
-// serveEnrollTCP answers one that came by TCP.
+// serveEnrollTCP serves one enrollment request over TCP.
 func (m *Mesh) serveEnrollTCP(conn *tls.Conn) {
 	defer conn.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), enrollWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), enrollTimeout)
 	defer cancel()
 	deadline, _ := ctx.Deadline()
 	_ = conn.SetDeadline(deadline)
-	request, err := readAll(conn, enrollBytes)
+	request, err := readAll(conn, maxEnrollRequest)
 	if err == nil {
 		_, err = conn.Write(m.cfg.Enroll(ctx, conn.RemoteAddr(), request))
 	}
@@ -85,22 +85,23 @@ func (m *Mesh) serveEnrollTCP(conn *tls.Conn) {
 	}
 }
 
-// Question is one to become a node of a cluster, of which nothing is known but the name
-// and a pin of its root.
+// Question holds the arguments of [Enroll]: an encoded Request to join a cluster, and the address
+// of the node to send it to. The requester needs no certificate, only the cluster's name and the
+// Pin (hash) of its root.
 type Question struct {
 	Addr, Cluster string
 	Pin           identity.Pin
 	Request       []byte
-	// Conn is a socket to ask over, nil = not over UDP; DialTCP connects where UDP does
-	// not get through, nil = not by TCP.
+	// Conn is the UDP socket to use; nil disables UDP. DialTCP is the fallback if UDP is blocked;
+	// nil disables TCP.
 	Conn    net.PacketConn
 	DialTCP func(ctx context.Context, addr string) (net.Conn, error)
-	// transport is one over such a socket that is in use already.
+	// transport, if set, is an existing QUIC transport to use instead of Conn.
 	transport *quic.Transport
 }
 
-// EnrollAgain asks a node of this cluster as a stranger does, over this node's own
-// socket: one whose certificate has run out can have no link.
+// EnrollAgain is like [Enroll], but uses this node's socket, cluster name and root. It lets a node
+// whose certificate has expired, and which therefore has no links, request a new one.
 func (m *Mesh) EnrollAgain(ctx context.Context, addr string, request []byte) ([]byte, error) {
 	q := Question{
 		Addr: addr, Cluster: m.cfg.Cluster, Pin: identity.PinOf(m.cfg.Credentials.Root), Request: request,
@@ -112,17 +113,18 @@ func (m *Mesh) EnrollAgain(ctx context.Context, addr string, request []byte) ([]
 	return Enroll(ctx, q)
 }
 
-// enrollUDP is how long UDP may take before TCP is tried. They do not run together: a
-// token must not be used twice.
-const enrollUDP = 2 * time.Second
+// enrollUDPTimeout limits the UDP dial before TCP is tried. The two never run in parallel, because
+// a token must not be used twice.
+const enrollUDPTimeout = 2 * time.Second
 
-// Enroll asks. It proves that the answer comes from a node of that cluster;
-// identity.ErrPin says that it does not.
+// Enroll sends an enrollment request to q.Addr and returns the response. It verifies that the
+// responder is a node of the cluster, and returns identity.ErrPin if the root does not match q.Pin.
+// It falls back to TCP only if the request was not sent over UDP.
 func Enroll(ctx context.Context, q Question) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, enrollWithin)
+	ctx, cancel := context.WithTimeout(ctx, enrollTimeout)
 	defer cancel()
-	answer, asked, err := q.overUDP(ctx)
-	if err != nil && !asked && q.DialTCP != nil && !errors.Is(err, identity.ErrPin) && !isRefusal(refusal(err)) {
+	answer, sent, err := q.overUDP(ctx)
+	if err != nil && !sent && q.DialTCP != nil && !errors.Is(err, identity.ErrPin) && !isRejection(wrapRejection(err)) {
 		var tcpErr error
 		if answer, tcpErr = q.overTCP(ctx); tcpErr == nil {
 			return answer, nil
@@ -130,7 +132,7 @@ func Enroll(ctx context.Context, q Question) ([]byte, error) {
 		err = errors.Join(err, fmt.Errorf("over TCP: %w", tcpErr))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("mesh: %s: %w", q.Addr, refusal(err))
+		return nil, fmt.Errorf("mesh: %s: %w", q.Addr, wrapRejection(err))
 	}
 	return answer, nil
 }
@@ -138,7 +140,7 @@ func Enroll(ctx context.Context, q Question) ([]byte, error) {
 func (q Question) tls() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{alpnEnroll}, ServerName: identity.ServerName(q.Cluster),
-		InsecureSkipVerify: true, // VerifyConnection does, under the pinned root
+		InsecureSkipVerify: true, // VerifyConnection verifies against the pinned root
 		VerifyConnection: func(s tls.ConnectionState) error {
 			_, err := identity.Verify(s.PeerCertificates, q.Cluster, q.Pin, time.Now())
 			return err
@@ -146,8 +148,8 @@ func (q Question) tls() *tls.Config {
 	}
 }
 
-// overUDP also says whether the question may have been heard.
-func (q Question) overUDP(ctx context.Context) (answer []byte, asked bool, err error) {
+// overUDP sends the request over QUIC. sent reports whether the peer may have received it.
+func (q Question) overUDP(ctx context.Context) (answer []byte, sent bool, err error) {
 	transport := q.transport
 	switch {
 	case transport != nil:
@@ -161,7 +163,7 @@ func (q Question) overUDP(ctx context.Context) (answer []byte, asked bool, err e
 	if err != nil {
 		return nil, false, err
 	}
-	dialling, cancel := context.WithTimeout(ctx, enrollUDP)
+	dialling, cancel := context.WithTimeout(ctx, enrollUDPTimeout)
 	defer cancel()
 	c, err := transport.Dial(dialling, to, q.tls(), dialConfig())
 	if err != nil {
@@ -178,7 +180,7 @@ func (q Question) overUDP(ctx context.Context) (answer []byte, asked bool, err e
 		return nil, true, err
 	}
 	_ = s.Close()
-	answer, err = readAll(s, enrolledBytes)
+	answer, err = readAll(s, maxEnrollResponse)
 	return answer, true, err
 }
 
@@ -197,5 +199,5 @@ func (q Question) overTCP(ctx context.Context) ([]byte, error) {
 	if err := c.CloseWrite(); err != nil {
 		return nil, err
 	}
-	return readAll(c, enrolledBytes)
+	return readAll(c, maxEnrollResponse)
 }

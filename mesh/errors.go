@@ -10,48 +10,53 @@ import (
 	"github.com/starling-im/starling/identity"
 )
 
-// Why a peer or a stream was refused. Both ends learn it where TLS tells both.
+// Errors for rejected peers and failed streams. Both ends of a connection get the specific reason
+// if a TLS alert can convey it.
 var (
-	// ErrNoCertificate refuses a peer that shows no certificate.
+	// ErrNoCertificate means that a required node certificate is missing.
 	ErrNoCertificate = errors.New("mesh: no certificate")
-	// ErrForeignCertificate refuses a certificate that the cluster's CA did not sign.
+	// ErrForeignCertificate means that a certificate was not signed by the cluster's CA.
 	ErrForeignCertificate = errors.New("mesh: certificate signed by an unknown CA")
-	// ErrExpired refuses a certificate that is not valid any more.
+	// ErrExpired means that a certificate has expired.
 	ErrExpired = errors.New("mesh: expired certificate")
-	// ErrNotNode refuses a certificate that names no node, such as a client's.
+	// ErrNotNode means that a certificate does not identify a node; it may be a client's.
 	ErrNotNode = identity.ErrNotNode
-	// ErrOtherCluster refuses a node of another cluster.
+	// ErrOtherCluster means that the peer belongs to another cluster.
 	ErrOtherCluster = identity.ErrOtherCluster
-	// ErrOtherRegion refuses a node that another region's authority signed.
+	// ErrOtherRegion means that the region in a node's certificate differs from that of the signing
+	// CA, or from the node's registered region.
 	ErrOtherRegion = identity.ErrOtherRegion
-	// ErrRevoked refuses a node whose certificate is good for nothing any more.
+	// ErrRevoked means that the peer's certificate has been revoked.
 	ErrRevoked = errors.New("mesh: revoked node")
-	// ErrNotMember refuses a node that the cluster does not know, or not any more.
+	// ErrNotMember means that the peer is not enrolled in the cluster, or was removed.
 	ErrNotMember = errors.New("mesh: the node is not a member of this cluster")
-	// ErrOtherKey refuses a node that has the id of another, but not its key.
+	// ErrOtherKey means that the peer uses an enrolled node's ID with a different key.
 	ErrOtherKey = errors.New("mesh: the node ID belongs to another node")
-	// ErrForged refuses what is said of a node by somebody else in its name.
+	// ErrForged means that gossip metadata does not match the registered key or region of the node
+	// that it describes.
 	ErrForged = errors.New("mesh: node metadata does not match the node's identity")
-	// ErrOtherNode says that another node answered than the one that was dialled.
+	// ErrOtherNode means that a certificate names a different node than expected, as when another
+	// node answers a dial.
 	ErrOtherNode = errors.New("mesh: connected to an unexpected node")
-	// ErrSameNode refuses a peer with this node's own id.
+	// ErrSameNode means that the peer has this node's own ID.
 	ErrSameNode = errors.New("mesh: duplicate node ID")
-	// ErrNotDialler refuses a link from the node that has to wait for one.
+	// ErrNotDialler means that a link was dialed by the node of the pair that should accept it.
 	ErrNotDialler = errors.New("mesh: link dialled by the wrong side")
-	// ErrRefused says that the peer refused this node's certificate, and no more.
+	// ErrRefused means that the peer rejected this node's certificate without a specific reason.
 	ErrRefused = errors.New("mesh: certificate refused")
-	// ErrGossipKey refuses gossip that is encrypted with another key.
+	// ErrGossipKey means that gossip was encrypted with an unknown key, or that a key is invalid.
 	ErrGossipKey = errors.New("mesh: gossip key mismatch")
 
-	// ErrNoLink says that there was no link to the node before the context ended.
+	// ErrNoLink means that no link to the node came up before the context ended.
 	ErrNoLink = errors.New("mesh: no link")
-	// ErrNoWay says that a node can be reached neither by itself nor over another.
+	// ErrNoWay means that there is no route to a node, either direct or through other nodes.
 	ErrNoWay = errors.New("mesh: no route to the node")
-	// ErrUnknownKind says that the peer does not serve streams of this kind.
+	// ErrUnknownKind means that the peer has no handler for the stream's kind.
 	ErrUnknownKind = errors.New("mesh: unknown stream kind")
-	// ErrNewerVersion says that a format is newer than its reader.
+	// ErrNewerVersion means that a stream header or gossip metadata has a newer format than its
+	// receiver supports.
 	ErrNewerVersion = errors.New("mesh: data format of a newer release")
-	// ErrBadName says that a name cannot be part of a certificate.
+	// ErrBadName means that a cluster, region or node name is not valid in a certificate.
 	ErrBadName = identity.ErrBadName
 )
 
@@ -79,9 +84,9 @@ const (
 	alertCertificateRequired quic.TransportErrorCode = 0x100 + 116
 )
 
-// refusal adds to the error of a connection the name of the refusal behind it,
-// if it was one.
-func refusal(err error) error {
+// wrapRejection wraps a connection error in the matching error of this package, if it was caused by
+// a rejection.
+func wrapRejection(err error) error {
 	var transport *quic.TransportError
 	var app *quic.ApplicationError
 	var authority x509.UnknownAuthorityError
@@ -119,8 +124,8 @@ func refusal(err error) error {
 	return fmt.Errorf("%w: %w", name, err)
 }
 
-// isRefusal reports whether err is somebody's doing, not just the network's.
-func isRefusal(err error) bool {
+// isRejection reports whether err is a rejection by either side, as opposed to a network failure.
+func isRejection(err error) bool {
 	for _, e := range []error{
 		ErrNoCertificate, ErrForeignCertificate, ErrExpired, ErrNotNode, ErrOtherCluster,
 		ErrOtherNode, ErrSameNode, ErrNotDialler, ErrRefused, ErrGossipKey,
@@ -133,7 +138,7 @@ func isRefusal(err error) bool {
 	return false
 }
 
-// streamError gives the resets of the peer their names.
+// streamError maps the peer's reset codes to this package's errors.
 func streamError(err error) error {
 	var reset *quic.StreamError
 	if err == nil || !errors.As(err, &reset) || !reset.Remote {

@@ -15,37 +15,37 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// forwarder brings packets to the node that has their connection. A balancer of UDP in front
-// of nodes chooses one by addresses, and another one in the middle of a connection when nodes
-// come or go, or a client's address changes. The connection IDs that a node gives out begin
-// with its tag (as in draft-ietf-quic-load-balancers), so that whoever gets a packet knows whose
-// it is. Answers go back over the same node, since a client hears only whom the balancer chose.
+// forwarder routes client packets to the node that owns their connection. A UDP load balancer picks
+// a node by address, and may switch in mid-connection when the set of nodes or the client's address
+// changes. Each node's connection IDs start with its tag (as in draft-ietf-quic-load-balancers), so
+// any receiver can identify the owner. Replies return through the forwarding node, because only the
+// node that the balancer picked can reach the client.
 //
-// What nodes pass on is a packet that is no QUIC: what it is, a MAC by a key of the cluster, the
-// tag of who passes it on, the client's address, and the client's packet or the one for it.
+// A forwarded packet is not QUIC. It consists of a kind byte, a MAC under a cluster key, the
+// sending node's tag, the client's address, and the packet from or to the client.
 type forwarder struct {
 	m    *Mesh
 	tag  tag
 	macs sync.Pool // of hash.Hash
-	// raw writes to a client from this node's port, aside to a node; see socketOf.
-	raw, aside func(p []byte, to netip.AddrPort)
-	owners     atomic.Pointer[owners]
-	ways       ways
-	buffers    sync.Pool // of *[]byte
+	// writeClient sends from this node's port, and writeNode to another node; see socket and open.
+	writeClient, writeNode func(p []byte, to netip.AddrPort)
+	owners                 atomic.Pointer[owners]
+	paths                  returnPaths
+	buffers                sync.Pool // of *[]byte
 }
 
 const (
 	tagBytes          = 3
 	connectionIDBytes = 8
 	macBytes          = 8
-	// What a packet between nodes is: it goes to the owner of a connection, or back to the
-	// client. One more is for a client of IPv6. QUIC never begins so (RFC 9443).
+	// The kinds of forwarded packets: to the connection's owner, or back to the client. The value
+	// is one higher for an IPv6 client. No QUIC packet starts with these bytes (RFC 9443).
 	toOwner, toClient = 0x10, 0x12
 )
 
 type tag [tagBytes]byte
 
-// owners are the members by their tags, in one View.
+// owners caches the members' addresses by tag, for one View.
 type owners struct {
 	view *View
 	addr map[tag]string
@@ -76,7 +76,7 @@ func (f *forwarder) GenerateConnectionID() (quic.ConnectionID, error) {
 // ConnectionIDLen implements quic.ConnectionIDGenerator.
 func (f *forwarder) ConnectionIDLen() int { return connectionIDBytes }
 
-// addrOf returns where the node of a tag is, if that is another one that is there.
+// addrOf returns the address of the node with tag t, if it is a live, dialable peer.
 func (f *forwarder) addrOf(t tag) (netip.AddrPort, bool) {
 	view, known := f.m.View(), f.owners.Load()
 	if known == nil || known.view != view {
@@ -88,50 +88,51 @@ func (f *forwarder) addrOf(t tag) (netip.AddrPort, bool) {
 		}
 		f.owners.Store(known)
 	}
-	at := f.m.resolver.remembered(known.addr[t])
+	at := f.m.resolver.cached(known.addr[t])
 	return at, at.IsValid()
 }
 
-// take looks at a packet that has come. Of one for this node it returns the length, and who has
-// sent it; 0 = it was for somebody else.
-func (f *forwarder) take(p []byte, from netip.AddrPort) (int, netip.AddrPort) {
+// inbound processes a received packet. If it is for this node, inbound unwraps it in place if
+// necessary, and returns its length and original sender. Otherwise it forwards the packet and
+// returns 0.
+func (f *forwarder) inbound(p []byte, from netip.AddrPort) (int, netip.AddrPort) {
 	switch {
 	case len(p) <= connectionIDBytes:
-	case p[0]&0xc0 == 0x40: // of a connection that is there; the first packets of one belong to who gets them
+	case p[0]&0xc0 == 0x40: // short header; handshake packets belong to the node that receives them
 		if t := tag(p[1:]); t != f.tag {
 			if owner, ok := f.addrOf(t); ok {
-				f.pass(toOwner, p, from, owner)
+				f.forward(toOwner, p, from, owner)
 				return 0, from
 			}
 		}
-		f.ways.direct(from)
+		f.paths.direct(from)
 	case p[0]&0xfc == toOwner:
 		if kind, over, client, packet, ok := f.unwrap(p); ok && kind == toOwner {
-			f.ways.learn(client, over)
+			f.paths.learn(client, over)
 			return copy(p, packet), client
 		} else if ok {
-			f.raw(packet, client)
+			f.writeClient(packet, client)
 			return 0, from
 		}
 	}
 	return len(p), from
 }
 
-// give sends a packet to a client over the node that its own have come from, and reports false
-// if they come here.
-func (f *forwarder) give(p []byte, client netip.AddrPort) bool {
-	over, ok := f.ways.find(client)
+// outbound sends a packet to a client through the node that forwards the client's packets. It
+// returns false if they arrive directly.
+func (f *forwarder) outbound(p []byte, client netip.AddrPort) bool {
+	over, ok := f.paths.find(client)
 	if !ok {
 		return false
 	}
 	if to, ok := f.addrOf(over); ok {
-		f.pass(toClient, p, client, to)
+		f.forward(toClient, p, client, to)
 	}
 	return true
 }
 
-// pass sends a packet to another node.
-func (f *forwarder) pass(kind byte, p []byte, client, to netip.AddrPort) {
+// forward wraps a packet and sends it to another node.
+func (f *forwarder) forward(kind byte, p []byte, client, to netip.AddrPort) {
 	b := f.buffers.Get().(*[]byte)
 	defer f.buffers.Put(b)
 	if client.Addr().Is6() {
@@ -142,10 +143,10 @@ func (f *forwarder) pass(kind byte, p []byte, client, to netip.AddrPort) {
 	*b = binary.BigEndian.AppendUint16(append(*b, client.Addr().AsSlice()...), client.Port())
 	*b = append(*b, p...)
 	copy((*b)[1:], f.mac(*b))
-	f.aside(*b, to)
+	f.writeNode(*b, to)
 }
 
-// unwrap returns what another node has passed on; ok is false if none has.
+// unwrap decodes a forwarded packet. ok is false if it is truncated or its MAC is wrong.
 func (f *forwarder) unwrap(p []byte) (kind byte, over tag, client netip.AddrPort, packet []byte, ok bool) {
 	kind, size := p[0]&^1, 4
 	if kind != p[0] {
@@ -160,7 +161,7 @@ func (f *forwarder) unwrap(p []byte) (kind byte, over tag, client netip.AddrPort
 	return kind, over, netip.AddrPortFrom(addr, binary.BigEndian.Uint16(p[size:])), p[size+2:], true
 }
 
-// mac is of all but itself.
+// mac computes the MAC of a forwarded packet, excluding the MAC field.
 func (f *forwarder) mac(p []byte) []byte {
 	h := f.macs.Get().(hash.Hash)
 	defer f.macs.Put(h)
@@ -170,41 +171,41 @@ func (f *forwarder) mac(p []byte) []byte {
 	return h.Sum(nil)[:macBytes]
 }
 
-// ways are the nodes over which clients are heard who are not heard here, in two generations: when young
-// is full it becomes old, and who says nothing meanwhile is forgotten. Whoever forges addresses can fill
-// them, and no more than that.
-type ways struct {
-	some       atomic.Bool // most nodes have none, ever
+// returnPaths records which node forwards each client's packets. It has two generations: when young
+// is full it replaces old, which evicts idle clients. So spoofed addresses can fill the table but
+// not grow it.
+type returnPaths struct {
+	nonEmpty   atomic.Bool // avoids the lock on most nodes, which never have an entry
 	mu         sync.Mutex
-	young, old map[netip.AddrPort]way
+	young, old map[netip.AddrPort]returnPath
 }
 
-type way struct {
-	over   tag
-	used   time.Time // when the client was heard over it last
-	direct time.Time // when it was heard here last
+type returnPath struct {
+	via    tag
+	used   time.Time // last packet forwarded by that node
+	direct time.Time // last packet received directly
 }
 
 const (
-	// waysMost bounds the clients of a generation.
-	waysMost = 1 << 15
-	// directFor is how long a client is taken to be here after a packet of its own: somebody who
-	// repeats one to another node must not lead what is for the client away.
+	// maxReturnPaths limits the clients in one generation.
+	maxReturnPaths = 1 << 15
+	// directFor is how long replies stay direct after a direct packet, so that replaying a packet
+	// to another node cannot divert the client's traffic.
 	directFor = 100 * time.Millisecond
 )
 
-func (w *ways) learn(client netip.AddrPort, over tag) {
+func (w *returnPaths) learn(client netip.AddrPort, over tag) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	is, _ := w.get(client)
-	is.over, is.used = over, time.Now()
+	is.via, is.used = over, time.Now()
 	w.put(client, is)
-	w.some.Store(true)
+	w.nonEmpty.Store(true)
 }
 
-// direct notes that a client is heard here.
-func (w *ways) direct(client netip.AddrPort) {
-	if !w.some.Load() {
+// direct records that a client's packet arrived directly.
+func (w *returnPaths) direct(client netip.AddrPort) {
+	if !w.nonEmpty.Load() {
 		return
 	}
 	w.mu.Lock()
@@ -215,27 +216,27 @@ func (w *ways) direct(client netip.AddrPort) {
 	}
 }
 
-func (w *ways) find(client netip.AddrPort) (over tag, ok bool) {
-	if !w.some.Load() {
+func (w *returnPaths) find(client netip.AddrPort) (over tag, ok bool) {
+	if !w.nonEmpty.Load() {
 		return over, false
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	is, ok := w.get(client)
-	return is.over, ok && is.used.After(is.direct) && time.Since(is.direct) >= directFor
+	return is.via, ok && is.used.After(is.direct) && time.Since(is.direct) >= directFor
 }
 
 // get and put are called with mu held.
-func (w *ways) get(client netip.AddrPort) (is way, ok bool) {
+func (w *returnPaths) get(client netip.AddrPort) (is returnPath, ok bool) {
 	if is, ok = w.young[client]; !ok {
 		is, ok = w.old[client]
 	}
 	return is, ok
 }
 
-func (w *ways) put(client netip.AddrPort, is way) {
-	if _, ok := w.young[client]; !ok && len(w.young) >= waysMost || w.young == nil {
-		w.young, w.old = map[netip.AddrPort]way{}, w.young
+func (w *returnPaths) put(client netip.AddrPort, is returnPath) {
+	if _, ok := w.young[client]; !ok && len(w.young) >= maxReturnPaths || w.young == nil {
+		w.young, w.old = map[netip.AddrPort]returnPath{}, w.young
 	}
 	w.young[client] = is
 }

@@ -2,5 +2,5 @@
 
 package mesh
 
-// segment is that of Linux, where alone QUIC sends many packets by one write.
+// segment returns 0: only on Linux does QUIC send several packets in one write.
 func segment([]byte) int { return 0 }

@@ -9,11 +9,10 @@ import (
 	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
-// What a node passes on is taken by nodes of its cluster, whole and as it was sent, and what a
-// stranger makes like it is not.
-func TestForwardedByStrangers(t *testing.T) {
+// A forwarded packet is unwrapped intact only if it comes from the same cluster.
+func TestForwardingRequiresClusterKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		forwarder := func(secret string) *forwarder {
 			cfg := w.config("a", addrA)
 			cfg.Secret = []byte(secret)
@@ -28,31 +27,31 @@ func TestForwardedByStrangers(t *testing.T) {
 		for _, client := range []string{"192.0.2.7:5000", "[2001:db8::7]:5000"} {
 			for secret, good := range map[string]bool{ours: true, theirs: false} {
 				by, sent := forwarder(secret), []byte{}
-				by.aside = func(p []byte, _ netip.AddrPort) { sent = append(sent, p...) }
-				by.pass(toOwner, []byte("\x40 a packet"), netip.MustParseAddrPort(client), nobody)
-				n, from := taker.take(sent, nobody)
+				by.writeNode = func(p []byte, _ netip.AddrPort) { sent = append(sent, p...) }
+				by.forward(toOwner, []byte("\x40 a packet"), netip.MustParseAddrPort(client), nobody)
+				n, from := taker.inbound(sent, nobody)
 				if good && (string(sent[:n]) != "\x40 a packet" || from.String() != client) || !good && (n != len(sent) || from != nobody) {
-					t.Errorf("by our own %v: %q from %v", good, sent[:n], from)
+					t.Errorf("same cluster %v: %q from %v", good, sent[:n], from)
 				}
 			}
 		}
-		if _, ok := taker.ways.find(netip.MustParseAddrPort("192.0.2.7:5000")); !ok {
-			t.Error("answers do not go back the same way")
+		if _, ok := taker.paths.find(netip.MustParseAddrPort("192.0.2.7:5000")); !ok {
+			t.Error("no return path was recorded")
 		}
 	})
 }
 
-// Addresses that somebody forges fill two generations and no more, and whoever came last is known.
-func TestWaysAreBounded(t *testing.T) {
-	var w ways
+// Spoofed addresses fill at most two generations, and the newest entry survives.
+func TestReturnPathsAreBounded(t *testing.T) {
+	var w returnPaths
 	client := func(i uint32) netip.AddrPort {
 		return netip.AddrPortFrom(netip.AddrFrom4([4]byte(binary.BigEndian.AppendUint32(nil, i))), 1)
 	}
-	const forged = 3 * waysMost
+	const forged = 3 * maxReturnPaths
 	for i := range uint32(forged) {
 		w.learn(client(i), tag{})
 	}
-	if n := len(w.young) + len(w.old); n > 2*waysMost {
+	if n := len(w.young) + len(w.old); n > 2*maxReturnPaths {
 		t.Errorf("%d are kept", n)
 	}
 	_, first := w.find(client(0))

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/net/ipv4"
 )
 
-// forwarding is a socket without what is for other nodes.
+// forwarding is a socket whose reads and writes pass through a forwarder.
 type forwarding struct {
 	net.PacketConn
 	f *forwarder
@@ -16,17 +16,16 @@ type forwarding struct {
 // socket returns the socket of the node for QUIC.
 func (f *forwarder) socket() net.PacketConn {
 	s := f.m.cfg.Conn
-	f.raw = func(p []byte, to netip.AddrPort) { _, _ = s.WriteTo(p, net.UDPAddrFromAddrPort(to)) }
-	f.aside = f.raw
+	f.writeClient = func(p []byte, to netip.AddrPort) { _, _ = s.WriteTo(p, net.UDPAddrFromAddrPort(to)) }
+	f.writeNode = f.writeClient
 	if udp, ok := s.(*net.UDPConn); ok {
 		return &forwardingUDP{UDPConn: udp, batches: ipv4.NewPacketConn(udp), writer: newPacketWriter(udp), f: f}
 	}
 	return &forwarding{s, f}
 }
 
-// open has what is passed on leave by a socket of its own, until end is called: QUIC has the system
-// fragment nothing on its socket, and the packet of a client that fills a path does not fit into
-// another one.
+// open opens a separate socket for forwarded packets, which end closes. QUIC disables fragmentation
+// on the main socket, and a full-size client packet exceeds the MTU once it is wrapped.
 func (f *forwarder) open() (end func() error) {
 	udp, ok := f.m.cfg.Conn.(*net.UDPConn)
 	if !ok {
@@ -38,7 +37,7 @@ func (f *forwarder) open() (end func() error) {
 	if err != nil {
 		return func() error { return nil }
 	}
-	f.aside = func(p []byte, to netip.AddrPort) { _, _ = s.WriteToUDPAddrPort(p, to) }
+	f.writeNode = func(p []byte, to netip.AddrPort) { _, _ = s.WriteToUDPAddrPort(p, to) }
 	return s.Close
 }
 
@@ -47,13 +46,13 @@ func (s *forwarding) ReadFrom(p []byte) (int, net.Addr, error) { return s.f.read
 
 // WriteTo implements net.PacketConn.
 func (s *forwarding) WriteTo(p []byte, to net.Addr) (int, error) {
-	if s.f.give(p, addrPort(to)) {
+	if s.f.outbound(p, addrPort(to)) {
 		return len(p), nil
 	}
 	return s.PacketConn.WriteTo(p, to)
 }
 
-// SetReadBuffer and SetWriteBuffer are what quic-go would like to do.
+// SetReadBuffer and SetWriteBuffer do nothing; quic-go expects them to exist.
 func (*forwarding) SetReadBuffer(int) error  { return nil }
 func (*forwarding) SetWriteBuffer(int) error { return nil }
 
@@ -64,7 +63,7 @@ func (f *forwarder) read(s net.PacketConn, p []byte) (int, net.Addr, error) {
 			return n, from, err
 		}
 		was := addrPort(from)
-		n, now := f.take(p[:n], was)
+		n, now := f.inbound(p[:n], was)
 		if now != was {
 			from = net.UDPAddrFromAddrPort(now)
 		}
@@ -74,7 +73,7 @@ func (f *forwarder) read(s net.PacketConn, p []byte) (int, net.Addr, error) {
 	}
 }
 
-// forwardingUDP keeps what quic-go does on a socket of the system: many packets by one call.
+// forwardingUDP is like forwarding for a real UDP socket, and preserves quic-go's batched I/O.
 type forwardingUDP struct {
 	*net.UDPConn
 	batches *ipv4.PacketConn
@@ -82,7 +81,7 @@ type forwardingUDP struct {
 	f       *forwarder
 }
 
-// ReadBatch is what quic-go reads by, except on Windows.
+// ReadBatch is quic-go's read path, except on Windows.
 func (s *forwardingUDP) ReadBatch(all []ipv4.Message, flags int) (int, error) {
 	for {
 		n, err := s.batches.ReadBatch(all, flags)
@@ -91,7 +90,7 @@ func (s *forwardingUDP) ReadBatch(all []ipv4.Message, flags int) (int, error) {
 		}
 		kept := 0
 		for i := range all[:n] {
-			if s.take(&all[i]) {
+			if s.inbound(&all[i]) {
 				move(&all[kept], &all[i])
 				kept++
 			}
@@ -102,10 +101,10 @@ func (s *forwardingUDP) ReadBatch(all []ipv4.Message, flags int) (int, error) {
 	}
 }
 
-// take is that of forwarder, and reports whether the packet is for this node.
-func (s *forwardingUDP) take(m *ipv4.Message) bool {
+// inbound passes m to the forwarder, and reports whether the packet is for this node.
+func (s *forwardingUDP) inbound(m *ipv4.Message) bool {
 	was := addrPort(m.Addr)
-	n, from := s.f.take(m.Buffers[0][:m.N], was)
+	n, from := s.f.inbound(m.Buffers[0][:m.N], was)
 	if from != was {
 		m.Addr = net.UDPAddrFromAddrPort(from)
 	}
@@ -113,7 +112,7 @@ func (s *forwardingUDP) take(m *ipv4.Message) bool {
 	return n > 0
 }
 
-// move copies a message: quic-go knows each buffer by its place.
+// move copies a message instead of swapping it, because quic-go tracks buffers by index.
 func move(to, from *ipv4.Message) {
 	if to != from {
 		copy(to.Buffers[0], from.Buffers[0][:from.N])
@@ -127,16 +126,16 @@ func (s *forwardingUDP) ReadFrom(p []byte) (int, net.Addr, error) { return s.f.r
 
 // WriteTo implements net.PacketConn.
 func (s *forwardingUDP) WriteTo(p []byte, to net.Addr) (int, error) {
-	if s.f.give(p, addrPort(to)) {
+	if s.f.outbound(p, addrPort(to)) {
 		return len(p), nil
 	}
 	return s.UDPConn.WriteTo(p, to)
 }
 
-// WriteMsgUDP is what quic-go writes by: one packet, or many of one size.
+// WriteMsgUDP is quic-go's write path. p holds one packet, or several of equal size.
 func (s *forwardingUDP) WriteMsgUDP(p, oob []byte, to *net.UDPAddr) (int, int, error) {
 	client := addrPort(to)
-	if !s.f.ways.some.Load() {
+	if !s.f.paths.nonEmpty.Load() {
 		return s.writer.write(p, oob, client)
 	}
 	size := segment(oob)
@@ -145,7 +144,7 @@ func (s *forwardingUDP) WriteMsgUDP(p, oob []byte, to *net.UDPAddr) (int, int, e
 		if size > 0 {
 			n = min(n, size)
 		}
-		if !s.f.give(rest[:n], client) {
+		if !s.f.outbound(rest[:n], client) {
 			sent, _, err := s.writer.write(rest, oob, client)
 			return len(p) - len(rest) + sent, len(oob), err
 		}

@@ -18,16 +18,16 @@ import (
 	"github.com/starling-im/starling/identity"
 )
 
-// gossip is what memberlist calls; each of its methods only reads or changes
-// the table, because memberlist holds its lock meanwhile.
+// gossip implements memberlist's delegates. They only read or update the member table, because
+// memberlist calls them with its lock held.
 type gossip struct {
 	m       *Mesh
 	locator *geo.Locator
 
 	mu      sync.Mutex
-	met     time.Time // when this process met the first other node; zero = not yet
+	joined  time.Time // when this process first saw a peer; zero = not yet
 	self    meta
-	changed chan struct{} // has room for one: self is to be told to the others
+	changed chan struct{} // capacity 1; signals that self must be broadcast
 }
 
 func newGossip(m *Mesh) *gossip {
@@ -38,8 +38,8 @@ func newGossip(m *Mesh) *gossip {
 	return &gossip{m: m, locator: geo.NewLocator(m.cfg.Node), changed: make(chan struct{}, 1), self: meta{region: m.cfg.Region, addr: m.cfg.Advertise, version: m.cfg.Version, flags: outbound}}
 }
 
-// say changes what this node says of itself. It does not wait until others know.
-func (g *gossip) say(change func(*meta)) {
+// updateMeta changes this node's metadata and schedules its broadcast.
+func (g *gossip) updateMeta(change func(*meta)) {
 	g.mu.Lock()
 	change(&g.self)
 	g.mu.Unlock()
@@ -49,10 +49,10 @@ func (g *gossip) say(change func(*meta)) {
 	}
 }
 
-// SetDraining tells all that this node goes away soon, or that it does not after all:
-// whoever chooses a node takes another one meanwhile. It does not wait until others know.
+// SetDraining sets or clears this node's [Draining] state, which announces that it will stop soon
+// and should not be chosen for new work. It returns before gossip has spread the change.
 func (m *Mesh) SetDraining(draining bool) {
-	m.gossip.say(func(self *meta) {
+	m.gossip.updateMeta(func(self *meta) {
 		if self.flags &^= flagDraining; draining {
 			self.flags |= flagDraining
 		}
@@ -60,17 +60,17 @@ func (m *Mesh) SetDraining(draining bool) {
 	m.table.setSelf(m.gossip.state())
 }
 
-// state is that of this node.
+// state returns this node's state.
 func (g *gossip) state() State {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.self.state()
 }
 
-// tell tells the others what this node says of itself, each time that it changes, and
-// again where memberlist has not sent it in time: its queue loses a message now and then
-// when several of one length come together (hashicorp/memberlist#263).
-func (g *gossip) tell(ctx context.Context, update func(within time.Duration) error) {
+// broadcastLoop broadcasts this node's metadata after each change, and retries if memberlist does
+// not send it in time. memberlist's queue can lose a message when several have the same length
+// (hashicorp/memberlist#263).
+func (g *gossip) broadcastLoop(ctx context.Context, update func(within time.Duration) error) {
 	for {
 		select {
 		case <-g.changed:
@@ -78,7 +78,7 @@ func (g *gossip) tell(ctx context.Context, update func(within time.Duration) err
 			return
 		}
 		for ctx.Err() == nil {
-			err := update(tellWithin)
+			err := update(broadcastTimeout)
 			if err == nil {
 				break
 			}
@@ -87,37 +87,36 @@ func (g *gossip) tell(ctx context.Context, update func(within time.Duration) err
 	}
 }
 
-// keys is the version of the keys of gossip that this node has.
+// keys returns the version of this node's gossip keys.
 func (g *gossip) keys() uint64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.self.keys
 }
 
-// instance is that of this process.
+// instance returns this process's instance number.
 func (g *gossip) instance() uint64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.self.instance
 }
 
-// overtake has this process count as the later one, where the others speak of a process of this
-// node with a higher number. What they say when this one has just come means an earlier one,
-// whose clock was ahead: it then takes the next number. Any other has begun after this one,
-// which is not ok.
-func (g *gossip) overtake(said uint64) (ok bool) {
+// supersede handles gossip about a process with this node's ID and a higher instance number. Just
+// after joining, that is a predecessor whose clock was ahead, so this process takes the next
+// number. Later it is a newer process, and supersede returns false.
+func (g *gossip) supersede(announced uint64) (ok bool) {
 	g.mu.Lock()
-	came := g.met.IsZero() || time.Since(g.met) < exchangeEvery
+	justJoined := g.joined.IsZero() || time.Since(g.joined) < pushPullInterval
 	g.mu.Unlock()
-	if came {
-		g.say(func(self *meta) { self.instance = said + 1 })
+	if justJoined {
+		g.updateMeta(func(self *meta) { self.instance = announced + 1 })
 	}
-	return came
+	return justJoined
 }
 
 // startGossip starts memberlist on a transport.
 func (m *Mesh) startGossip(t memberlist.Transport) (*memberlist.Memberlist, error) {
-	m.gossip.say(func(self *meta) { self.instance = uint64(m.cfg.Now().UnixNano()) })
+	m.gossip.updateMeta(func(self *meta) { self.instance = uint64(m.cfg.Now().UnixNano()) })
 	ml, err := memberlist.Create(m.gossipConfig(t))
 	if err != nil {
 		return nil, fmt.Errorf("mesh: gossip: %w", err)
@@ -132,47 +131,46 @@ func (m *Mesh) gossipConfig(t memberlist.Transport) *memberlist.Config {
 	conf.Transport = t
 	conf.Keyring = m.keyring
 	conf.UDPBufferSize = gossipPacket
-	conf.TCPTimeout = dialWithin
-	conf.GossipInterval, conf.GossipNodes = gossipEvery, gossipNodes
-	conf.PushPullInterval = exchangeEvery
+	conf.TCPTimeout = dialTimeout
+	conf.GossipInterval, conf.GossipNodes = gossipInterval, gossipNodes
+	conf.PushPullInterval = pushPullInterval
 	conf.EnableCompression = false // probes and acks do not become smaller, and cost twice as much
 	conf.Logger = log.New(&gossipLog{m}, "", 0)
 	conf.Delegate, conf.Events, conf.Alive, conf.Ping = g, g, g, g
 	// No label: it would be the first byte of a packet, and look like QUIC's.
 	conf.Label = ""
-	// A probe over QUIC only says more than one by packet if there is a link.
+	// A fallback probe over a stream is useful only if a link exists.
 	conf.DisableTcpPingsForNode = func(node string) bool { return m.table.to(node) == nil }
 	return conf
 }
 
-// NotifyAlive keeps out those that this node cannot understand, and notices
-// another process with this node's id.
+// NotifyAlive rejects nodes with invalid metadata, and detects another process with this node's ID.
 func (g *gossip) NotifyAlive(n *memberlist.Node) error {
 	if err := identity.CheckName("node", n.Name); err != nil {
 		return err
 	}
-	said, err := decodeMeta(n.Meta)
+	announced, err := decodeMeta(n.Meta)
 	if err != nil {
 		return err
 	}
 	if n.Name != g.m.cfg.Node {
-		return g.believe(n.Name, said)
+		return g.verifyMeta(n.Name, announced)
 	}
-	if said.instance > g.instance() && !g.overtake(said.instance) {
-		err := fmt.Errorf("%w: another process uses this node's ID at %s", ErrSameNode, said.addr)
-		g.m.refuse(addressed(said.addr), err)
-		return err // and do not argue: the others take the later one
+	if announced.instance > g.instance() && !g.supersede(announced.instance) {
+		err := fmt.Errorf("%w: another process uses this node's ID at %s", ErrSameNode, announced.addr)
+		g.m.reportRejection(stringAddr(announced.addr), err)
+		return err // do not refute it: peers prefer the newer process
 	}
 	return nil
 }
 
-// believe refuses what was said of a node by others. What is said of a node that the
-// cluster does not know yet is kept, and shown when it does.
-func (g *gossip) believe(node string, said meta) error {
-	err := g.m.admitted.Load().checkMeta(g.m.cfg.Cluster, node, said)
+// verifyMeta rejects forged metadata and revoked nodes. It accepts the metadata of a node that is
+// not enrolled yet, whose state stays Unknown until it is.
+func (g *gossip) verifyMeta(node string, announced meta) error {
+	err := g.m.admitted.Load().checkMeta(g.m.cfg.Cluster, node, announced)
 	switch {
 	case errors.Is(err, ErrForged):
-		g.m.refuse(addressed(said.addr), err)
+		g.m.reportRejection(stringAddr(announced.addr), err)
 		return err
 	case errors.Is(err, ErrRevoked):
 		return err
@@ -184,8 +182,8 @@ func (g *gossip) NotifyJoin(n *memberlist.Node) {
 	g.m.log.Info("member alive", "peer", n.Name)
 	if n.Name != g.m.cfg.Node {
 		g.mu.Lock()
-		if g.met.IsZero() {
-			g.met = time.Now()
+		if g.joined.IsZero() {
+			g.joined = time.Now()
 		}
 		g.mu.Unlock()
 	}
@@ -199,13 +197,13 @@ func (g *gossip) NotifyLeave(n *memberlist.Node) {
 }
 
 func (g *gossip) NotifyUpdate(n *memberlist.Node) {
-	if said, err := decodeMeta(n.Meta); err == nil {
-		g.m.table.alive(n.Name, said, g.m.admitted.Load().checkMeta(g.m.cfg.Cluster, n.Name, said) == nil)
+	if announced, err := decodeMeta(n.Meta); err == nil {
+		g.m.table.alive(n.Name, announced, g.m.admitted.Load().checkMeta(g.m.cfg.Cluster, n.Name, announced) == nil)
 	}
 }
 
-// NodeMeta is what this node says of itself. Without a signature others take it for
-// forged, which is better than a node that does not start.
+// NodeMeta returns this node's signed metadata. If signing fails, peers reject the metadata, which
+// is better than failing to start.
 func (g *gossip) NodeMeta(int) []byte {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -222,14 +220,14 @@ func (g *gossip) GetBroadcasts(_, _ int) [][]byte { return nil }
 func (g *gossip) LocalState(bool) []byte          { return nil }
 func (g *gossip) MergeRemoteState([]byte, bool)   {}
 
-// join introduces this node: to the seeds while it is alone, and to each node
-// that it has a link to but that gossip does not hold for alive, as after a cut
-// that lasted so long that both sides gave each other up.
+// join exchanges gossip state with the seeds while this node is alone, and with each linked node
+// that gossip does not consider alive. The latter happens after a partition so long that both sides
+// dropped each other.
 func (m *Mesh) join(ctx context.Context, ml *memberlist.Memberlist) {
 	failures := 0
 	for ctx.Err() == nil {
 		view := m.View()
-		targets := m.strangers(view)
+		targets := m.joinTargets(view)
 		if len(targets) == 0 {
 			select {
 			case <-view.Next():
@@ -241,7 +239,7 @@ func (m *Mesh) join(ctx context.Context, ml *memberlist.Memberlist) {
 			m.log.Debug("cannot join the cluster yet", "peers", targets, "err", err)
 			failures++
 			name, _, _ := strings.Cut(targets[0], "/")
-			if err := m.learnKeys(ctx, m.where(name)); err != nil {
+			if err := m.fetchKeys(ctx, m.addrOf(name)); err != nil {
 				m.log.Debug("cannot fetch the gossip keys", "peer", name, "err", err)
 			}
 		} else {
@@ -254,9 +252,9 @@ func (m *Mesh) join(ctx context.Context, ml *memberlist.Memberlist) {
 	}
 }
 
-// strangers returns whom to introduce this node to, in the form NAME/ADDRESS of
-// memberlist, where gossipNet looks only at the name.
-func (m *Mesh) strangers(view *View) []string {
+// joinTargets returns the nodes to join, in memberlist's NAME/ADDRESS form. gossipNet uses only the
+// name.
+func (m *Mesh) joinTargets(view *View) []string {
 	var targets []string
 	alone := true
 	for _, p := range view.Members {
@@ -272,9 +270,9 @@ func (m *Mesh) strangers(view *View) []string {
 		targets = append(targets, m.seeds...)
 	}
 	rand.Shuffle(len(targets), func(i, j int) { targets[i], targets[j] = targets[j], targets[i] })
-	targets = targets[:min(len(targets), joinAtOnce)]
+	targets = targets[:min(len(targets), maxJoinTargets)]
 	for i := range targets {
-		targets[i] += "/" + nowhere
+		targets[i] += "/" + placeholderAddr
 	}
 	return targets
 }
@@ -290,10 +288,10 @@ func (l *gossipLog) Write(line []byte) (int, error) {
 	switch {
 	case strings.Contains(text, "no installed keys could decrypt"), strings.HasPrefix(text, "Decrypt packet failed"):
 		_, from, _ := strings.Cut(text, "from=")
-		l.m.refuse(addressed(from), fmt.Errorf("%w: %s", ErrGossipKey, text))
+		l.m.reportRejection(stringAddr(from), fmt.Errorf("%w: %s", ErrGossipKey, text))
 	case strings.HasPrefix(text, "handler queue full"):
 		l.m.meter.dropped.Add(1)
-	case strings.HasPrefix(text, "Failed fallback TCP ping"): // what follows from it is said elsewhere
+	case strings.HasPrefix(text, "Failed fallback TCP ping"): // a resulting node failure is logged separately
 		l.m.log.Debug("gossip: " + text)
 	case level == "WARN" || level == "ERR":
 		l.m.log.Warn("gossip: " + text)
@@ -303,7 +301,7 @@ func (l *gossipLog) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// leave says goodbye; it is not an error if nobody could be told.
+// leave announces this node's departure, as a best effort, and stops memberlist.
 func leave(ml *memberlist.Memberlist) error {
-	return errors.Join(ml.Leave(leaveWithin), ml.Shutdown())
+	return errors.Join(ml.Leave(leaveTimeout), ml.Shutdown())
 }

@@ -14,18 +14,16 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// nowhere stands in for the address of every node in memberlist, which holds a
-// node to its address until it has been dead for a while. Here the name of a
-// node decides where a packet goes, and the node's own description, which may
-// change at any time, says where that is.
+// placeholderAddr is every node's address in memberlist, which would otherwise bind a node to its
+// address until it has been dead for a while. Packets are routed by node name instead, to the
+// address in the node's metadata, which may change at any time.
 const (
-	nowhere     = "[::]:1"
-	nowherePort = 1
+	placeholderAddr = "[::]:1"
+	placeholderPort = 1
 )
 
-// gossipNet is memberlist's network: packets beside QUIC's on the socket,
-// streams over links, or over a short connection where there is no link.
-// A name with a colon in it is no node but the address of a seed.
+// gossipNet is memberlist's transport. Packets share the socket with QUIC. Streams use a link, or a
+// temporary connection if there is none. A name that contains a colon is a seed's address.
 type gossipNet struct {
 	m       *Mesh
 	ctx     context.Context
@@ -42,14 +40,13 @@ func newGossipNet(m *Mesh) *gossipNet {
 	return t
 }
 
-// sealed is how an encrypted packet begins: the version of memberlist's encryption, which
-// is not itself encrypted. memberlist still takes version 0 and believes what that says of
-// its padding, so that a packet of which one byte was changed on its way would end the
-// process (memberlist 0.7.0, pkcs7decode).
-const sealed = 1
+// encryptionVersion is the required first byte of a gossip packet, which is not encrypted.
+// memberlist still accepts version 0 and trusts its padding, so changing this byte in transit would
+// crash the process (memberlist 0.7.0, pkcs7decode).
+const encryptionVersion = 1
 
-// receive reads gossip from the socket until Shutdown. It cannot be taken for QUIC's packets,
-// which have one of the two top bits set.
+// receive reads gossip packets until Shutdown. They differ from QUIC packets, which have one of the
+// top two bits set.
 func (t *gossipNet) receive(over *quic.Transport) {
 	for {
 		buf := make([]byte, gossipPacket)
@@ -57,34 +54,34 @@ func (t *gossipNet) receive(over *quic.Transport) {
 		if err != nil {
 			return
 		}
-		t.m.gossiped(from, n)
-		if n == 0 || buf[0] != sealed {
+		t.m.countGossip(from, n)
+		if n == 0 || buf[0] != encryptionVersion {
 			t.m.meter.dropped.Add(1)
 			continue
 		}
 		select {
 		case t.packets <- &memberlist.Packet{Buf: buf[:n], From: from, Timestamp: time.Now()}:
-		default: // more of it comes all the time
+		default: // gossip tolerates loss
 			t.m.meter.dropped.Add(1)
 		}
 	}
 }
 
 func (t *gossipNet) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
-	return net.IPv6zero, nowherePort, nil
+	return net.IPv6zero, placeholderPort, nil
 }
 
 func (t *gossipNet) PacketCh() <-chan *memberlist.Packet { return t.packets }
 func (t *gossipNet) StreamCh() <-chan net.Conn           { return t.streams }
 
-// Shutdown ends what waits; it does not wait for memberlist's own goroutines.
+// Shutdown cancels blocked operations. It does not wait for memberlist's goroutines.
 func (t *gossipNet) Shutdown() error {
 	t.stop()
 	return nil
 }
 
-// where returns the address of a node or seed; "" for a node not heard of.
-func (m *Mesh) where(name string) string {
+// addrOf returns the address of a node or seed, or "" for an unknown node.
+func (m *Mesh) addrOf(name string) string {
 	if strings.Contains(name, ":") {
 		return name
 	}
@@ -92,8 +89,8 @@ func (m *Mesh) where(name string) string {
 	return member.Addr
 }
 
-// WriteToAddress reports no errors: memberlist would end a probe on one without
-// suspecting anybody, but a packet that cannot be sent is a packet lost.
+// WriteToAddress treats a failed send as packet loss and returns no error. On an error, memberlist
+// would abort the probe without suspecting the peer.
 func (t *gossipNet) WriteToAddress(b []byte, to memberlist.Address) (time.Time, error) {
 	if err := t.m.sendGossip(t.ctx, to.Name, b); err != nil {
 		t.m.meter.unsent.Add(1)
@@ -104,7 +101,7 @@ func (t *gossipNet) WriteToAddress(b []byte, to memberlist.Address) (time.Time, 
 	return time.Now(), nil
 }
 
-// sendGossip sends one packet the way that the link to the node goes.
+// sendGossip sends one packet over the same path as the link to the node.
 func (m *Mesh) sendGossip(ctx context.Context, node string, b []byte) error {
 	member, _ := m.View().Member(node)
 	l := m.table.to(node)
@@ -116,7 +113,7 @@ func (m *Mesh) sendGossip(ctx context.Context, node string, b []byte) error {
 		_, err = m.transport.WriteTo(b, l.conn.RemoteAddr())
 	default:
 		var to *net.UDPAddr
-		if to, err = m.resolver.resolve(ctx, m.where(node)); err == nil {
+		if to, err = m.resolver.resolve(ctx, m.addrOf(node)); err == nil {
 			_, err = m.transport.WriteTo(b, to)
 		}
 	}
@@ -141,7 +138,7 @@ func (t *gossipNet) DialAddressTimeout(to memberlist.Address, timeout time.Durat
 		}
 		return t.conn(to.Name, s, nil), nil
 	}
-	conn, node, err := t.m.dial(ctx, t.m.where(to.Name), alpnJoin, "")
+	conn, node, err := t.m.dial(ctx, t.m.addrOf(to.Name), alpnJoin, "")
 	if err != nil {
 		return nil, err
 	}
@@ -164,10 +161,10 @@ func (t *gossipNet) serve(ctx context.Context, node string, s *Stream) {
 	}
 }
 
-// gossipConn is a stream as memberlist wants it.
+// gossipConn adapts a Stream to net.Conn for memberlist.
 type gossipConn struct {
 	*Stream
-	local, remote addressed
+	local, remote stringAddr
 	own           func() // closes the connection that was made for this stream only; or nil
 	once          sync.Once
 	closed        chan struct{}
@@ -176,7 +173,7 @@ type gossipConn struct {
 func (t *gossipNet) conn(node string, s *Stream, own *quic.Conn) *gossipConn {
 	c := &gossipConn{
 		Stream: s, closed: make(chan struct{}),
-		local: addressed(t.m.cfg.Node), remote: addressed(node),
+		local: stringAddr(t.m.cfg.Node), remote: stringAddr(node),
 	}
 	if own != nil {
 		stop := context.AfterFunc(t.ctx, func() { _ = c.Close() })

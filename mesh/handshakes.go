@@ -13,24 +13,23 @@ import (
 // errBusy refuses a handshake while too many are in progress.
 var errBusy = errors.New("mesh: too many handshakes")
 
-// handshakes counts the handshakes in progress, in all and by where they come
-// from: one address must not keep the others out. Connections that have come
-// to be do not count, but for those of strangers with a question.
+// handshakes counts the handshakes in progress, in total and by source, so that one address cannot
+// lock out the others. Established connections do not count, except for enrollments and probes.
 type handshakes struct {
 	mu   sync.Mutex
 	all  int
-	from map[netip.Prefix]int // of those that are not 0
+	from map[netip.Prefix]int // has no zero entries
 }
 
-// origin is whom a limit holds for: an IPv4 address, or the /64 that a single
-// host of IPv6 has to choose from.
+// origin returns the key for per-source limits: an IPv4 address, or the /64 from which one IPv6
+// host can pick addresses.
 func origin(addr net.Addr) netip.Prefix {
 	ip := addrPort(addr).Addr()
 	bits := 64
 	if ip.Is4() {
 		bits = 32
 	}
-	p, _ := ip.Prefix(bits) // what is no address of IP is one origin
+	p, _ := ip.Prefix(bits) // all non-IP addresses share the zero prefix
 	return p
 }
 
@@ -45,8 +44,8 @@ func addrPort(addr net.Addr) netip.AddrPort {
 	return netip.AddrPortFrom(a.Addr().Unmap(), a.Port())
 }
 
-// begin counts a handshake unless there are too many already. An address that
-// is exempt is bounded only by what the node as a whole bears.
+// begin counts a handshake, or returns false if there are too many. Only the total limit applies to
+// an exempt address.
 func (h *handshakes) begin(addr net.Addr, exempt func(netip.AddrPort) bool) bool {
 	from := origin(addr)
 	h.mu.Lock()
@@ -78,34 +77,34 @@ func (h *handshakes) end(addr net.Addr) {
 	}
 }
 
-// crowded reports whether who comes from addr must prove first that it does.
-// So a forged address does not use up the handshakes of its owner.
-func (h *handshakes) crowded(addr net.Addr) bool {
+// needsRetry reports whether a client must first validate its address with a QUIC Retry. That keeps
+// spoofed packets from using up the real owner's limit.
+func (h *handshakes) needsRetry(addr net.Addr) bool {
 	from := origin(addr)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.all > handshakesRetry || h.from[from] >= handshakesFromRetry
 }
 
-// isPeer reports whether a member is known at an address. A node has one
-// socket, so that the port tells it from clients on the same host.
+// isPeer reports whether addr is a member's address. A node has one socket, so the port
+// distinguishes it from clients on the same host.
 func (m *Mesh) isPeer(addr netip.AddrPort) bool {
-	if !addr.IsValid() { // of a tunnel, and as that of a member whose name is not resolved yet
+	if !addr.IsValid() { // a tunnel address, which would match any unresolved member
 		return false
 	}
 	for _, p := range m.View().Members {
-		if m.resolver.remembered(p.Addr) == addr {
+		if m.resolver.cached(p.Addr) == addr {
 			return true
 		}
 	}
 	return false
 }
 
-// attempt is a handshake in progress, or one that has come to its end.
+// attempt is the state of one incoming handshake.
 type attempt struct {
 	remote net.Addr
-	node   bool // it asked for a protocol of nodes
-	ended  bool // the first of accepted and failed counts
+	node   bool // the peer requested a node-to-node protocol
+	ended  bool // endHandshake has run
 }
 
 type attemptKey struct{}
@@ -117,7 +116,7 @@ func (m *Mesh) beginHandshake(ctx context.Context, info *quic.ClientInfo) (conte
 		m.meter.limit.Add(1)
 		return nil, errBusy
 	}
-	_, tunnelled := info.RemoteAddr.(nodeAddr) // where only nodes speak
+	_, tunnelled := info.RemoteAddr.(nodeAddr) // only nodes use tunnels
 	a := &attempt{remote: info.RemoteAddr, node: tunnelled}
 	context.AfterFunc(ctx, func() { m.endHandshake(a, context.Cause(ctx)) })
 	return context.WithValue(ctx, attemptKey{}, a), nil
@@ -139,7 +138,7 @@ func (m *Mesh) endHandshake(a *attempt, err error) {
 	if errors.As(err, &transport) && !transport.Remote && transport.ErrorCode == quic.ConnectionRefused {
 		m.meter.queue.Add(1)
 	}
-	if err := refusal(err); node && isRefusal(err) {
-		m.refuse(a.remote, err)
+	if err := wrapRejection(err); node && isRejection(err) {
+		m.reportRejection(a.remote, err)
 	}
 }

@@ -27,21 +27,20 @@ func TestOrigin(t *testing.T) {
 			t.Errorf("origin of %s is %s, not %s", addr, got, want)
 		}
 	}
-	if got := origin(addressed("x")); got.IsValid() {
+	if got := origin(stringAddr("x")); got.IsValid() {
 		t.Errorf("origin of a name is %v", got)
 	}
 	m := &Mesh{table: newTable(Member{ID: "a"}, []Member{{ID: "b", Addr: "not-resolved.example:1"}})}
 	if m.isPeer(addrPort(nodeAddr("x"))) {
-		t.Error("what comes through tunnels is taken for a member whose name is not resolved")
+		t.Error("a tunnel address matches an unresolved member")
 	}
 }
 
-// TestHandshakesFromOneAddress fills what one address may have in progress:
-// other addresses and a known peer at the same one are still let in, and
-// connections do not count.
+// When one address reaches its handshake limit, other addresses and a member on the same host can
+// still connect. Established connections do not count.
 func TestHandshakesFromOneAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		cfg := w.config("m", addrA)
 		cfg.Clients = greet("m")
 		cfg.Peers = []Member{{ID: "c", Addr: addrC}}
@@ -93,7 +92,7 @@ func TestHandshakesFromOneAddress(t *testing.T) {
 		}
 		tr := &quic.Transport{Conn: w.net.Conn("10.0.0.3:3")}
 		t.Cleanup(func() { tr.Close() })
-		if node, _ := visit(t, tr, addrA, conf); node != "m" { // while there are as many connections
+		if node, _ := visit(t, tr, addrA, conf); node != "m" { // handshakesFrom connections are still open
 			t.Errorf("%q answers", node)
 		}
 		time.Sleep(time.Second) // a client is done before the node is, and its last packet may be lost
@@ -104,11 +103,10 @@ func TestHandshakesFromOneAddress(t *testing.T) {
 	})
 }
 
-// TestStrangersWithQuestions has one address connect again and again to ask something
-// without a certificate, and not ask: it is bounded as if it did not end its handshakes.
-func TestStrangersWithQuestions(t *testing.T) {
+// Idle enrollment and probe connections count toward their address's handshake limit.
+func TestAnonymousRequestLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		cfg := w.config("m", addrA)
 		cfg.Enroll = func(context.Context, net.Addr, []byte) []byte { return nil }
 		n := start(t, cfg)
@@ -130,10 +128,10 @@ func TestStrangersWithQuestions(t *testing.T) {
 		if _, err := ProbeUDP(t.Context(), w.net.Conn("10.0.0.4:1"), addrA); err != nil {
 			t.Errorf("from another address: %v", err)
 		}
-		time.Sleep(enrollWithin)
+		time.Sleep(enrollTimeout)
 		synctest.Wait()
 		if got := n.inHandshake(); got != 0 {
-			t.Errorf("%d count when their time is over", got)
+			t.Errorf("%d handshakes still counted after the timeout", got)
 		}
 	})
 }

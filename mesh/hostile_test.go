@@ -25,9 +25,8 @@ import (
 	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
-// handmade is signed by the authority. Without a URI it is a client's: it names no
-// node.
-func handmade(t *testing.T, ca *identity.Authority, uris ...*url.URL) *tls.Certificate {
+// customCert returns a certificate signed by ca. Without a URI, it identifies no node.
+func customCert(t *testing.T, ca *identity.Authority, uris ...*url.URL) *tls.Certificate {
 	t.Helper()
 	text, err := ca.KeyPEM()
 	if err != nil {
@@ -53,14 +52,14 @@ func handmade(t *testing.T, ca *identity.Authority, uris ...*url.URL) *tls.Certi
 	return &tls.Certificate{Certificate: [][]byte{der, authority.Certificate[0]}, PrivateKey: key}
 }
 
-// knock dials a protocol of nodes with a certificate, and returns what comes of it.
-func knock(t *testing.T, w *world, from, to, alpn string, cert *tls.Certificate) (*quic.Conn, error) {
+// dialAsNode dials a node-to-node protocol with cert and waits for the welcome.
+func dialAsNode(t *testing.T, w *simCluster, from, to, alpn string, cert *tls.Certificate) (*quic.Conn, error) {
 	t.Helper()
 	tr := &quic.Transport{Conn: w.net.Conn(from)}
 	t.Cleanup(func() { tr.Close() })
 	conf := &tls.Config{NextProtos: []string{alpn}, ServerName: identity.ServerName(cluster), RootCAs: credentials(t, w.ca, "x").Roots}
 	if cert != nil {
-		// Also one that the server did not ask for.
+		// Send it even if the server does not list its CA.
 		conf.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return cert, nil }
 	}
 	addr, err := new(resolver).resolve(t.Context(), to)
@@ -69,12 +68,12 @@ func knock(t *testing.T, w *world, from, to, alpn string, cert *tls.Certificate)
 	}
 	conn, err := tr.Dial(t.Context(), addr, conf, dialConfig())
 	if err != nil {
-		return nil, refusal(err)
+		return nil, wrapRejection(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
 	if _, err := conn.AcceptUniStream(ctx); err != nil {
-		return nil, refusal(err)
+		return nil, wrapRejection(err)
 	}
 	return conn, nil
 }
@@ -87,42 +86,42 @@ func TestFault25HostilePeers(t *testing.T) {
 	cases := []struct {
 		name string
 		alpn string
-		cert func(t *testing.T, w *world) *tls.Certificate
+		cert func(t *testing.T, w *simCluster) *tls.Certificate
 		ours error // as the node reports it
-		hers error // as the peer learns it
+		peer error // as the peer learns it
 	}{
-		{"no certificate", ALPNLink, func(*testing.T, *world) *tls.Certificate { return nil }, ErrNoCertificate, ErrNoCertificate},
-		{"no certificate, joining", alpnJoin, func(*testing.T, *world) *tls.Certificate { return nil }, ErrNoCertificate, ErrNoCertificate},
-		{"other CA", ALPNLink, func(t *testing.T, w *world) *tls.Certificate {
+		{"no certificate", ALPNLink, func(*testing.T, *simCluster) *tls.Certificate { return nil }, ErrNoCertificate, ErrNoCertificate},
+		{"no certificate, joining", alpnJoin, func(*testing.T, *simCluster) *tls.Certificate { return nil }, ErrNoCertificate, ErrNoCertificate},
+		{"other CA", ALPNLink, func(t *testing.T, w *simCluster) *tls.Certificate {
 			return issue(t, newAuthority(t, cluster), "b")
 		}, ErrForeignCertificate, ErrForeignCertificate},
-		{"other cluster under the same root", ALPNLink, func(t *testing.T, w *world) *tls.Certificate {
-			return handmade(t, w.ca, &url.URL{Scheme: "spiffe", Host: "other", Path: "/node/b"})
+		{"other cluster under the same root", ALPNLink, func(t *testing.T, w *simCluster) *tls.Certificate {
+			return customCert(t, w.ca, &url.URL{Scheme: "spiffe", Host: "other", Path: "/node/b"})
 		}, ErrOtherCluster, ErrRefused},
-		{"client's", ALPNLink, func(t *testing.T, w *world) *tls.Certificate {
-			return handmade(t, w.ca)
+		{"client's", ALPNLink, func(t *testing.T, w *simCluster) *tls.Certificate {
+			return customCert(t, w.ca)
 		}, ErrNotNode, ErrRefused},
-		{"client's, joining", alpnJoin, func(t *testing.T, w *world) *tls.Certificate {
-			return handmade(t, w.ca)
+		{"client's, joining", alpnJoin, func(t *testing.T, w *simCluster) *tls.Certificate {
+			return customCert(t, w.ca)
 		}, ErrNotNode, ErrRefused},
-		{"this node's own id", ALPNLink, func(t *testing.T, w *world) *tls.Certificate { return issue(t, w.ca, "m") }, ErrSameNode, ErrRefused},
-		{"the side that waits", ALPNLink, func(t *testing.T, w *world) *tls.Certificate { return issue(t, w.ca, "z") }, ErrNotDialler, ErrNotDialler},
-		{"expired", ALPNLink, func(t *testing.T, w *world) *tls.Certificate {
+		{"this node's own id", ALPNLink, func(t *testing.T, w *simCluster) *tls.Certificate { return issue(t, w.ca, "m") }, ErrSameNode, ErrRefused},
+		{"the side that waits", ALPNLink, func(t *testing.T, w *simCluster) *tls.Certificate { return issue(t, w.ca, "z") }, ErrNotDialler, ErrNotDialler},
+		{"expired", ALPNLink, func(t *testing.T, w *simCluster) *tls.Certificate {
 			cert := credentialsAt(t, w.ca, "b", time.Now().Add(-2*identity.NodeLife)).Cert
 			return &cert
 		}, ErrExpired, ErrExpired},
-		{"no region", ALPNLink, func(t *testing.T, w *world) *tls.Certificate {
-			return handmade(t, w.ca, &url.URL{Scheme: "spiffe", Host: cluster, Path: "/node/b"})
+		{"no region", ALPNLink, func(t *testing.T, w *simCluster) *tls.Certificate {
+			return customCert(t, w.ca, &url.URL{Scheme: "spiffe", Host: cluster, Path: "/node/b"})
 		}, ErrOtherRegion, ErrRefused},
-		{"revoked", ALPNLink, func(t *testing.T, w *world) *tls.Certificate { return issue(t, w.ca, "bad") }, ErrRevoked, ErrRefused},
-		{"of nobody whom the cluster knows", ALPNLink, func(t *testing.T, w *world) *tls.Certificate { return issue(t, w.ca, "c") }, ErrNotMember, ErrRefused},
-		{"the id of a node with another key", ALPNLink, func(t *testing.T, w *world) *tls.Certificate { return issue(t, w.ca, "d") }, ErrOtherKey, ErrRefused},
-		{"good", ALPNLink, func(t *testing.T, w *world) *tls.Certificate { return issue(t, w.ca, "b") }, nil, nil},
+		{"revoked", ALPNLink, func(t *testing.T, w *simCluster) *tls.Certificate { return issue(t, w.ca, "bad") }, ErrRevoked, ErrRefused},
+		{"not enrolled", ALPNLink, func(t *testing.T, w *simCluster) *tls.Certificate { return issue(t, w.ca, "c") }, ErrNotMember, ErrRefused},
+		{"the id of a node with another key", ALPNLink, func(t *testing.T, w *simCluster) *tls.Certificate { return issue(t, w.ca, "d") }, ErrOtherKey, ErrRefused},
+		{"good", ALPNLink, func(t *testing.T, w *simCluster) *tls.Certificate { return issue(t, w.ca, "b") }, nil, nil},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, simnet.Options{})
+				w := newSimCluster(t, simnet.Options{})
 				n := start(t, w.config("m", addrA))
 				n.Admit(Admission{
 					Nodes: map[string]Admitted{
@@ -135,9 +134,9 @@ func TestFault25HostilePeers(t *testing.T) {
 				if c.ours != nil && c.alpn == ALPNLink && c.ours != ErrNotDialler {
 					n.refusesCarrier(c.cert(t, w), c.ours)
 				}
-				_, err := knock(t, w, addrB, addrA, c.alpn, c.cert(t, w))
-				if !errors.Is(err, c.hers) {
-					t.Errorf("the peer learns %v, not %v", err, c.hers)
+				_, err := dialAsNode(t, w, addrB, addrA, c.alpn, c.cert(t, w))
+				if !errors.Is(err, c.peer) {
+					t.Errorf("the peer learns %v, not %v", err, c.peer)
 				}
 				if c.ours != nil {
 					n.waitRefused(time.Second, c.ours)
@@ -153,7 +152,7 @@ func TestFault25HostilePeers(t *testing.T) {
 	}
 }
 
-// refusesCarrier makes sure that one comes over TCP no further than over UDP.
+// refusesCarrier checks that cert is also rejected over TCP.
 func (n *node) refusesCarrier(cert *tls.Certificate, ours error) {
 	n.t.Helper()
 	here, there := net.Pipe()
@@ -178,16 +177,16 @@ func (n *node) refusesCarrier(cert *tls.Certificate, ours error) {
 	n.mu.Unlock()
 }
 
-// TestHostileSeed has a node dial what is not of its cluster.
+// A node rejects a seed with a foreign certificate.
 func TestHostileSeed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		cfg := w.config("b", addrB)
 		cfg.Credentials = credentials(t, newAuthority(t, cluster), "b")
 		b := start(t, cfg)
 		a := start(t, w.config("a", addrA, addrB))
 		a.waitRefused(10*time.Second, ErrForeignCertificate)
-		// It expected c there, but b answers.
+		// Node c expects x at this address, but y answers.
 		cfg = w.config("c", addrC)
 		cfg.Peers = []Member{{ID: "x", Addr: "10.0.0.4:7400"}}
 		c := start(t, cfg)
@@ -201,10 +200,10 @@ func TestHostileSeed(t *testing.T) {
 	})
 }
 
-// TestSilentSeed joins at a node that never answers; the mesh still ends in time.
+// A seed that never answers does not delay shutdown.
 func TestSilentSeed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		ident := credentials(t, w.ca, "b")
 		tr := &quic.Transport{Conn: w.net.Conn(addrB)}
 		t.Cleanup(func() { tr.Close() })
@@ -232,7 +231,7 @@ func TestSilentSeed(t *testing.T) {
 
 func TestWrongGossipKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		a := start(t, w.config("a", addrA))
 		cfg := w.config("b", addrB, addrA)
 		cfg.GossipKeys = [][]byte{[]byte("another key, of thirty-two bytes")}
@@ -240,9 +239,9 @@ func TestWrongGossipKey(t *testing.T) {
 		a.waitRefused(10*time.Second, ErrGossipKey)
 		b.waitRefused(10*time.Second, ErrGossipKey)
 		if m, _ := a.View().Member("b"); m.State == Alive {
-			t.Errorf("a holds b for alive: %+v", m)
+			t.Errorf("a considers b alive: %+v", m)
 		}
-		// Garbage on the socket that is no QUIC is gossip with a wrong key, too.
+		// Non-QUIC garbage is treated as invalid gossip.
 		junk := w.net.Conn(addrC)
 		to, _ := new(resolver).resolve(t.Context(), addrA)
 		if _, err := junk.WriteTo(make([]byte, 100), to); err != nil {
@@ -254,11 +253,11 @@ func TestWrongGossipKey(t *testing.T) {
 	})
 }
 
-// A packet of gossip is changed on its way, or sent again by somebody who has changed its
-// first byte, for which no key is needed.
-func TestChangedGossip(t *testing.T) {
+// A gossip packet with a modified version byte, which needs no key to change, does not crash the
+// node.
+func TestTamperedGossipVersion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		cfg := w.config("a", addrA)
 		a := start(t, cfg)
 		block, err := aes.NewCipher(cfg.GossipKeys[0])
@@ -284,7 +283,7 @@ func TestChangedGossip(t *testing.T) {
 
 func TestHostileStreams(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		a := start(t, w.config("a", addrA))
 		start(t, w.config("b", addrB, addrA))
 		a.wait(10*time.Second, "link", linked("b"))
@@ -296,7 +295,7 @@ func TestHostileStreams(t *testing.T) {
 			{[]byte{streamVersion, 0}, ErrUnknownKind},
 			{[]byte{0, StreamGossip}, ErrUnknownKind},
 			{[]byte{streamVersion + 1, StreamGossip}, ErrNewerVersion},
-			{[]byte{streamVersion}, context.DeadlineExceeded}, // says too little: given up, the link lives
+			{[]byte{streamVersion}, context.DeadlineExceeded}, // truncated: the stream is reset, the link survives
 		} {
 			qs, err := a.table.to("b").conn.OpenStreamSync(t.Context())
 			if err != nil {
@@ -320,11 +319,11 @@ func TestHostileStreams(t *testing.T) {
 
 func TestFault15TwoProcessesWithOneID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		a, b, c := w.three()
-		time.Sleep(exchangeEvery) // of two that have just come either may stay
+		time.Sleep(pushPullInterval) // within this interval of joining, either process may win
 		start(t, w.config("c", "10.0.0.9:7400", addrB))
-		c.waitRefused(5*time.Minute, ErrSameNode) // most is said to the other one
+		c.waitRefused(5*time.Minute, ErrSameNode) // most gossip goes to the newer process
 		time.Sleep(time.Minute)
 		for _, n := range []*node{a, b} {
 			if m, _ := n.View().Member("c"); m.Addr != "10.0.0.9:7400" {
@@ -336,7 +335,7 @@ func TestFault15TwoProcessesWithOneID(t *testing.T) {
 
 func TestBadConfig(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		for _, c := range []struct {
 			change func(*Config)
 			want   error

@@ -11,11 +11,11 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// keysBytes bounds an answer about the keys of gossip.
-const keysBytes = 1 << 10
+// maxKeysBytes limits the response on a StreamKeys stream.
+const maxKeysBytes = 1 << 10
 
-// SetGossipKeys replaces the keys of gossip, of which the first is used to send, and
-// tells the others which version of them this node has.
+// SetGossipKeys replaces the gossip encryption keys, and advertises their version to peers in
+// Member.Keys. The first key encrypts, and all keys decrypt. keys must not be empty.
 func (m *Mesh) SetGossipKeys(version uint64, keys [][]byte) error {
 	for _, k := range keys {
 		if err := m.keyring.AddKey(k); err != nil {
@@ -25,19 +25,19 @@ func (m *Mesh) SetGossipKeys(version uint64, keys [][]byte) error {
 	if err := m.keyring.UseKey(keys[0]); err != nil {
 		return fmt.Errorf("%w: %w", ErrGossipKey, err)
 	}
-	for _, old := range slices.Clone(m.keyring.GetKeys()) { // it is the ring's own list
+	for _, old := range slices.Clone(m.keyring.GetKeys()) { // GetKeys returns the slice that RemoveKey modifies
 		if !slices.ContainsFunc(keys, func(k []byte) bool { return string(k) == string(old) }) {
 			if err := m.keyring.RemoveKey(old); err != nil {
 				return fmt.Errorf("%w: %w", ErrGossipKey, err)
 			}
 		}
 	}
-	m.gossip.say(func(self *meta) { self.keys = version })
+	m.gossip.updateMeta(func(self *meta) { self.keys = version })
 	return nil
 }
 
-// serveKeys tells a node, which has proved who it is, the keys of gossip: one that was
-// away while they changed cannot say by gossip that it is back.
+// serveKeys sends the gossip keys to an authenticated node. A node that missed a key rotation needs
+// them to rejoin.
 func (m *Mesh) serveKeys(_ context.Context, _ string, s *Stream) {
 	b := binary.BigEndian.AppendUint64(nil, m.gossip.keys())
 	primary := m.keyring.GetPrimaryKey()
@@ -45,14 +45,13 @@ func (m *Mesh) serveKeys(_ context.Context, _ string, s *Stream) {
 	for _, k := range append([][]byte{primary}, others...) {
 		b = append(append(b, byte(len(k))), k...)
 	}
-	_ = s.SetWriteDeadline(time.Now().Add(headerWithin))
+	_ = s.SetWriteDeadline(time.Now().Add(headerTimeout))
 	_, _ = s.Write(b)
 }
 
-// learnKeys asks whoever is at an address for the keys of gossip, and takes them if
-// they are newer than those that are here.
-func (m *Mesh) learnKeys(ctx context.Context, addr string) error {
-	ctx, cancel := context.WithTimeout(ctx, dialWithin)
+// fetchKeys requests the gossip keys from the node at addr, and installs them if they are newer.
+func (m *Mesh) fetchKeys(ctx context.Context, addr string) error {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	conn, node, err := m.dial(ctx, addr, alpnJoin, "")
 	if err != nil {
@@ -63,8 +62,8 @@ func (m *Mesh) learnKeys(ctx context.Context, addr string) error {
 	if err != nil {
 		return err
 	}
-	_ = s.SetReadDeadline(time.Now().Add(headerWithin))
-	b, err := io.ReadAll(io.LimitReader(s, keysBytes))
+	_ = s.SetReadDeadline(time.Now().Add(headerTimeout))
+	b, err := io.ReadAll(io.LimitReader(s, maxKeysBytes))
 	if err != nil {
 		return err
 	}

@@ -13,63 +13,60 @@ const (
 	// accepters is how many goroutines accept connections: quic-go queues only
 	// 32 and refuses the others, which a storm of reconnecting clients fills at once.
 	accepters = 16
-	// handshakesRetry is how many handshakes may be in progress before new
-	// clients must first prove their address, handshakesMax before they are refused.
+	// handshakesRetry is the number of concurrent handshakes above which new clients must validate
+	// their address. At handshakesMax they are rejected.
 	handshakesRetry = 256
 	handshakesMax   = 1024
 	// handshakesFromRetry and handshakesFrom are the same for one IPv4 address
 	// or IPv6 /64.
 	handshakesFromRetry = 32
 	handshakesFrom      = 64
-	// handshakeIdle bounds the silence in a handshake, dialWithin all of a dial.
+	// handshakeIdle is the idle timeout of a handshake, and dialTimeout limits a whole dial.
 	handshakeIdle = 3 * time.Second
-	dialWithin    = 5 * time.Second
-	// linkKeepAlive and linkIdle make a peer that died be noticed. Only the
-	// dialling side keeps a link alive.
+	dialTimeout   = 5 * time.Second
+	// linkKeepAlive and linkIdle detect a dead peer. Only the dialer sends keep-alives.
 	linkKeepAlive = 5 * time.Second
 	linkIdle      = 10 * time.Second
-	// headerWithin is how long a new stream may take to say what it is.
-	headerWithin = 5 * time.Second
+	// headerTimeout limits the wait for a new stream's header.
+	headerTimeout = 5 * time.Second
 	// backoffMin and backoffMax bound the wait before a link is dialled again.
 	backoffMin = 50 * time.Millisecond
 	backoffMax = 2 * time.Second
 	// joinPause and joinPauseMax bound the wait between attempts to join.
 	joinPause    = 500 * time.Millisecond
 	joinPauseMax = 5 * time.Second
-	// joinAtOnce bounds the nodes that one attempt asks.
-	joinAtOnce = 3
-	// leaveWithin bounds the farewell of a node that shuts down.
-	leaveWithin = 500 * time.Millisecond
-	// tellWithin bounds the wait until something new has been sent as often as it is to
-	// be: twelve times with 200 nodes, three every 200 ms.
-	tellWithin = time.Second
-	// measureEvery is how often round-trip times are looked at.
-	measureEvery = 2 * time.Second
-	// membersGone bounds the failed and left nodes that are remembered.
-	membersGone = 256
+	// maxJoinTargets limits the nodes contacted in one attempt to join.
+	maxJoinTargets = 3
+	// leaveTimeout limits the departure broadcast at shutdown.
+	leaveTimeout = 500 * time.Millisecond
+	// broadcastTimeout limits the wait for all retransmissions of a metadata update: twelve with
+	// 200 nodes.
+	broadcastTimeout = time.Second
+	// measureInterval is how often round-trip times are checked for changes.
+	measureInterval = 2 * time.Second
+	// maxDeparted limits the failed and departed nodes that are remembered.
+	maxDeparted = 256
 	// nameMax bounds the names of cluster, nodes, regions and versions, in bytes:
 	// they are labels of DNS names in certificates.
 	nameMax = 63
-	// gossipPacket is the size in bytes that no packet of gossip exceeds.
+	// gossipPacket is the maximum size of a gossip packet, in bytes.
 	gossipPacket = 1200
-	// gossipEvery is how often a node tells gossipNodes others what is news. After a cut
-	// each node has to speak for itself, in 250 bytes of a packet, before those who were
-	// told that it is dead give it up: of 200 nodes, many were too late at memberlist's
-	// 200 ms and three. A packet goes only where there is news.
-	gossipEvery = 100 * time.Millisecond
-	gossipNodes = 5
-	// exchangeEvery is how often a node and another one exchange all that they know, which
-	// finds what was lost; memberlist makes it four times as long with 200 nodes.
-	exchangeEvery = 15 * time.Second
-	// gossipQueue bounds the packets and streams of gossip that wait.
+	// gossipInterval is how often a node sends updates, if it has any, to gossipNodes peers. After
+	// a partition, each node must refute its reported death, in 250 bytes, before peers drop it.
+	// With 200 nodes, many were too late at memberlist's defaults of 200 ms and three peers.
+	gossipInterval = 100 * time.Millisecond
+	gossipNodes    = 5
+	// pushPullInterval is how often a node exchanges its full state with one peer, which repairs
+	// lost updates. memberlist multiplies it by four at 200 nodes.
+	pushPullInterval = 15 * time.Second
+	// gossipQueue limits the received gossip packets that wait for memberlist.
 	gossipQueue = 256
-	// stableAfter is how long a link must have lived for the next wait to be short.
+	// stableAfter is how long a link must last to reset the dial backoff.
 	stableAfter = 5 * time.Second
 )
 
-// The flow control windows, in bytes. The listener gives everyone the small
-// ones, and lets only those of links grow: it has to choose before it knows
-// who is calling.
+// The flow control windows, in bytes. The listener must choose them before it knows the peer, so
+// they start small, and only those of links may grow.
 const (
 	clientStreamWindow = 64 << 10
 	clientWindow       = 128 << 10
@@ -77,9 +74,9 @@ const (
 	linkStart          = 2 << 20
 	linkStreamWindow   = 2 * wire.NodeFrame
 	linkWindow         = 4 * wire.NodeFrame
-	clientStreams      = 32  // open at once, also those that a node opens to the listener's side
+	clientStreams      = 32  // concurrent streams opened by the dialer, whether client or node
 	webStreams         = 8   // unidirectional ones, of which HTTP/3 has three; other protocols accept none
-	linkStreams        = 128 // open at once
+	linkStreams        = 128 // concurrent streams opened by the accepting node
 )
 
 // listenConfig is the QUIC configuration of accepted connections.
@@ -95,7 +92,7 @@ func listenConfig(isLink func(*quic.Conn) bool) *quic.Config {
 		MaxIncomingStreams:             clientStreams,
 		MaxIncomingUniStreams:          webStreams,
 		DisablePathMTUDiscovery:        true,
-		// WebTransport needs both. Of datagrams that nobody reads quic-go keeps 128.
+		// WebTransport needs both. quic-go buffers at most 128 unread datagrams.
 		EnableDatagrams:                  true,
 		EnableStreamResetPartialDelivery: true,
 	}
@@ -118,8 +115,8 @@ func dialConfig() *quic.Config {
 	}
 }
 
-// backoff returns the wait after the nth failure (from 0) in a row: from
-// shortest to longest, doubled each time, of which up to a half is taken off by chance.
+// backoff returns the wait after the nth consecutive failure, counted from 0. It doubles from
+// shortest up to longest, less a random jitter of up to half.
 func backoff(n int, shortest, longest time.Duration) time.Duration {
 	d := longest
 	if n < 16 {

@@ -15,27 +15,27 @@ import (
 
 // link is the connection to another node.
 type link struct {
-	node    string
-	conn    *quic.Conn
-	over    func(node string) string // says how it goes if it is tunnelled
-	pacer   pacer
-	traffic *traffic
-	lost    atomic.Uint64 // see packets
+	node       string
+	conn       *quic.Conn
+	tunnelPath func(node string) string // describes the path of a tunneled link
+	pacer      pacer
+	traffic    *traffic
+	lost       atomic.Uint64 // see packets
 }
 
 func (m *Mesh) newLink(node string, conn *quic.Conn) *link {
-	return &link{node: node, conn: conn, over: m.tunnels.over, traffic: m.meter.of(node)}
+	return &link{node: node, conn: conn, tunnelPath: m.tunnels.path, traffic: m.meter.of(node)}
 }
 
-// path says how the link goes.
+// path returns the value for Member.Path.
 func (l *link) path() string {
 	if l.tunnelled() {
-		return l.over(l.node)
+		return l.tunnelPath(l.node)
 	}
 	return PathUDP
 }
 
-// tunnelled reports whether the link is not over UDP of its own.
+// tunnelled reports whether the link uses a tunnel instead of direct UDP.
 func (l *link) tunnelled() bool { return tunnelled(l.conn) }
 
 func tunnelled(c *quic.Conn) bool {
@@ -45,8 +45,8 @@ func tunnelled(c *quic.Conn) bool {
 
 func (l *link) rtt() time.Duration { return l.conn.ConnectionStats().SmoothedRTT }
 
-// packets returns how many were sent, and lost. One that was taken for lost and came after all stays
-// counted: a figure that falls is taken for one that began anew.
+// packets returns the numbers of packets sent and lost. Spurious losses stay counted, because
+// monitoring would read a decrease as a counter reset.
 func (l *link) packets() (sent, lost uint64) {
 	s := l.conn.ConnectionStats()
 	for {
@@ -57,8 +57,8 @@ func (l *link) packets() (sent, lost uint64) {
 	}
 }
 
-// LeastRTT returns the least round trip seen on the link to a node, 0 without
-// one. Load at either end does not raise it.
+// LeastRTT returns the minimum round-trip time seen on the link to a node, or 0 if there is no
+// link. Unlike the smoothed RTT, it does not rise under load.
 func (m *Mesh) LeastRTT(node string) time.Duration {
 	l := m.table.to(node)
 	if l == nil {
@@ -67,8 +67,8 @@ func (m *Mesh) LeastRTT(node string) time.Duration {
 	return l.conn.ConnectionStats().MinRTT
 }
 
-// Open opens a stream of a kind to a node, over the one link of the pair. It
-// waits for the link until ctx ends, and then returns ErrNoLink.
+// Open opens a stream of the given kind, such as StreamRaft, to a node. If there is no link to the
+// node, it waits for one, and returns ErrNoLink if ctx ends first.
 func (m *Mesh) Open(ctx context.Context, node string, kind byte) (*Stream, error) {
 	for {
 		view := m.View()
@@ -78,7 +78,7 @@ func (m *Mesh) Open(ctx context.Context, node string, kind byte) (*Stream, error
 			if err == nil || ctx.Err() != nil || l.conn.Context().Err() == nil {
 				return s, err
 			}
-			// The link ended under us; whoever serves it will say so in a new view.
+			// The link just closed; serveLink will publish a new view.
 		}
 		if l != nil && m.table.to(node) != l {
 			continue
@@ -91,8 +91,8 @@ func (m *Mesh) Open(ctx context.Context, node string, kind byte) (*Stream, error
 	}
 }
 
-// dials reports whether this node dials another one, and does not wait for it to: the
-// one that cannot be dialled does, and of two that are alike the one with the smaller id.
+// dials reports whether this node is the one that dials the link to p. If exactly one of the two is
+// outbound-only, it dials; otherwise the smaller ID does.
 func (m *Mesh) dials(p Member) bool {
 	if p.Outbound != m.cfg.Outbound {
 		return m.cfg.Outbound
@@ -100,20 +100,20 @@ func (m *Mesh) dials(p Member) bool {
 	return m.cfg.Node < p.ID
 }
 
-// keepLinks keeps a link to each member that this node dials.
-func (m *Mesh) keepLinks(ctx context.Context) {
+// maintainLinks maintains a link to each member that this node dials.
+func (m *Mesh) maintainLinks(ctx context.Context) {
 	kept := make(map[string]bool)
 	ended := make(chan string)
 	for {
 		view := m.View()
-		m.keepParents(view)
+		m.updateParents(view)
 		for _, p := range view.Members {
 			if _, wanted := m.table.wanted(p.ID); p.ID == m.cfg.Node || !m.dials(p) || kept[p.ID] || !wanted {
 				continue
 			}
 			kept[p.ID] = true
 			m.wg.Go(func() {
-				m.keepLink(ctx, p.ID)
+				m.maintainLink(ctx, p.ID)
 				select {
 				case ended <- p.ID:
 				case <-ctx.Done():
@@ -130,8 +130,8 @@ func (m *Mesh) keepLinks(ctx context.Context) {
 	}
 }
 
-// keepLink dials a node again and again until nobody knows it any more.
-func (m *Mesh) keepLink(ctx context.Context, id string) {
+// maintainLink dials and redials a node for as long as a link to it is wanted.
+func (m *Mesh) maintainLink(ctx context.Context, id string) {
 	failures := 0
 	for ctx.Err() == nil {
 		view := m.View()
@@ -156,7 +156,7 @@ func (m *Mesh) keepLink(ctx context.Context, id string) {
 	}
 }
 
-// pause waits for d, or until there is better news of the node.
+// pause waits for d, or until the node changes its address or comes back up.
 func (m *Mesh) pause(ctx context.Context, view *View, p Member, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -175,8 +175,8 @@ func (m *Mesh) pause(ctx context.Context, view *View, p Member, d time.Duration)
 	}
 }
 
-// serveUntilMoved serves a link that was dialled at an address until it ends.
-// If its node was found elsewhere it returns the connection to there.
+// serveUntilMoved serves a dialed link until it closes. If a new address or a better path was
+// found, it returns the replacement connection and its address.
 func (m *Mesh) serveUntilMoved(ctx context.Context, id, addr string, conn *quic.Conn) (*quic.Conn, string) {
 	var next *quic.Conn
 	found := make(chan struct{})
@@ -191,14 +191,13 @@ func (m *Mesh) serveUntilMoved(ctx context.Context, id, addr string, conn *quic.
 	return next, addr
 }
 
-// findMoved dials a node where gossip says that it is now, while there is a
-// link to it at another address, and also where its link may go better. It returns nil
-// if the link ends before the node has proved there who it is: gossip alone, which
-// anyone with its key can forge, never costs a good link.
+// findMoved returns a replacement for conn once the node is reachable at a newly gossiped address
+// or over a better path, or nil if conn closes first. The node must authenticate on the new
+// connection, so forged gossip cannot break a working link.
 func (m *Mesh) findMoved(ctx context.Context, id, addr string, conn *quic.Conn) (*quic.Conn, string) {
-	look := time.NewTicker(lookEvery)
-	defer look.Stop()
-	health := health{conn: conn, heard: time.Now(), tried: time.Now()}
+	ticker := time.NewTicker(pathCheckInterval)
+	defer ticker.Stop()
+	health := health{conn: conn, lastOK: time.Now(), lastUDPDial: time.Now()}
 	for failures := 0; conn.Context().Err() == nil; {
 		view := m.View()
 		p, ok := view.Member(id)
@@ -206,7 +205,7 @@ func (m *Mesh) findMoved(ctx context.Context, id, addr string, conn *quic.Conn) 
 			failures = 0
 			select {
 			case <-view.Next():
-			case <-look.C:
+			case <-ticker.C:
 				if next := m.findBetter(ctx, &health, id, addr); next != nil {
 					return next, addr
 				}
@@ -275,7 +274,7 @@ func (m *Mesh) serve(ctx context.Context, conn *quic.Conn) {
 		err = fmt.Errorf("%w: %s", ErrNotDialler, node)
 	}
 	if err != nil {
-		m.refuse(conn.RemoteAddr(), err)
+		m.reportRejection(conn.RemoteAddr(), err)
 		_ = conn.CloseWithError(closeNotDialler, "the other node must dial this link")
 		return
 	}
@@ -283,14 +282,14 @@ func (m *Mesh) serve(ctx context.Context, conn *quic.Conn) {
 		_ = conn.CloseWithError(wire.CloseProtocol, err.Error())
 		return
 	}
-	if isLink && !m.chosen(ctx, conn) {
+	if isLink && !m.awaitChosen(ctx, conn) {
 		_ = conn.CloseWithError(wire.CloseNormal, "not chosen")
 		return
 	}
 	if isLink {
 		l := m.newLink(node, conn)
 		if m.cfg.DialTCP != nil && !l.tunnelled() {
-			m.wg.Go(func() { m.endMute(l) })
+			m.wg.Go(func() { m.closeWhenStalled(l) })
 		}
 		m.serveLink(ctx, l)
 		return
@@ -300,12 +299,12 @@ func (m *Mesh) serve(ctx context.Context, conn *quic.Conn) {
 
 // serveLink makes l the link to its node and serves it until it ends.
 func (m *Mesh) serveLink(ctx context.Context, l *link) {
-	m.large.Store(l.conn, true)
-	defer m.large.Delete(l.conn)
+	m.linkConns.Store(l.conn, true)
+	defer m.linkConns.Delete(l.conn)
 	if old := m.table.linkUp(l); old != nil {
 		_ = old.conn.CloseWithError(closeReplaced, "replaced by a newer link")
 	}
-	m.cutNotAdmitted() // what was found out since its handshake
+	m.closeUnadmitted() // the peer may have been revoked since the handshake
 	if !l.tunnelled() {
 		m.tunnels.closeCarriers(l.node)
 	}
@@ -313,8 +312,8 @@ func (m *Mesh) serveLink(ctx context.Context, l *link) {
 	m.serveStreams(ctx, l, m.handlers)
 	cause := context.Cause(l.conn.Context())
 	var app *quic.ApplicationError
-	goodbye := errors.As(cause, &app) && app.Remote && app.ErrorCode == wire.CloseShuttingDown
-	m.table.linkDown(l, goodbye)
+	graceful := errors.As(cause, &app) && app.Remote && app.ErrorCode == wire.CloseShuttingDown
+	m.table.linkDown(l, graceful)
 	if errors.As(cause, &app) && app.Remote && app.ErrorCode == closeNotAdmitted {
 		m.log.Error("another node refuses this node's connections; check whether this node was revoked", "peer", l.node, "reason", app.ErrorMessage)
 	}

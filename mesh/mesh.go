@@ -18,54 +18,58 @@ import (
 	"github.com/starling-im/starling/identity"
 )
 
-// Config says who a node is and whom it trusts.
+// Config holds a node's identity, credentials and network settings.
 type Config struct {
 	// Node, Region and Cluster are 1 to 63 letters, digits, '-', '_' or '.'.
 	Node, Region, Cluster string
 	// Advertise is the host:port at which others reach this node.
 	Advertise string
-	// Conn is the one socket. It is the caller's to close, after Run.
+	// Conn is the UDP socket shared by clients, links and gossip. The caller closes it after Run
+	// returns.
 	Conn net.PacketConn
-	// Credentials name the node as a SPIFFE id, and say whose peers it believes.
-	// Renew replaces the certificate.
+	// Credentials hold the node's certificate, which names it with a SPIFFE ID, and the roots that
+	// verify peers. Mesh.Renew replaces the certificate.
 	Credentials identity.Credentials
-	// Web returns what clients are shown who ask for another name than the cluster's,
-	// see identity.ServerName; nil, or that it returns nil = the same as nodes.
+	// Web returns the certificate for clients that request a TLS server name other than the
+	// cluster's (see identity.ServerName). If Web is nil or returns nil, the node's certificate is
+	// used.
 	Web func(name string) *tls.Certificate
-	// Hashed returns what browsers are shown over HTTP/3 where Web has nothing for them: they know
-	// it by its hash; nil = the same as others.
+	// Hashed returns the certificate that browsers pin by hash for WebTransport. It is served over
+	// HTTP/3 for names that Web has no certificate for, other than the cluster's. If Hashed is nil,
+	// the node's certificate is used.
 	Hashed func() (*tls.Certificate, error)
-	// Secret is that of the cluster: 32 bytes. The keys that all nodes share for
-	// ever are derived from it.
+	// Secret is the 32-byte cluster secret. The keys for session tickets, address validation,
+	// stateless resets and packet forwarding are derived from it.
 	Secret []byte
-	// GossipKeys are 16, 24 or 32 bytes each: gossip is sent with the first, and
-	// understood with each. SetGossipKeys replaces them.
+	// GossipKeys are the gossip encryption keys, of 16, 24 or 32 bytes each. The first encrypts,
+	// and all decrypt. Mesh.SetGossipKeys replaces them.
 	GossipKeys [][]byte
-	// Seeds are addresses of nodes that may know the mesh. Peers are nodes that
-	// a link is kept to even before gossip has told of them; their addresses
-	// are seeds too.
+	// Seeds are addresses to contact in order to join the cluster. Peers are static members, which
+	// get a link even before gossip reports them; their addresses are also seeds.
 	Seeds []string
 	Peers []Member
-	// Outbound says that nobody can dial this node: it dials all others, and those that
-	// neither it nor they can dial are reached over nodes that it has a link to.
+	// Outbound marks a node that cannot accept connections, for example behind NAT. It dials its
+	// peers itself, and reaches other outbound-only nodes through linked nodes.
 	Outbound bool
-	// DialTCP connects to a node's port by TCP, for links where UDP does not get through;
-	// nil = they are over UDP only. TCPOnly: UDP is not tried.
+	// DialTCP connects to a node's TCP port, for links where UDP is blocked; nil disables that
+	// fallback. TCPOnly makes dials skip UDP, and requires DialTCP.
 	DialTCP func(ctx context.Context, addr string) (net.Conn, error)
 	TCPOnly bool
-	// Sockets limits the connections of LimitTCP; 0 = thousands.
+	// Sockets, if positive, lowers the connection limit of Mesh.LimitTCP from 4,096.
 	Sockets int
-	// Version is the version of the program, for others to see.
+	// Version is the software version advertised to peers.
 	Version string
-	// Clients serves one client's connection and closes it, from a goroutine that begin
-	// runs if it likes; ctx ends with the mesh, which waits.
-	Clients func(ctx context.Context, c *quic.Conn, begin func(func()))
-	// Enroll answers who wants to become a node, and has no certificate yet. nil =
-	// nobody can here.
+	// Clients serves an accepted client connection and must close it. It may continue in goroutines
+	// started with spawn, which Run waits for. ctx is canceled when the mesh stops. If Clients is
+	// nil, clients are rejected.
+	Clients func(ctx context.Context, c *quic.Conn, spawn func(func()))
+	// Enroll returns the response to an enrollment request from a peer that has no certificate yet.
+	// If it is nil, this node does not offer enrollment.
 	Enroll func(ctx context.Context, remote net.Addr, request []byte) []byte
-	// Refused is told of each peer that was refused; err is one of this package's.
+	// Refused, if set, is called for each peer that fails authentication or admission. err wraps
+	// one of this package's errors.
 	Refused func(remote net.Addr, err error)
-	// Now tells the time by which certificates end; nil = time.Now.
+	// Now is the clock for checking certificate expiry; nil means time.Now.
 	Now func() time.Time
 	Log *slog.Logger
 }
@@ -113,7 +117,8 @@ func (c Config) checkCert(cert tls.Certificate) error {
 	return nil
 }
 
-// Mesh is one node's part in the mesh. Its methods are safe for concurrent use.
+// Mesh is one node's endpoint in the cluster: its socket, member list and links. Its methods are
+// safe for concurrent use.
 type Mesh struct {
 	cfg      Config
 	log      *slog.Logger
@@ -130,17 +135,17 @@ type Mesh struct {
 	transport  *quic.Transport
 	forwarder  *forwarder
 	wg         sync.WaitGroup // all of Run's goroutines
-	large      sync.Map       // *quic.Conn of links, whose windows may grow
+	linkConns  sync.Map       // *quic.Conn of links, whose windows may grow
 	handshakes handshakes
 	tickets    tickets
 	meter      meter
 
-	mu            sync.Mutex // guards what follows, and the attempts
-	refusals      int        // since the last line about them
+	mu            sync.Mutex // guards the fields below and every attempt
+	refusals      int        // since the last log line
 	refusalLogged time.Time
 }
 
-// New checks the configuration. It starts nothing.
+// New validates cfg and returns a Mesh, which is inactive until [Mesh.Run] is called.
 func New(cfg Config) (*Mesh, error) {
 	if err := cfg.check(); err != nil {
 		return nil, err
@@ -181,21 +186,20 @@ func New(cfg Config) (*Mesh, error) {
 	return m, nil
 }
 
-// Self is this node.
+// Self returns this node as configured. Its State is always Alive; [Mesh.View] has the current one.
 func (m *Mesh) Self() Member {
 	return Member{ID: m.cfg.Node, Region: m.cfg.Region, Addr: m.cfg.Advertise, State: Alive, Version: m.cfg.Version, Outbound: m.cfg.Outbound}
 }
 
-// View returns the mesh as it is known now.
+// View returns the current snapshot of the cluster's membership.
 func (m *Mesh) View() *View { return m.table.view.Load() }
 
-// Handle sets who serves the streams of a kind that others open. It must be
-// called before Run.
+// Handle registers the handler for incoming streams of a kind. It must be called before Run.
 func (m *Mesh) Handle(kind byte, h Handler) { m.handlers[kind] = h }
 
-// Run takes part in the mesh until ctx ends, and then says goodbye. It returns
-// within 1.5 s of that, after the last of its goroutines; only a probe of
-// memberlist's may be in its last wait. An error means that it could not start.
+// Run joins the cluster and serves connections until ctx ends, then announces the node's departure.
+// It returns within 1.5 s of that, after all its goroutines have exited; only a memberlist probe
+// may still be waiting for its timeout. It returns an error only if it cannot start.
 func (m *Mesh) Run(ctx context.Context) error {
 	net := newGossipNet(m)
 	defer net.stop()
@@ -224,9 +228,9 @@ func (m *Mesh) Run(ctx context.Context) error {
 	for range accepters {
 		m.wg.Go(func() { m.accept(ctx, listener) })
 	}
-	m.wg.Go(func() { m.keepLinks(ctx) })
+	m.wg.Go(func() { m.maintainLinks(ctx) })
 	m.wg.Go(func() { m.join(ctx, ml) })
-	m.wg.Go(func() { m.gossip.tell(ctx, ml.UpdateNode) })
+	m.wg.Go(func() { m.gossip.broadcastLoop(ctx, ml.UpdateNode) })
 	m.wg.Go(func() { m.measure(ctx) })
 
 	<-ctx.Done()
@@ -241,18 +245,18 @@ func (m *Mesh) Run(ctx context.Context) error {
 }
 
 func (m *Mesh) isLink(c *quic.Conn) bool {
-	_, ok := m.large.Load(c)
+	_, ok := m.linkConns.Load(c)
 	return ok
 }
 
 func (m *Mesh) measure(ctx context.Context) {
-	ticker := time.NewTicker(measureEvery)
+	ticker := time.NewTicker(measureInterval)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ticker.C:
 			m.table.measure()
-			m.meter.keep(m.table)
+			m.meter.prune(m.table)
 		case <-ctx.Done():
 			return
 		}

@@ -27,7 +27,7 @@ const (
 func wan(netip.Addr, netip.Addr) time.Duration { return 40 * time.Millisecond }
 
 // three starts the nodes a, b and c, which know a's address only.
-func (w *world) three(prepare ...func(*Mesh)) (a, b, c *node) {
+func (w *simCluster) three(prepare ...func(*Mesh)) (a, b, c *node) {
 	a = start(w.t, w.config("a", addrA), prepare...)
 	b = start(w.t, w.config("b", addrB, addrA), prepare...)
 	c = start(w.t, w.config("c", addrC, addrA), prepare...)
@@ -46,13 +46,13 @@ func (w *world) three(prepare ...func(*Mesh)) (a, b, c *node) {
 
 func TestThreeNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{Latency: wan})
+		w := newSimCluster(t, simnet.Options{Latency: wan})
 		a, b, c := w.three(func(m *Mesh) { m.Handle(StreamRelay, echo) })
 		a.wait(10*time.Second, "round-trip time of c", func(v *View) bool {
 			m, _ := v.Member("c")
 			return m.RTT > 70*time.Millisecond && m.RTT < 120*time.Millisecond && m.Version == "v1" && m.Addr == addrC
 		})
-		// Streams work both ways, whoever dialled the link.
+		// Either end of a link can open streams.
 		for _, pair := range []struct{ from, to *node }{{a, b}, {b, a}, {c, a}, {b, c}} {
 			s, err := pair.from.Open(t.Context(), pair.to.cfg.Node, StreamRelay)
 			if err != nil {
@@ -69,7 +69,7 @@ func TestThreeNodes(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		// A node that leaves is not one that failed, and everybody knows at once.
+		// Peers immediately see a graceful shutdown as Left, not Failed.
 		c.shutdown()
 		a.wait(time.Second, "c left", is("c", Left))
 		b.wait(time.Second, "c left", is("c", Left))
@@ -78,7 +78,7 @@ func TestThreeNodes(t *testing.T) {
 
 func TestOpenWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		b := start(t, w.config("b", addrB, addrA), func(m *Mesh) { m.Handle(StreamRaft, echo) })
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -100,7 +100,7 @@ func TestOpenWaits(t *testing.T) {
 func TestPartition(t *testing.T) {
 	for _, length := range []time.Duration{30 * time.Second, 10 * time.Minute} {
 		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(t, simnet.Options{Latency: wan})
+			w := newSimCluster(t, simnet.Options{Latency: wan})
 			a, b, c := w.three()
 			w.net.Cut([]string{"10.0.0.1", "10.0.0.2"}, []string{"10.0.0.3"})
 			began := time.Now()
@@ -123,14 +123,14 @@ func TestPartition(t *testing.T) {
 func TestRestartElsewhere(t *testing.T) {
 	for _, id := range []string{"a", "c"} { // the side that dials, and the one that waits
 		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(t, simnet.Options{})
+			w := newSimCluster(t, simnet.Options{})
 			a, b, c := w.three(func(m *Mesh) { m.Handle(StreamRelay, echo) })
 			map[string]*node{"a": a, "c": c}[id].kill()
 			n := start(t, w.config(id, "10.0.0.9:7400", addrB), func(m *Mesh) { m.Handle(StreamRelay, echo) })
 			began := time.Now()
 			b.wait(20*time.Second, "known at the new address", func(v *View) bool {
 				m, _ := v.Member(id)
-				// The link to the old address goes only when there is one to the new.
+				// The old link closes only once the new one exists.
 				l := b.table.to(id)
 				return m.Addr == "10.0.0.9:7400" && m.State == Alive && l != nil && l.conn.RemoteAddr().String() == m.Addr
 			})
@@ -150,11 +150,10 @@ func TestRestartElsewhere(t *testing.T) {
 	}
 }
 
-// TestForgedAddress has gossip tell lies about where a node is: an address
-// where nobody is, and one where another node answers. The link stays.
+// A link survives gossip with a false address, whether unused or another node's.
 func TestForgedAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		a, _, _ := w.three()
 		before := a.table.to("c")
 		lie := uint64(time.Now().UnixNano())
@@ -170,7 +169,7 @@ func TestForgedAddress(t *testing.T) {
 			}
 		}
 		a.waitRefused(time.Second, ErrOtherNode)
-		// The truth again, and then the end of the link: it comes back.
+		// With the correct address restored, a closed link is redialed.
 		a.table.alive("c", meta{instance: lie + 1, region: "eu", addr: addrC}, true)
 		_ = before.conn.CloseWithError(0, "")
 		a.wait(10*time.Second, "a new link", func(v *View) bool {
@@ -180,11 +179,10 @@ func TestForgedAddress(t *testing.T) {
 	})
 }
 
-// TestNewStartsNothing ends without Run: a goroutine that is left would be
-// found by the bubble.
+// The test never calls Run, so synctest would report any goroutine that New started.
 func TestNewStartsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		cfg := w.config("a", addrA, addrB)
 		synctest.Wait()
 		before := runtime.NumGoroutine()
@@ -200,7 +198,7 @@ func TestNewStartsNothing(t *testing.T) {
 
 func TestStaticPeers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		peers := []Member{{ID: "a", Region: "eu", Addr: addrA}, {ID: "b", Region: "us", Addr: addrB}}
 		cfg := w.config("a", addrA)
 		cfg.Peers = peers
@@ -219,7 +217,7 @@ func TestStaticPeers(t *testing.T) {
 
 func TestLossyNetwork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{Latency: wan, Loss: 0.05, Seed: 7})
+		w := newSimCluster(t, simnet.Options{Latency: wan, Loss: 0.05, Seed: 7})
 		a, b, c := w.three()
 		time.Sleep(2 * time.Minute)
 		a.wait(20*time.Second, "all alive", linked("b", "c"))

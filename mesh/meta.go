@@ -10,26 +10,27 @@ import (
 	"fmt"
 )
 
-// metaVersion is the version of the encoding of meta. A field can be added at
-// the end without raising it: readers ignore what follows what they know.
+// metaVersion is the version of the meta encoding. Appending a field needs no new version, because
+// readers ignore trailing bytes.
 const metaVersion = 1
 
 // metaAddr bounds the address in a meta, in bytes.
 const metaAddr = 255
 
-// metaAddrOutbound bounds it for a node that has parents to name, so that they fit.
+// metaAddrOutbound is the tighter limit for an outbound-only node, which leaves space for its
+// parents.
 const metaAddrOutbound = 100
 
 var errBadMeta = errors.New("mesh: malformed node metadata")
 
-// meta is what a node says of itself in gossip.
+// meta is the signed metadata that a node publishes through gossip.
 type meta struct {
-	instance              uint64 // tells processes with one id apart; a later one has a larger number
+	instance              uint64 // distinguishes processes with the same ID; larger is newer
 	region, addr, version string
-	keys                  uint64 // the version of the keys of gossip that it has
+	keys                  uint64 // version of the node's gossip keys
 	flags                 byte
-	parents               []string // over whom it is reached, if it cannot be dialled
-	signed, signature     []byte   // all of the above, and what the node's key made of it
+	parents               []string // nodes that relay packets to an outbound-only node
+	signed, signature     []byte   // the encoded fields above, and the node's signature of them
 }
 
 // The flags of a meta. A reader ignores those that it does not know.
@@ -38,7 +39,7 @@ const (
 	flagOutbound
 )
 
-// state is that of a node which has just said this.
+// state returns the state that the metadata announces.
 func (m meta) state() State {
 	if m.flags&flagDraining != 0 {
 		return Draining
@@ -46,7 +47,7 @@ func (m meta) state() State {
 	return Alive
 }
 
-// body returns what is signed.
+// body encodes the signed fields.
 func (m meta) body() []byte {
 	b := binary.BigEndian.AppendUint64([]byte{metaVersion}, m.instance)
 	for _, s := range []string{m.region, m.addr, m.version} {
@@ -70,7 +71,7 @@ func (m meta) encode(cluster, node string, key crypto.Signer) ([]byte, error) {
 	return append(append(b, byte(len(signature))), signature...), nil
 }
 
-// metaDigest binds a description to the node that it is of.
+// metaDigest returns the hash to sign, which binds the metadata to its cluster and node.
 func metaDigest(cluster, node string, body []byte) []byte {
 	h := sha256.New()
 	fmt.Fprintf(h, "starling description\n%s\n%s\n", cluster, node)
@@ -78,12 +79,12 @@ func metaDigest(cluster, node string, body []byte) []byte {
 	return h.Sum(nil)
 }
 
-// signedBy reports whether the key of a node has signed what is said of it.
+// signedBy reports whether the metadata has a valid signature by key.
 func (m meta) signedBy(cluster, node string, key *ecdsa.PublicKey) bool {
 	return ecdsa.VerifyASN1(key, metaDigest(cluster, node, m.signed), m.signature)
 }
 
-// decodeMeta returns ErrNewerVersion or errBadMeta for what it cannot read.
+// decodeMeta parses metadata. It fails with ErrNewerVersion or errBadMeta.
 func decodeMeta(b []byte) (meta, error) {
 	if len(b) > 0 && b[0] > metaVersion {
 		return meta{}, fmt.Errorf("%w: node metadata version %d", ErrNewerVersion, b[0])
@@ -119,7 +120,7 @@ func decodeMeta(b []byte) (meta, error) {
 	return m, nil
 }
 
-// cutString returns what follows its length in one byte, and the rest.
+// cutString splits a string with a one-byte length prefix off the front of b.
 func cutString(b []byte) (s string, rest []byte, ok bool) {
 	if len(b) == 0 || len(b) < 1+int(b[0]) {
 		return "", nil, false

@@ -8,14 +8,14 @@ import (
 	"github.com/starling-im/starling/identity"
 )
 
-// packet is one of QUIC's or of gossip's on its way through tunnels.
+// packet is a tunneled QUIC or gossip packet.
 type packet struct {
-	hops     byte // how many more nodes may pass it on
+	hops     byte // how many more nodes may forward it
 	to, from string
 	data     []byte
 }
 
-// errBadPacket ends what carries packets.
+// errBadPacket closes the stream or carrier on which the packet arrived.
 var errBadPacket = errors.New("mesh: malformed packet in a tunnel")
 
 // append appends the encoding of p: the length of what follows in two bytes, the hops,

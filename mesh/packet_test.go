@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// FuzzReadPacket has neighbours send what they like: it is refused, or is a packet that
-// reads the same after it was passed on.
+// FuzzReadPacket checks that any accepted packet is valid and survives an encoding round trip.
 func FuzzReadPacket(f *testing.F) {
 	f.Add(packet{hops: 2, to: "a", from: "b", data: []byte("hello")}.append(nil))
 	f.Add(packet{hops: 9, to: strings.Repeat("a", 63), from: "", data: make([]byte, 1452)}.append(nil))
@@ -38,9 +37,9 @@ func TestChooseParents(t *testing.T) {
 	members := []Member{node("a", 40, PathUDP), node("b", 10, PathUDP), node("c", 20, PathTCP), draining, box, gone, node("g", 5, "through a"), node("h", 30, PathUDP)}
 	for _, test := range []struct{ was, want string }{
 		{"", "b c h"},    // the nearest that can be dialled
-		{"a", "a b c"},   // who is one stays it
-		{"h a", "h a b"}, // in its order
-		{"d f", "b c h"}, // but not who goes or is gone
+		{"a", "a b c"},   // a current parent stays
+		{"h a", "h a b"}, // current parents keep their order
+		{"d f", "b c h"}, // draining and unlinked parents are replaced
 	} {
 		got := strings.Join(chooseParents(members, strings.Fields(test.was)), " ")
 		if got != test.want {

@@ -5,20 +5,20 @@ import (
 	"slices"
 )
 
-// parentsMax bounds the parents of a node: two are enough for one to die, and the third
-// is there while another is found.
+// parentsMax limits a node's parents. Two tolerate one failure, and the third keeps that tolerance
+// while a replacement is found.
 const parentsMax = 3
 
-// parents returns the parents that this node says it has.
+// parents returns the parents that this node advertises.
 func (g *gossip) parents() []string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.self.parents
 }
 
-// keepParents says in gossip over which nodes one can reach this one, if it cannot be
-// dialled.
-func (m *Mesh) keepParents(view *View) {
+// updateParents chooses and advertises the nodes that relay packets to this node, if it is
+// outbound-only.
+func (m *Mesh) updateParents(view *View) {
 	if !m.cfg.Outbound {
 		return
 	}
@@ -28,31 +28,30 @@ func (m *Mesh) keepParents(view *View) {
 		return
 	}
 	m.log.Info("the nodes that forward packets to this node have changed", "parents", now)
-	m.gossip.say(func(self *meta) { self.parents = now })
+	m.gossip.updateMeta(func(self *meta) { self.parents = now })
 	m.table.setParents(now)
 }
 
-// chooseParents chooses among the members that there is a link to without others and
-// that can be dialled. Those that are parents stay it as long as they may be; places
-// that are free go to the nearest.
+// chooseParents chooses among the live, dialable members that have a direct link. Current parents
+// stay while they qualify, and the nearest members fill the remaining slots.
 func chooseParents(members []Member, was []string) []string {
-	var may []Member
+	var eligible []Member
 	for _, p := range members {
 		if p.Linked && p.State == Alive && !p.Outbound && (p.Path == PathUDP || p.Path == PathTCP) {
-			may = append(may, p)
+			eligible = append(eligible, p)
 		}
 	}
-	slices.SortStableFunc(may, func(a, b Member) int {
+	slices.SortStableFunc(eligible, func(a, b Member) int {
 		return cmp.Or(cmp.Compare(rank(was, a.ID), rank(was, b.ID)), cmp.Compare(a.MinRTT, b.MinRTT))
 	})
 	ids := make([]string, 0, parentsMax)
-	for _, p := range may[:min(len(may), parentsMax)] {
+	for _, p := range eligible[:min(len(eligible), parentsMax)] {
 		ids = append(ids, p.ID)
 	}
 	return ids
 }
 
-// rank is the place of an id among others, or after all of them.
+// rank returns the index of id in ids, or len(ids) if it is absent.
 func rank(ids []string, id string) int {
 	if i := slices.Index(ids, id); i >= 0 {
 		return i
@@ -60,7 +59,7 @@ func rank(ids []string, id string) int {
 	return len(ids)
 }
 
-// setParents shows the parents of this node.
+// setParents publishes a view with this node's new parents.
 func (t *table) setParents(ids []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

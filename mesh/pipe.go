@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// pipe carries packets of tunnels to a neighbour, a node that this one reaches by
-// itself: over a stream of the link, or over a carrier.
+// pipe is the send queue of tunneled packets for a neighbor, which is a directly connected node. It
+// writes to a stream of the link, or to a carrier.
 type pipe struct {
 	node    string
 	carrier *carrier // nil = over the link
@@ -19,7 +19,7 @@ func newPipe(node string, c *carrier) *pipe {
 	return &pipe{node: node, carrier: c, queue: make(chan packet, tunnelQueue)}
 }
 
-// put hands a packet over, or loses it if too many wait.
+// put queues a packet. If the queue is full, it drops the packet and returns false.
 func (p *pipe) put(k packet) bool {
 	select {
 	case p.queue <- k:
@@ -29,7 +29,7 @@ func (p *pipe) put(k packet) bool {
 	}
 }
 
-// write writes packets until w fails, ctx ends, or there was none for a while.
+// write writes queued packets until w fails, ctx ends, or the pipe is idle for pipeIdle.
 func (p *pipe) write(ctx context.Context, w io.Writer) {
 	buf := bufio.NewWriterSize(w, 16<<10)
 	var b []byte
@@ -56,7 +56,7 @@ func (p *pipe) write(ctx context.Context, w io.Writer) {
 	}
 }
 
-// overLink carries what is put over a stream of the link to the neighbour.
+// overLink writes the pipe's packets to a new stream on l.
 func (t *tunnels) overLink(ctx context.Context, p *pipe, l *link) {
 	defer t.drop(p)
 	ctx, cancel := context.WithCancel(ctx)
@@ -71,10 +71,10 @@ func (t *tunnels) overLink(ctx context.Context, p *pipe, l *link) {
 	p.write(ctx, s)
 }
 
-// serve takes the packets of a stream that a neighbour opened.
+// serve handles a tunnel stream that a neighbor opened.
 func (t *tunnels) serve(_ context.Context, node string, s *Stream) { t.read(node, nil, s) }
 
-// read takes packets of a neighbour until r ends. Over is the pipe of a carrier, else nil.
+// read receives a neighbor's packets until r ends. over is the carrier's pipe, or nil for a stream.
 func (t *tunnels) read(node string, over *pipe, r io.Reader) {
 	buf := bufio.NewReaderSize(r, 16<<10)
 	for {
@@ -88,6 +88,6 @@ func (t *tunnels) read(node string, over *pipe, r io.Reader) {
 		if over != nil {
 			t.prefer(over)
 		}
-		t.pass(p, node)
+		t.receive(p, node)
 	}
 }

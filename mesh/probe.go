@@ -18,36 +18,38 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// alpnProbe is the protocol of those who want to know what gets through to here, over
-// QUIC and over TLS on TCP: for each byte that comes, a line of JSON goes back. It
-// needs no certificate, and tells nothing that the node's own does not tell.
+// alpnProbe is the protocol for connectivity checks, over QUIC or TLS on TCP. The node answers each
+// byte with a line of JSON. It requires no client certificate, and reveals only names that are
+// already in the node's certificate.
 const alpnProbe = "probe/1"
 
 const (
-	// probes is how many questions a probe asks, and a node answers, one after the other.
+	// probes is the number of sequential exchanges in one probe.
 	probes = 5
-	// probeWithin bounds all of a probe.
-	probeWithin = 3 * time.Second
+	// probeTimeout limits a whole probe.
+	probeTimeout = 3 * time.Second
 	// probeLine bounds an answer, in bytes.
 	probeLine = 1 << 10
 )
 
-// Probed is what a node answered to a probe.
+// Probed is the result of a connectivity probe. The identity that the node reports in it is not
+// authenticated.
 type Probed struct {
 	Cluster string `json:"cluster"`
 	Node    string `json:"node"`
 	Region  string `json:"region"`
-	Seen    string `json:"seen"` // the address that the node saw
-	Time    int64  `json:"time"` // of the node, Unix ns
-	// RTT is the least round trip, and Clock how much the node's clock is ahead of ours,
-	// by the exchange that took the least (RFC 5905, section 8).
+	Seen    string `json:"seen"` // the prober's address, as seen by the node
+	Time    int64  `json:"time"` // the node's clock, in Unix nanoseconds
+	// RTT is the round-trip time of the fastest exchange. Clock is how far the node's clock is
+	// ahead of the local one, estimated from that exchange (RFC 5905, section 8).
 	RTT   time.Duration `json:"-"`
 	Clock time.Duration `json:"-"`
 }
 
-// ProbeUDP asks the node at an address over QUIC. Who answers is not proved.
+// ProbeUDP checks that the node at addr is reachable over QUIC, and measures its round-trip time
+// and clock offset. It does not authenticate the node.
 func ProbeUDP(ctx context.Context, conn net.PacketConn, addr string) (Probed, error) {
-	ctx, cancel := context.WithTimeout(ctx, probeWithin)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	to, err := new(resolver).resolve(ctx, addr)
 	if err != nil {
@@ -66,12 +68,12 @@ func ProbeUDP(ctx context.Context, conn net.PacketConn, addr string) (Probed, er
 	}
 	deadline, _ := ctx.Deadline()
 	_ = s.SetDeadline(deadline)
-	return askProbe(s)
+	return runProbe(s)
 }
 
-// ProbeTCP does the same over TLS on TCP.
+// ProbeTCP is like [ProbeUDP], but uses TLS over TCP.
 func ProbeTCP(ctx context.Context, dial func(ctx context.Context, addr string) (net.Conn, error), addr string) (Probed, error) {
-	ctx, cancel := context.WithTimeout(ctx, probeWithin)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	raw, err := dial(ctx, addr)
 	if err != nil {
@@ -84,15 +86,15 @@ func ProbeTCP(ctx context.Context, dial func(ctx context.Context, addr string) (
 	if err := c.HandshakeContext(ctx); err != nil {
 		return Probed{}, fmt.Errorf("mesh: %s: %w", addr, err)
 	}
-	return askProbe(c)
+	return runProbe(c)
 }
 
 func probeTLS() *tls.Config {
-	return &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{alpnProbe}, InsecureSkipVerify: true} // what is told is believed by nobody
+	return &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{alpnProbe}, InsecureSkipVerify: true} // the response is only diagnostic
 }
 
-// askProbe asks, and keeps of the answers the one that took the least.
-func askProbe(s io.ReadWriter) (best Probed, err error) {
+// runProbe performs the exchanges and returns the result of the fastest.
+func runProbe(s io.ReadWriter) (best Probed, err error) {
 	r := bufio.NewReaderSize(s, probeLine)
 	for i := range probes {
 		began := time.Now()
@@ -108,7 +110,7 @@ func askProbe(s io.ReadWriter) (best Probed, err error) {
 		if err := json.Unmarshal(line, &p); err != nil {
 			return best, fmt.Errorf("mesh: no response to a probe: %w", err)
 		}
-		if err := p.check(); err != nil { // it is shown to people, and nobody has proved it
+		if err := p.check(); err != nil { // untrusted input that is shown to operators
 			return best, fmt.Errorf("mesh: no response to a probe: %w", err)
 		}
 		p.RTT, p.Clock = took, time.Unix(0, p.Time).Sub(began.Add(took/2))
@@ -124,7 +126,7 @@ func (p Probed) check() error {
 	return errors.Join(err, identity.CheckName("cluster", p.Cluster), identity.CheckName("node", p.Node), identity.CheckName("region", p.Region))
 }
 
-// answerProbe answers one who sees it from an address.
+// answerProbe answers the exchanges of a prober whose address is seen.
 func (m *Mesh) answerProbe(s io.ReadWriter, seen net.Addr) {
 	var question [1]byte
 	for range probes {
@@ -141,10 +143,10 @@ func (m *Mesh) answerProbe(s io.ReadWriter, seen net.Addr) {
 	}
 }
 
-// serveProbe answers one that came over QUIC, until it closes.
+// serveProbe serves a probe over QUIC until the prober closes the connection.
 func (m *Mesh) serveProbe(ctx context.Context, conn *quic.Conn) {
 	defer conn.CloseWithError(wire.CloseNormal, "")
-	ctx, cancel := context.WithTimeout(ctx, probeWithin)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	s, err := conn.AcceptStream(ctx)
 	if err != nil {
@@ -162,6 +164,6 @@ func (m *Mesh) serveProbe(ctx context.Context, conn *quic.Conn) {
 
 func (m *Mesh) serveProbeTCP(conn *tls.Conn) {
 	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(probeWithin))
+	_ = conn.SetDeadline(time.Now().Add(probeTimeout))
 	m.answerProbe(conn, conn.RemoteAddr())
 }

@@ -13,15 +13,15 @@ import (
 )
 
 const (
-	// resolvedFor is how long the answer to a host name is remembered, and
-	// resolvedMax how many are. resolveWithin bounds one question.
-	resolvedFor   = 10 * time.Second
-	resolvedMax   = 1024
-	resolveWithin = time.Second
+	// dnsCacheTTL and dnsCacheSize limit the age and number of cached results. resolveTimeout
+	// limits one lookup.
+	dnsCacheTTL    = 10 * time.Second
+	dnsCacheSize   = 1024
+	resolveTimeout = time.Second
 )
 
-// resolver turns host:port into addresses. Gossip asks for each packet, so it
-// remembers the answers of DNS for a while.
+// resolver resolves host:port addresses. It caches DNS results, because gossip resolves an address
+// for every packet.
 type resolver struct {
 	dns   net.Resolver
 	mu    sync.Mutex
@@ -42,25 +42,24 @@ func (r *resolver) resolve(ctx context.Context, addr string) (*net.UDPAddr, erro
 	r.mu.Lock()
 	answer, ok := r.names[addr]
 	r.mu.Unlock()
-	if ok && now.Sub(answer.at) < resolvedFor {
+	if ok && now.Sub(answer.at) < dnsCacheTTL {
 		return answer.addr, answer.err
 	}
 	answer = r.lookUp(ctx, addr, now)
 	if answer.err != nil && ctx.Err() != nil {
-		return nil, answer.err // of who asked, as when another path was faster, and not of the name
+		return nil, answer.err // the caller gave up, so do not cache the failure
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.names == nil || len(r.names) >= resolvedMax {
+	if r.names == nil || len(r.names) >= dnsCacheSize {
 		r.names = make(map[string]resolved)
 	}
 	r.names[addr] = answer
 	return answer.addr, answer.err
 }
 
-// remembered returns what is known of an address without asking DNS, the zero
-// AddrPort if nothing is.
-func (r *resolver) remembered(addr string) netip.AddrPort {
+// cached resolves addr without a DNS query. It returns the zero AddrPort on a cache miss.
+func (r *resolver) cached(addr string) netip.AddrPort {
 	if a, err := netip.ParseAddrPort(addr); err == nil {
 		return netip.AddrPortFrom(a.Addr().Unmap(), a.Port())
 	}
@@ -72,12 +71,12 @@ func (r *resolver) remembered(addr string) netip.AddrPort {
 	return netip.AddrPort{}
 }
 
-// IsService reports whether an address is the name of a service (RFC 2782), such as
-// _starling._udp.example.org, and no host:port.
+// IsService reports whether addr is a DNS SRV name (RFC 2782), such as _starling._udp.example.org,
+// rather than a host:port.
 func IsService(addr string) bool { return strings.HasPrefix(addr, "_") && !strings.Contains(addr, ":") }
 
-// host returns an address as host:port; of a service it is one of those that DNS names, at
-// random and not by their priorities: the first may be dead, or this node.
+// host returns addr as host:port. For an SRV name it picks a random target and ignores priorities,
+// because the first target may be down, or be this node.
 func (r *resolver) host(ctx context.Context, addr string) (string, error) {
 	if !IsService(addr) {
 		return addr, nil
@@ -91,7 +90,7 @@ func (r *resolver) host(ctx context.Context, addr string) (string, error) {
 }
 
 func (r *resolver) lookUp(ctx context.Context, addr string, now time.Time) resolved {
-	ctx, cancel := context.WithTimeout(ctx, resolveWithin)
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
 	answer := resolved{at: now}
 	addr, err := r.host(ctx, addr)
@@ -118,8 +117,8 @@ func (r *resolver) lookUp(ctx context.Context, addr string, now time.Time) resol
 	return answer
 }
 
-// addressed is an address of the configuration as a net.Addr.
-type addressed string
+// stringAddr is an unresolved address as a net.Addr.
+type stringAddr string
 
-func (addressed) Network() string  { return "udp" }
-func (a addressed) String() string { return string(a) }
+func (stringAddr) Network() string  { return "udp" }
+func (a stringAddr) String() string { return string(a) }

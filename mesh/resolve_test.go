@@ -8,8 +8,7 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 )
 
-// TestResolveCancelled has somebody ask for a name who does not wait for the answer: the
-// next one gets it all the same.
+// A canceled lookup is not cached as a failure.
 func TestResolveCancelled(t *testing.T) {
 	cancelled, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -20,7 +19,7 @@ func TestResolveCancelled(t *testing.T) {
 	}
 }
 
-// Nodes can be found by the name of their service alone.
+// SRV names resolve to node addresses.
 func TestResolveService(t *testing.T) {
 	server := serveDNS(t, map[string]dnsmessage.ResourceBody{
 		"_starling._udp.mesh.test.": &dnsmessage.SRVResource{Port: 7400, Target: dnsmessage.MustNewName("fra-1.mesh.test.")},
@@ -35,11 +34,11 @@ func TestResolveService(t *testing.T) {
 		}
 	}
 	if at, err := r.resolve(t.Context(), "_starling._udp.nowhere.test"); err == nil {
-		t.Errorf("a service that there is not is at %v", at)
+		t.Errorf("an unknown service resolved to %v", at)
 	}
 }
 
-// serveDNS answers questions for names with what they have, and returns its address.
+// serveDNS starts a DNS server for records and returns its address.
 func serveDNS(t *testing.T, records map[string]dnsmessage.ResourceBody) string {
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {

@@ -2,180 +2,179 @@ package mesh
 
 import "time"
 
-// scavenger decides how fast bulk may be written to a link, so that it uses what
-// others leave and gives way to them: the idea of RFC 6817 (LEDBAT). A round trip
-// that takes longer than the shortest one means that packets wait in a queue on the
-// way, which events would have to wait in too. So the rate grows while packets hardly
-// wait, and falls by a part when they do. It is a function of what it is told; rates
-// are in bytes per second.
-type scavenger struct {
-	rate   float64
-	before float64 // the rate of the last round
-	full   float64 // the rate at which packets last began to wait; 0 = not found yet
-	calm   int     // rounds since they did
-	crowd  bool    // they still do
+// ledbat is a low-priority congestion controller for a link's bulk traffic, modeled on RFC 6817
+// (LEDBAT). An RTT above the minimum means that packets are queuing on the path, which would also
+// delay events. So the rate grows while the queuing delay is low, and falls multiplicatively when
+// it is not.
+//
+// The controller is deterministic and reads no clock. Rates are in bytes per second.
+type ledbat struct {
+	rate      float64
+	prevRate  float64 // rate of the previous round
+	capacity  float64 // rate at which congestion last began; 0 = unknown
+	calm      int     // rounds since the last decrease
+	congested bool    // the delay has stayed above the target since then
 
-	least  [scavengePieces]time.Duration // the shortest round trips of the last pieces of time; 0 = none
-	piece  time.Time                     // when the newest piece began
-	recent [scavengeRecent]time.Duration // the last round trips, each the shortest of a moment
-	moment time.Time                     // when the newest moment began
-	count  int                           // of moments, all in all
+	baseRTTs    [ledbatBuckets]time.Duration // minimum RTT per bucket; 0 = none
+	bucketStart time.Time                    // start of the newest bucket
+	recent      [ledbatSlots]time.Duration   // minimum RTT per recent slot
+	slotStart   time.Time                    // start of the newest slot
+	count       int                          // total number of slots so far
 
-	began  time.Time // of this round
-	used   int       // bytes written in it
-	first  glance    // what the link said when it began
-	deaf   time.Time // until when a cut cannot have shown in the round trips
-	active time.Time // when something was last written
+	began     time.Time  // start of this round
+	used      int        // bytes written in this round
+	first     pathSample // sample at the start of this round
+	holdUntil time.Time  // RTTs do not reflect the last decrease before this time
+	active    time.Time  // time of the last write
 }
 
-// glance is what a link says of its way at one moment.
-type glance struct {
-	rtt        time.Duration // the last one
-	sent, lost int64         // packets since it began; what was taken for lost may still come
-	window     int           // the bytes that may be under way
+// pathSample is a snapshot of a link's QUIC statistics.
+type pathSample struct {
+	rtt        time.Duration // latest sample
+	sent, lost int64         // cumulative packet counts; lost can decrease
+	window     int           // congestion window, in bytes
 }
 
-// burst is what may be written at once after a pause, in bytes: not so much that an
-// event would wait for the window.
-func (g glance) burst() int { return min(scavengeBurst, g.window/2) }
+// burst returns how many bytes may be written at once after a pause. It leaves half of the
+// congestion window for events.
+func (g pathSample) burst() int { return min(ledbatBurst, g.window/2) }
 
 const (
-	// scavengeDelay is how long packets may wait on the way before bulk is held back;
-	// on far ways it is scavengePart of the round trip.
-	scavengeDelay = 2 * time.Millisecond
-	scavengePart  = 1. / 32
-	// scavengeLoss is the part of lost packets that means the same.
-	scavengeLoss = 0.02
-	// scavengeFloor is the rate that bulk always has, so that it ends some time.
-	scavengeFloor = 256 << 10
-	// scavengeBurst bounds what may be written at once after a pause, in bytes; it is
-	// also what the first round may have.
-	scavengeBurst = 64 << 10
-	// scavengeLeast and scavengeMost bound what is written at once otherwise, in bytes;
-	// scavengePackets are a few packets.
-	scavengeLeast   = 1200
-	scavengeMost    = 8 << 10
-	scavengePackets = 4 * 1280
-	// scavengeRound is the shortest round.
-	scavengeRound = 5 * time.Millisecond
-	// scavengeUp is the part by which a round's rate grows where it is not known how
-	// much the way carries, and scavengeNear the same near to what it carried before.
-	scavengeUp   = 1. / 8
-	scavengeNear = 1. / 100
-	// scavengeDown is the least part by which it falls.
-	scavengeDown = 0.15
-	// scavengeCalm is after how many rounds without waiting more is thought possible.
-	scavengeCalm = 25
-	// scavengePieces pieces of scavengePiece are remembered of the shortest round
-	// trips: a way that has become longer is noticed when the last of them is forgotten.
-	scavengePieces = 4
-	scavengePiece  = 30 * time.Second
-	// scavengeRecent moments of scavengeMoment must all have seen packets wait: one
-	// that was late by itself means nothing.
-	scavengeRecent = 4
-	scavengeMoment = time.Millisecond
-	// scavengeIdle is the pause after which what is known of the way is too old.
-	scavengeIdle = time.Second
+	// ledbatDelay is the target queuing delay. On long paths, the target is ledbatDelayFraction of
+	// the base RTT.
+	ledbatDelay         = 2 * time.Millisecond
+	ledbatDelayFraction = 1. / 32
+	// ledbatLoss is the packet loss ratio that also signals congestion.
+	ledbatLoss = 0.02
+	// ledbatMinRate keeps bulk traffic from starving.
+	ledbatMinRate = 256 << 10
+	// ledbatBurst limits the bytes written at once after a pause, and in the first round.
+	ledbatBurst = 64 << 10
+	// ledbatMinChunk and ledbatMaxChunk bound the size of other writes. ledbatFewPackets is the
+	// size of a normal packet train. All are in bytes.
+	ledbatMinChunk   = 1200
+	ledbatMaxChunk   = 8 << 10
+	ledbatFewPackets = 4 * 1280
+	// ledbatRound is the shortest round.
+	ledbatRound = 5 * time.Millisecond
+	// ledbatFastGrowth is the rate's relative growth per round while the capacity is unknown, and
+	// ledbatSlowGrowth its growth near the last known capacity.
+	ledbatFastGrowth = 1. / 8
+	ledbatSlowGrowth = 1. / 100
+	// ledbatMinDecrease is the smallest relative decrease of the rate.
+	ledbatMinDecrease = 0.15
+	// ledbatCalmRounds is the number of rounds without congestion after which fast growth resumes.
+	ledbatCalmRounds = 25
+	// The base RTT is the minimum over ledbatBuckets periods of ledbatBucket. A longer path is
+	// noticed when the last old bucket expires.
+	ledbatBuckets = 4
+	ledbatBucket  = 30 * time.Second
+	// Delay counts only if it lasts for ledbatSlots periods of ledbatSlot, which filters out single
+	// late packets.
+	ledbatSlots = 4
+	ledbatSlot  = time.Millisecond
+	// ledbatIdle is the idle time after which the rate is reset.
+	ledbatIdle = time.Second
 )
 
-// saw takes what the link says of its way now.
-func (s *scavenger) saw(now time.Time, g glance) {
-	base, waits := s.note(now, g.rtt)
-	if now.Sub(s.active) > scavengeIdle {
-		s.rate = max(scavengeFloor, float64(g.burst())/max(base, scavengeRound).Seconds())
-		s.before, s.full, s.calm, s.crowd = s.rate, 0, 0, false
-		s.recent, s.deaf = [scavengeRecent]time.Duration{}, now.Add(2*g.rtt)
+// update adjusts the rate for a new sample.
+func (s *ledbat) update(now time.Time, g pathSample) {
+	base, delay := s.recordRTT(now, g.rtt)
+	if now.Sub(s.active) > ledbatIdle {
+		s.rate = max(ledbatMinRate, float64(g.burst())/max(base, ledbatRound).Seconds())
+		s.prevRate, s.capacity, s.calm, s.congested = s.rate, 0, 0, false
+		s.recent, s.holdUntil = [ledbatSlots]time.Duration{}, now.Add(2*g.rtt)
 		s.begin(now, g)
 		return
 	}
 	target := s.target(base)
-	losses := float64(g.lost-s.first.lost) > max(1, scavengeLoss*float64(g.sent-s.first.sent))
-	s.crowd = s.crowd && waits > target
+	losses := float64(g.lost-s.first.lost) > max(1, ledbatLoss*float64(g.sent-s.first.sent))
+	s.congested = s.congested && delay > target
 	switch elapsed := now.Sub(s.began); {
-	case (waits > target || losses) && now.After(s.deaf):
-		s.cut(waits.Seconds() / g.rtt.Seconds())
-		s.deaf = now.Add(g.rtt * 3 / 2)
+	case (delay > target || losses) && now.After(s.holdUntil):
+		s.decrease(delay.Seconds() / g.rtt.Seconds())
+		s.holdUntil = now.Add(g.rtt * 3 / 2)
 		s.begin(now, g)
-	case elapsed >= max(g.rtt, scavengeRound):
-		s.before = s.rate
-		if waits <= target && float64(s.used) > 0.75*s.rate*elapsed.Seconds() {
-			s.rate *= 1 + s.growth()*(1-waits.Seconds()/target.Seconds())
+	case elapsed >= max(g.rtt, ledbatRound):
+		s.prevRate = s.rate
+		if delay <= target && float64(s.used) > 0.75*s.rate*elapsed.Seconds() {
+			s.rate *= 1 + s.growth()*(1-delay.Seconds()/target.Seconds())
 		}
-		if s.calm++; s.calm > scavengeCalm {
-			s.full = 0
+		if s.calm++; s.calm > ledbatCalmRounds {
+			s.capacity = 0
 		}
 		s.begin(now, g)
 	}
 }
 
-// target is how long packets may wait: not even the few that are sent at once do, and
-// while the rate climbs steeply much less is a sign.
-func (s *scavenger) target(base time.Duration) time.Duration {
-	few := time.Duration(scavengePackets / s.rate * float64(time.Second))
-	target := max(scavengeDelay, time.Duration(float64(base)*scavengePart))
-	if s.full == 0 {
+// target returns the tolerated queuing delay. It is lower during fast growth, but never less than
+// the time to send a few packets.
+func (s *ledbat) target(base time.Duration) time.Duration {
+	few := time.Duration(ledbatFewPackets / s.rate * float64(time.Second))
+	target := max(ledbatDelay, time.Duration(float64(base)*ledbatDelayFraction))
+	if s.capacity == 0 {
 		target /= 4
 	}
 	return max(target, few)
 }
 
-// chunk is how much is written at once, in bytes: what is in the hands of QUIC cannot
-// be held back any more.
-func (s *scavenger) chunk() int { return min(max(scavengeLeast, int(s.rate/1000)), scavengeMost) }
+// chunk returns the size of one write, in bytes. It is small, because data passed to QUIC can no
+// longer be throttled.
+func (s *ledbat) chunk() int { return min(max(ledbatMinChunk, int(s.rate/1000)), ledbatMaxChunk) }
 
-// cut lowers the rate, by at least the part of a round trip for which packets wait.
-func (s *scavenger) cut(waits float64) {
-	if !s.crowd {
-		s.full = s.before
+// decrease lowers the rate by delay, the queuing share of the RTT, clamped to between 15% and 50%.
+func (s *ledbat) decrease(delay float64) {
+	if !s.congested {
+		s.capacity = s.prevRate
 	}
-	s.rate = max(scavengeFloor, min(s.rate, s.full)*(1-min(max(scavengeDown, waits), 0.5)))
-	s.before, s.calm, s.crowd = s.rate, 0, true
+	s.rate = max(ledbatMinRate, min(s.rate, s.capacity)*(1-min(max(ledbatMinDecrease, delay), 0.5)))
+	s.prevRate, s.calm, s.congested = s.rate, 0, true
 }
 
-// growth is the part by which the rate may grow now.
-func (s *scavenger) growth() float64 {
-	near := s.full * 0.95
+// growth returns the fraction by which the rate may grow in this round.
+func (s *ledbat) growth() float64 {
+	near := s.capacity * 0.95
 	switch {
-	case s.full == 0:
-		return scavengeUp
-	case s.rate*(1+scavengeNear) < near:
-		return min(scavengeUp, near/s.rate-1)
+	case s.capacity == 0:
+		return ledbatFastGrowth
+	case s.rate*(1+ledbatSlowGrowth) < near:
+		return min(ledbatFastGrowth, near/s.rate-1)
 	}
-	return scavengeNear
+	return ledbatSlowGrowth
 }
 
 // begin begins a round.
-func (s *scavenger) begin(now time.Time, g glance) { s.began, s.used, s.first = now, 0, g }
+func (s *ledbat) begin(now time.Time, g pathSample) { s.began, s.used, s.first = now, 0, g }
 
-// note remembers a round trip. It returns the shortest of the way, and how long
-// packets have waited beyond that in each of the last moments.
-func (s *scavenger) note(now time.Time, rtt time.Duration) (base, waits time.Duration) {
-	if now.Sub(s.piece) >= scavengePiece {
-		copy(s.least[1:], s.least[:])
-		s.piece, s.least[0] = now, rtt
+// recordRTT adds an RTT sample. It returns the base RTT, and the minimum queuing delay over the
+// recent slots.
+func (s *ledbat) recordRTT(now time.Time, rtt time.Duration) (base, delay time.Duration) {
+	if now.Sub(s.bucketStart) >= ledbatBucket {
+		copy(s.baseRTTs[1:], s.baseRTTs[:])
+		s.bucketStart, s.baseRTTs[0] = now, rtt
 	}
-	s.least[0] = min(s.least[0], rtt)
+	s.baseRTTs[0] = min(s.baseRTTs[0], rtt)
 	base = rtt
-	for _, d := range s.least {
+	for _, d := range s.baseRTTs {
 		if d > 0 {
 			base = min(base, d)
 		}
 	}
-	if now.Sub(s.moment) >= scavengeMoment || s.count == 0 {
+	if now.Sub(s.slotStart) >= ledbatSlot || s.count == 0 {
 		s.count++
-		s.moment, s.recent[s.count%scavengeRecent] = now, rtt
+		s.slotStart, s.recent[s.count%ledbatSlots] = now, rtt
 	}
-	newest := &s.recent[s.count%scavengeRecent]
+	newest := &s.recent[s.count%ledbatSlots]
 	*newest = min(*newest, rtt)
-	waits = rtt
+	delay = rtt
 	for _, d := range s.recent {
-		waits = min(waits, d)
+		delay = min(delay, d)
 	}
-	return base, max(0, waits-base)
+	return base, max(0, delay-base)
 }
 
-// wrote takes that bytes are written.
-func (s *scavenger) wrote(now time.Time, bytes int) {
+// wrote records a write.
+func (s *ledbat) wrote(now time.Time, bytes int) {
 	s.used += bytes
 	s.active = now
 }

@@ -12,18 +12,18 @@ import (
 	"golang.org/x/tools/txtar"
 )
 
-var update = flag.Bool("update", false, "write what happens into testdata")
+var update = flag.Bool("update", false, "rewrite the expected output in testdata")
 
-// TestScavenger plays the commands in testdata/scavenger.txtar, the lines that begin
+// TestLEDBAT plays the commands in testdata/scavenger.txtar, the lines that begin
 // with ">", and compares the rates with the lines below each.
-func TestScavenger(t *testing.T) {
+func TestLEDBAT(t *testing.T) {
 	const file = "testdata/scavenger.txtar"
 	archive, err := txtar.ParseFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i, f := range archive.Files {
-		way := &wayOfTest{now: time.Unix(1e9, 0), glance: glance{window: 40 << 10}}
+		way := &fakePath{now: time.Unix(1e9, 0), pathSample: pathSample{window: 40 << 10}}
 		var out strings.Builder
 		for line := range strings.Lines(string(f.Data)) {
 			line = strings.TrimSuffix(line, "\n")
@@ -45,10 +45,10 @@ func TestScavenger(t *testing.T) {
 	}
 }
 
-// wayOfTest is a way with figures that the transcript sets.
-type wayOfTest struct {
-	s scavenger
-	glance
+// fakePath is a network path whose statistics the transcript sets.
+type fakePath struct {
+	s ledbat
+	pathSample
 	now time.Time
 }
 
@@ -57,9 +57,9 @@ type wayOfTest struct {
 //	for TIME [rtt TIME] [late TIME] [loss PERCENT] [uses PERCENT]
 //	idle TIME
 //
-// late is what one of two round trips takes beyond rtt, uses the part of the rate that
+// late is the extra delay of every second round trip, uses the share of the rate that
 // is written. The round trip stays until another is given.
-func (w *wayOfTest) do(t *testing.T, words []string) string {
+func (w *fakePath) do(t *testing.T, words []string) string {
 	t.Helper()
 	given := map[string]string{}
 	for i := 0; i+1 < len(words); i += 2 {
@@ -93,7 +93,7 @@ func (w *wayOfTest) do(t *testing.T, words []string) string {
 	lost, written := 0., 0.
 	for end, i := w.now.Add(duration("for")), 0; w.now.Before(end); i++ {
 		w.rtt = rtt + late*time.Duration(i%2)
-		w.s.saw(w.now, w.glance)
+		w.s.update(w.now, w.pathSample)
 		written += w.s.rate * uses / 1000
 		w.s.wrote(w.now, int(written))
 		written -= float64(int(written))
@@ -104,8 +104,8 @@ func (w *wayOfTest) do(t *testing.T, words []string) string {
 	}
 	w.rtt = rtt
 	full := "not known"
-	if w.s.full > 0 {
-		full = fmt.Sprintf("%.0f KiB/s", w.s.full/1024)
+	if w.s.capacity > 0 {
+		full = fmt.Sprintf("%.0f KiB/s", w.s.capacity/1024)
 	}
 	return fmt.Sprintf("%.0f KiB/s, full at: %s", w.s.rate/1024, full)
 }

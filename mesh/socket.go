@@ -26,10 +26,10 @@ const (
 	// alpnJoin is a short connection to an address whose node is not known yet;
 	// it carries gossip only, and so cannot be mistaken for a link.
 	alpnJoin = "join/1"
-	// alpnOutbound is a link that is dialled by a node that cannot be dialled.
+	// alpnOutbound is a link dialed by an outbound-only node.
 	alpnOutbound = "mesh-outbound/1"
-	// alpnEnroll is one question of somebody without a certificate: to become a
-	// node. The answer comes with the root, which the asker has a pin of.
+	// alpnEnroll is one enrollment request from a peer without a certificate. The node's chain
+	// includes the root, which the peer checks against its pin.
 	alpnEnroll = "enroll/1"
 )
 
@@ -41,15 +41,15 @@ func (m *Mesh) linkALPN() string {
 	return ALPNLink
 }
 
-// isNodes reports whether a caller asks for a protocol of nodes.
-func isNodes(hello *tls.ClientHelloInfo) bool {
+// offersNodeALPN reports whether hello requests a node-to-node protocol.
+func offersNodeALPN(hello *tls.ClientHelloInfo) bool {
 	return slices.ContainsFunc(hello.SupportedProtos, func(p string) bool {
 		return p == ALPNLink || p == alpnOutbound || p == alpnJoin
 	})
 }
 
-// derive makes a key for one purpose from the secret of the cluster. All nodes
-// have the same, so that a client resumes at another node.
+// derive derives a key for one purpose from the cluster secret. All nodes get the same key, so that
+// a client can resume at another node.
 func derive(secret []byte, purpose string) [32]byte {
 	key, err := hkdf.Key(sha256.New, secret, nil, "starling "+purpose, 32)
 	if err != nil {
@@ -58,10 +58,9 @@ func derive(secret []byte, purpose string) [32]byte {
 	return [32]byte(key)
 }
 
-// resetKey is of the tokens by which a peer learns at once, from whoever has the address
-// now, that the process it spoke to is gone. Each address has its own: a node must not
-// be made to end the connections of another one, by packets that are sent to it instead
-// (RFC 9000, section 21.11).
+// resetKey returns the stateless reset key, with which a restarted node immediately resets its
+// predecessor's connections. Each address has its own key. Otherwise an attacker could end a
+// connection by replaying a packet to another node (RFC 9000, section 21.11).
 func (c Config) resetKey() *quic.StatelessResetKey {
 	key := quic.StatelessResetKey(derive(c.Secret, "stateless reset of "+c.Advertise))
 	return &key
@@ -69,8 +68,8 @@ func (c Config) resetKey() *quic.StatelessResetKey {
 
 // newTransport puts QUIC on the socket.
 func (m *Mesh) newTransport() *quic.Transport {
-	// quic-go logs a warning about small socket buffers on its own; hintBuffers
-	// says the same through slog. This switch is the only one that it has.
+	// Disable quic-go's own warning about small socket buffers, which has no other switch.
+	// hintBuffers logs it through slog.
 	os.Setenv("QUIC_GO_DISABLE_RECEIVE_BUFFER_WARNING", "true")
 	token := quic.TokenGeneratorKey(derive(m.cfg.Secret, "address token"))
 	return &quic.Transport{
@@ -78,19 +77,19 @@ func (m *Mesh) newTransport() *quic.Transport {
 		ConnectionIDGenerator: m.forwarder,
 		StatelessResetKey:     m.cfg.resetKey(),
 		TokenGeneratorKey:     &token,
-		VerifySourceAddress:   m.handshakes.crowded,
+		VerifySourceAddress:   m.handshakes.needsRetry,
 		ConnContext:           m.beginHandshake,
 	}
 }
 
-// listenTLS chooses by ALPN what a caller must show: a client nothing, a node
-// a certificate that names it, under the cluster's root.
+// listenTLS selects client authentication by ALPN. Nodes must present a certificate under the
+// cluster's root; clients need none.
 func (m *Mesh) listenTLS() *tls.Config {
-	clients := m.strangersTLS(ALPNClient)
+	clients := m.anonymousTLS(ALPNClient)
 	clients.GetCertificate = m.Certificate
 	clients.NextProtos = append(clients.NextProtos, ALPNWeb)
 	m.tickets.use(clients)
-	enroll, probe, hashed := m.enrollTLS(), m.strangersTLS(alpnProbe), m.hashedTLS()
+	enroll, probe, hashed := m.enrollTLS(), m.anonymousTLS(alpnProbe), m.hashedTLS()
 	nodes := m.nodesTLS(ALPNLink, alpnOutbound, alpnJoin)
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
@@ -100,9 +99,9 @@ func (m *Mesh) listenTLS() *tls.Config {
 				return enroll, nil
 			case slices.Contains(hello.SupportedProtos, alpnProbe):
 				return probe, nil
-			case m.knowsHash(hello):
+			case m.needsHashedCert(hello):
 				return hashed, nil
-			case !isNodes(hello):
+			case !offersNodeALPN(hello):
 				return clients, nil
 			}
 			if a, ok := hello.Context().Value(attemptKey{}).(*attempt); ok {
@@ -115,12 +114,13 @@ func (m *Mesh) listenTLS() *tls.Config {
 	}
 }
 
-// Certificate is GetCertificate of crypto/tls for clients, on the socket and on the TCP port.
+// Certificate implements tls.Config.GetCertificate for client connections over QUIC and TCP. It
+// returns Config.Web's certificate for the requested name, or else the node's own.
 func (m *Mesh) Certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return cmp.Or(m.web(hello.ServerName), m.cert.Load()), nil
 }
 
-// web returns what a client is shown that asks for a name, nil if it is the node's own.
+// web returns the certificate for a server name, or nil if the node's own applies.
 func (m *Mesh) web(name string) *tls.Certificate {
 	if m.cfg.Web == nil || strings.EqualFold(name, identity.ServerName(m.cfg.Cluster)) {
 		return nil
@@ -128,15 +128,15 @@ func (m *Mesh) web(name string) *tls.Certificate {
 	return m.cfg.Web(name)
 }
 
-// knowsHash reports whether a caller is a browser for which no certificate was made that
-// browsers trust. It knows the hash of the one of Config.Hashed, or it comes in vain.
-func (m *Mesh) knowsHash(hello *tls.ClientHelloInfo) bool {
+// needsHashedCert reports whether hello comes from a browser for which there is no publicly trusted
+// certificate. Such a browser can connect only by pinning the certificate of Config.Hashed.
+func (m *Mesh) needsHashedCert(hello *tls.ClientHelloInfo) bool {
 	return m.cfg.Hashed != nil && slices.Contains(hello.SupportedProtos, ALPNWeb) &&
 		!strings.EqualFold(hello.ServerName, identity.ServerName(m.cfg.Cluster)) && m.web(hello.ServerName) == nil
 }
 
-// hashedTLS shows browsers the certificate that they know by its hash. No session goes on with
-// an earlier one, for which another certificate may have been shown.
+// hashedTLS serves the certificate that browsers pin by hash. Resumption is disabled, because an
+// earlier session may have used another certificate.
 func (m *Mesh) hashedTLS() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{ALPNWeb}, SessionTicketsDisabled: true,
@@ -144,15 +144,15 @@ func (m *Mesh) hashedTLS() *tls.Config {
 	}
 }
 
-// strangersTLS asks a caller for nothing.
-func (m *Mesh) strangersTLS(protocol string) *tls.Config {
+// anonymousTLS returns a configuration that requires no client certificate.
+func (m *Mesh) anonymousTLS(protocol string) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{protocol}, Time: m.cfg.Now,
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return m.cert.Load(), nil },
 	}
 }
 
-// enrollTLS shows somebody who has a pin of the root what it is of.
+// enrollTLS serves the chain with its root, so that the peer can check its pin.
 func (m *Mesh) enrollTLS() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{alpnEnroll}, SessionTicketsDisabled: true,
@@ -160,7 +160,7 @@ func (m *Mesh) enrollTLS() *tls.Config {
 	}
 }
 
-// nodesTLS asks a caller for the certificate of a node of the cluster.
+// nodesTLS returns a configuration that requires a node certificate of the cluster.
 func (m *Mesh) nodesTLS(protocols ...string) *tls.Config {
 	return &tls.Config{
 		MinVersion:             tls.VersionTLS13,
@@ -169,7 +169,7 @@ func (m *Mesh) nodesTLS(protocols ...string) *tls.Config {
 		GetCertificate:         func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return m.cert.Load(), nil },
 		ClientAuth:             tls.RequireAndVerifyClientCert,
 		ClientCAs:              m.cfg.Credentials.Roots,
-		SessionTicketsDisabled: true, // each link proves anew who is there
+		SessionTicketsDisabled: true, // every link authenticates in full
 		VerifyConnection:       func(s tls.ConnectionState) error { return m.verify(s, "") },
 	}
 }
@@ -188,8 +188,7 @@ func (m *Mesh) dialTLS(alpn, node string) *tls.Config {
 	}
 }
 
-// verify checks whom the certificate of a peer names, after crypto/tls has
-// checked who signed it.
+// verify checks the identity in a peer's certificate, after crypto/tls has verified the chain.
 func (m *Mesh) verify(s tls.ConnectionState, expected string) error {
 	if len(s.VerifiedChains) == 0 {
 		return ErrNoCertificate
@@ -206,29 +205,29 @@ func (m *Mesh) verify(s tls.ConnectionState, expected string) error {
 	return m.admitted.Load().check(name, s.PeerCertificates[0].PublicKey)
 }
 
-// asksAsStranger reports whether a connection is for one question without a certificate.
-// It counts as a handshake until it ends, for nothing else bounds how many there are.
-func asksAsStranger(conn *quic.Conn) bool {
+// isAnonymousRequest reports whether conn is an enrollment or a probe. Such a connection counts as
+// a handshake until it closes, because no other limit applies to it.
+func isAnonymousRequest(conn *quic.Conn) bool {
 	protocol := conn.ConnectionState().TLS.NegotiatedProtocol
 	return protocol == alpnEnroll || protocol == alpnProbe
 }
 
-// accept hands connections to whoever serves their protocol.
+// accept serves each incoming connection in its own goroutine.
 func (m *Mesh) accept(ctx context.Context, listener *quic.Listener) {
 	for {
 		conn, err := listener.Accept(ctx)
 		if err != nil {
 			return
 		}
-		if a, ok := conn.Context().Value(attemptKey{}).(*attempt); ok && !asksAsStranger(conn) {
+		if a, ok := conn.Context().Value(attemptKey{}).(*attempt); ok && !isAnonymousRequest(conn) {
 			m.endHandshake(a, nil)
 		}
 		m.wg.Go(func() { m.serve(ctx, conn) })
 	}
 }
 
-// refuse tells of a peer that was refused, in the log at most once a second.
-func (m *Mesh) refuse(remote net.Addr, err error) {
+// reportRejection counts a rejected peer and calls Config.Refused. It logs at most once a second.
+func (m *Mesh) reportRejection(remote net.Addr, err error) {
 	if m.cfg.Refused != nil {
 		m.cfg.Refused(remote, err)
 	}

@@ -10,48 +10,50 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Stats are figures of the mesh on one node, since it was made.
+// Stats is a snapshot of one node's network metrics. Counters are cumulative since [New].
 type Stats struct {
-	// Traffic is what went between this node and others, of those that are members
-	// or have a link.
+	// Traffic has an entry per peer and class, for peers that are still members or linked.
 	Traffic []Traffic
-	// Links are those that are up.
+	// Links has an entry for each open link.
 	Links []LinkStats
-	// Handshakes are in progress, or those of strangers who ask something.
+	// Handshakes is the number of incoming handshakes in progress, plus open enrollment and probe
+	// connections.
 	Handshakes int
-	// RefusedByLimit counts handshakes that were refused because too many were in
-	// progress, RefusedByQueue those that nobody accepted in time.
+	// RefusedByLimit counts connections rejected by a concurrency limit, and RefusedByQueue those
+	// rejected because the accept queue was full.
 	RefusedByLimit, RefusedByQueue uint64
-	// PeersRefused counts those that were refused for who they are, or are not.
+	// PeersRefused counts failures to authenticate or admit a peer.
 	PeersRefused uint64
-	// GossipDropped counts packets that came faster than they were read, GossipUnsent
-	// those that could not be sent.
+	// GossipDropped counts received gossip packets that were malformed or found the queue full.
+	// GossipUnsent counts those that could not be sent.
 	GossipDropped, GossipUnsent uint64
-	// TunnelDropped counts packets of tunnels that came faster than they could be passed on.
+	// TunnelDropped counts tunneled packets dropped because a queue was full.
 	TunnelDropped uint64
 }
 
-// Traffic is what has gone over the streams of one class, and as packets of gossip.
+// Traffic is the volume exchanged with one peer in one class. The Gossip class includes gossip
+// packets as well as streams.
 type Traffic struct {
-	Peer           string // "" = from an address of no member
+	Peer           string // node ID; "" for addresses that belong to no member
 	Class          Class
 	Sent, Received Count
 }
 
-// Count is an amount. A message is a frame; on a stream without frames (of gossip, of
-// keys, of a tunnel, of a snapshot) all that goes one way; or a packet of gossip.
+// Count is a traffic volume. One message is a frame, a gossip packet, or one whole direction of an
+// unframed stream (gossip, keys, tunnel, snapshot or files).
 type Count struct{ Bytes, Messages uint64 }
 
-// LinkStats are the figures of a link.
+// LinkStats holds the metrics of the link to one peer.
 type LinkStats struct {
 	Peer string
-	// Bulk is how fast bulk may be written, in bytes per second; 0 = none was lately.
+	// Bulk is the current rate limit for bulk traffic, in bytes per second, or 0 if there was none
+	// in the last second.
 	Bulk float64
-	// Sent are packets, Lost those of them that were taken for lost.
+	// Sent counts the packets sent, and Lost those that QUIC declared lost.
 	Sent, Lost uint64
 }
 
-// counter is a Count that changes.
+// counter is an atomic Count.
 type counter struct{ bytes, messages atomic.Uint64 }
 
 func (c *counter) add(bytes, messages int) {
@@ -64,13 +66,13 @@ func (c *counter) count() Count { return Count{c.bytes.Load(), c.messages.Load()
 // traffic counts what goes to and from one node, by class.
 type traffic [classes]struct{ sent, received counter }
 
-// meter counts for all nodes, and what was refused and lost.
+// meter holds the traffic counters of all peers, and counts rejections and drops.
 type meter struct {
 	limit, queue, peers, dropped, unsent, tunnel atomic.Uint64
 
 	mu     sync.Mutex
 	all    map[string]*traffic
-	view   *View // that members is of
+	view   *View // the view from which member was built
 	member map[netip.AddrPort]string
 }
 
@@ -89,8 +91,8 @@ func (c *meter) of(node string) *traffic {
 	return t
 }
 
-// keep forgets the counters of nodes that are neither members any more nor linked.
-func (c *meter) keep(t *table) {
+// prune deletes the counters of nodes that are neither members nor linked.
+func (c *meter) prune(t *table) {
 	v := t.view.Load()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -101,7 +103,7 @@ func (c *meter) keep(t *table) {
 	}
 }
 
-// Stats returns the figures of now.
+// Stats returns the current metrics.
 func (m *Mesh) Stats() Stats {
 	s := Stats{
 		RefusedByLimit: m.meter.limit.Load(), RefusedByQueue: m.meter.queue.Load(), PeersRefused: m.meter.peers.Load(),
@@ -118,12 +120,12 @@ func (m *Mesh) Stats() Stats {
 	m.meter.mu.Unlock()
 	for _, l := range m.table.links() {
 		sent, lost := l.packets()
-		s.Links = append(s.Links, LinkStats{l.node, l.pacer.now(), sent, lost})
+		s.Links = append(s.Links, LinkStats{l.node, l.pacer.currentRate(), sent, lost})
 	}
 	return s
 }
 
-// gossip counts what is sent to a node, or to a seed, which has a colon in its name.
+// gossip returns the counter for gossip sent to a node, or to a seed, whose name contains a colon.
 func (c *meter) gossip(to string) *counter {
 	if strings.Contains(to, ":") {
 		to = ""
@@ -131,24 +133,24 @@ func (c *meter) gossip(to string) *counter {
 	return &c.of(to)[Gossip].sent
 }
 
-// gossiped counts a packet that came from an address.
-func (m *Mesh) gossiped(from net.Addr, bytes int) {
+// countGossip counts a received gossip packet.
+func (m *Mesh) countGossip(from net.Addr, bytes int) {
 	node, tunnelled := from.(nodeAddr)
 	if !tunnelled {
-		node = nodeAddr(m.at(addrPort(from)))
+		node = nodeAddr(m.nodeAt(addrPort(from)))
 	}
 	m.meter.of(string(node))[Gossip].received.add(bytes, 1)
 }
 
-// at returns who is at an address, or has a link from there; "" for nobody.
-func (m *Mesh) at(addr netip.AddrPort) string {
+// nodeAt returns the ID of the node that advertises addr or is linked from it, or "".
+func (m *Mesh) nodeAt(addr netip.AddrPort) string {
 	view, c := m.View(), &m.meter
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.view != view {
 		c.view, c.member = view, make(map[netip.AddrPort]string, len(view.Members))
 		for _, p := range view.Members {
-			c.member[m.resolver.remembered(p.Addr)] = p.ID
+			c.member[m.resolver.cached(p.Addr)] = p.ID
 		}
 		for _, l := range m.table.links() {
 			c.member[addrPort(l.conn.RemoteAddr())] = l.node
@@ -160,10 +162,10 @@ func (m *Mesh) at(addr netip.AddrPort) string {
 
 // tally counts one direction of a stream.
 type tally struct {
-	to     *counter
-	frames wire.Counter
-	whole  bool // the stream has no frames; it has been counted as one message
-	framed bool
+	to      *counter
+	frames  wire.Counter
+	counted bool // the stream has no frames; it has been counted as one message
+	framed  bool
 }
 
 // newTally begins to count a stream of a kind; to may be nil.
@@ -178,8 +180,8 @@ func (t *tally) count(b []byte) {
 		return
 	case t.framed:
 		messages = t.frames.Count(b)
-	case !t.whole:
-		t.whole, messages = true, 1
+	case !t.counted:
+		t.counted, messages = true, 1
 	}
 	t.to.add(len(b), messages)
 }

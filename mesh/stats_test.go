@@ -21,11 +21,10 @@ func (s Stats) of(peer string, class Class) Traffic {
 	return s.Traffic[i]
 }
 
-// TestStats sends frames and a snapshot: both ends count the same, and what is counted
-// of a node goes with the node.
+// Both ends count the same frames and snapshot bytes, and a removed member's counters are deleted.
 func TestStats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		a := start(t, w.config("a", addrA))
 		got := make(chan int64, 2)
 		b := start(t, w.config("b", addrB, addrA), func(m *Mesh) {
@@ -73,7 +72,7 @@ func TestStats(t *testing.T) {
 		delete(a.table.all, "b")
 		a.table.publish()
 		a.table.mu.Unlock()
-		time.Sleep(2 * measureEvery)
+		time.Sleep(2 * measureInterval)
 		if x := a.Stats().Traffic; slices.ContainsFunc(x, func(t Traffic) bool { return t.Peer == "b" }) {
 			t.Errorf("still counted: %+v", x)
 		}

@@ -12,15 +12,15 @@ import (
 
 // The kinds of streams over a link.
 const (
-	StreamGossip   byte = 1 // full states of gossip, both ways, once
+	StreamGossip   byte = 1 // one exchange of full gossip state
 	StreamRaft     byte = 2 // Raft messages of all groups, in order
 	StreamSnapshot byte = 3 // one Raft snapshot
-	StreamRelay    byte = 4 // frames of package wire, as a client's session has them
-	StreamKeys     byte = 5 // the keys of gossip, from the side that did not open it
-	StreamTunnel   byte = 6 // packets of tunnels, to the side that did not open it
-	StreamHistory  byte = 7 // frames as over StreamRelay, but of pages of history only
-	streamChosen   byte = 8 // nothing: the first stream of a link, from the side that dialled
-	StreamFiles    byte = 9 // HTTP, about files
+	StreamRelay    byte = 4 // frames of package wire, as in a client session
+	StreamKeys     byte = 5 // the gossip keys, sent to the stream's opener
+	StreamTunnel   byte = 6 // tunneled packets, sent by the stream's opener
+	StreamHistory  byte = 7 // like StreamRelay, but only for history pages
+	streamChosen   byte = 8 // empty; the dialer's first stream, which confirms the link
+	StreamFiles    byte = 9 // HTTP requests for attachments
 )
 
 // kindNames names the kinds in logs and errors.
@@ -39,18 +39,18 @@ func kindName(kind byte) string {
 // streamVersion is the version of the header of a stream: this byte and the kind.
 const streamVersion = 1
 
-// Stream is a bidirectional stream to another node. Reading and writing may be
-// done by two goroutines. Resets by the peer that have a name are reported as
-// ErrUnknownKind and ErrNewerVersion.
+// Stream is a bidirectional stream to another node. One goroutine may read while another writes. If
+// the peer rejects the stream's kind or version, Read and Write return ErrUnknownKind or
+// ErrNewerVersion.
 type Stream struct {
 	s       *quic.Stream
 	writing sync.Mutex
 	conn    *quic.Conn
-	pacer   *pacer // of bulk, else nil
+	pacer   *pacer // nil unless the class is Bulk
 	out, in tally
 }
 
-// Read reads what the peer wrote; io.EOF after the peer closed the stream.
+// Read implements io.Reader. It returns io.EOF after the peer has closed the stream.
 func (s *Stream) Read(p []byte) (int, error) {
 	n, err := s.s.Read(p)
 	s.in.count(p[:n])
@@ -60,7 +60,8 @@ func (s *Stream) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Write blocks while the peer does not read, until the write deadline.
+// Write implements io.Writer. It blocks on flow control until the peer reads or the write deadline
+// passes. Writes of class Bulk are also rate-limited.
 func (s *Stream) Write(p []byte) (int, error) {
 	s.writing.Lock()
 	defer s.writing.Unlock()
@@ -73,8 +74,8 @@ func (s *Stream) Write(p []byte) (int, error) {
 	return n, streamError(err)
 }
 
-// Close ends both directions. What was written before is still delivered; a
-// write that is under way is cut off, and the peer is told so by a reset.
+// Close closes both directions. Data already written is still delivered, unless a Write is in
+// progress: then that Write is aborted and the peer sees a stream reset.
 func (s *Stream) Close() error {
 	s.s.CancelRead(resetClosed)
 	if !s.writing.TryLock() {
@@ -91,18 +92,18 @@ func (s *Stream) reset(code quic.StreamErrorCode) {
 	s.s.CancelWrite(code)
 }
 
-// SetReadDeadline bounds reads, also the one that is under way.
+// SetReadDeadline sets the deadline for current and future reads.
 func (s *Stream) SetReadDeadline(t time.Time) error { return s.s.SetReadDeadline(t) }
 
-// SetWriteDeadline bounds writes, also the one that is under way.
+// SetWriteDeadline sets the deadline for current and future writes.
 func (s *Stream) SetWriteDeadline(t time.Time) error { return s.s.SetWriteDeadline(t) }
 
-// Context ends when nothing can be written any more: after Close, a reset by
-// the peer, or the end of the link.
+// Context returns a context that is canceled when the stream is no longer writable: after Close, a
+// reset by the peer, or the loss of the link.
 func (s *Stream) Context() context.Context { return s.s.Context() }
 
-// Handler serves one stream that node opened. The stream is closed when it
-// returns; ctx ends with the link or the mesh.
+// Handler serves one incoming stream from the authenticated peer node. The stream is closed when
+// the handler returns. ctx is canceled when the link closes or the mesh stops.
 type Handler func(ctx context.Context, node string, s *Stream)
 
 // openStream opens a stream over a link and writes its header, which tells the
@@ -125,7 +126,7 @@ func openStream(ctx context.Context, l *link, kind byte) (*Stream, error) {
 func (m *Mesh) dispatch(ctx context.Context, l *link, handlers map[byte]Handler, qs *quic.Stream) {
 	s := &Stream{s: qs}
 	var header [2]byte
-	_ = s.SetReadDeadline(time.Now().Add(headerWithin))
+	_ = s.SetReadDeadline(time.Now().Add(headerTimeout))
 	if _, err := io.ReadFull(s, header[:]); err != nil {
 		s.reset(resetHeader)
 		return

@@ -7,12 +7,12 @@ import (
 	"slices"
 )
 
-// TCPProtocols are the application protocols (ALPN) of nodes over TLS on TCP. Connections
-// that ask for another one are not the mesh's.
+// TCPProtocols lists the ALPN protocols that the mesh serves on the TCP port: tunnels, enrollment
+// and probes. Pass connections that negotiate one of them to [Mesh.ServeTCP].
 var TCPProtocols = []string{alpnCarrier, alpnEnroll, alpnProbe}
 
-// TCPConfig is GetConfigForClient of crypto/tls for the TCP port. It returns nil for a
-// caller who asks for none of TCPProtocols.
+// TCPConfig implements tls.Config.GetConfigForClient for the TCP port. It returns nil if the client
+// offers none of TCPProtocols.
 func (m *Mesh) TCPConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	switch {
 	case slices.Contains(hello.SupportedProtos, alpnCarrier):
@@ -20,42 +20,42 @@ func (m *Mesh) TCPConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	case slices.Contains(hello.SupportedProtos, alpnEnroll) && m.cfg.Enroll != nil:
 		return m.enrollTLS(), nil
 	case slices.Contains(hello.SupportedProtos, alpnProbe):
-		return m.strangersTLS(alpnProbe), nil
+		return m.anonymousTLS(alpnProbe), nil
 	}
 	return nil, nil
 }
 
-// carrierTLS is nodesTLS for one caller, who is refused with a word: over TCP there is
-// nobody else to say it.
+// carrierTLS is nodesTLS for one TCP connection. It reports rejections itself, because the mesh
+// does not otherwise see failed TCP handshakes.
 func (m *Mesh) carrierTLS(remote net.Addr) *tls.Config {
 	config := m.nodesTLS(alpnCarrier)
-	config.ClientAuth = tls.RequestClientCert // and here it is verified
+	config.ClientAuth = tls.RequestClientCert // verified below
 	config.VerifyConnection = func(s tls.ConnectionState) error {
 		err := m.verifyChain(s)
 		if err != nil {
-			m.refuse(remote, err)
+			m.reportRejection(remote, err)
 		}
 		return err
 	}
 	return config
 }
 
-// verifyChain does what crypto/tls does for RequireAndVerifyClientCert, and verify.
+// verifyChain verifies the chain as RequireAndVerifyClientCert would, then calls verify.
 func (m *Mesh) verifyChain(s tls.ConnectionState) error {
 	if len(s.PeerCertificates) == 0 {
 		return ErrNoCertificate
 	}
-	between := x509.NewCertPool()
+	intermediates := x509.NewCertPool()
 	for _, c := range s.PeerCertificates[1:] {
-		between.AddCert(c)
+		intermediates.AddCert(c)
 	}
 	var err error
 	s.VerifiedChains, err = s.PeerCertificates[0].Verify(x509.VerifyOptions{
-		Roots: m.cfg.Credentials.Roots, Intermediates: between, CurrentTime: m.cfg.Now(),
+		Roots: m.cfg.Credentials.Roots, Intermediates: intermediates, CurrentTime: m.cfg.Now(),
 		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	})
 	if err != nil {
-		return refusal(err)
+		return wrapRejection(err)
 	}
 	return m.verify(s, "")
 }

@@ -9,35 +9,35 @@ import (
 )
 
 const (
-	// tcpMax bounds the connections to the TCP port, unless Config.Sockets is less. One of
-	// tcpKept is kept for members, and tcpFrom bounds those of one IPv4 address or IPv6 /64
-	// that is no member's.
-	tcpMax  = 4096
-	tcpKept = 4
-	tcpFrom = 64
+	// tcpMax limits the connections to the TCP port, unless Config.Sockets is lower. One in
+	// tcpReserveRatio is reserved for members. tcpFrom limits the connections from any other IPv4
+	// address or IPv6 /64.
+	tcpMax          = 4096
+	tcpReserveRatio = 4
+	tcpFrom         = 64
 )
 
-// LimitTCP returns the listener of the TCP port with its limits: what comes beyond
-// them is closed at once.
+// LimitTCP wraps l to limit concurrent connections, in total and per source address. Excess
+// connections are closed immediately.
 //
-// Deprecated: a node limits its TCP port in its HTTP server, which knows which
-// connections are idle or authenticated.
+// Deprecated: a node limits its TCP port in its HTTP server, which knows which connections are idle
+// or authenticated.
 func (m *Mesh) LimitTCP(l net.Listener) net.Listener {
-	most := tcpMax
+	limit := tcpMax
 	if m.cfg.Sockets > 0 {
-		most = min(most, m.cfg.Sockets)
+		limit = min(limit, m.cfg.Sockets)
 	}
-	return &tcpLimit{Listener: l, m: m, most: most, from: make(map[netip.Prefix]int)}
+	return &tcpLimit{Listener: l, m: m, limit: limit, from: make(map[netip.Prefix]int)}
 }
 
 type tcpLimit struct {
 	net.Listener
-	m    *Mesh
-	most int
+	m     *Mesh
+	limit int
 
 	mu   sync.Mutex
 	all  int
-	from map[netip.Prefix]int // of those that are not 0
+	from map[netip.Prefix]int // has no zero entries
 }
 
 func (l *tcpLimit) Accept() (net.Conn, error) {
@@ -58,7 +58,7 @@ func (l *tcpLimit) Accept() (net.Conn, error) {
 func (l *tcpLimit) begin(from netip.Prefix, member bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.all >= l.most || !member && (l.all >= l.most-l.most/tcpKept || l.from[from] >= tcpFrom) {
+	if l.all >= l.limit || !member && (l.all >= l.limit-l.limit/tcpReserveRatio || l.from[from] >= tcpFrom) {
 		return false
 	}
 	l.all++
@@ -75,13 +75,13 @@ func (l *tcpLimit) end(from netip.Prefix) {
 	}
 }
 
-// tcpConn is counted until it is closed, or others count it.
+// tcpConn counts toward the limits until it is closed or released.
 type tcpConn struct {
 	net.Conn
 	end func()
 }
 
-// Released says that others count the connection from now on.
+// Released stops counting the connection, because another limit now covers it.
 func (c *tcpConn) Released() { c.end() }
 
 // SyscallConn implements syscall.Conn.
@@ -103,7 +103,7 @@ func (c *tcpConn) Close() error {
 func (m *Mesh) IsMemberHost(addr net.Addr) bool {
 	host := addrPort(addr).Addr()
 	for _, p := range m.View().Members {
-		if p.State.Here() && m.resolver.remembered(p.Addr).Addr() == host {
+		if p.State.Here() && m.resolver.cached(p.Addr).Addr() == host {
 			return true
 		}
 	}

@@ -6,8 +6,7 @@ import (
 	"testing"
 )
 
-// TestTCPLimit has one address come too often: what is too much is closed, and another
-// one takes its place when one goes.
+// Connections over an address's limit are closed, and closing one frees its slot.
 func TestTCPLimit(t *testing.T) {
 	m := &Mesh{}
 	m.table = newTable(Member{ID: "a"}, []Member{{ID: "b", Addr: "127.0.0.2:1"}})
@@ -45,7 +44,7 @@ func TestTCPLimit(t *testing.T) {
 		first = <-accepted
 	}
 	if _, err := dial("127.0.0.1").Read(make([]byte, 1)); err == nil {
-		t.Error("one address has more than its connections")
+		t.Error("an address exceeds its limit")
 	}
 	if refused := m.meter.limit.Load(); refused != 1 {
 		t.Errorf("%d are counted as refused", refused)
@@ -59,30 +58,30 @@ func TestTCPLimit(t *testing.T) {
 	dial("127.0.0.1")
 	<-accepted
 	if _, err := dial("127.0.0.1").Read(make([]byte, 1)); err == nil {
-		t.Error("one address has more than its connections after one went")
+		t.Error("an address exceeds its limit after a close")
 	}
 }
 
-// TestTCPKept has strangers of many networks come: a share is kept for members.
-func TestTCPKept(t *testing.T) {
-	l := &tcpLimit{most: tcpMax, from: make(map[netip.Prefix]int)}
+// Non-members from many networks cannot use the slots reserved for members.
+func TestTCPReserveForMembers(t *testing.T) {
+	l := &tcpLimit{limit: tcpMax, from: make(map[netip.Prefix]int)}
 	stranger := func(i int) netip.Prefix {
 		return netip.PrefixFrom(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}), 32)
 	}
-	for i := range tcpMax - tcpMax/tcpKept {
+	for i := range tcpMax - tcpMax/tcpReserveRatio {
 		if !l.begin(stranger(i), false) {
-			t.Fatalf("stranger %d is refused", i)
+			t.Fatalf("non-member %d is refused", i)
 		}
 	}
 	if l.begin(stranger(tcpMax), false) {
-		t.Error("strangers have more than their share")
+		t.Error("non-members use reserved slots")
 	}
-	for i := range tcpMax / tcpKept {
+	for i := range tcpMax / tcpReserveRatio {
 		if !l.begin(stranger(0), true) {
 			t.Fatalf("member %d is refused", i)
 		}
 	}
 	if l.begin(stranger(0), true) {
-		t.Error("there are more than the most")
+		t.Error("the total limit is exceeded")
 	}
 }

@@ -10,20 +10,19 @@ import (
 	"time"
 )
 
-// tickets seals and opens the TLS sessions of clients, with keys that all nodes share,
-// so that a client goes on with its TLS session at any of them. There is a key for each
-// day, so that a ticket is good for one day to two. It is good for the certificate alone
-// that its session began with: a node must not answer to a name by the ticket of another.
+// tickets encrypts and decrypts TLS session tickets with keys that all nodes share, so that a
+// client can resume at any node. The key changes daily, so a ticket is valid for one to two days. A
+// ticket is bound to its session's certificate, so it cannot be used for a name with another one.
 type tickets struct {
 	secret []byte
 	keys   tls.Config                         // used for its ticket keys only
 	web    func(name string) *tls.Certificate // see Mesh.web; nil = there is none
 
 	mu  sync.Mutex
-	day int64 // that keys are of, since 1970; 0 = none yet
+	day int64 // Unix day of the installed keys; 0 = none yet
 }
 
-// use makes config a config of connections that go on with sessions of others.
+// use makes config issue and accept cluster-wide session tickets.
 func (t *tickets) use(config *tls.Config) {
 	config.WrapSession = func(s tls.ConnectionState, state *tls.SessionState) ([]byte, error) {
 		if mark := t.mark(s.ServerName); mark != nil {
@@ -40,11 +39,11 @@ func (t *tickets) use(config *tls.Config) {
 	}
 }
 
-// webMark begins the entry in a session's Extra, which others use too, that says with
-// which certificate it began. Those that began with a node's have none.
+// webMark prefixes the entry in SessionState.Extra, a shared list, that identifies the session's
+// web certificate. Sessions with a node certificate have no such entry.
 const webMark = "starling web "
 
-// mark returns the entry for a client that asks for a name, nil if there is none.
+// mark returns the Extra entry for a server name, or nil if it has no web certificate.
 func (t *tickets) mark(name string) []byte {
 	if t.web == nil {
 		return nil
@@ -66,8 +65,8 @@ func markOf(state *tls.SessionState) []byte {
 	return nil
 }
 
-// today returns the config with the keys of now. Those of yesterday, and of tomorrow for
-// nodes whose clocks are ahead, only open.
+// today returns the config with the current ticket keys. Yesterday's key, and tomorrow's for clock
+// skew, only decrypt.
 func (t *tickets) today() *tls.Config {
 	now := time.Now().UTC()
 	t.mu.Lock()
@@ -83,28 +82,29 @@ func (t *tickets) today() *tls.Config {
 	return &t.keys
 }
 
-// ResumeTLS has clients on the TCP port go on with TLS sessions that they have with any
-// node, as those on the socket do. What it returns is config for those of them that come
-// back in a crowd, see Resumes: a handshake with X25519 only, a quarter cheaper than with
-// X25519MLKEM768. The page docs/adr/0011 says why that is enough, if the session's own handshake had
-// both: so whose ticket is not good is refused, which makes a client throw it away.
-func (m *Mesh) ResumeTLS(config *tls.Config) (crowd *tls.Config) {
+// ResumeTLS modifies config so that TCP clients can resume TLS sessions from any node, as QUIC
+// clients can.
+//
+// It returns a resumption-only copy of config, to use during a reconnect storm for clients for
+// which [Resumes] is true. The copy uses X25519 alone, which is a quarter cheaper than
+// X25519MLKEM768. That suffices if the original handshake used the hybrid (see docs/adr/0011). So
+// the copy fails the handshake if the ticket is invalid, which makes the client discard the ticket.
+func (m *Mesh) ResumeTLS(config *tls.Config) (resumeOnly *tls.Config) {
 	m.tickets.use(config)
-	crowd = config.Clone()
-	crowd.CurvePreferences = []tls.CurveID{tls.X25519}
-	crowd.Certificates = nil // none is needed to resume, and it is asked for before anything is answered
-	crowd.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return nil, errStaleTicket }
-	return crowd
+	resumeOnly = config.Clone()
+	resumeOnly.CurvePreferences = []tls.CurveID{tls.X25519}
+	resumeOnly.Certificates = nil // only a full handshake needs one, and fails before any reply
+	resumeOnly.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return nil, errStaleTicket }
+	return resumeOnly
 }
 
 var errStaleTicket = errors.New("mesh: the node is overloaded and accepts only handshakes with a valid session ticket")
 
-// preSharedKey is the number of the extension by which a client offers to go on with a
-// session (RFC 8446, section 4.2).
+// preSharedKey is the TLS extension with which a client offers resumption (RFC 8446, section 4.2).
 const preSharedKey = 41
 
-// Resumes reports whether a client offers to go on with a session, and knows X25519.
-// Whether its ticket is good is not known yet.
+// Resumes reports whether a client offers to resume a TLS session and supports X25519. It does not
+// validate the ticket.
 func Resumes(hello *tls.ClientHelloInfo) bool {
 	return slices.Contains(hello.Extensions, preSharedKey) && slices.Contains(hello.SupportedCurves, tls.X25519)
 }

@@ -16,8 +16,7 @@ import (
 	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
-// handshake makes a TLS connection over a pipe, and reports whether it goes on with
-// an earlier session.
+// handshake makes a TLS connection over a pipe, and reports whether it resumed a session.
 func handshake(t *testing.T, server, client *tls.Config) bool {
 	t.Helper()
 	return connect(t, server, client).DidResume
@@ -33,21 +32,21 @@ func connect(t *testing.T, server, client *tls.Config) tls.ConnectionState {
 		_ = c.Close()
 	}()
 	c := tls.Client(near, client)
-	if _, err := c.Read(make([]byte, 1)); err != nil { // the ticket comes before
+	if _, err := c.Read(make([]byte, 1)); err != nil { // the ticket arrives before this byte
 		t.Fatal(err)
 	}
 	return c.ConnectionState()
 }
 
-// Who comes back in a crowd goes on with a session that was made with ML-KEM without making
-// it again; who comes the first time, or does not know X25519 alone, makes all of it.
-func TestCrowdTLS(t *testing.T) {
+// In a reconnect storm, a session established with ML-KEM resumes without it. New clients, and
+// those without plain X25519, use the hybrid exchange.
+func TestResumeOnlyTLS(t *testing.T) {
 	config := &tls.Config{Certificates: []tls.Certificate{credentials(t, newAuthority(t, cluster), "a").Cert}}
 	m := &Mesh{tickets: tickets{secret: []byte("secret")}}
-	crowd := m.ResumeTLS(config)
+	resumeOnly := m.ResumeTLS(config)
 	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		if Resumes(hello) {
-			return crowd, nil
+			return resumeOnly, nil
 		}
 		return nil, nil
 	}
@@ -64,7 +63,7 @@ func TestCrowdTLS(t *testing.T) {
 	near, far := net.Pipe()
 	go func() { _ = tls.Server(far, config).Handshake(); _ = far.Close() }()
 	if err := tls.Client(near, visitor).Handshake(); err == nil {
-		t.Error("who has a ticket that is not good came in without ML-KEM")
+		t.Error("a client with an invalid ticket connected without ML-KEM")
 	}
 	for i, want := range []tls.CurveID{tls.X25519MLKEM768, tls.X25519} {
 		if s := connect(t, config, visitor); s.DidResume != (i > 0) || s.CurveID != want {
@@ -77,8 +76,8 @@ func TestCrowdTLS(t *testing.T) {
 	}
 }
 
-// Tickets are good at each node of the cluster, for a day at least and two at most,
-// also where a clock is ahead; net/http clones the config, and that must not matter.
+// Tickets are valid at every node for one to two days, despite clock skew. They also work in a
+// cloned config, which net/http uses.
 func TestTickets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cert := credentials(t, newAuthority(t, cluster), "a").Cert
@@ -104,7 +103,7 @@ func TestTickets(t *testing.T) {
 		} {
 			client := visitor()
 			if handshake(t, one, client) {
-				t.Errorf("%s: the first visit was not the first", c.name)
+				t.Errorf("%s: the first connection resumed a session", c.name)
 			}
 			time.Sleep(c.after)
 			if got := handshake(t, c.to, client); got != c.resumes {
@@ -117,17 +116,17 @@ func TestTickets(t *testing.T) {
 		client := visitor()
 		handshake(t, early, client)
 		if !handshake(t, one, client) {
-			t.Error("a ticket of a node whose clock is ahead was not good")
+			t.Error("a ticket of a node whose clock is ahead was rejected")
 		}
 	})
 }
 
-// A client of a node that was killed and started again learns of it within a round
-// trip of its next packet; and no other node can be made to say so.
-func TestResetFromTheAddress(t *testing.T) {
+// After a node restarts, its client gets a stateless reset within one round trip. No other node can
+// produce that reset.
+func TestStatelessResetAfterRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const rtt = 150 * time.Millisecond
-		w := newWorld(t, simnet.Options{Latency: func(_, _ netip.Addr) time.Duration { return rtt / 2 }})
+		w := newSimCluster(t, simnet.Options{Latency: func(_, _ netip.Addr) time.Duration { return rtt / 2 }})
 		cfg := w.config("a", addrA)
 		cfg.Clients = greet("a")
 		a := start(t, cfg)
@@ -165,11 +164,11 @@ func TestResetFromTheAddress(t *testing.T) {
 	})
 }
 
-// A client whose address one node has seen need not prove it to another that is crowded.
-func TestAddressIsProvedOnce(t *testing.T) {
+// An address validation token from one node avoids a Retry at another.
+func TestAddressTokenValidAtOtherNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const rtt = 100 * time.Millisecond
-		w := newWorld(t, simnet.Options{Latency: func(_, _ netip.Addr) time.Duration { return rtt / 2 }})
+		w := newSimCluster(t, simnet.Options{Latency: func(_, _ netip.Addr) time.Duration { return rtt / 2 }})
 		nodes := map[string]*node{}
 		for id, addr := range map[string]string{"a": addrA, "b": addrB} {
 			cfg := w.config(id, addr)
@@ -196,12 +195,12 @@ func TestAddressIsProvedOnce(t *testing.T) {
 			return took
 		}
 		if took := dial(addrB); took < 2*rtt {
-			t.Errorf("the address was not to be proved: the handshake took %v", took)
+			t.Errorf("no Retry without a token: the handshake took %v", took)
 		}
 		proofs = quic.NewLRUTokenStore(1, 4)
 		dial(addrA)
 		if took := dial(addrB); took >= 2*rtt {
-			t.Errorf("the address was to be proved again: the handshake took %v", took)
+			t.Errorf("Retry despite a token: the handshake took %v", took)
 		}
 	})
 }

@@ -7,20 +7,18 @@ import (
 	"time"
 )
 
-// A tunnel carries the packets of one pair of nodes that UDP does not reach: over the
-// links of a third node, or over TLS on TCP. It carries packets and not streams, so that
-// a link through it is a link like any other: QUIC from end to end, under the
-// certificates of its two ends, and whoever passes its packets on cannot read them.
+// A tunnel connects two nodes that cannot reach each other over UDP, through a third node's links
+// or over TLS on TCP. It carries packets rather than streams, so a tunneled link is ordinary
+// end-to-end QUIC, which forwarding nodes cannot read.
 
-// nodeAddr is the address of a node in the tunnels: its id. So QUIC does not notice when
-// another node begins to pass the packets on.
+// nodeAddr is a node's tunnel address: its ID. So a change of forwarding node is invisible to QUIC.
 type nodeAddr string
 
 func (nodeAddr) Network() string  { return "tunnel" }
 func (a nodeAddr) String() string { return string(a) }
 
-// tunnelConn is the socket of the tunnels, which a second quic.Transport is put on. As
-// with UDP, a packet that cannot be sent is lost, and nobody is told.
+// tunnelConn is the virtual socket under the tunnels' quic.Transport. Like UDP, it silently drops
+// packets that it cannot send.
 type tunnelConn struct {
 	self  nodeAddr
 	send  func(packet)
@@ -34,7 +32,7 @@ func newTunnelConn(self string, send func(packet)) *tunnelConn {
 	return &tunnelConn{self: nodeAddr(self), send: send, queue: make(chan packet, tunnelQueue), ended: make(chan struct{})}
 }
 
-// receive takes a packet for this node, unless too many wait already.
+// receive queues a packet for this node. It returns false if the queue is full.
 func (c *tunnelConn) receive(p packet) bool {
 	select {
 	case c.queue <- p:
@@ -74,7 +72,7 @@ func (c *tunnelConn) SetDeadline(t time.Time) error      { return c.SetReadDeadl
 func (c *tunnelConn) SetWriteDeadline(time.Time) error   { return nil } // writes never wait
 func (c *tunnelConn) SetReadDeadline(at time.Time) error { c.read.set(at); return nil }
 
-// deadline is one that may be changed while somebody waits for it.
+// deadline is a deadline that can be changed during a wait.
 type deadline struct {
 	mu      sync.Mutex
 	at      time.Time
@@ -91,7 +89,8 @@ func (d *deadline) set(at time.Time) {
 	}
 }
 
-// wait returns what happens at the deadline, and what is closed when there is another.
+// wait returns a channel that fires at the deadline, and one that is closed when the deadline
+// changes.
 func (d *deadline) wait() (expired <-chan time.Time, changed <-chan struct{}) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

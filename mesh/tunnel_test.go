@@ -20,10 +20,9 @@ const (
 	addrBox2 = "10.0.1.2:7400"
 )
 
-// boxes are three nodes in the open and two boxes that cannot be dialled: firewalls in
-// front of them let only answers in, which the network of the test does by cutting the
-// boxes from each other, and from all nodes but those they may dial.
-func (w *world) boxes(mayDial ...string) (open [3]*node, box [2]*node) {
+// startBehindNAT starts three dialable nodes and two outbound-only ones. It simulates firewalls by
+// cutting the latter off from each other and, if mayDial is given, from the nodes not in it.
+func (w *simCluster) startBehindNAT(mayDial ...string) (open [3]*node, box [2]*node) {
 	w.net.Cut([]string{"10.0.1.1"}, []string{"10.0.1.2"})
 	for i, addr := range []string{addrA, addrB, addrC} {
 		if len(mayDial) > 0 && !bytes.Contains([]byte(mayDial[0]), []byte{"abc"[i]}) {
@@ -41,8 +40,8 @@ func (w *world) boxes(mayDial ...string) (open [3]*node, box [2]*node) {
 
 func echoes(m *Mesh) { m.Handle(StreamRelay, echo) }
 
-// says makes sure that a stream goes from one node to another, within a time.
-func (n *node) says(to string, within time.Duration) {
+// checkEcho checks that a stream to a node echoes data within the timeout.
+func (n *node) checkEcho(to string, within time.Duration) {
 	n.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), within)
 	defer cancel()
@@ -60,12 +59,12 @@ func (n *node) says(to string, within time.Duration) {
 	}
 }
 
-// TestBoxes has two nodes that nobody can dial: they have links to all, to each other
-// through their parents, and stay alive for gossip; one parent dies and nothing ends.
-func TestBoxes(t *testing.T) {
+// Two outbound-only nodes link to all others, and to each other through their parents. They stay
+// alive in gossip, and their link survives the failure of parents.
+func TestOutboundOnlyNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
-		open, box := w.boxes()
+		w := newSimCluster(t, simnet.Options{})
+		open, box := w.startBehindNAT()
 		for _, n := range append(open[:], box[:]...) {
 			var others []string
 			for _, id := range []string{"a", "b", "c", "box-1", "box-2"} {
@@ -75,13 +74,13 @@ func TestBoxes(t *testing.T) {
 			}
 			n.wait(20*time.Second, "all linked", linked(others...))
 		}
-		open[2].says("box-1", time.Second)
-		box[0].says("box-2", time.Second)
+		open[2].checkEcho("box-1", time.Second)
+		box[0].checkEcho("box-2", time.Second)
 		box[0].wait(5*time.Second, "box-2 behind its parents", func(v *View) bool {
 			m, _ := v.Member("box-2")
 			return m.Outbound && len(m.Parents) == 3 && m.Path != PathUDP && m.Path != PathTCP
 		})
-		time.Sleep(5 * time.Minute) // nobody is taken for dead
+		time.Sleep(5 * time.Minute) // long enough for a false failure detection
 		box[0].wait(0, "all there", linked("a", "b", "c", "box-2"))
 		open[1].wait(0, "all there", linked("a", "c", "box-1", "box-2"))
 
@@ -89,24 +88,24 @@ func TestBoxes(t *testing.T) {
 		for _, parent := range open[:2] {
 			parent.kill()
 			began := time.Now()
-			box[0].says("box-2", 3*time.Second)
-			t.Logf("a parent dies: heard after %v", time.Since(began))
+			box[0].checkEcho("box-2", 3*time.Second)
+			t.Logf("a parent dies: echo after %v", time.Since(began))
 		}
 		if box[0].table.to("box-2") != before {
-			t.Error("the link of the boxes was made anew")
+			t.Error("the link between the outbound-only nodes was replaced")
 		}
 	})
 }
 
-// TestFewParents has boxes that may dial two nodes only: the third is reached through those.
+// Outbound-only nodes that can dial only two nodes reach the third through those.
 func TestFewParents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
-		open, box := w.boxes("ab")
+		w := newSimCluster(t, simnet.Options{})
+		open, box := w.startBehindNAT("ab")
 		box[0].wait(30*time.Second, "all linked", linked("a", "b", "c", "box-2"))
 		open[2].wait(30*time.Second, "all linked", linked("a", "b", "box-1", "box-2"))
-		open[2].says("box-2", time.Second)
-		box[1].says("c", time.Second)
+		open[2].checkEcho("box-2", time.Second)
+		box[1].checkEcho("c", time.Second)
 		time.Sleep(5 * time.Minute)
 		open[2].wait(0, "all there", linked("a", "b", "box-1", "box-2"))
 		box[1].wait(0, "all there", linked("a", "b", "c", "box-1"))
@@ -117,7 +116,7 @@ func TestFewParents(t *testing.T) {
 type overTCP struct {
 	nodes map[string]*node
 	mu    sync.Mutex
-	conns []*mutable
+	conns []*blackholeConn
 }
 
 func (o *overTCP) config(cfg Config) Config {
@@ -133,7 +132,7 @@ func (o *overTCP) dial(_ context.Context, addr string) (net.Conn, error) {
 		return nil, io.ErrClosedPipe
 	}
 	near, far := net.Pipe()
-	here, there := &mutable{Conn: near}, &mutable{Conn: far}
+	here, there := &blackholeConn{Conn: near}, &blackholeConn{Conn: far}
 	o.mu.Lock()
 	o.conns = append(o.conns, here, there)
 	o.mu.Unlock()
@@ -146,7 +145,7 @@ func (o *overTCP) dial(_ context.Context, addr string) (net.Conn, error) {
 }
 
 // pairOverTCP starts two nodes with carriers; b finds a.
-func (w *world) pairOverTCP() (a, b *node, tcp *overTCP) {
+func (w *simCluster) pairOverTCP() (a, b *node, tcp *overTCP) {
 	tcp = &overTCP{nodes: make(map[string]*node)}
 	a = start(w.t, tcp.config(w.config("a", addrA)), echoes)
 	tcp.add(addrA, a)
@@ -155,11 +154,10 @@ func (w *world) pairOverTCP() (a, b *node, tcp *overTCP) {
 	return a, b, tcp
 }
 
-// TestUDPDropped loses all packets between two nodes for good: their link goes on over
-// TCP within seconds, and over UDP again when that is back.
+// When UDP is blocked, a link moves to TCP within seconds. It returns to UDP once that works again.
 func TestUDPDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		a, b, tcp := w.pairOverTCP()
 		a.wait(5*time.Second, "linked", linked("b"))
 		on := func(path string) func(*View) bool {
@@ -171,10 +169,10 @@ func TestUDPDropped(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, _ = s.Write([]byte("hello")) // so that there is something to be heard
+		_, _ = s.Write([]byte("hello")) // make a reply due
 		a.wait(10*time.Second, "over TCP", on(PathTCP))
 		t.Logf("over TCP after %v", time.Since(began))
-		b.says("a", time.Second)
+		b.checkEcho("a", time.Second)
 		if p, err := ProbeTCP(t.Context(), tcp.dial, addrA); err != nil || p.Node != "a" || p.Region != "eu" || p.Cluster != cluster || p.Clock.Abs() > p.RTT {
 			t.Errorf("a probe by TCP: %+v, %v", p, err)
 		}
@@ -188,29 +186,28 @@ func TestUDPDropped(t *testing.T) {
 		a.wait(0, "alive over TCP", linked("b"))
 		b.wait(0, "alive over TCP", linked("a"))
 		w.net.Heal()
-		a.wait(2*straightEvery, "over UDP again", on(PathUDP))
-		a.says("b", time.Second)
+		a.wait(2*udpRetryInterval, "over UDP again", on(PathUDP))
+		a.checkEcho("b", time.Second)
 		b.shutdown()
 		a.wait(5*time.Second, "b left", is("b", Left))
 	})
 }
 
-// TestMuteCarrier has TCP say nothing any more, without an end: the carrier is given up,
-// and the link comes back over another one.
-func TestMuteCarrier(t *testing.T) {
+// A carrier that silently drops data is closed, and the link returns over a new one.
+func TestStalledCarrier(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		w.net.Cut([]string{"10.0.0.1"}, []string{"10.0.0.2"})
 		a, _, tcp := w.pairOverTCP()
 		a.wait(20*time.Second, "linked", linked("b"))
-		a.says("b", time.Second)
+		a.checkEcho("b", time.Second)
 		link := a.table.to("b")
 		tcp.mute()
-		a.wait(2*muteFor+dialWithin, "linked by another link", func(*View) bool {
+		a.wait(2*stallTimeout+dialTimeout, "linked by another link", func(*View) bool {
 			l := a.table.to("b")
 			return l != nil && l != link
 		})
-		a.says("b", time.Second)
+		a.checkEcho("b", time.Second)
 	})
 }
 
@@ -220,7 +217,7 @@ func (o *overTCP) add(addr string, n *node) {
 	o.nodes[addr] = n
 }
 
-// mute has all connections of now deliver nothing any more.
+// mute makes all existing connections discard writes.
 func (o *overTCP) mute() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -229,42 +226,43 @@ func (o *overTCP) mute() {
 	}
 }
 
-// mutable is a connection that can become mute.
-type mutable struct {
+// blackholeConn is a connection that can be made to discard writes.
+type blackholeConn struct {
 	net.Conn
 	mute atomic.Bool
 }
 
-func (c *mutable) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(10, 0, 0, 2), Port: 4242} }
+func (c *blackholeConn) RemoteAddr() net.Addr {
+	return &net.TCPAddr{IP: net.IPv4(10, 0, 0, 2), Port: 4242}
+}
 
-func (c *mutable) Write(b []byte) (int, error) {
+func (c *blackholeConn) Write(b []byte) (int, error) {
 	if c.mute.Load() {
 		return len(b), nil
 	}
 	return c.Conn.Write(b)
 }
 
-// TestRefusedInTunnel has a box come over its parents to a node that does not let it in
-// any more: that is told with its reason, as where it comes by itself.
+// The rejection of a revoked node is reported with its reason, also if it dials through a tunnel.
 func TestRefusedInTunnel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
-		open, box := w.boxes("ab")
+		w := newSimCluster(t, simnet.Options{})
+		open, box := w.startBehindNAT("ab")
 		box[0].wait(30*time.Second, "all linked", linked("a", "b", "c"))
 		c := open[2]
 		c.Admit(Admission{Revoked: map[string]bool{"box-1": true}})
 		c.mu.Lock()
-		c.refused = nil // the link that there was
+		c.refused = nil // ignore the rejection of the existing link
 		c.mu.Unlock()
 		c.waitRefused(20*time.Second, ErrRevoked)
 	})
 }
 
-// TestCarriersOfBothSides has two nodes dial a carrier to each other at one moment, as
-// seeds of each other do: neither is given up while the other side sends over it.
-func TestCarriersOfBothSides(t *testing.T) {
+// Two nodes dial carriers to each other simultaneously, as mutual seeds do. Neither carrier is
+// closed while the other side sends on it.
+func TestSimultaneousCarriers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		w.net.Cut([]string{"10.0.0.1"}, []string{"10.0.0.2"})
 		tcp := &overTCP{nodes: make(map[string]*node)}
 		slowly := func(cfg Config) Config {
@@ -282,20 +280,19 @@ func TestCarriersOfBothSides(t *testing.T) {
 		link, carriers := a.table.to("b"), len(a.tunnels.carriers())
 		time.Sleep(5 * time.Minute)
 		if a.table.to("b") != link {
-			t.Errorf("the link was made anew, over %d carriers at first", carriers)
+			t.Errorf("the link was replaced, over %d carriers at first", carriers)
 		}
 	})
 }
 
-// TestLinkEndsWhileUDPIsTried has a link over TCP end just while its node looks whether
-// UDP works again: it is dialled anew at once.
+// A TCP link that closes during a UDP retry is redialed immediately.
 func TestLinkEndsWhileUDPIsTried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		w.net.Cut([]string{"10.0.0.1"}, []string{"10.0.0.2"})
 		a, b, _ := w.pairOverTCP()
 		a.wait(20*time.Second, "linked", linked("b"))
-		time.Sleep(straightEvery + lookEvery/2)
+		time.Sleep(udpRetryInterval + pathCheckInterval/2)
 		_ = b.table.to("a").conn.CloseWithError(closeMoved, "")
 		a.wait(time.Second, "its end", func(v *View) bool { m, _ := v.Member("b"); return !m.Linked })
 		a.wait(2*tcpAfter, "linked again", linked("b"))

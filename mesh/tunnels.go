@@ -10,40 +10,39 @@ import (
 )
 
 const (
-	// tunnelHops is how many nodes may pass a packet on: a parent of the one end, and
-	// one of the other.
+	// tunnelHops is how many nodes may forward a packet: one parent of each endpoint.
 	tunnelHops = 2
-	// tunnelQueue bounds the packets that wait for a neighbour, or for QUIC.
+	// tunnelQueue bounds the packets that wait for a neighbor, or for QUIC.
 	tunnelQueue = 256
 	// packetMax bounds a packet with its two ids, in bytes.
 	packetMax = 3 + 2*nameMax + 1452
 	// pipeIdle is how long a stream for tunnels stays open without packets.
 	pipeIdle = 30 * time.Second
-	// routeFresh is how long a route is taken for good after a packet came over it.
-	// Then packets go over all routes, until one comes again.
+	// routeFresh is how long a route is trusted after a packet arrived over it. After that, packets
+	// are sent over all routes until another one arrives.
 	routeFresh = 300 * time.Millisecond
-	// routesMax bounds the nodes that packets go to in one more way than one, and
-	// routesKnown those whose route is remembered.
+	// routesMax limits the neighbors that get a copy of one packet, and routesKnown the size of the
+	// route cache.
 	routesMax   = 3
 	routesKnown = 4096
 )
 
-// tunnels sends packets to nodes that UDP does not reach, and passes on those of others.
+// tunnels sends packets to nodes that UDP does not reach, and forwards other nodes' packets.
 type tunnels struct {
 	m         *Mesh
 	conn      *tunnelConn
 	transport *quic.Transport
 
 	mu     sync.Mutex
-	ctx    context.Context    // of Run; nil before
-	pipes  map[string][]*pipe // by neighbour; the first is used
+	ctx    context.Context    // Run's context; nil when not running
+	pipes  map[string][]*pipe // by neighbor; the first is used
 	routes map[string]route
 }
 
-// route is how a node was last heard: from which neighbour, and when.
+// route records through which neighbor, and when, a node's last packet arrived.
 type route struct {
-	via   string
-	heard time.Time
+	via      string
+	lastSeen time.Time
 }
 
 func newTunnels(m *Mesh) *tunnels {
@@ -53,7 +52,7 @@ func newTunnels(m *Mesh) *tunnels {
 	return t
 }
 
-// listen lets packets through until ctx ends, and listens for links.
+// listen enables tunneling until ctx ends, and listens for tunneled links.
 func (t *tunnels) listen(ctx context.Context) (*quic.Listener, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -61,7 +60,8 @@ func (t *tunnels) listen(ctx context.Context) (*quic.Listener, error) {
 	return t.transport.Listen(t.m.nodesTLS(ALPNLink, alpnOutbound, alpnJoin), listenConfig(func(*quic.Conn) bool { return true }))
 }
 
-// end has nothing more begin as a part of Run: memberlist goes on dialling for a moment.
+// end prevents new goroutines from joining Run. memberlist keeps dialing briefly after its
+// shutdown.
 func (t *tunnels) end() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -73,8 +73,8 @@ func (t *tunnels) close() {
 	_ = t.conn.Close()
 }
 
-// running runs f as a part of Run, unless that is over or has not begun.
-func (m *Mesh) running(f func(context.Context)) bool {
+// spawn runs f in a goroutine that Run waits for. It returns false if the mesh is not running.
+func (m *Mesh) spawn(f func(context.Context)) bool {
 	m.tunnels.mu.Lock()
 	defer m.tunnels.mu.Unlock()
 	ctx := m.tunnels.ctx
@@ -85,9 +85,9 @@ func (m *Mesh) running(f func(context.Context)) bool {
 	return true
 }
 
-// pass takes a packet that a neighbour has sent, for this node or for another.
-func (t *tunnels) pass(p packet, from string) {
-	t.heard(p.from, from)
+// receive delivers a neighbor's packet locally, or forwards it.
+func (t *tunnels) receive(p packet, from string) {
+	t.learnRoute(p.from, from)
 	switch {
 	case p.to == t.m.cfg.Node:
 		if !t.conn.receive(p) {
@@ -99,13 +99,14 @@ func (t *tunnels) pass(p packet, from string) {
 	}
 }
 
-// heard remembers over whom a node is heard. The first one stays as long as it is good.
-func (t *tunnels) heard(node, via string) {
+// learnRoute records that a packet from node arrived through via. It does not replace a fresh
+// route.
+func (t *tunnels) learnRoute(node, via string) {
 	now := time.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	r, ok := t.routes[node]
-	if ok && r.via != via && now.Sub(r.heard) < routeFresh {
+	if ok && r.via != via && now.Sub(r.lastSeen) < routeFresh {
 		return
 	}
 	if !ok && len(t.routes) >= routesKnown {
@@ -114,7 +115,7 @@ func (t *tunnels) heard(node, via string) {
 	t.routes[node] = route{via, now}
 }
 
-// forward sends a packet on, not back to the neighbour that it came from.
+// forward sends a packet on, not back to the neighbor that it came from.
 func (t *tunnels) forward(p packet, from string) {
 	for _, via := range t.next(p.to, from) {
 		if pipe := t.pipe(via); pipe != nil && !pipe.put(p) {
@@ -123,35 +124,35 @@ func (t *tunnels) forward(p packet, from string) {
 	}
 }
 
-// next returns the neighbours that a packet to a node goes to now: the node itself, or
-// the one over which it was heard just now, or all that may do.
+// next returns the next hops toward node: the node itself if it is a neighbor, or else a fresh
+// route, or else all candidates.
 func (t *tunnels) next(node, from string) []string {
-	if t.isNeighbour(node) {
+	if t.isNeighbor(node) {
 		return []string{node}
 	}
 	t.mu.Lock()
 	r := t.routes[node]
 	t.mu.Unlock()
-	if r.via != from && time.Since(r.heard) < routeFresh && t.isNeighbour(r.via) {
+	if r.via != from && time.Since(r.lastSeen) < routeFresh && t.isNeighbor(r.via) {
 		return []string{r.via}
 	}
-	return slices.DeleteFunc(t.between(node), func(via string) bool { return via == from })
+	return slices.DeleteFunc(t.relaysTo(node), func(via string) bool { return via == from })
 }
 
-// reaches reports whether there is a way to a node through others.
-func (t *tunnels) reaches(node string) bool { return len(t.between(node)) > 0 }
+// reaches reports whether some neighbor may be able to forward packets to node.
+func (t *tunnels) reaches(node string) bool { return len(t.relaysTo(node)) > 0 }
 
-// between returns the neighbours that may pass packets on to a node: its parents that
-// are neighbours, else the parents of this node, which are neighbours of those.
-func (t *tunnels) between(node string) []string {
+// relaysTo returns the neighbors that may forward packets to node: those among its parents, or else
+// this node's parents, which are linked to them.
+func (t *tunnels) relaysTo(node string) []string {
 	to, _ := t.m.View().Member(node)
 	if !to.Outbound && !t.m.cfg.Outbound {
-		return nil // both can be dialled; if neither can dial, the network is cut
+		return nil // both are dialable, so a failed dial means a partition
 	}
 	var all []string
 	for _, parents := range [][]string{to.Parents, t.m.gossip.parents()} {
 		for _, id := range parents {
-			if id != node && t.isNeighbour(id) && !slices.Contains(all, id) {
+			if id != node && t.isNeighbor(id) && !slices.Contains(all, id) {
 				all = append(all, id)
 			}
 		}
@@ -162,8 +163,8 @@ func (t *tunnels) between(node string) []string {
 	return all[:min(len(all), routesMax)]
 }
 
-// isNeighbour reports whether this node reaches another one by itself.
-func (t *tunnels) isNeighbour(node string) bool {
+// isNeighbor reports whether this node has a direct link or a carrier to node.
+func (t *tunnels) isNeighbor(node string) bool {
 	if t.carrierTo(node) != nil {
 		return true
 	}
@@ -171,7 +172,8 @@ func (t *tunnels) isNeighbour(node string) bool {
 	return l != nil && !l.tunnelled()
 }
 
-// pipe returns what carries packets to a neighbour, nil if there is nothing.
+// pipe returns the pipe to a neighbor, creating it if needed, or nil if there is no direct
+// connection.
 func (t *tunnels) pipe(node string) *pipe {
 	l := t.m.table.to(node)
 	t.mu.Lock()
@@ -189,7 +191,7 @@ func (t *tunnels) pipe(node string) *pipe {
 	return p
 }
 
-// drop ends a pipe.
+// drop unregisters a pipe.
 func (t *tunnels) drop(p *pipe) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -198,8 +200,8 @@ func (t *tunnels) drop(p *pipe) {
 	}
 }
 
-// over says how packets to a node go: "tcp", or "through" another node.
-func (t *tunnels) over(node string) string {
+// path returns the Member.Path of a tunneled link: "tcp", or "through" another node.
+func (t *tunnels) path(node string) string {
 	if t.carrierTo(node) != nil {
 		return PathTCP
 	}

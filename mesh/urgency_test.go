@@ -9,12 +9,11 @@ import (
 	"time"
 )
 
-// TestClassesHaveAnOrder sends log entries while sessions send as much as the link
-// carries: Raft has all of the link meanwhile, and not a turn among others.
-func TestClassesHaveAnOrder(t *testing.T) {
+// Raft traffic gets the full bandwidth, not a fair share, while events saturate the link.
+func TestRaftPreemptsEvents(t *testing.T) {
 	const size, others = 1 << 20, 8
 	synctest.Test(t, func(t *testing.T) {
-		n := newNarrow(t)
+		n := newBottleneck(t)
 		ctx, cancel := context.WithCancel(t.Context())
 		s, err := n.a.Open(ctx, "b", StreamRaft)
 		if err != nil {
@@ -33,7 +32,7 @@ func TestClassesHaveAnOrder(t *testing.T) {
 			defer n.mu.Unlock()
 			return n.beats[len(n.beats)-1]
 		}
-		for range 5 { // until QUIC knows what the link carries
+		for range 5 { // let the congestion window grow
 			entries()
 		}
 		alone := entries()
@@ -44,7 +43,7 @@ func TestClassesHaveAnOrder(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		beside := entries()
 		t.Logf("%v alone, %v beside others", alone, beside)
-		if beside > 2*alone+narrowRTT {
+		if beside > 2*alone+bottleneckRTT {
 			t.Errorf("%v alone, %v beside others", alone, beside)
 		}
 		cancel()

@@ -10,19 +10,21 @@ import (
 	"github.com/starling-im/starling/geo"
 )
 
-// State is what gossip last said of a member.
+// State is a member's liveness, as last reported by gossip.
 type State uint8
 
 const (
-	// Unknown is a configured peer of which nothing was heard yet.
+	// Unknown means that there is no trusted gossip about the member, as for a configured peer that
+	// has not been seen yet.
 	Unknown State = iota
-	// Alive answers, as far as anyone knows.
+	// Alive means that the member is believed to be up.
 	Alive
-	// Draining is alive, and about to leave: it serves whom it has, and wants nobody new.
+	// Draining means that the member is up but about to stop. It serves its existing clients and
+	// accepts no new ones.
 	Draining
-	// Left said goodbye.
+	// Left means that the member shut down gracefully.
 	Left
-	// Failed stopped answering; it may be dead, or only cut off.
+	// Failed means that the member stopped responding. It may have crashed or be partitioned.
 	Failed
 )
 
@@ -30,7 +32,7 @@ func (s State) String() string {
 	return [...]string{"unknown", "alive", "draining", "left", "failed"}[s]
 }
 
-// Here reports whether a member in this state answers, as far as anyone knows.
+// Here reports whether a member in this state is believed to be up: Alive or Draining.
 func (s State) Here() bool { return s == Alive || s == Draining }
 
 // Member is a node of the mesh, as seen from one node.
@@ -38,25 +40,25 @@ type Member struct {
 	ID, Region string
 	Addr       string // host:port
 	State      State
-	Version    string // of its program
-	// RTT is smoothed, MinRTT the least seen and Jitter the mean deviation, all of the
-	// link; 0 = unknown.
+	Version    string // software version
+	// RTT, MinRTT and Jitter are the smoothed value, minimum and mean deviation of the round-trip
+	// time on the link to the member; 0 = unknown.
 	RTT, MinRTT, Jitter time.Duration
-	Coordinate          geo.Coordinate // estimates round trips to others
-	Linked              bool           // there is a link to it
-	Keys                uint64         // the version of the keys of gossip that it has
-	Outbound            bool           // it cannot be dialled from outside
-	Parents             []string       // over whom it is reached, if it is Outbound
-	Path                string         // how the link goes: PathUDP, PathTCP or "through" another node
+	Coordinate          geo.Coordinate // for estimating the member's RTT to other nodes
+	Linked              bool           // the local node has a link to the member
+	Keys                uint64         // version of the member's gossip keys
+	Outbound            bool           // the member cannot accept connections
+	Parents             []string       // nodes that relay packets to an Outbound member
+	Path                string         // the link's transport: PathUDP, PathTCP or "through NODE"
 }
 
-// View is the mesh at one moment. It never changes.
+// View is an immutable snapshot of the cluster's membership, as seen by one node.
 type View struct {
-	Members []Member // by id, this node included
+	Members []Member // sorted by ID; includes the local node
 	next    chan struct{}
 }
 
-// Member returns the member with an id.
+// Member returns the member with the given ID, and whether it exists.
 func (v *View) Member(id string) (Member, bool) {
 	i, ok := slices.BinarySearchFunc(v.Members, id, func(m Member, id string) int { return cmp.Compare(m.ID, id) })
 	if !ok {
@@ -65,18 +67,18 @@ func (v *View) Member(id string) (Member, bool) {
 	return v.Members[i], true
 }
 
-// Next is closed when there is a newer view.
+// Next returns a channel that is closed when a newer view replaces v.
 func (v *View) Next() <-chan struct{} { return v.next }
 
-// entry is all that is known of a member.
+// entry is a member's record in the table.
 type entry struct {
 	Member
-	static   bool   // configured, so never forgotten
-	instance uint64 // of the process that last spoke for it; 0 = none yet
-	goodbye  uint64 // the instance that said goodbye over its link
-	said     meta
-	doubted  bool // said is of a node that the cluster does not know yet
-	since    time.Time
+	static       bool   // configured, so never forgotten
+	instance     uint64 // instance number in the latest metadata; 0 = none yet
+	leftInstance uint64 // the instance that announced its shutdown on its link
+	meta         meta
+	unverified   bool // the metadata has not passed the admission check
+	since        time.Time
 }
 
 // table holds the members and their links, and publishes views of them.
@@ -99,7 +101,7 @@ func newTable(self Member, peers []Member) *table {
 	return t
 }
 
-// publish replaces the view. The caller holds mu, or is alone.
+// publish replaces the view. The caller holds mu, or has exclusive access.
 func (t *table) publish() {
 	v := &View{Members: make([]Member, 0, len(t.all)), next: make(chan struct{})}
 	for id, e := range t.all {
@@ -117,9 +119,9 @@ func (t *table) publish() {
 	}
 }
 
-// alive takes what a node says of itself through gossip. What is not believed yet
-// is shown when it is.
-func (t *table) alive(id string, m meta, believed bool) {
+// alive records a node's gossip metadata. An unverified node has state Unknown until reverify
+// accepts it.
+func (t *table) alive(id string, m meta, verified bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if id == t.self {
@@ -131,21 +133,21 @@ func (t *table) alive(id string, m meta, believed bool) {
 		t.all[id] = e
 	}
 	if m.instance < e.instance && e.State.Here() {
-		return // of two processes with one id, the later one
+		return // the newer of two processes with the same ID wins
 	}
 	state := m.state()
-	if m.instance == e.goodbye {
-		state = Left // what is still said of it is older than its goodbye
+	if m.instance == e.leftInstance {
+		state = Left // this gossip predates the shutdown
 	}
-	if !believed {
+	if !verified {
 		state = Unknown
 	}
 	e.Member = Member{ID: id, Region: m.region, Addr: m.addr, Version: m.version, State: state, Keys: m.keys, Outbound: m.flags&flagOutbound != 0, Parents: m.parents, Coordinate: e.Coordinate}
-	e.instance, e.since, e.said, e.doubted = m.instance, time.Now(), m, !believed
+	e.instance, e.since, e.meta, e.unverified = m.instance, time.Now(), m, !verified
 	t.publish()
 }
 
-// setSelf shows this node in another state.
+// setSelf publishes a view with this node's new state.
 func (t *table) setSelf(s State) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -153,21 +155,21 @@ func (t *table) setSelf(s State) {
 	t.publish()
 }
 
-// review looks again at whom the cluster knows: those that it does now are shown, and
-// those that it does not any more are forgotten.
-func (t *table) review(check func(id string, said meta) error) {
+// reverify checks all members against a new admission list. Newly admitted members get their
+// announced state, and those no longer admitted become Unknown.
+func (t *table) reverify(check func(id string, announced meta) error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for id, e := range t.all {
-		if id == t.self || e.said.instance == 0 {
+		if id == t.self || e.meta.instance == 0 {
 			continue
 		}
-		err := check(id, e.said)
+		err := check(id, e.meta)
 		switch {
-		case err == nil && e.doubted:
-			e.State, e.doubted = e.said.state(), false
-		case err != nil && !e.doubted:
-			e.State, e.doubted, e.static = Unknown, true, false
+		case err == nil && e.unverified:
+			e.State, e.unverified = e.meta.state(), false
+		case err != nil && !e.unverified:
+			e.State, e.unverified, e.static = Unknown, true, false
 		}
 	}
 	t.publish()
@@ -183,12 +185,12 @@ func (t *table) links() (all []*link) {
 	return all
 }
 
-// gone takes that a node does not answer any more.
+// gone records that gossip has declared a node dead.
 func (t *table) gone(id string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	e := t.all[id]
-	if e != nil && e.doubted && id != t.self {
+	if e != nil && e.unverified && id != t.self {
 		delete(t.all, id)
 		t.publish()
 		return
@@ -197,12 +199,12 @@ func (t *table) gone(id string) {
 		return
 	}
 	e.State, e.since = Failed, time.Now()
-	t.forget()
+	t.evictDeparted()
 	t.publish()
 }
 
-// forget drops the member that is gone for longest if there are too many.
-func (t *table) forget() {
+// evictDeparted deletes the member that has been down longest, if more than maxDeparted are down.
+func (t *table) evictDeparted() {
 	var oldest *entry
 	count := 0
 	for _, e := range t.all {
@@ -214,7 +216,7 @@ func (t *table) forget() {
 			oldest = e
 		}
 	}
-	if count > membersGone {
+	if count > maxDeparted {
 		delete(t.all, oldest.ID)
 	}
 }
@@ -227,36 +229,36 @@ func (t *table) linkUp(l *link) *link {
 	t.link[l.node] = l
 	if t.all[l.node] == nil {
 		t.all[l.node] = &entry{Member: Member{ID: l.node}, since: time.Now()}
-		t.forget()
+		t.evictDeparted()
 	}
 	t.publish()
 	return old
 }
 
-// linkDown takes that l ended, with a goodbye of the node or without.
-func (t *table) linkDown(l *link, goodbye bool) {
+// linkDown records that l has closed. graceful is true if the peer announced its shutdown.
+func (t *table) linkDown(l *link, graceful bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.link[l.node] != l {
 		return // replaced
 	}
 	delete(t.link, l.node)
-	if e := t.all[l.node]; e != nil && goodbye {
-		e.goodbye = e.instance
+	if e := t.all[l.node]; e != nil && graceful {
+		e.leftInstance = e.instance
 		if e.State.Here() || e.State == Failed {
 			e.State, e.since = Left, time.Now()
-			t.forget()
+			t.evictDeparted()
 		}
 	}
 	t.publish()
 }
 
-// wanted returns a member that a link should be kept to.
+// wanted returns a member, and whether a link to it should be maintained.
 func (t *table) wanted(id string) (Member, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	e := t.all[id]
-	if e == nil || e.doubted || e.Addr == "" || e.State == Left && !e.static {
+	if e == nil || e.unverified || e.Addr == "" || e.State == Left && !e.static {
 		return Member{}, false
 	}
 	return e.Member, true

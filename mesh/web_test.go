@@ -13,11 +13,10 @@ import (
 	"github.com/starling-im/starling/internal/testkit/simnet"
 )
 
-// TestWebCertificate shows clients over QUIC the web certificate by its name and the node's
-// by that of the cluster, and lets each go on with sessions of its own.
+// QUIC clients get the web or node certificate by server name, and can resume sessions with either.
 func TestWebCertificate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, simnet.Options{})
+		w := newSimCluster(t, simnet.Options{})
 		web := credentials(t, newAuthority(t, "web"), "box.test")
 		cfg := w.config("a", addrA)
 		cfg.Clients = greet("a")
@@ -43,7 +42,7 @@ type lastSession struct{ session *tls.ClientSessionState }
 func (l *lastSession) Get(string) (*tls.ClientSessionState, bool) { return l.session, l.session != nil }
 func (l *lastSession) Put(_ string, s *tls.ClientSessionState)    { l.session = s }
 
-// A ticket is good for the certificate alone that its session began with.
+// A ticket is valid only for the certificate of its original session.
 func TestTicketsOfTwoCertificates(t *testing.T) {
 	own, first, second := credentials(t, newAuthority(t, cluster), "a").Cert, credentials(t, newAuthority(t, "web"), "b").Cert, credentials(t, newAuthority(t, "web"), "b").Cert
 	var web atomic.Pointer[tls.Certificate]
@@ -64,7 +63,7 @@ func TestTicketsOfTwoCertificates(t *testing.T) {
 		{identity.ServerName(cluster), &first, &own, true},
 		{"box.test", &first, &first, false},
 		{"box.test", &first, &first, true},
-		{"", &first, &first, true}, // as of browsers that have an IP address
+		{"", &first, &first, true}, // as from a browser that dials an IP address
 		{"Test.Starling", &first, &own, false},
 		{"box.test", &first, &first, false},
 		{"box.test", &second, &second, false},

@@ -18,18 +18,18 @@ const cluster = "test"
 
 var gossipKey = []byte("0123456789abcdef0123456789abcdef")
 
-// world is a mesh in a bubble.
-type world struct {
+// simCluster is a simulated network and CA, for use in a synctest bubble.
+type simCluster struct {
 	t   *testing.T
 	net *simnet.Net
 	ca  *identity.Authority // of the region eu
 }
 
-func newWorld(t *testing.T, opts simnet.Options) *world {
-	return &world{t: t, net: simnet.New(t, opts), ca: newAuthority(t, cluster)}
+func newSimCluster(t *testing.T, opts simnet.Options) *simCluster {
+	return &simCluster{t: t, net: simnet.New(t, opts), ca: newAuthority(t, cluster)}
 }
 
-// newAuthority is that of the region eu of a new cluster.
+// newAuthority returns the CA of region eu in a new cluster.
 func newAuthority(t *testing.T, cluster string) *identity.Authority {
 	t.Helper()
 	root, err := identity.NewRoot(cluster, time.Now())
@@ -43,7 +43,7 @@ func newAuthority(t *testing.T, cluster string) *identity.Authority {
 	return eu
 }
 
-// credentials are those of a node, signed by an authority.
+// credentials returns a node's credentials, signed by ca.
 func credentials(t *testing.T, ca *identity.Authority, node string) identity.Credentials {
 	t.Helper()
 	return credentialsAt(t, ca, node, time.Now())
@@ -81,8 +81,8 @@ type node struct {
 	refused []error
 }
 
-// config is that of a node at an address, which knows the seeds.
-func (w *world) config(id, addr string, seeds ...string) Config {
+// config returns the configuration of a node at addr.
+func (w *simCluster) config(id, addr string, seeds ...string) Config {
 	return Config{
 		Node: id, Region: "eu", Cluster: cluster, Advertise: addr, Version: "v1",
 		Conn: w.net.Conn(addr), Credentials: credentials(w.t, w.ca, id), Secret: gossipKey, GossipKeys: [][]byte{gossipKey}, Seeds: seeds,
@@ -131,27 +131,27 @@ func (n *node) inHandshake() int {
 	return n.handshakes.all
 }
 
-// checked asks the node whether it is consistent.
-func (n *node) checked() {
+// checkInvariants fails the test if Check reports an error.
+func (n *node) checkInvariants() {
 	n.t.Helper()
 	if err := n.Check(); err != nil {
 		n.t.Errorf("%s: %v", n.cfg.Node, err)
 	}
 }
 
-// shutdown ends the node cleanly, and in time.
+// shutdown stops the node gracefully, and checks how long that takes.
 func (n *node) shutdown() {
-	n.checked()
+	n.checkInvariants()
 	began := time.Now()
 	n.stop()
 	<-n.done
-	n.checked()
+	n.checkInvariants()
 	if took := time.Since(began); took > 1500*time.Millisecond {
 		n.t.Errorf("%s took %v to shut down", n.cfg.Node, took)
 	}
 }
 
-// kill takes the socket away, so that nobody hears of the end.
+// kill closes the socket first, so that peers are not notified of the shutdown.
 func (n *node) kill() {
 	_ = n.cfg.Conn.Close()
 	n.shutdown()
@@ -164,7 +164,7 @@ func (n *node) wait(within time.Duration, what string, want func(*View) bool) {
 	for {
 		v := n.View()
 		if want(v) {
-			n.checked()
+			n.checkInvariants()
 			return
 		}
 		select {
@@ -191,7 +191,7 @@ func (n *node) waitRefused(within time.Duration, want error) {
 	n.t.Fatalf("%s: refused %v, not %v", n.cfg.Node, n.refused, want)
 }
 
-// linked is a view of alive members with links.
+// linked matches views in which the members are alive and linked.
 func linked(ids ...string) func(*View) bool {
 	return func(v *View) bool {
 		for _, id := range ids {
@@ -203,7 +203,7 @@ func linked(ids ...string) func(*View) bool {
 	}
 }
 
-// is is a view in which a member has a state.
+// is matches views in which the member has state s.
 func is(id string, s State) func(*View) bool {
 	return func(v *View) bool { m, ok := v.Member(id); return ok && m.State == s }
 }

@@ -1,13 +1,25 @@
-// Package pending keeps the sends that a node has taken for rooms which it cannot
-// reach now, and commits them when it can.
+// Package pending is a node's durable store-and-forward queue. It holds sends (client messages) for
+// rooms whose leader the node cannot reach, and commits them once it can.
 //
-// A send that asks for the level accepted goes its usual way first. If it has no end
-// after Patience, it is written to the node's own disk, and its sender told so. From then
-// on the node is the one who tries, across restarts, until the room has taken the send or
-// has refused it. The sends to one room form a lane, in which none overtakes another; a lane
-// that had to stop starts again with its first one, whose client_msg_id makes the repetition
-// harmless.
+// # Life of a send
 //
-// The package promises that each send that was accepted ends in one way: committed once,
-// or refused, and then its sender is told, or the refusal kept for the time RefusalsFor.
+// Only sends that request the ack level "accepted" use the queue. [Queue.Accept] forwards such a
+// send to the room's leader as usual. If there is no result after [Patience], the queue persists
+// the send on the node's disk and gives the sender an "accepted" ack. From then on the node
+// retries, across restarts, until the room commits or rejects the send. Meanwhile [Queue.Watch]
+// shows the send to local subscribers.
+//
+// Every accepted send is either committed exactly once or rejected. A rejection is delivered to the
+// sender, or stored for [RefusalsFor] if the sender is gone.
+//
+// # Order
+//
+// Each room has its own FIFO queue. After a retryable failure, that queue restarts from its first
+// send; the room deduplicates by client_msg_id. The router uses [Queue.Holds] to reject other sends
+// that would overtake queued ones.
+//
+// # Terms
+//
+// In exported names, "keep" means persist, a "refusal" is a rejection, a "moment" is a failure
+// generation, and Config.Seal and Config.Open encrypt and decrypt.
 package pending

@@ -8,8 +8,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// FuzzLoad has a node find anything among its records when it starts: it says what is wrong
-// with it, or what it keeps says the same again.
+// FuzzLoad opens a store with arbitrary records. Open must fail, or the record must survive an
+// encoding round trip.
 func FuzzLoad(f *testing.F) {
 	c := room.Command{ID: room.ID{App: "a", Room: "r"}, User: "u", ClientMsgID: "1", Kind: room.Message, Content: "hi"}
 	f.Add(encode(1, &wire.PendingRecord{SinceMs: 5, Command: c.Append(nil)}).Value)
@@ -22,7 +22,7 @@ func FuzzLoad(f *testing.F) {
 		}
 		r, c, err := decode(value)
 		if err != nil {
-			t.Fatalf("it was loaded, and cannot be read: %v", err)
+			t.Fatalf("Open accepted a record that decode rejects: %v", err)
 		}
 		r.Command = c.Append(nil)
 		if again, _, err := decode(encode(1, r).Value); err != nil || !bytes.Equal(again.Command, r.Command) {

@@ -9,18 +9,18 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A write is one thing to do for the goroutine that writes, in its order: a send or a
-// refusal is to be kept, the record with a number is to go, watchers are to hear that a send
-// has ended, or one of them is new.
+// A write is one task for the writer goroutine, which handles tasks in order. Exactly one field is
+// set: persist a send, persist a rejection, delete the record with a number, notify watchers of a
+// finished send, or start a new watcher.
 type write struct {
-	keep    *send
-	refusal *refusal
-	remove  uint64
-	ended   *ended
-	watcher *watcher
+	persist   *send
+	rejection *rejection
+	remove    uint64
+	ended     *ended
+	watcher   *watcher
 }
 
-func (q *Queue) change(w write) {
+func (q *Queue) enqueueWrite(w write) {
 	q.writes = append(q.writes, w)
 	select {
 	case q.wake <- struct{}{}:
@@ -28,66 +28,66 @@ func (q *Queue) change(w write) {
 	}
 }
 
-// watch keeps the lane's sends once the first of them has been without an end for
-// Patience. It is called with mu held.
-func (q *Queue) watch(l *lane, wait time.Duration) {
-	l.patience = time.AfterFunc(wait, func() {
+// schedulePersist persists the sends of l once its oldest unpersisted send has had no result for
+// Patience. The first check runs after wait. The caller holds mu.
+func (q *Queue) schedulePersist(l *roomQueue, wait time.Duration) {
+	l.persistTimer = time.AfterFunc(wait, func() {
 		q.mu.Lock()
 		defer q.unlock()
-		l.patience = nil
-		for ; l.unkept < l.end() && l.at(l.unkept) == nil; l.unkept++ {
+		l.persistTimer = nil
+		for ; l.nextPersist < l.end() && l.at(l.nextPersist) == nil; l.nextPersist++ {
 		}
-		if q.closed || l.unkept == l.end() {
+		if q.closed || l.nextPersist == l.end() {
 			return
 		}
-		if left := Patience - time.Since(l.at(l.unkept).since); left > 0 && l.kept == 0 {
-			q.watch(l, left)
+		if left := Patience - time.Since(l.at(l.nextPersist).since); left > 0 && l.persisted == 0 {
+			q.schedulePersist(l, left)
 			return
 		}
-		q.keep(l)
-		q.rest(l)
-		if l.unkept < l.end() {
-			q.watch(l, Patience) // it is under way, and there was no place
+		q.persist(l)
+		q.advance(l)
+		if l.nextPersist < l.end() {
+			q.schedulePersist(l, Patience) // a send is in flight and exceeded the storage limits
 		}
 	})
 }
 
-// keep has the lane's sends written, in their order. Where there is no place for one, it
-// and those behind it are refused, save those that are under way.
-func (q *Queue) keep(l *lane) {
-	for ; l.unkept < l.end(); l.unkept++ {
-		s := l.at(l.unkept)
+// persist schedules the unpersisted sends of l for writing, in order. If one exceeds the storage
+// limits, it and all later sends are rejected, except those in flight.
+func (q *Queue) persist(l *roomQueue) {
+	for ; l.nextPersist < l.end(); l.nextPersist++ {
+		s := l.at(l.nextPersist)
 		if s == nil {
 			continue
 		}
 		if !q.fits(l.id.App, s.size) {
-			q.refuseFrom(l, l.unkept)
+			q.rejectFrom(l, l.nextPersist)
 			return
 		}
-		q.use(l.id.App, 1, s.size)
-		l.kept++
+		q.addUsage(l.id.App, 1, s.size)
+		l.persisted++
 		q.last++
 		s.number = q.last
-		q.change(write{keep: s})
+		q.enqueueWrite(write{persist: s})
 	}
 }
 
-func (q *Queue) refuseFrom(l *lane, place uint64) {
-	for end := l.end(); place < end; place++ {
-		if place < l.first {
-			continue // all before were taken out
+func (q *Queue) rejectFrom(l *roomQueue, pos uint64) {
+	for end := l.end(); pos < end; pos++ {
+		if pos < l.first {
+			continue // already removed from the queue
 		}
-		if s := l.at(place); s != nil && !s.calling {
+		if s := l.at(pos); s != nil && !s.inFlight {
 			err := errFull
-			if s.maybe {
-				err = wire.Errorf(wire.CodeUnavailable, "%s", errFull.Message).After(fullPause)
+			if s.maybeCommitted {
+				err = wire.Errorf(wire.CodeUnavailable, "%s", errFull.Message).After(fullRetryDelay)
 			}
-			q.settle(s, nil, err)
+			q.finish(s, nil, err)
 		}
 	}
 }
 
-// usage is what is kept for an app, or for all of them.
+// usage counts the persisted sends of one app, or of all apps.
 type usage struct {
 	sends int
 	bytes int64
@@ -97,8 +97,8 @@ func (u usage) plus(sends, bytes int) usage { return usage{u.sends + sends, u.by
 
 func (u usage) within(sends int, bytes int64) bool { return u.sends <= sends && u.bytes <= bytes }
 
-// use counts what is kept.
-func (q *Queue) use(app string, sends, bytes int) {
+// addUsage adjusts the app's usage and the total.
+func (q *Queue) addUsage(app string, sends, bytes int) {
 	q.all = q.all.plus(sends, bytes)
 	if q.apps[app] = q.apps[app].plus(sends, bytes); q.apps[app].sends == 0 {
 		delete(q.apps, app)
@@ -109,14 +109,14 @@ func (q *Queue) fits(app string, size int) bool {
 	return q.apps[app].plus(1, size).within(q.cfg.Sends, q.cfg.Bytes) && q.all.plus(1, size).within(SendsInAll, BytesInAll)
 }
 
-// settle takes out a send that has its end, and tells it.
-func (q *Queue) settle(s *send, ack *wire.Ack, err *wire.Error) {
-	l := s.lane
+// finish removes a committed or rejected send and reports the result to its sender.
+func (q *Queue) finish(s *send, ack *wire.Ack, err *wire.Error) {
+	l := s.queue
 	l.remove(s)
 	if s.number > 0 {
-		q.over(s, ack)
-		l.kept--
-		q.use(l.id.App, -1, -s.size)
+		q.reportFinished(s, ack)
+		l.persisted--
+		q.addUsage(l.id.App, -1, -s.size)
 	}
 	var end error
 	if err != nil {
@@ -126,30 +126,30 @@ func (q *Queue) settle(s *send, ack *wire.Ack, err *wire.Error) {
 	case done != nil:
 		s.done = nil
 		if s.number > 0 {
-			q.change(write{remove: s.number})
+			q.enqueueWrite(write{remove: s.number})
 		}
-		q.tell(func() { done(ack, end) })
+		q.afterUnlock(func() { done(ack, end) })
 	case err == nil:
 		q.counts.committed++
-		q.change(write{remove: s.number})
+		q.enqueueWrite(write{remove: s.number})
 		if later != nil {
-			q.tell(func() { later(ack, nil) })
+			q.afterUnlock(func() { later(ack, nil) })
 		}
 	default:
 		q.counts.refused++
 		user, id := s.name()
 		q.cfg.Log.Warn("a pending send was refused", "app", l.id.App, "room", l.id.Room, "user", user, "client_msg_id", id, "err", err)
-		q.refused(s, err, later)
+		q.storeRejection(s, err, later)
 	}
 }
 
-// write does what there is to do, and tells whose sends are safe now.
+// write runs all queued tasks and acknowledges the sends that became durable.
 func (q *Queue) write() error {
 	for {
 		q.mu.Lock()
 		var records []Record
 		n, size := 0, 0
-		for ; n < len(q.writes) && size < writeBytes; n++ {
+		for ; n < len(q.writes) && size < writeBatchBytes; n++ {
 			if r, ok := q.record(q.writes[n]); ok {
 				size += len(r.Value)
 				records = append(records, r)
@@ -157,7 +157,7 @@ func (q *Queue) write() error {
 		}
 		done := q.writes[:n]
 		if q.writes = q.writes[n:]; len(q.writes) == 0 {
-			q.writes = nil // which may have been long
+			q.writes = nil // release the backing array, which may be large
 		}
 		watched := len(q.watchers) > 0
 		q.mu.Unlock()
@@ -170,25 +170,25 @@ func (q *Queue) write() error {
 			}
 		}
 		if watched {
-			q.show(done)
+			q.notifyWatchers(done)
 		}
 		q.mu.Lock()
 		for _, w := range done {
-			if w.keep != nil {
-				q.kept(w.keep)
+			if w.persist != nil {
+				q.markDurable(w.persist)
 			}
 		}
 		q.unlock()
 	}
 }
 
-// kept is called when the record of a send is durable.
-func (q *Queue) kept(s *send) {
+// markDurable records that s is on disk, and sends its "accepted" ack unless it has a result.
+func (q *Queue) markDurable(s *send) {
 	s.stored, s.command = true, nil
 	if done := s.done; done != nil {
 		s.done = nil
 		q.counts.accepted++
-		q.tell(func() { done(s.accepted(), nil) })
+		q.afterUnlock(func() { done(s.accepted(), nil) })
 	}
 }
 
@@ -200,14 +200,14 @@ func recordKey(number uint64) []byte { return binary.BigEndian.AppendUint64(nil,
 // record returns what a write changes in the store, if anything.
 func (q *Queue) record(w write) (Record, bool) {
 	switch {
-	case w.keep != nil:
-		s := w.keep
+	case w.persist != nil:
+		s := w.persist
 		c := *s.command
 		q.cfg.Seal(&c)
 		return encode(s.number, &wire.PendingRecord{SinceMs: s.since.UnixMilli(), Command: c.Append(nil)}), true
-	case w.refusal != nil:
-		r := w.refusal
-		c := room.Command{ID: r.room, Kind: room.Message, User: r.key[:r.user], ClientMsgID: r.key[r.user+1:]}
+	case w.rejection != nil:
+		r := w.rejection
+		c := room.Command{ID: r.room, Kind: room.Message, User: r.key[:r.userLen], ClientMsgID: r.key[r.userLen+1:]}
 		return encode(r.number, &wire.PendingRecord{SinceMs: r.since.UnixMilli(), Command: c.Append(nil), Refusal: r.err}), true
 	}
 	return Record{Key: recordKey(w.remove)}, w.remove > 0
@@ -216,7 +216,7 @@ func (q *Queue) record(w write) (Record, bool) {
 func encode(number uint64, r *wire.PendingRecord) Record {
 	value, err := r.MarshalVT()
 	if err != nil {
-		panic("pending: " + err.Error()) // of strings that are not UTF-8, which no command has
+		panic("pending: " + err.Error()) // only for invalid UTF-8, which no command contains
 	}
 	return Record{recordKey(number), append([]byte{recordVersion}, value...)}
 }
@@ -249,7 +249,7 @@ func (q *Queue) commandOf(c *room.Command, number uint64) (room.Command, error) 
 	return command, err
 }
 
-// load reads what was kept when the node ended.
+// load restores the persisted sends and rejections from the store.
 func (q *Queue) load() error {
 	err := q.cfg.Store.Each(func(rec Record) error {
 		if len(rec.Key) != 8 {
@@ -259,38 +259,38 @@ func (q *Queue) load() error {
 		if err != nil {
 			return err
 		}
-		if err := q.cfg.Open(&c); err != nil { // it waits until it can be
+		if err := q.cfg.Open(&c); err != nil { // the send stays queued until it can be decrypted
 			q.cfg.Log.Warn("cannot read a pending send", "app", c.ID.App, "room", c.ID.Room, "err", err)
 		}
 		q.last = binary.BigEndian.Uint64(rec.Key)
 		since := time.UnixMilli(r.SinceMs)
 		if r.Refusal != nil {
-			q.refusals.add(&refusal{room: c.ID, key: keyOf(c.User, c.ClientMsgID), user: len(c.User), number: q.last, since: since, err: r.Refusal})
+			q.rejections.add(&rejection{room: c.ID, key: keyOf(c.User, c.ClientMsgID), userLen: len(c.User), number: q.last, since: since, err: r.Refusal})
 			return nil
 		}
-		l := q.lanes[c.ID]
+		l := q.rooms[c.ID]
 		if l == nil {
-			l = newLane(c.ID)
-			l.most = 1
-			q.lanes[c.ID] = l
+			l = newRoomQueue(c.ID)
+			l.window = 1
+			q.rooms[c.ID] = l
 		}
 		s := &send{
-			key: keyOf(c.User, c.ClientMsgID), user: len(c.User), size: commandSize(&c), payload: q.payload(&c),
+			key: keyOf(c.User, c.ClientMsgID), userLen: len(c.User), size: commandSize(&c), payload: q.payload(&c),
 			since: since, number: q.last, stored: true,
 		}
 		l.push(s)
-		l.kept++
-		l.unkept = l.end()
-		q.use(c.ID.App, 1, s.size)
+		l.persisted++
+		l.nextPersist = l.end()
+		q.addUsage(c.ID.App, 1, s.size)
 		return nil
 	})
-	q.forget(time.Now())
+	q.expireRejections(time.Now())
 	return err
 }
 
-// commandSize is about what a command takes on disk, in bytes.
+// commandSize estimates a command's size on disk, in bytes.
 func commandSize(c *room.Command) int {
-	return len(c.ID.App) + len(c.ID.Room) + len(c.User) + len(c.ClientMsgID) + len(c.Type) + contentSize(c) + recordMargin
+	return len(c.ID.App) + len(c.ID.Room) + len(c.User) + len(c.ClientMsgID) + len(c.Type) + contentSize(c) + recordOverhead
 }
 
 // contentSize is the size of a command's text, metadata and attachments.
@@ -301,5 +301,5 @@ func contentSize(c *room.Command) int {
 	return len(c.Content) + len(c.Detail.Metadata) + len(c.Detail.Attachments)
 }
 
-// recordMargin is what a record has besides the words of its command.
-const recordMargin = 40
+// recordOverhead estimates the bytes of a record beyond its command's strings.
+const recordOverhead = 40

@@ -8,52 +8,51 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A lane is the sends to one room that have no end, in their order. When one fails and
-// is to be tried again, the lane is held until all that are under way have their answer,
-// and starts again with its first.
-type lane struct {
+// A roomQueue holds the unfinished sends to one room, in order. After a retryable failure it pauses
+// until all calls in flight have returned, then restarts from its first send.
+type roomQueue struct {
 	id    room.ID
-	sends []*send // nil = it has its end
-	first uint64  // the place of sends[0]
-	next  uint64  // the place from which on none is under way
-	known map[string]*send
-	users map[string]int // how many each has here
+	sends []*send // nil entries are finished
+	first uint64  // position of sends[0]
+	next  uint64  // position of the next send to publish
+	byKey map[string]*send
+	users map[string]int // number of queued sends per user
 
-	unkept   uint64 // the place of the first that is not kept
-	kept     int    // those that are, or are being written
-	calls    int    // under way
-	bytes    int    // of these
-	most     int    // that may be under way
-	pumping  bool   // a goroutine passes sends on
-	held     bool
-	delay    time.Duration // to wait once nothing is under way
-	failures int           // without an ack between
-	timer    *time.Timer   // runs out the delay
-	patience *time.Timer   // of the first that is not kept
+	nextPersist  uint64 // position of the first unpersisted send
+	persisted    int    // sends on disk or being written
+	calls        int    // Publish calls in flight
+	bytes        int    // total size of the sends in flight
+	window       int    // current limit on calls
+	pumping      bool   // a goroutine is running pump
+	paused       bool
+	delay        time.Duration // backoff, which starts when no call is in flight
+	failures     int           // consecutive failures since the last ack
+	timer        *time.Timer   // fires when delay has passed
+	persistTimer *time.Timer   // see schedulePersist
 }
 
-// A send is one message that has no end yet.
+// A send is a message that is neither committed nor rejected yet.
 type send struct {
-	lane    *lane
-	place   uint64 // in its lane
-	key     string // user and client_msg_id
-	user    int    // how much of key is the user
-	size    int    // of its command, in bytes
-	payload uint64 // a hash
-	since   time.Time
-	command *room.Command // nil: it is read from the store
-	number  uint64        // of its record; 0 = none
-	stored  bool          // the record is durable
-	calling bool
-	maybe   bool // a call ended so that it may have taken effect
+	queue          *roomQueue
+	pos            uint64 // position in queue
+	key            string // userLen and client_msg_id
+	userLen        int    // length of the user prefix of key
+	size           int    // see commandSize
+	payload        uint64 // content hash, to detect a reused client_msg_id
+	since          time.Time
+	command        *room.Command // nil if it must be read from the store
+	number         uint64        // record number; 0 if there is no record
+	stored         bool          // the record is durable
+	inFlight       bool
+	maybeCommitted bool // an earlier call had an unknown outcome
 
-	done  func(*wire.Ack, error) // nil: it has had its first answer
+	done  func(*wire.Ack, error) // nil after the first response
 	later func(*wire.Ack, error) bool
 }
 
-func (s *send) name() (user, id string) { return s.key[:s.user], s.key[s.user+1:] }
+func (s *send) name() (user, id string) { return s.key[:s.userLen], s.key[s.userLen+1:] }
 
-// accepted is the ack of a send that is kept.
+// accepted returns the "accepted" ack of a persisted send.
 func (s *send) accepted() *wire.Ack {
 	_, id := s.name()
 	return &wire.Ack{ClientMsgId: id, Level: wire.AckLevel_ACK_LEVEL_ACCEPTED, TsMs: s.since.UnixMilli()}
@@ -61,73 +60,75 @@ func (s *send) accepted() *wire.Ack {
 
 func keyOf(user, id string) string { return user + "\x00" + id }
 
-func newLane(id room.ID) *lane {
-	return &lane{id: id, known: make(map[string]*send), users: make(map[string]int), most: callsMost}
+func newRoomQueue(id room.ID) *roomQueue {
+	return &roomQueue{id: id, byKey: make(map[string]*send), users: make(map[string]int), window: maxInFlight}
 }
 
-func (l *lane) end() uint64 { return l.first + uint64(len(l.sends)) }
+func (l *roomQueue) end() uint64 { return l.first + uint64(len(l.sends)) }
 
-// at returns the send at a place, nil if it has its end.
-func (l *lane) at(place uint64) *send { return l.sends[place-l.first] }
+// at returns the send at a position, or nil if that send is finished.
+func (l *roomQueue) at(pos uint64) *send { return l.sends[pos-l.first] }
 
-func (l *lane) push(s *send) {
-	s.lane, s.place = l, l.end()
+func (l *roomQueue) push(s *send) {
+	s.queue, s.pos = l, l.end()
 	l.sends = append(l.sends, s)
-	l.known[s.key] = s
+	l.byKey[s.key] = s
 	user, _ := s.name()
 	l.users[user]++
 }
 
-// remove takes out a send that has its end.
-func (l *lane) remove(s *send) {
-	delete(l.known, s.key)
+// remove deletes a finished send from the queue.
+func (l *roomQueue) remove(s *send) {
+	delete(l.byKey, s.key)
 	user, _ := s.name()
 	if l.users[user]--; l.users[user] == 0 {
 		delete(l.users, user)
 	}
-	l.sends[s.place-l.first] = nil
+	l.sends[s.pos-l.first] = nil
 	for len(l.sends) > 0 && l.sends[0] == nil {
 		l.sends = l.sends[1:]
 		l.first++
 	}
-	l.next, l.unkept = max(l.next, l.first), max(l.unkept, l.first)
+	l.next, l.nextPersist = max(l.next, l.first), max(l.nextPersist, l.first)
 }
 
-// take returns the next send that is to go, nil if there is none or enough are under way.
-func (l *lane) take() *send {
+// take marks the next send as in flight and returns it. It returns nil if there is none, the queue
+// is paused or the window is full.
+func (l *roomQueue) take() *send {
 	for ; l.next < l.end(); l.next++ {
 		s := l.at(l.next)
 		if s == nil {
 			continue
 		}
-		if l.held || l.calls >= l.most || l.calls > 0 && l.bytes+s.size > callsBytes {
+		if l.paused || l.calls >= l.window || l.calls > 0 && l.bytes+s.size > maxInFlightBytes {
 			return nil
 		}
 		l.next++
 		l.calls++
 		l.bytes += s.size
-		s.calling = true
+		s.inFlight = true
 		return s
 	}
 	return nil
 }
 
-func (l *lane) stop() {
-	for _, t := range []*time.Timer{l.timer, l.patience} {
+func (l *roomQueue) stop() {
+	for _, t := range []*time.Timer{l.timer, l.persistTimer} {
 		if t != nil {
 			t.Stop()
 		}
 	}
 }
 
-// pump passes on what may go. It is called with mu held, and lets go of it meanwhile.
-func (q *Queue) pump(l *lane) {
+// pump publishes as many sends as the window allows. The caller holds mu, which pump releases
+// around each call.
+func (q *Queue) pump(l *roomQueue) {
 	if l.pumping {
 		return
 	}
 	l.pumping = true
 	for !q.closed {
-		moment := q.cfg.Moment()
+		generation := q.cfg.Moment()
 		s := l.take()
 		if s == nil {
 			break
@@ -135,19 +136,19 @@ func (q *Queue) pump(l *lane) {
 		command, number := s.command, s.number
 		q.unlock()
 		if c, err := q.commandOf(command, number); err != nil {
-			q.answered(s, nil, wire.Errorf(wire.CodeUnavailable, "%v", err))
+			q.handleResult(s, nil, wire.Errorf(wire.CodeUnavailable, "%v", err))
 		} else {
-			q.cfg.Publish(c, moment, func(ack *wire.Ack, err error) { q.answered(s, ack, err) })
+			q.cfg.Publish(c, generation, func(ack *wire.Ack, err error) { q.handleResult(s, ack, err) })
 		}
 		q.mu.Lock()
 	}
 	l.pumping = false
 }
 
-// spawn is pump on a goroutine of its own, for who must not wait for the disk. It is
-// called with mu held.
-func (q *Queue) spawn(l *lane) {
-	if q.closed || l.pumping || l.held {
+// pumpAsync runs pump in a new goroutine, for callers that must not wait for the disk. The caller
+// holds mu.
+func (q *Queue) pumpAsync(l *roomQueue) {
+	if q.closed || l.pumping || l.paused {
 		return
 	}
 	q.work.Go(func() {
@@ -157,34 +158,34 @@ func (q *Queue) spawn(l *lane) {
 	})
 }
 
-// answered takes the end of a call.
-func (q *Queue) answered(s *send, ack *wire.Ack, err error) {
+// handleResult processes the result of one Publish call.
+func (q *Queue) handleResult(s *send, ack *wire.Ack, err error) {
 	q.mu.Lock()
 	defer q.unlock()
-	l := s.lane
+	l := s.queue
 	l.calls--
 	l.bytes -= s.size
-	s.calling = false
+	s.inFlight = false
 	switch e := wire.AsError(err); {
 	case err == nil:
-		l.failures, l.most = 0, min(l.most+1, callsMost)
-		q.settle(s, ack, nil)
+		l.failures, l.window = 0, min(l.window+1, maxInFlight)
+		q.finish(s, ack, nil)
 	case e.Retryable:
-		s.maybe = s.maybe || e.Unknown()
-		l.hold(e)
-		if l.kept > 0 {
-			q.keep(l) // which may have had no place for it while it was under way
+		s.maybeCommitted = s.maybeCommitted || e.Unknown()
+		l.pause(e)
+		if l.persisted > 0 {
+			q.persist(l) // s may have exceeded the storage limits while in flight
 		}
 	default:
-		q.settle(s, nil, s.refused(e))
+		q.finish(s, nil, s.rejectionError(e))
 	}
-	q.rest(l)
+	q.advance(l)
 }
 
-// refused is what the sender is told of a refusal. After an earlier try that may have
-// taken effect it is not certain that the send has none.
-func (s *send) refused(e *wire.Error) *wire.Error {
-	if !s.maybe || e.Final() || e.Unknown() {
+// rejectionError returns the error to report to the sender for rejection e. If an earlier attempt
+// may have been committed, a non-final rejection becomes an unknown outcome.
+func (s *send) rejectionError(e *wire.Error) *wire.Error {
+	if !s.maybeCommitted || e.Final() || e.Unknown() {
 		return e
 	}
 	unknown := wire.Errorf(wire.CodeUnavailable, "the send was refused, but an earlier attempt may have been committed: %v", e)
@@ -192,10 +193,10 @@ func (s *send) refused(e *wire.Error) *wire.Error {
 	return unknown
 }
 
-// hold stops a lane until what is under way is answered and a time has passed.
-func (l *lane) hold(e *wire.Error) {
-	if !l.held {
-		l.held, l.most = true, 1
+// pause stops the queue until all calls in flight have returned and a backoff has passed.
+func (l *roomQueue) pause(e *wire.Error) {
+	if !l.paused {
+		l.paused, l.window = true, 1
 		l.delay = min(retryMin<<min(l.failures, 10), retryMax)
 		l.delay = l.delay/2 + rand.N(l.delay/2)
 		l.failures++
@@ -203,24 +204,25 @@ func (l *lane) hold(e *wire.Error) {
 	l.delay = max(l.delay, time.Duration(e.RetryAfterMs)*time.Millisecond)
 }
 
-// rest looks after a lane when a call has ended or a send was refused.
-func (q *Queue) rest(l *lane) {
+// advance runs after a call returns or a send is rejected. It deletes l if it is empty, and
+// otherwise continues publishing or schedules a retry.
+func (q *Queue) advance(l *roomQueue) {
 	switch {
 	case len(l.sends) == 0:
 		l.stop()
-		if q.lanes[l.id] == l {
-			delete(q.lanes, l.id)
+		if q.rooms[l.id] == l {
+			delete(q.rooms, l.id)
 		}
-	case !l.held:
+	case !l.paused:
 		if l.next < l.end() {
-			q.spawn(l)
+			q.pumpAsync(l)
 		}
 	case l.calls == 0 && l.timer == nil && !q.closed:
 		l.timer = time.AfterFunc(l.delay, func() {
 			q.mu.Lock()
 			defer q.unlock()
-			l.timer, l.held, l.next = nil, false, l.first
-			q.spawn(l)
+			l.timer, l.paused, l.next = nil, false, l.first
+			q.pumpAsync(l)
 		})
 	}
 }

@@ -6,39 +6,39 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// The bounds of what a node keeps; docs/reference/limits.md has them.
+// Limits on the pending sends of one node, also listed in docs/reference/limits.md.
 const (
-	// SendsPerApp and BytesPerApp bound what is kept for one app.
+	// SendsPerApp and BytesPerApp are the default limits on one app's persisted sends.
 	SendsPerApp = 100_000
 	BytesPerApp = 256 << 20
-	// SendsInAll and BytesInAll bound what is kept for all apps together.
+	// SendsInAll and BytesInAll limit the persisted sends of all apps together.
 	SendsInAll = 400_000
 	BytesInAll = 1 << 30
-	// Patience is how long a send may be without an end before it is kept. Where others
-	// to its room are kept already it does not wait.
+	// Patience is how long a send waits for a result before it is persisted. If its room already
+	// has persisted sends, it is persisted immediately.
 	Patience = time.Second
-	// RefusalsFor is how long a refusal is kept that nobody was there to hear, and
-	// RefusalsPerApp how many of one app are; the oldest go first.
+	// RefusalsFor is how long a rejection is stored if it could not be delivered to the sender.
+	// RefusalsPerApp limits such rejections per app; the oldest are evicted first.
 	RefusalsFor    = 7 * 24 * time.Hour
 	RefusalsPerApp = 1000
-	// ShownAtFirst is how much of what was pending before somebody is told who begins to
-	// watch a room: the newest.
+	// ShownAtFirst is the maximum number of already pending sends that a new watcher of a room
+	// receives. The newest are chosen.
 	ShownAtFirst = 100
 )
 
 const (
-	// callsMost and callsBytes bound the sends of one lane that are under way. After a
-	// failure it begins with one, and each ack allows one more.
-	callsMost  = 512
-	callsBytes = 1 << 20
+	// maxInFlight and maxInFlightBytes limit one room's sends in flight. After a failure the window
+	// restarts at one send, and grows by one with each ack.
+	maxInFlight      = 512
+	maxInFlightBytes = 1 << 20
 	// retryMin and retryMax bound the wait after a failure.
 	retryMin = 50 * time.Millisecond
 	retryMax = 2 * time.Second
-	// writeBytes is how much is written at once, about.
-	writeBytes = 4 << 20
+	// writeBatchBytes is the approximate maximum size of one write to the store.
+	writeBatchBytes = 4 << 20
 )
 
-var errFull = wire.Errorf(wire.CodePendingFull, "the room is unreachable, and this node's queue of pending sends is full").After(fullPause)
+var errFull = wire.Errorf(wire.CodePendingFull, "the room is unreachable, and this node's queue of pending sends is full").After(fullRetryDelay)
 
-// fullPause is when to ask again for a place.
-const fullPause = 2 * time.Second
+// fullRetryDelay is the retry delay that senders get when the queue is full.
+const fullRetryDelay = 2 * time.Second

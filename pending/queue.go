@@ -12,64 +12,67 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Record is what a Store keeps under a key.
+// Record is a key-value pair in a Store.
 type Record struct{ Key, Value []byte }
 
-// Store keeps records on the node's disk. After an error of it the node ends.
+// Store persists records on the node's disk. A write error ends [Queue.Run], which stops the node.
 type Store interface {
-	// Keep makes records durable before it returns, all or none; a nil value removes one.
+	// Keep writes records atomically and returns once they are durable. A nil Value deletes the
+	// record.
 	Keep(records []Record) error
 	// Get returns the value of a record.
 	Get(key []byte) ([]byte, error)
-	// Each calls fn with all records in the order of their keys. What fn gets is good
-	// until it returns.
+	// Each calls fn for every record, in key order. The record's bytes are valid only until fn
+	// returns.
 	Each(fn func(Record) error) error
 }
 
-// Config says how a Queue works. Limits that are zero get their defaults.
+// Config configures a Queue. Limits that are zero get their defaults.
 type Config struct {
 	Store Store
-	// Moment returns what Publish is to be called with. It is to be asked before whether
-	// the send may go: the failure of an earlier one that is told between these two is
-	// noticed then.
+	// Moment returns the router's current failure generation, which the queue passes to Publish.
+	// The queue reads it before deciding to publish a send, so that Publish can detect an earlier
+	// send that failed in between, and keep the order.
 	Moment func() uint64
-	// Publish brings a command to its room's leader. It does not block; done is called
-	// once, from any goroutine, perhaps before Publish returns.
-	Publish func(c room.Command, moment uint64, done func(*wire.Ack, error))
-	// Seal makes what a command says unreadable for who has only the disk, and Open readable again;
-	// nil = nothing is to be. One that cannot be opened now waits.
+	// Publish routes a command to its room's leader. It must not block, and must call done once,
+	// from any goroutine, possibly before it returns.
+	Publish func(c room.Command, generation uint64, done func(*wire.Ack, error))
+	// Seal encrypts a command's content in place before it is written to disk, and Open decrypts
+	// it. If Seal is nil, neither is used. A send that cannot be decrypted stays queued and is
+	// retried.
 	Seal func(*room.Command)
 	Open func(*room.Command) error
-	// Sends and Bytes bound what is kept for an app (default 100,000 and 256 MiB).
+	// Sends and Bytes limit each app's persisted sends (default 100,000 and 256 MiB).
 	Sends int
 	Bytes int64
 	Log   *slog.Logger
 }
 
-// Queue holds the sends of the level accepted that a node has taken and that have no
-// end yet. It is safe for concurrent use. Use Open, then Run.
+// Queue holds a node's sends that requested the ack level "accepted" and are neither committed nor
+// rejected yet. It is safe for concurrent use. Call Open, then Run.
 type Queue struct {
 	cfg  Config
 	seed maphash.Seed
 	wake chan struct{} // holds a token when there is something to write
 	work sync.WaitGroup
 
-	mu       sync.Mutex
-	lanes    map[room.ID]*lane
-	apps     map[string]usage
-	all      usage
-	refusals refusals
-	watchers map[room.ID]map[*watcher]bool
-	last     uint64 // the number given last
-	writes   []write
-	told     []func() // to be called without the lock: see unlock
-	closed   bool
-	counts   counts
+	mu         sync.Mutex
+	rooms      map[room.ID]*roomQueue
+	apps       map[string]usage
+	all        usage
+	rejections rejections
+	watchers   map[room.ID]map[*watcher]bool
+	last       uint64 // last record number assigned
+	writes     []write
+	callbacks  []func() // run by unlock, after releasing mu
+	closed     bool
+	counts     counts
 }
 
 type counts struct{ accepted, committed, refused uint64 }
 
-// Open reads what the node has kept before; Run goes on with it.
+// Open returns a queue with the sends and rejections found in cfg.Store. [Queue.Run] resumes those
+// sends.
 func Open(cfg Config) (*Queue, error) {
 	cfg.Sends = cmp.Or(cfg.Sends, SendsPerApp)
 	cfg.Bytes = cmp.Or(cfg.Bytes, BytesPerApp)
@@ -81,18 +84,19 @@ func Open(cfg Config) (*Queue, error) {
 	}
 	q := &Queue{
 		cfg: cfg, seed: maphash.MakeSeed(), wake: make(chan struct{}, 1),
-		lanes: make(map[room.ID]*lane), apps: make(map[string]usage), refusals: newRefusals(),
+		rooms: make(map[room.ID]*roomQueue), apps: make(map[string]usage), rejections: newRejections(),
 		watchers: make(map[room.ID]map[*watcher]bool),
 	}
 	return q, q.load()
 }
 
-// Run commits what is pending, and writes down what has to wait, until ctx ends.
+// Run retries the sends that Open loaded and performs the queue's disk writes. It returns nil when
+// ctx ends, or the error of a failed write.
 func (q *Queue) Run(ctx context.Context) error {
 	defer q.close()
 	q.mu.Lock()
-	for _, l := range q.lanes {
-		q.spawn(l)
+	for _, l := range q.rooms {
+		q.pumpAsync(l)
 	}
 	q.mu.Unlock()
 	tick := time.NewTicker(time.Hour)
@@ -102,7 +106,7 @@ func (q *Queue) Run(ctx context.Context) error {
 		case <-q.wake:
 		case <-tick.C:
 			q.mu.Lock()
-			q.forget(time.Now())
+			q.expireRejections(time.Now())
 			q.unlock()
 		case <-ctx.Done():
 			return nil
@@ -116,98 +120,103 @@ func (q *Queue) Run(ctx context.Context) error {
 func (q *Queue) close() {
 	q.mu.Lock()
 	q.closed = true
-	for _, l := range q.lanes {
+	for _, l := range q.rooms {
 		l.stop()
 	}
 	q.mu.Unlock()
 	q.work.Wait()
 }
 
-// unlock lets go of mu, and then tells those who have to hear something.
+// unlock releases mu, then runs the callbacks queued by afterUnlock.
 func (q *Queue) unlock() {
-	told := q.told
-	q.told = nil
+	callbacks := q.callbacks
+	q.callbacks = nil
 	q.mu.Unlock()
-	for _, tell := range told {
-		tell()
+	for _, notify := range callbacks {
+		notify()
 	}
 }
 
-// Accept takes a send. done is called once, perhaps before Accept returns: with the
-// room's ack or refusal if these come soon, else with an ack of the level accepted once
-// the send is on this node's disk; later is called then with its end, and reports whether
-// there was somebody to hear it.
+// Accept queues a send and forwards it to its room's leader.
 //
-// A send that is pending already gets its ack of that, and whoever sends it again is told
-// its end.
+// done is called once, possibly before Accept returns. It gets the room's ack or rejection if that
+// arrives before the send is persisted (see [Patience]). Otherwise it gets an "accepted" ack once
+// the send is on this node's disk, and later gets the final result. later reports whether it
+// delivered that result to the sender. An undelivered rejection is stored, and returned when the
+// message is sent again.
+//
+// Repeating a pending send does not queue it twice: the new callbacks replace the old ones, and get
+// the ack and the final result. Reusing its client_msg_id with different content fails with
+// wire.CodeConflict.
 func (q *Queue) Accept(c room.Command, done func(*wire.Ack, error), later func(*wire.Ack, error) bool) {
 	s := &send{
-		key: keyOf(c.User, c.ClientMsgID), user: len(c.User), size: commandSize(&c), payload: q.payload(&c),
+		key: keyOf(c.User, c.ClientMsgID), userLen: len(c.User), size: commandSize(&c), payload: q.payload(&c),
 		since: time.Now(), command: &c, done: done, later: later,
 	}
 	q.mu.Lock()
 	defer q.unlock()
-	if r := q.refusals.take(c.ID, s.key); r != nil {
-		q.change(write{remove: r.number})
-		q.tell(func() { done(nil, r.err) })
+	if r := q.rejections.take(c.ID, s.key); r != nil {
+		q.enqueueWrite(write{remove: r.number})
+		q.afterUnlock(func() { done(nil, r.err) })
 		return
 	}
-	l := q.lanes[c.ID]
+	l := q.rooms[c.ID]
 	if l == nil {
-		l = newLane(c.ID)
-	} else if before := l.known[s.key]; before != nil {
-		q.again(before, s)
+		l = newRoomQueue(c.ID)
+	} else if before := l.byKey[s.key]; before != nil {
+		q.handleDuplicate(before, s)
 		return
-	} else if l.kept > 0 && !q.fits(c.ID.App, s.size) {
-		q.tell(func() { done(nil, errFull) })
+	} else if l.persisted > 0 && !q.fits(c.ID.App, s.size) {
+		q.afterUnlock(func() { done(nil, errFull) })
 		return
 	}
-	q.lanes[c.ID] = l
+	q.rooms[c.ID] = l
 	l.push(s)
-	if l.kept > 0 {
-		q.keep(l)
-	} else if l.patience == nil {
-		q.watch(l, Patience)
+	if l.persisted > 0 {
+		q.persist(l)
+	} else if l.persistTimer == nil {
+		q.schedulePersist(l, Patience)
 	}
 	q.pump(l)
 }
 
-// again answers a send that is here already.
-func (q *Queue) again(s, repeated *send) {
+// handleDuplicate responds to a repetition of the queued send s.
+func (q *Queue) handleDuplicate(s, repeated *send) {
 	done, old := repeated.done, s.done
 	switch {
 	case s.payload != repeated.payload:
-		q.tell(func() { done(nil, wire.Errorf(wire.CodeConflict, "another pending send has the same client_msg_id")) })
+		q.afterUnlock(func() { done(nil, wire.Errorf(wire.CodeConflict, "another pending send has the same client_msg_id")) })
 	case old == nil:
 		s.later = repeated.later
-		q.tell(func() { done(s.accepted(), nil) })
-	default: // of a session that is gone, or one that asks twice
+		q.afterUnlock(func() { done(s.accepted(), nil) })
+	default: // the first request's session is gone, or it sent the message twice
 		s.done, s.later = done, repeated.later
-		q.tell(func() {
+		q.afterUnlock(func() {
 			old(nil, wire.Errorf(wire.CodeUnavailable, "this request was superseded by a retry of the same message"))
 		})
 	}
 }
 
-// Holds reports whether something of a user to a room waits here. What the user sends
-// there another way would overtake it.
+// Holds reports whether user has a send in the room's queue while that queue is backed up: paused,
+// persisted or not fully forwarded. A send by that user that bypassed the queue could then arrive
+// out of order.
 func (q *Queue) Holds(id room.ID, user string) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	l := q.lanes[id]
-	return l != nil && (l.held || l.kept > 0 || l.next < l.end()) && l.users[user] > 0
+	l := q.rooms[id]
+	return l != nil && (l.paused || l.persisted > 0 || l.next < l.end()) && l.users[user] > 0
 }
 
-func (q *Queue) tell(f func()) { q.told = append(q.told, f) }
+func (q *Queue) afterUnlock(f func()) { q.callbacks = append(q.callbacks, f) }
 
 func (q *Queue) payload(c *room.Command) uint64 {
 	var h maphash.Hash
 	h.SetSeed(q.seed)
 	_ = h.WriteByte(byte(c.Kind))
 	_, _ = h.WriteString(c.Type)
-	_ = h.WriteByte(0) // which no type has
+	_ = h.WriteByte(0) // separator; no type contains a zero byte
 	_, _ = h.WriteString(c.Content)
-	if d := c.Detail; d != nil { // both are JSON, which shows where each ends
+	if d := c.Detail; d != nil { // both are JSON, so they need no separator
 		_, _ = h.WriteString(d.Metadata)
 		_, _ = h.WriteString(d.Attachments)
 	}

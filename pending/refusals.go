@@ -8,36 +8,36 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// refusals are the ends of accepted sends that nobody was there to hear. Each is told to
-// who sends its message again.
-type refusals struct {
-	byRoom map[room.ID]map[string]*refusal
-	order  map[string][]*refusal // of an app, the oldest first
+// rejections holds the rejections of accepted sends that have not reached their senders. Each is
+// returned when its message is sent again.
+type rejections struct {
+	byRoom map[room.ID]map[string]*rejection
+	order  map[string][]*rejection // per app, oldest first
 }
 
-type refusal struct {
-	room   room.ID
-	key    string // user and client_msg_id
-	user   int    // how much of key is the user
-	number uint64 // of its record
-	since  time.Time
-	err    *wire.Error
+type rejection struct {
+	room    room.ID
+	key     string // userLen and client_msg_id
+	userLen int    // length of the user prefix of key
+	number  uint64 // record number
+	since   time.Time
+	err     *wire.Error
 }
 
-func newRefusals() refusals {
-	return refusals{byRoom: make(map[room.ID]map[string]*refusal), order: make(map[string][]*refusal)}
+func newRejections() rejections {
+	return rejections{byRoom: make(map[room.ID]map[string]*rejection), order: make(map[string][]*rejection)}
 }
 
-func (x *refusals) add(r *refusal) {
+func (x *rejections) add(r *rejection) {
 	if x.byRoom[r.room] == nil {
-		x.byRoom[r.room] = make(map[string]*refusal)
+		x.byRoom[r.room] = make(map[string]*rejection)
 	}
 	x.byRoom[r.room][r.key] = r
 	x.order[r.room.App] = append(x.order[r.room.App], r)
 }
 
-// take removes and returns the refusal of a send, nil if there is none.
-func (x *refusals) take(id room.ID, key string) *refusal {
+// take removes and returns the rejection of a send, or nil if there is none.
+func (x *rejections) take(id room.ID, key string) *rejection {
 	r := x.byRoom[id][key]
 	if r == nil {
 		return nil
@@ -53,8 +53,8 @@ func (x *refusals) take(id room.ID, key string) *refusal {
 	return r
 }
 
-// expired removes and returns the refusals that are too old or too many.
-func (x *refusals) expired(now time.Time) (all []*refusal) {
+// expired removes and returns the rejections that exceed the age or count limit.
+func (x *rejections) expired(now time.Time) (all []*rejection) {
 	for _, order := range x.order {
 		old := max(0, len(order)-RefusalsPerApp)
 		for old < len(order) && now.Sub(order[old].since) > RefusalsFor {
@@ -68,34 +68,34 @@ func (x *refusals) expired(now time.Time) (all []*refusal) {
 	return all
 }
 
-// refused keeps the refusal of a send in place of its record until its sender is told. It is
-// called with mu held: who sends the message again meanwhile is to hear of it.
-func (q *Queue) refused(s *send, err *wire.Error, later func(*wire.Ack, error) bool) {
-	r := &refusal{room: s.lane.id, key: s.key, user: s.user, number: s.number, since: time.Now(), err: err}
-	q.refusals.add(r)
-	q.change(write{refusal: r})
-	q.forget(r.since)
+// storeRejection replaces a send's record with its rejection, until the sender is notified. The
+// caller holds mu, so that a concurrent retry of the message finds the rejection.
+func (q *Queue) storeRejection(s *send, err *wire.Error, later func(*wire.Ack, error) bool) {
+	r := &rejection{room: s.queue.id, key: s.key, userLen: s.userLen, number: s.number, since: time.Now(), err: err}
+	q.rejections.add(r)
+	q.enqueueWrite(write{rejection: r})
+	q.expireRejections(r.since)
 	if later == nil {
 		return
 	}
-	q.tell(func() {
+	q.afterUnlock(func() {
 		if !later(nil, err) {
 			return
 		}
 		q.mu.Lock()
 		defer q.unlock()
-		if q.refusals.byRoom[r.room][r.key] == r {
-			q.refusals.take(r.room, r.key)
-			q.change(write{remove: r.number})
+		if q.rejections.byRoom[r.room][r.key] == r {
+			q.rejections.take(r.room, r.key)
+			q.enqueueWrite(write{remove: r.number})
 		}
 	})
 }
 
-// forget removes refusals that are too old or too many.
-func (q *Queue) forget(now time.Time) {
-	for _, r := range q.refusals.expired(now) {
-		user, id := r.key[:r.user], r.key[r.user+1:]
+// expireRejections deletes the rejections that exceed the age or count limit.
+func (q *Queue) expireRejections(now time.Time) {
+	for _, r := range q.rejections.expired(now) {
+		user, id := r.key[:r.userLen], r.key[r.userLen+1:]
 		q.cfg.Log.Warn("discarding the rejection of a pending send that its sender never retrieved", "app", r.room.App, "room", r.room.Room, "user", user, "client_msg_id", id, "err", r.err)
-		q.change(write{remove: r.number})
+		q.enqueueWrite(write{remove: r.number})
 	}
 }

@@ -8,64 +8,67 @@ import (
 	"github.com/starling-im/starling/room"
 )
 
-// Stats are the figures of a Queue.
+// Stats is a snapshot of a Queue's metrics.
 type Stats struct {
-	// Sends and Bytes are kept now, the Oldest of them since then; zero = there are none.
+	// Sends and Bytes are the number and size of the persisted sends. Oldest is the arrival time of
+	// the oldest one, or zero if there are none.
 	Sends  int
 	Bytes  int64
 	Oldest time.Time
-	// Refusals are kept for senders who have yet to hear of them.
+	// Refusals is the number of stored rejections not yet delivered to their senders.
 	Refusals int
-	// Accepted, Committed and Refused count what was kept since the node started.
+	// Accepted counts the sends that got an "accepted" ack since Open. Committed and Refused count
+	// the accepted sends that were committed or rejected since Open.
 	Accepted, Committed, Refused uint64
 }
 
-// Stats returns the figures of now.
+// Stats returns the queue's current metrics.
 func (q *Queue) Stats() Stats {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	s := Stats{Sends: q.all.sends, Bytes: q.all.bytes, Accepted: q.counts.accepted, Committed: q.counts.committed, Refused: q.counts.refused}
-	for _, l := range q.lanes {
-		if is := l.sums(); is.Sends > 0 && (s.Oldest.IsZero() || is.Oldest.Before(s.Oldest)) {
+	for _, l := range q.rooms {
+		if is := l.summary(); is.Sends > 0 && (s.Oldest.IsZero() || is.Oldest.Before(s.Oldest)) {
 			s.Oldest = is.Oldest
 		}
 	}
-	for _, of := range q.refusals.byRoom {
+	for _, of := range q.rejections.byRoom {
 		s.Refusals += len(of)
 	}
 	return s
 }
 
-// Waits reports whether something is kept for a room.
+// Waits reports whether the room has persisted sends waiting to be committed.
 func (q *Queue) Waits(id room.ID) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	l := q.lanes[id]
-	return l != nil && l.kept > 0
+	l := q.rooms[id]
+	return l != nil && l.persisted > 0
 }
 
-// Room is what is kept for one room.
+// Room summarizes one room's backlog. Sends counts its persisted sends. Oldest is the time of the
+// oldest send, or of the oldest rejection if there are no sends.
 type Room struct {
 	ID     room.ID
 	Sends  int
 	Oldest time.Time
-	// Refusals are those that their senders have yet to hear of.
+	// Refusals is the number of stored rejections not yet delivered to their senders.
 	Refusals int
 }
 
-// Rooms returns the rooms for which something is kept, those with the oldest first.
+// Rooms returns the rooms that have persisted sends or stored rejections, oldest backlog first.
 func (q *Queue) Rooms() []Room {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	var all []Room
-	for id, l := range q.lanes {
-		if r := l.sums(); r.Sends > 0 {
-			r.Refusals = len(q.refusals.byRoom[id])
+	for id, l := range q.rooms {
+		if r := l.summary(); r.Sends > 0 {
+			r.Refusals = len(q.rejections.byRoom[id])
 			all = append(all, r)
 		}
 	}
-	for id, of := range q.refusals.byRoom {
-		if l := q.lanes[id]; l != nil && l.kept > 0 {
+	for id, of := range q.rejections.byRoom {
+		if l := q.rooms[id]; l != nil && l.persisted > 0 {
 			continue
 		}
 		r := Room{ID: id, Refusals: len(of)}
@@ -82,10 +85,10 @@ func (q *Queue) Rooms() []Room {
 	return all
 }
 
-// sums says what of a lane is kept: its first sends, since none behind them is kept before.
-func (l *lane) sums() Room {
-	r := Room{ID: l.id, Sends: l.kept}
-	if l.kept > 0 {
+// summary describes the persisted sends of l, which are always at the head of the queue.
+func (l *roomQueue) summary() Room {
+	r := Room{ID: l.id, Sends: l.persisted}
+	if l.persisted > 0 {
 		r.Oldest = l.sends[0].since
 	}
 	return r

@@ -7,31 +7,32 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A watcher is told what is pending in a room. Only the goroutine that writes tells it,
-// so that it hears of a send before it hears of its end.
+// A watcher subscribes to a room's pending sends. Only the writer goroutine notifies it, so it sees
+// each send before that send's result.
 type watcher struct {
-	room  room.ID
-	tell  func(*wire.Pending)
-	begun bool // it has heard what was there before; guarded by the queue's lock
+	room    room.ID
+	notify  func(*wire.Pending)
+	started bool // it has received the initial list; guarded by Queue.mu
 }
 
-// ended is the end of a send, for those who watch.
+// ended is the result of a send, as reported to watchers.
 type ended struct {
 	room  room.ID
 	event *wire.Event
 }
 
-// Watch has tell called with what is pending in a room, and then with what changes, until
-// stop is called; perhaps once more. tell must not block, and not change what it gets.
-func (q *Queue) Watch(id room.ID, tell func(*wire.Pending)) (stop func()) {
+// Watch subscribes to a room's persisted sends. It calls notify with the existing ones (at most
+// [ShownAtFirst]), and then whenever sends are persisted, committed or rejected. notify may be
+// called once more after stop. It must not block or modify its argument.
+func (q *Queue) Watch(id room.ID, notify func(*wire.Pending)) (stop func()) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	w := &watcher{room: id, tell: tell}
+	w := &watcher{room: id, notify: notify}
 	if q.watchers[id] == nil {
 		q.watchers[id] = make(map[*watcher]bool)
 	}
 	q.watchers[id][w] = true
-	q.change(write{watcher: w})
+	q.enqueueWrite(write{watcher: w})
 	return func() {
 		q.mu.Lock()
 		defer q.mu.Unlock()
@@ -42,105 +43,106 @@ func (q *Queue) Watch(id room.ID, tell func(*wire.Pending)) (stop func()) {
 	}
 }
 
-// over notes that a send that was kept has ended; ack is nil if it was refused.
-func (q *Queue) over(s *send, ack *wire.Ack) {
-	if len(q.watchers[s.lane.id]) > 0 {
+// reportFinished queues a notification that a persisted send has finished. ack is nil if the send
+// was rejected.
+func (q *Queue) reportFinished(s *send, ack *wire.Ack) {
+	if len(q.watchers[s.queue.id]) > 0 {
 		user, id := s.name()
-		q.change(write{ended: &ended{s.lane.id, &wire.Event{User: user, ClientMsgId: id, Seq: ack.GetSeq()}}})
+		q.enqueueWrite(write{ended: &ended{s.queue.id, &wire.Event{User: user, ClientMsgId: id, Seq: ack.GetSeq()}}})
 	}
 }
 
-// bulletin is what those who watch a room are to hear next.
-type bulletin struct {
-	q    *Queue
-	room room.ID
-	news *wire.Pending
-	size int
+// updateBatch accumulates the next update for one room's watchers.
+type updateBatch struct {
+	q      *Queue
+	room   room.ID
+	update *wire.Pending
+	size   int
 }
 
-// show tells watchers what was done.
-func (q *Queue) show(done []write) {
-	b := &bulletin{q: q, news: &wire.Pending{}}
+// notifyWatchers reports completed writes to watchers.
+func (q *Queue) notifyWatchers(done []write) {
+	b := &updateBatch{q: q, update: &wire.Pending{}}
 	for _, w := range done {
 		switch {
-		case w.keep != nil:
-			b.add(w.keep.lane.id, event(*w.keep.command, w.keep.since), nil)
+		case w.persist != nil:
+			b.add(w.persist.queue.id, event(*w.persist.command, w.persist.since), nil)
 			q.mu.Lock()
-			w.keep.stored = true // so that a watcher behind it in done begins with it
+			w.persist.stored = true // include it in the initial list of a watcher later in done
 			q.mu.Unlock()
 		case w.ended != nil:
 			b.add(w.ended.room, nil, w.ended.event)
 		case w.watcher != nil:
 			b.flush()
-			q.begin(w.watcher)
+			q.startWatcher(w.watcher)
 		}
 	}
 	b.flush()
 }
 
-// newsBytes is about how much watchers are told at once: it fits a client's frame with
-// any one message.
-const newsBytes = 16 << 10
+// updateBytes is the approximate size of one update. Even with one more message of any size, the
+// update fits in a client frame.
+const updateBytes = 16 << 10
 
-func (b *bulletin) add(id room.ID, news, end *wire.Event) {
-	if b.room != id || b.size > newsBytes {
+func (b *updateBatch) add(id room.ID, update, end *wire.Event) {
+	if b.room != id || b.size > updateBytes {
 		b.flush()
 		b.room = id
 	}
-	if news != nil {
-		b.news.Events = append(b.news.Events, news)
-		b.size += len(news.Content) + news.Detail.SizeVT()
+	if update != nil {
+		b.update.Events = append(b.update.Events, update)
+		b.size += len(update.Content) + update.Detail.SizeVT()
 	} else {
-		b.news.Ended = append(b.news.Ended, end)
+		b.update.Ended = append(b.update.Ended, end)
 	}
 	b.size += 2 * room.NameBytes
 }
 
-func (b *bulletin) flush() {
+func (b *updateBatch) flush() {
 	if b.size == 0 {
 		return
 	}
 	b.q.mu.Lock()
 	var all []*watcher
 	for w := range b.q.watchers[b.room] {
-		if w.begun {
+		if w.started {
 			all = append(all, w)
 		}
 	}
 	b.q.mu.Unlock()
 	for _, w := range all {
-		w.tell(b.news)
+		w.notify(b.update)
 	}
-	b.news, b.size = &wire.Pending{}, 0
+	b.update, b.size = &wire.Pending{}, 0
 }
 
-// begin tells a new watcher what is there.
-func (q *Queue) begin(w *watcher) {
+// startWatcher sends a new watcher the room's newest persisted sends.
+func (q *Queue) startWatcher(w *watcher) {
 	q.mu.Lock()
-	w.begun = true
-	var there []*send
-	if l := q.lanes[w.room]; l != nil {
-		for i := len(l.sends) - 1; i >= 0 && len(there) < ShownAtFirst; i-- {
+	w.started = true
+	var existing []*send
+	if l := q.rooms[w.room]; l != nil {
+		for i := len(l.sends) - 1; i >= 0 && len(existing) < ShownAtFirst; i-- {
 			if s := l.sends[i]; s != nil && s.stored {
-				there = append(there, s)
+				existing = append(existing, s)
 			}
 		}
 	}
 	q.mu.Unlock()
-	news, size := &wire.Pending{}, 0
-	for i := len(there) - 1; i >= 0; i-- {
-		c, err := q.commandOf(nil, there[i].number)
+	update, size := &wire.Pending{}, 0
+	for i := len(existing) - 1; i >= 0; i-- {
+		c, err := q.commandOf(nil, existing[i].number)
 		if err != nil {
 			continue // it has just been committed
 		}
-		if size += contentSize(&c) + 2*room.NameBytes; size > newsBytes {
-			w.tell(news)
-			news, size = &wire.Pending{}, 0
+		if size += contentSize(&c) + 2*room.NameBytes; size > updateBytes {
+			w.notify(update)
+			update, size = &wire.Pending{}, 0
 		}
-		news.Events = append(news.Events, event(c, there[i].since))
+		update.Events = append(update.Events, event(c, existing[i].since))
 	}
-	if len(news.Events) > 0 {
-		w.tell(news)
+	if len(update.Events) > 0 {
+		w.notify(update)
 	}
 }
 

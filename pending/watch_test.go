@@ -10,52 +10,52 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Whoever begins to watch hears of each pending send once, whether it is written before,
-// after or with the beginning.
-func TestWatchersHearEachOnce(t *testing.T) {
-	bubble(t, func(w *world) {
-		w.set(true)
+// A new watcher sees each pending send once, whether it is written before, after or in the same
+// batch as the watcher starts.
+func TestWatchersSeeEachSendOnce(t *testing.T) {
+	bubble(t, func(w *harness) {
+		w.setPartitioned(true)
 		w.send("ann", "1")
 		time.Sleep(2 * Patience) // from now on sends are written at once
-		var heard [3][]string
+		var seen [3][]string
 		for i, id := range []string{"2", "3", "4"} {
 			w.q.Watch(lobby, func(p *wire.Pending) {
 				for _, e := range p.Events {
-					heard[i] = append(heard[i], e.ClientMsgId)
+					seen[i] = append(seen[i], e.ClientMsgId)
 				}
 			})
 			w.send("ann", id)
 		}
 		time.Sleep(Patience)
 		synctest.Wait()
-		for i, got := range heard {
+		for i, got := range seen {
 			if !slices.Equal(got, []string{"1", "2", "3", "4"}) {
-				t.Errorf("watcher %d heard of %q", i, got)
+				t.Errorf("watcher %d saw %q", i, got)
 			}
 		}
 	})
 }
 
-// Who sends a message again just when its refusal is being told hears of that.
-func TestRefusedWhileSentAgain(t *testing.T) {
-	bubble(t, func(w *world) {
+// A retry that races with the delivery of its rejection gets that rejection.
+func TestRetryDuringRejection(t *testing.T) {
+	bubble(t, func(w *harness) {
 		w.banned["eve"] = true
-		w.set(true)
+		w.setPartitioned(true)
 		c := room.Command{ID: lobby, User: "eve", ClientMsgID: "1", Kind: room.Message, Content: "says 1"}
 		w.q.Accept(c, func(*wire.Ack, error) {}, func(*wire.Ack, error) bool {
 			w.send("eve", "1")
-			return false // the session that it was told has gone
+			return false // the original session is gone
 		})
 		time.Sleep(2 * Patience)
-		w.set(false)
+		w.setPartitioned(false)
 		time.Sleep(2 * retryMax)
 		w.expect("eve 1 not_member")
 	})
 }
 
 func TestPendingSendHasItsMetadataAndAttachments(t *testing.T) {
-	bubble(t, func(w *world) {
-		w.set(true)
+	bubble(t, func(w *harness) {
+		w.setPartitioned(true)
 		var shown *wire.Detail
 		w.q.Watch(lobby, func(p *wire.Pending) { shown = p.Events[0].Detail })
 		var codes []string

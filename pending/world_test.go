@@ -67,77 +67,77 @@ func (d *disk) len() int {
 	return len(d.records)
 }
 
-// home is where rooms live, a round trip away. As on the real way there, what was sent
-// behind a failure fails too until the sender knows of it.
-type home struct {
+// fakeLeader simulates the rooms' leader, one round trip away. As with the real router, sends
+// behind a failed one also fail until the sender has seen the failure.
+type fakeLeader struct {
 	rtt time.Duration
 
-	mu     sync.Mutex
-	cut    bool
-	clock  uint64
-	told   uint64
-	lossy  int // percent of sends that fail, half of these after they took effect
-	rng    *rand.Rand
-	log    map[room.ID][]string // user and id of what was committed
-	banned map[string]bool
-	line   chan func()
+	mu       sync.Mutex
+	cut      bool
+	clock    uint64
+	failedAt uint64
+	lossy    int // percent of sends that fail, half of these after they took effect
+	rng      *rand.Rand
+	log      map[room.ID][]string // user and id of what was committed
+	banned   map[string]bool
+	requests chan func()
 }
 
-func newHome(t *testing.T) *home {
-	h := &home{rtt: 20 * time.Millisecond, rng: rand.New(rand.NewPCG(1, 2)), log: map[room.ID][]string{}, banned: map[string]bool{}, line: make(chan func(), 1<<17)}
+func newFakeLeader(t *testing.T) *fakeLeader {
+	h := &fakeLeader{rtt: 20 * time.Millisecond, rng: rand.New(rand.NewPCG(1, 2)), log: map[room.ID][]string{}, banned: map[string]bool{}, requests: make(chan func(), 1<<17)}
 	go func() {
-		for f := range h.line {
+		for f := range h.requests {
 			f()
 		}
 	}()
-	t.Cleanup(func() { close(h.line) })
+	t.Cleanup(func() { close(h.requests) })
 	return h
 }
 
-func (h *home) moment() uint64 {
+func (h *fakeLeader) generation() uint64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.clock
 }
 
-func (h *home) set(cut bool) {
+func (h *fakeLeader) setPartitioned(cut bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.cut = cut
 }
 
-func (h *home) publish(c room.Command, moment uint64, done func(*wire.Ack, error)) {
+func (h *fakeLeader) publish(c room.Command, generation uint64, done func(*wire.Ack, error)) {
 	arrives := time.Now().Add(h.rtt)
 	h.mu.Lock()
 	cut := h.cut
 	h.mu.Unlock()
 	if cut {
 		done(nil, wire.Errorf(wire.CodeNotLeader, "no leader").After(50*time.Millisecond))
-		h.knows()
+		h.nextGeneration()
 		return
 	}
-	h.line <- func() {
+	h.requests <- func() {
 		time.Sleep(time.Until(arrives))
-		ack, err := h.apply(c, moment)
+		ack, err := h.apply(c, generation)
 		done(ack, err)
 		if err != nil && wire.AsError(err).HoldsUp() {
-			h.knows()
+			h.nextGeneration()
 		}
 	}
 }
 
-// knows notes that the sender has been told of a failure.
-func (h *home) knows() {
+// nextGeneration records that a failure has been reported to the sender.
+func (h *fakeLeader) nextGeneration() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.clock++
-	h.told = h.clock
+	h.failedAt = h.clock
 }
 
-func (h *home) apply(c room.Command, moment uint64) (*wire.Ack, error) {
+func (h *fakeLeader) apply(c room.Command, generation uint64) (*wire.Ack, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if moment < h.told {
+	if generation < h.failedAt {
 		return nil, wire.Errorf(wire.CodeOutOfOrder, "an earlier one failed")
 	}
 	fate := h.rng.IntN(200)
@@ -161,38 +161,38 @@ func (h *home) apply(c room.Command, moment uint64) (*wire.Ack, error) {
 	return &wire.Ack{ClientMsgId: c.ClientMsgID, Seq: uint64(seq), Duplicate: duplicate}, nil
 }
 
-func (h *home) committed(id room.ID) []string {
+func (h *fakeLeader) committed(id room.ID) []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.Clone(h.log[id])
 }
 
-// world is a queue, what is around it, and what its senders heard.
-type world struct {
+// harness holds a queue, its fake dependencies, and the results that senders received.
+type harness struct {
 	*testing.T
-	*home
+	*fakeLeader
 	disk *disk
 	cfg  Config
 	q    *Queue
 	stop func()
 
-	mu    sync.Mutex
-	heard []string
-	gone  bool // the senders' session
+	mu      sync.Mutex
+	results []string
+	gone    bool // the senders have disconnected
 }
 
 // bubble runs a test in virtual time.
-func bubble(t *testing.T, f func(w *world)) {
+func bubble(t *testing.T, f func(w *harness)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{T: t, home: newHome(t), disk: &disk{records: map[string][]byte{}}}
-		w.cfg = Config{Store: w.disk, Moment: w.home.moment, Publish: w.home.publish}
+		w := &harness{T: t, fakeLeader: newFakeLeader(t), disk: &disk{records: map[string][]byte{}}}
+		w.cfg = Config{Store: w.disk, Moment: w.fakeLeader.generation, Publish: w.fakeLeader.publish}
 		w.start()
 		f(w)
 		w.stop()
 	})
 }
 
-func (w *world) start() {
+func (w *harness) start() {
 	q, err := Open(w.cfg)
 	if err != nil {
 		w.Fatal(err)
@@ -211,15 +211,15 @@ func (w *world) start() {
 
 var lobby = room.ID{App: "demo", Room: "lobby"}
 
-func (w *world) send(user, id string) {
+func (w *harness) send(user, id string) {
 	w.q.Accept(room.Command{ID: lobby, User: user, ClientMsgID: id, Kind: room.Message, Content: "says " + id}, func(ack *wire.Ack, err error) {
-		w.hear("", user, id, ack, err)
+		w.recordResult("", user, id, ack, err)
 	}, func(ack *wire.Ack, err error) bool {
-		return w.hear("then ", user, id, ack, err)
+		return w.recordResult("then ", user, id, ack, err)
 	})
 }
 
-func (w *world) hear(when, user, id string, ack *wire.Ack, err error) bool {
+func (w *harness) recordResult(when, user, id string, ack *wire.Ack, err error) bool {
 	w.check()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -235,28 +235,28 @@ func (w *world) hear(when, user, id string, ack *wire.Ack, err error) bool {
 	default:
 		what = fmt.Sprint("committed ", ack.Seq)
 	}
-	w.heard = append(w.heard, fmt.Sprintf("%s %s %s%s", user, id, when, what))
+	w.results = append(w.results, fmt.Sprintf("%s %s %s%s", user, id, when, what))
 	return true
 }
 
-// check asks the queue whether it is consistent; senders do each time that they hear something.
-func (w *world) check() {
+// check verifies the queue's invariants. It runs on every result.
+func (w *harness) check() {
 	if err := w.q.Check(); err != nil {
 		w.Error(err)
 	}
 }
 
-// expect compares what senders heard since the last time.
-func (w *world) expect(want ...string) {
+// expect checks the results received since the last call.
+func (w *harness) expect(want ...string) {
 	w.Helper()
 	synctest.Wait()
 	w.check()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !slices.Equal(w.heard, want) {
-		w.Errorf("after %v the senders heard\n%q, want\n%q", time.Since(epoch), w.heard, want)
+	if !slices.Equal(w.results, want) {
+		w.Errorf("after %v the senders received\n%q, want\n%q", time.Since(epoch), w.results, want)
 	}
-	w.heard = nil
+	w.results = nil
 }
 
 // epoch is when a bubble begins.
