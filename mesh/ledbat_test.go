@@ -14,10 +14,10 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the expected output in testdata")
 
-// TestLEDBAT plays the commands in testdata/scavenger.txtar, the lines that begin
+// TestLEDBAT plays the commands in testdata/ledbat.txtar, the lines that begin
 // with ">", and compares the rates with the lines below each.
 func TestLEDBAT(t *testing.T) {
-	const file = "testdata/scavenger.txtar"
+	const file = "testdata/ledbat.txtar"
 	archive, err := txtar.ParseFile(file)
 	if err != nil {
 		t.Fatal(err)
