@@ -48,9 +48,8 @@ const (
 	NoRole      Role = ""             // there is no upstream
 	NearReplica Role = "near replica" // a replica in the subscriber's region
 	RegionRelay Role = "region relay" // the node that receives the room for its whole region
-	// a replica in another region
-	FarReplica Role = "far replica"
-	Detour     Role = "detour" // a relay in a third region
+	FarReplica  Role = "far replica"  // a replica in another region
+	Detour      Role = "detour"       // a relay in a third region
 )
 
 // Way is an upstream route, over which a node receives a room's events.

@@ -139,11 +139,11 @@ func (q *Queue) unlock() {
 
 // Accept queues a send and forwards it to its room's leader.
 //
-// done is called once, possibly before Accept returns. It gets the room's ack or rejection if that
-// arrives before the send is persisted (see [Patience]). Otherwise it gets an "accepted" ack once
-// the send is on this node's disk, and later gets the final result. later reports whether it
-// delivered that result to the sender. An undelivered rejection is stored, and returned when the
-// message is sent again.
+// The done callback runs once, possibly before Accept returns. It gets the room's ack or rejection
+// if that arrives before the send is persisted (see [Patience]). Otherwise it gets an "accepted"
+// ack once the send is on this node's disk, and the callback named later gets the final result.
+// That callback reports whether it delivered the result to the sender. An undelivered rejection is
+// stored, and returned when the message is sent again.
 //
 // Repeating a pending send does not queue it twice: the new callbacks replace the old ones, and get
 // the ack and the final result. Reusing its client_msg_id with different content fails with
