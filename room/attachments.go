@@ -8,7 +8,7 @@ import (
 // Limits of a message's attachments.
 const (
 	MaxAttachments = 10
-	// AttachmentsBytes limits their JSON.
+	// AttachmentsBytes limits the size of the JSON in Detail.Attachments.
 	AttachmentsBytes = 8 << 10
 	// MessageBytes limits a message's content, metadata and attachments together.
 	MessageBytes = ContentBytes + MetadataBytes

@@ -12,7 +12,7 @@ const (
 	// tableBacklog is keyed by room and consumer name. Values have the format of tableWebhookBacklog,
 	// without cursors.
 	tableBacklog = 'n'
-	// MaxConsumers limits the consumers that one command marks.
+	// MaxConsumers limits the number of names in Command.Consumers.
 	MaxConsumers = 8
 	// MaxConsumerNameBytes limits the length of a consumer's name.
 	MaxConsumerNameBytes = 32

@@ -39,7 +39,8 @@ type Conversation struct {
 	// AlertsChanged is the inbox event that last added one, or removed the newest.
 	Alerts        []uint64
 	AlertsChanged uint64
-	// Only in updates: deleted messages that had mentions, and the authors of Mentions and Alerts.
+	// Withdrawn and Senders are set only in updates. Withdrawn lists deleted messages that had
+	// mentions, and Senders the authors of the messages in Mentions and Alerts.
 	Withdrawn []uint64
 	Senders   []Sender
 

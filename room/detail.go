@@ -42,7 +42,7 @@ type Detail struct {
 const (
 	// MentionedUsers bounds the users that one message mentions.
 	MentionedUsers = 50
-	// KeyBytes bounds a reaction, and the name of a setting.
+	// KeyBytes limits the size of Detail.Key: a reaction, or the name of a setting.
 	KeyBytes = 64
 	// RangeEvents limits the number of events that one Recall or Expire covers.
 	RangeEvents = 1000

@@ -67,9 +67,9 @@ func History(r Reader, decode func([]byte) (Event, error), id ID, in Range) (eve
 	return h.events, h.first, h.last
 }
 
-// Folded returns one message, also of a thread, as History would. It uses the fields Reader, Now and
-// Hidden of in. ok is false if the event is no message, has expired, or is not shown to the reader.
-// The caller checks MayRead.
+// Folded returns one message or thread reply with all later changes applied, as History would. It
+// uses in.Reader, in.Now and in.Hidden. ok is false if the event is not a message, has expired, or
+// is hidden from the reader. The caller must check MayRead.
 func Folded(r Reader, decode func([]byte) (Event, error), id ID, seq uint64, in Range) (message Said, ok bool) {
 	s, _ := Load(r, id)
 	if seq <= max(s.Cut, s.Anew(r, id, in.Reader)) || in.Hidden.Covers(seq) {

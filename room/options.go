@@ -10,9 +10,10 @@ import "strings"
 type Options uint8
 
 const (
-	// KeepMentions gives an Edit the mentions that its message has now.
+	// KeepMentions makes an Edit preserve the message's current mentions.
 	KeepMentions Options = 1 << iota
-	// MergeReaction gives a React the spelling that the message already has for the same emoji.
+	// MergeReaction counts a React with an existing reaction that differs only in emoji variation
+	// selectors.
 	MergeReaction
 	// AppointSuccessor appoints a new owner if the command removes or demotes the last one.
 	AppointSuccessor

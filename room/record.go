@@ -29,8 +29,8 @@ const (
 
 var recordLimits = map[string]int{RecordProfile: maxProfileRecords, RecordBlocks: MaxBlocks, RecordDevices: MaxDevices}
 
-// PutRecord returns the command that stores a record, or deletes it if value is empty. Only nodes
-// can send it.
+// PutRecord returns the command that stores a record, a named value in a user's inbox, or deletes
+// it if value is empty. Only nodes can send the command.
 func PutRecord(app, user, collection, name, value string) Command {
 	return Command{ID: ID{app, InboxID(user)}, User: user, Kind: Record, Content: value, Rank: Owner, Detail: &Detail{Key: collection, Subject: name}}
 }

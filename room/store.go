@@ -145,8 +145,8 @@ type Info struct {
 	State State
 }
 
-// List returns up to limit rooms of an app, in the byte order of their ids,
-// that come after the given one; "" is before all.
+// List returns up to limit rooms of an app whose IDs sort after the given one, in byte order. Pass
+// "" for the first page.
 func List(r Reader, app string, after string, limit int) (rooms []Info) {
 	if limit <= 0 {
 		return nil

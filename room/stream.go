@@ -33,7 +33,7 @@ func (s StreamState) String() string {
 const (
 	// StreamExtraBytes limits Stream.Reasoning and Stream.Data, each.
 	StreamExtraBytes = 8 << 10
-	// StreamBytes limits these two and the content together.
+	// StreamBytes limits the total size of the content, Stream.Reasoning and Stream.Data.
 	StreamBytes = 40 << 10
 	// MaxStreamAttempts limits how often one message is written from its start.
 	MaxStreamAttempts = 16
@@ -44,11 +44,11 @@ const (
 // never reaches the room.
 type Stream struct {
 	State StreamState
-	// Attempt counts restarts from 0. Edits of another attempt are refused.
+	// Attempt counts restarts, from 0. An Edit that belongs to another attempt is refused.
 	Attempt uint32
 	// Restart makes an Edit start the next attempt. Without it, an open Edit only replaces Data.
 	Restart bool
-	// Reasoning is a model's reasoning. Only the end has it.
+	// Reasoning is a model's reasoning. Only the Edit that ends the stream has it.
 	Reasoning string
 	// Data is a JSON object with a bot's sources, tool calls and error. It needs the rank Owner.
 	Data string

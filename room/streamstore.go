@@ -45,8 +45,8 @@ func OpenStreams(r Reader, limit int) (open []StreamID) {
 
 // StreamedMessage is the current state of a message that was opened as a stream.
 type StreamedMessage struct {
-	// Stream is that of the last edit. After an ordinary edit its state is StreamDone, and after a
-	// recall StreamCancelled.
+	// Stream is the state from the last edit. It is StreamDone after an ordinary edit, and
+	// StreamCancelled after the message was deleted.
 	Stream
 	// User is the author, and Subject the user whose erasure also deletes the message.
 	User, Subject string
@@ -56,7 +56,7 @@ type StreamedMessage struct {
 }
 
 // LoadStream returns the state of a streamed message, or false if the room is not in this group or
-// the event is not one. A deleted message counts as a cancelled stream, whatever it was.
+// the event is not a streamed message. Any deleted message counts as a cancelled stream.
 func LoadStream(r Reader, decode func([]byte) (Event, error), id StreamID) (StreamedMessage, bool) {
 	state, here := Load(r, id.ID)
 	if !here {
