@@ -30,7 +30,7 @@ func forEach(ctx context.Context, n int, do func(i int) error) []error {
 
 // deleteAll deletes objects, and returns the error for each.
 func (f *Files) deleteAll(ctx context.Context, objects []blob.Listed) []error {
-	return forEach(ctx, len(objects), func(i int) error { return there(f.cfg.Store.Delete(ctx, objects[i].Name)) })
+	return forEach(ctx, len(objects), func(i int) error { return ignoreNotExist(f.cfg.Store.Delete(ctx, objects[i].Name)) })
 }
 
 // summarize counts the failures of a cleanup, and returns one error for all of them.

@@ -1,20 +1,38 @@
-// Package files keeps what people attach to messages, and serves it over HTTP.
+// Package files stores message attachments and serves them over HTTP.
 //
-// A file belongs to the room for which it was uploaded: who may read the room gets a URL to it,
-// which is good for minutes. It is uploaded in parts, and an upload that was cut off goes on where
-// it stood, in the words of tus 1.0 (https://tus.io/protocols/resumable-upload).
+// A file belongs to the room for which it was uploaded. Clients transfer it with a signed
+// URL (see [Signed]). The caller checks room access when it issues the URL; this package does
+// not check it again. An interrupted upload can be resumed with tus 1.0
+// (https://tus.io/protocols/resumable-upload).
 //
-// The package promises:
+// # Guarantees
 //
-//   - What was acknowledged is in the store, and so outlives the node's process and the loss of power.
-//   - A file is there as a whole, with the SHA-256 by which it is found, or not at all.
-//   - The same content is stored once for all rooms of an app, and never shared between apps. A room gets
-//     it by an upload, or from a room that the sender can read, so nobody learns what others have.
-//   - The name and the type belong to an upload, not to the content.
-//   - What is served cannot run in the name of the node's address: a claimed type counts only if it
+//   - Acknowledged bytes are in the store, and survive a crash or a power failure.
+//   - A file becomes visible only when it is complete and matches the SHA-256 that identifies it.
+//   - Identical content is stored once for all rooms of an app, and never shared between apps.
+//     A room gets a file only by an upload, or from a room that the sender can read, so
+//     deduplication does not reveal which files other rooms have.
+//   - The name and the media type belong to an [Upload], not to the content.
+//   - A download cannot run scripts in the node's origin: a claimed type is used only if it
 //     fits the bytes, and only media and plain text are served inline.
-//   - A file goes when no message of its room has it any more.
+//   - [Files.Tidy] deletes a file when no message in its room refers to it any longer.
 //
-// In a store there are records, one for each room that has a file, parts, and an index of records
-// by user. Their names are keyed hashes: from a store nobody can tell which files are in it.
+// # Storage
+//
+// The store is a node's local folder or a bucket that all nodes share. It holds the content,
+// split into parts; a [Record] for each room that has the file; and an index of records by user,
+// for [Files.EraseUser]. Object names are keyed hashes, so a listing does not reveal which files
+// are stored. Parts read from another node or from a bucket are cached locally.
+//
+// The last stored part has all the state needed to resume an upload. An object named "done"
+// marks the folder of a complete file, which any room of the app may then use. A repeated
+// upload writes to a new folder.
+//
+// # Names
+//
+//   - Tidy: garbage collection.
+//   - Leaving: marked for deletion.
+//   - Said: sent in a message.
+//   - Seal, Open: encrypt at rest, decrypt.
+//   - Far, Pass: remote store, proxy.
 package files

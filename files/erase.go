@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// eraseBatch is the number of files that EraseUser handles between looks at its deadline.
+	// eraseBatch is the number of files that EraseUser handles between deadline checks.
 	eraseBatch = 64
 	// eraseAttempts limits the attempts to change a record that others change too.
 	eraseAttempts = 3
@@ -55,7 +55,7 @@ func (f *Files) EraseUser(ctx context.Context, app, user string, deadline time.T
 		errs = append(errs, forEach(ctx, len(batch), func(i int) (err error) {
 			records[i], err = f.eraseUploads(ctx, app, user, path.Join(f.records(), f.hashed("app", app), lastTwo(batch[i].Name)))
 			if err == nil && !records[i].Leaving && !records[i].HasUpload(user, "") {
-				err = there(f.cfg.Store.Delete(ctx, batch[i].Name))
+				err = ignoreNotExist(f.cfg.Store.Delete(ctx, batch[i].Name))
 			}
 			return err
 		})...)
@@ -66,7 +66,7 @@ func (f *Files) EraseUser(ctx context.Context, app, user string, deadline time.T
 			if err := f.deleteFile(ctx, records[i]); err != nil {
 				return err
 			}
-			return there(f.cfg.Store.Delete(ctx, batch[i].Name))
+			return ignoreNotExist(f.cfg.Store.Delete(ctx, batch[i].Name))
 		})...)
 		progress = progress || slices.ContainsFunc(records, func(r Record) bool { return r.Leaving || !r.HasUpload(user, "") })
 	}
@@ -79,7 +79,7 @@ func (f *Files) eraseUploads(ctx context.Context, app, user, name string) (Recor
 	for range eraseAttempts {
 		r, err := f.read(ctx, f.cfg.Store, app, name)
 		if err != nil {
-			return Record{}, there(err)
+			return Record{}, ignoreNotExist(err)
 		}
 		if r.Leaving || !r.HasUpload(user, "") {
 			return r, nil
@@ -92,7 +92,7 @@ func (f *Files) eraseUploads(ctx context.Context, app, user, name string) (Recor
 			return next, nil
 		}
 		if !errors.Is(err, errChanged) {
-			return Record{}, there(err)
+			return Record{}, ignoreNotExist(err)
 		}
 	}
 	return Record{}, errChanged
@@ -104,7 +104,7 @@ func (f *Files) without(ctx context.Context, r Record, user string) (Record, err
 	found, err := f.cfg.Find(ctx, r)
 	if err != nil {
 		r.Leaving = errors.Is(err, fs.ErrNotExist)
-		return r, there(err)
+		return r, ignoreNotExist(err)
 	}
 	var kept []Upload
 	for _, u := range r.uploads() {
@@ -129,14 +129,14 @@ func (f *Files) without(ctx context.Context, r Record, user string) (Record, err
 
 // deleteFile deletes a record that is Leaving, and its parts unless another room uses them.
 func (f *Files) deleteFile(ctx context.Context, r Record) error {
-	copies, err := f.cfg.Store.List(ctx, f.copies(r.App, r.File))
+	copies, err := f.cfg.Store.List(ctx, f.recordFolder(r.App, r.File))
 	if err != nil {
 		return err
 	}
 	shared := false
 	for i := 0; i < len(copies) && !shared; i++ {
 		other, err := f.read(ctx, f.cfg.Store, r.App, copies[i].Name)
-		if there(err) != nil {
+		if ignoreNotExist(err) != nil {
 			return err
 		}
 		shared = other.Folder == r.Folder && !other.Leaving
@@ -156,7 +156,7 @@ func (f *Files) deleteRecord(ctx context.Context, r Record) error {
 	if errors.Is(err, errChanged) {
 		return nil
 	}
-	return there(err)
+	return ignoreNotExist(err)
 }
 
 // eraseUnfinished deletes the parts of the uploads that a user has not finished.
@@ -167,7 +167,7 @@ func (f *Files) eraseUnfinished(ctx context.Context, app, user string) error {
 	}
 	finished := map[string]bool{}
 	for _, part := range parts {
-		if path.Base(part.Name) == done {
+		if path.Base(part.Name) == doneMarker {
 			finished[path.Dir(part.Name)] = true
 		}
 	}

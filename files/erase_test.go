@@ -25,7 +25,7 @@ func TestEraseUser(t *testing.T) {
 	c.send("garden", "bob", "gone-2", "", "gone: sent")
 	c.putAs(Signed{Room: "lobby", User: "bob", Name: "gone-3"}, "gone: never sent")
 	_, url := c.begin(Signed{Room: "lobby", User: "bob"}, "gone: unfinished")
-	c.ask(0, "PATCH", url, strings.NewReader("gone:"), 0)
+	c.request(0, "PATCH", url, strings.NewReader("gone:"), 0)
 	backend := c.putAs(Signed{Room: "lobby", User: "backend", Name: "gone-4"}, "gone: sent by the backend")
 	c.ok(c.nodes[0].Link(t.Context(), "lobby", Signed{App: "demo", Room: "lobby", User: "bob", File: backend}, "backend"))
 	c.post("lobby", "bob", backend, "gone-4")
@@ -47,7 +47,7 @@ func TestEraseUser(t *testing.T) {
 		t.Error("the store still has a file or a file name of the erased user")
 	}
 	for content, m := range kept {
-		c.has(m.room, m.file, []byte(content))
+		c.wantFile(m.room, m.file, []byte(content))
 	}
 }
 
@@ -62,9 +62,9 @@ func TestEraseUserUsesTheIndex(t *testing.T) {
 		c.send("lobby", "alice", "x", "", fmt.Sprint(i))
 	}
 	f.cfg.TrackUploads = tracks
-	c.objects(0)
+	c.objectsAfterTidy(0)
 
-	s := &reading{Store: c.store}
+	s := &countingStore{Store: c.store}
 	f.cfg.Store = s
 	if _, err := c.erase("bob", time.Time{}); err != nil || c.contains("gone") || s.gets.Load() > 4 {
 		t.Errorf("got %v after %d reads, or the file remains", err, s.gets.Load())

@@ -24,49 +24,54 @@ import (
 )
 
 const (
-	// PartBytes is what the parts of a file have, save for the last one.
+	// PartBytes is the size of each stored part of a file. The last part may be smaller.
 	PartBytes = 2 << 20
-	// MostBytes bounds a file, unless the quota of its app says less.
+	// MostBytes is the maximum file size. An app's quota may set a lower limit.
 	MostBytes = 5 << 30
-	// UploadLife is for how long an upload may go on, and how long a file waits for its message.
+	// UploadLife is how long an upload URL is valid, and how long an uploaded file is kept if no
+	// message refers to it.
 	UploadLife = 24 * time.Hour
-	// URLLife is for how long a URL to a file is good.
+	// URLLife is how long a download URL is valid.
 	URLLife = 5 * time.Minute
-	// InMemory bounds the bytes that uploads have in memory at one time, and those of downloads: each
-	// request has a part, or the whole of a smaller file. One user may have one in userShare of them.
+	// InMemory is the memory limit, in bytes, for a node's concurrent uploads, and separately for
+	// its downloads. Each request reserves PartBytes, or the file size if that is smaller. One user
+	// may reserve an eighth of the limit.
 	InMemory  = 256 << 20
 	userShare = 8
-	// nameBytes bounds the name of a file, and typeBytes its type.
-	nameBytes, typeBytes = 255, 100
+	// maxNameBytes limits a file's name, and maxTypeBytes its media type.
+	maxNameBytes, maxTypeBytes = 255, 100
 )
 
-// A Source has objects that may be read. The error for one that is not there is fs.ErrNotExist.
+// A Source is a read-only object store. Get returns fs.ErrNotExist for a missing object.
 type Source interface {
 	Get(ctx context.Context, name string) ([]byte, error)
 }
 
-// Config says where files are, and what of the rest of a node they need.
+// Config holds the store of a Files and its callbacks into the node.
 type Config struct {
-	// Node is whose store this is; "" = the store is that of all nodes.
+	// Node names the node that owns Store. It is empty if all nodes share the store.
 	Node  string
 	Store blob.Store
-	// Far returns what reads the store of another node, and Cache has copies of parts from there.
+	// Far returns a reader for another node's store. Cache holds local copies of parts read from
+	// other nodes or from a shared store.
 	Far   func(node string) Source
 	Cache *blob.Cache
-	// Pass serves a request of a client at another node.
+	// Pass proxies a client's request to another node.
 	Pass func(w http.ResponseWriter, r *http.Request, node string)
-	// Secret is that of the cluster: all nodes sign with it.
+	// Secret is the cluster secret, from which all nodes derive the key for URL signatures and
+	// object names.
 	Secret []byte
-	// Seal and Open encrypt what an app has, and bind it to its name.
+	// Seal encrypts an app's object and binds it to the object name. Open decrypts it.
 	Seal, Open func(app, name string, data []byte) ([]byte, error)
-	// Old reports whether what Seal has made is to be sealed again, with another key.
+	// Old reports whether an output of Seal must be re-encrypted with the app's current key.
 	Old func(app string, sealed []byte) bool
-	// May says why the content of a room may not pass through this node now.
+	// May returns an error if this node must not accept an upload to the room, or serve a download
+	// from it, at present.
 	May func(id room.ID, upload bool) error
-	// Admit says why an app may not store so many bytes more.
+	// Admit returns an error if the app may not store that many additional bytes.
 	Admit func(app string, more int64) error
-	// Find looks for the message that carries a file, after the event that its record names. The error
-	// is fs.ErrNotExist if the room is no more.
+	// Find searches the room, after seq Record.After, for a message that refers to the file. It
+	// returns fs.ErrNotExist if the room no longer exists.
 	Find func(context.Context, Record) (Found, error)
 	// FindUpload is Find for the message of one upload. TrackUploads reports whether all nodes
 	// can read Record.Uploads. Both may be nil: a record then describes its newest upload only.
@@ -77,63 +82,66 @@ type Config struct {
 	Log *slog.Logger
 }
 
-// Files are those of a node. Use New.
+// Files stores and serves the attachments of one node. Create it with New.
 type Files struct {
-	cfg   Config
-	key   []byte // of names and URLs
-	turns turns
-	thumb sync.Mutex // one is made at a time
+	cfg    Config
+	key    []byte // HMAC key for object names and URLs
+	leases uploadLeases
+	thumb  sync.Mutex // serializes thumbnail generation
 
-	uploads, downloads *places
+	uploads, downloads *memoryLimiter
 
-	locks    [64]sync.Mutex // of records, by a hash of their names
-	failures atomic.Uint64  // of cleanup
+	locks    [64]sync.Mutex // record locks, striped by name
+	failures atomic.Uint64  // failed cleanup steps
 
 	mu     sync.Mutex
 	stored map[string]int64 // bytes, by app
 }
 
-// New returns the files of a store.
+// New returns a Files that uses cfg.Store.
 func New(cfg Config) *Files {
 	key, err := hkdf.Key(sha256.New, cfg.Secret, nil, "starling files", sha256.Size)
 	if err != nil {
-		panic("files: " + err.Error()) // only for sizes that cannot be
+		panic("files: " + err.Error()) // only for an invalid key length
 	}
-	return &Files{cfg: cfg, key: key, uploads: newPlaces(), downloads: newPlaces(), stored: map[string]int64{}}
+	return &Files{cfg: cfg, key: key, uploads: newMemoryLimiter(), downloads: newMemoryLimiter(), stored: map[string]int64{}}
 }
 
-// Found is what there is of the message that carries a file.
+// Found is the result of searching a room for a message that refers to a file.
 type Found struct {
-	Seq  uint64 // 0 = there is none
-	Upto uint64 // the last event that was looked at
-	// Gone: the user has taken back something, which may have been that message.
+	Seq  uint64 // seq of the message; 0 if none was found
+	Upto uint64 // seq of the last event searched
+	// Gone reports that the search passed a deleted message of the uploader, which may have
+	// referred to the file.
 	Gone bool
 	// User is the author of the message, and Name the file's name in it, if any.
 	User, Name string
 }
 
-// Record is what is known of a file in a room.
+// Record is the stored metadata of one file in one room.
 type Record struct {
 	App    string `json:"app"`
 	Room   string `json:"room"`
-	File   string `json:"file"` // its SHA-256, in hex
-	User   string `json:"user"` // who has uploaded it
+	File   string `json:"file"` // SHA-256 of the content, in hex
+	User   string `json:"user"` // the uploader
 	Name   string `json:"name"`
 	Type   string `json:"type"`
 	Size   int64  `json:"size"`
-	Width  int    `json:"width,omitzero"` // of an image
+	Width  int    `json:"width,omitzero"` // in pixels; images only
 	Height int    `json:"height,omitzero"`
-	Thumb  bool   `json:"thumb,omitzero"` // there is a small one beside it
+	Thumb  bool   `json:"thumb,omitzero"` // a thumbnail exists
 
-	// Folder is that of its parts, which have these names.
+	// Folder is the store folder that holds the content, and Parts lists the object names in it, in
+	// order.
 	Folder string   `json:"folder"`
 	Parts  []string `json:"parts,omitempty"`
-	// Since is when it was uploaded, the last time; Unix ms. After is an event before the one that
-	// carries it, and Said that there may have been one.
+	// Since is the time of the latest upload, in Unix milliseconds. After is the seq after which to
+	// search for a message that refers to the file. Said reports that such a message was, or may
+	// have been, sent.
 	Since int64  `json:"since"`
 	After uint64 `json:"after"`
 	Said  bool   `json:"said,omitzero"`
-	// Leaving: it is not served any more, and goes the next time that somebody looks.
+	// Leaving marks the file for deletion: it is no longer served, and the next Tidy deletes it.
 	Leaving bool `json:"leaving,omitzero"`
 
 	// Version is 0 or 2. Version 2 lists the uploads of this content to the room, oldest first.
@@ -142,29 +150,30 @@ type Record struct {
 	Uploads []Upload `json:"uploads,omitempty"`
 }
 
-// hashed makes a name of words that tells nothing of them.
+// hashed returns a keyed hash of words, for use as an opaque object name.
 func (f *Files) hashed(words ...string) string {
 	h := hmac.New(sha256.New, f.key)
 	for _, w := range words {
-		h.Write(append([]byte(w), 0)) // which no name has
+		h.Write(append([]byte(w), 0)) // no name contains a NUL
 	}
 	return hex.EncodeToString(h.Sum(nil)[:16])
 }
 
-// The folders of a store. The first one is that of the cluster: others may use the same bucket.
+// The top-level folders have a per-cluster prefix, so that clusters can share a bucket.
 func (f *Files) records() string { return path.Join(f.hashed("cluster"), "files") }
 func (f *Files) parts() string   { return path.Join(f.hashed("cluster"), "parts") }
 
-// copies is the folder with the records of a file, and record that of a room.
-func (f *Files) copies(app, file string) string {
+// recordFolder returns the folder that holds a file's records, one for each room.
+func (f *Files) recordFolder(app, file string) string {
 	return path.Join(f.records(), f.hashed("app", app), f.hashed("file", app, file))
 }
 
 func (f *Files) record(app, room, file string) string {
-	return path.Join(f.copies(app, file), f.hashed("room", app, room))
+	return path.Join(f.recordFolder(app, file), f.hashed("room", app, room))
 }
 
-// Record returns what a room has of a file, from the store of a node.
+// Record reads the record of a room's file from the given node's store. It fails with
+// wire.CodeNotFound if the file is missing or marked for deletion.
 func (f *Files) Record(ctx context.Context, node string, id room.ID, file string) (Record, error) {
 	r, err := f.read(ctx, f.source(node), id.App, f.record(id.App, id.Room, file))
 	if err == nil && r.Leaving {
@@ -176,7 +185,7 @@ func (f *Files) Record(ctx context.Context, node string, id room.ID, file string
 	return r, err
 }
 
-// source returns what reads the store of a node.
+// source returns a reader for a node's store.
 func (f *Files) source(node string) Source {
 	if node == f.cfg.Node {
 		return f.cfg.Store
@@ -184,8 +193,9 @@ func (f *Files) source(node string) Source {
 	return f.cfg.Far(node)
 }
 
-// near returns what reads the parts of files there, which do not change, from the cache.
-func (f *Files) near(node string) Source {
+// cachedSource is like source, but caches remote reads. Use it only for parts, whose content never
+// changes.
+func (f *Files) cachedSource(node string) Source {
 	if node == f.cfg.Node && node != "" {
 		return f.cfg.Store
 	}
@@ -193,12 +203,12 @@ func (f *Files) near(node string) Source {
 }
 
 type cached struct {
-	cache *blob.Cache
-	far   Source
+	cache  *blob.Cache
+	remote Source
 }
 
 func (c *cached) Get(ctx context.Context, name string) ([]byte, error) {
-	return c.cache.Get(ctx, name, c.far.Get)
+	return c.cache.Get(ctx, name, c.remote.Get)
 }
 
 func (f *Files) read(ctx context.Context, s Source, app, name string) (Record, error) {
@@ -206,10 +216,10 @@ func (f *Files) read(ctx context.Context, s Source, app, name string) (Record, e
 	if err != nil {
 		return Record{}, err
 	}
-	return f.recordIn(app, name, sealed)
+	return f.decodeRecord(app, name, sealed)
 }
 
-func (f *Files) recordIn(app, name string, sealed []byte) (r Record, err error) {
+func (f *Files) decodeRecord(app, name string, sealed []byte) (r Record, err error) {
 	text, err := f.cfg.Open(app, name, sealed)
 	if err == nil {
 		err = json.Unmarshal(text, &r)
@@ -253,8 +263,8 @@ func (f *Files) replace(ctx context.Context, app, name string, data []byte) erro
 	return err
 }
 
-// there is err unless that says that something is not there.
-func there(err error) error {
+// ignoreNotExist returns nil for fs.ErrNotExist, and err otherwise.
+func ignoreNotExist(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -263,25 +273,26 @@ func there(err error) error {
 
 // Has reports whether some room of an app has a file in this store.
 func (f *Files) Has(ctx context.Context, app, file string) bool {
-	all, err := f.cfg.Store.List(ctx, f.copies(app, file))
+	all, err := f.cfg.Store.List(ctx, f.recordFolder(app, file))
 	return err == nil && len(all) > 0
 }
 
-// Stored returns the bytes that apps have in this store.
+// Stored returns the number of bytes that each app uses in this store.
 func (f *Files) Stored() map[string]int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return maps.Clone(f.stored)
 }
 
-// Forget counts nothing of what there was: another node does.
+// Forget resets the usage counters that Stored returns. Call it when another node accounts for a
+// shared store. It deletes no files.
 func (f *Files) Forget() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	clear(f.stored)
 }
 
-func (f *Files) grew(app string, bytes int64) {
+func (f *Files) addUsage(app string, bytes int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.stored[app] += bytes

@@ -67,8 +67,8 @@ func typeOf(begin []byte, claimed string) string {
 
 // textType returns the type of a text file for which a text type was claimed.
 func textType(detected *mimetype.MIME, claim, charset string) string {
-	is, params, _ := mime.ParseMediaType(detected.String())
-	if isMarkup(is) && shown(claim) {
+	actual, params, _ := mime.ParseMediaType(detected.String())
+	if isMarkup(actual) && safeInline(claim) {
 		return detected.String()
 	}
 	if claim == plainType { // browsers display it, and need its encoding
@@ -127,8 +127,8 @@ func topLevel(kind string) string {
 	return top
 }
 
-// shown reports whether browsers may show a type in place: it cannot run anything.
-func shown(kind string) bool {
+// safeInline reports whether a media type cannot run scripts, and so may be served inline.
+func safeInline(kind string) bool {
 	kind, _, _ = mime.ParseMediaType(kind)
 	group, what, _ := strings.Cut(kind, "/")
 	switch group {

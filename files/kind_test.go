@@ -81,17 +81,17 @@ func TestTypes(t *testing.T) {
 		{"%PDF-1.7\n\x00", "image/png", "application/pdf", false},
 		{"\x00\x01\x02", "image/svg+xml", binaryType, false},
 	} {
-		if got := typeOf([]byte(x.begin), x.claimed); got != x.want || shown(got) != x.inline {
-			t.Errorf("%.24q claimed as %q: got %s, inline %v; want %s, inline %v", x.begin, x.claimed, got, shown(got), x.want, x.inline)
+		if got := typeOf([]byte(x.begin), x.claimed); got != x.want || safeInline(got) != x.inline {
+			t.Errorf("%.24q claimed as %q: got %s, inline %v; want %s, inline %v", x.begin, x.claimed, got, safeInline(got), x.want, x.inline)
 		}
 	}
 }
 
 func TestCodeIsServedWithoutItsType(t *testing.T) {
-	h := newHouse(t)
+	h := newFixture(t)
 	for content, claimed := range map[string]string{"alert(1)": "text/javascript", "a{}": "text/css", "\x00asm\x01\x00\x00\x00": ""} {
 		id := h.putAs(Signed{Room: "lobby", User: "eve", Name: "x", Type: claimed}, content)
-		header := h.ask(0, "GET", h.link("bob", "lobby", id), nil, 0).Header()
+		header := h.request(0, "GET", h.link("bob", "lobby", id), nil, 0).Header()
 		if header.Get("Content-Type") != binaryType || header.Get("Content-Disposition") != "attachment; filename=x" {
 			t.Errorf("%q is served with %v", content, header)
 		}

@@ -18,7 +18,7 @@ import (
 )
 
 // link returns a URL of a file for a user.
-func (h *house) link(user, in, id string) string {
+func (h *fixture) link(user, in, id string) string {
 	h.t.Helper()
 	r, err := h.nodes[0].Record(h.t.Context(), "", room.ID{App: "demo", Room: in}, id)
 	h.ok(err)
@@ -26,51 +26,49 @@ func (h *house) link(user, in, id string) string {
 	return url
 }
 
-// A user who lets many requests wait has an eighth of the memory for them. Others get the rest, and
-// when that is over hear so.
-func TestPlaces(t *testing.T) {
+// One user can reserve an eighth of the memory. Other users get the rest, and then an error.
+func TestMemoryLimiter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPlaces()
+		p := newMemoryLimiter()
 		var all []func()
 		for user := range 2 * userShare {
 			for range 2 * InMemory / userShare / PartBytes {
-				if leave, err := p.take(t.Context(), fmt.Sprint(user), PartBytes); err == nil {
-					all = append(all, leave)
+				if release, err := p.acquire(t.Context(), fmt.Sprint(user), PartBytes); err == nil {
+					all = append(all, release)
 				} else if e := wire.AsError(err); e.Code != wire.CodeOverloaded || !e.Retryable || e.RetryAfterMs == 0 {
-					t.Fatalf("user %d hears %v", user, err)
+					t.Fatalf("user %d: got %v", user, err)
 				}
 			}
 			if want := min(user+1, userShare) * InMemory / userShare / PartBytes; len(all) != want {
-				t.Errorf("after user %d there are %d requests, not %d", user, len(all), want)
+				t.Errorf("after user %d there are %d requests, want %d", user, len(all), want)
 			}
 		}
-		for _, leave := range all {
-			leave()
+		for _, release := range all {
+			release()
 		}
-		if _, err := p.take(t.Context(), "0", PartBytes); err != nil || len(p.by) != 1 {
-			t.Errorf("when all have gone: %v, %v", err, p.by)
+		if _, err := p.acquire(t.Context(), "0", PartBytes); err != nil || len(p.byUser) != 1 {
+			t.Errorf("after all releases: %v, %v", err, p.byUser)
 		}
 	})
 }
 
-// unread is a client who reads nothing, until it may.
-type unread struct {
+// blockedClient reads no response until it is released.
+type blockedClient struct {
 	*httptest.ResponseRecorder
 	begun sync.Once
 	began func()
 	until chan struct{}
 }
 
-func (u *unread) Write(b []byte) (int, error) {
+func (u *blockedClient) Write(b []byte) (int, error) {
 	u.begun.Do(u.began)
 	<-u.until
 	return u.ResponseRecorder.Write(b)
 }
 
-// Each download has a part in memory: one user who reads none of many does not get more, and keeps
-// nobody else out.
-func TestDownloadsThatNobodyReads(t *testing.T) {
-	h := newHouse(t)
+// One user's stalled downloads use only that user's memory allowance and block no other user.
+func TestStalledDownloads(t *testing.T) {
+	h := newFixture(t)
 	content := make([]byte, PartBytes)
 	id := h.put("lobby", content)
 	url, until := h.link("eve", "lobby", id), make(chan struct{})
@@ -78,27 +76,27 @@ func TestDownloadsThatNobodyReads(t *testing.T) {
 	for range InMemory / userShare / PartBytes {
 		begun.Add(1)
 		ended.Go(func() {
-			h.nodes[0].ServeHTTP(&unread{ResponseRecorder: httptest.NewRecorder(), began: begun.Done, until: until}, httptest.NewRequest("GET", url, nil))
+			h.nodes[0].ServeHTTP(&blockedClient{ResponseRecorder: httptest.NewRecorder(), began: begun.Done, until: until}, httptest.NewRequest("GET", url, nil))
 		})
 	}
 	begun.Wait()
-	if w := h.ask(0, "GET", url, nil, 0); w.Code != http.StatusServiceUnavailable || w.Header().Get("Retry-After") == "" {
-		t.Errorf("one more is answered with %d %v", w.Code, w.Header())
+	if w := h.request(0, "GET", url, nil, 0); w.Code != http.StatusServiceUnavailable || w.Header().Get("Retry-After") == "" {
+		t.Errorf("request over the limit: got %d %v", w.Code, w.Header())
 	}
-	if w := h.ask(0, "GET", h.link("bob", "lobby", id), nil, 0); w.Code != http.StatusOK {
-		t.Errorf("another user hears %d %s", w.Code, w.Body)
+	if w := h.request(0, "GET", h.link("bob", "lobby", id), nil, 0); w.Code != http.StatusOK {
+		t.Errorf("another user: got %d %s", w.Code, w.Body)
 	}
 	close(until)
 	ended.Wait()
-	if w := h.ask(0, "GET", url, nil, 0); w.Code != http.StatusOK {
-		t.Errorf("then the first one hears %d %s", w.Code, w.Body)
+	if w := h.request(0, "GET", url, nil, 0); w.Code != http.StatusOK {
+		t.Errorf("first user after release: got %d %s", w.Code, w.Body)
 	}
 }
 
-// A client who wants a range has the parts read that it is in, and no others; who wants many at once
-// gets the whole file, as HTTP allows.
+// A range request reads only the parts that it covers. A request for several ranges gets the whole
+// file, as HTTP allows.
 func TestRanges(t *testing.T) {
-	h := newHouse(t)
+	h := newFixture(t)
 	content := bytes.Repeat([]byte("0123456789abcdef"), 3*PartBytes/16)
 	id := h.put("lobby", content)
 	url, reads, open := h.link("bob", "lobby", id), 0, h.nodes[0].cfg.Open
@@ -127,12 +125,12 @@ func TestRanges(t *testing.T) {
 		r.Header.Set("Range", x.ranges)
 		h.nodes[0].ServeHTTP(w, r)
 		if w.Code != x.status || reads != x.reads || x.is != nil && !bytes.Equal(w.Body.Bytes(), x.is) {
-			t.Errorf("%q is answered with %d, %d bytes of %d parts", x.ranges, w.Code, w.Body.Len(), reads)
+			t.Errorf("%q: got %d, %d bytes of %d parts", x.ranges, w.Code, w.Body.Len(), reads)
 		}
 	}
 }
 
-// deadlines are those of a connection, whose client sends a byte now and then.
+// deadlines simulates a connection with deadlines, whose client sends single bytes at intervals.
 type deadlines struct {
 	*httptest.ResponseRecorder
 	read, write time.Time
@@ -155,54 +153,53 @@ func (d *deadlines) Read(b []byte) (int, error) {
 	return copy(b, "x"), nil
 }
 
-// Who uploads slowly may go on for as long as parts take, but not for ever, nor say nothing; what came
-// is kept.
+// A slow upload ends at the part timeout, and an idle one at the read timeout. The received bytes
+// are kept.
 func TestSlowUploads(t *testing.T) {
 	for every, want := range map[time.Duration]struct {
 		lasts time.Duration
 		sent  string
 	}{
-		29 * time.Second: {partWithin, "20"},
-		time.Second:      {partWithin, "600"},
-		time.Minute:      {readWithin, "0"},
+		29 * time.Second: {partTimeout, "20"},
+		time.Second:      {partTimeout, "600"},
+		time.Minute:      {readTimeout, "0"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			h := newHouse(t)
+			h := newFixture(t)
 			_, url := h.upload("lobby", make([]byte, 10_000))
 			d, began := &deadlines{ResponseRecorder: httptest.NewRecorder(), every: every}, time.Now()
 			r := httptest.NewRequest("PATCH", url, d)
 			r.Header.Set("Upload-Offset", "0")
 			h.nodes[0].ServeHTTP(d, r)
 			if lasts := time.Since(began); d.Code != http.StatusServiceUnavailable || lasts != want.lasts {
-				t.Errorf("with a byte each %v it ends after %v with %d %s", every, lasts, d.Code, d.Body)
+				t.Errorf("one byte every %v: the upload ended after %v with %d %s", every, lasts, d.Code, d.Body)
 			}
-			if at := h.ask(0, "HEAD", url, nil, 0).Header().Get("Upload-Offset"); at != want.sent {
-				t.Errorf("with a byte each %v there are %s bytes, not %s", every, at, want.sent)
+			if at := h.request(0, "HEAD", url, nil, 0).Header().Get("Upload-Offset"); at != want.sent {
+				t.Errorf("one byte every %v: stored %s bytes, want %s", every, at, want.sent)
 			}
 		})
 	}
 }
 
-// A byte that is added to a begun part has a megabyte and more be written again. A user may do so a few
-// times a second.
+// Appending one byte rewrites the whole part, so a user may do so only a few times a second.
 func TestUploadOfSingleBytes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHouse(t)
+		h := newFixture(t)
 		content, at := make([]byte, PartBytes), PartBytes/2
 		_, url := h.upload("lobby", content)
-		h.ask(0, "PATCH", url, bytes.NewReader(content[:at]), 0)
+		h.request(0, "PATCH", url, bytes.NewReader(content[:at]), 0)
 		for range 3 {
 			began := at
-			for h.ask(0, "PATCH", url, strings.NewReader("x"), at).Code == http.StatusNoContent {
+			for h.request(0, "PATCH", url, strings.NewReader("x"), at).Code == http.StatusNoContent {
 				at++
 			}
 			if n := at - began; n != InMemory/userShare/PartBytes {
-				t.Errorf("%d bytes come one by one", n)
+				t.Errorf("%d single-byte requests were accepted", n)
 			}
-			time.Sleep(busyAgain) // as the user is told to
+			time.Sleep(busyRetryDelay) // the suggested retry delay
 		}
-		if w := h.ask(0, "PATCH", url, bytes.NewReader(content[at:]), at); w.Code != http.StatusBadRequest {
-			t.Errorf("the rest, which makes another file, is answered with %d %s", w.Code, w.Body)
+		if w := h.request(0, "PATCH", url, bytes.NewReader(content[at:]), at); w.Code != http.StatusBadRequest {
+			t.Errorf("completing with the wrong hash: got %d %s", w.Code, w.Body)
 		}
 	})
 }

@@ -10,14 +10,14 @@ import (
 
 // Rooms returns up to limit rooms of an app that have a file in this store.
 func (f *Files) Rooms(ctx context.Context, app, file string, limit int) ([]string, error) {
-	all, err := f.cfg.Store.List(ctx, f.copies(app, file))
+	all, err := f.cfg.Store.List(ctx, f.recordFolder(app, file))
 	if err != nil {
 		return nil, err
 	}
 	records := make([]Record, min(len(all), limit))
 	err = errors.Join(forEach(ctx, len(records), func(i int) (err error) {
 		records[i], err = f.read(ctx, f.cfg.Store, app, all[i].Name)
-		return there(err)
+		return ignoreNotExist(err)
 	})...)
 	var rooms []string
 	for _, r := range records {

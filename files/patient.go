@@ -10,38 +10,39 @@ import (
 )
 
 const (
-	// readWithin is how long a client may say nothing, and partWithin how long it may take to send a part.
-	readWithin = 30 * time.Second
-	partWithin = 10 * time.Minute
-	// writeWithin is how long a client may take to read a part, or an answer.
-	writeWithin = 2 * time.Minute
+	// readTimeout limits a client's idle time, and partTimeout the time to upload one part.
+	readTimeout = 30 * time.Second
+	partTimeout = 10 * time.Minute
+	// writeTimeout limits the time that a client takes to read a part or a response.
+	writeTimeout = 2 * time.Minute
 )
 
-// patient reads what a client sends as long as it has its turn, and is not too slow.
-type patient struct {
+// deadlineReader reads an upload's body until the client is too slow or a newer request takes the
+// lease.
+type deadlineReader struct {
 	io.ReadCloser
-	turn  *turn
-	came  int64     // bytes
-	until time.Time // when the part that comes now is to be there
+	lease    *uploadLease
+	received int64     // bytes
+	until    time.Time // deadline of the current part
 }
 
-func (p *patient) Read(b []byte) (int, error) {
+func (p *deadlineReader) Read(b []byte) (int, error) {
 	now := time.Now()
-	left := PartBytes - p.came%PartBytes
+	left := PartBytes - p.received%PartBytes
 	if left == PartBytes {
-		p.until = now.Add(partWithin)
+		p.until = now.Add(partTimeout)
 	}
-	until := now.Add(readWithin)
+	until := now.Add(readTimeout)
 	if p.until.Before(until) {
 		until = p.until
 	}
-	if !p.turn.goOn(until) {
+	if !p.lease.extend(until) {
 		return 0, wire.Errorf(wire.CodeConflict, "the upload was continued on another connection")
 	}
 	n, err := p.ReadCloser.Read(b[:min(int64(len(b)), left)])
-	p.came += int64(n)
+	p.received += int64(n)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		err = wire.Errorf(wire.CodeUnavailable, "the upload is too slow: get the offset with HEAD and resume from there").After(busyAgain)
+		err = wire.Errorf(wire.CodeUnavailable, "the upload is too slow: get the offset with HEAD and resume from there").After(busyRetryDelay)
 	}
 	return n, err
 }

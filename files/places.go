@@ -9,40 +9,41 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// places bound what requests have in memory at one time: all of them, and those of one user, who must
-// not keep the others out by saying nothing.
-type places struct {
+// memoryLimiter limits the buffer memory of concurrent requests, in total and per user, so that one
+// user's stalled requests cannot starve the others.
+type memoryLimiter struct {
 	free *semaphore.Weighted // bytes
 
-	mu sync.Mutex
-	by map[string]int64 // the bytes that users have
+	mu     sync.Mutex
+	byUser map[string]int64 // reserved bytes
 }
 
-func newPlaces() *places {
-	return &places{free: semaphore.NewWeighted(InMemory), by: map[string]int64{}}
+func newMemoryLimiter() *memoryLimiter {
+	return &memoryLimiter{free: semaphore.NewWeighted(InMemory), byUser: map[string]int64{}}
 }
 
-// take waits a moment for so many bytes. Who has got them must call leave.
-func (p *places) take(ctx context.Context, user string, bytes int64) (leave func(), err error) {
+// acquire reserves memory, waiting briefly if none is free. On success the caller must call
+// release.
+func (p *memoryLimiter) acquire(ctx context.Context, user string, bytes int64) (release func(), err error) {
 	if p.add(user, bytes) > InMemory/userShare {
 		p.add(user, -bytes)
-		return nil, wire.Errorf(wire.CodeOverloaded, "too many concurrent file transfers for this user on this node; retry later").After(busyAgain)
+		return nil, wire.Errorf(wire.CodeOverloaded, "too many concurrent file transfers for this user on this node; retry later").After(busyRetryDelay)
 	}
-	ctx, cancel := context.WithTimeout(ctx, busyAgain)
+	ctx, cancel := context.WithTimeout(ctx, busyRetryDelay)
 	defer cancel()
 	if p.free.Acquire(ctx, bytes) != nil {
 		p.add(user, -bytes)
-		return nil, wire.Errorf(wire.CodeOverloaded, "too many concurrent file transfers on this node; retry later").After(busyAgain)
+		return nil, wire.Errorf(wire.CodeOverloaded, "too many concurrent file transfers on this node; retry later").After(busyRetryDelay)
 	}
 	return func() { p.free.Release(bytes); p.add(user, -bytes) }, nil
 }
 
-func (p *places) add(user string, bytes int64) (has int64) {
+func (p *memoryLimiter) add(user string, bytes int64) (has int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.by[user] += bytes; p.by[user] == 0 {
-		delete(p.by, user)
+	if p.byUser[user] += bytes; p.byUser[user] == 0 {
+		delete(p.byUser, user)
 		return 0
 	}
-	return p.by[user]
+	return p.byUser[user]
 }

@@ -82,7 +82,7 @@ func (f *Files) addUpload(ctx context.Context, content Record, l Signed, replace
 	name := f.record(l.App, l.Room, l.File)
 	defer f.lock(name)()
 	old, err := f.read(ctx, f.cfg.Store, l.App, name)
-	if there(err) != nil {
+	if ignoreNotExist(err) != nil {
 		return err
 	}
 	u := Upload{User: l.User, Name: l.Name, Type: typeOf(begin, l.Type), Head: l.After, Since: f.cfg.Now().UnixMilli(), After: l.After}
@@ -181,9 +181,9 @@ func (f *Files) track(ctx context.Context, r Record, u Upload) (_ Upload, sent b
 }
 
 // expired reports whether an upload without a message has waited long enough for one.
-func (f *Files) expired(since int64, said bool) bool {
+func (f *Files) expired(since int64, sent bool) bool {
 	age := f.cfg.Now().Sub(time.UnixMilli(since))
-	return age > UploadLife || said && age > justSent
+	return age > UploadLife || sent && age > uploadGracePeriod
 }
 
 // uploadOf returns an upload for a message that refers to a file without having one.

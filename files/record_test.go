@@ -19,14 +19,14 @@ type message struct {
 	removed                bool
 }
 
-// chat is a house whose nodes track uploads. Its rooms share one sequence of messages.
+// chat is a fixture whose nodes track uploads. Its rooms share one sequence of messages.
 type chat struct {
-	*house
+	*fixture
 	messages []*message
 }
 
 func newChat(t *testing.T) *chat {
-	c := &chat{house: newHouse(t)}
+	c := &chat{fixture: newFixture(t)}
 	for _, f := range c.nodes {
 		f.cfg.TrackUploads = func() bool { return true }
 		f.cfg.Find = func(_ context.Context, r Record) (Found, error) {
@@ -53,17 +53,17 @@ func (c *chat) search(r Record, u Upload, exact bool) Found {
 }
 
 // begin returns the ID and the URL of an upload.
-func (h *house) begin(l Signed, content string) (id, url string) {
+func (h *fixture) begin(l Signed, content string) (id, url string) {
 	sum := sha256.Sum256([]byte(content))
 	l.App, l.File, l.Size = "demo", hex.EncodeToString(sum[:]), int64(len(content))
 	url, _ = h.nodes[0].Upload(l)
 	return l.File, url
 }
 
-func (h *house) putAs(l Signed, content string) (id string) {
+func (h *fixture) putAs(l Signed, content string) (id string) {
 	h.t.Helper()
 	id, url := h.begin(l, content)
-	if w := h.ask(0, "PUT", url, strings.NewReader(content), 0); w.Code != http.StatusNoContent {
+	if w := h.request(0, "PUT", url, strings.NewReader(content), 0); w.Code != http.StatusNoContent {
 		h.t.Fatalf("the upload failed: %d %s", w.Code, w.Body)
 	}
 	return id
@@ -79,7 +79,7 @@ func (c *chat) send(in, user, name, kind, content string) *message {
 	return c.post(in, user, c.putAs(Signed{Room: in, User: user, Name: name, Type: kind, After: uint64(len(c.messages))}, content), name)
 }
 
-func (h *house) recordOf(in, id string) Record {
+func (h *fixture) recordOf(in, id string) Record {
 	h.t.Helper()
 	r, err := h.nodes[0].Record(h.t.Context(), "", room.ID{App: "demo", Room: in}, id)
 	h.ok(err)
@@ -90,14 +90,14 @@ func (h *house) recordOf(in, id string) Record {
 func (c *chat) sees(user, in, id, name, kind string) {
 	c.t.Helper()
 	url, _, _ := c.nodes[0].Download("", user, c.nodes[0].Describe(c.t.Context(), c.recordOf(in, id), user))
-	h := c.ask(1, "GET", url, nil, 0).Header()
+	h := c.request(1, "GET", url, nil, 0).Header()
 	if !strings.HasSuffix(h.Get("Content-Disposition"), "filename="+name) || h.Get("Content-Type") != kind {
 		c.t.Errorf("%s gets %q as %s in %s, want %s as %s", user, h.Get("Content-Disposition"), h.Get("Content-Type"), in, name, kind)
 	}
 }
 
 // contains reports whether any stored object contains a text.
-func (h *house) contains(text string) bool {
+func (h *fixture) contains(text string) bool {
 	h.t.Helper()
 	all, err := h.store.List(h.t.Context(), "")
 	h.ok(err)
@@ -127,10 +127,10 @@ func TestNameAndTypeBelongToTheUpload(t *testing.T) {
 	second.removed = true
 	c.sees("carol", "lobby", id, "prices.csv", "text/csv")
 	c.sees("bob", "lobby", id, "prices.csv", "text/csv")
-	if c.objects(time.Hour); c.contains("secret.md") {
+	if c.objectsAfterTidy(time.Hour); c.contains("secret.md") {
 		t.Error("the store keeps the name of a recalled upload")
 	}
-	c.has("lobby", id, []byte("a,b"))
+	c.wantFile("lobby", id, []byte("a,b"))
 }
 
 func TestRecordVersions(t *testing.T) {
@@ -140,7 +140,7 @@ func TestRecordVersions(t *testing.T) {
 	c.send("lobby", "alice", "old.csv", "text/csv", "a,b")
 	id := c.send("lobby", "alice", "new.csv", "text/csv", "a,b").file
 	c.sees("bob", "lobby", id, "new.csv", "text/csv")
-	if n := c.objects(0); n != 3 || c.contains(`"uploads"`) || c.contains(`"v"`) {
+	if n := c.objectsAfterTidy(0); n != 3 || c.contains(`"uploads"`) || c.contains(`"v"`) {
 		t.Errorf("without tracking: %d objects, or a record in the new format", n)
 	}
 
@@ -166,8 +166,8 @@ func TestLinkedFileOutlivesItsSource(t *testing.T) {
 	c.ok(c.nodes[0].Link(t.Context(), "lobby", Signed{App: "demo", Room: "garden", User: "bob", File: first.file, After: 1}, ""))
 	c.post("garden", "bob", first.file, "plan.csv")
 	first.removed = true
-	c.objects(time.Hour)
-	c.has("garden", first.file, []byte("a,b"))
+	c.objectsAfterTidy(time.Hour)
+	c.wantFile("garden", first.file, []byte("a,b"))
 	c.sees("carol", "garden", first.file, "plan.csv", "text/csv")
 	if rooms, err := c.nodes[0].Rooms(t.Context(), "demo", first.file, 10); err != nil || fmt.Sprint(rooms) != "[garden]" {
 		t.Errorf("got the rooms %v, %v", rooms, err)

@@ -16,19 +16,20 @@ import (
 )
 
 const (
-	// The versions of tus that are spoken, and the header that says so.
+	// The supported tus version, and tus header names.
 	tusVersion = "1.0.0"
 	tusHeader  = "Tus-Resumable"
 	offsetName = "Upload-Offset"
-	// busyAgain is when to come again if too much goes on.
-	busyAgain = 2 * time.Second
-	// Who sends little at a time has all of a part be written again each time. So a request that brings
-	// less than littleBytes keeps its place for littleAgain.
-	littleBytes = PartBytes / 16
-	littleAgain = time.Second
+	// busyRetryDelay is the retry delay suggested to clients under overload.
+	busyRetryDelay = 2 * time.Second
+	// Every request rewrites the whole current part. To limit this write amplification, a request
+	// with fewer than smallWriteBytes holds its memory reservation for an extra smallWritePenalty.
+	smallWriteBytes   = PartBytes / 16
+	smallWritePenalty = time.Second
 )
 
-// ServeHTTP serves what is below Path. URLs prove who may; so pages of any origin may use them.
+// ServeHTTP serves uploads, downloads and thumbnails under Path. The signed URL is the only
+// credential, so requests from any origin are allowed.
 func (f *Files) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("Access-Control-Allow-Origin", "*")
@@ -44,7 +45,7 @@ func (f *Files) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(writeWithin))
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(writeTimeout))
 	kind, signed, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, Path), "/")
 	signed, _, _ = strings.Cut(signed, "/")
 	l, err := f.verify(kind, signed)
@@ -61,7 +62,7 @@ func (f *Files) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case err != nil:
 	case kind == toUpload && l.Node != f.cfg.Node:
-		r.Body = &patient{ReadCloser: r.Body, turn: &turn{conn: http.NewResponseController(w)}}
+		r.Body = &deadlineReader{ReadCloser: r.Body, lease: &uploadLease{conn: http.NewResponseController(w)}}
 		f.cfg.Pass(w, r, l.Node)
 		return
 	case kind == toUpload:
@@ -80,7 +81,8 @@ func badMethod(r *http.Request) error {
 	return wire.Errorf(wire.CodeUnsupported, "method %s is not allowed for this URL", r.Method)
 }
 
-// statuses are those of codes. Of others it is 503 if it may help to try again, else 500.
+// statuses maps error codes to HTTP statuses. Other codes get 503 if they are retryable, and 500
+// otherwise.
 var statuses = map[string]int{
 	wire.CodeBadRequest: http.StatusBadRequest, wire.CodeForbidden: http.StatusForbidden, wire.CodeNotFound: http.StatusNotFound,
 	wire.CodeConflict: http.StatusConflict, wire.CodeTooLarge: http.StatusRequestEntityTooLarge, wire.CodeTooMany: http.StatusInsufficientStorage,
@@ -88,7 +90,7 @@ var statuses = map[string]int{
 	wire.CodeUnauthenticated: http.StatusUnauthorized, wire.CodeTokenExpired: http.StatusUnauthorized,
 }
 
-// Refuse answers a request over HTTP with an error, in JSON.
+// Refuse writes err as a JSON error response with the matching HTTP status.
 func (f *Files) Refuse(w http.ResponseWriter, err error) {
 	e := wire.AsError(err)
 	status := statuses[e.Code]
@@ -106,39 +108,39 @@ func (f *Files) Refuse(w http.ResponseWriter, err error) {
 		w.Header().Set("Retry-After", strconv.Itoa(int((e.RetryAfterMs+999)/1000)))
 	}
 	w.Header().Set("Content-Type", "application/json")
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(writeWithin))
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(writeTimeout))
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(e)
 }
 
-// serveUpload says how far an upload is, and goes on with it.
+// serveUpload stores the request's data, if any, and responds with the upload offset.
 func (f *Files) serveUpload(w http.ResponseWriter, r *http.Request, l Signed) error {
 	h, conn := w.Header(), http.NewResponseController(w)
 	h.Set("Cache-Control", "no-store")
-	leave, err := f.uploads.take(r.Context(), l.Share, min(l.Size, PartBytes))
+	release, err := f.uploads.acquire(r.Context(), l.Share, min(l.Size, PartBytes))
 	if err != nil {
 		return err
 	}
-	body := &patient{ReadCloser: r.Body}
+	body := &deadlineReader{ReadCloser: r.Body}
 	defer func() {
-		if r.Method != http.MethodHead && body.came < min(l.Size, littleBytes) {
-			time.AfterFunc(littleAgain, leave)
+		if r.Method != http.MethodHead && body.received < min(l.Size, smallWriteBytes) {
+			time.AfterFunc(smallWritePenalty, release)
 		} else {
-			leave()
+			release()
 		}
 	}()
-	body.turn, err = f.turns.take(r.Context(), l.Parts, conn)
+	body.lease, err = f.leases.acquire(r.Context(), l.Parts, conn)
 	if err != nil {
 		return err
 	}
-	defer f.turns.done(l.Parts, body.turn)
-	offset, err := f.goOn(r, l, body)
+	defer f.leases.release(l.Parts, body.lease)
+	offset, err := f.continueUpload(r, l, body)
 	if err != nil {
 		return err
 	}
 	h.Set(offsetName, strconv.FormatInt(offset, 10))
 	h.Set("Upload-Length", strconv.FormatInt(l.Size, 10))
-	_ = conn.SetWriteDeadline(time.Now().Add(writeWithin))
+	_ = conn.SetWriteDeadline(time.Now().Add(writeTimeout))
 	if r.Method == http.MethodHead {
 		w.WriteHeader(http.StatusOK)
 	} else {
@@ -147,12 +149,12 @@ func (f *Files) serveUpload(w http.ResponseWriter, r *http.Request, l Signed) er
 	return nil
 }
 
-// goOn takes what a request brings, and returns how far the upload is then.
-func (f *Files) goOn(r *http.Request, l Signed, body io.Reader) (offset int64, err error) {
-	if had, err := f.had(r.Context(), l); had || err != nil {
+// continueUpload appends the request body to an upload and returns the new offset.
+func (f *Files) continueUpload(r *http.Request, l Signed, body io.Reader) (offset int64, err error) {
+	if had, err := f.reuseExisting(r.Context(), l); had || err != nil {
 		return l.Size, err
 	}
-	u, err := f.stands(r.Context(), l)
+	u, err := f.loadUpload(r.Context(), l)
 	if err != nil {
 		return 0, err
 	}
@@ -162,10 +164,10 @@ func (f *Files) goOn(r *http.Request, l Signed, body io.Reader) (offset int64, e
 		if at := r.Header.Get(offsetName); at != strconv.FormatInt(u.offset(), 10) {
 			return 0, wire.Errorf(wire.CodeConflict, "the upload is at offset %d, not %q: get the offset with HEAD", u.offset(), at)
 		}
-		err = u.take(r.Context(), body)
-	case http.MethodPut: // from the beginning, which may be there
+		err = u.receive(r.Context(), body)
+	case http.MethodPut: // starts at offset 0, so skip the bytes already stored
 		if _, err = io.CopyN(io.Discard, body, u.offset()); err == nil {
-			err = u.take(r.Context(), body)
+			err = u.receive(r.Context(), body)
 		}
 	}
 	if err == nil && u.offset() == l.Size {
@@ -174,49 +176,49 @@ func (f *Files) goOn(r *http.Request, l Signed, body io.Reader) (offset int64, e
 	return u.offset(), err
 }
 
-// serveDownload serves a file, or the small image of one.
+// serveDownload serves a file or its thumbnail.
 func (f *Files) serveDownload(w http.ResponseWriter, r *http.Request, l Signed, thumb bool) error {
-	is, err := f.Record(r.Context(), l.Node, room.ID{App: l.App, Room: l.Room}, l.File)
+	record, err := f.Record(r.Context(), l.Node, room.ID{App: l.App, Room: l.Room}, l.File)
 	if err != nil {
 		return err
 	}
 	h, conn := w.Header(), http.NewResponseController(w)
-	c := &content{ctx: r.Context(), files: f, source: f.near(l.Node), record: is}
-	c.before = func() { _ = conn.SetWriteDeadline(time.Now().Add(writeWithin)) }
-	c.before()
+	c := &content{ctx: r.Context(), files: f, source: f.cachedSource(l.Node), record: record}
+	c.beforePart = func() { _ = conn.SetWriteDeadline(time.Now().Add(writeTimeout)) }
+	c.beforePart()
 	h.Set("Cache-Control", "private, max-age="+strconv.Itoa(int(URLLife.Seconds())))
 	h.Set("Cross-Origin-Resource-Policy", "cross-origin")
 	if thumb {
 		return f.serveThumb(w, r, c)
 	}
-	leave, err := f.downloads.take(r.Context(), l.Share, min(is.Size, PartBytes))
+	release, err := f.downloads.acquire(r.Context(), l.Share, min(record.Size, PartBytes))
 	if err != nil {
 		return err
 	}
-	defer leave()
+	defer release()
 	if strings.Contains(r.Header.Get("Range"), ",") {
-		r.Header.Del("Range") // each range would have a part be read, for a byte perhaps
+		r.Header.Del("Range") // each range could cost reading a whole part for a single byte
 	}
-	if err := c.begin(r.Header.Get("Range")); err != nil {
+	if err := c.prefetch(r.Header.Get("Range")); err != nil {
 		return unreadable(err)
 	}
 	if l.Type != "" { // URLs of earlier releases have none
-		is.Name, is.Type = l.Name, l.Type
+		record.Name, record.Type = l.Name, l.Type
 	}
 	disposition := "inline"
-	if !shown(is.Type) {
+	if !safeInline(record.Type) {
 		disposition = "attachment"
 		h.Set("Content-Security-Policy", "sandbox; default-src 'none'")
 	}
-	h.Set("Content-Type", servedType(is.Type))
-	h.Set("Content-Disposition", mime.FormatMediaType(disposition, map[string]string{"filename": fileName(is.Name)}))
-	h.Set("Etag", `"`+is.File+`"`)
+	h.Set("Content-Type", servedType(record.Type))
+	h.Set("Content-Disposition", mime.FormatMediaType(disposition, map[string]string{"filename": fileName(record.Name)}))
+	h.Set("Etag", `"`+record.File+`"`)
 	http.ServeContent(w, r, "", time.Time{}, c)
 	return nil
 }
 
 func (f *Files) serveThumb(w http.ResponseWriter, r *http.Request, c *content) error {
-	name := f.part(c.record.Folder, small)
+	name := f.part(c.record.Folder, thumbName)
 	data, err := c.source.Get(r.Context(), name)
 	if err == nil {
 		data, err = f.cfg.Open(c.record.App, name, data)
@@ -225,14 +227,15 @@ func (f *Files) serveThumb(w http.ResponseWriter, r *http.Request, c *content) e
 		return unreadable(err)
 	}
 	w.Header().Set("Content-Type", http.DetectContentType(data))
-	_, _ = w.Write(data) // to a client that may have gone
+	_, _ = w.Write(data) // the client may have disconnected
 	return nil
 }
 
-// unreadable says that a file is there, and cannot be read now.
+// unreadable turns a failure to read an existing file into a retryable error, unless err already
+// has a code.
 func unreadable(err error) error {
 	if wire.Code(err) != "" {
 		return err
 	}
-	return wire.Errorf(wire.CodeUnavailable, "cannot read the file now: %v", err).After(busyAgain)
+	return wire.Errorf(wire.CodeUnavailable, "cannot read the file now: %v", err).After(busyRetryDelay)
 }

@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"image"
-	_ "image/gif" // its first picture
+	_ "image/gif" // decodes the first frame
 	"image/jpeg"
 	"image/png"
 	"io"
@@ -18,18 +18,19 @@ import (
 )
 
 const (
-	// small is the name of the small image beside the parts of one.
-	small = "small"
-	// smallSide is the most that it has on a side: 320 CSS pixels on a screen of triple density.
-	smallSide = 960
-	// mostImage bounds the images of which there is a small one, and mostDecoded what they need in
-	// memory: they are decoded there, one at a time.
-	mostImage   = 32 << 20
-	mostDecoded = 128 << 20
+	// thumbName is the thumbnail's object name in the folder of an image's parts.
+	thumbName = "small"
+	// maxThumbSide limits a thumbnail's width and height: 320 CSS pixels at triple density.
+	maxThumbSide = 960
+	// An image gets a thumbnail only if it fits maxImageBytes as a file and maxDecodedBytes in
+	// memory. Images are decoded one at a time.
+	maxImageBytes   = 32 << 20
+	maxDecodedBytes = 128 << 20
 )
 
-// look finds out what a file is, and makes a small image of a large one.
-func (f *Files) look(ctx context.Context, r *Record, l Signed) error {
+// inspect detects a file's type. For an image it also records the dimensions and stores a
+// thumbnail.
+func (f *Files) inspect(ctx context.Context, r *Record, l Signed) error {
 	r.App, r.File, r.Size = l.App, l.File, l.Size
 	c := &content{ctx: ctx, files: f, source: f.cfg.Store, record: *r}
 	begin := make([]byte, picture.HeaderBytes)
@@ -40,47 +41,47 @@ func (f *Files) look(ctx context.Context, r *Record, l Signed) error {
 	if r.Type = typeOf(begin[:n], ""); !strings.HasPrefix(r.Type, "image/") {
 		return nil
 	}
-	c.at = 0
-	is, kind, err := image.DecodeConfig(c)
-	if err != nil || is.Width <= 0 || is.Height <= 0 {
-		return nil // one of a kind that we do not know
+	c.offset = 0
+	config, kind, err := image.DecodeConfig(c)
+	if err != nil || config.Width <= 0 || config.Height <= 0 {
+		return nil // unsupported image format
 	}
-	held := picture.Orientation(begin[:n])
-	if r.Width, r.Height = is.Width, is.Height; picture.Transposed(held) {
-		r.Width, r.Height = is.Height, is.Width
+	orientation := picture.Orientation(begin[:n])
+	if r.Width, r.Height = config.Width, config.Height; picture.Transposed(orientation) {
+		r.Width, r.Height = config.Height, config.Width
 	}
-	c.at = 0
-	if r.Size > mostImage || is.Width > mostDecoded/is.Height/picture.PixelBytes(is, kind, c) {
+	c.offset = 0
+	if r.Size > maxImageBytes || config.Width > maxDecodedBytes/config.Height/picture.PixelBytes(config, kind, c) {
 		return nil
 	}
 	f.thumb.Lock()
 	defer f.thumb.Unlock()
-	c.at = 0
-	whole, _, err := image.Decode(c)
+	c.offset = 0
+	img, _, err := image.Decode(c)
 	if err != nil {
-		return nil // it is kept as it is
+		return nil // keep the file without a thumbnail
 	}
-	data, err := shrunk(whole, held)
+	data, err := encodeThumbnail(img, orientation)
 	if err != nil {
 		return err
 	}
 	r.Thumb = true
-	return f.put(ctx, r.App, f.part(r.Folder, small), data)
+	return f.put(ctx, r.App, f.part(r.Folder, thumbName), data)
 }
 
-// shrunk returns a small version of an image: a JPEG, or a PNG where one can see through it.
-func shrunk(whole image.Image, orientation int) ([]byte, error) {
-	size := whole.Bounds().Size()
+// encodeThumbnail returns a thumbnail as a JPEG, or as a PNG if it has transparency.
+func encodeThumbnail(img image.Image, orientation int) ([]byte, error) {
+	size := img.Bounds().Size()
 	side := max(size.X, size.Y)
-	to := image.Rect(0, 0, max(1, size.X*min(side, smallSide)/side), max(1, size.Y*min(side, smallSide)/side))
-	little := scaled(whole, to)
+	to := image.Rect(0, 0, max(1, size.X*min(side, maxThumbSide)/side), max(1, size.Y*min(side, maxThumbSide)/side))
+	thumb := scaled(img, to)
 	data := new(bytes.Buffer)
-	little = picture.Upright(little, orientation)
-	if little.Opaque() {
-		err := jpeg.Encode(data, little, &jpeg.Options{Quality: 80})
+	thumb = picture.Upright(thumb, orientation)
+	if thumb.Opaque() {
+		err := jpeg.Encode(data, thumb, &jpeg.Options{Quality: 80})
 		return data.Bytes(), err
 	}
-	err := png.Encode(data, little)
+	err := png.Encode(data, thumb)
 	return data.Bytes(), err
 }
 

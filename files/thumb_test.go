@@ -12,8 +12,8 @@ import (
 	"testing"
 )
 
-// sized returns how a JPEG of so many pixels begins, the rest of which is missing.
-func sized(t *testing.T, width, height uint16, progressive bool) string {
+// truncatedJPEG returns the start of a JPEG with the given dimensions.
+func truncatedJPEG(t *testing.T, width, height uint16, progressive bool) string {
 	t.Helper()
 	encoded := new(bytes.Buffer)
 	if err := jpeg.Encode(encoded, image.NewRGBA(image.Rect(0, 0, 16, 16)), nil); err != nil {
@@ -28,8 +28,8 @@ func sized(t *testing.T, width, height uint16, progressive bool) string {
 	return photo
 }
 
-// deep returns how a PNG with 16 bits for each colour begins.
-func deep(t *testing.T, width, height uint32) string {
+// truncatedPNG16 returns the start of a PNG with 16 bits per channel.
+func truncatedPNG16(t *testing.T, width, height uint32) string {
 	t.Helper()
 	encoded := new(bytes.Buffer)
 	if err := png.Encode(encoded, image.NewNRGBA64(image.Rect(0, 0, 16, 16))); err != nil {
@@ -42,28 +42,28 @@ func deep(t *testing.T, width, height uint32) string {
 	return string(b)
 }
 
-// A small file can say that it is a large image. One that would need too much memory is not decoded;
-// the photographs of phones are.
-func TestImagesThatNeedMuchMemory(t *testing.T) {
+// A small file can declare huge dimensions. An image that would need too much memory is not
+// decoded, but phone photos are.
+func TestImageMemoryLimit(t *testing.T) {
 	for _, x := range []struct {
 		what, content string
 		decoded       bool
 	}{
-		{"a photograph of 40 megapixels", sized(t, 7300, 5480, false), true},
-		{"one of 50 megapixels", sized(t, 8160, 6144, false), false},
-		{"a progressive JPEG of 8 megapixels", sized(t, 3264, 2448, true), true},
-		{"one of 12 megapixels", sized(t, 4000, 3000, true), false},
-		{"one that hides it", strings.Replace(sized(t, 7000, 7000, true), "\xff\xdb", "\xff\xff\xdb", 1), false},
-		{"a PNG of 16 megapixels", deep(t, 4000, 4000), true},
-		{"one of 20 megapixels", deep(t, 5000, 4000), false},
+		{"a photograph of 40 megapixels", truncatedJPEG(t, 7300, 5480, false), true},
+		{"one of 50 megapixels", truncatedJPEG(t, 8160, 6144, false), false},
+		{"a progressive JPEG of 8 megapixels", truncatedJPEG(t, 3264, 2448, true), true},
+		{"one of 12 megapixels", truncatedJPEG(t, 4000, 3000, true), false},
+		{"one that hides it", strings.Replace(truncatedJPEG(t, 7000, 7000, true), "\xff\xdb", "\xff\xff\xdb", 1), false},
+		{"a PNG of 16 megapixels", truncatedPNG16(t, 4000, 4000), true},
+		{"one of 20 megapixels", truncatedPNG16(t, 5000, 4000), false},
 	} {
-		h := newHouse(t)
+		h := newFixture(t)
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		h.put("lobby", []byte(x.content))
 		runtime.ReadMemStats(&after)
 		took := (after.TotalAlloc - before.TotalAlloc) >> 20
-		if decoded := took > 32; decoded != x.decoded || took > mostDecoded>>20+8 {
+		if decoded := took > 32; decoded != x.decoded || took > maxDecodedBytes>>20+8 {
 			t.Errorf("%s takes %d MiB", x.what, took)
 		}
 	}
@@ -71,13 +71,13 @@ func TestImagesThatNeedMuchMemory(t *testing.T) {
 
 // Every source pixel counts in a reduction to a quarter, so that thin lines do not vanish.
 func TestThumbnailKeepsThinLines(t *testing.T) {
-	lined := image.NewGray(image.Rect(0, 0, 4*smallSide, 16))
+	lined := image.NewGray(image.Rect(0, 0, 4*maxThumbSide, 16))
 	for i := range lined.Pix {
 		if i%4 != 0 {
 			lined.Pix[i] = 255
 		}
 	}
-	data, err := shrunk(lined, 1)
+	data, err := encodeThumbnail(lined, 1)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,14 +15,14 @@ import (
 	"github.com/starling-im/starling/blob"
 )
 
-// A message may be on its way when another one with the same file goes: justSent is for how long a
-// file stays after it was uploaded.
-const justSent = 10 * time.Minute
+// uploadGracePeriod is the minimum time that a file is kept after an upload. A new message with the
+// file may be in flight when an earlier one is deleted.
+const uploadGracePeriod = 10 * time.Minute
 
-// tidying is one pass over a store.
-type tidying struct {
+// gcPass is one garbage collection pass over a store.
+type gcPass struct {
 	files *Files
-	apps  map[string]string // their names, by those in the store
+	apps  map[string]string // app names, by hash
 
 	mu      sync.Mutex
 	used    map[string]bool // folders of parts that must stay
@@ -33,19 +33,21 @@ type tidying struct {
 	unreadable map[string]bool
 }
 
-// Tidy removes what is there for no message any more, and of uploads what was not finished. A file
-// is first served no more, and goes at the next time, so that nothing is built upon it meanwhile.
-// apps are those that there are: of others all goes. A failure does not stop the pass: the error
-// counts the failures, and the next pass retries them.
+// Tidy garbage-collects abandoned uploads and files that no message refers to, and re-encrypts
+// files that use an old key. One pass marks a file as Leaving and the next deletes it, so that no
+// concurrent upload reuses parts that are being deleted.
+//
+// apps must list all existing apps: the files of any other app are deleted. A failure does not stop
+// the pass: the error counts the failures, and the next pass retries them.
 func (f *Files) Tidy(ctx context.Context, apps []string) error {
-	t := &tidying{files: f, apps: f.named(apps), used: map[string]bool{}, entries: map[string]bool{}, unreadable: map[string]bool{}}
+	t := &gcPass{files: f, apps: f.appsByHash(apps), used: map[string]bool{}, entries: map[string]bool{}, unreadable: map[string]bool{}}
 	// The index is listed first, so that the records of all listed entries are listed too.
 	index, indexErr := f.cfg.Store.List(ctx, f.index())
 	records, err := f.cfg.Store.List(ctx, f.records())
 	if err != nil {
 		return f.summarize([]error{err})
 	}
-	errs := forEach(ctx, len(records), func(i int) error { return t.record(ctx, records[i].Name) })
+	errs := forEach(ctx, len(records), func(i int) error { return t.visitRecord(ctx, records[i].Name) })
 	if ctx.Err() != nil { // some records were not read
 		return ctx.Err()
 	}
@@ -56,8 +58,8 @@ func (f *Files) Tidy(ctx context.Context, apps []string) error {
 	return f.summarize(append(errs, indexErr))
 }
 
-// named returns the names of apps by those that they have in the store.
-func (f *Files) named(apps []string) map[string]string {
+// appsByHash maps the hashes used in object names to app names.
+func (f *Files) appsByHash(apps []string) map[string]string {
 	names := map[string]string{}
 	for _, app := range apps {
 		names[f.hashed("app", app)] = app
@@ -65,28 +67,28 @@ func (f *Files) named(apps []string) map[string]string {
 	return names
 }
 
-// appOf is what stands for the app in the name of a record.
+// appOf returns the app's hash from the name of a record.
 func appOf(record string) string { return path.Base(path.Dir(path.Dir(record))) }
 
-// fileOf is what stands for the file in the name of a record or an index entry.
+// fileOf returns the file's hash from the name of a record or an index entry.
 func fileOf(name string) string { return path.Base(path.Dir(name)) }
 
-// record looks at one record.
-func (t *tidying) record(ctx context.Context, name string) error {
+// visitRecord reads one record, and updates, re-encrypts or deletes it as needed.
+func (t *gcPass) visitRecord(ctx context.Context, name string) error {
 	f := t.files
 	app, ok := t.apps[appOf(name)]
 	if !ok {
-		return there(f.cfg.Store.Delete(ctx, name))
+		return ignoreNotExist(f.cfg.Store.Delete(ctx, name))
 	}
 	var r Record
 	sealed, err := f.cfg.Store.Get(ctx, name)
 	if err == nil {
-		r, err = f.recordIn(app, name, sealed)
+		r, err = f.decodeRecord(app, name, sealed)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	t.note(name, r, err)
+	t.mark(name, r, err)
 	if err != nil {
 		return fmt.Errorf("cannot read the record %s of app %s: %w", name, app, err)
 	}
@@ -95,12 +97,12 @@ func (t *tidying) record(ctx context.Context, name string) error {
 	}
 	var renewErr error
 	if f.cfg.Old(app, sealed) {
-		renewErr = there(f.renew(ctx, r, name))
+		renewErr = ignoreNotExist(f.reencryptFile(ctx, r, name))
 	}
-	next, err := f.judge(ctx, r)
+	next, err := f.checkReferences(ctx, r)
 	if err != nil {
 		f.cfg.Log.Debug("cannot check whether a file is in use", "app", app, "room", r.Room, "err", err)
-		return renewErr // it stays
+		return renewErr // keep the file
 	}
 	if renewErr != nil && !next.Leaving { // a new record would hide that parts have the old key
 		return renewErr
@@ -108,11 +110,11 @@ func (t *tidying) record(ctx context.Context, name string) error {
 	if err = f.update(ctx, r, next); errors.Is(err, errChanged) {
 		return nil
 	}
-	return there(err)
+	return ignoreNotExist(err)
 }
 
-// note remembers what a record needs, or that it could not be read.
-func (t *tidying) note(name string, r Record, err error) {
+// mark remembers the objects that a record needs, or that the record could not be read.
+func (t *gcPass) mark(name string, r Record, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
@@ -126,14 +128,15 @@ func (t *tidying) note(name string, r Record, err error) {
 	}
 }
 
-func (t *tidying) keepEntries(r Record) {
+func (t *gcPass) keepEntries(r Record) {
 	for _, u := range r.uploads() {
 		t.entries[t.files.indexEntry(r.App, u.User, t.files.record(r.App, r.Room, r.File))] = true
 	}
 }
 
-// judge looks for the message that has a file, and drops the uploads whose messages are gone.
-func (f *Files) judge(ctx context.Context, r Record) (Record, error) {
+// checkReferences searches for a message that refers to a file. It returns the record without
+// expired uploads, or marked as Leaving if the file has expired.
+func (f *Files) checkReferences(ctx context.Context, r Record) (Record, error) {
 	found, err := f.cfg.Find(ctx, r)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -173,7 +176,7 @@ func (f *Files) dropExpired(ctx context.Context, r Record, found Found) (Record,
 
 // deleteUnused deletes the parts that no record needs, and then the records that are
 // Leaving. A record stays while one of its parts does, so that the next pass retries.
-func (t *tidying) deleteUnused(ctx context.Context) []error {
+func (t *gcPass) deleteUnused(ctx context.Context) []error {
 	f := t.files
 	all, err := f.cfg.Store.List(ctx, f.parts())
 	if err != nil {
@@ -205,9 +208,9 @@ func (t *tidying) deleteUnused(ctx context.Context) []error {
 	})...)
 }
 
-// unusedParts returns the parts of files that have gone, and of uploads that were begun long ago.
-// It counts the others.
-func (t *tidying) unusedParts(all []blob.Listed, gone map[string]bool) (unused []blob.Listed) {
+// unusedParts returns the parts of deleted files and abandoned uploads. It recomputes each app's
+// usage from the remaining parts.
+func (t *gcPass) unusedParts(all []blob.Listed, gone map[string]bool) (unused []blob.Listed) {
 	f := t.files
 	newest := map[string]time.Time{}
 	for _, l := range all {
@@ -235,7 +238,7 @@ func (t *tidying) unusedParts(all []blob.Listed, gone map[string]bool) (unused [
 
 // repairIndex deletes obsolete index entries, and adds those of records that an earlier
 // release wrote or another node handed off.
-func (t *tidying) repairIndex(ctx context.Context, index []blob.Listed) []error {
+func (t *gcPass) repairIndex(ctx context.Context, index []blob.Listed) []error {
 	f := t.files
 	var obsolete []blob.Listed
 	for _, entry := range index {
@@ -252,9 +255,9 @@ func (t *tidying) repairIndex(ctx context.Context, index []blob.Listed) []error 
 	return append(errs, forEach(ctx, len(missing), func(i int) error { return f.cfg.Store.Put(ctx, missing[i], nil) })...)
 }
 
-// renew seals a file again, since the app has another key by now. The record is the last, and so says
-// whether all was.
-func (f *Files) renew(ctx context.Context, r Record, name string) error {
+// reencryptFile encrypts a file with the app's current key. The record is rewritten last, so its
+// key shows whether the work was completed.
+func (f *Files) reencryptFile(ctx context.Context, r Record, name string) error {
 	for _, object := range f.objects(r, name) {
 		if err := f.reencrypt(ctx, r.App, object); err != nil {
 			return err

@@ -7,68 +7,69 @@ import (
 	"time"
 )
 
-// turns lets one request at a time go on with an upload. A new one ends that before it: its client
-// has lost the connection, and the node may not know yet.
-type turns struct {
-	mu  sync.Mutex
-	now map[string]*turn // by the folder of parts
+// uploadLeases lets one request at a time write to an upload. A new request preempts the previous
+// one, whose client may have disconnected without the node noticing.
+type uploadLeases struct {
+	mu     sync.Mutex
+	active map[string]*uploadLease // by the folder of parts
 }
 
-type turn struct {
-	over chan struct{}
+type uploadLease struct {
+	released chan struct{}
 
-	mu    sync.Mutex
-	ended bool
-	conn  *http.ResponseController
+	mu      sync.Mutex
+	revoked bool
+	conn    *http.ResponseController
 }
 
-// take waits for a turn. The one who has it must call done.
-func (t *turns) take(ctx context.Context, parts string, conn *http.ResponseController) (*turn, error) {
-	mine := &turn{over: make(chan struct{}), conn: conn}
+// acquire revokes an upload's current lease and waits for its release. On success the caller must
+// call release.
+func (t *uploadLeases) acquire(ctx context.Context, parts string, conn *http.ResponseController) (*uploadLease, error) {
+	mine := &uploadLease{released: make(chan struct{}), conn: conn}
 	for {
 		t.mu.Lock()
-		before := t.now[parts]
+		before := t.active[parts]
 		if before == nil {
-			if t.now == nil {
-				t.now = map[string]*turn{}
+			if t.active == nil {
+				t.active = map[string]*uploadLease{}
 			}
-			t.now[parts] = mine
+			t.active[parts] = mine
 			t.mu.Unlock()
 			return mine, nil
 		}
 		t.mu.Unlock()
-		before.end()
+		before.revoke()
 		select {
-		case <-before.over:
+		case <-before.released:
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		}
 	}
 }
 
-func (t *turns) done(parts string, mine *turn) {
+func (t *uploadLeases) release(parts string, mine *uploadLease) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	delete(t.now, parts)
-	close(mine.over)
+	delete(t.active, parts)
+	close(mine.released)
 }
 
-// end has no more be read.
-func (t *turn) end() {
+// revoke interrupts the holder's current read and refuses further reads.
+func (t *uploadLease) revoke() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.ended = true
+	t.revoked = true
 	_ = t.conn.SetReadDeadline(time.Unix(1, 0))
 }
 
-// goOn lets more be read until then, and reports whether that may be. The answer comes later: over
-// HTTP/2 its time would end the request.
-func (t *turn) goOn(until time.Time) bool {
+// extend sets the read deadline and reports whether the lease is still valid. It also moves the
+// write deadline, whose expiry would abort an HTTP/2 request.
+func (t *uploadLease) extend(until time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.ended {
+	if !t.revoked {
 		_ = t.conn.SetReadDeadline(until)
-		_ = t.conn.SetWriteDeadline(until.Add(writeWithin))
+		_ = t.conn.SetWriteDeadline(until.Add(writeTimeout))
 	}
-	return !t.ended
+	return !t.revoked
 }

@@ -7,7 +7,7 @@ import (
 )
 
 func TestTusCore(t *testing.T) {
-	h := newHouse(t)
+	h := newFixture(t)
 	id, url := h.upload("lobby", []byte("hello"))
 	for _, x := range []struct {
 		method, url, body string
@@ -35,5 +35,5 @@ func TestTusCore(t *testing.T) {
 			t.Errorf("%s %q: got %d %v, want %d with %s %q", x.method, x.headers, w.Code, w.Header(), x.status, x.header, x.want)
 		}
 	}
-	h.has("lobby", id, []byte("hello"))
+	h.wantFile("lobby", id, []byte("hello"))
 }

@@ -21,94 +21,95 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// upload is what the store has of a file that is being uploaded.
+// upload is the state of an upload in progress.
 type upload struct {
 	files  *Files
-	is     Signed
-	folder string // of its parts, below that of the URL
+	claims Signed
+	folder string // holds the parts; a subfolder of Signed.Parts
 	sum    hash.Hash
-	parts  []string // the names of those that are whole
-	last   []byte   // what is in the one that is not, and its name
-	name   string
+	parts  []string // names of the complete parts
+	last   []byte   // data of the incomplete part
+	name   string   // name of the incomplete part
 }
 
-// done is the name of what lies beside the parts of a file that is whole, and is the last one that
-// its record names. From then on any room may use them: no upload goes on in their folder, and only
-// Tidy removes it.
-const done = "done"
+// doneMarker names the object that marks a folder of parts as complete. It is the last entry of
+// Record.Parts. Any room may then use the parts, so uploads never write to that folder or delete
+// it.
+const doneMarker = "done"
 
-// head begins a part, before a new line: what came before. So the last part is all that one needs to
-// go on, and two nodes that write at one time, one of which has lost its client, cannot mix.
-type head struct {
-	Sum   []byte   `json:"sum"`   // the state of the hash behind the part
-	Parts []string `json:"parts"` // the names of those before
+// partHeader is the first line of a stored part. It makes the last part sufficient to resume an
+// upload. It also keeps parts from being mixed up when two nodes write concurrently after a client
+// reconnects.
+type partHeader struct {
+	Sum   []byte   `json:"sum"`   // SHA-256 state after this part
+	Parts []string `json:"parts"` // names of the preceding parts
 }
 
 func (f *Files) part(parts, name string) string { return path.Join(f.parts(), parts, name) }
 
-// stands returns how far an upload is.
-func (f *Files) stands(ctx context.Context, l Signed) (*upload, error) {
-	u := &upload{files: f, is: l, folder: path.Join(l.Parts, unlike()), sum: sha256.New()}
+// loadUpload reads an upload's progress from the store.
+func (f *Files) loadUpload(ctx context.Context, l Signed) (*upload, error) {
+	u := &upload{files: f, claims: l, folder: path.Join(l.Parts, randomName()), sum: sha256.New()}
 	all, err := f.cfg.Store.List(ctx, path.Join(f.parts(), l.Parts))
-	over := map[string]bool{}
+	finished := map[string]bool{}
 	for _, l := range all {
-		over[path.Dir(l.Name)] = over[path.Dir(l.Name)] || path.Base(l.Name) == done
+		finished[path.Dir(l.Name)] = finished[path.Dir(l.Name)] || path.Base(l.Name) == doneMarker
 	}
-	all = slices.DeleteFunc(all, func(l blob.Listed) bool { return over[path.Dir(l.Name)] || path.Base(l.Name) == small })
+	all = slices.DeleteFunc(all, func(l blob.Listed) bool { return finished[path.Dir(l.Name)] || path.Base(l.Name) == thumbName })
 	if err != nil || len(all) == 0 {
 		return u, err
 	}
-	far := slices.MaxFunc(all, func(a, b blob.Listed) int {
+	latest := slices.MaxFunc(all, func(a, b blob.Listed) int {
 		return cmp.Or(strings.Compare(numberOf(a.Name), numberOf(b.Name)), cmp.Compare(a.Size, b.Size))
 	})
-	u.folder = f.folderOf(far.Name)
-	h, data, err := f.open(ctx, f.cfg.Store, l.App, far.Name)
+	u.folder = f.folderOf(latest.Name)
+	h, data, err := f.readPart(ctx, f.cfg.Store, l.App, latest.Name)
 	if err != nil {
 		return nil, err
 	}
 	if err := u.sum.(encoding.BinaryUnmarshaler).UnmarshalBinary(h.Sum); err != nil {
 		return nil, u.drop(ctx, wire.Errorf(wire.CodeConflict, "the upload was started by a different release: restart the upload"))
 	}
-	u.parts, u.last, u.name = h.Parts, data, path.Base(far.Name)
-	u.close()
+	u.parts, u.last, u.name = h.Parts, data, path.Base(latest.Name)
+	u.advance()
 	return u, nil
 }
 
-// folderOf is the folder of a part, as records have it.
+// folderOf returns a part's folder in the form of Record.Folder.
 func (f *Files) folderOf(part string) string {
 	return strings.TrimPrefix(path.Dir(part), f.parts()+"/")
 }
 
-// unlike returns a name that nothing else has.
-func unlike() string { return strings.ToLower(rand.Text()[:8]) }
+// randomName returns a random component for an object name.
+func randomName() string { return strings.ToLower(rand.Text()[:8]) }
 
-// numberOf is the part of a name that says where a part belongs.
+// numberOf returns the zero-padded index in a part's name.
 func numberOf(name string) string {
 	number, _, _ := strings.Cut(path.Base(name), "-")
 	return number
 }
 
-// close goes on to the next part if the last one is whole.
-func (u *upload) close() {
-	if len(u.last) == PartBytes || len(u.last) > 0 && u.offset() == u.is.Size {
+// advance starts the next part if the current one is complete.
+func (u *upload) advance() {
+	if len(u.last) == PartBytes || len(u.last) > 0 && u.offset() == u.claims.Size {
 		u.parts, u.last, u.name = append(slices.Clip(u.parts), u.name), nil, ""
 	}
 }
 
 func (u *upload) offset() int64 {
-	return min(u.is.Size, int64(len(u.parts))*PartBytes+int64(len(u.last)))
+	return min(u.claims.Size, int64(len(u.parts))*PartBytes+int64(len(u.last)))
 }
 
-// take adds what a client sends, until the file is whole or nothing more comes. What came is kept
-// whatever the error.
-func (u *upload) take(ctx context.Context, body io.Reader) error {
-	ctx = context.WithoutCancel(ctx) // what came is worth keeping
-	for u.offset() < u.is.Size {
-		part := make([]byte, min(PartBytes, int64(len(u.last))+u.is.Size-u.offset()))
+// receive appends body until the file is complete or the body ends. It stores the received bytes
+// even if reading fails.
+func (u *upload) receive(ctx context.Context, body io.Reader) error {
+	ctx = context.WithoutCancel(ctx) // store the data even if the client disconnects
+	for u.offset() < u.claims.Size {
+		part := make([]byte, min(PartBytes, int64(len(u.last))+u.claims.Size-u.offset()))
 		had := copy(part, u.last)
 		n, err := io.ReadFull(body, part[had:])
 		if n > 0 {
-			if err := u.keep(ctx, part[:had+n], n); err != nil {
+			if err := u.storePart(ctx, part[:had+n], n); err != nil {
 				return err
 			}
 		}
@@ -122,10 +123,10 @@ func (u *upload) take(ctx context.Context, body io.Reader) error {
 	return nil
 }
 
-// keep stores a part, of which the last n bytes are new.
-func (u *upload) keep(ctx context.Context, part []byte, n int) error {
+// storePart stores a part whose last n bytes are new.
+func (u *upload) storePart(ctx context.Context, part []byte, n int) error {
 	f := u.files
-	if err := f.cfg.Admit(u.is.App, int64(n)); err != nil {
+	if err := f.cfg.Admit(u.claims.App, int64(n)); err != nil {
 		return err
 	}
 	u.sum.Write(part[len(part)-n:])
@@ -133,25 +134,25 @@ func (u *upload) keep(ctx context.Context, part []byte, n int) error {
 	if err != nil {
 		return err
 	}
-	text, err := json.Marshal(head{sum, u.parts})
+	text, err := json.Marshal(partHeader{sum, u.parts})
 	if err != nil {
 		return err
 	}
-	name := fmt.Sprintf("%05d-%s", len(u.parts), unlike())
-	if err := f.put(ctx, u.is.App, f.part(u.folder, name), slices.Concat(text, []byte{'\n'}, part)); err != nil {
+	name := fmt.Sprintf("%05d-%s", len(u.parts), randomName())
+	if err := f.put(ctx, u.claims.App, f.part(u.folder, name), slices.Concat(text, []byte{'\n'}, part)); err != nil {
 		return err
 	}
-	f.grew(u.is.App, int64(n))
+	f.addUsage(u.claims.App, int64(n))
 	if u.name != "" {
-		_ = f.cfg.Store.Delete(ctx, f.part(u.folder, u.name)) // else it goes with the others
+		_ = f.cfg.Store.Delete(ctx, f.part(u.folder, u.name)) // on failure, it is deleted later with the folder
 	}
 	u.last, u.name = part, name
-	u.close()
+	u.advance()
 	return nil
 }
 
-// open reads a part.
-func (f *Files) open(ctx context.Context, s Source, app, name string) (h head, data []byte, err error) {
+// readPart reads and decrypts a part.
+func (f *Files) readPart(ctx context.Context, s Source, app, name string) (h partHeader, data []byte, err error) {
 	b, err := s.Get(ctx, name)
 	if err == nil {
 		b, err = f.cfg.Open(app, name, b)
@@ -166,34 +167,34 @@ func (f *Files) open(ctx context.Context, s Source, app, name string) (h head, d
 	return h, data, nil
 }
 
-// drop removes what there is of an upload.
-func (u *upload) drop(ctx context.Context, why error) error {
+// drop deletes an upload's parts, and returns cause joined with any deletion errors.
+func (u *upload) drop(ctx context.Context, cause error) error {
 	all, err := u.files.cfg.Store.List(ctx, path.Join(u.files.parts(), u.folder))
-	if slices.ContainsFunc(all, func(l blob.Listed) bool { return path.Base(l.Name) == done }) {
-		return why // another node has finished it
+	if slices.ContainsFunc(all, func(l blob.Listed) bool { return path.Base(l.Name) == doneMarker }) {
+		return cause // another node has finished it
 	}
 	for _, l := range all {
-		err = errors.Join(err, there(u.files.cfg.Store.Delete(ctx, l.Name)))
+		err = errors.Join(err, ignoreNotExist(u.files.cfg.Store.Delete(ctx, l.Name)))
 	}
-	return errors.Join(why, err)
+	return errors.Join(cause, err)
 }
 
-// finish makes the file exist, once all of it is there.
+// finish verifies the hash of a complete upload and writes the file's record.
 func (u *upload) finish(ctx context.Context) error {
-	f, l := u.files, u.is
-	if is := hex.EncodeToString(u.sum.Sum(nil)); is != l.File {
-		return u.drop(ctx, wire.Errorf(wire.CodeBadRequest, "the uploaded file has SHA-256 %s, expected %s: restart the upload", is, l.File))
+	f, l := u.files, u.claims
+	if sum := hex.EncodeToString(u.sum.Sum(nil)); sum != l.File {
+		return u.drop(ctx, wire.Errorf(wire.CodeBadRequest, "the uploaded file has SHA-256 %s, expected %s: restart the upload", sum, l.File))
 	}
-	r, err := f.same(ctx, l)
+	r, err := f.findDuplicate(ctx, l)
 	if err != nil {
 		return err
 	}
 	if r.File == "" {
-		r = Record{Folder: u.folder, Parts: append(slices.Clip(u.parts), done)}
-		if err := f.look(ctx, &r, l); err != nil {
+		r = Record{Folder: u.folder, Parts: append(slices.Clip(u.parts), doneMarker)}
+		if err := f.inspect(ctx, &r, l); err != nil {
 			return err
 		}
-		if err := f.put(ctx, l.App, f.part(u.folder, done), nil); err != nil {
+		if err := f.put(ctx, l.App, f.part(u.folder, doneMarker), nil); err != nil {
 			return err
 		}
 	}
@@ -206,24 +207,25 @@ func (u *upload) finish(ctx context.Context) error {
 	return nil
 }
 
-// same returns the record of a room of the app that has the same content, if there is one.
-func (f *Files) same(ctx context.Context, l Signed) (Record, error) {
-	all, err := f.cfg.Store.List(ctx, f.copies(l.App, l.File))
+// findDuplicate returns an intact record of the same content from any room of the app, or the zero
+// Record.
+func (f *Files) findDuplicate(ctx context.Context, l Signed) (Record, error) {
+	all, err := f.cfg.Store.List(ctx, f.recordFolder(l.App, l.File))
 	for _, one := range all {
 		r, err := f.read(ctx, f.cfg.Store, l.App, one.Name)
-		if there(err) != nil {
+		if ignoreNotExist(err) != nil {
 			return r, err
 		}
-		if err == nil && f.whole(ctx, r) {
+		if err == nil && f.intact(ctx, r) {
 			return r, nil
 		}
 	}
 	return Record{}, err
 }
 
-// whole reports whether a file is to stay and has all its parts. Who uploads one that has lost some
-// mends it.
-func (f *Files) whole(ctx context.Context, r Record) bool {
+// intact reports whether a file has all its parts and is not marked for deletion. Uploading a file
+// again therefore repairs lost parts.
+func (f *Files) intact(ctx context.Context, r Record) bool {
 	all, err := f.cfg.Store.List(ctx, path.Join(f.parts(), r.Folder))
 	has := map[string]bool{}
 	for _, l := range all {
@@ -232,12 +234,12 @@ func (f *Files) whole(ctx context.Context, r Record) bool {
 	return err == nil && !r.Leaving && !slices.ContainsFunc(r.Parts, func(name string) bool { return !has[name] })
 }
 
-// had reports whether the room has the file already. If so, it records the upload.
-func (f *Files) had(ctx context.Context, l Signed) (bool, error) {
+// reuseExisting reports whether the room already has the file. If so, it records the upload.
+func (f *Files) reuseExisting(ctx context.Context, l Signed) (bool, error) {
 	name := f.record(l.App, l.Room, l.File)
 	r, err := f.read(ctx, f.cfg.Store, l.App, name)
-	if err != nil || !f.whole(ctx, r) {
-		return false, there(err)
+	if err != nil || !f.intact(ctx, r) {
+		return false, ignoreNotExist(err)
 	}
 	return true, f.addUpload(ctx, r, l, "")
 }

@@ -19,31 +19,33 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Path begins the paths of all URLs.
+// Path is the path prefix of all file URLs.
 const Path = "/files/"
 
-// The kinds of URLs, which are in their paths.
+// URL kinds, which form the path segment after Path.
 const (
 	toUpload   = "upload"
 	toDownload = "download"
 	toThumb    = "thumbnail"
 )
 
-// Signed is what a URL of a file says, signed by the cluster. What it says may be read by whoever has
-// it.
+// Signed holds the claims in a signed upload or download URL. They are not encrypted: anyone who
+// has the URL can read them.
 type Signed struct {
 	App  string `json:"app"`
 	Room string `json:"room"`
-	File string `json:"file"`
-	// Node is whose store has it, or is to have it; "" = that of all.
+	File string `json:"file"` // SHA-256 of the content, in hex
+	// Node names the node whose store holds or will hold the file. It is empty for a shared store.
 	Node  string `json:"node,omitzero"`
-	Until int64  `json:"until"` // Unix ms
+	Until int64  `json:"until"` // expiry, in Unix milliseconds
 
-	// Share is whose share of a node's memory it takes: a user, "" = a backend, which has one for each
-	// URL. In a URL it is a hash.
+	// Share is the user whose memory allowance (see InMemory) the transfer counts against. It is
+	// empty for a backend, which gets a separate allowance for each URL. The URL carries only a
+	// hash of it.
 	Share string `json:"share,omitzero"`
 
-	// Of uploads. Parts is where they go. A download has the Name and Type of one upload.
+	// The remaining fields describe an upload. After is the room's last seq when the URL was
+	// issued, and Parts is the destination folder. A download URL sets only Name and Type.
 	User  string `json:"user,omitzero"`
 	Size  int64  `json:"size,omitzero"`
 	Name  string `json:"name,omitzero"`
@@ -52,7 +54,7 @@ type Signed struct {
 	Parts string `json:"parts,omitzero"`
 }
 
-// Check says why there can be no such upload.
+// Check validates the hash, size, name, type and room of an upload.
 func (l *Signed) Check() error {
 	hash, err := hex.DecodeString(l.File)
 	switch {
@@ -62,18 +64,18 @@ func (l *Signed) Check() error {
 		return wire.Errorf(wire.CodeBadRequest, "invalid file size %d: must not be negative", l.Size)
 	case l.Size > MostBytes:
 		return wire.TooLarge("a file", uint64(l.Size), MostBytes)
-	case len(l.Name) > nameBytes:
-		return wire.TooLarge("the file name", uint64(len(l.Name)), nameBytes)
-	case len(l.Type) > typeBytes:
-		return wire.TooLarge("the file type", uint64(len(l.Type)), typeBytes)
+	case len(l.Name) > maxNameBytes:
+		return wire.TooLarge("the file name", uint64(len(l.Name)), maxNameBytes)
+	case len(l.Type) > maxTypeBytes:
+		return wire.TooLarge("the file type", uint64(len(l.Type)), maxTypeBytes)
 	case !utf8.ValidString(l.Name + l.Type):
 		return wire.Errorf(wire.CodeBadRequest, "the file name or type is not valid UTF-8")
 	}
 	return (room.ID{App: l.App, Room: l.Room}).Validate()
 }
 
-// Upload returns the path to which a file is to be uploaded, and until when. A user who asks again
-// goes on there.
+// Upload returns the path of a signed upload URL and its expiry. A later URL for the same user,
+// room and file resumes the same upload.
 func (f *Files) Upload(l Signed) (url string, until time.Time) {
 	until = f.cfg.Now().Add(UploadLife)
 	l.Until, l.Share = until.UnixMilli(), f.share(l.App, l.Share)
@@ -85,29 +87,29 @@ func (f *Files) Upload(l Signed) (url string, until time.Time) {
 	return Path + toUpload + "/" + f.sign(toUpload, l), until
 }
 
-// share stands for who asks, and tells nothing of them.
+// share returns the opaque key of a user's memory allowance, or a random key if user is empty.
 func (f *Files) share(app, user string) string {
 	return f.hashed("share", app, cmp.Or(user, rand.Text()))
 }
 
-// Download returns the paths of a file and its small image, "" if there is none, and until when
-// they are good. share is as in Signed.
-func (f *Files) Download(node, share string, r Record) (whole, small string, until time.Time) {
+// Download returns the paths of signed URLs for a file in node's store and for its thumbnail, and
+// their expiry. The thumbnail path is empty if there is none. For share, see Signed.Share.
+func (f *Files) Download(node, share string, r Record) (file, thumbnail string, until time.Time) {
 	until = f.cfg.Now().Add(URLLife)
 	l := Signed{App: r.App, Room: r.Room, File: r.File, Node: node, Until: until.UnixMilli(), Share: f.share(r.App, share)}
 	named := l
 	named.Name, named.Type = r.Name, r.Type
-	whole = Path + toDownload + "/" + f.sign(toDownload, named) + "/" + url.PathEscape(fileName(r.Name))
+	file = Path + toDownload + "/" + f.sign(toDownload, named) + "/" + url.PathEscape(fileName(r.Name))
 	if r.Thumb {
-		small = Path + toThumb + "/" + f.sign(toThumb, l)
+		thumbnail = Path + toThumb + "/" + f.sign(toThumb, l)
 	}
-	return whole, small, until
+	return file, thumbnail, until
 }
 
 func (f *Files) sign(kind string, l Signed) string {
 	text, err := json.Marshal(l)
 	if err != nil {
-		panic("files: " + err.Error()) // of text and numbers
+		panic("files: " + err.Error()) // strings and numbers always marshal
 	}
 	return base64.RawURLEncoding.EncodeToString(append(f.mac(kind, text), text...))
 }
@@ -121,7 +123,7 @@ func (f *Files) mac(kind string, text []byte) []byte {
 	return h.Sum(nil)[:macBytes]
 }
 
-// verify reads what sign has made.
+// verify checks the signature and expiry of a token made by sign, and returns its claims.
 func (f *Files) verify(kind, signed string) (l Signed, err error) {
 	b, err := base64.RawURLEncoding.DecodeString(signed)
 	if err != nil || len(b) < macBytes || !hmac.Equal(b[:macBytes], f.mac(kind, b[macBytes:])) || json.Unmarshal(b[macBytes:], &l) != nil {
@@ -133,7 +135,8 @@ func (f *Files) verify(kind, signed string) (l Signed, err error) {
 	return l, nil
 }
 
-// fileName is the last part of a name as people's programs give it.
+// fileName returns the base name of a client-supplied Unix or Windows path, or "file" if it has
+// none.
 func fileName(name string) string {
 	name = name[strings.LastIndexAny(name, `/\`)+1:]
 	if name == "" || name == "." || name == ".." {
