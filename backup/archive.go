@@ -26,10 +26,10 @@ const (
 	backups = "backups"
 )
 
-// maxPlain bounds what an object may unpack to, in bytes.
+// maxPlain limits an object's decompressed size, in bytes.
 const maxPlain = 64 << 20
 
-// An Archive is a blob.Store with backups.
+// An Archive is a set of backups in a blob.Store.
 type Archive struct {
 	store blob.Store
 	key   *Key // nil = objects are not encrypted
@@ -37,28 +37,29 @@ type Archive struct {
 	unzip *zstd.Decoder
 }
 
-// Open returns the archive in a store, which may be empty. Without a key encrypted
-// backups can be listed alone.
+// Open returns the archive in s, which may be empty. If key is nil, new backups are not encrypted,
+// and encrypted backups can be listed but not read.
 func Open(s blob.Store, key *Key) *Archive {
-	zip, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(sealers))
+	zip, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(maxConcurrentPuts))
 	if err == nil {
 		var unzip *zstd.Decoder
-		if unzip, err = zstd.NewReader(nil, zstd.WithDecoderMaxMemory(maxPlain), zstd.WithDecoderConcurrency(sealers)); err == nil {
+		if unzip, err = zstd.NewReader(nil, zstd.WithDecoderMaxMemory(maxPlain), zstd.WithDecoderConcurrency(maxConcurrentPuts)); err == nil {
 			return &Archive{s, key, zip, unzip}
 		}
 	}
 	panic("backup: zstd: " + err.Error()) // only if the options above are wrong
 }
 
-// Object is something in the archive.
+// Object identifies a content-addressed object in the archive by the hash and size of its stored
+// bytes.
 type Object struct {
 	Hash string `json:"hash"` // SHA-256, in hexadecimal digits
 	Size int64  `json:"size"`
 }
 
-// named reports whether the object can be in an archive: whoever wrote the manifest does not
-// name other files of this machine.
-func (o Object) named() bool {
+// validHash reports whether Hash is a SHA-256. This keeps a forged manifest from naming files
+// outside the archive.
+func (o Object) validHash() bool {
 	b, err := hex.DecodeString(o.Hash)
 	return err == nil && len(b) == sha256.Size
 }
@@ -68,12 +69,12 @@ func hashOf(b []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// put compresses, encrypts and stores something.
+// put compresses, encrypts and stores an object.
 func (a *Archive) put(ctx context.Context, plain []byte) (Object, error) {
 	sealed := a.zip.EncodeAll(plain, nil)
 	if a.key != nil {
 		var err error
-		if sealed, err = a.key.seal(sealed); err != nil {
+		if sealed, err = a.key.encrypt(sealed); err != nil {
 			return Object{}, err
 		}
 	}
@@ -81,13 +82,15 @@ func (a *Archive) put(ctx context.Context, plain []byte) (Object, error) {
 	return o, a.store.Put(ctx, path.Join(objects, o.Hash), sealed)
 }
 
-// Damaged says that something in the archive is not what was put there.
+// Damaged is the error for a corrupt or missing archive object. It holds the object's name and a
+// description of the problem.
 type Damaged struct{ Object, Problem string }
 
-// Error says what is wrong with which object.
+// Error returns the object's name and the problem.
 func (d *Damaged) Error() string { return fmt.Sprintf("%s is damaged: %s", d.Object, d.Problem) }
 
-// get is the other way of put. What is missing is a *Damaged too.
+// get reads, checks, decrypts and decompresses an object. A corrupt or missing object yields a
+// *Damaged.
 func (a *Archive) get(ctx context.Context, o Object) ([]byte, error) {
 	name := path.Join(objects, o.Hash)
 	sealed, err := a.store.Get(ctx, name)
@@ -101,8 +104,8 @@ func (a *Archive) get(ctx context.Context, o Object) ([]byte, error) {
 	case hashOf(sealed) != o.Hash:
 		return nil, &Damaged{name, "its hash does not match"}
 	}
-	if bytes.HasPrefix(sealed, []byte(encrypted)) {
-		if sealed, err = a.key.open(sealed); err != nil {
+	if bytes.HasPrefix(sealed, []byte(agePrefix)) {
+		if sealed, err = a.key.decrypt(sealed); err != nil {
 			return nil, err
 		}
 	} else if a.key != nil {
@@ -138,12 +141,12 @@ func (a *Archive) parts(ctx context.Context, o Object, each func(*wire.Parts) er
 	}
 }
 
-// frame is how Parts are stored.
+// frame appends the stored encoding of p to dst.
 func frame(dst []byte, p *wire.Parts) []byte {
 	return wire.AppendMessage(dst, &wire.Frame{Body: &wire.Frame_Parts{Parts: p}})
 }
 
-// save writes a manifest, which makes its backup exist.
+// save commits a backup by writing its manifest.
 func (a *Archive) save(ctx context.Context, m *Manifest) error {
 	text, err := json.MarshalIndent(m, "", " ")
 	if err != nil {
@@ -153,9 +156,8 @@ func (a *Archive) save(ctx context.Context, m *Manifest) error {
 	return a.store.Put(ctx, m.file, text)
 }
 
-// List returns the backups in the archive, the oldest first, and the manifests that are
-// damaged.
-func (a *Archive) List(ctx context.Context) (all []*Manifest, harms []Harm, err error) {
+// List returns the archive's backups, oldest first, and a report for each damaged manifest.
+func (a *Archive) List(ctx context.Context) (all []*Manifest, damage []Harm, err error) {
 	listed, err := a.store.List(ctx, backups)
 	if err != nil {
 		return nil, nil, err
@@ -169,7 +171,7 @@ func (a *Archive) List(ctx context.Context) (all []*Manifest, harms []Harm, err 
 		var d *Damaged
 		switch {
 		case errors.As(err, &d):
-			harms = append(harms, Harm{Object: d.Object, Problem: d.Problem})
+			damage = append(damage, Harm{Object: d.Object, Problem: d.Problem})
 		case errors.Is(err, fs.ErrNotExist): // deleted meanwhile
 		case err != nil:
 			return nil, nil, err
@@ -177,7 +179,7 @@ func (a *Archive) List(ctx context.Context) (all []*Manifest, harms []Harm, err 
 			all = append(all, m)
 		}
 	}
-	return all, harms, nil
+	return all, damage, nil
 }
 
 func (a *Archive) load(ctx context.Context, name string) (*Manifest, error) {
@@ -196,7 +198,7 @@ func (a *Archive) load(ctx context.Context, name string) (*Manifest, error) {
 		return nil, wire.Errorf(wire.CodeNewerFormat, "%s has format %d from a newer release; this release supports format %d", name, m.Format, format)
 	}
 	for o := range m.objects() {
-		if !o.named() {
+		if !o.validHash() {
 			return nil, &Damaged{name, fmt.Sprintf("it lists the object %.80q, which is not a valid hash", o.Hash)}
 		}
 	}

@@ -13,41 +13,41 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A mesh that was made anew has other rooms of the same names: nothing of the old ones is
-// taken for theirs, whether they are shorter, longer or as long.
-func TestOtherMeshInOneArchive(t *testing.T) {
+// A recreated cluster reuses room names. Its rooms are not confused with the archived ones, whether
+// they are shorter, longer or of equal length.
+func TestRecreatedClusterInSameArchive(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		a := Open(blob.Folder(dir), nil)
 		old := newFake("acme")
 		for _, name := range []string{"shorter", "longer", "same"} {
-			old.say("acme", name, 60)
+			old.send("acme", name, 60)
 		}
-		old.say("acme", "page", 50) // as many as come at once
+		old.send("acme", "page", 50) // exactly one page
 
 		create(t, a, old, CreateOptions{})
 		now := newFake("acme")
-		now.now += 500 // other times, other messages
-		now.say("acme", "shorter", 20)
-		now.say("acme", "longer", 130)
-		now.say("acme", "same", 60)
-		now.say("acme", "page", 130)
+		now.now += 500 // different timestamps give different message IDs
+		now.send("acme", "shorter", 20)
+		now.send("acme", "longer", 130)
+		now.send("acme", "same", 60)
+		now.send("acme", "page", 130)
 		m := create(t, a, now, CreateOptions{})
-		if harms, err := a.Verify(t.Context(), m, nil); err != nil || len(harms) > 0 || m.Events != 340 {
-			t.Errorf("%d events; verify finds %v, %v", m.Events, harms, err)
+		if damage, err := a.Verify(t.Context(), m, nil); err != nil || len(damage) > 0 || m.Events != 340 {
+			t.Errorf("%d events; Verify returned %v, %v", m.Events, damage, err)
 		}
-		now.say("acme", "longer", 1)
+		now.send("acme", "longer", 1)
 		if m = create(t, a, now, CreateOptions{}); m.New.Events != 1 {
 			t.Errorf("after one more message %d are new", m.New.Events)
 		}
 		empty := newFake()
 		_, err := a.Restore(t.Context(), empty, m, RestoreOptions{})
 		ok(t, err)
-		same(t, empty, now)
+		wantSameRooms(t, empty, now)
 	})
 }
 
-// Who forgets the key of an archive does not write into it what all can read.
+// Omitting the key does not add an unencrypted backup to an encrypted archive.
 func TestForgottenKey(t *testing.T) {
 	text, err := NewKey()
 	ok(t, err)
@@ -56,7 +56,7 @@ func TestForgottenKey(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake("acme")
-		f.say("acme", "lobby", 3)
+		f.send("acme", "lobby", 3)
 		create(t, Open(blob.Folder(dir), key), f, CreateOptions{})
 		time.Sleep(time.Minute)
 		if _, err := Open(blob.Folder(dir), nil).Create(t.Context(), f, CreateOptions{}); !errors.Is(err, ErrNoKey) {
@@ -65,82 +65,81 @@ func TestForgottenKey(t *testing.T) {
 	})
 }
 
-// What a backup could not finish of a room that began anew does no harm to what those before
-// it have of the room.
-func TestHalfOfAnotherEpoch(t *testing.T) {
+// An incomplete copy of a room's new epoch does not damage the history in earlier backups.
+func TestPartialCopyOfNewEpoch(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		f, a := newFake("acme"), Open(blob.Folder(dir), nil)
-		f.say("acme", "lobby", 60)
+		f.send("acme", "lobby", 60)
 		create(t, a, f, CreateOptions{})
 		before := newFake("acme")
-		before.say("acme", "lobby", 60)
-		f.say("acme", "lobby", 200)
+		before.send("acme", "lobby", 60)
+		f.send("acme", "lobby", 200)
 		f.epoch, f.broken = 77, 3
 		m := create(t, a, f, CreateOptions{})
 		if m.Events != 60 || len(m.Lacks) != 1 || len(m.Layers) != 2 {
-			t.Fatalf("the second backup is to have half of the room: %+v", m)
+			t.Fatalf("the second backup should have half of the room: %+v", m)
 		}
 		for range 2 {
-			if harms, err := a.Verify(t.Context(), m, nil); err != nil || len(harms) > 0 {
-				t.Errorf("verify finds %v, %v", harms, err)
+			if damage, err := a.Verify(t.Context(), m, nil); err != nil || len(damage) > 0 {
+				t.Errorf("Verify returned %v, %v", damage, err)
 			}
 			empty := newFake()
 			done, err := a.Restore(t.Context(), empty, m, RestoreOptions{})
 			if err != nil || done.Rooms != 1 || done.Failures > 0 {
-				t.Errorf("restored is %+v, %v", done, err)
+				t.Errorf("Restore returned %+v, %v", done, err)
 			}
-			same(t, empty, before)
-			have, err := a.rooms(t.Context(), m)
+			wantSameRooms(t, empty, before)
+			archived, err := a.rooms(t.Context(), m)
 			ok(t, err)
-			for len(m.Layers) < mergeLayers { // merged, it must be the same
+			for len(m.Layers) < mergeLayers { // merging must not change the result
 				m.Layers = append(m.Layers, Layer{})
 			}
-			ok(t, a.merge(t.Context(), m, have))
+			ok(t, a.merge(t.Context(), m, archived))
 		}
 	})
 }
 
-// Layers with many rooms are merged into what can be read.
+// Merging layers with many rooms yields a readable index.
 func TestMergeOfManyRooms(t *testing.T) {
-	a, m, have := Open(blob.Folder(t.TempDir()), nil), &Manifest{}, map[room.ID]known{}
+	a, m, archived := Open(blob.Folder(t.TempDir()), nil), &Manifest{}, map[room.ID]archivedRoom{}
 	for layer := range mergeLayers {
 		w := a.newWriter(t.Context(), []string{"first", "later"}[min(layer, 1)])
 		for i := range 700 {
 			id := room.ID{App: "acme", Room: fmt.Sprintf("%0120d", layer*700+i)}
 			state := room.State{Head: 1, Access: room.Open}
-			have[id] = known{state: state, since: layer, last: layer}
+			archived[id] = archivedRoom{state: state, since: layer, last: layer}
 			ok(t, w.add([]*wire.Part{{App: id.App, Room: id.Room, Events: [][]byte{{}}, State: state.Append(nil)}}))
 		}
-		ok(t, w.end(m, nil))
+		ok(t, w.finish(m, nil))
 	}
-	ok(t, a.merge(t.Context(), m, have))
+	ok(t, a.merge(t.Context(), m, archived))
 	merged, err := a.rooms(t.Context(), m)
-	if err != nil || len(merged) != len(have) || len(m.Layers) != 1 || m.Since() != "first" {
-		t.Errorf("%d of %d rooms in %d layers: %v", len(merged), len(have), len(m.Layers), err)
+	if err != nil || len(merged) != len(archived) || len(m.Layers) != 1 || m.Since() != "first" {
+		t.Errorf("%d of %d rooms in %d layers: %v", len(merged), len(archived), len(m.Layers), err)
 	}
-	ok(t, a.scan(t.Context(), m, func(int, int) bool { return true }, func(p piece) error { return p.err }))
+	ok(t, a.scan(t.Context(), m, func(int, int) bool { return true }, func(p dataObject) error { return p.err }))
 }
 
-// A mesh that was made anew and backed up before anything was restored: its backup has the
-// rooms of the old one still, so it must have their apps.
+// A backup of a recreated, still empty cluster inherits the old rooms, so it must keep their apps
+// too.
 func TestAppsOfLostMesh(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		a, old := Open(blob.Folder(dir), nil), newFake("acme", "beta")
-		old.say("beta", "lobby", 10)
+		old.send("beta", "lobby", 10)
 		create(t, a, old, CreateOptions{})
 		m := create(t, a, newFake("acme"), CreateOptions{})
 		empty := newFake()
 		done, err := a.Restore(t.Context(), empty, m, RestoreOptions{})
 		if err != nil || !slices.Equal(done.Apps, []string{"acme", "beta"}) {
-			t.Errorf("restored is %+v, %v", done, err)
+			t.Errorf("Restore returned %+v, %v", done, err)
 		}
-		same(t, empty, old)
+		wantSameRooms(t, empty, old)
 	})
 }
 
-// Who has the key of an archive takes nothing for a part of it that others could have written.
+// With a key, unencrypted objects are refused, because anyone could have written them.
 func TestPlainInEncrypted(t *testing.T) {
 	text, err := NewKey()
 	ok(t, err)
@@ -149,7 +148,7 @@ func TestPlainInEncrypted(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake("acme")
-		f.say("acme", "lobby", 3)
+		f.send("acme", "lobby", 3)
 		m := create(t, Open(blob.Folder(dir), nil), f, CreateOptions{})
 		if _, err := Open(blob.Folder(dir), key).Restore(t.Context(), newFake(), m, RestoreOptions{}); !errors.Is(err, ErrPlain) {
 			t.Errorf("a backup that is not encrypted: %v", err)
@@ -157,10 +156,10 @@ func TestPlainInEncrypted(t *testing.T) {
 	})
 }
 
-// A group that is to be left out is nothing that a backup lacks.
+// A group that a residency policy excludes is not listed in Lacks.
 func TestGroupIsBarred(t *testing.T) {
 	f := newFake("demo")
-	f.say("demo", "lobby", 3)
+	f.send("demo", "lobby", 3)
 	f.barred = true
 	m, err := Open(blob.Folder(t.TempDir()), nil).Create(t.Context(), f, CreateOptions{})
 	if err != nil || m.Rooms != 1 || len(m.Lacks) > 0 {

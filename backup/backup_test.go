@@ -19,29 +19,29 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-var update = flag.Bool("update", false, "write testdata/archive anew")
+var update = flag.Bool("update", false, "regenerate testdata/archive")
 
-// What was backed up once can be restored for ever: this archive is of the first release.
+// An archive written by the first release can still be restored.
 func TestOldArchive(t *testing.T) {
 	a := Open(blob.Folder(filepath.Join("testdata", "archive")), nil)
 	f := newFake("acme")
-	f.say("acme", "lobby", 20)
-	f.say("acme", "kitchen", 5)
+	f.send("acme", "lobby", 20)
+	f.send("acme", "kitchen", 5)
 	if *update {
 		_, err := a.Create(t.Context(), f, CreateOptions{})
 		ok(t, err)
 	}
-	all, harms, err := a.List(t.Context())
-	if err != nil || len(harms) > 0 || len(all) != 1 {
-		t.Fatalf("the archive has %v, %v, %v", all, harms, err)
+	all, damage, err := a.List(t.Context())
+	if err != nil || len(damage) > 0 || len(all) != 1 {
+		t.Fatalf("the archive has %v, %v, %v", all, damage, err)
 	}
-	if harms, err := a.Verify(t.Context(), all[0], nil); err != nil || len(harms) > 0 {
-		t.Errorf("verify finds %v, %v", harms, err)
+	if damage, err := a.Verify(t.Context(), all[0], nil); err != nil || len(damage) > 0 {
+		t.Errorf("Verify returned %v, %v", damage, err)
 	}
 	empty := newFake()
 	_, err = a.Restore(t.Context(), empty, all[0], RestoreOptions{})
 	ok(t, err)
-	same(t, empty, f)
+	wantSameRooms(t, empty, f)
 }
 
 func ok(t *testing.T, err error) {
@@ -60,16 +60,16 @@ func create(t *testing.T, a *Archive, f *fake, o CreateOptions) *Manifest {
 	return m
 }
 
-// same checks that rooms have the events and states of those in another mesh.
-func same(t *testing.T, got, want *fake) {
+// wantSameRooms checks that two clusters have the same events and room states.
+func wantSameRooms(t *testing.T, got, want *fake) {
 	t.Helper()
 	if len(got.rooms) != len(want.rooms) {
-		t.Errorf("%d rooms, not %d", len(got.rooms), len(want.rooms))
+		t.Errorf("got %d rooms, want %d", len(got.rooms), len(want.rooms))
 	}
 	for id, w := range want.rooms {
 		g := got.room(id)
 		if !reflect.DeepEqual(g.events, w.events) || g.arriving || g.state.Digest != w.state.Digest || !reflect.DeepEqual(g.receipts, w.receipts) {
-			t.Errorf("%v has %d events and %+v, not %d and %+v", id, len(g.events), g.state, len(w.events), w.state)
+			t.Errorf("%v has %d events and %+v, want %d and %+v", id, len(g.events), g.state, len(w.events), w.state)
 		}
 		if g.state.Epoch <= w.state.Epoch+want.epoch {
 			t.Errorf("%v is in epoch %d, and was in %d", id, g.state.Epoch, w.state.Epoch+want.epoch)
@@ -77,8 +77,7 @@ func same(t *testing.T, got, want *fake) {
 	}
 }
 
-// What was backed up in three steps, with and without a key, is restored whole; each
-// step copies what is new alone.
+// Three incremental backups, with and without a key, copy only new events and restore completely.
 func TestRoundTrip(t *testing.T) {
 	text, err := NewKey()
 	ok(t, err)
@@ -90,16 +89,16 @@ func TestRoundTrip(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f, a := newFake("acme", "beta"), Open(blob.Folder(dir), k)
 				for i := range 20 {
-					f.say("acme", fmt.Sprint("room ", i), 1+7*i)
+					f.send("acme", fmt.Sprint("room ", i), 1+7*i)
 				}
-				f.say("beta", "room 1", 120)
+				f.send("beta", "room 1", 120)
 				f.lose = 9 // as when a node dies
 				first := create(t, a, f, CreateOptions{})
 				if first.Rooms != 21 || first.Events != 1470 || f.copied != 1470 || len(first.Layers) != 1 {
 					t.Errorf("the first has %+v, for %d events that were copied", first, f.copied)
 				}
-				f.say("acme", "room 3", 5)
-				f.say("acme", "room 99", 5)
+				f.send("acme", "room 3", 5)
+				f.send("acme", "room 99", 5)
 				second := create(t, a, f, CreateOptions{})
 				if added := second.New; added.Rooms != 2 || added.Events != 10 || f.copied != 1480 || second.Events != 1480 {
 					t.Errorf("the second adds %+v of %d, for %d events that were copied", added, second.Events, f.copied)
@@ -107,21 +106,21 @@ func TestRoundTrip(t *testing.T) {
 				if third := create(t, a, f, CreateOptions{}); third.New.Events != 0 || third.Events != 1480 || f.copied != 1480 {
 					t.Errorf("a third adds %+v though nothing is new", third.New)
 				}
-				all, harms, err := a.List(t.Context())
+				all, damage, err := a.List(t.Context())
 				ok(t, err)
-				if len(all) != 3 || len(harms) > 0 || all[0].Name != first.Name {
-					t.Errorf("the archive has %v, %v", all, harms)
+				if len(all) != 3 || len(damage) > 0 || all[0].Name != first.Name {
+					t.Errorf("the archive has %v, %v", all, damage)
 				}
-				harms, err = a.Verify(t.Context(), all[2], nil)
-				if err != nil || len(harms) > 0 {
-					t.Errorf("verify finds %v, %v", harms, err)
+				damage, err = a.Verify(t.Context(), all[2], nil)
+				if err != nil || len(damage) > 0 {
+					t.Errorf("Verify returned %v, %v", damage, err)
 				}
 				empty := newFake()
 				done, err := a.Restore(t.Context(), empty, all[2], RestoreOptions{})
 				if err != nil || done.Rooms != 22 || done.Events != 1480 || done.Failures > 0 || !slices.Equal(done.Apps, []string{"acme", "beta"}) {
-					t.Errorf("restored is %+v, %v", done, err)
+					t.Errorf("Restore returned %+v, %v", done, err)
 				}
-				same(t, empty, f)
+				wantSameRooms(t, empty, f)
 				if k != nil {
 					if _, err := Open(blob.Folder(dir), nil).Verify(t.Context(), all[2], nil); !errors.Is(err, ErrNoKey) {
 						t.Errorf("without the key: %v", err)
@@ -132,122 +131,121 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-// A room that is in neither of two groups when they are copied, since it moves from one to
-// the other, is waited for; and if that takes too long, the backup says what it lacks.
-func TestRoomMovesMeanwhile(t *testing.T) {
+// A backup waits for a moving room that is in neither group's snapshot. If the move takes too long,
+// Lacks reports it.
+func TestRoomMovesDuringBackup(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		f, a := newFake("acme"), Open(blob.Folder(dir), nil)
-		f.say("acme", "lobby", 30)
-		f.say("acme", "nomad", 30)
+		f.send("acme", "lobby", 30)
+		f.send("acme", "nomad", 30)
 		nomad := room.ID{App: "acme", Room: "nomad"}
-		f.away = map[room.ID]int{nomad: 1000}
+		f.moving = map[room.ID]int{nomad: 1000}
 		if m := create(t, a, f, CreateOptions{}); m.Events != 30 || len(m.Lacks) != 1 || !strings.HasSuffix(m.Lacks[0], "kept moving during the backup: 1") {
 			t.Errorf("without the room that moves: %+v", m)
 		}
-		f.away[nomad] = 5
+		f.moving[nomad] = 5
 		if m := create(t, a, f, CreateOptions{}); m.Events != 60 || len(m.Lacks) > 0 {
 			t.Errorf("with the room that has moved: %+v", m)
 		}
 	})
 }
 
-// Where a group is lost in the middle of a room, the backup has what is whole, and the next
-// one the rest.
+// If a group fails in the middle of a room, the backup keeps the complete rooms, and the next
+// backup adds the rest.
 func TestGroupIsLost(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		f, a := newFake("acme"), Open(blob.Folder(dir), nil)
-		f.say("acme", "a small one", 30)
+		f.send("acme", "a small one", 30)
 		create(t, a, f, CreateOptions{})
-		f.say("acme", "a small one", 200)
-		f.say("acme", "large", 200)
+		f.send("acme", "a small one", 200)
+		f.send("acme", "large", 200)
 		f.broken = 4
 		m := create(t, a, f, CreateOptions{})
 		if m.Rooms != 1 || m.Events != 30 || len(m.Lacks) != 1 {
-			t.Errorf("what is whole: %+v", m)
+			t.Errorf("partial backup: %+v", m)
 		}
 		f.broken = 0
 		m = create(t, a, f, CreateOptions{})
 		if m.Events != 430 || len(m.Lacks) > 0 {
-			t.Errorf("and then: %+v", m)
+			t.Errorf("next backup: %+v", m)
 		}
-		if harms, err := a.Verify(t.Context(), m, nil); err != nil || len(harms) > 0 {
-			t.Errorf("verify finds %v, %v", harms, err)
+		if damage, err := a.Verify(t.Context(), m, nil); err != nil || len(damage) > 0 {
+			t.Errorf("Verify returned %v, %v", damage, err)
 		}
 		empty := newFake()
 		_, err := a.Restore(t.Context(), empty, m, RestoreOptions{})
 		ok(t, err)
-		same(t, empty, f)
+		wantSameRooms(t, empty, f)
 	})
 }
 
-// A group that was recovered with loss may have other events with the seqs of those in the
-// archive: its rooms are copied anew, and nothing of before is restored.
+// After a recovery with data loss, a group may reuse archived seqs. Its rooms are copied again, and
+// the old history is not restored.
 func TestAnotherEpoch(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		f, a := newFake("acme"), Open(blob.Folder(dir), nil)
-		f.say("acme", "lobby", 30)
-		f.say("acme", "kitchen", 30)
+		f.send("acme", "lobby", 30)
+		f.send("acme", "kitchen", 30)
 		create(t, a, f, CreateOptions{})
 		delete(f.rooms, room.ID{App: "acme", Room: "lobby"})
 		f.epoch = 77
-		f.say("acme", "lobby", 20)
+		f.send("acme", "lobby", 20)
 		m := create(t, a, f, CreateOptions{})
 		if m.Events != 50 || m.New.Events != 50 {
 			t.Errorf("%d events, of which %d are new", m.Events, m.New.Events)
 		}
-		if harms, err := a.Verify(t.Context(), m, nil); err != nil || len(harms) > 0 {
-			t.Errorf("verify finds %v, %v", harms, err)
+		if damage, err := a.Verify(t.Context(), m, nil); err != nil || len(damage) > 0 {
+			t.Errorf("Verify returned %v, %v", damage, err)
 		}
 		empty := newFake()
 		_, err := a.Restore(t.Context(), empty, m, RestoreOptions{})
 		ok(t, err)
-		same(t, empty, f)
+		wantSameRooms(t, empty, f)
 	})
 }
 
-// Of each room what was said until a moment is restored; one app alone; a room that is
-// there with another history stays, and one with the same is no failure.
-func TestRestoreSome(t *testing.T) {
+// A restore can be limited to a point in time or to one app. An existing room is never overwritten,
+// and is a failure only if its history differs.
+func TestSelectiveRestore(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		f, a := newFake("acme", "beta"), Open(blob.Folder(dir), nil)
-		f.say("acme", "lobby", 100)
-		f.say("beta", "lobby", 10)
+		f.send("acme", "lobby", 100)
+		f.send("beta", "lobby", 10)
 		until, then := time.UnixMilli(f.now), newFake("acme")
-		then.say("acme", "lobby", 100)
-		f.say("acme", "lobby", 100)
-		f.say("acme", "late", 10)
+		then.send("acme", "lobby", 100)
+		f.send("acme", "lobby", 100)
+		f.send("acme", "late", 10)
 		m := create(t, a, f, CreateOptions{})
 
 		some := newFake()
 		done, err := a.Restore(t.Context(), some, m, RestoreOptions{App: "acme", Until: until})
 		if err != nil || done.Rooms != 1 || done.Events != 100 || done.Failures > 0 {
-			t.Errorf("until then: %+v, %v", done, err)
+			t.Errorf("point-in-time restore: %+v, %v", done, err)
 		}
-		same(t, some, then)
+		wantSameRooms(t, some, then)
 
 		busy := newFake("acme")
 		busy.now = 0
-		busy.say("acme", "lobby", 3)
-		busy.say("acme", "mine", 3)
+		busy.send("acme", "lobby", 3)
+		busy.send("acme", "mine", 3)
 		done, err = a.Restore(t.Context(), busy, m, RestoreOptions{})
 		if err != nil || done.Rooms != 2 || done.Failures != 1 || done.Failed[0].Room != "lobby" || len(busy.room(room.ID{App: "acme", Room: "lobby"}).events) != 3 {
 			t.Errorf("into a mesh in use: %+v, %v", done, err)
 		}
 		if done, err = a.Restore(t.Context(), f, m, RestoreOptions{}); err != nil || done.Present != 3 || done.Rooms > 0 || done.Failures > 0 {
-			t.Errorf("into the mesh that it is of: %+v, %v", done, err)
+			t.Errorf("into the source cluster: %+v, %v", done, err)
 		}
 		if _, err = a.Restore(t.Context(), f, m, RestoreOptions{App: "gamma"}); wire.Code(err) != wire.CodeNotFound {
-			t.Errorf("an app that it does not have: %v", err)
+			t.Errorf("unknown app: %v", err)
 		}
 	})
 }
 
-// Many small layers become one, and nothing else changes: also not for a room that got
-// another epoch meanwhile.
+// Merging small layers preserves all data, even for a room whose epoch has changed.
 func TestSmallLayersAreMerged(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
@@ -255,17 +253,17 @@ func TestSmallLayersAreMerged(t *testing.T) {
 		var m *Manifest
 		most := 0
 		for i := range 2*mergeLayers + 10 {
-			if i == mergeLayers { // they stay as they are while one of them is damaged
+			if i == mergeLayers { // a damaged layer prevents the merge
 				file := filepath.Join(dir, objects, m.Layers[3].Data[0].Hash)
 				whole, err := os.ReadFile(file)
 				ok(t, err)
 				ok(t, os.WriteFile(file, whole[1:], 0o600))
 				if m = create(t, a, f, CreateOptions{}); len(m.Layers) != mergeLayers {
-					t.Errorf("with a damaged one there are %d layers", len(m.Layers))
+					t.Errorf("with a damaged layer: got %d layers", len(m.Layers))
 				}
 				ok(t, os.WriteFile(file, whole, 0o600))
 			}
-			f.say("acme", fmt.Sprint("room ", i%7), 3)
+			f.send("acme", fmt.Sprint("room ", i%7), 3)
 			if i == mergeLayers/2 || i == mergeLayers {
 				f.epoch += 5
 			}
@@ -275,23 +273,23 @@ func TestSmallLayersAreMerged(t *testing.T) {
 		if most != mergeLayers || len(m.Layers) > mergeLayers/2 {
 			t.Errorf("there were up to %d layers, and are %d", most, len(m.Layers))
 		}
-		if harms, err := a.Verify(t.Context(), m, nil); err != nil || len(harms) > 0 {
-			t.Errorf("verify finds %v, %v", harms, err)
+		if damage, err := a.Verify(t.Context(), m, nil); err != nil || len(damage) > 0 {
+			t.Errorf("Verify returned %v, %v", damage, err)
 		}
 		empty := newFake()
 		_, err := a.Restore(t.Context(), empty, m, RestoreOptions{})
 		ok(t, err)
-		same(t, empty, f)
+		wantSameRooms(t, empty, f)
 	})
 }
 
-// A restore that ends anywhere is finished by the next one.
-func TestRestoreGoesOn(t *testing.T) {
+// A restore that is interrupted at any point is completed by the next one.
+func TestRestoreResumes(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		f, a := newFake("acme"), Open(blob.Folder(dir), nil)
 		for i := range 40 {
-			f.say("acme", fmt.Sprint("room ", i), 30)
+			f.send("acme", fmt.Sprint("room ", i), 30)
 		}
 		m := create(t, a, f, CreateOptions{})
 		empty, left := newFake(), 0
@@ -314,18 +312,18 @@ func TestRestoreGoesOn(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		same(t, empty, f)
+		wantSameRooms(t, empty, f)
 	})
 }
 
-// Wherever a byte is flipped or a file ends too early, verify finds it and names the rooms.
+// Verify detects a flipped byte or a truncation in any file, and names the affected rooms.
 func TestDamageIsFound(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		f, a := newFake("acme"), Open(blob.Folder(dir), nil)
-		f.say("acme", "lobby", 100)
+		f.send("acme", "lobby", 100)
 		create(t, a, f, CreateOptions{})
-		f.say("acme", "kitchen", 100)
+		f.send("acme", "kitchen", 100)
 		m := create(t, a, f, CreateOptions{})
 		files, err := filepath.Glob(filepath.Join(dir, "*", "*"))
 		if ok(t, err); len(files) != 7 { // two of events, two indexes, the apps, two manifests
@@ -339,14 +337,14 @@ func TestDamageIsFound(t *testing.T) {
 			flipped[len(whole)/2] ^= 1
 			for what, damaged := range map[string][]byte{"flipped": flipped, "short": whole[:len(whole)-1], "empty": {}} {
 				ok(t, os.WriteFile(file, damaged, 0o600))
-				_, harms, err := a.List(t.Context())
+				_, damage, err := a.List(t.Context())
 				ok(t, err)
 				more, err := a.Verify(t.Context(), m, nil)
 				ok(t, err)
-				if harms = append(harms, more...); len(harms) == 0 || !strings.HasSuffix(file, harms[0].Object) {
-					t.Errorf("%s, %s: verify finds %v", file, what, harms)
+				if damage = append(damage, more...); len(damage) == 0 || !strings.HasSuffix(file, damage[0].Object) {
+					t.Errorf("%s, %s: Verify returned %v", file, what, damage)
 				}
-				for _, h := range harms {
+				for _, h := range damage {
 					for _, id := range h.Rooms {
 						named[id.Room] = true
 					}
@@ -355,13 +353,13 @@ func TestDamageIsFound(t *testing.T) {
 			ok(t, os.WriteFile(file, whole, 0o600))
 		}
 		if !named["lobby"] || !named["kitchen"] {
-			t.Errorf("of the rooms these are named: %v", named)
+			t.Errorf("reported rooms: %v", named)
 		}
 	})
 }
 
-// One that ends before its time is no backup. What it leaves goes with the old ones.
-func TestInterruptedAndOld(t *testing.T) {
+// An interrupted backup is not listed, and Keep deletes its objects with the old backups.
+func TestPruneInterruptedAndOldBackups(t *testing.T) {
 	dir := t.TempDir()
 	count := func(folder string) int {
 		files, err := filepath.Glob(filepath.Join(dir, folder, "*"))
@@ -369,11 +367,11 @@ func TestInterruptedAndOld(t *testing.T) {
 		return len(files)
 	}
 	f, a := newFake("acme"), Open(blob.Folder(dir), nil)
-	f.say("acme", "lobby", 100)
+	f.send("acme", "lobby", 100)
 	ctx, stop := context.WithCancelCause(t.Context())
 	_, err := a.Create(ctx, f, CreateOptions{Progress: func(p Progress) { stop(errors.New("enough")) }})
 	if err == nil || count(backups) > 0 {
-		t.Errorf("it ends with %v, and there are %d backups", err, count(backups))
+		t.Errorf("Create returned %v, and there are %d backups", err, count(backups))
 	}
 	_, err = a.Create(t.Context(), f, CreateOptions{})
 	ok(t, err)
@@ -386,10 +384,10 @@ func TestInterruptedAndOld(t *testing.T) {
 		_, err = a.Keep(t.Context(), 1, "")
 		ok(t, err)
 		if _, err := os.Stat(orphan); (err == nil) != (age == 0) {
-			t.Errorf("an object that no backup has, %v old: %v", age, err)
+			t.Errorf("unreferenced object, %v old: %v", age, err)
 		}
 	}
 	if count(backups) != 1 || count(objects) != had {
-		t.Errorf("%d backups and %d objects are left, not 1 and %d", count(backups), count(objects), had)
+		t.Errorf("%d backups and %d objects are left, want 1 and %d", count(backups), count(objects), had)
 	}
 }

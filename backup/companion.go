@@ -8,12 +8,13 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// untilOf returns the time up to which a part of a room is restored, and notes in is what the
-// room's next part needs to know.
+// restoreCutoff returns the time up to which a part of a room is restored, and updates
+// state.expired for the room's next part.
 //
-// A companion ends with its room, so that the state of functions matches the messages. If the records
-// of that time had expired when they were backed up, it goes on to the next snapshot.
-func untilOf(id room.ID, p *wire.Part, is *half, until int64) int64 {
+// A companion room is cut off at the same time as its main room, so that the state of functions
+// matches the messages. If the records of that time had expired when they were backed up, the
+// cutoff moves to the next snapshot.
+func restoreCutoff(id room.ID, p *wire.Part, state *partialRoom, until int64) int64 {
 	if _, companion := room.CompanionOf(id.Room); !companion && room.NodesOnly(id.Room) {
 		return math.MaxInt64 // it must match the app's settings, which have no history
 	} else if !companion || until == math.MaxInt64 {
@@ -21,14 +22,14 @@ func untilOf(id room.ID, p *wire.Part, is *half, until int64) int64 {
 	}
 	for _, b := range p.Events {
 		e, err := wire.DecodeEvent(b)
-		if err != nil || e.Seq <= is.Head { // follow reports the error
+		if err != nil || e.Seq <= state.Head { // replay reports the error
 			continue
 		}
-		if e.TsMs > until && !is.expired {
+		if e.TsMs > until && !state.expired {
 			break
 		}
 		until = max(until, e.TsMs)
-		is.expired = len(e.Removed) > 0 || is.expired && !strings.HasPrefix(e.Type, "snapshot")
+		state.expired = len(e.Removed) > 0 || state.expired && !strings.HasPrefix(e.Type, "snapshot")
 	}
 	return until
 }

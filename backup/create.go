@@ -13,48 +13,51 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A Mesh is what backups are made of, and restored into. Its functions try again by
-// themselves where that may help.
+// A Mesh is the cluster that is backed up or restored into. Its methods must retry transient
+// failures themselves.
 type Mesh interface {
 	// Groups returns the groups that have rooms.
 	Groups(ctx context.Context) ([]uint32, error)
-	// Copy fails with ErrBarred for a group that is to be left out.
+	// Copy reads a page of room states or events from a snapshot of a group. It returns ErrBarred
+	// if the group must be omitted from the backup.
 	Copy(ctx context.Context, c *wire.Copy) (*wire.Parts, error)
+	// Adopt imports parts of room histories, and returns one result for each part, in order.
 	Adopt(ctx context.Context, p *wire.Parts) (*wire.Parts, error)
-	// Apps returns the apps of the directory; AdoptApp brings one in, and reports whether it
-	// was there.
+	// Apps returns the apps in the cluster's directory.
 	Apps(ctx context.Context) ([]directory.App, error)
+	// AdoptApp imports an app's settings unless the app exists, and reports whether it already
+	// existed.
 	AdoptApp(ctx context.Context, app directory.App) (present bool, err error)
-	// Erased returns who was erased in an app.
+	// Erased returns the erased users of an app.
 	Erased(ctx context.Context, app string) (room.Erased, error)
 }
 
-// ErrBarred says that the rooms of a group must not be in the archive.
+// ErrBarred means that a data residency policy forbids storing a group's rooms in this archive.
 var ErrBarred = errors.New("the group's residency policy does not allow a backup in that region")
 
-// CreateOptions say what a backup has. The zero value is all that is new in all apps.
+// CreateOptions configures Create. The zero value makes an incremental backup of all apps.
 type CreateOptions struct {
-	App string // the only one; "" = all
-	// Full: nothing of earlier backups is used.
+	App string // the only app to back up; empty for all apps
+	// Full copies all events instead of building on an earlier backup.
 	Full bool
-	// Progress is called from time to time, from one goroutine after the other; may be nil.
+	// Progress, if not nil, receives the running totals. Calls are never concurrent.
 	Progress func(Progress)
 }
 
-// Progress is how far something is.
+// Progress counts the rooms, events and bytes that a backup, verification or restore has processed.
 type Progress struct {
 	Rooms  int    `json:"rooms"`
 	Events uint64 `json:"events"`
-	Bytes  int64  `json:"bytes"` // of events, as the mesh stores them
+	Bytes  int64  `json:"bytes"` // size of the events as the cluster stores them
 }
 
-// Create makes a backup of a mesh. What the last backup of the same apps has is not copied
-// again. Where a group cannot be copied there is a backup nevertheless, which says in Lacks
-// what it does without.
+// Create backs up a cluster. Unless o.Full is set, it copies only the events that the last backup
+// with the same o.App lacks. If some groups cannot be copied, Create still succeeds and lists them
+// in Manifest.Lacks. It fails if no group can be copied.
 func (a *Archive) Create(ctx context.Context, mesh Mesh, o CreateOptions) (*Manifest, error) {
 	began := time.Now().UTC()
 	m := &Manifest{Format: format, Name: began.Format("20060102T150405.000Z"), Began: began, App: o.App, Encrypted: a.key != nil}
-	all, _, err := a.List(ctx) // it builds on those that can be read
+	all, _, err := a.List(ctx) // damaged manifests are ignored
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the earlier backups: %w", err)
 	}
@@ -64,30 +67,30 @@ func (a *Archive) Create(ctx context.Context, mesh Mesh, o CreateOptions) (*Mani
 	if n := len(all); n > 0 && all[n-1].Encrypted && a.key == nil {
 		return nil, fmt.Errorf("%w: the new backup would be unencrypted; give the key, or start a new archive", ErrNoKey)
 	}
-	c := &creation{mesh: mesh, CreateOptions: o, have: map[room.ID]known{}, half: map[room.ID]room.State{}, gone: map[room.ID]uint32{}, lacks: map[uint32]string{}}
+	c := &creation{mesh: mesh, CreateOptions: o, archived: map[room.ID]archivedRoom{}, partial: map[room.ID]room.State{}, moved: map[room.ID]uint32{}, skipped: map[uint32]string{}}
 	var lost []directory.App
 	if base := baseOf(all, m); base != nil && !o.Full {
 		m.Layers = slices.Clone(base.Layers)
 		if lost, err = a.apps(ctx, base); err != nil {
 			return nil, fmt.Errorf("cannot read the base backup %s (a full backup does not need it): %w", base.Name, err)
 		}
-		if c.have, err = a.rooms(ctx, base); err != nil {
+		if c.archived, err = a.rooms(ctx, base); err != nil {
 			return nil, fmt.Errorf("cannot read the base backup %s (a full backup does not need it): %w", base.Name, err)
 		}
 	}
 	if err := a.copyApps(ctx, mesh, m, lost); err != nil {
 		return nil, err
 	}
-	if err := a.merge(ctx, m, c.have); err != nil {
+	if err := a.merge(ctx, m, c.archived); err != nil {
 		return nil, err
 	}
 	c.writer = a.newWriter(ctx, m.Name)
-	if err := c.end(m, c.copyAll()); err != nil {
+	if err := c.finish(m, c.copyAll()); err != nil {
 		return nil, err
 	}
-	m.New, m.Lacks = c.so, c.lacking()
-	for _, k := range c.have {
-		if k.state.Head > 0 { // else nothing of it could be copied yet
+	m.New, m.Lacks = c.totals, c.omissions()
+	for _, k := range c.archived {
+		if k.state.Head > 0 { // 0 if the room has never been copied completely
 			m.Rooms++
 			m.Events += k.state.Head
 		}
@@ -106,8 +109,8 @@ func baseOf(all []*Manifest, m *Manifest) *Manifest {
 	return nil
 }
 
-// copyApps puts the apps of a mesh into m, and those of the backups before that it has no
-// more: their rooms are in m too.
+// copyApps stores the cluster's apps in m. It keeps apps of the base backup that the cluster no
+// longer has, because m still contains their rooms.
 func (a *Archive) copyApps(ctx context.Context, mesh Mesh, m *Manifest, before []directory.App) error {
 	apps, err := mesh.Apps(ctx)
 	if err != nil {
@@ -130,15 +133,15 @@ func (a *Archive) copyApps(ctx context.Context, mesh Mesh, m *Manifest, before [
 	return err
 }
 
-// tell counts what has come, and tells who looks on.
-func (c *creation) tell(parts []*wire.Part) {
-	c.knows.Lock()
-	defer c.knows.Unlock()
+// reportProgress counts received parts and calls the Progress callback.
+func (c *creation) reportProgress(parts []*wire.Part) {
+	c.stateMu.Lock()
+	defer c.stateMu.Unlock()
 	for _, p := range parts {
-		c.so.add(p)
+		c.totals.add(p)
 	}
 	if c.Progress != nil {
-		c.Progress(c.so)
+		c.Progress(c.totals)
 	}
 }
 

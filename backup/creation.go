@@ -16,81 +16,83 @@ import (
 )
 
 const (
-	// groupsAtOnce is how many groups are copied at one time.
-	groupsAtOnce = 4
-	// copyRooms are as many as are asked for at once.
-	copyRooms = 1024
-	// copyAgain is how often a copy of a group may be lost, such as with its node, and how
-	// often rooms are looked for that move meanwhile, goneAgain after each other.
-	copyAgain = 10
-	goneAgain = time.Second
+	// maxConcurrentGroups limits the groups that are copied concurrently.
+	maxConcurrentGroups = 4
+	// copyBatchSize limits the rooms in one Copy request.
+	copyBatchSize = 1024
+	// maxCopyRetries limits the retries after a group's snapshot is lost, for example with its
+	// node. It also limits the searches for rooms that moved during the backup, which are
+	// movedRetryDelay apart.
+	maxCopyRetries  = 10
+	movedRetryDelay = time.Second
 )
 
-// creation is a backup being made.
+// creation is the state of one Create call.
 type creation struct {
 	*writer
 	mesh Mesh
 	CreateOptions
 
-	knows sync.Mutex // guards what follows
-	have  map[room.ID]known
-	half  map[room.ID]room.State // of which not all has come yet: Epoch, and Head so far
-	gone  map[room.ID]uint32     // rooms that some group says are in another one
-	lacks map[uint32]string      // by group, why it could not be copied; "" = it is not to be
-	so    Progress
+	stateMu  sync.Mutex // guards the fields below
+	archived map[room.ID]archivedRoom
+	partial  map[room.ID]room.State // Epoch and Head of partly copied rooms
+	moved    map[room.ID]uint32     // destination groups of rooms that moved
+	skipped  map[uint32]string      // why each group was not copied; "" if it is barred
+	totals   Progress
 }
 
-// copyAll copies all groups, and then again those into which a room has moved meanwhile: it
-// may have been in neither of two when they were copied.
+// copyAll copies all groups, and then recopies those into which a room has moved. A moving room can
+// be absent from the snapshots of both its old and its new group.
 func (c *creation) copyAll() error {
 	groups, err := c.mesh.Groups(c.ctx)
 	if err != nil {
 		return err
 	}
-	c.groups(groups)
-	if n := len(c.lacks); n > 0 && n == len(groups) {
-		return fmt.Errorf("no group could be backed up; missing: %s", c.lacking()[0])
+	c.copyGroups(groups)
+	if n := len(c.skipped); n > 0 && n == len(groups) {
+		return fmt.Errorf("no group could be backed up; missing: %s", c.omissions()[0])
 	}
-	for range copyAgain {
-		if groups = c.missing(); len(groups) == 0 {
+	for range maxCopyRetries {
+		if groups = c.groupsToRecopy(); len(groups) == 0 {
 			break
 		}
-		pause(c.ctx, goneAgain)
-		c.groups(groups)
+		pause(c.ctx, movedRetryDelay)
+		c.copyGroups(groups)
 	}
 	return nil
 }
 
-// lacking says in words what could not be copied. It names no room: others can read it too.
-func (c *creation) lacking() (all []string) {
-	for _, g := range slices.Sorted(maps.Keys(c.lacks)) {
-		if c.lacks[g] != "" {
-			all = append(all, fmt.Sprintf("new events in group %d: %s", g, c.lacks[g]))
+// omissions describes what could not be copied. It names no rooms, because manifests are not
+// encrypted.
+func (c *creation) omissions() (all []string) {
+	for _, g := range slices.Sorted(maps.Keys(c.skipped)) {
+		if c.skipped[g] != "" {
+			all = append(all, fmt.Sprintf("new events in group %d: %s", g, c.skipped[g]))
 		}
 	}
-	if c.missing(); len(c.gone) > 0 {
-		all = append(all, fmt.Sprintf("rooms that kept moving during the backup: %d", len(c.gone)))
+	if c.groupsToRecopy(); len(c.moved) > 0 {
+		all = append(all, fmt.Sprintf("rooms that kept moving during the backup: %d", len(c.moved)))
 	}
 	return all
 }
 
-// groups copies groups, some at a time.
-func (c *creation) groups(groups []uint32) {
+// copyGroups copies groups concurrently and records their failures.
+func (c *creation) copyGroups(groups []uint32) {
 	next := make(chan uint32, len(groups))
 	for _, g := range groups {
 		next <- g
 	}
 	close(next)
 	var copying sync.WaitGroup
-	for range min(groupsAtOnce, len(groups)) {
+	for range min(maxConcurrentGroups, len(groups)) {
 		copying.Go(func() {
 			for g := range next {
-				if err := c.group(g); err != nil && c.ctx.Err() == nil {
-					c.knows.Lock()
-					if c.lacks[g] = err.Error(); errors.Is(err, ErrBarred) {
-						c.lacks[g] = ""
+				if err := c.copyGroup(g); err != nil && c.ctx.Err() == nil {
+					c.stateMu.Lock()
+					if c.skipped[g] = err.Error(); errors.Is(err, ErrBarred) {
+						c.skipped[g] = ""
 					}
-					c.knows.Unlock()
+					c.stateMu.Unlock()
 				}
 			}
 		})
@@ -98,12 +100,12 @@ func (c *creation) groups(groups []uint32) {
 	copying.Wait()
 }
 
-// missing returns the groups that have rooms which no copy had. One that cannot be copied is
-// not asked again.
-func (c *creation) missing() (groups []uint32) {
-	for id, g := range c.gone {
-		if _, lacks := c.lacks[g]; lacks || c.have[id].seen {
-			delete(c.gone, id)
+// groupsToRecopy returns the destinations of moved rooms that no snapshot contained, except for
+// groups that have failed.
+func (c *creation) groupsToRecopy() (groups []uint32) {
+	for id, g := range c.moved {
+		if _, lacks := c.skipped[g]; lacks || c.archived[id].seen {
+			delete(c.moved, id)
 		} else if !slices.Contains(groups, g) {
 			groups = append(groups, g)
 		}
@@ -111,23 +113,22 @@ func (c *creation) missing() (groups []uint32) {
 	return groups
 }
 
-// group copies what is new in a group. Where its copy is lost another one is begun, of a
-// later moment.
-func (c *creation) group(group uint32) error {
+// copyGroup copies a group's new events. If the snapshot is lost, it continues with a newer one.
+func (c *creation) copyGroup(group uint32) error {
 	for lost := 0; ; lost++ {
 		next := &wire.Copy{Group: group, App: c.App}
-		err := c.copy(next)
-		if err == nil { // or the node would keep it for a while, which does no harm
+		err := c.copySnapshot(next)
+		if err == nil { // release the snapshot; if this fails, it expires
 			_, _ = c.mesh.Copy(c.ctx, &wire.Copy{Group: group, Copy: next.Copy, Over: true})
 		}
-		if wire.Code(err) != wire.CodeNotFound || lost == copyAgain {
+		if wire.Code(err) != wire.CodeNotFound || lost == maxCopyRetries {
 			return err
 		}
 	}
 }
 
-// copy copies the rooms that a group has, and then looks at those that are gone from there.
-func (c *creation) copy(next *wire.Copy) error {
+// copySnapshot copies a group's rooms, and then lists the rooms that have moved out of it.
+func (c *creation) copySnapshot(next *wire.Copy) error {
 	for {
 		page, err := c.mesh.Copy(c.ctx, next)
 		if err != nil {
@@ -136,11 +137,11 @@ func (c *creation) copy(next *wire.Copy) error {
 		next.Copy = page.Copy
 		all := page.Parts
 		mine := slices.DeleteFunc(slices.Clone(all), func(p *wire.Part) bool {
-			return p.App == directory.SystemApp || c.App != "" && p.App != c.App // the mesh's own are no matter to others
+			return p.App == directory.SystemApp || c.App != "" && p.App != c.App // system rooms are specific to a cluster
 		})
 		if next.Gone {
-			c.left(mine)
-		} else if err := c.copyNews(next, mine); err != nil {
+			c.recordMoved(mine)
+		} else if err := c.copyNewEvents(next, mine); err != nil {
 			return err
 		}
 		switch over := len(all) == 0 || c.App != "" && len(mine) < len(all); {
@@ -154,106 +155,109 @@ func (c *creation) copy(next *wire.Copy) error {
 	}
 }
 
-// left notes rooms that are in other groups.
-func (c *creation) left(rooms []*wire.Part) {
-	c.knows.Lock()
-	defer c.knows.Unlock()
+// recordMoved records the destinations of moved rooms that this backup has not seen.
+func (c *creation) recordMoved(rooms []*wire.Part) {
+	c.stateMu.Lock()
+	defer c.stateMu.Unlock()
 	for _, p := range rooms {
-		if id := (room.ID{App: p.App, Room: p.Room}); !c.have[id].seen {
-			c.gone[id] = p.Error.GetGroup()
+		if id := (room.ID{App: p.App, Room: p.Room}); !c.archived[id].seen {
+			c.moved[id] = p.Error.GetGroup()
 		}
 	}
 }
 
-// copyNews copies what the archive lacks of rooms, of which it has the states.
-func (c *creation) copyNews(of *wire.Copy, rooms []*wire.Part) error {
-	var news []*wire.Part
+// copyNewEvents copies the events that the archive lacks. Each part in rooms holds a room's current
+// state.
+func (c *creation) copyNewEvents(snapshot *wire.Copy, rooms []*wire.Part) error {
+	var pending []*wire.Part
 	for _, p := range rooms {
-		lacks, err := c.news(p)
+		lacks, err := c.needsEvents(p)
 		if err != nil {
 			return err
 		}
 		if lacks {
-			news = append(news, p)
+			pending = append(pending, p)
 		}
 	}
-	for len(news) > 0 {
-		ask := &wire.Copy{Group: of.Group, Copy: of.Copy}
-		for _, p := range news[:min(copyRooms, len(news))] {
-			ask.Parts = append(ask.Parts, &wire.Part{App: p.App, Room: p.Room, AfterSeq: p.AfterSeq})
+	for len(pending) > 0 {
+		req := &wire.Copy{Group: snapshot.Group, Copy: snapshot.Copy}
+		for _, p := range pending[:min(copyBatchSize, len(pending))] {
+			req.Parts = append(req.Parts, &wire.Part{App: p.App, Room: p.Room, AfterSeq: p.AfterSeq})
 		}
-		answer, err := c.mesh.Copy(c.ctx, ask)
+		answer, err := c.mesh.Copy(c.ctx, req)
 		if err != nil {
 			return err
 		}
-		if len(answer.Parts) == 0 || len(answer.Parts) > len(ask.Parts) {
-			return wire.Errorf(wire.CodeProtocol, "the response has %d rooms, expected %d", len(answer.Parts), len(ask.Parts))
+		if len(answer.Parts) == 0 || len(answer.Parts) > len(req.Parts) {
+			return wire.Errorf(wire.CodeProtocol, "the response has %d rooms, expected %d", len(answer.Parts), len(req.Parts))
 		}
-		var come []*wire.Part
+		var received []*wire.Part
 		for i, got := range answer.Parts {
-			if c.strays(news[i], got) {
+			if c.restartIfDiverged(pending[i], got) {
 				continue
 			}
-			if err := c.got(news[i], got); err != nil {
+			if err := c.recordReceived(pending[i], got); err != nil {
 				return err
 			}
-			come = append(come, got)
+			received = append(received, got)
 		}
-		if err := c.add(come); err != nil {
+		if err := c.add(received); err != nil {
 			return err
 		}
-		c.tell(come)
-		news = slices.DeleteFunc(news, func(p *wire.Part) bool { return p.State == nil })
+		c.reportProgress(received)
+		pending = slices.DeleteFunc(pending, func(p *wire.Part) bool { return p.State == nil })
 	}
 	return nil
 }
 
-// news reports whether the archive lacks something of a room, and says after which event.
-func (c *creation) news(p *wire.Part) (bool, error) {
+// needsEvents reports whether the archive lacks events of a room, and sets p.AfterSeq to the seq
+// after which to copy.
+func (c *creation) needsEvents(p *wire.Part) (bool, error) {
 	state, err := room.DecodeState(p.State)
 	if err != nil {
 		return false, err
 	}
-	c.knows.Lock()
-	defer c.knows.Unlock()
+	c.stateMu.Lock()
+	defer c.stateMu.Unlock()
 	id := room.ID{App: p.App, Room: p.Room}
-	have := c.have[id]
-	have.seen = true
-	c.have[id] = have
-	half, begun := c.half[id]
+	archived := c.archived[id]
+	archived.seen = true
+	c.archived[id] = archived
+	half, begun := c.partial[id]
 	if begun = begun && half.Epoch == state.Epoch; !begun {
-		delete(c.half, id)
+		delete(c.partial, id)
 	}
 	switch {
 	case begun:
 		p.AfterSeq = half.Head
-	case have.state.Epoch == state.Epoch && (have.state.Head < state.Head || have.state.MsgID() == state.MsgID()):
-		p.AfterSeq = have.state.Head // else what it has is of another history, as it may be here too: see strays
+	case archived.state.Epoch == state.Epoch && (archived.state.Head < state.Head || archived.state.MsgID() == state.MsgID()):
+		p.AfterSeq = archived.state.Head // the history may still differ: see restartIfDiverged
 	}
 	return p.AfterSeq < state.Head, nil
 }
 
-// strays reports whether the first that has come of a room does not follow on what the archive
-// has: then that is of another room, of the same name and epoch, such as of a mesh that was
-// made anew, and all of this one is wanted.
-func (c *creation) strays(want, got *wire.Part) bool {
+// restartIfDiverged reports whether the first received event fails to continue the archived
+// history, and if so restarts the room's copy from the beginning. The archive then holds a
+// different room with the same name and epoch, for example from before the cluster was recreated.
+func (c *creation) restartIfDiverged(want, got *wire.Part) bool {
 	id := room.ID{App: want.App, Room: want.Room}
-	c.knows.Lock()
-	defer c.knows.Unlock()
-	if _, begun := c.half[id]; begun || want.AfterSeq == 0 || len(got.Events) == 0 {
+	c.stateMu.Lock()
+	defer c.stateMu.Unlock()
+	if _, begun := c.partial[id]; begun || want.AfterSeq == 0 || len(got.Events) == 0 {
 		return false
 	}
-	_, _, err := follow(c.have[id].state, id, &wire.Part{AfterSeq: got.AfterSeq, Events: got.Events[:1]}, math.MaxInt64)
+	_, _, err := replay(c.archived[id].state, id, &wire.Part{AfterSeq: got.AfterSeq, Events: got.Events[:1]}, math.MaxInt64)
 	if err == nil {
 		return false
 	}
-	state, _ := room.DecodeState(want.State) // news could read it
-	c.half[id], want.AfterSeq = room.State{Epoch: state.Epoch}, 0
+	state, _ := room.DecodeState(want.State) // needsEvents has already decoded it
+	c.partial[id], want.AfterSeq = room.State{Epoch: state.Epoch}, 0
 	return true
 }
 
-// got notes what has come of a room. When that is all, the state goes from want to got.
-func (c *creation) got(want, got *wire.Part) error {
+// recordReceived advances a room's copy position. When the room is complete, it moves State from
+// want to got.
+func (c *creation) recordReceived(want, got *wire.Part) error {
 	state, err := room.DecodeState(want.State)
 	if err != nil {
 		return err
@@ -263,15 +267,15 @@ func (c *creation) got(want, got *wire.Part) error {
 		return wire.Errorf(wire.CodeProtocol, "room %q: unexpected response with %d events, up to seq %d of %d", want.Room, len(got.Events), want.AfterSeq, state.Head)
 	}
 	id := room.ID{App: want.App, Room: want.Room}
-	c.knows.Lock()
-	defer c.knows.Unlock()
+	c.stateMu.Lock()
+	defer c.stateMu.Unlock()
 	if want.AfterSeq < state.Head {
-		c.half[id] = room.State{Epoch: state.Epoch, Head: want.AfterSeq}
+		c.partial[id] = room.State{Epoch: state.Epoch, Head: want.AfterSeq}
 		return nil
 	}
 	got.State, got.Whole, want.State = want.State, true, nil
-	delete(c.half, id)
-	c.have[id] = known{state: state, seen: true}
+	delete(c.partial, id)
+	c.archived[id] = archivedRoom{state: state, seen: true}
 	return nil
 }
 

@@ -1,25 +1,44 @@
-// Package backup keeps the rooms of a mesh in an archive: a folder, or a bucket of an
-// object store.
+// Package backup creates, verifies and restores backups of a cluster's rooms. Backups are
+// stored in an archive: a folder, or a bucket of an object store.
 //
-// A backup is a follower with a durable cursor. It has the events of each room as the mesh
-// stores them, and the state that they lead to; nothing of groups, nodes or logs. So it can
-// be put into any mesh, of any shape and of a later release.
+// A backup holds each room's events, as the cluster stores them, and the resulting room state.
+// It does not refer to groups, nodes or Raft logs, so it can be restored into a cluster with
+// a different topology or a later release.
 //
-// An archive has two kinds of objects, which never change:
+// # Guarantees
 //
-//   - objects/HASH: frames of package wire with Parts, compressed, and encrypted if there is
-//     a key. The name is the SHA-256 of what is in it.
-//   - backups/NAME.HASH.json: a Manifest, written last. So a backup that was interrupted
-//     does not exist.
-//
-// What a backup adds to those before is a Layer: for each room the events that it did not
-// have. The manifest names all layers, old ones too, and needs no other manifest.
-//
-// The package promises:
-//
-//   - All rooms of a group are as they were at one moment, with all that was acknowledged
+//   - All rooms of a group are captured at one instant, with every event that was acknowledged
 //     before Create began.
-//   - Nothing is believed that does not have its hash, and no event that does not fit to all
-//     before it in its room: each msg_id comes of them.
-//   - Restore overwrites nothing, and goes on where an earlier one was interrupted.
+//   - Every object is checked against its hash when read. Every verified or restored event is
+//     checked against the earlier events of its room, from which its msg_id is derived.
+//   - Restore overwrites nothing, and resumes an interrupted restore.
+//
+// # Format
+//
+// An archive has two kinds of immutable objects:
+//
+//   - objects/HASH: [wire.Parts] frames or the apps' settings, compressed, and encrypted if
+//     there is a key. HASH is the SHA-256 of the stored bytes.
+//   - backups/NAME.HASH.json: a [Manifest]. It is written last, so an interrupted backup is
+//     never listed.
+//
+// Backups are incremental. Each adds a [Layer] with the events that the previous backup lacked.
+// A manifest lists all its layers, including the inherited ones, and depends on no other manifest.
+//
+// # Creating and restoring
+//
+// [Archive.Create] starts from each room's last seq in the previous backup. It reads a snapshot
+// of the room states from each group's leader, and then the missing events.
+//
+// [Archive.Restore] replays each room with [room.State.Next], and removes the messages of users
+// who were erased after the backup. The cluster imports the room as in a room migration, and
+// rejects it unless the members, receipts, IDs and digest match.
+//
+// # Names
+//
+//   - Mesh: the cluster.
+//   - Copy, Adopt: snapshot export, import.
+//   - Harm: a damage report.
+//   - Keep: prune old backups.
+//   - ErrBarred, ErrUnbound: data residency errors.
 package backup

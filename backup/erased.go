@@ -9,17 +9,17 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Who was erased after a backup was made does not come back with it. Each app has a room that knows
-// them, so that later backups do too, and the mesh itself.
+// A restore must not bring back users who were erased after the backup. Each app logs erasures in
+// room.ErasedRoom, so they can be read from later backups and from the target cluster.
 
-// erased gathers who was erased, from the mesh and from the backups from m on. What cannot be read of
-// later ones is no reason not to restore m: it is in Restored.Unknown.
-func (r *restoration) erased(ctx context.Context, a *Archive, m *Manifest) error {
-	all, harms, err := a.List(ctx)
+// loadErased collects the erasures in m and all later backups. An unreadable later backup does not
+// stop the restore; it is reported in Restored.Unknown.
+func (r *restoration) loadErased(ctx context.Context, a *Archive, m *Manifest) error {
+	all, damage, err := a.List(ctx)
 	if err != nil {
 		return err
 	}
-	for _, h := range harms {
+	for _, h := range damage {
 		if h.Object > m.file {
 			r.done.Unknown = append(r.done.Unknown, h.Object+" is damaged: "+h.Problem)
 		}
@@ -31,7 +31,7 @@ func (r *restoration) erased(ctx context.Context, a *Archive, m *Manifest) error
 				continue
 			}
 			read[l.Index[0].Hash] = true
-			err := r.erasedIn(ctx, a, &Manifest{Layers: []Layer{l}})
+			err := r.loadErasedFrom(ctx, a, &Manifest{Layers: []Layer{l}})
 			if d := (*Damaged)(nil); errors.As(err, &d) || errors.Is(err, ErrNoKey) || errors.Is(err, ErrOtherKey) || errors.Is(err, ErrPlain) {
 				r.done.Unknown = append(r.done.Unknown, b.Name+" cannot be read: "+err.Error())
 			} else if err != nil {
@@ -42,13 +42,13 @@ func (r *restoration) erased(ctx context.Context, a *Archive, m *Manifest) error
 	return nil
 }
 
-// erasedIn adds those whom a layer knows.
-func (r *restoration) erasedIn(ctx context.Context, a *Archive, layer *Manifest) error {
+// loadErasedFrom collects the erasures in one layer.
+func (r *restoration) loadErasedFrom(ctx context.Context, a *Archive, layer *Manifest) error {
 	wanted, err := a.objectsOf(ctx, layer, func(id room.ID) bool { return id.Room == room.ErasedRoom })
 	if err != nil {
 		return err
 	}
-	return a.scan(ctx, layer, wanted, func(p piece) error {
+	return a.scan(ctx, layer, wanted, func(p dataObject) error {
 		for _, part := range p.parts {
 			if part.Room != room.ErasedRoom {
 				continue
@@ -59,52 +59,52 @@ func (r *restoration) erasedIn(ctx context.Context, a *Archive, layer *Manifest)
 					return err
 				}
 				event := e.Room()
-				r.gone(part.App).Note(&event)
+				r.erasedUsers(part.App).Note(&event)
 			}
 		}
 		return p.err
 	})
 }
 
-// gone are the users of an app who were erased.
-func (r *restoration) gone(app string) room.Erased {
+// erasedUsers returns an app's set of erased users, creating it if needed.
+func (r *restoration) erasedUsers(app string) room.Erased {
 	if r.users[app] == nil {
 		r.users[app] = room.Erased{}
 	}
 	return r.users[app]
 }
 
-// leaveOut leaves out rooms that were deleted, and the inboxes of these users, unless they came back
-// later. Where the mesh knows of some who were erased, the room that says so goes on there.
-func (r *restoration) leaveOut() {
+// skipErasedRooms excludes deleted rooms and erased users' inboxes, unless they were used again
+// afterwards. It also excludes an app's erasure log if the target cluster already has one.
+func (r *restoration) skipErasedRooms() {
 	for app, users := range r.users {
 		for name, until := range users.Rooms() {
-			if id := (room.ID{App: app, Room: name}); r.have[id].state.TS <= until {
-				delete(r.have, id)
-				delete(r.have, room.ID{App: app, Room: room.Companion(name)})
+			if id := (room.ID{App: app, Room: name}); r.archived[id].state.TS <= until {
+				delete(r.archived, id)
+				delete(r.archived, room.ID{App: app, Room: room.Companion(name)})
 			}
 		}
 	}
-	for _, app := range r.knows {
-		delete(r.have, room.ID{App: app, Room: room.ErasedRoom})
+	for _, app := range r.erasureApps {
+		delete(r.archived, room.ID{App: app, Room: room.ErasedRoom})
 	}
 }
 
-// forget removes from events of a room what these users had said, and keeps in who those of them who may be
-// in the room then.
-func (r *restoration) forget(id room.ID, events [][]byte, who room.Erased) ([][]byte, error) {
+// redact removes erased users' content from a room's events. It tracks in members the erased users
+// who may still be in the room.
+func (r *restoration) redact(id room.ID, events [][]byte, members room.Erased) ([][]byte, error) {
 	gone := r.users[id.App]
 	if len(gone) == 0 {
 		return events, nil
 	}
-	events = slices.Clone(events) // the part has them too
+	events = slices.Clone(events) // shared with the part
 	for i, b := range events {
 		e, err := wire.DecodeEvent(b)
 		if err != nil {
 			return nil, err
 		}
 		event := e.Room()
-		gone.Follow(id, &event, who)
+		gone.Follow(id, &event, members)
 		if gone.Forget(id, &event) {
 			events[i] = wire.EncodeRoomEvent(&event)
 		}

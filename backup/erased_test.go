@@ -13,20 +13,20 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// erase notes that a user is erased.
+// erase records a user's erasure.
 func (f *fake) erase(app, user string) {
 	f.now += 1000
 	c := room.Erase(app, user, "erase "+user)
 	f.room(c.ID).apply(c, f.now)
 }
 
-// reader takes all that is restored, and keeps the texts.
-type reader struct {
-	taker
+// recordingMesh accepts every import and records the message texts.
+type recordingMesh struct {
+	acceptingMesh
 	texts map[string]string // by room
 }
 
-func (k reader) Adopt(ctx context.Context, p *wire.Parts) (*wire.Parts, error) {
+func (k recordingMesh) Adopt(ctx context.Context, p *wire.Parts) (*wire.Parts, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, x := range p.Parts {
@@ -38,28 +38,28 @@ func (k reader) Adopt(ctx context.Context, p *wire.Parts) (*wire.Parts, error) {
 			k.texts[x.Room] += e.Content + ","
 		}
 	}
-	return k.taker.Adopt(ctx, p)
+	return k.acceptingMesh.Adopt(ctx, p)
 }
 
-// A user who was erased after a backup was made stays so when it is restored: the mesh knows of it, or
-// a later backup does. What they have said since then is there.
+// A user who was erased after a backup stays erased in a restore, if the cluster or a later backup
+// records the erasure. Messages sent after the erasure are restored.
 func TestErasedStayErased(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		f, a := newFake("acme", "beta"), Open(blob.Folder(dir), nil)
-		f.say("acme", "lobby", 2)
-		f.say("acme", room.InboxID("alice"), 1) // for the fake any room
-		f.say("beta", "other", 1)
+		f.send("acme", "lobby", 2)
+		f.send("acme", room.InboxID("alice"), 1) // an ordinary room to the fake
+		f.send("beta", "other", 1)
 		before := create(t, a, f, CreateOptions{})
 		restore := func(m *Manifest, into *fake, lobby string, unknown int) {
 			t.Helper()
-			k := reader{taker{into}, map[string]string{}}
+			k := recordingMesh{acceptingMesh{into}, map[string]string{}}
 			done, err := a.Restore(t.Context(), k, m, RestoreOptions{})
 			if err != nil || done.Failures > 0 || len(done.Unknown) != unknown {
 				t.Errorf("%+v, %v", done, err)
 			}
 			if k.texts["lobby"] != lobby || k.texts["other"] != "other 1," {
-				t.Errorf("restored is %q", k.texts)
+				t.Errorf("restored texts: %q", k.texts)
 			}
 			if _, inbox := k.texts[room.InboxID("alice")]; inbox && !strings.Contains(lobby, "lobby 1") {
 				t.Error("there is still an inbox")
@@ -72,7 +72,7 @@ func TestErasedStayErased(t *testing.T) {
 		restore(before, knows, ",,", 0)
 
 		f.erase("acme", "alice")
-		f.say("acme", "lobby", 1)
+		f.send("acme", "lobby", 1)
 		after := create(t, a, f, CreateOptions{})
 		restore(before, newFake(), ",,", 0)
 		restore(after, newFake(), ",,lobby 3,", 0)

@@ -14,25 +14,25 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// shelf is a blob.Store in memory, which refuses names that lead out of an archive.
-type shelf struct {
+// memoryStore is a blob.Store in memory, which refuses names that lead out of an archive.
+type memoryStore struct {
 	t testing.TB
 	sync.Map
 }
 
-func (s *shelf) name(n string) string {
+func (s *memoryStore) name(n string) string {
 	if folder, name := path.Split(n); folder != objects+"/" && folder != backups+"/" || name == "" {
-		s.t.Errorf("the name %q is not one of an archive", n)
+		s.t.Errorf("the name %q is outside the archive", n)
 	}
 	return n
 }
 
-func (s *shelf) Put(_ context.Context, name string, data []byte) error {
+func (s *memoryStore) Put(_ context.Context, name string, data []byte) error {
 	s.Store(s.name(name), data)
 	return nil
 }
 
-func (s *shelf) Get(_ context.Context, name string) ([]byte, error) {
+func (s *memoryStore) Get(_ context.Context, name string) ([]byte, error) {
 	data, ok := s.Load(s.name(name))
 	if !ok {
 		return nil, fs.ErrNotExist
@@ -40,7 +40,7 @@ func (s *shelf) Get(_ context.Context, name string) ([]byte, error) {
 	return data.([]byte), nil
 }
 
-func (s *shelf) List(_ context.Context, folder string) (all []blob.Listed, err error) {
+func (s *memoryStore) List(_ context.Context, folder string) (all []blob.Listed, err error) {
 	s.Range(func(name, data any) bool {
 		if strings.HasPrefix(name.(string), folder+"/") {
 			all = append(all, blob.Listed{Name: name.(string), Size: int64(len(data.([]byte)))})
@@ -50,15 +50,15 @@ func (s *shelf) List(_ context.Context, folder string) (all []blob.Listed, err e
 	return all, nil
 }
 
-func (s *shelf) Delete(_ context.Context, name string) error {
+func (s *memoryStore) Delete(_ context.Context, name string) error {
 	s.Map.Delete(s.name(name))
 	return nil
 }
 
-// taker is a mesh that takes whatever is restored.
-type taker struct{ *fake }
+// acceptingMesh accepts every import.
+type acceptingMesh struct{ *fake }
 
-func (taker) Adopt(_ context.Context, p *wire.Parts) (*wire.Parts, error) {
+func (acceptingMesh) Adopt(_ context.Context, p *wire.Parts) (*wire.Parts, error) {
 	answer := &wire.Parts{}
 	for _, part := range p.Parts {
 		answer.Parts = append(answer.Parts, &wire.Part{App: part.App, Room: part.Room, AfterSeq: part.AfterSeq + uint64(len(part.Events))})
@@ -66,17 +66,17 @@ func (taker) Adopt(_ context.Context, p *wire.Parts) (*wire.Parts, error) {
 	return answer, nil
 }
 
-// read does all with an archive that only reads it.
+// read runs every read-only operation on an archive.
 func read(t *testing.T, a *Archive) {
 	all, _, err := a.List(t.Context())
 	if err != nil && wire.Code(err) != wire.CodeNewerFormat {
 		t.Fatal(err)
 	}
 	for _, m := range all {
-		harms, err := a.Verify(t.Context(), m, nil)
-		r, restored := a.Restore(t.Context(), taker{newFake()}, m, RestoreOptions{})
-		if err == nil && len(harms) == 0 && restored == nil && r.Failures > 0 {
-			t.Fatalf("nothing is wrong with %+v, but %v", m, r.Failed)
+		damage, err := a.Verify(t.Context(), m, nil)
+		r, restored := a.Restore(t.Context(), acceptingMesh{newFake()}, m, RestoreOptions{})
+		if err == nil && len(damage) == 0 && restored == nil && r.Failures > 0 {
+			t.Fatalf("%+v passed Verify, but Restore failed for %v", m, r.Failed)
 		}
 		for o := range m.objects() {
 			_, _ = a.get(t.Context(), o)
@@ -84,7 +84,7 @@ func read(t *testing.T, a *Archive) {
 	}
 }
 
-// FuzzManifest has somebody hand over an archive whose manifest says anything.
+// FuzzManifest reads an archive with an arbitrary manifest.
 func FuzzManifest(f *testing.F) {
 	old, err := filepath.Glob("testdata/archive/backups/*.json")
 	if err != nil || len(old) == 0 {
@@ -98,14 +98,14 @@ func FuzzManifest(f *testing.F) {
 	f.Add([]byte(`{"format":1,"name":"n","apps":{"hash":"../../../dev/zero","size":1}}`))
 	f.Add([]byte(`{"format":1,"layers":[{"data":[{}],"index":null}]}`))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		s := &shelf{t: t}
+		s := &memoryStore{t: t}
 		s.Store(path.Join(backups, "n."+hashOf(text)+".json"), text)
 		read(t, Open(s, nil))
 	})
 }
 
-// FuzzObjects has somebody hand over an archive whose objects are whole, and hold anything: an
-// index, events, and the apps.
+// FuzzObjects reads an archive whose index, data and apps objects have valid hashes and arbitrary
+// content.
 func FuzzObjects(f *testing.F) {
 	a := Open(blob.Folder("testdata/archive"), nil)
 	all, _, err := a.List(f.Context())
@@ -123,7 +123,7 @@ func FuzzObjects(f *testing.F) {
 	f.Add(parts[0], parts[1], parts[2])
 	f.Add([]byte(`[{"name":"","rules":[{}]}]`), parts[2], parts[1])
 	f.Fuzz(func(t *testing.T, apps, data, index []byte) {
-		a := Open(&shelf{t: t}, nil)
+		a := Open(&memoryStore{t: t}, nil)
 		put := func(plain []byte) Object {
 			o, err := a.put(t.Context(), plain)
 			ok(t, err)
@@ -135,7 +135,7 @@ func FuzzObjects(f *testing.F) {
 	})
 }
 
-// FuzzSealed has a store give back anything for an object that was encrypted.
+// FuzzSealed decrypts arbitrary bytes in place of an encrypted object.
 func FuzzSealed(f *testing.F) {
 	text, err := NewKey()
 	if err != nil {
@@ -145,14 +145,14 @@ func FuzzSealed(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	sealed, err := key.seal([]byte("plain"))
+	sealed, err := key.encrypt([]byte("plain"))
 	if err != nil {
 		f.Fatal(err)
 	}
 	f.Add(sealed)
-	f.Add([]byte(encrypted + "v1\n"))
+	f.Add([]byte(agePrefix + "v1\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		s := &shelf{t: t}
+		s := &memoryStore{t: t}
 		o := Object{hashOf(b), int64(len(b))}
 		s.Store(path.Join(objects, o.Hash), b)
 		plain, err := Open(s, key).get(t.Context(), o)

@@ -8,13 +8,14 @@ import (
 	"time"
 )
 
-// orphanAge is how old an object must be that no backup has before it is deleted: that of
-// a backup under way will be had.
+// orphanAge is the age at which an unreferenced object may be deleted. A younger one may belong to
+// a running backup.
 const orphanAge = 24 * time.Hour
 
-// Keep deletes all but the newest backups of one app ("" = of those of all apps), and then
-// the objects that no backup has. It returns how many backups are deleted. A failed deletion
-// does not stop the others.
+// Keep prunes old backups. Among the backups whose Manifest.App equals app ("" selects
+// whole-cluster backups), it keeps the given number of newest ones, at least one, and deletes the
+// rest. It then deletes unreferenced objects that are over a day old. It returns the number of
+// deleted backups. A failed deletion does not stop the others.
 func (a *Archive) Keep(ctx context.Context, newest int, app string) (deleted int, err error) {
 	all, err := a.listIntact(ctx)
 	if err != nil {
@@ -55,19 +56,19 @@ func (a *Archive) Delete(ctx context.Context, name string) error {
 
 // listIntact lists all backups, and fails if one is damaged.
 func (a *Archive) listIntact(ctx context.Context) ([]*Manifest, error) {
-	all, harms, err := a.List(ctx)
+	all, damage, err := a.List(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if len(harms) > 0 { // it may have objects that no other backup has
-		return nil, &Damaged{harms[0].Object, harms[0].Problem + "; no backup is deleted while a damaged one exists"}
+	if len(damage) > 0 { // it may have objects that no other backup has
+		return nil, &Damaged{damage[0].Object, damage[0].Problem + "; no backup is deleted while a damaged one exists"}
 	}
 	return all, nil
 }
 
 // prune deletes the backups that drop selects, and then the objects that no other backup uses.
 func (a *Archive) prune(ctx context.Context, all []*Manifest, drop func(*Manifest) bool) (deleted int, err error) {
-	had := map[string]bool{}
+	referenced := map[string]bool{}
 	var failures []error
 	for _, m := range all {
 		if drop(m) {
@@ -79,7 +80,7 @@ func (a *Archive) prune(ctx context.Context, all []*Manifest, drop func(*Manifes
 			failures = append(failures, err) // the backup stays, and needs its objects
 		}
 		for o := range m.objects() {
-			had[path.Join(objects, o.Hash)] = true
+			referenced[path.Join(objects, o.Hash)] = true
 		}
 	}
 	listed, err := a.store.List(ctx, objects)
@@ -87,7 +88,7 @@ func (a *Archive) prune(ctx context.Context, all []*Manifest, drop func(*Manifes
 		return deleted, err
 	}
 	for _, l := range listed {
-		if !had[l.Name] && time.Since(l.Changed) > orphanAge && ctx.Err() == nil {
+		if !referenced[l.Name] && time.Since(l.Changed) > orphanAge && ctx.Err() == nil {
 			if err := a.store.Delete(ctx, l.Name); err != nil {
 				failures = append(failures, err)
 			}

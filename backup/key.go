@@ -10,14 +10,15 @@ import (
 	"filippo.io/age"
 )
 
-// Key encrypts what is in an archive, and decrypts it.
+// Key encrypts and decrypts an archive's objects with age. Manifests are not encrypted.
 type Key struct {
 	recipients []age.Recipient
 	identities []age.Identity
 }
 
-// ReadKey reads a key as `age-keygen` and NewKey write it: lines that begin with
-// AGE-SECRET-KEY-, and comments. What is encrypted can be read with any of them.
+// ReadKey parses a key file as written by age-keygen or NewKey: comments, and lines that begin with
+// AGE-SECRET-KEY-. If there are several keys, any one of them can decrypt the objects written with
+// the result.
 func ReadKey(text string) (*Key, error) {
 	identities, err := age.ParseIdentities(strings.NewReader(text))
 	if err != nil {
@@ -37,7 +38,7 @@ func ReadKey(text string) (*Key, error) {
 	return k, nil
 }
 
-// NewKey returns the text of a new key.
+// NewKey generates a key, in the text format that ReadKey parses.
 func NewKey() (string, error) {
 	i, err := age.GenerateX25519Identity()
 	if err != nil {
@@ -46,7 +47,7 @@ func NewKey() (string, error) {
 	return fmt.Sprintf("# public key: %s\n%s\n", i.Recipient(), i), nil
 }
 
-func (k *Key) seal(plain []byte) ([]byte, error) {
+func (k *Key) encrypt(plain []byte) ([]byte, error) {
 	sealed := bytes.NewBuffer(make([]byte, 0, len(plain)+len(plain)/1024+1024))
 	w, err := age.Encrypt(sealed, k.recipients...)
 	if err == nil {
@@ -58,17 +59,17 @@ func (k *Key) seal(plain []byte) ([]byte, error) {
 	return sealed.Bytes(), err
 }
 
-// encrypted is how all begins that a Key has sealed.
-const encrypted = "age-encryption.org/"
+// agePrefix starts every encrypted object.
+const agePrefix = "age-encryption.org/"
 
-// Why an archive cannot be read.
+// Errors for a key that does not match a backup's encryption.
 var (
 	ErrNoKey    = errors.New("the backup is encrypted, but no key was given")
 	ErrOtherKey = errors.New("the backup is encrypted with a different key")
 	ErrPlain    = errors.New("a key was given, but the backup is not encrypted: someone else may have written the backup")
 )
 
-func (k *Key) open(sealed []byte) ([]byte, error) {
+func (k *Key) decrypt(sealed []byte) ([]byte, error) {
 	if k == nil {
 		return nil, ErrNoKey
 	}

@@ -10,158 +10,159 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// lane restores some of the rooms, one question after the other.
-type lane struct {
+// restoreWorker restores a subset of the rooms, with one import request at a time.
+type restoreWorker struct {
 	r   *restoration
 	ctx context.Context
-	// are is how far the rooms are that are not whole. One that is not there has yet to
-	// begin, or is over.
-	are   map[room.ID]half
-	next  []*wire.Part
-	bytes int
+	// partial holds the rooms whose restore has started but not finished.
+	partial map[room.ID]partialRoom
+	batch   []*wire.Part
+	bytes   int
 
-	opening bool // the lane sends the parts that holdBack kept
+	opening bool // the worker sends the parts that holdBack kept
 }
 
-// half is a room of which a part was read, and who may be there though they were erased since.
-type half struct {
+// partialRoom is the replay state of a partly restored room, with the erased users who may still be
+// members.
+type partialRoom struct {
 	room.State
 	erased    room.Erased
 	expired   bool // of a companion: its records since the last snapshot are incomplete
 	scheduled bool // the room is an inbox whose history has a scheduled message
 }
 
-// adoptWithin is how long nothing of a question may be taken, such as while a group has no
-// leader; then the restore ends. It is asked again after adoptAgain.
+// A restore fails if the cluster accepts no part of a batch for importTimeout, for example because
+// a group has no leader. Retries are importRetryDelay apart.
 const (
-	adoptWithin = time.Minute
-	adoptAgain  = 100 * time.Millisecond
+	importTimeout    = time.Minute
+	importRetryDelay = 100 * time.Millisecond
 )
 
-// run takes all parts, whatever happens: who gives them must not wait for ever.
-func (l *lane) run(parts <-chan *wire.Part, failed func(error)) error {
+// run restores parts. It drains the channel even after a failure, so that the sender never blocks
+// forever.
+func (l *restoreWorker) run(parts <-chan *wire.Part, failed func(error)) error {
 	for p := range parts {
 		if l.ctx.Err() == nil {
-			if err := l.take(p); err != nil {
+			if err := l.process(p); err != nil {
 				failed(err)
 			}
 		}
-		l.r.waiting.give(p.SizeVT())
+		l.r.waiting.release(p.SizeVT())
 	}
 	if l.ctx.Err() != nil {
 		return nil
 	}
-	return l.ask()
+	return l.flush()
 }
 
-// take adds a part to the next question.
-func (l *lane) take(p *wire.Part) error {
+// process replays and redacts a part, and adds it to the batch.
+func (l *restoreWorker) process(p *wire.Part) error {
 	id := room.ID{App: p.App, Room: p.Room}
-	have := l.r.have[id].state
-	is, ok := l.are[id]
-	if !ok && p.AfterSeq > 0 || have.Head == 0 {
+	archived := l.r.archived[id].state
+	state, ok := l.partial[id]
+	if !ok && p.AfterSeq > 0 || archived.Head == 0 {
 		return nil
 	}
-	if is.Access = have.Access; !ok {
-		is.erased = room.Erased{}
+	if state.Access = archived.Access; !ok {
+		state.erased = room.Erased{}
 	}
-	until := untilOf(id, p, &is, l.r.until)
-	after, news, err := follow(is.State, id, p, until)
-	if err == nil && after.Head == have.Head && after.Digest != have.Digest {
+	until := restoreCutoff(id, p, &state, l.r.until)
+	after, events, err := replay(state.State, id, p, until)
+	if err == nil && after.Head == archived.Head && after.Digest != archived.Digest {
 		err = fmt.Errorf("the room's history in the backup does not match the recorded state")
 	}
 	if err == nil {
-		news, err = l.r.forget(id, news, is.erased)
+		events, err = l.r.redact(id, events, state.erased)
 	}
 	if err != nil {
-		delete(l.are, id)
+		delete(l.partial, id)
 		l.r.failed(id, err.Error())
 		return nil
 	}
-	is.scheduled = is.scheduled || hasScheduled(news)
-	whole := after.Head < p.AfterSeq+uint64(len(p.Events)) || after.Head == have.Head
-	if l.are[id] = (half{after, is.erased, is.expired, is.scheduled}); whole {
-		delete(l.are, id)
+	state.scheduled = state.scheduled || hasScheduled(events)
+	whole := after.Head < p.AfterSeq+uint64(len(p.Events)) || after.Head == archived.Head
+	if l.partial[id] = (partialRoom{after, state.erased, state.expired, state.scheduled}); whole {
+		delete(l.partial, id)
 	}
 	if after.Head == 0 {
-		return nil // it was made later
+		return nil // the room was created after the cutoff
 	}
-	after.Epoch = max(l.r.epoch, have.Epoch+1)
-	if len(news) == 0 && !whole {
+	after.Epoch = max(l.r.epoch, archived.Epoch+1)
+	if len(events) == 0 && !whole {
 		return nil
 	}
-	next := &wire.Part{App: p.App, Room: p.Room, AfterSeq: is.Head, Events: news, State: after.Append(nil), Whole: whole}
+	next := &wire.Part{App: p.App, Room: p.Room, AfterSeq: state.Head, Events: events, State: after.Append(nil), Whole: whole}
 	if whole {
-		next.Erased = is.erased
+		next.Erased = state.erased
 	}
-	if whole && is.scheduled {
+	if whole && state.scheduled {
 		next = l.r.holdBack(next)
 	}
 	return l.add(next)
 }
 
-// add puts a part into the next question, in which each room is once.
-func (l *lane) add(p *wire.Part) error {
+// add appends a part to the batch, merging it with an earlier part of the same room. It flushes a
+// full batch first.
+func (l *restoreWorker) add(p *wire.Part) error {
 	size := p.SizeVT()
-	if l.bytes+size > wire.CopyBytes || len(l.next) == laneRooms {
-		if err := l.ask(); err != nil {
+	if l.bytes+size > wire.CopyBytes || len(l.batch) == importBatchSize {
+		if err := l.flush(); err != nil {
 			return err
 		}
 	}
 	l.bytes += size
-	for _, q := range l.next {
+	for _, q := range l.batch {
 		if q.App == p.App && q.Room == p.Room {
 			q.Events, q.State, q.Whole, q.Erased = append(q.Events[:len(q.Events):len(q.Events)], p.Events...), p.State, p.Whole, p.Erased
 			return nil
 		}
 	}
-	l.next = append(l.next, p)
+	l.batch = append(l.batch, p)
 	return nil
 }
 
-// ask brings the next question into the mesh, again and again as long as something of it is
-// taken.
-func (l *lane) ask() error {
+// flush imports the batch, retrying until it is done or has made no progress for importTimeout.
+func (l *restoreWorker) flush() error {
 	began := time.Now()
-	for len(l.next) > 0 {
+	for len(l.batch) > 0 {
 		why := "no reason was given"
-		answer, err := l.r.mesh.Adopt(l.ctx, &wire.Parts{Parts: l.next})
+		answer, err := l.r.mesh.Adopt(l.ctx, &wire.Parts{Parts: l.batch})
 		if err != nil {
 			return err
 		}
-		if len(answer.Parts) != len(l.next) {
-			return wire.Errorf(wire.CodeProtocol, "the response has %d rooms, expected %d", len(answer.Parts), len(l.next))
+		if len(answer.Parts) != len(l.batch) {
+			return wire.Errorf(wire.CodeProtocol, "the response has %d rooms, expected %d", len(answer.Parts), len(l.batch))
 		}
 		var again []*wire.Part
-		for i, p := range l.next {
-			if a := answer.Parts[i]; !l.settle(p, a) {
+		for i, p := range l.batch {
+			if a := answer.Parts[i]; !l.handleResult(p, a) {
 				again = append(again, p)
 				if a.Error != nil {
 					why = a.Error.Error()
 				}
 			}
 		}
-		if len(again) < len(l.next) {
+		if len(again) < len(l.batch) {
 			began = time.Now()
-		} else if time.Since(began) > adoptWithin {
-			return fmt.Errorf("the cluster has accepted no data for %v: %s", adoptWithin, why)
+		} else if time.Since(began) > importTimeout {
+			return fmt.Errorf("the cluster has accepted no data for %v: %s", importTimeout, why)
 		}
-		if l.next = again; len(again) > 0 {
-			pause(l.ctx, adoptAgain)
+		if l.batch = again; len(again) > 0 {
+			pause(l.ctx, importRetryDelay)
 		}
 	}
 	l.bytes = 0
 	return l.ctx.Err()
 }
 
-// settle notes what became of a part; false = it is to be sent again.
-func (l *lane) settle(p, a *wire.Part) bool {
+// handleResult records the result a of importing p. It returns false if p must be sent again.
+func (l *restoreWorker) handleResult(p, a *wire.Part) bool {
 	id := room.ID{App: p.App, Room: p.Room}
 	switch {
 	case a.Error.GetRetryable(), a.Error == nil && a.AfterSeq < p.AfterSeq+uint64(len(p.Events)):
 		return false
 	case a.Error != nil:
-		delete(l.are, id)
+		delete(l.partial, id)
 		l.r.dropHeld(id)
 		l.r.failed(id, a.Error.Message)
 		return true
@@ -182,10 +183,11 @@ func (l *lane) settle(p, a *wire.Part) bool {
 	return true
 }
 
-// waitingBytes bounds the parts that wait for their lanes.
-const waitingBytes = 64 << 20
+// maxQueuedBytes limits the parts that are queued for the workers.
+const maxQueuedBytes = 64 << 20
 
-// budget bounds what waits, in bytes; one part may always.
+// budget is a semaphore of bytes. It can be overdrawn by one part, so that a part of any size can
+// pass.
 type budget struct {
 	mu   *sync.Cond
 	left int
@@ -193,7 +195,7 @@ type budget struct {
 
 func newBudget(bytes int) budget { return budget{sync.NewCond(new(sync.Mutex)), bytes} }
 
-func (b *budget) take(bytes int) {
+func (b *budget) acquire(bytes int) {
 	b.mu.L.Lock()
 	defer b.mu.L.Unlock()
 	for b.left < 0 {
@@ -202,7 +204,7 @@ func (b *budget) take(bytes int) {
 	b.left -= bytes
 }
 
-func (b *budget) give(bytes int) {
+func (b *budget) release(bytes int) {
 	b.mu.L.Lock()
 	defer b.mu.L.Unlock()
 	b.left += bytes

@@ -7,50 +7,52 @@ import (
 	"time"
 )
 
-// format is the version of what is in an archive.
+// format is the version of the archive format.
 const format = 1
 
-// Manifest is a backup: what it was made of, and where its parts are.
+// Manifest describes one backup and lists the objects that hold its data.
 type Manifest struct {
 	Format int `json:"format"`
-	// Name is when it began, as in 20260131T120000.000Z.
+	// Name identifies the backup by its start time in UTC, such as 20260131T120000.000Z.
 	Name string `json:"name"`
-	// Began and Ended are times of who made it; all that was acknowledged before Began is
-	// in it.
+	// Began and Ended are the start and end times, by the clock of the machine that made the
+	// backup. The backup has every event acknowledged before Began, except as listed in Lacks.
 	Began time.Time `json:"began"`
 	Ended time.Time `json:"ended"`
-	// App is the only one that it has; "" = all.
+	// App is the only app in the backup, or empty for a backup of all apps.
 	App       string `json:"app,omitempty"`
 	Encrypted bool   `json:"encrypted"`
 	Rooms     int    `json:"rooms"`
 	Events    uint64 `json:"events"`
-	// New is what those before it did not have.
+	// New counts the data that this backup copied, excluding data inherited from earlier backups.
 	New Progress `json:"new"`
-	// Lacks says in words what could not be copied: there the backup has what those before it
-	// have.
+	// Lacks describes the groups and rooms that could not be copied. For those, the backup has only
+	// the data inherited from earlier backups.
 	Lacks []string `json:"lacks,omitempty"`
-	// Apps is a JSON document: what the directory says of them.
+	// Apps is the object that holds the apps' directory entries, as JSON.
 	Apps Object `json:"apps"`
-	// Layers are what backups have added, the oldest first.
+	// Layers lists the increments that make up the backup, oldest first.
 	Layers []Layer `json:"layers"`
 
-	file string // in the archive
+	file string // the manifest's name in the store
 }
 
-// Layer is what one backup has added to those before it, or some together: see mergeLayers.
+// Layer is an increment: the events that one backup added to the archive. Create merges long runs
+// of small layers into one.
 type Layer struct {
+	// Backup names the backup that wrote the layer.
 	Backup string `json:"backup"`
-	// Since is the first backup that had some of it, if it was made of the layers of several.
+	// Since is set in a merged layer, and names the oldest backup that contributed to it.
 	Since string `json:"since,omitempty"`
-	Bytes int64  `json:"bytes"` // of the events, as the mesh stores them
-	// Events of a room are in Data in their order; one may go on in the next object. Index
-	// has for each object of Data the rooms in it, without events: the state of a room is
-	// where its last event is.
+	Bytes int64  `json:"bytes"` // size of the events as the cluster stores them
+	// Data lists the objects that hold the events. Each room's events are in order and may span
+	// objects. The Index objects list the rooms in each Data object. A room's state is in the index
+	// entry for the object with its last event.
 	Data  []Object `json:"data"`
 	Index []Object `json:"index"`
 }
 
-// objects are all that the backup needs.
+// objects yields every object that the backup refers to.
 func (m *Manifest) objects() iter.Seq[Object] {
 	return func(yield func(Object) bool) {
 		if !yield(m.Apps) {
@@ -66,8 +68,7 @@ func (m *Manifest) objects() iter.Seq[Object] {
 	}
 }
 
-// Size is what the backup takes in the archive, in bytes. Other backups may have some of its
-// objects too.
+// Size returns the stored size of the backup in bytes, including objects shared with other backups.
 func (m *Manifest) Size() (bytes int64) {
 	for o := range m.objects() {
 		bytes += o.Size
@@ -75,7 +76,8 @@ func (m *Manifest) Size() (bytes int64) {
 	return bytes
 }
 
-// Bytes are those of all events, as the mesh stores them.
+// Bytes returns the total size of the backup's events as the cluster stores them, before the
+// archive compresses them.
 func (m *Manifest) Bytes() (bytes int64) {
 	for _, l := range m.Layers {
 		bytes += l.Bytes
@@ -83,8 +85,8 @@ func (m *Manifest) Bytes() (bytes int64) {
 	return bytes
 }
 
-// Since is the first backup that had some of the events of this one. What users had said who were
-// erased later is still in them.
+// Since returns the name of the oldest backup whose data this backup includes. Messages of users
+// who were erased after that backup may still be in the data.
 func (m *Manifest) Since() string {
 	if len(m.Layers) == 0 {
 		return m.Name
@@ -92,7 +94,7 @@ func (m *Manifest) Since() string {
 	return cmp.Or(m.Layers[0].Since, m.Layers[0].Backup)
 }
 
-// Added is what the backup has added to the archive, in bytes.
+// Added returns the stored size, in bytes, of the layers that this backup wrote itself.
 func (m *Manifest) Added() (bytes int64) {
 	for _, l := range m.Layers {
 		if l.Backup == m.Name {

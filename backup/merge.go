@@ -10,14 +10,13 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// mergeLayers is how many small layers there may be: they are made one then. Each costs some
-// questions to the store at each backup and restore, and who makes a backup every hour has
-// 8,760 in a year.
+// mergeLayers is the number of consecutive small layers that triggers a merge. Each layer costs
+// store requests in every backup and restore, and hourly backups would add 8,760 layers a year.
 const mergeLayers = 48
 
-// merge makes one layer of the last ones of m, if they are many and small. have is what m has
-// of each room.
-func (a *Archive) merge(ctx context.Context, m *Manifest, have map[room.ID]known) error {
+// merge combines the trailing small layers of m, if there are at least mergeLayers. archived
+// describes the rooms in m.
+func (a *Archive) merge(ctx context.Context, m *Manifest, archived map[room.ID]archivedRoom) error {
 	first := len(m.Layers)
 	for first > 0 && m.Layers[first-1].size() < objectBytes {
 		first--
@@ -28,10 +27,10 @@ func (a *Archive) merge(ctx context.Context, m *Manifest, have map[room.ID]known
 	w := a.newWriter(ctx, m.Name)
 	w.layer.Since = (&Manifest{Layers: m.Layers[first:]}).Since()
 	ends := map[room.ID]*wire.Part{}
-	err := a.scan(w.ctx, m, func(layer, _ int) bool { return layer >= first }, func(p piece) error {
+	err := a.scan(w.ctx, m, func(layer, _ int) bool { return layer >= first }, func(p dataObject) error {
 		for _, part := range p.parts {
 			id := room.ID{App: part.App, Room: part.Room}
-			if k := have[id]; k.in(p.layer) {
+			if k := archived[id]; k.in(p.layer) {
 				ends[id] = &wire.Part{App: id.App, Room: id.Room, AfterSeq: k.state.Head, State: k.state.Append(nil)}
 				if err := w.add([]*wire.Part{part}); err != nil {
 					return err
@@ -46,12 +45,12 @@ func (a *Archive) merge(ctx context.Context, m *Manifest, have map[room.ID]known
 		}
 	}
 	merged := &Manifest{Layers: slices.Clone(m.Layers[:first])}
-	err = w.end(merged, err)
+	err = w.finish(merged, err)
 	var d *Damaged
 	switch {
 	case err == nil:
 		m.Layers = merged.Layers
-	case errors.As(err, &d): // what can be read of them is of use as they are
+	case errors.As(err, &d): // keep the layers unmerged: their readable objects are still useful
 		return nil
 	}
 	return err

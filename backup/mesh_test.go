@@ -12,26 +12,27 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// fake is a mesh in memory: rooms by the rules of package room, all in the first of two groups.
+// fake is an in-memory Mesh. Its rooms follow the rules of package room, and are all in the first
+// of two groups.
 type fake struct {
 	mu    sync.Mutex
 	rooms map[room.ID]*fakeRoom
 	apps  []directory.App
 	epoch uint64 // of the group
 	now   int64
-	// page bounds the events of an answer, lose makes a copy be over after so many.
+	// page limits the events in a response. lose is a countdown to the loss of the snapshot.
 	page, lose int
-	broken     int  // after so many questions nobody answers; 0 = never
-	copied     int  // events that were asked for
-	barred     bool // the second group is to be left out
+	broken     int  // requests until the cluster stops responding; 0 = never
+	copied     int  // events requested
+	barred     bool // the second group returns ErrBarred
 	adopted    func() error
-	// away are rooms that have left another group, and come into this one after so many
-	// copies of it.
-	away map[room.ID]int
+	// moving holds rooms that have left the other group, with the number of snapshots until each
+	// arrives.
+	moving map[room.ID]int
 }
 
 type fakeRoom struct {
-	room.Facts // of what it knows nothing
+	room.Facts // methods that the fake does not implement
 	state      room.State
 	events     [][]byte
 	receipts   map[string]room.Receipt
@@ -44,8 +45,8 @@ func (r *fakeRoom) Receipt(user, id string) (room.Receipt, bool) {
 	return x, ok
 }
 func (r *fakeRoom) Standing(user string) room.Standing {
-	if is, ok := r.members[user]; ok {
-		return is
+	if state, ok := r.members[user]; ok {
+		return state
 	}
 	return room.Standing{Role: room.Outsider}
 }
@@ -80,8 +81,8 @@ func (r *fakeRoom) apply(c room.Command, now int64) room.Outcome {
 	return out
 }
 
-// say says n things in a room, a second after each other.
-func (f *fake) say(app, name string, n int) {
+// send adds n messages to a room, one second apart.
+func (f *fake) send(app, name string, n int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	id := room.ID{App: app, Room: name}
@@ -104,14 +105,14 @@ func (f *fake) AdoptApp(_ context.Context, app directory.App) (bool, error) {
 	return false, nil
 }
 
-// Erased reads the room that knows them.
+// Erased reads the app's erasure log.
 func (f *fake) Erased(_ context.Context, app string) (room.Erased, error) {
 	users := room.Erased{}
-	is := f.rooms[room.ID{App: app, Room: room.ErasedRoom}]
-	if is == nil {
+	state := f.rooms[room.ID{App: app, Room: room.ErasedRoom}]
+	if state == nil {
 		return users, nil
 	}
-	for _, b := range is.events {
+	for _, b := range state.events {
 		e, err := wire.DecodeEvent(b)
 		if err != nil {
 			return nil, err
@@ -140,11 +141,11 @@ func (f *fake) Copy(_ context.Context, c *wire.Copy) (*wire.Parts, error) {
 	}
 	answer := &wire.Parts{Copy: "one"}
 	if c.Gone {
-		for id := range f.away {
+		for id := range f.moving {
 			if c.Room == "" {
 				answer.Parts = append(answer.Parts, &wire.Part{App: id.App, Room: id.Room, Error: &wire.Error{Code: wire.CodeMoved, Group: 1}})
 			}
-			f.away[id] -= 1 - len(c.Room)/max(1, len(c.Room)) // once for each copy
+			f.moving[id] -= 1 - len(c.Room)/max(1, len(c.Room)) // once for each copy
 		}
 		return answer, nil
 	}
@@ -153,7 +154,7 @@ func (f *fake) Copy(_ context.Context, c *wire.Copy) (*wire.Parts, error) {
 		for _, id := range ids {
 			state := f.rooms[id].state
 			state.Epoch += f.epoch
-			if slices.Compare([]string{id.App, id.Room}, []string{c.App, c.Room}) > 0 && len(answer.Parts) < 3 && f.away[id] <= 0 {
+			if slices.Compare([]string{id.App, id.Room}, []string{c.App, c.Room}) > 0 && len(answer.Parts) < 3 && f.moving[id] <= 0 {
 				answer.Parts = append(answer.Parts, &wire.Part{App: id.App, Room: id.Room, State: state.Append(nil)})
 			}
 		}

@@ -25,13 +25,13 @@ func (r *restoration) runInOrder(ctx context.Context, a *Archive, m *Manifest) e
 			return err
 		}
 	}
-	l := &lane{r: r, ctx: ctx, opening: true}
+	l := &restoreWorker{r: r, ctx: ctx, opening: true}
 	for _, p := range r.held {
 		if err := l.add(p); err != nil {
 			return err
 		}
 	}
-	return l.ask()
+	return l.flush()
 }
 
 // hasScheduled reports whether any of the encoded events is a scheduled message.

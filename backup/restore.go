@@ -17,33 +17,35 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// RestoreOptions say what of a backup is restored. The zero value is all of it.
+// RestoreOptions configures Restore. The zero value restores the whole backup.
 type RestoreOptions struct {
-	App string // the only one; "" = all
-	// Anywhere: also rooms that a rule kept in some regions, of which the mesh has no more.
+	App string // the only app to restore; empty for all apps
+	// Anywhere restores an app even if it exists in the cluster without a data residency rule that
+	// it had in the backup. Otherwise Restore fails with ErrUnbound.
 	Anywhere bool
-	// Until leaves out what was said later; zero = nothing.
+	// Until, if not zero, restores to a point in time: later events are omitted.
 	Until time.Time
-	// Progress is called from time to time, from one goroutine after the other; may be nil.
+	// Progress, if not nil, receives the running totals. Calls are never concurrent.
 	Progress func(Progress)
 }
 
-// Restored is what became of a restore.
+// Restored is the result of a restore.
 type Restored struct {
-	Progress // what was put into the mesh
-	// Present are rooms that were there with all of the backup, and were left as they are.
+	Progress // the data imported into the cluster
+	// Present counts the rooms that were left unchanged because the cluster already had all their
+	// backed-up events.
 	Present int `json:"present"`
-	// Apps are those that were not there.
+	// Apps lists the apps that the restore created.
 	Apps []string `json:"apps"`
-	// Failed are rooms that are not restored, the first thousand of them, and Failures how
-	// many there are.
+	// Failed lists the first 1,000 rooms that could not be restored. Failures counts all of them.
 	Failed   []Failure `json:"failed"`
 	Failures int       `json:"failures"`
-	// Unknown says in words what could not be read of later backups: who was erased then may be back.
+	// Unknown describes later backups that could not be read. Users whose erasure is recorded only
+	// in those backups may have been restored.
 	Unknown []string `json:"unknown,omitempty"`
 }
 
-// Failure is a room that is not restored.
+// Failure names a room that could not be restored, and the reason.
 type Failure struct {
 	App  string `json:"app"`
 	Room string `json:"room"`
@@ -51,23 +53,24 @@ type Failure struct {
 }
 
 const (
-	// lanes are how many questions a restore asks at one time. Each room has one of them.
-	lanes = 16
-	// laneRooms are as many as are in one question.
-	laneRooms = 256
-	// failuresKept bounds Restored.Failed.
-	failuresKept = 1000
+	// restoreWorkers is the number of concurrent import requests. Each room is assigned to one
+	// worker.
+	restoreWorkers = 16
+	// importBatchSize limits the rooms in one import request.
+	importBatchSize = 256
+	// maxFailures limits Restored.Failed.
+	maxFailures = 1000
 )
 
-// restoration is a backup being restored.
+// restoration is the state of one Restore call.
 type restoration struct {
-	mesh  Mesh
-	have  map[room.ID]known
-	until int64 // Unix ms
-	epoch uint64
-	lost  map[room.ID]bool       // of which something is damaged; for who reads the archive
-	users map[string]room.Erased // by app
-	knows []string               // apps in which the mesh knows of some who were erased
+	mesh        Mesh
+	archived    map[room.ID]archivedRoom
+	until       int64 // Unix ms
+	epoch       uint64
+	lost        map[room.ID]bool       // rooms in damaged objects; used only by the scanning goroutine
+	users       map[string]room.Erased // by app
+	erasureApps []string               // apps for which the cluster has an erasure log
 	RestoreOptions
 	waiting budget
 
@@ -76,34 +79,35 @@ type restoration struct {
 	held map[room.ID]*wire.Part // the last parts of inboxes that open at the end: see runInOrder
 }
 
-// Restore puts rooms of a backup into a mesh, where they go on in another epoch, which tells
-// clients that followed them before. It overwrites nothing: a room that is there with
-// another history is a Failure. The error is of what ends the restore; begun again, it goes
-// on where it was.
+// Restore imports the apps and rooms of backup m into a cluster. Restored rooms get a new epoch,
+// from which earlier subscribers learn that the history may have changed.
+//
+// Restore overwrites nothing: a room that exists with a different history is reported in
+// Restored.Failed. An error means that the restore stopped early; calling Restore again resumes it.
 func (a *Archive) Restore(ctx context.Context, mesh Mesh, m *Manifest, o RestoreOptions) (*Restored, error) {
 	now := time.Now().UnixMilli()
-	r := &restoration{waiting: newBudget(waitingBytes), mesh: mesh, RestoreOptions: o, until: math.MaxInt64, lost: map[room.ID]bool{}, users: map[string]room.Erased{}, epoch: uint64(now)}
+	r := &restoration{waiting: newBudget(maxQueuedBytes), mesh: mesh, RestoreOptions: o, until: math.MaxInt64, lost: map[room.ID]bool{}, users: map[string]room.Erased{}, epoch: uint64(now)}
 	r.done.Apps, r.done.Failed, r.held = []string{}, []Failure{}, map[room.ID]*wire.Part{}
 	if !o.Until.IsZero() {
 		r.until = o.Until.UnixMilli()
 	}
-	if err := r.apps(ctx, a, m); err != nil {
+	if err := r.restoreApps(ctx, a, m); err != nil {
 		return &r.done, err
 	}
-	have, err := a.rooms(ctx, m)
+	archived, err := a.rooms(ctx, m)
 	if err != nil {
 		return &r.done, err
 	}
-	if err := r.erased(ctx, a, m); err != nil {
+	if err := r.loadErased(ctx, a, m); err != nil {
 		return &r.done, fmt.Errorf("cannot read the list of erased users: %w", err)
 	}
-	r.have = have
-	r.leaveOut()
+	r.archived = archived
+	r.skipErasedRooms()
 	return &r.done, r.runInOrder(ctx, a, m)
 }
 
-// apps brings those into the mesh that it lacks.
-func (r *restoration) apps(ctx context.Context, a *Archive, m *Manifest) error {
+// restoreApps imports the apps that the cluster lacks, and loads the erased users of the others.
+func (r *restoration) restoreApps(ctx context.Context, a *Archive, m *Manifest) error {
 	apps, err := a.apps(ctx, m)
 	if err != nil {
 		return err
@@ -113,13 +117,13 @@ func (r *restoration) apps(ctx context.Context, a *Archive, m *Manifest) error {
 			return wire.Errorf(wire.CodeNotFound, "backup %s has no app %q", m.Name, r.App)
 		}
 	}
-	there, err := r.mesh.Apps(ctx)
+	existing, err := r.mesh.Apps(ctx)
 	if err != nil {
 		return err
 	}
 	for _, app := range apps {
-		if i := slices.IndexFunc(there, func(x directory.App) bool { return x.Name == app.Name }); i >= 0 && !r.Anywhere {
-			if err := sameBounds(app, there[i]); err != nil {
+		if i := slices.IndexFunc(existing, func(x directory.App) bool { return x.Name == app.Name }); i >= 0 && !r.Anywhere {
+			if err := checkResidency(app, existing[i]); err != nil {
 				return err
 			}
 		}
@@ -138,34 +142,35 @@ func (r *restoration) apps(ctx context.Context, a *Archive, m *Manifest) error {
 			return fmt.Errorf("cannot get the erased users of app %s: %w", app.Name, err)
 		}
 		if len(users) > 0 {
-			r.users[app.Name], r.knows = users, append(r.knows, app.Name)
+			r.users[app.Name], r.erasureApps = users, append(r.erasureApps, app.Name)
 		}
 	}
 	return nil
 }
 
-// ErrUnbound says that an app is there already, without a rule that kept rooms in some regions.
+// ErrUnbound means that an app to be restored already exists in the cluster, but lacks a data
+// residency rule that it has in the backup. See RestoreOptions.Anywhere.
 var ErrUnbound = errors.New("a data residency rule is missing")
 
-// sameBounds returns an ErrUnbound if an app lacks such a rule of the backup.
-func sameBounds(of, is directory.App) error {
-	for _, r := range of.Rules {
+// checkResidency returns ErrUnbound if the existing app lacks a residency rule of the archived app.
+func checkResidency(archived, existing directory.App) error {
+	for _, r := range archived.Rules {
 		bounds := directory.Class{Allow: r.Allow, Forbid: r.Forbid}
-		kept := slices.ContainsFunc(is.Rules, func(x directory.Rule) bool {
+		kept := slices.ContainsFunc(existing.Rules, func(x directory.Rule) bool {
 			return x.Pattern == r.Pattern && bounds.Equal(directory.Class{Allow: x.Allow, Forbid: x.Forbid})
 		})
 		if !bounds.Equal(directory.Class{}) && !kept {
-			return fmt.Errorf("%w: app %s already exists without its rule %q%s", ErrUnbound, of.Name, r.Pattern, bounds.Flags())
+			return fmt.Errorf("%w: app %s already exists without its rule %q%s", ErrUnbound, archived.Name, r.Pattern, bounds.Flags())
 		}
 	}
 	return nil
 }
 
-// lose leaves out the included rooms of an object that is damaged.
-func (r *restoration) lose(ctx context.Context, a *Archive, m *Manifest, p piece, include func(room.ID) bool) error {
+// failDamaged marks the included rooms of a damaged object as failed.
+func (r *restoration) failDamaged(ctx context.Context, a *Archive, m *Manifest, p dataObject, include func(room.ID) bool) error {
 	return a.index(ctx, m.Layers[p.layer], func(number int, part *wire.Part) error {
 		id := room.ID{App: part.App, Room: part.Room}
-		if number == p.number && r.have[id].in(p.layer) && !r.lost[id] && include(id) {
+		if number == p.number && r.archived[id].in(p.layer) && !r.lost[id] && include(id) {
 			r.lost[id] = true
 			r.failed(id, p.err.Error())
 		}
@@ -173,7 +178,7 @@ func (r *restoration) lose(ctx context.Context, a *Archive, m *Manifest, p piece
 	})
 }
 
-// apps reads what a backup has of the directory.
+// apps reads the apps' directory entries from a backup.
 func (a *Archive) apps(ctx context.Context, m *Manifest) (apps []directory.App, err error) {
 	text, err := a.get(ctx, m.Apps)
 	if err != nil {
@@ -185,13 +190,13 @@ func (a *Archive) apps(ctx context.Context, m *Manifest) (apps []directory.App, 
 	return apps, nil
 }
 
-// objectsOf says which objects have events of some rooms.
-func (a *Archive) objectsOf(ctx context.Context, m *Manifest, some func(room.ID) bool) (wanted func(layer, number int) bool, err error) {
+// objectsOf returns a filter for scan that selects the objects with events of the included rooms.
+func (a *Archive) objectsOf(ctx context.Context, m *Manifest, include func(room.ID) bool) (wanted func(layer, number int) bool, err error) {
 	type object struct{ layer, number int }
 	of := map[object]bool{}
 	for i, l := range m.Layers {
 		err := a.index(ctx, l, func(number int, p *wire.Part) error {
-			if some(room.ID{App: p.App, Room: p.Room}) {
+			if include(room.ID{App: p.App, Room: p.Room}) {
 				of[object{i, number}] = true
 			}
 			return nil
@@ -203,7 +208,7 @@ func (a *Archive) objectsOf(ctx context.Context, m *Manifest, some func(room.ID)
 	return func(layer, number int) bool { return of[object{layer, number}] }, nil
 }
 
-// run reads the included rooms from the archive, and gives each part to the lane of its room.
+// run reads the included rooms from the archive, and passes each part to its room's worker.
 func (r *restoration) run(ctx context.Context, a *Archive, m *Manifest, include func(room.ID) bool) error {
 	wanted, err := a.objectsOf(ctx, m, include)
 	if err != nil {
@@ -212,30 +217,30 @@ func (r *restoration) run(ctx context.Context, a *Archive, m *Manifest, include 
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	seed := maphash.MakeSeed()
-	all := make([]chan *wire.Part, lanes)
+	all := make([]chan *wire.Part, restoreWorkers)
 	var running sync.WaitGroup
 	for i := range all {
-		l := &lane{r: r, ctx: ctx, are: make(map[room.ID]half)}
-		all[i] = make(chan *wire.Part, laneRooms)
+		l := &restoreWorker{r: r, ctx: ctx, partial: make(map[room.ID]partialRoom)}
+		all[i] = make(chan *wire.Part, importBatchSize)
 		running.Go(func() {
 			if err := l.run(all[i], stop); err != nil {
 				stop(err)
 			}
 		})
 	}
-	err = a.scan(ctx, m, wanted, func(p piece) error {
+	err = a.scan(ctx, m, wanted, func(p dataObject) error {
 		if damaged := (*Damaged)(nil); errors.As(p.err, &damaged) {
-			return r.lose(ctx, a, m, p, include)
+			return r.failDamaged(ctx, a, m, p, include)
 		} else if p.err != nil {
 			return p.err
 		}
 		for _, part := range p.parts {
 			id := room.ID{App: part.App, Room: part.Room}
-			if !include(id) || !r.have[id].in(p.layer) || r.lost[id] {
+			if !include(id) || !r.archived[id].in(p.layer) || r.lost[id] {
 				continue
 			}
-			r.waiting.take(part.SizeVT())
-			all[maphash.Comparable(seed, id)%lanes] <- part
+			r.waiting.acquire(part.SizeVT())
+			all[maphash.Comparable(seed, id)%restoreWorkers] <- part
 		}
 		return context.Cause(ctx)
 	})
@@ -253,7 +258,7 @@ func (r *restoration) failed(id room.ID, why string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.done.Failures++
-	if len(r.done.Failed) < failuresKept {
+	if len(r.done.Failed) < maxFailures {
 		r.done.Failed = append(r.done.Failed, Failure{id.App, id.Room, why})
 	}
 }

@@ -10,25 +10,24 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// piece is one object with events.
-type piece struct {
-	layer, number int // in Manifest.Layers, and in Data of that
+// dataObject is a decoded object of Layer.Data, or the error from reading it.
+type dataObject struct {
+	layer, number int // indexes into Manifest.Layers and Layer.Data
 	Object
 	parts []*wire.Part
 	err   error
 }
 
-// readAhead is how many objects are read at one time.
+// readAhead is the number of objects that are read concurrently.
 const readAhead = 2
 
-// scan calls each for the objects with events that are wanted, in their order, while others
-// are read ahead.
-func (a *Archive) scan(ctx context.Context, m *Manifest, wanted func(layer, number int) bool, each func(piece) error) error {
+// scan calls each for the wanted data objects, in order, and reads ahead in the background.
+func (a *Archive) scan(ctx context.Context, m *Manifest, wanted func(layer, number int) bool, each func(dataObject) error) error {
 	ctx, stop := context.WithCancel(ctx)
 	var reading sync.WaitGroup
 	defer reading.Wait()
 	defer stop()
-	ahead := make(chan chan piece, readAhead-1)
+	ahead := make(chan chan dataObject, readAhead-1)
 	reading.Go(func() {
 		defer close(ahead)
 		for i, l := range m.Layers {
@@ -36,13 +35,13 @@ func (a *Archive) scan(ctx context.Context, m *Manifest, wanted func(layer, numb
 				if !wanted(i, k) {
 					continue
 				}
-				read := make(chan piece, 1)
+				read := make(chan dataObject, 1)
 				select {
 				case ahead <- read:
 				case <-ctx.Done():
 					return
 				}
-				reading.Go(func() { read <- a.piece(ctx, piece{layer: i, number: k, Object: o}) })
+				reading.Go(func() { read <- a.readData(ctx, dataObject{layer: i, number: k, Object: o}) })
 			}
 		}
 	})
@@ -54,7 +53,7 @@ func (a *Archive) scan(ctx context.Context, m *Manifest, wanted func(layer, numb
 	return ctx.Err()
 }
 
-func (a *Archive) piece(ctx context.Context, p piece) piece {
+func (a *Archive) readData(ctx context.Context, p dataObject) dataObject {
 	p.err = a.parts(ctx, p.Object, func(some *wire.Parts) error {
 		p.parts = append(p.parts, some.Parts...)
 		return nil
@@ -62,7 +61,8 @@ func (a *Archive) piece(ctx context.Context, p piece) piece {
 	return p
 }
 
-// index calls each for the rooms in the objects of a layer, and says in which they are.
+// index calls each for every index entry of a layer, with the position of the entry's object in
+// l.Data.
 func (a *Archive) index(ctx context.Context, l Layer, each func(number int, p *wire.Part) error) error {
 	for _, o := range l.Index {
 		err := a.parts(ctx, o, func(some *wire.Parts) error {
@@ -79,21 +79,23 @@ func (a *Archive) index(ctx context.Context, l Layer, each func(number int, p *w
 	return nil
 }
 
-// known is what a backup has of a room.
-type known struct {
+// archivedRoom is a room's state and location in a backup.
+type archivedRoom struct {
 	state room.State
-	// since is the first layer of its events, last that of its state. What others have is of
-	// another epoch, or never became whole.
+	// since is the layer with the room's first event, and last the layer with its latest state.
+	// Events in layers outside this range belong to another epoch or to an incomplete copy.
 	since, last int
-	seen        bool // since this backup began
+	seen        bool // the running backup has found the room in a snapshot
 }
 
-// in reports whether a layer may have events of the room as it is.
-func (k known) in(layer int) bool { return k.state.Head > 0 && k.since <= layer && layer <= k.last }
+// in reports whether a layer may hold events of the room's current history.
+func (k archivedRoom) in(layer int) bool {
+	return k.state.Head > 0 && k.since <= layer && layer <= k.last
+}
 
-// rooms reads what a backup has of each room. It takes some 200 bytes of memory for each.
-func (a *Archive) rooms(ctx context.Context, m *Manifest) (map[room.ID]known, error) {
-	all := make(map[room.ID]known, m.Rooms)
+// rooms reads all rooms from a backup's indexes. It needs about 200 bytes of memory per room.
+func (a *Archive) rooms(ctx context.Context, m *Manifest) (map[room.ID]archivedRoom, error) {
+	all := make(map[room.ID]archivedRoom, m.Rooms)
 	for i, l := range m.Layers {
 		begun := map[room.ID]bool{} // in this layer
 		err := a.index(ctx, l, func(_ int, p *wire.Part) (err error) {
@@ -119,27 +121,27 @@ func (a *Archive) rooms(ctx context.Context, m *Manifest) (map[room.ID]known, er
 	return all, nil
 }
 
-// follow returns a room after the events of a part until a time, Unix ms, and those of them
-// that are new. They must fit to what was before. Some may have been there: those of a backup
-// that lacked the rest.
-func follow(is room.State, id room.ID, p *wire.Part, until int64) (after room.State, news [][]byte, err error) {
-	if p.AfterSeq > is.Head {
-		return is, nil, wire.Errorf(wire.CodeConflict, "room %s has a gap: event %d follows event %d", id.Room, p.AfterSeq+1, is.Head)
+// replay applies the events of p up to the time until, in Unix milliseconds, and returns the new
+// state and the applied events. They must continue the room's history. Events up to state.Head are
+// skipped: an incomplete earlier backup may have stored them too.
+func replay(state room.State, id room.ID, p *wire.Part, until int64) (after room.State, applied [][]byte, err error) {
+	if p.AfterSeq > state.Head {
+		return state, nil, wire.Errorf(wire.CodeConflict, "room %s has a gap: event %d follows event %d", id.Room, p.AfterSeq+1, state.Head)
 	}
-	news = p.Events[min(is.Head-p.AfterSeq, uint64(len(p.Events))):]
-	for i, b := range news {
+	applied = p.Events[min(state.Head-p.AfterSeq, uint64(len(p.Events))):]
+	for i, b := range applied {
 		e, err := wire.DecodeEvent(b)
 		if err != nil {
-			return is, nil, err
+			return state, nil, err
 		}
 		if e.TsMs > until {
-			return is, news[:i], nil
+			return state, applied[:i], nil
 		}
 		event := e.Room()
-		is, err = is.Next(id, &event)
+		state, err = state.Next(id, &event)
 		if err != nil {
-			return is, nil, err
+			return state, nil, err
 		}
 	}
-	return is, news, nil
+	return state, applied, nil
 }

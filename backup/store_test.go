@@ -24,13 +24,13 @@ func TestArchiveInBucket(t *testing.T) {
 	ok(t, err)
 
 	f, a := newFake("acme"), Open(s, nil)
-	f.say("acme", "lobby", 100)
+	f.send("acme", "lobby", 100)
 	m, err := a.Create(t.Context(), f, CreateOptions{})
 	ok(t, err)
 	empty := newFake()
 	_, err = a.Restore(t.Context(), empty, m, RestoreOptions{})
 	ok(t, err)
-	same(t, empty, f)
+	wantSameRooms(t, empty, f)
 	if n, err := a.Keep(t.Context(), 1, ""); n != 0 || err != nil {
 		t.Errorf("the only backup: %d are deleted, %v", n, err)
 	}
@@ -55,7 +55,7 @@ func TestKeepContinuesAfterAFailure(t *testing.T) {
 	s := &lockedStore{Store: blob.Folder(t.TempDir())}
 	f, a := newFake("acme"), Open(s, nil)
 	for range 4 {
-		f.say("acme", "lobby", 10)
+		f.send("acme", "lobby", 10)
 		_, err := a.Create(t.Context(), f, CreateOptions{})
 		ok(t, err)
 	}

@@ -11,75 +11,77 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Harm is an object of a backup that is damaged, and the rooms that lack something by it.
+// Harm is a damage report: a corrupt or missing object of a backup, the problem, and the rooms that
+// lose data as a result.
 type Harm struct {
 	Object  string    `json:"object"`
 	Problem string    `json:"problem"`
 	Rooms   []room.ID `json:"rooms"`
 }
 
-// verification is a backup being verified.
+// verification is the state of one Verify call.
 type verification struct {
 	a        *Archive
 	m        *Manifest
 	progress func(Progress)
-	so       Progress
-	harms    []Harm
+	totals   Progress
+	damage   []Harm
 
-	have map[room.ID]known      // rooms that are not at their end yet; nil = an index is damaged
-	are  map[room.ID]room.State // how far they are
+	archived map[room.ID]archivedRoom // rooms not yet fully replayed; nil if an index is damaged
+	partial  map[room.ID]room.State   // replay state of those rooms
 }
 
-// Verify reads all of a backup, and follows each room from its first event to the state that
-// it should have. It returns what is damaged; the error is of what cannot be read at all.
+// Verify reads a whole backup and checks that replaying each room's events yields its recorded
+// state. It returns the damage that it finds. An error means that the check could not be completed,
+// for example because the store failed or the key is wrong. progress may be nil.
 func (a *Archive) Verify(ctx context.Context, m *Manifest, progress func(Progress)) ([]Harm, error) {
-	v := &verification{a: a, m: m, progress: progress, are: make(map[room.ID]room.State)}
+	v := &verification{a: a, m: m, progress: progress, partial: make(map[room.ID]room.State)}
 	_, err := a.get(ctx, m.Apps)
-	if err := v.harmed(err); err != nil {
+	if err := v.recordDamage(err); err != nil {
 		return nil, err
 	}
-	v.have, err = a.rooms(ctx, m)
-	if err := v.harmed(err); err != nil {
+	v.archived, err = a.rooms(ctx, m)
+	if err := v.recordDamage(err); err != nil {
 		return nil, err
 	}
-	if err := a.scan(ctx, m, func(int, int) bool { return true }, func(p piece) error { return v.piece(ctx, p) }); err != nil {
+	if err := a.scan(ctx, m, func(int, int) bool { return true }, func(p dataObject) error { return v.checkObject(ctx, p) }); err != nil {
 		return nil, err
 	}
-	for id, k := range v.have {
-		v.harms = append(v.harms, Harm{m.Name, fmt.Sprintf("room %s ends at event %d, expected %d", id.Room, v.are[id].Head, k.state.Head), []room.ID{id}})
+	for id, k := range v.archived {
+		v.damage = append(v.damage, Harm{m.Name, fmt.Sprintf("room %s ends at event %d, expected %d", id.Room, v.partial[id].Head, k.state.Head), []room.ID{id}})
 	}
-	return v.harms, nil
+	return v.damage, nil
 }
 
-// harmed notes what is damaged, and returns every other error.
-func (v *verification) harmed(err error, rooms ...room.ID) error {
+// recordDamage records err if it is a *Damaged, and returns any other error.
+func (v *verification) recordDamage(err error, rooms ...room.ID) error {
 	var d *Damaged
 	if !errors.As(err, &d) {
 		return err
 	}
-	v.harms = append(v.harms, Harm{d.Object, d.Problem, rooms})
+	v.damage = append(v.damage, Harm{d.Object, d.Problem, rooms})
 	return nil
 }
 
-func (v *verification) piece(ctx context.Context, p piece) error {
+func (v *verification) checkObject(ctx context.Context, p dataObject) error {
 	if p.err != nil {
-		return v.lost(ctx, p)
+		return v.recordUnreadable(ctx, p)
 	}
 	var harmed []room.ID
 	problem := ""
 	for _, part := range p.parts {
 		id := room.ID{App: part.App, Room: part.Room}
-		v.so.add(part)
-		k, ok := v.have[id]
+		v.totals.add(part)
+		k, ok := v.archived[id]
 		if !ok || !k.in(p.layer) {
 			continue
 		}
-		is, ok := v.are[id]
+		state, ok := v.partial[id]
 		if !ok {
-			is.Access = k.state.Access
+			state.Access = k.state.Access
 		}
-		is, _, err := follow(is, id, part, math.MaxInt64)
-		if is.Head == k.state.Head && is.Digest != k.state.Digest {
+		state, _, err := replay(state, id, part, math.MaxInt64)
+		if state.Head == k.state.Head && state.Digest != k.state.Digest {
 			err = fmt.Errorf("room %s does not match its recorded state", id.Room)
 		}
 		switch {
@@ -87,34 +89,34 @@ func (v *verification) piece(ctx context.Context, p piece) error {
 			problem = err.Error()
 			harmed = append(harmed, id)
 			v.forget(id)
-		case is.Head == k.state.Head:
+		case state.Head == k.state.Head:
 			v.forget(id)
-			v.so.Rooms++
+			v.totals.Rooms++
 		default:
-			v.are[id] = is
+			v.partial[id] = state
 		}
 	}
 	if problem != "" {
-		v.harms = append(v.harms, Harm{path.Join(objects, p.Hash), problem, harmed})
+		v.damage = append(v.damage, Harm{path.Join(objects, p.Hash), problem, harmed})
 	}
 	if v.progress != nil {
-		v.progress(v.so)
+		v.progress(v.totals)
 	}
 	return nil
 }
 
 func (v *verification) forget(id room.ID) {
-	delete(v.have, id)
-	delete(v.are, id)
+	delete(v.archived, id)
+	delete(v.partial, id)
 }
 
-// lost notes which rooms have events in an object that cannot be read.
-func (v *verification) lost(ctx context.Context, p piece) error {
+// recordUnreadable reports an unreadable object with the rooms that have events in it.
+func (v *verification) recordUnreadable(ctx context.Context, p dataObject) error {
 	var rooms []room.ID
-	if v.have != nil {
+	if v.archived != nil {
 		err := v.a.index(ctx, v.m.Layers[p.layer], func(number int, part *wire.Part) error {
 			if id := (room.ID{App: part.App, Room: part.Room}); number == p.number {
-				if v.have[id].in(p.layer) {
+				if v.archived[id].in(p.layer) {
 					rooms = append(rooms, id)
 				}
 				v.forget(id)
@@ -125,5 +127,5 @@ func (v *verification) lost(ctx context.Context, p piece) error {
 			return err
 		}
 	}
-	return v.harmed(p.err, rooms...)
+	return v.recordDamage(p.err, rooms...)
 }

@@ -11,15 +11,16 @@ import (
 )
 
 const (
-	// objectBytes is how large an object gets before it is packed.
+	// objectBytes is the uncompressed size at which an object is stored.
 	objectBytes = 8 << 20
-	// sealers is how many objects are packed and stored at one time.
-	sealers = 2
-	// indexRooms are as many as fit into a frame.
+	// maxConcurrentPuts limits the objects that are compressed and stored concurrently.
+	maxConcurrentPuts = 2
+	// indexRooms is the number of index entries that fit into a frame.
 	indexRooms = 4096
 )
 
-// writer makes a layer of parts. It is safe for concurrent use, but for parts of one room.
+// writer builds a layer from parts. It is safe for concurrent use, but the parts of one room must
+// be added in order.
 type writer struct {
 	a       *Archive
 	ctx     context.Context
@@ -31,17 +32,17 @@ type writer struct {
 	layer Layer
 	data  []byte // the next object of the layer's Data
 	rooms []*wire.Part
-	in    map[room.ID]int // where they are in rooms
+	in    map[room.ID]int // indexes into rooms
 	index []byte          // the next object of the layer's Index
 }
 
 func (a *Archive) newWriter(ctx context.Context, layer string) *writer {
-	w := &writer{a: a, slots: make(chan struct{}, sealers), layer: Layer{Backup: layer}, in: make(map[room.ID]int)}
+	w := &writer{a: a, slots: make(chan struct{}, maxConcurrentPuts), layer: Layer{Backup: layer}, in: make(map[room.ID]int)}
 	w.ctx, w.stop = context.WithCancelCause(ctx)
 	return w
 }
 
-// add takes parts of rooms, with a state where it is the last one of a room.
+// add appends parts to the layer. The last part of a room must carry its state.
 func (w *writer) add(parts []*wire.Part) error {
 	stored := &wire.Parts{}
 	w.mu.Lock()
@@ -63,11 +64,11 @@ func (w *writer) add(parts []*wire.Part) error {
 	if len(w.data) < objectBytes {
 		return context.Cause(w.ctx)
 	}
-	return w.cut()
+	return w.flush()
 }
 
-// cut ends an object. w is locked.
-func (w *writer) cut() error {
+// flush indexes and stores the current data object. w.mu must be held.
+func (w *writer) flush() error {
 	for some := range slices.Chunk(w.rooms, indexRooms) {
 		w.index = frame(w.index, &wire.Parts{Copy: strconv.Itoa(len(w.layer.Data)), Parts: some})
 	}
@@ -79,8 +80,8 @@ func (w *writer) cut() error {
 	return err
 }
 
-// pack stores what is in plain as the next object of a list, while others fill it again. w
-// is locked.
+// pack stores *plain in the background as the next object of list, and resets *plain. w.mu must be
+// held.
 func (w *writer) pack(list *[]Object, plain *[]byte) error {
 	select {
 	case w.slots <- struct{}{}:
@@ -103,16 +104,16 @@ func (w *writer) pack(list *[]Object, plain *[]byte) error {
 	return nil
 }
 
-// end stores what there is left, and adds the layer to m, unless it is empty or filling it
-// has ended with err.
-func (w *writer) end(m *Manifest, err error) error {
+// finish stores the buffered data and appends the layer to m, unless the layer is empty. If err is
+// not nil, it abandons the layer and returns err.
+func (w *writer) finish(m *Manifest, err error) error {
 	defer w.stop(nil)
 	if err != nil {
 		w.stop(err)
 	}
 	w.mu.Lock()
 	if err == nil && len(w.data) > 0 {
-		err = w.cut()
+		err = w.flush()
 	}
 	if err == nil && len(w.index) > 0 {
 		err = w.pack(&w.layer.Index, &w.index)
