@@ -65,8 +65,8 @@ func errNotAllowed(address fmt.Stringer) error {
 	return fmt.Errorf("address %v is %w: use a public address with https, or add it to hook_networks in the node's configuration", address, ErrNotAllowed)
 }
 
-// CheckAddress returns why this node cannot call a URL: its host does not resolve, or has
-// no allowed address. It sends no request to the URL.
+// CheckAddress returns an error if this node cannot call a URL, because it is invalid or its host
+// does not resolve to an allowed address. It sends no request to the URL.
 func (c *Caller) CheckAddress(ctx context.Context, rawURL string) error {
 	u, host, err := parseURL(rawURL)
 	if err != nil || c.rules == nil {
@@ -110,7 +110,8 @@ func (r *addressRules) proxied(guard *ssrf.Guardian, proxy *url.URL) *http.Trans
 	return t
 }
 
-// ValidateURL returns why no node could ever call a URL, whatever its configuration.
+// ValidateURL checks the syntax of a hook's URL. The result does not depend on DNS or on any node's
+// configuration.
 func ValidateURL(rawURL string) error {
 	_, _, err := parseURL(rawURL)
 	return err

@@ -19,7 +19,7 @@ func resolveLocally(c *Caller) *Caller {
 		if host != "crm.test" {
 			return nil, errors.New("no such host")
 		}
-		return []netip.Addr{here.Addr()}, nil
+		return []netip.Addr{allowedNetwork.Addr()}, nil
 	}
 	return c
 }
@@ -38,7 +38,7 @@ func TestValidateURL(t *testing.T) {
 }
 
 func TestCheckAddress(t *testing.T) {
-	open, closed := resolveLocally(newCaller(here)), resolveLocally(newCaller())
+	open, closed := resolveLocally(newCaller(allowedNetwork)), resolveLocally(newCaller())
 	for _, raw := range []string{"http://crm.test/", "https://CRM.test:8443/"} {
 		if err := open.CheckAddress(t.Context(), raw); err != nil {
 			t.Errorf("%s in an allowed network: %v", raw, err)
@@ -82,7 +82,7 @@ func TestProxyKeepsTheAddressRules(t *testing.T) {
 	if _, err := callThrough(newCaller()); err == nil || !strings.Contains(err.Error(), "hook_networks") || len(tunnels) > 0 {
 		t.Fatalf("a forbidden address: %v, with %d tunnels", err, len(tunnels))
 	}
-	if got, err := callThrough(newCaller(here)); err != nil || string(got) != host {
+	if got, err := callThrough(newCaller(allowedNetwork)); err != nil || string(got) != host {
 		t.Fatalf("the backend saw the host %q, %v", got, err)
 	}
 	if got := <-tunnels; got != "CONNECT "+addr {

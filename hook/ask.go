@@ -18,158 +18,164 @@ import (
 )
 
 const (
-	// askAgain is when a sender may try again where messages must not go without an answer.
-	askAgain = 200 * time.Millisecond
-	// reasonBytes bounds the reason of a rejection that a sender is told.
-	reasonBytes = 256
+	// senderRetryDelay is the retry delay suggested to a sender when a hook is busy or unavailable.
+	senderRetryDelay = 200 * time.Millisecond
+	// maxReasonBytes limits the rejection reason that is passed to the sender.
+	maxReasonBytes = 256
 )
 
-// Asker asks the before_send hooks of apps. It is safe for concurrent use.
+// Asker is the client for apps' before_send hooks, which accept, reject or rewrite a message before
+// it is committed. It is safe for concurrent use.
 type Asker struct {
 	caller *Caller
 	log    *slog.Logger
 
 	mu    sync.Mutex
-	hooks map[address]*asked
+	hooks map[hookKey]*hookState
 }
 
-// asked is one hook, with what is known of how it fares.
-type asked struct {
-	slots  chan struct{}
-	silent int       // how often in a row it has said nothing
-	rests  time.Time // until then it is not asked
+// hookState is the concurrency limit and circuit breaker of one hook.
+type hookState struct {
+	slots     chan struct{}
+	failures  int       // consecutive calls without a response
+	openUntil time.Time // the hook is not called before this time
 }
 
-// errRests says that a hook is not asked, since it has not answered of late.
-var errRests = errors.New("the hook is paused after repeated failures")
+// errBreakerOpen means that a hook was not called because its recent calls got no response.
+var errBreakerOpen = errors.New("the hook is paused after repeated failures")
 
-// errBusy says that a message did not have its turn in time.
+// errBusy means that a message timed out waiting for a request slot.
 var errBusy = errors.New("too many concurrent requests to the hook")
 
-// answer is what a hook says of a message.
-type answer struct {
+// verdict is the response body of a before_send hook.
+type verdict struct {
 	Action  string  `json:"action"`  // accept, reject or rewrite; "" = accept
-	Reason  string  `json:"reason"`  // of a rejection, for the sender
-	Content *string `json:"content"` // that of a rewritten message
+	Reason  string  `json:"reason"`  // for reject; shown to the sender
+	Content *string `json:"content"` // for rewrite; the new content
 }
 
-// NewAsker returns an Asker.
+// NewAsker returns an Asker that sends its requests through caller.
 func NewAsker(caller *Caller, log *slog.Logger) *Asker {
-	return &Asker{caller: caller, log: log, hooks: map[address]*asked{}}
+	return &Asker{caller: caller, log: log, hooks: map[hookKey]*hookState{}}
 }
 
-// Ask returns a command as a hook lets it be sent. The errors are *wire.Error: rejected, with
-// the hook's reason; hook_away if it gives no answer and messages must not go without one; overloaded if
-// too many others wait for it; and shutting_down if ctx ends meanwhile.
+// Ask submits c to the before_send hook h and returns the command to send, possibly rewritten. If
+// the hook gives no valid response, c is returned unchanged, unless the hook fails closed
+// (h.Closed).
+//
+// Errors are of type *wire.Error, with the code rejected and the hook's reason; hook_away if a
+// fail-closed hook gives no valid response; overloaded if too many requests to the hook are in
+// progress; or shutting_down if ctx ends first.
 func (a *Asker) Ask(ctx context.Context, h directory.Hook, c room.Command, now time.Time) (room.Command, error) {
-	said, err := a.ask(ctx, h, &c, now)
+	reply, err := a.call(ctx, h, &c, now)
 	switch {
-	case err == nil && said.Action == "reject":
-		return c, wire.Errorf(wire.CodeRejected, "%s", reasonOf(said))
-	case err == nil && said.Action == "rewrite":
-		c.Content = *said.Content
+	case err == nil && reply.Action == "reject":
+		return c, wire.Errorf(wire.CodeRejected, "%s", reasonOf(reply))
+	case err == nil && reply.Action == "rewrite":
+		c.Content = *reply.Content
 		return c, nil
 	case err == nil:
 		return c, nil
-	case ctx.Err() != nil: // nobody has said that it may go
+	case ctx.Err() != nil: // the hook has not approved the message
 		return c, wire.Errorf(wire.CodeShuttingDown, "the node shut down while waiting for the app's before_send hook")
-	case err == errBusy: // never as if it were away, or who sends a lot would get past it
-		return c, wire.Errorf(wire.CodeOverloaded, "the app's before_send hook is already checking %d other messages; retry later", AskedAtOnce).After(askAgain)
-	case err != errRests:
+	case err == errBusy: // never fail open here, or a flood could bypass the hook
+		return c, wire.Errorf(wire.CodeOverloaded, "the app's before_send hook is already checking %d other messages; retry later", AskedAtOnce).After(senderRetryDelay)
+	case err != errBreakerOpen:
 		a.log.Warn("a before_send hook did not respond", "app", c.ID.App, "hook", h.Name, "closed", h.Closed, "err", err)
 	}
 	if !h.Closed {
 		return c, nil
 	}
-	return c, wire.Errorf(wire.CodeHookAway, "the app's before_send hook did not respond; retry later").After(askAgain)
+	return c, wire.Errorf(wire.CodeHookAway, "the app's before_send hook did not respond; retry later").After(senderRetryDelay)
 }
 
-// ask asks a hook once, unless it rests. Its answer makes sense, or is an error.
-func (a *Asker) ask(ctx context.Context, h directory.Hook, c *room.Command, now time.Time) (said answer, err error) {
-	is, ok := a.of(address{c.ID.App, h.Name})
+// call calls a hook once, unless its circuit breaker is open. An invalid response is an error.
+func (a *Asker) call(ctx context.Context, h directory.Hook, c *room.Command, now time.Time) (reply verdict, err error) {
+	state, ok := a.stateOf(hookKey{c.ID.App, h.Name})
 	if !ok {
-		return said, errRests
+		return reply, errBreakerOpen
 	}
-	within := time.Duration(h.WithinMs) * time.Millisecond
+	timeout := time.Duration(h.WithinMs) * time.Millisecond
 	select {
-	case is.slots <- struct{}{}:
-		defer func() { <-is.slots }()
-	case <-time.After(within):
-		return said, errBusy
+	case state.slots <- struct{}{}:
+		defer func() { <-state.slots }()
+	case <-time.After(timeout):
+		return reply, errBusy
 	case <-ctx.Done():
-		return said, ctx.Err()
+		return reply, ctx.Err()
 	}
-	ctx, cancel := context.WithTimeout(ctx, within) // the wait for a turn is not the hook's fault
+	ctx, cancel := context.WithTimeout(ctx, timeout) // queueing does not count against the hook's timeout
 	defer cancel()
-	// The same question has the same id, whoever asks it again.
+	// A retried message has the same request ID on every node.
 	sum := sha256.Sum256([]byte(c.ID.String() + "\x00" + c.User + "\x00" + c.ClientMsgID))
 	id := hex.EncodeToString(sum[:16])
 	b, err := a.caller.Call(ctx, c.ID.App, h, id, encode(TypeBeforeSend+"."+c.Kind.String(), id, c.ID, 0, room.Event{
 		User: c.User, ClientMsgID: c.ClientMsgID, Type: c.Type, Content: c.Content, Detail: c.Detail, TS: now.UnixMilli(),
 	}))
-	// Whatever it answers, it is there. Else who says what it fails at had nobody be asked about.
-	a.heard(is, err == nil || errors.Is(err, errAnswered))
+	// An error status counts as a response. Otherwise a sender could open the circuit breaker, and
+	// so disable checks for everyone, with messages that make the hook fail.
+	a.recordOutcome(state, err == nil || errors.Is(err, errResponded))
 	if err != nil || len(b) == 0 {
-		return said, err
+		return reply, err
 	}
-	return a.read(h, c, b)
+	return a.parseVerdict(h, c, b)
 }
 
-// of returns a hook; ok is false if it rests.
-func (a *Asker) of(at address) (is *asked, ok bool) {
+// stateOf returns a hook's state. ok is false if its circuit breaker is open.
+func (a *Asker) stateOf(at hookKey) (state *hookState, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	is = a.hooks[at]
-	if is == nil {
-		is = &asked{slots: make(chan struct{}, AskedAtOnce)}
-		a.hooks[at] = is
+	state = a.hooks[at]
+	if state == nil {
+		state = &hookState{slots: make(chan struct{}, AskedAtOnce)}
+		a.hooks[at] = state
 	}
-	return is, !time.Now().Before(is.rests)
+	return state, !time.Now().Before(state.openUntil)
 }
 
-// heard notes whether a hook has said something.
-func (a *Asker) heard(is *asked, something bool) {
+// recordOutcome updates a hook's circuit breaker after a call.
+func (a *Asker) recordOutcome(state *hookState, responded bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if is.silent++; something {
-		is.silent = 0
-	} else if is.silent >= BreaksAfter {
-		is.rests = time.Now().Add(BrokenFor)
+	if state.failures++; responded {
+		state.failures = 0
+	} else if state.failures >= BreaksAfter {
+		state.openUntil = time.Now().Add(BrokenFor)
 	}
 }
 
-// read reads what a hook says of a command. Where that cannot be sent as the hook wants it, it is
-// not sent as it was either.
-func (a *Asker) read(h directory.Hook, c *room.Command, b []byte) (said answer, err error) {
-	if err := json.Unmarshal(b, &said); err != nil {
-		return said, fmt.Errorf("the response is not valid JSON: %w", err)
+// parseVerdict decodes a hook's response. A rewrite that makes the command invalid becomes a
+// rejection, so that the original text is not sent either.
+func (a *Asker) parseVerdict(h directory.Hook, c *room.Command, b []byte) (reply verdict, err error) {
+	if err := json.Unmarshal(b, &reply); err != nil {
+		return reply, fmt.Errorf("the response is not valid JSON: %w", err)
 	}
-	switch said.Action {
+	switch reply.Action {
 	case "", "accept", "reject":
-		return said, nil
+		return reply, nil
 	case "rewrite":
-		if said.Content == nil {
-			return said, errors.New("the response has the action rewrite but no content")
+		if reply.Content == nil {
+			return reply, errors.New("the response has the action rewrite but no content")
 		}
-		is := *c
-		is.Rank = room.Owner // only the content is new, and a forward has its author by now
+		rewritten := *c
+		rewritten.Rank = room.Owner // only the content is new, and a forward has its author by now
 		if c.Detail == nil || !c.Detail.Stream.IsOpen() {
-			is.Content = *said.Content
+			rewritten.Content = *reply.Content
 		}
-		if err := is.Validate(); err != nil {
+		if err := rewritten.Validate(); err != nil {
 			a.log.Warn("a before_send hook returned an invalid rewritten message", "app", c.ID.App, "hook", h.Name, "err", err)
-			return answer{Action: "reject", Reason: "the app rewrote this message, and the result is invalid"}, nil
+			return verdict{Action: "reject", Reason: "the app rewrote this message, and the result is invalid"}, nil
 		}
-		return said, nil
+		return reply, nil
 	}
-	return said, fmt.Errorf("invalid action %.40q in the response: must be accept, reject or rewrite", said.Action)
+	return reply, fmt.Errorf("invalid action %.40q in the response: must be accept, reject or rewrite", reply.Action)
 }
 
-// reasonOf is what a sender is told.
-func reasonOf(said answer) string {
-	reason := strings.ToValidUTF8(said.Reason, "")
-	if len(reason) > reasonBytes {
-		reason = strings.ToValidUTF8(reason[:reasonBytes], "")
+// reasonOf returns the rejection reason for the sender, as valid UTF-8 of limited length.
+func reasonOf(reply verdict) string {
+	reason := strings.ToValidUTF8(reply.Reason, "")
+	if len(reason) > maxReasonBytes {
+		reason = strings.ToValidUTF8(reason[:maxReasonBytes], "")
 	}
 	if reason == "" {
 		return "the app rejected this message"

@@ -18,23 +18,23 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// judge is a backend that is asked. It says always the same: "" = it hangs.
-type judge struct {
-	says   string
-	status int
-	calls  int
+// fixedBackend is a pre-send endpoint with a fixed response. It hangs if the response is empty.
+type fixedBackend struct {
+	response string
+	status   int
+	calls    int
 }
 
-func (j *judge) RoundTrip(r *http.Request) (*http.Response, error) {
+func (j *fixedBackend) RoundTrip(r *http.Request) (*http.Response, error) {
 	j.calls++
-	if j.says == "" {
+	if j.response == "" {
 		<-r.Context().Done()
 		return nil, r.Context().Err()
 	}
-	return &http.Response{StatusCode: j.status, Body: io.NopCloser(strings.NewReader(j.says))}, nil
+	return &http.Response{StatusCode: j.status, Body: io.NopCloser(strings.NewReader(j.response))}, nil
 }
 
-// FuzzAnswer has a hook say anything: what it puts in place of a message can be sent, and a reason read.
+// FuzzAnswer checks that any hook response yields a valid rewrite or a valid rejection reason.
 func FuzzAnswer(f *testing.F) {
 	for _, says := range []string{`{}`, `{"action":"reject","reason":"\ud800 no"}`, `{"action":"rewrite","content":"\u0000"}`, `{"action":"rewrite"}`, `[]`} {
 		f.Add([]byte(says))
@@ -42,29 +42,29 @@ func FuzzAnswer(f *testing.F) {
 	a := NewAsker(nil, slog.New(slog.DiscardHandler))
 	c := room.Command{ID: room.ID{App: "demo", Room: "lobby"}, User: "alice", ClientMsgID: "1", Kind: room.Message, Access: room.Open, Content: "hello"}
 	f.Fuzz(func(t *testing.T, says []byte) {
-		said, err := a.read(directory.Hook{}, &c, says)
+		reply, err := a.parseVerdict(directory.Hook{}, &c, says)
 		if err != nil {
 			return
 		}
-		if reason := reasonOf(said); reason == "" || len(reason) > reasonBytes || !utf8.ValidString(reason) {
-			t.Errorf("%q is told as %q", says, reason)
+		if reason := reasonOf(reply); reason == "" || len(reason) > maxReasonBytes || !utf8.ValidString(reason) {
+			t.Errorf("response %q gives the reason %q", says, reason)
 		}
-		if is := c; said.Action == "rewrite" {
-			if is.Content = *said.Content; is.Validate() != nil {
+		if is := c; reply.Action == "rewrite" {
+			if is.Content = *reply.Content; is.Validate() != nil {
 				t.Errorf("%q cannot be sent", is.Content)
 			}
 		}
 	})
 }
 
-// What a hook says of a message holds. Without an answer it goes as it is, or not at all; what the
-// hook wants in its place and cannot be sent goes in no way.
+// A hook's verdict is applied. Without one, the hook fails open or closed as configured. An invalid
+// rewrite is always rejected.
 func TestAsk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, x := range []struct {
 			says   string
 			status int
-			open   string // what is sent, or the code of the error
+			open   string // the sent content, or the error code
 			closed string
 		}{
 			{"{}", 200, "hello", "hello"},
@@ -80,7 +80,7 @@ func TestAsk(t *testing.T) {
 			{"", 0, "hello", "hook_away"},
 		} {
 			for _, closed := range []bool{false, true} {
-				j := &judge{says: x.says, status: x.status}
+				j := &fixedBackend{response: x.says, status: x.status}
 				a := NewAsker(NewCaller(nil, j, time.Now, func(string) {}), slog.New(slog.DiscardHandler))
 				h := directory.Hook{Name: "judge", Kind: directory.BeforeSend, URL: "https://judge.example", WithinMs: 100, Closed: closed}
 				want := x.open
@@ -98,26 +98,26 @@ func TestAsk(t *testing.T) {
 					}
 				}
 				if most := 2 * BreaksAfter; x.says != "" && j.calls != most || x.says == "" && j.calls != BreaksAfter {
-					t.Errorf("%.40s: it was asked %d times of %d", x.says, j.calls, most)
+					t.Errorf("%.40s: %d hook calls for %d messages", x.says, j.calls, most)
 				}
-				j.says, j.status = "{}", 200
+				j.response, j.status = "{}", 200
 				time.Sleep(BrokenFor)
 				if _, err := a.Ask(t.Context(), h, room.Command{}, time.Now()); err != nil {
-					t.Errorf("once it answers: %v", err)
+					t.Errorf("after recovery: %v", err)
 				}
 			}
 		}
 	})
 }
 
-// What a node that goes away asks about is not sent, since nobody has said that it may be.
+// A message is not sent if the node shuts down before the hook approves it.
 func TestAskWhileNodeStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithCancelCause(t.Context())
 		time.AfterFunc(time.Millisecond, func() { stop(errors.New("the node stops")) })
-		a := NewAsker(NewCaller(nil, &judge{}, time.Now, func(string) {}), slog.New(slog.DiscardHandler))
+		a := NewAsker(NewCaller(nil, &fixedBackend{}, time.Now, func(string) {}), slog.New(slog.DiscardHandler))
 		if _, err := a.Ask(ctx, directory.Hook{URL: "https://judge.example", WithinMs: 100}, room.Command{}, time.Now()); wire.Code(err) != wire.CodeShuttingDown {
-			t.Errorf("it says %v", err)
+			t.Errorf("Ask returned %v", err)
 		}
 	})
 }
@@ -128,14 +128,14 @@ type strict struct{}
 func (strict) RoundTrip(r *http.Request) (*http.Response, error) {
 	select {
 	case <-time.After(300 * time.Millisecond):
-		return (&judge{says: `{"action": "reject"}`, status: 200}).RoundTrip(r)
+		return (&fixedBackend{response: `{"action": "reject"}`, status: 200}).RoundTrip(r)
 	case <-r.Context().Done():
 		return nil, r.Context().Err()
 	}
 }
 
-// A hook that answers in time is not taken for one that is away, however many wait for it.
-func TestFloodGetsPastNoHook(t *testing.T) {
+// A responsive hook never fails open, however many messages wait for it.
+func TestFloodCannotBypassHook(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := NewAsker(NewCaller(nil, strict{}, time.Now, func(string) {}), slog.New(slog.DiscardHandler))
 		var flood sync.WaitGroup
@@ -143,7 +143,7 @@ func TestFloodGetsPastNoHook(t *testing.T) {
 			flood.Go(func() {
 				_, err := a.Ask(t.Context(), directory.Hook{URL: "https://judge.example", WithinMs: 500}, room.Command{}, time.Now())
 				if code := wire.Code(err); code != wire.CodeRejected && code != wire.CodeOverloaded {
-					t.Errorf("one of a flood ends with %v", err)
+					t.Errorf("during a flood, Ask returned %v", err)
 				}
 			})
 		}

@@ -23,24 +23,24 @@ import (
 	"github.com/starling-im/starling/room"
 )
 
-// answerBytes bounds the answer of an endpoint that is read, and headerBytes its headers.
+// maxResponseBytes limits the body of an endpoint's response, and maxHeaderBytes its headers.
 const (
-	answerBytes = 64 << 10
-	headerBytes = 16 << 10
-	// idleFor is how long a connection to an endpoint is kept for the next request, and idleConns
-	// how many are to one host. How many there are is bounded for each hook: those of several apps
-	// may be at one host.
-	idleFor   = 30 * time.Second
-	idleConns = 64
+	maxResponseBytes = 64 << 10
+	maxHeaderBytes   = 16 << 10
+	// idleTimeout is how long an idle connection is kept, and idleConns limits them per host.
+	// Active connections are limited per hook instead, because hooks of several apps may share a
+	// host.
+	idleTimeout = 30 * time.Second
+	idleConns   = 64
 )
 
-// The types of bodies: an event, or a list of some.
+// Content types of a single event and of a batch.
 const (
 	contentType      = "application/cloudevents+json"
 	contentTypeBatch = "application/cloudevents-batch+json"
 )
 
-// Caller makes signed requests to endpoints of apps. It is safe for concurrent use.
+// Caller sends signed HTTP requests to apps' hook endpoints. It is safe for concurrent use.
 type Caller struct {
 	secure, plain    http.RoundTripper
 	rules            *addressRules // nil if a test replaces the transport
@@ -50,13 +50,15 @@ type Caller struct {
 	observe          func(app, hook, failure string) // nil = none
 }
 
-// errAnswered is among the errors of calls to which the endpoint has said something.
-var errAnswered = errors.New("the endpoint responded")
+// errResponded is wrapped by the error of a call that got an unacceptable HTTP response.
+var errResponded = errors.New("the endpoint responded")
 
-// NewCaller returns a Caller that reaches public addresses over https, and those in the given
-// networks over http too. It looks at the address that is dialled, whatever a name or an
-// endpoint says. transport replaces all that, for tests; nil = none. now tells the time of
-// signatures, and called hears of each call that is made for an app.
+// NewCaller returns a Caller that may connect to public addresses over HTTPS, and to the given
+// networks over HTTP or HTTPS. It checks the IP address that it dials, so DNS cannot bypass the
+// rule.
+//
+// A non-nil transport replaces the network and these checks, for tests. now supplies the timestamps
+// of signatures, and called is invoked with the app's name before each request.
 func NewCaller(networks []netip.Prefix, transport http.RoundTripper, now func() time.Time, called func(app string)) *Caller {
 	if transport != nil {
 		return &Caller{secure: transport, plain: transport, now: now, called: called}
@@ -68,12 +70,12 @@ func NewCaller(networks []netip.Prefix, transport http.RoundTripper, now func() 
 func newTransport(guard *ssrf.Guardian) *http.Transport {
 	dialer := net.Dialer{Control: guard.Safe}
 	return &http.Transport{
-		DialContext: dialer.DialContext, ForceAttemptHTTP2: true, MaxResponseHeaderBytes: headerBytes,
-		MaxIdleConnsPerHost: idleConns, IdleConnTimeout: idleFor,
+		DialContext: dialer.DialContext, ForceAttemptHTTP2: true, MaxResponseHeaderBytes: maxHeaderBytes,
+		MaxIdleConnsPerHost: idleConns, IdleConnTimeout: idleTimeout,
 	}
 }
 
-// Close gives up the connections that are kept for later.
+// Close closes the Caller's idle connections.
 func (c *Caller) Close() {
 	for _, t := range []http.RoundTripper{c.secure, c.plain} {
 		if t, ok := t.(*http.Transport); ok {
@@ -82,9 +84,9 @@ func (c *Caller) Close() {
 	}
 }
 
-// Call posts a body to a hook of an app and returns its answer. id names the body: it is the same
-// when that comes again. Whatever is no 2xx is an error, a redirect too: it would lead the
-// body to where nobody has signed for it.
+// Call posts body to an app's hook and returns the response body. id is sent as Webhook-Id, and
+// must be the same on a retry. Any status other than 2xx is an error. Redirects are not followed,
+// because they would send the signed body to a URL that the app did not configure.
 func (c *Caller) Call(ctx context.Context, app string, h directory.Hook, id string, body []byte) (answer []byte, err error) {
 	c.called(app)
 	if answer, err = c.call(ctx, h, id, body); err != nil {
@@ -98,7 +100,7 @@ func (c *Caller) Call(ctx context.Context, app string, h directory.Hook, id stri
 	return answer, err
 }
 
-// Calls returns how many calls were answered as they should be, and how many failed.
+// Calls returns the numbers of successful and failed calls so far.
 func (c *Caller) Calls() (answered, failed uint64) { return c.answered.Load(), c.failed.Load() }
 
 func (c *Caller) call(ctx context.Context, h directory.Hook, id string, body []byte) (answer []byte, err error) {
@@ -121,24 +123,24 @@ func (c *Caller) call(ctx context.Context, h directory.Hook, id string, body []b
 	}
 	response, err := transport.RoundTrip(r)
 	if err != nil {
-		return nil, reason(err)
+		return nil, explainDialError(err)
 	}
 	defer response.Body.Close()
-	answer, err = io.ReadAll(io.LimitReader(response.Body, answerBytes+1))
+	answer, err = io.ReadAll(io.LimitReader(response.Body, maxResponseBytes+1))
 	switch {
 	case response.StatusCode/100 == 3:
-		return nil, fmt.Errorf("%w with a redirect to %.200q, and redirects are not followed", errAnswered, response.Header.Get("Location"))
+		return nil, fmt.Errorf("%w with a redirect to %.200q, and redirects are not followed", errResponded, response.Header.Get("Location"))
 	case response.StatusCode/100 != 2:
 		return nil, &statusError{response.StatusCode, retryAfter(response.Header, c.now())}
 	case err != nil:
 		return nil, err
-	case len(answer) > answerBytes:
-		return nil, fmt.Errorf("%w with more than %d bytes", errAnswered, answerBytes)
+	case len(answer) > maxResponseBytes:
+		return nil, fmt.Errorf("%w with more than %d bytes", errResponded, maxResponseBytes)
 	}
 	return answer, nil
 }
 
-// Test calls a hook with an event that says nothing, as it is called otherwise.
+// Test sends an empty event of type TypeTest to a hook, signed like any other request.
 func (c *Caller) Test(ctx context.Context, h directory.Hook, app string) error {
 	ctx, cancel := context.WithTimeout(ctx, CallWithin)
 	defer cancel()
@@ -148,8 +150,9 @@ func (c *Caller) Test(ctx context.Context, h directory.Hook, app string) error {
 	return err
 }
 
-// reason says what an operator can do about an address that is not allowed.
-func reason(err error) error {
+// explainDialError replaces the error for a forbidden address with one that tells the operator how
+// to allow it.
+func explainDialError(err error) error {
 	var dial *net.OpError
 	if errors.Is(err, ssrf.ErrProhibitedIP) && errors.As(err, &dial) {
 		return errNotAllowed(dial.Addr)

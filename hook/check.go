@@ -2,11 +2,12 @@ package hook
 
 import "fmt"
 
-// Check says what does not fit together in what a Courier knows, nil if nothing.
+// Check verifies the invariants of the Courier's cursors and queues, and returns the first
+// violation.
 func (c *Courier) Check() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	queues := map[address]int{}
+	queues := map[hookKey]int{}
 	for at, l := range c.table.Rooms() {
 		if l.Key != at || !c.table.Leads(at.Group) {
 			return fmt.Errorf("the delivery state of room %v (stored as %v) has the wrong key, or this node does not lead the room's group", l.Key, at)
@@ -16,7 +17,7 @@ func (c *Courier) Check() error {
 				return fmt.Errorf("webhook %q is at seq %d of room %v, but the room's last seq is %d", name, x.seq, at.ID, l.Head)
 			}
 			if x.state == queued {
-				queues[address{at.ID.App, name}]++
+				queues[hookKey{at.ID.App, name}]++
 			}
 		}
 	}

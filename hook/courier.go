@@ -13,38 +13,40 @@ import (
 )
 
 const (
-	// lookEvery is how often the courier looks after its rooms. readEvents and readBytes bound what
-	// is read of one.
-	lookEvery  = 500 * time.Millisecond
-	readEvents = 64
-	readBytes  = 256 << 10
-	// lookAgain is how often all rooms of a group are looked at once more, whatever the courier has
-	// heard of them.
-	lookAgain = 10 * time.Minute
+	// pollInterval is the interval of checks for due work. readEvents and readBytes limit one read
+	// from a room.
+	pollInterval = 500 * time.Millisecond
+	readEvents   = 64
+	readBytes    = 256 << 10
+	// rescanInterval is the interval of full scans of a group's backlogs, in case a notification
+	// was missed.
+	rescanInterval = 10 * time.Minute
 )
 
-// Source is where a Courier has the events from, and where it keeps its cursors: the groups
-// that the node leads.
+// Source gives a Courier access to the groups that this node leads. It supplies events and stores
+// delivery cursors.
 type Source interface {
-	// Hooks returns those of an app, of all kinds.
+	// Hooks returns an app's hooks of all kinds.
 	Hooks(app string) []directory.Hook
-	// Owing returns up to limit rooms of a group of which something is owed, after the given one.
+	// Owing returns the backlog records of up to limit rooms of a group that have undelivered
+	// events, starting after the given room.
 	Owing(group uint32, after room.ID, limit int) []room.Owed
-	// Room returns what is owed of a room, and its last seq; false if it is not there.
+	// Room returns a room's backlog record and last seq. ok is false if the room is not in the
+	// group.
 	Room(group uint32, id room.ID) (o room.Owed, head uint64, ok bool)
-	// Events returns what comes after a seq, and the room's epoch; no events and no error if the room
-	// is not there.
+	// Events returns a room's events after the given seq, limited in count and bytes, and its
+	// epoch. It returns no events and no error if the room is not in the group.
 	Events(group uint32, id room.ID, after uint64, limit, bytes int) (events []room.Event, epoch uint64, err error)
-	// Away returns those of some users of an app who have no session on any node.
+	// Away returns the subset of users who are offline: they have no session on any node.
 	Away(ctx context.Context, app string, users []string) map[string]bool
-	// Badge returns how many messages the user of an inbox has yet to read.
+	// Badge returns the unread message count of an inbox's user.
 	Badge(group uint32, inbox room.ID) uint64
-	// Keep makes cursors durable; done is called once it is known whether they are.
+	// Keep persists a room's delivery cursors, and calls done with the result.
 	Keep(group uint32, o room.Owed, done func(error))
 }
 
-// Courier delivers the events of the rooms whose groups this node leads to the webhooks of
-// their apps. Use NewCourier, then Run.
+// Courier is the webhook dispatcher. It delivers the events of rooms in the groups that this node
+// leads to their apps' webhooks. Create it with NewCourier, then call Run.
 type Courier struct {
 	source  Source
 	caller  *Caller
@@ -53,45 +55,45 @@ type Courier struct {
 	devices DevicesFunc // may be nil
 
 	mu        sync.Mutex
-	table     *consumer.Table[*ledger]
-	endpoints map[address]*endpoint
-	asking    map[string][]*ledger // inboxes of apps whose users are to be asked for; see ask
+	table     *consumer.Table[*roomState]
+	endpoints map[hookKey]*endpoint
+	lookups   map[string][]*roomState // inboxes awaiting a presence lookup, by app
 }
 
-// address is a webhook of an app.
-type address struct{ app, hook string }
+// hookKey identifies a hook of an app.
+type hookKey struct{ app, hook string }
 
-// ledger is a room of which something is owed.
-type ledger struct {
+// roomState is the delivery state of a room with a backlog.
+type roomState struct {
 	consumer.Room
 	cursors  map[string]*cursor // by webhook
-	presence                    // if it is an inbox
+	presence                    // inboxes only
 }
 
-// cursor is up to where one webhook has a room.
+// cursor is one webhook's delivery position in a room.
 type cursor struct {
-	seq   uint64
-	since int64 // what happened before is of no interest to it, Unix ms
-	state cursorState
-	tries int
-	turns int // how often it was set back
+	seq        uint64
+	since      int64 // earlier events are skipped; Unix ms
+	state      cursorState
+	tries      int
+	generation int // incremented by Replay, to invalidate deliveries in progress
 }
 
 type cursorState byte
 
 const (
 	idle    cursorState = iota
-	queued              // waits for its endpoint
-	busy                // events are on their way
-	waiting             // for another try
+	queued              // in the endpoint's queue
+	busy                // a delivery is in progress
+	waiting             // waiting for a retry timer
 )
 
-// NewCourier returns a Courier that delivers nothing yet.
+// NewCourier returns a Courier. Delivery starts with Run.
 func NewCourier(source Source, caller *Caller, log *slog.Logger) *Courier {
-	c := &Courier{source: source, caller: caller, log: log, endpoints: map[address]*endpoint{}, asking: map[string][]*ledger{}}
-	c.table = consumer.NewTable(consumer.TableConfig[*ledger]{
+	c := &Courier{source: source, caller: caller, log: log, endpoints: map[hookKey]*endpoint{}, lookups: map[string][]*roomState{}}
+	c.table = consumer.NewTable(consumer.TableConfig[*roomState]{
 		Limits: consumer.Limits{
-			PollInterval: lookEvery, RescanInterval: lookAgain,
+			PollInterval: pollInterval, RescanInterval: rescanInterval,
 			CheckpointInterval: KeptEvery, IdleCheckpointDelay: KeptAfter, MaxQueued: RoomsWaiting,
 		},
 		Store: sourceStore{source}, Mu: &c.mu,
@@ -100,20 +102,20 @@ func NewCourier(source Source, caller *Caller, log *slog.Logger) *Courier {
 	return c
 }
 
-// Run delivers until ctx ends. led returns the groups that this node leads and has all of, with
-// their terms.
+// Run delivers events until ctx ends. led must return the Raft term of each group that this node
+// leads and in which it has applied all previously committed entries.
 func (c *Courier) Run(ctx context.Context, led func() map[uint32]uint64) {
 	c.table.Run(ctx, led)
 }
 
-// News says that something has happened in a room. It is quick, and may be called for rooms
-// that nobody is to hear of.
+// News notifies the Courier that a room has a new event at seq. It returns quickly, and may be
+// called for rooms without webhooks.
 func (c *Courier) News(group uint32, id room.ID, seq uint64) {
 	c.table.Notify(group, id, seq)
 }
 
-// Turned says that a room has come to a group, or has left it. What is owed of it came along, and
-// is read anew.
+// Turned notifies the Courier that a room has moved into or out of a group. The backlog moves with
+// the room, so the Courier reloads it from the Source.
 func (c *Courier) Turned(group uint32, id room.ID) {
 	c.table.Reset(group, id)
 }
@@ -131,26 +133,26 @@ func (c *Courier) poll() {
 // queue has space again. It is called with mu held, which it releases while it reads.
 func (c *Courier) rescanEndpoints() {
 	for _, e := range c.endpoints {
-		if e.passed && len(e.looks) == 0 && len(e.ready) <= RoomsWaiting/2 && time.Since(e.began) > RetryMost {
-			e.passed, e.began = false, time.Now()
+		if e.overflowed && len(e.scans) == 0 && len(e.ready) <= RoomsWaiting/2 && time.Since(e.scanStart) > RetryMost {
+			e.overflowed, e.scanStart = false, time.Now()
 			for id := range c.table.Groups() {
-				e.looks[id] = consumer.ScanApp(e.app)
+				e.scans[id] = consumer.ScanApp(e.app)
 			}
 		}
-		for id, scan := range e.looks {
+		for id, scan := range e.scans {
 			if len(e.ready)+c.table.Queued() > RoomsWaiting/2 {
 				break
 			}
-			if e.looks[id] = c.table.ScanPage(id, scan); e.looks[id].Done() {
-				delete(e.looks, id)
+			if e.scans[id] = c.table.ScanPage(id, scan); e.scans[id].Done() {
+				delete(e.scans, id)
 			}
 		}
 	}
 }
 
 // open builds the cursors of a room from its stored record.
-func (c *Courier) open(r consumer.Room) *ledger {
-	l := &ledger{Room: r, cursors: map[string]*cursor{}}
+func (c *Courier) open(r consumer.Room) *roomState {
+	l := &roomState{Room: r, cursors: map[string]*cursor{}}
 	for _, f := range r.Stored.Further {
 		l.cursors[f.Hook] = &cursor{seq: f.Seq}
 	}
@@ -162,21 +164,21 @@ func (c *Courier) open(r consumer.Room) *ledger {
 	return l
 }
 
-// offer has each webhook that lacks something of a room get it.
-func (c *Courier) offer(l *ledger) {
+// offer queues a room for each webhook that has undelivered events in it.
+func (c *Courier) offer(l *roomState) {
 	if !c.table.Holds(l) {
 		return
 	}
 	for h := range c.webhooks(l.ID.App) {
-		x := l.of(h)
+		x := l.cursorFor(h)
 		if x.state != idle || x.seq >= l.Head {
 			continue
 		}
-		switch e := c.endpoint(address{l.ID.App, h.Name}); {
-		case isInbox(l.ID) && x.seq >= l.known:
-			c.ask(l)
+		switch e := c.endpoint(hookKey{l.ID.App, h.Name}); {
+		case isInbox(l.ID) && x.seq >= l.checkedSeq:
+			c.queueLookup(l)
 		case len(e.ready) >= RoomsWaiting:
-			e.passed = true
+			e.overflowed = true
 		default:
 			x.state = queued
 			e.ready = append(e.ready, l)
@@ -185,7 +187,7 @@ func (c *Courier) offer(l *ledger) {
 	}
 }
 
-// webhooks are those of an app.
+// webhooks yields an app's hooks of kind directory.Webhook.
 func (c *Courier) webhooks(app string) iter.Seq[directory.Hook] {
 	return func(yield func(directory.Hook) bool) {
 		for _, h := range c.source.Hooks(app) {
@@ -196,9 +198,9 @@ func (c *Courier) webhooks(app string) iter.Seq[directory.Hook] {
 	}
 }
 
-// of returns the cursor of a webhook. One that has none in the store came after the room had
-// begun to owe.
-func (l *ledger) of(h directory.Hook) *cursor {
+// cursorFor returns a webhook's cursor, creating it if needed. A webhook without a stored cursor
+// may be newer than the backlog, so it skips events from before h.Since.
+func (l *roomState) cursorFor(h directory.Hook) *cursor {
 	x := l.cursors[h.Name]
 	if x == nil {
 		x = &cursor{seq: l.Stored.After, since: h.Since}

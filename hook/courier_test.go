@@ -18,37 +18,37 @@ import (
 	"github.com/starling-im/starling/room"
 )
 
-// store is a group whose rooms owe events to webhooks.
+// store is an in-memory Source with one group.
 type store struct {
 	hooks []directory.Hook
 
-	mu     sync.Mutex
-	heads  map[room.ID]uint64
-	said   map[room.ID][]int64 // when, Unix ms
-	owed   map[room.ID]room.Owed
-	writes int
-	fails  error // of reads and writes
-	there  bool  // whoever is asked for
-	asked  []int // for how many users at once
+	mu       sync.Mutex
+	heads    map[room.ID]uint64
+	times    map[room.ID][]int64 // event times, Unix ms
+	backlogs map[room.ID]room.Owed
+	writes   int
+	fails    error // returned by reads and writes
+	online   bool  // all users are online
+	lookups  []int // batch size of each presence lookup
 }
 
 func newStore(hooks ...string) *store {
-	s := &store{heads: map[room.ID]uint64{}, said: map[room.ID][]int64{}, owed: map[room.ID]room.Owed{}}
+	s := &store{heads: map[room.ID]uint64{}, times: map[room.ID][]int64{}, backlogs: map[room.ID]room.Owed{}}
 	for _, name := range hooks {
 		s.hooks = append(s.hooks, directory.Hook{Name: name, Kind: directory.Webhook, URL: "https://" + name + ".example/", Secrets: [][]byte{[]byte("secret")}, Since: 1})
 	}
 	return s
 }
 
-// say adds an event to a room, and returns its seq.
-func (s *store) say(id room.ID) uint64 {
+// publish adds an event to a room, and returns its seq.
+func (s *store) publish(id room.ID) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, ok := s.owed[id]; !ok {
-		s.owed[id] = room.Owed{ID: id, After: s.heads[id]}
+	if _, ok := s.backlogs[id]; !ok {
+		s.backlogs[id] = room.Owed{ID: id, After: s.heads[id]}
 	}
 	s.heads[id]++
-	s.said[id] = append(s.said[id], time.Now().UnixMilli())
+	s.times[id] = append(s.times[id], time.Now().UnixMilli())
 	return s.heads[id]
 }
 
@@ -61,7 +61,7 @@ func (s *store) Hooks(string) []directory.Hook {
 func (s *store) Owing(_ uint32, after room.ID, limit int) (page []room.Owed) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for id, o := range s.owed {
+	for id, o := range s.backlogs {
 		if id.App > after.App || id.App == after.App && id.Room > after.Room {
 			page = append(page, o)
 		}
@@ -73,7 +73,7 @@ func (s *store) Owing(_ uint32, after room.ID, limit int) (page []room.Owed) {
 func (s *store) Room(_ uint32, id room.ID) (room.Owed, uint64, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	o, ok := s.owed[id]
+	o, ok := s.backlogs[id]
 	if !ok {
 		o = room.Owed{ID: id, After: s.heads[id]}
 	}
@@ -84,7 +84,7 @@ func (s *store) Events(_ uint32, id room.ID, after uint64, limit, _ int) (events
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for seq := after + 1; seq <= s.heads[id] && len(events) < limit && s.fails == nil; seq++ {
-		e := room.Event{Seq: seq, TS: s.said[id][seq-1], Kind: room.Message, MsgID: fmt.Sprint(id.Room, "/", seq)}
+		e := room.Event{Seq: seq, TS: s.times[id][seq-1], Kind: room.Message, MsgID: fmt.Sprint(id.Room, "/", seq)}
 		if isInbox(id) {
 			e.Kind, e.Detail = room.News, &room.Detail{Conversation: &room.Conversation{Room: "r", Last: room.Glimpse{Seq: seq, User: "sender"}}}
 		}
@@ -93,23 +93,23 @@ func (s *store) Events(_ uint32, id room.ID, after uint64, limit, _ int) (events
 	return events, 1, s.fails
 }
 
-// Away asks nodes that are far.
+// Away simulates the latency of distant nodes.
 func (s *store) Away(_ context.Context, _ string, users []string) map[string]bool {
 	time.Sleep(250 * time.Millisecond)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.asked = append(s.asked, len(users))
+	s.lookups = append(s.lookups, len(users))
 	away := map[string]bool{}
 	for _, u := range users {
-		away[u] = !s.there
+		away[u] = !s.online
 	}
 	return away
 }
 
-func (s *store) allThere(yes bool) {
+func (s *store) setOnline(yes bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.there = yes
+	s.online = yes
 }
 
 func (s *store) Badge(uint32, room.ID) uint64 { return 1 }
@@ -129,23 +129,23 @@ func (s *store) Keep(_ uint32, o room.Owed, done func(error)) {
 	}
 	s.writes++
 	if o.After == s.heads[o.ID] {
-		delete(s.owed, o.ID)
+		delete(s.backlogs, o.ID)
 	} else {
-		s.owed[o.ID] = o
+		s.backlogs[o.ID] = o
 	}
 	s.mu.Unlock()
 	done(nil)
 }
 
-// internet has endpoints that fail, hang, or take note of what they get.
+// internet simulates endpoints that fail, hang or record requests.
 type internet struct {
-	mu    sync.Mutex
-	does  map[string]string // by host: fail, hang, slow, or nothing
-	calls map[string]int
-	got   map[string]int // events, once each
-	seen  map[string]bool
-	late  time.Duration // the longest that an event took to the endpoint good, see sent
-	sent  map[string]time.Time
+	mu       sync.Mutex
+	behavior map[string]string // by host: fail, hang, slow, or nothing
+	calls    map[string]int
+	got      map[string]int // events, once each
+	seen     map[string]bool
+	late     time.Duration // the longest delivery latency to good.example; see sent
+	sent     map[string]time.Time
 }
 
 func (n *internet) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -153,7 +153,7 @@ func (n *internet) RoundTrip(r *http.Request) (*http.Response, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.calls[host]++
-	switch n.does[host] {
+	switch n.behavior[host] {
 	case "fail":
 		return nil, errors.New("connection refused")
 	case "picky":
@@ -184,7 +184,7 @@ func (n *internet) RoundTrip(r *http.Request) (*http.Response, error) {
 func (n *internet) set(host, does string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.does[host] = does
+	n.behavior[host] = does
 }
 
 func (n *internet) sentNow(id room.ID, seq uint64) {
@@ -199,13 +199,13 @@ func (n *internet) called(host string) int {
 	return n.calls[host]
 }
 
-func (n *internet) has(host string) int {
+func (n *internet) received(host string) int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.got[host]
 }
 
-// deliver runs a courier for a group as long as during takes.
+// deliver runs a Courier for one group until during returns.
 func deliver(t *testing.T, s *store, n *internet, during func(c *Courier)) {
 	c := NewCourier(s, NewCaller(nil, n, time.Now, func(string) {}), slog.New(slog.DiscardHandler))
 	ctx, stop := context.WithCancel(t.Context())
@@ -214,7 +214,7 @@ func deliver(t *testing.T, s *store, n *internet, during func(c *Courier)) {
 		defer close(ended)
 		c.Run(ctx, func() map[uint32]uint64 { return map[uint32]uint64{1: 1} })
 	}()
-	time.Sleep(2 * lookEvery)
+	time.Sleep(2 * pollInterval)
 	during(c)
 	if err := c.Check(); err != nil {
 		t.Error(err)
@@ -224,18 +224,18 @@ func deliver(t *testing.T, s *store, n *internet, during func(c *Courier)) {
 }
 
 func newInternet() *internet {
-	return &internet{does: map[string]string{}, calls: map[string]int{}, got: map[string]int{}, seen: map[string]bool{}, sent: map[string]time.Time{}}
+	return &internet{behavior: map[string]string{}, calls: map[string]int{}, got: map[string]int{}, seen: map[string]bool{}, sent: map[string]time.Time{}}
 }
 
-// An endpoint that hangs gets few requests, and costs others no time.
-func TestHangingEndpointHarmsNobody(t *testing.T) {
+// A hanging endpoint gets few requests and does not delay other endpoints.
+func TestHangingEndpointIsIsolated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, n := newStore("bad", "good"), newInternet()
 		n.set("bad.example", "hang")
 		deliver(t, s, n, func(c *Courier) {
 			for i := range 3000 {
 				id := room.ID{App: "a", Room: fmt.Sprint(i % 100)}
-				seq := s.say(id)
+				seq := s.publish(id)
 				n.sentNow(id, seq)
 				c.News(1, id, seq)
 				time.Sleep(100 * time.Millisecond)
@@ -243,92 +243,92 @@ func TestHangingEndpointHarmsNobody(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if n.has("good.example") != 3000 || n.late > 50*time.Millisecond {
-				t.Errorf("the good endpoint has %d events, one of them after %v", n.has("good.example"), n.late)
+			if n.received("good.example") != 3000 || n.late > 50*time.Millisecond {
+				t.Errorf("the good endpoint has %d events, one of them after %v", n.received("good.example"), n.late)
 			}
 			if calls := n.calls["bad.example"]; calls > 30 {
 				t.Errorf("the endpoint that hangs was called %d times in five minutes", calls)
 			}
 			n.set("bad.example", "")
 			time.Sleep(2 * RetryMost)
-			if n.has("bad.example") != 3000 {
-				t.Errorf("once it does not hang any more it has %d events", n.has("bad.example"))
+			if n.received("bad.example") != 3000 {
+				t.Errorf("after recovery the endpoint has %d events", n.received("bad.example"))
 			}
 		})
-		if len(s.owed) > 0 {
-			t.Errorf("%d rooms still owe something", len(s.owed))
+		if len(s.backlogs) > 0 {
+			t.Errorf("%d rooms still have a backlog", len(s.backlogs))
 		}
 	})
 }
 
-// A room whose events a backend never takes holds up no other.
-func TestRoomThatFailsHarmsNoOther(t *testing.T) {
+// A room whose deliveries always fail does not delay other rooms.
+func TestFailingRoomIsIsolated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, n := newStore("good"), newInternet()
 		n.set("good.example", "picky")
 		deliver(t, s, n, func(c *Courier) {
 			for i := range 300 {
 				id := room.ID{App: "a", Room: fmt.Sprint(i % 3)}
-				seq := s.say(id)
+				seq := s.publish(id)
 				n.sentNow(id, seq)
 				c.News(1, id, seq)
 				time.Sleep(20 * time.Second)
 			}
-			if n.has("good.example") != 200 || n.late > time.Millisecond {
-				t.Errorf("the backend has %d events, one of them after %v", n.has("good.example"), n.late)
+			if n.received("good.example") != 200 || n.late > time.Millisecond {
+				t.Errorf("the backend has %d events, one of them after %v", n.received("good.example"), n.late)
 			}
 			if calls := n.calls["good.example"] - 200; calls > 200 {
 				t.Errorf("the room that fails was tried %d times in 100 minutes", calls)
 			}
 			n.set("good.example", "")
 			time.Sleep(2 * RetryMost)
-			if n.has("good.example") != 300 {
-				t.Errorf("in the end the backend has %d events", n.has("good.example"))
+			if n.received("good.example") != 300 {
+				t.Errorf("in the end the backend has %d events", n.received("good.example"))
 			}
 		})
 	})
 }
 
-// More rooms than fit into memory wait for an endpoint, and another one hears of them nevertheless.
+// One endpoint's queue overflows, and another endpoint still receives all events.
 func TestManyRoomsWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const all = 3 * RoomsWaiting
 		s, n := newStore("bad", "good"), newInternet()
 		n.set("bad.example", "fail")
 		for i := range all / 2 { // before this node led the group
-			s.say(room.ID{App: "a", Room: fmt.Sprintf("%06d", i)})
+			s.publish(room.ID{App: "a", Room: fmt.Sprintf("%06d", i)})
 		}
 		deliver(t, s, n, func(c *Courier) {
 			for i := range all / 2 {
 				id := room.ID{App: "a", Room: fmt.Sprintf("%06d", i+all/2)}
-				c.News(1, id, s.say(id))
+				c.News(1, id, s.publish(id))
 				time.Sleep(time.Millisecond)
 			}
 			time.Sleep(time.Minute)
-			if n.has("good.example") != all {
-				t.Errorf("the good endpoint has %d events of %d", n.has("good.example"), all)
+			if n.received("good.example") != all {
+				t.Errorf("the good endpoint has %d events of %d", n.received("good.example"), all)
 			}
 			if c.Rooms() > RoomsWaiting+RoomsAtOnce {
 				t.Errorf("%d rooms are in memory", c.Rooms())
 			}
-			n.set("bad.example", "") // which the courier finds out within RetryMost, while more is said
-			for i := range all {     // in rooms of which the last is found first
+			n.set("bad.example", "") // noticed within RetryMost, while new events arrive
+			for i := range all {     // the scan finds the last of these rooms first
 				id := room.ID{App: "a", Room: fmt.Sprintf("!%06d", all-i)}
-				c.News(1, id, s.say(id))
+				c.News(1, id, s.publish(id))
 				time.Sleep(2 * RetryMost / all)
 			}
 			time.Sleep(5 * time.Minute)
-			if n.has("bad.example") != 2*all {
-				t.Errorf("once it answers it has %d events of %d", n.has("bad.example"), 2*all)
+			if n.received("bad.example") != 2*all {
+				t.Errorf("after recovery the endpoint has %d events of %d", n.received("bad.example"), 2*all)
 			}
 		})
-		if len(s.owed) > 0 {
-			t.Errorf("%d rooms still owe something", len(s.owed))
+		if len(s.backlogs) > 0 {
+			t.Errorf("%d rooms still have a backlog", len(s.backlogs))
 		}
 	})
 }
 
-// Rooms that always fail have a bound in memory too, and others go on.
+// Rooms that always fail use bounded memory, and other rooms are still delivered.
 func TestManyRoomsFail(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const all = 2 * RoomsWaiting
@@ -338,21 +338,21 @@ func TestManyRoomsFail(t *testing.T) {
 			for i := range all {
 				for _, name := range []string{fmt.Sprint("fine/", i), fmt.Sprint("0/", i)} {
 					id := room.ID{App: "a", Room: name}
-					c.News(1, id, s.say(id))
+					c.News(1, id, s.publish(id))
 				}
 				time.Sleep(time.Millisecond)
 			}
 			time.Sleep(10 * time.Second)
-			if n.has("good.example") != all {
-				t.Errorf("it has %d events of %d", n.has("good.example"), all)
+			if n.received("good.example") != all {
+				t.Errorf("the endpoint has %d events of %d", n.received("good.example"), all)
 			}
 			if rooms := c.Rooms(); rooms > RoomsWaiting+RoomsAtOnce {
 				t.Errorf("%d rooms are in memory", rooms)
 			}
 			n.set("good.example", "")
 			time.Sleep(5 * time.Minute)
-			if n.has("good.example") != 2*all {
-				t.Errorf("once it takes them it has %d events of %d", n.has("good.example"), 2*all)
+			if n.received("good.example") != 2*all {
+				t.Errorf("after recovery the endpoint has %d events of %d", n.received("good.example"), 2*all)
 			}
 		})
 	})

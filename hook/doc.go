@@ -1,9 +1,30 @@
-// Package hook lets an app's own backend hear of what happens in its rooms, and have a
-// say before a message is committed.
+// Package hook calls an app's backend over HTTP. Webhooks notify the backend of room events.
+// Pre-send (before_send) hooks let it accept, reject or rewrite a message before it is committed.
 //
-// It promises: a Courier tells each webhook of each event at least once, and of those of a
-// room in their order; a Gate lets messages of a sender through in the order in which they
-// came, and knows within a deadline whether each may; an endpoint that hangs, floods or
-// refuses costs nobody but those who wait for its own say; and no endpoint makes a node
-// reach into a network that its operator has not opened to hooks.
+// # Guarantees
+//
+//   - Each webhook receives each event that it subscribes to at least once, in order within a room.
+//   - A sender's messages keep their order during pre-send checks, and each check has a deadline.
+//   - An endpoint that hangs, fails or sends oversized responses delays only its own deliveries
+//     and the messages that wait for its decision.
+//   - No endpoint can make a node connect to a private network that the operator has not allowed.
+//
+// # Message flow
+//
+// Before a command is proposed, the node applies the app's word filters and pre-send hooks
+// ([Asker]), while a [Gate] keeps each sender's order. The node marks commands that a webhook
+// subscribes to, so that the room's group records a replicated backlog ([room.Owed]). On the
+// group's leader, a [Courier] delivers the backlog room by room, at each endpoint's own pace, and
+// checkpoints a cursor for each room and webhook. A [Caller] signs each request and checks its
+// destination address.
+//
+// # Names
+//
+//   - Courier: webhook dispatcher.
+//   - Asker: pre-send hook client.
+//   - Lane: the ordered queue of one sender in one room.
+//   - Owing: having a backlog of undelivered events.
+//   - Keep, Kept: checkpoint.
+//   - News, Turned: notice of a new event, notice of a room's relocation.
+//   - Away: offline.
 package hook

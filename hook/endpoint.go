@@ -15,43 +15,45 @@ import (
 	"github.com/starling-im/starling/room"
 )
 
-// endpoint is one webhook, with the rooms that wait for it. After failures of some rooms in a
-// row it rests, and then gets one request at a time until one succeeds: so one that hangs costs
-// little, and the rooms of others nothing. A room that it never takes counts once: others go on.
+// endpoint is the queue and circuit breaker of one webhook. After TripsAfter rooms fail in a row,
+// it backs off and then gets one request at a time until one succeeds. A hanging endpoint thus uses
+// few resources and delays no other. A room that always fails counts only once, so it does not
+// block other rooms.
 type endpoint struct {
-	address
-	ready      []*ledger
+	hookKey
+	ready      []*roomState
 	working    int
 	failures   int // rooms that have failed in a row
-	tries      int // how often it has rested since a success
-	rests      bool
-	waiting    int   // rooms that wait for another turn, each for its own
+	tries      int // backoffs since the last success
+	backingOff bool
+	waiting    int   // rooms waiting for their own retry timers
 	failure    error // the last one, nil after a success
 	suspension suspension
-	// passed: some rooms found no place, and are looked for once there is some. looks are those
-	// that go on, by group, and began is when they did.
-	passed bool
-	looks  map[uint32]consumer.Scan
-	began  time.Time
+	// overflowed means that some rooms did not fit into the queue, and must be found by a scan once
+	// there is space. scans holds the running scans by group, which started at scanStart.
+	overflowed bool
+	scans      map[uint32]consumer.Scan
+	scanStart  time.Time
 }
 
-// endpoint is called with mu held, as all below is that does not say otherwise.
-func (c *Courier) endpoint(at address) *endpoint {
+// endpoint returns a webhook's state, creating it if needed. Unexported methods in this file
+// require mu unless they say otherwise.
+func (c *Courier) endpoint(at hookKey) *endpoint {
 	e := c.endpoints[at]
 	if e == nil {
-		e = &endpoint{address: at, looks: map[uint32]consumer.Scan{}}
+		e = &endpoint{hookKey: at, scans: map[uint32]consumer.Scan{}}
 		c.endpoints[at] = e
 	}
 	return e
 }
 
-// start has as many rooms be delivered as may be.
+// start launches deliveries for queued rooms, up to the endpoint's concurrency limit.
 func (c *Courier) start(e *endpoint) {
-	most := RoomsAtOnce
+	limit := RoomsAtOnce
 	if e.failures >= TripsAfter {
-		most = 1
+		limit = 1
 	}
-	for c.table.Running() && !e.rests && e.working < most && len(e.ready) > 0 && !c.suspended(e) {
+	for c.table.Running() && !e.backingOff && e.working < limit && len(e.ready) > 0 && !c.suspended(e) {
 		l := e.ready[0]
 		e.ready = e.ready[1:]
 		l.cursors[e.hook].state = busy
@@ -60,8 +62,8 @@ func (c *Courier) start(e *endpoint) {
 	}
 }
 
-// serve delivers some events of a room, and notes what came of it. It is called without mu.
-func (c *Courier) serve(ctx context.Context, e *endpoint, l *ledger) {
+// serve delivers a room's next events and records the outcome. It is called without mu.
+func (c *Courier) serve(ctx context.Context, e *endpoint, l *roomState) {
 	err := c.deliver(ctx, e, l)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -82,8 +84,9 @@ func (c *Courier) serve(ctx context.Context, e *endpoint, l *ledger) {
 	c.start(e)
 }
 
-// failed has a room try again later: at its own pace, or once the endpoint has rested.
-func (c *Courier) failed(e *endpoint, l *ledger, x *cursor, err error) {
+// failed schedules a room's retry: after its own backoff, or after the endpoint's if the circuit
+// breaker is open.
+func (c *Courier) failed(e *endpoint, l *roomState, x *cursor, err error) {
 	if x.tries == 0 {
 		e.failures++
 	}
@@ -91,33 +94,35 @@ func (c *Courier) failed(e *endpoint, l *ledger, x *cursor, err error) {
 	x.tries++
 	if e.failures < TripsAfter {
 		if e.waiting < RoomsWaiting {
-			c.wait(e, l, x, pause(x.tries))
+			c.wait(e, l, x, retryDelay(x.tries))
 		} else {
-			x.state, e.passed = idle, true
+			x.state, e.overflowed = idle, true
 		}
 		return
 	}
 	x.state = queued
 	e.ready = append(e.ready, l)
-	if !e.rests {
-		e.rests = true
+	if !e.backingOff {
+		e.backingOff = true
 		e.tries++
-		time.AfterFunc(pause(e.tries), func() { c.rested(e) })
+		time.AfterFunc(retryDelay(e.tries), func() { c.endBackoff(e) })
 	}
 }
 
-// pause returns how long to wait after so many failures in a row.
-func pause(failures int) time.Duration { return consumer.RetryDelay(RetryFirst, RetryMost, failures) }
-
-// wait has a room try again after a time of its own.
-func (c *Courier) wait(e *endpoint, l *ledger, x *cursor, pause time.Duration) {
-	x.state = waiting
-	e.waiting++
-	time.AfterFunc(pause, func() { c.again(e, l, x) })
+// retryDelay returns the backoff after a number of consecutive failures.
+func retryDelay(failures int) time.Duration {
+	return consumer.RetryDelay(RetryFirst, RetryMost, failures)
 }
 
-// again tries a room once more. It is called without mu.
-func (c *Courier) again(e *endpoint, l *ledger, x *cursor) {
+// wait schedules a room's next attempt after a delay.
+func (c *Courier) wait(e *endpoint, l *roomState, x *cursor, pause time.Duration) {
+	x.state = waiting
+	e.waiting++
+	time.AfterFunc(pause, func() { c.retry(e, l, x) })
+}
+
+// retry queues a room whose delay has passed. It is called without mu.
+func (c *Courier) retry(e *endpoint, l *roomState, x *cursor) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e.waiting--
@@ -129,26 +134,26 @@ func (c *Courier) again(e *endpoint, l *ledger, x *cursor) {
 	}
 }
 
-// rested lets an endpoint be asked again. It is called without mu.
-func (c *Courier) rested(e *endpoint) {
+// endBackoff resumes delivery to an endpoint. It is called without mu.
+func (c *Courier) endBackoff(e *endpoint) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e.rests = false
+	e.backingOff = false
 	c.start(e)
 }
 
 // deliver sends the next events of a room, one after the other. It is called without mu.
-func (c *Courier) deliver(ctx context.Context, e *endpoint, l *ledger) error {
-	next, ok := c.take(e, l)
-	if ok && isInbox(l.ID) && time.Since(next.asked) > askedFor { // it has waited long
-		c.learn(ctx, l.ID.App, []*ledger{l})
-		next, ok = c.take(e, l)
+func (c *Courier) deliver(ctx context.Context, e *endpoint, l *roomState) error {
+	next, ok := c.nextTask(e, l)
+	if ok && isInbox(l.ID) && time.Since(next.checkedAt) > presenceTTL { // the presence is stale
+		c.lookUpPresence(ctx, l.ID.App, []*roomState{l})
+		next, ok = c.nextTask(e, l)
 	}
 	if !ok {
 		return nil
 	}
-	if isInbox(l.ID) && (!next.away || !Wants(next.hook, room.News)) {
-		c.has(e, l, next.turns, room.Event{Seq: next.known, TS: math.MaxInt64}, false)
+	if isInbox(l.ID) && (!next.offline || !Wants(next.hook, room.News)) {
+		c.advance(e, l, next.generation, room.Event{Seq: next.checkedSeq, TS: math.MaxInt64}, false)
 		return nil
 	}
 	events, epoch, err := c.source.Events(l.Group, l.ID, next.seq, readEvents, readBytes)
@@ -156,7 +161,7 @@ func (c *Courier) deliver(ctx context.Context, e *endpoint, l *ledger) error {
 		return err
 	}
 	if len(events) == 0 { // the room has left the group
-		c.forget(l)
+		c.evict(l)
 	}
 	encode := func(e *room.Event) []byte { return encodeFor(next.hook, l.ID, epoch, e) }
 	if isInbox(l.ID) {
@@ -173,7 +178,7 @@ func (c *Courier) deliver(ctx context.Context, e *endpoint, l *ledger) error {
 
 // send delivers events in order. It halves a batch that the endpoint refuses as too large.
 // It is called without mu.
-func (c *Courier) send(ctx context.Context, e *endpoint, l *ledger, next task, events []room.Event, encode func(*room.Event) []byte) error {
+func (c *Courier) send(ctx context.Context, e *endpoint, l *roomState, next task, events []room.Event, encode func(*room.Event) []byte) error {
 	for batch := next.hook.Batch; len(events) > 0; {
 		packed := 0
 		n, id, body := pack(batch, next.since, events, func(event *room.Event) []byte {
@@ -198,7 +203,7 @@ func (c *Courier) send(ctx context.Context, e *endpoint, l *ledger, next task, e
 				return c.suspend(e, next.hook, err)
 			}
 		}
-		if !c.has(e, l, next.turns, events[n-1], body != nil) {
+		if !c.advance(e, l, next.generation, events[n-1], body != nil) {
 			return nil
 		}
 		events = events[n:]
@@ -206,7 +211,7 @@ func (c *Courier) send(ctx context.Context, e *endpoint, l *ledger, next task, e
 	return nil
 }
 
-// encodeFor encodes an event for a webhook, nil if that is not to hear of it.
+// encodeFor encodes an event for a webhook. It returns nil for imported and unsubscribed events.
 func encodeFor(h directory.Hook, id room.ID, epoch uint64, e *room.Event) []byte {
 	if e.Detail.Imported() || !Wants(h, e.Kind) {
 		return nil
@@ -214,9 +219,9 @@ func encodeFor(h directory.Hook, id room.ID, epoch uint64, e *room.Event) []byte
 	return Encode(id, epoch, *e)
 }
 
-// pack makes the body of a request of the first of some events, and returns how many that
-// settles; body is nil if the webhook wants none of them, for which encode returns nil. A batch of
-// 0 is one event that is in no list.
+// pack builds a request body from a prefix of events, and returns the length of that prefix. It
+// skips events before since and those for which encode returns nil; body is nil if it skips all. If
+// batch is 0, the body is a single event instead of an array.
 func pack(batch int, since int64, events []room.Event, encode func(*room.Event) []byte) (n int, msgID string, body []byte) {
 	var wanted [][]byte
 	for _, e := range events {
@@ -244,15 +249,16 @@ func pack(batch int, since int64, events []room.Event, encode func(*room.Event) 
 	return n, fmt.Sprint(msgID, "-", len(wanted)), slices.Concat([]byte("["), bytes.Join(wanted, []byte(",")), []byte("]"))
 }
 
-// task is what a webhook is to get next of a room.
+// task is a snapshot of the state needed for one delivery.
 type task struct {
 	hook directory.Hook
 	cursor
 	presence
 }
 
-// take returns a task; false if there is nothing to do any more. It is called without mu.
-func (c *Courier) take(e *endpoint, l *ledger) (next task, ok bool) {
+// nextTask returns the next delivery, or false if the webhook or the room is gone. It is called
+// without mu.
+func (c *Courier) nextTask(e *endpoint, l *roomState) (next task, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for h := range c.webhooks(e.app) {
@@ -263,16 +269,16 @@ func (c *Courier) take(e *endpoint, l *ledger) (next task, ok bool) {
 	return next, false
 }
 
-// has notes that a webhook has the events up to one, and reports whether the next is to follow.
-// It is called without mu.
-func (c *Courier) has(e *endpoint, l *ledger, turn int, event room.Event, called bool) bool {
+// advance moves a webhook's cursor to event, and reports whether delivery should continue. It is
+// called without mu.
+func (c *Courier) advance(e *endpoint, l *roomState, generation int, event room.Event, called bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	x := l.cursors[e.hook]
 	if called {
 		e.failures, e.tries, e.failure, x.tries = 0, 0, nil, 0
 	}
-	if x.turns != turn || !c.table.Holds(l) {
+	if x.generation != generation || !c.table.Holds(l) {
 		return false
 	}
 	x.seq, l.Active = event.Seq, time.Now()
@@ -283,15 +289,16 @@ func (c *Courier) has(e *endpoint, l *ledger, turn int, event room.Event, called
 	return e.suspension.cause == nil
 }
 
-// forget is called without mu.
-func (c *Courier) forget(l *ledger) {
+// evict drops a room from memory. It is called without mu.
+func (c *Courier) evict(l *roomState) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.table.Evict(l)
 }
 
-// Wants reports whether a webhook is to hear of a kind of events: of News, which alert users who
-// are away, only if it says so.
+// Wants reports whether a webhook subscribes to events of kind k. An empty h.Events selects all
+// kinds, with two exceptions: inbox updates (room.News) require Offline to be listed, and
+// room.Record events are never delivered.
 func Wants(h directory.Hook, k room.Kind) bool {
 	if k == room.News {
 		return slices.Contains(h.Events, Offline)
@@ -300,17 +307,17 @@ func Wants(h directory.Hook, k room.Kind) bool {
 	return k != room.Record && (len(h.Events) == 0 || slices.Contains(h.Events, k.String()))
 }
 
-// Stats say how a webhook fares at this node.
+// Stats is the delivery status of one webhook on this node.
 type Stats struct {
 	Hook string `json:"hook"`
-	// Rooms are those of which it has yet to hear something, that are in memory.
+	// Rooms counts the rooms in memory that have undelivered events for the webhook.
 	Rooms int `json:"rooms"`
-	// Failure is the last one, "" after a success.
+	// Failure is the last delivery error, or empty after a success.
 	Failure string `json:"failure,omitempty"`
 }
 
-// Stats returns those of the webhooks of an app that were called, or are to be. It is called
-// without mu.
+// Stats returns the status of each webhook of an app for which this node has made or queued a
+// delivery.
 func (c *Courier) Stats(app string) []Stats {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -333,7 +340,7 @@ func (c *Courier) Stats(app string) []Stats {
 	return all
 }
 
-// Rooms returns how many rooms are in memory. It is called without mu.
+// Rooms returns the number of rooms whose delivery state is in memory.
 func (c *Courier) Rooms() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -11,8 +11,8 @@ import (
 	"github.com/starling-im/starling/room"
 )
 
-// Users who may be away are asked for together, so that far nodes hold up no alerts. Who is there is
-// not alerted, and nobody by what is old.
+// Presence lookups are batched, so distant nodes do not delay offline events. Online users and old
+// messages cause none.
 func TestManyAlerts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, n := newStore("good"), newInternet()
@@ -20,35 +20,35 @@ func TestManyAlerts(t *testing.T) {
 		message := func(c *Courier) {
 			for i := range 1000 {
 				id := room.ID{App: "a", Room: room.InboxID(fmt.Sprint("user", i))}
-				c.News(1, id, s.say(id))
+				c.News(1, id, s.publish(id))
 			}
 			time.Sleep(OfflineEvery)
 		}
 		deliver(t, s, n, func(c *Courier) {
 			message(c)
-			if n.has("good.example") != 1000 || len(s.asked) > 10 {
-				t.Errorf("after %v %d of 1000 are alerted, and nodes were asked %d times", OfflineEvery, n.has("good.example"), len(s.asked))
+			if n.received("good.example") != 1000 || len(s.lookups) > 10 {
+				t.Errorf("after %v %d of 1000 are alerted, and nodes were asked %d times", OfflineEvery, n.received("good.example"), len(s.lookups))
 			}
-			s.allThere(true)
+			s.setOnline(true)
 			message(c)
-			s.allThere(false)
+			s.setOnline(false)
 			n.set("good.example", "fail")
 			message(c)
 			time.Sleep(2 * OfflineFor)
 			n.set("good.example", "")
 			time.Sleep(5 * time.Minute)
-			if n.has("good.example") != 1000 {
-				t.Errorf("%d are alerted who are there, or too late", n.has("good.example")-1000)
+			if n.received("good.example") != 1000 {
+				t.Errorf("%d offline events for online users or old messages", n.received("good.example")-1000)
 			}
 			message(c)
-			if n.has("good.example") != 2000 {
-				t.Errorf("then %d of 1000 are alerted", n.has("good.example")-1000)
+			if n.received("good.example") != 2000 {
+				t.Errorf("then %d of 1000 are alerted", n.received("good.example")-1000)
 			}
 		})
 	})
 }
 
-// A request has as many events as the webhook takes, of the kinds and the time that it wants.
+// A request respects the webhook's batch size, event kinds and start time.
 func TestPack(t *testing.T) {
 	var events []room.Event
 	for seq, kind := range []room.Kind{room.Create, room.Message, room.Join, room.Message, room.Message, room.Leave} {
@@ -57,7 +57,7 @@ func TestPack(t *testing.T) {
 	for _, x := range []struct {
 		hook  directory.Hook
 		since int64
-		want  string // of each request: events that it settles, its id, how many it has
+		want  string // per request: events consumed, ID, events included
 	}{
 		{directory.Hook{}, 0, "1 a 1, 1 b 1, 1 c 1, 1 d 1, 1 e 1, 1 f 1"},
 		{directory.Hook{}, 5, "5 e 1, 1 f 1"},
@@ -78,13 +78,13 @@ func TestPack(t *testing.T) {
 	}
 }
 
-// History from another system is told to nobody, also where what comes before and after it is.
-func TestPastIsNotTold(t *testing.T) {
+// Imported history is not delivered to webhooks, but ordinary events are.
+func TestImportedEventsAreNotDelivered(t *testing.T) {
 	id, e := room.ID{App: "a", Room: "r"}, room.Event{Kind: room.Message, Detail: &room.Detail{Sent: 1}}
 	if b := encodeFor(directory.Hook{}, id, 1, &e); b != nil {
-		t.Errorf("a webhook hears %s", b)
+		t.Errorf("an imported event was delivered: %s", b)
 	}
 	if e.Detail = nil; encodeFor(directory.Hook{}, id, 1, &e) == nil {
-		t.Error("a webhook does not hear what is said here")
+		t.Error("an ordinary event was not delivered")
 	}
 }

@@ -8,13 +8,15 @@ import (
 	"github.com/starling-im/starling/room"
 )
 
-// TypePrefix is what the types of all events begin with; the kind follows, such as message.
+// TypePrefix starts the CloudEvents type of every event. The kind follows, as in
+// "im.starling.message".
 const TypePrefix = "im.starling."
 
-// TypeBeforeSend is the type of what a before_send hook is asked.
+// TypeBeforeSend starts the CloudEvents type of a request to a before_send hook. A dot and the
+// command's kind follow.
 const TypeBeforeSend = TypePrefix + "before_send"
 
-// TypeTest is the type of an event that says nothing; see Caller.Test.
+// TypeTest is the CloudEvents type of the empty event that Caller.Test sends.
 const TypeTest = TypePrefix + "test"
 
 // envelope is a CloudEvent 1.0 in its JSON form.
@@ -28,7 +30,7 @@ type envelope struct {
 	Data            data   `json:"data"`
 }
 
-// data are the fields of an event, by the names that they have in the protocol.
+// data is an event's payload. Its field names match the client protocol.
 type data struct {
 	App         string  `json:"app"`
 	Room        string  `json:"room"`
@@ -40,9 +42,9 @@ type data struct {
 	Type        string  `json:"type,omitzero"`
 	Content     string  `json:"content,omitzero"`
 	Preview     string  `json:"preview,omitzero"` // in an offline event: readable text, never raw JSON
-	Gone        bool    `json:"gone,omitzero"`    // the text was taken back, or its ttl is over
-	To          string  `json:"to,omitzero"`      // whom an offline event is to alert
-	Badge       uint64  `json:"badge,omitzero"`   // how many messages they have yet to read
+	Gone        bool    `json:"gone,omitzero"`    // the text was deleted or has expired
+	To          string  `json:"to,omitzero"`      // recipient of an offline event
+	Badge       uint64  `json:"badge,omitzero"`   // the recipient's unread count
 	Detail      *detail `json:"detail,omitempty"`
 
 	Devices []Device `json:"devices,omitempty"` // of the user in To
@@ -87,12 +89,13 @@ type stream struct {
 
 type mentions struct {
 	Users    []string `json:"users,omitempty"`
-	Everyone string   `json:"everyone,omitzero"` // the least role of those who are meant
+	Everyone string   `json:"everyone,omitzero"` // the lowest role that is mentioned
 	Here     bool     `json:"here,omitzero"`
 }
 
-// Encode returns an event of a room as webhooks get it. The same event has the same bytes,
-// unless its text has gone meanwhile or the room was recovered with loss.
+// Encode returns a room event as the CloudEvents JSON that webhooks receive. An event always
+// encodes to the same bytes, unless its text has since been deleted or the room's epoch has
+// changed, as after a recovery with data loss.
 func Encode(id room.ID, epoch uint64, e room.Event) []byte {
 	return encode(TypePrefix+e.Kind.String(), e.MsgID, id, epoch, e)
 }
@@ -104,12 +107,12 @@ func encode(kind, msgID string, id room.ID, epoch uint64, e room.Event) []byte {
 	})
 }
 
-func encodeData(kind, id string, at int64, is data) []byte {
+func encodeData(kind, id string, at int64, payload data) []byte {
 	b, err := json.Marshal(envelope{
 		SpecVersion: "1.0", ID: id, Type: kind, DataContentType: "application/json",
-		Source: "/apps/" + url.PathEscape(is.App) + "/rooms/" + url.PathEscape(is.Room),
+		Source: "/apps/" + url.PathEscape(payload.App) + "/rooms/" + url.PathEscape(payload.Room),
 		Time:   time.UnixMilli(at).UTC().Format("2006-01-02T15:04:05.000Z07:00"),
-		Data:   is,
+		Data:   payload,
 	})
 	if err != nil {
 		panic("hook: " + err.Error()) // strings, numbers and valid JSON
@@ -117,9 +120,9 @@ func encodeData(kind, id string, at int64, is data) []byte {
 	return b
 }
 
-// kinds returns those of the events that webhooks hear of unless they name some: not what is for
-// inboxes.
-func kinds() (names []string) {
+// defaultKinds returns the event kinds that a webhook receives if it lists none. Inbox events are
+// excluded.
+func defaultKinds() (names []string) {
 	for k := room.Message; k <= room.Delete; k++ {
 		if k < room.News || k > room.Enter {
 			names = append(names, k.String())
@@ -128,31 +131,31 @@ func kinds() (names []string) {
 	return append(names, room.Describe.String())
 }
 
-// Kinds returns the names of all kinds of events that a webhook may ask for.
-func Kinds() []string { return append(kinds(), Offline) }
+// Kinds returns the names of all event kinds that a webhook can subscribe to.
+func Kinds() []string { return append(defaultKinds(), Offline) }
 
 func detailOf(d *room.Detail) *detail {
 	if d == nil {
 		return nil
 	}
-	is := &detail{
+	out := &detail{
 		Target: d.Target, Upto: d.Upto, ReplyTo: d.ReplyTo, Thread: d.Thread, Subject: d.Subject, Role: roleName(d.Role),
 		UntilMs: d.Until, Key: d.Key, Undo: d.Undo, Silent: d.Silent, TTL: d.TTL,
 	}
 	if len(d.Mentions) > 0 || d.Everyone != 0 {
-		is.Mentions = &mentions{Users: d.Mentions, Everyone: roleName(d.Everyone), Here: d.Here}
+		out.Mentions = &mentions{Users: d.Mentions, Everyone: roleName(d.Everyone), Here: d.Here}
 	}
 	if s := d.Stream; s != nil {
-		is.Stream = &stream{s.State.String(), s.Attempt, s.Restart, s.Reasoning, s.Data, s.InputTokens, s.OutputTokens}
+		out.Stream = &stream{s.State.String(), s.Attempt, s.Restart, s.Reasoning, s.Data, s.InputTokens, s.OutputTokens}
 	}
 	if d.Metadata != "" && json.Valid([]byte(d.Metadata)) { // replicas do not check the syntax
-		is.Metadata = json.RawMessage(d.Metadata)
+		out.Metadata = json.RawMessage(d.Metadata)
 	}
-	is.Attachments, _ = room.ParseAttachments(d.Attachments) // an invalid list is left out too
+	out.Attachments, _ = room.ParseAttachments(d.Attachments) // an invalid list is left out too
 	if f := d.Forward; f != nil {
-		is.Forward = &forward{f.Room, f.Seq, f.User, f.TS}
+		out.Forward = &forward{f.Room, f.Seq, f.User, f.TS}
 	}
-	return is
+	return out
 }
 
 func roleName(r room.Role) string {

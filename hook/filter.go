@@ -13,9 +13,9 @@ type Filter struct {
 }
 
 const (
-	// AnyLink, as a domain, stands for all links.
+	// AnyLink, as an entry in a filter's domain list, matches every link.
 	AnyLink = "*"
-	// Except before a word or domain exempts it from the other entries.
+	// Except, as a prefix of a listed word or domain, exempts it from the filter's other entries.
 	Except = "!"
 )
 
@@ -24,7 +24,8 @@ func NewFilter(h directory.Hook) *Filter {
 	return &Filter{list: wordfilter.New(h.Words, h.Domains), mask: h.Mask}
 }
 
-// Apply returns a text as it may be sent; ok is false if it is rejected.
+// Apply returns text with the listed words and links masked. If there is a match and the filter
+// rejects instead of masking, ok is false.
 func (f *Filter) Apply(text string) (clean string, ok bool) {
 	clean, found := f.list.Mask(text)
 	if found && !f.mask {

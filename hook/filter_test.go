@@ -84,7 +84,7 @@ func TestFilterReadsLinksAsBrowsersDo(t *testing.T) {
 	}
 }
 
-// A mask covers each sign with one, whatever the text is.
+// Masking preserves the number of characters in any text.
 func FuzzFilter(f *testing.F) {
 	filter := NewFilter(directory.Hook{Words: []string{"darn", "*ab*", "kiss off", "坏"}, Domains: []string{"*", "spam.example"}, Mask: true})
 	for _, text := range []string{"d a r n", "www.spam.example", "\xffaabb\u0301", "坏 d4rn ﷺ"} {
@@ -93,7 +93,7 @@ func FuzzFilter(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		clean, ok := filter.Apply(text)
 		if was, is := utf8.RuneCountInString(text), utf8.RuneCountInString(clean); !ok || was != is {
-			t.Errorf("%q of %d signs becomes %q of %d", text, was, clean, is)
+			t.Errorf("%q of %d characters becomes %q of %d", text, was, clean, is)
 		}
 	})
 }

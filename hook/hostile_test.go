@@ -20,8 +20,8 @@ import (
 	"github.com/starling-im/starling/directory"
 )
 
-// here is where the endpoints of these tests may be; all of 127.0.0.0/8 is this machine.
-var here = netip.MustParsePrefix("127.0.0.1/32")
+// allowedNetwork holds the endpoints of these tests. All of 127.0.0.0/8 is loopback.
+var allowedNetwork = netip.MustParsePrefix("127.0.0.1/32")
 
 func newCaller(networks ...netip.Prefix) *Caller {
 	return NewCaller(networks, nil, time.Now, func(string) {})
@@ -34,8 +34,7 @@ func call(t *testing.T, c *Caller, url string, within time.Duration) (answer []b
 	return c.Call(ctx, "a", directory.Hook{URL: url, Secrets: [][]byte{[]byte("secret")}}, "1", []byte("{}"))
 }
 
-// Nothing makes a node reach into a network that is not opened to hooks: neither an address, nor
-// a name that resolves to one, nor a redirect.
+// A node never connects to a forbidden network, whether by address, DNS name or redirect.
 func TestPrivateNetworksAreNotReached(t *testing.T) {
 	var hits atomic.Int32
 	private := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { hits.Add(1) }))
@@ -54,29 +53,29 @@ func TestPrivateNetworksAreNotReached(t *testing.T) {
 	}
 	redirects := httptest.NewServer(http.RedirectHandler(private.URL, http.StatusTemporaryRedirect))
 	defer redirects.Close()
-	if _, err := call(t, newCaller(here), redirects.URL, CallWithin); err == nil || !strings.Contains(err.Error(), "redirects") {
+	if _, err := call(t, newCaller(allowedNetwork), redirects.URL, CallWithin); err == nil || !strings.Contains(err.Error(), "redirects") {
 		t.Errorf("a redirect: %v", err)
 	}
 	if n := hits.Load(); n > 0 {
 		t.Errorf("the private server was reached %d times", n)
 	}
-	if _, err := call(t, newCaller(here), private.URL, CallWithin); err != nil || hits.Load() != 1 {
-		t.Errorf("a network that is opened: %v", err)
+	if _, err := call(t, newCaller(allowedNetwork), private.URL, CallWithin); err != nil || hits.Load() != 1 {
+		t.Errorf("an allowed network: %v", err)
 	}
 }
 
-// A host may have the hooks of several apps: one that hangs holds up no other.
+// A hanging hook does not delay other hooks on the same host.
 func TestOneHostForManyHooks(t *testing.T) {
 	arrived := make(chan bool)
 	host := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/hangs" {
-			_, _ = io.Copy(io.Discard, r.Body) // else it does not hear that the client has gone
+			_, _ = io.Copy(io.Discard, r.Body) // otherwise the server misses the disconnect
 			arrived <- true
 			<-r.Context().Done()
 		}
 	}))
 	defer host.Close()
-	c := newCaller(here)
+	c := newCaller(allowedNetwork)
 	ctx, cancel := context.WithCancel(t.Context())
 	var calls sync.WaitGroup
 	for range AskedAtOnce {
@@ -90,7 +89,7 @@ func TestOneHostForManyHooks(t *testing.T) {
 	calls.Wait()
 }
 
-// Endpoints that answer without an end cost neither time nor memory beyond a bound.
+// An endless response costs bounded time and memory.
 func TestEndlessAnswers(t *testing.T) {
 	endless := func(pause time.Duration, size int) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
@@ -112,7 +111,7 @@ func TestEndlessAnswers(t *testing.T) {
 			w.Header().Set(fmt.Sprint("X-", i), strings.Repeat("x", 100))
 		}
 	}
-	c := newCaller(here)
+	c := newCaller(allowedNetwork)
 	for name, does := range map[string]http.HandlerFunc{
 		"byte by byte":   endless(10*time.Millisecond, 1),
 		"a flood":        endless(0, 1<<20),
@@ -120,7 +119,7 @@ func TestEndlessAnswers(t *testing.T) {
 		"silence":        func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			_, _ = io.Copy(io.Discard, r.Body) // else it does not hear that the client has gone
+			_, _ = io.Copy(io.Discard, r.Body) // otherwise the server misses the disconnect
 			does(w, r)
 		}))
 		var before, after runtime.MemStats
@@ -129,7 +128,7 @@ func TestEndlessAnswers(t *testing.T) {
 			t.Errorf("%s: %d bytes and no error", name, len(answer))
 		}
 		runtime.ReadMemStats(&after)
-		if took := after.TotalAlloc - before.TotalAlloc; took > 16<<20 { // the server's own share is in it
+		if took := after.TotalAlloc - before.TotalAlloc; took > 16<<20 { // includes the server's allocations
 			t.Errorf("%s takes %d KiB of memory", name, took>>10)
 		}
 		server.CloseClientConnections()

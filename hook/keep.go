@@ -28,27 +28,27 @@ func (s sourceStore) Save(_ context.Context, group uint32, record room.Owed, don
 
 // checkpoint saves the cursors of a room if they have moved, and evicts a room that has no backlog,
 // or none that can be delivered now.
-func (c *Courier) checkpoint(l *ledger, now time.Time) {
-	if idle := l.rests(); c.table.CheckpointDue(l, idle, now) {
-		c.table.Checkpoint(l, c.owed(l), idle, nil)
+func (c *Courier) checkpoint(l *roomState, now time.Time) {
+	if idle := l.isIdle(); c.table.CheckpointDue(l, idle, now) {
+		c.table.Checkpoint(l, c.backlog(l), idle, nil)
 	}
 }
 
-// rests reports whether no webhook waits for something of a room.
-func (l *ledger) rests() bool {
+// isIdle reports whether a room has no delivery, retry or presence lookup pending.
+func (l *roomState) isIdle() bool {
 	for _, x := range l.cursors {
 		if x.state != idle {
 			return false
 		}
 	}
-	return !l.asks
+	return !l.lookupPending
 }
 
-// owed returns what is to be written of a room.
-func (c *Courier) owed(l *ledger) room.Owed {
+// backlog returns the record to checkpoint for a room.
+func (c *Courier) backlog(l *roomState) room.Owed {
 	o := room.Owed{ID: l.ID, After: l.Head}
 	for h := range c.webhooks(l.ID.App) {
-		x := l.of(h)
+		x := l.cursorFor(h)
 		o.After = min(o.After, x.seq)
 		if x.since == 0 {
 			o.Further = append(o.Further, room.Cursor{Hook: h.Name, Seq: x.seq})
@@ -61,37 +61,38 @@ func (c *Courier) owed(l *ledger) room.Owed {
 	return o
 }
 
-// Replay has a webhook get the events of a room again that come after a seq, or passes over
-// what is before it. It returns when that is durable; the error is not_leader if the room is
-// not in a group that this node leads.
+// Replay sets a webhook's cursor in a room, so that delivery continues after the given seq. Moving
+// it back redelivers events, and moving it forward skips them. Replay returns once the cursor is
+// durable. It fails with not_leader if the room is not in a group that this node leads.
 func (c *Courier) Replay(ctx context.Context, group uint32, id room.ID, hook string, after uint64) error {
-	kept := make(chan error, 1)
-	for !c.setBack(consumer.Key{Group: group, ID: id}, hook, after, kept) {
+	result := make(chan error, 1)
+	for !c.trySetCursor(consumer.Key{Group: group, ID: id}, hook, after, result) {
 		select {
-		case <-time.After(keepAgain):
+		case <-time.After(replayRetryDelay):
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
 	select {
-	case err := <-kept:
+	case err := <-result:
 		return err
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-// keepAgain is how often a replay looks whether the room's cursors are being written.
-const keepAgain = 20 * time.Millisecond
+// replayRetryDelay is how long Replay waits before retrying while a checkpoint is in progress.
+const replayRetryDelay = 20 * time.Millisecond
 
-// setBack is a step of Replay. It reports whether kept gets to know how it ended.
-func (c *Courier) setBack(at consumer.Key, hook string, after uint64, kept chan<- error) bool {
+// trySetCursor is one attempt of Replay. It returns false if a checkpoint is in progress. Otherwise
+// the outcome is sent to result.
+func (c *Courier) trySetCursor(at consumer.Key, hook string, after uint64, result chan<- error) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	l, ok := c.table.Load(at)
 	switch {
 	case !ok:
-		kept <- wire.Errorf(wire.CodeNotLeader, "room %q is not in a group that this node leads", at.ID.Room)
+		result <- wire.Errorf(wire.CodeNotLeader, "room %q is not in a group that this node leads", at.ID.Room)
 		return true
 	case l.Saving():
 		return false
@@ -102,11 +103,11 @@ func (c *Courier) setBack(at consumer.Key, hook string, after uint64, kept chan<
 		l.cursors[hook] = x
 	}
 	x.seq, x.since, x.tries = min(after, l.Head), 0, 0
-	x.turns++
+	x.generation++
 	if x.state == waiting {
 		x.state = idle
 	}
-	c.table.Save(l, c.owed(l), func(_ uint64, err error) { kept <- err })
+	c.table.Save(l, c.backlog(l), func(_ uint64, err error) { result <- err })
 	c.offer(l)
 	return true
 }

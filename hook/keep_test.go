@@ -9,57 +9,56 @@ import (
 	"github.com/starling-im/starling/room"
 )
 
-// What cannot be read for a while is told once it can, though nothing happens any more, and it is
-// known why it was not. So are cursors written that could not be.
+// Failed reads and checkpoints are retried without a new event, and Stats reports the read failure.
 func TestRoomThatCannotBeRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, n := newStore("good"), newInternet()
 		deliver(t, s, n, func(c *Courier) {
 			s.fail(errors.New("the key is missing"))
 			id := room.ID{App: "a", Room: "r"}
-			c.News(1, id, s.say(id))
+			c.News(1, id, s.publish(id))
 			time.Sleep(2 * KeptEvery)
-			if stats := c.Stats("a"); len(stats) != 1 || stats[0].Failure != "the key is missing" || n.has("good.example") > 0 {
-				t.Errorf("the courier says %+v", stats)
+			if stats := c.Stats("a"); len(stats) != 1 || stats[0].Failure != "the key is missing" || n.received("good.example") > 0 {
+				t.Errorf("Stats returned %+v", stats)
 			}
 			s.fail(nil)
 			time.Sleep(RetryMost)
-			if n.has("good.example") != 1 {
-				t.Error("it is not told afterwards")
+			if n.received("good.example") != 1 {
+				t.Error("the event was not delivered after recovery")
 			}
-			c.News(1, id, s.say(id))
+			c.News(1, id, s.publish(id))
 			time.Sleep(time.Millisecond)
 			s.fail(errors.New("there is no leader"))
 			time.Sleep(KeptEvery)
 			s.fail(nil)
 			time.Sleep(KeptEvery)
 		})
-		if len(s.owed) > 0 {
-			t.Error("what is told is owed")
+		if len(s.backlogs) > 0 {
+			t.Error("a delivered event is still in the backlog")
 		}
 	})
 }
 
-// A room that comes to a group brings what is owed of it, though nothing happens there.
-func TestRoomThatComes(t *testing.T) {
+// The backlog of a room that moves into a group is delivered without a new event.
+func TestBacklogOfMovedRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, n := newStore("good"), newInternet()
 		deliver(t, s, n, func(c *Courier) {
 			for range 2 {
-				s.say(room.ID{App: "a", Room: "r"})
+				s.publish(room.ID{App: "a", Room: "r"})
 				c.Turned(1, room.ID{App: "a", Room: "r"})
 				time.Sleep(time.Millisecond)
 			}
-			if n.has("good.example") != 2 {
-				t.Errorf("%d events of 2 are told", n.has("good.example"))
+			if n.received("good.example") != 2 {
+				t.Errorf("%d events of 2 were delivered", n.received("good.example"))
 			}
 		})
 	})
 }
 
-// A webhook that is set back gets all again, also what was on its way just then; the others nothing,
-// whoever leads next. One that comes later hears nothing of what was before.
-func TestReplayIsForOne(t *testing.T) {
+// Replay redelivers all events to one webhook, including those in flight. Other webhooks get no
+// duplicates, even after a leader change, and a new webhook gets no earlier events.
+func TestReplayAffectsOneWebhook(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, n := newStore("crm", "billing"), newInternet()
 		id := room.ID{App: "a", Room: "r"}
@@ -71,12 +70,12 @@ func TestReplayIsForOne(t *testing.T) {
 		}
 		deliver(t, s, n, func(c *Courier) {
 			for range 5 {
-				c.News(1, id, s.say(id))
+				c.News(1, id, s.publish(id))
 			}
 			time.Sleep(2 * KeptEvery)
 			calls("at first", 5, 5)
 			n.set("crm.example", "slow")
-			c.News(1, id, s.say(id))
+			c.News(1, id, s.publish(id))
 			time.Sleep(5 * time.Millisecond)
 			if err := c.Replay(t.Context(), 1, id, "crm", 0); err != nil {
 				t.Error(err)
@@ -97,7 +96,7 @@ func TestReplayIsForOne(t *testing.T) {
 			s.hooks = append(s.hooks[:2:2], late)
 			s.mu.Unlock()
 			time.Sleep(time.Millisecond)
-			c.News(1, id, s.say(id))
+			c.News(1, id, s.publish(id))
 			time.Sleep(time.Second)
 		})
 		if n.called("billing.example") != 7 || n.called("late.example") != 1 {
@@ -106,37 +105,37 @@ func TestReplayIsForOne(t *testing.T) {
 	})
 }
 
-// The store may have more of a room than the courier has heard of.
+// The store may hold events of which the Courier has not been notified.
 func TestStoreIsAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, n := newStore("good"), newInternet()
 		deliver(t, s, n, func(c *Courier) {
 			id := room.ID{App: "a", Room: "r"}
-			c.News(1, id, s.say(id))
+			c.News(1, id, s.publish(id))
 			time.Sleep(time.Millisecond)
-			seq := s.say(id)
-			s.say(id)
+			seq := s.publish(id)
+			s.publish(id)
 			c.News(1, id, seq)
 			time.Sleep(time.Millisecond)
-			if n.has("good.example") != 3 {
-				t.Errorf("%d events of 3 are told", n.has("good.example"))
+			if n.received("good.example") != 3 {
+				t.Errorf("%d events of 3 were delivered", n.received("good.example"))
 			}
 		})
 	})
 }
 
-// What a room that is always busy costs: a write in KeptEvery.
-func TestCursorsAreWrittenSeldom(t *testing.T) {
+// A busy room costs one checkpoint per KeptEvery.
+func TestCheckpointInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, n := newStore("good"), newInternet()
 		deliver(t, s, n, func(c *Courier) {
 			id := room.ID{App: "a", Room: "r"}
 			for range 6000 {
-				c.News(1, id, s.say(id))
+				c.News(1, id, s.publish(id))
 				time.Sleep(10 * time.Millisecond)
 			}
 		})
-		if usual := int(time.Minute / KeptEvery); s.writes > usual+1 || s.writes < usual-1 { // what is between comes twice
+		if usual := int(time.Minute / KeptEvery); s.writes > usual+1 || s.writes < usual-1 { // longer gaps mean more duplicates after a crash
 			t.Errorf("%d writes for a minute of messages, not about %d", s.writes, usual)
 		}
 	})

@@ -9,16 +9,17 @@ import (
 	"github.com/starling-im/starling/room"
 )
 
-// Offline is the kind of events that alert users who have no session anywhere. They come of the
-// users' inboxes, which hear of each message, and are owed as what happens in any room is.
+// Offline is the kind of the webhook event that reports a new message for a user who has no session
+// on any node. These events derive from updates to the user's inbox, and use the same durable
+// backlog as room events.
 const Offline = "offline"
 
 const (
-	// OfflineEvery is how often a webhook hears of one user: of the first message after a pause at
-	// once, then of what is new in each room together. As often nodes are asked whether the user is
-	// there.
+	// OfflineEvery is the minimum interval between offline deliveries, and between presence
+	// lookups, for one user. The first message after a quiet period is reported at once; later ones
+	// are combined per room.
 	OfflineEvery = 3 * time.Second
-	// OfflineFor is how old a message may be that alerts somebody.
+	// OfflineFor is the age beyond which a message no longer causes an offline event.
 	OfflineFor = time.Hour
 )
 
@@ -37,72 +38,72 @@ func (c *Courier) ListDevices(devices DevicesFunc) { c.devices = devices }
 func isInbox(id room.ID) bool { return strings.HasPrefix(id.Room, room.InboxID("")) }
 
 const (
-	// UsersAsked bounds the users for whom nodes are asked at once.
+	// UsersAsked limits the users in one presence lookup (Source.Away).
 	UsersAsked = 256
-	// askedFor is for how long it is known that somebody is away, where an endpoint has no time.
-	askedFor = time.Minute
+	// presenceTTL is how long a lookup stays valid while the inbox waits for a busy endpoint.
+	presenceTTL = time.Minute
 )
 
-// presence is what is known of the user of an inbox.
+// presence is the result of the last presence lookup for an inbox's user.
 type presence struct {
-	known uint64    // the seq up to which it is: what came later is asked about again
-	away  bool      // they had no session then
-	asked time.Time // when that was
-	asks  bool      // they are to be asked for
+	checkedSeq    uint64    // last seq that the lookup covers; later events need a new one
+	offline       bool      // the user had no session
+	checkedAt     time.Time // time of the lookup
+	lookupPending bool      // a lookup is queued or running
 }
 
-// ask has the courier find out whether the user of an inbox is away, before a webhook has a turn
-// with it: nodes may be far. They are asked for many users of an app at once, and meanwhile others
-// gather. It is called with mu held.
-func (c *Courier) ask(l *ledger) {
-	if l.asks || !c.table.Running() {
+// queueLookup schedules a presence lookup for an inbox's user. Other nodes may be distant, so
+// lookups are batched per app and run before the inbox takes a delivery slot. It is called with mu
+// held.
+func (c *Courier) queueLookup(l *roomState) {
+	if l.lookupPending || !c.table.Running() {
 		return
 	}
-	l.asks = true
+	l.lookupPending = true
 	app := l.ID.App
-	waiting, runs := c.asking[app]
-	c.asking[app] = append(waiting, l)
+	waiting, runs := c.lookups[app]
+	c.lookups[app] = append(waiting, l)
 	if !runs {
-		c.table.Go(func(ctx context.Context) { c.askAll(ctx, app) })
+		c.table.Go(func(ctx context.Context) { c.runLookups(ctx, app) })
 	}
 }
 
-func (c *Courier) askAll(ctx context.Context, app string) {
+func (c *Courier) runLookups(ctx context.Context, app string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for len(c.asking[app]) > 0 && ctx.Err() == nil {
-		all := c.asking[app]
-		some := all[:min(len(all), UsersAsked)]
-		c.asking[app] = all[len(some):]
+	for len(c.lookups[app]) > 0 && ctx.Err() == nil {
+		all := c.lookups[app]
+		batch := all[:min(len(all), UsersAsked)]
+		c.lookups[app] = all[len(batch):]
 		c.mu.Unlock()
-		c.learn(ctx, app, some)
+		c.lookUpPresence(ctx, app, batch)
 		c.mu.Lock()
-		for _, l := range some {
-			l.asks = false
+		for _, l := range batch {
+			l.lookupPending = false
 			c.offer(l)
 		}
 	}
-	delete(c.asking, app)
+	delete(c.lookups, app)
 }
 
-// learn asks for the users of some inboxes. It is called without mu.
-func (c *Courier) learn(ctx context.Context, app string, some []*ledger) {
-	users, heads := make([]string, len(some)), make([]uint64, len(some))
+// lookUpPresence refreshes the presence of the inboxes' users. It is called without mu.
+func (c *Courier) lookUpPresence(ctx context.Context, app string, inboxes []*roomState) {
+	users, heads := make([]string, len(inboxes)), make([]uint64, len(inboxes))
 	c.mu.Lock()
-	for i, l := range some {
+	for i, l := range inboxes {
 		users[i], heads[i] = room.Parties(l.ID.Room)[0], l.Head
 	}
 	c.mu.Unlock()
 	now, away := time.Now(), c.source.Away(ctx, app, users)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for i, l := range some {
-		l.known, l.away, l.asked = heads[i], away[users[i]], now
+	for i, l := range inboxes {
+		l.checkedSeq, l.offline, l.checkedAt = heads[i], away[users[i]], now
 	}
 }
 
-// alerts returns what encodes the events of an inbox whose user is away, nil for those that alert
-// nobody.
+// alerts returns an encoder for the inbox events of an offline user. The encoder returns nil for
+// events that need no notification.
 func alerts(inbox room.ID, badge uint64, devices []Device) func(*room.Event) []byte {
 	now := time.Now().UnixMilli()
 	return func(e *room.Event) []byte {
@@ -130,7 +131,7 @@ func alertAbout(c *room.Conversation, recipient string) room.Glimpse {
 	return room.Glimpse{}
 }
 
-// encodeOffline encodes what alerts the user of an inbox.
+// encodeOffline encodes an offline event for an inbox's user.
 func encodeOffline(inbox room.ID, badge uint64, devices []Device, e *room.Event, last room.Glimpse) []byte {
 	c := e.Detail.Conversation
 	return encodeData(TypePrefix+Offline, e.MsgID, e.TS, data{

@@ -67,7 +67,7 @@ func (o *outbound) RoundTrip(r *http.Request) (*http.Response, error) {
 		t = o.secure
 	}
 	response, err := t.RoundTrip(r)
-	return response, reason(err)
+	return response, explainDialError(err)
 }
 
 func (o *outbound) CloseIdleConnections() {

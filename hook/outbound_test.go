@@ -19,14 +19,14 @@ func TestOutboundClient(t *testing.T) {
 	}))
 	defer other.Close()
 	mux := http.NewServeMux()
-	mux.HandleFunc("/large", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(make([]byte, 2*answerBytes)) })
+	mux.HandleFunc("/large", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(make([]byte, 2*maxResponseBytes)) })
 	mux.Handle("/moved", http.RedirectHandler("/large", http.StatusTemporaryRedirect))
 	mux.Handle("/get", http.RedirectHandler("/large", http.StatusFound))
 	mux.Handle("/loop", http.RedirectHandler("/loop", http.StatusTemporaryRedirect))
 	mux.Handle("/away", http.RedirectHandler(other.URL, http.StatusTemporaryRedirect))
 	server := httptest.NewServer(mux)
 	defer server.Close()
-	local := []netip.Prefix{here}
+	local := []netip.Prefix{allowedNetwork}
 	proxy := &url.URL{Host: other.Listener.Addr().String()}
 	for _, tt := range []struct {
 		networks   []netip.Prefix
@@ -52,7 +52,7 @@ func TestOutboundClient(t *testing.T) {
 			response.Body.Close()
 		}
 		c.CloseIdleConnections()
-		if tt.fails == "" && size != 2*answerBytes || tt.fails != "" && (err == nil || !strings.Contains(err.Error(), tt.fails)) || reached.Swap(0) != tt.reached {
+		if tt.fails == "" && size != 2*maxResponseBytes || tt.fails != "" && (err == nil || !strings.Contains(err.Error(), tt.fails)) || reached.Swap(0) != tt.reached {
 			t.Errorf("%+v: got %d bytes, %v", tt, size, err)
 		}
 	}

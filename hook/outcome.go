@@ -23,7 +23,7 @@ func classify(err error) string {
 		return ""
 	case status != 0:
 		return fmt.Sprint("status ", status)
-	case errors.Is(err, errAnswered):
+	case errors.Is(err, errResponded):
 		return "a redirect or an oversized response"
 	case errors.Is(err, ErrNotAllowed):
 		return "hook_networks does not allow the address"

@@ -16,7 +16,7 @@ import (
 
 var update = flag.Bool("update", false, "write what events look like into the reference")
 
-// TestReference holds the events in the reference to what is sent.
+// TestReference checks that the sample events in the reference match the encoder's output.
 func TestReference(t *testing.T) {
 	const file = "../docs/reference/webhooks.md"
 	page, err := os.ReadFile(file)
@@ -34,7 +34,7 @@ func TestReference(t *testing.T) {
 		return
 	}
 	if !*update {
-		t.Fatalf("%s is not what is sent: write it with -update", file)
+		t.Fatalf("%s is out of date: regenerate it with -update", file)
 	}
 	if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
 		t.Fatal(err)
@@ -43,7 +43,7 @@ func TestReference(t *testing.T) {
 
 func samples(t *testing.T) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "\nThe `type` is `%s` followed by the event kind: %s.\n\n", TypePrefix, "`"+strings.Join(kinds(), "`, `")+"`")
+	fmt.Fprintf(&b, "\nThe `type` is `%s` followed by the event kind: %s.\n\n", TypePrefix, "`"+strings.Join(defaultKinds(), "`, `")+"`")
 	for _, e := range []room.Event{
 		{Seq: 17, Kind: room.Message, User: "alice", ClientMsgID: "0190a1", Content: "hello @bob", MsgID: "01KCZQ4E2M0000000000000000", TS: 1_797_876_724_189,
 			Detail: &room.Detail{ReplyTo: 12, Mentions: []string{"bob"}}},
@@ -67,7 +67,7 @@ func samples(t *testing.T) string {
 	return b.String()
 }
 
-func TestRecordsAreNoEvents(t *testing.T) {
+func TestRecordsAreNotDelivered(t *testing.T) {
 	if all := (directory.Hook{}); Wants(all, room.Record) || !Wants(all, room.Describe) || slices.Contains(Kinds(), room.Record.String()) {
 		t.Errorf("a webhook for all events gets records or no member metadata; the kinds are %q", Kinds())
 	}

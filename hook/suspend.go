@@ -21,8 +21,8 @@ type statusError struct {
 	retryAfter time.Duration // 0 = the response does not ask for a pause
 }
 
-func (e *statusError) Error() string { return fmt.Sprintf("%v with status %d", errAnswered, e.code) }
-func (e *statusError) Unwrap() error { return errAnswered }
+func (e *statusError) Error() string { return fmt.Sprintf("%v with status %d", errResponded, e.code) }
+func (e *statusError) Unwrap() error { return errResponded }
 
 // statusOf returns the response that caused err, or the zero value.
 func statusOf(err error) statusError {
@@ -58,18 +58,19 @@ type suspension struct {
 	storeAt time.Time
 }
 
-// DisableFunc stores that a webhook is disabled. After it succeeds, Source.Hooks shows that.
+// DisableFunc durably marks a webhook as disabled. After it succeeds, Source.Hooks must report the
+// webhook as disabled.
 type DisableFunc func(ctx context.Context, app string, h directory.Hook) error
 
-// OnGone sets what is called when a webhook responds with 410 Gone. Call it before Run.
-// Until disable succeeds, this Courier pauses the webhook for GonePause at a time.
+// OnGone sets the function to call when a webhook responds with 410 Gone. Call it before Run. Until
+// disable succeeds, this Courier pauses the webhook for GonePause at a time.
 func (c *Courier) OnGone(disable DisableFunc) { c.disable = disable }
 
 // Resume ends the pause that a webhook has asked for, and clears its last failure.
 func (c *Courier) Resume(app, hook string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if e := c.endpoints[address{app, hook}]; e != nil {
+	if e := c.endpoints[hookKey{app, hook}]; e != nil {
 		e.suspension, e.failure = suspension{}, nil
 	}
 }

@@ -79,7 +79,7 @@ func deliverTo(t *testing.T, r *receiver, stores bool, during func(*Courier, *st
 		s := newStore("crm")
 		s.hooks[0].Batch = 100
 		for range 10 {
-			s.say(room.ID{App: "a", Room: "r"})
+			s.publish(room.ID{App: "a", Room: "r"})
 		}
 		c := NewCourier(s, NewCaller(nil, r, time.Now, func(string) {}), slog.New(slog.DiscardHandler))
 		c.OnGone(func(context.Context, string, directory.Hook) error {
@@ -114,7 +114,7 @@ func TestPauseAppliesToAllRooms(t *testing.T) {
 			time.Sleep(2 * time.Second)
 			other := room.ID{App: "a", Room: "other"}
 			s.change(func(h *directory.Hook) { h.Events = []string{"message"} }) // the same endpoint
-			c.News(1, other, s.say(other))
+			c.News(1, other, s.publish(other))
 			if calls, _ := r.after(x.want - 3*time.Second); calls != 1 || !strings.Contains(c.Stats("a")[0].Failure, "paused until") {
 				t.Errorf("%+v: %d calls during the pause; %+v", x, calls, c.Stats("a"))
 			}
