@@ -10,14 +10,16 @@ import (
 	"github.com/starling-im/starling/room"
 )
 
-// How data begins: as it is, or sealed. Behind the latter are the length of the key's id, the id, the
-// nonce, and what is sealed.
+// The first byte of stored data marks it as plain or encrypted. Encrypted data continues with the
+// length of the key ID, the ID, the nonce and the ciphertext.
 const (
 	plainData  = 0
 	sealedData = 1
 )
 
-// SealData seals data that an app has under a name, if the app has a key. OpenData returns it.
+// SealData encrypts a blob with the app's current key, and binds it to app and name. If the app has
+// no active key, it returns the data unencrypted behind a marker byte. OpenData reverses both
+// forms.
 func (r *Ring) SealData(app, name string, data []byte, now time.Time) []byte {
 	if !r.Has(app, now) {
 		return append([]byte{plainData}, data...)
@@ -27,26 +29,26 @@ func (r *Ring) SealData(app, name string, data []byte, now time.Time) []byte {
 	sealed = append(append(sealed, sealedData, byte(len(k.id))), k.id...)
 	nonce := sealed[len(sealed) : len(sealed)+chacha20poly1305.NonceSizeX]
 	_, _ = rand.Read(nonce)
-	return k.text.Seal(sealed[:len(sealed)+len(nonce)], nonce, data, dataOf(app, name))
+	return k.text.Seal(sealed[:len(sealed)+len(nonce)], nonce, data, dataAAD(app, name))
 }
 
-// OpenData returns what was given to SealData. The error is a *wire.Error of the code key_missing if
-// there is no key for it.
+// OpenData returns the original of a blob that SealData produced for the same app and name. The
+// error is a *wire.Error: key_missing if the ring lacks the key, or internal if decryption fails.
 func (r *Ring) OpenData(app, name string, data []byte) ([]byte, error) {
 	id := room.ID{App: app, Room: name}
 	if len(data) > 0 && data[0] == plainData {
 		return data[1:], nil
 	}
 	if len(data) < 2 || data[0] != sealedData || len(data) < 2+int(data[1])+chacha20poly1305.NonceSizeX {
-		return nil, damaged(id, "")
+		return nil, decryptError(id, "")
 	}
 	keyID, rest := string(data[2:2+int(data[1])]), data[2+int(data[1]):]
 	if r != nil {
 		at := slices.IndexFunc(r.apps[app], func(k key) bool { return k.id == keyID })
 		if at >= 0 {
-			plain, err := r.apps[app][at].text.Open(nil, rest[:chacha20poly1305.NonceSizeX], rest[chacha20poly1305.NonceSizeX:], dataOf(app, name))
+			plain, err := r.apps[app][at].text.Open(nil, rest[:chacha20poly1305.NonceSizeX], rest[chacha20poly1305.NonceSizeX:], dataAAD(app, name))
 			if err != nil {
-				return nil, damaged(id, keyID)
+				return nil, decryptError(id, keyID)
 			}
 			return plain, nil
 		}
@@ -54,10 +56,12 @@ func (r *Ring) OpenData(app, name string, data []byte) ([]byte, error) {
 	return nil, Missing(id, keyID)
 }
 
-// dataOf binds data to its name, and is said of no text: a room has no such app.
-func dataOf(app, name string) []byte { return []byte("\x00data\x00" + app + "\x00" + name) }
+// dataAAD returns the associated data that binds a blob to its name. It cannot collide with that of
+// a room's text, because no app name starts with a zero byte.
+func dataAAD(app, name string) []byte { return []byte("\x00data\x00" + app + "\x00" + name) }
 
-// Older reports whether the app has a newer key than that by which data was sealed, if it was.
+// Older reports whether a blob from SealData should be re-encrypted: the app has an active key, and
+// the blob is unencrypted or uses a key other than the current one.
 func (r *Ring) Older(app string, data []byte, now time.Time) bool {
 	if !r.Has(app, now) || len(data) < 2 {
 		return false

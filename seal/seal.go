@@ -1,11 +1,27 @@
-// Package seal encrypts what people say before it comes to any disk, under keys that each app
-// has of its own.
+// Package seal encrypts message content at rest, with separate keys for each app.
 //
-// It promises that a text which it has sealed can be read with the key of its app and in its room
-// only, and that nothing but its length can be told of it without, save for what was said before
-// there was a key: that keeps a hash in clear, from which short texts can be guessed; that the same
-// words of one command have a print in common whatever keys nodes have used, as long as these are neighbours
-// in time; and that a key that is missing is named.
+// A node encrypts a command once, with [Ring.Seal], before it reaches any disk, including the queue
+// of pending sends. [Ring.Open] decrypts for subscribers, history, webhooks and inboxes. Each key
+// has an activation time, and an app's current key is the newest active one. After a key rotation,
+// "edge-node apps seal" re-encrypts stored events with [Ring.Renew]. The cipher is
+// XChaCha20-Poly1305.
+//
+// # Guarantees
+//
+//   - An encrypted text can be decrypted only with its app's key, and only for its own room.
+//   - Without the key, it reveals only its length. The exception is a text that was stored before
+//     the app had a key: it keeps an unkeyed hash, from which a short text can be guessed.
+//   - Two encryptions of one command share a content digest if they use the same or consecutive
+//     keys, so retries are recognized during a rotation. Rooms hash these digests instead of the
+//     ciphertext; see [room.Unmarked].
+//   - The error for a missing key names that key.
+//
+// # Names in the API
+//
+//   - Seal, Open: encrypt, decrypt.
+//   - Renew: re-encrypt with the current key.
+//   - Ring: key ring.
+//   - Print, as in [room.PrintBytes]: content digest.
 package seal
 
 import (
@@ -31,23 +47,25 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// IDBytes bounds the id of a key.
+// IDBytes is the maximum length of a key ID, in bytes.
 const IDBytes = 64
 
-// Ring has the keys of apps. It does not change; nil has none.
+// Ring is an immutable set of content encryption keys, by app. A nil *Ring is valid and has no
+// keys.
 type Ring struct {
-	apps    map[string][]key // by the time from which they are used
+	apps    map[string][]key // sorted by activation time
 	cluster []key            // see WithClusterSecret
 }
 
 type key struct {
-	id    string
-	from  time.Time
-	text  cipher.AEAD
-	print *sync.Pool // of hash.Hash: to make one takes as long as to use it
+	id     string
+	from   time.Time
+	text   cipher.AEAD
+	digest *sync.Pool // of hash.Hash; creating an HMAC costs as much as using it
 }
 
-// NewKey returns a line for a file of keys: one for an app, which is used from a time on.
+// NewKey generates a random key for app that becomes active at from. It returns the key as a line
+// for a key file: app, key ID, activation time and base64 secret.
 func NewKey(app string, from time.Time) string {
 	secret := make([]byte, chacha20poly1305.KeySize)
 	_, _ = rand.Read(secret)
@@ -55,8 +73,8 @@ func NewKey(app string, from time.Time) string {
 	return fmt.Sprintf("%s %s %s %s", app, strings.ToLower(rand.Text()[:8]), from.Format(time.RFC3339), base64.StdEncoding.EncodeToString(secret))
 }
 
-// Parse reads keys as NewKey writes them, one a line; lines that begin with # are comments. An
-// error names the line, and nothing that is secret.
+// Parse parses a key file, with one key per line in the format of NewKey. It ignores blank lines
+// and lines that start with #. An error gives the line number and does not quote the secret field.
 func Parse(text string) (*Ring, error) {
 	r := &Ring{apps: map[string][]key{}}
 	lines := bufio.NewScanner(strings.NewReader(text))
@@ -74,7 +92,7 @@ func Parse(text string) (*Ring, error) {
 		}
 		r.apps[app] = append(r.apps[app], k)
 	}
-	for _, keys := range r.apps { // of two with one time the later line counts
+	for _, keys := range r.apps { // with equal times, the later line is the newer key
 		slices.SortStableFunc(keys, func(a, b key) int { return a.from.Compare(b.from) })
 	}
 	return r, lines.Err()
@@ -101,20 +119,20 @@ func parse(fields []string) (app string, k key, err error) {
 
 // derive sets the cipher and the hash of k from its secret.
 func (k *key) derive(secret []byte) (err error) {
-	of := func(what string) []byte {
+	subkey := func(what string) []byte {
 		b, err := hkdf.Key(sha256.New, secret, nil, "starling "+what, chacha20poly1305.KeySize)
 		if err != nil {
-			panic("seal: " + err.Error()) // only for sizes that cannot be
+			panic("seal: " + err.Error()) // the sizes are constant
 		}
 		return b
 	}
-	print := of("print")
-	k.print = &sync.Pool{New: func() any { return hmac.New(sha256.New, print) }}
-	k.text, err = chacha20poly1305.NewX(of("text"))
+	digestKey := subkey("print")
+	k.digest = &sync.Pool{New: func() any { return hmac.New(sha256.New, digestKey) }}
+	k.text, err = chacha20poly1305.NewX(subkey("text"))
 	return err
 }
 
-// Apps returns the apps that have keys, in order.
+// Apps returns the sorted names of the apps that have keys.
 func (r *Ring) Apps() []string {
 	if r == nil {
 		return nil
@@ -122,10 +140,10 @@ func (r *Ring) Apps() []string {
 	return slices.Sorted(maps.Keys(r.apps))
 }
 
-// Has reports whether an app has a key that seals at now.
+// Has reports whether app has a key whose activation time is not after now.
 func (r *Ring) Has(app string, now time.Time) bool { return r != nil && newest(r.apps[app], now) >= 0 }
 
-// newest returns the key that seals at now, -1 if none does yet.
+// newest returns the index of the current key at now, or -1 if no key is active yet.
 func newest(keys []key, now time.Time) int {
 	at := len(keys) - 1
 	for at >= 0 && keys[at].from.After(now) {
@@ -134,20 +152,22 @@ func newest(keys []key, now time.Time) int {
 	return at
 }
 
-// Seal seals what c says, if its app has a key.
+// Seal encrypts the text fields of c in place with its app's current key. It does nothing if no key
+// is active at now.
 func (r *Ring) Seal(c *room.Command, now time.Time) {
 	if r = r.forRoom(c.ID); !r.Has(c.ID.App, now) {
 		return
 	}
 	payload, x := c.Payload(), scratches.Get().(*scratch)
 	defer scratches.Put(x)
-	x.of = append(append(x.of[:0], payload[:]...), c.ID.Room...)
-	x.of = append(append(x.of, 0), c.User...) // names have no 0
-	x.of = append(append(x.of, 0), c.ClientMsgID...)
-	c.Reword(func(text string) string { return r.seal(c.ID, x.of, text, now) })
+	x.digestInput = append(append(x.digestInput[:0], payload[:]...), c.ID.Room...)
+	x.digestInput = append(append(x.digestInput, 0), c.User...) // names contain no zero byte
+	x.digestInput = append(append(x.digestInput, 0), c.ClientMsgID...)
+	c.Reword(func(text string) string { return r.seal(c.ID, x.digestInput, text, now) })
 }
 
-// SealEvent seals an event that is brought to a room as it is, or is there.
+// SealEvent encrypts the text fields of an imported or already stored event in place, without
+// changing its room's digest. It does nothing if no key is active at now.
 func (r *Ring) SealEvent(id room.ID, e *room.Event, now time.Time) {
 	if r = r.forRoom(id); r.Has(id.App, now) {
 		e.Keep(id)
@@ -155,15 +175,16 @@ func (r *Ring) SealEvent(id room.ID, e *room.Event, now time.Time) {
 	}
 }
 
-// Renew has an event that a room has be under the newest key of its app, and reports whether it
-// was not. If a key is missing the event stays as it is.
+// Renew re-encrypts a stored event in place with its app's current key, and reports whether the
+// event needed it. If a required key is missing, it returns an error and leaves the event
+// unchanged.
 func (r *Ring) Renew(id room.ID, e *room.Event, now time.Time) (renewed bool, err error) {
 	if r = r.forRoom(id); !r.Has(id.App, now) {
 		return false, Missing(id, "")
 	}
 	keys := r.apps[id.App]
-	newest, is := keys[newest(keys, now)].id, *e
-	is.Reword(func(text string) string {
+	newest, updated := keys[newest(keys, now)].id, *e
+	updated.Reword(func(text string) string {
 		mark, _, rest := room.Unmarked(text)
 		if keyID, _, _ := KeyOf(text); rest == "" || mark == room.SealedMark && keyID == newest {
 			return text
@@ -176,27 +197,27 @@ func (r *Ring) Renew(id room.ID, e *room.Event, now time.Time) (renewed bool, er
 	if !renewed || err != nil {
 		return false, err
 	}
-	r.SealEvent(id, &is, now)
-	*e = is
+	r.SealEvent(id, &updated, now)
+	*e = updated
 	return true, nil
 }
 
-func (r *Ring) seal(id room.ID, of []byte, text string, now time.Time) string {
-	mark, prints, plain := room.Unmarked(text)
+func (r *Ring) seal(id room.ID, digestInput []byte, text string, now time.Time) string {
+	mark, digests, plain := room.Unmarked(text)
 	if mark == room.SealedMark || plain == "" {
 		return text
 	}
 	keys := r.apps[id.App]
 	at := newest(keys, now)
-	if mark == 0 && of == nil { // nobody sends it again
-		of = []byte(rand.Text())
+	if mark == 0 && digestInput == nil { // an event is never retried, so its digest can be random
+		digestInput = []byte(rand.Text())
 	}
 	x := scratches.Get().(*scratch)
 	defer scratches.Put(x)
-	b := append(append(x.text[:0], room.SealedMark, 0), prints...) // as room.Marked has it
-	for _, i := range [room.PrintsMost]int{at, at - 1, at + 1} {   // nodes' clocks and files differ a little
+	b := append(append(x.text[:0], room.SealedMark, 0), digests...) // the format of room.Marked
+	for _, i := range [room.PrintsMost]int{at, at - 1, at + 1} {    // nodes' clocks and key files may differ slightly
 		if mark == 0 && i >= 0 && i < len(keys) {
-			b = keys[i].appendPrint(b, of)
+			b = keys[i].appendDigest(b, digestInput)
 		}
 	}
 	b[1] = byte(len(b[2:]) / room.PrintBytes)
@@ -205,34 +226,35 @@ func (r *Ring) seal(id room.ID, of []byte, text string, now time.Time) string {
 	b = append(append(append(b, byte(len(k.id))), k.id...), x.nonce[:]...)
 	head := len(b)
 	b = append(b, plain...)
-	x.text = k.text.Seal(b[:head], x.nonce[:], b[head:], x.bound(id))
+	x.text = k.text.Seal(b[:head], x.nonce[:], b[head:], x.roomAAD(id))
 	return string(x.text)
 }
 
-// scratch is memory for one text. It is kept: to get it anew would take as long as the cipher.
+// scratch holds the buffers for one text. It is pooled, because allocating costs as much as
+// encrypting.
 type scratch struct {
-	text, of, room []byte
-	nonce          [chacha20poly1305.NonceSizeX]byte
+	text, digestInput, room []byte
+	nonce                   [chacha20poly1305.NonceSizeX]byte
 }
 
 var scratches = sync.Pool{New: func() any { return new(scratch) }}
 
-// bound returns what binds a text to its room.
-func (x *scratch) bound(id room.ID) []byte {
+// roomAAD returns the associated data that binds a text to its room.
+func (x *scratch) roomAAD(id room.ID) []byte {
 	x.room = append(append(append(x.room[:0], id.App...), '/'), id.Room...)
 	return x.room
 }
 
-func (k *key) appendPrint(dst, of []byte) []byte {
-	h := k.print.Get().(hash.Hash)
-	defer k.print.Put(h)
+func (k *key) appendDigest(dst, input []byte) []byte {
+	h := k.digest.Get().(hash.Hash)
+	defer k.digest.Put(h)
 	h.Reset()
-	_, _ = h.Write(of)
+	_, _ = h.Write(input)
 	return h.Sum(dst)[:len(dst)+room.PrintBytes]
 }
 
-// Open returns a text as people have said it. The error is a *wire.Error of the code key_missing
-// if there is no key for it.
+// Open returns the plaintext of a text stored in room id, decrypting it if necessary. The error is
+// a *wire.Error: key_missing if the ring lacks the key, or internal if decryption fails.
 func (r *Ring) Open(id room.ID, text string) (string, error) {
 	mark, _, rest := room.Unmarked(text)
 	if mark != room.SealedMark {
@@ -240,7 +262,7 @@ func (r *Ring) Open(id room.ID, text string) (string, error) {
 	}
 	keyID, sealed, ok := KeyOf(text)
 	if !ok {
-		return "", damaged(id, keyID)
+		return "", decryptError(id, keyID)
 	}
 	x := scratches.Get().(*scratch)
 	defer scratches.Put(x)
@@ -251,9 +273,9 @@ func (r *Ring) Open(id room.ID, text string) (string, error) {
 			}
 			x.text = append(x.text[:0], sealed...)
 			nonce, text := x.text[:chacha20poly1305.NonceSizeX], x.text[chacha20poly1305.NonceSizeX:]
-			plain, err := k.text.Open(text[:0], nonce, text, x.bound(id))
+			plain, err := k.text.Open(text[:0], nonce, text, x.roomAAD(id))
 			if err != nil {
-				return "", damaged(id, keyID)
+				return "", decryptError(id, keyID)
 			}
 			return string(plain), nil
 		}
@@ -261,7 +283,8 @@ func (r *Ring) Open(id room.ID, text string) (string, error) {
 	return "", Missing(id, keyID)
 }
 
-// KeyOf returns the id of the key under which a text is sealed, and what is behind it.
+// KeyOf splits an encrypted text into the ID of its key and the remainder, which is the nonce and
+// ciphertext. ok is false if the text is too short.
 func KeyOf(text string) (keyID, sealed string, ok bool) {
 	_, _, rest := room.Unmarked(text)
 	if rest == "" || len(rest) < 1+int(rest[0])+chacha20poly1305.NonceSizeX {
@@ -271,10 +294,11 @@ func KeyOf(text string) (keyID, sealed string, ok bool) {
 	return rest[1:n], rest[n:], true
 }
 
-// Export returns a text for where other keys are: readable, and with the prints that the room
-// goes by. One that cannot be read stays as it is, and the error is that of Open.
+// Export decrypts a text for use with other keys, for example in a backup. Unlike Open, it keeps
+// the content digests that the room's hashes depend on. If decryption fails, it returns the text
+// unchanged with the error of Open.
 func (r *Ring) Export(id room.ID, text string) (string, error) {
-	mark, prints, _ := room.Unmarked(text)
+	mark, digests, _ := room.Unmarked(text)
 	if mark == 0 {
 		return text, nil
 	}
@@ -282,10 +306,11 @@ func (r *Ring) Export(id room.ID, text string) (string, error) {
 	if err != nil {
 		return text, err
 	}
-	return room.Marked(room.OpenedMark, prints, plain), nil
+	return room.Marked(room.OpenedMark, digests, plain), nil
 }
 
-// Missing is the error of who needs a key that is not there; "" = any.
+// Missing returns the key_missing error for a node that lacks the key keyID of the room's app. An
+// empty keyID means that the node has no key for the app.
 func Missing(id room.ID, keyID string) error {
 	if keyID == "" {
 		return wire.Errorf(wire.CodeKeyMissing, "app %s requires encryption at rest, but this node has no content key for it", id.App)
@@ -293,6 +318,6 @@ func Missing(id room.ID, keyID string) error {
 	return wire.Errorf(wire.CodeKeyMissing, "messages in room %q are encrypted with content key %s of app %s, which this node does not have", id.Room, keyID, id.App)
 }
 
-func damaged(id room.ID, keyID string) error {
+func decryptError(id room.ID, keyID string) error {
 	return wire.Errorf(wire.CodeInternal, "cannot decrypt a message in room %q with content key %s of app %s: the key or the data has changed", id.Room, keyID, id.App)
 }

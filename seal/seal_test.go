@@ -15,7 +15,7 @@ var (
 	lobby = room.ID{App: "demo", Room: "lobby"}
 )
 
-// ring has the keys of these lines.
+// ring parses the lines of a key file.
 func ring(t *testing.T, lines ...string) *seal.Ring {
 	t.Helper()
 	r, err := seal.Parse(strings.Join(lines, "\n"))
@@ -29,23 +29,23 @@ func hello() room.Command {
 	return room.Command{ID: lobby, User: "alice", ClientMsgID: "1", Kind: room.Message, Content: "hello"}
 }
 
-// sealed returns hello, sealed by a ring at a time.
+// sealed returns the hello command, encrypted by r at the given time.
 func sealed(r *seal.Ring, at time.Time) room.Command {
 	c := hello()
 	r.Seal(&c, at)
 	return c
 }
 
-// A text is read with its key, in its room, and nowhere else.
+// A text decrypts only with its own key and in its own room.
 func TestOpen(t *testing.T) {
 	first, second, others := seal.NewKey("demo", start), seal.NewKey("demo", start.Add(time.Hour)), seal.NewKey("other", start)
 	r := ring(t, "# keys", "", first, second, others)
 	if c := sealed(r, start.Add(-1)); c.Content != "hello" {
-		t.Errorf("before the time of the first key it is %q", c.Content)
+		t.Errorf("before the time of the first key the content is %q", c.Content)
 	}
 	text := sealed(r, start).Content
 	if !room.Sealed(text) || strings.Contains(text, "hello") || text == sealed(r, start).Content {
-		t.Errorf("it is sealed as %q", text)
+		t.Errorf("the encrypted text is %q", text)
 	}
 	exported, err := r.Export(lobby, text)
 	if err != nil {
@@ -60,7 +60,7 @@ func TestOpen(t *testing.T) {
 		code string
 	}{
 		"its key":          {r, lobby, text, ""},
-		"nothing but it":   {ring(t, first), lobby, text, ""},
+		"only its key":     {ring(t, first), lobby, text, ""},
 		"plain":            {nil, lobby, "hello", ""},
 		"of a backup":      {nil, lobby, exported, ""},
 		"another key":      {ring(t, second), lobby, text, wire.CodeKeyMissing},
@@ -69,7 +69,7 @@ func TestOpen(t *testing.T) {
 		"another room":     {r, room.ID{App: "demo", Room: "den"}, text, wire.CodeInternal},
 		"a flipped bit":    {r, lobby, string(changed), wire.CodeInternal},
 		"a text cut short": {r, lobby, text[:len(text)-20], wire.CodeInternal},
-		"next to nothing":  {r, lobby, text[:60], wire.CodeInternal},
+		"truncated header": {r, lobby, text[:60], wire.CodeInternal},
 	} {
 		plain, err := c.ring.Open(c.id, c.text)
 		if c.code == "" && (err != nil || plain != "hello") || c.code != "" && (wire.Code(err) != c.code || plain != "") {
@@ -78,23 +78,22 @@ func TestOpen(t *testing.T) {
 	}
 }
 
-// What is sent again has a print in common with what was sent first, if the nodes are at
-// neighbouring keys.
-func TestPrints(t *testing.T) {
+// A retry shares a digest with the original if the nodes use the same or consecutive keys.
+func TestRetriesShareADigest(t *testing.T) {
 	keys := []string{seal.NewKey("demo", start), seal.NewKey("demo", start.Add(time.Hour)), seal.NewKey("demo", start.Add(2*time.Hour))}
 	r := ring(t, keys...)
-	prints := func(c room.Command) (all []string) {
+	digests := func(c room.Command) (all []string) {
 		_, p, _ := room.Unmarked(c.Content)
 		for ; p != ""; p = p[room.PrintBytes:] {
 			all = append(all, p[:room.PrintBytes])
 		}
 		return all
 	}
-	first := prints(sealed(r, start))[0]
+	first := digests(sealed(r, start))[0]
 	for at, want := range []bool{true, true, false} {
-		again := prints(sealed(r, start.Add(time.Duration(at)*time.Hour)))
+		again := digests(sealed(r, start.Add(time.Duration(at)*time.Hour)))
 		if got := strings.Contains(strings.Join(again, " "), first); got != want {
-			t.Errorf("at key %d of 3 the print of the first is there: %v", at, got)
+			t.Errorf("at key %d of 3 the first key's digest is present: %v", at, got)
 		}
 	}
 	for name, change := range map[string]func(*room.Command){
@@ -103,13 +102,13 @@ func TestPrints(t *testing.T) {
 	} {
 		c := hello()
 		change(&c)
-		if r.Seal(&c, start); prints(c)[0] == first {
-			t.Errorf("another %s has the same print", name)
+		if r.Seal(&c, start); digests(c)[0] == first {
+			t.Errorf("another %s has the same digest", name)
 		}
 	}
 }
 
-// An event gets a newer key only if it has not got it, and stays as it is if its own is missing.
+// Renew re-encrypts an event only if necessary, and leaves it unchanged if its key is missing.
 func TestRenew(t *testing.T) {
 	// Of two keys with the same time the one that comes later is the newer one.
 	old, new, later := seal.NewKey("demo", start), seal.NewKey("demo", start), start.Add(time.Hour)
@@ -125,7 +124,7 @@ func TestRenew(t *testing.T) {
 		}
 	}
 	if plain, err := ring(t, new).Open(lobby, is.Content); err != nil || plain != "hello" {
-		t.Errorf("with the new key alone it is %q, %v", plain, err)
+		t.Errorf("with the new key alone the content is %q, %v", plain, err)
 	}
 }
 
@@ -163,8 +162,7 @@ func BenchmarkSeal(b *testing.B) {
 	})
 }
 
-// FuzzOpen reads texts that nobody has sealed, and files of keys that are none: neither is taken for what
-// it is not.
+// FuzzOpen checks that a forged text never decrypts, and that every accepted key file round-trips.
 func FuzzOpen(f *testing.F) {
 	line := seal.NewKey("demo", start)
 	keys, err := seal.Parse(line)

@@ -32,7 +32,8 @@ func (r *Ring) WithClusterSecret(secret []byte) *Ring {
 	return with
 }
 
-// ForStore returns the keys of an app's store: its own, with the cluster's as the oldest.
+// ForStore returns a ring for an app's internal store (the room.NodesOnly rooms). It has the app's
+// own keys, and the key from WithClusterSecret as the oldest.
 func (r *Ring) ForStore(app string) *Ring {
 	if r == nil {
 		return nil
