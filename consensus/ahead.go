@@ -8,26 +8,25 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// ahead are entries that were read before Raft has asked for them. Raft reads its
-// log one entry after the other, twice at each start; a look-up of each in all
-// tables of the store took most of the time from start to serving.
-type ahead struct {
+// readAheadCache holds log entries that were read before Raft requested them. Raft reads its log
+// sequentially, twice at each start, and a point lookup per entry would dominate startup time.
+type readAheadCache struct {
 	mu      sync.Mutex
-	entries []raft.Log // consecutive; nil once all were asked for
-	next    uint64     // the index that is asked for next, if entries are asked for in order
-	changes uint64     // of the log other than at its end
+	entries []raft.Log // consecutive; nil once all were requested
+	next    uint64     // the index that a sequential reader requests next
+	changes uint64     // counts log changes other than appends
 }
 
 const (
-	// aheadBytes and aheadEntries bound what is read ahead in a group. It is kept
-	// until Raft has asked for it or the log is cut.
-	aheadBytes   = 256 << 10
-	aheadEntries = 256
+	// readAheadBytes and readAheadEntries bound the cache of one group. Entries stay until Raft
+	// requests them or the log is truncated.
+	readAheadBytes   = 256 << 10
+	readAheadEntries = 256
 )
 
-// take gives out an entry that was read ahead. If it was not, inOrder says
-// whether the one before it was asked for last, and as of which change.
-func (a *ahead) take(index uint64, to *raft.Log) (ok, inOrder bool, changes uint64) {
+// take copies a cached entry into to. On a miss, inOrder reports whether the read is sequential,
+// and changes is the value to pass to put.
+func (a *readAheadCache) take(index uint64, to *raft.Log) (ok, inOrder bool, changes uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	inOrder, changes = index == a.next, a.changes
@@ -44,8 +43,8 @@ func (a *ahead) take(index uint64, to *raft.Log) (ok, inOrder bool, changes uint
 	return true, inOrder, changes
 }
 
-// give takes what was read as of a change.
-func (a *ahead) give(entries []raft.Log, changes uint64) {
+// put caches entries, unless the log has changed since take returned changes.
+func (a *readAheadCache) put(entries []raft.Log, changes uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if changes == a.changes {
@@ -53,15 +52,15 @@ func (a *ahead) give(entries []raft.Log, changes uint64) {
 	}
 }
 
-// drop forgets what was read, because the log has changed.
-func (a *ahead) drop() {
+// invalidate empties the cache after a change to the log.
+func (a *readAheadCache) invalidate() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.entries, a.next = nil, 0
 	a.changes++
 }
 
-// readAhead reads the entry and some of those after it, and keeps these.
+// readAhead reads the entry at index and caches some of the following entries.
 func (l *logStore) readAhead(index uint64, to *raft.Log, changes uint64) (found bool, err error) {
 	if err := l.s.err(); err != nil {
 		return false, err
@@ -78,7 +77,7 @@ func (l *logStore) readAhead(index uint64, to *raft.Log, changes uint64) (found 
 	}
 	var entries []raft.Log
 	size := 0
-	for ok := it.First(); ok && size < aheadBytes && len(entries) < aheadEntries; ok = it.Next() {
+	for ok := it.First(); ok && size < readAheadBytes && len(entries) < readAheadEntries; ok = it.Next() {
 		e := raft.Log{Index: binary.BigEndian.Uint64(it.Key()[5:])}
 		if e.Index != index+uint64(len(entries)) {
 			break
@@ -101,6 +100,6 @@ func (l *logStore) readAhead(index uint64, to *raft.Log, changes uint64) (found 
 		return false, nil
 	}
 	*to = entries[0]
-	l.ahead.give(entries[1:], changes)
+	l.ahead.put(entries[1:], changes)
 	return true, nil
 }

@@ -8,8 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A log that is read in order, as Raft does when it starts, is read ahead; what is
-// cut or written anew meanwhile is not answered from there.
+// Sequential reads use the read-ahead cache, which never returns truncated or overwritten entries.
 func TestLogIsReadAhead(t *testing.T) {
 	s, err := openStore(Config{Node: "a", Dir: "data", FS: vfs.NewMem(), NoSync: true}.withDefaults(), func(err error) { t.Error(err) })
 	if err != nil {

@@ -10,24 +10,25 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// reads gives readers points at which a local read is linearizable. One round
-// of questions to the voters serves all who asked before it began.
-type reads struct {
+// barrierQueue batches calls of Barrier. One round of requests to the voters serves all callers
+// that arrived before the round began.
+type barrierQueue struct {
 	g *group
 
 	mu      sync.Mutex
-	next    *round
+	next    *barrierRound
 	running bool
 }
 
-type round struct {
+type barrierRound struct {
 	done chan struct{}
 	err  error
 }
 
-// Barrier returns when a Read on this node will see all that was acknowledged
-// before the call. Only the leader can: otherwise the error is not_leader, with
-// the leader if known, or unavailable when no quorum answers.
+// Barrier waits until a Read on this node will see every command of the group that was acknowledged
+// before the call, which makes that Read linearizable. It works only on the leader. The error is a
+// *wire.Error: not_leader (naming the leader, if known), shutting_down, or unavailable if no quorum
+// responds in time.
 func (h *Host) Barrier(ctx context.Context, id uint32) error {
 	g := h.group(id)
 	if g == nil {
@@ -45,8 +46,9 @@ func (h *Host) Barrier(ctx context.Context, id uint32) error {
 	}
 }
 
-// join returns the round that begins next; it costs a goroutine while rounds run.
-func (r *reads) join() *round {
+// join returns the next round, or nil if the Host is closed. A goroutine runs only while there are
+// rounds.
+func (r *barrierQueue) join() *barrierRound {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.running {
@@ -56,12 +58,12 @@ func (r *reads) join() *round {
 		}
 	}
 	if r.next == nil {
-		r.next = &round{done: make(chan struct{})}
+		r.next = &barrierRound{done: make(chan struct{})}
 	}
 	return r.next
 }
 
-func (r *reads) run() {
+func (r *barrierQueue) run() {
 	for {
 		r.mu.Lock()
 		now := r.next
@@ -77,15 +79,14 @@ func (r *reads) run() {
 	}
 }
 
-// barrier is the read-index protocol. Raft's VerifyLeader is not used: it also
-// counts answers to requests that were sent before it was called, so a leader
-// that was stopped for a while and resumed could read from the past.
+// barrier implements the read-index protocol. Raft's VerifyLeader is not used: it also counts
+// responses to requests sent before the call, so a leader that was paused could serve stale reads.
 func (g *group) barrier() error {
 	ctx, cancel := context.WithTimeout(g.h.ctx, requestTimeout)
 	defer cancel()
 	r := g.instance()
-	// The term first: Raft steps down before it takes a newer one, so that of a successor is never
-	// taken for this node's own, which the voters would confirm.
+	// Read the term before the state. Raft steps down before it adopts a newer term, so this node
+	// never mistakes a successor's term, which the voters would confirm, for its own.
 	term := r.CurrentTerm()
 	if r.State() != raft.Leader {
 		return g.notLeader()
@@ -93,16 +94,16 @@ func (g *group) barrier() error {
 	commit := r.CommitIndex()
 	var e raft.Log
 	if err := g.logs.GetLog(commit, &e); err != nil || e.Term != term {
-		// A new leader does not know yet what is committed: an entry tells.
+		// A new leader knows the commit index only after it commits an entry of its own term.
 		return g.barrierEntry(ctx, r)
 	}
-	if err := g.confirm(ctx, term); err != nil {
+	if err := g.confirmLeadership(ctx, term); err != nil {
 		return err
 	}
-	// Raft's own entries never reach the data: wait for the last one that does.
+	// Raft's internal entries never reach the fsm, so wait for the last entry that does.
 	for e.Type != raft.LogCommand && e.Type != raft.LogConfiguration {
 		if err := g.logs.GetLog(e.Index-1, &e); err != nil {
-			return nil // cut off, so it was applied
+			return nil // truncated, so it was applied
 		}
 	}
 	if err := g.fsm.wait(ctx, e.Index); err != nil {
@@ -111,7 +112,7 @@ func (g *group) barrier() error {
 	return nil
 }
 
-// barrierEntry commits an entry of its own and waits until it is applied.
+// barrierEntry commits a barrier entry and waits until it is applied.
 func (g *group) barrierEntry(ctx context.Context, r *instance) error {
 	f := r.Barrier(requestTimeout)
 	done := make(chan error, 1)
@@ -130,9 +131,9 @@ func (g *group) barrierEntry(ctx context.Context, r *instance) error {
 	}
 }
 
-// confirm asks the voters whether this node leads in term, and returns when a
-// quorum has said so in answer to this question.
-func (g *group) confirm(ctx context.Context, term uint64) error {
+// confirmLeadership sends the voters a new heartbeat, and waits until a quorum has accepted this
+// node as the leader of term.
+func (g *group) confirmLeadership(ctx context.Context, term uint64) error {
 	voters := g.voters()
 	need := len(voters)/2 + 1
 	answers := make(chan bool, len(voters))
@@ -141,7 +142,7 @@ func (g *group) confirm(ctx context.Context, term uint64) error {
 			need--
 			continue
 		}
-		g.h.peer(node).ask(appendMessage(g.cfg.ID, g.epoch, &raft.AppendEntriesRequest{Term: term}), false, func(m *wire.RaftMessage, err error) {
+		g.h.peer(node).call(appendMessage(g.cfg.ID, g.epoch, &raft.AppendEntriesRequest{Term: term}), false, func(m *wire.RaftMessage, err error) {
 			reply := m.GetAppendReply()
 			answers <- err == nil && reply.GetSuccess() && reply.GetTerm() == term && !reply.GetDoubtful()
 		})

@@ -13,58 +13,54 @@ import (
 )
 
 const (
-	// beatGather is how long AppendEntries without entries wait for those of
-	// other groups to the same node. Raft sends them every tenth to fifth of
-	// Config.Heartbeat, so a follower notices nothing.
-	beatGather = 20 * time.Millisecond
-	// replyGather is how long their answers wait for others.
-	replyGather = 5 * time.Millisecond
-	// beatsMost bounds those of one message.
-	beatsMost = 4096
+	// heartbeatBatchDelay is how long a heartbeat waits for those of other groups to the same node.
+	// It is small compared with Raft's heartbeat interval.
+	heartbeatBatchDelay = 20 * time.Millisecond
+	// replyBatchDelay is how long a heartbeat reply waits for other replies.
+	replyBatchDelay = 5 * time.Millisecond
+	// maxHeartbeatBatch bounds the heartbeats or replies in one message.
+	maxHeartbeatBatch = 4096
 )
 
-// beats let the heartbeats of all groups to one node travel together, and the
-// answers to those of the other node.
-//
-// Nothing overtakes: whatever else goes to the node takes along first what has
-// been gathered. So what a group says and answers arrives in the order in which
-// it was said, as over a stream of its own.
-type beats struct {
+// heartbeatBatcher batches all groups' heartbeats (AppendEntries without entries; wire.Beat) and
+// heartbeat replies to one peer. Any other message to the peer flushes the batch first, so each
+// group's messages arrive in the order in which they were sent.
+type heartbeatBatcher struct {
 	p *peer
 
 	mu      sync.Mutex
-	next    uint64 // id of the next beat; the ids of requests are others
+	next    uint64 // ID of the next heartbeat; independent of request IDs
 	waiting map[uint64]beatDone
-	out     []*wire.Beat // the last one has the id before next
+	out     []*wire.Beat // the last one has ID next-1
 	replies []*wire.BeatReply
 	first   uint64      // the id of the Beat that replies[0] answers
-	timer   *time.Timer // of flush
-	due     time.Time   // when it fires, zero = never
+	timer   *time.Timer // calls flush
+	due     time.Time   // when timer fires; zero if no flush is scheduled
 }
 
-// beatDone is told the answer to a beat, once.
+// beatDone is called once with the reply to a heartbeat, or with an error.
 type beatDone func(*wire.BeatReply, error)
 
-func newBeats(p *peer) *beats {
-	return &beats{p: p, next: rand.Uint64(), waiting: map[uint64]beatDone{}}
+func newHeartbeatBatcher(p *peer) *heartbeatBatcher {
+	return &heartbeatBatcher{p: p, next: rand.Uint64(), waiting: map[uint64]beatDone{}}
 }
 
 // add queues a request without entries.
-func (b *beats) add(group uint32, epoch uint64, r *raft.AppendEntriesRequest, done beatDone) {
+func (b *heartbeatBatcher) add(group uint32, epoch uint64, r *raft.AppendEntriesRequest, done beatDone) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.out = append(b.out, &wire.Beat{Group: group, Epoch: epoch, Term: r.Term, PrevLogIndex: r.PrevLogEntry, PrevLogTerm: r.PrevLogTerm, LeaderCommit: r.LeaderCommitIndex})
 	b.waiting[b.next] = done
 	b.next++
-	if len(b.out) >= beatsMost {
+	if len(b.out) >= maxHeartbeatBatch {
 		b.flush()
 		return
 	}
-	b.within(beatGather)
+	b.scheduleFlush(heartbeatBatchDelay)
 }
 
-// reply queues the answer to a beat of the other node.
-func (b *beats) reply(id uint64, r *wire.BeatReply) {
+// reply queues the reply to one of the peer's heartbeats.
+func (b *heartbeatBatcher) reply(id uint64, r *wire.BeatReply) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if len(b.replies) == 0 {
@@ -72,15 +68,15 @@ func (b *beats) reply(id uint64, r *wire.BeatReply) {
 	}
 	r.Offset = int64(id - b.first)
 	b.replies = append(b.replies, r)
-	if len(b.replies) >= beatsMost {
+	if len(b.replies) >= maxHeartbeatBatch {
 		b.flush()
 		return
 	}
-	b.within(replyGather)
+	b.scheduleFlush(replyBatchDelay)
 }
 
-// within makes sure that there is a flush in time; mu is held.
-func (b *beats) within(d time.Duration) {
+// scheduleFlush ensures a flush within d. The caller holds mu.
+func (b *heartbeatBatcher) scheduleFlush(d time.Duration) {
 	due := time.Now().Add(d)
 	switch {
 	case !b.due.IsZero() && !due.Before(b.due):
@@ -92,22 +88,22 @@ func (b *beats) within(d time.Duration) {
 	}
 }
 
-func (b *beats) fire() {
+func (b *heartbeatBatcher) fire() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.flush()
 }
 
-// before calls send after what was gathered has been sent.
-func (b *beats) before(send func() error) error {
+// flushThen flushes the batch and calls send, with nothing in between.
+func (b *heartbeatBatcher) flushThen(send func() error) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.flush()
 	return send()
 }
 
-// flush sends what was gathered; mu is held.
-func (b *beats) flush() {
+// flush sends the queued replies and heartbeats. The caller holds mu.
+func (b *heartbeatBatcher) flush() {
 	b.due = time.Time{}
 	if len(b.replies) > 0 {
 		_ = b.p.push(&wire.RaftMessage{Id: b.first, Body: &wire.RaftMessage_BeatReplies{BeatReplies: &wire.BeatReplies{Replies: b.replies}}}, false)
@@ -121,21 +117,21 @@ func (b *beats) flush() {
 	err := b.p.push(&wire.RaftMessage{Id: from, Body: &wire.RaftMessage_Beats{Beats: &wire.Beats{Beats: b.out}}}, false)
 	b.out = nil
 	if err != nil {
-		go b.fail(from, n, err) // who waits may have the peer's locks
+		go b.fail(from, n, err) // asynchronously, because locks are held here
 		return
 	}
 	time.AfterFunc(requestTimeout, func() { b.fail(from, n, errTimeout) })
 }
 
-// fail ends those of n beats that still wait.
-func (b *beats) fail(from, n uint64, err error) {
+// fail completes the n heartbeats starting at ID from with err, if they are still pending.
+func (b *heartbeatBatcher) fail(from, n uint64, err error) {
 	for id := from; id != from+n; id++ {
-		b.answered(id, nil, err)
+		b.complete(id, nil, err)
 	}
 }
 
-// failAll ends all that were sent: their answers were lost with a stream.
-func (b *beats) failAll(err error) {
+// failAll fails all pending heartbeats after a stream has broken.
+func (b *heartbeatBatcher) failAll(err error) {
 	b.mu.Lock()
 	lost := b.waiting
 	b.waiting, b.out = map[uint64]beatDone{}, nil
@@ -145,8 +141,8 @@ func (b *beats) failAll(err error) {
 	}
 }
 
-// answered ends a beat, if it still waits.
-func (b *beats) answered(id uint64, r *wire.BeatReply, err error) {
+// complete calls the callback of a heartbeat, if it is still pending.
+func (b *heartbeatBatcher) complete(id uint64, r *wire.BeatReply, err error) {
 	b.mu.Lock()
 	done := b.waiting[id]
 	delete(b.waiting, id)
@@ -160,37 +156,37 @@ func (b *beats) answered(id uint64, r *wire.BeatReply, err error) {
 	done(r, err)
 }
 
-// repliesCame takes the answers of the other node.
-func (b *beats) repliesCame(first uint64, m *wire.BeatReplies) {
+// handleReplies processes a batch of replies from the peer.
+func (b *heartbeatBatcher) handleReplies(first uint64, m *wire.BeatReplies) {
 	for _, r := range m.Replies {
-		b.answered(first+uint64(r.Offset), r, nil)
+		b.complete(first+uint64(r.Offset), r, nil)
 	}
 }
 
-// beatsCame hands the beats of another node to their groups, like any request.
-func (h *Host) beatsCame(p *peer, first uint64, m *wire.Beats) {
+// handleBeats dispatches a peer's heartbeats to the request queues of their groups.
+func (h *Host) handleBeats(p *peer, first uint64, m *wire.Beats) {
 	for i, beat := range m.Beats {
 		id := first + uint64(i)
-		if !h.agree(beat.Group, beat.Epoch) {
-			h.disagree(p, &wire.RaftMessage{Group: beat.Group})
-			p.beats.reply(id, &wire.BeatReply{Error: errOutlived.Error()})
+		if !h.checkEpoch(beat.Group, beat.Epoch) {
+			h.rejectEpoch(p, &wire.RaftMessage{Group: beat.Group})
+			p.beats.reply(id, &wire.BeatReply{Error: errStaleEpoch.Error()})
 		} else if g := h.group(beat.Group); g == nil {
 			h.join(beat.Group)
-			p.beats.reply(id, &wire.BeatReply{Error: notHere})
-		} else if !g.inbox.pushBeat(p, id, beat) {
-			p.beats.reply(id, &wire.BeatReply{Error: tooMany})
+			p.beats.reply(id, &wire.BeatReply{Error: reasonNoGroup})
+		} else if !g.requests.pushBeat(p, id, beat) {
+			p.beats.reply(id, &wire.BeatReply{Error: reasonQueueFull})
 		}
 	}
 }
 
-// append turns a beat of a node into what Raft takes.
-func appendOf(node string, b *wire.Beat) *raft.AppendEntriesRequest {
+// beatRequest converts a node's heartbeat to a Raft request.
+func beatRequest(node string, b *wire.Beat) *raft.AppendEntriesRequest {
 	return &raft.AppendEntriesRequest{
 		RPCHeader: header(node), Term: b.Term, PrevLogEntry: b.PrevLogIndex, PrevLogTerm: b.PrevLogTerm, LeaderCommitIndex: b.LeaderCommit,
 	}
 }
 
-// beatReply turns Raft's response to a beat into an answer.
+// beatReply converts Raft's response to a heartbeat to its wire form.
 func beatReply(response any, err error) *wire.BeatReply {
 	r, ok := response.(*raft.AppendEntriesResponse)
 	if err == nil && !ok {

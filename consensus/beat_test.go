@@ -37,10 +37,8 @@ func manyGroups(n int) []Group {
 	return all
 }
 
-// TestBeatsTravelTogether counts what three nodes with 60 idle groups write.
-// Each leader has 40 heartbeats to send in a tenth to a fifth of its timeout;
-// nobody may miss them.
-func TestBeatsTravelTogether(t *testing.T) {
+// Three nodes with 60 idle groups need few stream writes, and batching causes no election.
+func TestHeartbeatsAreBatched(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var writes, bytes atomic.Int64
 		c := newCluster(t, nil, idleNames...)
@@ -63,7 +61,7 @@ func TestBeatsTravelTogether(t *testing.T) {
 		if after := c.terms(60); !slices.Equal(before, after) {
 			t.Error("there were elections")
 		}
-		// Of six ways, each with a message of heartbeats and one of answers in 20 ms.
+		// Six directions, each with one batch of heartbeats and one of replies per 20 ms.
 		if n := writes.Load() / 10; n > 6*2*50 {
 			t.Errorf("%d writes a second", n)
 		}
@@ -80,15 +78,15 @@ func (c *cluster) terms(groups int) (terms []uint64) {
 	return terms
 }
 
-// puppet is a node played by a test: it speaks with host a by hand.
-type puppet struct {
+// fakePeer is a node whose messages to and from host a are handled by the test.
+type fakePeer struct {
 	t    *testing.T
 	to   net.Conn
 	from *wire.Reader
 }
 
-// puppets returns a host a with a replica of group 1, and the other node x.
-func puppets(t *testing.T) (*cluster, *puppet) {
+// hostWithFakePeer returns a host a with a replica of group 1, and the other node x.
+func hostWithFakePeer(t *testing.T) (*cluster, *fakePeer) {
 	c := newCluster(t, nil, "a")
 	ends := make(chan net.Conn, 1)
 	c.config = func(cfg *Config) {
@@ -105,22 +103,22 @@ func puppets(t *testing.T) (*cluster, *puppet) {
 	c.start("a", Group{ID: 1, Voters: []string{"a", "x"}})
 	in, out := net.Pipe()
 	go func() { _ = c.host("a").Serve("x", out) }()
-	p := &puppet{t: t, to: in}
-	p.say(&wire.RaftMessage{Body: &wire.RaftMessage_Life{Life: &wire.NodeLife{Life: 1, Nonce: 1}}})
+	p := &fakePeer{t: t, to: in}
+	p.send(&wire.RaftMessage{Body: &wire.RaftMessage_Life{Life: &wire.NodeLife{Life: 1, Nonce: 1}}})
 	_ = c.host("a").peer("x").send(&wire.RaftMessage{Group: 2}, false)
 	p.from = wire.NewReader(<-ends, wire.NodeFrame)
 	return c, p
 }
 
-func (p *puppet) say(m *wire.RaftMessage) {
+func (p *fakePeer) send(m *wire.RaftMessage) {
 	p.t.Helper()
 	if _, err := p.to.Write(wire.AppendMessage(nil, m)); err != nil {
 		p.t.Error(err)
 	}
 }
 
-// hear returns the next message that is about group 1 and no question of its own.
-func (p *puppet) hear() *wire.RaftMessage {
+// receive returns the next heartbeat, AppendEntries or reply to one, skipping other messages.
+func (p *fakePeer) receive() *wire.RaftMessage {
 	p.t.Helper()
 	for {
 		m, err := p.from.Raft()
@@ -133,51 +131,48 @@ func (p *puppet) hear() *wire.RaftMessage {
 	}
 }
 
-// TestBeatsAreAnsweredInOrder sends a heartbeat, an AppendEntries of the next
-// term, and again a heartbeat of the term before: the first is taken, the last
-// refused, and the answers come in that order. A follower that answered
-// heartbeats beside its main loop, or answers that overtook, would let the old
-// leader believe that it still leads.
-func TestBeatsAreAnsweredInOrder(t *testing.T) {
+// The peer sends a heartbeat, an AppendEntries of the next term, and another heartbeat of the old
+// term. The first must be accepted, the last rejected, and the replies must keep that order.
+// Otherwise a deposed leader could believe that it is still the leader.
+func TestHeartbeatRepliesKeepOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, p := puppets(t)
+		c, p := hostWithFakePeer(t)
 		defer c.stopAll()
 		beat := func(id, term uint64) *wire.RaftMessage {
 			return &wire.RaftMessage{Id: id, Body: &wire.RaftMessage_Beats{Beats: &wire.Beats{Beats: []*wire.Beat{{Group: 1, Term: term}}}}}
 		}
-		p.say(beat(100, 5))
-		p.say(&wire.RaftMessage{Group: 1, Id: 7, Body: &wire.RaftMessage_Append{Append: &wire.AppendEntries{Term: 6}}})
-		p.say(beat(101, 5))
-		m := p.hear()
+		p.send(beat(100, 5))
+		p.send(&wire.RaftMessage{Group: 1, Id: 7, Body: &wire.RaftMessage_Append{Append: &wire.AppendEntries{Term: 6}}})
+		p.send(beat(101, 5))
+		m := p.receive()
 		if r := m.GetBeatReplies().GetReplies(); len(r) != 1 || m.Id != 100 || r[0].Offset != 0 || !r[0].Success || r[0].Term != 5 {
 			t.Errorf("first answer: %v", m)
 		}
-		m = p.hear()
+		m = p.receive()
 		if r := m.GetAppendReply(); m.Id != 7 || !r.GetSuccess() || r.GetTerm() != 6 {
 			t.Errorf("second answer: %v", m)
 		}
-		m = p.hear()
+		m = p.receive()
 		if r := m.GetBeatReplies().GetReplies(); len(r) != 1 || m.Id != 101 || r[0].Success || r[0].Term != 6 {
 			t.Errorf("third answer: %v", m)
 		}
 	})
 }
 
-// TestBeatsNeverOvertake: a heartbeat that waits for others leaves before what
-// is sent after it, an entry or a hint.
-func TestBeatsNeverOvertake(t *testing.T) {
+// A batched heartbeat is sent before any later entry or hint.
+func TestBatchedHeartbeatsKeepSendOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, p := puppets(t)
+		c, p := hostWithFakePeer(t)
 		defer c.stopAll()
 		x := c.host("a").peer("x")
 		ended := make(chan error, 2)
 		for _, bulk := range []bool{true, false} {
 			x.beats.add(1, 0, &raft.AppendEntriesRequest{Term: 9}, func(_ *wire.BeatReply, err error) { ended <- err })
 			_ = x.send(appendMessage(1, 0, &raft.AppendEntriesRequest{Term: 9}), bulk)
-			if m := p.hear(); len(m.GetBeats().GetBeats()) != 1 {
+			if m := p.receive(); len(m.GetBeats().GetBeats()) != 1 {
 				t.Errorf("bulk %v: first came %v", bulk, m)
 			}
-			if m := p.hear(); m.GetAppend() == nil {
+			if m := p.receive(); m.GetAppend() == nil {
 				t.Errorf("bulk %v: then came %v", bulk, m)
 			}
 		}

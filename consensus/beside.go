@@ -9,36 +9,36 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// besideLog is the disk of the database. Whenever the database syncs its log, the
-// tips are synced at the same time: so there are as many syncs of the tips as
-// of the log, both serve the same writes, and nobody waits for a second one.
-type besideLog struct {
+// walFS is the filesystem that Pebble uses. It syncs the watermarks concurrently with each sync of
+// the write-ahead log (WAL), so both cover the same writes and no writer waits for two syncs in a
+// row.
+type walFS struct {
 	vfs.FS
-	guard atomic.Pointer[guard]
-	reuse sync.Mutex // held while a file is taken to be used again, or a part of it wiped
+	watermarks atomic.Pointer[watermarkStore]
+	reuse      sync.Mutex // held while a WAL file is recycled or a part of it is wiped
 
 	fail      func(error) error // breaks the store
 	walFailed atomic.Bool       // set after the store is broken; see walError
 }
 
-// Unwrap returns the disk below.
-func (d *besideLog) Unwrap() vfs.FS { return d.FS }
+// Unwrap returns the underlying filesystem.
+func (d *walFS) Unwrap() vfs.FS { return d.FS }
 
 // Create creates a file.
-func (d *besideLog) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+func (d *walFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	return d.create(name, func() (vfs.File, error) { return d.FS.Create(name, category) })
 }
 
-// ReuseForWrite creates a file in the place of another.
-func (d *besideLog) ReuseForWrite(old, name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+// ReuseForWrite recycles the file old under a new name.
+func (d *walFS) ReuseForWrite(old, name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	d.reuse.Lock()
 	defer d.reuse.Unlock()
 	return d.create(name, func() (vfs.File, error) { return d.FS.ReuseForWrite(old, name, category) })
 }
 
-// wipe overwrites a log of the database that is of no use any more, as long as it is there. Such
-// files are kept to be used again, with what they have behind the end of the new log.
-func (d *besideLog) wipe(name string) error {
+// wipe overwrites an obsolete WAL file with zeros, if it still exists. Pebble recycles such files,
+// and their old content survives beyond the end of the new log.
+func (d *walFS) wipe(name string) error {
 	if _, err := d.Stat(name); errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
@@ -57,8 +57,8 @@ func (d *besideLog) wipe(name string) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-// wipeAt overwrites a part of a log, unless the database has taken the file meanwhile.
-func (d *besideLog) wipeAt(f vfs.File, name string, zeros []byte, at int64) (there bool, err error) {
+// wipeAt overwrites a part of a WAL file, unless Pebble has recycled or removed it meanwhile.
+func (d *walFS) wipeAt(f vfs.File, name string, zeros []byte, at int64) (there bool, err error) {
 	d.reuse.Lock()
 	defer d.reuse.Unlock()
 	if _, err := d.Stat(name); err != nil {
@@ -68,26 +68,27 @@ func (d *besideLog) wipeAt(f vfs.File, name string, zeros []byte, at int64) (the
 	return true, err
 }
 
-// logFile is a file of the database's log.
-type logFile struct {
+// walFile is a file of Pebble's WAL.
+type walFile struct {
 	vfs.File
-	disk *besideLog
+	disk *walFS
 }
 
-// Sync syncs the file and the tips.
-func (f logFile) Sync() error { return f.syncWith(f.File.Sync) }
+// Sync syncs the file and the watermarks.
+func (f walFile) Sync() error { return f.syncUnlessFailed(f.File.Sync) }
 
-// SyncData syncs the file's data and the tips.
-func (f logFile) SyncData() error { return f.syncWith(f.File.SyncData) }
+// SyncData syncs the file's data and the watermarks.
+func (f walFile) SyncData() error { return f.syncUnlessFailed(f.File.SyncData) }
 
-// with syncs the tips meanwhile: whatever is in the log by now was claimed before.
-func (f logFile) with(sync func() error) error {
-	g := f.disk.guard.Load()
-	if g == nil || !g.waits() {
+// withWatermarks calls sync while it flushes the watermarks. They cover every write in the WAL,
+// because a write is claimed before it is appended.
+func (f walFile) withWatermarks(sync func() error) error {
+	g := f.disk.watermarks.Load()
+	if g == nil || !g.needsFlush() {
 		return sync()
 	}
-	tips := make(chan error, 1)
-	go func() { tips <- g.flush() }()
+	flushed := make(chan error, 1)
+	go func() { flushed <- g.flush() }()
 	err := sync()
-	return errors.Join(err, <-tips)
+	return errors.Join(err, <-flushed)
 }

@@ -17,15 +17,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// fill writes so many bytes of records, which do not compress, into a group, as
-// applies would.
+// fill writes the given amount of incompressible records directly into a group's data.
 func fill(t testing.TB, h *Host, group uint32, bytes int) {
 	t.Helper()
-	chance := rand.NewChaCha8([32]byte{1})
+	rng := rand.NewChaCha8([32]byte{1})
 	value := make([]byte, 4<<10)
 	b := h.s.db.NewBatch()
 	for n := uint64(0); bytes > 0; n++ {
-		_, _ = chance.Read(value)
+		_, _ = rng.Read(value)
 		_ = b.Set(key(tableData, group, string(binary.BigEndian.AppendUint64(nil, n))), value, nil)
 		bytes -= len(value)
 		if b.Len() >= importBytes || bytes <= 0 {
@@ -38,7 +37,7 @@ func fill(t testing.TB, h *Host, group uint32, bytes int) {
 	}
 }
 
-// moveSnapshot exports group 1 of one host and takes it over at another.
+// moveSnapshot exports group 1 from one host and installs it on another.
 func moveSnapshot(t testing.TB, from, to *Host) (bytes int64) {
 	t.Helper()
 	a := from.group(1).snaps
@@ -49,12 +48,12 @@ func moveSnapshot(t testing.TB, from, to *Host) (bytes int64) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	takeSnapshot(t, to, a.path("1-1.export"))
+	installSnapshot(t, to, a.path("1-1.export"))
 	return info.Size()
 }
 
-// takeSnapshot does what a replica does with a file that it has received.
-func takeSnapshot(t testing.TB, h *Host, file string) {
+// installSnapshot verifies and installs a file as if it had been received.
+func installSnapshot(t testing.TB, h *Host, file string) {
 	t.Helper()
 	snaps := h.group(1).snaps
 	if err := h.cfg.FS.Rename(file, snaps.path("1-1.received")); err != nil {
@@ -108,8 +107,8 @@ func twoHosts(t testing.TB, fs vfs.FS, dir string) (c *cluster) {
 	return c
 }
 
-// TestSnapshotOfBigGroup moves 64 MiB, on a disk and with the small tables of
-// tests, through far less memory.
+// Transferring a 64 MiB snapshot takes less memory than its size. The test uses a real disk and the
+// small memtables of tests.
 func TestSnapshotOfBigGroup(t *testing.T) {
 	const size, bound = 64 << 20, 60 << 20
 	c := twoHosts(t, errorfs.Wrap(vfs.Default, errorfs.InjectorFunc(func(errorfs.Op) error { return nil })), t.TempDir())
@@ -132,9 +131,8 @@ func TestSnapshotOfBigGroup(t *testing.T) {
 	}
 }
 
-// BenchmarkSnapshot moves 5 GiB, with the tables of a node, in three steps that
-// are made by a process each: fill, export, take. The folder is STARLING_DATA. It
-// is make measure-snapshot.
+// BenchmarkSnapshot transfers 5 GiB with production settings, in the folder STARLING_DATA. "make
+// measure-snapshot" runs each step (fill, export, take) in its own process.
 func BenchmarkSnapshot(b *testing.B) {
 	const size = 5 << 30
 	dir := os.Getenv("STARLING_DATA")
@@ -148,7 +146,7 @@ func BenchmarkSnapshot(b *testing.B) {
 				cfg.Machine = func(uint32) Machine { return &plain{} }
 			}, node)
 			c.start(node, Group{ID: 1})
-			defer c.host(node).Close() // which waits for Pebble to tidy up
+			defer c.host(node).Close() // waits for Pebble's background work
 			start, stop := time.Now(), peak(resident)
 			fn(c.host(node))
 			took := time.Since(start).Seconds()
@@ -175,7 +173,7 @@ func BenchmarkSnapshot(b *testing.B) {
 		if err := os.Link(file, link); err != nil {
 			b.Fatal(err)
 		}
-		takeSnapshot(b, h, link)
+		installSnapshot(b, h, link)
 	})
 }
 

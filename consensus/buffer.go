@@ -11,7 +11,7 @@ import (
 // them durable meanwhile. A key that is written many times, such as a room's state, reaches the
 // store once per flush.
 //
-// Writes are only appended until somebody reads. Indexing them entry by entry costs as much as the
+// Writes are only appended until the next read. Indexing them entry by entry costs as much as the
 // memtable does, because the index has left the processor's cache by the next entry.
 type buffer struct {
 	tree  *btree.BTreeG[record]

@@ -75,15 +75,15 @@ func (m model) change(t *testing.T, rng *rand.Rand, tx Tx) {
 	}
 	write()
 	if rng.IntN(10) == 0 {
-		before, seen := maps.Clone(m), model{}
+		before, configIndex := maps.Clone(m), model{}
 		tx.Scan(nil, nil, func(k, v []byte) bool {
-			seen[string(k)] = string(v)
+			configIndex[string(k)] = string(v)
 			write()
 			tx.Get(k)
 			return true
 		})
-		if !maps.Equal(seen, before) {
-			t.Fatalf("a scan that writes saw %q, want %q", seen, before)
+		if !maps.Equal(configIndex, before) {
+			t.Fatalf("a scan that writes saw %q, want %q", configIndex, before)
 		}
 	}
 	if rng.IntN(2) == 0 {
@@ -151,14 +151,14 @@ func TestBuffersAreBounded(t *testing.T) {
 				}
 			}
 		}
-		time.Sleep(maxBufferAge + 2*tendEvery)
+		time.Sleep(maxBufferAge + 2*maintenanceInterval)
 		if got := s.buffered.Load(); got != 0 {
 			t.Errorf("an idle node buffers %d bytes", got)
 		}
 	})
 }
 
-// The power fails before each write, sync and rename of a flush and of the log cut that follows it.
+// The power fails before each write, sync and rename of a flush and of the following log truncation.
 func TestPowerLossDuringFlush(t *testing.T) {
 	for name, size := range map[string]int{"batch": 1 << 20, "tables": 64 << 10} {
 		t.Run(name, func(t *testing.T) {
@@ -174,14 +174,14 @@ func flushUntil(t *testing.T, bufferBytes, step int) (whole bool) {
 	c, disk := newCluster(t, func(cfg *Config) { cfg.BufferBytes = bufferBytes }, "a"), simdisk.New(uint64(step))
 	n := c.nodes["a"]
 	n.fs = disk
-	c.startAll(alone)
+	c.startAll(oneVoter)
 	defer c.stopAll()
 	c.mustPropose(c.leader(1), 1, 50, "m")
 	want := history(t, c.host("a"), 1)
 	if err := disk.Inflict(simdisk.PowerOff{After: step}); err != nil {
 		t.Fatal(err)
 	}
-	whole = c.host("a").group(1).cutAll() == nil && c.host("a").s.set([]byte("x"), nil) == nil
+	whole = c.host("a").group(1).truncateApplied() == nil && c.host("a").s.set([]byte("x"), nil) == nil
 	if tables := c.host("a").s.db.Metrics().Ingest.Count > 0; whole && tables != (bufferBytes < 1<<20) {
 		t.Errorf("the flush made tables: %v", tables)
 	}
@@ -190,7 +190,7 @@ func flushUntil(t *testing.T, bufferBytes, step int) (whole bool) {
 	n.fatal = errCut // closing may fail
 	n.mu.Unlock()
 	c.stop("a")
-	c.start("a", alone)
+	c.start("a", oneVoter)
 	c.mustPropose(c.leader(1), 1, 1, "next")
 	if got := history(t, c.host("a"), 1); !slices.Equal(got, append(want, "next0")) {
 		t.Errorf("after a power loss at step %d, the data is %q", step, got)
@@ -202,15 +202,15 @@ func TestReplicaWithoutQuorumReplaysItsLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, disk := newCluster(t, nil, "a", "b", "c"), simdisk.New(1)
 		c.nodes["a"].fs = disk
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
-		c.leads("a")
+		c.makeLeader("a")
 		c.mustPropose("a", 1, 1, "first")
 		g := c.host("a").group(1)
 		// The snapshot then ends after the applied position.
 		err := errors.Join(g.instance().Barrier(0).Error(), g.instance().Barrier(0).Error())
 		time.Sleep(time.Second) // no follower needs the snapshot, whose export would flush
-		if err = errors.Join(err, g.cutAll()); err != nil {
+		if err = errors.Join(err, g.truncateApplied()); err != nil {
 			t.Fatal(err)
 		}
 		c.mustPropose("a", 1, 100, "m")
@@ -224,7 +224,7 @@ func TestReplicaWithoutQuorumReplaysItsLog(t *testing.T) {
 		}
 		c.nodes["a"].fs = disk.PowerLoss(0)
 		c.stop("a")
-		c.start("a", one)
+		c.start("a", threeVoters)
 		if got := history(t, c.host("a"), 1); !slices.Equal(got, want) {
 			t.Errorf("after the restart, the data has %d commands, want %d", len(got), len(want))
 		}
@@ -232,7 +232,7 @@ func TestReplicaWithoutQuorumReplaysItsLog(t *testing.T) {
 			t.Errorf("the machine would publish %d commands again", len(seen))
 		}
 		if c.host("a").Scrub(t.Context(), 1) == nil {
-			t.Error("a scrub succeeds although Raft cannot cut the log yet")
+			t.Error("a scrub succeeds although Raft cannot truncate the log yet")
 		}
 	})
 }

@@ -12,9 +12,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// TestLeaderDiesInChange ends the leader's process and takes its unsynced
-// writes, somewhere in the middle of a change, again and again while commands
-// are written. The others go on, and all replicas end alike.
+// The leader repeatedly crashes during a membership change under load, losing its unsynced writes.
+// The group continues, and all replicas converge.
 func TestLeaderDiesInChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rounds := 10
@@ -23,7 +22,7 @@ func TestLeaderDiesInChange(t *testing.T) {
 		}
 		rng := rand.New(rand.NewPCG(3, 5))
 		c := newCluster(t, joining, "a", "b", "c", "d")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		w := write(c, true)
 		for range rounds {
@@ -43,7 +42,7 @@ func TestLeaderDiesInChange(t *testing.T) {
 				changed <- nil
 			}
 			for range rng.IntN(50) {
-				synctest.Wait() // whoever can run has run
+				synctest.Wait() // until all goroutines are blocked
 			}
 			c.isolate(l, true)
 			after := c.nodes[l].fs.(*vfs.MemFS).CrashClone(vfs.CrashCloneCfg{RNG: rng})

@@ -7,13 +7,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Check returns what does not fit together in the replicas of this node: what each has applied
-// is in its log or its snapshot, the log has no hole, and what waits is counted.
+// Check verifies the internal invariants of this node's replicas and returns the violations:
+// applied entries are in the log or the snapshot, logs have no gaps, and queues match their
+// counters. It returns nil if the Host is closed or has failed.
 func (h *Host) Check() error {
 	if h.down() != nil {
-		return nil // it does nothing any more, and has said why
+		return nil // a failure was already reported through Config.Fatal
 	}
-	err := h.s.guard.check()
+	err := h.s.watermarks.check()
 	for _, g := range h.all() {
 		if wrong := g.check(); wrong != nil {
 			err = errors.Join(err, fmt.Errorf("group %d: %w", g.cfg.ID, wrong))
@@ -29,22 +30,23 @@ func (g *group) check() error {
 	if g.h.group(g.cfg.ID) != g || g.ctx.Err() != nil {
 		return nil // it was dropped
 	}
-	if known := g.h.epochs.of(g.cfg.ID); known < g.epoch {
+	if known := g.h.epochs.get(g.cfg.ID); known < g.epoch {
 		return fmt.Errorf("the replica has epoch %d, but the newest known epoch is %d", g.epoch, known)
 	}
 	if err := g.checkApplied(); err != nil {
 		return err
 	}
-	return errors.Join(g.logs.check(), g.lanes.check(), g.inbox.check())
+	return errors.Join(g.logs.check(), g.proposer.check(), g.requests.check())
 }
 
-// checkApplied: there is an entry for all that was applied here. It begins with what grows last.
+// checkApplied verifies that the log or the snapshot covers all applied entries. It reads the
+// applied index first, because that advances last.
 func (g *group) checkApplied() error {
 	g.fsm.mu.Lock()
-	applied, brought := g.fsm.pos.index, g.fsm.brought
+	applied, brought := g.fsm.pos.index, g.fsm.restoredIndex
 	g.fsm.mu.Unlock()
 	if !g.snaps.mu.TryLock() {
-		return nil // who has it may wait for the disk
+		return nil // the lock holder may be waiting for the disk
 	}
 	defer g.snaps.mu.Unlock()
 	if !g.logs.mu.TryRLock() {
@@ -61,17 +63,17 @@ func (g *group) checkApplied() error {
 	return nil
 }
 
-// check: the log has no hole, neither in it nor behind the snapshot, and is counted.
+// check verifies that the log is contiguous, follows the snapshot and matches its counters.
 func (l *logStore) check() error {
 	if !l.mu.TryRLock() {
-		return nil // who has it may wait for the disk
+		return nil // the lock holder may be waiting for the disk
 	}
 	defer l.mu.RUnlock()
 	count := 0
 	if l.first > 0 {
 		count = int(l.last + 1 - l.first)
 	}
-	if l.first > l.last || count != len(l.sizes.each) || sum(l.sizes.each) != l.sizes.all {
+	if l.first > l.last || count != len(l.sizes.each) || sum(l.sizes.each) != l.sizes.total {
 		return fmt.Errorf("the log has the entries %d to %d, which do not match its %d recorded entry sizes", l.first, l.last, len(l.sizes.each))
 	}
 	if l.first > l.floor.Index+1 {
@@ -91,8 +93,8 @@ func (l *logStore) check() error {
 	return nil
 }
 
-// check: the commands that wait are counted, and somebody carries them.
-func (l *lanes) check() error {
+// check verifies that queued commands match the byte counter and have a worker.
+func (l *proposer) check() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	bytes := 0
@@ -102,21 +104,21 @@ func (l *lanes) check() error {
 	if bytes != l.bytes || len(l.waiting) > QueuedCommands {
 		return fmt.Errorf("the proposal queue is too long or miscounted: %d commands use %d bytes, and the byte counter is %d", len(l.waiting), bytes, l.bytes)
 	}
-	if l.running < 0 || l.running == 0 && len(l.waiting) > 0 && !l.held {
+	if l.running < 0 || l.running == 0 && len(l.waiting) > 0 && !l.paused {
 		return fmt.Errorf("%d commands are queued, but no goroutine is proposing them", len(l.waiting))
 	}
 	return nil
 }
 
-// check: the requests that wait are counted, and somebody takes them.
-func (b *inbox) check() error {
+// check verifies that queued requests match the byte counter and have a worker.
+func (b *requestQueue) check() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	bytes := 0
 	for _, it := range b.queue {
 		bytes += it.size
 	}
-	if bytes != b.bytes || len(b.queue) > inboxMessages {
+	if bytes != b.bytes || len(b.queue) > maxQueuedRequests {
 		return fmt.Errorf("the Raft request queue is too long or miscounted: %d requests use %d bytes, and the byte counter is %d", len(b.queue), bytes, b.bytes)
 	}
 	if len(b.queue) > 0 && !b.busy && b.g.ctx.Err() == nil {
@@ -125,14 +127,14 @@ func (b *inbox) check() error {
 	return nil
 }
 
-// check: nothing is durable that was not written.
-func (g *guard) check() error {
+// check verifies that no group has more synced than claimed writes.
+func (g *watermarkStore) check() error {
 	if g == nil {
 		return nil
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for group, t := range g.tips {
+	for group, t := range g.groups {
 		if t.synced > t.writes {
 			return fmt.Errorf("group %d has %d writes, but %d are marked as durable", group, t.writes, t.synced)
 		}
@@ -140,7 +142,7 @@ func (g *guard) check() error {
 	return nil
 }
 
-// checkOrder: entries are applied in their order, each once; for builds that check each step.
+// checkOrder verifies that entries are applied in order. It runs only if invariants.Enabled.
 func checkOrder(after position, logs []*raft.Log, now position) error {
 	if now.index < after.index || now.term < after.term || now.index != logs[len(logs)-1].Index {
 		return fmt.Errorf("entry %d of term %d was applied out of order, after entry %d of term %d", now.index, now.term, after.index, after.term)

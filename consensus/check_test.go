@@ -8,14 +8,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestCheckBites breaks each thing that Check looks at, once.
-func TestCheckBites(t *testing.T) {
+// The test violates each invariant of Check once.
+func TestCheckDetectsViolations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a")
 		c.startAll(Group{ID: 1, Voters: []string{"a"}})
 		defer c.stopAll()
 		c.mustPropose(c.leader(1), 1, 3, "x")
-		synctest.Wait() // until nobody else looks at what is changed below
+		synctest.Wait() // so that no goroutine reads the fields changed below
 		h := c.host("a")
 		g := h.group(1)
 		l := g.logs
@@ -24,12 +24,12 @@ func TestCheckBites(t *testing.T) {
 		}
 		for want, change := range map[string]func() (undo func()){
 			"newest known epoch":     num(&g.epoch, 1),
-			"marked as durable":      num(&h.s.guard.tip(1).synced, 9),
+			"marked as durable":      num(&h.s.watermarks.get(1).synced, 9),
 			"ends at entry 0 (index": num(&l.floor.Index, 1),
 			"is applied":             num(&g.fsm.pos.index, 99),
 			"sizes":                  num(&l.last, 1),
 			"the log has a gap": func() func() {
-				first, each, all, recent, bytes := l.first, l.sizes.each, l.sizes.all, l.recent, l.bytes
+				first, each, all, recent, bytes := l.first, l.sizes.each, l.sizes.total, l.recent, l.bytes
 				l.first, l.recent, l.bytes = first+1, nil, 0
 				l.sizes.dropFirst(1)
 				return func() { l.first, l.sizes, l.recent, l.bytes = first, sizes{each, all}, recent, bytes }
@@ -40,10 +40,10 @@ func TestCheckBites(t *testing.T) {
 				return func() { l.recent[1] = e }
 			},
 			"entries and uses":  func() func() { l.bytes++; return func() { l.bytes-- } },
-			"0 commands use":    func() func() { g.lanes.bytes++; return func() { g.lanes.bytes-- } },
-			"is proposing them": func() func() { g.lanes.waiting = make([]proposal, 1); return func() { g.lanes.waiting = nil } },
-			"0 requests use":    func() func() { g.inbox.bytes++; return func() { g.inbox.bytes-- } },
-			"is sending them":   func() func() { g.inbox.queue = make([]inboxItem, 1); return func() { g.inbox.queue = nil } },
+			"0 commands use":    func() func() { g.proposer.bytes++; return func() { g.proposer.bytes-- } },
+			"is proposing them": func() func() { g.proposer.waiting = make([]proposal, 1); return func() { g.proposer.waiting = nil } },
+			"0 requests use":    func() func() { g.requests.bytes++; return func() { g.requests.bytes-- } },
+			"is sending them":   func() func() { g.requests.queue = make([]queuedRequest, 1); return func() { g.requests.queue = nil } },
 		} {
 			undo := change()
 			if err := h.Check(); err == nil || !strings.Contains(err.Error(), want) {

@@ -7,13 +7,12 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-var alone = Group{ID: 1, Voters: []string{"a"}}
+var oneVoter = Group{ID: 1, Voters: []string{"a"}}
 
-// TestReadWhileClosing closes a Host under a read: the read goes on, Close
-// waits for it, and later reads are refused.
+// Close waits for a read in progress, and later reads are rejected.
 func TestReadWhileClosing(t *testing.T) {
 	c := newCluster(t, nil, "a")
-	c.startAll(alone)
+	c.startAll(oneVoter)
 	c.leader(1)
 	c.mustPropose("a", 1, 1, "m")
 	h := c.host("a")
@@ -44,11 +43,11 @@ func TestReadWhileClosing(t *testing.T) {
 	}
 }
 
-// Hold holds nobody up who replaces the data, and has what there was when it began. Only
-// the store stays open for it.
-func TestHoldIsInNobodysWay(t *testing.T) {
+// Hold blocks neither commands nor snapshots, and keeps its initial view. The store stays open for
+// it.
+func TestHoldDoesNotBlockWriters(t *testing.T) {
 	c := newCluster(t, nil, "a")
-	c.startAll(alone)
+	c.startAll(oneVoter)
 	c.leader(1)
 	c.mustPropose("a", 1, 1, "m")
 	h := c.host("a")
@@ -66,13 +65,13 @@ func TestHoldIsInNobodysWay(t *testing.T) {
 			defer close(closed)
 			c.stop("a")
 		}()
-		eventually(t, "Close is as far as the store", func() bool {
+		eventually(t, "Close has closed the fsm", func() bool {
 			view.RLock()
 			defer view.RUnlock()
 			return h.group(1).fsm.closed
 		})
 		if n, ok := r.Get([]byte("n")); !ok || string(n) != was {
-			t.Errorf("what was %q is %q, %v now", was, n, ok)
+			t.Errorf("the held value changed from %q to %q, %v", was, n, ok)
 		}
 	})
 	if err != nil {
@@ -81,14 +80,14 @@ func TestHoldIsInNobodysWay(t *testing.T) {
 	<-closed
 }
 
-func TestStartAgain(t *testing.T) {
+func TestStartIsIdempotent(t *testing.T) {
 	c := newCluster(t, nil, "a")
-	c.startAll(alone)
+	c.startAll(oneVoter)
 	defer c.stopAll()
 	c.leader(1)
 	h := c.host("a")
 	before := h.group(1)
-	if err := h.Start(alone); err != nil {
+	if err := h.Start(oneVoter); err != nil {
 		t.Error(err)
 	}
 	if h.group(1) != before {
@@ -97,13 +96,13 @@ func TestStartAgain(t *testing.T) {
 	c.mustPropose("a", 1, 1, "m")
 }
 
-// picky is a machine that stops at a command.
-type picky struct {
+// haltingMachine panics with an error on the command "stop".
+type haltingMachine struct {
 	*counter
 	stop error
 }
 
-func (p picky) Apply(tx Tx, now int64, commands [][]byte) []any {
+func (p haltingMachine) Apply(tx Tx, now int64, commands [][]byte) []any {
 	for _, cmd := range commands {
 		if string(cmd) == "stop" {
 			panic(p.stop)
@@ -115,9 +114,9 @@ func (p picky) Apply(tx Tx, now int64, commands [][]byte) []any {
 func TestMachineStops(t *testing.T) {
 	reason := errors.New("cannot read this")
 	c := newCluster(t, func(cfg *Config) {
-		cfg.Machine = func(uint32) Machine { return picky{&counter{}, reason} }
+		cfg.Machine = func(uint32) Machine { return haltingMachine{&counter{}, reason} }
 	}, "a")
-	c.startAll(alone)
+	c.startAll(oneVoter)
 	defer c.stopAll()
 	c.leader(1)
 	c.mustPropose("a", 1, 1, "m")
@@ -135,11 +134,10 @@ func TestMachineStops(t *testing.T) {
 	}
 }
 
-// TestGuardLeavesBugs shows that only an error that somebody chose to panic
-// with ends the host quietly.
-func TestGuardLeavesBugs(t *testing.T) {
+// Only a deliberate panic with an error stops the host cleanly. Other panics propagate.
+func TestViewGuardRepanicsOnBugs(t *testing.T) {
 	c := newCluster(t, nil, "a")
-	c.startAll(alone)
+	c.startAll(oneVoter)
 	defer c.stopAll()
 	v := newView(c.host("a").s, nil, 1, nil)
 	var none []int

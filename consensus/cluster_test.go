@@ -138,7 +138,7 @@ func (c *cluster) open(name string) (*Host, error) {
 	return Open(cfg)
 }
 
-// start opens a host with its groups; the first voter of a group is its home.
+// start opens a host and starts its groups. A group's first voter is its preferred leader.
 func (c *cluster) start(name string, groups ...Group) {
 	c.t.Helper()
 	h, err := c.open(name)
@@ -161,15 +161,15 @@ func (c *cluster) launch(groups ...Group) {
 	}
 }
 
-// startAll returns when those that begin without state have found each other:
-// until then one that a test cuts off would count as having lost its disk.
+// startAll starts all nodes and waits until new replicas have left lossEmpty. A replica isolated
+// before that would behave as if it had lost its disk.
 func (c *cluster) startAll(groups ...Group) {
 	c.t.Helper()
 	c.launch(groups...)
 	for _, def := range groups {
 		for _, voter := range def.Voters {
-			if g := c.host(voter).group(def.ID); g.doubt() == fresh {
-				eventually(c.t, voter+" has begun", func() bool { return g.doubt() == sure })
+			if g := c.host(voter).group(def.ID); g.lossState() == lossEmpty {
+				eventually(c.t, voter+" has left lossEmpty", func() bool { return g.lossState() == lossNone })
 			}
 		}
 	}
@@ -201,7 +201,7 @@ func (c *cluster) stopAll() {
 	wg.Wait()
 }
 
-var errCut = errors.New("no way there")
+var errCut = errors.New("node is unreachable")
 
 func (c *cluster) dial(from, to string, snapshot bool) (Stream, error) {
 	c.mu.Lock()
@@ -232,7 +232,7 @@ func (c *cluster) dial(from, to string, snapshot bool) (Stream, error) {
 	return pa, nil
 }
 
-// isolate cuts or heals all ways of a node.
+// isolate disconnects a node from all others, or reconnects it.
 func (c *cluster) isolate(name string, cut bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -250,9 +250,9 @@ func (c *cluster) isolate(name string, cut bool) {
 
 func (c *cluster) host(name string) *Host { return c.nodes[name].host.Load() }
 
-// leads makes a node the leader of group 1: who wins the first election is up to chance,
-// though the preferred one mostly does.
-func (c *cluster) leads(name string) {
+// makeLeader makes a node the leader of group 1. The preferred node does not always win the first
+// election.
+func (c *cluster) makeLeader(name string) {
 	c.t.Helper()
 	eventually(c.t, name+" leads", func() bool {
 		l := c.leader(1)
@@ -296,7 +296,7 @@ func contains(list []string, s string) bool {
 	return false
 }
 
-// propose sends one command to a node and waits for its end.
+// propose sends one command to a node and waits for the result.
 func (c *cluster) propose(name string, group uint32, cmd string) (any, error) {
 	type end struct {
 		r   any
@@ -332,5 +332,5 @@ func eventually(t testing.TB, what string, ok func() bool) {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	t.Fatalf("never: %s", what)
+	t.Fatalf("timed out waiting until: %s", what)
 }

@@ -13,82 +13,84 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// The bounds of a Host.
+// Limits of a Host.
 const (
-	// QueuedCommands and QueuedBytes bound the commands of one group that wait
-	// to be put into an entry; beyond, Propose says overloaded.
+	// QueuedCommands and QueuedBytes limit the number and total size of one group's commands that
+	// wait to enter the Raft log. Beyond either limit, Propose fails with overloaded.
 	QueuedCommands = 8192
 	QueuedBytes    = 16 << 20
-	// EntryBytes bounds the commands of one Raft entry, and so one command.
+	// EntryBytes limits the total size of the commands in one Raft entry, and therefore the size of
+	// a single command.
 	EntryBytes = 256 << 10
 	// maxAppendEntries is how many entries one AppendEntries carries. Raft
 	// counts entries, not bytes: this many of the largest fit wire.NodeFrame,
 	// with 256 KiB to spare for their headers.
 	maxAppendEntries = wire.NodeFrame/EntryBytes - 1
-	// pipelined bounds the unanswered AppendEntries of a group to one peer.
-	pipelined = 8
-	// unsentBytes bounds what waits for the stream to one peer.
+	// maxPipelined bounds a group's in-flight AppendEntries to one peer.
+	maxPipelined = 8
+	// unsentBytes bounds the send queue of one peer.
 	unsentBytes = 2 * wire.NodeFrame
-	// inboxMessages and inboxBytes bound the requests of peers that wait for
-	// one group; more are answered with an error, and the peer sends again.
-	inboxMessages = 256
-	inboxBytes    = 4 * wire.NodeFrame
+	// maxQueuedRequests and maxQueuedRequestBytes bound a group's queue of peer requests. Further
+	// requests are rejected, and the peer retries.
+	maxQueuedRequests     = 256
+	maxQueuedRequestBytes = 4 * wire.NodeFrame
 	// recentEntries and recentBytes bound the log entries kept in memory per
 	// group, for followers that are a round trip behind.
 	recentEntries = 256
 	recentBytes   = 1 << 20
 	// snapshotsInFlight bounds the snapshots sent, and those received, at once.
 	snapshotsInFlight = 2
-	// importBytes bounds one batch while a snapshot is taken over.
+	// importBytes bounds one batch of a snapshot import.
 	importBytes = 1 << 20
-	// importFlush is how much of a snapshot is taken over before Pebble must
-	// have written it: its memtables alone could fill a node of 256 MiB.
+	// importFlush is how many bytes of a snapshot are imported between Pebble flushes. Without
+	// them, the memtables alone could fill a node with 256 MiB.
 	importFlush = 32 << 20
 
 	// requestTimeout is how long a peer may take to answer.
 	requestTimeout = 3 * time.Second
 	// dialTimeout bounds the opening of a stream.
 	dialTimeout = 5 * time.Second
-	// redialFirst and redialMost bound the pause after a stream broke.
-	redialFirst = 50 * time.Millisecond
-	redialMost  = time.Second
+	// minRedialDelay and maxRedialDelay bound the backoff after a stream has broken.
+	minRedialDelay = 50 * time.Millisecond
+	maxRedialDelay = time.Second
 	// installTimeout is how long a follower may take to install a snapshot
 	// that it has received.
 	installTimeout = 10 * time.Minute
-	// drainTimeout is how long Close waits for commands under way.
+	// drainTimeout is how long Close waits for in-flight commands.
 	drainTimeout = 300 * time.Millisecond
-	// overloadPause is the retry_after of a refused command.
-	overloadPause = 50 * time.Millisecond
+	// overloadRetryDelay is the retry_after of a refused command.
+	overloadRetryDelay = 50 * time.Millisecond
 )
 
-// ErrLocked says that another process uses the folder.
+// ErrLocked is returned by Open if another process is using the data folder.
 var ErrLocked = errors.New("consensus: data folder is in use by another process")
 
-// ErrDamaged says that what the folder holds cannot be read any more. A node of a mesh begins
-// again with an empty one.
+// ErrDamaged is returned by Open if the database is corrupt. If other nodes hold replicas, the
+// operator can restart the node with an empty data folder.
 var ErrDamaged = errors.New("consensus: the data is damaged; if other nodes have replicas, move the data folder away and restart; the node then copies its data from those replicas, but loses its pending sends")
 
-// ErrHalfRestored says that a group's data is half of a snapshot whose file is
-// gone: it must be given up and fetched anew from the other replicas.
+// ErrHalfRestored is returned by Start if a crash interrupted a snapshot installation and the
+// snapshot file is missing or unreadable. The group's local data must be discarded and fetched
+// again from other replicas.
 var ErrHalfRestored = errors.New("consensus: a snapshot installation was interrupted")
 
 // Machine is the state machine of one group. Its methods are called from one
 // goroutine at a time.
 type Machine interface {
-	// Apply applies the commands of one entry and returns a result for each.
-	// It is the same on every replica. now is the leader's clock in ms since
-	// 1970. The commands are valid during the call only. A machine that must
-	// not go on, because of a command or a value of a later release, panics
-	// with an error: the Host ends with it.
+	// Apply applies the commands of one Raft entry and returns one result per command. It must be
+	// deterministic. now is the leader's timestamp of the entry, in Unix milliseconds. The commands
+	// are valid only during the call. A machine that cannot continue, for example on a command or
+	// value from a newer release, panics with an error; the Host then stops and passes that error
+	// to Config.Fatal.
 	Apply(tx Tx, now int64, commands [][]byte) []any
-	// Committed is called when readers can see what was applied.
+	// Committed is called once the writes of the preceding Apply calls are visible to readers.
 	Committed()
 	// Restored is called when a snapshot has replaced the state.
 	Restored()
 }
 
-// Reader reads the data of one group; keys are relative to it. A storage error
-// never reaches the caller: it ends the Host and the surrounding call.
+// Reader reads the key-value data of one group; each group has its own key space. The methods
+// return no errors: a storage error stops the Host and aborts the enclosing Read or Apply.
 type Reader interface {
 	// Get returns the value of key, valid until the next call.
 	Get(key []byte) ([]byte, bool)
@@ -100,7 +102,8 @@ type Reader interface {
 	Last(from, to []byte) (key []byte, ok bool)
 }
 
-// Tx is a Reader that sees its own writes. A key must not be empty or start with 64 bytes of 0xff.
+// Tx reads and writes a group's data during Machine.Apply, and sees its own writes. A key must not
+// be empty or start with 64 bytes of 0xff.
 type Tx interface {
 	Reader
 	Set(key, value []byte)
@@ -117,62 +120,63 @@ type Stream interface {
 	SetWriteDeadline(time.Time) error
 }
 
-// Config says how a Host works. Node, Dir, Machine and Dial are required.
+// Config configures a Host. Node, Dir, Machine and Dial are required.
 type Config struct {
-	Node string // this node's id
-	Dir  string // the folder that holds everything
-	FS   vfs.FS // default: the disk
-	// NoSync gives up durability: for tests that must then fail.
+	Node string // this node's ID
+	Dir  string // the data folder
+	FS   vfs.FS // default: the operating system's filesystem
+	// NoSync disables fsync, so a crash can lose acknowledged writes. It is only for tests.
 	NoSync bool
-	// Machine returns the state machine of a group that starts.
+	// Machine returns a new state machine for a group.
 	Machine func(group uint32) Machine
-	// Join says whether this node wants the replica of a group that it does not
-	// run, but of which a leader sends entries to it; nil = never. It may take
-	// its time. The replica starts empty: Group.Voters does not count.
+	// Join is called when a leader sends entries for a group that this node does not run. It
+	// reports whether to start a replica, and with which settings; Group.Voters is ignored. It may
+	// block. If Join is nil, the node never joins a group this way.
 	Join func(group uint32) (Group, bool)
-	// Left is called when this node's replica of a group has ended, while the
-	// Host goes on; nil = nobody asks.
+	// Left, if not nil, is called when this node's replica of a group stops while the Host keeps
+	// running.
 	Left func(group uint32)
-	// Dial opens a stream that the other node gives to Serve, or for a
-	// snapshot to ServeSnapshot.
+	// Dial opens a stream to a node. That node must pass its end to ServeSnapshot if snapshot is
+	// true, and to Serve otherwise.
 	Dial func(ctx context.Context, node string, snapshot bool) (Stream, error)
-	// Nodes returns all nodes that may hold replicas; nil = only the voters of a
-	// group are asked whether it goes on without this node.
+	// Nodes returns all nodes that may hold replicas. A replica without a leader asks them whether
+	// it was removed from its group. If Nodes is nil, it asks only the group's voters.
 	Nodes func() []string
-	// RTT is the least round trip to a node, 0 = not known; nil = all are near.
+	// RTT returns the minimum round-trip time to a node, or 0 if it is unknown. If RTT is nil, all
+	// nodes count as nearby.
 	RTT func(node string) time.Duration
-	// Files bounds the tables that are kept open; default 1,000.
+	// Files limits the table files that the database keeps open; default 1,000.
 	Files int
 	// Fatal is called once, with the first storage error. It should end the
 	// process. Default: panic.
 	Fatal func(error)
 	Log   *slog.Logger // default: discard
-	// Heartbeat is how long a follower waits for its leader before it stands
-	// for election; default 1.5 s, for groups that span regions.
+	// Heartbeat is the election timeout: how long a follower waits without contact from its leader
+	// before it campaigns. The default, 1.5 s, suits groups that span regions.
 	Heartbeat time.Duration
-	// CommitTimeout is how often a quiet leader repeats what it has
-	// committed; default 800 ms.
+	// CommitTimeout is how often an idle leader resends its commit index; default 800 ms.
 	CommitTimeout time.Duration
-	// ProposeTimeout is when a command's outcome is called unknown; default 5 s.
+	// ProposeTimeout is how long a Raft entry may take to commit before its commands fail with
+	// unavailable, which means an unknown outcome; default 5 s.
 	ProposeTimeout time.Duration
-	// Depth is how many entries of a group may be under way where its voters are
-	// near; default 1. More and smaller entries cost more than the wait for one.
+	// Depth is how many entries a group with nearby voters may have in flight; default 1. More and
+	// smaller entries cost more than waiting for one.
 	Depth int
-	// SnapshotEvery and TrailingLogs, in entries, say when a log is cut and
-	// how much of it stays; defaults 8192 and 2048.
+	// SnapshotEvery is the number of new entries after which a group takes a snapshot and truncates
+	// its log; default 8192. TrailingLogs is how many entries it keeps; default 2048.
 	SnapshotEvery, TrailingLogs uint64
-	// SnapshotBytes and TrailingBytes say the same in bytes, and are looked at
-	// every second; whichever comes first counts. The defaults, 32 MiB and
-	// 16 MiB, are less than a memtable together, so that most entries are gone
-	// before they would be written a second time; and a follower that lacks
-	// more than 16 MiB takes no longer for a snapshot of an ordinary group.
+	// SnapshotBytes and TrailingBytes are SnapshotEvery and TrailingLogs in bytes. The size is
+	// checked every second, and the limit that is reached first applies. The defaults, 32 MiB and
+	// 16 MiB, together fit in a memtable, so most entries are deleted before they reach a table.
+	// For a follower more than 16 MiB behind, a snapshot of a typical group is no slower than the
+	// log.
 	SnapshotBytes, TrailingBytes uint64
-	// SnapshotInterval is how often the entries are looked at; default 30 s.
+	// SnapshotInterval is how often SnapshotEvery is checked; default 30 s.
 	SnapshotInterval time.Duration
 	// BufferBytes is how much applied data all groups together keep in memory before they flush it
 	// to the store. The default is 32 MiB, or a 32nd of Go's memory limit if that is less.
 	BufferBytes int
-	// Now tells the time that entries are stamped with; nil = time.Now.
+	// Now is the clock that timestamps entries; default time.Now.
 	Now func() time.Time
 }
 
@@ -201,45 +205,46 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// Group says what a node needs to know to take part in a group.
+// Group holds the settings with which a node starts its replica of a Raft group.
 type Group struct {
 	ID uint32
-	// Voters is the first configuration, the same at every node. Later ones
-	// are in the log. A node that is not in it waits to be added.
+	// Voters is the initial membership, and must be the same on every node. Later memberships come
+	// from the log. A node that is not listed waits for the leader to add it.
 	Voters []string
-	// Preferred says that this node should lead when nobody does.
+	// Preferred makes this node campaign at once if the group has no leader when the replica
+	// starts.
 	Preferred bool
-	// Heartbeat is Config.Heartbeat for this group, the same at every node; 0 =
-	// that of Config. A group whose voters are in one region does with 500 ms.
+	// Heartbeat, if not 0, overrides Config.Heartbeat for this group. It must be the same on every
+	// node. 500 ms is enough if all voters are in one region.
 	Heartbeat time.Duration
 }
 
-// Status is what a node knows of a group.
+// Status is one node's view of a Raft group.
 type Status struct {
 	ID        uint32
-	Leader    string // "" = unknown
-	State     string // leader, follower, candidate or shutdown; stalled while the disk does not answer
+	Leader    string // the leader's node ID; "" if unknown
+	State     string // leader, follower, candidate or shutdown; stalled while the disk is unresponsive
 	Term      uint64
-	Applied   uint64 // last entry in the data
-	Commit    uint64 // last entry known to be committed
-	LastIndex uint64 // last entry in the log
-	LastTerm  uint64 // its term
+	Applied   uint64 // index of the last applied entry
+	Commit    uint64 // index of the last entry known to be committed
+	LastIndex uint64 // index of the last entry in the log
+	LastTerm  uint64 // term of the entry at LastIndex
 	Voters    []string
-	// Doubt says why this replica neither votes nor leads, "" = it does both:
-	// its disk may have forgotten what it had acknowledged. The doubt ends by
-	// itself once the log has reached Tip (0 = not known yet), for which a
-	// quorum of other voters is needed; else only Recover ends it.
+	// Doubt describes why this replica may have lost acknowledged writes, or is "" if it is
+	// healthy. Such a replica cannot lead, and its voting is suspended or restricted. It recovers
+	// when its log reaches the index Tip (0 if not known yet), which requires a quorum of the other
+	// voters. Without that quorum, use Host.Recover.
 	Doubt string
 	Tip   uint64
-	// Replicas is the newest configuration that this node knows of.
+	// Replicas is the latest membership known to this node, committed or not.
 	Replicas []Replica
-	// ConfigIndex is the entry of the newest configuration that is committed,
-	// as far as this node knows.
+	// ConfigIndex is the log index of the latest membership that this node knows to be committed.
 	ConfigIndex uint64
-	// Epoch is when the group was last recovered with loss, 0 = never: other
-	// epochs are other histories.
+	// Epoch is the time of the group's last forced recovery (Host.Recover) in Unix milliseconds, or
+	// 0 if there was none. Replicas in different epochs may have diverging logs.
 	Epoch uint64
-	// Removed says that the group goes on without this replica, which may be
-	// dropped. Where it never hears of that it keeps silent nevertheless.
+	// Removed reports that this replica has learned of its removal from the group, and may be
+	// deleted with Host.Drop. A removed replica that has not learned of it does not disrupt the
+	// group either.
 	Removed bool
 }

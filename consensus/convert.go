@@ -8,11 +8,11 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Raft identifies a server by an id and an address. Here both are the node's
-// id: the way to a node is the mesh's business.
+// Raft identifies a server by an ID and an address. Both are the node ID here; Config.Dial resolves
+// it.
 
-// header is what Raft wants to know of the sender of a request. On the wire
-// there is none: the stream is the sender's.
+// header returns the RPC header for a message from node. Headers are not sent, because the stream
+// identifies the sender.
 func header(node string) raft.RPCHeader {
 	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(node), Addr: []byte(node)}
 }
@@ -31,8 +31,8 @@ func appendMessage(group uint32, epoch uint64, r *raft.AppendEntriesRequest) *wi
 	return &wire.RaftMessage{Group: group, Epoch: epoch, Body: &wire.RaftMessage_Append{Append: a}}
 }
 
-// command turns a request of a node into what Raft takes.
-func command(node string, m *wire.RaftMessage) (any, error) {
+// decodeRequest converts a node's wire message to a Raft request.
+func decodeRequest(node string, m *wire.RaftMessage) (any, error) {
 	h := header(node)
 	switch b := m.Body.(type) {
 	case *wire.RaftMessage_Append:
@@ -63,7 +63,7 @@ func command(node string, m *wire.RaftMessage) (any, error) {
 	return nil, fmt.Errorf("unknown request type")
 }
 
-// checkEntry refuses an entry at which Raft would end the process.
+// checkEntry rejects an entry that would make Raft panic.
 func checkEntry(e *wire.LogEntry) error {
 	switch raft.LogType(e.Type) {
 	case raft.LogCommand, raft.LogNoop, raft.LogBarrier:
@@ -75,7 +75,7 @@ func checkEntry(e *wire.LogEntry) error {
 	return wire.Errorf(wire.CodeBadRequest, "unknown entry type %d", e.Type)
 }
 
-// decodeConfiguration is that of Raft, which panics if it cannot.
+// decodeConfiguration is raft.DecodeConfiguration with an error instead of a panic.
 func decodeConfiguration(b []byte) (c raft.Configuration, err error) {
 	defer func() {
 		if why := recover(); why != nil {
@@ -85,9 +85,8 @@ func decodeConfiguration(b []byte) (c raft.Configuration, err error) {
 	return raft.DecodeConfiguration(b), nil
 }
 
-// answer turns Raft's response to a request into a message; id and group are
-// those of the request.
-func answer(group uint32, id uint64, response any, err error) *wire.RaftMessage {
+// responseMessage converts Raft's response to a wire message. group and id are the request's.
+func responseMessage(group uint32, id uint64, response any, err error) *wire.RaftMessage {
 	m := &wire.RaftMessage{Group: group, Id: id}
 	if err != nil {
 		m.Error = err.Error()
@@ -112,8 +111,8 @@ func answer(group uint32, id uint64, response any, err error) *wire.RaftMessage 
 	return m
 }
 
-// isAnswer tells answers from requests.
-func isAnswer(m *wire.RaftMessage) bool {
+// isResponse reports whether m is a response rather than a request.
+func isResponse(m *wire.RaftMessage) bool {
 	switch m.Body.(type) {
 	case *wire.RaftMessage_AppendReply, *wire.RaftMessage_VoteReply, *wire.RaftMessage_PreVoteReply,
 		*wire.RaftMessage_TimeoutNowReply, *wire.RaftMessage_SnapshotReply, *wire.RaftMessage_FindTipReply,
@@ -123,6 +122,6 @@ func isAnswer(m *wire.RaftMessage) bool {
 	return m.Error != ""
 }
 
-func wrongAnswer(m *wire.RaftMessage) error {
+func unexpectedResponse(m *wire.RaftMessage) error {
 	return wire.Errorf(wire.CodeProtocol, "unexpected Raft response type %T", m.Body)
 }

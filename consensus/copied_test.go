@@ -9,12 +9,12 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// A leader knows when a certain replica has what was said, and that it has not while it is
-// cut off, though the others have committed it.
+// Copied succeeds once the chosen replica has the log, and fails while that replica is isolated,
+// even though the others have committed.
 func TestCopied(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		c.mustPropose(c.leader(1), 1, 1, "first")
 		leader := c.leader(1)
@@ -31,17 +31,17 @@ func TestCopied(t *testing.T) {
 			t.Error(err)
 		}
 		if err := copied("nobody"); wire.Code(err) != wire.CodeNotFound {
-			t.Errorf("of a node without a replica: %v", err)
+			t.Errorf("node without a replica: %v", err)
 		}
 		c.isolate(far, true)
 		c.mustPropose(leader, 1, 1, "second")
 		if err := copied(far); wire.Code(err) != wire.CodeUnavailable {
-			t.Errorf("of a replica that is cut off: %v", err)
+			t.Errorf("isolated replica: %v", err)
 		}
 		c.isolate(far, false)
 		time.Sleep(5 * time.Second)
 		if err := copied(far); err != nil {
-			t.Errorf("of one that is back: %v", err)
+			t.Errorf("reconnected replica: %v", err)
 		}
 	})
 }

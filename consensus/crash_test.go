@@ -26,16 +26,16 @@ func quickFlushes(cfg *Config) {
 	cfg.BufferBytes = 64 << 10
 }
 
-// TestCrashes lets all disks forget what was not synced, at 50 moments, or 500
-// in the long form; the group goes on by itself each time.
+// All disks lose their unsynced writes 50 times, or 500 with STARLING_LONG. The group recovers each
+// time without an operator.
 func TestCrashes(t *testing.T) {
-	worlds := uint64(1)
+	seeds := uint64(1)
 	if os.Getenv("STARLING_LONG") != "" {
-		worlds = 10
+		seeds = 10
 	}
-	for seed := range worlds {
+	for seed := range seeds {
 		if lost := crashes(t, seed, quickFlushes, func(*cluster) {}); len(lost) > 0 {
-			t.Errorf("seed %d: %s", seed, some(lost))
+			t.Errorf("seed %d: %s", seed, summarize(lost))
 		}
 	}
 }
@@ -46,26 +46,26 @@ func TestCrashesNoSync(t *testing.T) {
 	if len(lost) == 0 {
 		t.Error("nothing is lost without syncs: the test proves nothing")
 	}
-	t.Logf("without syncs: %s", some(lost))
+	t.Logf("without syncs: %s", summarize(lost))
 }
 
-// crashes lets something happen before each crash.
+// crashes repeatedly crashes all nodes under load, and returns the lost or diverging commands. It
+// calls before ahead of each crash.
 func crashes(t *testing.T, seed uint64, config func(*Config), before func(*cluster)) (lost []string) {
 	synctest.Test(t, func(t *testing.T) {
 		rng := rand.New(rand.NewPCG(1, 2+seed))
 		c := newCluster(t, config, "a", "b", "c")
 		acked := map[string]uint64{}
 		for crash := range 50 {
-			c.startAll(one)
+			c.startAll(threeVoters)
 			l := c.leader(1)
 			if lost = missing(t, c, l, acked); len(lost) > 0 {
-				break // without syncs the three logs agree on nothing any more
+				break // the logs have diverged
 			}
 			stop := load(c, l, crash, acked)
 			before(c)
 			time.Sleep(time.Duration(rng.IntN(100)) * time.Millisecond)
-			// First the network goes, so that what a disk does after its copy
-			// was taken reaches nobody.
+			// Disconnect first, so that writes after a disk was cloned are never acknowledged.
 			for _, name := range c.names {
 				c.isolate(name, true)
 			}
@@ -84,8 +84,8 @@ func crashes(t *testing.T, seed uint64, config func(*Config), before func(*clust
 	return lost
 }
 
-// missing lists acknowledged commands that are not where they were said to be,
-// and replicas that differ.
+// missing lists the acknowledged commands that are not at their acknowledged position, and the
+// differences between replicas.
 func missing(t *testing.T, c *cluster, l string, acked map[string]uint64) (lost []string) {
 	eventually(t, "barrier", func() bool { return c.host(l).Barrier(context.Background(), 1) == nil })
 	all := history(t, c.host(l), 1)
@@ -105,12 +105,12 @@ func missing(t *testing.T, c *cluster, l string, acked map[string]uint64) (lost 
 	return lost
 }
 
-// some is the first of many losses.
-func some(lost []string) string {
+// summarize formats the number of losses and the first five.
+func summarize(lost []string) string {
 	return fmt.Sprintf("%d are lost or differ: %s", len(lost), strings.Join(lost[:min(len(lost), 5)], "; "))
 }
 
-// loader proposes until it is told to end.
+// loader proposes commands until end is called.
 type loader struct {
 	mu   sync.Mutex
 	got  map[string]uint64

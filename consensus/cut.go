@@ -2,23 +2,23 @@ package consensus
 
 // sizes are the encoded sizes of consecutive entries, in bytes.
 type sizes struct {
-	each []uint32
-	all  uint64
+	each  []uint32
+	total uint64
 }
 
 func (s *sizes) add(size int) {
 	s.each = append(s.each, uint32(size))
-	s.all += uint64(size)
+	s.total += uint64(size)
 }
 
 func (s *sizes) dropFirst(n int) {
-	s.all -= sum(s.each[:n])
+	s.total -= sum(s.each[:n])
 	s.each = s.each[n:]
 }
 
 func (s *sizes) dropLast(n int) {
 	n = len(s.each) - n
-	s.all -= sum(s.each[n:])
+	s.total -= sum(s.each[n:])
 	s.each = s.each[:n]
 }
 
@@ -29,16 +29,16 @@ func sum(each []uint32) (all uint64) {
 	return all
 }
 
-// cutLog takes a snapshot where the entries since the last one have become too
-// large; Raft itself counts entries only.
-func (g *group) cutLog() {
+// compactLog takes a snapshot if the entries since the last one exceed Config.SnapshotBytes. Raft
+// itself only counts entries.
+func (g *group) compactLog() {
 	g.snaps.mu.Lock()
 	covered := g.snaps.meta.Index
 	g.snaps.mu.Unlock()
 	if g.logs.bytesAfter(covered) <= g.h.cfg.SnapshotBytes || g.fsm.position().index <= covered || g.h.s.stall.stalled() {
 		return
 	}
-	g.instance().Snapshot() // an error shows in the log's size
+	g.instance().Snapshot() // after a failure the log is still too large, so the next call retries
 }
 
 // bytesAfter returns the size of the entries after an index.
@@ -49,7 +49,7 @@ func (l *logStore) bytesAfter(index uint64) uint64 {
 	case index >= l.last:
 		return 0
 	case l.first == 0 || index < l.first:
-		return l.sizes.all
+		return l.sizes.total
 	}
 	return sum(l.sizes.each[index+1-l.first:])
 }
@@ -58,7 +58,7 @@ func (l *logStore) bytesAfter(index uint64) uint64 {
 // keep bytes of log are left.
 func (l *logStore) trim(covered, keep uint64) error {
 	l.mu.RLock()
-	first, upTo, left := l.first, l.first, l.sizes.all
+	first, upTo, left := l.first, l.first, l.sizes.total
 	for _, size := range l.sizes.each {
 		if left <= keep || upTo > covered {
 			break

@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 )
 
-// flippedStream turns a bit over in what follows the first write, which is the head of a
-// snapshot: as a disk does to its file, since streams are protected.
+// flippedStream flips a bit in the write after the snapshot header. It simulates a damaged file,
+// since real streams have integrity protection.
 type flippedStream struct {
 	Stream
 	at    float64 // of the second write, 0 to 1
@@ -25,8 +25,7 @@ func (s *flippedStream) Write(p []byte) (int, error) {
 	return s.Stream.Write(p)
 }
 
-// TestFault04SnapshotIsDamaged has a bit turned over in each of the first snapshots that a
-// replica gets. It takes none of them, and the first that is whole.
+// A replica rejects snapshots with a flipped bit, and installs the first intact one.
 func TestFault04SnapshotIsDamaged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const bad = 5
@@ -54,7 +53,7 @@ func TestFault04SnapshotIsDamaged(t *testing.T) {
 		}
 		c.mustPropose("a", 1, 5, "after")
 		if lost := missing(t, c, "a", nil); len(lost) > 0 {
-			t.Error(some(lost))
+			t.Error(summarize(lost))
 		}
 	})
 }

@@ -13,10 +13,9 @@ import (
 	"github.com/starling-im/starling/internal/testkit/simdisk"
 )
 
-// TestFault02PowerGoesAtAnyWrite lets the power of one node after the other go before
-// a write, sync or change of a folder that chance picks: between append and
-// apply, between apply and the cut of the log, in the middle of a snapshot. All
-// replicas then hold what was acknowledged, each command once, in one order.
+// Each node in turn loses power before a random write, sync or folder change: between append and
+// apply, before log truncation, or during a snapshot. All replicas must then hold each acknowledged
+// command once, in the same order.
 func TestFault02PowerGoesAtAnyWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rng := rand.New(rand.NewPCG(3, 4))
@@ -26,7 +25,7 @@ func TestFault02PowerGoesAtAnyWrite(t *testing.T) {
 			disks[name] = simdisk.New(uint64(i))
 			c.nodes[name].fs = disks[name]
 		}
-		c.startAll(one)
+		c.startAll(threeVoters)
 		acked, restored := map[string]uint64{}, 0
 		rounds := 9
 		if os.Getenv("STARLING_LONG") != "" {
@@ -58,13 +57,13 @@ func TestFault02PowerGoesAtAnyWrite(t *testing.T) {
 			disks[victim] = disks[victim].PowerLoss(rng.IntN(2) * rng.IntN(100))
 			n.fs, n.fatal = disks[victim], nil
 			c.isolate(victim, false)
-			c.start(victim, one)
+			c.start(victim, threeVoters)
 			if lost := missing(t, c, c.leader(1), maps.Clone(acked)); len(lost) > 0 {
-				t.Fatalf("round %d, %d acknowledged: %s", round, len(acked), some(lost))
+				t.Fatalf("round %d, %d acknowledged: %s", round, len(acked), summarize(lost))
 			}
 			restored += n.machines[1].restored
 		}
-		t.Logf("%d acknowledged commands, %d snapshots taken over", len(acked), restored)
+		t.Logf("%d acknowledged commands, %d snapshots installed", len(acked), restored)
 		if restored == 0 {
 			t.Error("no replica needed a snapshot: the test proves little")
 		}

@@ -12,8 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// powerLoss returns a cluster on what the disks held at this moment, and ends
-// the old one.
+// powerLoss isolates all nodes, and returns a new cluster on crash clones of their disks.
 func (c *cluster) powerLoss(cfg vfs.CrashCloneCfg) *cluster {
 	for _, name := range c.names {
 		c.isolate(name, true)

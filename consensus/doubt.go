@@ -10,57 +10,55 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// doubt says whether a replica may have forgotten what it has acknowledged. A
-// replica in doubt is no candidate, and until the doubt is over:
-type doubt byte
+// lossState records whether a replica may have lost acknowledged writes. A replica campaigns only
+// in state lossNone.
+type lossState byte
 
-// The numbers are on disk.
+// The values are stored on disk.
 const (
-	// sure: nothing speaks against it.
-	sure doubt = iota
-	// unsure: the last write was under way when the node ended, so most likely
-	// nobody was told of it. It votes as if it held what that write added.
-	unsure
-	// behind: the store has lost what was durable. It gives no vote and takes
-	// committed entries only, until its log reaches the tip again.
-	behind
-	// fresh: the replica begins without state, as every first one does, and
-	// as one does whose disk was lost. As behind, until the other voters are
-	// found to have no state either, or a leader has told a tip.
-	fresh
-	// unknown: the disk is an old copy, or was lost. As behind, until a leader
-	// has told a tip.
-	unknown
+	// lossNone: there is no sign of data loss.
+	lossNone lossState = iota
+	// lossUncertain: the last write was in progress when the node stopped, so it was probably never
+	// acknowledged. The replica votes as if its log contained that write.
+	lossUncertain
+	// lossCertain: the store has lost durable writes. The replica does not vote and accepts only
+	// committed entries until its log reaches the watermark again.
+	lossCertain
+	// lossEmpty: the replica has no state, because it is new or its disk was lost. It behaves as in
+	// lossCertain until enough other voters prove empty too, or a leader supplies a catch-up
+	// target.
+	lossEmpty
+	// lossStaleDisk: the disk is an old copy, or the watermarks were lost. The replica behaves as
+	// in lossCertain, and waits for a leader to supply a catch-up target.
+	lossStaleDisk
 )
 
-func (d doubt) String() string {
+func (d lossState) String() string {
 	return [...]string{"", "last write uncertain", "lost its newest records", "begins without state", "disk is old or was empty"}[d]
 }
 
-// lost says that the replica has forgotten something, or may have.
-func (d doubt) lost() bool { return d >= behind }
+// mustCatchUp reports whether the replica must not vote or accept uncommitted entries.
+func (d lossState) mustCatchUp() bool { return d >= lossCertain }
 
 const (
-	// neverStands is the election timeout of a replica in doubt.
-	neverStands = 10_000 * time.Hour
-	// settleEvery is how often a replica in doubt looks whether it is over.
-	settleEvery = 100 * time.Millisecond
-	// unsureFor is how long an unsure replica waits for voters that do not
-	// answer: a quorum lost its power in the middle of a write, and one of
-	// them did not come back.
-	unsureFor = 10 * time.Second
-	// committedPause is how long a leader waits with a replica that may have
-	// committed entries only, while there are none.
-	committedPause = 50 * time.Millisecond
+	// electionsDisabled is the election timeout of a replica that must not campaign.
+	electionsDisabled = 10_000 * time.Hour
+	// catchUpInterval is how often a replica with possible data loss checks its progress.
+	catchUpInterval = 100 * time.Millisecond
+	// uncertainTimeout is how long a replica in lossUncertain waits for unresponsive voters. It
+	// matters if a quorum lost power during a write and one of its nodes did not return.
+	uncertainTimeout = 10 * time.Second
+	// withheldRetryDelay is how long a leader pauses after it withheld all entries of a request.
+	withheldRetryDelay = 50 * time.Millisecond
 )
 
 var (
-	errDoubtful = errors.New("consensus: the replica is catching up and accepts only committed entries")
-	errSilent   = errors.New("consensus: the replica cannot be a candidate until it has caught up")
+	errCatchingUp     = errors.New("consensus: the replica is catching up and accepts only committed entries")
+	errCannotCampaign = errors.New("consensus: the replica cannot be a candidate until it has caught up")
 )
 
-// examine finds out whether the store holds all of the group.
-func (g *group) examine() error {
+// detectLoss checks at startup whether the store holds all durable writes of the group.
+func (g *group) detectLoss() error {
 	last, err := g.logs.LastIndex()
 	if err != nil {
 		return err
@@ -69,24 +67,26 @@ func (g *group) examine() error {
 	if err != nil {
 		return err
 	}
-	d, err := g.h.s.examine(g.cfg.ID, last == 0 && g.snaps.meta.ID == "", id)
-	if err != nil || d == sure {
+	d, err := g.h.s.detectLoss(g.cfg.ID, last == 0 && g.snaps.meta.ID == "", id)
+	if err != nil || d == lossNone {
 		return err
 	}
-	if d.lost() && d != fresh {
-		g.h.cfg.Log.Error("the replica may have lost data and will not vote until it has caught up; keep the other replicas running", "group", g.cfg.ID, "reason", d.String(), "last", id.index, "catch_up_to", g.target().index)
+	if d.mustCatchUp() && d != lossEmpty {
+		g.h.cfg.Log.Error("the replica may have lost data and will not vote until it has caught up; keep the other replicas running", "group", g.cfg.ID, "reason", d.String(), "last", id.index, "catch_up_to", g.catchUpTarget().index)
 	}
-	g.since(time.Now())
+	g.setLossStart(time.Now())
 	return nil
 }
 
-// since notes when a doubt began, by no clock that somebody could set: who is in doubt for
-// an hour at once would vote a second time, and who is so for less than nothing never again.
-func (g *group) since(t time.Time) { g.opened.Store(int64(t.Sub(g.begun))) }
+// setLossStart records when the loss was detected. It uses the monotonic clock: a jump forward
+// could let the replica vote twice in a term, and a jump back could keep it from voting.
+func (g *group) setLossStart(t time.Time) { g.lossStart.Store(int64(t.Sub(g.openedAt))) }
 
-func (g *group) doubtFor() time.Duration { return time.Since(g.begun) - time.Duration(g.opened.Load()) }
+func (g *group) lossDuration() time.Duration {
+	return time.Since(g.openedAt) - time.Duration(g.lossStart.Load())
+}
 
-// lastID returns the newest entry, where last is the last one of the log.
+// lastID returns the ID of the newest entry in the log or the snapshot, given the log's last index.
 func (g *group) lastID(last uint64) (logID, error) {
 	g.snaps.mu.Lock()
 	id := logID{g.snaps.meta.Term, g.snaps.meta.Index}
@@ -99,92 +99,93 @@ func (g *group) lastID(last uint64) (logID, error) {
 	return logID{e.Term, last}, err
 }
 
-// spendVotes keeps a replica that may have forgotten a vote from giving it again.
-func (g *group) spendVotes() error {
-	if d := g.doubt(); d != unsure && d != behind {
+// forfeitVotes keeps a replica that may have lost a vote record from voting again in that term.
+func (g *group) forfeitVotes() error {
+	if d := g.lossState(); d != lossUncertain && d != lossCertain {
 		return nil
 	}
-	gd := g.h.s.guard
-	t := gd.tip(g.cfg.ID)
-	gd.mu.Lock()
+	marks := g.h.s.watermarks
+	t := marks.get(g.cfg.ID)
+	marks.mu.Lock()
 	term := t.term
-	gd.mu.Unlock()
-	return g.stable.spend(term)
+	marks.mu.Unlock()
+	return g.stable.forfeitVotes(term)
 }
 
-// doubt returns whether the replica may have forgotten something.
-func (g *group) doubt() doubt {
-	gd := g.h.s.guard
-	if gd == nil {
-		return sure
+// lossState returns the replica's current loss state.
+func (g *group) lossState() lossState {
+	marks := g.h.s.watermarks
+	if marks == nil {
+		return lossNone
 	}
-	t := gd.tip(g.cfg.ID)
-	gd.mu.Lock()
-	defer gd.mu.Unlock()
-	return t.doubt
+	t := marks.get(g.cfg.ID)
+	marks.mu.Lock()
+	defer marks.mu.Unlock()
+	return t.loss
 }
 
-// target returns the entry that a log in doubt must reach, as far as known.
-func (g *group) target() logID {
-	gd := g.h.s.guard
-	if gd == nil {
+// catchUpTarget returns the entry that the log must reach after a loss, as far as it is known.
+func (g *group) catchUpTarget() logID {
+	marks := g.h.s.watermarks
+	if marks == nil {
 		return logID{}
 	}
-	t := gd.tip(g.cfg.ID)
-	gd.mu.Lock()
-	defer gd.mu.Unlock()
+	t := marks.get(g.cfg.ID)
+	marks.mu.Lock()
+	defer marks.mu.Unlock()
 	return t.entry
 }
 
-// doubtful is what Status says.
-func (g *group) doubtful() (d doubt, tip uint64) {
-	if d = g.doubt(); d == behind || d == unsure {
-		tip = g.target().index
+// lossStatus returns the values of Status.Doubt and Status.Tip.
+func (g *group) lossStatus() (d lossState, target uint64) {
+	if d = g.lossState(); d == lossCertain || d == lossUncertain {
+		target = g.catchUpTarget().index
 	}
-	return d, tip
+	return d, target
 }
 
-// setDoubt changes the doubt durably, unless it is no longer the one that was.
-func (g *group) setDoubt(was, is doubt, target logID) bool {
-	gd := g.h.s.guard
-	t := gd.tip(g.cfg.ID)
+// setLossState is a durable compare-and-swap of the loss state. It reports whether it succeeded.
+func (g *group) setLossState(from, to lossState, target logID) bool {
+	marks := g.h.s.watermarks
+	t := marks.get(g.cfg.ID)
 	done := false
-	gd.change(func() {
-		if t.doubt != was {
+	marks.update(func() {
+		if t.loss != from {
 			return
 		}
 		done = true
-		t.doubt, t.entry = is, target
+		t.loss, t.entry = to, target
 	})
 	return done && g.h.s.err() == nil
 }
 
-// trust ends the doubt: the replica votes and may stand for election again.
-func (g *group) trust(was doubt, why string) bool {
+// clearLoss returns the replica to lossNone, so that it votes and campaigns again.
+func (g *group) clearLoss(was lossState, why string) bool {
 	id, err := g.lastID(g.instance().LastIndex())
-	if err != nil || !g.setDoubt(was, sure, id) {
+	if err != nil || !g.setLossState(was, lossNone, id) {
 		return false
 	}
-	if was != fresh {
+	if was != lossEmpty {
 		g.h.cfg.Log.Info("the replica has caught up and votes again", "group", g.cfg.ID, "reason", why, "last", id.index)
 	}
-	if was != behind {
-		// A new Raft waits for its timeout, as all others do, where a shorter
-		// timeout makes a Raft stand for election at once.
+	if was != lossCertain {
+		// Shortening the timeout of a running Raft makes it campaign at once. A restarted Raft
+		// waits for a full timeout, like the other replicas.
 		return g.restartWith("", func() error { return nil })
 	}
-	g.stand(true)
+	g.allowElections(true)
 	return true
 }
 
-// screen answers for Raft what a replica in doubt must not do, and takes from
-// a leader's request what it must not have; cut says that it did.
-func (g *group) screen(d doubt, c any) (response any, cut bool, err error) {
-	if g.outlived() {
-		return nil, false, errOutlived
+// filterRequest inspects a request before Raft does. It returns a response or an error if Raft must
+// not handle the request, such as a vote after data loss. It strips uncommitted entries if the
+// replica is catching up; cut reports whether it did.
+func (g *group) filterRequest(d lossState, c any) (response any, cut bool, err error) {
+	if g.superseded() {
+		return nil, false, errStaleEpoch
 	}
-	if d == sure && !g.removed() && g.inquired.Load() {
-		return g.screenSure(c), false, nil
+	if d == lossNone && !g.removed() && g.epochProbed.Load() {
+		return g.grantEarlyPreVote(c), false, nil
 	}
 	switch r := c.(type) {
 	case *raft.RequestVoteRequest:
@@ -196,15 +197,15 @@ func (g *group) screen(d doubt, c any) (response any, cut bool, err error) {
 			return &raft.RequestPreVoteResponse{RPCHeader: header(g.h.cfg.Node), Term: g.instance().CurrentTerm()}, false, nil
 		}
 	case *raft.TimeoutNowRequest:
-		return nil, false, errSilent
+		return nil, false, errCannotCampaign
 	case *raft.AppendEntriesRequest:
-		return nil, d.lost() && committedOnly(r), nil
+		return nil, d.mustCatchUp() && committedOnly(r), nil
 	}
 	return nil, false, nil
 }
 
-func (g *group) mayVote(d doubt, candidate logID) bool {
-	return !g.removed() && g.inquired.Load() && (d == sure || d == unsure && !candidate.less(g.target()))
+func (g *group) mayVote(d lossState, candidate logID) bool {
+	return !g.removed() && g.epochProbed.Load() && (d == lossNone || d == lossUncertain && !candidate.less(g.catchUpTarget()))
 }
 
 // committedOnly drops the entries of a request that are not known to be
@@ -224,19 +225,19 @@ func uncommitted(r *raft.AppendEntriesRequest) bool {
 	return n > 0 && r.Entries[n-1].Index > r.LeaderCommitIndex
 }
 
-// spare takes from a request what its receiver must not have, and reports
-// whether that leaves nothing.
-func (t *transport) spare(node string, r *raft.AppendEntriesRequest) bool {
-	cut := t.doubts.has(node) && committedOnly(r)
-	cut = withhold(node, r) || cut
+// withholdEntries strips the entries that node must not receive yet, and reports whether that
+// emptied the request.
+func (t *transport) withholdEntries(node string, r *raft.AppendEntriesRequest) bool {
+	cut := t.catchingUp.has(node) && committedOnly(r)
+	cut = withholdDemotion(node, r) || cut
 	return cut && len(r.Entries) == 0
 }
 
-// rest waits a moment after a request that had nothing left: Raft asks again at
-// once, for as long as there is something to send. Not before it: what was
-// committed meanwhile the request does not say, and its receiver takes it as new.
-func (t *transport) rest() {
-	pause := time.NewTimer(committedPause)
+// backOff pauses after sending a request whose entries were all withheld, because Raft would retry
+// at once. Pausing before the send would deliver an old commit index, which the receiver would
+// treat as current.
+func (t *transport) backOff() {
+	pause := time.NewTimer(withheldRetryDelay)
 	defer pause.Stop()
 	select {
 	case <-pause.C:
@@ -244,20 +245,20 @@ func (t *transport) rest() {
 	}
 }
 
-// peerDoubts are the replicas that say of themselves that they are in doubt.
-type peerDoubts struct {
+// catchUpPeers is the set of peers that report possible data loss.
+type catchUpPeers struct {
 	mu    sync.Mutex
 	nodes map[string]bool
 }
 
-func (p *peerDoubts) has(node string) bool {
+func (p *catchUpPeers) has(node string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.nodes[node]
 }
 
-// saw notes an answer to AppendEntries.
-func (p *peerDoubts) saw(node string, r *wire.AppendEntriesReply) {
+// observe updates the set from a reply to AppendEntries.
+func (p *catchUpPeers) observe(node string, r *wire.AppendEntriesReply) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {

@@ -10,17 +10,17 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// droppedKey marks a group whose data is gone while its tip may not be yet.
+// droppedKey marks a group whose data is deleted but whose watermark may remain.
 const (
 	droppedVersion = 1
 	droppedKey     = "dropped"
 )
 
-// groupTables are those whose keys begin with a group.
+// groupTables are the tables that hold a replica's state.
 var groupTables = []byte{tableLog, tableStable, tableMeta, tableData}
 
-// Held returns the groups of which there is anything on this node's disk, in
-// order: those to be started again after a restart.
+// Held returns the sorted IDs of the groups that have state on this node's disk. The caller should
+// start them after a restart.
 func (h *Host) Held() ([]uint32, error) {
 	found := map[uint32]bool{}
 	for _, table := range []byte{tableStable, tableMeta, tableLog} {
@@ -44,7 +44,7 @@ func (h *Host) Held() ([]uint32, error) {
 	return all, nil
 }
 
-// firstGroup returns the first group with keys in a table, from a group on.
+// firstGroup returns the lowest group ≥ from that has keys in a table.
 func (s *store) firstGroup(table byte, from uint32) (group uint32, ok bool, err error) {
 	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: key(table, from, ""), UpperBound: []byte{table + 1}})
 	if err != nil {
@@ -59,20 +59,19 @@ func (s *store) firstGroup(table byte, from uint32) (group uint32, ok bool, err 
 	return group, ok, nil
 }
 
-// Drop ends this node's replica of a group and removes all of its data, durably
-// when it returns. Whoever is added again begins anew. The errors are
-// *wire.Error: conflict while the group counts on the replica (see
-// Status.Removed), and unavailable. A replica that was not started is dropped
-// as told.
+// Drop stops this node's replica of a group and durably deletes its data. If the node is added to
+// the group again, it starts empty. The error is a *wire.Error: conflict if the replica is still a
+// member (see Status.Removed), or unavailable. A replica that is not running is deleted without the
+// membership check.
 func (h *Host) Drop(id uint32) error {
-	h.starting.Lock() // nobody starts it meanwhile
+	h.starting.Lock() // excludes a concurrent Start
 	defer h.starting.Unlock()
 	if err := h.down(); err != nil {
 		return wire.Errorf(wire.CodeUnavailable, "%v", err)
 	}
 	if g := h.group(id); g != nil {
 		if _, in := find(g.replicas(g.instance()), h.cfg.Node); in && !g.removed() {
-			return later("group %d still needs its replica on this node", id)
+			return retryLater("group %d still needs its replica on this node", id)
 		}
 		h.remove(g)
 	}
@@ -83,10 +82,10 @@ func (h *Host) Drop(id uint32) error {
 	return nil
 }
 
-// close ends what runs for a group.
+// close stops the group's Raft instance and goroutines.
 func (g *group) close() {
 	g.cancel()
-	g.restarting.Lock() // whoever restarts it now sees that it is over
+	g.restarting.Lock() // a later restart sees the canceled context
 	wait := g.instance().stop()
 	g.restarting.Unlock()
 	wait()
@@ -94,8 +93,8 @@ func (g *group) close() {
 	g.fsm.close()
 }
 
-// drop removes a group. All of its keys go at once; then its tip, which is
-// outside of the store. A tip without data would be taken for a loss.
+// drop deletes a group's keys atomically, and then its watermark, which is outside the database. A
+// marker covers a crash in between, because a watermark without data would look like data loss.
 func (s *store) drop(group uint32) error {
 	b := s.db.NewBatch()
 	for _, table := range groupTables {
@@ -107,13 +106,13 @@ func (s *store) drop(group uint32) error {
 	if err := s.commit(b, s.write); err != nil {
 		return err
 	}
-	return s.forget(group)
+	return s.finishDrop(group)
 }
 
-// forget removes the tip of a group that was dropped, and the mark.
-func (s *store) forget(group uint32) error {
-	if s.guard != nil {
-		s.guard.change(func() { delete(s.guard.tips, group) })
+// finishDrop deletes the watermark of a dropped group, and then the marker.
+func (s *store) finishDrop(group uint32) error {
+	if s.watermarks != nil {
+		s.watermarks.update(func() { delete(s.watermarks.groups, group) })
 		if err := s.err(); err != nil {
 			return err
 		}
@@ -123,7 +122,7 @@ func (s *store) forget(group uint32) error {
 	return s.commit(b, pebble.NoSync)
 }
 
-// resumeDrops finishes what a crash has interrupted.
+// resumeDrops finishes the drops that a crash interrupted.
 func (s *store) resumeDrops() error {
 	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: []byte{tableMeta}, UpperBound: []byte{tableMeta + 1}})
 	if err != nil {
@@ -143,7 +142,7 @@ func (s *store) resumeDrops() error {
 		return s.fail(err)
 	}
 	for _, g := range groups {
-		if err := s.forget(g); err != nil {
+		if err := s.finishDrop(g); err != nil {
 			return fmt.Errorf("the deletion of group %d was interrupted: %w", g, err)
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// TestDropInterrupted breaks off a drop at each of its writes. After a restart
-// the group is there whole or not at all, and its node can join again.
+// Drop fails at each of its writes in turn. After a restart the replica is either complete or gone,
+// and its node can join again.
 func TestDropInterrupted(t *testing.T) {
 	whole, gone := 0, 0
 	for at := int64(1); ; at++ {
@@ -23,7 +23,7 @@ func TestDropInterrupted(t *testing.T) {
 		}
 	}
 	if whole == 0 || gone < 2 {
-		t.Errorf("%d whole, %d gone: the drop was not broken off where it matters", whole, gone)
+		t.Errorf("%d whole, %d gone: the drop was not interrupted where it matters", whole, gone)
 	}
 }
 
@@ -38,16 +38,16 @@ func interruptDrop(t *testing.T, at int64, whole, gone *int) (ended bool) {
 		}
 		return nil
 	}))
-	c.startAll(one)
+	c.startAll(threeVoters)
 	defer c.stopAll()
 	c.leader(1)
 	c.mustPropose("a", 1, 10, "m")
-	// Who is removed may never hear that the last entries are committed.
+	// A removed replica may never learn that the last entries are committed.
 	eventually(t, "c has applied all", func() bool { return len(history(t, c.host("c"), 1)) == 10 })
 	c.remove("c")
-	eventually(t, "c knows that it is out", func() bool { return c.host("c").group(1).status().Removed })
-	// What was applied is durable with the next durable write only.
-	if err := c.host("c").s.set([]byte{tableFormat, 'g'}, []byte{guardVersion}); err != nil {
+	eventually(t, "c learns of its removal", func() bool { return c.host("c").group(1).status().Removed })
+	// Applied entries become durable only with the next synced write.
+	if err := c.host("c").s.set([]byte{tableFormat, 'g'}, []byte{watermarkVersion}); err != nil {
 		t.Fatal(err)
 	}
 	armed.Store(true)
@@ -66,7 +66,7 @@ func interruptDrop(t *testing.T, at int64, whole, gone *int) (ended bool) {
 		t.Error(heldErr)
 	case len(held) == 0:
 		*gone++
-		c.begins(t, "c", 10)
+		c.joinEmpty(t, "c", 10)
 	case err == nil:
 		t.Errorf("dropped, and still held: %v", held)
 	default:
@@ -74,7 +74,7 @@ func interruptDrop(t *testing.T, at int64, whole, gone *int) (ended bool) {
 		if !slices.Equal(held, []uint32{1}) {
 			t.Errorf("held %v", held)
 		}
-		if err := c.host("c").Start(one); err != nil {
+		if err := c.host("c").Start(threeVoters); err != nil {
 			t.Fatal(err)
 		}
 		if n := len(history(t, c.host("c"), 1)); n != 10 {

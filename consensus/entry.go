@@ -7,15 +7,15 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// entry is the data of one Raft entry: all commands that waited together.
+// entry is the payload of one Raft entry: a batch of commands.
 //
-// Encoding: version, stamp (uvarint), epoch (8 bytes), number (uvarint), count
-// (uvarint), then each command with its length (uvarint) before it.
+// Encoding: version, stamp (uvarint), epoch (8 bytes), number (uvarint), count (uvarint), then each
+// command prefixed with its length (uvarint).
 type entry struct {
 	stamp int64 // the leader's clock, ms since 1970
-	// epoch and number chain the entries of one leader: entry number n > 0 of
-	// an epoch is void unless number n-1 of it was the last that took effect.
-	// So a command never overtakes one that was refused before it.
+	// epoch and number chain the entries of one leader; epoch is a random chain ID, unrelated to
+	// the group's epoch. Entry n > 0 is void unless entry n-1 of its chain was the last to take
+	// effect, so a command never overtakes an earlier one that was rejected.
 	epoch    uint64
 	number   uint64
 	commands [][]byte
@@ -43,7 +43,7 @@ func (e entry) encode() []byte {
 	return b
 }
 
-// decodeEntry takes b apart; the commands alias it.
+// decodeEntry parses b. The commands alias b.
 func decodeEntry(b []byte) (entry, error) {
 	e, count, rest, err := decodeHead(b)
 	if err != nil {
@@ -64,7 +64,7 @@ func decodeEntry(b []byte) (entry, error) {
 	return e, nil
 }
 
-// commandCount returns how many commands an encoded entry holds, 0 if it is none.
+// commandCount returns the number of commands in an encoded entry, or 0 if it is malformed.
 func commandCount(b []byte) int {
 	_, count, _, err := decodeHead(b)
 	if err != nil {
@@ -88,23 +88,23 @@ func decodeHead(b []byte) (e entry, count int, rest []byte, err error) {
 	return e, int(n), d.rest, nil
 }
 
-// newer is the error for a record whose version this release does not know.
-func newer(what string, version, known byte) error {
+// newerFormatError is the error for a record whose version this release does not know.
+func newerFormatError(what string, version, known byte) error {
 	return wire.Errorf(wire.CodeNewerFormat, "%s has format %d; this release supports format %d", what, version, known)
 }
 
-// checkVersion looks at the version byte of a stored record.
+// checkVersion validates the version byte of a stored record.
 func checkVersion(what string, record []byte, known byte) error {
 	if len(record) == 0 {
 		return fmt.Errorf("%s is empty", what)
 	}
 	if record[0] != known {
-		return newer(what, record[0], known)
+		return newerFormatError(what, record[0], known)
 	}
 	return nil
 }
 
-// decoder reads the fields of a record; bad tells at the end if any was missing.
+// decoder reads the fields of a record, and sets bad if one is missing.
 type decoder struct {
 	rest []byte
 	bad  bool

@@ -12,30 +12,30 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// The epoch of a group is when it was last recovered with loss, 0 = never. Each
-// message of a group carries its sender's. Replicas of two epochs have two
-// histories, so they never come to speak of the log: the one with the higher
-// epoch refuses, and tells; the other one is out, for good and on its disk too.
+// A group's epoch is the time of its last forced recovery, or 0. Every message carries its sender's
+// epoch. Logs of different epochs may diverge, so a message from another epoch never reaches Raft.
+// The replica with the higher epoch rejects it and replies with its epoch. The other replica
+// records that durably and stops permanently.
 
 const (
 	epochVersion = 1
 	epochBytes   = 1 + 8
-	// epochKey is a replica's record of the epoch that its data is of.
+	// epochKey stores the epoch of a replica's data.
 	epochKey = "epoch"
-	// inquireFor bounds the time in which a replica that starts asks the others
-	// for their epoch before it votes, and inquireEvery is how often it asks.
-	inquireFor   = 2 * time.Second
-	inquireEvery = 100 * time.Millisecond
+	// epochProbeTimeout bounds how long a starting replica asks the other voters for their epoch
+	// before it votes. epochProbeInterval is how often it asks.
+	epochProbeTimeout  = 2 * time.Second
+	epochProbeInterval = 100 * time.Millisecond
 )
 
-var errOutlived = errors.New("consensus: the replica has an older epoch than its group")
+var errStaleEpoch = errors.New("consensus: the replica has an older epoch than its group")
 
-// epochs are the highest epochs heard of, by group; they are in the store too,
-// and stay there when a replica is dropped.
+// epochs holds the highest known epoch of each group. The values are persisted, and survive the
+// deletion of a replica.
 type epochs struct {
 	s *store
 
-	writing sync.Mutex // held while one is compared and written
+	writing sync.Mutex // serializes raise
 	mu      sync.Mutex
 	known   map[uint32]uint64
 }
@@ -73,17 +73,17 @@ func decodeEpoch(b []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(b[1:]), nil
 }
 
-func (e *epochs) of(group uint32) uint64 {
+func (e *epochs) get(group uint32) uint64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.known[group]
 }
 
-// raise notes an epoch durably, unless a higher one is known.
+// raise records an epoch durably, unless a higher one is known.
 func (e *epochs) raise(group uint32, epoch uint64) error {
 	e.writing.Lock()
 	defer e.writing.Unlock()
-	if epoch <= e.of(group) {
+	if epoch <= e.get(group) {
 		return nil
 	}
 	if err := e.s.set(key(tableEpoch, group, ""), encodeEpoch(epoch)); err != nil {
@@ -108,15 +108,15 @@ func (s *store) epochOf(group uint32) (uint64, error) {
 	return decodeEpoch(value)
 }
 
-// begins gives a replica its epoch: that of its data, or, where it has none yet,
-// the one that the group is in. outlived says that the data is of an earlier one.
-func (g *group) begins() (outlived bool, err error) {
+// initEpoch sets the replica's epoch to that of its data, or to the highest known epoch if it has
+// no data. It reports whether the data is from an older epoch.
+func (g *group) initEpoch() (superseded bool, err error) {
 	have, err := g.h.s.epochOf(g.cfg.ID)
 	if err != nil {
 		return false, err
 	}
 	g.epoch = have
-	known := g.h.epochs.of(g.cfg.ID)
+	known := g.h.epochs.get(g.cfg.ID)
 	if have >= known {
 		return false, nil
 	}
@@ -131,29 +131,29 @@ func (g *group) begins() (outlived bool, err error) {
 	return false, g.h.s.set(key(tableMeta, g.cfg.ID, epochKey), encodeEpoch(known))
 }
 
-// outlive says that a group was recovered in an epoch: a replica on this node
-// that is of an earlier one takes part no more. What it has stays on the disk
-// until the group wants a replica here again.
-func (h *Host) outlive(id uint32, epoch uint64) {
-	if epoch <= h.epochs.of(id) || h.epochs.raise(id, epoch) != nil {
+// advanceEpoch records a group's new epoch, and stops the local replica if its epoch is older. The
+// data stays on disk until the group adds a replica on this node again.
+func (h *Host) advanceEpoch(id uint32, epoch uint64) {
+	if epoch <= h.epochs.get(id) || h.epochs.raise(id, epoch) != nil {
 		return
 	}
 	if g := h.group(id); g != nil && g.epoch < epoch {
-		h.start(func() { h.retire(id) })
+		h.start(func() { h.stopSuperseded(id) })
 	}
 }
 
-// Has reports whether this node takes part in a group.
+// Has reports whether this node runs a replica of a group.
 func (h *Host) Has(id uint32) bool { return h.group(id) != nil }
 
-// Epoch returns the newest epoch of a group that this node has heard of; 0 = it was never
-// recovered.
-func (h *Host) Epoch(id uint32) uint64 { return h.epochs.of(id) }
+// Epoch returns the highest epoch of a group (see Status.Epoch) that this node has seen, or 0 if it
+// knows of no forced recovery.
+func (h *Host) Epoch(id uint32) uint64 { return h.epochs.get(id) }
 
-// Outlived reports whether a group was recovered without the replica that this
-// node has or could have; it gets another one when a leader wants that.
+// Outlived reports whether a forced recovery on another node (see Recover) has superseded this
+// node's data of a group, if it has any. The node gets a new replica when the group's leader adds
+// it again.
 func (h *Host) Outlived(id uint32) bool {
-	known := h.epochs.of(id)
+	known := h.epochs.get(id)
 	if known == 0 {
 		return false
 	}
@@ -164,19 +164,19 @@ func (h *Host) Outlived(id uint32) bool {
 	return err == nil && have < known
 }
 
-// retire ends a replica of an earlier epoch.
-func (h *Host) retire(id uint32) {
+// stopSuperseded stops a replica whose epoch is older than its group's.
+func (h *Host) stopSuperseded(id uint32) {
 	h.starting.Lock()
 	defer h.starting.Unlock()
 	g := h.group(id)
-	if g == nil || !g.outlived() || h.down() != nil {
+	if g == nil || !g.superseded() || h.down() != nil {
 		return
 	}
-	h.cfg.Log.Warn("stopped a replica because its group was recovered without it", "group", id, "epoch", g.epoch, "group_epoch", h.epochs.of(id))
+	h.cfg.Log.Warn("stopped a replica because its group was recovered without it", "group", id, "epoch", g.epoch, "group_epoch", h.epochs.get(id))
 	h.remove(g)
 }
 
-// remove ends what runs for a group; h.starting is held.
+// remove stops and unregisters a replica. The caller holds h.starting.
 func (h *Host) remove(g *group) {
 	h.mu.Lock()
 	delete(h.groups, g.cfg.ID)
@@ -187,41 +187,41 @@ func (h *Host) remove(g *group) {
 	}
 }
 
-// outlived reports whether the group was recovered without this replica.
-func (g *group) outlived() bool { return g.epoch < g.h.epochs.of(g.cfg.ID) }
+// superseded reports whether the group was recovered without this replica.
+func (g *group) superseded() bool { return g.epoch < g.h.epochs.get(g.cfg.ID) }
 
-// agree compares the epoch of a message with this node's. Only where it reports
-// true the message may be looked at.
-func (h *Host) agree(id uint32, epoch uint64) bool {
-	if epoch > h.epochs.of(id) {
-		h.outlive(id, epoch)
+// checkEpoch reports whether a message of the given epoch may be processed. It records the epoch if
+// it is higher than the known one.
+func (h *Host) checkEpoch(id uint32, epoch uint64) bool {
+	if epoch > h.epochs.get(id) {
+		h.advanceEpoch(id, epoch)
 	}
-	known, g := h.epochs.of(id), h.group(id)
+	known, g := h.epochs.get(id), h.group(id)
 	return epoch == known && (g == nil || g.epoch == known)
 }
 
-// disagree answers a message of another epoch, so that its sender learns of a
-// higher one.
-func (h *Host) disagree(p *peer, m *wire.RaftMessage) {
-	if isAnswer(m) {
-		p.answered(m.Id, nil, errOutlived)
+// rejectEpoch rejects a message from another epoch. The sender of a request receives this node's
+// epoch.
+func (h *Host) rejectEpoch(p *peer, m *wire.RaftMessage) {
+	if isResponse(m) {
+		p.complete(m.Id, nil, errStaleEpoch)
 		return
 	}
-	a := answer(m.Group, m.Id, nil, errOutlived)
-	a.Epoch = h.epochs.of(m.Group)
-	_ = p.send(a, false) // also where no answer is waited for
+	a := responseMessage(m.Group, m.Id, nil, errStaleEpoch)
+	a.Epoch = h.epochs.get(m.Group)
+	_ = p.send(a, false) // even if the sender expects no response
 }
 
-// inquire asks the other voters of a replica that starts for their epoch. Until
-// all have answered, or for a while, it gives no vote: two of three that come
-// back after the third went on without them must hear of that first.
-func (g *group) inquire() {
-	defer g.inquired.Store(true)
+// probeEpochs asks the other voters for their epoch at startup. The replica does not vote until all
+// have responded or epochProbeTimeout has passed. Otherwise two returning voters could elect a
+// leader before learning that the third was recovered without them.
+func (g *group) probeEpochs() {
+	defer g.epochProbed.Store(true)
 	var mu sync.Mutex
 	answered := map[string]bool{}
-	tick := time.NewTicker(inquireEvery)
+	tick := time.NewTicker(epochProbeInterval)
 	defer tick.Stop()
-	for begun := time.Now(); time.Since(begun) < inquireFor; {
+	for begun := time.Now(); time.Since(begun) < epochProbeTimeout; {
 		mu.Lock()
 		silent := slices.DeleteFunc(g.voters(), func(node string) bool { return node == g.h.cfg.Node || answered[node] })
 		mu.Unlock()
@@ -229,10 +229,10 @@ func (g *group) inquire() {
 			return
 		}
 		for _, node := range silent {
-			// Of term 0: it is always refused, and changes nothing.
+			// A pre-vote for term 0 is always rejected and has no side effects.
 			m := preVote(g.cfg.ID, g.epoch, 0, 0, 0)
-			g.h.peer(node).ask(m, false, func(_ *wire.RaftMessage, err error) {
-				if said := (*peerError)(nil); err == nil || errors.As(err, &said) {
+			g.h.peer(node).call(m, false, func(_ *wire.RaftMessage, err error) {
+				if remote := (*peerError)(nil); err == nil || errors.As(err, &remote) {
 					mu.Lock()
 					answered[node] = true
 					mu.Unlock()

@@ -15,8 +15,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// begun is the first command of an epoch.
-func begun(epoch uint64) []byte { return fmt.Appendf(nil, "epoch %d", epoch) }
+// epochCommand is the first command of an epoch.
+func epochCommand(epoch uint64) []byte { return fmt.Appendf(nil, "epoch %d", epoch) }
 
 func (c *cluster) epochOf(name string) uint64 {
 	for _, s := range c.host(name).Status() {
@@ -25,20 +25,20 @@ func (c *cluster) epochOf(name string) uint64 {
 	return 0
 }
 
-// leftAlone leaves a with 20 commands and without b and c, and recovers it.
-func leftAlone(t *testing.T) (c *cluster, epoch uint64) {
+// recoveredCluster commits 20 commands, stops b and c, and recovers the group on a.
+func recoveredCluster(t *testing.T) (c *cluster, epoch uint64) {
 	c = newCluster(t, joining, "a", "b", "c")
-	c.startAll(one)
+	c.startAll(threeVoters)
 	c.mustPropose(c.leader(1), 1, 20, "m")
-	if _, err := c.host(c.leader(1)).Recover(1, begun); wire.Code(err) != wire.CodeConflict {
+	if _, err := c.host(c.leader(1)).Recover(1, epochCommand); wire.Code(err) != wire.CodeConflict {
 		t.Errorf("recover of a group that has a quorum: %v", err)
 	}
-	eventually(t, "a has all", func() bool { return len(history(t, c.host("a"), 1)) == 20 })
+	eventually(t, "a has all commands", func() bool { return len(history(t, c.host("a"), 1)) == 20 })
 	c.stop("b")
 	c.stop("c")
 	eventually(t, "no leader", c.noLeader("a"))
-	stays(t, "no leader", 20*time.Second, c.noLeader("a"))
-	epoch, err := c.host("a").Recover(1, begun)
+	holdsFor(t, "no leader", 20*time.Second, c.noLeader("a"))
+	epoch, err := c.host("a").Recover(1, epochCommand)
 	if err != nil || epoch == 0 {
 		t.Fatalf("recover: epoch %d, %v", epoch, err)
 	}
@@ -46,32 +46,31 @@ func leftAlone(t *testing.T) (c *cluster, epoch uint64) {
 	return c, epoch
 }
 
-// TestRecoverAlone recovers a group of which one voter is left. The others come
-// back with their disks: they neither vote nor lead, and are made anew where the
-// group wants them.
+// A group is recovered from its last voter. The others return with their old data. They neither
+// vote nor lead, and are recreated when the group adds them.
 func TestRecoverAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, epoch := leftAlone(t)
+		c, epoch := recoveredCluster(t)
 		defer c.stopAll()
-		if got := history(t, c.host("a"), 1); len(got) != 26 || got[20] != string(begun(epoch)) {
+		if got := history(t, c.host("a"), 1); len(got) != 26 || got[20] != string(epochCommand(epoch)) {
 			t.Errorf("a has %v", got)
 		}
-		c.start("b", one)
-		c.start("c", one)
-		stays(t, "b and c do not lead", 30*time.Second, func() bool {
+		c.start("b", threeVoters)
+		c.start("c", threeVoters)
+		holdsFor(t, "b and c do not lead", 30*time.Second, func() bool {
 			return c.host("b").Leader(1) == "" && c.host("c").Leader(1) == "" && c.leader(1) == "a"
 		})
 		if err := c.host("b").Read(1, func(Reader) {}); wire.Code(err) != wire.CodeNotLeader {
-			t.Errorf("b serves what is over: %v", err)
+			t.Errorf("read of a superseded replica: %v", err)
 		}
 		c.stop("b")
-		c.start("b", one) // it remembers
+		c.start("b", threeVoters) // the newer epoch survives a restart
 		c.mustPropose("a", 1, 5, "more")
 		c.addVoter("b")
 		c.addVoter("c")
 		want := history(t, c.host("a"), 1)
 		for _, name := range []string{"b", "c"} {
-			eventually(t, name+" has all", func() bool { return slices.Equal(history(t, c.host(name), 1), want) })
+			eventually(t, name+" has all commands", func() bool { return slices.Equal(history(t, c.host(name), 1), want) })
 			if e := c.epochOf(name); e != epoch {
 				t.Errorf("%s is of epoch %d, not %d", name, e, epoch)
 			}
@@ -83,47 +82,46 @@ func TestRecoverAlone(t *testing.T) {
 	})
 }
 
-// TestRecoverTwice lets the others lead each other while nobody who knows can be
-// reached. As soon as one can, theirs is over.
+// The old voters elect a leader while the recovered node is unreachable, and stop as soon as they
+// reach it. A second recovery raises the epoch again.
 func TestRecoverTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, first := leftAlone(t)
+		c, first := recoveredCluster(t)
 		defer c.stopAll()
 		c.isolate("a", true)
-		c.start("b", one)
-		c.start("c", one)
+		c.start("b", threeVoters)
+		c.start("c", threeVoters)
 		l := c.leader(1, "a")
 		c.mustPropose(l, 1, 3, "second history")
 		c.isolate("a", false)
-		eventually(t, "b and c are out", func() bool { return c.host("b").group(1) == nil && c.host("c").group(1) == nil })
+		eventually(t, "b and c have stopped", func() bool { return c.host("b").group(1) == nil && c.host("c").group(1) == nil })
 		if _, err := c.propose(l, 1, "lost"); err == nil {
-			t.Error("who is out acknowledges")
+			t.Error("a superseded replica acknowledged a command")
 		}
 		c.mustPropose("a", 1, 1, "still")
 		c.addVoter("b")
 		want := history(t, c.host("a"), 1)
-		eventually(t, "b has all", func() bool { return slices.Equal(history(t, c.host("b"), 1), want) })
+		eventually(t, "b has all commands", func() bool { return slices.Equal(history(t, c.host("b"), 1), want) })
 		if len(want) != 27 {
 			t.Errorf("a has %v", want)
 		}
 		c.stop("b")
 		eventually(t, "no leader", c.noLeader("a"))
-		if second, err := c.host("a").Recover(1, begun); err != nil || second <= first {
+		if second, err := c.host("a").Recover(1, epochCommand); err != nil || second <= first {
 			t.Errorf("again: epoch %d after %d, %v", second, first, err)
 		}
 		c.mustPropose(c.leader(1), 1, 1, "twice")
 	})
 }
 
-// TestVotesWaitForEpochs shows that two of three that come back do not elect one
-// of them before the third has told.
+// Two returning voters elect no leader before they learn the third voter's epoch.
 func TestVotesWaitForEpochs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, _ := leftAlone(t)
+		c, _ := recoveredCluster(t)
 		defer c.stopAll()
-		c.far(400 * time.Millisecond)
-		c.start("b", one)
-		c.start("c", one)
+		c.setLatency(400 * time.Millisecond)
+		c.start("b", threeVoters)
+		c.start("c", threeVoters)
 		for range 2000 {
 			for _, name := range []string{"b", "c"} {
 				if g := c.host(name).group(1); g != nil && g.status().State == "leader" {
@@ -133,13 +131,12 @@ func TestVotesWaitForEpochs(t *testing.T) {
 			time.Sleep(10 * time.Millisecond)
 		}
 		if c.host("b").group(1) != nil || c.host("c").group(1) != nil {
-			t.Error("b and c have not heard of it")
+			t.Error("b and c have not learned the new epoch")
 		}
 	})
 }
 
-// TestRecoverCrashes ends the process somewhere in the middle of a recovery. The
-// group then goes on in its new epoch, or as if nobody had asked.
+// The node crashes around a recovery. The recovery either takes full effect or has none.
 func TestRecoverCrashes(t *testing.T) {
 	rounds := 10
 	if os.Getenv("STARLING_LONG") != "" {
@@ -149,16 +146,16 @@ func TestRecoverCrashes(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 9))
 			c := newCluster(t, joining, "a", "b", "c")
-			c.startAll(one)
+			c.startAll(threeVoters)
 			defer c.stopAll()
 			c.mustPropose(c.leader(1), 1, 20, "m")
-			eventually(t, "a has all", func() bool { return len(history(t, c.host("a"), 1)) == 20 })
+			eventually(t, "a has all commands", func() bool { return len(history(t, c.host("a"), 1)) == 20 })
 			c.stop("b")
 			c.stop("c")
 			time.Sleep(5 * time.Second)
 			h := c.host("a")
 			done := make(chan struct{})
-			go func() { defer close(done); _, _ = h.Recover(1, begun) }()
+			go func() { defer close(done); _, _ = h.Recover(1, epochCommand) }()
 			for range rng.IntN(30) {
 				synctest.Wait()
 			}
@@ -166,10 +163,10 @@ func TestRecoverCrashes(t *testing.T) {
 			<-done
 			c.stop("a")
 			c.nodes["a"].fs = after
-			c.start("a", one)
+			c.start("a", threeVoters)
 			time.Sleep(5 * time.Second)
 			if c.epochOf("a") == 0 {
-				if _, err := c.host("a").Recover(1, begun); err != nil {
+				if _, err := c.host("a").Recover(1, epochCommand); err != nil {
 					t.Fatalf("seed %d: %v", seed, err)
 				}
 			}

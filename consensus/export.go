@@ -25,13 +25,13 @@ const (
 	exportRecord = wire.NodeFrame
 )
 
-// export writes the group's data of this moment to a file.
+// export writes the group's current data to a file.
 func (t *snapshotStore) export(name string) (err error) {
 	if err := t.flush(); err != nil {
 		return err
 	}
-	t.s.long.Add(1)
-	defer t.s.long.Add(-1)
+	t.s.longReads.Add(1)
+	defer t.s.longReads.Add(-1)
 	snap := t.s.db.NewSnapshot()
 	defer snap.Close()
 	f, err := t.h.cfg.FS.Create(t.path(name), vfs.WriteCategoryUnspecified)
@@ -135,8 +135,8 @@ func (t *snapshotStore) importFile(name string) (position, error) {
 	return pos, t.s.commit(b, pebble.NoSync)
 }
 
-// readFile calls fn for every record of a file, and returns an error unless
-// the file is whole.
+// readFile calls fn for every record of a file. It returns an error if the file is truncated or
+// damaged.
 func (t *snapshotStore) readFile(name string, fn func(k, v []byte) error) (position, error) {
 	f, err := t.h.cfg.FS.Open(t.path(name))
 	if err != nil {
@@ -154,10 +154,10 @@ func (t *snapshotStore) readFile(name string, fn func(k, v []byte) error) (posit
 func readExport(r *bufio.Reader, fn func(k, v []byte) error) (position, error) {
 	version, err := r.ReadByte()
 	if err != nil {
-		return position{}, cut(err)
+		return position{}, unexpectedEOF(err)
 	}
 	if version != exportVersion {
-		return position{}, newer("snapshot", version, exportVersion)
+		return position{}, newerFormatError("snapshot", version, exportVersion)
 	}
 	var k, v []byte
 	if v, err = readBytes(r, v); err != nil {
@@ -170,7 +170,7 @@ func readExport(r *bufio.Reader, fn func(k, v []byte) error) (position, error) {
 	for count := uint64(0); ; count++ {
 		more, err := r.ReadByte()
 		if err != nil {
-			return pos, cut(err)
+			return pos, unexpectedEOF(err)
 		}
 		if more == 0 {
 			return pos, readEnd(r, count)
@@ -187,12 +187,11 @@ func readExport(r *bufio.Reader, fn func(k, v []byte) error) (position, error) {
 	}
 }
 
-// readEnd checks that the file ends as it says; the read at the end of the
-// stream also checks its checksum.
+// readEnd verifies the record count. Reading to the end of the stream also verifies its checksum.
 func readEnd(r *bufio.Reader, count uint64) error {
 	n, err := binary.ReadUvarint(r)
 	if err != nil {
-		return cut(err)
+		return unexpectedEOF(err)
 	}
 	if n != count {
 		return fmt.Errorf("snapshot declares %d records but has %d", n, count)
@@ -207,7 +206,7 @@ func readEnd(r *bufio.Reader, count uint64) error {
 func readBytes(r *bufio.Reader, buf []byte) ([]byte, error) {
 	n, err := binary.ReadUvarint(r)
 	if err != nil {
-		return nil, cut(err)
+		return nil, unexpectedEOF(err)
 	}
 	if n > exportRecord {
 		return nil, wire.TooLarge("snapshot record", n, exportRecord)
@@ -217,11 +216,11 @@ func readBytes(r *bufio.Reader, buf []byte) ([]byte, error) {
 	}
 	buf = buf[:n]
 	_, err = io.ReadFull(r, buf)
-	return buf, cut(err)
+	return buf, unexpectedEOF(err)
 }
 
-// cut names the end of a file that comes too early.
-func cut(err error) error {
+// unexpectedEOF converts io.EOF to io.ErrUnexpectedEOF.
+func unexpectedEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF
 	}

@@ -11,28 +11,26 @@ import (
 )
 
 const (
-	// watchLeadersMost is how long a look at all groups is put off at most: a
-	// stream may break in between.
-	watchLeadersMost = 100 * time.Millisecond
-	// standTries bounds the rounds of questions after one silence; then Raft's
-	// own, longer timer takes over.
-	standTries = 12
-	// raftShare is how much longer than Config.Heartbeat Raft's own timeout is:
-	// it is the net below, and must not stand beside those who stand in turn.
-	// Its heartbeats, a tenth to a fifth of it apart, become rarer with it.
-	raftShare = 2
+	// maxLeaderCheckInterval bounds the time between checks, because a broken stream can shorten a
+	// timeout.
+	maxLeaderCheckInterval = 100 * time.Millisecond
+	// maxCampaignAttempts bounds the pre-vote rounds after one leader timeout. Then Raft's own
+	// timer takes over.
+	maxCampaignAttempts = 12
+	// raftTimeoutFactor is Raft's own timeout as a multiple of Config.Heartbeat. That timeout is a
+	// fallback, and must not compete with the followers that campaign in turn. The factor also
+	// scales Raft's heartbeat interval, which is a tenth to a fifth of its timeout.
+	raftTimeoutFactor = 2
 )
 
-// Raft waits for one to two timeouts before it looks whether its leader was
-// heard, and lets a follower that has not looked yet refuse others. So this
-// node looks itself: as soon as a leader has been silent for a timeout, or its
-// stream broke and no other came, the followers stand one after the other. What
-// they ask first is whether a quorum finds the leader gone too, which changes
-// nothing at anybody; so a wrong guess costs a message.
+// Raft checks for leader contact only after one to two timeouts, and a follower that has not
+// checked yet rejects candidates. So the Host detects leader failure itself. Once a leader has been
+// silent for one timeout, or its stream broke and was not reopened, the followers campaign in turn.
+// Each starts with a pre-vote, so a false alarm costs only a message.
 
-// watchLeaders does so for all groups until the Host closes.
+// watchLeaders detects leader failures in all groups until the Host closes.
 func (h *Host) watchLeaders() {
-	timer := time.NewTimer(watchLeadersMost)
+	timer := time.NewTimer(maxLeaderCheckInterval)
 	defer timer.Stop()
 	for {
 		select {
@@ -40,35 +38,35 @@ func (h *Host) watchLeaders() {
 		case <-h.ctx.Done():
 			return
 		}
-		next := watchLeadersMost
+		next := maxLeaderCheckInterval
 		for _, g := range h.all() {
-			if left, follows := g.silence(g.cfg.Heartbeat, 1); !follows {
+			if left, follows := g.leaderTimeLeft(g.cfg.Heartbeat, 1); !follows {
 				continue
 			} else if left > 0 {
 				next = min(next, left)
 			} else {
-				g.succeed()
+				g.startFailover()
 			}
 		}
 		timer.Reset(max(next, time.Millisecond))
 	}
 }
 
-// silence returns how long a leader may stay silent before it counts as gone: a
-// timeout after it was heard, and share of the pause after its stream broke. It
-// says whether this node is a follower that has heard a leader at all.
-func (g *group) silence(timeout time.Duration, share float64) (left time.Duration, follows bool) {
+// leaderTimeLeft returns the time until the leader counts as failed: timeout after the last
+// contact, or a grace period, scaled by share, after its stream broke. follows is false unless this
+// node is a follower that has had contact with a leader.
+func (g *group) leaderTimeLeft(timeout time.Duration, share float64) (left time.Duration, follows bool) {
 	r := g.instance()
-	heard := r.LastContact()
-	if r.State() != raft.Follower || heard.IsZero() {
+	contact := r.LastContact()
+	if r.State() != raft.Follower || contact.IsZero() {
 		return 0, false
 	}
-	if came := g.inbox.heardFrom(g.leader()); came.After(heard) {
-		heard = came
+	if received := g.requests.lastContactWith(g.leader()); received.After(contact) {
+		contact = received
 	}
 	now := time.Now()
-	left = timeout - now.Sub(heard)
-	if broke := g.brokeAt(); broke.After(heard) {
+	left = timeout - now.Sub(contact)
+	if broke := g.leaderDisconnectedAt(); broke.After(contact) {
 		// The longest time to the next heartbeat is two fifths of a timeout,
 		// and another fifth is for a stream that is opened again.
 		left = min(left, time.Duration(share*float64(g.cfg.Heartbeat*3/5))-now.Sub(broke))
@@ -76,8 +74,8 @@ func (g *group) silence(timeout time.Duration, share float64) (left time.Duratio
 	return left, true
 }
 
-// brokeAt is when the stream from the leader broke, zero if there is one.
-func (g *group) brokeAt() time.Time {
+// leaderDisconnectedAt returns when the stream from the leader broke, or zero if one is open.
+func (g *group) leaderDisconnectedAt() time.Time {
 	l := g.leader()
 	if l == "" || l == g.h.cfg.Node {
 		return time.Time{}
@@ -85,49 +83,48 @@ func (g *group) brokeAt() time.Time {
 	p := g.h.peer(l)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.served > 0 {
+	if p.inbound > 0 {
 		return time.Time{}
 	}
-	return p.broke
+	return p.disconnectedAt
 }
 
-// serving notes that a stream from the node begins; what it returns, that it ended.
-func (p *peer) serving() (ended func()) {
+// trackInbound counts an inbound stream from the peer until ended is called.
+func (p *peer) trackInbound() (ended func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.served++
+	p.inbound++
 	return func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.served--
-		p.broke = time.Now()
+		p.inbound--
+		p.disconnectedAt = time.Now()
 	}
 }
 
-// probe sends an empty message where a stream is open, either way. Followers
-// have nothing to say to each other until their leader is gone; a stream that
-// broke meanwhile would then cost the first answer. A node that could not be told
-// of this one's life when that began is told as soon as it can be.
+// probe sends an empty message if a stream is open in either direction. Followers exchange nothing
+// until their leader fails, so an unnoticed broken stream would lose the first response of an
+// election. probe also dials a peer that has not been sent the handshake yet.
 func (p *peer) probe() {
 	p.mu.Lock()
-	open := p.conn != nil || p.served > 0
-	told := p.told
+	open := p.conn != nil || p.inbound > 0
+	sent := p.handshakeSent
 	p.mu.Unlock()
-	if open || !told {
+	if open || !sent {
 		_ = p.send(&wire.RaftMessage{Body: &wire.RaftMessage_BeatReplies{BeatReplies: &wire.BeatReplies{}}}, false)
 	}
 }
 
-// leaderGone reports whether this follower finds its leader gone when another
-// asks: a little earlier than it would stand itself, since both do not hear the
-// leader's last message at one moment.
-func (g *group) leaderGone() bool {
-	left, follows := g.silence(g.cfg.Heartbeat*8/10, 0.8)
+// leaderTimedOut reports whether this follower agrees with a candidate that the leader has failed.
+// Its timeout is slightly shorter than the candidate's, because the leader's last message reaches
+// them at different times.
+func (g *group) leaderTimedOut() bool {
+	left, follows := g.leaderTimeLeft(g.cfg.Heartbeat*8/10, 0.8)
 	return follows && left <= 0
 }
 
-// wouldVote is what Raft answers a pre-vote that knows of no leader. longer says
-// that the candidate has what this node has not, and so will not vote for it.
+// wouldVote returns the response that Raft would give to a pre-vote if it knew no leader. longer
+// reports that the candidate's log is ahead, so the candidate would not vote for this node.
 func (g *group) wouldVote(candidate string, r *raft.RequestPreVoteRequest) (yes, longer bool) {
 	now, theirs := g.instance(), logID{r.LastLogTerm, r.LastLogIndex}
 	if r.Term <= now.CurrentTerm() || !slices.Contains(g.voters(), candidate) {
@@ -137,10 +134,11 @@ func (g *group) wouldVote(candidate string, r *raft.RequestPreVoteRequest) (yes,
 	return err == nil && !theirs.less(ours), err == nil && ours.less(theirs)
 }
 
-// screenSure answers for Raft where its leader is gone and it does not know yet.
-func (g *group) screenSure(c any) any {
+// grantEarlyPreVote grants a pre-vote if the leader has timed out but Raft has not noticed yet. It
+// returns nil to leave the request to Raft.
+func (g *group) grantEarlyPreVote(c any) any {
 	r, ok := c.(*raft.RequestPreVoteRequest)
-	if !ok || !g.leaderGone() {
+	if !ok || !g.leaderTimedOut() {
 		return nil
 	}
 	if yes, longer := g.wouldVote(string(r.ID), r); !yes || !g.yield(string(r.ID), longer) {
@@ -149,14 +147,13 @@ func (g *group) screenSure(c any) any {
 	return &raft.RequestPreVoteResponse{RPCHeader: header(g.h.cfg.Node), Term: r.Term, Granted: true}
 }
 
-// succeed lets this node stand for the lead of a group whose leader is gone,
-// once after each silence.
-func (g *group) succeed() {
+// startFailover campaigns, after a delay given by this node's rank, once per leader timeout.
+func (g *group) startFailover() {
 	r := g.instance()
-	if heard := r.LastContact(); heard.Equal(g.stoodAfter) || g.doubt() != sure || g.removed() {
+	if contact := r.LastContact(); contact.Equal(g.failoverContact) || g.lossState() != lossNone || g.removed() {
 		return
 	} else {
-		g.stoodAfter = heard
+		g.failoverContact = contact
 	}
 	rank := g.rank(g.h.cfg.Node)
 	if rank < 0 {
@@ -167,16 +164,16 @@ func (g *group) succeed() {
 		pause := g.cfg.Heartbeat / 10
 		wait := time.NewTimer(time.Duration(rank) * pause)
 		defer wait.Stop()
-		for range standTries {
+		for range maxCampaignAttempts {
 			select {
 			case <-wait.C:
 			case <-g.ctx.Done():
 				return
 			}
-			if r.CurrentTerm() != term || r.State() != raft.Follower || !g.leaderGone() {
+			if r.CurrentTerm() != term || r.State() != raft.Follower || !g.leaderTimedOut() {
 				return
 			}
-			if g.turnToStand() && g.electable(gone) && !g.yielded() && r.CurrentTerm() == term && r.State() == raft.Follower {
+			if g.beginPreVote() && g.electable(gone) && !g.yielded() && r.CurrentTerm() == term && r.State() == raft.Follower {
 				ch := make(chan raft.RPCResponse, 1)
 				_, _ = g.deliver(raft.RPC{Command: &raft.TimeoutNowRequest{RPCHeader: header(g.h.cfg.Node)}, RespChan: ch}, ch)
 				return
@@ -186,8 +183,8 @@ func (g *group) succeed() {
 	})
 }
 
-// rank is a node's place among those who may follow the leader; -1 if it has no
-// vote.
+// rank returns a node's position among the voters other than the leader, or -1 if it is not a
+// voter.
 func (g *group) rank(node string) int {
 	leader := g.leader()
 	n := 0
@@ -203,19 +200,19 @@ func (g *group) rank(node string) int {
 	return -1
 }
 
-// standing keeps two followers from standing in one term, where neither would
-// get a quorum: of two who ask at once the one with the shorter log gives way, which
-// the other would not elect, and of equals the later in line.
-type standing struct {
+// candidacy prevents split votes. If two followers request pre-votes at once, the one with the
+// shorter log yields, because the other would not elect it. With equal logs, the one later in rank
+// yields.
+type candidacy struct {
 	mu      sync.Mutex
-	asked   time.Time // when this node asked for votes
-	yielded time.Time // when it told another that it would vote for it
+	asked   time.Time // when this node last requested pre-votes
+	yielded time.Time // when it last granted one
 }
 
-// yield reports whether this node would rather vote for another than stand, and
-// holds it to that for a while; longer says that the other's log is.
+// yield reports whether this node gives way to a candidate, and if so suspends its own campaign for
+// half a timeout. longer means that the candidate's log is ahead.
 func (g *group) yield(to string, longer bool) bool {
-	s, now := &g.standing, time.Now()
+	s, now := &g.candidacy, time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !longer && now.Sub(s.asked) < g.cfg.Heartbeat/2 && g.rank(to) > g.rank(g.h.cfg.Node) {
@@ -225,9 +222,9 @@ func (g *group) yield(to string, longer bool) bool {
 	return true
 }
 
-// turnToStand reports whether this node may ask, and notes that it does.
-func (g *group) turnToStand() bool {
-	s, now := &g.standing, time.Now()
+// beginPreVote reports whether this node may request pre-votes, and if so records the time.
+func (g *group) beginPreVote() bool {
+	s, now := &g.candidacy, time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if now.Sub(s.yielded) < g.cfg.Heartbeat/2 {
@@ -237,9 +234,9 @@ func (g *group) turnToStand() bool {
 	return true
 }
 
-// yielded reports whether this node has given way since it asked.
+// yielded reports whether this node has yielded since it requested pre-votes.
 func (g *group) yielded() bool {
-	s := &g.standing
+	s := &g.candidacy
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return !s.yielded.Before(s.asked)

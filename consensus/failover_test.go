@@ -15,10 +15,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// failover lets leaders die and returns how long it took each time until a
-// command was acked again. Where streams break the others see that at once, as
-// they do when a process ends orderly or its kernel says so; else the leader
-// just falls silent, as over QUIC when a process is killed.
+// failover kills leaders and returns the sorted times until the next acknowledged command. If
+// breaks is set, the streams close at once, as after a clean exit. Otherwise the leader goes
+// silent, as over QUIC when a process is killed.
 func failover(t *testing.T, trials int, oneWay, heartbeat time.Duration, breaks bool) (took []time.Duration) {
 	synctest.Test(t, func(t *testing.T) {
 		rng := rand.New(rand.NewPCG(7, 7))
@@ -32,10 +31,10 @@ func failover(t *testing.T, trials int, oneWay, heartbeat time.Duration, breaks 
 				if err != nil {
 					return nil, err
 				}
-				return dying{late(s, oneWay), func() bool { d := dead.Load(); return d == from || d == to }}, nil
+				return dying{withLatency(s, oneWay), func() bool { d := dead.Load(); return d == from || d == to }}, nil
 			}
 		}
-		g := one
+		g := threeVoters
 		g.Heartbeat = heartbeat
 		c.startAll(g)
 		defer c.stopAll()
@@ -59,7 +58,7 @@ func failover(t *testing.T, trials int, oneWay, heartbeat time.Duration, breaks 
 				}
 			}
 			took = append(took, time.Since(start))
-			c.isolate(l, true) // its streams were given up long ago
+			c.isolate(l, true) // its streams would have timed out by now
 			dead.Store("")
 			c.isolate(l, false)
 			eventually(t, "the old leader follows", func() bool { return c.host(l).group(1).status().State == "follower" })
@@ -83,7 +82,7 @@ func (d dying) Write(b []byte) (int, error) {
 	return d.Stream.Write(b)
 }
 
-// TestFailover measures the protocol's part, in virtual time without disks.
+// TestFailover measures the protocol's failover time, in virtual time without disk latency.
 func TestFailover(t *testing.T) {
 	trials := 12
 	if os.Getenv("STARLING_LONG") != "" {
@@ -103,21 +102,19 @@ func TestFailover(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			took := failover(t, trials, c.oneWay, c.heartbeat, c.breaks)
 			median := took[len(took)/2]
-			t.Logf("%d deaths: median %v, p99 %v", trials, median, took[len(took)*99/100])
+			t.Logf("%d failovers: median %v, p99 %v", trials, median, took[len(took)*99/100])
 			if median > c.median {
-				t.Errorf("half of the deaths cost more than %v", c.median)
+				t.Errorf("the median failover exceeds %v", c.median)
 			}
 		})
 	}
 }
 
-// lossy delivers in order, and what is lost again after a while, the longer the
-// more often it was lost: as a stream over a path that loses packets does. Streams
-// are QUIC's, so a lost packet is never a lost message, and reaches Raft as a delay
-// of all that is behind it. TestNobodyIsElectedOverLossyPaths of the module's root
-// loses packets of real QUIC instead; this model costs a tenth of that.
+// lossy models a QUIC stream with packet loss. A lost write is retransmitted with exponential
+// backoff and delays all later writes; no message is lost. A test in test/mesh drops real QUIC
+// packets, at ten times the cost.
 func lossy(s Stream, oneWay time.Duration, loss float64, rng *rand.Rand) Stream {
-	l := late(s, oneWay).(*lateStream)
+	l := withLatency(s, oneWay).(*delayedStream)
 	l.extra = func() (more time.Duration) {
 		for again := 3*oneWay + 25*time.Millisecond; rng.Float64() < loss; again *= 2 {
 			more += again
@@ -127,7 +124,7 @@ func lossy(s Stream, oneWay time.Duration, loss float64, rng *rand.Rand) Stream 
 	return l
 }
 
-// TestNoFalseElection lets nodes chat a little for long over paths that lose 1 %.
+// A long period of light traffic with 1% packet loss causes no election.
 func TestNoFalseElection(t *testing.T) {
 	watch := 5 * time.Minute
 	if os.Getenv("STARLING_LONG") != "" {
@@ -151,7 +148,7 @@ func TestNoFalseElection(t *testing.T) {
 						return lossy(s, c.oneWay, 0.01, rand.New(rand.NewPCG(seed.Add(1), 1))), nil
 					}
 				}
-				g := one
+				g := threeVoters
 				g.Heartbeat = c.heartbeat
 				w.startAll(g)
 				defer w.stopAll()
@@ -174,9 +171,9 @@ func TestNoFalseElection(t *testing.T) {
 	}
 }
 
-// TestSlowDiskIsNoSilence lets the disks of both followers take 650 ms for a
-// write: their Rafts hear nothing meanwhile, but the leader is not silent.
-func TestSlowDiskIsNoSilence(t *testing.T) {
+// Both followers' disks take 650 ms for a write. Raft handles no requests meanwhile, but that must
+// not count as a leader timeout.
+func TestSlowDiskCausesNoElection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var slow atomic.Bool
 		c := newCluster(t, nil, "a", "b", "c")
@@ -188,7 +185,7 @@ func TestSlowDiskIsNoSilence(t *testing.T) {
 				return nil
 			}))
 		}
-		g := one
+		g := threeVoters
 		g.Heartbeat = 500 * time.Millisecond
 		c.startAll(g)
 		defer c.stopAll()
@@ -199,15 +196,15 @@ func TestSlowDiskIsNoSilence(t *testing.T) {
 		slow.Store(true)
 		c.host("a").Propose(1, []byte("n"), func(any, error) {})
 		time.Sleep(100 * time.Millisecond)
-		slow.Store(false) // but for what has begun
+		slow.Store(false) // syncs in progress stay slow
 		time.Sleep(500 * time.Millisecond)
 		for _, name := range c.names[1:] {
 			g := c.host(name).group(1)
 			if heard := g.instance().LastContact(); time.Since(heard) < 500*time.Millisecond {
 				t.Errorf("the Raft of %s was not held up: the test proves nothing", name)
 			}
-			if left, follows := g.silence(g.cfg.Heartbeat, 1); left <= 0 || !follows {
-				t.Errorf("%s takes its own slowness for a silence, %v too long", name, -left)
+			if left, follows := g.leaderTimeLeft(g.cfg.Heartbeat, 1); left <= 0 || !follows {
+				t.Errorf("%s mistakes its slow disk for a leader timeout, by %v", name, -left)
 			}
 		}
 		time.Sleep(3 * time.Second)
@@ -217,14 +214,14 @@ func TestSlowDiskIsNoSilence(t *testing.T) {
 	})
 }
 
-// TestLongerLogLeadsFirst loses a leader whose first follower in line lacks an
-// entry: it must give way to the other, whose vote it will not get.
+// The leader fails while the first follower in rank lacks an entry. That follower must yield to the
+// other, whose vote it cannot get.
 func TestLongerLogLeadsFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
-		c.leads("a")
+		c.makeLeader("a")
 		c.mustPropose("a", 1, 10, "m")
 		time.Sleep(time.Second)
 		c.isolate("b", true)

@@ -60,9 +60,8 @@ func (f cutShortFile) Write(b []byte) (int, error) {
 	return n, errors.Join(err, io.ErrShortWrite)
 }
 
-// TestDiskFails breaks the disk of the leader, in several ways: its process
-// would end with the reason, and the others go on without losing anything. What
-// the broken disk holds is good for a start.
+// The leader's disk fails in several ways. Fatal receives the cause, the others continue without
+// loss, and the node can restart from the disk's content.
 func TestDiskFails(t *testing.T) {
 	syncs := []errorfs.OpKind{errorfs.OpFileSync, errorfs.OpFileSyncData, errorfs.OpFileSyncTo}
 	for name, fault := range map[string]struct {
@@ -73,9 +72,9 @@ func TestDiskFails(t *testing.T) {
 		"disk full": {func(fs vfs.FS, b *atomic.Bool) vfs.FS {
 			return failing(fs, b, ".log", syscall.ENOSPC, errorfs.OpFileWrite)
 		}, syscall.ENOSPC},
-		"short write":    {func(fs vfs.FS, b *atomic.Bool) vfs.FS { return cutShort{fs, b} }, io.ErrShortWrite},
-		"tip not synced": {func(fs vfs.FS, b *atomic.Bool) vfs.FS { return failing(fs, b, "tip.", syscall.EIO, syncs...) }, syscall.EIO},
-		"tip not written": {func(fs vfs.FS, b *atomic.Bool) vfs.FS {
+		"short write":          {func(fs vfs.FS, b *atomic.Bool) vfs.FS { return cutShort{fs, b} }, io.ErrShortWrite},
+		"watermark not synced": {func(fs vfs.FS, b *atomic.Bool) vfs.FS { return failing(fs, b, "tip.", syscall.EIO, syncs...) }, syscall.EIO},
+		"watermark not written": {func(fs vfs.FS, b *atomic.Bool) vfs.FS {
 			return failing(fs, b, "tip.", syscall.ENOSPC, errorfs.OpFileWriteAt)
 		}, syscall.ENOSPC},
 	} {
@@ -85,16 +84,16 @@ func TestDiskFails(t *testing.T) {
 				var broken atomic.Bool
 				mem := c.nodes["a"].fs.(*vfs.MemFS)
 				c.nodes["a"].fs = fault.disk(mem, &broken)
-				c.startAll(one)
+				c.startAll(threeVoters)
 				defer c.stopAll()
-				c.leads("a")
+				c.makeLeader("a")
 				c.mustPropose("a", 1, 100, "m")
 				time.Sleep(time.Second)
 				broken.Store(true)
 				if _, err := c.propose("a", 1, "x"); err == nil {
 					t.Error("acknowledged on a broken disk")
 				}
-				endsWith(t, c, fault.err)
+				awaitFatal(t, c, fault.err)
 				if _, err := c.propose("a", 1, "y"); wire.Code(err) == "" || err == nil {
 					t.Errorf("after the fault: %v", err)
 				}
@@ -105,31 +104,30 @@ func TestDiskFails(t *testing.T) {
 				}
 				c.stop("a")
 				c.nodes["a"].fs = mem.CrashClone(vfs.CrashCloneCfg{})
-				c.start("a", one)
-				eventually(t, "a is back", func() bool { return len(history(t, c.host("a"), 1)) >= 110 && c.doubtOf("a") == "" })
+				c.start("a", threeVoters)
+				eventually(t, "a is back", func() bool { return len(history(t, c.host("a"), 1)) >= 110 && c.lossOf("a") == "" })
 			})
 		})
 	}
 }
 
-// endsWith waits for the end of the process of a, and clears it.
-func endsWith(t *testing.T, c *cluster, reason error) {
+// awaitFatal waits until node a has called Fatal with reason.
+func awaitFatal(t *testing.T, c *cluster, reason error) {
 	t.Helper()
 	n := c.nodes["a"]
-	eventually(t, "the process would end", func() bool {
+	eventually(t, "Fatal is called", func() bool {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		return errors.Is(n.fatal, reason)
 	})
 }
 
-// TestReadFails shows that a block that cannot be read ends the process: what
-// a machine would make of a missing value, nobody knows.
+// An unreadable block is fatal, because a machine must not mistake it for a missing value.
 func TestReadFails(t *testing.T) {
 	c := newCluster(t, nil, "a")
 	var broken atomic.Bool
 	c.nodes["a"].fs = failing(c.nodes["a"].fs, &broken, ".sst", syscall.EIO, errorfs.OpFileReadAt, errorfs.OpFileRead)
-	c.startAll(alone)
+	c.startAll(oneVoter)
 	defer c.stopAll()
 	c.leader(1)
 	c.mustPropose("a", 1, 100, "m")
@@ -144,19 +142,18 @@ func TestReadFails(t *testing.T) {
 	if wire.Code(err) != wire.CodeUnavailable {
 		t.Errorf("read: %v", err)
 	}
-	endsWith(t, c, syscall.EIO)
+	awaitFatal(t, c, syscall.EIO)
 	if _, err := c.propose("a", 1, "x"); err == nil {
 		t.Error("acknowledged after the fault")
 	}
 }
 
-// TestFlushFails shows that a table that cannot be written ends the process, though nobody
-// waits for it: Pebble alone would try again and again, without a pause.
+// A failed background flush is fatal. Pebble alone would retry it forever without a pause.
 func TestFlushFails(t *testing.T) {
 	c := newCluster(t, nil, "a")
 	var broken atomic.Bool
 	c.nodes["a"].fs = failing(c.nodes["a"].fs, &broken, ".sst", syscall.EIO, errorfs.OpCreate)
-	c.startAll(alone)
+	c.startAll(oneVoter)
 	defer c.stopAll()
 	c.leader(1)
 	c.mustPropose("a", 1, 100, "m")
@@ -164,15 +161,14 @@ func TestFlushFails(t *testing.T) {
 	if _, err := c.host("a").s.db.AsyncFlush(); err != nil {
 		t.Fatal(err)
 	}
-	endsWith(t, c, syscall.EIO)
+	awaitFatal(t, c, syscall.EIO)
 }
 
-// TestCutOffNodeDisturbsNobody shows that a node that hears of no leader raises
-// no term, as it asks for pre-votes first.
-func TestCutOffNodeDisturbsNobody(t *testing.T) {
+// An isolated node does not raise the term, because it runs a pre-vote first.
+func TestIsolatedNodeDoesNotRaiseTerm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		l := c.leader(1)
 		c.mustPropose(l, 1, 10, "m")
@@ -187,36 +183,35 @@ func TestCutOffNodeDisturbsNobody(t *testing.T) {
 	})
 }
 
-// TestRaftIsTold holds what Raft asks of its parts.
-func TestRaftIsTold(t *testing.T) {
+// The log declares itself monotonic, and heartbeats go through Raft's main loop.
+func TestRaftInterfaceContracts(t *testing.T) {
 	c := newCluster(t, nil, "a")
-	c.startAll(alone)
+	c.startAll(oneVoter)
 	defer c.stopAll()
 	c.leader(1)
 	g := c.host("a").group(1)
 	if !g.logs.IsMonotonic() {
-		t.Error("a log that does not say that it must have no holes")
+		t.Error("the log is not declared monotonic")
 	}
 	g.trans.SetHeartbeatHandler(func(raft.RPC) { t.Error("a heartbeat went past Raft's main loop") })
-	if !g.inbox.push(c.host("a").peer("b"), appendMessage(1, 0, &raft.AppendEntriesRequest{})) {
-		t.Error("the inbox takes no heartbeat")
+	if !g.requests.push(c.host("a").peer("b"), appendMessage(1, 0, &raft.AppendEntriesRequest{})) {
+		t.Error("the request queue rejected a heartbeat")
 	}
 	eventually(t, "the heartbeat is handled", func() bool {
-		g.inbox.mu.Lock()
-		defer g.inbox.mu.Unlock()
-		return !g.inbox.busy
+		g.requests.mu.Lock()
+		defer g.requests.mu.Unlock()
+		return !g.requests.busy
 	})
 }
 
-// TestCommitsWhatIsShown tells a replica with an entry that nobody else has of a
-// commit at its place, before it gets the entry that is there: the request shows
-// nothing of that one, so nothing is applied.
-func TestCommitsWhatIsShown(t *testing.T) {
+// A deposed leader with an uncommitted entry receives a commit index that covers that position,
+// before it receives the replacing entry. It must not apply its own entry.
+func TestFollowerCommitsOnlyMatchedEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
-		c.leads("a")
+		c.makeLeader("a")
 		c.mustPropose("a", 1, 10, "m")
 		time.Sleep(time.Second)
 		before := c.host("a").Status()[0]
@@ -231,14 +226,14 @@ func TestCommitsWhatIsShown(t *testing.T) {
 
 		a := c.host("a")
 		beat := &wire.Beat{Group: 1, Term: c.host(l).Status()[0].Term, PrevLogIndex: last, PrevLogTerm: before.Term, LeaderCommit: last + 1}
-		a.group(1).inbox.pushBeat(a.peer(l), 1, beat)
-		eventually(t, "a takes the leader's word", func() bool { return a.Leader(1) == l })
+		a.group(1).requests.pushBeat(a.peer(l), 1, beat)
+		eventually(t, "a accepts the new leader", func() bool { return a.Leader(1) == l })
 		if got := len(history(t, a, 1)); got != 10 {
 			t.Errorf("a has applied %d commands, not 10", got)
 		}
 		c.isolate("a", false)
 		if lost := missing(t, c, l, nil); len(lost) > 0 {
-			t.Error(some(lost))
+			t.Error(summarize(lost))
 		}
 	})
 }

@@ -40,12 +40,12 @@ func (f *fsm) flushIfDue(wait bool) {
 		b = f.newer
 	}
 	full := b.bytes >= budget/bufferShare
-	crowded := f.s.buffered.Load() >= int64(budget) && b.bytes >= budget/smallestShare
+	overBudget := f.s.buffered.Load() >= int64(budget) && b.bytes >= budget/smallestShare
 	old := !b.since.IsZero() && time.Since(b.since) >= maxBufferAge
 	f.state.Unlock()
 	if full && wait {
 		f.flushing.Lock()
-	} else if due := full || crowded || old; !due || !f.flushing.TryLock() {
+	} else if due := full || overBudget || old; !due || !f.flushing.TryLock() {
 		return
 	}
 	write := f.beginFlush()
@@ -75,7 +75,7 @@ func (f *fsm) beginFlush() func() error {
 	return func() error {
 		write := f.writeBatch
 		// Without syncs, a table could become durable before the log entries that it came from.
-		if size >= f.s.bufferBytes/ingestShare && f.s.guard != nil {
+		if size >= f.s.bufferBytes/ingestShare && f.s.watermarks != nil {
 			write = f.ingest
 		}
 		if err := write(records, pos); err != nil {
@@ -127,13 +127,13 @@ func (f *fsm) ingest(records *btree.BTreeG[record], pos position) error {
 		if err := f.s.db.Ingest(context.Background(), []string{data, meta}); err != nil {
 			return err
 		}
-		// Pebble has removed the files. They must stay removed: a scrub does not look for them.
+		// Pebble has removed the files. They must stay removed: a purge does not look for them.
 		return syncDir(f.s.disk.FS, f.snaps.h.snapshotDir())
 	})
 }
 
 // addRecords fills a table. Pebble keeps a table's first and last key in its manifest, which a
-// scrub does not rewrite, so both are tombstones for keys that no machine uses.
+// purge does not rewrite, so both are tombstones for keys that no machine uses.
 func addRecords(w *sstable.Writer, group uint32, records *btree.BTreeG[record]) error {
 	prefix := key(tableData, group, "")
 	k, err := prefix, w.Delete(prefix)

@@ -7,63 +7,60 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// freshness knows as of when the data of a replica is whole: when the message came
-// from its leader of before whose making nothing is missing.
+// freshness tracks how stale a replica's data can be.
 //
-// A leader's message says what the leader had committed when it made it, and what
-// was acknowledged had been committed. So once the replica has applied that, it
-// has all that was acknowledged before the message was made. How long it took is
-// known to nobody: to be sure, add what a message may take, retransmissions
-// included. Heartbeats say nothing of commits, and hints less than the leader
-// knows. A replica that misses nothing hears the rest at least once in two
-// CommitTimeouts. Those that may have waited for others to travel with count as
-// come that much earlier.
+// A leader's request carries its commit index, which covers every acknowledged command. A replica
+// that has applied that index therefore has everything acknowledged before the request was created.
+// The transit time is unknown, so a strict bound must add the maximum message delay, including
+// retransmissions.
+//
+// Plain heartbeats carry no commit index and commit hints may carry an old one, so neither counts.
+// An up-to-date replica receives another request at least every two CommitTimeouts. Batched
+// requests are backdated by the batching delay.
 type freshness struct {
 	mu     sync.Mutex
-	as     time.Time // of this moment it is whole; zero = of none since the start
-	commit uint64    // it will be of next when this is applied
-	term   uint64    // of the entry commit
-	next   time.Time // zero = nothing waits
+	asOf   time.Time // the data is complete as of this time; zero if unknown
+	commit uint64    // once this index is applied, next becomes asOf
+	term   uint64    // of the entry at commit
+	next   time.Time // zero if no update is pending
 }
 
-// Fresh returns when the message came from the leader before whose making all that
-// was acknowledged is seen by a Read that begins now; on the leader that is now.
-// Zero = unknown, since the replica has not heard from a leader since it started.
+// Fresh returns the time as of which this node's replica of a group is up to date: a Read that
+// starts now sees every command acknowledged before that time, less the network delay from the
+// leader. On a caught-up leader, it is the current time. It is zero if the replica has not caught
+// up with a leader since it started.
 //
-// For what Barrier promises a quorum must be asked; this asks nobody, so it speaks
-// of acknowledgements of the leader that this node knows. Another one may be there
-// already, for as long as the old one takes to notice: the lease, 1.6 times
-// Group.Heartbeat.
+// Unlike Barrier, Fresh contacts no other node, so it covers only the leader known to this node. A
+// newer leader may exist until the old one's lease expires, which takes 1.6 times Group.Heartbeat.
 func (h *Host) Fresh(id uint32) time.Time {
 	g := h.group(id)
 	if g == nil {
 		return time.Time{}
 	}
 	now := time.Now()
-	whole := g.leadsWhole()
+	ready := g.isReadyLeader()
 	g.fresh.mu.Lock()
 	defer g.fresh.mu.Unlock()
-	g.renew()
-	if whole {
-		g.fresh.as = now
+	g.advanceFreshness()
+	if ready {
+		g.fresh.asOf = now
 	}
-	return g.fresh.as
+	return g.fresh.asOf
 }
 
-// told notes that Raft has taken a message of a leader, which left at some time or
-// before, by this node's clock and but for its way here.
-// What a new one has committed lacks what was acknowledged before it, until an entry
-// of its own term is among it.
+// observeCommit records the commit index of a request that Raft has accepted. sentAt is on the
+// local clock and ignores transit time. A new leader's commit index may omit acknowledged entries,
+// so it counts only once it points to an entry of that leader's term.
 //
-// Most messages are those of a quiet leader: heartbeats, and what it said before. An entry
-// of its own term that it has committed stays what it is, and is not read again.
-func (g *group) told(r *raft.AppendEntriesRequest, left time.Time) {
+// An idle leader repeats its commit index. A committed entry never changes, so its term is not read
+// again.
+func (g *group) observeCommit(r *raft.AppendEntriesRequest, sentAt time.Time) {
 	if r.LeaderCommitIndex == 0 {
 		return
 	}
 	g.fresh.mu.Lock()
 	defer g.fresh.mu.Unlock()
-	g.renew()
+	g.advanceFreshness()
 	f := &g.fresh
 	if !f.next.IsZero() {
 		return
@@ -73,20 +70,19 @@ func (g *group) told(r *raft.AppendEntriesRequest, left time.Time) {
 			return
 		}
 	}
-	f.commit, f.term, f.next = r.LeaderCommitIndex, r.Term, left
+	f.commit, f.term, f.next = r.LeaderCommitIndex, r.Term, sentAt
 }
 
-// renew is called with fresh.mu held.
-func (g *group) renew() {
+// advanceFreshness applies the pending update once its index is applied. The caller holds fresh.mu.
+func (g *group) advanceFreshness() {
 	if f := &g.fresh; !f.next.IsZero() && g.hasApplied(f.commit) {
-		f.as, f.next = f.next, time.Time{}
+		f.asOf, f.next = f.next, time.Time{}
 	}
 }
 
-// leadsWhole says that this node leads and has applied all that was acknowledged:
-// an entry of its own term is committed, and so what the leaders before it have
-// acknowledged is too.
-func (g *group) leadsWhole() bool {
+// isReadyLeader reports whether this node is the leader and has applied every acknowledged entry.
+// That requires a committed entry of its own term, which commits those of earlier leaders.
+func (g *group) isReadyLeader() bool {
 	r := g.instance()
 	if r.State() != raft.Leader {
 		return false
@@ -96,8 +92,8 @@ func (g *group) leadsWhole() bool {
 	return g.logs.GetLog(commit, &e) == nil && e.Term == term && g.hasApplied(commit)
 }
 
-// hasApplied says that an entry is in the data, or that nothing between is for it:
-// Raft's own entries are not.
+// hasApplied reports whether all entries up to index are applied, ignoring Raft's internal entries,
+// which never reach the fsm.
 func (g *group) hasApplied(index uint64) bool {
 	for applied := g.fsm.position().index; index > applied && !g.logs.covered(index); index-- {
 		var e raft.Log
@@ -108,7 +104,7 @@ func (g *group) hasApplied(index uint64) bool {
 	return true
 }
 
-// covered says that an entry is in the snapshot.
+// covered reports whether the snapshot includes the entry at index.
 func (l *logStore) covered(index uint64) bool {
 	l.mu.RLock()
 	defer l.mu.RUnlock()

@@ -10,13 +10,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A replica knows how old what it has may be: hardly at all on the leader, the
-// time between two words of it on a follower, and more and more on one that is cut
-// off, whatever it heard before. Entries that never reach the data do not matter.
+// Staleness is zero on the leader, bounded by the interval of commit updates on a follower, and
+// growing on an isolated replica. Raft's internal entries do not affect it.
 func TestFresh(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
-		c.launch(one)
+		c.launch(threeVoters)
 		defer c.stopAll()
 		age := func(name string) time.Duration {
 			at := c.host(name).Fresh(1)
@@ -38,7 +37,7 @@ func TestFresh(t *testing.T) {
 			}
 		}
 		if d := age("a"); d != time.Hour {
-			t.Errorf("before anything was heard a replica is %v old", d)
+			t.Errorf("before any leader contact, a replica is %v old", d)
 		}
 		l := c.leader(1)
 		time.Sleep(3 * time.Second)
@@ -62,11 +61,11 @@ func TestFresh(t *testing.T) {
 			t.Errorf("cut off at %v, and fresh as of %v", before, after)
 		}
 		c.isolate(follower, false)
-		eventually(t, "the follower has all", func() bool { return len(history(t, c.host(follower), 1)) == 110 })
+		eventually(t, "the follower has all commands", func() bool { return len(history(t, c.host(follower), 1)) == 110 })
 		time.Sleep(3 * time.Second)
-		within("after a cut")
+		within("after a partition")
 
-		c.isolate(l, true) // another leads, and writes nothing but Raft's own entry
+		c.isolate(l, true) // the next leader writes only Raft's no-op entry
 		cut := time.Now()
 		next := c.leader(1, l)
 		time.Sleep(5 * time.Second)
@@ -80,20 +79,20 @@ func TestFresh(t *testing.T) {
 	})
 }
 
-// A replica is as of no moment before whose end it misses something acknowledged,
-// also when it has lost its disk and is told of committed entries only.
+// A replica has every command acknowledged before the time that Fresh returns, even after it lost
+// its disk and receives only committed entries.
 func TestFreshMissesNothing(t *testing.T) {
 	for _, lost := range []bool{false, true} {
 		t.Run(fmt.Sprintf("lost=%t", lost), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newCluster(t, nil, "a", "b", "c")
-				c.startAll(one)
+				c.startAll(threeVoters)
 				defer c.stopAll()
 				l := c.leader(1)
 				if lost {
 					c.stop("c")
 					c.replace("c", vfs.NewCrashableMem())
-					c.start("c", one)
+					c.start("c", threeVoters)
 				}
 				acked := map[int]time.Time{}
 				for i := range 300 {
@@ -101,12 +100,12 @@ func TestFreshMissesNothing(t *testing.T) {
 					acked[i] = time.Now()
 					time.Sleep(time.Duration(i%7) * time.Millisecond)
 					for _, name := range c.names {
-						if d := c.host(name).group(1).doubt(); d.lost() && d != fresh {
+						if d := c.host(name).group(1).lossState(); d.mustCatchUp() && d != lossEmpty {
 							continue // it refuses reads
 						}
 						as := c.host(name).Fresh(1)
 						if n := len(history(t, c.host(name), 1)); n <= i && acked[n].Before(as) {
-							t.Fatalf("%s has %d commands, one more was acknowledged %v before it claims to be whole", name, n, as.Sub(acked[n]))
+							t.Fatalf("%s has %d commands, one more was acknowledged %v before its Fresh time", name, n, as.Sub(acked[n]))
 						}
 					}
 				}
@@ -115,19 +114,19 @@ func TestFreshMissesNothing(t *testing.T) {
 	}
 }
 
-// A new leader does not know at first what the one before has acknowledged.
-func TestNewLeaderMakesNobodyFresh(t *testing.T) {
+// A new leader does not know at first which entries its predecessor acknowledged.
+func TestFreshIgnoresLeaderWithoutCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		c.mustPropose(c.leader(1), 1, 10, "m")
 		time.Sleep(time.Second)
 		for _, name := range c.names {
 			g, soon := c.host(name).group(1), time.Now().Add(time.Hour)
-			g.told(&raft.AppendEntriesRequest{Term: g.instance().CurrentTerm() + 1, LeaderCommitIndex: g.instance().CommitIndex()}, soon)
+			g.observeCommit(&raft.AppendEntriesRequest{Term: g.instance().CurrentTerm() + 1, LeaderCommitIndex: g.instance().CommitIndex()}, soon)
 			if g.h.Fresh(1).Equal(soon) {
-				t.Errorf("%s is fresh by the word of a leader that has committed nothing yet", name)
+				t.Errorf("%s is fresh according to a leader that has committed nothing yet", name)
 			}
 		}
 	})

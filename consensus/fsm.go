@@ -48,7 +48,7 @@ func decodePosition(b []byte) (p position, err error) {
 	return p, nil
 }
 
-// outcome is what became of one entry of commands.
+// outcome is the result of applying one entry of commands.
 type outcome struct {
 	index, term uint64
 	results     []any
@@ -72,11 +72,11 @@ type fsm struct {
 
 	mu  sync.Mutex
 	pos position
-	// brought is what an earlier life of the node, or a snapshot, has brought: the data of that
-	// may be newer than the log.
-	brought uint64
-	conf    configuration // the newest one committed
-	wake    chan struct{} // closed when pos moves; nil if nobody waits
+	// restoredIndex is the applied index found at startup or installed from a snapshot. It may be
+	// ahead of the log.
+	restoredIndex uint64
+	conf          configuration // the newest one committed
+	wake          chan struct{} // closed when pos moves; nil without waiters
 
 	// view is held for reading by readers, for writing while a snapshot
 	// replaces the data and to set closed.
@@ -89,8 +89,8 @@ var _ raft.BatchingFSM = (*fsm)(nil)
 // Apply is not called: Raft prefers ApplyBatch.
 func (f *fsm) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 
-// ApplyBatch applies committed entries in one batch. The answers are *outcome,
-// nil for entries without commands and after a storage error.
+// ApplyBatch applies committed entries in one batch. Each result is an *outcome, or nil for an
+// entry without commands and after a storage error.
 func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	answers := make([]any, len(logs))
 	if f.s.err() != nil {
@@ -130,7 +130,7 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	if invariants.Enabled {
 		invariants.Hold(checkOrder(f.position(), logs, pos))
 	}
-	f.moved(pos)
+	f.setPosition(pos)
 	f.flushIfDue(true)
 	return answers
 }
@@ -159,7 +159,7 @@ func (f *fsm) write(pos *position, apply func(*tx)) error {
 func (f *fsm) apply(t *tx, l *raft.Log, pos *position) *outcome {
 	e, err := decodeEntry(l.Data)
 	if err != nil {
-		// Other replicas apply what this one cannot read: it must not go on.
+		// Skipping an entry that other replicas apply would make this one diverge.
 		t.stop(fmt.Errorf("entry %d of group %d: %w", l.Index, f.group, err))
 	}
 	if e.number > 0 && (e.epoch != pos.epoch || e.number != pos.number+1) {
@@ -169,8 +169,7 @@ func (f *fsm) apply(t *tx, l *raft.Log, pos *position) *outcome {
 	return &outcome{index: l.Index, term: l.Term, results: f.m.Apply(t, e.stamp, e.commands)}
 }
 
-// reconfigure notes the newest configuration, also where it was applied before
-// a restart.
+// reconfigure records the newest configuration in logs, even if it was applied before a restart.
 func (f *fsm) reconfigure(logs []*raft.Log) {
 	for _, l := range logs {
 		if l.Type == raft.LogConfiguration {
@@ -182,7 +181,7 @@ func (f *fsm) reconfigure(logs []*raft.Log) {
 	}
 }
 
-func (f *fsm) configured() configuration {
+func (f *fsm) committedConfig() configuration {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.conf
@@ -194,7 +193,7 @@ func (f *fsm) position() position {
 	return f.pos
 }
 
-func (f *fsm) moved(pos position) {
+func (f *fsm) setPosition(pos position) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.pos = pos
@@ -204,7 +203,7 @@ func (f *fsm) moved(pos position) {
 	}
 }
 
-// wait returns when the entry of that index is in the data.
+// wait blocks until the entry at index is applied.
 func (f *fsm) wait(ctx context.Context, index uint64) error {
 	for {
 		f.mu.Lock()
@@ -233,13 +232,14 @@ func (f *fsm) read(fn func(Reader)) error {
 	if err != nil {
 		return err
 	}
-	return f.look(snap, buffered, fn)
+	return f.readSnapshot(snap, buffered, fn)
 }
 
-// hold is read that holds nobody up but the end of the store.
+// hold is like read, but releases f.view before it calls fn. It delays only purges and the closing
+// of the store.
 func (f *fsm) hold(fn func(Reader)) error {
-	f.s.long.Add(1)
-	defer f.s.long.Add(-1)
+	f.s.longReads.Add(1)
+	defer f.s.longReads.Add(-1)
 	f.view.RLock()
 	snap, buffered, err := f.snapshot()
 	if err == nil {
@@ -250,10 +250,10 @@ func (f *fsm) hold(fn func(Reader)) error {
 		return err
 	}
 	defer f.s.held.Done()
-	return f.look(snap, buffered, fn)
+	return f.readSnapshot(snap, buffered, fn)
 }
 
-// snapshot is taken with view held.
+// snapshot returns a consistent view of the store and the buffer. The caller holds f.view.
 func (f *fsm) snapshot() (*pebble.Snapshot, *btree.BTreeG[record], error) {
 	if f.closed {
 		return nil, nil, cmp.Or(f.s.err(), errClosed)
@@ -269,7 +269,7 @@ func (f *fsm) snapshot() (*pebble.Snapshot, *btree.BTreeG[record], error) {
 	return f.s.db.NewSnapshot(), f.clone, nil
 }
 
-func (f *fsm) look(snap *pebble.Snapshot, buffered *btree.BTreeG[record], fn func(Reader)) error {
+func (f *fsm) readSnapshot(snap *pebble.Snapshot, buffered *btree.BTreeG[record], fn func(Reader)) error {
 	defer snap.Close()
 	v := newView(f.s, snap, f.group, buffered)
 	return v.guard(func() {
@@ -278,9 +278,9 @@ func (f *fsm) look(snap *pebble.Snapshot, buffered *btree.BTreeG[record], fn fun
 	})
 }
 
-// close waits for the reads under way and refuses later ones: Pebble panics
-// when a closed store is read, and does not close one with open snapshots.
-// It also flushes, so that the next start need not replay the log. Raft must have stopped.
+// close waits for reads in progress and rejects later ones: Pebble panics when a closed store is
+// read, and does not close one with open snapshots. It also flushes, so that the next start need
+// not replay the log. Raft must have stopped.
 func (f *fsm) close() {
 	_ = f.flush() // an error has broken the store
 	f.view.Lock()
@@ -289,7 +289,7 @@ func (f *fsm) close() {
 }
 
 // Snapshot copies nothing. Persist flushes the buffer, and the record of the snapshot follows the
-// flush in the same write-ahead log. Only then may Raft cut the log.
+// flush in the same write-ahead log. Only then may Raft truncate the log.
 func (f *fsm) Snapshot() (raft.FSMSnapshot, error) { return snapshotRecord{f}, f.s.err() }
 
 type snapshotRecord struct{ f *fsm }
@@ -314,9 +314,9 @@ func (f *fsm) Restore(io.ReadCloser) error {
 		return err
 	}
 	f.mu.Lock()
-	f.conf, f.brought = f.snaps.configuration(), pos.index
+	f.conf, f.restoredIndex = f.snaps.configuration(), pos.index
 	f.mu.Unlock()
-	f.moved(pos)
+	f.setPosition(pos)
 	f.m.Restored()
 	return nil
 }

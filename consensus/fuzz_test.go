@@ -16,7 +16,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// FuzzDecodeMeta has the disk hold anything for the record of a snapshot.
+// FuzzDecodeMeta checks that any snapshot record is rejected or round-trips.
 func FuzzDecodeMeta(f *testing.F) {
 	c := raft.Configuration{Servers: []raft.Server{{ID: "a", Address: "a"}}}
 	f.Add(encodeMeta(newMeta(7, 2, c, 1), "file"))
@@ -33,13 +33,13 @@ func FuzzDecodeMeta(f *testing.F) {
 	})
 }
 
-// FuzzReadGuard has the disk hold anything for the file of the tips, with a checksum that is
-// right, so that what is read behind it is tried too.
-func FuzzReadGuard(f *testing.F) {
-	g := &guard{life: 3, tips: map[uint32]*tip{1: {writes: 5, synced: 4, entry: logID{2, 9}, doubt: behind}, 7: {}}}
+// FuzzReadWatermarks reads arbitrary watermark files. It appends a valid checksum, so that the
+// decoder is reached.
+func FuzzReadWatermarks(f *testing.F) {
+	g := &watermarkStore{incarnation: 3, groups: map[uint32]*watermark{1: {writes: 5, synced: 4, entry: logID{2, 9}, loss: lossCertain}, 7: {}}}
 	whole := g.encode()
 	f.Add(whole[:len(whole)-4])
-	f.Add(whole[:guardHead])
+	f.Add(whole[:watermarkHeaderBytes])
 	f.Fuzz(func(t *testing.T, b []byte) {
 		fs := vfs.NewMem()
 		file, err := fs.Create("tip.0", vfs.WriteCategoryUnspecified)
@@ -49,19 +49,19 @@ func FuzzReadGuard(f *testing.F) {
 		if _, err := file.Write(binary.BigEndian.AppendUint32(bytes.Clone(b), crc32.Checksum(b, castagnoli))); err != nil {
 			t.Fatal(err)
 		}
-		got, err := readGuard(fs, "tip.0")
+		got, err := readWatermarks(fs, "tip.0")
 		if err != nil || got == nil {
 			return
 		}
 		body := got.encode()
-		if again := decodeGuard(body, len(got.tips)); again.life != got.life || !reflect.DeepEqual(again.tips, got.tips) {
+		if again := decodeWatermarks(body, len(got.groups)); again.incarnation != got.incarnation || !reflect.DeepEqual(again.groups, got.groups) {
 			t.Fatalf("%+v becomes %+v", got, again)
 		}
 	})
 }
 
-// FuzzServe has a node of the cluster that is out of its mind say anything, as the leader of a
-// group too, and send anything for a snapshot: this node may refuse it, and lives.
+// FuzzServe sends arbitrary Raft messages and snapshots from a faulty peer. The host may reject
+// them, but must not crash.
 func FuzzServe(f *testing.F) {
 	add := func(snapshot []byte, all ...*wire.RaftMessage) {
 		var b []byte
@@ -90,24 +90,24 @@ func FuzzServe(f *testing.F) {
 		&wire.RaftMessage{Group: 1, Id: 4, Body: &wire.RaftMessage_FindPlace{FindPlace: &wire.FindPlace{}}},
 		&wire.RaftMessage{Group: 1, Id: 5, Body: &wire.RaftMessage_Vote{Vote: &wire.RequestVote{Term: 12}}},
 		&wire.RaftMessage{Group: 1, Id: 1, Body: &wire.RaftMessage_VoteReply{}})
-	f.Fuzz(func(t *testing.T, said, snapshot []byte) {
+	f.Fuzz(func(t *testing.T, raw, snapshot []byte) {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCluster(t, nil, "a")
 			c.start("a", Group{ID: 1, Voters: []string{"a", "x"}})
 			defer c.stopAll()
-			life := wire.AppendMessage(nil, &wire.RaftMessage{Body: &wire.RaftMessage_Life{Life: &wire.NodeLife{Life: 1, Nonce: 1}}})
-			hear(func(s Stream) { _ = c.host("a").Serve("x", s) }, append(life, said...))
-			hear(func(s Stream) { _ = c.host("a").ServeSnapshot("x", s) }, snapshot)
+			handshake := wire.AppendMessage(nil, &wire.RaftMessage{Body: &wire.RaftMessage_Life{Life: &wire.NodeLife{Life: 1, Nonce: 1}}})
+			serveBytes(func(s Stream) { _ = c.host("a").Serve("x", s) }, append(handshake, raw...))
+			serveBytes(func(s Stream) { _ = c.host("a").ServeSnapshot("x", s) }, snapshot)
 		})
 	})
 }
 
-// hear serves a stream on which a node says something, and goes after a while.
-func hear(serve func(Stream), said []byte) {
+// serveBytes serves a stream on which the peer writes raw and disconnects a second later.
+func serveBytes(serve func(Stream), raw []byte) {
 	here, there := net.Pipe()
 	done := make(chan struct{})
 	go func() { defer close(done); serve(here) }()
-	_, _ = there.Write(said)
+	_, _ = there.Write(raw)
 	time.Sleep(time.Second)
 	_ = there.Close()
 	<-done

@@ -14,55 +14,55 @@ import (
 
 // group is this node's replica of one group.
 type group struct {
-	h      *Host
-	cfg    Group
-	logs   *logStore
-	stable *stableStore
-	snaps  *snapshotStore
-	fsm    *fsm
-	trans  *transport
-	inbox  inbox
-	lanes  lanes
-	reads  reads
-	fresh  freshness
+	h        *Host
+	cfg      Group
+	logs     *logStore
+	stable   *stableStore
+	snaps    *snapshotStore
+	fsm      *fsm
+	trans    *transport
+	requests requestQueue
+	proposer proposer
+	reads    barrierQueue
+	fresh    freshness
 
-	epoch    uint64       // see epochs
-	inquired atomic.Bool  // the replica may vote, see inquire
-	opened   atomic.Int64 // since when the replica is in doubt, ns after begun
-	settles  sync.Mutex   // held by settle
-	finders  atomic.Int32 // FindTip being answered
-	blank    blank
-	place    place
-	standing standing
-	joined   sync.Mutex // guards running against the end of ctx
-	turn     sync.Mutex // held while the configuration changes or the lead is handed over
+	epoch         uint64       // see epochs
+	epochProbed   atomic.Bool  // set once probeEpochs no longer prevents voting
+	lossStart     atomic.Int64 // when the loss was detected, in ns after openedAt
+	catchUpMu     sync.Mutex   // held by catchUp
+	activeQueries atomic.Int32 // FindTip and FindPlace requests in progress
+	empty         emptyReplicas
+	removal       removalState
+	candidacy     candidacy
+	startMu       sync.Mutex // held while start checks ctx and adds to running
+	changeMu      sync.Mutex // held during a membership change or leadership transfer
 
 	ctx     context.Context // ends with the Host, or when the group is dropped
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
-	begun      time.Time
-	stoodAfter time.Time // the silence after which this node stood; only for watchLeaders
+	openedAt        time.Time
+	failoverContact time.Time // the last leader contact before the latest failover; only for watchLeaders
 
-	// Raft is replaced where it hangs; see restart.
+	// The Raft instance can be replaced; see restart.
 	raft       atomic.Pointer[instance]
 	restarting sync.Mutex
 }
 
-// instance is one life of a group's Raft.
+// instance is one run of a group's Raft, from start to shutdown.
 type instance struct {
 	*raft.Raft
-	log     *fencedLog
-	stopped chan struct{} // closed when it answers no more
-	once    sync.Once
-	handing chan struct{} // full while it hands over
+	log          *fencedLog
+	stopped      chan struct{} // closed when shutdown begins
+	once         sync.Once
+	transferSlot chan struct{} // full during a leadership transfer
 }
 
-// stop begins to stop; the function it returns waits for the end.
+// stop begins the shutdown. The returned function waits for it to finish.
 func (i *instance) stop() (wait func()) {
 	select {
-	case i.handing <- struct{}{}: // from now on it is not asked to
-	case <-time.After(handsOverAfter):
+	case i.transferSlot <- struct{}{}: // prevents further transfers
+	case <-time.After(transferStartTimeout):
 	case <-i.stopped:
 	}
 	wait = func() {} // Raft lets only the first caller of Shutdown wait
@@ -85,23 +85,23 @@ func (h *Host) open(cfg Group) (*group, error) {
 	}
 	g := &group{
 		h: h, cfg: cfg, logs: logs,
-		stable: &stableStore{s: h.s, group: cfg.ID},
-		snaps:  &snapshotStore{h: h, s: h.s, group: cfg.ID, logs: logs},
-		begun:  time.Now(),
+		stable:   &stableStore{s: h.s, group: cfg.ID},
+		snaps:    &snapshotStore{h: h, s: h.s, group: cfg.ID, logs: logs},
+		openedAt: time.Now(),
 	}
 	g.ctx, g.cancel = context.WithCancel(h.ctx)
-	g.inbox.g, g.lanes.g, g.reads.g = g, g, g
-	g.lanes.begin()
+	g.requests.g, g.proposer.g, g.reads.g = g, g, g
+	g.proposer.newChain()
 	logs.leading = func() bool { r := g.instance(); return r != nil && r.State() == raft.Leader }
 	if err := g.snaps.load(); err != nil {
 		return nil, err
 	}
-	if outlived, err := g.begins(); outlived || err != nil {
+	if superseded, err := g.initEpoch(); superseded || err != nil {
 		g.cancel()
-		return nil, cmp.Or(err, errOutlived)
+		return nil, cmp.Or(err, errStaleEpoch)
 	}
 	g.trans = newTransport(h, logs, g.epoch)
-	if err := g.examine(); err != nil {
+	if err := g.detectLoss(); err != nil {
 		return nil, err
 	}
 	if err := g.snaps.resume(); err != nil {
@@ -114,25 +114,25 @@ func (h *Host) open(cfg Group) (*group, error) {
 	if err := g.fsm.replay(h.cfg.Machine); err != nil {
 		return nil, err
 	}
-	g.fsm.brought = g.fsm.pos.index
+	g.fsm.restoredIndex = g.fsm.pos.index
 	if err := g.bootstrap(); err != nil {
 		return nil, err
 	}
-	if err := g.spendVotes(); err != nil {
+	if err := g.forfeitVotes(); err != nil {
 		return nil, err
 	}
-	g.inquired.Store(g.doubt() == fresh) // it must ask for more than that
+	g.epochProbed.Store(g.lossState() == lossEmpty) // an empty replica queries the voters anyway
 	g.fsm.m = h.cfg.Machine(cfg.ID)
 	return g, g.run()
 }
 
-// bootstrap gives a group without state its first configuration. Term and
-// entry are one batch: Raft's own way would leave a group that can never elect
-// anybody if it was interrupted between them.
+// bootstrap writes the initial configuration of a group without state. Term and entry are one
+// batch: a crash between them, which raft.BootstrapCluster allows, would leave a group that can
+// never elect a leader.
 func (g *group) bootstrap() error {
 	last, err := g.logs.LastIndex()
 	if err != nil || last > 0 || g.snaps.meta.ID != "" || g.epoch > 0 {
-		return err // in a later epoch the first configuration is history
+		return err // after a recovery, the initial configuration is obsolete
 	}
 	var c raft.Configuration
 	in := false
@@ -156,18 +156,18 @@ func (g *group) run() error { return g.runOn(g.logs) }
 func (g *group) runOn(logs raft.LogStore) error {
 	c := raft.DefaultConfig()
 	c.LocalID = raft.ServerID(g.h.cfg.Node)
-	c.HeartbeatTimeout = raftShare * g.cfg.Heartbeat
-	c.ElectionTimeout = raftShare * g.cfg.Heartbeat
-	c.LeaderLeaseTimeout = raftShare * g.cfg.Heartbeat * 8 / 10
-	if g.doubt() != sure || g.place.isSilent() {
-		c.HeartbeatTimeout, c.ElectionTimeout = neverStands, neverStands
+	c.HeartbeatTimeout = raftTimeoutFactor * g.cfg.Heartbeat
+	c.ElectionTimeout = raftTimeoutFactor * g.cfg.Heartbeat
+	c.LeaderLeaseTimeout = raftTimeoutFactor * g.cfg.Heartbeat * 8 / 10
+	if g.lossState() != lossNone || g.removal.electionsAreOff() {
+		c.HeartbeatTimeout, c.ElectionTimeout = electionsDisabled, electionsDisabled
 	}
 	// Followers learn of a commit from hint, so this is only the safety net,
 	// and the main cost of an idle group.
 	c.CommitTimeout = g.h.cfg.CommitTimeout
 	c.MaxAppendEntries = maxAppendEntries
-	// Commands are gathered before Raft. Without its own queue a command that
-	// could not be handed over is certain not to take effect.
+	// Commands are batched before Raft. Without a queue inside Raft, a command that could not be
+	// submitted is certain to have no effect.
 	c.BatchApplyCh = false
 	c.ShutdownOnRemove = false
 	c.NoSnapshotRestoreOnStart = true // the data is on disk, and newer
@@ -177,12 +177,12 @@ func (g *group) runOn(logs raft.LogStore) error {
 	c.NoLegacyTelemetry = true
 	c.Logger = newRaftLogger(g.h.cfg.Log, g.cfg.ID)
 	runs, fenced := new(atomic.Bool), &fencedLog{LogStore: logs}
-	r, err := raft.NewRaft(c, g.fsm, quietLogs{fenced, g.h.s, runs}, g.stable, g.snaps, g.trans)
+	r, err := raft.NewRaft(c, g.fsm, exitOnErrorLog{fenced, g.h.s, runs}, g.stable, g.snaps, g.trans)
 	if err != nil {
 		return err
 	}
 	runs.Store(true)
-	g.raft.Store(&instance{Raft: r, log: fenced, stopped: make(chan struct{}), handing: make(chan struct{}, 1)})
+	g.raft.Store(&instance{Raft: r, log: fenced, stopped: make(chan struct{}), transferSlot: make(chan struct{}, 1)})
 	return nil
 }
 
@@ -191,8 +191,8 @@ func (g *group) instance() *instance { return g.raft.Load() }
 // start runs fn on a goroutine for which both the Host and Drop wait, unless
 // either has begun.
 func (g *group) start(fn func()) bool {
-	g.joined.Lock()
-	defer g.joined.Unlock()
+	g.startMu.Lock()
+	defer g.startMu.Unlock()
 	if g.ctx.Err() != nil {
 		return false
 	}
@@ -204,14 +204,14 @@ func (g *group) start(fn func()) bool {
 	return true
 }
 
-// restart replaces a Raft that cannot go on. The state is on disk; to the
-// others it is a replica that was gone for a moment.
+// restart replaces the group's Raft instance. Its state is on disk, so peers see only a brief
+// outage.
 func (g *group) restart(why string) {
 	g.restartWith(why, func() error { return nil })
 }
 
-// restartWith is restart with something to be done while no Raft runs; it
-// reports whether a new one does.
+// restartWith is like restart, but calls between while no Raft is running. It reports whether the
+// new instance is running.
 func (g *group) restartWith(why string, between func() error) bool {
 	g.restarting.Lock()
 	defer g.restarting.Unlock()
@@ -221,13 +221,13 @@ func (g *group) restartWith(why string, between func() error) bool {
 	if why != "" {
 		level := slog.LevelWarn
 		if g.instance().LastIndex() == 0 {
-			level = slog.LevelInfo // as each new replica is
+			level = slog.LevelInfo // normal for a new replica
 		}
 		g.h.cfg.Log.Log(g.ctx, level, "restarting Raft for a group", "group", g.cfg.ID, "reason", why)
 	}
 	g.instance().stop()()
 	if !g.removed() {
-		g.place.addedAgain() // if it ever was: the next Raft has heard of nobody, and cannot tell
+		g.removal.clear() // the new instance has no last contact to disprove an earlier removal
 	}
 	if g.h.down() != nil {
 		return false
@@ -249,7 +249,7 @@ func (g *group) restartWith(why string, between func() error) bool {
 func (g *group) leader() string {
 	_, id := g.instance().LeaderWithID()
 	if string(id) == g.h.cfg.Node && g.h.s.stall.stalled() {
-		return "" // it holds its heartbeats back, so another may lead
+		return "" // this node withholds its heartbeats, so another may be the leader
 	}
 	return string(id)
 }
@@ -266,7 +266,7 @@ func (g *group) voters() []string {
 
 func (g *group) status() Status {
 	r := g.instance()
-	d, tip := g.doubtful()
+	d, target := g.lossStatus()
 	state := strings.ToLower(r.State().String())
 	if g.h.s.stall.stalled() {
 		state = "stalled"
@@ -274,9 +274,9 @@ func (g *group) status() Status {
 	last := r.LastIndex()
 	newest, _ := g.lastID(last)
 	return Status{
-		Doubt: d.String(), Tip: tip,
+		Doubt: d.String(), Tip: target,
 		ID: g.cfg.ID, Leader: g.leader(), State: state, Term: r.CurrentTerm(),
 		Applied: g.fsm.position().index, Commit: r.CommitIndex(), LastIndex: last, LastTerm: newest.term, Voters: g.voters(),
-		Epoch: g.epoch, Replicas: g.replicas(r), ConfigIndex: g.fsm.configured().index, Removed: g.removed(),
+		Epoch: g.epoch, Replicas: g.replicas(r), ConfigIndex: g.fsm.committedConfig().index, Removed: g.removed(),
 	}
 }

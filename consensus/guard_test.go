@@ -11,8 +11,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// On a slow disk a command takes the leader's sync and a follower's, and waits
-// for nothing that confirms the one before.
+// On a slow disk a command takes at most two syncs. It does not wait for the watermark confirmation
+// of the previous command.
 func TestSlowDiskSyncsTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const sync, commands = 30 * time.Millisecond, 20
@@ -26,7 +26,7 @@ func TestSlowDiskSyncsTwice(t *testing.T) {
 				return nil
 			}))
 		}
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		l := c.leader(1)
 		c.mustPropose(l, 1, 1, "first")
@@ -38,7 +38,7 @@ func TestSlowDiskSyncsTwice(t *testing.T) {
 			if _, err := c.propose(l, 1, fmt.Sprint("m", i)); err != nil {
 				t.Fatal(err)
 			}
-			if i > 0 { // the first finds a disk of which nothing is known
+			if i > 0 { // the sync duration is not known before the first command
 				took += time.Since(start)
 			}
 		}

@@ -11,34 +11,34 @@ import (
 )
 
 const (
-	// newLeaderEvery is how often a node that gave up leadership looks who has it.
-	newLeaderEvery = 2 * time.Millisecond
-	// handsOverAfter is when Raft has begun with a transfer: one that it was asked for
-	// just before it is stopped it would never answer.
-	handsOverAfter = 100 * time.Millisecond
+	// leaderPollInterval is how often a former leader checks for its successor.
+	leaderPollInterval = 2 * time.Millisecond
+	// transferStartTimeout is how long a shutdown waits for Raft to begin a requested transfer.
+	// Raft never responds to a transfer that is requested just before it stops.
+	transferStartTimeout = 100 * time.Millisecond
 	// unblockTimeout is how long Raft may refuse commands after a transfer that
 	// failed; it is longer than any request to another node takes.
 	unblockTimeout = requestTimeout + time.Second
-	// unblockEvery is how often that is looked at.
-	unblockEvery = 20 * time.Millisecond
+	// unblockInterval is how often unblock checks whether Raft accepts commands.
+	unblockInterval = 20 * time.Millisecond
 )
 
-// Transfer hands the leadership of a group to a voter that has nearly all
-// entries, to the best one if node is "". It returns the node that leads then,
-// "" if that is not known yet. Commands wait meanwhile, and are then refused
-// with not_leader and that node, so that none is lost.
+// Transfer moves the leadership of a group from this node to node, which must be a nearly caught-up
+// voter. If node is "", it picks the most up-to-date voter. It returns the new leader, or "" if
+// that is not known yet.
 //
-// The errors are *wire.Error: not_leader, bad_request if node is no voter,
-// conflict if it cannot take over now or another change is under way, and
-// unavailable if nothing came of it or ctx ended first.
+// Commands proposed during the transfer wait, and then fail with not_leader naming the new leader,
+// so they are safe to retry. The error is a *wire.Error: not_leader; bad_request if node is not a
+// voter; conflict if it cannot take over now or another change is in progress; or unavailable if
+// the transfer failed or ctx ended first.
 func (h *Host) Transfer(ctx context.Context, id uint32, node string) (leader string, err error) {
 	g := h.group(id)
 	if g == nil {
 		return "", noGroup(id)
 	}
-	err = g.alone(ctx, func() error {
+	err = g.runExclusive(ctx, func() error {
 		var err error
-		leader, err = g.handOver(node)
+		leader, err = g.transferLeadership(node)
 		return err
 	})
 	if err != nil {
@@ -47,8 +47,8 @@ func (h *Host) Transfer(ctx context.Context, id uint32, node string) (leader str
 	return leader, nil
 }
 
-// handOver is Transfer for those who hold the group's turn.
-func (g *group) handOver(node string) (string, error) {
+// transferLeadership implements Transfer. The caller holds changeMu.
+func (g *group) transferLeadership(node string) (string, error) {
 	r := g.instance()
 	if r.State() != raft.Leader {
 		return "", g.notLeader()
@@ -56,46 +56,46 @@ func (g *group) handOver(node string) (string, error) {
 	if node == g.h.cfg.Node {
 		return node, nil
 	}
-	// What is under way would end as unknown if it was not waited for.
-	if err := g.lanes.hold(g.ctx, g.cfg.Heartbeat); err != nil {
+	// Wait for in-flight commands, which would otherwise fail with an unknown outcome.
+	if err := g.proposer.pause(g.ctx, g.cfg.Heartbeat); err != nil {
 		return "", wire.Errorf(wire.CodeUnavailable, "group %d: timed out waiting for commands in progress", g.cfg.ID)
 	}
-	defer g.lanes.release()
-	g.trans.handing.Store(true)
-	defer g.trans.handing.Store(false)
+	defer g.proposer.resume()
+	g.trans.transferring.Store(true)
+	defer g.trans.transferring.Store(false)
 	to, err := g.successor(r, node)
 	if err != nil {
 		return "", err
 	}
-	if err := g.end(r.handOver(to)); err != nil {
+	if err := g.awaitFuture(r.transferLeadership(to)); err != nil {
 		g.unblock(r)
 		return "", wire.Errorf(wire.CodeUnavailable, "cannot transfer the leadership of group %d to %s: %v", g.cfg.ID, to, err)
 	}
-	return g.newLeader(), nil
+	return g.awaitLeader(), nil
 }
 
-// handOver has Raft hand over to a voter.
-func (i *instance) handOver(to string) raft.Future {
+// transferLeadership asks Raft to transfer leadership to a voter.
+func (i *instance) transferLeadership(to string) raft.Future {
 	select {
-	case i.handing <- struct{}{}:
-		return handing{i.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to)), i}
+	case i.transferSlot <- struct{}{}:
+		return transferFuture{i.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to)), i}
 	case <-i.stopped:
 		return refusedFuture{raft.ErrRaftShutdown}
 	}
 }
 
-// handing is a transfer that Raft may not have begun yet.
-type handing struct {
+// transferFuture is a requested transfer. It frees transferSlot on completion.
+type transferFuture struct {
 	raft.Future
-	of *instance
+	owner *instance
 }
 
-func (h handing) Error() error {
-	defer func() { <-h.of.handing }()
+func (h transferFuture) Error() error {
+	defer func() { <-h.owner.transferSlot }()
 	return h.Future.Error()
 }
 
-// successor picks who leads next.
+// successor validates node as the next leader, or picks one if node is "".
 func (g *group) successor(r *instance, node string) (string, error) {
 	all, last := g.replicas(r), r.LastIndex()
 	if node != "" {
@@ -103,28 +103,28 @@ func (g *group) successor(r *instance, node string) (string, error) {
 		switch {
 		case !ok || !n.Voter:
 			return "", wire.Errorf(wire.CodeBadRequest, "%s is not a voter of group %d", node, g.cfg.ID)
-		case !n.caughtUp(last, nextBehind):
-			return "", later("%v cannot lead group %d until it has caught up to entry %d", n, g.cfg.ID, last)
+		case !n.caughtUp(last, maxTransferLag):
+			return "", retryLater("%v cannot lead group %d until it has caught up to entry %d", n, g.cfg.ID, last)
 		}
 		return node, nil
 	}
 	best := Replica{}
 	for _, n := range all {
-		if n.Voter && n.Node != g.h.cfg.Node && n.caughtUp(last, nextBehind) && n.Match > best.Match {
+		if n.Voter && n.Node != g.h.cfg.Node && n.caughtUp(last, maxTransferLag) && n.Match > best.Match {
 			best = n
 		}
 	}
 	if best.Node == "" {
-		return "", later("no voter of group %d can take over the leadership now", g.cfg.ID)
+		return "", retryLater("no voter of group %d can take over the leadership now", g.cfg.ID)
 	}
 	return best.Node, nil
 }
 
-// newLeader waits until a leader is known, but not for long.
-func (g *group) newLeader() string {
+// awaitLeader returns the leader once one is known, or "" after an election timeout.
+func (g *group) awaitLeader() string {
 	ctx, cancel := context.WithTimeout(g.ctx, g.cfg.Heartbeat)
 	defer cancel()
-	tick := time.NewTicker(newLeaderEvery)
+	tick := time.NewTicker(leaderPollInterval)
 	defer tick.Stop()
 	for {
 		if l := g.leader(); l != "" {
@@ -138,13 +138,13 @@ func (g *group) newLeader() string {
 	}
 }
 
-// unblock waits until Raft takes commands again after a transfer that failed,
-// and starts it again where the transfer hangs in it.
+// unblock waits until Raft accepts commands again after a failed transfer, and restarts Raft if the
+// transfer is stuck.
 func (g *group) unblock(r *instance) {
-	tick := time.NewTicker(unblockEvery)
+	tick := time.NewTicker(unblockInterval)
 	defer tick.Stop()
 	for start := time.Now(); time.Since(start) < unblockTimeout; {
-		if err := g.end(r.Barrier(requestTimeout)); !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
+		if err := g.awaitFuture(r.Barrier(requestTimeout)); !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
 			return
 		}
 		select {
@@ -156,8 +156,8 @@ func (g *group) unblock(r *instance) {
 	g.restart("a leadership transfer is stuck")
 }
 
-// end waits for a future of Raft, but not longer than for the group.
-func (g *group) end(f raft.Future) error {
+// awaitFuture waits until f completes or the group stops.
+func (g *group) awaitFuture(f raft.Future) error {
 	done := make(chan error, 1)
 	go func() { done <- f.Error() }()
 	select {
@@ -168,14 +168,14 @@ func (g *group) end(f raft.Future) error {
 	}
 }
 
-// hold lets commands wait, and returns when none is under way. Unless it fails,
-// release must follow.
-func (l *lanes) hold(ctx context.Context, most time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, most)
+// pause stops submitting commands and waits until none is in flight. If it succeeds, the caller
+// must call resume.
+func (l *proposer) pause(ctx context.Context, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	idle := make(chan struct{})
 	l.mu.Lock()
-	l.held = true
+	l.paused = true
 	if l.running > 0 {
 		l.idle = idle
 	} else {
@@ -186,18 +186,18 @@ func (l *lanes) hold(ctx context.Context, most time.Duration) error {
 	case <-idle:
 		return nil
 	case <-ctx.Done():
-		l.release()
+		l.resume()
 		return ctx.Err()
 	}
 }
 
-// release lets commands go on.
-func (l *lanes) release() {
+// resume undoes pause.
+func (l *proposer) resume() {
 	l.mu.Lock()
-	l.held, l.idle = false, nil
+	l.paused, l.idle = false, nil
 	var ended []proposal
 	if len(l.waiting) > 0 && l.running == 0 {
-		if l.g.h.startLane(l.run) {
+		if l.g.h.startWorker(l.run) {
 			l.running++
 		} else {
 			ended, l.waiting, l.bytes = l.waiting, nil, 0
@@ -209,8 +209,8 @@ func (l *lanes) release() {
 	}
 }
 
-// ended notes the end of a lane; it is called with mu held.
-func (l *lanes) ended() {
+// workerDone records that a worker has exited. The caller holds mu.
+func (l *proposer) workerDone() {
 	l.running--
 	if l.running == 0 && l.idle != nil {
 		close(l.idle)

@@ -12,8 +12,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// far puts a time between any two nodes of a cluster.
-func (c *cluster) far(oneWay time.Duration) {
+// setLatency adds a one-way delay between all nodes that start afterwards.
+func (c *cluster) setLatency(oneWay time.Duration) {
 	config := c.config
 	c.config = func(cfg *Config) {
 		if config != nil {
@@ -25,19 +25,18 @@ func (c *cluster) far(oneWay time.Duration) {
 			if err != nil {
 				return nil, err
 			}
-			return late(s, oneWay), nil
+			return withLatency(s, oneWay), nil
 		}
 	}
 }
 
-// TestTransferUnderLoad hands leadership about while commands are written.
-// Each ends in an ack or in a refusal that names the new leader, and the group
-// leads again within 10 ms where its voters are a millisecond apart.
+// During leadership transfers, each command is acknowledged or rejected with the new leader's name.
+// A transfer takes at most 10 ms with an RTT of 1 ms.
 func TestTransferUnderLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
-		c.far(500 * time.Microsecond)
-		c.startAll(one)
+		c.setLatency(500 * time.Microsecond)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		l := c.leader(1)
 		var mu sync.Mutex
@@ -75,18 +74,18 @@ func TestTransferUnderLoad(t *testing.T) {
 			}
 			wg.Wait()
 		}
-		t.Logf("%d acked, %d sent on", acked, refused)
+		t.Logf("%d acked, %d redirected", acked, refused)
 		if acked == 0 || refused == 0 {
 			t.Error("the transfers met no commands")
 		}
 	})
 }
 
-// TestTransferRefused asks for leaders that must not be.
+// Transfer rejects invalid targets.
 func TestTransferRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, joining, "a", "b", "c", "d")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		a := c.host(c.leader(1))
 		ctx := context.Background()
@@ -103,7 +102,7 @@ func TestTransferRefused(t *testing.T) {
 			t.Errorf("to itself: %q %v", l, err)
 		}
 		c.isolate("c", true)
-		time.Sleep(heardWithin + time.Second)
+		time.Sleep(reachableTimeout + time.Second)
 		if _, err := a.Transfer(ctx, 1, "c"); wire.Code(err) != wire.CodeConflict {
 			t.Errorf("to one that is gone: %v", err)
 		}
@@ -114,20 +113,20 @@ func TestTransferRefused(t *testing.T) {
 	})
 }
 
-// TestCloseWhileHandingOver closes a node at the moment at which it hands the lead over:
-// nobody waits for ever for what Raft has not begun, or the bubble could not end.
-func TestCloseWhileHandingOver(t *testing.T) {
+// A node closes just as it starts a transfer. A goroutine left waiting for that transfer would keep
+// the synctest bubble from ending.
+func TestCloseDuringTransfer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		for range 200 {
 			l := c.leader(1)
 			h := c.host(l)
 			g := h.group(1)
-			go func() { _, _ = g.handOver("") }()
+			go func() { _, _ = g.transferLeadership("") }()
 			c.stop(l)
-			c.start(l, one)
+			c.start(l, threeVoters)
 		}
 	})
 }
@@ -145,28 +144,28 @@ func (m muted) Write(b []byte) (int, error) {
 	return m.Stream.Write(b)
 }
 
-// TestTransferHangs hands over to a node that hears nothing: commands wait a
-// few seconds at most, and go on at the old leader.
+// During a transfer to a node that receives nothing, commands wait a few seconds at most, and then
+// commit on the old leader.
 func TestTransferHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var deaf atomic.Bool
+		var dropping atomic.Bool
 		c := newCluster(t, nil, "a", "b", "c")
 		c.config = func(cfg *Config) {
 			from := cfg.Node
 			cfg.Dial = func(_ context.Context, to string, snapshot bool) (Stream, error) {
 				s, err := c.dial(from, to, snapshot)
 				if to == "b" && err == nil {
-					s = muted{s, &deaf}
+					s = muted{s, &dropping}
 				}
 				return s, err
 			}
 		}
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		a := c.host(c.leader(1))
 		c.mustPropose("a", 1, 10, "m")
 		time.Sleep(time.Second)
-		deaf.Store(true)
+		dropping.Store(true)
 		start := time.Now()
 		failed := make(chan error, 1)
 		go func() {
@@ -179,7 +178,7 @@ func TestTransferHangs(t *testing.T) {
 			t.Errorf("commands waited for %v", took)
 		}
 		if err := <-failed; wire.Code(err) != wire.CodeUnavailable {
-			t.Errorf("a transfer to a deaf node: %v", err)
+			t.Errorf("a transfer to an unresponsive node: %v", err)
 		}
 	})
 }

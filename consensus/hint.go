@@ -6,15 +6,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// hints tell followers at once that an entry is committed; Raft itself would
-// tell with the next entry or after CommitTimeout.
+// hints notifies followers of a commit immediately. Raft itself does so only with the next entry or
+// after CommitTimeout.
 //
-// A hint is an AppendEntries without entries, which any Raft leader may send.
-// It is safe even if this node leads no more: the entry is committed, and a
-// follower takes it as such only if it has that very entry, since what it is
-// told to commit is what it is asked to compare. As the stream is ordered, a
-// hint needs only to follow the entry on it: where the entry has not been sent
-// yet, the hint waits for that.
+// A hint is an AppendEntries without entries, which any leader may send. It is safe even from a
+// deposed leader: the entry is committed, and a follower accepts the hint only if it has that exact
+// entry, because the hint's previous index equals its commit index. The stream is ordered, so a
+// hint only has to be sent after its entry. It is deferred until then.
 type hints struct {
 	t *transport
 
@@ -28,7 +26,7 @@ type hints struct {
 func (h *hints) committed(index, term uint64, followers []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.enter(term)
+	h.enterTerm(term)
 	if term < h.term {
 		return
 	}
@@ -41,14 +39,14 @@ func (h *hints) committed(index, term uint64, followers []string) {
 	}
 }
 
-// appended notes that a request was put on the stream to a peer.
+// appended records that a request was sent to a peer, and sends a hint that was waiting for it.
 func (h *hints) appended(node string, r *raft.AppendEntriesRequest) {
 	if len(r.Entries) == 0 {
 		return
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.enter(r.Term)
+	h.enterTerm(r.Term)
 	last := r.Entries[len(r.Entries)-1].Index
 	if r.Term < h.term || last <= h.sent[node] {
 		return
@@ -62,20 +60,21 @@ func (h *hints) appended(node string, r *raft.AppendEntriesRequest) {
 	}
 }
 
-// enter is called with mu held: what was sent in another term says nothing.
-func (h *hints) enter(term uint64) {
+// enterTerm resets the state if term is new. The caller holds mu.
+func (h *hints) enterTerm(term uint64) {
 	if term > h.term {
 		h.term, h.sent, h.due = term, map[string]uint64{}, map[string]uint64{}
 	}
 }
 
-// send is called with mu held; a queue that is full will bring the news itself.
+// send sends a hint. If the queue is full, later requests carry the commit index. The caller holds
+// mu.
 func (h *hints) send(node string, index uint64) {
 	m := appendMessage(h.t.group, h.t.epoch, &raft.AppendEntriesRequest{Term: h.term, PrevLogEntry: index, PrevLogTerm: h.term, LeaderCommitIndex: index})
-	_ = h.t.h.peer(node).send(m, false) // without an id: no answer
+	_ = h.t.h.peer(node).send(m, false) // no ID, so no response
 }
 
-// hint tells the followers that an entry of this leader is committed.
+// hint notifies the followers that an entry of this leader is committed.
 func (g *group) hint(index, term uint64) {
 	r := g.instance()
 	if r.State() != raft.Leader || r.CurrentTerm() != term {

@@ -12,32 +12,32 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Host is one node's share of all groups. Open makes one.
+// Host runs one node's replicas of all Raft groups. Create one with Open.
 type Host struct {
-	cfg    Config
-	s      *store
-	lives  *lives
-	epochs *epochs
-	ctx    context.Context // ends when the Host closes or its store breaks
-	cancel context.CancelFunc
+	cfg          Config
+	s            *store
+	incarnations *peerIncarnations
+	epochs       *epochs
+	ctx          context.Context // ends when the Host closes or its store breaks
+	cancel       context.CancelFunc
 
 	sending, receiving chan struct{} // a slot for each snapshot in flight
 
 	starting slowLock // held by Start, Drop and Recover; Close waits for it
-	joins    joins
+	joins    joinLimiter
 
-	mu      sync.Mutex
-	groups  map[uint32]*group
-	peers   map[string]*peer
-	streams map[Stream]struct{} // served
-	closing bool                // no new proposals
-	closed  bool                // no new goroutines
-	running sync.WaitGroup
-	lanes   sync.WaitGroup // those of running that carry commands
+	mu        sync.Mutex
+	groups    map[uint32]*group
+	peers     map[string]*peer
+	streams   map[Stream]struct{} // inbound streams
+	closing   bool                // no new proposals
+	closed    bool                // no new goroutines
+	running   sync.WaitGroup
+	proposing sync.WaitGroup // the proposal workers among running
 }
 
-// slowLock is a lock that is held while timers run: who waits for it waits as on
-// a channel, so that virtual time goes on.
+// slowLock is a mutex that may be held while waiting for timers. Waiters block on a channel, which
+// lets virtual time advance in tests.
 type slowLock chan struct{}
 
 func (l slowLock) Lock()   { l <- struct{}{} }
@@ -52,8 +52,8 @@ func (l slowLock) TryLock() bool {
 	}
 }
 
-// Open opens the folder. Its errors include ErrLocked, ErrDamaged and a *wire.Error with
-// wire.CodeNewerFormat.
+// Open opens or creates the data folder and returns a Host that runs no groups yet; see Start. Its
+// errors include ErrLocked, ErrDamaged and a *wire.Error with wire.CodeNewerFormat.
 func Open(cfg Config) (*Host, error) {
 	if cfg.Node == "" || cfg.Dir == "" || cfg.Machine == nil || cfg.Dial == nil {
 		return nil, errors.New("consensus: Config requires Node, Dir, Machine and Dial")
@@ -67,7 +67,7 @@ func Open(cfg Config) (*Host, error) {
 	}
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	s, err := openStore(h.cfg, func(err error) {
-		h.cancel() // nothing leaves this node any more
+		h.cancel() // stop sending to peers
 		h.cfg.Log.Error("storage failed", "error", err)
 		h.cfg.Fatal(err)
 	})
@@ -76,7 +76,7 @@ func Open(cfg Config) (*Host, error) {
 		return nil, err
 	}
 	h.s = s
-	if h.lives, err = openLives(s); err != nil {
+	if h.incarnations, err = openIncarnations(s); err != nil {
 		h.cancel()
 		return nil, errors.Join(err, s.close())
 	}
@@ -91,8 +91,8 @@ func Open(cfg Config) (*Host, error) {
 		h.cancel()
 		return nil, errors.Join(fmt.Errorf("consensus: data folder %s: %w", h.cfg.Dir, err), s.close())
 	}
-	h.start(h.tend)
-	h.start(h.renew)
+	h.start(h.maintenanceLoop)
+	h.start(h.incarnationLoop)
 	h.start(h.watchDisk)
 	h.start(h.watchLeaders)
 	return h, nil
@@ -100,15 +100,13 @@ func Open(cfg Config) (*Host, error) {
 
 func (h *Host) snapshotDir() string { return h.cfg.FS.PathJoin(h.cfg.Dir, "snapshots") }
 
-// Start takes part in a group, with the state on disk if there is any. For a
-// group that runs already it does nothing, so that a caller may start all
-// groups again whenever it hears of new ones.
-//
-// A replica that was outlived (see Outlived) is not started either: it is made
-// anew once a leader of the group sends entries to it.
+// Start starts this node's replica of a group, from its state on disk if there is any. It does
+// nothing if the replica is already running. It also does nothing if a forced recovery has
+// superseded the replica (see Outlived); that replica is recreated when the group's leader sends it
+// entries.
 func (h *Host) Start(cfg Group) error { return h.startGroup(cfg, false) }
 
-func (h *Host) startGroup(cfg Group, anew bool) error {
+func (h *Host) startGroup(cfg Group, recreate bool) error {
 	h.starting.Lock()
 	defer h.starting.Unlock()
 	if err := h.down(); err != nil {
@@ -118,32 +116,32 @@ func (h *Host) startGroup(cfg Group, anew bool) error {
 		return nil
 	}
 	g, err := h.open(cfg)
-	if errors.Is(err, errOutlived) && anew {
+	if errors.Is(err, errStaleEpoch) && recreate {
 		h.cfg.Log.Warn("recreating a replica and deleting its old data because its group was recovered without it", "group", cfg.ID)
 		if err = h.s.drop(cfg.ID); err == nil {
 			g, err = h.open(cfg)
 		}
-	} else if errors.Is(err, errOutlived) {
+	} else if errors.Is(err, errStaleEpoch) {
 		return nil
 	}
 	if err != nil {
 		return fmt.Errorf("consensus: group %d: %w", cfg.ID, err)
 	}
-	h.begin(g)
+	h.activate(g)
 	return nil
 }
 
-// begin lets a group that was opened take part.
-func (h *Host) begin(g *group) {
+// activate registers an opened group and starts its background tasks.
+func (h *Host) activate(g *group) {
 	h.mu.Lock()
 	h.groups[g.cfg.ID] = g
 	h.mu.Unlock()
-	g.greet()
-	if !g.inquired.Load() {
-		g.start(g.inquire)
+	g.sendHandshakes()
+	if !g.epochProbed.Load() {
+		g.start(g.probeEpochs)
 	}
-	if g.doubt() != sure {
-		g.start(g.settle)
+	if g.lossState() != lossNone {
+		g.start(g.catchUp)
 	}
 	if g.cfg.Preferred {
 		g.start(g.campaign)
@@ -173,8 +171,8 @@ func (h *Host) peer(node string) *peer {
 	return p
 }
 
-// known returns the peers of whom there was ever anything to say.
-func (h *Host) known() []*peer {
+// allPeers returns every peer that the Host has sent to or received from.
+func (h *Host) allPeers() []*peer {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.Collect(maps.Values(h.peers))
@@ -191,7 +189,7 @@ func (h *Host) start(fn func()) bool {
 	return true
 }
 
-// down returns why the Host does nothing any more, nil while it works.
+// down returns why the Host has stopped, or nil while it is running.
 func (h *Host) down() error {
 	if err := h.s.err(); err != nil {
 		return err
@@ -202,7 +200,7 @@ func (h *Host) down() error {
 	return nil
 }
 
-// slot waits for a place among the snapshots in flight.
+// slot acquires one of the slots that limit concurrent snapshot transfers.
 func (h *Host) slot(slots chan struct{}) (release func(), err error) {
 	select {
 	case slots <- struct{}{}:
@@ -212,8 +210,8 @@ func (h *Host) slot(slots chan struct{}) (release func(), err error) {
 	}
 }
 
-// serving notes a stream that Close must end.
-func (h *Host) serving(s Stream) (release func(), err error) {
+// trackStream registers an inbound stream for Close to close.
+func (h *Host) trackStream(s Stream) (release func(), err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.closed {
@@ -237,26 +235,27 @@ func (h *Host) Leader(id uint32) string {
 	return ""
 }
 
-// Read calls fn with a consistent view of a group's data on this node, which
-// may be behind the leader's. The Reader must not be used after fn returns, and
-// fn must not call Read. The errors are *wire.Error: not_leader if the group is
-// not on this node, unavailable (also where the disk has lost something and the
-// replica has not caught up), and shutting_down once the Host closes.
+// Read calls fn with a consistent view of a group's data on this node, which may lag behind the
+// leader's. The Reader must not be used after fn returns, and fn must not call Read.
+//
+// The error is a *wire.Error: not_leader if the group is not on this node; unavailable if storage
+// has failed, or the replica has lost data and not caught up; or shutting_down once the Host
+// closes.
 func (h *Host) Read(id uint32, fn func(Reader)) error { return h.read(id, (*fsm).read, fn) }
 
-// Hold is Read for as long as fn likes: a snapshot that replaces the group's data does
-// not wait for it, and Drop does not. Close does, so fn must return when the node ends.
+// Hold is like Read, but for long-running reads: fn blocks neither a snapshot installation nor
+// Drop. Scrub and Close do wait for fn, so it must return when the node shuts down.
 func (h *Host) Hold(id uint32, fn func(Reader)) error { return h.read(id, (*fsm).hold, fn) }
 
-// DiskUsage estimates how many bytes of the disk a group's data from ≤ key < to has on this node.
-// What is new and only in memory and in the log does not count.
+// DiskUsage estimates the bytes of this node's disk used by a group's keys with from ≤ key < to. It
+// omits recent writes that are only in memory and in the log.
 func (h *Host) DiskUsage(id uint32, from, to []byte) uint64 {
 	if h.s.err() != nil {
 		return 0
 	}
 	size, err := h.s.db.EstimateDiskUsage(key(tableData, id, string(from)), key(tableData, id, string(to)))
 	if err != nil {
-		return 0 // whoever reads or writes next says more
+		return 0 // the next read or write reports the error
 	}
 	return size
 }
@@ -266,7 +265,7 @@ func (h *Host) read(id uint32, read func(*fsm, func(Reader)) error, fn func(Read
 	if g == nil {
 		return noGroup(id)
 	}
-	if d := g.doubt(); d == behind || d == unknown {
+	if d := g.lossState(); d == lossCertain || d == lossStaleDisk {
 		return wire.Errorf(wire.CodeUnavailable, "group %d must catch up first: %s", id, d)
 	}
 	err := read(g.fsm, fn)
@@ -283,7 +282,8 @@ func noGroup(id uint32) *wire.Error {
 	return wire.Errorf(wire.CodeNotLeader, "group %d is not on this node", id)
 }
 
-// Status returns what is known of each group, by id; nothing once the Host closes.
+// Status returns the status of each replica running on this node, sorted by group ID. It returns
+// nil once the Host is closed.
 func (h *Host) Status() []Status {
 	h.mu.Lock()
 	if h.closed {
@@ -300,8 +300,8 @@ func (h *Host) Status() []Status {
 	return all
 }
 
-// Copies returns how many commands were sent to each peer in AppendEntries,
-// repeats included.
+// Copies returns the number of commands that this node has replicated to each peer, by node ID,
+// including retransmissions.
 func (h *Host) Copies() map[string]uint64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -312,8 +312,8 @@ func (h *Host) Copies() map[string]uint64 {
 	return m
 }
 
-// Close ends everything in less than a second; commands under way get a moment
-// to be answered. It must be called once.
+// Close stops all replicas and closes the store, normally within a second. In-flight commands get a
+// short time to complete. Close must be called exactly once.
 func (h *Host) Close() error {
 	h.mu.Lock()
 	h.closing = true
@@ -325,7 +325,7 @@ func (h *Host) Close() error {
 	peers := slices.Collect(maps.Values(h.peers))
 	h.mu.Unlock()
 	h.cancel()
-	h.starting.Lock() // a group that starts now is among all, and none starts later
+	h.starting.Lock() // wait for a Start in progress; later ones fail
 	all := h.all()
 	h.starting.Unlock()
 	var stopping []func()
@@ -348,11 +348,11 @@ func (h *Host) Close() error {
 	return h.s.close()
 }
 
-// drain waits until no command is under way, but not for long.
+// drain waits up to drainTimeout for in-flight commands.
 func (h *Host) drain() {
 	idle := make(chan struct{})
 	go func() {
-		h.lanes.Wait()
+		h.proposing.Wait()
 		close(idle)
 	}()
 	timer := time.NewTimer(drainTimeout)

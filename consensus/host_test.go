@@ -10,19 +10,19 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-var one = Group{ID: 1, Voters: []string{"a", "b", "c"}}
+var threeVoters = Group{ID: 1, Voters: []string{"a", "b", "c"}}
 
 func TestCommitEverywhere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
 		start := time.Now()
-		c.launch(one)
+		c.launch(threeVoters)
 		defer c.stopAll()
 		l := c.leader(1)
 		if took := time.Since(start); l != "a" || took > time.Second {
 			t.Errorf("leader %s after %v, want the preferred a within 1 s", l, took)
 		}
-		eventually(t, "nobody is in doubt", func() bool { return c.doubtOf("b") == "" && c.doubtOf("c") == "" })
+		eventually(t, "no replica reports data loss", func() bool { return c.lossOf("b") == "" && c.lossOf("c") == "" })
 		if r, err := c.propose(l, 1, "x"); err != nil || r != uint64(1) {
 			t.Fatal(r, err)
 		}
@@ -51,11 +51,11 @@ func TestCommitEverywhere(t *testing.T) {
 			}
 		}
 		for _, name := range c.names {
-			eventually(t, name+" has all", func() bool { return slices.Equal(history(t, c.host(name), 1), want) })
+			eventually(t, name+" has all commands", func() bool { return slices.Equal(history(t, c.host(name), 1), want) })
 		}
 		_, err := c.propose("b", 1, "y")
 		if e := wire.AsError(err); e.Code != wire.CodeNotLeader || e.Node != "a" {
-			t.Errorf("follower says %v, node %q", err, e.Node)
+			t.Errorf("follower returned %v, node %q", err, e.Node)
 		}
 		if err := c.host("a").Barrier(context.Background(), 1); err != nil {
 			t.Error(err)

@@ -22,7 +22,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// idle is what a node costs that does nothing.
+// idle is the resource usage of an idle node.
 type idle struct {
 	Goroutines     int
 	MemoryBytes    uint64  // resident, of the process
@@ -33,13 +33,13 @@ type idle struct {
 const (
 	idleSettle = 5 * time.Second
 	idleWatch  = 10 * time.Second
-	// idleNode and idleGroups tell a process of BenchmarkIdle what it is.
+	// idleNode and idleGroups are the environment variables that configure a child of
+	// BenchmarkIdle.
 	idleNode, idleGroups = "STARLING_IDLE_NODE", "STARLING_IDLE_GROUPS"
 )
 
-// BenchmarkIdle measures three nodes with many groups and nothing to do: in one
-// process, and in three, connected by pipes and by Unix sockets. What QUIC
-// costs is not in it. It is make measure-groups.
+// BenchmarkIdle measures three nodes with many idle groups: in one process over pipes, and in three
+// over Unix sockets. It excludes the cost of QUIC. Run it with "make measure-groups".
 func BenchmarkIdle(b *testing.B) {
 	for _, groups := range []int{16, 128, 1000} {
 		b.Run(fmt.Sprintf("groups=%d/processes=1", groups), func(b *testing.B) { report(b, idleInOne(b, groups), 3) })
@@ -62,7 +62,7 @@ func watch(h *Host, groups int, writes, bytes *atomic.Int64) idle {
 	for led := 0; led < groups; time.Sleep(100 * time.Millisecond) {
 		led = 0
 		for _, g := range h.all() {
-			if g.leader() != "" && g.doubt() == sure {
+			if g.leader() != "" && g.lossState() == lossNone {
 				led++
 			}
 		}

@@ -13,36 +13,35 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// ErrOldDisk says that a node came with a life that is over: with an old copy of
-// its disk, or with an empty one. Its stream is refused; the node is told, and
-// comes back as one that must catch up before it votes.
+// ErrOldDisk is returned by Serve if the peer started with an empty disk or an old copy of its
+// disk, as shown by its incarnation (a counter that rises at each start). The stream is rejected
+// and the peer is notified. It reconnects, but its replicas must catch up before they vote.
 var ErrOldDisk = errors.New("consensus: the node started with an outdated or empty data folder")
 
-// life is one life of a node: each start has a higher number, and so has, every
-// renewEvery, one that lasts. The nonce tells lives of one number apart.
-type life struct{ number, nonce uint64 }
+// incarnation identifies one run of a node. The number rises at each start and every
+// incarnationInterval. The nonce distinguishes runs with the same number.
+type incarnation struct{ number, nonce uint64 }
 
-// renewEvery bounds the age of a copy of a disk that is not told from the disk.
-const renewEvery = 10 * time.Minute
+// incarnationInterval bounds the age of a disk copy that can be restored undetected.
+const incarnationInterval = 10 * time.Minute
 
 const (
-	lifeVersion = 1
-	lifeBytes   = 1 + 8 + 8
+	incarnationVersion = 1
+	incarnationBytes   = 1 + 8 + 8
 )
 
-// lives are the highest lives seen of other nodes; they are in the store too.
-type lives struct {
+// peerIncarnations holds and persists the highest incarnation seen of each peer.
+type peerIncarnations struct {
 	s *store
 
-	// meeting has a place for who compares a life and writes it: that may take
-	// as long as the disk does.
-	meeting chan struct{}
-	mu      sync.Mutex
-	seen    map[string]life
+	// writeSlot serializes observe. It is a channel because its holder waits for the disk.
+	writeSlot chan struct{}
+	mu        sync.Mutex
+	seen      map[string]incarnation
 }
 
-func openLives(s *store) (*lives, error) {
-	l := &lives{s: s, meeting: make(chan struct{}, 1), seen: map[string]life{}}
+func openIncarnations(s *store) (*peerIncarnations, error) {
+	l := &peerIncarnations{s: s, writeSlot: make(chan struct{}, 1), seen: map[string]incarnation{}}
 	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: []byte{tablePeer}, UpperBound: []byte{tablePeer + 1}})
 	if err != nil {
 		return nil, s.fail(err)
@@ -50,15 +49,15 @@ func openLives(s *store) (*lives, error) {
 	for ok := it.First(); ok; ok = it.Next() {
 		value, err := it.ValueAndErr()
 		if err == nil {
-			err = checkVersion("node incarnation", value, lifeVersion)
+			err = checkVersion("node incarnation", value, incarnationVersion)
 		}
-		if err == nil && len(value) != lifeBytes {
+		if err == nil && len(value) != incarnationBytes {
 			err = fmt.Errorf("node incarnation has an invalid length of %d bytes", len(value))
 		}
 		if err != nil {
 			return nil, errors.Join(err, it.Close())
 		}
-		l.seen[string(it.Key()[1:])] = life{binary.BigEndian.Uint64(value[1:]), binary.BigEndian.Uint64(value[9:])}
+		l.seen[string(it.Key()[1:])] = incarnation{binary.BigEndian.Uint64(value[1:]), binary.BigEndian.Uint64(value[9:])}
 	}
 	if err := it.Close(); err != nil {
 		return nil, s.fail(err)
@@ -66,32 +65,32 @@ func openLives(s *store) (*lives, error) {
 	return l, nil
 }
 
-// of returns the highest life seen of a node.
-func (l *lives) of(node string) life {
+// get returns the highest incarnation seen of a node.
+func (l *peerIncarnations) get(node string) incarnation {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.seen[node]
 }
 
-// meet remembers the life of a node durably, unless a later one was seen.
-func (l *lives) meet(ctx context.Context, node string, now life) error {
-	if l.of(node) == now {
+// observe durably records a node's incarnation, or returns ErrOldDisk if it is outdated.
+func (l *peerIncarnations) observe(ctx context.Context, node string, now incarnation) error {
+	if l.get(node) == now {
 		return nil
 	}
 	select {
-	case l.meeting <- struct{}{}:
-		defer func() { <-l.meeting }()
+	case l.writeSlot <- struct{}{}:
+		defer func() { <-l.writeSlot }()
 	case <-ctx.Done():
 		return errClosed
 	}
-	last := l.of(node)
+	last := l.get(node)
 	switch {
 	case now == last:
 		return nil
 	case now.number <= last.number:
 		return fmt.Errorf("%w: %s has incarnation %d, but incarnation %d was already seen", ErrOldDisk, node, now.number, last.number)
 	}
-	value := binary.BigEndian.AppendUint64([]byte{lifeVersion}, now.number)
+	value := binary.BigEndian.AppendUint64([]byte{incarnationVersion}, now.number)
 	value = binary.BigEndian.AppendUint64(value, now.nonce)
 	if err := l.s.set(append([]byte{tablePeer}, node...), value); err != nil {
 		return err
@@ -102,96 +101,97 @@ func (l *lives) meet(ctx context.Context, node string, now life) error {
 	return nil
 }
 
-// life returns the present life of this node; without syncs it has none.
-func (h *Host) life() life {
-	g := h.s.guard
+// incarnation returns this node's durable incarnation, which is zero with Config.NoSync.
+func (h *Host) incarnation() incarnation {
+	g := h.s.watermarks
 	if g == nil {
-		return life{}
+		return incarnation{}
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return life{g.shown, g.nonce}
+	return incarnation{g.syncedIncarnation, g.nonce}
 }
 
-// greeting is the first message of each stream to a node.
-func (h *Host) greeting(node string) *wire.RaftMessage {
-	now, seen := h.life(), h.lives.of(node)
+// handshake returns the first message of a stream to node.
+func (h *Host) handshake(node string) *wire.RaftMessage {
+	now, seen := h.incarnation(), h.incarnations.get(node)
 	return &wire.RaftMessage{Body: &wire.RaftMessage_Life{Life: &wire.NodeLife{
 		Life: now.number, Nonce: now.nonce, SeenLife: seen.number, SeenNonce: seen.nonce,
 		Dictionaries: wire.Dictionaries(),
 	}}}
 }
 
-// greeted compares what a node says of itself and of this node with what is
-// known here. Its error means that the node must not be listened to.
-func (h *Host) greeted(p *peer, m *wire.NodeLife) error {
+// checkHandshake compares both incarnations in a peer's handshake with the local records. After an
+// error, the stream must be closed.
+func (h *Host) checkHandshake(p *peer, m *wire.NodeLife) error {
 	if m == nil {
 		return wire.Errorf(wire.CodeProtocol, "the Raft stream from %s does not start with the node's incarnation", p.node)
 	}
 	p.packer.Agree(m.Dictionaries)
-	if h.s.guard == nil {
+	if h.s.watermarks == nil {
 		return nil
 	}
-	if now, seen := h.life(), (life{m.SeenLife, m.SeenNonce}); seen.number > now.number || seen.number == now.number && seen.nonce != now.nonce {
-		h.outlived(p.node, seen.number)
+	if now, seen := h.incarnation(), (incarnation{m.SeenLife, m.SeenNonce}); seen.number > now.number || seen.number == now.number && seen.nonce != now.nonce {
+		h.markDiskStale(p.node, seen.number)
 	}
-	err := h.lives.meet(h.ctx, p.node, life{m.Life, m.Nonce})
+	err := h.incarnations.observe(h.ctx, p.node, incarnation{m.Life, m.Nonce})
 	if errors.Is(err, ErrOldDisk) {
 		h.cfg.Log.Error("refused a Raft connection from a node", "peer", p.node, "error", err)
-		_ = p.send(h.greeting(p.node), false) // so that it learns of it
+		_ = p.send(h.handshake(p.node), false) // so that the peer detects its old disk
 	}
 	return err
 }
 
-// outlived begins a life after one that another node has seen, of which this
-// disk knows nothing: what this node acknowledged in it is not here.
-func (h *Host) outlived(by string, seen uint64) {
-	gd, told := h.s.guard, false
-	gd.change(func() {
-		if seen < gd.life {
-			return // heard of already
+// markDiskStale handles a peer that has seen an incarnation of this node which the local disk does
+// not record. Writes acknowledged in it are lost, so the node skips past that number and its
+// replicas must catch up.
+func (h *Host) markDiskStale(by string, seen uint64) {
+	marks, raised := h.s.watermarks, false
+	marks.update(func() {
+		if seen < marks.incarnation {
+			return // already handled
 		}
-		told = true
-		gd.life = seen + 1
-		gd.lost = gd.life
-		for _, t := range gd.tips {
-			if t.doubt != fresh {
-				t.doubt = unknown
+		raised = true
+		marks.incarnation = seen + 1
+		marks.lostIncarnation = marks.incarnation
+		for _, t := range marks.groups {
+			if t.loss != lossEmpty {
+				t.loss = lossStaleDisk
 			}
 		}
 	})
-	if !told || h.down() != nil {
+	if !raised || h.down() != nil {
 		return
 	}
 	h.cfg.Log.Error("this node's data folder is outdated or was empty; its replicas will not vote until they have caught up",
 		"peer", by, "seen", seen)
 	for _, g := range h.all() {
-		if g.doubt() == unknown {
-			g.since(time.Now())
+		if g.lossState() == lossStaleDisk {
+			g.setLossStart(time.Now())
 			g.restart("the data folder is outdated")
-			g.start(g.settle)
+			g.start(g.catchUp)
 		}
 	}
 }
 
-// greet tells the other voters of this life: two followers have nothing else to
-// say to each other, and what each remembers of the other should not be old.
-func (g *group) greet() {
+// sendHandshakes sends this node's incarnation to the other voters. Followers exchange nothing
+// else, so their records of each other would become stale.
+func (g *group) sendHandshakes() {
 	for _, node := range g.voters() {
 		if node != g.h.cfg.Node {
-			_ = g.h.peer(node).send(g.h.greeting(node), false)
+			_ = g.h.peer(node).send(g.h.handshake(node), false)
 		}
 	}
 }
 
-// renew raises the number of a life that lasts, so that an old copy of the disk
-// is known as such once it is older than that.
-func (h *Host) renew() {
-	gd := h.s.guard
-	if gd == nil {
+// incarnationLoop raises the incarnation periodically, so that an old disk copy is detected even if
+// the node has not restarted since the copy was made.
+func (h *Host) incarnationLoop() {
+	marks := h.s.watermarks
+	if marks == nil {
 		return
 	}
-	tick := time.NewTicker(renewEvery)
+	tick := time.NewTicker(incarnationInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -199,9 +199,9 @@ func (h *Host) renew() {
 		case <-h.ctx.Done():
 			return
 		}
-		gd.change(func() { gd.life++ })
-		for _, p := range h.known() {
-			_ = p.send(h.greeting(p.node), false)
+		marks.update(func() { marks.incarnation++ })
+		for _, p := range h.allPeers() {
+			_ = p.send(h.handshake(p.node), false)
 		}
 	}
 }

@@ -24,30 +24,30 @@ func (c *cluster) copyOf(name string) vfs.FS {
 	return memory(c.nodes[name].fs).CrashClone(vfs.CrashCloneCfg{})
 }
 
-// catchesUp starts b and a replica c that has forgotten something, which must
-// not help b to lead, and then a.
-func (c *cluster) catchesUp(t *testing.T, reason doubt, want []string) {
+// checkCatchUp starts b and c, which has lost data and must not help to elect b. It then starts a,
+// and checks that c catches up.
+func (c *cluster) checkCatchUp(t *testing.T, reason lossState, want []string) {
 	t.Helper()
-	c.start("b", one)
-	c.start("c", one)
-	if c.host("c").Status()[0].Doubt == "" && reason == fresh {
-		t.Error("c has no doubt")
+	c.start("b", threeVoters)
+	c.start("c", threeVoters)
+	if c.host("c").Status()[0].Doubt == "" && reason == lossEmpty {
+		t.Error("c reports no data loss")
 	}
-	eventually(t, "c knows", func() bool { return c.doubtOf("c") == reason.String() })
-	stays(t, "no leader without a", 20*time.Second, c.noLeader("b", "c"))
-	if reason == unknown {
+	eventually(t, "c knows", func() bool { return c.lossOf("c") == reason.String() })
+	holdsFor(t, "no leader without a", 20*time.Second, c.noLeader("b", "c"))
+	if reason == lossStaleDisk {
 		if err := c.host("c").Read(1, func(Reader) {}); wire.Code(err) != wire.CodeUnavailable {
 			t.Errorf("read of an old disk: %v", err)
 		}
 	}
-	// A start in between does not wash the disk clean.
+	// The loss state survives a restart.
 	c.stop("c")
-	c.start("c", one)
-	stays(t, "still no leader without a", 5*time.Second, c.noLeader("b", "c"))
-	c.start("a", one)
+	c.start("c", threeVoters)
+	holdsFor(t, "still no leader without a", 5*time.Second, c.noLeader("b", "c"))
+	c.start("a", threeVoters)
 	c.leader(1)
-	eventually(t, "c is sure", func() bool { return c.doubtOf("c") == "" })
-	eventually(t, "c has all", func() bool { return slices.Equal(history(t, c.host("c"), 1), want) })
+	eventually(t, "c has cleared its loss state", func() bool { return c.lossOf("c") == "" })
+	eventually(t, "c has all commands", func() bool { return slices.Equal(history(t, c.host("c"), 1), want) })
 	c.stop("a")
 	c.mustPropose(c.leader(1), 1, 5, "after")
 }
@@ -55,13 +55,13 @@ func (c *cluster) catchesUp(t *testing.T, reason doubt, want []string) {
 // TestOldDisk puts an old copy of a disk back.
 func TestOldDisk(t *testing.T) {
 	for name, between := range map[string]func(c *cluster){
-		"after a start": func(c *cluster) { c.stop("c"); c.start("c", one) },
-		"after a while": func(*cluster) { time.Sleep(renewEvery + time.Minute) },
+		"after a start": func(c *cluster) { c.stop("c"); c.start("c", threeVoters) },
+		"after a while": func(*cluster) { time.Sleep(incarnationInterval + time.Minute) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newCluster(t, nil, "a", "b", "c")
-				c.startAll(one)
+				c.startAll(threeVoters)
 				defer c.stopAll()
 				c.mustPropose(c.leader(1), 1, 10, "m")
 				time.Sleep(2 * time.Second)
@@ -72,7 +72,7 @@ func TestOldDisk(t *testing.T) {
 				want := history(t, c.host(c.leader(1)), 1)
 				c.stopAll()
 				c.replace("c", old)
-				c.catchesUp(t, unknown, want)
+				c.checkCatchUp(t, lossStaleDisk, want)
 			})
 		})
 	}
@@ -82,18 +82,18 @@ func TestOldDisk(t *testing.T) {
 func TestEmptyDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		c.mustPropose(c.leader(1), 1, 10, "m")
 		time.Sleep(2 * time.Second)
 		want := history(t, c.host("a"), 1)
 		c.stopAll()
 		c.replace("c", vfs.NewCrashableMem())
-		c.catchesUp(t, fresh, want)
-		// A group that nobody had before begins at once.
-		c.start("a", one)
+		c.checkCatchUp(t, lossEmpty, want)
+		// A new group starts immediately.
+		c.start("a", threeVoters)
 		for _, name := range c.names {
-			if err := c.host(name).Start(Group{ID: 2, Voters: one.Voters}); err != nil {
+			if err := c.host(name).Start(Group{ID: 2, Voters: threeVoters.Voters}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -101,27 +101,26 @@ func TestEmptyDisk(t *testing.T) {
 	})
 }
 
-// TestDoubtCountsForNothing leaves a leader alone with a voter that lost its
-// disk: together they are no quorum.
-func TestDoubtCountsForNothing(t *testing.T) {
+// A leader and a voter that lost its disk do not form a quorum.
+func TestEmptyReplicaIsNotInQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
-		c.leads("a")
+		c.makeLeader("a")
 		c.mustPropose("a", 1, 10, "m")
 		time.Sleep(time.Second)
 		c.isolate("b", true)
 		c.stop("c")
 		c.replace("c", vfs.NewCrashableMem())
-		c.start("c", one)
+		c.start("c", threeVoters)
 		eventually(t, "c has what is committed", func() bool { return len(history(t, c.host("c"), 1)) == 10 })
 		if c.host("a").Status()[0].State != "leader" {
-			t.Fatal("a leads no more")
+			t.Fatal("a is no longer the leader")
 		}
 		r := &raft.AppendEntriesRequest{LeaderCommitIndex: 2, Entries: []*raft.Log{{Index: 2}, {Index: 3}}}
 		g := c.host("c").group(1)
-		if _, cut, err := g.screen(g.doubt(), r); err != nil || !cut || len(r.Entries) != 1 {
+		if _, cut, err := g.filterRequest(g.lossState(), r); err != nil || !cut || len(r.Entries) != 1 {
 			t.Errorf("uncommitted entries: cut %v, %d left, %v", cut, len(r.Entries), err)
 		}
 		if err := c.host("a").Barrier(context.Background(), 1); wire.Code(err) != wire.CodeUnavailable {
@@ -131,18 +130,18 @@ func TestDoubtCountsForNothing(t *testing.T) {
 			t.Error("acknowledged")
 		}
 		c.isolate("b", false)
-		eventually(t, "c is sure", func() bool { return c.doubtOf("c") == "" })
+		eventually(t, "c has cleared its loss state", func() bool { return c.lossOf("c") == "" })
 		c.isolate("b", true)
 		c.mustPropose(c.leader(1, "b"), 1, 1, "y")
 	})
 }
 
-// TestOneVoteOfAnEmptyDisk has a voter lose its disk after it has voted, while
-// the leader that it elected is away: it gives no other vote.
-func TestOneVoteOfAnEmptyDisk(t *testing.T) {
+// A voter loses its disk while the leader that it elected is unreachable. It must not vote for
+// another node.
+func TestEmptyDiskDoesNotVoteTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		l := c.leader(1)
 		c.mustPropose(l, 1, 10, "m")
@@ -154,19 +153,19 @@ func TestOneVoteOfAnEmptyDisk(t *testing.T) {
 		c.replace("c", vfs.NewCrashableMem())
 		c.isolate("b", false)
 		c.isolate("a", true)
-		c.start("c", one)
-		stays(t, "no leader but a", 30*time.Second, c.noLeader("b", "c"))
+		c.start("c", threeVoters)
+		holdsFor(t, "no leader but a", 30*time.Second, c.noLeader("b", "c"))
 		c.isolate("a", false)
 		c.leader(1)
-		eventually(t, "c is sure", func() bool { return c.doubtOf("c") == "" })
+		eventually(t, "c has cleared its loss state", func() bool { return c.lossOf("c") == "" })
 		if got := history(t, c.host(c.leader(1)), 1); !slices.Equal(got, want) {
 			t.Errorf("%d commands of %d", len(got), len(want))
 		}
 	})
 }
 
-// TestGreeting shows how streams are refused.
-func TestGreeting(t *testing.T) {
+// Serve rejects streams with an outdated incarnation or without a handshake.
+func TestHandshake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b")
 		c.start("a")
@@ -182,23 +181,23 @@ func TestGreeting(t *testing.T) {
 			_ = a.Close()
 			return <-end
 		}
-		say := func(number, nonce uint64) *wire.RaftMessage {
+		handshake := func(number, nonce uint64) *wire.RaftMessage {
 			return &wire.RaftMessage{Body: &wire.RaftMessage_Life{Life: &wire.NodeLife{Life: number, Nonce: nonce}}}
 		}
 		for i, s := range []struct {
 			number, nonce uint64
 			old           bool
 		}{{5, 1, false}, {5, 1, false}, {4, 1, true}, {5, 2, true}, {6, 2, false}, {5, 1, true}} {
-			if err := serve(say(s.number, s.nonce)); errors.Is(err, ErrOldDisk) != s.old || !s.old && err != nil {
-				t.Errorf("greeting %d: %v", i, err)
+			if err := serve(handshake(s.number, s.nonce)); errors.Is(err, ErrOldDisk) != s.old || !s.old && err != nil {
+				t.Errorf("handshake %d: %v", i, err)
 			}
 		}
 		if err := serve(preVote(1, 0, 1, 1, 1)); wire.Code(err) != wire.CodeProtocol {
-			t.Errorf("no greeting: %v", err)
+			t.Errorf("no handshake: %v", err)
 		}
 		c.stop("a")
 		c.start("a")
-		if err := serve(say(5, 9)); !errors.Is(err, ErrOldDisk) {
+		if err := serve(handshake(5, 9)); !errors.Is(err, ErrOldDisk) {
 			t.Errorf("after a start: %v", err)
 		}
 	})
@@ -214,9 +213,9 @@ func written(p *wire.Packer) []byte {
 	return p.Append(nil, &wire.RaftMessage{Error: strings.Repeat("where are the packages installed? ", 20)})
 }
 
-// TestGreetingNamesDictionaries shows with what a peer is written to: what its present
-// stream has named. One of the release before names nothing.
-func TestGreetingNamesDictionaries(t *testing.T) {
+// Messages to a peer use only the dictionaries named on its current stream. A peer on an older
+// release names none.
+func TestHandshakeNegotiatesDictionaries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b")
 		c.start("a")
@@ -225,7 +224,7 @@ func TestGreetingNamesDictionaries(t *testing.T) {
 		for _, test := range []struct {
 			names []uint32
 			want  []uint32
-		}{{h.greeting("b").GetLife().Dictionaries, wire.Dictionaries()}, {[]uint32{40000}, nil}, {nil, nil}} {
+		}{{h.handshake("b").GetLife().Dictionaries, wire.Dictionaries()}, {[]uint32{40000}, nil}, {nil, nil}} {
 			a, b := net.Pipe()
 			end := make(chan error, 1)
 			go func() { end <- h.Serve("b", &pipe{b}) }()
@@ -235,54 +234,53 @@ func TestGreetingNamesDictionaries(t *testing.T) {
 			}
 			synctest.Wait()
 			if !bytes.Equal(written(h.peer("b").packer), written(packer(test.want))) {
-				t.Errorf("one that names %d is not written to with %d", test.names, test.want)
+				t.Errorf("a peer names dictionaries %d, but messages to it do not use %d", test.names, test.want)
 			}
 			_ = a.Close()
 			<-end
 			if !bytes.Equal(written(h.peer("b").packer), written(packer(nil))) {
-				t.Error("after the stream it is written to with a dictionary")
+				t.Error("a dictionary is still used after the stream ended")
 			}
 		}
 	})
 }
 
-// TestLifeIsToldLater starts a node while another is away: when that is back it
-// learns of the life, though two followers have nothing to say to each other.
-func TestLifeIsToldLater(t *testing.T) {
+// A follower restarts while another is unreachable. The other learns the new incarnation when it
+// returns, although followers exchange no Raft messages.
+func TestIncarnationIsSentAfterPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
-		c.leads("a")
+		c.makeLeader("a")
 		c.isolate("b", true)
 		c.stop("c")
-		c.start("c", one)
+		c.start("c", threeVoters)
 		time.Sleep(10 * time.Second)
 		c.isolate("b", false)
-		eventually(t, "b knows the life of c", func() bool { return c.host("b").lives.of("c") == c.host("c").life() })
+		eventually(t, "b knows the incarnation of c", func() bool { return c.host("b").incarnations.get("c") == c.host("c").incarnation() })
 	})
 }
 
-// TestLifeLeavesOnceDurable raises a life while the disk is busy: others hear of it
-// only when it is written, or a loss of power would give its number twice.
-func TestLifeLeavesOnceDurable(t *testing.T) {
+// A new incarnation is sent only after it is synced. Otherwise a power loss could reuse its number.
+func TestIncarnationIsSentOnlyWhenDurable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		h := c.host("a")
-		before, gd := h.life().number, h.s.guard
-		gd.turn <- struct{}{} // somebody writes the files
+		before, marks := h.incarnation().number, h.s.watermarks
+		marks.writeSlot <- struct{}{} // simulate a write in progress
 		done := make(chan struct{})
-		go func() { gd.change(func() { gd.life++ }); close(done) }()
+		go func() { marks.update(func() { marks.incarnation++ }); close(done) }()
 		time.Sleep(time.Second)
-		if now := h.life().number; now != before {
-			t.Errorf("life %d is told before it is durable", now)
+		if now := h.incarnation().number; now != before {
+			t.Errorf("incarnation %d is exposed before it is durable", now)
 		}
-		<-gd.turn
+		<-marks.writeSlot
 		<-done
-		if now := h.life().number; now != before+1 {
-			t.Errorf("the life is %d, was %d", now, before)
+		if now := h.incarnation().number; now != before+1 {
+			t.Errorf("the incarnation is %d, was %d", now, before)
 		}
 	})
 }

@@ -6,24 +6,23 @@ import (
 )
 
 const (
-	// joinsMost bounds the groups that a node is joining at once.
-	joinsMost = 4
-	// joinPause is how long a group is not asked about again.
-	joinPause = time.Second
-	// joinsKnown bounds the groups of which that is remembered.
-	joinsKnown = 4096
+	// maxConcurrentJoins bounds the groups that a node is joining at once.
+	maxConcurrentJoins = 4
+	// joinRetryDelay is the minimum time between calls of Config.Join for one group.
+	joinRetryDelay = time.Second
+	// maxTrackedJoins bounds the groups whose last attempt is remembered.
+	maxTrackedJoins = 4096
 )
 
-// joins are the groups of which leaders have told this node that it has a
-// replica, though it has none.
-type joins struct {
+// joinLimiter limits the rate and concurrency of Config.Join calls.
+type joinLimiter struct {
 	mu   sync.Mutex
 	busy int
 	last map[uint32]time.Time
 }
 
-// join starts a replica if the node wants one. The message itself is refused:
-// its sender comes again.
+// join starts a replica in the background if Config.Join agrees. The caller rejects the message
+// that triggered it, and the leader retries.
 func (h *Host) join(group uint32) {
 	if h.cfg.Join == nil || !h.joins.begin(group) {
 		return
@@ -45,23 +44,23 @@ func (h *Host) join(group uint32) {
 	}
 }
 
-func (j *joins) begin(group uint32) bool {
+func (j *joinLimiter) begin(group uint32) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	now := time.Now()
-	if j.busy >= joinsMost || now.Sub(j.last[group]) < joinPause {
+	if j.busy >= maxConcurrentJoins || now.Sub(j.last[group]) < joinRetryDelay {
 		return false
 	}
 	if j.last == nil {
 		j.last = map[uint32]time.Time{}
 	}
-	if len(j.last) >= joinsKnown {
+	if len(j.last) >= maxTrackedJoins {
 		for g, at := range j.last {
-			if now.Sub(at) >= joinPause {
+			if now.Sub(at) >= joinRetryDelay {
 				delete(j.last, g)
 			}
 		}
-		if len(j.last) >= joinsKnown {
+		if len(j.last) >= maxTrackedJoins {
 			return false
 		}
 	}
@@ -70,7 +69,7 @@ func (j *joins) begin(group uint32) bool {
 	return true
 }
 
-func (j *joins) end() {
+func (j *joinLimiter) end() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.busy--

@@ -9,31 +9,29 @@ import (
 )
 
 const (
-	// campaignEvery is how often a preferred node asks for the lead of a group
-	// that has no leader.
-	campaignEvery = 100 * time.Millisecond
-	// tendEvery is how often groups are looked after.
-	tendEvery = time.Second
-	// nextBehind is how many entries the next leader may lack; the transfer sends
+	// campaignInterval is how often a preferred node requests pre-votes while its group has no
+	// leader.
+	campaignInterval = 100 * time.Millisecond
+	// maintenanceInterval is the period of maintenanceLoop.
+	maintenanceInterval = time.Second
+	// maxTransferLag is how many entries the next leader may lack; the transfer sends
 	// them.
-	nextBehind = 64
+	maxTransferLag = 64
 	// transferTimeout is how long a transfer may make Raft refuse commands.
 	transferTimeout = 10 * time.Second
 )
 
-// campaign makes this node lead a group that starts without a leader, sooner
-// than Raft's timeouts would. It asks the voters whether they would vote,
-// which changes nothing at them, and they would not if they knew a leader;
-// only when a quorum would, Raft stands for election. Shorter timeouts for
-// Raft would not do: its leader's lease must be shorter still, for as long as
-// it runs.
+// campaign elects this node in a group that starts without a leader, sooner than Raft's timeouts
+// would. It runs a pre-vote, which has no side effects and which voters reject if they know a
+// leader, and starts an election only if a quorum agrees. Shorter Raft timeouts are no alternative:
+// the leader lease must be shorter still, and cannot be changed later.
 func (g *group) campaign() {
-	tick := time.NewTicker(campaignEvery)
+	tick := time.NewTicker(campaignInterval)
 	defer tick.Stop()
 	for g.leader() == "" {
-		if g.doubt() == sure && g.electable("") && g.leader() == "" {
+		if g.lossState() == lossNone && g.electable("") && g.leader() == "" {
 			ch := make(chan raft.RPCResponse, 1)
-			// Raft may be started again meanwhile, and is asked anew then.
+			// If Raft restarts meanwhile, the next iteration retries.
 			_, _ = g.deliver(raft.RPC{Command: &raft.TimeoutNowRequest{RPCHeader: header(g.h.cfg.Node)}, RespChan: ch}, ch)
 			// Let the election finish before asking for another.
 			for range 5 {
@@ -52,9 +50,9 @@ func (g *group) campaign() {
 	}
 }
 
-// electable asks all voters but one, and reports whether a quorum would vote for
-// this node. It waits half a timeout at most for those who do not answer.
-func (g *group) electable(but string) bool {
+// electable runs a pre-vote among the voters except the given one, and reports whether a quorum
+// would vote for this node. It waits at most half an election timeout.
+func (g *group) electable(except string) bool {
 	r := g.instance()
 	last := r.LastIndex()
 	term, ok := g.termOf(last)
@@ -68,11 +66,11 @@ func (g *group) electable(but string) bool {
 			need--
 			continue
 		}
-		if node == but {
+		if node == except {
 			continue
 		}
 		asked++
-		g.h.peer(node).ask(preVote(g.cfg.ID, g.epoch, r.CurrentTerm()+1, last, term), false, func(m *wire.RaftMessage, err error) {
+		g.h.peer(node).call(preVote(g.cfg.ID, g.epoch, r.CurrentTerm()+1, last, term), false, func(m *wire.RaftMessage, err error) {
 			votes <- err == nil && m.GetPreVoteReply().GetGranted()
 		})
 	}
@@ -91,7 +89,7 @@ func (g *group) electable(but string) bool {
 	return ok && in && need <= 0
 }
 
-// termOf returns the term of the last entry.
+// termOf returns the term of the entry at index, from the log or the snapshot.
 func (g *group) termOf(index uint64) (uint64, bool) {
 	var e raft.Log
 	if g.logs.GetLog(index, &e) == nil {
@@ -102,9 +100,9 @@ func (g *group) termOf(index uint64) (uint64, bool) {
 	return g.snaps.meta.Term, g.snaps.meta.Index == index
 }
 
-// tend looks after all groups until the Host closes.
-func (h *Host) tend() {
-	tick := time.NewTicker(tendEvery)
+// maintenanceLoop runs the periodic tasks of all groups and peers until the Host closes.
+func (h *Host) maintenanceLoop() {
+	tick := time.NewTicker(maintenanceInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -113,11 +111,11 @@ func (h *Host) tend() {
 			return
 		}
 		for _, g := range h.all() {
-			g.cutLog()
+			g.compactLog()
 			g.fsm.flushIfDue(false)
-			g.tendPlace()
+			g.checkRemoval()
 		}
-		for _, p := range h.known() {
+		for _, p := range h.allPeers() {
 			p.probe()
 		}
 	}

@@ -5,12 +5,11 @@ import (
 	"testing/synctest"
 )
 
-// Who stands for election does not give up when Raft is started again meanwhile, as it is for
-// many a new replica.
-func TestCampaignOutlivesRestart(t *testing.T) {
+// A campaign continues across a Raft restart, which is common for new replicas.
+func TestCampaignSurvivesRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a")
-		c.startAll(alone)
+		c.startAll(oneVoter)
 		c.leader(1)
 		g := c.host("a").group(1)
 		g.instance().stop()()
@@ -19,12 +18,12 @@ func TestCampaignOutlivesRestart(t *testing.T) {
 		synctest.Wait()
 		select {
 		case <-ended:
-			t.Fatal("it ended while no Raft ran")
+			t.Fatal("the campaign ended while no Raft ran")
 		default:
 		}
 		g.restart("")
 		if l := <-ended; l != "a" {
-			t.Errorf("it ended with the leader %q", l)
+			t.Errorf("the campaign ended with the leader %q", l)
 		}
 		c.stopAll()
 	})

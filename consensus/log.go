@@ -30,7 +30,7 @@ type logStore struct {
 	// floor is the last entry that the snapshot covers, without its data.
 	floor raft.Log
 
-	ahead ahead
+	ahead readAheadCache
 
 	leading  func() bool // reports whether this replica is the leader; may be nil
 	unsynced atomic.Pointer[unsynced]
@@ -40,9 +40,9 @@ var _ raft.MonotonicLogStore = (*logStore)(nil)
 
 const logVersion = 1
 
-// standIn is the type of an entry that stands in for one that was cut off: it tells
-// a term, and must not be sent.
-const standIn = raft.LogType(255)
+// logPlaceholder is the type of an entry that replaces a truncated one. It supplies only the term,
+// and must not be sent.
+const logPlaceholder = raft.LogType(255)
 
 func openLog(s *store, group uint32) (*logStore, error) {
 	l := &logStore{s: s, group: group}
@@ -115,9 +115,8 @@ func (l *logStore) readOne(index uint64, to *raft.Log) (found bool, err error) {
 	return true, nil
 }
 
-// atFloor stands in for the entry at which a snapshot ends, where an install
-// has removed it. Raft asks for its term when a leader sends what follows, and
-// knows it by itself only as long as nothing follows.
+// atFloor returns a placeholder for the snapshot's last entry, if that is no longer in the log.
+// Raft needs its term to match a leader's request, and remembers it only until more entries follow.
 func (l *logStore) atFloor(index uint64, to *raft.Log) error {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -128,9 +127,9 @@ func (l *logStore) atFloor(index uint64, to *raft.Log) error {
 	return nil
 }
 
-// rebase drops from a leader's request what the snapshot covers, where the log
-// begins behind it. A leader has all that is committed, so both agree on it;
-// Raft would refuse the request, and the leader go back further and further.
+// rebase strips the entries that the snapshot covers from a request that starts before the local
+// log. They are committed, so they match the leader's. Without this, Raft would reject the request,
+// and the leader would back up further and further.
 func (l *logStore) rebase(r *raft.AppendEntriesRequest) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -149,7 +148,7 @@ func (l *logStore) rebase(r *raft.AppendEntriesRequest) {
 func (l *logStore) setFloor(m raft.SnapshotMeta) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.floor = raft.Log{Index: m.Index, Term: m.Term, Type: standIn}
+	l.floor = raft.Log{Index: m.Index, Term: m.Term, Type: logPlaceholder}
 }
 
 func (l *logStore) StoreLog(e *raft.Log) error { return l.StoreLogs([]*raft.Log{e}) }
@@ -174,7 +173,7 @@ func (l *logStore) StoreLogs(entries []*raft.Log) error {
 // append writes a batch that has entries.
 func (l *logStore) append(b *pebble.Batch, entries []*raft.Log) error {
 	last := entries[len(entries)-1]
-	if err := l.s.sync(b, l.group, func(at *tip) { at.entry = logID{last.Term, last.Index} }); err != nil {
+	if err := l.s.sync(b, l.group, func(at *watermark) { at.entry = logID{last.Term, last.Index} }); err != nil {
 		return err
 	}
 	l.added(entries)
@@ -196,13 +195,13 @@ func (l *logStore) put(b *pebble.Batch, entries []*raft.Log) {
 	}
 }
 
-// added notes that entries were written.
+// added updates the in-memory state after entries were written.
 func (l *logStore) added(entries []*raft.Log) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, e := range entries {
 		if l.last != 0 && e.Index != l.last+1 {
-			// Raft removes what conflicts first; a hole would be lost data.
+			// Raft deletes conflicting entries first, so a gap would mean lost data.
 			_ = l.s.fail(fmt.Errorf("raft log of group %d: entry %d cannot come after entry %d", l.group, e.Index, l.last))
 			return
 		}
@@ -223,8 +222,8 @@ func (l *logStore) added(entries []*raft.Log) {
 	l.recent = l.recent[drop:]
 }
 
-// DeleteRange removes entries at either end. It need not be synced: what makes
-// them superfluous was written to the same write-ahead log before.
+// DeleteRange removes entries at either end of the log. It needs no sync: the write that made them
+// obsolete precedes it in the same write-ahead log.
 func (l *logStore) DeleteRange(min, max uint64) error {
 	b := l.s.db.NewBatch()
 	if err := b.DeleteRange(l.key(min), l.key(max+1), nil); err != nil {
@@ -235,9 +234,9 @@ func (l *logStore) DeleteRange(min, max uint64) error {
 	if err := l.s.commit(b, pebble.NoSync); err != nil {
 		return err
 	}
-	l.ahead.drop()
+	l.ahead.invalidate()
 	switch {
-	case l.first == 0 || max < l.first: // somebody else has cut the log meanwhile
+	case l.first == 0 || max < l.first: // truncated concurrently
 	case min <= l.first && max >= l.last:
 		l.clear()
 	case min <= l.first:
@@ -260,13 +259,12 @@ func (l *logStore) DeleteRange(min, max uint64) error {
 	return nil
 }
 
-// removeAll adds the removal of the whole log to a batch; forget must follow
-// its commit.
+// removeAll adds the deletion of the whole log to a batch. Call reset after committing it.
 func (l *logStore) removeAll(b *pebble.Batch) error {
 	return b.DeleteRange(key(tableLog, l.group, ""), tableEnd(tableLog, l.group), nil)
 }
 
-func (l *logStore) forget() {
+func (l *logStore) reset() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.clear()
@@ -274,7 +272,7 @@ func (l *logStore) forget() {
 
 // clear is called with mu held.
 func (l *logStore) clear() {
-	l.ahead.drop()
+	l.ahead.invalidate()
 	l.first, l.last, l.recent, l.bytes, l.sizes = 0, 0, nil, 0, sizes{}
 }
 
@@ -335,18 +333,19 @@ func fromUnixNano(ns int64) time.Time {
 	return time.Unix(0, ns)
 }
 
-// quietLogs is the log as Raft has it. Raft panics where it cannot read an entry that is to be
-// applied. Once the store is broken that ends Raft's goroutine instead, and Fatal the process,
-// with the reason and without a stack trace. No other entry can stand in: it might be sent.
-type quietLogs struct {
+// exitOnErrorLog wraps the log for Raft, which panics if it cannot read an entry to apply. Once the
+// store is broken, a failed read exits Raft's goroutine instead, so that Config.Fatal can end the
+// process with the cause and no stack trace. Returning a placeholder is unsafe, because Raft might
+// send it.
+type exitOnErrorLog struct {
 	raft.LogStore
 	s    *store
-	runs *atomic.Bool // it is Raft's goroutines that read
+	runs *atomic.Bool // set after NewRaft returns, when only Raft's goroutines read
 }
 
-func (quietLogs) IsMonotonic() bool { return true }
+func (exitOnErrorLog) IsMonotonic() bool { return true }
 
-func (l quietLogs) GetLog(index uint64, to *raft.Log) error {
+func (l exitOnErrorLog) GetLog(index uint64, to *raft.Log) error {
 	err := l.LogStore.GetLog(index, to)
 	if err != nil && l.s.err() != nil && l.runs.Load() {
 		runtime.Goexit()

@@ -10,10 +10,10 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// raftLogger gives Raft's messages to slog, one level lower than Raft names
-// them: to lose a peer or an election is no error of this node.
+// raftLogger forwards Raft's messages to slog, one level lower: losing a peer or an election is not
+// an error of this node.
 type raftLogger struct {
-	hclog.Logger // a null logger, for the methods that nobody calls
+	hclog.Logger // a null logger, for the unused methods
 	log          *slog.Logger
 }
 
@@ -59,8 +59,8 @@ func (l raftLogger) StandardLogger(*hclog.StandardLoggerOptions) *log.Logger {
 }
 func (l raftLogger) StandardWriter(*hclog.StandardLoggerOptions) io.Writer { return io.Discard }
 
-// pebbleLogger gives Pebble's errors to slog and lets its fatal ones end the
-// Host; they are those after which Pebble may have lost data.
+// pebbleLogger forwards Pebble's errors to slog. Fatal errors, after which Pebble may have lost
+// data, stop the Host.
 type pebbleLogger struct {
 	log  *slog.Logger
 	fail func(error) error

@@ -10,9 +10,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	// The codecs of wire are shared by all bubbles, so they must come to be
-	// outside of any.
-	big := answer(1, 1, nil, nil)
+	// All synctest bubbles share the codecs of wire, so create them outside any bubble.
+	big := responseMessage(1, 1, nil, nil)
 	big.Error = string(make([]byte, 10_000))
 	if _, err := wire.NewReader(bytes.NewReader(new(wire.Packer).Append(nil, big)), wire.NodeFrame).Raft(); err != nil {
 		panic(err)

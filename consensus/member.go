@@ -13,34 +13,37 @@ import (
 )
 
 const (
-	// ReplicasMost bounds the replicas of a group.
+	// ReplicasMost is the maximum number of replicas in a group, voters and learners together.
 	ReplicasMost = 32
 	// nodeBytes bounds the name of a node, in bytes.
 	nodeBytes = 255
-	// promoteBehind is how many entries a learner may lack that becomes a voter:
-	// a quorum with it waits for them.
-	promoteBehind = 64
-	// heardWithin is how recently a replica must have answered to be counted on.
-	heardWithin = 2 * time.Second
+	// maxPromoteLag is how many entries a learner may lack when it is promoted. Commits that need
+	// the new voter wait until it has them.
+	maxPromoteLag = 64
+	// reachableTimeout is how recently a replica must have responded to count as reachable.
+	reachableTimeout = 2 * time.Second
 	// changeTimeout is how long a change may wait for its turn in Raft.
 	changeTimeout = 2 * time.Second
-	// changePause is the retry_after of a change that cannot be made yet.
-	changePause = 500 * time.Millisecond
+	// changeRetryDelay is the retry_after of a change that cannot be made yet.
+	changeRetryDelay = 500 * time.Millisecond
 )
 
-// AddLearner gives a group a replica without a vote on node, which fetches all
-// there is; a node that is a learner already is no error.
+// AddLearner adds a non-voting replica on node, which then receives the group's data. It does
+// nothing if node is already a learner.
 //
-// AddLearner, Promote, Demote and Remove change a group on the node that leads
-// it, one change at a time, and return when the change is committed. seen is the
-// Status.ConfigIndex from which the caller concluded that the change is right;
-// 0 = whatever it is now. The errors are *wire.Error: not_leader (with the
-// leader, if known); bad_request; conflict if the configuration is not that of
-// seen any more, or, with retry_after, if another change is under way or the
-// group would not be safe after this one now; unavailable if the outcome is
-// unknown, which Status tells. A change goes on when ctx ends.
-func (h *Host) AddLearner(ctx context.Context, id uint32, node string, seen uint64) error {
-	return h.change(ctx, id, node, seen, func(g *group, c members) (changer, error) {
+// AddLearner, Promote, Demote and Remove must be called on the group's leader. They make one change
+// at a time, and return when it is committed. configIndex is the Status.ConfigIndex on which the
+// caller based the change, or 0 to skip that check. Canceling ctx ends the wait but not the change.
+// The error is a *wire.Error:
+//
+//   - not_leader, naming the leader if it is known;
+//   - bad_request, if the node's ID or current role does not allow the change;
+//   - too_many, if the group would exceed ReplicasMost;
+//   - conflict, if the membership has changed since configIndex;
+//   - conflict with retry_after, if another change is in progress or this one is not safe yet;
+//   - unavailable, if the outcome is unknown; check Status.
+func (h *Host) AddLearner(ctx context.Context, id uint32, node string, configIndex uint64) error {
+	return h.change(ctx, id, node, configIndex, func(g *group, c members) (changer, error) {
 		switch n, ok := find(c.replicas, node); {
 		case ok && n.Voter:
 			return nil, wire.Errorf(wire.CodeBadRequest, "%s is already a voter of group %d", node, id)
@@ -55,20 +58,21 @@ func (h *Host) AddLearner(ctx context.Context, id uint32, node string, seen uint
 	})
 }
 
-// Promote gives a learner a vote, once it has nearly all entries and was heard
-// a moment ago: a quorum that needs one far behind would stand still.
-func (h *Host) Promote(ctx context.Context, id uint32, node string, seen uint64) error {
-	return h.change(ctx, id, node, seen, func(g *group, c members) (changer, error) {
+// Promote turns a learner into a voter. The learner must be nearly caught up and have responded
+// recently, because a lagging voter could stall commits. See AddLearner for configIndex and the
+// errors.
+func (h *Host) Promote(ctx context.Context, id uint32, node string, configIndex uint64) error {
+	return h.change(ctx, id, node, configIndex, func(g *group, c members) (changer, error) {
 		n, ok := find(c.replicas, node)
 		switch last := c.r.LastIndex(); {
 		case !ok:
 			return nil, wire.Errorf(wire.CodeBadRequest, "%s is not a learner of group %d", node, id)
 		case n.Voter:
 			return nil, nil
-		case !n.caughtUp(last, promoteBehind):
-			return nil, later("%v cannot become a voter of group %d until it has caught up to entry %d", n, id, last)
+		case !n.caughtUp(last, maxPromoteLag):
+			return nil, retryLater("%v cannot become a voter of group %d until it has caught up to entry %d", n, id, last)
 		}
-		if err := c.survive(append(c.voters(""), n)); err != nil {
+		if err := c.checkQuorum(append(c.voters(""), n)); err != nil {
 			return nil, err
 		}
 		return func(at uint64) raft.IndexFuture {
@@ -77,18 +81,18 @@ func (h *Host) Promote(ctx context.Context, id uint32, node string, seen uint64)
 	})
 }
 
-// Demote takes the vote from a voter, which goes on as a learner. Where it is
-// the leader itself, leadership is handed over first, and the error is
-// not_leader with the new leader, where the caller may go on.
-func (h *Host) Demote(ctx context.Context, id uint32, node string, seen uint64) error {
-	return h.change(ctx, id, node, seen, func(g *group, c members) (changer, error) {
+// Demote turns a voter into a learner. If node is the leader itself, Demote only transfers
+// leadership and returns not_leader naming the new leader, where the caller should retry. See
+// AddLearner for configIndex and the errors.
+func (h *Host) Demote(ctx context.Context, id uint32, node string, configIndex uint64) error {
+	return h.change(ctx, id, node, configIndex, func(g *group, c members) (changer, error) {
 		switch n, ok := find(c.replicas, node); {
 		case !ok:
 			return nil, wire.Errorf(wire.CodeBadRequest, "%s is not a voter of group %d", node, id)
 		case !n.Voter:
 			return nil, nil
 		}
-		if err := c.without(g, node); err != nil {
+		if err := c.prepareDemotion(g, node); err != nil {
 			return nil, err
 		}
 		return func(at uint64) raft.IndexFuture {
@@ -97,17 +101,17 @@ func (h *Host) Demote(ctx context.Context, id uint32, node string, seen uint64) 
 	})
 }
 
-// Remove takes a replica out of a group; a node that has none is no error.
-// Where it is the leader itself, see Demote. The node keeps its data until its
-// own Host is told to Drop it.
-func (h *Host) Remove(ctx context.Context, id uint32, node string, seen uint64) error {
-	return h.change(ctx, id, node, seen, func(g *group, c members) (changer, error) {
+// Remove removes node's replica from a group's membership. It does nothing if node is not a member.
+// Removing the leader works as in Demote. The removed node keeps its data until Drop is called
+// there. See AddLearner for configIndex and the errors.
+func (h *Host) Remove(ctx context.Context, id uint32, node string, configIndex uint64) error {
+	return h.change(ctx, id, node, configIndex, func(g *group, c members) (changer, error) {
 		n, ok := find(c.replicas, node)
 		if !ok {
 			return nil, nil
 		}
 		if n.Voter {
-			if err := c.without(g, node); err != nil {
+			if err := c.prepareDemotion(g, node); err != nil {
 				return nil, err
 			}
 		}
@@ -115,26 +119,26 @@ func (h *Host) Remove(ctx context.Context, id uint32, node string, seen uint64) 
 	})
 }
 
-// changer gives a change to Raft, which refuses it unless the configuration is
-// that of entry at.
+// changer submits a membership change to Raft, which rejects it unless the current configuration
+// has index at.
 type changer func(at uint64) raft.IndexFuture
 
-// members is a group as it is before a change.
+// members is a group's membership before a change.
 type members struct {
 	r        *instance
 	replicas []Replica
 }
 
-// voters returns the voters but for one node.
+// voters returns the voters except the given node.
 func (c members) voters(without string) []Replica {
 	return slices.DeleteFunc(slices.Clone(c.replicas), func(r Replica) bool { return !r.Voter || r.Node == without })
 }
 
-// survive refuses voters of which too few answer now.
-func (c members) survive(voters []Replica) error {
+// checkQuorum returns an error unless a majority of voters is reachable.
+func (c members) checkQuorum(voters []Replica) error {
 	n := 0
 	for _, v := range voters {
-		if v.inReach() {
+		if v.reachable() {
 			n++
 		}
 	}
@@ -142,20 +146,21 @@ func (c members) survive(voters []Replica) error {
 		return wire.Errorf(wire.CodeBadRequest, "a group must have at least one voter")
 	}
 	if n <= len(voters)/2 {
-		return later("the change would leave %d voters with only %d reachable, which is not a quorum", len(voters), n)
+		return retryLater("the change would leave %d voters with only %d reachable, which is not a quorum", len(voters), n)
 	}
 	return nil
 }
 
-// without prepares the end of a node's vote.
-func (c members) without(g *group, node string) error {
-	if err := c.survive(c.voters(node)); err != nil {
+// prepareDemotion checks that a quorum remains without node's vote. If node is the leader, it
+// transfers leadership and returns not_leader.
+func (c members) prepareDemotion(g *group, node string) error {
+	if err := c.checkQuorum(c.voters(node)); err != nil {
 		return err
 	}
 	if node != g.h.cfg.Node {
 		return nil
 	}
-	leader, err := g.handOver("")
+	leader, err := g.transferLeadership("")
 	if err != nil {
 		return err
 	}
@@ -164,15 +169,15 @@ func (c members) without(g *group, node string) error {
 	return e
 }
 
-// later is the refusal of what may be possible soon.
-func later(format string, args ...any) *wire.Error {
-	e := wire.Errorf(wire.CodeConflict, format, args...).After(changePause)
+// retryLater returns a retryable conflict error.
+func retryLater(format string, args ...any) *wire.Error {
+	e := wire.Errorf(wire.CodeConflict, format, args...).After(changeRetryDelay)
 	e.Retryable = true
 	return e
 }
 
-// change makes one change. plan says how, nil = it is as it should be.
-func (h *Host) change(ctx context.Context, id uint32, node string, seen uint64, plan func(*group, members) (changer, error)) error {
+// change makes the membership change that plan returns. A nil changer means that none is needed.
+func (h *Host) change(ctx context.Context, id uint32, node string, configIndex uint64, plan func(*group, members) (changer, error)) error {
 	if node == "" || len(node) > nodeBytes {
 		return wire.Errorf(wire.CodeBadRequest, "a node ID must have 1 to %d bytes", nodeBytes)
 	}
@@ -180,22 +185,22 @@ func (h *Host) change(ctx context.Context, id uint32, node string, seen uint64, 
 	if g == nil {
 		return noGroup(id)
 	}
-	return g.alone(ctx, func() error { return g.change(seen, plan) })
+	return g.runExclusive(ctx, func() error { return g.change(configIndex, plan) })
 }
 
-// alone runs fn while no other change of the group is under way. fn goes on if
+// runExclusive runs fn, or fails if another change of the group is in progress. fn keeps running if
 // ctx ends.
-func (g *group) alone(ctx context.Context, fn func() error) error {
-	if !g.turn.TryLock() {
-		return later("another membership change of group %d is in progress", g.cfg.ID)
+func (g *group) runExclusive(ctx context.Context, fn func() error) error {
+	if !g.changeMu.TryLock() {
+		return retryLater("another membership change of group %d is in progress", g.cfg.ID)
 	}
 	done := make(chan error, 1)
 	if !g.start(func() {
 		err := fn()
-		g.turn.Unlock() // first: the caller may go on with the next change at once
+		g.changeMu.Unlock() // before the result, so that the caller can start the next change at once
 		done <- err
 	}) {
-		g.turn.Unlock()
+		g.changeMu.Unlock()
 		return shuttingDown()
 	}
 	select {
@@ -206,28 +211,28 @@ func (g *group) alone(ctx context.Context, fn func() error) error {
 	}
 }
 
-func (g *group) change(seen uint64, plan func(*group, members) (changer, error)) error {
+func (g *group) change(configIndex uint64, plan func(*group, members) (changer, error)) error {
 	ctx, cancel := context.WithTimeout(g.ctx, g.h.cfg.ProposeTimeout)
 	defer cancel()
 	r := g.instance()
 	if r.State() != raft.Leader {
 		return g.notLeader()
 	}
-	// An entry of this term tells whether this node leads, and brings what is
-	// applied up to the newest configuration.
+	// Committing an entry confirms leadership, and ensures that the newest configuration is
+	// applied.
 	if err := g.barrierEntry(ctx, r); err != nil {
 		return err
 	}
-	at := g.fsm.configured().index
-	if seen != 0 && seen != at {
-		return wire.Errorf(wire.CodeConflict, "the configuration of group %d changed: it is at entry %d, expected %d", g.cfg.ID, at, seen)
+	at := g.fsm.committedConfig().index
+	if configIndex != 0 && configIndex != at {
+		return wire.Errorf(wire.CodeConflict, "the configuration of group %d changed: it is at entry %d, expected %d", g.cfg.ID, at, configIndex)
 	}
 	do, err := plan(g, members{r, g.replicas(r)})
 	if do == nil || err != nil {
 		return err
 	}
 	f := do(at)
-	if err := g.changed(g.end(f), at); err != nil {
+	if err := g.changeError(g.awaitFuture(f), at); err != nil {
 		return err
 	}
 	if err := g.fsm.wait(ctx, f.Index()); err != nil {
@@ -236,22 +241,22 @@ func (g *group) change(seen uint64, plan func(*group, members) (changer, error))
 	return nil
 }
 
-// changed says what became of a change.
-func (g *group) changed(err error, at uint64) error {
+// changeError converts Raft's result of a membership change to a *wire.Error, or nil.
+func (g *group) changeError(err error, at uint64) error {
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress):
 		return g.notLeader()
 	case errors.Is(err, raft.ErrEnqueueTimeout):
-		return later("another membership change of group %d is not committed yet", g.cfg.ID)
+		return retryLater("another membership change of group %d is not committed yet", g.cfg.ID)
 	case errors.Is(err, raft.ErrLeadershipLost), errors.Is(err, raft.ErrRaftShutdown), errors.Is(err, errClosed):
 		return wire.Errorf(wire.CodeUnavailable, "cannot change the members of group %d: %v", g.cfg.ID, err)
 	}
 	return wire.Errorf(wire.CodeConflict, "cannot change the members of group %d at entry %d: %v", g.cfg.ID, at, err)
 }
 
-// configuration is one that is committed, and the entry that it came with.
+// configuration is a committed membership and its log index.
 type configuration struct {
 	index   uint64
 	servers []raft.Server
@@ -264,11 +269,11 @@ func (c configuration) has(node string) bool {
 
 func (c configuration) String() string { return fmt.Sprintf("entry %d: %v", c.index, c.servers) }
 
-// withhold keeps from a voter the entry that takes its vote away until it is
-// committed. Raft would tell it at once, and it stands for election no more and
-// refuses others, who lack the entry: if the leader then dies, those who are
-// left may be unable to elect anybody. It reports whether it kept anything.
-func withhold(node string, r *raft.AppendEntriesRequest) bool {
+// withholdDemotion truncates r before an uncommitted configuration in which node has no vote, and
+// reports whether it did. A voter that received that entry would stop campaigning and reject
+// candidates that lack it. If the leader then died, the remaining voters might be unable to elect a
+// leader.
+func withholdDemotion(node string, r *raft.AppendEntriesRequest) bool {
 	for i, e := range r.Entries {
 		if e.Type != raft.LogConfiguration || e.Index <= r.LeaderCommitIndex {
 			continue

@@ -14,13 +14,12 @@ import (
 
 var single = Group{ID: 1, Voters: []string{"a"}}
 
-// joining lets every node take the replicas that it is given.
+// joining makes every node accept new replicas.
 func joining(cfg *Config) {
 	cfg.Join = func(group uint32) (Group, bool) { return Group{}, true }
 }
 
-// atLeader runs fn on the host that leads until it ends with no error or a
-// final one.
+// atLeader retries fn on the leader until it succeeds. A permanent error fails the test.
 func (c *cluster) atLeader(what string, fn func(h *Host) error) {
 	c.t.Helper()
 	var err error
@@ -47,7 +46,7 @@ func (c *cluster) remove(node string) {
 	c.atLeader("remove "+node, func(h *Host) error { return h.Remove(context.Background(), 1, node, 0) })
 }
 
-// voters returns those that the leader names.
+// voters returns the sorted voters in the leader's configuration.
 func (c *cluster) voters() []string {
 	s := c.host(c.leader(1)).group(1).status()
 	slices.Sort(s.Voters)
@@ -85,13 +84,12 @@ func TestGroupGrowsAndShrinks(t *testing.T) {
 	})
 }
 
-// TestVoterReplaced puts another node in the place of a voter that died, after
-// its log has been cut so that the new one needs a snapshot.
+// A new node replaces a dead voter after the log was truncated, so it needs a snapshot.
 func TestVoterReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, func(cfg *Config) { joining(cfg); quickSnapshots(cfg) }, "a", "b", "c", "d")
 		for _, name := range []string{"a", "b", "c"} {
-			c.start(name, one)
+			c.start(name, threeVoters)
 		}
 		c.start("d")
 		defer c.stopAll()
@@ -113,11 +111,11 @@ func TestVoterReplaced(t *testing.T) {
 	})
 }
 
-// TestChangesRefused asks for what must not be.
+// Invalid and unsafe membership changes are rejected.
 func TestChangesRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, joining, "a", "b", "c", "d")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		ctx := context.Background()
 		a := c.host(c.leader(1))
@@ -136,7 +134,7 @@ func TestChangesRefused(t *testing.T) {
 		}
 		expect("another group", a.Remove(ctx, 7, "b", 0), wire.CodeNotLeader, "not on this node")
 		expect("no name", a.AddLearner(ctx, 1, "", 0), wire.CodeBadRequest, "")
-		expect("promote a stranger", a.Promote(ctx, 1, "d", 0), wire.CodeBadRequest, "not a learner")
+		expect("promote a non-member", a.Promote(ctx, 1, "d", 0), wire.CodeBadRequest, "not a learner")
 		expect("learner that votes", a.AddLearner(ctx, 1, "b", 0), wire.CodeBadRequest, "voter")
 		at := a.group(1).status().ConfigIndex
 		expect("old configuration", a.AddLearner(ctx, 1, "d", at+1), wire.CodeConflict, "changed")
@@ -154,15 +152,15 @@ func TestChangesRefused(t *testing.T) {
 		}
 
 		g := a.group(1)
-		g.turn.Lock()
+		g.changeMu.Lock()
 		expect("two at a time", a.AddLearner(ctx, 1, "d", 0), wire.CodeConflict, "in progress")
-		g.turn.Unlock()
+		g.changeMu.Unlock()
 		c.isolate("c", true)
-		time.Sleep(heardWithin + time.Second)
+		time.Sleep(reachableTimeout + time.Second)
 		err = a.Remove(ctx, 1, "b", 0)
 		expect("no quorum after it", err, wire.CodeConflict, "not a quorum")
 		if e := wire.AsError(err); !e.Retryable || e.RetryAfterMs == 0 {
-			t.Errorf("not to be tried again: %v", e)
+			t.Errorf("not retryable: %v", e)
 		}
 		c.isolate("b", true)
 		expect("without a quorum", a.Remove(ctx, 1, "c", 0), wire.CodeUnavailable, "")
@@ -171,11 +169,11 @@ func TestChangesRefused(t *testing.T) {
 	})
 }
 
-// TestChangeEndsWithContext: the caller goes, the change does not.
-func TestChangeEndsWithContext(t *testing.T) {
+// Canceling the context ends the call, but not the change.
+func TestChangeContinuesAfterCancel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, joining, "a", "b", "c", "d")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		a := c.host(c.leader(1))
 		ctx, cancel := context.WithCancel(context.Background())
@@ -187,13 +185,13 @@ func TestChangeEndsWithContext(t *testing.T) {
 	})
 }
 
-// TestRemovalLeavesQuorum cuts the leader off in the middle of a removal that
-// only the removed voter has heard of. The other two must go on: were it told
-// before the entry is committed, one would stand no more and the other lack it.
+// The leader is isolated during a demotion, while it can reach only the demoted voter. The other
+// two must elect a leader. If the demoted voter had received the uncommitted entry, it would
+// neither campaign nor vote for the other's shorter log.
 func TestRemovalLeavesQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, joining, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		a := c.host(c.leader(1))
 		c.mustPropose("a", 1, 10, "m")
@@ -216,12 +214,12 @@ func TestRemovalLeavesQuorum(t *testing.T) {
 	})
 }
 
-// TestRemovedComesBack lets a voter return that was removed while it was away.
-// It must not disturb, learn of it, and may be dropped and added again.
+// A voter that was removed during a partition returns. It causes no election, learns of its
+// removal, and can be dropped and added again.
 func TestRemovedComesBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, joining, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		a := c.host(c.leader(1))
 		c.mustPropose("a", 1, 10, "m")
@@ -233,14 +231,14 @@ func TestRemovedComesBack(t *testing.T) {
 		c.remove("c")
 		term := a.group(1).instance().CurrentTerm()
 		c.isolate("c", false)
-		eventually(t, "c knows that it is out", func() bool { return c.host("c").group(1).status().Removed })
+		eventually(t, "c learns of its removal", func() bool { return c.host("c").group(1).status().Removed })
 		time.Sleep(time.Minute)
 		if now := a.group(1).instance().CurrentTerm(); now != term || c.leader(1) != "a" {
-			t.Errorf("the one that came back disturbs: term %d, was %d", now, term)
+			t.Errorf("the removed replica caused an election: term %d, was %d", now, term)
 		}
 		voted := c.host("b").peer("c")
-		if m, err := voted.askWait(preVote(1, 0, term+100, 1<<40, term+99), false); err == nil && m.GetPreVoteReply().GetGranted() {
-			t.Error("the one that was removed votes")
+		if m, err := voted.callWait(preVote(1, 0, term+100, 1<<40, term+99), false); err == nil && m.GetPreVoteReply().GetGranted() {
+			t.Error("the removed replica granted a vote")
 		}
 		c.rejoin(t, "c", 10)
 	})
@@ -252,11 +250,11 @@ func (c *cluster) rejoin(t *testing.T, name string, commands int) {
 	if err := c.host(name).Drop(1); err != nil {
 		t.Fatal(err)
 	}
-	c.begins(t, name, commands)
+	c.joinEmpty(t, name, commands)
 }
 
-// begins adds a node as a voter of which nothing may be left.
-func (c *cluster) begins(t *testing.T, name string, commands int) {
+// joinEmpty checks that a node has no state of the group, and adds it as a voter.
+func (c *cluster) joinEmpty(t *testing.T, name string, commands int) {
 	t.Helper()
 	if err := c.host(name).Read(1, func(Reader) {}); wire.Code(err) != wire.CodeNotLeader {
 		t.Errorf("read after the drop: %v", err)
@@ -264,12 +262,12 @@ func (c *cluster) begins(t *testing.T, name string, commands int) {
 	if held, err := c.host(name).Held(); err != nil || len(held) > 0 {
 		t.Errorf("held after the drop: %v %v", held, err)
 	}
-	gd := c.host(name).s.guard
-	gd.mu.Lock()
-	if gd.tips[1] != nil {
-		t.Error("the tip is still there after the drop")
+	marks := c.host(name).s.watermarks
+	marks.mu.Lock()
+	if marks.groups[1] != nil {
+		t.Error("the watermark remains after the drop")
 	}
-	gd.mu.Unlock()
+	marks.mu.Unlock()
 	c.addVoter(name)
 	if n := len(history(t, c.host(name), 1)); n != commands {
 		t.Errorf("%d commands after it was added again", n)
@@ -286,15 +284,15 @@ func (c *cluster) begins(t *testing.T, name string, commands int) {
 func TestRemovedAddedAgainWithoutDrop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, joining, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		c.leader(1)
 		c.mustPropose("a", 1, 10, "m")
 		c.remove("c")
-		eventually(t, "c knows that it is out", func() bool { return c.host("c").group(1).status().Removed })
-		time.Sleep(2 * tendEvery)
+		eventually(t, "c learns of its removal", func() bool { return c.host("c").group(1).status().Removed })
+		time.Sleep(2 * maintenanceInterval)
 		c.addVoter("c")
-		time.Sleep(2 * tendEvery)
+		time.Sleep(2 * maintenanceInterval)
 		c.stop("a")
 		c.mustPropose(c.leader(1), 1, 10, "n")
 		eventually(t, "replicas are equal", func() bool {
@@ -303,8 +301,7 @@ func TestRemovedAddedAgainWithoutDrop(t *testing.T) {
 	})
 }
 
-// TestJoinRefused: a node takes no replica that its owner does not want, and
-// is not asked too often.
+// A node starts no replica if Config.Join declines, and calls of Join are rate-limited.
 func TestJoinRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var asked atomic.Int64

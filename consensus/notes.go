@@ -6,17 +6,15 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// tableNote holds the notes of the node itself, which belong to no group: the
-// caller's key → the caller's value.
+// tableNote holds the node-local records, which belong to no group.
 const tableNote = 'n'
 
-// Note is a record that the node keeps for itself, beside its groups. Its value is
-// the caller's business, its version included; nil removes the record.
+// Note is a node-local key-value record. It belongs to no group and is not replicated. The caller
+// defines and versions the format of Value. Passing a nil Value to Host.Keep deletes the record.
 type Note struct{ Key, Value []byte }
 
-// Keep makes notes durable, all or none of them. Many that are written together share
-// one sync with each other and with the logs of the groups. After an error the store
-// is broken, as after any other.
+// Keep writes node-local records atomically and durably. Concurrent calls share an fsync with each
+// other and with the Raft logs. Like any storage error, a failure stops the Host.
 func (h *Host) Keep(notes ...Note) error {
 	b := h.s.db.NewBatch()
 	for _, n := range notes {
@@ -34,20 +32,21 @@ func (h *Host) Keep(notes ...Note) error {
 	return h.s.commit(b, h.s.write)
 }
 
-// Note returns a copy of the value of a note, nil if there is none.
+// Note returns a copy of the value of the node-local record with the given key, or nil if there is
+// none.
 func (h *Host) Note(key []byte) ([]byte, error) {
 	value, _, err := h.s.get(noteKey(key))
 	return value, err
 }
 
-// Notes calls fn with each note whose key begins so, in the order of the keys, until
-// it returns an error. What fn is given is good until it returns.
+// Notes calls fn, in key order, for each node-local record whose key starts with prefix. It stops
+// at fn's first error and returns it. The Note is valid only until fn returns.
 func (h *Host) Notes(prefix []byte, fn func(Note) error) error {
 	if err := h.s.err(); err != nil {
 		return err
 	}
 	from := noteKey(prefix)
-	it, err := h.s.db.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: after(from)})
+	it, err := h.s.db.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: prefixEnd(from)})
 	if err != nil {
 		return h.s.fail(err)
 	}
@@ -68,9 +67,9 @@ func (h *Host) Notes(prefix []byte, fn func(Note) error) error {
 
 func noteKey(key []byte) []byte { return append([]byte{tableNote}, key...) }
 
-// after returns the first key behind all that begin with prefix, whose first byte is
-// a table's and so has one behind it.
-func after(prefix []byte) []byte {
+// prefixEnd returns the first key after all keys that start with prefix. It exists because the
+// first byte is a table byte, which is never 0xff.
+func prefixEnd(prefix []byte) []byte {
 	end := append([]byte{}, prefix...)
 	for i := len(end) - 1; ; i-- {
 		if end[i]++; end[i] != 0 {

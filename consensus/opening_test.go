@@ -10,10 +10,10 @@ import (
 	"github.com/starling-im/starling/internal/testkit/simdisk"
 )
 
-// Who asks a Host that is closed hears nothing of its groups, where the store would panic.
+// Status returns nothing after Close, when reading the store would panic.
 func TestStatusOfAClosedHost(t *testing.T) {
 	c := newCluster(t, nil, "a")
-	c.startAll(alone)
+	c.startAll(oneVoter)
 	c.leader(1)
 	h := c.host("a")
 	if len(h.Status()) != 1 {
@@ -25,7 +25,7 @@ func TestStatusOfAClosedHost(t *testing.T) {
 	}
 }
 
-// A disk that takes nothing while a node starts ends it: it does not hang.
+// A disk failure during startup returns an error instead of hanging.
 func TestDiskFailsWhileOpening(t *testing.T) {
 	disk := simdisk.New(1)
 	open := func() (*store, error) {
@@ -38,7 +38,7 @@ func TestDiskFailsWhileOpening(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	disk = disk.PowerLoss(0) // there is something to write into a table then
+	disk = disk.PowerLoss(0) // the next open must flush the WAL to a table
 	if err := errors.Join(s.close(), disk.Inflict(simdisk.FailSync{Files: "MANIFEST-*"})); err != nil {
 		t.Fatal(err)
 	}
@@ -50,13 +50,13 @@ func TestDiskFailsWhileOpening(t *testing.T) {
 			t.Errorf("%v, want %v", err, syscall.EIO)
 		}
 	case <-time.After(10 * time.Second):
-		t.Error("it hangs")
+		t.Error("openStore hangs")
 	}
 	disk.Heal()
 }
 
-// A log that is damaged and is not the last one has no torn end, which a power loss leaves: the
-// store says so instead of going on with less than it had.
+// Damage in a WAL file other than the last cannot be a torn write. The store reports it instead of
+// continuing with less data.
 func TestDamagedLog(t *testing.T) {
 	disk := simdisk.New(1)
 	open := func() (*store, error) {

@@ -4,10 +4,10 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// ReadOutlived is Read of a replica that takes part no more, since its group was recovered
-// without it (see Outlived): as it would be if all that is in its log had been committed.
-// Nothing of that is written. fn may take its time, but the replica must not be made anew
-// meanwhile: see Config.Join.
+// ReadOutlived is like Read for a stopped replica that a forced recovery has superseded (see
+// Outlived). fn sees the data as if every entry in the local log had been committed; nothing is
+// written to disk. fn may run for a long time, but the caller must keep Config.Join from recreating
+// the replica meanwhile.
 func (h *Host) ReadOutlived(id uint32, fn func(Reader)) error {
 	if !h.Outlived(id) || h.down() != nil {
 		return noGroup(id)

@@ -22,7 +22,7 @@ type unsynced struct {
 // entries than commands by itself. The first entry of a term is one of those, so whatever
 // precedes an unsynced write is of the same term, and can be committed without it.
 func (l *logStore) mayOverlap(entries []*raft.Log) bool {
-	return l.s.guard != nil && l.leading != nil && l.leading() &&
+	return l.s.watermarks != nil && l.leading != nil && l.leading() &&
 		!slices.ContainsFunc(entries, func(e *raft.Log) bool { return e.Type != raft.LogCommand })
 }
 
@@ -35,7 +35,7 @@ func (l *logStore) appendUnsynced(b *pebble.Batch, entries []*raft.Log) error {
 	end := s.stall.begin()
 	s.writing.Go(func() {
 		err := s.failOnError(func() error {
-			return s.writeSynced(b, l.group, func(at *tip) { at.entry = logID{last.Term, last.Index} }, func() { close(queued) })
+			return s.writeSynced(b, l.group, func(at *watermark) { at.entry = logID{last.Term, last.Index} }, func() { close(queued) })
 		})
 		end()
 		if err == nil {

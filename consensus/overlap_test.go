@@ -15,8 +15,8 @@ func clusterOnDisks(t *testing.T) (*cluster, map[string]*simdisk.Disk) {
 		disks[name] = simdisk.New(uint64(i))
 		c.nodes[name].fs = disks[name]
 	}
-	c.startAll(one)
-	c.leads("a")
+	c.startAll(threeVoters)
+	c.makeLeader("a")
 	c.mustPropose("a", 1, 1, "first")
 	time.Sleep(time.Second)
 	return c, disks
@@ -51,7 +51,7 @@ func TestUnsyncedEntryIsNotCommitted(t *testing.T) {
 		}
 		acked := make(chan error, 1)
 		c.host("a").Propose(1, []byte("m"), func(_ any, err error) { acked <- err })
-		time.Sleep(stallAfter * 9 / 10) // Raft repeats its commit index meanwhile
+		time.Sleep(stallTimeout * 9 / 10) // Raft repeats its commit index meanwhile
 		a, b := c.host("a").Status()[0], c.host("b").Status()[0]
 		if b.LastIndex != a.LastIndex || a.Commit != a.LastIndex {
 			t.Errorf("Raft does not count the entry as committed: a is %+v, b is %+v", a, b)

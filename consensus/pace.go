@@ -6,63 +6,61 @@ import (
 )
 
 const (
-	// mostLanes bounds the entries of a group under way. It is what the
-	// pipeline to a peer holds without an answer.
-	mostLanes = pipelined
-	// farTrip is the round trip from which on a group has more than
-	// Config.Depth lanes. Below it the time of a commit is the disk's and the
-	// processor's, which more and smaller entries would only make worse.
-	farTrip = 10 * time.Millisecond
-	// tripFor is how long a round trip is taken for known.
-	tripFor = time.Second
+	// maxInFlight bounds a group's in-flight entries. It equals the capacity of the pipeline to a
+	// peer.
+	maxInFlight = maxPipelined
+	// pacingMinRTT is the quorum RTT from which a group may have more than Config.Depth entries in
+	// flight. Below it, disk and CPU dominate the commit time, and more, smaller entries would add
+	// to both.
+	pacingMinRTT = 10 * time.Millisecond
+	// rttCacheTTL is how long the quorum RTT is cached.
+	rttCacheTTL = time.Second
 )
 
-// trip is the round trip that a commit cannot do without: to the nearest voters
-// that are a quorum together with this node. It is the network's and not what a
-// commit took, which rises where processor or disk have too much to do.
-type trip struct {
-	time  time.Duration
-	asked time.Time
+// rttSample is a cached round-trip time to the nearest quorum. It is the network RTT rather than
+// the commit latency, which also rises when the CPU or disk is overloaded.
+type rttSample struct {
+	value     time.Duration
+	sampledAt time.Time
 }
 
-// trip is called with mu held.
-func (l *lanes) trip() time.Duration {
-	if h := l.g.h; h.cfg.RTT != nil && time.Since(l.far.asked) >= tripFor {
-		l.far = trip{quorumTrip(l.g.voters(), h.cfg.Node, h.cfg.RTT), time.Now()}
+// quorumRTT returns the cached quorum RTT, refreshing it if necessary. The caller holds mu.
+func (l *proposer) quorumRTT() time.Duration {
+	if h := l.g.h; h.cfg.RTT != nil && time.Since(l.rtt.sampledAt) >= rttCacheTTL {
+		l.rtt = rttSample{quorumRTT(l.g.voters(), h.cfg.Node, h.cfg.RTT), time.Now()}
 	}
-	return l.far.time
+	return l.rtt.value
 }
 
-// quorumTrip returns how far the farthest of the nearest quorum is.
-func quorumTrip(voters []string, self string, rtt func(node string) time.Duration) time.Duration {
+// quorumRTT returns the RTT to the farthest voter of the nearest quorum.
+func quorumRTT(voters []string, self string, rtt func(node string) time.Duration) time.Duration {
 	if len(voters) < 2 {
 		return 0
 	}
-	trips := make([]time.Duration, 0, len(voters))
+	rtts := make([]time.Duration, 0, len(voters))
 	for _, v := range voters {
 		if v != self {
-			trips = append(trips, rtt(v))
+			rtts = append(rtts, rtt(v))
 		}
 	}
-	slices.Sort(trips)
-	return trips[len(voters)/2-1]
+	slices.Sort(rtts)
+	return rtts[len(voters)/2-1]
 }
 
-// another returns how a further lane runs, nil if there is to be none. It is
-// called with mu held.
-func (l *lanes) another() func() {
+// nextWorker returns the function of an additional worker, or nil if none should start. The caller
+// holds mu.
+func (l *proposer) nextWorker() func() {
 	switch {
-	case l.held:
+	case l.paused:
 		return nil
 	case l.running < l.g.h.cfg.Depth:
 		return l.run
-	case l.pacing || l.newest == nil || l.running >= mostLanes || l.trip() < farTrip:
+	case l.pacing || l.newest == nil || l.running >= maxInFlight || l.quorumRTT() < pacingMinRTT:
 		return nil
 	}
 	l.pacing = true
-	// Entries leave evenly spread over the trip, so that a command waits for
-	// a mostLanes-th of it at most.
-	pause := l.trip()/mostLanes - time.Since(l.newest.start)
+	// Spread entries evenly over the round trip, so that a command waits at most RTT/maxInFlight.
+	pause := l.quorumRTT()/maxInFlight - time.Since(l.newest.start)
 	return func() {
 		wait := time.NewTimer(pause)
 		defer wait.Stop()

@@ -16,28 +16,28 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// lateStream delivers what is written to it after a time.
-type lateStream struct {
+// delayedStream delivers what is written to it after a time.
+type delayedStream struct {
 	Stream
 	after time.Duration
-	sent  chan lateWrite
+	sent  chan delayedWrite
 	once  sync.Once
 	done  chan struct{}
 	extra func() time.Duration // of each write, nil = none
 }
 
-type lateWrite struct {
+type delayedWrite struct {
 	due  time.Time
 	data []byte
 }
 
-func late(s Stream, after time.Duration) Stream {
-	l := &lateStream{Stream: s, after: after, sent: make(chan lateWrite, 1024), done: make(chan struct{})}
+func withLatency(s Stream, after time.Duration) Stream {
+	l := &delayedStream{Stream: s, after: after, sent: make(chan delayedWrite, 1024), done: make(chan struct{})}
 	go l.deliver()
 	return l
 }
 
-func (l *lateStream) deliver() {
+func (l *delayedStream) deliver() {
 	for {
 		select {
 		case w := <-l.sent:
@@ -57,27 +57,27 @@ func (l *lateStream) deliver() {
 	}
 }
 
-func (l *lateStream) Write(b []byte) (int, error) {
+func (l *delayedStream) Write(b []byte) (int, error) {
 	after := l.after
 	if l.extra != nil {
 		after += l.extra()
 	}
 	select {
-	case l.sent <- lateWrite{time.Now().Add(after), bytes.Clone(b)}:
+	case l.sent <- delayedWrite{time.Now().Add(after), bytes.Clone(b)}:
 		return len(b), nil
 	case <-l.done:
 		return 0, errCut
 	}
 }
 
-func (l *lateStream) Close() error {
+func (l *delayedStream) Close() error {
 	l.once.Do(func() { close(l.done) })
 	return l.Stream.Close()
 }
 
-// acksOver proposes a command every few milliseconds to the leader of voters
+// medianAckLatency proposes a command every few milliseconds to the leader of voters
 // that are far apart, and returns the median time to the answer.
-func acksOver(t *testing.T, oneWay, every time.Duration) time.Duration {
+func medianAckLatency(t *testing.T, oneWay, every time.Duration) time.Duration {
 	c := newCluster(t, nil, "a", "b", "c")
 	c.config = func(cfg *Config) {
 		from := cfg.Node
@@ -86,11 +86,11 @@ func acksOver(t *testing.T, oneWay, every time.Duration) time.Duration {
 			if err != nil {
 				return nil, err
 			}
-			return late(s, oneWay), nil
+			return withLatency(s, oneWay), nil
 		}
 		cfg.RTT = func(string) time.Duration { return 2 * oneWay }
 	}
-	c.startAll(one)
+	c.startAll(threeVoters)
 	defer c.stopAll()
 	l := c.leader(1)
 	c.mustPropose(l, 1, 1, "first")
@@ -114,12 +114,11 @@ func acksOver(t *testing.T, oneWay, every time.Duration) time.Duration {
 	return took[n/2]
 }
 
-// TestFarVotersDoNotQueue: a command waits for the round trip that nobody can
-// spare it, and little for those before it.
+// With distant voters, a command takes one round trip and little queueing time.
 func TestFarVotersDoNotQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const trip = 100 * time.Millisecond
-		p50 := acksOver(t, trip/2, 5*time.Millisecond)
+		p50 := medianAckLatency(t, trip/2, 5*time.Millisecond)
 		t.Logf("acks after %v, over a round trip of %v", p50, trip)
 		if p50 > trip*115/100 {
 			t.Errorf("half of the acks take %v or longer over a round trip of %v", p50, trip)
@@ -127,9 +126,8 @@ func TestFarVotersDoNotQueue(t *testing.T) {
 	})
 }
 
-// TestSlowDiskIsNotFar: where each sync takes long, more entries under way would
-// only be more syncs.
-func TestSlowDiskIsNotFar(t *testing.T) {
+// On a slow disk, more in-flight entries would only add syncs.
+func TestSlowDiskDoesNotEnablePacing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var slow atomic.Bool
 		c := newCluster(t, func(cfg *Config) {
@@ -138,12 +136,12 @@ func TestSlowDiskIsNotFar(t *testing.T) {
 		for _, n := range c.nodes {
 			n.fs = errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
 				if slow.Load() && op.Kind == errorfs.OpFileSyncData {
-					time.Sleep(2 * farTrip)
+					time.Sleep(2 * pacingMinRTT)
 				}
 				return nil
 			}))
 		}
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		leader := c.host(c.leader(1))
 		slow.Store(true)
@@ -156,10 +154,10 @@ func TestSlowDiskIsNotFar(t *testing.T) {
 				}
 				open.Done()
 			})
-			l := &leader.group(1).lanes
+			l := &leader.group(1).proposer
 			l.mu.Lock()
 			if l.running > leader.cfg.Depth {
-				t.Errorf("%d entries are under way", l.running)
+				t.Errorf("%d entries are in flight", l.running)
 			}
 			l.mu.Unlock()
 			time.Sleep(time.Millisecond)
@@ -168,13 +166,13 @@ func TestSlowDiskIsNotFar(t *testing.T) {
 	})
 }
 
-func TestQuorumTrip(t *testing.T) {
+func TestQuorumRTT(t *testing.T) {
 	far := map[string]time.Duration{"b": 5, "c": 100, "d": 30, "e": 200}
 	for _, c := range []struct {
 		voters string
 		want   time.Duration
 	}{{"a", 0}, {"ab", 5}, {"abc", 5}, {"acd", 30}, {"abcd", 30}, {"abcde", 30}} {
-		got := quorumTrip(strings.Split(c.voters, ""), "a", func(node string) time.Duration { return far[node] })
+		got := quorumRTT(strings.Split(c.voters, ""), "a", func(node string) time.Duration { return far[node] })
 		if got != c.want {
 			t.Errorf("voters %s: %d, not %d", c.voters, got, c.want)
 		}

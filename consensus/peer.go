@@ -19,36 +19,35 @@ var (
 	errClosed  = errors.New("consensus: host is closed")
 )
 
-// peer is the sending side to one other node: a stream that is opened when
-// there is something to send, and the requests that wait for an answer. The
-// answers come on the stream that the other node opens.
+// peer is the sending side to one other node: a stream that is opened on demand, and the pending
+// requests. Responses arrive on the stream that the other node opens.
 type peer struct {
 	h    *Host
 	node string
 	// copies counts the commands in AppendEntries sent.
 	copies atomic.Uint64
-	beats  *beats
-	packer *wire.Packer // by what the node's present stream has said
+	beats  *heartbeatBatcher
+	packer *wire.Packer // uses the dictionaries named in the peer's current handshake
 
-	mu      sync.Mutex
-	conn    *conn
-	redial  time.Time // not before
-	served  int       // streams that the node has opened
-	broke   time.Time // when the last of them ended
-	told    bool      // a stream to the node was opened, which begins with this node's life
-	pause   time.Duration
-	nextID  uint64
-	waiting map[uint64]*request
+	mu             sync.Mutex
+	conn           *conn
+	redial         time.Time // earliest time of the next dial
+	inbound        int       // open streams from the peer
+	disconnectedAt time.Time // when the last of them ended
+	handshakeSent  bool      // a stream to the peer was opened and the handshake written
+	pause          time.Duration
+	nextID         uint64
+	waiting        map[uint64]*request
 }
 
-// request waits for an answer; done is called once.
+// request is a pending request. done is called once.
 type request struct {
 	done  func(*wire.RaftMessage, error)
 	timer *time.Timer
 }
 
-// conn is one outgoing stream with its queue. It dials in the first Write, on
-// the queue's goroutine, so that frames gather meanwhile.
+// conn is one outgoing stream with its queue. It dials in the first Write, on the queue's
+// goroutine, so frames can be queued meanwhile.
 type conn struct {
 	p *peer
 	q *sendq.Queue
@@ -59,50 +58,50 @@ type conn struct {
 }
 
 func newPeer(h *Host, node string) *peer {
-	// Ids start at random: an answer that was meant for this node's former
-	// life must not fit a request of this one.
+	// IDs start at a random value, so that a response to this node's previous process matches no
+	// request.
 	packer := new(wire.Packer)
 	if h.cfg.RTT != nil {
 		packer.RTT = func() time.Duration { return h.cfg.RTT(node) }
 	}
 	p := &peer{h: h, node: node, packer: packer, nextID: rand.Uint64() | 1, waiting: map[uint64]*request{}}
-	p.beats = newBeats(p)
+	p.beats = newHeartbeatBatcher(p)
 	return p
 }
 
-// ask sends a request and calls done with the answer, an error of the other
-// node, or what went wrong. bulk may wait for space in the queue.
-func (p *peer) ask(m *wire.RaftMessage, bulk bool, done func(*wire.RaftMessage, error)) {
+// call sends a request and calls done with the response or with a local or remote error. If bulk is
+// set, it may wait for space in the queue.
+func (p *peer) call(m *wire.RaftMessage, bulk bool, done func(*wire.RaftMessage, error)) {
 	r := &request{done: done}
 	p.mu.Lock()
 	p.nextID++
-	if p.nextID == 0 { // 0 asks for no answer
+	if p.nextID == 0 { // ID 0 means that no response is expected
 		p.nextID++
 	}
 	id := p.nextID
 	m.Id = id
 	p.waiting[id] = r
-	r.timer = time.AfterFunc(requestTimeout, func() { p.answered(id, nil, errTimeout) })
+	r.timer = time.AfterFunc(requestTimeout, func() { p.complete(id, nil, errTimeout) })
 	p.mu.Unlock()
 	if err := p.send(m, bulk); err != nil {
-		p.answered(id, nil, err)
+		p.complete(id, nil, err)
 	}
 }
 
-// askWait is ask for those who have nothing else to do.
-func (p *peer) askWait(m *wire.RaftMessage, bulk bool) (*wire.RaftMessage, error) {
+// callWait is the blocking form of call.
+func (p *peer) callWait(m *wire.RaftMessage, bulk bool) (*wire.RaftMessage, error) {
 	type answer struct {
 		m   *wire.RaftMessage
 		err error
 	}
 	ch := make(chan answer, 1)
-	p.ask(m, bulk, func(m *wire.RaftMessage, err error) { ch <- answer{m, err} })
+	p.call(m, bulk, func(m *wire.RaftMessage, err error) { ch <- answer{m, err} })
 	a := <-ch
 	return a.m, a.err
 }
 
-// answered ends a request, if it still waits.
-func (p *peer) answered(id uint64, m *wire.RaftMessage, err error) {
+// complete calls the callback of a request, if it is still pending.
+func (p *peer) complete(id uint64, m *wire.RaftMessage, err error) {
 	p.mu.Lock()
 	r := p.waiting[id]
 	delete(p.waiting, id)
@@ -117,12 +116,12 @@ func (p *peer) answered(id uint64, m *wire.RaftMessage, err error) {
 	r.done(m, err)
 }
 
-// peerError is what another node answered instead of what it was asked.
+// peerError is an error response from another node.
 type peerError struct{ node, text string }
 
 func (e *peerError) Error() string { return "consensus: " + e.node + ": " + e.text }
 
-// failAll ends all requests: their answers were lost with a stream.
+// failAll fails all pending requests after a stream has broken.
 func (p *peer) failAll(err error) {
 	p.mu.Lock()
 	lost := p.waiting
@@ -135,14 +134,13 @@ func (p *peer) failAll(err error) {
 	p.beats.failAll(err)
 }
 
-// send queues a message, after the beats that were gathered. Its error means
-// that it was not sent.
+// send queues a message after any batched heartbeats. An error means that it was not sent.
 func (p *peer) send(m *wire.RaftMessage, bulk bool) error {
-	if bulk { // it may wait, which others must not
-		_ = p.beats.before(func() error { return nil })
+	if bulk { // push may block, so it must not hold the batcher's lock
+		_ = p.beats.flushThen(func() error { return nil })
 		return p.push(m, bulk)
 	}
-	return p.beats.before(func() error { return p.push(m, bulk) })
+	return p.beats.flushThen(func() error { return p.push(m, bulk) })
 }
 
 func (p *peer) push(m *wire.RaftMessage, bulk bool) error {
@@ -157,7 +155,7 @@ func (p *peer) push(m *wire.RaftMessage, bulk bool) error {
 	} else {
 		err = c.q.Push(frame)
 	}
-	if cap(frame) <= keepFrame {
+	if cap(frame) <= maxPooledFrame {
 		*buf = frame
 		frames.Put(buf)
 	}
@@ -167,8 +165,8 @@ func (p *peer) push(m *wire.RaftMessage, bulk bool) error {
 // frames holds buffers for encoding; the queue copies.
 var frames = sync.Pool{New: func() any { b := make([]byte, 0, 4<<10); return &b }}
 
-// keepFrame is the largest buffer kept for encoding, in bytes.
-const keepFrame = 256 << 10
+// maxPooledFrame is the largest buffer kept for encoding, in bytes.
+const maxPooledFrame = 256 << 10
 
 func (p *peer) connection() (*conn, error) {
 	p.mu.Lock()
@@ -195,7 +193,7 @@ func (c *conn) broken(err error) {
 	p.mu.Lock()
 	if p.conn == c {
 		p.conn = nil
-		p.pause = min(max(2*p.pause, redialFirst), redialMost)
+		p.pause = min(max(2*p.pause, minRedialDelay), maxRedialDelay)
 		p.redial = time.Now().Add(p.pause)
 	}
 	p.mu.Unlock()
@@ -211,7 +209,7 @@ func (c *conn) close() {
 	}
 }
 
-// Write is the queue's way to the stream.
+// Write writes to the stream, dialing it first if necessary. Only the queue calls it.
 func (c *conn) Write(b []byte) (int, error) {
 	s, err := c.stream()
 	if err != nil {
@@ -243,9 +241,9 @@ func (c *conn) stream() (Stream, error) {
 	if err := s.SetWriteDeadline(time.Now().Add(wire.WriteStall)); err != nil {
 		return nil, err
 	}
-	_, err = s.Write(wire.AppendMessage(nil, c.p.h.greeting(c.p.node)))
+	_, err = s.Write(wire.AppendMessage(nil, c.p.h.handshake(c.p.node)))
 	c.p.mu.Lock()
-	c.p.told = c.p.told || err == nil
+	c.p.handshakeSent = c.p.handshakeSent || err == nil
 	c.p.mu.Unlock()
 	return s, err
 }
@@ -257,7 +255,7 @@ func (c *conn) SetWriteDeadline(t time.Time) error {
 	return c.s.SetWriteDeadline(t)
 }
 
-// retry lets the next message dial at once: the node has just shown itself.
+// retry resets the dial backoff, because the peer has just connected.
 func (p *peer) retry() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -11,98 +11,100 @@ import (
 )
 
 const (
-	// placeAfter is how long a replica hears from no leader before it asks
-	// whether it was taken out of the group.
-	placeAfter = 4 * time.Second
-	// placeEvery is how often it asks.
-	placeEvery = 5 * time.Second
+	// removalCheckDelay is how long a replica goes without leader contact before it asks whether it
+	// was removed.
+	removalCheckDelay = 4 * time.Second
+	// removalCheckInterval is how often it asks.
+	removalCheckInterval = 5 * time.Second
 )
 
-// place knows whether the group goes on without this replica. Who is removed
-// is told so by nobody: its leader speaks with it no more, and it cannot tell
-// that from a partition. So it asks; only a leader answers, which a quorum has
-// just confirmed. Contact with a leader after the question shows that the
-// replica was added again.
-type place struct {
-	mu      sync.Mutex
-	asked   time.Time
-	removed time.Time // when the question was asked, zero = not removed
-	silent  bool      // Raft does not stand for election
+// removalState tracks whether this replica was removed from its group. The leader simply stops
+// contacting a removed replica, which looks like a partition. So the replica queries other nodes,
+// and only a leader just confirmed by a quorum responds. Leader contact after the query shows that
+// the replica was added again.
+type removalState struct {
+	mu           sync.Mutex
+	asked        time.Time
+	removed      time.Time // time of the query that revealed the removal; zero if not removed
+	electionsOff bool      // Raft's election timer is disabled
 }
 
-// removed reports whether the group goes on without this replica.
+// removed reports whether this replica is known to be removed from its group.
 func (g *group) removed() bool {
-	g.place.mu.Lock()
-	at := g.place.removed
-	g.place.mu.Unlock()
+	g.removal.mu.Lock()
+	at := g.removal.removed
+	g.removal.mu.Unlock()
 	return !at.IsZero() && !g.instance().LastContact().After(at)
 }
 
-// addedAgain forgets that the replica was taken out.
-func (p *place) addedAgain() {
+// clear discards the record of a removal.
+func (p *removalState) clear() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.removed = time.Time{}
 }
 
-func (p *place) isSilent() bool {
+func (p *removalState) electionsAreOff() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.silent
+	return p.electionsOff
 }
 
-// tendPlace is called every tendEvery.
-func (g *group) tendPlace() {
+// checkRemoval disables elections on a removed replica, and queries the membership if there is no
+// leader contact. It runs every maintenanceInterval.
+func (g *group) checkRemoval() {
 	out := g.removed()
-	g.place.mu.Lock()
-	defer g.place.mu.Unlock()
-	if out != g.place.silent && g.doubt() == sure {
-		g.place.silent = out
-		g.stand(!out)
+	g.removal.mu.Lock()
+	defer g.removal.mu.Unlock()
+	if out != g.removal.electionsOff && g.lossState() == lossNone {
+		g.removal.electionsOff = out
+		g.allowElections(!out)
 	}
 	now := time.Now()
-	if out || g.unheard() < placeAfter || now.Sub(g.place.asked) < placeEvery {
+	if out || g.sinceLeaderContact() < removalCheckDelay || now.Sub(g.removal.asked) < removalCheckInterval {
 		return
 	}
-	g.place.asked = now
-	g.askPlace(now)
+	g.removal.asked = now
+	g.queryMembership(now)
 }
 
-// unheard is how long the replica has heard from no leader; 0 if it leads.
-func (g *group) unheard() time.Duration {
+// sinceLeaderContact returns how long the replica has had no contact with a leader, or 0 on the
+// leader.
+func (g *group) sinceLeaderContact() time.Duration {
 	r := g.instance()
 	if r.State() == raft.Leader {
 		return 0
 	}
-	heard := r.LastContact()
-	if heard.Before(g.begun) {
-		heard = g.begun
+	contact := r.LastContact()
+	if contact.Before(g.openedAt) {
+		contact = g.openedAt
 	}
-	return time.Since(heard)
+	return time.Since(contact)
 }
 
-// Unheard reports whether this node has a replica of a group that has heard from no
-// leader for a while: that one may have been taken out of the group.
+// Unheard reports whether this node runs a replica of the group that has had no contact with a
+// leader for at least 2 s. Such a replica may have been removed from the group.
 func (h *Host) Unheard(id uint32) bool {
 	g := h.group(id)
-	return g != nil && g.unheard() >= placeAfter/2
+	return g != nil && g.sinceLeaderContact() >= removalCheckDelay/2
 }
 
-// stand lets Raft stand for election by itself, or not.
-func (g *group) stand(may bool) {
+// allowElections enables or disables Raft's own election timer.
+func (g *group) allowElections(may bool) {
 	r := g.instance()
 	c := r.ReloadableConfig()
-	c.HeartbeatTimeout, c.ElectionTimeout = neverStands, neverStands
+	c.HeartbeatTimeout, c.ElectionTimeout = electionsDisabled, electionsDisabled
 	if may {
-		c.HeartbeatTimeout, c.ElectionTimeout = raftShare*g.cfg.Heartbeat, raftShare*g.cfg.Heartbeat
+		c.HeartbeatTimeout, c.ElectionTimeout = raftTimeoutFactor*g.cfg.Heartbeat, raftTimeoutFactor*g.cfg.Heartbeat
 	}
 	if err := r.ReloadConfig(c); err != nil {
 		_ = g.h.s.fail(err)
 	}
 }
 
-// askPlace asks all nodes: the leader may be one that the replica never heard of.
-func (g *group) askPlace(now time.Time) {
+// queryMembership asks whether this replica is still a member. It asks all nodes, because the
+// leader may not be in the replica's configuration.
+func (g *group) queryMembership(now time.Time) {
 	nodes := g.voters()
 	if g.h.cfg.Nodes != nil {
 		nodes = append(nodes, g.h.cfg.Nodes()...)
@@ -114,33 +116,32 @@ func (g *group) askPlace(now time.Time) {
 		}
 		p := g.h.peer(node)
 		m := &wire.RaftMessage{Group: g.cfg.ID, Epoch: g.epoch, Body: &wire.RaftMessage_FindPlace{FindPlace: &wire.FindPlace{}}}
-		p.ask(m, false, func(m *wire.RaftMessage, err error) {
+		p.call(m, false, func(m *wire.RaftMessage, err error) {
 			if a := m.GetFindPlaceReply(); err == nil && a != nil && !a.Member {
-				g.leftOut(p.node, a.ConfigIndex, now)
+				g.markRemoved(p.node, a.ConfigIndex, now)
 			}
 		})
 	}
 }
 
-func (g *group) leftOut(leader string, index uint64, asked time.Time) {
-	g.place.mu.Lock()
-	defer g.place.mu.Unlock()
-	if g.place.removed.Before(asked) {
-		g.place.removed = asked
+func (g *group) markRemoved(leader string, index uint64, asked time.Time) {
+	g.removal.mu.Lock()
+	defer g.removal.mu.Unlock()
+	if g.removal.removed.Before(asked) {
+		g.removal.removed = asked
 		g.h.cfg.Log.Info("the replica was removed from its group", "group", g.cfg.ID, "leader", leader, "entry", index)
 	}
 }
 
-// findPlace answers a replica that asks.
-func (g *group) findPlace(p *peer, m *wire.RaftMessage) {
-	g.answering(p, m, func() (*wire.RaftMessage, error) {
+// handleFindPlace responds to queryMembership.
+func (g *group) handleFindPlace(p *peer, m *wire.RaftMessage) {
+	g.respondAsync(p, m, func() (*wire.RaftMessage, error) {
 		if err := g.barrier(); err != nil {
 			return nil, err
 		}
-		// The newest configuration, committed or not: one who is being added
-		// is not out.
+		// Include an uncommitted configuration: a replica that is being added counts as a member.
 		_, in := find(g.replicas(g.instance()), p.node)
-		c := g.fsm.configured()
+		c := g.fsm.committedConfig()
 		return &wire.RaftMessage{Body: &wire.RaftMessage_FindPlaceReply{FindPlaceReply: &wire.FindPlaceReply{
 			ConfigIndex: c.index, Member: in || c.has(p.node),
 		}}}, nil

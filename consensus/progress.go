@@ -9,50 +9,50 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// progress is what the answers to AppendEntries tell a leader of the others.
+// progress is a leader's record of the other replicas, built from their AppendEntries responses.
 type progress struct {
-	mu    sync.Mutex
-	term  uint64
-	nodes map[string]*reach
-	news  chan struct{} // closed by the next answer; nil if nobody waits
+	mu      sync.Mutex
+	term    uint64
+	nodes   map[string]*replicaProgress
+	changed chan struct{} // closed by the next successful response; nil without waiters
 }
 
-// reach is how a replica is doing. What a leader knew in an earlier term may
-// not be so any more: another one may have removed entries.
-type reach struct {
-	since time.Time // of the first answer after the last failure, zero after one
-	heard time.Time // of the last answer
-	match uint64    // the last entry it is known to have
+// replicaProgress is the replication state of one replica. It is valid for one term only, because
+// another leader may have removed entries.
+type replicaProgress struct {
+	since       time.Time // first success after the last failure; zero after a failure
+	lastContact time.Time // time of the last response
+	match       uint64    // the last entry it is known to have
 }
 
-// saw notes the answer of a replica.
-func (p *progress) saw(node string, r *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, err error) {
+// observe records a replica's response.
+func (p *progress) observe(node string, r *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if r.Term > p.term {
-		p.term, p.nodes = r.Term, map[string]*reach{}
+		p.term, p.nodes = r.Term, map[string]*replicaProgress{}
 	}
 	if r.Term < p.term {
 		return
 	}
 	n := p.nodes[node]
 	if n == nil {
-		n = &reach{}
+		n = &replicaProgress{}
 		p.nodes[node] = n
 	}
 	if err == nil {
-		n.heard = time.Now()
+		n.lastContact = time.Now()
 	}
 	if err != nil || !resp.Success {
 		n.since = time.Time{}
 		return
 	}
 	if n.since.IsZero() {
-		n.since = n.heard
+		n.since = n.lastContact
 	}
-	if p.news != nil {
-		close(p.news)
-		p.news = nil
+	if p.changed != nil {
+		close(p.changed)
+		p.changed = nil
 	}
 	if k := len(r.Entries); k > 0 {
 		n.match = r.Entries[k-1].Index
@@ -61,36 +61,36 @@ func (p *progress) saw(node string, r *raft.AppendEntriesRequest, resp *raft.App
 	}
 }
 
-// next returns a channel that is closed when a replica has more, or may have.
+// next returns a channel that is closed when a replica may have advanced.
 func (p *progress) next() <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.news == nil {
-		p.news = make(chan struct{})
+	if p.changed == nil {
+		p.changed = make(chan struct{})
 	}
-	return p.news
+	return p.changed
 }
 
-// of returns what is known of a replica in a term.
-func (p *progress) of(node string, term uint64) reach {
+// get returns a replica's progress in a term.
+func (p *progress) get(node string, term uint64) replicaProgress {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if n := p.nodes[node]; n != nil && term == p.term {
 		return *n
 	}
-	return reach{}
+	return replicaProgress{}
 }
 
-// Replica is what a node knows of one replica of a group. All but the names is
-// known to the leader only, and of itself to each.
+// Replica describes one member of a group. The leader fills in Match, Heard and Doubtful for all
+// members; any other node does so only for itself.
 type Replica struct {
 	Node  string
 	Voter bool
-	// Match is the last entry that the replica is known to have, 0 = unknown.
+	// Match is the index of the last entry that the replica is known to have, or 0 if unknown.
 	Match uint64
-	// Heard is when the replica last answered, zero = not in this term.
+	// Heard is when the replica last responded to the leader, or zero if it has not in this term.
 	Heard time.Time
-	// Doubtful says that the replica may have forgotten what it acknowledged.
+	// Doubtful reports that the replica may have lost acknowledged writes; see Status.Doubt.
 	Doubtful bool
 }
 
@@ -102,25 +102,26 @@ func (g *group) replicas(r *instance) []Replica {
 		at := Replica{Node: string(s.ID), Voter: s.Suffrage == raft.Voter}
 		switch {
 		case at.Node == g.h.cfg.Node:
-			at.Match, at.Heard, at.Doubtful = r.LastIndex(), time.Now(), g.doubt() != sure
+			at.Match, at.Heard, at.Doubtful = r.LastIndex(), time.Now(), g.lossState() != lossNone
 		case leads:
-			n := g.trans.progress.of(at.Node, term)
-			at.Match, at.Heard, at.Doubtful = n.match, n.heard, g.trans.doubts.has(at.Node)
+			n := g.trans.progress.get(at.Node, term)
+			at.Match, at.Heard, at.Doubtful = n.match, n.lastContact, g.trans.catchingUp.has(at.Node)
 		}
 		all = append(all, at)
 	}
 	return all
 }
 
-// inReach says that the replica may be counted on now.
-func (r Replica) inReach() bool { return !r.Doubtful && time.Since(r.Heard) < heardWithin }
+// reachable reports whether the replica can count toward a quorum: it responded recently and
+// reports no data loss.
+func (r Replica) reachable() bool { return !r.Doubtful && time.Since(r.Heard) < reachableTimeout }
 
-// caughtUp says that the replica lacks at most so many entries before last.
+// caughtUp reports whether the replica is reachable and lags last by at most behind entries.
 func (r Replica) caughtUp(last, behind uint64) bool {
-	return r.inReach() && r.Match > 0 && r.Match+behind >= last
+	return r.reachable() && r.Match > 0 && r.Match+behind >= last
 }
 
-// String says in words what stands against a replica.
+// String describes the replica's node and replication progress, for error messages.
 func (r Replica) String() string {
 	switch {
 	case r.Doubtful:

@@ -11,19 +11,17 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// proposal is a command that waits, and whom to tell.
+// proposal is a queued command and its callbacks.
 type proposal struct {
-	command []byte
-	left    func() // may be nil
-	done    func(any, error)
+	command  []byte
+	onSubmit func() // may be nil
+	done     func(any, error)
 }
 
-// lanes carry the commands of one group to Raft. All commands that wait leave
-// together in one entry; up to Config.Depth entries are under way, each on a
-// lane, which is a goroutine that ends when nothing waits. Where a commit takes
-// long even without load, since voters are far apart, more lanes follow, each
-// a pace after the one before.
-type lanes struct {
+// proposer submits one group's commands to Raft, batching the queued commands into one entry. Up to
+// Config.Depth entries are in flight. Each has a worker goroutine, which exits when the queue is
+// empty. If the voters are far apart, more workers start at even intervals; see nextWorker.
+type proposer struct {
 	g *group
 	// order is held from taking a batch until Raft has it, so that entries
 	// follow each other as their commands did.
@@ -34,41 +32,42 @@ type lanes struct {
 	bytes   int
 	running int
 	newest  *batch
-	failing *batch // the newest one when a batch failed, until it is answered
+	failing *batch // the newest batch at the time of a failure, until it completes
 	epoch   uint64 // of the chain of entries, see entry
 	number  uint64
-	refused time.Time // since when Raft refuses all because of a transfer
-	pacing  bool      // a lane waits for its pace
-	held    bool      // nothing leaves, see hold
+	refused time.Time // since when Raft has rejected commands because of a transfer
+	pacing  bool      // a worker is waiting for its start time
+	paused  bool      // no entries are submitted; see pause
 	idle    chan struct{}
-	far     trip
+	rtt     rttSample
 }
 
-// batch is one entry under way.
+// batch is one in-flight entry.
 type batch struct {
 	proposals []proposal
 	start     time.Time
-	prev      <-chan struct{} // closed when the batch before is answered
+	prev      <-chan struct{} // closed when the previous batch has completed
 	answered  chan struct{}
-	// behind are those that waited or came when a batch failed, to be failed
-	// after the newest batch of that moment; guarded by lanes.mu.
+	// behind holds the proposals that were queued or arrived during a failure. They fail after this
+	// batch completes. Guarded by proposer.mu.
 	behind []proposal
 }
 
-// Propose puts a command into a group's log. It never blocks. done is called
-// exactly once, in the order of the calls of Propose (a refusal as overloaded
-// comes at once), and must be quick; the command must not change before.
+// Propose submits a command to a group's Raft log without blocking. done is called exactly once,
+// with the result of Machine.Apply or an error, and must return quickly. The caller must not modify
+// command before then. Callbacks run in the order of the Propose calls, except that a command that
+// cannot be queued is rejected immediately.
 //
-// Errors are *wire.Error: too_large, overloaded and not_leader (with the
-// leader, if known) are certain to have had no effect; after unavailable it is
-// unknown. When a command fails, all that wait behind it fail too.
+// The error is a *wire.Error. After too_large, overloaded and not_leader (which names the leader,
+// if known), the command has had no effect. After unavailable, the outcome is unknown. When a
+// queued command fails, all commands queued behind it fail too.
 func (h *Host) Propose(id uint32, command []byte, done func(result any, err error)) {
 	h.ProposeTold(id, command, nil, done)
 }
 
-// ProposeTold is Propose that calls left, which must be quick, when the command has
-// waited for its turn and goes to the disks of the voters.
-func (h *Host) ProposeTold(id uint32, command []byte, left func(), done func(result any, err error)) {
+// ProposeTold is like Propose, but also calls onSubmit, if not nil, when the command leaves the
+// queue and is passed to Raft for replication. onSubmit must return quickly.
+func (h *Host) ProposeTold(id uint32, command []byte, onSubmit func(), done func(result any, err error)) {
 	if len(command) > EntryBytes {
 		done(nil, wire.TooLarge("command", uint64(len(command)), EntryBytes))
 		return
@@ -78,17 +77,17 @@ func (h *Host) ProposeTold(id uint32, command []byte, left func(), done func(res
 		done(nil, noGroup(id))
 		return
 	}
-	if err := g.lanes.add(proposal{command, left, done}); err != nil {
+	if err := g.proposer.add(proposal{command, onSubmit, done}); err != nil {
 		done(nil, err)
 	}
 }
 
-// begin starts a new chain of entries.
-func (l *lanes) begin() { l.epoch, l.number = rand.Uint64(), 0 }
+// newChain starts a new chain of entries.
+func (l *proposer) newChain() { l.epoch, l.number = rand.Uint64(), 0 }
 
-// add queues a command. Its error is certain and has nothing to do with the
-// commands before, so it need not wait for their answers.
-func (l *lanes) add(p proposal) error {
+// add queues a command. An error is definite and independent of earlier commands, so it can be
+// reported before they complete.
+func (l *proposer) add(p proposal) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.waiting) >= QueuedCommands || len(l.waiting) > 0 && l.bytes+len(p.command) > QueuedBytes {
@@ -101,8 +100,8 @@ func (l *lanes) add(p proposal) error {
 		l.failing.behind = append(l.failing.behind, p)
 		return nil
 	}
-	if lane := l.another(); lane != nil {
-		if !l.g.h.startLane(lane) {
+	if worker := l.nextWorker(); worker != nil {
+		if !l.g.h.startWorker(worker) {
 			return shuttingDown()
 		}
 		l.running++
@@ -112,31 +111,31 @@ func (l *lanes) add(p proposal) error {
 	return nil
 }
 
-func (l *lanes) overloaded(waiting int) *wire.Error {
-	return wire.Errorf(wire.CodeOverloaded, "group %d has %d commands waiting", l.g.cfg.ID, waiting).After(overloadPause)
+func (l *proposer) overloaded(waiting int) *wire.Error {
+	return wire.Errorf(wire.CodeOverloaded, "group %d has %d commands waiting", l.g.cfg.ID, waiting).After(overloadRetryDelay)
 }
 
 func shuttingDown() *wire.Error {
 	return wire.Errorf(wire.CodeShuttingDown, "the node is shutting down")
 }
 
-// startLane is start for a lane: none starts once Close waits for them.
-func (h *Host) startLane(fn func()) bool {
+// startWorker is like start for a proposal worker. It fails once Close has begun.
+func (h *Host) startWorker(fn func()) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.closing || h.down() != nil {
 		return false
 	}
-	h.lanes.Add(1)
+	h.proposing.Add(1)
 	h.running.Go(func() {
-		defer h.lanes.Done()
+		defer h.proposing.Done()
 		fn()
 	})
 	return true
 }
 
-// run is one lane.
-func (l *lanes) run() {
+// run is the loop of one worker.
+func (l *proposer) run() {
 	for {
 		b, future := l.next()
 		if b == nil {
@@ -147,20 +146,20 @@ func (l *lanes) run() {
 			l.g.hint(o.index, o.term)
 		}
 		<-b.prev
-		l.answer(b, o, err)
+		l.complete(b, o, err)
 		close(b.answered)
 	}
 }
 
-// next takes what waits and hands it to Raft. Without anything to do it ends
-// the lane.
-func (l *lanes) next() (*batch, raft.ApplyFuture) {
+// next submits a batch of queued commands to Raft. If there is none, it unregisters the worker and
+// returns nil.
+func (l *proposer) next() (*batch, raft.ApplyFuture) {
 	l.order.Lock()
 	defer l.order.Unlock()
 	l.mu.Lock()
 	b, e := l.take()
 	if b == nil {
-		l.ended()
+		l.workerDone()
 		l.mu.Unlock()
 		return nil, nil
 	}
@@ -170,21 +169,21 @@ func (l *lanes) next() (*batch, raft.ApplyFuture) {
 		return b, refusedFuture{raft.ErrNotLeader}
 	}
 	for _, p := range b.proposals {
-		if p.left != nil {
-			p.left()
+		if p.onSubmit != nil {
+			p.onSubmit()
 		}
 	}
 	return b, r.Apply(e.encode(), l.g.h.cfg.ProposeTimeout)
 }
 
-// take is called with mu held.
-func (l *lanes) take() (*batch, entry) {
+// take removes the next batch from the queue. The caller holds mu.
+func (l *proposer) take() (*batch, entry) {
 	n, size := 0, 0
 	for n < len(l.waiting) && (n == 0 || size+len(l.waiting[n].command) <= EntryBytes) {
 		size += len(l.waiting[n].command)
 		n++
 	}
-	if n == 0 || l.held {
+	if n == 0 || l.paused {
 		return nil, entry{}
 	}
 	b := &batch{proposals: l.waiting[:n:n], start: time.Now(), answered: make(chan struct{})}
@@ -210,15 +209,15 @@ var closedChannel = func() chan struct{} {
 	return c
 }()
 
-func (l *lanes) more() bool {
+func (l *proposer) more() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.waiting) > 0
 }
 
-// await waits for what becomes of an entry, but not for ever: Raft may forget
-// a future when it stops.
-func (l *lanes) await(f raft.ApplyFuture) (*outcome, error) {
+// await waits for an entry's outcome. It has a timeout, because Raft may abandon a future when it
+// stops.
+func (l *proposer) await(f raft.ApplyFuture) (*outcome, error) {
 	done := make(chan error, 1)
 	go func() { done <- f.Error() }()
 	timer := time.NewTimer(l.g.h.cfg.ProposeTimeout)
@@ -243,11 +242,11 @@ func (l *lanes) await(f raft.ApplyFuture) (*outcome, error) {
 	return o, nil
 }
 
-// translate says what an error of Raft means for commands.
-func (l *lanes) translate(err error) error {
+// translate converts a Raft error to the error of the affected commands.
+func (l *proposer) translate(err error) error {
 	switch {
 	case errors.Is(err, raft.ErrLeadershipTransferInProgress):
-		l.transferring()
+		l.checkStuckTransfer()
 		return l.g.notLeader()
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrEnqueueTimeout):
 		return l.g.notLeader()
@@ -255,7 +254,7 @@ func (l *lanes) translate(err error) error {
 	return wire.Errorf(wire.CodeUnavailable, "group %d: %v", l.g.cfg.ID, err)
 }
 
-// notLeader is a certain refusal with a hint.
+// notLeader returns a not_leader error that names the leader, if known.
 func (g *group) notLeader() *wire.Error {
 	e := wire.Errorf(wire.CodeNotLeader, "this node is not the leader of group %d", g.cfg.ID)
 	if leader := g.leader(); leader != g.h.cfg.Node {
@@ -264,16 +263,16 @@ func (g *group) notLeader() *wire.Error {
 	return e
 }
 
-// answer tells the proposers of a batch.
-func (l *lanes) answer(b *batch, o *outcome, err error) {
+// complete calls the callbacks of a batch.
+func (l *proposer) complete(b *batch, o *outcome, err error) {
 	l.mu.Lock()
 	if err != nil {
-		// Those behind fail too, after the batches that are under way, and so
-		// do those that come until their senders have been told.
+		// Queued commands fail too, after the in-flight batches. So do commands that arrive before
+		// those callbacks have run.
 		l.failing = l.newest
 		l.failing.behind = append(l.failing.behind, l.waiting...)
 		l.waiting, l.bytes = nil, 0
-		l.begin()
+		l.newChain()
 	} else {
 		l.refused = time.Time{}
 	}
@@ -285,7 +284,7 @@ func (l *lanes) answer(b *batch, o *outcome, err error) {
 			p.done(o.results[i], nil)
 		}
 	}
-	b.proposals = nil // newest stays
+	b.proposals = nil // l.newest keeps b alive
 	for {
 		behind := l.takeBehind(b)
 		if len(behind) == 0 {
@@ -297,9 +296,9 @@ func (l *lanes) answer(b *batch, o *outcome, err error) {
 	}
 }
 
-// takeBehind takes those to be failed after a batch; once there are none, what
-// comes is taken again.
-func (l *lanes) takeBehind(b *batch) []proposal {
+// takeBehind removes and returns the proposals that must fail after b. Once there are none, new
+// commands are accepted again.
+func (l *proposer) takeBehind(b *batch) []proposal {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	behind := b.behind
@@ -310,16 +309,16 @@ func (l *lanes) takeBehind(b *batch) []proposal {
 	return behind
 }
 
-// refusedFuture is the answer for entries that Raft was never given.
+// refusedFuture is the future of a request that was never submitted to Raft.
 type refusedFuture struct{ err error }
 
 func (f refusedFuture) Error() error  { return f.err }
 func (f refusedFuture) Response() any { return nil }
 func (f refusedFuture) Index() uint64 { return 0 }
 
-// transferring ends a transfer of leadership that hangs: as long as one is
-// under way Raft refuses everything.
-func (l *lanes) transferring() {
+// checkStuckTransfer restarts Raft if a leadership transfer has made it reject commands for longer
+// than transferTimeout.
+func (l *proposer) checkStuckTransfer() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch now := time.Now(); {

@@ -13,12 +13,12 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// TestEveryCommandEnds cuts the leader off under more commands than it may
-// queue: each ends once, in time, and in order.
-func TestEveryCommandEnds(t *testing.T) {
+// An isolated leader receives more commands than it can queue. Each completes once, in time and in
+// order.
+func TestEveryCommandCompletes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		c.mustPropose(c.leader(1), 1, 1, "m")
 		c.isolate("a", true)
@@ -61,27 +61,27 @@ func TestEveryCommandEnds(t *testing.T) {
 	})
 }
 
-// TestNothingOvertakesFailure proposes while the sender of a command that failed
-// is being told: what comes then fails too, although the group could take it.
+// Commands proposed during the callback of a failed command fail too, although the group could
+// commit them.
 func TestNothingOvertakesFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, func(cfg *Config) { cfg.ProposeTimeout = 100 * time.Millisecond }, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		c.mustPropose(c.leader(1), 1, 1, "m")
 		c.isolate("a", true)
 		h := c.host("a")
-		told := make(chan string, 3)
+		results := make(chan string, 3)
 		h.Propose(1, []byte("first"), func(_ any, err error) {
 			c.isolate("a", false)
 			for _, name := range []string{"second", "third"} {
-				h.Propose(1, []byte(name), func(_ any, err error) { told <- name + " " + wire.Code(err) })
+				h.Propose(1, []byte(name), func(_ any, err error) { results <- name + " " + wire.Code(err) })
 			}
 			time.Sleep(time.Second) // a commit takes no time here
-			told <- "first " + wire.Code(err)
+			results <- "first " + wire.Code(err)
 		})
 		for _, want := range []string{"first unavailable", "second not_leader", "third not_leader"} {
-			if got := <-told; got != want {
+			if got := <-results; got != want {
 				t.Errorf("%q, not %q", got, want)
 			}
 		}
@@ -94,15 +94,15 @@ func TestNothingOvertakesFailure(t *testing.T) {
 func TestRaftRestartsInPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		l := c.leader(1)
 		c.mustPropose(l, 1, 20, "m")
 		g := c.host(l).group(1)
-		_ = g.lanes.translate(raft.ErrLeadershipTransferInProgress)
+		_ = g.proposer.translate(raft.ErrLeadershipTransferInProgress)
 		time.Sleep(transferTimeout + time.Millisecond)
 		before := g.instance()
-		_ = g.lanes.translate(raft.ErrLeadershipTransferInProgress)
+		_ = g.proposer.translate(raft.ErrLeadershipTransferInProgress)
 		eventually(t, "another instance", func() bool { return g.instance() != before })
 		l = c.leader(1)
 		c.mustPropose(l, 1, 20, "n")
@@ -112,11 +112,11 @@ func TestRaftRestartsInPlace(t *testing.T) {
 	})
 }
 
-// TestBarrierShared lets many readers ask at once, also of a new leader.
+// Many readers call Barrier concurrently, also on a new leader.
 func TestBarrierShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		l := c.leader(1)
 		for i := range 20 {

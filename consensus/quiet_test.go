@@ -9,16 +9,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// The disk of a node has failed. A goroutine of Raft, which would panic where it cannot read
-// an entry that is to be applied, ends instead, so that the node can end with the reason.
-func TestRaftEndsQuietlyWithTheDisk(t *testing.T) {
+// After a disk failure, a Raft goroutine that cannot read an entry exits instead of panicking, so
+// that the node can report the cause.
+func TestRaftExitsWithoutPanicOnDiskFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a")
 		h, err := c.open("a")
 		if err != nil {
 			t.Fatal(err)
 		}
-		logs := quietLogs{&logStore{s: h.s, group: 1}, h.s, new(atomic.Bool)}
+		logs := exitOnErrorLog{&logStore{s: h.s, group: 1}, h.s, new(atomic.Bool)}
 		reads := func() (err error) {
 			ended := make(chan struct{})
 			err = errors.New("nothing was returned")
@@ -37,9 +37,9 @@ func TestRaftEndsQuietlyWithTheDisk(t *testing.T) {
 		if err := reads(); err == nil || err.Error() != "nothing was returned" {
 			t.Errorf("Raft reads %v", err)
 		}
-		logs.runs.Store(false) // who starts Raft is told
+		logs.runs.Store(false) // the caller of NewRaft gets the error
 		if err := reads(); !errors.Is(err, broken) {
-			t.Errorf("who starts Raft reads %v", err)
+			t.Errorf("a read during startup returned %v", err)
 		}
 		_ = h.Close()
 	})

@@ -10,30 +10,30 @@ import (
 	"github.com/starling-im/starling/internal/testkit/simdisk"
 )
 
-// TestBrokenLeaderWithSlowFollower breaks the store of a leader that has yet to read from it
-// what a slow follower lacks: its process ends with the reason, and no part of it waits for ever.
+// A leader's store breaks before it has read the entries that a slow follower lacks. Fatal receives
+// the cause, and no goroutine hangs.
 func TestBrokenLeaderWithSlowFollower(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
 		slow := simdisk.New(1)
 		c.nodes["c"].fs = slow
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
-		c.leads("a")
+		c.makeLeader("a")
 		c.mustPropose("a", 1, 10, "m")
 		time.Sleep(time.Second)
 		if err := slow.Inflict(simdisk.Stall{For: time.Second}); err != nil {
 			t.Fatal(err)
 		}
 		large := strings.Repeat("x", EntryBytes/2)
-		for i := range pipelined + 1 + 3*maxAppendEntries { // more than is sent once c answers, and than is in memory
+		for i := range maxPipelined + 1 + 3*maxAppendEntries { // more than the pipeline and the log cache hold
 			if _, err := c.propose("a", 1, string(rune('a'+i))+large); err != nil {
 				t.Fatal(err)
 			}
 		}
-		time.Sleep(time.Second + time.Millisecond) // all that was sent is answered; the rest goes after CommitTimeout
+		time.Sleep(time.Second + time.Millisecond) // all sent requests have completed; the rest follow after CommitTimeout
 		_ = c.host("a").s.fail(syscall.EIO)
-		endsWith(t, c, syscall.EIO)
+		awaitFatal(t, c, syscall.EIO)
 		time.Sleep(time.Second)
 		c.stop("a")
 	})

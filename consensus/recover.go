@@ -10,19 +10,19 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Recover lets a group go on with what the replica on this node has, as its one
-// voter, where a quorum of voters is lost for good or in doubt. Entries that
-// this replica lacks are lost, though they may have been acknowledged. The group
-// gets a higher epoch, which is returned: no replica of an earlier one has a say
-// any more, and what such a node has is removed once it gets a replica again.
-// command is of the machine, and the first one of the epoch; of gives it the
-// epoch.
+// Recover forces a group to continue with this node's replica as its only voter. Use it when a
+// quorum of voters is permanently gone or has lost data. Entries that this replica lacks are lost,
+// even if they were acknowledged.
 //
-// Nothing here knows whether the others are lost: that is for the caller to find
-// out, and for an operator to decide. The errors are *wire.Error: not_leader if
-// the group is not here, bad_request if the replica has nothing or was taken out
-// of the group, conflict if it leads with a quorum, unavailable.
-func (h *Host) Recover(id uint32, of func(epoch uint64) (command []byte)) (epoch uint64, err error) {
+// Recover returns the group's new, higher epoch. Replicas of older epochs are excluded, and their
+// data is deleted when their nodes join again. firstCommand receives the new epoch and returns the
+// first command for the Machine to apply in it.
+//
+// Recover does not verify that the other voters are gone: the caller must check, and an operator
+// must decide. The error is a *wire.Error: not_leader if the group is not on this node; bad_request
+// if the replica is empty or was removed; conflict if it is the leader and has a quorum; or
+// unavailable.
+func (h *Host) Recover(id uint32, firstCommand func(epoch uint64) (command []byte)) (epoch uint64, err error) {
 	h.starting.Lock()
 	defer h.starting.Unlock()
 	g := h.group(id)
@@ -41,25 +41,24 @@ func (h *Host) Recover(id uint32, of func(epoch uint64) (command []byte)) (epoch
 		return 0, wire.Errorf(wire.CodeConflict, "group %d has a leader and a quorum", id)
 	}
 	epoch = max(g.epoch+1, uint64(max(0, g.h.cfg.Now().UnixMilli())))
-	h.cfg.Log.Warn("recovering a group from this replica alone, as an operator requested", "group", id, "epoch", epoch, "last", last.index, "possible_loss", g.doubt().String())
+	h.cfg.Log.Warn("recovering a group from this replica alone, as an operator requested", "group", id, "epoch", epoch, "last", last.index, "possible_loss", g.lossState().String())
 	h.remove(g)
-	if err = g.goAlone(epoch, of(epoch)); err == nil {
-		g.cfg.Preferred = true // it leads at once
+	if err = g.forceSingleVoter(epoch, firstCommand(epoch)); err == nil {
+		g.cfg.Preferred = true // campaign immediately
 		g, err = h.open(g.cfg)
 	}
 	if err != nil {
 		return 0, wire.Errorf(wire.CodeUnavailable, "%v", h.s.fail(fmt.Errorf("the recovery of group %d was interrupted: %w", id, err)))
 	}
-	h.begin(g)
+	h.activate(g)
 	return epoch, nil
 }
 
-// goAlone writes the beginning of an epoch, in one batch: the term, the
-// configuration with this node alone and the first command. A crash leaves all of
-// it or nothing. The doubt ends after that: a crash in between leaves one that
-// ends by itself, since the log is longer than any tip, or a replica that can be
-// recovered again.
-func (g *group) goAlone(epoch uint64, command []byte) error {
+// forceSingleVoter starts an epoch with one atomic batch: a new term, a configuration with only
+// this node, and the first command. It then clears the loss state. After a crash in between, either
+// that state clears itself, because the log is past the watermark, or the replica can be recovered
+// again.
+func (g *group) forceSingleVoter(epoch uint64, command []byte) error {
 	last, err := g.lastID(g.lastIndex())
 	if err != nil {
 		return err
@@ -68,17 +67,17 @@ func (g *group) goAlone(epoch uint64, command []byte) error {
 	if err != nil {
 		return err
 	}
-	term := max(current, last.term, g.tipTerm()) + 1
-	alone := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: raft.ServerID(g.h.cfg.Node), Address: raft.ServerAddress(g.h.cfg.Node)}}}
+	term := max(current, last.term, g.watermarkTerm()) + 1
+	single := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: raft.ServerID(g.h.cfg.Node), Address: raft.ServerAddress(g.h.cfg.Node)}}}
 	e := entry{stamp: g.h.cfg.Now().UnixMilli(), epoch: rand.Uint64(), commands: [][]byte{command}}
 	var entries []*raft.Log
-	// A snapshot brings data that is newer than the log: what the log lacks of it is
-	// filled up with entries that say nothing, or the first ones would be skipped as applied.
+	// After a snapshot installation, the data can be ahead of the log. Pad the log with no-ops, or
+	// the new entries would be skipped as already applied.
 	for applied := g.fsm.position().index; last.index < applied; last.index++ {
 		entries = append(entries, &raft.Log{Index: last.index + 1, Term: term, Type: raft.LogNoop})
 	}
 	entries = append(entries,
-		&raft.Log{Index: last.index + 1, Term: term, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(alone)},
+		&raft.Log{Index: last.index + 1, Term: term, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(single)},
 		&raft.Log{Index: last.index + 2, Term: term, Type: raft.LogCommand, Data: e.encode()})
 	b := g.h.s.db.NewBatch()
 	_ = b.Set(key(tableStable, g.cfg.ID, currentTermKey), stableUint64(term), nil)
@@ -89,13 +88,13 @@ func (g *group) goAlone(epoch uint64, command []byte) error {
 		return err
 	}
 	g.h.epochs.set(g.cfg.ID, epoch)
-	if d := g.doubt(); d != sure && !g.setDoubt(d, sure, logID{term, last.index + 2}) {
+	if d := g.lossState(); d != lossNone && !g.setLossState(d, lossNone, logID{term, last.index + 2}) {
 		return fmt.Errorf("cannot clear the replica's possible data loss state (%v)", d)
 	}
 	return nil
 }
 
-// lastIndex is the last entry of a log on which no Raft runs.
+// lastIndex returns the last index in the log or the snapshot, without using Raft.
 func (g *group) lastIndex() uint64 {
 	last, _ := g.logs.LastIndex()
 	g.snaps.mu.Lock()
@@ -103,20 +102,20 @@ func (g *group) lastIndex() uint64 {
 	return max(last, g.snaps.meta.Index)
 }
 
-// tipTerm is the highest term in which this replica may have voted.
-func (g *group) tipTerm() uint64 {
-	gd := g.h.s.guard
-	if gd == nil {
+// watermarkTerm is the highest term in which this replica may have voted.
+func (g *group) watermarkTerm() uint64 {
+	marks := g.h.s.watermarks
+	if marks == nil {
 		return 0
 	}
-	t := gd.tip(g.cfg.ID)
-	gd.mu.Lock()
-	defer gd.mu.Unlock()
+	t := marks.get(g.cfg.ID)
+	marks.mu.Lock()
+	defer marks.mu.Unlock()
 	return t.term
 }
 
-// LastStamp returns when the newest command in the data was given its time by
-// its leader; false if the log does not say.
+// LastStamp returns the leader's timestamp of the last command that this node has applied in a
+// group. It returns false if the local log has no such command, for example after truncation.
 func (h *Host) LastStamp(id uint32) (time.Time, bool) {
 	g := h.group(id)
 	if g == nil {

@@ -22,13 +22,13 @@ import (
 func TestRestartFromDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		c.mustPropose(c.leader(1), 1, 100, "m")
 		want := history(t, c.host("a"), 1)
 		c.stopAll()
 		start := time.Now()
-		c.startAll(one)
+		c.startAll(threeVoters)
 		l := c.leader(1)
 		if took := time.Since(start); took > time.Second {
 			t.Errorf("back after %v", took)
@@ -43,9 +43,9 @@ func TestRestartFromDisk(t *testing.T) {
 func TestLeaderLoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
-		c.mustPropose(c.leader(1), 1, 50, "m") // a, whom the test prefers
+		c.mustPropose(c.leader(1), 1, 50, "m") // a is the preferred leader
 		c.isolate("a", true)
 		start := time.Now()
 		l := c.leader(1, "a")
@@ -69,7 +69,7 @@ func TestLeaderLoss(t *testing.T) {
 func TestOrderAcrossRefusals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, func(cfg *Config) { cfg.Depth = 4 }, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		c.leader(1)
 		var wg sync.WaitGroup
@@ -111,7 +111,7 @@ func TestOrderAcrossRefusals(t *testing.T) {
 func TestSnapshotToLaggard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, quickSnapshots, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		l := c.leader(1)
 		c.mustPropose(l, 1, 20, "m")
@@ -135,7 +135,7 @@ func TestSnapshotToLaggard(t *testing.T) {
 		}
 		c.mustPropose(l, 1, 20, "after")
 		c.stop("c")
-		c.start("c", one)
+		c.start("c", threeVoters)
 		eventually(t, "c follows on", func() bool { return len(history(t, c.host("c"), 1)) == len(want)+20 })
 		if names, _ := c.nodes["c"].fs.List(c.host("c").snapshotDir()); len(names) > 0 {
 			t.Errorf("files stay: %v", names)
@@ -304,13 +304,12 @@ func TestChain(t *testing.T) {
 	}
 }
 
-// TestSnapshotUnasked sends a follower a snapshot behind the leader's back: if
-// it has what that covers, its log must stay, else the leader's requests that
-// were under way must do no harm.
-func TestSnapshotUnasked(t *testing.T) {
+// A follower receives a snapshot that the leader's Raft did not send. If it already has those
+// entries, it must keep its log. Otherwise the leader's in-flight requests must be harmless.
+func TestUnsolicitedSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		l := c.leader(1)
 		for range 10 {
@@ -363,7 +362,7 @@ func TestRebase(t *testing.T) {
 		{11, 0, 1, 12, 10, 2, 11},
 		{0, 3, 4, 5, 10, 0, 0},
 		{11, 0, 1, 0, 0, 0, 0}, // a heartbeat
-		{5, 8, 9, 12, 8, 4, 9}, // the log has what was before
+		{5, 8, 9, 12, 8, 4, 9}, // the log has the previous entry
 	} {
 		l := &logStore{first: c.first, floor: raft.Log{Index: 10, Term: 2}}
 		r := &raft.AppendEntriesRequest{PrevLogEntry: c.prev, Entries: entries(c.from, c.to)}

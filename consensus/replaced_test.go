@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// hooked is a log that a test can stop before Raft reads an entry that it is to send.
+// hooked is a log that calls before when Raft reads an entry for replication.
 type hooked struct {
 	*logStore
 	before func(index uint64)
@@ -38,8 +38,8 @@ func hook(t *testing.T, g *group, before func(uint64)) {
 	}
 }
 
-// A leader that another has followed reads one entry to be sent before its log is replaced,
-// and the next one after: no follower takes such a log, which nobody has.
+// A deposed leader reads one entry of a request before its log is overwritten, and the next one
+// after. No follower may receive that mixture.
 func TestMixedEntriesAreNotSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		five := Group{ID: 1, Voters: []string{"a", "b", "c", "d", "e"}}
@@ -61,7 +61,7 @@ func TestMixedEntriesAreNotSent(t *testing.T) {
 				time.Sleep(5 * time.Millisecond)
 			}
 		})
-		c.leads("a")
+		c.makeLeader("a")
 		c.mustPropose("a", 1, 10, "m")
 		time.Sleep(3 * time.Second)
 		n := g.instance().LastIndex()
@@ -69,7 +69,7 @@ func TestMixedEntriesAreNotSent(t *testing.T) {
 		at.Store(n + 2)
 		c.isolate("a", true)
 		c.isolate("e", true)
-		c.sends("a", "x1", "x2", "x3")
+		c.proposeAsync("a", "x1", "x2", "x3")
 		l := c.leader(1, "a", "e")
 		acked := map[string]uint64{}
 		for i := 0; c.host(l).group(1).instance().LastIndex() < n+3; i++ {
@@ -98,17 +98,17 @@ func TestMixedEntriesAreNotSent(t *testing.T) {
 		c.isolate(l, false)
 		time.Sleep(10 * time.Second)
 		if lost := missing(t, c, c.leader(1), acked); len(lost) > 0 {
-			t.Error(some(lost))
+			t.Error(summarize(lost))
 		}
 	})
 }
 
-// The log of a leader is cut while it reads what a follower lacks: what stands in for the
-// last entry that was cut off is not sent as that entry.
-func TestStandInIsNotSent(t *testing.T) {
+// A leader's log is truncated while it reads entries for a follower. The placeholder of the last
+// truncated entry must not be sent.
+func TestPlaceholderIsNotSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, shortLogs, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
 		c.leader(1)
 		var at atomic.Uint64
@@ -124,7 +124,7 @@ func TestStandInIsNotSent(t *testing.T) {
 				})
 			}
 		})
-		c.leads("a")
+		c.makeLeader("a")
 		c.mustPropose("a", 1, 10, "m")
 		time.Sleep(3 * time.Second)
 		c.isolate("b", true)
@@ -135,19 +135,19 @@ func TestStandInIsNotSent(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		c.mustPropose("a", 1, 3, "o")
 		if lost := missing(t, c, "a", map[string]uint64{"x0": 11}); len(lost) > 0 {
-			t.Error(some(lost))
+			t.Error(summarize(lost))
 		}
 	})
 }
 
-// A replica that was taken out and added again starts its Raft again: it is a voter like
-// any other, and neither thinks that it is out nor leads without heartbeats.
-func TestAddedAgainStartsAgain(t *testing.T) {
+// A replica that was removed and added again restarts its Raft. It must not consider itself
+// removed, or lead without sending heartbeats.
+func TestReaddedReplicaSurvivesRaftRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
-		c.startAll(Group{ID: 1, Voters: one.Voters, Heartbeat: 500 * time.Millisecond})
+		c.startAll(Group{ID: 1, Voters: threeVoters.Voters, Heartbeat: 500 * time.Millisecond})
 		defer c.stopAll()
-		c.leads("a")
+		c.makeLeader("a")
 		c.mustPropose("a", 1, 10, "m")
 		ctx := context.Background()
 		eventually(t, "c is removed", func() bool { return c.host("a").Remove(ctx, 1, "c", 0) == nil })
@@ -156,10 +156,10 @@ func TestAddedAgainStartsAgain(t *testing.T) {
 		eventually(t, "c is a voter", func() bool { return c.host("a").Promote(ctx, 1, "c", 0) == nil })
 		c.mustPropose("a", 1, 10, "n")
 		time.Sleep(5 * time.Second)
-		c.leads("c")
+		c.makeLeader("c")
 		time.Sleep(5 * time.Second)
 		c.isolate("a", true)
-		c.host("c").group(1).restart("a test says so")
+		c.host("c").group(1).restart("test")
 		l := c.leader(1, "a")
 		term := c.host(l).Status()[0].Term
 		time.Sleep(time.Minute)
@@ -171,8 +171,7 @@ func TestAddedAgainStartsAgain(t *testing.T) {
 	})
 }
 
-// The disk of a leader stalls in a group that was recovered: another leads as soon as in
-// any other group.
+// Failover after a disk stall is as fast in a recovered group as in any other.
 func TestLeaderDiskStallsInALaterEpoch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, func(cfg *Config) {
@@ -180,9 +179,9 @@ func TestLeaderDiskStallsInALaterEpoch(t *testing.T) {
 		}, "a", "b", "c")
 		disk := newStallingDisk(c.nodes["a"].fs, ".log")
 		c.nodes["a"].fs = disk
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
-		c.leads("a")
+		c.makeLeader("a")
 		c.mustPropose("a", 1, 10, "m")
 		c.isolate("a", true)
 		time.Sleep(5 * time.Second)
@@ -194,7 +193,7 @@ func TestLeaderDiskStallsInALaterEpoch(t *testing.T) {
 			eventually(t, n+" learns", func() bool { return c.host("a").AddLearner(t.Context(), 1, n, 0) == nil })
 			eventually(t, n+" votes", func() bool { return c.host("a").Promote(t.Context(), 1, n, 0) == nil })
 		}
-		c.leads("a")
+		c.makeLeader("a")
 		time.Sleep(10 * time.Second)
 		disk.stall()
 		start := time.Now()

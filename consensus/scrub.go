@@ -13,18 +13,19 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Scrub removes from this node's disk what a group's machine has removed from its data, and
-// notes that were removed: by then that is still in the Raft log, in tables that wait for a
-// compaction, and in files of the store's own log. It rewrites all of the group, so it is for
-// what must not be there any more. It waits for those who hold the data (see Hold). What is left
-// of a group that was dropped goes too. The error is an unavailable *wire.Error.
+// Scrub purges deleted data from this node's disk: keys that the group's Machine has deleted,
+// deleted node-local records, and the remains of the group if it was dropped. Until then, such data
+// can survive in the Raft log, in uncompacted tables and in write-ahead log files.
+//
+// Scrub rewrites all of the group's data, so use it only when erasure is required. It waits for
+// calls of Hold to return. The error is a *wire.Error with the code unavailable.
 func (h *Host) Scrub(ctx context.Context, id uint32) error {
 	err := h.s.err()
 	if g := h.group(id); g != nil && err == nil {
-		err = g.cutAll()
+		err = g.truncateApplied()
 	}
 	if err == nil {
-		err = h.s.scrub(ctx, id)
+		err = h.s.purge(ctx, id)
 	}
 	if err != nil {
 		return wire.Errorf(wire.CodeUnavailable, "cannot purge removed data of group %d from the disk: %v", id, err)
@@ -32,8 +33,8 @@ func (h *Host) Scrub(ctx context.Context, id uint32) error {
 	return nil
 }
 
-// cutAll cuts off all of the log that was applied.
-func (g *group) cutAll() error {
+// truncateApplied removes all applied entries from the log.
+func (g *group) truncateApplied() error {
 	last, _ := g.logs.LastIndex()
 	applied := min(last, g.fsm.position().index)
 	if err := g.instance().Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
@@ -47,26 +48,26 @@ func (g *group) cutAll() error {
 	return g.logs.trim(g.snaps.meta.Index, 0)
 }
 
-// scrubLook is the pause between two looks at what a scrub waits for.
-const scrubLook = 50 * time.Millisecond
+// purgePollInterval is the polling interval of pollUntil.
+const purgePollInterval = 50 * time.Millisecond
 
-// await looks until so.
-func await(ctx context.Context, so func() (bool, error)) error {
+// pollUntil calls done until it returns true or an error, or ctx ends.
+func pollUntil(ctx context.Context, done func() (bool, error)) error {
 	for {
-		if ok, err := so(); ok || err != nil {
+		if ok, err := done(); ok || err != nil {
 			return err
 		}
 		select {
-		case <-time.After(scrubLook):
+		case <-time.After(purgePollInterval):
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
 }
 
-// scrub writes anew what the store has of a group, and its notes.
-func (s *store) scrub(ctx context.Context, group uint32) error {
-	if err := await(ctx, func() (bool, error) { return s.long.Load() == 0, s.err() }); err != nil {
+// purge rewrites the tables that hold a group's log and data, and the node-local records.
+func (s *store) purge(ctx context.Context, group uint32) error {
+	if err := pollUntil(ctx, func() (bool, error) { return s.longReads.Load() == 0, s.err() }); err != nil {
 		return err
 	}
 	pinned := s.db.Metrics().Snapshots.PinnedKeys
@@ -74,7 +75,7 @@ func (s *store) scrub(ctx context.Context, group uint32) error {
 		{key(tableLog, group, ""), tableEnd(tableLog, group)}, {key(tableData, group, ""), tableEnd(tableData, group)},
 		{{tableNote}, {tableNote + 1}},
 	}
-	before, err := s.renew(ctx, spans)
+	before, err := s.flushAndWipeWAL(ctx, spans)
 	if err != nil {
 		return err
 	}
@@ -86,12 +87,12 @@ func (s *store) scrub(ctx context.Context, group uint32) error {
 	if s.db.Metrics().Snapshots.PinnedKeys != pinned {
 		return errors.New("an open reader of the store can still see the removed data")
 	}
-	return s.cleared(ctx, before)
+	return s.awaitTableDeletion(ctx, before)
 }
 
-// span deletes a key at each end of spans, where there is none: the store rewrites the tables at
-// its bottom only if there is something above that covers them.
-func (s *store) span(spans [][2][]byte) error {
+// coverSpans writes a tombstone for an unused key at each end of the spans. Pebble rewrites
+// bottom-level tables only if a higher table overlaps them.
+func (s *store) coverSpans(spans [][2][]byte) error {
 	b := s.db.NewBatch()
 	for _, span := range spans {
 		last := slices.Clone(span[1])
@@ -106,18 +107,18 @@ func (s *store) span(spans [][2][]byte) error {
 	return s.commit(b, s.write)
 }
 
-// renew flushes the store and overwrites its logs of before. It returns which files there were.
-// Both flushes cover the spans. A table that overlaps no other would be moved to the bottom level
-// unchanged, with the keys of its tombstones.
-func (s *store) renew(ctx context.Context, spans [][2][]byte) (before []string, err error) {
-	for range 2 { // the log that the first flush begins may be a file that was used before
-		if err := s.span(spans); err != nil {
+// flushAndWipeWAL flushes the store and overwrites its earlier WAL files. It returns the files that
+// existed before the last flush. Both flushes cover the spans: a table that overlaps no other would
+// be moved to the bottom level unchanged, with the keys of its tombstones.
+func (s *store) flushAndWipeWAL(ctx context.Context, spans [][2][]byte) (before []string, err error) {
+	for range 2 { // the WAL that the first flush starts may be a recycled file
+		if err := s.coverSpans(spans); err != nil {
 			return nil, err
 		}
 		if before, err = s.disk.List(s.dir); err != nil {
 			return nil, err
 		}
-		var flushed <-chan struct{} // which begins another log, and ends when those before are of no use
+		var flushed <-chan struct{} // the flush starts a new WAL; closed when the earlier ones are obsolete
 		if err := s.try(func() (err error) { flushed, err = s.db.AsyncFlush(); return err }); err != nil {
 			return nil, err
 		}
@@ -137,10 +138,10 @@ func (s *store) renew(ctx context.Context, spans [][2][]byte) (before []string, 
 	return before, nil
 }
 
-// cleared waits until the tables among some files are gone for good, but those that are still in
-// use. The store removes them in the background, and does not sync that.
-func (s *store) cleared(ctx context.Context, files []string) error {
-	err := await(ctx, func() (bool, error) {
+// awaitTableDeletion waits until the obsolete tables among files are durably deleted. Pebble
+// deletes them in the background, without a sync.
+func (s *store) awaitTableDeletion(ctx context.Context, files []string) error {
+	err := pollUntil(ctx, func() (bool, error) {
 		live := map[string]bool{}
 		levels, err := s.db.SSTables()
 		for _, tables := range levels {

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestScrubWhileWriting lets disks forget what was not synced, at 50 moments, while all replicas
-// are scrubbed again and again: what goes is of no use to any of them.
+// All replicas are purged under load before each of 50 crashes. Purging must delete nothing that
+// recovery needs.
 func TestScrubWhileWriting(t *testing.T) {
 	scrubbed := 0
 	lost := crashes(t, 0, quickSnapshots, func(c *cluster) {
@@ -17,6 +17,6 @@ func TestScrubWhileWriting(t *testing.T) {
 		}
 	})
 	if len(lost) > 0 || scrubbed < 50 {
-		t.Errorf("after %d scrubs %s", scrubbed, some(lost))
+		t.Errorf("after %d scrubs %s", scrubbed, summarize(lost))
 	}
 }

@@ -12,12 +12,12 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Serve reads the ordered stream of a peer until it ends: nil at its regular
-// end or when the Host closes, else what was wrong with it. node must have
-// been authenticated.
+// Serve handles the Raft messages on an inbound stream from node, and closes the stream when it
+// returns. It returns nil at EOF or when the Host closes, and otherwise the error that ended the
+// stream. The caller must have authenticated node.
 func (h *Host) Serve(node string, s Stream) error {
 	defer s.Close()
-	release, err := h.serving(s)
+	release, err := h.trackStream(s)
 	if err != nil {
 		return err
 	}
@@ -36,140 +36,140 @@ func (h *Host) Serve(node string, s Stream) error {
 			return err
 		}
 		if m.GetLife() != nil || !known {
-			if err := h.greeted(p, m.GetLife()); err != nil {
+			if err := h.checkHandshake(p, m.GetLife()); err != nil {
 				return err
 			}
 			if !known {
-				defer p.serving()()
+				defer p.trackInbound()()
 			}
 			known = true
 			continue
 		}
 		if b := m.GetBeats(); b != nil {
-			h.beatsCame(p, m.Id, b)
+			h.handleBeats(p, m.Id, b)
 			continue
 		}
 		if b := m.GetBeatReplies(); b != nil {
-			p.beats.repliesCame(m.Id, b)
+			p.beats.handleReplies(m.Id, b)
 			continue
 		}
-		if !h.agree(m.Group, m.Epoch) {
-			h.disagree(p, m)
+		if !h.checkEpoch(m.Group, m.Epoch) {
+			h.rejectEpoch(p, m)
 			continue
 		}
-		if isAnswer(m) {
-			p.answered(m.Id, m, nil)
+		if isResponse(m) {
+			p.complete(m.Id, m, nil)
 			continue
 		}
 		if g := h.group(m.Group); g == nil {
 			if m.GetAppend() != nil {
 				h.join(m.Group)
 			}
-			h.refuse(p, m, notHere)
+			h.refuse(p, m, reasonNoGroup)
 		} else if m.GetFindTip() != nil {
-			g.findTip(p, m)
+			g.handleFindTip(p, m)
 		} else if m.GetFindPlace() != nil {
-			g.findPlace(p, m)
-		} else if !g.inbox.push(p, m) {
-			h.refuse(p, m, tooMany)
+			g.handleFindPlace(p, m)
+		} else if !g.requests.push(p, m) {
+			h.refuse(p, m, reasonQueueFull)
 		}
 	}
 }
 
-// What peers are told who ask in vain.
+// Error texts of rejected peer requests.
 const (
-	notHere = "the group is not on this node"
-	tooMany = "too many requests are queued"
+	reasonNoGroup   = "the group is not on this node"
+	reasonQueueFull = "too many requests are queued"
 )
 
 func (h *Host) refuse(p *peer, m *wire.RaftMessage, why string) {
 	if m.Id != 0 {
-		a := answer(m.Group, m.Id, nil, errors.New(why))
-		a.Epoch = h.epochs.of(m.Group)
+		a := responseMessage(m.Group, m.Id, nil, errors.New(why))
+		a.Epoch = h.epochs.get(m.Group)
 		_ = p.send(a, false)
 	}
 }
 
-// inbox holds the requests of peers to one group, in order. It costs a
-// goroutine only while there are any.
-type inbox struct {
+// requestQueue holds the peer requests for one group, in order. A goroutine runs only while it is
+// not empty.
+type requestQueue struct {
 	g *group
 
 	mu    sync.Mutex
-	queue []inboxItem
+	queue []queuedRequest
 	bytes int
 	busy  bool
-	// leads is the node that last sent an AppendEntries, open how many of it
-	// wait for Raft, and heard when the last one came or was answered.
-	leads string
-	open  int
-	heard time.Time
+	// leader is the node that last sent an AppendEntries. pending counts its requests that wait for
+	// Raft, and lastContact is when one last arrived or completed.
+	leader      string
+	pending     int
+	lastContact time.Time
 }
 
-// heardFrom returns when a node that leads was last heard. Where this node's
-// disk is slow Raft takes requests up late, and the leader, which waits for the
-// answer, sends nothing: that is no silence of the leader.
-func (b *inbox) heardFrom(leader string) time.Time {
+// lastContactWith returns the time of the last contact with leader. A pending request counts as
+// contact now: if the local disk is slow, the leader sends nothing because it is waiting for the
+// response.
+func (b *requestQueue) lastContactWith(leader string) time.Time {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	switch {
-	case b.leads != leader:
+	case b.leader != leader:
 		return time.Time{}
-	case b.open > 0:
+	case b.pending > 0:
 		return time.Now()
 	}
-	return b.heard
+	return b.lastContact
 }
 
-func (it inboxItem) leads() bool { return it.beat != nil || it.m.GetAppend() != nil }
+func (it queuedRequest) isAppend() bool { return it.beat != nil || it.m.GetAppend() != nil }
 
-// took notes that Raft has answered a request.
-func (b *inbox) took(it inboxItem) {
+// finish records that Raft has handled a request.
+func (b *requestQueue) finish(it queuedRequest) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if it.leads() && it.from.node == b.leads && b.open > 0 {
-		b.open--
-		b.heard = time.Now()
+	if it.isAppend() && it.from.node == b.leader && b.pending > 0 {
+		b.pending--
+		b.lastContact = time.Now()
 	}
 }
 
-// inboxItem is a request; one of m and beat is set.
-type inboxItem struct {
-	from *peer
-	m    *wire.RaftMessage
-	beat *wire.Beat
-	id   uint64 // of beat
-	size int
-	came time.Time
+// queuedRequest is a request; one of m and beat is set.
+type queuedRequest struct {
+	from       *peer
+	m          *wire.RaftMessage
+	beat       *wire.Beat
+	id         uint64 // of beat
+	size       int
+	receivedAt time.Time
 }
 
-// push queues a request; false means that the inbox is full.
-func (b *inbox) push(from *peer, m *wire.RaftMessage) bool {
+// push queues a request. It returns false if the queue is full.
+func (b *requestQueue) push(from *peer, m *wire.RaftMessage) bool {
 	size := 0
 	for _, e := range m.GetAppend().GetEntries() {
 		size += len(e.Data)
 	}
-	return b.add(inboxItem{from: from, m: m, size: size})
+	return b.add(queuedRequest{from: from, m: m, size: size})
 }
 
-// pushBeat is push for a request that came with those of other groups.
-func (b *inbox) pushBeat(from *peer, id uint64, beat *wire.Beat) bool {
-	return b.add(inboxItem{from: from, beat: beat, id: id})
+// pushBeat is like push for a batched heartbeat.
+func (b *requestQueue) pushBeat(from *peer, id uint64, beat *wire.Beat) bool {
+	return b.add(queuedRequest{from: from, beat: beat, id: id})
 }
 
-func (b *inbox) add(it inboxItem) bool {
+func (b *requestQueue) add(it queuedRequest) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(b.queue) >= inboxMessages || len(b.queue) > 0 && b.bytes+it.size > inboxBytes {
+	if len(b.queue) >= maxQueuedRequests || len(b.queue) > 0 && b.bytes+it.size > maxQueuedRequestBytes {
 		return false
 	}
-	it.came = time.Now()
-	if it.leads() {
-		if b.leads != it.from.node {
-			b.leads, b.open = it.from.node, 0
+	it.receivedAt = time.Now()
+	if it.isAppend() {
+		if b.leader != it.from.node {
+			b.leader, b.pending = it.from.node, 0
 		}
-		b.open++
-		b.heard = it.came
+		b.pending++
+		b.lastContact = it.receivedAt
 	}
 	b.queue = append(b.queue, it)
 	b.bytes += it.size
@@ -179,8 +179,8 @@ func (b *inbox) add(it inboxItem) bool {
 	return true
 }
 
-// work hands requests to Raft one by one: its main loop handles no more.
-func (b *inbox) work() {
+// work passes requests to Raft one at a time, as its main loop handles them.
+func (b *requestQueue) work() {
 	ch := make(chan raft.RPCResponse, 1)
 	for {
 		b.mu.Lock()
@@ -190,56 +190,55 @@ func (b *inbox) work() {
 			return
 		}
 		it := b.queue[0]
-		b.queue[0] = inboxItem{}
+		b.queue[0] = queuedRequest{}
 		b.queue = b.queue[1:]
 		b.bytes -= it.size
 		b.mu.Unlock()
 		ok := b.handle(it, ch)
-		b.took(it)
+		b.finish(it)
 		if !ok {
-			ch = make(chan raft.RPCResponse, 1) // Raft may still answer into the other
+			ch = make(chan raft.RPCResponse, 1) // Raft may still respond on the old channel
 		}
 	}
 }
 
-func (b *inbox) handle(it inboxItem, ch chan raft.RPCResponse) bool {
-	c, err := it.command()
+func (b *requestQueue) handle(it queuedRequest, ch chan raft.RPCResponse) bool {
+	c, err := it.request()
 	var resp raft.RPCResponse
 	r, appends := c.(*raft.AppendEntriesRequest)
 	if appends {
 		b.g.logs.rebase(r)
 	}
-	cut, d := false, b.g.doubt()
+	cut, d := false, b.g.lossState()
 	if err == nil {
-		resp.Response, cut, err = b.g.screen(d, c)
+		resp.Response, cut, err = b.g.filterRequest(d, c)
 	}
 	if err == nil && resp.Response == nil {
 		if appends {
-			c = shown(r)
+			c = clampCommit(r)
 		}
 		resp, err = b.g.deliver(raft.RPC{Command: c, RespChan: ch}, ch)
 	}
 	if err == nil {
 		err = resp.Error
 	}
-	if took, ok := resp.Response.(*raft.AppendEntriesResponse); ok && err == nil && took.Success && it.raftsOwn() {
-		b.g.told(r, it.left())
+	if result, ok := resp.Response.(*raft.AppendEntriesResponse); ok && err == nil && result.Success && it.expectsResponse() {
+		b.g.observeCommit(r, it.sentAt())
 	}
 	if b.g.h.down() == nil {
-		it.answer(b.g.epoch, resp.Response, err, d.lost(), cut)
+		it.respond(b.g.epoch, resp.Response, err, d.mustCatchUp(), cut)
 	}
 	return err == nil
 }
 
-// shown is a request that has a follower commit no entry but those that the request
-// shows to be the leader's: rule 5 of AppendEntries in figure 2 of the Raft paper,
-// min(leaderCommit, index of last new entry). hashicorp/raft takes the end of the
-// follower's log for the latter. A leader that was cut off or stalled has entries of
-// its own there; told of a commit by a request that ends before them it applied
-// these, and its data differed from the others' for good.
+// clampCommit limits a request's commit index to the entries that the request proves to match the
+// leader's log. This is rule 5 of AppendEntries in figure 2 of the Raft paper: min(leaderCommit,
+// index of last new entry). hashicorp/raft uses the end of the follower's log instead. A deposed
+// leader may have uncommitted entries there, and applying them would make its data diverge
+// permanently.
 //
-// It is a copy: told needs what the leader has said.
-func shown(r *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
+// The result is a copy, because observeCommit needs the original index.
+func clampCommit(r *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	last := r.PrevLogEntry
 	if n := len(r.Entries); n > 0 {
 		last = r.Entries[n-1].Index
@@ -249,27 +248,28 @@ func shown(r *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	return &s
 }
 
-// raftsOwn says that the leader's Raft wants an answer; to hints there is none.
-func (it inboxItem) raftsOwn() bool { return it.beat != nil || it.m.Id != 0 }
+// expectsResponse reports whether the request comes from the sender's Raft, unlike a commit hint.
+func (it queuedRequest) expectsResponse() bool { return it.beat != nil || it.m.Id != 0 }
 
-// left is a moment at which the message had been made, less its way here.
-func (it inboxItem) left() time.Time {
+// sentAt returns the earliest time at which the request can have been created, ignoring transit
+// time.
+func (it queuedRequest) sentAt() time.Time {
 	if it.beat != nil {
-		return it.came.Add(-beatGather)
+		return it.receivedAt.Add(-heartbeatBatchDelay)
 	}
-	return it.came
+	return it.receivedAt
 }
 
-func (it inboxItem) command() (any, error) {
+func (it queuedRequest) request() (any, error) {
 	if it.beat != nil {
-		return appendOf(it.from.node, it.beat), nil
+		return beatRequest(it.from.node, it.beat), nil
 	}
-	return command(it.from.node, it.m)
+	return decodeRequest(it.from.node, it.m)
 }
 
-// answer sends Raft's answer. Of a replica in doubt it says so; cut says that
-// the replica did not get all of the request.
-func (it inboxItem) answer(epoch uint64, response any, err error, doubtful, cut bool) {
+// respond sends Raft's response. doubtful reports possible data loss to the leader. cut means that
+// entries were stripped from the request, so it must not count as successful.
+func (it queuedRequest) respond(epoch uint64, response any, err error, doubtful, cut bool) {
 	if it.beat != nil {
 		r := beatReply(response, err)
 		r.Doubtful = doubtful && r.Error == ""
@@ -279,7 +279,7 @@ func (it inboxItem) answer(epoch uint64, response any, err error, doubtful, cut 
 	if it.m.Id == 0 {
 		return
 	}
-	m := answer(it.m.Group, it.m.Id, response, err)
+	m := responseMessage(it.m.Group, it.m.Id, response, err)
 	m.Epoch = epoch
 	if r := m.GetAppendReply(); r != nil && doubtful {
 		r.Doubtful, r.Success = true, r.Success && !cut
@@ -303,27 +303,27 @@ func (g *group) deliver(rpc raft.RPC, ch <-chan raft.RPCResponse) (raft.RPCRespo
 	}
 }
 
-// ServeSnapshot receives one snapshot from a peer and installs it.
+// ServeSnapshot receives one snapshot from node on s, installs it, and closes s.
 func (h *Host) ServeSnapshot(node string, s Stream) error {
 	defer s.Close()
-	release, err := h.serving(s)
+	release, err := h.trackStream(s)
 	if err != nil {
 		return err
 	}
 	defer release()
-	r := wire.NewReader(stalling{s}, wire.NodeFrame)
+	r := wire.NewReader(deadlineStream{s}, wire.NodeFrame)
 	m, err := r.Raft()
 	if err != nil {
 		return err
 	}
 	reply, err := h.receive(node, m, r.Rest())
-	_, err2 := stalling{s}.Write(wire.AppendMessage(nil, answer(m.Group, m.Id, reply, err)))
+	_, err2 := deadlineStream{s}.Write(wire.AppendMessage(nil, responseMessage(m.Group, m.Id, reply, err)))
 	return errors.Join(err, err2)
 }
 
 func (h *Host) receive(node string, m *wire.RaftMessage, data io.Reader) (any, error) {
 	g, head := h.group(m.Group), m.GetSnapshot()
-	if g == nil || head == nil || !h.agree(m.Group, m.Epoch) {
+	if g == nil || head == nil || !h.checkEpoch(m.Group, m.Epoch) {
 		return nil, wire.Errorf(wire.CodeBadRequest, "the request is not a snapshot of a group on this node")
 	}
 	if _, err := decodeConfiguration(head.Configuration); err != nil {
@@ -344,12 +344,12 @@ func (h *Host) receive(node string, m *wire.RaftMessage, data io.Reader) (any, e
 	if err != nil {
 		return nil, err
 	}
-	if errors.Is(resp.Error, errHave) {
+	if errors.Is(resp.Error, errSnapshotRedundant) {
 		return &raft.InstallSnapshotResponse{RPCHeader: header(h.cfg.Node), Term: head.Term, Success: true}, nil
 	}
-	if g.snaps.over.Swap(false) {
-		// Raft still counts on a log that conflicted with the leader's and
-		// that it has just removed: it would refuse all that follows.
+	if g.snaps.needsRestart.Swap(false) {
+		// Raft still caches the last index of the conflicting log that was just removed, and would
+		// reject all further entries.
 		g.start(func() { g.restart("its log conflicted with a snapshot") })
 	}
 	return resp.Response, resp.Error

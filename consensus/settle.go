@@ -12,41 +12,41 @@ import (
 )
 
 const (
-	// findersMost bounds the questions of peers in doubt that a group answers at once.
-	findersMost = 16
-	// askFirst is how long the first answers are waited for before all are asked
-	// again, twice as long each time up to requestTimeout: an answer may be lost,
-	// and the one that ends the doubt may be a moment away.
-	askFirst = 250 * time.Millisecond
+	// maxConcurrentQueries bounds the FindTip and FindPlace requests that a group handles at once.
+	maxConcurrentQueries = 16
+	// initialQueryTimeout is how long the first queryPositions waits for responses. It doubles up
+	// to requestTimeout. It starts short because a response may be lost while a retry would
+	// succeed.
+	initialQueryTimeout = 250 * time.Millisecond
 )
 
-// settle ends the doubt of a replica.
-func (g *group) settle() {
-	for g.doubt() != sure && g.h.down() == nil && g.ctx.Err() == nil && g.settles.TryLock() {
-		g.settleNow()
-		g.settles.Unlock() // a doubt that began meanwhile is seen now
+// catchUp runs until the replica is in lossNone or stops. Only one call is active at a time.
+func (g *group) catchUp() {
+	for g.lossState() != lossNone && g.h.down() == nil && g.ctx.Err() == nil && g.catchUpMu.TryLock() {
+		g.catchUpLocked()
+		g.catchUpMu.Unlock() // the loop condition catches a loss that was detected meanwhile
 	}
 }
 
-func (g *group) settleNow() {
-	tick := time.NewTicker(settleEvery)
+func (g *group) catchUpLocked() {
+	tick := time.NewTicker(catchUpInterval)
 	defer tick.Stop()
-	patience := askFirst
+	timeout := initialQueryTimeout
 	for {
-		d := g.doubt()
+		d := g.lossState()
 		switch {
-		case d == sure:
+		case d == lossNone:
 			return
-		case d == behind || d == unsure:
+		case d == lossCertain || d == lossUncertain:
 			if g.caughtUp() {
-				g.trust(d, "its log has reached the durable write watermark")
-			} else if d == unsure {
-				patience = g.ask(d, patience)
+				g.clearLoss(d, "its log has reached the durable write watermark")
+			} else if d == lossUncertain {
+				timeout = g.queryPositions(d, timeout)
 			}
-		case d == fresh || g.doubtFor() >= 2*raftShare*g.cfg.Heartbeat+requestTimeout:
-			// Where there was a former life, an election that it voted in may
-			// still be going on at first.
-			patience = g.ask(d, patience)
+		case d == lossEmpty || g.lossDuration() >= 2*raftTimeoutFactor*g.cfg.Heartbeat+requestTimeout:
+			// A replica that has run before waits first, so that any election it voted in has
+			// ended.
+			timeout = g.queryPositions(d, timeout)
 		}
 		select {
 		case <-tick.C:
@@ -58,72 +58,71 @@ func (g *group) settleNow() {
 
 func (g *group) caughtUp() bool {
 	id, err := g.lastID(g.instance().LastIndex())
-	return err == nil && !id.less(g.target())
+	return err == nil && !id.less(g.catchUpTarget())
 }
 
-// told is what one replica answered.
-type told struct {
+// positionReply is one replica's response to FindTip.
+type positionReply struct {
 	node string
 	*wire.FindTipReply
 }
 
-// ask asks the other voters, and the leader, how far the group has come, and returns
-// how long to wait for answers the next time.
-func (g *group) ask(d doubt, patience time.Duration) (next time.Duration) {
+// queryPositions asks the other voters and the leader for their log positions, and updates the loss
+// state from the responses. It returns the timeout for the next attempt.
+func (g *group) queryPositions(d lossState, timeout time.Duration) (next time.Duration) {
 	voters := g.voters()
 	ask := slices.DeleteFunc(slices.Clone(voters), func(node string) bool { return node == g.h.cfg.Node })
 	if l := g.leader(); l != "" && l != g.h.cfg.Node && !slices.Contains(ask, l) {
 		ask = append(ask, l)
 	}
-	answers := make(chan told, len(ask))
+	answers := make(chan positionReply, len(ask))
 	r := g.instance()
 	for _, node := range ask {
 		m := &wire.RaftMessage{Group: g.cfg.ID, Epoch: g.epoch, Body: &wire.RaftMessage_FindTip{FindTip: &wire.FindTip{Term: r.CurrentTerm(), Index: r.LastIndex()}}}
-		g.h.peer(node).ask(m, false, func(m *wire.RaftMessage, err error) {
-			answers <- told{node, m.GetFindTipReply()}
+		g.h.peer(node).call(m, false, func(m *wire.RaftMessage, err error) {
+			answers <- positionReply{node, m.GetFindTipReply()}
 		})
 	}
-	late := time.NewTimer(patience)
+	late := time.NewTimer(timeout)
 	defer late.Stop()
-	var all []told
+	var all []positionReply
 	for missing := len(ask); missing > 0; missing-- {
-		var a told
+		var a positionReply
 		select {
 		case a = <-answers:
 		case <-late.C:
-			patience, missing = min(2*patience, requestTimeout), 0
+			timeout, missing = min(2*timeout, requestTimeout), 0
 		case <-g.ctx.Done():
-			return patience
+			return timeout
 		}
 		switch {
 		case a.FindTipReply == nil:
-		case a.Confirmed && d != unsure:
-			g.adopt(d, a)
-			return patience
+		case a.Confirmed && d != lossUncertain:
+			g.setTargetFromLeader(d, a)
+			return timeout
 		case slices.Contains(voters, a.node):
 			all = append(all, a)
 		}
 	}
-	if d == unsure {
-		g.settleUnsure(all, len(voters))
-		return patience
+	if d == lossUncertain {
+		g.resolveUncertain(all, len(voters))
+		return timeout
 	}
 	for _, a := range all {
-		g.blank.saw(a.node, a.Term, a.Index)
+		g.empty.observe(a.node, a.Term, a.Index)
 	}
-	g.settleFresh()
-	return patience
+	g.resolveEmpty()
+	return timeout
 }
 
-// blank are the replicas that were found without state in this life, and the
-// term each was in.
-type blank struct {
+// emptyReplicas records the peers seen without state since this replica started, and their terms.
+type emptyReplicas struct {
 	mu    sync.Mutex
 	terms map[string]uint64
 }
 
-func (b *blank) saw(node string, term, index uint64) {
-	if index > 1 { // the first is everybody's first configuration
+func (b *emptyReplicas) observe(node string, term, index uint64) {
+	if index > 1 { // entry 1 is the initial configuration, which every voter writes itself
 		return
 	}
 	b.mu.Lock()
@@ -134,8 +133,8 @@ func (b *blank) saw(node string, term, index uint64) {
 	b.terms[node] = max(b.terms[node], term)
 }
 
-// among counts those of a list, and tells their highest term.
-func (b *blank) among(nodes []string) (n int, term uint64) {
+// count returns how many of nodes were seen empty, and their highest term.
+func (b *emptyReplicas) count(nodes []string) (n int, term uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, node := range nodes {
@@ -146,27 +145,26 @@ func (b *blank) among(nodes []string) (n int, term uint64) {
 	return n, term
 }
 
-// settleUnsure ends the doubt about a last write, if no other voter has what
-// it added: then it was told to nobody. An answer that does not come is waited
-// for, but not for ever.
-func (g *group) settleUnsure(answers []told, voters int) {
-	target := g.target()
+// resolveUncertain clears lossUncertain if no other voter has the interrupted write, which then was
+// never acknowledged. Without a leader, it waits up to uncertainTimeout for unresponsive voters.
+func (g *group) resolveUncertain(answers []positionReply, voters int) {
+	target := g.catchUpTarget()
 	for _, a := range answers {
 		if !(logID{a.IndexTerm, a.Index}).less(target) {
-			return // it may lead, with this replica's vote
+			return // that voter can be elected with this replica's vote
 		}
 	}
 	if len(answers) >= voters-1 {
-		g.trust(unsure, "no voter has the interrupted write")
-	} else if g.doubtFor() > unsureFor && g.leader() == "" {
-		g.trust(unsure, "no reachable voter has the interrupted write")
+		g.clearLoss(lossUncertain, "no voter has the interrupted write")
+	} else if g.lossDuration() > uncertainTimeout && g.leader() == "" {
+		g.clearLoss(lossUncertain, "no reachable voter has the interrupted write")
 	}
 }
 
-// settleFresh lets a group without state begin. Whatever a quorum with this
-// node committed in a former life, one of so many others would have.
-func (g *group) settleFresh() {
-	if g.doubt() != fresh || g.instance().LastIndex() > 1 {
+// resolveEmpty clears lossEmpty once so many other voters are empty that the group must be new: any
+// earlier quorum with this node would have included one of them.
+func (g *group) resolveEmpty() {
+	if g.lossState() != lossEmpty || g.instance().LastIndex() > 1 {
 		return
 	}
 	voters := g.voters()
@@ -174,65 +172,66 @@ func (g *group) settleFresh() {
 		return
 	}
 	quorum := len(voters)/2 + 1
-	n, term := g.blank.among(voters)
+	n, term := g.empty.count(voters)
 	if n < min(len(voters)-quorum+1, len(voters)-1) {
 		return
 	}
-	if term > 1 && !g.restartSpent(term) {
+	if term > 1 && !g.restartForfeitingVotes(term) {
 		return
 	}
-	g.trust(fresh, "")
+	g.clearLoss(lossEmpty, "")
 }
 
-// adopt takes a leader's word for the tip. The quorum that has confirmed the
-// leader is in its term, so no earlier vote counts any more.
-func (g *group) adopt(d doubt, a told) {
-	if !g.restartSpent(a.Term) {
+// setTargetFromLeader makes a confirmed leader's commit index the catch-up target. A quorum has
+// reached that leader's term, so lost votes of earlier terms no longer matter.
+func (g *group) setTargetFromLeader(d lossState, a positionReply) {
+	if !g.restartForfeitingVotes(a.Term) {
 		return
 	}
-	if g.setDoubt(d, behind, logID{a.IndexTerm, a.Index}) && d == unknown {
+	if g.setLossState(d, lossCertain, logID{a.IndexTerm, a.Index}) && d == lossStaleDisk {
 		g.h.cfg.Log.Info("the replica learned which entry it must catch up to", "group", g.cfg.ID, "catch_up_to", a.Index, "leader", a.node)
 	}
 }
 
-// restartSpent starts Raft again such that it gives no vote up to term.
-func (g *group) restartSpent(term uint64) bool {
+// restartForfeitingVotes ensures that Raft grants no vote up to term, restarting it if necessary.
+func (g *group) restartForfeitingVotes(term uint64) bool {
 	if g.instance().CurrentTerm() > term {
 		return true
 	}
-	return g.restartWith("skipping terms in which the replica may have voted before it lost data; no action is needed", func() error { return g.stable.spend(term) })
+	return g.restartWith("skipping terms in which the replica may have voted before it lost data; no action is needed", func() error { return g.stable.forfeitVotes(term) })
 }
 
-// findTip answers a peer in doubt.
-func (g *group) findTip(p *peer, m *wire.RaftMessage) {
-	g.answering(p, m, func() (*wire.RaftMessage, error) {
-		reply, err := g.tipFor()
-		// Who asks tells, so that all come to know of each other at once.
-		g.blank.saw(p.node, m.GetFindTip().Term, m.GetFindTip().Index)
-		g.settleFresh()
+// handleFindTip responds to queryPositions.
+func (g *group) handleFindTip(p *peer, m *wire.RaftMessage) {
+	g.respondAsync(p, m, func() (*wire.RaftMessage, error) {
+		reply, err := g.logPosition()
+		// The request carries the sender's position, so one exchange informs both sides.
+		g.empty.observe(p.node, m.GetFindTip().Term, m.GetFindTip().Index)
+		g.resolveEmpty()
 		return &wire.RaftMessage{Body: &wire.RaftMessage_FindTipReply{FindTipReply: reply}}, err
 	})
 }
 
-// answering answers a question that may need others to be asked first.
-func (g *group) answering(p *peer, m *wire.RaftMessage, fn func() (*wire.RaftMessage, error)) {
-	if g.finders.Add(1) > findersMost {
-		g.finders.Add(-1)
-		g.h.refuse(p, m, tooMany)
+// respondAsync runs fn in the background, because it may contact other nodes, and sends its result
+// as the response to m.
+func (g *group) respondAsync(p *peer, m *wire.RaftMessage, fn func() (*wire.RaftMessage, error)) {
+	if g.activeQueries.Add(1) > maxConcurrentQueries {
+		g.activeQueries.Add(-1)
+		g.h.refuse(p, m, reasonQueueFull)
 		return
 	}
 	g.start(func() {
-		defer g.finders.Add(-1)
+		defer g.activeQueries.Add(-1)
 		a, err := fn()
 		if err != nil {
-			a = answer(m.Group, m.Id, nil, err)
+			a = responseMessage(m.Group, m.Id, nil, err)
 		}
 		a.Group, a.Id, a.Epoch = m.Group, m.Id, g.epoch
 		_ = p.send(a, false)
 	})
 }
 
-func (g *group) tipFor() (*wire.FindTipReply, error) {
+func (g *group) logPosition() (*wire.FindTipReply, error) {
 	r := g.instance()
 	index, confirmed := r.LastIndex(), false
 	term := r.CurrentTerm()

@@ -8,33 +8,33 @@ import (
 	"time"
 )
 
-// TestLostAnswerIsAskedForAgain loses what one replica answers to another when a
-// group begins: that one settles all the same, long before the answer is given up.
-func TestLostAnswerIsAskedForAgain(t *testing.T) {
+// A response to FindTip is lost while a group starts. The replica retries well before the request
+// times out.
+func TestPositionQueryIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
-		var deaf atomic.Bool
-		deaf.Store(true)
+		var dropping atomic.Bool
+		dropping.Store(true)
 		c.config = func(cfg *Config) {
 			from := cfg.Node
 			cfg.Dial = func(_ context.Context, to string, snapshot bool) (Stream, error) {
-				if from == "a" && to == "c" && deaf.Load() {
+				if from == "a" && to == "c" && dropping.Load() {
 					return nil, errCut
 				}
 				return c.dial(from, to, snapshot)
 			}
 		}
-		c.launch(one)
+		c.launch(threeVoters)
 		defer c.stopAll()
 		time.Sleep(10 * time.Millisecond)
-		if c.doubtOf("c") == "" {
+		if c.lossOf("c") == "" {
 			t.Fatal("c has its answers: the test proves nothing")
 		}
-		deaf.Store(false)
+		dropping.Store(false)
 		start := time.Now()
-		eventually(t, "c is sure", func() bool { return c.doubtOf("c") == "" })
+		eventually(t, "c has cleared its loss state", func() bool { return c.lossOf("c") == "" })
 		if took := time.Since(start); took > requestTimeout*3/4 {
-			t.Errorf("c settles after %v", took)
+			t.Errorf("c cleared its loss state after %v", took)
 		}
 	})
 }

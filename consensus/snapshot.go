@@ -15,13 +15,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// snapshotStore keeps the one snapshot of a group.
+// snapshotStore keeps the single snapshot of a group. The data lives in the store, so a local
+// snapshot is only a flush and a metadata record. Once the record is durable, so is everything
+// applied before it, and the log may be truncated.
 //
-// The data lives in the store, so a snapshot that this node takes is a flush and a
-// record of what Raft needs to know; once the record is durable, so is all that was
-// applied before it, and the log may be cut. A file exists only while a
-// snapshot travels: its sender exports the data of that moment, which may be
-// newer than the record says, and its receiver skips entries it then has.
+// A file exists only during a transfer. The sender exports its current data, which may be newer
+// than the record, and the receiver skips the entries that the data already includes.
 type snapshotStore struct {
 	h     *Host
 	s     *store
@@ -33,12 +32,12 @@ type snapshotStore struct {
 	meta     raft.SnapshotMeta // ID "" = none
 	received *received         // a file that waits to be installed
 	files    int
-	// over: an install has removed a log that reached as far as the snapshot, or further.
-	// Raft still takes the end of that log for its own, until it is started again.
-	over atomic.Bool
+	// needsRestart is set if an install removed a log that reached or passed the snapshot's index.
+	// Raft keeps that log's last index until it restarts.
+	needsRestart atomic.Bool
 }
 
-// received is a snapshot file from another node and what its sender said of it.
+// received is a snapshot file from another node, with its metadata.
 type received struct {
 	file string
 	meta raft.SnapshotMeta
@@ -91,15 +90,14 @@ func (t *snapshotStore) load() error {
 	return err
 }
 
-// configuration returns the one of the snapshot.
+// configuration returns the snapshot's membership.
 func (t *snapshotStore) configuration() configuration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return configuration{t.meta.ConfigurationIndex, t.meta.Configuration.Servers}
 }
 
-// Create begins a snapshot that this node takes or receives; the first Write
-// tells.
+// Create begins a local or received snapshot. Only a received one is written to.
 func (t *snapshotStore) Create(_ raft.SnapshotVersion, index, term uint64, c raft.Configuration, confIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
 	return &sink{t: t, meta: newMeta(index, term, c, confIndex)}, t.s.err()
 }
@@ -150,7 +148,7 @@ func (t *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 	return &m, &exported{f, func() { _ = t.h.cfg.FS.Remove(t.path(name)); release() }}, nil
 }
 
-// exported is a file that is gone once it has been read.
+// exported is a snapshot file that is deleted when it is closed.
 type exported struct {
 	vfs.File
 	done func()
@@ -182,7 +180,7 @@ func (t *snapshotStore) record(m raft.SnapshotMeta) error {
 	}
 	b := t.s.db.NewBatch()
 	_ = b.Set(key(tableMeta, t.group, snapshotKey), encodeMeta(m, ""), nil)
-	if err := t.s.sync(b, t.group, func(*tip) {}); err != nil {
+	if err := t.s.sync(b, t.group, func(*watermark) {}); err != nil {
 		return err
 	}
 	t.meta = m
@@ -190,8 +188,8 @@ func (t *snapshotStore) record(m raft.SnapshotMeta) error {
 	return t.logs.trim(m.Index, t.h.cfg.TrailingBytes)
 }
 
-// install replaces the group's data by the received snapshot. A mark says so
-// on disk for as long as the data is neither the old nor the new one.
+// install replaces the group's data with the received snapshot. A marker stays on disk while the
+// data is incomplete.
 func (t *snapshotStore) install(view sync.Locker) (position, error) {
 	t.mu.Lock()
 	r := t.received
@@ -201,25 +199,25 @@ func (t *snapshotStore) install(view sync.Locker) (position, error) {
 	}
 	b := t.s.db.NewBatch()
 	_ = b.Set(key(tableMeta, t.group, restoringKey), encodeMeta(r.meta, r.file), nil)
-	if err := t.s.sync(b, t.group, func(*tip) {}); err != nil {
+	if err := t.s.sync(b, t.group, func(*watermark) {}); err != nil {
 		return position{}, err
 	}
 	view.Lock()
 	defer view.Unlock()
 	pos, err := t.importFile(r.file)
 	if err != nil {
-		return pos, t.s.fail(err) // it was verified when it came: the disk is at fault
+		return pos, t.s.fail(err) // the file was verified on receipt, so the disk is at fault
 	}
 	last, _ := t.logs.LastIndex()
 	if err := t.installed(r, pos); err != nil {
 		return pos, err
 	}
-	t.over.Store(last >= r.meta.Index)
+	t.needsRestart.Store(last >= r.meta.Index)
 	return pos, nil
 }
 
-// installed writes the end of an install: the position, the record of the
-// snapshot, no log and no mark, at once.
+// installed completes an install atomically: it writes the position and the snapshot record, and
+// deletes the log and the marker.
 func (t *snapshotStore) installed(r *received, pos position) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -228,10 +226,10 @@ func (t *snapshotStore) installed(r *received, pos position) error {
 	_ = b.Set(key(tableMeta, t.group, snapshotKey), encodeMeta(r.meta, ""), nil)
 	_ = b.Delete(key(tableMeta, t.group, restoringKey), nil)
 	_ = t.logs.removeAll(b)
-	if err := t.s.sync(b, t.group, func(at *tip) { at.entry = logID{r.meta.Term, r.meta.Index} }); err != nil {
+	if err := t.s.sync(b, t.group, func(at *watermark) { at.entry = logID{r.meta.Term, r.meta.Index} }); err != nil {
 		return err
 	}
-	t.logs.forget()
+	t.logs.reset()
 	t.logs.setFloor(r.meta)
 	t.meta, t.received = r.meta, nil
 	if err := t.h.cfg.FS.Remove(t.path(r.file)); err != nil {
@@ -260,7 +258,7 @@ func (t *snapshotStore) resume() error {
 	return t.installed(&received{file, m}, pos)
 }
 
-// sink takes one snapshot, from this node's Raft or from another node's.
+// sink is the destination of one local or received snapshot.
 type sink struct {
 	t     *snapshotStore
 	meta  raft.SnapshotMeta
@@ -273,18 +271,17 @@ type sink struct {
 
 func (s *sink) ID() string { return s.meta.ID }
 
-// errHave says that a received snapshot ends with an entry that the log has.
-var errHave = errors.New("consensus: the log already contains the snapshot's entries")
+// errSnapshotRedundant means that the replica already has a received snapshot's last entry.
+var errSnapshotRedundant = errors.New("consensus: the log already contains the snapshot's entries")
 
 func (s *sink) Write(p []byte) (int, error) {
 	if s.file == nil {
 		var e raft.Log
 		if s.t.logs.covered(s.meta.Index) || s.t.logs.GetLog(s.meta.Index, &e) == nil && e.Term == s.meta.Term {
-			// The log must stay: what follows may be acknowledged already,
-			// and Raft would remove it with the rest, and put older data in
-			// the place of newer. This is asked on Raft's main loop, so
-			// nothing is appended meanwhile.
-			return 0, errHave
+			// Keep the log. Later entries may already be acknowledged, and an install would delete
+			// them and replace newer data with older. This runs on Raft's main loop, so nothing is
+			// appended concurrently.
+			return 0, errSnapshotRedundant
 		}
 		s.name = s.t.newFile("received")
 		f, err := s.t.h.cfg.FS.Create(s.t.path(s.name), vfs.WriteCategoryUnspecified)
@@ -300,8 +297,8 @@ func (s *sink) Write(p []byte) (int, error) {
 	return n, nil
 }
 
-// Close makes the snapshot durable. A received one is read through once, so
-// that what is damaged is refused while the old data is still there.
+// Close makes the snapshot durable. It verifies a received file, so that a damaged one is rejected
+// while the old data still exists.
 func (s *sink) Close() error {
 	if s.done {
 		return nil
@@ -361,8 +358,8 @@ func syncDir(fs vfs.FS, name string) error {
 	return d.Close()
 }
 
-// clearSnapshots removes files of transfers that a crash has ended, save those
-// whose install is to be finished.
+// clearSnapshots deletes the files of interrupted transfers, except those whose install must be
+// resumed.
 func clearSnapshots(s *store, fs vfs.FS, dir string) error {
 	keep := map[string]bool{}
 	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: []byte{tableMeta}, UpperBound: []byte{tableMeta + 1}})

@@ -13,13 +13,12 @@ import (
 	"time"
 )
 
-// shortLogs has replicas keep nothing that a snapshot covers, which they make when a
-// test says so.
+// shortLogs disables automatic snapshots, and keeps no entries that a snapshot covers.
 func shortLogs(cfg *Config) {
 	cfg.SnapshotEvery, cfg.SnapshotInterval, cfg.TrailingLogs, cfg.TrailingBytes, cfg.Depth = 1<<40, time.Hour, 1<<30, 1, 4
 }
 
-// snapshot has a replica make one, and cut its log.
+// snapshot makes a replica take a snapshot and truncate its log.
 func (c *cluster) snapshot(name string) {
 	c.t.Helper()
 	if err := c.host(name).group(1).instance().Snapshot().Error(); err != nil {
@@ -27,11 +26,11 @@ func (c *cluster) snapshot(name string) {
 	}
 }
 
-// leaveBehind starts all under a, cuts a node off, and has it need a snapshot.
+// leaveBehind starts the cluster with leader a, isolates node, and makes it need a snapshot.
 func (c *cluster) leaveBehind(node string) {
 	c.t.Helper()
-	c.startAll(one)
-	c.leads("a")
+	c.startAll(threeVoters)
+	c.makeLeader("a")
 	c.mustPropose("a", 1, 10, "m")
 	time.Sleep(2 * time.Second)
 	c.isolate(node, true)
@@ -41,15 +40,15 @@ func (c *cluster) leaveBehind(node string) {
 	c.snapshot("a")
 }
 
-// sends proposes without waiting for an end, each command in an entry of its own.
-func (c *cluster) sends(name string, commands ...string) {
+// proposeAsync proposes each command in its own entry, without waiting for the results.
+func (c *cluster) proposeAsync(name string, commands ...string) {
 	for _, m := range commands {
 		c.host(name).Propose(1, []byte(m), func(any, error) {})
 		time.Sleep(20 * time.Millisecond)
 	}
 }
 
-// cutPair cuts two nodes off from each other, or not any more.
+// cutPair disconnects or reconnects two nodes.
 func (c *cluster) cutPair(a, b string, cut bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -63,20 +62,19 @@ func (c *cluster) cutPair(a, b string, cut bool) {
 	}
 }
 
-// A snapshot that ends at the index at which the follower's own log ends, which conflicts
-// with it: the follower goes on with what comes behind. Where it does not, its leader asks
-// without a pause, and the test without an end.
+// A snapshot ends at the same index as the follower's conflicting log. The follower must accept the
+// entries after it. Otherwise the leader retries without a pause, and the test hangs.
 func TestSnapshotOverConflictingLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, shortLogs, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
-		c.leads("a")
+		c.makeLeader("a")
 		c.mustPropose("a", 1, 10, "m")
 		time.Sleep(2 * time.Second)
 		end := c.host("a").group(1).instance().LastIndex() + 3
 		c.isolate("a", true)
-		c.sends("a", "x1", "x2", "x3")
+		c.proposeAsync("a", "x1", "x2", "x3")
 		l := c.leader(1, "a")
 		eventually(t, "the first entry of the term", func() bool { return c.host(l).Barrier(context.Background(), 1) == nil })
 		g := c.host(l).group(1)
@@ -91,12 +89,12 @@ func TestSnapshotOverConflictingLog(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		c.mustPropose(l, 1, 5, "after")
 		if lost := missing(t, c, l, nil); len(lost) > 0 {
-			t.Error(some(lost))
+			t.Error(summarize(lost))
 		}
 	})
 }
 
-// answeredStream calls each time that something was read of it.
+// answeredStream runs call after each Read.
 type answeredStream struct {
 	Stream
 	call func()
@@ -108,8 +106,8 @@ func (s answeredStream) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// A replica whose data is newer than its log, as it is right after an install, begins an
-// epoch: the first command takes effect.
+// Right after an install, a replica's data is ahead of its log. If it is recovered then, the
+// epoch's first command must take effect.
 func TestRecoverAfterInstall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c *cluster
@@ -152,7 +150,7 @@ func TestRecoverAfterInstall(t *testing.T) {
 	})
 }
 
-// heldStream keeps what is written to it; nothing comes back.
+// heldStream records writes and fails all reads.
 type heldStream struct {
 	mu   sync.Mutex
 	data bytes.Buffer
@@ -170,9 +168,9 @@ func (s *heldStream) Close() error                     { return nil }
 func (s *heldStream) SetReadDeadline(time.Time) error  { return nil }
 func (s *heldStream) SetWriteDeadline(time.Time) error { return nil }
 
-// A snapshot whose sender has given it up arrives when the follower has long gone on, and
-// has cut its own log: nothing that it has acknowledged is rolled back.
-func TestSnapshotComesLate(t *testing.T) {
+// An abandoned snapshot arrives after the follower has advanced and truncated its own log. No
+// acknowledged entry may be rolled back.
+func TestLateSnapshotIsIgnored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		late := &heldStream{}
 		var used atomic.Bool
@@ -190,7 +188,7 @@ func TestSnapshotComesLate(t *testing.T) {
 		defer c.stopAll()
 		time.Sleep(2 * time.Second)
 		c.isolate("c", false)
-		eventually(t, "the first is under way", used.Load)
+		eventually(t, "the first snapshot is sent", used.Load)
 		c.mustPropose("a", 1, 10, "o")
 		c.snapshot("a") // a newer one follows
 		eventually(t, "c catches up", func() bool { return len(history(t, c.host("c"), 1)) == 30 })
@@ -198,7 +196,7 @@ func TestSnapshotComesLate(t *testing.T) {
 			c.mustPropose("a", 1, 1, "p"+itoa(i)+"-")
 		}
 		time.Sleep(2 * time.Second)
-		c.snapshot("c") // and cuts its own log
+		c.snapshot("c") // c truncates its own log
 		c.isolate("b", true)
 		acked := map[string]uint64{}
 		for i := range 10 {
@@ -220,7 +218,7 @@ func TestSnapshotComesLate(t *testing.T) {
 		c.mustPropose(l, 1, 3, "z")
 		c.isolate("a", false)
 		if lost := missing(t, c, l, acked); len(lost) > 0 {
-			t.Error(some(lost))
+			t.Error(summarize(lost))
 		}
 	})
 }

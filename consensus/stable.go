@@ -33,7 +33,7 @@ const (
 
 func (t *stableStore) Set(k, value []byte) error {
 	if string(k) != voteCandKey {
-		return t.quiet(t.s.set(key(tableStable, t.group, string(k)), append([]byte{stableVersion}, value...)))
+		return t.hideError(t.s.set(key(tableStable, t.group, string(k)), append([]byte{stableVersion}, value...)))
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -45,7 +45,7 @@ func (t *stableStore) vote(candidate []byte) error {
 	b := t.s.db.NewBatch()
 	_ = b.Set(key(tableStable, t.group, voteTermKey), stableUint64(t.voteTerm), nil)
 	_ = b.Set(key(tableStable, t.group, voteCandKey), append([]byte{stableVersion}, candidate...), nil)
-	return t.s.sync(b, t.group, t.reached(t.voteTerm))
+	return t.s.sync(b, t.group, t.raiseTerm(t.voteTerm))
 }
 
 func (t *stableStore) Get(k []byte) ([]byte, error) {
@@ -71,17 +71,17 @@ func (t *stableStore) SetUint64(k []byte, value uint64) error {
 	}
 	b := t.s.db.NewBatch()
 	_ = b.Set(key(tableStable, t.group, string(k)), stableUint64(value), nil)
-	return t.quiet(t.s.sync(b, t.group, t.reached(value)))
+	return t.hideError(t.s.sync(b, t.group, t.raiseTerm(value)))
 }
 
-// reached moves the tip to a term.
-func (t *stableStore) reached(term uint64) func(*tip) {
-	return func(at *tip) { at.term = max(at.term, term) }
+// raiseTerm returns a function that raises a watermark's term.
+func (t *stableStore) raiseTerm(term uint64) func(*watermark) {
+	return func(at *watermark) { at.term = max(at.term, term) }
 }
 
-// spend makes sure that this replica gives no vote in any term up to this one.
-// It is called while no Raft runs on the group.
-func (t *stableStore) spend(term uint64) error {
+// forfeitVotes ensures that this replica grants no vote up to and including term. Raft must not be
+// running.
+func (t *stableStore) forfeitVotes(term uint64) error {
 	current, err := t.GetUint64([]byte(currentTermKey))
 	if err != nil {
 		return err
@@ -101,7 +101,7 @@ func (t *stableStore) spend(term uint64) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.voteTerm = term
-	return t.vote(nil) // nobody has this name
+	return t.vote(nil) // matches no candidate
 }
 
 func (t *stableStore) GetUint64(k []byte) (uint64, error) {
@@ -115,10 +115,10 @@ func (t *stableStore) GetUint64(k []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(value), nil
 }
 
-// quiet hides an error from Raft, which panics where a term cannot be saved.
-// The store is broken then: no message leaves this node any more, and Fatal
-// ends the process with the reason instead of a stack trace.
-func (t *stableStore) quiet(err error) error {
+// hideError hides a storage error from Raft, which panics if it cannot save a term. The store is
+// already broken, so the node sends nothing more, and Config.Fatal ends the process with the cause
+// instead of a stack trace.
+func (t *stableStore) hideError(err error) error {
 	if t.s.err() != nil {
 		return nil
 	}

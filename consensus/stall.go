@@ -12,25 +12,24 @@ import (
 )
 
 const (
-	// stallAfter is how long a durable write may wait before this node holds
-	// back what makes others take it for a leader.
-	stallAfter = 2 * time.Second
-	// watchDiskEvery is how often that is looked at.
-	watchDiskEvery = 250 * time.Millisecond
+	// stallTimeout is how long a durable write may take before this node stops acting as a leader.
+	stallTimeout = 2 * time.Second
+	// diskCheckInterval is how often watchDisk checks for a stall.
+	diskCheckInterval = 250 * time.Millisecond
 )
 
 var errStalled = errors.New("consensus: the disk is not responding")
 
-// stall knows the durable writes that are under way.
-type stall struct {
+// stallDetector tracks the durable writes in progress.
+type stallDetector struct {
 	mu   sync.Mutex
 	next uint64
 	open map[uint64]time.Time
-	took times.Counter // of those that have ended
+	took times.Counter // latencies of completed writes
 }
 
-// begin notes a write that begins; what it returns notes its end.
-func (s *stall) begin() (end func()) {
+// begin tracks a write until end is called.
+func (s *stallDetector) begin() (end func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.open == nil {
@@ -48,40 +47,41 @@ func (s *stall) begin() (end func()) {
 }
 
 // stalled reports whether a write has been waiting for too long.
-func (s *stall) stalled() bool {
+func (s *stallDetector) stalled() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, since := range s.open {
-		if time.Since(since) >= stallAfter {
+		if time.Since(since) >= stallTimeout {
 			return true
 		}
 	}
 	return false
 }
 
-// Disk is how the disk of a node fares.
+// Disk holds the capacity and write latency of a node's disk.
 type Disk struct {
-	// Free and Size are of the file system with the data folder, in bytes; Size is 0 where it does not say.
+	// Free and Size are the available and total bytes of the filesystem with the data folder. Size
+	// is 0 if the filesystem does not report it.
 	Free, Size uint64
-	// Writes is how long durable ones took.
+	// Writes is the latency distribution of synced writes.
 	Writes times.Times
 }
 
-// Disk returns the figures of now.
+// Disk returns the current metrics of this node's disk.
 func (h *Host) Disk() Disk {
 	d := Disk{Writes: h.s.stall.took.Now()}
-	if is, err := h.cfg.FS.GetDiskUsage(h.cfg.Dir); err == nil {
-		d.Free, d.Size = is.AvailBytes, is.TotalBytes
+	if usage, err := h.cfg.FS.GetDiskUsage(h.cfg.Dir); err == nil {
+		d.Free, d.Size = usage.AvailBytes, usage.TotalBytes
 	}
 	return d
 }
 
-// watchDisk hands the lead of all groups over when the disk stalls. Raft cannot:
-// its main loop waits for the disk.
+// watchDisk gives up the leadership of all groups when the disk stalls. Raft cannot, because its
+// main loop is waiting for the disk.
 func (h *Host) watchDisk() {
-	tick := time.NewTicker(watchDiskEvery)
+	tick := time.NewTicker(diskCheckInterval)
 	defer tick.Stop()
-	was := false
+	wasStalled := false
 	for {
 		select {
 		case <-tick.C:
@@ -89,33 +89,33 @@ func (h *Host) watchDisk() {
 			return
 		}
 		now := h.s.stall.stalled()
-		if now && !was {
-			h.cfg.Log.Error("the disk is not responding, so this node gives up its leaderships; check the disk", "after", stallAfter)
+		if now && !wasStalled {
+			h.cfg.Log.Error("the disk is not responding, so this node gives up its leaderships; check the disk", "after", stallTimeout)
 			for _, g := range h.all() {
-				g.abdicate()
+				g.requestTakeover()
 			}
-		} else if was && !now {
+		} else if wasStalled && !now {
 			h.cfg.Log.Warn("the disk is responding again")
 		}
-		was = now
+		wasStalled = now
 	}
 }
 
-// abdicate asks the follower with the longest log to stand for election. If it
-// does not, the others do when they miss the heartbeats.
-func (g *group) abdicate() {
+// requestTakeover asks the follower with the longest log to campaign. If it does not, the followers
+// campaign when they miss the heartbeats.
+func (g *group) requestTakeover() {
 	r := g.instance()
 	if r.State() != raft.Leader {
 		return
 	}
-	heir := Replica{}
+	target := Replica{}
 	for _, n := range g.replicas(r) {
-		if n.Voter && n.Node != g.h.cfg.Node && n.Match > heir.Match {
-			heir = n
+		if n.Voter && n.Node != g.h.cfg.Node && n.Match > target.Match {
+			target = n
 		}
 	}
-	if heir.Node != "" {
+	if target.Node != "" {
 		m := &wire.RaftMessage{Group: g.cfg.ID, Epoch: g.epoch, Body: &wire.RaftMessage_TimeoutNow{TimeoutNow: &wire.TimeoutNow{}}}
-		_ = g.h.peer(heir.Node).send(m, false) // without an id: no answer
+		_ = g.h.peer(target.Node).send(m, false) // no ID, so no response
 	}
 }

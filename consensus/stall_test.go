@@ -19,19 +19,18 @@ func stallCluster(t *testing.T) (*cluster, map[string]*stallingDisk) {
 		disks[name] = newStallingDisk(c.nodes[name].fs, ".log")
 		c.nodes[name].fs = disks[name]
 	}
-	c.startAll(one)
-	c.leads("a")
+	c.startAll(threeVoters)
+	c.makeLeader("a")
 	c.mustPropose("a", 1, 10, "m")
 	time.Sleep(5 * time.Second)
 	return c, disks
 }
 
-// TestLeaderDiskStalls stalls the disk of the leader for a while: a short one is
-// waited for, otherwise another node leads within three seconds. Nothing that
-// was acknowledged is lost.
+// A leader survives a short disk stall. In a longer one, another node takes over within three
+// seconds. No acknowledged command is lost.
 func TestLeaderDiskStalls(t *testing.T) {
 	for name, stall := range map[string]time.Duration{
-		"1 s": time.Second, "10 s": 10 * time.Second, "for ever": 2 * time.Minute,
+		"1 s": time.Second, "10 s": 10 * time.Second, "2 min": 2 * time.Minute,
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -44,13 +43,13 @@ func TestLeaderDiskStalls(t *testing.T) {
 				start := time.Now()
 				var ended atomic.Int64
 				c.host("a").Propose(1, []byte("x"), func(any, error) { ended.Store(int64(time.Since(start))) })
-				if stall > stallAfter {
+				if stall > stallTimeout {
 					l := c.leader(1, "a")
 					if took := time.Since(start); took > 3*time.Second {
 						t.Errorf("another leader after %v", took)
 					}
 					if l := c.host("a").Leader(1); l == "a" {
-						t.Error("a says that it leads")
+						t.Error("a still reports itself as the leader")
 					}
 					if s := c.host("a").Status()[0].State; s != "stalled" {
 						t.Errorf("a is %s", s)
@@ -67,7 +66,7 @@ func TestLeaderDiskStalls(t *testing.T) {
 				}
 				time.Sleep(stall - time.Since(start))
 				disks["a"].resume()
-				if stall < stallAfter && c.leader(1) != "a" {
+				if stall < stallTimeout && c.leader(1) != "a" {
 					t.Error("a gave up for a short stall")
 				}
 				time.Sleep(10 * time.Second)
@@ -76,14 +75,14 @@ func TestLeaderDiskStalls(t *testing.T) {
 				l := c.leader(1)
 				eventually(t, "barrier", func() bool { return c.host(l).Barrier(context.Background(), 1) == nil })
 				if lost := missing(t, c, l, got); len(lost) > 0 || len(got) == 0 {
-					t.Errorf("of %d acknowledged %s", len(got), some(lost))
+					t.Errorf("of %d acknowledged %s", len(got), summarize(lost))
 				}
 			})
 		})
 	}
 }
 
-// TestFollowerDiskStalls stalls the disk of a follower: nobody else is harmed.
+// A follower's disk stall delays no command and causes no election.
 func TestFollowerDiskStalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, disks := stallCluster(t)

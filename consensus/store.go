@@ -20,21 +20,21 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// store is the database of a Host. Keys are a table byte, the group (4 bytes,
-// big-endian) and what the table adds. Values of the tables log, stable and
-// meta start with a version byte; those of data are the machine's business.
+// store is the database of a Host. A key is a table byte, the group (4 bytes, big-endian) and a
+// table-specific suffix. Values in the log, stable and meta tables start with a version byte. The
+// Machine defines those of the data table.
 type store struct {
-	db     *pebble.DB
-	dir    string // of db
-	lock   *pebble.Lock
-	write  *pebble.WriteOptions // for what must be durable
-	broken atomic.Pointer[error]
-	fatal  func(error) // called once, with the first error
-	guard  *guard      // nil without syncs
-	disk   besideLog   // of db
-	stall  stall
-	held   sync.WaitGroup // reads that may take long
-	long   atomic.Int32   // reads that may take long: a scrub waits for them
+	db         *pebble.DB
+	dir        string // of db
+	lock       *pebble.Lock
+	write      *pebble.WriteOptions // options of durable writes
+	broken     atomic.Pointer[error]
+	fatal      func(error)     // called once, with the first error
+	watermarks *watermarkStore // nil without syncs
+	disk       walFS           // of db
+	stall      stallDetector
+	held       sync.WaitGroup // calls of Hold; close waits for them
+	longReads  atomic.Int32   // calls of Hold and exports; purge waits for them
 
 	opts        *pebble.Options
 	bufferBytes int          // see Config.BufferBytes
@@ -45,13 +45,13 @@ type store struct {
 }
 
 const (
-	tableFormat = 'f' // the version of everything else, and whether it is guarded
+	tableFormat = 'f' // the folder's format version, and whether it has watermarks
 	tableLog    = 'l' // index, big-endian → entry
 	tableStable = 's' // term and vote
 	tableMeta   = 'm' // applied, committed, snapshot, restoring, writes, epoch
 	tableData   = 'd' // the machine's keys
-	tablePeer   = 'p' // of no group: node → its highest life seen
-	tableEpoch  = 'e' // nothing else: the highest epoch heard of
+	tablePeer   = 'p' // without a group: node → its highest incarnation seen
+	tableEpoch  = 'e' // no suffix: the group's highest known epoch
 )
 
 // storeVersion is the format of the whole folder. It rises when an older
@@ -64,9 +64,9 @@ const (
 	// them then, on the heap, which may take a quarter of a limited memory.
 	memTable      = 64 << 20
 	memTableShare = 16
-	// blockCache serves reads of history and lookups of old ids, after which the system's
-	// own cache is asked. Small nodes have 256 MiB in all, and what is here costs twice
-	// itself: the garbage collector leaves as much again free.
+	// blockCache serves history reads and lookups of old IDs; misses go to the page cache. It is
+	// small because small nodes have 256 MiB in total, and garbage collector headroom doubles its
+	// cost.
 	blockCache = 16 << 20
 	// bloomBits per key answer 99 % of the lookups of new idempotency keys
 	// without reading a block.
@@ -88,8 +88,8 @@ func openStore(cfg Config, fatal func(error)) (*store, error) {
 		}
 		return nil, fmt.Errorf("consensus: lock of %s: %w", cfg.Dir, err)
 	}
-	broke := make(chan error, 1) // which happens once
-	s := &store{dir: dir, lock: lock, write: pebble.Sync, fatal: func(err error) { broke <- err; fatal(err) }, disk: besideLog{FS: cfg.FS}}
+	broke := make(chan error, 1) // a store breaks only once
+	s := &store{dir: dir, lock: lock, write: pebble.Sync, fatal: func(err error) { broke <- err; fatal(err) }, disk: walFS{FS: cfg.FS}}
 	s.failed, s.disk.fail = make(chan struct{}), s.fail
 	if cfg.NoSync {
 		s.write = pebble.NoSync
@@ -112,14 +112,14 @@ func openStore(cfg Config, fatal func(error)) (*store, error) {
 	if cfg.NoSync {
 		return s, nil
 	}
-	if err := s.openGuard(cfg); err != nil {
+	if err := s.openWatermarks(cfg); err != nil {
 		return nil, errors.Join(fmt.Errorf("consensus: write watermark (tip) files of %s: %w", cfg.Dir, err), s.close())
 	}
 	return s, nil
 }
 
-// open opens Pebble, or returns what breaks it meanwhile: it would try for ever to write down
-// what the log has, and never return.
+// open opens Pebble, but returns early if the store breaks meanwhile. Pebble would retry flushing
+// the replayed WAL forever.
 func (s *store) open(o *pebble.Options, broke <-chan error) error {
 	opened, late := make(chan *pebble.DB), make(chan struct{})
 	var failed error
@@ -145,21 +145,21 @@ func (s *store) open(o *pebble.Options, broke <-chan error) error {
 	}
 }
 
-// openGuard begins a new life, and notes in the store that it is guarded.
-func (s *store) openGuard(cfg Config) error {
+// openWatermarks starts a new incarnation, and records in the store that watermark files exist.
+func (s *store) openWatermarks(cfg Config) error {
 	guarded := []byte{tableFormat, 'g'}
 	_, known, err := s.get(guarded)
 	if err != nil {
 		return err
 	}
-	if s.guard, err = openGuard(cfg.FS, cfg.Dir, known, s.fail); err != nil {
+	if s.watermarks, err = openWatermarks(cfg.FS, cfg.Dir, known, s.fail); err != nil {
 		return err
 	}
-	s.disk.guard.Store(s.guard)
+	s.disk.watermarks.Store(s.watermarks)
 	if known {
 		return nil
 	}
-	return s.set(guarded, []byte{guardVersion})
+	return s.set(guarded, []byte{watermarkVersion})
 }
 
 func (s *store) options(cfg Config, lock *pebble.Lock) *pebble.Options {
@@ -174,13 +174,13 @@ func (s *store) options(cfg Config, lock *pebble.Lock) *pebble.Options {
 		// A third memtable lets writes go on while one is flushed.
 		MemTableStopWritesThreshold: 3,
 		L0StopWritesThreshold:       maxSublevels,
-		// Pebble takes the memtables off this, of which there are two while one is flushed.
+		// Pebble subtracts the memtables from the cache size. There are two during a flush.
 		CacheSize:    blockCache + 2*memTable,
 		MaxOpenFiles: cfg.Files,
 		// One compaction at a time: the cores are for messages.
 		CompactionConcurrencyRange: func() (int, int) { return 1, 1 },
 		Logger:                     pebbleLogger{cfg.Log, s.fail},
-		// Pebble would try again at once, and for ever.
+		// Pebble would retry immediately and forever.
 		EventListener: &pebble.EventListener{BackgroundError: func(err error) { _ = s.fail(fmt.Errorf("pebble: %w", err)) }},
 	}
 	o.EventListener.WriteStallBegin = func(info pebble.WriteStallBeginInfo) {
@@ -214,13 +214,13 @@ func makeFolders(fs vfs.FS, root string, folders ...string) error {
 	}
 	for _, dir := range changed {
 		if err := syncDir(fs, dir); err != nil && (dir == root || !errors.Is(err, os.ErrPermission)) {
-			return err // a parent that is not ours to read was there before
+			return err // an unreadable parent is ignored: it existed before
 		}
 	}
 	return nil
 }
 
-// isLocked tells a lock held by somebody from a folder that cannot be locked.
+// isLocked reports whether err means that the lock is already held.
 func isLocked(err error) bool {
 	return errors.Is(err, syscall.EAGAIN) || errors.Is(err, syscall.EACCES) ||
 		strings.Contains(err.Error(), "lock held by current process")
@@ -329,7 +329,8 @@ func (s *store) flush() error {
 	})
 }
 
-// fail breaks the store: nothing is read, written or answered any more.
+// fail marks the store as broken, so that all later reads and writes fail. It returns the first
+// error.
 func (s *store) fail(err error) error {
 	err = fmt.Errorf("consensus: storage: %w", err)
 	if s.broken.CompareAndSwap(nil, &err) {
@@ -339,7 +340,7 @@ func (s *store) fail(err error) error {
 	return s.err()
 }
 
-// err returns what broke the store.
+// err returns the error that broke the store, or nil.
 func (s *store) err() error {
 	if p := s.broken.Load(); p != nil {
 		return *p
@@ -351,7 +352,7 @@ func (s *store) close() error {
 	if s.err() == nil {
 		s.held.Wait()
 		s.writing.Wait() // a leader's last sync
-		return errors.Join(s.db.Close(), s.closeGuard(), s.lock.Close())
+		return errors.Join(s.db.Close(), s.closeWatermarks(), s.lock.Close())
 	}
 	// A broken Pebble may hang or panic here, and the process is to end anyway.
 	done := make(chan struct{})
@@ -359,7 +360,7 @@ func (s *store) close() error {
 		defer close(done)
 		defer func() { _ = recover() }()
 		s.writing.Wait()
-		_ = s.closeGuard()
+		_ = s.closeWatermarks()
 		_ = s.db.Close()
 		_ = s.lock.Close()
 	}()
@@ -372,11 +373,11 @@ func (s *store) close() error {
 	return s.err()
 }
 
-func (s *store) closeGuard() error {
-	if s.guard == nil {
+func (s *store) closeWatermarks() error {
+	if s.watermarks == nil {
 		return nil
 	}
-	return s.guard.close()
+	return s.watermarks.close()
 }
 
 // closeTimeout is how long a broken database may take to close.

@@ -7,18 +7,17 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// writesKey is a group's record of how many durable writes it had. It is part
-// of each of them, and tells whether the store still holds the last one.
+// writesKey stores the number of a group's last durable write. Each such write includes it, so
+// comparing it with the watermark reveals lost writes.
 const (
 	writesVersion = 1
 	writesKey     = "writes"
 )
 
-// sync writes b durably, with the group's tip, which move brings up to date.
-// The store's log and the tip are synced at the same time, and sync returns
-// when both are: what follows from b may then leave the node.
-func (s *store) sync(b *pebble.Batch, group uint32, move func(*tip)) error {
-	if s.guard == nil {
+// sync writes b durably, and calls move to update the group's watermark. The WAL and the watermark
+// are synced concurrently. Once sync returns, the write may be acknowledged.
+func (s *store) sync(b *pebble.Batch, group uint32, move func(*watermark)) error {
+	if s.watermarks == nil {
 		return s.commit(b, s.write)
 	}
 	defer s.stall.begin()()
@@ -26,8 +25,8 @@ func (s *store) sync(b *pebble.Batch, group uint32, move func(*tip)) error {
 }
 
 // writeSynced does the work of sync. It calls queued once b has its place in the write-ahead log.
-func (s *store) writeSynced(b *pebble.Batch, group uint32, move func(*tip), queued func()) error {
-	t := s.guard.tip(group)
+func (s *store) writeSynced(b *pebble.Batch, group uint32, move func(*watermark), queued func()) error {
+	t := s.watermarks.get(group)
 	n, err := s.claim(b, t, group, move)
 	if err != nil {
 		return err
@@ -39,24 +38,24 @@ func (s *store) writeSynced(b *pebble.Batch, group uint32, move func(*tip), queu
 	if err := b.Close(); err != nil || s.err() != nil {
 		return err
 	}
-	s.guard.durable(t, n)
+	s.watermarks.markSynced(t, n)
 	return nil
 }
 
-// claim gives b its number and its place in the log. The guard has the number
-// before that, so that whoever syncs the log next syncs it too.
-func (s *store) claim(b *pebble.Batch, t *tip, group uint32, move func(*tip)) (uint64, error) {
+// claim numbers b and appends it to the WAL. It updates the watermark first, so that any WAL sync
+// that covers b also syncs its number.
+func (s *store) claim(b *pebble.Batch, t *watermark, group uint32, move func(*watermark)) (uint64, error) {
 	t.order.Lock()
 	defer t.order.Unlock()
-	s.guard.mu.Lock()
+	s.watermarks.mu.Lock()
 	n, target := t.writes+1, t.entry
 	t.writes = n
 	move(t)
-	if t.doubt != sure && t.entry.less(target) {
-		t.entry = target // to be reached before the doubt ends
+	if t.loss != lossNone && t.entry.less(target) {
+		t.entry = target // never lower the catch-up target
 	}
-	s.guard.claimed = true
-	s.guard.mu.Unlock()
+	s.watermarks.dirty = true
+	s.watermarks.mu.Unlock()
 	if err := b.Set(key(tableMeta, group, writesKey), encodeWrites(n), nil); err != nil {
 		return 0, err
 	}
@@ -83,38 +82,38 @@ func (s *store) writes(group uint32) (uint64, error) {
 	return binary.BigEndian.Uint64(value[1:]), nil
 }
 
-// examine compares what the store holds of a group with its tip, once at the
-// start of the group, and writes down a doubt before anything else happens.
-// empty says that there is neither log nor snapshot; last is the newest entry.
-func (s *store) examine(group uint32, empty bool, last logID) (doubt, error) {
-	if s.guard == nil {
-		return sure, nil
+// detectLoss compares a starting group's stored state with its watermark, and persists the loss
+// state before the group writes anything. empty means that there is neither a log nor a snapshot;
+// last is the newest entry.
+func (s *store) detectLoss(group uint32, empty bool, last logID) (lossState, error) {
+	if s.watermarks == nil {
+		return lossNone, nil
 	}
 	n, err := s.writes(group)
 	if err != nil {
-		return sure, err
+		return lossNone, err
 	}
-	g := s.guard
+	g := s.watermarks
 	g.mu.Lock()
-	known := g.tips[group] != nil
+	known := g.groups[group] != nil
 	g.mu.Unlock()
-	t := g.tip(group)
-	d := sure
-	g.change(func() {
+	t := g.get(group)
+	d := lossNone
+	g.update(func() {
 		switch {
 		case !known && empty:
-			t.doubt = fresh
+			t.loss = lossEmpty
 		case !known:
 			t.writes, t.synced, t.entry = n, n, last
-			if g.lost > 0 {
-				t.doubt = unknown
+			if g.lostIncarnation > 0 {
+				t.loss = lossStaleDisk
 			}
-		case n < t.synced && t.doubt != fresh && t.doubt != unknown:
-			t.doubt = behind
-		case n < t.writes && t.doubt == sure:
-			t.doubt = unsure
+		case n < t.synced && t.loss != lossEmpty && t.loss != lossStaleDisk:
+			t.loss = lossCertain
+		case n < t.writes && t.loss == lossNone:
+			t.loss = lossUncertain
 		}
-		d = t.doubt
+		d = t.loss
 	})
 	return d, s.err()
 }

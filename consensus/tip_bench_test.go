@@ -10,15 +10,15 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// BenchmarkTip measures what the tip adds to a durable write of 4 KiB, on a real
-// disk: writes with and without take turns, so that both meet the same load.
-func BenchmarkTip(b *testing.B) {
+// BenchmarkWatermark measures the latency that the watermark adds to a durable 4 KiB write on a
+// real disk. Writes with and without it alternate, so that both see the same load.
+func BenchmarkWatermark(b *testing.B) {
 	for _, groups := range []int{1, 4, 12} {
-		b.Run(fmt.Sprintf("groups=%d", groups), func(b *testing.B) { benchTip(b, groups) })
+		b.Run(fmt.Sprintf("groups=%d", groups), func(b *testing.B) { benchWatermark(b, groups) })
 	}
 }
 
-func benchTip(b *testing.B, groups int) {
+func benchWatermark(b *testing.B, groups int) {
 	s, err := openStore(Config{Dir: b.TempDir(), FS: vfs.Default}.withDefaults(), func(err error) { b.Error(err) })
 	if err != nil {
 		b.Fatal(err)
@@ -38,7 +38,7 @@ func benchTip(b *testing.B, groups int) {
 					_ = batch.Set(key(tableLog, uint32(group), fmt.Sprint(i, n)), value, nil)
 					start := time.Now()
 					if with == 1 {
-						_ = s.sync(batch, uint32(group), func(*tip) {})
+						_ = s.sync(batch, uint32(group), func(*watermark) {})
 					} else {
 						_ = s.commit(batch, s.write)
 					}

@@ -15,14 +15,14 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-func (c *cluster) doubtOf(name string) string { return c.host(name).Status()[0].Doubt }
+func (c *cluster) lossOf(name string) string { return c.host(name).Status()[0].Doubt }
 
-// stays checks that something holds for a while.
-func stays(t *testing.T, what string, d time.Duration, ok func() bool) {
+// holdsFor checks that ok stays true for d.
+func holdsFor(t *testing.T, what string, d time.Duration, ok func() bool) {
 	t.Helper()
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 		if !ok() {
-			t.Fatalf("no longer: %s", what)
+			t.Fatalf("condition stopped holding: %s", what)
 		}
 	}
 }
@@ -38,9 +38,8 @@ func (c *cluster) noLeader(names ...string) func() bool {
 	}
 }
 
-// TestTailOfLogLost damages the write-ahead log of one node after it was
-// synced: it says so, does not help to elect anybody, and serves and votes
-// again once it has caught up.
+// One node's WAL is damaged after a sync. The node reports the loss, and neither votes nor serves
+// reads until it has caught up.
 func TestTailOfLogLost(t *testing.T) {
 	for name, change := range map[string]func([]byte) []byte{
 		"truncated": cutTail(1500), "flipped": flipTail(1500),
@@ -48,7 +47,7 @@ func TestTailOfLogLost(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newCluster(t, nil, "a", "b", "c")
-				c.startAll(one)
+				c.startAll(threeVoters)
 				l := c.leader(1)
 				for i := range 40 {
 					c.mustPropose(l, 1, 1, "m"+itoa(i)+"-")
@@ -60,19 +59,19 @@ func TestTailOfLogLost(t *testing.T) {
 				c = next
 				c.damage("c", change)
 				defer c.stopAll()
-				c.start("b", one)
-				c.start("c", one)
-				if d := c.doubtOf("c"); d != behind.String() {
-					t.Fatalf("c says %q", d)
+				c.start("b", threeVoters)
+				c.start("c", threeVoters)
+				if d := c.lossOf("c"); d != lossCertain.String() {
+					t.Fatalf("c reports loss state %q", d)
 				}
 				if err := c.host("c").Read(1, func(Reader) {}); wire.Code(err) != wire.CodeUnavailable {
 					t.Errorf("read of a replica that lost something: %v", err)
 				}
-				stays(t, "no leader without a", 20*time.Second, c.noLeader("b", "c"))
-				c.start("a", one)
+				holdsFor(t, "no leader without a", 20*time.Second, c.noLeader("b", "c"))
+				c.start("a", threeVoters)
 				c.leader(1)
-				eventually(t, "c has caught up", func() bool { return c.doubtOf("c") == "" })
-				eventually(t, "c has all", func() bool { return slices.Equal(history(t, c.host("c"), 1), want) })
+				eventually(t, "c has caught up", func() bool { return c.lossOf("c") == "" })
+				eventually(t, "c has all commands", func() bool { return slices.Equal(history(t, c.host("c"), 1), want) })
 				c.stop("a")
 				c.mustPropose(c.leader(1), 1, 5, "after")
 			})
@@ -80,12 +79,11 @@ func TestTailOfLogLost(t *testing.T) {
 	}
 }
 
-// TestAllTailsLost shows that nobody but an operator goes on where all voters
-// have lost what they had acknowledged.
+// If all voters have lost acknowledged writes, only Recover continues the group.
 func TestAllTailsLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
-		c.startAll(one)
+		c.startAll(threeVoters)
 		c.leader(1)
 		for i := range 40 {
 			c.mustPropose("a", 1, 1, "m"+itoa(i)+"-")
@@ -97,17 +95,17 @@ func TestAllTailsLost(t *testing.T) {
 		for _, name := range c.names {
 			c.damage(name, cutTail(1500))
 		}
-		c.startAll(one)
+		c.startAll(threeVoters)
 		defer c.stopAll()
-		stays(t, "no leader", 30*time.Second, c.noLeader("a", "b", "c"))
-		if _, err := c.host("a").Recover(2, begun); wire.Code(err) != wire.CodeNotLeader {
+		holdsFor(t, "no leader", 30*time.Second, c.noLeader("a", "b", "c"))
+		if _, err := c.host("a").Recover(2, epochCommand); wire.Code(err) != wire.CodeNotLeader {
 			t.Errorf("recover of an unknown group: %v", err)
 		}
-		if _, err := c.host("a").Recover(1, begun); err != nil {
+		if _, err := c.host("a").Recover(1, epochCommand); err != nil {
 			t.Errorf("recover: %v", err)
 		}
 		c.mustPropose(c.leader(1), 1, 5, "after")
-		if _, err := c.host("a").Recover(1, begun); wire.Code(err) != wire.CodeConflict {
+		if _, err := c.host("a").Recover(1, epochCommand); wire.Code(err) != wire.CodeConflict {
 			t.Errorf("recover of a group that goes on: %v", err)
 		}
 		if n := len(history(t, c.host(c.leader(1)), 1)); n >= 46 || n < 7 {
@@ -116,19 +114,18 @@ func TestAllTailsLost(t *testing.T) {
 	})
 }
 
-// TestTipsAhead lets all nodes lose their power when the tips of a write are
-// durable and the write is not. It was acknowledged by nobody, so the group
-// goes on by itself, even if one node does not come back.
-func TestTipsAhead(t *testing.T) {
+// All nodes lose power when a write's watermark is durable but the write is not. It was never
+// acknowledged, so the group recovers by itself, even if one node stays down.
+func TestWatermarksAheadOfStore(t *testing.T) {
 	for name, up := range map[string][]string{"all": {"a", "b", "c"}, "two": {"b", "c"}} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, acked := tipsAhead(t)
+				c, acked := watermarksAhead(t)
 				defer c.stopAll()
 				for _, name := range up {
-					c.start(name, one)
-					if d := c.doubtOf(name); d != unsure.String() {
-						t.Errorf("%s says %q", name, d)
+					c.start(name, threeVoters)
+					if d := c.lossOf(name); d != lossUncertain.String() {
+						t.Errorf("%s reports loss state %q", name, d)
 					}
 				}
 				l := c.leader(1)
@@ -138,22 +135,22 @@ func TestTipsAhead(t *testing.T) {
 				}
 				c.mustPropose(l, 1, 5, "after")
 				for _, name := range up {
-					eventually(t, name+" is sure", func() bool { return c.doubtOf(name) == "" })
+					eventually(t, name+" has cleared its loss state", func() bool { return c.lossOf(name) == "" })
 				}
 			})
 		})
 	}
 }
 
-func tipsAhead(t *testing.T) (next *cluster, acked []string) {
+func watermarksAhead(t *testing.T) (next *cluster, acked []string) {
 	c := newCluster(t, func(cfg *Config) { cfg.Depth = 2 }, "a", "b", "c")
 	disks := map[string]*stallingDisk{}
 	for _, name := range c.names {
 		disks[name] = newStallingDisk(c.nodes[name].fs, ".log")
 		c.nodes[name].fs = disks[name]
 	}
-	c.startAll(one)
-	c.leads("a")
+	c.startAll(threeVoters)
+	c.makeLeader("a")
 	c.mustPropose("a", 1, 10, "m")
 	time.Sleep(2 * time.Second)
 	acked = history(t, c.host("a"), 1)
@@ -173,13 +170,13 @@ func tipsAhead(t *testing.T) (next *cluster, acked []string) {
 	return next, acked
 }
 
-// TestLastWriteLost damages the very last write, which the tip does not know
-// yet to have been durable: the node waits for who may have it.
+// The last write is damaged before the watermark marks it as synced. The node waits for the voter
+// that may have it.
 func TestLastWriteLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a", "b", "c")
-		c.startAll(one)
-		c.leads("a")
+		c.startAll(threeVoters)
+		c.makeLeader("a")
 		c.mustPropose("a", 1, 10, "m")
 		time.Sleep(2 * time.Second)
 		c.isolate("c", true)
@@ -189,13 +186,13 @@ func TestLastWriteLost(t *testing.T) {
 		c = next
 		c.damage("b", cutTail(30))
 		defer c.stopAll()
-		c.start("b", one)
-		c.start("c", one)
-		if d := c.doubtOf("b"); d != unsure.String() {
-			t.Fatalf("b says %q", d)
+		c.start("b", threeVoters)
+		c.start("c", threeVoters)
+		if d := c.lossOf("b"); d != lossUncertain.String() {
+			t.Fatalf("b reports loss state %q", d)
 		}
-		stays(t, "no leader without a", unsureFor/2, c.noLeader("b", "c"))
-		c.start("a", one)
+		holdsFor(t, "no leader without a", uncertainTimeout/2, c.noLeader("b", "c"))
+		c.start("a", threeVoters)
 		l := c.leader(1)
 		eventually(t, "barrier", func() bool { return c.host(l).Barrier(context.Background(), 1) == nil })
 		if got := history(t, c.host(l), 1); len(got) != 11 || got[10] != "last0" {
@@ -204,23 +201,23 @@ func TestLastWriteLost(t *testing.T) {
 	})
 }
 
-func TestTipFiles(t *testing.T) {
+func TestWatermarkFiles(t *testing.T) {
 	fs := vfs.NewMem()
 	if err := fs.MkdirAll("d", 0o700); err != nil {
 		t.Fatal(err)
 	}
 	fail := func(err error) error { t.Error(err); return err }
-	open := func(known bool) *guard {
-		g, err := openGuard(fs, "d", known, fail)
+	open := func(known bool) *watermarkStore {
+		g, err := openWatermarks(fs, "d", known, fail)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return g
 	}
 	g := open(false)
-	at := g.tip(7)
-	g.change(func() { at.writes, at.synced, at.entry, at.term, at.doubt = 5, 4, logID{2, 9}, 3, unsure })
-	g.change(func() { at.writes = 6 })
+	at := g.get(7)
+	g.update(func() { at.writes, at.synced, at.entry, at.term, at.loss = 5, 4, logID{2, 9}, 3, lossUncertain })
+	g.update(func() { at.writes = 6 })
 	newest := g.generation % 2
 	if err := g.close(); err != nil {
 		t.Fatal(err)
@@ -228,11 +225,11 @@ func TestTipFiles(t *testing.T) {
 	c := &cluster{t: t, nodes: map[string]*node{"a": {fs: fs}}}
 	c.rewrite("a", "d/tip."+itoa(int(newest)), cutTail(3))
 	g = open(true)
-	if at := g.tips[7]; at == nil || at.writes != 5 || at.synced != 4 || at.entry != (logID{2, 9}) || at.term != 3 || at.doubt != unsure {
+	if at := g.groups[7]; at == nil || at.writes != 5 || at.synced != 4 || at.entry != (logID{2, 9}) || at.term != 3 || at.loss != lossUncertain {
 		t.Errorf("after a torn write: %+v", at)
 	}
-	if g.life != 2 || g.lost != 0 {
-		t.Errorf("life %d, lost %d", g.life, g.lost)
+	if g.incarnation != 2 || g.lostIncarnation != 0 {
+		t.Errorf("incarnation %d, lost %d", g.incarnation, g.lostIncarnation)
 	}
 	if err := g.close(); err != nil {
 		t.Fatal(err)
@@ -240,19 +237,19 @@ func TestTipFiles(t *testing.T) {
 	for _, name := range []string{"d/tip.0", "d/tip.1"} {
 		c.rewrite("a", name, flipTail(5))
 	}
-	if g = open(true); g.lost == 0 || len(g.tips) != 0 {
-		t.Errorf("both files damaged: lost %d, %d tips", g.lost, len(g.tips))
+	if g = open(true); g.lostIncarnation == 0 || len(g.groups) != 0 {
+		t.Errorf("both files damaged: lost %d, %d watermarks", g.lostIncarnation, len(g.groups))
 	}
 	if err := g.close(); err != nil {
 		t.Fatal(err)
 	}
-	c.rewrite("a", "d/tip.0", func(b []byte) []byte { b[4] = guardVersion + 1; return b })
-	if _, err := openGuard(fs, "d", true, fail); wire.Code(err) != wire.CodeNewerFormat {
+	c.rewrite("a", "d/tip.0", func(b []byte) []byte { b[4] = watermarkVersion + 1; return b })
+	if _, err := openWatermarks(fs, "d", true, fail); wire.Code(err) != wire.CodeNewerFormat {
 		t.Errorf("file of a newer release: %v", err)
 	}
 }
 
-// TestVoteLost loses a vote with the tail of the log: it is not given again.
+// A replica that loses a vote with the tail of its WAL does not vote again in that term.
 func TestVoteLost(t *testing.T) {
 	c := newCluster(t, nil, "a")
 	h, err := c.open("a")
@@ -269,7 +266,7 @@ func TestVoteLost(t *testing.T) {
 	if err := h.Close(); err != nil {
 		t.Fatal(err)
 	}
-	// The database of before, the tips of after.
+	// Combine the database from before the vote with the watermarks from after it.
 	names, err := before.List("data/db")
 	if err != nil {
 		t.Fatal(err)
@@ -299,27 +296,27 @@ func TestVoteLost(t *testing.T) {
 	}
 }
 
-// TestTailsAtRandom cuts synced logs anywhere, one node after the other: all
-// that was acknowledged stays.
-func TestTailsAtRandom(t *testing.T) {
+// Each node in turn has its synced WAL truncated at a random offset. No acknowledged command is
+// lost.
+func TestRandomWALTruncation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rng := rand.New(rand.NewPCG(3, 4))
 		c := newCluster(t, quickSnapshots, "a", "b", "c")
 		acked := map[string]uint64{}
 		noticed := 0
 		for round := range 12 {
-			c.startAll(one)
+			c.startAll(threeVoters)
 			l := c.leader(1)
 			for _, name := range c.names {
-				if c.doubtOf(name) == behind.String() {
+				if c.lossOf(name) == lossCertain.String() {
 					noticed++
 				}
 			}
 			for _, name := range c.names {
-				eventually(t, name+" is sure", func() bool { return c.doubtOf(name) == "" })
+				eventually(t, name+" has cleared its loss state", func() bool { return c.lossOf(name) == "" })
 			}
 			if lost := missing(t, c, l, acked); len(lost) > 0 {
-				t.Fatalf("round %d: %s", round, some(lost))
+				t.Fatalf("round %d: %s", round, summarize(lost))
 			}
 			o := load(c, l, round, acked)
 			time.Sleep(time.Duration(100+rng.IntN(200)) * time.Millisecond)
@@ -338,19 +335,19 @@ func TestTailsAtRandom(t *testing.T) {
 	})
 }
 
-// TestAckWaitsForTip shows that nothing is acknowledged before its tip is durable.
-func TestAckWaitsForTip(t *testing.T) {
+// No command is acknowledged before its watermark is durable.
+func TestAckWaitsForWatermark(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, nil, "a")
 		disk := newStallingDisk(c.nodes["a"].fs, "tip.")
 		c.nodes["a"].fs = disk
-		c.startAll(alone)
+		c.startAll(oneVoter)
 		defer c.stopAll()
 		c.leader(1)
 		disk.stall()
 		var acked atomic.Bool
 		c.host("a").Propose(1, []byte("x"), func(_ any, err error) { acked.Store(err == nil) })
-		stays(t, "waiting", time.Second, func() bool { return !acked.Load() })
+		holdsFor(t, "waiting", time.Second, func() bool { return !acked.Load() })
 		disk.resume()
 		eventually(t, "acked", acked.Load)
 	})

@@ -13,8 +13,7 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// transport is one group's way to its other replicas: it shares the streams
-// of the Host with all groups.
+// transport is one group's raft.Transport. All groups share the Host's streams.
 type transport struct {
 	h     *Host
 	logs  *logStore
@@ -22,20 +21,20 @@ type transport struct {
 	epoch uint64
 	rpc   chan raft.RPC
 	hints hints
-	// progress is what answers tell of the other replicas.
+	// progress tracks replication to the other replicas.
 	progress progress
-	// doubts are the replicas that take committed entries only.
-	doubts peerDoubts
+	// catchingUp holds the replicas that accept only committed entries.
+	catchingUp catchUpPeers
 
-	// handing is set while the lead is handed over, for which Raft waits for
-	// answers to requests without entries.
-	handing  atomic.Bool
-	openings sync.Mutex
-	opened   map[string]uint64 // the term in which each peer was sent a first request
+	// transferring is set during a leadership transfer. It disables heartbeat batching, because the
+	// transfer waits for those responses.
+	transferring atomic.Bool
+	probeMu      sync.Mutex
+	probedTerm   map[string]uint64 // the term in which each peer was sent a first request
 }
 
 func newTransport(h *Host, logs *logStore, epoch uint64) *transport {
-	t := &transport{h: h, logs: logs, group: logs.group, epoch: epoch, rpc: make(chan raft.RPC), opened: map[string]uint64{}}
+	t := &transport{h: h, logs: logs, group: logs.group, epoch: epoch, rpc: make(chan raft.RPC), probedTerm: map[string]uint64{}}
 	t.hints.t = t
 	return t
 }
@@ -51,8 +50,8 @@ func (t *transport) LocalAddr() raft.ServerAddress { return raft.ServerAddress(t
 func (t *transport) EncodePeer(_ raft.ServerID, a raft.ServerAddress) []byte { return []byte(a) }
 func (t *transport) DecodePeer(b []byte) raft.ServerAddress                  { return raft.ServerAddress(b) }
 
-// SetHeartbeatHandler is ignored: that short cut lets a follower answer a
-// heartbeat while its main loop changes term, and a vote may be lost so.
+// SetHeartbeatHandler does nothing. That fast path lets a follower handle a heartbeat while its
+// main loop changes the term, which can lose a vote.
 func (t *transport) SetHeartbeatHandler(func(raft.RPC)) {}
 
 func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, r *raft.AppendEntriesRequest, to *raft.AppendEntriesResponse) error {
@@ -61,7 +60,7 @@ func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, r *raf
 	return <-done
 }
 
-// append sends a request and calls done when to holds the answer.
+// append sends a request, stores the response in to, and calls done.
 func (t *transport) append(p *peer, r *raft.AppendEntriesRequest, to *raft.AppendEntriesResponse, done func(error)) {
 	if err := t.h.s.err(); err != nil { // Raft has not seen the error if a leader's own sync failed
 		done(err)
@@ -76,40 +75,39 @@ func (t *transport) append(p *peer, r *raft.AppendEntriesRequest, to *raft.Appen
 		done(errReplaced)
 		return
 	}
-	if t.spare(p.node, r) {
-		defer t.rest()
+	if t.withholdEntries(p.node, r) {
+		defer t.backOff()
 	}
 	p.count(r)
-	if len(r.Entries) == 0 && !t.opens(p.node, r) && !t.handing.Load() {
+	if len(r.Entries) == 0 && !t.isFirstProbe(p.node, r) && !t.transferring.Load() {
 		p.beats.add(t.group, t.epoch, r, func(m *wire.BeatReply, err error) {
 			var reply *wire.AppendEntriesReply
 			if err == nil {
 				reply = &wire.AppendEntriesReply{Term: m.Term, LastLog: m.LastLog, Success: m.Success, NoRetryBackoff: m.NoRetryBackoff, Doubtful: m.Doubtful}
 			}
-			done(t.replied(p.node, r, to, reply, err))
+			done(t.handleReply(p.node, r, to, reply, err))
 		})
 		return
 	}
-	p.ask(appendMessage(t.group, t.epoch, r), true, func(m *wire.RaftMessage, err error) {
+	p.call(appendMessage(t.group, t.epoch, r), true, func(m *wire.RaftMessage, err error) {
 		reply := m.GetAppendReply()
 		if err == nil && reply == nil {
-			err = wrongAnswer(m)
+			err = unexpectedResponse(m)
 		}
-		done(t.replied(p.node, r, to, reply, err))
+		done(t.handleReply(p.node, r, to, reply, err))
 	})
 	t.hints.appended(p.node, r)
 }
 
 var errReplaced = errors.New("consensus: entries were read while the log changed")
 
-// replaced says that the log may have changed while Raft read the request from it.
-// A leader's Raft goes on sending while it already takes entries from the next one,
-// which replace its own: the request would have an entry of before and one of after,
-// and no log in the group is like that. Raft moves its term up before it removes
-// anything. And an entry that was cut off with the snapshot is no entry to be sent.
+// replaced reports whether the log may have changed while Raft built the request. A deposed leader
+// keeps sending while its successor overwrites its entries, so a request could mix old and new
+// entries into a log that no replica has. Raft raises its term before it deletes entries, so
+// comparing terms detects that. A placeholder shows that a snapshot truncated the log meanwhile.
 func (t *transport) replaced(r *raft.AppendEntriesRequest) bool {
 	for _, e := range r.Entries {
-		if e.Type == standIn {
+		if e.Type == logPlaceholder {
 			return true
 		}
 	}
@@ -117,33 +115,33 @@ func (t *transport) replaced(r *raft.AppendEntriesRequest) bool {
 	return g != nil && g.instance().CurrentTerm() != r.Term
 }
 
-// opens reports whether r is the first with which a leader compares its log with
-// a peer's: entries wait for the answer, so it must not wait for other groups.
-func (t *transport) opens(node string, r *raft.AppendEntriesRequest) bool {
+// isFirstProbe reports whether r is the leader's first log comparison with node in this term.
+// Replication waits for the response, so r must not be batched.
+func (t *transport) isFirstProbe(node string, r *raft.AppendEntriesRequest) bool {
 	if r.PrevLogEntry == 0 { // a heartbeat
 		return false
 	}
-	t.openings.Lock()
-	defer t.openings.Unlock()
-	if r.Term <= t.opened[node] {
+	t.probeMu.Lock()
+	defer t.probeMu.Unlock()
+	if r.Term <= t.probedTerm[node] {
 		return false
 	}
-	t.opened[node] = r.Term
+	t.probedTerm[node] = r.Term
 	return true
 }
 
-// replied takes the answer to a request, and returns what Raft is to think of it.
-func (t *transport) replied(node string, r *raft.AppendEntriesRequest, to *raft.AppendEntriesResponse, reply *wire.AppendEntriesReply, err error) error {
+// handleReply records a reply, copies it into to, and returns the error to report to Raft.
+func (t *transport) handleReply(node string, r *raft.AppendEntriesRequest, to *raft.AppendEntriesResponse, reply *wire.AppendEntriesReply, err error) error {
 	if err == nil {
-		t.doubts.saw(node, reply)
+		t.catchingUp.observe(node, reply)
 		*to = raft.AppendEntriesResponse{
 			RPCHeader: header(node), Term: reply.Term, LastLog: reply.LastLog, Success: reply.Success, NoRetryBackoff: reply.NoRetryBackoff,
 		}
 		if !to.Success && reply.Doubtful && uncommitted(r) {
-			err = errDoubtful
+			err = errCatchingUp
 		}
 	}
-	t.progress.saw(node, r, to, err)
+	t.progress.observe(node, r, to, err)
 	return err
 }
 
@@ -159,7 +157,7 @@ func (p *peer) count(r *raft.AppendEntriesRequest) {
 }
 
 func (t *transport) RequestVote(id raft.ServerID, _ raft.ServerAddress, r *raft.RequestVoteRequest, to *raft.RequestVoteResponse) error {
-	m, err := t.h.peer(string(id)).askWait(&wire.RaftMessage{Group: t.group, Epoch: t.epoch, Body: &wire.RaftMessage_Vote{Vote: &wire.RequestVote{
+	m, err := t.h.peer(string(id)).callWait(&wire.RaftMessage{Group: t.group, Epoch: t.epoch, Body: &wire.RaftMessage_Vote{Vote: &wire.RequestVote{
 		Term: r.Term, LastLogIndex: r.LastLogIndex, LastLogTerm: r.LastLogTerm, LeadershipTransfer: r.LeadershipTransfer,
 	}}}, false)
 	if err != nil {
@@ -167,20 +165,20 @@ func (t *transport) RequestVote(id raft.ServerID, _ raft.ServerAddress, r *raft.
 	}
 	v := m.GetVoteReply()
 	if v == nil {
-		return wrongAnswer(m)
+		return unexpectedResponse(m)
 	}
 	*to = raft.RequestVoteResponse{RPCHeader: header(string(id)), Term: v.Term, Granted: v.Granted}
 	return nil
 }
 
 func (t *transport) RequestPreVote(id raft.ServerID, _ raft.ServerAddress, r *raft.RequestPreVoteRequest, to *raft.RequestPreVoteResponse) error {
-	m, err := t.h.peer(string(id)).askWait(preVote(t.group, t.epoch, r.Term, r.LastLogIndex, r.LastLogTerm), false)
+	m, err := t.h.peer(string(id)).callWait(preVote(t.group, t.epoch, r.Term, r.LastLogIndex, r.LastLogTerm), false)
 	if err != nil {
 		return err
 	}
 	v := m.GetPreVoteReply()
 	if v == nil {
-		return wrongAnswer(m)
+		return unexpectedResponse(m)
 	}
 	*to = raft.RequestPreVoteResponse{RPCHeader: header(string(id)), Term: v.Term, Granted: v.Granted}
 	return nil
@@ -193,7 +191,7 @@ func preVote(group uint32, epoch, term, lastIndex, lastTerm uint64) *wire.RaftMe
 }
 
 func (t *transport) TimeoutNow(id raft.ServerID, _ raft.ServerAddress, _ *raft.TimeoutNowRequest, to *raft.TimeoutNowResponse) error {
-	_, err := t.h.peer(string(id)).askWait(&wire.RaftMessage{Group: t.group, Epoch: t.epoch, Body: &wire.RaftMessage_TimeoutNow{TimeoutNow: &wire.TimeoutNow{}}}, false)
+	_, err := t.h.peer(string(id)).callWait(&wire.RaftMessage{Group: t.group, Epoch: t.epoch, Body: &wire.RaftMessage_TimeoutNow{TimeoutNow: &wire.TimeoutNow{}}}, false)
 	to.RPCHeader = header(string(id))
 	return err
 }
@@ -213,7 +211,7 @@ func (t *transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, r *r
 		Term: r.Term, LastLogIndex: r.LastLogIndex, LastLogTerm: r.LastLogTerm,
 		Configuration: r.Configuration, ConfigurationIndex: r.ConfigurationIndex, SizeBytes: uint64(r.Size),
 	}}})
-	w := stalling{s}
+	w := deadlineStream{s}
 	if _, err := w.Write(head); err != nil {
 		return err
 	}
@@ -235,29 +233,29 @@ func (t *transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, r *r
 	return nil
 }
 
-// stalling gives up a stream that takes or gives nothing for wire.WriteStall.
-type stalling struct{ s Stream }
+// deadlineStream fails a read or write that blocks for wire.WriteStall.
+type deadlineStream struct{ s Stream }
 
-func (s stalling) Write(b []byte) (int, error) {
+func (s deadlineStream) Write(b []byte) (int, error) {
 	if err := s.s.SetWriteDeadline(time.Now().Add(wire.WriteStall)); err != nil {
 		return 0, err
 	}
 	return s.s.Write(b)
 }
 
-func (s stalling) Read(b []byte) (int, error) {
+func (s deadlineStream) Read(b []byte) (int, error) {
 	if err := s.s.SetReadDeadline(time.Now().Add(wire.WriteStall)); err != nil {
 		return 0, err
 	}
 	return s.s.Read(b)
 }
 
-// AppendEntriesPipeline lets the leader send on before the answer has come.
+// AppendEntriesPipeline lets the leader send requests without waiting for earlier responses.
 func (t *transport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress) (raft.AppendPipeline, error) {
 	return &pipeline{
 		t: t, p: t.h.peer(string(id)),
-		slots:  make(chan struct{}, pipelined),
-		out:    make(chan raft.AppendFuture, 16*pipelined), // Raft takes them at once, but not in step
+		slots:  make(chan struct{}, maxPipelined),
+		out:    make(chan raft.AppendFuture, 16*maxPipelined), // Raft consumes these promptly, but asynchronously
 		closed: make(chan struct{}),
 	}, nil
 }
@@ -265,7 +263,7 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress
 type pipeline struct {
 	t      *transport
 	p      *peer
-	slots  chan struct{} // one for each request without an answer
+	slots  chan struct{} // one per in-flight request
 	out    chan raft.AppendFuture
 	once   sync.Once
 	closed chan struct{}
@@ -280,7 +278,7 @@ type appendFuture struct {
 	req   *raft.AppendEntriesRequest
 	resp  *raft.AppendEntriesResponse
 	err   error
-	done  bool // guarded by the pipeline's mu until it is given out
+	done  bool // guarded by the pipeline's mu until the future is delivered
 }
 
 func (f *appendFuture) Error() error                          { return f.err }
@@ -304,10 +302,9 @@ func (l *pipeline) AppendEntries(r *raft.AppendEntriesRequest, to *raft.AppendEn
 	return f, nil
 }
 
-// finish gives out all futures at the head of the line that are done. A failed
-// one has an unsuccessful response, at which Raft leaves the pipeline: it then
-// takes no more of them, and may wait in AppendEntries. So finish never waits
-// for Raft; a pipeline whose answers are not taken is closed instead.
+// finish marks f as done and delivers completed futures in send order. After a failed one, Raft
+// stops consuming and may be blocked in AppendEntries. So finish never blocks: it closes the
+// pipeline if the output channel is full.
 func (l *pipeline) finish(f *appendFuture, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -326,8 +323,8 @@ func (l *pipeline) finish(f *appendFuture, err error) {
 
 func (l *pipeline) Consumer() <-chan raft.AppendFuture { return l.out }
 
-// Close gives out a last answer, a failed one, at which Raft takes no more: where the store
-// is broken, the one that sends ends in GetLog, and tells the one that takes answers nothing.
+// Close delivers a final failed future, which stops Raft's consumer goroutine. If the store is
+// broken, the sending goroutine exits in GetLog without stopping the consumer.
 func (l *pipeline) Close() error {
 	l.once.Do(func() { close(l.closed) })
 	last := &appendFuture{start: time.Now(), req: &raft.AppendEntriesRequest{}, resp: &raft.AppendEntriesResponse{}, err: errClosed}
@@ -335,7 +332,7 @@ func (l *pipeline) Close() error {
 		select {
 		case l.out <- last:
 			return nil
-		case <-l.out: // makes room: nobody needs it any more
+		case <-l.out: // discard a future to make space
 		}
 	}
 }

@@ -18,12 +18,12 @@ type view struct {
 	buffered *btree.BTreeG[record]
 	group    uint32
 	prefix   []byte    // of the group's data
-	buf      []byte    // the key at hand
+	buf      []byte    // scratch space for the current key
 	closer   io.Closer // of the value that Get returned last
 }
 
-// stopped is what a view panics with when the storage fails: its users have
-// no way to handle that, so the panic leads to the guard around them.
+// stopped is the panic value of a view whose storage has failed. Reader methods return no errors,
+// so guard recovers it.
 type stopped struct{ err error }
 
 func newView(s *store, r pebble.Reader, group uint32, buffered *btree.BTreeG[record]) *view {
@@ -33,10 +33,9 @@ func newView(s *store, r pebble.Reader, group uint32, buffered *btree.BTreeG[rec
 
 func (v *view) stop(err error) { panic(stopped{v.s.fail(err)}) }
 
-// guard runs fn, which uses v, and returns the storage error that stopped it.
-// A machine that must not go on, because of what it finds in the log or in the
-// store, panics with an error: that breaks the store too, so that the host
-// ends with a reason. Any other panic is a bug and goes on.
+// guard runs fn, which uses v, and returns the storage error that aborted it. If a Machine panics
+// with an error, guard breaks the store too, so that the Host stops with that cause. Any other
+// panic is a bug and propagates.
 func (v *view) guard(fn func()) (err error) {
 	defer func() {
 		switch r := recover().(type) {

@@ -14,7 +14,7 @@ import (
 // looks as it does after a crash.
 
 // walError breaks the store if err is not nil.
-func (d *besideLog) walError(err error) {
+func (d *walFS) walError(err error) {
 	if err != nil {
 		_ = d.fail(fmt.Errorf("write-ahead log: %w", err))
 		d.walFailed.Store(true)
@@ -23,14 +23,14 @@ func (d *besideLog) walError(err error) {
 
 // create returns the file that open creates. After a WAL error a new WAL is in memory only:
 // Pebble accepts a torn end only in the last one on disk.
-func (d *besideLog) create(name string, open func() (vfs.File, error)) (vfs.File, error) {
+func (d *walFS) create(name string, open func() (vfs.File, error)) (vfs.File, error) {
 	if !strings.HasSuffix(name, ".log") {
 		return open()
 	}
 	if !d.walFailed.Load() {
 		f, err := open()
 		if err == nil {
-			return logFile{f, d}, nil
+			return walFile{f, d}, nil
 		}
 		d.walError(err)
 	}
@@ -38,7 +38,7 @@ func (d *besideLog) create(name string, open func() (vfs.File, error)) (vfs.File
 }
 
 // Write appends to the WAL unless it has failed.
-func (f logFile) Write(p []byte) (int, error) {
+func (f walFile) Write(p []byte) (int, error) {
 	if !f.disk.walFailed.Load() {
 		_, err := f.File.Write(p)
 		f.disk.walError(err)
@@ -47,15 +47,15 @@ func (f logFile) Write(p []byte) (int, error) {
 }
 
 // Close closes the file.
-func (f logFile) Close() error {
+func (f walFile) Close() error {
 	f.disk.walError(f.File.Close())
 	return nil
 }
 
-// syncWith syncs the WAL and the tips unless the WAL has failed.
-func (f logFile) syncWith(sync func() error) error {
+// syncUnlessFailed syncs the WAL and the watermarks unless the WAL has failed.
+func (f walFile) syncUnlessFailed(sync func() error) error {
 	if !f.disk.walFailed.Load() {
-		f.disk.walError(f.with(sync))
+		f.disk.walError(f.withWatermarks(sync))
 	}
 	return nil
 }

@@ -10,23 +10,23 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// writer proposes to whoever leads, again and again until a command is acked,
-// as clients do. Any end but those that say "ask another" is a failure.
+// writer retries each command on the current leader until it is acknowledged, as clients do. Any
+// error other than not_leader fails the test.
 type writer struct {
 	c     *cluster
 	quit  atomic.Bool
 	wg    sync.WaitGroup
 	mu    sync.Mutex
 	acked []string
-	// forgiving lets outcomes be unknown: a leader dies.
-	forgiving bool
-	every     time.Duration
+	// allowUnknown tolerates other errors too, for tests that kill the leader.
+	allowUnknown bool
+	every        time.Duration
 }
 
-func write(c *cluster, forgiving bool) *writer {
-	w := &writer{c: c, forgiving: forgiving, every: 3 * time.Millisecond}
-	if forgiving {
-		w.every = 25 * time.Millisecond // it takes long
+func write(c *cluster, allowUnknown bool) *writer {
+	w := &writer{c: c, allowUnknown: allowUnknown, every: 3 * time.Millisecond}
+	if allowUnknown {
+		w.every = 25 * time.Millisecond // these tests cover more virtual time
 	}
 	for n := range 4 {
 		w.wg.Go(func() {
@@ -53,7 +53,7 @@ func (w *writer) one(cmd string) {
 			return
 		}
 		e := wire.AsError(err)
-		if e.Code != wire.CodeNotLeader && !w.forgiving {
+		if e.Code != wire.CodeNotLeader && !w.allowUnknown {
 			w.c.t.Errorf("%s: %v", cmd, err)
 		}
 		if to = e.Node; to == "" || w.c.host(to) == nil {
@@ -63,7 +63,7 @@ func (w *writer) one(cmd string) {
 	}
 }
 
-// next is any other node that runs.
+// next returns another running node.
 func (w *writer) next(than string) string {
 	i := slices.Index(w.c.names, than)
 	for range w.c.names {
@@ -94,6 +94,6 @@ func (w *writer) end(voters ...string) {
 		w.c.t.Errorf("only %d commands were acked", len(w.acked))
 	}
 	for _, name := range voters {
-		eventually(w.c.t, name+" has all", func() bool { return slices.Equal(history(w.c.t, w.c.host(name), 1), all) })
+		eventually(w.c.t, name+" has all commands", func() bool { return slices.Equal(history(w.c.t, w.c.host(name), 1), all) })
 	}
 }
