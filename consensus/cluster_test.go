@@ -78,6 +78,19 @@ func history(t testing.TB, h *Host, group uint32) []string {
 	return all
 }
 
+// historyLen returns the number of a replica's commands without a scan, so it is cheap to poll.
+func historyLen(t testing.TB, h *Host, group uint32) (n int) {
+	t.Helper()
+	if err := h.Read(group, func(r Reader) {
+		if v, ok := r.Get([]byte("n")); ok {
+			n = int(binary.BigEndian.Uint64(v))
+		}
+	}); err != nil {
+		t.Fatal(err)
+	}
+	return n
+}
+
 // cluster is a few hosts on memory disks, connected by pipes.
 type cluster struct {
 	t      testing.TB

@@ -34,7 +34,7 @@ func TestCrashes(t *testing.T) {
 		seeds = 10
 	}
 	for seed := range seeds {
-		if lost := crashes(t, seed, quickFlushes, func(*cluster) {}); len(lost) > 0 {
+		if lost := crashes(t, seed, 50, quickFlushes, func(*cluster) {}); len(lost) > 0 {
 			t.Errorf("seed %d: %s", seed, summarize(lost))
 		}
 	}
@@ -42,7 +42,7 @@ func TestCrashes(t *testing.T) {
 
 // TestCrashesNoSync is the control: without syncs the same test must fail.
 func TestCrashesNoSync(t *testing.T) {
-	lost := crashes(t, 0, func(cfg *Config) { quickSnapshots(cfg); cfg.NoSync = true }, func(*cluster) {})
+	lost := crashes(t, 0, 50, func(cfg *Config) { quickSnapshots(cfg); cfg.NoSync = true }, func(*cluster) {})
 	if len(lost) == 0 {
 		t.Error("nothing is lost without syncs: the test proves nothing")
 	}
@@ -51,12 +51,12 @@ func TestCrashesNoSync(t *testing.T) {
 
 // crashes repeatedly crashes all nodes under load, and returns the lost or diverging commands. It
 // calls before ahead of each crash.
-func crashes(t *testing.T, seed uint64, config func(*Config), before func(*cluster)) (lost []string) {
+func crashes(t *testing.T, seed uint64, rounds int, config func(*Config), before func(*cluster)) (lost []string) {
 	synctest.Test(t, func(t *testing.T) {
 		rng := rand.New(rand.NewPCG(1, 2+seed))
 		c := newCluster(t, config, "a", "b", "c")
 		acked := map[string]uint64{}
-		for crash := range 50 {
+		for crash := range rounds {
 			c.startAll(threeVoters)
 			l := c.leader(1)
 			if lost = missing(t, c, l, acked); len(lost) > 0 {
@@ -90,15 +90,23 @@ func missing(t *testing.T, c *cluster, l string, acked map[string]uint64) (lost 
 	eventually(t, "barrier", func() bool { return c.host(l).Barrier(context.Background(), 1) == nil })
 	all := history(t, c.host(l), 1)
 	for _, name := range c.names {
-		eventually(t, name+" catches up", func() bool { return len(history(t, c.host(name), 1)) >= len(all) })
-		for i, cmd := range history(t, c.host(name), 1)[:len(all)] {
+		eventually(t, name+" catches up", func() bool { return historyLen(t, c.host(name), 1) >= len(all) })
+		got := history(t, c.host(name), 1)
+		if len(got) < len(all) {
+			t.Fatalf("%s stores %d commands, want at least %d", name, len(got), len(all))
+		}
+		for i, cmd := range got[:len(all)] {
 			if cmd != all[i] {
 				lost = append(lost, fmt.Sprintf("%s has %s as number %d, %s has %s", name, cmd, i+1, l, all[i]))
 			}
 		}
 	}
+	first := make(map[string]int, len(all))
+	for i, cmd := range slices.Backward(all) {
+		first[cmd] = i + 1
+	}
 	for cmd, seq := range acked {
-		if at := slices.Index(all, cmd) + 1; uint64(at) != seq {
+		if at := first[cmd]; uint64(at) != seq {
 			lost = append(lost, fmt.Sprintf("%s was acked as number %d and is number %d of %d", cmd, seq, at, len(all)))
 		}
 	}

@@ -2,21 +2,25 @@ package consensus
 
 import (
 	"context"
+	"os"
 	"testing"
 )
 
-// All replicas are purged under load before each of 50 crashes. Purging must delete nothing that
-// recovery needs.
+// All replicas are purged under load before each of 20 crashes, or 50 with STARLING_LONG. Purging
+// must delete nothing that recovery needs.
 func TestScrubWhileWriting(t *testing.T) {
-	scrubbed := 0
-	lost := crashes(t, 0, quickSnapshots, func(c *cluster) {
+	rounds, scrubbed := 20, 0
+	if os.Getenv("STARLING_LONG") != "" {
+		rounds = 50
+	}
+	lost := crashes(t, 0, rounds, quickSnapshots, func(c *cluster) {
 		for _, name := range c.names {
 			if h := c.host(name); h != nil && h.Scrub(context.Background(), 1) == nil {
 				scrubbed++
 			}
 		}
 	})
-	if len(lost) > 0 || scrubbed < 50 {
+	if len(lost) > 0 || scrubbed < rounds {
 		t.Errorf("after %d scrubs %s", scrubbed, summarize(lost))
 	}
 }

@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"errors"
+	"os"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -29,8 +30,12 @@ func stallCluster(t *testing.T) (*cluster, map[string]*stallingDisk) {
 // A leader survives a short disk stall. In a longer one, another node takes over within three
 // seconds. No acknowledged command is lost.
 func TestLeaderDiskStalls(t *testing.T) {
+	long := maxBufferAge + 10*time.Second
+	if os.Getenv("STARLING_LONG") != "" {
+		long = 2 * time.Minute
+	}
 	for name, stall := range map[string]time.Duration{
-		"1 s": time.Second, "10 s": 10 * time.Second, "2 min": 2 * time.Minute,
+		"1 s": time.Second, "10 s": 10 * time.Second, "long": long,
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -69,9 +74,10 @@ func TestLeaderDiskStalls(t *testing.T) {
 				if stall < stallTimeout && c.leader(1) != "a" {
 					t.Error("a gave up for a short stall")
 				}
-				time.Sleep(10 * time.Second)
-				got := o.acked()
+				time.Sleep(2 * time.Second)
 				o.end()
+				got := o.acked()
+				time.Sleep(8 * time.Second) // let timeouts from the stall expire
 				l := c.leader(1)
 				eventually(t, "barrier", func() bool { return c.host(l).Barrier(context.Background(), 1) == nil })
 				if lost := missing(t, c, l, got); len(lost) > 0 || len(got) == 0 {
