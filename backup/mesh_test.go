@@ -137,7 +137,7 @@ func (f *fake) Copy(_ context.Context, c *wire.Copy) (*wire.Parts, error) {
 	}
 	if f.broken--; f.broken >= 0 && f.broken < 1 {
 		f.broken = 1
-		return nil, wire.Errorf(wire.CodeNotLeader, "nobody leads the group")
+		return nil, wire.Errorf(wire.CodeNotLeader, "the group has no leader")
 	}
 	answer := &wire.Parts{Copy: "one"}
 	if c.Gone {

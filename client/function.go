@@ -9,7 +9,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// FunctionCall is a call of a deployed function's onCall.
+// FunctionCall is a request to run the onCall handler of one of the app's server-side functions.
+// Pass it to [Client.CallFunction].
 type FunctionCall struct {
 	// Room holds the state of the call and receives its messages.
 	Room     string

@@ -24,7 +24,7 @@ const (
 // avatarLimits admit photos of about 170 megapixels, and make the result fit into a frame.
 var avatarLimits = picture.Limits{Memory: 512 << 20, Result: 45 << 10}
 
-// Profile is what the users of an app see of one user.
+// Profile is a user's display name, avatar and custom fields, as other users of the app see them.
 type Profile struct {
 	User string `json:"user"`
 	// Name may be empty: see DisplayName.
@@ -46,7 +46,7 @@ func (p Profile) DisplayName() string {
 	return p.Name
 }
 
-// Profiles is the result of a lookup. Each requested user is in one of its fields.
+// Profiles is the result of [Client.Profiles]. Each requested user is in one of its fields.
 type Profiles struct {
 	// Known has the users who have a profile or an inbox, and the app's bots.
 	Known map[string]Profile
@@ -106,7 +106,7 @@ func (c *Client) lookUpProfiles(ctx context.Context, users []string, fresh bool)
 	return all, nil
 }
 
-// ProfileUpdate is a partial change of a profile. What it sets, even to "", takes precedence over
+// ProfileUpdate is a partial change of a profile. A value set here, even "", takes precedence over
 // the claims of the user's tokens.
 type ProfileUpdate struct {
 	// Name and Avatar stay as they are if nil. Avatar is an https URL, or "" for no avatar.
@@ -125,8 +125,9 @@ func (c *Client) SetProfile(ctx context.Context, user string, update ProfileUpda
 	return c.changeProfile(ctx, "users.set", user, string(text))
 }
 
-// SetAvatar makes a JPEG, PNG, GIF or WebP file the avatar of a user, who is named as in
-// SetProfile. It crops and scales the image before sending it, so ordinary photos work.
+// SetAvatar sets a user's avatar from a JPEG, PNG, GIF or WebP file. user is "" for the client's
+// own; only a backend may name someone else. It crops and scales the image before sending it, so
+// ordinary photos work.
 func (c *Client) SetAvatar(ctx context.Context, user string, file io.Reader) (Profile, error) {
 	image, err := io.ReadAll(io.LimitReader(file, MaxAvatarFileBytes+1))
 	if err != nil {
@@ -158,7 +159,7 @@ type UserQuery struct {
 	// Text is "" for all users. Otherwise each of its words must begin a word of the user's ID or
 	// name; in scripts without spaces it may be anywhere.
 	Text string
-	// Cursor is that of the previous page.
+	// Cursor is the previous page's UserPage.Cursor, or "" for the first page.
 	Cursor string
 	// Limit is at most 200; 0 = 50.
 	Limit int

@@ -14,8 +14,8 @@ import (
 const (
 	// maxCachedProfiles limits a ProfileCache. It drops the least recently used.
 	maxCachedProfiles = 2048
-	// profileMaxAge is how long a cached profile is used. It bounds the staleness of users who
-	// are not watched, and of erased ones, of whom watchers are not told.
+	// profileMaxAge is how long a cached profile is used. It bounds the staleness for users who are
+	// not watched, and for erased users, because an erasure does not notify watchers.
 	profileMaxAge = time.Minute
 	// profileRetryDelay is the pause after a changed profile could not be fetched.
 	profileRetryDelay = 2 * time.Second
@@ -48,7 +48,8 @@ type cachedProfile struct {
 
 func (e *cachedProfile) stale() bool { return e.changed > e.fetched }
 
-// ProfileCache returns the client's cache, which is empty and watches nobody until its first Get.
+// ProfileCache returns the client's cache of user profiles. The cache is empty and watches no users
+// until its first Get.
 func (c *Client) ProfileCache() *ProfileCache {
 	c.profiles.once.Do(func() { c.profiles.c, c.profiles.entries = c, map[string]*cachedProfile{} })
 	return &c.profiles

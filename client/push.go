@@ -16,7 +16,8 @@ type (
 	PushKey = admin.PushKeyInfo
 )
 
-// PushKey returns what a device needs to subscribe with its push service.
+// PushKey returns the app's public VAPID key and its push providers, which a device needs to
+// subscribe with its push service.
 func (c *Client) PushKey(ctx context.Context) (PushKey, error) {
 	return admin.PushKey.Call(ctx, c, admin.NoArgs{})
 }

@@ -43,8 +43,9 @@ type SearchResult struct {
 	Hits []SearchHit
 	// Cursor is set if there may be more hits.
 	Cursor string
-	// Unreachable lists rooms and groups whose hits may be missing. MoreUnreachable is
-	// the most that one page left out of its list.
+	// Unreachable lists the rooms and groups that could not be searched, so hits may be missing.
+	// MoreUnreachable counts those that did not fit in the list; over several pages, it is the
+	// highest count of any page.
 	Unreachable     []SearchGap
 	MoreUnreachable int
 	// RoomsLimited means that the user has more rooms than one search covers.

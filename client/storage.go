@@ -30,7 +30,8 @@ type FileStorage struct{ dir string }
 // storedExtension tells complete files from those that a crash has left half written.
 const storedExtension = ".send"
 
-// NewFileStorage creates the folder if necessary. Only the current user can read the files.
+// NewFileStorage returns a [Storage] in the folder dir, which it creates if necessary. Only the
+// current operating system user can read the files.
 func NewFileStorage(dir string) (*FileStorage, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("client: cannot create the storage folder %q: %w", dir, err)

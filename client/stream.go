@@ -38,7 +38,7 @@ type StreamInfo struct {
 	Attempt uint32
 	// Restart marks an edit that starts the next attempt.
 	Restart bool
-	// Reasoning is a model's reasoning. Only the end has it.
+	// Reasoning is a model's reasoning. Only the edit that ends the stream has it.
 	Reasoning string
 	// Data is a JSON object with a bot's sources, tool calls and error: see BotData. Only backends
 	// may set it.
@@ -65,14 +65,15 @@ func (e Event) Streaming() bool {
 
 func (e Event) gone() bool { return e.Removed || e.Fold != nil && e.Fold.Gone }
 
-// BotData is what a built-in bot puts into StreamInfo.Data.
+// BotData holds the sources, tool calls and error of a built-in bot's answer. It is stored as JSON
+// in StreamInfo.Data.
 type BotData struct {
 	Sources []BotSource `json:"sources,omitempty"`
 	Tools   []ToolCall  `json:"tools,omitempty"`
 	Error   string      `json:"error,omitempty"`
 }
 
-// BotSource is a document that an answer is based on.
+// BotSource is a document that a bot's answer is based on.
 type BotSource struct {
 	Source string  `json:"source"`
 	Score  float64 `json:"score"`
@@ -88,7 +89,7 @@ type ToolCall struct {
 	Result string `json:"result,omitempty"`
 }
 
-// ToolAwaitingApproval is the status of a call that waits for Client.ApproveToolCall.
+// ToolAwaitingApproval is the status of a bot's tool call that waits for [Client.ApproveToolCall].
 const ToolAwaitingApproval = "awaiting_approval"
 
 // BotData decodes Data. The result is empty if s is nil or Data has another format.

@@ -25,7 +25,7 @@ type StreamUpdate struct {
 	// Reset says that the text of earlier updates is void, and Added is the whole text. That happens
 	// after a restart, or if the stored text does not continue it.
 	Reset bool
-	// Removed says that the message was recalled or has expired. State is then StreamCancelled.
+	// Removed reports that the message was deleted or has expired. State is then StreamCancelled.
 	Removed bool
 }
 

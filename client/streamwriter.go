@@ -46,8 +46,8 @@ type StreamOption func(*streamOptions)
 
 type streamOptions struct{ restart func(Event) bool }
 
-// RestartIf lets restart decide whether OpenStream takes over a message that is already open. It
-// gets that message. If it returns false, OpenStream returns a *StreamStopped.
+// RestartIf makes OpenStream call restart before it takes over a streamed message that is already
+// open. restart receives that message. If it returns false, OpenStream returns a *StreamStopped.
 func RestartIf(restart func(Event) bool) StreamOption {
 	return func(o *streamOptions) { o.restart = restart }
 }
@@ -138,7 +138,7 @@ func (w *StreamWriter) explain(ctx context.Context, err error) error {
 	return &StreamStopped{w.m.Room, w.ack.Seq, s.State, s.Attempt}
 }
 
-// Ack returns the ack of the message's opening.
+// Ack returns the ack of the send that opened the streamed message.
 func (w *StreamWriter) Ack() Ack { return w.ack }
 
 // Seq returns the message's seq.

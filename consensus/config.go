@@ -130,8 +130,9 @@ type Config struct {
 	// Machine returns a new state machine for a group.
 	Machine func(group uint32) Machine
 	// Join is called when a leader sends entries for a group that this node does not run. It
-	// reports whether to start a replica, and with which settings; Group.Voters is ignored. It may
-	// block. If Join is nil, the node never joins a group this way.
+	// reports whether to start a replica, and with which settings. Group.Voters is ignored, because
+	// the new replica gets the membership from the leader's log. Join may block. If it is nil, the
+	// node never joins a group this way.
 	Join func(group uint32) (Group, bool)
 	// Left, if not nil, is called when this node's replica of a group stops while the Host keeps
 	// running.

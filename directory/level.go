@@ -19,7 +19,7 @@ const (
 	MaxLevel = LevelConsumers
 )
 
-// LevelRaise raises the feature level.
+// LevelRaise is the change that raises the cluster's feature level to To.
 type LevelRaise struct {
 	To Level `json:"to"`
 	// Version is the directory version whose nodes were checked. The change is

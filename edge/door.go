@@ -79,8 +79,8 @@ type Config struct {
 	// of one IPv4 address or IPv6 /64 (default 1,000). Rejected clients get a retry delay.
 	// Operators are exempt.
 	PerSecond, PerSecondFrom int
-	// TokenLife is the longest life of an app's token, and of a session that is not
-	// refreshed (default wire.TokenLife).
+	// TokenLife is the maximum lifetime of an app's token, and of a session that is not refreshed
+	// (default wire.TokenLife).
 	TokenLife time.Duration
 	// LongIssuerTokens reports whether an issuer's token may live up to IssuerTokenLife; nil = it may.
 	LongIssuerTokens func() bool

@@ -76,8 +76,8 @@ func TestJSONSession(t *testing.T) {
 func TestJSONRefuses(t *testing.T) {
 	large := strings.Repeat("x", wire.ClientFrame)
 	for name, c := range map[string]struct {
-		said []byte
-		want string
+		input []byte
+		want  string
 	}{
 		"binary":      {binary(publishFrame(2, "x")), "messages of subprotocol im.1.json must be text and must not be interleaved"},
 		"no JSON":     {text("hello"), "invalid frame: syntax error (line 1:1): invalid value hello"},
@@ -95,7 +95,7 @@ func TestJSONRefuses(t *testing.T) {
 				}
 				return err
 			})
-			g := h.connectJSON(c.said)
+			g := h.connectJSON(c.input)
 			if is := g.read(); !strings.Contains(is, c.want) {
 				t.Errorf("got %.200s, not %q", is, c.want)
 			}

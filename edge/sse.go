@@ -33,7 +33,7 @@ type sse struct {
 	until     time.Time // the deadline of writes
 	writing   bool
 	closed    bool
-	posts     sync.Mutex // held by the POST that is under way
+	posts     sync.Mutex // held by the POST in progress
 	from      net.Conn   // writing end of that pipe
 	idleTimer *time.Timer
 	ping      *time.Timer

@@ -29,8 +29,8 @@ type Issuer struct {
 	AudienceClaim string
 }
 
-// IssuerTokenLife is the longest life of an issuer's token. Its sessions still end after
-// Config.TokenLife unless they are refreshed.
+// IssuerTokenLife is the maximum lifetime of a token from an external identity provider ([Issuer]).
+// Sessions with such a token still end after Config.TokenLife unless they are refreshed.
 const IssuerTokenLife = 30 * 24 * time.Hour
 
 // errUnsigned means that no known key signed the token. Errors for the client may quote the token,
@@ -47,19 +47,19 @@ func (d *Door) verify(token string) (*caller, error) {
 		return nil, errNoToken
 	}
 	c, key, err := d.verifySignature(token)
-	life := d.cfg.TokenLife
+	lifetime := d.cfg.TokenLife
 	// Without iat, a revocation cannot tell an old token from a new one.
 	if c.Issuer != "" && c.IssuedAt != nil && (d.cfg.LongIssuerTokens == nil || d.cfg.LongIssuerTokens()) {
-		life = max(life, IssuerTokenLife)
+		lifetime = max(lifetime, IssuerTokenLife)
 	}
 	switch {
 	case err != nil:
 		return nil, err
-	case d.outlives(c.ExpiresAt.Time, life):
+	case d.outlives(c.ExpiresAt.Time, lifetime):
 		if c.IssuedAt != nil && c.IssuedAt.Sub(d.cfg.Now()) > wire.ClockSkew { // this node's clock may be wrong
 			return nil, wire.Errorf(wire.CodeUnavailable, "the token was issued at %v, which is in the future for node %s: check the clocks", c.IssuedAt.UTC(), d.cfg.Node)
 		}
-		return nil, wire.Errorf(wire.CodeUnauthenticated, "the token expires at %s, more than %v from now: set an earlier exp, in seconds since 1970", formatTime(c.ExpiresAt.Time), life)
+		return nil, wire.Errorf(wire.CodeUnauthenticated, "the token expires at %s, more than %v from now: set an earlier exp, in seconds since 1970", formatTime(c.ExpiresAt.Time), lifetime)
 	case c.Subject == "":
 		return nil, wire.Errorf(wire.CodeUnauthenticated, "the token has no sub claim: set it to the user ID")
 	case room.OfMesh(c.Subject):
@@ -70,9 +70,9 @@ func (d *Door) verify(token string) (*caller, error) {
 	return d.callerOf(c, key)
 }
 
-// outlives reports whether a token that expires at a time has more than life left.
-func (d *Door) outlives(expires time.Time, life time.Duration) bool {
-	return expires.Sub(d.cfg.Now()) > life+wire.ClockSkew
+// outlives reports whether a token that expires at a time has more than lifetime left.
+func (d *Door) outlives(expires time.Time, lifetime time.Duration) bool {
+	return expires.Sub(d.cfg.Now()) > lifetime+wire.ClockSkew
 }
 
 // verifySignature returns a token's verified claims, and the app key if one signed it. The

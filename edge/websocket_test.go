@@ -68,7 +68,7 @@ func TestWebSocketRefuses(t *testing.T) {
 	reserved[0] |= 0x40
 	oversize := publishFrame(2, "x")
 	copy(oversize[2:6], []byte{0x7f, 0xff, 0xff, 0xff})
-	for name, said := range map[string][]byte{
+	for name, input := range map[string][]byte{
 		"unmasked":           unmasked,
 		"extension":          reserved,
 		"text":               frame(ws.OpText, true, publishFrame(2, "x")),
@@ -88,7 +88,7 @@ func TestWebSocketRefuses(t *testing.T) {
 				_, err := c.Frames.Frame()
 				return err
 			})
-			g := h.connect(said, make([]byte, 300_000))
+			g := h.connect(input, make([]byte, 300_000))
 			if code := g.recvClose(); code != wire.CloseProtocol {
 				t.Errorf("closed with %d", code)
 			}

@@ -28,12 +28,12 @@ func (f *Files) Rooms(ctx context.Context, app, file string, limit int) ([]strin
 	return rooms, err
 }
 
-// Link is an upload without a transfer: it gives the room of l a file that the room
-// source has in this store. The caller must check that l.User can read source. The
-// name and type default to those that l.User sees in source.
+// Link adds a file that is already stored for the room source to the room l.Room, without
+// transferring the content again. The caller must check that l.User can read source. The name and
+// type default to those that l.User sees in source.
 //
-// A backend that uploads a file and sends it for a user passes its own name as
-// replaces. The upload then belongs to the user, and is erased with the user.
+// A backend that uploads a file and sends it for a user passes its own name as replaces. The upload
+// then belongs to the user, and is erased with the user.
 func (f *Files) Link(ctx context.Context, source string, l Signed, replaces string) error {
 	r, err := f.Record(ctx, f.cfg.Node, room.ID{App: l.App, Room: source}, l.File)
 	if err != nil {

@@ -106,7 +106,7 @@ func baseFormat(m *mimetype.MIME) *mimetype.MIME {
 	return m
 }
 
-// isText reports whether content is text, even if it starts like a binary format by chance.
+// isText reports whether content is text, even if it happens to start like a binary format.
 func isText(begin []byte, detected *mimetype.MIME) bool {
 	control := func(b byte) bool { return b < ' ' && !strings.ContainsRune("\t\n\f\r\x1b", rune(b)) }
 	return baseFormat(detected).Is(plainType) || !slices.ContainsFunc(begin, control)

@@ -62,7 +62,7 @@ type Way struct {
 	// from the leader to the replica if the leader is known.
 	RTT time.Duration
 	By  Source // the least reliable source among the legs
-	// per GB, for the legs that do not already carry the room
+	// Price is the cost per GB of the legs that do not already carry the room's events.
 	Price float64
 }
 

@@ -18,7 +18,8 @@ const (
 	Lead       Do = "lead"
 )
 
-// Step is one change of one replica; the zero Step does nothing.
+// Step is one change to a Raft group's membership or leader, as returned by [NextStep]. The zero
+// Step does nothing.
 type Step struct {
 	Do   Do
 	Node string

@@ -58,7 +58,8 @@ func (r *addressRules) resolve(ctx context.Context, guard *ssrf.Guardian, host s
 	return allowed, nil
 }
 
-// ErrNotAllowed is wrapped by the error for an address that the rules forbid.
+// ErrNotAllowed is wrapped by the error for a destination that nodes may not connect to, such as an
+// address in a private network; see [NewCaller].
 var ErrNotAllowed = errors.New("not allowed")
 
 func errNotAllowed(address fmt.Stringer) error {

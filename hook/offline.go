@@ -23,7 +23,8 @@ const (
 	OfflineFor = time.Hour
 )
 
-// Device is a device that the app's backend notifies itself, through a vendor that nodes do not call.
+// Device is a user's push device, as listed in an offline event. The app's backend notifies it
+// itself, through a push vendor that nodes do not call.
 type Device struct {
 	ID      string `json:"device"`
 	Address string `json:"address"`

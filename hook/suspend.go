@@ -66,7 +66,8 @@ type DisableFunc func(ctx context.Context, app string, h directory.Hook) error
 // disable succeeds, this Courier pauses the webhook for GonePause at a time.
 func (c *Courier) OnGone(disable DisableFunc) { c.disable = disable }
 
-// Resume ends the pause that a webhook has asked for, and clears its last failure.
+// Resume restarts delivery to a webhook whose endpoint has requested a pause, for example with
+// Retry-After, and clears its last failure.
 func (c *Courier) Resume(app, hook string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

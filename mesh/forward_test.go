@@ -23,19 +23,19 @@ func TestForwardingRequiresClusterKey(t *testing.T) {
 			return m.forwarder
 		}
 		const ours, theirs = "0123456789abcdef0123456789abcdef", "another cluster's, of 32 bytes  "
-		taker, nobody := forwarder(ours), netip.MustParseAddrPort("10.0.0.99:1")
+		receiver, unknownAddr := forwarder(ours), netip.MustParseAddrPort("10.0.0.99:1")
 		for _, client := range []string{"192.0.2.7:5000", "[2001:db8::7]:5000"} {
 			for secret, good := range map[string]bool{ours: true, theirs: false} {
 				by, sent := forwarder(secret), []byte{}
 				by.writeNode = func(p []byte, _ netip.AddrPort) { sent = append(sent, p...) }
-				by.forward(toOwner, []byte("\x40 a packet"), netip.MustParseAddrPort(client), nobody)
-				n, from := taker.inbound(sent, nobody)
-				if good && (string(sent[:n]) != "\x40 a packet" || from.String() != client) || !good && (n != len(sent) || from != nobody) {
+				by.forward(toOwner, []byte("\x40 a packet"), netip.MustParseAddrPort(client), unknownAddr)
+				n, from := receiver.inbound(sent, unknownAddr)
+				if good && (string(sent[:n]) != "\x40 a packet" || from.String() != client) || !good && (n != len(sent) || from != unknownAddr) {
 					t.Errorf("same cluster %v: %q from %v", good, sent[:n], from)
 				}
 			}
 		}
-		if _, ok := taker.paths.find(netip.MustParseAddrPort("192.0.2.7:5000")); !ok {
+		if _, ok := receiver.paths.find(netip.MustParseAddrPort("192.0.2.7:5000")); !ok {
 			t.Error("no return path was recorded")
 		}
 	})

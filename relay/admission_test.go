@@ -52,7 +52,7 @@ func TestAppsHaveShares(t *testing.T) {
 		steps []step
 	}{
 		{"one alone leaves a quarter", []step{{"a", 200, 75}, {"", 0, 30}, {"a", 200, 30}}},
-		{"below half nobody is held back", []step{{"a", 40, 40}, {"b", 11, 11}, {"a", 1, 0}}},
+		{"below half no app is limited", []step{{"a", 40, 40}, {"b", 11, 11}, {"a", 1, 0}}},
 		{"later apps have capacity", []step{{"a", 200, 75}, {"b", 10, 10}, {"c", 10, 10}, {"d", 10, 5}}},
 		{"shares are equal", []step{{"a", 75, 75}, {"b", 100, 25}, {"", 0, 50}, {"b", 100, 12}, {"a", 100, 12}, {"b", 1, 0}}},
 		{"more apps, smaller shares", []step{{"a", 100, 75}, {"b", 20, 20}, {"", 0, 75}, {"c", 100, 37}, {"d", 100, 25}, {"b", 10, 5}, {"e", 30, 13}}},

@@ -34,7 +34,7 @@ func (a *appBudget) left(app string) int { return min(a.max-a.held, a.share(app)
 func (a *appBudget) take(app string)    { a.add(app, 1) }
 func (a *appBudget) release(app string) { a.add(app, -1) }
 
-// add changes what the app holds by n.
+// add changes the app's usage by n.
 func (a *appBudget) add(app string, n int) {
 	a.held += n
 	if a.by[app] += n; a.by[app] == 0 {

@@ -148,16 +148,16 @@ func TestBroadcastDoesNotBlockCallers(t *testing.T) {
 	streams = append(streams[:1], streams[2:]...)
 	all("the newest", func(is *wire.Signals) bool { return fmt.Sprint(is.Typing) == "[bob carol dave]" })
 	for _, s := range streams {
-		said, last := 0, uint64(0)
+		delivered, last := 0, uint64(0)
 		for _, is := range s.signals(t) {
 			if is.Edition <= last {
 				t.Fatalf("edition %d comes after %d", is.Edition, last)
 			}
 			last = is.Edition
-			said += len(is.Live)
+			delivered += len(is.Live)
 		}
-		if said != 1 {
-			t.Errorf("got %d messages, want 1", said)
+		if delivered != 1 {
+			t.Errorf("got %d messages, want 1", delivered)
 		}
 	}
 	if got := len(left.signals(t)); got != before {
@@ -216,16 +216,16 @@ func TestListenersChangeDuringBroadcast(t *testing.T) {
 	}
 	for k, to := range streams {
 		_ = keys[k].session.replies.Flush(t.Context())
-		said := 0
+		delivered := 0
 		for _, is := range to.signals(t) {
-			said += len(is.Live)
+			delivered += len(is.Live)
 		}
 		want := 1
 		if k == 0 || k == 1 || k == 40 || k >= there {
 			want = 0
 		}
-		if said != want {
-			t.Errorf("listener %d got %d lines, not %d", k, said, want)
+		if delivered != want {
+			t.Errorf("listener %d got %d lines, not %d", k, delivered, want)
 		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 func BenchmarkBroadcast(b *testing.B) {
 	for _, size := range []int{1000, 10_000} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) { benchmarkBroadcast(b, size, false) })
-		b.Run(fmt.Sprint(size, "-heard"), func(b *testing.B) { benchmarkBroadcast(b, size, true) })
+		b.Run(fmt.Sprint(size, "-received"), func(b *testing.B) { benchmarkBroadcast(b, size, true) })
 	}
 }
 

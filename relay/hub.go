@@ -80,7 +80,7 @@ type Hub struct {
 	cancel      context.CancelFunc
 }
 
-// NewHub returns a hub without topics. It starts nothing.
+// NewHub returns an empty Hub. It starts no goroutine.
 func NewHub(cfg HubConfig) *Hub {
 	cfg.TailBytes = cmp.Or(cfg.TailBytes, 1<<20)
 	cfg.NodeBytes = cmp.Or(cfg.NodeBytes, 256<<20)
@@ -210,7 +210,7 @@ func (h *Hub) Rooms() []room.ID {
 	return slices.Collect(maps.Keys(h.topics))
 }
 
-// Close ends all feeds and waits for them. Follow fails afterwards.
+// Close cancels every Feed.Run call and waits for them to return. [Hub.Follow] fails afterwards.
 func (h *Hub) Close() {
 	h.mu.Lock()
 	h.cancel()

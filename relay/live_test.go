@@ -85,7 +85,7 @@ func TestLiveReachesCurrentSubscribers(t *testing.T) {
 			p.send(&wire.Frame{Body: &wire.Frame_Unfollow{Unfollow: &wire.Unfollow{Follow: 9}}})
 			p.send(&wire.Frame{Body: &wire.Frame_Unfollow{Unfollow: &wire.Unfollow{Follow: 4}}})
 		}
-		bot.send(live("nobody hears this", ""))
+		bot.send(live("no subscribers", ""))
 		time.Sleep(time.Second)
 		x.mu.Lock()
 		defer x.mu.Unlock()
@@ -137,9 +137,9 @@ func TestLiveBetweenNodes(t *testing.T) {
 			t.Errorf("%+v", is)
 		}
 		received := 0
-		for said := uint64(0); said < 8006; received++ {
+		for counted := uint64(0); counted < 8006; received++ {
 			is := alice.recvSignals()
-			if said = is.Said; len(wire.EncodeSignals(is)) > maxBatchBytes+100 {
+			if counted = is.Said; len(wire.EncodeSignals(is)) > maxBatchBytes+100 {
 				t.Errorf("Signals of %d bytes", len(wire.EncodeSignals(is)))
 			}
 		}

@@ -37,10 +37,10 @@ func TestFault14ParentLies(t *testing.T) {
 				if f := p.recv().GetFollowed(); f == nil {
 					t.Fatal("no Followed frame")
 				}
-				said := make(chan struct{})
-				defer func() { <-said }()
+				sendDone := make(chan struct{})
+				defer func() { <-sendDone }()
 				go func() {
-					defer close(said)
+					defer close(sendDone)
 					for seq := uint64(11); seq <= 61; seq++ {
 						e := event(seq, 10)
 						l.mu.Lock()

@@ -26,7 +26,7 @@ func TestPresenceState(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, f := range archive.Files {
-		s := &presenceScript{t: t, crowd: newPresenceState("fra", roomLease, rotatingTieBreaker), now: time.UnixMilli(1_000_000)}
+		s := &presenceScript{t: t, presence: newPresenceState("fra", roomLease, rotatingTieBreaker), now: time.UnixMilli(1_000_000)}
 		var out strings.Builder
 		for line := range strings.Lines(string(f.Data)) {
 			command, ok := strings.CutPrefix(strings.TrimSpace(line), "> ")
@@ -34,8 +34,8 @@ func TestPresenceState(t *testing.T) {
 				out.WriteString(line)
 			}
 			if ok {
-				for _, said := range s.do(strings.Fields(command)) {
-					out.WriteString("  " + said + "\n")
+				for _, output := range s.do(strings.Fields(command)) {
+					out.WriteString("  " + output + "\n")
 				}
 			}
 		}
@@ -52,13 +52,13 @@ func TestPresenceState(t *testing.T) {
 }
 
 type presenceScript struct {
-	t     *testing.T
-	crowd *presenceState
-	now   time.Time
+	t        *testing.T
+	presence *presenceState
+	now      time.Time
 }
 
-func (s *presenceScript) do(words []string) (said []string) {
-	c := s.crowd
+func (s *presenceScript) do(words []string) (output []string) {
+	c := s.presence
 	arg := func(i int) string {
 		if i < len(words) {
 			return words[i]
@@ -66,15 +66,15 @@ func (s *presenceScript) do(words []string) (said []string) {
 		return ""
 	}
 	switch words[0] {
-	case "types":
+	case "typing":
 		if !c.typing(arg(1), true, s.now) {
 			return []string{"no place"}
 		}
-	case "rests":
+	case "stop-typing":
 		c.typing(arg(1), false, s.now)
-	case "joins":
+	case "join":
 		c.join(arg(1))
-	case "parts":
+	case "leave":
 		c.leave(arg(1))
 	case "wait":
 		d, err := time.ParseDuration(arg(1))
@@ -87,24 +87,24 @@ func (s *presenceScript) do(words []string) (said []string) {
 		if at := c.next(); !at.IsZero() {
 			return []string{"again in " + at.Sub(s.now).String()}
 		}
-	case "hear": // from up|down node stamp age_ms typers sessions names
+	case "merge": // from up|down node stamp age_ms typers sessions names
 		share := &wire.Share{
 			Node: arg(3), Stamp: s.number(arg(4)), AgeMs: uint32(s.number(arg(5))), Typers: uint32(s.number(arg(6))),
 			Sessions: uint32(s.number(arg(7))), Users: uint32(s.number(arg(7))), Typing: words[8:],
 		}
 		newer, changed, _ := c.merge(arg(1), arg(2) == "down", []*wire.Share{share}, s.now)
 		return []string{fmt.Sprintf("newer %v, changed %v", newer, changed)}
-	case "news": // peer up|down since
+	case "changes": // peer up|down since
 		shares, upto, _ := c.changesSince(arg(1), arg(2) == "up", s.number(arg(3)), s.now)
 		for _, x := range shares {
-			said = append(said, fmt.Sprintf("%s, %d ms old: %d type %v, %d sessions of %d", x.Node, x.AgeMs, x.Typers, x.Typing, x.Sessions, x.Users))
+			output = append(output, fmt.Sprintf("%s, %d ms old: %d type %v, %d sessions of %d", x.Node, x.AgeMs, x.Typers, x.Typing, x.Sessions, x.Users))
 		}
-		return append(said, fmt.Sprint("up to ", upto))
+		return append(output, fmt.Sprint("up to ", upto))
 	case "view":
 		v := c.view()
 		return []string{fmt.Sprintf("%v and %d others type, %d sessions of %d users", v.typing, v.others, v.sessions, v.users)}
 	default:
-		return s.talk(words[0], arg)
+		return s.doEphemeral(words[0], arg)
 	}
 	return nil
 }
@@ -123,11 +123,11 @@ func rotatingTieBreaker(round uint64, user string) uint64 {
 	return (uint64(user[0]-'a') + 26 - round%26) % 26
 }
 
-// talk runs the commands for ephemeral messages. Users are letters, and send numbers in turn.
-func (s *presenceScript) talk(what string, arg func(int) string) []string {
-	c, place := &s.crowd.batch, maxBatchBytes
+// doEphemeral runs the ephemeral message commands. Users are letters, and send numbers in turn.
+func (s *presenceScript) doEphemeral(what string, arg func(int) string) []string {
+	c, place := &s.presence.batch, maxBatchBytes
 	switch what {
-	case "says": // users lines bytes
+	case "send": // users lines bytes
 		if arg(3) != "" {
 			place = int(s.number(arg(3)))
 		}
@@ -136,27 +136,27 @@ func (s *presenceScript) talk(what string, arg func(int) string) []string {
 			lost += c.addLocal(&wire.Line{User: l.User, Content: l.Content}, s.now, s.now.UnixMilli(), place)
 		}
 		return []string{fmt.Sprintf("%d of %d have a place, %d bytes; %d lost theirs", len(c.messages), c.total-c.flushedTotal, c.bytes, lost)}
-	case "talk": // from up|down node began after upto users lines
+	case "merge-batch": // from up|down node began after upto users lines
 		is := &wire.Talk{Node: arg(3), BeganMs: int64(s.number(arg(4))), After: s.number(arg(5)), Upto: s.number(arg(6))}
 		if arg(7) != "" {
 			is.Lines = roundRobinLines(arg(7), int(s.number(arg(8))))
 		}
 		lost, full := c.merge(arg(1), arg(2) == "down", is, s.now, place)
 		return []string{fmt.Sprintf("%d of %d have a place; %d lost theirs, full %v", len(c.messages), c.total-c.flushedTotal, lost, full)}
-	case "tell": // peer up|down
-		var said []string
+	case "batches": // peer up|down
+		var output []string
 		for _, is := range c.forPeer(arg(1), arg(2) == "up") {
-			said = append(said, fmt.Sprintf("%s counts since %d, %d to %d: %s", is.Node, is.BeganMs, is.After, is.Upto, summary(is.Lines)))
+			output = append(output, fmt.Sprintf("%s counts since %d, %d to %d: %s", is.Node, is.BeganMs, is.After, is.Upto, summary(is.Lines)))
 		}
-		slices.Sort(said)
-		return said
+		slices.Sort(output)
+		return output
 	case "live":
 		return []string{summary(c.live())}
-	case "over":
+	case "reset":
 		c.reset(s.now)
 		return nil
 	}
-	s.t.Fatalf("what is %q?", what)
+	s.t.Fatalf("unknown command %q", what)
 	return nil
 }
 

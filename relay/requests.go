@@ -182,7 +182,7 @@ func (s *Session) pageBytes(asked int) int {
 	return max
 }
 
-// frameMargin is what a frame may hold beside its events or its document.
+// frameMargin is the space that a frame may use besides its events or its document.
 const frameMargin = 1 << 10
 
 func (s *Session) query(ctx context.Context, q *wire.Query) (*wire.Frame, error) {

@@ -133,7 +133,7 @@ type Session struct {
 
 	sender Sender      // changed only during a write
 	onSent func(error) // s.sent, allocated once
-	traced [][]byte    // traced events of the write under way
+	traced [][]byte    // traced events of the write in progress
 
 	mu        sync.Mutex
 	subs      map[uint64]*cursor // nil: the session has ended
@@ -212,7 +212,7 @@ func (s *Session) Goaway(g *wire.Goaway) {
 // closeTimeout limits the wait to write a session's final error.
 const closeTimeout = 200 * time.Millisecond
 
-// interrupt ends the reads and writes that may be under way.
+// interrupt ends the reads and writes that may be in progress.
 func (s *Session) interrupt() {
 	past := time.Unix(1, 0)
 	_ = s.cfg.Replies.SetReadDeadline(past)

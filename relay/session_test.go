@@ -211,7 +211,7 @@ func TestStalledReaderIsDisconnected(t *testing.T) {
 	})
 }
 
-// What was sent behind a failed send must not overtake it.
+// Sends queued behind a failed send must not overtake it.
 func TestSendsBehindAFailureAreRefused(t *testing.T) {
 	s, hub := newStore()
 	_ = s

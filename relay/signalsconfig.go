@@ -21,11 +21,11 @@ type SignalsConfig struct {
 	// whether the user is still connected. Seen may block. If it is nil, all presence is visible
 	// and nothing is saved.
 	Seen func(about Subject, online bool, at int64) (*wire.Seen, error)
-	// MaySee returns for each of some users whether they may see the presence of a user whose
-	// seen has RoomsOnly or a BlocksVersion. It may block, and must not modify seen. It omits
-	// the watchers that it cannot check now: they see nothing, and are checked again. If it is
-	// nil, only backends and the user see such a user.
+	// MaySee reports, for each watcher, whether that user may see the subject's presence. It is
+	// called if seen has RoomsOnly or a BlocksVersion. It may block, and must not modify seen. It
+	// omits the watchers that it cannot check now: they see nothing, and are checked again. If it
+	// is nil, only backends and the subject itself see such a user's presence.
 	MaySee func(about Subject, seen *wire.Seen, watchers []string) map[string]bool
-	// Sent is called for each aggregate that goes to a node; may be nil.
+	// Sent, if not nil, is called for each signal update (wire.Aggregate) sent to another node.
 	Sent func(node string, about Subject)
 }

@@ -14,7 +14,8 @@ import (
 // Streams holds the text of open streamed messages; the node supplies it. Its errors are
 // *wire.Error. If forwarded is set, the request comes from another node and must not be passed on.
 type Streams interface {
-	// Append adds text to a message of the user, whose rank is in a.
+	// Append adds text to one of the user's open streamed messages. a.Rank is the role that the
+	// user's token gives in all rooms.
 	Append(ctx context.Context, id room.ID, user string, a *wire.Append, forwarded bool) (*wire.Appended, error)
 	// CancelStream ends a message. rank is the role that the user's token gives in all rooms.
 	CancelStream(ctx context.Context, id room.StreamID, user string, rank room.Role, forwarded bool) (room.StreamState, error)

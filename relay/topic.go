@@ -194,7 +194,7 @@ func (t *topic) changed() {
 	t.readers = t.readers[:0]
 }
 
-// reuse takes back a list of cursors that were woken.
+// reuse recycles a list of cursors that were woken.
 func (t *topic) reuse(woken []*cursor) {
 	clear(woken)
 	t.mu.Lock()

@@ -56,8 +56,8 @@ func TestTopicReads(t *testing.T) {
 		{"beyond the end: a replica that lags", 0, []uint64{1, 2, 3}, 9, none},
 		{"before the tail", -1, []uint64{5, 6}, 2, history},
 		{"a repeated event is dropped", 0, []uint64{1, 2, 2, 1, 3}, 0, "[1 2 3]"},
-		{"a jump starts anew: what is between is history", 0, []uint64{1, 2, 7}, 2, history},
-		{"a jump starts anew: from there on it is the tail", 0, []uint64{1, 2, 7}, 6, "[7]"},
+		{"a gap restarts the tail: skipped events come from history", 0, []uint64{1, 2, 7}, 2, history},
+		{"a gap restarts the tail: later events come from the tail", 0, []uint64{1, 2, 7}, 6, "[7]"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			topic := newTopic(HubConfig{})
@@ -233,7 +233,7 @@ func TestChunksListTracedEvents(t *testing.T) {
 	}
 	b := blockOf(first, events)
 	if plain := blockOf(first, events[3:6]); b.bytes() < cap(b.run)+len(traced)*tracedEntryBytes || plain.bytes() >= b.bytes() || cap(b.run) != len(b.run) {
-		t.Errorf("a block of %d bytes is said to hold %d", cap(b.run), b.bytes())
+		t.Errorf("a block of %d bytes reports a size of %d", cap(b.run), b.bytes())
 	}
 	for n := 1; n < len(events); n++ {
 		size := int(b.ends[n])

@@ -35,7 +35,7 @@ type watcher struct {
 	failed  bool // the last check had no result
 }
 
-// checks queues the users whose watchers are to be checked. Each is queued at most once.
+// checks queues the users whose watchers need a visibility check. Each is queued at most once.
 type checks struct {
 	queue []*subjectState
 	busy  int

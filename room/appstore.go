@@ -15,7 +15,8 @@ const KnowledgeUser = "starling/knowledge"
 // encrypted like StoreRoom, but obeys the app's residency rules.
 var KnowledgeRoom = DirectID(KnowledgeUser, KnowledgeUser)
 
-// NodesOnly reports whether a room is StoreRoom, KnowledgeRoom or a Companion.
+// NodesOnly reports whether a room is an internal one that only nodes may access: [StoreRoom],
+// [KnowledgeRoom] or a [Companion].
 func NodesOnly(room string) bool {
 	_, companion := CompanionOf(room)
 	return companion || room == StoreRoom || room == KnowledgeRoom

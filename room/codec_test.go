@@ -210,7 +210,7 @@ func TestValidate(t *testing.T) {
 		"a ban with a type":   {func(c *Command) { c.Kind, c.Content, c.Detail = Ban, "", &Detail{Subject: "u"} }, CodeBadRequest},
 		"a leave with a text": {func(c *Command) { c.Kind = Leave }, ""},
 		"later":               {func(c *Command) { c.Kind, c.Detail = Later, &Detail{Until: 1, Conversation: &Conversation{Room: "r"}} }, ""},
-		"later, with what was said": {func(c *Command) {
+		"later, with content": {func(c *Command) {
 			c.Kind, c.Detail = Later, &Detail{Until: 1, Conversation: &Conversation{Room: "r", Last: Glimpse{Seq: 1, User: "u", Text: "x"}}}
 		}, CodeBadRequest},
 	} {

@@ -94,7 +94,7 @@ type fanout struct {
 	hidden             Hidden // events hidden from the user of Look
 
 	extended bool              // as in Telling
-	senders  map[uint64]Sender // of the messages that mention or alert somebody
+	senders  map[uint64]Sender // of the messages that mention or alert a user
 }
 
 // recipient is the update being built for one user.
@@ -264,13 +264,13 @@ func (t *fanout) each(after, upto uint64, fn func(*Event) bool) {
 func (t *fanout) newRecipient(user string) *recipient {
 	s := &t.state
 	is := s.standing(t.id, user, func(user string) Standing { return loadStanding(t, appendMemberKey(nil, t.id, user)) })
-	anew := s.Anew(t, t.id, user)
-	is.Joined = max(is.Joined, anew)
+	erasedAt := s.Anew(t, t.id, user)
+	is.Joined = max(is.Joined, erasedAt)
 	c := &recipient{Conversation: Conversation{Room: t.id.Room, Role: is.Role, Epoch: Epoch(t, t.id), Head: t.head, Kept: s.notifiesAll()}}
 	if is.Role == Outsider && !s.notifiesAll() && !s.listedInInboxes() {
 		c.Role = 0 // the room does not require membership
 	}
-	if anew > 0 && t.noMessagesAfter(anew) {
+	if erasedAt > 0 && t.noMessagesAfter(erasedAt) {
 		c.Role = Outsider // hide the conversation from a new user of this ID until it has a new message
 	}
 	if c.Deleted = s.Deleted; s.Deleted {
@@ -280,11 +280,11 @@ func (t *fanout) newRecipient(user string) *recipient {
 		c.Access, c.Title, c.Picture = s.Access, t.title, t.picture
 	}
 	if c.mayRead = is.Role >= s.Needs(Reading) && (c.Role == 0 || c.Role >= Member); c.mayRead {
-		if c.Count = t.count; t.last.Seq > anew { // earlier messages were for an erased user of that name
+		if c.Count = t.count; t.last.Seq > erasedAt { // earlier messages were for an erased user of that name
 			c.Last = t.last
 		}
 		// Expired messages, and those from before the user joined, count as read.
-		if first := max(is.Joined, s.Cut); first > t.since || s.Cut > is.Joined || anew > 0 {
+		if first := max(is.Joined, s.Cut); first > t.since || s.Cut > is.Joined || erasedAt > 0 {
 			c.Read, c.ReadCount = first, t.counted(first)
 		}
 	}

@@ -79,12 +79,12 @@ func (n *foldModel) check(t *testing.T, s Reader, decode func([]byte) (Event, er
 	state, _ := Load(s, id)
 	pins, messages := 0, 0
 	for last := uint64(0); last < state.Head; {
-		var said []Said
-		said, _, last = History(s, decode, id, Range{After: last, Limit: 10_000, Bytes: 1 << 30, Reader: reader})
-		for i := range said {
-			if p := n.messages[said[i].Seq]; p != nil {
+		var folded []Said
+		folded, _, last = History(s, decode, id, Range{After: last, Limit: 10_000, Bytes: 1 << 30, Reader: reader})
+		for i := range folded {
+			if p := n.messages[folded[i].Seq]; p != nil {
 				messages++
-				pins += n.compare(t, s, id, &said[i], p, reader)
+				pins += n.compare(t, s, id, &folded[i], p, reader)
 			}
 		}
 	}

@@ -2,7 +2,8 @@ package room
 
 import "strings"
 
-// FunctionUser is the system user that writes to companion rooms.
+// FunctionUser is the system user that writes the state of an app's functions to hidden rooms; see
+// [Companion].
 const FunctionUser = "starling/f"
 
 // companionPrefix begins the ID of every companion room. It is short, so that the companion of the

@@ -84,7 +84,7 @@ func Folded(r Reader, decode func([]byte) (Event, error), id ID, seq uint64, in 
 }
 
 // Amended returns the seqs, from first to last, of the messages that are edited or pinned. For a
-// scan, that is cheaper than folding every message.
+// scan, that is cheaper than loading the current state of every message with [Folded].
 func Amended(r Reader, id ID, first, last uint64) (seqs []uint64) {
 	r.Scan(appendSeqKey(nil, tableFold, id, first), appendSeqKey(nil, tableFold, id, last+1), func(key, value []byte) bool {
 		if f := must(decodeFold(value)); len(f.Edits) > 0 || f.Pinned != 0 {

@@ -55,8 +55,8 @@ func (r *optionsRoom) must(user string, c Command) Ack {
 }
 
 func (r *optionsRoom) message(seq uint64) Said {
-	said, _, _ := History(r.store, parseJSON, r.id, Range{After: seq - 1, Before: seq + 1, Limit: 1})
-	return said[0]
+	folded, _, _ := History(r.store, parseJSON, r.id, Range{After: seq - 1, Before: seq + 1, Limit: 1})
+	return folded[0]
 }
 
 func (r *optionsRoom) owners() (users []string) {

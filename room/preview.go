@@ -59,8 +59,8 @@ func placeholder(messageType string) string { return "[" + cmp.Or(messageType, "
 
 var fileName = regexp.MustCompile(`"name"\s*:\s*("(?:[^"\\]|\\.)*")`)
 
-// PreviewText returns the readable text of g. Older releases stored no preview, so it also copes
-// with JSON that was cut off.
+// PreviewText returns the readable text of g. Older releases stored no preview, so it can also
+// derive the text from truncated JSON content.
 func (g Glimpse) PreviewText() string {
 	truncated := len(g.Text) > GlimpseBytes-utf8.UTFMax
 	switch {

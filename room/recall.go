@@ -78,7 +78,7 @@ func (d *Detail) deletes(by Kind, e *Event, f *Fold) bool {
 }
 
 // Shows reports whether e is an inbox event with the preview text of a message that user wrote,
-// including one that somebody else forwarded.
+// including one that another user forwarded.
 func (e *Event) Shows(user string) bool {
 	if e.Detail == nil || e.Detail.Conversation == nil {
 		return false

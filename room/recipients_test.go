@@ -36,8 +36,8 @@ func TestFanoutAcrossSizeThreshold(t *testing.T) {
 		s.must(t, Command{ID: s.id, User: user(n), ClientMsgID: "0", Kind: Join})
 	}
 	for _, step := range []struct {
-		command             Command
-		hear, kept, alerted int
+		command                 Command
+		notified, kept, alerted int
 	}{
 		{Command{User: "alice", Kind: Message}, 100, 100, 99},
 		{Command{User: user(100), Kind: Join}, 101, 0, 0},
@@ -49,8 +49,8 @@ func TestFanoutAcrossSizeThreshold(t *testing.T) {
 		c.ID, c.ClientMsgID = s.id, fmt.Sprint(s.now)
 		s.now++
 		s.must(t, c)
-		if hear, kept, alerted := s.recipients(t); len(hear) != step.hear || len(kept) != step.kept || len(alerted) != step.alerted {
-			t.Errorf("%v by %s with %+v: %d recipients, %d with Kept, %d alerted", c.Kind, c.User, c.Detail, len(hear), len(kept), len(alerted))
+		if notified, kept, alerted := s.recipients(t); len(notified) != step.notified || len(kept) != step.kept || len(alerted) != step.alerted {
+			t.Errorf("%v by %s with %+v: %d recipients, %d with Kept, %d alerted", c.Kind, c.User, c.Detail, len(notified), len(kept), len(alerted))
 		}
 	}
 }
@@ -66,7 +66,7 @@ func TestThreadsAlertOnlyMentionedUsers(t *testing.T) {
 		t.Errorf("a message alerts %q", alerted)
 	}
 	s.must(t, Command{ID: s.id, User: "alice", ClientMsgID: "2", Kind: Message, Detail: &Detail{Thread: root, Mentions: []string{"carol"}}})
-	if hear, _, alerted := s.recipients(t); len(hear) != 3 || !slices.Equal(alerted, []string{"carol"}) {
-		t.Errorf("a thread reply updates %q and alerts %q", hear, alerted)
+	if notified, _, alerted := s.recipients(t); len(notified) != 3 || !slices.Equal(alerted, []string{"carol"}) {
+		t.Errorf("a thread reply updates %q and alerts %q", notified, alerted)
 	}
 }

@@ -13,7 +13,7 @@ import (
 // has the seq of the collection's last change.
 const tableRecord = 'a'
 
-// The collections of records.
+// The collections of records, which are named values in a user's inbox; see [PutRecord].
 const (
 	RecordProfile = "profile"
 	RecordBlocks  = "blocks" // the name is the blocked user
@@ -103,12 +103,14 @@ func appendRecordKey(inbox ID, collection, name string) []byte {
 	return append(append(append(appendKey(nil, tableRecord, inbox), collection...), 0), name...)
 }
 
-// RecordsVersion returns the seq of the last change to a collection, or 0 if it never had a record.
+// RecordsVersion returns the seq of the last change to an inbox's collection of records, such as
+// RecordBlocks, or 0 if it never had a record.
 func RecordsVersion(r Reader, inbox ID, collection string) uint64 {
 	return indexedSeq(r, appendRecordKey(inbox, collection, ""))
 }
 
-// RecordOf returns the event of one record.
+// RecordOf returns the event that holds a record, a named value in a user's inbox (see
+// [PutRecord]), or false if there is none.
 func RecordOf(r Reader, decode func([]byte) (Event, error), inbox ID, collection, name string) (Event, bool) {
 	if name == "" {
 		return Event{}, false
@@ -116,7 +118,8 @@ func RecordOf(r Reader, decode func([]byte) (Event, error), inbox ID, collection
 	return loadEvent(r, decode, inbox, indexedSeq(r, appendRecordKey(inbox, collection, name)))
 }
 
-// Records returns the events of up to limit records whose names sort after the given one.
+// Records returns the events that hold up to limit records of an inbox's collection (see
+// [PutRecord]), for the names that sort after the given one.
 func Records(r Reader, decode func([]byte) (Event, error), inbox ID, collection, after string, limit int) (records []Event) {
 	for _, seq := range recordSeqs(r, inbox, collection, after, limit) {
 		e, _ := loadEvent(r, decode, inbox, seq)
@@ -145,8 +148,8 @@ func (f *facts) recordCount(collection string) int {
 	return len(recordSeqs(f.s, f.room.id, collection, "", recordLimits[collection]))
 }
 
-// Block returns the command by which user bans other from their direct room, or lifts the ban. It
-// creates the room if necessary, and no inbox lists the room until it has a message.
+// Block returns the command by which user bans other from their direct conversation, or lifts the
+// ban. It creates the room if necessary, and no inbox lists the room until it has a message.
 func Block(app, user, other, clientMsgID string, undo bool) Command {
 	return Command{
 		ID: ID{app, DirectID(user, other)}, User: user, ClientMsgID: clientMsgID, Kind: Ban,

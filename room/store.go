@@ -139,7 +139,7 @@ func Visit(r Reader, id ID, after uint64, limit int, fn func(event []byte)) {
 	})
 }
 
-// Info is a room in a listing.
+// Info is a room's ID and state, as returned by [List].
 type Info struct {
 	ID    ID
 	State State

@@ -77,8 +77,8 @@ func (s *fixture) history(verb string, args []string) (out []string) {
 		in.Limit, _ = strconv.Atoi(args[3])
 		in.Newest = len(args) > 4
 	}
-	said, first, last := History(s.store, parseJSON, s.id, in)
-	for _, e := range said {
+	folded, first, last := History(s.store, parseJSON, s.id, in)
+	for _, e := range folded {
 		out = append(out, fmt.Sprintf("%d %s %s%s", e.Seq, e.User, e.Kind, e.summary()))
 	}
 	if len(args) > 3 {

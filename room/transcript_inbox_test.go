@@ -85,9 +85,9 @@ func (s *fixture) presence(t *testing.T, user string) (out []string) {
 // inbox formats a user's conversation list, newest first.
 func (s *fixture) inbox(user string) (out []string) {
 	user, pinned := strings.CutSuffix(user, " pinned")
-	said, _, _ := History(s.store, parseJSON, ID{s.id.App, InboxID(user)}, Range{Limit: 100, Bytes: math.MaxInt, Newest: true, Pinned: pinned})
-	for i := range said {
-		out = append(out, said[len(said)-1-i].Detail.Conversation.summary())
+	folded, _, _ := History(s.store, parseJSON, ID{s.id.App, InboxID(user)}, Range{Limit: 100, Bytes: math.MaxInt, Newest: true, Pinned: pinned})
+	for i := range folded {
+		out = append(out, folded[len(folded)-1-i].Detail.Conversation.summary())
 	}
 	return out
 }
