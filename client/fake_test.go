@@ -30,6 +30,8 @@ type fakeCluster struct {
 	// noSignals simulates a node without capacity for signals.
 	noSignals   bool
 	ignorePings bool
+	user        string // the user in every Welcome
+	noWelcome   bool   // accepts Hello without a response
 	// unreachable makes sends with LevelAccepted stay pending.
 	unreachable bool
 
@@ -136,7 +138,9 @@ func (s *fakeSession) handle(f *wire.Frame) bool {
 				return true
 			}
 		}
-		s.reply(&wire.Frame{Id: f.Id, Body: &wire.Frame_Welcome{Welcome: &wire.Welcome{Node: s.addr, ResumeToken: w.resume}}})
+		if !w.noWelcome {
+			s.reply(&wire.Frame{Id: f.Id, Body: &wire.Frame_Welcome{Welcome: &wire.Welcome{Node: s.addr, User: w.user, ResumeToken: w.resume}}})
+		}
 	case *wire.Frame_Refresh:
 		s.reply(&wire.Frame{Id: f.Id, Body: &wire.Frame_Refreshed{Refreshed: &wire.Refreshed{ResumeToken: w.resume + " renewed"}}})
 	case *wire.Frame_Publish:

@@ -118,7 +118,7 @@ func (l *link) signals(f *wire.Frame) {
 		l.c.ProfileCache().announce(update.States)
 	}
 	if s := l.sub(update.Follow); s != nil && s.f.signals.wanted() {
-		s.receiveSignals(update, l.welcome.GetUser())
+		s.receiveSignals(update, l.c.User()) // not l.welcome, which may still be on its way
 	}
 }
 

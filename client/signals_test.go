@@ -260,3 +260,22 @@ func TestSignalsUnavailable(t *testing.T) {
 		_ = c.Close()
 	})
 }
+
+// After a reconnect, signals can overtake Welcome, because they use another stream.
+func TestSignalsBeforeWelcomeOmitOwnTyping(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newFakeCluster(t)
+		w.user = "alice"
+		received := make(chan Signals, 1)
+		f, err := w.dial().Follow(t.Context(), "r", 0, WithSignals(func(s Signals) { received <- s }))
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.noWelcome = true
+		w.cutAll()
+		time.Sleep(helloTimeout / 2)
+		synctest.Wait()
+		w.broadcast(&wire.Frame{Body: &wire.Frame_Signals{Signals: &wire.Signals{Follow: f.sub.id, Typing: []string{"alice", "bob"}}}})
+		expectEqual(t, (<-received).Typing, []string{"bob"})
+	})
+}
