@@ -33,6 +33,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"hash"
 	"maps"
@@ -107,7 +108,8 @@ func parse(fields []string) (app string, k key, err error) {
 		return "", k, fmt.Errorf("the key ID has %d bytes, the limit is %d", len(k.id), IDBytes)
 	}
 	if k.from, err = time.Parse(time.RFC3339, fields[2]); err != nil {
-		return "", k, fmt.Errorf("invalid time %q: must have the form 2026-01-31T12:00:00Z", fields[2])
+		// The field is not quoted: with swapped fields, it would be the secret.
+		return "", k, errors.New("invalid time in field 3: must have the form 2026-01-31T12:00:00Z")
 	}
 	secret, err := base64.StdEncoding.DecodeString(fields[3])
 	if err != nil || len(secret) != chacha20poly1305.KeySize {

@@ -135,6 +135,7 @@ func TestParseRefuses(t *testing.T) {
 		"line 1: found 3 fields":                 strings.Join(f[:3], " "),
 		"line 2: app demo already has a key":     good + "\n" + good,
 		"invalid time":                           strings.Replace(good, f[2], "today", 1),
+		"invalid time in field 3":                strings.Join([]string{f[0], f[1], f[3], f[2]}, " "),
 		"must be 32 bytes":                       strings.Replace(good, f[3], "AAAA", 1),
 		"line 1: the key ID has 65 bytes, the l": strings.Replace(good, f[1], strings.Repeat("x", 65), 1),
 	} {
