@@ -68,7 +68,8 @@ func (c *Client) SayLive(room, text string) error {
 	return c.sendEphemeral(&wire.Signal{Room: room, Live: text})
 }
 
-// SayLiveAs is [Client.SayLive] on behalf of another user, which the client's token must allow.
+// SayLiveAs sends an ephemeral message, as [Client.SayLive] does, on behalf of another user. The
+// client's token must allow that.
 func (c *Client) SayLiveAs(user, room, text string) error {
 	return c.sendEphemeral(&wire.Signal{Room: room, Live: text, ActAs: user})
 }

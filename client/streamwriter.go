@@ -167,7 +167,7 @@ func (w *StreamWriter) Full() bool {
 
 // Write adds to the text without waiting for the network. p may end inside a UTF-8 character, and
 // invalid bytes become U+FFFD. At the content limit it keeps what fits and returns ErrTooLarge.
-// Once the writer has stopped, it returns the cause of Context.
+// Once the writer has stopped, it returns context.Cause(w.Context()).
 func (w *StreamWriter) Write(p []byte) (int, error) {
 	n, full, err := w.write(&w.text, p)
 	if err == nil && full {

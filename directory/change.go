@@ -44,10 +44,10 @@ type App struct {
 	Rules []Rule `json:"rules,omitempty"`
 	// Keys sign the app's tokens.
 	Keys []Key `json:"keys,omitempty"`
-	// Issuers are external identity providers whose tokens the app accepts. Since format 5.
+	// Issuers are external identity providers whose tokens the app accepts. Since directory format 5.
 	Issuers []Issuer `json:"issuers,omitempty"`
 	Settings
-	// Hooks are the app's webhooks, pre-send hooks and filters. Since format 6.
+	// Hooks are the app's webhooks, pre-send hooks and filters. Since directory format 6.
 	Hooks []Hook `json:"hooks,omitempty"`
 }
 
@@ -58,7 +58,7 @@ type Rule struct {
 	Homes   []string `json:"homes"`
 	Class            // since format 3
 	// Transit lets nodes in regions that must not store the rooms still relay their content in
-	// memory, so that clients can connect there. Since format 5.
+	// memory, so that clients can connect there. Since directory format 5.
 	Transit bool `json:"transit,omitzero"`
 }
 
@@ -69,7 +69,7 @@ type Key struct {
 	App    string `json:"-"` // the key's app; set only by State.Key and State.KeyOf
 	Secret []byte `json:"secret,omitempty"`
 	// Scopes limit what tokens signed with the key may do; see package grant. An empty list allows
-	// everything. Since format 6.
+	// everything. Since directory format 6.
 	Scopes []string `json:"scopes,omitempty"`
 }
 
@@ -78,12 +78,12 @@ type Node struct {
 	ID     string `json:"id"`
 	Region string `json:"region"`
 	Addr   string `json:"addr"`
-	// Key is the node's public key: base64 of its PKIX form. Since format 4.
+	// Key is the node's public key: base64 of its PKIX form. Since directory format 4.
 	Key string `json:"key,omitempty"`
-	// Signer is true if the node issues the certificates of its region. Since format 4.
+	// Signer is true if the node issues the certificates of its region. Since directory format 4.
 	Signer bool `json:"signer,omitzero"`
 	// Leaving is true while the node is being decommissioned: its replicas move to other nodes, and
-	// then it is removed. Since format 4.
+	// then it is removed. Since directory format 4.
 	Leaving bool `json:"leaving,omitzero"`
 }
 

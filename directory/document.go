@@ -36,7 +36,7 @@ type Change struct {
 	// Reconcile is Pause or Resume. It stops or restarts automatic replica placement.
 	Reconcile string
 
-	// Since format 4.
+	// Since directory format 4.
 	PutToken    Token
 	DeleteToken string // by id
 	Join        Join
@@ -45,12 +45,12 @@ type Change struct {
 	LeaveNode   string // by ID; starts decommissioning
 	StayNode    string // by ID; cancels LeaveNode
 
-	// Since format 5. MoveRoom records that a room has moved to a group, overriding the rules.
+	// Since directory format 5. MoveRoom records that a room has moved to a group, overriding the rules.
 	MoveRoom     Exception
 	PutIssuer    AppIssuer // replaces the app's issuer of that URL
 	DeleteIssuer AppIssuer // by app and URL
 
-	// Since format 6.
+	// Since directory format 6.
 	SetApp    AppSettings // updates only the settings that differ from Was
 	PutKey    AppKey
 	DeleteKey AppKey // by app and id
@@ -60,7 +60,7 @@ type Change struct {
 	PutHook AppHook
 	Expel   Expelled // revokes a user's sessions
 
-	// Since format 7.
+	// Since directory format 7.
 	RaiseLevel LevelRaise
 }
 
@@ -79,7 +79,7 @@ const (
 	opExceptionDelete = "exception.delete"
 	opNodePut         = "node.put"
 
-	// Since format 2.
+	// Since directory format 2.
 	opNodeDelete = "node.delete"
 	opRulePut    = "rule.put"
 	opRuleDelete = "rule.delete"
@@ -88,7 +88,7 @@ const (
 	opSettle     = "settle"
 	opReconcile  = "reconcile"
 
-	// Since format 4.
+	// Since directory format 4.
 	opTokenPut    = "token.put"
 	opTokenDelete = "token.delete"
 	opJoin        = "join"
@@ -97,19 +97,19 @@ const (
 	opNodeLeave   = "node.leave"
 	opNodeStay    = "node.stay"
 
-	// Since format 5.
+	// Since directory format 5.
 	opRoomMove     = "room.move"
 	opIssuerPut    = "issuer.put"
 	opIssuerDelete = "issuer.delete"
 
-	// Since format 6.
+	// Since directory format 6.
 	opAppSet    = "app.set"
 	opKeyPut    = "key.put"
 	opKeyDelete = "key.delete"
 	opHookPut   = "hook.put"
 	opUserExpel = "user.expel"
 
-	// Since format 7.
+	// Since directory format 7.
 	opLevelRaise = "level.raise"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Hook configures one of an app's webhooks, pre-send hooks or content filters. Since format 6.
+// Hook configures one of an app's webhooks, pre-send hooks or content filters. Since directory format 6.
 type Hook struct {
 	Name string `json:"name"` // unique in the app
 	Kind string `json:"kind"` // Webhook, BeforeSend or Filter
@@ -23,7 +23,7 @@ type Hook struct {
 	Since  int64    `json:"since,omitzero"`
 	Batch  int      `json:"batch,omitzero"`
 	// Disabled is set when a webhook responds with 410 Gone, until the hook is put again.
-	// Since format 7.
+	// Since directory format 7.
 	Disabled bool `json:"disabled,omitzero"`
 
 	// For BeforeSend: WithinMs is the response timeout. Closed makes the hook fail closed: a
@@ -37,7 +37,7 @@ type Hook struct {
 	Domains []string `json:"domains,omitempty"`
 	Mask    bool     `json:"mask,omitzero"`
 	// Stored says that a filter's words and domains are in the app's store, and not here.
-	// Nodes set it for large lists. Since format 7.
+	// Nodes set it for large lists. Since directory format 7.
 	Stored bool `json:"stored,omitzero"`
 }
 

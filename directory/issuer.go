@@ -15,7 +15,7 @@ type Issuer struct {
 	KeySet string `json:"jwks_uri,omitempty"`
 	// Audiences lists the accepted audiences; a token must have one. If empty, any is accepted.
 	Audiences []string `json:"audiences,omitempty"`
-	// AudienceClaim is the claim that holds a token's audiences; "" = aud. Since format 7.
+	// AudienceClaim is the claim that holds a token's audiences; "" = aud. Since directory format 7.
 	AudienceClaim string `json:"audience_claim,omitzero"`
 }
 

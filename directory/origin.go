@@ -44,7 +44,7 @@ var subdomainLabels = regexp.MustCompile(`^[a-z0-9_-]+(\.[a-z0-9_-]+)*$`)
 var customOrigin = regexp.MustCompile(`^[a-z][a-z0-9+.-]*://(\*\.)?[a-z0-9._-]+(:[0-9]+)?$`)
 
 // isAppOrigin reports whether an origin has the scheme of a hybrid app or a browser
-// extension, as capacitor://localhost does. Since format 7.
+// extension, as capacitor://localhost does. Since directory format 7.
 func isAppOrigin(origin string) bool {
 	return !strings.HasPrefix(origin, "https://") && !strings.HasPrefix(origin, "http://") && customOrigin.MatchString(origin)
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // Expelled is a session revocation: the tokens of one user that were issued before a given time are
-// invalid. Since format 6.
+// invalid. Since directory format 6.
 type Expelled struct {
 	App string `json:"app"`
 	// User is a hash of the user ID, because the directory's log is kept forever.

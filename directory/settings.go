@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Settings are the options and limits of an app. Since format 6.
+// Settings are the options and limits of an app. Since directory format 6.
 type Settings struct {
 	// EditS and RecallS are how many seconds users have to edit and to delete their own messages.
 	// An EditS of 0 means no limit. A RecallS of 0 means the server's default, and math.MaxUint32
@@ -29,23 +29,23 @@ type Settings struct {
 	Origins string `json:"origins,omitzero"`
 	// Quota holds the resource limits that the cluster's operators have set for the app.
 	Quota Quota `json:"quota,omitzero"`
-	// ChatPage makes every node serve the chat page for the app. Since format 7.
+	// ChatPage makes every node serve the chat page for the app. Since directory format 7.
 	ChatPage bool `json:"chat_page,omitzero"`
 	// ReservedRooms lists the rooms that only the app's backend may create and delete: IDs, or
-	// prefixes followed by *, separated by commas. Since format 7.
+	// prefixes followed by *, separated by commas. Since directory format 7.
 	ReservedRooms string `json:"reserved_rooms,omitzero"`
 	// StoreVersion changes after each write to the app's store, which makes nodes update
-	// their copies; "" = the app has never stored a value. Since format 7.
+	// their copies; "" = the app has never stored a value. Since directory format 7.
 	StoreVersion string `json:"store_version,omitzero"`
 	// StreamUnchecked lets readers see a streamed message grow although the app has a
-	// before_send hook, which checks only the final text. Since format 7.
+	// before_send hook, which checks only the final text. Since directory format 7.
 	StreamUnchecked bool `json:"stream_unchecked,omitzero"`
 	// UserSearch says who may list and search the app's users: SearchByUsers, SearchByBackend,
-	// or "" for the former in an open app and the latter in any other. Since format 7.
+	// or "" for the former in an open app and the latter in any other. Since directory format 7.
 	UserSearch string `json:"user_search,omitzero"`
-	// LockProfiles keeps users from changing their own profiles. Since format 7.
+	// LockProfiles keeps users from changing their own profiles. Since directory format 7.
 	LockProfiles bool `json:"lock_profiles,omitzero"`
-	// IgnoreProfileClaims keeps the name and picture claims of tokens out of profiles. Since format 7.
+	// IgnoreProfileClaims keeps the name and picture claims of tokens out of profiles. Since directory format 7.
 	IgnoreProfileClaims bool `json:"ignore_profile_claims,omitzero"`
 }
 

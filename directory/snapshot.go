@@ -20,7 +20,7 @@ type snapshot struct {
 	// Turns are the superseded exceptions. Group 0 marks a deletion.
 	Turns []Exception `json:"turns,omitempty"`
 
-	// Since format 4.
+	// Since directory format 4.
 	Tokens  []Token    `json:"tokens,omitempty"`
 	Revoked []string   `json:"revoked,omitempty"`
 	Gossip  GossipKeys `json:"gossip,omitzero"`

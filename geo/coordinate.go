@@ -81,7 +81,7 @@ func (c Coordinate) Encode() []byte {
 }
 
 // DecodeCoordinate parses the output of [Coordinate.Encode]. It returns ErrCoordinate if b is
-// malformed, encodes an unknown coordinate or has a component out of range.
+// malformed, encodes a coordinate without measurements or has a component out of range.
 func DecodeCoordinate(b []byte) (Coordinate, error) {
 	if len(b) < coordinateBytes || b[0] != coordinateVersion {
 		return Coordinate{}, fmt.Errorf("%w: wrong length (%d bytes) or wrong version (expected %d)", ErrCoordinate, len(b), coordinateVersion)

@@ -7,8 +7,8 @@ import (
 )
 
 // Check verifies a room's stored data: events have no gaps up to the last seq, each has exactly one
-// receipt (except in inboxes), and the member count is right. A room that does not exist must have
-// no such data. Check reads the room's whole history.
+// deduplication receipt (except in inboxes), and the member count is right. A room that does not
+// exist must have no such data. Check reads the room's whole history.
 func Check(r Reader, id ID) error {
 	s, _ := Load(r, id)
 	if s.Deleted { // its events may be partly removed
