@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"testing"
@@ -16,7 +17,7 @@ import (
 
 // holdLevel keeps the feature level where the earlier release can still read all that is written.
 // A release without feature levels ignores the variable.
-const holdLevel = "export STARLING_MAX_FEATURE_LEVEL=1"
+var holdLevel = "export STARLING_MAX_FEATURE_LEVEL=" + cmp.Or(os.Getenv("HELD_LEVEL"), "1")
 
 // Under load one node after the other is drained and starts again as the next release, and
 // then all as the one before: no send fails, and no session ends but by being asked to

@@ -4,7 +4,6 @@ package compat
 
 import (
 	"go/types"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -42,8 +41,8 @@ func TestGoAPI(t *testing.T) {
 	}
 	t.Logf("compiled %d uses of the released API", checked)
 
-	export := filepath.Join(t.TempDir(), "released.export")
-	run(t, oldTree, "apidiff", "-m", "-w", export, module)
+	export, err := baseline.artifact("go-api")
+	must(t, err)
 	report := run(t, newTree, "apidiff", "-m", "-incompatible", export, module)
 	for _, change := range unexplained(report, verified) {
 		t.Errorf("apidiff: %s", change)

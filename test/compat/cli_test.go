@@ -3,7 +3,10 @@
 package compat
 
 import (
+	"crypto/rand"
 	"maps"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,16 +15,32 @@ import (
 
 func TestCommandsAndFlags(t *testing.T) {
 	t.Parallel()
-	requireKept(t, commandSurface(t, released(t)), commandSurface(t, current(t)), 1000)
+	requireKept(t, commandSurface(t, released(t), cachedHelp), commandSurface(t, current(t), helpOf), 1000)
+}
+
+func helpOf(t *testing.T, b build, command string) string {
+	return run(t, b.source, b.binary, append(strings.Fields(command), "--help")...)
+}
+
+// cachedHelp keeps a release's help beside its binary, which saves starting hundreds of processes.
+func cachedHelp(t *testing.T, b build, command string) string {
+	dir := b.binary + ".help"
+	path := filepath.Join(dir, command+".txt")
+	if _, err := os.Stat(path); err != nil {
+		must(t, os.MkdirAll(dir, 0o755))
+		temporary := filepath.Join(dir, rand.Text())
+		writeFile(t, temporary, helpOf(t, b, command))
+		must(t, os.Rename(temporary, path))
+	}
+	return readFile(t, path)
 }
 
 // commandSurface walks the help of all commands of a binary.
-func commandSurface(t *testing.T, b build) surface {
+func commandSurface(t *testing.T, b build, help func(*testing.T, build, string) string) surface {
 	s := surface{}
 	// No help lists the hidden command "docs", but the package builds call it.
 	for queue := []string{"", "docs"}; len(queue) > 0; queue = queue[1:] {
-		help := run(t, b.source, b.binary, append(strings.Fields(queue[0]), "--help")...)
-		for _, sub := range parseHelp(s, queue[0], help) {
+		for _, sub := range parseHelp(s, queue[0], help(t, b, queue[0])) {
 			queue = append(queue, strings.TrimSpace(queue[0]+" "+sub))
 		}
 	}

@@ -92,6 +92,14 @@ func (c *cluster) start(id string, b build, args ...string) {
 	c.nodes[id].process = cmd
 }
 
+// restart kills a node, runs it from b and waits for it.
+func (c *cluster) restart(id string, b build, args ...string) {
+	c.t.Helper()
+	c.kill(id)
+	c.start(id, b, args...)
+	c.waitReady(id)
+}
+
 func (c *cluster) waitReady(id string) {
 	c.t.Helper()
 	eventually(c.t, id+" to be ready", func() error {

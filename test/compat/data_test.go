@@ -15,10 +15,10 @@ import (
 // with the new binary.
 func TestStoredData(t *testing.T) {
 	t.Parallel()
-	for name, writer := range map[string]func(*testing.T) build{"released": released, "0.1.0": first} {
-		t.Run(name, func(t *testing.T) {
+	for _, r := range releases {
+		t.Run(r.name, func(t *testing.T) {
 			t.Parallel()
-			s := newScenario(t, writer(t), "fra")
+			s := newScenario(t, r.build(t), r.level, "fra")
 			s.backend.down.Store(true)
 			s.fill()
 			stored := s.readSettled()

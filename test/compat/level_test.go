@@ -7,12 +7,14 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/starling-im/starling/directory"
 )
 
-// releasedLevel is the feature level that releasedCommit supports.
-const releasedLevel = 1
+// outdated is the last release that does not support the highest feature level.
+var outdated = releases[slices.IndexFunc(releases, func(r release) bool { return r.level < int(directory.MaxLevel) })]
 
-// holdPeriod is how long the level must stay down while a released node is offline.
+// holdPeriod is how long the level must stay down while an outdated node is offline.
 const holdPeriod = 10 * time.Second
 
 // levelStatus is the output of "edge-node level --json".
@@ -30,7 +32,7 @@ type levelNode struct {
 
 func TestOfflineNodeHoldsFeatureLevel(t *testing.T) {
 	t.Parallel()
-	for name, release := range map[string]func(*cluster){
+	for name, unblock := range map[string]func(*cluster){
 		"until upgraded": func(c *cluster) { c.start("fra-3", current(c.t)) },
 		"until revoked":  func(c *cluster) { c.retry("node revoke fra-3") },
 	} {
@@ -42,13 +44,13 @@ func TestOfflineNodeHoldsFeatureLevel(t *testing.T) {
 				must(t, checkHeld(c))
 			}
 
-			release(c)
+			unblock(c)
 			eventually(t, "the level to rise", func() error {
 				var s levelStatus
 				if err := c.query("level", &s); err != nil {
 					return err
 				}
-				if s.Level <= releasedLevel || s.Level != s.Supported || len(s.WaitingFor) > 0 {
+				if s.Level <= outdated.level || s.Level != s.Supported || len(s.WaitingFor) > 0 {
 					return fmt.Errorf("status is %+v", s)
 				}
 				return nil
@@ -58,11 +60,11 @@ func TestOfflineNodeHoldsFeatureLevel(t *testing.T) {
 	}
 }
 
-// upgradeAllButOfflineNode starts three released nodes, stops fra-3 and upgrades the others.
+// upgradeAllButOfflineNode starts three outdated nodes, stops fra-3 and upgrades the others.
 func upgradeAllButOfflineNode(t *testing.T) *cluster {
-	c := newCluster(t, released(t), "fra", "")
-	c.join("fra-2", released(t))
-	c.join("fra-3", released(t))
+	c := newCluster(t, outdated.build(t), "fra", "")
+	c.join("fra-2", outdated.build(t))
+	c.join("fra-3", outdated.build(t))
 	c.waitPlaced()
 	c.retry("messages send lobby before --as alice")
 	for _, id := range []string{"fra-3", "fra-2", "fra-1"} {
@@ -80,8 +82,8 @@ func checkHeld(c *cluster) error {
 	if err := c.query("level", &s); err != nil {
 		return err
 	}
-	if s.Level != releasedLevel || !slices.Equal(s.WaitingFor, []string{"fra-3"}) || !slices.Contains(s.Nodes, levelNode{Node: "fra-3"}) {
-		return fmt.Errorf("status is %+v, want level %d, waiting for the offline node fra-3", s, releasedLevel)
+	if s.Level != outdated.level || !slices.Equal(s.WaitingFor, []string{"fra-3"}) || !slices.Contains(s.Nodes, levelNode{Node: "fra-3"}) {
+		return fmt.Errorf("status is %+v, want level %d, waiting for the offline node fra-3", s, outdated.level)
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ package compat
 
 import (
 	"bytes"
+	_ "embed"
 	"fmt"
 	"maps"
 	"os"
@@ -18,14 +19,7 @@ import (
 	"testing"
 )
 
-const (
-	module = "github.com/starling-im/starling"
-
-	// releasedCommit is the baseline of all guards.
-	releasedCommit = "84d6cc47ecde02bf81f405598ff467034d5e57ab"
-	// firstCommit is release 0.1.0, whose data must still open.
-	firstCommit = "c7a42fb2926eea757ebb5efcfb1be66d2e6bb2da"
-)
+const module = "github.com/starling-im/starling"
 
 // A build is a source tree and the edge-node binary built from it.
 type build struct {
@@ -33,21 +27,53 @@ type build struct {
 	binary string
 }
 
+// A release is a line of releases.txt.
+type release struct {
+	name, commit string
+	level        int // the highest feature level that it supports
+	build        func(*testing.T) build
+}
+
 var (
+	//go:embed releases.txt
+	releaseList string
+	releases    = parseReleases(releaseList)
+	// baseline is the last release.
+	baseline = releases[0]
+
 	current  = buildOnce(buildWorkingTree)
-	released = buildOnce(func(root string) (build, error) { return buildCommit(root, releasedCommit) })
-	first    = buildOnce(func(root string) (build, error) { return buildCommit(root, firstCommit) })
+	released = baseline.build
 )
 
-// buildOnce returns a function that builds on first use and fails its test if the build failed.
-func buildOnce(f func(root string) (build, error)) func(*testing.T) build {
-	once := sync.OnceValues(func() (build, error) {
-		root, err := filepath.Abs(filepath.Join("..", ".."))
-		if err != nil {
-			return build{}, err
+func parseReleases(list string) (parsed []release) {
+	for line := range strings.Lines(list) {
+		if strings.HasPrefix(line, "#") {
+			continue
 		}
-		return f(root)
-	})
+		var r release
+		if _, err := fmt.Sscan(line, &r.name, &r.commit, &r.level); err != nil {
+			panic(fmt.Sprintf("releases.txt: %q: %v", line, err))
+		}
+		r.build = buildOnce(func() (b build, err error) {
+			if b.source, err = r.artifact("source"); err == nil {
+				b.binary, err = r.artifact("edge-node")
+			}
+			return b, err
+		})
+		parsed = append(parsed, r)
+	}
+	return parsed
+}
+
+// artifact returns the path of a cached build product of r. artifact.sh lists the kinds.
+func (r release) artifact(kind string) (string, error) {
+	out, err := output(exec.Command("./artifact.sh", kind, r.commit))
+	return strings.TrimSpace(out), err
+}
+
+// buildOnce returns a function that builds on first use and fails its test if the build failed.
+func buildOnce(f func() (build, error)) func(*testing.T) build {
+	once := sync.OnceValues(f)
 	return func(t *testing.T) build {
 		t.Helper()
 		b, err := once()
@@ -56,16 +82,15 @@ func buildOnce(f func(root string) (build, error)) func(*testing.T) build {
 	}
 }
 
-func buildWorkingTree(root string) (build, error) {
-	b := build{source: root, binary: filepath.Join(root, "bin", "compat", "edge-node")}
-	_, err := output(command(root, "go", "build", "-buildvcs=true", "-o", b.binary, "./cmd/edge-node"))
+// buildWorkingTree builds the binary, unless STARLING_BIN has the absolute path of one.
+func buildWorkingTree() (build, error) {
+	root, err := filepath.Abs(filepath.Join("..", ".."))
+	b := build{source: root, binary: os.Getenv("STARLING_BIN")}
+	if err == nil && b.binary == "" {
+		b.binary = filepath.Join(root, "bin", "compat", "edge-node")
+		_, err = output(command(root, "go", "build", "-buildvcs=true", "-o", b.binary, "./cmd/edge-node"))
+	}
 	return b, err
-}
-
-func buildCommit(root, commit string) (build, error) {
-	out, err := output(command(root, filepath.Join(root, "test", "compat", "build-commit.sh"), commit))
-	dir := strings.TrimSpace(out)
-	return build{source: filepath.Join(dir, "source"), binary: filepath.Join(dir, "edge-node")}, err
 }
 
 // command prepares a program to run in dir.

@@ -36,9 +36,7 @@ func (s setup) mixed() bool { return len(s.upgraded) > 0 && len(s.upgraded) < le
 
 // observed is what one run of the scenario showed to programs.
 type observed struct {
-	keys      surface // JSON keys, except those of erase.txt
-	eraseKeys surface
-	metrics   surface
+	keys, metrics surface
 }
 
 // TestJSONKeysAndMetrics runs the same scenario on a released cluster and on each candidate.
@@ -57,17 +55,15 @@ func TestJSONKeysAndMetrics(t *testing.T) {
 	if old == nil {
 		t.Fatal("the scenario did not run on the released build")
 	}
+	if !strings.Contains(run(t, "", "go", "version", "-m", current(t).binary), "vcs.revision=") {
+		maps.DeleteFunc(old.keys, func(key, _ string) bool { return vcsKey.MatchString(key) })
+	}
 	for i, s := range candidates {
 		now := seen[i+1]
 		if now == nil {
 			continue // it has failed, or -run has left it out
 		}
-		t.Run("keys of "+s.name, func(t *testing.T) {
-			requireKept(t, old.keys, now.keys, 1000)
-			if !s.mixed() {
-				requireKept(t, old.eraseKeys, now.eraseKeys, 5)
-			}
-		})
+		t.Run("keys of "+s.name, func(t *testing.T) { requireKept(t, old.keys, now.keys, 1000) })
 		if !s.mixed() {
 			t.Run("metrics of "+s.name, func(t *testing.T) { requireKept(t, old.metrics, now.metrics, 60) })
 		}
@@ -79,30 +75,24 @@ func observe(t *testing.T, with setup) *observed {
 	if len(with.upgraded) == len(scenarioNodes) {
 		founder = current(t)
 	}
-	s := newScenario(t, founder, "fra,iad")
+	s := newScenario(t, founder, baseline.level, "fra,iad")
 	for _, id := range scenarioNodes[1:] {
 		s.join(id, founder)
 	}
 	s.cli = with.cli(t)
 	s.waitPlaced()
-	written := s.fill() // a released node suspends imports and inboxes while versions differ
 	if with.mixed() {
 		for _, id := range with.upgraded {
-			s.kill(id)
-			s.start(id, current(t))
-			s.waitReady(id)
+			s.restart(id, current(t))
 		}
 		s.waitPlaced()
 	}
 
-	o := &observed{keys: jsonKeys(slices.Concat(written, s.play("read"), s.play("operate"))), metrics: surface{}}
+	o := &observed{keys: jsonKeys(slices.Concat(s.fill(), s.play("read"), s.play("operate"))), metrics: surface{}}
 	for _, id := range scenarioNodes {
 		parseMetrics(o.metrics, s.scrape(id))
 	}
-	if !with.mixed() {
-		o.eraseKeys = jsonKeys(s.play("erase"))
-	}
-	maps.Copy(o.keys, jsonKeys(s.play("remove")))
+	maps.Copy(o.keys, jsonKeys(slices.Concat(s.play("erase"), s.play("remove"))))
 	return o
 }
 
@@ -110,6 +100,9 @@ func observe(t *testing.T, with setup) *observed {
 // a detached command reports whatever progress the node has made by then, and a revoked node has
 // a path and a round-trip time only until its link has closed.
 var timingDependent = regexp.MustCompile(`^((leave|drain) .*: \.(leaving|replicas)|node revoke .*: \.(path|rtt_ms))$`)
+
+// vcsKey matches the keys that a binary built with -buildvcs=false omits.
+var vcsKey = regexp.MustCompile(`^version: \.(revision|time)\b`)
 
 // jsonKeys returns an entry for each path in the results, with its JSON type,
 // such as "members: [].id (string)".

@@ -23,11 +23,13 @@ import (
 // A scenario runs the scripts in testdata against a cluster.
 //
 // A script has one CLI command per line, to which --json is added. "#" starts a comment.
-// The prefix NAME=key stores that key of the output in $NAME. $HOOK is the backend's URL.
+// The prefix NAME=key stores that key of the output in $NAME. $HOOK is the backend's URL,
+// and $HOST is its address. A line that starts with [N] runs only from feature level N on.
 type scenario struct {
 	*cluster
 	backend *backend
 	vars    map[string]string
+	level   int
 }
 
 // A result holds the JSON values that one line of a script printed.
@@ -37,28 +39,45 @@ type result struct {
 }
 
 // newScenario starts a one-node cluster from b and writes the scripts' input files.
-func newScenario(t *testing.T, b build, regions string) *scenario {
+func newScenario(t *testing.T, b build, level int, regions string) *scenario {
 	keys := run(t, "", b.binary, "apps", "content-key", "vault", "--in", "0s")
-	s := &scenario{backend: newBackend(t), cluster: newCluster(t, b, regions, keys)}
-	s.vars = map[string]string{"HOOK": s.backend.url}
+	s := &scenario{backend: newBackend(t), cluster: newCluster(t, b, regions, keys), level: level}
+	s.vars = map[string]string{"HOOK": s.backend.url, "HOST": strings.TrimPrefix(s.backend.url, "http://")}
 	var picture bytes.Buffer
 	must(t, png.Encode(&picture, image.NewGray(image.Rect(0, 0, 600, 400))))
 	for name, text := range map[string]string{
 		"picture.png":   picture.String(),
 		"history.jsonl": `{"room":"imported","user":"ann","text":"hi","ts":1101000060000,"client_msg_id":"m1"}`,
 		"replay.jsonl":  `{"t":1100521843636,"room":"replayed","from":"ann","kind":"message","text":"hi"}`,
+		"secret.txt":    "the-secret",
+		"manual.md":     "# Refunds\n\nA refund takes five days.\n",
+		"words.txt":     largeWordList(),
+		"counter.js":    readFile(t, "testdata", "counter.js"),
 	} {
 		writeFile(t, filepath.Join(s.dir, name), text)
 	}
 	return s
 }
 
+// largeWordList returns a filter that is too large for the directory, and so goes to the app store.
+func largeWordList() string {
+	var list strings.Builder
+	for i := range 5000 {
+		fmt.Fprintf(&list, "forbidden%d\n", i)
+	}
+	return list.String()
+}
+
 var capture = regexp.MustCompile(`^([A-Z]+)=(\w+) `)
 
-// scriptLines returns the commands of testdata/NAME.txt.
-func scriptLines(t *testing.T, name string) (lines []string) {
-	for _, line := range strings.Split(readFile(t, "testdata", name+".txt"), "\n") {
-		if line, _, _ = strings.Cut(line, "#"); strings.TrimSpace(line) != "" {
+// scriptLines returns the commands of testdata/NAME.txt that the scenario's feature level allows.
+func (s *scenario) scriptLines(name string) (lines []string) {
+	for line := range strings.Lines(readFile(s.t, "testdata", name+".txt")) {
+		level := 0
+		if _, err := fmt.Sscanf(line, "[%d]", &level); err == nil {
+			_, line, _ = strings.Cut(line, "]")
+		}
+		if line, _, _ = strings.Cut(line, "#"); strings.TrimSpace(line) != "" && level <= s.level {
 			lines = append(lines, strings.TrimSpace(line))
 		}
 	}
@@ -69,7 +88,7 @@ func scriptLines(t *testing.T, name string) (lines []string) {
 // a moment to reach all nodes.
 func (s *scenario) play(name string) (results []result) {
 	s.t.Helper()
-	for _, line := range scriptLines(s.t, name) {
+	for _, line := range s.scriptLines(name) {
 		var r result
 		eventually(s.t, line, func() (err error) {
 			r, err = s.step(line)
@@ -129,7 +148,7 @@ func decodeAll(text string) (values []any, err error) {
 	}
 }
 
-// A backend receives webhooks.
+// A backend receives webhooks. At /echo, it describes the request in its response.
 type backend struct {
 	url      string
 	down     atomic.Bool // answer 503, so that a backlog builds up
@@ -152,6 +171,9 @@ func (b *backend) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	switch {
+	case r.URL.Path == "/echo":
+		body, _ := io.ReadAll(r.Body) // a short body fails the comparison
+		fmt.Fprintf(w, "[%q,%q,%q]", r.Method, r.Header.Get("X-Probe"), body)
 	case b.down.Load():
 		w.WriteHeader(http.StatusServiceUnavailable)
 	case json.NewDecoder(r.Body).Decode(&event) != nil:

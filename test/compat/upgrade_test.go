@@ -3,7 +3,9 @@
 package compat
 
 import (
+	"os/exec"
 	"path/filepath"
+	"strconv"
 	"testing"
 )
 
@@ -11,12 +13,22 @@ import (
 // the feature level is held. The load and its history checker are TestFault18RollingUpgrade's.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	released(t) // the script finds both builds ready, instead of racing with other tests
-	first(t)
-	root := current(t).source
-	for _, commit := range []string{releasedCommit, firstCommit} {
-		t.Run(commit[:7], func(t *testing.T) {
-			t.Log(run(t, root, filepath.Join(root, ".ci", "measure-upgrade"), commit))
-		})
-	}
+	released(t) // so that the script does not build it a second time
+	cmd := exec.Command(filepath.Join(current(t).source, ".ci", "measure-upgrade"), baseline.commit)
+	cmd.Env = append(cmd.Environ(), "STARLING_BIN="+current(t).binary)
+	out, err := output(cmd)
+	must(t, err)
+	t.Log(out)
+}
+
+// TestRollback has the new binary write data while the feature level is held, and reads that
+// data with the last release.
+func TestRollback(t *testing.T) {
+	t.Parallel()
+	s := newScenario(t, released(t), baseline.level, "fra")
+	s.restart("fra-1", current(t), "--max-feature-level", strconv.Itoa(baseline.level))
+	s.fill()
+	stored := s.readSettled()
+	s.restart("fra-1", released(t))
+	s.requireData(stored)
 }

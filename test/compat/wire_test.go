@@ -23,14 +23,15 @@ func TestSchemas(t *testing.T) {
 
 func TestQueryNames(t *testing.T) {
 	t.Parallel()
-	requireKept(t, actionSurface(t, released(t)), actionSurface(t, current(t)), 116)
+	old, err := baseline.artifact("actions")
+	must(t, err)
+	requireKept(t, actionSurface(readFile(t, old)), actionSurface(run(t, "", "go", "run", "testdata/actions.go")), 116)
 }
 
-// actionSurface lists the queries, frames and admin routes in a build's permission table.
-func actionSurface(t *testing.T, b build) surface {
-	program := filepath.Join(current(t).source, "test", "compat", "testdata", "actions.go")
+// actionSurface parses a list of the queries, frames and admin routes in the permission table.
+func actionSurface(list string) surface {
 	s := surface{}
-	for _, action := range strings.Fields(run(t, b.source, "go", "run", program)) {
+	for _, action := range strings.Fields(list) {
 		s[action] = ""
 	}
 	return s

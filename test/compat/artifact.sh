@@ -1,0 +1,82 @@
+#!/usr/bin/env bash
+# Prints the path of an artifact of COMMIT (default: the last release), and builds it on first use.
+# All clones share the artifacts, in $STARLING_CACHE. Callers must not change them.
+#
+#   test/compat/artifact.sh KIND [COMMIT]
+#
+#   source       the source tree
+#   edge-node    the binary
+#   go-api       the exported Go API, as written by apidiff
+#   actions      the actions of the permission table
+#   go-adapter   the Go SDK's conformance adapter
+#   kotlin       a folder with the Kotlin SDK (sdk.jar) and its conformance adapter (adapter/)
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+. .ci/tools
+root=$PWD
+kind=${1:?usage: $0 KIND [COMMIT]}
+last=$(.ci/last-release)
+commit=$(git rev-parse --verify "${2:-$last}^{commit}")
+# With these settings, all commits and the working tree share their compiled dependencies.
+GOFLAGS="$(go env GOFLAGS) -trimpath"
+export GOFLAGS CGO_ENABLED=0 GOTOOLCHAIN=local
+
+# Each make_KIND PATH writes one artifact. All but make_source run in the commit's source tree.
+
+make_source() {
+  mkdir "$1"
+  git archive "$commit" | tar -x -C "$1"
+  cd "$1"
+  # Go takes a binary's version from the Git tag. Without a tag of its own this binary
+  # could report the same version as the new one, and nodes would not see mixed releases.
+  export GIT_CONFIG_GLOBAL=/dev/null
+  git init --quiet
+  git add --all --force
+  git -c user.name=ci -c user.email=ci@localhost -c maintenance.auto=false commit --quiet --message "$commit"
+  git tag "v0.0.0-g${commit:0:7}"
+}
+
+make_edge-node() { go build -buildvcs=true -o "$1" ./cmd/edge-node; }
+
+make_go-api() { apidiff -m -w "$1" "$(go list -m)"; }
+
+make_actions() { go run "$root/test/compat/testdata/actions.go" >"$1"; }
+
+make_go-adapter() { go build -o "$1" ./sdk/conformance/goadapter; }
+
+make_kotlin() {
+  . "$root/.ci/kotlin"
+  fail() { exit 1; }
+  need_maven
+  # Version 0 keeps this build apart from that of the working tree in Maven's local repository.
+  SDK_VERSION=0 build_kotlin "$work" install -Dmaven.test.skip
+  cd "$work/sdk/kotlin"
+  sed -i '/>starling-client</ { n; s|>.*<|>0<|; }' consumer/pom.xml
+  logged "$work/consumer.log" maven -f consumer kotlin:compile
+  mkdir "$1"
+  mv target/starling-client-0.jar "$1/sdk.jar"
+  mv consumer/target/classes "$1/adapter"
+}
+
+dir=$cache/commits/$commit
+case $kind in
+source | actions | kotlin) ;;
+edge-node | go-api | go-adapter) dir+=/$(go env GOVERSION GOOS GOARCH | paste -sd- -) ;;
+*) echo "unknown artifact $kind: see $0" >&2 && exit 2 ;;
+esac
+mkdir -p "$dir"
+dir=$(cd "$dir" && pwd)
+
+if [ ! -e "$dir/$kind" ]; then
+  from=$root
+  [ "$kind" = source ] || from=$(test/compat/artifact.sh source "$commit")
+  work=$(mktemp -d "$dir/tmp.XXXXXX")
+  trap 'rm -rf "$work"' EXIT
+  (
+    cd "$from"
+    "make_$kind" "$work/$kind"
+  ) >&2
+  # The rename is atomic. It fails for a folder that a concurrent call has put there first.
+  mv "$work/$kind" "$dir/" || [ -e "$dir/$kind" ]
+fi
+echo "$dir/$kind"
