@@ -18,6 +18,7 @@ import (
 type options struct {
 	folder    string
 	run, skip string
+	released  string
 	verbose   bool
 	exec      bool
 	command   []string
@@ -28,6 +29,7 @@ func main() {
 	flag.StringVar(&o.folder, "transcripts", "sdk/conformance", "folder with the transcripts")
 	flag.StringVar(&o.run, "run", "", "run only the transcripts whose names match this regular expression")
 	flag.StringVar(&o.skip, "skip", "", "leave out the transcripts whose names match this regular expression")
+	flag.StringVar(&o.released, "released", "", "shell command of the last release's adapter; transcripts with a crash also run with it before the crash")
 	flag.BoolVar(&o.verbose, "v", false, "log every request, response and frame")
 	flag.BoolVar(&o.exec, "exec", false, "run the command beside a fresh cluster instead of using it as an adapter")
 	flag.Parse()
@@ -83,9 +85,13 @@ func (o options) selected() ([]*transcript, error) {
 	if err != nil {
 		return nil, fmt.Errorf("invalid -skip: %w", err)
 	}
-	return loadTranscripts(o.folder, func(name string) bool {
+	transcripts, err := loadTranscripts(o.folder, func(name string) bool {
 		return run.MatchString(name) && (o.skip == "" || !skip.MatchString(name))
 	})
+	if o.released != "" {
+		transcripts = withUpgrades(transcripts)
+	}
+	return transcripts, err
 }
 
 // runBeside runs a command that uses the cluster directly.

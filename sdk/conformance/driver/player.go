@@ -53,7 +53,11 @@ func (s *suite) newPlayer(c *cluster, t *transcript) *player {
 
 func (p *player) run(ctx context.Context) (err error) {
 	if p.uses("crash") {
-		if p.adapter, err = startAdapter(p.command, p.ca); err != nil {
+		command := p.command
+		if p.upgrade {
+			command = []string{"sh", "-c", "exec " + p.released}
+		}
+		if p.adapter, err = startAdapter(command, p.ca); err != nil {
 			return fmt.Errorf("%s: %w", p.name, err)
 		}
 		defer func() { p.adapter.stop() }()

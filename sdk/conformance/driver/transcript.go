@@ -17,6 +17,20 @@ type object = map[string]any
 type transcript struct {
 	name  string
 	steps []step
+	// upgrade makes the last release's adapter play the steps before the crash.
+	upgrade bool
+}
+
+// withUpgrades adds an upgrade after each transcript that has a crash, to check that the SDK reads
+// what its last release stored.
+func withUpgrades(transcripts []*transcript) (all []*transcript) {
+	for _, t := range transcripts {
+		all = append(all, t)
+		if t.uses("crash") {
+			all = append(all, &transcript{name: t.name + "+upgrade", steps: t.steps, upgrade: true})
+		}
+	}
+	return all
 }
 
 // A step is one line of a transcript.
