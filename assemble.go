@@ -30,13 +30,14 @@ import (
 	"github.com/starling-im/starling/internal/feature/attachment"
 	"github.com/starling-im/starling/internal/feature/block"
 	"github.com/starling-im/starling/internal/feature/bot/catalog"
+	"github.com/starling-im/starling/internal/feature/forward"
 	"github.com/starling-im/starling/internal/feature/function"
 	"github.com/starling-im/starling/internal/feature/function/deploy"
 	"github.com/starling-im/starling/internal/feature/function/sandbox"
 	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/feature/knowledge"
 	"github.com/starling-im/starling/internal/feature/profile"
-	"github.com/starling-im/starling/internal/feature/push"
+	"github.com/starling-im/starling/internal/feature/push/provider"
 	push "github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/feature/push/setup"
 	"github.com/starling-im/starling/internal/feature/retention"
@@ -115,6 +116,7 @@ type assembly struct {
 	inbox          *inbox.Service
 	attachments    *attachment.Service
 	retention      *retention.Service
+	forwards       *forward.Service
 	blocks         *block.Service
 	knowledge      *knowledge.Service
 	pushConfig     *setup.Service
@@ -155,6 +157,7 @@ func assemble(cfg Config, env Env) (a *assembly, err error) {
 	a.buildBots()
 	a.buildPushProviders()
 	a.buildPush()
+	a.router.SetPreSend(a.preSendSteps()...)
 	a.buildOps()
 	for _, load := range []func() error{func() error { return a.keys.Load(context.Background()) }, a.directory.Load, a.pki.Load, a.buildListeners} {
 		if err := load(); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/attachment"
 	"github.com/starling-im/starling/internal/feature/block"
 	"github.com/starling-im/starling/internal/feature/bot"
@@ -18,7 +19,7 @@ import (
 	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/feature/knowledge"
 	"github.com/starling-im/starling/internal/feature/profile"
-	"github.com/starling-im/starling/internal/feature/push"
+	"github.com/starling-im/starling/internal/feature/push/provider"
 	push "github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/feature/push/setup"
 	"github.com/starling-im/starling/internal/feature/retention"
@@ -33,6 +34,22 @@ import (
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
+
+// preSendSteps lists the steps that a client's command passes before it is proposed, in order.
+func (a *assembly) preSendSteps() []router.Step {
+	return []router.Step{
+		// First, so that the other steps treat the copy of a forwarded message like any message.
+		a.forwards.PreSend(),
+		// Filters, beforeSend functions and pre-send hooks may rewrite or reject the content.
+		a.webhooks.PreSend(),
+		// Linking a file gives the room access to it, so it must see only the approved content.
+		a.attachments.PreSend(),
+		// Block lists are read after the other slow steps, so a block made during those counts.
+		a.blocks.PreSend(),
+		// Last, because bots, functions and push choose by the command as it will be stored.
+		a.consumers.PreSend(),
+	}
+}
 
 func (a *assembly) buildFeatures() (err error) {
 	cfg := a.cfg
@@ -49,7 +66,7 @@ func (a *assembly) buildFeatures() (err error) {
 
 		RemoveDevices: func(ctx context.Context, app, user string) error { return a.push.RemoveDevices(ctx, app, user) },
 	}))
-	a.buildForwarding() // filters and file linking must see the copies
+	a.buildForwarding()
 	a.webhooks = add(a, webhook.New(webhook.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
 		Store: a.store, Tasks: &a.tasks, Log: a.log, Networks: networks(cfg.HookNetworks), Proxy: cfg.hookProxy(), Transport: a.env.Transport, CountCall: a.usage.CountHookCall,
@@ -107,7 +124,7 @@ func (a *assembly) buildBlocks() {
 }
 
 func (a *assembly) buildForwarding() {
-	forward.New(forward.Config{
+	a.forwards = forward.New(forward.Config{
 		Cluster: a.cluster, Router: a.router, Tasks: &a.tasks,
 		History: func(ctx context.Context, p relay.Peer, id room.ID, h *wire.History, maxBytes int) (*wire.Page, error) {
 			return a.inbox.History(ctx, p, id, h, maxBytes)

@@ -126,7 +126,7 @@ func (a *assembly) buildStatus() {
 			{Name: "pending", Run: a.router.Check},
 			{Name: "edge", Run: a.door.Check},
 			{Name: "webhooks", Run: a.webhooks.CheckDelivery},
-			{Name: "before_send", Run: a.webhooks.CheckPreSend},
+			{Name: "before_send", Run: a.router.CheckPreSend},
 		},
 	})
 }

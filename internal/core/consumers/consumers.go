@@ -94,7 +94,7 @@ type named struct {
 	runner *consumer.Runner[any]
 }
 
-// New returns an empty Set, which costs nothing when commands are sent or applied.
+// New returns an empty Set.
 func New(cfg Config) *Set { return &Set{cfg: cfg} }
 
 // Add registers a consumer. It must be called before the node runs. It panics if the name is
@@ -104,10 +104,6 @@ func (s *Set) Add(c Consumer) {
 		panic(fmt.Sprintf("consumers: cannot add %q: %v", c.Name, err))
 	}
 	if len(s.all) == 0 {
-		s.cfg.Router.Intercept(func(c room.Command, generation uint64, next router.SendFunc, done router.Done) {
-			s.mark(&c)
-			next(c, generation, done)
-		})
 		s.cfg.Router.MarkWith(s.mark)
 		s.cfg.Replicas.Observe(replica.Observer{Event: s.committed, Moved: s.moved})
 	}
@@ -140,6 +136,14 @@ func (s *Set) checkName(name string) error {
 		return errors.New("the name is already in use")
 	}
 	return nil
+}
+
+// PreSend returns the step that marks a command for the consumers that want its event.
+func (s *Set) PreSend() router.Step { return router.Step{Name: "consumers", Plan: s.plan} }
+
+func (s *Set) plan(c room.Command) (router.Plan, error) {
+	s.mark(&c)
+	return router.Plan{Command: c}, nil
 }
 
 // Run delivers events until ctx ends.

@@ -52,6 +52,7 @@ func newNode(t *testing.T) *node {
 	replicas := replica.New(replica.Config{Cluster: c, Registry: registry, Tracer: tracer, Hub: hub, Keys: keys, Log: log})
 	rt := router.New(router.Config{Cluster: c, Registry: registry, Replicas: replicas, Keys: keys, Tracer: tracer, Hub: hub, Log: log})
 	n := &node{Set: New(Config{Cluster: c, Replicas: replicas, Keys: keys, Router: rt, Log: log}), t: t}
+	rt.SetPreSend(n.PreSend())
 	n.change(directory.Change{Init: directory.Init{
 		Apps:   []directory.App{{Name: "demo", Homes: []string{"eu"}, Open: true}},
 		Nodes:  []directory.Node{{ID: "n1", Region: "eu", Addr: "127.0.0.1:1"}},

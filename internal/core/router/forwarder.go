@@ -2,7 +2,7 @@ package router
 
 import "github.com/starling-im/starling/relay"
 
-// Forwarder replaces the Caller of a forward once its content has been copied, for the interceptors
+// Forwarder replaces the Caller of a forward once its content has been copied, for the pre-send steps
 // that follow. The command itself does not name a private source.
 type Forwarder struct {
 	Peer   *relay.Peer // the session's identity

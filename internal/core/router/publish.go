@@ -1,33 +1,11 @@
 package router
 
 import (
-	"slices"
-
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
-
-// An Interceptor sees each published command before it is sent. It must call
-// either next or done, exactly once, and keep each sender's commands in order.
-type Interceptor = func(c room.Command, generation uint64, next SendFunc, done Done)
-
-// Intercept registers an interceptor. Interceptors run in registration order.
-// Intercept must be called before the node runs.
-func (rt *Router) Intercept(i Interceptor) {
-	rt.interceptors = append(rt.interceptors, i)
-	rt.chain = compose(rt.interceptors, rt.Send)
-}
-
-// compose builds the chain once, so that sending allocates no closures for it.
-func compose(interceptors []Interceptor, send SendFunc) SendFunc {
-	for _, intercept := range slices.Backward(interceptors) {
-		next := send
-		send = func(c room.Command, generation uint64, done Done) { intercept(c, generation, next, done) }
-	}
-	return send
-}
 
 // OnPublished registers a function that is called when a user's command has
 // been committed. Duplicates, room creation and imported history do not count.
@@ -36,7 +14,7 @@ func (rt *Router) OnPublished(fn func(id room.ID, user string)) {
 	rt.published = append(rt.published, fn)
 }
 
-// Publish applies the app's settings and the interceptors to a client's command
+// Publish applies the app's settings and the pre-send steps to a client's command
 // and sends it to its room.
 func (rt *Router) Publish(c room.Command, generation uint64, done Done) {
 	if c.ID == cluster.DirectoryRoom { // the gateways refuse it too, but stored commands bypass them

@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/core/cluster"
@@ -52,10 +51,10 @@ type Router struct {
 	pending *pending.Queue
 
 	// Registered before the node runs and read without a lock afterwards.
-	interceptors []Interceptor
-	chain        SendFunc // the interceptors, ending in Send
-	markers      []func(*room.Command)
-	published    []func(id room.ID, user string)
+	stages    []stage
+	chain     SendFunc // the pre-send steps, ending in Send
+	markers   []func(*room.Command)
+	published []func(id room.ID, user string)
 
 	inFlight    inFlight
 	homes       homeCache
@@ -103,10 +102,6 @@ func (rt *Router) Run(ctx context.Context) error {
 // send, and passes it with the command. The command is refused if a failure was
 // reported in between, so it cannot overtake the one that failed.
 func (rt *Router) Generation() uint64 { return rt.inFlight.generation.Load() }
-
-// GenerationCounter returns the counter behind [Router.Generation], for
-// interceptors that report failures themselves.
-func (rt *Router) GenerationCounter() *atomic.Uint64 { return &rt.inFlight.generation }
 
 // retryable returns an error that asks the caller to retry shortly.
 func retryable(code, format string, args ...any) *wire.Error {

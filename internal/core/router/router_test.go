@@ -36,18 +36,3 @@ func TestTurnsOutliveAFeed(t *testing.T) {
 		t.Errorf("%d channels leaked", n)
 	}
 }
-
-func TestInterceptorsRunInOrder(t *testing.T) {
-	appending := func(text string) Interceptor {
-		return func(c room.Command, generation uint64, next SendFunc, done Done) {
-			c.Content += text
-			next(c, generation, done)
-		}
-	}
-	var got string
-	send := compose([]Interceptor{appending("a"), appending("b")}, func(c room.Command, _ uint64, _ Done) { got = c.Content })
-	send(room.Command{}, 0, nil)
-	if got != "ab" {
-		t.Errorf("content = %q, want %q", got, "ab")
-	}
-}

@@ -31,7 +31,7 @@ type outstanding struct {
 	sends    int
 }
 
-// Send sends a command to the group of its room, bypassing the interceptors.
+// Send sends a command to the group of its room, bypassing the pre-send steps.
 // Sends that arrive during a lookup of the room are queued and keep their order.
 func (rt *Router) Send(c room.Command, generation uint64, done Done) {
 	err := rt.cfg.Keys.Require(&c)

@@ -12,7 +12,6 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/files"
 	"github.com/starling-im/starling/grant"
-	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/peerop"
@@ -32,10 +31,11 @@ const (
 	roomReadTimeout = 2 * time.Second
 )
 
-// intercept gives a room the files that a message forwards, before the message is
-// sent. The sender's later messages wait, so that their order stays the same.
-func (s *Service) intercept(c room.Command, generation uint64, next router.SendFunc, done router.Done) {
-	var link hook.Ask
+// PreSend returns the step that gives a room the files that a message forwards.
+func (s *Service) PreSend() router.Step { return router.Step{Name: "attachment", Plan: s.plan} }
+
+func (s *Service) plan(c room.Command) (router.Plan, error) {
+	var link router.WaitFunc
 	if sender := senderOf(&c); sender.Peer != nil && c.ID.Room != room.InboxID(c.User) {
 		refs := references(c.Type, c.Content, c.Detail)
 		if p := sender.Peer; p.Reader() == "" && c.User == p.User && sender.Source == "" {
@@ -47,15 +47,7 @@ func (s *Service) intercept(c room.Command, generation uint64, next router.SendF
 			link = func(c room.Command) (room.Command, error) { return c, s.linkAll(sender, c, refs) }
 		}
 	}
-	lane := hook.Lane{Room: c.ID, Sender: cmp.Or(c.Sender, c.User)}
-	if link == nil && !s.gate.Holds(lane) {
-		next(c, generation, done)
-		return
-	}
-	// The command keeps its own generation, because earlier commands bypassed the gate
-	// and may fail while this one waits.
-	send := func(c room.Command, _ uint64, done router.Done) { next(c, generation, done) }
-	s.gate.Pass(lane, c, generation, false, link, send, done)
+	return router.Plan{Command: c, Wait: link}, nil
 }
 
 // senderOf returns the session that sent a command, if any, and the source if it is a forward.

@@ -12,7 +12,6 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/files"
-	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/configerr"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
@@ -70,7 +69,6 @@ type Service struct {
 	files     *files.Files
 	transport *peerTransport
 	handedOff map[handoffKey]bool
-	gate      *hook.Gate // holds messages while their files are forwarded
 }
 
 // New returns a Service and registers its operations. The caller passes the
@@ -95,8 +93,6 @@ func New(cfg Config) (*Service, error) {
 		May: s.checkAccess, Admit: cfg.AdmitBytes, Find: s.findReference, Now: cfg.Cluster.Now, Log: cfg.Log,
 		FindUpload: s.findUpload, TrackUploads: s.tracksUploads,
 	})
-	s.gate = hook.NewGate(cfg.Router.GenerationCounter(), cfg.Tasks.Go)
-	cfg.Router.Intercept(s.intercept)
 	query.Handle(cfg.Registry, peerop.FileRooms, s.fileRooms)
 	query.Handle(cfg.Registry, peerop.LinkFile, s.linkFile)
 	query.Handle(cfg.Registry, admin.EraseFiles, s.eraseFiles)

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 
 	"github.com/starling-im/starling/api/admin"
-	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
@@ -34,19 +33,17 @@ type Config struct {
 // Service serves and enforces block lists.
 type Service struct {
 	cfg   Config
-	gate  *hook.Gate
 	rooms roomsCache
 }
 
-// New returns a Service, and registers its operations and its interceptor.
+// New returns a Service, and registers its operations.
 func New(cfg Config) *Service {
-	s := &Service{cfg: cfg, gate: hook.NewGate(cfg.Router.GenerationCounter(), cfg.Tasks.Go)}
+	s := &Service{cfg: cfg}
 	query.Handle(cfg.Registry, admin.Block, s.block)
 	query.Handle(cfg.Registry, admin.Unblock, s.unblock)
 	query.Handle(cfg.Registry, admin.Blocks, s.list)
 	query.Handle(cfg.Registry, peerop.Blocked, s.blockedHere)
 	query.Handle(cfg.Registry, peerop.MemberRooms, s.memberRoomsHere)
-	cfg.Router.Intercept(s.intercept)
 	return s
 }
 

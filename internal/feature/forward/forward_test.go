@@ -2,12 +2,9 @@ package forward
 
 import (
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/hook"
-	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -59,12 +56,15 @@ func TestCopyFitsIntoOneMessage(t *testing.T) {
 	}
 }
 
-// plainSend returns a function that passes an ordinary message through the interceptor.
+// plainSend returns a function that passes an ordinary message through the pre-send step.
 func plainSend(passed *int) func() {
-	s := &Service{gate: hook.NewGate(new(atomic.Uint64), nil)}
+	step := New(Config{}).PreSend()
 	c := room.Command{ID: room.ID{App: "demo", Room: "lobby"}, User: "alice", Kind: room.Message, Content: "hello"}
-	next, done := func(room.Command, uint64, router.Done) { *passed++ }, func(*wire.Ack, error) {}
-	return func() { s.intercept(c, 0, next, done) }
+	return func() {
+		if plan, err := step.Plan(c); err == nil && plan.Wait == nil && plan.Command.Content == c.Content {
+			*passed++
+		}
+	}
 }
 
 func TestPlainSendDoesNotAllocate(t *testing.T) {

@@ -1,12 +1,10 @@
 package forward
 
 import (
-	"cmp"
 	"context"
 	"time"
 
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/tasks"
@@ -30,42 +28,29 @@ type Config struct {
 
 // Service resolves forwards. It has no background work.
 type Service struct {
-	cfg  Config
-	gate *hook.Gate // holds a sender's messages while a source is read
+	cfg Config
 }
 
-// New returns a Service and registers it with the router. It must be called before the components
-// that check messages register theirs.
-func New(cfg Config) *Service {
-	s := &Service{cfg: cfg, gate: hook.NewGate(cfg.Router.GenerationCounter(), cfg.Tasks.Go)}
-	cfg.Router.Intercept(s.intercept)
-	return s
-}
+// New returns a Service.
+func New(cfg Config) *Service { return &Service{cfg: cfg} }
 
-// intercept replaces a forward with its copy. The sender's later messages to the room wait for it.
-func (s *Service) intercept(c room.Command, generation uint64, next router.SendFunc, done router.Done) {
-	lane := hook.Lane{Room: c.ID, Sender: cmp.Or(c.Sender, c.User)}
+// PreSend returns the step that replaces a forward with its copy.
+func (s *Service) PreSend() router.Step { return router.Step{Name: "forward", Plan: s.plan} }
+
+func (s *Service) plan(c room.Command) (router.Plan, error) {
+	plan := router.Plan{Command: c}
 	// With an author, it comes from a backend that supplies the content too.
-	isForward := c.Detail != nil && c.Detail.Forward != nil && c.Detail.Forward.User == ""
-	if !isForward && !s.gate.Holds(lane) {
-		next(c, generation, done)
-		return
+	if c.Detail != nil && c.Detail.Forward != nil && c.Detail.Forward.User == "" {
+		plan.Wait, plan.MapError = s.resolver()
 	}
-	var resolve hook.Ask
-	if isForward {
-		resolve, done = s.resolver(done)
-	}
-	// The command keeps its own generation, because earlier commands bypassed the gate and may fail
-	// while this one waits.
-	send := func(c room.Command, _ uint64, done router.Done) { next(c, generation, done) }
-	s.gate.Pass(lane, c, generation, false, resolve, send, done)
+	return plan, nil
 }
 
-// resolver returns the function that resolves one forward, and the Done for its outcome.
+// resolver returns the function that resolves one forward, and the one that reports its refusal.
 //
 // A retry must get the first ack, although the source may have been edited or deleted since. So the
 // client_msg_id alone identifies a copy, and a forward that is refused still looks for an earlier ack.
-func (s *Service) resolver(done router.Done) (hook.Ask, router.Done) {
+func (s *Service) resolver() (router.WaitFunc, func(error) error) {
 	var refusal error
 	resolve := func(c room.Command) (room.Command, error) {
 		p, err := s.check(&c)
@@ -85,11 +70,11 @@ func (s *Service) resolver(done router.Done) (hook.Ask, router.Done) {
 		refusal, c.Options, c.Detail = err, room.RetryOnly, nil
 		return c, nil
 	}
-	return resolve, func(ack *wire.Ack, err error) {
+	return resolve, func(err error) error {
 		if refusal != nil && wire.Code(err) == wire.CodeNotFound {
-			err = refusal
+			return refusal
 		}
-		done(ack, err)
+		return err
 	}
 }
 

@@ -1,7 +1,6 @@
 package webhook
 
 import (
-	"cmp"
 	"slices"
 	"sync"
 	"time"
@@ -18,22 +17,26 @@ import (
 // before the app's pre-send hooks changed.
 const policyGracePeriod = 15 * time.Second
 
-// intercept applies an app's filters, beforeSend functions and pre-send hooks to a client's
-// command, and marks the command if a webhook subscribes to it.
-func (s *Service) intercept(c room.Command, generation uint64, next router.SendFunc, done router.Done) {
+// PreSend returns the step that applies an app's filters, beforeSend functions and pre-send hooks
+// to a client's command, and marks the command if a webhook subscribes to it.
+func (s *Service) PreSend() router.Step {
+	return router.Step{Name: "webhook", Plan: s.plan, RenewGeneration: true}
+}
+
+func (s *Service) plan(c room.Command) (router.Plan, error) {
+	if c.ID.Room == room.InboxID(c.User) { // inboxes are internal
+		return router.Plan{Command: c, Bypass: true}, nil
+	}
 	hooks, functionsSince := s.hooks(c.ID.App), s.cfg.FunctionsCheckSince(c.ID.App)
 	functions := !functionsSince.IsZero()
-	lane := hook.Lane{Room: c.ID, Sender: cmp.Or(c.Sender, c.User)}
-	if len(hooks) == 0 && !functions && !s.gate.Holds(lane) || c.ID.Room == room.InboxID(c.User) { // inboxes are internal
-		next(c, generation, done)
-		return
+	if len(hooks) == 0 && !functions {
+		return router.Plan{Command: c}, nil
 	}
 	policy := s.policies.get(c.ID.App, hooks)
 	imported := c.Detail.Imported() // history does not trigger webhooks
 	c.Owed = !imported && (subscribed(hooks, c.Kind) || c.Options&room.AppointSuccessor != 0 && subscribed(hooks, room.Appoint))
 	if err := s.filterReasoning(policy, &c); err != nil {
-		done(nil, err)
-		return
+		return router.Plan{}, err
 	}
 	checked := isChecked(&c)
 	v := &verdict{enabled: s.cfg.Router.SupportsOptions()}
@@ -44,25 +47,21 @@ func (s *Service) intercept(c room.Command, generation uint64, next router.SendF
 			filtered.Detail, err = s.filterExtras(c.ID.App, policy, c.Detail)
 		}
 		if c, err = v.apply(c, filtered, err); err != nil {
-			done(nil, err)
-			return
+			return router.Plan{}, err
 		}
-		done = v.report(done)
 	}
-	asks := functions || len(policy.preSend) > 0
-	if !asks && !s.gate.Holds(lane) {
-		next(c, generation, done)
-		return
+	plan := router.Plan{Command: c, Queue: functions || len(policy.preSend) > 0}
+	if checked {
+		plan.MapError = v.mapError
 	}
-	var ask hook.Ask
-	if checked && asks && v.rejection == nil {
-		ask = func(c room.Command) (room.Command, error) {
+	if checked && plan.Queue && v.rejection == nil {
+		plan.Wait = func(c room.Command) (room.Command, error) {
 			after, err := s.callPreSend(policy.preSend, c)
 			return v.apply(c, after, err)
 		}
 	}
-	young := len(hooks) > 0 && time.Since(policy.created) < policyGracePeriod || functions && time.Since(functionsSince) < policyGracePeriod
-	s.gate.Pass(lane, c, generation, young, ask, next, done)
+	plan.Restart = len(hooks) > 0 && time.Since(policy.created) < policyGracePeriod || functions && time.Since(functionsSince) < policyGracePeriod
+	return plan, nil
 }
 
 // callPreSend passes a command through the app's functions, and then through pre-send hooks in order.

@@ -1,7 +1,8 @@
 package webhook
 
 import (
-	"github.com/starling-im/starling/internal/core/router"
+	"cmp"
+
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -28,13 +29,6 @@ func (v *verdict) apply(before, after room.Command, err error) (room.Command, er
 	return after, err
 }
 
-// report returns a Done that reports the rejection if the room has no earlier ack, or cannot be
-// asked now: a site that is cut off must still reject at once.
-func (v *verdict) report(done router.Done) router.Done {
-	return func(ack *wire.Ack, err error) {
-		if v.rejection != nil && err != nil {
-			err = v.rejection
-		}
-		done(ack, err)
-	}
-}
+// mapError reports the rejection if the room has no earlier ack, or cannot be asked now: a site
+// that is cut off must still reject at once.
+func (v *verdict) mapError(err error) error { return cmp.Or(v.rejection, err) }

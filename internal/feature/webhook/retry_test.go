@@ -18,18 +18,12 @@ func TestVerdictOfRejectedCommand(t *testing.T) {
 	if err != nil || lookup.Options != room.RetryOnly || lookup.Content != "" {
 		t.Fatalf("got %+v, %v; want a lookup without the text", lookup, err)
 	}
-	for _, c := range []struct {
-		outcome error
-		want    string
-	}{
-		{wire.Errorf(wire.CodeNotFound, "no earlier command"), wire.CodeRejected},
-		{wire.Errorf(wire.CodeUnavailable, "no leader").After(1), wire.CodeRejected},
-		{nil, ""},
-	} {
-		v.report(func(_ *wire.Ack, err error) {
-			if wire.Code(err) != c.want {
-				t.Errorf("%v is reported as %v, want %s", c.outcome, err, c.want)
-			}
-		})(nil, c.outcome)
+	for _, outcome := range []error{wire.Errorf(wire.CodeNotFound, "no earlier command"), wire.Errorf(wire.CodeUnavailable, "no leader").After(1)} {
+		if err := v.mapError(outcome); wire.Code(err) != wire.CodeRejected {
+			t.Errorf("%v is reported as %v, want the rejection", outcome, err)
+		}
+		if err := new(verdict).mapError(outcome); err != outcome {
+			t.Errorf("without a rejection, %v is reported as %v", outcome, err)
+		}
 	}
 }

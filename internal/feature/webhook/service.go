@@ -62,14 +62,12 @@ type Service struct {
 	caller     *hook.Caller
 	dispatcher *hook.Courier
 	asker      *hook.Asker
-	gate       *hook.Gate
 	policies   policyCache
 	lists      listCache
 	compiling  sync.Mutex // held while a stored list is compiled
 }
 
-// New returns a Service. It registers its operations, a commit observer, and the
-// pre-send check with the router.
+// New returns a Service. It registers its operations and a commit observer.
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg}
 	s.caller = hook.NewCaller(cfg.Networks, cfg.Transport, cfg.Cluster.Now, cfg.CountCall)
@@ -79,10 +77,8 @@ func New(cfg Config) *Service {
 	s.dispatcher.OnGone(s.disable)
 	s.dispatcher.ListDevices(cfg.Devices)
 	s.asker = hook.NewAsker(s.caller, cfg.Log)
-	s.gate = hook.NewGate(cfg.Router.GenerationCounter(), cfg.Tasks.Go)
 
 	cfg.Store.OnChange(s.storeChanged)
-	cfg.Router.Intercept(s.intercept)
 	cfg.Router.MarkWith(func(c *room.Command) { c.Owed = subscribed(s.hooks(c.ID.App), c.Kind) })
 	cfg.Replicas.Observe(replica.Observer{
 		Event: func(group uint32, e room.Published) {
@@ -116,9 +112,6 @@ func (s *Service) Run(ctx context.Context) error {
 
 // CheckDelivery verifies the invariants of webhook delivery.
 func (s *Service) CheckDelivery() error { return s.dispatcher.Check() }
-
-// CheckPreSend verifies the invariants of the queue of pre-send checks.
-func (s *Service) CheckPreSend() error { return s.gate.Check() }
 
 // hasFunctions reports whether functions check an app's messages.
 func (s *Service) hasFunctions(app string) bool { return !s.cfg.FunctionsCheckSince(app).IsZero() }

@@ -1,12 +1,10 @@
 package block
 
 import (
-	"cmp"
 	"context"
 	"time"
 
 	"github.com/starling-im/starling/directory"
-	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/room"
@@ -16,26 +14,19 @@ import (
 // checkTimeout limits one read of an inbox for a command or for presence.
 const checkTimeout = 3 * time.Second
 
-// intercept holds a command that depends on a block list until the list has been read. The sender's
-// later commands to the room wait behind it, so that their order stays the same.
-func (s *Service) intercept(c room.Command, generation uint64, next router.SendFunc, done router.Done) {
-	var ask hook.Ask
+// PreSend returns the step that holds a command that depends on a block list until the list has been read.
+func (s *Service) PreSend() router.Step { return router.Step{Name: "block", Plan: s.plan} }
+
+func (s *Service) plan(c room.Command) (router.Plan, error) {
+	plan := router.Plan{Command: c}
 	if c.Kind != room.Message && c.Detail != nil && s.cfg.Cluster.Supports(directory.LevelConsumers) {
-		ask = s.stepFor(&c)
+		plan.Wait = s.checkFor(&c)
 	}
-	lane := hook.Lane{Room: c.ID, Sender: cmp.Or(c.Sender, c.User)}
-	if ask == nil && !s.gate.Holds(lane) {
-		next(c, generation, done)
-		return
-	}
-	// The command keeps its own generation, because earlier commands bypassed the gate
-	// and may fail while this one waits.
-	send := func(c room.Command, _ uint64, done router.Done) { next(c, generation, done) }
-	s.gate.Pass(lane, c, generation, false, ask, send, done)
+	return plan, nil
 }
 
-// stepFor returns what must succeed before a command is sent, or nil.
-func (s *Service) stepFor(c *room.Command) hook.Ask {
+// checkFor returns what must succeed before a command is sent, or nil.
+func (s *Service) checkFor(c *room.Command) router.WaitFunc {
 	d, other := c.Detail, otherParty(c)
 	if d.Imported() { // imported history has already happened
 		if c.Kind == room.Ban && d.Silent && other != "" && d.Subject == other {
@@ -73,8 +64,8 @@ func otherParty(c *room.Command) string {
 	return ""
 }
 
-// refuseIfBlocked returns a step that fails with refusal if user has blocked other.
-func (s *Service) refuseIfBlocked(user, other string, refusal error) hook.Ask {
+// refuseIfBlocked returns a check that fails with refusal if user has blocked other.
+func (s *Service) refuseIfBlocked(user, other string, refusal error) router.WaitFunc {
 	return func(c room.Command) (room.Command, error) {
 		ctx, cancel := context.WithTimeout(s.cfg.Tasks.Context(), checkTimeout)
 		defer cancel()
@@ -94,9 +85,9 @@ func (s *Service) refuseIfBlocked(user, other string, refusal error) hook.Ask {
 }
 
 // importBlock restores the record that belongs to an imported ban, because inboxes are not
-// imported. It sends the record at once, since the gate runs steps in no particular order, and
-// returns a step that waits for the outcome.
-func (s *Service) importBlock(app, user, other string, undo bool) hook.Ask {
+// imported. It sends the record at once, since the router runs checks in no particular order, and
+// returns a check that waits for the outcome.
+func (s *Service) importBlock(app, user, other string, undo bool) router.WaitFunc {
 	outcome := make(chan error, 1)
 	s.cfg.Router.Send(recordCommand(app, user, other, undo), s.cfg.Router.Generation(), func(ack *wire.Ack, err error) {
 		_, err = recordOutcome(ack, err)
