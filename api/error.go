@@ -9,6 +9,7 @@ import (
 	"connectrpc.com/connect"
 
 	apiv1 "github.com/starling-im/starling/api/v1"
+	"github.com/starling-im/starling/internal/retry"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -54,39 +55,28 @@ func errorOf(e *wire.Error) *apiv1.Error {
 	return &apiv1.Error{Code: e.Code, Message: e.Message, Retryable: e.Retryable, RetryAfterMs: e.RetryAfterMs, Limit: e.Limit}
 }
 
-// passing are the codes of what is over in a moment: a room gets another leader, or moves.
-var passing = map[string]bool{
+// transientCodes are the errors that last only while a room changes its leader or moves.
+var transientCodes = map[string]bool{
 	wire.CodeUnavailable: true, wire.CodeNotLeader: true, wire.CodeMoved: true, wire.CodeStale: true, wire.CodeOutOfOrder: true,
 }
 
-// The pause before something is asked again: it grows from the first to the second.
-const (
-	againMin = 20 * time.Millisecond
-	againMax = time.Second
-)
+// retries is the policy for the requests of a call.
+var retries = retry.Policy{Delay: 20 * time.Millisecond, MaxDelay: time.Second, UseRetryAfter: true}
 
-// ask has a request carried out, again while that is refused for a moment only. All requests
-// may be carried out twice: what changes something has an id.
-func ask(ctx context.Context, f *wire.Frame) (*wire.Frame, error) {
+// ask makes a request, and repeats it after a transient error. Every request is safe to repeat,
+// because each one that changes something has an ID.
+func ask(ctx context.Context, f *wire.Frame) (answer *wire.Frame, err error) {
 	c := ctx.Value(callKey{}).(*call)
-	for pause := againMin; ; pause = min(2*pause, againMax) {
-		answer, err := c.Ask(ctx, &wire.Frame{Body: f.Body})
-		if err == nil {
-			return answer, nil
+	policy := retries
+	policy.If = func(e *wire.Error) bool { return transientCodes[e.Code] }
+	err = policy.Do(ctx, func() (err error) {
+		if answer, err = c.Ask(ctx, &wire.Frame{Body: f.Body}); err != nil && ctx.Err() != nil {
+			return wire.Errorf(wire.CodeUnavailable, "the request timed out; it is safe to retry with the same client_msg_id")
 		}
-		if ctx.Err() != nil {
-			return nil, wire.Errorf(wire.CodeUnavailable, "the request timed out; it is safe to retry with the same client_msg_id")
-		}
-		e := wire.AsError(err)
-		if !passing[e.Code] {
-			return nil, e
-		}
-		t := time.NewTimer(max(pause, time.Duration(e.RetryAfterMs)*time.Millisecond))
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			t.Stop()
-			return nil, e
-		}
+		return err
+	})
+	if err != nil {
+		return nil, wire.AsError(err)
 	}
+	return answer, nil
 }

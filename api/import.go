@@ -3,7 +3,6 @@ package api
 import (
 	"cmp"
 	"context"
-	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
@@ -73,30 +72,22 @@ type answered struct {
 	err   error
 }
 
-// askAll is ask of several, in their order: from the first that may succeed later all are asked
-// again, for as long as the call may take.
+// askAll makes several requests in order. It repeats them from the first one that failed with a
+// retryable error, until ctx ends.
 func askAll(ctx context.Context, requests []*wire.Frame) []answered {
 	c := ctx.Value(callKey{}).(*call)
-	ends := make([]answered, len(requests))
-	for next, pause := 0, againMin; ; pause = min(2*pause, againMax) {
+	results, next := make([]answered, len(requests)), 0
+	_ = retries.Do(ctx, func() error { // results has the error
 		answers, errs := c.AskAll(ctx, requests[next:])
-		again := -1
 		for i, err := range errs {
-			ends[next+i] = answered{answers[i], err}
-			if err != nil && again < 0 && wire.AsError(err).Retryable {
-				again = next + i
+			results[next+i] = answered{answers[i], err}
+		}
+		for ; next < len(results); next++ {
+			if err := results[next].err; err != nil && wire.AsError(err).Retryable {
+				return err
 			}
 		}
-		if again < 0 || ctx.Err() != nil {
-			return ends
-		}
-		t := time.NewTimer(max(pause, time.Duration(wire.AsError(ends[again].err).RetryAfterMs)*time.Millisecond))
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			t.Stop()
-			return ends
-		}
-		next = again
-	}
+		return nil
+	})
+	return results
 }

@@ -43,7 +43,7 @@ func (r *streamRead) run(ctx context.Context, request *apiv1.ReadStreamRequest) 
 		return err
 	}
 	r.room, r.at = request.Room, &wire.ReadStream{Seq: request.Seq, Attempt: request.Attempt, Offset: request.Offset, ReasoningOffset: request.ReasoningOffset}
-	for pause, started := againMin, false; ctx.Err() == nil; {
+	for pause, started := retries.Delay, false; ctx.Err() == nil; {
 		lookup, cancel := context.WithTimeout(ctx, Within)
 		e, err := standing(lookup, r.room, r.at.Seq)
 		cancel()
@@ -56,12 +56,12 @@ func (r *streamRead) run(ctx context.Context, request *apiv1.ReadStreamRequest) 
 		}
 		switch {
 		case err == nil:
-			pause = againMin
+			pause = retries.Delay
 		case !started || !wire.AsError(err).Retryable || wire.Code(err) == wire.CodeTokenExpired || wire.Code(err) == wire.CodeShuttingDown:
 			return err
 		default:
 			backoff.Sleep(ctx, max(pause, time.Duration(wire.AsError(err).RetryAfterMs)*time.Millisecond))
-			pause = min(2*pause, againMax)
+			pause = min(2*pause, retries.MaxDelay)
 		}
 	}
 	return wire.Errorf(wire.CodeUnavailable, "the read was interrupted: %v", ctx.Err())

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/retry"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -35,24 +35,14 @@ func roomOf(app string) room.ID { return room.ID{App: app, Room: room.StoreRoom}
 
 func hashOf(value []byte) string { return fmt.Sprintf("%x", sha256.Sum256(value)) }
 
-// retry repeats an idempotent step while it fails with a retryable error.
-func retry(ctx context.Context, step func() error) error {
-	for attempt, start := 0, time.Now(); ; attempt++ {
-		err := step()
-		if err == nil || !wire.AsError(err).Retryable || time.Since(start) > retryTimeout {
-			return err
-		}
-		if backoff.Sleep(ctx, backoff.Exponential(cluster.RetryDelay, time.Second, attempt)); ctx.Err() != nil {
-			return err
-		}
-	}
-}
+// retries is the policy for idempotent steps.
+var retries = retry.Policy{Delay: cluster.RetryDelay, MaxDelay: time.Second, Timeout: retryTimeout}
 
 // send appends an event. The router encrypts its content.
 func (s *Store) send(ctx context.Context, app, id string, kind room.Kind, content string, d room.Detail) (seq uint64, err error) {
 	d.Silent = kind == room.Message
 	c := room.Command{ID: roomOf(app), User: room.StoreUser, ClientMsgID: id, Kind: kind, Content: content, Rank: room.Owner, Detail: &d}
-	err = retry(ctx, func() error {
+	err = retries.Do(ctx, func() error {
 		ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 		defer cancel()
 		ack, err := s.cfg.Router.SendWait(ctx, c)

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
+	"github.com/starling-im/starling/internal/retry"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -26,18 +26,8 @@ const (
 
 func roomOf(app string) room.ID { return room.ID{App: app, Room: room.KnowledgeRoom} }
 
-// retry repeats an idempotent step while it fails with a retryable error.
-func retry(ctx context.Context, step func() error) error {
-	for attempt, start := 0, time.Now(); ; attempt++ {
-		err := step()
-		if err == nil || !wire.AsError(err).Retryable || time.Since(start) > retryTimeout {
-			return err
-		}
-		if backoff.Sleep(ctx, backoff.Exponential(cluster.RetryDelay, time.Second, attempt)); ctx.Err() != nil {
-			return err
-		}
-	}
-}
+// retries is the policy for idempotent steps.
+var retries = retry.Policy{Delay: cluster.RetryDelay, MaxDelay: time.Second, Timeout: retryTimeout}
 
 // inParallel calls do for each item, and stops at the first error.
 func inParallel[T any](ctx context.Context, items []T, do func(context.Context, T) error) error {
@@ -65,7 +55,7 @@ func inParallel[T any](ctx context.Context, items []T, do func(context.Context, 
 func (s *Service) send(ctx context.Context, c *appCopy, id string, kind room.Kind, content string, d room.Detail) error {
 	d.Silent = kind == room.Message
 	command := room.Command{ID: roomOf(c.app), User: room.KnowledgeUser, ClientMsgID: id, Kind: kind, Content: content, Rank: room.Owner, Detail: &d}
-	return retry(ctx, func() error {
+	return retries.Do(ctx, func() error {
 		if c.deleted.Load() {
 			return cluster.NoApp(c.app)
 		}
@@ -91,7 +81,7 @@ func (s *Service) write(ctx context.Context, c *appCopy, records ...record) erro
 	if err != nil {
 		return err
 	}
-	return retry(ctx, func() error { return s.sync(ctx, c) })
+	return retries.Do(ctx, func() error { return s.sync(ctx, c) })
 }
 
 // sync brings a copy up to the room's head. After an error, the next call continues where it stopped.

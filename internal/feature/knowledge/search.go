@@ -107,7 +107,7 @@ func rank(c *appCopy, b *base, q textindex.Query[*passage]) []admin.KnowledgeHit
 
 // syncOrKeep is sync, but accepts a complete copy with a warning if the leader does not answer.
 func (s *Service) syncOrKeep(ctx context.Context, c *appCopy) (warning string, err error) {
-	err = retry(ctx, func() error {
+	err = retries.Do(ctx, func() error {
 		head, err := s.readHead(ctx, c)
 		if err == nil {
 			return s.catchUp(ctx, c, head)

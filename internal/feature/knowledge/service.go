@@ -142,7 +142,7 @@ func (s *Service) current(ctx context.Context, app string) (*appCopy, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c, retry(ctx, func() error { return s.sync(ctx, c) })
+	return c, retries.Do(ctx, func() error { return s.sync(ctx, c) })
 }
 
 // writable is current for a write: it also checks the feature level.

@@ -14,6 +14,7 @@ import (
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/internal/retry"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -99,25 +100,20 @@ func (s *Service) disconnect(ctx context.Context, p relay.Peer, a admin.Connecti
 	defer cancel()
 	var removal sync.WaitGroup
 	var removed bool
-	removal.Go(func() { removed, _ = retry(ctx, func() error { return s.cfg.RemoveDevices(ctx, p.App, a.User) }) })
-	stored, err := retry(ctx, func() error { return s.storeRevocation(ctx, r) })
+	removal.Go(func() { removed, _ = complete(ctx, func() error { return s.cfg.RemoveDevices(ctx, p.App, a.User) }) })
+	stored, err := complete(ctx, func() error { return s.storeRevocation(ctx, r) })
 	removal.Wait()
 	info.Done = stored && removed
 	return info, err
 }
 
-// retry calls attempt until it succeeds, fails for good, or ctx ends. The last is not an error.
-func retry(ctx context.Context, attempt func() error) (done bool, _ error) {
-	for {
-		err := attempt()
-		if err == nil || !wire.AsError(err).Retryable {
-			return err == nil, err
-		}
-		if ctx.Err() != nil {
-			return false, nil
-		}
-		backoff.Sleep(ctx, cluster.RetryDelay)
+// complete calls attempt until it succeeds, fails permanently, or ctx ends. The last is not an error.
+func complete(ctx context.Context, attempt func() error) (done bool, _ error) {
+	err := retry.Policy{Delay: cluster.RetryDelay}.Do(ctx, attempt)
+	if err != nil && wire.AsError(err).Retryable {
+		return false, nil
 	}
+	return err == nil, err
 }
 
 // systemRevocationLife is how long a revocation of the system app is kept. It covers the longest

@@ -12,7 +12,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/starling-im/starling/internal/backoff"
+	"github.com/starling-im/starling/internal/retry"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -205,13 +205,10 @@ func (j *Journal) message(id, messageType, content string) room.Command {
 func (j *Journal) send(ctx context.Context, c room.Command) (*wire.Ack, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	for attempt := 0; ; attempt++ {
-		ack, err := j.rooms.SendWait(ctx, c)
-		if err == nil || !wire.AsError(err).Retryable {
-			return ack, err
-		}
-		if backoff.Sleep(ctx, backoff.Exponential(retryDelay, time.Second, attempt)); ctx.Err() != nil {
-			return nil, err
-		}
-	}
+	var ack *wire.Ack
+	err := retry.Policy{Delay: retryDelay, MaxDelay: time.Second}.Do(ctx, func() (err error) {
+		ack, err = j.rooms.SendWait(ctx, c)
+		return err
+	})
+	return ack, err
 }
