@@ -195,7 +195,6 @@ func (a *assembly) buildPushProviders() {
 	a.pushConfig = setup.New(setup.Config{
 		Cluster: a.cluster, Registry: a.registry, Store: a.store, Log: a.log, CheckAddress: hook.NewCaller(allowed, a.env.Transport, nil, nil).CheckAddress,
 	})
-	a.opens = append(a.opens, a.pushConfig.Open)
 	a.pushSender = provider.NewSender(provider.Config{
 		Transport: a.outbound.Transport, NotAllowed: hook.ErrNotAllowed, Now: a.cluster.Now,
 		NewTransport: func() http.RoundTripper {

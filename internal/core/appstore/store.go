@@ -48,7 +48,8 @@ type Config struct {
 type Store struct {
 	cfg       Config
 	observers []func(app string)
-	downloads chan struct{} // a semaphore
+	documents []func(app string) // each loads one Document
+	downloads chan struct{}      // a semaphore
 
 	mu     sync.Mutex
 	copies map[string]*localCopy // by app
@@ -74,6 +75,16 @@ func New(cfg Config) *Store {
 		}
 	}})
 	return s
+}
+
+// Open loads each [Document] from this node's disk, so that it is known before the first message.
+func (s *Store) Open() error {
+	for _, app := range s.cfg.Cluster.State().Apps() {
+		for _, load := range s.documents {
+			load(app.Name)
+		}
+	}
+	return nil
 }
 
 // OnChange registers a function that is called after this node's copy of an app's
@@ -139,6 +150,21 @@ func (s *Store) Sync(ctx context.Context, app string) error {
 		return retries.Do(ctx, func() error { return s.download(ctx, c) })
 	}
 	return nil
+}
+
+// AwaitFirstValue waits until the directory announces an app's first value. Sync does nothing before that.
+func (s *Store) AwaitFirstValue(ctx context.Context, app string) error {
+	for {
+		next := s.cfg.Cluster.Changed()
+		if a, _ := s.cfg.Cluster.State().App(app); a.StoreVersion != "" {
+			return nil
+		}
+		select {
+		case <-next:
+		case <-ctx.Done():
+			return cluster.NoApp(app)
+		}
+	}
 }
 
 func (s *Store) find(app, name string) (*localCopy, entry, error) {

@@ -3,23 +3,18 @@ package catalog
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"slices"
 	"strings"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/grant"
-	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
 )
-
-// maxUpdateAttempts limits how often an update starts again because another one came first.
-const maxUpdateAttempts = 16
 
 func findBot(bots []admin.Bot, name string) (int, bool) {
 	return slices.BinarySearchFunc(bots, name, func(b admin.Bot, name string) int { return strings.Compare(b.Name, name) })
@@ -142,49 +137,20 @@ func (s *Service) delete(ctx context.Context, _ relay.Peer, a admin.BotArgs) (in
 // update stores the bots that change derives from the newest ones, and waits until
 // the reachable nodes have them. change may be called more than once.
 func (s *Service) update(ctx context.Context, app string, change func([]admin.Bot) ([]admin.Bot, error)) error {
-	for attempt := range maxUpdateAttempts {
-		err := s.tryUpdate(ctx, app, change)
-		if err == nil {
-			query.Gather(ctx, s.cfg.Registry, peerop.BotsChanged, peerop.BotsChangedArgs{App: app})
-		}
-		if err != errConcurrentUpdate {
+	err := s.stored.Update(ctx, app, func(d *document) error {
+		bots, err := change(d.Bots)
+		if err != nil {
 			return err
 		}
-		backoff.Sleep(ctx, backoff.Jitter(cluster.RetryDelay<<min(attempt, 3)))
-	}
-	return errConcurrentUpdate
-}
-
-var errConcurrentUpdate error = wire.Errorf(wire.CodeUnavailable, "too many concurrent changes to the app's bots").After(cluster.RetryDelay)
-
-func (s *Service) tryUpdate(ctx context.Context, app string, change func([]admin.Bot) ([]admin.Bot, error)) error {
-	if err := s.cfg.Store.Sync(ctx, app); err != nil {
-		return err
-	}
-	old, info, err := s.read(app)
-	if err != nil {
-		return err
-	}
-	bots, err := change(old.Bots)
-	if err != nil {
-		return err
-	}
-	created := map[string]int64{}
-	for _, b := range bots {
-		created[b.Name] = cmp.Or(old.Created[b.Name], s.cfg.Cluster.Now().UnixMilli())
-	}
-	value, err := json.Marshal(document{Format: format, Bots: bots, Created: created})
-	if err != nil {
-		return err
-	}
-	if _, err = s.cfg.Store.PutIf(ctx, app, valueName, value, info.Revision); wire.Code(err) != wire.CodeConflict {
-		return err
-	}
-	// If the app's first value was committed but never announced, Sync cannot find it.
-	if info.Revision == 0 {
-		if err := s.cfg.Store.Announce(ctx, app); err != nil {
-			return err
+		created := map[string]int64{}
+		for _, b := range bots {
+			created[b.Name] = cmp.Or(d.Created[b.Name], s.cfg.Cluster.Now().UnixMilli())
 		}
+		*d = document{Format: format, Bots: bots, Created: created}
+		return nil
+	})
+	if err == nil {
+		query.Gather(ctx, s.cfg.Registry, peerop.BotsChanged, peerop.BotsChangedArgs{App: app})
 	}
-	return errConcurrentUpdate
+	return err
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
-	"github.com/starling-im/starling/internal/core/appstore"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/wire"
 )
@@ -88,19 +87,6 @@ func (f *function) describe() admin.FunctionInfo {
 		info.Versions = append(info.Versions, admin.FunctionVersion{Version: v.Number, Filename: v.Filename, SourceHash: v.SourceHash, Bytes: v.Code.Bytes, Deployed: v.Deployed})
 	}
 	return info
-}
-
-// read returns the document in this node's copy of the store. The caller may modify it.
-func (s *Service) read(app string) (document, appstore.Info, error) {
-	value, info, err := s.cfg.Store.Get(app, documentName)
-	if wire.Code(err) == wire.CodeNotFound {
-		return document{Format: format}, info, nil
-	}
-	if err != nil {
-		return document{}, info, err
-	}
-	d, err := decode(app, value)
-	return d, info, err
 }
 
 func decode(app string, value []byte) (d document, err error) {

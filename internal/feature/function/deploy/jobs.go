@@ -38,7 +38,7 @@ type job struct {
 
 	result admin.FunctionDeployment
 	err    error
-	after  *snapshot // the app's functions when the job ended
+	after  string // the hash of the app's functions when the job ended
 }
 
 // deploy handles admin.DeployFunction.
@@ -96,7 +96,7 @@ func (s *Service) jobFor(a admin.DeployFunctionArgs) (*job, error) {
 	s.cfg.Tasks.Go(func() {
 		defer s.jobs.remove(j)
 		j.result, j.err = d.run(ctx)
-		j.after = s.snapshot(a.App)
+		j.after = s.stored.Hash(a.App)
 		close(j.done)
 		select {
 		case <-time.After(resultRetention):
@@ -111,7 +111,7 @@ func (s *Service) jobFor(a admin.DeployFunctionArgs) (*job, error) {
 func (s *Service) outdated(j *job) bool {
 	select {
 	case <-j.done:
-		return j.after.hash != s.snapshot(j.app).hash
+		return j.after != s.stored.Hash(j.app)
 	default:
 		return false
 	}

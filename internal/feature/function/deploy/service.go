@@ -3,7 +3,6 @@ package deploy
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 
 	"github.com/starling-im/starling/api/admin"
@@ -14,7 +13,6 @@ import (
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/relay"
-	"github.com/starling-im/starling/wire"
 )
 
 // Config configures a Service.
@@ -37,8 +35,7 @@ type Deployed struct {
 // Service holds the functions of all apps. It is safe for concurrent use.
 type Service struct {
 	cfg       Config
-	apps      sync.Map   // app name to *snapshot
-	loading   sync.Mutex // keeps an older snapshot from replacing a newer one
+	stored    *appstore.Document[document, snapshot]
 	observers []func(app string)
 	running   atomic.Bool
 
@@ -50,7 +47,6 @@ type Service struct {
 
 // snapshot is one version of an app's document. It is never modified.
 type snapshot struct {
-	hash     string
 	doc      document
 	deployed []Deployed // in the order of doc.Functions
 }
@@ -60,7 +56,9 @@ func New(cfg Config) *Service {
 	s := &Service{cfg: cfg}
 	s.writers.held = map[string]chan struct{}{}
 	s.warmups.slots, s.warmups.running = make(chan struct{}, maxConcurrentWarmups), map[peerop.WarmFunctionArgs]chan struct{}{}
-	cfg.Store.OnChange(s.reload)
+	s.stored = appstore.NewDocument(cfg.Store, appstore.DocumentConfig[document, snapshot]{
+		Name: documentName, Title: "functions", Decode: decode, View: s.newSnapshot, OnChange: s.notify, MaxConflictDelay: 16 * cluster.RetryDelay,
+	})
 	query.Handle(cfg.Registry, admin.Functions, s.list)
 	query.Handle(cfg.Registry, admin.ShowFunction, s.show)
 	query.Handle(cfg.Registry, admin.UploadFunction, s.upload)
@@ -74,14 +72,6 @@ func New(cfg Config) *Service {
 	query.Handle(cfg.Registry, peerop.WarmFunction, s.warmHere)
 	query.Handle(cfg.Registry, peerop.FunctionsChanged, s.changed)
 	return s
-}
-
-// Open loads the functions from this node's disk, so that they are known before the first message.
-func (s *Service) Open() error {
-	for _, app := range s.cfg.Cluster.State().Apps() {
-		s.reload(app.Name)
-	}
-	return nil
 }
 
 // Run keeps functions warm across changes until ctx ends.
@@ -101,103 +91,36 @@ func (s *Service) OnChange(fn func(app string)) { s.observers = append(s.observe
 // does no I/O. The caller must not modify the result.
 func (s *Service) Functions(app string) []Deployed { return s.snapshot(app).deployed }
 
-var noFunctions = new(snapshot)
-
-func (s *Service) snapshot(app string) *snapshot {
-	if current, ok := s.apps.Load(app); ok {
-		return current.(*snapshot)
-	}
-	return noFunctions
+func (s *Service) snapshot(app string) snapshot {
+	current, _ := s.stored.Get(app)
+	return current
 }
 
 // Ready waits until Functions reflects every change that this node's directory announces.
 // It makes no request if that is already so.
 func (s *Service) Ready(ctx context.Context, app string) error {
-	if s.cfg.Store.Current(app) && s.refresh(app) == nil {
-		return nil
-	}
-	return s.sync(ctx, app)
-}
-
-// sync waits until Functions reflects every change that completed before the call.
-func (s *Service) sync(ctx context.Context, app string) error {
-	if err := s.cfg.Store.Sync(ctx, app); err != nil {
-		return err
-	}
-	return s.refresh(app)
+	return s.stored.Ready(ctx, app)
 }
 
 // changed handles peerop.FunctionsChanged.
 func (s *Service) changed(ctx context.Context, _ relay.Peer, a peerop.FunctionsChangedArgs) ([]string, error) {
-	if err := s.awaitStore(ctx, a.App); err != nil {
-		return nil, err
-	}
-	return []string{s.cfg.Cluster.Node}, s.sync(ctx, a.App)
+	return []string{s.cfg.Cluster.Node}, s.stored.AwaitUpdate(ctx, a.App)
 }
 
-// awaitStore waits until the directory announces an app's first value. The store does nothing before that.
-func (s *Service) awaitStore(ctx context.Context, name string) error {
-	for {
-		next := s.cfg.Cluster.Changed()
-		if app, _ := s.cfg.Cluster.State().App(name); app.StoreVersion != "" {
-			return nil
-		}
-		select {
-		case <-next:
-		case <-ctx.Done():
-			return cluster.NoApp(name)
-		}
-	}
-}
-
-func (s *Service) reload(app string) {
-	// After unavailable, the store downloads the value and calls again.
-	if err := s.refresh(app); err != nil && wire.Code(err) != wire.CodeUnavailable {
-		s.cfg.Log.Warn("cannot load the functions of an app", "app", app, "err", err)
-	}
-}
-
-// refresh updates the snapshot of an app from this node's copy of the store.
-func (s *Service) refresh(app string) error {
-	info, err := s.cfg.Store.Stat(app, documentName)
-	if wire.Code(err) == wire.CodeNotFound {
-		err = nil
-	}
-	if info.SHA256 == s.snapshot(app).hash {
-		return err
-	}
-	previous, current, err := s.load(app)
-	if previous.hash != current.hash {
-		if s.running.Load() {
-			s.warmChanged(app, previous, current)
-		}
-		for _, fn := range s.observers {
-			fn(app)
-		}
-	}
-	return err
-}
-
-// load replaces the snapshot of an app. It keeps the old one if the new document cannot be read.
-func (s *Service) load(app string) (previous, current *snapshot, err error) {
-	s.loading.Lock()
-	defer s.loading.Unlock()
-	previous = s.snapshot(app)
-	if _, err := s.cfg.Store.Stat(app, documentName); err != nil {
-		s.apps.Delete(app)
-		if wire.Code(err) == wire.CodeNotFound {
-			err = nil
-		}
-		return previous, noFunctions, err
-	}
-	doc, info, err := s.read(app)
-	if err != nil {
-		return previous, previous, err
-	}
-	current = &snapshot{hash: info.SHA256, doc: doc}
+func (s *Service) newSnapshot(app string, doc document) snapshot {
+	current := snapshot{doc: doc}
 	for _, f := range doc.Functions {
 		current.deployed = append(current.deployed, Deployed{Function: f.describe().Function, Module: s.module(app, f.active().Code), Secrets: f.Secrets})
 	}
-	s.apps.Store(app, current)
-	return previous, current, nil
+	return current
+}
+
+// notify warms an app's new code and calls the observers.
+func (s *Service) notify(app string, previous, current snapshot) {
+	if s.running.Load() {
+		s.warmChanged(app, previous, current)
+	}
+	for _, fn := range s.observers {
+		fn(app)
+	}
 }

@@ -4,17 +4,17 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"sync"
 
-	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/wire"
 )
 
-// maxUpdateAttempts limits how often an update starts again because another node came first.
-const maxUpdateAttempts = 16
+// errUnchanged ends an update that has nothing to store.
+var errUnchanged = errors.New("the functions are unchanged")
 
 var errConcurrentUpdate error = wire.Errorf(wire.CodeUnavailable, "too many concurrent changes to the app's functions").After(cluster.RetryDelay)
 
@@ -25,11 +25,20 @@ func (s *Service) update(ctx context.Context, app string, change func(*document)
 	if err != nil {
 		return false, err
 	}
-	for attempt := range maxUpdateAttempts {
-		if changed, err = s.tryUpdate(ctx, app, change); err != errConcurrentUpdate {
-			break
+	err = s.stored.Update(ctx, app, func(d *document) error {
+		d.Format = format
+		before := encode(d)
+		if err := change(d); err != nil {
+			return err
 		}
-		backoff.Sleep(ctx, backoff.Jitter(cluster.RetryDelay<<min(attempt, 4)))
+		if bytes.Equal(encode(d), before) {
+			return errUnchanged
+		}
+		d.Generation++
+		return nil
+	})
+	if changed = err == nil; errors.Is(err, errUnchanged) {
+		err = nil
 	}
 	if err == nil {
 		s.collect(ctx, app)
@@ -41,31 +50,6 @@ func (s *Service) update(ctx context.Context, app string, change func(*document)
 	return changed, err
 }
 
-func (s *Service) tryUpdate(ctx context.Context, app string, change func(*document) error) (changed bool, err error) {
-	if err := s.cfg.Store.Sync(ctx, app); err != nil {
-		return false, err
-	}
-	d, info, err := s.read(app)
-	if err != nil {
-		return false, err
-	}
-	before := encode(d)
-	if err := change(&d); err != nil || bytes.Equal(encode(d), before) {
-		return false, err
-	}
-	d.Generation++
-	if _, err = s.cfg.Store.PutIf(ctx, app, documentName, encode(d), info.Revision); wire.Code(err) != wire.CodeConflict {
-		return true, err
-	}
-	// If the app's first value was committed but never announced, Sync cannot find it.
-	if info.Revision == 0 {
-		if err := s.cfg.Store.Announce(ctx, app); err != nil {
-			return false, err
-		}
-	}
-	return false, errConcurrentUpdate
-}
-
 func encode(v any) []byte {
 	text, _ := json.Marshal(v) // raw parts were checked when they were decoded
 	return text
@@ -73,7 +57,7 @@ func encode(v any) []byte {
 
 // collect deletes the code that no version can refer to any more.
 func (s *Service) collect(ctx context.Context, app string) {
-	d, _, err := s.read(app)
+	d, _, err := s.stored.Read(app)
 	if err != nil {
 		return
 	}

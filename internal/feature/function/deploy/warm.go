@@ -51,7 +51,7 @@ func (s *Service) warmHere(ctx context.Context, _ relay.Peer, a peerop.WarmFunct
 }
 
 // warmChanged warms the functions whose code has changed. That covers rollbacks and nodes that were offline.
-func (s *Service) warmChanged(app string, previous, current *snapshot) {
+func (s *Service) warmChanged(app string, previous, current snapshot) {
 	for _, f := range current.doc.Functions {
 		code := f.active().Code
 		if i, ok := previous.doc.find(f.Name); !ok || previous.deployed[i].Hash != code.Hash {
@@ -62,10 +62,11 @@ func (s *Service) warmChanged(app string, previous, current *snapshot) {
 
 // warmAtStart warms the functions that delay sends. The others can compile on first use.
 func (s *Service) warmAtStart() {
-	for app, current := range s.apps.Range {
-		for i, f := range current.(*snapshot).deployed {
+	for _, app := range s.cfg.Cluster.State().Apps() {
+		current := s.snapshot(app.Name)
+		for i, f := range current.deployed {
 			if f.Has(admin.ExportBeforeSend) {
-				s.warm(peerop.WarmFunctionArgs{App: app.(string), Function: f.Name, Code: current.(*snapshot).doc.Functions[i].active().Code})
+				s.warm(peerop.WarmFunctionArgs{App: app.Name, Function: f.Name, Code: current.doc.Functions[i].active().Code})
 			}
 		}
 	}
@@ -103,7 +104,7 @@ func (s *Service) prepare(ctx context.Context, a peerop.WarmFunctionArgs) error 
 	ctx, cancel := context.WithTimeout(ctx, warmTimeout)
 	defer cancel()
 	if _, err := s.cfg.Store.Stat(a.App, a.Code.Value); err != nil {
-		if err := s.awaitStore(ctx, a.App); err != nil {
+		if err := s.cfg.Store.AwaitFirstValue(ctx, a.App); err != nil {
 			return err
 		}
 		if err := s.cfg.Store.Sync(ctx, a.App); err != nil {

@@ -2,7 +2,6 @@ package setup
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"time"
 
@@ -10,7 +9,6 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/grant"
 	"github.com/starling-im/starling/hook"
-	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/peerop"
@@ -18,14 +16,8 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-const (
-	// maxUpdateAttempts limits how often an update starts again because another one came first.
-	maxUpdateAttempts = 16
-	// lookupTimeout limits the DNS lookups for one change.
-	lookupTimeout = time.Second
-)
-
-var errConcurrentUpdate error = wire.Errorf(wire.CodeUnavailable, "too many concurrent changes to the app's push settings").After(cluster.RetryDelay)
+// lookupTimeout limits the DNS lookups for one change.
+const lookupTimeout = time.Second
 
 func badRequest(err error) error { return wire.Errorf(wire.CodeBadRequest, "%v", err) }
 
@@ -56,17 +48,18 @@ func (s *Service) configure(ctx context.Context, p relay.Peer, a admin.Configure
 	if err := s.check(ctx, p, a); err != nil {
 		return admin.PushConfigInfo{}, err
 	}
-	for attempt := range maxUpdateAttempts {
-		settings, err := s.tryUpdate(ctx, a.App, a.Change)
-		if err == nil {
-			query.Gather(ctx, s.cfg.Registry, peerop.PushConfigured, peerop.PushConfiguredArgs{App: a.App})
-		}
-		if err != errConcurrentUpdate {
-			return settings.describe(a.App), err
-		}
-		backoff.Sleep(ctx, backoff.Jitter(cluster.RetryDelay<<min(attempt, 3)))
+	var updated document
+	err := s.stored.Update(ctx, a.App, func(d *document) (err error) {
+		updated, err = d.apply(a.Change)
+		*d = updated
+		return err
+	})
+	if err != nil {
+		return admin.PushConfigInfo{}, err
 	}
-	return admin.PushConfigInfo{}, errConcurrentUpdate
+	query.Gather(ctx, s.cfg.Registry, peerop.PushConfigured, peerop.PushConfiguredArgs{App: a.App})
+	settings, _ := updated.settings() // the change was checked, and parse reports older keys
+	return settings.describe(a.App), nil
 }
 
 // check refuses a change that is wrong whatever the present settings are.
@@ -100,33 +93,4 @@ func (s *Service) check(ctx context.Context, p relay.Peer, a admin.ConfigurePush
 		}
 	}
 	return nil
-}
-
-// tryUpdate applies a change to the newest document, unless another change comes first.
-func (s *Service) tryUpdate(ctx context.Context, app string, change admin.PushChange) (Settings, error) {
-	if err := s.cfg.Store.Sync(ctx, app); err != nil {
-		return Settings{}, err
-	}
-	d, info, err := s.read(app)
-	if err == nil {
-		d, err = d.apply(change)
-	}
-	if err != nil {
-		return Settings{}, err
-	}
-	value, err := json.Marshal(d)
-	if err != nil {
-		return Settings{}, err
-	}
-	if _, err = s.cfg.Store.PutIf(ctx, app, valueName, value, info.Revision); wire.Code(err) != wire.CodeConflict {
-		settings, _ := d.settings() // the change was checked, and refresh reports older keys
-		return settings, err
-	}
-	// If the app's first value was committed but never announced, Sync cannot find it.
-	if info.Revision == 0 {
-		if err := s.cfg.Store.Announce(ctx, app); err != nil {
-			return Settings{}, err
-		}
-	}
-	return Settings{}, errConcurrentUpdate
 }
