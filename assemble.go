@@ -32,14 +32,10 @@ import (
 	"github.com/starling-im/starling/internal/feature/bot/catalog"
 	"github.com/starling-im/starling/internal/feature/forward"
 	"github.com/starling-im/starling/internal/feature/function"
-	"github.com/starling-im/starling/internal/feature/function/deploy"
 	"github.com/starling-im/starling/internal/feature/function/sandbox"
 	"github.com/starling-im/starling/internal/feature/inbox"
-	"github.com/starling-im/starling/internal/feature/knowledge"
 	"github.com/starling-im/starling/internal/feature/profile"
-	"github.com/starling-im/starling/internal/feature/push/provider"
 	push "github.com/starling-im/starling/internal/feature/push/provider"
-	"github.com/starling-im/starling/internal/feature/push/setup"
 	"github.com/starling-im/starling/internal/feature/retention"
 	"github.com/starling-im/starling/internal/feature/tenant"
 	"github.com/starling-im/starling/internal/feature/usage"
@@ -76,6 +72,8 @@ type assembly struct {
 	conn   net.PacketConn
 
 	outbound *http.Client // calls model servers and tools, under the address rules of webhooks
+	// checkAddress returns why those rules keep this node from calling a URL.
+	checkAddress func(ctx context.Context, url string) error
 
 	ready  chan struct{} // closed once the store and all components are open
 	cancel context.CancelCauseFunc
@@ -107,22 +105,18 @@ type assembly struct {
 	store     *appstore.Store
 	streams   *streams.Service
 
-	usage          *usage.Meter
-	tenants        *tenant.Service
-	webhooks       *webhook.Service
-	botConfig      *catalog.Service
-	functionConfig *deploy.Service
-	functions      *function.Service
-	inbox          *inbox.Service
-	attachments    *attachment.Service
-	retention      *retention.Service
-	forwards       *forward.Service
-	blocks         *block.Service
-	knowledge      *knowledge.Service
-	pushConfig     *setup.Service
-	push           *push.Service
-	pushSender     *provider.Sender
-	profiles       *profile.Service
+	usage       *usage.Meter
+	tenants     *tenant.Service
+	webhooks    *webhook.Service
+	bots        *catalog.Service
+	functions   *function.Service
+	inbox       *inbox.Service
+	attachments *attachment.Service
+	retention   *retention.Service
+	forwards    *forward.Service
+	blocks      *block.Service
+	push        *push.Service
+	profiles    *profile.Service
 
 	pki      *pki.Manager
 	predict  *predict.Service
@@ -143,21 +137,14 @@ func assemble(cfg Config, env Env) (a *assembly, err error) {
 	if a.secret, err = readKey(cfg.GossipKey); err != nil {
 		return nil, err
 	}
-	a.outbound = hook.NewOutboundClient(networks(cfg.HookNetworks), cfg.hookProxy(), env.Transport)
+	a.outbound = a.newOutboundClient()
+	a.checkAddress = hook.NewCaller(networks(cfg.HookNetworks), env.Transport, nil, nil).CheckAddress
 	a.buildCore()
 	a.buildSandbox()
 	a.buildPKI() // its directory watcher admits nodes, and must run first
 	if err := a.buildFeatures(); err != nil {
 		return nil, err
 	}
-	a.buildBlocks()
-	a.buildSearch()
-	a.buildProfiles()
-	a.buildFunctions()
-	a.buildBots()
-	a.buildPushProviders()
-	a.buildPush()
-	a.router.SetPreSend(a.preSendSteps()...)
 	a.buildOps()
 	for _, load := range []func() error{func() error { return a.keys.Load(context.Background()) }, a.directory.Load, a.pki.Load, a.buildListeners} {
 		if err := load(); err != nil {
@@ -194,6 +181,10 @@ func add[C component](a *assembly, c C) C {
 func (a *assembly) stop(cause error) { a.cancel(cause) }
 
 func (a *assembly) getMesh() *mesh.Mesh { return a.mesh }
+
+func (a *assembly) newOutboundClient() *http.Client {
+	return hook.NewOutboundClient(networks(a.cfg.HookNetworks), a.cfg.hookProxy(), a.env.Transport)
+}
 
 func (a *assembly) buildSandbox() {
 	cfg := sandbox.Config{Command: a.env.FunctionWorker, Log: a.log}

@@ -3,10 +3,7 @@ package starling
 import (
 	"context"
 	"net/http"
-	"slices"
-	"time"
 
-	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/attachment"
@@ -32,7 +29,6 @@ import (
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
-	"github.com/starling-im/starling/wire"
 )
 
 // preSendSteps lists the steps that a client's command passes before it is proposed, in order.
@@ -51,165 +47,111 @@ func (a *assembly) preSendSteps() []router.Step {
 	}
 }
 
-func (a *assembly) buildFeatures() (err error) {
-	cfg := a.cfg
+// buildFeatures builds each feature after those that it uses.
+func (a *assembly) buildFeatures() error {
 	a.usage = add(a, usage.New(usage.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Log: a.log,
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Admission: a.admission, Log: a.log,
 		Connections: func() map[string]int { return a.door.Apps() },
 		FileBytes:   func() map[string]int64 { return a.attachments.StoredBytes() },
 	}))
-	a.tenants = add(a, tenant.New(tenant.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Directory: a.directory, Log: a.log,
-		TokenLife: cfg.tokenLife(), KeySetLife: cfg.keySetLife(), Transport: a.env.Transport,
-		Sessions:   func(app, user string) int { return a.door.SessionsOf(app, user) },
-		Disconnect: func(app string, match func(string) bool) int { return a.door.Disconnect(app, match) },
-
-		RemoveDevices: func(ctx context.Context, app, user string) error { return a.push.RemoveDevices(ctx, app, user) },
-	}))
-	a.buildForwarding()
+	if err := a.buildAttachments(); err != nil {
+		return err
+	}
+	a.buildFunctions()
+	a.buildBots()
 	a.webhooks = add(a, webhook.New(webhook.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
-		Store: a.store, Tasks: &a.tasks, Log: a.log, Networks: networks(cfg.HookNetworks), Proxy: cfg.hookProxy(), Transport: a.env.Transport, CountCall: a.usage.CountHookCall,
-		FunctionsCheckSince: func(app string) time.Time { return a.functions.ChecksSince(app) },
-		CheckByFunctions:    func(ctx context.Context, c room.Command) (room.Command, error) { return a.functions.BeforeSend(ctx, c) },
-		Devices:             func(group uint32, inbox room.ID) ([]hook.Device, error) { return a.push.OtherDevices(group, inbox) },
-		Failures:            &a.failures,
+		Store: a.store, Tasks: &a.tasks, Failures: &a.failures, Log: a.log, Functions: a.functions, Usage: a.usage,
+		Networks: networks(a.cfg.HookNetworks), Proxy: a.cfg.hookProxy(), Transport: a.env.Transport,
+		// An import would be a cycle: push uses profiles, which use the filters.
+		Devices: func(group uint32, id room.ID) ([]hook.Device, error) { return a.push.OtherDevices(group, id) },
 	}))
-	a.knowledge = add(a, knowledge.New(knowledge.Config{
-		Cluster: a.cluster, Registry: a.registry, Router: a.router, Directory: a.directory, Tasks: &a.tasks, Log: a.log,
-		HTTP: a.outbound, AdmitTokens: a.usage.AdmitTokens, CountTokens: a.usage.CountTokens,
-	}))
-	a.botConfig = add(a, catalog.New(catalog.Config{
-		Cluster: a.cluster, Registry: a.registry, Store: a.store, Log: a.log, HTTP: a.outbound, AdmitTokens: a.usage.AdmitTokens, CountTokens: a.usage.CountTokens,
-		CheckAddress: hook.NewCaller(networks(cfg.HookNetworks), a.env.Transport, nil, nil).CheckAddress,
-	}))
-	a.functionConfig = add(a, deploy.New(deploy.Config{
-		Cluster: a.cluster, Registry: a.registry, Store: a.store, Sandbox: a.sandbox, Tasks: &a.tasks, Log: a.log,
-	}))
-	details := rooms.New(rooms.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Admission: a.admission, Account: a.usage.Account,
+	a.profiles = profile.New(profile.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log,
+		Attachments: a.attachments, Bots: a.bots, Webhooks: a.webhooks, Usage: a.usage,
+		Secret: a.secret, Nearest: a.upstream.Nearest, NoRateLimits: a.cfg.Limits == Bench,
 	})
-	a.inbox = add(a, inbox.New(inbox.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Hub: a.hub, Tasks: &a.tasks, Log: a.log,
-		ShowRoom: details.Show, RefreshPresence: func(about relay.Subject) { a.signals.Look(about) },
+	a.buildPush()
+	a.tenants = add(a, tenant.New(tenant.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Directory: a.directory, Log: a.log, Push: a.push,
+		TokenLife: a.cfg.tokenLife(), KeySetLife: a.cfg.keySetLife(), Transport: a.env.Transport,
+		Sessions:   func(app, user string) int { return a.door.SessionsOf(app, user) },
+		Disconnect: func(app string, match func(string) bool) int { return a.door.Disconnect(app, match) },
 	}))
-	fanout := add(a, inbox.NewFanout(inbox.FanoutConfig{
-		Cluster: a.cluster, Replicas: a.replicas, Keys: a.keys, Router: a.router, Log: a.log,
-		Consumers: func(app string) string { return a.push.Consumers(app) },
-	}))
-	a.retention = add(a, retention.New(retention.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
-		Tasks: &a.tasks, Log: a.log, InboxDelivered: fanout.Delivered, ExpiryLimit: details.ExpiryLimit, ScanSpeedup: a.hooks.ScanSpeedup,
-	}))
+	a.buildConversations()
+	a.router.SetPreSend(a.preSendSteps()...)
+	return nil
+}
+
+func (a *assembly) buildAttachments() (err error) {
 	a.attachments, err = attachment.New(attachment.Config{
-		Cluster: a.cluster, Registry: a.registry, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log,
-		DataDir: cfg.Data, Bucket: cfg.Files, BucketEndpoint: cfg.FilesEndpoint, Secret: a.secret,
-		AdmitUpload: a.usage.AdmitUpload, AdmitBytes: a.usage.AdmitFileBytes, Closed: func() error { return a.drain.Closed() },
+		Cluster: a.cluster, Registry: a.registry, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log, Usage: a.usage,
+		DataDir: a.cfg.Data, Bucket: a.cfg.Files, BucketEndpoint: a.cfg.FilesEndpoint, Secret: a.secret,
+		Closed: func() error { return a.drain.Closed() },
 		OpenStream: func(ctx context.Context, node string) (*mesh.Stream, error) {
 			return a.mesh.Open(ctx, node, mesh.StreamFiles)
 		},
 	})
-	if err != nil {
-		return err
+	if err == nil {
+		add(a, a.attachments)
 	}
-	add(a, a.attachments)
-	return nil
+	return err
 }
 
-func (a *assembly) buildBlocks() {
-	a.blocks = block.New(block.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Tasks: &a.tasks, Log: a.log,
-		Admission: a.admission, Account: a.usage.Account,
-	})
-}
-
-func (a *assembly) buildForwarding() {
-	a.forwards = forward.New(forward.Config{
-		Cluster: a.cluster, Router: a.router, Tasks: &a.tasks,
-		History: func(ctx context.Context, p relay.Peer, id room.ID, h *wire.History, maxBytes int) (*wire.Page, error) {
-			return a.inbox.History(ctx, p, id, h, maxBytes)
-		},
-	})
-}
-
-func (a *assembly) buildSearch() {
-	add(a, search.New(search.Config{
-		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Nearest: a.upstream.Nearest,
-		Scan:         scan.Config{CacheBytes: int64(a.cfg.SearchCacheMB) << 20, PageBlocks: a.hooks.SearchBlocks, Sending: a.router.Sending},
-		NoRateLimits: a.cfg.Limits == Bench,
+func (a *assembly) buildFunctions() {
+	deployed := add(a, deploy.New(deploy.Config{Cluster: a.cluster, Registry: a.registry, Store: a.store, Sandbox: a.sandbox, Tasks: &a.tasks, Log: a.log}))
+	a.functions = add(a, function.New(function.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers,
+		Store: a.store, Sandbox: a.sandbox, Failures: &a.failures, Log: a.log, HTTP: a.outbound, Deployed: deployed, Usage: a.usage,
 	}))
 }
 
-func (a *assembly) buildProfiles() {
-	a.profiles = profile.New(profile.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Tasks: &a.tasks, Log: a.log,
-		Secret: a.secret, Nearest: a.upstream.Nearest, Filter: a.webhooks.Filter, WriteError: a.attachments.Refuse, NoRateLimits: a.cfg.Limits == Bench,
-		AdmitSend: func(id room.ID, user string) (func(error), error) {
-			return a.admission.Admit(a.usage.Account(id.App), id, user)
-		},
-		IsBot: func(app, user string) bool {
-			return slices.ContainsFunc(a.botConfig.Bots(app), func(b admin.Bot) bool { return b.Name == user })
-		},
+func (a *assembly) buildBots() {
+	bases := add(a, knowledge.New(knowledge.Config{
+		Cluster: a.cluster, Registry: a.registry, Router: a.router, Directory: a.directory, Tasks: &a.tasks, Log: a.log, HTTP: a.outbound, Usage: a.usage,
+	}))
+	a.bots = add(a, catalog.New(catalog.Config{
+		Cluster: a.cluster, Registry: a.registry, Store: a.store, Log: a.log, HTTP: a.outbound, CheckAddress: a.checkAddress, Usage: a.usage,
+	}))
+	answers := bot.New(bot.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers,
+		Streams: a.streams, Failures: &a.failures, Log: a.log, HTTP: a.outbound, ToolHTTP: a.botToolClient(),
+		Catalog: a.bots, Functions: a.functions, Knowledge: bases, Usage: a.usage,
 	})
+	a.collectors = append(a.collectors, answers.Collect)
 }
 
 func (a *assembly) buildPush() {
+	settings := setup.New(setup.Config{Cluster: a.cluster, Registry: a.registry, Store: a.store, Log: a.log, CheckAddress: a.checkAddress})
+	sender := provider.NewSender(provider.Config{
+		Transport: a.outbound.Transport, NotAllowed: hook.ErrNotAllowed, Now: a.cluster.Now,
+		NewTransport: func() http.RoundTripper { return a.newOutboundClient().Transport },
+	})
 	a.push = push.New(push.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers,
-		Sender: a.pushSender, Tasks: &a.tasks, Failures: &a.failures, Log: a.log, Current: a.pushConfig.Current, Ready: a.pushConfig.Ready,
-		CheckAddress: hook.NewCaller(networks(a.cfg.HookNetworks), a.env.Transport, nil, nil).CheckAddress,
-		Name:         a.profiles.Name,
-		Settings: func(app string) (push.Settings, bool) {
-			settings, enabled := a.pushConfig.Settings(app)
-			return push.Settings(settings), enabled
-		},
-		AdmitSend: func(id room.ID, user string) (func(error), error) {
-			return a.admission.Admit(a.usage.Account(id.App), id, user)
-		},
+		Tasks: &a.tasks, Failures: &a.failures, Log: a.log, CheckAddress: a.checkAddress,
+		Setup: settings, Sender: sender, Profiles: a.profiles, AdmitSend: a.usage.AdmitSend,
 	})
 	a.collectors = append(a.collectors, a.push.Collect)
 }
 
-func (a *assembly) buildFunctions() {
-	a.functions = add(a, function.New(function.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers, Store: a.store,
-		Sandbox: a.sandbox, Log: a.log, HTTP: a.outbound, Ready: a.functionConfig.Ready, Admit: a.usage.AdmitFunction, Count: a.usage.CountFunction,
-		Failures: &a.failures,
-		Functions: func(app string) []*function.Deployed {
-			deployed := a.functionConfig.Functions(app)
-			all := make([]*function.Deployed, len(deployed))
-			for i := range deployed {
-				all[i] = (*function.Deployed)(&deployed[i])
-			}
-			return all
-		},
-		AdmitSend: func(id room.ID, user string) (func(error), error) {
-			return a.admission.Admit(a.usage.Account(id.App), id, user)
-		},
+// buildConversations builds the features that work on rooms and inboxes.
+func (a *assembly) buildConversations() {
+	details := rooms.New(rooms.Config{Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Usage: a.usage})
+	a.inbox = add(a, inbox.New(inbox.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Hub: a.hub, Tasks: &a.tasks, Log: a.log,
+		ShowRoom: details.Show, RefreshPresence: func(about relay.Subject) { a.signals.Look(about) },
 	}))
-	a.functionConfig.OnChange(a.functions.Changed)
-}
-
-func (a *assembly) buildPushProviders() {
-	allowed := networks(a.cfg.HookNetworks)
-	a.pushConfig = setup.New(setup.Config{
-		Cluster: a.cluster, Registry: a.registry, Store: a.store, Log: a.log, CheckAddress: hook.NewCaller(allowed, a.env.Transport, nil, nil).CheckAddress,
-	})
-	a.pushSender = provider.NewSender(provider.Config{
-		Transport: a.outbound.Transport, NotAllowed: hook.ErrNotAllowed, Now: a.cluster.Now,
-		NewTransport: func() http.RoundTripper {
-			return hook.NewOutboundClient(allowed, a.cfg.hookProxy(), a.env.Transport).Transport
-		},
-	})
-}
-
-func (a *assembly) buildBots() {
-	bots := bot.New(bot.Config{
-		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers, Streams: a.streams,
-		Log: a.log, HTTP: a.outbound, Bots: a.botConfig.Bots, Created: a.botConfig.Created, Ready: a.botConfig.Ready, Current: a.store.Current,
-		AdmitTokens: a.usage.AdmitTokens, CountTokens: a.usage.CountTokens, Search: a.knowledge.Search, ToolHTTP: a.botToolClient(),
-		FunctionTool: a.functions.Tool,
-		Failures:     &a.failures,
-	})
-	a.collectors = append(a.collectors, bots.Collect)
+	fanout := add(a, inbox.NewFanout(inbox.FanoutConfig{Cluster: a.cluster, Replicas: a.replicas, Keys: a.keys, Router: a.router, Log: a.log, Push: a.push}))
+	a.retention = add(a, retention.New(retention.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
+		Tasks: &a.tasks, Log: a.log, Fanout: fanout, Rooms: details, ScanSpeedup: a.hooks.ScanSpeedup,
+	}))
+	a.forwards = forward.New(forward.Config{Cluster: a.cluster, Router: a.router, Tasks: &a.tasks, Inbox: a.inbox})
+	a.blocks = block.New(block.Config{Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Tasks: &a.tasks, Log: a.log, Usage: a.usage})
+	add(a, search.New(search.Config{
+		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Peers: a.peers,
+		Nearest: a.upstream.Nearest, NoRateLimits: a.cfg.Limits == Bench,
+		Scan: scan.Config{CacheBytes: int64(a.cfg.SearchCacheMB) << 20, PageBlocks: a.hooks.SearchBlocks, Sending: a.router.Sending},
+	}))
 }

@@ -27,7 +27,7 @@ func (s *Service) beginUpload(ctx context.Context, p relay.Peer, a admin.BeginUp
 	if upload.After, err = s.readableHead(ctx, p, id); err != nil {
 		return admin.UploadInfo{}, err
 	}
-	if err := s.cfg.AdmitUpload(p.App, a.Size); err != nil {
+	if err := s.cfg.Usage.AdmitUpload(p.App, a.Size); err != nil {
 		return admin.UploadInfo{}, err
 	}
 	upload.Node = cmp.Or(s.locate(ctx, id, upload.File).Node, s.owner)

@@ -17,6 +17,7 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/mesh"
@@ -54,10 +55,8 @@ type Config struct {
 	// Closed returns why the node accepts no new clients, or nil if it does
 	// (edge.Config.Closed). Such a node accepts no uploads either.
 	Closed func() error
-	// AdmitUpload checks a new file against an app's quotas (usage.Meter.AdmitUpload).
-	AdmitUpload func(app string, size int64) error
-	// AdmitBytes checks more stored bytes against an app's quota (usage.Meter.AdmitFileBytes).
-	AdmitBytes func(app string, more int64) error
+
+	Usage *usage.Meter
 }
 
 // Service stores and serves attachments.
@@ -90,7 +89,7 @@ func New(cfg Config) (*Service, error) {
 		Far:  func(node string) files.Source { return remoteStore{s.transport, node} },
 		Pass: s.proxy,
 		Seal: cfg.Keys.EncryptData, Open: cfg.Keys.DecryptData, Old: cfg.Keys.Outdated,
-		May: s.checkAccess, Admit: cfg.AdmitBytes, Find: s.findReference, Now: cfg.Cluster.Now, Log: cfg.Log,
+		May: s.checkAccess, Admit: cfg.Usage.AdmitFileBytes, Find: s.findReference, Now: cfg.Cluster.Now, Log: cfg.Log,
 		FindUpload: s.findUpload, TrackUploads: s.tracksUploads,
 	})
 	query.Handle(cfg.Registry, peerop.FileRooms, s.fileRooms)

@@ -62,7 +62,7 @@ func (s *Service) admit(p relay.Peer, a admin.BlockArgs) (user string, settle fu
 	if err := s.cfg.Cluster.CheckTransit(inbox, s.cfg.Router.LikelyGroup(inbox)); err != nil {
 		return "", nil, err
 	}
-	settle, err = s.cfg.Admission.Admit(s.cfg.Account(p.App), inbox, user)
+	settle, err = s.cfg.Usage.AdmitSend(inbox, user)
 	return user, settle, err
 }
 

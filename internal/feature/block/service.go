@@ -9,9 +9,9 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
-	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 )
 
@@ -23,11 +23,8 @@ type Config struct {
 	Router   *router.Router
 	Tasks    *tasks.Group
 	Log      *slog.Logger
-	// Admission limits the sends of all clients. A change to a block list counts as a send.
-	Admission *relay.Admission
-
-	// Account returns the account that an app's sends are charged to (usage.Meter.Account).
-	Account func(app string) *relay.Account
+	// Usage limits sends. A change to a block list counts as one.
+	Usage *usage.Meter
 }
 
 // Service serves and enforces block lists.

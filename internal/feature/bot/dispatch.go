@@ -125,10 +125,10 @@ func (d *dispatcher) scan(ctx context.Context) (err error) {
 func (s *Service) currentBots(ctx context.Context, app string) ([]admin.Bot, error) {
 	ctx, cancel := context.WithTimeout(ctx, configWait)
 	defer cancel()
-	if err := s.cfg.Ready(ctx, app); err != nil {
+	if err := s.cfg.Catalog.Ready(ctx, app); err != nil {
 		return nil, err
 	}
-	return s.cfg.Bots(app), nil
+	return s.cfg.Catalog.Bots(app), nil
 }
 
 // age returns the time since an event's timestamp.
@@ -185,7 +185,7 @@ func (d *dispatcher) receive(bots []admin.Bot, e *room.Event) (err error) {
 
 // enqueue adds a job for the event e, unless it is older than the bot. message is nil for an invitation.
 func (d *dispatcher) enqueue(bot *admin.Bot, e, message *room.Event) {
-	if time.UnixMilli(e.TS).Add(clockSkew).Before(d.s.cfg.Created(d.room.id.App, bot.Name)) {
+	if time.UnixMilli(e.TS).Add(clockSkew).Before(d.s.cfg.Catalog.Created(d.room.id.App, bot.Name)) {
 		return
 	}
 	j := &job{roomRef: d.room, bot: bot.Name, seq: e.Seq, ts: e.TS, user: e.User, decided: make(chan struct{}, 1)}

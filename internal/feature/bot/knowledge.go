@@ -62,7 +62,7 @@ func (a *answer) search(ctx context.Context, question string) (hits []admin.Know
 // searchBase searches one knowledge base, and waits for one that is failing over or loading.
 func (a *answer) searchBase(ctx context.Context, kb, query string) ([]admin.KnowledgeHit, error) {
 	for {
-		hits, err := a.s.cfg.Search(ctx, a.job.id.App, kb, query, maxPassages)
+		hits, err := a.s.cfg.Knowledge.Search(ctx, a.job.id.App, kb, query, maxPassages)
 		switch {
 		case err == nil:
 			return hits, nil

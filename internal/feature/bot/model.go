@@ -54,7 +54,7 @@ func (a *answer) request() llm.Request {
 func (a *answer) ask(ctx context.Context) (llm.Result, error) {
 	app, retries, shrinks := a.job.id.App, 0, 0
 	for {
-		if err := a.s.cfg.AdmitTokens(app); err != nil {
+		if err := a.s.cfg.Usage.AdmitTokens(app); err != nil {
 			return llm.Result{}, &failure{"the app has used up its quota of model tokens", err}
 		}
 		request, started := a.request(), false
@@ -66,7 +66,7 @@ func (a *answer) ask(ctx context.Context) (llm.Result, error) {
 			}
 			return a.append(text, reasoning)
 		})
-		a.s.cfg.CountTokens(app, result.InputTokens, result.OutputTokens)
+		a.s.cfg.Usage.CountTokens(app, result.InputTokens, result.OutputTokens)
 		a.inputTokens += result.InputTokens
 		a.outputTokens += result.OutputTokens
 

@@ -19,7 +19,9 @@ import (
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/core/streams"
 	"github.com/starling-im/starling/internal/failures"
-	"github.com/starling-im/starling/internal/feature/bot/toolset"
+	"github.com/starling-im/starling/internal/feature/function"
+	"github.com/starling-im/starling/internal/feature/knowledge"
+	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
 )
@@ -42,19 +44,18 @@ type Config struct {
 	// Failures learns whether each answer succeeded or its model failed; may be nil.
 	Failures *failures.Tracker
 
-	// Bots returns this node's copy of an app's bots, and Created when one was added. Current reports
-	// whether the copy has every announced change. All must be fast. Ready waits until it has.
-	Bots    func(app string) []admin.Bot
-	Created func(app, bot string) time.Time
-	Current func(app string) bool
-	Ready   func(ctx context.Context, app string) error
-	// AdmitTokens is called before each call of a model, and CountTokens after it.
-	AdmitTokens func(app string) error
-	CountTokens func(app string, input, output int)
-	// FunctionTool returns the tool that one of the app's functions exports.
-	FunctionTool func(asker toolset.Asker, name string) (toolset.Function, error)
-	// Search returns the best passages of a knowledge base.
-	Search func(ctx context.Context, app, kb, query string, limit int) ([]admin.KnowledgeHit, error)
+	Catalog   Catalog
+	Functions *function.Service
+	Knowledge *knowledge.Service
+	Usage     *usage.Meter
+}
+
+// Catalog is this node's copy of the apps' bots. catalog.Service implements and documents it.
+type Catalog interface {
+	Bots(app string) []admin.Bot
+	Created(app, bot string) time.Time
+	Current(app string) bool
+	Ready(ctx context.Context, app string) error
 }
 
 // Service answers triggers. Its work runs in the consumer set.
@@ -89,10 +90,10 @@ func (s *Service) wants(app directory.App, c *room.Command) bool {
 	if !mayConcernBot(c.ID.Room, &e) {
 		return false
 	}
-	if !s.cfg.Current(app.Name) { // the app may have a new bot
+	if !s.cfg.Catalog.Current(app.Name) { // the app may have a new bot
 		return true
 	}
-	switch bots := s.cfg.Bots(app.Name); {
+	switch bots := s.cfg.Catalog.Bots(app.Name); {
 	case len(bots) == 0:
 		return false
 	case c.Kind == room.Edit: // the message's mentions are not known here

@@ -33,7 +33,7 @@ func (a *answer) converse(ctx context.Context) (llm.Result, error) {
 		return llm.Result{}, err
 	}
 	defer set.Close()
-	set.AddFunctions(a.bot.Tools, asker, a.s.cfg.FunctionTool)
+	set.AddFunctions(a.bot.Tools, asker, a.s.cfg.Functions.Tool)
 	for _, problem := range set.Problems() {
 		a.s.warn("a bot's tool is not available", a.job, problem.Error())
 	}

@@ -77,10 +77,18 @@ func TestParseRequest(t *testing.T) {
 	}
 }
 
+type fakeCatalog struct {
+	Catalog
+	bots    []admin.Bot
+	current bool
+}
+
+func (c *fakeCatalog) Bots(string) []admin.Bot { return c.bots }
+func (c *fakeCatalog) Current(string) bool     { return c.current }
+
 func TestWants(t *testing.T) {
-	var bots []admin.Bot
-	current := true
-	s := &Service{cfg: Config{Bots: func(string) []admin.Bot { return bots }, Current: func(string) bool { return current }}}
+	known := &fakeCatalog{current: true}
+	s := &Service{cfg: Config{Catalog: known}}
 	stream := func(state room.StreamState) *room.Detail { return &room.Detail{Stream: &room.Stream{State: state}} }
 	check := func(app directory.App, want string) {
 		t.Helper()
@@ -105,9 +113,9 @@ func TestWants(t *testing.T) {
 	}
 	app := directory.App{Name: "demo", Settings: directory.Settings{StoreVersion: "1"}}
 	check(app, "")
-	current = false
+	known.current = false
 	check(directory.App{Name: "demo"}, "")
 	check(app, "mention stranger command end invite")
-	bots, current = testBots, true
+	known.bots, known.current = testBots, true
 	check(app, "mention command end invite")
 }

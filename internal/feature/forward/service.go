@@ -7,6 +7,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -22,8 +23,8 @@ type Config struct {
 	Router  *router.Router
 	Tasks   *tasks.Group
 
-	// History reads a page without the messages that its reader has hidden (inbox.Service.History).
-	History func(ctx context.Context, p relay.Peer, id room.ID, h *wire.History, maxBytes int) (*wire.Page, error)
+	// Inbox reads a source without the messages that its reader has hidden.
+	Inbox *inbox.Service
 }
 
 // Service resolves forwards. It has no background work.

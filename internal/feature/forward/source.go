@@ -52,7 +52,7 @@ func (s *Service) read(ctx context.Context, p relay.Peer, id room.ID, seq uint64
 		if folded {
 			h.Folded, h.BeforeSeq, h.Thread = true, seq+1, thread
 		}
-		return s.cfg.History(ctx, p, id, h, wire.PageBytes)
+		return s.cfg.Inbox.History(ctx, p, id, h, wire.PageBytes)
 	}
 	found := func(page *wire.Page) bool { return len(page.GetEvents()) > 0 && page.Events[0].Seq == seq }
 	page, err := get(true, 0)

@@ -23,7 +23,7 @@ type cachedRoom struct {
 	id      room.ID
 	journal *journal.Journal
 
-	lanes map[string]*laneState // by Deployed.key
+	lanes map[string]*laneState // by deploy.Function.Key
 	users int
 	idle  *list.Element // in roomCache.idle while users is 0
 	since time.Time     // when it became idle

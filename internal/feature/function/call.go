@@ -15,6 +15,7 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/feature/bot/toolset"
+	"github.com/starling-im/starling/internal/feature/function/deploy"
 	"github.com/starling-im/starling/internal/feature/function/journal"
 	"github.com/starling-im/starling/internal/feature/function/logbuffer"
 	"github.com/starling-im/starling/internal/peerop"
@@ -64,7 +65,7 @@ func (s *Service) forward(ctx context.Context, app string, c peerop.FunctionCall
 }
 
 // current returns a function once this node's copy is current, or not_found.
-func (s *Service) current(ctx context.Context, app, name string) (*Deployed, error) {
+func (s *Service) current(ctx context.Context, app, name string) (*deploy.Function, error) {
 	if _, err := s.currentFunctions(ctx, app); err != nil {
 		return nil, err
 	}
@@ -75,13 +76,13 @@ func (s *Service) current(ctx context.Context, app, name string) (*Deployed, err
 }
 
 // callable returns the function of a call, or why it cannot be called.
-func (s *Service) callable(ctx context.Context, app string, c peerop.FunctionCall) (*Deployed, error) {
+func (s *Service) callable(ctx context.Context, app string, c peerop.FunctionCall) (*deploy.Function, error) {
 	switch f, err := s.current(ctx, app, c.Function); {
 	case err != nil:
 		return nil, err
 	case !f.Has(c.Export):
 		return nil, wire.Errorf(wire.CodeBadRequest, "function %q does not export %s", f.Name, c.Export)
-	case !f.covers(c.Room) || !isPublic(c.Room):
+	case !f.Covers(c.Room) || !isPublic(c.Room):
 		return nil, wire.Errorf(wire.CodeForbidden, "function %q does not run in room %q", f.Name, c.Room)
 	default:
 		return f, nil
@@ -101,7 +102,7 @@ func (s *Service) callAtLeader(ctx context.Context, _ relay.Peer, a peerop.CallF
 	if err != nil {
 		return result, err
 	}
-	l, err := s.openLane(ctx, r, f.key(), true)
+	l, err := s.openLane(ctx, r, f.Key(), true)
 	if err != nil {
 		return result, err
 	}
@@ -147,7 +148,7 @@ func (s *Service) authorize(ctx context.Context, r ledRoom, c peerop.FunctionCal
 }
 
 // runCall runs a call and commits its effects with its result, unless that has happened before.
-func (l *lane) runCall(ctx context.Context, f *Deployed, c peerop.FunctionCall) (result admin.FunctionResult, err error) {
+func (l *lane) runCall(ctx context.Context, f *deploy.Function, c peerop.FunctionCall) (result admin.FunctionResult, err error) {
 	r := l.newRun(f, c.User, c.Export, c.User, c.ID)
 	reused := wire.Errorf(wire.CodeConflict, "the ID %q was already used for a call with another input", c.ID)
 	call := journal.Call{ID: r.Key, Input: digest(c.Input), TS: l.s.cfg.Cluster.Now().UnixMilli()}
@@ -174,7 +175,7 @@ func (l *lane) runCall(ctx context.Context, f *Deployed, c peerop.FunctionCall) 
 	if l.accept(r); !l.hasEffects() {
 		return admin.FunctionResult{Output: call.Output}, nil
 	}
-	settle, err := l.s.cfg.AdmitSend(l.room.id, c.User) // it stores something, as a send does
+	settle, err := l.s.cfg.Usage.AdmitSend(l.room.id, c.User) // it stores something, as a send does
 	if err != nil {
 		return result, err
 	}
@@ -196,7 +197,7 @@ func (l *lane) runCall(ctx context.Context, f *Deployed, c peerop.FunctionCall) 
 // Tool returns the onTool of a function, for a bot that answers a user.
 func (s *Service) Tool(asker toolset.Asker, name string) (toolset.Function, error) {
 	f := s.find(asker.App, name)
-	if f == nil || f.Tool == nil || !f.covers(asker.Room) {
+	if f == nil || f.Tool == nil || !f.Covers(asker.Room) {
 		return toolset.Function{}, errors.New("the app has no such function that exports onTool and runs in this room")
 	}
 	call := func(ctx context.Context, arguments json.RawMessage, key string) (string, error) {

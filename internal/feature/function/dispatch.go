@@ -11,6 +11,7 @@ import (
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
+	"github.com/starling-im/starling/internal/feature/function/deploy"
 	"github.com/starling-im/starling/room"
 )
 
@@ -34,7 +35,7 @@ type dispatcher struct {
 
 	cursor, head uint64
 	read         uint64             // the last event that the consumer has passed on
-	workers      map[string]*worker // by Deployed.key
+	workers      map[string]*worker // by deploy.Function.Key
 	results      chan stepResult
 	running      sync.WaitGroup
 	deadline     time.Time
@@ -51,7 +52,7 @@ type worker struct {
 
 type stepResult struct {
 	worker   *worker
-	function *Deployed
+	function *deploy.Function
 	step
 }
 
@@ -108,7 +109,7 @@ func (w *worker) finish(s step) {
 }
 
 // refresh reads the room's head and functions, and advances the consumer's cursor.
-func (d *dispatcher) refresh(ctx context.Context) (map[string]*Deployed, error) {
+func (d *dispatcher) refresh(ctx context.Context) (map[string]*deploy.Function, error) {
 	if err := d.s.read(d.room, func(v view) { d.head = v.state.Head }); err != nil || d.head < d.read {
 		return nil, cmp.Or(err, errElsewhere(d.room))
 	}
@@ -116,9 +117,9 @@ func (d *dispatcher) refresh(ctx context.Context) (map[string]*Deployed, error) 
 	if err != nil {
 		return nil, err
 	}
-	functions := map[string]*Deployed{}
+	functions := map[string]*deploy.Function{}
 	for _, f := range all {
-		if key := f.key(); f.handlesEvents() && f.covers(d.room.id.Room) && isPublic(d.room.id.Room) {
+		if key := f.Key(); f.HandlesEvents() && f.Covers(d.room.id.Room) && isPublic(d.room.id.Room) {
 			if functions[key] = f; d.workers[key] == nil {
 				d.workers[key] = &worker{done: d.cursor}
 			}
@@ -142,18 +143,18 @@ func (d *dispatcher) refresh(ctx context.Context) (map[string]*Deployed, error) 
 }
 
 // currentFunctions returns an app's functions once this node's copy is current.
-func (s *Service) currentFunctions(ctx context.Context, app string) ([]*Deployed, error) {
+func (s *Service) currentFunctions(ctx context.Context, app string) ([]*deploy.Function, error) {
 	ctx, cancel := context.WithTimeout(ctx, configWait)
 	defer cancel()
-	if err := s.cfg.Ready(ctx, app); err != nil {
+	if err := s.cfg.Deployed.Ready(ctx, app); err != nil {
 		return nil, err
 	}
-	return s.cfg.Functions(app), nil
+	return s.cfg.Deployed.Functions(app), nil
 }
 
 // startSteps starts each function that has events to handle. resume fires when a pause ends. If over
 // is set, nothing runs and the handler must return err.
-func (d *dispatcher) startSteps(ctx context.Context, functions map[string]*Deployed) (resume <-chan time.Time, over bool, err error) {
+func (d *dispatcher) startSteps(ctx context.Context, functions map[string]*deploy.Function) (resume <-chan time.Time, over bool, err error) {
 	now, workers := time.Now(), slices.Collect(maps.Values(d.workers))
 	if total, ofApp := d.s.turns.add(d.room.id.App, 0); total < maxRooms && ofApp < maxRoomsPerApp {
 		d.deadline = now.Add(turnLength)

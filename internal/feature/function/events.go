@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/starling-im/starling/internal/feature/function/deploy"
 	"github.com/starling-im/starling/internal/feature/function/journal"
 	"github.com/starling-im/starling/room"
 )
@@ -32,7 +33,7 @@ type step struct {
 }
 
 // step runs a function on the next events after a seq, and commits their effects.
-func (s *Service) step(ctx context.Context, r ledRoom, f *Deployed, after uint64) step {
+func (s *Service) step(ctx context.Context, r ledRoom, f *deploy.Function, after uint64) step {
 	var triggers []journal.Cursor // not their text, since many steps may be waiting
 	var epoch uint64
 	last := after
@@ -55,7 +56,7 @@ func (s *Service) step(ctx context.Context, r ledRoom, f *Deployed, after uint64
 	if len(triggers) == 0 {
 		return step{done: last}
 	}
-	l, err := s.openLane(ctx, r, f.key(), false)
+	l, err := s.openLane(ctx, r, f.Key(), false)
 	if err != nil {
 		return step{err: err}
 	}
@@ -79,7 +80,7 @@ func (s *Service) step(ctx context.Context, r ledRoom, f *Deployed, after uint64
 }
 
 // runEvents collects the effects of triggers, which are those of the events up to last.
-func (l *lane) runEvents(ctx context.Context, f *Deployed, triggers []journal.Cursor, last uint64) step {
+func (l *lane) runEvents(ctx context.Context, f *deploy.Function, triggers []journal.Cursor, last uint64) step {
 	start := time.Now()
 	for _, at := range triggers {
 		if l.state.Cursor.Covers(at) || l.handled.Covers(at) {
@@ -123,7 +124,7 @@ func (l *lane) countFailure(at journal.Cursor) int {
 	return l.attempts
 }
 
-func (l *lane) addFailure(f *Deployed, event journal.Cursor, err *guestError, attempts int) {
+func (l *lane) addFailure(f *deploy.Function, event journal.Cursor, err *guestError, attempts int) {
 	l.change.Fail = append(l.change.Fail, journal.Failure{
 		Event: event, Version: f.Version, Export: err.export, Attempts: attempts, Error: cut(err.message, maxErrorBytes), TS: l.s.cfg.Cluster.Now().UnixMilli(),
 	})

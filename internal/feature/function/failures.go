@@ -12,6 +12,7 @@ import (
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/feature/function/deploy"
 	"github.com/starling-im/starling/internal/feature/function/journal"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
@@ -112,8 +113,8 @@ func (s *Service) failuresIn(ctx context.Context, id room.ID, a peerop.FunctionF
 	if err := cached.journal.Sync(ctx, journal.Lease{}, false); err != nil {
 		return nil, err
 	}
-	for _, f := range s.cfg.Functions(id.App) {
-		for _, failure := range cached.journal.States()[f.key()].Failures {
+	for _, f := range s.cfg.Deployed.Functions(id.App) {
+		for _, failure := range cached.journal.States()[f.Key()].Failures {
 			row := admin.FunctionFailure{
 				Function: f.Name, Version: failure.Version, Trigger: failure.Export, Room: id.Room, Seq: failure.Event.Seq,
 				Attempts: failure.Attempts, Error: failure.Error, Time: time.UnixMilli(failure.TS).UTC(),
@@ -189,7 +190,7 @@ func (s *Service) replayAtLeader(ctx context.Context, _ relay.Peer, a peerop.Rep
 	if err != nil {
 		return result, err
 	}
-	l, err := s.openLane(ctx, r, f.key(), true)
+	l, err := s.openLane(ctx, r, f.Key(), true)
 	if err != nil {
 		return result, err
 	}
@@ -215,7 +216,7 @@ func (s *Service) replayAtLeader(ctx context.Context, _ relay.Peer, a peerop.Rep
 
 // replay runs a function on one failed event. An event that no longer concerns it, for example
 // because its text is gone, is discarded.
-func (l *lane) replay(ctx context.Context, f *Deployed, failure journal.Failure, discard bool, result *admin.FunctionReplay) error {
+func (l *lane) replay(ctx context.Context, f *deploy.Function, failure journal.Failure, discard bool, result *admin.FunctionReplay) error {
 	t, due, err := l.triggerAt(f, failure.Event)
 	if err != nil {
 		return err

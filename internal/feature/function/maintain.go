@@ -10,6 +10,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/feature/function/deploy"
 	"github.com/starling-im/starling/internal/feature/function/journal"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -60,7 +61,7 @@ func (s *Service) runMaintenance(ctx context.Context) {
 
 // checkPlacementLater asks for a check of where a room's companion is. It does not block.
 func (s *Service) checkPlacementLater(id room.ID) {
-	if len(s.cfg.Functions(id.App)) > 0 && isPublic(id.Room) {
+	if len(s.cfg.Deployed.Functions(id.App)) > 0 && isPublic(id.Room) {
 		select {
 		case s.arrivals <- id:
 		default:
@@ -99,8 +100,8 @@ func (s *Service) scanApps(ctx context.Context, scans map[scanKey]scanned) {
 }
 
 func (s *Service) keys(app string) (keys []string) {
-	for _, f := range s.cfg.Functions(app) {
-		keys = append(keys, f.key())
+	for _, f := range s.cfg.Deployed.Functions(app) {
+		keys = append(keys, f.Key())
 	}
 	return keys
 }
@@ -154,12 +155,12 @@ func (s *Service) confirmFunctions(ctx context.Context, app string) error {
 	if len(s.cfg.Store.List(app, "")) == 0 { // a restore may bring companions before the store
 		return wire.Errorf(wire.CodeUnavailable, "the stored settings of app %q are missing", app)
 	}
-	return s.cfg.Ready(ctx, app)
+	return s.cfg.Deployed.Ready(ctx, app)
 }
 
 // placeCompanions places the companions of an app's rooms in a group. It stops at the first failure.
 func (s *Service) placeCompanions(ctx context.Context, group uint32, app string) bool {
-	return len(s.cfg.Functions(app)) == 0 || s.note(room.ID{App: app}, s.cfg.Replicas.ScanRooms(ctx, group, replica.Scan{App: app}, func(rooms []room.Info) (bool, error) {
+	return len(s.cfg.Deployed.Functions(app)) == 0 || s.note(room.ID{App: app}, s.cfg.Replicas.ScanRooms(ctx, group, replica.Scan{App: app}, func(rooms []room.Info) (bool, error) {
 		for _, info := range rooms {
 			if info.State.Deleted || !isPublic(info.ID.Room) {
 				continue
@@ -174,8 +175,8 @@ func (s *Service) placeCompanions(ctx context.Context, group uint32, app string)
 
 // mayHaveState reports whether some function has a trigger in a room that can have effects.
 func (s *Service) mayHaveState(id room.ID) bool {
-	return slices.ContainsFunc(s.cfg.Functions(id.App), func(f *Deployed) bool {
-		return f.covers(id.Room) && (f.handlesEvents() || f.Has(admin.ExportOnCall) || f.Has(admin.ExportOnTool)) ||
+	return slices.ContainsFunc(s.cfg.Deployed.Functions(id.App), func(f *deploy.Function) bool {
+		return f.Covers(id.Room) && (f.HandlesEvents() || f.Has(admin.ExportOnCall) || f.Has(admin.ExportOnTool)) ||
 			slices.ContainsFunc(f.Schedules, func(spec admin.FunctionSchedule) bool { return spec.Room == id.Room })
 	})
 }

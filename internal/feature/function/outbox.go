@@ -13,6 +13,7 @@ import (
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/consumers"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/function/deploy"
 	"github.com/starling-im/starling/internal/feature/function/journal"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -113,7 +114,7 @@ func commandOf(app, author string, m journal.Message) room.Command {
 func (l *lane) send(ctx context.Context, m journal.Message, maybeSent bool) error {
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
-	cfg, c := &l.s.cfg, commandOf(l.room.id.App, authorPrefix+l.name(), m)
+	cfg, c := &l.s.cfg, commandOf(l.room.id.App, deploy.AuthorPrefix+l.name(), m)
 	if cfg.Cluster.Reserved(c.ID) { // only the app's backend creates such a room
 		c.Access = room.Members
 	}
@@ -123,7 +124,7 @@ func (l *lane) send(ctx context.Context, m journal.Message, maybeSent bool) erro
 			return err
 		}
 	}
-	settle, err := cfg.AdmitSend(c.ID, c.User)
+	settle, err := cfg.Usage.AdmitSend(c.ID, c.User)
 	if err != nil {
 		return err
 	}

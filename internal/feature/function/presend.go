@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/internal/feature/function/deploy"
 	"github.com/starling-im/starling/internal/feature/function/host"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -18,7 +19,7 @@ const maxReasonBytes = 256
 
 // ChecksSince returns since when this node knows that an app has a beforeSend, or the zero time if it has none.
 func (s *Service) ChecksSince(app string) time.Time {
-	for _, f := range s.cfg.Functions(app) {
+	for _, f := range s.cfg.Deployed.Functions(app) {
 		if f.Has(admin.ExportBeforeSend) {
 			since, known := s.checking.Load(app)
 			if !known {
@@ -33,8 +34,8 @@ func (s *Service) ChecksSince(app string) time.Time {
 // BeforeSend passes a command through the app's beforeSend functions, in the order of their names.
 // Its errors are those of hook.Asker.Ask.
 func (s *Service) BeforeSend(ctx context.Context, c room.Command) (room.Command, error) {
-	for _, f := range s.cfg.Functions(c.ID.App) {
-		if !f.Has(admin.ExportBeforeSend) || !f.covers(c.ID.Room) || c.User == f.author() {
+	for _, f := range s.cfg.Deployed.Functions(c.ID.App) {
+		if !f.Has(admin.ExportBeforeSend) || !f.Covers(c.ID.Room) || c.User == f.Author() {
 			continue
 		}
 		content, err := s.check(ctx, f, c)
@@ -59,7 +60,7 @@ func (s *Service) BeforeSend(ctx context.Context, c room.Command) (room.Command,
 }
 
 // check returns the content that one function lets a command have.
-func (s *Service) check(ctx context.Context, f *Deployed, c room.Command) (string, error) {
+func (s *Service) check(ctx context.Context, f *deploy.Function, c room.Command) (string, error) {
 	r := s.newRun(f, ledRoom{id: c.ID}, c.User, digest(c.ID.App, c.ID.Room, f.Name, c.User, c.ClientMsgID))
 	e := room.Event{User: c.User, Kind: c.Kind, ClientMsgID: c.ClientMsgID, Type: c.Type, Content: c.Content, Detail: c.Detail, TS: s.cfg.Cluster.Now().UnixMilli()}
 	output, err := r.call(ctx, admin.ExportBeforeSend, messageOf(c.ID, 0, e).encode())

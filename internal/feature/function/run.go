@@ -11,6 +11,7 @@ import (
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/failures"
+	"github.com/starling-im/starling/internal/feature/function/deploy"
 	"github.com/starling-im/starling/internal/feature/function/host"
 	"github.com/starling-im/starling/internal/feature/function/journal"
 	"github.com/starling-im/starling/internal/feature/function/sandbox"
@@ -31,7 +32,7 @@ const (
 // run is the handling of one trigger by one function. Its effects count only if it succeeds.
 type run struct {
 	s    *Service
-	fn   *Deployed
+	fn   *deploy.Function
 	room ledRoom // beforeSend has only the ID
 	user string
 	// hops is the number of functions that led to the trigger, and subject the user who began it.
@@ -50,14 +51,14 @@ type guestError struct {
 
 func (e *guestError) Error() string { return e.message }
 
-func (s *Service) newRun(fn *Deployed, in ledRoom, user, key string) *run {
+func (s *Service) newRun(fn *deploy.Function, in ledRoom, user, key string) *run {
 	r := &run{s: s, fn: fn, room: in, user: user}
 	r.Run = host.Run{Function: fn.Name, Hosts: fn.Hosts, Secrets: fn.Secrets, HTTP: s.cfg.HTTP, Key: key, Log: r.log, History: r.history, Prepare: r.prepare}
 	return r
 }
 
 // newRun returns a run on the state after the lane's earlier runs. trigger identifies the trigger.
-func (l *lane) newRun(fn *Deployed, user string, trigger ...any) *run {
+func (l *lane) newRun(fn *deploy.Function, user string, trigger ...any) *run {
 	r := l.s.newRun(fn, l.room, user, digest(l.room.id.App, l.room.id.Room, l.key, digest(trigger...)))
 	r.Values = l.currentValues()
 	if !room.OfMesh(user) {
@@ -69,7 +70,7 @@ func (l *lane) newRun(fn *Deployed, user string, trigger ...any) *run {
 // call calls an export. The error is a *guestError, or a *wire.Error if the function is not at fault.
 func (r *run) call(ctx context.Context, export string, input []byte) ([]byte, error) {
 	cfg, app := &r.s.cfg, r.room.id.App
-	if err := cfg.Admit(app); err != nil {
+	if err := cfg.Usage.AdmitFunction(app); err != nil {
 		r.s.stats.countCall(export, outcomeDeferred)
 		return nil, wire.AsError(err)
 	}
@@ -93,7 +94,7 @@ func (r *run) call(ctx context.Context, export string, input []byte) ([]byte, er
 		App: app, Function: r.fn.Name, Module: r.fn.Module, Export: export, Input: input, Context: fields, Steps: steps, Host: r.Call,
 	})
 	if result.Ran {
-		cfg.Count(app, result.Steps, result.MemoryByteMillis)
+		cfg.Usage.CountFunction(app, result.Steps, result.MemoryByteMillis)
 	}
 	switch err = r.classify(ctx, context.Cause(running), err, timeout); {
 	case err == nil:
@@ -150,7 +151,7 @@ func (r *run) log(level, text string) {
 // prepare is host.Run.Prepare.
 func (r *run) prepare(m *journal.Message, index int) error {
 	m.ID, m.Room, m.Subject = messageID(r.hops+1, r.Key, index), cmp.Or(m.Room, r.room.id.Room), r.subject
-	if err := commandOf(r.room.id.App, r.fn.author(), *m).Validate(); err != nil || isPublic(m.Room) {
+	if err := commandOf(r.room.id.App, r.fn.Author(), *m).Validate(); err != nil || isPublic(m.Room) {
 		return err
 	}
 	return fmt.Errorf("functions cannot send to room %q", m.Room)

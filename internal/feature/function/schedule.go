@@ -12,6 +12,7 @@ import (
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/backoff"
 	"github.com/starling-im/starling/internal/feature/function/cron"
+	"github.com/starling-im/starling/internal/feature/function/deploy"
 	"github.com/starling-im/starling/room"
 )
 
@@ -72,9 +73,9 @@ func (s *Service) startTicks(ctx context.Context, old map[timerKey]*timer, runni
 		}
 	}
 	for _, app := range s.cfg.Cluster.State().Apps() {
-		for _, f := range s.cfg.Functions(app.Name) {
+		for _, f := range s.cfg.Deployed.Functions(app.Name) {
 			for _, spec := range f.Schedules {
-				key := timerKey{app.Name, f.key(), spec}
+				key := timerKey{app.Name, f.Key(), spec}
 				t := old[key]
 				if t == nil {
 					t = newTimer(app.Name, spec, now)
@@ -136,12 +137,12 @@ func (s *Service) leadsRoom(id room.ID) (ledRoom, bool) {
 }
 
 // runTick runs a function for one due time, unless that has happened. After an error it must be called again.
-func (s *Service) runTick(ctx context.Context, r ledRoom, f *Deployed, spec admin.FunctionSchedule, due time.Time) error {
+func (s *Service) runTick(ctx context.Context, r ledRoom, f *deploy.Function, spec admin.FunctionSchedule, due time.Time) error {
 	var deleted bool
 	if err := s.read(r, func(v view) { deleted = v.state.Deleted }); err != nil || deleted || !isPublic(spec.Room) {
 		return err
 	}
-	l, err := s.openLane(ctx, r, f.key(), true)
+	l, err := s.openLane(ctx, r, f.Key(), true)
 	if err != nil {
 		return err
 	}

@@ -19,8 +19,10 @@ import (
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/failures"
 	"github.com/starling-im/starling/internal/feature/function/colocate"
+	"github.com/starling-im/starling/internal/feature/function/deploy"
 	"github.com/starling-im/starling/internal/feature/function/logbuffer"
 	"github.com/starling-im/starling/internal/feature/function/sandbox"
+	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/room"
 )
@@ -29,30 +31,7 @@ const (
 	consumerName = "functions"
 	// maxRooms limits the rooms whose events a node handles at once, and maxRoomsPerApp those of one app.
 	maxRooms, maxRoomsPerApp = 2048, 256
-	// authorPrefix and a function's name make the author of its messages. No token can name such a user.
-	authorPrefix = "starling/function/"
 )
-
-// Deployed is the active version of a function.
-type Deployed struct {
-	admin.Function
-	Module  sandbox.Module
-	Secrets map[string]string
-}
-
-// key names the function in a journal. One that is deleted and deployed again gets another key.
-func (f *Deployed) key() string { return fmt.Sprint(f.Name, "@", f.Created.UnixNano()) }
-
-func (f *Deployed) author() string { return authorPrefix + f.Name }
-
-// covers reports whether a room triggers the function.
-func (f *Deployed) covers(name string) bool {
-	return len(f.Rooms) == 0 || slices.ContainsFunc(f.Rooms, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
-}
-
-func (f *Deployed) handlesEvents() bool {
-	return f.Has(admin.ExportOnMessage) || f.Has(admin.ExportOnEvent)
-}
 
 // Config configures a Service.
 type Config struct {
@@ -68,17 +47,10 @@ type Config struct {
 	// HTTP serves fetch. It applies the address rules, and follows redirects only on the same host.
 	HTTP *http.Client
 
-	// Functions returns this node's copy of an app's functions, and must be fast. Ready waits until
-	// the copy has every change that the store has.
-	Functions func(app string) []*Deployed
-	Ready     func(ctx context.Context, app string) error
-	// Admit is called before each call of a function, and Count after each one that ran.
-	Admit func(app string) error
-	Count func(app string, steps, memoryByteMillis uint64)
+	Deployed *deploy.Service
+	Usage    *usage.Meter
 	// Failures learns whether each run succeeded; may be nil.
 	Failures *failures.Tracker
-	// AdmitSend applies an app's limits to a message. settle receives the outcome.
-	AdmitSend func(id room.ID, user string) (settle func(error), err error)
 }
 
 // Service runs functions.
@@ -102,6 +74,7 @@ func New(cfg Config) *Service {
 		Name: consumerName, Wants: s.wants, Handle: s.handle,
 		Timeout: consumers.NoTimeout, MaxConcurrent: maxRooms, MaxPerApp: maxRoomsPerApp,
 	})
+	cfg.Deployed.OnChange(s.changed)
 	cfg.Replicas.Observe(replica.Observer{Moved: func(_ uint32, id room.ID) { s.checkPlacementLater(id) }})
 	query.Handle(cfg.Registry, admin.CallFunction, s.call)
 	query.Handle(cfg.Registry, peerop.CallFunction, s.callAtLeader)
@@ -123,8 +96,8 @@ func (s *Service) Run(ctx context.Context) error {
 	return nil
 }
 
-// Changed must be called after an app's functions have changed on this node.
-func (s *Service) Changed(app string) {
+// changed is called after an app's functions have changed on this node.
+func (s *Service) changed(app string) {
 	if s.ChecksSince(app).IsZero() {
 		s.checking.Delete(app)
 	}
@@ -132,8 +105,8 @@ func (s *Service) Changed(app string) {
 }
 
 // find returns a function from this node's copy, or nil.
-func (s *Service) find(app, name string) *Deployed {
-	for _, f := range s.cfg.Functions(app) {
+func (s *Service) find(app, name string) *deploy.Function {
+	for _, f := range s.cfg.Deployed.Functions(app) {
 		if f.Name == name {
 			return f
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/hook"
+	"github.com/starling-im/starling/internal/feature/function/deploy"
 	"github.com/starling-im/starling/internal/feature/function/journal"
 	"github.com/starling-im/starling/room"
 )
@@ -66,7 +67,7 @@ func messageID(hops int, key string, index int) string {
 
 // hopsOf returns the number of functions that led to an event of a function, and 0 for any other.
 func hopsOf(e *room.Event) (hops int) {
-	if strings.HasPrefix(e.User, authorPrefix) {
+	if strings.HasPrefix(e.User, deploy.AuthorPrefix) {
 		_, _ = fmt.Sscanf(e.ClientMsgID, "fn%d-", &hops)
 	}
 	return hops
@@ -92,8 +93,8 @@ func (s *Service) wants(app directory.App, c *room.Command) bool {
 	if app.StoreVersion == "" { // functions are kept in the app store
 		return false
 	}
-	for _, f := range s.cfg.Functions(app.Name) {
-		if (f.Has(admin.ExportOnEvent) || f.Has(admin.ExportOnMessage) && isMessage(c.Kind, c.Detail)) && f.covers(c.ID.Room) && c.User != f.author() {
+	for _, f := range s.cfg.Deployed.Functions(app.Name) {
+		if (f.Has(admin.ExportOnEvent) || f.Has(admin.ExportOnMessage) && isMessage(c.Kind, c.Detail)) && f.Covers(c.ID.Room) && c.User != f.Author() {
 			return isPublic(c.ID.Room)
 		}
 	}
@@ -111,9 +112,9 @@ type trigger struct {
 }
 
 // triggerOf returns what an event means to a function, or false if it does not concern it.
-func (v view) triggerOf(f *Deployed, e room.Event) (trigger, bool) {
+func (v view) triggerOf(f *deploy.Function, e room.Event) (trigger, bool) {
 	d, epoch := detailOf(&e), room.Epoch(v.store, v.id)
-	if e.User == f.author() || d.Imported() || time.UnixMilli(e.TS).Add(clockSkew).Before(f.Created) {
+	if e.User == f.Author() || d.Imported() || time.UnixMilli(e.TS).Add(clockSkew).Before(f.Created) {
 		return trigger{}, false
 	}
 	if d.TTL > 0 && e.TS+int64(d.TTL)*1000 <= v.now {
@@ -149,7 +150,7 @@ func (v view) triggerOf(f *Deployed, e room.Event) (trigger, bool) {
 }
 
 // triggerAt reads an event again. due is false if it no longer concerns the function.
-func (l *lane) triggerAt(f *Deployed, at journal.Cursor) (t trigger, due bool, err error) {
+func (l *lane) triggerAt(f *deploy.Function, at journal.Cursor) (t trigger, due bool, err error) {
 	var found bool
 	err = l.s.read(l.room, func(v view) {
 		found = v.state.Head > 0
@@ -162,7 +163,7 @@ func (l *lane) triggerAt(f *Deployed, at journal.Cursor) (t trigger, due bool, e
 }
 
 // runEvent runs a function on an event, and adds the effects to the lane if all its exports succeed.
-func (l *lane) runEvent(ctx context.Context, f *Deployed, t trigger) error {
+func (l *lane) runEvent(ctx context.Context, f *deploy.Function, t trigger) error {
 	r := l.newRun(f, t.user, "event", t.msgID)
 	r.hops, r.subject = t.hops, t.subject
 	if t.event != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/push"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -43,8 +44,8 @@ type FanoutConfig struct {
 	Router   *router.Router
 	Log      *slog.Logger
 
-	// Consumers returns the named consumers of an app's inbox updates, as in room.Command.Consumers.
-	Consumers func(app string) string
+	// Push consumes the inbox updates of the apps that have enabled it.
+	Push *push.Service
 }
 
 // Fanout delivers room updates to the inboxes of members. It runs on the leader of the room's
@@ -118,7 +119,7 @@ func (f *Fanout) annotate(key consumer.Key, updates []room.Command) {
 	app, _ := state.App(key.ID.App)
 	alerts := slices.ContainsFunc(app.Hooks, func(h directory.Hook) bool { return h.Kind == directory.Webhook && hook.Wants(h, room.News) })
 	group, _ := state.Group(key.Group)
-	named := f.cfg.Consumers(key.ID.App) // silent updates too: they may withdraw an alert
+	named := f.cfg.Push.Consumers(key.ID.App) // silent updates too: they may withdraw an alert
 	for i, c := range updates {
 		updates[i].Owed, updates[i].Consumers = alerts && !c.Detail.Silent, named
 		if len(group.Allow)+len(group.Forbid) > 0 {

@@ -116,12 +116,12 @@ func (s *Service) embed(ctx context.Context, app string, m model, texts []string
 }
 
 func (s *Service) callModel(ctx context.Context, app string, m model, texts []string) (vectors []textindex.Vector, err error) {
-	if err := s.cfg.AdmitTokens(app); err != nil {
+	if err := s.cfg.Usage.AdmitTokens(app); err != nil {
 		return nil, err
 	}
 	client := llm.Client{BaseURL: m.URL, Key: m.Key, HTTP: s.cfg.HTTP}
 	embeddings, tokens, err := client.Embed(ctx, m.Model, texts)
-	if s.cfg.CountTokens(app, tokens, 0); err != nil {
+	if s.cfg.Usage.CountTokens(app, tokens, 0); err != nil {
 		return nil, err
 	}
 	switch n := len(embeddings[0]); {

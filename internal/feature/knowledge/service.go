@@ -25,6 +25,7 @@ import (
 	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/wire"
 )
@@ -56,10 +57,8 @@ type Config struct {
 	Tasks     *tasks.Group
 	Log       *slog.Logger
 	// HTTP calls embedding servers.
-	HTTP *http.Client
-	// AdmitTokens is called before each call of a model, and CountTokens after it.
-	AdmitTokens func(app string) error
-	CountTokens func(app string, input, output int)
+	HTTP  *http.Client
+	Usage *usage.Meter
 }
 
 // Service is a node's access to all knowledge bases. It is safe for concurrent use.

@@ -106,7 +106,7 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if err != nil {
 		h.Set("Cache-Control", "no-store")
-		s.cfg.WriteError(w, err)
+		s.cfg.Attachments.Refuse(w, err)
 		return
 	}
 	etag := `"` + image + `"`

@@ -109,7 +109,7 @@ func (s *Service) lookup(ctx context.Context, app string, users []string, fresh 
 				page, err := s.cfg.Router.Read(ctx, inboxOf(app, x.user), &wire.History{Limit: router.HeadOnly, Linearizable: true}, 0)
 				x.answer.Unavailable = err != nil || page.HeadSeq > 0
 			})
-		case !x.answer.Unavailable && s.cfg.IsBot(app, x.user):
+		case !x.answer.Unavailable && s.cfg.Bots.Has(app, x.user):
 			x.answer.Profile = &admin.Profile{User: x.user}
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"log/slog"
-	"net/http"
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
@@ -13,6 +12,10 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/attachment"
+	"github.com/starling-im/starling/internal/feature/bot/catalog"
+	"github.com/starling-im/starling/internal/feature/usage"
+	"github.com/starling-im/starling/internal/feature/webhook"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/room"
@@ -35,14 +38,11 @@ type Config struct {
 
 	// Nearest is upstream.Upstream.Nearest.
 	Nearest func(id room.ID, group uint32) (node string, err error)
-	// AdmitSend applies the limits and quotas of sends to a change of a profile.
-	AdmitSend func(id room.ID, user string) (release func(error), err error)
-	// Filter is webhook.Service.Filter. It checks the text that users set themselves.
-	Filter func(app, text string) (string, error)
-	// IsBot reports whether a user is one of the app's bots, which exist without an inbox.
-	IsBot func(app, user string) bool
-	// WriteError writes a *wire.Error as an HTTP response.
-	WriteError func(http.ResponseWriter, error)
+
+	Attachments *attachment.Service
+	Bots        *catalog.Service // bots are users without an inbox
+	Webhooks    *webhook.Service // filters the text that users set themselves
+	Usage       *usage.Meter
 }
 
 // Service serves the profile operations and uploaded avatars.

@@ -67,12 +67,12 @@ func (s *Service) mayEdit(p relay.Peer, user string) error {
 // filter applies the app's filters to the name and the values of an update.
 func (s *Service) filter(app string, u *admin.ProfileUpdate) (err error) {
 	if u.Name != nil {
-		if *u.Name, err = s.cfg.Filter(app, *u.Name); err != nil {
+		if *u.Name, err = s.cfg.Webhooks.Filter(app, *u.Name); err != nil {
 			return err
 		}
 	}
 	for key, value := range u.Fields {
-		if u.Fields[key], err = s.cfg.Filter(app, value); err != nil {
+		if u.Fields[key], err = s.cfg.Webhooks.Filter(app, value); err != nil {
 			return err
 		}
 	}
@@ -81,7 +81,7 @@ func (s *Service) filter(app string, u *admin.ProfileUpdate) (err error) {
 
 // write makes a change for a caller, and audits it if a backend has changed something.
 func (s *Service) write(ctx context.Context, p relay.Peer, op, user string, c change) (admin.Profile, error) {
-	release, err := s.cfg.AdmitSend(inboxOf(p.App, user), p.User)
+	release, err := s.cfg.Usage.AdmitSend(inboxOf(p.App, user), p.User)
 	if err != nil {
 		return admin.Profile{}, err
 	}

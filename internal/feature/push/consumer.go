@@ -10,6 +10,7 @@ import (
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/feature/push/provider"
+	"github.com/starling-im/starling/internal/feature/push/setup"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -87,7 +88,7 @@ func (s *Service) visit(ctx context.Context, r consumer.Range, state *any) (cons
 	return result, nil
 }
 
-func (s *Service) readInbox(r consumer.Range, settings Settings) (inbox snapshot, _ error) {
+func (s *Service) readInbox(r consumer.Range, settings setup.Settings) (inbox snapshot, _ error) {
 	decrypter := s.cfg.Keys.Decrypter(r.ID)
 	err := s.cfg.Replicas.Read(r.Group, func(store consensus.Reader) {
 		state, here := room.Load(store, r.ID)
@@ -160,7 +161,7 @@ func (st *inboxState) apply(d device, ds *deviceState, r report) {
 }
 
 // startDeliveries starts one delivery for each device that has something due and is not pausing.
-func (s *Service) startDeliveries(key consumer.Key, settings Settings, st *inboxState, devices []device, now time.Time) {
+func (s *Service) startDeliveries(key consumer.Key, settings setup.Settings, st *inboxState, devices []device, now time.Time) {
 	type variant struct {
 		alert *alert
 		quiet bool

@@ -12,6 +12,7 @@ import (
 	"github.com/starling-im/starling/internal/core/consumers/consumer"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/feature/push/provider"
+	"github.com/starling-im/starling/internal/feature/push/setup"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
@@ -33,7 +34,7 @@ type message struct {
 }
 
 // startMessage composes the notification of an alert in the background.
-func (s *Service) startMessage(inbox consumer.Key, settings Settings, a *alert, quiet bool) *message {
+func (s *Service) startMessage(inbox consumer.Key, settings setup.Settings, a *alert, quiet bool) *message {
 	user := ownerOf(inbox.ID)
 	m := &message{Conversation: a.Conversation, replace: a.replace, ready: make(chan struct{}), notification: provider.Notification{
 		App: inbox.ID.App, User: user, Room: a.Room, Seq: a.Head, Tag: deviceKey(settings.DeviceKey).tag(user, a.Room), Clear: a.clear, Quiet: quiet,
@@ -79,7 +80,7 @@ func (s *Service) compose(ctx context.Context, inbox consumer.Key, privacy strin
 			return
 		}
 		if n.Title, n.Sender = m.Title, e.User; n.Title == "" && e.User != "" {
-			n.Title = cmp.Or(s.cfg.Name(ctx, n.App, e.User), e.User)
+			n.Title = cmp.Or(s.cfg.Profiles.Name(ctx, n.App, e.User), e.User)
 		}
 		if privacy == admin.PushPrivacyText && e.Seq != 0 {
 			n.Body, m.expires = room.PreviewOf(&e), expiry(&e)
@@ -98,7 +99,7 @@ func expiry(e *room.Event) int64 {
 }
 
 // privacy returns the privacy level of a conversation.
-func (s *Service) privacy(ctx context.Context, settings Settings, inbox consumer.Key, name string) string {
+func (s *Service) privacy(ctx context.Context, settings setup.Settings, inbox consumer.Key, name string) string {
 	if settings.Privacy != "" {
 		return settings.Privacy
 	}

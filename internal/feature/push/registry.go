@@ -14,6 +14,7 @@ import (
 	"github.com/starling-im/starling/hook"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/feature/push/provider"
+	"github.com/starling-im/starling/internal/feature/push/setup"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -48,7 +49,7 @@ func checkName(what, name string) error {
 }
 
 // enabledSettings is like settings, but refuses an app without push.
-func (s *Service) enabledSettings(ctx context.Context, app string) (Settings, error) {
+func (s *Service) enabledSettings(ctx context.Context, app string) (setup.Settings, error) {
 	settings, enabled, err := s.settings(ctx, app)
 	if err == nil && !enabled {
 		err = wire.Errorf(wire.CodeConflict, "app %q has not enabled push notifications: set them up with edge-node push setup", app)
@@ -209,7 +210,7 @@ func (s *Service) RemoveDevices(ctx context.Context, app, user string) error {
 
 // OtherDevices returns the devices of the provider other in a local inbox. It is a hook.DevicesFunc.
 func (s *Service) OtherDevices(group uint32, inbox room.ID) (others []hook.Device, _ error) {
-	settings, enabled := s.cfg.Settings(inbox.App)
+	settings, enabled := s.cfg.Setup.Settings(inbox.App)
 	if !enabled {
 		return nil, nil
 	}

@@ -13,7 +13,9 @@ import (
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/failures"
+	"github.com/starling-im/starling/internal/feature/profile"
 	"github.com/starling-im/starling/internal/feature/push/provider"
+	"github.com/starling-im/starling/internal/feature/push/setup"
 	"github.com/starling-im/starling/internal/metric"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
@@ -31,13 +33,6 @@ const (
 	maxConcurrentInboxes = 4096
 )
 
-// Settings are an app's push settings (pushconfig.Settings).
-type Settings struct {
-	Credentials provider.Credentials
-	Privacy     string
-	DeviceKey   []byte
-}
-
 // Config configures a Service.
 type Config struct {
 	Cluster   *cluster.Cluster
@@ -51,17 +46,13 @@ type Config struct {
 	Failures  *failures.Tracker
 	Log       *slog.Logger
 
-	// Settings returns an app's settings, and whether it has enabled push. It must be fast.
-	Settings func(app string) (Settings, bool)
-	// Current reports whether Settings is up to date, and Ready waits until it is.
-	Current func(app string) bool
-	Ready   func(ctx context.Context, app string) error
+	Setup    *setup.Service
+	Profiles *profile.Service
+
 	// CheckAddress returns why this node cannot call a URL (hook.Caller.CheckAddress).
 	CheckAddress func(ctx context.Context, url string) error
-	// AdmitSend applies the rate limits of a send. done must be called with the outcome.
+	// AdmitSend is usage.Meter.AdmitSend.
 	AdmitSend func(id room.ID, user string) (done func(error), err error)
-	// Name returns a user's display name, or "" (profile.Service.Name).
-	Name func(ctx context.Context, app, user string) string
 }
 
 // Service serves the operations on devices and sends notifications.
@@ -98,7 +89,7 @@ func (s *Service) wants(app directory.App, c *room.Command) bool {
 	return c.Kind == room.Mark && c.Detail != nil && (c.Detail.Key == room.MarkRead || c.Detail.Key == room.MarkHidden) && s.mayBeEnabled(app)
 }
 
-// Consumers returns the consumers of an app's inbox updates. It is inbox.FanoutConfig.Consumers.
+// Consumers returns the consumers of an app's inbox updates.
 func (s *Service) Consumers(name string) string {
 	if app, _ := s.cfg.Cluster.State().App(name); s.mayBeEnabled(app) {
 		return consumerName
@@ -112,19 +103,19 @@ func (s *Service) mayBeEnabled(app directory.App) bool {
 	if app.StoreVersion == "" || !s.cfg.Cluster.Supports(directory.LevelConsumers) {
 		return false
 	}
-	current := s.cfg.Current(app.Name) // first, or the settings could arrive in between
-	_, enabled := s.cfg.Settings(app.Name)
+	current := s.cfg.Setup.Current(app.Name) // first, or the settings could arrive in between
+	_, enabled := s.cfg.Setup.Settings(app.Name)
 	return enabled || !current
 }
 
 // settings returns an app's current settings, and whether it has enabled push.
-func (s *Service) settings(ctx context.Context, app string) (Settings, bool, error) {
-	if !s.cfg.Current(app) {
-		if err := s.cfg.Ready(ctx, app); err != nil {
-			return Settings{}, false, err
+func (s *Service) settings(ctx context.Context, app string) (setup.Settings, bool, error) {
+	if !s.cfg.Setup.Current(app) {
+		if err := s.cfg.Setup.Ready(ctx, app); err != nil {
+			return setup.Settings{}, false, err
 		}
 	}
-	settings, enabled := s.cfg.Settings(app)
+	settings, enabled := s.cfg.Setup.Settings(app)
 	return settings, enabled, nil
 }
 

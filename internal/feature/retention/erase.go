@@ -105,7 +105,7 @@ func (e *eraser) apply(ctx context.Context, info room.Info, x room.Erasure) erro
 	switch {
 	case !ack.GetDuplicate():
 		e.result.Ranges++
-	case !e.cfg.InboxDelivered(e.group, info.ID, ack.Seq):
+	case !e.cfg.Fanout.Delivered(e.group, info.ID, ack.Seq):
 		e.result.Shown = append(e.result.Shown, info.ID.Room)
 	default:
 		_, err = e.cfg.Router.SendWait(ctx, room.EraseTitle(info.ID, ack.MsgId))

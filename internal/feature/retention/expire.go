@@ -114,7 +114,7 @@ func (s *Service) lastExpirable(r consensus.Reader, info room.Info, due bool) ui
 	if seconds > 0 {
 		keep.Since = s.cfg.Cluster.Now().UnixMilli() - int64(seconds)*1000
 	}
-	return s.cfg.ExpiryLimit(r, info, room.Expirable(r, replica.DecodeEvent, info, keep))
+	return s.cfg.Rooms.ExpiryLimit(r, info, room.Expirable(r, replica.DecodeEvent, info, keep))
 }
 
 // expireRoom expires a room's events up to upto, one range per command.

@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
-	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/inbox"
+	"github.com/starling-im/starling/internal/feature/rooms"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
 	"github.com/starling-im/starling/room"
@@ -30,11 +31,10 @@ type Config struct {
 	Tasks     *tasks.Group
 	Log       *slog.Logger
 
-	// InboxDelivered reports whether inbox fan-out has delivered a room's events up to seq.
-	InboxDelivered func(group uint32, id room.ID, seq uint64) bool
-	// ExpiryLimit returns the last event of a room, at most upto, that other features let expire.
-	// Open abuse reports, for example, must stay.
-	ExpiryLimit func(r consensus.Reader, info room.Info, upto uint64) uint64
+	// Fanout reports whether inboxes have received a room's events.
+	Fanout *inbox.Fanout
+	// Rooms keeps open abuse reports from expiring.
+	Rooms *rooms.Service
 
 	// ScanSpeedup divides the expiry interval and the scrub delay, for tests. Zero means 1.
 	ScanSpeedup int

@@ -166,7 +166,7 @@ func (s *Service) publishReport(ctx context.Context, p relay.Peer, c room.Comman
 	c.ID, c.User, c.Sender, c.Rank, c.Content = room.ID{App: p.App, Room: ReportsRoom}, report.By, p.User, room.Owner, string(content)
 	detail := *c.Detail
 	detail.Subject, c.Detail = cmp.Or(report.ForwardedFrom, report.User), &detail
-	release, err := s.cfg.Admission.Admit(s.cfg.Account(p.App), c.ID, p.User)
+	release, err := s.cfg.Usage.AdmitSend(c.ID, p.User)
 	if err != nil {
 		return nil, err
 	}

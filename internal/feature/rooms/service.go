@@ -9,6 +9,7 @@ import (
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
+	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/room"
@@ -22,11 +23,8 @@ type Config struct {
 	Replicas *replica.Replicas
 	Keys     *replica.Keys
 	Router   *router.Router
-	// Admission limits the sends of all clients. A report counts as a send.
-	Admission *relay.Admission
-
-	// Account returns the account that an app's sends are charged to (usage.Meter.Account).
-	Account func(app string) *relay.Account
+	// Usage limits sends. A report counts as one.
+	Usage *usage.Meter
 }
 
 // Service serves the room operations.

@@ -100,7 +100,9 @@ func (s *Service) disconnect(ctx context.Context, p relay.Peer, a admin.Connecti
 	defer cancel()
 	var removal sync.WaitGroup
 	var removed bool
-	removal.Go(func() { removed, _ = complete(ctx, func() error { return s.cfg.RemoveDevices(ctx, p.App, a.User) }) })
+	removal.Go(func() {
+		removed, _ = complete(ctx, func() error { return s.cfg.Push.RemoveDevices(ctx, p.App, a.User) })
+	})
 	stored, err := complete(ctx, func() error { return s.storeRevocation(ctx, r) })
 	removal.Wait()
 	info.Done = stored && removed

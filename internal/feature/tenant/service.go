@@ -14,6 +14,7 @@ import (
 	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/query"
 	"github.com/starling-im/starling/internal/core/replica"
+	"github.com/starling-im/starling/internal/feature/push"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/keyset"
 )
@@ -38,8 +39,8 @@ type Config struct {
 	// Disconnect closes the sessions of matching users on this node and returns
 	// their number (edge.Door.Disconnect).
 	Disconnect func(app string, match func(user string) bool) int
-	// RemoveDevices removes a user's push devices (push.Service.RemoveDevices).
-	RemoveDevices func(ctx context.Context, app, user string) error
+	// Push removes the devices of a user whose sessions are revoked.
+	Push *push.Service
 }
 
 // Service serves the operations on apps and authenticates their clients.

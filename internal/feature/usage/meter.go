@@ -16,6 +16,7 @@ import (
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
+	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
 )
 
@@ -36,6 +37,8 @@ type Config struct {
 	Registry *query.Registry
 	Replicas *replica.Replicas
 	Log      *slog.Logger
+	// Admission limits the sends of all clients.
+	Admission *relay.Admission
 
 	// Connections returns the open client connections by app (edge.Door.Apps).
 	Connections func() map[string]int
@@ -86,6 +89,12 @@ func New(cfg Config) *Meter {
 
 // Account returns the account that an app's sessions on this node are charged to.
 func (m *Meter) Account(app string) *relay.Account { return &m.account(app).Account }
+
+// AdmitSend applies the rate limits and quotas of a send to a write that no session has admitted.
+// The caller must pass the write's outcome to done.
+func (m *Meter) AdmitSend(id room.ID, user string) (done func(error), err error) {
+	return m.cfg.Admission.Admit(m.Account(id.App), id, user)
+}
 
 // CountAPICall counts one call of the HTTP API.
 func (m *Meter) CountAPICall(app string) { m.account(app).apiCalls.Add(1) }

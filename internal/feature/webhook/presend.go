@@ -27,7 +27,7 @@ func (s *Service) plan(c room.Command) (router.Plan, error) {
 	if c.ID.Room == room.InboxID(c.User) { // inboxes are internal
 		return router.Plan{Command: c, Bypass: true}, nil
 	}
-	hooks, functionsSince := s.hooks(c.ID.App), s.cfg.FunctionsCheckSince(c.ID.App)
+	hooks, functionsSince := s.hooks(c.ID.App), s.cfg.Functions.ChecksSince(c.ID.App)
 	functions := !functionsSince.IsZero()
 	if len(hooks) == 0 && !functions {
 		return router.Plan{Command: c}, nil
@@ -66,7 +66,7 @@ func (s *Service) plan(c room.Command) (router.Plan, error) {
 
 // callPreSend passes a command through the app's functions, and then through pre-send hooks in order.
 func (s *Service) callPreSend(hooks []directory.Hook, c room.Command) (_ room.Command, err error) {
-	if c, err = s.cfg.CheckByFunctions(s.cfg.Tasks.Context(), c); err != nil {
+	if c, err = s.cfg.Functions.BeforeSend(s.cfg.Tasks.Context(), c); err != nil {
 		return c, err
 	}
 	for _, h := range hooks {

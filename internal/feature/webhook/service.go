@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"net/url"
 	"sync"
-	"time"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/directory"
@@ -19,6 +18,8 @@ import (
 	"github.com/starling-im/starling/internal/core/replica"
 	"github.com/starling-im/starling/internal/core/router"
 	"github.com/starling-im/starling/internal/failures"
+	"github.com/starling-im/starling/internal/feature/function"
+	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/metric"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/internal/tasks"
@@ -44,12 +45,8 @@ type Config struct {
 	// Transport replaces the one that calls hooks; nil = the default.
 	Transport http.RoundTripper
 
-	// CountCall counts a request to a hook of an app (usage.Meter.CountHookCall).
-	CountCall func(app string)
-	// FunctionsCheckSince returns since when an app has a beforeSend function, or the zero time. It must
-	// be fast. CheckByFunctions runs those functions, with the errors of hook.Asker.Ask.
-	FunctionsCheckSince func(app string) time.Time
-	CheckByFunctions    func(ctx context.Context, c room.Command) (room.Command, error)
+	Functions *function.Service
+	Usage     *usage.Meter
 	// Devices returns the devices that offline events list (push.Service.OtherDevices); may be nil.
 	Devices hook.DevicesFunc
 	// Failures learns the outcome of each request; may be nil.
@@ -70,7 +67,7 @@ type Service struct {
 // New returns a Service. It registers its operations and a commit observer.
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg}
-	s.caller = hook.NewCaller(cfg.Networks, cfg.Transport, cfg.Cluster.Now, cfg.CountCall)
+	s.caller = hook.NewCaller(cfg.Networks, cfg.Transport, cfg.Cluster.Now, cfg.Usage.CountHookCall)
 	s.caller.UseProxy(cfg.Proxy)
 	s.caller.OnOutcome(func(app, name, failure string) { cfg.Failures.Record(failures.Webhook, app, name, failure) })
 	s.dispatcher = hook.NewCourier(source{&s.cfg}, s.caller, cfg.Log)
@@ -114,7 +111,7 @@ func (s *Service) Run(ctx context.Context) error {
 func (s *Service) CheckDelivery() error { return s.dispatcher.Check() }
 
 // hasFunctions reports whether functions check an app's messages.
-func (s *Service) hasFunctions(app string) bool { return !s.cfg.FunctionsCheckSince(app).IsZero() }
+func (s *Service) hasFunctions(app string) bool { return !s.cfg.Functions.ChecksSince(app).IsZero() }
 
 func (s *Service) hooks(app string) []directory.Hook { return source{&s.cfg}.Hooks(app) }
 

@@ -136,7 +136,7 @@ func (s *Service) ask(ctx context.Context, app string, b admin.Bot, prompt strin
 		test.Failure = fmt.Sprintf("the bot's provider may not be called from region %s: run the test on a node in %s", s.cfg.Cluster.Region, strings.Join(b.Regions, " or "))
 		return test
 	}
-	if err := s.cfg.AdmitTokens(app); err != nil {
+	if err := s.cfg.Usage.AdmitTokens(app); err != nil {
 		test.Failure = wire.AsError(err).Message
 		return test
 	}
@@ -151,7 +151,7 @@ func (s *Service) ask(ctx context.Context, app string, b admin.Bot, prompt strin
 	start := time.Now()
 	firstToken := sync.OnceFunc(func() { test.FirstTokenMs = time.Since(start).Milliseconds() })
 	result, err := client.Chat(ctx, request, func(_, _ string) error { firstToken(); return nil })
-	s.cfg.CountTokens(app, result.InputTokens, result.OutputTokens)
+	s.cfg.Usage.CountTokens(app, result.InputTokens, result.OutputTokens)
 
 	test.Ms, test.Answer = time.Since(start).Milliseconds(), result.Text
 	test.InputTokens, test.OutputTokens, test.Estimated = result.InputTokens, result.OutputTokens, result.Estimated

@@ -11,6 +11,7 @@ import (
 	"github.com/starling-im/starling/internal/core/appstore"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/query"
+	"github.com/starling-im/starling/internal/feature/usage"
 	"github.com/starling-im/starling/internal/peerop"
 	"github.com/starling-im/starling/relay"
 	"github.com/starling-im/starling/wire"
@@ -42,9 +43,7 @@ type Config struct {
 	HTTP *http.Client
 	// CheckAddress returns why this node cannot call a URL (hook.Caller.CheckAddress).
 	CheckAddress func(ctx context.Context, url string) error
-	// AdmitTokens and CountTokens apply the token quota (usage.Meter).
-	AdmitTokens func(app string) error
-	CountTokens func(app string, input, output int)
+	Usage        *usage.Meter
 }
 
 // Service holds the bots of all apps. It is safe for concurrent use.
@@ -84,6 +83,12 @@ func (s *Service) Bots(app string) []admin.Bot {
 	return d.Bots
 }
 
+// Has reports whether an app has a bot of that name.
+func (s *Service) Has(app, name string) bool {
+	_, ok := findBot(s.Bots(app), name)
+	return ok
+}
+
 // Created returns when a bot was added. Like Bots, it takes no lock and does no I/O.
 func (s *Service) Created(app, bot string) time.Time {
 	if d, ok := s.stored.Get(app); ok {
@@ -91,6 +96,9 @@ func (s *Service) Created(app, bot string) time.Time {
 	}
 	return time.Time{}
 }
+
+// Current reports whether this node has downloaded every change that its directory announces.
+func (s *Service) Current(app string) bool { return s.cfg.Store.Current(app) }
 
 // Ready waits until Bots reflects every change that this node's directory announces.
 // It makes no request if that is already so.

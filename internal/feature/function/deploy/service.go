@@ -25,13 +25,6 @@ type Config struct {
 	Log      *slog.Logger
 }
 
-// Deployed is the active version of a function, with what is needed to run it.
-type Deployed struct {
-	admin.Function
-	Module  sandbox.Module
-	Secrets map[string]string
-}
-
 // Service holds the functions of all apps. It is safe for concurrent use.
 type Service struct {
 	cfg       Config
@@ -48,7 +41,7 @@ type Service struct {
 // snapshot is one version of an app's document. It is never modified.
 type snapshot struct {
 	doc      document
-	deployed []Deployed // in the order of doc.Functions
+	deployed []*Function // in the order of doc.Functions
 }
 
 // New returns a Service and registers its operations.
@@ -89,7 +82,7 @@ func (s *Service) OnChange(fn func(app string)) { s.observers = append(s.observe
 
 // Functions returns the functions of an app, sorted by name. It takes no lock and
 // does no I/O. The caller must not modify the result.
-func (s *Service) Functions(app string) []Deployed { return s.snapshot(app).deployed }
+func (s *Service) Functions(app string) []*Function { return s.snapshot(app).deployed }
 
 func (s *Service) snapshot(app string) snapshot {
 	current, _ := s.stored.Get(app)
@@ -110,7 +103,7 @@ func (s *Service) changed(ctx context.Context, _ relay.Peer, a peerop.FunctionsC
 func (s *Service) newSnapshot(app string, doc document) snapshot {
 	current := snapshot{doc: doc}
 	for _, f := range doc.Functions {
-		current.deployed = append(current.deployed, Deployed{Function: f.describe().Function, Module: s.module(app, f.active().Code), Secrets: f.Secrets})
+		current.deployed = append(current.deployed, &Function{Function: f.describe().Function, Module: s.module(app, f.active().Code), Secrets: f.Secrets})
 	}
 	return current
 }
