@@ -14,17 +14,14 @@ import (
 // TestArchitectureNames checks that the functions and types which
 // ARCHITECTURE.md names are there.
 func TestArchitectureNames(t *testing.T) {
-	folders := map[string]string{"starling": "."}
+	known := map[string]bool{} // packages and their qualified names; packages of one name are merged
 	for _, p := range list(t) {
 		dir := short(p.ImportPath)
-		if layer, ok := layerOf(dir); ok && layer < layerRoot && owner(dir) == dir {
-			folders[path.Base(dir)] = dir
-		}
-	}
-	known := map[string]bool{}
-	for name, dir := range folders {
-		for _, n := range declared(t, dir) {
-			known[name+"."+n] = true
+		if layer, ok := layerOf(dir); ok && layer <= layerRoot {
+			known[p.Name] = true
+			for _, n := range declared(t, dir) {
+				known[p.Name+"."+n] = true
+			}
 		}
 	}
 	page, err := os.ReadFile("ARCHITECTURE.md")
@@ -36,7 +33,7 @@ func TestArchitectureNames(t *testing.T) {
 		t.Errorf("only %d names were found", len(named))
 	}
 	for _, m := range named {
-		if folders[m[1]] != "" && !known[m[1]+m[2]] {
+		if known[m[1]] && !known[m[1]+m[2]] {
 			t.Errorf("ARCHITECTURE.md names %s%s, which is not there", m[1], m[2])
 		}
 	}

@@ -18,7 +18,7 @@ const module = "github.com/starling-im/starling"
 
 // listed is what this test reads of `go list -json`.
 type listed struct {
-	ImportPath                         string
+	ImportPath, Name                   string
 	Imports, TestImports, XTestImports []string
 }
 
@@ -29,9 +29,11 @@ func TestImportsGoDown(t *testing.T) {
 	report(t, checkStale(pkgs))
 }
 
-// TestFloorRulesBite breaks each rule once, so that a checker which passes
+func TestPackageNames(t *testing.T) { report(t, checkPackageNames(list(t))) }
+
+// TestImportRulesBite breaks each rule once, so that a checker which passes
 // everything does not pass.
-func TestFloorRulesBite(t *testing.T) {
+func TestImportRulesBite(t *testing.T) {
 	in := func(p string) string { return module + "/" + p }
 	for _, c := range []struct {
 		name  string
@@ -54,12 +56,12 @@ func TestFloorRulesBite(t *testing.T) {
 		{"feature to ops", checkLayers, imports("internal/feature/a", "internal/ops/b"), fmt.Sprintf("internal/feature/a (layer %d) imports internal/ops/b (layer %d)", layerFeature, layerOps)},
 		{"ops to gateway", checkLayers, imports("internal/ops/a", "internal/gateway/b"), fmt.Sprintf("internal/ops/a (layer %d) imports internal/gateway/b (layer %d)", layerOps, layerGateway)},
 		{"gateway to root", checkLayers, imports("internal/gateway/a", "."), fmt.Sprintf("internal/gateway/a (layer %d) imports . (layer %d)", layerGateway, layerRoot)},
-		{"feature sibling", checkLayers, imports("internal/feature/a", "internal/feature/b/sub"), fmt.Sprintf("internal/feature/a (layer %d) imports internal/feature/b/sub (layer %d)", layerFeature, layerFeature)},
-		{"ops sibling", checkLayers, imports("internal/ops/a", "internal/ops/b"), fmt.Sprintf("internal/ops/a (layer %d) imports internal/ops/b (layer %d)", layerOps, layerOps)},
-		{"gateway sibling", checkLayers, imports("internal/gateway/a", "internal/gateway/b"), fmt.Sprintf("internal/gateway/a (layer %d) imports internal/gateway/b (layer %d)", layerGateway, layerGateway)},
+		{"SDK to feature", checkLayers, imports("chatai", "internal/feature/a"), fmt.Sprintf("chatai (layer %d) imports internal/feature/a", layerFeature)},
+		{"helper to its feature", checkLayers, imports("internal/feature/bot/llm", "internal/feature/bot"), "internal/feature/bot/llm (layer 4) imports internal/feature/bot"},
 		{"simulator to root", checkLayers, imports("internal/testkit/simnet", "."), "internal/testkit/simnet imports the root package"},
 		{"consumer", checkLayers, imports("internal/core/consumers/consumer", "wire"), "internal/core/consumers/consumer imports wire: see onlyImports"},
 		{"admin", checkLayers, imports("api/admin", "identity"), "api/admin imports identity: see onlyImports"},
+		{"settings package", checkPackageNames, listed{ImportPath: in("internal/feature/a"), Name: "aconfig"}, "package aconfig ends in config"},
 		{"stale core", checkStale, imports("wire"), "internal/core/router: no such package"},
 		{"second importer", checkImporters, listed{ImportPath: in("edge"), Imports: []string{"github.com/cockroachdb/pebble/v2/vfs"}}, "edge imports github.com/cockroachdb/pebble/v2"},
 		{"unknown module", checkImporters, listed{ImportPath: in("edge"), Imports: []string{"example.org/left/pad"}}, "edge imports example.org/left/pad"},
@@ -73,6 +75,9 @@ func TestFloorRulesBite(t *testing.T) {
 	}
 	fine := []listed{{ImportPath: module, Imports: []string{in("mesh"), "sync"}}, {ImportPath: in("mesh"), Imports: []string{in("mesh/internal/x")}, TestImports: []string{in("internal/testkit/simnet")}}, {ImportPath: in("client"), Imports: []string{in("wire"), "github.com/quic-go/quic-go"}}}
 	fine = append(fine, imports("internal/ops/new", "internal/ops/new/sub", "internal/feature/new", "internal/core/router", "api/admin"), imports("internal/core/router", "internal/core/peer"))
+	for _, folder := range peerFolders {
+		fine = append(fine, imports(folder+"/a", folder+"/b", folder+"/b/sub"))
+	}
 	if found := append(checkLayers(fine), checkImporters(fine)...); len(found) > 0 {
 		t.Errorf("sound imports are refused: %q", found)
 	}
@@ -124,11 +129,14 @@ func checkLayers(pkgs []listed) (found []string) {
 	return found
 }
 
-// up reports whether an import by the package in the folder name fails to go down.
+// up reports whether an import by the package in the folder name breaks the order of the layers.
 func up(name, importPath string) bool {
 	to := owner(short(importPath))
 	from, _ := layerOf(name)
 	target, _ := layerOf(to)
+	if folder := path.Dir(to); target == from && folder == path.Dir(owner(name)) && slices.Contains(peerFolders, folder) {
+		return false
+	}
 	return ours(importPath) && to != owner(name) && !testOnly[to] && target >= from
 }
 
@@ -161,9 +169,22 @@ func checkImporters(pkgs []listed) (found []string) {
 	return found
 }
 
+// checkPackageNames keeps the settings of a feature from becoming a package beside it.
+func checkPackageNames(pkgs []listed) (found []string) {
+	for _, p := range pkgs {
+		if strings.HasSuffix(p.Name, "config") {
+			found = append(found, fmt.Sprintf("%s: package %s ends in config: put it in its feature's folder, and name it for its job", short(p.ImportPath), p.Name))
+		}
+	}
+	return found
+}
+
 // checkStale finds rows of the tables that nothing needs any more.
 func checkStale(pkgs []listed) (found []string) {
-	names := slices.Concat(slices.Collect(maps.Keys(layers)), slices.Collect(maps.Keys(testOnly)))
+	names := slices.Collect(maps.Keys(testOnly))
+	for _, dirs := range layers {
+		names = append(names, dirs...)
+	}
 	for _, name := range coreOrder {
 		names = append(names, "internal/core/"+name)
 	}
@@ -237,7 +258,7 @@ func testMay(name, path string) bool {
 // list asks the go command for every package of the module.
 func list(t *testing.T) (pkgs []listed) {
 	t.Helper()
-	out, err := exec.Command("go", "list", "-e", "-tags", "e2e,compat", "-json=ImportPath,Imports,TestImports,XTestImports", "./...").Output()
+	out, err := exec.Command("go", "list", "-e", "-tags", "e2e,compat", "-json=ImportPath,Name,Imports,TestImports,XTestImports", "./...").Output()
 	var failed *exec.ExitError
 	if errors.As(err, &failed) {
 		t.Fatalf("go list: %v\n%s", err, failed.Stderr)

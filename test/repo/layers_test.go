@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// The layers, from the bottom. A package imports only packages of lower layers, so packages
-// of one layer never import each other. Where two of them must meet, the caller declares a
-// small interface and the root package connects them.
+// The layers, from the bottom. A package imports only packages of lower layers, except that the
+// packages in each of peerFolders may import each other. To reach any other package, the caller
+// declares a function or a small interface, and the root package connects them.
 const (
 	layerPure      = iota // functions of their arguments: see impure
 	layerFormat           // formats and small helpers
@@ -18,7 +18,6 @@ const (
 	layerComponent        // the parts that a node is built from
 	layerCore             // the first of len(coreOrder) layers
 	layerFeature   = layerCore + len(coreOrder)
-	layerHooks     = layerFeature
 	layerOps       = layerFeature + 1
 	layerGateway   = layerOps + 1
 	layerRoot      = layerGateway + 1
@@ -27,6 +26,9 @@ const (
 
 // coreOrder lists the packages in internal/core. Each may import only those before it.
 var coreOrder = [...]string{"tracing", "cluster", "peer", "query", "replica", "router", "consumers", "upstream", "dirsync", "appstore", "streams"}
+
+// peerFolders hold the packages that may import others of their own folder and layer.
+var peerFolders = []string{"internal/feature", "internal/ops", "internal/gateway"}
 
 // folderLayers gives a layer to every package directly in these folders.
 var folderLayers = map[string]int{
@@ -38,71 +40,49 @@ var folderLayers = map[string]int{
 	"sdk/conformance":  layerProgram,
 }
 
-// layers places all other packages, and the exceptions to folderLayers.
-var layers = map[string]int{
-	"room":                                 layerPure,
-	"geo":                                  layerPure,
-	"directory":                            layerPure,
-	"internal/invariants":                  layerPure,
-	"internal/feature/knowledge/textindex": layerPure,
-	"internal/ops/predict/forecast":        layerPure,
-	"wire":                                 layerFormat,
-	"grant":                                layerContract,
-	"identity":                             layerFormat,
-	"blob":                                 layerFormat,
-	"api/v1":                               layerFormat,
-	"internal/sendq":                       layerFormat,
-	"internal/times":                       layerFormat,
-	"internal/feature/webhook/wordfilter":  layerFormat,
-	"internal/feature/search/fulltext":     layerFormat,
-	"internal/backoff":                     layerFormat,
-	"internal/feature/function/cron":       layerFormat,
-	"internal/httpproxy":                   layerContract,
-	"internal/atomicfile":                  layerFormat,
-	"internal/textfile":                    layerFormat,
-	"internal/picture":                     layerFormat,
-	"examples/functions":                   layerFormat, // the templates of "functions init"
-	"internal/feature/knowledge/doctext":   layerContract,
-	"internal/feature/function/jsbundle":   layerContract,
-	"internal/feature/usage/pricing":       layerContract,
-	"internal/tasks":                       layerContract,
-	"internal/realip":                      layerFormat,
-	"internal/connlimit":                   layerContract,
-	"internal/configerr":                   layerFormat,
-	"internal/metric":                      layerContract,
-	"api/admin":                            layerAdmin,
-	"internal/core/consumers/consumer":     layerContract,
-	"internal/failures":                    layerContract,
-	"internal/ops/opstool":                 layerContract,
-	"internal/feature/bot/llm":             layerContract,
-	"mesh":                                 layerComponent,
-	"consensus":                            layerComponent,
-	"relay":                                layerComponent,
-	"edge":                                 layerComponent,
-	"client":                               layerComponent,
-	"chatai":                               layerFeature, // a public SDK on top of client
-	"pending":                              layerComponent,
-	"keyset":                               layerComponent,
-	"hook":                                 layerComponent,
-	"seal":                                 layerComponent,
-	"backup":                               layerComponent,
-	"files":                                layerComponent,
-	"api":                                  layerComponent,
-	"web":                                  layerComponent,
-	"internal/feature/function/journal":    layerComponent,
-	"internal/feature/retention/erase":     layerComponent,
-	"internal/feature/bot/toolset":         layerComponent,
-	"internal/feature/push/provider":       layerComponent,
-	"internal/feature/function/sandbox":    layerComponent,
-	"function":                             layerComponent, // a public package for guests
-	"internal/peerop":                      layerPeerOp,
-	"internal/wanem":                       layerComponent,
-	"internal/testkit/testhook":            layerHooks,
-	".":                                    layerRoot,
-	"cmd/edge-node":                        layerProgram,
-	"docs":                                 layerProgram,
-	"internal/testkit/mutants":             layerProgram,
-	"deploy/canary":                        layerProgram,
+// layers places all other packages, and the exceptions to folderLayers. A subpackage that is listed
+// here does not depend on a running node, so lower layers and the command line can use it.
+var layers = map[int][]string{
+	layerPure: {
+		"directory", "geo", "room",
+		"internal/invariants",
+		"internal/feature/knowledge/textindex", "internal/ops/predict/forecast",
+	},
+	layerFormat: {
+		"api/v1", "blob", "identity", "wire",
+		"internal/atomicfile", "internal/backoff", "internal/configerr", "internal/picture", "internal/realip",
+		"internal/sendq", "internal/textfile", "internal/times",
+		"internal/feature/function/cron", "internal/feature/search/fulltext", "internal/feature/webhook/wordfilter",
+		"examples/functions", // the templates of "functions init"
+	},
+	layerAdmin:  {"api/admin"},
+	layerPeerOp: {"internal/peerop"},
+	layerContract: {
+		"grant",
+		"internal/connlimit", "internal/failures", "internal/httpproxy", "internal/metric", "internal/retry", "internal/tasks",
+		"internal/core/consumers/consumer", "internal/feature/bot/llm", "internal/feature/function/jsbundle",
+		"internal/feature/knowledge/doctext", "internal/feature/usage/pricing", "internal/ops/opstool",
+	},
+	layerComponent: {
+		"api", "backup", "client", "consensus", "edge", "files", "function", "hook", "keyset", "mesh", "pending", "relay",
+		"seal", "web",
+		"internal/wanem",
+		"internal/feature/bot/toolset", "internal/feature/function/journal", "internal/feature/function/sandbox",
+		"internal/feature/push/provider", "internal/feature/retention/erase",
+	},
+	layerFeature: {"chatai", "internal/testkit/testhook"}, // chatai is an SDK on top of client
+	layerRoot:    {"."},
+	layerProgram: {"cmd/edge-node", "deploy/canary", "docs", "internal/testkit/mutants"},
+}
+
+// listedLayer looks a folder up in layers.
+func listedLayer(dir string) (int, bool) {
+	for layer, dirs := range layers {
+		if slices.Contains(dirs, dir) {
+			return layer, true
+		}
+	}
+	return 0, false
 }
 
 // onlyImports restricts a package to these packages of the module, whatever else is below it.
@@ -125,7 +105,7 @@ var testOnly = map[string]bool{
 // layerOf returns the layer of the package in a folder, and whether it has one.
 func layerOf(dir string) (int, bool) {
 	dir = owner(dir)
-	if layer, ok := layers[dir]; ok {
+	if layer, ok := listedLayer(dir); ok {
 		return layer, true
 	}
 	if name, ok := strings.CutPrefix(dir, "internal/core/"); ok {
@@ -138,13 +118,13 @@ func layerOf(dir string) (int, bool) {
 
 // owner returns the package that a folder is part of. A package's internal folder, and any
 // folder below a package of coreOrder or folderLayers, shares that package's layer and rules.
-// The exception is a folder in internal that has its own row in layers or testOnly.
+// The exception is a folder in internal that is listed in layers or testOnly.
 func owner(dir string) string {
 	if i := strings.Index(dir, "/internal/"); i > 0 {
 		dir = dir[:i]
 	}
 	for d := dir; d != "."; d = path.Dir(d) {
-		if _, ok := layers[d]; (ok || testOnly[d]) && strings.HasPrefix(d, "internal/") {
+		if _, ok := listedLayer(d); (ok || testOnly[d]) && strings.HasPrefix(d, "internal/") {
 			return d
 		}
 		if _, ok := folderLayers[path.Dir(d)]; ok || path.Dir(d) == "internal/core" {
@@ -170,60 +150,73 @@ var pureEnough = map[string]map[string]string{
 // path.Match. One package is the rule, so that a library can be replaced in one place. Each
 // further one is an exception, with its reason in a comment.
 var importers = map[string][]string{
-	// Client listeners, node links and the client all use QUIC; each owns its side
-	// of a connection.
-	"github.com/quic-go/quic-go":             {"mesh", "edge", "client"},
-	"github.com/gobwas/ws":                   {"edge", "client", "sdk/conformance/driver"}, // the same, over TCP; the proxy that injects faults
-	"github.com/quic-go/webtransport-go":     {"edge"},
-	"github.com/hashicorp/memberlist":        {"mesh"},
-	"github.com/hashicorp/serf":              {"geo"}, // coordinates; pure but for its lock
-	"github.com/google/btree":                {"consensus"},
-	"github.com/hashicorp/raft":              {"consensus"},
-	"github.com/hashicorp/go-hclog":          {"consensus"},                                                        // raft logs through it
-	"github.com/cockroachdb/pebble/v2":       {"consensus", "internal/testkit/simdisk"},                            // simdisk implements its file system
-	"github.com/klauspost/compress":          {"wire", "consensus", "backup", "internal/feature/function/sandbox"}, // frames, snapshots, archives, the JavaScript engine
-	"filippo.io/age":                         {"backup"},
-	"github.com/minio/minio-go/v7":           {"blob"},
-	"google.golang.org/protobuf":             {"wire", "api/v1", "api", "cmd/edge-node"}, // the latter two use its timestamp types; OTLP encoding
-	"connectrpc.com/connect":                 {"api/v1", "api"},
 	"connectrpc.com/grpchealth":              {"api"},
 	"connectrpc.com/grpcreflect":             {"api"},
-	"github.com/pires/go-proxyproto":         {"internal/realip"},
-	"github.com/planetscale/vtprotobuf":      {"wire"},
-	"github.com/golang-jwt/jwt/v5":           {"edge", "internal/feature/push/provider", "examples/tokens"}, // users' tokens; providers' tokens; the example mints tokens as an app would
-	"github.com/MicahParks/jwkset":           {"keyset"},
+	"filippo.io/age":                         {"backup"},
+	"github.com/minio/minio-go/v7":           {"blob"},
 	"github.com/google/uuid":                 {"client"},
+	"charm.land/bubbles/v2":                  {"cmd/edge-node"},
+	"charm.land/bubbletea/v2":                {"cmd/edge-node"},
+	"charm.land/lipgloss/v2":                 {"cmd/edge-node"},
+	"github.com/KimMachineGun/automemlimit":  {"cmd/edge-node"},
+	"github.com/coreos/go-systemd/v22":       {"cmd/edge-node"},
+	"github.com/go-viper/mapstructure/v2":    {"cmd/edge-node"},
+	"github.com/knadh/koanf":                 {"cmd/edge-node"},
+	"github.com/schollz/progressbar/v3":      {"cmd/edge-node"},
+	"github.com/skip2/go-qrcode":             {"cmd/edge-node"},
 	"github.com/spf13/cobra":                 {"cmd/edge-node"},
 	"github.com/spf13/pflag":                 {"cmd/edge-node"},
 	"go.yaml.in/yaml/v3":                     {"cmd/edge-node"},
-	"github.com/knadh/koanf":                 {"cmd/edge-node"},
-	"charm.land/bubbletea/v2":                {"cmd/edge-node"},
-	"charm.land/bubbles/v2":                  {"cmd/edge-node"},
-	"charm.land/lipgloss/v2":                 {"cmd/edge-node"},
-	"github.com/schollz/progressbar/v3":      {"cmd/edge-node"},
-	"github.com/go-viper/mapstructure/v2":    {"cmd/edge-node"},
-	"github.com/KimMachineGun/automemlimit":  {"cmd/edge-node"},
-	"golang.org/x/term":                      {"cmd/edge-node"},
-	"github.com/skip2/go-qrcode":             {"cmd/edge-node"},
-	"github.com/coreos/go-systemd/v22":       {"cmd/edge-node"},
-	"github.com/modelcontextprotocol/go-sdk": {"internal/feature/bot/toolset", "internal/gateway/mcpserver"},                                                                                                                                            // its client and its server
-	"golang.org/x/text":                      {"room", "internal/feature/webhook/wordfilter", "internal/feature/tenant", "internal/feature/bot/catalog", "cmd/edge-node", "internal/feature/knowledge/textindex", "internal/feature/knowledge/doctext"}, // NFC names; accent folding; imported names; search terms; character sets
-	"code.dny.dev/ssrf":                      {"hook"},
-	"golang.org/x/crypto":                    {"seal"},
 	"golang.org/x/crypto/x509roots/fallback": {"cmd/edge-node"},
+	"golang.org/x/term":                      {"cmd/edge-node"},
+	"github.com/google/btree":                {"consensus"},
+	"github.com/hashicorp/go-hclog":          {"consensus"}, // raft logs through it
+	"github.com/hashicorp/raft":              {"consensus"},
+	"github.com/quic-go/webtransport-go":     {"edge"},
 	"github.com/gabriel-vasile/mimetype":     {"files"},
-	"github.com/tetratelabs/wazero":          {"internal/feature/function/sandbox"},
+	"github.com/hashicorp/serf":              {"geo"}, // coordinates; pure but for its lock
+	"code.dny.dev/ssrf":                      {"hook"},
 	"github.com/evanw/esbuild":               {"internal/feature/function/jsbundle"},
+	"github.com/tetratelabs/wazero":          {"internal/feature/function/sandbox"},
 	"github.com/ledongthuc/pdf":              {"internal/feature/knowledge/doctext"},
-	"golang.org/x/image":                     {"files", "internal/picture"}, // thumbnails; avatars, also in the SDK
-	"golang.org/x/sync":                      {"files", "blob"},
-	"golang.org/x/net":                       {"mesh", "internal/feature/webhook/wordfilter", "hook", "internal/feature/tenant", "cmd/edge-node", "internal/feature/knowledge/doctext"}, // quic-go reads sockets through it; Punycode and top-level domains; validation of OTLP headers; HTML parsing
-	"golang.org/x/time":                      {"relay", "edge", "internal/*/*"},                                                                                                         // each has its own rate limits
-	"github.com/prometheus/client_golang":    {"internal/metric", "internal/ops/status"},                                                                                                // the latter serves /metrics
+	"github.com/prometheus/client_model":     {"internal/metric"},
 	"github.com/caddyserver/certmagic":       {"internal/ops/pki"},
 	"go.uber.org/zap":                        {"internal/ops/pki"}, // certmagic logs through it
-	"github.com/prometheus/client_model":     {"internal/metric"},
+	"github.com/pires/go-proxyproto":         {"internal/realip"},
 	"golang.org/x/tools":                     {"internal/testkit/mutants"},
+	"github.com/MicahParks/jwkset":           {"keyset"},
+	"github.com/hashicorp/memberlist":        {"mesh"},
+	"golang.org/x/crypto":                    {"seal"},
+	"github.com/planetscale/vtprotobuf":      {"wire"},
+
+	// node links, client listeners and the client each own their side of a connection
+	"github.com/quic-go/quic-go": {"mesh", "edge", "client"},
+	// the same, over TCP; the proxy that injects faults
+	"github.com/gobwas/ws": {"edge", "client", "sdk/conformance/driver"},
+	// simdisk implements its file system
+	"github.com/cockroachdb/pebble/v2": {"consensus", "internal/testkit/simdisk"},
+	// frames, snapshots, archives, the JavaScript engine
+	"github.com/klauspost/compress": {"wire", "consensus", "backup", "internal/feature/function/sandbox"},
+	// the latter two use its timestamp types; OTLP encoding
+	"google.golang.org/protobuf": {"wire", "api/v1", "api", "cmd/edge-node"},
+
+	"connectrpc.com/connect": {"api/v1", "api"},
+	// users' tokens; providers' tokens; the example mints tokens as an app would
+	"github.com/golang-jwt/jwt/v5": {"edge", "internal/feature/push/provider", "examples/tokens"},
+	// its client and its server
+	"github.com/modelcontextprotocol/go-sdk": {"internal/feature/bot/toolset", "internal/gateway/mcpserver"},
+	// NFC names; accent folding; imported names; search terms; character sets
+	"golang.org/x/text": {"room", "internal/feature/webhook/wordfilter", "internal/feature/tenant", "internal/feature/bot", "cmd/edge-node", "internal/feature/knowledge/textindex", "internal/feature/knowledge/doctext"},
+	// thumbnails; avatars, also in the SDK
+	"golang.org/x/image": {"files", "internal/picture"},
+	// concurrency helpers
+	"golang.org/x/sync": {"files", "blob"},
+	// quic-go reads sockets through it; Punycode and top-level domains; validation of OTLP headers; HTML parsing
+	"golang.org/x/net": {"mesh", "internal/feature/webhook/wordfilter", "hook", "internal/feature/tenant", "cmd/edge-node", "internal/feature/knowledge/doctext"},
+	// each has its own rate limits
+	"golang.org/x/time": {"relay", "edge", "internal/*/*"},
+	// the latter serves /metrics
+	"github.com/prometheus/client_golang": {"internal/metric", "internal/ops/status"},
 }
 
 // standardWebhooks verifies webhook signatures as receivers do.

@@ -1,33 +1,31 @@
 package repo_test
 
 import (
-	"bytes"
 	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"io/fs"
 	"os"
-	"path"
 	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
 )
 
-// The root package only assembles a node, and each component has one job.
+// The root package only assembles a node, and a feature's helpers are in its own folder.
 const (
-	maxRootSources  = 10
-	maxRootTests    = 3
-	maxNodeMethods  = 20
-	maxPackageLines = 2500 // without tests, for each package in componentFolders
+	maxRootSources     = 10
+	maxRootTests       = 3
+	maxNodeMethods     = 20
+	maxInternalFolders = 20 // beside layerFolders
 )
 
-var componentFolders = []string{"internal/core", "internal/feature", "internal/ops", "internal/gateway"}
+var layerFolders = []string{"core", "feature", "ops", "gateway"}
 
 func TestRootIsSmall(t *testing.T) { report(t, checkRoot(os.DirFS("."))) }
 
-func TestComponentsAreSmall(t *testing.T) { report(t, checkComponents(os.DirFS("."))) }
+func TestInternalHasFewFolders(t *testing.T) { report(t, checkInternal(os.DirFS("."))) }
 
 // TestSizeRulesBite checks each limit at its value and one above.
 func TestSizeRulesBite(t *testing.T) {
@@ -41,14 +39,17 @@ func TestSizeRulesBite(t *testing.T) {
 		for i := range maxRootTests + extra {
 			add(fmt.Sprintf("f%d_test.go", i), "")
 		}
-		add("internal/ops/a/a.go", strings.Repeat("\n", maxPackageLines-2+extra))
-		add("internal/ops/a/b.go", "")
-		add("internal/ops/a/a_test.go", "")
+		for i := range maxInternalFolders + extra {
+			add(fmt.Sprintf("internal/p%d/p.go", i), "")
+		}
+		for _, folder := range layerFolders {
+			add("internal/"+folder+"/p/p.go", "")
+		}
 		return files
 	}
-	report(t, slices.Concat(checkRoot(tree(0)), checkComponents(tree(0))))
-	found := slices.Concat(checkRoot(tree(1)), checkComponents(tree(1)))
-	for _, want := range []string{"the root has 11 source files", "the root has 4 test files", "Node has 21 methods", "internal/ops/a has 2501 lines"} {
+	report(t, slices.Concat(checkRoot(tree(0)), checkInternal(tree(0))))
+	found := slices.Concat(checkRoot(tree(1)), checkInternal(tree(1)))
+	for _, want := range []string{"the root has 11 source files", "the root has 4 test files", "Node has 21 methods", "internal has 21 folders"} {
 		expect(t, found, want)
 	}
 }
@@ -91,26 +92,15 @@ func checkRoot(tree fs.FS) (found []string) {
 	return found
 }
 
-// checkComponents checks the size of each package in componentFolders.
-func checkComponents(tree fs.FS) (found []string) {
-	sizes := map[string]int{}
-	err := fs.WalkDir(tree, "internal", func(name string, _ fs.DirEntry, err error) error {
-		inside := slices.ContainsFunc(componentFolders, func(dir string) bool { return strings.HasPrefix(name, dir+"/") })
-		if err != nil || !inside || path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") {
-			return err
-		}
-		src, err := fs.ReadFile(tree, name)
-		sizes[path.Dir(name)] += bytes.Count(src, []byte("\n"))
-		return err
-	})
+// checkInternal checks the number of folders in internal.
+func checkInternal(tree fs.FS) []string {
+	entries, err := fs.ReadDir(tree, "internal")
 	if err != nil {
 		return []string{err.Error()}
 	}
-	for dir, n := range sizes {
-		if n > maxPackageLines {
-			found = append(found, fmt.Sprintf("%s has %d lines; at most %d are allowed", dir, n, maxPackageLines))
-		}
+	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return !e.IsDir() || slices.Contains(layerFolders, e.Name()) })
+	if len(entries) > maxInternalFolders {
+		return []string{fmt.Sprintf("internal has %d folders beside %v; at most %d are allowed: move a helper into the feature that uses it", len(entries), layerFolders, maxInternalFolders)}
 	}
-	slices.Sort(found)
-	return found
+	return nil
 }
