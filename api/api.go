@@ -1,9 +1,11 @@
-// Package api is what the backend of an app calls: rooms, messages, users and apps over gRPC,
-// gRPC-Web and JSON, by the definition in package apiv1.
+// Package api implements the server API, which an app's backend calls over gRPC, gRPC-Web or JSON
+// to manage rooms, messages, users and apps. Package apiv1 defines it.
 //
-// Each call becomes requests of the protocol that clients speak, made in a session which has
-// the rights of the caller's token. So whatever holds for clients holds here: limits, roles,
-// and that apps know nothing of each other.
+// The handler of [New] authenticates a call (on a node, with edge.Door.Identify) and turns it into
+// frames of the client protocol for a [Caller], a session with the rights of the call's token. So
+// the limits, roles and isolation between apps that apply to clients apply here, and no rule exists
+// twice. An app's server uses the operator's operations, restricted to its app. The erasure of a
+// user continues after its call has returned.
 package api
 
 import (

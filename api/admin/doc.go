@@ -6,6 +6,8 @@
 //
 //	members, err := admin.Members.Call(ctx, c, admin.NoArgs{})
 //
+// The package comment of internal/core/query explains how to add an operation.
+//
 // # Arguments
 //
 // On the wire, arguments are strings, in the order of the fields of the

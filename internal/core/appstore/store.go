@@ -8,6 +8,13 @@
 //
 // By convention a name starts with the feature that owns it, as in "filters/rude".
 // docs/adr/0026-app-store.md explains the design.
+//
+// [Store.Put] writes a value of up to 8 MiB as chunks and an index to the hidden room
+// room.StoreRoom, and then changes a version in the directory. Every node downloads the change into
+// its data folder and calls the functions given to [Store.OnChange]. [Store.Get] reads that copy.
+//
+// To use the store, pass the store field of starling.assembly to your component and choose a name
+// prefix. For settings that are one JSON value per app, use a [Document].
 package appstore
 
 import (

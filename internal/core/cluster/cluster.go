@@ -1,6 +1,18 @@
 // Package cluster is a node's view of the cluster: its copy of the directory,
 // the liveness of other nodes, replica policies and the feature level. Other
 // components only read it; package dirsync keeps it current.
+//
+// # Feature level
+//
+// Anything that an older release would misread needs a new directory.Level: add a constant, raise
+// directory.MaxLevel, and guard the first write with [Cluster.Require], whose error names the nodes
+// to upgrade.
+//
+// Nodes ask each other for their highest level on every new link (dirsync.Directory.Introduce). The
+// leader of group 0 raises the stored level once every unrevoked node confirms its support
+// (dirsync.Directory.raiseLoop). A stored level never falls. [Cluster.Level] derives levels 0 and 1
+// from the answers instead. The setting max_feature_level holds the level back to allow a rollback
+// (docs/adr/0025-feature-level.md).
 package cluster
 
 import (

@@ -2,6 +2,9 @@
 // on disk, so that a node that is cut off can still start and serve. It also
 // submits changes, starts the groups that the directory assigns to the node,
 // and raises the cluster's feature level.
+//
+// The directory is a room in group 0, which [Directory.Run] subscribes to. A node that loses track
+// of that group or its leader asks all nodes (Directory.locate).
 package dirsync
 
 import (

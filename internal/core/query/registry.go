@@ -1,6 +1,26 @@
 // Package query is a node's registry of operations. It authorizes, audits and
 // dispatches the queries of clients and other nodes, and calls operations on
 // other nodes. Operations are declared in packages admin and peerop.
+//
+// An app's server calls the same operations as an operator, restricted to its app (entry.target).
+//
+// # Adding an operation
+//
+// Declare it in api/admin, whose package comment lists the argument types, or in internal/peerop if
+// only nodes call it:
+//
+//	var FeatureLevel = Define[NoArgs, LevelInfo](Spec{Name: "level", Permission: OperatorRead})
+//
+// Register its handler in the New function of the component that owns it:
+//
+//	query.Handle(cfg.Registry, admin.FeatureLevel, func(context.Context, relay.Peer, admin.NoArgs) (admin.LevelInfo, error) {
+//		return admin.LevelInfo{Level: cfg.Cluster.Level()}, nil
+//	})
+//
+// [Registry.Serve] authorizes and decodes a call, and audits it if the declaration sets Audit.
+// Callers use admin.Op.Call. [AtLeader] runs a handler on a group's leader, and [AllNodes] on every
+// node; both take a second, node-to-node declaration. "go test ./grant -update" regenerates
+// docs/reference/rights.md. docs/adr/0024-typed-operations.md explains the design.
 package query
 
 import (

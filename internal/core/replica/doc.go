@@ -1,4 +1,8 @@
 // Package replica manages the Raft replicas on this node. It applies each
 // group's log to its rooms, hands the resulting events to subscribers and
 // observers, tracks which node leads each group, and holds the content keys.
+//
+// If an app has content keys, no plain text reaches a disk, even from pending.Queue. The router
+// encrypts a command once, with [Keys.Encrypt]. A [Decrypter] decrypts events for subscribers,
+// history, webhooks and inboxes (docs/adr/0020-encryption-at-rest.md).
 package replica

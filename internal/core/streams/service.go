@@ -4,6 +4,11 @@
 // room's group keeps the text in memory (a source), and every other node with readers keeps one
 // copy (a mirror). Readers and writers work by byte offset, so joining late, reading slowly and
 // changing node or leader are all the same case. No text of an open message reaches a disk.
+//
+// The opening is an empty message and the end is an edit, fenced by the attempt in room.Stream. A
+// feed offers each reader the text after its offset. [Writer] writes from inside the node, and
+// [Service.Run] ends abandoned streams, which it finds with room.OpenStreams
+// (docs/adr/0027-streamed-messages.md).
 package streams
 
 import (

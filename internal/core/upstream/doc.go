@@ -5,4 +5,8 @@
 // Otherwise the node subscribes at an upstream node that is closer to one.
 // Package geo chooses the upstream node from the link statistics gathered here.
 // Presence and typing signals travel along the same path.
+//
+// For those signals, a node's parent is the room's upstream node ([Upstream.SignalParent]), and the
+// replicas pick one of themselves as the root (Upstream.signalRoot). The root for a user reads the
+// user's visibility from the inbox and stores the last-seen time there (inbox.Service.LastSeen).
 package upstream

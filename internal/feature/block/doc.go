@@ -5,4 +5,7 @@
 // blocking. This package keeps the two in step, and checks the record where no room can: for
 // invitations, for backends that act as a user, and for the watchers of presence. A check that
 // cannot read the record allows nothing.
+//
+// See room.Block for the ban, [Service.MaySee] for presence, and docs/adr/0033-inbox-records.md for
+// the records.
 package block

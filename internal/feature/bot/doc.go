@@ -9,4 +9,12 @@
 //
 // A dispatcher reads the events of one room and keeps a queue of jobs for each bot. An answer
 // runs one attempt of a job. docs/guide/bot-behavior.md describes what users see.
+//
+// An answer pipes llm.Client.Chat into a streams.Writer, and commits each tool call with
+// streams.Writer.SetData before toolset.Set.Call makes it. knowledge.Service supplies passages.
+//
+// Subpackages:
+//   - catalog keeps the settings and keys of bots in the app store, and manages them.
+//   - llm is the client for OpenAI-compatible model servers; llm/llmtest imitates one.
+//   - toolset calls HTTP, MCP and function tools.
 package bot

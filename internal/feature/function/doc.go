@@ -8,4 +8,18 @@
 //
 // In a room, each function has a lane: it handles one trigger at a time, and waits for no other
 // function.
+//
+// docs/adr/0029-functions-commit-their-effects.md explains the design.
+//
+// Subpackages:
+//   - deploy keeps code, versions and secrets in the app store, and manages them.
+//   - jsbundle bundles JavaScript and TypeScript with esbuild.
+//   - sandbox runs code with wazero, in a worker process that has no keys. Below it, meter
+//     instruments modules to count their steps, guest is one instance, and quickjs is the
+//     JavaScript engine.
+//   - host answers the host calls of one run.
+//   - journal commits state, cursor and outgoing messages as one record in room.Companion.
+//   - colocate keeps a companion in its room's region.
+//   - cron computes the due times of schedules.
+//   - logbuffer holds recent log entries.
 package function

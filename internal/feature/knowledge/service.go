@@ -7,6 +7,10 @@
 // Every call first reads the room's head from the leader, so it sees all earlier writes.
 //
 // docs/adr/0028-knowledge-bases.md explains the design.
+//
+// Subpackages:
+//   - textindex splits text into tokens and passages, and ranks them by BM25 and by vectors.
+//   - doctext extracts the text of HTML, PDF and DOCX files, for the command line.
 package knowledge
 
 import (

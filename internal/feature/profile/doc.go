@@ -3,4 +3,8 @@
 // A profile is a record in the user's inbox, and an uploaded avatar is a second one. They are
 // therefore replicated, encrypted, moved, backed up and erased with the inbox. Nodes keep no copy
 // and no index of them, so an erased profile is in no later result.
+//
+// Records are written with room.PutRecord and read with router.Router.Records
+// (docs/adr/0033-inbox-records.md). [Service] reads the authors of a page with one request per
+// group. Watchers learn of a change through presence.
 package profile

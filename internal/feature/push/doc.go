@@ -7,4 +7,12 @@
 //
 // Requests to providers run outside the consumer, one at a time for each device. Devices and
 // origins back off separately, so a failing one delays no other.
+//
+// An inbox records which unread messages have alerted its user, and the consumer reads that with
+// room.AlertChanges (docs/adr/0031-push-from-inbox-state.md).
+//
+// Subpackages:
+//   - setup stores each app's push keys and privacy level.
+//   - provider makes the requests to Web Push services, APNs and FCM.
+//   - pushtest imitates those services for tests.
 package push

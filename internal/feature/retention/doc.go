@@ -5,4 +5,11 @@
 // Data leaves in two stages. A group's leader first proposes commands that remove it from
 // the replicated state. It then remains in Raft logs and table files until a scrub
 // rewrites them on each replica.
+//
+// Service.runExpiry removes expired messages and the remains of deleted rooms, an eraser removes a
+// user's data (room.Erasing), and Service.runScrubs purges it from disk. forgetJobs continues an
+// erasure after the API call that asked for it. "edge-node apps seal" re-encrypts events with the
+// newest key (room.Resealed).
+//
+// The subpackage erase runs the steps that erase a user or an app across the cluster.
 package retention

@@ -6,6 +6,13 @@
 //
 // A page never hides a failure: it names the rooms that could not be searched. Queries
 // are not logged, traced or stored.
+//
+// docs/adr/0032-search-scans-replicas.md explains the design.
+//
+// Subpackages:
+//   - fulltext parses queries, matches messages and builds Bloom filters.
+//   - scan searches one replica, and skips blocks of events by filters that exist only in memory.
+//   - searchtest supports the tests and benchmarks of search.
 package search
 
 import (

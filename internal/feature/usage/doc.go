@@ -7,4 +7,6 @@
 // Quotas apply to the whole cluster. Once a second every node reports its demand
 // to a coordinator, the live node whose name sorts first, and receives the total
 // demand. From that it computes its own share of each quota.
+//
+// The subpackage pricing reads price files and computes the cost of usage.
 package usage

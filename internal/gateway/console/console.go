@@ -1,5 +1,7 @@
 // Package console is the server side of the admin console. It exchanges one-time links for
 // session cookies, and passes the page's calls to the API with the rights of their session.
+//
+// A cookie is signed, and every node accepts it. Calls that change something are audited.
 package console
 
 import (

@@ -5,4 +5,11 @@
 // The leader of a room's group runs the move, because it has all events; package room defines
 // the steps. Until the room departs, the move has no lasting effect, and a leader that fails
 // forgets it. The departure is in the replicated state, so any later leader completes the move.
+//
+// The migrator replays the room's history into the next group (room.Part, room.Arrival;
+// docs/adr/0012-room-moves-by-replay.md). router.Router.Relocated makes subscribers find the room
+// again, and sends wait until it has arrived.
+//
+// To choose a home region, each node counts traffic (trafficStats), geo.Forecast.Home predicts
+// latencies from it and from measured round trips, and geo.Better decides whether to move.
 package migration

@@ -3,4 +3,16 @@
 //
 // There is no coordinator. Only a group's leader changes the group, one step at a time, and
 // Raft refuses a step that was planned for an older configuration.
+//
+// Every second, Reconciler.reconcile checks each group that the node leads. geo.Place computes the
+// target from policy, liveness and location, and geo.NextStep the next safe step:
+// consensus.Host.AddLearner, Promote, Demote, Remove or Transfer. The result goes into the
+// directory, but only Raft's configuration is authoritative.
+//
+// A group's policy is its directory.Class (failures to survive, permitted regions) or the
+// configured default. A rule may name a class, which restricts a room to that class's groups.
+// Changing the rules is an ordinary placement change.
+//
+// Group 0 holds the directory and moves in the same way. It wants voters in three regions, if there
+// are three, and a learner in each other region (geo.Copies).
 package placement

@@ -10,4 +10,7 @@
 // Models are not stored. Each node builds those of its region from the history.
 //
 // Below feature level 2 the package sends and stores nothing.
+//
+// Every node exports the number of nodes that its region should have. The subpackage forecast has
+// the models, which also find anomalies and estimate the time until a disk is full.
 package predict

@@ -1,5 +1,6 @@
-// Package erase has a mesh forget a user with what they have said, or a whole app: from rooms, from
-// inboxes, and then from the disks of all nodes. All of it may be repeated; who was interrupted begins anew.
+// Package erase runs the steps that erase a user with their messages, or a whole app: from rooms,
+// from inboxes, and then from the disks of all nodes. Each step is idempotent, so an interrupted
+// erasure starts again from the beginning.
 package erase
 
 import (
