@@ -3,9 +3,6 @@ package hook
 import (
 	"bytes"
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -13,13 +10,13 @@ import (
 	"net/http"
 	"net/netip"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"code.dny.dev/ssrf"
 
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/webhooksig"
 	"github.com/starling-im/starling/room"
 )
 
@@ -113,10 +110,7 @@ func (c *Caller) call(ctx context.Context, h directory.Hook, id string, body []b
 		r.Header.Set("Content-Type", contentTypeBatch)
 	}
 	r.Header.Set("User-Agent", "Starling")
-	now := strconv.FormatInt(c.now().Unix(), 10)
-	r.Header.Set("Webhook-Id", id)
-	r.Header.Set("Webhook-Timestamp", now)
-	r.Header.Set("Webhook-Signature", sign(h.Secrets, id, now, body))
+	webhooksig.Sign(r.Header, id, c.now(), body, h.Secrets...)
 	transport := c.secure
 	if r.URL.Scheme == "http" {
 		transport = c.plain
@@ -158,16 +152,4 @@ func explainDialError(err error) error {
 		return errNotAllowed(dial.Addr)
 	}
 	return err
-}
-
-// sign returns the signatures of a body by each secret, as Standard Webhooks has them.
-func sign(secrets [][]byte, id, now string, body []byte) string {
-	var all []string
-	for _, secret := range secrets {
-		h := hmac.New(sha256.New, secret)
-		h.Write([]byte(id + "." + now + "."))
-		h.Write(body)
-		all = append(all, "v1,"+base64.StdEncoding.EncodeToString(h.Sum(nil)))
-	}
-	return strings.Join(all, " ")
 }

@@ -15,8 +15,6 @@ import (
 	"testing"
 	"time"
 
-	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
-
 	"github.com/starling-im/starling/directory"
 )
 
@@ -133,28 +131,5 @@ func TestEndlessAnswers(t *testing.T) {
 		}
 		server.CloseClientConnections()
 		server.Close()
-	}
-}
-
-// Whoever has one of the two secrets can verify a request, by a library that is not ours.
-func TestSignatures(t *testing.T) {
-	secrets := [][]byte{[]byte("the new secret of the hook"), []byte("the old secret of the hook")}
-	body := []byte(`{"a":1}`)
-	h := http.Header{}
-	now := fmt.Sprint(time.Now().Unix())
-	h.Set("Webhook-Id", "1")
-	h.Set("Webhook-Timestamp", now)
-	h.Set("Webhook-Signature", sign(secrets, "1", now, body))
-	for i, secret := range append(secrets, []byte("another secret altogether")) {
-		v, err := standardwebhooks.NewWebhookRaw(secret)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := v.Verify(body, h); (err == nil) != (i < 2) {
-			t.Errorf("secret %d: %v", i, err)
-		}
-		if err := v.Verify([]byte(`{"a":2}`), h); err == nil {
-			t.Errorf("secret %d verifies another body", i)
-		}
 	}
 }

@@ -51,7 +51,7 @@ var layers = map[int][]string{
 	layerFormat: {
 		"api/v1", "blob", "identity", "wire",
 		"internal/atomicfile", "internal/backoff", "internal/configerr", "internal/picture", "internal/realip",
-		"internal/sendq", "internal/textfile", "internal/times",
+		"internal/sendq", "internal/textfile", "internal/times", "internal/webhooksig",
 		"internal/feature/function/cron", "internal/feature/search/fulltext", "internal/feature/webhook/wordfilter",
 		"examples/functions", // the templates of "functions init"
 	},
@@ -232,7 +232,7 @@ var testImports = map[string][]string{
 	"test/mesh": {"github.com/prometheus/client_model", "github.com/quic-go/quic-go", "github.com/quic-go/webtransport-go", "google.golang.org/protobuf", "connectrpc.com/connect", standardWebhooks, "github.com/modelcontextprotocol/go-sdk"},
 	// Two thousand clients over a few sockets, web pages, and an ACME server with its own DNS.
 	"cmd/edge-node":                {"github.com/quic-go/quic-go", "github.com/quic-go/webtransport-go", "github.com/letsencrypt/pebble/v2", "github.com/letsencrypt/challtestsrv", standardWebhooks, "github.com/johannesboyne/gofakes3", "github.com/minio/minio-go/v7", "github.com/makiuchi-d/gozxing"},
-	"hook":                         {standardWebhooks},
+	"internal/webhooksig":          {standardWebhooks},
 	"internal/feature/bot/toolset": {standardWebhooks},
 	// An in-memory file system for a real store.
 	"internal/core/consumers": {"github.com/cockroachdb/pebble/v2"},

@@ -3,8 +3,6 @@ package toolset
 import (
 	"bytes"
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -12,12 +10,12 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/internal/feature/bot/llm"
+	"github.com/starling-im/starling/internal/webhooksig"
 )
 
 // noParameters is the schema of a tool that declares none.
@@ -51,7 +49,7 @@ func httpTool(hc *http.Client, config admin.BotTool, asker Asker) tool {
 		r.Header.Set("User-Agent", "Starling")
 		setKey(r, key, t.info.Idempotent)
 		if config.Secret != "" {
-			sign(r.Header, config.Secret, key, body)
+			webhooksig.Sign(r.Header, key, time.Now(), body, signingKey(config.Secret))
 		}
 		return post(hc, r)
 	}
@@ -67,21 +65,14 @@ func setKey(r *http.Request, key string, idempotent bool) {
 	}
 }
 
-// sign adds the headers of Standard Webhooks. A secret in another format is used as it is.
-func sign(h http.Header, secret, id string, body []byte) {
-	key := []byte(secret)
+// signingKey decodes a secret in the format of Standard Webhooks. Any other secret is used as it is.
+func signingKey(secret string) []byte {
 	if encoded, ok := strings.CutPrefix(secret, "whsec_"); ok {
 		if decoded, err := base64.StdEncoding.DecodeString(encoded); err == nil {
-			key = decoded
+			return decoded
 		}
 	}
-	now := strconv.FormatInt(time.Now().Unix(), 10)
-	mac := hmac.New(sha256.New, key)
-	mac.Write([]byte(id + "." + now + "."))
-	mac.Write(body)
-	h.Set("Webhook-Id", id)
-	h.Set("Webhook-Timestamp", now)
-	h.Set("Webhook-Signature", "v1,"+base64.StdEncoding.EncodeToString(mac.Sum(nil)))
+	return []byte(secret)
 }
 
 // post sends r without following redirects, and returns the response's text.
