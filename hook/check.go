@@ -38,17 +38,17 @@ func (c *Courier) Check() error {
 	return nil
 }
 
-// Check says what does not fit together in what a Gate knows, nil if nothing.
+// Check verifies the invariants of the Gate's queues, and returns the first violation.
 func (g *Gate) Check() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for at, l := range g.lanes {
 		switch {
-		case l.open < 0 || l.telling < 0 || l.telling > l.open:
-			return fmt.Errorf("pre-send queue %v has inconsistent counts: %d commands in progress, %d results being reported", at, l.open, l.telling)
-		case !l.passes && len(l.waiting) > 0 && l.waiting[0].ready:
+		case l.open < 0 || l.reporting < 0 || l.reporting > l.open:
+			return fmt.Errorf("pre-send queue %v has inconsistent counts: %d commands in progress, %d results being reported", at, l.open, l.reporting)
+		case !l.releasing && len(l.waiting) > 0 && l.waiting[0].ready:
 			return fmt.Errorf("pre-send queue %v has a ready command, but no goroutine is forwarding it", at)
-		case !l.passes && len(l.waiting)+l.open == 0 && !l.kept:
+		case !l.releasing && len(l.waiting)+l.open == 0 && !l.retained:
 			return fmt.Errorf("pre-send queue %v is empty but was not removed", at)
 		}
 	}

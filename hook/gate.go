@@ -9,65 +9,68 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// Gate keeps the order of what senders say while some of it waits for a backend's answer:
-// commands are asked about at the same time, and go on one after the other.
+// Gate keeps each sender's commands in order while some of them wait for a slow check, such as a
+// pre-send hook. The checks run concurrently, and the commands leave in the order of their arrival.
 //
-// After a command that its sender will try again, those behind it must fail too, or they
-// would overtake it. Whatever a sender was allowed to send before it knew of a failure is
-// known by its moment, on a clock that ticks with each telling.
+// When a command fails with a retryable error, those queued behind it must fail too, or they would
+// overtake its retry. The Gate recognizes them by their failure generation: the value, when the
+// command was admitted, of a counter that rises after each failure that is reported to a sender.
 type Gate struct {
 	clock *atomic.Uint64
 	start func(func())
 
-	mu    sync.Mutex
-	lanes map[Lane]*lane
-	some  atomic.Int64 // how many there are
+	mu        sync.Mutex
+	lanes     map[Lane]*lane
+	laneCount atomic.Int64 // len(lanes), for reading without mu
 }
 
-// Lane is where order counts: what one sender says in one room.
+// Lane identifies a queue of a [Gate]: the commands of one sender to one room.
 type Lane struct {
 	Room   room.ID
 	Sender string
 }
 
-// Ask returns a command as it may be sent, or why it may not.
+// Ask checks a command. It returns the command to send, which it may have changed, or an error
+// that keeps the command from being sent.
 type Ask func(room.Command) (room.Command, error)
 
-// Send sends a command on, with a moment at which nothing before it had failed.
-type Send func(c room.Command, moment uint64, done func(*wire.Ack, error))
+// Send receives a command that leaves a [Gate], with a failure generation at which no earlier
+// command of its lane had failed. It must call done once with the outcome.
+type Send func(c room.Command, generation uint64, done func(*wire.Ack, error))
 
 type lane struct {
-	waiting []*passing
-	passes  bool // somebody lets them go on
-	open    int  // those that have gone on and have no end
-	telling int  // senders who are being told of a failure
-	told    uint64
-	kept    bool // for those that were sent just before their sender knew
+	waiting   []*gatedCommand
+	releasing bool   // a goroutine is in release
+	open      int    // commands that have left the queue and have no outcome yet
+	reporting int    // retryable failures that are being reported
+	failedAt  uint64 // the generation after the last retryable failure
+	retained  bool   // the lane stays for failureRetention
 }
 
-// passing is a command at the gate.
-type passing struct {
-	moment  uint64
-	command room.Command
-	err     error
-	ready   bool
-	send    Send
-	done    func(*wire.Ack, error)
+// gatedCommand is a command in a lane.
+type gatedCommand struct {
+	generation uint64
+	command    room.Command
+	err        error
+	ready      bool
+	send       Send
+	done       func(*wire.Ack, error)
 }
 
-// toldFor is for how long a lane remembers a failure: what was sent before is here by then.
-const toldFor = time.Second
+// failureRetention is how long a lane remembers a failure. Commands that were admitted before
+// the failure have reached the gate by then.
+const failureRetention = time.Second
 
-// NewGate returns a Gate; clock tells the moments of commands, and start runs a function in a
-// goroutine.
+// NewGate returns an empty Gate. clock holds the failure generation, which the Gate reads and
+// raises. start runs a function in a new goroutine.
 func NewGate(clock *atomic.Uint64, start func(func())) *Gate {
 	return &Gate{clock: clock, start: start, lanes: map[Lane]*lane{}}
 }
 
-// Holds reports whether something of a lane waits, or is on its way: what comes behind it must
-// pass the gate too, though nobody is asked any more.
+// Holds reports whether a lane has a queued or unanswered command, or a recent retryable failure.
+// If so, its next command must go through [Gate.Pass] too, even if it needs no check.
 func (g *Gate) Holds(at Lane) bool {
-	if g.some.Load() == 0 {
+	if g.laneCount.Load() == 0 {
 		return false
 	}
 	g.mu.Lock()
@@ -75,21 +78,21 @@ func (g *Gate) Holds(at Lane) bool {
 	return g.lanes[at] != nil
 }
 
-// Pass sends a command once those before it in the lane have gone on. ask may take its time,
-// and is called in a goroutine of its own; nil = nobody is asked. done gets the end.
+// Pass checks a command with ask, and gives it to send once the earlier commands of its lane have
+// left. ask runs in its own goroutine and may block; nil means no check. done receives the outcome.
 //
-// young says that what the sender said before may have gone past the gate, and still be under
-// way, or have failed. Then the first command of the lane is refused, so that the sender starts
-// again with whatever has no end.
-func (g *Gate) Pass(at Lane, c room.Command, moment uint64, young bool, ask Ask, send Send, done func(*wire.Ack, error)) {
-	p := &passing{moment: moment, command: c, send: send, done: done}
+// restart means that the sender's earlier commands may have bypassed the gate, and may still be in
+// flight or have failed. The first command of a new lane then fails with out_of_order, so that the
+// sender resends everything that is unacknowledged.
+func (g *Gate) Pass(at Lane, c room.Command, generation uint64, restart bool, ask Ask, send Send, done func(*wire.Ack, error)) {
+	p := &gatedCommand{generation: generation, command: c, send: send, done: done}
 	g.mu.Lock()
 	l := g.lanes[at]
 	if l == nil {
 		l = &lane{}
 		g.lanes[at] = l
-		g.some.Add(1)
-		if young {
+		g.laneCount.Add(1)
+		if restart {
 			p.err, ask = wire.Errorf(wire.CodeOutOfOrder, "a before_send hook was just added to the app: send the message again").After(time.Millisecond), nil
 		}
 	}
@@ -97,7 +100,7 @@ func (g *Gate) Pass(at Lane, c room.Command, moment uint64, young bool, ask Ask,
 	l.waiting = append(l.waiting, p)
 	g.mu.Unlock()
 	if ask == nil {
-		g.next(at, l)
+		g.release(at, l)
 		return
 	}
 	g.start(func() {
@@ -105,27 +108,27 @@ func (g *Gate) Pass(at Lane, c room.Command, moment uint64, young bool, ask Ask,
 		g.mu.Lock()
 		p.command, p.err, p.ready = c, err, true
 		g.mu.Unlock()
-		g.next(at, l)
+		g.release(at, l)
 	})
 }
 
-// next lets those go on that are ready and have nobody before them.
-func (g *Gate) next(at Lane, l *lane) {
+// release sends the checked commands at the front of a lane.
+func (g *Gate) release(at Lane, l *lane) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if l.passes {
+	if l.releasing {
 		return
 	}
-	l.passes = true
+	l.releasing = true
 	for len(l.waiting) > 0 && l.waiting[0].ready {
 		p := l.waiting[0]
 		l.waiting = l.waiting[1:]
 		now := g.clock.Load()
-		if p.err == nil && (l.telling > 0 || p.moment < l.told) {
+		if p.err == nil && (l.reporting > 0 || p.generation < l.failedAt) {
 			p.err = wire.Errorf(wire.CodeOutOfOrder, "an earlier message to room %q failed", at.Room.Room)
 		}
 		l.open++
-		end := func(ack *wire.Ack, err error) { g.ended(at, l, p, ack, err) }
+		end := func(ack *wire.Ack, err error) { g.complete(at, l, p, ack, err) }
 		g.mu.Unlock()
 		if p.err != nil {
 			end(nil, p.err)
@@ -134,44 +137,44 @@ func (g *Gate) next(at Lane, l *lane) {
 		}
 		g.mu.Lock()
 	}
-	l.passes = false
-	g.leave(at, l)
+	l.releasing = false
+	g.removeIfIdle(at, l)
 }
 
-// ended tells a sender the end of a command.
-func (g *Gate) ended(at Lane, l *lane, p *passing, ack *wire.Ack, err error) {
-	again := err != nil && wire.AsError(err).Retryable
-	if again {
+// complete reports the outcome of a command to its sender.
+func (g *Gate) complete(at Lane, l *lane, p *gatedCommand, ack *wire.Ack, err error) {
+	retryable := err != nil && wire.AsError(err).Retryable
+	if retryable {
 		g.mu.Lock()
-		l.telling++
+		l.reporting++
 		g.mu.Unlock()
 	}
 	p.done(ack, err)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	l.open--
-	if again {
-		l.telling--
-		l.told = g.clock.Add(1)
-		if !l.kept {
-			l.kept = true
-			time.AfterFunc(toldFor, func() { g.forget(at, l) })
+	if retryable {
+		l.reporting--
+		l.failedAt = g.clock.Add(1)
+		if !l.retained {
+			l.retained = true
+			time.AfterFunc(failureRetention, func() { g.expireFailure(at, l) })
 		}
 	}
-	g.leave(at, l)
+	g.removeIfIdle(at, l)
 }
 
-func (g *Gate) forget(at Lane, l *lane) {
+func (g *Gate) expireFailure(at Lane, l *lane) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	l.kept = false
-	g.leave(at, l)
+	l.retained = false
+	g.removeIfIdle(at, l)
 }
 
-// leave removes a lane that is of no use any more. It is called with mu held.
-func (g *Gate) leave(at Lane, l *lane) {
-	if len(l.waiting)+l.open == 0 && !l.kept && !l.passes && g.lanes[at] == l {
+// removeIfIdle removes a lane that is no longer needed. The caller holds mu.
+func (g *Gate) removeIfIdle(at Lane, l *lane) {
+	if len(l.waiting)+l.open == 0 && !l.retained && !l.releasing && g.lanes[at] == l {
 		delete(g.lanes, at)
-		g.some.Add(-1)
+		g.laneCount.Add(-1)
 	}
 }

@@ -14,24 +14,24 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
-// talker is a client that sends on without waiting, and after a failure starts again with
-// what failed first, as the session's fence has it do.
-type talker struct {
+// pipelinedSender sends without waiting for acks. After a failure it resends from the first
+// unacknowledged command, as a session requires.
+type pipelinedSender struct {
 	gate  *Gate
 	clock *atomic.Uint64
 	rng   *rand.Rand
 
 	mu        sync.Mutex
-	attempt   int // what is of an earlier one has failed
+	attempt   int // the commands of earlier attempts have failed
 	committed []int
-	next      int // the first that has no end
+	next      int // the first unacknowledged command
 	open      int
 }
 
-func (x *talker) send(n, attempt int) {
-	moment := x.clock.Load()
+func (x *pipelinedSender) send(n, attempt int) {
+	generation := x.clock.Load()
 	x.mu.Lock()
-	if attempt < x.attempt { // the fence
+	if attempt < x.attempt { // a session would refuse it
 		x.mu.Unlock()
 		return
 	}
@@ -48,7 +48,7 @@ func (x *talker) send(n, attempt int) {
 	if n%5 == 0 {
 		ask = nil
 	}
-	send := func(_ room.Command, moment uint64, done func(*wire.Ack, error)) {
+	send := func(_ room.Command, generation uint64, done func(*wire.Ack, error)) {
 		x.mu.Lock()
 		x.committed = append(x.committed, n)
 		x.mu.Unlock()
@@ -57,7 +57,7 @@ func (x *talker) send(n, attempt int) {
 			done(&wire.Ack{}, nil)
 		}()
 	}
-	x.gate.Pass(Lane{Sender: "alice"}, room.Command{}, moment, false, ask, send, func(_ *wire.Ack, err error) {
+	x.gate.Pass(Lane{Sender: "alice"}, room.Command{}, generation, false, ask, send, func(_ *wire.Ack, err error) {
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		x.open--
@@ -69,13 +69,13 @@ func (x *talker) send(n, attempt int) {
 	})
 }
 
-// What waits for an answer keeps its place, also when something before it fails.
+// A command keeps its position during its check, also when an earlier one fails.
 func TestGateKeepsOrder(t *testing.T) {
 	for seed := range uint64(50) {
 		synctest.Test(t, func(t *testing.T) {
 			clock := new(atomic.Uint64)
 			var asking sync.WaitGroup
-			x := &talker{gate: NewGate(clock, asking.Go), clock: clock, rng: rand.New(rand.NewPCG(seed, 1))}
+			x := &pipelinedSender{gate: NewGate(clock, asking.Go), clock: clock, rng: rand.New(rand.NewPCG(seed, 1))}
 			const all = 100
 			for n, attempt, done := 0, 0, false; !done; {
 				x.mu.Lock()
@@ -105,7 +105,7 @@ func TestGateKeepsOrder(t *testing.T) {
 				}
 				seen[n] = true
 			}
-			time.Sleep(toldFor)
+			time.Sleep(failureRetention)
 			synctest.Wait()
 			if len(x.gate.lanes) > 0 {
 				t.Errorf("seed %d: lanes are left: %s", seed, fmt.Sprint(x.gate.lanes))
@@ -114,25 +114,24 @@ func TestGateKeepsOrder(t *testing.T) {
 	}
 }
 
-// What was said before there was a gate may be under way, or have failed: who comes first to a
-// young one starts again. What comes behind something that waits goes the same way.
-func TestYoungGate(t *testing.T) {
+// With restart, the first command of a lane is refused and its retry passes.
+func TestGateRestartsSender(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		clock := new(atomic.Uint64)
 		g := NewGate(clock, func(f func()) { go f() })
 		at := Lane{Sender: "alice"}
 		var mu sync.Mutex
-		var ends []string
-		pass := func(id string, young bool) {
+		var outcomes []string
+		pass := func(id string, restart bool) {
 			ask := func(c room.Command) (room.Command, error) {
 				time.Sleep(time.Millisecond)
 				return c, nil
 			}
 			send := func(_ room.Command, _ uint64, done func(*wire.Ack, error)) { done(&wire.Ack{}, nil) }
-			g.Pass(at, room.Command{ClientMsgID: id}, clock.Load(), young, ask, send, func(_ *wire.Ack, err error) {
+			g.Pass(at, room.Command{ClientMsgID: id}, clock.Load(), restart, ask, send, func(_ *wire.Ack, err error) {
 				mu.Lock()
 				defer mu.Unlock()
-				ends = append(ends, id+" "+wire.Code(err))
+				outcomes = append(outcomes, id+" "+wire.Code(err))
 			})
 		}
 		if g.Holds(at) {
@@ -141,15 +140,15 @@ func TestYoungGate(t *testing.T) {
 		pass("1", true)
 		pass("1", true)
 		if !g.Holds(at) || g.Holds(Lane{Sender: "bob"}) {
-			t.Error("the gate does not know what it holds")
+			t.Error("Holds must report alice's lane and no other")
 		}
-		time.Sleep(2 * toldFor)
+		time.Sleep(2 * failureRetention)
 		pass("2", false)
 		time.Sleep(time.Second)
 		mu.Lock()
 		defer mu.Unlock()
-		if want := []string{"1 out_of_order", "1 ", "2 "}; !slices.Equal(ends, want) || g.Holds(at) {
-			t.Errorf("%q, want %q", ends, want)
+		if want := []string{"1 out_of_order", "1 ", "2 "}; !slices.Equal(outcomes, want) || g.Holds(at) {
+			t.Errorf("%q, want %q", outcomes, want)
 		}
 	})
 }
