@@ -35,7 +35,8 @@ import (
 	"github.com/starling-im/starling/internal/feature/function/sandbox"
 	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/feature/profile"
-	push "github.com/starling-im/starling/internal/feature/push/provider"
+	"github.com/starling-im/starling/internal/feature/push"
+	"github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/feature/retention"
 	"github.com/starling-im/starling/internal/feature/tenant"
 	"github.com/starling-im/starling/internal/feature/usage"
@@ -116,6 +117,7 @@ type assembly struct {
 	forwards    *forward.Service
 	blocks      *block.Service
 	push        *push.Service
+	pushSender  *provider.Sender
 	profiles    *profile.Service
 
 	pki      *pki.Manager

@@ -16,8 +16,8 @@ import (
 	"github.com/starling-im/starling/internal/feature/inbox"
 	"github.com/starling-im/starling/internal/feature/knowledge"
 	"github.com/starling-im/starling/internal/feature/profile"
+	"github.com/starling-im/starling/internal/feature/push"
 	"github.com/starling-im/starling/internal/feature/push/provider"
-	push "github.com/starling-im/starling/internal/feature/push/provider"
 	"github.com/starling-im/starling/internal/feature/push/setup"
 	"github.com/starling-im/starling/internal/feature/retention"
 	"github.com/starling-im/starling/internal/feature/rooms"
@@ -123,14 +123,14 @@ func (a *assembly) buildBots() {
 
 func (a *assembly) buildPush() {
 	settings := setup.New(setup.Config{Cluster: a.cluster, Registry: a.registry, Store: a.store, Log: a.log, CheckAddress: a.checkAddress})
-	sender := provider.NewSender(provider.Config{
+	a.pushSender = provider.NewSender(provider.Config{
 		Transport: a.outbound.Transport, NotAllowed: hook.ErrNotAllowed, Now: a.cluster.Now,
 		NewTransport: func() http.RoundTripper { return a.newOutboundClient().Transport },
 	})
 	a.push = push.New(push.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Consumers: a.consumers,
 		Tasks: &a.tasks, Failures: &a.failures, Log: a.log, CheckAddress: a.checkAddress,
-		Setup: settings, Sender: sender, Profiles: a.profiles, AdmitSend: a.usage.AdmitSend,
+		Setup: settings, Sender: a.pushSender, Profiles: a.profiles, AdmitSend: a.usage.AdmitSend,
 	})
 	a.collectors = append(a.collectors, a.push.Collect)
 }

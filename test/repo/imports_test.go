@@ -61,7 +61,7 @@ func TestImportRulesBite(t *testing.T) {
 		{"simulator to root", checkLayers, imports("internal/testkit/simnet", "."), "internal/testkit/simnet imports the root package"},
 		{"consumer", checkLayers, imports("internal/core/consumers/consumer", "wire"), "internal/core/consumers/consumer imports wire: see onlyImports"},
 		{"admin", checkLayers, imports("api/admin", "identity"), "api/admin imports identity: see onlyImports"},
-		{"settings package", checkPackageNames, listed{ImportPath: in("internal/feature/a"), Name: "aconfig"}, "package aconfig ends in config"},
+		{"settings package", checkPackageNames, listed{ImportPath: in("internal/feature/a"), Name: "aconfig"}, "internal/feature/a: package aconfig ends in config"},
 		{"stale core", checkStale, imports("wire"), "internal/core/router: no such package"},
 		{"second importer", checkImporters, listed{ImportPath: in("edge"), Imports: []string{"github.com/cockroachdb/pebble/v2/vfs"}}, "edge imports github.com/cockroachdb/pebble/v2"},
 		{"unknown module", checkImporters, listed{ImportPath: in("edge"), Imports: []string{"example.org/left/pad"}}, "edge imports example.org/left/pad"},
