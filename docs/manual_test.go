@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// maxReadmeWords keeps the README short enough to read before trying the product.
-const maxReadmeWords = 900
+// maxWords limits the pages that people read before they decide on the product.
+var maxWords = map[string]int{"README.md": 900, "ARCHITECTURE.md": 2000, "docs/limitations.md": 1200, "docs/performance.md": 2200}
 
 var codeBlock = regexp.MustCompile("(?ms)^```.*?^```$")
 
@@ -42,9 +42,11 @@ func TestTranslationsHaveTheSameCommands(t *testing.T) {
 	}
 }
 
-func TestReadmeIsShort(t *testing.T) {
-	if n := len(strings.Fields(read(t, "README.md"))); n > maxReadmeWords {
-		t.Errorf("README.md has %d words, want at most %d", n, maxReadmeWords)
+func TestOverviewsAreShort(t *testing.T) {
+	for page, limit := range maxWords {
+		if n := len(strings.Fields(read(t, page))); n > limit {
+			t.Errorf("%s has %d words, want at most %d", page, n, limit)
+		}
 	}
 }
 
