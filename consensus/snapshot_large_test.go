@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"runtime/debug"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -114,6 +115,8 @@ func TestSnapshotOfBigGroup(t *testing.T) {
 	c := twoHosts(t, errorfs.Wrap(vfs.Default, errorfs.InjectorFunc(func(errorfs.Op) error { return nil })), t.TempDir())
 	defer c.stopAll()
 	fill(t, c.host("a"), 1, size)
+	// Without cgo, Pebble's caches are on the heap, and by default garbage may grow to their size.
+	defer debug.SetGCPercent(debug.SetGCPercent(10))
 	runtime.GC()
 	before, stop := heap(), peak(heap)
 	moved := moveSnapshot(t, c.host("a"), c.host("b"))

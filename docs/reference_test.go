@@ -8,8 +8,10 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"io"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path"
 	"regexp"
 	"strings"
@@ -116,7 +118,7 @@ func constants(t *testing.T, file string) map[string]constant.Value {
 		t.Fatal(err)
 	}
 	// The rest of the package is missing, which is no matter to constants.
-	conf := types.Config{Importer: importer.ForCompiler(set, "source", nil), Error: func(error) {}}
+	conf := types.Config{Importer: importer.ForCompiler(set, "gc", exportData), Error: func(error) {}}
 	pkg, _ := conf.Check("wire", set, []*ast.File{f}, nil)
 	values := map[string]constant.Value{}
 	for _, name := range pkg.Scope().Names() {
@@ -128,6 +130,16 @@ func constants(t *testing.T, file string) map[string]constant.Value {
 		t.Fatalf("%s has no constants", file)
 	}
 	return values
+}
+
+// exportData opens a package's compiled type information. The default importers need GOROOT,
+// which a binary built with -trimpath does not know.
+func exportData(importPath string) (io.ReadCloser, error) {
+	file, err := exec.Command("go", "list", "-export", "-f", "{{.Export}}", importPath).Output()
+	if err != nil {
+		return nil, err
+	}
+	return os.Open(strings.TrimSpace(string(file)))
 }
 
 // inUnits writes a limit as a person would.
