@@ -30,7 +30,7 @@ check:
     GOCACHE: $CI_PROJECT_DIR/bin/cache/go-build
   cache: # not the tools: some need system packages that a new container lacks
     key: $JOB
-    paths: [bin/cache/go-build, bin/cache/passed, bin/cache/releases]
+    paths: [bin/cache/go-build, bin/cache/passed, bin/cache/commits]
   script: .ci/run --job $JOB
   artifacts:
     when: always

@@ -76,6 +76,7 @@ pipeline {
             when { beforeAgent true; expression { env.TAG_NAME && env.REGIONS } }
             agent { docker { image 'golang:1.26-trixie'; args '--user root' } }
             steps {
+                sh 'rm -rf dist' // root may own one in a reused workspace
                 unstash 'dist'
                 lock('production') { // other tags are other jobs
                     sh 'VERSION="$TAG_NAME" go run ./deploy/canary $REGIONS'

@@ -42,7 +42,7 @@ jobs:
             ~/.cache/go-build
             ~/.cache/staticcheck
             ~/.cache/starling-ci/passed
-            ~/.cache/starling-ci/releases
+            ~/.cache/starling-ci/commits
           key: ${{ matrix.job }}-${{ github.sha }}
           restore-keys: ${{ matrix.job }}-
       - run: .ci/run --job ${{ matrix.job }}

@@ -29,6 +29,10 @@ var aliases = map[string]string{
 }
 
 func main() {
+	dist := "dist"
+	if len(os.Args) > 2 { // another output folder
+		dist = os.Args[2]
+	}
 	if len(os.Args) > 1 {
 		if err := os.Chdir(os.Args[1]); err != nil {
 			fmt.Fprintln(os.Stderr, err)
@@ -36,10 +40,10 @@ func main() {
 		}
 	}
 	err := errors.Join(
-		bundle("dist", []string{emojiPackage}, page{"src", "app", "index.html"}, page{"src/map", "mesh", "mesh.html"}),
-		bundle("dist/console", nil, page{"src/console", "console", "index.html"}),
-		serviceWorker("dist"),
-		writeEmoji("dist", "en"), writeEmoji("dist", "zh"),
+		bundle(dist, []string{emojiPackage}, page{"src", "app", "index.html"}, page{"src/map", "mesh", "mesh.html"}),
+		bundle(dist+"/console", nil, page{"src/console", "console", "index.html"}),
+		serviceWorker(dist),
+		writeEmoji(dist, "en"), writeEmoji(dist, "zh"),
 	)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
