@@ -18,6 +18,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 )
 
 // A scenario runs the scripts in testdata against a cluster.
@@ -45,9 +46,10 @@ func newScenario(t *testing.T, b build, level int, regions string) *scenario {
 	s.vars = map[string]string{"HOOK": s.backend.url, "HOST": strings.TrimPrefix(s.backend.url, "http://")}
 	var picture bytes.Buffer
 	must(t, png.Encode(&picture, image.NewGray(image.Rect(0, 0, 600, 400))))
+	sent := time.Now().Add(-time.Hour) // within the app's retention, or the message could expire between two reads
 	for name, text := range map[string]string{
 		"picture.png":   picture.String(),
-		"history.jsonl": `{"room":"imported","user":"ann","text":"hi","ts":1101000060000,"client_msg_id":"m1"}`,
+		"history.jsonl": fmt.Sprintf(`{"room":"imported","user":"ann","text":"hi","ts":%d,"client_msg_id":"m1"}`, sent.UnixMilli()),
 		"replay.jsonl":  `{"t":1100521843636,"room":"replayed","from":"ann","kind":"message","text":"hi"}`,
 		"secret.txt":    "the-secret",
 		"manual.md":     "# Refunds\n\nA refund takes five days.\n",
