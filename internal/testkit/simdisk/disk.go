@@ -21,6 +21,8 @@ type Disk struct {
 	// last is the last write to each file, in the order of turn.
 	last map[string]written
 	turn int
+	// wals are the open write-ahead logs whose syncs are postponed.
+	wals map[*walFile]bool
 	// usage replaces the figures of mem while a Filling lasts.
 	usage func() vfs.DiskUsage
 }
@@ -38,7 +40,7 @@ func New(seed uint64) *Disk {
 
 func newDisk(mem *vfs.MemFS, r *rand.Rand, last map[string]written, turn int) *Disk {
 	mem.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 1 << 40, TotalBytes: 1 << 41, UsedBytes: 1 << 40})
-	return &Disk{FS: mem, mem: mem, rand: r, last: last, turn: turn, healed: make(chan struct{})}
+	return &Disk{FS: mem, mem: mem, rand: r, last: last, turn: turn, wals: map[*walFile]bool{}, healed: make(chan struct{})}
 }
 
 // PowerLoss returns the disk as it is found when the power has gone and come
@@ -58,6 +60,7 @@ func (d *Disk) Copy() *Disk { return d.clone(100) }
 func (d *Disk) clone(keep int) *Disk {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.flushWALsLocked()
 	r := rand.New(rand.NewPCG(d.rand.Uint64(), 0))
 	last := make(map[string]written, len(d.last))
 	for name, w := range d.last {
@@ -122,6 +125,7 @@ func (d *Disk) moved(from, to string) {
 // newest returns the file that was written last of those whose base name
 // matches, and are not empty.
 func (d *Disk) newest(pattern string) (name string, size int64) {
+	d.releaseWAL("") // the caller damages the file in d.mem
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	turn := 0

@@ -84,11 +84,12 @@ func (d *Disk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 		return nil, err
 	}
 	f, err := d.mem.Create(name, c)
-	return d.opened(name, f, err)
+	return d.opened(name, d.wrapWAL(name, f), err)
 }
 
 // Open implements vfs.FS.
 func (d *Disk) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
+	d.releaseWAL(name)
 	inner, err := d.mem.Open(name)
 	f, err := d.opened(name, inner, err)
 	if err != nil {
@@ -105,6 +106,7 @@ func (d *Disk) OpenReadWrite(name string, c vfs.DiskWriteCategory, opts ...vfs.O
 	if err := d.change(name); err != nil {
 		return nil, err
 	}
+	d.releaseWAL(name)
 	inner, err := d.mem.OpenReadWrite(name, c)
 	f, err := d.opened(name, inner, err)
 	if err != nil {
@@ -127,11 +129,12 @@ func (d *Disk) ReuseForWrite(from, to string, c vfs.DiskWriteCategory) (vfs.File
 	if err := d.change(from); err != nil {
 		return nil, err
 	}
+	d.releaseWAL(from)
 	f, err := d.mem.ReuseForWrite(from, to, c)
 	if err == nil {
 		d.moved(from, to)
 	}
-	return d.opened(to, f, err)
+	return d.opened(to, d.wrapWAL(to, f), err)
 }
 
 // Rename implements vfs.FS.
@@ -139,6 +142,7 @@ func (d *Disk) Rename(from, to string) error {
 	if err := d.change(from); err != nil {
 		return err
 	}
+	d.releaseWAL(from)
 	if err := d.mem.Rename(from, to); err != nil {
 		return err
 	}
@@ -151,6 +155,7 @@ func (d *Disk) Link(from, to string) error {
 	if err := d.change(from); err != nil {
 		return err
 	}
+	d.releaseWAL(from)
 	return d.mem.Link(from, to)
 }
 
@@ -176,6 +181,14 @@ func (d *Disk) MkdirAll(name string, perm os.FileMode) error {
 		return err
 	}
 	return d.mem.MkdirAll(name, perm)
+}
+
+// Stat implements vfs.FS.
+func (d *Disk) Stat(name string) (vfs.FileInfo, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.flushWALsLocked()
+	return d.mem.Stat(name)
 }
 
 // Unwrap implements vfs.FS: nothing lies below.
