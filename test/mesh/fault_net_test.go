@@ -25,7 +25,7 @@ func TestFault07BadNetwork(t *testing.T) {
 		t.Run(n.String(), func(t *testing.T) {
 			t.Parallel()
 			for seed := range rounds(1, 20) {
-				holds(t, scenario{seed: seed, acts: []act{untilAcked, noise(n), chat(5 * time.Second), heal(), chat(time.Second)}})
+				holds(t, scenario{seed: seed, acts: []act{untilAcked, noise(n), busyChat(5 * time.Second), heal(), chat(time.Second)}})
 			}
 		})
 	}

@@ -1,6 +1,7 @@
 package mesh_test
 
 import (
+	"os"
 	"slices"
 	"time"
 
@@ -63,8 +64,30 @@ func (s *story) hosts(ids []string) (hosts []string) {
 	return hosts
 }
 
-// chat lets time pass.
-func chat(d time.Duration) act { return func(*story) { time.Sleep(d) } }
+const (
+	// busyMargin is how long senders keep their full rate before and after a step.
+	busyMargin = 500 * time.Millisecond
+	// lullSlowdown divides their rate in between.
+	lullSlowdown = 6
+)
+
+// chat lets time pass. Faults must find sends in flight, but most of a long wait only lets a
+// timeout expire, so senders slow down in the middle of it unless STARLING_LONG is set.
+func chat(d time.Duration) act {
+	if d <= 2*busyMargin || os.Getenv("STARLING_LONG") != "" {
+		return busyChat(d)
+	}
+	return func(s *story) {
+		time.Sleep(busyMargin)
+		s.lull.Store(!s.calm)
+		time.Sleep(d - 2*busyMargin)
+		s.lull.Store(false)
+		time.Sleep(busyMargin)
+	}
+}
+
+// busyChat lets time pass with the senders at their full rate.
+func busyChat(d time.Duration) act { return func(*story) { time.Sleep(d) } }
 
 // sometime lets up to d pass.
 func sometime(d time.Duration) act {

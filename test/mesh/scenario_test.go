@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,6 +52,7 @@ type story struct {
 	hush    context.CancelFunc
 	silent  context.Context // stops the senders
 	watch   sync.WaitGroup  // subscribers
+	lull    atomic.Bool     // slows the senders; see chat
 	copies  map[string]*simdisk.Disk
 	named   map[string][]string // see mark
 }
@@ -183,7 +185,12 @@ func (s *story) send(c *client.Client, user, room string) {
 			if s.calm {
 				<-answered
 			}
-			rest(s.silent, time.Duration(30+rng.IntN(150))*time.Millisecond)
+			for range lullSlowdown {
+				rest(s.silent, time.Duration(30+rng.IntN(150))*time.Millisecond)
+				if !s.lull.Load() {
+					break
+				}
+			}
 		}
 	})
 }

@@ -192,7 +192,7 @@ func TestBeforeSendKeepsOrder(t *testing.T) {
 			func(s *story) {
 				s.putHook("judge", directory.Hook{Name: "judge", Kind: directory.BeforeSend, URL: "https://crm.example.com/ask", Secrets: [][]byte{b.secret}, WithinMs: int(500 - 200*(seed%2)), Closed: seed%2 == 0})
 			},
-			chat(10 * time.Second), kill(leader, 50), chat(10 * time.Second), restart, chat(10 * time.Second),
+			busyChat(5 * time.Second), kill(leader, 50), chat(10 * time.Second), restart, chat(10 * time.Second),
 		}})
 	}
 }
