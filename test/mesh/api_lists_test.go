@@ -13,8 +13,8 @@ import (
 
 // Lists are paginated, messages in both directions, and an export has all of a user's messages.
 func TestAPIPages(t *testing.T) {
-	inAPI(t, "other", func(t *testing.T, w *world) {
-		ctx, shop := t.Context(), w.backend(w.key, server, 1)
+	inOneNodeAPI(t, func(t *testing.T, w *world) {
+		ctx, shop := t.Context(), w.backend(w.key, server, 0)
 		defer shop.http.CloseIdleConnections()
 		for i := range 820 {
 			r := &apiv1.SendMessageRequest{Room: fmt.Sprint("room-", i%2), ActAs: "alice", Content: fmt.Sprint(i)}

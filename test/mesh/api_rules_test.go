@@ -21,9 +21,18 @@ import (
 
 // inAPI runs a test in a three-region cluster with two apps; other names the second app.
 func inAPI(t *testing.T, other string, test func(*testing.T, *world)) {
+	inAPIRegions(t, []string{"fra", "iad", "sin"}, other, test)
+}
+
+// inOneNodeAPI is inAPI on a single node, for permissions, validation and paging.
+func inOneNodeAPI(t *testing.T, test func(*testing.T, *world)) {
+	inAPIRegions(t, []string{"fra"}, "other", test)
+}
+
+func inAPIRegions(t *testing.T, regions []string, other string, test func(*testing.T, *world)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, "fra", "iad", "sin")
+		w := newWorld(t, regions...)
 		w.other = edge.Key{ID: "other-1", App: other, Secret: []byte(strings.Repeat("other", 8))}
 		for _, p := range w.peers {
 			w.start(p.ID)
@@ -320,7 +329,7 @@ func TestAPIWaitsForALeader(t *testing.T) {
 // Over HTTP, malformed or oversized bodies are rejected, web pages of other origins get no access,
 // and the API serves its own description.
 func TestAPIOverHTTP(t *testing.T) {
-	inAPI(t, "other", func(t *testing.T, w *world) {
+	inOneNodeAPI(t, func(t *testing.T, w *world) {
 		shop := w.backend(w.key, server, 0)
 		defer shop.http.CloseIdleConnections()
 		for body, want := range map[string]string{

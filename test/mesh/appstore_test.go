@@ -214,7 +214,7 @@ func TestStoreFollowsContentKey(t *testing.T) {
 		w.putValue("iad-1", "bots/key", storedSecret)
 		second := seal.NewKey("demo", time.Now())
 		w.give(first, second)
-		time.Sleep(2 * time.Minute)
+		time.Sleep(keyReloadWait)
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer cancel()
 		if report, err := erase.Seal(ctx, operating{w}, "demo"); err != nil || report.Events != 2 || report.Unread > 0 {

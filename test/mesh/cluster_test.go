@@ -99,6 +99,7 @@ type running struct {
 // newWorld returns a cluster with one node for each argument; a region may be repeated.
 // The caller starts the nodes.
 func newWorld(t *testing.T, regions ...string) *world {
+	labelProfile(t)
 	root, err := identity.NewRoot("sim", time.Now())
 	ok(t, err)
 	roots := x509.NewCertPool()

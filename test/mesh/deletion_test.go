@@ -60,7 +60,9 @@ func TestDeletedRoom(t *testing.T) {
 		w.start("fra-1")
 		w.isOver(room, last, people)
 		w.openIsOver(alice, bob)
-		time.Sleep(9 * time.Minute)
+		time.Sleep(90 * time.Second) // a scan removes the room
+		w.skip(6 * time.Minute)      // the purge is due
+		time.Sleep(90 * time.Second)
 		if where := w.found(secret); len(where) > 0 {
 			t.Errorf("it is still in %q", where)
 		}

@@ -15,6 +15,9 @@ import (
 	"github.com/starling-im/starling/wire"
 )
 
+// keyReloadWait is long enough for every node to read its key file again.
+const keyReloadWait = 65 * time.Second
+
 // newSealed returns a three-region cluster with one app that has these keys and one that has none.
 func newSealed(t *testing.T, keys string) *world {
 	w := newWorld(t, "fra", "iad", "sin")
@@ -108,7 +111,8 @@ func TestSealedOutlivesKeysAndNodes(t *testing.T) {
 		ok(t, err)
 		w.give(string(old), seal.NewKey("demo", time.Now().Add(2*time.Minute)))
 		w.kill("sin-1", 100)
-		time.Sleep(4 * time.Minute)
+		time.Sleep(keyReloadWait)
+		w.skip(3 * time.Minute) // the new key is in use
 		again, err := bob.Publish(t.Context(), first)
 		if ok(t, err); !again.Duplicate || again.Seq != 1 {
 			t.Errorf("what was sent before is acked as %+v", again)
@@ -134,7 +138,7 @@ func TestSealedOutlivesKeysAndNodes(t *testing.T) {
 		_, err = w.first().Operate(t.Context(), "apps.set", "1", "demo", "sealed=yes")
 		ok(t, err)
 		w.write("iad-1.keys", []byte("# none"))
-		time.Sleep(2 * time.Minute)
+		time.Sleep(keyReloadWait)
 		carol := w.dial("carol", 1)
 		say(t, carol, client.Message{Room: room, Content: secret}) // a briefly empty key file is harmless
 		w.kill("iad-1", 0)

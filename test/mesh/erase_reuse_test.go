@@ -44,7 +44,8 @@ func TestRecalledGoesWithItsUser(t *testing.T) {
 		ok(t, err)
 		w.stop("iad-1")
 		w.start("iad-1")
-		time.Sleep(61 * time.Minute)
+		w.skip(time.Hour)
+		time.Sleep(time.Minute)
 		if where := w.found(confided); len(where) > 0 {
 			t.Errorf("it is still in %q", where)
 		}
@@ -88,7 +89,8 @@ func TestDeletionOfAppIsInterrupted(t *testing.T) {
 		if erase.AppOrdered(t.Context(), unscrubbing{o}, "demo") == nil {
 			t.Error("it was not interrupted")
 		}
-		time.Sleep(61 * time.Minute)
+		w.skip(time.Hour)
+		time.Sleep(time.Minute)
 		if where := w.found(confided); len(where) > 0 {
 			t.Errorf("it is still in %q", where)
 		}

@@ -50,7 +50,7 @@ func TestErasedLeavesAllRooms(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "fra", "iad", "sin")
-		w.sync = true
+		w.before = fastScans
 		for _, p := range w.peers {
 			w.start(p.ID)
 		}
@@ -78,7 +78,9 @@ func TestErasedLeavesAllRooms(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		eraseUser(t, &fatal{operating{w}, "fra-1"}, "bob")
 		w.start("fra-1")
-		time.Sleep(15 * time.Minute)
+		time.Sleep(30 * time.Second)
+		w.skip(10 * time.Minute) // the scheduled message is due
+		time.Sleep(time.Minute)
 		for room, want := range map[string]string{team: "2: alice owner, carol member", town: "1: alice owner", direct: "0: "} {
 			if is := people(t, alice, room); is != want {
 				t.Errorf("in %s are %s, not %s", room, is, want)

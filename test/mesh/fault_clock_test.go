@@ -30,6 +30,23 @@ func (c *wallClock) now() time.Time {
 	return now.Round(0).Add(c.ahead + time.Duration(c.drift*float64(now.Sub(c.since))))
 }
 
+// skip moves the wall clocks of all nodes forward, without the cost of simulating that time.
+// Timers and the clocks of clients do not move.
+func (w *world) skip(d time.Duration) {
+	for _, c := range w.clocks {
+		c.mu.Lock()
+		c.ahead += d
+		c.mu.Unlock()
+	}
+}
+
+// awaitFileCleanup skips the grace period of uploads, and waits for the passes that mark and
+// delete unused files.
+func (w *world) awaitFileCleanup() {
+	w.skip(11 * time.Minute)
+	time.Sleep(3 * time.Minute)
+}
+
 // set sets the clocks of nodes, which drift from then on.
 func set(w who, ahead time.Duration, drift float64) act {
 	return func(s *story) {

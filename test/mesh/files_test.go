@@ -103,7 +103,7 @@ func TestFiles(t *testing.T) {
 			}
 		}
 		say(t, alice, client.Message{Room: dm, Kind: client.KindRecall, Detail: &client.Detail{Target: seq}})
-		time.Sleep(14 * time.Minute)
+		w.awaitFileCleanup()
 		if _, err := download(bob, dm, f.ID); wire.Code(err) != wire.CodeNotFound {
 			t.Errorf("after the recall bob gets %v", err)
 		}
@@ -186,7 +186,7 @@ func TestLinksToFiles(t *testing.T) {
 			}
 			last = is.URL
 		}
-		time.Sleep(6 * time.Minute)
+		w.skip(6 * time.Minute)
 		if answer, text := w.over(0, "GET", last, nil); answer.StatusCode != http.StatusForbidden {
 			t.Errorf("after its time a link gives %q", text)
 		}

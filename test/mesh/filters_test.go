@@ -57,7 +57,7 @@ func TestLargeFilter(t *testing.T) {
 		expect(map[string]string{"darn": wire.CodeRejected, "กูไม่ไป": ""})
 
 		w.net.Cut([]string{w.host("sin-1")}, []string{w.host("fra-1"), w.host("iad-1")})
-		time.Sleep(10 * time.Minute)
+		time.Sleep(6 * time.Minute) // a refresh of the app store fails
 		expect(map[string]string{"darn": wire.CodeRejected})
 		w.net.Heal()
 		time.Sleep(time.Minute)

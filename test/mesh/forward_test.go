@@ -49,15 +49,17 @@ func TestForwardedFile(t *testing.T) {
 		say(t, bob, f.Message("by-member"))
 		sendAs(server, "for-member", "bob")
 		say(t, alice, client.Message{Room: dm, Kind: client.KindRecall, Detail: &client.Detail{Target: seq}})
-		for range 2 {
+		expectFiles := func() {
 			for room, name := range map[string]string{"by-member": "renamed.bin", "nested": "plan.bin", "for-member": "plan.bin"} {
 				var got bytes.Buffer
 				if info, err := eve.Download(t.Context(), room, f.ID, &got, nil); err != nil || info.Name != name || !bytes.Equal(got.Bytes(), content) {
 					t.Errorf("%s: got %q with %d bytes, %v", room, info.Name, got.Len(), err)
 				}
 			}
-			time.Sleep(13 * time.Minute)
 		}
+		expectFiles()
+		w.awaitFileCleanup()
+		expectFiles()
 		w.stopAll()
 	})
 }

@@ -192,10 +192,19 @@ func TestLocalReadsSayTheirAge(t *testing.T) {
 // all acks.
 func fill(t *testing.T, c *client.Client, room string, many, bytes int) {
 	t.Helper()
+	sayMany(t, c, many, func(i int) client.Message {
+		return client.Message{Room: room, Content: fmt.Sprint(i, strings.Repeat("x", bytes))}
+	})
+}
+
+// sayMany pipelines n messages and waits for all acks. That is much cheaper than a loop over
+// say, which simulates a round trip and a commit for each.
+func sayMany(t *testing.T, c *client.Client, n int, message func(i int) client.Message) {
+	t.Helper()
 	var sent sync.WaitGroup
-	for i := range many {
+	for i := range n {
 		sent.Add(1)
-		c.Send(t.Context(), client.Message{Room: room, Content: fmt.Sprint(i, strings.Repeat("x", bytes))}, func(_ client.Ack, err error) {
+		c.Send(t.Context(), message(i), func(_ client.Ack, err error) {
 			if err != nil {
 				t.Error(err)
 			}

@@ -178,13 +178,11 @@ func TestInboxOutOfReach(t *testing.T) {
 			t.Errorf("whose inbox is away sees %+v, %v", page.Events, err)
 		}
 		const said = 1100
-		for n := range said {
-			if n == said-1 {
-				time.Sleep(5 * time.Second)
-				w.stop("iad-1")
-			}
-			say(t, alice, client.Message{Room: ours, Content: "one more"})
-		}
+		more := client.Message{Room: ours, Content: "one more"}
+		sayMany(t, alice, said-1, func(int) client.Message { return more })
+		time.Sleep(5 * time.Second)
+		w.stop("iad-1")
+		say(t, alice, more)
 		want := fmt.Sprintf(`%s: "one more", %d unread, 0 for them`, ours, said)
 		time.Sleep(10 * time.Second)
 		if is := conversations(t, members["fra"], w.keptIn("fra")); is != want {

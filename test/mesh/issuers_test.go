@@ -79,7 +79,7 @@ func TestFault28CutOffSiteSignsIn(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "fra", "iad", "sin")
-		w.keySetLife = 10 * time.Minute
+		w.keySetLife = 2 * time.Minute
 		p := newProvider()
 		w.before = func(n *nodeSetup) { n.Env.Transport = p }
 		for _, peer := range w.peers {

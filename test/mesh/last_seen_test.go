@@ -87,7 +87,7 @@ func TestLastSeen(t *testing.T) {
 		bob.sees("alice", client.Offline, left, exact)
 		desk := w.dial("alice", 1)
 		ok(t, desk.Present(client.Presence{Own: client.Away}))
-		w.visit("alice", 2, 10*time.Minute)
+		w.visit("alice", 2, 2*time.Minute)
 		bob.sees("alice", client.Away, time.Time{}, 0)
 		ok(t, desk.Close())
 		left = time.Now()
@@ -116,7 +116,7 @@ func TestLastSeen(t *testing.T) {
 
 		phone := w.dial("alice", 2)
 		ok(t, phone.Present(client.Presence{Own: client.Online}))
-		time.Sleep(10 * time.Minute)
+		time.Sleep(2 * time.Minute)
 		carol.sees("alice", client.Online, time.Time{}, 0)
 		w.kill("sin-1", 100)
 		left = time.Now()

@@ -2,6 +2,10 @@ package mesh_test
 
 import (
 	"flag"
+	"os"
+	"runtime/debug"
+	"runtime/pprof"
+	"strings"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -16,6 +20,19 @@ func TestMain(m *testing.M) {
 	flag.Parse()
 	if underRace {
 		_ = flag.Set("test.parallel", "1")
+	} else if os.Getenv("GOGC") == "" {
+		// Each collection scans the stacks of thousands of goroutines, so trade memory for time.
+		debug.SetGCPercent(400)
+		debug.SetMemoryLimit(2 << 30)
 	}
 	goleak.VerifyTestMain(m)
+}
+
+// labelProfile attributes the CPU time of this goroutine, and of those that it starts, to the
+// top-level test. To list the CPU time of each test:
+//
+//	go test -o bin/ -cpuprofile bin/mesh.cpu ./test/mesh && go tool pprof -tags bin/mesh.cpu
+func labelProfile(t *testing.T) {
+	name, _, _ := strings.Cut(t.Name(), "/")
+	pprof.SetGoroutineLabels(pprof.WithLabels(t.Context(), pprof.Labels("test", name)))
 }

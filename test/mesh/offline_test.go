@@ -379,7 +379,7 @@ func TestPendingIsTraced(t *testing.T) {
 		if ok(t, err); ack.Level != client.LevelAccepted {
 			t.Errorf("it is %v", ack.Level)
 		}
-		time.Sleep(10 * time.Minute) // retries, none of which counts as a hop
+		time.Sleep(3 * time.Minute) // retries, none of which counts as a hop
 		s.heal()
 		ok(t, <-settled)
 		var hops []starling.TraceHop

@@ -111,11 +111,7 @@ func TestQuotasHaveNames(t *testing.T) {
 		var is []starling.AppInfo
 		ok(t, w.ask("fra-1", "apps.set", &is, "any", "demo", "sends=0"))
 		time.Sleep(5 * time.Second)
-		for range 50 {
-			if refused() != nil {
-				break
-			}
-		}
+		_ = refused() // exceeds the quota, which the next measurement shows
 		time.Sleep(30 * time.Second)
 		if e := refused(); e.GetCode() != wire.CodeTooMany || e.GetQuota() != relay.QuotaStored || e.GetLimit() != 40 || e.GetRetryAfterMs() == 0 {
 			t.Errorf("what is too much to be kept is refused with %v", e)

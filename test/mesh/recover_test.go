@@ -85,7 +85,7 @@ type losing struct {
 // newLosing returns the cluster before any loss.
 func newLosing(t *testing.T) *losing {
 	w := &losing{world: newWorld(t, "fra", "iad", "sin", "gru", "syd")}
-	w.replaceAfter = 20 * time.Second
+	w.replaceAfter, w.before = 20*time.Second, fastScans
 	for _, p := range w.peers {
 		w.start(p.ID)
 	}
@@ -244,7 +244,7 @@ func TestFault29RecoverWithLoss(t *testing.T) {
 			t.Errorf("epoch %d has %v", epoch, want)
 		}
 		say(t, w.near, client.Message{Room: "~fra/over", Kind: client.KindDelete})
-		time.Sleep(21 * time.Minute) // long enough for it to be purged
+		time.Sleep(130 * time.Second) // two scans, which remove it
 		for _, id := range w.lost {
 			w.start(id)
 		}

@@ -25,10 +25,10 @@ func TestSealedAfterwards(t *testing.T) {
 		alice, bob := w.dial("alice", 0, 1), w.dial("bob", 1, 0)
 		const secret = "dGhlIHNlY3JldCBvZiBib2I"
 		rooms := []string{"~fra/lobby", "~sin/lobby", client.DirectRoom("alice", "bob")}
-		for k := range 100 {
-			for _, r := range rooms {
-				say(t, bob, client.Message{Room: r, ID: fmt.Sprint(k), Content: fmt.Sprint(secret, k)})
-			}
+		for _, r := range rooms {
+			sayMany(t, bob, 100, func(k int) client.Message {
+				return client.Message{Room: r, ID: fmt.Sprint(k), Content: fmt.Sprint(secret, k)}
+			})
 		}
 		time.Sleep(10 * time.Second)
 		want := map[string][]client.Event{}
@@ -44,14 +44,14 @@ func TestSealedAfterwards(t *testing.T) {
 		first := seal.NewKey("demo", time.Now())
 		for _, keys := range [][]string{{first}, {first, seal.NewKey("demo", time.Now())}} {
 			w.give(keys...)
-			time.Sleep(2 * time.Minute)
+			time.Sleep(keyReloadWait)
 			report, err := erase.Seal(ctx, operating{w}, "demo")
 			if err != nil || report.Events < 300 || report.Unread > 0 || len(report.Waiting) > 0 {
 				t.Errorf("with %d keys %+v, %v", len(keys), report, err)
 			}
 			w.give(keys[len(keys)-1])
 		}
-		time.Sleep(2 * time.Minute)
+		time.Sleep(keyReloadWait)
 		if where := w.found(secret); len(where) > 0 {
 			t.Errorf("it is still in %q", where)
 		}

@@ -202,7 +202,11 @@ func TestOperatorMovesReplicas(t *testing.T) {
 		next := p.Voters[slices.IndexFunc(p.Voters, func(v string) bool { return v != p.Leader })]
 		_, err := w.operate("groups.move-leader", next)
 		ok(t, err)
-		time.Sleep(time.Minute) // long enough for it to move back
+		time.Sleep(5 * time.Second)
+		sent := stop()
+		time.Sleep(55 * time.Second) // long enough for it to move back
+		stop = w.chatter(0, 1, 2, 3)
+		time.Sleep(time.Second)
 		if q, err := w.operate("groups.explain"); err != nil || q.Leader != next {
 			t.Errorf("%s was to lead: %+v, %v", next, q, err)
 		}
@@ -215,7 +219,7 @@ func TestOperatorMovesReplicas(t *testing.T) {
 			t.Error("a node that is no voter can be replaced")
 		}
 		time.Sleep(5 * time.Second)
-		sent := stop()
+		sent += stop()
 		t.Logf("%d sends", sent)
 		time.Sleep(5 * time.Second)
 		for i, o := range observers { // one was on the node that lost its replica

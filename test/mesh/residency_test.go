@@ -51,11 +51,10 @@ func TestForbiddenDisksHoldNothing(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		const secret, open = "dGhlIHNlY3JldCBvZiBldQ", "aGVsbG8gZXZlcnlib2R5"
 		say := func(from, to int) {
-			for k := from; k < to; k++ {
-				for room, text := range map[string]string{"eu/a": secret, "~iad/a": open} {
-					_, err := alice.Publish(ctx, client.Message{Room: room, Content: fmt.Sprint(k, " ", text, strings.Repeat(" and more", 300))})
-					ok(t, err)
-				}
+			for room, text := range map[string]string{"eu/a": secret, "~iad/a": open} {
+				sayMany(t, alice, to-from, func(k int) client.Message {
+					return client.Message{Room: room, Content: fmt.Sprint(from+k, " ", text, strings.Repeat(" and more", 300))}
+				})
 			}
 		}
 		say(0, 300) // more than the tail holds

@@ -165,7 +165,7 @@ func TestAttachmentsKeepTheirFiles(t *testing.T) {
 		expect("lobby", false, private)
 		// A deletion shortens the wait for a message that refers to an upload from a day to minutes.
 		say(t, alice, recalling(dm, say(t, alice, client.Message{Room: dm, Content: "oops"})))
-		time.Sleep(14 * time.Minute)
+		w.awaitFileCleanup()
 		expect(dm, true, a, b, cover)
 		expect("lobby", true, a, b)
 		expect("reused", true, a)
@@ -173,7 +173,7 @@ func TestAttachmentsKeepTheirFiles(t *testing.T) {
 		moderator := w.dial("moderator", 0)
 		defer moderator.Close()
 		say(t, moderator, recalling("lobby", copied))
-		time.Sleep(14 * time.Minute)
+		w.awaitFileCleanup()
 		expect("lobby", false, a, b)
 	})
 }
