@@ -41,8 +41,10 @@ func FuzzCall(f *testing.F) {
 		f.Add(uint8(i), true, []byte(`{}`))
 		f.Add(uint8(i), false, []byte("\x0a\x04team\x12\x05alice\x18\x01"))
 	}
+	var caller nobody
+	h := New(func(string) (Caller, error) { return caller, nil }) // costs far more than a call
 	f.Fuzz(func(t *testing.T, n uint8, readable bool, body []byte) {
-		h := New(func(string) (Caller, error) { return nobody{t}, nil })
+		caller.t = t
 		r := httptest.NewRequest(http.MethodPost, calls[int(n)%len(calls)], bytes.NewReader(body))
 		r.Header.Set("Content-Type", map[bool]string{true: "application/json", false: "application/proto"}[readable])
 		r.Header.Set("Authorization", "Bearer x")

@@ -98,10 +98,16 @@ func TestLinksLead(t *testing.T) {
 	}
 }
 
+var notInAnchor = regexp.MustCompile(`[^a-z0-9 _-]`)
+
 // hasHeading looks for the heading that renderers give this anchor.
 func hasHeading(page, anchor string) bool {
-	for _, m := range regexp.MustCompile(`(?m)^#+ (.*)$`).FindAllStringSubmatch(page, -1) {
-		name := regexp.MustCompile(`[^a-z0-9 _-]`).ReplaceAllString(strings.ToLower(m[1]), "")
+	for line := range strings.Lines(page) {
+		title, ok := strings.CutPrefix(strings.TrimLeft(line, "#"), " ")
+		if !ok || line[0] != '#' {
+			continue
+		}
+		name := notInAnchor.ReplaceAllString(strings.ToLower(title), "")
 		if strings.ReplaceAll(name, " ", "-") == anchor {
 			return true
 		}

@@ -154,7 +154,7 @@ func TestRunFails(t *testing.T) {
 		}
 		s = &server{after: time.Millisecond, of: make([]atomic.Int64, 10)}
 		cfg.Senders = []Send{s.send}
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		ctx, cancel := context.WithTimeout(t.Context(), sayEvery+time.Second)
 		defer cancel()
 		if _, err := Run(ctx, cfg); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("%v, want the context's error", err)
