@@ -52,7 +52,9 @@ func generateUses(pkg *types.Package) *uses {
 // it appends nothing, and apidiff's verdict on the declaration stands.
 func (u *uses) add(name string, typ types.Type, code string) {
 	if canSpell(typ) {
-		u.lines = append(u.lines, use{name, strings.Replace(code, "%s", types.TypeString(typ, u.qualifier), 1)})
+		// In export data, a function that ranges over an iterator has results named #rv1 and so on.
+		spelled := strings.ReplaceAll(types.TypeString(typ, u.qualifier), "#rv", "_rv")
+		u.lines = append(u.lines, use{name, strings.Replace(code, "%s", spelled, 1)})
 		u.exact[name] = true
 	}
 }
