@@ -284,7 +284,7 @@ func (d *Detail) wellFormed() *Refusal {
 	case d.Upto != 0 && (d.Upto < d.Target || d.Upto-d.Target >= RangeEvents):
 		return refuse(CodeBadRequest, "invalid range: must be ascending and cover at most %d events", RangeEvents)
 	case d.Role > Owner, d.Everyone > Owner:
-		return refuse(CodeBadRequest, "unknown kind: %v", max(d.Role, d.Everyone))
+		return refuse(CodeBadRequest, "unknown role: %v", max(d.Role, d.Everyone))
 	case max(d.Until, d.Sent) > maxTS:
 		return refuse(CodeBadRequest, "time %d is out of range", max(d.Until, d.Sent))
 	case d.TTL > LongestTTL:

@@ -111,7 +111,7 @@ func (c *Command) wellFormedInternal() *Refusal {
 	case Adopt:
 		bare.Access, bare.Placement, bare.Group, bare.Content, bare.containsErasure = c.Access, c.Placement, c.Group, c.Content, c.containsErasure
 		if c.Access == 0 {
-			return refuse(CodeBadRequest, "unknown kind: %v", c.Access)
+			return refuse(CodeBadRequest, "an imported room needs a room type")
 		}
 	case Arrive, Reseal:
 		bare.Content = c.Content
