@@ -1,21 +1,16 @@
 package consensus
 
-import (
-	"bytes"
-	"time"
-
-	"github.com/google/btree"
-)
+import "time"
 
 // buffer holds a group's applied writes until they are flushed to the store. The Raft log makes
 // them durable meanwhile. A key that is written many times, such as a room's state, reaches the
 // store once per flush.
 //
-// Writes are only appended until the next read. Indexing them entry by entry costs as much as the
-// memtable does, because the index has left the processor's cache by the next entry.
+// Writes are only appended until the next read, and then sorted together. Inserting them into a tree
+// would cost as much as the memtable does, because the tree does not stay in the processor's cache.
 type buffer struct {
-	tree  *btree.BTreeG[record]
-	tail  []record  // newer than tree, in order of writing
+	runs  runs
+	tail  []record  // newer than runs, in order of writing
 	chunk []byte    // its spare capacity is for the next records
 	bytes int       // an estimate of the memory, including that of overwritten records
 	since time.Time // when the first write came; zero if there is none
@@ -25,30 +20,21 @@ type buffer struct {
 type record struct {
 	data    []byte // the key, then the value
 	keyLen  int32
+	order   uint16 // its position in a tail, which is at most maxTail long
 	deleted bool
 }
 
 const (
-	// bufferDegree keeps nodes small: after a reader has cloned the tree, a write copies a path.
-	bufferDegree = 8
 	// maxTail limits the records that a reader has to index first.
 	maxTail = 2048
 	// maxChunkBytes limits the allocations that records share.
 	maxChunkBytes = 32 << 10
-	// recordOverhead is a record's share of a half-full node.
+	// recordOverhead is a record's place in a run, and in the copy that a merge makes.
 	recordOverhead = 64
 )
 
-// pivot returns a record to search for key with.
-func pivot(key []byte) record { return record{data: key, keyLen: int32(len(key))} }
-
 func (r record) key() []byte   { return r.data[:r.keyLen:r.keyLen] }
 func (r record) value() []byte { return r.data[r.keyLen:] }
-
-func newBuffer() *buffer {
-	less := func(a, b record) bool { return bytes.Compare(a.key(), b.key()) < 0 }
-	return &buffer{tree: btree.NewG(bufferDegree, less)}
-}
 
 // put adds a copy of a write.
 func (b *buffer) put(key, value []byte, deleted bool) {
@@ -59,15 +45,16 @@ func (b *buffer) put(key, value []byte, deleted bool) {
 	}
 	data := append(append(b.chunk, key...), value...)
 	b.chunk = data[n:]
-	b.tail = append(b.tail, record{data[:n:n], int32(len(key)), deleted})
-	b.bytes += recordOverhead
+	b.tail = append(b.tail, record{data: data[:n:n], keyLen: int32(len(key)), deleted: deleted})
+	if b.bytes += recordOverhead; len(b.tail) == maxTail {
+		b.indexed()
+	}
 }
 
-// indexed returns the tree after it has added the tail to it.
-func (b *buffer) indexed() *btree.BTreeG[record] {
-	for _, r := range b.tail {
-		b.tree.ReplaceOrInsert(r)
+// indexed returns all writes so far. Later ones do not change the result.
+func (b *buffer) indexed() runs {
+	if len(b.tail) > 0 {
+		b.runs, b.tail = b.runs.with(b.tail), b.tail[:0]
 	}
-	b.tail = b.tail[:0]
-	return b.tree
+	return b.runs
 }

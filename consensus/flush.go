@@ -11,7 +11,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/google/btree"
 )
 
 const (
@@ -73,8 +72,8 @@ func (f *fsm) beginFlush() func() error {
 	if f.buffer.since.IsZero() {
 		return f.s.err
 	}
-	records, size, pos := f.buffer.indexed().Clone(), f.buffer.bytes, f.buffered
-	f.newer = newBuffer()
+	records, size, pos := f.buffer.indexed(), f.buffer.bytes, f.buffered
+	f.newer = new(buffer)
 	return func() error {
 		write := f.writeBatch
 		// Without syncs, a table could become durable before the log entries that it came from.
@@ -87,26 +86,25 @@ func (f *fsm) beginFlush() func() error {
 		f.state.Lock()
 		defer f.state.Unlock()
 		f.s.buffered.Add(int64(f.newer.bytes - f.buffer.bytes))
-		f.buffer, f.newer, f.clone = f.newer, nil, nil
+		f.buffer, f.newer = f.newer, nil
 		return nil
 	}
 }
 
 // writeBatch writes records and their position through the memtable.
-func (f *fsm) writeBatch(records *btree.BTreeG[record], pos position) error {
+func (f *fsm) writeBatch(records runs, pos position) error {
 	if err := f.s.err(); err != nil {
 		return err
 	}
 	b, prefix := f.s.db.NewBatch(), key(tableData, f.group, "")
 	k := prefix
-	records.Ascend(func(r record) bool {
+	for r := range records.walk(ascending) {
 		if k = append(k[:len(prefix)], r.key()...); r.deleted {
 			_ = b.Delete(k, nil) // only an indexed batch can fail
 		} else {
 			_ = b.Set(k, r.value(), nil)
 		}
-		return true
-	})
+	}
 	_ = b.Set(key(tableMeta, f.group, positionKey), pos.encode(), nil)
 	return f.s.commit(b, pebble.NoSync)
 }
@@ -114,7 +112,7 @@ func (f *fsm) writeBatch(records *btree.BTreeG[record], pos position) error {
 // ingest writes records and their position as tables, which bypass the write-ahead log and the
 // memtable. Pebble adds both tables or neither. The position has its own table, because one that
 // spanned both would overlap the Raft log in the memtable and force it to be flushed.
-func (f *fsm) ingest(records *btree.BTreeG[record], pos position) error {
+func (f *fsm) ingest(records runs, pos position) error {
 	return f.s.try(func() error {
 		data, meta := f.snaps.path(fmt.Sprintf("%d.data", f.group)), f.snaps.path(fmt.Sprintf("%d.position", f.group))
 		err := f.s.writeTable(data, func(w *sstable.Writer) error { return addRecords(w, f.group, records) })
@@ -137,20 +135,19 @@ func (f *fsm) ingest(records *btree.BTreeG[record], pos position) error {
 
 // addRecords fills a table. Pebble keeps a table's first and last key in its manifest, which a
 // purge does not rewrite, so both are tombstones for keys that no machine uses.
-func addRecords(w *sstable.Writer, group uint32, records *btree.BTreeG[record]) error {
+func addRecords(w *sstable.Writer, group uint32, records runs) error {
 	prefix := key(tableData, group, "")
 	k, err := prefix, w.Delete(prefix)
-	records.Ascend(func(r record) bool {
+	for r := range records.walk(ascending) {
 		if err != nil {
-			return false
+			return err
 		}
 		if k = append(k[:len(prefix)], r.key()...); r.deleted {
 			err = w.Delete(k)
 		} else {
 			err = w.Set(k, r.value())
 		}
-		return true
-	})
+	}
 	if err != nil {
 		return err
 	}

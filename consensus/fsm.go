@@ -8,10 +8,10 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/google/btree"
 	"github.com/hashicorp/raft"
 
 	"github.com/starling-im/starling/internal/invariants"
@@ -65,12 +65,13 @@ type fsm struct {
 	logs  *logStore
 
 	flushing slowLock // held from the start to the end of a flush; taken before state
-	state    slowLock // guards the next five fields; held while entries are applied
+	state    slowLock // guards the next four fields; held while entries are applied
 	buffer   *buffer
-	buffered position              // the last entry whose writes are in buffer
-	newer    *buffer               // during a flush, the writes that it does not cover
-	clone    *btree.BTreeG[record] // a copy of buffer that readers share until the next write
-	halted   error                 // buffer holds half of an entry; see Trust.Foreign
+	buffered position // the last entry whose writes are in buffer
+	newer    *buffer  // during a flush, the writes that it does not cover
+	halted   error    // buffer holds half of an entry; see Trust.Foreign
+
+	marking atomic.Bool // a write of logStore.committed is scheduled
 
 	mu  sync.Mutex
 	pos position
@@ -120,12 +121,10 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 			}
 		}
 	})
-	if err == nil {
-		err = f.markCommitted(pos.index)
-	}
 	if err != nil {
 		return make([]any, len(logs))
 	}
+	f.markCommitted(pos.index)
 	if applied {
 		f.m.Committed()
 	}
@@ -146,7 +145,7 @@ func (f *fsm) write(pos *position, apply func(*tx)) error {
 		return f.halted
 	}
 	t, before := newTx(f.s, f.s.db, f.group, f.buffer), f.buffer.bytes
-	t.newer, f.clone = f.newer, nil
+	t.newer = f.newer
 	err := t.guard(func() {
 		apply(t)
 		t.release()
@@ -263,7 +262,7 @@ func (f *fsm) hold(fn func(Reader)) error {
 }
 
 // snapshot returns a consistent view of the store and the buffer. The caller holds f.view.
-func (f *fsm) snapshot() (*pebble.Snapshot, *btree.BTreeG[record], error) {
+func (f *fsm) snapshot() (*pebble.Snapshot, runs, error) {
 	if f.closed {
 		return nil, nil, cmp.Or(f.s.err(), errClosed)
 	}
@@ -272,13 +271,10 @@ func (f *fsm) snapshot() (*pebble.Snapshot, *btree.BTreeG[record], error) {
 	if err := cmp.Or(f.s.err(), f.halted); err != nil { // the buffer may hold half of an entry
 		return nil, nil, err
 	}
-	if f.clone == nil {
-		f.clone = f.buffer.indexed().Clone()
-	}
-	return f.s.db.NewSnapshot(), f.clone, nil
+	return f.s.db.NewSnapshot(), f.buffer.indexed(), nil
 }
 
-func (f *fsm) readSnapshot(snap *pebble.Snapshot, buffered *btree.BTreeG[record], fn func(Reader)) error {
+func (f *fsm) readSnapshot(snap *pebble.Snapshot, buffered runs, fn func(Reader)) error {
 	defer snap.Close()
 	v := newView(f.s, snap, f.group, buffered)
 	return v.guard(func() {

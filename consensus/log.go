@@ -34,6 +34,8 @@ type logStore struct {
 
 	leading  func() bool // reports whether this replica is the leader; may be nil
 	unsynced atomic.Pointer[unsynced]
+	// committed is the index for committedKey until it is written, and then 0.
+	committed atomic.Uint64
 }
 
 var _ raft.MonotonicLogStore = (*logStore)(nil)
@@ -158,12 +160,13 @@ func (l *logStore) StoreLogs(entries []*raft.Log) error {
 	if err := l.awaitSync(math.MaxUint64); err != nil {
 		return err
 	}
-	size := 0
+	size := 64 // for the committed index
 	for _, e := range entries {
 		size += logSize(e) + 32
 	}
 	b := l.s.db.NewBatchWithSize(size)
 	l.put(b, entries)
+	l.putMark(b)
 	if l.mayOverlap(entries) {
 		return l.appendUnsynced(b, entries)
 	}

@@ -3,6 +3,7 @@ package consensus
 import (
 	"encoding/binary"
 	"fmt"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/raft"
@@ -16,16 +17,41 @@ const (
 	committedKey     = "committed"
 )
 
+// markDelay is how long the committed index waits for an append to the log that can carry it. A
+// replica that crashes meanwhile applies those entries once it has a leader.
+const markDelay = 20 * time.Millisecond
+
 // markCommitted records that the log is committed up to index. It needs no sync.
-func (f *fsm) markCommitted(index uint64) error {
+func (f *fsm) markCommitted(index uint64) {
+	f.logs.committed.Store(index)
+	if f.marking.CompareAndSwap(false, true) {
+		time.AfterFunc(markDelay, f.writeMark)
+	}
+}
+
+func (f *fsm) writeMark() {
+	if f.marking.Store(false); !f.view.TryRLock() { // a snapshot or a close records the position itself
+		return
+	}
+	defer f.view.RUnlock()
+	if f.closed || f.s.err() != nil || f.logs.committed.Load() == 0 {
+		return
+	}
 	b := f.s.db.NewBatch()
-	_ = b.Set(key(tableMeta, f.group, committedKey), binary.BigEndian.AppendUint64([]byte{committedVersion}, index), nil)
-	return f.s.commit(b, pebble.NoSync)
+	f.logs.putMark(b)
+	_ = f.s.commit(b, pebble.NoSync) // an error has broken the store
+}
+
+// putMark adds the committed index to a batch, if it has changed.
+func (l *logStore) putMark(b *pebble.Batch) {
+	if index := l.committed.Swap(0); index > 0 {
+		_ = b.Set(key(tableMeta, l.group, committedKey), binary.BigEndian.AppendUint64([]byte{committedVersion}, index), nil)
+	}
 }
 
 // openFSM returns a group's fsm at the position of the stored data, without a machine.
 func openFSM(s *store, logs *logStore) (*fsm, error) {
-	f := &fsm{s: s, group: logs.group, logs: logs, state: make(slowLock, 1), flushing: make(slowLock, 1), buffer: newBuffer()}
+	f := &fsm{s: s, group: logs.group, logs: logs, state: make(slowLock, 1), flushing: make(slowLock, 1), buffer: new(buffer)}
 	value, ok, err := s.get(key(tableMeta, f.group, positionKey))
 	if err == nil && ok {
 		f.pos, err = decodePosition(value)

@@ -74,6 +74,9 @@ const (
 	// maxSublevels is the compaction backlog at which Pebble stops all writes, which costs a node its
 	// leaderships. Each ingested table can add a sublevel, so a busy node reaches the default of 12.
 	maxSublevels = 64
+	// l0Threshold delays compactions of level 0. Each flush spans all rooms, so each of them rewrites
+	// the whole level below.
+	l0Threshold = 16
 )
 
 func openStore(cfg Config, fatal func(error)) (*store, error) {
@@ -174,6 +177,7 @@ func (s *store) options(cfg Config, lock *pebble.Lock) *pebble.Options {
 		// A third memtable lets writes go on while one is flushed.
 		MemTableStopWritesThreshold: 3,
 		L0StopWritesThreshold:       maxSublevels,
+		L0CompactionThreshold:       l0Threshold,
 		// Pebble subtracts the memtables from the cache size. There are two during a flush.
 		CacheSize:    blockCache + 2*memTable,
 		MaxOpenFiles: cfg.Files,

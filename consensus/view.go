@@ -8,14 +8,13 @@ import (
 	"runtime"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/google/btree"
 )
 
 // view is a Reader of buffered writes and of the stored data beneath them.
 type view struct {
 	s        *store
 	r        pebble.Reader
-	buffered *btree.BTreeG[record]
+	buffered runs
 	group    uint32
 	prefix   []byte    // of the group's data
 	buf      []byte    // scratch space for the current key
@@ -26,7 +25,7 @@ type view struct {
 // so guard recovers it.
 type stopped struct{ err error }
 
-func newView(s *store, r pebble.Reader, group uint32, buffered *btree.BTreeG[record]) *view {
+func newView(s *store, r pebble.Reader, group uint32, buffered runs) *view {
 	p := key(tableData, group, "")
 	return &view{s: s, r: r, buffered: buffered, group: group, prefix: p, buf: append(make([]byte, 0, 128), p...)}
 }
@@ -75,7 +74,7 @@ func (v *view) release() {
 
 func (v *view) Get(k []byte) ([]byte, bool) {
 	v.release()
-	if r, ok := v.buffered.Get(pivot(k)); ok {
+	if r, ok := v.buffered.get(k); ok {
 		return r.value(), !r.deleted
 	}
 	value, closer, err := v.r.Get(v.key(k))
@@ -113,17 +112,13 @@ func (v *view) Scan(from, to []byte, fn func(key, value []byte) bool) {
 			}
 		}
 	}
-	each := func(r record) bool {
+	for r := range v.buffered.between(from, to).walk(ascending) {
 		if storedBefore(&r); more && !r.deleted {
 			more = fn(r.key(), r.value())
 		}
-		return more
-	}
-	// fn may change the memory of from and to.
-	if lower := pivot(bytes.Clone(from)); to == nil {
-		v.buffered.AscendGreaterOrEqual(lower, each)
-	} else {
-		v.buffered.AscendRange(lower, pivot(bytes.Clone(to)), each)
+		if !more {
+			return
+		}
 	}
 	storedBefore(nil)
 }
@@ -132,33 +127,23 @@ func (v *view) Last(from, to []byte) (last []byte, ok bool) {
 	it := v.iter(from, to)
 	defer v.closeIter(it)
 	stored := it.Last()
-	each := func(r record) bool {
-		if to != nil && bytes.Equal(r.key(), to) {
-			return true
-		}
+	for r := range v.buffered.between(from, to).walk(descending) {
 		c := 1
 		if stored {
 			c = bytes.Compare(r.key(), it.Key()[len(v.prefix):])
 		}
-		switch {
-		case c < 0 || bytes.Compare(r.key(), from) < 0:
-			return false
-		case !r.deleted:
-			last, ok = r.key(), true
-		case c == 0:
+		if c < 0 {
+			break
+		} else if !r.deleted {
+			return r.key(), true
+		} else if c == 0 {
 			stored = it.Prev()
 		}
-		return !ok
 	}
-	if to == nil {
-		v.buffered.Descend(each)
-	} else {
-		v.buffered.DescendLessOrEqual(pivot(to), each)
+	if !stored {
+		return nil, false
 	}
-	if !ok && stored {
-		return v.key(it.Key()[len(v.prefix):])[len(v.prefix):], true
-	}
-	return last, ok
+	return v.key(it.Key()[len(v.prefix):])[len(v.prefix):], true
 }
 
 func (v *view) closeIter(it *pebble.Iterator) {
@@ -188,21 +173,15 @@ type tx struct {
 	*view
 	buffer *buffer
 	newer  *buffer // if not nil, it gets the writes too
-	scans  int     // calls of Scan that have not returned
 }
 
 // newTx returns a tx that writes to b, over the data in r.
 func newTx(s *store, r pebble.Reader, group uint32, b *buffer) *tx {
-	return &tx{view: newView(s, r, group, b.tree), buffer: b}
+	return &tx{view: newView(s, r, group, nil), buffer: b}
 }
 
 // index makes the writes so far visible.
-func (t *tx) index() {
-	if t.scans > 0 && len(t.buffer.tail) > 0 {
-		t.buffer.tree.Clone() // the tree must copy the nodes that the scans walk before it changes them
-	}
-	t.buffer.indexed()
-}
+func (t *tx) index() { t.buffered = t.buffer.indexed() }
 
 func (t *tx) Get(k []byte) ([]byte, bool) {
 	t.index()
@@ -217,21 +196,14 @@ func (t *tx) Last(from, to []byte) ([]byte, bool) {
 // Scan does not see the writes of fn.
 func (t *tx) Scan(from, to []byte, fn func(key, value []byte) bool) {
 	t.index()
-	t.scans++
 	t.view.Scan(from, to, fn)
-	t.scans--
 }
 
 func (t *tx) Set(k, value []byte) { t.put(k, value, false) }
 func (t *tx) Delete(k []byte)     { t.put(k, nil, true) }
 
 func (t *tx) put(k, value []byte, deleted bool) {
-	if t.buffer.put(k, value, deleted); len(t.buffer.tail) >= maxTail {
-		t.index()
-	}
-	if t.newer != nil {
-		if t.newer.put(k, value, deleted); len(t.newer.tail) >= maxTail {
-			t.newer.indexed()
-		}
+	if t.buffer.put(k, value, deleted); t.newer != nil {
+		t.newer.put(k, value, deleted)
 	}
 }

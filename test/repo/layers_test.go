@@ -169,7 +169,6 @@ var importers = map[string][]string{
 	"go.yaml.in/yaml/v3":                     {"cmd/edge-node"},
 	"golang.org/x/crypto/x509roots/fallback": {"cmd/edge-node"},
 	"golang.org/x/term":                      {"cmd/edge-node"},
-	"github.com/google/btree":                {"consensus"},
 	"github.com/hashicorp/go-hclog":          {"consensus"}, // raft logs through it
 	"github.com/hashicorp/raft":              {"consensus"},
 	"github.com/quic-go/webtransport-go":     {"edge"},
