@@ -68,6 +68,7 @@ type cached struct {
 	state   State
 	phase   phase
 	recent  recent
+	imports *importFilter // nil unless this Machine has seen all of a running import
 	dirty   bool
 	backlog [listeners]backlogStatus
 }
@@ -247,11 +248,12 @@ func (m *Machine) store(s Store, room *cached, out *Outcome) {
 	}
 	m.key = appendReceiptKey(m.key[:0], id, out.Event.User, out.Event.ClientMsgID)
 	m.value = out.Receipt.append(m.value[:0])
+	room.imports.add(m.key)
 	s.Set(m.key, m.value)
 	m.recent += room.recent.add(recentKey(out.Event.User, out.Event.ClientMsgID), m.recent < maxRecentTotal)
 
 	if out.Person.User != "" {
-		m.storeMember(s, id, out.Person)
+		m.storeMember(s, room, out.Person)
 		m.dropMemberMetadata(s, room, out.Event.Kind, out.Person.User)
 	}
 	if out.Event.Detail != nil {
@@ -261,15 +263,16 @@ func (m *Machine) store(s Store, room *cached, out *Outcome) {
 }
 
 // storeMember stores a user's membership state.
-func (m *Machine) storeMember(s Store, id ID, is Person) {
-	m.key = appendMemberKey(m.key[:0], id, is.User)
+func (m *Machine) storeMember(s Store, room *cached, is Person) {
+	m.key = appendMemberKey(m.key[:0], room.id, is.User)
+	room.imports.add(m.key)
 	if is.Standing == (Standing{Role: Outsider}) {
 		s.Delete(m.key)
 	} else {
 		m.value = is.append(m.value[:0])
 		s.Set(m.key, m.value)
 	}
-	m.members.put(id, is.User, is.Standing)
+	m.members.put(room.id, is.User, is.Standing)
 }
 
 // countRooms adjusts the group's room count.
@@ -306,7 +309,7 @@ type facts struct {
 
 func (f *facts) Receipt(user, clientMsgID string) (Receipt, bool) {
 	f.m.key = appendReceiptKey(f.m.key[:0], f.room.id, user, clientMsgID)
-	if f.room.recent.new(f.m.key[len(f.m.key)-len(clientMsgID)-1-len(user):]) {
+	if f.room.recent.new(f.m.key[len(f.m.key)-len(clientMsgID)-1-len(user):]) || f.room.imports.lacks(f.m.key) {
 		return Receipt{}, false
 	}
 	v, ok := f.s.Get(f.m.key)
@@ -321,6 +324,9 @@ func (f *facts) Standing(user string) Standing {
 		return is
 	}
 	f.m.key = appendMemberKey(f.m.key[:0], f.room.id, user)
+	if f.room.imports.lacks(f.m.key) {
+		return Standing{Role: Outsider}
+	}
 	is := loadStanding(f.s, f.m.key)
 	f.m.members.put(f.room.id, user, is)
 	return is

@@ -123,6 +123,9 @@ func (m *Machine) adopt(s Store, c *Command, room *cached) Result {
 	if c.Placement != room.state.Head {
 		return Result{Ack: Ack{Seq: room.state.Head}}
 	}
+	if room.state.Head == 0 && c.Content != "" {
+		room.imports = new(importFilter)
+	}
 	for rest := c.Content; rest != ""; {
 		replayed, ts, after, ok := nextEvent(c.ID, c.Access, rest)
 		ok = ok && (c.Salt != "" || !replayed.needsSaltFormat())
@@ -227,6 +230,7 @@ func (m *Machine) forget(s Store, room *cached) Result {
 		}
 		return Result{}
 	}
+	room.imports = nil
 	left := deleteBatchSize
 	for _, table := range roomTables {
 		m.deleteSome(s, appendKey(nil, table, room.id), &left)
@@ -247,6 +251,7 @@ func (m *Machine) forget(s Store, room *cached) Result {
 
 // setPhase changes a room's phase and records the change for Turned.
 func (m *Machine) setPhase(s Store, room *cached, to phase) {
+	room.imports = nil
 	s.Delete(room.key())
 	room.phase = to
 	m.touch(room)
