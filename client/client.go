@@ -29,6 +29,7 @@ type Client struct {
 	// presence is resent on each new link.
 	presence presence
 	profiles ProfileCache
+	standby  *conn // if set, open uses it instead of connecting; only for the goroutine of run
 
 	mu         sync.Mutex
 	link       *link         // nil while there is none
@@ -70,7 +71,7 @@ func dial(ctx context.Context, cfg Config, connect func(context.Context, string)
 		changed: make(chan struct{}), follows: make(map[*Follow]struct{}),
 		out: outbox{queues: make(map[string]*roomQueue)},
 	}
-	c.out.onStall = c.probe
+	c.out.onStall = c.onStall
 	c.ctx, c.stop = context.WithCancelCause(context.WithoutCancel(ctx))
 	c.active, c.deactivate = context.WithCancelCause(c.ctx)
 	go c.run()
@@ -110,7 +111,7 @@ func (c *Client) run() {
 	for c.awaitResume() {
 		l, err := c.openAny(tries)
 		atOnce := false
-		if err == nil {
+		for ; l != nil; l = c.takeOver(l) {
 			since := time.Now()
 			c.up(l)
 			err = <-l.ended
@@ -275,6 +276,7 @@ func (c *Client) up(l *link) {
 	if !c.started() {
 		close(c.ready)
 	}
+	c.out.setSlowAfter(l.slowAfter())
 	c.out.up(l.session, cap(c.slots))
 	l.sendPresence()
 	c.attach(l)
@@ -370,12 +372,5 @@ func (c *Client) wait(ctx context.Context) (*link, error) {
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		}
-	}
-}
-
-// probe checks in the background that the node of s still responds.
-func (c *Client) probe(s *Session) {
-	if l := c.current(); l != nil && l.session == s {
-		c.spawn(l.probe)
 	}
 }

@@ -122,7 +122,7 @@ const (
 	keepAlive   = 5 * time.Second
 	idleTimeout = 10 * time.Second
 	// If a send has no response for probeAfter, the client pings the node, which must respond
-	// within probeTimeout.
+	// within probeTimeout, or later on a slow QUIC path.
 	probeAfter   = 3 * time.Second
 	heartbeat    = 2 * time.Second
 	probeTimeout = 1500 * time.Millisecond

@@ -26,7 +26,8 @@ type conn struct {
 	events   func(context.Context) (EventStream, error)
 	// datagrams waits for the next unreliable frame. It is nil if the transport has none.
 	datagrams func(context.Context) ([]byte, error)
-	close     func() // closes the connection and waits for its goroutines
+	close     func()           // closes the connection and waits for its goroutines
+	path      func() pathStats // nil unless the transport is QUIC
 }
 
 // tls returns the TLS configuration for a connection to addr.
@@ -81,7 +82,11 @@ func (c Config) connectQUIC(ctx context.Context, addr string) (*conn, error) {
 		return nil, err
 	}
 	events := func(ctx context.Context) (EventStream, error) { return q.AcceptUniStream(ctx) }
-	return &conn{commands: commands, events: events, datagrams: q.ReceiveDatagram, close: closeAll}, nil
+	path := func() pathStats {
+		s := q.ConnectionStats()
+		return pathStats{s.PacketsReceived, s.SmoothedRTT + 4*s.MeanDeviation + maxAckDelay}
+	}
+	return &conn{commands: commands, events: events, datagrams: q.ReceiveDatagram, close: closeAll, path: path}, nil
 }
 
 // closedWith returns the code with which the peer closed the connection.

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/starling-im/starling/wire"
@@ -21,11 +22,15 @@ type link struct {
 	end     context.CancelCauseFunc
 	ended   chan error // receives the reason once the link has shut down
 
+	path        func() pathStats // see conn.path
+	failingOver atomic.Bool
+
 	mu         sync.Mutex
 	subs       map[uint64]*subscription // by the id of their Follow
 	unanswered int                      // Follow frames in flight
 	waiting    []func()                 // each sends one Follow frame that waits for its turn
 	move       *time.Timer              // armed by the first Goaway
+	standby    *standby                 // set if the link was ended in favor of it
 	// datagrams is conn.datagrams until a goroutine starts to read them, and then nil.
 	datagrams func(context.Context) ([]byte, error)
 }
@@ -47,11 +52,13 @@ const maxUnsent = 1 << 20
 func (c *Client) open(addr string, timeout time.Duration, hello *wire.Hello) (*link, error) {
 	ctx, cancel := context.WithTimeout(c.active, timeout)
 	defer cancel()
-	conn, err := c.connect(ctx, addr)
-	if err != nil {
-		return nil, err
+	conn, err := c.standby, error(nil)
+	if c.standby = nil; conn == nil {
+		if conn, err = c.connect(ctx, addr); err != nil {
+			return nil, err
+		}
 	}
-	l := &link{c: c, addr: addr, datagrams: conn.datagrams, ended: make(chan error, 1), subs: make(map[uint64]*subscription)}
+	l := &link{c: c, addr: addr, path: conn.path, datagrams: conn.datagrams, ended: make(chan error, 1), subs: make(map[uint64]*subscription)}
 	l.ctx, l.end = context.WithCancelCause(c.active)
 	l.session = NewSession(SessionConfig{
 		Commands: conn.commands, Events: conn.events, MaxFrame: l.c.cfg.MaxFrame, MaxUnsent: max(maxUnsent, 16*l.c.cfg.MaxFrame),
@@ -103,46 +110,6 @@ func (l *link) hello(hello *wire.Hello) error {
 		l.c.work.Go(l.heartbeatLoop)
 	}
 	return nil
-}
-
-// heartbeatLoop probes the node whenever a link with subscriptions has been idle for an interval,
-// because a killed node does not close its connections.
-func (l *link) heartbeatLoop() {
-	tick := time.NewTicker(l.c.cfg.Heartbeat)
-	defer tick.Stop()
-	for received := l.session.framesRead.Load(); ; {
-		select {
-		case <-tick.C:
-		case <-l.ctx.Done():
-			return
-		}
-		now := l.session.framesRead.Load()
-		if now == received && l.follows() {
-			l.probe()
-			now = l.session.framesRead.Load()
-		}
-		received = now
-	}
-}
-
-func (l *link) follows() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.subs) > 0
-}
-
-// pingPadding makes the packet of a Ping long enough that a node which has forgotten
-// the connection answers it with a reset (RFC 9000, section 10.3).
-var pingPadding = make([]byte, 24)
-
-// probe ends the link unless its node responds to a Ping. An error counts as a response, because
-// older releases do not know the frame.
-func (l *link) probe() {
-	ctx, cancel := context.WithTimeout(l.ctx, probeTimeout)
-	defer cancel()
-	if _, err := l.session.Ask(ctx, &wire.Frame{Body: &wire.Frame_Ping{Ping: &wire.Ping{Padding: pingPadding}}}); errors.Is(err, context.DeadlineExceeded) {
-		l.end(errSilent)
-	}
 }
 
 // maxAlternates bounds the nodes that a Goaway may name.

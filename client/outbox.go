@@ -22,15 +22,17 @@ import (
 // session would not be notified of its outcome, so it is resent there in its original order, and
 // the response gives its state.
 type outbox struct {
-	onStall func(*Session) // called when a send has been unanswered for probeAfter
+	// onStall is called when a send has been unanswered for slowAfter, and as overdue after probeAfter.
+	onStall func(s *Session, overdue bool)
 
 	mu         sync.Mutex
 	session    *Session // nil while there is none
 	maxCalls   int      // limit on the calls in flight per queue
 	queues     map[string]*roomQueue
 	attempt    uint32
-	last       uint64      // order of the newest send
-	stallTimer *time.Timer // armed while calls are in flight
+	last       uint64        // order of the newest send
+	stallTimer *time.Timer   // armed while calls are in flight
+	slowAfter  time.Duration // 0 means probeAfter
 	closed     error
 }
 
@@ -93,7 +95,7 @@ func (o *outbox) add(ctx context.Context, room string, s *send) {
 func (o *outbox) pump(q *roomQueue) {
 	for o.session != nil && !q.held && q.next < len(q.open) && q.calls < o.maxCalls {
 		s := q.open[q.next]
-		err := o.session.call(s.frame(q.attempt), func(f *wire.Frame, err error) { o.answered(s, f, err) })
+		err := o.session.TryCall(s.frame(q.attempt), func(f *wire.Frame, err error) { o.answered(s, f, err) })
 		if err != nil {
 			e := wire.AsError(err)
 			if e.Unknown() {
@@ -108,7 +110,7 @@ func (o *outbox) pump(q *roomQueue) {
 		q.next++
 		q.calls++
 		if o.stallTimer == nil {
-			o.stallTimer = time.AfterFunc(probeAfter, o.checkStall)
+			o.stallTimer = time.AfterFunc(cmp.Or(o.slowAfter, probeAfter), o.checkStall)
 		}
 	}
 }
@@ -334,7 +336,13 @@ func (o *outbox) close(cause error) {
 	}
 }
 
-// checkStall calls onStall if the oldest call has been unanswered for probeAfter.
+func (o *outbox) setSlowAfter(d time.Duration) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.slowAfter = d
+}
+
+// checkStall calls onStall if the oldest call has been unanswered for too long.
 func (o *outbox) checkStall() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -353,10 +361,13 @@ func (o *outbox) checkStall() {
 	if oldest.IsZero() {
 		return
 	}
-	wait := probeAfter - time.Since(oldest)
+	age := time.Since(oldest)
+	wait := cmp.Or(o.slowAfter, probeAfter) - age
 	if wait <= 0 {
-		o.onStall(o.session)
-		wait = probeAfter
+		o.onStall(o.session, age >= probeAfter)
+		if wait = probeAfter - age; wait <= 0 {
+			wait = probeAfter
+		}
 	}
 	o.stallTimer = time.AfterFunc(wait, o.checkStall)
 }

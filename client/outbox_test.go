@@ -14,14 +14,14 @@ func TestSendAllocates(t *testing.T) {
 	near, far := net.Pipe()
 	t.Cleanup(func() { near.Close(); far.Close() })
 	session := NewSession(SessionConfig{Commands: near})
-	o := &outbox{queues: make(map[string]*roomQueue), onStall: func(*Session) {}}
+	o := &outbox{queues: make(map[string]*roomQueue), onStall: func(*Session, bool) {}}
 	o.up(session, 1)
 	t.Cleanup(func() { o.close(ErrClosed) })
 	frame := &wire.Frame{Body: &wire.Frame_Publish{Publish: &wire.Publish{Room: "r", ClientMsgId: "m"}}}
 	ack := &wire.Frame{Body: &wire.Frame_Ack{Ack: &wire.Ack{Seq: 1}}}
 	base := testing.AllocsPerRun(200, func() {
 		f := &wire.Frame{Body: frame.Body}
-		if err := session.call(f, func(*wire.Frame, error) {}); err != nil {
+		if err := session.TryCall(f, func(*wire.Frame, error) {}); err != nil {
 			t.Fatal(err)
 		}
 		session.take(f.Id)

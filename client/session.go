@@ -140,7 +140,7 @@ var longAgo = time.Unix(1, 0)
 // each Delta. done never runs on the calling goroutine during Call, so the caller may hold a lock
 // that done acquires.
 func (s *Session) Call(f *wire.Frame, done func(*wire.Frame, error)) uint64 {
-	err := s.call(f, done)
+	err := s.TryCall(f, done)
 	if err == nil || done == nil {
 		return f.Id
 	}
@@ -154,8 +154,9 @@ func (s *Session) Call(f *wire.Frame, done func(*wire.Frame, error)) uint64 {
 	return f.Id
 }
 
-// call is Call, but if nothing was sent it returns the error and forgets done.
-func (s *Session) call(f *wire.Frame, done func(*wire.Frame, error)) error {
+// TryCall is like [Session.Call], but if nothing was sent it returns the error and never calls done.
+// A caller can then keep a later request from overtaking this one.
+func (s *Session) TryCall(f *wire.Frame, done func(*wire.Frame, error)) error {
 	err := s.register(f, done)
 	if err != nil {
 		return err

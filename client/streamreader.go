@@ -103,7 +103,7 @@ func (r *streamReader) hangUp() {
 	if c := r.call; c != nil {
 		r.call = nil
 		c.sub.link.session.take(c.id)
-		_ = c.sub.link.session.call(&wire.Frame{Body: &wire.Frame_Unfollow{Unfollow: &wire.Unfollow{Follow: c.id}}}, nil)
+		_ = c.sub.link.session.TryCall(&wire.Frame{Body: &wire.Frame_Unfollow{Unfollow: &wire.Unfollow{Follow: c.id}}}, nil)
 	}
 }
 

@@ -266,7 +266,7 @@ func (w *StreamWriter) append(a *wire.Append) (*wire.Appended, error) {
 		return nil, err
 	}
 	// A killed node does not close its connections.
-	probe := time.AfterFunc(probeAfter, func() { w.c.probe(l.session) })
+	probe := time.AfterFunc(probeAfter, func() { w.c.onStall(l.session, true) })
 	defer probe.Stop()
 	f, err := l.session.Ask(w.ctx, &wire.Frame{Body: &wire.Frame_Append{Append: a}})
 	if err == nil && f.GetAppended() == nil {

@@ -54,7 +54,7 @@ func (f *Follow) detach() {
 
 // unfollow sends Unfollow. If that fails, it is repeated when the next events arrive.
 func (s *subscription) unfollow() {
-	err := s.link.session.call(&wire.Frame{Body: &wire.Frame_Unfollow{Unfollow: &wire.Unfollow{Follow: s.id}}}, nil)
+	err := s.link.session.TryCall(&wire.Frame{Body: &wire.Frame_Unfollow{Unfollow: &wire.Unfollow{Follow: s.id}}}, nil)
 	if err == nil {
 		s.link.forget(s.id)
 	}

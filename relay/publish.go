@@ -209,6 +209,8 @@ func (s *Session) acked(id uint64, ack *wire.Ack, err error) {
 // sender's edge did, and the group's queue is bounded. After a transient failure, later proposals
 // of the same attempt fail too, to keep the order.
 func (s *Session) propose(id uint64, p *wire.Propose) {
+	s.proposing.Lock()
+	defer s.proposing.Unlock()
 	s.mu.Lock()
 	early := s.proposals.refuses(p.Group, p.Attempt)
 	s.mu.Unlock()
@@ -216,11 +218,19 @@ func (s *Session) propose(id uint64, p *wire.Propose) {
 		s.replyError(id, wire.Errorf(wire.CodeOutOfOrder, "an earlier command for group %d failed", p.Group))
 		return
 	}
+	var submitted atomic.Bool
+	defer submitted.Store(true)
 	s.cfg.Backend.Propose(p.Group, p.Command, func(ack *wire.Ack, err error) {
 		if err != nil && wire.AsError(err).HoldsUp() {
 			s.mu.Lock()
 			s.proposals.failed(p.Group, p.Attempt)
 			s.mu.Unlock()
+			// The next proposal may have passed the check above. The group refuses it only until this
+			// callback returns.
+			if submitted.Load() {
+				s.proposing.Lock()
+				defer s.proposing.Unlock()
+			}
 		}
 		s.acked(id, ack, err)
 	})

@@ -20,12 +20,19 @@ type pump struct {
 	workers    int
 	stats      *stats
 	batchDelay atomic.Int64 // current batching delay, in nanoseconds
+	storm      storm
 
 	mu    sync.Mutex
 	busy  int // running workers
 	apps  map[string]*queue[*turn]
 	turns queue[*queue[*turn]] // apps with jobs, each a queue of its rooms with jobs
 	spare []*job               // finished jobs, for reuse
+	// Sessions that batch for batchDelay, and for stormBatchDelay.
+	delayed, stormDelayed delayQueue
+}
+
+// A delayQueue holds sessions that batch events for about the same time, so the oldest is due first.
+type delayQueue struct {
 	due   []dueSession
 	timer *time.Timer
 }
@@ -173,44 +180,52 @@ func (p *pump) maybeStartWorker() {
 	}
 }
 
+// batching returns how long a session batches events after a write, and the queue to wait in.
+func (p *pump) batching(subscribed, now time.Time) (time.Duration, *delayQueue) {
+	if p.storm.delays(subscribed, now) {
+		return stormBatchDelay, &p.stormDelayed
+	}
+	return time.Duration(p.batchDelay.Load()), &p.delayed
+}
+
 // writeAt schedules a write for s at the given time.
-func (p *pump) writeAt(s *Session, at time.Time) {
+func (p *pump) writeAt(q *delayQueue, s *Session, at time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.due = append(p.due, dueSession{s, at})
-	if len(p.due) == 1 {
-		p.arm()
+	q.due = append(q.due, dueSession{s, at})
+	if len(q.due) == 1 {
+		p.arm(q)
 	}
 }
 
 // arm sets the timer to the first session that is due. p.mu must be held.
-func (p *pump) arm() {
-	wait := time.Until(p.due[0].at)
-	if p.timer == nil {
-		p.timer = time.AfterFunc(wait, p.onTimer)
+func (p *pump) arm(q *delayQueue) {
+	wait := time.Until(q.due[0].at)
+	if q.timer == nil {
+		q.timer = time.AfterFunc(wait, func() { p.onTimer(q) })
 		return
 	}
-	p.timer.Reset(wait)
+	q.timer.Reset(wait)
 }
 
 // onTimer queues the sessions that are due.
-func (p *pump) onTimer() {
+func (p *pump) onTimer(q *delayQueue) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
 	n := 0
-	for n < len(p.due) && !p.due[n].at.After(now) {
+	for n < len(q.due) && !q.due[n].at.After(now) {
 		n++
 	}
 	if n > 0 {
-		for _, d := range p.due[:n] {
+		for _, d := range q.due[:n] {
 			p.add(d.session, now)
 		}
-		p.due = slices.Delete(p.due, 0, n)
+		q.due = slices.Delete(q.due, 0, n)
 		p.maybeStartWorker()
 	}
-	if len(p.due) > 0 {
-		p.arm()
+	if len(q.due) > 0 {
+		p.arm(q)
 	}
 }
 

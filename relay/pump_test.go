@@ -50,6 +50,47 @@ func TestBatchedEventsAreWritten(t *testing.T) {
 	})
 }
 
+// In a reconnect storm, only the sessions that have just come batch for longer, and only while it lasts.
+func TestStormDelaysOnlyNewSessions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		st, hub := newStore()
+		defer hub.Close()
+		id := room.ID{App: "demo", Room: "r"}
+		subscribe := func() *peer {
+			p := start(t, SessionConfig{Peer: Peer{App: "demo", User: "u"}, Hub: hub, Backend: new(backend)})
+			p.send(follow(1, st.head()))
+			p.recv()
+			return p
+		}
+		// secondEvent returns how long each peer waits for an event that comes right after another.
+		secondEvent := func(peers ...*peer) (waits []time.Duration) {
+			for range 2 {
+				st.apply(id, 10)
+				sent := time.Now()
+				waits = nil
+				for _, p := range peers {
+					p.recv()
+					waits = append(waits, time.Since(sent))
+				}
+			}
+			return waits
+		}
+		old := subscribe()
+		time.Sleep(stormAge)
+		recent := subscribe()
+		for range stormSessions {
+			hub.pump.storm.subscribed(time.Now())
+		}
+		if waits := secondEvent(old, recent); waits[0] > maxBatchDelay || waits[1] != stormBatchDelay {
+			t.Errorf("in the storm, the old and the new session wait %v", waits)
+		}
+		time.Sleep(stormWindow)
+		if waits := secondEvent(old, recent); waits[1] > maxBatchDelay {
+			t.Errorf("after the storm, they wait %v", waits)
+		}
+	})
+}
+
 // A room with many jobs delays another room by only one batch.
 func TestRoomsTakeTurns(t *testing.T) {
 	hot, quiet := newTopic(HubConfig{}), newTopic(HubConfig{})

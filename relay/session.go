@@ -137,6 +137,7 @@ type Session struct {
 	datagrams      atomic.Bool // a datagram is being sent
 	// proposals keeps the order of a node's proposals after a failure.
 	proposals fences[uint32]
+	proposing sync.Mutex // held while a proposal is being submitted
 
 	late       *lateAcks
 	refreshing sync.Mutex // held during a token refresh
@@ -166,6 +167,8 @@ type Session struct {
 	admittedRoom room.ID
 	admittedAt   time.Time
 	admitted     Entry
+
+	firstSubscribed time.Time // zero until a client subscribes; see storm
 }
 
 // NewSession returns a session; Run serves it.

@@ -266,6 +266,38 @@ func TestCommandsBehindAFailureAreRefused(t *testing.T) {
 	}
 }
 
+// A group refuses later commands only until the callback of a failed one returns, so that callback
+// must not return while the next command is being submitted.
+func TestFailureWaitsForTheNextProposal(t *testing.T) {
+	_, hub := newStore()
+	var first func(*wire.Ack, error)
+	returned, overtaken := make(chan struct{}), make(chan bool, 1)
+	b := &backend{propose: func(_ uint32, done func(*wire.Ack, error)) {
+		if first == nil {
+			first = done
+			return
+		}
+		go func() {
+			first(nil, wire.Errorf(wire.CodeNotLeader, "no"))
+			close(returned)
+		}()
+		select {
+		case <-returned:
+			overtaken <- true
+		case <-time.After(50 * time.Millisecond): // a mutex does not block in virtual time
+			overtaken <- false
+		}
+	}}
+	p := start(t, SessionConfig{Peer: Peer{Node: "fra-1"}, Hub: hub, Backend: b})
+	for id := range uint64(2) {
+		p.send(&wire.Frame{Id: id + 1, Body: &wire.Frame_Propose{Propose: &wire.Propose{Group: 1}}})
+	}
+	if <-overtaken {
+		t.Error("the failure was reported before the next command reached the group")
+	}
+	<-returned
+}
+
 // Exceeding each limit gives its error code.
 func TestLimits(t *testing.T) {
 	never := &backend{publish: func(room.Command, func(*wire.Ack, error)) {}}

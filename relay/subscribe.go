@@ -2,6 +2,7 @@ package relay
 
 import (
 	"context"
+	"time"
 
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -67,6 +68,10 @@ func (s *Session) start(ctx context.Context, c *cursor, f *wire.Follow) error {
 		checked = max(checked, head.Seq)
 	}
 	s.mu.Lock()
+	if s.firstSubscribed.IsZero() && s.cfg.Peer.Node == "" {
+		s.firstSubscribed = time.Now()
+		s.cfg.Hub.pump.storm.subscribed(s.firstSubscribed)
+	}
 	c.admitted, c.first, c.silenced, c.checked = !c.denied, entry.First, entry.Silenced || entry.Muted, checked
 	if c.silenced {
 		s.admittedRoom = room.ID{} // it may have been admitted before the block

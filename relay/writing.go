@@ -65,9 +65,10 @@ func (s *Session) scheduleWrite(state writeState) bool {
 		return false
 	}
 	s.room = s.ready[s.next].topic
-	if gather := time.Duration(s.cfg.Hub.pump.batchDelay.Load()); !s.more && time.Since(s.flushed) < gather {
+	now := time.Now()
+	if gather, q := s.cfg.Hub.pump.batching(s.firstSubscribed, now); !s.more && now.Sub(s.flushed) < gather {
 		s.writing = writeQueued
-		s.cfg.Hub.pump.writeAt(s, s.flushed.Add(gather))
+		s.cfg.Hub.pump.writeAt(q, s, s.flushed.Add(gather))
 		return false
 	}
 	s.writing = state

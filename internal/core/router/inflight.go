@@ -32,6 +32,8 @@ const (
 //     every proposal of the attempt has been answered.
 //   - A command that its sender released just before being notified is
 //     recognized by its failure generation, which rises with each notification.
+//   - The local replica refuses commands while it reports a failure. The report
+//     therefore waits for those that are started and not yet submitted.
 type inFlight struct {
 	generation atomic.Uint64
 	wake       chan struct{} // holds a token after a proposal went to another node
@@ -50,6 +52,8 @@ type groupProposals struct {
 	notifiedAt   uint64    // the generation when the last of them returned
 	misdirected  bool      // the last check found the leader on another link
 	lastActivity time.Time // the last answer, or the first proposal after an idle period
+	submitting   int       // proposals on their way to the local replica
+	allSubmitted sync.Cond // signaled when submitting reaches 0
 }
 
 // proposal is one command in flight. Its done function is called exactly once.
@@ -58,6 +62,7 @@ type proposal struct {
 	generation uint64 // when the sender decided that it may send
 	attempt    uint64
 	done       Done
+	submitted  bool // the local replica has queued it; guarded by inFlight.mu
 }
 
 // start registers a proposal that goes over link, or whose route is unknown
@@ -83,6 +88,9 @@ func (f *inFlight) start(p *proposal, link *peer.Link, err error) (started bool)
 			g.lastActivity = time.Now()
 		}
 		g.open[p] = struct{}{}
+		if link == nil {
+			g.submitting++
+		}
 		f.mu.Unlock()
 		if link != nil {
 			select {
@@ -100,6 +108,17 @@ func (f *inFlight) start(p *proposal, link *peer.Link, err error) (started bool)
 	return false
 }
 
+// submitted must follow start for a proposal to the local replica, once that has taken it.
+func (f *inFlight) submitted(p *proposal) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	g := f.groups[p.group]
+	p.submitted = true
+	if g.submitting--; g.submitting == 0 {
+		g.allSubmitted.Broadcast()
+	}
+}
+
 // finish reports the outcome of a proposal, unless it has been abandoned.
 func (f *inFlight) finish(p *proposal, ack *wire.Ack, err error) {
 	failed := err != nil && wire.AsError(err).HoldsUp()
@@ -114,6 +133,10 @@ func (f *inFlight) finish(p *proposal, ack *wire.Ack, err error) {
 	if failed {
 		g.failed = true
 		g.notifying++
+	}
+	// If p is not submitted yet, its sender has not started a later proposal.
+	for failed && p.submitted && g.submitting > 0 {
+		g.allSubmitted.Wait()
 	}
 	g.advanceLocked()
 	f.mu.Unlock()
@@ -146,6 +169,7 @@ func (f *inFlight) groupLocked(group uint32) *groupProposals {
 			f.groups = make(map[uint32]*groupProposals)
 		}
 		g = &groupProposals{open: make(map[*proposal]struct{})}
+		g.allSubmitted.L = &f.mu
 		f.groups[group] = g
 	}
 	return g

@@ -3,6 +3,7 @@ package router
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/starling-im/starling/internal/core/peer"
@@ -151,4 +152,20 @@ func TestFlightsWhatWaitedMeanwhile(t *testing.T) {
 	if code := waits(l.generation.Load()); code != "" {
 		t.Errorf("refused as %q though its sender knew of the failure", code)
 	}
+}
+
+// The local replica refuses later commands only until the callback of a failed one returns.
+func TestFailureWaitsForStartedProposals(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var l proposalLog
+		a := l.send("a", nil, nil)
+		l.submitted(a)
+		b := l.send("b", nil, nil)
+		go l.fail(a, wire.CodeNotLeader)
+		synctest.Wait()
+		l.expect(t)
+		l.submitted(b)
+		synctest.Wait()
+		l.expect(t, "a not_leader")
+	})
 }

@@ -84,10 +84,11 @@ func (rt *Router) Propose(group uint32, generation uint64, command []byte, done 
 	rt.cfg.Tracer.Sent(command, rt.nodeOf(link))
 	if link == nil {
 		rt.cfg.Replicas.Propose(group, command, func(ack *wire.Ack, err error) { rt.inFlight.finish(p, ack, err) })
+		rt.inFlight.submitted(p)
 		return
 	}
 	f := &wire.Frame{Body: &wire.Frame_Propose{Propose: &wire.Propose{Group: group, Command: command, Attempt: p.attempt}}}
-	link.Call(f, func(answer *wire.Frame, err error) {
+	answered := func(answer *wire.Frame, err error) {
 		if err == nil {
 			rt.inFlight.finish(p, answer.GetAck(), nil)
 			return
@@ -95,7 +96,10 @@ func (rt *Router) Propose(group uint32, generation uint64, command []byte, done 
 		e := wire.AsError(err)
 		rt.cfg.Replicas.NoteLeaderError(group, e)
 		rt.inFlight.finish(p, nil, e)
-	})
+	}
+	if err := link.TryCall(f, answered); err != nil {
+		answered(nil, err) // before the sender's next command, which a full link may have room for
+	}
 }
 
 // ProposeWait proposes a command in a group and waits for the outcome.

@@ -1,0 +1,185 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/starling-im/starling/wire"
+)
+
+// A killed node does not close its QUIC connections. It shows only when the client sends something:
+// by an ICMP error, by the reset of its next process, or by silence. See
+// docs/adr/0050-dead-nodes-over-quic.md.
+const (
+	// A node is suspect if it acknowledges nothing for silentPTOs of QUIC's probe timeouts (PTO), and
+	// at least minSilence.
+	silentPTOs, minSilence = 3, 300 * time.Millisecond
+	// maxAckDelay is the default of RFC 9000, section 18.2.
+	maxAckDelay = 25 * time.Millisecond
+	// A Ping may take pingPTOs, which allows for lost packets in both directions.
+	pingPTOs = 5
+	// A link is busy after busyFrames within one heartbeat interval. It is then checked after busyPause
+	// without a frame.
+	busyFrames, busyPause = 16, 150 * time.Millisecond
+)
+
+// pathStats describes the network path of a QUIC connection.
+type pathStats struct {
+	packets uint64        // received
+	pto     time.Duration // RFC 9002, section 6.2.1
+}
+
+// A standby is a connection to the next node, without a session.
+type standby struct {
+	addr string
+	*conn
+}
+
+// heartbeatLoop probes the node whenever a link with subscriptions has been idle for an interval.
+func (l *link) heartbeatLoop() {
+	tick := time.NewTicker(l.c.cfg.Heartbeat)
+	defer tick.Stop()
+	var soon <-chan time.Time // set while the link is busy
+	for received, polled := l.session.framesRead.Load(), uint64(0); ; {
+		select {
+		case <-tick.C:
+			now := l.session.framesRead.Load()
+			if now == received && l.follows() {
+				l.probe()
+				now = l.session.framesRead.Load()
+			}
+			if soon = nil; l.path != nil && now-received >= busyFrames && l.follows() {
+				soon = time.After(busyPause)
+			}
+			received, polled = now, now
+		case <-soon:
+			if now := l.session.framesRead.Load(); now != polled {
+				polled, soon = now, time.After(busyPause)
+			} else {
+				l.c.spawn(l.check)
+			}
+		case <-l.ctx.Done():
+			return
+		}
+	}
+}
+
+func (l *link) follows() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.subs) > 0
+}
+
+// probe ends the link unless its node responds to a Ping in time.
+func (l *link) probe() {
+	if errors.Is(l.ping(), context.DeadlineExceeded) {
+		l.end(errSilent)
+	}
+}
+
+// check is like probe, but keeps a node that is only slow, or that no other node can replace.
+func (l *link) check() { _ = l.ping() }
+
+// pingFrame returns a Ping whose packet is long enough that a node which has forgotten the
+// connection answers it with a reset (RFC 9000, section 10.3).
+func pingFrame() *wire.Frame {
+	return &wire.Frame{Body: &wire.Frame_Ping{Ping: &wire.Ping{Padding: make([]byte, 24)}}}
+}
+
+// ping waits for the response to a Ping, and looks for another node if not even an ACK comes. An
+// error frame counts as a response, because older releases do not know Ping.
+func (l *link) ping() error {
+	var before pathStats
+	if l.path != nil {
+		before = l.path()
+	}
+	ctx, cancel := context.WithTimeout(l.ctx, max(probeTimeout, pingPTOs*before.pto))
+	defer cancel()
+	if l.path != nil {
+		suspect := time.AfterFunc(silenceOf(before), func() { l.c.spawn(func() { l.failOver(ctx, before) }) })
+		defer suspect.Stop()
+	}
+	_, err := l.session.Ask(ctx, pingFrame())
+	return err
+}
+
+func silenceOf(p pathStats) time.Duration { return max(minSilence, silentPTOs*p.pto) }
+
+// failOver connects to the next node while the link is still open. It ends the link only if that
+// works and the link's node stays silent afterwards. Otherwise the client's own network was at fault.
+func (l *link) failOver(ctx context.Context, before pathStats) {
+	silent := func() bool { return ctx.Err() == nil && l.path().packets == before.packets }
+	if !l.failingOver.CompareAndSwap(false, true) {
+		return
+	}
+	defer l.failingOver.Store(false)
+	addrs := l.c.cfg.Addrs
+	for _, addr := range slices.DeleteFunc(slices.Clone(addrs), func(a string) bool { return a == l.addr }) {
+		if !silent() {
+			return
+		}
+		next, err := l.c.connect(ctx, addr)
+		if err != nil {
+			continue
+		}
+		l.session.Call(pingFrame(), nil) // QUIC's own retransmissions have backed off by now
+		pause(ctx, silenceOf(before)/2)
+		if !silent() || !l.handOver(&standby{addr, next}) {
+			next.close()
+		}
+		return
+	}
+}
+
+// handOver ends the link in favor of s. It returns false if the link has ended already.
+func (l *link) handOver(s *standby) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.ctx.Err() != nil {
+		return false
+	}
+	l.standby = s
+	l.end(errSilent)
+	return true
+}
+
+// takeOver opens a session on the standby of a link that has ended, if there is one.
+func (c *Client) takeOver(old *link) *link {
+	old.mu.Lock()
+	s := old.standby
+	old.mu.Unlock()
+	if s == nil {
+		return nil
+	}
+	c.standby = s.conn
+	l, err := c.authenticate(s.addr, dialTimeout)
+	if c.standby != nil { // there was no token
+		c.standby.close()
+		c.standby = nil
+	}
+	if err != nil {
+		c.cfg.Log.Info("cannot move the session", "addr", s.addr, "err", err)
+	}
+	return l
+}
+
+// slowAfter returns how long a send may be unanswered before the link is checked.
+func (l *link) slowAfter() time.Duration {
+	if l.path == nil {
+		return probeAfter
+	}
+	return min(probeAfter, silenceOf(l.path()))
+}
+
+// onStall checks in the background that the node of s still responds.
+func (c *Client) onStall(s *Session, overdue bool) {
+	switch l := c.current(); {
+	case l == nil || l.session != s:
+	case overdue:
+		c.spawn(l.probe)
+	default:
+		c.spawn(l.check)
+	}
+}
