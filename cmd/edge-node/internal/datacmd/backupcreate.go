@@ -178,7 +178,7 @@ func (a *app) backupProgress(what string, of *backup.Manifest) (tell func(backup
 		last, told = time.Now(), true
 		share := ""
 		if of != nil && of.Events > 0 {
-			share = fmt.Sprintf("%d %%, ", 100*p.Events/of.Events)
+			share = progressText(p.Events, of.Events, time.Since(began))
 		}
 		fmt.Fprintf(a.Stderr, "%s: %s%d rooms, %d events, %s/s   %s", what, share, p.Rooms, p.Events, cli.FormatBytes(int64(float64(p.Bytes+p.FileBytes)/time.Since(began).Seconds())), end)
 	}
@@ -189,6 +189,19 @@ func (a *app) backupProgress(what string, of *backup.Manifest) (tell func(backup
 			fmt.Fprintln(a.Stderr)
 		}
 	}
+}
+
+// progressText returns the share of the events that is done, and the time left at the rate so far.
+func progressText(done, total uint64, elapsed time.Duration) string {
+	text := fmt.Sprintf("%d %%, ", 100*done/total)
+	if done == 0 || done >= total {
+		return text
+	}
+	left := time.Duration(min(float64(elapsed)*float64(total-done)/float64(done), float64(1000*time.Hour)))
+	if left >= 10*time.Minute {
+		left = left.Round(time.Minute)
+	}
+	return fmt.Sprintf("%sabout %v left, ", text, left.Round(time.Second))
 }
 
 // writeMetrics writes the metrics of a complete backup. Until then, the file keeps those of the

@@ -8,6 +8,7 @@
 package seriescsv
 
 import (
+	"bufio"
 	"cmp"
 	"fmt"
 	"io"
@@ -83,19 +84,21 @@ func readText(name string, r io.Reader) (string, error) {
 		return "", err
 	}
 	var text strings.Builder
-	if _, err := io.Copy(&text, io.LimitReader(decoded, MaxBytes+1)); err != nil {
-		return "", err
-	}
-	if text.Len() > MaxBytes {
-		return "", fmt.Errorf("%s has more than %d MiB of text (seriescsv.MaxBytes); split it by series", name, MaxBytes>>20)
-	}
-	n := 0
-	for line := range strings.Lines(text.String()) {
-		if n++; len(line) > MaxLineBytes {
+	lines := bufio.NewReaderSize(decoded, MaxLineBytes+1)
+	for n := 1; ; n++ {
+		line, err := lines.ReadSlice('\n')
+		text.Write(line)
+		switch {
+		case len(line) > MaxLineBytes:
 			return "", fmt.Errorf("%s, line %d: the line is longer than %d MiB (seriescsv.MaxLineBytes)", name, n, MaxLineBytes>>20)
+		case text.Len() > MaxBytes:
+			return "", fmt.Errorf("%s has more than %d MiB of text (seriescsv.MaxBytes); split it by series", name, MaxBytes>>20)
+		case err == io.EOF:
+			return text.String(), nil
+		case err != nil:
+			return "", err
 		}
 	}
-	return text.String(), nil
 }
 
 // A cell is a piece of the file that a message can point to. The zero value means none.

@@ -187,3 +187,11 @@ func FuzzRead(f *testing.F) {
 		}
 	})
 }
+
+func TestLongLineIsRefusedEarly(t *testing.T) {
+	in := strings.NewReader(strings.Repeat("x", 8*MaxLineBytes))
+	_, err := Read("f.csv", in, Options{})
+	if read := in.Size() - int64(in.Len()); err == nil || !strings.Contains(err.Error(), "MaxLineBytes") || read > 2*MaxLineBytes {
+		t.Errorf("%v, after %d bytes", err, read)
+	}
+}

@@ -9,12 +9,13 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"os"
 	"strconv"
 	"strings"
 	"time"
 
 	"golang.org/x/net/http/httpguts"
+
+	"github.com/starling-im/starling/internal/textfile"
 )
 
 // The OTLP transport protocols.
@@ -222,7 +223,7 @@ func (e *environment) sampleRatio() float64 {
 func (e *environment) tlsConfig() (*tls.Config, error) {
 	config := &tls.Config{}
 	if name := e.otlp("CERTIFICATE"); e.get(name) != "" {
-		text, err := os.ReadFile(e.get(name))
+		text, err := textfile.ReadPEM(e.get(name))
 		if err != nil {
 			return nil, fmt.Errorf("cannot read %s: %w", name, err)
 		}
