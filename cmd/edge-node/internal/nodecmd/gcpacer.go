@@ -13,7 +13,9 @@ import (
 const (
 	// paceInterval is how often the pacer looks at the node.
 	paceInterval = time.Second
-	// A node is busy for busyIntervals after an interval with at least busyDeliveries.
+	// A node is busy for busyIntervals after an interval with at least busyDeliveries, or in which
+	// it has allocated busyBytes, as a replica under load does.
+	busyBytes      = 16 << 20
 	busyDeliveries = 100
 	busyIntervals  = 10
 	// stormSessions is the growth of sessions in one interval that counts as a connection storm.
@@ -28,14 +30,15 @@ const (
 	gcPercentStep = 10
 )
 
-// gcPacer makes garbage collections rarer while a node delivers events. Marking the state of
+// gcPacer makes garbage collections rarer while a node is busy. Marking the state of
 // 2,000 QUIC connections takes a quarter of a second on two cores, and delays deliveries meanwhile.
 // At gcPercent, that happens often enough to set the p99.
 type gcPacer struct {
 	busy atomic.Bool
 
 	last      starling.Stats
-	remaining int // intervals for which the node still counts as busy
+	allocated uint64 // bytes since the process started, at the time of last
+	remaining int    // intervals for which the node still counts as busy
 }
 
 // run adjusts the collector until ctx ends. It leaves the percentage alone if GOGC is set.
@@ -49,7 +52,7 @@ func (p *gcPacer) run(ctx context.Context, stats func() starling.Stats) {
 			return
 		}
 		want := gcPercent
-		if p.observe(stats()) {
+		if p.observe(stats(), readMemory().allocated) {
 			want = busyGCPercent(liveBytes(), uint64(debug.SetMemoryLimit(-1)))
 		}
 		if want != current && os.Getenv("GOGC") == "" {
@@ -60,16 +63,16 @@ func (p *gcPacer) run(ctx context.Context, stats func() starling.Stats) {
 }
 
 // observe takes the state at the end of an interval, and reports whether the node is busy.
-func (p *gcPacer) observe(now starling.Stats) bool {
+func (p *gcPacer) observe(now starling.Stats, allocated uint64) bool {
 	switch {
 	case now.Sessions-p.last.Sessions >= stormSessions:
 		p.remaining = 0
-	case now.Deliveries-p.last.Deliveries >= busyDeliveries:
+	case now.Deliveries-p.last.Deliveries >= busyDeliveries, p.allocated > 0 && allocated-p.allocated >= busyBytes:
 		p.remaining = busyIntervals
 	case p.remaining > 0:
 		p.remaining--
 	}
-	p.last = now
+	p.last, p.allocated = now, allocated
 	p.busy.Store(p.remaining > 0)
 	return p.remaining > 0
 }

@@ -35,11 +35,12 @@ func TestBusyGCPercent(t *testing.T) {
 func TestGCPacerTellsTrafficFromStorms(t *testing.T) {
 	var p gcPacer
 	var stats starling.Stats
+	allocated := uint64(10 * busyBytes) // by the start
 	step := func(what string, sessions int, deliveries uint64, want bool) {
 		t.Helper()
 		stats.Sessions += sessions
 		stats.Deliveries += deliveries
-		if got := p.observe(stats); got != want || p.busy.Load() != want {
+		if got := p.observe(stats, allocated); got != want || p.busy.Load() != want {
 			t.Fatalf("%s: busy is %v", what, got)
 		}
 	}
@@ -51,6 +52,8 @@ func TestGCPacerTellsTrafficFromStorms(t *testing.T) {
 		step("a pause", 0, 0, true)
 	}
 	step("silence", 0, 0, false)
+	allocated += busyBytes
+	step("replication", 0, 0, true)
 }
 
 func TestGCPacerSetsAndRestoresThePercentage(t *testing.T) {
