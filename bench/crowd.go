@@ -29,6 +29,7 @@ type phase struct {
 	Seconds    float64 `json:"seconds"`
 	P50        float64 `json:"p50_ms"`
 	P99        float64 `json:"p99_ms"`
+	P999       float64 `json:"p999_ms"`
 	Lost       int     `json:"lost"`
 }
 

@@ -61,7 +61,7 @@ func (c *crowd) phase(ctx context.Context, name string, rate float64) (phase, er
 	}
 	times := c.times()
 	ms := func(share float64) float64 { return float64(times.Within(share)) / float64(time.Millisecond) }
-	p.P50, p.P99, p.Lost = ms(0.5), ms(0.99), int(c.lost.Load()-lost)
+	p.P50, p.P99, p.P999, p.Lost = ms(0.5), ms(0.99), ms(0.999), int(c.lost.Load()-lost)
 	return p, nil
 }
 

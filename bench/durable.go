@@ -47,7 +47,7 @@ type durableOptions struct {
 	seconds             float64
 	warmUp              time.Duration
 	dir                 string
-	edgeNode            string
+	edgeNode, baseline  string
 }
 
 // The rounds of the first workload, and the turns that a run may have.
@@ -88,6 +88,7 @@ func durableCommand() *cobra.Command {
 	f.DurationVar(&o.warmUp, "warm-up", 3*time.Second, "how long to send before that")
 	f.StringVar(&o.dir, "dir", "", "folder on the disk to measure (default: the system's temporary folder)")
 	f.StringVar(&o.edgeNode, "edge-node", "", "measure this program (default: build the one in the folder above)")
+	f.StringVar(&o.baseline, "baseline", "", baselineHelp)
 	return cmd
 }
 
@@ -130,6 +131,7 @@ func durable(ctx context.Context, o durableOptions, out, progress io.Writer) err
 		return err
 	}
 	defer m.clean()
+	m.baseline, o.peers = o.baseline, withBaselines(o.peers, o.baseline)
 	var rows []row
 	var failed error
 	encoder := json.NewEncoder(out)

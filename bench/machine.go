@@ -18,6 +18,7 @@ import (
 type machine struct {
 	dir      string // everything is within
 	edgeNode string // the program
+	baseline string // another build of it, for systems whose name has baselineSuffix
 	log      io.Writer
 }
 
@@ -86,7 +87,8 @@ func (m *machine) turn(ctx context.Context, name string, t turn) (row, error) {
 		return r, err
 	}
 	defer os.RemoveAll(dir)
-	c, err := systems[t.system](ctx, m, dir, t.work)
+	m, system := m.of(t.system)
+	c, err := systems[system](ctx, m, dir, t.work)
 	if errors.Is(err, errNoTracer) {
 		r.Missing = err.Error()
 		return r, nil

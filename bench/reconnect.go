@@ -9,6 +9,7 @@ import (
 // What clients do whose server dies.
 const (
 	talksPerSecond = 20                     // messages, all the while
+	talksFirst     = 3 * talksPerSecond     // messages before the kill
 	talkBytes      = 128                    // of each
 	tryAgainAfter  = 50 * time.Millisecond  // and half as much again, by chance
 	backWithin     = 60 * time.Second       // all of them
@@ -60,7 +61,7 @@ func (m *machine) reconnect(ctx context.Context, p *peer, w relayWork) ([]row, e
 	return []row{r}, nil
 }
 
-// comeBack kills the server once everyone has had a message, and returns after how
+// comeBack kills the server once everyone has had talksFirst messages, and returns after how
 // many seconds the last one was back. The speaker speaks for a while longer.
 func comeBack(ctx context.Context, p *peer, clients throngs, s *speaker) (seconds float64, err error) {
 	var work sync.WaitGroup
@@ -68,7 +69,7 @@ func comeBack(ctx context.Context, p *peer, clients throngs, s *speaker) (second
 	talking, hush := context.WithCancel(ctx)
 	defer hush()
 	work.Go(func() { s.run(talking, talksPerSecond, talkBytes) })
-	if _, err := clients.tell(ctx, order{Do: doAwait, Number: 1, Within: backWithin}); err != nil {
+	if _, err := clients.tell(ctx, order{Do: doAwait, Number: talksFirst, Within: backWithin}); err != nil {
 		return 0, err
 	}
 	killed := time.Now()

@@ -25,6 +25,8 @@ type relayOptions struct {
 	warmUp   time.Duration
 	dir      string
 	edgeNode string
+	baseline string
+	rate     float64
 }
 
 // The bounds of options.
@@ -104,6 +106,10 @@ func relayCommand(kind, short, long string) *cobra.Command {
 	f.IntVar(&o.clients, "clients", clients, "how many clients follow")
 	f.StringVar(&o.dir, "dir", "", "folder for what servers keep (default: the system's temporary folder)")
 	f.StringVar(&o.edgeNode, "edge-node", "", "measure this program (default: build the one in the folder above)")
+	f.StringVar(&o.baseline, "baseline", "", baselineHelp)
+	if kind == kindSmallRooms {
+		f.Float64Var(&o.rate, "rate", 0, "measure only this many messages/s")
+	}
 	switch kind {
 	case kindIdle:
 		f.Float64Var(&o.seconds, "seconds", 30, "how long to be quiet")
@@ -129,6 +135,8 @@ func (o *relayOptions) check() error {
 		return fmt.Errorf("--clients is %d, not 1 to %d", o.clients, maxClients)
 	case o.kind != kindReconnect && !(o.seconds >= 0.1 && o.seconds <= 3600):
 		return fmt.Errorf("--seconds is %v, not 0.1 to 3600", o.seconds)
+	case !(o.rate >= 0):
+		return fmt.Errorf("--rate is %v", o.rate)
 	case o.warmUp < 0:
 		return fmt.Errorf("--warm-up is %v", o.warmUp)
 	case (o.kind == kindFanout || o.kind == kindRooms || o.kind == kindSmallRooms) && (o.window < 1 || o.window > maxWindow):
@@ -144,7 +152,7 @@ const publishersOfRooms = 8
 
 // work is what the options ask a crowd for.
 func (o *relayOptions) work() relayWork {
-	w := relayWork{Kind: o.kind, Clients: o.clients, Window: max(1, o.window), Size: o.size, Seconds: o.seconds, WarmUp: o.warmUp}
+	w := relayWork{Kind: o.kind, Clients: o.clients, Window: max(1, o.window), Size: o.size, Seconds: o.seconds, WarmUp: o.warmUp, Rate: o.rate}
 	switch o.kind {
 	case kindFanout:
 		w.Publishers = 1
@@ -161,6 +169,7 @@ func relay(ctx context.Context, o relayOptions, out, progress io.Writer) error {
 		return err
 	}
 	defer m.clean()
+	m.baseline, o.peers = o.baseline, withBaselines(o.peers, o.baseline)
 	var all []row
 	var failed error
 	encoder := json.NewEncoder(out)

@@ -18,6 +18,7 @@ func (m *machine) relayTurn(ctx context.Context, name, system string, w relayWor
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
+	m, system = m.of(system)
 	p, err := peers[system](ctx, m, dir)
 	if err != nil {
 		return nil, err
@@ -60,7 +61,7 @@ func (m *machine) publish(ctx context.Context, p *peer, w relayWork) ([]row, err
 }
 
 func relayRow(p *peer, ph phase) row {
-	r := row{Workload: ph.Name, Limits: p.limits, Messages: ph.Messages, Seconds: ph.Seconds, P50: ph.P50, P99: ph.P99}
+	r := row{Workload: ph.Name, Limits: p.limits, Messages: ph.Messages, Seconds: ph.Seconds, P50: ph.P50, P99: ph.P99, P999: ph.P999}
 	r.Deliveries, r.Lost = ph.Deliveries, &ph.Lost
 	if ph.Seconds > 0 {
 		r.PerS = float64(ph.Messages) / ph.Seconds

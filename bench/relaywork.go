@@ -22,6 +22,7 @@ type relayWork struct {
 	Size       int // bytes of a message; 0 = as in chat
 	Seconds    float64
 	WarmUp     time.Duration
+	Rate       float64 // of small rooms; 0 = smallRoomRates
 }
 
 // The rooms of kindRooms, and how many are in each.
@@ -70,7 +71,7 @@ type step struct {
 func (w relayWork) phases() []step {
 	most := func(float64) float64 { return 0 }
 	if w.Kind == kindSmallRooms {
-		return smallRoomSteps()
+		return smallRoomSteps(w.Rate)
 	}
 	if w.Kind == kindRooms {
 		return []step{{kindRooms, most}}

@@ -11,6 +11,7 @@ type row struct {
 	PerS     float64 `json:"per_s,omitempty"`
 	P50      float64 `json:"p50_ms,omitempty"`
 	P99      float64 `json:"p99_ms,omitempty"`
+	P999     float64 `json:"p999_ms,omitempty"`
 	// CPU is of all processes; nil = this system does not tell.
 	CPU       *float64 `json:"cpu_s_per_100k,omitempty"`
 	ServerCPU *float64 `json:"server_cpu_s_per_100k,omitempty"`

@@ -29,8 +29,12 @@ func smallRooms(clients []int) [][]int {
 	return slices.Collect(slices.Chunk(clients, smallRoomMembers))
 }
 
-func smallRoomSteps() (steps []step) {
-	for _, rate := range smallRoomRates {
+func smallRoomSteps(only float64) (steps []step) {
+	rates := smallRoomRates
+	if only > 0 {
+		rates = []float64{only}
+	}
+	for _, rate := range rates {
 		steps = append(steps, step{fmt.Sprintf("%s-%.0f", kindSmallRooms, rate), func(float64) float64 { return rate }})
 	}
 	return steps

@@ -36,6 +36,7 @@ var (
 		{"CLIENTS' CPU", "%.2f", func(r row) *float64 { return r.ClientCPUPerM }},
 		{"P50 MS", "%.2f", known(func(r row) float64 { return r.P50 })},
 		{"P99 MS", "%.2f", known(func(r row) float64 { return r.P99 })},
+		{"P99.9 MS", "%.2f", known(func(r row) float64 { return r.P999 })},
 		{"LOST", "%.0f", lostOf},
 	}
 	relayColumns = map[string][]column{

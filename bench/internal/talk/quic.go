@@ -21,6 +21,8 @@ const (
 	// quicHeartbeat is the silence after which it asks something, so that a node that was
 	// killed and started again tells at once that it does not know the connection.
 	quicHeartbeat = 2 * time.Second
+	// After busyFrames within one such interval, a pause of busyPause is enough.
+	busyFrames, busyPause = 16, 150 * time.Millisecond
 )
 
 // quic begins a session over QUIC, from a socket of its own as a client on a
@@ -50,7 +52,7 @@ func (d *Dialer) quic(ctx context.Context, config *tls.Config, at Place) (Conn, 
 		closeAll()
 		return nil, err
 	}
-	heard := new(atomic.Bool)
+	heard := new(atomic.Uint64)
 	s := d.overQUIC(q, commands, heard)
 	s.close = func() { _ = q.CloseWithError(3000, ""); closeAll() }
 	_ = commands.SetReadDeadline(time.Now().Add(dialWithin))
@@ -64,16 +66,29 @@ func (d *Dialer) quic(ctx context.Context, config *tls.Config, at Place) (Conn, 
 
 // heartbeat asks whether the node is there, in a packet that is long enough for an answer
 // by one that has forgotten the connection (RFC 9000, section 10.3), until the connection ends.
-// Like Starling's own client, it skips the question if it heard an event since the last tick.
-func heartbeat(q *quic.Conn, commands *quic.Stream, heard *atomic.Bool) {
+// Like Starling's own client, it skips the question if it heard an event since the last tick, and
+// asks early when a busy connection falls silent.
+func heartbeat(q *quic.Conn, commands *quic.Stream, heard *atomic.Uint64) {
 	ping := protowire.AppendBytes(protowire.AppendTag(nil, pingPadding, protowire.BytesType), make([]byte, 24))
 	frame := appendFrame(nil, heartbeatFrame, framePing, ping)
 	tick := time.NewTicker(quicHeartbeat)
 	defer tick.Stop()
-	for {
+	var soon <-chan time.Time
+	for received, polled := uint64(0), uint64(0); ; {
 		select {
 		case <-tick.C:
-			if !heard.Swap(false) {
+			now := heard.Load()
+			if now == received {
+				_, _ = commands.Write(frame)
+			}
+			if soon = nil; now-received >= busyFrames {
+				soon = time.After(busyPause)
+			}
+			received, polled = now, now
+		case <-soon:
+			if now := heard.Load(); now != polled {
+				polled, soon = now, time.After(busyPause)
+			} else {
 				_, _ = commands.Write(frame)
 			}
 		case <-q.Context().Done():
@@ -90,7 +105,7 @@ func (at Place) udp() *net.Dialer {
 	return &net.Dialer{LocalAddr: &net.UDPAddr{IP: at.From}}
 }
 
-func (d *Dialer) overQUIC(q *quic.Conn, commands *quic.Stream, heard *atomic.Bool) *starlingConn {
+func (d *Dialer) overQUIC(q *quic.Conn, commands *quic.Stream, heard *atomic.Uint64) *starlingConn {
 	s := d.newStarling()
 	var out []byte
 	s.put = func(add func([]byte) []byte) error { out = add(out); return nil }
@@ -116,7 +131,7 @@ func (d *Dialer) overQUIC(q *quic.Conn, commands *quic.Stream, heard *atomic.Boo
 			events = bufio.NewReaderSize(stream, readBuffer)
 		}
 		frame, err := nextFrame(events, &event)
-		heard.Store(true)
+		heard.Add(1)
 		return frame, err
 	}
 	return s
