@@ -48,6 +48,7 @@ import (
 	"github.com/starling-im/starling/internal/gateway/loopback"
 	"github.com/starling-im/starling/internal/metric"
 	"github.com/starling-im/starling/internal/ops/drain"
+	"github.com/starling-im/starling/internal/ops/growth"
 	"github.com/starling-im/starling/internal/ops/health"
 	"github.com/starling-im/starling/internal/ops/migration"
 	"github.com/starling-im/starling/internal/ops/pki"
@@ -283,7 +284,7 @@ func (a *assembly) buildPKI() {
 	a.pki = add(a, pki.New(pki.Config{
 		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Directory: a.directory, Log: a.log,
 		ClusterName: cfg.Cluster, DataDir: cfg.Data, Listen: cfg.Listen, Addr: cfg.addr(), Seeds: cfg.Seeds, StaticMembers: static, Secret: a.secret,
-		CAFile: cfg.TLS.CA, CertFile: cfg.TLS.Cert, KeyFile: cfg.TLS.Key, CertLife: cfg.CertLife, ReplaceAfter: cfg.ReplaceAfter,
+		CAFile: cfg.TLS.CA, CertFile: cfg.TLS.Cert, KeyFile: cfg.TLS.Key, CertLife: cfg.CertLife, ReplaceAfter: cfg.ReplaceAfter, AutoGroups: cfg.GroupsPerRegion == 0,
 		WebCertFile: cfg.Web.Cert, WebKeyFile: cfg.Web.Key, ACMENames: cfg.ACME.Names, ACMEAuthority: cfg.ACME.Authority, ACMEEmail: cfg.ACME.Email,
 		Mesh: a.getMesh, Ready: a.ready, Stop: a.stop,
 		NodeKeys: func(ctx context.Context, region string) ([]byte, []byte, error) {
@@ -298,11 +299,16 @@ func (a *assembly) buildOps() {
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Directory: a.directory, Log: a.log,
 		WritingSince: a.streams.WritingSince,
 	}))
-	add(a, migration.New(migration.Config{
+	moves := add(a, migration.New(migration.Config{
 		Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Upstream: a.upstream, Directory: a.directory,
 		Hub: a.hub, Log: a.log, ExplainGroup: reconciler.Explain, MovesPerHour: cfg.MovesPerHour,
 		FastHoming: a.hooks.FastHoming, DropArrival: a.hooks.DropArrival,
 	}))
+	if cfg.GroupsPerRegion == 0 {
+		add(a, growth.New(growth.Config{
+			Cluster: a.cluster, Registry: a.registry, Replicas: a.replicas, Router: a.router, Log: a.log, AddGroups: reconciler.Grow, Settle: moves.Settle,
+		}))
+	}
 	a.recovery = add(a, recovery.New(recovery.Config{
 		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Router: a.router, Directory: a.directory,
 		Store: a.store, Tasks: &a.tasks, Log: a.log, DataDir: cfg.Data, CheckAppNameFree: a.retention.CheckAppNameFree,

@@ -1,6 +1,7 @@
 package starling
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"net/url"
@@ -50,7 +51,7 @@ type Config struct {
 	ACME            ACME     `koanf:"acme" help:"automatic web certificates through ACME"`
 	GossipKey       string   `koanf:"gossip_key" help:"file with the gossip key: 32 bytes in base64"`
 	Survive         string   `koanf:"survive" help:"failure that a room tolerates: node (needs three nodes in its region), region (needs three regions) or none"`
-	GroupsPerRegion int      `koanf:"groups_per_region" help:"Raft groups per region"`
+	GroupsPerRegion int      `koanf:"groups_per_region" help:"Raft groups per region of a new cluster; 0 starts with few and adds more as a region needs them"`
 	Apps            []App    `koanf:"apps" help:"initial apps of a new cluster: name, open, homes, keys"`
 	// ReplaceAfter is for nodes that do not come back; see geo.FailedGrace.
 	ReplaceAfter string `koanf:"replace_after" help:"how long a node may be down before its replicas are rebuilt on other nodes, such as 15m"`
@@ -263,7 +264,7 @@ func (c Config) firstDirectory() directory.Init {
 	}
 	id := uint32(1)
 	for _, region := range c.regions() {
-		for range c.GroupsPerRegion {
+		for range c.initialGroups(region) {
 			voters := geo.Voters(region, geo.Survive(c.Survive), c.sites(), geo.Pops(), fmt.Sprint("group/", id))
 			if len(voters) == 0 { // no node is there yet: the first one keeps a place for those that come
 				voters = []string{c.Peers[0].ID}
@@ -284,6 +285,12 @@ func (c Config) firstDirectory() directory.Init {
 		first.Apps = append(first.Apps, app)
 	}
 	return first
+}
+
+// initialGroups returns the number of groups with which a region starts.
+func (c Config) initialGroups(region string) int {
+	peers := slices.DeleteFunc(slices.Clone(c.Peers), func(p Peer) bool { return p.Region != region })
+	return cmp.Or(c.GroupsPerRegion, geo.GroupsFor(geo.Survive(c.Survive), len(peers)))
 }
 
 // sessionLimits are the bounds of one client session in a limits profile.

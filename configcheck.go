@@ -46,7 +46,7 @@ func (c Config) Check() error {
 		{c.maxLevel() < directory.LevelConsumers && slices.ContainsFunc(c.Apps, func(a App) bool { return a.ChatPage }), "apps", "set chat_page, which requires feature level 2: remove max_feature_level"},
 		{c.GossipKey == "", "gossip_key", "is required: set the path of the key file"},
 		{!slices.Contains([]string{string(geo.SurviveNode), string(geo.SurviveRegion), string(geo.SurviveNone)}, c.Survive), "survive", fmt.Sprintf("is %q: must be node, region or none", c.Survive)},
-		{c.GroupsPerRegion < 1 || c.GroupsPerRegion > maxGroupsPerRegion, "groups_per_region", fmt.Sprintf("is %d: must be between 1 and %d", c.GroupsPerRegion, maxGroupsPerRegion)},
+		{c.GroupsPerRegion < 0 || c.GroupsPerRegion > maxGroupsPerRegion, "groups_per_region", fmt.Sprintf("is %d: must be between 1 and %d, or 0 for automatic", c.GroupsPerRegion, maxGroupsPerRegion)},
 		{c.certLife() < minCertLife, "cert_life", fmt.Sprintf("is %q: must be a duration of at least %v, such as 720h", c.CertLife, minCertLife)},
 		{c.grace() <= 0, "replace_after", fmt.Sprintf("is %q: must be a positive duration, such as 15m", c.ReplaceAfter)},
 		{c.MovesPerHour < 0, "moves_per_hour", fmt.Sprintf("is %d: must be 0 or more", c.MovesPerHour)},

@@ -144,6 +144,14 @@ func (s *State) Home(app, room, region string) (group uint32, err error) {
 	return group, nil
 }
 
+// SamePool reports whether two groups have the same region and class, so that only a hash chooses
+// between them.
+func (s *State) SamePool(a, b uint32) bool {
+	x, ok := s.groups[a]
+	y := s.groups[b]
+	return ok && x.Region == y.Region && x.Class.Equal(y.Class)
+}
+
 // region holds the groups of a region, or only those of one class.
 type region struct {
 	names  []string // the keys of groups, as passed to Rank

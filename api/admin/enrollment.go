@@ -138,4 +138,6 @@ type Enrolled struct {
 	// Keyring holds the secrets of rotations, encrypted under Secret. If it is not empty, it belongs
 	// in the file secrets/keyring of the data folder.
 	Keyring []byte `json:"keyring,omitempty"`
+	// AutoGroups means that the cluster adds groups by itself, so groups_per_region must be 0.
+	AutoGroups bool `json:"auto_groups,omitzero"`
 }

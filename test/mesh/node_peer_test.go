@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/mesh"
 	"github.com/starling-im/starling/room"
 	"github.com/starling-im/starling/wire"
@@ -60,3 +61,12 @@ func (n *testNode) RaftStates(groups ...uint32) map[uint32]string {
 	}
 	return states
 }
+
+// Redirects reports whether the local replica of a group has a redirect for a room.
+func (n *testNode) Redirects(group uint32, id room.ID) (found bool) {
+	_ = n.parts.Replicas.Host().Read(group, func(r consensus.Reader) { _, found = room.Moved(r, id) })
+	return found
+}
+
+// Leads reports whether the node leads a group.
+func (n *testNode) Leads(group uint32) bool { return n.parts.Replicas.Host().Leader(group) == n.id }

@@ -95,5 +95,8 @@ func (d *Directory) announce(a Applied) {
 	if to := a.Change.MoveRoom; to != (directory.Exception{}) {
 		d.cfg.Router.RoomMoved(room.ID{App: to.App, Room: to.Room}, to.Group)
 	}
+	if a.Change.Settle != 0 {
+		d.cfg.Router.Rebalanced()
+	}
 	d.cfg.Cluster.Notify(a.Old.Placement() != a.New.Placement())
 }

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
@@ -78,6 +79,7 @@ type machine struct {
 	rooms    *room.Machine
 	group    uint32
 	purges   *purgeCache
+	busy     *atomic.Int64 // see Replicas.applyTime
 	// traceStart is when the first traced command since Committed was applied.
 	traceStart time.Time
 }
@@ -86,17 +88,19 @@ type machine struct {
 func (r *Replicas) NewMachine(group uint32) consensus.Machine {
 	cache := new(purgeCache)
 	r.purges.Store(group, cache)
-	return &machine{replicas: r, group: group, purges: cache, rooms: room.NewMachine(room.Config{Encode: EncodeEvent, Decode: DecodeEvent, Group: group})}
+	return &machine{replicas: r, group: group, purges: cache, busy: r.applyTime(group), rooms: room.NewMachine(room.Config{Encode: EncodeEvent, Decode: DecodeEvent, Group: group})}
 }
 
 // Apply implements consensus.Machine.
 func (m *machine) Apply(tx consensus.Tx, now int64, commands [][]byte) []any {
+	start := time.Now()
 	for _, c := range commands {
 		if m.traceStart.IsZero() && room.Trace(c) != nil {
-			m.traceStart = time.Now()
+			m.traceStart = start
 		}
 	}
 	results := m.rooms.Apply(tx, now, commands)
+	m.busy.Add(int64(time.Since(start)))
 	if m.rooms.Purged() || m.purges.Load() == nil {
 		m.purges.Store(readPurges(tx))
 	}

@@ -40,11 +40,13 @@ type Replicas struct {
 	leadership leadership
 	departures departures
 	purges     sync.Map // group to *purgeCache
+	applyTimes sync.Map // see applyTime
 }
 
 // New returns a Replicas without a store; see [Replicas.Attach].
 func New(cfg Config) *Replicas {
 	r := &Replicas{cfg: cfg}
+	query.Handle(cfg.Registry, peerop.LoadOfGroup, r.groupLoad)
 	query.Handle(cfg.Registry, peerop.Leader, func(_ context.Context, _ relay.Peer, a peerop.LeaderArgs) (string, error) {
 		return r.Host().Leader(a.Group), nil
 	})

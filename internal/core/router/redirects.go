@@ -46,21 +46,30 @@ func (rt *Router) deadRedirects(ctx context.Context, id room.ID, group uint32) (
 // HomesMoved forgets where an app's rooms were before they followed their users' homes, and makes
 // their subscribers find them again. The directory does not record each of these moves.
 func (rt *Router) HomesMoved(app string) {
-	state, cached := rt.cfg.Cluster.State(), map[room.ID]uint32{}
+	state := rt.cfg.Cluster.State()
+	rt.forgetMoved(state, func(id room.ID, _, _ uint32) bool { return id.App == app && state.FollowsHome(app, id.Room) })
+}
+
+// Rebalanced is like [Router.HomesMoved], for the rooms that may have moved to a region's new groups.
+func (rt *Router) Rebalanced() {
+	state := rt.cfg.Cluster.State()
+	rt.forgetMoved(state, func(_ room.ID, cached, home uint32) bool { return state.SamePool(cached, home) })
+}
+
+// forgetMoved drops the cached locations that differ from the placement, if moved selects them.
+func (rt *Router) forgetMoved(state *directory.State, moved func(id room.ID, cached, home uint32) bool) {
+	cached := map[room.ID]uint32{}
 	rt.mu.Lock()
 	for _, rooms := range []map[room.ID]Location{rt.locations.old, rt.locations.young} {
 		for id, loc := range rooms {
-			if id.App == app && loc.Exists {
+			if loc.Exists {
 				cached[id] = loc.Group
 			}
 		}
 	}
 	rt.mu.Unlock()
 	for id, group := range cached {
-		if !state.FollowsHome(app, id.Room) {
-			continue
-		}
-		if home, _ := state.Locate(app, id.Room); home != group {
+		if home, _ := state.Locate(id.App, id.Room); home != group && moved(id, group, home) {
 			rt.mu.Lock()
 			rt.locations.remove(id)
 			rt.mu.Unlock()

@@ -43,7 +43,7 @@ func (s *Service) removeInbox(ctx context.Context, group uint32, inbox room.ID) 
 	}
 	dir, redirects := s.cfg.Cluster.State(), false
 	err := s.cfg.Replicas.Read(group, func(r consensus.Reader) { _, redirects = room.Moved(r, inbox) })
-	if redirects && dir.HasUserHomes(inbox.App) {
+	if redirects && dir.Placement() > 0 && dir.Level() >= directory.LevelLifecycle {
 		_, err = s.cfg.Router.ProposeWait(ctx, group, room.DropRedirect(inbox, dir.Placement()))
 	}
 	return err

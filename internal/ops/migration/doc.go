@@ -13,6 +13,9 @@
 // The delegator lets a site create its rooms while it is cut off, and moves inboxes and direct
 // conversations to their users' homes (docs/adr/0041-homes-and-delegation.md).
 //
+// After a region has gained groups, package growth has each leader move the rooms that now belong in
+// another one. The directory does not record those moves.
+//
 // To choose a home region, each node counts traffic (trafficStats), geo.Forecast.Home predicts
 // latencies from it and from measured round trips, and geo.Better decides whether to move.
 package migration

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/starling-im/starling/api/admin"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/core/cluster"
 	"github.com/starling-im/starling/internal/core/dirsync"
 	"github.com/starling-im/starling/internal/core/query"
@@ -60,12 +61,18 @@ func New(cfg Config) *Service {
 	query.Handle(reg, peerop.RoomTraffic, s.roomTraffic)
 	query.Handle(reg, admin.SettlePlacement, s.settler.settle)
 	query.Handle(reg, peerop.DisplacedRooms, s.settler.displacedRooms)
+	query.Handle(reg, peerop.RebalanceRooms, s.rebalanceRooms)
 	query.Handle(reg, peerop.DelegateRooms, s.delegateRooms)
 	cfg.Directory.Watch(dirsync.Watcher{After: s.observeDelegations})
 	cfg.Router.OnPublished(func(id room.ID, user string) { s.traffic.recordSend(id, user, time.Now()) })
 	cfg.Replicas.OnDelivered(func(id room.ID, clients int) { s.traffic.recordDelivery(id, clients, time.Now()) })
 	cfg.Cluster.OnAppEnded(s.traffic.endApp)
 	return s
+}
+
+// Settle continues to finalize the placement, as admin.SettlePlacement does.
+func (s *Service) Settle(ctx context.Context) (admin.SettleInfo, error) {
+	return s.settler.settle(ctx, relay.Peer{User: directory.SystemApp}, admin.NoArgs{})
 }
 
 // Run runs moves until ctx ends.

@@ -174,6 +174,9 @@ func (m *migrator) migrate(ctx context.Context, mv *move) error {
 	if !location.Exists {
 		return wire.Errorf(wire.CodeUnavailable, "room %q has not arrived in group %d", mv.id.Room, mv.to)
 	}
+	if to, ok := rebalanceTarget(m.cfg.Cluster.State(), mv.id, mv.from); ok && to == location.Group {
+		return nil // the placement leads there, and the directory could not list every room of a region
+	}
 	m.cfg.Log.Info("a room has moved", "app", mv.id.App, "room", mv.id.Room, "from", mv.from, "to", mv.to, "events", mv.head, "paused", mv.paused)
 	return m.recordLocation(ctx, mv.id, location.Group) // resume retries after a failure
 }

@@ -172,7 +172,7 @@ func (m *Manager) enrollmentResponse(ctx context.Context, authority *identity.Au
 		Cluster: m.cfg.ClusterName, Node: node.ID, Region: node.Region, Addr: node.Addr,
 		Root: string(authority.RootPEM()), Chain: string(chain), Secret: secret, Keyring: keyring,
 		Regions: m.cluster.InitialRegions(), Directory: m.cluster.InitialDirectoryVoters(), Survive: m.cluster.DefaultSurvive(),
-		Copy: snapshot, ReplaceAfter: m.cfg.ReplaceAfter, CertLife: m.cfg.CertLife,
+		Copy: snapshot, ReplaceAfter: m.cfg.ReplaceAfter, CertLife: m.cfg.CertLife, AutoGroups: m.cfg.AutoGroups,
 	}
 	state := m.cluster.State()
 	for _, n := range state.Nodes() {

@@ -49,6 +49,8 @@ type Config struct {
 	// CertLife and ReplaceAfter are the configured durations, as text. Joining nodes
 	// inherit both. CertLife is the lifetime of the certificates that this node signs.
 	CertLife, ReplaceAfter string
+	// AutoGroups reports that groups_per_region is 0, which joining nodes also inherit.
+	AutoGroups bool
 
 	// WebCertFile and WebKeyFile hold the certificate for browsers, if there is one.
 	WebCertFile, WebKeyFile string

@@ -1,7 +1,9 @@
 package placement
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"slices"
 	"time"
 
@@ -36,30 +38,9 @@ func (r *Reconciler) addGroups(ctx context.Context, from relay.Peer, a admin.Add
 		return nil, wire.Errorf(wire.CodeBadRequest, "invalid group count %d: must be between 1 and %d", a.Count, maxGroupsAdded)
 	}
 	r.awaitRegion(ctx, a.Region)
-	c := r.cfg.Cluster
-	nextID := uint32(1)
-	load := map[string]int{}
-	for _, g := range c.State().Groups() {
-		nextID = max(nextID, g.ID+1)
-		for _, node := range slices.Concat(g.Replicas().Voters, g.Replicas().Learners) {
-			load[node]++
-		}
-	}
-	var groups []directory.Group
-	var added []admin.AddedInfo
-	for i := range uint32(a.Count) {
-		g := directory.Group{ID: nextID + i, Region: a.Region, Class: class}
-		place := r.place(g, c.ServingNodes(load), geo.Config{})
-		g.Voters = place.Voters
-		if len(g.Voters) == 0 || !slices.Contains(r.membersIn(a.Region), g.Voters[0]) {
-			return nil, wire.Errorf(wire.CodeNotFound, "no node of region %q is alive", a.Region)
-		}
-		for _, node := range g.Voters {
-			load[node]++
-		}
-		info := r.addedInfo(g)
-		info.UnderReplicated = place.UnderReplicated
-		groups, added = append(groups, g), append(added, info)
+	groups, added, err := r.newGroups(a.Region, class, a.Count, false)
+	if err != nil {
+		return nil, err
 	}
 	err = r.cfg.Directory.Change(ctx, a.ID, from.User, directory.Change{AddGroups: groups})
 	// On a retry the groups exist, under lower IDs than those computed here.
@@ -68,6 +49,62 @@ func (r *Reconciler) addGroups(ctx context.Context, from relay.Peer, a admin.Add
 		return r.newestGroups(a.Region), nil
 	}
 	return added, err
+}
+
+// Grow adds groups with the default policy to a region, led by the nodes that lead the fewest.
+func (r *Reconciler) Grow(ctx context.Context, region string, count int) error {
+	groups, _, err := r.newGroups(region, directory.Class{}, count, true)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	// If this node's directory lags, the IDs are taken and the change is refused.
+	return r.cfg.Directory.Change(ctx, rand.Text(), directory.SystemApp, directory.Change{AddGroups: groups})
+}
+
+// newGroups chooses the IDs and the first voters of new groups.
+func (r *Reconciler) newGroups(region string, class directory.Class, count int, spreadLeaders bool) (groups []directory.Group, added []admin.AddedInfo, err error) {
+	c := r.cfg.Cluster
+	nextID := uint32(1)
+	load, leads := map[string]int{}, map[string]int{}
+	for _, g := range c.State().Groups() {
+		nextID = max(nextID, g.ID+1)
+		leads[g.Replicas().Voters[0]]++
+		for _, node := range slices.Concat(g.Replicas().Voters, g.Replicas().Learners) {
+			load[node]++
+		}
+	}
+	for i := range uint32(count) {
+		g := directory.Group{ID: nextID + i, Region: region, Class: class}
+		nodes, start := c.ServingNodes(load), geo.Config{}
+		if spreadLeaders {
+			start = withFewestLeads(nodes, region, leads)
+		}
+		place := r.place(g, nodes, start)
+		g.Voters = place.Voters
+		if len(g.Voters) == 0 || !slices.Contains(r.membersIn(region), g.Voters[0]) {
+			return nil, nil, wire.Errorf(wire.CodeNotFound, "no node of region %q is alive", region)
+		}
+		leads[g.Voters[0]]++
+		for _, node := range g.Voters {
+			load[node]++
+		}
+		info := r.addedInfo(g)
+		info.UnderReplicated = place.UnderReplicated
+		groups, added = append(groups, g), append(added, info)
+	}
+	return groups, added, nil
+}
+
+// withFewestLeads returns a configuration whose leader is the region's node that leads the fewest groups.
+func withFewestLeads(nodes []geo.NodeState, region string, leads map[string]int) geo.Config {
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n geo.NodeState) bool { return n.Region != region })
+	if len(nodes) == 0 {
+		return geo.Config{}
+	}
+	best := slices.MinFunc(nodes, func(a, b geo.NodeState) int { return cmp.Or(leads[a.Node]-leads[b.Node], a.Load-b.Load) })
+	return geo.Config{Leader: best.Node, Voters: []string{best.Node}}
 }
 
 // awaitRegion waits up to joinTimeout for a node of a region to be reachable.

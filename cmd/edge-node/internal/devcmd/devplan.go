@@ -18,6 +18,7 @@ import (
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
 	"github.com/starling-im/starling/cmd/edge-node/internal/nodecmd"
 	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/geo"
 	"github.com/starling-im/starling/identity"
 	"github.com/starling-im/starling/internal/textfile"
 )
@@ -59,13 +60,12 @@ type devFile struct {
 	Gossip  []byte   `json:"gossip_key"`
 	// Keys sign tokens, by app.
 	Keys map[string]home.Key `json:"keys"`
+	// AutoGroups lets the regions grow. Groups is then only their initial number, for older releases.
+	AutoGroups bool `json:"auto_groups,omitzero"`
 }
 
-const (
-	devGroups = 4
-	// maxDevNodes limits the size of a dev cluster.
-	maxDevNodes = 64
-)
+// maxDevNodes limits the size of a dev cluster.
+const maxDevNodes = 64
 
 // Plan is a cluster that is ready to start.
 type Plan struct {
@@ -180,12 +180,13 @@ func (p *Plan) load(o Options) error {
 
 func newDevFile(o Options) devFile {
 	f := devFile{
-		Format: devFormat, Cluster: cli.DevCluster, Regions: o.Regions, Nodes: o.Nodes, Groups: devGroups,
+		Format: devFormat, Cluster: cli.DevCluster, Regions: o.Regions, Nodes: o.Nodes, AutoGroups: true,
 		Survive: "node", Gossip: nodecmd.NewSecret(), Keys: make(map[string]home.Key),
 	}
 	if len(o.Regions) >= 3 {
 		f.Survive = "region"
 	}
+	f.Groups = geo.GroupsFor(geo.Survive(f.Survive), f.Nodes)
 	for _, app := range []string{cli.DevApp, directory.SystemApp} {
 		f.Keys[app] = home.Key{ID: app + "-dev", Secret: nodecmd.NewSecret()}
 	}
@@ -277,6 +278,9 @@ func (p *Plan) Node(n starling.Peer, o Options) error {
 	}
 	cfg.GossipKey = filepath.Join(p.Dir, "gossip.key")
 	cfg.Survive, cfg.GroupsPerRegion = p.Survive, p.Groups
+	if p.AutoGroups {
+		cfg.GroupsPerRegion = 0
+	}
 	cfg.ReplaceAfter, cfg.CertLife = o.Replace.String(), o.CertLife.String()
 	for _, network := range o.ai.networks() {
 		cfg.HookNetworks = append(cfg.HookNetworks, network.String())

@@ -36,6 +36,7 @@ type clusterOptions struct {
 	app      string
 	noApp    bool // leave out the open app
 	certLife time.Duration
+	groups   int // per region; 0 is automatic
 	// customize, if set, completes the configuration before it is checked and written.
 	customize func(*starling.Config) error
 }
@@ -221,6 +222,7 @@ func (o *clusterOptions) make(dir string) (starling.Config, error) {
 	cfg := nodeConfig(dir, o.cluster, o.node, o.regions[0], o.listen)
 	cfg.Peers = []starling.Peer{{ID: o.node, Region: o.regions[0], Addr: o.addr, Key: public, Signer: true}}
 	cfg.Regions, cfg.Zone, cfg.Survive, cfg.CertLife = o.regions, o.zone, o.survive, o.certLife.String()
+	cfg.GroupsPerRegion = o.groups
 	apps := []string{o.app, directory.SystemApp}
 	if o.noApp {
 		apps = apps[1:]

@@ -18,6 +18,7 @@ import (
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
+	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/identity"
 	"github.com/starling-im/starling/internal/core/keyring"
 	"github.com/starling-im/starling/internal/textfile"
@@ -45,7 +46,8 @@ func (o *joinOptions) flags(f *pflag.FlagSet) {
 }
 
 // initFirstNode initializes an empty data folder as the first node of a new cluster.
-func (o *joinOptions) initFirstNode(cfg starling.Config) error {
+func (o *joinOptions) initFirstNode(l *loaded) error {
+	cfg := l.Config
 	life, err := time.ParseDuration(cfg.CertLife)
 	if err != nil {
 		return cli.Usagef("invalid --cert-life %q: must be a duration, such as 720h", cfg.CertLife)
@@ -60,6 +62,10 @@ func (o *joinOptions) initFirstNode(cfg starling.Config) error {
 	c := clusterOptions{
 		dir: cfg.Data, cluster: cfg.Cluster, regions: o.init, node: cfg.Node, listen: cfg.Listen, addr: addr,
 		zone: persistentZone(cfg), survive: cfg.Survive, app: cli.DevApp, certLife: life,
+	}
+	// A cluster that is held at a feature level may return to a release that refuses 0.
+	if l.from["groups_per_region"] != fromDefault || cfg.MaxFeatureLevel > 0 && cfg.MaxFeatureLevel < int(directory.LevelLifecycle) {
+		c.groups = cfg.GroupsPerRegion
 	}
 	if err := c.check(); err != nil {
 		return err
@@ -232,6 +238,9 @@ func (o *joinOptions) saveEnrollment(dir string, cfg starling.Config, e starling
 	is.Peers = []starling.Peer{{ID: e.Node, Region: e.Region, Addr: e.Addr, Signer: e.AuthorityKey != ""}}
 	is.Regions, is.Seeds, is.Directory, is.Survive = e.Regions, e.Seeds, e.Directory, e.Survive
 	is.ReplaceAfter, is.CertLife = e.ReplaceAfter, e.CertLife
+	if e.AutoGroups {
+		is.GroupsPerRegion = 0
+	}
 	if o.customize != nil {
 		if err := o.customize(&is, e); err != nil {
 			return err

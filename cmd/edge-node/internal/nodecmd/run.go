@@ -103,7 +103,7 @@ func (a *app) resolveConfig(cmd *cobra.Command, path string, join joinOptions) (
 		case len(join.init) > 0 && join.join != "":
 			err = cli.Usagef("cannot use --init with --join: a node either creates a cluster or joins one")
 		case len(join.init) > 0:
-			err = join.initFirstNode(l.Config)
+			err = join.initFirstNode(l)
 		case join.requested():
 			err = a.enroll(cmd.Context(), join, l.Config)
 		}

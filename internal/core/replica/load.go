@@ -1,0 +1,28 @@
+package replica
+
+import (
+	"context"
+	"runtime"
+	"sync/atomic"
+	"time"
+
+	"github.com/starling-im/starling/internal/peerop"
+	"github.com/starling-im/starling/relay"
+)
+
+// applyTime returns the counter of the nanoseconds that a group has spent applying entries here.
+func (r *Replicas) applyTime(group uint32) *atomic.Int64 {
+	counter, _ := r.applyTimes.LoadOrStore(group, new(atomic.Int64))
+	return counter.(*atomic.Int64)
+}
+
+// groupLoad handles peerop.LoadOfGroup.
+func (r *Replicas) groupLoad(_ context.Context, _ relay.Peer, a peerop.GroupLoadArgs) (peerop.GroupLoad, error) {
+	if r.Host().Leader(a.Group) != r.cfg.Cluster.Node {
+		return peerop.GroupLoad{}, r.NotLeader(a.Group)
+	}
+	return peerop.GroupLoad{
+		Node: r.cfg.Cluster.Node, Cores: runtime.GOMAXPROCS(0), Bytes: r.Host().DiskUsage(a.Group, nil, []byte{0xff}),
+		ApplyMs: time.Duration(r.applyTime(a.Group).Load()).Milliseconds(),
+	}, nil
+}

@@ -1,0 +1,89 @@
+package mesh_test
+
+import (
+	"fmt"
+	"net/netip"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/starling-im/starling/client"
+	"github.com/starling-im/starling/geo"
+	"github.com/starling-im/starling/internal/testkit/simnet"
+)
+
+// A node loses power, so no ICMP error comes. A sender, and a subscriber of a busy room, are on the
+// next node within a second.
+func TestSilentNodeIsLeftQuickly(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra", "fra", "fra")
+		w.survive = geo.SurviveNode
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		say(t, w.dialForTest("first", 0), client.Message{Room: "r", Content: "first"})
+		time.Sleep(5 * time.Second)
+		victim := 0
+		if w.first().Leads(1) {
+			victim = 1
+		}
+		alice, bob := w.dialForTest("alice", victim, 2), w.dialForTest("bob", victim, 2)
+		w.observe(t.Context(), bob, "r")
+		for i := range 50 {
+			say(t, alice, client.Message{Room: "r", Content: fmt.Sprint(i)})
+			time.Sleep(50 * time.Millisecond)
+		}
+		w.kill(w.peers[victim].ID, 0)
+		killed := time.Now()
+		say(t, alice, client.Message{Room: "r", Content: "after"})
+		if took := time.Since(killed); took > time.Second {
+			t.Errorf("the send took %v", took)
+		}
+		time.Sleep(time.Until(killed.Add(time.Second)))
+		if node, _ := bob.Node(); node != "fra-3" {
+			t.Errorf("after a second, the subscriber is still on %s", node)
+		}
+		w.stopAll()
+	})
+}
+
+// dialForTest is dial for a client that is closed when the test ends.
+func (w *world) dialForTest(user string, nodes ...int) *client.Client {
+	c := w.dial(user, nodes...)
+	w.t.Cleanup(func() { _ = c.Close() })
+	return c
+}
+
+// A client on a path with 5 % loss and round trips of 600 ms stays on its node. The long form runs
+// for an hour, and also gives the figure of docs/adr/0050-dead-nodes-over-quic.md.
+func TestLossyLinkCausesNoReconnects(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "fra", "fra")
+		w.survive = geo.SurviveNone
+		const phone = "10.0.0.11" // the first client
+		w.net = simnet.New(t, simnet.Options{Seed: 1, Latency: func(from, to netip.Addr) time.Duration {
+			if from.String() == phone || to.String() == phone {
+				return 300 * time.Millisecond
+			}
+			return time.Millisecond
+		}})
+		for _, p := range w.peers {
+			w.start(p.ID)
+		}
+		alice := w.dialForTest("alice", 0, 1)
+		say(t, alice, client.Message{Room: "r", Content: "first"})
+		w.observe(t.Context(), alice, "r")
+		w.net.Make(simnet.Noise{Loss: 0.05})
+		minutes := int(rounds(8, 60))
+		for end := time.Now().Add(time.Duration(minutes) * time.Minute); time.Now().Before(end); time.Sleep(10 * time.Second) {
+			say(t, alice, client.Message{Room: "r", Content: "hello"})
+		}
+		lost := alice.Ends().Lost
+		if t.Logf("%d reconnects in %d minutes", lost, minutes); lost > 2+minutes/20 {
+			t.Errorf("%d reconnects in %d minutes", lost, minutes)
+		}
+		w.stopAll()
+	})
+}
