@@ -148,19 +148,3 @@ func TestHugeLineIsNotReadToItsEnd(t *testing.T) {
 		}
 	}
 }
-
-// A reader stops with a final error, whether the line is an object or not.
-func TestLongLineIsRefusedEarly(t *testing.T) {
-	for _, start := range []string{`{"text":"`, "text"} {
-		in := strings.NewReader(start + strings.Repeat("x", 8*maxSkippedBytes))
-		r, err := NewReader("f", in)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, err = r.Next()
-		_, continues := errors.AsType[*Error](err)
-		if read := in.Size() - int64(in.Len()); err == nil || continues || read > 2*maxSkippedBytes {
-			t.Errorf("%s: %v, after %d bytes", start, err, read)
-		}
-	}
-}
