@@ -115,13 +115,13 @@ func (l *link) failOver(ctx context.Context, before pathStats) {
 		return
 	}
 	defer l.failingOver.Store(false)
-	addrs := l.c.cfg.Addrs
-	for _, addr := range slices.DeleteFunc(slices.Clone(addrs), func(a string) bool { return a == l.addr }) {
+	for _, addr := range slices.DeleteFunc(slices.Clone(l.c.cfg.Addrs), func(a string) bool { return a == l.addr }) {
 		if !silent() {
 			return
 		}
-		next, err := l.c.connect(ctx, addr)
-		if err != nil {
+		dialing, cancel := context.WithTimeout(ctx, silenceOf(before))
+		next, err := l.c.connect(dialing, addr)
+		if cancel(); err != nil {
 			continue
 		}
 		l.session.Call(pingFrame(), nil) // QUIC's own retransmissions have backed off by now

@@ -36,6 +36,18 @@ func (l *Link) Call(f *wire.Frame, done func(*wire.Frame, error)) uint64 {
 	return l.Session.Call(f, done)
 }
 
+// TryCall is like [Link.Call]; see client.Session.TryCall. done must not be nil.
+func (l *Link) TryCall(f *wire.Frame, done func(*wire.Frame, error)) error {
+	l.peers.stamp(f)
+	if gate := l.peers.cfg.Gate; gate.Confined(l.Node) {
+		if err := gate.Send(l.Node, f); err != nil {
+			return err
+		}
+		done = l.checking(f, done)
+	}
+	return l.Session.TryCall(f, done)
+}
+
 // Offer stamps a frame and offers it; see client.Session.Offer.
 func (l *Link) Offer(f *wire.Frame, maxUnsent int) bool {
 	l.peers.stamp(f)

@@ -69,12 +69,17 @@ func (l *Link) callConfined(f *wire.Frame, done func(*wire.Frame, error)) uint64
 	if done == nil {
 		return l.Session.Call(f, nil)
 	}
+	return l.Session.Call(f, l.checking(f, done))
+}
+
+// checking returns a callback that passes the answers to a request through the gate.
+func (l *Link) checking(f *wire.Frame, done func(*wire.Frame, error)) func(*wire.Frame, error) {
 	failed := false // the session expects more answers after some of those that the gate refuses
-	return l.Session.Call(f, func(answer *wire.Frame, err error) {
+	return func(answer *wire.Frame, err error) {
 		if !failed {
 			answer, err = l.peers.checked(l.Node, f, answer, err)
 			failed = err != nil
 			done(answer, err)
 		}
-	})
+	}
 }
