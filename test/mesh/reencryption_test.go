@@ -9,11 +9,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/backup"
 	"github.com/starling-im/starling/blob"
 	"github.com/starling-im/starling/client"
 	"github.com/starling-im/starling/internal/feature/retention/erase"
 	"github.com/starling-im/starling/seal"
+	"github.com/starling-im/starling/wire"
 )
 
 // An app with many messages gets a key, and later a second one. All messages are then encrypted,
@@ -127,5 +129,19 @@ func TestSealedComesBackUnderOtherKeys(t *testing.T) {
 		}
 		_, _ = alice.Close(), bob.Close()
 		w.stopAll()
+	})
+}
+
+// A room that is arriving in a group would keep its old key, so the command must not report success.
+func TestReencryptionRefusesAMovingRoom(t *testing.T) {
+	t.Parallel()
+	travel(t, func(w *travelling) {
+		w.lost.Store(true)
+		_, _ = operateOn(w.world, "fra-1", admin.MoveRoom, admin.MoveRoomArgs{App: "demo", Room: "~fra/lobby", Region: "iad"})
+		time.Sleep(2 * time.Second)
+		if _, err := erase.Seal(w.t.Context(), operating{w.world}, "demo"); wire.Code(err) != wire.CodeConflict {
+			t.Errorf("during the move: %v", err)
+		}
+		w.lost.Store(false)
 	})
 }

@@ -3,6 +3,7 @@ package retention
 import (
 	"context"
 	"errors"
+	"math"
 
 	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/consensus"
@@ -20,11 +21,27 @@ func (s *Service) reencrypt(ctx context.Context, _ relay.Peer, a admin.Reencrypt
 	if err := s.cfg.Replicas.Host().Barrier(ctx, a.Group); err != nil {
 		return result, err
 	}
+	if err := s.refuseWhileMoving(a.Group, a.App); err != nil {
+		return result, err
+	}
 	next, err := s.scanStep(ctx, a.Group, a.App, a.After, func(info room.Info) error {
 		return s.reencryptRoom(ctx, a.Group, info.ID, &result)
 	})
 	result.After = next
 	return result, err
+}
+
+// refuseWhileMoving returns an error if a room of the app is arriving in a group. A scan would miss
+// the room, which would keep its old key.
+func (s *Service) refuseWhileMoving(group uint32, app string) error {
+	var transits []room.Transit
+	err := s.cfg.Replicas.Read(group, func(r consensus.Reader) { transits = room.Transits(r, math.MaxInt) })
+	for _, t := range transits {
+		if t.ID.App == app && t.To == 0 {
+			return wire.Errorf(wire.CodeConflict, "room %q is being moved or restored to group %d: keep the old key, and run the command again afterwards", t.ID.Room, group)
+		}
+	}
+	return err
 }
 
 // reencryptRoom re-encrypts the events of one room and adds its counts to result.

@@ -84,7 +84,8 @@ const mostRounds = 5
 // rounds goes through all rooms until nothing of the user is found, and returns the groups that have
 // answered.
 func (report *Report) rounds(ctx context.Context, m Mesh, app, user string) ([]group, error) {
-	groups, err := groupsOf(ctx, m, app)
+	seen := map[uint32]bool{}
+	groups, err := newGroupsOf(ctx, m, app, seen)
 	for found, round := true, 0; found && err == nil && round < mostRounds; round++ {
 		// After the last round nothing is left of what was said before its note.
 		var is admin.ErasedUser
@@ -103,6 +104,13 @@ func (report *Report) rounds(ctx context.Context, m Mesh, app, user string) ([]g
 			found = found || report.Active || len(is.Shown)+len(is.Moving)+len(is.Leaving) > 0
 			return err
 		})
+		if err == nil {
+			var added []group
+			added, err = newGroupsOf(ctx, m, app, seen)
+			if groups = append(groups, added...); len(added) > 0 {
+				found, round = true, 0
+			}
+		}
 		if err == nil && found && !pause(ctx) {
 			err = fmt.Errorf("rooms and inboxes may still have data of %s: run the same command again to continue", user)
 		}

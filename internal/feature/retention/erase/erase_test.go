@@ -120,3 +120,32 @@ func TestRefusal(t *testing.T) {
 type refusing struct{ error }
 
 func (r refusing) Query(context.Context, string, ...string) ([]byte, error) { return nil, r.error }
+
+// growing is a mesh that gains its third group once it has listed the others.
+type growing struct {
+	fake
+	listed bool
+}
+
+func (g *growing) Query(ctx context.Context, what string, args ...string) ([]byte, error) {
+	if what == "groups" && !g.listed {
+		g.listed = true
+		return []byte(`[{"id": 1, "leader": "a"}, {"id": 2, "leader": "a"}]`), nil
+	}
+	return g.fake.Query(ctx, what, args...)
+}
+
+func TestGroupAddedMeanwhileIsIncluded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		g := &growing{fake: fake{has: map[string]int{"3": 2}}}
+		if report, err := User(ctx, g, "demo", "bob"); err != nil || report.Ranges != 2 || !slices.Contains(g.asked, "groups.scrub 3") {
+			t.Errorf("erasing: %+v, %v, after %q", report, err, g.asked)
+		}
+		g = &growing{fake: fake{has: map[string]int{}}}
+		if _, err := Seal(ctx, g, "demo"); err != nil || !slices.Contains(g.asked, "groups.scrub 3") {
+			t.Errorf("re-encrypting: %v, after %q", err, g.asked)
+		}
+	})
+}

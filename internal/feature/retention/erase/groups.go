@@ -68,6 +68,17 @@ func groupsOf(ctx context.Context, m Mesh, app string) (groups []group, err erro
 	}
 }
 
+// newGroupsOf is groupsOf without the groups in seen, to which it adds the result. A region that
+// grows moves rooms into new groups at any time.
+func newGroupsOf(ctx context.Context, m Mesh, app string, seen map[uint32]bool) ([]group, error) {
+	groups, err := groupsOf(ctx, m, app)
+	groups = slices.DeleteFunc(groups, func(g group) bool { return seen[g.ID] })
+	for _, g := range groups {
+		seen[g.ID] = true
+	}
+	return groups, err
+}
+
 // each does something in each group, and returns those that have answered. The others are left.
 func (l *Left) each(groups []group, do func(group) error) (answer []group, err error) {
 	for _, g := range groups {

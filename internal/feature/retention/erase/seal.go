@@ -19,11 +19,25 @@ type Sealed struct {
 // Seal has all that was said in an app be under its newest key, and then removes from all disks what
 // it was before.
 func Seal(ctx context.Context, m Mesh, app string) (all Sealed, err error) {
-	groups, err := groupsOf(ctx, m, app)
-	if err != nil {
-		return all, err
+	var done []group
+	for seen := map[uint32]bool{}; ; {
+		groups, err := newGroupsOf(ctx, m, app, seen)
+		if err != nil {
+			return all, err
+		}
+		if len(groups) == 0 {
+			return all, cmp.Or(all.scrub(ctx, m, done), all.complete())
+		}
+		if groups, err = all.reencrypt(ctx, m, app, groups); err != nil {
+			return all, err
+		}
+		done = append(done, groups...)
 	}
-	groups, err = all.each(groups, func(g group) error {
+}
+
+// reencrypt goes through groups, and returns those that have answered.
+func (all *Sealed) reencrypt(ctx context.Context, m Mesh, app string, groups []group) ([]group, error) {
+	return all.each(groups, func(g group) error {
 		for after, more := "", true; more; more = after != "" {
 			is, err := ask(ctx, m, admin.Reencrypt, admin.ReencryptArgs{App: app, Group: g.ID, After: after})
 			if err != nil {
@@ -36,8 +50,4 @@ func Seal(ctx context.Context, m Mesh, app string) (all Sealed, err error) {
 		}
 		return nil
 	})
-	if err == nil {
-		err = all.scrub(ctx, m, groups)
-	}
-	return all, cmp.Or(err, all.complete())
 }
