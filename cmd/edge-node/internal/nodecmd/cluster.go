@@ -241,11 +241,10 @@ func (o *clusterOptions) make(dir string) (starling.Config, error) {
 	if err := cfg.Check(); err != nil {
 		return cfg, err
 	}
-	text, err := WriteConfig(cfg)
-	return cfg, errors.Join(append(errs, err,
+	return cfg, errors.Join(append(errs,
 		home.WriteFile(cfg.TLS.Cert, chain),
 		home.WriteFile(cfg.GossipKey, EncodeSecret(NewSecret())),
-		home.WriteFile(filepath.Join(dir, NodeFile), text),
+		writeNodeFile(cfg),
 	)...)
 }
 

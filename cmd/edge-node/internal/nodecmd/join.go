@@ -18,7 +18,6 @@ import (
 	"github.com/starling-im/starling"
 	"github.com/starling-im/starling/cmd/edge-node/internal/cli"
 	"github.com/starling-im/starling/cmd/edge-node/internal/home"
-	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/identity"
 	"github.com/starling-im/starling/internal/core/keyring"
 	"github.com/starling-im/starling/internal/textfile"
@@ -63,8 +62,7 @@ func (o *joinOptions) initFirstNode(l *loaded) error {
 		dir: cfg.Data, cluster: cfg.Cluster, regions: o.init, node: cfg.Node, listen: cfg.Listen, addr: addr,
 		zone: persistentZone(cfg), survive: cfg.Survive, app: cli.DevApp, certLife: life,
 	}
-	// A cluster that is held at a feature level may return to a release that refuses 0.
-	if l.from["groups_per_region"] != fromDefault || cfg.MaxFeatureLevel > 0 && cfg.MaxFeatureLevel < int(directory.LevelLifecycle) {
+	if l.from["groups_per_region"] != fromDefault {
 		c.groups = cfg.GroupsPerRegion
 	}
 	if err := c.check(); err != nil {
@@ -249,10 +247,6 @@ func (o *joinOptions) saveEnrollment(dir string, cfg starling.Config, e starling
 	if err := is.Check(); err != nil {
 		return err
 	}
-	text, err := WriteConfig(is)
-	if err != nil {
-		return err
-	}
 	if e.AuthorityKey != "" {
 		authority, err := identity.Load([]byte(e.AuthorityChain), []byte(e.AuthorityKey))
 		if err != nil {
@@ -262,7 +256,7 @@ func (o *joinOptions) saveEnrollment(dir string, cfg starling.Config, e starling
 			return err
 		}
 	}
-	err = errors.Join(
+	err := errors.Join(
 		home.WriteFile(is.TLS.CA, []byte(e.Root)),
 		home.WriteFile(is.TLS.Cert, []byte(e.Chain)),
 		home.WriteFile(is.GossipKey, EncodeSecret(e.Secret)),
@@ -272,7 +266,7 @@ func (o *joinOptions) saveEnrollment(dir string, cfg starling.Config, e starling
 	if err != nil {
 		return err
 	}
-	return home.WriteFile(filepath.Join(dir, NodeFile), text)
+	return writeNodeFile(is)
 }
 
 // configFileIn returns the configuration file in a data folder, or "" if there is none.

@@ -185,7 +185,10 @@ func loadConfig(path string, environ []string, flags *pflag.FlagSet) (*loaded, e
 	})); err != nil {
 		return nil, err
 	}
-	return l, l.decode(path)
+	if err := l.decode(path); err != nil {
+		return l, err
+	}
+	return l, l.applyAutoGroups()
 }
 
 // add merges a source over the earlier ones.

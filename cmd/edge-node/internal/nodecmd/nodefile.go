@@ -1,0 +1,37 @@
+package nodecmd
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+
+	"github.com/starling-im/starling"
+	"github.com/starling-im/starling/cmd/edge-node/internal/home"
+)
+
+// autoGroupsFile, in a data folder, makes 0 the default of groups_per_region. The value is not in
+// NodeFile, because release 0.2.0 refuses it, and the node may be rolled back.
+const autoGroupsFile = "auto-groups"
+
+// writeNodeFile writes the configuration of a new node into its data folder.
+func writeNodeFile(cfg starling.Config) error {
+	text, err := WriteConfig(cfg)
+	if err == nil && cfg.GroupsPerRegion == 0 {
+		text = bytes.Replace(text, []byte("\ngroups_per_region: 0\n"), []byte("\n"), 1)
+		err = home.WriteFile(filepath.Join(cfg.Data, autoGroupsFile), []byte("This file makes 0, or automatic, the default of groups_per_region.\n"))
+	}
+	if err != nil {
+		return err
+	}
+	return home.WriteFile(filepath.Join(cfg.Data, NodeFile), text)
+}
+
+// applyAutoGroups applies autoGroupsFile, unless a source sets groups_per_region.
+func (l *loaded) applyAutoGroups() error {
+	const key = "groups_per_region"
+	if _, err := os.Stat(filepath.Join(l.Config.Data, autoGroupsFile)); err != nil || l.from[key] != fromDefault {
+		return nil
+	}
+	l.Config.GroupsPerRegion = 0
+	return l.values.Set(key, 0)
+}
