@@ -249,7 +249,7 @@ func (a *assembly) buildCore() {
 	a.replicas = add(a, replica.New(replica.Config{Cluster: a.cluster, Registry: a.registry, Tracer: a.tracer, Hub: a.hub, Keys: a.keys, Log: a.log}))
 	a.router = add(a, router.New(router.Config{
 		Cluster: a.cluster, Peers: a.peers, Registry: a.registry, Replicas: a.replicas, Keys: a.keys, Tracer: a.tracer, Hub: a.hub,
-		Tasks: &a.tasks, Log: a.log, SkipRoomLookup: a.hooks.SkipRoomLookup,
+		Tasks: &a.tasks, Log: a.log, AutoGroups: a.cfg.GroupsPerRegion == 0, SkipRoomLookup: a.hooks.SkipRoomLookup,
 		Nearest: func(id room.ID, group uint32) (string, error) { return a.upstream.Nearest(id, group) },
 	}))
 	a.upstream = add(a, upstream.New(upstream.Config{

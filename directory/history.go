@@ -37,6 +37,16 @@ type exceptionVersion struct {
 // and exceptions that may map rooms to other groups.
 func (s *State) Placement() uint64 { return s.placement }
 
+// SettledGroupsOf reports whether s has settled the addition of a group that old had not.
+func (s *State) SettledGroupsOf(old *State) bool {
+	for id, g := range old.groups {
+		if g.Since > 0 && s.groups[id].Since == 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // recordEarlier starts a placement version and keeps the app's previous rules, if they have
 // changed.
 func (s *State) recordEarlier(previous App, current App) {

@@ -235,12 +235,12 @@ func loseARegion(t *testing.T, page *document) {
 	alice := run("alice")
 	alice.say(t, "before")
 	alice.wait(t, "before")
-	copied := regexp.MustCompile(`(?m)^[0-4] .* fra-1@(\d+) .* iad-\d@(\d+)`)
+	copied := regexp.MustCompile(`(?m)^[01] .* fra-1@(\d+) .* iad-\d@(\d+)`)
 	for late := time.Now().Add(patience); ; time.Sleep(again) {
 		groups := run("groups")
 		groups.end(t)
 		there := copied.FindAllStringSubmatch(groups.text(), -1)
-		if len(there) == 5 && !slices.ContainsFunc(there, func(m []string) bool { return m[1] != m[2] }) {
+		if len(there) == 2 && !slices.ContainsFunc(there, func(m []string) bool { return m[1] != m[2] }) {
 			break
 		}
 		if time.Now().After(late) {
@@ -257,8 +257,8 @@ func loseARegion(t *testing.T, page *document) {
 	start(t, kill).end(t)
 	recover := run("recover")
 	recover.end(t)
-	if n := strings.Count(recover.text(), "is the only voter"); n != 5 {
-		t.Errorf("%d groups of 5 are recovered: %s", n, recover.text())
+	if n := strings.Count(recover.text(), "is the only voter"); n != 2 {
+		t.Errorf("%d groups of 2 are recovered: %s", n, recover.text())
 	}
 	alice.say(t, "after")
 	alice.wait(t, "the room was recovered or restored")
@@ -320,7 +320,7 @@ func votes(t *testing.T, ask func() *terminal) {
 	for late := time.Now().Add(patience); ; time.Sleep(again) {
 		x := ask()
 		<-x.ended // it may be unknown yet
-		if strings.Contains(x.text(), "voter    5 6 7 8\n") {
+		if strings.Contains(x.text(), "voter    2\n") {
 			return
 		}
 		if time.Now().After(late) {

@@ -53,7 +53,7 @@ func runInProduction(t *testing.T, page *document) {
 		n.wait(t, "link up")
 		nodes = append(nodes, n)
 	}
-	retryUntil(t, regexp.MustCompile(`(?m)(^[0-4] .*fra-1@\d+ fra-2@\d+ fra-3@\d+.*\n){5}`), func() *terminal { return run("groups") })
+	retryUntil(t, regexp.MustCompile(`(?m)(^[01] .*fra-1@\d+ fra-2@\d+ fra-3@\d+.*\n){2}`), func() *terminal { return run("groups") })
 
 	run("region").end(t)
 	nodes = append(nodes, run("iad"))

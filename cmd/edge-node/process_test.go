@@ -49,9 +49,9 @@ func TestMesh(t *testing.T) {
 	replayWithKill(t, m)
 	exportAsRecorded(t, home)
 
-	waitFor(t, "leader of each of 13 groups, some of which may be going home", func() bool {
+	waitFor(t, "leader of each of 4 groups, some of which may be going home", func() bool {
 		groups := lines[[]admin.GroupInfo](t, output(t, home, "", "groups", "--json"))[0]
-		return len(groups) == 13 && !slices.ContainsFunc(groups, func(g admin.GroupInfo) bool { return g.Leader == "" })
+		return len(groups) == 4 && !slices.ContainsFunc(groups, func(g admin.GroupInfo) bool { return g.Leader == "" })
 	})
 	if members := lines[[]starling.MemberInfo](t, output(t, home, "", "members", "--json"))[0]; len(members) != 3 {
 		t.Errorf("members: %+v", members)

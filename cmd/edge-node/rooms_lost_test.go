@@ -28,7 +28,7 @@ func TestRoomsSayWhatTheyLack(t *testing.T) {
 	output(t, home, "", "apps", "rules", "put", cli.DevApp, "log/*", "fra", "--survive", "none")
 	output(t, home, "hello\n", "chat", "log/1", "--as", "alice")
 	waitFor(t, "the group among the completions", func() bool {
-		return strings.Contains(output(t, home, "", "__complete", "groups", "recover", ""), "5\tregion fra, leader "+added[0].Voters[0])
+		return strings.Contains(output(t, home, "", "__complete", "groups", "recover", ""), "2\tregion fra, leader "+added[0].Voters[0])
 	})
 	if list, said, err := tried(t, home, "rooms"); err != nil || !strings.Contains(list, "log/1") {
 		t.Fatalf("rooms: %q, %q, %v", list, said, err)
@@ -37,12 +37,12 @@ func TestRoomsSayWhatTheyLack(t *testing.T) {
 	killNode(t, m.Nodes[i].PID)
 	began := time.Now()
 	list, said, err := tried(t, home, "rooms")
-	if _, failed := err.(*exec.ExitError); !failed || strings.Contains(list, "log/1") || !strings.Contains(said, "no replica responded for these groups: 5") {
+	if _, failed := err.(*exec.ExitError); !failed || strings.Contains(list, "log/1") || !strings.Contains(said, "no replica responded for these groups: 2") {
 		t.Errorf("rooms of a group that is gone: %q, %q, %v after %v", list, said, err, time.Since(began))
 	}
 	waitFor(t, "word that nobody leads the group", func() bool {
-		p := lines[starling.GroupPlan](t, output(t, home, "", "groups", "explain", "5", "--json"))[0]
-		return p.Leader == "" && p.Paused && strings.Contains(p.Why, "groups recover 5")
+		p := lines[starling.GroupPlan](t, output(t, home, "", "groups", "explain", "2", "--json"))[0]
+		return p.Leader == "" && p.Paused && strings.Contains(p.Why, "groups recover 2")
 	})
 	if list := output(t, home, "", "groups"); !strings.Contains(list, " "+added[0].Voters[0]+"@?") {
 		t.Errorf("groups without %s:\n%s", added[0].Voters[0], list)

@@ -80,7 +80,7 @@ func TestStandardVerbs(t *testing.T) {
 	response.Body.Close()
 
 	s := lines[meshcmd.Status](t, output(t, home, "", "status", "--json"))[0]
-	if len(s.Nodes) != 1 || s.Groups != 5 || s.Leaders != 5 || s.Nodes[0].Leaders != 5 || len(s.Regions) != 1 || s.Regions[0].Groups != 5 {
+	if len(s.Nodes) != 1 || s.Groups != 2 || s.Leaders != 2 || s.Nodes[0].Leaders != 2 || len(s.Regions) != 1 || s.Regions[0].Groups != 2 {
 		t.Errorf("status = %+v", s)
 	}
 	expectOutputs(t, home, [][2]string{

@@ -226,6 +226,10 @@ func TestRegionGrowsWhileASiteIsCutOff(t *testing.T) {
 		for _, name := range rooms {
 			say(t, alice, client.Message{Room: name, Content: "before"})
 		}
+		for _, name := range rooms { // fra-4 or fra-5 has no replica of the first group
+			w.nodes["fra-4"].node.Believe("demo", name, 1)
+			w.nodes["fra-5"].node.Believe("demo", name, 1)
+		}
 		w.awaitDirectory("the delegation", func(s *directory.State) bool { return s.Delegated("demo", "plant") })
 		time.Sleep(2 * time.Second)
 		w.cutSite("plant")
@@ -234,6 +238,14 @@ func TestRegionGrowsWhileASiteIsCutOff(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		if wrong := w.misplaced(rooms...); len(wrong) > 0 {
 			t.Error(wrong)
+		}
+		for _, name := range rooms {
+			want, _ := w.first().GroupOf("demo", name)
+			for _, id := range []string{"fra-4", "fra-5"} {
+				if loc, err := w.nodes[id].node.parts.Router.Find(t.Context(), room.ID{App: "demo", Room: name}); loc.Group != want {
+					t.Errorf("%s looks for %s in group %d, not %d: %v", id, name, loc.Group, want, err)
+				}
+			}
 		}
 		say(t, alice, client.Message{Room: "new", Content: "in the cloud"})
 		say(t, bob, client.Message{Room: "~plant/new", Content: "at the site"})

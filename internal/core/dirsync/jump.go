@@ -95,7 +95,7 @@ func (d *Directory) announce(a Applied) {
 	if to := a.Change.MoveRoom; to != (directory.Exception{}) {
 		d.cfg.Router.RoomMoved(room.ID{App: to.App, Room: to.Room}, to.Group)
 	}
-	if a.Change.Settle != 0 {
+	if a.New.SettledGroupsOf(a.Old) { // a site does not see single changes
 		d.cfg.Router.Rebalanced()
 	}
 	d.cfg.Cluster.Notify(a.Old.Placement() != a.New.Placement())

@@ -114,7 +114,7 @@ func (rt *Router) Find(ctx context.Context, id room.ID) (Location, error) {
 	loc, ok := rt.locations.get(id, state.Placement())
 	rt.mu.Unlock()
 	if ok {
-		return loc, nil
+		return rt.confirm(ctx, state, id, loc), nil
 	}
 	if state.Placement() == 0 || id == cluster.DirectoryRoom {
 		group, err := rt.Home(id)
@@ -234,7 +234,7 @@ func (rt *Router) probeAndFence(ctx context.Context, group uint32, id room.ID, p
 // leaveRedirect records in a room's home group where the room is, which shortens
 // later lookups. Correctness does not depend on it.
 func (rt *Router) leaveRedirect(home uint32, id room.ID, actual uint32, placement uint64) {
-	if home == actual { // the room is on its way there
+	if home == actual || rt.aboutToMove(rt.cfg.Cluster.State(), id, actual) { // the room is on its way there
 		return
 	}
 	c := room.Command{ID: id, Kind: room.Elsewhere, Placement: placement, Group: actual}

@@ -50,12 +50,6 @@ func (rt *Router) HomesMoved(app string) {
 	rt.forgetMoved(state, func(id room.ID, _, _ uint32) bool { return id.App == app && state.FollowsHome(app, id.Room) })
 }
 
-// Rebalanced is like [Router.HomesMoved], for the rooms that may have moved to a region's new groups.
-func (rt *Router) Rebalanced() {
-	state := rt.cfg.Cluster.State()
-	rt.forgetMoved(state, func(_ room.ID, cached, home uint32) bool { return state.SamePool(cached, home) })
-}
-
 // forgetMoved drops the cached locations that differ from the placement, if moved selects them.
 func (rt *Router) forgetMoved(state *directory.State, moved func(id room.ID, cached, home uint32) bool) {
 	cached := map[room.ID]uint32{}

@@ -40,6 +40,8 @@ type Config struct {
 	// Nearest returns the node to read from when this node has no replica of
 	// the room's group.
 	Nearest func(id room.ID, group uint32) (node string, err error)
+	// AutoGroups reports that rooms move to the groups that their region gains.
+	AutoGroups bool
 	// SkipRoomLookup skips asking the groups of earlier placements before a
 	// room is created. It exists so that a test can show the lookup is needed.
 	SkipRoomLookup bool

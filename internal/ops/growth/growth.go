@@ -26,6 +26,8 @@ const (
 	// minNodeUptime is how long all live nodes of a region must have been up before it grows. Nodes
 	// that join together then cause one change.
 	minNodeUptime = 30 * time.Second
+	// replicaTimeout is how long one check waits for new groups to get their replicas.
+	replicaTimeout = 10 * time.Second
 	// maxPasses is how often a group is scanned for rooms that failed to move. They then stay.
 	maxPasses = 3
 )
@@ -151,6 +153,9 @@ func (c *Controller) rebalance(ctx context.Context, region string) error {
 	if !unsettled(pool) || c.balanced[region] == len(pool) {
 		return nil
 	}
+	if err := c.awaitReplicas(ctx, region); err != nil {
+		return err
+	}
 	defer clear(c.samples) // moves keep groups busy
 	for _, g := range pool {
 		for range maxPasses {
@@ -166,6 +171,23 @@ func (c *Controller) rebalance(ctx context.Context, region string) error {
 	c.balanced[region] = len(pool)
 	c.cfg.Log.Info("spread a region's rooms over its groups", "region", region, "groups", len(pool))
 	return nil
+}
+
+// awaitReplicas waits until each group of a region has as many replicas as the oldest, so that no
+// room loses a copy by moving.
+func (c *Controller) awaitReplicas(ctx context.Context, region string) error {
+	replicas := func(g directory.Group) int { return len(g.Replicas().Voters) + len(g.Replicas().Learners) }
+	for deadline := time.Now().Add(replicaTimeout); ctx.Err() == nil; backoff.Sleep(ctx, replicaTimeout/20) {
+		pool := c.pools()[region]
+		i := slices.IndexFunc(pool, func(g directory.Group) bool { return replicas(g) < replicas(pool[0]) })
+		if i < 0 {
+			break
+		}
+		if time.Now().After(deadline) {
+			return fmt.Errorf("group %d has fewer replicas than group %d", pool[i].ID, pool[0].ID)
+		}
+	}
+	return ctx.Err()
 }
 
 // drain makes one pass over a group, and returns the number of rooms that failed to leave it.

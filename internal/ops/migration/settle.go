@@ -70,8 +70,7 @@ func (s *settler) settle(ctx context.Context, from relay.Peer, _ admin.NoArgs) (
 func (s *settler) settlePage(ctx context.Context, group uint32) error {
 	placement := s.progress.Placement
 	if s.after == (room.ID{}) {
-		bind := room.Command{ID: room.ID{App: directory.SystemApp, Room: "placement"}, Kind: room.Claim, Placement: placement}
-		if _, err := s.cfg.Router.ProposeWait(ctx, group, bind); err != nil {
+		if err := s.bind(ctx, group, placement); err != nil {
 			return err
 		}
 	}
@@ -102,6 +101,23 @@ func (s *settler) settlePage(ctx context.Context, group uint32) error {
 		s.progress.Groups++
 	}
 	return nil
+}
+
+// bind makes a group refuse new rooms under earlier placements. The command holds for all apps, but a
+// site accepts it only in the name of one of its own.
+func (s *settler) bind(ctx context.Context, group uint32, placement uint64) error {
+	app := directory.SystemApp
+	if site, ok := s.cfg.Cluster.State().SiteOfGroup(group); ok && site.Removed == 0 {
+		if len(site.Apps) == 0 {
+			return nil
+		}
+		app = site.Apps[0]
+	}
+	_, err := s.cfg.Router.ProposeWait(ctx, group, room.Command{ID: room.ID{App: app, Room: "placement"}, Kind: room.Claim, Placement: placement})
+	if wire.Code(err) == wire.CodeMoved {
+		return nil
+	}
+	return err
 }
 
 // displacedRooms scans one page of a group that this node leads and that is bound to the placement.

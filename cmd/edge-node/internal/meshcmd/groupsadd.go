@@ -22,7 +22,7 @@ func (a *app) groupsAddCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "add --region REGION", Short: "Add Raft groups to a region",
 		Long: `Add Raft groups to a region, on the current nodes. New rooms are spread over all groups.
-Existing rooms do not move.
+Existing rooms move only if groups_per_region is 0 and the groups have the default policy.
 
 --survive, --allow and --forbid give the groups their own placement policy. Such groups
 store only rooms whose rule has exactly that policy; see "edge-node apps rules put".`,

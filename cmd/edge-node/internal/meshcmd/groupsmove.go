@@ -51,7 +51,8 @@ func (a *app) reconcileCommand(what string) *cobra.Command {
 	}[what]
 	return &cobra.Command{
 		Use: what, Short: short,
-		Long: short + `. The setting applies to all groups in the cluster.
+		Long: short + `. The setting applies to all groups in the cluster, and to the
+automatic adding of groups.
 "edge-node groups explain" shows the planned moves.`,
 		Example: "  edge-node groups " + what,
 		Args:    cli.NoArgs,
