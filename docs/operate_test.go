@@ -16,6 +16,10 @@ func measureSize(t *testing.T, page *document) {
 	bench := run("bench")
 	bench.end(t)
 	bench.wait(t, "P99")
+	run("hello").end(t)
+	hot := run("hot")
+	hot.end(t)
+	hot.wait(t, "group 2")
 	mesh.interrupt(t)
 }
 

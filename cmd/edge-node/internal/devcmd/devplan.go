@@ -303,12 +303,8 @@ func (p *Plan) Node(n starling.Peer, o Options) error {
 	if err := cfg.Check(); err != nil {
 		return err
 	}
-	text, err := nodecmd.WriteConfig(cfg)
-	if err != nil {
-		return err
-	}
 	p.Configs = append(p.Configs, cfg)
-	return home.WriteFile(filepath.Join(dir, nodecmd.NodeFile), text)
+	return nodecmd.WriteNodeFile(cfg)
 }
 
 func (p *Plan) ConfigFile(i int) string { return filepath.Join(p.Dir, p.Peers[i].ID, nodecmd.NodeFile) }

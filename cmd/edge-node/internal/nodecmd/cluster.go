@@ -244,7 +244,7 @@ func (o *clusterOptions) make(dir string) (starling.Config, error) {
 	return cfg, errors.Join(append(errs,
 		home.WriteFile(cfg.TLS.Cert, chain),
 		home.WriteFile(cfg.GossipKey, EncodeSecret(NewSecret())),
-		writeNodeFile(cfg),
+		WriteNodeFile(cfg),
 	)...)
 }
 

@@ -266,7 +266,7 @@ func (o *joinOptions) saveEnrollment(dir string, cfg starling.Config, e starling
 	if err != nil {
 		return err
 	}
-	return writeNodeFile(is)
+	return WriteNodeFile(is)
 }
 
 // configFileIn returns the configuration file in a data folder, or "" if there is none.

@@ -13,8 +13,8 @@ import (
 // NodeFile, because release 0.2.0 refuses it, and the node may be rolled back.
 const autoGroupsFile = "auto-groups"
 
-// writeNodeFile writes the configuration of a new node into its data folder.
-func writeNodeFile(cfg starling.Config) error {
+// WriteNodeFile writes the configuration of a node into its data folder.
+func WriteNodeFile(cfg starling.Config) error {
 	text, err := WriteConfig(cfg)
 	if err == nil && cfg.GroupsPerRegion == 0 {
 		text = bytes.Replace(text, []byte("\ngroups_per_region: 0\n"), []byte("\n"), 1)

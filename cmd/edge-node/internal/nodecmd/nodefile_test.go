@@ -18,7 +18,7 @@ func TestAutoGroups(t *testing.T) {
 	}{{0, nil, 0}, {4, nil, 4}, {0, []string{"STARLING_GROUPS_PER_REGION=2"}, 2}} {
 		cfg := sampleConfig()
 		cfg.Data, cfg.GroupsPerRegion = t.TempDir(), c.created
-		if err := writeNodeFile(cfg); err != nil {
+		if err := WriteNodeFile(cfg); err != nil {
 			t.Fatal(err)
 		}
 		path := filepath.Join(cfg.Data, NodeFile)
