@@ -153,6 +153,7 @@ func (c *Client) takeOver(old *link) *link {
 	if s == nil {
 		return nil
 	}
+	c.cfg.Log.Info("cannot open a session", "err", errSilent, "next", s.addr)
 	c.standby = s.conn
 	l, err := c.authenticate(s.addr, dialTimeout)
 	if c.standby != nil { // there was no token

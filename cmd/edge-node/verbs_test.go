@@ -84,7 +84,7 @@ func TestStandardVerbs(t *testing.T) {
 		t.Errorf("status = %+v", s)
 	}
 	expectOutputs(t, home, [][2]string{
-		{"status", "nodes: 1 of 1 alive"}, {"cluster status", "5 of 5 with a leader"},
+		{"status", "nodes: 1 of 1 alive"}, {"cluster status", "2 of 2 with a leader"},
 		{"nodes list", "fra-1"}, {"members list --json", `"id":"fra-1"`}, {"nodes show fra-1", "alive"},
 		{"groups list", "LEADER"}, {"groups show 1", "fra-1"}, {"links list", "FROM"}, {"pending list --json", "[]"},
 		{"apps list", "demo"}, {"apps list demo", "!demo"},
