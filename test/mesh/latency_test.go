@@ -314,7 +314,9 @@ func (r *chatRun) bound(rooms map[string]string) {
 // TCP connection.
 func TestLatency(t *testing.T) {
 	t.Parallel()
-	perRoom, longest := 60, 2*time.Second
+	// One lost packet can delay all deliveries of a message. With fewer messages, three such losses
+	// would set the 99th percentile.
+	perRoom, longest := 130, 2*time.Second
 	long := os.Getenv("STARLING_LONG") != ""
 	switch {
 	case long:
