@@ -203,7 +203,7 @@ func TestRelayTable(t *testing.T) {
 		t.Fatal(err)
 	}
 	lines := strings.Split(out.String(), "\n")
-	if got := strings.Fields(lines[1]); !slices.Equal(got, []string{"fanout-max", "a", "200", "100..300", "1.00", "-", "0.00", "0.00", "0", "3"}) {
+	if got := strings.Fields(lines[1]); !slices.Equal(got, []string{"fanout-max", "a", "200", "100..300", "1.00", "-", "0.00", "0.00", "0.00", "0", "3"}) {
 		t.Errorf("line %q", got)
 	}
 	if !strings.Contains(lines[2], "missing: it is not installed") || len(lines) != 4 {
