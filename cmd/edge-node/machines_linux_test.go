@@ -115,11 +115,7 @@ func (p machinesPlan) addApp(i int) error {
 	cfg.Apps = append(cfg.Apps, starling.App{
 		Name: otherApp, Open: true, Homes: p.Regions, Keys: []starling.AppKey{{ID: k.ID, Secret: base64.StdEncoding.EncodeToString(k.Secret)}},
 	})
-	text, err := nodecmd.WriteConfig(cfg)
-	if err != nil {
-		return err
-	}
-	return home.WriteFile(p.ConfigFile(i), text)
+	return nodecmd.WriteNodeFile(cfg)
 }
 
 // children are the processes of the nodes.
