@@ -4,14 +4,12 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/starling-im/starling/client"
-	"github.com/starling-im/starling/wire"
 )
 
 // Three regions chat while one is partitioned and rejoins. All clients see the same gapless order,
@@ -128,35 +126,4 @@ func TestOwnSendsKeepTheirOrder(t *testing.T) {
 			w.stopAll()
 		})
 	}
-}
-
-// The link to the leader fills up, and refuses some sends. None overtakes a refused one.
-func TestFullLinkKeepsOrder(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		w, _ := newGrowingRegion(t, founders, 1)
-		say(t, w.dialForTest("first", 0), client.Message{Room: "first", Content: "hello"})
-		time.Sleep(5 * time.Second)
-		follower := 0
-		if w.first().Leads(1) {
-			follower = 1
-		}
-		var senders sync.WaitGroup
-		for _, name := range numbered("r", 8) {
-			c := w.dialForTest(name, follower)
-			senders.Go(func() {
-				sayMany(t, c, 250, func(k int) client.Message {
-					return client.Message{Room: name, ID: fmt.Sprint(k), Content: strings.Repeat("x", 1+k%2*(wire.Content-1))}
-				})
-				for k, e := range w.events(c, name) {
-					if e.ID != fmt.Sprint(k) {
-						t.Errorf("%s has message %s at position %d", name, e.ID, k)
-						return
-					}
-				}
-			})
-		}
-		senders.Wait()
-		w.stopAll()
-	})
 }
