@@ -4,8 +4,8 @@ package geo
 const maxSpreadGroups = 64
 
 // GroupsFor returns how many Raft groups a region needs to use its nodes. Each group makes sends
-// dearer, so the answer is one while a single group's voters leave at most one node over. That node
-// may be replacing another. A larger region gets a group for each node to lead.
+// more expensive, so a region has one until it has two more nodes than that group has voters in it.
+// A single extra node may only be replacing another. A larger region gets one group per node.
 func GroupsFor(survive Survive, nodes int) int {
 	voters := 1
 	if survive == SurviveNode {

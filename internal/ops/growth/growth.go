@@ -159,7 +159,7 @@ func (c *Controller) rebalance(ctx context.Context, region string) error {
 	defer clear(c.samples) // moves keep groups busy
 	for _, g := range pool {
 		for range maxPasses {
-			failed, err := c.drain(ctx, g.ID)
+			failed, err := c.moveDisplaced(ctx, g.ID)
 			if err != nil {
 				return err
 			}
@@ -190,8 +190,8 @@ func (c *Controller) awaitReplicas(ctx context.Context, region string) error {
 	return ctx.Err()
 }
 
-// drain makes one pass over a group, and returns the number of rooms that failed to leave it.
-func (c *Controller) drain(ctx context.Context, group uint32) (failed int, err error) {
+// moveDisplaced moves the rooms of a group that belong in another one, and returns how many failed.
+func (c *Controller) moveDisplaced(ctx context.Context, group uint32) (failed int, err error) {
 	args := peerop.DisplacedRoomsArgs{Group: group, Placement: c.cfg.Cluster.State().Placement()}
 	for c.mayAct() {
 		page, err := call(ctx, c, group, peerop.RebalanceRooms, args)
