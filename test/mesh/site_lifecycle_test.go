@@ -178,6 +178,42 @@ func TestStolenSiteIsRecoveredAndReplaced(t *testing.T) {
 	})
 }
 
+// The directory lists a copy before the copy has any data. That copy does not count, and does not
+// keep the group from restarting on the only ordinary node.
+func TestSiteIsLostBeforeItsCopyIsFilled(t *testing.T) {
+	withCopies(t, "fra", func(t *testing.T, w *world) {
+		w.survive, w.uplinkRTT = geo.SurviveNode, 600*time.Millisecond
+		w.start("fra-1")
+		w.awaitDirectory("feature level 3", func(s *directory.State) bool { return s.Level() >= directory.LevelLifecycle })
+		added, err := operateOn(w, "fra-1", admin.AddSite, w.siteArgs("plant", 1, "demo"))
+		ok(t, err)
+		box := w.enrollSiteNode("plant", added.Tokens[0].Token)
+		w.start(box)
+		w.awaitDirectory("a copy", func(s *directory.State) bool {
+			groups := s.SiteGroups("plant")
+			return len(groups) > 0 && len(groups[0].Replicas().Learners) > 0
+		})
+		if s := w.showPlant(box); len(s.Uncopied) != 1 {
+			t.Errorf("the site counts an empty copy: %+v", s)
+		}
+		w.kill(box, 100)
+		if s := w.showPlant("fra-1"); len(s.Uncopied) != 1 {
+			t.Errorf("the cluster counts an empty copy: %+v", s)
+		}
+		_, err = operateOn(w, "fra-1", admin.RemoveSite, admin.RemoveSiteArgs{Site: "plant", Stolen: true})
+		ok(t, err)
+		groups, err := operateOn(w, "fra-1", admin.RecoverSite, admin.RecoverSiteArgs{Site: "plant"})
+		if err != nil || len(groups) != 1 || !groups[0].Empty {
+			t.Fatalf("recovered %+v, %v", groups, err)
+		}
+		w.sendThrough("fra-1", "plant/line", "recovered")
+		w.stop("fra-1")
+		w.start("fra-1")
+		w.sendThrough("fra-1", "plant/line", "restarted")
+		w.expectContents("fra-1", "plant/line", "recovered", "restarted")
+	})
+}
+
 // A site of three nodes survives the loss of one while it is offline, and its removal over a
 // satellite link loses nothing.
 func TestSiteOfThreeIsRemovedWithoutLoss(t *testing.T) {

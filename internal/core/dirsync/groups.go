@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/starling-im/starling/api/admin"
 	"github.com/starling-im/starling/consensus"
 	"github.com/starling-im/starling/directory"
 	"github.com/starling-im/starling/internal/backoff"
@@ -71,10 +72,30 @@ func (d *Directory) startGroups() {
 			first = nil
 		}
 		d.start(g.ID, first, g.Replicas().Voters[0])
+		if site, _ := state.SiteOfGroup(g.ID); site.Removed != 0 && slices.Contains(first, d.cfg.Cluster.Node) && d.dropUnfilled(g.ID) {
+			d.start(g.ID, first, first[0])
+		}
 	}
 	if state.Version() > 0 {
 		d.held = nil // replicas dropped from now on stay dropped
 	}
+}
+
+// dropUnfilled deletes this node's copy of a site's group if the site was lost before it sent any
+// data, and reports whether it did. That replica would keep the group from restarting here.
+func (d *Directory) dropUnfilled(id uint32) bool {
+	host := d.cfg.Replicas.Host()
+	unfilled := slices.ContainsFunc(host.Status(), func(s consensus.Status) bool {
+		return s.ID == id && peerop.Blank(admin.Survivor{Last: s.LastIndex}) && !slices.Contains(s.Voters, d.cfg.Cluster.Node)
+	})
+	if !unfilled {
+		return false
+	}
+	err := host.Drop(id)
+	if err != nil {
+		d.cfg.Log.Warn("failed to drop an empty replica", "group", id, "err", err)
+	}
+	return err == nil
 }
 
 func (d *Directory) start(id uint32, firstVoters []string, preferredLeader string) {

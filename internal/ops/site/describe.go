@@ -55,6 +55,7 @@ func (s *Service) Describe(ctx context.Context, name string) []admin.SiteInfo {
 	state, members := s.cfg.Cluster.State(), s.cfg.Cluster.Members()
 	for _, site := range sites {
 		info, queued := recorded(state, site, members), 0
+		info.Uncopied = uncopied(state, site, uplinks)
 		for _, u := range uplinks {
 			if u.Site != site.Name {
 				continue
@@ -108,9 +109,7 @@ func recorded(state *directory.State, site directory.Site, members []admin.Membe
 		info.Nodes = append(info.Nodes, node)
 	}
 	for _, g := range state.SiteGroups(site.Name) {
-		if info.Groups = append(info.Groups, g.ID); len(copies(state, g)) == 0 {
-			info.Uncopied = append(info.Uncopied, g.ID)
-		}
+		info.Groups = append(info.Groups, g.ID)
 	}
 	switch {
 	case site.Stolen:
@@ -158,6 +157,7 @@ func (s *Service) uplinks(_ context.Context, _ relay.Peer, a admin.SitesArgs) (l
 		if link := s.link(site.Name); link.Linked {
 			u.Path, u.RTT, u.LastContact = link.Path, link.RTT, c.Now().UnixMilli()
 		}
+		u.Filling = s.filling(site, u.Path != "")
 		list = append(list, u)
 	}
 	return list, nil

@@ -86,12 +86,9 @@ func (s *Service) restartEmpty(ctx context.Context, p relay.Peer, site directory
 		if err != nil || slices.ContainsFunc(replicas, func(r admin.Survivor) bool { return !peerop.Blank(r) }) {
 			return nil, wire.Errorf(wire.CodeConflict, "no copy of group %d is usable, but node %s may have one: bring that node back, or revoke it", group, n.ID)
 		}
-		if len(replicas) == 0 && (voter == "" || n.Region == site.Successor) {
+		if voter == "" || n.Region == site.Successor {
 			voter = n.ID
 		}
-	}
-	if voter == "" {
-		return nil, wire.Errorf(wire.CodeConflict, "every node has an empty replica of group %d: add a node on which the group can restart", group)
 	}
 	restart := directory.SiteRemoval{Name: site.Name, Successor: site.Successor, EmptyGroup: group, Voter: voter}
 	return &admin.RecoveredSiteGroup{Group: group, Node: voter, Empty: true}, s.change(ctx, p, directory.Change{RemoveSite: restart})

@@ -1,0 +1,46 @@
+package site
+
+import (
+	"slices"
+
+	"github.com/starling-im/starling/consensus"
+	"github.com/starling-im/starling/directory"
+	"github.com/starling-im/starling/internal/peerop"
+)
+
+// uncopied returns the groups of a site that could not be recovered from an ordinary node. The
+// directory lists a copy from the moment it is added, which can be long before it has the data.
+func uncopied(state *directory.State, site directory.Site, uplinks []peerop.Uplink) (groups []uint32) {
+	for _, g := range state.SiteGroups(site.Name) {
+		filled := slices.DeleteFunc(copies(state, g), func(node string) bool {
+			return slices.ContainsFunc(uplinks, func(u peerop.Uplink) bool { return slices.Contains(u.Filling[g.ID], node) })
+		})
+		if len(filled) == 0 {
+			groups = append(groups, g.ID)
+		}
+	}
+	return groups
+}
+
+// filling returns the copies of a site's groups that this node knows to lack their first data. An
+// ordinary node knows that of its own. A leader at the site knows it while it has a link.
+func (s *Service) filling(site directory.Site, linked bool) map[uint32][]string {
+	c, statuses := s.cfg.Cluster, map[uint32]consensus.Status{}
+	for _, status := range s.cfg.Replicas.Host().Status() {
+		statuses[status.ID] = status
+	}
+	found := map[uint32][]string{}
+	for _, g := range c.State().SiteGroups(site.Name) {
+		status := statuses[g.ID]
+		for _, node := range copies(c.State(), g) {
+			// A log that has the replica's own addition also has all that came before.
+			i := slices.IndexFunc(status.Replicas, func(r consensus.Replica) bool { return r.Node == node })
+			own := node == c.Node && i < 0
+			led := c.AtSite() && linked && status.Leader == c.Node && i >= 0 && status.Replicas[i].Match < status.ConfigIndex
+			if own || led {
+				found[g.ID] = append(found[g.ID], node)
+			}
+		}
+	}
+	return found
+}
