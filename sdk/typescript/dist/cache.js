@@ -109,13 +109,13 @@ var IndexedDBStorage = class {
   name;
   #db;
   async getAllKeys() {
-    return (await this.#run("readonly", (store) => store.getAllKeys())).map(String);
+    return (await this.#run("readonly", (store) => store.getAllKeys()))?.map(String) ?? [];
   }
   getItem(key) {
     return this.#run("readonly", (store) => store.get(key));
   }
   setItem(key, value) {
-    return this.#run("readwrite", (store) => store.put(value, key));
+    return this.#run("readwrite", (store) => store.put(value, key), true);
   }
   removeItem(key) {
     return this.#run("readwrite", (store) => store.delete(key));
@@ -125,21 +125,28 @@ var IndexedDBStorage = class {
     await resultOf(indexedDB.deleteDatabase(this.name));
   }
   close() {
-    this.#db?.then((db) => db.close(), () => {
+    this.#db?.then((db) => db?.close(), () => {
     });
     this.#db = void 0;
   }
-  async #open() {
+  async #open(create) {
     const opening = indexedDB.open(this.name);
-    opening.onupgradeneeded = () => opening.result.createObjectStore("values");
-    const db = await resultOf(opening);
-    db.onversionchange = db.onclose = () => this.close();
+    let missing = false;
+    opening.onupgradeneeded = () => {
+      missing = !create;
+      if (missing) opening.transaction.abort();
+      else opening.result.createObjectStore("values");
+    };
+    const db = await resultOf(opening).catch((e) => missing ? void 0 : Promise.reject(e));
+    if (db) db.onversionchange = db.onclose = () => this.close();
     return db;
   }
-  async #run(mode, operation) {
+  async #run(mode, operation, create = false) {
     try {
-      this.#db ??= this.#open();
-      const transaction = (await this.#db).transaction("values", mode);
+      this.#db ??= this.#open(create);
+      const db = await this.#db;
+      if (!db) return void this.close();
+      const transaction = db.transaction("values", mode);
       const request = operation(transaction.objectStore("values"));
       return await new Promise((resolve, reject) => {
         transaction.oncomplete = () => resolve(request.result);

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import test from 'node:test'
+import { IDBFactory } from 'fake-indexeddb'
 import { clearCache, openCache } from '../dist/cache.js'
 import { profilesOf } from '../dist/profiles.js'
 import { connect, fetchToken, open } from '../dist/starling.js'
@@ -153,6 +154,21 @@ test('the block list loads before the messages, and does not replace a newer one
   cache.storeBlocked([])
   await cache.flush()
   assert.deepEqual([cache.blocked.state.size, (await until((await tab()).cache.blocked)).size], [0, 0])
+})
+
+test('a tab that writes after a sign-out does not create the database again', { timeout }, async (t) => {
+  globalThis.indexedDB = new IDBFactory()
+  t.after(() => Reflect.deleteProperty(globalThis, 'indexedDB'))
+  const errors = []
+  const { client, cache } = await device(t).tab({ storage: undefined, onError: (error) => errors.push(error) })
+  const databasesAfterWrite = async (user) => {
+    cache.storeBlocked([user])
+    await cache.flush()
+    return (await indexedDB.databases()).length
+  }
+  assert.equal(await databasesAfterWrite('bob'), 1)
+  await clearCache({ cluster: 'test', app, user: client.user })
+  assert.deepEqual([await databasesAfterWrite('carol'), errors], [0, []])
 })
 
 test('a full storage is reported, and bad options are refused', { timeout }, async (t) => {

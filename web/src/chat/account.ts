@@ -162,12 +162,13 @@ export async function signOut(account: Account): Promise<void> {
   if (sameUser(account, onDevice.read())) onDevice.write()
   localStore.setItem(visitedKey(account), '[]')
   signOuts.postMessage({ app: account.app, user: account.user })
-  await erase(account, true)
   await leave(account)
 }
 
+/** Each tab erases the device too, because one that was just starting may have opened a new cache. */
 async function leave(account: Account): Promise<void> {
   inTab.write()
+  await erase(account, true)
   await erase(account, false)
   location.replace(location.pathname)
 }

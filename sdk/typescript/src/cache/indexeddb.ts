@@ -1,13 +1,16 @@
 import type { Storage } from '../starling.js'
 
-/** @internal A `Storage` in one IndexedDB database. It opens the database on demand, also after the browser has closed it. */
+/**
+ * @internal A `Storage` in one IndexedDB database. It opens the database on demand, also after the browser has closed it.
+ * Only `setItem` creates it, so that a tab which reads after a sign-out does not leave the user's name behind.
+ */
 export class IndexedDBStorage implements Storage {
-  #db: Promise<IDBDatabase> | undefined
+  #db: Promise<IDBDatabase | undefined> | undefined
 
   constructor(private readonly name: string) {}
 
   async getAllKeys(): Promise<string[]> {
-    return (await this.#run('readonly', (store) => store.getAllKeys())).map(String)
+    return (await this.#run('readonly', (store) => store.getAllKeys()))?.map(String) ?? []
   }
 
   getItem(key: string): Promise<string | undefined> {
@@ -15,7 +18,7 @@ export class IndexedDBStorage implements Storage {
   }
 
   setItem(key: string, value: string): Promise<unknown> {
-    return this.#run('readwrite', (store) => store.put(value, key))
+    return this.#run('readwrite', (store) => store.put(value, key), true)
   }
 
   removeItem(key: string): Promise<unknown> {
@@ -28,22 +31,29 @@ export class IndexedDBStorage implements Storage {
   }
 
   close(): void {
-    this.#db?.then((db) => db.close(), () => {})
+    this.#db?.then((db) => db?.close(), () => {})
     this.#db = undefined
   }
 
-  async #open(): Promise<IDBDatabase> {
+  async #open(create: boolean): Promise<IDBDatabase | undefined> {
     const opening = indexedDB.open(this.name)
-    opening.onupgradeneeded = () => opening.result.createObjectStore('values')
-    const db = await resultOf(opening)
-    db.onversionchange = db.onclose = () => this.close()
+    let missing = false
+    opening.onupgradeneeded = () => {
+      missing = !create
+      if (missing) opening.transaction!.abort()
+      else opening.result.createObjectStore('values')
+    }
+    const db = await resultOf(opening).catch((e) => (missing ? undefined : Promise.reject(e)))
+    if (db) db.onversionchange = db.onclose = () => this.close()
     return db
   }
 
-  async #run<T>(mode: IDBTransactionMode, operation: (store: IDBObjectStore) => IDBRequest<T>): Promise<T> {
+  async #run<T>(mode: IDBTransactionMode, operation: (store: IDBObjectStore) => IDBRequest<T>, create = false): Promise<T | undefined> {
     try {
-      this.#db ??= this.#open()
-      const transaction = (await this.#db).transaction('values', mode)
+      this.#db ??= this.#open(create)
+      const db = await this.#db
+      if (!db) return void this.close()
+      const transaction = db.transaction('values', mode)
       const request = operation(transaction.objectStore('values'))
       return await new Promise((resolve, reject) => {
         transaction.oncomplete = () => resolve(request.result)
