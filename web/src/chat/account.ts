@@ -52,6 +52,9 @@ const inTab = slot(sessionStore, '')
 const onDevice = slot(localStore, `:${location.pathname}`) // the chats of several apps can share an origin
 const signOuts = new BroadcastChannel(`sign-out:${location.pathname}`)
 
+// Until `signIn` replaces this handler, the page is still starting.
+signOuts.onmessage = ({ data }) => sameUser(data, inTab.read()) && inTab.write()
+
 export const isVerified = (saved: Saved | undefined): saved is Account => !!saved?.app && !!saved.user
 const sameUser = (a: Partial<Account> | undefined, b: Partial<Account> | undefined) => !!a?.user && a.user === b?.user && a.app === b.app
 
@@ -162,13 +165,14 @@ export async function signOut(account: Account): Promise<void> {
   if (sameUser(account, onDevice.read())) onDevice.write()
   localStore.setItem(visitedKey(account), '[]')
   signOuts.postMessage({ app: account.app, user: account.user })
+  await erase(account, true)
   await leave(account)
 }
 
-/** Each tab erases the device too, because one that was just starting may have opened a new cache. */
 async function leave(account: Account): Promise<void> {
   inTab.write()
-  await erase(account, true)
+  // A tab that was starting may have opened a new cache. A suspended one may be behind a new sign-in.
+  if (!sameUser(account, onDevice.read())) await eraseMessages(account, true)
   await erase(account, false)
   location.replace(location.pathname)
 }

@@ -23,6 +23,7 @@ async function start(): Promise<void> {
   if (!known) return show(<SignIn state="signed-out" />)
   show(<SignIn state="connecting" />)
   const options = await connectOptions(known.token)
+  if (!linked && !savedAccount()) return show(<SignIn state="signed-out" />) // another tab has signed out meanwhile
   const account = isVerified(known) ? known : await verify(known, options).finally(() => history.replaceState(null, '', location.pathname + location.search))
   if (linked) await replaceUser(account)
   const onRefused = async (error: unknown) => {

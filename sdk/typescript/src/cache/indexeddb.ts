@@ -2,7 +2,7 @@ import type { Storage } from '../starling.js'
 
 /**
  * @internal A `Storage` in one IndexedDB database. It opens the database on demand, also after the browser has closed it.
- * Only `setItem` creates it, so that a tab which reads after a sign-out does not leave the user's name behind.
+ * Only `setItem` creates it, so that an open cache does not bring it back after another tab has cleared it.
  */
 export class IndexedDBStorage implements Storage {
   #db: Promise<IDBDatabase | undefined> | undefined
