@@ -255,4 +255,7 @@ type Status struct {
 	// deleted with Host.Drop. A removed replica that has not learned of it does not disrupt the
 	// group either.
 	Removed bool
+	// Installing reports that a received snapshot is replacing the data. The indexes are still those
+	// from before.
+	Installing bool
 }

@@ -311,6 +311,8 @@ func (snapshotRecord) Release() {}
 // Restore replaces the data by the snapshot that was received last. The reader
 // is not used: a restore that was interrupted starts again from the file.
 func (f *fsm) Restore(io.ReadCloser) error {
+	f.snaps.installing.Store(true)
+	defer f.snaps.installing.Store(false)
 	if err := f.flush(); err != nil { // buffered writes would hide the snapshot's data
 		return err
 	}

@@ -271,10 +271,11 @@ func (g *group) status() Status {
 	if g.h.s.stall.stalled() {
 		state = "stalled"
 	}
+	installing := g.snaps.installing.Load() // first, so that an install that ends now shows in Applied
 	last := r.LastIndex()
 	newest, _ := g.lastID(last)
 	return Status{
-		Doubt: d.String(), Tip: target,
+		Doubt: d.String(), Tip: target, Installing: installing,
 		ID: g.cfg.ID, Leader: g.leader(), State: state, Term: r.CurrentTerm(),
 		Applied: g.fsm.position().index, Commit: r.CommitIndex(), LastIndex: last, LastTerm: newest.term, Voters: g.voters(),
 		Epoch: g.epoch, Replicas: g.replicas(r), ConfigIndex: g.fsm.committedConfig().index, Removed: g.removed(),

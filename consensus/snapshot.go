@@ -35,6 +35,8 @@ type snapshotStore struct {
 	// needsRestart is set if an install removed a log that reached or passed the snapshot's index.
 	// Raft keeps that log's last index until it restarts.
 	needsRestart atomic.Bool
+	// installing is Status.Installing.
+	installing atomic.Bool
 }
 
 // received is a snapshot file from another node, with its metadata.

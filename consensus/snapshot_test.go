@@ -62,6 +62,35 @@ func (c *cluster) cutPair(a, b string, cut bool) {
 	}
 }
 
+// restoreHook calls a function at the end of each install.
+type restoreHook struct {
+	Machine
+	restored func()
+}
+
+func (m restoreHook) Restored() { m.restored(); m.Machine.Restored() }
+
+func TestStatusReportsInstall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c *cluster
+		during := make(chan Status, 1)
+		c = newCluster(t, func(cfg *Config) {
+			shortLogs(cfg)
+			machine := cfg.Machine
+			cfg.Machine = func(group uint32) Machine {
+				return restoreHook{machine(group), func() { during <- c.host("c").Status()[0] }}
+			}
+		}, "a", "b", "c")
+		c.leaveBehind("c")
+		defer c.stopAll()
+		c.isolate("c", false)
+		if s := <-during; !s.Installing {
+			t.Errorf("during the install: %+v", s)
+		}
+		eventually(t, "the end of the install", func() bool { return !c.host("c").Status()[0].Installing })
+	})
+}
+
 // A snapshot ends at the same index as the follower's conflicting log. The follower must accept the
 // entries after it. Otherwise the leader retries without a pause, and the test hangs.
 func TestSnapshotOverConflictingLog(t *testing.T) {

@@ -89,6 +89,8 @@ type Survivor struct {
 	// Doubt is the reason why it does not vote.
 	Doubt   string `json:"doubt,omitempty"`
 	Removed bool   `json:"removed,omitempty"`
+	// Installing means that it has received a snapshot, which the indexes do not include yet.
+	Installing bool `json:"installing,omitempty"`
 }
 
 // Votes reports whether the replica is a voter.

@@ -46,7 +46,7 @@ type SiteInfo struct {
 	OfflineUntil int64    `json:"offline_until,omitzero"`
 	OfflineLimit string   `json:"offline_limit,omitempty"`
 	Groups       []uint32 `json:"groups"`
-	// Uncopied lists the groups without a replica outside the site.
+	// Uncopied lists the groups without a filled replica outside the site.
 	Uncopied []uint32 `json:"uncopied,omitempty"`
 	// Unrecovered lists the groups of a removed site that wait for RecoverSite.
 	Unrecovered []uint32 `json:"unrecovered,omitempty"`

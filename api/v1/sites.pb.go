@@ -48,7 +48,7 @@ type Site struct {
 	// What expires at offline_until.
 	OfflineLimit string   `protobuf:"bytes,11,opt,name=offline_limit,json=offlineLimit,proto3" json:"offline_limit,omitempty"`
 	Groups       []uint32 `protobuf:"varint,12,rep,packed,name=groups,proto3" json:"groups,omitempty"`
-	// The groups without a replica outside the site.
+	// The groups without a filled replica outside the site.
 	Uncopied []uint32 `protobuf:"varint,13,rep,packed,name=uncopied,proto3" json:"uncopied,omitempty"`
 	// The groups that wait for RecoverSite.
 	Unrecovered []uint32 `protobuf:"varint,14,rep,packed,name=unrecovered,proto3" json:"unrecovered,omitempty"`

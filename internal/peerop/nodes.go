@@ -37,6 +37,9 @@ var ExportReplica = define[admin.ExportReplicaArgs, string]("backup.replica.here
 // Blank reports whether a replica has at most its first configuration, and so knows nothing of its group.
 func Blank(s admin.Survivor) bool { return s.Last <= 1 }
 
+// Unfilled reports whether a replica is blank and is not about to get data, so that it can be deleted.
+func Unfilled(s admin.Survivor) bool { return Blank(s) && s.Applied <= 1 && !s.Installing }
+
 // CompareLogs orders replicas by their logs, the newest last.
 func CompareLogs(a, b admin.Survivor) int {
 	return cmp.Or(cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(a.Term, b.Term), cmp.Compare(a.Last, b.Last))

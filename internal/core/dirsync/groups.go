@@ -86,7 +86,8 @@ func (d *Directory) startGroups() {
 func (d *Directory) dropUnfilled(id uint32) bool {
 	host := d.cfg.Replicas.Host()
 	unfilled := slices.ContainsFunc(host.Status(), func(s consensus.Status) bool {
-		return s.ID == id && peerop.Blank(admin.Survivor{Last: s.LastIndex}) && !slices.Contains(s.Voters, d.cfg.Cluster.Node)
+		replica := admin.Survivor{Last: s.LastIndex, Applied: s.Applied, Installing: s.Installing}
+		return s.ID == id && peerop.Unfilled(replica) && !slices.Contains(s.Voters, d.cfg.Cluster.Node)
 	})
 	if !unfilled {
 		return false

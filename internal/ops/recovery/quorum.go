@@ -112,6 +112,7 @@ func (s *Service) survivors(_ context.Context, _ relay.Peer, a peerop.SurvivorsA
 		x := admin.Survivor{
 			Node: s.cfg.Cluster.Node, Region: s.cfg.Cluster.Region, Epoch: status.Epoch, Voters: status.Voters,
 			Last: status.LastIndex, Term: status.LastTerm, Committed: status.Commit, Applied: status.Applied, Doubt: status.Doubt, Removed: status.Removed,
+			Installing: status.Installing,
 		}
 		if at, ok := host.LastStamp(a.Group); ok {
 			x.LastCommand = at.UnixMilli()

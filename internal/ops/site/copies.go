@@ -22,8 +22,8 @@ func uncopied(state *directory.State, site directory.Site, uplinks []peerop.Upli
 	return groups
 }
 
-// filling returns the copies of a site's groups that this node knows to lack their first data. An
-// ordinary node knows that of its own. A leader at the site knows it while it has a link.
+// filling returns the nodes that lack the first data of each of a site's groups. An ordinary node
+// knows that of itself. A leader at the site knows it of the others while it has a link.
 func (s *Service) filling(site directory.Site, linked bool) map[uint32][]string {
 	c, statuses := s.cfg.Cluster, map[uint32]consensus.Status{}
 	for _, status := range s.cfg.Replicas.Host().Status() {
@@ -32,13 +32,17 @@ func (s *Service) filling(site directory.Site, linked bool) map[uint32][]string 
 	found := map[uint32][]string{}
 	for _, g := range c.State().SiteGroups(site.Name) {
 		status := statuses[g.ID]
-		for _, node := range copies(c.State(), g) {
-			// A log that has the replica's own addition also has all that came before.
-			i := slices.IndexFunc(status.Replicas, func(r consensus.Replica) bool { return r.Node == node })
-			own := node == c.Node && i < 0
-			led := c.AtSite() && linked && status.Leader == c.Node && i >= 0 && status.Replicas[i].Match < status.ConfigIndex
-			if own || led {
-				found[g.ID] = append(found[g.ID], node)
+		// A log that has the replica's own addition also has all that came before. This node's
+		// directory may not list the copy yet.
+		if !c.AtSite() && !slices.ContainsFunc(status.Replicas, func(r consensus.Replica) bool { return r.Node == c.Node }) {
+			found[g.ID] = []string{c.Node}
+		}
+		if !c.AtSite() || !linked || status.Leader != c.Node {
+			continue
+		}
+		for _, r := range status.Replicas {
+			if r.Match < status.ConfigIndex {
+				found[g.ID] = append(found[g.ID], r.Node)
 			}
 		}
 	}

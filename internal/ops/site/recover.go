@@ -77,21 +77,49 @@ func (s *Service) recoverGroup(ctx context.Context, p relay.Peer, site directory
 // restartEmpty restarts a group without its rooms, once every ordinary node has confirmed that it
 // has no copy. A group that stayed down would block backups, erasures and the deletion of apps.
 func (s *Service) restartEmpty(ctx context.Context, p relay.Peer, site directory.Site, group uint32) (*admin.RecoveredSiteGroup, error) {
-	state, voter := s.cfg.Cluster.State(), ""
+	state, replicas := s.cfg.Cluster.State(), map[string][]admin.Survivor{}
 	for _, n := range state.Nodes() {
 		if !ordinary(state, n.ID) {
 			continue
 		}
-		replicas, err := query.Call(ctx, s.cfg.Registry, n.ID, peerop.Survivors, peerop.SurvivorsArgs{Group: group})
-		if err != nil || slices.ContainsFunc(replicas, func(r admin.Survivor) bool { return !peerop.Blank(r) }) {
-			return nil, wire.Errorf(wire.CodeConflict, "no copy of group %d is usable, but node %s may have one: bring that node back, or revoke it", group, n.ID)
+		found, err := query.Call(ctx, s.cfg.Registry, n.ID, peerop.Survivors, peerop.SurvivorsArgs{Group: group})
+		if err != nil {
+			break // firstVoter names this node
 		}
-		if voter == "" || n.Region == site.Successor {
-			voter = n.ID
-		}
+		replicas[n.ID] = found
+	}
+	g, _ := state.Group(group)
+	voter, err := firstVoter(state, g, site.Successor, replicas)
+	if err != nil {
+		return nil, err
 	}
 	restart := directory.SiteRemoval{Name: site.Name, Successor: site.Successor, EmptyGroup: group, Voter: voter}
 	return &admin.RecoveredSiteGroup{Group: group, Node: voter, Empty: true}, s.change(ctx, p, directory.Change{RemoveSite: restart})
+}
+
+// firstVoter chooses the node on which an empty group restarts. replicas has the nodes' responses.
+func firstVoter(state *directory.State, g directory.Group, successor string, replicas map[string][]admin.Survivor) (voter string, _ error) {
+	for _, n := range state.Nodes() {
+		found, responded := replicas[n.ID]
+		switch {
+		case !ordinary(state, n.ID):
+		case slices.ContainsFunc(found, func(r admin.Survivor) bool { return r.Installing }):
+			return "", wire.Errorf(wire.CodeConflict, "node %s is still installing its copy of group %d: try again later", n.ID, g.ID)
+		case !responded || slices.ContainsFunc(found, func(r admin.Survivor) bool { return !peerop.Unfilled(r) }):
+			return "", wire.Errorf(wire.CodeConflict, "no copy of group %d is usable, but node %s may have one: bring that node back, or revoke it", g.ID, n.ID)
+		case slices.ContainsFunc(found, func(r admin.Survivor) bool { return r.Epoch > 0 }):
+			// A node that knows of a forced recovery never bootstraps that group.
+		case voter == "" || n.Region == successor:
+			voter = n.ID
+		}
+	}
+	if len(g.Now.Voters) == 0 && len(g.Voters) == 1 && ordinary(state, g.Voters[0]) {
+		return g.Voters[0], nil // an earlier request chose it, and a second choice would split the group
+	}
+	if voter == "" {
+		return "", wire.Errorf(wire.CodeConflict, "no node can restart group %d: add a node to an ordinary region", g.ID)
+	}
+	return voter, nil
 }
 
 // awaitRecovery waits for the directory to list the new voters, so that all nodes find them.

@@ -3340,7 +3340,7 @@ export interface Site {
   /** What expires at offline_until. */
   offlineLimit: string
   groups: number[]
-  /** The groups without a replica outside the site. */
+  /** The groups without a filled replica outside the site. */
   uncopied: number[]
   /** The groups that wait for RecoverSite. */
   unrecovered: number[]

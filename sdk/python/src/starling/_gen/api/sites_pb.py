@@ -97,7 +97,7 @@ class Site(Message[_SiteFields]):
             repeated uint32 groups = 12 [packed = true];
             ```
         uncopied:
-            The groups without a replica outside the site.
+            The groups without a filled replica outside the site.
 
             ```proto
             repeated uint32 uncopied = 13 [packed = true];
