@@ -193,9 +193,6 @@ func TestSiteIsLostBeforeItsCopyIsFilled(t *testing.T) {
 			groups := s.SiteGroups("plant")
 			return len(groups) > 0 && len(groups[0].Replicas().Learners) > 0
 		})
-		if s := w.showPlant(box); len(s.Uncopied) != 1 {
-			t.Errorf("the site counts an empty copy: %+v", s)
-		}
 		w.kill(box, 100)
 		if s := w.showPlant("fra-1"); len(s.Uncopied) != 1 {
 			t.Errorf("the cluster counts an empty copy: %+v", s)

@@ -31,20 +31,23 @@ func (s *Service) filling(site directory.Site, linked bool) map[uint32][]string 
 	}
 	found := map[uint32][]string{}
 	for _, g := range c.State().SiteGroups(site.Name) {
-		status := statuses[g.ID]
-		// A log that has the replica's own addition also has all that came before. This node's
-		// directory may not list the copy yet.
-		if !c.AtSite() && !slices.ContainsFunc(status.Replicas, func(r consensus.Replica) bool { return r.Node == c.Node }) {
-			found[g.ID] = []string{c.Node}
-		}
-		if !c.AtSite() || !linked || status.Leader != c.Node {
-			continue
-		}
-		for _, r := range status.Replicas {
-			if r.Match < status.ConfigIndex {
-				found[g.ID] = append(found[g.ID], r.Node)
-			}
+		if nodes := unfilled(statuses[g.ID], c.Node, c.AtSite()); len(nodes) > 0 && (linked || !c.AtSite()) {
+			found[g.ID] = nodes
 		}
 	}
 	return found
+}
+
+// unfilled returns the nodes that self knows to lack the log up to their own addition to a group.
+// The status is zero if self has no replica.
+func unfilled(status consensus.Status, self string, atSite bool) (nodes []string) {
+	if !atSite && !slices.ContainsFunc(status.Replicas, func(r consensus.Replica) bool { return r.Node == self }) {
+		return []string{self}
+	}
+	for _, r := range status.Replicas {
+		if atSite && status.Leader == self && r.Match < status.ConfigIndex {
+			nodes = append(nodes, r.Node)
+		}
+	}
+	return nodes
 }
