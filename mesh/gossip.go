@@ -130,7 +130,7 @@ func (m *Mesh) gossipConfig(t memberlist.Transport) *memberlist.Config {
 	conf.Name = m.cfg.Node
 	conf.Transport = t
 	conf.Keyring = m.keyring
-	conf.UDPBufferSize = gossipPacket
+	conf.UDPBufferSize = gossipPacket - gossipOverrun
 	conf.TCPTimeout = dialTimeout
 	conf.GossipInterval, conf.GossipNodes = gossipInterval, gossipNodes
 	conf.PushPullInterval = pushPullInterval

@@ -49,7 +49,7 @@ const encryptionVersion = 1
 // top two bits set.
 func (t *gossipNet) receive(over *quic.Transport) {
 	for {
-		buf := make([]byte, gossipPacket)
+		buf := make([]byte, gossipPacket+gossipOverrun) // earlier releases send that much
 		n, from, err := over.ReadNonQUICPacket(t.ctx, buf)
 		if err != nil {
 			return

@@ -51,6 +51,9 @@ const (
 	nameMax = 63
 	// gossipPacket is the maximum size of a gossip packet, in bytes.
 	gossipPacket = 1200
+	// gossipOverrun is how far memberlist 0.7.0 exceeds its UDPBufferSize: it does not count the
+	// checksum, nor the length of a probe that carries broadcasts.
+	gossipOverrun = 5 + 2
 	// gossipInterval is how often a node sends updates, if it has any, to gossipNodes peers. After
 	// a partition, each node must refute its reported death, in 250 bytes, before peers drop it.
 	// With 200 nodes, many were too late at memberlist's defaults of 200 ms and three peers.
