@@ -18,6 +18,6 @@ type Uplink struct {
 	LastContact int64         `json:"last_contact,omitzero"` // Unix milliseconds
 	// Queued counts the node's sends that wait for the other end.
 	Queued int `json:"queued,omitzero"`
-	// Filling lists, by group, the nodes that are known to have no filled copy.
+	// Filling lists, by group, the nodes that have not finished their initial copy.
 	Filling map[uint32][]string `json:"filling,omitempty"`
 }

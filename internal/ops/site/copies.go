@@ -22,8 +22,8 @@ func uncopied(state *directory.State, site directory.Site, uplinks []peerop.Upli
 	return groups
 }
 
-// filling returns the nodes that lack the first data of each of a site's groups. An ordinary node
-// knows that of itself. A leader at the site knows it of the others while it has a link.
+// filling returns, for each group of a site, the nodes that have not finished their initial copy.
+// An ordinary node reports only itself. A leader at the site reports the others, while it is online.
 func (s *Service) filling(site directory.Site, linked bool) map[uint32][]string {
 	c, statuses := s.cfg.Cluster, map[uint32]consensus.Status{}
 	for _, status := range s.cfg.Replicas.Host().Status() {
@@ -31,16 +31,16 @@ func (s *Service) filling(site directory.Site, linked bool) map[uint32][]string 
 	}
 	found := map[uint32][]string{}
 	for _, g := range c.State().SiteGroups(site.Name) {
-		if nodes := unfilled(statuses[g.ID], c.Node, c.AtSite()); len(nodes) > 0 && (linked || !c.AtSite()) {
+		if nodes := stillCopying(statuses[g.ID], c.Node, c.AtSite()); len(nodes) > 0 && (linked || !c.AtSite()) {
 			found[g.ID] = nodes
 		}
 	}
 	return found
 }
 
-// unfilled returns the nodes that self knows to lack the log up to their own addition to a group.
-// The status is zero if self has no replica.
-func unfilled(status consensus.Status, self string, atSite bool) (nodes []string) {
+// stillCopying returns the nodes whose log ends before the entry that added them to the group, as far
+// as the status of self shows. The status is zero if self has no replica.
+func stillCopying(status consensus.Status, self string, atSite bool) (nodes []string) {
 	if !atSite && !slices.ContainsFunc(status.Replicas, func(r consensus.Replica) bool { return r.Node == self }) {
 		return []string{self}
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/starling-im/starling/consensus"
 )
 
-func TestUnfilled(t *testing.T) {
+func TestStillCopying(t *testing.T) {
 	status := func(leader string, match uint64) consensus.Status {
 		return consensus.Status{Leader: leader, ConfigIndex: 7, Replicas: []consensus.Replica{{Node: "box", Match: 9}, {Node: "fra-1", Match: match}}}
 	}
@@ -23,7 +23,7 @@ func TestUnfilled(t *testing.T) {
 		"the leader of a lagging copy":  {"box", status("box", 7), nil},
 		"a follower, which cannot tell": {"box", status("other", 0), nil},
 	} {
-		if got := unfilled(tt.status, tt.self, tt.self == "box"); !slices.Equal(got, tt.want) {
+		if got := stillCopying(tt.status, tt.self, tt.self == "box"); !slices.Equal(got, tt.want) {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)
 		}
 	}

@@ -84,7 +84,7 @@ func (s *Service) restartEmpty(ctx context.Context, p relay.Peer, site directory
 		}
 		found, err := query.Call(ctx, s.cfg.Registry, n.ID, peerop.Survivors, peerop.SurvivorsArgs{Group: group})
 		if err != nil {
-			break // firstVoter names this node
+			break // firstVoter returns an error for the missing response
 		}
 		replicas[n.ID] = found
 	}

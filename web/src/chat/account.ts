@@ -52,7 +52,7 @@ const inTab = slot(sessionStore, '')
 const onDevice = slot(localStore, `:${location.pathname}`) // the chats of several apps can share an origin
 const signOuts = new BroadcastChannel(`sign-out:${location.pathname}`)
 
-// Until `signIn` replaces this handler, the page is still starting.
+// Handles a sign-out in another tab while this page starts. `signIn` replaces the handler.
 signOuts.onmessage = ({ data }) => sameUser(data, inTab.read()) && inTab.write()
 
 export const isVerified = (saved: Saved | undefined): saved is Account => !!saved?.app && !!saved.user
@@ -171,7 +171,7 @@ export async function signOut(account: Account): Promise<void> {
 
 async function leave(account: Account): Promise<void> {
   inTab.write()
-  // A tab that was starting may have opened a new cache. A suspended one may be behind a new sign-in.
+  // This tab may have created a new cache while it was starting. Keep it if the user has signed in again since.
   if (!sameUser(account, onDevice.read())) await eraseMessages(account, true)
   await erase(account, false)
   location.replace(location.pathname)
